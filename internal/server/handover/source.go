@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -58,39 +59,41 @@ func (h *Handover) start(t *task, answer func(reply []byte)) {
 	first := len(h.jobs) == 1
 	h.mu.Unlock()
 	if first {
-		h.run(h.work)
+		h.run(func() {
+			for ; j != nil; j = h.next() {
+				j.finish(j.run())
+			}
+		})
 	}
 }
 
-// work does the jobs, one after the other.
-func (h *Handover) work() {
-	for {
-		h.mu.Lock()
-		if len(h.jobs) == 0 {
-			h.mu.Unlock()
-			return
-		}
-		j := h.jobs[0]
-		h.mu.Unlock()
-		err := j.run()
-		if cause := context.Cause(j.ctx); err != nil && cause != nil {
-			err = cause
-		}
-		reply := resp.Writer{Proto: 2}
-		if err != nil {
-			h.end(j.task, err)
-			reply.Error("ERR " + err.Error())
-		} else {
-			reply.OK()
-		}
-		if j.answer != nil {
-			j.answer(reply.Buf)
-		}
-		j.quit(nil)
-		h.mu.Lock()
-		h.jobs = h.jobs[1:]
-		h.mu.Unlock()
+// next takes the first job off the list and returns the one behind it, or nil. That is one step under the lock: start
+// begins a new goroutine as soon as it finds the list empty.
+func (h *Handover) next() *job {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.jobs = slices.Delete(h.jobs, 0, 1); len(h.jobs) == 0 {
+		return nil
 	}
+	return h.jobs[0]
+}
+
+// finish notes how a job has ended, and tells the target if that has asked for the slots.
+func (j *job) finish(err error) {
+	if cause := context.Cause(j.ctx); err != nil && cause != nil {
+		err = cause
+	}
+	reply := resp.Writer{Proto: 2}
+	if err != nil {
+		j.h.end(j.task, err)
+		reply.Error("ERR " + err.Error())
+	} else {
+		reply.OK()
+	}
+	if j.answer != nil {
+		j.answer(reply.Buf)
+	}
+	j.quit(nil)
 }
 
 // run moves the slots.
