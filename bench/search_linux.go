@@ -66,7 +66,7 @@ func (d *searchData) put(prefix string, i int) []string {
 type searchRow struct {
 	name  string
 	query func(d *searchData, i int) string
-	near  bool // it has a vector
+	near  bool // it has a vector, $v, and a distance
 }
 
 // word is one of some words, each i another one.
@@ -84,15 +84,20 @@ var searchRows = []searchRow{
 	}, false},
 	{"tag", func(_ *searchData, i int) string { return fmt.Sprintf("@tag:{t%d}", i%1000) }, false},
 	{"number", func(_ *searchData, i int) string { return fmt.Sprintf("@number:[%d %[1]d]", i%1000) }, false},
-	{"nearest", func(*searchData, int) string { return "*" }, true},
-	{"nearest_of_half", func(*searchData, int) string { return "@number:[0 499]" }, true},
+	{"nearest", always("*=>[KNN 10 @vector $v AS distance]"), true},
+	{"nearest_of_half", always("(@number:[0 499])=>[KNN 10 @vector $v AS distance]"), true},
+	{"within_radius", always("@vector:[VECTOR_RANGE 0.2 $v]=>{$YIELD_DISTANCE_AS: distance}"), true},
+}
+
+func always(query string) func(*searchData, int) string {
+	return func(*searchData, int) string { return query }
 }
 
 // command is the search number i of a row.
 func (r *searchRow) command(d *searchData, i int) []string {
 	if r.near {
-		return []string{"FT.SEARCH", "index", "(" + r.query(d, i) + ")=>[KNN 10 @vector $v AS distance]", "PARAMS", "2",
-			"v", d.vectors.blob(i * 7), "SORTBY", "distance", "RETURN", "1", "distance", "DIALECT", "2"}
+		return []string{"FT.SEARCH", "index", r.query(d, i), "PARAMS", "2", "v", d.vectors.blob(i * 7),
+			"SORTBY", "distance", "RETURN", "1", "distance", "DIALECT", "2"}
 	}
 	return []string{"FT.SEARCH", "index", r.query(d, i), "VERBATIM", "NOCONTENT", "DIALECT", "2"}
 }

@@ -78,14 +78,17 @@ func (d *deadlines) Pop() any {
 	return x
 }
 
-// expireTogether is how many documents expire at the beginning of a search at most. When more are due, many keys expire
-// at once: who keeps them is removing them, and until then some are found.
+// expireTogether is how many documents one call of Expire removes at most, so that writers do not wait for the lock.
 const expireTogether = 250
 
-// Expire removes the documents whose time was over before now, in Unix ms. It returns the keys of those that have lost
-// fields: until these are put again the index has the fields, and Expire returns the keys.
+// Overdue says whether the index has a document or a field whose time was over before now, in Unix ms.
+func (ix *Index) Overdue(now int64) bool { return ix.due.Load() < now }
+
+// Expire removes some of the documents whose time was over before now, in Unix ms; Overdue says whether more are left.
+// It returns the keys of some that have lost fields: until these are put again the index has the fields, and Expire
+// returns the keys.
 func (ix *Index) Expire(now int64) (changed [][]byte) {
-	if ix.due.Load() >= now {
+	if !ix.Overdue(now) {
 		return nil
 	}
 	ix.mu.Lock()

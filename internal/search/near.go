@@ -101,12 +101,22 @@ func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool
 
 // within finds documents with a vector that is no farther away than a radius.
 func (s *search) within(n *query.Within) part {
-	if s.vectorsFor(n.Field, n.Vector) == nil {
+	in := s.vectorsFor(n.Field, n.Vector)
+	if in == nil {
 		return nil
 	}
 	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.As}}
+	living := make([]set, len(s.views))
 	for v := range s.views {
-		d := s.measure(v, n.Field, n.Vector, s.views[v].living())
+		living[v] = s.views[v].living()
+	}
+	hits, walked := in.around(n)
+	// A vector that the search does not know may be that of a document which has changed otherwise since it began.
+	walked = walked && s.admit(in, hits, living, m) == len(hits)
+	for v, d := range m.views {
+		if !walked {
+			d = s.measure(v, n.Field, n.Vector, living[v])
+		}
 		d.keep(float64(float32(n.Radius))) // it is rounded as the distances are
 		if s.refine(v, n.Field, n.Vector, &d) {
 			d.keep(n.Radius)
@@ -132,6 +142,10 @@ func (s *search) nearest(n *query.Nearest) part {
 			return nil
 		}
 	}
+	var named *matching
+	if m.part != nil && s.options.Keys != nil { // without a filter RediSearch looks at the keys afterwards
+		named = s.named()
+	}
 	found, matching := make([]set, len(s.views)), 0
 	for v := range s.views {
 		found[v] = s.views[v].living()
@@ -139,6 +153,9 @@ func (s *search) nearest(n *query.Nearest) part {
 			of := newSet(s.views[v].n)
 			m.part.find(v, of)
 			found[v].and(of)
+		}
+		if named != nil {
+			found[v].and(named.views[v])
 		}
 		matching += found[v].len()
 	}
@@ -171,27 +188,33 @@ func (s *search) walk(n *query.Nearest, effort int, m *measured, found []set, ma
 	if m.part != nil {
 		accept = s.nodes(n.Field, found)
 	}
-	hits := in.Search(nil, n.Vector, n.K, effort, accept)
+	s.admit(in, in.Search(nil, n.Vector, n.K, effort, accept), found, m)
+	kept := 0
+	for _, d := range m.views {
+		kept += len(d.docs)
+	}
+	return kept >= min(n.K, matching)
+}
+
+// admit notes the distances of those hits of a graph that belong to documents which were found, and says how many do.
+func (s *search) admit(in *vectors, hits []graph.Hit, found []set, m *measured) (admitted int) {
 	ids := make([]uint64, len(hits))
 	s.ix.mu.Lock()
 	for i, h := range hits {
 		ids[i] = in.owners.of(h.Node)
 	}
 	s.ix.mu.Unlock()
-	kept := 0
 	for i, id := range ids {
 		if v, doc := s.locate(id); v >= 0 && found[v].has(doc) {
 			m.views[v].add(doc, float64(hits[i].Distance))
-			kept++
+			admitted++
 		}
 	}
 	for v := range m.views {
 		sort.Sort(&m.views[v])
-		before := len(m.views[v].docs)
 		m.views[v].unite()
-		kept -= before - len(m.views[v].docs)
 	}
-	return kept >= min(n.K, matching)
+	return admitted
 }
 
 // nodes returns what says whether a vector belongs to one of the documents that were found.

@@ -2,7 +2,10 @@ package search
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"vermilion/internal/search/query"
@@ -44,5 +47,48 @@ func TestDistanceToTheLastDigit(t *testing.T) {
 			t.Errorf("%s: %d vectors are within %v", c.kind, n, c.radius)
 		}
 		ix.Close()
+	}
+}
+
+// TestWithinRadiusByLinks: a graph finds nearly all that a look at each vector finds, and nothing else, for a radius
+// with few vectors and for one with most of them.
+func TestWithinRadiusByLinks(t *testing.T) {
+	const documents, dim = 8000, 4
+	var fields []schema.Field
+	for _, algorithm := range []string{"FLAT", "HNSW"} {
+		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: dim, Metric: "L2", Links: 8, EffortOfNew: 16}
+		fields = append(fields, schema.Field{Name: algorithm, Kind: schema.Vectors, Vector: of})
+	}
+	ix := New(&schema.Schema{Fields: fields})
+	defer ix.Close()
+	r := rand.New(rand.NewPCG(1, 1))
+	vector := func() (b []byte) {
+		for range dim {
+			b = binary.LittleEndian.AppendUint32(b, math.Float32bits(r.Float32()))
+		}
+		return b
+	}
+	for i := range documents + 100 { // the first ones are replaced
+		v := Value{Has: true, Texts: [][]byte{vector()}}
+		if err := ix.Put(&Document{Key: fmt.Append(nil, i%documents), Fields: []Value{v, v}}); err != nil {
+			t.Fatal(err)
+		}
+		ix.vectors[1].Link(1)
+	}
+	for radius, walks := range map[float64]bool{0: true, 0.02: true, 0.5: false} {
+		within := &query.Within{Attributes: plain(), Vector: vector(), Radius: radius}
+		all := Options{SortBy: ByAge, Limit: documents}
+		want := map[uint64]bool{}
+		for _, h := range find(t, ix, within, all).Hits {
+			want[h.ID] = true
+		}
+		within.Field = 1
+		got := find(t, ix, within, all).Hits
+		if len(got) < len(want)*98/100 || slices.ContainsFunc(got, func(h Hit) bool { return !want[h.ID] }) {
+			t.Errorf("within %v: %d documents, of %d or others", radius, len(got), len(want))
+		}
+		if _, walked := ix.vectors[1].around(within); walked != walks {
+			t.Errorf("within %v, with %d documents: by the links: %v", radius, len(want), walked)
+		}
 	}
 }

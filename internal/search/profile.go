@@ -25,7 +25,7 @@ func (ix *Index) Profile(q query.Node, o *Options) (Profile, error) {
 	s.origins = map[part]query.Node{}
 	root := s.part(q)
 	if o.Keys != nil {
-		root = s.among(o.Keys, root)
+		root = s.among(root)
 	}
 	p := s.profile(root)
 	p.Cut = s.cut

@@ -171,7 +171,7 @@ func (ix *Index) Search(q query.Node, o *Options) (Result, error) {
 		return Result{Late: s.late, Cut: s.cut}, s.err
 	}
 	if o.Keys != nil {
-		root = s.among(o.Keys, root)
+		root = s.among(root)
 	}
 	if root == nil {
 		return Result{Cut: s.cut}, nil

@@ -96,11 +96,9 @@ func (s *search) lastDocument() float64 {
 	return 0
 }
 
-// among restricts a search to some keys.
-func (s *search) among(keys [][]byte, root part) part {
-	if root == nil {
-		return nil
-	}
+// named are the documents of Options.Keys.
+func (s *search) named() *matching {
+	keys := s.options.Keys
 	m := &matching{views: make([]set, len(s.views)), own: record{kind: ofNothing, weight: 1}}
 	for v := range s.views {
 		m.views[v] = newSet(s.views[v].n)
@@ -117,6 +115,15 @@ func (s *search) among(keys [][]byte, root part) part {
 			m.number++
 		}
 	}
+	return m
+}
+
+// among restricts a search to Options.Keys.
+func (s *search) among(root part) part {
+	if root == nil {
+		return nil
+	}
+	m := s.named()
 	if in, ok := root.(*intersection); ok {
 		in.parts = append([]part{m}, in.parts...)
 		in.arrange()

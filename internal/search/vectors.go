@@ -1,6 +1,10 @@
 package search
 
 import (
+	"cmp"
+	"sort"
+
+	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/storage/graph"
 )
@@ -8,14 +12,20 @@ import (
 // vectors are those of a field. Each is a node of a graph, which a column has for the document.
 type vectors struct {
 	*graph.Graph
-	size   int // of a vector, in bytes
-	effort int // of searches that do not say it
+	size   int     // of a vector, in bytes
+	effort int     // of searches that do not say it
+	margin float64 // EPSILON of searches that do not say it
 	owners owners
 	saved  [][]byte // the links in a file, until the vectors take them up; changed with the index's lock
 }
 
 // usualEffort finds more than RediSearch does with the 10 that it has for it, and takes less time.
 const usualEffort = 32
+
+const (
+	usualMargin = 0.01 // of a radius, as in RediSearch
+	leastAround = 100  // effort of a search within a radius, which has no EF_RUNTIME by which a client could add to it
+)
 
 func newVectors(v *schema.Vector) *vectors {
 	o := graph.Options{Dim: v.Dim, Links: v.Links, Effort: v.EffortOfNew, Flat: v.Algorithm == "FLAT"}
@@ -40,11 +50,24 @@ func newVectors(v *schema.Vector) *vectors {
 	default:
 		o.Metric = graph.Cosine
 	}
-	in := &vectors{Graph: graph.New(o), size: v.Dim * bytes, effort: v.EffortOfSearch}
-	if in.effort == 0 {
-		in.effort = usualEffort
+	return &vectors{
+		Graph: graph.New(o), size: v.Dim * bytes,
+		effort: cmp.Or(v.EffortOfSearch, usualEffort), margin: cmp.Or(v.Epsilon, usualMargin),
 	}
-	return in
+}
+
+// around finds the vectors within a radius by the links of the graph. It asks for more and more of the nearest, until
+// half of them are beyond the radius and its margin. It says no if it is quicker to measure all vectors.
+func (in *vectors) around(n *query.Within) (hits []graph.Hit, walked bool) {
+	reach := n.Radius * (1 + cmp.Or(n.Epsilon, in.margin))
+	for k := max(in.effort, leastAround); !in.Options().Flat && !in.LooksAtAll(2*k); k *= 4 {
+		hits = in.Search(hits[:0], n.Vector, k, k, nil)
+		near := sort.Search(len(hits), func(i int) bool { return float64(hits[i].Distance) > reach })
+		if near <= k/2 {
+			return hits[:near], true
+		}
+	}
+	return nil, false
 }
 
 // claim looks whether the last version of a document has the same vector. Its node then belongs to the version that is

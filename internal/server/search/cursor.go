@@ -134,6 +134,11 @@ func (cs *cursors) endAll(which func(c *cursor) bool) (n int) {
 	return n
 }
 
+// endIdle ends the cursors that nobody has read for too long, and returns how many.
+func (cs *cursors) endIdle(now time.Time) int {
+	return cs.endAll(func(c *cursor) bool { return !c.busy && now.Sub(c.lastUse).Milliseconds() > int64(c.maxIdle) })
+}
+
 // inAll returns how many cursors there are, and how many of them nobody reads at the moment.
 func (cs *cursors) inAll() (idle, all int) {
 	cs.mu.Lock()
@@ -159,7 +164,7 @@ func (cs *cursors) replyStats(c *command.Ctx, ix *index, capacity int) {
 	f.end()
 }
 
-// cursor is FT.CURSOR READ index id [COUNT n], or DEL index id.
+// cursor is FT.CURSOR READ index id [COUNT n], DEL index id, or GC index id, which ignores the id.
 func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 4 {
 		wrongArity(c)
@@ -174,6 +179,8 @@ func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 		c.Error("Bad cursor ID")
 	case c.Is(1, "read"):
 		s.readCursor(session, c, id)
+	case c.Is(1, "gc"):
+		c.Int(int64(s.cursors.endIdle(time.Now())))
 	case !c.Is(1, "del"):
 		c.Error("Unknown subcommand")
 	case s.cursors.endAll(func(of *cursor) bool { return of.id == id }) == 0:

@@ -39,8 +39,8 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	s.noted(ix, f.Dialect)
-	if f.isQuick() {
-		s.counted(f.edition, f.reply)(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
+	if f.isQuick() && !f.edition.core.Overdue(c.W.ElementsAt()) {
+		s.framed(f.edition, f.reply)(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
 		return
 	}
 	s.answer(session, c, f.edition, f.reply)
@@ -70,7 +70,7 @@ func (f *find) isQuick() bool {
 // answer has the client hear what a function replies. Only where a client can't wait, as in transactions and scripts,
 // all others do.
 func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, reply func(v *visitor, to *resp.Writer)) {
-	reply = s.counted(e, reply)
+	reply = s.framed(e, reply)
 	if !c.MayBlock || c.InScript || c.W.GateClosed() || e.core.Documents() <= quick && isQuick(c.Args) {
 		reply(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
 		return
@@ -90,8 +90,9 @@ func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, rep
 	})
 }
 
-// counted has INFO know that a reply is being made, and how long that took.
-func (s *Search) counted(e *edition, reply func(v *visitor, to *resp.Writer)) func(v *visitor, to *resp.Writer) {
+// framed returns reply with what comes before and behind every reply: the edition forgets what has expired, and INFO
+// knows that a reply is being made and how long that took.
+func (s *Search) framed(e *edition, reply func(v *visitor, to *resp.Writer)) func(v *visitor, to *resp.Writer) {
 	return func(v *visitor, to *resp.Writer) {
 		began := time.Now()
 		e.busy.Add(1)
@@ -99,6 +100,7 @@ func (s *Search) counted(e *edition, reply func(v *visitor, to *resp.Writer)) fu
 			e.busy.Add(-1)
 			s.counters.spent.Add(int64(time.Since(began)))
 		}()
+		e.expireAll(v)
 		reply(v, to)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"time"
 
 	"vermilion/internal/command"
 	"vermilion/internal/resp"
@@ -85,7 +86,7 @@ func (s *Search) infoPart(_ *engine.Session, c *command.Ctx) {
 	numbers := []int64{
 		int64(f.Documents), int64(f.MaxID), int64(f.Terms), int64(f.Records), int64(f.uses),
 		map[bool]int64{true: 1}[f.filling], int64(math.Float64bits(f.done)),
-		f.Bytes, f.Table, f.Keys, f.Sorting, f.Places, f.Vectors,
+		f.Bytes, f.Table, f.Keys, f.Sorting, f.Places, f.Vectors, int64(f.spent),
 	}
 	c.Array(len(numbers) + len(f.failures))
 	for _, n := range numbers {
@@ -109,9 +110,9 @@ func readFigures(part resp.Value) figures {
 				Bytes: size(7), Table: size(8), Keys: size(9), Sorting: size(10), Places: size(11), Vectors: size(12),
 			},
 		},
-		uses: number(4), filling: number(5) != 0, done: readFloat(part.Elems[6]),
+		uses: number(4), filling: number(5) != 0, done: readFloat(part.Elems[6]), spent: time.Duration(size(13)),
 	}
-	for _, of := range part.Elems[13:] {
+	for _, of := range part.Elems[14:] {
 		f.failures = append(f.failures, failure{int(of.Elems[0].Int), of.Elems[1].Str, of.Elems[2].Str})
 	}
 	return f
@@ -123,6 +124,7 @@ func (f *figures) add(other figures) {
 	f.MaxID += other.MaxID
 	f.Terms += other.Terms
 	f.Records += other.Records
+	f.spent += other.spent
 	f.Memory.Add(other.Memory)
 	f.uses = max(f.uses, other.uses)
 	f.filling = f.filling || other.filling

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/keyspace"
 	"vermilion/internal/search"
@@ -41,6 +42,7 @@ type edition struct {
 	scan  *scan        // that fills it; nil: it is complete
 	users atomic.Int64 // searches that use it, and one more until it is dropped
 	busy  atomic.Int64 // searches that run
+	spent atomic.Int64 // on indexing documents, in ns
 	gone  bool         // it was dropped; written with the gate closed
 	// partly is how much of the keys, from 0 to 1, it knows because there was no memory for all; 0 if it was not so.
 	// Written with the gate closed.
@@ -100,8 +102,13 @@ func (e *edition) covers(key []byte) bool {
 	})
 }
 
+// started is when the process began, about. To read the time since then takes half as long as time.Now.
+var started = time.Now()
+
 // update has the edition know a key as it is now, under the lock of its shard. An error is why it could not be indexed.
 func (e *edition) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) error {
+	began := time.Since(started)
+	defer func() { e.spent.Add(int64(time.Since(started) - began)) }()
 	d := documents.Get().(*document)
 	defer documents.Put(d)
 	has, err := e.reader.read(w, db, k, d)

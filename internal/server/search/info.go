@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+	"time"
 
 	"vermilion/internal/command"
 	"vermilion/internal/search"
@@ -60,14 +61,15 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 type figures struct {
 	search.Stats
 	uses     int
-	done     float64   // how much of the keys was looked at, from 0 to 1
-	filling  bool      // more is being looked at
-	failures []failure // all together, then those of each field
+	spent    time.Duration // on indexing documents
+	done     float64       // how much of the keys was looked at, from 0 to 1
+	filling  bool          // more is being looked at
+	failures []failure     // all together, then those of each field
 }
 
 func (ix *index) figures(e *edition) figures {
 	f := figures{Stats: e.core.Stats(), uses: int(ix.uses.Load()), done: cmp.Or(e.partly, 1), filling: e.scan != nil}
-	f.Memory = ix.memory()
+	f.Memory, f.spent = ix.memory(), time.Duration(e.spent.Load())
 	if f.filling {
 		f.done = e.scan.progress()
 	}
@@ -256,7 +258,7 @@ func (s *Search) replyFigures(f *fields, ix *index, e *edition, stats *figures) 
 	f.double("offsets_per_term_avg", ratio(0, stats.Records))
 	f.double("offset_bits_per_record_avg", ratio(0, stats.Records))
 	f.int("hash_indexing_failures", stats.failures[0].count)
-	f.double("total_indexing_time", 0)
+	f.double("total_indexing_time", float64(stats.spent.Microseconds())/1000)
 	f.int("indexing", map[bool]int{true: 1}[stats.filling])
 	f.double("percent_indexed", stats.done)
 	if e.replaces {

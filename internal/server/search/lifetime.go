@@ -32,7 +32,7 @@ func (ix *index) idle(now time.Time) bool {
 func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	s.links.CloseUnused(turn.Add(-ports.IdleLink))
 	s.meetMasters(w)
-	s.cursors.endAll(func(c *cursor) bool { return !c.busy && turn.Sub(c.lastUse).Milliseconds() > int64(c.maxIdle) })
+	s.cursors.endIdle(turn)
 	w.Enter()
 	s.measure()
 	s.forgetUnheard()

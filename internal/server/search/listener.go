@@ -1,6 +1,8 @@
 package search
 
 import (
+	"math"
+
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
 )
@@ -32,20 +34,35 @@ func (s *Search) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, _ 
 	}
 }
 
-// expire has an index forget the keys and fields that have expired. The keyspace may keep them for a while. Inside the
-// gate.
+// expire has an index forget some of the keys and fields that have expired, in most cases all. The keyspace may keep
+// them for a while. Inside the gate.
 func (s *Search) expire(ix *index, w *keyspace.Worker) {
-	if w.ElementsAt() == 0 { // for this worker they are all there
-		return
-	}
-	db := s.Space.DB(0)
 	for _, e := range ix.editions {
-		for _, name := range e.core.Expire(w.Now) {
-			k := s.Space.Key(name)
-			w.Lock(db, []keyspace.Key{k})
-			ix.update(e, w, db, k)
-			w.Unlock()
-		}
+		e.expire(w, s.Space.DB(0))
+	}
+}
+
+// expire is one step of forgetting what has expired. Inside the gate.
+func (e *edition) expire(w *keyspace.Worker, db *keyspace.DB) {
+	for _, name := range e.core.Expire(w.ElementsAt()) {
+		k := w.Space().Key(name)
+		w.Lock(db, []keyspace.Key{k})
+		_ = e.update(w, db, k) // what is wrong with the other fields was counted when they were written
+		w.Unlock()
+	}
+}
+
+// expireAll has an edition forget all that has expired by now. Beside the event loops the gate is left between steps.
+func (e *edition) expireAll(v *visitor) {
+	began := int64(math.MaxInt64)
+	for more := e.core.Overdue(v.Space().Now().UnixMilli()); more; {
+		v.inside(func() {
+			// The time does not advance, or there would be no end while keys expire all the time.
+			began = min(began, v.ElementsAt())
+			if more = !e.gone && e.core.Overdue(began); more {
+				e.expire(v.Worker, v.db)
+			}
+		})
 	}
 }
 

@@ -135,8 +135,8 @@ func (s *Search) lookup(name []byte) *index { return s.byName[string(name)] }
 
 const errNoPermission = "NOPERM User does not have the required permissions to query the index"
 
-// open is the index that argument i of a command names, for reading: it has nothing that has expired. If there is none,
-// or the client may not read the keys that it covers, the error is the reply and the result nil.
+// open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
+// keys that it covers, the error is the reply and the result nil.
 func (s *Search) open(c *command.Ctx, i int, missing func(name string) string) *index {
 	ix := s.lookup(c.Args[i])
 	switch {

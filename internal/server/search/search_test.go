@@ -391,6 +391,26 @@ func TestExpiredIsNotFound(t *testing.T) {
 	}
 }
 
+// TestManyExpireAtOnce: a search does not find what has expired, however much that is and wherever the search runs.
+func TestManyExpireAtOnce(t *testing.T) {
+	c := servertest.Start(t, 2).Dial()
+	c.Want("debug set-active-expire 0", "OK")
+	c.Want("ft.create i schema t text g tag", "OK")
+	c.Want("hset stays t word g a", "2")
+	for _, test := range []struct{ expire, search, want string }{
+		{"'pexpireat', i, ARGV[1]", "ft.search i word nocontent", "*[:1 $stays ]"},
+		{"'pexpireat', i, ARGV[1]", "ft.aggregate i * groupby 1 @g", "*[:1 *[$g $a ] ]"},
+		{"'hpexpireat', i, ARGV[1], 'fields', 1, 't'", "ft.search i word nocontent", "*[:1 $stays ]"},
+		{"'hpexpireat', i, ARGV[1], 'fields', 1, 't'", `eval "return redis.call('ft.search', 'i', 'word')[1]" 0`, "1"},
+	} {
+		// The time stands still for a script, so all 1500 are there when it ends.
+		c.Want(fmt.Sprintf(`eval "local now = redis.call('time') ARGV[1] = now[1] * 1000 + math.floor(now[2] / 1000) + 1
+			for i = 1, 1500 do redis.call('hset', i, 't', 'word', 'g', 'b') redis.call(%s) end" 0`, test.expire), "null")
+		c.Want("debug sleep 0.01", "OK")
+		c.Want(test.search, test.want)
+	}
+}
+
 // TestLowerCase: letters are the same in upper and in lower case, also where that takes more bytes.
 func TestLowerCase(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()

@@ -33,16 +33,23 @@ func (v *visitor) counts(k keyspace.Key) bool {
 	return v.slots.Ours(slot) || v.slots.Arriving(slot)
 }
 
-// read calls a function while the keys are locked.
-func (v *visitor) read(keys []keyspace.Key, f func()) {
+// inside calls a function inside the gate.
+func (v *visitor) inside(f func()) {
 	if v.beside {
 		v.Enter()
 		defer v.Leave()
 		v.Now = v.Space().Now().UnixMilli()
 	}
-	v.Lock(v.db, keys)
-	defer v.Unlock()
 	f()
+}
+
+// read calls a function while the keys are locked.
+func (v *visitor) read(keys []keyspace.Key, f func()) {
+	v.inside(func() {
+		v.Lock(v.db, keys)
+		defer v.Unlock()
+		f()
+	})
 }
 
 // view is a document as replies show it. It is valid while its key is locked.
