@@ -41,7 +41,8 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 			s.reject(c, row, text)
 		} else if s.Gone { // evicted, to make room
 			return
-		} else if l.Engine.Conditions.Any(isPaused|IsBusy) && s.mustWait(as) {
+		} else if l.Engine.Conditions.Any(isPaused|IsBusy) && s.mustWait(as) ||
+			row.Cats&cmdtable.CatSearch != 0 && l.Engine.Parts.AwaitsIndex(row, c.Args) {
 			s.postpone()
 			return
 		} else if s.Multi != nil && inTransaction(row) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"vermilion/internal/cluster"
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
 )
 
@@ -25,6 +26,8 @@ type parts struct {
 	Cluster func(read func(s *cluster.State))
 	// DefineEverywhere runs a command that defines indexes on all nodes of a cluster, and replies.
 	DefineEverywhere Handler
+	// AwaitsIndex says whether a search command has to wait until its index is complete. Inside the gate.
+	AwaitsIndex func(row *cmdtable.Row, argv [][]byte) bool
 
 	// Unsafe is why a change of data would be refused because the disk does not take it, or "". Inside the gate.
 	Unsafe func() string

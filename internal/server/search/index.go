@@ -36,8 +36,9 @@ type edition struct {
 	reader   *documentReader
 	failures *failures
 	matchers matchers
-	replaces bool // FT.CREATE ... REPLACE began it: until it is complete it is for no query
-	stopped  bool // it is for no query, and will not be complete: see abandon
+	replaces bool      // FT.CREATE ... REPLACE began it: until it is complete it is for no query
+	refilled time.Time // when Refill began it; zero: a command did
+	stopped  bool      // it is for no query, and will not be complete: see abandon
 
 	scan  *scan        // that fills it; nil: it is complete
 	users atomic.Int64 // searches that use it, and one more until it is dropped

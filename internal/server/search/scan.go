@@ -25,6 +25,7 @@ import (
 // scan fills some editions with the keys that are there.
 type scan struct {
 	editions map[*edition]*index // left to be filled; read inside the gate, changed with the gate closed
+	walked   bool                // over all keys; only vectors are left to be linked. Written with the gate closed
 
 	seen, total atomic.Int64 // keys
 }
@@ -102,9 +103,11 @@ func (s *Search) run() {
 		w.LinkCrowd()
 		pace.Step(scanBurst)
 	}
-	w.Enter()
-	filled := slices.Collect(maps.Keys(sc.editions))
-	w.Leave()
+	var filled []*edition
+	w.Alone(func() {
+		filled, sc.walked = slices.Collect(maps.Keys(sc.editions)), true
+		s.ResumePostponed()
+	})
 	for _, e := range filled { // one that was dropped meanwhile has no vectors left
 		s.counters.relinked.Add(int64(e.core.TakeLinks()))
 		for _, g := range e.core.Graphs() {
@@ -185,22 +188,4 @@ func (s *Search) takeOver(ix *index, e *edition) {
 	}
 	ix.former = append(ix.former, ix.editions[:i]...)
 	ix.editions, e.replaces = ix.editions[i:], false
-}
-
-// Refill has all indexes begin anew, because other data is there; the gate must be closed.
-func (s *Search) Refill() {
-	editions := map[*edition]*index{}
-	for _, ix := range s.indexes {
-		e, err := newEdition(ix.newest().schema)
-		if err != nil { // the same schema was good before
-			s.Log.Warningf("Search: index '%s' can't be filled: %v", ix.name, err)
-			continue
-		}
-		e.failures = ix.newest().failures
-		s.endWatches(ix, "The data was replaced")
-		ix.drop()
-		ix.editions, ix.before = []*edition{e}, nil
-		editions[e] = ix
-	}
-	s.fill(editions)
 }

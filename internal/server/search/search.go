@@ -58,7 +58,7 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 		readers: make(chan *keyspace.Worker, readers), scanner: make(chan *keyspace.Worker, 1),
 	}
 	s.ctx, s.quit = context.WithCancel(context.Background())
-	broker.MayWatch = s.mayWatch
+	broker.MayWatch, e.Parts.AwaitsIndex = s.mayWatch, s.awaitsIndex
 	if e.Cfg.Sentinel { // which has no data
 		return s
 	}
@@ -79,10 +79,14 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 }
 
 // guarded is a handler whose defects cost its client the answer, and not everybody the server: whoever only reads has
-// left nothing half done.
+// left nothing half done. Nor does it answer from an index that is incomplete.
 func (s *Search) guarded(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		defer s.survive(&c.Writer, c.Mark())
+		if s.incomplete(c.Row, c.Args) != nil {
+			c.Error(engine.ErrLoading)
+			return
+		}
 		h(session, c)
 	}
 }

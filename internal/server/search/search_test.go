@@ -411,6 +411,16 @@ func TestManyExpireAtOnce(t *testing.T) {
 	}
 }
 
+// TestNearestAmongKeys: INKEYS is a part of the filter in front of KNN.
+func TestNearestAmongKeys(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("ft.create i schema t text v vector flat 6 type uint8 dim 1 distance_metric l2", "OK")
+	for _, name := range []string{"a", "b", "c"} {
+		c.Want("hset "+name+" t word v "+name, "2")
+	}
+	c.Want(`ft.search i "word=>[knn 1 @v $v]" inkeys 2 b c params 2 v a nocontent dialect 2`, "*[:1 $b ]")
+}
+
 // TestLowerCase: letters are the same in upper and in lower case, also where that takes more bytes.
 func TestLowerCase(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()

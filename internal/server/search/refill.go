@@ -1,0 +1,53 @@
+package search
+
+import (
+	"time"
+
+	"vermilion/internal/cmdtable"
+)
+
+// After a restart or a full synchronization the indexes are filled anew, while the server answers all other commands.
+// Clients knew these indexes complete, and would take a part of the documents for all. So a search waits until its
+// index has all keys. Where it can't wait, and when the filling has taken longer than search-timeout, it gets the error
+// that Redis gives until its indexes are complete: LOADING.
+
+// Refill has all indexes begin anew, because other data is there; the gate must be closed.
+func (s *Search) Refill() {
+	editions := map[*edition]*index{}
+	for _, ix := range s.indexes {
+		e, err := newEdition(ix.newest().schema)
+		if err != nil { // the same schema was good before
+			s.Log.Warningf("Search: index '%s' can't be filled: %v", ix.name, err)
+			continue
+		}
+		e.failures, e.refilled = ix.newest().failures, time.Now()
+		s.endWatches(ix, "The data was replaced")
+		ix.drop()
+		ix.editions, ix.before = []*edition{e}, nil
+		editions[e] = ix
+	}
+	s.fill(editions)
+}
+
+// incomplete returns the edition from which a command would answer, if Refill began it and it lacks keys; else nil.
+// Inside the gate.
+func (s *Search) incomplete(row *cmdtable.Row, argv [][]byte) *edition {
+	switch row.Name {
+	case "ft.search", "ft.aggregate", "ft.hybrid", "ft.profile", "ft.spellcheck", "ft.tagvals":
+	default:
+		return nil
+	}
+	if len(argv) < 2 || s.lookup(argv[1]) == nil {
+		return nil
+	}
+	if e := s.lookup(argv[1]).answering(); e.scan != nil && !e.scan.walked && !e.refilled.IsZero() {
+		return e
+	}
+	return nil
+}
+
+// awaitsIndex is engine.Parts.AwaitsIndex. The cron has commands that wait try again, which notices the time-out.
+func (s *Search) awaitsIndex(row *cmdtable.Row, argv [][]byte) bool {
+	e, limit := s.incomplete(row, argv), int64(s.Cfg.SearchTimeout)
+	return e != nil && (limit == 0 || time.Since(e.refilled).Milliseconds() < limit)
+}
