@@ -234,7 +234,9 @@ func (s *Set) syncNamesLocked() error {
 		// The directory itself may be new.
 		err = s.FS.SyncDir(s.parent())
 	}
-	if err != nil {
+	// A directory that somebody has removed has no names left. An error would keep the rewrite from beginning that
+	// makes the directory anew: see Log.Lost.
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Logf(logfile.Warning, "Fail to fsync AOF directory %s: %s.", s.manifestPath(), logfile.Strerror(err))
 		return err
 	}

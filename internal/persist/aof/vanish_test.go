@@ -1,0 +1,61 @@
+package aof
+
+import (
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/config"
+	"vermilion/internal/logfile"
+)
+
+// vanishing is the system's file system, from which somebody removes a directory just before a sync of it.
+type vanishing struct {
+	fsys.FS
+	dir  string
+	left atomic.Int64 // syncs until then
+}
+
+func (v *vanishing) SyncDir(name string) error {
+	if name == v.dir && v.left.Add(-1) == 0 {
+		os.RemoveAll(name)
+	}
+	return v.FS.SyncDir(name)
+}
+
+// TestDirectoryVanishesDuringRewrite: in whatever step of a rewrite that happens, the next rewrite makes all files anew.
+func TestDirectoryVanishesDuringRewrite(t *testing.T) {
+	for step, reached := int64(1), true; reached; step++ {
+		dir := t.TempDir()
+		disk := &vanishing{FS: fsys.OS, dir: filepath.Join(dir, "d")}
+		quiet := func(logfile.Level, string, ...any) {}
+		set, err := OpenSet(Options{FS: disk, Dir: dir, DirName: "d", FileName: "a", Logf: quiet})
+		if err != nil {
+			t.Fatal(err)
+		}
+		always := LogOptions{Settings: Settings{Fsync: config.FsyncAlways}}
+		log, err := set.Open(always, false, func(fsys.File) error { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		rewrite := func() error {
+			r, err := log.BeginRewrite(0)
+			if err == nil {
+				err = os.WriteFile(filepath.Join(dir, "temp"), nil, 0o644)
+			}
+			if err != nil {
+				return err
+			}
+			return r.Commit("temp", false)
+		}
+		disk.left.Store(step)
+		_ = rewrite() // it fails in most steps
+		reached = disk.left.Swap(0) <= 0
+		if err := rewrite(); err != nil || set.missing() != "" {
+			t.Errorf("after sync %d: the next rewrite ends with %v, and %q is missing", step, err, set.missing())
+		}
+		log.Close()
+	}
+}
