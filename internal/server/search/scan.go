@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/cores"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/arena"
@@ -25,6 +26,7 @@ import (
 // scan fills some editions with the keys that are there.
 type scan struct {
 	editions map[*edition]*index // left to be filled; read inside the gate, changed with the gate closed
+	awaited  bool                // searches wait for it, so it takes no rests: see refill.go. Written before it begins
 	walked   bool                // over all keys; only vectors are left to be linked. Written with the gate closed
 
 	seen, total atomic.Int64 // keys
@@ -53,6 +55,7 @@ func (s *Search) fill(editions map[*edition]*index) {
 	for e, ix := range editions {
 		e.scan, s.next.editions[e] = s.next, ix
 		e.stopped, e.partly = false, 0
+		s.next.awaited = s.next.awaited || !e.refilled.IsZero()
 		for i := range e.schema.Fields {
 			e.core.ExpectLinks(i, saved[ix.linksOf(e, i)])
 		}
@@ -101,7 +104,11 @@ func (s *Search) run() {
 		more = cursor != 0 && len(sc.editions) != 0 && !full
 		w.Leave()
 		w.LinkCrowd()
-		pace.Step(scanBurst)
+		if sc.awaited {
+			cores.Yield()
+		} else {
+			pace.Step(scanBurst)
+		}
 	}
 	var filled []*edition
 	w.Alone(func() {

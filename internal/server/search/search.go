@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -48,8 +49,9 @@ type Search struct {
 	met      string     // the masters that were there when agree was called last; the cron's
 }
 
-// readers is how many searches may read keys at the same time beside the event loops.
-const readers = 4
+// readers is how many searches run at the same time beside the event loops, which keep the other half of the cores.
+// With fewer than four, a few long searches would hold up all others.
+var readers = max(runtime.NumCPU()/2, 4)
 
 // New makes the part for an engine, and binds its commands.
 func New(e *engine.Engine, broker *pubsub.Broker) *Search {
