@@ -27,7 +27,7 @@ func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		if !s.wants(name) {
 			continue
 		}
-		rounds, err := a.measure(binaries, n, s.rounds)
+		rounds, err := inTurns(binaries, s.rounds, func(srv *server) (sample, error) { return a.drive(srv, n) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -74,8 +74,8 @@ func appRow(rounds [][]sample) (row string) {
 	return row
 }
 
-// measure runs the servers in turn, another one first in each round.
-func (a *app) measure(binaries []oracle.Binary, n, rounds int) ([][]sample, error) {
+// inTurns starts servers and measures them in turn, another one first in each round. The result is by round and server.
+func inTurns[T any](binaries []oracle.Binary, rounds int, measure func(srv *server) (T, error)) ([][]T, error) {
 	var servers []*server
 	defer func() { stopAll(servers) }()
 	for _, bin := range binaries {
@@ -85,13 +85,13 @@ func (a *app) measure(binaries []oracle.Binary, n, rounds int) ([][]sample, erro
 		}
 		servers = append(servers, srv)
 	}
-	all := make([][]sample, rounds)
+	all := make([][]T, rounds)
 	for round := range all {
-		all[round] = make([]sample, len(servers))
+		all[round] = make([]T, len(servers))
 		for turn := range servers {
 			which := (round + turn) % len(servers)
 			var err error
-			if all[round][which], err = a.drive(servers[which], n); err != nil {
+			if all[round][which], err = measure(servers[which]); err != nil {
 				return nil, fmt.Errorf("%s: %w", servers[which].Name, err)
 			}
 		}

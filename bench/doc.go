@@ -24,6 +24,8 @@
 // The rows app/... are dialogues as applications lead them: job queues, sessions, chats. There the servers have all
 // cores and their default settings, and what a client waits for matters as much as CPU.
 //
+// The rows values/... are large values, a full cache and many keys: what shows only with size.
+//
 // The rows quiet/... are servers with little to do, as most are.
 //
 // The rows floor/... compare with a server that only reads and writes: what the kernel costs, which no server can

@@ -48,11 +48,11 @@ func main() {
 		return
 	}
 	quick := flag.Bool("quick", false, "fewer rows, shorter runs, smaller data sets")
-	only := flag.String("only", "", "regular `expression` of the rows to measure (CMD/P16/c50, floor/..., dialogs/..., app/..., quiet/..., time/..., memory/..., loops/..., latency/load, pause/..., large/..., vectors/..., search/..., save/...)")
+	only := flag.String("only", "", "regular `expression` of the rows to measure (CMD/P16/c50, floor/..., dialogs/..., app/..., quiet/..., time/..., values/..., memory/..., loops/..., latency/load, pause/..., large/..., vectors/..., search/..., save/...)")
 	rounds := flag.Int("rounds", 0, "rounds per row (default 5, with -quick 2)")
 	out := flag.String("out", "", "`file` for the report (default docs/benchmarks.md, only for a complete run)")
 	var s settings
-	flag.Func("beside", "`name=path` of another server for the rows app/, vectors/ and search/, may be repeated",
+	flag.Func("beside", "`name=path` of another server for the rows app/, values/, vectors/ and search/, may be repeated",
 		s.addServer)
 	flag.Parse()
 	s.quick, s.rounds, s.out = *quick, *rounds, *out
@@ -94,7 +94,7 @@ func run(s settings) error {
 	}
 	for _, part := range []func(*bytes.Buffer, settings, [2]oracle.Binary) error{
 		measureCommands, measureFloor, measureDialogs, measureApps, measureQuiet, measureLoops, measureTimes,
-		measureMemory, measureLatency, measurePauses, measureLarge, measureVectors, measureSearch,
+		measureValues, measureMemory, measureLatency, measurePauses, measureLarge, measureVectors, measureSearch,
 		measureBackgroundFiles, measureFileSpeed,
 	} {
 		if err := part(&report, s, pair); err != nil {

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"vermilion/test/oracle"
+)
+
+// valueRow is a cost that shows only with large values or many keys. The server is the same in all rounds of a row:
+// prepare is called before the first one.
+type valueRow struct {
+	name    string
+	prepare func(c *oracle.Client) error // or nil
+	measure func(srv *server, c *oracle.Client) (float64, error)
+}
+
+var valueRows = []valueRow{
+	{"RENAME_set_of_300000", addMembers, cpuOf(200, 1, func(i int) []string {
+		return []string{"RENAME", key16(i), key16((i + 1) % 200)}
+	})},
+	{"GET_500KB", setValue(500_000), cpuOf(1000, 1, getValue)},
+	{"GET_100KB/P4", setValue(100_000), cpuOf(4000, 4, getValue)},
+	{"SET_500KB", nil, cpuOf(1000, 1, func(i int) []string {
+		return []string{"SET", key16(i % 100), megabyte[:440_000+i*7919%120_000]}
+	})},
+	{"SET_that_evicts/P100", fillCache, cpuOf(200_000, 100, setNewKey)},
+	{"INFO_with_a_million_keys", func(c *oracle.Client) error { return addKeys(c, 1_000_000) },
+		cpuOf(500, 1, func(int) []string { return []string{"INFO"} })},
+	{"MiB_for_slow_readers", setValue(1_000_000), slowReaders},
+	{"MiB_after_all_sizes", nil, afterAllSizes},
+}
+
+var megabyte = strings.Repeat("0123456789", 100_000)
+
+func addMembers(c *oracle.Client) error {
+	return pipeline(c, 300_000, func(i int) []string { return []string{"SADD", key16(0), letters(16, i)} })
+}
+
+func setValue(size int) func(c *oracle.Client) error {
+	return func(c *oracle.Client) error { return must(c.Do("SET", "value", megabyte[:size])) }
+}
+
+func getValue(int) []string { return []string{"GET", "value"} }
+
+// newKeys is how many keys setNewKey has named.
+var newKeys int
+
+func setNewKey(int) []string {
+	newKeys++
+	return []string{"SET", key16(newKeys), megabyte[:100]}
+}
+
+func fillCache(c *oracle.Client) error {
+	if err := must(c.Do("CONFIG", "SET", "maxmemory", "40mb", "maxmemory-policy", "allkeys-lru")); err != nil {
+		return err
+	}
+	return pipeline(c, 400_000, setNewKey)
+}
+
+// cpuOf measures the server's microseconds for one of n commands, of which the client sends depth at a time.
+func cpuOf(n, depth int, argv func(i int) []string) func(*server, *oracle.Client) (float64, error) {
+	return func(srv *server, c *oracle.Client) (float64, error) {
+		before, err := cpuTime(srv.PID())
+		for from := 0; from < n && err == nil; from += depth {
+			err = pipeline(c, depth, func(i int) []string { return argv(from + i) })
+		}
+		after, cpuErr := cpuTime(srv.PID())
+		return float64((after - before).Microseconds()) / float64(n), cmp.Or(err, cpuErr)
+	}
+}
+
+// slowReaders measures the MiB of the process while 50 clients have asked for 20 MB each and read nothing.
+func slowReaders(srv *server, _ *oracle.Client) (float64, error) {
+	for range 50 {
+		c, err := srv.Dial()
+		if err != nil {
+			return 0, err
+		}
+		defer c.Close()
+		if err := c.Write(bytes.Repeat(oracle.AppendCommand(nil, getValue(0)...), 20)); err != nil {
+			return 0, err
+		}
+	}
+	return srv.mibAfter(2 * time.Second)
+}
+
+// afterAllSizes measures the MiB of the process when 20 MB of values of each size from 1 to 64 KB have come and gone.
+func afterAllSizes(srv *server, c *oracle.Client) (float64, error) {
+	for size := 1000; size <= 64_000; size += size / 8 {
+		n := 20_000_000 / size
+		err := pipeline(c, n, func(i int) []string { return []string{"SET", key16(i), megabyte[:size]} })
+		if err := cmp.Or(err, deleteKeys(c, n)); err != nil {
+			return 0, err
+		}
+	}
+	return srv.mibAfter(10 * time.Second)
+}
+
+func (s *server) mibAfter(wait time.Duration) (float64, error) {
+	time.Sleep(wait)
+	rss, err := s.RSS()
+	return float64(rss) / (1 << 20), err
+}
+
+// measureValues writes the table of what shows only with size.
+func measureValues(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
+	binaries, rows := append(pair[:], s.beside...), ""
+	for _, r := range valueRows {
+		if !s.wants("values/" + r.name) {
+			continue
+		}
+		medians, err := r.medians(binaries, s.rounds)
+		if err != nil {
+			return fmt.Errorf("values/%s: %w", r.name, err)
+		}
+		row := "| values/" + r.name + " |"
+		for _, m := range medians {
+			row += fmt.Sprintf(" %.1f |", m)
+		}
+		row += fmt.Sprintf(" **%.2f** |", medians[0]/slices.Min(medians[1:]))
+		progress("%s", row)
+		rows += row + "\n"
+	}
+	if rows == "" {
+		return nil
+	}
+	fmt.Fprintf(w, "\n## Large values and many keys\n\nOne client over TCP; medians of %d rounds. The server's CPU in "+
+		"microseconds for a command, or the MiB of its process: while 50 clients have asked for 20 MB each and read "+
+		"nothing, and 10 s after values of all sizes have come and gone.\n\n| row |", s.rounds)
+	for _, bin := range binaries {
+		fmt.Fprintf(w, " %s |", bin.Name)
+	}
+	fmt.Fprintf(w, " **ours / best other** |\n|---|%s\n%s", strings.Repeat("--:|", len(binaries)+1), rows)
+	return nil
+}
+
+// medians returns the row's figure for each server.
+func (r *valueRow) medians(binaries []oracle.Binary, rounds int) ([]float64, error) {
+	prepared := map[*server]bool{}
+	all, err := inTurns(binaries, rounds, func(srv *server) (float64, error) {
+		c, err := srv.Dial()
+		if err != nil {
+			return 0, err
+		}
+		defer c.Close()
+		if r.prepare != nil && !prepared[srv] {
+			prepared[srv] = true
+			if err := r.prepare(c); err != nil {
+				return 0, err
+			}
+		}
+		return r.measure(srv, c)
+	})
+	if err != nil {
+		return nil, err
+	}
+	medians := make([]float64, len(binaries))
+	for i := range medians {
+		var figures []float64
+		for _, round := range all {
+			figures = append(figures, round[i])
+		}
+		medians[i] = median(figures)
+	}
+	return medians, nil
+}
