@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/internal/server/servertest"
 )
 
@@ -129,4 +130,23 @@ func TestOthersGoOnDuringMigrate(t *testing.T) {
 	if v := c.Receive(); v.Str != "OK" {
 		t.Errorf("MIGRATE: %s", v)
 	}
+}
+
+// TestMigrateDeletesWhatArrived: a key that the target refuses stays here.
+func TestMigrateDeletesWhatArrived(t *testing.T) {
+	port, err := oracletest.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, target := servertest.Start(t, 1).Dial(), servertest.Start(t, 1).Dial()
+	target.Want(fmt.Sprint("config set bind 127.0.0.1 port ", port), "OK")
+	source.Want("mset a new b new", "OK")
+	target.Want("set b old", "OK")
+	migrate := fmt.Sprintf(`migrate 127.0.0.1 %d "" 0 60000 `, port)
+	source.Want(migrate+"keys a b", "-ERR Target instance replied with error: BUSYKEY Target key name already exists.")
+	source.Want("mget a b", "*[null $new ]")
+	target.Want("mget a b", "*[$new $old ]")
+	source.Want(migrate+"replace keys b", "OK")
+	source.Want("dbsize", "0")
+	target.Want("get b", "new")
 }

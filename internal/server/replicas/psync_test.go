@@ -117,6 +117,11 @@ func TestPSYNC(t *testing.T) {
 			t.Errorf("PSYNC %s %d: %q", ask.id, ask.from, reply)
 		}
 	}
+	for field, want := range map[string]string{"sync_full": "5", "sync_partial_ok": "1", "sync_partial_err": "3"} {
+		if got := c.InfoField(field); got != want {
+			t.Errorf("%s is %s, want %s", field, got, want)
+		}
+	}
 }
 
 // TestWAIT: WAIT counts the replicas that have the client's last change, and min-replicas-to-write those that answer.
