@@ -52,8 +52,8 @@ func main() {
 	rounds := flag.Int("rounds", 0, "rounds per row (default 5, with -quick 2)")
 	out := flag.String("out", "", "`file` for the report (default docs/benchmarks.md, only for a complete run)")
 	var s settings
-	flag.Func("beside", "`name=path` of another server for the rows app/, values/, vectors/ and search/, may be repeated",
-		s.addServer)
+	flag.Func("beside", "`name=path` of another server for the rows app/, values/, vectors/ and search/, "+
+		"may be repeated", s.addServer)
 	flag.Parse()
 	s.quick, s.rounds, s.out = *quick, *rounds, *out
 	var err error

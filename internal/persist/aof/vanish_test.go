@@ -25,7 +25,7 @@ func (v *vanishing) SyncDir(name string) error {
 	return v.FS.SyncDir(name)
 }
 
-// TestDirectoryVanishesDuringRewrite: in whatever step of a rewrite that happens, the next rewrite makes all files anew.
+// TestDirectoryVanishesDuringRewrite: in whatever step that happens, the next rewrite makes all files anew.
 func TestDirectoryVanishesDuringRewrite(t *testing.T) {
 	for step, reached := int64(1), true; reached; step++ {
 		dir := t.TempDir()

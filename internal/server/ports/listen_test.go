@@ -55,8 +55,8 @@ func TestChangePort(t *testing.T) {
 	}
 	defer taken.Close()
 	c.Want(fmt.Sprint("config set bind 127.0.0.1 port ", port), "OK")
-	c.Want(fmt.Sprint("config set port ", taken.Addr().(*net.TCPAddr).Port),
-		"-ERR CONFIG SET failed (possibly related to argument 'port') - Unable to listen on this port. Check server logs.")
+	c.Want(fmt.Sprint("config set port ", taken.Addr().(*net.TCPAddr).Port), "-ERR CONFIG SET failed "+
+		"(possibly related to argument 'port') - Unable to listen on this port. Check server logs.")
 	if got, want := c.InfoField("listener0"), fmt.Sprint("name=tcp,bind=127.0.0.1,port=", port); got != want {
 		t.Errorf("INFO has the listener %q, want %q", got, want)
 	}
