@@ -111,7 +111,8 @@ func (s *search) within(n *query.Within) part {
 		living[v] = s.views[v].living()
 	}
 	hits, walked := in.around(n)
-	// A vector that the search does not know may be that of a document which has changed otherwise since it began.
+	// A document that was written since the search began may have kept its vector. Its hit then belongs to a version
+	// that the search does not see, and only a look at all vectors finds the version that it sees.
 	walked = walked && s.admit(in, hits, living, m) == len(hits)
 	for v, d := range m.views {
 		if !walked {
