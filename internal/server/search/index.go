@@ -103,13 +103,10 @@ func (e *edition) covers(key []byte) bool {
 	})
 }
 
-// started is when the process began, about. To read the time since then takes half as long as time.Now.
-var started = time.Now()
-
 // update has the edition know a key as it is now, under the lock of its shard. An error is why it could not be indexed.
 func (e *edition) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) error {
-	began := time.Since(started)
-	defer func() { e.spent.Add(int64(time.Since(started) - began)) }()
+	began := time.Now()
+	defer func() { e.spent.Add(int64(time.Since(began))) }()
 	d := documents.Get().(*document)
 	defer documents.Put(d)
 	has, err := e.reader.read(w, db, k, d)

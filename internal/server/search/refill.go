@@ -37,10 +37,14 @@ func (s *Search) incomplete(row *cmdtable.Row, argv [][]byte) *edition {
 	default:
 		return nil
 	}
-	if len(argv) < 2 || s.lookup(argv[1]) == nil {
+	if len(argv) < 2 {
 		return nil
 	}
-	if e := s.lookup(argv[1]).answering(); e.scan != nil && !e.scan.walked && !e.refilled.IsZero() {
+	ix := s.lookup(argv[1])
+	if ix == nil {
+		return nil
+	}
+	if e := ix.answering(); e.scan != nil && !e.scan.walked && !e.refilled.IsZero() {
 		return e
 	}
 	return nil
