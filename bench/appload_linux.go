@@ -53,13 +53,7 @@ func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 
 // appRow has the medians of the rounds, in which ours is the first server.
 func appRow(rounds [][]sample) (row string) {
-	of := func(figure func(round []sample) float64) float64 {
-		var all []float64
-		for _, round := range rounds {
-			all = append(all, figure(round))
-		}
-		return median(all)
-	}
+	of := func(figure func(round []sample) float64) float64 { return medianOf(rounds, figure) }
 	for i := range rounds[0] {
 		cpu := of(func(r []sample) float64 { return r[i].cpu })
 		p50, p99 := of(func(r []sample) float64 { return r[i].p50 }), of(func(r []sample) float64 { return r[i].p99 })
@@ -72,6 +66,15 @@ func appRow(rounds [][]sample) (row string) {
 			p50, p99, of(func(r []sample) float64 { return r[0].p50 / r[i].p50 }))
 	}
 	return row
+}
+
+// medianOf is the median of a figure of each round.
+func medianOf[Round any](rounds []Round, figure func(Round) float64) float64 {
+	var all []float64
+	for _, round := range rounds {
+		all = append(all, figure(round))
+	}
+	return median(all)
 }
 
 // inTurns starts servers and measures them in turn, another one first in each round. The result is by round and server.

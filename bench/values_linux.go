@@ -161,11 +161,7 @@ func (r *valueRow) medians(binaries []oracle.Binary, rounds int) ([]float64, err
 	}
 	medians := make([]float64, len(binaries))
 	for i := range medians {
-		var figures []float64
-		for _, round := range all {
-			figures = append(figures, round[i])
-		}
-		medians[i] = median(figures)
+		medians[i] = medianOf(all, func(round []float64) float64 { return round[i] })
 	}
 	return medians, nil
 }
