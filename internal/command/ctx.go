@@ -101,7 +101,7 @@ func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCom
 
 // Bulk replies b as a bulk string. If it is large, and a view of the keyspace, the reply may refer to it.
 func (c *Ctx) Bulk(b []byte) {
-	if len(b) < keyspace.LendFrom || !c.Lends || !c.lend(b) {
+	if len(b) <= keyspace.LendFrom || !c.Lends || !c.lend(b) {
 		c.Buf = resp.AppendBulk(c.Buf, b)
 	}
 }

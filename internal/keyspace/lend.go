@@ -16,7 +16,7 @@ type Loan struct {
 	sum   uint32 // of Bytes; with the tag invariants
 }
 
-// LendFrom is the length in bytes from which on it is worth while to lend a string instead of copying it.
+// LendFrom is the length in bytes beyond which it is worth while to lend a string instead of copying it.
 const LendFrom = 64 << 10
 
 // Lend lends p, a view of something in a shard that the worker has locked, so that it stays as it is until GiveBack. It

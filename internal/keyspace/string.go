@@ -45,10 +45,7 @@ func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry in
 	s := entry.Shape{Type: entry.String, Encoding: enc, KeyLen: len(k.Name), StrLen: len(val)}
 	e := db.overwrite(w, k, &s, expiry)
 	if e.Outline() {
-		a := db.arena(k)
-		r := a.Alloc(len(val))
-		copy(a.View(r, len(val)), val)
-		e.SetRoot(r)
+		e.SetRoot(db.arena(k).Store(val))
 	} else {
 		copy(e.Inline(), val)
 	}

@@ -151,7 +151,7 @@ func (a *Arena) Size(r Ref) int {
 	u := &a.units[unitOf(r)]
 	switch u.kind {
 	case unitHuge:
-		return int(u.bump) * pageSize
+		return hugeSize(u.bump)
 	case unitSlab, unitBody:
 		return int(classes[u.class].size)
 	default:
@@ -217,7 +217,7 @@ func (a *Arena) Free(r Ref) {
 		u = &a.units[ui]
 	case unitSlab:
 	case unitHuge:
-		a.used -= int64(u.bump) * pageSize
+		a.used -= int64(hugeSize(u.bump))
 		a.freeRun(ui, u.n)
 		return
 	default:

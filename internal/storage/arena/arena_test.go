@@ -136,7 +136,7 @@ func TestClasses(t *testing.T) {
 		t.Errorf("the largest class is %d, want %d", last, maxSmall)
 	}
 	for _, size := range []int{maxSmall + 1, maxSmall + pageSize, 1<<20 - 1, 1 << 20, 1<<20 + 1} {
-		if got := RoundUp(size); got < size || got-size >= pageSize || got%pageSize != 0 {
+		if got := RoundUp(size); got < size || got-size >= pageSize || (got+hugeLead)%pageSize != 0 {
 			t.Errorf("RoundUp(%d) = %d", size, got)
 		}
 	}

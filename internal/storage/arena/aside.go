@@ -24,7 +24,7 @@ func (a *Arena) allocAside(size int) Ref {
 		u++
 	}
 	r := refOf(u)
-	b := make([]byte, (size+pageSize-1)/pageSize*pageSize)
+	b := make([]byte, RoundUp(size))
 	a.aside[r] = b
 	a.countAside(len(b))
 	return r

@@ -61,5 +61,5 @@ func RoundUp(size int) int {
 	if size <= maxSmall {
 		return int(classes[classOf(size)].size)
 	}
-	return (size + pageSize - 1) &^ (pageSize - 1)
+	return hugeSize(pagesOf(size))
 }

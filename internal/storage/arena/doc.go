@@ -12,8 +12,8 @@
 //
 // The range is cut into units of 64 KiB. A slab is one unit (eight for blocks above 8 KiB) holding blocks of one
 // size class; there are 16 classes up to 128 bytes in steps of 8, then eight per doubling up to 64 KiB, so that
-// rounding costs at most 12.5 % and 3 % on average. Blocks whose size is a power of two are aligned to it. Larger
-// blocks are runs of whole units. Free blocks of a slab are linked through their first two bytes; slabs with free
+// rounding costs at most 12.5 % and 3 % on average. Those whose size is a power of two are aligned to it. Larger
+// blocks lie in runs of whole units. Free blocks of a slab are linked through their first two bytes; slabs with free
 // blocks are linked per class; free units are joined with free neighbours and kept in bins by length.
 //
 // What becomes free keeps its memory until the owner calls Purge, now and then, in the background: neither a command

@@ -50,7 +50,7 @@ func (a *Arena) blockOf(p unsafe.Pointer) Ref {
 	}
 	switch u := &a.units[ui]; u.kind {
 	case unitHuge:
-		return refOf(ui)
+		return hugeRef(ui)
 	case unitBody, unitSlab: // n is 0 in the first unit of a slab
 		start, size := uintptr(ui-u.n)<<unitShift, uintptr(classes[u.class].size)
 		return Ref((start + (off-start)/size*size) / granule)

@@ -12,8 +12,22 @@ import (
 // first and the last unit of a run record its length, so that a neighbour finds it when it becomes free.
 const numBins = 64
 
-// unitsOf is the number of units that hold size bytes.
-func unitsOf(size int) uint32 { return uint32((size + unitSize - 1) >> unitShift) }
+// hugeLead is how many bytes of its run a huge block leaves unused in front. AMD's Zen 3 and 4 copy nine times slower
+// if the destination lies 1 to 31 bytes further into its page than the source. That is what the kernel does with a
+// value at the start of a page, which a reply has behind a header such as "$500000\r\n".
+const hugeLead = 512
+
+// unitsOf is the number of units that hold a huge block of size bytes.
+func unitsOf(size int) uint32 { return uint32((hugeLead + size + unitSize - 1) >> unitShift) }
+
+// pagesOf is the number of pages that hold a huge block of size bytes.
+func pagesOf(size int) uint32 { return uint32((hugeLead + size + pageSize - 1) / pageSize) }
+
+// hugeSize is the size in bytes of a huge block that has so many pages.
+func hugeSize(pages uint32) int { return int(pages)*pageSize - hugeLead }
+
+// hugeRef is the huge block whose run begins with unit u.
+func hugeRef(u uint32) Ref { return refOf(u) + Ref(hugeLead/granule) }
 
 func binOf(n uint32) uint32 { return min(n, numBins) - 1 }
 
@@ -141,13 +155,13 @@ func (a *Arena) allocHuge(size int) Ref {
 	}
 	n := unitsOf(size)
 	u := a.allocRun(n)
-	pages := uint32((size + pageSize - 1) / pageSize)
+	pages := pagesOf(size)
 	a.claim(u, n, pages)
 	a.units[u] = unit{kind: unitHuge, n: n, bump: pages}
-	a.used += int64(pages) * pageSize
-	r := refOf(u)
+	a.used += int64(hugeSize(pages))
+	r := hugeRef(u)
 	if invariants.Enabled {
-		a.check.alloc(r, int(pages)*pageSize)
+		a.check.alloc(r, hugeSize(pages))
 	}
 	return r
 }
@@ -171,7 +185,7 @@ func (a *Arena) growHuge(r Ref, size int) bool {
 	u := unitOf(r)
 	have := a.units[u].n
 	need := unitsOf(size)
-	pages := uint32((size + pageSize - 1) / pageSize)
+	pages := pagesOf(size)
 	switch {
 	case need > have:
 		if !a.takeAt(u+have, need-have) {
@@ -188,7 +202,7 @@ func (a *Arena) growHuge(r Ref, size int) bool {
 	a.used += (int64(pages) - int64(a.units[u].bump)) * pageSize
 	a.units[u].n, a.units[u].bump = need, pages
 	if invariants.Enabled {
-		a.check.resize(r, int(pages)*pageSize)
+		a.check.resize(r, hugeSize(pages))
 	}
 	return true
 }
@@ -222,7 +236,7 @@ func (a *Arena) Check() error {
 			}
 			i += uint32(cl.units)
 		case unitHuge:
-			used += int64(u.bump) * pageSize
+			used += int64(hugeSize(u.bump))
 			i += u.n
 		case unitFree:
 			if a.units[i+u.n-1].n != u.n {
