@@ -27,6 +27,7 @@ type epoll struct {
 
 	again      []*fdConn // have something to do that the kernel will not name again
 	againSpare []*fdConn // the other buffer of again
+	lowWaters  lowWaters
 
 	cipherIn, cipherOut []byte // of the carrier at work; nil until there is one
 }
@@ -64,6 +65,7 @@ func (e *epoll) begin() { e.timer.start() }
 func (e *epoll) worked() time.Duration { return e.timer.used() }
 
 func (e *epoll) forget(c *Conn) {
+	e.lowWaters.forget(c.link.(*fdConn))
 	_ = unix.EpollCtl(e.fd, unix.EPOLL_CTL_DEL, c.link.descriptor(), nil) // it is there
 }
 
@@ -74,6 +76,9 @@ func (e *epoll) close() {
 }
 
 func (e *epoll) wait(l *Loop) {
+	if len(e.lowWaters.conns) > 0 {
+		e.lowWaters.expire(time.Duration(l.turned.Load()))
+	}
 	if l.busy() || len(e.again) > 0 {
 		e.spoken, l.idle = true, false
 		e.goOn(l)
@@ -153,6 +158,8 @@ type fdConn struct {
 	watched uint32 // events the kernel reports
 	due     uint32 // events that were reported and are not dealt with
 	again   bool   // in epoll.again
+
+	lowWater int32 // see setLowWater
 
 	cipher *carrier // the encryption; nil: none
 	ahead  *Ahead   // input that comes before what the socket has; nil: none
@@ -315,6 +322,9 @@ func (f *fdConn) read() {
 			f.later()
 		}
 		l.offer(&f.Conn, buf[:have+n], private)
+		if f.want >= lowWaterFrom || f.lowWater != 0 {
+			f.awaitRest()
+		}
 	case err == io.EOF && f.resumed: // what arrived before the end is about to be offered
 		f.due |= unix.EPOLLRDHUP
 		f.later()
