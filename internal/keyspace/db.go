@@ -261,8 +261,14 @@ func (db *DB) Volatile(w *Worker) (n int) {
 	return n
 }
 
-// eachPart calls f for each part under its shard's lock.
+// eachPart calls f, which changes nothing, for each part under its shard's lock.
 func (db *DB) eachPart(w *Worker, f func(p *part, a *arena.Arena)) {
+	if w.closed { // Unlock would publish the memory of all shards, once for each shard
+		for j := range db.parts {
+			f(&db.parts[j], db.s.shard(j).a)
+		}
+		return
+	}
 	for i := range db.s.shards {
 		w.LockShard(i)
 		for j := i; j < len(db.parts); j += len(db.s.shards) {

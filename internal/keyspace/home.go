@@ -127,6 +127,9 @@ func (s *Space) moveName(w *Worker, k Key, part int) {
 		}
 	}
 	for _, sh := range s.shards {
+		if len(sh.waiting) == 0 { // quicker than to begin a walk through the map
+			continue
+		}
 		for _, l := range sh.waiting {
 			for _, waiter := range l.queue {
 				for _, keys := range [...][]Key{waiter.Keys, waiter.Also} {

@@ -33,12 +33,12 @@ func (l *Loop) publish() {
 	p.bytesOut.Store(c.BytesOut)
 }
 
-// Stats returns the loop's counts, at most a tick old.
+// Stats returns the loop's counts, at most a tick old. It leaves out Worked, which takes a system call.
 func (l *Loop) Stats() Stats {
 	p := &l.published
 	return Stats{
 		Opened: p.opened.Load(), Turns: p.turns.Load(), Waits: p.waits.Load(), Reads: p.reads.Load(),
-		Writes: p.writes.Load(), BytesIn: p.bytesIn.Load(), BytesOut: p.bytesOut.Load(), Worked: l.waiter.worked(),
+		Writes: p.writes.Load(), BytesIn: p.bytesIn.Load(), BytesOut: p.bytesOut.Load(),
 	}
 }
 
@@ -48,7 +48,7 @@ func (p *Poll) Stats() Stats {
 	for _, l := range p.loops {
 		s := l.Stats()
 		sum.Opened += s.Opened
-		sum.Worked += s.Worked
+		sum.Worked += l.Worked()
 		sum.Turns += s.Turns
 		sum.Waits += s.Waits
 		sum.Reads += s.Reads

@@ -2,6 +2,7 @@ package info
 
 import (
 	"strconv"
+	"time"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
@@ -13,14 +14,17 @@ type Writer struct {
 	Text   []byte
 }
 
+// begin returns the text with the beginning of another field.
+func (i *Writer) begin(name string) []byte { return append(append(i.Text, name...), ':') }
+
 // Word writes a field.
 func (i *Writer) Word(name, value string) {
-	i.Text = append(append(append(append(i.Text, name...), ':'), value...), "\r\n"...)
+	i.Text = append(append(i.begin(name), value...), "\r\n"...)
 }
 
 // Num writes a field with a number.
 func (i *Writer) Num(name string, n int64) {
-	i.Text = append(num.AppendInt(append(append(i.Text, name...), ':'), n), "\r\n"...)
+	i.Text = append(num.AppendInt(i.begin(name), n), "\r\n"...)
 }
 
 // Nums writes several fields with the same value.
@@ -32,12 +36,17 @@ func (i *Writer) Nums(n int64, names ...string) {
 
 // Float writes a number with two decimals and, behind it, a unit.
 func (i *Writer) Float(name string, f float64, unit string) {
-	i.Word(name, strconv.FormatFloat(f, 'f', 2, 64)+unit)
+	i.Text = append(append(strconv.AppendFloat(i.begin(name), f, 'f', 2, 64), unit...), "\r\n"...)
+}
+
+// Seconds writes a time with six decimals.
+func (i *Writer) Seconds(name string, d time.Duration) {
+	i.Text = append(strconv.AppendFloat(i.begin(name), d.Seconds(), 'f', 6, 64), "\r\n"...)
 }
 
 // Human writes a number of bytes in a form for people.
 func (i *Writer) Human(name string, bytes int64) {
-	i.Word(name, string(num.AppendHumanBytes(nil, uint64(max(bytes, 0)))))
+	i.Text = append(num.AppendHumanBytes(i.begin(name), uint64(max(bytes, 0))), "\r\n"...)
 }
 
 // Flag is 1 for true, 0 for false.

@@ -174,8 +174,8 @@ func (o *Observer) infoCPU(i *info.Writer) {
 		times = append(times, times[0].share("_main_thread", main))
 	}
 	for _, u := range times {
-		i.Word("used_cpu_sys"+u.suffix, fmt.Sprintf("%.6f", u.sys.Seconds()))
-		i.Word("used_cpu_user"+u.suffix, fmt.Sprintf("%.6f", u.user.Seconds()))
+		i.Seconds("used_cpu_sys"+u.suffix, u.sys)
+		i.Seconds("used_cpu_user"+u.suffix, u.user)
 	}
 	if o.Cfg.Compatibility != config.ValkeyCompatible {
 		return
@@ -185,7 +185,7 @@ func (o *Observer) infoCPU(i *info.Writer) {
 		if n != 0 {
 			name = fmt.Sprintf("used_active_time_io_thread_%d", n)
 		}
-		i.Word(name, fmt.Sprintf("%.6f", l.Worked().Seconds()))
+		i.Seconds(name, l.Worked())
 	}
 }
 
