@@ -105,18 +105,23 @@ func (b *best) takeSummed(of *view, docs set, root summed) {
 		return
 	}
 	s := allSums.Get().(*sums)
+	if b.worst != nil {
+		s.keepStrong(of, docs, root, b.scorer.average, b.worst.score)
+	}
 	s.begin(of, docs, b.scorer.average)
 	scores := s.take()
 	root.sum(s, scores)
-	for doc := range docs.all {
-		score := float64(of.scores[doc]) * scores[doc]
-		scores[doc] = 0
+	for at, doc := range s.docs {
+		if b.worst != nil && scores[at] >= 0 && float64(of.topScore)*scores[at] <= b.worst.score {
+			continue // whatever the document's own score is, which would have to come from memory
+		}
+		score := float64(of.scores[doc]) * scores[at]
 		if b.worst == nil || score > b.worst.score { // of documents with the same one the first are wanted
 			b.add(candidate{of: of, doc: doc, score: score})
 		}
 	}
 	s.give(scores)
-	s.found = nil
+	s.found.set = nil
 	allSums.Put(s)
 }
 

@@ -1,6 +1,9 @@
 package search
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // dense is a second form of a list that has many of the documents of a packed segment: a bit for each. Two such lists
 // are intersected 64 documents at a time, and the entry of a document is found by counting bits:
@@ -11,6 +14,9 @@ import "math/bits"
 type dense struct {
 	set
 	before []uint16
+
+	strong   set     // see bounds.go; nil if the segment has no words
+	weakness float64 // of the other documents, at least
 }
 
 // manyOf is the share of a segment's documents, one of so many, from which on a list gets this form. That takes no more
@@ -22,13 +28,18 @@ func newDense(docs []uint16, documents int) *dense {
 	for _, doc := range docs {
 		d.add(doc)
 	}
-	d.before = make([]uint16, len(d.set))
+	d.count()
+	return d
+}
+
+// count fills before.
+func (d *dense) count() {
+	d.before = slices.Grow(d.before[:0], len(d.set))[:len(d.set)]
 	n := 0
 	for i, w := range d.set {
 		d.before[i] = uint16(n)
 		n += bits.OnesCount64(w)
 	}
-	return d
 }
 
 // entry is that of a document, which the list must have.

@@ -3,7 +3,7 @@ package search
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -159,30 +159,33 @@ var benchmarkSchema = &schema.Schema{Language: "english", Score: 1, Fields: []sc
 	{Name: "n", Kind: schema.Numeric},
 }}
 
-// benchmarkText has 20 words. A few are very common, most are rare, as in any language.
-func benchmarkText(r *rand.Rand) []byte {
-	zipf := rand.NewZipf(r, 1.1, 10, 100_000)
-	var b strings.Builder
-	for range 20 {
-		fmt.Fprintf(&b, "w%ds ", zipf.Uint64())
+// benchmarkTexts have 20 words each. A few are very common, most are rare, as in any language.
+func benchmarkTexts(n int) [][]byte {
+	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.1, 8, 100_000)
+	endings := []string{"", "s", "ing", "ed"}
+	texts := make([][]byte, n)
+	for i := range texts {
+		for range 20 {
+			word := zipf.Uint64()
+			texts[i] = append(strconv.AppendUint(append(texts[i], "wa"...), word, 10), endings[word%4]...)
+			texts[i] = append(texts[i], ' ')
+		}
 	}
-	return []byte(b.String())
+	return texts
 }
 
 func fill(b *testing.B, n int) *Index {
-	ix := New(benchmarkSchema)
-	r := rand.New(rand.NewPCG(1, 1))
-	texts := make([][]byte, 5000)
-	for i := range texts {
-		texts[i] = benchmarkText(r)
-	}
+	ix, texts := New(benchmarkSchema), benchmarkTexts(n)
 	d := Document{Score: 1, Fields: make([]Value, 3)}
+	for i := range d.Fields {
+		d.Fields[i] = Value{Has: true, Texts: make([][]byte, 1)}
+	}
+	text, tag, number := &d.Fields[0].Texts[0], &d.Fields[1].Texts[0], &d.Fields[2].Texts[0]
 	b.ResetTimer()
 	for i := range n {
-		d.Key = fmt.Appendf(d.Key[:0], "document:%d", i)
-		d.Fields[0] = Value{Has: true, Texts: [][]byte{texts[r.IntN(len(texts))]}}
-		d.Fields[1] = Value{Has: true, Texts: [][]byte{fmt.Appendf(nil, "tag%d", i%100)}}
-		d.Fields[2] = Value{Has: true, Texts: [][]byte{fmt.Appendf(nil, "%d", i)}}
+		*text, *number = texts[i], strconv.AppendInt((*number)[:0], int64(i), 10)
+		*tag = strconv.AppendInt(append((*tag)[:0], "tag"...), int64(i%100), 10)
+		d.Key = append(append(d.Key[:0], "document:"...), *number...)
 		if err := ix.Put(&d); err != nil {
 			b.Fatal(err)
 		}
@@ -201,14 +204,14 @@ func BenchmarkPut(b *testing.B) {
 }
 
 func BenchmarkSearch(b *testing.B) {
-	for _, documents := range []int{20_000, 500_000} {
+	for _, documents := range []int{20_000, 1_000_000} {
 		ix := fill(b, documents)
-		word := func(i int) query.Node { return &query.Word{Attributes: plain(), Text: fmt.Sprintf("w%ds", i)} }
+		word := func(i int) query.Node { return &query.Word{Attributes: plain(), Text: fmt.Sprint("wa", i)} }
 		tag := &query.Word{Attributes: plain(), Text: "tag7"}
 		for name, q := range map[string]query.Node{
-			"twoCommonWords": &query.And{Attributes: plain(), Parts: []query.Node{word(0), word(1)}},
-			"twoUsualWords":  &query.And{Attributes: plain(), Parts: []query.Node{word(50), word(70)}},
-			"prefix":         &query.Affix{Attributes: plain(), Text: "w12", Begin: true},
+			"twoCommonWords": &query.And{Attributes: plain(), Parts: []query.Node{word(4), word(12)}},
+			"twoUsualWords":  &query.And{Attributes: plain(), Parts: []query.Node{word(52), word(72)}},
+			"prefix":         &query.Affix{Attributes: plain(), Text: "wa12", Begin: true},
 			"tag":            &query.Tags{Attributes: plain(), Field: 1, Values: []query.Node{tag}},
 			"range":          &query.Numbers{Attributes: plain(), Field: 2, Min: 100, Max: 200},
 		} {

@@ -175,6 +175,14 @@ func (r *reader) seek(doc uint16) bool {
 // mark is that of the document at which the reader is.
 func (r *reader) mark() *mark { return &r.known[r.marks[r.i]] }
 
+// freq is how often the word is in the document of entry i.
+func (r *reader) freq(i int) float64 {
+	if len(r.marks) == 0 {
+		return 1
+	}
+	return float64(r.known[r.marks[i]].freq)
+}
+
 // appendPlaces appends the places of the word in the document at which the reader is.
 func (r *reader) appendPlaces(dst []uint32) []uint32 {
 	if len(r.places) == 0 {

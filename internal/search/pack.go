@@ -87,6 +87,7 @@ func packed(from []view, of *schema.Schema) *segment {
 	}
 	p.addLists()
 	p.to.lists.makeDense(len(p.to.ids))
+	p.to.findStrong()
 	p.to.marks.numbers = nil // nothing is added any more
 	return p.to
 }

@@ -21,8 +21,9 @@
 // # Searching
 //
 // A query becomes a tree of parts. In each segment a part first says which documents match, as a set of bits. Then, by
-// the usual scorer, the shares that words have in the scores are added up for all documents together. For other scorers
-// the part is asked for a record of each document, from which that gets its score.
+// the usual scorer, the shares that words have in the scores are added up for all documents together, but for those
+// that cannot beat the hits so far. For other scorers the part is asked for a record of each document, from which that
+// gets its score.
 package search
 
 import (

@@ -22,6 +22,9 @@ type segment struct {
 	most    []uint32 // how often the most frequent word is there, weighed by fields
 	sums    []uint64 // see Index.sum; 0: of no use
 
+	topScore float32 // none of scores is higher
+	average  float64 // length of a document when the segment was packed; 0 before, or if it has no words
+
 	names   names
 	lists   lists // by number of the name
 	marks   marks
@@ -165,7 +168,7 @@ func (s *segment) addDocument(id uint64, key []byte, score float32, length, most
 	s.ids = append(s.ids, id)
 	s.keys = append(s.keys, key...)
 	s.ends = append(s.ends, uint32(len(s.keys)))
-	s.scores = append(s.scores, score)
+	s.scores, s.topScore = append(s.scores, score), max(s.topScore, score)
 	s.lengths = append(s.lengths, length)
 	s.most = append(s.most, most)
 	s.living++
@@ -212,7 +215,7 @@ func (s *segment) memory() Memory {
 	m.Bytes += bytesOf(l.open) + bytesOf(l.docs) + bytesOf(l.marks) + bytesOf(l.ends)
 	m.Bytes += int64(2*l.room.used) + 2*bytesOf(s.marks.known)
 	for _, d := range l.dense {
-		m.Bytes += bytesOf(d.set) + bytesOf(d.before)
+		m.Bytes += bytesOf(d.set) + bytesOf(d.before) + bytesOf(d.strong)
 	}
 	for i := range s.columns {
 		c := &s.columns[i]

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"math/bits"
 	"slices"
 	"sync"
 )
@@ -24,43 +23,51 @@ const fewOf = 512
 type summed interface {
 	// canSum says whether it is so. within says that the part may not match some of the documents.
 	canSum(within bool) bool
-	// sum adds the share of each document to to. The part must have found documents in the same view before.
+	// sum adds the share of each document to its place in to.
+	// The part must have found documents in the same view before.
 	sum(s *sums, to []float64)
+	// bound adds documents to strong, and returns a share that no other document exceeds; see bounds.go. The weakness
+	// of a document may be as little as drift times what it was when the segment was packed.
+	bound(strong set, drift float64) float64
 }
 
-// sums is what scores are made of in a view.
+// sums is what scores are made of in a view. Its arrays have a place for each found document and no others, so that
+// they stay in the processor's cache.
 type sums struct {
-	found set
-	many  int         // of found
-	norms []float64   // of found documents: how their length counts
-	spare [][]float64 // of zeros
-	size  int
+	found dense       // tells a document's place
+	docs  []uint16    // the found ones
+	norms []float64   // how their length counts
+	spare [][]float64 // see take
+
+	strong set // see keepStrong
 }
 
 var allSums = sync.Pool{New: func() any { return &sums{} }}
 
-// take returns a zero for each document of a view. give gets it back.
-func (s *sums) take() []float64 {
+// take returns a zero for each found document. give gets it back.
+func (s *sums) take() (to []float64) {
 	if n := len(s.spare); n > 0 {
-		to := s.spare[n-1]
-		s.spare = s.spare[:n-1]
-		return to
+		to, s.spare = s.spare[n-1], s.spare[:n-1]
 	}
-	return make([]float64, s.size)
+	return append(to[:0], make([]float64, len(s.docs))...)
 }
 
-func (s *sums) give(zeros []float64) { s.spare = append(s.spare, zeros) }
+func (s *sums) give(to []float64) { s.spare = append(s.spare, to) }
 
 // begin prepares for the documents that were found in a view.
 func (s *sums) begin(of *view, found set, average float64) {
-	if of.n > s.size {
-		s.size, s.spare = 1<<bits.Len(uint(of.n)), nil
-		s.norms = make([]float64, s.size)
+	s.docs = found.appendTo(s.docs[:0])
+	s.found.set = found
+	s.found.count()
+	s.norms = slices.Grow(s.norms[:0], len(s.docs))[:len(s.docs)]
+	for at, doc := range s.docs {
+		s.norms[at] = k1 * (0.25 + 0.75*float64(of.lengths[doc])/average)
 	}
-	s.found, s.many = found, found.len()
-	for doc := range found.all {
-		s.norms[doc] = k1 * (0.25 + 0.75*float64(of.lengths[doc])/average)
-	}
+}
+
+// share is what a word adds to the score of the found document in a place, which has the word f times.
+func (s *sums) share(at int, worth, f float64) float64 {
+	return worth * f * (k1 + 1) / (f + s.norms[at])
 }
 
 // canSum says whether the scores of a search are made of such sums.
@@ -74,32 +81,23 @@ func (t *term) canSum(bool) bool { return true }
 
 func (t *term) sum(s *sums, to []float64) {
 	any, worth := t.anyField(), t.own.weight*t.idfStd
-	if t.dense != nil && s.many < len(t.docs)/2 {
-		for doc := range s.found.all {
+	if t.dense != nil && len(s.docs) < len(t.docs)/2 {
+		for at, doc := range s.docs {
 			if !t.dense.has(doc) {
 				continue
 			}
 			if i := t.dense.entry(doc); any || t.counts(i) {
-				f := t.freq(i)
-				to[doc] += worth * f * (k1 + 1) / (f + s.norms[doc])
+				to[at] += s.share(at, worth, t.freq(i))
 			}
 		}
 		return
 	}
 	for i, doc := range t.docs {
 		if s.found.has(doc) && (any || t.counts(i)) {
-			f := t.freq(i)
-			to[doc] += worth * f * (k1 + 1) / (f + s.norms[doc])
+			at := s.found.entry(doc)
+			to[at] += s.share(at, worth, t.freq(i))
 		}
 	}
-}
-
-// freq is how often the word is in the document of entry i.
-func (t *term) freq(i int) float64 {
-	if len(t.marks) == 0 {
-		return 1
-	}
-	return float64(t.known[t.marks[i]].freq)
 }
 
 func (e *expansion) canSum(bool) bool { return true }
@@ -109,8 +107,8 @@ func (e *expansion) sum(s *sums, to []float64) {
 		worth := t.own.weight * t.idfStd
 		for i, doc := range t.docs {
 			if int(e.by[doc]) == k+1 && s.found.has(doc) {
-				f := t.freq(i)
-				to[doc] += e.weight * (worth * f * (k1 + 1) / (f + s.norms[doc]))
+				at := s.found.entry(doc)
+				to[at] += e.weight * s.share(at, worth, t.freq(i))
 			}
 		}
 	}
@@ -119,8 +117,8 @@ func (e *expansion) sum(s *sums, to []float64) {
 func (e *everything) canSum(bool) bool { return true }
 
 func (e *everything) sum(s *sums, to []float64) {
-	for doc := range s.found.all {
-		to[doc] += (k1 + 1) / (1 + s.norms[doc])
+	for at, norm := range s.norms {
+		to[at] += (k1 + 1) / (1 + norm)
 	}
 }
 
@@ -163,9 +161,8 @@ func (s *sums) addAll(parts []part, weight float64, to []float64) {
 	for _, p := range parts {
 		p.(summed).sum(s, all)
 	}
-	for doc := range s.found.all {
-		to[doc] += weight * all[doc]
-		all[doc] = 0
+	for at, sum := range all {
+		to[at] += weight * sum
 	}
 	s.give(all)
 }

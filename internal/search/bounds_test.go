@@ -1,0 +1,66 @@
+package search
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"vermilion/internal/search/query"
+)
+
+// The hits of a search that passes over weak documents are those of one that explains, and so scores, every document.
+// Texts become longer from segment to segment and then shorter again, and documents have scores of their own.
+func TestBoundsLoseNoHit(t *testing.T) {
+	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 2))
+	defer ix.Close()
+	word := func() string { return fmt.Sprint("w", min(r.IntN(60), r.IntN(60), r.IntN(60))) }
+	for part, longest := range []int{6, 30, 4, 60, 12} {
+		for i := range 2000 {
+			words := make([]string, 1+r.IntN(longest))
+			for k := range words {
+				words[k] = word()
+			}
+			d := Document{Key: fmt.Append(nil, part, ":", i), Score: 1, Fields: make([]Value, 3)}
+			if r.IntN(50) == 0 {
+				d.Score = []float64{0, 0.5, 1 + float64(part%2)}[r.IntN(3)]
+			}
+			d.Fields[0] = Value{Has: true, Texts: [][]byte{[]byte(strings.Join(words, " "))}}
+			if err := ix.Put(&d); err != nil {
+				t.Fatal(err)
+			}
+		}
+		packApart(ix)
+	}
+	for range 200 {
+		parts := make([]query.Node, 1+r.IntN(3))
+		for k := range parts {
+			parts[k] = &query.Word{Attributes: query.Attributes{Weight: float64(r.IntN(4)), Slop: -1}, Text: word()}
+		}
+		a := query.Attributes{Weight: float64(1 + r.IntN(2)), Slop: -1}
+		q := []query.Node{&query.And{Attributes: a, Parts: parts}, &query.Or{Attributes: a, Parts: parts}}[r.IntN(2)]
+		o := Options{SortBy: ByScore, Limit: 1 + r.IntN(30)}
+		got := find(t, ix, q, o)
+		o.Explain = true
+		want := find(t, ix, q, o)
+		if got.Total != want.Total || len(got.Hits) != len(want.Hits) {
+			t.Fatalf("%d hits of %d, want %d of %d", len(got.Hits), got.Total, len(want.Hits), want.Total)
+		}
+		for i, h := range want.Hits {
+			if g := got.Hits[i]; g.ID != h.ID || math.Abs(g.Score-h.Score) > 1e-9 {
+				t.Fatalf("hit %d is %s with %v, want %s with %v", i, g.Key, g.Score, h.Key, h.Score)
+			}
+		}
+	}
+}
+
+// packApart packs the open segment and joins it with no other one.
+func packApart(ix *Index) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	last := len(ix.segments) - 1
+	s := packed([]view{ix.segments[last].view(false)}, ix.schema)
+	s.size = 4 * openBytes
+	ix.segments = append(ix.segments[:last], s, newSegment(len(ix.schema.Fields)))
+}
