@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"slices"
 	"sync"
 
@@ -41,13 +42,16 @@ type draft struct {
 type entry struct {
 	hash     uint32
 	mark     mark
-	from, to int // where its places are in draft.places
+	last     uint32 // of its places
+	size     int    // of its places, in bytes
+	from, to int    // where they are in draft.places
 }
 
 // occurrence is a place where a word of the draft was met.
 type occurrence struct {
 	entry int
 	place uint32
+	step  uint32 // from the place before in which the word was met, or from 0
 }
 
 // draftColumn is what the document has in a field. See column.
@@ -192,7 +196,7 @@ func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, pla
 		}
 		d.cutter.Start(t)
 		for word := d.cutter.Next(); word != nil; word = d.cutter.Next() {
-			if !ix.stopWords[string(word)] {
+			if len(word) > ix.longestStop || !ix.stopWords[string(word)] {
 				*place++
 				ix.draftWord(d, i, word, stemmer, *place)
 			}
@@ -209,8 +213,7 @@ func (ix *Index) draftWord(d *draft, field int, word []byte, stemmer *text.Stemm
 	d.meet(word, place, in, f.Weight)
 	d.length += max(1, uint32(f.Weight))
 	if !f.NoStem && len(word) >= cmp.Or(ix.schema.LeastStemmed, usualStemmed) {
-		if stem := stemmer.Stem(word); stem != string(word) {
-			d.form = append(append(d.form[:0], '+'), stem...)
+		if d.form = stemmer.AppendStem(append(d.form[:0], '+'), word); !bytes.Equal(d.form[1:], word) {
 			d.meet(d.form, place, in, f.Weight*stemWeight)
 		}
 	}
@@ -241,7 +244,9 @@ func (d *draft) meet(word []byte, place uint32, field fieldSet, weight float64) 
 	d.most = max(d.most, e.mark.freq)
 	if place > 0 {
 		e.mark.places++
-		d.met = append(d.met, occurrence{i, place})
+		d.met = append(d.met, occurrence{i, place, place - e.last})
+		e.size += (bits.Len32((place-e.last)|1) + 6) / 7 // as a varint
+		e.last = place
 	}
 }
 
@@ -261,15 +266,16 @@ func (d *draft) add(kind int, of []byte) int {
 
 // sortPlaces writes the places of each word behind each other.
 func (d *draft) sortPlaces() {
-	slices.SortStableFunc(d.met, func(a, b occurrence) int { return a.entry - b.entry })
-	at, last := -1, uint32(0)
+	size := 0
+	for i := range d.entries {
+		e := &d.entries[i]
+		e.from, e.to = size, size
+		size += e.size
+	}
+	d.places = slices.Grow(d.places, size)[:size]
 	for _, o := range d.met {
-		if o.entry != at {
-			at, last = o.entry, 0
-			d.entries[at].from = len(d.places)
-		}
-		d.places = binary.AppendUvarint(d.places, uint64(o.place-last))
-		d.entries[at].to, last = len(d.places), o.place
+		e := &d.entries[o.entry]
+		e.to += binary.PutUvarint(d.places[e.to:], uint64(o.step))
 	}
 }
 

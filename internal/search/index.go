@@ -12,14 +12,15 @@ import (
 
 // Index is what is known of some documents. All methods may be called at the same time.
 type Index struct {
-	schema     *schema.Schema
-	textFields []fieldSet // by field: its place among those of texts
-	noStems    fieldSet   // fields in which words are found as they are only
-	stopWords  map[string]bool
-	vectors    []*vectors // by field; nil for others
-	graphs     []*graph.Graph
-	synonyms   atomic.Pointer[schema.Synonyms]
-	wordings   atomic.Int64 // counts changes of synonyms
+	schema      *schema.Schema
+	textFields  []fieldSet // by field: its place among those of texts
+	noStems     fieldSet   // fields in which words are found as they are only
+	stopWords   map[string]bool
+	longestStop int        // of stopWords, in bytes
+	vectors     []*vectors // by field; nil for others
+	graphs      []*graph.Graph
+	synonyms    atomic.Pointer[schema.Synonyms]
+	wordings    atomic.Int64 // counts changes of synonyms
 
 	mu       sync.Mutex // of all that follows; a leaf, held for some microseconds
 	segments []*segment // in the order of their documents
@@ -46,7 +47,7 @@ func New(s *schema.Schema) *Index {
 		words = schema.DefaultStopWords
 	}
 	for _, w := range words {
-		ix.stopWords[w] = true
+		ix.stopWords[w], ix.longestStop = true, max(ix.longestStop, len(w))
 	}
 	ix.SetSynonyms(s.Synonyms)
 	texts := 0
@@ -95,7 +96,7 @@ func (ix *Index) Put(doc *Document) error {
 	ix.forget(doc.Key)
 	s := ix.segments[len(ix.segments)-1]
 	if !s.takes(d) {
-		s = newSegment(len(ix.schema.Fields))
+		s = s.successor()
 		ix.segments = append(ix.segments, s)
 	}
 	s.add(d, ix.nextID)

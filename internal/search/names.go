@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"hash/maphash"
 	"slices"
@@ -80,10 +81,29 @@ func (n *names) ordered() []int32 {
 	for i := range order {
 		order[i] = int32(i)
 	}
-	if n.slots != nil {
-		slices.SortFunc(order, func(a, b int32) int { return bytes.Compare(n.at(int(a)), n.at(int(b))) })
+	if n.slots == nil {
+		return order
 	}
+	slices.SortFunc(order, func(a, b int32) int {
+		if x, y := n.heads[a], n.heads[b]; x != y {
+			return cmp.Compare(x, y)
+		}
+		return bytes.Compare(n.at(int(a)), n.at(int(b)))
+	})
 	return order
+}
+
+// home is the slot in which the search for a name with a hash begins.
+func (n *names) home(hash uint32) *slot { return &n.slots[hash&uint32(len(n.slots)-1)] }
+
+// guess returns the number of the first name with a hash, or -1. It reads no name.
+func (n *names) guess(hash uint32) int {
+	for at := hash; *n.home(at) != 0; at++ {
+		if s := *n.home(at); uint32(s>>32) == hash {
+			return int(uint32(s)) - 1
+		}
+	}
+	return -1
 }
 
 // place looks for a name's slot: that in which it is, or the empty one in which it belongs.

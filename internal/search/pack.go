@@ -85,7 +85,9 @@ func packed(from []view, of *schema.Schema) *segment {
 			p.to.columns[i].orderNumbers()
 		}
 	}
+	p.makeRoom()
 	p.addLists()
+	p.trim()
 	p.to.lists.makeDense(len(p.to.ids))
 	p.to.findStrong()
 	p.to.marks.numbers = nil // nothing is added any more
@@ -130,6 +132,37 @@ func (p *packer) addDocuments(from *view) {
 	p.to.size += from.size / max(1, from.n) * living
 }
 
+// makeRoom makes the arrays of the new lists as large as all old lists together.
+func (p *packer) makeRoom() {
+	var docs, marks, places, names, text int
+	for v := range p.from {
+		from := &p.from[v]
+		docs, marks, places = docs+len(from.lists.docs), marks+len(from.lists.marks), places+len(from.lists.places)
+		for i := range from.lists.open {
+			l := &from.lists.open[i]
+			docs, marks, places = docs+len(l.docs), marks+len(l.marks), places+len(l.places)
+		}
+		names, text = names+from.names.len(), text+len(from.names.text)
+	}
+	l, n := &p.to.lists, &p.to.names
+	l.docs, l.marks, l.places = make([]uint16, 0, docs), make([]uint16, 0, marks), make([]byte, 0, places)
+	l.ends, n.ends, n.text = make([]listEnd, 0, names), make([]uint32, 0, names), make([]byte, 0, text)
+}
+
+// trim gives back the room of dead documents, and of names that several segments had.
+func (p *packer) trim() {
+	l, n := &p.to.lists, &p.to.names
+	l.docs, l.marks, l.places = trimmed(l.docs), trimmed(l.marks), trimmed(l.places)
+	l.ends, n.ends, n.text = trimmed(l.ends), trimmed(n.ends), trimmed(n.text)
+}
+
+func trimmed[T any](s []T) []T {
+	if len(s) < cap(s)-cap(s)/16 {
+		return slices.Clone(s)
+	}
+	return s
+}
+
 // addLists goes through the names of all views in order.
 func (p *packer) addLists() {
 	orders := make([][]int32, len(p.from))
@@ -153,6 +186,10 @@ func (p *packer) addLists() {
 			if len(order) > 0 && bytes.Equal(p.from[v].names.at(int(order[0])), least) {
 				p.addList(v, p.from[v].lists.at(int(order[0])))
 				orders[v] = order[1:]
+				if p.from[v].names.slots != nil && len(order) > 2*listsAhead { // they lie anywhere
+					p.from[v].prefetchHead(int(order[2*listsAhead]))
+					p.from[v].prefetchBody(int(order[listsAhead]))
+				}
 			}
 		}
 		p.endList(least)
@@ -162,10 +199,18 @@ func (p *packer) addLists() {
 	}
 }
 
-const yieldAfter = 256 // lists
+const (
+	yieldAfter = 256 // lists
+	listsAhead = 4   // how many lists before its turn one is brought into the cache
+)
 
 func (p *packer) addList(v int, from list) {
 	to, known := &p.to.lists, p.from[v].marks.known
+	if p.from[v].dead == nil {
+		to.docs, to.marks = appendAs(to.docs, from.docs, p.moved[v]), appendAs(to.marks, from.marks, p.marks[v])
+		to.places = append(to.places, from.places...)
+		return
+	}
 	at := 0
 	for i, doc := range from.docs {
 		size := 0
@@ -181,6 +226,14 @@ func (p *packer) addList(v int, from list) {
 		}
 		at += size
 	}
+}
+
+// appendAs appends what a table has for each of some numbers.
+func appendAs[T uint16 | int32](dst, numbers []uint16, table []T) []uint16 {
+	for _, n := range numbers {
+		dst = append(dst, uint16(table[n]))
+	}
+	return dst
 }
 
 // endList gives the last list its name, unless all of its documents are dead.

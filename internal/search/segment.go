@@ -3,6 +3,8 @@ package search
 import (
 	"slices"
 	"unsafe"
+
+	"vermilion/internal/base/prefetch"
 )
 
 const (
@@ -46,6 +48,19 @@ func newSegment(fields int) *segment {
 	return &segment{
 		names: names{heads: []uint64{}}, columns: make([]column, fields), texts: make([]texts, fields+1),
 	}
+}
+
+// successor returns the segment for the documents that this one does not take. It has room for as many names, which
+// would else be copied again and again while they become more.
+func (s *segment) successor() *segment {
+	next := newSegment(len(s.columns))
+	if len(s.ids) == openDocuments {
+		n := s.names.len() + s.names.len()/16
+		next.lists.open = make([]list, 0, n)
+		next.names.ends, next.names.heads = make([]uint32, 0, n), make([]uint64, 0, n)
+		next.names.slots = make([]slot, len(s.names.slots))
+	}
+	return next
 }
 
 // column is what the documents of a segment have in a field, one entry behind the other. Documents without a value have
@@ -146,6 +161,7 @@ func (s *segment) add(d *draft, id uint64) {
 			s.texts[i].add(doc, c.text)
 		}
 	}
+	s.prefetch(d.entries)
 	for i := range d.entries {
 		e := &d.entries[i]
 		n := s.names.add(d.names.at(i), e.hash)
@@ -161,6 +177,53 @@ func (s *segment) add(d *draft, id uint64) {
 			l.marks = s.lists.room.append(l.marks, s.marks.number(e.mark))
 			l.places = s.lists.bytes.append(l.places, d.places[e.from:e.to]...)
 		}
+	}
+}
+
+// prefetch brings into the cache what add needs for some entries. Each takes three steps through memory, one after the
+// other, and so each step is taken for all entries before the next one.
+func (s *segment) prefetch(entries []entry) {
+	if len(s.names.slots) == 0 {
+		return
+	}
+	entries = entries[:min(len(entries), mostPrefetched)]
+	for i := range entries {
+		prefetch.Line(unsafe.Pointer(s.names.home(entries[i].hash)))
+	}
+	var room [mostPrefetched]int32
+	likely := room[:0]
+	for i := range entries {
+		if n := s.names.guess(entries[i].hash); n >= 0 {
+			likely = append(likely, int32(n))
+			s.prefetchHead(n)
+		}
+	}
+	for _, n := range likely {
+		s.prefetchBody(int(n))
+	}
+}
+
+const mostPrefetched = 128 // entries of a document: more would push the first ones out of the cache
+
+// prefetchHead brings into the cache where the name with a number lies, and its list, which is open.
+func (s *segment) prefetchHead(n int) {
+	prefetch.Line(unsafe.Pointer(&s.names.ends[n]))
+	prefetch.Line(unsafe.Pointer(&s.lists.open[n].docs))
+	prefetch.Line(unsafe.Pointer(&s.lists.open[n].dense))
+}
+
+// prefetchBody is the step after prefetchHead: the ends of the name and of the list.
+func (s *segment) prefetchBody(n int) {
+	l := &s.lists.open[n]
+	prefetchEnd(s.names.at(n))
+	prefetchEnd(l.docs)
+	prefetchEnd(l.marks)
+	prefetchEnd(l.places)
+}
+
+func prefetchEnd[T any](s []T) {
+	if len(s) > 0 {
+		prefetch.Line(unsafe.Pointer(&s[len(s)-1]))
 	}
 }
 

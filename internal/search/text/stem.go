@@ -1,7 +1,9 @@
 package text
 
 import (
+	"encoding/binary"
 	"hash/maphash"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -37,15 +39,21 @@ var stemmers = map[string]func(*snowballstem.Env) bool{
 // Stemmer finds the stems of a language. Any goroutine may use it.
 type Stemmer struct {
 	find func(*snowballstem.Env) bool // nil: words are their own stems
-	// known are words that were met last, each in the place that its hash says.
-	known [1 << 15]atomic.Pointer[stemmed]
+	// known are words that were met last, each in the place that its hash says: to find a stem takes a microsecond.
+	known *[knownWords]known
 }
 
-// stemmed is a word whose stem is known.
-type stemmed struct{ word, stem string }
+const knownWords = 1 << 17
 
-// longestKnown is the length of the longest words that are kept, in bytes.
-const longestKnown = 32
+// known is how a word becomes its stem. check is the word's hash of 64 bits, exclusive-or the change. So no lock is
+// needed: if two goroutines write at once, and one half is of each, the place fits no word.
+type known struct{ check, change atomic.Uint64 }
+
+// A change is 8 bytes: how many bytes of the word stay, how many follow these in the stem, and those that follow.
+const (
+	mostKept  = math.MaxUint8
+	mostAdded = 6
+)
 
 var (
 	made sync.Map // of languages to *Stemmer
@@ -61,28 +69,38 @@ func StemmerOf(language string) *Stemmer {
 	if stemmers[language] == nil {
 		return &none
 	}
-	s, _ := made.LoadOrStore(language, &Stemmer{find: stemmers[language]})
+	s, _ := made.LoadOrStore(language, &Stemmer{find: stemmers[language], known: new([knownWords]known)})
 	return s.(*Stemmer)
 }
 
-// Stem returns the stem of a word in lower case: "run" for "running".
-func (s *Stemmer) Stem(word []byte) string {
+// AppendStem appends the stem of a word in lower case: "run" for "running".
+func (s *Stemmer) AppendStem(dst, word []byte) []byte {
 	if s.find == nil {
-		return string(word)
+		return append(dst, word...)
 	}
-	place := &s.known[maphash.Bytes(seed, word)%uint64(len(s.known))]
-	if k := place.Load(); k != nil && k.word == string(word) {
-		return k.stem
+	var change [2 + mostAdded]byte
+	hash := maphash.Bytes(seed, word)
+	place := &s.known[hash%uint64(len(s.known))]
+	if c := place.change.Load(); place.check.Load()^c == hash && int(byte(c)) <= len(word) {
+		binary.LittleEndian.PutUint64(change[:], c)
+		return append(append(dst, word[:change[0]]...), change[2:2+change[1]]...)
 	}
-	k := &stemmed{word: string(word)}
-	env := snowballstem.NewEnv(k.word)
+	env := snowballstem.NewEnv(string(word))
 	s.find(env)
-	k.stem = env.Current()
-	if len(word) <= longestKnown {
-		place.Store(k)
+	stem, kept := env.Current(), 0
+	for kept < min(len(word), len(stem), mostKept) && word[kept] == stem[kept] {
+		kept++
 	}
-	return k.stem
+	if added := stem[kept:]; len(added) <= mostAdded {
+		change[0], change[1] = byte(kept), byte(copy(change[2:], added))
+		c := binary.LittleEndian.Uint64(change[:])
+		place.change.Store(c)
+		place.check.Store(hash ^ c)
+	}
+	return append(dst, stem...)
 }
 
 // Stem returns the stem of a word of a language. Words of a language without stemmer are their own stems.
-func Stem(language string, word []byte) string { return StemmerOf(language).Stem(word) }
+func Stem(language string, word []byte) string {
+	return string(StemmerOf(language).AppendStem(nil, word))
+}

@@ -46,7 +46,9 @@ func TestSound(t *testing.T) {
 func TestStem(t *testing.T) {
 	for _, c := range [][3]string{
 		{"english", "running", "run"}, {"german", "häuser", "haus"}, {"greek", "βιβλίο", "βιβλίο"},
-		{"none", "words", "words"},
+		{"none", "words", "words"}, {"english", "happy", "happi"}, {"english", "", ""},
+		{"german", "überraschungen", "uberrasch"}, // its change is too long to be known
+		{"english", strings.Repeat("ab", 200) + "s", strings.Repeat("ab", 200)},
 	} {
 		for range 2 { // the second one is known
 			if got := Stem(c[0], []byte(c[1])); got != c[2] {
