@@ -3,6 +3,7 @@ package search
 import (
 	"testing"
 
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/logfile"
 	"vermilion/internal/server/engine"
@@ -10,7 +11,7 @@ import (
 
 // TestDefectCostsOneAnswer: after a panic in a search the client has an error in place of what was written.
 func TestDefectCostsOneAnswer(t *testing.T) {
-	s, c := &Search{Engine: &engine.Engine{Log: logfile.New()}}, &command.Ctx{}
+	s, c := &Search{Engine: &engine.Engine{Log: logfile.New()}}, &command.Ctx{Row: &cmdtable.Row{}}
 	c.OK()
 	s.guarded(func(_ *engine.Session, c *command.Ctx) {
 		c.Array(2)
