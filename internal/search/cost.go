@@ -40,6 +40,9 @@ func (s *search) cost(n query.Node) (sum int) {
 	case *query.Or:
 		return s.costOfAll(n.Parts)
 	case *query.Word:
+		if s.mayBeChinese(n.Text) {
+			return anyCost
+		}
 		sum = s.entries(ofWords, n.Text)
 		if !n.Verbatim {
 			sum += sum + s.entries(ofWords, "+"+text.Stem(s.ix.schema.Language, []byte(n.Text)))

@@ -184,6 +184,9 @@ func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, pla
 	if f.NoIndex {
 		return
 	}
+	if language == text.Chinese {
+		ix.hasChinese.Store(true)
+	}
 	stemmer := text.StemmerOf(language)
 	for k, t := range texts {
 		if k > 0 {
@@ -194,11 +197,14 @@ func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, pla
 			ix.draftWord(d, i, nil, stemmer, *place)
 			continue
 		}
-		d.cutter.Start(t)
+		d.cutter.Start(t, language)
 		for word := d.cutter.Next(); word != nil; word = d.cutter.Next() {
 			if len(word) > ix.longestStop || !ix.stopWords[string(word)] {
 				*place++
 				ix.draftWord(d, i, word, stemmer, *place)
+				if d.cutter.Pair != nil {
+					ix.draftWord(d, i, d.cutter.Pair, stemmer, *place)
+				}
 			}
 		}
 	}

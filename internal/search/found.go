@@ -28,18 +28,23 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.
 	}
 	var found []excerpt.Word
 	var c text.Cutter
-	c.Start(of)
+	c.Start(of, language)
 	place = 0
 	for word := c.Next(); word != nil; word = c.Next() {
 		if ix.stopWords[string(word)] {
 			continue
 		}
-		if place++; terms[place] > 0 {
-			w := &h.Words[terms[place]-1]
-			found = append(found, excerpt.Word{
-				From: c.From, Place: int(place), Term: terms[place], Rarity: float32(w.Rarity),
-			})
+		if place++; terms[place] == 0 {
+			continue
 		}
+		w := &h.Words[terms[place]-1]
+		at := excerpt.Word{From: c.From, Place: int(place), Term: terms[place], Rarity: float32(w.Rarity)}
+		if language == text.Chinese {
+			if at.To = c.To; w.Text == string(c.Pair) {
+				at.To = c.From + len(c.Pair)
+			}
+		}
+		found = append(found, at)
 	}
 	return found
 }

@@ -21,6 +21,7 @@ type Index struct {
 	graphs      []*graph.Graph
 	synonyms    atomic.Pointer[schema.Synonyms]
 	wordings    atomic.Int64 // counts changes of synonyms
+	hasChinese  atomic.Bool  // a document in that language was put
 
 	mu       sync.Mutex // of all that follows; a leaf, held for some microseconds
 	segments []*segment // in the order of their documents

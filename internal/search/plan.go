@@ -44,11 +44,11 @@ func (s *search) partOf(n query.Node) part {
 		return &option{part: s.part(n.Part), weight: a.Weight, views: s.views, last: s.lastDocument(),
 			own: record{kind: ofNothing, freq: 1}}
 	case *query.Word:
-		return s.word(n)
+		return s.orChinese(s.word(n), []string{n.Text}, a)
 	case *query.Phrase:
-		return s.phrase(n)
+		return s.orChinese(s.phrase(n.Words, a), n.Words, a)
 	case *query.Affix:
-		return s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true)
+		return s.orChinese(s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true), []string{n.Text}, a)
 	case *query.Pattern:
 		return s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true)
 	case *query.Fuzzy:
@@ -183,14 +183,14 @@ func (s *search) word(n *query.Word) part {
 	return s.or(parts, 1)
 }
 
-func (s *search) phrase(n *query.Phrase) part {
-	parts := make([]part, len(n.Words))
-	for i, w := range n.Words {
-		if t := s.term(ofWords, w, s.fieldsOf(&n.Attributes), 1); t != nil {
+func (s *search) phrase(words []string, a *query.Attributes) part {
+	parts := make([]part, len(words))
+	for i, w := range words {
+		if t := s.term(ofWords, w, s.fieldsOf(a), 1); t != nil {
 			parts[i] = t
 		}
 	}
-	return s.and(parts, &query.Attributes{Weight: n.Weight, InOrder: true})
+	return s.and(parts, &query.Attributes{Weight: a.Weight, InOrder: true})
 }
 
 // folded is a text as the tags of a field are kept.

@@ -33,3 +33,13 @@ func TestDiffSearchLanguages(t *testing.T) {
 		t.Errorf("the query is understood as %s", r)
 	}
 }
+
+func TestDiffChineseWords(t *testing.T) {
+	c := dialOurs(t)
+	c.Must(t, "FT.CREATE", "idx", "PREFIX", "1", "chinese:", "LANGUAGE", "chinese", "SCHEMA", "body", "TEXT")
+	defer c.Must(t, "FT.DROPINDEX", "idx", "DD")
+	c.Must(t, "HSET", "chinese:1", "body", "主从同步")
+	if r := c.Must(t, "FT.SEARCH", "idx", "从同", "NOCONTENT"); len(r.Elems) != 2 {
+		t.Errorf("characters of two words find %s", r)
+	}
+}

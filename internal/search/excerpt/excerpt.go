@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"unicode/utf8"
 
 	"vermilion/internal/search/text"
 )
@@ -31,6 +32,7 @@ type Style struct {
 // Word is a word that was found.
 type Word struct {
 	From   int     // where it begins in the text
+	To     int     // where it ends, in a text without separators between words; else 0
 	Place  int     // how many words are in front of it
 	Term   int     // the same number stands for the same word of the query
 	Rarity float32 // of this one: pieces with rare words are shown first
@@ -81,6 +83,7 @@ type piece struct {
 	between  int // words that were not found
 	last     int // place of the last one that was
 	score    float32
+	unspaced bool // the text has no separators between its words
 }
 
 // span is where a word stands.
@@ -90,15 +93,18 @@ type span struct{ from, to, term int }
 func cut(of []byte, found []Word) (all []piece) {
 	for _, w := range found {
 		n := len(all) - 1
-		if n >= 0 && w.From < all[n].to {
+		if n >= 0 && w.From < all[n].to { // words that overlap are marked as one
+			p := &all[n]
+			p.to = max(p.to, w.To)
+			p.words[len(p.words)-1].to = p.to
 			continue
 		}
-		to := w.From
-		for to < len(of) && !text.IsSeparator(of[to]) {
+		to := max(w.From, w.To)
+		for w.To == 0 && to < len(of) && !text.IsSeparator(of[to]) {
 			to++
 		}
 		if n < 0 || w.Place-all[n].last > mostBetween {
-			all = append(all, piece{from: w.From, last: w.Place - 1})
+			all = append(all, piece{from: w.From, last: w.Place - 1, unspaced: w.To != 0})
 			n++
 		}
 		p := &all[n]
@@ -130,6 +136,10 @@ func (p *piece) widen(of []byte, least, most, words int) (from, to int) {
 	}
 	more := (words - p.between) / 2
 	more = min(more, len(of)) * usualWord
+	if p.unspaced {
+		from, to = characterAt(of, max(p.from-more, least)), characterAt(of, min(p.to+more, most))
+		return min(from, p.from), max(to, p.to)
+	}
 	for from = max(p.from-more, least); from < p.from && !text.IsSeparator(of[from]); from++ {
 	}
 	for ; from < p.from && text.IsSeparator(of[from]); from++ {
@@ -140,6 +150,14 @@ func (p *piece) widen(of []byte, least, most, words int) (from, to int) {
 	for ; last > p.to && text.IsSeparator(of[last]); last-- {
 	}
 	return from, max(last+1, p.to)
+}
+
+// characterAt returns where the character begins to which a byte of a text belongs.
+func characterAt(of []byte, at int) int {
+	for at > 0 && !utf8.RuneStart(of[at]) {
+		at--
+	}
+	return at
 }
 
 // appendMarked appends a text from a byte on, with marks around the words.

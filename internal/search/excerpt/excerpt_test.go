@@ -11,7 +11,7 @@ import (
 // found cuts a text into words, and returns those that are among some.
 func found(of string, words ...string) (all []Word) {
 	var c text.Cutter
-	c.Start([]byte(of))
+	c.Start([]byte(of), "english")
 	for place := 1; ; place++ {
 		word := c.Next()
 		if word == nil {

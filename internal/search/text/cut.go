@@ -21,24 +21,27 @@ func IsSeparator(b byte) bool { return separators[b] }
 type Cutter struct {
 	// From and To are where the last word stands in the text, with all that was taken out of it.
 	From, To int
+	// Pair is the last word with the character behind it, if both are Chinese characters; else nil. See Chinese.
+	Pair []byte
 
-	text []byte
-	next int    // where the next word begins
-	word []byte // scratch
+	chinese bool
+	text    []byte
+	next    int    // where the next word begins
+	word    []byte // scratch
 }
 
 // Start begins with another text, of which nothing is changed. As in RediSearch it ends at a zero byte.
-func (c *Cutter) Start(text []byte) {
+func (c *Cutter) Start(text []byte, language string) {
 	if end := bytes.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
 	}
-	c.text, c.next = text, 0
+	c.text, c.next, c.chinese = text, 0, language == Chinese
 }
 
 // Next returns the next word in lower case, or nil at the end. It is valid until the next call.
 func (c *Cutter) Next() []byte {
 	for c.next < len(c.text) {
-		c.From, c.word = c.next, c.word[:0]
+		c.From, c.word, c.Pair = c.next, c.word[:0], nil
 		if c.cut(); len(c.word) > 0 {
 			c.word = Lower(c.word, c.word)
 			return c.word
@@ -56,6 +59,8 @@ func (c *Cutter) cut() {
 		switch {
 		case separators[b] && !escaped:
 			c.To, c.next = i, i+1
+			return
+		case b >= utf8.RuneSelf && c.chinese && !escaped && c.cutChinese(i):
 			return
 		case b == '\\' && !escaped:
 			escaped = true

@@ -15,7 +15,7 @@ func TestCutter(t *testing.T) {
 	} {
 		var words []string
 		var c Cutter
-		c.Start([]byte(text))
+		c.Start([]byte(text), "english")
 		for word := c.Next(); word != nil; word = c.Next() {
 			words = append(words, string(word))
 			if c.From < 0 || c.To < c.From || c.To > len(text) {

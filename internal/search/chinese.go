@@ -1,0 +1,50 @@
+package search
+
+import (
+	"slices"
+
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/text"
+)
+
+// mayBeChinese says whether a word of a query may stand in documents that were cut as Chinese is: see text.Chinese.
+func (s *search) mayBeChinese(word string) bool { return s.ix.hasChinese.Load() && text.HasHan(word) }
+
+// orChinese returns what finds the documents of a part, and those in Chinese that have some words behind each other.
+func (s *search) orChinese(written part, words []string, a *query.Attributes) part {
+	if !slices.ContainsFunc(words, s.mayBeChinese) {
+		return written
+	}
+	pieces := s.cutChinese(words)
+	if slices.Equal(pieces, words) {
+		return written
+	}
+	return s.or([]part{written, s.phrase(pieces, a)}, 1)
+}
+
+// cutChinese returns what a document in Chinese has in each place where some words stand.
+func (s *search) cutChinese(words []string) (pieces []string) {
+	var c text.Cutter
+	wasPair, covered := false, false // covered: the last piece is the end of the pair before it
+	for _, word := range words {
+		if !text.HasHan(word) { // it may have characters that were escaped
+			pieces, wasPair, covered = append(pieces, word), false, false
+			continue
+		}
+		c.Start([]byte(word), text.Chinese)
+		for piece := c.Next(); piece != nil; piece = c.Next() {
+			if s.ix.stopWords[string(piece)] {
+				wasPair = false
+				continue
+			}
+			if covered, wasPair = wasPair && c.Pair == nil, c.Pair != nil; wasPair {
+				piece = c.Pair
+			}
+			pieces = append(pieces, string(piece))
+		}
+	}
+	if covered {
+		return pieces[:len(pieces)-1]
+	}
+	return pieces
+}
