@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/base/oracletest"
 	"vermilion/internal/config"
@@ -175,4 +176,21 @@ func TestMoveEndsEarly(t *testing.T) {
 		target.Want("get {a}", moved+source.port())
 	}
 	source.Want("get {a}", "value")
+}
+
+// While a move has nothing to send, the target hears of the source all the same, once a second at most.
+func TestIdleMovePings(t *testing.T) {
+	source, target := startCluster(t)
+	began := time.Now()
+	source.Want("debug slotmigration prevent-pause 1", "OK")
+	source.Want(migrate+target.id, "OK")
+	source.awaitState("waiting-to-pause")
+	pings := 0
+	target.Await("two PINGs", func() bool {
+		_, _ = fmt.Sscanf(target.InfoField("cmdstat_ping"), "calls=%d", &pings) // there is no field before the first
+		return pings >= 2
+	})
+	if took := time.Since(began); pings > 1+int(took/time.Second) {
+		t.Errorf("%d PINGs in %v", pings, took)
+	}
 }

@@ -200,3 +200,20 @@ func TestPastExpiryIsCounted(t *testing.T) {
 		}
 	}
 }
+
+// Some fields of INFO stats are Redis's alone, and some Valkey's.
+func TestStatsOfEitherServer(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	for server, fields := range map[string]string{
+		"redis": "expired_subkeys slowlog_commands_count", "valkey": "expired_fields acl_access_denied_db",
+	} {
+		for _, like := range []string{"redis", "valkey"} {
+			c.Want("config set compatibility "+like, "OK")
+			for field := range strings.FieldsSeq(fields) {
+				if has := c.InfoField(field) != ""; has != (like == server) {
+					t.Errorf("as %s: INFO has %s: %v", like, field, has)
+				}
+			}
+		}
+	}
+}

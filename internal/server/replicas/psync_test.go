@@ -168,3 +168,27 @@ func TestSlowReplicaIsDropped(t *testing.T) {
 		t.Errorf("%v; the log is\n%s", err, log)
 	}
 }
+
+// The snapshot goes straight into the socket, with a mark at its end, only if the master is told to do that and the
+// replica can read it so.
+func TestDisklessSync(t *testing.T) {
+	for _, c := range []struct{ diskless, capa, target string }{
+		{"yes", "eof", "replicas sockets"}, {"no", "eof", "disk"}, {"yes", "psync2", "disk"},
+	} {
+		ts := servertest.Start(t, 1)
+		ts.Dial().Want("config set repl-diskless-sync-delay 0 repl-diskless-sync "+c.diskless, "OK")
+		f := ts.Dial()
+		f.Want("replconf capa rdb-99 capa "+c.capa, "OK") // it reads the version that the master's file has
+		f.Send("PSYNC", "?", "-1")
+		in, header := bufio.NewReader(f.Conn), ""
+		for !strings.HasPrefix(header, "$") {
+			var err error
+			if header, err = in.ReadString('\n'); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if strings.HasPrefix(header, "$EOF:") != (c.target != "disk") {
+			t.Errorf("%+v: the snapshot begins with %q", c, header)
+		}
+	}
+}
