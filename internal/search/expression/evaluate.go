@@ -3,6 +3,7 @@ package expression
 import (
 	"fmt"
 	"math"
+	"strings"
 )
 
 // Evaluate calculates the expression. values are those of Properties, in the same order. The error is an Error.
@@ -181,12 +182,16 @@ func operand(n node, values []Value) (float64, error) {
 	return f, nil
 }
 
+const lacks = "Could not find the value for a parameter name, consider using EXISTS if applicable for "
+
+// IsMissing says whether an error of Evaluate is that a property has no value.
+func IsMissing(err error) bool { return err != nil && strings.HasPrefix(err.Error(), lacks) }
+
 // needed returns a part's value, which must not be that of a property without one.
 func needed(n node, values []Value) (Value, error) {
 	v, err := n.evaluate(values)
 	if f, ok := n.(field); ok && v.Kind == Missing {
-		return v, Error("Could not find the value for a parameter name, consider using EXISTS if applicable for " +
-			f.name)
+		return v, Error(lacks + f.name)
 	}
 	return v, err
 }

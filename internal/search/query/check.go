@@ -86,7 +86,7 @@ func (c *checker) checkSound(n Node) error {
 func (c *checker) checkSearch(n Node) error {
 	switch n := n.(type) {
 	case *Near:
-		return checkCircle(n)
+		return n.Check()
 	case *Nearest:
 		return c.checkVector(&n.Attributes, &n.Search, n.Field, n.Vector, false, n.Part)
 	case *Within:
@@ -99,7 +99,8 @@ func (c *checker) checkSearch(n Node) error {
 	return nil
 }
 
-func checkCircle(n *Near) error {
+// Check says what is wrong with the circle, in the words that clients get.
+func (n *Near) Check() error {
 	switch _, known := meters[n.Unit]; {
 	case !known:
 		return Error("Invalid GeoFilter unit")

@@ -145,11 +145,17 @@ func (s *Search) mayAdd(c *command.Ctx, ix *index, a *addition) error {
 	if err != nil {
 		return err
 	}
+	for _, name := range condition.Properties() {
+		known := name == "__key" || name == expression.MatchedTerms || ix.newest().schema.Lookup(name) >= 0
+		if !known && !c.MustObey {
+			return errors.New("Property `" + name + "` not loaded nor in pipeline")
+		}
+	}
 	met, err := ix.newest().reader.evaluate(condition, c.W, c.DB, c.Keys[0])
-	if err != nil || !met.True() { // such as for a field that the document lacks
+	if expression.IsMissing(err) || err == nil && !met.True() {
 		return errNotAdded
 	}
-	return nil
+	return err
 }
 
 // learn has the index read what an addition says of a document as a whole; the gate must be closed. The definition

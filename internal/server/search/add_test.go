@@ -16,6 +16,8 @@ func TestDocumentsThroughIndex(t *testing.T) {
 		{"ft.add i d 0.5 fields t one n 3", "+OK"},
 		{"ft.add i d 0.5 fields t one n 3", `-"Document already exists"`},
 		{"ft.add i d 1 replace if @n==4 fields n 5", "+NOADD"},
+		{"ft.add i d 1 replace if @m==4 fields n 5", "-\"Property `m` not loaded nor in pipeline\""},
+		{"ft.add i d 1 replace if to_number(@t) fields n 5", `-"to_number: cannot convert string 'one'"`},
 		{"ft.add i d 1 replace partial if @n==3 fields n 4", "+OK"},
 		{"ft.get i d", `["t" "one" "n" "4"]`},
 		{"ft.add i e 0.1 language german payload p fields t one", "+OK"},
@@ -25,6 +27,7 @@ func TestDocumentsThroughIndex(t *testing.T) {
 		{"ft.add i f 1 replace nocreate fields t one", `-"Document does not exist"`},
 		{"debug reload", "+OK"},
 		{"ft.search i one withpayloads return 1 t", `[:2 "d" $nil ["t" "one"] "e" "p" ["t" "one"]]`},
+		{"ft.add i e 1 replace if @n==4 fields n 5", "+NOADD"}, // it has no such field
 		{"ft.del i d", ":1"},
 		{"ft.del i d", ":0"},
 	} {

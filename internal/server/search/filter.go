@@ -15,6 +15,7 @@ type filter struct {
 	field string
 	node  func(field int) query.Node
 	kind  schema.Kind
+	empty bool // one of its numbers is an empty text, which is 0 in dialect 1 and an error in later ones
 }
 
 // readFilter reads FILTER field min max, or GEOFILTER field longitude latitude radius unit.
@@ -26,11 +27,11 @@ func (r *request) readFilter(a *arguments.Reader, geo bool) error {
 		return query.Error("FILTER requires 3 arguments")
 	}
 	f := filter{field: string(a.Next()), kind: schema.Numeric}
-	low, lowOpen, ok := limit(a.Next())
+	low, lowOpen, ok := limit(f.number(a))
 	if !ok {
 		return query.Error("Bad lower range: " + string(a.Args[a.At-1]))
 	}
-	high, highOpen, ok := limit(a.Next())
+	high, highOpen, ok := limit(f.number(a))
 	if !ok {
 		return query.Error("Bad upper range: " + string(a.Args[a.At-1]))
 	}
@@ -41,6 +42,15 @@ func (r *request) readFilter(a *arguments.Reader, geo bool) error {
 	}
 	r.filters = append(r.filters, f)
 	return nil
+}
+
+// number returns the next argument, which should be a number.
+func (f *filter) number(a *arguments.Reader) []byte {
+	if text := a.Next(); len(text) > 0 {
+		return text
+	}
+	f.empty = true
+	return []byte("0")
 }
 
 func plain() query.Attributes { return query.Attributes{Weight: 1, Slop: -1} }
@@ -68,7 +78,7 @@ func (r *request) readGeoFilter(a *arguments.Reader) error {
 		name string
 	}{{&near.Lon, "lon"}, {&near.Lat, "lat"}, {&near.Radius, "radius"}} {
 		var ok bool
-		if *part.to, ok = num.ParseFloat(a.Next()); !ok {
+		if *part.to, ok = num.ParseFloat(f.number(a)); !ok {
 			return arguments.Bad("<"+part.name+">", arguments.ReasonType)
 		}
 	}
@@ -76,6 +86,9 @@ func (r *request) readGeoFilter(a *arguments.Reader) error {
 	unit, ok := meters[near.Unit]
 	if !ok {
 		return query.Error("Unknown distance unit " + string(a.Args[a.At-1]))
+	}
+	if err := near.Check(); err != nil {
+		return err
 	}
 	near.InMeters = near.Radius * unit
 	f.node = func(field int) query.Node {
@@ -98,6 +111,8 @@ func (r *request) filtered(root query.Node) (query.Node, error) {
 		i := r.Schema.Lookup(f.field)
 		good := i >= 0 && r.Schema.Fields[i].Kind == f.kind
 		switch {
+		case f.empty && r.Dialect > 1:
+			return nil, query.Error("Numeric/Geo filter value/s cannot be empty")
 		case good:
 			parts = append(parts, f.node(i))
 		case r.Dialect == 1:

@@ -160,13 +160,14 @@ func TestSearchDiffers(t *testing.T) {
 	c.Want(`ft.search j "@name:(one two)" slop 100 inorder nocontent`, "*[:1 $1 ]")
 }
 
-// TestImpossibleCircles: a filter of no sensible radius or place finds nothing, and a huge one all.
+// TestImpossibleCircles: a filter of no sensible radius or place is an error, and a huge one finds all.
 func TestImpossibleCircles(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema loc geo", "OK")
 	c.Want("hset a loc 1,2", "1")
 	for circle, want := range map[string]string{
-		"1 2 -1 km": "*[:0 ]", "1 2 -inf km": "*[:0 ]", "500 2 1 km": "*[:0 ]", "inf 2 1 km": "*[:0 ]",
+		"1 2 -1 km": "-Invalid GeoFilter radius", "1 2 0 km": "-Invalid GeoFilter radius",
+		"500 2 1 km": "-Invalid GeoFilter lat/lon", "inf 2 1 km": "-Invalid GeoFilter lat/lon",
 		"1 2 1 km": "*[:1 $a ]", "1 2 inf km": "*[:1 $a ]", "1 2 1e300 km": "*[:1 $a ]",
 	} {
 		c.Want("ft.search i * nocontent geofilter loc "+circle, want)
