@@ -41,6 +41,7 @@ func (s *search) measure(v, field int, vector []byte, found set) (d distances) {
 		d.values[i] = float64(value)
 	}
 	d.unite()
+	s.options.pause()
 	return d
 }
 
@@ -160,6 +161,7 @@ func (s *search) nearest(n *query.Nearest) part {
 		}
 		matching += found[v].len()
 	}
+	s.options.pause()
 	effort := max(n.Effort, n.K)
 	if n.Effort == 0 {
 		effort = max(in.effort, n.K)
@@ -188,6 +190,7 @@ func (s *search) walk(n *query.Nearest, effort int, m *measured, found []set, ma
 	var accept func(graph.Node) bool
 	if m.part != nil {
 		accept = s.nodes(n.Field, found)
+		s.options.pause()
 	}
 	s.admit(in, in.Search(nil, n.Vector, n.K, effort, accept), found, m)
 	kept := 0

@@ -94,6 +94,7 @@ func (s *search) inColumn(field int, find func(c *column, found set)) part {
 		m.views[v] = newSet(s.views[v].n)
 		find(c, m.views[v])
 		m.number += float64(len(c.docs))
+		s.options.pause()
 	}
 	return m
 }

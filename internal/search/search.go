@@ -74,6 +74,14 @@ type Options struct {
 	TanhFactor     float64 // by which BM25STD.TANH divides
 
 	Deadline time.Time // after which the search ends with what it has; zero: none
+	// Pause is called after each step of a search, which takes a part of a millisecond in most cases. It may be nil.
+	Pause func()
+}
+
+func (o *Options) pause() {
+	if o.Pause != nil {
+		o.Pause()
+	}
 }
 
 func (o *Options) isOver() bool { return !o.Deadline.IsZero() && time.Now().After(o.Deadline) }
@@ -196,6 +204,7 @@ func (ix *Index) Search(q query.Node, o *Options) (Result, error) {
 		} else if n > 0 {
 			best.take(of, docs, root)
 		}
+		o.pause()
 	}
 	result := best.result()
 	result.Late, result.Cut = late, s.cut

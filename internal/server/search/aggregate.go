@@ -140,7 +140,9 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	if !isNear {
 		o.Limit = a.steps.Enough(config.MostRows)
 	}
-	found, err := a.ask(a.root, &o)
+	first := o // what follows may be asked for with keys locked, and must not pause
+	first.Pause = v.pause
+	found, err := a.ask(a.root, &first)
 	if err != nil {
 		to.Error(err.Error())
 		return false
@@ -285,22 +287,9 @@ func (a *aggregation) look(hit *search.Hit, f func(d *view)) {
 	k := a.v.Space().Key(hit.Key)
 	a.v.read([]keyspace.Key{k}, func() {
 		d := a.edition.reader.open(a.v, k, a.shownIn())
-		if a.resumed && d.there() && !a.edition.alive(hit) && !a.stillMatches(k) {
+		if a.resumed && d.there() && !a.edition.alive(hit) && !a.stillMatches(a.v, k) {
 			d.isHash, d.doc = false, nil
 		}
 		f(&d)
 	})
-}
-
-// stillMatches says whether a document that has changed since it was found would be found again; its key must be
-// locked. For the nearest of some documents all others would have to be asked: these stay what was found.
-func (a *aggregation) stillMatches(k keyspace.Key) (matches bool) {
-	if _, isNear := a.root.(*query.Nearest); isNear {
-		return true
-	}
-	a.edition.compare(a.v.Worker, a.v.db, k, func(m *search.Matcher) {
-		o := a.options()
-		matches = m != nil && m.Matches(a.root, &o)
-	})
-	return matches
 }

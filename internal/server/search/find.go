@@ -178,7 +178,7 @@ func (s *Search) newFind(e *edition, r *request) (f *find, err error) {
 	return f, nil
 }
 
-// patience is how often a search is repeated because documents have changed before they were read.
+// patience is how often a search is made because documents have changed before they were read.
 const patience = 3
 
 // reply finds, and replies.
@@ -192,11 +192,25 @@ func (f *find) reply(v *visitor, to *resp.Writer) {
 		}
 		f.late, f.cut, f.took = found.Late, found.Cut, time.Since(began)
 		from := to.Mark()
-		if f.write(v, to, &found) || try == patience {
+		if f.write(v, to, &found, try == patience) {
 			return
 		}
 		to.Buf = to.Buf[:from]
 	}
+}
+
+// stillMatches says whether a document that has changed since it was found would be found again; its key must be
+// locked. For the nearest of some documents all others would have to be asked: it only has to pass their filter.
+func (f *find) stillMatches(v *visitor, k keyspace.Key) (matches bool) {
+	root := f.root
+	if near, ok := root.(*query.Nearest); ok {
+		root = near.Part
+	}
+	f.edition.compare(v.Worker, v.db, k, func(m *search.Matcher) {
+		o := f.options()
+		matches = m != nil && (root == nil || m.Matches(root, &o))
+	})
+	return matches
 }
 
 // options are those for the index.
@@ -242,7 +256,7 @@ func (f *find) ask(root query.Node, o *search.Options) (search.Result, error) {
 // hits are those hits that the reply shall have.
 func (f *find) hits(v *visitor) (search.Result, error) {
 	o := f.options()
-	o.Offset, o.Limit = f.offset, f.limit
+	o.Offset, o.Limit, o.Pause = f.offset, f.limit, v.pause
 	if f.unranked {
 		o.SortBy = search.ByAge
 		found, err := f.ask(f.root, &o)

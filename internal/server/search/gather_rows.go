@@ -290,7 +290,7 @@ func (s *Search) hybridPart(session *engine.Session, c *command.Ctx) {
 
 // part writes whether there may be more, and both lists.
 func (h *hybrid) part(v *visitor, to *resp.Writer) {
-	texts, vectors, err := h.lists()
+	texts, vectors, err := h.lists(v)
 	if err != nil {
 		to.Error(err.Error())
 		return

@@ -67,7 +67,7 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 // reply finds, and replies.
 func (h *hybrid) reply(v *visitor, to *resp.Writer) {
 	began := time.Now()
-	texts, vectors, err := h.lists()
+	texts, vectors, err := h.lists(v)
 	if err != nil {
 		to.Error(err.Error())
 		return
@@ -122,9 +122,9 @@ func (h *hybrid) writeRows(to *resp.Writer, hits int, began time.Time) {
 }
 
 // lists returns what either search has found, the best first.
-func (h *hybrid) lists() (words, near []search.Hit, err error) {
+func (h *hybrid) lists(v *visitor) (words, near []search.Hit, err error) {
 	o := h.options()
-	o.Limit, o.TagsOnlyFind = h.combine.window, true
+	o.Limit, o.TagsOnlyFind, o.Pause = h.combine.window, true, v.pause
 	texts, err := h.ask(h.root, &o)
 	if err != nil {
 		return nil, nil, err

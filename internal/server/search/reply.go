@@ -21,7 +21,8 @@ import (
 const together = 100
 
 // write replies hits. It says false if one of them is no longer what was found: then the search has to be repeated.
-func (f *find) write(v *visitor, to *resp.Writer, found *search.Result) (whole bool) {
+// The last time such a hit is shown as it is now, in the place where it was found, unless it matches no more.
+func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last bool) (whole bool) {
 	whole = true
 	from := to.Mark()
 	mark, written, gone := f.begin(to, found), 0, 0
@@ -36,10 +37,11 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result) (whole b
 		}
 		v.read(keys, func() {
 			for i := range part {
-				switch e := v.db.Peek(keys[i]); {
-				case !f.edition.alive(&part[i]):
+				switch e, changed := v.db.Peek(keys[i]), !f.edition.alive(&part[i]); {
+				case changed && !last:
 					whole = false
-				case !e.IsNil() && (v.db.Expired(v.Worker, e) || !v.counts(keys[i])): // and nobody has removed it yet
+				case changed && !f.stillMatches(v, keys[i]),
+					!e.IsNil() && (v.db.Expired(v.Worker, e) || !v.counts(keys[i])): // and nobody has removed it yet
 					part[i].Key = nil
 					gone++
 				default:
@@ -53,7 +55,7 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result) (whole b
 		found.Hits = slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return h.Key == nil })
 		found.Total -= gone
 		to.Buf = to.Buf[:from]
-		return f.write(v, to, found)
+		return f.write(v, to, found, last)
 	}
 	f.end(to, found, mark, written)
 	return whole

@@ -3,6 +3,7 @@ package search
 import (
 	"bytes"
 
+	"vermilion/internal/base/cores"
 	"vermilion/internal/base/num"
 	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
@@ -31,6 +32,14 @@ func (v *visitor) counts(k keyspace.Key) bool {
 	}
 	slot := v.Space().SlotOf(k)
 	return v.slots.Ours(slot) || v.slots.Arriving(slot)
+}
+
+// pause is what a search calls between its steps. Beside the event loops it lets these have the core: they would else
+// wait for milliseconds where there are more searches than cores.
+func (v *visitor) pause() {
+	if v.beside {
+		cores.Yield()
+	}
 }
 
 // inside calls a function inside the gate.
