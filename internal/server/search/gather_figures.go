@@ -21,7 +21,7 @@ func (q plainQuestion) answer(parts []resp.Value, to *resp.Writer) { q(parts, to
 // tagvalsAll is FT.TAGVALS for the documents of all nodes.
 func (s *Search) tagvalsAll(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, noIndex, func(ix *index, args [][]byte, _ int) (question, error) {
-		_, err := ix.tags(args[0])
+		_, err := ix.answering().tagField(args[0])
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			var tags [][]byte
 			for _, part := range parts {
@@ -45,11 +45,14 @@ func (s *Search) tagvalsPart(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	tags, err := ix.tags(c.Args[2])
+	e := ix.answering()
+	field, err := e.tagField(c.Args[2])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
+	e.expireAll(&visitor{Worker: c.W, db: s.Space.DB(0)})
+	tags := e.core.Tags(field)
 	s.beginPart(c)
 	c.Array(len(tags))
 	for _, tag := range tags {

@@ -203,28 +203,31 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	tags, err := ix.tags(c.Args[2])
+	e := ix.answering()
+	field, err := e.tagField(c.Args[2])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	c.Set(len(tags))
-	for _, tag := range tags {
-		c.Bulk(tag)
-	}
+	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
+		tags := e.core.Tags(field)
+		to.Set(len(tags))
+		for _, tag := range tags {
+			to.Bulk(tag)
+		}
+	})
 }
 
-// tags returns the values of a field. Errors are texts for clients.
-func (ix *index) tags(of []byte) ([][]byte, error) {
-	e := ix.answering()
-	field := e.schema.Lookup(string(of))
+// tagField returns the number of a TAG field. Errors are texts for clients.
+func (e *edition) tagField(name []byte) (int, error) {
+	field := e.schema.Lookup(string(name))
 	switch {
 	case field < 0:
-		return nil, query.Error("No such field")
+		return 0, query.Error("No such field")
 	case e.schema.Fields[field].Kind != tagField:
-		return nil, query.Error("Not a tag field")
+		return 0, query.Error("Not a tag field")
 	}
-	return e.core.Tags(field), nil
+	return field, nil
 }
 
 // wrongArity replies that a command has too few arguments, or too many. The table of commands demands none, as that of

@@ -401,6 +401,7 @@ func TestManyExpireAtOnce(t *testing.T) {
 	for _, test := range []struct{ expire, search, want string }{
 		{"'pexpireat', i, ARGV[1]", "ft.search i word nocontent", "*[:1 $stays ]"},
 		{"'pexpireat', i, ARGV[1]", "ft.aggregate i * groupby 1 @g", "*[:1 *[$g $a ] ]"},
+		{"'pexpireat', i, ARGV[1]", "ft.tagvals i g", "*[$a ]"},
 		{"'hpexpireat', i, ARGV[1], 'fields', 1, 't'", "ft.search i word nocontent", "*[:1 $stays ]"},
 		{"'hpexpireat', i, ARGV[1], 'fields', 1, 't'", `eval "return redis.call('ft.search', 'i', 'word')[1]" 0`, "1"},
 	} {
