@@ -60,6 +60,7 @@ type Arena struct {
 	roomy     [numClasses]uint32 // per class: the first slab with room
 	slabs     [numClasses]uint32 // per class: slabs
 	bins      [numBins]uint32
+	binned    uint32 // units in all bins
 
 	marks   []uint64 // bit u: unit u is free and has its memory still
 	marked  uint32   // bits that are set
@@ -115,13 +116,7 @@ func (a *Arena) Charge(n int) { a.elsewhere += int64(n) }
 // Mapped is the number of bytes of units that are in slabs and huge blocks or wait for Purge: an upper bound of the
 // memory that the arena has of the system.
 func (a *Arena) Mapped() int64 {
-	free := int64(0)
-	for i := range a.bins {
-		for u := a.bins[i]; u != 0; u = a.units[u].next {
-			free += int64(a.units[u].n)
-		}
-	}
-	return (int64(len(a.units))-1-free+int64(a.marked))<<unitShift + a.asideBytes()
+	return (int64(len(a.units))-1-int64(a.binned)+int64(a.marked))<<unitShift + a.asideBytes()
 }
 
 // Ptr is the address of a block.

@@ -131,10 +131,12 @@ func (a *Arena) linkRun(u, n uint32) {
 		a.units[head].prev = u
 	}
 	a.bins[b] = u
+	a.binned += n
 }
 
 func (a *Arena) unlinkRun(ui uint32) {
 	u := &a.units[ui]
+	a.binned -= u.n
 	if u.prev != 0 {
 		a.units[u.prev].next = u.next
 	} else {
@@ -216,7 +218,7 @@ func (a *Arena) countMarks() (n uint32) {
 
 // Check walks the arena's books and reports the first contradiction. It is for tests.
 func (a *Arena) Check() error {
-	used, marked := int64(0), uint32(0)
+	used, marked, binned := int64(0), uint32(0), uint32(0)
 	for i := uint32(1); i < uint32(len(a.units)); {
 		u := &a.units[i]
 		switch u.kind {
@@ -242,6 +244,7 @@ func (a *Arena) Check() error {
 			if a.units[i+u.n-1].n != u.n {
 				return fmt.Errorf("unit %d: free run of %d units has another length at its end", i, u.n)
 			}
+			binned += u.n
 			for end := i + u.n; i < end; i++ {
 				if a.isMarked(i) {
 					marked++
@@ -253,6 +256,9 @@ func (a *Arena) Check() error {
 	}
 	if all := a.countMarks(); all != marked || all != a.marked {
 		return fmt.Errorf("%d units are marked as free with memory, %d of them in free runs, counted are %d", all, marked, a.marked)
+	}
+	if binned != a.binned {
+		return fmt.Errorf("%d units are free, counted are %d", binned, a.binned)
 	}
 	if used += a.asideBytes(); used != a.used {
 		return fmt.Errorf("used is %d, the blocks add up to %d", a.used, used)
