@@ -21,4 +21,4 @@ func appendOnly(f *os.File) {
 }
 
 // replaceStderr makes f the standard error. A failure leaves the one that there is.
-func replaceStderr(f *os.File) { _ = unix.Dup2(int(f.Fd()), int(os.Stderr.Fd())) }
+func replaceStderr(f *os.File) { _ = unix.Dup2(int(f.Fd()), unix.Stderr) }
