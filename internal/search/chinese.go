@@ -22,6 +22,28 @@ func (s *search) orChinese(written part, words []string, a *query.Attributes) pa
 	return s.or([]part{written, s.phrase(pieces, a)}, 1)
 }
 
+// orChineseSynonyms returns what finds the documents of a part, and those in Chinese with a synonym of a word. The
+// index does not know that these have one if it is longer than a pair of characters.
+func (s *search) orChineseSynonyms(written part, n *query.Word) part {
+	synonyms := *s.ix.synonyms.Load()
+	groups := synonyms[n.Text]
+	if n.Verbatim || len(groups) == 0 || !s.ix.hasChinese.Load() {
+		return written
+	}
+	var others []string
+	shared := func(group string) bool { return slices.Contains(groups, group) }
+	for other, of := range synonyms {
+		if other != n.Text && slices.ContainsFunc(of, shared) {
+			others = append(others, other)
+		}
+	}
+	slices.Sort(others) // scores are added up in the same order each time
+	for _, other := range others {
+		written = s.orChinese(written, []string{other}, &n.Attributes)
+	}
+	return written
+}
+
 // cutChinese returns what a document in Chinese has in each place where some words stand.
 func (s *search) cutChinese(words []string) (pieces []string) {
 	var c text.Cutter

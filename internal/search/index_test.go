@@ -225,3 +225,19 @@ func BenchmarkSearch(b *testing.B) {
 		ix.Close()
 	}
 }
+
+// A segment that follows one without any word or tag is searched like all others.
+func TestSegmentsWithoutWords(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	for i := range openDocuments + 1 {
+		d := Document{Key: fmt.Append(nil, i), Fields: []Value{{}, {}, {Has: true, Numbers: []float64{1}}}}
+		if err := ix.Put(&d); err != nil {
+			t.Fatal(err)
+		}
+	}
+	without := &query.Not{Attributes: plain(), Part: &query.Word{Attributes: plain(), Text: "word"}}
+	if r := find(t, ix, without, Options{SortBy: ByScore}); r.Total != openDocuments+1 {
+		t.Errorf("%d documents lack the word", r.Total)
+	}
+}

@@ -44,7 +44,7 @@ func (s *search) partOf(n query.Node) part {
 		return &option{part: s.part(n.Part), weight: a.Weight, views: s.views, last: s.lastDocument(),
 			own: record{kind: ofNothing, freq: 1}}
 	case *query.Word:
-		return s.orChinese(s.word(n), []string{n.Text}, a)
+		return s.orChineseSynonyms(s.orChinese(s.word(n), []string{n.Text}, a), n)
 	case *query.Phrase:
 		return s.orChinese(s.phrase(n.Words, a), n.Words, a)
 	case *query.Affix:

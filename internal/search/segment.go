@@ -54,7 +54,7 @@ func newSegment(fields int) *segment {
 // would else be copied again and again while they become more.
 func (s *segment) successor() *segment {
 	next := newSegment(len(s.columns))
-	if len(s.ids) == openDocuments {
+	if len(s.ids) == openDocuments && s.names.len() > 0 {
 		n := s.names.len() + s.names.len()/16
 		next.lists.open = make([]list, 0, n)
 		next.names.ends, next.names.heads = make([]uint32, 0, n), make([]uint64, 0, n)
