@@ -40,6 +40,7 @@ type vectors struct {
 	counted    VectorTotals                    // what of it is in the totals of the arena
 	id         int                             // no two sets have the same
 	added      int                             // nodes that there have been
+	places     int                             // more than the number of any node that has had an element
 	levels     [17]int                         // by level, the elements that have no higher one
 	columns    []*expr.Column                  // of fields that searches have asked for, the last used last
 	scratch    expr.Matcher                    // to read fields
@@ -149,6 +150,7 @@ func (v *vectors) setElement(a *arena.Arena, n graph.Node, r arena.Ref) {
 		}
 	}
 	all[n].Store(uint32(r))
+	v.places = max(v.places, int(n)+1)
 	var attributes []byte
 	if r != 0 {
 		attributes = pairAt(a, r).value()[nodeSize:]

@@ -22,12 +22,13 @@ type VectorSearch struct {
 	*vectors
 	graph   *graph.Graph // it may go on in it when the set has lost it
 	changes int          // when it began
+	places  int          // likewise
 	era     int
 }
 
 // Search begins a search.
 func (s VectorSet) Search() VectorSearch {
-	return VectorSearch{s.a, s.vectors, s.Graph(), s.changes, s.searches.begin()}
+	return VectorSearch{s.a, s.vectors, s.Graph(), s.changes, s.places, s.searches.begin()}
 }
 
 // End ends the search.
@@ -37,7 +38,7 @@ func (l *VectorSearch) End() { l.searches.end(l.era) }
 func (l *VectorSearch) Graph() *graph.Graph { return l.graph }
 
 // Places is more than the number of any node that has had an element when the search began.
-func (l *VectorSearch) Places() int { return len(*l.elements.Load()) }
+func (l *VectorSearch) Places() int { return l.places }
 
 // Attributes are those of a node's element, a view until End; empty if it has none, or has gone.
 func (l *VectorSearch) Attributes(n graph.Node) []byte {
