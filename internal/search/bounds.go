@@ -11,7 +11,7 @@ import (
 // strong documents are given scores. All are still counted, and the hits are the same.
 
 // strongOf is the share of a list's documents, one of so many, that are strong at most, about.
-const strongOf = 16
+const strongOf = 8
 
 // weakness says how little a word counts that a document has f times. Its share of the score is worth * (k1+1) /
 // (1 + k1*weakness).

@@ -9,12 +9,18 @@ import (
 
 // Cost is about how many entries of lists a search has to read. Ten thousand of them take up to a millisecond.
 func (ix *Index) Cost(q query.Node) int {
+	if ix.Documents() > manyDocuments {
+		return anyCost
+	}
 	s := ix.begin(&Options{})
 	defer s.end()
 	return s.cost(q)
 }
 
 const (
+	// In an index of more documents each search takes a tenth of a millisecond for its sets alone.
+	manyDocuments = 4 * mostDocuments
+
 	anyCost  = math.MaxInt32 // of what nobody can tell without doing it
 	together = 16            // numbers of a column, or documents of a set, are read as quickly as one entry of a list
 )

@@ -241,3 +241,17 @@ func TestSegmentsWithoutWords(t *testing.T) {
 		t.Errorf("%d documents lack the word", r.Total)
 	}
 }
+
+// However few entries a search has to read, it is not cheap in an index of very many documents.
+func TestCostOfManyDocuments(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	word := &query.Word{Attributes: plain(), Text: "word"}
+	if cost := ix.Cost(word); cost != 0 {
+		t.Errorf("in an empty index a word costs %d", cost)
+	}
+	ix.segments[0].living = manyDocuments + 1 // to put them would take seconds
+	if cost := ix.Cost(word); cost != anyCost {
+		t.Errorf("among many documents a word costs %d", cost)
+	}
+}
