@@ -14,9 +14,11 @@ import (
 // A link may lead to a node that comes later. That gets its place at once, so that links are never kept in another
 // form. The place has no memory before the node comes: a link takes a few bytes of a file, a place up to 300 kB.
 type Loader struct {
-	g     *Graph // nil when it was given away
-	most  int    // nodes that were announced
-	nodes map[uint64]Node
+	g     *Graph          // nil when it was given away
+	most  int             // nodes that were announced
+	nodes map[uint64]Node // by ID
+	low   []Node          // the same for low IDs, once there are many; see index
+	named int             // nodes that have a place
 	added int
 
 	// balance is 0 when each link that was added has its counterpart: one adds a number, the other subtracts it, and
@@ -62,7 +64,9 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 	copy(l.code, s.Vector)
 	v.finish(l.code, s.Scale)
 	l.g.store.settle(n, l.code, s.Norm, len(s.Links)-1)
-	l.added++
+	if l.added++; l.added == 1+l.most/64 { // not before: a few bytes may announce billions
+		l.index()
+	}
 	for level, ids := range s.Links {
 		if err := l.link(n, level, ids); err != nil {
 			return 0, fmt.Errorf("vector %d, level %d: %w", s.ID, level, err)
@@ -74,16 +78,39 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 
 // node is the node with an ID, which may not have been added yet.
 func (l *Loader) node(id uint64) (Node, error) {
-	n, ok := l.nodes[id]
-	if !ok {
-		if len(l.nodes) >= l.most {
-			return 0, errors.New("more vectors than announced")
-		}
-		n = l.g.store.next
-		l.g.store.next++
+	isLow := id < uint64(len(l.low))
+	if isLow && l.low[id] != 0 {
+		return l.low[id], nil
+	}
+	if n, ok := l.nodes[id]; ok {
+		return n, nil
+	}
+	if l.named >= l.most {
+		return 0, errors.New("more vectors than announced")
+	}
+	n := l.g.store.next
+	l.g.store.next++
+	if l.named++; isLow {
+		l.low[id] = n
+	} else {
 		l.nodes[id] = n
 	}
 	return n, nil
+}
+
+// index moves the IDs up to twice the number of nodes into an array. These are nearly all, because IDs are counted, and
+// to look for each link in a map takes a third of the time of loading.
+func (l *Loader) index() {
+	l.low = make([]Node, 2*l.most+1)
+	high := map[uint64]Node{}
+	for id, n := range l.nodes {
+		if id < uint64(len(l.low)) {
+			l.low[id] = n
+		} else {
+			high[id] = n
+		}
+	}
+	l.nodes = high
 }
 
 func (l *Loader) link(n Node, level int, ids []uint64) error {
@@ -148,7 +175,7 @@ func (g *Graph) begin(v *view, n Node) {
 // Graph returns the graph when all nodes were added. Vectors without links wait to be linked.
 func (l *Loader) Graph() (*Graph, error) {
 	switch {
-	case l.added != l.most || len(l.nodes) != l.most:
+	case l.added != l.most || l.named != l.most:
 		return nil, fmt.Errorf("%d vectors instead of %d", l.added, l.most)
 	case l.balance != 0:
 		return nil, errors.New("a link between vectors that goes one way only")
