@@ -10,7 +10,7 @@ import (
 )
 
 // A big argument arrives in many packets, and each would wake the loop. So while much of it is missing, the kernel is
-// asked to name the connection only when all of that is there (SO_RCVLOWAT). SET of 500 KB takes 30 % less CPU then.
+// asked to name the connection only when all of that is there (SO_RCVLOWAT). That saves SET of 500 KB up to 30 %.
 const (
 	// lowWaterFrom is how many bytes must be missing to make two more system calls worth while.
 	lowWaterFrom = 64 << 10
