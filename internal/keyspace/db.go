@@ -263,17 +263,22 @@ func (db *DB) Volatile(w *Worker) (n int) {
 
 // eachPart calls f, which changes nothing, for each part under its shard's lock.
 func (db *DB) eachPart(w *Worker, f func(p *part, a *arena.Arena)) {
-	if w.closed { // Unlock would publish the memory of all shards, once for each shard
-		for j := range db.parts {
-			f(&db.parts[j], db.s.shard(j).a)
-		}
-		return
-	}
-	for i := range db.s.shards {
-		w.LockShard(i)
+	db.readShards(w, func(i int) {
 		for j := i; j < len(db.parts); j += len(db.s.shards) {
 			f(&db.parts[j], db.s.shards[i].a)
 		}
+	})
+}
+
+// readShards calls f, which changes nothing, with the number of each shard, under its lock.
+func (db *DB) readShards(w *Worker, f func(i int)) {
+	for i := range db.s.shards {
+		if w.closed { // Unlock would publish the memory of all shards, once for each shard
+			f(i)
+			continue
+		}
+		w.LockShard(i)
+		f(i)
 		w.Unlock()
 	}
 }

@@ -71,11 +71,7 @@ func (db *DB) unscheduleElements(w *Worker, k Key, e entry.Entry, r arena.Ref) {
 
 // VolatileElements is the number of keys with elements that expire.
 func (db *DB) VolatileElements(w *Worker) (n int) {
-	for i := range db.elements {
-		w.LockShard(i)
-		n += db.elements[i].Len()
-		w.Unlock()
-	}
+	db.readShards(w, func(i int) { n += db.elements[i].Len() })
 	return n
 }
 
