@@ -172,9 +172,10 @@ func TestSlowReplicaIsDropped(t *testing.T) {
 // The snapshot goes straight into the socket, with a mark at its end, only if the master is told to do that and the
 // replica can read it so.
 func TestDisklessSync(t *testing.T) {
-	for _, c := range []struct{ diskless, capa, target string }{
-		{"yes", "eof", "replicas sockets"}, {"no", "eof", "disk"}, {"yes", "psync2", "disk"},
-	} {
+	for _, c := range []struct {
+		diskless, capa string
+		marked         bool
+	}{{"yes", "eof", true}, {"no", "eof", false}, {"yes", "psync2", false}} {
 		ts := servertest.Start(t, 1)
 		ts.Dial().Want("config set repl-diskless-sync-delay 0 repl-diskless-sync "+c.diskless, "OK")
 		f := ts.Dial()
@@ -187,7 +188,7 @@ func TestDisklessSync(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if strings.HasPrefix(header, "$EOF:") != (c.target != "disk") {
+		if strings.HasPrefix(header, "$EOF:") != c.marked {
 			t.Errorf("%+v: the snapshot begins with %q", c, header)
 		}
 	}
