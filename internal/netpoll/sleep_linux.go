@@ -24,6 +24,10 @@ const (
 	oftenAfter  = 20 * time.Millisecond
 	seldomAfter = 50 * time.Millisecond
 
+	// burst is after how many sleeps a loop does not wait for the end of oftenAfter. So many have cost as much through
+	// the runtime's poller as it costs to keep the P for seldomAfter.
+	burst = 16
+
 	// rawWaitMs is how long a raw wait may hold the loop's P; 1 costs 7 % more CPU at pipeline 1, the price of short
 	// timers.
 	rawWaitMs = 10
@@ -53,7 +57,7 @@ func (p *pace) sleeps(now time.Duration) {
 	if p.often {
 		least = seldomAfter
 	}
-	if passed >= least {
+	if passed >= least || !p.often && p.count > burst {
 		p.often = time.Duration(p.count)*time.Second >= often*passed
 		p.count, p.since = 0, now
 	}

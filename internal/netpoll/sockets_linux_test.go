@@ -341,7 +341,7 @@ func TestPace(t *testing.T) {
 	}{
 		{10, time.Second, false}, {15, 100 * time.Microsecond, false}, {10, 50 * time.Millisecond, false},
 		{100, 500 * time.Microsecond, true}, {3, 10 * time.Millisecond, true}, {200, 500 * time.Microsecond, true},
-		{30, 10 * time.Millisecond, false},
+		{30, 10 * time.Millisecond, false}, {1, time.Second, false}, {20, 50 * time.Microsecond, true},
 	} {
 		if got := run(c.times, c.every); got != c.often {
 			t.Errorf("step %d: after %d sleeps, one each %v: often is %v", i, c.times, c.every, got)

@@ -10,12 +10,19 @@ import (
 )
 
 // Clients are all sessions in the order in which they were accepted; the gate must be closed.
-func (e *Engine) Clients() (list []*Session) {
+func (e *Engine) Clients() []*Session {
+	return slices.SortedFunc(e.AllClients, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// AllClients yields the same as Clients, in any order and without a copy: no session may begin or end meanwhile.
+func (e *Engine) AllClients(yield func(*Session) bool) {
 	for _, l := range e.Loops {
-		list = append(list, l.Sessions...)
+		for _, s := range l.Sessions {
+			if !yield(s) {
+				return
+			}
+		}
 	}
-	slices.SortFunc(list, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
-	return list
 }
 
 // AppendInfo appends the session's line of CLIENT LIST, without line end. running is the command line that the session

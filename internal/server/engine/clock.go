@@ -150,6 +150,7 @@ const longRead = 50_000
 func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
 	l.Stats[row.ID].add(n, ns, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands += n
+	l.Count.CommandNs += ns
 	s.Traffic.commands += n
 	l.readLong = ns >= longRead && row.Flags&cmdtable.ReadOnly != 0
 	if ns >= l.Clock.limit {

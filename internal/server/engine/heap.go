@@ -18,7 +18,7 @@ type heapWatch struct {
 const (
 	heapPeriod = time.Second
 	heapQuiet  = 1 << 20 // bytes allocated in a period while there is no load to speak of
-	heapWaste  = 8 << 20 // bytes that are worth a collection, if they are also a quarter of what is in use
+	heapWaste  = 2 << 20 // bytes that are worth a collection, if they are also a quarter of what is in use
 )
 
 func newHeapWatch() *heapWatch {

@@ -94,6 +94,7 @@ type Loop struct {
 // loopCounters are the parts of INFO stats that a loop counts alone.
 type loopCounters struct {
 	Commands   int64
+	CommandNs  int64 // that they took
 	NetInput   int64
 	NetOutput  int64
 	ReplOutput int64 // to replicas, and no part of NetOutput
@@ -111,6 +112,8 @@ type loopCounters struct {
 	ObufKills  int64
 
 	ReplyShrinks, ReplyExpands int64 // of sessions' replyRoom
+
+	Slow SlowStats // of all commands
 }
 
 // turn is what a loop notes of a turn. It is counted inside the gate, when the next one begins.

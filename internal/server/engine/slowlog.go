@@ -40,7 +40,9 @@ func (l *Loop) noteSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns int6
 	entry.CPU = l.cpuTime(ns) / 1000
 	e.Slow.Add(entry, cfg.SlowlogMaxLen)
 	if cfg.SlowlogMaxLen != 0 {
-		l.Stats[row.ID].Slow.Add(SlowStats{Count: 1, SumUs: ns / 1000, MaxUs: ns / 1000})
+		one := SlowStats{Count: 1, SumUs: ns / 1000, MaxUs: ns / 1000}
+		l.Stats[row.ID].Slow.Add(one)
+		l.Count.Slow.Add(one)
 	}
 }
 

@@ -60,6 +60,7 @@ func (l *Loop) countUnblocked(b *Blocked) {
 	}
 	r.add(1, b.took, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands++
+	l.Count.CommandNs += b.took
 	if b.failed {
 		r.Failed++
 	}
@@ -211,17 +212,6 @@ func (all CommandStats) Total(id int) (t RowStats) {
 	return t
 }
 
-// Sum is the time that all commands have taken, and what has entered the slow log.
-func (all CommandStats) Sum() (ns int64, slow SlowStats) {
-	for _, stats := range all {
-		for i := range stats {
-			ns += stats[i].Ns
-			slow.Add(stats[i].Slow)
-		}
-	}
-	return ns, slow
-}
-
 // Each calls visit for each command and subcommand with the sum of its statistics.
 func (all CommandStats) Each(visit func(row *cmdtable.Row, t *RowStats)) {
 	for _, top := range cmdtable.All() {
@@ -239,6 +229,8 @@ func (e *Engine) Totals() (t loopCounters) {
 	for _, l := range e.Loops {
 		c := &l.Count
 		t.Commands += c.Commands
+		t.CommandNs += c.CommandNs
+		t.Slow.Add(c.Slow)
 		t.NetInput += c.NetInput
 		t.NetOutput += c.NetOutput
 		t.ReplOutput += c.ReplOutput

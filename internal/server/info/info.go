@@ -34,6 +34,16 @@ func (i *Writer) Nums(n int64, names ...string) {
 	}
 }
 
+// Row writes a field whose name ends with a number, and that has a value for each label: "db0:keys=7,expires=2".
+func (i *Writer) Row(name string, number int, labels []string, values ...int64) {
+	text, before := num.AppendInt(append(i.Text, name...), int64(number)), byte(':')
+	for n, label := range labels {
+		text = num.AppendInt(append(append(append(text, before), label...), '='), values[n])
+		before = ','
+	}
+	i.Text = append(text, "\r\n"...)
+}
+
 // Float writes a number with two decimals and, behind it, a unit.
 func (i *Writer) Float(name string, f float64, unit string) {
 	i.Text = append(append(strconv.AppendFloat(i.begin(name), f, 'f', 2, 64), unit...), "\r\n"...)

@@ -85,6 +85,11 @@ type Section struct {
 
 // infoSections are all sections in the order of their output.
 func (o *Observer) infoSections() []Section {
+	var modules info.Writer
+	for _, m := range command.BuiltIn {
+		modules.Word("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]",
+			m.Name, m.Version))
+	}
 	sections := []Section{
 		{Title: "Server", standard: true, write: o.infoServer},
 		{Title: "TLS", write: o.infoTLS, valkey: true},
@@ -96,12 +101,7 @@ func (o *Observer) infoSections() []Section {
 		{Title: "Replication", standard: true, write: o.infoReplication},
 		{Title: "CPU", standard: true, write: o.infoCPU},
 		{Title: "Hotkeys", standard: true, write: o.infoHotKeys},
-		{Title: "Modules", standard: true, write: func(i *info.Writer) {
-			for _, m := range command.BuiltIn {
-				i.Word("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]",
-					m.Name, m.Version))
-			}
-		}},
+		{Title: "Modules", standard: true, write: func(i *info.Writer) { i.Text = append(i.Text, modules.Text...) }},
 		{Title: "Commandstats", write: o.infoCommandStats},
 		{Title: "Errorstats", standard: true, write: o.infoErrorStats},
 		{Title: "Latencystats", write: o.infoLatencyStats},
@@ -125,7 +125,10 @@ func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
 
 // wantedSections says which sections a list of words asks for.
 func wantedSections(words [][]byte) func(*Section) bool {
-	all, standard, modules := false, len(words) == 0, false
+	if len(words) == 0 {
+		return func(s *Section) bool { return s.standard }
+	}
+	all, standard, modules := false, false, false
 	named := map[string]bool{}
 	for _, word := range words {
 		switch name := strings.ToLower(string(word)); name {
@@ -160,8 +163,9 @@ func (o *Observer) Info(w *keyspace.Worker, want func(*Section) bool) []byte {
 
 func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, want func(*Section) bool) []byte {
 	i := &info.Writer{Worker: w, Text: text}
-	for _, s := range o.sections {
-		if !want(&s) || s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible {
+	for n := range o.sections {
+		s := &o.sections[n]
+		if !want(s) || s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible {
 			continue
 		}
 		if len(i.Text) != 0 {

@@ -49,7 +49,7 @@ func (o *Observer) infoServer(i *info.Writer) {
 		i.Word("availability_zone", o.Cfg.AvailabilityZone)
 	}
 	for _, l := range o.Ports.Listeners() {
-		i.Word(fmt.Sprintf("listener%d", l.Number), l.Text)
+		i.Word("listener"+strconv.Itoa(l.Number), l.Text)
 	}
 	if until := o.EndsAt.Load(); until != 0 {
 		i.Num("shutdown_in_milliseconds", until-now.UnixMilli())
@@ -100,8 +100,8 @@ func (o *Observer) supervisor() string {
 // infoThreads shows what each event loop has to do.
 func (o *Observer) infoThreads(i *info.Writer) {
 	for n, l := range o.Loops {
-		i.Word(fmt.Sprintf("io_thread_%d", n), fmt.Sprintf("clients=%d,reads=%d,writes=%d",
-			len(l.Sessions), l.Count.Reads, o.Poll.Loops()[n].Stats().Writes))
+		i.Row("io_thread_", n, []string{"clients", "reads", "writes"},
+			int64(len(l.Sessions)), l.Count.Reads, int64(o.Poll.Loops()[n].Stats().Writes))
 	}
 }
 
@@ -109,9 +109,10 @@ func (o *Observer) infoThreads(i *info.Writer) {
 const activeTime = 512
 
 func (o *Observer) infoClients(i *info.Writer) {
-	var maxInput, maxOutput, blocked, timed, subscribers, watchers, active int
-	clients, now := o.Clients(), time.Now().UnixMilli()
-	for _, c := range clients {
+	var clients, maxInput, maxOutput, blocked, timed, subscribers, watchers, active int
+	now := time.Now().UnixMilli()
+	for c := range o.AllClients {
+		clients++
 		maxInput = max(maxInput, c.InputCap)
 		maxOutput = max(maxOutput, c.Backlog)
 		waits := c.Blocked != nil && !c.Blocked.Over // or its reply is on its way
@@ -132,7 +133,7 @@ func (o *Observer) infoClients(i *info.Writer) {
 		}
 	}
 	awaited, awaitedLost, watched := o.Space.Interests()
-	i.Num("connected_clients", int64(len(clients)-o.Replicas.Count()))
+	i.Num("connected_clients", int64(clients-o.Replicas.Count()))
 	if o.Cfg.PrioritySubnets != "" {
 		i.Num("connected_priority_clients", o.Ports.Preferred.Load())
 	}

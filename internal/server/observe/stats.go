@@ -87,12 +87,11 @@ func (o *Observer) infoStats(i *info.Writer) {
 	i.Num("client_output_buffer_limit_disconnections", sum.ObufKills)
 	i.Num("reply_buffer_shrinks", sum.ReplyShrinks)
 	i.Num("reply_buffer_expands", sum.ReplyExpands)
-	commandNs, slow := o.CommandStats().Sum()
-	o.infoLoops(i, &loops, commandNs, sum.BusyTurns, sum.Reads)
+	o.infoLoops(i, &loops, sum.CommandNs, sum.BusyTurns, sum.Reads)
 	i.Num("avg_pipeline_length_sum", sum.Parsed)
 	i.Num("avg_pipeline_length_cnt", sum.Batches)
 	i.Float("avg_pipeline_length", float64(sum.Parsed)/float64(max(1, sum.Batches)), "")
-	o.infoSlow(i, &slow)
+	o.infoSlow(i, &sum.Slow)
 	o.infoDenials(i)
 	if o.Conditions.Any(engine.IsChecked) {
 		i.Num("cluster_incompatible_ops", keys.Unclustered)
@@ -231,8 +230,8 @@ func (o *Observer) infoKeyspace(i *info.Writer) {
 	}
 	for n := range o.Space.Databases() {
 		if d := sizeUp(i.Worker, o.Space.DB(n)); d.keys != 0 {
-			i.Word(fmt.Sprintf("db%d", n), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d,%s=%d",
-				d.keys, d.volatile, d.averageTTL, subexpiry, o.Space.DB(n).VolatileElements(i.Worker)))
+			i.Row("db", n, []string{"keys", "expires", "avg_ttl", subexpiry},
+				int64(d.keys), int64(d.volatile), d.averageTTL, int64(o.Space.DB(n).VolatileElements(i.Worker)))
 		}
 	}
 }

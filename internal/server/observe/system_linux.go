@@ -1,9 +1,9 @@
 package observe
 
 import (
+	"bytes"
 	"os"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -33,12 +33,13 @@ func residentMemory() (all, anonymous int64) {
 	if errno != 0 {
 		return 0, 0
 	}
-	fields := strings.Fields(string(text[:n])) // pages: size, resident, shared ...
-	if len(fields) < 3 {
-		return 0, 0
+	var pages [3]int64 // size, resident, shared
+	for i, rest := 0, text[:n]; i < len(pages); i++ {
+		var field []byte
+		field, rest, _ = bytes.Cut(rest, []byte(" "))
+		pages[i], _ = strconv.ParseInt(string(field), 10, 64)
 	}
-	resident, _ := strconv.ParseInt(fields[1], 10, 64)
-	shared, _ := strconv.ParseInt(fields[2], 10, 64)
+	resident, shared := pages[1], pages[2]
 	page := int64(os.Getpagesize())
 	return resident * page, (resident - shared) * page
 }
