@@ -55,7 +55,9 @@ func times(m *[64]uint64, crc uint64) (sum uint64) {
 }
 
 // CRC64 continues the checksum crc, which is 0 at the start, over b.
-func CRC64(crc uint64, b []byte) uint64 {
+func CRC64(crc uint64, b []byte) uint64 { return byTables(shorten(crc, b)) }
+
+func byTables(crc uint64, b []byte) uint64 {
 	t := &table64
 	for len(b) >= 8 {
 		crc ^= binary.LittleEndian.Uint64(b)

@@ -73,13 +73,16 @@ func TestZeros64(t *testing.T) {
 func TestLengths(t *testing.T) {
 	table := crc64.MakeTable(bits.Reverse64(jones64))
 	r := rand.New(rand.NewPCG(1, 1))
-	b := make([]byte, 100)
+	b := make([]byte, 700)
 	for i := range b {
 		b[i] = byte(r.Uint32())
 	}
 	for n := range len(b) {
 		if CRC64(0, b[:n]) != ^crc64.Update(^uint64(0), table, b[:n]) {
 			t.Errorf("CRC64 of %d bytes is wrong", n)
+		}
+		if CRC64(CRC64(0, b[:n]), b[n:]) != ^crc64.Update(^uint64(0), table, b) {
+			t.Errorf("CRC64 that goes on after %d bytes is wrong", n)
 		}
 		if CRC16(b[:n]) != slow16(b[:n]) {
 			t.Errorf("CRC16 of %d bytes is wrong", n)

@@ -17,5 +17,6 @@
 //	 :  :  :  :  :  :
 //	 +----------------------- table[7]
 //
-// The tables take 16 KiB for CRC64 and 4 KiB for CRC16, and are calculated at start.
+// The tables take 16 KiB for CRC64 and 4 KiB for CRC16, and are calculated at start. That is 1.5 GB in a
+// second; on amd64 CRC64 of long texts is computed by multiplication instead, at 10 GB in a second.
 package crc
