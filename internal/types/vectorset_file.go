@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
+	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/graph"
 	"vermilion/internal/storage/object"
-	"vermilion/internal/storage/tree"
 )
 
 // VectorSetVersion is that of the form that vector sets have in files:
@@ -119,8 +120,9 @@ func LoadVectorSet(a *arena.Arena, from object.Reader, room func(size int) error
 	defer load.Close()
 	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Own, newVectorRoot(a, &vectors{reduction: f.reduction}))}
 	s := VectorSetOf(a, t.at)
+	l := elementLoader{vectorForm: f, from: from, into: s, nodes: load, room: room}
 	for range f.elements {
-		if err = f.loadElement(from, s, load, room); err != nil {
+		if err = l.element(); err != nil {
 			break
 		}
 	}
@@ -133,10 +135,9 @@ func LoadVectorSet(a *arena.Arena, from object.Reader, room func(size int) error
 		return t, err
 	}
 	s.graph = share(g)
-	s.names.Walk(a, func(it tree.Item) bool {
-		s.levels[g.Level(nodeAt(a, it.Ref))]++
-		return true
-	})
+	for n := range f.elements {
+		s.levels[g.Level(graph.Node(n+1))]++
+	}
 	s.charge(a)
 	return t, nil
 }
@@ -179,89 +180,113 @@ func loadVectorForm(from object.Reader) (f vectorForm, err error) {
 	return f, nil
 }
 
-// loadElement reads an element into s, and its node into load.
-func (f *vectorForm) loadElement(
-	from object.Reader, s VectorSet, load *graph.Loader, room func(size int) error,
-) error {
-	text, err := from.Text()
-	if err != nil {
+// elementLoader reads the elements of a vector set.
+type elementLoader struct {
+	vectorForm
+	from  object.Reader
+	into  VectorSet
+	nodes *graph.Loader
+	room  func(size int) error
+
+	// Of the last element; the next one uses their memory again.
+	name, attribute []byte
+	numbers         []uint64
+	node            graph.Saved // its links are slices of numbers
+}
+
+// element reads an element into the set, and its node into the graph.
+func (l *elementLoader) element() (err error) {
+	if l.name, err = l.text(l.name); err != nil {
 		return err
 	}
-	name := append([]byte{}, text...)
-	var attributes []byte
-	if f.attributes {
-		if text, err = from.Text(); err != nil {
+	if arena.CanPeek { // the name's bucket arrives while the rest is read
+		prefetch.Line(l.into.table().BucketLine(l.into.a, hashField(l.name)))
+	}
+	if l.attributes {
+		if l.attribute, err = l.text(l.attribute); err != nil {
 			return err
 		}
-		attributes = append(attributes, text...)
 	}
-	if err := room(len(name) + len(attributes)); err != nil {
+	if err := l.room(len(l.name) + len(l.attribute)); err != nil {
 		return err
 	}
-	var n graph.Saved
-	if text, err = from.Text(); err != nil {
+	if l.node.Vector, err = l.text(l.node.Vector); err != nil {
 		return err
 	}
-	n.Vector = append(n.Vector, text...)
-	if err = f.loadNode(from, &n); err != nil {
+	if err := l.readNumbers(); err != nil {
 		return err
 	}
-	if _, twice := s.find(name); twice {
-		return fmt.Errorf("element %.100q is there twice", name)
+	if err := l.parseNode(l.numbers); err != nil {
+		return err
 	}
-	node, err := load.Add(&n)
+	node, err := l.nodes.Add(&l.node)
 	if err != nil {
 		return err
 	}
-	s.insert(name, attributes, node)
+	if _, twice := l.into.find(l.name); twice {
+		return fmt.Errorf("element %.100q is there twice", l.name)
+	}
+	l.into.insert(l.name, l.attribute, node)
 	return nil
 }
 
-// loadNode reads the numbers of a node.
-func (f *vectorForm) loadNode(from object.Reader, n *graph.Saved) error {
-	left, err := from.Uint()
+// text reads a text into the memory of old.
+func (l *elementLoader) text(old []byte) ([]byte, error) {
+	text, err := l.from.Text()
+	return append(old[:0], text...), err
+}
+
+// readNumbers reads the numbers of a node, and how many they are.
+func (l *elementLoader) readNumbers() error {
+	count, err := l.from.Uint()
 	if err != nil {
 		return err
 	}
-	if left > mostNumbers {
+	if count > mostNumbers {
 		return errVectorForm
 	}
-	next := func() (x uint64) {
-		if left == 0 && err == nil {
-			err = errors.New("an element of a vector set with too few parameters")
+	l.numbers = slices.Grow(l.numbers[:0], int(count))[:count]
+	for i := range l.numbers {
+		if l.numbers[i], err = l.from.Uint(); err != nil {
+			return err
 		}
-		if err == nil {
-			left--
-			x, err = from.Uint()
-		}
-		return x
 	}
-	n.ID = next()
-	level := next()
-	version := level >> 24 & 0xFF
+	return nil
+}
+
+var errFewNumbers = errors.New("an element of a vector set with too few parameters")
+
+// parseNode fills in what the numbers say of the node. It passes over those behind the ones that it knows.
+func (l *elementLoader) parseNode(numbers []uint64) error {
+	if len(numbers) < 2 {
+		return errFewNumbers
+	}
+	n := &l.node
+	n.ID, n.Links = numbers[0], n.Links[:0]
+	levels, version := numbers[1]&0xFF+1, numbers[1]>>24&0xFF
 	if version > 1 {
 		return fmt.Errorf("an element of a vector set in version %d", version)
 	}
-	room := 3 * f.Links // Redis lets a node have some more links than others
-	for range level&0xFF + 1 {
-		links := []uint64{}
-		count, most := next(), next()
+	numbers = numbers[2:]
+	room := 3 * l.Links // Redis lets a node have some more links than others
+	for range levels {
+		if len(numbers) < 2 {
+			return errFewNumbers
+		}
+		count, most := numbers[0], numbers[1]
 		if count > most || most > uint64(room) {
 			return errVectorForm
 		}
-		for range count {
-			links = append(links, next())
+		end := 2 + count + version // version 1 has the farthest neighbour
+		if uint64(len(numbers)) < end {
+			return errFewNumbers
 		}
-		if version == 1 {
-			next()
-		}
-		n.Links = append(n.Links, links)
-		room = 2 * f.Links
+		n.Links = append(n.Links, numbers[2:2+count])
+		numbers, room = numbers[end:], 2*l.Links
 	}
-	both := next()
-	n.Norm, n.Scale = math.Float32frombits(uint32(both)), math.Float32frombits(uint32(both>>32))
-	for left != 0 && err == nil {
-		next()
+	if len(numbers) == 0 {
+		return errFewNumbers
 	}
-	return err
+	n.Norm, n.Scale = math.Float32frombits(uint32(numbers[0])), math.Float32frombits(uint32(numbers[0]>>32))
+	return nil
 }

@@ -81,6 +81,21 @@ func (m *Module) Type() (name string, version int) { return ModuleName(m.id), in
 
 // Uint implements object.Reader.
 func (m *Module) Uint() (uint64, error) {
+	// A short cut for the forms of nearly all numbers: a vector set has some twenty for each vector.
+	if s := &m.d.src; len(s.buf)-s.pos >= 6 && !m.ended {
+		switch b := (*[6]byte)(s.buf[s.pos:]); {
+		case b[0] != moduleUint:
+		case b[1] == len32Bit:
+			s.pos += 6
+			return uint64(binary.BigEndian.Uint32(b[2:])), nil
+		case b[1] < len14Bit:
+			s.pos += 2
+			return uint64(b[1]), nil
+		case b[1] < len32Bit:
+			s.pos += 3
+			return uint64(b[1]&^lenMask)<<8 | uint64(b[2]), nil
+		}
+	}
 	return m.expect(moduleUint)
 }
 

@@ -6,20 +6,19 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"slices"
-	"sync/atomic"
 )
 
 // Loader makes a graph of saved nodes. It trusts nothing that it is given: a search would follow a wrong link anywhere.
 //
-// A link may lead to a node that comes later. That gets its place at once, so that links are never kept in another
-// form. The place has no memory before the node comes: a link takes a few bytes of a file, a place up to 300 kB.
+// Nodes get their places in the order in which they come, so that memory is written from its beginning to its end. A
+// link may lead to a node that comes later. So links hold the alias of an ID at first, and Graph turns all of them into
+// nodes.
 type Loader struct {
-	g     *Graph          // nil when it was given away
-	most  int             // nodes that were announced
-	nodes map[uint64]Node // by ID
-	low   []Node          // the same for low IDs, once there are many; see index
-	named int             // nodes that have a place
-	added int
+	g       *Graph           // nil when it was given away
+	most    int              // nodes that were announced
+	aliases []alias          // of the nodes that were added, in their order
+	renamed bool             // some of those are not the numbers of their nodes
+	high    map[uint64]alias // of the IDs that are not their own aliases
 
 	// balance is 0 when each link that was added has its counterpart: one adds a number, the other subtracts it, and
 	// the numbers can't be foretold.
@@ -30,15 +29,22 @@ type Loader struct {
 	code    []byte   // scratch: its vector, with what follows it
 }
 
+// alias stands for an ID in the 32 bits of a link, and is never 0. An ID between 0 and highAliases is its own alias;
+// the others are counted, from highAliases on.
+type alias uint32
+
+const highAliases = 1 << 31
+
 // surplus is a link for which node from has no room. In rare cases Redis gives a node more links than others have.
 type surplus struct {
-	from, to Node
-	level    int
+	from  Node
+	to    alias
+	level int
 }
 
 // Load begins to make a graph of n saved nodes.
 func Load(o Options, n int) *Loader {
-	return &Loader{g: New(o), most: n, nodes: map[uint64]Node{}, salt: [2]uint64{rand.Uint64(), rand.Uint64()}}
+	return &Loader{g: New(o), most: n, high: map[uint64]alias{}, salt: [2]uint64{rand.Uint64(), rand.Uint64()}}
 }
 
 // Add adds a node, which may have links to nodes that come later. It keeps nothing of s. After an error the Loader can
@@ -50,23 +56,17 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 		return 0, fmt.Errorf("vector %d has %d bytes instead of %d", s.ID, len(s.Vector), size)
 	case len(s.Links) < 1 || len(s.Links) > maxLevel+1:
 		return 0, fmt.Errorf("vector %d is on %d levels", s.ID, len(s.Links))
+	case len(l.aliases) >= min(l.most, mostPlaces-1):
+		return 0, errors.New("more vectors than announced")
 	}
-	n, err := l.node(s.ID)
-	if err != nil {
-		return 0, err
-	}
-	if v := l.g.store.view.Load(); uint32(n) < v.places && v.has(n, 0) {
-		return 0, fmt.Errorf("vector %d is there twice", s.ID)
-	}
-	l.g.store.prepare(n)
+	l.aliases = append(l.aliases, l.aliasOf(s.ID))
+	n := l.g.store.unusedPlace()
+	l.renamed = l.renamed || l.aliases[n-1] != alias(n)
 	v := l.g.store.view.Load()
 	l.code = slices.Grow(l.code[:0], int(v.stride))[:v.stride]
 	copy(l.code, s.Vector)
 	v.finish(l.code, s.Scale)
 	l.g.store.settle(n, l.code, s.Norm, len(s.Links)-1)
-	if l.added++; l.added == 1+l.most/64 { // not before: a few bytes may announce billions
-		l.index()
-	}
 	for level, ids := range s.Links {
 		if err := l.link(n, level, ids); err != nil {
 			return 0, fmt.Errorf("vector %d, level %d: %w", s.ID, level, err)
@@ -76,72 +76,68 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 	return n, nil
 }
 
-// node is the node with an ID, which may not have been added yet.
-func (l *Loader) node(id uint64) (Node, error) {
-	isLow := id < uint64(len(l.low))
-	if isLow && l.low[id] != 0 {
-		return l.low[id], nil
+func (l *Loader) aliasOf(id uint64) alias {
+	if 0 < id && id < highAliases {
+		return alias(id)
 	}
-	if n, ok := l.nodes[id]; ok {
-		return n, nil
-	}
-	if l.named >= l.most {
-		return 0, errors.New("more vectors than announced")
-	}
-	n := l.g.store.next
-	l.g.store.next++
-	if l.named++; isLow {
-		l.low[id] = n
-	} else {
-		l.nodes[id] = n
-	}
-	return n, nil
+	return l.highAlias(id)
 }
 
-// index moves the IDs up to twice the number of nodes into an array. These are nearly all, because IDs are counted, and
-// to look for each link in a map takes a third of the time of loading.
-func (l *Loader) index() {
-	l.low = make([]Node, 2*l.most+1)
-	high := map[uint64]Node{}
-	for id, n := range l.nodes {
-		if id < uint64(len(l.low)) {
-			l.low[id] = n
-		} else {
-			high[id] = n
-		}
+func (l *Loader) highAlias(id uint64) alias {
+	a, known := l.high[id]
+	if !known {
+		a = alias(highAliases | len(l.high))
+		l.high[id] = a
 	}
-	l.nodes = high
+	return a
 }
 
+// link gives the last node its links on a level. Nobody else sees the graph yet, so they need no atomic instructions.
 func (l *Loader) link(n Node, level int, ids []uint64) error {
-	l.sorted = append(l.sorted[:0], ids...)
-	slices.Sort(l.sorted)
-	for i, id := range l.sorted {
-		if i > 0 && id == l.sorted[i-1] {
-			return fmt.Errorf("two links to vector %d", id)
-		}
+	if id, found := l.twice(ids); found {
+		return fmt.Errorf("two links to vector %d", id)
 	}
-	links := l.g.store.view.Load().links(n, level)
+	own, links := l.aliases[n-1], l.g.store.view.Load().links(n, level)
 	for i, id := range ids {
-		o, err := l.node(id)
-		if err != nil {
-			return err
-		}
-		if o == n {
+		other := l.aliasOf(id)
+		if other == own {
 			return errors.New("a link to itself")
 		}
-		l.weigh(n, o, level)
+		l.weigh(own, other, level)
 		if i < len(links) {
-			atomic.StoreUint32(&links[i], uint32(o))
-			continue
+			links[i] = uint32(other)
+		} else {
+			l.surplus = append(l.surplus, surplus{n, other, level})
 		}
-		l.surplus = append(l.surplus, surplus{n, o, level})
 	}
 	return nil
 }
 
-// weigh puts a link into the balance. That a node is on the levels of its links follows from their counterparts.
-func (l *Loader) weigh(from, to Node, level int) {
+// twice finds an ID that is in a list twice. The list is only sorted if two IDs end with the same 12 bits.
+func (l *Loader) twice(ids []uint64) (id uint64, found bool) {
+	var seen [64]uint64
+	alike := uint64(0)
+	for _, id := range ids {
+		word, bit := &seen[id>>6&63], uint64(1)<<(id&63)
+		alike |= *word & bit
+		*word |= bit
+	}
+	if alike == 0 {
+		return 0, false
+	}
+	l.sorted = append(l.sorted[:0], ids...)
+	slices.Sort(l.sorted)
+	for i, id := range l.sorted[1:] {
+		if id == l.sorted[i] {
+			return id, true
+		}
+	}
+	return 0, false
+}
+
+// weigh puts a link into the balance. That the node to which it leads is there, and on its level, follows from the
+// counterpart.
+func (l *Loader) weigh(from, to alias, level int) {
 	a, b := uint64(min(from, to)), uint64(max(from, to))
 	high, low := bits.Mul64(a<<32|b^l.salt[0], uint64(level+1)*0x9E3779B97F4A7C15^l.salt[1])
 	high, low = bits.Mul64(high^l.salt[1], low^l.salt[0])
@@ -175,30 +171,85 @@ func (g *Graph) begin(v *view, n Node) {
 // Graph returns the graph when all nodes were added. Vectors without links wait to be linked.
 func (l *Loader) Graph() (*Graph, error) {
 	switch {
-	case l.added != l.most || l.named != l.most:
-		return nil, fmt.Errorf("%d vectors instead of %d", l.added, l.most)
+	case len(l.aliases) != l.most:
+		return nil, fmt.Errorf("%d vectors instead of %d", len(l.aliases), l.most)
 	case l.balance != 0:
 		return nil, errors.New("a link between vectors that goes one way only")
 	}
-	g := l.g
+	nodes, err := nodesOf(l.aliases)
+	if err != nil {
+		return nil, err
+	}
+	g, v := l.g, l.g.store.view.Load()
+	for n := Node(1); l.renamed && n < g.store.next; n++ {
+		for level := range int(v.state(n).load()&levelBits) + 1 {
+			nodes.translate(v.links(n, level))
+		}
+	}
+	for _, s := range l.surplus {
+		g.dropCounterpart(s.from, nodes.of(s.to), s.level)
+	}
 	l.g = nil
-	g.count.Store(int64(l.added))
-	g.dropSurplus(l.surplus)
+	g.count.Store(int64(l.most))
 	return g, nil
 }
 
-// dropSurplus takes the counterparts of links away for which there was no room.
-func (g *Graph) dropSurplus(all []surplus) {
+// dropCounterpart takes away the counterpart of a link for which node from had no room.
+func (g *Graph) dropCounterpart(from, to Node, level int) {
 	v := g.store.view.Load()
-	for _, s := range all {
-		links := v.links(s.to, s.level)
-		if !slices.Contains(links, uint32(s.from)) {
-			continue // there was no room on either side
+	links := v.links(to, level)
+	if !slices.Contains(links, uint32(from)) {
+		return // there was no room on either side
+	}
+	removeLink(links, from)
+	if level == 0 && links[0] == 0 {
+		g.wait(v, to)
+	}
+}
+
+// nodesByAlias finds nodes. IDs are counted, so nearly all lie near the least one, and an array has those: to look for
+// each link in a map takes longer than all the rest of loading.
+type nodesByAlias struct {
+	least alias
+	near  []Node // from least on
+	far   map[alias]Node
+}
+
+// nearSpread is how many entries the array has for each node, at most.
+const nearSpread = 8
+
+// nodesOf is given the aliases of the nodes 1, 2 and so on.
+func nodesOf(aliases []alias) (*nodesByAlias, error) {
+	t := &nodesByAlias{far: map[alias]Node{}}
+	if len(aliases) != 0 {
+		t.least = slices.Min(aliases)
+		t.near = make([]Node, min(int(slices.Max(aliases)-t.least)+1, nearSpread*len(aliases)))
+	}
+	for i, a := range aliases {
+		switch {
+		case t.of(a) != 0:
+			return nil, errors.New("two vectors with the same ID")
+		case int(a-t.least) < len(t.near):
+			t.near[a-t.least] = Node(i + 1)
+		default:
+			t.far[a] = Node(i + 1)
 		}
-		removeLink(links, s.from)
-		if s.level == 0 && links[0] == 0 {
-			g.wait(v, s.to)
-		}
+	}
+	return t, nil
+}
+
+// of is the node with an alias, or 0.
+func (t *nodesByAlias) of(a alias) Node {
+	if i := int(a - t.least); i < len(t.near) {
+		return t.near[i]
+	}
+	return t.far[a]
+}
+
+// translate replaces the aliases in a run of links by their nodes.
+func (t *nodesByAlias) translate(links []uint32) {
+	for i := 0; i < len(links) && links[i] != 0; i++ {
+		links[i] = uint32(t.of(alias(links[i])))
 	}
 }
 

@@ -45,12 +45,46 @@ func TestSavedGraphIsTheSame(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.check(t)
-		for i, n := 0, Node(1); i < len(all); i, n = i+1, n+1 { // nodes have the order in which they were mentioned
-			if raw, scale := g.Raw(nil, n); !slices.ContainsFunc(all, func(s Saved) bool {
-				return bytes.Equal(s.Vector, raw) && s.Scale == scale && s.Norm == g.Norm(n) &&
-					len(s.Links) == g.Level(n)+1 && len(s.Links[0]) == len(g.Neighbours(nil, n, 0))
-			}) {
-				t.Errorf("code %d: node %d was not saved", code, n)
+		for i, s := range all {
+			n := Node(i + 1)
+			raw, scale := g.Raw(nil, n)
+			if !bytes.Equal(s.Vector, raw) || s.Scale != scale || s.Norm != g.Norm(n) || len(s.Links) != g.Level(n)+1 {
+				t.Errorf("code %d: node %d is not what was saved", code, n)
+			}
+		}
+		g.Close()
+	}
+}
+
+// TestLoadAnyIDs: the links lead to the same nodes, whatever IDs these have in the file.
+func TestLoadAnyIDs(t *testing.T) {
+	o := Options{Dim: 5, Links: 4}
+	for name, idOf := range map[string]func(uint64) uint64{
+		"those of the nodes": func(n uint64) uint64 { return n },
+		"falling to 0":       func(n uint64) uint64 { return 100 - n },
+		"far apart":          func(n uint64) uint64 { return n << 12 },
+		"around 2^31":        func(n uint64) uint64 { return 1<<31 - 50 + n },
+		"beyond 32 bits":     func(n uint64) uint64 { return n << 40 },
+	} {
+		want, all := savedGraph(t, o, 100), savedGraph(t, o, 100)
+		for i := range all {
+			all[i].ID = idOf(all[i].ID)
+			for _, ids := range all[i].Links {
+				for j, id := range ids {
+					ids[j] = idOf(id)
+				}
+			}
+		}
+		g, err := load(o, all)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		for i, s := range want {
+			for level, ids := range s.Links {
+				got := g.Neighbours(nil, Node(i+1), level)
+				if !slices.EqualFunc(got, ids, func(n Node, id uint64) bool { return uint64(n) == id }) {
+					t.Errorf("%s: node %d has the links %v on level %d, want %v", name, i+1, got, level, ids)
+				}
 			}
 		}
 		g.Close()
@@ -81,6 +115,9 @@ func TestLoadBadGraphs(t *testing.T) {
 		"link to self": func(all []Saved) []Saved { all[7].Links[0][0] = all[7].ID; return all },
 		"link twice":   func(all []Saved) []Saved { all[7].Links[0][0] = all[7].Links[0][1]; return all },
 		"one way":      func(all []Saved) []Saved { all[7].Links[0] = all[7].Links[0][1:]; return all },
+		"same ID": func(all []Saved) []Saved {
+			return append(all, Saved{ID: 7, Vector: all[7].Vector, Links: [][]uint64{nil}})
+		},
 		"other level": func(all []Saved) []Saved {
 			all[7].Links = append(all[7].Links, []uint64{all[8].ID})
 			return all

@@ -154,23 +154,24 @@ func (s *store) allocate(size uintptr) unsafe.Pointer {
 
 // place takes a place. Its links on level 0 are empty, the vector is undefined, and nobody lives there yet.
 func (s *store) place() Node {
-	n := s.next
-	if last := len(s.free) - 1; last >= 0 {
-		n, s.free = s.free[last], s.free[:last]
-	} else {
-		s.next++
+	last := len(s.free) - 1
+	if last < 0 {
+		return s.unusedPlace()
 	}
-	s.prepare(n)
+	n := s.free[last]
+	s.free = s.free[:last]
+	clearLinks(s.view.Load().links(n, 0))
 	return n
 }
 
-// prepare sees to it that there is memory for a place that is taken, with empty links on level 0.
-func (s *store) prepare(n Node) {
-	v := s.view.Load()
-	for uint32(n) >= v.places {
-		v = s.grow(v)
+// unusedPlace is place, but takes the one behind all that were ever used.
+func (s *store) unusedPlace() Node {
+	n := s.next
+	s.next++
+	if v := s.view.Load(); uint32(n) >= v.places {
+		s.grow(v)
 	}
-	clearLinks(v.links(n, 0))
+	return n
 }
 
 // settle has a node live in a place, with empty links on the levels from 1 up to its own. code is what encode returns.
@@ -206,19 +207,19 @@ func clearLinks(links []uint32) {
 }
 
 // grow adds a chunk of places.
-func (s *store) grow(v *view) *view {
+func (s *store) grow(v *view) {
 	if v.places >= mostPlaces {
 		panic("graph: more than 2 billion vectors")
 	}
 	size := uintptr(chunkSize(len(v.chunks), v.shift))
 	links, states := v.stride*size, (v.stride+v.linkBytes)*size
-	p := s.allocate(states + unsafe.Sizeof(state{})*size)
-	clear(unsafe.Slice((*state)(unsafe.Add(p, states)), size)) // nobody lives there yet
+	all := states + unsafe.Sizeof(state{})*size
+	p := s.allocate(all)
+	clear(unsafe.Slice((*byte)(p), all)[links:]) // nobody lives there yet
 	grown := *v
 	grown.places += uint32(size)
 	grown.chunks = append(v.chunks, chunk{p, unsafe.Add(p, links), unsafe.Add(p, states)})
 	s.view.Store(&grown)
-	return &grown
 }
 
 // takeRuns takes runs of links for so many levels.
