@@ -63,6 +63,10 @@ type Ctx struct {
 	OffersGate, WantsGate bool
 	// Likewise, one that would take long may ask to be run once more when that is prepared: see keyspace.Copier.
 	OffersTime, WantsTime bool
+	// VSIM sets WantsTime and Search if the owner offers another thread. The owner runs the search there, and gives it
+	// back in Search when the command runs once more.
+	OffersThread Offer
+	Search       *Search
 
 	// MayUnlock says that the command holds the locks of its keys alone, and only reads: it may let go of them and
 	// leave the gate for a while, see leaveKeys. The owner finds in HasLeft that it has done so, and asks once more

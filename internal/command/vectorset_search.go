@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/expr"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/graph"
 	"vermilion/internal/types"
@@ -44,7 +46,11 @@ type similar struct {
 
 // vsim is VSIM key ELE element|FP32 blob|VALUES n x ... [options].
 func vsim(c *Ctx) {
-	s, there, ok := c.vectorSet()
+	flags := keyspace.LookupFlags(0)
+	if c.Search != nil { // the key was counted when the search began
+		flags = keyspace.NoStats
+	}
+	s, there, ok := c.vectorSetIn(c.typed(c.DB.Lookup(c.W, c.Keys[0], flags), entry.VectorSet))
 	if !ok {
 		return
 	}
@@ -121,6 +127,7 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 		case c.Is(i, "truth"):
 			q.exact = true
 		case c.Is(i, "nothread"):
+			c.OffersThread = ForNoSearch
 		case c.Is(i, "count") && more:
 			i++
 			if q.count, ok = c.vectorNumber(i, 1, math.MaxInt64, errSimCount); !ok {
@@ -188,10 +195,46 @@ func (c *Ctx) returnToKeys() {
 // mayLeave says that the command may call leaveKeys.
 func (c *Ctx) mayLeave() bool { return c.MayUnlock && !c.W.GateClosed() }
 
+// An Offer says which searches the owner of a Ctx would run on another thread.
+type Offer uint8
+
+// The offers.
+const (
+	ForNoSearch   Offer = iota
+	ForLongSearch       // those that take a millisecond or more
+	ForAnySearch
+)
+
+// A Search is that of a VSIM while it has no lock.
+type Search struct {
+	Took time.Duration // by Run
+
+	query similar
+	look  types.VectorSearch
+	hits  []graph.Hit
+}
+
+// Run searches. It must be called once, by any goroutine, and soon: the set can't be freed before.
+func (s *Search) Run() {
+	began := time.Now()
+	s.hits = s.query.search(&s.look)
+	s.look.End()
+	s.Took = time.Since(began)
+}
+
+// A search is long from this effort on, or if it may have to look at so many elements.
+const (
+	longEffort = 1000
+	longScan   = 50_000
+)
+
+func (q *similar) isLong(s types.VectorSet) bool {
+	return q.effort >= longEffort || (q.exact || q.filter != nil) && s.Len() >= longScan
+}
+
 // findSimilar searches without the lock if it may take a while, so that others can use the key, and the shard, at the
-// same time. What has changed meanwhile is corrected; if that leaves too few elements, or if the key has another value,
-// it searches once more under the lock. It returns the set in which the hits are now; ok is false if there is
-// nothing to be replied: the error that the key has got another type was the reply, or VSIM is to run once more.
+// same time. It returns the set in which the hits are now; ok is false if there is nothing to be replied: the error
+// that the key has got another type was the reply, or VSIM is to run once more.
 func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, hits []graph.Hit, ok bool) {
 	q.count = min(q.count, s.Len())
 	switch q.recall {
@@ -202,18 +245,23 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, h
 		q.effort = s.Graph().EffortFor(q.recall, q.count)
 	}
 	q.effort = min(q.effort, s.Len())
-	q.takeColumns(s)
-	look := s.Search()
+	if c.Search != nil {
+		return s, q.hitsNow(s, c.Search), true
+	}
 	if !c.mayLeave() || s.Len() <= quickSearch {
-		defer look.End()
-		return s, q.search(&look), true
+		return s, q.searchLocked(s), true
 	}
 	if q.filter == nil && !q.exact {
 		c.W.Space().Repeat(s, q.to, q.count, q.effort)
 	}
+	q.takeColumns(s)
+	search := &Search{query: *q, look: s.Search()}
+	if c.OffersThread == ForAnySearch || c.OffersThread == ForLongSearch && q.isLong(s) {
+		c.Search, c.WantsTime = search, true
+		return s, nil, false
+	}
 	c.leaveKeys()
-	hits = q.search(&look)
-	look.End()
+	search.Run()
 	c.returnToKeys()
 	c.W.Lock(c.DB, c.Keys)
 	now, there, ok := c.vectorSetIn(c.typed(c.DB.Peek(c.Keys[0]), entry.VectorSet))
@@ -221,20 +269,30 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, h
 		c.WantsGate = ok && c.OffersGate // perhaps the key has gone to another node: then VSIM is sent there
 		return now, nil, ok && !c.WantsGate
 	}
-	same, unchanged := now.SeenBy(&look)
-	if same && !unchanged {
-		hits, unchanged = q.correct(now, hits)
+	return now, q.hitsNow(now, search), true
+}
+
+// hitsNow are the hits of a search that had no lock, corrected by what has changed meanwhile. If that leaves too few
+// elements, or if the key or the element of ELE has another value, it searches once more under the lock.
+func (q *similar) hitsNow(s types.VectorSet, done *Search) []graph.Hit {
+	switch same, unchanged := s.SeenBy(&done.look); {
+	case unchanged:
+		return done.hits
+	case same && slices.Equal(q.to, done.query.to):
+		if hits, enough := q.correct(s, done.hits); enough {
+			return hits
+		}
+	case s.Graph().Options().Dim != len(q.to):
+		return nil
 	}
-	if unchanged {
-		return now, hits, true
-	}
-	if now.Graph().Options().Dim != len(q.to) {
-		return now, nil, true
-	}
-	q.takeColumns(now)
-	look = now.Search()
+	return q.searchLocked(s)
+}
+
+func (q *similar) searchLocked(s types.VectorSet) []graph.Hit {
+	q.takeColumns(s)
+	look := s.Search()
 	defer look.End()
-	return now, q.search(&look), true
+	return q.search(&look)
 }
 
 // takeColumns has the set keep columns of the fields that the filter compares. One that needs the attributes themselves

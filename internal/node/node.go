@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/cores"
 	"vermilion/internal/base/version"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
@@ -85,7 +86,7 @@ func (n *node) run() int {
 	// A loop that waits in the kernel without telling the scheduler keeps its P, so the rest of the process needs some
 	// of its own. There are three more: for a snapshot, the collector, and any other goroutine. With fewer a loop that
 	// had to wait for a lock gets no P back for as long as the scheduler lets others run, ten milliseconds at a time.
-	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), len(n.srv.Loops)+3))
+	cores.SetProcs(max(runtime.GOMAXPROCS(0), len(n.srv.Loops)+3))
 	n.srv.Commands = n.commands
 	n.srv.Title = n.setTitle
 	n.srv.Exit = func() { close(n.exit) }

@@ -109,6 +109,7 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 	if l.Engine.Conditions.Any(IsCopying) {
 		s.endCopying()
 	}
+	s.search = nil
 	if s.Asking && s.Multi == nil && s.LastRow != askingRow {
 		s.Asking = false
 	}
@@ -238,8 +239,15 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
 	case cmdtable.LockKeys:
 		c.OffersGate = !w.GateClosed()
 		c.OffersTime = c.OffersGate && row == copyRow && s.ownCopying() == nil
-		l.callOnKeys(s, c, row)
+		if row == vsimRow {
+			l.callSearch(s, c, row)
+		} else {
+			l.callOnKeys(s, c, row)
+		}
 		c.OffersGate, c.OffersTime = false, false
+		if s.awaitsWork {
+			return
+		}
 		if c.WantsTime {
 			c.WantsTime = false
 			l.copyBeside(s, c)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/cores"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -56,6 +57,9 @@ type Engine struct {
 	plain    []bool // see plainRows
 	cheap    []bool // see cheapRows
 	routed   []bool // see routedRows
+
+	// searchers run VSIM beside the loops. They must never wait for the gate: FLUSHALL closes it and waits for them.
+	searchers *cores.Pool
 
 	Started    time.Time
 	looked     atomic.Int64  // the last call of Awake, ns since Started
@@ -138,6 +142,8 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		oneKey:   keyPositions(),
 		cheap:    cheapRows(),
 		routed:   routedRows(),
+
+		searchers: cores.NewPool(MostReaders),
 
 		combining: combiningRows(),
 		Changes:   changes.New(space, cfg.ReplBacklogSize),

@@ -87,6 +87,7 @@ type Loop struct {
 	beat         atomic.Int64 // time of the last tick, Unix ns; for the watchdog
 	mayRest      atomic.Bool  // as of the last tick; see netpoll.Handler
 	readLong     bool         // the running client's last command only read, and took longRead or more
+	quick        quickClient  // the last client for which that was not so
 	asked        bool         // a client has sent something while the cron rested: the next tick wakes it
 	published    published
 }
@@ -289,7 +290,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		consumed = len(in)
 	case s.Master != nil && e.Conditions.Any(IsBusy): // the data stands still; see tick
 		s.postpone()
-	case s.awaitsLinks: // the end of a pause has had all try again that was postponed
+	case s.awaitsWork: // the end of a pause has had all try again that was postponed
 		s.postponeFirmly()
 	default:
 		if e.Cron.resting.Load() && s.Master == nil && !s.IsReplica() {
@@ -305,6 +306,9 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		consumed = l.finish(s, in, consumed)
 		s.account(c, len(in)-consumed)
 		c.Last = l.readLong // most likely the client's next command takes as long
+		if !l.readLong && !s.Postponed {
+			l.quick = quickClient{s.ID, l.Worker.Now}
+		}
 		l.evictClients()
 	}
 	l.Leave()
@@ -440,7 +444,7 @@ func (l *Loop) obey(on bool) { l.Worker.Obeys, l.Ctx.MustObey, l.Ctx.MayBlock = 
 
 // halted says that the session runs no further command for now: it is about to end, or has to wait.
 func (s *Session) halted() bool {
-	return s.Closing || s.Postponed || s.awaitsLinks || s.Scripting || s.Blocked != nil || s.Tunnel != nil
+	return s.Closing || s.Postponed || s.awaitsWork || s.Scripting || s.Blocked != nil || s.Tunnel != nil
 }
 
 // yields says that the session has to leave the rest of its commands to the loop's next turn: there is much to send

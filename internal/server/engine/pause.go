@@ -224,20 +224,23 @@ func (s *Session) goOn() {
 
 // awaitLinks has what the client sends next wait until vectors are linked: the client, or another one on this loop, has
 // added some so fast that searches become slow.
-func (s *Session) awaitLinks() {
+func (s *Session) awaitLinks() { s.Loop.Worker.AwaitLinks(s.awaitWork()) }
+
+// awaitWork postpones the session until done is called, by any goroutine.
+func (s *Session) awaitWork() (done func()) {
 	l := s.Loop
-	s.awaitsLinks = true
+	s.awaitsWork = true
 	s.postponeFirmly()
-	l.Worker.AwaitLinks(func() {
+	return func() {
 		l.Post(func() {
 			l.visit(func() {
-				s.awaitsLinks = false
+				s.awaitsWork = false
 				if s.Postponed {
 					s.goOn()
 				}
 			})
 		})
-	})
+	}
 }
 
 // postponeFirmly is postpone for a command that runs even if the client hangs up meanwhile.

@@ -16,6 +16,7 @@ func (e *Engine) plainRows() []bool {
 	for _, row := range cmdtable.All() {
 		plain[row.ID] = e.oneKey[row.ID] > 0 && e.Handlers[row.ID] != nil && row.Sub == nil && row.Flags&special == 0
 	}
+	plain[vsimRow.ID] = false // it may be postponed
 	return plain
 }
 

@@ -48,17 +48,19 @@ type Session struct {
 	Asking        bool      // ASKING was sent before the present command, or before its transaction
 	ReadOnly      bool      // READONLY: it may read copies of what other nodes serve
 	Postponed     bool      // its next command waits: see postpone
-	awaitsLinks   bool      // nothing is read until vectors are linked: see awaitLinks
+	awaitsWork    bool      // nothing is read until work in the background is done: see awaitWork
 	Debugs        debugMode // its scripts: SCRIPT DEBUG
 	Tunnel        Tunnel    // nil: what it sends are commands
 	Scripting     bool      // the script of its command is slow, and was left for a while; see Scripts.Run
 	Blocked       *Blocked  // the command that waits for its keys; nil: none
 	spareBlocked  *Blocked  // for the next one
-	Replica       Replica
-	Porter        Porter        // nil: it brings no slots
-	Wrote         changes.Reach // of the log of changes when the last commands had run that changed something; see WAIT
-	Monitoring    bool          // shows every command; see monitor
-	Subscriber    Subscriber    // nil without subscriptions
+
+	search     *command.Search // that its postponed VSIM has asked for; nil: none
+	Replica    Replica
+	Porter     Porter        // nil: it brings no slots
+	Wrote      changes.Reach // of the log of changes when the last commands had run that changed something; see WAIT
+	Monitoring bool          // shows every command; see monitor
+	Subscriber Subscriber    // nil without subscriptions
 
 	Master    Master
 	Multi     *transaction      // what was queued since MULTI; nil outside of a transaction

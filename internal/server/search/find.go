@@ -77,7 +77,8 @@ func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, rep
 	}
 	proto := c.Proto
 	e.hold()
-	session.ReplyLater(c, func() []byte {
+	answer := session.AwaitReply(c)
+	s.threads.Go(func() {
 		defer e.release()
 		w := <-s.readers
 		defer func() { s.readers <- w }()
@@ -86,7 +87,7 @@ func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, rep
 			defer s.survive(&to, 0)
 			reply(&visitor{Worker: w, beside: true, db: s.Space.DB(0), slots: s.Slots}, &to)
 		}()
-		return to.Buf
+		answer(to.Buf)
 	})
 }
 

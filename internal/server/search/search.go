@@ -2,13 +2,13 @@ package search
 
 import (
 	"context"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/cores"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
@@ -30,6 +30,7 @@ type Search struct {
 	dictionaries dictionaries
 	saved        map[string][][]byte // links in a file that is being loaded, by index and field: see ExpectLinks
 
+	threads  *cores.Pool           // on which the readers search
 	readers  chan *keyspace.Worker // of searches beside the loops
 	scanner  chan *keyspace.Worker // of the scan that fills indexes: one at a time
 	next     *scan                 // the one that waits for its turn, or nil
@@ -49,22 +50,19 @@ type Search struct {
 	met      string     // the masters that were there when agree was called last; the cron's
 }
 
-// readers is how many searches run at the same time beside the event loops, which keep the other half of the cores.
-// With fewer than four, a few long searches would hold up all others.
-var readers = max(runtime.NumCPU()/2, 4)
-
 // New makes the part for an engine, and binds its commands.
 func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 	s := &Search{
 		Engine: e, broker: broker, byName: map[string]*index{}, dictionaries: dictionaries{},
-		readers: make(chan *keyspace.Worker, readers), scanner: make(chan *keyspace.Worker, 1),
+		threads: cores.NewPool(engine.MostReaders),
+		readers: make(chan *keyspace.Worker, engine.MostReaders), scanner: make(chan *keyspace.Worker, 1),
 	}
 	s.ctx, s.quit = context.WithCancel(context.Background())
 	broker.MayWatch, e.Parts.AwaitsIndex = s.mayWatch, s.awaitsIndex
 	if e.Cfg.Sentinel { // which has no data
 		return s
 	}
-	for range readers {
+	for range engine.MostReaders {
 		s.readers <- e.Space.NewWorker()
 	}
 	s.scanner <- e.Space.NewWorker()

@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"runtime"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+)
+
+// A search in a vector set takes a tenth of a millisecond or more, and the other clients of its loop would wait for
+// that. So it may run beside the loop, while its own client is postponed:
+//
+//	loop     VSIM sets Ctx.Search      GET  SET  GET ...      VSIM once more: takes the hits and replies
+//	              │                                           ▲
+//	searcher      └──> Search.Run, without lock or gate ──────┘
+//
+// The command that runs once more is judged like any other, so it meets a slot that has moved or a user who has changed.
+// The way there and back costs about 30 us. It is only taken for long searches, or where somebody would wait.
+
+// MostReaders is how many searches of one kind run at the same time beside the event loops, which keep the other half
+// of the cores. With fewer than four, a few long searches would hold up all others.
+var MostReaders = max(runtime.NumCPU()/2, 4)
+
+var vsimRow = cmdtable.Lookup([]byte("vsim"))
+
+// quickClient is the last client of a loop whose command was over at once.
+type quickClient struct {
+	id int64
+	at int64 // Unix ms
+}
+
+// quickFor is for how many milliseconds such a client is expected to send more.
+const quickFor = 100
+
+// callSearch is callOnKeys for VSIM.
+func (l *Loop) callSearch(s *Session, c *command.Ctx, row *cmdtable.Row) {
+	switch {
+	case s.search != nil:
+		c.Search = s.search
+		l.Clock.Began -= int64(s.search.Took) // for the statistics and the slow log
+	case !c.MayBlock || l.Worker.GateClosed():
+	case l.quick.id != s.ID && l.Worker.Now-l.quick.at < quickFor:
+		c.OffersThread = command.ForAnySearch
+	default:
+		c.OffersThread = command.ForLongSearch
+	}
+	l.callOnKeys(s, c, row)
+	search, wanted := c.Search, c.WantsTime
+	c.OffersThread, c.Search, c.WantsTime = command.ForNoSearch, nil, false
+	if !wanted {
+		return
+	}
+	s.search = search
+	done := s.awaitWork()
+	l.Engine.searchers.Go(func() {
+		search.Run()
+		done()
+	})
+}
