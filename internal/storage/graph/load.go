@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"slices"
+	"sync"
 )
 
 // Loader makes a graph of saved nodes. It trusts nothing that it is given: a search would follow a wrong link anywhere.
@@ -19,6 +20,9 @@ type Loader struct {
 	aliases []alias          // of the nodes that were added, in their order
 	renamed bool             // some of those are not the numbers of their nodes
 	high    map[uint64]alias // of the IDs that are not their own aliases
+
+	cleared  uint32         // places that growAhead has ready
+	clearing sync.WaitGroup // those behind them
 
 	// balance is 0 when each link that was added has its counterpart: one adds a number, the other subtracts it, and
 	// the numbers can't be foretold.
@@ -60,6 +64,7 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 		return 0, errors.New("more vectors than announced")
 	}
 	l.aliases = append(l.aliases, l.aliasOf(s.ID))
+	l.growAhead()
 	n := l.g.store.unusedPlace()
 	l.renamed = l.renamed || l.aliases[n-1] != alias(n)
 	v := l.g.store.view.Load()
@@ -74,6 +79,31 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 	}
 	l.begin(n)
 	return n, nil
+}
+
+// A graph that has aheadFrom nodes is given memory ahead, aheadChunks at a time.
+const (
+	aheadFrom   = 1 << 12
+	aheadChunks = 16
+)
+
+// growAhead sees to it that the next place is ready, and has another goroutine clear the chunks that come next. The
+// system provides memory when it is first written to, which takes a third of the time of loading, or more.
+func (l *Loader) growAhead() {
+	s := &l.g.store
+	for s.next >= aheadFrom && uint32(s.next) >= l.cleared {
+		l.clearing.Wait()
+		l.cleared = s.view.Load().places
+		var fresh [][]byte
+		for i := 0; i < aheadChunks && int(s.view.Load().places) <= l.most; i++ {
+			s.grow(func(vectors, rest []byte) { fresh = append(fresh, vectors, rest) })
+		}
+		l.clearing.Go(func() {
+			for _, memory := range fresh {
+				clear(memory)
+			}
+		})
+	}
 }
 
 func (l *Loader) aliasOf(id uint64) alias {
@@ -255,6 +285,7 @@ func (t *nodesByAlias) translate(links []uint32) {
 
 // Close frees what a Loader has whose graph was not asked for, or was refused. Otherwise it does nothing.
 func (l *Loader) Close() {
+	l.clearing.Wait()
 	if l.g != nil {
 		l.g.Close()
 	}

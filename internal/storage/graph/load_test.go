@@ -91,6 +91,42 @@ func TestLoadAnyIDs(t *testing.T) {
 	}
 }
 
+// TestLoadLargeGraph: a ring with so many nodes that memory is prepared ahead of them, which has been used before. The
+// file may end early, and new nodes find clean places behind the last one.
+func TestLoadLargeGraph(t *testing.T) {
+	const n = 5 * aheadFrom
+	o, all := Options{Dim: 200, Links: 4}, make([]Saved, n)
+	for i := range all {
+		vector := make([]float32, o.Dim)
+		vector[i%o.Dim] = 1
+		ring := []uint64{uint64(i+1)%n + 1, uint64(i+n-1)%n + 1}
+		all[i] = Saved{ID: uint64(i + 1), Vector: Floats(vector), Norm: 1, Links: [][]uint64{ring}}
+	}
+	l := Load(o, n)
+	for i := range n / 2 {
+		if _, err := l.Add(&all[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := l.Graph(); err == nil {
+		t.Error("half of the nodes are a graph")
+	}
+	l.Close()
+	g, err := load(o, all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	for i, s := range all {
+		if raw, _ := g.Raw(nil, Node(i+1)); !bytes.Equal(raw, s.Vector) || len(g.Neighbours(nil, Node(i+1), 0)) != 2 {
+			t.Fatalf("node %d is not what was saved", i+1)
+		}
+	}
+	if links := g.Neighbours(nil, g.Add(all[0].Vector), 0); len(links) != 0 {
+		t.Errorf("a new node has the links %v", links)
+	}
+}
+
 // TestLoadMoreLinks: nodes with more links than there is room for lose some, and their neighbours as well.
 func TestLoadMoreLinks(t *testing.T) {
 	all := savedGraph(t, Options{Dim: 5, Links: 16}, 200)

@@ -168,8 +168,8 @@ func (s *store) place() Node {
 func (s *store) unusedPlace() Node {
 	n := s.next
 	s.next++
-	if v := s.view.Load(); uint32(n) >= v.places {
-		s.grow(v)
+	if uint32(n) >= s.view.Load().places {
+		s.grow(func(_, rest []byte) { clear(rest) })
 	}
 	return n
 }
@@ -206,8 +206,10 @@ func clearLinks(links []uint32) {
 	}
 }
 
-// grow adds a chunk of places.
-func (s *store) grow(v *view) {
+// grow adds a chunk of places. It calls prepare with the memory of the vectors and with the rest, which must be cleared
+// before anybody looks at it: nobody lives there yet.
+func (s *store) grow(prepare func(vectors, rest []byte)) {
+	v := s.view.Load()
 	if v.places >= mostPlaces {
 		panic("graph: more than 2 billion vectors")
 	}
@@ -215,7 +217,8 @@ func (s *store) grow(v *view) {
 	links, states := v.stride*size, (v.stride+v.linkBytes)*size
 	all := states + unsafe.Sizeof(state{})*size
 	p := s.allocate(all)
-	clear(unsafe.Slice((*byte)(p), all)[links:]) // nobody lives there yet
+	memory := unsafe.Slice((*byte)(p), all)
+	prepare(memory[:links], memory[links:])
 	grown := *v
 	grown.places += uint32(size)
 	grown.chunks = append(v.chunks, chunk{p, unsafe.Add(p, links), unsafe.Add(p, states)})
