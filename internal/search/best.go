@@ -105,6 +105,27 @@ func (b *best) takeSummed(of *view, docs set, root summed) {
 		return
 	}
 	s := allSums.Get().(*sums)
+	if b.worst == nil && docs.len() > manyFound { // the hits of each piece spare most of the next one their scores
+		for end := len(docs) / 16; end > 0 && end < len(docs); end *= 4 {
+			s.piece = append(append(s.piece[:0], docs[:end]...), make(set, len(docs)-end)...)
+			clear(docs[:end])
+			b.takeSums(s, of, s.piece, root)
+		}
+	}
+	b.takeSums(s, of, docs, root)
+	s.found.set = nil
+	clear(s.bounds[:cap(s.bounds)])
+	allSums.Put(s)
+}
+
+// manyFound is from how many documents on the first view is taken in pieces.
+const manyFound = 512
+
+// fewHits is up to how many hits it pays to sort them again for each view, in order to know the worst one.
+const fewHits = 100
+
+// takeSums scores those of some documents that can be among the hits.
+func (b *best) takeSums(s *sums, of *view, docs set, root summed) {
 	if b.worst != nil {
 		s.keepStrong(of, docs, root, b.scorer.average, b.worst.score)
 	}
@@ -121,8 +142,9 @@ func (b *best) takeSummed(of *view, docs set, root summed) {
 		}
 	}
 	s.give(scores)
-	s.found.set = nil
-	allSums.Put(s)
+	if most := b.options.Offset + b.options.Limit; len(b.found) > most && most <= fewHits {
+		b.cut()
+	}
 }
 
 // cut leaves only as many candidates as are needed, in order.
@@ -150,7 +172,10 @@ func (b *best) readKey(c *candidate) {
 
 // compare is negative if x comes before y.
 func (b *best) compare(x, y *candidate) int {
-	order := cmp.Compare(x.of.ids[x.doc], y.of.ids[y.doc])
+	order := cmp.Compare(x.doc, y.doc)
+	if x.of != y.of { // the numbers of the documents themselves would have to come from memory
+		order = cmp.Compare(x.of.ids[0], y.of.ids[0])
+	}
 	if b.options.SortBy == ByAge {
 		return order
 	}

@@ -5,10 +5,17 @@ import (
 	"slices"
 )
 
-// Once a search has its hits of the first segments, few documents can beat them: those in which a word counts more than
-// in most others, because it is there more often or the text is short. A long list knows these documents, the strong
-// ones, and how much the word counts at most in all others. If these bounds together do not reach the worst hit, only
-// strong documents are given scores. All are still counted, and the hits are the same.
+// Once a search has its first hits, few documents can beat them: those in which a word counts more than in most others,
+// because it is there more often or the text is short. A long list knows these documents, the strong ones, in the order
+// of their strength, and how much the word counts at most in all others, the weak ones.
+//
+// The score of the worst hit is divided among the words of the query. A better document must exceed its part in one of
+// them at least, so it stands at the beginning of that word's strong documents:
+//
+//	worst hit 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  weak: 2.0     its part: 2.7
+//	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  weak: 1.8               2.3
+//
+// Only the documents in front of the bars are given scores. All are still counted, and the hits are the same.
 
 // strongOf is the share of a list's documents, one of so many, that are strong at most, about.
 const strongOf = 8
@@ -19,6 +26,17 @@ func weakness(f float64, length uint32, average float64) float64 {
 	return (0.25 + 0.75*float64(length)/average) / f
 }
 
+// strongDoc is a strong document of a list, in the lower 16 bits. The upper ones are those of its weakness as a
+// float32, so that the strongest are the least.
+type strongDoc uint32
+
+// weakness is a little less than the true one.
+func (d strongDoc) weakness() float64 { return float64(math.Float32frombits(uint32(d) &^ 0xFFFF)) }
+
+func strongDocOf(doc uint16, weakness float64) strongDoc {
+	return strongDoc((math.Float32bits(float32(weakness))-1)&^0xFFFF | uint32(doc)) // -1: float32 may have rounded up
+}
+
 // findStrong finds the strong documents of all dense lists of a segment that was just packed.
 func (s *segment) findStrong() {
 	if s.length == 0 {
@@ -26,6 +44,7 @@ func (s *segment) findStrong() {
 	}
 	s.average = float64(s.length) / float64(s.living)
 	var sample []float64
+	var strong []strongDoc
 	for n, d := range s.lists.dense {
 		r := reader{list: s.lists.at(n), known: s.marks.known}
 		of := func(i int) float64 { return weakness(r.freq(i), s.lengths[r.docs[i]], s.average) }
@@ -34,13 +53,23 @@ func (s *segment) findStrong() {
 			sample = append(sample, of(i))
 		}
 		slices.Sort(sample)
-		d.strong, d.weakness = newSet(len(s.ids)), sample[len(sample)/strongOf]
+		d.weakness, strong = sample[len(sample)/strongOf], strong[:0]
 		for i, doc := range r.docs {
-			if of(i) < d.weakness {
-				d.strong.add(doc)
+			if w := of(i); w < d.weakness {
+				strong = append(strong, strongDocOf(doc, w))
 			}
 		}
+		slices.Sort(strong)
+		d.strong = slices.Clone(strong)
 	}
+}
+
+// bound is how much a word, or a prefix or the like, adds to scores in a view.
+type bound struct {
+	terms  []*term // a document has the share of one of them, or none
+	weight float64 // by which their shares are multiplied
+	most   float64 // that is added to any document
+	weak   float64 // that is added to one which is strong in none of the terms
 }
 
 // keepStrong takes documents out of found that cannot have a higher score than worst.
@@ -48,42 +77,96 @@ func (s *sums) keepStrong(of *view, found set, root summed, average, worst float
 	if of.average == 0 {
 		return
 	}
-	s.strong = append(s.strong[:0], make(set, len(found))...)
 	// Texts of the index may be longer by now than those of the segment, which makes all its documents stronger.
-	bound := root.bound(s.strong, min(1, of.average/average))
+	s.drift = min(1, of.average/average)
+	s.bounds = s.bounds[:0]
+	root.bound(s, 1)
 	const rounding = 1 + 1e-9
-	if float64(of.topScore)*bound*rounding <= worst {
+	need, most, weak := worst/(float64(of.topScore)*rounding), 0.0, 0.0
+	for _, b := range s.bounds {
+		most, weak = most+b.most, weak+b.weak
+	}
+	switch {
+	case most <= need:
+		clear(found)
+	case weak <= need:
+		s.strong = append(s.strong[:0], make(set, len(found))...)
+		for _, b := range s.bounds {
+			part := b.weak + (b.most-b.weak)*(need-weak)/(most-weak)
+			for _, t := range b.terms {
+				t.addAbove(s.strong, part, b.weight, s.drift)
+			}
+		}
 		found.and(s.strong)
 	}
 }
 
-func (t *term) bound(strong set, drift float64) float64 {
+// addAbove adds the documents to a set in which the word's share times a weight may exceed a part. That is no less than
+// in a weak document.
+func (t *term) addAbove(to set, part, weight, drift float64) {
 	if t.dense == nil {
-		for _, doc := range t.docs {
-			strong.add(doc)
+		if weight*t.shareAt(0) > part {
+			to.addAll(t.docs)
 		}
-		return 0
+		return
 	}
-	strong.or(t.dense.strong)
-	return t.own.weight * t.idfStd * (k1 + 1) / (1 + k1*t.dense.weakness*drift)
+	for _, d := range t.dense.strong {
+		if weight*t.shareAt(d.weakness()*drift) <= part {
+			return
+		}
+		to.add(uint16(d))
+	}
 }
 
-func (u *union) bound(strong set, drift float64) float64 {
-	return u.weight * boundAll(u.parts, strong, drift)
+// shareAt is what the word adds to the score of a document with a weakness.
+func (t *term) shareAt(weakness float64) float64 {
+	return t.own.weight * t.idfStd * (k1 + 1) / (1 + k1*weakness)
 }
 
-func (n *intersection) bound(strong set, drift float64) float64 {
-	return n.weight * boundAll(n.parts, strong, drift)
+// limits are the highest share that the word has in any document of the view, and in a weak one. In a short list all
+// documents count as strong. The weakness of a document may be as little as drift times what it was when the segment
+// was packed.
+func (t *term) limits(drift float64) (most, weak float64) {
+	switch d := t.dense; {
+	case len(t.docs) == 0:
+		return 0, 0
+	case d == nil:
+		return t.shareAt(0), 0
+	case len(d.strong) == 0:
+		return t.shareAt(d.weakness * drift), t.shareAt(d.weakness * drift)
+	default:
+		return t.shareAt(d.strong[0].weakness() * drift), t.shareAt(d.weakness * drift)
+	}
 }
 
-func boundAll(parts []part, strong set, drift float64) (sum float64) {
+// addBound adds the bound of some terms, of which one counts in a document.
+func (s *sums) addBound(weight float64, terms []*term) {
+	b := bound{terms: terms, weight: weight}
+	for _, t := range terms {
+		most, weak := t.limits(s.drift)
+		b.most, b.weak = max(b.most, weight*most), max(b.weak, weight*weak)
+	}
+	s.bounds = append(s.bounds, b)
+}
+
+func (t *term) bound(s *sums, weight float64) {
+	t.alone[0] = t
+	s.addBound(weight, t.alone[:])
+}
+
+func (e *expansion) bound(s *sums, weight float64)    { s.addBound(weight*e.weight, e.terms) }
+func (u *union) bound(s *sums, weight float64)        { s.boundAll(u.parts, weight*u.weight) }
+func (n *intersection) bound(s *sums, weight float64) { s.boundAll(n.parts, weight*n.weight) }
+
+func (s *sums) boundAll(parts []part, weight float64) {
 	for _, p := range parts {
-		sum += p.(summed).bound(strong, drift)
+		p.(summed).bound(s, weight)
 	}
-	return sum
 }
 
-func (e *expansion) bound(set, float64) float64  { return math.Inf(1) }
-func (e *everything) bound(set, float64) float64 { return math.Inf(1) }
-func (m *matching) bound(set, float64) float64   { return 0 }
-func (n *inversion) bound(set, float64) float64  { return 0 }
+func (e *everything) bound(s *sums, weight float64) {
+	s.bounds = append(s.bounds, bound{most: weight * (k1 + 1), weak: weight * (k1 + 1)})
+}
+
+func (m *matching) bound(*sums, float64)  {}
+func (n *inversion) bound(*sums, float64) {}

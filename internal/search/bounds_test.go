@@ -33,10 +33,13 @@ func TestBoundsLoseNoHit(t *testing.T) {
 		}
 		packApart(ix)
 	}
-	for range 200 {
+	for range 400 {
 		parts := make([]query.Node, 1+r.IntN(3))
 		for k := range parts {
-			parts[k] = &query.Word{Attributes: query.Attributes{Weight: float64(r.IntN(4)), Slop: -1}, Text: word()}
+			a := query.Attributes{Weight: float64(r.IntN(4)), Slop: -1}
+			if parts[k] = (&query.Word{Attributes: a, Text: word()}); r.IntN(4) == 0 {
+				parts[k] = &query.Affix{Attributes: a, Text: word()[:2], Begin: true}
+			}
 		}
 		a := query.Attributes{Weight: float64(1 + r.IntN(2)), Slop: -1}
 		q := []query.Node{&query.And{Attributes: a, Parts: parts}, &query.Or{Attributes: a, Parts: parts}}[r.IntN(2)]

@@ -15,8 +15,8 @@ type dense struct {
 	set
 	before []uint16
 
-	strong   set     // see bounds.go; nil if the segment has no words
-	weakness float64 // of the other documents, at least
+	strong   []strongDoc // see bounds.go; none if the segment has no words
+	weakness float64     // of the other documents, at least
 }
 
 // manyOf is the share of a segment's documents, one of so many, from which on a list gets this form. That takes no more
@@ -25,9 +25,7 @@ const manyOf = 16
 
 func newDense(docs []uint16, documents int) *dense {
 	d := &dense{set: newSet(documents)}
-	for _, doc := range docs {
-		d.add(doc)
-	}
+	d.addAll(docs)
 	d.count()
 	return d
 }

@@ -30,26 +30,27 @@ type term struct {
 	idf       float64 // how rare it is, for TFIDF and BM25
 	idfStd    float64 // for BM25STD
 	own       record
+	alone     [1]*term // memory for its bound
 }
 
 func (t *term) estimate() float64 { return float64(t.documents) }
 
+// open has the term read its list of view number v.
+func (t *term) open(v int) { t.reader = reader{list: t.lists[v], known: t.views[v].marks.known} }
+
 func (t *term) find(v int, found set) {
-	t.reader = reader{list: t.lists[v], known: t.views[v].marks.known}
-	if t.anyField() {
-		if t.dense != nil {
-			found.or(t.dense.set)
-			return
+	t.open(v)
+	switch {
+	case !t.anyField():
+		for i, doc := range t.docs {
+			if t.counts(i) {
+				found.add(doc)
+			}
 		}
-		for _, doc := range t.docs {
-			found.add(doc)
-		}
-		return
-	}
-	for i, doc := range t.docs {
-		if t.counts(i) {
-			found.add(doc)
-		}
+	case t.dense != nil:
+		found.or(t.dense.set)
+	default:
+		found.addAll(t.docs)
 	}
 }
 
@@ -67,7 +68,7 @@ func (t *term) exists() bool {
 		return t.documents > 0
 	}
 	for v := range t.views {
-		t.reader = reader{list: t.lists[v], known: t.views[v].marks.known}
+		t.open(v)
 		for i := range t.docs {
 			if t.counts(i) {
 				return true
@@ -126,7 +127,8 @@ func (u *union) record(doc uint16) *record {
 type expansion struct {
 	terms  []*term
 	weight float64
-	by     []uint16 // by document: the number of the term that it has, from 1 on
+	by     []uint16 // by document: the number of the term that it has, from 1 on; empty until a record is wanted
+	places int      // that by needs for the view
 	own    record
 }
 
@@ -138,24 +140,23 @@ func (e *expansion) estimate() (sum float64) {
 }
 
 func (e *expansion) find(v int, found set) {
-	n := len(found) * 64
-	if cap(e.by) < n {
-		e.by = make([]uint16, n)
-	}
-	e.by = e.by[:n]
-	clear(e.by)
-	for k, t := range e.terms {
-		t.reader = reader{list: t.lists[v], known: t.views[v].marks.known}
-		for i, doc := range t.docs {
-			if e.by[doc] == 0 && t.counts(i) {
-				e.by[doc] = uint16(k + 1)
-				found.add(doc)
-			}
-		}
+	e.by, e.places = e.by[:0], len(found)*64
+	for _, t := range e.terms {
+		t.find(v, found)
 	}
 }
 
 func (e *expansion) record(doc uint16) *record {
+	if len(e.by) == 0 {
+		e.by = append(e.by, make([]uint16, e.places)...)
+		for k, t := range slices.Backward(e.terms) {
+			for i, doc := range t.docs {
+				if t.counts(i) {
+					e.by[doc] = uint16(k + 1)
+				}
+			}
+		}
+	}
 	k := e.by[doc]
 	if k == 0 {
 		return nil
@@ -206,6 +207,11 @@ func (n *intersection) find(v int, found set) {
 	clear(all)
 	n.parts[0].find(v, all)
 	for _, p := range n.parts[1:] {
+		if t, ok := p.(*term); ok && t.lists[v].dense != nil && t.fields == allFields {
+			t.open(v)
+			all.and(t.dense.set)
+			continue
+		}
 		clear(more)
 		p.find(v, more)
 		all.and(more)

@@ -199,9 +199,11 @@ func (ix *Index) Search(q query.Node, o *Options) (Result, error) {
 		docs.without(of.dead)
 		n := docs.len()
 		best.total += n
-		if summing && n > of.n/fewOf {
+		switch {
+		case n == 0:
+		case summing:
 			best.takeSummed(of, docs, root.(summed))
-		} else if n > 0 {
+		default:
 			best.take(of, docs, root)
 		}
 		o.pause()

@@ -13,6 +13,12 @@ func (s set) first(n int) set { return s[:(n+63)/64] }
 func (s set) add(doc uint16)      { s[doc>>6] |= 1 << (doc & 63) }
 func (s set) has(doc uint16) bool { return s[doc>>6]&(1<<(doc&63)) != 0 }
 
+func (s set) addAll(docs []uint16) {
+	for _, doc := range docs {
+		s.add(doc)
+	}
+}
+
 // fill adds the first n documents, which are all that the set can have.
 func (s set) fill(n int) {
 	for i := range s {
@@ -47,14 +53,6 @@ func (s set) len() (n int) {
 		n += bits.OnesCount64(w)
 	}
 	return n
-}
-
-// appendTo appends the documents, in order.
-func (s set) appendTo(docs []uint16) []uint16 {
-	for doc := range s.all {
-		docs = append(docs, doc)
-	}
-	return docs
 }
 
 // all calls f with each document, in order.

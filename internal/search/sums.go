@@ -1,6 +1,7 @@
 package search
 
 import (
+	"math/bits"
 	"slices"
 	"sync"
 )
@@ -15,9 +16,9 @@ import (
 // Documents in which a part has not matched must get nothing from it. In an intersection all parts have; within other
 // parts only words are summed up, which are there or not.
 
-// fewOf is the share of a view's documents, one of so many, up to which each of them is asked for nevertheless: that is
-// quicker than to go through long lists.
-const fewOf = 512
+// fewOf is the share of a list's documents, one of so many, up to which each found one is looked for in the list: that
+// is quicker than to go through the list.
+const fewOf = 16
 
 // summed is a part whose share of the scores can be added up for all documents together.
 type summed interface {
@@ -26,9 +27,8 @@ type summed interface {
 	// sum adds the share of each document to its place in to.
 	// The part must have found documents in the same view before.
 	sum(s *sums, to []float64)
-	// bound adds documents to strong, and returns a share that no other document exceeds; see bounds.go. The weakness
-	// of a document may be as little as drift times what it was when the segment was packed.
-	bound(strong set, drift float64) float64
+	// bound adds to s.bounds how much the part adds to scores, multiplied by a weight; see bounds.go.
+	bound(s *sums, weight float64)
 }
 
 // sums is what scores are made of in a view. Its arrays have a place for each found document and no others, so that
@@ -39,7 +39,14 @@ type sums struct {
 	norms []float64   // how their length counts
 	spare [][]float64 // see take
 
-	strong set // see keepStrong
+	met   []meeting // see match
+	taken set       // places that have had their share of an expansion
+	piece set       // see takeSummed
+
+	// Of keepStrong:
+	strong set
+	bounds []bound
+	drift  float64
 }
 
 var allSums = sync.Pool{New: func() any { return &sums{} }}
@@ -56,9 +63,13 @@ func (s *sums) give(to []float64) { s.spare = append(s.spare, to) }
 
 // begin prepares for the documents that were found in a view.
 func (s *sums) begin(of *view, found set, average float64) {
-	s.docs = found.appendTo(s.docs[:0])
-	s.found.set = found
-	s.found.count()
+	docs, before := s.docs[:0], slices.Grow(s.found.before[:0], len(found))[:len(found)]
+	for i, w := range found {
+		for before[i] = uint16(len(docs)); w != 0; w &= w - 1 {
+			docs = append(docs, uint16(i<<6+bits.TrailingZeros64(w)))
+		}
+	}
+	s.docs, s.found.set, s.found.before = docs, found, before
 	s.norms = slices.Grow(s.norms[:0], len(s.docs))[:len(s.docs)]
 	for at, doc := range s.docs {
 		s.norms[at] = k1 * (0.25 + 0.75*float64(of.lengths[doc])/average)
@@ -80,35 +91,48 @@ func canSum(root part, o *Options) bool {
 func (t *term) canSum(bool) bool { return true }
 
 func (t *term) sum(s *sums, to []float64) {
-	any, worth := t.anyField(), t.own.weight*t.idfStd
-	if t.dense != nil && len(s.docs) < len(t.docs)/2 {
+	worth := t.own.weight * t.idfStd
+	for _, m := range s.match(t) {
+		to[m.at] += s.share(int(m.at), worth, t.freq(int(m.entry)))
+	}
+}
+
+// meeting is a found document that has a word: its place in sums, and its entry in the word's list.
+type meeting struct{ at, entry uint16 }
+
+// match returns the found documents that have a word in a field that counts. They are valid until the next call.
+// Whoever reads the marks of these has no branch to wait for then, so that many marks are fetched from memory at once.
+func (s *sums) match(t *term) []meeting {
+	all := s.met[:0]
+	if n := len(s.docs); n < len(t.docs)/fewOf || t.dense != nil && n < len(t.docs)/2 {
 		for at, doc := range s.docs {
-			if !t.dense.has(doc) {
-				continue
-			}
-			if i := t.dense.entry(doc); any || t.counts(i) {
-				to[at] += s.share(at, worth, t.freq(i))
+			if t.seek(doc) {
+				all = append(all, meeting{uint16(at), uint16(t.i)})
 			}
 		}
-		return
-	}
-	for i, doc := range t.docs {
-		if s.found.has(doc) && (any || t.counts(i)) {
-			at := s.found.entry(doc)
-			to[at] += s.share(at, worth, t.freq(i))
+	} else {
+		for i, doc := range t.docs {
+			if s.found.has(doc) {
+				all = append(all, meeting{uint16(s.found.entry(doc)), uint16(i)})
+			}
 		}
 	}
+	if s.met = all; !t.anyField() {
+		return slices.DeleteFunc(all, func(m meeting) bool { return !t.counts(int(m.entry)) })
+	}
+	return all
 }
 
 func (e *expansion) canSum(bool) bool { return true }
 
 func (e *expansion) sum(s *sums, to []float64) {
-	for k, t := range e.terms {
+	s.taken = append(s.taken[:0], make(set, len(s.docs)/64+1)...)
+	for _, t := range e.terms {
 		worth := t.own.weight * t.idfStd
-		for i, doc := range t.docs {
-			if int(e.by[doc]) == k+1 && s.found.has(doc) {
-				at := s.found.entry(doc)
-				to[at] += e.weight * s.share(at, worth, t.freq(i))
+		for _, m := range s.match(t) {
+			if !s.taken.has(m.at) {
+				s.taken.add(m.at)
+				to[m.at] += e.weight * s.share(int(m.at), worth, t.freq(int(m.entry)))
 			}
 		}
 	}
