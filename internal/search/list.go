@@ -64,19 +64,35 @@ type room[T byte | uint16] struct {
 
 const roomSize = 1 << 15
 
-func (r *room[T]) append(s []T, more ...T) []T {
+// append is the built-in one for a single element, of which most are.
+func (r *room[T]) append(s []T, one T) []T {
+	if len(s) == cap(s) {
+		s = r.grow(s, 1)
+	}
+	return append(s, one)
+}
+
+func (r *room[T]) appendAll(s, more []T) []T {
+	if len(more) == 1 {
+		return r.append(s, more[0])
+	}
 	if len(s)+len(more) > cap(s) {
-		size := max(2*cap(s), len(s)+len(more), 4)
-		if size > len(r.free) {
-			r.free = make([]T, max(size, roomSize))
-			r.used += len(r.free)
-		}
-		larger := r.free[:len(s):size]
-		r.free = r.free[size:]
-		copy(larger, s)
-		s = larger
+		s = r.grow(s, len(more))
 	}
 	return append(s, more...)
+}
+
+// grow moves s to where there is room for n more elements.
+func (r *room[T]) grow(s []T, n int) []T {
+	size := max(2*cap(s), len(s)+n, 4)
+	if size > len(r.free) {
+		r.free = make([]T, max(size, roomSize))
+		r.used += len(r.free)
+	}
+	larger := r.free[:len(s):size]
+	r.free = r.free[size:]
+	copy(larger, s)
+	return larger
 }
 
 // mark is what a list of a word says of a document.

@@ -75,6 +75,7 @@ type packer struct {
 // packed returns a segment with the living documents of others, whose lists lie behind each other, ordered by name.
 func packed(from []view, of *schema.Schema) *segment {
 	p := packer{from: from, to: newSegment(len(of.Fields))}
+	p.makeRoom()
 	for v := range from {
 		p.addDocuments(&from[v])
 	}
@@ -85,7 +86,6 @@ func packed(from []view, of *schema.Schema) *segment {
 			p.to.columns[i].orderNumbers()
 		}
 	}
-	p.makeRoom()
 	p.addLists()
 	p.trim()
 	p.to.lists.makeDense(len(p.to.ids))
@@ -132,11 +132,12 @@ func (p *packer) addDocuments(from *view) {
 	p.to.size += from.size / max(1, from.n) * living
 }
 
-// makeRoom makes the arrays of the new lists as large as all old lists together.
+// makeRoom makes the arrays of the new segment as large as those of all old ones together.
 func (p *packer) makeRoom() {
-	var docs, marks, places, names, text int
+	var living, keys, docs, marks, places, names, text int
 	for v := range p.from {
 		from := &p.from[v]
+		living, keys = living+from.n-from.dead.len(), keys+len(from.keys)
 		docs, marks, places = docs+len(from.lists.docs), marks+len(from.lists.marks), places+len(from.lists.places)
 		for i := range from.lists.open {
 			l := &from.lists.open[i]
@@ -144,6 +145,7 @@ func (p *packer) makeRoom() {
 		}
 		names, text = names+from.names.len(), text+len(from.names.text)
 	}
+	p.to.makeRoom(living, keys)
 	l, n := &p.to.lists, &p.to.names
 	l.docs, l.marks, l.places = make([]uint16, 0, docs), make([]uint16, 0, marks), make([]byte, 0, places)
 	l.ends, n.ends, n.text = make([]listEnd, 0, names), make([]uint32, 0, names), make([]byte, 0, text)
@@ -154,6 +156,7 @@ func (p *packer) trim() {
 	l, n := &p.to.lists, &p.to.names
 	l.docs, l.marks, l.places = trimmed(l.docs), trimmed(l.marks), trimmed(l.places)
 	l.ends, n.ends, n.text = trimmed(l.ends), trimmed(n.ends), trimmed(n.text)
+	p.to.keys = trimmed(p.to.keys)
 }
 
 func trimmed[T any](s []T) []T {
@@ -230,10 +233,12 @@ func (p *packer) addList(v int, from list) {
 
 // appendAs appends what a table has for each of some numbers.
 func appendAs[T uint16 | int32](dst, numbers []uint16, table []T) []uint16 {
-	for _, n := range numbers {
-		dst = append(dst, uint16(table[n]))
+	dst = slices.Grow(dst, len(numbers))
+	to := dst[len(dst):][:len(numbers)]
+	for i, n := range numbers {
+		to[i] = uint16(table[n])
 	}
-	return dst
+	return dst[:len(dst)+len(to)]
 }
 
 // endList gives the last list its name, unless all of its documents are dead.

@@ -56,11 +56,20 @@ func (s *segment) successor() *segment {
 	next := newSegment(len(s.columns))
 	if len(s.ids) == openDocuments && s.names.len() > 0 {
 		n := s.names.len() + s.names.len()/16
+		next.makeRoom(openDocuments, len(s.keys)+len(s.keys)/16)
 		next.lists.open = make([]list, 0, n)
 		next.names.ends, next.names.heads = make([]uint32, 0, n), make([]uint64, 0, n)
 		next.names.slots = make([]slot, len(s.names.slots))
 	}
 	return next
+}
+
+// makeRoom makes the arrays about the documents of an empty segment, whose keys will have so many bytes.
+func (s *segment) makeRoom(documents, keys int) {
+	s.ids, s.sums = make([]uint64, 0, documents), make([]uint64, 0, documents)
+	s.keys, s.ends = make([]byte, 0, keys), make([]uint32, 0, documents)
+	s.scores = make([]float32, 0, documents)
+	s.lengths, s.most = make([]uint32, 0, documents), make([]uint32, 0, documents)
 }
 
 // column is what the documents of a segment have in a field, one entry behind the other. Documents without a value have
@@ -175,7 +184,7 @@ func (s *segment) add(d *draft, id uint64) {
 		l.docs = s.lists.room.append(l.docs, doc)
 		if e.mark != (mark{}) {
 			l.marks = s.lists.room.append(l.marks, s.marks.number(e.mark))
-			l.places = s.lists.bytes.append(l.places, d.places[e.from:e.to]...)
+			l.places = s.lists.bytes.appendAll(l.places, d.places[e.from:e.to])
 		}
 	}
 }

@@ -38,16 +38,41 @@ func (c *Cutter) Start(text []byte, language string) {
 	c.text, c.next, c.chinese = text, 0, language == Chinese
 }
 
-// Next returns the next word in lower case, or nil at the end. It is valid until the next call.
+// Next returns the next word in lower case, or nil at the end. It is valid until the next call, and must not be
+// changed.
 func (c *Cutter) Next() []byte {
 	for c.next < len(c.text) {
 		c.From, c.word, c.Pair = c.next, c.word[:0], nil
+		if word := c.cutPlain(); len(word) > 0 {
+			return word
+		}
 		if c.cut(); len(c.word) > 0 {
 			c.word = Lower(c.word, c.word)
 			return c.word
 		}
 	}
 	return nil
+}
+
+// plain are the bytes that a word keeps as they are, in any language.
+var plain = func() (is [256]bool) {
+	for b := byte('!'); b < 0x7F; b++ {
+		is[b] = !separators[b] && b != '\\' && (b < 'A' || b > 'Z')
+	}
+	return is
+}()
+
+// cutPlain returns the next word as it lies in the text, if all of its bytes are plain. Else nothing has happened.
+func (c *Cutter) cutPlain() []byte {
+	text, end := c.text, c.next
+	for end < len(text) && plain[text[end]] {
+		end++
+	}
+	if end == c.next || end < len(text) && !separators[text[end]] {
+		return nil
+	}
+	c.To, c.next = end, min(end+1, len(text))
+	return text[c.From:end:end]
 }
 
 // cut copies what stands in front of the next separator. Control characters are left out, and the backslashes that make
