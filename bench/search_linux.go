@@ -117,7 +117,7 @@ func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		"vector of %d dimensions; one client, %d searches of a kind, 10 hits each. CPU is the server's in "+
 		"microseconds for a command, with what it does in the background; bytes are what the index adds to "+
 		"`used_memory` for a document. The last rows are a GET every %.1f ms, alone and beside %d clients that "+
-		"search and one that writes.\n\n"+
+		"search and one that writes, at last while a second index begins to be filled with as many hashes.\n\n"+
 		"| row | server | CPU us | p50 ms | p99 ms | bytes |\n|---|---|--:|--:|--:|--:|\n",
 		n, len(data.vectors), vectorDim, queries, ms(probePause), len(searchRows))
 	for _, bin := range append([]oracle.Binary{pair[0]}, s.beside...) {
@@ -166,9 +166,21 @@ func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries 
 		}
 		row(r.name, cpu, waits, "")
 	}
-	return srv.rowsOfGet(row, append(others, func(c *oracle.Client, i int) error {
+	others = append(others, func(c *oracle.Client, i int) error {
 		return must(c.Do(data.put("document:", i*31%len(data.texts))...))
-	}))
+	})
+	if err := srv.rowsOfGet(row, others); err != nil {
+		return err
+	}
+	create := "FT.CREATE second PREFIX 1 other: SCHEMA text TEXT tag TAG number NUMERIC"
+	if err := must(c.Do(strings.Fields(create)...)); err != nil {
+		return err
+	}
+	waits, err := srv.getBeside(others)
+	if err == nil {
+		row("GET_beside_indexing_too", "", waits, "")
+	}
+	return err
 }
 
 // fillIndex writes the documents twice: where no index is, and where there is one.
