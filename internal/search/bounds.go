@@ -3,6 +3,8 @@ package search
 import (
 	"math"
 	"slices"
+
+	"vermilion/internal/base/cores"
 )
 
 // Once a search has its first hits, few documents can beat them: those in which a word counts more than in most others,
@@ -61,6 +63,7 @@ func (s *segment) findStrong() {
 		}
 		slices.Sort(strong)
 		d.strong = slices.Clone(strong)
+		cores.Yield()
 	}
 }
 

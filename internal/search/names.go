@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"hash/maphash"
-	"slices"
 	"sort"
 )
 
@@ -84,7 +83,7 @@ func (n *names) ordered() []int32 {
 	if n.slots == nil {
 		return order
 	}
-	slices.SortFunc(order, func(a, b int32) int {
+	sortYielding(order, func(a, b int32) int {
 		if x, y := n.heads[a], n.heads[b]; x != y {
 			return cmp.Compare(x, y)
 		}

@@ -97,7 +97,9 @@ func packed(from []view, of *schema.Schema) *segment {
 func (p *packer) addDocuments(from *view) {
 	moved := make([]int32, from.n)
 	for doc := range moved {
-		moved[doc] = -1
+		if moved[doc] = -1; doc%yieldEvery == yieldEvery-1 {
+			cores.Yield()
+		}
 		if d := uint16(doc); !from.isDead(d) {
 			moved[doc] = int32(len(p.to.ids))
 			p.to.addDocument(from.ids[doc], from.key(d), from.scores[doc], from.lengths[doc], from.most[doc])
@@ -107,6 +109,9 @@ func (p *packer) addDocuments(from *view) {
 	for i := range from.columns {
 		c := &from.columns[i]
 		for k, doc := range c.docs {
+			if k%yieldEvery == yieldEvery-1 {
+				cores.Yield()
+			}
 			if to := moved[doc]; to >= 0 && c.nodes != nil {
 				p.to.columns[i].add(uint16(to), nil, c.nodes[k:k+1])
 			} else if to >= 0 {
@@ -203,9 +208,21 @@ func (p *packer) addLists() {
 }
 
 const (
-	yieldAfter = 256 // lists
-	listsAhead = 4   // how many lists before its turn one is brought into the cache
+	yieldAfter = 256  // lists
+	yieldEvery = 4096 // documents, or comparisons
+	listsAhead = 4    // how many lists before its turn one is brought into the cache
 )
+
+// sortYielding is slices.SortFunc for work in the background: it takes milliseconds.
+func sortYielding[T any](s []T, compare func(a, b T) int) {
+	n := 0
+	slices.SortFunc(s, func(a, b T) int {
+		if n++; n%yieldEvery == 0 {
+			cores.Yield()
+		}
+		return compare(a, b)
+	})
+}
 
 func (p *packer) addList(v int, from list) {
 	to, known := &p.to.lists, p.from[v].marks.known

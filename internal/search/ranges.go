@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"sort"
 
 	"vermilion/internal/base/geohash"
@@ -44,10 +43,11 @@ func spanOf(n *query.Numbers) span {
 // orderNumbers makes the order of numbers.
 func (c *column) orderNumbers() {
 	c.order = make([]uint32, len(c.numbers))
+	c.single = true
 	for i := range c.order {
-		c.order[i] = uint32(i)
+		c.order[i], c.single = uint32(i), c.single && int(c.docs[i]) == i
 	}
-	slices.SortFunc(c.order, func(a, b uint32) int { return cmp.Compare(c.numbers[a], c.numbers[b]) })
+	sortYielding(c.order, func(a, b uint32) int { return cmp.Compare(c.numbers[a], c.numbers[b]) })
 }
 
 // within returns the part of the order with the numbers of a span.
@@ -67,6 +67,12 @@ func (c *column) cost(of span) int {
 
 // find adds the documents that have a number in a span.
 func (c *column) find(of span, found set) {
+	if c.single {
+		for _, i := range c.within(of) {
+			found.add(uint16(i))
+		}
+		return
+	}
 	if c.order != nil {
 		for _, i := range c.within(of) {
 			found.add(c.docs[i])
@@ -150,7 +156,7 @@ func (c *column) orderShapes(flat bool) {
 		to = c.endOfShape(from)
 		shapes = append(shapes, keyed{uint32(from), geometry.KeyOf(c.numbers[from:to], flat)})
 	}
-	slices.SortFunc(shapes, func(a, b keyed) int { return a.key.Compare(b.key) })
+	sortYielding(shapes, func(a, b keyed) int { return a.key.Compare(b.key) })
 	c.order = make([]uint32, len(shapes))
 	for i, s := range shapes {
 		c.order[i] = s.at

@@ -79,6 +79,7 @@ type column struct {
 	numbers []float64 // NUMERIC; GEO: 52 bits of a place; GEOSHAPE: see geometry.Numbers
 	nodes   []uint32  // VECTOR: the vector's name
 	order   []uint32  // of a packed segment: entries in the order of their numbers; of shapes, see orderShapes
+	single  bool      // it has an order of numbers, and each entry is that of the document with its number
 }
 
 // entries are those of a document.

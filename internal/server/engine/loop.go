@@ -306,7 +306,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		consumed = l.finish(s, in, consumed)
 		s.account(c, len(in)-consumed)
 		c.Last = l.readLong // most likely the client's next command takes as long
-		if !l.readLong && !s.Postponed {
+		if !l.readLong && !s.halted() {
 			l.quick = quickClient{s.ID, l.Worker.Now}
 		}
 		l.evictClients()
