@@ -34,9 +34,13 @@ func (s *Search) Refill() {
 func (s *Search) incomplete(row *cmdtable.Row, argv [][]byte) *edition {
 	switch row.Name {
 	case "ft.search", "ft.aggregate", "ft.hybrid", "ft.profile", "ft.spellcheck", "ft.tagvals":
-	default:
-		return nil
+		return s.refilling(argv)
 	}
+	return nil
+}
+
+// refilling is incomplete for any command whose first argument is an index.
+func (s *Search) refilling(argv [][]byte) *edition {
 	if len(argv) < 2 {
 		return nil
 	}
@@ -50,8 +54,15 @@ func (s *Search) incomplete(row *cmdtable.Row, argv [][]byte) *edition {
 	return nil
 }
 
+// infoPatience is for how many milliseconds FT.INFO waits, too. So it shows a small index complete, as Redis does, and
+// how far a large one is.
+const infoPatience = 100
+
 // awaitsIndex is engine.Parts.AwaitsIndex. The cron has commands that wait try again, which notices the time-out.
 func (s *Search) awaitsIndex(row *cmdtable.Row, argv [][]byte) bool {
 	e, limit := s.incomplete(row, argv), int64(s.Cfg.SearchTimeout)
+	if row.Name == "ft.info" {
+		e, limit = s.refilling(argv), infoPatience
+	}
 	return e != nil && (limit == 0 || time.Since(e.refilled).Milliseconds() < limit)
 }
