@@ -14,8 +14,8 @@ import (
 //	              │                                           ▲
 //	searcher      └──> Search.Run, without lock or gate ──────┘
 //
-// The command that runs once more is judged like any other, so it meets a slot that has moved or a user who has changed.
-// The way there and back costs about 30 us. It is only taken for long searches, or where somebody would wait.
+// The command that runs once more is judged like any other, so it meets a slot that has moved, or an ACL that has
+// changed. The way there and back wakes two threads: it is only taken for long searches, or where somebody would wait.
 
 // MostReaders is how many searches of one kind run at the same time beside the event loops, which keep the other half
 // of the cores. With fewer than four, a few long searches would hold up all others.

@@ -67,7 +67,8 @@ func TestServices(t *testing.T) {
 	m.run(t, "systemctl restart redis-server")
 	m.want(t, "Rome", "redis-cli get city")
 	// The service may lower the priority of threads: field 19 of a thread's stat is its nice value.
-	m.want(t, "10", `cut -d' ' -f19 /proc/$(systemctl show --value -p MainPID redis-server)/task/*/stat | sort -n | tail -1`)
+	m.want(t, "10",
+		`cut -d' ' -f19 /proc/$(systemctl show --value -p MainPID redis-server)/task/*/stat | sort -n | tail -1`)
 	// The server says from which source it was built.
 	m.want(t, m.run(t, "dpkg-deb --field /packages/*.deb Version"),
 		`redis-server --version | sed 's/.* v=\(.*\) sha=[0-9a-f]\{8\}:[01] .* build=/\1+/'`)
