@@ -97,9 +97,8 @@ func packed(from []view, of *schema.Schema) *segment {
 func (p *packer) addDocuments(from *view) {
 	moved := make([]int32, from.n)
 	for doc := range moved {
-		if moved[doc] = -1; doc%yieldEvery == yieldEvery-1 {
-			cores.Yield()
-		}
+		yieldAt(doc)
+		moved[doc] = -1
 		if d := uint16(doc); !from.isDead(d) {
 			moved[doc] = int32(len(p.to.ids))
 			p.to.addDocument(from.ids[doc], from.key(d), from.scores[doc], from.lengths[doc], from.most[doc])
@@ -109,9 +108,7 @@ func (p *packer) addDocuments(from *view) {
 	for i := range from.columns {
 		c := &from.columns[i]
 		for k, doc := range c.docs {
-			if k%yieldEvery == yieldEvery-1 {
-				cores.Yield()
-			}
+			yieldAt(k)
 			if to := moved[doc]; to >= 0 && c.nodes != nil {
 				p.to.columns[i].add(uint16(to), nil, c.nodes[k:k+1])
 			} else if to >= 0 {
@@ -213,13 +210,19 @@ const (
 	listsAhead = 4    // how many lists before its turn one is brought into the cache
 )
 
+// yieldAt is called with the number of each small step of a loop, and yields at one of yieldEvery.
+func yieldAt(step int) {
+	if step%yieldEvery == yieldEvery-1 {
+		cores.Yield()
+	}
+}
+
 // sortYielding is slices.SortFunc for work in the background: it takes milliseconds.
 func sortYielding[T any](s []T, compare func(a, b T) int) {
 	n := 0
 	slices.SortFunc(s, func(a, b T) int {
-		if n++; n%yieldEvery == 0 {
-			cores.Yield()
-		}
+		yieldAt(n)
+		n++
 		return compare(a, b)
 	})
 }

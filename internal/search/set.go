@@ -55,6 +55,14 @@ func (s set) len() (n int) {
 	return n
 }
 
+// appendTo appends the documents, in order.
+func (s set) appendTo(docs []uint16) []uint16 {
+	for doc := range s.all {
+		docs = append(docs, doc)
+	}
+	return docs
+}
+
 // all calls f with each document, in order.
 func (s set) all(f func(doc uint16) bool) {
 	for i, w := range s {

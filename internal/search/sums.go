@@ -1,7 +1,6 @@
 package search
 
 import (
-	"math/bits"
 	"slices"
 	"sync"
 )
@@ -63,13 +62,9 @@ func (s *sums) give(to []float64) { s.spare = append(s.spare, to) }
 
 // begin prepares for the documents that were found in a view.
 func (s *sums) begin(of *view, found set, average float64) {
-	docs, before := s.docs[:0], slices.Grow(s.found.before[:0], len(found))[:len(found)]
-	for i, w := range found {
-		for before[i] = uint16(len(docs)); w != 0; w &= w - 1 {
-			docs = append(docs, uint16(i<<6+bits.TrailingZeros64(w)))
-		}
-	}
-	s.docs, s.found.set, s.found.before = docs, found, before
+	s.docs = found.appendTo(s.docs[:0])
+	s.found.set = found
+	s.found.count()
 	s.norms = slices.Grow(s.norms[:0], len(s.docs))[:len(s.docs)]
 	for at, doc := range s.docs {
 		s.norms[at] = k1 * (0.25 + 0.75*float64(of.lengths[doc])/average)
@@ -117,7 +112,8 @@ func (s *sums) match(t *term) []meeting {
 			}
 		}
 	}
-	if s.met = all; !t.anyField() {
+	s.met = all
+	if !t.anyField() {
 		return slices.DeleteFunc(all, func(m meeting) bool { return !t.counts(int(m.entry)) })
 	}
 	return all

@@ -17,6 +17,7 @@
 //	 :  :  :  :  :  :
 //	 +----------------------- table[7]
 //
-// The tables take 16 KiB for CRC64 and 4 KiB for CRC16, and are calculated at start. That is 1.5 GB in a
-// second; on amd64 CRC64 of long texts is computed by multiplication instead, at 10 GB in a second.
+// The tables take 16 KiB for CRC64 and 4 KiB for CRC16, and are calculated at start.
+//
+// By its tables CRC64 takes 1.5 GB in a second. On amd64 long texts are summed by multiplication instead, at 10 GB.
 package crc

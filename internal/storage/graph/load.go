@@ -18,7 +18,6 @@ type Loader struct {
 	g       *Graph           // nil when it was given away
 	most    int              // nodes that were announced
 	aliases []alias          // of the nodes that were added, in their order
-	renamed bool             // some of those are not the numbers of their nodes
 	high    map[uint64]alias // of the IDs that are not their own aliases
 
 	cleared  uint32         // places that growAhead has ready
@@ -66,7 +65,6 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 	l.aliases = append(l.aliases, l.aliasOf(s.ID))
 	l.growAhead()
 	n := l.g.store.unusedPlace()
-	l.renamed = l.renamed || l.aliases[n-1] != alias(n)
 	v := l.g.store.view.Load()
 	l.code = slices.Grow(l.code[:0], int(v.stride))[:v.stride]
 	copy(l.code, s.Vector)
@@ -211,7 +209,7 @@ func (l *Loader) Graph() (*Graph, error) {
 		return nil, err
 	}
 	g, v := l.g, l.g.store.view.Load()
-	for n := Node(1); l.renamed && n < g.store.next; n++ {
+	for n := Node(1); nodes.renamed && n < g.store.next; n++ {
 		for level := range int(v.state(n).load()&levelBits) + 1 {
 			nodes.translate(v.links(n, level))
 		}
@@ -243,6 +241,8 @@ type nodesByAlias struct {
 	least alias
 	near  []Node // from least on
 	far   map[alias]Node
+
+	renamed bool // some aliases are not the numbers of their nodes
 }
 
 // nearSpread is how many entries the array has for each node, at most.
@@ -256,6 +256,7 @@ func nodesOf(aliases []alias) (*nodesByAlias, error) {
 		t.near = make([]Node, min(int(slices.Max(aliases)-t.least)+1, nearSpread*len(aliases)))
 	}
 	for i, a := range aliases {
+		t.renamed = t.renamed || a != alias(i+1)
 		switch {
 		case t.of(a) != 0:
 			return nil, errors.New("two vectors with the same ID")
