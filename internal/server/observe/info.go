@@ -41,6 +41,7 @@ type Subjects struct {
 type Observer struct {
 	Subjects
 	runID     string
+	pid       int
 	execPath  string
 	system    string // its name
 	memory    int64  // of the machine, in bytes; 0 if unknown
@@ -49,13 +50,14 @@ type Observer struct {
 	metrics   metricsEndpoint
 	searchCPU cpuTime    // when the search for hot keys began
 	estimates []estimate // by database
+	held      heldMemory
 }
 
 // New makes the part for an engine, and binds its commands.
 func New(about Subjects) *Observer {
 	o := &Observer{
 		Subjects: about, runID: replication.NewID(), estimates: make([]estimate, about.Space.Databases()),
-		execPath: executable(), system: systemName(), memory: systemMemory(),
+		pid: os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
 	}
 	o.sections = o.infoSections()
 	o.Parts.Report = o.infoAtCrash

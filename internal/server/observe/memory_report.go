@@ -1,6 +1,8 @@
 package observe
 
 import (
+	"time"
+
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
@@ -10,18 +12,15 @@ import (
 
 // memoryReport is where the memory is. All figures are bytes.
 type memoryReport struct {
+	heldMemory
 	used, peak, startup   int64 // as used_memory counts: data, clients and what the server needed at start
 	clients               int64
 	shared, kept          int64 // what clients are being sent from the keyspace, and what that has for them alone
 	backlog, replicas     int64 // the stream within repl-backlog-size; replicas, and what is kept for slow ones
 	ahead                 int64 // of the master's stream, what waits for the end of a full synchronization
 	overhead, dataset     int64 // what the server needs around the data, and the data
-	rss                   int64 // of the process, as the system sees it
 	notEvictable          int64 // what does not count for maxmemory
 	aofBuffer             int64 // what waits to be written to the append-only file
-	allocated             int64 // blocks of arenas and objects of the heap
-	active                int64 // slabs of arenas and spans of the heap
-	resident              int64 // what arenas and heap hold of the system
 	keys                  int
 	dbs                   []dbSize // by index
 	datasetPerc, peakPerc float64
@@ -63,14 +62,35 @@ func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
 	if m.keys > 0 {
 		m.bytesPerKey = net / int64(m.keys)
 	}
-	h := engine.ReadHeap()
+	if time.Since(o.held.measured) >= heldFor {
+		o.held = measureHeld(o.Space)
+	}
+	m.heldMemory = o.held
+	return m
+}
+
+// heldMemory is what the process has of the system. All figures are bytes.
+type heldMemory struct {
+	measured  time.Time
+	rss       int64 // of the process, as the system sees it
+	resident  int64 // what arenas and heap hold of the system
+	active    int64 // slabs of arenas and spans of the heap
+	allocated int64 // blocks of arenas and objects of the heap
+}
+
+// heldFor is how long a heldMemory is shown again. Many clients ask for INFO whenever they connect. Redis measures these
+// figures as often.
+const heldFor = 100 * time.Millisecond
+
+func measureHeld(space *keyspace.Space) heldMemory {
+	m, h := heldMemory{measured: time.Now()}, engine.ReadHeap()
 	if m.rss, m.resident = residentMemory(); m.rss == 0 {
-		m.resident = o.Space.MappedMemory() + h.Held
+		m.resident = space.MappedMemory() + h.Held
 		m.rss = m.resident
 	}
 	// The system gives memory when it is first written to. So there may be less than blocks and objects could take.
-	m.active = min(o.Space.MappedMemory()+h.Spans, m.resident)
-	m.allocated = min(o.Space.UsedMemory()+h.Objects, m.active)
+	m.active = min(space.MappedMemory()+h.Spans, m.resident)
+	m.allocated = min(space.UsedMemory()+h.Objects, m.active)
 	return m
 }
 

@@ -32,7 +32,7 @@ func (o *Observer) infoServer(i *info.Writer) {
 	i.Word("multiplexing_api", multiplexing)
 	i.Word("atomicvar_api", "sync-atomic")
 	i.Word("gcc_version", "0.0.0")
-	i.Num("process_id", int64(os.Getpid()))
+	i.Num("process_id", int64(o.pid))
 	i.Word("process_supervised", o.supervisor())
 	i.Word("run_id", o.runID)
 	i.Num("tcp_port", int64(o.Cfg.MainPort()))
@@ -48,9 +48,7 @@ func (o *Observer) infoServer(i *info.Writer) {
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
 		i.Word("availability_zone", o.Cfg.AvailabilityZone)
 	}
-	for _, l := range o.Ports.Listeners() {
-		i.Word("listener"+strconv.Itoa(l.Number), l.Text)
-	}
+	o.Ports.Listeners(i.Word)
 	if until := o.EndsAt.Load(); until != 0 {
 		i.Num("shutdown_in_milliseconds", until-now.UnixMilli())
 	}

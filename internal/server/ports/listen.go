@@ -49,7 +49,7 @@ type tcpPort struct {
 	number    *int // in the configuration
 	listen    func(network, addr string) (*netpoll.Listener, error)
 	listeners []*netpoll.Listener
-	boundTo   string // bind and port that they stand for
+	boundTo   string // bind and port that they stand for, as INFO shows them
 }
 
 // Listen opens the TCP and unix sockets of the configuration.
@@ -138,30 +138,27 @@ func (p *tcpPort) close() {
 }
 
 // binding is what the listeners of a port depend on.
-func (p *Ports) binding(port *tcpPort) string { return fmt.Sprint(p.Cfg.Bind, *port.number) }
-
-// A Listener is a way in, as INFO shows it.
-type Listener struct {
-	Number int    // 0 for TCP, 1 for the unix socket, 2 for TLS
-	Text   string // name=tcp,bind=127.0.0.1,bind=::1,port=6379
+func (p *Ports) binding(port *tcpPort) string {
+	var text strings.Builder
+	for _, address := range p.Cfg.Bind {
+		text.WriteString(",bind=" + address)
+	}
+	return fmt.Sprintf("%s,port=%d", &text, *port.number)
 }
 
-// Listeners are the ways in that are open.
-func (p *Ports) Listeners() (list []Listener) {
+// Listeners tells the ways in that are open, as fields of INFO: listener0 and name=tcp,bind=::1,port=6379.
+func (p *Ports) Listeners(field func(name, value string)) {
 	p.listening.Lock()
 	defer p.listening.Unlock()
-	add := func(number int, name string, port *tcpPort) {
-		if len(port.listeners) != 0 {
-			text := fmt.Sprintf("name=%s,bind=%s,port=%d", name, strings.Join(p.Cfg.Bind, ",bind="), *port.number)
-			list = append(list, Listener{number, text})
-		}
+	if len(p.plain.listeners) != 0 {
+		field("listener0", "name=tcp"+p.plain.boundTo)
 	}
-	add(0, "tcp", &p.plain)
 	if path := p.Cfg.Unixsocket; path != "" {
-		list = append(list, Listener{1, "name=unix,bind=" + path})
+		field("listener1", "name=unix,bind="+path)
 	}
-	add(2, "tls", &p.encrypted)
-	return list
+	if len(p.encrypted.listeners) != 0 {
+		field("listener2", "name=tls"+p.encrypted.boundTo)
+	}
 }
 
 // rebind replaces the listeners whose port or addresses have changed. If it cannot, some are missing, and taking the
