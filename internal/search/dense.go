@@ -55,9 +55,10 @@ func (d *dense) among(other set) (n int) {
 
 // makeDense gives all lists of a packed segment that have many of its documents their second form.
 func (l *lists) makeDense(documents int) {
+	l.many = documents / manyOf
 	from := uint32(0)
 	for i, end := range l.ends {
-		if docs := l.docs[from:end.docs]; len(docs) > documents/manyOf {
+		if docs := l.docs[from:end.docs]; len(docs) > l.many {
 			if l.dense == nil {
 				l.dense = map[int]*dense{}
 			}

@@ -2,11 +2,7 @@ package search
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
 	"fmt"
-	"math/bits"
-	"slices"
 	"sync"
 
 	"vermilion/internal/base/geohash"
@@ -22,10 +18,10 @@ type draft struct {
 	key     []byte
 	sum     uint64
 	score   float32
-	length  uint32 // words, weighed by fields
-	most    uint32 // how often the most frequent word is there, weighed by fields
-	names   names
-	entries []entry // by number of the name
+	length  uint32    // words, weighed by fields
+	most    uint32    // how often the most frequent word is there, weighed by fields
+	numbers numbering // of the names
+	entries []entry   // by number of the name
 	met     []occurrence
 	places  []byte
 	columns []draftColumn // by field, and the payload
@@ -33,23 +29,31 @@ type draft struct {
 	flaw    *FieldError   // the document is there without the shape of this field
 
 	cutter text.Cutter
-	name   []byte // scratch
-	folded []byte
-	form   []byte
+	words  []word // of a text, which were cut and are not added yet
+	made   []byte // the texts of entries that do not stand in the document as they are
+	named  int    // bytes of all names
 }
 
 // entry is what a list will say of the document.
 type entry struct {
-	hash     uint32
-	mark     mark
-	last     uint32 // of its places
-	size     int    // of its places, in bytes
-	from, to int    // where they are in draft.places
+	digest digest
+	text   []byte // of its name; it may lie in the document
+	mark   mark   // of a word
+	last   uint32 // of its places
+	to     uint32 // where they end in draft.places; before sortPlaces how many bytes they have
+	kind   uint16 // of its name
+}
+
+// word is a word of a text, in the way of the index.
+type word struct {
+	text   []byte
+	digest digest
+	place  uint32
 }
 
 // occurrence is a place where a word of the draft was met.
 type occurrence struct {
-	entry int
+	entry uint32
 	place uint32
 	step  uint32 // from the place before in which the word was met, or from 0
 }
@@ -74,7 +78,7 @@ func (d *draft) release() {
 
 // size is about how many bytes of a segment the draft will take.
 func (d *draft) size() int {
-	n := len(d.key) + len(d.names.text) + 8*len(d.entries) + len(d.places) + 40
+	n := len(d.key) + d.named + 8*len(d.entries) + len(d.places) + 40
 	for i := range d.columns {
 		c := &d.columns[i]
 		n += len(c.text) + 10*len(c.numbers) + 6*len(c.nodes)
@@ -85,7 +89,8 @@ func (d *draft) size() int {
 func newDraft(fields int) *draft {
 	d := drafts.Get().(*draft)
 	d.key, d.length, d.most, d.records, d.flaw = d.key[:0], 0, 0, 0, nil
-	d.names.reset()
+	d.numbers.reset()
+	d.made, d.named = d.made[:0], 0
 	d.entries, d.met, d.places = d.entries[:0], d.met[:0], d.places[:0]
 	for len(d.columns) <= fields {
 		d.columns = append(d.columns, draftColumn{})
@@ -132,7 +137,7 @@ func (ix *Index) draft(doc *Document) (*draft, error) {
 func (ix *Index) draftField(d *draft, doc *Document, i int, place *uint32) error {
 	f, v := &ix.schema.Fields[i], &doc.Fields[i]
 	if f.IndexMissing && !v.Has {
-		d.add(ofMissing+i, nil)
+		d.add(ofMissing+i, nil, digestOf(ofMissing+i, nil))
 	}
 	if !v.Has {
 		return nil
@@ -179,127 +184,33 @@ func (ix *Index) languageOf(doc *Document) string {
 	return ix.schema.Language
 }
 
-func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, place *uint32) {
-	f := &ix.schema.Fields[i]
-	if f.NoIndex {
-		return
-	}
-	if language == text.Chinese {
-		ix.hasChinese.Store(true)
-	}
-	stemmer := text.StemmerOf(language)
-	for k, t := range texts {
-		if k > 0 {
-			*place += uint32(cmp.Or(ix.schema.Gap, usualGap) - 1)
-		}
-		if len(t) == 0 && f.IndexEmpty {
-			*place++
-			ix.draftWord(d, i, nil, stemmer, *place)
-			continue
-		}
-		d.cutter.Start(t, language)
-		for word := d.cutter.Next(); word != nil; word = d.cutter.Next() {
-			if len(word) > ix.longestStop || !ix.stopWords[string(word)] {
-				*place++
-				ix.draftWord(d, i, word, stemmer, *place)
-				if d.cutter.Pair != nil {
-					ix.draftWord(d, i, d.cutter.Pair, stemmer, *place)
-				}
-			}
-		}
-	}
+// keep returns a copy of a text that is valid as long as the draft. It is quick if the text was written behind made.
+func (d *draft) keep(text []byte) []byte {
+	d.made = append(d.made, text...)
+	return d.made[len(d.made)-len(text) : len(d.made) : len(d.made)]
 }
 
-// draftWord adds a word, and all else by which it is found.
-func (ix *Index) draftWord(d *draft, field int, word []byte, stemmer *text.Stemmer, place uint32) {
-	f, in := &ix.schema.Fields[field], ix.textFields[field]
-	if ix.schema.NoOffsets {
-		place = 0
-	}
-	d.meet(word, place, in, f.Weight)
-	d.length += max(1, uint32(f.Weight))
-	if !f.NoStem && len(word) >= cmp.Or(ix.schema.LeastStemmed, usualStemmed) {
-		if d.form = stemmer.AppendStem(append(d.form[:0], '+'), word); !bytes.Equal(d.form[1:], word) {
-			d.meet(d.form, place, in, f.Weight*stemWeight)
-		}
-	}
-	for _, group := range (*ix.synonyms.Load())[string(word)] {
-		d.form = append(append(d.form[:0], '~'), group...)
-		d.meet(d.form, place, in, f.Weight)
-	}
-	if f.Phonetic != "" && len(word) >= cmp.Or(ix.schema.LeastSpoken, usualSpoken) {
-		if d.form = text.Sound(append(d.form[:0], '<'), word); len(d.form) > 1 {
-			d.meet(d.form, place, in, f.Weight)
-		}
-	}
+// extend appends an empty element and returns it. To fill that in place is much quicker than to append a struct that
+// was just put together: the processor waits before it reads in one piece what it has written in several.
+func extend[T any](s *[]T) *T {
+	var empty T
+	*s = append(*s, empty)
+	return &(*s)[len(*s)-1]
 }
 
-const (
-	usualStemmed = 4
-	usualSpoken  = 3
-	usualGap     = 100
-	stemWeight   = 0.2 // of a stem beside its word
-)
-
-// meet notes that a word stands in a place, from 1 on; 0 if places do not matter.
-func (d *draft) meet(word []byte, place uint32, field fieldSet, weight float64) {
-	i := d.add(ofWords, word)
-	e := &d.entries[i]
-	e.mark.freq += max(1, uint32(weight))
-	e.mark.fields = e.mark.fields.or(field)
-	d.most = max(d.most, e.mark.freq)
-	if place > 0 {
-		e.mark.places++
-		d.met = append(d.met, occurrence{i, place, place - e.last})
-		e.size += (bits.Len32((place-e.last)|1) + 6) / 7 // as a varint
-		e.last = place
-	}
-}
-
-// add returns the number of the entry for a name, which may be new.
-func (d *draft) add(kind int, of []byte) int {
-	d.name = appendName(d.name[:0], kind, of)
-	hash := hashName(d.name)
-	i := d.names.add(d.name, hash)
+// add returns the number of the entry for a name, which may be new. The name's text must stay as it is.
+func (d *draft) add(kind int, text []byte, of digest) int {
+	d.numbers.makeRoom(1)
+	i := d.numbers.add(of)
 	if i == len(d.entries) {
-		d.entries = append(d.entries, entry{hash: hash})
+		e := extend(&d.entries)
+		e.digest, e.text, e.kind = of, text, uint16(kind)
+		d.named += kindBytes + len(text)
 		if kind == ofWords {
 			d.records++
 		}
 	}
 	return i
-}
-
-// sortPlaces writes the places of each word behind each other.
-func (d *draft) sortPlaces() {
-	size := 0
-	for i := range d.entries {
-		e := &d.entries[i]
-		e.from, e.to = size, size
-		size += e.size
-	}
-	d.places = slices.Grow(d.places, size)[:size]
-	for _, o := range d.met {
-		e := &d.entries[o.entry]
-		e.to += binary.PutUvarint(d.places[e.to:], uint64(o.step))
-	}
-}
-
-// reduceMarks leaves out of the marks what the schema does not want. A document with very many words may have them in
-// as many combinations of fields; then each of them is found in all fields, because a segment has no more marks.
-func (d *draft) reduceMarks(s *schema.Schema) {
-	for i := range d.entries {
-		m := &d.entries[i].mark
-		if *m == (mark{}) {
-			continue
-		}
-		if s.NoFrequencies {
-			m.freq = 1
-		}
-		if s.NoFields || len(d.entries) > mostMarks {
-			m.fields = allFields
-		}
-	}
 }
 
 // longestTag is how much of a tag counts, in bytes.
@@ -326,11 +237,9 @@ func (d *draft) addTags(f *schema.Field, field int, s []byte) {
 
 func (d *draft) addTag(f *schema.Field, field int, tag []byte) {
 	if !f.CaseSensitive {
-		d.folded = append(d.folded[:0], tag...)
-		d.folded = text.Lower(d.folded, d.folded)
-		tag = d.folded
+		tag = d.keep(text.Lower(d.made[len(d.made):], tag))
 	}
-	d.add(ofTags+field, tag)
+	d.add(ofTags+field, tag, digestOf(ofTags+field, tag))
 }
 
 func (d *draft) addNumbers(field int, v *Value) error {

@@ -19,9 +19,9 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.
 	ix.draftText(d, [][]byte{of}, language, field, &place)
 	terms := make([]int, place+1) // by place: the number of the first word that stands there, from 1 on
 	for i := range h.Words {
-		entry := d.names.find(appendName(nil, ofWords, []byte(h.Words[i].Text)))
+		entry := d.numbers.find(digestOf(ofWords, []byte(h.Words[i].Text)))
 		for _, o := range d.met {
-			if o.entry == entry && terms[o.place] == 0 {
+			if int(o.entry) == entry && terms[o.place] == 0 {
 				terms[o.place] = i + 1
 			}
 		}

@@ -12,16 +12,16 @@ import (
 
 // Index is what is known of some documents. All methods may be called at the same time.
 type Index struct {
-	schema      *schema.Schema
-	textFields  []fieldSet // by field: its place among those of texts
-	noStems     fieldSet   // fields in which words are found as they are only
-	stopWords   map[string]bool
-	longestStop int        // of stopWords, in bytes
-	vectors     []*vectors // by field; nil for others
-	graphs      []*graph.Graph
-	synonyms    atomic.Pointer[schema.Synonyms]
-	wordings    atomic.Int64 // counts changes of synonyms
-	hasChinese  atomic.Bool  // a document in that language was put
+	schema     *schema.Schema
+	textFields []fieldSet // by field: its place among those of texts
+	noStems    fieldSet   // fields in which words are found as they are only
+	stopWords  map[string]bool
+	mayStop    [16]uint64 // a bit for each of stopWords, where its digest says
+	vectors    []*vectors // by field; nil for others
+	graphs     []*graph.Graph
+	synonyms   atomic.Pointer[schema.Synonyms]
+	wordings   atomic.Int64 // counts changes of synonyms
+	hasChinese atomic.Bool  // a document in that language was put
 
 	mu       sync.Mutex // of all that follows; a leaf, held for some microseconds
 	segments []*segment // in the order of their documents
@@ -31,6 +31,7 @@ type Index struct {
 	due      atomic.Int64 // no document expires or loses a field before; read without the lock
 	nextID   uint64
 	searches searches
+	review   bool // there may be something to pack
 	packing  bool
 	packed   sync.Cond // of mu: packing has ended
 	closed   bool
@@ -48,7 +49,9 @@ func New(s *schema.Schema) *Index {
 		words = schema.DefaultStopWords
 	}
 	for _, w := range words {
-		ix.stopWords[w], ix.longestStop = true, max(ix.longestStop, len(w))
+		bit := ix.stopBit(digestOf(ofWords, []byte(w)))
+		ix.stopWords[w] = true
+		set(ix.mayStop[:]).add(bit)
 	}
 	ix.SetSynonyms(s.Synonyms)
 	texts := 0
@@ -69,6 +72,8 @@ func New(s *schema.Schema) *Index {
 	}
 	return ix
 }
+
+func (ix *Index) stopBit(d digest) uint16 { return uint16(d.high % uint32(64*len(ix.mayStop))) }
 
 // SetSynonyms says which words mean the same. Documents that the index has are found by that when they are put again.
 func (ix *Index) SetSynonyms(s schema.Synonyms) {
@@ -98,7 +103,7 @@ func (ix *Index) Put(doc *Document) error {
 	s := ix.segments[len(ix.segments)-1]
 	if !s.takes(d) {
 		s = s.successor()
-		ix.segments = append(ix.segments, s)
+		ix.segments, ix.review = append(ix.segments, s), true
 	}
 	s.add(d, ix.nextID)
 	for i, in := range ix.vectors {
@@ -132,8 +137,8 @@ func (ix *Index) unlock() {
 	unused := slices.DeleteFunc(ix.searches.unused(), func(r retired) bool {
 		return ix.vectors[r.field].owners.of(graph.Node(r.node)) != r.owner
 	})
-	pack := !ix.packing && !ix.closed && len(ix.toPack()) > 0
-	ix.packing = ix.packing || pack
+	pack := ix.review && !ix.packing && !ix.closed && len(ix.toPack()) > 0
+	ix.review, ix.packing = false, ix.packing || pack
 	ix.mu.Unlock()
 	for _, r := range unused {
 		ix.vectors[r.field].Delete(graph.Node(r.node))
@@ -142,6 +147,9 @@ func (ix *Index) unlock() {
 		go ix.pack()
 	}
 }
+
+// reviewEvery is after how many deaths in a segment the index looks whether there is something to pack.
+const reviewEvery = 64
 
 // forget has the document with a key die, if there is one.
 func (ix *Index) forget(key []byte) bool {
@@ -152,6 +160,7 @@ func (ix *Index) forget(key []byte) bool {
 	ix.schedule(id, &Document{})
 	s, doc := ix.locate(id)
 	s.kill(doc)
+	ix.review = ix.review || s.living%reviewEvery == 0 || s.living < reviewEvery
 	for field := range ix.vectors {
 		if ix.vectors[field] != nil {
 			c := &s.columns[field]

@@ -25,74 +25,32 @@ func (l list) before(n int) list {
 	return l
 }
 
-// lists are those of a segment, by number of the name.
+// lists are those of a packed segment, by number of the name.
 type lists struct {
-	open   []list // as long as documents are added
 	docs   []uint16
 	marks  []uint16
 	places []byte
-	ends   []listEnd // when the segment is packed: where each list ends in docs, marks and places
-	room   room[uint16]
-	bytes  room[byte]
-	dense  map[int]*dense // when the segment is packed: of those with many documents
+	ends   []listEnd      // where each list ends in docs, marks and places
+	dense  map[int]*dense // of those with more documents than many
+	many   int
 }
 
 type listEnd struct{ docs, places uint32 }
 
 func (l *lists) at(i int) list {
-	if l.ends == nil {
-		return l.open[i]
-	}
 	var from listEnd
 	if i > 0 {
 		from = l.ends[i-1]
 	}
 	to := l.ends[i]
-	one := list{docs: l.docs[from.docs:to.docs], dense: l.dense[i]}
+	one := list{docs: l.docs[from.docs:to.docs]}
+	if len(one.docs) > l.many {
+		one.dense = l.dense[i]
+	}
 	if int(to.docs) <= len(l.marks) { // lists of words come first, and only they have marks
 		one.marks, one.places = l.marks[from.docs:to.docs], l.places[from.places:to.places]
 	}
 	return one
-}
-
-// room gives out memory for lists that grow: large pieces are cut up, so that there is no small object for each list.
-// What a list has outgrown is lost until the segment is packed.
-type room[T byte | uint16] struct {
-	free []T
-	used int
-}
-
-const roomSize = 1 << 15
-
-// append is the built-in one for a single element, of which most are.
-func (r *room[T]) append(s []T, one T) []T {
-	if len(s) == cap(s) {
-		s = r.grow(s, 1)
-	}
-	return append(s, one)
-}
-
-func (r *room[T]) appendAll(s, more []T) []T {
-	if len(more) == 1 {
-		return r.append(s, more[0])
-	}
-	if len(s)+len(more) > cap(s) {
-		s = r.grow(s, len(more))
-	}
-	return append(s, more...)
-}
-
-// grow moves s to where there is room for n more elements.
-func (r *room[T]) grow(s []T, n int) []T {
-	size := max(2*cap(s), len(s)+n, 4)
-	if size > len(r.free) {
-		r.free = make([]T, max(size, roomSize))
-		r.used += len(r.free)
-	}
-	larger := r.free[:len(s):size]
-	r.free = r.free[size:]
-	copy(larger, s)
-	return larger
 }
 
 // mark is what a list of a word says of a document.
@@ -106,18 +64,22 @@ type mark struct {
 type marks struct {
 	known   []mark
 	numbers map[mark]uint16
-	last    uint16 // the number that was asked for last: most words have the same mark
+	recent  [16]uint16 // numbers that were asked for, each where its mark says: few marks are usual
 }
 
 const mostMarks = 1 << 16
 
 // number returns the number of a mark, which may be new.
-func (m *marks) number(k mark) uint16 {
-	if int(m.last) < len(m.known) && m.known[m.last] == k {
-		return m.last
+func (m *marks) number(k *mark) uint16 {
+	recent := &m.recent[(uint64(k.freq)+4*k.fields[0])%uint64(len(m.recent))]
+	if int(*recent) >= len(m.known) || m.known[*recent] != *k {
+		*recent = m.lookUp(*k)
 	}
+	return *recent
+}
+
+func (m *marks) lookUp(k mark) uint16 {
 	if n, ok := m.numbers[k]; ok {
-		m.last = n
 		return n
 	}
 	if m.numbers == nil {
@@ -125,7 +87,7 @@ func (m *marks) number(k mark) uint16 {
 	}
 	n := uint16(len(m.known))
 	m.known = append(m.known, k)
-	m.numbers[k], m.last = n, n
+	m.numbers[k] = n
 	return n
 }
 

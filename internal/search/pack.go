@@ -2,31 +2,50 @@ package search
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"vermilion/internal/base/cores"
 	"vermilion/internal/search/schema"
 )
 
-// toPack returns the first segments that should become one: neighbours that fit into one, or a single one that was open
-// or has many dead documents. It needs the index's lock.
+// toPack returns the first segments that should become one: a single one that was open or has many dead documents, or
+// neighbours that fit into one. It needs the index's lock.
 func (ix *Index) toPack() []*segment {
 	full := ix.segments[:len(ix.segments)-1]
+	if i := slices.IndexFunc(full, func(s *segment) bool { return s.journal != nil }); i >= 0 {
+		return full[i : i+1]
+	}
 	for i, s := range full {
-		if i+1 < len(full) && s.joins(full[i+1]) {
-			return full[i : i+2]
+		if n := toJoin(full[i:]); n > 1 {
+			return full[i : i+n]
 		}
-		if s.names.slots != nil || s.stale || s.living < len(s.ids)/2 {
+		if s.stale || s.living < len(s.ids)/2 {
 			return full[i : i+1]
 		}
 	}
 	return nil
 }
 
-// joins says whether two segments fit into one.
-func (s *segment) joins(next *segment) bool {
-	return s.living+next.living <= mostDocuments && s.size+next.size <= openBytes*4 &&
-		len(s.marks.known)+len(next.marks.known) <= mostMarks
+const (
+	joinedAtOnce = 4       // segments
+	smallBytes   = 1 << 21 // of a segment that is made in no time
+)
+
+// toJoin returns how many segments at the beginning of a row should become one. Those at the end wait for more to come,
+// so that a document is not copied again for each new segment.
+func toJoin(row []*segment) int {
+	var living, size, marks int
+	for n, s := range row {
+		living, size, marks = living+s.living, size+s.size, marks+len(s.marks.known)
+		if living > mostDocuments || size > 4*openBytes || marks > mostMarks {
+			return n
+		}
+	}
+	if size <= smallBytes || len(row) >= joinedAtOnce && row[0].size <= size/2 {
+		return len(row)
+	}
+	return 0
 }
 
 // pack packs segments until there is nothing to do. It runs in a goroutine of its own, one at a time.
@@ -73,8 +92,10 @@ type packer struct {
 }
 
 // packed returns a segment with the living documents of others, whose lists lie behind each other, ordered by name.
+// A segment with a journal must be the only one.
 func packed(from []view, of *schema.Schema) *segment {
 	p := packer{from: from, to: newSegment(len(of.Fields))}
+	p.to.journal = nil
 	p.makeRoom()
 	for v := range from {
 		p.addDocuments(&from[v])
@@ -86,7 +107,11 @@ func packed(from []view, of *schema.Schema) *segment {
 			p.to.columns[i].orderNumbers()
 		}
 	}
-	p.addLists()
+	if from[0].journal != nil {
+		p.invert()
+	} else {
+		p.addLists()
+	}
 	p.trim()
 	p.to.lists.makeDense(len(p.to.ids))
 	p.to.findStrong()
@@ -126,7 +151,7 @@ func (p *packer) addDocuments(from *view) {
 	}
 	marks := make([]uint16, len(from.marks.known))
 	for i, m := range from.marks.known {
-		marks[i] = p.to.marks.number(m)
+		marks[i] = p.to.marks.lookUp(m)
 	}
 	p.moved, p.marks = append(p.moved, moved), append(p.marks, marks)
 	living := from.n - from.dead.len()
@@ -141,13 +166,16 @@ func (p *packer) makeRoom() {
 		from := &p.from[v]
 		living, keys = living+from.n-from.dead.len(), keys+len(from.keys)
 		docs, marks, places = docs+len(from.lists.docs), marks+len(from.lists.marks), places+len(from.lists.places)
-		for i := range from.lists.open {
-			l := &from.lists.open[i]
-			docs, marks, places = docs+len(l.docs), marks+len(l.marks), places+len(l.places)
-		}
 		names, text = names+from.names.len(), text+len(from.names.text)
 	}
 	p.to.makeRoom(living, keys)
+	columns := make([]*column, len(p.from))
+	for i := range p.to.columns {
+		for v := range p.from {
+			columns[v] = &p.from[v].columns[i]
+		}
+		p.to.columns[i].makeRoom(columns...)
+	}
 	l, n := &p.to.lists, &p.to.names
 	l.docs, l.marks, l.places = make([]uint16, 0, docs), make([]uint16, 0, marks), make([]byte, 0, places)
 	l.ends, n.ends, n.text = make([]listEnd, 0, names), make([]uint32, 0, names), make([]byte, 0, text)
@@ -159,6 +187,10 @@ func (p *packer) trim() {
 	l.docs, l.marks, l.places = trimmed(l.docs), trimmed(l.marks), trimmed(l.places)
 	l.ends, n.ends, n.text = trimmed(l.ends), trimmed(n.ends), trimmed(n.text)
 	p.to.keys = trimmed(p.to.keys)
+	for i := range p.to.columns {
+		c := &p.to.columns[i]
+		c.docs, c.numbers, c.nodes = trimmed(c.docs), trimmed(c.numbers), trimmed(c.nodes)
+	}
 }
 
 func trimmed[T any](s []T) []T {
@@ -170,61 +202,54 @@ func trimmed[T any](s []T) []T {
 
 // addLists goes through the names of all views in order.
 func (p *packer) addLists() {
-	orders := make([][]int32, len(p.from))
-	for v := range p.from {
-		orders[v] = p.from[v].names.ordered()
+	cursors := make([]cursor, len(p.from))
+	for v := range cursors {
+		cursors[v].moveTo(&p.from[v].names, 0)
 	}
-	var least []byte
-	for {
-		least = nil
-		for v, order := range orders {
-			if len(order) > 0 {
-				if name := p.from[v].names.at(int(order[0])); least == nil || bytes.Compare(name, least) < 0 {
-					least = name
-				}
+	for step := 0; ; step++ {
+		least := cursors[0]
+		for v := 1; v < len(cursors); v++ {
+			if cursors[v].before(&least) {
+				least = cursors[v]
 			}
 		}
-		if least == nil {
+		if least.name == nil {
 			return
 		}
-		for v, order := range orders {
-			if len(order) > 0 && bytes.Equal(p.from[v].names.at(int(order[0])), least) {
-				p.addList(v, p.from[v].lists.at(int(order[0])))
-				orders[v] = order[1:]
-				if p.from[v].names.slots != nil && len(order) > 2*listsAhead { // they lie anywhere
-					p.from[v].prefetchHead(int(order[2*listsAhead]))
-					p.from[v].prefetchBody(int(order[listsAhead]))
-				}
+		for v := range cursors {
+			if c := &cursors[v]; c.head == least.head && bytes.Equal(c.name, least.name) {
+				p.addList(v, p.from[v].lists.at(c.i))
+				c.moveTo(&p.from[v].names, c.i+1)
 			}
 		}
-		p.endList(least)
-		if len(p.to.lists.ends)%yieldAfter == 0 {
+		p.endList(least.name, listEnd{uint32(len(p.to.lists.docs)), uint32(len(p.to.lists.places))})
+		if step%yieldAfter == 0 {
 			cores.Yield()
 		}
 	}
 }
 
-const (
-	yieldAfter = 256  // lists
-	yieldEvery = 4096 // documents, or comparisons
-	listsAhead = 4    // how many lists before its turn one is brought into the cache
-)
+const yieldAfter = 256 // lists
 
-// yieldAt is called with the number of each small step of a loop, and yields at one of yieldEvery.
-func yieldAt(step int) {
-	if step%yieldEvery == yieldEvery-1 {
-		cores.Yield()
+// cursor is at one of the names of a segment.
+type cursor struct {
+	i    int
+	name []byte // nil: behind the last one
+	head uint64
+}
+
+func (c *cursor) moveTo(of *names, i int) {
+	if c.i, c.name, c.head = i, nil, math.MaxUint64; i < of.len() {
+		c.name = of.at(i)
+		c.head = head(c.name)
 	}
 }
 
-// sortYielding is slices.SortFunc for work in the background: it takes milliseconds.
-func sortYielding[T any](s []T, compare func(a, b T) int) {
-	n := 0
-	slices.SortFunc(s, func(a, b T) int {
-		yieldAt(n)
-		n++
-		return compare(a, b)
-	})
+func (c *cursor) before(other *cursor) bool {
+	if c.head != other.head {
+		return c.head < other.head
+	}
+	return bytes.Compare(c.name, other.name) < 0
 }
 
 func (p *packer) addList(v int, from list) {
@@ -261,10 +286,9 @@ func appendAs[T uint16 | int32](dst, numbers []uint16, table []T) []uint16 {
 	return dst[:len(dst)+len(to)]
 }
 
-// endList gives the last list its name, unless all of its documents are dead.
-func (p *packer) endList(name []byte) {
+// endList notes the name and the end of the next list, unless all of its documents are dead.
+func (p *packer) endList(name []byte, end listEnd) {
 	to := &p.to.lists
-	end := listEnd{uint32(len(to.docs)), uint32(len(to.places))}
 	if n := len(to.ends); n > 0 && to.ends[n-1].docs == end.docs || end.docs == 0 {
 		return
 	}

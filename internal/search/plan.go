@@ -307,7 +307,7 @@ func (s *search) spread(kind int, prefix []byte, matches func(text []byte) bool,
 				all = append(all, sighting{name, head(name), v, i})
 				found++
 			}
-			return found != most+1 || of.slots != nil // those in no order are all needed
+			return found != most+1 || !of.inOrder() // those in no order are all needed
 		})
 	}
 	slices.SortFunc(all, sighting.compare)

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"sort"
@@ -42,12 +41,24 @@ func spanOf(n *query.Numbers) span {
 
 // orderNumbers makes the order of numbers.
 func (c *column) orderNumbers() {
-	c.order = make([]uint32, len(c.numbers))
+	all := make([]keyed, len(c.numbers))
 	c.single = true
-	for i := range c.order {
-		c.order[i], c.single = uint32(i), c.single && int(c.docs[i]) == i
+	for i, x := range c.numbers {
+		all[i], c.single = keyed{keyOf(x), uint32(i)}, c.single && int(c.docs[i]) == i
 	}
-	sortYielding(c.order, func(a, b uint32) int { return cmp.Compare(c.numbers[a], c.numbers[b]) })
+	sortKeyed(all, make([]keyed, len(all)))
+	c.order = numbersOf(all)
+}
+
+// keyOf returns an integer that is the larger the larger a number is. NaN comes first.
+func keyOf(x float64) uint64 {
+	switch {
+	case x >= 0:
+		return math.Float64bits(x) | 1<<63
+	case x < 0:
+		return ^math.Float64bits(x)
+	}
+	return 0
 }
 
 // within returns the part of the order with the numbers of a span.
@@ -147,16 +158,16 @@ func (s *search) near(n *query.Near) part {
 
 // orderShapes makes the order of shapes, which has the first entry of each.
 func (c *column) orderShapes(flat bool) {
-	type keyed struct {
+	type shape struct {
 		at  uint32
 		key geometry.Key
 	}
-	var shapes []keyed
+	var shapes []shape
 	for from, to := 0, 0; from < len(c.docs); from = to {
 		to = c.endOfShape(from)
-		shapes = append(shapes, keyed{uint32(from), geometry.KeyOf(c.numbers[from:to], flat)})
+		shapes = append(shapes, shape{uint32(from), geometry.KeyOf(c.numbers[from:to], flat)})
 	}
-	sortYielding(shapes, func(a, b keyed) int { return a.key.Compare(b.key) })
+	sortYielding(shapes, func(a, b shape) int { return a.key.Compare(b.key) })
 	c.order = make([]uint32, len(shapes))
 	for i, s := range shapes {
 		c.order[i] = s.at

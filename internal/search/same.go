@@ -1,6 +1,9 @@
 package search
 
-import "hash/maphash"
+import (
+	"hash/maphash"
+	"math"
+)
 
 // Many documents have fields that no index covers, such as counters. A change of these alone shall cost next to
 // nothing, and a vector that has not changed shall keep its place in the graph. So an index remembers a sum of 64 bits
@@ -8,35 +11,23 @@ import "hash/maphash"
 
 // sum is that of a document; it is never 0.
 func (ix *Index) sum(doc *Document) uint64 {
-	var h maphash.Hash
-	h.SetSeed(keySeed)
-	maphash.WriteComparable(&h, ix.wordings.Load())
-	maphash.WriteComparable(&h, doc.Score)
-	sumText(&h, doc.Payload)
-	maphash.WriteComparable(&h, len(doc.Language))
-	h.WriteString(doc.Language)
+	sum := uint64(ix.wordings.Load())
+	add := func(part uint64) { sum = maphash.Comparable(keySeed, sum) ^ part }
+	add(math.Float64bits(doc.Score))
+	add(maphash.Bytes(keySeed, doc.Payload))
+	add(maphash.String(keySeed, doc.Language))
 	for i := range doc.Fields {
-		v := &doc.Fields[i]
-		if !v.Has {
-			h.WriteByte(0)
-			continue
-		}
-		h.WriteByte(1)
-		maphash.WriteComparable(&h, len(v.Texts))
-		for _, t := range v.Texts {
-			sumText(&h, t)
-		}
-		maphash.WriteComparable(&h, len(v.Numbers))
-		for _, n := range v.Numbers {
-			maphash.WriteComparable(&h, n)
+		if v := &doc.Fields[i]; v.Has {
+			add(uint64(i)<<48 ^ uint64(len(v.Numbers))<<24 ^ uint64(len(v.Texts)))
+			for _, t := range v.Texts {
+				add(maphash.Bytes(keySeed, t))
+			}
+			for _, n := range v.Numbers {
+				add(math.Float64bits(n))
+			}
 		}
 	}
-	return max(1, h.Sum64())
-}
-
-func sumText(h *maphash.Hash, text []byte) {
-	maphash.WriteComparable(h, len(text))
-	h.Write(text)
+	return max(1, maphash.Comparable(keySeed, sum))
 }
 
 // has says whether the index has a document as it is, with that sum. It may expire at another time now.

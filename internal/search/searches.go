@@ -47,30 +47,31 @@ func (s *search) end() {
 
 // list returns the list of a name in a view.
 func (s *search) list(v int, name []byte) list {
-	of := &s.views[v]
-	if of.open == nil {
-		if i := of.names.find(name); i >= 0 {
-			return of.lists.at(i)
-		}
+	of, i := &s.views[v], 0
+	if of.journal == nil {
+		i = of.names.find(name)
+	} else {
+		d := digestOf(kindOf(name), name[kindBytes:])
+		s.ix.mu.Lock()
+		i = of.journal.numbers.find(d)
+		s.ix.mu.Unlock()
+	}
+	if i < 0 || i >= of.names.len() { // the name may have come after the search began
 		return list{}
 	}
-	s.ix.mu.Lock()
-	defer s.ix.mu.Unlock()
-	if i := of.open.names.find(name); i >= 0 {
-		return of.open.lists.at(i).before(of.n)
-	}
-	return list{}
+	return s.listAt(v, i)
 }
 
 // listAt returns the list of the name with a number.
 func (s *search) listAt(v, i int) list {
 	of := &s.views[v]
-	if of.open == nil {
+	if of.journal == nil {
 		return of.lists.at(i)
 	}
 	s.ix.mu.Lock()
-	defer s.ix.mu.Unlock()
-	return of.open.lists.at(i).before(of.n)
+	t := of.journal.trail(i)
+	s.ix.mu.Unlock()
+	return of.journal.list(&t, kindOf(of.names.at(i)) == ofWords).before(of.n)
 }
 
 // locate returns where the search sees a document, or a negative view.

@@ -11,6 +11,7 @@ const (
 	mostDocuments = 1 << 16 // of a segment
 	openDocuments = 1 << 14 // after which a segment is packed
 	openBytes     = 1 << 28 // likewise; places in a segment are numbers of 32 bits
+	openPostings  = 1 << 21 // likewise
 	mostWaste     = 1 << 22 // bytes about dead documents, likewise
 )
 
@@ -28,7 +29,8 @@ type segment struct {
 	average  float64 // length of a document when the segment was packed; 0 before, or if it has no words
 
 	names   names
-	lists   lists // by number of the name
+	journal *journal // nil once the segment is packed
+	lists   lists    // from then on
 	marks   marks
 	columns []column // by field
 	texts   []texts  // by field: what documents are sorted by; then their payloads
@@ -45,9 +47,7 @@ type segment struct {
 }
 
 func newSegment(fields int) *segment {
-	return &segment{
-		names: names{heads: []uint64{}}, columns: make([]column, fields), texts: make([]texts, fields+1),
-	}
+	return &segment{journal: newJournal(), columns: make([]column, fields), texts: make([]texts, fields+1)}
 }
 
 // successor returns the segment for the documents that this one does not take. It has room for as many names, which
@@ -57,9 +57,13 @@ func (s *segment) successor() *segment {
 	if len(s.ids) == openDocuments && s.names.len() > 0 {
 		n := s.names.len() + s.names.len()/16
 		next.makeRoom(openDocuments, len(s.keys)+len(s.keys)/16)
-		next.lists.open = make([]list, 0, n)
-		next.names.ends, next.names.heads = make([]uint32, 0, n), make([]uint64, 0, n)
-		next.names.slots = make([]slot, len(s.names.slots))
+		next.names = names{make([]byte, 0, cap(s.names.text)), make([]uint32, 0, n), make([]uint64, 0, n)}
+		for i := range s.columns {
+			next.columns[i].makeRoom(&s.columns[i])
+		}
+		next.journal.numbers.makeRoom(n)
+		next.journal.newest = make([]uint32, 0, n)
+		next.journal.postings.places = make([]byte, 0, cap(s.journal.postings.places))
 	}
 	return next
 }
@@ -146,6 +150,7 @@ func (s *segment) payload(doc uint16) []byte {
 // takes says whether another document can be added.
 func (s *segment) takes(d *draft) bool {
 	return len(s.ids) == 0 || len(s.ids) < openDocuments && s.size+d.size() <= openBytes && !s.isWasteful() &&
+		s.journal.postings.len() < openPostings &&
 		len(s.marks.known)+len(d.entries) <= mostMarks // so that there is a number for each of its marks
 }
 
@@ -171,70 +176,54 @@ func (s *segment) add(d *draft, id uint64) {
 			s.texts[i].add(doc, c.text)
 		}
 	}
-	s.prefetch(d.entries)
-	for i := range d.entries {
-		e := &d.entries[i]
-		n := s.names.add(d.names.at(i), e.hash)
-		if n == len(s.lists.open) {
-			s.lists.open = append(s.lists.open, list{})
-			if isWord(d.names.at(i)) {
-				s.words++
+	s.addPostings(doc, d)
+}
+
+// addPostings writes the entries of a draft into the journal.
+func (s *segment) addPostings(doc uint16, d *draft) {
+	j := s.journal
+	j.numbers.makeRoom(len(d.entries))
+	places := uint32(len(j.postings.places))
+	j.postings.places = append(j.postings.places, d.places...)
+	var slots [mostPrefetched]unsafe.Pointer
+	for entries := d.entries; len(entries) > 0; {
+		// Each step is taken for all entries before the next one, so that their waits for memory overlap.
+		postings, first := j.postings.next(min(len(entries), mostPrefetched))
+		for i := range postings {
+			slots[i] = j.numbers.address(entries[i].digest)
+		}
+		prefetch.Lines(slots[:len(postings)])
+		for i := range postings {
+			p, e := &postings[i], &entries[i]
+			if p.doc, p.places = doc, places+e.to; e.kind == ofWords {
+				p.mark = s.marks.number(&e.mark)
 			}
 		}
-		l := &s.lists.open[n]
-		l.docs = s.lists.room.append(l.docs, doc)
-		if e.mark != (mark{}) {
-			l.marks = s.lists.room.append(l.marks, s.marks.number(e.mark))
-			l.places = s.lists.bytes.appendAll(l.places, d.places[e.from:e.to])
+		for i := range postings {
+			postings[i].name = s.number(&entries[i])
+		}
+		for i := range postings {
+			p := &postings[i]
+			p.before, j.newest[p.name] = j.newest[p.name], first+uint32(i)
+		}
+		entries = entries[len(postings):]
+	}
+}
+
+const mostPrefetched = 64 // cache lines at a time
+
+// number returns the number of an entry's name, which may be new.
+func (s *segment) number(e *entry) uint32 {
+	j := s.journal
+	n := j.numbers.add(e.digest)
+	if n == len(j.newest) {
+		j.newest = append(j.newest, 0)
+		s.names.add(int(e.kind), e.text)
+		if e.kind == ofWords && len(e.text) > 0 {
+			s.words++
 		}
 	}
-}
-
-// prefetch brings into the cache what add needs for some entries. Each takes three steps through memory, one after the
-// other, and so each step is taken for all entries before the next one.
-func (s *segment) prefetch(entries []entry) {
-	if len(s.names.slots) == 0 {
-		return
-	}
-	entries = entries[:min(len(entries), mostPrefetched)]
-	for i := range entries {
-		prefetch.Line(unsafe.Pointer(s.names.home(entries[i].hash)))
-	}
-	var room [mostPrefetched]int32
-	likely := room[:0]
-	for i := range entries {
-		if n := s.names.guess(entries[i].hash); n >= 0 {
-			likely = append(likely, int32(n))
-			s.prefetchHead(n)
-		}
-	}
-	for _, n := range likely {
-		s.prefetchBody(int(n))
-	}
-}
-
-const mostPrefetched = 128 // entries of a document: more would push the first ones out of the cache
-
-// prefetchHead brings into the cache where the name with a number lies, and its list, which is open.
-func (s *segment) prefetchHead(n int) {
-	prefetch.Line(unsafe.Pointer(&s.names.ends[n]))
-	prefetch.Line(unsafe.Pointer(&s.lists.open[n].docs))
-	prefetch.Line(unsafe.Pointer(&s.lists.open[n].dense))
-}
-
-// prefetchBody is the step after prefetchHead: the ends of the name and of the list.
-func (s *segment) prefetchBody(n int) {
-	l := &s.lists.open[n]
-	prefetchEnd(s.names.at(n))
-	prefetchEnd(l.docs)
-	prefetchEnd(l.marks)
-	prefetchEnd(l.places)
-}
-
-func prefetchEnd[T any](s []T) {
-	if len(s) > 0 {
-		prefetch.Line(unsafe.Pointer(&s[len(s)-1]))
-	}
+	return uint32(n)
 }
 
 func (s *segment) addDocument(id uint64, key []byte, score float32, length, most uint32) {
@@ -246,6 +235,16 @@ func (s *segment) addDocument(id uint64, key []byte, score float32, length, most
 	s.most = append(s.most, most)
 	s.living++
 	s.length += int(length)
+}
+
+// makeRoom makes the arrays of an empty column as large as those of some others together.
+func (c *column) makeRoom(as ...*column) {
+	var docs, numbers, nodes int
+	for _, other := range as {
+		docs, numbers, nodes = docs+len(other.docs), numbers+len(other.numbers), nodes+len(other.nodes)
+	}
+	c.docs, c.numbers = slices.Grow(c.docs, docs), slices.Grow(c.numbers, numbers)
+	c.nodes = slices.Grow(c.nodes, nodes)
 }
 
 func (c *column) add(doc uint16, numbers []float64, nodes []uint32) {
@@ -277,16 +276,18 @@ func (s *segment) memory() Memory {
 	m := Memory{
 		Table: bytesOf(s.ids) + bytesOf(s.scores) + bytesOf(s.lengths) + bytesOf(s.most) + bytesOf(s.sums) +
 			bytesOf(s.dead),
-		Keys: bytesOf(s.keys) + bytesOf(s.ends), Places: bytesOf(l.places) + int64(l.bytes.used),
+		Keys: bytesOf(s.keys) + bytesOf(s.ends), Places: bytesOf(l.places),
+	}
+	if j := s.journal; j != nil {
+		m.Bytes, m.Places = j.bytes(), bytesOf(j.postings.places)
 	}
 	for i := range s.texts {
 		t := &s.texts[i]
 		m.Sorting += bytesOf(t.docs) + bytesOf(t.all) + bytesOf(t.ends)
 	}
-	m.Bytes = m.Table + m.Keys + m.Places + m.Sorting
-	m.Bytes += bytesOf(s.names.text) + bytesOf(s.names.ends) + bytesOf(s.names.slots) + bytesOf(s.names.heads)
-	m.Bytes += bytesOf(l.open) + bytesOf(l.docs) + bytesOf(l.marks) + bytesOf(l.ends)
-	m.Bytes += int64(2*l.room.used) + 2*bytesOf(s.marks.known)
+	m.Bytes += m.Table + m.Keys + m.Places + m.Sorting
+	m.Bytes += bytesOf(s.names.text) + bytesOf(s.names.ends) + bytesOf(s.names.heads)
+	m.Bytes += bytesOf(l.docs) + bytesOf(l.marks) + bytesOf(l.ends) + 2*bytesOf(s.marks.known)
 	for _, d := range l.dense {
 		m.Bytes += bytesOf(d.set) + bytesOf(d.before) + bytesOf(d.strong)
 	}
@@ -302,9 +303,8 @@ func bytesOf[T any](s []T) int64 { return int64(cap(s)) * int64(unsafe.Sizeof(*n
 // view is a segment as it was when a search began.
 type view struct {
 	*segment
-	open *segment // the segment itself, if documents are still added to it
-	n    int      // documents
-	dead set      // of these
+	n    int // documents
+	dead set // of these
 }
 
 func (v *view) isDead(doc uint16) bool { return int(doc>>6) < len(v.dead) && v.dead.has(doc) }
@@ -340,7 +340,7 @@ func (s *segment) view(open bool) view {
 	if open {
 		seen := *s
 		seen.columns, seen.texts = slices.Clone(s.columns), slices.Clone(s.texts)
-		v.segment, v.open = &seen, s
+		v.segment = &seen
 	}
 	return v
 }

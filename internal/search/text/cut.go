@@ -23,6 +23,8 @@ type Cutter struct {
 	From, To int
 	// Pair is the last word with the character behind it, if both are Chinese characters; else nil. See Chinese.
 	Pair []byte
+	// Changed says that the last word is no part of the text.
+	Changed bool
 
 	chinese bool
 	text    []byte
@@ -38,16 +40,16 @@ func (c *Cutter) Start(text []byte, language string) {
 	c.text, c.next, c.chinese = text, 0, language == Chinese
 }
 
-// Next returns the next word in lower case, or nil at the end. It is valid until the next call, and must not be
-// changed.
+// Next returns the next word in lower case, or nil at the end. It must not be changed, and if Changed is set it is
+// valid only until the next call.
 func (c *Cutter) Next() []byte {
 	for c.next < len(c.text) {
-		c.From, c.word, c.Pair = c.next, c.word[:0], nil
+		c.From, c.word, c.Pair, c.Changed = c.next, c.word[:0], nil, false
 		if word := c.cutPlain(); len(word) > 0 {
 			return word
 		}
 		if c.cut(); len(c.word) > 0 {
-			c.word = Lower(c.word, c.word)
+			c.word, c.Changed = Lower(c.word, c.word), true
 			return c.word
 		}
 	}

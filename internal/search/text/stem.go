@@ -2,10 +2,11 @@ package text
 
 import (
 	"encoding/binary"
-	"hash/maphash"
 	"math"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/blevesearch/snowballstem"
 	"github.com/blevesearch/snowballstem/arabic"
@@ -26,6 +27,9 @@ import (
 	"github.com/blevesearch/snowballstem/swedish"
 	"github.com/blevesearch/snowballstem/tamil"
 	"github.com/blevesearch/snowballstem/turkish"
+	"github.com/zeebo/xxh3"
+
+	"vermilion/internal/base/prefetch"
 )
 
 var stemmers = map[string]func(*snowballstem.Env) bool{
@@ -39,11 +43,14 @@ var stemmers = map[string]func(*snowballstem.Env) bool{
 // Stemmer finds the stems of a language. Any goroutine may use it.
 type Stemmer struct {
 	find func(*snowballstem.Env) bool // nil: words are their own stems
-	// known are words that were met last, each in the place that its hash says: to find a stem takes a microsecond.
-	known *[knownWords]known
+	// known are words that were met last, each in the line that its hash says: to find a stem takes microseconds.
+	known *[knownLines]line
 }
 
-const knownWords = 1 << 17
+const knownLines = 1 << 15
+
+// line is what fits into a line of the processor's cache.
+type line [4]known
 
 // known is how a word becomes its stem. check is the word's hash of 64 bits, exclusive-or the change. So no lock is
 // needed: if two goroutines write at once, and one half is of each, the place fits no word.
@@ -58,7 +65,7 @@ const (
 var (
 	made sync.Map // of languages to *Stemmer
 	none Stemmer
-	seed = maphash.MakeSeed()
+	seed = rand.Uint64()
 )
 
 // StemmerOf returns the stemmer of a language.
@@ -69,38 +76,76 @@ func StemmerOf(language string) *Stemmer {
 	if stemmers[language] == nil {
 		return &none
 	}
-	s, _ := made.LoadOrStore(language, &Stemmer{find: stemmers[language], known: new([knownWords]known)})
+	s, _ := made.LoadOrStore(language, &Stemmer{find: stemmers[language], known: new([knownLines]line)})
 	return s.(*Stemmer)
 }
 
-// AppendStem appends the stem of a word in lower case: "run" for "running".
-func (s *Stemmer) AppendStem(dst, word []byte) []byte {
-	if s.find == nil {
-		return append(dst, word...)
+// Hash is a hash of 128 bits, which is another one in each process.
+func Hash(text []byte) (low, high uint64) {
+	h := xxh3.Hash128Seed(text, seed)
+	return h.Lo, h.Hi
+}
+
+// Expect says that AppendStem will soon be called with a hash.
+func (s *Stemmer) Expect(hash uint64) {
+	if s.find != nil {
+		prefetch.Line(unsafe.Pointer(&s.known[hash%knownLines]))
 	}
-	var change [2 + mostAdded]byte
-	hash := maphash.Bytes(seed, word)
-	place := &s.known[hash%uint64(len(s.known))]
-	if c := place.change.Load(); place.check.Load()^c == hash && int(byte(c)) <= len(word) {
-		binary.LittleEndian.PutUint64(change[:], c)
-		return append(append(dst, word[:change[0]]...), change[2:2+change[1]]...)
+}
+
+// AppendStem appends the stem of a word in lower case, "run" for "running", if that differs from the word. hash is the
+// lower half of the word's Hash.
+func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs bool) {
+	if s.find == nil {
+		return dst, false
+	}
+	l := &s.known[hash%knownLines]
+	for i := range l {
+		if c := l[i].change.Load(); l[i].check.Load()^c == hash && int(byte(c)) <= len(word) {
+			kept, added := int(byte(c)), int(byte(c>>8))
+			if kept == len(word) && added == 0 {
+				return dst, false
+			}
+			return binary.LittleEndian.AppendUint64(append(dst, word[:kept]...), c>>16)[:len(dst)+kept+added], true
+		}
 	}
 	env := snowballstem.NewEnv(string(word))
 	s.find(env)
-	stem, kept := env.Current(), 0
+	stem := env.Current()
+	if l.learn(word, stem, hash); stem == string(word) {
+		return dst, false
+	}
+	return append(dst, stem...), true
+}
+
+// learn notes the stem of a word in an empty place, or else in any, unless the change is too long.
+func (l *line) learn(word []byte, stem string, hash uint64) {
+	kept := 0
 	for kept < min(len(word), len(stem), mostKept) && word[kept] == stem[kept] {
 		kept++
 	}
-	if added := stem[kept:]; len(added) <= mostAdded {
-		change[0], change[1] = byte(kept), byte(copy(change[2:], added))
-		c := binary.LittleEndian.Uint64(change[:])
-		place.change.Store(c)
-		place.check.Store(hash ^ c)
+	if len(stem)-kept > mostAdded {
+		return
 	}
-	return append(dst, stem...)
+	var change [2 + mostAdded]byte
+	change[0], change[1] = byte(kept), byte(copy(change[2:], stem[kept:]))
+	i := 0
+	for i < len(l) && l[i].check.Load() != 0 {
+		i++
+	}
+	if i == len(l) {
+		i = rand.IntN(len(l))
+	}
+	c := binary.LittleEndian.Uint64(change[:])
+	l[i].change.Store(c)
+	l[i].check.Store(hash ^ c)
 }
 
 // Stem returns the stem of a word of a language. Words of a language without stemmer are their own stems.
 func Stem(language string, word []byte) string {
-	return string(StemmerOf(language).AppendStem(nil, word))
+	hash, _ := Hash(word)
+	if stem, differs := StemmerOf(language).AppendStem(nil, word, hash); differs {
+		return string(stem)
+	}
+	return string(word)
 }
