@@ -31,7 +31,7 @@ const (
 func newSearchData(n int) *searchData {
 	r := rand.New(rand.NewPCG(1, 0))
 	d := &searchData{
-		words: make([]string, 100_000), texts: make([]string, n), vectors: newVectorData(min(n, mostWithVectors), 3),
+		words: make([]string, 100_000), texts: make([]string, n), vectors: newVectorData(min(n/2, mostWithVectors), 3),
 	}
 	syllables := strings.Fields("ba con der el fi gra hos in jo kur lan mi nor ol pre qua ri ser tra un ver wi ex ya")
 	endings := []string{"", "s", "ing", "ed", "ation", "er", "ly", ""}
@@ -183,40 +183,48 @@ func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries 
 	return err
 }
 
-// fillIndex writes the documents twice: where no index is, and where there is one.
+// fillIndex makes the index and writes the documents twice: with keys that it does not cover, and with keys that it
+// does.
 func (s *server) fillIndex(
 	c *oracle.Client, data *searchData, row func(_, _ string, _ []time.Duration, _ string),
 ) error {
 	create := strings.Fields("FT.CREATE index PREFIX 1 document: SCHEMA text TEXT tag TAG number NUMERIC " +
 		"vector VECTOR HNSW 6 TYPE FLOAT32 DISTANCE_METRIC COSINE DIM " + strconv.Itoa(vectorDim))
-	n, before := len(data.texts), int64(0)
-	for _, prefix := range []string{"other:", "document:"} {
-		if prefix == "document:" {
-			if err := must(c.Do(create...)); err != nil {
-				return err
-			}
-		}
-		from, err := infoField(c, "used_memory")
-		began, cpuErr := cpuTime(s.PID())
-		if err := cmp.Or(err, cpuErr); err != nil {
+	if err := must(c.Do(create...)); err != nil {
+		return err
+	}
+	for _, some := range []struct {
+		name     string
+		from, to int
+	}{{"HSET", len(data.vectors), len(data.texts)}, {"HSET_with_vector", 0, len(data.vectors)}} {
+		alone, plain, err := s.write(c, data, "other:", some.from, some.to)
+		if err != nil {
 			return err
 		}
-		if err := pipeline(c, n, func(i int) []string { return data.put(prefix, i) }); err != nil {
+		cpu, bytes, err := s.write(c, data, "document:", some.from, some.to)
+		if err != nil {
 			return err
 		}
-		time.Sleep(aftermath) // there is something left to be done in the background
-		to, err := infoField(c, "used_memory")
-		ended, cpuErr := cpuTime(s.PID())
-		if err := cmp.Or(err, cpuErr); err != nil {
-			return err
-		}
-		cpu := fmt.Sprintf("%.1f", float64((ended-began).Microseconds())/float64(n))
-		if prefix == "other:" {
-			before = to - from
-			row("HSET_without_index", cpu, nil, "")
-		} else {
-			row("HSET", cpu, nil, strconv.FormatInt((to-from-before)/int64(n), 10))
-		}
+		row(some.name+"_without_index", alone, nil, "")
+		row(some.name, cpu, nil, strconv.FormatInt(bytes-plain, 10))
 	}
 	return nil
+}
+
+// write writes some documents, and returns the microseconds of CPU and the bytes for one.
+func (s *server) write(c *oracle.Client, data *searchData, prefix string, from, to int) (string, int64, error) {
+	before, err := infoField(c, "used_memory")
+	began, cpuErr := cpuTime(s.PID())
+	if err := cmp.Or(err, cpuErr); err != nil {
+		return "", 0, err
+	}
+	n := to - from
+	if err := pipeline(c, n, func(i int) []string { return data.put(prefix, from+i) }); err != nil {
+		return "", 0, err
+	}
+	time.Sleep(aftermath) // there is something left to be done in the background
+	after, err := infoField(c, "used_memory")
+	ended, cpuErr := cpuTime(s.PID())
+	cpu := fmt.Sprintf("%.1f", float64((ended-began).Microseconds())/float64(n))
+	return cpu, (after - before) / int64(n), cmp.Or(err, cpuErr)
 }

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// began is when the process began, about, and busyUntil a time since then up to which Yield does nothing.
 var (
-	began     = time.Now()
-	busyUntil atomic.Int64
+	began       = time.Now() // the process, about; other times count from here
+	busyUntil   atomic.Int64 // Yield does nothing up to then
+	wantedUntil atomic.Int64 // see Wanted
 )
 
 // Yield lets other threads run that wait for the core of this one. Long work in the background calls it between two
@@ -32,7 +32,18 @@ func Yield() {
 	_, _, _ = syscall.Syscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) // it can't fail
 	to := int64(time.Since(began))
 	busyUntil.Store(to + to - from)
+	if to-from > int64(longYield) {
+		wantedUntil.Store(to + int64(wantedFor))
+	}
 }
+
+const (
+	longYield = 100 * time.Microsecond // another thread had more to do than to answer a command or two
+	wantedFor = 20 * time.Millisecond
+)
+
+// Wanted says whether others have lately had much to do on a core that Yield left to them.
+func Wanted() bool { return int64(time.Since(began)) < wantedUntil.Load() }
 
 // GiveWay has the calling goroutine, for the rest of its life, run only as long as no thread of the process wakes up
 // that could use its core. Such a thread else often waits until the goroutine's slice is over. Where all cores are

@@ -78,8 +78,8 @@ type heldMemory struct {
 	allocated int64 // blocks of arenas and objects of the heap
 }
 
-// heldFor is how long a heldMemory is shown again. Many clients ask for INFO whenever they connect. Redis measures these
-// figures as often.
+// heldFor is how long a heldMemory is shown again. Many clients ask for INFO whenever they connect. Redis measures
+// these figures as often.
 const heldFor = 100 * time.Millisecond
 
 func measureHeld(space *keyspace.Space) heldMemory {

@@ -18,7 +18,7 @@ import (
 // event loops:
 //
 //	FT.CREATE ── gate closed ──> the edition hears of changes from now on
-//	                        └──> goroutine: Scan some keys under their shard's lock, index them, pause, ...
+//	                        └──> goroutine: Scan some keys under their shard's lock, index them, yield, ...
 //
 // A key that changes meanwhile is indexed by whoever changes it, under the same lock. So the walk never makes anything
 // older than it is. One walk goes at a time; all indexes that come meanwhile share the next one.
@@ -34,7 +34,7 @@ type scan struct {
 
 const (
 	scanStep  = 16                     // keys read at a time
-	scanBurst = 500 * time.Microsecond // see keyspace.Pace
+	scanBurst = 200 * time.Microsecond // while others want the cores; see keyspace.Pace
 	scanLook  = 64                     // steps after which it looks whether there is memory left
 )
 
@@ -104,9 +104,7 @@ func (s *Search) run() {
 		more = cursor != 0 && len(sc.editions) != 0 && !full
 		w.Leave()
 		w.LinkCrowd()
-		if sc.awaited {
-			cores.Yield()
-		} else {
+		if cores.Yield(); cores.Wanted() && !sc.awaited {
 			pace.Step(scanBurst)
 		}
 	}

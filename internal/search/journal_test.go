@@ -1,0 +1,104 @@
+package search
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func putText(t *testing.T, ix *Index, key, text string) {
+	t.Helper()
+	d := Document{Key: []byte(key), Score: 1, Fields: []Value{{Has: true, Texts: [][]byte{[]byte(text)}}, {}, {}}}
+	if err := ix.Put(&d); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// placesOf returns where a word stands in each document of the first segment that a search sees.
+func placesOf(s *search, word string) (all []string) {
+	r := reader{list: s.list(0, appendName(nil, ofWords, []byte(word))), known: s.views[0].marks.known}
+	for r.i = range r.docs {
+		all = append(all, fmt.Sprint(string(s.views[0].key(r.docs[r.i])), r.appendPlaces(nil)))
+	}
+	return all
+}
+
+// Searches share the lists that they make of a journal, and each still sees its own moment.
+func TestJournalIsReadAsItWas(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	putText(t, ix, "a", "red fox red")
+	early := ix.begin(&Options{})
+	defer early.end()
+	putText(t, ix, "b", "old red dog")
+	late := ix.begin(&Options{})
+	defer late.end()
+	for _, c := range []struct {
+		by         *search
+		word, want string
+	}{
+		{late, "red", "a[1 3] b[2]"}, {early, "red", "a[1 3]"}, {early, "dog", ""}, {late, "dog", "b[3]"},
+		{late, "cat", ""},
+	} {
+		if got := strings.Join(placesOf(c.by, c.word), " "); got != c.want {
+			t.Errorf("%s is in %q, want %q", c.word, got, c.want)
+		}
+	}
+}
+
+// Lists are the same whether they were read bit by bit from the journal or packed, across its blocks, too.
+func TestJournalAndPackedListsAgree(t *testing.T) {
+	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 1))
+	defer ix.Close()
+	const words = 300
+	want := map[string][]string{}
+	check := func(word string) {
+		t.Helper()
+		s := ix.begin(&Options{})
+		defer s.end()
+		if got := placesOf(s, word); !slices.Equal(got, want[word]) {
+			t.Fatalf("%s is in\n%v, want\n%v", word, got, want[word])
+		}
+	}
+	for doc := 0; ix.segments[0].journal.postings.len() < 3*blockPostings; doc++ {
+		text, places := make([]string, r.IntN(400)), map[string][]int{}
+		for i := range text {
+			text[i] = fmt.Sprint("w", r.IntN(words))
+			places[text[i]] = append(places[text[i]], i+1)
+		}
+		for word, at := range places {
+			want[word] = append(want[word], fmt.Sprintf("k%d%v", doc, at))
+		}
+		putText(t, ix, fmt.Sprint("k", doc), strings.Join(text, " "))
+		check(fmt.Sprint("w", r.IntN(10)))
+	}
+	packNow(ix)
+	for word := range want {
+		check(word)
+	}
+}
+
+func TestSegmentsWaitToBeJoined(t *testing.T) {
+	const full, quarter = mostDocuments, openDocuments
+	for _, c := range []struct {
+		living []int
+		want   int
+	}{
+		{[]int{quarter, quarter, quarter}, 0},
+		{[]int{quarter, quarter, quarter, quarter}, 4},
+		{[]int{full, quarter}, 1},
+		{[]int{full / 2, quarter, full}, 2}, // no more can come between them
+		{[]int{10, 10}, 2},
+		{[]int{20_000, 3000, 3000, 3000}, 0}, // the large one would be copied for little
+	} {
+		var row []*segment
+		for _, n := range c.living {
+			row = append(row, &segment{living: n, size: 300 * n})
+		}
+		if got := toJoin(row); got != c.want {
+			t.Errorf("of %v, %d are joined, want %d", c.living, got, c.want)
+		}
+	}
+}
