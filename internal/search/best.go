@@ -126,8 +126,13 @@ const fewHits = 100
 
 // takeSums scores those of some documents that can be among the hits.
 func (b *best) takeSums(s *sums, of *view, docs set, root summed) {
-	if b.worst != nil {
-		s.keepStrong(of, docs, root, b.scorer.average, b.worst.score)
+	if b.worst != nil && of.average != 0 {
+		s.docs = s.keepStrong(s.docs[:0], of, docs, root, b.scorer.average, b.worst.score)
+	} else {
+		s.docs = docs.appendTo(s.docs[:0])
+	}
+	if len(s.docs) == 0 {
+		return
 	}
 	s.begin(of, docs, b.scorer.average)
 	scores := s.take()

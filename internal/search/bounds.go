@@ -17,7 +17,9 @@ import (
 //	worst hit 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  weak: 2.0     its part: 2.7
 //	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  weak: 1.8               2.3
 //
-// Only the documents in front of the bars are given scores. All are still counted, and the hits are the same.
+// Only the documents in front of the bars remain. If these are many, the rows of strong documents are read to their
+// ends, which tells what each word adds to each document at most. Only documents that can still beat the worst hit are
+// given scores, which misses the cache three times for each. All are still counted, and the hits are the same.
 
 // strongOf is the share of a list's documents, one of so many, that are strong at most, about.
 const strongOf = 8
@@ -75,11 +77,9 @@ type bound struct {
 	weak   float64 // that is added to one which is strong in none of the terms
 }
 
-// keepStrong takes documents out of found that cannot have a higher score than worst.
-func (s *sums) keepStrong(of *view, found set, root summed, average, worst float64) {
-	if of.average == 0 {
-		return
-	}
+// keepStrong appends those documents of found to docs that may have a higher score than worst. If there are any, found
+// has no others afterwards.
+func (s *sums) keepStrong(docs []uint16, of *view, found set, root summed, average, worst float64) []uint16 {
 	// Texts of the index may be longer by now than those of the segment, which makes all its documents stronger.
 	s.drift = min(1, of.average/average)
 	s.bounds = s.bounds[:0]
@@ -89,19 +89,68 @@ func (s *sums) keepStrong(of *view, found set, root summed, average, worst float
 	for _, b := range s.bounds {
 		most, weak = most+b.most, weak+b.weak
 	}
-	switch {
-	case most <= need:
-		clear(found)
-	case weak <= need:
-		s.strong = append(s.strong[:0], make(set, len(found))...)
-		for _, b := range s.bounds {
-			part := b.weak + (b.most-b.weak)*(need-weak)/(most-weak)
-			for _, t := range b.terms {
-				t.addAbove(s.strong, part, b.weight, s.drift)
+	if most <= need {
+		return docs
+	}
+	if !(weak <= need) {
+		return found.appendTo(docs)
+	}
+	s.strong = append(s.strong[:0], make(set, len(found))...)
+	for _, b := range s.bounds {
+		part := b.weak + (b.most-b.weak)*(need-weak)/(most-weak)
+		for _, t := range b.terms {
+			t.addAbove(s.strong, part, b.weight, s.drift)
+		}
+	}
+	found.and(s.strong)
+	if docs = found.appendTo(docs); len(docs) > manyStrong && s.areDense() {
+		return s.keepGaining(docs, found, need-weak)
+	}
+	return docs
+}
+
+// manyStrong is from how many documents on it costs more to give them scores than to read all strong ones.
+const manyStrong = 24
+
+// areDense says whether the query has several words, each of which knows its strong documents.
+func (s *sums) areDense() bool {
+	for _, b := range s.bounds {
+		if slices.ContainsFunc(b.terms, func(t *term) bool { return t.dense == nil && len(t.docs) > 0 }) {
+			return false
+		}
+	}
+	return len(s.bounds) > 1
+}
+
+// enough is the gain of a document that may be among the hits. Gains are bytes, so that all fit into the cache.
+const enough = 127
+
+// keepGaining takes documents out of found and docs, which are the same, unless they may have so much more than a
+// document that is weak in all words.
+func (s *sums) keepGaining(docs []uint16, found set, more float64) []uint16 {
+	if s.gains == nil {
+		s.gains = new([mostDocuments]uint8)
+	}
+	for _, b := range s.bounds {
+		for _, t := range b.terms {
+			if t.dense == nil {
+				continue
+			}
+			for _, d := range t.dense.strong {
+				if doc := uint16(d); found.has(doc) {
+					if gain := b.weight*t.shareAt(d.weakness()*s.drift) - b.weak; gain > 0 {
+						s.gains[doc] = min(enough, s.gains[doc]+uint8(math.Ceil(enough*min(1, gain/more))))
+					}
+				}
 			}
 		}
-		found.and(s.strong)
 	}
+	return slices.DeleteFunc(docs, func(doc uint16) (fails bool) {
+		if fails, s.gains[doc] = s.gains[doc] < enough, 0; fails {
+			found.remove(doc)
+		}
+		return fails
+	})
 }
 
 // addAbove adds the documents to a set in which the word's share times a weight may exceed a part. That is no less than

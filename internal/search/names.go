@@ -3,6 +3,7 @@ package search
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"sort"
 )
 
@@ -29,6 +30,17 @@ type names struct {
 	text  []byte   // all of them, one behind the other
 	ends  []uint32 // where each ends in text
 	heads []uint64 // of each name, while they are in no order
+	posts []uint64 // the head of one name in postEvery, when they are in order; a search reads few others then
+}
+
+const postEvery = 16
+
+// setPosts is called when all names are there, in order.
+func (n *names) setPosts() {
+	n.posts = make([]uint64, (n.len()+postEvery-1)/postEvery)
+	for i := range n.posts {
+		n.posts[i] = head(n.at(i * postEvery))
+	}
 }
 
 // head is the first bytes of a name, as a number.
@@ -63,7 +75,14 @@ func (n *names) find(name []byte) int {
 
 // from returns the number of the first name that is not less than a text, if the names are in order.
 func (n *names) from(text []byte) int {
-	return sort.Search(n.len(), func(i int) bool { return bytes.Compare(n.at(i), text) >= 0 })
+	h := head(text)
+	first, _ := slices.BinarySearch(n.posts, h)
+	behind := first
+	if first < len(n.posts) && n.posts[first] == h {
+		behind += sort.Search(len(n.posts)-first, func(i int) bool { return n.posts[first+i] > h })
+	}
+	low, high := max(0, first-1)*postEvery, min(n.len(), behind*postEvery)
+	return low + sort.Search(high-low, func(i int) bool { return bytes.Compare(n.at(low+i), text) >= 0 })
 }
 
 // add adds a name in no order.

@@ -113,6 +113,7 @@ func packed(from []view, of *schema.Schema) *segment {
 		p.addLists()
 	}
 	p.trim()
+	p.to.names.setPosts()
 	p.to.lists.makeDense(len(p.to.ids))
 	p.to.findStrong()
 	p.to.marks.numbers = nil // nothing is added any more

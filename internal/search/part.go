@@ -197,7 +197,23 @@ func (n *intersection) estimate() float64 {
 	return least
 }
 
+// setOf returns the documents of a view that match a part, if the view has them as a set; else nil.
+func setOf(p part, v int) set {
+	t, ok := p.(*term)
+	if !ok || t.lists[v].dense == nil || t.fields != allFields {
+		return nil
+	}
+	t.open(v)
+	return t.dense.set
+}
+
 func (n *intersection) find(v int, found set) {
+	if len(n.parts) == 2 && n.slop < 0 {
+		if a, b := setOf(n.parts[0], v), setOf(n.parts[1], v); a != nil && b != nil {
+			found.orBoth(a, b)
+			return
+		}
+	}
 	for i := range n.scratch {
 		if len(n.scratch[i]) < len(found) {
 			n.scratch[i] = make(set, len(found))
@@ -207,9 +223,8 @@ func (n *intersection) find(v int, found set) {
 	clear(all)
 	n.parts[0].find(v, all)
 	for _, p := range n.parts[1:] {
-		if t, ok := p.(*term); ok && t.lists[v].dense != nil && t.fields == allFields {
-			t.open(v)
-			all.and(t.dense.set)
+		if its := setOf(p, v); its != nil {
+			all.and(its)
 			continue
 		}
 		clear(more)

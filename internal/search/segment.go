@@ -57,7 +57,7 @@ func (s *segment) successor() *segment {
 	if len(s.ids) == openDocuments && s.names.len() > 0 {
 		n := s.names.len() + s.names.len()/16
 		next.makeRoom(openDocuments, len(s.keys)+len(s.keys)/16)
-		next.names = names{make([]byte, 0, cap(s.names.text)), make([]uint32, 0, n), make([]uint64, 0, n)}
+		next.names = names{text: make([]byte, 0, cap(s.names.text)), ends: make([]uint32, 0, n), heads: make([]uint64, 0, n)}
 		for i := range s.columns {
 			next.columns[i].makeRoom(&s.columns[i])
 		}
@@ -286,7 +286,7 @@ func (s *segment) memory() Memory {
 		m.Sorting += bytesOf(t.docs) + bytesOf(t.all) + bytesOf(t.ends)
 	}
 	m.Bytes += m.Table + m.Keys + m.Places + m.Sorting
-	m.Bytes += bytesOf(s.names.text) + bytesOf(s.names.ends) + bytesOf(s.names.heads)
+	m.Bytes += bytesOf(s.names.text) + bytesOf(s.names.ends) + bytesOf(s.names.heads) + bytesOf(s.names.posts)
 	m.Bytes += bytesOf(l.docs) + bytesOf(l.marks) + bytesOf(l.ends) + 2*bytesOf(s.marks.known)
 	for _, d := range l.dense {
 		m.Bytes += bytesOf(d.set) + bytesOf(d.before) + bytesOf(d.strong)

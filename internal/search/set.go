@@ -11,6 +11,7 @@ func newSet(documents int) set { return make(set, (documents+63)/64) }
 func (s set) first(n int) set { return s[:(n+63)/64] }
 
 func (s set) add(doc uint16)      { s[doc>>6] |= 1 << (doc & 63) }
+func (s set) remove(doc uint16)   { s[doc>>6] &^= 1 << (doc & 63) }
 func (s set) has(doc uint16) bool { return s[doc>>6]&(1<<(doc&63)) != 0 }
 
 func (s set) addAll(docs []uint16) {
@@ -38,6 +39,14 @@ func (s set) and(other set) {
 func (s set) or(other set) {
 	for i, w := range other[:len(s)] {
 		s[i] |= w
+	}
+}
+
+// orBoth adds the documents that are in two other sets.
+func (s set) orBoth(a, b set) {
+	a, b = a[:len(s)], b[:len(s)]
+	for i := range s {
+		s[i] |= a[i] & b[i]
 	}
 }
 

@@ -33,7 +33,7 @@ type summed interface {
 // sums is what scores are made of in a view. Its arrays have a place for each found document and no others, so that
 // they stay in the processor's cache.
 type sums struct {
-	found dense       // tells a document's place
+	found dense       // tells a document's place, once it is counted
 	docs  []uint16    // the found ones
 	norms []float64   // how their length counts
 	spare [][]float64 // see take
@@ -46,6 +46,7 @@ type sums struct {
 	strong set
 	bounds []bound
 	drift  float64
+	gains  *[mostDocuments]uint8 // by document; all 0 between two calls
 }
 
 var allSums = sync.Pool{New: func() any { return &sums{} }}
@@ -60,11 +61,9 @@ func (s *sums) take() (to []float64) {
 
 func (s *sums) give(to []float64) { s.spare = append(s.spare, to) }
 
-// begin prepares for the documents that were found in a view.
+// begin prepares for the documents that were found in a view, which s.docs must have, too.
 func (s *sums) begin(of *view, found set, average float64) {
-	s.docs = found.appendTo(s.docs[:0])
-	s.found.set = found
-	s.found.count()
+	s.found.set, s.found.before = found, s.found.before[:0]
 	s.norms = slices.Grow(s.norms[:0], len(s.docs))[:len(s.docs)]
 	for at, doc := range s.docs {
 		s.norms[at] = k1 * (0.25 + 0.75*float64(of.lengths[doc])/average)
@@ -106,6 +105,9 @@ func (s *sums) match(t *term) []meeting {
 			}
 		}
 	} else {
+		if len(s.found.before) == 0 {
+			s.found.count()
+		}
 		for i, doc := range t.docs {
 			if s.found.has(doc) {
 				all = append(all, meeting{uint16(s.found.entry(doc)), uint16(i)})
