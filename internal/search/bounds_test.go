@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,44 @@ func TestBoundsLoseNoHit(t *testing.T) {
 				t.Fatalf("hit %d is %s with %v, want %s with %v", i, g.Key, g.Score, h.Key, h.Score)
 			}
 		}
+	}
+}
+
+// Whatever the worst hit is, no document with a higher score is passed over, not even one that is higher by a hair.
+// Texts are about as long, so that very many documents are strong in one word.
+func TestBetterDocumentsAreKept(t *testing.T) {
+	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 2))
+	defer ix.Close()
+	word := func() string { return fmt.Sprint("w", r.IntN(60)) }
+	for i := range 10_000 {
+		words := make([]string, 10+r.IntN(3))
+		for k := range words {
+			words[k] = word()
+		}
+		putText(t, ix, fmt.Sprint(i), strings.Join(words, " "))
+	}
+	packApart(ix)
+	for i := range 30 {
+		parts := make([]query.Node, 2+r.IntN(2))
+		for k := range parts {
+			parts[k] = &query.Word{Attributes: query.Attributes{Weight: 1 + r.Float64(), Slop: -1}, Text: word()}
+		}
+		a := plain()
+		q := []query.Node{&query.And{Attributes: a, Parts: parts}, &query.Or{Attributes: a, Parts: parts}}[i%2]
+		hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 50, Words: true}).Hits
+		s := ix.begin(&Options{})
+		root, of := s.part(q), &s.views[0]
+		for k, h := range hits {
+			found := newSet(of.n)
+			root.find(0, found)
+			kept := new(sums).keepStrong(nil, of, found, root.(summed), s.average, h.Score*(1-1e-6))
+			for _, better := range hits[:k+1] {
+				if _, doc := s.locate(better.ID); !slices.Contains(kept, doc) {
+					t.Fatalf("%s with %v is passed over for %v", better.Key, better.Score, h.Score)
+				}
+			}
+		}
+		s.end()
 	}
 }
 

@@ -57,7 +57,9 @@ func (s *segment) successor() *segment {
 	if len(s.ids) == openDocuments && s.names.len() > 0 {
 		n := s.names.len() + s.names.len()/16
 		next.makeRoom(openDocuments, len(s.keys)+len(s.keys)/16)
-		next.names = names{text: make([]byte, 0, cap(s.names.text)), ends: make([]uint32, 0, n), heads: make([]uint64, 0, n)}
+		next.names = names{
+			text: make([]byte, 0, cap(s.names.text)), ends: make([]uint32, 0, n), heads: make([]uint64, 0, n),
+		}
 		for i := range s.columns {
 			next.columns[i].makeRoom(&s.columns[i])
 		}
