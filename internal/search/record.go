@@ -115,10 +115,16 @@ func (r *record) slop() int {
 	return int(math.Sqrt(float64(sum)))
 }
 
-// nearest is the smallest distance between a number of a and one of b. It is 0 if the index has no places.
+// nearest is the smallest distance between a number of a and one of b. It is 0 if the index has no places. Beside a
+// word, a part without places, such as several tags, stands at -1, as in RediSearch.
 func nearest(a, b []uint32) int {
-	if len(a) == 0 && len(b) == 0 {
+	switch {
+	case len(a) == 0 && len(b) == 0:
 		return 0
+	case len(a) == 0:
+		return int(b[0]) + 1
+	case len(b) == 0:
+		return int(a[0]) + 1
 	}
 	least := math.MaxInt32
 	for len(a) > 0 && len(b) > 0 && least > 1 {

@@ -158,6 +158,23 @@ func TestSearchDiffers(t *testing.T) {
 	c.Want("ft.create j on json schema $..name as name text", "OK")
 	c.Do("JSON.SET", "1", "$", `{"a":{"name":"one"},"b":{"name":"two"}}`)
 	c.Want(`ft.search j "@name:(one two)" slop 100 inorder nocontent`, "*[:1 $1 ]")
+	c.Do("JSON.SET", "2", "$", `{"none":[],"null":null}`)
+	for _, test := range []struct{ line, want string }{
+		{"ft.search j * inkeys 1 2 return 1 $.none dialect 3", "*[:1 $2 *[$$.none $[[]] ] ]"},
+		{"ft.search i * inkeys 1 d:1 infields 1 none nocontent dialect 2", "*[:1 $d:1 ]"},
+		{"ft.search i b return 3 none as t sortby t", "*[:1 $d:1 *[$t $b ] ]"},
+		{"set text x", "OK"}, {"rename text d:1", "OK"}, {"ft.search i b nocontent", "*[:0 ]"},
+	} {
+		c.Want(test.line, test.want)
+	}
+}
+
+// Tags stand nowhere in a text. Scorers that divide by how far words lie apart once gave next to 0 for several of them.
+func TestScoreOfWordAndTags(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("ft.create i schema t text tag tag", "OK")
+	c.Do("HSET", "d", "t", "one two three wind", "tag", "big,blue")
+	c.Want(`ft.search i "wind @tag:{big|blue}" nocontent withscores scorer TFIDF dialect 2`, "*[:1 $d $0.6 ]")
 }
 
 // TestImpossibleCircles: a filter of no sensible radius or place is an error, and a huge one finds all.
