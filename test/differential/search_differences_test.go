@@ -29,7 +29,7 @@ func TestDiffSearchLanguages(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "FT.CREATE", "idx", "LANGUAGE", "greek", "SCHEMA", "body", "TEXT")
 	defer c.Must(t, "FT.DROPINDEX", "idx")
-	if r := c.Must(t, "FT.EXPLAIN", "idx", "βιβλίο"); !strings.Contains(string(r.Text), "+βιβλίο") {
+	if r := c.Must(t, "FT.EXPLAIN", "idx", "βιβλίο"); !strings.Contains(string(r.Text), "+βιβλ(") { // Redis: βιβλι
 		t.Errorf("the query is understood as %s", r)
 	}
 }

@@ -42,7 +42,7 @@ var stemmers = map[string]func(*snowballstem.Env) bool{
 
 // Stemmer finds the stems of a language. Any goroutine may use it.
 type Stemmer struct {
-	find func(*snowballstem.Env) bool // nil: words are their own stems
+	find func(word string) string // nil: words are their own stems
 	// known are words that were met last, each in the line that its hash says: to find a stem takes microseconds.
 	known *[knownLines]line
 }
@@ -73,11 +73,27 @@ func StemmerOf(language string) *Stemmer {
 	if s, ok := made.Load(language); ok {
 		return s.(*Stemmer)
 	}
-	if stemmers[language] == nil {
+	find := finderOf(language)
+	if find == nil {
 		return &none
 	}
-	s, _ := made.LoadOrStore(language, &Stemmer{find: stemmers[language], known: new([knownLines]line)})
+	s, _ := made.LoadOrStore(language, &Stemmer{find: find, known: new([knownLines]line)})
 	return s.(*Stemmer)
+}
+
+// finderOf returns what finds the stem of a word in a language, or nil.
+func finderOf(language string) func(word string) string {
+	if stem := stemmers[language]; stem != nil {
+		return func(word string) string {
+			env := snowballstem.NewEnv(word)
+			stem(env)
+			return env.Current()
+		}
+	}
+	if of := grammars[language]; of != nil {
+		return of().stemmer()
+	}
+	return nil
 }
 
 // Hash is a hash of 128 bits, which is another one in each process.
@@ -109,9 +125,7 @@ func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs b
 			return binary.LittleEndian.AppendUint64(append(dst, word[:kept]...), c>>16)[:len(dst)+kept+added], true
 		}
 	}
-	env := snowballstem.NewEnv(string(word))
-	s.find(env)
-	stem := env.Current()
+	stem := s.find(string(word))
 	if l.learn(word, stem, hash); stem == string(word) {
 		return dst, false
 	}

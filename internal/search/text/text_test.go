@@ -45,7 +45,7 @@ func TestSound(t *testing.T) {
 
 func TestStem(t *testing.T) {
 	for _, c := range [][3]string{
-		{"english", "running", "run"}, {"german", "häuser", "haus"}, {"greek", "βιβλίο", "βιβλίο"},
+		{"english", "running", "run"}, {"german", "häuser", "haus"},
 		{"none", "words", "words"}, {"english", "happy", "happi"}, {"english", "", ""},
 		{"german", "überraschungen", "uberrasch"}, // its change is too long to be known
 		{"english", strings.Repeat("ab", 200) + "s", strings.Repeat("ab", 200)},
@@ -56,6 +56,46 @@ func TestStem(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Each row has forms of one word, and last another word.
+func TestFormsShareTheirStem(t *testing.T) {
+	for language, rows := range map[string][]string{
+		"armenian":   {"քաղաք քաղաքը քաղաքներ քաղաքներից քաղաքում քաղցր"},
+		"basque":     {"etxe etxea etxeak etxean etxeetan etxearekin etsai", "ikusi ikusten ikusiko ikasi"},
+		"catalan":    {"cantar canto cantem cantava cantarien cantat cinta", "nació nacions nadal"},
+		"greek":      {"βιβλίο βιβλία βιβλίων βιβλίου βίλα", "τρέχω τρέχει τρέχουμε τρέμω"},
+		"hindi":      {"लड़का लड़के लड़कों लड़कियाँ लकड़ी", "चलना चलता चलेगा चलकर चमक"},
+		"indonesian": {"baca membaca dibaca bacaan pembacanya baja", "tulis menulis penulis tuliskan tulang"},
+		"lithuanian": {"knyga knygos knygomis knygų kalba", "medis medžio medžiai metai"},
+		"nepali":     {"किताब किताबहरू किताबहरूमा किताबको किसान", "गर्छ गर्नु गरेको गर्यो गर्दैछ गीत"},
+		"serbian":    {"knjiga knjigama књиге knez", "grad gradovi gradovima градом grana"},
+		"yiddish":    {"קינד קינדער קיניג", "שרייבן שרײַבט שרייבסט שריפט"},
+	} {
+		for _, row := range rows {
+			words := strings.Fields(row)
+			want := Stem(language, []byte(words[0]))
+			for i, word := range words {
+				if got := Stem(language, []byte(word)); (got == want) != (i < len(words)-1) {
+					t.Errorf("%s: %s has the stem %s, and %s has %s", language, word, got, words[0], want)
+				}
+			}
+		}
+	}
+}
+
+func FuzzStem(f *testing.F) {
+	for _, word := range []string{"mempermainkannya", "\u05B7\u05B7", "גע", "\xce", "a-"} {
+		f.Add(word)
+	}
+	f.Fuzz(func(t *testing.T, word string) {
+		for language := range grammars {
+			first, again := Stem(language, []byte(word)), Stem(language, []byte(word))
+			if first != again || first == "" && word != "" {
+				t.Errorf("%s: the stem of %q is %q, then %q", language, word, first, again)
+			}
+		}
+	})
 }
 
 func FuzzSound(f *testing.F) {
