@@ -24,7 +24,7 @@ func TestDiffSearchScores(t *testing.T) {
 	}
 }
 
-// TestDiffSearchLanguages: words of some languages have no stems.
+// TestDiffSearchLanguages: words of some languages have other stems.
 func TestDiffSearchLanguages(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "FT.CREATE", "idx", "LANGUAGE", "greek", "SCHEMA", "body", "TEXT")
