@@ -2,6 +2,7 @@ package search
 
 import (
 	"hash/maphash"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,16 +13,17 @@ import (
 
 // Index is what is known of some documents. All methods may be called at the same time.
 type Index struct {
-	schema     *schema.Schema
-	textFields []fieldSet // by field: its place among those of texts
-	noStems    fieldSet   // fields in which words are found as they are only
-	stopWords  map[string]bool
-	mayStop    [16]uint64 // a bit for each of stopWords, where its digest says
-	vectors    []*vectors // by field; nil for others
-	graphs     []*graph.Graph
-	synonyms   atomic.Pointer[schema.Synonyms]
-	wordings   atomic.Int64 // counts changes of synonyms
-	hasChinese atomic.Bool  // a document in that language was put
+	schema      *schema.Schema
+	textFields  []fieldSet // by field: its place among those of texts
+	noStems     fieldSet   // fields in which words are found as they are only
+	stopWords   map[string]bool
+	mayStop     [16]uint64 // a bit for each of stopWords, where its digest says
+	vectors     []*vectors // by field; nil for others
+	graphs      []*graph.Graph
+	synonyms    atomic.Pointer[schema.Synonyms]
+	synonymsSum atomic.Uint64
+	salt        atomic.Uint64 // of sums
+	hasChinese  atomic.Bool   // a document in that language was put
 
 	mu       sync.Mutex // of all that follows; a leaf, held for some microseconds
 	segments []*segment // in the order of their documents
@@ -31,6 +33,7 @@ type Index struct {
 	due      atomic.Int64 // no document expires or loses a field before; read without the lock
 	nextID   uint64
 	searches searches
+	saved    savedDocuments
 	review   bool // there may be something to pack
 	packing  bool
 	packed   sync.Cond // of mu: packing has ended
@@ -44,6 +47,7 @@ func New(s *schema.Schema) *Index {
 		stopWords: map[string]bool{}, segments: []*segment{newSegment(len(s.Fields))},
 	}
 	ix.packed.L = &ix.mu
+	ix.salt.Store(rand.Uint64())
 	words := s.StopWords
 	if words == nil {
 		words = schema.DefaultStopWords
@@ -78,7 +82,7 @@ func (ix *Index) stopBit(d digest) uint16 { return uint16(d.high % uint32(64*len
 // SetSynonyms says which words mean the same. Documents that the index has are found by that when they are put again.
 func (ix *Index) SetSynonyms(s schema.Synonyms) {
 	ix.synonyms.Store(&s)
-	ix.wordings.Add(1)
+	ix.synonymsSum.Store(sumOfSynonyms(s))
 }
 
 // Put adds a document, or replaces the one with its key. After an error, a *FieldError for a value such as a vector of
@@ -86,7 +90,7 @@ func (ix *Index) SetSynonyms(s schema.Synonyms) {
 // document that is there as it is stays as it is.
 func (ix *Index) Put(doc *Document) error {
 	sum := ix.sum(doc)
-	if ix.has(doc, sum) {
+	if has, saved := ix.has(doc, sum); has || saved && ix.revive(doc, sum) {
 		return nil
 	}
 	d, err := ix.draft(doc)
@@ -106,19 +110,24 @@ func (ix *Index) Put(doc *Document) error {
 		ix.segments, ix.review = append(ix.segments, s), true
 	}
 	s.add(d, ix.nextID)
-	for i, in := range ix.vectors {
-		for _, n := range d.columns[i].nodes {
-			in.owners.set(n, ix.nextID)
-		}
-	}
-	ix.keys.put(doc.Key, ix.nextID)
-	ix.schedule(ix.nextID, doc)
+	ix.enter(ix.nextID, doc, d)
 	ix.nextID++
 	ix.unlock()
 	if d.flaw != nil {
 		return d.flaw
 	}
 	return nil
+}
+
+// enter has a document that lives in a segment be found by its key, its vectors and its times. It needs the lock.
+func (ix *Index) enter(id uint64, doc *Document, d *draft) {
+	for i, in := range ix.vectors {
+		for _, n := range d.columns[i].nodes {
+			in.owners.set(n, id)
+		}
+	}
+	ix.keys.put(doc.Key, id)
+	ix.schedule(id, doc)
 }
 
 // Graphs are those of vectors that want to be linked: whoever has put a document sees to it.
@@ -185,6 +194,9 @@ func (ix *Index) locate(id uint64) (*segment, uint16) {
 		return nil, 0
 	}
 	s := ix.segments[low-1]
+	if last := len(s.ids) - 1; s.ids[last]-s.ids[0] == uint64(last) && id <= s.ids[last] { // no number is missing
+		return s, uint16(id - s.ids[0])
+	}
 	doc, found := slices.BinarySearch(s.ids, id)
 	if !found {
 		return nil, 0

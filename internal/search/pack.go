@@ -16,6 +16,9 @@ func (ix *Index) toPack() []*segment {
 	if i := slices.IndexFunc(full, func(s *segment) bool { return s.journal != nil }); i >= 0 {
 		return full[i : i+1]
 	}
+	if ix.saved.bySum != nil { // dead documents may still come to life
+		return nil
+	}
 	for i, s := range full {
 		if n := toJoin(full[i:]); n > 1 {
 			return full[i : i+n]
@@ -100,24 +103,29 @@ func packed(from []view, of *schema.Schema) *segment {
 	for v := range from {
 		p.addDocuments(&from[v])
 	}
-	for i, f := range of.Fields {
-		if f.Kind == schema.GeoShape {
-			p.to.columns[i].orderShapes(f.Flat)
-		} else {
-			p.to.columns[i].orderNumbers()
-		}
-	}
 	if from[0].journal != nil {
 		p.invert()
 	} else {
 		p.addLists()
 	}
 	p.trim()
-	p.to.names.setPosts()
-	p.to.lists.makeDense(len(p.to.ids))
-	p.to.findStrong()
-	p.to.marks.numbers = nil // nothing is added any more
+	p.to.finish(of)
 	return p.to
+}
+
+// finish makes all that follows from the arrays of a packed segment, and speeds searches up.
+func (s *segment) finish(of *schema.Schema) {
+	for i, f := range of.Fields {
+		if f.Kind == schema.GeoShape {
+			s.columns[i].orderShapes(f.Flat)
+		} else {
+			s.columns[i].orderNumbers()
+		}
+	}
+	s.names.setPosts()
+	s.lists.makeDense(len(s.ids))
+	s.findStrong()
+	s.marks.numbers = nil // nothing is added any more
 }
 
 func (p *packer) addDocuments(from *view) {

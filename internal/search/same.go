@@ -1,44 +1,81 @@
 package search
 
 import (
-	"hash/maphash"
+	"crypto/sha256"
+	"encoding/binary"
 	"math"
+
+	"github.com/zeebo/xxh3"
+
+	"vermilion/internal/search/schema"
 )
 
 // Many documents have fields that no index covers, such as counters. A change of these alone shall cost next to
 // nothing, and a vector that has not changed shall keep its place in the graph. So an index remembers a sum of 64 bits
-// of what it was told of each document.
+// of what it was told of each document. Files have these sums, too, so they are the same in each process that has the
+// index's salt. Without the salt nobody can make two documents with one sum.
 
 // sum is that of a document; it is never 0.
 func (ix *Index) sum(doc *Document) uint64 {
-	sum := uint64(ix.wordings.Load())
-	add := func(part uint64) { sum = maphash.Comparable(keySeed, sum) ^ part }
-	add(math.Float64bits(doc.Score))
-	add(maphash.Bytes(keySeed, doc.Payload))
-	add(maphash.String(keySeed, doc.Language))
+	var room [512]byte
+	b := appendNumbers(room[:0], ix.salt.Load(), ix.synonymsSum.Load(), math.Float64bits(doc.Score))
+	b = appendText(appendText(appendText(b, doc.Key), doc.Payload), []byte(doc.Language))
 	for i := range doc.Fields {
 		if v := &doc.Fields[i]; v.Has {
-			add(uint64(i)<<48 ^ uint64(len(v.Numbers))<<24 ^ uint64(len(v.Texts)))
+			for _, n := range [...]int{i, len(v.Texts), len(v.Numbers)} {
+				b = binary.AppendUvarint(b, uint64(n))
+			}
 			for _, t := range v.Texts {
-				add(maphash.Bytes(keySeed, t))
+				b = appendText(b, t)
 			}
 			for _, n := range v.Numbers {
-				add(math.Float64bits(n))
+				b = appendNumbers(b, math.Float64bits(n))
 			}
 		}
 	}
-	return max(1, maphash.Comparable(keySeed, sum))
+	sum := sha256.Sum256(b)
+	return max(1, binary.LittleEndian.Uint64(sum[:]))
 }
 
-// has says whether the index has a document as it is, with that sum. It may expire at another time now.
-func (ix *Index) has(doc *Document, sum uint64) bool {
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.LittleEndian.AppendUint64(b, n)
+	}
+	return b
+}
+
+// appendText appends a text with its length; of a long one the hash, so that it need not be copied.
+func appendText(b, text []byte) []byte {
+	if b = binary.AppendUvarint(b, uint64(len(text))); len(text) > 256 {
+		sum := sha256.Sum256(text)
+		return append(b, sum[:]...)
+	}
+	return append(b, text...)
+}
+
+// sumOfSynonyms is the same for the same synonyms, in whatever order their words come.
+func sumOfSynonyms(all schema.Synonyms) (sum uint64) {
+	for word, groups := range all {
+		one := xxh3.HashString(word)
+		for _, group := range groups {
+			one = xxh3.HashStringSeed(group, one)
+		}
+		sum += one
+	}
+	return sum
+}
+
+// has says whether the index has a document as it is, with that sum; it may expire at another time now. If not, saved
+// says whether it may be one of a file.
+func (ix *Index) has(doc *Document, sum uint64) (has, saved bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	id := ix.keys.find(ix, doc.Key)
 	s, n := ix.locate(id)
 	if s == nil || s.sums[n] != sum {
-		return false
+		_, saved = ix.saved.bySum[sum]
+		return false, saved && id == 0
 	}
 	ix.schedule(id, doc)
-	return true
+	return true, false
 }

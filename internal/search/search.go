@@ -3,9 +3,10 @@
 //
 // # Segments
 //
-// An index is a row of segments, each with up to 65536 documents. New documents go into the last one. When that is full
-// it is packed in the background: its lists then lie behind each other in a few large pieces of memory, ordered by
-// their names. Small neighbours become one segment, and dead documents are left out.
+// An index is a row of segments, each with up to 65536 documents. New documents go into the journal of the last one.
+// When that is full it is packed in the background: its lists then lie behind each other in a few large pieces of
+// memory, ordered by their names. Small neighbours become one segment, and dead documents are left out. Files have the
+// packed segments (saved.go).
 //
 //	segments   [ 1 .. 65536 ]  [ 65537 .. 98000 ]  [ 98001 .. ]
 //	             packed          packed              open

@@ -35,11 +35,12 @@ type segment struct {
 	columns []column // by field
 	texts   []texts  // by field: what documents are sorted by; then their payloads
 
-	dead   set  // nil as long as there are none
-	shared bool // a search has the set dead: it must not be changed
-	stale  bool // somebody wants the memory of the dead documents: see Collect
-	living int  // documents
-	length int  // of these, in words
+	dead     set  // nil as long as there are none
+	shared   bool // a search has the set dead: it must not be changed
+	stale    bool // somebody wants the memory of the dead documents: see Collect
+	expected bool // it comes from a file, and its documents may still come to life: see revive.go
+	living   int  // documents
+	length   int  // of these, in words
 
 	words   int // names that are words of texts
 	records int // entries of lists and columns
@@ -259,15 +260,20 @@ func (c *column) add(doc uint16, numbers []float64, nodes []uint32) {
 
 // kill notes that a document is dead.
 func (s *segment) kill(doc uint16) {
+	s.ownDead().add(doc)
+	s.living--
+	s.length -= int(s.lengths[doc])
+}
+
+// ownDead returns the dead documents as a set that may be changed.
+func (s *segment) ownDead() set {
 	size := (len(s.ids) + 63) / 64
 	if s.shared || len(s.dead) < size {
 		dead := make(set, size)
 		copy(dead, s.dead)
 		s.dead, s.shared = dead, false
 	}
-	s.dead.add(doc)
-	s.living--
-	s.length -= int(s.lengths[doc])
+	return s.dead
 }
 
 func (s *segment) isDead(doc uint16) bool { return int(doc>>6) < len(s.dead) && s.dead.has(doc) }
@@ -339,9 +345,12 @@ func (v *view) livingOf(l *list) int {
 func (s *segment) view(open bool) view {
 	s.shared = true
 	v := view{segment: s, n: len(s.ids), dead: s.dead}
-	if open {
+	if open || s.expected {
 		seen := *s
 		seen.columns, seen.texts = slices.Clone(s.columns), slices.Clone(s.texts)
+		for i := 0; i < len(s.columns) && s.expected; i++ { // they are filled in when documents come to life
+			seen.columns[i].nodes = slices.Clone(s.columns[i].nodes)
+		}
 		v.segment = &seen
 	}
 	return v

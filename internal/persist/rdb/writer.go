@@ -157,11 +157,11 @@ func (w *Writer) Header(i Info) {
 // AuxIndex is the aux field with the commands that make a search index. Servers that do not know it read over it.
 const AuxIndex = "search-index"
 
-// AuxLinks is the aux field with a part of the links between the vectors of a search index. There may be many of them,
-// behind the keys.
+// AuxLinks is the aux field with a part of the links between the vectors of a search index, or of its lists of words.
+// There may be many of them, behind the keys.
 const AuxLinks = "search-links"
 
-// Links writes a part of the links between vectors.
+// Links writes an AuxLinks.
 func (w *Writer) Links(part []byte) {
 	w.buf = append(w.buf, opAux)
 	w.String([]byte(AuxLinks))

@@ -5,7 +5,7 @@
 //	Load     rdb.Reader ──> keyspace      start, DEBUG RELOAD, full synchronization
 //	Dump, Restore                         one value, as DUMP and RESTORE have it
 //
-// Behind the keys are the links of search indexes (rdb.AuxLinks), which are of no moment: see package graph.
+// Behind the keys are the lists and links of search indexes (rdb.AuxLinks), which are of no moment: see package graph.
 //
 // # Versions
 //

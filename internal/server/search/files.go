@@ -7,18 +7,20 @@ import (
 	"strings"
 
 	"vermilion/internal/resp"
+	"vermilion/internal/search"
 )
 
-// Files have the commands that made an index, and not what it knows: that is found out again from the keys, in the
-// background, when these are there. In RDB files a definition is an aux field, which servers without indexes read over.
+// Files have the commands that made an index. In RDB files a definition is an aux field, which servers without indexes
+// read over. When the keys are loaded, the index is filled from them in the background.
 //
-// Only one thing takes long to find out: which vectors are near each other. So RDB files have the links between them,
-// too, in aux fields behind the keys:
+// Two things take long then: to cut texts into words, and to find out which vectors are near each other. So RDB files
+// have the lists of words and the links between vectors, too, in aux fields behind the keys:
 //
 //	name of the index, 0, name of the field, 0, a part of the links (see package graph)
+//	name of the index, 0, listsField,        0, a part of the lists (see search.Index.Lists)
 //
-// They are read after the keys were saved, when some may have changed already. That does no harm, as no snapshot of the
-// links is needed: what does not fit is linked anew.
+// They are read after the keys were saved, when some may have changed already. That does no harm, as no snapshot of
+// them is needed: what does not fit is indexed or linked anew.
 
 // Definitions are the commands that make all indexes, with their aliases, and all dictionaries: for each of them a
 // text, in which they stand as clients send them. The gate must be closed.
@@ -46,8 +48,8 @@ func (ix *index) commands() [][][]byte {
 	return all
 }
 
-// Links returns the links of all vectors, as files have them. The gate must be closed for the call, but not for what it
-// returns, which may be used long after. A part is valid until the next one.
+// Links returns the lists of all indexes and the links of all vectors, as files have them. The gate must be closed for
+// the call, but not for what it returns, which may be used long after. A part is valid until the next one.
 func (s *Search) Links() iter.Seq[[]byte] {
 	type field struct {
 		head  string
@@ -56,6 +58,7 @@ func (s *Search) Links() iter.Seq[[]byte] {
 	var fields []field
 	for _, ix := range s.indexes {
 		e := ix.newest()
+		fields = append(fields, field{ix.listsOf(), e.core.Lists()})
 		for i := range e.schema.Fields {
 			fields = append(fields, field{ix.linksOf(e, i), e.core.Links(i)})
 		}
@@ -77,7 +80,13 @@ func (ix *index) linksOf(e *edition, field int) string {
 	return ix.name + "\x00" + e.schema.Fields[field].Name + "\x00"
 }
 
-// ExpectLinks takes a part of the links out of a file for the next Refill; the gate must be closed.
+// listsField stands where links have the name of a field.
+const listsField = "\xFFlists"
+
+// listsOf is what the lists of the index begin with in files.
+func (ix *index) listsOf() string { return ix.name + "\x00" + listsField + "\x00" }
+
+// ExpectLinks takes a part of Links out of a file for the next Refill; the gate must be closed.
 func (s *Search) ExpectLinks(text string) {
 	index, rest, _ := strings.Cut(text, "\x00")
 	field, part, ok := strings.Cut(rest, "\x00")
@@ -89,6 +98,21 @@ func (s *Search) ExpectLinks(text string) {
 	}
 	head := index + "\x00" + field + "\x00"
 	s.saved[head] = append(s.saved[head], []byte(part))
+}
+
+// savedLists are the lists that a file has for an index which is being filled.
+type savedLists struct {
+	name  string
+	of    *search.Index
+	parts [][]byte
+}
+
+// expect gives them to the index, which takes long: outside the gate.
+func (l *savedLists) expect(s *Search) {
+	if err := l.of.ExpectLists(l.parts); err != nil {
+		s.Log.Warningf("Search: the file's lists of index '%s' are of no use, and are made anew: %v", l.name, err)
+	}
+	l.parts = nil
 }
 
 // Restore makes the index of a definition out of a file; the gate must be closed. An index that is there remains.

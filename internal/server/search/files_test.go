@@ -104,6 +104,32 @@ func TestLinksSurviveReload(t *testing.T) {
 	}
 }
 
+// TestListsSurviveRestart: the words of documents come from the file, but for those that changed behind its beginning.
+func TestListsSurviveRestart(t *testing.T) {
+	disk := faulty.New(1)
+	ts := servertest.StartLogged(t, disk)
+	c := ts.Dial()
+	c.Want("config set search-timeout 0", "OK")
+	c.Want("ft.create i schema t text n numeric", "OK")
+	c.Want("ft.synupdate i 1 same alike", "OK")
+	const put = `eval "for i = 1, 1000 do redis.call('hset', i, 't', string.rep('same ', 1100) .. 'w' .. i, 'n', i) end" 0`
+	c.Want(put, "null")
+	c.Want("del 1000", "1")
+	c.Want("_ft.debug gc_forceinvoke i", "DONE") // packs the documents
+	c.Line("bgrewriteaof")
+	c.AwaitField("aof_rewrite_in_progress", "0")
+	c.Want("hset 1 t other", "0")
+	c.Want("del 2", "1")
+	ts.Stop()
+	c = servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.SearchTimeout = 0 }).Dial()
+	for query, want := range map[string]int{"alike": 997, "other": 1, "w1": 0, "w2": 0, "w3": 1, "@n:[1,10]": 9} {
+		c.Want("ft.search i "+query+" limit 0 0 dialect 2", fmt.Sprintf("*[:%d ]", want))
+	}
+	if n := c.InfoField("search_documents_indexed_by_file"); n != "997" {
+		t.Errorf("%s documents have their words from the file", n)
+	}
+}
+
 // TestLinksOfChangedVectors restarts a server whose append-only file begins with links. While these were written, and
 // afterwards, vectors were replaced and deleted.
 func TestLinksOfChangedVectors(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// After a restart or a full synchronization the indexes are filled anew, while the server answers all other commands.
+// After a restart or a full synchronization the indexes are filled again, while the server answers all other commands.
 // Clients knew these indexes complete, and would take a part of the documents for all. So a search waits until its
 // index has all keys. Where it can't wait, and when the filling has taken longer than search-timeout, it gets the error
 // that Redis gives until its indexes are complete: LOADING.

@@ -27,6 +27,7 @@ import (
 type scan struct {
 	editions map[*edition]*index // left to be filled; read inside the gate, changed with the gate closed
 	awaited  bool                // searches wait for it, so it takes no rests: see refill.go. Written before it begins
+	lists    []savedLists        // of the file that was loaded. Likewise
 	walked   bool                // over all keys; only vectors are left to be linked. Written with the gate closed
 
 	seen, total atomic.Int64 // keys
@@ -55,6 +56,9 @@ func (s *Search) fill(editions map[*edition]*index) {
 	for e, ix := range editions {
 		e.scan, s.next.editions[e] = s.next, ix
 		e.stopped, e.partly = false, 0
+		if parts := saved[ix.listsOf()]; parts != nil {
+			s.next.lists = append(s.next.lists, savedLists{ix.name, e.core, parts})
+		}
 		s.next.awaited = s.next.awaited || !e.refilled.IsZero()
 		for i := range e.schema.Fields {
 			e.core.ExpectLinks(i, saved[ix.linksOf(e, i)])
@@ -84,6 +88,9 @@ func (s *Search) run() {
 	defer func() { s.scanner <- w }()
 	var sc *scan
 	w.Alone(func() { sc, s.next = s.next, nil })
+	for i := range sc.lists {
+		sc.lists[i].expect(s)
+	}
 	db := s.Space.DB(0)
 	w.Enter()
 	sc.total.Store(int64(db.Len(w)))
@@ -107,6 +114,9 @@ func (s *Search) run() {
 		if cores.Yield(); cores.Wanted() && !sc.awaited {
 			pace.Step(scanBurst)
 		}
+	}
+	for _, l := range sc.lists {
+		s.counters.revived.Add(int64(l.of.TakeLists()))
 	}
 	var filled []*edition
 	w.Alone(func() {

@@ -28,7 +28,7 @@ type Search struct {
 	byName  map[string]*index // by their names, and by their aliases
 
 	dictionaries dictionaries
-	saved        map[string][][]byte // links in a file that is being loaded, by index and field: see ExpectLinks
+	saved        map[string][][]byte // lists and links in a file that is being loaded: see ExpectLinks
 
 	threads  *cores.Pool           // on which the readers search
 	readers  chan *keyspace.Worker // of searches beside the loops

@@ -28,6 +28,7 @@ type counters struct {
 	shortened atomic.Int64 // searches that replied a part then
 	refused   atomic.Int64 // searches that ended with an error because memory was short
 	skipped   atomic.Int64 // searches that found nothing because of that
+	revived   atomic.Int64 // documents that took their words from a file
 	relinked  atomic.Int64 // vectors that took their links from a file
 }
 
@@ -75,6 +76,7 @@ func (s *Search) infoIndexes(i *info.Writer) {
 	i.Num("search_number_of_active_indexes_indexing", filled)
 	i.Num("search_total_active_write_threads", min(filled, 1))
 	i.Num("search_total_num_docs_in_indexes", int64(documents))
+	i.Num("search_documents_indexed_by_file", s.counters.revived.Load())
 	i.Num("search_vectors_linked_by_file", s.counters.relinked.Load())
 }
 

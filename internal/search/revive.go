@@ -1,0 +1,132 @@
+package search
+
+import (
+	"slices"
+
+	"vermilion/internal/search/text"
+	"vermilion/internal/storage/graph"
+)
+
+// The segments of a file are of no moment: keys may have changed before they were written, or since. So all their
+// documents are dead at first. One comes to life when it is put again and has the same sum; else it is indexed as any
+// other. What is still dead at the end is packed away.
+//
+//	ExpectLists ──> Put, Put, Put ... ──> TakeLists
+//	all are dead    most come to life     the others stay dead
+
+// ExpectLists gives an index the parts of Lists from a file. It takes about as long as to read them from a disk. After
+// an error, and if they are for another schema or version, the index is as it was.
+func (ix *Index) ExpectLists(parts [][]byte) error {
+	segments, salt, err := ix.readSaved(parts)
+	if len(segments) == 0 {
+		return err
+	}
+	documents := 0
+	for _, s := range segments {
+		documents += len(s.ids)
+		s.dead, s.living, s.length, s.expected = newSet(len(s.ids)), 0, 0, true
+		s.dead.fill(len(s.ids))
+	}
+	expected, id := make(map[uint64]uint64, documents), uint64(0)
+	for _, s := range segments {
+		for doc, sum := range s.sums {
+			yieldAt(doc)
+			expected[sum], id = id, id+1
+		}
+	}
+	ix.mu.Lock()
+	defer ix.unlock()
+	ix.salt.Store(salt)
+	ix.saved = savedDocuments{bySum: expected, firstID: ix.nextID}
+	for _, s := range segments {
+		for doc := range s.ids {
+			s.ids[doc], ix.nextID = ix.nextID, ix.nextID+1
+		}
+	}
+	if last := len(ix.segments) - 1; len(ix.segments[last].ids) == 0 {
+		ix.segments = ix.segments[:last]
+	}
+	ix.segments = append(append(ix.segments, segments...), newSegment(len(ix.schema.Fields)))
+	ix.review = true
+	return nil
+}
+
+// savedDocuments are those of a file that may still come to life.
+type savedDocuments struct {
+	bySum   map[uint64]uint64 // their numbers, counted from firstID; nil: there is no file
+	firstID uint64
+	revived int
+}
+
+// TakeLists says that all documents were put, and returns how many of them the file of ExpectLists has had.
+func (ix *Index) TakeLists() (taken int) {
+	ix.mu.Lock()
+	defer ix.unlock()
+	for _, s := range ix.segments {
+		s.expected = false
+	}
+	taken, ix.saved, ix.review = ix.saved.revived, savedDocuments{}, true
+	return taken
+}
+
+// revive has the document of the file with a sum come to life, and says whether it is the one that is being put.
+func (ix *Index) revive(doc *Document, sum uint64) bool {
+	d := newDraft(len(ix.schema.Fields))
+	defer d.release()
+	for i, in := range ix.vectors {
+		if in != nil && checkVectors(in, &doc.Fields[i]) != nil {
+			return false
+		}
+	}
+	for i, in := range ix.vectors {
+		if in != nil {
+			for _, t := range doc.Fields[i].Texts {
+				d.columns[i].nodes = append(d.columns[i].nodes, uint32(in.Add(t)))
+			}
+		}
+	}
+	if ix.languageOf(doc) == text.Chinese {
+		ix.hasChinese.Store(true)
+	}
+	if ix.reviveWith(doc, sum, d) {
+		return true
+	}
+	for i, in := range ix.vectors {
+		for _, n := range d.columns[i].nodes {
+			in.Delete(graph.Node(n))
+		}
+	}
+	return false
+}
+
+// reviveWith is revive for a document whose vectors are in a draft.
+func (ix *Index) reviveWith(doc *Document, sum uint64, d *draft) bool {
+	ix.mu.Lock()
+	defer ix.unlock()
+	id, ok := ix.saved.bySum[sum]
+	if !ok {
+		return false
+	}
+	delete(ix.saved.bySum, sum) // a document that has died must stay dead
+	id += ix.saved.firstID
+	s, n := ix.locate(id)
+	if !slices.Equal(s.key(n), doc.Key) {
+		return false
+	}
+	for i, in := range ix.vectors {
+		if in != nil {
+			from, to := s.columns[i].entries(n)
+			if to-from != len(d.columns[i].nodes) {
+				return false
+			}
+			copy(s.columns[i].nodes[from:], d.columns[i].nodes)
+		}
+	}
+	ix.forget(doc.Key)
+	s.ownDead().remove(n)
+	s.living++
+	s.length += int(s.lengths[n])
+	ix.saved.revived++
+	ix.enter(id, doc, d)
+	return true
+}

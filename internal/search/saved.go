@@ -1,0 +1,221 @@
+package search
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"unicode"
+
+	"vermilion/internal/search/schema"
+)
+
+// To cut texts into words takes far longer than to read them. So files have the packed segments of an index, and a
+// server that has loaded the keys only finds out which of their documents are still so (revive.go).
+//
+//	head       what the segments are good for (see savedFor); the salt of sums; how many segments follow
+//	segments   the arrays of each, in the order of segment.arrays
+//
+// An array is its number of elements in 4 bytes, and these; all is little-endian.
+
+// savedVersion has to change with the format, and whenever a document would get other lists than before.
+// TestSavedVersion notices much of that.
+const savedVersion = 1
+
+const (
+	leastSaved = 1 << 20 // bytes of a segment; a smaller one is made anew in no time
+	partBytes  = 1 << 20
+)
+
+// savedFor is all that the lists of a document depend on beside the document and the synonyms.
+func savedFor(s *schema.Schema) []byte {
+	of := *s
+	of.Synonyms, of.Fields = nil, slices.Clone(s.Fields)
+	for i := range of.Fields {
+		of.Fields[i].Vector = nil // files have no vectors among the lists
+	}
+	return fmt.Appendf(nil, "%d %s %#v", savedVersion, unicode.Version, of)
+}
+
+// Lists returns the packed segments for a file, in parts that are valid until the next one. The index may change
+// meanwhile. An index of shapes has none: their numbers could not be trusted when they come back.
+func (ix *Index) Lists() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		ix.mu.Lock()
+		segments := slices.DeleteFunc(slices.Clone(ix.segments), func(s *segment) bool {
+			return s.journal != nil || s.size < leastSaved
+		})
+		ix.mu.Unlock()
+		if len(segments) == 0 || ix.hasShapes() {
+			return
+		}
+		to := bufio.NewWriterSize(partWriter(yield), partBytes)
+		c := codec{to: to}
+		c.head(savedFor(ix.schema), ix.salt.Load(), len(segments))
+		for _, s := range segments {
+			s.arrays(&c)
+		}
+		_ = to.Flush() // the only error is that no more is wanted
+	}
+}
+
+func (ix *Index) hasShapes() bool {
+	return slices.ContainsFunc(ix.schema.Fields, func(f schema.Field) bool { return f.Kind == schema.GeoShape })
+}
+
+// partWriter gives what is written to a function, which says whether it wants more.
+type partWriter func(part []byte) bool
+
+// Write implements io.Writer.
+func (yield partWriter) Write(part []byte) (int, error) {
+	if !yield(part) {
+		return 0, io.ErrClosedPipe
+	}
+	return len(part), nil
+}
+
+// readSaved returns the segments in the parts of a file, in which all documents live, and the salt of their sums.
+// There are none if the parts are for another schema or version.
+func (ix *Index) readSaved(parts [][]byte) (segments []*segment, salt uint64, err error) {
+	c, readers := codec{}, make([]io.Reader, len(parts))
+	for i, part := range parts {
+		readers[i], c.left = bytes.NewReader(part), c.left+len(part)
+	}
+	c.from = io.MultiReader(readers...)
+	good, salt, n := c.head(nil, 0, 0)
+	if c.err != nil || !bytes.Equal(good, savedFor(ix.schema)) || ix.hasShapes() {
+		return nil, 0, c.err
+	}
+	for range n {
+		s, before := newSegment(len(ix.schema.Fields)), c.left
+		if s.arrays(&c); c.err == nil {
+			c.err = s.check(ix.schema)
+		}
+		if c.err != nil {
+			return nil, 0, fmt.Errorf("segment %d of %d: %w", len(segments)+1, n, c.err)
+		}
+		s.journal, s.size = nil, before-c.left
+		s.derive(ix.schema)
+		segments = append(segments, s)
+	}
+	return segments, salt, nil
+}
+
+// codec writes arrays, or reads them. After an error it does nothing.
+type codec struct {
+	to   io.Writer // nil: it reads
+	from io.Reader
+	left int // bytes
+	err  error
+}
+
+var errDamaged = errors.New("damaged")
+
+// head writes the beginning of a file's lists, or reads it.
+func (c *codec) head(good []byte, salt uint64, segments int) ([]byte, uint64, uint64) {
+	numbers := []uint64{salt, uint64(segments)}
+	array(c, &good)
+	if array(c, &numbers); len(numbers) != 2 {
+		c.err = errDamaged
+		return nil, 0, 0
+	}
+	return good, numbers[0], numbers[1]
+}
+
+// array writes an array, or reads it.
+func array[T byte | uint16 | uint32 | uint64 | float32 | float64](c *codec, s *[]T) {
+	const chunk = 1 << 14 // elements that are converted at a time
+	n := []uint32{uint32(len(*s))}
+	if c.move(n); c.to == nil && c.err == nil {
+		size := int64(n[0]) * int64(binary.Size(T(0)))
+		if c.left -= 4; size > int64(c.left) {
+			c.err = io.ErrUnexpectedEOF
+			return
+		}
+		*s, c.left = make([]T, n[0]), c.left-int(size)
+	}
+	for some := range slices.Chunk(*s, chunk) {
+		c.move(some)
+	}
+}
+
+// move writes a slice of numbers, or fills it.
+func (c *codec) move(numbers any) {
+	switch {
+	case c.err != nil:
+	case c.to != nil:
+		c.err = binary.Write(c.to, binary.LittleEndian, numbers)
+	default:
+		c.err = binary.Read(c.from, binary.LittleEndian, numbers)
+	}
+}
+
+// rows writes or reads structs, each as so many numbers.
+func rows[T any](c *codec, s *[]T, width int, split func(T, []uint64), join func([]uint64) T) {
+	numbers := make([]uint64, width*len(*s))
+	for i, one := range *s {
+		split(one, numbers[i*width:])
+	}
+	if array(c, &numbers); c.to == nil {
+		*s = make([]T, len(numbers)/width)
+		for i := range *s {
+			(*s)[i] = join(numbers[i*width:])
+		}
+	}
+}
+
+// arrays writes all of a packed segment that can't be derived, or reads it. It writes nothing that ever changes.
+func (s *segment) arrays(c *codec) {
+	records := []uint32{uint32(s.records)}
+	if array(c, &records); c.to == nil && len(records) == 1 {
+		s.records = int(records[0])
+	}
+	array(c, &s.keys)
+	array(c, &s.ends)
+	array(c, &s.sums)
+	array(c, &s.scores)
+	array(c, &s.lengths)
+	array(c, &s.most)
+	array(c, &s.names.text)
+	array(c, &s.names.ends)
+	array(c, &s.lists.docs)
+	array(c, &s.lists.marks)
+	array(c, &s.lists.places)
+	rows(c, &s.lists.ends, 1, func(e listEnd, to []uint64) { to[0] = uint64(e.docs)<<32 | uint64(e.places) },
+		func(n []uint64) listEnd { return listEnd{uint32(n[0] >> 32), uint32(n[0])} })
+	rows(c, &s.marks.known, 3, func(m mark, to []uint64) {
+		to[0], to[1], to[2] = uint64(m.freq)<<32|uint64(m.places), m.fields[0], m.fields[1]
+	}, func(n []uint64) mark { return mark{uint32(n[0] >> 32), uint32(n[0]), fieldSet{n[1], n[2]}} })
+	for i := range s.columns {
+		array(c, &s.columns[i].docs)
+		array(c, &s.columns[i].numbers)
+	}
+	for i := range s.texts {
+		array(c, &s.texts[i].docs)
+		array(c, &s.texts[i].all)
+		array(c, &s.texts[i].ends)
+	}
+}
+
+// derive completes a segment that was read and checked.
+func (s *segment) derive(of *schema.Schema) {
+	s.ids, s.living = make([]uint64, len(s.ends)), len(s.ends)
+	for doc, length := range s.lengths {
+		s.length, s.topScore = s.length+int(length), max(s.topScore, s.scores[doc])
+	}
+	for i := range s.names.len() {
+		if isWord(s.names.at(i)) {
+			s.words++
+		}
+	}
+	for i, f := range of.Fields {
+		if f.Kind == schema.Vectors {
+			s.columns[i].nodes = make([]uint32, len(s.columns[i].docs))
+		}
+	}
+	s.finish(of)
+}

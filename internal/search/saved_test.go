@@ -1,0 +1,165 @@
+package search
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"vermilion/internal/search/schema"
+)
+
+// savedOf packs an index and returns its lists, however small they are.
+func savedOf(ix *Index) (parts [][]byte) {
+	packNow(ix)
+	for _, s := range ix.segments {
+		s.size = max(s.size, leastSaved)
+	}
+	for part := range ix.Lists() {
+		parts = append(parts, bytes.Clone(part))
+	}
+	return parts
+}
+
+func putModel(t testing.TB, ix *Index, docs ...*modelDocument) {
+	t.Helper()
+	for _, d := range docs {
+		if err := ix.Put(d.document()); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// someSaved returns documents, and the lists of an index that has them.
+func someSaved(t testing.TB, r *rand.Rand, n int) (docs []*modelDocument, parts [][]byte) {
+	ix := New(modelSchema())
+	defer ix.Close()
+	ix.salt.Store(1)
+	for i := range n {
+		docs = append(docs, newModelDocument(r, fmt.Sprint("doc:", i)))
+	}
+	putModel(t, ix, docs...)
+	return docs, savedOf(ix)
+}
+
+// Keys change before the lists of a file are read, and while documents come to life. Searches run meanwhile. In the end
+// the index is one that never had a file.
+func TestSavedListsAreTaken(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	docs, parts := someSaved(t, r, 100)
+	ix, m := New(modelSchema()), &model{}
+	defer ix.Close()
+	put := func(d *modelDocument) { m.put(d); putModel(t, ix, d) }
+	put(newModelDocument(r, "doc:0"))
+	if err := ix.ExpectLists(parts); err != nil || ix.Documents() != 1 {
+		t.Fatalf("%d documents: %v", ix.Documents(), err)
+	}
+	var searches sync.WaitGroup
+	searches.Go(func() {
+		for r, i := rand.New(rand.NewPCG(2, 2)), 0; i < 200; i++ {
+			_, _ = ix.Search(randomQuery(r, 2), &Options{SortBy: ByScore, Limit: 5})
+		}
+	})
+	for _, d := range docs[1:80] { // the last ones were deleted
+		put(d)
+	}
+	searches.Wait()
+	for _, d := range docs[1:5] { // what has died once gets another number
+		id := ix.ID([]byte(d.key))
+		ix.Delete([]byte(d.key))
+		if put(d); ix.Alive(id) {
+			t.Errorf("the former %s lives again", d.key)
+		}
+	}
+	put(newModelDocument(r, "doc:80"))
+	ix.Collect()
+	if taken := ix.TakeLists(); taken != 79 {
+		t.Errorf("%d documents were taken from the file", taken)
+	}
+	put(docs[81])
+	for range 2 {
+		for range 200 {
+			m.compare(t, ix, randomQuery(r, r.IntN(3)), []int{-1, numberField, titleField}[r.IntN(3)], r.IntN(2) == 0)
+		}
+		ix.Collect()
+	}
+	if stats, vectors := ix.Stats(), ix.vectors[vectorField].Len(); stats.Dead != 0 || vectors > stats.Documents {
+		t.Errorf("%d vectors, %+v", vectors, stats)
+	}
+}
+
+func TestSavedListsOfOthersAreNotTaken(t *testing.T) {
+	docs, parts := someSaved(t, rand.New(rand.NewPCG(1, 1)), 10)
+	for what, change := range map[string]func(s *schema.Schema){
+		"":          func(*schema.Schema) {},
+		"weight":    func(s *schema.Schema) { s.Fields[titleField].Weight++ },
+		"stemming":  func(s *schema.Schema) { s.LeastStemmed = 7 },
+		"synonyms":  func(s *schema.Schema) { s.Synonyms = s.Synonyms.With("1", []string{"fox"}) },
+		"stopwords": func(s *schema.Schema) { s.StopWords = []string{} },
+	} {
+		s := modelSchema()
+		change(s)
+		ix := New(s)
+		err := ix.ExpectLists(parts)
+		putModel(t, ix, docs...)
+		if taken := ix.TakeLists(); err != nil || (taken == len(docs)) != (what == "") || ix.Documents() != len(docs) {
+			t.Errorf("with other %s, %d documents were taken: %v", what, taken, err)
+		}
+		ix.Close()
+	}
+}
+
+// If this fails, files of the last release have other lists than documents get now: raise savedVersion.
+func TestSavedVersion(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	ix.salt.Store(1)
+	const text = "The Running foxes\\-dogs, İstanbul's häuser βιβλία knygomis книгами membaca किताबहरू 主从同步 3.14"
+	for language := range strings.FieldsSeq("english german greek lithuanian serbian indonesian nepali chinese") {
+		d := Document{Key: []byte(language), Language: language, Fields: []Value{
+			{Has: true, Texts: [][]byte{[]byte(text)}}, {Has: true, Texts: [][]byte{[]byte(" Red,New York ")}}, {},
+		}}
+		if err := ix.Put(&d); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, segments, _ := bytes.Cut(slices.Concat(savedOf(ix)...), savedFor(ix.schema))
+	if got, want := fmt.Sprintf("%d %.6x", savedVersion, sha256.Sum256(segments)), "1 d3ae850346e5"; got != want {
+		t.Errorf("version and lists are %s, and were %s", got, want)
+	}
+}
+
+// Whatever a file has, the index stays usable and finds each document by its key.
+func FuzzSavedLists(f *testing.F) {
+	docs, parts := someSaved(f, rand.New(rand.NewPCG(1, 1)), 6)
+	whole := slices.Concat(parts...)
+	start := 4 + len(savedFor(modelSchema()))
+	for at := 0; at < len(whole)-start; at += 7 {
+		f.Add(uint16(at), []byte{byte(at)}, uint16(0), byte(0))
+	}
+	f.Fuzz(func(t *testing.T, at uint16, others []byte, second uint16, bits byte) {
+		damaged := bytes.Clone(whole)
+		segments := damaged[start:]
+		copy(segments[int(at)%len(segments):], others)
+		segments[int(second)%len(segments)] ^= bits
+		ix, r := New(modelSchema()), rand.New(rand.NewPCG(1, 1))
+		defer ix.Close()
+		_ = ix.ExpectLists([][]byte{damaged})
+		putModel(t, ix, docs...)
+		ix.TakeLists()
+		for _, d := range docs[:2] {
+			for range 20 {
+				o := Options{SortBy: []int{-1, numberField, titleField}[r.IntN(3)], Limit: 5, Scorer: "TFIDF"}
+				_, _ = ix.Search(randomQuery(r, 2), &o)
+			}
+			if !ix.Delete([]byte(d.key)) {
+				t.Errorf("%s is missing", d.key)
+			}
+			ix.Collect()
+		}
+	})
+}
