@@ -56,8 +56,6 @@ type postings struct {
 
 const blockPostings = 1 << 11
 
-func newJournal() *journal { return &journal{postings: postings{last: make([]posting, 1, 32)}} }
-
 func (p *postings) len() int { return len(p.full)*blockPostings + len(p.last) }
 
 // block returns the block with a number, up to that of the last one.
@@ -72,7 +70,10 @@ func (p *postings) at(i uint32) *posting { return &p.block(int(i / blockPostings
 
 // next makes room for up to n more postings, and returns them with the number of the first one.
 func (p *postings) next(n int) (more []posting, first uint32) {
-	if len(p.last) == blockPostings {
+	switch len(p.last) {
+	case 0:
+		p.last = make([]posting, 1, 1+n)
+	case blockPostings:
 		p.full, p.last = append(p.full, p.last), make([]posting, 0, blockPostings)
 	}
 	from, first := len(p.last), uint32(p.len())
@@ -201,6 +202,9 @@ func (p *packer) eachBlock(f func(block []posting, begin uint32)) {
 	all, begin := &p.from[0].journal.postings, uint32(0)
 	for i := range len(all.full) + 1 {
 		block := all.block(i)
+		if len(block) == 0 {
+			return
+		}
 		if i == 0 {
 			f(block[1:], 0)
 		} else {

@@ -48,7 +48,7 @@ type segment struct {
 }
 
 func newSegment(fields int) *segment {
-	return &segment{journal: newJournal(), columns: make([]column, fields), texts: make([]texts, fields+1)}
+	return &segment{journal: new(journal), columns: make([]column, fields), texts: make([]texts, fields+1)}
 }
 
 // successor returns the segment for the documents that this one does not take. It has room for as many names, which

@@ -34,9 +34,10 @@ type scan struct {
 }
 
 const (
-	scanStep  = 16                     // keys read at a time
-	scanBurst = 200 * time.Microsecond // while others want the cores; see keyspace.Pace
-	scanLook  = 64                     // steps after which it looks whether there is memory left
+	scanStep   = 16                     // keys read at a time
+	scanBurst  = 200 * time.Microsecond // while others want the cores; see keyspace.Pace
+	scanAtOnce = 4                      // steps before it first yields: clients expect an index of a few keys to be there at once
+	scanLook   = 64                     // steps after which it looks whether there is memory left
 )
 
 // fill begins to fill editions of some indexes; the gate must be closed. While data is loaded it does nothing: Refill
@@ -111,6 +112,9 @@ func (s *Search) run() {
 		more = cursor != 0 && len(sc.editions) != 0 && !full
 		w.Leave()
 		w.LinkCrowd()
+		if step < scanAtOnce {
+			continue
+		}
 		if cores.Yield(); cores.Wanted() && !sc.awaited {
 			pace.Step(scanBurst)
 		}
