@@ -103,20 +103,26 @@ func (d *draft) addWord(w *word, how *wording) {
 	d.meet(d.add(ofWords, w.text, w.digest), w.place, how, how.weight)
 	d.length += how.weight
 	if len(w.text) >= how.leastStemmed {
-		if made, differs := how.stemmer.AppendStem(append(d.made, '+'), w.text, w.digest.low); differs {
+		if made, differs := how.stemmer.AppendStem(d.begin('+'), w.text, w.digest.low); differs {
 			d.meetForm(made, w.place, how, how.stemWeight)
 		}
 	}
 	if len(how.synonyms) > 0 {
 		for _, group := range how.synonyms[string(w.text)] {
-			d.meetForm(append(append(d.made, '~'), group...), w.place, how, how.weight)
+			d.meetForm(append(d.begin('~'), group...), w.place, how, how.weight)
 		}
 	}
 	if len(w.text) >= how.leastSpoken {
-		if made := text.Sound(append(d.made, '<'), w.text); len(made) > len(d.made)+1 {
+		if made := text.Sound(d.begin('<'), w.text); len(made) > len(d.made)+1 {
 			d.meetForm(made, w.place, how, how.weight)
 		}
 	}
+}
+
+// begin returns d.made with the sign of a form behind it. The form may come to nothing, so d.made keeps any new memory.
+func (d *draft) begin(sign byte) []byte {
+	d.made = slices.Grow(d.made, 1)
+	return append(d.made, sign)
 }
 
 // meetForm is meet for another form of a word, such as its stem. made is d.made with the form behind it.

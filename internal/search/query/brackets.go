@@ -107,8 +107,8 @@ func (p *parser) numbers(f *fieldNames, bounds []bound) (Node, error) {
 	return n, nil
 }
 
-// meters are the units of distances.
-var meters = map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}
+// Meters are the units of distances, in lower case, with their lengths.
+var Meters = map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}
 
 // circle makes a Near.
 func (p *parser) circle(f *fieldNames, bounds []bound, unit token) (Node, error) {
@@ -124,7 +124,7 @@ func (p *parser) circle(f *fieldNames, bounds []bound, unit token) (Node, error)
 	if unit.kind == parameter {
 		n.Unit = strings.ToLower(string(p.param(unit.text)))
 	}
-	n.InMeters = n.Radius * meters[n.Unit]
+	n.InMeters = n.Radius * Meters[n.Unit]
 	return n, nil
 }
 

@@ -101,7 +101,7 @@ func (c *checker) checkSearch(n Node) error {
 
 // Check says what is wrong with the circle, in the words that clients get.
 func (n *Near) Check() error {
-	switch _, known := meters[n.Unit]; {
+	switch _, known := Meters[n.Unit]; {
 	case !known:
 		return Error("Invalid GeoFilter unit")
 	case n.Lat > 90 || n.Lat < -90 || n.Lon > 180 || n.Lon < -180:

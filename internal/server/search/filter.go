@@ -64,9 +64,6 @@ func limit(text []byte) (f float64, open, ok bool) {
 	return f, open, ok && !math.IsNaN(f)
 }
 
-// meters are the units of distances.
-var meters = map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}
-
 func (r *request) readGeoFilter(a *arguments.Reader) error {
 	if a.Left() < 5 {
 		return query.Error("GEOFILTER requires 5 arguments")
@@ -83,7 +80,7 @@ func (r *request) readGeoFilter(a *arguments.Reader) error {
 		}
 	}
 	near.Unit = strings.ToLower(string(a.Next()))
-	unit, ok := meters[near.Unit]
+	unit, ok := query.Meters[near.Unit]
 	if !ok {
 		return query.Error("Unknown distance unit " + string(a.Args[a.At-1]))
 	}
