@@ -112,8 +112,8 @@ func TestListsSurviveRestart(t *testing.T) {
 	c.Want("config set search-timeout 0", "OK")
 	c.Want("ft.create i schema t text n numeric", "OK")
 	c.Want("ft.synupdate i 1 same alike", "OK")
-	const put = `eval "for i = 1, 1000 do redis.call('hset', i, 't', string.rep('same ', 1100) .. 'w' .. i, 'n', i) end" 0`
-	c.Want(put, "null")
+	const put = `redis.call('hset', i, 't', string.rep('same ', 1100) .. 'w' .. i, 'n', i)`
+	c.Want(`eval "for i = 1, 1000 do `+put+` end" 0`, "null")
 	c.Want("del 1000", "1")
 	c.Want("_ft.debug gc_forceinvoke i", "DONE") // packs the documents
 	c.Line("bgrewriteaof")

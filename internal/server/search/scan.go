@@ -34,10 +34,12 @@ type scan struct {
 }
 
 const (
-	scanStep   = 16                     // keys read at a time
-	scanBurst  = 200 * time.Microsecond // while others want the cores; see keyspace.Pace
-	scanAtOnce = 4                      // steps before it first yields: clients expect an index of a few keys to be there at once
-	scanLook   = 64                     // steps after which it looks whether there is memory left
+	scanStep  = 16                     // keys read at a time
+	scanBurst = 200 * time.Microsecond // while others want the cores; see keyspace.Pace
+	scanLook  = 64                     // steps after which it looks whether there is memory left
+
+	// scanAtOnce is the step after which it first yields: clients expect an index of a few keys to be there at once.
+	scanAtOnce = 4
 )
 
 // fill begins to fill editions of some indexes; the gate must be closed. While data is loaded it does nothing: Refill
