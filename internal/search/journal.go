@@ -12,10 +12,10 @@ import (
 // several times for each word. It has a journal, into which the postings of a document are written behind each other.
 // Each posting names the one before it that is about the same word:
 //
-//	            .-------------------.-----------.
-//	            v                   |v          |
-//	postings   red fox | old dog | red dog | red cat        newest of red: 7
-//	documents  0         1         2         3
+//	number     1    2    3    4    5    6    7    8
+//	name       red  fox  old  dog  red  dog  red  cat        newest of red: 7
+//	before     0    0    0    0    1    4    5    0
+//	document   0    0    1    1    2    2    3    3
 //
 // A search follows these links for the words that it wants, and leaves the lists for the next search, which adds only
 // what is new. Packing makes all lists in two passes over the postings.
@@ -91,8 +91,8 @@ type trail struct {
 // trail needs the index's lock.
 func (j *journal) trail(name int) trail { return trail{j.postings, uint32(name), j.newest[name]} }
 
-// list returns the list of a trail. It may have documents that came later. isWord says whether postings have marks.
-func (j *journal) list(t *trail, isWord bool) list {
+// list returns the list of a trail. It may have documents that came later. hasMarks: the name is that of a word.
+func (j *journal) list(t *trail, hasMarks bool) list {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	l := j.read[t.name]
@@ -106,7 +106,7 @@ func (j *journal) list(t *trail, isWord bool) list {
 	}
 	if l.upTo < t.newest {
 		before := l.bytes()
-		l.extend(t, isWord)
+		l.extend(t, hasMarks)
 		j.readBytes.Add(l.bytes() - before)
 	}
 	return l.list
@@ -117,14 +117,14 @@ const readListBytes = 120 // of an empty one, with its place in the map
 func (l *list) bytes() int64 { return bytesOf(l.docs) + bytesOf(l.marks) + bytesOf(l.places) }
 
 // extend adds the postings of a trail that the list does not have yet.
-func (l *readList) extend(t *trail, isWord bool) {
+func (l *readList) extend(t *trail, hasMarks bool) {
 	missing := make([]uint32, 0, 64)
 	for i := t.newest; i > l.upTo; i = t.at(i).before {
 		missing = append(missing, i)
 	}
 	for _, i := range slices.Backward(missing) {
 		p := t.at(i)
-		if l.docs = append(l.docs, p.doc); isWord {
+		if l.docs = append(l.docs, p.doc); hasMarks {
 			l.marks = append(l.marks, p.mark)
 			l.places = append(l.places, t.places[t.at(i-1).places:p.places]...)
 		}

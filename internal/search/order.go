@@ -67,16 +67,11 @@ func sortByByte(to, from []keyed, shift uint) {
 	for b, n := range next {
 		next[b], sum = sum, sum+n
 	}
-	for len(from) > 0 {
-		some := from[:min(len(from), yieldEvery)]
-		for _, k := range some {
-			at := &next[byte(k.key>>shift)]
-			to[*at] = k
-			*at++
-		}
-		if from = from[len(some):]; len(from) > 0 {
-			cores.Yield()
-		}
+	for i, k := range from {
+		yieldAt(i)
+		at := &next[byte(k.key>>shift)]
+		to[*at] = k
+		*at++
 	}
 }
 

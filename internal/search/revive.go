@@ -78,7 +78,7 @@ func (ix *Index) revive(doc *Document, sum uint64) bool {
 			return false
 		}
 	}
-	for i, in := range ix.vectors {
+	for i, in := range ix.vectors { // none is claimed, as draft would: they may have to be deleted again
 		if in != nil {
 			for _, t := range doc.Fields[i].Texts {
 				d.columns[i].nodes = append(d.columns[i].nodes, uint32(in.Add(t)))

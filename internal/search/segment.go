@@ -56,17 +56,18 @@ func newSegment(fields int) *segment {
 func (s *segment) successor() *segment {
 	next := newSegment(len(s.columns))
 	if len(s.ids) == openDocuments && s.names.len() > 0 {
-		n := s.names.len() + s.names.len()/16
-		next.makeRoom(openDocuments, len(s.keys)+len(s.keys)/16)
+		ample := func(n int) int { return n + n/16 }
+		n := ample(s.names.len())
+		next.makeRoom(openDocuments, ample(len(s.keys)))
 		next.names = names{
-			text: make([]byte, 0, cap(s.names.text)), ends: make([]uint32, 0, n), heads: make([]uint64, 0, n),
+			text: make([]byte, 0, ample(len(s.names.text))), ends: make([]uint32, 0, n), heads: make([]uint64, 0, n),
 		}
 		for i := range s.columns {
 			next.columns[i].makeRoom(&s.columns[i])
 		}
 		next.journal.numbers.makeRoom(n)
 		next.journal.newest = make([]uint32, 0, n)
-		next.journal.postings.places = make([]byte, 0, cap(s.journal.postings.places))
+		next.journal.postings.places = make([]byte, 0, ample(len(s.journal.postings.places)))
 	}
 	return next
 }
@@ -222,7 +223,7 @@ func (s *segment) number(e *entry) uint32 {
 	if n == len(j.newest) {
 		j.newest = append(j.newest, 0)
 		s.names.add(int(e.kind), e.text)
-		if e.kind == ofWords && len(e.text) > 0 {
+		if isWord(s.names.at(n)) {
 			s.words++
 		}
 	}

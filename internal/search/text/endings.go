@@ -9,7 +9,8 @@ import (
 // The library of stemmers lacks ten of Redis's languages. For these, stems are found by taking off the endings that
 // their grammars list (grammars.go), one kind after the other, from the end of the word:
 //
-//	գիրք եր ից ս       first the article, then the case, then the plural
+//	grad ov ima        Serbian has one kind, of which "ovima" is an ending
+//	किताब हरू मा         Nepali loses first the postposition, then the plural
 //
 // The stems need not be those of Redis. What counts is that the forms of a word have the same one.
 
@@ -42,6 +43,7 @@ func (g grammar) stemmer() func(word string) string {
 			for end := max(lengthOf(word, kind.least), len(word)-longest); end < len(word); end++ {
 				if sets[i][word[end:]] {
 					word = word[:end]
+					break
 				}
 			}
 		}

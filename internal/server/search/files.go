@@ -58,9 +58,9 @@ func (s *Search) Links() iter.Seq[[]byte] {
 	var fields []field
 	for _, ix := range s.indexes {
 		e := ix.newest()
-		fields = append(fields, field{ix.listsOf(), e.core.Lists()})
-		for i := range e.schema.Fields {
-			fields = append(fields, field{ix.linksOf(e, i), e.core.Links(i)})
+		fields = append(fields, field{headOf(ix.name, listsField), e.core.Lists()})
+		for i, f := range e.schema.Fields {
+			fields = append(fields, field{headOf(ix.name, f.Name), e.core.Links(i)})
 		}
 	}
 	return func(yield func([]byte) bool) {
@@ -75,16 +75,11 @@ func (s *Search) Links() iter.Seq[[]byte] {
 	}
 }
 
-// linksOf is what the links of a field begin with in files.
-func (ix *index) linksOf(e *edition, field int) string {
-	return ix.name + "\x00" + e.schema.Fields[field].Name + "\x00"
-}
+// headOf is what the parts about a field of an index begin with in files.
+func headOf(index, field string) string { return index + "\x00" + field + "\x00" }
 
 // listsField stands where links have the name of a field.
 const listsField = "\xFFlists"
-
-// listsOf is what the lists of the index begin with in files.
-func (ix *index) listsOf() string { return ix.name + "\x00" + listsField + "\x00" }
 
 // ExpectLinks takes a part of Links out of a file for the next Refill; the gate must be closed.
 func (s *Search) ExpectLinks(text string) {
@@ -96,7 +91,7 @@ func (s *Search) ExpectLinks(text string) {
 	if s.saved == nil {
 		s.saved = map[string][][]byte{}
 	}
-	head := index + "\x00" + field + "\x00"
+	head := headOf(index, field)
 	s.saved[head] = append(s.saved[head], []byte(part))
 }
 

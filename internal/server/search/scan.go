@@ -59,12 +59,12 @@ func (s *Search) fill(editions map[*edition]*index) {
 	for e, ix := range editions {
 		e.scan, s.next.editions[e] = s.next, ix
 		e.stopped, e.partly = false, 0
-		if parts := saved[ix.listsOf()]; parts != nil {
+		if parts := saved[headOf(ix.name, listsField)]; parts != nil {
 			s.next.lists = append(s.next.lists, savedLists{ix.name, e.core, parts})
 		}
 		s.next.awaited = s.next.awaited || !e.refilled.IsZero()
-		for i := range e.schema.Fields {
-			e.core.ExpectLinks(i, saved[ix.linksOf(e, i)])
+		for i, f := range e.schema.Fields {
+			e.core.ExpectLinks(i, saved[headOf(ix.name, f.Name)])
 		}
 	}
 }
