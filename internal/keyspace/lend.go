@@ -13,7 +13,7 @@ type Loan struct {
 
 	shard int
 	block *arena.Loan
-	sum   uint32 // of Bytes; with the tag invariants
+	sum   uint32 // of Bytes, with the tag invariants; 0: they may change
 }
 
 // LendFrom is the length in bytes beyond which it is worth while to lend a string instead of copying it.
@@ -37,9 +37,19 @@ func (w *Worker) Lend(p []byte) (l Loan, ok bool) {
 	return l, false
 }
 
+// Receive lends room for front bytes and for size more, at the beginning of which a string for the key k is about to
+// arrive. DB.SetString does not copy a string that lies there. The worker must be inside the gate, and hold no shard.
+func (w *Worker) Receive(k Key, front, size int) (l Loan, ok bool) {
+	l.shard = w.s.ShardOf(k)
+	w.LockShard(l.shard)
+	defer w.Unlock()
+	l.Bytes, l.block = w.s.shards[l.shard].a.Receive(front, size)
+	return l, l.block != nil
+}
+
 // GiveBack ends a loan. The worker must be inside the gate, and hold no shard.
 func (w *Worker) GiveBack(l Loan) {
-	if invariants.Enabled && crc32.ChecksumIEEE(l.Bytes) != l.sum {
+	if invariants.Enabled && l.sum != 0 && crc32.ChecksumIEEE(l.Bytes) != l.sum {
 		panic("BUG: keyspace: a string was changed while it was lent")
 	}
 	w.LockShard(l.shard)

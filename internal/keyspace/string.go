@@ -243,10 +243,10 @@ func (db *DB) resizeOutline(a *arena.Arena, e entry.Entry, have, n int) []byte {
 		r = a.Realloc(r, have, growth(n))
 		types.MoveRoot(a, e, r)
 	}
-	if n < have {
-		if e.Frozen() {
-			types.KeepText(a, e, n, have)
-		}
+	if n < have && e.Frozen() {
+		types.KeepText(a, e, n, have)
+	}
+	if n < have || a.Receives(r) {
 		ownBlock(a, e)
 		r = e.Root()
 	}

@@ -26,6 +26,8 @@ type Conn struct {
 	want int // hint of Want, for the read to come
 	seen int // see InputSeen
 
+	borrowed func() // in is the handler's memory, which this gives back; see Borrow
+
 	// Output of this turn, in the loop's shared buffers, after what waits in pend.
 	firstRange, lastRange int32 // index+1 into loop.ranges; 0: none
 	turnBytes             int
@@ -102,6 +104,23 @@ func (c *Conn) InputCap() int { return cap(c.in) }
 // Want announces, during Data, that the unread bytes must grow to n bytes in all before Data can go on, so
 // that the buffer is sized once. It is a hint for the next read only.
 func (c *Conn) Want(n int) { c.want = n }
+
+// Borrow has the connection read into memory of the handler's. It is called during Data, after Want and only if
+// Lends says yes; room begins with a copy of the bytes that Data leaves. The loan lasts until Data consumes anything or
+// the room is full. Then, or when the connection ends, giveBack is called as that of Lend is.
+func (c *Conn) Borrow(room []byte, giveBack func()) {
+	c.loop.room, c.loop.giveRoomBack = room, giveBack
+}
+
+// Borrows says whether the connection's input lies in the room of Borrow.
+func (c *Conn) Borrows() bool { return c.borrowed != nil }
+
+// EndBorrowing moves the input out of the room of Borrow, and has that given back soon. It is not for Data.
+func (c *Conn) EndBorrowing() {
+	c.loop.Post(c.borrowed)
+	in := append(c.loop.newInput(cap(c.in)), c.in...)
+	c.in, c.borrowed = in, nil
+}
 
 // Hurry has the output of this turn leave before that of other connections.
 func (c *Conn) Hurry() {

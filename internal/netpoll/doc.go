@@ -35,7 +35,7 @@
 // A connection reads into the loop's buffer of 64 KiB, behind what it had left over. Only an incomplete rest
 // is kept in a buffer of its own. Where [Conn.Want] announced a big argument, the connection's own buffer is
 // made that large once and the kernel writes straight into it, on Linux when all has arrived (lowwater_linux.go).
-// So an idle connection owns no buffer at all: under 400 bytes.
+// The handler may provide that buffer: [Conn.Borrow]. An idle connection owns no buffer at all: under 400 bytes.
 //
 // # Two transports
 //

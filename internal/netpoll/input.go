@@ -16,6 +16,9 @@ func (c *Conn) readBuffer() (buf []byte, have int, private bool) {
 	unread := c.in[c.off:]
 	have = len(unread)
 	need := c.want
+	if c.Borrows() && max(need, have+1) <= cap(c.in) {
+		return c.in[:cap(c.in)], have, true
+	}
 	if need <= have {
 		need = have + max(have, blockSize)
 	}
@@ -50,8 +53,14 @@ func (l *Loop) offer(c *Conn, data []byte, private bool) {
 	}
 	rest := data[n:]
 	switch {
+	case l.room != nil:
+		l.freeInput(c)
+		c.in, c.borrowed = l.room, l.giveRoomBack
+		l.room, l.giveRoomBack = nil, nil
 	case len(rest) == 0 || c.Closing():
 		l.freeInput(c)
+	case c.Borrows() && n > 0:
+		l.replaceInput(c, rest, len(rest))
 	case private:
 		c.off += n
 		if cap(c.in) > sharedSize && len(rest) <= blockSize && c.want <= sharedSize {
@@ -90,7 +99,10 @@ func (l *Loop) newInput(n int) []byte {
 func (l *Loop) freeInput(c *Conn) {
 	b := c.in
 	c.in, c.off = nil, 0
-	switch {
+	switch giveBack := c.borrowed; {
+	case giveBack != nil:
+		c.borrowed = nil
+		giveBack()
 	case cap(b) <= blockSize:
 		freeBlock(b)
 	case cap(b) <= spareKeep && cap(b) > cap(l.spare):

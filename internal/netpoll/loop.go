@@ -38,6 +38,9 @@ type Loop struct {
 	shared []byte // the read buffer
 	spare  []byte // a private input buffer for reuse, or nil
 
+	room         []byte // of Conn.Borrow, until Data returns
+	giveRoomBack func()
+
 	turn      []turnBuf // output of this turn by depth of nesting
 	depth     int       // open replies
 	turnBytes int

@@ -107,6 +107,15 @@ func (p *Parser) Want() int {
 	return p.pos + int(p.bulkLen) + 2
 }
 
+// Awaits tells of the incomplete command at the start of buf, while Want is not 0: its first two arguments, as far as
+// they have come, and the number and the length in bytes of the argument that has not. That begins at Understood.
+func (p *Parser) Awaits(buf []byte) (first [2][]byte, argument, length int) {
+	for i, arg := range p.args[:min(len(first), len(p.args))] {
+		first[i] = buf[arg.start:arg.end]
+	}
+	return first, len(p.args), int(p.bulkLen)
+}
+
 // Between says that the last command was complete: the next byte begins another one.
 func (p *Parser) Between() bool { return p.state == atStart }
 

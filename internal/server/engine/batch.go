@@ -59,8 +59,8 @@ func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
 	l.badInput = nil
 	most := batchMax
 	known := !s.mustLogIn()
-	if !known {
-		most = 1 // AUTH changes the limits for what follows
+	if !known || s.Conn.Borrows() { // AUTH changes the limits for what follows; see also receiveInPlace
+		most = 1
 	}
 	limits := &l.Limits
 	if s.Master != nil {
@@ -68,7 +68,7 @@ func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
 	for more = true; more && len(l.batch) < most; {
-		if known && s.Parser.Between() {
+		if most > 1 && s.Parser.Between() {
 			ahead += l.cut(in, ahead, limits)
 			if len(l.batch) == batchMax {
 				break

@@ -47,12 +47,15 @@ func (l *Loop) copyLent(c *command.Ctx, mark int) {
 		loan := c.Loans[last]
 		c.Buf = slices.Insert(c.Buf, c.Holes[last], loan.Bytes...)
 		c.Loans, c.Holes = c.Loans[:last], c.Holes[:last]
-		l.Post(func() {
-			l.Worker.Enter()
-			l.Worker.GiveBack(loan)
-			l.Worker.Leave()
-		})
+		l.Post(func() { l.giveBack(loan) })
 	}
+}
+
+// giveBack ends a loan, from outside the gate.
+func (l *Loop) giveBack(loan keyspace.Loan) {
+	l.Worker.Enter()
+	l.Worker.GiveBack(loan)
+	l.Worker.Leave()
 }
 
 // lent is how many bytes of the session's replies lie in the keyspace, and how many of them are there for the session

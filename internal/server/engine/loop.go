@@ -304,6 +304,9 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		l.begin(s, in)
 		consumed = l.runAll(s, in)
 		consumed = l.finish(s, in, consumed)
+		if s.Parser.Want() > max(keyspace.LendFrom, c.InputCap()) {
+			s.receiveInPlace(in[consumed:])
+		}
 		s.account(c, len(in)-consumed)
 		c.Last = l.readLong // most likely the client's next command takes as long
 		if !l.readLong && !s.halted() {
@@ -374,6 +377,12 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		}
 		if now := l.Engine.Changes.Reach(); now != l.Reach { // by others, maybe: then it would wait a little longer
 			s.Wrote = now
+		}
+		if s.Conn.Borrows() { // what follows has to lie elsewhere
+			if consumed > 0 && consumed < len(in) && !s.halted() && !s.Conn.Paused() {
+				s.Conn.ResumeRead()
+			}
+			break
 		}
 	}
 	return consumed

@@ -25,7 +25,7 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 // movable says that the session is a client and nothing else, so that no loop has anything of it in its lists, and none
 // sends letters to it.
 func (s *Session) movable() bool {
-	return !s.Gone && !s.halted() && !s.Monitoring && s.Debugs == DebugsNot &&
+	return !s.Gone && !s.halted() && !s.Conn.Borrows() && !s.Monitoring && s.Debugs == DebugsNot &&
 		s.Replica == nil && s.Master == nil && s.Subscriber == nil && s.Reader == nil
 }
 

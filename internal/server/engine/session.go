@@ -69,6 +69,8 @@ type Session struct {
 	loans     []keyspace.Loan   // strings that are being sent from where they lie, the oldest first
 	Reader    Reader            // nil if its client keeps no copies of what it reads, and no other one redirects to it
 
+	receivesSince int64 // Unix ms; see receiveInPlace
+
 	// What CLIENT LIST shows of the connection's buffers, as of the end of the last batch.
 	Unread, InputCap, Unsent int
 	Backlog                  int // output that the kernel had not taken when the last batch began, or at the last tick
@@ -276,6 +278,9 @@ func (s *Session) tick() {
 	s.Backlog = s.Unsent - s.Conn.Lent()
 	s.CountMemory()
 	s.Parser.Release()
+	if s.Conn.Borrows() && now-s.receivesSince > receiveWithin {
+		s.Conn.EndBorrowing()
+	}
 	// A command was postponed by a pause, a slow script or the loading of data, and can run now.
 	if e := s.Loop.Engine; s.Postponed && e.Pause.Kind == NotPaused && (!e.Conditions.Any(IsBusy) || e.Loading()) &&
 		s.ownCopying() == nil {

@@ -15,6 +15,9 @@ type Loan struct {
 	r       Ref
 	readers atomic.Int32
 	freed   atomic.Bool
+
+	receives  bool // see Receive
+	uncounted int  // bytes of the block, as long as Store has not taken it
 }
 
 // Lend lends the block in which p lies until Return is called as often, and returns p as a view to keep, so that the
@@ -25,7 +28,14 @@ func (a *Arena) Lend(p []byte) (view []byte, l *Loan) {
 	if r == 0 {
 		return nil, nil
 	}
-	if l = a.lent[r]; l == nil {
+	start := a.Ptr(r)
+	return unsafe.Slice((*byte)(unsafe.Add(start, uintptr(at)-uintptr(start))), len(p)), a.loanOf(r)
+}
+
+// loanOf notes that a block has one more reader.
+func (a *Arena) loanOf(r Ref) *Loan {
+	l := a.lent[r]
+	if l == nil {
 		if a.lent == nil {
 			a.lent = map[Ref]*Loan{}
 		}
@@ -34,8 +44,7 @@ func (a *Arena) Lend(p []byte) (view []byte, l *Loan) {
 	}
 	l.readers.Add(1)
 	a.loans.Add(1)
-	start := a.Ptr(r)
-	return unsafe.Slice((*byte)(unsafe.Add(start, uintptr(at)-uintptr(start))), len(p)), l
+	return l
 }
 
 // blockOf is the block in which an address lies, 0 if it is found in none.
@@ -64,7 +73,7 @@ func (l *Loan) Return() {
 	a := l.a
 	if l.readers.Add(-1) == 0 {
 		delete(a.lent, l.r)
-		if l.freed.Load() {
+		if l.count(); l.freed.Load() {
 			a.Free(l.r)
 		}
 	}

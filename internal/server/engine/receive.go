@@ -1,0 +1,44 @@
+package engine
+
+import "vermilion/internal/cmdtable"
+
+// The value of a large SET is read from the socket into the block in which it will stay: see arena.Receive. The
+// connection's input lies there for this one command, and counts as the client's memory until the command has run.
+
+const (
+	optionsRoom   = 128  // bytes behind the value: the end of its line, and options such as EX 10
+	receiveWithin = 1000 // ms, after which a client that is still sending gets a buffer that is no shard's
+)
+
+// valueAt is which argument of a command becomes the string of the key that is its first one, or 0.
+func valueAt(row *cmdtable.Row) int {
+	switch row.FullName() {
+	case "set", "setnx", "getset":
+		return 2
+	case "setex", "psetex":
+		return 3
+	}
+	return 0
+}
+
+// receiveInPlace has the connection read into a shard, if the incomplete command in rest waits for such a value.
+func (s *Session) receiveInPlace(rest []byte) {
+	l := s.Loop
+	if !s.lends || s.Conn.Borrows() || s.halted() || s.Master != nil || s.Multi != nil ||
+		l.Engine.Conditions.Any(IsBusy|IsLoading) || len(rest) >= s.Parser.Want() {
+		return
+	}
+	first, argument, length := s.Parser.Awaits(rest)
+	if argument < len(first) {
+		return
+	}
+	if row := l.Engine.Commands.Lookup(first[0]); row == nil || valueAt(row) != argument {
+		return
+	}
+	loan, ok := l.Worker.Receive(l.Worker.Space().Key(first[1]), s.Parser.Understood(), length+optionsRoom)
+	if !ok {
+		return
+	}
+	s.receivesSince = l.Worker.Now
+	s.Conn.Borrow(append(loan.Bytes[:0], rest...), func() { l.giveBack(loan) })
+}
