@@ -34,6 +34,7 @@ const (
 
 type candidate struct {
 	db    int
+	ref   arena.Ref // where its entry was
 	name  []byte
 	score uint64 // higher goes first
 }
@@ -153,7 +154,7 @@ func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 			if e := entry.At(a, r); db.parts[i].spares(e.Key()) {
 				w.pool.spared = true
 			} else {
-				w.consider(db, e, policy)
+				w.consider(db, r, e, policy)
 			}
 		}
 		left -= len(w.refs)
@@ -185,7 +186,8 @@ func appendSome(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *ra
 	return refs
 }
 
-func (w *Worker) consider(db *DB, e entry.Entry, policy config.EvictionPolicy) {
+// consider puts the entry e, which lies at r, into the pool, if it is not worse than all there.
+func (w *Worker) consider(db *DB, r arena.Ref, e entry.Entry, policy config.EvictionPolicy) {
 	var score uint64
 	switch {
 	case policy&config.EvictLFU != 0:
@@ -197,19 +199,20 @@ func (w *Worker) consider(db *DB, e entry.Entry, policy config.EvictionPolicy) {
 		score = ^uint64(ms)
 	}
 	p := &w.pool
-	at := 0
-	for at < p.n && p.best[at].score < score {
-		at++
+	if p.n == poolSize && score <= p.best[0].score {
+		return
 	}
+	at := 0
 	for i := range p.n {
-		if p.best[i].db == db.Index && string(p.best[i].name) == string(e.Key()) {
+		c := &p.best[i]
+		if c.ref == r && c.db == db.Index && string(c.name) == string(e.Key()) {
 			return
+		}
+		if c.score < score {
+			at++
 		}
 	}
 	if p.n == poolSize {
-		if at == 0 {
-			return
-		}
 		at--
 		worst := p.best[0]
 		copy(p.best[:at], p.best[1:at+1])
@@ -221,7 +224,7 @@ func (w *Worker) consider(db *DB, e entry.Entry, policy config.EvictionPolicy) {
 		p.n++
 	}
 	c := &p.best[at]
-	c.db, c.score, c.name = db.Index, score, append(c.name[:0], e.Key()...)
+	c.db, c.ref, c.score, c.name = db.Index, r, score, append(c.name[:0], e.Key()...)
 }
 
 func (s *Space) randomVictim(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"hash/maphash"
 	"maps"
+	"slices"
 
 	"vermilion/internal/types"
 )
@@ -70,7 +71,7 @@ func (s *Space) Settle(w *Worker, to, k Key) Key {
 // hasName says whether any database has a key of that name.
 func (s *Space) hasName(k Key) bool {
 	for _, db := range s.dbs {
-		if !db.Peek(k).IsNil() {
+		if db.parts[s.partOf(k.Hash)].keys.Len() > 0 && !db.Peek(k).IsNil() {
 			return true
 		}
 	}
@@ -83,12 +84,9 @@ func (s *Space) awaited(k Key) bool {
 	if sh.waiting[string(k.Name)] != nil {
 		return true
 	}
-	for _, db := range s.dbs {
-		if sh.watched[watchKey{db, string(k.Name)}] != nil {
-			return true
-		}
-	}
-	return false
+	return len(sh.watched) > 0 && slices.ContainsFunc(s.dbs, func(db *DB) bool {
+		return sh.watched[watchKey{db, string(k.Name)}] != nil
+	})
 }
 
 // moveName changes the part of a name, which no database has, and all that is noted of it under its old hash.
@@ -111,6 +109,9 @@ func (s *Space) moveName(w *Worker, k Key, part int) {
 		to.addWaiting(l)
 	}
 	for _, db := range s.dbs {
+		if len(from.own)+len(from.watched) == 0 {
+			break
+		}
 		delete(from.own, ownKey{db, string(k.Name)})
 		id := watchKey{db, string(k.Name)}
 		if list := from.watched[id]; list != nil {
