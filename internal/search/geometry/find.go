@@ -36,7 +36,10 @@ func read(text string, flat bool) ([][]place, *shape, error) {
 	}
 	s := &shape{}
 	s.set(rings, flat)
-	return rings, s, s.check()
+	if err := s.check(); err != nil {
+		return nil, nil, err
+	}
+	return rings, s, checkHoles(rings, flat)
 }
 
 // Finder finds shapes that are in some relation to another one.

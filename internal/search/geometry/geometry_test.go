@@ -192,3 +192,23 @@ func TestSharedMeridian(t *testing.T) {
 		}
 	}
 }
+
+func TestHolesMustLieInside(t *testing.T) {
+	const border, hole = "POLYGON((1 1, 1 20, 20 20, 20 1, 1 1), ", "(5 5, 15 5, 15 15, 5 15, 5 5)"
+	for holes, want := range map[string]string{
+		hole:                                    "",
+		hole + ", (16 16, 18 16, 18 18, 16 16)": "",
+		"(1 1, 5 3, 3 5, 1 1)":                  "", // it touches the border
+		"(5 25, 15 25, 15 35, 5 25)":            "outside the outer boundary",
+		"(20 20, 25 22, 22 25, 20 20)":          "outside the outer boundary",
+		hole + ", (9 9, 11 9, 11 11, 9 9)":      "nested interior rings",
+		"(9 9, 11 9, 11 11, 9 9), " + hole:      "nested interior rings",
+	} {
+		for _, flat := range []bool{true, false} {
+			_, err := Numbers(nil, border+holes+")", flat)
+			if (err == nil) != (want == "") || err != nil && !strings.HasSuffix(err.Error(), want) {
+				t.Errorf("%s, flat %v: %v, want %q", holes, flat, err, want)
+			}
+		}
+	}
+}

@@ -266,3 +266,41 @@ func (s *shape) check() error {
 	}
 	return nil
 }
+
+// checkHoles says what is wrong with the holes of a polygon whose rings do not cross.
+func checkHoles(rings [][]place, flat bool) error {
+	if len(rings) == 1 {
+		return nil
+	}
+	all := make([]shape, len(rings))
+	for i := range all {
+		all[i].set(rings[i:i+1], flat)
+	}
+	for i := 1; i < len(all); i++ {
+		if all[0].whereRing(&all[i]) < 0 {
+			return errors.New("invalid geometry: Geometry has interior rings defined outside the outer boundary")
+		}
+	}
+	for i := 1; i < len(all); i++ {
+		for k := 1; k < len(all); k++ {
+			if k != i && all[k].whereRing(&all[i]) > 0 {
+				return errors.New("invalid geometry: Geometry has nested interior rings")
+			}
+		}
+	}
+	return nil
+}
+
+// whereRing is where for a ring that does not cross the border. The first of its corners tells that is not on it.
+func (s *shape) whereRing(ring *shape) int {
+	for i := range ring.edges {
+		p := ring.edges[i].a
+		if p.minus(s.center).length() > s.radius {
+			return -1
+		}
+		if where := s.where(p); where != 0 {
+			return where
+		}
+	}
+	return 0
+}
