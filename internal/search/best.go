@@ -18,6 +18,8 @@ type best struct {
 	found   []candidate // more than are needed, in no order
 	worst   *candidate  // of those that were needed when found was cut last
 	highest float64     // score
+	seen    int         // documents
+	late    bool        // the deadline came in the middle of a view
 }
 
 // candidate is a document that may be among the hits.
@@ -45,7 +47,7 @@ func (b *best) take(of *view, docs set, root part) {
 		return
 	}
 	for doc := range docs.all {
-		if b.options.SortBy == ByAge && b.worst != nil { // all others came later
+		if b.options.SortBy == ByAge && b.worst != nil || !b.goesOn() { // all others came later
 			return
 		}
 		c := candidate{of: of, doc: doc}
@@ -65,6 +67,17 @@ func (b *best) take(of *view, docs set, root part) {
 		b.add(c)
 	}
 }
+
+// goesOn is asked before each document. Now and then it pauses, and looks whether there is time left.
+func (b *best) goesOn() bool {
+	if b.seen++; b.seen%seenAtOnce == 0 {
+		b.options.pause()
+		b.late = b.options.isOver()
+	}
+	return !b.late
+}
+
+const seenAtOnce = 4096 // documents
 
 func (b *best) details(r *record, of *view, doc uint16) *details {
 	d := details{distances: r.distances(nil)}
@@ -90,19 +103,19 @@ func (b *best) add(c candidate) {
 	}
 }
 
-// takeSummed is take for parts whose scores can be added up.
-func (b *best) takeSummed(of *view, docs set, root summed) {
+// takeSummed is take for parts whose scores can be added up. It returns for how many documents that was done.
+func (b *best) takeSummed(of *view, docs set, root summed) (scored int) {
 	if b.options.Offset+b.options.Limit == 0 {
-		return
+		return 0
 	}
 	if b.scorer.average == 0 || isWorthless(root.(part)) { // there are no texts, or no words: the first are the best
 		for doc := range docs.all {
-			if b.worst != nil {
+			if b.worst != nil || !b.goesOn() {
 				break
 			}
 			b.add(candidate{of: of, doc: doc})
 		}
-		return
+		return 0
 	}
 	s := allSums.Get().(*sums)
 	if b.worst == nil && docs.len() > manyFound { // the hits of each piece spare most of the next one their scores
@@ -110,12 +123,15 @@ func (b *best) takeSummed(of *view, docs set, root summed) {
 			s.piece = append(append(s.piece[:0], docs[:end]...), make(set, len(docs)-end)...)
 			clear(docs[:end])
 			b.takeSums(s, of, s.piece, root)
+			scored += len(s.docs)
 		}
 	}
 	b.takeSums(s, of, docs, root)
+	scored += len(s.docs)
 	s.found.set = nil
 	clear(s.bounds[:cap(s.bounds)])
 	allSums.Put(s)
+	return scored
 }
 
 // manyFound is from how many documents on the first view is taken in pieces.
@@ -141,7 +157,10 @@ func (b *best) takeSums(s *sums, of *view, docs set, root summed) {
 		if b.worst != nil && scores[at] >= 0 && float64(of.topScore)*scores[at] <= b.worst.score {
 			continue // whatever the document's own score is, which would have to come from memory
 		}
-		score := float64(of.scores[doc]) * scores[at]
+		if !b.goesOn() {
+			break
+		}
+		score := float64(of.score(doc)) * scores[at]
 		if b.worst == nil || score > b.worst.score { // of documents with the same one the first are wanted
 			b.add(candidate{of: of, doc: doc, score: score})
 		}
@@ -177,9 +196,12 @@ func (b *best) readKey(c *candidate) {
 
 // compare is negative if x comes before y.
 func (b *best) compare(x, y *candidate) int {
+	if b.options.SortBy == ByScore && x.score > y.score { // mostly it is as simple as that
+		return -1
+	}
 	order := cmp.Compare(x.doc, y.doc)
 	if x.of != y.of { // the numbers of the documents themselves would have to come from memory
-		order = cmp.Compare(x.of.ids[0], y.of.ids[0])
+		order = cmp.Compare(x.of.firstID, y.of.firstID)
 	}
 	if b.options.SortBy == ByAge {
 		return order
@@ -218,12 +240,15 @@ func (b *best) result() Result {
 	}
 	found := b.found[b.options.Offset:]
 	r.Hits = make([]Hit, len(found))
+	keys := make([]byte, 0, 32*len(found))
 	for i := range found {
 		c := &found[i]
 		if b.scorer.relative && b.highest > 0 {
 			c.relate(b.highest)
 		}
-		r.Hits[i] = Hit{ID: c.of.ids[c.doc], Key: c.of.key(c.doc), Score: c.score, Payload: c.of.payload(c.doc)}
+		from := len(keys)
+		keys = c.of.appendKey(keys, c.doc)
+		r.Hits[i] = Hit{ID: c.of.id(c.doc), Key: slices.Clip(keys[from:]), Score: c.score, Payload: c.of.payload(c.doc)}
 		if c.more != nil {
 			r.Hits[i].Why, r.Hits[i].Distances, r.Hits[i].Words = c.more.why, c.more.distances, c.more.words
 		}

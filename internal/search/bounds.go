@@ -3,6 +3,7 @@ package search
 import (
 	"math"
 	"slices"
+	"sort"
 
 	"vermilion/internal/base/cores"
 )
@@ -17,11 +18,25 @@ import (
 //	worst hit 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  weak: 2.0     its part: 2.7
 //	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  weak: 1.8               2.3
 //
-// Only the documents in front of the bars remain. If these are many, the rows of strong documents are read to their
-// ends, which tells what each word adds to each document at most. Only documents that can still beat the worst hit are
-// given scores, which misses the cache three times for each. All are still counted, and the hits are the same.
+// Only the documents in front of the bars are given scores, which misses the cache three times for each. All are still
+// counted, and the hits are the same.
+//
+// In a short list all documents count as strong. If a document that is weak in all other words could beat the worst
+// hit, longer lists count as short, too.
 
-// strongOf is the share of a list's documents, one of so many, that are strong at most, about.
+// strength is what a long list knows of its documents.
+type strength struct {
+	strong   []strongDoc
+	weakness float64 // of the other documents, at least
+}
+
+const (
+	shortList     = 128 // documents
+	strengthBytes = 60  // of one without strong documents, with its place in the map
+)
+
+// strongOf is the share of a list's documents, one of so many, that are strong at most, about. Of a list that is
+// not dense it is half as many, to save memory.
 const strongOf = 8
 
 // weakness says how little a word counts that a document has f times. Its share of the score is worth * (k1+1) /
@@ -41,32 +56,50 @@ func strongDocOf(doc uint16, weakness float64) strongDoc {
 	return strongDoc((math.Float32bits(float32(weakness))-1)&^0xFFFF | uint32(doc)) // -1: float32 may have rounded up
 }
 
-// findStrong finds the strong documents of all dense lists of a segment that was just packed.
+// findStrong finds the strong documents of all long lists of a segment that was just packed.
 func (s *segment) findStrong() {
 	if s.length == 0 {
 		return
 	}
 	s.average = float64(s.length) / float64(s.living)
-	var sample []float64
+	s.lists.strengths = map[int]*strength{}
+	lengths := make([]float64, s.len()) // weaknesses of a word that is there once
+	for doc := range lengths {
+		lengths[doc] = weakness(1, s.lengths.at(doc), s.average)
+	}
 	var strong []strongDoc
-	for n, d := range s.lists.dense {
-		r := reader{list: s.lists.at(n), known: s.marks.known}
-		of := func(i int) float64 { return weakness(r.freq(i), s.lengths[r.docs[i]], s.average) }
-		sample = sample[:0]
-		for i := 0; i < len(r.docs); i += 1 + len(r.docs)/256 {
-			sample = append(sample, of(i))
-		}
-		slices.Sort(sample)
-		d.weakness, strong = sample[len(sample)/strongOf], strong[:0]
-		for i, doc := range r.docs {
-			if w := of(i); w < d.weakness {
-				strong = append(strong, strongDocOf(doc, w))
+	for n := range s.names.len() {
+		if from, to := s.lists.docEnds.span(n); to-from > shortList {
+			r := reader{list: s.lists.at(n), known: s.marks.known}
+			weak := r.weakFrom(lengths)
+			strong = strong[:0]
+			for i, doc := range r.docs {
+				if f := r.freq(i); lengths[doc] < weak*f {
+					strong = append(strong, strongDocOf(doc, lengths[doc]/f))
+				}
+			}
+			slices.Sort(strong)
+			s.lists.strengths[n] = &strength{slices.Clone(strong), weak}
+			s.lists.aids += strengthBytes + bytesOf(s.lists.strengths[n].strong)
+			if len(s.lists.strengths)%16 == 0 || r.dense != nil {
+				cores.Yield()
 			}
 		}
-		slices.Sort(strong)
-		d.strong = slices.Clone(strong)
-		cores.Yield()
 	}
+}
+
+// weakFrom returns the weakness below which about one of strongOf documents of a list is.
+func (r *reader) weakFrom(lengths []float64) float64 {
+	var room [128]float64
+	sample := room[:0]
+	for i := 0; i < len(r.docs); i += max(4, 1+len(r.docs)/len(room)) {
+		sample = append(sample, lengths[r.docs[i]]/r.freq(i))
+	}
+	slices.Sort(sample)
+	if r.dense == nil {
+		return sample[len(sample)/strongOf/2]
+	}
+	return sample[len(sample)/strongOf]
 }
 
 // bound is how much a word, or a prefix or the like, adds to scores in a view.
@@ -82,90 +115,52 @@ type bound struct {
 func (s *sums) keepStrong(docs []uint16, of *view, found set, root summed, average, worst float64) []uint16 {
 	// Texts of the index may be longer by now than those of the segment, which makes all its documents stronger.
 	s.drift = min(1, of.average/average)
-	s.bounds = s.bounds[:0]
-	root.bound(s, 1)
 	const rounding = 1 + 1e-9
-	need, most, weak := worst/(float64(of.topScore)*rounding), 0.0, 0.0
-	for _, b := range s.bounds {
-		most, weak = most+b.most, weak+b.weak
+	need := worst / (float64(of.topScore) * rounding)
+	for s.short = shortList; s.short <= max(shortList, of.n/8); s.short *= 4 {
+		s.bounds = s.bounds[:0]
+		root.bound(s, 1)
+		most, weak := 0.0, 0.0
+		for _, b := range s.bounds {
+			most, weak = most+b.most, weak+b.weak
+		}
+		if most <= need {
+			return docs
+		}
+		if weak <= need {
+			return s.keepAbove(docs, found, (need-weak)/(most-weak))
+		}
 	}
-	if most <= need {
-		return docs
-	}
-	if !(weak <= need) {
-		return found.appendTo(docs)
-	}
+	return found.appendTo(docs)
+}
+
+// keepAbove is keepStrong for documents that need a share, from 0 to 1, of what the strongest have more than weak ones.
+func (s *sums) keepAbove(docs []uint16, found set, share float64) []uint16 {
 	s.strong = append(s.strong[:0], make(set, len(found))...)
 	for _, b := range s.bounds {
-		part := b.weak + (b.most-b.weak)*(need-weak)/(most-weak)
 		for _, t := range b.terms {
-			t.addAbove(s.strong, part, b.weight, s.drift)
+			s.addAbove(t, b.weight, b.weak+(b.most-b.weak)*share)
 		}
 	}
 	found.and(s.strong)
-	if docs = found.appendTo(docs); len(docs) > manyStrong && s.areDense() {
-		return s.keepGaining(docs, found, need-weak)
-	}
-	return docs
+	return found.appendTo(docs)
 }
 
-// manyStrong is from how many documents on it costs more to give them scores than to read all strong ones.
-const manyStrong = 24
+func (s *sums) isShort(t *term) bool { return t.strength == nil || len(t.docs) <= s.short }
 
-// areDense says whether the query has several words, each of which knows its strong documents.
-func (s *sums) areDense() bool {
-	for _, b := range s.bounds {
-		if slices.ContainsFunc(b.terms, func(t *term) bool { return t.dense == nil && len(t.docs) > 0 }) {
-			return false
-		}
-	}
-	return len(s.bounds) > 1
-}
-
-// enough is the gain of a document that may be among the hits. Gains are bytes, so that all fit into the cache.
-const enough = 127
-
-// keepGaining takes documents out of found and docs, which are the same, unless they may have so much more than a
-// document that is weak in all words.
-func (s *sums) keepGaining(docs []uint16, found set, more float64) []uint16 {
-	if s.gains == nil {
-		s.gains = new([mostDocuments]uint8)
-	}
-	for _, b := range s.bounds {
-		for _, t := range b.terms {
-			if t.dense == nil {
-				continue
-			}
-			for _, d := range t.dense.strong {
-				if doc := uint16(d); found.has(doc) {
-					if gain := b.weight*t.shareAt(d.weakness()*s.drift) - b.weak; gain > 0 {
-						s.gains[doc] = min(enough, s.gains[doc]+uint8(math.Ceil(enough*min(1, gain/more))))
-					}
-				}
-			}
-		}
-	}
-	return slices.DeleteFunc(docs, func(doc uint16) (fails bool) {
-		if fails, s.gains[doc] = s.gains[doc] < enough, 0; fails {
-			found.remove(doc)
-		}
-		return fails
-	})
-}
-
-// addAbove adds the documents to a set in which the word's share times a weight may exceed a part. That is no less than
-// in a weak document.
-func (t *term) addAbove(to set, part, weight, drift float64) {
-	if t.dense == nil {
-		if weight*t.shareAt(0) > part {
-			to.addAll(t.docs)
-		}
+// addAbove adds the documents to s.strong in which a word's share times a weight may exceed a part. That is no less
+// than in a weak document.
+func (s *sums) addAbove(t *term, weight, part float64) {
+	if most, _ := s.limits(t); weight*most <= part {
 		return
 	}
-	for _, d := range t.dense.strong {
-		if weight*t.shareAt(d.weakness()*drift) <= part {
-			return
-		}
+	if s.isShort(t) {
+		s.strong.addAll(t.docs)
+		return
+	}
+	strong, to := t.strength.strong, s.strong
+	isBelow := func(i int) bool { return weight*t.shareAt(strong[i].weakness()*s.drift) <= part }
+	for _, d := range strong[:sort.Search(len(strong), isBelow)] {
 		to.add(uint16(d))
 	}
 }
@@ -175,27 +170,31 @@ func (t *term) shareAt(weakness float64) float64 {
 	return t.own.weight * t.idfStd * (k1 + 1) / (1 + k1*weakness)
 }
 
-// limits are the highest share that the word has in any document of the view, and in a weak one. In a short list all
-// documents count as strong. The weakness of a document may be as little as drift times what it was when the segment
-// was packed.
-func (t *term) limits(drift float64) (most, weak float64) {
-	switch d := t.dense; {
+// limits are the highest share that a word has in any document of the view, and in a weak one. The weakness of a
+// document may be as little as drift times what it was when the segment was packed.
+func (s *sums) limits(t *term) (most, weak float64) {
+	switch of := t.strength; {
 	case len(t.docs) == 0:
 		return 0, 0
-	case d == nil:
+	case of == nil:
 		return t.shareAt(0), 0
-	case len(d.strong) == 0:
-		return t.shareAt(d.weakness * drift), t.shareAt(d.weakness * drift)
 	default:
-		return t.shareAt(d.strong[0].weakness() * drift), t.shareAt(d.weakness * drift)
+		weak = t.shareAt(of.weakness * s.drift)
+		if most = weak; len(of.strong) > 0 {
+			most = t.shareAt(of.strong[0].weakness() * s.drift)
+		}
 	}
+	if s.isShort(t) {
+		return most, 0
+	}
+	return most, weak
 }
 
 // addBound adds the bound of some terms, of which one counts in a document.
 func (s *sums) addBound(weight float64, terms []*term) {
 	b := bound{terms: terms, weight: weight}
 	for _, t := range terms {
-		most, weak := t.limits(s.drift)
+		most, weak := s.limits(t)
 		b.most, b.weak = max(b.most, weight*most), max(b.weak, weight*weak)
 	}
 	s.bounds = append(s.bounds, b)

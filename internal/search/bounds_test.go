@@ -102,7 +102,7 @@ func packApart(ix *Index) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	last := len(ix.segments) - 1
-	s := packed([]view{ix.segments[last].view(false)}, ix.schema)
+	s := ix.packOf([]view{ix.segments[last].view()})
 	s.size = 4 * openBytes
 	ix.segments = append(ix.segments[:last], s, newSegment(len(ix.schema.Fields)))
 }

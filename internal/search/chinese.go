@@ -27,7 +27,7 @@ func (s *search) orChinese(written part, words []string, a *query.Attributes) pa
 func (s *search) orChineseSynonyms(written part, n *query.Word) part {
 	synonyms := *s.ix.synonyms.Load()
 	groups := synonyms[n.Text]
-	if n.Verbatim || len(groups) == 0 || !s.ix.hasChinese.Load() {
+	if n.Verbatim || len(groups) == 0 || !s.ix.hasChinese.Load() || !s.spend(len(synonyms), perName) {
 		return written
 	}
 	var others []string

@@ -1,84 +1,46 @@
 package search
 
-import (
-	"math"
+import "time"
 
-	"vermilion/internal/search/query"
-	"vermilion/internal/search/text"
-)
-
-// Cost is about how many entries of lists a search has to read. Ten thousand of them take up to a millisecond.
-func (ix *Index) Cost(q query.Node) int {
-	if ix.Documents() > manyDocuments {
-		return anyCost
-	}
-	s := ix.begin(&Options{})
-	defer s.end()
-	return s.cost(q)
-}
-
+// To hand a search to another thread and to get its reply back takes longer than most searches do. So a search can
+// begin where others wait for it, with a budget. It says before each step about how long that will take, and stops in
+// front of the one that it can't afford: see Running.Within. No clock is read, so a query always goes the same way.
+//
+// These are the prices, measured on one core of 2 GHz:
 const (
-	// In an index of more documents each search takes a tenth of a millisecond for its sets alone.
-	manyDocuments = 4 * mostDocuments
-
-	anyCost  = math.MaxInt32 // of what nobody can tell without doing it
-	together = 16            // numbers of a column, or documents of a set, are read as quickly as one entry of a list
+	perSetWord  = 4 * time.Nanosecond   // 64 documents, for each part of a query
+	perEntry    = 2 * time.Nanosecond   // of a list or a column, which is added to a set; a name that is passed over
+	perFound    = 3 * time.Nanosecond   // document whose score is a sum, if it is left out as most are
+	perScore    = 25 * time.Nanosecond  // if it is not; a place on the earth; a token of a journal; a key for sorting
+	perName     = 100 * time.Nanosecond // which is compared with a pattern, or found
+	perRecord   = 200 * time.Nanosecond // document that is looked at word by word; a number of a shape
+	perLookup   = time.Microsecond      // name in a segment
+	perDistance = 20 * time.Nanosecond  // vector, beside a nanosecond for each 8 bytes
+	perEffort   = 25                    // distances that a walk over a graph takes for each unit of its effort
 )
 
-func (s *search) cost(n query.Node) (sum int) {
-	switch n := n.(type) {
-	case *query.None:
+// spend notes that so many things with a price are about to be done, and says whether the search may do them. If not,
+// all of it counts as late from then on.
+func (s *search) spend(things int, price time.Duration) bool {
+	s.spent += time.Duration(things) * price
+	s.late = s.late || s.isOverBudget()
+	return !s.isOverBudget()
+}
+
+func (s *search) isOverBudget() bool { return s.budget != 0 && s.spent > s.budget }
+
+// price is that of the distance to one of the vectors.
+func (in *vectors) price() time.Duration { return perDistance + time.Duration(in.size/8) }
+
+// price is that of a document which was found in a view.
+func (b *best) price(of *view, summing bool) time.Duration {
+	switch o := b.options; {
+	case o.Offset+o.Limit == 0 || o.SortBy == ByAge:
 		return 0
-	case *query.All:
-		return s.documents
-	case *query.Numbers:
-		of := spanOf(n)
-		for v := range s.views {
-			sum += s.views[v].columns[n.Field].cost(of)
-		}
-		return sum
-	case *query.Near, *query.Missing:
-		return s.documents / together
-	case *query.Not:
-		return s.documents/together + s.cost(n.Part)
-	case *query.And:
-		return s.costOfAll(n.Parts)
-	case *query.Or:
-		return s.costOfAll(n.Parts)
-	case *query.Word:
-		if s.mayBeChinese(n.Text) {
-			return anyCost
-		}
-		sum = s.entries(ofWords, n.Text)
-		if !n.Verbatim {
-			sum += sum + s.entries(ofWords, "+"+text.Stem(s.ix.schema.Language, []byte(n.Text)))
-		}
-		return sum
-	case *query.Tags:
-		for _, value := range n.Values {
-			tag, ok := value.(*query.Word)
-			if !ok {
-				return anyCost
-			}
-			sum += s.entries(ofTags+n.Field, s.folded(n.Field, tag.Text))
-		}
-		return sum
+	case summing && of.average != 0:
+		return perFound
+	case summing || o.SortBy >= 0 && !b.scorer.relative:
+		return perScore
 	}
-	return anyCost
-}
-
-func (s *search) costOfAll(parts []query.Node) (sum int) {
-	for _, p := range parts {
-		sum += s.cost(p)
-	}
-	return sum
-}
-
-// entries is how long the lists of a word or a tag are.
-func (s *search) entries(kind int, text string) (sum int) {
-	s.name = appendName(s.name[:0], kind, []byte(text))
-	for v := range s.views {
-		sum += len(s.list(v, s.name).docs)
-	}
-	return sum
+	return perRecord
 }

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"bytes"
 	"container/heap"
 	"math"
 )
@@ -50,7 +49,7 @@ func (d *deadlines) first() int64 {
 	return d.all[0].at
 }
 
-// bytes is about the memory that they take: see keys.bytes.
+// bytes is about the memory that they take. An entry of the map has 16 bytes, and a fifth of its places is empty.
 func (d *deadlines) bytes() int64 { return int64(len(d.places))*21 + bytesOf(d.all) }
 
 // Len, Less, Swap, Push and Pop implement heap.Interface.
@@ -108,7 +107,7 @@ func (ix *Index) Expire(now int64) (changed [][]byte) {
 			break
 		}
 		s, doc := ix.locate(id)
-		changed = append(changed, bytes.Clone(s.key(doc)))
+		changed = append(changed, s.key(doc))
 		defer ix.losses.set(id, now-1) // behind the loop, which would take it again
 	}
 	return changed

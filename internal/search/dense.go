@@ -14,9 +14,6 @@ import (
 type dense struct {
 	set
 	before []uint16
-
-	strong   []strongDoc // see bounds.go; none if the segment has no words
-	weakness float64     // of the other documents, at least
 }
 
 // manyOf is the share of a segment's documents, one of so many, from which on a list gets this form. That takes no more
@@ -56,14 +53,13 @@ func (d *dense) among(other set) (n int) {
 // makeDense gives all lists of a packed segment that have many of its documents their second form.
 func (l *lists) makeDense(documents int) {
 	l.many = documents / manyOf
-	from := uint32(0)
-	for i, end := range l.ends {
-		if docs := l.docs[from:end.docs]; len(docs) > l.many {
+	for i := range l.docEnds.n {
+		if from, to := l.docEnds.span(i); int(to-from) > l.many {
 			if l.dense == nil {
 				l.dense = map[int]*dense{}
 			}
-			l.dense[i] = newDense(docs, documents)
+			l.dense[i] = newDense(l.docs[from:to], documents)
+			l.aids += bytesOf(l.dense[i].set) + bytesOf(l.dense[i].before)
 		}
-		from = end.docs
 	}
 }

@@ -13,50 +13,49 @@ import (
 )
 
 // draft is a document as an index will keep it. It is made before the index is locked, because to cut texts into words
-// takes longer than all that follows.
+// takes as long as all that follows.
 type draft struct {
-	key     []byte
-	sum     uint64
-	score   float32
-	length  uint32    // words, weighed by fields
-	most    uint32    // how often the most frequent word is there, weighed by fields
-	numbers numbering // of the names
-	entries []entry   // by number of the name
-	met     []occurrence
-	places  []byte
-	columns []draftColumn // by field, and the payload
-	records int           // entries of lists and columns; the tags of a field are one
-	flaw    *FieldError   // the document is there without the shape of this field
+	key      []byte
+	sum      uint64
+	score    float32
+	length   uint32 // words, weighed by fields
+	passages []passage
+	words    []word        // of one passage after the other
+	met      []met         // likewise
+	columns  []draftColumn // by field, and the payload
+	flaw     *FieldError   // the document is there without the shape of this field
 
-	cutter text.Cutter
-	words  []word // of a text, which were cut and are not added yet
-	made   []byte // the texts of entries that do not stand in the document as they are
-	named  int    // bytes of all names
+	// The journal completes these.
+	most    uint32 // how often the most frequent word is there, weighed by fields
+	records int    // entries of lists and columns; the tags of a field are one
+
+	cutter  text.Cutter
+	repeats numbering // of the words behind the first fewWords
+	made    []byte    // the texts of words that do not stand in the document as they are
+	form    []byte    // scratch: a stem or the like
+	named   int       // bytes of all words
 }
 
-// entry is what a list will say of the document.
-type entry struct {
-	digest digest
-	text   []byte // of its name; it may lie in the document
-	mark   mark   // of a word
-	last   uint32 // of its places
-	to     uint32 // where they end in draft.places; before sortPlaces how many bytes they have
-	kind   uint16 // of its name
+// passage is the words or the tags of a field.
+type passage struct {
+	wording
+	words, met int // where they begin in the draft
 }
 
-// word is a word of a text, in the way of the index.
+// word is a word of a text, in the way of the index, or a tag.
 type word struct {
-	text   []byte
-	digest digest
-	place  uint32
+	text     []byte // it may lie in the document
+	digest   digest
+	times    uint32 // that it was met
+	spelling uint32 // its number in the journal
 }
 
-// occurrence is a place where a word of the draft was met.
-type occurrence struct {
-	entry uint32
-	place uint32
-	step  uint32 // from the place before in which the word was met, or from 0
-}
+// fewWords is from how many words on a draft looks whether it has a word already, which saves the journal its time. In
+// a short text few come again.
+const fewWords = 1024
+
+// met is a place where a word of the draft stands; 0 for tags.
+type met struct{ word, place uint32 }
 
 // draftColumn is what the document has in a field. See column.
 type draftColumn struct {
@@ -68,17 +67,17 @@ type draftColumn struct {
 
 var drafts = sync.Pool{New: func() any { return &draft{} }}
 
-const largestKept = 1 << 16 // entries: a draft that had more is not used again
+const largestKept = 1 << 16 // places: a draft that had more is not used again
 
 func (d *draft) release() {
-	if len(d.entries) <= largestKept {
+	if len(d.met) <= largestKept {
 		drafts.Put(d)
 	}
 }
 
-// size is about how many bytes of a segment the draft will take.
+// size is about how many bytes of a segment the draft will take, beside placeBytes for each place of a name.
 func (d *draft) size() int {
-	n := len(d.key) + d.named + 8*len(d.entries) + len(d.places) + 40
+	n := len(d.key) + d.named + 40
 	for i := range d.columns {
 		c := &d.columns[i]
 		n += len(c.text) + 10*len(c.numbers) + 6*len(c.nodes)
@@ -89,9 +88,9 @@ func (d *draft) size() int {
 func newDraft(fields int) *draft {
 	d := drafts.Get().(*draft)
 	d.key, d.length, d.most, d.records, d.flaw = d.key[:0], 0, 0, 0, nil
-	d.numbers.reset()
+	d.repeats.reset()
 	d.made, d.named = d.made[:0], 0
-	d.entries, d.met, d.places = d.entries[:0], d.met[:0], d.places[:0]
+	d.passages, d.words, d.met = d.passages[:0], d.words[:0], d.met[:0]
 	for len(d.columns) <= fields {
 		d.columns = append(d.columns, draftColumn{})
 	}
@@ -118,8 +117,7 @@ func (ix *Index) draft(doc *Document) (*draft, error) {
 		payload := &d.columns[len(ix.schema.Fields)]
 		payload.text, payload.hasText = append(payload.text, doc.Payload...), true
 	}
-	d.sortPlaces()
-	d.reduceMarks(ix.schema)
+	d.learnStems()
 	for i, in := range ix.vectors { // when nothing can go wrong any more
 		if in != nil {
 			for _, t := range doc.Fields[i].Texts {
@@ -137,7 +135,8 @@ func (ix *Index) draft(doc *Document) (*draft, error) {
 func (ix *Index) draftField(d *draft, doc *Document, i int, place *uint32) error {
 	f, v := &ix.schema.Fields[i], &doc.Fields[i]
 	if f.IndexMissing && !v.Has {
-		d.add(ofMissing+i, nil, digestOf(ofMissing+i, nil))
+		d.begin(wording{kind: ofMissing + i})
+		d.add(nil, digestOf(nil), 0)
 	}
 	if !v.Has {
 		return nil
@@ -148,8 +147,9 @@ func (ix *Index) draftField(d *draft, doc *Document, i int, place *uint32) error
 	case schema.Tag:
 		if !f.NoIndex {
 			d.records++
+			d.begin(wording{kind: ofTags + i})
 			for _, t := range v.Texts {
-				d.addTags(f, i, t)
+				d.addTags(f, t)
 			}
 		}
 	case schema.Numeric:
@@ -198,31 +198,62 @@ func extend[T any](s *[]T) *T {
 	return &(*s)[len(*s)-1]
 }
 
-// add returns the number of the entry for a name, which may be new. The name's text must stay as it is.
-func (d *draft) add(kind int, text []byte, of digest) int {
-	d.numbers.makeRoom(1)
-	i := d.numbers.add(of)
-	if i == len(d.entries) {
-		e := extend(&d.entries)
-		e.digest, e.text, e.kind = of, text, uint16(kind)
-		d.named += kindBytes + len(text)
-		if kind == ofWords {
-			d.records++
-		}
+// begin begins a passage.
+func (d *draft) begin(how wording) {
+	d.passages = append(d.passages, passage{how, len(d.words), len(d.met)})
+}
+
+// wordsOf returns the words of a passage, and metOf where they stand.
+func (d *draft) wordsOf(passage int) []word {
+	if passage+1 < len(d.passages) {
+		return d.words[d.passages[passage].words:d.passages[passage+1].words]
 	}
-	return i
+	return d.words[d.passages[passage].words:]
+}
+
+func (d *draft) metOf(passage int) []met {
+	if passage+1 < len(d.passages) {
+		return d.met[d.passages[passage].met:d.passages[passage+1].met]
+	}
+	return d.met[d.passages[passage].met:]
+}
+
+// add adds a word to the last passage. Its text must stay as it is.
+func (d *draft) add(text []byte, of digest, place uint32) {
+	n := len(d.words)
+	if n >= fewWords {
+		n = d.numberOf(of)
+	}
+	if n == len(d.words) {
+		w := extend(&d.words)
+		w.text, w.digest = text, of
+		d.named += len(text)
+	}
+	d.words[n].times++
+	d.met = append(d.met, met{uint32(n), place})
+}
+
+// numberOf returns the number of a word in the last passage, or the one that it will get.
+func (d *draft) numberOf(of digest) int {
+	hash, first := of.hash(uint32(len(d.passages))), d.passages[len(d.passages)-1].words
+	d.repeats.makeRoom(1)
+	at := d.repeats.slot(hash, func(n uint32) bool { return int(n) >= first && d.words[n].digest == of })
+	if at.number == 0 {
+		d.repeats.fill(at, hash, len(d.words))
+	}
+	return int(at.number) - 1
 }
 
 // longestTag is how much of a tag counts, in bytes.
 const longestTag = 4096
 
-func (d *draft) addTags(f *schema.Field, field int, s []byte) {
+func (d *draft) addTags(f *schema.Field, s []byte) {
 	if end := bytes.IndexByte(s, 0); end >= 0 {
 		s = s[:end]
 	}
 	if f.Separator == 0 {
 		if len(s) > 0 || f.IndexEmpty {
-			d.addTag(f, field, s)
+			d.addTag(f, s)
 		}
 		return
 	}
@@ -230,16 +261,16 @@ func (d *draft) addTags(f *schema.Field, field int, s []byte) {
 		var tag []byte
 		tag, s, more = bytes.Cut(s, []byte{f.Separator})
 		if tag = bytes.Trim(tag, " \t\n\v\f\r"); len(tag) > 0 || f.IndexEmpty {
-			d.addTag(f, field, tag[:min(len(tag), longestTag)])
+			d.addTag(f, tag[:min(len(tag), longestTag)])
 		}
 	}
 }
 
-func (d *draft) addTag(f *schema.Field, field int, tag []byte) {
+func (d *draft) addTag(f *schema.Field, tag []byte) {
 	if !f.CaseSensitive {
 		tag = d.keep(text.Lower(d.made[len(d.made):], tag))
 	}
-	d.add(ofTags+field, tag, digestOf(ofTags+field, tag))
+	d.add(tag, digestOf(tag), 0)
 }
 
 func (d *draft) addNumbers(field int, v *Value) error {

@@ -2,10 +2,7 @@ package search
 
 import (
 	"cmp"
-	"encoding/binary"
 	"math"
-	"math/bits"
-	"slices"
 
 	"vermilion/internal/search/schema"
 	"vermilion/internal/search/text"
@@ -18,31 +15,63 @@ const (
 	stemWeight   = 0.2 // of a stem beside its word
 )
 
-// wording is how the words of a field get into a draft.
-type wording struct {
-	field                     fieldSet
-	weight, stemWeight        uint32
-	leastStemmed, leastSpoken int // bytes of a word
-	hasPlaces                 bool
-	stemmer                   *text.Stemmer
-	synonyms                  schema.Synonyms
+// textField is what follows from the declaration of a TEXT field.
+type textField struct {
+	set                       fieldSet // its place among those of texts
+	own, stem                 form     // of a word; its synonyms and its sound are like the word itself
+	leastStemmed, leastSpoken int      // bytes of a word
 }
 
-func (ix *Index) wordingOf(field int, language string) wording {
-	f := &ix.schema.Fields[field]
-	w := wording{
-		field: ix.textFields[field], hasPlaces: !ix.schema.NoOffsets,
-		weight: max(1, uint32(f.Weight)), stemWeight: max(1, uint32(f.Weight*stemWeight)),
-		leastStemmed: math.MaxInt, leastSpoken: math.MaxInt,
-		stemmer: text.StemmerOf(language), synonyms: *ix.synonyms.Load(),
+// form is how a word counts each time that it stands in a field, or its stem does.
+type form struct {
+	weight uint32
+	mark   uint16 // of a document that has it once: a number of marking.singles
+}
+
+// marking is how the marks of an index come about.
+type marking struct {
+	singles       []mark // of documents that have a word once
+	noFrequencies bool
+}
+
+// addTextField declares field i, which has so many TEXT fields in front of it.
+func (ix *Index) addTextField(i, before int, singles *marks) {
+	s, f := ix.schema, &ix.schema.Fields[i]
+	t := textField{set: fieldAt(before % mostTextFields), leastStemmed: math.MaxInt, leastSpoken: math.MaxInt}
+	formOf := func(weight float64) form {
+		weighed := max(1, uint32(weight))
+		m := mark{freq: weighed, places: 1, fields: t.set}
+		if s.NoFrequencies {
+			m.freq = 1
+		}
+		if s.NoOffsets {
+			m.places = 0
+		}
+		if s.NoFields {
+			m.fields = allFields
+		}
+		return form{weighed, uint16(singles.number(&m))}
 	}
-	if !f.NoStem {
-		w.leastStemmed = cmp.Or(ix.schema.LeastStemmed, usualStemmed)
+	t.own, t.stem = formOf(f.Weight), formOf(f.Weight*stemWeight)
+	if f.NoStem {
+		ix.noStems = ix.noStems.or(t.set)
+	} else {
+		t.leastStemmed = cmp.Or(s.LeastStemmed, usualStemmed)
 	}
 	if f.Phonetic != "" {
-		w.leastSpoken = cmp.Or(ix.schema.LeastSpoken, usualSpoken)
+		t.leastSpoken = cmp.Or(s.LeastSpoken, usualSpoken)
 	}
-	return w
+	ix.textFields[i] = t
+}
+
+// wording says which names a word or a tag of a passage stands for.
+type wording struct {
+	kind int // of the names
+
+	// Of words:
+	field    *textField
+	stemmer  *text.Stemmer
+	synonyms *schema.Synonyms
 }
 
 // draftText adds the words of the texts of field i, which stand behind a place, and moves that to the last one.
@@ -54,128 +83,75 @@ func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, pla
 	if language == text.Chinese {
 		ix.hasChinese.Store(true)
 	}
-	how := ix.wordingOf(i, language)
+	how := wording{ofWords, &ix.textFields[i], text.StemmerOf(language), ix.synonyms.Load()}
+	from := len(d.met)
+	d.begin(how)
 	for k, t := range texts {
 		if k > 0 {
 			*place += uint32(cmp.Or(ix.schema.Gap, usualGap) - 1)
 		}
 		if len(t) == 0 && f.IndexEmpty {
 			*place++
-			d.addWord(&word{nil, digestOf(ofWords, nil), *place}, &how)
+			d.add(nil, digestOf(nil), *place)
 			continue
 		}
-		for d.cutter.Start(t, language); ix.cutWords(d, how.stemmer, place); {
-			for k := range d.words {
-				d.addWord(&d.words[k], &how)
-			}
-		}
+		d.cutter.Start(t, language)
+		ix.cutWords(d, place)
 	}
+	d.length += uint32(len(d.met)-from) * how.field.own.weight
 }
 
-// cutWords cuts the next words of a text into d.words, and says whether there were any. Meanwhile the stemmer fetches
-// what it knows of them, which for a rare word takes longer than all else.
-func (ix *Index) cutWords(d *draft, stemmer *text.Stemmer, place *uint32) bool {
+// cutWords adds the words of the cutter's text.
+func (ix *Index) cutWords(d *draft, place *uint32) {
 	c := &d.cutter
-	for d.words = d.words[:0]; len(d.words) < mostPrefetched; {
-		next := c.Next()
-		if next == nil {
-			break
-		}
-		of := digestOf(ofWords, next)
+	for next := c.Next(); next != nil; next = c.Next() {
+		of := digestOf(next)
 		if set(ix.mayStop[:]).has(ix.stopBit(of)) && ix.stopWords[string(next)] {
 			continue
 		}
-		if stemmer.Expect(of.low); c.Changed {
+		if c.Changed {
 			next = d.keep(next)
 		}
 		*place++
-		w := extend(&d.words)
-		w.text, w.digest, w.place = next, of, *place
+		d.add(next, of, *place)
 		if c.Pair != nil {
-			d.words = append(d.words, word{c.Pair, digestOf(ofWords, c.Pair), *place})
-		}
-	}
-	return len(d.words) > 0
-}
-
-// addWord adds a word, and all else by which it is found.
-func (d *draft) addWord(w *word, how *wording) {
-	d.meet(d.add(ofWords, w.text, w.digest), w.place, how, how.weight)
-	d.length += how.weight
-	if len(w.text) >= how.leastStemmed {
-		if made, differs := how.stemmer.AppendStem(d.begin('+'), w.text, w.digest.low); differs {
-			d.meetForm(made, w.place, how, how.stemWeight)
-		}
-	}
-	if len(how.synonyms) > 0 {
-		for _, group := range how.synonyms[string(w.text)] {
-			d.meetForm(append(d.begin('~'), group...), w.place, how, how.weight)
-		}
-	}
-	if len(w.text) >= how.leastSpoken {
-		if made := text.Sound(d.begin('<'), w.text); len(made) > len(d.made)+1 {
-			d.meetForm(made, w.place, how, how.weight)
+			d.add(c.Pair, digestOf(c.Pair), *place)
 		}
 	}
 }
 
-// begin returns d.made with the sign of a form behind it. The form may come to nothing, so d.made keeps any new memory.
-func (d *draft) begin(sign byte) []byte {
-	d.made = slices.Grow(d.made, 1)
-	return append(d.made, sign)
-}
-
-// meetForm is meet for another form of a word, such as its stem. made is d.made with the form behind it.
-func (d *draft) meetForm(made []byte, place uint32, how *wording, weight uint32) {
-	form := made[len(d.made):]
-	d.made = made
-	d.meet(d.add(ofWords, form, digestOf(ofWords, form)), place, how, weight)
-}
-
-// meet notes that the word of entry i stands in a place.
-func (d *draft) meet(i int, place uint32, how *wording, weight uint32) {
-	e := &d.entries[i]
-	e.mark.freq += weight
-	e.mark.fields[0] |= how.field[0]
-	e.mark.fields[1] |= how.field[1]
-	d.most = max(d.most, e.mark.freq)
-	if how.hasPlaces {
-		step := place - e.last
-		e.mark.places++
-		d.met = append(d.met, occurrence{uint32(i), place, step})
-		e.to += uint32(bits.Len32(step|1)+6) / 7 // as a varint
-		e.last = place
+// eachForm calls f with all else by which a word is found: its stem, the groups of its synonyms and its sound, each
+// with its sign in front. A form is valid during the call.
+func (d *draft) eachForm(w *word, how *wording, f func(form []byte)) {
+	if len(w.text) >= how.field.leastStemmed {
+		var differs bool
+		if d.form, differs = how.stemmer.AppendStem(append(d.form[:0], '+'), w.text, w.digest.low); differs {
+			f(d.form)
+		}
+	}
+	for _, group := range (*how.synonyms)[string(w.text)] {
+		d.form = append(append(d.form[:0], '~'), group...)
+		f(d.form)
+	}
+	if len(w.text) >= how.field.leastSpoken {
+		if d.form = text.Sound(append(d.form[:0], '<'), w.text); len(d.form) > 1 {
+			f(d.form)
+		}
 	}
 }
 
-// sortPlaces writes the places of each word behind each other.
-func (d *draft) sortPlaces() {
-	size := uint32(0)
-	for i := range d.entries {
-		e := &d.entries[i]
-		e.to, size = size, size+e.to
-	}
-	d.places = slices.Grow(d.places, int(size))[:size]
-	for _, o := range d.met {
-		e := &d.entries[o.entry]
-		e.to += uint32(binary.PutUvarint(d.places[e.to:], uint64(o.step)))
-	}
-}
-
-// reduceMarks leaves out of the marks what the schema does not want. A document with very many words may have them in
-// as many combinations of fields; then each of them is found in all fields, because a segment has no more marks.
-func (d *draft) reduceMarks(s *schema.Schema) {
-	noFields := s.NoFields || len(d.entries) > mostMarks
-	if !noFields && !s.NoFrequencies {
+// learnStems has the stemmers meet the words of a long document before the index is locked. They remember words, and
+// take microseconds for one that they do not know.
+func (d *draft) learnStems() {
+	if len(d.words) <= fewWords {
 		return
 	}
-	for i := range d.entries {
-		m := &d.entries[i].mark
-		if s.NoFrequencies {
-			m.freq = 1
-		}
-		if noFields {
-			m.fields = allFields
+	for i := range d.passages {
+		p := &d.passages[i]
+		for _, w := range d.wordsOf(i) {
+			if p.kind == ofWords && len(w.text) >= p.field.leastStemmed {
+				d.form, _ = p.stemmer.AppendStem(d.form[:0], w.text, w.digest.low)
+			}
 		}
 	}
 }

@@ -7,10 +7,10 @@ import (
 
 // explain says how a score came about, in RediSearch's words.
 func (s *scorer) explain(r *record, of *view, doc uint16) *Explanation {
-	score, length := float64(of.scores[doc]), of.lengths[doc]
+	score, length := float64(of.score(doc)), of.lengthOf(doc)
 	switch s.name {
 	case "TFIDF":
-		return explainTFIDF(r, score, of.most[doc], "max frequency")
+		return explainTFIDF(r, score, of.mostOf(doc), "max frequency")
 	case "TFIDF.DOCNORM":
 		return explainTFIDF(r, score, length, "length")
 	case "BM25":

@@ -1,6 +1,9 @@
 package search
 
 import (
+	"cmp"
+	"slices"
+
 	"vermilion/internal/search/excerpt"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/search/text"
@@ -17,15 +20,7 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.
 	defer d.release()
 	place := uint32(0)
 	ix.draftText(d, [][]byte{of}, language, field, &place)
-	terms := make([]int, place+1) // by place: the number of the first word that stands there, from 1 on
-	for i := range h.Words {
-		entry := d.numbers.find(digestOf(ofWords, []byte(h.Words[i].Text)))
-		for _, o := range d.met {
-			if int(o.entry) == entry && terms[o.place] == 0 {
-				terms[o.place] = i + 1
-			}
-		}
-	}
+	terms := d.placesOf(h.Words, place)
 	var found []excerpt.Word
 	var c text.Cutter
 	c.Start(of, language)
@@ -47,4 +42,26 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.
 		found = append(found, at)
 	}
 	return found
+}
+
+// placesOf returns for each place of a draft with one passage, up to the last one, the number of the first of some
+// words that stands there, from 1 on; or 0.
+func (d *draft) placesOf(words []Word, last uint32) []int {
+	numbers := make(map[string]int, len(words))
+	for i, w := range slices.Backward(words) {
+		numbers[w.Text] = i + 1
+	}
+	first := func(a, b int) int { return cmp.Or(min(a, b), a, b) }
+	byWord := make([]int, len(d.words))
+	for i := range d.words {
+		byWord[i] = numbers[string(d.words[i].text)]
+		d.eachForm(&d.words[i], &d.passages[0].wording, func(form []byte) {
+			byWord[i] = first(byWord[i], numbers[string(form)])
+		})
+	}
+	byPlace := make([]int, last+1)
+	for _, m := range d.met {
+		byPlace[m.place] = first(byPlace[m.place], byWord[m.word])
+	}
+	return byPlace
 }

@@ -1,11 +1,11 @@
 package search
 
 import (
-	"hash/maphash"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/search/schema"
 	"vermilion/internal/storage/graph"
@@ -14,8 +14,9 @@ import (
 // Index is what is known of some documents. All methods may be called at the same time.
 type Index struct {
 	schema      *schema.Schema
-	textFields  []fieldSet // by field: its place among those of texts
-	noStems     fieldSet   // fields in which words are found as they are only
+	textFields  []textField // by field
+	marking     marking
+	noStems     fieldSet // fields in which words are found as they are only
 	stopWords   map[string]bool
 	mayStop     [16]uint64 // a bit for each of stopWords, where its digest says
 	vectors     []*vectors // by field; nil for others
@@ -32,6 +33,7 @@ type Index struct {
 	losses   deadlines    // when they lose a field
 	due      atomic.Int64 // no document expires or loses a field before; read without the lock
 	nextID   uint64
+	rest     rest
 	searches searches
 	saved    savedDocuments
 	review   bool // there may be something to pack
@@ -43,8 +45,8 @@ type Index struct {
 // New makes an empty index, which Close frees.
 func New(s *schema.Schema) *Index {
 	ix := &Index{
-		schema: s, textFields: make([]fieldSet, len(s.Fields)), vectors: make([]*vectors, len(s.Fields)), nextID: 1,
-		stopWords: map[string]bool{}, segments: []*segment{newSegment(len(s.Fields))},
+		schema: s, textFields: make([]textField, len(s.Fields)), vectors: make([]*vectors, len(s.Fields)),
+		nextID: 1, stopWords: map[string]bool{}, segments: []*segment{newSegment(len(s.Fields))},
 	}
 	ix.packed.L = &ix.mu
 	ix.salt.Store(rand.Uint64())
@@ -53,20 +55,17 @@ func New(s *schema.Schema) *Index {
 		words = schema.DefaultStopWords
 	}
 	for _, w := range words {
-		bit := ix.stopBit(digestOf(ofWords, []byte(w)))
+		bit := ix.stopBit(digestOf([]byte(w)))
 		ix.stopWords[w] = true
 		set(ix.mayStop[:]).add(bit)
 	}
 	ix.SetSynonyms(s.Synonyms)
-	texts := 0
+	texts, singles := 0, marks{}
 	for i, f := range s.Fields {
 		switch f.Kind {
 		case schema.Text:
-			ix.textFields[i] = fieldAt(texts % mostTextFields)
+			ix.addTextField(i, texts, &singles)
 			texts++
-			if f.NoStem {
-				ix.noStems = ix.noStems.or(ix.textFields[i])
-			}
 		case schema.Vectors:
 			ix.vectors[i] = newVectors(f.Vector)
 			if g := ix.vectors[i].Graph; !g.Options().Flat {
@@ -74,6 +73,7 @@ func New(s *schema.Schema) *Index {
 			}
 		}
 	}
+	ix.marking = marking{slices.Clip(singles.known), s.NoFrequencies}
 	return ix
 }
 
@@ -126,7 +126,7 @@ func (ix *Index) enter(id uint64, doc *Document, d *draft) {
 			in.owners.set(n, id)
 		}
 	}
-	ix.keys.put(doc.Key, id)
+	ix.keys.put(ix, doc.Key, id)
 	ix.schedule(id, doc)
 }
 
@@ -184,7 +184,7 @@ func (ix *Index) forget(key []byte) bool {
 func (ix *Index) locate(id uint64) (*segment, uint16) {
 	low, high := 0, len(ix.segments)
 	for low < high { // the first segment that begins behind the document
-		if middle := (low + high) / 2; len(ix.segments[middle].ids) == 0 || ix.segments[middle].ids[0] > id {
+		if middle := (low + high) / 2; ix.segments[middle].len() == 0 || ix.segments[middle].firstID > id {
 			high = middle
 		} else {
 			low = middle + 1
@@ -193,15 +193,10 @@ func (ix *Index) locate(id uint64) (*segment, uint16) {
 	if low == 0 {
 		return nil, 0
 	}
-	s := ix.segments[low-1]
-	if last := len(s.ids) - 1; s.ids[last]-s.ids[0] == uint64(last) && id <= s.ids[last] { // no number is missing
-		return s, uint16(id - s.ids[0])
+	if doc, found := ix.segments[low-1].find(id); found {
+		return ix.segments[low-1], doc
 	}
-	doc, found := slices.BinarySearch(s.ids, id)
-	if !found {
-		return nil, 0
-	}
-	return s, uint16(doc)
+	return nil, 0
 }
 
 // Alive says whether what a hit has found is still so: the document was neither changed in an indexed field nor
@@ -248,7 +243,7 @@ func (ix *Index) Stats() Stats {
 	stats := Stats{MaxID: int(ix.nextID) - 1, Memory: Memory{Bytes: keys + deadlines, Keys: keys, Table: deadlines}}
 	for _, s := range ix.segments {
 		stats.Documents += s.living
-		stats.Dead += len(s.ids) - s.living
+		stats.Dead += s.len() - s.living
 		stats.Add(s.memory())
 		stats.Records += s.records
 		stats.Terms = max(stats.Terms, s.words)
@@ -262,6 +257,33 @@ func (ix *Index) Stats() Stats {
 	return stats
 }
 
+// rest is since when no document has come.
+type rest struct {
+	nextID uint64
+	since  time.Time
+}
+
+const (
+	restsAfter   = 500 * time.Millisecond
+	largeJournal = 1 << 20 // bytes
+	manyOpen     = 1 << 11 // documents
+)
+
+// Tidy has a large open segment packed if no document has come for a while, so that it takes less memory and is
+// searched more quickly. It is to be called a few times a second.
+func (ix *Index) Tidy(now time.Time) {
+	ix.mu.Lock()
+	defer ix.unlock()
+	if ix.rest.nextID != ix.nextID {
+		ix.rest = rest{ix.nextID, now}
+	}
+	s := ix.segments[len(ix.segments)-1]
+	large := s.len() >= manyOpen || s.journal.bytes()+s.journal.tokens.bytes() >= largeJournal
+	if large && now.Sub(ix.rest.since) >= restsAfter {
+		ix.segments, ix.review = append(ix.segments, newSegment(len(ix.schema.Fields))), true
+	}
+}
+
 // Close frees the index's memory. Documents must not be put or deleted any more; searches that still run find less.
 func (ix *Index) Close() {
 	ix.mu.Lock()
@@ -273,47 +295,3 @@ func (ix *Index) Close() {
 		}
 	}
 }
-
-// keys are the living documents by their keys.
-type keys struct {
-	ids      map[uint64]uint64 // by hash of the key
-	collided map[string]uint64 // those whose hash was taken
-}
-
-var keySeed = maphash.MakeSeed()
-
-func (k *keys) put(key []byte, id uint64) {
-	if k.ids == nil {
-		k.ids, k.collided = map[uint64]uint64{}, map[string]uint64{}
-	}
-	hash := maphash.Bytes(keySeed, key)
-	if _, taken := k.ids[hash]; taken {
-		k.collided[string(key)] = id
-		return
-	}
-	k.ids[hash] = id
-}
-
-// find returns the document with a key, or 0.
-func (k *keys) find(ix *Index, key []byte) uint64 {
-	if id := k.ids[maphash.Bytes(keySeed, key)]; id != 0 {
-		if s, doc := ix.locate(id); string(s.key(doc)) == string(key) {
-			return id
-		}
-	}
-	return k.collided[string(key)]
-}
-
-// take is find that removes the key.
-func (k *keys) take(ix *Index, key []byte) uint64 {
-	id := k.find(ix, key)
-	if _, ok := k.collided[string(key)]; ok {
-		delete(k.collided, string(key))
-	} else if id != 0 {
-		delete(k.ids, maphash.Bytes(keySeed, key))
-	}
-	return id
-}
-
-// bytes is about the memory of the map: 16 bytes an entry, with a fifth of the places empty.
-func (k *keys) bytes() int64 { return int64(len(k.ids)) * 21 }

@@ -230,28 +230,15 @@ func BenchmarkSearch(b *testing.B) {
 func TestSegmentsWithoutWords(t *testing.T) {
 	ix := New(benchmarkSchema)
 	defer ix.Close()
+	without := &query.Not{Attributes: plain(), Part: &query.Word{Attributes: plain(), Text: "word"}}
+	find(t, ix, without, Options{}) // else the first segment would take them all
 	for i := range openDocuments + 1 {
 		d := Document{Key: fmt.Append(nil, i), Fields: []Value{{}, {}, {Has: true, Numbers: []float64{1}}}}
 		if err := ix.Put(&d); err != nil {
 			t.Fatal(err)
 		}
 	}
-	without := &query.Not{Attributes: plain(), Part: &query.Word{Attributes: plain(), Text: "word"}}
 	if r := find(t, ix, without, Options{SortBy: ByScore}); r.Total != openDocuments+1 {
 		t.Errorf("%d documents lack the word", r.Total)
-	}
-}
-
-// However few entries a search has to read, it is not cheap in an index of very many documents.
-func TestCostOfManyDocuments(t *testing.T) {
-	ix := New(benchmarkSchema)
-	defer ix.Close()
-	word := &query.Word{Attributes: plain(), Text: "word"}
-	if cost := ix.Cost(word); cost != 0 {
-		t.Errorf("in an empty index a word costs %d", cost)
-	}
-	ix.segments[0].living = manyDocuments + 1 // to put them would take seconds
-	if cost := ix.Cost(word); cost != anyCost {
-		t.Errorf("among many documents a word costs %d", cost)
 	}
 }

@@ -62,7 +62,7 @@ func TestJournalAndPackedListsAgree(t *testing.T) {
 			t.Fatalf("%s is in\n%v, want\n%v", word, got, want[word])
 		}
 	}
-	for doc := 0; ix.segments[0].journal.postings.len() < 3*blockPostings; doc++ {
+	for doc := 0; ix.segments[0].journal.tokens.len() < 3*blockTokens; doc++ {
 		text, places := make([]string, r.IntN(400)), map[string][]int{}
 		for i := range text {
 			text[i] = fmt.Sprint("w", r.IntN(words))
@@ -100,5 +100,29 @@ func TestSegmentsWaitToBeJoined(t *testing.T) {
 		if got := toJoin(row); got != c.want {
 			t.Errorf("of %v, %d are joined, want %d", c.living, got, c.want)
 		}
+	}
+}
+
+// In a long text a draft has each word once. That changes nothing of what the index knows.
+func TestLongTextCountsAsShortOnes(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	const times = 2 * fewWords
+	putText(t, ix, "a", strings.Repeat("walks walked walk ", times))
+	for range 2 {
+		s := ix.begin(&Options{})
+		of := &s.views[0]
+		if of.lengthOf(0) != 3*times || of.mostOf(0) != 2*times || of.records != 4 {
+			t.Errorf("%d words, one of them %d times; %d records", of.lengthOf(0), of.mostOf(0), of.records)
+		}
+		var want []int
+		for i := range times {
+			want = append(want, 3*i+1, 3*i+2)
+		}
+		if got := placesOf(s, "+walk"); len(got) != 1 || got[0] != fmt.Sprintf("a%v", want) {
+			t.Errorf("the stem is in %v", got)
+		}
+		s.end()
+		packNow(ix)
 	}
 }

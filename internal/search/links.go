@@ -55,7 +55,7 @@ func (ix *Index) owners(in *vectors) graph.Owners {
 		for i := range owners {
 			owners[i] = 0
 			if s, doc := ix.locate(in.owners.of(first + graph.Node(i))); s != nil && !s.isDead(doc) {
-				owners[i] = max(1, crc.CRC64(0, s.key(doc)))
+				owners[i] = max(1, crc.CRC64(crc.CRC64(0, s.prefix), s.rest(doc)))
 			}
 		}
 	}

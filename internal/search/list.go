@@ -8,11 +8,16 @@ import (
 // list is where a word is found in a segment, or which documents have a tag. The slices only grow while documents are
 // added, so whoever has a copy sees what was there when it was made.
 type list struct {
-	docs   []uint16 // ascending
-	marks  []uint16 // of each document: see marks; empty for tags
-	places []byte   // of the word in each document, as varints: the first place, then the distance to each next one
-	dense  *dense   // the documents once more, if there are many
+	docs     []uint16  // ascending
+	places   []byte    // of the word in each document, as varints: the first place, then the distance to each next one
+	dense    *dense    // the documents once more, if there are many
+	strength *strength // of a long list in a packed segment with words
+	marks    *narrow   // from first on, of each document: see marks; nil for tags
+	first    int
 }
+
+// markAt is the number of the mark of entry i.
+func (l *list) markAt(i int) uint32 { return l.marks.at(l.first + i) }
 
 // before returns the list as it was when the segment had n documents.
 func (l list) before(n int) list {
@@ -20,35 +25,34 @@ func (l list) before(n int) list {
 	if k == 0 || int(l.docs[k-1]) < n {
 		return l
 	}
-	k = sort.Search(k, func(i int) bool { return int(l.docs[i]) >= n })
-	l.docs, l.marks = l.docs[:k], l.marks[:min(k, len(l.marks))]
+	l.docs = l.docs[:sort.Search(k, func(i int) bool { return int(l.docs[i]) >= n })]
 	return l
 }
 
 // lists are those of a packed segment, by number of the name.
 type lists struct {
-	docs   []uint16
-	marks  []uint16
-	places []byte
-	ends   []listEnd      // where each list ends in docs, marks and places
-	dense  map[int]*dense // of those with more documents than many
-	many   int
+	docs               []uint16
+	marks              narrow
+	places             []byte
+	docEnds, placeEnds narrow         // where each list ends in docs and marks, and in places
+	dense              map[int]*dense // of those with more documents than many
+	many               int
+	aids               int64             // bytes of dense and strengths
+	strengths          map[int]*strength // of those with more documents than shortList
 }
 
-type listEnd struct{ docs, places uint32 }
-
 func (l *lists) at(i int) list {
-	var from listEnd
-	if i > 0 {
-		from = l.ends[i-1]
-	}
-	to := l.ends[i]
-	one := list{docs: l.docs[from.docs:to.docs]}
+	from, to := l.docEnds.span(i)
+	one := list{docs: l.docs[from:to], first: int(from)}
 	if len(one.docs) > l.many {
 		one.dense = l.dense[i]
 	}
-	if int(to.docs) <= len(l.marks) { // lists of words come first, and only they have marks
-		one.marks, one.places = l.marks[from.docs:to.docs], l.places[from.places:to.places]
+	if len(one.docs) > shortList {
+		one.strength = l.strengths[i]
+	}
+	if int(to) <= l.marks.n { // lists of words come first, and only they have marks
+		from, to = l.placeEnds.span(i)
+		one.marks, one.places = &l.marks, l.places[from:to]
 	}
 	return one
 }
@@ -63,14 +67,12 @@ type mark struct {
 // marks are the different marks of a segment, by number. There are few.
 type marks struct {
 	known   []mark
-	numbers map[mark]uint16
-	recent  [16]uint16 // numbers that were asked for, each where its mark says: few marks are usual
+	numbers map[mark]uint32
+	recent  [16]uint32 // numbers that were asked for, each where its mark says: few marks are usual
 }
 
-const mostMarks = 1 << 16
-
 // number returns the number of a mark, which may be new.
-func (m *marks) number(k *mark) uint16 {
+func (m *marks) number(k *mark) uint32 {
 	recent := &m.recent[(uint64(k.freq)+4*k.fields[0])%uint64(len(m.recent))]
 	if int(*recent) >= len(m.known) || m.known[*recent] != *k {
 		*recent = m.lookUp(*k)
@@ -78,14 +80,14 @@ func (m *marks) number(k *mark) uint16 {
 	return *recent
 }
 
-func (m *marks) lookUp(k mark) uint16 {
+func (m *marks) lookUp(k mark) uint32 {
 	if n, ok := m.numbers[k]; ok {
 		return n
 	}
 	if m.numbers == nil {
-		m.numbers = map[mark]uint16{}
+		m.numbers = map[mark]uint32{}
 	}
-	n := uint16(len(m.known))
+	n := uint32(len(m.known))
 	m.known = append(m.known, k)
 	m.numbers[k] = n
 	return n
@@ -151,14 +153,14 @@ func (r *reader) seek(doc uint16) bool {
 }
 
 // mark is that of the document at which the reader is.
-func (r *reader) mark() *mark { return &r.known[r.marks[r.i]] }
+func (r *reader) mark() *mark { return &r.known[r.markAt(r.i)] }
 
 // freq is how often the word is in the document of entry i.
 func (r *reader) freq(i int) float64 {
-	if len(r.marks) == 0 {
+	if r.marks == nil {
 		return 1
 	}
-	return float64(r.known[r.marks[i]].freq)
+	return float64(r.known[r.markAt(i)].freq)
 }
 
 // appendPlaces appends the places of the word in the document at which the reader is.
@@ -167,7 +169,7 @@ func (r *reader) appendPlaces(dst []uint32) []uint32 {
 		return dst
 	}
 	for ; r.from < r.i; r.from++ {
-		r.at += placesSize(r.places[r.at:], r.known[r.marks[r.from]].places)
+		r.at += placesSize(r.places[r.at:], r.known[r.markAt(r.from)].places)
 	}
 	at, place := r.at, uint32(0)
 	for range r.mark().places {

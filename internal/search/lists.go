@@ -24,7 +24,7 @@ func (ix *Index) Entries(field int, only []byte) []Entry {
 		e := Entry{Text: string(name[0].name[kindBytes:])}
 		for _, at := range name {
 			for _, doc := range s.listAt(at.v, at.i).docs {
-				e.IDs = append(e.IDs, s.views[at.v].ids[doc])
+				e.IDs = append(e.IDs, s.views[at.v].id(doc))
 			}
 		}
 		slices.Sort(e.IDs)
@@ -43,7 +43,7 @@ func (ix *Index) Column(field int) (parts [][]uint64) {
 		if docs := of.columns[field].docs; len(docs) > 0 {
 			ids := make([]uint64, len(docs))
 			for i, doc := range docs {
-				ids[i] = of.ids[doc]
+				ids[i] = of.id(doc)
 			}
 			parts = append(parts, ids)
 		}
@@ -73,11 +73,11 @@ func (ix *Index) Key(id uint64) []byte {
 func (ix *Index) Collect() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	if last := ix.segments[len(ix.segments)-1]; last.living < len(last.ids) {
+	if last := ix.segments[len(ix.segments)-1]; last.living < last.len() {
 		ix.segments = append(ix.segments, newSegment(len(ix.schema.Fields)))
 	}
 	for _, s := range ix.segments {
-		s.stale = s.living < len(s.ids)
+		s.stale = s.living < s.len()
 	}
 	if !ix.packing && !ix.closed {
 		ix.packing = true

@@ -28,7 +28,7 @@ func isWord(name []byte) bool { return len(name) > kindBytes && kindOf(name) == 
 // names are those of a segment, by number: in the order in which they came, or sorted once the segment is packed.
 type names struct {
 	text  []byte   // all of them, one behind the other
-	ends  []uint32 // where each ends in text
+	ends  narrow   // where each ends in text
 	heads []uint64 // of each name, while they are in no order
 	posts []uint64 // the head of one name in postEvery, when they are in order; a search reads few others then
 }
@@ -55,14 +55,23 @@ func head(name []byte) uint64 {
 
 func (n *names) inOrder() bool { return len(n.heads) == 0 }
 
-func (n *names) len() int { return len(n.ends) }
+func (n *names) len() int { return n.ends.n }
 
 func (n *names) at(i int) []byte {
-	from := uint32(0)
-	if i > 0 {
-		from = n.ends[i-1]
-	}
-	return n.text[from:n.ends[i]:n.ends[i]]
+	from, to := n.ends.span(i)
+	return n.text[from:to:to]
+}
+
+// is says whether name number i has a kind and a text.
+func (n *names) is(i, kind int, text []byte) bool {
+	name := n.at(i)
+	return kindOf(name) == kind && bytes.Equal(name[kindBytes:], text)
+}
+
+// makeRoom makes the arrays for so many names, with so many bytes together.
+func (n *names) makeRoom(names, text int) {
+	n.text = make([]byte, 0, text)
+	n.ends.makeRoom(names)
 }
 
 // find returns the number of a name, or -1, if the names are in order.
@@ -89,7 +98,8 @@ func (n *names) from(text []byte) int {
 func (n *names) add(kind int, text []byte) {
 	from := len(n.text)
 	n.text = appendName(n.text, kind, text)
-	n.ends, n.heads = append(n.ends, uint32(len(n.text))), append(n.heads, head(n.text[from:]))
+	n.ends.add(uint32(len(n.text)))
+	n.heads = append(n.heads, head(n.text[from:]))
 }
 
 // ordered returns the numbers of names that are in no order, ordered by these. Their first 16 bytes tell most apart.

@@ -1,7 +1,9 @@
 package search
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"sort"
 
@@ -29,12 +31,15 @@ type distances struct {
 // measure returns the distances of some documents of a view.
 func (s *search) measure(v, field int, vector []byte, found set) (d distances) {
 	c := &s.views[v].columns[field]
-	var nodes []graph.Node
-	for i, doc := range c.docs {
-		if found.has(doc) {
-			d.docs, nodes = append(d.docs, doc), append(nodes, graph.Node(c.nodes[i]))
-		}
+	n := min(found.len(), len(c.docs))
+	if n == 0 || !s.spend(n, s.ix.vectors[field].price()) || !c.single && !s.spend(len(c.docs), perEntry) {
+		return d
 	}
+	nodes := make([]graph.Node, 0, n)
+	d.docs = make([]uint16, 0, n)
+	c.eachOf(found, func(doc uint16, node uint32) {
+		d.docs, nodes = append(d.docs, doc), append(nodes, graph.Node(node))
+	})
 	values := s.ix.vectors[field].Distances(nil, vector, nodes)
 	d.docs, d.values = d.docs[:len(values)], make([]float64, len(values))
 	for i, value := range values {
@@ -43,6 +48,24 @@ func (s *search) measure(v, field int, vector []byte, found set) (d distances) {
 	d.unite()
 	s.options.pause()
 	return d
+}
+
+// eachOf calls f with the vectors of some documents, in order.
+func (c *column) eachOf(docs set, f func(doc uint16, node uint32)) {
+	if !c.single {
+		for i, doc := range c.docs {
+			if docs.has(doc) {
+				f(doc, c.nodes[i])
+			}
+		}
+		return
+	}
+	for doc := range docs.all {
+		if int(doc) >= len(c.nodes) {
+			return
+		}
+		f(doc, c.nodes[doc])
+	}
 }
 
 // unite leaves the nearest of several vectors of a document.
@@ -103,13 +126,15 @@ func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool
 // within finds documents with a vector that is no farther away than a radius.
 func (s *search) within(n *query.Within) part {
 	in := s.vectorsFor(n.Field, n.Vector)
-	if in == nil {
+	if in == nil || !s.spend(in.Len(), in.price()/2) { // nobody knows how many are near
 		return nil
 	}
 	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.As}}
 	living := make([]set, len(s.views))
 	for v := range s.views {
-		living[v] = s.views[v].living()
+		if len(s.views[v].columns[n.Field].docs) > 0 {
+			living[v] = s.living(v)
+		}
 	}
 	hits, walked := in.around(n)
 	// A document that was written since the search began may have kept its vector. Its hit then belongs to a version
@@ -143,25 +168,15 @@ func (s *search) nearest(n *query.Nearest) part {
 		if m.part = s.part(n.Part); m.part == nil {
 			return nil
 		}
+		m.scratch = s.scratch()
 	}
-	var named *matching
-	if m.part != nil && s.options.Keys != nil { // without a filter RediSearch looks at the keys afterwards
-		named = s.named()
-	}
-	found, matching := make([]set, len(s.views)), 0
-	for v := range s.views {
-		found[v] = s.views[v].living()
-		if m.part != nil {
-			of := newSet(s.views[v].n)
-			m.part.find(v, of)
-			found[v].and(of)
+	var filters []part
+	if m.part != nil {
+		if filters = append(filters, m.part); s.options.Keys != nil { // without a filter RediSearch looks at them last
+			filters = append(filters, s.named())
 		}
-		if named != nil {
-			found[v].and(named.views[v])
-		}
-		matching += found[v].len()
 	}
-	s.options.pause()
+	found, matching := s.candidates(n.Field, filters)
 	effort := max(n.Effort, n.K)
 	if n.Effort == 0 {
 		effort = max(in.effort, n.K)
@@ -178,6 +193,28 @@ func (s *search) nearest(n *query.Nearest) part {
 	return m
 }
 
+// candidates returns the living documents that match some parts, and about how many of them
+// have a vector in a field. Views without any vector have none.
+func (s *search) candidates(field int, filters []part) (found []set, n int) {
+	found = make([]set, len(s.views))
+	scratch := s.scratch()
+	for v := range s.views {
+		of, vectors := &s.views[v], len(s.views[v].columns[field].docs)
+		if vectors == 0 {
+			continue
+		}
+		found[v] = s.living(v)
+		for _, p := range filters {
+			clear(scratch)
+			p.find(v, scratch.first(of.n))
+			found[v].and(scratch)
+		}
+		n += (found[v].len()*min(vectors, of.n) + of.n - 1) / of.n
+		s.options.pause()
+	}
+	return found, n
+}
+
 // lookAtEach says whether it is quicker to measure all documents that match than to walk over the links of the graph. A
 // walk takes as long as so many measurements, and must be the longer the fewer documents match.
 func lookAtEach(matching, all, effort int) bool {
@@ -187,10 +224,12 @@ func lookAtEach(matching, all, effort int) bool {
 // walk finds the nearest by the links of the graph. It says no if there are fewer than there should be.
 func (s *search) walk(n *query.Nearest, effort int, m *measured, found []set, matching int) bool {
 	in := s.ix.vectors[n.Field]
+	if !s.spend(effort*perEffort*(1+in.Len()/max(1, matching))/2, in.price()) {
+		return true
+	}
 	var accept func(graph.Node) bool
 	if m.part != nil {
-		accept = s.nodes(n.Field, found)
-		s.options.pause()
+		accept = s.belongs(in, found)
 	}
 	s.admit(in, in.Search(nil, n.Vector, n.K, effort, accept), found, m)
 	kept := 0
@@ -209,7 +248,7 @@ func (s *search) admit(in *vectors, hits []graph.Hit, found []set, m *measured) 
 	}
 	s.ix.mu.Unlock()
 	for i, id := range ids {
-		if v, doc := s.locate(id); v >= 0 && found[v].has(doc) {
+		if v, doc := s.locate(id); v >= 0 && found[v] != nil && found[v].has(doc) {
 			m.views[v].add(doc, float64(hits[i].Distance))
 			admitted++
 		}
@@ -221,23 +260,20 @@ func (s *search) admit(in *vectors, hits []graph.Hit, found []set, m *measured) 
 	return admitted
 }
 
-// nodes returns what says whether a vector belongs to one of the documents that were found.
-func (s *search) nodes(field int, found []set) func(graph.Node) bool {
-	most := uint32(0)
-	for v := range s.views {
-		for _, n := range s.views[v].columns[field].nodes {
-			most = max(most, n)
+// belongs returns what says whether a vector may belong to one of the documents that were found. That of a document
+// which was written since the search began may: the version before it may have had the vector, too. See admit.
+func (s *search) belongs(in *vectors, found []set) func(graph.Node) bool {
+	s.ix.mu.Lock()
+	owners := in.owners
+	s.ix.mu.Unlock()
+	last := s.lastDocument()
+	return func(n graph.Node) bool {
+		id := owners.of(n)
+		if v, doc := s.locate(id); v >= 0 {
+			return found[v] != nil && found[v].has(doc)
 		}
+		return id == 0 || float64(id) > last
 	}
-	nodes := newSet(int(most) + 1)
-	for v, docs := range found {
-		c := &s.views[v].columns[field]
-		for i, n := range c.nodes { // without a branch, which would often be guessed wrongly
-			doc := c.docs[i]
-			nodes[n/64] |= docs[doc/64] >> (doc % 64) & 1 << (n % 64)
-		}
-	}
-	return func(n graph.Node) bool { return uint32(n) <= most && nodes[n/64]&(1<<(n%64)) != 0 }
 }
 
 // keepNearest leaves the k documents with the smallest distances. Of several with the same one those stay that came
@@ -250,14 +286,20 @@ func keepNearest(views []distances, k int, last bool) (kept int) {
 	if len(all) <= k {
 		return len(all)
 	}
-	slices.Sort(all)
-	limit := all[k-1]
-	from, _ := slices.BinarySearch(all, limit)
-	same, skip := k-from, 0 // of those at the limit: how many stay, and after how many others
-	if last {
-		for end := k; end < len(all) && all[end] == limit; end++ {
-			skip++
+	limit := nthLeast(all, k)
+	same, skip := k, -k // of those at the limit: how many stay, and after how many others
+	for _, d := range views {
+		for _, value := range d.values {
+			if cmp.Less(value, limit) {
+				same--
+			}
+			if !cmp.Less(limit, value) {
+				skip++
+			}
 		}
+	}
+	if !last {
+		skip = 0
 	}
 	for v, d := range views {
 		n := 0
@@ -278,4 +320,21 @@ func keepNearest(views []distances, k int, last bool) (kept int) {
 		views[v] = distances{d.docs[:n], d.values[:n]}
 	}
 	return k
+}
+
+// nthLeast returns the number that would be the nth if all were sorted, which they are not: it goes on only with those
+// that are less than the nth of all so far. The numbers are lost.
+func nthLeast(all []float64, n int) float64 {
+	kept, limit := all[:0], math.Inf(1)
+	for _, x := range all {
+		if cmp.Less(limit, x) || x == limit && len(kept) >= n {
+			continue
+		}
+		if kept = append(kept, x); len(kept) >= 2*n+8 {
+			slices.Sort(kept)
+			kept, limit = kept[:n], kept[n-1]
+		}
+	}
+	slices.Sort(kept)
+	return kept[n-1]
 }

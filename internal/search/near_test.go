@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 
 	"vermilion/internal/search/query"
@@ -89,6 +90,38 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		}
 		if _, walked := ix.vectors[1].around(within); walked != walks {
 			t.Errorf("within %v, with %d documents: by the links: %v", radius, len(want), walked)
+		}
+	}
+}
+
+// A walk finds the nearest of the documents that pass a filter, also if one of them has been written since the search
+// began and has kept its vector.
+func TestNearestOfSomeByLinks(t *testing.T) {
+	of := &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 1, Metric: "L2", Links: 8, EffortOfNew: 16}
+	ix := New(&schema.Schema{Fields: []schema.Field{{Kind: schema.Vectors, Vector: of}, {Kind: schema.Numeric}}})
+	defer ix.Close()
+	vector := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
+	put := func(i int, number float64) {
+		fields := []Value{{Has: true, Texts: [][]byte{vector(i)}}, {Has: true, Numbers: []float64{number}}}
+		if err := ix.Put(&Document{Key: fmt.Append(nil, i), Fields: fields}); err != nil {
+			t.Fatal(err)
+		}
+		ix.vectors[0].Link(1)
+	}
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(6000) {
+		put(i, float64(i%2))
+	}
+	packNow(ix)
+	odd := &query.Numbers{Attributes: plain(), Field: 1, Min: 1, Max: 1}
+	q := &query.Nearest{Attributes: plain(), Part: odd, Vector: vector(100), K: 4}
+	for _, meanwhile := range []func(){func() {}, func() { put(101, 2) }} {
+		var keys []string
+		once := sync.OnceFunc(meanwhile)
+		for _, h := range find(t, ix, q, Options{SortBy: ByAge, Limit: 10, Pause: once}).Hits {
+			keys = append(keys, string(h.Key))
+		}
+		if slices.Sort(keys); !slices.Equal(keys, []string{"101", "103", "97", "99"}) {
+			t.Errorf("the nearest odd ones to 100 are %v", keys)
 		}
 	}
 }

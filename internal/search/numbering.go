@@ -6,89 +6,81 @@ import (
 	"vermilion/internal/search/text"
 )
 
-// digest stands for a name while documents are added, so that the name itself need not be read, which would be another
-// miss of the cache. It has 96 bits: the chance that two of a million names share one is less than 1e-17.
+// digest stands for a word or a tag while documents are added, so that its text need not be read, which would be
+// another miss of the cache. It has 96 bits: the chance that two of a million words share one is less than 1e-17.
 type digest struct {
 	low  uint64 // text.Hash's
 	high uint32
 }
 
-// digestOf is that of the name with a kind and a text.
-func digestOf(kind int, of []byte) digest {
-	low, high := text.Hash(of)
-	return digest{low, uint32(high) ^ uint32(kind)}
+func digestOf(word []byte) digest {
+	low, high := text.Hash(word)
+	return digest{low, uint32(high)}
 }
 
-// numbering gives numbers to different names, from 0 on, in the order in which they come.
+// hash is the one by which a numbering finds the word. The same word is another thing with each variant, such as the
+// kind of a name.
+func (d digest) hash(variant uint32) uint32 { return d.high ^ variant*0x9E3779B1 }
+
+// numbering is a hash table of the numbers of things that lie in an array of their owner's.
 type numbering struct {
-	slots []slot // a hash table, at least half of which is empty; its length is a power of two
+	slots []slot // at least a quarter is empty; its length is a power of two
 	len   int
 }
 
-// slot is a digest with the number of its name plus 1; or empty.
-type slot struct {
-	low          uint64
-	high, number uint32
+// slot is the hash of a thing with its number plus 1; or empty.
+type slot struct{ hash, number uint32 }
+
+const leastSlots = 64
+
+func (t *numbering) home(hash uint32) int { return int(hash) & (len(t.slots) - 1) }
+
+// address is where the search for a hash begins, for prefetching.
+func (t *numbering) address(hash uint32) unsafe.Pointer {
+	return unsafe.Pointer(&t.slots[t.home(hash)])
 }
 
-const leastSlots = 128
-
-// home is the slot in which the search for a name begins.
-func (t *numbering) home(d digest) int { return int((d.low ^ uint64(d.high)) & uint64(len(t.slots)-1)) }
-
-// address is that of home, for prefetching.
-func (t *numbering) address(d digest) unsafe.Pointer { return unsafe.Pointer(&t.slots[t.home(d)]) }
-
-// slot returns that of a name, or the empty one in which it belongs.
-func (t *numbering) slot(d digest) *slot {
-	for at := t.home(d); ; at = (at + 1) & (len(t.slots) - 1) {
-		if s := &t.slots[at]; s.low == d.low && s.high == d.high || s.number == 0 {
+// slot returns that of the thing with a hash, which is says that it is the one; or the empty slot in which it belongs.
+func (t *numbering) slot(hash uint32, is func(number uint32) bool) *slot {
+	for at := hash; ; at++ {
+		if s := &t.slots[int(at)&(len(t.slots)-1)]; s.number == 0 || s.hash == hash && is(s.number-1) {
 			return s
 		}
 	}
 }
 
-// find returns the number of a name, or -1.
-func (t *numbering) find(d digest) int {
-	if t.len == 0 {
-		return -1
-	}
-	return int(t.slot(d).number) - 1
+// fill gives an empty slot to a new thing.
+func (t *numbering) fill(s *slot, hash uint32, number int) {
+	s.hash, s.number = hash, uint32(number)+1
+	t.len++
 }
 
-// add returns the number of a name, which may be new. There must be room for it.
-func (t *numbering) add(d digest) int {
-	s := t.slot(d)
-	if s.number == 0 {
-		t.len++
-		s.low, s.high, s.number = d.low, d.high, uint32(t.len)
-	}
-	return int(s.number) - 1
-}
-
-// makeRoom sees to it that so many more names can be added.
+// makeRoom sees to it that so many more things can be added.
 func (t *numbering) makeRoom(more int) {
-	if 2*(t.len+more) > len(t.slots) {
-		t.grow(2 * (t.len + more))
+	if 4*(t.len+more) > 3*len(t.slots) {
+		t.grow(t.len + more)
 	}
 }
 
-func (t *numbering) grow(least int) {
+func (t *numbering) grow(things int) {
 	old, size := t.slots, leastSlots
-	for size < least {
+	for 3*size < 4*things {
 		size *= 2
 	}
 	t.slots = make([]slot, size)
 	for _, s := range old {
 		if s.number != 0 {
-			*t.slot(digest{s.low, s.high}) = s
+			*t.slot(s.hash, func(uint32) bool { return false }) = s
 		}
 	}
 }
 
-// reset forgets all names. It keeps the memory, unless that is much more than was needed: it has to be cleared.
+// reset forgets all things. It keeps the memory, unless that is much more than was needed: it has to be cleared.
 func (t *numbering) reset() {
-	if len(t.slots) > max(16*t.len, 4*leastSlots) {
+	if t.len == 0 {
+		return
+	}
+	if len(t.slots) > max(16*t.len, 8*leastSlots) {
 		t.slots = nil
 	}
 	clear(t.slots)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"sync"
 
 	"vermilion/internal/base/cores"
 	"vermilion/internal/search/schema"
@@ -23,7 +24,7 @@ func (ix *Index) toPack() []*segment {
 		if n := toJoin(full[i:]); n > 1 {
 			return full[i : i+n]
 		}
-		if s.stale || s.living < len(s.ids)/2 {
+		if s.stale || s.living < s.len()/2 {
 			return full[i : i+1]
 		}
 	}
@@ -33,6 +34,7 @@ func (ix *Index) toPack() []*segment {
 const (
 	joinedAtOnce = 4       // segments
 	smallBytes   = 1 << 21 // of a segment that is made in no time
+	mostMarks    = 1 << 16 // of one that is made of several: it keeps those of dead documents, too
 )
 
 // toJoin returns how many segments at the beginning of a row should become one. Those at the end wait for more to come,
@@ -62,23 +64,23 @@ func (ix *Index) pack() {
 		}
 		views := make([]view, len(from))
 		for i, s := range from {
-			views[i] = s.view(false)
+			views[i] = s.view()
 		}
 		ix.mu.Unlock()
-		to := packed(views, ix.schema)
+		to := ix.packOf(views)
 		ix.mu.Lock()
 		for i, s := range from { // who has died meanwhile
 			deaths := slices.Clone(s.dead)
 			deaths.without(views[i].dead)
 			deaths.all(func(doc uint16) bool {
-				n, _ := slices.BinarySearch(to.ids, s.ids[doc])
-				to.kill(uint16(n))
+				n, _ := to.find(s.id(doc))
+				to.kill(n)
 				return true
 			})
 		}
 		at := slices.Index(ix.segments, from[0])
 		ix.segments = slices.Replace(ix.segments, at, at+len(from), to)
-		if len(to.ids) == 0 {
+		if to.len() == 0 {
 			ix.segments = slices.Delete(ix.segments, at, at+1)
 		}
 	}
@@ -88,34 +90,39 @@ func (ix *Index) pack() {
 
 // packer makes one segment of several.
 type packer struct {
-	from  []view
-	moved [][]int32  // by view and document: its number in to, or -1 if it is dead
-	marks [][]uint16 // by view and mark: its number in to
-	to    *segment
+	from   []view
+	moved  [][]int32 // by view and document: its number in to, or -1 if it is dead
+	to     *segment
+	seen   int        // names
+	listed int        // entries of the lists that have ended
+	lists  listWriter // of to; marks that are not narrow yet
 }
 
-// packed returns a segment with the living documents of others, whose lists lie behind each other, ordered by name.
+// packOf returns a segment with the living documents of others, whose lists lie behind each other, ordered by name.
 // A segment with a journal must be the only one.
-func packed(from []view, of *schema.Schema) *segment {
-	p := packer{from: from, to: newSegment(len(of.Fields))}
+func (ix *Index) packOf(from []view) *segment {
+	p := packer{from: from, to: newSegment(len(ix.schema.Fields))}
 	p.to.journal = nil
 	p.makeRoom()
 	for v := range from {
 		p.addDocuments(&from[v])
 	}
 	if from[0].journal != nil {
-		p.invert()
+		p.invert(&ix.marking)
 	} else {
 		p.addLists()
 	}
 	p.trim()
-	p.to.finish(of)
+	p.to.finish(ix.schema)
 	return p.to
 }
 
 // finish makes all that follows from the arrays of a packed segment, and speeds searches up.
 func (s *segment) finish(of *schema.Schema) {
 	for i, f := range of.Fields {
+		if c := &s.columns[i]; len(c.docs) <= mostDocuments && slices.Equal(c.docs, eachDocument()[:len(c.docs)]) {
+			c.docs, c.single = eachDocument()[:len(c.docs):len(c.docs)], true
+		}
 		if f.Kind == schema.GeoShape {
 			s.columns[i].orderShapes(f.Flat)
 		} else {
@@ -123,19 +130,29 @@ func (s *segment) finish(of *schema.Schema) {
 		}
 	}
 	s.names.setPosts()
-	s.lists.makeDense(len(s.ids))
+	s.lists.makeDense(s.len())
 	s.findStrong()
 	s.marks.numbers = nil // nothing is added any more
 }
 
+// eachDocument returns the numbers of all documents that a segment can have. Most columns need no others.
+var eachDocument = sync.OnceValue(func() []uint16 {
+	docs := make([]uint16, mostDocuments)
+	for i := range docs {
+		docs[i] = uint16(i)
+	}
+	return docs
+})
+
 func (p *packer) addDocuments(from *view) {
-	moved := make([]int32, from.n)
+	moved, key := make([]int32, from.n), []byte(nil)
 	for doc := range moved {
 		yieldAt(doc)
 		moved[doc] = -1
 		if d := uint16(doc); !from.isDead(d) {
-			moved[doc] = int32(len(p.to.ids))
-			p.to.addDocument(from.ids[doc], from.key(d), from.scores[doc], from.lengths[doc], from.most[doc])
+			moved[doc] = int32(p.to.len())
+			key = from.appendKey(key[:0], d)
+			p.to.addDocument(from.id(d), key, from.score(d), from.lengthOf(d), from.mostOf(d))
 			p.to.sums = append(p.to.sums, from.sums[doc])
 		}
 	}
@@ -158,11 +175,7 @@ func (p *packer) addDocuments(from *view) {
 			}
 		}
 	}
-	marks := make([]uint16, len(from.marks.known))
-	for i, m := range from.marks.known {
-		marks[i] = p.to.marks.lookUp(m)
-	}
-	p.moved, p.marks = append(p.moved, moved), append(p.marks, marks)
+	p.moved = append(p.moved, moved)
 	living := from.n - from.dead.len()
 	p.to.records += from.records * living / max(1, from.n)
 	p.to.size += from.size / max(1, from.n) * living
@@ -170,11 +183,11 @@ func (p *packer) addDocuments(from *view) {
 
 // makeRoom makes the arrays of the new segment as large as those of all old ones together.
 func (p *packer) makeRoom() {
-	var living, keys, docs, marks, places, names, text int
+	var living, keys, names, text int
 	for v := range p.from {
 		from := &p.from[v]
-		living, keys = living+from.n-from.dead.len(), keys+len(from.keys)
-		docs, marks, places = docs+len(from.lists.docs), marks+len(from.lists.marks), places+len(from.lists.places)
+		n := from.n - from.dead.len()
+		living, keys = living+n, keys+len(from.keys)+n*len(from.prefix)
 		names, text = names+from.names.len(), text+len(from.names.text)
 	}
 	p.to.makeRoom(living, keys)
@@ -185,21 +198,48 @@ func (p *packer) makeRoom() {
 		}
 		p.to.columns[i].makeRoom(columns...)
 	}
-	l, n := &p.to.lists, &p.to.names
-	l.docs, l.marks, l.places = make([]uint16, 0, docs), make([]uint16, 0, marks), make([]byte, 0, places)
-	l.ends, n.ends, n.text = make([]listEnd, 0, names), make([]uint32, 0, names), make([]byte, 0, text)
+	p.to.lists.docEnds.makeRoom(names)
+	p.to.lists.placeEnds.makeRoom(names)
+	p.to.names.makeRoom(names, text)
 }
 
-// trim gives back the room of dead documents, and of names that several segments had.
+// trim gives the new segment its lists, and all its arrays as little memory as they need.
 func (p *packer) trim() {
+	p.to.cutPrefix()
 	l, n := &p.to.lists, &p.to.names
-	l.docs, l.marks, l.places = trimmed(l.docs), trimmed(l.marks), trimmed(l.places)
-	l.ends, n.ends, n.text = trimmed(l.ends), trimmed(n.ends), trimmed(n.text)
-	p.to.keys = trimmed(p.to.keys)
+	l.docs, l.places, l.marks.words = trimmed(p.lists.docs), trimmed(p.lists.places), trimmed(l.marks.words)
+	for _, a := range append(p.to.figures(), &p.to.ids[0], &p.to.ids[1], &l.docEnds, &l.placeEnds, &n.ends) {
+		cores.Yield()
+		*a = a.narrowed()
+	}
+	n.text = trimmed(n.text)
 	for i := range p.to.columns {
 		c := &p.to.columns[i]
 		c.docs, c.numbers, c.nodes = trimmed(c.docs), trimmed(c.numbers), trimmed(c.nodes)
 	}
+}
+
+// cutPrefix takes what all keys begin with out of them. Their ends must still have the full width.
+func (s *segment) cutPrefix() {
+	if s.len() == 0 {
+		return
+	}
+	prefix := s.rest(0)
+	for doc := range s.len() {
+		key, n := s.rest(uint16(doc)), 0
+		for n < min(len(key), len(prefix)) && key[n] == prefix[n] {
+			n++
+		}
+		prefix = prefix[:n]
+	}
+	keys := make([]byte, 0, len(s.keys)-s.len()*len(prefix))
+	ends := make([]uint32, s.len())
+	for doc := range ends {
+		yieldAt(doc)
+		keys = append(keys, s.rest(uint16(doc))[len(prefix):]...)
+		ends[doc] = uint32(len(keys))
+	}
+	s.prefix, s.keys, s.ends = bytes.Clone(prefix), keys, wide(ends)
 }
 
 func trimmed[T any](s []T) []T {
@@ -215,7 +255,8 @@ func (p *packer) addLists() {
 	for v := range cursors {
 		cursors[v].moveTo(&p.from[v].names, 0)
 	}
-	for step := 0; ; step++ {
+	marks := p.beginLists()
+	for {
 		least := cursors[0]
 		for v := 1; v < len(cursors); v++ {
 			if cursors[v].before(&least) {
@@ -227,18 +268,45 @@ func (p *packer) addLists() {
 		}
 		for v := range cursors {
 			if c := &cursors[v]; c.head == least.head && bytes.Equal(c.name, least.name) {
-				p.addList(v, p.from[v].lists.at(c.i))
+				p.addList(v, p.from[v].lists.at(c.i), marks[v])
 				c.moveTo(&p.from[v].names, c.i+1)
 			}
 		}
-		p.endList(least.name, listEnd{uint32(len(p.to.lists.docs)), uint32(len(p.to.lists.places))})
-		if step%yieldAfter == 0 {
-			cores.Yield()
-		}
+		p.narrowMarks()
+		p.endList(least.name)
 	}
 }
 
-const yieldAfter = 256 // lists
+// beginLists makes room for the lists of all views, and returns by view and mark its number in the new segment.
+func (p *packer) beginLists() (marks [][]uint32) {
+	var docs, marked, places int
+	marks = make([][]uint32, len(p.from))
+	for v := range p.from {
+		l := &p.from[v].lists
+		docs, marked, places = docs+len(l.docs), marked+l.marks.n, places+len(l.places)
+		for _, m := range p.from[v].marks.known {
+			marks[v] = append(marks[v], p.to.marks.lookUp(m))
+		}
+	}
+	p.lists.docs, p.lists.places = make([]uint16, 0, docs), make([]byte, 0, places)
+	p.beginMarks(marked)
+	return marks
+}
+
+// beginMarks makes room for so many marks in the new segment, when it is known which ones there are.
+func (p *packer) beginMarks(n int) {
+	p.to.lists.marks = narrowFor(n, 0, uint32(max(1, len(p.to.marks.known))-1))
+}
+
+// narrowMarks moves the marks that were written into the new segment.
+func (p *packer) narrowMarks() {
+	for some := range slices.Chunk(p.lists.marks, 16*yieldEvery) {
+		if p.to.lists.marks.extend(some); len(some) > yieldEvery {
+			cores.Yield()
+		}
+	}
+	p.lists.marks = p.lists.marks[:0]
+}
 
 // cursor is at one of the names of a segment.
 type cursor struct {
@@ -261,49 +329,52 @@ func (c *cursor) before(other *cursor) bool {
 	return bytes.Compare(c.name, other.name) < 0
 }
 
-func (p *packer) addList(v int, from list) {
-	to, known := &p.to.lists, p.from[v].marks.known
+// addList adds the living documents of a list of view number v, whose marks get other numbers.
+func (p *packer) addList(v int, from list, marks []uint32) {
+	to, moved := &p.lists, p.moved[v]
 	if p.from[v].dead == nil {
-		to.docs, to.marks = appendAs(to.docs, from.docs, p.moved[v]), appendAs(to.marks, from.marks, p.marks[v])
-		to.places = append(to.places, from.places...)
+		docs, numbers := to.docs, to.marks
+		for _, doc := range from.docs {
+			docs = append(docs, uint16(moved[doc]))
+		}
+		for i := 0; i < len(from.docs) && from.marks != nil; i++ {
+			numbers = append(numbers, marks[from.markAt(i)])
+		}
+		to.docs, to.marks, to.places = docs, numbers, append(to.places, from.places...)
 		return
 	}
-	at := 0
+	places := from.places
 	for i, doc := range from.docs {
-		size := 0
-		if len(from.marks) > 0 {
-			size = placesSize(from.places[at:], known[from.marks[i]].places)
+		if moved[doc] >= 0 {
+			to.docs = append(to.docs, uint16(moved[doc]))
 		}
-		if moved := p.moved[v][doc]; moved >= 0 {
-			to.docs = append(to.docs, uint16(moved))
-			if len(from.marks) > 0 {
-				to.marks = append(to.marks, p.marks[v][from.marks[i]])
-				to.places = append(to.places, from.places[at:at+size]...)
-			}
+		if from.marks == nil {
+			continue
 		}
-		at += size
+		mark := from.markAt(i)
+		size := placesSize(places, p.from[v].marks.known[mark].places)
+		if moved[doc] >= 0 {
+			to.marks, to.places = append(to.marks, marks[mark]), append(to.places, places[:size]...)
+		}
+		places = places[size:]
 	}
 }
 
-// appendAs appends what a table has for each of some numbers.
-func appendAs[T uint16 | int32](dst, numbers []uint16, table []T) []uint16 {
-	dst = slices.Grow(dst, len(numbers))
-	to := dst[len(dst):][:len(numbers)]
-	for i, n := range numbers {
-		to[i] = uint16(table[n])
-	}
-	return dst[:len(dst)+len(to)]
-}
+const yieldAfter = 256 // lists
 
 // endList notes the name and the end of the next list, unless all of its documents are dead.
-func (p *packer) endList(name []byte, end listEnd) {
-	to := &p.to.lists
-	if n := len(to.ends); n > 0 && to.ends[n-1].docs == end.docs || end.docs == 0 {
+func (p *packer) endList(name []byte) {
+	if p.seen++; p.seen%yieldAfter == 0 {
+		cores.Yield()
+	}
+	if len(p.lists.docs) == p.listed {
 		return
 	}
-	to.ends = append(to.ends, end)
+	p.listed = len(p.lists.docs)
+	p.to.lists.docEnds.add(uint32(len(p.lists.docs)))
+	p.to.lists.placeEnds.add(uint32(len(p.lists.places)))
 	p.to.names.text = append(p.to.names.text, name...)
-	p.to.names.ends = append(p.to.names.ends, uint32(len(p.to.names.text)))
+	p.to.names.ends.add(uint32(len(p.to.names.text)))
 	if isWord(name) {
 		p.to.words++
 	}

@@ -55,11 +55,11 @@ func (t *term) find(v int, found set) {
 }
 
 // anyField says whether all entries count.
-func (t *term) anyField() bool { return t.fields == allFields || len(t.marks) == 0 }
+func (t *term) anyField() bool { return t.fields == allFields || t.marks == nil }
 
 // counts says whether an entry is about one of the fields that are asked for.
 func (t *term) counts(i int) bool {
-	return t.anyField() || !t.known[t.marks[i]].fields.and(t.fields).empty()
+	return t.anyField() || !t.known[t.markAt(i)].fields.and(t.fields).empty()
 }
 
 // exists says whether any document matches.
@@ -83,7 +83,7 @@ func (t *term) record(doc uint16) *record {
 		return nil
 	}
 	t.own.freq = 1
-	if len(t.marks) > 0 {
+	if t.marks != nil {
 		t.own.freq = t.mark().freq
 	}
 	return &t.own
@@ -172,6 +172,7 @@ type intersection struct {
 	slop    int // -1: it does not matter how far words are apart
 	inOrder bool
 	own     record
+	search  *search
 	scratch [2]set
 }
 
@@ -214,10 +215,8 @@ func (n *intersection) find(v int, found set) {
 			return
 		}
 	}
-	for i := range n.scratch {
-		if len(n.scratch[i]) < len(found) {
-			n.scratch[i] = make(set, len(found))
-		}
+	if n.scratch[0] == nil {
+		n.scratch = [2]set{n.search.scratch(), n.search.scratch()}
 	}
 	all, more := n.scratch[0][:len(found)], n.scratch[1][:len(found)]
 	clear(all)
@@ -263,20 +262,18 @@ type inversion struct {
 	views []view
 	last  float64 // number of a document
 	own   record
-	found set
+	found set // memory for those of any view
 }
 
 func (n *inversion) estimate() float64 { return n.last }
 
 func (n *inversion) find(v int, found set) {
-	n.found = make(set, len(found))
-	n.found.fill(n.views[v].n)
-	if n.part != nil {
-		matching := make(set, len(found))
-		n.part.find(v, matching)
-		n.found.without(matching)
+	here := n.found[:len(found)]
+	if clear(here); n.part != nil {
+		n.part.find(v, here)
 	}
-	found.or(n.found)
+	here.invert(n.views[v].n)
+	found.or(here)
 }
 
 func (n *inversion) record(doc uint16) *record {
@@ -325,19 +322,21 @@ func (e *everything) estimate() float64         { return float64(e.documents + 1
 func (e *everything) find(v int, found set)     { found.fill(e.views[v].n) }
 func (e *everything) record(doc uint16) *record { return &e.own }
 
-// matching is documents that are known before the search begins: those with numbers in a range, or with some keys.
+// matching is documents that need no list: those with numbers in a range, or with some keys.
 type matching struct {
-	views  []set // by view
+	add    func(v int, to set) // adds those of a view
 	number float64
 	own    record
-	found  set
+	found  set // memory for those of any view
 }
 
 func (m *matching) estimate() float64 { return m.number }
 
 func (m *matching) find(v int, found set) {
-	m.found = m.views[v]
-	found.or(m.found)
+	here := m.found[:len(found)]
+	clear(here)
+	m.add(v, here)
+	found.or(here)
 }
 
 func (m *matching) record(doc uint16) *record {
@@ -349,12 +348,13 @@ func (m *matching) record(doc uint16) *record {
 
 // measured is documents whose vectors are near to another one.
 type measured struct {
-	part   part // what else matches, or nil
-	views  []distances
-	number float64
-	own    record
-	far    record
-	found  distances
+	part    part // what else matches, or nil
+	views   []distances
+	number  float64
+	own     record
+	far     record
+	found   distances
+	scratch set
 }
 
 func (m *measured) estimate() float64 { return m.number }
@@ -362,7 +362,7 @@ func (m *measured) estimate() float64 { return m.number }
 func (m *measured) find(v int, found set) {
 	m.found = m.views[v]
 	if m.part != nil && len(m.found.docs) > 0 {
-		m.part.find(v, make(set, len(found)))
+		m.part.find(v, m.scratch[:len(found)]) // for its records
 	}
 	for _, doc := range m.found.docs {
 		found.add(doc)

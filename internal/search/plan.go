@@ -26,6 +26,7 @@ func (s *search) part(n query.Node) part {
 }
 
 func (s *search) partOf(n query.Node) part {
+	s.spend(s.documents/64, perSetWord)
 	if s.late = s.late || s.options.isOver(); s.late {
 		return nil
 	}
@@ -38,7 +39,7 @@ func (s *search) partOf(n query.Node) part {
 	case *query.Or:
 		return s.or(s.parts(n.Parts), a.Weight)
 	case *query.Not:
-		return &inversion{part: s.part(n.Part), views: s.views, last: s.lastDocument(),
+		return &inversion{part: s.part(n.Part), views: s.views, last: s.lastDocument(), found: s.scratch(),
 			own: record{kind: ofNothing, weight: a.Weight}}
 	case *query.Optional:
 		return &option{part: s.part(n.Part), weight: a.Weight, views: s.views, last: s.lastDocument(),
@@ -86,11 +87,13 @@ func (s *search) and(parts []part, a *query.Attributes) part {
 	if len(parts) == 1 {
 		return parts[0]
 	}
-	n := &intersection{parts: parts, weight: a.Weight, slop: a.Slop, inOrder: a.InOrder}
+	n := &intersection{parts: parts, weight: a.Weight, slop: a.Slop, inOrder: a.InOrder, search: s}
 	if n.inOrder && n.slop < 0 {
 		n.slop = math.MaxInt32
 	}
-	n.arrange()
+	if n.arrange(); n.slop >= 0 {
+		s.spend(int(min(n.estimate(), float64(s.documents))), perRecord)
+	}
 	return n
 }
 
@@ -112,13 +115,16 @@ func (s *search) fieldsOf(a *query.Attributes) fieldSet {
 	}
 	fields := fieldSet{}
 	for _, f := range a.Fields {
-		fields = fields.or(s.ix.textFields[f])
+		fields = fields.or(s.ix.textFields[f].set)
 	}
 	return fields
 }
 
 // term returns what finds a word or a tag, or nil if no document has it.
 func (s *search) term(kind int, text string, fields fieldSet, weight float64) *term {
+	if !s.spend(len(s.views), perLookup) {
+		return nil
+	}
 	s.name = appendName(s.name[:0], kind, []byte(text))
 	lists := make([]list, len(s.views))
 	for v := range s.views {
@@ -129,6 +135,9 @@ func (s *search) term(kind int, text string, fields fieldSet, weight float64) *t
 
 // seen is term for a name that was found before.
 func (s *search) seen(kind int, name []sighting, fields fieldSet, weight float64) *term {
+	if !s.spend(len(s.views), perName) {
+		return nil
+	}
 	lists := make([]list, len(s.views))
 	for _, at := range name {
 		lists[at.v] = s.listAt(at.v, at.i)
@@ -139,7 +148,14 @@ func (s *search) seen(kind int, name []sighting, fields fieldSet, weight float64
 func (s *search) termOf(kind int, text string, lists []list, fields fieldSet, weight float64) *term {
 	t := &term{text: text, isTag: kind != ofWords, views: s.views, lists: lists, fields: fields}
 	for v := range s.views {
-		t.documents += s.views[v].livingOf(&lists[v])
+		l, steps := &lists[v], len(lists[v].docs)
+		if l.dense != nil && fields == allFields {
+			steps = len(l.dense.set)
+		}
+		if !s.spend(steps, perEntry) {
+			return nil
+		}
+		t.documents += s.views[v].livingOf(l)
 	}
 	if !t.exists() {
 		return nil
@@ -285,42 +301,60 @@ func (s *search) asWritten(kind int, matches func(word []byte) bool) func(word [
 // sighting is a name that a view has.
 type sighting struct {
 	name []byte
-	head uint64 // of the name
-	v, i int    // the view, and the name's number there
-}
-
-func (a sighting) compare(b sighting) int {
-	if a.head != b.head { // mostly
-		return cmp.Compare(a.head, b.head)
-	}
-	return bytes.Compare(a.name, b.name)
+	v, i int // the view, and the name's number there
 }
 
 // spread returns the first names of a kind that begin with a prefix and match, in order; all if most is negative. For
 // each name there are its sightings.
 func (s *search) spread(kind int, prefix []byte, matches func(text []byte) bool, most int) (names [][]sighting) {
-	var all []sighting
+	begin := appendName(nil, kind, prefix)
+	var here []sighting
 	for v := range s.views {
-		of, found := &s.views[v].names, 0
-		of.beginning(appendName(nil, kind, prefix), func(i int, name []byte) bool {
-			if matches(name[kindBytes:]) {
-				all = append(all, sighting{name, head(name), v, i})
-				found++
+		of := &s.views[v].names
+		if !s.spend(len(of.heads), perEntry) { // of a journal all are looked at
+			return nil
+		}
+		here = here[:0]
+		of.beginning(begin, func(i int, name []byte) bool {
+			if most >= 0 && len(names) > most && bytes.Compare(name, names[most][0].name) > 0 {
+				return !of.inOrder()
 			}
-			return found != most+1 || !of.inOrder() // those in no order are all needed
+			if matches(name[kindBytes:]) {
+				here = append(here, sighting{name, v, i})
+			}
+			return s.spend(1, perName) && (len(here) != most+1 || !of.inOrder()) // those in no order are all needed
 		})
+		if !of.inOrder() {
+			slices.SortFunc(here, func(a, b sighting) int { return bytes.Compare(a.name, b.name) })
+		}
+		if names = merged(names, here, min(len(s.views)-v, fewViews)); most >= 0 {
+			names = names[:min(len(names), most+1)]
+		}
 	}
-	slices.SortFunc(all, sighting.compare)
-	for from, to := 0, 0; from < len(all); from = to {
-		if len(names) == most {
-			s.cut = true
-			break
-		}
-		for to = from + 1; to < len(all) && all[to].compare(all[from]) == 0; to++ {
-		}
-		names = append(names, all[from:to])
+	if most >= 0 && len(names) > most {
+		names, s.cut = names[:most], true
 	}
 	return names
+}
+
+const fewViews = 4
+
+// merged returns names with the sightings of another view. Both are in order. A new name gets room for so many.
+func merged(names [][]sighting, more []sighting, room int) [][]sighting {
+	all := make([][]sighting, 0, len(names)+len(more)/2)
+	for _, at := range more {
+		order := -1
+		for len(names) > 0 && order < 0 {
+			if order = bytes.Compare(names[0][0].name, at.name); order <= 0 {
+				all, names = append(all, names[0]), names[1:]
+			}
+		}
+		if order != 0 {
+			all = append(all, make([]sighting, 0, room))
+		}
+		all[len(all)-1] = append(all[len(all)-1], at)
+	}
+	return append(all, names...)
 }
 
 func (s *search) missing(n *query.Missing) part {
@@ -328,10 +362,5 @@ func (s *search) missing(n *query.Missing) part {
 	if t == nil {
 		return nil
 	}
-	m := &matching{views: make([]set, len(s.views)), number: t.estimate(), own: record{kind: ofNothing}}
-	for v := range s.views {
-		m.views[v] = newSet(s.views[v].n)
-		t.find(v, m.views[v])
-	}
-	return m
+	return &matching{add: t.find, number: t.estimate(), own: record{kind: ofNothing}, found: s.scratch()}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"sort"
+	"time"
 
 	"vermilion/internal/base/geohash"
 	"vermilion/internal/search/geometry"
@@ -42,9 +43,8 @@ func spanOf(n *query.Numbers) span {
 // orderNumbers makes the order of numbers.
 func (c *column) orderNumbers() {
 	all := make([]keyed, len(c.numbers))
-	c.single = true
 	for i, x := range c.numbers {
-		all[i], c.single = keyed{keyOf(x), uint32(i)}, c.single && int(c.docs[i]) == i
+		all[i] = keyed{keyOf(x), uint32(i)}
 	}
 	sortKeyed(all, make([]keyed, len(all)))
 	c.order = numbersOf(all)
@@ -68,12 +68,12 @@ func (c *column) within(of span) []uint32 {
 	return rest[:sort.Search(len(rest), func(i int) bool { return !(c.numbers[rest[i]] <= of.max) })]
 }
 
-// cost is that of finding a span. See search.cost.
-func (c *column) cost(of span) int {
+// toRead is how many entries find reads.
+func (c *column) toRead(of span) int {
 	if c.order == nil {
-		return len(c.numbers) / together
+		return len(c.numbers)
 	}
-	return len(c.within(of)) / together
+	return len(c.within(of))
 }
 
 // find adds the documents that have a number in a span.
@@ -103,15 +103,19 @@ func (c *column) find(of span, found set) {
 	}
 }
 
-// inColumn returns the documents that a function finds in the column of a field.
-func (s *search) inColumn(field int, find func(c *column, found set)) part {
-	m := &matching{views: make([]set, len(s.views)), own: record{kind: ofNumber, freq: 1, weight: 1}}
+// inColumn returns the documents that a function finds in the column of a field. It reads so many entries of a column,
+// with a price each.
+func (s *search) inColumn(
+	field int, find func(c *column, found set), reads func(c *column) int, price time.Duration,
+) *matching {
+	m := &matching{own: record{kind: ofNumber, freq: 1, weight: 1}, found: s.scratch()}
+	m.add = func(v int, to set) { find(&s.views[v].columns[field], to) }
 	for v := range s.views {
 		c := &s.views[v].columns[field]
-		m.views[v] = newSet(s.views[v].n)
-		find(c, m.views[v])
 		m.number += float64(len(c.docs))
-		s.options.pause()
+		if s.budget != 0 && s.spend(1, 2*perLookup) {
+			s.spend(reads(c), price)
+		}
 	}
 	return m
 }
@@ -121,7 +125,8 @@ func (s *search) numbers(n *query.Numbers) part {
 		return nil
 	}
 	of := spanOf(n)
-	return s.inColumn(n.Field, func(c *column, found set) { c.find(of, found) })
+	find := func(c *column, found set) { c.find(of, found) }
+	return s.inColumn(n.Field, find, func(c *column) int { return c.toRead(of) }, perEntry)
 }
 
 // allAround is a radius, in meters, of a circle with the whole earth in it.
@@ -134,26 +139,35 @@ func (s *search) near(n *query.Near) part {
 		return nil
 	}
 	area.Radius = min(area.Radius, allAround)
-	ranges, finder := area.Ranges(nil), area.Finder()
-	return s.inColumn(n.Field, func(c *column, found set) {
-		for _, r := range ranges {
-			if c.order != nil {
-				for _, i := range c.within(span{float64(r.Min), float64(r.Max - 1)}) {
-					if _, inside := finder.Find(c.numbers[i]); inside {
-						found.add(c.docs[i])
-					}
-				}
-				continue
+	var spans []span
+	for _, r := range area.Ranges(nil) {
+		spans = append(spans, span{float64(r.Min), float64(r.Max - 1)})
+	}
+	finder := area.Finder()
+	find := func(c *column, found set) {
+		look := func(entry int) {
+			if _, inside := finder.Find(c.numbers[entry]); inside {
+				found.add(c.docs[entry])
 			}
-			for i, x := range c.numbers {
-				if place := uint64(x); r.Min <= place && place < r.Max {
-					if _, inside := finder.Find(x); inside {
-						found.add(c.docs[i])
-					}
+		}
+		for _, of := range spans {
+			for _, i := range c.within(of) {
+				look(int(i))
+			}
+			for i := 0; c.order == nil && i < len(c.numbers); i++ {
+				if of.min <= c.numbers[i] && c.numbers[i] <= of.max {
+					look(i)
 				}
 			}
 		}
-	})
+	}
+	reads := func(c *column) (n int) {
+		for _, of := range spans {
+			n += c.toRead(of)
+		}
+		return n
+	}
+	return s.inColumn(n.Field, find, reads, perScore)
 }
 
 // orderShapes makes the order of shapes, which has the first entry of each.
@@ -191,10 +205,14 @@ func (s *search) shape(n *query.Shape) part {
 		s.err = fmt.Errorf("Error querying geoshape index: %w", err)
 		return nil
 	}
-	m := &matching{views: make([]set, len(s.views)), own: record{kind: ofNothing}}
+	views := make([]set, len(s.views))
+	m := &matching{add: func(v int, to set) { to.or(views[v]) }, own: record{kind: ofNothing}, found: s.scratch()}
 	for v := range s.views {
-		found := newSet(s.views[v].n)
+		found := s.newSet(s.views[v].n)
 		c := &s.views[v].columns[n.Field]
+		if !s.spend(len(c.numbers)*(1+len(n.Text)/100), perRecord) { // each edge may be held against each other one
+			return nil
+		}
 		if c.order != nil {
 			c.findShapes(finder, flat, found)
 		} else {
@@ -204,7 +222,7 @@ func (s *search) shape(n *query.Shape) part {
 				}
 			}
 		}
-		m.views[v] = found
+		views[v] = found
 		m.number += float64(found.len())
 	}
 	return m

@@ -1,8 +1,6 @@
 package search
 
 import (
-	"slices"
-
 	"vermilion/internal/search/text"
 	"vermilion/internal/storage/graph"
 )
@@ -23,9 +21,9 @@ func (ix *Index) ExpectLists(parts [][]byte) error {
 	}
 	documents := 0
 	for _, s := range segments {
-		documents += len(s.ids)
-		s.dead, s.living, s.length, s.expected = newSet(len(s.ids)), 0, 0, true
-		s.dead.fill(len(s.ids))
+		documents += s.len()
+		s.dead, s.living, s.length, s.expected = newSet(s.len()), 0, 0, true
+		s.dead.fill(s.len())
 	}
 	expected, id := make(map[uint64]uint64, documents), uint64(0)
 	for _, s := range segments {
@@ -39,11 +37,10 @@ func (ix *Index) ExpectLists(parts [][]byte) error {
 	ix.salt.Store(salt)
 	ix.saved = savedDocuments{bySum: expected, firstID: ix.nextID}
 	for _, s := range segments {
-		for doc := range s.ids {
-			s.ids[doc], ix.nextID = ix.nextID, ix.nextID+1
-		}
+		s.numberFrom(ix.nextID)
+		ix.nextID += uint64(s.len())
 	}
-	if last := len(ix.segments) - 1; len(ix.segments[last].ids) == 0 {
+	if last := len(ix.segments) - 1; ix.segments[last].len() == 0 {
 		ix.segments = ix.segments[:last]
 	}
 	ix.segments = append(append(ix.segments, segments...), newSegment(len(ix.schema.Fields)))
@@ -110,7 +107,7 @@ func (ix *Index) reviveWith(doc *Document, sum uint64, d *draft) bool {
 	delete(ix.saved.bySum, sum) // a document that has died must stay dead
 	id += ix.saved.firstID
 	s, n := ix.locate(id)
-	if !slices.Equal(s.key(n), doc.Key) {
+	if !s.hasKey(n, doc.Key) {
 		return false
 	}
 	for i, in := range ix.vectors {
@@ -125,7 +122,7 @@ func (ix *Index) reviveWith(doc *Document, sum uint64, d *draft) bool {
 	ix.forget(doc.Key)
 	s.ownDead().remove(n)
 	s.living++
-	s.length += int(s.lengths[n])
+	s.length += int(s.lengthOf(n))
 	ix.saved.revived++
 	ix.enter(id, doc, d)
 	return true

@@ -1,10 +1,10 @@
 package search
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"math"
 
+	"github.com/dchest/siphash"
 	"github.com/zeebo/xxh3"
 
 	"vermilion/internal/search/schema"
@@ -18,24 +18,27 @@ import (
 // sum is that of a document; it is never 0.
 func (ix *Index) sum(doc *Document) uint64 {
 	var room [512]byte
-	b := appendNumbers(room[:0], ix.salt.Load(), ix.synonymsSum.Load(), math.Float64bits(doc.Score))
-	b = appendText(appendText(appendText(b, doc.Key), doc.Payload), []byte(doc.Language))
+	key := sumKey{ix.salt.Load(), ix.synonymsSum.Load()}
+	b := appendNumbers(room[:0], math.Float64bits(doc.Score))
+	b = key.appendText(key.appendText(key.appendText(b, doc.Key), doc.Payload), []byte(doc.Language))
 	for i := range doc.Fields {
 		if v := &doc.Fields[i]; v.Has {
 			for _, n := range [...]int{i, len(v.Texts), len(v.Numbers)} {
 				b = binary.AppendUvarint(b, uint64(n))
 			}
 			for _, t := range v.Texts {
-				b = appendText(b, t)
+				b = key.appendText(b, t)
 			}
 			for _, n := range v.Numbers {
 				b = appendNumbers(b, math.Float64bits(n))
 			}
 		}
 	}
-	sum := sha256.Sum256(b)
-	return max(1, binary.LittleEndian.Uint64(sum[:]))
+	return max(1, siphash.Hash(key.salt, key.synonyms, b))
 }
+
+// sumKey is the key of SipHash.
+type sumKey struct{ salt, synonyms uint64 }
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {
 	for _, n := range numbers {
@@ -45,10 +48,10 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 }
 
 // appendText appends a text with its length; of a long one the hash, so that it need not be copied.
-func appendText(b, text []byte) []byte {
+func (key sumKey) appendText(b, text []byte) []byte {
 	if b = binary.AppendUvarint(b, uint64(len(text))); len(text) > 256 {
-		sum := sha256.Sum256(text)
-		return append(b, sum[:]...)
+		low, high := siphash.Hash128(key.salt, key.synonyms, text)
+		return appendNumbers(b, low, high)
 	}
 	return append(b, text...)
 }

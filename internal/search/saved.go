@@ -20,11 +20,12 @@ import (
 //	head       what the segments are good for (see savedFor); the salt of sums; how many segments follow
 //	segments   the arrays of each, in the order of segment.arrays
 //
-// An array is its number of elements in 4 bytes, and these; all is little-endian.
+// An array is its number of elements in 4 bytes, and these; all is little-endian. A narrow array is two arrays: its
+// length, base and unused bits, and its words.
 
 // savedVersion has to change with the format, and whenever a document would get other lists than before.
 // TestSavedVersion notices much of that.
-const savedVersion = 1
+const savedVersion = 2
 
 const (
 	leastSaved = 1 << 20 // bytes of a segment; a smaller one is made anew in no time
@@ -98,7 +99,7 @@ func (ix *Index) readSaved(parts [][]byte) (segments []*segment, salt uint64, er
 		if c.err != nil {
 			return nil, 0, fmt.Errorf("segment %d of %d: %w", len(segments)+1, n, c.err)
 		}
-		s.journal, s.size = nil, before-c.left
+		s.journal, s.size = nil, before-c.left+s.len()*len(s.prefix)
 		s.derive(ix.schema)
 		segments = append(segments, s)
 	}
@@ -127,7 +128,7 @@ func (c *codec) head(good []byte, salt uint64, segments int) ([]byte, uint64, ui
 }
 
 // array writes an array, or reads it.
-func array[T byte | uint16 | uint32 | uint64 | float32 | float64](c *codec, s *[]T) {
+func array[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
 	const chunk = 1 << 14 // elements that are converted at a time
 	n := []uint32{uint32(len(*s))}
 	if c.move(n); c.to == nil && c.err == nil {
@@ -154,17 +155,29 @@ func (c *codec) move(numbers any) {
 	}
 }
 
-// rows writes or reads structs, each as so many numbers.
-func rows[T any](c *codec, s *[]T, width int, split func(T, []uint64), join func([]uint64) T) {
-	numbers := make([]uint64, width*len(*s))
-	for i, one := range *s {
-		split(one, numbers[i*width:])
+// narrow writes a narrow array, or reads it.
+func (c *codec) narrow(a *narrow) {
+	head := []uint32{uint32(a.n), a.base, uint32(a.unused)}
+	array(c, &head)
+	if array(c, &a.words); c.to != nil || c.err != nil {
+		return
 	}
-	if array(c, &numbers); c.to == nil {
-		*s = make([]T, len(numbers)/width)
-		for i := range *s {
-			(*s)[i] = join(numbers[i*width:])
-		}
+	if len(head) == 3 && head[2] < 32 {
+		a.n, a.base, a.unused = int(head[0]), head[1], uint8(head[2])
+	}
+	if len(a.words) != a.wordsNeeded() {
+		c.err = errDamaged
+	}
+}
+
+// marks writes marks, each as three numbers, or reads them.
+func (c *codec) marks(known *[]mark) {
+	var numbers []uint64
+	for _, m := range *known {
+		numbers = append(numbers, uint64(m.freq)<<32|uint64(m.places), m.fields[0], m.fields[1])
+	}
+	for array(c, &numbers); c.to == nil && len(numbers) >= 3; numbers = numbers[3:] {
+		*known = append(*known, mark{uint32(numbers[0] >> 32), uint32(numbers[0]), fieldSet{numbers[1], numbers[2]}})
 	}
 }
 
@@ -174,22 +187,16 @@ func (s *segment) arrays(c *codec) {
 	if array(c, &records); c.to == nil && len(records) == 1 {
 		s.records = int(records[0])
 	}
+	array(c, &s.prefix)
 	array(c, &s.keys)
-	array(c, &s.ends)
 	array(c, &s.sums)
-	array(c, &s.scores)
-	array(c, &s.lengths)
-	array(c, &s.most)
 	array(c, &s.names.text)
-	array(c, &s.names.ends)
 	array(c, &s.lists.docs)
-	array(c, &s.lists.marks)
 	array(c, &s.lists.places)
-	rows(c, &s.lists.ends, 1, func(e listEnd, to []uint64) { to[0] = uint64(e.docs)<<32 | uint64(e.places) },
-		func(n []uint64) listEnd { return listEnd{uint32(n[0] >> 32), uint32(n[0])} })
-	rows(c, &s.marks.known, 3, func(m mark, to []uint64) {
-		to[0], to[1], to[2] = uint64(m.freq)<<32|uint64(m.places), m.fields[0], m.fields[1]
-	}, func(n []uint64) mark { return mark{uint32(n[0] >> 32), uint32(n[0]), fieldSet{n[1], n[2]}} })
+	for _, a := range append(s.figures(), &s.names.ends, &s.lists.marks, &s.lists.docEnds, &s.lists.placeEnds) {
+		c.narrow(a)
+	}
+	c.marks(&s.marks.known)
 	for i := range s.columns {
 		array(c, &s.columns[i].docs)
 		array(c, &s.columns[i].numbers)
@@ -203,9 +210,9 @@ func (s *segment) arrays(c *codec) {
 
 // derive completes a segment that was read and checked.
 func (s *segment) derive(of *schema.Schema) {
-	s.ids, s.living = make([]uint64, len(s.ends)), len(s.ends)
-	for doc, length := range s.lengths {
-		s.length, s.topScore = s.length+int(length), max(s.topScore, s.scores[doc])
+	s.living = s.len()
+	for doc := range s.len() {
+		s.length, s.topScore = s.length+int(s.lengths.at(doc)), max(s.topScore, s.score(uint16(doc)))
 	}
 	for i := range s.names.len() {
 		if isWord(s.names.at(i)) {

@@ -13,9 +13,9 @@ import (
 // check says what is wrong with the arrays of a segment that come from a file. Searching and packing rely on all that
 // it looks at.
 func (s *segment) check(of *schema.Schema) error {
-	n := len(s.ends)
+	n := s.len()
 	if n == 0 || n > mostDocuments || !areEnds(s.ends, len(s.keys)) ||
-		len(s.sums) != n || len(s.scores) != n || len(s.lengths) != n || len(s.most) != n {
+		len(s.sums) != n || s.scores.n != n || s.lengths.n != n || s.most.n != n {
 		return errors.New("its documents are damaged")
 	}
 	for i, f := range of.Fields {
@@ -29,12 +29,11 @@ func (s *segment) check(of *schema.Schema) error {
 		}
 	}
 	for i := range s.texts {
-		if t := &s.texts[i]; len(t.docs) != len(t.ends) || !areEnds(t.ends, len(t.all)) || !ascend(t.docs, n) {
+		if t := &s.texts[i]; len(t.docs) != len(t.ends) || !areEnds(wide(t.ends), len(t.all)) || !ascend(t.docs, n) {
 			return errors.New("its texts are damaged")
 		}
 	}
-	if len(s.marks.known) > mostMarks || len(s.lists.ends) != s.names.len() ||
-		!areEnds(s.names.ends, len(s.names.text)) {
+	if !areEnds(s.names.ends, len(s.names.text)) {
 		return errors.New("its names are damaged")
 	}
 	return s.checkLists()
@@ -42,41 +41,43 @@ func (s *segment) check(of *schema.Schema) error {
 
 func (s *segment) checkLists() error {
 	l := &s.lists
-	var from listEnd
+	if l.docEnds.n != s.names.len() || l.placeEnds.n != s.names.len() ||
+		!areEnds(l.docEnds, len(l.docs)) || !areEnds(l.placeEnds, len(l.places)) {
+		return errors.New("the ends of its lists are damaged")
+	}
 	var before []byte
 	marked := 0
-	for i, to := range l.ends {
+	for i := range s.names.len() {
 		yieldAt(i)
-		name := s.names.at(i)
-		ok := len(name) >= kindBytes && bytes.Compare(before, name) < 0 &&
-			from.docs < to.docs && int64(to.docs) <= int64(len(l.docs)) &&
-			from.places <= to.places && int64(to.places) <= int64(len(l.places)) &&
-			ascend(l.docs[from.docs:to.docs], len(s.ends))
+		name, one := s.names.at(i), l.at(i)
+		ok := len(name) >= kindBytes && bytes.Compare(before, name) < 0 && len(one.docs) > 0 &&
+			ascend(one.docs, s.len())
 		if ok && kindOf(name) == ofWords {
-			marked = int(to.docs)
-			ok = marked <= len(l.marks) && s.marks.fit(l.marks[from.docs:to.docs], l.places[from.places:to.places])
+			marked += len(one.docs)
+			ok = one.marks != nil && s.marks.fit(&one)
 		}
 		if !ok {
 			return fmt.Errorf("list %d is damaged", i)
 		}
-		from, before = to, name
+		before = name
 	}
-	if len(l.marks) != marked {
+	if l.marks.n != marked {
 		return errors.New("its marks are damaged")
 	}
 	return nil
 }
 
-// fit says whether some marks are known, and have exactly these places.
-func (m *marks) fit(numbers []uint16, places []byte) bool {
+// fit says whether the marks of a list are known, and have exactly its places.
+func (m *marks) fit(l *list) bool {
 	left, run := int64(0), 0
-	for _, n := range numbers {
-		if int(n) >= len(m.known) {
+	for i := range l.docs {
+		n := l.markAt(i)
+		if int64(n) >= int64(len(m.known)) {
 			return false
 		}
 		left += int64(m.known[n].places)
 	}
-	for _, b := range places {
+	for _, b := range l.places {
 		if run++; b < 0x80 {
 			left, run = left-1, 0
 		} else if run == binary.MaxVarintLen32 {
@@ -87,8 +88,15 @@ func (m *marks) fit(numbers []uint16, places []byte) bool {
 }
 
 // areEnds says whether numbers are the ends of texts that lie behind each other and have so many bytes.
-func areEnds(ends []uint32, size int) bool {
-	return slices.IsSorted(ends) && (len(ends) == 0 || int64(ends[len(ends)-1]) == int64(size))
+func areEnds(ends narrow, size int) bool {
+	last := uint32(0)
+	for i := range ends.n {
+		if ends.at(i) < last {
+			return false
+		}
+		last = ends.at(i)
+	}
+	return int64(last) == int64(size)
 }
 
 // ascend says whether each document comes behind the one before, in a segment of n.

@@ -30,16 +30,16 @@ func rarity(documents, having int) (idf, idfStd float64) {
 
 // score is that of a document for which a search has made a record.
 func (s *scorer) score(r *record, of *view, doc uint16) float64 {
-	score := float64(of.scores[doc])
+	score := float64(of.score(doc))
 	switch s.name {
 	case "TFIDF":
-		return tfidf(r, score, of.most[doc])
+		return tfidf(r, score, of.mostOf(doc))
 	case "TFIDF.DOCNORM":
-		return tfidf(r, score, of.lengths[doc])
+		return tfidf(r, score, of.lengthOf(doc))
 	case "BM25":
 		return score * s.bm25(r) / float64(r.slop())
 	case "BM25STD.TANH":
-		return math.Tanh(score * s.bm25Std(r, of.lengths[doc]) * (1 / s.factor))
+		return math.Tanh(score * s.bm25Std(r, of.lengthOf(doc)) * (1 / s.factor))
 	case "DISMAX":
 		return dismax(r)
 	case "DOCSCORE":
@@ -47,7 +47,7 @@ func (s *scorer) score(r *record, of *view, doc uint16) float64 {
 	case "HAMMING":
 		return 1 / float64(s.bitsThatDiffer(of, doc)+1)
 	}
-	return score * s.bm25Std(r, of.lengths[doc])
+	return score * s.bm25Std(r, of.lengthOf(doc))
 }
 
 // tfidf is the rarity of each word times how often it is there, divided by a norm and by how far words lie apart.

@@ -4,9 +4,9 @@
 // # Segments
 //
 // An index is a row of segments, each with up to 65536 documents. New documents go into the journal of the last one.
-// When that is full it is packed in the background: its lists then lie behind each other in a few large pieces of
-// memory, ordered by their names. Small neighbours become one segment, and dead documents are left out. Files have the
-// packed segments (saved.go).
+// When that is full, or no more come, it is packed in the background: its lists then lie behind each other in a few
+// large pieces of memory, ordered by their names, and most numbers in as few bits as they need (narrow.go). Small
+// neighbours become one segment, and dead documents are left out. Files have the packed segments (saved.go).
 //
 //	segments   [ 1 .. 65536 ]  [ 65537 .. 98000 ]  [ 98001 .. ]
 //	             packed          packed              open
@@ -24,14 +24,10 @@
 // A query becomes a tree of parts. In each segment a part first says which documents match, as a set of bits. Then, by
 // the usual scorer, the shares that words have in the scores are added up for all documents together, but for those
 // that cannot beat the hits so far. For other scorers the part is asked for a record of each document, from which that
-// gets its score.
+// gets its score. A search may begin with a budget of time, and go on elsewhere when that is spent (cost.go).
 package search
 
-import (
-	"time"
-
-	"vermilion/internal/search/query"
-)
+import "time"
 
 // Document is what an index is told of a key.
 type Document struct {
@@ -171,45 +167,3 @@ type FieldError struct {
 
 // Error implements error.
 func (e *FieldError) Error() string { return e.Text }
-
-// Search finds documents as they are at one moment. The error is the text that clients get.
-func (ix *Index) Search(q query.Node, o *Options) (Result, error) {
-	s := ix.begin(o)
-	defer s.end()
-	root := s.part(q)
-	if s.err != nil || s.late {
-		return Result{Late: s.late, Cut: s.cut}, s.err
-	}
-	if o.Keys != nil {
-		root = s.among(root)
-	}
-	if root == nil {
-		return Result{Cut: s.cut}, nil
-	}
-	best := &best{schema: ix.schema, options: o, scorer: s.scorer()}
-	found, summing := newSet(mostDocuments), canSum(root, o)
-	late := false
-	for v := range s.views {
-		if late = o.isOver(); late {
-			break
-		}
-		of := &s.views[v]
-		docs := found.first(of.n)
-		clear(docs)
-		root.find(v, docs)
-		docs.without(of.dead)
-		n := docs.len()
-		best.total += n
-		switch {
-		case n == 0:
-		case summing:
-			best.takeSummed(of, docs, root.(summed))
-		default:
-			best.take(of, docs, root)
-		}
-		o.pause()
-	}
-	result := best.result()
-	result.Late, result.Cut = late, s.cut
-	return result, nil
-}

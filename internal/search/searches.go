@@ -2,6 +2,9 @@ package search
 
 import (
 	"slices"
+	"sort"
+	"sync"
+	"time"
 
 	"vermilion/internal/search/query"
 )
@@ -15,11 +18,15 @@ type search struct {
 	documents int     // that live
 	average   float64 // length of a document, in words
 	name      []byte  // scratch
+	trail     trail   // likewise
 	err       error
 	late      bool // the deadline came before all parts of the query were ready
 	cut       bool // see Result
 
-	origins map[part]query.Node // for what parts stand; nil: nobody wants to know
+	budget, spent time.Duration // see cost.go; a budget of 0 is none
+
+	sets    []*[mostDocuments / 64]uint64 // see newSet
+	origins map[part]query.Node           // for what parts stand; nil: nobody wants to know
 }
 
 // begin notes the state of the index for a search, which must end.
@@ -27,9 +34,10 @@ func (ix *Index) begin(o *Options) *search {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	s := &search{ix: ix, options: o, views: make([]view, len(ix.segments)), began: ix.searches.begin()}
+	ix.segments[len(ix.segments)-1].searched = true
 	length := 0
 	for i, of := range ix.segments {
-		s.views[i] = of.view(i == len(ix.segments)-1)
+		s.views[i] = of.view()
 		s.documents += of.living
 		length += of.length
 	}
@@ -39,7 +47,42 @@ func (ix *Index) begin(o *Options) *search {
 	return s
 }
 
+// largeSets are memory for the sets of searches. To get it anew for each takes longer than many searches do.
+var largeSets = sync.Pool{New: func() any { return new([mostDocuments / 64]uint64) }}
+
+// newSet returns an empty set for so many documents, which is valid until the search ends.
+func (s *search) newSet(documents int) set {
+	if documents < mostDocuments/8 {
+		return newSet(documents)
+	}
+	memory := largeSets.Get().(*[mostDocuments / 64]uint64)
+	s.sets = append(s.sets, memory)
+	empty := set(memory[:]).first(documents)
+	clear(empty)
+	return empty
+}
+
+// scratch is newSet for any one view.
+func (s *search) scratch() set {
+	most := 0
+	for v := range s.views {
+		most = max(most, s.views[v].n)
+	}
+	return s.newSet(most)
+}
+
+// living returns the documents of a view that live.
+func (s *search) living(v int) set {
+	living := s.newSet(s.views[v].n)
+	living.fill(s.views[v].n)
+	living.without(s.views[v].dead)
+	return living
+}
+
 func (s *search) end() {
+	for _, memory := range s.sets {
+		largeSets.Put(memory)
+	}
 	s.ix.mu.Lock()
 	s.ix.searches.end(s.began)
 	s.ix.unlock()
@@ -51,12 +94,11 @@ func (s *search) list(v int, name []byte) list {
 	if of.journal == nil {
 		i = of.names.find(name)
 	} else {
-		d := digestOf(kindOf(name), name[kindBytes:])
 		s.ix.mu.Lock()
-		i = of.journal.numbers.find(d)
+		i = of.journal.find(&of.names, name)
 		s.ix.mu.Unlock()
 	}
-	if i < 0 || i >= of.names.len() { // the name may have come after the search began
+	if i < 0 {
 		return list{}
 	}
 	return s.listAt(v, i)
@@ -69,19 +111,22 @@ func (s *search) listAt(v, i int) list {
 		return of.lists.at(i)
 	}
 	s.ix.mu.Lock()
-	t := of.journal.trail(i)
+	of.journal.trail(&s.trail, i)
 	s.ix.mu.Unlock()
-	return of.journal.list(&t, kindOf(of.names.at(i)) == ofWords).before(of.n)
+	if s.budget != 0 && !s.spend(of.journal.unread(&s.trail), perScore) {
+		return list{}
+	}
+	l, known := of.journal.list(&s.trail, &s.ix.marking, kindOf(of.names.at(i)) == ofWords)
+	of.marks.known = known // the view has a copy of such a segment
+	return l.before(of.n)
 }
 
 // locate returns where the search sees a document, or a negative view.
 func (s *search) locate(id uint64) (v int, doc uint16) {
-	for v := range s.views {
-		if ids := s.views[v].ids[:s.views[v].n]; len(ids) > 0 && ids[len(ids)-1] >= id {
-			if doc, found := slices.BinarySearch(ids, id); found {
-				return v, uint16(doc)
-			}
-			break
+	v = sort.Search(len(s.views), func(v int) bool { return s.views[v].n == 0 || s.views[v].firstID > id }) - 1
+	if v >= 0 {
+		if doc, found := s.views[v].find(id); found {
+			return v, doc
 		}
 	}
 	return -1, 0
@@ -91,7 +136,7 @@ func (s *search) locate(id uint64) (v int, doc uint16) {
 func (s *search) lastDocument() float64 {
 	for _, v := range slices.Backward(s.views) {
 		if v.n > 0 {
-			return float64(v.ids[v.n-1])
+			return float64(v.id(uint16(v.n - 1)))
 		}
 	}
 	return 0
@@ -100,10 +145,9 @@ func (s *search) lastDocument() float64 {
 // named are the documents of Options.Keys.
 func (s *search) named() *matching {
 	keys := s.options.Keys
-	m := &matching{views: make([]set, len(s.views)), own: record{kind: ofNothing, weight: 1}}
-	for v := range s.views {
-		m.views[v] = newSet(s.views[v].n)
-	}
+	docs := make([][]uint16, len(s.views))
+	m := &matching{own: record{kind: ofNothing, weight: 1}, found: s.scratch()}
+	m.add = func(v int, to set) { to.addAll(docs[v]) }
 	s.ix.mu.Lock()
 	ids := make([]uint64, len(keys))
 	for i, k := range keys {
@@ -112,7 +156,7 @@ func (s *search) named() *matching {
 	s.ix.mu.Unlock()
 	for _, id := range ids {
 		if v, doc := s.locate(id); v >= 0 {
-			m.views[v].add(doc)
+			docs[v] = append(docs[v], doc)
 			m.number++
 		}
 	}

@@ -1,28 +1,33 @@
 package search
 
 import (
+	"bytes"
+	"math"
 	"slices"
+	"sort"
 	"unsafe"
-
-	"vermilion/internal/base/prefetch"
 )
 
 const (
 	mostDocuments = 1 << 16 // of a segment
-	openDocuments = 1 << 14 // after which a segment is packed
-	openBytes     = 1 << 28 // likewise; places in a segment are numbers of 32 bits
-	openPostings  = 1 << 21 // likewise
+	openDocuments = 1 << 14 // after which a segment is packed, if anybody has searched it
+	openBytes     = 1 << 28 // after which it is packed in any case; places in a segment are numbers of 32 bits
+	openPlaces    = 5 << 19 // of names in documents, likewise
 	mostWaste     = 1 << 22 // bytes about dead documents, likewise
+
+	placeBytes = 6 // about what a place of a name takes
 )
 
 // segment is some of the documents of an index, in the order in which they came, with all that is known of them.
 type segment struct {
-	ids     []uint64 // of the documents, ascending
-	keys    []byte
-	ends    []uint32 // where each document's key ends
-	scores  []float32
-	lengths []uint32 // words, weighed by fields
-	most    []uint32 // how often the most frequent word is there, weighed by fields
+	ids     [2]narrow // of the documents, which ascend, each less its number in the segment: lower and upper half
+	firstID uint64
+	prefix  []byte   // of all keys, once the segment is packed
+	keys    []byte   // without that
+	ends    narrow   // where each document's key ends
+	scores  narrow   // the bits of a float32
+	lengths narrow   // words, weighed by fields
+	most    narrow   // how often the most frequent word is there, weighed by fields
 	sums    []uint64 // see Index.sum; 0: of no use
 
 	topScore float32 // none of scores is higher
@@ -36,6 +41,7 @@ type segment struct {
 	texts   []texts  // by field: what documents are sorted by; then their payloads
 
 	dead     set  // nil as long as there are none
+	searched bool // while it was open
 	shared   bool // a search has the set dead: it must not be changed
 	stale    bool // somebody wants the memory of the dead documents: see Collect
 	expected bool // it comes from a file, and its documents may still come to life: see revive.go
@@ -55,29 +61,59 @@ func newSegment(fields int) *segment {
 // would else be copied again and again while they become more.
 func (s *segment) successor() *segment {
 	next := newSegment(len(s.columns))
-	if len(s.ids) == openDocuments && s.names.len() > 0 {
-		ample := func(n int) int { return n + n/16 }
-		n := ample(s.names.len())
-		next.makeRoom(openDocuments, ample(len(s.keys)))
-		next.names = names{
-			text: make([]byte, 0, ample(len(s.names.text))), ends: make([]uint32, 0, n), heads: make([]uint64, 0, n),
-		}
+	if (s.len() >= openDocuments || s.len() > 1 && s.journal.places >= openPlaces) && s.names.len() > 0 {
+		next.makeRoom(s.len(), ample(len(s.keys)))
+		next.names.makeRoom(ample(s.names.len()), ample(len(s.names.text)))
+		next.names.heads = make([]uint64, 0, ample(s.names.len()))
 		for i := range s.columns {
 			next.columns[i].makeRoom(&s.columns[i])
 		}
-		next.journal.numbers.makeRoom(n)
-		next.journal.newest = make([]uint32, 0, n)
-		next.journal.postings.places = make([]byte, 0, ample(len(s.journal.postings.places)))
+		next.journal.makeRoom(s.journal)
 	}
 	return next
 }
 
 // makeRoom makes the arrays about the documents of an empty segment, whose keys will have so many bytes.
 func (s *segment) makeRoom(documents, keys int) {
-	s.ids, s.sums = make([]uint64, 0, documents), make([]uint64, 0, documents)
-	s.keys, s.ends = make([]byte, 0, keys), make([]uint32, 0, documents)
-	s.scores = make([]float32, 0, documents)
-	s.lengths, s.most = make([]uint32, 0, documents), make([]uint32, 0, documents)
+	s.keys, s.sums = make([]byte, 0, keys), make([]uint64, 0, documents)
+	for _, a := range append(s.figures(), &s.ids[0], &s.ids[1]) {
+		a.makeRoom(documents)
+	}
+}
+
+// figures are the arrays about documents that files have.
+func (s *segment) figures() []*narrow { return []*narrow{&s.ends, &s.scores, &s.lengths, &s.most} }
+
+// len is how many documents the segment has, with the dead ones.
+func (s *segment) len() int { return s.ends.n }
+
+func (s *segment) id(doc uint16) uint64 {
+	return uint64(s.ids[1].at(int(doc)))<<32 + uint64(s.ids[0].at(int(doc))) + uint64(doc)
+}
+
+func (s *segment) score(doc uint16) float32   { return math.Float32frombits(s.scores.at(int(doc))) }
+func (s *segment) lengthOf(doc uint16) uint32 { return s.lengths.at(int(doc)) }
+func (s *segment) mostOf(doc uint16) uint32   { return s.most.at(int(doc)) }
+
+// numberFrom gives the documents of a file's segment the numbers from one on.
+func (s *segment) numberFrom(id uint64) {
+	s.firstID = id
+	for half := range s.ids {
+		s.ids[half] = narrow{n: s.len(), base: uint32(id >> (32 * half)), unused: 31}
+		s.ids[half].words = make([]uint32, s.ids[half].wordsNeeded())
+	}
+}
+
+// find returns the document with a number, if the segment has it.
+func (s *segment) find(id uint64) (doc uint16, found bool) {
+	if s.len() == 0 {
+		return 0, false
+	}
+	if i := id - s.firstID; i < uint64(s.len()) && s.id(uint16(i)) == id { // no number in front of it is missing
+		return uint16(i), true
+	}
+	i := sort.Search(s.len(), func(i int) bool { return s.id(uint16(i)) >= id })
+	return uint16(i), i < s.len() && s.id(uint16(i)) == id
 }
 
 // column is what the documents of a segment have in a field, one entry behind the other. Documents without a value have
@@ -87,7 +123,7 @@ type column struct {
 	numbers []float64 // NUMERIC; GEO: 52 bits of a place; GEOSHAPE: see geometry.Numbers
 	nodes   []uint32  // VECTOR: the vector's name
 	order   []uint32  // of a packed segment: entries in the order of their numbers; of shapes, see orderShapes
-	single  bool      // it has an order of numbers, and each entry is that of the document with its number
+	single  bool      // of a packed segment: each entry is that of the document with its number; see eachDocument
 }
 
 // entries are those of a document.
@@ -137,12 +173,22 @@ func (t *texts) add(doc uint16, text []byte) {
 	t.ends = append(t.ends, uint32(len(t.all)))
 }
 
-func (s *segment) key(doc uint16) []byte {
-	from := uint32(0)
-	if doc > 0 {
-		from = s.ends[doc-1]
-	}
-	return s.keys[from:s.ends[doc]:s.ends[doc]]
+// rest is the key of a document without the segment's prefix.
+func (s *segment) rest(doc uint16) []byte {
+	from, to := s.ends.span(int(doc))
+	return s.keys[from:to]
+}
+
+func (s *segment) appendKey(dst []byte, doc uint16) []byte {
+	return append(append(dst, s.prefix...), s.rest(doc)...)
+}
+
+// key returns a copy, which is never nil.
+func (s *segment) key(doc uint16) []byte { return s.appendKey([]byte{}, doc) }
+
+func (s *segment) hasKey(doc uint16, key []byte) bool {
+	rest, ok := bytes.CutPrefix(key, s.prefix)
+	return ok && bytes.Equal(rest, s.rest(doc))
 }
 
 // payload is that of a document, or nil.
@@ -151,23 +197,31 @@ func (s *segment) payload(doc uint16) []byte {
 	return payload
 }
 
-// takes says whether another document can be added.
+// takes says whether another document can be added. Searches are slower in a journal than in lists, but to fill few
+// large segments takes a fifth less time than to join small ones.
 func (s *segment) takes(d *draft) bool {
-	return len(s.ids) == 0 || len(s.ids) < openDocuments && s.size+d.size() <= openBytes && !s.isWasteful() &&
-		s.journal.postings.len() < openPostings &&
-		len(s.marks.known)+len(d.entries) <= mostMarks // so that there is a number for each of its marks
+	most := mostDocuments
+	if s.searched {
+		most = openDocuments
+	}
+	return s.len() == 0 || s.len() < most && s.size+d.size()+placeBytes*len(d.met) <= openBytes &&
+		!s.isWasteful() && s.journal.places < openPlaces
 }
 
 // isWasteful says whether most of a large segment is about dead documents.
 func (s *segment) isWasteful() bool {
-	dead := len(s.ids) - s.living
-	return dead > s.living && s.size/len(s.ids)*dead > mostWaste
+	dead := s.len() - s.living
+	return dead > s.living && s.size/s.len()*dead > mostWaste
 }
 
 // add adds a document.
 func (s *segment) add(d *draft, id uint64) {
-	doc := uint16(len(s.ids))
-	s.size += d.size()
+	doc := uint16(s.len())
+	before := s.journal.places
+	for i := range d.passages {
+		s.addPassage(doc, d, i)
+	}
+	s.size += d.size() + placeBytes*(s.journal.places-before)
 	s.records += d.records
 	s.addDocument(id, d.key, d.score, d.length, d.most)
 	s.sums = append(s.sums, d.sum)
@@ -180,65 +234,22 @@ func (s *segment) add(d *draft, id uint64) {
 			s.texts[i].add(doc, c.text)
 		}
 	}
-	s.addPostings(doc, d)
-}
-
-// addPostings writes the entries of a draft into the journal.
-func (s *segment) addPostings(doc uint16, d *draft) {
-	j := s.journal
-	j.numbers.makeRoom(len(d.entries))
-	places := uint32(len(j.postings.places))
-	j.postings.places = append(j.postings.places, d.places...)
-	var slots [mostPrefetched]unsafe.Pointer
-	for entries := d.entries; len(entries) > 0; {
-		// Each step is taken for all entries before the next one, so that their waits for memory overlap.
-		postings, first := j.postings.next(min(len(entries), mostPrefetched))
-		for i := range postings {
-			slots[i] = j.numbers.address(entries[i].digest)
-		}
-		prefetch.Lines(slots[:len(postings)])
-		for i := range postings {
-			p, e := &postings[i], &entries[i]
-			if p.doc, p.places = doc, places+e.to; e.kind == ofWords {
-				p.mark = s.marks.number(&e.mark)
-			}
-		}
-		for i := range postings {
-			postings[i].name = s.number(&entries[i])
-		}
-		for i := range postings {
-			p := &postings[i]
-			p.before, j.newest[p.name] = j.newest[p.name], first+uint32(i)
-		}
-		entries = entries[len(postings):]
-	}
-}
-
-const mostPrefetched = 64 // cache lines at a time
-
-// number returns the number of an entry's name, which may be new.
-func (s *segment) number(e *entry) uint32 {
-	j := s.journal
-	n := j.numbers.add(e.digest)
-	if n == len(j.newest) {
-		j.newest = append(j.newest, 0)
-		s.names.add(int(e.kind), e.text)
-		if isWord(s.names.at(n)) {
-			s.words++
-		}
-	}
-	return uint32(n)
 }
 
 func (s *segment) addDocument(id uint64, key []byte, score float32, length, most uint32) {
-	s.ids = append(s.ids, id)
+	if s.len() == 0 {
+		s.firstID = id
+	}
+	id -= uint64(s.len())
+	s.ids[0].add(uint32(id))
+	s.ids[1].add(uint32(id >> 32))
 	s.keys = append(s.keys, key...)
-	s.ends = append(s.ends, uint32(len(s.keys)))
-	s.scores, s.topScore = append(s.scores, score), max(s.topScore, score)
-	s.lengths = append(s.lengths, length)
-	s.most = append(s.most, most)
+	s.ends.add(uint32(len(s.keys)))
+	s.scores.add(math.Float32bits(score))
+	s.lengths.add(length)
+	s.most.add(most)
 	s.living++
-	s.length += int(length)
+	s.length, s.topScore = s.length+int(length), max(s.topScore, score)
 }
 
 // makeRoom makes the arrays of an empty column as large as those of some others together.
@@ -263,12 +274,12 @@ func (c *column) add(doc uint16, numbers []float64, nodes []uint32) {
 func (s *segment) kill(doc uint16) {
 	s.ownDead().add(doc)
 	s.living--
-	s.length -= int(s.lengths[doc])
+	s.length -= int(s.lengthOf(doc))
 }
 
 // ownDead returns the dead documents as a set that may be changed.
 func (s *segment) ownDead() set {
-	size := (len(s.ids) + 63) / 64
+	size := (s.len() + 63) / 64
 	if s.shared || len(s.dead) < size {
 		dead := make(set, size)
 		copy(dead, s.dead)
@@ -283,26 +294,26 @@ func (s *segment) isDead(doc uint16) bool { return int(doc>>6) < len(s.dead) && 
 func (s *segment) memory() Memory {
 	l := &s.lists
 	m := Memory{
-		Table: bytesOf(s.ids) + bytesOf(s.scores) + bytesOf(s.lengths) + bytesOf(s.most) + bytesOf(s.sums) +
-			bytesOf(s.dead),
-		Keys: bytesOf(s.keys) + bytesOf(s.ends), Places: bytesOf(l.places),
+		Table: s.ids[0].bytes() + s.ids[1].bytes() + s.scores.bytes() + s.lengths.bytes() + s.most.bytes() +
+			bytesOf(s.sums) + bytesOf(s.dead),
+		Keys: bytesOf(s.prefix) + bytesOf(s.keys) + s.ends.bytes(), Places: bytesOf(l.places),
 	}
 	if j := s.journal; j != nil {
-		m.Bytes, m.Places = j.bytes(), bytesOf(j.postings.places)
+		m.Bytes, m.Places = j.bytes(), j.tokens.bytes()
 	}
 	for i := range s.texts {
 		t := &s.texts[i]
 		m.Sorting += bytesOf(t.docs) + bytesOf(t.all) + bytesOf(t.ends)
 	}
 	m.Bytes += m.Table + m.Keys + m.Places + m.Sorting
-	m.Bytes += bytesOf(s.names.text) + bytesOf(s.names.ends) + bytesOf(s.names.heads) + bytesOf(s.names.posts)
-	m.Bytes += bytesOf(l.docs) + bytesOf(l.marks) + bytesOf(l.ends) + 2*bytesOf(s.marks.known)
-	for _, d := range l.dense {
-		m.Bytes += bytesOf(d.set) + bytesOf(d.before) + bytesOf(d.strong)
-	}
+	m.Bytes += bytesOf(s.names.text) + s.names.ends.bytes() + bytesOf(s.names.heads) + bytesOf(s.names.posts)
+	m.Bytes += bytesOf(l.docs) + l.marks.bytes() + l.docEnds.bytes() + l.placeEnds.bytes() + 2*bytesOf(s.marks.known)
+	m.Bytes += l.aids
 	for i := range s.columns {
 		c := &s.columns[i]
-		m.Bytes += bytesOf(c.docs) + bytesOf(c.numbers) + bytesOf(c.nodes) + bytesOf(c.order)
+		if m.Bytes += bytesOf(c.numbers) + bytesOf(c.nodes) + bytesOf(c.order); !c.single {
+			m.Bytes += bytesOf(c.docs)
+		}
 	}
 	return m
 }
@@ -317,14 +328,6 @@ type view struct {
 }
 
 func (v *view) isDead(doc uint16) bool { return int(doc>>6) < len(v.dead) && v.dead.has(doc) }
-
-// living are the documents that live.
-func (v *view) living() set {
-	living := newSet(v.n)
-	living.fill(v.n)
-	living.without(v.dead)
-	return living
-}
 
 // livingOf is how many of the documents of a list live.
 func (v *view) livingOf(l *list) int {
@@ -343,10 +346,13 @@ func (v *view) livingOf(l *list) int {
 }
 
 // view returns what a search sees of the segment. It needs the index's lock.
-func (s *segment) view(open bool) view {
+func (s *segment) view() view {
 	s.shared = true
-	v := view{segment: s, n: len(s.ids), dead: s.dead}
-	if open || s.expected {
+	v := view{segment: s, n: s.len()}
+	if s.living < v.n {
+		v.dead = s.dead
+	}
+	if s.journal != nil || s.expected {
 		seen := *s
 		seen.columns, seen.texts = slices.Clone(s.columns), slices.Clone(s.texts)
 		for i := 0; i < len(s.columns) && s.expected; i++ { // they are filled in when documents come to life

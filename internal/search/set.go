@@ -30,6 +30,16 @@ func (s set) fill(n int) {
 	}
 }
 
+// invert has the set take those of the first n documents that it lacks, which are all that it can have.
+func (s set) invert(n int) {
+	for i := range s {
+		s[i] = ^s[i]
+	}
+	if n%64 != 0 {
+		s[n/64] &= 1<<(n%64) - 1
+	}
+}
+
 func (s set) and(other set) {
 	for i, w := range other[:len(s)] {
 		s[i] &= w
@@ -66,8 +76,10 @@ func (s set) len() (n int) {
 
 // appendTo appends the documents, in order.
 func (s set) appendTo(docs []uint16) []uint16 {
-	for doc := range s.all {
-		docs = append(docs, doc)
+	for i, w := range s {
+		for ; w != 0; w &= w - 1 {
+			docs = append(docs, uint16(i<<6+bits.TrailingZeros64(w)))
+		}
 	}
 	return docs
 }

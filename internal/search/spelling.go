@@ -29,7 +29,7 @@ func (ix *Index) Correct(word string, fields []int, distance int, dictionaries [
 	if fields != nil && !ix.schema.NoFields {
 		in = fieldSet{}
 		for _, f := range fields {
-			in = in.or(ix.textFields[f])
+			in = in.or(ix.textFields[f].set)
 		}
 	}
 	near := newFuzzy(word, distance)

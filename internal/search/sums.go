@@ -46,7 +46,7 @@ type sums struct {
 	strong set
 	bounds []bound
 	drift  float64
-	gains  *[mostDocuments]uint8 // by document; all 0 between two calls
+	short  int // lists of up to so many documents count as short
 }
 
 var allSums = sync.Pool{New: func() any { return &sums{} }}
@@ -66,7 +66,7 @@ func (s *sums) begin(of *view, found set, average float64) {
 	s.found.set, s.found.before = found, s.found.before[:0]
 	s.norms = slices.Grow(s.norms[:0], len(s.docs))[:len(s.docs)]
 	for at, doc := range s.docs {
-		s.norms[at] = k1 * (0.25 + 0.75*float64(of.lengths[doc])/average)
+		s.norms[at] = k1 * (0.25 + 0.75*float64(of.lengthOf(doc))/average)
 	}
 }
 

@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"sort"
+	"sync/atomic"
 
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -90,21 +91,22 @@ func (ix *Index) claim(key []byte, field int, vector []byte) (n graph.Node, same
 	return 0, false
 }
 
-// owners are the documents to which vectors belong, by node; 0 is one that is being put. They need the index's lock.
-type owners [][]uint64
+// owners are the documents to which vectors belong, by node; 0 is one that is being put. They need the index's lock,
+// but a copy may be read without it.
+type owners [][]atomic.Uint64
 
 const ownersTogether = 1 << 12
 
 func (o *owners) set(n uint32, id uint64) {
 	for int(n/ownersTogether) >= len(*o) {
-		*o = append(*o, make([]uint64, ownersTogether))
+		*o = append(*o, make([]atomic.Uint64, ownersTogether))
 	}
-	(*o)[n/ownersTogether][n%ownersTogether] = id
+	(*o)[n/ownersTogether][n%ownersTogether].Store(id)
 }
 
 func (o owners) of(n graph.Node) uint64 {
 	if int(n/ownersTogether) >= len(o) {
 		return 0
 	}
-	return o[n/ownersTogether][n%ownersTogether]
+	return o[n/ownersTogether][n%ownersTogether].Load()
 }

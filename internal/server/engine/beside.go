@@ -2,6 +2,8 @@ package engine
 
 import (
 	"runtime"
+	"slices"
+	"sync/atomic"
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -23,14 +25,37 @@ var MostReaders = max(runtime.NumCPU()/2, 4)
 
 var vsimRow = cmdtable.Lookup([]byte("vsim"))
 
-// quickClient is the last client of a loop whose command was over at once.
-type quickClient struct {
-	id int64
-	at int64 // Unix ms
+// quickClients are the last two clients of a loop whose commands were over at once.
+type quickClients struct {
+	id     int64        // of the last one
+	at     atomic.Int64 // Unix ms: when it was there; other loops read it
+	before int64        // when another one was
 }
 
 // quickFor is for how many milliseconds such a client is expected to send more.
 const quickFor = 100
+
+func (q *quickClients) note(id, now int64) {
+	at := q.at.Load()
+	if id != q.id {
+		q.id, q.before = id, at
+	}
+	if at != now {
+		q.at.Store(now)
+	}
+}
+
+// OthersWait says whether another client would be likely to wait for a long command of the session: for its loop, or
+// for a core, because loops do not give way as the threads of searches do.
+func (s *Session) OthersWait() bool {
+	since := s.Loop.Worker.Now - quickFor
+	return slices.ContainsFunc(s.Loop.Engine.Loops, func(l *Loop) bool {
+		if l == s.Loop && l.quick.id == s.ID {
+			return l.quick.before > since
+		}
+		return l.quick.at.Load() > since
+	})
+}
 
 // callSearch is callOnKeys for VSIM.
 func (l *Loop) callSearch(s *Session, c *command.Ctx, row *cmdtable.Row) {
@@ -39,7 +64,7 @@ func (l *Loop) callSearch(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		c.Search = s.search
 		l.Clock.Began -= int64(s.search.Took) // for the statistics and the slow log
 	case !c.MayBlock || l.Worker.GateClosed():
-	case l.quick.id != s.ID && l.Worker.Now-l.quick.at < quickFor:
+	case s.OthersWait():
 		c.OffersThread = command.ForAnySearch
 	default:
 		c.OffersThread = command.ForLongSearch

@@ -87,7 +87,7 @@ type Loop struct {
 	beat         atomic.Int64 // time of the last tick, Unix ns; for the watchdog
 	mayRest      atomic.Bool  // as of the last tick; see netpoll.Handler
 	readLong     bool         // the running client's last command only read, and took longRead or more
-	quick        quickClient  // the last client for which that was not so
+	quick        quickClients // the last clients for which that was not so
 	asked        bool         // a client has sent something while the cron rested: the next tick wakes it
 	published    published
 }
@@ -310,7 +310,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		s.account(c, len(in)-consumed)
 		c.Last = l.readLong // most likely the client's next command takes as long
 		if !l.readLong && !s.halted() {
-			l.quick = quickClient{s.ID, l.Worker.Now}
+			l.quick.note(s.ID, l.Worker.Now)
 		}
 		l.evictClients()
 	}

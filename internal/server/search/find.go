@@ -39,18 +39,25 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	s.noted(ix, f.Dialect)
-	if f.isQuick() && !f.edition.core.Overdue(c.W.ElementsAt()) {
+	if f.beginHere(session, c) {
 		s.framed(f.edition, f.reply)(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
 		return
 	}
 	s.answer(session, c, f.edition, f.reply)
 }
 
-// Searches of indexes with few documents run on the event loop itself. Others, and long queries, run beside it, and
+// Commands about indexes with few documents run on the event loop itself. Others, and long queries, run beside it, and
 // their clients alone wait.
 const (
 	quick      = 1000 // documents
 	quickQuery = 1000 // bytes
+)
+
+// FT.SEARCH begins on the event loop in any case, because the way to another thread and back takes up to 0.3 ms. It
+// leaves when it has had so much time.
+const (
+	besideOthers = 40 * time.Microsecond
+	whileAlone   = time.Millisecond // no other client is likely to wait
 )
 
 // isQuick says whether no argument is long that may be the query of a command.
@@ -58,13 +65,20 @@ func isQuick(args [][]byte) bool {
 	return !slices.ContainsFunc(args[:min(5, len(args))], func(a []byte) bool { return len(a) > quickQuery })
 }
 
-// isQuick says whether a search takes less time than to have it run beside the event loop.
-func (f *find) isQuick() bool {
-	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.order.distance != "" || f.limit > 100 ||
-		f.excerpts.wanted() {
+// beginHere begins the search on the event loop, and says whether no more than the reply is left to be done.
+func (f *find) beginHere(session *engine.Session, c *command.Ctx) (done bool) {
+	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.excerpts.wanted() ||
+		f.onOOM != config.OnOOMIgnore || f.edition.core.Overdue(c.W.ElementsAt()) {
 		return false
 	}
-	return f.edition.core.Cost(f.root) <= 2000
+	budget, began, o := whileAlone, time.Now(), f.wanted()
+	if session.OthersWait() {
+		budget = besideOthers
+	}
+	f.begun = f.edition.core.Begin(f.root)
+	done = f.begun.Within(budget, &o)
+	f.counters.spent.Add(int64(time.Since(began)))
+	return done
 }
 
 // answer has the client hear what a function replies. Only where a client can't wait, as in transactions and scripts,
@@ -118,6 +132,8 @@ type find struct {
 	whole    *find // in place of a find for another node: what its client has asked for
 	// onOOM is what becomes of the search because memory is short now: it is ignored if it is not.
 	onOOM config.OnOOM
+
+	begun *search.Running // on the event loop, for the first call of ask; or nil
 
 	late bool          // the time was over before all documents were found
 	cut  bool          // see search.Result
@@ -242,7 +258,11 @@ func (f *find) ask(root query.Node, o *search.Options) (search.Result, error) {
 		f.counters.skipped.Add(1)
 		return search.Result{}, nil
 	}
-	found, err := f.edition.core.Search(root, o)
+	running := f.begun
+	if f.begun = nil; running == nil {
+		running = f.edition.core.Begin(root)
+	}
+	found, err := running.Finish(o)
 	switch {
 	case err != nil || !found.Late:
 		return found, err
@@ -254,26 +274,36 @@ func (f *find) ask(root query.Node, o *search.Options) (search.Result, error) {
 	return found, nil
 }
 
+// sortsItself says that the index can't bring the hits into the order that the reply shall have.
+func (f *find) sortsItself() bool {
+	i := f.order.field
+	return f.sortBy != "" && f.limit != 0 && (i < 0 || !f.schemaField(i).Sortable)
+}
+
+// wanted are the options with which the index finds the hits of the reply.
+func (f *find) wanted() search.Options {
+	o := f.options()
+	o.Offset, o.Limit = f.offset, f.limit
+	switch {
+	case f.unranked:
+		o.SortBy = search.ByAge
+	case f.sortsItself():
+		o.Offset, o.Limit, o.Descending = 0, math.MaxInt32, false
+	case f.sortBy != "" && f.limit != 0:
+		o.SortBy = f.order.field
+	}
+	return o
+}
+
 // hits are those hits that the reply shall have.
 func (f *find) hits(v *visitor) (search.Result, error) {
-	o := f.options()
-	o.Offset, o.Limit, o.Pause = f.offset, f.limit, v.pause
-	if f.unranked {
-		o.SortBy = search.ByAge
-		found, err := f.ask(f.root, &o)
-		found.Total = len(found.Hits)
-		return found, err
-	}
-	if f.sortBy == "" || f.limit == 0 {
-		return f.ask(f.root, &o)
-	}
-	if i := f.order.field; i >= 0 && f.schemaField(i).Sortable {
-		o.SortBy = i
-		return f.ask(f.root, &o)
-	}
-	o.Offset, o.Limit, o.Descending = 0, math.MaxInt32, false
+	o := f.wanted()
+	o.Pause = v.pause
 	found, err := f.ask(f.root, &o)
-	if err != nil {
+	if f.unranked {
+		found.Total = len(found.Hits)
+	}
+	if err != nil || !f.sortsItself() {
 		return found, err
 	}
 	f.sort(v, found.Hits)

@@ -34,6 +34,11 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	s.meetMasters(w)
 	s.cursors.endIdle(turn)
 	w.Enter()
+	for _, ix := range s.indexes {
+		for _, e := range ix.editions {
+			e.core.Tidy(turn)
+		}
+	}
 	s.measure()
 	s.forgetUnheard()
 	now := s.Space.Now()

@@ -1,0 +1,186 @@
+package search
+
+import (
+	"hash/maphash"
+	"slices"
+	"unsafe"
+
+	"vermilion/internal/base/prefetch"
+)
+
+// keys are the numbers of the living documents, by their keys, which lie in the segments. It is a hash table of about
+// 11 bytes a document that grows one small page at a time, so that nobody waits for it:
+//
+//	first bits of the hash   00   01   10   11
+//	pages                    [ a     ] [ b ] [ c ]      a is split when it is full
+//
+// A slot has the last 16 bits of the hash, the tag, and 48 bits of a number: enough for 100,000 writes a second during
+// 89 years. The tag says where in a page the search for a key begins.
+type keys struct {
+	pages []*keyPage // 1<<depth of them
+	depth uint8
+	slots int // of all pages
+}
+
+// keyPage has the keys whose hashes begin with the same depth bits.
+type keyPage struct {
+	slots []uint64 // 0: empty
+	len   int
+	depth uint8
+}
+
+const (
+	idBits       = 48
+	mostKeysHere = 512 // of a page; to split it they have to be read
+)
+
+var keySeed = maphash.MakeSeed()
+
+func hashOfKey(key []byte) uint64 { return maphash.Bytes(keySeed, key) }
+
+func idOf(slot uint64) uint64 { return slot & (1<<idBits - 1) }
+
+func (k *keys) page(hash uint64) *keyPage { return k.pages[hash>>(64-k.depth)] }
+
+// home is where the search for what a slot has begins.
+func (p *keyPage) home(slot uint64) int {
+	return int(slot >> idBits * uint64(len(p.slots)) >> (64 - idBits))
+}
+
+func (p *keyPage) next(at int) int {
+	if at++; at == len(p.slots) {
+		return 0
+	}
+	return at
+}
+
+// place returns where a key is, or a nil page.
+func (k *keys) place(ix *Index, key []byte) (p *keyPage, at int) {
+	if k.pages == nil {
+		return nil, 0
+	}
+	hash := hashOfKey(key)
+	p, tag := k.page(hash), hash<<idBits
+	for at = p.home(tag); p.slots[at] != 0; at = p.next(at) {
+		if id := p.slots[at] ^ tag; id == idOf(id) {
+			if s, doc := ix.locate(id); s.hasKey(doc, key) {
+				return p, at
+			}
+		}
+	}
+	return nil, 0
+}
+
+// find returns the document with a key, or 0.
+func (k *keys) find(ix *Index, key []byte) uint64 {
+	if p, at := k.place(ix, key); p != nil {
+		return idOf(p.slots[at])
+	}
+	return 0
+}
+
+// take is find that removes the key.
+func (k *keys) take(ix *Index, key []byte) uint64 {
+	p, hole := k.place(ix, key)
+	if p == nil {
+		return 0
+	}
+	id := idOf(p.slots[hole])
+	behind := func(at, from int) int { return (at - from + len(p.slots)) % len(p.slots) }
+	for at := p.next(hole); p.slots[at] != 0; at = p.next(at) { // no empty slot may lie between a key and its home
+		if behind(at, p.home(p.slots[at])) >= behind(at, hole) {
+			p.slots[hole], hole = p.slots[at], at
+		}
+	}
+	p.slots[hole] = 0
+	if p.len--; 4*(p.len+leastKeySlots) < len(p.slots) {
+		k.refill(p, p.slots, p.len)
+	}
+	return id
+}
+
+const leastKeySlots = 8
+
+// put adds a key that is not there. Its document must be in a segment.
+func (k *keys) put(ix *Index, key []byte, id uint64) {
+	if k.pages == nil {
+		k.pages = []*keyPage{{}}
+	}
+	hash := hashOfKey(key)
+	if p := k.page(hash); p.len >= mostKeysHere {
+		k.split(ix, p, hash)
+	}
+	p := k.page(hash)
+	if 5*(p.len+1) > 4*len(p.slots) {
+		k.refill(p, p.slots, p.len)
+	}
+	p.put(hash<<idBits | id)
+}
+
+func (p *keyPage) put(slot uint64) {
+	at := p.home(slot)
+	for p.slots[at] != 0 {
+		at = p.next(at)
+	}
+	p.slots[at] = slot
+	p.len++
+}
+
+// refill gives a page new memory, of which a third stays empty, with those n of some slots that are not empty.
+func (k *keys) refill(p *keyPage, slots []uint64, n int) {
+	fresh := slices.Grow([]uint64(nil), leastKeySlots+n+n/2)
+	k.slots += cap(fresh) - len(p.slots)
+	p.slots, p.len = fresh[:cap(fresh)], 0
+	for _, slot := range slots {
+		if slot != 0 {
+			p.put(slot)
+		}
+	}
+}
+
+// split divides the page of a hash by the next bit of the hashes.
+func (k *keys) split(ix *Index, p *keyPage, hash uint64) {
+	if p.depth == k.depth {
+		doubled := make([]*keyPage, 2*len(k.pages))
+		for i := range doubled {
+			doubled[i] = k.pages[i/2]
+		}
+		k.pages, k.depth = doubled, k.depth+1
+	}
+	p.depth++
+	halves := p.halves(ix)
+	upper := &keyPage{depth: p.depth}
+	k.refill(p, halves[0], len(halves[0]))
+	k.refill(upper, halves[1], len(halves[1]))
+	n := uint64(1) << (k.depth - p.depth)
+	for i := range n {
+		k.pages[(hash>>(64-p.depth)|1)*n+i] = upper
+	}
+}
+
+// halves returns the slots of a page by the last of the depth bits of their hashes.
+func (p *keyPage) halves(ix *Index) (halves [2][]uint64) {
+	type place struct {
+		slot         uint64
+		prefix, rest []byte
+	}
+	places := make([]place, 0, mostKeysHere)
+	for _, slot := range p.slots {
+		if slot != 0 {
+			s, doc := ix.locate(idOf(slot))
+			rest := s.rest(doc)
+			prefetch.Line(unsafe.Pointer(unsafe.SliceData(rest)))
+			places = append(places, place{slot, s.prefix, rest})
+		}
+	}
+	halves[0], halves[1] = make([]uint64, 0, len(places)), make([]uint64, 0, len(places))
+	var key []byte
+	for _, at := range places {
+		key = append(append(key[:0], at.prefix...), at.rest...)
+		half := hashOfKey(key) >> (64 - p.depth) & 1
+		halves[half] = append(halves[half], at.slot)
+	}
+	return halves
+}
+
+func (k *keys) bytes() int64 { return 8*int64(k.slots) + bytesOf(k.pages) }

@@ -1,0 +1,42 @@
+package search
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+)
+
+// Pages are split while keys come and go, and give their memory back.
+func TestKeysAreFound(t *testing.T) {
+	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 1))
+	defer ix.Close()
+	const names = 20 * mostKeysHere
+	want := map[string]uint64{}
+	for i := range 5 * names {
+		key := fmt.Sprint(r.IntN(names))
+		if got := ix.ID([]byte(key)); got != want[key] {
+			t.Fatalf("key %s has document %d, want %d", key, got, want[key])
+		}
+		if r.IntN(4) == 0 {
+			ix.Delete([]byte(key))
+			delete(want, key)
+			continue
+		}
+		want[key] = ix.nextID
+		if err := ix.Put(&Document{Key: []byte(key), Score: float64(i), Fields: make([]Value, 3)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	full := ix.keys.bytes()
+	if each := full / int64(len(want)); each > 14 {
+		t.Errorf("a key takes %d bytes", each)
+	}
+	for key, id := range want {
+		if ix.ID([]byte(key)) != id || !ix.Delete([]byte(key)) {
+			t.Fatalf("key %s is lost", key)
+		}
+	}
+	if empty := ix.keys.bytes(); empty > full/5 {
+		t.Errorf("of %d bytes %d are left without a key", full, empty)
+	}
+}

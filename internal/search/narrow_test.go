@@ -1,0 +1,52 @@
+package search
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func TestNarrowArraysOfAllWidths(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	for width := range 33 {
+		for _, n := range []int{0, 1, 31, 32, 33, 1000} {
+			span := uint64(1) << width
+			base := uint32(r.Uint64N(1<<32 - span + 1))
+			var all narrow
+			for range n {
+				all.add(base + uint32(r.Uint64N(span)))
+			}
+			few, inPieces := all.narrowed(), narrowFor(n, base, base+uint32(span-1))
+			for piece := range slices.Chunk(all.words, 1+r.IntN(7)) {
+				inPieces.extend(piece)
+			}
+			for i, want := range all.words {
+				if few.at(i) != want || inPieces.at(i) != want || all.at(i) != want {
+					t.Fatalf("%d bits: number %d of %d is %d, want %d", width, i, n, few.at(i), want)
+				}
+			}
+			if most := (n*max(1, width) + 31) / 32; few.n != n || len(few.words) > most {
+				t.Errorf("%d numbers of %d bits became %d in %d words", n, width, few.n, len(few.words))
+			}
+		}
+	}
+}
+
+// An index that is written all the time gives out more numbers than 32 bits can count.
+func TestNumbersOfDocumentsInOldIndex(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	ids := map[string]uint64{"a": 1, "b": 1<<32 - 1, "c": 1 << 32, "d": 1<<32 + 1, "e": 1<<idBits - 1}
+	for _, key := range "abcde" {
+		ix.nextID = ids[string(key)]
+		putText(t, ix, string(key), "word")
+	}
+	for range 2 {
+		for key, id := range ids {
+			if ix.ID([]byte(key)) != id || string(ix.Key(id)) != key || ix.Alive(id+2) && key != "b" {
+				t.Errorf("%s has the number %d, want %d", key, ix.ID([]byte(key)), id)
+			}
+		}
+		packNow(ix)
+	}
+}

@@ -1,0 +1,102 @@
+package search
+
+import (
+	"time"
+
+	"vermilion/internal/search/query"
+)
+
+// Search finds documents as they are at one moment. The error is the text that clients get.
+func (ix *Index) Search(q query.Node, o *Options) (Result, error) { return ix.Begin(q).Finish(o) }
+
+// Running is a search that one goroutine may begin and another one finish.
+type Running struct {
+	ix    *Index
+	query query.Node
+
+	*search // nil: nothing was done yet
+	root    part
+	best    best
+	found   set
+	summing bool
+	next    int // view
+}
+
+// Begin returns a search for a query. Finish must be called in any case.
+func (ix *Index) Begin(q query.Node) *Running { return &Running{ix: ix, query: q} }
+
+// Within searches as long as that takes about a budget of time, and says whether all is done. It may be called once.
+func (r *Running) Within(budget time.Duration, o *Options) (done bool) {
+	keep := false
+	defer func() {
+		if !keep { // also after a panic
+			r.end()
+			r.search = nil
+		}
+	}()
+	if r.plan(budget, o); r.isOverBudget() { // a part of the query is missing
+		return false
+	}
+	done, keep = r.run(), true
+	return done
+}
+
+// Finish returns what the search finds. The options are those that Within has had, but for Pause.
+func (r *Running) Finish(o *Options) (Result, error) {
+	defer func() { r.end() }()
+	if r.search == nil {
+		r.plan(0, o)
+	}
+	r.options, r.best.options, r.budget = o, o, 0
+	if r.run(); r.root == nil {
+		return Result{Late: r.late, Cut: r.cut}, r.err
+	}
+	result := r.best.result()
+	result.Late, result.Cut = r.late, r.cut
+	return result, nil
+}
+
+// plan makes the parts of the query.
+func (r *Running) plan(budget time.Duration, o *Options) {
+	r.search = r.ix.begin(o)
+	r.budget = budget
+	if r.root = r.part(r.query); o.Keys != nil && r.spend(len(o.Keys), perLookup) {
+		r.root = r.among(r.root)
+	}
+	if r.err != nil || r.late || r.root == nil {
+		r.root = nil
+		return
+	}
+	r.best = best{schema: r.ix.schema, options: o, scorer: r.scorer()}
+	r.found, r.summing = r.scratch(), canSum(r.root, o)
+}
+
+// run goes through the views that are left, and says whether it has come to an end.
+func (r *Running) run() (done bool) {
+	for ; r.root != nil && r.next < len(r.views); r.next++ {
+		if r.late = r.late || r.options.isOver(); r.late {
+			break
+		}
+		of := &r.views[r.next]
+		docs := r.found.first(of.n)
+		clear(docs)
+		r.root.find(r.next, docs)
+		docs.without(of.dead)
+		n := docs.len()
+		if !r.spend(n, r.best.price(of, r.summing)) {
+			r.late = false // it will go on
+			return false
+		}
+		r.best.total += n
+		switch {
+		case n == 0:
+		case r.summing:
+			r.spent += time.Duration(r.best.takeSummed(of, docs, r.root.(summed))) * perScore
+		default:
+			r.best.take(of, docs, r.root)
+		}
+		r.late = r.best.late
+		r.options.pause()
+	}
+	return true
+}

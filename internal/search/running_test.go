@@ -1,0 +1,113 @@
+package search
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/search/query"
+)
+
+// Wherever its budget stops a search, that finds the same in the end, and nothing of it is left in the index.
+func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
+	ix, r := New(modelSchema()), rand.New(rand.NewPCG(1, 1))
+	defer ix.Close()
+	for i := range 400 {
+		if putModel(t, ix, newModelDocument(r, fmt.Sprint("doc:", r.IntN(350)))); i%100 == 50 {
+			packApart(ix)
+		}
+	}
+	var done, resumed, anew int
+	for range 300 {
+		q, o := randomQuery(r, r.IntN(3)), Options{SortBy: []int{ByScore, ByAge, numberField}[r.IntN(3)], Limit: 5}
+		want, wantErr := ix.Search(q, &o)
+		for budget, over := time.Duration(1), false; !over; budget *= 2 {
+			running := ix.Begin(q)
+			switch over = running.Within(budget, &o); {
+			case over:
+				done++
+			case running.search != nil:
+				resumed++
+			default:
+				anew++
+			}
+			if got, err := running.Finish(&o); !reflect.DeepEqual(got, want) || (err == nil) != (wantErr == nil) {
+				t.Fatalf("with %v for %#v:\n%+v, %v; want\n%+v, %v", budget, q, got, err, want, wantErr)
+			}
+		}
+	}
+	if done == 0 || resumed == 0 || anew == 0 || len(ix.searches.began) != 0 {
+		t.Errorf("%d were done, %d resumed, %d begun anew; %d still run", done, resumed, anew, len(ix.searches.began))
+	}
+}
+
+// What reads much can't be afforded, and what reads little can.
+func TestBudgetTellsLongSearches(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	for i := range 5000 {
+		putText(t, ix, fmt.Sprint(i), fmt.Sprint("red fox w", i))
+	}
+	packNow(ix)
+	for text, want := range map[string]bool{
+		"w17": true, "w17 red": true, "w170*": true, `"red fox"`: false, "%w17%": false, "*17": false,
+	} {
+		q, err := query.Parse([]byte(text), query.Options{Schema: benchmarkSchema, Dialect: 2, Slop: -1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		running, o := ix.Begin(q), Options{SortBy: ByScore, Limit: 10}
+		if done := running.Within(40*time.Microsecond, &o); done != want {
+			t.Errorf("%s is done within its budget: %v", text, done)
+		}
+		if found, _ := running.Finish(&o); found.Total == 0 {
+			t.Errorf("%s finds nothing", text)
+		}
+	}
+}
+
+// An index at rest packs what is worth it, and then takes less memory.
+func TestTidy(t *testing.T) {
+	ix, now := New(benchmarkSchema), time.Now()
+	defer ix.Close()
+	isPacked := func(after time.Duration) bool {
+		now = now.Add(after)
+		ix.Tidy(now)
+		ix.mu.Lock()
+		defer ix.mu.Unlock()
+		return len(ix.segments) > 1
+	}
+	for i := range manyOpen {
+		if i == 10 && (isPacked(0) || isPacked(time.Hour)) {
+			t.Fatal("ten documents were packed")
+		}
+		putText(t, ix, fmt.Sprint(i), strings.Repeat(fmt.Sprint(" w", i%50), 20))
+	}
+	before := ix.Stats().Bytes
+	if isPacked(time.Hour) || isPacked(restsAfter/2) || !isPacked(restsAfter/2) {
+		t.Fatal("the segment was not packed when it had rested")
+	}
+	if ix.Collect(); ix.Stats().Bytes > before/2 {
+		t.Errorf("%d bytes became %d", before, ix.Stats().Bytes)
+	}
+}
+
+// One segment can take long enough for a deadline to come in the middle of it.
+func TestDeadlineWithinSegment(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	for i := range 2 * seenAtOnce {
+		putText(t, ix, fmt.Sprint(i), "word")
+	}
+	for _, scorer := range []string{"BM25STD", "TFIDF"} {
+		o := Options{SortBy: ByScore, Limit: 2 * seenAtOnce, Scorer: scorer}
+		o.Pause = func() { o.Deadline = time.Now().Add(-time.Second) }
+		found, err := ix.Search(&query.Word{Attributes: plain(), Text: "word"}, &o)
+		if err != nil || !found.Late || len(found.Hits) > seenAtOnce {
+			t.Errorf("%s: %d hits, late %v: %v", scorer, len(found.Hits), found.Late, err)
+		}
+	}
+}
