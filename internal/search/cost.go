@@ -11,9 +11,9 @@ const (
 	perSetWord  = 4 * time.Nanosecond   // 64 documents, for each part of a query
 	perEntry    = 2 * time.Nanosecond   // of a list or a column, which is added to a set; a name that is passed over
 	perFound    = 3 * time.Nanosecond   // document whose score is a sum, if it is left out as most are
-	perScore    = 25 * time.Nanosecond  // if it is not; a place on the earth; a token of a journal; a key for sorting
+	perScore    = 25 * time.Nanosecond  // if it is not; a place; two edges; a token of a journal; a key for sorting
 	perName     = 100 * time.Nanosecond // which is compared with a pattern, or found
-	perRecord   = 200 * time.Nanosecond // document that is looked at word by word; a number of a shape
+	perRecord   = 200 * time.Nanosecond // document that is looked at word by word
 	perLookup   = time.Microsecond      // name in a segment
 	perDistance = 20 * time.Nanosecond  // vector, beside a nanosecond for each 8 bytes
 	perEffort   = 25                    // distances that a walk over a graph takes for each unit of its effort
@@ -27,6 +27,11 @@ func (s *search) spend(things int, price time.Duration) bool {
 	return !s.isOverBudget()
 }
 
+// priced is for a function that may hold each of so many letters against each letter of a word.
+func (s *search) priced(letters int, matches func(word []byte) bool) func(word []byte) bool {
+	return func(word []byte) bool { return s.spend(len(word), time.Duration(letters)) && matches(word) }
+}
+
 func (s *search) isOverBudget() bool { return s.budget != 0 && s.spent > s.budget }
 
 // price is that of the distance to one of the vectors.
@@ -37,6 +42,8 @@ func (b *best) price(of *view, summing bool) time.Duration {
 	switch o := b.options; {
 	case o.Offset+o.Limit == 0 || o.SortBy == ByAge:
 		return 0
+	case o.Offset+o.Limit > fewHits: // few are left out, and all others are sorted
+		return 3 * perRecord
 	case summing && of.average != 0:
 		return perFound
 	case summing || o.SortBy >= 0 && !b.scorer.relative:

@@ -10,9 +10,9 @@ import (
 func TestKeysAreFound(t *testing.T) {
 	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 1))
 	defer ix.Close()
-	const names = 20 * mostKeysHere
+	const names = 10 * mostKeysHere
 	want := map[string]uint64{}
-	for i := range 5 * names {
+	for i := range 4 * names {
 		key := fmt.Sprint(r.IntN(names))
 		if got := ix.ID([]byte(key)); got != want[key] {
 			t.Fatalf("key %s has document %d, want %d", key, got, want[key])

@@ -250,10 +250,11 @@ func (s *search) expand(kind int, n query.Node, fields fieldSet, each, weight fl
 		names = s.affix(kind, n, most)
 	case *query.Pattern:
 		pattern := []rune(n.Text)
-		names = s.spread(kind, nil, s.asWritten(kind, func(word []byte) bool { return matches(pattern, word) }), most)
+		fits := s.priced(len(pattern), func(word []byte) bool { return matches(pattern, word) })
+		names = s.spread(kind, nil, s.asWritten(kind, fits), most)
 	case *query.Fuzzy:
 		f := newFuzzy(n.Text, n.Distance)
-		names = s.spread(kind, nil, f.finds, most)
+		names = s.spread(kind, nil, s.priced(len(n.Text), f.finds), most)
 	}
 	e := &expansion{weight: weight}
 	for _, name := range names {

@@ -199,6 +199,10 @@ func (c *column) endOfShape(from int) int {
 
 // shape finds documents with a shape that is in some relation to another one.
 func (s *search) shape(n *query.Shape) part {
+	edges := min(1+len(n.Text)/8, 1<<12) // about; each may be held against each other one
+	if !s.spend(edges*edges, perScore) {
+		return nil
+	}
 	flat := s.ix.schema.Fields[n.Field].Flat
 	finder, err := geometry.NewFinder(n.Relation, n.Text, flat)
 	if err != nil {
@@ -210,7 +214,7 @@ func (s *search) shape(n *query.Shape) part {
 	for v := range s.views {
 		found := s.newSet(s.views[v].n)
 		c := &s.views[v].columns[n.Field]
-		if !s.spend(len(c.numbers)*(1+len(n.Text)/100), perRecord) { // each edge may be held against each other one
+		if !s.spend(len(c.numbers), time.Duration(edges)*perScore) {
 			return nil
 		}
 		if c.order != nil {

@@ -60,7 +60,8 @@ func (r *Running) Finish(o *Options) (Result, error) {
 func (r *Running) plan(budget time.Duration, o *Options) {
 	r.search = r.ix.begin(o)
 	r.budget = budget
-	if r.root = r.part(r.query); o.Keys != nil && r.spend(len(o.Keys), perLookup) {
+	r.spend(len(o.Keys), perLookup)
+	if r.root = r.part(r.query); o.Keys != nil {
 		r.root = r.among(r.root)
 	}
 	if r.err != nil || r.late || r.root == nil {

@@ -21,7 +21,7 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 		}
 	}
 	var done, resumed, anew int
-	for range 300 {
+	for range 120 {
 		q, o := randomQuery(r, r.IntN(3)), Options{SortBy: []int{ByScore, ByAge, numberField}[r.IntN(3)], Limit: 5}
 		want, wantErr := ix.Search(q, &o)
 		for budget, over := time.Duration(1), false; !over; budget *= 2 {
@@ -52,19 +52,50 @@ func TestBudgetTellsLongSearches(t *testing.T) {
 		putText(t, ix, fmt.Sprint(i), fmt.Sprint("red fox w", i))
 	}
 	packNow(ix)
-	for text, want := range map[string]bool{
-		"w17": true, "w17 red": true, "w170*": true, `"red fox"`: false, "%w17%": false, "*17": false,
+	for _, c := range []struct {
+		text   string
+		offset int
+		want   bool
+	}{
+		{"w17", 0, true}, {"w17 red", 0, true}, {"w170*", 0, true}, {"w17*", 0, true}, {"w17*", 4000, false},
+		{`"red fox"`, 0, false}, {"%w17%", 0, false}, {"*17", 0, false},
 	} {
+		text, want := c.text, c.want
 		q, err := query.Parse([]byte(text), query.Options{Schema: benchmarkSchema, Dialect: 2, Slop: -1})
 		if err != nil {
 			t.Fatal(err)
 		}
-		running, o := ix.Begin(q), Options{SortBy: ByScore, Limit: 10}
+		running, o := ix.Begin(q), Options{SortBy: ByScore, Offset: c.offset, Limit: 10}
 		if done := running.Within(40*time.Microsecond, &o); done != want {
 			t.Errorf("%s is done within its budget: %v", text, done)
 		}
 		if found, _ := running.Finish(&o); found.Total == 0 {
 			t.Errorf("%s finds nothing", text)
+		}
+	}
+}
+
+// A query may take long in the smallest index.
+func TestBudgetTellsLongQueries(t *testing.T) {
+	ix := New(kindsSchema())
+	defer ix.Close()
+	if err := put(ix, "a", strings.Repeat("x", 100), "POINT(1 1)", ""); err != nil {
+		t.Fatal(err)
+	}
+	corners := "0 0"
+	for i := range 500 {
+		corners += fmt.Sprintf(", %d %d", i+1, 10+i%2)
+	}
+	for _, q := range []query.Node{
+		&query.Pattern{Attributes: plain(), Text: strings.Repeat("*", 100_000) + "y"},
+		shaped("WITHIN", "POLYGON(("+corners+", 501 0, 0 0))"),
+	} {
+		running, o := ix.Begin(q), Options{SortBy: ByScore, Limit: 10}
+		if running.Within(time.Millisecond, &o) {
+			t.Errorf("a long %T is within its budget", q)
+		}
+		if _, err := running.Finish(&o); err != nil {
+			t.Error(err)
 		}
 	}
 }

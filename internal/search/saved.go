@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"slices"
 	"unicode"
 
@@ -162,10 +163,11 @@ func (c *codec) narrow(a *narrow) {
 	if array(c, &a.words); c.to != nil || c.err != nil {
 		return
 	}
-	if len(head) == 3 && head[2] < 32 {
-		a.n, a.base, a.unused = int(head[0]), head[1], uint8(head[2])
+	if len(head) != 3 || head[0] > math.MaxInt32 || head[2] >= 32 {
+		c.err = errDamaged
+		return
 	}
-	if len(a.words) != a.wordsNeeded() {
+	if a.n, a.base, a.unused = int(head[0]), head[1], uint8(head[2]); len(a.words) != a.wordsNeeded() {
 		c.err = errDamaged
 	}
 }

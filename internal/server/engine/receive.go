@@ -6,8 +6,9 @@ import "vermilion/internal/cmdtable"
 // connection's input lies there for this one command, and counts as the client's memory until the command has run.
 
 const (
-	optionsRoom   = 128  // bytes behind the value: the end of its line, and options such as EX 10
-	receiveWithin = 1000 // ms, after which a client that is still sending gets a buffer that is no shard's
+	optionsRoom   = 128      // bytes behind the value: the end of its line, and options such as EX 10
+	receiveWithin = 1000     // ms, after which a client that is still sending gets a buffer that is no shard's
+	mostReceived  = 16 << 20 // bytes of a value; to move more into such a buffer would hold up the loop
 )
 
 // valueAt is which argument of a command becomes the string of the key that is its first one, or 0.
@@ -29,7 +30,7 @@ func (s *Session) receiveInPlace(rest []byte) {
 		return
 	}
 	first, argument, length := s.Parser.Awaits(rest)
-	if argument < len(first) {
+	if argument < len(first) || length > mostReceived {
 		return
 	}
 	if row := l.Engine.Commands.Lookup(first[0]); row == nil || valueAt(row) != argument {

@@ -43,6 +43,10 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 		s.framed(f.edition, f.reply)(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
 		return
 	}
+	if f.begun != nil && canLeaveLoop(c) { // however few documents there are
+		s.answerBeside(session, c, f.edition, s.framed(f.edition, f.reply))
+		return
+	}
 	s.answer(session, c, f.edition, f.reply)
 }
 
@@ -57,7 +61,7 @@ const (
 // leaves when it has had so much time.
 const (
 	besideOthers = 40 * time.Microsecond
-	whileAlone   = time.Millisecond // no other client is likely to wait
+	whileAlone   = time.Millisecond // no other client is likely to wait, or the index is small
 )
 
 // isQuick says whether no argument is long that may be the query of a command.
@@ -72,7 +76,7 @@ func (f *find) beginHere(session *engine.Session, c *command.Ctx) (done bool) {
 		return false
 	}
 	budget, began, o := whileAlone, time.Now(), f.wanted()
-	if session.OthersWait() {
+	if session.OthersWait() && f.edition.core.Documents() > quick {
 		budget = besideOthers
 	}
 	f.begun = f.edition.core.Begin(f.root)
@@ -85,10 +89,17 @@ func (f *find) beginHere(session *engine.Session, c *command.Ctx) (done bool) {
 // all others do.
 func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, reply func(v *visitor, to *resp.Writer)) {
 	reply = s.framed(e, reply)
-	if !c.MayBlock || c.InScript || c.W.GateClosed() || e.core.Documents() <= quick && isQuick(c.Args) {
+	if !canLeaveLoop(c) || e.core.Documents() <= quick && isQuick(c.Args) {
 		reply(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
 		return
 	}
+	s.answerBeside(session, c, e, reply)
+}
+
+func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock && !c.InScript && !c.W.GateClosed() }
+
+// answerBeside is answer on another thread, for a reply that is framed.
+func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
 	proto := c.Proto
 	e.hold()
 	answer := session.AwaitReply(c)
