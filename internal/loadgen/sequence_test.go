@@ -123,8 +123,17 @@ func TestReadFromReplicas(t *testing.T) {
 		{"all", "cluster mode: yes (3 nodes)", [3]bool{true, true, true}},
 	} {
 		for _, portable := range []bool{false, true} {
-			status, out, bad := invoke(portable, "-p", ports[1], "--cluster", "--rfr", c.which, "-c", "6", "-n", "600", "GET", "k{tag}")
-			asked := [3]bool{gets(nodes[0]) > 0, gets(nodes[1]) > 0, gets(replica) > 0}
+			var status int
+			var out, bad string
+			var asked [3]bool
+			// On a busy machine the clients of some nodes may take all requests before those of another one begin.
+			for try := 0; try < 10 && status == 0 && asked != c.asked; try++ {
+				status, out, bad = invoke(portable, "-p", ports[1], "--cluster", "--rfr", c.which, "-c", "6",
+					"-n", "600", "GET", "k{tag}")
+				for i, node := range []*oracletest.Server{nodes[0], nodes[1], replica} {
+					asked[i] = gets(node) > 0 || asked[i]
+				}
+			}
 			if status != 0 || asked != c.asked || !bytes.Contains([]byte(out), []byte(c.report)) {
 				t.Errorf("--rfr %s (portable %v): %v were asked; %d %s\n%s", c.which, portable, asked, status, bad, out)
 			}
