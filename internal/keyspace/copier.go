@@ -84,7 +84,7 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 			return false
 		}
 	}
-	if !c.value.Into().HasRest(2 * copyBytes) { // the command will find that out
+	if !c.value.Into().HasRest(2*copyBytes + c.value.Beyond()) { // the command will find that out
 		c.drop(w)
 		return false
 	}

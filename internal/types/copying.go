@@ -40,6 +40,14 @@ func BeginCopy(into, from *arena.Arena, e entry.Entry) Copying {
 // Into is the arena of the copy.
 func (c *Copying) Into() *arena.Arena { return c.into }
 
+// Beyond is how many bytes a step may need beyond those that it is given: an element is copied as a whole.
+func (c *Copying) Beyond() int {
+	if !inBlocks(c.src.Type, c.src.Encoding) { // the copy has its block already
+		return 0
+	}
+	return c.from.Largest()
+}
+
 // Step copies about n elements, or blocks, but not much more than so many bytes, and says whether nothing is left.
 func (c *Copying) Step(n, bytes int) (done bool) {
 	if inBlocks(c.src.Type, c.src.Encoding) {

@@ -56,6 +56,7 @@ type Arena struct {
 	used int64
 
 	elsewhere int64              // bytes; see Charge
+	largest   int                // see Largest
 	units     []unit             // up to top
 	roomy     [numClasses]uint32 // per class: the first slab with room
 	slabs     [numClasses]uint32 // per class: slabs

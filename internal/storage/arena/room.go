@@ -46,6 +46,9 @@ func (a *Arena) HasRest(size int) bool {
 	return a.hasRun(unitsOf(size) + lastUnits)
 }
 
+// Largest is a size in bytes that no block has ever exceeded.
+func (a *Arena) Largest() int { return max(maxSmall, a.largest) }
+
 // Ends says whether there is so little room that Near would be called.
 func (a *Arena) Ends() bool { return !a.reaches(nearUnits) }
 

@@ -148,6 +148,7 @@ func (a *Arena) unlinkRun(ui uint32) {
 }
 
 func (a *Arena) allocHuge(size int) Ref {
+	a.largest = max(a.largest, size)
 	if setsAside && size >= asideFrom {
 		r := a.allocAside(size)
 		if invariants.Enabled {
@@ -202,7 +203,7 @@ func (a *Arena) growHuge(r Ref, size int) bool {
 		a.mem.discard(from, min(int64(old-pages)*pageSize, int64(u+need)<<unitShift-from))
 	}
 	a.used += (int64(pages) - int64(a.units[u].bump)) * pageSize
-	a.units[u].n, a.units[u].bump = need, pages
+	a.units[u].n, a.units[u].bump, a.largest = need, pages, max(a.largest, size)
 	if invariants.Enabled {
 		a.check.resize(r, hugeSize(pages))
 	}
