@@ -323,7 +323,8 @@ func (s *search) spread(kind int, prefix []byte, matches func(text []byte) bool,
 			if matches(name[kindBytes:]) {
 				here = append(here, sighting{name, v, i})
 			}
-			return s.spend(1, perName) && (len(here) != most+1 || !of.inOrder()) // those in no order are all needed
+			enough := most >= 0 && len(here) > most && of.inOrder() // those in no order are all needed
+			return s.spend(1, perName) && !enough
 		})
 		if !of.inOrder() {
 			slices.SortFunc(here, func(a, b sighting) int { return bytes.Compare(a.name, b.name) })

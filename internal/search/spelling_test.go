@@ -58,3 +58,14 @@ func TestJoin(t *testing.T) {
 		}
 	}
 }
+
+// The first name of a packed segment is seldom near the word. Those behind it are looked at nevertheless.
+func TestCorrectInPackedSegment(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	putText(t, ix, "a", "ant fox")
+	packNow(ix)
+	if found, _ := ix.Correct("fix", nil, 1, nil); len(found) != 1 || found[0].Text != "fox" {
+		t.Errorf("fix may be %v", found)
+	}
+}
