@@ -6,7 +6,7 @@ import "time"
 // begin where others wait for it, with a budget. It says before each step about how long that will take, and stops in
 // front of the one that it can't afford: see Running.Within. No clock is read, so a query always goes the same way.
 //
-// These are the prices, measured on one core of 2 GHz:
+// The prices are rough estimates for one core of 2 GHz:
 const (
 	perSetWord  = 4 * time.Nanosecond   // 64 documents, for each part of a query
 	perEntry    = 2 * time.Nanosecond   // of a list or a column, which is added to a set; a name that is passed over

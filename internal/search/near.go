@@ -164,15 +164,13 @@ func (s *search) nearest(n *query.Nearest) part {
 		return nil
 	}
 	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.As}}
+	var filters []part
 	if _, all := n.Part.(*query.All); n.Part != nil && !all {
 		if m.part = s.part(n.Part); m.part == nil {
 			return nil
 		}
-		m.scratch = s.scratch()
-	}
-	var filters []part
-	if m.part != nil {
-		if filters = append(filters, m.part); s.options.Keys != nil { // without a filter RediSearch looks at them last
+		m.scratch, filters = s.scratch(), []part{m.part}
+		if s.options.Keys != nil { // without a filter RediSearch looks at the keys afterwards
 			filters = append(filters, s.named())
 		}
 	}
@@ -193,8 +191,8 @@ func (s *search) nearest(n *query.Nearest) part {
 	return m
 }
 
-// candidates returns the living documents that match some parts, and about how many of them
-// have a vector in a field. Views without any vector have none.
+// candidates returns the living documents that match some parts, and about how many of them have a vector in a field.
+// Views without any vector have none.
 func (s *search) candidates(field int, filters []part) (found []set, n int) {
 	found = make([]set, len(s.views))
 	scratch := s.scratch()

@@ -99,8 +99,8 @@ func (s *segment) mostOf(doc uint16) uint32   { return s.most.at(int(doc)) }
 func (s *segment) numberFrom(id uint64) {
 	s.firstID = id
 	for half := range s.ids {
-		s.ids[half] = narrow{n: s.len(), base: uint32(id >> (32 * half)), unused: 31}
-		s.ids[half].words = make([]uint32, s.ids[half].wordsNeeded())
+		all := wide(slices.Repeat([]uint32{uint32(id >> (32 * half))}, s.len()))
+		s.ids[half] = all.narrowed()
 	}
 }
 
