@@ -14,6 +14,7 @@ type Copying struct {
 	src, dst   Detached
 	size       int // of a string, in bytes
 	at         int // the bytes of a string, or the buckets of a table, that were copied
+	inBucket   int // the entries of the next bucket that were copied
 
 	// How much the present step may still do.
 	whole bool  // it copies everything
@@ -108,12 +109,14 @@ func (c *Copying) goesOn() bool {
 func (c *Copying) entries(hash table.Hash, copied func(r arena.Ref) (arena.Ref, uint64)) (done bool) {
 	src, dst := rootTable(c.from, c.src.Root), rootTable(c.into, c.dst.Root)
 	var refs [64]arena.Ref
-	for ; c.at < src.Buckets() && c.goesOn(); c.at++ {
-		for _, r := range src.Bucket(c.from, c.at, refs[:0]) {
+	for ; c.at < src.Buckets() && c.goesOn(); c.at, c.inBucket = c.at+1, 0 {
+		for _, r := range src.Bucket(c.from, c.at, refs[:0])[c.inBucket:] {
 			if n, sum := copied(r); n != 0 {
 				dst.Insert(c.into, sum, table.TagOf(sum), n, hash)
 			}
-			c.left--
+			if c.inBucket++; !c.goesOn() {
+				return false
+			}
 		}
 	}
 	return c.at == src.Buckets()

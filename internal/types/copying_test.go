@@ -70,3 +70,27 @@ func TestCopyingOfText(t *testing.T) {
 		t.Errorf("%d bytes were copied in %d steps", len(got), steps)
 	}
 }
+
+// TestCopyingStaysInItsRoom: a step takes no more memory than it has asked for, also where one bucket has several large
+// fields. An arena that is nearly full would end the process otherwise.
+func TestCopyingStaysInItsRoom(t *testing.T) {
+	const fields, size, step = 20, 300_000, 50_000
+	a, into := pairsArena(t), pairsArena(t)
+	shape := entry.Shape{Type: entry.Hash, Encoding: entry.HashTable}
+	e := shape.Init(a, a.Alloc(shape.Size()), nil)
+	e.SetRoot(newRootTable(a))
+	for i := range fields {
+		HashOf(a, e).Set([]byte{byte(i)}, make([]byte, size), HashLimits{})
+	}
+	c := BeginCopy(into, a, e)
+	for done := false; !done; {
+		before := into.Used()
+		done = c.Step(100, step)
+		if took := int(into.Used() - before); took > 2*step+c.Beyond() {
+			t.Fatalf("a step has taken %d bytes, and has asked for %d", took, 2*step+c.Beyond())
+		}
+	}
+	if copied := rootTable(into, c.Rest().Root).Len(); copied != fields {
+		t.Errorf("%d fields were copied", copied)
+	}
+}
