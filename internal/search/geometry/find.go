@@ -19,7 +19,7 @@ func Numbers(dst []float64, text string, flat bool) ([]float64, error) {
 	case s.isPoint():
 		return append(dst, rings[0][0][:]...), nil
 	}
-	dst = append(append(dst, s.center[:]...), s.radius)
+	dst = append(dst, s.center.x, s.center.y, s.center.z, s.radius)
 	for _, ring := range rings {
 		for _, p := range ring {
 			dst = append(dst, p[:]...)
@@ -84,7 +84,7 @@ func circle(numbers []float64, flat bool) (center vector, radius float64) {
 	if len(numbers) == 2 {
 		return vectorOf(place(numbers), flat), 0
 	}
-	return vector(numbers), numbers[3]
+	return vector{numbers[0], numbers[1], numbers[2]}, numbers[3]
 }
 
 // MatchesFar says whether shapes match that have nothing in common with the other one.
@@ -100,7 +100,7 @@ type Key struct {
 // KeyOf is the key of a shape, as Numbers has made it.
 func KeyOf(numbers []float64, flat bool) Key {
 	center, radius := circle(numbers, flat)
-	return Key{math.Ilogb(radius), center[0]}
+	return Key{math.Ilogb(radius), center.x}
 }
 
 // Compare orders two keys.
@@ -112,7 +112,7 @@ func (k Key) Compare(other Key) int {
 // if it lies too far right, and otherwise 0.
 func (f *Finder) Beside(k Key) int {
 	reach := f.to.radius + math.Ldexp(1, k.Size+1) + 1e-9
-	switch d := k.x - f.to.center[0]; {
+	switch d := k.x - f.to.center.x; {
 	case d < -reach:
 		return -1
 	case d > reach:

@@ -2,6 +2,7 @@ package geometry
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -209,6 +210,22 @@ func TestHolesMustLieInside(t *testing.T) {
 			if (err == nil) != (want == "") || err != nil && !strings.HasSuffix(err.Error(), want) {
 				t.Errorf("%s, flat %v: %v, want %q", holes, flat, err, want)
 			}
+		}
+	}
+}
+
+// BenchmarkStar checks the worst polygon: it has as many corners as are allowed, and most of its edges overlap.
+func BenchmarkStar(b *testing.B) {
+	var corners []string
+	for i := range mostPoints {
+		y, x := math.Sincos(2 * math.Pi * float64(i) / mostPoints)
+		radius := float64(1 + i%2*40)
+		corners = append(corners, fmt.Sprint(x*radius, y*radius))
+	}
+	star := "POLYGON((" + strings.Join(corners, ", ") + "))"
+	for b.Loop() {
+		if _, err := Numbers(nil, star, true); err != nil {
+			b.Fatal(err)
 		}
 	}
 }

@@ -17,20 +17,21 @@ import (
 	"slices"
 )
 
-type vector [3]float64
+// vector is no array, because the compiler keeps only the fields of a struct in registers.
+type vector struct{ x, y, z float64 }
 
-func (a vector) minus(b vector) vector { return vector{a[0] - b[0], a[1] - b[1], a[2] - b[2]} }
-func (a vector) dot(b vector) float64  { return a[0]*b[0] + a[1]*b[1] + a[2]*b[2] }
+func (a vector) plus(b vector) vector  { return vector{a.x + b.x, a.y + b.y, a.z + b.z} }
+func (a vector) minus(b vector) vector { return vector{a.x - b.x, a.y - b.y, a.z - b.z} }
+func (a vector) over(n float64) vector { return vector{a.x / n, a.y / n, a.z / n} }
+func (a vector) dot(b vector) float64  { return a.x*b.x + a.y*b.y + a.z*b.z }
 func (a vector) length() float64       { return math.Sqrt(a.dot(a)) }
 
 func (a vector) cross(b vector) vector {
-	return vector{a[1]*b[2] - a[2]*b[1], a[2]*b[0] - a[0]*b[2], a[0]*b[1] - a[1]*b[0]}
+	return vector{a.y*b.z - a.z*b.y, a.z*b.x - a.x*b.z, a.x*b.y - a.y*b.x}
 }
 
 // middle is the point between two others.
-func middle(a, b vector) vector {
-	return vector{(a[0] + b[0]) / 2, (a[1] + b[1]) / 2, (a[2] + b[2]) / 2}
-}
+func middle(a, b vector) vector { return a.plus(b).over(2) }
 
 // side is 1 if p lies left of the line from a to b, -1 if it lies right of it, and 0 if it lies on it.
 func side(a, b, p vector) int {
@@ -54,6 +55,15 @@ func (e *edge) has(p vector) bool { return p.minus(e.a).dot(p.minus(e.b)) <= 0 }
 func (e *edge) crosses(f *edge) bool {
 	c := side(e.a, e.b, f.a)
 	return c != 0 && side(e.a, e.b, f.b) == -c && side(f.a, f.b, e.a) == -c && side(f.a, f.b, e.b) == c
+}
+
+// normal stands at right angles on the line of an edge, and points to its left.
+func (e *edge) normal() vector { return e.a.cross(e.b.minus(e.a)) }
+
+// isBeside says that both ends of an edge lie on one side of the line through a point with a normal. The edge then
+// crosses nothing on that line, and this is much quicker to find out.
+func (e *edge) isBeside(p, normal vector) bool {
+	return normal.dot(e.a.minus(p))*normal.dot(e.b.minus(p)) > 0
 }
 
 // shape is a point or a polygon.
@@ -80,14 +90,10 @@ func (s *shape) set(rings [][]place, flat bool) {
 	}
 	n := float64(len(s.edges))
 	for i := range s.edges {
-		for k, x := range s.edges[i].a {
-			s.center[k] += x / n
-		}
+		s.center = s.center.plus(s.edges[i].a.over(n))
 	}
 	if length := s.center.length(); !flat && length > 0 {
-		for k := range s.center {
-			s.center[k] /= length
-		}
+		s.center = s.center.over(length)
 	}
 	for i := range s.edges {
 		s.radius = max(s.radius, s.edges[i].a.minus(s.center).length())
@@ -105,10 +111,10 @@ func vectorOf(p place, flat bool) vector {
 
 // where says where a point lies: 1 inside, 0 on the border, -1 outside.
 func (s *shape) where(p vector) int {
-	ahead := vector{p[0] + 1, p[1], p[2]} // in a plane
+	ahead := vector{p.x + 1, p.y, p.z} // in a plane
 	if !s.flat {
 		ahead = vector{0, 0, 1}
-		if math.Abs(p[2]) > 0.9 {
+		if math.Abs(p.z) > 0.9 {
 			ahead = vector{1, 0, 0}
 		}
 	}
@@ -238,28 +244,25 @@ func (s *shape) check() error {
 	if s.flat && s.hasSpike() {
 		return errors.New("invalid geometry: Geometry has spikes")
 	}
-	// Only edges that overlap in their first number can cross. On a sphere an edge reaches a bit farther than its ends.
-	order := slices.Clone(s.edges)
-	reach := func(e *edge) (from, to float64) {
-		bend := e.b.minus(e.a).length()
-		bend *= bend / 2
-		if s.flat {
-			bend = 0
-		}
-		return min(e.a[0], e.b[0]) - bend, max(e.a[0], e.b[0]) + bend
+	// Only edges that overlap from left to right can cross.
+	type span struct {
+		edge
+		from, to float64
 	}
-	slices.SortFunc(order, func(e, f edge) int {
-		from, _ := reach(&e)
-		other, _ := reach(&f)
-		return cmp.Compare(from, other)
-	})
+	order := make([]span, len(s.edges))
+	for i, e := range s.edges {
+		bend := 0.0
+		if way := e.b.minus(e.a); !s.flat { // on a sphere an edge reaches a bit farther than its ends
+			bend = way.dot(way) / 2
+		}
+		order[i] = span{e, min(e.a.x, e.b.x) - bend, max(e.a.x, e.b.x) + bend}
+	}
+	slices.SortFunc(order, func(e, f span) int { return cmp.Compare(e.from, f.from) })
 	for i := range order {
-		_, to := reach(&order[i])
-		for k := i + 1; k < len(order); k++ {
-			if from, _ := reach(&order[k]); from > to {
-				break
-			}
-			if order[i].crosses(&order[k]) {
+		e := &order[i]
+		normal := e.normal()
+		for k := i + 1; k < len(order) && order[k].from <= e.to; k++ {
+			if f := &order[k].edge; !f.isBeside(e.a, normal) && e.crosses(f) {
 				return errors.New("invalid geometry: Geometry has invalid self-intersections")
 			}
 		}
