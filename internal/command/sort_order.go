@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/base/collation"
 	"vermilion/internal/base/num"
+	"vermilion/internal/base/radix"
 )
 
 // sorter is elements on their way into order. They are copied into one stretch of memory, each behind its length and
@@ -24,11 +25,9 @@ type sorter struct {
 	desc  bool
 }
 
-// sortRank is an element, and its place in the order or near it.
-type sortRank struct {
-	rank uint64 // a number, so that it sorts, or the first eight bytes in which texts differ; turned round for DESC
-	at   int    // in text
-}
+// sortRank is an element, and its place in the order or near it. N is where it is in text. Key is its rank: a number,
+// so that it sorts, or the first eight bytes in which texts differ; turned round for DESC.
+type sortRank = radix.Item
 
 const sortHeader = 8 // bytes before an element
 
@@ -38,7 +37,7 @@ func loadSorter(src sortSource, from, to int, reverse bool) *sorter {
 	src.each(from, to, reverse, func(element []byte) { size += sortHeader + len(element) })
 	s := &sorter{text: make([]byte, 0, size), ranks: make([]sortRank, 0, to-from)}
 	src.each(from, to, reverse, func(element []byte) {
-		s.ranks = append(s.ranks, sortRank{at: len(s.text)})
+		s.ranks = append(s.ranks, sortRank{N: len(s.text)})
 		s.text = binary.LittleEndian.AppendUint32(s.text, uint32(len(element)))
 		s.text = binary.LittleEndian.AppendUint32(s.text, uint32(len(s.ranks)-1))
 		s.text = append(s.text, element...)
@@ -47,11 +46,11 @@ func loadSorter(src sortSource, from, to int, reverse bool) *sorter {
 }
 
 func (s *sorter) element(r sortRank) []byte {
-	b := s.text[r.at:]
+	b := s.text[r.N:]
 	return b[sortHeader : sortHeader+int(binary.LittleEndian.Uint32(b))]
 }
 
-func (s *sorter) number(r sortRank) int { return int(binary.LittleEndian.Uint32(s.text[r.at+4:])) }
+func (s *sorter) number(r sortRank) int { return int(binary.LittleEndian.Uint32(s.text[r.N+4:])) }
 
 // at is the element in place i of the order.
 func (s *sorter) at(i int) []byte { return s.element(s.ranks[i]) }
@@ -74,7 +73,7 @@ func (s *sorter) rank(c *Ctx, o *sortOptions) (ok bool) {
 	}
 	for i := range s.ranks {
 		if o.desc {
-			s.ranks[i].rank = ^s.ranks[i].rank
+			s.ranks[i].Key = ^s.ranks[i].Key
 		}
 	}
 	return ok
@@ -93,7 +92,7 @@ func (s *sorter) rankNumbers(c *Ctx, o *sortOptions) (ok bool) {
 		if found {
 			f, isNumber = num.ParseFloat(text)
 		}
-		s.ranks[i].rank, ok = numberRank(f), ok && isNumber
+		s.ranks[i].Key, ok = numberRank(f), ok && isNumber
 	}
 	return ok
 }
@@ -113,7 +112,7 @@ func (s *sorter) rankTexts(c *Ctx, o *sortOptions) {
 	prefix := s.commonPrefix()
 	for i, r := range s.ranks {
 		if text := s.key(r); text != nil { // nothing is before all texts
-			s.ranks[i].rank = textRank(text[prefix:])
+			s.ranks[i].Key = radix.Head(text[prefix:])
 		}
 	}
 }
@@ -165,12 +164,6 @@ func numberRank(f float64) uint64 {
 	return b | 1<<63
 }
 
-func textRank(text []byte) uint64 {
-	var first [8]byte
-	copy(first[:], text)
-	return binary.BigEndian.Uint64(first[:])
-}
-
 // cText is b up to its first byte of zero.
 func cText(b []byte) []byte {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
@@ -181,13 +174,13 @@ func cText(b []byte) []byte {
 
 // compare is the order of two elements. No two are equal: what would be stays in the order in which it came.
 func (s *sorter) compare(x, y sortRank) int {
-	if x.rank != y.rank {
-		return cmp.Compare(x.rank, y.rank)
+	if x.Key != y.Key {
+		return cmp.Compare(x.Key, y.Key)
 	}
 	d := s.compareTexts(x, y)
 	switch {
 	case d == 0:
-		return x.at - y.at
+		return x.N - y.N
 	case s.desc:
 		return -d
 	}
@@ -218,41 +211,11 @@ func (s *sorter) sort(from, to int) {
 	s.sortPart(s.ranks, from, to, 2*bits.Len(uint(len(s.ranks))))
 }
 
-// sortAll sorts by the ranks' bytes, the lowest first (radix sort), then those of the same rank by their texts.
+// sortAll sorts by rank, then the elements of the same rank by their texts.
 func (s *sorter) sortAll() {
-	const few = 1 << 10
-	if len(s.ranks) < few {
-		slices.SortFunc(s.ranks, s.compare)
-		return
-	}
-	from, to := s.ranks, make([]sortRank, len(s.ranks))
-	for shift := 0; shift < 64; shift += 8 {
-		var starts [257]int
-		for _, r := range from {
-			starts[r.rank>>shift&0xFF+1]++
-		}
-		if slices.Contains(starts[:], len(from)) { // they do not differ in this byte
-			continue
-		}
-		for i := range 256 {
-			starts[i+1] += starts[i]
-		}
-		for _, r := range from {
-			b := r.rank >> shift & 0xFF
-			to[starts[b]] = r
-			starts[b]++
-		}
-		from, to = to, from
-	}
-	s.ranks = from
-	for i, j := 0, 0; i < len(from); i = j {
-		for j = i + 1; j < len(from) && from[j].rank == from[i].rank; {
-			j++
-		}
-		if j > i+1 {
-			slices.SortFunc(from[i:j], s.compare)
-		}
-	}
+	var by radix.Sorter
+	by.Sort(s.ranks)
+	by.EachTie(s.ranks, func(tie []sortRank) { slices.SortFunc(tie, s.compare) })
 }
 
 // sortPart is sort for some of the ranks. It is a quicksort that leaves parts outside from and to unsorted. After limit

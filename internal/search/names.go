@@ -5,6 +5,9 @@ import (
 	"encoding/binary"
 	"slices"
 	"sort"
+
+	"vermilion/internal/base/cores"
+	"vermilion/internal/base/radix"
 )
 
 // An index has lists of documents for words, for tags and for fields that documents lack. All of them are found by a
@@ -39,18 +42,8 @@ const postEvery = 16
 func (n *names) setPosts() {
 	n.posts = make([]uint64, (n.len()+postEvery-1)/postEvery)
 	for i := range n.posts {
-		n.posts[i] = head(n.at(i * postEvery))
+		n.posts[i] = radix.Head(n.at(i * postEvery))
 	}
-}
-
-// head is the first bytes of a name, as a number.
-func head(name []byte) uint64 {
-	if len(name) >= 8 {
-		return binary.BigEndian.Uint64(name)
-	}
-	var padded [8]byte
-	copy(padded[:], name)
-	return binary.BigEndian.Uint64(padded[:])
 }
 
 func (n *names) inOrder() bool { return len(n.heads) == 0 }
@@ -84,7 +77,7 @@ func (n *names) find(name []byte) int {
 
 // from returns the number of the first name that is not less than a text, if the names are in order.
 func (n *names) from(text []byte) int {
-	h := head(text)
+	h := radix.Head(text)
 	first, _ := slices.BinarySearch(n.posts, h)
 	behind := first
 	if first < len(n.posts) && n.posts[first] == h {
@@ -99,26 +92,17 @@ func (n *names) add(kind int, text []byte) {
 	from := len(n.text)
 	n.text = appendName(n.text, kind, text)
 	n.ends.add(uint32(len(n.text)))
-	n.heads = append(n.heads, head(n.text[from:]))
+	n.heads = append(n.heads, radix.Head(n.text[from:]))
 }
 
-// ordered returns the numbers of names that are in no order, ordered by these. Their first 16 bytes tell most apart.
+// ordered returns the numbers of names that are in no order, ordered by these.
 func (n *names) ordered() []uint32 {
-	all, spare := make([]keyed, n.len()), make([]keyed, n.len())
+	all := make([]radix.Item, n.len())
 	for i, h := range n.heads {
-		all[i] = keyed{h, uint32(i)}
+		all[i] = radix.Item{Key: h, N: i}
 	}
-	sortKeyed(all, spare)
-	eachTie(all, func(tie []keyed) {
-		for i := range tie {
-			name := n.at(int(tie[i].n))
-			tie[i].key = head(name[min(8, len(name)):])
-		}
-		sortKeyed(tie, spare)
-		eachTie(tie, func(tie []keyed) {
-			sortYielding(tie, func(a, b keyed) int { return bytes.Compare(n.at(int(a.n)), n.at(int(b.n))) })
-		})
-	})
+	sorter := radix.Sorter{Pause: cores.Yield}
+	sorter.SortTexts(all, n.at)
 	return numbersOf(all)
 }
 
@@ -130,7 +114,7 @@ func (n *names) beginning(with []byte, f func(i int, name []byte) bool) {
 		}
 		return
 	}
-	want, mask := head(with), ^uint64(0)<<(64-8*min(len(with), 8))
+	want, mask := radix.Head(with), ^uint64(0)<<(64-8*min(len(with), 8))
 	for i, h := range n.heads {
 		if h&mask == want && bytes.HasPrefix(n.at(i), with) && !f(i, n.at(i)) {
 			return

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"bytes"
 	"cmp"
 	"math"
 	"math/rand/v2"
@@ -12,7 +11,7 @@ import (
 func TestNumbersAreOrdered(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	odd := []float64{0, math.Copysign(0, -1), math.Inf(1), math.Inf(-1), math.NaN(), 5e-324, -5e-324, 1, -1}
-	for _, n := range []int{0, 1, fewKeyed, fewKeyed + 1, 3 * yieldEvery} {
+	for _, n := range []int{0, 1, 100, 3 * yieldEvery} {
 		var c column
 		for i := range n {
 			x := []float64{odd[r.IntN(len(odd))], r.NormFloat64(), math.Float64frombits(r.Uint64())}[r.IntN(3)]
@@ -25,25 +24,5 @@ func TestNumbersAreOrdered(t *testing.T) {
 		if slices.Sort(c.order); len(slices.Compact(c.order)) != n {
 			t.Errorf("some of %d numbers are missing", n)
 		}
-	}
-}
-
-// Names of few letters, zero bytes among them, share beginnings of all lengths.
-func TestNamesAreOrdered(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
-	var all names
-	for range 5000 {
-		text := bytes.Repeat([]byte("a"), r.IntN(20))
-		for range r.IntN(6) {
-			text = append(text, "\x00a\xff"[r.IntN(3)])
-		}
-		all.add(r.IntN(2), text)
-	}
-	order := all.ordered()
-	if !slices.IsSortedFunc(order, func(a, b uint32) int { return bytes.Compare(all.at(int(a)), all.at(int(b))) }) {
-		t.Error("the names are not in order")
-	}
-	if slices.Sort(order); len(slices.Compact(order)) != all.len() {
-		t.Error("names are missing")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"vermilion/internal/base/cores"
+	"vermilion/internal/base/radix"
 	"vermilion/internal/search/schema"
 )
 
@@ -318,7 +319,7 @@ type cursor struct {
 func (c *cursor) moveTo(of *names, i int) {
 	if c.i, c.name, c.head = i, nil, math.MaxUint64; i < of.len() {
 		c.name = of.at(i)
-		c.head = head(c.name)
+		c.head = radix.Head(c.name)
 	}
 }
 

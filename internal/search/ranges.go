@@ -6,7 +6,9 @@ import (
 	"sort"
 	"time"
 
+	"vermilion/internal/base/cores"
 	"vermilion/internal/base/geohash"
+	"vermilion/internal/base/radix"
 	"vermilion/internal/search/geometry"
 	"vermilion/internal/search/query"
 )
@@ -42,11 +44,12 @@ func spanOf(n *query.Numbers) span {
 
 // orderNumbers makes the order of numbers.
 func (c *column) orderNumbers() {
-	all := make([]keyed, len(c.numbers))
+	all := make([]radix.Item, len(c.numbers))
 	for i, x := range c.numbers {
-		all[i] = keyed{keyOf(x), uint32(i)}
+		all[i] = radix.Item{Key: keyOf(x), N: i}
 	}
-	sortKeyed(all, make([]keyed, len(all)))
+	sorter := radix.Sorter{Pause: cores.Yield}
+	sorter.Sort(all)
 	c.order = numbersOf(all)
 }
 

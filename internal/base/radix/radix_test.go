@@ -1,0 +1,73 @@
+package radix
+
+import (
+	"bytes"
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func byKey(a, b Item) int { return cmp.Compare(a.Key, b.Key) }
+
+func randomItems(n int, mask uint64) []Item {
+	r, all := rand.New(rand.NewPCG(1, mask)), make([]Item, n)
+	for i := range all {
+		all[i] = Item{r.Uint64() & mask, i}
+	}
+	return all
+}
+
+func TestSort(t *testing.T) {
+	pauses := 0
+	s := Sorter{Pause: func() { pauses++ }}
+	for _, n := range []int{0, 1, few, few + 1, 3*pauseEvery + 1, cached + 1} {
+		for _, mask := range []uint64{0, 0xF00, 0xFF0000FF, 1<<64 - 1} {
+			all := randomItems(n, mask)
+			s.Sort(all)
+			if !slices.IsSortedFunc(all, byKey) {
+				t.Errorf("%d items with the bits %x are not in order", n, mask)
+			}
+			slices.SortFunc(all, func(a, b Item) int { return a.N - b.N })
+			if !slices.Equal(all, randomItems(n, mask)) {
+				t.Errorf("of %d items with the bits %x some are lost", n, mask)
+			}
+		}
+	}
+	if pauses == 0 {
+		t.Error("there was no pause")
+	}
+}
+
+// Texts of few letters, zero bytes among them, share beginnings of all lengths.
+func TestSortTexts(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	texts, all := make([][]byte, 5000), make([]Item, 5000)
+	for i := range texts {
+		texts[i] = bytes.Repeat([]byte("a"), r.IntN(10*mostHeads))
+		for range r.IntN(6) {
+			texts[i] = append(texts[i], "\x00a\xff"[r.IntN(3)])
+		}
+		all[i] = Item{Head(texts[i]), i}
+	}
+	new(Sorter).SortTexts(all, func(n int) []byte { return texts[n] })
+	for i, want := range slices.SortedFunc(slices.Values(texts), bytes.Compare) {
+		if got := texts[all[i].N]; !bytes.Equal(got, want) {
+			t.Fatalf("text %d is %q, want %q", i, got, want)
+		}
+	}
+}
+
+func BenchmarkMillion(b *testing.B) {
+	items := randomItems(1_000_000, 1<<64-1)
+	for name, sort := range map[string]func([]Item){
+		"radix":  new(Sorter).Sort,
+		"slices": func(all []Item) { slices.SortFunc(all, byKey) },
+	} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				sort(slices.Clone(items))
+			}
+		})
+	}
+}
