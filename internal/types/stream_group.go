@@ -2,9 +2,9 @@ package types
 
 import (
 	"bytes"
-	"encoding/binary"
 	"unsafe"
 
+	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/tree"
 )
@@ -48,20 +48,15 @@ func nameAt(a *arena.Arena, r arena.Ref, off int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(p, at)), n)
 }
 
-// nameHint is a hint of the order of names: their first eight bytes.
-func nameHint(name []byte) uint64 {
-	var first [8]byte
-	copy(first[:], name)
-	return binary.BigEndian.Uint64(first[:])
+func groupHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(nameAt(a, r, groupNameAt)) }
+
+func consumerHint(a *arena.Arena, r arena.Ref) uint64 {
+	return radix.Head(nameAt(a, r, consumerNameAt))
 }
-
-func groupHint(a *arena.Arena, r arena.Ref) uint64 { return nameHint(nameAt(a, r, groupNameAt)) }
-
-func consumerHint(a *arena.Arena, r arena.Ref) uint64 { return nameHint(nameAt(a, r, consumerNameAt)) }
 
 // findName looks for the block with a name at off.
 func findName(a *arena.Arena, t *tree.Tree, off int, name []byte) (c tree.Cursor, ok bool) {
-	return t.Find(a, nameHint(name), compareName(off, name))
+	return t.Find(a, radix.Head(name), compareName(off, name))
 }
 
 // compareName compares a name with that at off of a block.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"unsafe"
 
+	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/tree"
 )
@@ -64,8 +65,10 @@ func producersAt(a *arena.Arena, r arena.Ref) *producersBlock { return (*produce
 func producerAt(a *arena.Arena, r arena.Ref) *producerBlock   { return (*producerBlock)(a.Ptr(r)) }
 func recordAt(a *arena.Arena, r arena.Ref) *recordBlock       { return (*recordBlock)(a.Ptr(r)) }
 
-func producerHint(a *arena.Arena, r arena.Ref) uint64 { return nameHint(nameAt(a, r, producerNameAt)) }
-func recordHint(a *arena.Arena, r arena.Ref) uint64   { return nameHint(nameAt(a, r, recordIIDAt)) }
+func producerHint(a *arena.Arena, r arena.Ref) uint64 {
+	return radix.Head(nameAt(a, r, producerNameAt))
+}
+func recordHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(nameAt(a, r, recordIIDAt)) }
 
 // insertNamed puts block r, whose name is at off, into a tree by name.
 func insertNamed(a *arena.Arena, t *tree.Tree, off int, r arena.Ref, hint tree.Hint) {

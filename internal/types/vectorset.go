@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"vermilion/internal/base/radix"
 	"vermilion/internal/expr"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
@@ -41,7 +42,7 @@ type vectors struct {
 	id         int                             // no two sets have the same
 	added      int                             // nodes that there have been
 	places     int                             // more than the number of any node that has had an element
-	levels     [17]int                         // by level, the elements that have no higher one
+	levels     [mostLevels]int                 // by level, the elements that have no higher one
 	columns    []*expr.Column                  // of fields that searches have asked for, the last used last
 	scratch    expr.Matcher                    // to read fields
 	searches   searches
@@ -94,8 +95,10 @@ func (s VectorSet) WithAttributes() int { return s.attributes }
 
 func (s VectorSet) table() *table.Table { return rootTable(s.a, s.e.Root()) }
 
-func (s VectorSet) find(name []byte) (p table.Probe, ok bool) {
-	for p = s.table().Find(s.a, hashField(name)); p.Next(s.a); {
+func (s VectorSet) find(name []byte) (table.Probe, bool) { return s.findHashed(hashField(name), name) }
+
+func (s VectorSet) findHashed(sum uint64, name []byte) (p table.Probe, ok bool) {
+	for p = s.table().Find(s.a, sum); p.Next(s.a); {
 		if string(pairAt(s.a, p.Ref()).field()) == string(name) {
 			return p, true
 		}
@@ -208,7 +211,7 @@ func (s VectorSet) replace(p table.Probe, name, attributes []byte, n graph.Node)
 		s.attributes++
 	}
 	r := newElement(s.a, name, attributes, n)
-	at, _ := s.names.Find(s.a, nameHint(name), comparesName(name))
+	at, _ := s.names.Find(s.a, radix.Head(name), comparesName(name))
 	s.names.Replace(s.a, &at, r, elementHint)
 	p.Replace(r)
 	s.setElement(s.a, n, r)
@@ -240,7 +243,7 @@ func (s VectorSet) Remove(name []byte) bool {
 		s.attributes--
 	}
 	s.table().Delete(s.a, hashField(name), p, hashPair)
-	at, _ := s.names.Find(s.a, nameHint(name), comparesName(name))
+	at, _ := s.names.Find(s.a, radix.Head(name), comparesName(name))
 	s.names.Delete(s.a, &at, elementHint)
 	s.drop(n)
 	s.searches.free(s.a, r)
@@ -347,7 +350,7 @@ func (s VectorSet) NamesBefore(name []byte, itself bool) int {
 	if itself {
 		seek = s.names.SeekGT
 	}
-	at := seek(s.a, nameHint(name), comparesName(name))
+	at := seek(s.a, radix.Head(name), comparesName(name))
 	return s.names.Index(s.a, &at)
 }
 
@@ -360,7 +363,7 @@ func comparesName(name []byte) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int { return bytes.Compare(name, pairAt(a, r).field()) }
 }
 
-func elementHint(a *arena.Arena, r arena.Ref) uint64 { return nameHint(pairAt(a, r).field()) }
+func elementHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(pairAt(a, r).field()) }
 
 // mostColumns is how many fields have a column.
 const mostColumns = 16

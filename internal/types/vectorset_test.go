@@ -47,6 +47,16 @@ func (r *partsReader) Uint() (n uint64, err error) {
 	return n, nil
 }
 
+func (r *partsReader) Uints(into []uint64) error  { return readEach(r, into) }
+func (r *packedReader) Uints(into []uint64) error { return readEach(r, into) }
+
+func readEach(r object.Reader, into []uint64) (err error) {
+	for i := 0; i < len(into) && err == nil; i++ {
+		into[i], err = r.Uint()
+	}
+	return err
+}
+
 func (r *partsReader) Text() ([]byte, error) {
 	text, ok := strings.CutPrefix(r.next(), `"`)
 	if !ok {

@@ -81,22 +81,40 @@ func (m *Module) Type() (name string, version int) { return ModuleName(m.id), in
 
 // Uint implements object.Reader.
 func (m *Module) Uint() (uint64, error) {
-	// A short cut for the forms of nearly all numbers: a vector set has some twenty for each vector.
-	if s := &m.d.src; len(s.buf)-s.pos >= 6 && !m.ended {
-		switch b := (*[6]byte)(s.buf[s.pos:]); {
-		case b[0] != moduleUint:
-		case b[1] == len32Bit:
-			s.pos += 6
-			return uint64(binary.BigEndian.Uint32(b[2:])), nil
-		case b[1] < len14Bit:
-			s.pos += 2
-			return uint64(b[1]), nil
-		case b[1] < len32Bit:
-			s.pos += 3
-			return uint64(b[1]&^lenMask)<<8 | uint64(b[2]), nil
+	var n [1]uint64
+	err := m.Uints(n[:])
+	return n[0], err
+}
+
+// Uints is Uint for each of some numbers.
+func (m *Module) Uints(into []uint64) (err error) {
+	for i := 0; i < len(into) && err == nil; i++ {
+		if !m.ended {
+			i += m.d.src.shortUints(into[i:])
+		}
+		if i < len(into) {
+			into[i], err = m.expect(moduleUint)
 		}
 	}
-	return m.expect(moduleUint)
+	return err
+}
+
+// shortUints reads parts of a value as long as they are numbers of at most 32 bits and have arrived, which nearly all
+// of a vector set are. It returns how many it has read.
+func (s *source) shortUints(into []uint64) (n int) {
+	rest := s.buf[s.pos:]
+	for ; n < len(into) && len(rest) >= 6 && rest[0] == moduleUint && rest[1] <= len32Bit; n++ {
+		switch first := rest[1]; {
+		case first == len32Bit:
+			into[n], rest = uint64(binary.BigEndian.Uint32(rest[2:])), rest[6:]
+		case first < len14Bit:
+			into[n], rest = uint64(first), rest[2:]
+		default:
+			into[n], rest = uint64(first&^lenMask)<<8|uint64(rest[2]), rest[3:]
+		}
+	}
+	s.pos = len(s.buf) - len(rest)
+	return n
 }
 
 // Int implements object.Reader. Redis's modules save numbers with a sign as those without.

@@ -139,6 +139,12 @@ func (a *Arena) Bytes(r Ref, n int) []byte {
 // View is Bytes without capacity beyond n: cheaper, for reading.
 func (a *Arena) View(r Ref, n int) []byte { return unsafe.Slice((*byte)(a.Ptr(r)), n) }
 
+// Populate readies a part of a block that will be written to soon, where the system can do that. It needs no lock.
+func Populate(b []byte) {
+	ahead := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % pageSize) // of the first whole page
+	populatePages(b[min(ahead, len(b)):])
+}
+
 // Size is the number of bytes of a block, at least what was asked for.
 func (a *Arena) Size(r Ref) int {
 	if setsAside && a.isAside(r) {
@@ -269,7 +275,7 @@ func (a *Arena) newSlab(c int) uint32 {
 		a.mem.discard(int64(ui)<<unitShift, int64(n)<<unitShift)
 		had = false
 	case !had && a.slabs[c] >= manySlabs:
-		a.mem.populate(int64(ui)<<unitShift, int64(n)<<unitShift)
+		populatePages(unsafe.Slice((*byte)(unsafe.Add(a.mem.base(), int64(ui)<<unitShift)), int64(n)<<unitShift))
 	}
 	a.slabs[c]++
 	a.units[ui] = unit{kind: unitSlab, class: uint8(c), free: noBlock, touched: had}

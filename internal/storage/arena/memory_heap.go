@@ -49,8 +49,9 @@ func (m *memory) base() unsafe.Pointer { return unsafe.Pointer(&m.b[0]) }
 func (m *memory) size() int64          { return int64(len(m.b)) }
 
 func (m *memory) commit(from, to int64) error { return nil }
-func (m *memory) populate(from, n int64)      {}
 func (m *memory) discard(from, n int64)       {}
+
+func populatePages([]byte) {}
 
 func (m *memory) release() error {
 	if m.b == nil {

@@ -27,9 +27,6 @@ func (m *memory) commit(from, to int64) error {
 	return unix.Mprotect(m.b[from:to], unix.PROT_READ|unix.PROT_WRITE)
 }
 
-// populate readies a committed range that will be written to soon.
-func (m *memory) populate(from, n int64) { populatePages(m.b[from : from+n]) }
-
 // discard gives memory back. What the range holds afterwards is undefined.
 func (m *memory) discard(from, n int64) { discardPages(m.b[from : from+n]) }
 

@@ -32,8 +32,8 @@ func (m *memory) commit(from, to int64) error {
 	return err
 }
 
-// populate is for systems where pages may be asked for in advance.
-func (m *memory) populate(from, n int64) {}
+// populatePages is for systems where pages may be asked for in advance.
+func populatePages([]byte) {}
 
 // discard gives memory back. What the range holds afterwards is undefined.
 func (m *memory) discard(from, n int64) {

@@ -7,6 +7,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"unsafe"
+
+	"vermilion/internal/storage/arena"
 )
 
 // Loader makes a graph of saved nodes. It trusts nothing that it is given: a search would follow a wrong link anywhere.
@@ -29,7 +32,6 @@ type Loader struct {
 	salt    [2]uint64
 	surplus []surplus
 	sorted  []uint64 // scratch: a node's links on a level
-	code    []byte   // scratch: its vector, with what follows it
 }
 
 // alias stands for an ID in the 32 bits of a link, and is never 0. An ID between 0 and highAliases is its own alias;
@@ -65,18 +67,37 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 	l.aliases = append(l.aliases, l.aliasOf(s.ID))
 	l.growAhead()
 	n := l.g.store.unusedPlace()
-	v := l.g.store.view.Load()
-	l.code = slices.Grow(l.code[:0], int(v.stride))[:v.stride]
-	copy(l.code, s.Vector)
-	v.finish(l.code, s.Scale)
-	l.g.store.settle(n, l.code, s.Norm, len(s.Links)-1)
+	v := l.settle(n, s)
 	for level, ids := range s.Links {
-		if err := l.link(n, level, ids); err != nil {
+		if err := l.link(v.links(n, level), n, level, ids); err != nil {
 			return 0, fmt.Errorf("vector %d, level %d: %w", s.ID, level, err)
 		}
 	}
-	l.begin(n)
+	if len(s.Links[0]) == 0 {
+		l.g.waiting.add(n)
+	} else if entry, highest := l.g.entry.get(); entry == 0 || len(s.Links)-1 > highest {
+		l.g.entry.set(n, len(s.Links)-1)
+	}
 	return n, nil
+}
+
+// settle has a node live in its place, as yet without links. Nobody else sees the graph, so the Loader needs none of
+// the atomic instructions of store.settle, each of which waits until all that was written before has arrived.
+func (l *Loader) settle(n Node, s *Saved) *view {
+	level := len(s.Links) - 1
+	x := state{norm: s.Norm, flags: uint32(level) | alive}
+	if len(s.Links[0]) > 0 {
+		x.flags |= linked
+	}
+	if level > 0 {
+		x.upper = l.g.store.takeRuns(level)
+	}
+	v := l.g.store.view.Load()
+	*v.state(n) = x
+	code := unsafe.Slice((*byte)(v.vector(n)), v.stride)
+	clear(code[copy(code, s.Vector):])
+	v.finish(code, s.Scale)
+	return v
 }
 
 // A graph that has aheadFrom nodes is given memory ahead, aheadChunks at a time.
@@ -85,20 +106,22 @@ const (
 	aheadChunks = 16
 )
 
-// growAhead sees to it that the next place is ready, and has another goroutine clear the chunks that come next. The
+// growAhead sees to it that the next place is ready, and has another goroutine prepare the chunks that come next. The
 // system provides memory when it is first written to, which takes a third of the time of loading, or more.
 func (l *Loader) growAhead() {
 	s := &l.g.store
 	for s.next >= aheadFrom && uint32(s.next) >= l.cleared {
 		l.clearing.Wait()
 		l.cleared = s.view.Load().places
-		var fresh [][]byte
+		var vectors, rests [][]byte
 		for i := 0; i < aheadChunks && int(s.view.Load().places) <= l.most; i++ {
-			s.grow(func(vectors, rest []byte) { fresh = append(fresh, vectors, rest) })
+			s.grow(func(v, rest []byte) { vectors, rests = append(vectors, v), append(rests, rest) })
 		}
 		l.clearing.Go(func() {
-			for _, memory := range fresh {
-				clear(memory)
+			for i, rest := range rests {
+				arena.Populate(vectors[i])
+				arena.Populate(rest)
+				clear(rest)
 			}
 		})
 	}
@@ -120,24 +143,26 @@ func (l *Loader) highAlias(id uint64) alias {
 	return a
 }
 
-// link gives the last node its links on a level. Nobody else sees the graph yet, so they need no atomic instructions.
-func (l *Loader) link(n Node, level int, ids []uint64) error {
+// link fills the places for the links that the last node has on a level.
+func (l *Loader) link(links []uint32, n Node, level int, ids []uint64) error {
 	if id, found := l.twice(ids); found {
 		return fmt.Errorf("two links to vector %d", id)
 	}
-	own, links := l.aliases[n-1], l.g.store.view.Load().links(n, level)
+	own, balance := l.aliases[n-1], l.balance
 	for i, id := range ids {
 		other := l.aliasOf(id)
 		if other == own {
 			return errors.New("a link to itself")
 		}
-		l.weigh(own, other, level)
+		balance += l.weight(own, other, level)
 		if i < len(links) {
 			links[i] = uint32(other)
 		} else {
 			l.surplus = append(l.surplus, surplus{n, other, level})
 		}
 	}
+	l.balance = balance
+	clear(links[min(len(ids), len(links)):])
 	return nil
 }
 
@@ -163,27 +188,14 @@ func (l *Loader) twice(ids []uint64) (id uint64, found bool) {
 	return 0, false
 }
 
-// weigh puts a link into the balance. That the node to which it leads is there, and on its level, follows from the
-// counterpart.
-func (l *Loader) weigh(from, to alias, level int) {
-	a, b := uint64(min(from, to)), uint64(max(from, to))
-	high, low := bits.Mul64(a<<32|b^l.salt[0], uint64(level+1)*0x9E3779B97F4A7C15^l.salt[1])
+// weight is what a link adds to the balance. That the node to which it leads is there, and on its level, follows from
+// the counterpart.
+func (l *Loader) weight(from, to alias, level int) uint64 {
+	back := uint64((int64(to) - int64(from)) >> 63) // all bits or none; the processor could not foretell a jump
+	pair := bits.RotateLeft64(uint64(from)<<32|uint64(to), int(back&32))
+	high, low := bits.Mul64(pair^l.salt[0], uint64(level+1)*0x9E3779B97F4A7C15^l.salt[1])
 	high, low = bits.Mul64(high^l.salt[1], low^l.salt[0])
-	if from < to {
-		l.balance += high ^ low
-	} else {
-		l.balance -= high ^ low
-	}
-}
-
-// begin has a node wait to be linked if it has no links, and searches begin with it if it is on the highest level.
-func (l *Loader) begin(n Node) {
-	v := l.g.store.view.Load()
-	if v.links(n, 0)[0] == 0 {
-		l.g.waiting.add(n)
-		return
-	}
-	l.g.begin(v, n)
+	return (high ^ low ^ back) - back
 }
 
 // begin notes that a node has its links. Searches begin with it if it is on the highest level.

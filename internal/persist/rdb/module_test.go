@@ -1,0 +1,37 @@
+package rdb
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"testing"
+	"testing/iotest"
+
+	"vermilion/internal/storage/object"
+)
+
+// TestModuleUints reads numbers of all forms, whether they have arrived or not, and none behind a value's end.
+func TestModuleUints(t *testing.T) {
+	want := slices.Repeat([]uint64{0, 63, 64, 1<<14 - 1, 1 << 14, 1<<32 - 1, 1 << 32, 7}, 3)
+	w := NewWriter(nil, WriteOptions{})
+	w.ModulePart(func(to object.Writer) {
+		for _, n := range want {
+			to.Uint(n)
+		}
+	})
+	w.EndModule()
+	w.ModulePart(func(to object.Writer) { to.Uint(1 << 20) }) // what follows the value looks like a number
+	file := w.Take()
+	for _, in := range []io.Reader{bytes.NewReader(file), iotest.OneByteReader(bytes.NewReader(file))} {
+		m := &Module{d: &Decoder{src: source{in: in, hold: -1}}}
+		got := make([]uint64, len(want))
+		if err := m.Uints(got); err != nil || !slices.Equal(got, want) {
+			t.Errorf("read %v, %v", got, err)
+		}
+		for range 2 {
+			if n, err := m.Uint(); err == nil {
+				t.Errorf("read %d behind the end", n)
+			}
+		}
+	}
+}

@@ -1,0 +1,358 @@
+package types
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"vermilion/internal/base/prefetch"
+	"vermilion/internal/base/radix"
+	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/graph"
+	"vermilion/internal/storage/object"
+	"vermilion/internal/storage/table"
+	"vermilion/internal/storage/tree"
+)
+
+// A large vector set is loaded by two goroutines. Only the caller's touches the file and the arena.
+//
+//	file ──> elementLoader ──> names and attributes into the arena ──> at last the names are sorted
+//	              └── batches of vectors and numbers ──> nodeLoader ──> graph
+
+// TempVectorSet is a vector set that is read from a file.
+type TempVectorSet struct{ tempEntry }
+
+// VectorSetReader is what a vector set is read from.
+type VectorSetReader interface {
+	object.Reader
+	// Uints is Uint for each of some numbers. An element has some thirty.
+	Uints(into []uint64) error
+}
+
+var errVectorForm = errors.New("a vector set with parameters out of range")
+
+// LoadVectorSet reads a vector set, of which it trusts nothing, into the arena a. room is called before size more bytes
+// are needed there. The value is to be taken or freed.
+func LoadVectorSet(a *arena.Arena, from VectorSetReader, room func(size int) error) (t TempVectorSet, err error) {
+	f, err := loadVectorForm(from)
+	if err != nil {
+		return t, err
+	}
+	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Own, newVectorRoot(a, &vectors{reduction: f.reduction}))}
+	l := elementLoader{vectorForm: f, from: from, into: VectorSetOf(a, t.at), room: room, nodes: newNodeLoader(&f)}
+	defer l.nodes.close()
+	if err = l.load(); err != nil {
+		t.Free()
+	}
+	return t, err
+}
+
+func loadVectorForm(from object.Reader) (f vectorForm, err error) {
+	var n [4]uint64
+	for i := range n {
+		if n[i], err = from.Uint(); err != nil {
+			return f, err
+		}
+	}
+	f.Dim, f.elements, f.attributes = int(uint32(n[0])), int(n[1]), n[3]&withAttributes != 0
+	f.Code, f.Links = graph.Code(n[2]), int(n[2]>>8&0xFFFF)
+	if f.Links == 0 {
+		f.Links = 16 // files of the first version of Redis with vector sets
+	}
+	if f.Dim < 1 || f.Dim > mostDimensions || f.Code > graph.BIN || f.Links > mostLinks ||
+		f.elements < 1 || n[1] > math.MaxUint32 {
+		return f, errVectorForm
+	}
+	if n[3]&withReduction == 0 {
+		return f, nil
+	}
+	input, err := from.Uint()
+	if err != nil {
+		return f, err
+	}
+	if input < 1 || input > mostDimensions || input*uint64(f.Dim) > MostReduced {
+		return f, errVectorForm
+	}
+	matrix, err := from.Text()
+	if err != nil {
+		return f, err
+	}
+	if len(matrix) != 4*int(input)*f.Dim {
+		return f, errVectorForm
+	}
+	f.reduction = &Reduction{From: int(input), To: f.Dim}
+	f.reduction.setFile(matrix)
+	return f, nil
+}
+
+// elementLoader reads the elements of a vector set.
+type elementLoader struct {
+	vectorForm
+	from  VectorSetReader
+	into  VectorSet
+	room  func(size int) error
+	nodes *nodeLoader
+
+	name  []byte       // of the last element; the next one uses its memory again
+	order []radix.Item // the heads of the names and the refs of all elements that were read
+	sums  []uint64     // the hashes of the last ones of them, which are not in the table yet
+}
+
+// orderBytes is more than an element takes in the order of the names.
+const orderBytes = 16
+
+func (l *elementLoader) load() error {
+	var err error
+	for n := 1; n <= l.elements && err == nil; n++ {
+		if err = l.element(graph.Node(n)); err == nil && len(l.sums) == table.MaxPrefetch {
+			err = l.enter()
+		}
+	}
+	if err := cmp.Or(err, l.enter()); err != nil { // also after an error: what the table has is freed
+		return err
+	}
+	if err := l.room(orderBytes * l.elements); err != nil {
+		return err
+	}
+	l.sortNames()
+	g, err := l.nodes.graph()
+	if err != nil {
+		return err
+	}
+	s := l.into
+	s.graph, s.levels, s.added = share(g), l.nodes.levels, l.elements
+	s.charge(s.a)
+	return nil
+}
+
+// element reads the element that has node n.
+func (l *elementLoader) element(n graph.Node) error {
+	name, err := l.from.Text()
+	if err != nil {
+		return err
+	}
+	var attributes []byte
+	if l.attributes {
+		l.name = append(l.name[:0], name...) // it would not outlast the next text
+		name = l.name
+		if attributes, err = l.from.Text(); err != nil {
+			return err
+		}
+	}
+	if err := l.room(len(name) + len(attributes)); err != nil {
+		return err
+	}
+	s := l.into
+	r, sum := newElement(s.a, name, attributes, n), hashField(name)
+	l.order, l.sums = append(l.order, radix.Item{Key: radix.Head(name), N: int(r)}), append(l.sums, sum)
+	if arena.CanPeek { // the name's bucket arrives before enter needs it
+		prefetch.Line(s.table().BucketLine(s.a, sum))
+	}
+	if len(attributes) != 0 {
+		s.attributes++
+	}
+	return l.nodes.read(l.from)
+}
+
+// enter puts the last elements into the table. Those whose name is there already are freed, and an error.
+func (l *elementLoader) enter() (err error) {
+	s, first := l.into, len(l.order)-len(l.sums)
+	for i, sum := range l.sums {
+		r := arena.Ref(l.order[first+i].N)
+		name := pairAt(s.a, r).field()
+		if _, twice := s.findHashed(sum, name); twice {
+			err = fmt.Errorf("element %.100q is there twice", name)
+			s.a.Free(r)
+			continue
+		}
+		s.table().Insert(s.a, sum, table.TagOf(sum), r, hashPair)
+		s.setElement(s.a, graph.Node(first+i+1), r)
+	}
+	l.sums = l.sums[:0]
+	return err
+}
+
+// sortNames makes the order of the names at once, which is quicker than to insert each.
+func (l *elementLoader) sortNames() {
+	s, rest := l.into, l.order
+	new(radix.Sorter).SortTexts(rest, func(r int) []byte { return pairAt(s.a, arena.Ref(r)).field() })
+	s.names = tree.Build(s.a, s.names.Form(), len(rest), func() tree.Item {
+		r := arena.Ref(rest[0].N)
+		rest = rest[1:]
+		return tree.Item{Ref: r}
+	}, elementHint)
+}
+
+// nodeBatch is some nodes as a file has them.
+type nodeBatch struct {
+	vectors []byte
+	numbers []uint64
+	ends    []nodeEnd
+}
+
+// nodeEnd is where a node ends in the arrays of a batch.
+type nodeEnd struct{ vector, numbers int }
+
+const (
+	batchBytes = 256 << 10 // from which on a batch is full
+	batches    = 4         // that a large set uses in turns
+)
+
+// nodeLoader makes the graph of a vector set. It begins its goroutine when the first batch is full.
+type nodeLoader struct {
+	batch *nodeBatch      // that is being filled
+	full  chan *nodeBatch // to the goroutine; nil: there is none
+	empty chan *nodeBatch // back from it; closed when it ends, which it does early after an error
+
+	// These are the goroutine's while it runs.
+	links  int
+	into   *graph.Loader
+	node   graph.Saved // scratch: views of a batch
+	levels [mostLevels]int
+	err    error
+}
+
+func newNodeLoader(f *vectorForm) *nodeLoader {
+	return &nodeLoader{batch: &nodeBatch{}, links: f.Links, into: graph.Load(f.Options, f.elements)}
+}
+
+// read reads the vector and the numbers of the next node. The error may be that of an earlier node.
+func (l *nodeLoader) read(from VectorSetReader) error {
+	vector, err := from.Text()
+	if err != nil {
+		return err
+	}
+	b := l.batch
+	b.vectors = append(b.vectors, vector...)
+	count, err := from.Uint()
+	if err != nil {
+		return err
+	}
+	if count > mostNumbers {
+		return errVectorForm
+	}
+	first := len(b.numbers)
+	b.numbers = slices.Grow(b.numbers, int(count))[:first+int(count)]
+	if err := from.Uints(b.numbers[first:]); err != nil {
+		return err
+	}
+	b.ends = append(b.ends, nodeEnd{len(b.vectors), len(b.numbers)})
+	if len(b.vectors)+8*(len(b.numbers)+2*len(b.ends)) < batchBytes {
+		return nil
+	}
+	return l.handOver()
+}
+
+// handOver gives the batch to the goroutine, and waits for an empty one.
+func (l *nodeLoader) handOver() error {
+	if l.full == nil {
+		l.full, l.empty = make(chan *nodeBatch, batches), make(chan *nodeBatch, batches)
+		for range batches - 1 {
+			l.empty <- &nodeBatch{}
+		}
+		go l.run(l.full)
+	}
+	l.full <- l.batch
+	var running bool
+	if l.batch, running = <-l.empty; !running {
+		return l.err
+	}
+	return nil
+}
+
+// run is the goroutine.
+func (l *nodeLoader) run(full <-chan *nodeBatch) {
+	defer close(l.empty)
+	for b := range full {
+		if l.err = l.add(b); l.err != nil {
+			return
+		}
+		b.vectors, b.numbers, b.ends = b.vectors[:0], b.numbers[:0], b.ends[:0]
+		l.empty <- b
+	}
+}
+
+// stop ends the goroutine, if there is one, when it has added all that it was given.
+func (l *nodeLoader) stop() {
+	if l.full == nil {
+		return
+	}
+	close(l.full)
+	for range l.empty {
+	}
+	l.full = nil
+}
+
+// graph returns the graph when all nodes were read.
+func (l *nodeLoader) graph() (*graph.Graph, error) {
+	if l.stop(); l.err != nil {
+		return nil, l.err
+	}
+	if err := l.add(l.batch); err != nil {
+		return nil, err
+	}
+	return l.into.Graph()
+}
+
+// close frees all but a graph that was returned.
+func (l *nodeLoader) close() {
+	l.stop()
+	l.into.Close()
+}
+
+// add puts the nodes of a batch into the graph.
+func (l *nodeLoader) add(b *nodeBatch) error {
+	var from nodeEnd
+	for _, to := range b.ends {
+		l.node.Vector = b.vectors[from.vector:to.vector]
+		if err := l.parseNode(b.numbers[from.numbers:to.numbers]); err != nil {
+			return err
+		}
+		if _, err := l.into.Add(&l.node); err != nil {
+			return err
+		}
+		l.levels[len(l.node.Links)-1]++
+		from = to
+	}
+	return nil
+}
+
+var errFewNumbers = errors.New("an element of a vector set with too few parameters")
+
+// parseNode fills in what the numbers say of the node. It passes over those behind the ones that it knows.
+func (l *nodeLoader) parseNode(numbers []uint64) error {
+	if len(numbers) < 2 {
+		return errFewNumbers
+	}
+	n := &l.node
+	n.ID, n.Links = numbers[0], n.Links[:0]
+	levels, version := numbers[1]&0xFF+1, numbers[1]>>24&0xFF
+	if version > 1 {
+		return fmt.Errorf("an element of a vector set in version %d", version)
+	}
+	numbers = numbers[2:]
+	room := 3 * l.links // Redis lets a node have some more links than others
+	for range levels {
+		if len(numbers) < 2 {
+			return errFewNumbers
+		}
+		count, most := numbers[0], numbers[1]
+		if count > most || most > uint64(room) {
+			return errVectorForm
+		}
+		end := 2 + count + version // version 1 has the farthest neighbour
+		if uint64(len(numbers)) < end {
+			return errFewNumbers
+		}
+		n.Links = append(n.Links, numbers[2:2+count])
+		numbers, room = numbers[end:], 2*l.links
+	}
+	if len(numbers) == 0 {
+		return errFewNumbers
+	}
+	n.Norm, n.Scale = math.Float32frombits(uint32(numbers[0])), math.Float32frombits(uint32(numbers[0]>>32))
+	return nil
+}

@@ -1,0 +1,70 @@
+package types
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/graph"
+)
+
+// TestLoadVectorSetInBatches: a set that two goroutines load is as it was saved. Whichever of them finds an error, and
+// wherever, the other one ends, and all memory comes back.
+func TestLoadVectorSetInBatches(t *testing.T) {
+	const dim, elements = batchBytes / 64, 2 * batches * 16
+	a := pairsArena(t)
+	temp := newTempEntry(a, entry.VectorSet, entry.Own, NewVectorSet(a, graph.Options{Dim: dim, Code: graph.FP32}, nil))
+	s, vector := VectorSetOf(a, temp.at), make([]float32, dim)
+	nameOf := func(i int) string { return fmt.Sprint("a long beginning:", i) }
+	for i := range elements {
+		vector[i]++
+		s.Add([]byte(nameOf(i)), vector, []byte([]string{"", "{}"}[i%2]), 10)
+	}
+	s.Link()
+	want, levels, saved := textOf(s), s.levels, &partsVisitor{}
+	Visit(a, temp.at, saved)
+	temp.Free()
+	good := saved.parts.list
+	loaded, err := LoadVectorSet(a, &partsReader{good}, anyRoom)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s = VectorSetOf(a, loaded.at)
+	if textOf(s) != want || s.levels != levels || s.WithAttributes() != elements/2 || s.Added() != elements {
+		t.Error("another set was loaded")
+	}
+	loaded.Free()
+
+	for i := 1; i < elements; i += 9 {
+		at := slices.Index(good, `"`+nameOf(i))
+		with := func(behind int, part string) []string {
+			return slices.Concat(good[:at+behind], []string{part}, good[at+behind+1:])
+		}
+		for fault, list := range map[string][]string{
+			"the file ends":    good[:at+2],
+			"a name twice":     with(0, `"`+nameOf(0)),
+			"a short vector":   with(2, `"`),
+			"too many numbers": with(3, "99999999"),
+			"another ID":       with(4, "99999"),
+		} {
+			if _, err := LoadVectorSet(a, &partsReader{list}, anyRoom); err == nil {
+				t.Errorf("element %d, %s: no error", i, fault)
+			}
+		}
+		full, left := errors.New("full"), i
+		_, err := LoadVectorSet(a, &partsReader{good}, func(int) error {
+			if left--; left < 0 {
+				return full
+			}
+			return nil
+		})
+		if err != full {
+			t.Errorf("with room for %d elements: %v", i, err)
+		}
+	}
+	if a.Used() != 0 {
+		t.Errorf("%d bytes are lost", a.Used())
+	}
+}
