@@ -5,9 +5,11 @@ import (
 	"iter"
 	"slices"
 	"sync/atomic"
+	"unsafe"
 
 	"vermilion/internal/base/cores"
 	"vermilion/internal/base/crc"
+	"vermilion/internal/base/prefetch"
 )
 
 // The vectors of a search index are in a file already: in the keys that it covers. So the file has the links alone, and
@@ -119,105 +121,148 @@ func (g *Graph) Relink(parts [][]byte, owners Owners) (complete int) {
 		return 0
 	}
 	defer s.leave()
-	r := relinking{g: g, marked: map[uint64]Node{}, links: make([]uint32, s.view.places)}
+	r := relinking{g: g, marked: make(map[uint64]Node, g.Len()), links: make([]uint32, s.view.places)}
 	for n, mark := range s.marked(owners) {
 		if mark != 0 {
 			r.marked[mark] = n
 		}
 	}
 	for _, text := range parts {
-		r.places = append(r.places, nil)
 		r.read(text)
 	}
 	return r.decide()
 }
 
-// relinking is the work of Relink.
+// relinking is the work of Relink. Neighbours lie anywhere in memory. So it reads several nodes, asks the caches for
+// all that these need, and only then joins them.
 type relinking struct {
 	g      *Graph
 	marked map[uint64]Node // those whose mark was not found yet
-	places [][]Node        // by part and place in the file: the node with that vector, or 0
+	places []Node          // by place in the file: the node with that vector, or 0
 	links  []uint32        // by node: how many links it has on level 0, by the file
-	levels [maxLevel + 1][]Node
+
+	// What was read and not joined yet:
+	nodes  []savedNode
+	joins  []savedLink
+	wanted []unsafe.Pointer // scratch
 }
+
+// savedNode is a node of a file, with its highest level.
+type savedNode struct {
+	node  Node
+	level int
+}
+
+// savedLink is a link of a file.
+type savedLink struct {
+	from, to Node
+	place    uint32 // of to in the file
+	level    int
+}
+
+const joinedTogether = 128 // links, about
 
 // read reads a part, up to where it is damaged.
 func (r *relinking) read(text []byte) {
-	own := &r.places[len(r.places)-1]
-	for len(text) > 0 && len(*own) < partPlaces {
-		levels := int(text[0])
-		text = text[1:]
-		if levels == 0 {
-			*own = append(*own, 0)
-			continue
+	end := len(r.places) + partPlaces
+	for ok := true; ok && len(text) > 0 && len(r.places) < end; {
+		if text, ok = r.node(text); len(r.joins) >= joinedTogether {
+			r.join()
 		}
-		if levels > maxLevel+1 || len(text) < 8 {
-			return
-		}
-		n := r.marked[binary.LittleEndian.Uint64(text)]
-		delete(r.marked, binary.LittleEndian.Uint64(text))
-		links, size := binary.Uvarint(text[8:])
-		if size <= 0 {
-			return
-		}
-		var ok bool
-		if text, ok = r.neighbours(text[8+size:], levels); !ok {
-			return
-		}
-		if *own = append(*own, n); n != 0 {
-			r.links[n] = uint32(min(links, 1<<30))
-			r.join(n, levels-1)
-		}
-		if len(*own)%together == 0 {
+		if len(r.places)%together == 0 {
 			cores.Yield()
 		}
 	}
+	r.join()
+	r.places = append(r.places, make([]Node, end-len(r.places))...)
 }
 
-// neighbours reads those of a node that are there.
-func (r *relinking) neighbours(text []byte, levels int) (rest []byte, ok bool) {
-	place := uint64(len(r.places)-1)*partPlaces + uint64(len(r.places[len(r.places)-1]))
-	for level := range levels {
-		near := r.levels[level][:0]
-		for {
-			before, size := binary.Uvarint(text)
-			if size <= 0 || before > place {
-				return nil, false
-			}
-			if text = text[size:]; before == 0 {
-				break
-			}
-			at := place - before
-			if part := r.places[at/partPlaces]; at%partPlaces < uint64(len(part)) && part[at%partPlaces] != 0 {
-				near = append(near, part[at%partPlaces])
-			}
+// node reads a node.
+func (r *relinking) node(text []byte) (rest []byte, ok bool) {
+	levels := int(text[0])
+	if levels == 0 {
+		r.places = append(r.places, 0)
+		return text[1:], true
+	}
+	if levels > maxLevel+1 || len(text) < 9 {
+		return nil, false
+	}
+	mark := binary.LittleEndian.Uint64(text[1:])
+	links, size := binary.Uvarint(text[9:])
+	if size <= 0 {
+		return nil, false
+	}
+	n, before := r.marked[mark], len(r.joins)
+	if rest, ok = r.neighbours(text[9+size:], n, levels); !ok || n == 0 {
+		r.joins, r.places = r.joins[:before], append(r.places, 0)
+		return rest, ok
+	}
+	delete(r.marked, mark)
+	r.places, r.nodes = append(r.places, n), append(r.nodes, savedNode{n, levels - 1})
+	r.links[n] = uint32(min(links, 1<<30))
+	return rest, true
+}
+
+// neighbours reads those of the node in the next place.
+func (r *relinking) neighbours(text []byte, n Node, levels int) (rest []byte, ok bool) {
+	place := uint64(len(r.places))
+	most := len(r.joins) + 4*levels*r.g.Options().Links // twice as many as there is room for
+	for level := 0; level < levels; {
+		before, size := binary.Uvarint(text)
+		if size <= 0 || before > place || len(r.joins) > most {
+			return nil, false
 		}
-		r.levels[level] = near
+		if text = text[size:]; before == 0 {
+			level++
+			continue
+		}
+		r.joins = append(r.joins, savedLink{from: n, place: uint32(place - before), level: level})
 	}
 	return text, true
 }
 
-// join links a node with the neighbours that were read.
-func (r *relinking) join(n Node, level int) {
+// join gives the nodes that were read their levels and their links.
+func (r *relinking) join() {
 	g := r.g
+	r.fetch(g.store.view.Load())
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.store.view.Load().state(n).load()&alive == 0 {
-		return
-	}
-	g.store.setLevel(n, level)
-	v := g.store.view.Load()
-	for l, near := range r.levels[:level+1] {
-		own := v.links(n, l)
-		for _, m := range near {
-			if !v.has(m, l) || slices.Contains(own, uint32(m)) {
-				continue
-			}
-			if theirs := v.links(m, l); own[len(own)-1] == 0 && theirs[len(theirs)-1] == 0 {
-				g.join(v, n, m, l)
-			}
+	for _, n := range r.nodes {
+		if g.store.view.Load().has(n.node, 0) {
+			g.store.setLevel(n.node, n.level)
 		}
 	}
+	v := g.store.view.Load()
+	for _, l := range r.joins {
+		if l.to == 0 || !v.has(l.from, l.level) || !v.has(l.to, l.level) {
+			continue
+		}
+		own, theirs := v.links(l.from, l.level), v.links(l.to, l.level)
+		if own[len(own)-1] == 0 && theirs[len(theirs)-1] == 0 && !slices.Contains(own, uint32(l.to)) {
+			g.join(v, l.from, l.to, l.level)
+		}
+	}
+	r.nodes, r.joins = r.nodes[:0], r.joins[:0]
+}
+
+// fetch finds the nodes to which the links lead that were read, and asks the caches for what join looks at.
+func (r *relinking) fetch(v *view) {
+	for i := range r.joins {
+		r.joins[i].to = r.places[r.joins[i].place]
+	}
+	r.wanted = r.wanted[:0]
+	want := func(n Node) {
+		links := v.links(n, 0)
+		r.wanted = append(r.wanted, unsafe.Pointer(v.state(n)), unsafe.Pointer(&links[0]),
+			unsafe.Pointer(&links[len(links)/2]), unsafe.Pointer(&links[len(links)-1]))
+	}
+	for _, n := range r.nodes {
+		want(n.node)
+	}
+	for _, l := range r.joins {
+		want(l.to)
+	}
+	prefetch.Lines(r.wanted)
 }
 
 // decide ends what Postpone began. Vectors that have lost more than half of their links, with neighbours that are no
