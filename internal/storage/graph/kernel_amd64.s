@@ -14,6 +14,7 @@
 	MOVQ size+32(FP), DX
 
 // PREFETCH asks for the first 1024 bytes of each vector. From there on the processor has seen where this leads.
+// A vector may begin in the middle of a cache line, and then has one line more.
 #define PREFETCH \
 	MOVQ    $1024, R10        \
 	CMPQ    R9, R10           \
@@ -24,6 +25,7 @@ fetchVector:                  \
 	JGE     fetched           \
 	MOVQ    (R8)(BX*8), AX    \
 	LEAQ    (AX)(R10*1), R11  \
+	ANDQ    $-64, AX          \
 	INCQ    BX                \
 fetchLine:                    \
 	PREFETCHT0 (AX)           \
@@ -249,7 +251,7 @@ TEXT ·squaresFP32AVX512(SB), NOSPLIT, $0-40
 
 TEXT ·productsINT8AVX2(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	MOVQ DX, R9
+	LEAQ 4(DX), R9 // with the scale behind it
 	PREFETCH
 vector:
 	DECQ CX
@@ -317,7 +319,7 @@ done:
 // the vector, and 128 times the sum of the query taken away at the end.
 TEXT ·productsINT8VNNI(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	MOVQ  DX, R9
+	LEAQ  4(DX), R9 // with the scale behind it
 	PREFETCH
 	MOVQ  DX, AX
 	ANDQ  $63, AX

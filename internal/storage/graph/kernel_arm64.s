@@ -14,6 +14,7 @@
 	MOVD size+32(FP), R4
 
 // PREFETCH asks for the first 1024 bytes of each vector. From there on the processor has seen where this leads.
+// A vector may begin in the middle of a cache line, and then has one line more.
 #define PREFETCH \
 	MOVD $1024, R8         \
 	CMP  R8, R5            \
@@ -24,6 +25,7 @@ fetchVector:               \
 	CBZ  R10, fetched      \
 	MOVD.P 8(R9), R6       \
 	ADD  R8, R6, R11       \
+	AND  $-64, R6          \
 	SUB  $1, R10           \
 fetchLine:                 \
 	PRFM (R6), PLDL1KEEP   \
@@ -167,7 +169,7 @@ TEXT ·squaresBF16NEON(SB), NOSPLIT, $0-40
 
 TEXT ·productsINT8NEON(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	MOVD R4, R5
+	ADD  $4, R4, R5 // with the scale behind it
 	PREFETCH
 vector:
 	CBZ  R3, done

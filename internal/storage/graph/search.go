@@ -156,6 +156,11 @@ func (s *searcher) walk(level, effort int) {
 		s.queue[i] = c &^ followed
 		s.see(c.node())
 	}
+	s.goOn(level, effort)
+}
+
+// goOn follows the links of the nodes in the queue, the nearest first, until that was done for all.
+func (s *searcher) goOn(level, effort int) {
 	for next, step := 0, 1; next < len(s.queue); step++ {
 		if step%(restEvery/32) == 0 && s.interrupted() {
 			return
@@ -207,6 +212,11 @@ func (s *searcher) follow(n Node, level, effort int) (first int) {
 		s.vectors = append(s.vectors, v.vector(other))
 	}
 	nodes, distances := s.measure(s.query)
+	if s.remembers {
+		for i, d := range distances {
+			s.met = append(s.met, candidateOf(d, nodes[i]))
+		}
+	}
 	return s.enqueue(nodes, distances, effort)
 }
 
@@ -247,16 +257,41 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 	}
 	s.lookAtWaiting(g, k, accept)
 	s.descend(g, 0)
-	s.walk(0, effort)
-	if accept != nil {
-		effort = s.effortFor(effort, accept)
-		if g.LooksAtAll(effort) {
-			return false
-		}
+	if accept == nil {
 		s.walk(0, effort)
+	} else if !s.walkFiltered(g, effort, accept) {
+		return false
 	}
 	s.admit(k, accept)
 	return len(s.hits) >= min(k, g.Len())
+}
+
+// walkFiltered is walk on level 0 for as many nodes which accept lets through as effort says. A first walk shows how
+// rare they are near the query. It then goes on with a longer queue, and measures no vector twice. It says no if it is
+// quicker to look at all vectors.
+func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bool {
+	s.met, s.remembers = append(s.met[:0], s.queue...), true
+	s.walk(0, effort)
+	s.remembers = false
+	accepted := 1
+	for _, c := range s.queue {
+		if accept(c.node()) {
+			accepted++
+		}
+	}
+	if effort = effort * (len(s.queue) + 1) / accepted; g.LooksAtAll(effort) {
+		return false
+	}
+	if len(s.queue) > 0 {
+		last := s.queue[len(s.queue)-1] | followed
+		for _, c := range s.met {
+			if c &^= followed; c > last {
+				s.queue, _ = insert(s.queue, c, effort)
+			}
+		}
+	}
+	s.goOn(0, effort)
+	return true
 }
 
 // LooksAtAll says that a search of some effort looks at every vector and misses none, because that is quicker or there
@@ -268,18 +303,6 @@ func (g *Graph) LooksAtAll(effort int) bool {
 // walkCost is how many vectors can be looked at one after the other in the time that a walk takes, at least. The queue
 // of a very long one becomes slow.
 func walkCost(effort int) int { return effort * (25 + effort/16) }
-
-// effortFor is the effort for a walk that should meet as many nodes which accept lets through as effort says. How rare
-// they are where the query is can be seen from those that a first walk has met.
-func (s *searcher) effortFor(effort int, accept func(Node) bool) int {
-	accepted := 1
-	for _, c := range s.queue {
-		if accept(c.node()) {
-			accepted++
-		}
-	}
-	return effort * (len(s.queue) + 1) / accepted
-}
 
 // admit puts what is in the queue among the hits, if accept lets it through.
 func (s *searcher) admit(k int, accept func(Node) bool) {

@@ -29,6 +29,9 @@ type searcher struct {
 	code    []byte                 // the query, if it came from outside
 	pause   func()                 // called now and then during long work; may be nil
 	chosen  [maxLevel + 1][]choice // by level: neighbours for the node that is being linked
+
+	remembers bool        // the walk fills met
+	met       []candidate // all nodes that it has measured
 }
 
 // candidate is a distance and a node in one number, so that the nearer is the smaller one. The lowest bit says that the
