@@ -42,9 +42,8 @@ func (g *Graph) Link(most int) (left int) {
 // refresh has the search see what the graph has now.
 func (s *searcher) refresh(g *Graph) {
 	s.view = g.store.view.Load()
-	if n := int(s.view.places); n > len(s.marks) {
-		s.marks = make([]uint16, n+n/4)
-		s.mark = 0
+	if n := int(s.view.places)/64 + 1; n > len(s.marks) {
+		s.marks = make([]uint64, n+n/4)
 	}
 }
 

@@ -184,7 +184,7 @@ func (s *searcher) goOn(level, effort int) {
 
 // follow puts the neighbours of a node into the queue and returns the first place that changed.
 func (s *searcher) follow(n Node, level, effort int) (first int) {
-	v, marks, mark := s.view, s.marks, s.mark
+	v, marks := s.view, s.marks
 	links := v.links(n, level)
 	if cap(s.near) < len(links) {
 		s.near = make([]Node, 0, 2*len(links))
@@ -195,19 +195,18 @@ func (s *searcher) follow(n Node, level, effort int) (first int) {
 		if other == 0 {
 			break
 		}
-		if other >= v.places || int(other) >= len(marks) { // younger than the search
+		if other >= v.places { // younger than the search
 			continue
 		}
+		word := marks[other/64]
+		marks[other/64] = word | 1<<(other%64)
 		near[fresh] = Node(other)
-		if marks[other] != mark { // half of them: the processor can't foretell it, and so there is no jump
-			fresh++
-		}
-		marks[other] = mark
+		fresh += int(^word >> (other % 64) & 1) // half of them are new: the processor could not foretell a jump
 	}
 	if fresh == 0 {
 		return effort
 	}
-	s.near = near[:fresh]
+	s.near, s.seen = near[:fresh], append(s.seen, near[:fresh]...)
 	for _, other := range s.near {
 		s.vectors = append(s.vectors, v.vector(other))
 	}

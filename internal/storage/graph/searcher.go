@@ -18,8 +18,8 @@ type searcher struct {
 
 	view  *view
 	query unsafe.Pointer // the vector that is searched for, in the graph's code
-	marks []uint16       // by node: mark if it was seen
-	mark  uint16
+	marks []uint64       // a bit for each node: it was seen. Those of a million fit into the cache of a core
+	seen  []Node         // the nodes whose bits are set
 
 	queue   []candidate            // the nearest that were found, the nearest first
 	hits    []candidate            // the same, of those that may be answered
@@ -122,18 +122,14 @@ func (s *searcher) interrupted() bool {
 
 // forget has the search see all nodes as new.
 func (s *searcher) forget() {
-	s.mark++
-	if s.mark == 0 {
-		clear(s.marks)
-		s.mark = 1
+	for _, n := range s.seen {
+		s.marks[n/64] = 0
 	}
+	s.seen = s.seen[:0]
 }
 
-// see marks a node and says whether it is new. A node that is younger than the search is not.
-func (s *searcher) see(n Node) bool {
-	if uint32(n) >= s.view.places || s.marks[n] == s.mark {
-		return false
-	}
-	s.marks[n] = s.mark
-	return true
+// see marks a node of the search's view.
+func (s *searcher) see(n Node) {
+	s.marks[n/64] |= 1 << (n % 64)
+	s.seen = append(s.seen, n)
 }
