@@ -254,7 +254,8 @@ func (s *search) expand(kind int, n query.Node, fields fieldSet, each, weight fl
 		names = s.spread(kind, nil, s.asWritten(kind, fits), most)
 	case *query.Fuzzy:
 		f := newFuzzy(n.Text, n.Distance)
-		names = s.spread(kind, nil, s.priced(len(n.Text), f.finds), most)
+		finds := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.finds(word) }
+		names = s.spread(kind, nil, s.priced(len(n.Text), finds), most)
 	}
 	e := &expansion{weight: weight}
 	for _, name := range names {

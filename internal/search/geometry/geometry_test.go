@@ -156,6 +156,12 @@ func TestErrors(t *testing.T) {
 	if _, err := Numbers(nil, "POLYGON((0 0, 0 9, 9 9, 9 0, 0 0) (1 1, 1 2, 2 2, 2 1, 1 1))", true); err != nil {
 		t.Errorf("a hole without a comma: %v", err)
 	}
+	if _, err := Numbers(nil, "POLYGON((0 0 0 9, 9 9 9 0, 0 0))", true); err != nil {
+		t.Errorf("points without a comma: %v", err)
+	}
+	if _, err := Numbers(nil, "POLYGON((1 1, 1 9, 1 5, 9 1, 1 1))", false); err == nil {
+		t.Error("a spike on a sphere is taken")
+	}
 	if n, err := Numbers(nil, "POINT(1)", true); err != nil || len(n) != 2 || n[1] != 0 {
 		t.Errorf("POINT(1) is %v, %v", n, err)
 	}

@@ -223,7 +223,7 @@ func (s *shape) inner() vector {
 	return middle(v, to)
 }
 
-// hasSpike says whether a border in the plane turns back on itself. The edges of a ring follow each other.
+// hasSpike says whether a border turns back on itself. The edges of a ring follow each other.
 func (s *shape) hasSpike() bool {
 	first := 0 // edge of the ring
 	for i := range s.edges {
@@ -241,7 +241,7 @@ func (s *shape) hasSpike() bool {
 
 // check says what is wrong with a polygon.
 func (s *shape) check() error {
-	if s.flat && s.hasSpike() {
+	if s.hasSpike() {
 		return errors.New("invalid geometry: Geometry has spikes")
 	}
 	// Only edges that overlap from left to right can cross.

@@ -81,7 +81,7 @@ func (r *reader) ring() (ring []place, err error) {
 	if err := r.must("("); err != nil {
 		return nil, err
 	}
-	for more := true; more; more = r.take(",") {
+	for more := true; more; more = r.take(",") || !strings.Contains("()", r.peek()) { // Redis needs no comma
 		p, err := r.place()
 		if err != nil {
 			return nil, err

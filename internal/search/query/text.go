@@ -161,7 +161,7 @@ func (p *parser) fuzzy() (Node, error) {
 		}
 	}
 	text, _ := p.normalized(t)
-	return &Fuzzy{plain(), text, distance}, nil
+	return &Fuzzy{plain(), text, distance, p.dialect == 1}, nil
 }
 
 // term passes over a single word or number, or a parameter, which it returns.

@@ -177,6 +177,23 @@ func TestScoreOfWordAndTags(t *testing.T) {
 	c.Want(`ft.search i "wind @tag:{big|blue}" nocontent withscores scorer TFIDF dialect 2`, "*[:1 $d $0.6 ]")
 }
 
+// TestWholeNumbersOfJSON: a single number is returned without ".0", and with all its digits.
+func TestWholeNumbersOfJSON(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("ft.create i on json schema $.a as a numeric", "OK")
+	c.Do("JSON.SET", "d", "$", `{"a":10.0,"b":3.14159265358979}`)
+	c.Want("ft.search i * return 2 a $.b dialect 2", "*[:1 $d *[$a $10 $$.b $3.14159265358979 ] ]")
+	c.Want("ft.search i * return 1 a dialect 3", "*[:1 $d *[$a $[10.0] ] ]")
+}
+
+func TestFuzzyFindsEmptyTextsFromDialect2(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("ft.create i schema t text indexempty", "OK")
+	c.Do("HSET", "d", "t", "")
+	c.Want("ft.search i %s% nocontent dialect 1", "*[:0 ]")
+	c.Want("ft.search i %s% nocontent dialect 2", "*[:1 $d ]")
+}
+
 // TestImpossibleCircles: a filter of no sensible radius or place is an error, and a huge one finds all.
 func TestImpossibleCircles(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()

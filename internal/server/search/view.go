@@ -212,6 +212,8 @@ func single(v json.Value) []byte {
 			return []byte("1")
 		}
 		return []byte("0")
+	case json.Number: // Redis shows 10.0 as 10
+		return bytes.TrimSuffix(v.AppendText(nil, new(json.Layout)), []byte(".0"))
 	}
 	return v.AppendText(nil, new(json.Layout))
 }
