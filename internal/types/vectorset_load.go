@@ -101,9 +101,6 @@ type elementLoader struct {
 	sums  []uint64     // the hashes of the last ones of them, which are not in the table yet
 }
 
-// orderBytes is more than an element takes in the order of the names.
-const orderBytes = 16
-
 func (l *elementLoader) load() error {
 	var err error
 	for n := 1; n <= l.elements && err == nil; n++ {
@@ -114,10 +111,9 @@ func (l *elementLoader) load() error {
 	if err := cmp.Or(err, l.enter()); err != nil { // also after an error: what the table has is freed
 		return err
 	}
-	if err := l.room(orderBytes * l.elements); err != nil {
+	if err := l.sortNames(); err != nil {
 		return err
 	}
-	l.sortNames()
 	g, err := l.nodes.graph()
 	if err != nil {
 		return err
@@ -175,15 +171,20 @@ func (l *elementLoader) enter() (err error) {
 	return err
 }
 
-// sortNames makes the order of the names at once, which is quicker than to insert each.
-func (l *elementLoader) sortNames() {
-	s, rest := l.into, l.order
-	new(radix.Sorter).SortTexts(rest, func(r int) []byte { return pairAt(s.a, arena.Ref(r)).field() })
-	s.names = tree.Build(s.a, s.names.Form(), len(rest), func() tree.Item {
-		r := arena.Ref(rest[0].N)
-		rest = rest[1:]
-		return tree.Item{Ref: r}
-	}, elementHint)
+// sortNames makes the order of the names at once, which is quicker than to search for the place of each.
+func (l *elementLoader) sortNames() error {
+	const together, bytesEach = 1024, 16
+	s := l.into
+	new(radix.Sorter).SortTexts(l.order, func(r int) []byte { return pairAt(s.a, arena.Ref(r)).field() })
+	for some := range slices.Chunk(l.order, together) {
+		if err := l.room(bytesEach * len(some)); err != nil {
+			return err
+		}
+		for _, it := range some {
+			s.names.Append(s.a, tree.Item{Ref: arena.Ref(it.N)}, elementHint)
+		}
+	}
+	return nil
 }
 
 // nodeBatch is some nodes as a file has them.
@@ -224,6 +225,9 @@ func (l *nodeLoader) read(from VectorSetReader) error {
 	vector, err := from.Text()
 	if err != nil {
 		return err
+	}
+	if len(vector) > 4*mostDimensions { // the graph checks it, but later
+		return errVectorForm
 	}
 	b := l.batch
 	b.vectors = append(b.vectors, vector...)

@@ -1,5 +1,5 @@
-// Package radix sorts many things without comparing them: by one byte of their keys after the other. A million take
-// about a third of the time of package slices, and as much memory again.
+// Package radix sorts many things without comparing them: by one byte of their keys after the other. For a million
+// that takes about a third of the time of package slices. It needs memory for a second copy of them.
 package radix
 
 import (
@@ -36,7 +36,7 @@ const (
 
 // Sorter sorts, and keeps its memory for the next time. The zero value is ready.
 type Sorter struct {
-	Pause func() // if not nil, it is called several times in a millisecond
+	Pause func() // if not nil, it is called after some thousand items were moved or compared
 	spare []Item
 	steps int
 }

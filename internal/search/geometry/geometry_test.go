@@ -162,6 +162,15 @@ func TestErrors(t *testing.T) {
 	if _, err := Numbers(nil, "POLYGON((1 1, 1 9, 1 5, 9 1, 1 1))", false); err == nil {
 		t.Error("a spike on a sphere is taken")
 	}
+	for _, good := range []string{
+		"POLYGON((-100 0, 0 0, 100 0, 0 40, -100 0))",
+		"POLYGON((170 10, -180 10, 180 10, -170 10, -170 20, 170 20, 170 10))",
+		"POLYGON((0 80, 0 90, 90 90, 90 80, 0 80))",
+	} {
+		if _, err := Numbers(nil, good, false); err != nil {
+			t.Errorf("%s: %v", good, err)
+		}
+	}
 	if n, err := Numbers(nil, "POINT(1)", true); err != nil || len(n) != 2 || n[1] != 0 {
 		t.Errorf("POINT(1) is %v, %v", n, err)
 	}

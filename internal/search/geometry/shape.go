@@ -231,12 +231,22 @@ func (s *shape) hasSpike() bool {
 		if next == len(s.edges) || s.edges[next].a != e.b {
 			next, first = first, next
 		}
-		f := &s.edges[next]
-		if side(e.a, e.b, f.b) == 0 && e.b.minus(e.a).dot(f.b.minus(f.a)) < 0 {
+		if f := &s.edges[next]; side(e.a, e.b, f.b) == 0 && e.opposes(f, s.flat) {
 			return true
 		}
 	}
 	return false
+}
+
+// opposes says whether two edges on one line go in opposite directions.
+func (e *edge) opposes(f *edge, flat bool) bool {
+	if flat {
+		return e.b.minus(e.a).dot(f.b.minus(f.a)) < 0
+	}
+	// Longitudes 180 and -180 are one place, as all are at a pole. An edge between them is nothing but rounding.
+	const rounding = 1e-14
+	n, m := e.normal(), f.normal()
+	return n.dot(m) < 0 && min(n.length(), m.length()) > rounding
 }
 
 // check says what is wrong with a polygon.

@@ -71,7 +71,7 @@ type (
 		Attributes
 		Text     string
 		Distance int
-		NotEmpty bool // the empty text is none of them, which dialect 1 does not know
+		NotEmpty bool // does not find the empty text, as in dialect 1
 	}
 	// Pattern are words that match a pattern with ? and *: w'a?b*'
 	Pattern struct {

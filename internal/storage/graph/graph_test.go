@@ -109,6 +109,30 @@ func TestFilter(t *testing.T) {
 	}
 }
 
+// TestFilterKeepsTies: a walk that goes on for a filter loses none of the nodes that it has measured before. Vectors of
+// bits have few distances, so many are as far away as the end of its first queue.
+func TestFilterKeepsTies(t *testing.T) {
+	g := New(Options{Dim: 16, Code: BIN, Effort: 20})
+	defer g.Close()
+	for _, v := range hardVectors(1000, 16, 1) {
+		g.Add(Floats(v))
+		g.Link(1)
+	}
+	s := g.enter()
+	defer s.leave()
+	for _, q := range hardVectors(30, 16, 2) {
+		s.encode(Floats(q))
+		if s.descend(g, 0); !s.walkFiltered(g, 8, func(n Node) bool { return n%2 == 0 }) {
+			continue
+		}
+		for _, c := range s.met {
+			if c.distance() < s.queue[len(s.queue)-1].distance() && !slices.Contains(s.queue, c|followed) {
+				t.Fatalf("node %d at a distance of %g is lost", c.node(), c.distance())
+			}
+		}
+	}
+}
+
 // TestSearchAllocatesNothing: a search has no work for the garbage collector, and neither has linking.
 func TestSearchAllocatesNothing(t *testing.T) {
 	if race.Enabled {

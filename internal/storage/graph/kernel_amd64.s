@@ -5,7 +5,7 @@
 //	func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 //	     DI            SI                    R8                       CX DX
 //
-// R9 is the size of a vector in bytes, AX the place in a vector, BX the one in the query, R10 what is left of both.
+// R9 is the bytes of a vector to fetch, AX the place in a vector, BX the one in the query, R10 what is left of both.
 #define ARGUMENTS \
 	MOVQ out+0(FP), DI     \
 	MOVQ query+8(FP), SI   \
@@ -251,7 +251,7 @@ TEXT ·squaresFP32AVX512(SB), NOSPLIT, $0-40
 
 TEXT ·productsINT8AVX2(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	LEAQ 4(DX), R9 // with the scale behind it
+	LEAQ 4(DX), R9 // and the beginning of its scale or sums
 	PREFETCH
 vector:
 	DECQ CX
@@ -319,7 +319,7 @@ done:
 // the vector, and 128 times the sum of the query taken away at the end.
 TEXT ·productsINT8VNNI(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	LEAQ  4(DX), R9 // with the scale behind it
+	LEAQ  4(DX), R9 // and the beginning of its scale or sums
 	PREFETCH
 	MOVQ  DX, AX
 	ANDQ  $63, AX

@@ -5,7 +5,7 @@
 //	func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 //	     R0            R1                    R2                       R3 R4
 //
-// R5 is the size of a vector in bytes, R6 the place in a vector, R7 the one in the query, R8 what is left of both.
+// R5 is the bytes of a vector to fetch, R6 the place in a vector, R7 the one in the query, R8 what is left of both.
 #define ARGUMENTS \
 	MOVD out+0(FP), R0     \
 	MOVD query+8(FP), R1   \
@@ -169,7 +169,7 @@ TEXT ·squaresBF16NEON(SB), NOSPLIT, $0-40
 
 TEXT ·productsINT8NEON(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	ADD  $4, R4, R5 // with the scale behind it
+	ADD  $4, R4, R5 // and the beginning of its scale or sums
 	PREFETCH
 vector:
 	CBZ  R3, done

@@ -24,7 +24,7 @@ type Loader struct {
 	high    map[uint64]alias // of the IDs that are not their own aliases
 
 	cleared  uint32         // places that growAhead has ready
-	clearing sync.WaitGroup // those behind them
+	clearing sync.WaitGroup // the goroutine that prepares the places behind them
 
 	// balance is 0 when each link that was added has its counterpart: one adds a number, the other subtracts it, and
 	// the numbers can't be foretold.

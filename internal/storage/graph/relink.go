@@ -138,7 +138,7 @@ func (g *Graph) Relink(parts [][]byte, owners Owners) (complete int) {
 type relinking struct {
 	g      *Graph
 	marked map[uint64]Node // those whose mark was not found yet
-	places []Node          // by place in the file: the node with that vector, or 0
+	places [][]Node        // by part and place in the file: the node with that vector, or 0
 	links  []uint32        // by node: how many links it has on level 0, by the file
 
 	// What was read and not joined yet:
@@ -156,7 +156,7 @@ type savedNode struct {
 // savedLink is a link of a file.
 type savedLink struct {
 	from, to Node
-	place    uint32 // of to in the file
+	place    uint64 // of to in the file
 	level    int
 }
 
@@ -164,49 +164,50 @@ const joinedTogether = 128 // links, about
 
 // read reads a part, up to where it is damaged.
 func (r *relinking) read(text []byte) {
-	end := len(r.places) + partPlaces
-	for ok := true; ok && len(text) > 0 && len(r.places) < end; {
-		if text, ok = r.node(text); len(r.joins) >= joinedTogether {
+	r.places = append(r.places, nil)
+	for own := &r.places[len(r.places)-1]; len(text) > 0 && len(*own) < partPlaces; {
+		n, rest, ok := r.node(text)
+		if !ok {
+			break
+		}
+		if *own, text = append(*own, n), rest; len(r.joins) >= joinedTogether {
 			r.join()
 		}
-		if len(r.places)%together == 0 {
+		if len(*own)%together == 0 {
 			cores.Yield()
 		}
 	}
 	r.join()
-	r.places = append(r.places, make([]Node, end-len(r.places))...)
 }
 
-// node reads a node.
-func (r *relinking) node(text []byte) (rest []byte, ok bool) {
+// node reads a node. n is 0 if the graph does not have its vector.
+func (r *relinking) node(text []byte) (n Node, rest []byte, ok bool) {
 	levels := int(text[0])
 	if levels == 0 {
-		r.places = append(r.places, 0)
-		return text[1:], true
+		return 0, text[1:], true
 	}
 	if levels > maxLevel+1 || len(text) < 9 {
-		return nil, false
+		return 0, nil, false
 	}
 	mark := binary.LittleEndian.Uint64(text[1:])
 	links, size := binary.Uvarint(text[9:])
 	if size <= 0 {
-		return nil, false
+		return 0, nil, false
 	}
 	n, before := r.marked[mark], len(r.joins)
 	if rest, ok = r.neighbours(text[9+size:], n, levels); !ok || n == 0 {
-		r.joins, r.places = r.joins[:before], append(r.places, 0)
-		return rest, ok
+		r.joins = r.joins[:before]
+		return 0, rest, ok
 	}
 	delete(r.marked, mark)
-	r.places, r.nodes = append(r.places, n), append(r.nodes, savedNode{n, levels - 1})
-	r.links[n] = uint32(min(links, 1<<30))
-	return rest, true
+	r.nodes, r.links[n] = append(r.nodes, savedNode{n, levels - 1}), uint32(min(links, 1<<30))
+	return n, rest, true
 }
 
 // neighbours reads those of the node in the next place.
 func (r *relinking) neighbours(text []byte, n Node, levels int) (rest []byte, ok bool) {
-	place := uint64(len(r.places))
-	most := len(r.joins) + 4*levels*r.g.Options().Links // twice as many as there is room for
+	place := uint64(len(r.places)-1)*partPlaces + uint64(len(r.places[len(r.places)-1]))
+	most := len(r.joins) + 2*(levels+1)*r.g.Options().Links // twice as many as there is room for
 	for level := 0; level < levels; {
 		before, size := binary.Uvarint(text)
 		if size <= 0 || before > place || len(r.joins) > most {
@@ -216,7 +217,7 @@ func (r *relinking) neighbours(text []byte, n Node, levels int) (rest []byte, ok
 			level++
 			continue
 		}
-		r.joins = append(r.joins, savedLink{from: n, place: uint32(place - before), level: level})
+		r.joins = append(r.joins, savedLink{from: n, place: place - before, level: level})
 	}
 	return text, true
 }
@@ -248,7 +249,10 @@ func (r *relinking) join() {
 // fetch finds the nodes to which the links lead that were read, and asks the caches for what join looks at.
 func (r *relinking) fetch(v *view) {
 	for i := range r.joins {
-		r.joins[i].to = r.places[r.joins[i].place]
+		l := &r.joins[i]
+		if part := r.places[l.place/partPlaces]; l.place%partPlaces < uint64(len(part)) {
+			l.to = part[l.place%partPlaces]
+		}
 	}
 	r.wanted = r.wanted[:0]
 	want := func(n Node) {

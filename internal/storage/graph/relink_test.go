@@ -3,6 +3,7 @@ package graph
 import (
 	"bytes"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -255,5 +256,20 @@ func TestRelinkDamagedFile(t *testing.T) {
 		after.g.Relink([][]byte{text[:r.IntN(len(text))]}, after.owners)
 		after.g.check(t)
 		after.g.Close()
+	}
+}
+
+// TestRelinkEmptyParts: a file can't have the server take much more memory than the file has itself.
+func TestRelinkEmptyParts(t *testing.T) {
+	g := New(Options{Dim: 1})
+	defer g.Close()
+	g.Postpone()
+	g.Add(Floats([]float32{1}))
+	parts := make([][]byte, 5000)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	g.Relink(parts, func(Node, []uint64) {})
+	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(parts)) {
+		t.Errorf("%d empty parts have taken %d bytes", len(parts), after.TotalAlloc-before.TotalAlloc)
 	}
 }

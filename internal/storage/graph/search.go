@@ -281,16 +281,22 @@ func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bo
 	if effort = effort * (len(s.queue) + 1) / accepted; g.LooksAtAll(effort) {
 		return false
 	}
-	if len(s.queue) > 0 {
-		last := s.queue[len(s.queue)-1] | followed
-		for _, c := range s.met {
-			if c &^= followed; c > last {
-				s.queue, _ = insert(s.queue, c, effort)
-			}
-		}
-	}
+	s.lengthen(effort)
 	s.goOn(0, effort)
 	return true
+}
+
+// lengthen gives the queue of a walk that has ended those nodes back for which it had no room, up to an effort.
+func (s *searcher) lengthen(effort int) {
+	if len(s.queue) == 0 {
+		return
+	}
+	last := s.queue[len(s.queue)-1] >> 32 // its distance, which nodes both in and outside of the queue may have
+	for _, c := range s.met {
+		if c &^= followed; c>>32 > last || c>>32 == last && !slices.Contains(s.queue, c|followed) {
+			s.queue, _ = insert(s.queue, c, effort)
+		}
+	}
 }
 
 // LooksAtAll says that a search of some effort looks at every vector and misses none, because that is quicker or there
