@@ -29,7 +29,7 @@ const (
 )
 
 func newVectors(v *schema.Vector) *vectors {
-	o := graph.Options{Dim: v.Dim, Links: v.Links, Effort: v.EffortOfNew, Flat: v.Algorithm == "FLAT"}
+	o := graph.Options{Dim: v.Dim, Links: v.Links, Effort: v.EffortOfNew, Flat: v.Algorithm == "FLAT", Rough: true}
 	bytes := 4
 	switch v.Type {
 	case "FLOAT64":

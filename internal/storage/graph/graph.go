@@ -21,6 +21,9 @@ type Options struct {
 	Effort int
 	// Flat says that vectors are never linked. Every search looks at all of them then.
 	Flat bool
+	// Rough lets a graph of FP32 take a quarter more memory, where that makes searching and linking quicker: see
+	// rough.go. It is not for Load.
+	Rough bool
 }
 
 // Hit is a vector that a search has found.

@@ -13,10 +13,11 @@
 	MOVQ n+24(FP), CX      \
 	MOVQ size+32(FP), DX
 
-// PREFETCH asks for the first 1024 bytes of each vector. From there on the processor has seen where this leads.
+// PREFETCH asks for the first bytes of each vector. Behind 1024 the processor has seen where this leads; kernels that
+// use NEXT ask for fewer.
 // A vector may begin in the middle of a cache line, and then has one line more.
-#define PREFETCH \
-	MOVQ    $1024, R10        \
+#define PREFETCH(BYTES) \
+	MOVQ    $BYTES, R10       \
 	CMPQ    R9, R10           \
 	CMOVQLT R9, R10           \
 	XORQ    BX, BX            \
@@ -34,6 +35,15 @@ fetchLine:                    \
 	JCS     fetchLine         \
 	JMP     fetchVector       \
 fetched:
+
+// NEXT puts into R9 how far it is from the vector at AX to the next one; 0 for the last one. A kernel that asks for the
+// lines of the next vector while it multiplies has the memory and the processor work at the same time.
+#define NEXT \
+	LEAQ    8(R8), R9 \
+	TESTQ   CX, CX    \
+	CMOVQEQ R8, R9    \
+	MOVQ    (R9), R9  \
+	SUBQ    AX, R9
 
 // SUM8 adds the eight floats of Y0 and stores the sum.
 #define SUM8 \
@@ -55,11 +65,12 @@ fetched:
 	ARGUMENTS                  \
 	MOVQ DX, R9                \
 	IMULQ $BYTES, R9           \
-	PREFETCH                   \
+	PREFETCH(192)              \
 vector:                        \
 	DECQ CX                    \
 	JLT  done                  \
 	MOVQ (R8), AX              \
+	NEXT                       \
 	MOVQ SI, BX                \
 	MOVQ DX, R10               \
 	VXORPS Y0, Y0, Y0          \
@@ -70,6 +81,8 @@ vector:                        \
 	SUBQ $(4*LANES), R10       \
 	JLT  registers             \
 by4Registers:                  \
+	PREFETCHT0 (AX)(R9*1)      \
+	PREFETCHT0 (2*LANES*BYTES)(AX)(R9*1) \
 	LOAD(0*LANES*BYTES, BX, Y4)  \
 	LOAD(1*LANES*BYTES, BX, Y5)  \
 	LOAD(2*LANES*BYTES, BX, Y6)  \
@@ -181,7 +194,7 @@ TEXT ·squaresFP64AVX2(SB), NOSPLIT, $0-40
 #define FLOATS512(ADD) \
 	ARGUMENTS                \
 	LEAQ  (DX*4), R9         \
-	PREFETCH                 \
+	PREFETCH(1024)           \
 	MOVQ  DX, AX             \
 	ANDQ  $15, AX            \
 	MOVL  $1, R11            \
@@ -252,11 +265,12 @@ TEXT ·squaresFP32AVX512(SB), NOSPLIT, $0-40
 TEXT ·productsINT8AVX2(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	LEAQ 4(DX), R9 // and the beginning of its scale or sums
-	PREFETCH
+	PREFETCH(192)
 vector:
 	DECQ CX
 	JLT  done
 	MOVQ (R8), AX
+	NEXT
 	MOVQ SI, BX
 	MOVQ DX, R10
 	VPXOR Y0, Y0, Y0
@@ -265,6 +279,7 @@ vector:
 	SUBQ $32, R10
 	JLT  sixteen
 by32:
+	PREFETCHT0 (AX)(R9*1)
 	VPMOVSXBW (BX), Y4
 	VPMOVSXBW 16(BX), Y5
 	VPMOVSXBW (AX), Y6
@@ -278,6 +293,7 @@ by32:
 	SUBQ $32, R10
 	JGE  by32
 sixteen:
+	PREFETCHT0 3(AX)(R9*1) // the scale
 	ADDQ $16, R10 // the rest, less 16
 	JLT  ones
 	VPMOVSXBW (BX), Y4
@@ -320,7 +336,7 @@ done:
 TEXT ·productsINT8VNNI(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	LEAQ  4(DX), R9 // and the beginning of its scale or sums
-	PREFETCH
+	PREFETCH(1024)
 	MOVQ  DX, AX
 	ANDQ  $63, AX
 	MOVQ  $1, R11
@@ -393,7 +409,7 @@ done:
 TEXT ·differingBitsPOPCNT(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	LEAQ (DX*8), R9
-	PREFETCH
+	PREFETCH(1024)
 vector:
 	DECQ CX
 	JLT  done

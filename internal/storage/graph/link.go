@@ -57,7 +57,7 @@ func (s *searcher) link(g *Graph, n Node, effort int) {
 			s.chosen[l] = s.chosen[l][:0]
 		}
 		for l := min(level, top); l >= 0; l-- {
-			s.walk(l, effort)
+			s.walkQuickly(l, effort)
 			s.chosen[l] = s.choose(s.chosen[l], n, l)
 		}
 		g.mu.Lock()

@@ -72,13 +72,18 @@ func (s *searcher) collect(n Node) {
 // measure finds the distances of the nodes that were collected and empties the collection. What it returns is valid
 // until the next call.
 func (s *searcher) measure(to unsafe.Pointer) (nodes []Node, distances []float32) {
+	return s.measureBy(s.view.layout, to)
+}
+
+// measureBy is measure for vectors that have some layout.
+func (s *searcher) measureBy(l *layout, to unsafe.Pointer) (nodes []Node, distances []float32) {
 	nodes = s.near
 	if cap(s.out) < len(nodes) {
 		s.out = make([]float32, 2*len(nodes))
 	}
 	distances = s.out[:len(nodes)]
 	if len(nodes) > 0 {
-		s.view.distances(distances, to, s.vectors)
+		l.distances(distances, to, s.vectors)
 	}
 	s.near, s.vectors = s.near[:0], s.vectors[:0]
 	return nodes, distances
@@ -100,7 +105,11 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 		scale := *l.scale(to) / 127
 		for i, x := range out {
 			products := float32(int32(math.Float32bits(x)))
-			out[i] = min(max(1-products*(scale*(*l.scale(vectors[i])/127)), 0), 2)
+			d := 1 - products*(scale*(*l.scale(vectors[i])/127))
+			if !(0 <= d && d <= 2) && o.Metric != IP {
+				d = min(max(d, 0), 2)
+			}
+			out[i] = d
 		}
 	case BIN:
 		for i, differ := range out {
@@ -207,16 +216,28 @@ func (s *searcher) follow(n Node, level, effort int) (first int) {
 		return effort
 	}
 	s.near, s.seen = near[:fresh], append(s.seen, near[:fresh]...)
-	for _, other := range s.near {
-		s.vectors = append(s.vectors, v.vector(other))
-	}
-	nodes, distances := s.measure(s.query)
+	nodes, distances := s.measureNear()
 	if s.remembers {
 		for i, d := range distances {
 			s.met = append(s.met, candidateOf(d, nodes[i]))
 		}
 	}
 	return s.enqueue(nodes, distances, effort)
+}
+
+// measureNear is measure for the nodes in s.near, by their rough copies if the walk goes by these.
+func (s *searcher) measureNear() (nodes []Node, distances []float32) {
+	v := s.view
+	if s.isRough {
+		for _, n := range s.near {
+			s.vectors = append(s.vectors, v.roughVector(n))
+		}
+		return s.measureBy(v.rough, unsafe.Pointer(&s.roughCode[0]))
+	}
+	for _, n := range s.near {
+		s.vectors = append(s.vectors, v.vector(n))
+	}
+	return s.measure(s.query)
 }
 
 // enqueue puts nodes into the queue that are near enough and returns the first place that changed.
@@ -257,7 +278,7 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 	s.lookAtWaiting(g, k, accept)
 	s.descend(g, 0)
 	if accept == nil {
-		s.walk(0, effort)
+		s.walkQuickly(0, effort)
 	} else if !s.walkFiltered(g, effort, accept) {
 		return false
 	}
@@ -270,6 +291,7 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 // quicker to look at all vectors.
 func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bool {
 	s.met, s.remembers = append(s.met[:0], s.queue...), true
+	s.beginRough()
 	s.walk(0, effort)
 	s.remembers = false
 	accepted := 1
@@ -279,10 +301,12 @@ func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bo
 		}
 	}
 	if effort = effort * (len(s.queue) + 1) / accepted; g.LooksAtAll(effort) {
+		s.isRough = false
 		return false
 	}
 	s.lengthen(effort)
 	s.goOn(0, effort)
+	s.endRough(effort)
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 // is a place in a fourth:
 //
 //	vectors   the vector in the graph's code; with some its scale or sums follow
+//	          behind those of a chunk their rough copies, if the graph has any
 //	links     twice Links neighbours on level 0, 4 bytes each, those that are not used are 0 and come last
 //	states    12 bytes: see state
 //	upper     Links neighbours on one level; the runs of a node for levels 1, 2 ... follow each other
@@ -40,7 +41,7 @@ func (s *state) load() uint32       { return atomic.LoadUint32(&s.flags) }
 func (s *state) store(flags uint32) { atomic.StoreUint32(&s.flags, flags) }
 
 // chunk is a piece of the first three arrays.
-type chunk struct{ vectors, links, states unsafe.Pointer }
+type chunk struct{ vectors, rough, links, states unsafe.Pointer }
 
 // view is the memory of a graph at one moment. It never changes: a graph that grows gets another one.
 type view struct {
@@ -60,6 +61,7 @@ type layout struct {
 	linkBytes  uintptr // of a run of links on level 0; half of it on the others
 	shift      uint8   // log2 of the places in the largest chunks
 	upperShift uint8   // the same for runs in the array upper
+	rough      *layout // of the rough copies; nil: there are none
 }
 
 func newLayout(o Options) *layout {
@@ -69,7 +71,8 @@ func newLayout(o Options) *layout {
 	}
 	l.body = (uintptr(vectorBytes(o)) + 3) &^ 3
 	l.stride = l.body + uintptr(trailerBytes(o.Code))
-	l.shift = shiftFor(l.stride + l.linkBytes + unsafe.Sizeof(state{}))
+	l.rough = roughLayout(o)
+	l.shift = shiftFor(l.stride + l.roughStride() + l.linkBytes + unsafe.Sizeof(state{}))
 	l.upperShift = shiftFor(l.linkBytes / 2)
 	return l
 }
@@ -181,6 +184,9 @@ func (s *store) settle(n Node, code []byte, norm float32, level int) {
 	s.setLevel(n, level)
 	v := s.view.Load()
 	copy(unsafe.Slice((*byte)(v.vector(n)), len(code)), code)
+	if v.rough != nil {
+		v.roughen(v.roughVector(n), v.vector(n))
+	}
 	x.norm = norm
 	x.store(uint32(level) | alive)
 }
@@ -214,14 +220,16 @@ func (s *store) grow(prepare func(vectors, rest []byte)) {
 		panic("graph: more than 2 billion vectors")
 	}
 	size := uintptr(chunkSize(len(v.chunks), v.shift))
-	links, states := v.stride*size, (v.stride+v.linkBytes)*size
+	rough := v.stride * size
+	links := rough + v.roughStride()*size
+	states := links + v.linkBytes*size
 	all := states + unsafe.Sizeof(state{})*size
 	p := s.allocate(all)
 	memory := unsafe.Slice((*byte)(p), all)
 	prepare(memory[:links], memory[links:])
 	grown := *v
 	grown.places += uint32(size)
-	grown.chunks = append(v.chunks, chunk{p, unsafe.Add(p, links), unsafe.Add(p, states)})
+	grown.chunks = append(v.chunks, chunk{p, unsafe.Add(p, rough), unsafe.Add(p, links), unsafe.Add(p, states)})
 	s.view.Store(&grown)
 }
 
