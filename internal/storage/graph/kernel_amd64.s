@@ -14,8 +14,7 @@
 	MOVQ size+32(FP), DX
 
 // PREFETCH asks for the first bytes of each vector. Behind 1024 the processor has seen where this leads; kernels that
-// use NEXT ask for fewer.
-// A vector may begin in the middle of a cache line, and then has one line more.
+// use NEXT ask for fewer. A vector may begin in the middle of a cache line, and then has one line more.
 #define PREFETCH(BYTES) \
 	MOVQ    $BYTES, R10       \
 	CMPQ    R9, R10           \

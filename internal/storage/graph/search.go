@@ -301,7 +301,6 @@ func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bo
 		}
 	}
 	if effort = effort * (len(s.queue) + 1) / accepted; g.LooksAtAll(effort) {
-		s.isRough = false
 		return false
 	}
 	s.lengthen(effort)

@@ -87,7 +87,7 @@ func takeSearcher() *searcher {
 // leave ends a search. The last one in a closed graph frees its memory.
 func (s *searcher) leave() {
 	g := s.graph.Load()
-	s.view, s.pause = nil, nil
+	s.view, s.pause, s.remembers, s.isRough = nil, nil, false, false
 	s.since.Store(0)
 	s.graph.Store(nil)
 	searchers.Lock()
