@@ -22,6 +22,7 @@ func addCircle(c *servertest.Client) {
 	for range n {
 		c.Receive()
 	}
+	c.Line("PING") // behind its last reply the client may still wait for links, and count as blocked
 }
 
 // While a search runs beside the only loop, that serves others. The reply is true of what they have done, and what the
