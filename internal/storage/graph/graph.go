@@ -65,6 +65,13 @@ func (e *entry) get() (n Node, level int) {
 
 func (e *entry) set(n Node, level int) { e.v.Store(uint64(level)<<32 | uint64(n)) }
 
+// raise has searches begin with a node if it is the first one, or on a higher level than the one before.
+func (e *entry) raise(n Node, level int) {
+	if before, highest := e.get(); before == 0 || level > highest {
+		e.set(n, level)
+	}
+}
+
 // retired is a deleted node and the time on the clock from which on searches can't come to it.
 type retired struct {
 	node Node

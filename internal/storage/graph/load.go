@@ -75,8 +75,8 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 	}
 	if len(s.Links[0]) == 0 {
 		l.g.waiting.add(n)
-	} else if entry, highest := l.g.entry.get(); entry == 0 || len(s.Links)-1 > highest {
-		l.g.entry.set(n, len(s.Links)-1)
+	} else {
+		l.g.entry.raise(n, len(s.Links)-1)
 	}
 	return n, nil
 }
@@ -202,10 +202,7 @@ func (l *Loader) weight(from, to alias, level int) uint64 {
 func (g *Graph) begin(v *view, n Node) {
 	x := v.state(n)
 	x.store(x.load() | linked)
-	level := int(x.load() & levelBits)
-	if entry, highest := g.entry.get(); entry == 0 || level > highest {
-		g.entry.set(n, level)
-	}
+	g.entry.raise(n, int(x.load()&levelBits))
 }
 
 // Graph returns the graph when all nodes were added. Vectors without links wait to be linked.
