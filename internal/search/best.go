@@ -96,7 +96,7 @@ func (b *best) details(r *record, of *view, doc uint16) *details {
 func (b *best) add(c candidate) {
 	most := 2*(b.options.Offset+b.options.Limit) + 20
 	if b.found == nil {
-		b.found = make([]candidate, 0, min(most, 100))
+		b.found = make([]candidate, 0, min(most, b.total, 100))
 	}
 	if b.found = append(b.found, c); len(b.found) >= most {
 		b.cut()

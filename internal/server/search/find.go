@@ -146,6 +146,8 @@ type find struct {
 
 	begun *search.Running // on the event loop, for the first call of ask; or nil
 
+	digits [24]byte // scratch for a distance
+
 	late bool          // the time was over before all documents were found
 	cut  bool          // see search.Result
 	took time.Duration // until the index had answered, for FT.PROFILE

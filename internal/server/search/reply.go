@@ -248,7 +248,7 @@ func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit
 	}
 	addDistance := func(name string, distance float64) {
 		if !f.expanded() {
-			add(name, expression.AppendNumber(nil, distance))
+			add(name, expression.AppendNumber(f.digits[:0], distance))
 			return
 		}
 		to.BulkString(name)

@@ -47,8 +47,14 @@ func recall(g *Graph, queries [][]float32, k, effort int) float64 {
 
 const benchSize, benchDim = 20_000, 128
 
-func benchGraph(b *testing.B) *Graph {
-	g := New(Options{Dim: benchDim})
+// bothWays runs a benchmark without rough copies and with them.
+func bothWays(b *testing.B, run func(b *testing.B, rough bool)) {
+	b.Run("exact", func(b *testing.B) { run(b, false) })
+	b.Run("rough", func(b *testing.B) { run(b, true) })
+}
+
+func benchGraph(b *testing.B, rough bool) *Graph {
+	g := New(Options{Dim: benchDim, Rough: rough})
 	b.Cleanup(g.Close)
 	for _, v := range hardVectors(benchSize, benchDim, 1) {
 		g.Add(Floats(v))
@@ -58,15 +64,19 @@ func benchGraph(b *testing.B) *Graph {
 }
 
 // BenchmarkInsert adds and links 20,000 vectors.
-func BenchmarkInsert(b *testing.B) {
+func BenchmarkInsert(b *testing.B) { bothWays(b, benchmarkInsert) }
+
+func benchmarkInsert(b *testing.B, rough bool) {
 	for b.Loop() {
-		benchGraph(b)
+		benchGraph(b, rough)
 	}
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*benchSize), "µs/vector")
 }
 
-func BenchmarkSearch(b *testing.B) {
-	g := benchGraph(b)
+func BenchmarkSearch(b *testing.B) { bothWays(b, benchmarkSearch) }
+
+func benchmarkSearch(b *testing.B, rough bool) {
+	g := benchGraph(b, rough)
 	b.Logf("%d bytes beside the vector", g.Bytes()/g.Len()-4*benchDim)
 	queries := hardVectors(500, benchDim, 2)
 	share := recall(g, queries, 10, 100)

@@ -53,7 +53,7 @@
 //
 // # Speed
 //
-// All neighbours of a node that a search has not seen go into one call of a kernel in assembly, which asks the caches
-// for each vector before it multiplies the first. There are kernels for AVX2, AVX-512 and NEON, and portable ones by
-// which these are judged. Long vectors of FP32 may have rough copies, by which a search finds its way: see rough.go.
+// The new neighbours of up to four nodes go into one call of a kernel in assembly, which asks the caches for the next
+// vectors while it multiplies. There are kernels for AVX2, AVX-512 and NEON, and portable ones by
+// which these are judged. Vectors of FP32 may have rough copies, by which a search finds its way: see rough.go.
 package graph

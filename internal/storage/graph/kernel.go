@@ -27,6 +27,7 @@ const (
 	productsFP64 // 1 minus the sum: afterwards it would be too late for the last digits
 	squaresFP64
 	productsINT8  // an int32
+	productsQ8    // the same, of numbers from -127 on
 	differingBits // how many bits differ
 	measures
 )
@@ -47,7 +48,7 @@ var portable = kernelSet{"Go", [measures]kernel{
 	squaresBF16:  each(func(q, v []uint16) float32 { return halfSquares(q, v, fromBF16) }),
 	productsFP64: each(func(q, v []float64) float32 { return float32(1 - products(q, v)) }),
 	squaresFP64:  each(func(q, v []float64) float32 { return float32(squares(q, v)) }),
-	productsINT8: each(byteProducts), differingBits: each(differing),
+	productsINT8: each(byteProducts), productsQ8: each(byteProducts), differingBits: each(differing),
 }}
 
 // fastest are the kernels that graphs use.
@@ -66,7 +67,7 @@ const short = 16
 func (o *Options) kernel() kernel {
 	m := [...]measure{
 		FP32: productsFP32, FP16: productsFP16, BF16: productsBF16, FP64: productsFP64,
-		Q8: productsINT8, INT8: productsINT8, UINT8: productsINT8, BIN: differingBits,
+		Q8: productsQ8, INT8: productsINT8, UINT8: productsINT8, BIN: differingBits,
 	}[o.Code]
 	if o.Metric == L2 && m < productsINT8 {
 		m++

@@ -17,14 +17,14 @@ func supported() (sets []kernelSet) {
 		productsFP16: productsFP16AVX2, squaresFP16: squaresFP16AVX2,
 		productsBF16: productsBF16AVX2, squaresBF16: squaresBF16AVX2,
 		productsFP64: productsFP64AVX2, squaresFP64: squaresFP64AVX2,
-		productsINT8: productsINT8AVX2, differingBits: differingBitsPOPCNT,
+		productsINT8: productsINT8AVX2, productsQ8: productsQ8AVX2, differingBits: differingBitsPOPCNT,
 	}}
 	if x.HasAVX512F && x.HasAVX512BW && x.HasAVX512VNNI && x.HasBMI2 {
 		wider := avx2
 		wider.name = "AVX-512"
 		wider.kernels[productsFP32] = productsFP32AVX512
 		wider.kernels[squaresFP32] = squaresFP32AVX512
-		wider.kernels[productsINT8] = productsINT8VNNI
+		wider.kernels[productsINT8], wider.kernels[productsQ8] = productsINT8VNNI, productsINT8VNNI
 		sets = append(sets, wider)
 	}
 	return append(sets, avx2)
@@ -62,6 +62,9 @@ func squaresFP32AVX512(out *float32, query unsafe.Pointer, vectors *unsafe.Point
 
 //go:noescape
 func productsINT8AVX2(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
+
+//go:noescape
+func productsQ8AVX2(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 //go:noescape
 func productsINT8VNNI(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)

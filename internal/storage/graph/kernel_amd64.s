@@ -330,6 +330,113 @@ done:
 	VZEROUPPER
 	RET
 
+// Q8_PRODUCTS adds the products of 32 numbers of a vector and those of the query in Y4 to the sums in a register.
+// VPMADDUBSW wants one factor without a sign, so the query gets the vector's signs.
+#define Q8_PRODUCTS(vector, sums) \
+	VMOVDQU    (vector)(R10*1), Y5 \
+	VPSIGNB    Y5, Y4, Y6          \
+	VPABSB     Y5, Y5              \
+	VPMADDUBSW Y6, Y5, Y5          \
+	VPMADDWD   Y8, Y5, Y5          \
+	VPADDD     Y5, sums, sums
+
+#define Q8_FOUR Q8_PRODUCTS(AX, Y0); Q8_PRODUCTS(BX, Y1); Q8_PRODUCTS(R11, Y2); Q8_PRODUCTS(R12, Y3)
+
+// FETCH_NEXT asks for the line at R10 of four vectors, whose addresses R9 points to.
+#define FETCH_NEXT \
+	MOVQ (R9), R13;   PREFETCHT0 (R13)(R10*1) \
+	MOVQ 8(R9), R13;  PREFETCHT0 (R13)(R10*1) \
+	MOVQ 16(R9), R13; PREFETCHT0 (R13)(R10*1) \
+	MOVQ 24(R9), R13; PREFETCHT0 (R13)(R10*1)
+
+// 32 bytes from lastBytes+n on are a mask for the last n of them.
+DATA lastBytes<>+32(SB)/8, $-1
+DATA lastBytes<>+40(SB)/8, $-1
+DATA lastBytes<>+48(SB)/8, $-1
+DATA lastBytes<>+56(SB)/8, $-1
+GLOBL lastBytes<>(SB), RODATA|NOPTR, $64
+
+// This kernel measures four vectors at a time, at AX, BX, R11 and R12. The last four may overlap those before them, as
+// may the last 32 dimensions. R10 is the place in all five, and CX points to the addresses of the last four.
+TEXT ·productsQ8AVX2(SB), NOSPLIT, $0-40
+	ARGUMENTS
+	CMPQ CX, $4
+	JLT  few
+	CMPQ DX, $32
+	JGE  many
+few:
+	JMP  ·productsINT8AVX2(SB)
+many:
+	LEAQ -32(R8)(CX*8), CX
+	VPCMPEQW Y8, Y8, Y8
+	VPSRLW $15, Y8, Y8 // ones
+	MOVQ DX, AX
+	ANDQ $31, AX
+	LEAQ lastBytes<>(SB), BX
+	VMOVDQU (BX)(AX*1), Y9
+	VPAND -32(SI)(DX*1), Y9, Y9 // what is left of the query behind its last whole register
+	SUBQ $32, DX
+	LEAQ 32(R8), R9
+	CMPQ R9, CX
+	CMOVQHI CX, R9
+	XORQ R10, R10
+	FETCH_NEXT
+	MOVQ $64, R10
+	FETCH_NEXT
+four:
+	MOVQ (R8), AX
+	MOVQ 8(R8), BX
+	MOVQ 16(R8), R11
+	MOVQ 24(R8), R12
+	LEAQ 64(R8), R9 // the four behind the next four
+	CMPQ R9, CX
+	CMOVQHI CX, R9
+	VPXOR Y0, Y0, Y0
+	VPXOR Y1, Y1, Y1
+	VPXOR Y2, Y2, Y2
+	VPXOR Y3, Y3, Y3
+	XORQ R10, R10
+by64:
+	FETCH_NEXT
+	VMOVDQU (SI)(R10*1), Y4
+	Q8_FOUR
+	ADDQ $32, R10
+	CMPQ R10, DX
+	JGT  rest
+	VMOVDQU (SI)(R10*1), Y4
+	Q8_FOUR
+	ADDQ $32, R10
+	CMPQ R10, DX
+	JLE  by64
+rest:
+	LEAQ 35(DX), R10 // the scale
+	FETCH_NEXT
+	TESTQ $31, DX
+	JEQ  sum
+	MOVQ DX, R10
+	VMOVDQA Y9, Y4
+	Q8_FOUR
+sum:
+	VPHADDD Y1, Y0, Y0
+	VPHADDD Y3, Y2, Y2
+	VPHADDD Y2, Y0, Y0
+	VEXTRACTI128 $1, Y0, X1
+	VPADDD X1, X0, X0
+	VMOVDQU X0, (DI)
+	MOVQ CX, AX
+	SUBQ R8, AX // eight times the vectors that are left
+	JEQ  done
+	MOVQ $32, BX
+	CMPQ AX, BX
+	CMOVQGT BX, AX
+	ADDQ AX, R8
+	SHRQ $1, AX
+	ADDQ AX, DI
+	JMP  four
+done:
+	VZEROUPPER
+	RET
+
 // VPDPBUSD multiplies unsigned bytes by signed ones and adds four products to each sum. So 128 is added to each byte of
 // the vector, and 128 times the sum of the query taken away at the end.
 TEXT ·productsINT8VNNI(SB), NOSPLIT, $0-40

@@ -17,7 +17,8 @@ func supported() []kernelSet {
 	for m, k := range map[measure]kernel{
 		productsFP32: productsFP32NEON, squaresFP32: squaresFP32NEON,
 		productsFP16: productsFP16NEON, squaresFP16: squaresFP16NEON,
-		productsBF16: productsBF16NEON, squaresBF16: squaresBF16NEON, productsINT8: productsINT8NEON,
+		productsBF16: productsBF16NEON, squaresBF16: squaresBF16NEON,
+		productsINT8: productsINT8NEON, productsQ8: productsINT8NEON,
 	} {
 		neon.kernels[m] = k
 	}

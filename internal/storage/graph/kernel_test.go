@@ -12,14 +12,14 @@ import (
 // which they change their step, and with vectors at any address.
 func TestKernelsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	const most, n = 300, 5
+	const most, n = 300, 13
 	room := make([]byte, (n+1)*(most*8+64))
 	for i := range room {
 		room[i] = byte(r.Uint32())
 	}
 	for _, set := range supported() {
 		for size := 1; size <= most; size++ {
-			compareKernels(t, r, set, room, size, n)
+			compareKernels(t, r, set, room, size, 1+size%n)
 		}
 	}
 }
@@ -43,6 +43,8 @@ func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, room []byte, size
 					*(*uint16)(unsafe.Add(p, i*2)) = toBF16(float32(x))
 				case productsFP64, squaresFP64:
 					*(*float64)(unsafe.Add(p, i*8)) = x
+				case productsQ8:
+					*(*int8)(unsafe.Add(p, i)) = int8(min(max(100*x, -127), 127))
 				default:
 					*(*byte)(unsafe.Add(p, i)) = byte(r.Uint32())
 				}
@@ -57,7 +59,7 @@ func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, room []byte, size
 		set.kernels[m](&got[0], at[0], &at[1], n, words)
 		for i := range want {
 			same := math.Abs(float64(want[i]-got[i])) <= 4e-6*max(float64(size), 20)
-			if m == productsINT8 {
+			if m == productsINT8 || m == productsQ8 {
 				same = math.Float32bits(want[i]) == math.Float32bits(got[i])
 			}
 			if !same {

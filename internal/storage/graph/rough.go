@@ -7,25 +7,39 @@ import (
 )
 
 // A walk spends most of its time waiting for vectors to come from memory. So a graph of FP32 may keep a rough copy of
-// each vector in Q8, a quarter as large. The walk on level 0 measures these, and only the nodes that are left in its
-// queue are measured exactly:
+// each vector in Q8, a quarter as large. The walk measures these, and only the nodes that may be answered are measured
+// exactly:
 //
-//	upper levels, exact ──> level 0, rough: 2000 vectors ──> refine: the 100 of the queue, exact
+//	walk, rough: 2000 vectors ──> its queue: 100 ──> endRough, exact: the first 16 or 32 ──> 10 hits
 //
 // All distances that others see are exact. Where vectors are so much alike that their copies can't tell them apart,
-// refine notices it, and the walk is repeated exactly.
+// endRough notices it, and the walk is repeated exactly.
 
-// leastRough is from how many dimensions on rough copies pay. A search takes 0.9 of its time with 128 dimensions, and
-// 0.6 with 768.
-const leastRough = 256
+// leastRough is from how many dimensions on rough copies pay. A search takes half of its time with 128 dimensions.
+const leastRough = 64
 
-// roughLayout is the layout of the rough copies; nil if a graph has none. By L2 it has none, because numbers that are
-// large and differ little would all become the same.
+// roughLayout is the layout of the rough copies; nil if a graph has none.
 func roughLayout(o Options) *layout {
-	if !o.Rough || o.Flat || o.Code != FP32 || o.Metric == L2 || o.Dim < leastRough {
+	if !o.Rough || o.Flat || o.Code != FP32 || o.Dim < leastRough {
 		return nil
 	}
-	return newLayout(Options{Dim: o.Dim, Code: Q8, Metric: o.Metric, Links: o.Links})
+	l := newLayout(Options{Dim: o.Dim, Code: Q8, Metric: o.Metric, Links: o.Links})
+	if o.Metric == L2 {
+		l.stride += 4 // see squares
+	}
+	return l
+}
+
+// squares is behind the scale of a rough copy for L2: the square of its length.
+func (l *layout) squares(p unsafe.Pointer) *float32 { return (*float32)(unsafe.Add(l.trailer(p), 4)) }
+
+// roughSquares makes distances by L2 of the products that the kernel has found for rough copies.
+func (l *layout) roughSquares(out []float32, query unsafe.Pointer, vectors []unsafe.Pointer) {
+	own, factor := *l.squares(query), *l.scale(query)*2/(127*127)
+	for i, p := range vectors[:len(out)] {
+		products, scale := float32(int32(math.Float32bits(out[i]))), *l.scale(p)
+		out[i] = own + *l.squares(p) - products*factor*scale
+	}
 }
 
 // roughStride is how many bytes a rough copy takes; 0 if there are none.
@@ -42,7 +56,7 @@ func (v *view) roughVector(n Node) unsafe.Pointer {
 }
 
 // roughen writes the rough copy of a vector. Unlike encode it need not round as Redis does, and so is quicker. Numbers
-// that are not finite give a copy that is of no use, which refine notices.
+// that are not finite give a copy that is of no use, which endRough notices.
 func (l *layout) roughen(to, vector unsafe.Pointer) {
 	v, code := unsafe.Slice((*float32)(vector), l.size), unsafe.Slice((*byte)(to), l.size)
 	most := uint32(0)
@@ -55,15 +69,21 @@ func (l *layout) roughen(to, vector unsafe.Pointer) {
 	for i, factor := 0, 127/scale; i < len(v); i++ {
 		code[i] = byte(math.Float32bits(v[i]*factor + 3<<22))
 	}
+	if l.options.Metric == L2 {
+		*l.rough.squares(to) = float32(sumsOf(numbers[int8](code)).squares) * (scale / 127) * (scale / 127)
+	}
 }
 
-// walkQuickly is walk, by rough copies where that pays.
+// walkQuickly is walk, by rough copies where that pays. The queue has exact distances afterwards.
 func (s *searcher) walkQuickly(level, effort int) {
-	if level == 0 {
-		s.beginRough()
+	if level > 0 || s.view.rough == nil {
+		s.walk(level, effort)
+		return
 	}
-	s.walk(level, effort)
-	s.endRough(effort)
+	s.beginRough()
+	if s.walk(level, effort); !s.endRough(effort, nil) {
+		s.walk(level, effort)
+	}
 }
 
 // beginRough has the walk go on by rough copies, if the graph has any.
@@ -77,34 +97,38 @@ func (s *searcher) beginRough() {
 	s.isRough = true
 }
 
-// endRough ends what beginRough began: the queue has exact distances afterwards.
-func (s *searcher) endRough(effort int) {
-	if s.isRough {
-		if s.isRough = false; !s.refine() {
-			s.walk(0, effort)
-		}
-	}
-}
+// refinedAtOnce is after how many nodes endRough looks whether it has enough.
+const refinedAtOnce = 16
 
-// refine gives the nodes in the queue their exact distances, and says whether the rough ones were good enough to find
-// them: their errors must be small beside the differences between the nodes.
-func (s *searcher) refine() (good bool) {
-	if len(s.queue) == 0 {
+// endRough ends what beginRough began. It leaves those nodes in the queue that may be among the nearest k which can be
+// answered, with their exact distances. It says whether the rough ones were good enough to find them: their errors must
+// be small beside the differences between the nodes.
+func (s *searcher) endRough(k int, accept func(Node) bool) (good bool) {
+	wasRough := s.isRough
+	if s.isRough = false; !wasRough || len(s.queue) == 0 {
 		return true
 	}
-	var wrong float32 // the sum of the errors
-	for some := range slices.Chunk(s.queue, together) {
-		for _, c := range some {
-			s.collect(c.node())
+	rest := s.queue
+	spread := rest[len(rest)-1].distance() - rest[len(rest)/4].distance()
+	var wrong, worst float32 // the sum of the errors, and the largest
+	for s.queue = rest[:0]; len(rest) > 0; {
+		// No error so far would bring the next node in front of the kth, even if it were twice as large.
+		if len(s.queue) >= max(k, 1) && rest[0].distance()-s.queue[max(k, 1)-1].distance() > 2*worst {
+			break
+		}
+		var rough [refinedAtOnce]float32
+		for ; len(rest) > 0 && len(s.near) < len(rough); rest = rest[1:] {
+			if n := rest[0].node(); s.mayAnswer(n, accept) {
+				rough[len(s.near)] = rest[0].distance()
+				s.collect(n)
+			}
 		}
 		nodes, exact := s.measure(s.query)
 		for i, d := range exact {
-			off := d - some[i].distance()
-			wrong += max(off, -off)
-			some[i] = candidateOf(d, nodes[i])
+			off := max(d-rough[i], rough[i]-d)
+			wrong, worst = wrong+off, max(worst, off)
+			s.queue, _ = insert(s.queue, candidateOf(d, nodes[i]), cap(s.queue))
 		}
 	}
-	slices.Sort(s.queue)
-	n := len(s.queue)
-	return wrong/float32(n) < (s.queue[n-1].distance()-s.queue[n/4].distance())/4 // NaN is not good
+	return wrong < spread/4*float32(len(s.queue)) // NaN is not good
 }

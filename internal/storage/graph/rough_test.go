@@ -29,7 +29,7 @@ func TestRoughCopies(t *testing.T) {
 		name   string
 		metric Metric
 		offset float32 // of all numbers
-	}{{"angles", Cosine, 0}, {"products", IP, 0}, {"alike", Cosine, 30}} {
+	}{{"angles", Cosine, 0}, {"products", IP, 0}, {"squares", L2, 0}, {"alike", Cosine, 30}, {"far out", L2, 300}} {
 		t.Run(test.name, func(t *testing.T) {
 			vectors := hardVectors(1100, leastRough+5, 1)
 			for _, v := range vectors {

@@ -3,10 +3,7 @@ package graph
 import (
 	"math"
 	"slices"
-	"sync/atomic"
 	"unsafe"
-
-	"vermilion/internal/base/prefetch"
 )
 
 func candidateOf(distance float32, n Node) candidate {
@@ -32,6 +29,14 @@ func (c candidate) distance() float32 {
 	return math.Float32frombits(^b)
 }
 
+// isTrue is 1 or 0, without a jump.
+func isTrue(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
 // insert puts c into a sorted list of at most so many, unless it is there, and says where: most if it is not new or too
 // far away.
 func insert(list []candidate, c candidate, most int) ([]candidate, int) {
@@ -41,9 +46,7 @@ func insert(list []candidate, c candidate, most int) ([]candidate, int) {
 	low := 0
 	for n := len(list); n > 0; { // without jumps that depend on c: the processor would guess half of them wrong
 		half := (n + 1) / 2
-		if list[low+half-1] < c {
-			low += half
-		}
+		low += half & -isTrue(list[low+half-1] < c)
 		n -= half
 	}
 	if low < len(list) && list[low] == c {
@@ -102,15 +105,11 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 			out[i] = 1 - products
 		}
 	case Q8:
-		scale := *l.scale(to) / 127
-		for i, x := range out {
-			products := float32(int32(math.Float32bits(x)))
-			d := 1 - products*(scale*(*l.scale(vectors[i])/127))
-			if !(0 <= d && d <= 2) && o.Metric != IP {
-				d = min(max(d, 0), 2)
-			}
-			out[i] = d
+		if o.Metric == L2 {
+			l.roughSquares(out, to, vectors)
+			return
 		}
+		l.scaleProducts(out, *l.scale(to)/127, vectors)
 	case BIN:
 		for i, differ := range out {
 			out[i] = differ * 2 / float32(o.Dim)
@@ -119,6 +118,19 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 		for i, x := range out {
 			out[i] = o.wholeDistance(int32(math.Float32bits(x)), *l.sums(to), *l.sums(vectors[i]))
 		}
+	}
+}
+
+// scaleProducts makes distances of what the kernel of Q8 has found. step is that of the query's numbers.
+func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Pointer) {
+	body, isAngle := l.body, l.options.Metric != IP
+	for i, p := range vectors[:len(out)] {
+		products := float32(int32(math.Float32bits(out[i])))
+		d := 1 - products*(step*(*(*float32)(unsafe.Add(p, body))/127))
+		if math.Float32bits(d) > math.Float32bits(2) && isAngle { // less than 0, too
+			d = min(max(d, 0), 2)
+		}
+		out[i] = d
 	}
 }
 
@@ -138,120 +150,6 @@ func (o *Options) wholeDistance(products int32, a, b sums) float32 {
 		return float32(1 - p)
 	}
 	return float32(1 - float64(p)/rootOf(float64(x)*float64(y)))
-}
-
-// descend goes down from the graph's entry to a level, by the nearest node of each, and leaves that in the queue, where
-// there is nothing if the graph has no links yet.
-func (s *searcher) descend(g *Graph, to int) (top int) {
-	s.queue = s.queue[:0]
-	entry, top := g.entry.get()
-	if entry == 0 || uint32(entry) >= s.view.places {
-		return -1
-	}
-	s.collect(entry)
-	_, d := s.measure(s.query)
-	s.queue = append(s.queue, candidateOf(d[0], entry))
-	for level := top; level > to; level-- {
-		s.walk(level, 1)
-	}
-	return top
-}
-
-// walk looks on one level for the nodes nearest to the query, starting with those in the queue, and leaves as many of
-// them there as effort says.
-func (s *searcher) walk(level, effort int) {
-	s.forget()
-	for i, c := range s.queue {
-		s.queue[i] = c &^ followed
-		s.see(c.node())
-	}
-	s.goOn(level, effort)
-}
-
-// goOn follows the links of the nodes in the queue, the nearest first, until that was done for all.
-func (s *searcher) goOn(level, effort int) {
-	for next, step := 0, 1; next < len(s.queue); step++ {
-		if step%(restEvery/32) == 0 && s.interrupted() {
-			return
-		}
-		c := s.queue[next]
-		if c&followed != 0 {
-			next++
-			continue
-		}
-		s.queue[next] |= followed
-		next++
-		if next < len(s.queue) { // most likely the one after this
-			if links := s.view.links(s.queue[next].node(), level); len(links) > 0 {
-				prefetch.Line(unsafe.Pointer(&links[0]))
-				prefetch.Line(unsafe.Pointer(&links[len(links)/2]))
-			}
-		}
-		next = min(next, s.follow(c.node(), level, effort))
-	}
-}
-
-// follow puts the neighbours of a node into the queue and returns the first place that changed.
-func (s *searcher) follow(n Node, level, effort int) (first int) {
-	v, marks := s.view, s.marks
-	links := v.links(n, level)
-	if cap(s.near) < len(links) {
-		s.near = make([]Node, 0, 2*len(links))
-	}
-	near, fresh := s.near[:len(links)], 0
-	for i := range links {
-		other := atomic.LoadUint32(&links[i])
-		if other == 0 {
-			break
-		}
-		if other >= v.places { // younger than the search
-			continue
-		}
-		word := marks[other/64]
-		marks[other/64] = word | 1<<(other%64)
-		near[fresh] = Node(other)
-		fresh += int(^word >> (other % 64) & 1) // half of them are new: the processor could not foretell a jump
-	}
-	if fresh == 0 {
-		return effort
-	}
-	s.near, s.seen = near[:fresh], append(s.seen, near[:fresh]...)
-	nodes, distances := s.measureNear()
-	if s.remembers {
-		for i, d := range distances {
-			s.met = append(s.met, candidateOf(d, nodes[i]))
-		}
-	}
-	return s.enqueue(nodes, distances, effort)
-}
-
-// measureNear is measure for the nodes in s.near, by their rough copies if the walk goes by these.
-func (s *searcher) measureNear() (nodes []Node, distances []float32) {
-	v := s.view
-	if s.isRough {
-		for _, n := range s.near {
-			s.vectors = append(s.vectors, v.roughVector(n))
-		}
-		return s.measureBy(v.rough, unsafe.Pointer(&s.roughCode[0]))
-	}
-	for _, n := range s.near {
-		s.vectors = append(s.vectors, v.vector(n))
-	}
-	return s.measure(s.query)
-}
-
-// enqueue puts nodes into the queue that are near enough and returns the first place that changed.
-func (s *searcher) enqueue(nodes []Node, distances []float32, effort int) (first int) {
-	first = effort
-	for i, d := range distances {
-		if len(s.queue) == effort && d >= s.queue[effort-1].distance() {
-			continue
-		}
-		var at int
-		s.queue, at = insert(s.queue, candidateOf(d, nodes[i]), effort)
-		first = min(first, at)
-	}
-	return first
 }
 
 // Search appends to dst the k vectors nearest to the query, the nearest first, of those that accept lets through (nil:
@@ -276,14 +174,25 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 		return false
 	}
 	s.lookAtWaiting(g, k, accept)
-	s.descend(g, 0)
-	if accept == nil {
-		s.walkQuickly(0, effort)
-	} else if !s.walkFiltered(g, effort, accept) {
+	s.beginRough()
+	walked := s.walkDown(g, effort, accept)
+	if good := s.endRough(k, accept); walked && !good {
+		walked = s.walkDown(g, effort, accept)
+	}
+	if !walked {
 		return false
 	}
 	s.admit(k, accept)
 	return len(s.hits) >= min(k, g.Len())
+}
+
+// walkDown fills the queue, beginning at the graph's entry. It says no if it is quicker to look at all vectors.
+func (s *searcher) walkDown(g *Graph, effort int, accept func(Node) bool) bool {
+	if s.descend(g, 0); accept != nil {
+		return s.walkFiltered(g, effort, accept)
+	}
+	s.walk(0, effort)
+	return true
 }
 
 // walkFiltered is walk on level 0 for as many nodes which accept lets through as effort says. A first walk shows how
@@ -291,7 +200,6 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 // quicker to look at all vectors.
 func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bool {
 	s.met, s.remembers = append(s.met[:0], s.queue...), true
-	s.beginRough()
 	s.walk(0, effort)
 	s.remembers = false
 	accepted := 1
@@ -305,7 +213,6 @@ func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bo
 	}
 	s.lengthen(effort)
 	s.goOn(0, effort)
-	s.endRough(effort)
 	return true
 }
 
@@ -338,13 +245,19 @@ func (s *searcher) admit(k int, accept func(Node) bool) {
 		if len(s.hits) >= k && c >= s.hits[len(s.hits)-1] {
 			return
 		}
-		if n := c.node(); s.view.state(n).load()&alive != 0 && (accept == nil || accept(n)) {
+		if s.mayAnswer(c.node(), accept) {
 			s.hits, _ = insert(s.hits, c&^followed, k)
 		}
 	}
 }
 
+// mayAnswer says whether a node of the search's view is there, and accept lets it through.
+func (s *searcher) mayAnswer(n Node, accept func(Node) bool) bool {
+	return s.view.state(n).load()&alive != 0 && (accept == nil || accept(n))
+}
+
 func (s *searcher) answer(dst []Hit) []Hit {
+	dst = slices.Grow(dst, len(s.hits))
 	for _, c := range s.hits {
 		dst = append(dst, Hit{c.node(), c.distance()})
 	}
@@ -428,7 +341,7 @@ const together = 64
 
 // consider puts a node among the hits, sooner or later, if it is there, accept lets it through and it is near enough.
 func (s *searcher) consider(n Node, k int, accept func(Node) bool) {
-	if uint32(n) >= s.view.places || s.view.state(n).load()&alive == 0 || accept != nil && !accept(n) {
+	if uint32(n) >= s.view.places || !s.mayAnswer(n, accept) {
 		return
 	}
 	if s.collect(n); len(s.near) == together {

@@ -125,8 +125,12 @@ func (s *searcher) interrupted() bool {
 
 // forget has the search see all nodes as new.
 func (s *searcher) forget() {
-	for _, n := range s.seen {
-		s.marks[n/64] = 0
+	if len(s.marks) < 4*len(s.seen) {
+		clear(s.marks)
+	} else {
+		for _, n := range s.seen {
+			s.marks[n/64] = 0
+		}
 	}
 	s.seen = s.seen[:0]
 }

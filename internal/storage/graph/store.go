@@ -102,6 +102,21 @@ func (v *view) vector(n Node) unsafe.Pointer {
 	return unsafe.Add(v.chunks[c].vectors, i*v.stride)
 }
 
+// addresses fills to with where some nodes lie in an array of their chunks, which has stride bytes for each place. The
+// arrays in front of it have so many together.
+func (v *view) addresses(to []unsafe.Pointer, nodes []Node, before, stride uintptr) {
+	chunks, shift := v.chunks, v.shift&31
+	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, before<<shift
+	for k, n := range nodes[:len(to)] {
+		if c := uint32(n) >> shift; c != 0 {
+			to[k] = unsafe.Add(chunks[int(c)+large].vectors, offset+uintptr(uint32(n)&mask)*stride)
+		} else {
+			c, i := locate(uint32(n), shift)
+			to[k] = unsafe.Add(chunks[c].vectors, before*uintptr(chunkSize(c, shift))+i*stride)
+		}
+	}
+}
+
 func (v *view) state(n Node) *state {
 	c, i := locate(uint32(n), v.shift)
 	return (*state)(unsafe.Add(v.chunks[c].states, i*unsafe.Sizeof(state{})))
