@@ -3,13 +3,17 @@ package search
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"math"
+	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"unicode"
 
 	"vermilion/internal/search/schema"
@@ -94,17 +98,36 @@ func (ix *Index) readSaved(parts [][]byte) (segments []*segment, salt uint64, er
 	}
 	for range n {
 		s, before := newSegment(len(ix.schema.Fields)), c.left
-		if s.arrays(&c); c.err == nil {
-			c.err = s.check(ix.schema)
-		}
-		if c.err != nil {
+		if s.arrays(&c); c.err != nil {
 			return nil, 0, fmt.Errorf("segment %d of %d: %w", len(segments)+1, n, c.err)
 		}
 		s.journal, s.size = nil, before-c.left+s.len()*len(s.prefix)
-		s.derive(ix.schema)
 		segments = append(segments, s)
 	}
+	if err := ix.complete(segments); err != nil {
+		return nil, 0, err
+	}
 	return segments, salt, nil
+}
+
+// complete checks segments that were read, and derives what files lack. That takes longer than to read them, so all
+// cores do it.
+func (ix *Index) complete(segments []*segment) error {
+	var workers sync.WaitGroup
+	errs, next := make([]error, len(segments)), atomic.Int64{}
+	for range min(len(segments), runtime.GOMAXPROCS(0)) {
+		workers.Go(func() {
+			for i := next.Add(1) - 1; i < int64(len(segments)); i = next.Add(1) - 1 {
+				if err := segments[i].check(ix.schema); err != nil {
+					errs[i] = fmt.Errorf("segment %d of %d: %w", i+1, len(segments), err)
+					return
+				}
+				segments[i].derive(ix.schema)
+			}
+		})
+	}
+	workers.Wait()
+	return cmp.Or(errs...)
 }
 
 // codec writes arrays, or reads them. After an error it does nothing.
