@@ -28,44 +28,47 @@ type distances struct {
 	values []float64
 }
 
-// measure returns the distances of some documents of a view.
-func (s *search) measure(v, field int, vector []byte, found set) (d distances) {
+// measure returns the distances of some documents of a view. Those that are not wanted may be left out.
+func (s *search) measure(v, field int, vector []byte, found set, wanted graph.Wanted) (d distances) {
 	c := &s.views[v].columns[field]
 	n := min(found.len(), len(c.docs))
 	if n == 0 || !s.spend(n, s.ix.vectors[field].price()) || !c.single && !s.spend(len(c.docs), perEntry) {
 		return d
 	}
-	nodes := make([]graph.Node, 0, n)
-	d.docs = make([]uint16, 0, n)
-	c.eachOf(found, func(doc uint16, node uint32) {
-		d.docs, nodes = append(d.docs, doc), append(nodes, graph.Node(node))
-	})
-	values := s.ix.vectors[field].Distances(nil, vector, nodes)
-	d.docs, d.values = d.docs[:len(values)], make([]float64, len(values))
-	for i, value := range values {
-		d.values[i] = float64(value)
+	docs, nodes := c.vectorsOf(found, n)
+	if !c.single && !ascend(docs, mostDocuments) { // the nearest K vectors may belong to fewer documents
+		wanted.K = math.MaxInt
+	}
+	hits, i := s.ix.vectors[field].Distances(nil, vector, nodes, wanted), 0
+	d.docs, d.values = docs[:0], make([]float64, 0, len(hits))
+	for _, h := range hits {
+		i += slices.Index(nodes[i:], h.Node)
+		d.add(docs[i], float64(h.Distance))
+		i++
 	}
 	d.unite()
 	s.options.pause()
 	return d
 }
 
-// eachOf calls f with the vectors of some documents, in order.
-func (c *column) eachOf(docs set, f func(doc uint16, node uint32)) {
+// vectorsOf returns the vectors of some documents, in order, each with its document. There are about n.
+func (c *column) vectorsOf(found set, n int) (docs []uint16, nodes []graph.Node) {
+	docs, nodes = make([]uint16, 0, n), make([]graph.Node, 0, n)
 	if !c.single {
 		for i, doc := range c.docs {
-			if docs.has(doc) {
-				f(doc, c.nodes[i])
+			if found.has(doc) {
+				docs, nodes = append(docs, doc), append(nodes, graph.Node(c.nodes[i]))
 			}
 		}
-		return
+		return docs, nodes
 	}
-	for doc := range docs.all {
-		if int(doc) >= len(c.nodes) {
-			return
+	docs = found.appendTo(docs)
+	for _, doc := range docs {
+		if int(doc) < len(c.nodes) {
+			nodes = append(nodes, graph.Node(c.nodes[doc]))
 		}
-		f(doc, c.nodes[doc])
 	}
+	return docs[:len(nodes)], nodes
 }
 
 // unite leaves the nearest of several vectors of a document.
@@ -126,7 +129,7 @@ func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool
 // within finds documents with a vector that is no farther away than a radius.
 func (s *search) within(n *query.Within) part {
 	in := s.vectorsFor(n.Field, n.Vector)
-	if in == nil || !s.spend(in.Len(), in.price()/2) { // nobody knows how many are near
+	if in == nil {
 		return nil
 	}
 	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.As}}
@@ -136,13 +139,13 @@ func (s *search) within(n *query.Within) part {
 			living[v] = s.living(v)
 		}
 	}
-	hits, walked := in.around(n)
+	hits, walked := in.around(n, s.spend)
 	// A document that was written since the search began may have kept its vector. Its hit then belongs to a version
 	// that the search does not see, and only a look at all vectors finds the version that it sees.
 	walked = walked && s.admit(in, hits, living, m) == len(hits)
 	for v, d := range m.views {
 		if !walked {
-			d = s.measure(v, n.Field, n.Vector, living[v])
+			d = s.measure(v, n.Field, n.Vector, living[v], graph.Wanted{K: math.MaxInt, Radius: float32(n.Radius)})
 		}
 		d.keep(float64(float32(n.Radius))) // it is rounded as the distances are
 		if s.refine(v, n.Field, n.Vector, &d) {
@@ -180,8 +183,9 @@ func (s *search) nearest(n *query.Nearest) part {
 		effort = max(in.effort, n.K)
 	}
 	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
+		wanted := graph.Wanted{K: n.K, Radius: float32(math.Inf(1))}
 		for v := range s.views {
-			m.views[v] = s.measure(v, n.Field, n.Vector, found[v])
+			m.views[v] = s.measure(v, n.Field, n.Vector, found[v], wanted)
 		}
 	}
 	m.number = float64(keepNearest(m.views, n.K, m.part != nil))

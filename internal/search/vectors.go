@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"sort"
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -58,10 +59,14 @@ func newVectors(v *schema.Vector) *vectors {
 }
 
 // around finds the vectors within a radius by the links of the graph. It asks for more and more of the nearest, until
-// half of them are beyond the radius and its margin. It says no if it is quicker to measure all vectors.
-func (in *vectors) around(n *query.Within) (hits []graph.Hit, walked bool) {
+// half of them are beyond the radius and its margin. It says no if it is quicker to measure all vectors. It asks spend
+// before each walk, and finds nothing if that says no.
+func (in *vectors) around(n *query.Within, spend func(int, time.Duration) bool) (hits []graph.Hit, walked bool) {
 	reach := n.Radius * (1 + cmp.Or(n.Epsilon, in.margin))
 	for k := max(in.effort, leastAround); !in.Options().Flat && !in.LooksAtAll(2*k); k *= 4 {
+		if !spend(k*perEffort, in.price()) {
+			return nil, true
+		}
 		hits = in.Search(hits[:0], n.Vector, k, k, nil)
 		near := sort.Search(len(hits), func(i int) bool { return float64(hits[i].Distance) > reach })
 		if near <= k/2 {

@@ -295,21 +295,31 @@ func (g *Graph) Among(dst []Hit, query []byte, k int, nodes []Node) []Hit {
 	return s.answer(dst)
 }
 
-// Distances appends to dst the distance of each of some nodes, none of which may have been deleted. There is none if
-// the graph is closed.
-func (g *Graph) Distances(dst []float32, query []byte, nodes []Node) []float32 {
+// Wanted says which of some nodes matter: the nearest K, and of these only those within Radius.
+type Wanted struct {
+	K      int
+	Radius float32
+}
+
+// Distances appends to dst some nodes with their distances, in the order in which they are given; none of them may have
+// been deleted. It may leave out nodes that are certainly not wanted, and has none if the graph is closed.
+func (g *Graph) Distances(dst []Hit, query []byte, nodes []Node, wanted Wanted) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst
 	}
 	defer s.leave()
 	s.encode(query)
+	if s.sifts(len(nodes), wanted) {
+		nodes = s.sift(nodes, wanted)
+	}
+	dst = slices.Grow(dst, len(nodes))
 	for some := range slices.Chunk(nodes, together) {
-		for _, n := range some {
-			s.collect(n)
+		s.near = append(s.near, some...)
+		_, distances := s.measureNear()
+		for i, d := range distances {
+			dst = append(dst, Hit{some[i], d})
 		}
-		_, distances := s.measure(s.query)
-		dst = append(dst, distances...)
 	}
 	return dst
 }
