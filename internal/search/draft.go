@@ -25,9 +25,8 @@ type draft struct {
 	columns  []draftColumn // by field, and the payload
 	flaw     *FieldError   // the document is there without the shape of this field
 
-	// The journal completes these.
-	most    uint32 // how often the most frequent word is there, weighed by fields
-	records int    // entries of lists and columns; the tags of a field are one
+	records int         // entries of lists and columns, but for those of words; the tags of a field are one
+	freqs   frequencies // which the journal counts
 
 	cutter  text.Cutter
 	repeats numbering // of the words behind the first fewWords
@@ -87,8 +86,9 @@ func (d *draft) size() int {
 
 func newDraft(fields int) *draft {
 	d := drafts.Get().(*draft)
-	d.key, d.length, d.most, d.records, d.flaw = d.key[:0], 0, 0, 0, nil
+	d.key, d.length, d.records, d.flaw = d.key[:0], 0, 0, nil
 	d.repeats.reset()
+	d.freqs.reset()
 	d.made, d.named = d.made[:0], 0
 	d.passages, d.words, d.met = d.passages[:0], d.words[:0], d.met[:0]
 	for len(d.columns) <= fields {

@@ -61,10 +61,10 @@ func (how *marking) together(all []occurrence, known *marks) uint32 {
 // of its name lie together, and then writes one list after the other.
 func (p *packer) invert(how *marking) {
 	from := &p.from[0]
-	tallies := from.journal.tallies
-	order, next, total := from.names.ordered(), make([]uint32, len(tallies)), uint32(0)
+	places := from.journal.placesByName()
+	order, next, total := from.names.ordered(), make([]uint32, len(places)), uint32(0)
 	for _, n := range order {
-		next[n], total = total, total+tallies[n].places // those of dead documents will be missing
+		next[n], total = total, total+places[n] // those of dead documents will be missing
 	}
 	all := make([]occurrence, total)
 	p.sortOccurrences(all, next)
@@ -75,29 +75,25 @@ func (p *packer) invert(how *marking) {
 		name := from.names.at(int(n))
 		p.lists.add(all[begin:next[n]], kindOf(name) == ofWords, how, &p.to.marks)
 		p.endList(name)
-		begin += tallies[n].places
+		begin += places[n]
 	}
 	p.beginMarks(len(p.lists.marks))
 	p.narrowMarks()
 }
 
-// eachRun calls f with the tokens of the documents that live, some at a time, and with the occurrence of the first one.
-func (p *packer) eachRun(f func(some []token, first occurrence)) {
-	all := &p.from[0].journal.tokens
-	for i, r := range all.runs {
-		end := uint32(all.len())
-		if i+1 < len(all.runs) {
-			end = all.runs[i+1].first
+// eachRun calls f with the spellings of the tokens of the documents that live, some at a time, and with the occurrence
+// of the first one.
+func (p *packer) eachRun(f func(spellings []uint32, first occurrence)) {
+	runs, all := p.from[0].journal.tokens.runs, p.from[0].journal.tokens.spellings()
+	for i, r := range runs {
+		end := uint32(len(all))
+		if i+1 < len(runs) {
+			end = runs[i+1].first
 		}
 		for at, doc := r.first, p.moved[0][r.doc]; at < end && doc >= 0; {
-			block := all.last
-			if int(at/blockTokens) < len(all.full) {
-				block = all.full[at/blockTokens]
-			}
-			some := block[at%blockTokens:]
-			some = some[:min(len(some), int(end-at))]
-			f(some, occurrence{place: r.placeOf(at), doc: uint16(doc)})
-			at += uint32(len(some))
+			to := min(end, (at/blockTokens+1)*blockTokens)
+			f(all[at:to], occurrence{place: r.placeOf(at), doc: uint16(doc)})
+			at = to
 			yieldAt(int(at) - 1) // at the end of each block
 		}
 	}
@@ -115,18 +111,18 @@ func (p *packer) sortOccurrences(all []occurrence, next []uint32) {
 		of := &j.spellings[n]
 		targets[n] = target{of.name, of.stem, j.markOf(of, of.name), j.markOf(of, of.stem)}
 	}
-	p.eachRun(func(some []token, first occurrence) {
-		for i, t := range some {
+	p.eachRun(func(spellings []uint32, first occurrence) {
+		for i, n := range spellings {
 			put := func(name uint32, mark uint16) {
 				all[next[name]] = occurrence{first.place + uint32(i), first.doc, mark}
 				next[name]++
 			}
-			to := &targets[t.spelling]
+			to := &targets[n]
 			if put(to.name, to.mark); to.stem != noName {
 				put(to.stem, to.stemMark)
 			}
 			if j.others != nil {
-				for _, name := range j.others[t.spelling] {
+				for _, name := range j.others[n] {
 					put(name, to.mark)
 				}
 			}

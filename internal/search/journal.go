@@ -2,7 +2,6 @@ package search
 
 import (
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -12,11 +11,11 @@ import (
 
 // A segment that is not packed yet has no lists: to add to the lists of all words of a document would miss the cache
 // several times for each word. It has a journal, into which the words and tags of documents are written as they come,
-// a token for each. A token names a spelling, and the token before it with the same one:
+// a token for each. A token is the number of the one before it with the same spelling, or 0 for a new spelling:
 //
 //	number     1    2      3    4    5    6    7
 //	spelling   red  foxes  old  fox  red  fox  red         newest of red: 7
-//	before     0    0      0    0    1    4    5
+//	token      0    0      0    0    1    4    5
 //	runs       document 0  document 1     document 2
 //
 // The names by which a spelling is found, such as foxes and +fox, are worked out once in a segment. A search follows
@@ -32,7 +31,7 @@ type journal struct {
 	spellings []spelling
 	byDigest  numbering           // of spellings
 	others    map[uint32][]uint32 // by spelling: the names of its synonyms and of its sound
-	tallies   []tally             // by name
+	lastUses  []useRef            // by name
 	byName    numbering
 	uses      []use
 	places    int // of all names together
@@ -45,86 +44,27 @@ type journal struct {
 
 // spelling is a word or a tag as documents have it, with a wording.
 type spelling struct {
-	digest     uint64 // the lower part; byDigest has the upper one
+	digest     [2]uint32 // the lower part, in halves that need no padding; byDigest has the upper one
 	wording    uint32
 	newest     uint32 // the number of its last token
+	tokens     uint32 // how many it has
 	name, stem uint32 // of the segment; stem may be noName
 }
 
 const noName = ^uint32(0)
 
-// tally is what the journal knows of a name.
-type tally struct {
-	doc    uint32 // the last document with it, plus 1
-	freq   uint32 // there
-	use    uint32 // its last one, plus 1
-	places uint32 // in all documents
-}
+func halvesOf(n uint64) [2]uint32 { return [2]uint32{uint32(n), uint32(n >> 32)} }
 
-// use says that a spelling has a name.
+// use says that a spelling has a name which others had before.
 type use struct {
 	spelling uint32
-	before   uint32 // the use before with that name, plus 1; or 0
+	before   useRef
 }
 
-// token is a spelling in a document.
-type token struct {
-	spelling uint32
-	before   uint32 // the number of the last token with that spelling, or 0
-}
+// useRef is the number of a use; or with firstUse that of the first spelling with a name, which is mostly the only one.
+type useRef uint32
 
-// run is tokens of a document whose places follow each other.
-type run struct {
-	first uint32 // token
-	place uint32 // of that
-	doc   uint16
-}
-
-// tokens only grow, so whoever has a copy sees what was there when it was made. Number 0 is an empty one.
-type tokens struct {
-	full [][]token // of blockTokens each
-	last []token
-	runs []run
-}
-
-const blockTokens = 1 << 12
-
-func (t *tokens) len() int { return len(t.full)*blockTokens + len(t.last) }
-
-func (t *tokens) at(i uint32) *token {
-	if block := int(i / blockTokens); block < len(t.full) {
-		return &t.full[block][i%blockTokens]
-	}
-	return &t.last[i%blockTokens]
-}
-
-// add adds a token in a place of a document, and returns its number. Tags have place 0.
-func (t *tokens) add(one token, doc uint16, place uint32) uint32 {
-	switch len(t.last) {
-	case 0:
-		t.last = make([]token, 1, leastSlots)
-	case blockTokens:
-		t.full, t.last = append(t.full, t.last), make([]token, 0, blockTokens)
-	}
-	n := uint32(t.len())
-	if i := len(t.runs) - 1; i < 0 || t.runs[i].doc != doc || place != 0 && place != t.runs[i].placeOf(n) {
-		t.runs = append(t.runs, run{n, place, doc})
-	}
-	t.last = append(t.last, one)
-	return n
-}
-
-func (r *run) placeOf(token uint32) uint32 { return r.place + (token - r.first) }
-
-// runOf returns the number of a token's run, which is run number from or one behind it.
-func (t *tokens) runOf(token uint32, from int) int {
-	step := 1
-	for ; from+step < len(t.runs) && t.runs[from+step].first <= token; step *= 2 {
-		from += step
-	}
-	behind := t.runs[from+1 : min(from+step, len(t.runs))]
-	return from + sort.Search(len(behind), func(i int) bool { return behind[i].first > token })
-}
+const firstUse useRef = 1 << 31
 
 const mostPrefetched = 64 // cache lines at a time
 
@@ -134,12 +74,12 @@ func (s *segment) addPassage(doc uint16, d *draft, passage int) {
 	how := j.numberOf(p.wording)
 	for words := range slices.Chunk(d.wordsOf(passage), mostPrefetched) {
 		s.findSpellings(d, words, how)
-		j.count(doc, d, words, &p.wording)
+		j.count(&d.freqs, words, &p.wording)
 	}
 	for _, m := range d.metOf(passage) {
-		n := d.words[m.word].spelling
-		of := &j.spellings[n]
-		of.newest = j.tokens.add(token{n, of.newest}, doc, m.place)
+		of := &j.spellings[d.words[m.word].spelling]
+		of.newest = j.tokens.add(of.newest, doc, m.place)
+		of.tokens++
 	}
 }
 
@@ -184,7 +124,7 @@ func (s *segment) findSpellings(d *draft, words []word, how uint32) {
 	for i := range words {
 		w := &words[i]
 		at := j.byDigest.slot(w.digest.hash(how), func(n uint32) bool {
-			return j.spellings[n].digest == w.digest.low && j.spellings[n].wording == how
+			return j.spellings[n].digest == halvesOf(w.digest.low) && j.spellings[n].wording == how
 		})
 		if at.number == 0 {
 			j.byDigest.fill(at, w.digest.hash(how), len(j.spellings))
@@ -199,7 +139,7 @@ func (s *segment) addSpelling(d *draft, w *word, how uint32) {
 	j := s.journal
 	n, wording := uint32(len(j.spellings)), &j.wordings[how]
 	name := s.useName(n, wording.kind, w.text, w.digest)
-	j.spellings = append(j.spellings, spelling{digest: w.digest.low, wording: how, name: name, stem: noName})
+	j.spellings = append(j.spellings, spelling{digest: halvesOf(w.digest.low), wording: how, name: name, stem: noName})
 	if wording.kind != ofWords {
 		return
 	}
@@ -221,16 +161,17 @@ func (s *segment) useName(spelling uint32, kind int, text []byte, of digest) uin
 	j := s.journal
 	j.byName.makeRoom(1)
 	at := j.byName.slot(of.hash(uint32(kind)), func(n uint32) bool { return s.names.is(int(n), kind, text) })
-	if at.number == 0 {
-		j.byName.fill(at, of.hash(uint32(kind)), s.names.len())
-		j.tallies = append(j.tallies, tally{})
-		if s.names.add(kind, text); kind == ofWords && len(text) > 0 {
-			s.words++
-		}
+	if at.number != 0 {
+		last := &j.lastUses[at.number-1]
+		j.uses = append(j.uses, use{spelling, *last})
+		*last = useRef(len(j.uses) - 1)
+		return at.number - 1
 	}
-	t := &j.tallies[at.number-1]
-	j.uses = append(j.uses, use{spelling, t.use})
-	t.use = uint32(len(j.uses))
+	j.byName.fill(at, of.hash(uint32(kind)), s.names.len())
+	j.lastUses = append(j.lastUses, firstUse|useRef(spelling))
+	if s.names.add(kind, text); kind == ofWords && len(text) > 0 {
+		s.words++
+	}
 	return at.number - 1
 }
 
@@ -244,39 +185,49 @@ func (j *journal) find(seen *names, name []byte) int {
 	return int(j.byName.slot(digestOf(text).hash(uint32(kind)), is).number) - 1
 }
 
-// count counts the places of the names of some words. Those of texts are records of the draft, which also learns how
-// often the most frequent one is there.
-func (j *journal) count(doc uint16, d *draft, words []word, how *wording) {
-	count := func(name uint32, w *word, weight uint32) {
-		t := &j.tallies[name]
-		t.places += w.times
-		j.places += int(w.times)
-		if how.kind != ofWords {
-			return
+// count counts the places of the names of some words. Those of texts are added to a document's frequencies.
+func (j *journal) count(freqs *frequencies, words []word, how *wording) {
+	if how.kind != ofWords {
+		for i := range words {
+			j.places += int(words[i].times)
 		}
-		if t.doc != uint32(doc)+1 {
-			t.doc, t.freq = uint32(doc)+1, 0
-			d.records++
-		}
-		t.freq += w.times * weight
-		d.most = max(d.most, t.freq)
+		return
 	}
-	var own, stem uint32
-	if how.kind == ofWords {
-		own, stem = how.field.own.weight, how.field.stem.weight
-	}
+	own, stem := how.field.own.weight, how.field.stem.weight
+	freqs.makeRoom(8 * len(words)) // more than is needed, so that few names meet in a slot
 	for i := range words {
-		w := &words[i]
-		of := &j.spellings[w.spelling]
-		if count(of.name, w, own); of.stem != noName {
-			count(of.stem, w, stem)
+		times, of, names := words[i].times, &j.spellings[words[i].spelling], 1
+		if freqs.add(of.name, times*own); of.stem != noName {
+			freqs.add(of.stem, times*stem)
+			names++
 		}
 		if j.others != nil {
-			for _, name := range j.others[w.spelling] {
-				count(name, w, own)
+			others := j.others[words[i].spelling]
+			freqs.makeRoom(len(others) + 2*len(words))
+			for _, name := range others {
+				freqs.add(name, times*own)
 			}
+			names += len(others)
+		}
+		j.places += names * int(times)
+	}
+}
+
+// placesByName returns how many places each name has in all documents.
+func (j *journal) placesByName() []uint32 {
+	places := make([]uint32, len(j.lastUses))
+	for n := range j.spellings {
+		of := &j.spellings[n]
+		if places[of.name] += of.tokens; of.stem != noName {
+			places[of.stem] += of.tokens
 		}
 	}
+	for n, names := range j.others {
+		for _, name := range names {
+			places[name] += j.spellings[n].tokens
+		}
+	}
+	return places
 }
 
 // markOf is that of a document which has a name once, by a spelling.
@@ -313,11 +264,16 @@ type trailEnd struct {
 
 // trail needs the index's lock. It keeps the memory that t has.
 func (j *journal) trail(t *trail, name int) {
-	t.tokens, t.name, t.places, t.newest = j.tokens, uint32(name), int(j.tallies[name].places), t.newest[:0]
-	for u := j.tallies[name].use; u != 0; u = j.uses[u-1].before {
-		of := &j.spellings[j.uses[u-1].spelling]
-		t.newest = append(t.newest, trailEnd{of.newest, j.markOf(of, t.name)})
+	t.tokens, t.name, t.places, t.newest = j.tokens, uint32(name), 0, t.newest[:0]
+	add := func(spelling uint32) {
+		of := &j.spellings[spelling]
+		t.newest, t.places = append(t.newest, trailEnd{of.newest, j.markOf(of, t.name)}), t.places+int(of.tokens)
 	}
+	u := j.lastUses[name]
+	for ; u&firstUse == 0; u = j.uses[u].before {
+		add(j.uses[u].spelling)
+	}
+	add(uint32(u &^ firstUse))
 }
 
 // unread is how many tokens list will have to read, or to wait for.
@@ -365,7 +321,7 @@ const readListBytes = 120 // of an empty one, with its place in the map
 func (t *trail) behind(upTo *uint32, n int) []occurrence {
 	all := make([]occurrence, 0, n)
 	for _, end := range t.newest {
-		for i := end.token; i > *upTo; i = t.at(i).before {
+		for i := end.token; i > *upTo; i = t.before(i) {
 			all = append(all, occurrence{place: i, mark: end.mark}) // the token stands for its place at first
 		}
 	}
@@ -383,20 +339,17 @@ func (t *trail) behind(upTo *uint32, n int) []occurrence {
 
 // makeRoom gives an empty journal room for a little more than another one has.
 func (j *journal) makeRoom(as *journal) {
-	j.spellings, j.tallies = make([]spelling, 0, ample(len(as.spellings))), make([]tally, 0, ample(len(as.tallies)))
+	j.spellings = make([]spelling, 0, ample(len(as.spellings)))
+	j.lastUses = make([]useRef, 0, ample(len(as.lastUses)))
 	j.uses, j.tokens.runs = make([]use, 0, ample(len(as.uses))), make([]run, 0, ample(len(as.tokens.runs)))
 	j.byDigest.makeRoom(cap(j.spellings))
-	j.byName.makeRoom(cap(j.tallies))
+	j.byName.makeRoom(cap(j.lastUses))
 }
 
 func ample(n int) int { return n + n/16 }
 
 // bytes is the journal's memory without that of its tokens.
 func (j *journal) bytes() int64 {
-	return bytesOf(j.spellings) + bytesOf(j.byDigest.slots) + bytesOf(j.tallies) + bytesOf(j.byName.slots) +
+	return bytesOf(j.spellings) + bytesOf(j.byDigest.slots) + bytesOf(j.lastUses) + bytesOf(j.byName.slots) +
 		bytesOf(j.uses) + j.readBytes.Load()
-}
-
-func (t *tokens) bytes() int64 {
-	return int64(len(t.full)*blockTokens)*int64(unsafe.Sizeof(token{})) + bytesOf(t.last) + bytesOf(t.runs)
 }

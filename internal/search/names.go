@@ -30,10 +30,10 @@ func isWord(name []byte) bool { return len(name) > kindBytes && kindOf(name) == 
 
 // names are those of a segment, by number: in the order in which they came, or sorted once the segment is packed.
 type names struct {
-	text  []byte   // all of them, one behind the other
-	ends  narrow   // where each ends in text
-	heads []uint64 // of each name, while they are in no order
-	posts []uint64 // the head of one name in postEvery, when they are in order; a search reads few others then
+	text   []byte   // all of them, one behind the other
+	ends   narrow   // where each ends in text
+	starts []uint16 // the first two bytes behind the kind of each name, while they are in no order
+	posts  []uint64 // the head of one name in postEvery, when they are in order; a search reads few others then
 }
 
 const postEvery = 16
@@ -46,7 +46,7 @@ func (n *names) setPosts() {
 	}
 }
 
-func (n *names) inOrder() bool { return len(n.heads) == 0 }
+func (n *names) inOrder() bool { return len(n.starts) == 0 }
 
 func (n *names) len() int { return n.ends.n }
 
@@ -89,34 +89,36 @@ func (n *names) from(text []byte) int {
 
 // add adds a name in no order.
 func (n *names) add(kind int, text []byte) {
-	from := len(n.text)
 	n.text = appendName(n.text, kind, text)
 	n.ends.add(uint32(len(n.text)))
-	n.heads = append(n.heads, radix.Head(n.text[from:]))
+	n.starts = append(n.starts, startOf(text))
 }
+
+func startOf(text []byte) uint16 { return uint16(radix.Head(text) >> 48) }
 
 // ordered returns the numbers of names that are in no order, ordered by these.
 func (n *names) ordered() []uint32 {
 	all := make([]radix.Item, n.len())
-	for i, h := range n.heads {
-		all[i] = radix.Item{Key: h, N: i}
+	for i := range all {
+		yieldAt(i)
+		all[i] = radix.Item{Key: radix.Head(n.at(i)), N: i}
 	}
 	sorter := radix.Sorter{Pause: cores.Yield}
 	sorter.SortTexts(all, n.at)
 	return numbersOf(all)
 }
 
-// beginning calls f with the names that begin with a text, and their numbers, until it says no. They come in order if
-// the names are in order.
+// beginning calls f with the names that begin with a kind and a text, and their numbers, until it says no. They come
+// in order if the names are in order.
 func (n *names) beginning(with []byte, f func(i int, name []byte) bool) {
 	if n.inOrder() {
 		for i := n.from(with); i < n.len() && bytes.HasPrefix(n.at(i), with) && f(i, n.at(i)); i++ {
 		}
 		return
 	}
-	want, mask := radix.Head(with), ^uint64(0)<<(64-8*min(len(with), 8))
-	for i, h := range n.heads {
-		if h&mask == want && bytes.HasPrefix(n.at(i), with) && !f(i, n.at(i)) {
+	want, mask := startOf(with[kindBytes:]), ^uint16(0)<<(16-8*min(len(with)-kindBytes, 2))
+	for i, start := range n.starts {
+		if start&mask == want && bytes.HasPrefix(n.at(i), with) && !f(i, n.at(i)) {
 			return
 		}
 	}

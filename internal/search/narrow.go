@@ -30,6 +30,20 @@ func (a *narrow) at(i int) uint32 {
 	return a.base + uint32(both>>(bit%32))&(math.MaxUint32>>(a.unused%32))
 }
 
+// appendTo appends all numbers.
+func (a *narrow) appendTo(numbers []uint32) []uint32 {
+	words, width, mask := a.words, 32-uint(a.unused), uint32(math.MaxUint32>>(a.unused%32))
+	pending, filled := uint64(0), uint(0)
+	for range a.n {
+		if filled < width {
+			pending, filled, words = pending|uint64(words[0])<<(filled%32), filled+32, words[1:]
+		}
+		numbers = append(numbers, a.base+uint32(pending)&mask)
+		pending, filled = pending>>(width%64), filled-width
+	}
+	return numbers
+}
+
 // span is for an array of the ends of pieces that lie behind each other: where piece i begins and ends.
 func (a *narrow) span(i int) (from, to uint32) {
 	if i > 0 {

@@ -86,3 +86,26 @@ func (t *numbering) reset() {
 	clear(t.slots)
 	t.len = 0
 }
+
+// frequencies counts how often a document has each name, weighed by fields. A slot's hash stands for the name, and its
+// number is the frequency. The table stays in the cache, as counts beside the journal's names would not.
+type frequencies struct {
+	numbering
+	most uint32
+}
+
+// add adds to the frequency of a name, for which there must be room.
+func (f *frequencies) add(name, freq uint32) {
+	hash := name * 0x9E3779B1 // each name has another one
+	at := f.slot(hash, func(uint32) bool { return true })
+	if at.number == 0 {
+		f.len++
+	}
+	at.hash, at.number = hash, max(1, at.number+freq) // also if the sum overflows
+	f.most = max(f.most, at.number)
+}
+
+func (f *frequencies) reset() {
+	f.numbering.reset()
+	f.most = 0
+}

@@ -209,7 +209,7 @@ func (p *packer) trim() {
 	p.to.cutPrefix()
 	l, n := &p.to.lists, &p.to.names
 	l.docs, l.places, l.marks.words = trimmed(p.lists.docs), trimmed(p.lists.places), trimmed(l.marks.words)
-	for _, a := range append(p.to.figures(), &p.to.ids[0], &p.to.ids[1], &l.docEnds, &l.placeEnds, &n.ends) {
+	for _, a := range append(p.to.figures(), &p.to.gaps[0], &p.to.gaps[1], &l.docEnds, &l.placeEnds, &n.ends) {
 		cores.Yield()
 		*a = a.narrowed()
 	}

@@ -313,7 +313,7 @@ func (s *search) spread(kind int, prefix []byte, matches func(text []byte) bool,
 	var here []sighting
 	for v := range s.views {
 		of := &s.views[v].names
-		if !s.spend(len(of.heads), perEntry) { // of a journal all are looked at
+		if !s.spend(len(of.starts), perEntry) { // of a journal all are looked at
 			return nil
 		}
 		here = here[:0]

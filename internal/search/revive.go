@@ -37,7 +37,7 @@ func (ix *Index) ExpectLists(parts [][]byte) error {
 	ix.salt.Store(salt)
 	ix.saved = savedDocuments{bySum: expected, firstID: ix.nextID}
 	for _, s := range segments {
-		s.numberFrom(ix.nextID)
+		s.firstID = ix.nextID
 		ix.nextID += uint64(s.len())
 	}
 	if last := len(ix.segments) - 1; ix.segments[last].len() == 0 {

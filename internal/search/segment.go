@@ -20,15 +20,15 @@ const (
 
 // segment is some of the documents of an index, in the order in which they came, with all that is known of them.
 type segment struct {
-	ids     [2]narrow // of the documents, which ascend, each less its number in the segment: lower and upper half
 	firstID uint64
-	prefix  []byte   // of all keys, once the segment is packed
-	keys    []byte   // without that
-	ends    narrow   // where each document's key ends
-	scores  narrow   // the bits of a float32
-	lengths narrow   // words, weighed by fields
-	most    narrow   // how often the most frequent word is there, weighed by fields
-	sums    []uint64 // see Index.sum; 0: of no use
+	gaps    [2]narrow // how many numbers are missing in front of each document, in halves; empty if none is
+	prefix  []byte    // of all keys, once the segment is packed
+	keys    []byte    // without that
+	ends    narrow    // where each document's key ends
+	scores  narrow    // the bits of a float32
+	lengths narrow    // words, weighed by fields
+	most    narrow    // how often the most frequent word is there, weighed by fields
+	sums    []uint64  // see Index.sum; 0: of no use
 
 	topScore float32 // none of scores is higher
 	average  float64 // length of a document when the segment was packed; 0 before, or if it has no words
@@ -64,7 +64,7 @@ func (s *segment) successor() *segment {
 	if (s.len() >= openDocuments || s.len() > 1 && s.journal.places >= openPlaces) && s.names.len() > 0 {
 		next.makeRoom(s.len(), ample(len(s.keys)))
 		next.names.makeRoom(ample(s.names.len()), ample(len(s.names.text)))
-		next.names.heads = make([]uint64, 0, ample(s.names.len()))
+		next.names.starts = make([]uint16, 0, ample(s.names.len()))
 		for i := range s.columns {
 			next.columns[i].makeRoom(&s.columns[i])
 		}
@@ -76,7 +76,7 @@ func (s *segment) successor() *segment {
 // makeRoom makes the arrays about the documents of an empty segment, whose keys will have so many bytes.
 func (s *segment) makeRoom(documents, keys int) {
 	s.keys, s.sums = make([]byte, 0, keys), make([]uint64, 0, documents)
-	for _, a := range append(s.figures(), &s.ids[0], &s.ids[1]) {
+	for _, a := range s.figures() {
 		a.makeRoom(documents)
 	}
 }
@@ -88,21 +88,15 @@ func (s *segment) figures() []*narrow { return []*narrow{&s.ends, &s.scores, &s.
 func (s *segment) len() int { return s.ends.n }
 
 func (s *segment) id(doc uint16) uint64 {
-	return uint64(s.ids[1].at(int(doc)))<<32 + uint64(s.ids[0].at(int(doc))) + uint64(doc)
+	if s.gaps[0].n == 0 {
+		return s.firstID + uint64(doc)
+	}
+	return s.firstID + uint64(doc) + uint64(s.gaps[1].at(int(doc)))<<32 + uint64(s.gaps[0].at(int(doc)))
 }
 
 func (s *segment) score(doc uint16) float32   { return math.Float32frombits(s.scores.at(int(doc))) }
 func (s *segment) lengthOf(doc uint16) uint32 { return s.lengths.at(int(doc)) }
 func (s *segment) mostOf(doc uint16) uint32   { return s.most.at(int(doc)) }
-
-// numberFrom gives the documents of a file's segment the numbers from one on.
-func (s *segment) numberFrom(id uint64) {
-	s.firstID = id
-	for half := range s.ids {
-		all := wide(slices.Repeat([]uint32{uint32(id >> (32 * half))}, s.len()))
-		s.ids[half] = all.narrowed()
-	}
-}
 
 // find returns the document with a number, if the segment has it.
 func (s *segment) find(id uint64) (doc uint16, found bool) {
@@ -222,8 +216,8 @@ func (s *segment) add(d *draft, id uint64) {
 		s.addPassage(doc, d, i)
 	}
 	s.size += d.size() + placeBytes*(s.journal.places-before)
-	s.records += d.records
-	s.addDocument(id, d.key, d.score, d.length, d.most)
+	s.records += d.records + d.freqs.len
+	s.addDocument(id, d.key, d.score, d.length, d.freqs.most)
 	s.sums = append(s.sums, d.sum)
 	for i := range d.columns {
 		c := &d.columns[i]
@@ -240,9 +234,14 @@ func (s *segment) addDocument(id uint64, key []byte, score float32, length, most
 	if s.len() == 0 {
 		s.firstID = id
 	}
-	id -= uint64(s.len())
-	s.ids[0].add(uint32(id))
-	s.ids[1].add(uint32(id >> 32))
+	if gap := id - s.firstID - uint64(s.len()); gap != 0 { // then all later documents have one, too
+		for half := range s.gaps {
+			if s.gaps[half].n == 0 {
+				s.gaps[half] = wide(make([]uint32, s.len()))
+			}
+			s.gaps[half].add(uint32(gap >> (32 * half)))
+		}
+	}
 	s.keys = append(s.keys, key...)
 	s.ends.add(uint32(len(s.keys)))
 	s.scores.add(math.Float32bits(score))
@@ -294,7 +293,7 @@ func (s *segment) isDead(doc uint16) bool { return int(doc>>6) < len(s.dead) && 
 func (s *segment) memory() Memory {
 	l := &s.lists
 	m := Memory{
-		Table: s.ids[0].bytes() + s.ids[1].bytes() + s.scores.bytes() + s.lengths.bytes() + s.most.bytes() +
+		Table: s.gaps[0].bytes() + s.gaps[1].bytes() + s.scores.bytes() + s.lengths.bytes() + s.most.bytes() +
 			bytesOf(s.sums) + bytesOf(s.dead),
 		Keys: bytesOf(s.prefix) + bytesOf(s.keys) + s.ends.bytes(), Places: bytesOf(l.places),
 	}
@@ -306,7 +305,7 @@ func (s *segment) memory() Memory {
 		m.Sorting += bytesOf(t.docs) + bytesOf(t.all) + bytesOf(t.ends)
 	}
 	m.Bytes += m.Table + m.Keys + m.Places + m.Sorting
-	m.Bytes += bytesOf(s.names.text) + s.names.ends.bytes() + bytesOf(s.names.heads) + bytesOf(s.names.posts)
+	m.Bytes += bytesOf(s.names.text) + s.names.ends.bytes() + bytesOf(s.names.starts) + bytesOf(s.names.posts)
 	m.Bytes += bytesOf(l.docs) + l.marks.bytes() + l.docEnds.bytes() + l.placeEnds.bytes() + 2*bytesOf(s.marks.known)
 	m.Bytes += l.aids
 	for i := range s.columns {
