@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"math"
 	"math/bits"
 	"slices"
 
@@ -92,7 +91,7 @@ func (s *sorter) rankNumbers(c *Ctx, o *sortOptions) (ok bool) {
 		if found {
 			f, isNumber = num.ParseFloat(text)
 		}
-		s.ranks[i].Key, ok = numberRank(f), ok && isNumber
+		s.ranks[i].Key, ok = radix.Number(f), ok && isNumber
 	}
 	return ok
 }
@@ -153,15 +152,6 @@ func (s *sorter) commonPrefix() int {
 		first = first[:n]
 	}
 	return len(first)
-}
-
-// numberRank is f as bits that sort as numbers do.
-func numberRank(f float64) uint64 {
-	b := math.Float64bits(f + 0) // there is only one zero
-	if b>>63 != 0 {
-		return ^b
-	}
-	return b | 1<<63
 }
 
 // cText is b up to its first byte of zero.

@@ -46,22 +46,11 @@ func spanOf(n *query.Numbers) span {
 func (c *column) orderNumbers() {
 	all := make([]radix.Item, len(c.numbers))
 	for i, x := range c.numbers {
-		all[i] = radix.Item{Key: keyOf(x), N: i}
+		all[i] = radix.Item{Key: radix.Number(x), N: i}
 	}
 	sorter := radix.Sorter{Pause: cores.Yield}
 	sorter.Sort(all)
 	c.order = numbersOf(all)
-}
-
-// keyOf returns an integer that is the larger the larger a number is. NaN comes first.
-func keyOf(x float64) uint64 {
-	switch {
-	case x >= 0:
-		return math.Float64bits(x) | 1<<63
-	case x < 0:
-		return ^math.Float64bits(x)
-	}
-	return 0
 }
 
 // within returns the part of the order with the numbers of a span.

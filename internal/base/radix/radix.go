@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"math"
 	"math/bits"
 	"slices"
 )
@@ -14,6 +15,17 @@ import (
 type Item struct {
 	Key uint64 // by which it is sorted
 	N   int    // by which the caller finds it
+}
+
+// Number is a number as a key: the larger the number, the larger the key. Both zeros have one key; NaN comes first.
+func Number(x float64) uint64 {
+	switch {
+	case x >= 0:
+		return math.Float64bits(x) | 1<<63
+	case x < 0:
+		return ^math.Float64bits(x)
+	}
+	return 0
 }
 
 // Head is the first eight bytes of a text as a key; those that are missing count as zero. Texts whose heads differ are
