@@ -1,6 +1,7 @@
 package search
 
 import (
+	"math/rand/v2"
 	"unsafe"
 
 	"vermilion/internal/search/text"
@@ -94,9 +95,12 @@ type frequencies struct {
 	most uint32
 }
 
+var nameSeed = rand.Uint32()
+
 // add adds to the frequency of a name, for which there must be room.
 func (f *frequencies) add(name, freq uint32) {
-	hash := name * 0x9E3779B1 // each name has another one
+	hash := (name ^ nameSeed) * 0x9E3779B1 // each name has another one, and no client can know its slot
+	hash ^= hash >> 15
 	at := f.slot(hash, func(uint32) bool { return true })
 	if at.number == 0 {
 		f.len++

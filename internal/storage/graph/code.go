@@ -24,7 +24,7 @@ const (
 // Metric says which vectors are near each other.
 type Metric uint8
 
-// The metrics. Angle and Cosine differ in the last digit only. Q8 and BIN have Angle alone.
+// The metrics. Angle and Cosine differ in the last digit only. Graphs of Q8 and BIN have Angle alone.
 const (
 	Angle  Metric = iota // 1 minus the cosine of the angle between the vectors, rounded as Redis's vector sets do
 	Cosine               // the same, rounded as Redis's search does

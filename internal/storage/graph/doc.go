@@ -54,6 +54,7 @@
 // # Speed
 //
 // The new neighbours of up to four nodes go into one call of a kernel in assembly, which asks the caches for the next
-// vectors while it multiplies. There are kernels for AVX2, AVX-512 and NEON, and portable ones by
-// which these are judged. Vectors of FP32 may have rough copies, by which a search finds its way: see rough.go.
+// vectors while it multiplies. There are kernels for AVX2, AVX-512 and NEON, and portable ones by which these are
+// judged. Vectors of FP32 may have rough copies, by which a walk finds its way (rough.go), and by which a look at many
+// vectors rules most of them out (sift.go).
 package graph

@@ -11,7 +11,7 @@ import (
 // graph keeps them. vectors are n addresses; out gets a number for each of them.
 //
 // Vectors lie anywhere in memory, and one that is in no cache costs three times as long to wait for as to multiply. So
-// a kernel asks for all of them before it multiplies the first.
+// a kernel asks for vectors some time before it multiplies them.
 type kernel func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
 // measure is what a kernel finds out.

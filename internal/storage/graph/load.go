@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -96,6 +97,9 @@ func (l *Loader) settle(n Node, s *Saved) *view {
 	*v.state(n) = x
 	code := unsafe.Slice((*byte)(v.vector(n)), v.stride)
 	clear(code[copy(code, s.Vector):])
+	if v.options.Code == Q8 && bytes.IndexByte(code, 0x80) >= 0 { // no server writes -128; see productsQ8
+		copy(code, bytes.ReplaceAll(code, []byte{0x80}, []byte{0x81}))
+	}
 	v.finish(code, s.Scale)
 	return v
 }

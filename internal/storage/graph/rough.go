@@ -23,7 +23,7 @@ func roughLayout(o Options) *layout {
 	if !o.Rough || o.Flat || o.Code != FP32 || o.Dim < leastRough {
 		return nil
 	}
-	l := newLayout(Options{Dim: o.Dim, Code: Q8, Metric: o.Metric, Links: o.Links})
+	l := newLayout(Options{Dim: o.Dim, Code: Q8, Metric: o.Metric, Links: o.Links, Rough: true})
 	if o.Metric == L2 {
 		l.stride += 4 // see squares
 	}
@@ -81,6 +81,12 @@ func (s *searcher) walkQuickly(level, effort int) {
 		return
 	}
 	s.beginRough()
+	for _, c := range s.queue { // exact distances could not be compared with rough ones
+		s.near = append(s.near, c.node())
+	}
+	nodes, distances := s.measureNear()
+	s.queue = s.queue[:0]
+	s.enqueue(nodes, distances, effort)
 	if s.walk(level, effort); !s.endRough(effort, nil) {
 		s.walk(level, effort)
 	}
@@ -94,7 +100,7 @@ func (s *searcher) beginRough() {
 	}
 	s.roughCode = slices.Grow(s.roughCode[:0], int(v.rough.stride))[:v.rough.stride]
 	v.roughen(unsafe.Pointer(&s.roughCode[0]), s.query)
-	s.isRough = true
+	s.isRough, s.coarsest = true, 0
 }
 
 // refinedAtOnce is after how many nodes endRough looks whether it has enough.
@@ -130,5 +136,23 @@ func (s *searcher) endRough(k int, accept func(Node) bool) (good bool) {
 			s.queue, _ = insert(s.queue, candidateOf(d, nodes[i]), cap(s.queue))
 		}
 	}
-	return wrong < spread/4*float32(len(s.queue)) // NaN is not good
+	return wrong < spread/4*float32(len(s.queue)) && s.coarsestError() < spread/2 // NaN is not good
+}
+
+// noteCoarsest is for walks by IP. There a vector with one huge number may be near, although its copy has lost all
+// other numbers and seems far away; endRough would never come to see its error.
+func (s *searcher) noteCoarsest(copies []unsafe.Pointer) {
+	for _, p := range copies {
+		if scale := *s.view.rough.scale(p); scale > s.coarsest {
+			s.coarsest = scale
+		}
+	}
+}
+
+// coarsestError is the usual error of the coarsest copy that was noted. Rounding is off by a step over the root of 12.
+func (s *searcher) coarsestError() float32 {
+	if s.coarsest == 0 {
+		return 0
+	}
+	return s.coarsest / 127 / 3.46 * length(unsafe.Slice((*float32)(s.query), s.view.size))
 }

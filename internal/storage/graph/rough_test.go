@@ -2,6 +2,8 @@ package graph
 
 import (
 	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -22,20 +24,37 @@ func roughAndExact(t *testing.T, metric Metric, vectors [][]float32) (both [2]*G
 	return both
 }
 
+// moved moves all vectors to one place, whose numbers are about so far from 0.
+func moved(far float32) func(int, []float32) {
+	return func(_ int, v []float32) {
+		r := rand.New(rand.NewPCG(5, 1))
+		for k := range v {
+			v[k] += far * float32(r.NormFloat64())
+		}
+	}
+}
+
 // TestRoughCopies: a graph with rough copies finds as much as one without, and tells exact distances. That holds also
-// for vectors that are so much alike that all their copies are the same.
+// for vectors that their copies can't tell apart.
 func TestRoughCopies(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		metric Metric
-		offset float32 // of all numbers
-	}{{"angles", Cosine, 0}, {"products", IP, 0}, {"squares", L2, 0}, {"alike", Cosine, 30}, {"far out", L2, 300}} {
+		change func(i int, v []float32)
+	}{
+		{"angles", Cosine, moved(0)}, {"products", IP, moved(0)},
+		{"squares", L2, moved(0)}, {"alike", Cosine, moved(30)},
+		{"nearly the same", Cosine, moved(150)}, {"far out", L2, moved(300)},
+		{"some with a huge number", IP, func(i int, v []float32) {
+			if v[0] = 0; i < 1000 && i%5 == 0 {
+				v[0] = 2000
+			}
+		}},
+	} {
 		t.Run(test.name, func(t *testing.T) {
 			vectors := hardVectors(1100, leastRough+5, 1)
-			for _, v := range vectors {
-				for i := range v {
-					v[i] += test.offset
-				}
+			for i, v := range vectors {
+				test.change(i, v)
 			}
 			both, queries := roughAndExact(t, test.metric, vectors[:1000]), vectors[1000:]
 			if rough, exact := recall(both[0], queries, 10, 15), recall(both[1], queries, 10, 15); rough < exact-0.04 {
@@ -64,5 +83,28 @@ func TestRoughCopiesOfStrangeVectors(t *testing.T) {
 		if hits := g.Search(nil, Floats(v), 1, 20, nil); len(hits) != 1 || i%50 != 0 && hits[0].Node != Node(i+1) {
 			t.Errorf("vector %d finds %v", i+1, hits)
 		}
+	}
+}
+
+// TestLinkingByRoughCopies: the walk on level 0 finds the nearest also when it begins with the queue of a higher level.
+func TestLinkingByRoughCopies(t *testing.T) {
+	vectors := hardVectors(2050, leastRough, 1)
+	for i, v := range vectors {
+		moved(300)(i, v)
+	}
+	g, found := roughAndExact(t, L2, vectors[:2000])[0], 0
+	for _, q := range vectors[2000:] {
+		nearest, s := g.Exact(nil, Floats(q), 10, nil), g.enter()
+		s.encode(Floats(q))
+		s.descend(g, 1)
+		s.walk(1, 100)
+		s.walkQuickly(0, 100)
+		for _, h := range nearest {
+			found += isTrue(slices.ContainsFunc(s.queue, func(c candidate) bool { return c.node() == h.Node }))
+		}
+		s.leave()
+	}
+	if found < 475 {
+		t.Errorf("%d of the 500 nearest were found", found)
 	}
 }

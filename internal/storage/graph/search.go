@@ -123,11 +123,11 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 
 // scaleProducts makes distances of what the kernel of Q8 has found. step is that of the query's numbers.
 func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Pointer) {
-	body, isAngle := l.body, l.options.Metric != IP
+	body, isAnswered := l.body, !l.options.Rough // rough distances keep their errors, so that endRough sees these
 	for i, p := range vectors[:len(out)] {
 		products := float32(int32(math.Float32bits(out[i])))
 		d := 1 - products*(step*(*(*float32)(unsafe.Add(p, body))/127))
-		if math.Float32bits(d) > math.Float32bits(2) && isAngle { // less than 0, too
+		if math.Float32bits(d) > math.Float32bits(2) && isAnswered { // less than 0, too
 			d = min(max(d, 0), 2)
 		}
 		out[i] = d

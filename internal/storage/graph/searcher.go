@@ -33,8 +33,9 @@ type searcher struct {
 	remembers bool        // the walk fills met
 	met       []candidate // all nodes that it has measured
 
-	isRough   bool   // the walk measures rough copies
-	roughCode []byte // that of the query
+	isRough   bool    // the walk measures rough copies
+	roughCode []byte  // that of the query
+	coarsest  float32 // the largest scale of a copy that a walk by IP has measured
 }
 
 // candidate is a distance and a node in one number, so that the nearer is the smaller one. The lowest bit says that the

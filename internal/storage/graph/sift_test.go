@@ -18,6 +18,12 @@ func TestSiftingMissesNothing(t *testing.T) {
 		"some large":      {func(i int, v []float32) { v[i%5] += float32(i % 4 * 10) }, 1000},
 		"equal ones":      {func(i int, v []float32) { copy(v, hardVectors(1, len(v), uint64(i%40))[0]) }, 500},
 		"rounded one way": {roundedOneWay, 1000},
+		"too short to be given length 1": {func(i int, v []float32) {
+			if i%500 == 5 {
+				clear(v)
+				v[0], v[1] = 1e-45, 1e-45
+			}
+		}, 1000},
 		"no numbers": {func(i int, v []float32) {
 			if i%300 == 1 {
 				v[0] = float32(math.NaN())
@@ -35,7 +41,8 @@ func TestSiftingMissesNothing(t *testing.T) {
 				}
 			}
 			for _, q := range vectors[1000:] {
-				checkSifting(t, g, Floats(q), nodes, test.most)
+				checkSifting(t, g, Floats(q), nodes, 1, test.most)
+				checkSifting(t, g, Floats(q), nodes, 10, test.most)
 			}
 		})
 	}
@@ -49,9 +56,8 @@ func roundedOneWay(i int, v []float32) {
 	v[0] = 127
 }
 
-func checkSifting(t *testing.T, g *Graph, query []byte, nodes []Node, most int) {
+func checkSifting(t *testing.T, g *Graph, query []byte, nodes []Node, k, most int) {
 	t.Helper()
-	const k = 10
 	all := g.Distances(nil, query, nodes, Wanted{K: len(nodes), Radius: 2})
 	if len(all) != len(nodes) {
 		t.Fatalf("%d of %d nodes were measured", len(all), len(nodes))

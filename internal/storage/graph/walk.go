@@ -116,7 +116,9 @@ func (s *searcher) measureNear() (nodes []Node, distances []float32) {
 	v := s.view
 	s.vectors = slices.Grow(s.vectors, len(s.near))[:len(s.near)]
 	if s.isRough {
-		v.addresses(s.vectors, s.near, v.stride, v.rough.stride)
+		if v.addresses(s.vectors, s.near, v.stride, v.rough.stride); v.options.Metric == IP {
+			s.noteCoarsest(s.vectors)
+		}
 		return s.measureBy(v.rough, unsafe.Pointer(&s.roughCode[0]))
 	}
 	v.addresses(s.vectors, s.near, 0, v.stride)
