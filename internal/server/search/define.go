@@ -248,6 +248,7 @@ func (s *Search) remove(ix *index) {
 	s.indexes = slices.DeleteFunc(s.indexes, func(other *index) bool { return other == ix })
 	s.cursors.endAll(func(c *cursor) bool { return c.index == ix })
 	s.endWatches(ix, "The index was dropped")
+	s.memory.Store(max(0, s.memory.Load()-ix.memory().Bytes)) // the next write may need it, before the cron has looked
 	ix.drop()
 	s.listen()
 }

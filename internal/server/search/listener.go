@@ -86,6 +86,7 @@ func (s *Search) clear() {
 	}
 	s.indexes = nil
 	clear(s.byName)
+	s.measure() // the next write may need the memory, before the cron has looked
 	s.cursors.endAll(func(*cursor) bool { return true })
 	s.listen()
 }

@@ -292,6 +292,27 @@ func TestSteps(t *testing.T) {
 	}
 }
 
+// TestMemoryOfDroppedIndex: it counts no more when the reply comes, so that the next write can have it.
+func TestMemoryOfDroppedIndex(t *testing.T) {
+	const size = 4 << 20
+	c := servertest.Start(t, 1).Dial()
+	used := func() int {
+		n, _ := strconv.Atoi(c.InfoField("used_memory"))
+		return n
+	}
+	for _, drop := range []string{"ft.dropindex i", "flushall"} {
+		c.Want("ft.create i schema g tag sortable", "OK")
+		empty := used()
+		c.Do("HSET", "d", "g", strings.Repeat("x", size))
+		c.Await("the index counts", func() bool { return used() > empty+2*size })
+		c.Want(drop, "OK")
+		c.Line("del d")
+		if left := used() - empty; left > size/2 {
+			t.Errorf("%d bytes are left after %s", left, drop)
+		}
+	}
+}
+
 // TestIndexWithoutMemory: the keys that are there are not all indexed if that takes more than maxmemory allows.
 func TestIndexWithoutMemory(t *testing.T) {
 	if race.Enabled {
