@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"vermilion/internal/base/race"
 )
 
 // roughAndExact returns two graphs of the same vectors, the first one with rough copies.
@@ -24,6 +26,12 @@ func roughAndExact(t *testing.T, metric Metric, vectors [][]float32) (both [2]*G
 	return both
 }
 
+func skipWithDetector(t *testing.T) {
+	if race.Enabled {
+		t.Skip("all happens in one goroutine, and takes up to a minute with the race detector")
+	}
+}
+
 // moved moves all vectors to one place, whose numbers are about so far from 0.
 func moved(far float32) func(int, []float32) {
 	return func(_ int, v []float32) {
@@ -37,6 +45,7 @@ func moved(far float32) func(int, []float32) {
 // TestRoughCopies: a graph with rough copies finds as much as one without, and tells exact distances. That holds also
 // for vectors that their copies can't tell apart.
 func TestRoughCopies(t *testing.T) {
+	skipWithDetector(t)
 	for _, test := range []struct {
 		name   string
 		metric Metric
@@ -88,6 +97,7 @@ func TestRoughCopiesOfStrangeVectors(t *testing.T) {
 
 // TestLinkingByRoughCopies: the walk on level 0 finds the nearest also when it begins with the queue of a higher level.
 func TestLinkingByRoughCopies(t *testing.T) {
+	skipWithDetector(t)
 	vectors := hardVectors(2050, leastRough, 1)
 	for i, v := range vectors {
 		moved(300)(i, v)
