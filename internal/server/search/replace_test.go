@@ -191,7 +191,7 @@ func TestReplaceWithoutMemory(t *testing.T) {
 		t.Skip("the data is in Go's heap then, and what tests before have left there counts")
 	}
 	const keys = 4000
-	c := servertest.Start(t, 1).Dial()
+	c := startSmall(t)
 	text := strings.Repeat("x", 500)
 	for i := range keys {
 		c.Send("HSET", fmt.Sprint("d:", i), "t", text, "n", "1")

@@ -3,6 +3,7 @@ package search_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -313,13 +314,21 @@ func TestMemoryOfDroppedIndex(t *testing.T) {
 	}
 }
 
+// startSmall starts a server whose used_memory does not include the garbage of the tests before. By a twentieth of that
+// an index could exceed maxmemory.
+func startSmall(t *testing.T) *servertest.Client {
+	runtime.GC()
+	runtime.GC() // for what pools have kept
+	return servertest.Start(t, 1).Dial()
+}
+
 // TestIndexWithoutMemory: the keys that are there are not all indexed if that takes more than maxmemory allows.
 func TestIndexWithoutMemory(t *testing.T) {
 	if race.Enabled {
 		t.Skip("the data is in Go's heap then, and what tests before have left there counts")
 	}
 	const keys = 4000
-	c := servertest.Start(t, 1).Dial()
+	c := startSmall(t)
 	text := strings.Repeat("x", 500)
 	for i := range keys {
 		c.Send("HSET", fmt.Sprint("d:", i), "t", text)
