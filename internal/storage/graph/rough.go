@@ -52,7 +52,7 @@ func (l *layout) roughStride() uintptr {
 
 func (v *view) roughVector(n Node) unsafe.Pointer {
 	c, i := locate(uint32(n), v.shift)
-	return unsafe.Add(v.chunks[c].rough, i*v.rough.stride)
+	return unsafe.Add(v.chunks[c].vectors, v.stride*uintptr(chunkSize(c, v.shift))+i*v.rough.stride)
 }
 
 // roughen writes the rough copy of a vector. Unlike encode it need not round as Redis does, and so is quicker. Numbers
@@ -82,7 +82,7 @@ func (s *searcher) walkQuickly(level, effort int) {
 	}
 	s.beginRough()
 	for _, c := range s.queue { // exact distances could not be compared with rough ones
-		s.near = append(s.near, c.node())
+		s.collect(c.node())
 	}
 	nodes, distances := s.measureNear()
 	s.queue = s.queue[:0]

@@ -110,7 +110,7 @@ func TestLinkingByRoughCopies(t *testing.T) {
 		s.walk(1, 100)
 		s.walkQuickly(0, 100)
 		for _, h := range nearest {
-			found += isTrue(slices.ContainsFunc(s.queue, func(c candidate) bool { return c.node() == h.Node }))
+			found += btoi(slices.ContainsFunc(s.queue, func(c candidate) bool { return c.node() == h.Node }))
 		}
 		s.leave()
 	}

@@ -29,8 +29,8 @@ func (c candidate) distance() float32 {
 	return math.Float32frombits(^b)
 }
 
-// isTrue is 1 or 0, without a jump.
-func isTrue(b bool) int {
+// btoi is 1 or 0, without a jump.
+func btoi(b bool) int {
 	if b {
 		return 1
 	}
@@ -46,7 +46,7 @@ func insert(list []candidate, c candidate, most int) ([]candidate, int) {
 	low := 0
 	for n := len(list); n > 0; { // without jumps that depend on c: the processor would guess half of them wrong
 		half := (n + 1) / 2
-		low += half & -isTrue(list[low+half-1] < c)
+		low += half & -btoi(list[low+half-1] < c)
 		n -= half
 	}
 	if low < len(list) && list[low] == c {
@@ -67,18 +67,16 @@ func (s *searcher) encode(query []byte) {
 }
 
 // collect notes a node that measure is to measure.
-func (s *searcher) collect(n Node) {
-	s.near = append(s.near, n)
-	s.vectors = append(s.vectors, s.view.vector(n))
-}
+func (s *searcher) collect(n Node) { s.near = append(s.near, n) }
 
 // measure finds the distances of the nodes that were collected and empties the collection. What it returns is valid
 // until the next call.
 func (s *searcher) measure(to unsafe.Pointer) (nodes []Node, distances []float32) {
+	s.vectors = s.view.addresses(s.vectors, s.near, 0, s.view.stride)
 	return s.measureBy(s.view.layout, to)
 }
 
-// measureBy is measure for vectors that have some layout.
+// measureBy is measure for vectors that have some layout, and whose addresses are in s.vectors.
 func (s *searcher) measureBy(l *layout, to unsafe.Pointer) (nodes []Node, distances []float32) {
 	nodes = s.near
 	if cap(s.out) < len(nodes) {
@@ -88,7 +86,7 @@ func (s *searcher) measureBy(l *layout, to unsafe.Pointer) (nodes []Node, distan
 	if len(nodes) > 0 {
 		l.distances(distances, to, s.vectors)
 	}
-	s.near, s.vectors = s.near[:0], s.vectors[:0]
+	s.near = s.near[:0]
 	return nodes, distances
 }
 
@@ -176,10 +174,10 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 	s.lookAtWaiting(g, k, accept)
 	s.beginRough()
 	walked := s.walkDown(g, effort, accept)
-	if good := s.endRough(k, accept); walked && !good {
+	if walked && !s.endRough(k, accept) {
 		walked = s.walkDown(g, effort, accept)
 	}
-	if !walked {
+	if s.isRough = false; !walked {
 		return false
 	}
 	s.admit(k, accept)
@@ -316,7 +314,7 @@ func (g *Graph) Distances(dst []Hit, query []byte, nodes []Node, wanted Wanted) 
 	dst = slices.Grow(dst, len(nodes))
 	for some := range slices.Chunk(nodes, together) {
 		s.near = append(s.near, some...)
-		_, distances := s.measureNear()
+		_, distances := s.measure(s.query)
 		for i, d := range distances {
 			dst = append(dst, Hit{some[i], d})
 		}

@@ -24,7 +24,7 @@ type searcher struct {
 	queue   []candidate            // the nearest that were found, the nearest first
 	hits    []candidate            // the same, of those that may be answered
 	near    []Node                 // nodes to be measured
-	vectors []unsafe.Pointer       // their vectors
+	vectors []unsafe.Pointer       // those of the nodes that were measured last
 	out     []float32              // their distances
 	code    []byte                 // the query, if it came from outside
 	pause   func()                 // called now and then during long work; may be nil

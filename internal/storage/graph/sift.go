@@ -44,7 +44,7 @@ func (s *searcher) leastDistances(nodes []Node) []float32 {
 	for some := range slices.Chunk(nodes, together) {
 		s.near = append(s.near, some...)
 		_, rough := s.measureNear()
-		for i, p := range s.vectors[:len(some)] { // measureNear has left the addresses there
+		for i, p := range s.vectors {
 			least = append(least, rough[i]-fixed-*s.view.rough.scale(p)*byScale)
 		}
 	}

@@ -2,6 +2,7 @@ package graph
 
 import (
 	"math/bits"
+	"slices"
 	"sync/atomic"
 	"unsafe"
 )
@@ -41,7 +42,7 @@ func (s *state) load() uint32       { return atomic.LoadUint32(&s.flags) }
 func (s *state) store(flags uint32) { atomic.StoreUint32(&s.flags, flags) }
 
 // chunk is a piece of the first three arrays.
-type chunk struct{ vectors, rough, links, states unsafe.Pointer }
+type chunk struct{ vectors, links, states unsafe.Pointer }
 
 // view is the memory of a graph at one moment. It never changes: a graph that grows gets another one.
 type view struct {
@@ -102,12 +103,13 @@ func (v *view) vector(n Node) unsafe.Pointer {
 	return unsafe.Add(v.chunks[c].vectors, i*v.stride)
 }
 
-// addresses fills to with where some nodes lie in an array of their chunks, which has stride bytes for each place. The
-// arrays in front of it have so many together.
-func (v *view) addresses(to []unsafe.Pointer, nodes []Node, before, stride uintptr) {
+// addresses returns where some nodes lie in an array of their chunks, which has stride bytes for each place. The arrays
+// in front of it have so many together. It uses the memory of room.
+func (v *view) addresses(room []unsafe.Pointer, nodes []Node, before, stride uintptr) []unsafe.Pointer {
+	to := slices.Grow(room[:0], len(nodes))[:len(nodes)]
 	chunks, shift := v.chunks, v.shift&31
 	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, before<<shift
-	for k, n := range nodes[:len(to)] {
+	for k, n := range nodes {
 		if c := uint32(n) >> shift; c != 0 {
 			to[k] = unsafe.Add(chunks[int(c)+large].vectors, offset+uintptr(uint32(n)&mask)*stride)
 		} else {
@@ -115,6 +117,7 @@ func (v *view) addresses(to []unsafe.Pointer, nodes []Node, before, stride uintp
 			to[k] = unsafe.Add(chunks[c].vectors, before*uintptr(chunkSize(c, shift))+i*stride)
 		}
 	}
+	return to
 }
 
 func (v *view) state(n Node) *state {
@@ -235,8 +238,7 @@ func (s *store) grow(prepare func(vectors, rest []byte)) {
 		panic("graph: more than 2 billion vectors")
 	}
 	size := uintptr(chunkSize(len(v.chunks), v.shift))
-	rough := v.stride * size
-	links := rough + v.roughStride()*size
+	links := (v.stride + v.roughStride()) * size
 	states := links + v.linkBytes*size
 	all := states + unsafe.Sizeof(state{})*size
 	p := s.allocate(all)
@@ -244,7 +246,7 @@ func (s *store) grow(prepare func(vectors, rest []byte)) {
 	prepare(memory[:links], memory[links:])
 	grown := *v
 	grown.places += uint32(size)
-	grown.chunks = append(v.chunks, chunk{p, unsafe.Add(p, rough), unsafe.Add(p, links), unsafe.Add(p, states)})
+	grown.chunks = append(v.chunks, chunk{p, unsafe.Add(p, links), unsafe.Add(p, states)})
 	s.view.Store(&grown)
 }
 

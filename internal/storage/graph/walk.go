@@ -16,7 +16,7 @@ func (s *searcher) descend(g *Graph, to int) (top int) {
 	if entry == 0 || uint32(entry) >= s.view.places {
 		return -1
 	}
-	s.near = append(s.near, entry)
+	s.collect(entry)
 	_, d := s.measureNear()
 	s.queue = append(s.queue, candidateOf(d[0], entry))
 	for level := top; level > to; level-- {
@@ -105,7 +105,7 @@ func markNew(fresh []Node, links []uint32, marks []uint64, places uint32) (n int
 			before := marks[other/64]
 			after := before | 1<<(other%64)
 			marks[other/64], fresh[n] = after, Node(other)
-			n += isTrue(after != before) // half of them are new: the processor could not foretell a jump
+			n += btoi(after != before) // half of them are new: the processor could not foretell a jump
 		}
 	}
 	return n
@@ -113,16 +113,14 @@ func markNew(fresh []Node, links []uint32, marks []uint64, places uint32) (n int
 
 // measureNear is measure for the nodes in s.near, by their rough copies if the walk goes by these.
 func (s *searcher) measureNear() (nodes []Node, distances []float32) {
-	v := s.view
-	s.vectors = slices.Grow(s.vectors, len(s.near))[:len(s.near)]
-	if s.isRough {
-		if v.addresses(s.vectors, s.near, v.stride, v.rough.stride); v.options.Metric == IP {
-			s.noteCoarsest(s.vectors)
-		}
-		return s.measureBy(v.rough, unsafe.Pointer(&s.roughCode[0]))
+	if !s.isRough {
+		return s.measure(s.query)
 	}
-	v.addresses(s.vectors, s.near, 0, v.stride)
-	return s.measure(s.query)
+	v := s.view
+	if s.vectors = v.addresses(s.vectors, s.near, v.stride, v.rough.stride); v.options.Metric == IP {
+		s.noteCoarsest(s.vectors)
+	}
+	return s.measureBy(v.rough, unsafe.Pointer(&s.roughCode[0]))
 }
 
 // enqueue puts nodes into the queue that are near enough and returns the first place that changed. The nodes and
@@ -134,7 +132,7 @@ func (s *searcher) enqueue(nodes []Node, distances []float32, effort int) (first
 		n = 0
 		for i, d := range distances { // few are near enough, and the processor could not foretell which
 			nodes[n], distances[n] = nodes[i], d
-			n += isTrue(!(d >= limit))
+			n += btoi(!(d >= limit))
 		}
 	}
 	first = effort
