@@ -1,5 +1,6 @@
 // LangGraph's checkpoints and its store of memories against the server at the port given.
 import assert from 'node:assert/strict';
+import './webcrypto.js';
 import { Annotation, Command, END, START, StateGraph, interrupt } from '@langchain/langgraph';
 import { RedisSaver } from '@langchain/langgraph-checkpoint-redis';
 import { RedisStore } from '@langchain/langgraph-checkpoint-redis/store';
