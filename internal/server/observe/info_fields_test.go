@@ -14,6 +14,7 @@ import (
 func TestInfoValues(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
+	c.Want("config set slowlog-log-slower-than -1", "OK") // a slow command gets more fields in commandstats
 	c.Want("config resetstat", "OK")
 	c.Do("SET", "a", "1")
 	c.Do("SET", "b", "1", "PX", "100000")
