@@ -1,9 +1,9 @@
 package main
 
 import (
-	"os/exec"
 	"testing"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -42,9 +42,7 @@ func TestMedian(t *testing.T) {
 // A run against the real server has a plausible cost: a command takes CPU
 // time, and far less than a millisecond of it.
 func TestDrive(t *testing.T) {
-	if _, err := exec.LookPath("redis-benchmark"); err != nil {
-		oracle.Missing(t, err.Error())
-	}
+	oracletest.Program(t, "redis-benchmark")
 	s, err := start(oracle.Real(t), serverCPU)
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -19,13 +18,7 @@ func TestLoadPerCPU(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has the fast engine")
 	}
-	real, err := exec.LookPath("redis-benchmark")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("redis-benchmark is needed to compare with and is not installed")
-		}
-		t.Skip("NOT COMPARED WITH REDIS: redis-benchmark is not installed")
-	}
+	real := oracletest.Program(t, "redis-benchmark")
 	ours := filepath.Join(t.TempDir(), "redis-benchmark")
 	if out, err := exec.Command("go", "build", "-o", ours, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -118,6 +118,9 @@ func TestParts(t *testing.T) {
 
 // The compiler gives the same bytes for the same source, in whatever folder it lies. One program stands for all.
 func TestSamePrograms(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the standard library again; the full run has it")
+	}
 	const program = "redis-check-aof"
 	var compiled []string
 	for range 2 {

@@ -82,7 +82,8 @@ func (s *source) longFunctions() map[string]int {
 
 // forTests are the packages that only tests import.
 var forTests = []string{
-	"internal/base/certtest", "internal/base/fsys/faulty", "internal/base/oracletest", "internal/base/sim", "internal/server/servertest",
+	"internal/base/campaign", "internal/base/certtest", "internal/base/fsys/faulty", "internal/base/oracletest",
+	"internal/base/sim", "internal/server/servertest",
 }
 
 // deadExports are the exported functions and methods below internal whose names no other package mentions. Names are

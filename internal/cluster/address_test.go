@@ -8,7 +8,7 @@ import (
 // A cluster that starts again as a whole may find its nodes at each other's addresses. All find each other there, also
 // two that reach themselves where they look for the other one.
 func TestAddressesChangeHands(t *testing.T) {
-	seeds(t, 20, func(seed uint64) {
+	seeds(t, 100, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		for _, m := range w.nodes {
 			m.crash()

@@ -9,7 +9,7 @@ import (
 // about to be elected, or never comes.
 func TestStandstill(t *testing.T) {
 	replaced, stayed := 0, 0
-	seeds(t, 60, func(seed uint64) {
+	seeds(t, 300, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		old := w.nodes[0]
 		still, offset := time.Duration(testTimeout/2+w.Rand.IntN(3*testTimeout))*time.Millisecond, old.offset

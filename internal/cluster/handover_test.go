@@ -43,7 +43,7 @@ func handedOver(from, to *machine, slots SlotSet, between func(step string)) (ta
 func TestHandOver(t *testing.T) {
 	slots := SetOf([]Range{{10, 20}, {100, 3000}})
 	steps := []string{"", "copied", "held", "taken"}
-	seeds(t, 3*len(steps), func(seed uint64) {
+	seeds(t, 15*len(steps), func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		from, to := w.nodes[0], w.nodes[1]
 		crashes := steps[int(seed)%len(steps)]

@@ -3,25 +3,24 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"vermilion/internal/base/campaign"
 )
 
-// seeds calls test for many worlds; with -short for a few.
-func seeds(t *testing.T, many int, test func(seed uint64)) {
+// seeds calls test for each world of a campaign whose full size is worlds.
+func seeds(t *testing.T, worlds int, test func(seed uint64)) {
 	t.Helper()
-	if testing.Short() {
-		many = max(many/10, 2)
-	}
-	for seed := range many {
-		test(uint64(seed))
+	for seed := range campaign.Seeds(t, worlds) {
+		test(seed)
 	}
 }
 
 // A master that crashes is replaced within the timeout and about a second: half a second for the news to spread, up to
 // another half by chance.
-func TestFailoverTime(t *testing.T) { testFailoverTime(t, testTimeout, 40) }
+func TestFailoverTime(t *testing.T) { testFailoverTime(t, testTimeout, 200) }
 
 // Nor does it take longer where the nodes were calm until then.
-func TestFailoverTimeAfterCalm(t *testing.T) { testFailoverTime(t, 6000, 8) }
+func TestFailoverTimeAfterCalm(t *testing.T) { testFailoverTime(t, 6000, 40) }
 
 func testFailoverTime(t *testing.T, timeout int64, worlds int) {
 	sum, worst, n := time.Duration(0), time.Duration(0), 0
@@ -74,7 +73,7 @@ func TestNoFailoverWithoutData(t *testing.T) {
 // Whatever happens to machines, disks and network, no two nodes own slots in the same epoch (see align), and once all
 // is well again all nodes agree.
 func TestChaos(t *testing.T) {
-	seeds(t, 25, func(seed uint64) {
+	seeds(t, 125, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1+int(seed%2))
 		w.stall = time.Duration(seed%3) * testTimeout * time.Millisecond
 		for range 30 {
@@ -116,7 +115,7 @@ func TestChaos(t *testing.T) {
 
 // A manual failover is quick, holds the clients of the old master, and ends with the replica as the master.
 func TestManualFailover(t *testing.T) {
-	seeds(t, 20, func(seed uint64) {
+	seeds(t, 100, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		w.gentle = true
 		old, heir := w.nodes[0], w.nodes[3]
@@ -144,7 +143,7 @@ func TestManualFailover(t *testing.T) {
 // The same two nodes may change their roles as often and as soon as an operator likes. An attempt may come to nothing,
 // since masters vote about each one only now and then, but no write is lost.
 func TestManualFailoversToAndFro(t *testing.T) {
-	seeds(t, 8, func(seed uint64) {
+	seeds(t, 40, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		w.gentle = true
 		changes := 0
@@ -188,7 +187,7 @@ func TestManualFailoverTooLate(t *testing.T) {
 
 // A replica moves to a master that has lost its own.
 func TestReplicaMigration(t *testing.T) {
-	seeds(t, 8, func(seed uint64) {
+	seeds(t, 40, func(seed uint64) {
 		w := newWorld(t, seed, 3, 2)
 		w.nodes[3].crash()
 		w.nodes[6].crash()
@@ -202,7 +201,7 @@ func TestReplicaMigration(t *testing.T) {
 // Where several masters fail at once and messages are slow, replicas ask for votes in the same epoch: only one of them
 // may win it.
 func TestElectionsAtOnce(t *testing.T) {
-	seeds(t, 12, func(seed uint64) {
+	seeds(t, 60, func(seed uint64) {
 		w := newWorld(t, seed, 5, 2)
 		for range 3 {
 			w.MaxDelay = 400 * time.Millisecond
@@ -239,7 +238,7 @@ func TestOldMasterIsTold(t *testing.T) {
 
 // Masters that begin with the same epoch end with different ones, and agree on slots that several have claimed.
 func TestCollidingEpochs(t *testing.T) {
-	seeds(t, 10, func(seed uint64) {
+	seeds(t, 50, func(seed uint64) {
 		w := newWorld(t, seed, 4, 0)
 		w.collide = true
 		for i, m := range w.nodes {
@@ -264,7 +263,7 @@ func TestCollidingEpochs(t *testing.T) {
 
 // A pause of all machines, as when their host was suspended or overloaded, is not a failure of any of them.
 func TestStalledMachines(t *testing.T) {
-	seeds(t, 30, func(seed uint64) {
+	seeds(t, 150, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		for _, m := range w.nodes {
 			m.Freeze(time.Duration(2*testTimeout+w.Rand.IntN(100)) * time.Millisecond)

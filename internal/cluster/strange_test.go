@@ -10,7 +10,7 @@ import (
 
 // Whatever nodes tell, of themselves and of each other, this one goes on, and can read its own file.
 func TestStrangeMessages(t *testing.T) {
-	seeds(t, 200, func(seed uint64) {
+	seeds(t, 1000, func(seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		s := New(silent{}, random)
 		s.Now = 1_000_000

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -143,7 +144,7 @@ func TestKeysAgainstRedis(t *testing.T) {
 		"--hash-max-listpack-entries", "128")
 	r := newRunner(t).logged()
 	r.c.Cfg.HashMaxListpackEntries = 128
-	seed := oracletest.Seed(t)
+	seed := campaign.Seed(t)
 	g := keyCommands{rand.New(rand.NewPCG(seed, 0))}
 	for range 4000 {
 		line := g.line()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -101,7 +102,7 @@ func (g hashCommands) next() []string {
 
 func TestHashAgainstRedis(t *testing.T) {
 	oracle := oracletest.Start(t, "--hash-max-listpack-entries", "12")
-	for seed := range uint64(20) {
+	for seed := range campaign.Seeds(t, 100) {
 		r := newRunner(t)
 		r.c.Cfg.HashMaxListpackEntries = 12
 		oracle.Do("FLUSHALL")

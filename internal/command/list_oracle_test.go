@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 	"vermilion/internal/storage/entry"
 )
@@ -73,7 +74,7 @@ func TestListAgainstRedis(t *testing.T) {
 	}
 	oracle := oracletest.StartReal(t, oracletest.Redis7, "--rdbcompression", "no")
 	for _, fill := range []int{-2, -1, 3, 1, 0, 64, -3} {
-		for seed := range uint64(3) {
+		for seed := range campaign.Seeds(t, 15) {
 			r := newRunner(t)
 			r.c.Cfg.ListMaxListpackSize = fill
 			oracle.Do("CONFIG", "SET", "list-max-listpack-size", fmt.Sprint(fill))

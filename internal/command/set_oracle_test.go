@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -89,7 +90,7 @@ func TestSetAgainstRedis(t *testing.T) {
 	}
 	oracle := oracletest.StartReal(t, oracletest.Redis8,
 		"--set-max-intset-entries", "8", "--set-max-listpack-entries", "6", "--set-max-listpack-value", "60")
-	for seed := range uint64(20) {
+	for seed := range campaign.Seeds(t, 100) {
 		r := newRunner(t)
 		r.c.Cfg.SetMaxIntsetEntries, r.c.Cfg.SetMaxListpackEntries, r.c.Cfg.SetMaxListpackValue = 8, 6, 60
 		oracle.Do("FLUSHALL")

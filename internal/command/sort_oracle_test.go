@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -96,7 +97,7 @@ func TestSortAgainstRedis(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	oracle := oracletest.Start(t)
-	for seed := range uint64(25) {
+	for seed := range campaign.Seeds(t, 125) {
 		r := newRunner(t)
 		oracle.Do("FLUSHALL")
 		g := sortCommands{rand.New(rand.NewPCG(seed, 9))}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
@@ -27,7 +28,7 @@ func TestStringsAgainstRedis(t *testing.T) {
 	oracle.Do("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 	r := newRunner(t).logged()
 	r.c.Cfg.ProtoMaxBulkLen = 1 << 20
-	seed := oracletest.Seed(t)
+	seed := campaign.Seed(t)
 	g := lineGen{rand.New(rand.NewPCG(seed, 0))}
 	var dirty int64 // how many more the runner counts
 	for i := range 6000 {

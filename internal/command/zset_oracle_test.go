@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -146,7 +147,7 @@ func (g zsetCommands) next() []string {
 
 func TestZSetAgainstRedis(t *testing.T) {
 	oracle := oracletest.Start(t, "--zset-max-listpack-entries", "10")
-	for seed := range uint64(20) {
+	for seed := range campaign.Seeds(t, 100) {
 		r := newRunner(t)
 		r.c.Cfg.ZsetMaxListpackEntries = 10
 		oracle.Do("FLUSHALL")

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -19,7 +21,7 @@ func TestRewriteKeepsState(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	refused, taken := 0, 0
-	for seed := range uint64(300) {
+	for seed := range campaign.Seeds(t, 1500) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		dir := t.TempDir()
 		path, pool := filesThatInclude(t, rng, dir)

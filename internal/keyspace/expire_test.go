@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/table"
 )
@@ -103,7 +104,7 @@ func TestMassExpiry(t *testing.T) {
 // TestExpiryWhileTheTableChanges: keys come and go between the steps of a pass; what was due when a pass began is gone
 // after the pass that follows it.
 func TestExpiryWhileTheTableChanges(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range campaign.Seeds(t, 15) {
 		rng := rand.New(rand.NewPCG(seed, 31))
 		s, w := newSpace(t, 1, 1)
 		db, made := s.DB(0), 0

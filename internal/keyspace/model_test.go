@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
@@ -691,7 +692,7 @@ func TestAgainstModel(t *testing.T) {
 	if !arena.CanPeek { // a build that checks itself
 		steps = 250
 	}
-	for seed := range uint64(3) {
+	for seed := range campaign.Seeds(t, 15) {
 		for _, mode := range []ExpiryMode{ExpireDelete, ExpireHide} {
 			m := newModel(t, seed, 1<<(seed%3), 3)
 			m.s.expiry = mode

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"vermilion/internal/base/race"
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/types"
 )
@@ -29,12 +29,9 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	seeds := 12
-	if race.Enabled { // one goroutine does it all
-		seeds = 1
-	}
+	const scenarios = 60
 	whole, cut, outlived := 0, 0, 0
-	for seed := range uint64(seeds) {
+	for seed := range campaign.Seeds(t, scenarios) {
 		r := &replacing{t: t, rng: rand.New(rand.NewPCG(seed, 62))}
 		if seed%4 == 3 {
 			r.s, r.w = newCluster(t)
@@ -49,11 +46,9 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 			r.snapshot(0)
 		}
 		r.end()
-		if t.Failed() {
-			t.Fatalf("seed %d", seed)
-		}
 		whole, cut, outlived = whole+r.whole, cut+r.cut, outlived+r.outlived
 	}
+	seeds := campaign.Size(t, scenarios)
 	if whole < seeds || cut < seeds/2 || outlived < seeds {
 		t.Errorf("%d snapshots were whole, %d were cut, %d ended on data that had been replaced", whole, cut, outlived)
 	}

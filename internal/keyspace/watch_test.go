@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // watchModel is what watching means, said simply: each name in each database has a version, 0 if there is no key or it
@@ -141,8 +143,9 @@ func (m *watchModel) swapped() {
 
 // TestWatchersAgainstModel compares with the model after each of many random steps.
 func TestWatchersAgainstModel(t *testing.T) {
+	const fullSize = 50
 	fails := 0
-	for seed := range uint64(10) {
+	for seed := range campaign.Seeds(t, fullSize) {
 		m := newWatchModel(t, seed)
 		var steps []string
 		for range 300 {
@@ -169,7 +172,8 @@ func TestWatchersAgainstModel(t *testing.T) {
 			}
 		}
 	}
-	if fails < 1000 || fails > 8000 {
+	seeds := campaign.Size(t, fullSize)
+	if fails < 100*seeds || fails > 800*seeds {
 		t.Errorf("a watcher had failed %d times: the steps do not test both outcomes", fails)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -21,13 +20,7 @@ import (
 // real runs the real redis-benchmark. Its live lines, which it writes to files too, are dropped.
 func real(t *testing.T, args ...string) (status int, out string) {
 	t.Helper()
-	path, err := exec.LookPath("redis-benchmark")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("redis-benchmark is needed to compare with and is not installed")
-		}
-		t.Skip("NOT COMPARED WITH REDIS: redis-benchmark is not installed")
-	}
+	path := oracletest.Program(t, "redis-benchmark")
 	var stdout bytes.Buffer
 	cmd := exec.Command(path, args...)
 	cmd.Stdout = &stdout
@@ -251,7 +244,7 @@ func TestSameRefusals(t *testing.T) {
 	s.Do("CONFIG", "SET", "requirepass", "secret")
 	for _, line := range []string{"PING", "-a wrong PING", "--user bob -a secret PING"} {
 		args := append([]string{"-s", socket, "-n", "5"}, strings.Fields(line)...)
-		cmd := exec.Command("redis-benchmark", args...)
+		cmd := exec.Command(oracletest.Program(t, "redis-benchmark"), args...)
 		var want bytes.Buffer
 		cmd.Stderr = &want
 		cmd.Run()

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -121,7 +122,7 @@ func TestOracleProtocolErrors(t *testing.T) {
 // TestOracleRandomRequests sends damaged requests.
 func TestOracleRandomRequests(t *testing.T) {
 	redis := startOracle(t)
-	for seed := range uint64(3000) {
+	for seed := range campaign.Seeds(t, 15_000) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		// Its name is never that of a command.
 		request := append([]byte("no_such "), randomRequests(rng)...)

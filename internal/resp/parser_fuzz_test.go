@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/num"
 	"vermilion/internal/base/words"
 )
@@ -215,7 +216,7 @@ func randomRequests(rng *rand.Rand) []byte {
 
 func TestParserAgainstModel(t *testing.T) {
 	lim := Limits{MaxBulkLen: 100, MaxInline: 30, MaxMultibulk: 12}
-	for seed := range uint64(20_000) {
+	for seed := range campaign.Seeds(t, 100_000) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		data := randomRequests(rng)
 		compareWithModel(t, data, &lim, rng.IntN(2) == 0, seed)

@@ -119,15 +119,14 @@ var protocolErrors = []struct {
 
 // TestParserErrors feeds each request byte by byte: it must be refused at its last byte, not before.
 func TestParserErrors(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	for _, test := range protocolErrors {
 		t.Run(test.name, func(t *testing.T) {
 			lim := DefaultLimits()
 			var whole, stepwise commandReader
+			// The input may have moved between two calls, so they alternate between two copies of it.
+			copies := [2][]byte{[]byte(test.in), []byte(test.in)}
 			for end := range len(test.in) {
-				_, ok, err := stepwise.Next([]byte(test.in[:end]), &lim, !test.unauth)
+				_, ok, err := stepwise.Next(copies[end%2][:end:end], &lim, !test.unauth)
 				if ok || err != nil {
 					t.Fatalf("after %d of %d bytes: ok=%v, %v", end, len(test.in), ok, err)
 				}

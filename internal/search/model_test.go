@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/geohash"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -448,7 +449,7 @@ func describe(n query.Node) string {
 
 // Whatever happened to the documents, a search finds those that match, in the right order and with the right scores.
 func TestSearchFindsWhatMatches(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range campaign.Seeds(t, 40) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		ix, m := New(modelSchema()), &model{}
 		for step := range 400 {

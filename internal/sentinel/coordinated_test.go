@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/resp"
 )
 
@@ -34,7 +35,7 @@ func coordinate(t *testing.T, seed uint64, prepare func(w *world)) *world {
 
 // A master that is well hands over within a second, loses no write, and takes writes again.
 func TestCoordinatedFailover(t *testing.T) {
-	for seed := range *worlds {
+	for seed := range campaign.Seeds(t, worlds) {
 		w := coordinate(t, seed, func(*world) {})
 		old, began := w.machines[0], w.Elapsed()
 		for w.agreed() == old || w.agreed() == nil {
@@ -54,7 +55,7 @@ func TestCoordinatedFailover(t *testing.T) {
 
 // If the master refuses it takes writes again at once. If it dies meanwhile it is replaced.
 func TestCoordinatedFailoverFails(t *testing.T) {
-	for seed := range *worlds {
+	for seed := range campaign.Seeds(t, worlds) {
 		w := coordinate(t, seed, func(w *world) { w.machines[0].stubborn = true })
 		w.Run(2 * time.Second)
 		old, leader := w.machines[0], w.machines[3].s.masters[0]
@@ -74,7 +75,7 @@ func TestCoordinatedFailoverFails(t *testing.T) {
 
 // A master whose time for handing over ends later than that of the Sentinel is told to keep its role.
 func TestCoordinatedFailoverIsCalledBack(t *testing.T) {
-	for seed := range *worlds {
+	for seed := range campaign.Seeds(t, worlds) {
 		w := coordinate(t, seed, func(w *world) {
 			w.machines[1].fall()
 			w.machines[2].fall()

@@ -1,21 +1,22 @@
 package sentinel
 
 import (
-	"flag"
 	"fmt"
 	"testing"
 	"time"
+
+	"vermilion/internal/base/campaign"
 )
 
-// -worlds 3000 looks for rare trouble. A failing world is played again by its name, such as TestChaos/162.
-var worlds = flag.Uint64("worlds", 60, "how many worlds each simulation tries")
+// worlds is the full size of each campaign of simulations.
+const worlds = 300
 
 // A dead master is replaced about a second after down-after-milliseconds, also if a Sentinel has died with it, and is a
 // replica when it returns.
 func TestFailover(t *testing.T) {
 	const most = testDownAfter*time.Millisecond + 2*time.Second
 	var sum, worst time.Duration
-	for seed := range *worlds {
+	for seed := range campaign.Seeds(t, worlds) {
 		w := newWorld(t, seed, 3, 3)
 		w.Run(20*time.Second + time.Duration(w.Rand.IntN(3000))*time.Millisecond)
 		if wrong := w.settled(); wrong != "" {
@@ -45,13 +46,16 @@ func TestFailover(t *testing.T) {
 			w.fail("seed %d, after: %s", seed, wrong)
 		}
 	}
-	t.Logf("failover took %v, %v at most", sum/time.Duration(*worlds), worst)
+	t.Logf("failover took %v, %v at most", sum/time.Duration(campaign.Size(t, worlds)), worst)
 }
+
+// World 162 lies beyond the worlds that the standard run tries.
+func TestChaosWorld162(t *testing.T) { campaign.Replay(t, 162, TestChaos) }
 
 // Whatever goes wrong, there is one leader in an epoch and one master in a configuration (see env.Event), and when
 // nothing goes wrong any more all agree.
 func TestChaos(t *testing.T) {
-	for seed := range *worlds {
+	for seed := range campaign.Seeds(t, worlds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newWorld(t, seed, 3+int(seed%2), 3+int(seed%3))
 			if seed%2 == 0 {

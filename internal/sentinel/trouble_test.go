@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/resp"
 )
@@ -72,7 +73,7 @@ func TestOwnHello(t *testing.T) {
 // If the promoted replica dies while others still copy its data, the next one is promoted, although a Sentinel is
 // missing.
 func TestPromotedDies(t *testing.T) {
-	for seed := range *worlds {
+	for seed := range campaign.Seeds(t, worlds) {
 		w := newWorld(t, seed, 4, 3)
 		w.Run(25 * time.Second)
 		w.machines[6].fall()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/certtest"
+	"vermilion/internal/base/oracletest"
 )
 
 func TestCiphers(t *testing.T) {
@@ -39,13 +40,7 @@ func TestCiphers(t *testing.T) {
 
 // TestEncryptedKeys opens keys that OpenSSL has encrypted.
 func TestEncryptedKeys(t *testing.T) {
-	openssl, err := exec.LookPath("openssl")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
-		t.Skip("SKIPPED: openssl is not installed")
-	}
+	openssl := oracletest.Program(t, "openssl")
 	p := certtest.NewAuthority(t).IssueRSA("server")
 	for _, how := range []string{
 		"pkcs8 -topk8", "pkcs8 -topk8 -v2 aes-128-cbc -v2prf hmacWithSHA1", "pkcs8 -topk8 -v2 des3 -v2prf hmacWithSHA512",

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -172,7 +173,7 @@ func (m *hashModel) run(ops []byte) {
 
 func TestHashAgainstMap(t *testing.T) {
 	for _, l := range []HashLimits{{512, 64}, {0, 64}, {8, 1000}, {100, 1000}, {1000, 1000}, {1000, 7}} {
-		for seed := range uint64(2) {
+		for seed := range campaign.Seeds(t, 10) {
 			t.Run(fmt.Sprint(l, seed), func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(seed, 1))
 				ops := make([]byte, 500)
@@ -273,7 +274,7 @@ func TestHashPackSafety(t *testing.T) {
 
 // A walk from cursor to cursor meets every field that is there all the time, however the hash changes.
 func TestHashWalkGuarantee(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range campaign.Seeds(t, 100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		m := newHashModel(t, HashLimits{50, 64})
 		missing := map[string]bool{}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -250,7 +251,7 @@ func (m *listModel) run(ops []byte) {
 
 func TestListAgainstSlice(t *testing.T) {
 	for _, fill := range []ListFill{-2, -1, 1, 3, 0, 128, -5, 1 << 20, -100} {
-		for seed := range uint64(3) {
+		for seed := range campaign.Seeds(t, 15) {
 			t.Run(fmt.Sprint(fill, seed), func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(seed, 1))
 				ops := make([]byte, 1600)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 )
 
@@ -54,7 +55,7 @@ func visited(t *testing.T, f SetFilter) map[string]bool {
 func TestSetFilterAgainstMaps(t *testing.T) {
 	arenas := []*arena.Arena{newSetModel(t, noListpacks).a, newSetModel(t, noListpacks).a}
 	met, left := 0, 0
-	for seed := range uint64(300) {
+	for seed := range campaign.Seeds(t, 1500) {
 		models := someSets(t, arenas, rand.New(rand.NewPCG(seed, 7)))
 		inAll, inFirst := map[string]bool{}, map[string]bool{}
 		for member := range models[0].want {

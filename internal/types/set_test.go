@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/num"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
@@ -199,7 +200,7 @@ func TestSetAgainstMap(t *testing.T) {
 	for _, limits := range []SetLimits{
 		noListpacks, packs, {}, {40, 50, 20}, {50, 40, 20}, {0, 128, 64}, {1 << 40, 1 << 40, 1 << 40}, {512, 10, 5},
 	} {
-		for seed := range uint64(4) {
+		for seed := range campaign.Seeds(t, 20) {
 			t.Run(fmt.Sprint(limits, seed), func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(seed, 1))
 				ops := make([]byte, 600)
@@ -327,7 +328,7 @@ func TestTempSet(t *testing.T) {
 
 // A walk from cursor to cursor meets every member that is there all the time, however the set changes.
 func TestSetWalkGuarantee(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range campaign.Seeds(t, 100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		m := newSetModel(t, noListpacks)
 		missing := map[string]bool{}

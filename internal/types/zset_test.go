@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -266,7 +267,7 @@ var zsetLimits = []ZSetLimits{{128, 64}, {0, 64}, {5, 64}, {1000, 300}, {1000, 2
 
 func TestZSetIsModel(t *testing.T) {
 	for _, l := range zsetLimits {
-		for seed := range uint64(20) {
+		for seed := range campaign.Seeds(t, 100) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			ops := make([]byte, 600)
 			for i := range ops {

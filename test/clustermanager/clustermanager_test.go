@@ -40,10 +40,7 @@ type cluster struct {
 }
 
 func start(t *testing.T, bin oracle.Binary, count int, args ...string) *cluster {
-	real, err := exec.LookPath("redis-cli")
-	if err != nil {
-		oracle.Missing(t, err.Error())
-	}
+	real := oracletest.Program(t, "redis-cli")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

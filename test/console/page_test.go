@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -81,7 +82,7 @@ func window(t *testing.T) *page {
 	t.Helper()
 	browser, err := chromium()
 	if err != nil {
-		oracle.Missing(t, "chromium does not start: "+err.Error())
+		oracletest.Missing(t, "chromium does not start: %v", err)
 	}
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
@@ -283,7 +284,7 @@ func axeCore(t *testing.T) string {
 	t.Helper()
 	text, err := installAxe()
 	if err != nil {
-		oracle.Missing(t, "npm cannot install axe-core: "+err.Error())
+		oracletest.Missing(t, "npm cannot install axe-core: %v", err)
 	}
 	return text
 }
@@ -303,7 +304,7 @@ var installAxe = sync.OnceValues(func() (string, error) {
 			return "", err
 		}
 	}
-	cmd := exec.Command("npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts")
+	cmd := exec.Command("npm", "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts")
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)

@@ -1,7 +1,6 @@
 package crash
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -9,21 +8,11 @@ import (
 	"sync"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
-var (
-	rounds = flag.Int("rounds", 4, "kills for each policy")
-	seed   = flag.Uint64("seed", 1, "seed of what is random, 0 for another one each time")
-)
-
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if *seed == 0 {
-		*seed = rand.Uint64N(1_000_000_000) + 1
-	}
-	os.Exit(oracle.Main(m))
-}
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
 const writers = 4
 
@@ -104,13 +93,12 @@ func (w *writer) check(t *testing.T, c *oracle.Client, always bool) {
 func TestKill(t *testing.T) {
 	for _, policy := range []string{"always", "everysec", "no"} {
 		t.Run(policy, func(t *testing.T) {
-			t.Logf("-seed %d", *seed)
-			rng := rand.New(rand.NewPCG(*seed, uint64(len(policy))))
+			rng := rand.New(rand.NewPCG(campaign.Seed(t), uint64(len(policy))))
 			k := &killing{dir: t.TempDir(), bin: oracle.Ours(t), policy: policy}
 			for i := range writers {
 				k.writers = append(k.writers, &writer{name: fmt.Sprintf("w%d", i)})
 			}
-			for round := range *rounds {
+			for round := range campaign.Size(t, 20) {
 				k.round(t, rng, round)
 				if t.Failed() {
 					t.Fatalf("in round %d", round)

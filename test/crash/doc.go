@@ -9,5 +9,5 @@
 // that was acknowledged. A kill of the process takes nothing from the system, so only a busy disk lets everysec lose
 // anything here.
 //
-//	go test ./test/crash -rounds 500
+//	VERMILION_SCALE=25 go test ./test/crash    500 kills for each policy
 package crash

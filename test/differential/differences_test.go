@@ -767,11 +767,12 @@ func TestDiffSketchSize(t *testing.T) {
 }
 
 func TestDiffModules(t *testing.T) {
+	gcc := oracletest.Program(t, "gcc")
 	source, module := filepath.Join(t.TempDir(), "tiny.c"), filepath.Join(t.TempDir(), "tiny.so")
 	if err := os.WriteFile(source, []byte(tinyModule), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if text, err := exec.Command("gcc", "-shared", "-fPIC", "-o", module, source).CombinedOutput(); err != nil {
+	if text, err := exec.Command(gcc, "-shared", "-fPIC", "-o", module, source).CombinedOutput(); err != nil {
 		t.Fatalf("gcc: %v\n%s", err, text)
 	}
 	want := [sides]string{ours: "-ERR Error loading the extension. Please check the server logs.", real: "+OK"}

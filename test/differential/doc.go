@@ -10,13 +10,13 @@
 // time. A difference is shrunk to the shortest script that still shows it,
 // and printed so that redis-cli can replay it.
 //
-//	go test -count=1 ./test/differential                         scripts, tables, 600 generated sequences of commands
-//	go test ./test/differential -run TestScripts/hashes          one family
-//	go test ./test/differential -run TestGenerated -args -seed 7 -n 1  one generated sequence again
-//	go test ./test/differential -run TestGenerated -args -seed 0 -n 10000  others, and more of them
-//	go test ./test/differential -run TestGenerated -args -only '^(h|ar)' -real /path/to/server  with a newer one
-//	go test ./test/differential -run TestGenerated -args -real valkey9  with our server as it is for users of Valkey
-//	go test ./test/differential -report FILE                     appends all differences to FILE, the shortest first
+//	go test -count=1 ./test/differential                     scripts, tables and generated sequences of commands
+//	go test ./test/differential -run TestScripts/hashes      one family
+//	go test ./test/differential -run 'Generated$' -only '^(h|ar)' -real /path/to/server    with another server
+//	go test ./test/differential -run 'Generated$' -real valkey9    with our server as it is for users of Valkey
+//	go test ./test/differential -report FILE                 appends all differences to FILE, the shortest first
+//
+// Package campaign explains how to get more sequences, other ones, or one again.
 //
 // The results depend on a server that go test knows nothing of, so that it
 // would call them cached: -count=1 prevents it.

@@ -291,7 +291,7 @@ func (g *Generator) value(a argSpec) string {
 	switch a.name {
 	case "field", "member", "element", "group", "consumer":
 		return pick(g, []string{"f1", "f2", "f3", "f4", "m1", "m2", "m3", "1", "field7", ""})
-	case "ifdeq-digest", "ifdne-digest": // SET ... GET replies twice to what is none: TestDiffTwoRepliesToSet
+	case "ifdeq-digest", "ifdne-digest":
 		return pick(g, []string{"b6acb9d84a38ff74", "0000000000000000"})
 	case "encoding":
 		return pick(g, []string{"u8", "i8", "u4", "i16", "u63", "i64", "u1", "u64", "i0"})
@@ -325,11 +325,25 @@ func Sequence(seed uint64, specs []Spec, n int, now time.Time) ([]Step, error) {
 	steps := Prelude()
 	for range n {
 		argv := g.Command(pick(g, specs))
+		if repliesTwice(argv) {
+			continue
+		}
 		step := modeOf(argv)
 		step.Argv = argv
 		steps = append(steps, step)
 	}
 	return steps, nil
+}
+
+// repliesTwice reports whether Redis 8.8 may send two replies to a command, which would shift all later ones. It does
+// so for SET with GET and a malformed digest; see TestDiffTwoRepliesToSet.
+func repliesTwice(argv []string) bool {
+	const digestLength = 16
+	at := slices.IndexFunc(argv, func(arg string) bool { return arg == "IFDEQ" || arg == "IFDNE" })
+	if argv[0] != "SET" || at < 0 || !slices.Contains(argv, "GET") {
+		return false
+	}
+	return at+1 == len(argv) || len(argv[at+1]) != digestLength
 }
 
 // modes says how the replies of commands are compared that are not the same

@@ -8,32 +8,28 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
-const (
-	sequenceLength = 60
-	mostReported   = 15 // different commands whose differences are reported
-)
+const sequenceLength = 60
 
-// TestGenerated plays -n random sequences from -seed.
-func TestGenerated(t *testing.T) {
-	count := *countFlag
-	if testing.Short() {
-		count = min(count, 200)
-	}
-	playGenerated(t, *realFlag, *onlyFlag, count)
-}
+// TestGenerated plays random sequences of commands.
+func TestGenerated(t *testing.T) { playGenerated(t, *realFlag, *onlyFlag, 1000) }
+
+// TestGeneratedRedis88 compares with the version that we report, which has commands that Redis 8.0 does not.
+func TestGeneratedRedis88(t *testing.T) { playGenerated(t, oracletest.Redis88, *onlyFlag, 1000) }
 
 // TestGeneratedForValkey plays what Valkey has and Redis 8.0 does not, or answers in another way.
 func TestGeneratedForValkey(t *testing.T) {
 	const only = `^(delifeq|msetex|httl|hpersist|hgetdel|getex|script.show|set|get|del)$`
-	playGenerated(t, oracletest.Valkey9, only, 100)
+	playGenerated(t, oracletest.Valkey9, only, 250)
 }
 
-// playGenerated compares with a server by count sequences of commands whose names match only.
-func playGenerated(t *testing.T, server, only string, count int) {
+// playGenerated compares with a server by sequences of commands whose names match only. The full campaign has
+// fullSize sequences.
+func playGenerated(t *testing.T, server, only string, fullSize int) {
 	w := generatedWorld(t, server)
 	specs, err := Generable(w.sides[real])
 	if err != nil {
@@ -44,15 +40,11 @@ func playGenerated(t *testing.T, server, only string, count int) {
 		t.Fatal(err)
 	}
 	specs = slices.DeleteFunc(specs, func(s Spec) bool { return !wanted.MatchString(s.Name) })
-	t.Logf("%d commands to choose from; first seed %d", len(specs), *seedFlag)
-	shown := map[string]bool{}
-	start, played := time.Now(), 0
-	for ; played < count && len(shown) < mostReported; played++ {
-		seed := *seedFlag + uint64(played)
+	t.Logf("%d commands to choose from", len(specs))
+	for seed := range campaign.Seeds(t, fullSize) {
 		w.proto = 2 + int(seed%2)
-		playSequence(t, w, specs, seed, shown)
+		playSequence(t, w, specs, seed)
 	}
-	t.Logf("%d sequences of %d commands in %v", played, sequenceLength, time.Since(start).Round(time.Millisecond))
 }
 
 // generatedWorld compares with a server that package oracletest names, or that is a program. For Valkey ours replies as
@@ -63,15 +55,14 @@ func generatedWorld(t *testing.T, server string) *World {
 	case oracletest.Valkey9:
 		ours.Args = []string{"--compatibility", "valkey"}
 		fallthrough
-	case oracletest.Redis8:
+	case oracletest.Redis8, oracletest.Redis88:
 		theirs = oracle.Newer(t, server)
 	}
 	return newProcesses(t, 2, ours, theirs, nil, false)
 }
 
-// playSequence plays the sequence of one seed. shown are the commands whose
-// differences have been reported already.
-func playSequence(t *testing.T, w *World, specs []Spec, seed uint64, shown map[string]bool) {
+// playSequence plays the sequence of one seed, and reports the first difference of each command.
+func playSequence(t *testing.T, w *World, specs []Spec, seed uint64) {
 	t.Helper()
 	steps, err := Sequence(seed, specs, sequenceLength, time.Now())
 	if err != nil {
@@ -84,14 +75,15 @@ func playSequence(t *testing.T, w *World, specs []Spec, seed uint64, shown map[s
 	if err != nil {
 		t.Fatalf("seed %d: %v", seed, err)
 	}
-	replay := fmt.Sprintf("go test ./test/differential -run TestGenerated -args -seed %d -n 1", seed)
+	replay := replayCommand(t, seed)
+	shown := map[string]bool{}
 	for _, d := range found {
 		argv := d.Steps[len(d.Steps)-1].Argv
-		if name := strings.ToLower(argv[0]); shown[name] {
+		name := strings.ToLower(argv[0])
+		if shown[name] {
 			continue
-		} else {
-			shown[name] = true
 		}
+		shown[name] = true
 		if d, err = w.ShrinkReply(d); err != nil {
 			t.Fatal(err)
 		}
@@ -111,11 +103,12 @@ func playSequence(t *testing.T, w *World, specs []Spec, seed uint64, shown map[s
 	if err != nil {
 		t.Fatal(err)
 	}
-	last := "state after " + strings.ToLower(d.Steps[len(d.Steps)-1].Argv[0])
-	if !shown[last] {
-		shown[last] = true
-		Report(t, []Difference{d}, replay)
-	}
+	Report(t, []Difference{d}, replay)
+}
+
+// replayCommand returns the shell command that runs t with one seed.
+func replayCommand(t *testing.T, seed uint64) string {
+	return fmt.Sprintf("VERMILION_SEED=%d VERMILION_SCALE=0 go test ./test/differential -run '^%s$'", seed, t.Name())
 }
 
 // A seed must always make the same commands, or a report could not be

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // TestDamagedHyperLogLogs compares what commands make of values that clients have cut, changed or put together.
@@ -14,7 +16,7 @@ func TestDamagedHyperLogLogs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rng := rand.New(rand.NewPCG(*seedFlag, 20))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 20))
 	var found []Difference
 	for range 500 {
 		elements := []string{"PFADD", "sound"}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -43,8 +44,8 @@ func TestLuaPatterns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range 10 {
-		seed := strconv.FormatUint(*seedFlag+uint64(i), 10)
+	for n := range campaign.Seeds(t, 50) {
+		seed := strconv.FormatUint(n, 10)
 		found := bothLists(t, pair, "seed "+seed, "EVAL", matchPatterns, "0", seed)
 		for j, a := range found[ours] {
 			if b := found[real][j]; string(a.Text) != string(b.Text) {

@@ -1,14 +1,12 @@
 package differential
 
 import (
-	"flag"
 	"fmt"
-	"strconv"
 	"testing"
 	"time"
-)
 
-var programsFlag = flag.Int("programs", 30_000, "how many programs of Lua TestLuaPrograms compares")
+	"vermilion/internal/base/campaign"
+)
 
 // runPrograms is a script that runs programs and returns what each returns, as text.
 const runPrograms = `
@@ -47,19 +45,17 @@ func TestLuaPrograms(t *testing.T) {
 	for _, c := range pair {
 		c.Timeout = 5 * time.Minute // some programs double a table again and again
 	}
-	const batch = 100
-	failed := 0
-	for first := 0; first < *programsFlag && failed < 10; first += batch {
+	const batch = 100 // programs for each seed
+	for seed := range campaign.Seeds(t, 300) {
 		argv := []string{"EVAL", runPrograms, "0"}
-		for i := range batch {
-			argv = append(argv, newLuaProgram(*seedFlag+uint64(first+i)))
+		for i := range uint64(batch) {
+			argv = append(argv, newLuaProgram(seed*batch+i))
 		}
-		results := bothLists(t, pair, fmt.Sprintf("the programs from seed %d on", *seedFlag+uint64(first)), argv...)
+		results := bothLists(t, pair, fmt.Sprintf("the programs of seed %d", seed), argv...)
 		for i := range batch {
 			a, b := results[ours][i].Text, results[real][i].Text
-			if string(a) != string(b) && failed < 10 {
-				failed++
-				t.Errorf("seed %s:\n%s\nours %s\nreal %s", strconv.FormatUint(*seedFlag+uint64(first+i), 10), argv[3+i], a, b)
+			if string(a) != string(b) {
+				t.Fatalf("program %d:\n%s\nours %s\nreal %s", i, argv[3+i], a, b)
 			}
 		}
 	}

@@ -5,14 +5,100 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/oracletest"
+	"vermilion/test/oracle"
 )
 
 // TestScripts plays testdata/<family>/*.txt in both protocols.
 func TestScripts(t *testing.T) {
+	for _, c := range scriptCases(t) {
+		c.run(t, func(t *testing.T) {
+			if c.script.Recorded {
+				playRecorded(t, c.file, c.proto, c.script)
+				return
+			}
+			playScript(t, NewWorldOf(t, c.proto, c.script), c.script.Steps)
+		})
+	}
+}
+
+// differsFromRedis88 lists the scripts in which we do not reply as Redis 8.8.0 does, with the reason. We follow the
+// server that TestScripts compares with there.
+var differsFromRedis88 = map[string]string{
+	"acl/login":            "8.8.0 runs a queued command whose key the user lost access to before EXEC",
+	"cluster/commands":     "8.8.0 drops the keys of a slot that it has given up",
+	"cluster/redirections": "8.8.0 checks CROSSSLOT before CLUSTERDOWN, and does not redirect SUNSUBSCRIBE",
+	"connection/protocol":  "8.8.0 treats a NUL byte and an overlong line in a bulk header differently",
+	"sets/cardinality":     "SUNIONCARD and SDIFFCARD are newer than 8.8.0",
+	"sets/expiry":          "expiring members are newer than 8.8.0",
+	"streams/entries":      "XINFO STREAM counts radix-tree-nodes as later versions do",
+	"streams/groups":       "XINFO STREAM counts radix-tree-nodes as later versions do",
+	"streams/idempotency":  "XINFO STREAM counts radix-tree-nodes as later versions do",
+	"strings/set":          "8.8.0 counts the key's length towards the limit of the embstr encoding",
+}
+
+// TestScriptsRedis88 plays the scripts for Redis, including the recorded ones, to the version that we report. One
+// protocol is enough here, because TestScripts has both.
+func TestScriptsRedis88(t *testing.T) {
+	oracle.Newer(t, oracletest.Redis88) // one skip for all scripts
+	for _, c := range scriptCases(t) {
+		if c.script.Real != oracletest.Redis8 || c.proto == 2 && c.script.Only != 2 {
+			continue
+		}
+		c.script.Real = oracletest.Redis88
+		c.run(t, func(t *testing.T) {
+			w := NewWorldOf(t, c.proto, c.script)
+			if reason, known := differsFromRedis88[c.name]; known {
+				wantDifference(t, w, c.script.Steps, reason)
+				return
+			}
+			playScript(t, w, c.script.Steps)
+		})
+	}
+}
+
+// wantDifference fails the test if a script that is listed as different no longer is.
+func wantDifference(t *testing.T, w *World, steps []Step, reason string) {
+	t.Helper()
+	found, err := w.Play(steps)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(found) > 0 {
+		return
+	}
+	ourState, realState, err := w.CompareState()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if ourState == realState {
+		t.Errorf("no difference is left (%s): remove the script from differsFromRedis88", reason)
+	}
+}
+
+// A scriptCase is a script and one of the protocols that it allows.
+type scriptCase struct {
+	name   string // <family>/<file name without .txt>
+	file   string
+	script Script
+	proto  int
+}
+
+// run calls play in a parallel subtest. Each case has servers of its own.
+func (c scriptCase) run(t *testing.T, play func(t *testing.T)) {
+	t.Run(fmt.Sprintf("%s/resp%d", c.name, c.proto), func(t *testing.T) {
+		t.Parallel()
+		play(t)
+	})
+}
+
+func scriptCases(t *testing.T) []scriptCase {
 	files, err := filepath.Glob("testdata/*/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no scripts: %v", err)
 	}
+	var cases []scriptCase
 	for _, file := range files {
 		script, err := ReadScript(file)
 		if err != nil {
@@ -21,18 +107,12 @@ func TestScripts(t *testing.T) {
 		}
 		name := strings.TrimSuffix(strings.TrimPrefix(filepath.ToSlash(file), "testdata/"), ".txt")
 		for _, proto := range []int{2, 3} {
-			if script.Only != 0 && script.Only != proto {
-				continue
+			if script.Only == 0 || script.Only == proto {
+				cases = append(cases, scriptCase{name, file, script, proto})
 			}
-			t.Run(fmt.Sprintf("%s/resp%d", name, proto), func(t *testing.T) {
-				if script.Recorded {
-					playRecorded(t, file, proto, script)
-				} else {
-					playScript(t, NewWorldOf(t, proto, script), script.Steps)
-				}
-			})
 		}
 	}
+	return cases
 }
 
 // playScript plays all of a script, then shrinks and reports what differed.

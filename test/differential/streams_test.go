@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
-	"vermilion/test/oracle"
 )
 
 // streamCommands are what TestGeneratedStreams chooses from. A word in capitals that is none of Redis's stands for one
@@ -108,18 +108,23 @@ func streamWord(rng *rand.Rand, word string) string {
 }
 
 // TestGeneratedStreams plays random commands on two streams with few IDs, groups and consumers, so that commands meet.
-// With -record the server is that one, which must know the newer commands, too.
-func TestGeneratedStreams(t *testing.T) {
-	const seeds, commands = 60, 80
-	var w *World
-	choices := streamCommands
-	if *recordFlag == "" {
-		w = NewWorldOf(t, 2, Script{Real: oracletest.Redis8})
-	} else {
-		w = newProcesses(t, 2, oracle.Ours(t), oracle.Binary{Name: "newer", Path: *recordFlag}, nil, false)
-		choices = slices.Concat(choices, newerStreamCommands)
+func TestGeneratedStreams(t *testing.T) { playStreams(t, oracletest.Redis8, streamCommands) }
+
+// TestGeneratedStreamsRedis88 adds the commands that Redis 8.0 does not have.
+func TestGeneratedStreamsRedis88(t *testing.T) {
+	choices := slices.Concat(streamCommands, newerStreamCommands)
+	for i, line := range choices {
+		if strings.HasPrefix(line, "XINFO STREAM") {
+			choices[i] = "!shape " + line // radix-tree-nodes differs; see differsFromRedis88
+		}
 	}
-	for seed := range uint64(seeds) {
+	playStreams(t, oracletest.Redis88, choices)
+}
+
+func playStreams(t *testing.T, server string, choices []string) {
+	const commands = 80
+	w := NewWorldOf(t, 2, Script{Real: server})
+	for seed := range campaign.Seeds(t, 300) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		script := []string{fmt.Sprintf("CONFIG SET stream-node-max-entries %d", []int{3, 5, 100}[seed%3]), "XADD future 9000000000000-0 f v"}
 		for range commands {
@@ -150,7 +155,6 @@ func TestGeneratedStreams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		Report(t, []Difference{d}, fmt.Sprintf("seed %d", seed))
-		return
+		Report(t, []Difference{d}, replayCommand(t, seed))
 	}
 }

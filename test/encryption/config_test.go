@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"vermilion/internal/base/certtest"
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -89,10 +90,7 @@ func TestRotation(t *testing.T) {
 
 // TestRefusedChanges: CONFIG SET says no, and everything is as it was.
 func TestRefusedChanges(t *testing.T) {
-	openssl, err := exec.LookPath("openssl")
-	if err != nil {
-		oracle.Missing(t, err.Error())
-	}
+	openssl := oracletest.Program(t, "openssl")
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		a := certtest.NewAuthority(t)
 		s := start(t, bin, a)

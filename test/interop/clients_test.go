@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -24,7 +25,7 @@ func python(t *testing.T) string {
 	t.Helper()
 	const path = "/usr/bin/python3"
 	if err := exec.Command(path, "-c", "import redis").Run(); err != nil {
-		oracle.Missing(t, "no module redis in "+path+" (Debian's package python3-redis)")
+		oracletest.Missing(t, "%s with the module redis (python3-redis) is not installed", path)
 	}
 	return path
 }
@@ -36,7 +37,7 @@ func TestRedisPy(t *testing.T) {
 }
 
 func TestNode(t *testing.T) {
-	node := program(t, "node")
+	node := oracletest.Program(t, "node")
 	dir := installModules(t, "node")
 	for _, script := range []string{"ioredis.js", "noderedis.js", "bullmq.js"} {
 		t.Run(script, func(t *testing.T) {
@@ -54,7 +55,7 @@ func TestNode(t *testing.T) {
 
 // TestFrameworks runs what begins with FT.CREATE. The real server that tests have is one without search.
 func TestFrameworks(t *testing.T) {
-	node, dir := program(t, "node"), installModules(t, "frameworks")
+	node, dir := oracletest.Program(t, "node"), installModules(t, "frameworks")
 	for _, script := range []string{"langchain.js", "langgraph.js", "redisom.js"} {
 		t.Run(script, func(t *testing.T) {
 			s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})
@@ -67,14 +68,14 @@ func TestFrameworks(t *testing.T) {
 // install there what they need.
 func installModules(t *testing.T, folder string) string {
 	t.Helper()
-	npm, dir := program(t, "npm"), t.TempDir()
+	npm, dir := oracletest.Program(t, "npm"), t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(folder)); err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(npm, "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts")
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
-		oracle.Missing(t, "npm cannot install the clients: "+err.Error()+"\n"+string(out))
+		oracletest.Missing(t, "npm cannot install the clients: %v\n%s", err, out)
 	}
 	return dir
 }

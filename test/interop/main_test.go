@@ -22,16 +22,6 @@ func onBoth(t *testing.T, test func(t *testing.T, s *oracle.Server)) {
 	}
 }
 
-// program finds a program that a test cannot do without.
-func program(t testing.TB, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		oracle.Missing(t, err.Error())
-	}
-	return path
-}
-
 // run runs a client's program, which explains its failure in its output, and returns that.
 func run(t testing.TB, cmd *exec.Cmd) (output string) {
 	t.Helper()

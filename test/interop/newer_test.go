@@ -35,7 +35,7 @@ func onNewer(t *testing.T, test func(t *testing.T, s *oracle.Server) (left strin
 func TestNewerRedisPy(t *testing.T) {
 	servers := filepath.Dir(filepath.Dir(oracletest.Need(t, oracletest.Redis8, "redis-server")))
 	onNewer(t, func(t *testing.T, s *oracle.Server) string {
-		cmd := exec.Command("/usr/bin/python3", "python/newer.py", port(t, s))
+		cmd := exec.Command(oracletest.Program(t, "/usr/bin/python3"), "python/newer.py", port(t, s))
 		cmd.Env = append(cmd.Environ(), "PYTHONPATH="+filepath.Join(servers, "python"))
 		return run(t, cmd)
 	})

@@ -11,13 +11,14 @@ import (
 
 	"github.com/hibiken/asynq"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
 // TestSidekiq runs Debian's Sidekiq, whose scheduler is a script of Lua.
 func TestSidekiq(t *testing.T) {
-	ruby := program(t, "ruby")
-	program(t, "sidekiq")
+	ruby := oracletest.Program(t, "ruby")
+	oracletest.Program(t, "sidekiq")
 	onBoth(t, func(t *testing.T, s *oracle.Server) {
 		run(t, exec.Command(ruby, "ruby/sidekiq.rb", port(t, s)))
 	})

@@ -6,16 +6,19 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
 // TestRedisCLI types the sessions of testdata into redis-cli, connected to
 // both servers, in each of its kinds of output.
 func TestRedisCLI(t *testing.T) {
-	cli := program(t, "redis-cli")
+	cli := oracletest.Program(t, "redis-cli")
 	files, err := filepath.Glob("testdata/*.cli")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no sessions: %v", err)
@@ -59,7 +62,7 @@ func TestRedisCLI(t *testing.T) {
 
 // TestRedisCLIModes runs the modes of redis-cli that are programs of their own.
 func TestRedisCLIModes(t *testing.T) {
-	cli := program(t, "redis-cli")
+	cli := oracletest.Program(t, "redis-cli")
 	onBoth(t, func(t *testing.T, s *oracle.Server) {
 		ask := func(stdin string, args ...string) string {
 			t.Helper()
@@ -96,11 +99,8 @@ func TestRedisCLIModes(t *testing.T) {
 // TestRedisBenchmark runs redis-benchmark with usual options: no error may
 // show, and no connection may break.
 func TestRedisBenchmark(t *testing.T) {
-	bench := program(t, "redis-benchmark")
-	n := "10000"
-	if testing.Short() {
-		n = "3000"
-	}
+	bench := oracletest.Program(t, "redis-benchmark")
+	n := strconv.Itoa(max(3000, campaign.Size(t, 15_000)))
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true, Args: []string{"--maxclients", "2000", "--tcp-backlog", "1024"}})
 	var runs [][]string
 	for _, pipeline := range []string{"1", "16", "64"} {

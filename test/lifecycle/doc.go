@@ -15,7 +15,6 @@
 // TestStarts does the same for the first moments of a process, in which nothing can be held: it touches servers at a
 // random time after their start, again and again.
 //
-//	go test ./test/lifecycle                                                       some of it, as in CI
-//	go test ./test/lifecycle -run Matrix -cells all -parallel 6 -timeout 2h         all states with all events
-//	go test ./test/lifecycle -run Starts -starts 10000 -timeout 3h
+//	VERMILION_SCALE=15 go test ./test/lifecycle -run Matrix -parallel 6 -timeout 2h    all states with all events
+//	VERMILION_SCALE=15 go test ./test/lifecycle -run Starts -timeout 3h                9,000 starts
 package lifecycle

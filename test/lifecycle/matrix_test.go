@@ -2,12 +2,12 @@ package lifecycle
 
 import (
 	"hash/fnv"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -32,24 +32,20 @@ type cell struct {
 	fails    bool // the process may end with exit code 1: by a second signal, for want of a file
 }
 
-// TestMatrix has each event happen in each state.
+// TestMatrix has each event happen in each state. The scale says how many of the cells are visited and the seed says
+// which, so each full run visits others.
 func TestMatrix(t *testing.T) {
-	every := uint64(1)
+	const fullSize = 200 // cells
 	all := 2 * len(states) * len(events)
-	if *cellsFlag != "all" {
-		n, err := strconv.Atoi(*cellsFlag)
-		if err != nil || n < 1 {
-			t.Fatalf("-cells %s: it is a number, or all", *cellsFlag)
-		}
-		every = uint64(max(1, all/n))
-	}
+	every := uint64(max(1, all/campaign.Size(t, fullSize)))
+	seed := campaign.Seed(t)
 	for _, persistence := range []string{"RDB", "AOF"} {
 		for _, state := range states {
 			for _, event := range events {
 				name := persistence + "/" + state.name + "/" + event.name
 				h := fnv.New64a()
 				h.Write([]byte(name))
-				if (h.Sum64()+*seedFlag)%every != 0 || !state.possible(persistence == "AOF") {
+				if (h.Sum64()+seed)%every != 0 || !state.possible(persistence == "AOF") {
 					continue
 				}
 				t.Run(name, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -149,7 +150,7 @@ func TestStarts(t *testing.T) {
 		}
 	}
 	sizes := []int{1000, 50_000}
-	each := max(1, *startsFlag/(len(roles)*len(variants)*len(sizes)))
+	each := max(1, campaign.Size(t, 600)/(len(roles)*len(variants)*len(sizes)))
 	for _, role := range roles {
 		for _, v := range variants {
 			for _, keys := range sizes {
@@ -184,7 +185,7 @@ func touchStarts(t *testing.T, role string, s *subject, times int) {
 		s.fill()
 	}
 	s.end(syscall.SIGTERM)
-	rng := rand.New(rand.NewPCG(*seedFlag, uint64(len(t.Name()))))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), uint64(len(t.Name()))))
 	for i := range times {
 		touch := touches[(i+rng.IntN(2))%len(touches)]
 		delay := earliest + rand.N(latest)

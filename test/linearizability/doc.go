@@ -21,7 +21,8 @@
 // The model itself is checked against the real server, whose histories it must
 // accept.
 //
-//	go test ./test/linearizability                        a share, in half a minute
-//	go test ./test/linearizability -histories 100000 -timeout 1h
-//	go test ./test/linearizability -seed 7 -repeat 1000   the plan of one seed again and again
+// A seed fixes the plan but not the schedule, so a replay may need many attempts:
+//
+//	VERMILION_SCALE=100 go test ./test/linearizability -timeout 2h                 many plans
+//	VERMILION_SEED=7 VERMILION_SCALE=0 go test ./test/linearizability -count 1000  one plan again and again
 package linearizability

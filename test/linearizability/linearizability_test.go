@@ -1,7 +1,6 @@
 package linearizability
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,19 +12,14 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
-var (
-	seedFlag      = flag.Uint64("seed", 0, "play only the plan of this seed (default: those from 1 on)")
-	repeatFlag    = flag.Int("repeat", 1000, "how often to play the plan of -seed, with each number of loops")
-	historiesFlag = flag.Int("histories", 1500, "how many plans to play in all")
-)
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(oracle.Main(m))
-}
+// histories is the full size of a campaign with our server.
+const histories = 1000
 
 // checkLimit is how long porcupine may search. It needs milliseconds.
 const checkLimit = time.Minute
@@ -36,7 +30,7 @@ func TestHistories(t *testing.T) {
 	for _, loops := range []int{1, 2, 4} {
 		t.Run(fmt.Sprintf("%d-loops", loops), func(t *testing.T) {
 			s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--io-threads", fmt.Sprint(loops)}})
-			playMany(t, s, *historiesFlag/3)
+			playMany(t, s, histories)
 		})
 	}
 }
@@ -61,39 +55,31 @@ func TestHistoriesOnTheMove(t *testing.T) {
 	})
 	defer mover.Wait()
 	defer close(done)
-	playMany(t, s, *historiesFlag/3)
+	playMany(t, s, histories)
 }
 
 // TestModel: the model accepts what the real server does.
 func TestModel(t *testing.T) {
-	playMany(t, oracle.Start(t, oracle.Real(t), oracle.Options{}), *historiesFlag/10)
+	playMany(t, oracle.Start(t, oracle.Real(t), oracle.Options{}), histories/3)
 }
 
-// playMany plays n plans, or that of -seed as often as -repeat says.
-func playMany(t *testing.T, s *oracle.Server, n int) {
+// playMany plays a campaign of plans.
+func playMany(t *testing.T, s *oracle.Server, fullSize int) {
 	tr, err := newTroupe(s)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer tr.close()
-	if *seedFlag != 0 {
-		n = *repeatFlag
-	}
 	operations := 0
-	for i := range n {
-		seed := uint64(1 + i)
-		if *seedFlag != 0 {
-			seed = *seedFlag
-		}
+	for seed := range campaign.Seeds(t, fullSize) {
 		history, err := tr.play(newPlan(seed))
 		result := porcupine.CheckOperationsTimeout(model, history, checkLimit)
 		operations += len(history)
 		if err != nil || result != porcupine.Ok {
-			t.Fatalf("seed %d: %s, %v; again with:\n\tgo test -count=1 ./test/linearizability -run '%s' -seed %d\n%s",
-				seed, result, err, t.Name(), seed, show(history))
+			t.Fatalf("seed %d: %s, %v\n%s", seed, result, err, show(history))
 		}
 	}
-	t.Logf("%d histories of %d operations are linearizable", n, operations)
+	t.Logf("%d operations are linearizable", operations)
 }
 
 // show writes a history down, by the times at which the commands were sent.

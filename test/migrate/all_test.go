@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/base/campaign"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )
@@ -21,7 +21,7 @@ func TestAllCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := oracletest.Seed(t)
+	seed := campaign.Seed(t)
 	g, rng := differential.NewGenerator(seed, time.Now()), rand.New(rand.NewPCG(seed, 0))
 	c := source[0].Client(t)
 	write := func(n int, but string) {

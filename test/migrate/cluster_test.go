@@ -45,7 +45,8 @@ func cluster(t *testing.T, masters int) (s site, ready func()) {
 func reshard(t *testing.T, s site) {
 	t.Helper()
 	id := func(i int) string { return string(s[i].Client(t).Must(t, "CLUSTER", "MYID").Text) }
-	out, err := exec.Command("redis-cli", "--cluster", "reshard", s.address(), "--cluster-from", id(0), "--cluster-to", id(1),
+	cli := oracletest.Program(t, "redis-cli")
+	out, err := exec.Command(cli, "--cluster", "reshard", s.address(), "--cluster-from", id(0), "--cluster-to", id(1),
 		"--cluster-slots", "300", "--cluster-yes").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -15,13 +15,12 @@ import (
 
 const versionWanted = "v=7.0."
 
-// Real returns the real redis-server. Without it a test is skipped, or fails
-// where the environment says CI=true.
+// Real returns the redis-server of Redis 7.0. Without it the test ends: see [oracletest.Missing].
 func Real(t testing.TB) Binary {
 	t.Helper()
 	bin, err := FindReal()
 	if err != nil {
-		Missing(t, err.Error())
+		oracletest.Missing(t, "%v", err)
 	}
 	return bin
 }
@@ -58,16 +57,6 @@ func Named(t testing.TB, name string) Binary {
 		return Real(t)
 	}
 	return Newer(t, name)
-}
-
-// Missing ends a test that needs something this machine does not have: by
-// failing where CI=true, by a skip elsewhere.
-func Missing(t testing.TB, what string) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatal(what)
-	}
-	t.Skip("SKIPPED, NOTHING WAS TESTED: " + what)
 }
 
 // Ours returns our own server, built on first use.

@@ -17,11 +17,10 @@
 //
 // Environment:
 //
-//	CI=true            a missing redis-server fails the tests instead of skipping them
-//	VERMILION_SERVERS  folder of the newer real servers, see test/install-servers
-//	VERMILION_SERVER   path of the binary to use as ours, instead of building one
-//	VERMILION_BUILD    flags for the build of ours, such as "-race -tags invariants"
-//	VERMILION_SEED     seed of tests that send random commands, 0 for another one each time
+//	VERMILION_REQUIRE_PROGRAMS  if set, an absent real server fails a test instead of skipping it
+//	VERMILION_SERVERS           folder of the newer real servers, see test/install-servers
+//	VERMILION_SERVER            path of the binary to use as ours, instead of building one
+//	VERMILION_BUILD             flags for the build of ours, such as "-race -tags invariants"
 //
 // The reader of replies is this package's own on purpose: with the project's
 // package resp on both ends of the wire, a mistake in it could hide itself.

@@ -8,10 +8,8 @@
 // expired when the master ran it. So the commands are random ones, many of them about expiry, and nothing that has
 // expired is removed unless a command meets it. A difference is shrunk to the shortest script that still shows it.
 //
-//	go test ./test/propagation                                                         300 sequences of commands
-//	go test ./test/propagation -run Generated -args -seed 0 -n 10000                   others, and more of them
-//	go test ./test/propagation -run Generated -args -seed 7 -n 1                       one sequence again
-//	go test ./test/propagation -run Script -args -script FILE                          the script of a report
+//	VERMILION_SEED=random VERMILION_SCALE=20 go test ./test/propagation    10,000 new sequences of commands
+//	go test ./test/propagation -run Script -script FILE                    the script of a report
 //
 // In a script FAILOVER stands for the death of the master: the replica takes over, and the old master follows it.
 package propagation

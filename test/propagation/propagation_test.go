@@ -3,28 +3,18 @@ package propagation
 import (
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )
 
-var (
-	seedFlag   = flag.Uint64("seed", 1, "seed of the first sequence, 0 for another one each time")
-	countFlag  = flag.Int("n", 300, "number of sequences")
-	scriptFlag = flag.String("script", "", "play the script in this `file`")
-)
+var scriptFlag = flag.String("script", "", "play the script in this `file`")
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if *seedFlag == 0 {
-		*seedFlag = rand.Uint64N(1_000_000_000) + 1
-	}
-	os.Exit(oracle.Main(m))
-}
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
 // TestScript plays the script of a report again.
 func TestScript(t *testing.T) {
@@ -130,9 +120,7 @@ func TestGenerated(t *testing.T) {
 		t.Fatal(err)
 	}
 	choices := newChoices(all)
-	played := 0
-	for ; played < *countFlag; played++ {
-		seed := *seedFlag + uint64(played)
+	for seed := range campaign.Seeds(t, 500) {
 		steps := choices.sequence(seed)
 		d := w.play(steps)
 		if d == "" {
@@ -152,5 +140,4 @@ func TestGenerated(t *testing.T) {
 		}
 		t.Fatalf("seed %d:\n%s%s", seed, &script, d)
 	}
-	t.Logf("%d sequences from seed %d", played, *seedFlag)
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -89,45 +90,41 @@ func (ws *waiters) id(i int) string {
 	return ws.ids[i]
 }
 
-// disturb sends what makes keys ready, moves them about and ends waits, until
-// the time is over.
-func (ws *waiters) disturb(seed uint64, end time.Time) (sent int64, err error) {
+// disturb sends at least n commands that make keys ready, move them about and end waits.
+func (ws *waiters) disturb(seed uint64, n int) error {
 	rng := rand.New(rand.NewPCG(seed, 9))
 	c, err := ws.s.Dial()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer c.Close()
-	for time.Now().Before(end) {
+	for sent := 0; sent < n; {
 		for _, argv := range ws.disturbance(rng) {
 			r, err := c.Do(argv...)
 			if err != nil {
-				return sent, fmt.Errorf("%q: %w", argv, err)
+				return fmt.Errorf("%q: %w", argv, err)
 			}
 			if r.IsError() && !strings.HasPrefix(string(r.Text), "ERR no such key") {
-				return sent, fmt.Errorf("%q: %s", argv, r)
+				return fmt.Errorf("%q: %s", argv, r)
 			}
 			sent++
 		}
 	}
-	return sent, nil
+	return nil
 }
 
-// disturbTogether is disturb by several clients at once.
-func (ws *waiters) disturbTogether(t *testing.T, end time.Time) (all int64) {
-	var others sync.WaitGroup
-	var sent atomic.Int64
-	for i := range uint64(6) {
-		others.Go(func() {
-			n, err := ws.disturb(*seedFlag+i, end)
-			sent.Add(n)
-			if err != nil {
-				t.Errorf("seed %d: %v", *seedFlag+i, err)
+// disturbTogether has several clients send n commands between them.
+func (ws *waiters) disturbTogether(t *testing.T, seed uint64, n int) {
+	const clients = 6
+	var running sync.WaitGroup
+	for i := range uint64(clients) {
+		running.Go(func() {
+			if err := ws.disturb(seed+i, n/clients); err != nil {
+				t.Errorf("client %d: %v", i, err)
 			}
 		})
 	}
-	others.Wait()
-	return sent.Load()
+	running.Wait()
 }
 
 func (ws *waiters) disturbance(rng *rand.Rand) [][]string {
@@ -189,9 +186,10 @@ func TestBlockedLoad(t *testing.T) {
 	for i := range waiterCount {
 		keys = append(keys, waitKey(i))
 	}
-	sent := int64(0)
-	disturb := func(d time.Duration) footprint {
-		sent += ws.disturbTogether(t, time.Now().Add(d))
+	seed := campaign.Seed(t)
+	commands := campaign.Size(t, 125_000)
+	disturb := func(n int) footprint {
+		ws.disturbTogether(t, seed, n)
 		oracle.Eventually(t, "nobody waits for what is there", func() bool {
 			n, _ := admin.Must(t, keys...).Int()
 			return n == 0 && allWait()
@@ -199,9 +197,9 @@ func TestBlockedLoad(t *testing.T) {
 		admin.Must(t, "FLUSHALL")
 		return footprintOf(t, s, admin)
 	}
-	before := disturb(*loadFlag / 4) // what a server that works needs anyway
-	after := disturb(*loadFlag * 3 / 4)
-	t.Logf("seed %d: %d commands, %d waits ended; before %+v, after %+v", *seedFlag, sent, ws.served.Load(), before, after)
+	before := disturb(commands / 4) // what a server that works needs anyway
+	after := disturb(commands * 3 / 4)
+	t.Logf("%d commands, %d waits ended; before %+v, after %+v", commands, ws.served.Load(), before, after)
 	if after.used > before.used+before.used/4+1<<20 {
 		t.Errorf("used_memory was %d and is %d", before.used, after.used)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -63,20 +64,18 @@ func request(rng *rand.Rand) []byte {
 // nor make it deaf to a new client.
 func TestRandomBytes(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--io-threads", "2", "--maxmemory", "300mb", "--proto-max-bulk-len", "4mb"}})
-	rng := rand.New(rand.NewPCG(*seedFlag, 2))
-	t.Logf("seed %d", *seedFlag)
-	sent := 0
-	for start := time.Now(); time.Since(start) < *durationFlag; sent++ {
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 2))
+	for sent := range campaign.Size(t, 100_000) {
 		if err := throw(s, rng); err != nil {
-			t.Fatalf("seed %d, connection %d: %v", *seedFlag, sent, err)
+			t.Fatalf("connection %d: %v", sent, err)
 		}
 		if sent%100 == 0 {
 			c, err := s.Dial()
 			if err != nil {
-				t.Fatalf("seed %d, after %d connections: %v", *seedFlag, sent, err)
+				t.Fatalf("after %d connections: %v", sent, err)
 			}
 			if r, err := c.Do("PING"); err != nil || string(r.Raw) != "+PONG\r\n" {
-				t.Fatalf("seed %d, after %d connections: PING: %s, %v", *seedFlag, sent, r, err)
+				t.Fatalf("after %d connections: PING: %s, %v", sent, r, err)
 			}
 			if sent%2000 == 0 {
 				c.Must(t, "FLUSHALL")
@@ -84,7 +83,6 @@ func TestRandomBytes(t *testing.T) {
 			c.Close()
 		}
 	}
-	t.Logf("%d connections", sent)
 }
 
 // throw sends random requests in pieces on one connection, and reads what

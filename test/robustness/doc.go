@@ -5,8 +5,6 @@
 // Where a scene has one right outcome, it is played to the real redis-server
 // too, which shows that the test asks for the right thing.
 //
-//	go test ./test/robustness                                 about a minute
-//	go test ./test/robustness -run Bytes -duration 1m         random bytes for longer
-//	go test ./test/robustness -run GoneWaiters -waiters 100000
-//	VERMILION_BUILD="-race -tags invariants" go test ./test/robustness -run MixedLoad -load 60s
+//	VERMILION_SCALE=10 go test ./test/robustness -run 'RandomBytes|GoneWaiters'
+//	VERMILION_BUILD="-race -tags invariants" go test ./test/robustness -run MixedLoad
 package robustness

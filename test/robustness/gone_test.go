@@ -5,6 +5,7 @@ import (
 	"net"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -19,7 +20,7 @@ func TestGoneWaiters(t *testing.T) {
 			// Each on the next loop.
 			pushers := []*oracle.Client{s.Client(t), s.Client(t), s.Client(t), s.Client(t)}
 			lost := 0
-			for range max(*waitersFlag/together, 1) {
+			for range campaign.Size(t, 10_000/together) {
 				lost += pushAfterGoing(t, s, pushers, together)
 			}
 			if lost > 0 {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )
@@ -95,37 +95,32 @@ func TestMixedLoad(t *testing.T) {
 			others = append(others, step.Argv)
 		}
 	}
-	t.Logf("seed %d, %d generated and %d other commands", *seedFlag, len(specs), len(others))
-	var (
-		done    = time.Now().Add(*loadFlag)
-		clients sync.WaitGroup
-		sent    atomic.Int64
-	)
-	for i := range 8 {
-		clients.Go(func() {
-			n, err := mixedClient(s, *seedFlag+uint64(i), specs, others, done)
-			sent.Add(n)
-			if err != nil {
+	t.Logf("%d generated and %d other commands", len(specs), len(others))
+	const clients = 8
+	seed := campaign.Seed(t)
+	commands := campaign.Size(t, 500_000/clients)
+	var running sync.WaitGroup
+	for i := range uint64(clients) {
+		running.Go(func() {
+			if err := mixedClient(s, seed+i, specs, others, commands); err != nil {
 				t.Errorf("client %d: %v", i, err)
 			}
 		})
 	}
-	clients.Wait()
+	running.Wait()
 	s.Client(t).Must(t, "PING")
-	t.Logf("%d commands", sent.Load())
 }
 
-// mixedClient sends random commands in pipelines of random length until the
-// time is over.
-func mixedClient(s *oracle.Server, seed uint64, specs []differential.Spec, others [][]string, done time.Time) (sent int64, err error) {
+// mixedClient sends at least n random commands, in pipelines of random length.
+func mixedClient(s *oracle.Server, seed uint64, specs []differential.Spec, others [][]string, n int) error {
 	rng := rand.New(rand.NewPCG(seed, 3))
 	gen := differential.NewGenerator(seed, time.Now())
 	c, err := s.Dial()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer func() { c.Close() }()
-	for time.Now().Before(done) {
+	for sent := 0; sent < n; {
 		batch := 1 + rng.IntN(32)
 		var out []byte
 		var last []string
@@ -139,24 +134,24 @@ func mixedClient(s *oracle.Server, seed uint64, specs []differential.Spec, other
 			out = oracle.AppendCommand(out, last...)
 		}
 		if err := c.Write(out); err != nil {
-			return sent, err
+			return err
 		}
 		for range batch {
 			r, err := c.Read()
 			if err != nil {
-				return sent, fmt.Errorf("after %d commands, in a pipeline that ends with %q: %w", sent, last, err)
+				return fmt.Errorf("after %d commands, in a pipeline that ends with %q: %w", sent, last, err)
 			}
 			if r.Type == 0 {
-				return sent, errors.New("an empty reply")
+				return errors.New("an empty reply")
 			}
 			sent++
 		}
 		if rng.IntN(50) == 0 { // some clients come and go
 			c.Close()
 			if c, err = s.Dial(); err != nil {
-				return sent, err
+				return err
 			}
 		}
 	}
-	return sent, nil
+	return nil
 }

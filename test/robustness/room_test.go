@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -224,7 +225,7 @@ RENAME s# s#|RENAME t# t#|RENAME h# h#|PEXPIRE s# N|PEXPIRE t# N|PERSIST h#|DEL 
 // TestGreedyCommands sends such commands to a server whose shards are full most of the time.
 func TestGreedyCommands(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), smallShards)
-	c, rng, refused := s.Client(t), rand.New(rand.NewPCG(*seedFlag, 0)), 0
+	c, rng, refused := s.Client(t), rand.New(rand.NewPCG(campaign.Seed(t), 0)), 0
 	commands := strings.FieldsFunc(greedyCommands, func(r rune) bool { return r == '|' || r == '\n' })
 	value := func() string {
 		size := 1 + rng.IntN(100)

@@ -7,7 +7,7 @@
 // At the end the replica must have the master's data, and so must the master after a restart. The process must not need
 // much more memory than the one that has just loaded the same data.
 //
-//	go test ./test/soak                                      a minute, as in CI
+//	go test ./test/soak                                      two days, as in the standard run
 //	go test ./test/soak -lasts 1h -megabytes 1000 -timeout 2h -v
 //	go test ./test/soak -of redis8 -v                        what is left of another server
 package soak

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	lasts = flag.Duration("lasts", time.Minute, "how long the load lasts")
+	lasts = flag.Duration("lasts", 20*time.Second, "how long the load lasts")
 	limit = flag.Int("megabytes", 100, "how much memory the data may take")
 	of    = flag.String("of", "ours", "whose servers live: ours, redis8 or valkey9")
 )

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
@@ -105,7 +106,8 @@ func TestCluster(t *testing.T) {
 	l.begin()
 	defer l.end()
 	var sum losses
-	for i := range (*pausesFlag + 1) / 2 {
+	pauses := campaign.Size(t, fullPauses)
+	for i := range pauses {
 		if pair[1].isMaster(t) {
 			pair[0], pair[1] = pair[1], pair[0]
 		}
@@ -129,5 +131,5 @@ func TestCluster(t *testing.T) {
 			t.Logf("pause %d: %+v", i, lost)
 		}
 	}
-	report(t, (*pausesFlag+1)/2, sum)
+	report(t, pauses, sum)
 }

@@ -6,7 +6,6 @@
 // That is what a suspended or migrating virtual machine goes through, and one that swaps. A write that was acknowledged
 // over a connection from the time of the pause must never be lost.
 //
-//	go test ./test/standstill                                  a few pauses, as in CI
-//	go test ./test/standstill -pauses 200 -timeout 1h          many, in a cluster and with Sentinel
-//	go test ./test/standstill -pauses 20 -of redis8 -v         what another server loses: real, redis8, valkey9
+//	VERMILION_SCALE=7 go test ./test/standstill -timeout 1h    210 pauses, in a cluster and with Sentinel
+//	go test ./test/standstill -of redis8 -v                    what another server loses: real, redis8, valkey9
 package standstill

@@ -8,12 +8,9 @@ import (
 	"vermilion/test/oracle"
 )
 
-var (
-	pausesFlag = flag.Int("pauses", 6, "how many pauses of masters there are: half in a cluster, half with Sentinel")
-	ofFlag     = flag.String("of", "ours", "whose servers are paused: ours, real, redis8 or valkey9")
-)
+var ofFlag = flag.String("of", "ours", "whose servers are paused: ours, real, redis8 or valkey9")
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(oracle.Main(m))
-}
+// fullPauses is how often the full campaign pauses a master: so often in a cluster, and so often with Sentinel.
+const fullPauses = 15
+
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }

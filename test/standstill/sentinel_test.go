@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -109,7 +110,8 @@ func TestSentinel(t *testing.T) {
 	l.begin()
 	defer l.end()
 	var sum losses
-	for i := range *pausesFlag / 2 {
+	pauses := campaign.Size(t, fullPauses)
+	for i := range pauses {
 		old := present.Load()
 		time.Sleep(rand.N(100 * time.Millisecond))
 		paused := pause(t, old.PID(), func() {
@@ -126,5 +128,5 @@ func TestSentinel(t *testing.T) {
 			t.Logf("pause %d: %+v", i, lost)
 		}
 	}
-	report(t, *pausesFlag/2, sum)
+	report(t, pauses, sum)
 }

@@ -9,8 +9,7 @@ import (
 )
 
 // Locales compiles locales, such as en_US.UTF-8, and makes this process and those that it starts find them, and no
-// others, until the test ends. Without localedef and its sources the test is skipped, or fails where the
-// environment says CI=true.
+// others, until the test ends. Without localedef and its sources the test ends: see [Missing].
 func Locales(tb testing.TB, names ...string) {
 	tb.Helper()
 	dir := tb.TempDir()
@@ -25,13 +24,10 @@ func Localedef(tb testing.TB, name string, args ...string) {
 	tb.Helper()
 	language, charset, _ := strings.Cut(name, ".")
 	if _, err := os.Stat("/usr/share/i18n/locales/" + language); err != nil {
-		if os.Getenv("CI") == "true" {
-			tb.Fatalf("the sources of locales are not installed: %v", err)
-		}
-		tb.Skipf("NOT COMPARED IN A LOCALE: its source is not installed: %v", err)
+		Missing(tb, "the package locales is not installed: %v", err)
 	}
 	args = append([]string{"-i", language, "-f", charset}, args...)
-	if out, err := exec.Command("localedef", args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(Program(tb, "localedef"), args...).CombinedOutput(); err != nil {
 		tb.Fatalf("localedef %s: %v\n%s", name, err, out)
 	}
 }

@@ -36,8 +36,8 @@ type Reply struct {
 	Elems []Reply // of '*'
 }
 
-// Start runs the redis-server of Redis 7.0 with the given arguments on a unix socket, until the test
-// ends. Without redis-server the test is skipped, or fails where the environment says CI=true.
+// Start runs the redis-server of Redis 8.0 with the given arguments on a unix socket, until the test
+// ends. Without that server the test ends: see [Missing].
 func Start(tb testing.TB, args ...string) *Server {
 	tb.Helper()
 	return StartReal(tb, Redis8, args...)
@@ -154,8 +154,8 @@ func (s *Server) read() (Reply, error) {
 	return reply, nil
 }
 
-// Command returns the command of a program that comes with Redis, like redis-check-aof. Without it the test is
-// skipped, or fails where the environment says CI=true. It is killed when it still runs after a minute.
+// Command returns the command of a program that comes with Redis, like redis-check-aof. Without it the test
+// ends: see [Missing]. It is killed when it still runs after a minute.
 func Command(tb testing.TB, program string, args ...string) *exec.Cmd {
 	tb.Helper()
 	path := Need(tb, Redis7, program)

@@ -12,6 +12,7 @@ import (
 const (
 	Redis7  = "redis7"  // Redis 7.0.15 as the system has it, in PATH
 	Redis8  = "redis8"  // Redis 8.0, fetched by test/install-servers
+	Redis88 = "redis88" // Redis 8.8.0, the version that we report; test/install-servers needs micromamba for it
 	Valkey9 = "valkey9" // Valkey 9.1, fetched by test/install-servers; its programs have their redis-* names
 )
 
@@ -35,15 +36,16 @@ func Find(server, program string) (string, error) {
 	return path, nil
 }
 
-// Need is Find for a test, which is skipped without the program, or fails where the environment says CI=true.
+// Need is Find for a test. Without the program the test ends: see [Missing]. Redis 8.8 is optional, so its absence
+// only ever skips the test.
 func Need(tb testing.TB, server, program string) string {
 	tb.Helper()
 	path, err := Find(server, program)
+	if err != nil && server == Redis88 {
+		tb.Skip("Redis 8.8 is not installed (test/install-servers installs it if micromamba is in PATH)")
+	}
 	if err != nil {
-		if os.Getenv("CI") == "true" {
-			tb.Fatal(err)
-		}
-		tb.Skipf("NOT COMPARED WITH %s: %v", server, err)
+		Missing(tb, "%s of %s is not installed (test/install-servers fetches it)", program, server)
 	}
 	return path
 }

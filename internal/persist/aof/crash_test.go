@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/config"
@@ -22,10 +23,7 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-var (
-	crashSeed  = flag.Uint64("crashseed", 0, "replay one seed of TestCrashes and print the log")
-	crashSeeds = flag.Int("crashseeds", 2500, "seeds of TestCrashes; each crashes four times")
-)
+var traceFlag = flag.Bool("trace", false, "log every step of TestCrashes")
 
 // TestCrashes runs a log on a disk that fails, fills up, tears and forgets, ends the process or crashes the machine
 // at any operation, and recovers. The log consists of numbered records, so the state is how many of them there are.
@@ -36,15 +34,7 @@ var (
 //     the machine) or written (after the end of the process) under the other policies;
 //   - no recovery fails.
 func TestCrashes(t *testing.T) {
-	if *crashSeed != 0 {
-		newWorld(t, *crashSeed).run()
-		return
-	}
-	seeds := uint64(*crashSeeds)
-	if testing.Short() {
-		seeds /= 10
-	}
-	for seed := uint64(1); seed <= seeds && !t.Failed(); seed++ {
+	for seed := range campaign.Seeds(t, 12_500) {
 		newWorld(t, seed).run()
 	}
 }
@@ -52,7 +42,7 @@ func TestCrashes(t *testing.T) {
 // TestEveryFailure lets each operation of a start, some writing and a rewrite fail once, and recovers after the end of
 // the process and after a crash.
 func TestEveryFailure(t *testing.T) {
-	for seed := uint64(1); seed <= 4; seed++ {
+	for seed := range campaign.Seeds(t, 25) {
 		for n, more := 1, true; more; n++ {
 			w := newWorld(t, seed)
 			w.load()
@@ -106,7 +96,7 @@ func (w *world) rewriteOnce() {
 // TestCrashesUnderLoad has goroutines append, wait for the disk and rewrite side by side until the machine crashes. The
 // order in which they run is chance, so a failure can't be replayed; the checks are those of TestCrashes.
 func TestCrashesUnderLoad(t *testing.T) {
-	for seed := range uint64(600) {
+	for seed := range campaign.Seeds(t, 3000) {
 		w := newWorld(t, 1000000+seed)
 		w.load()
 		w.settings.Settings = aof.Settings{Fsync: config.FsyncAlways, Timestamps: true}
@@ -192,7 +182,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 }
 
 func (w *world) logf(format string, args ...any) {
-	if *crashSeed != 0 {
+	if *traceFlag {
 		w.t.Logf("%5d  "+format, append([]any{w.fs.Ops()}, args...)...)
 	}
 }
@@ -200,7 +190,7 @@ func (w *world) logf(format string, args ...any) {
 func (w *world) fail(format string, args ...any) {
 	w.t.Helper()
 	w.t.Errorf(format, args...)
-	w.t.Fatalf("replay with: go test ./internal/persist/aof -run 'TestCrashes$' -v -crashseed %d", w.seed)
+	w.t.Fatalf("world %d failed; the flag -trace logs its steps", w.seed)
 }
 
 func (w *world) run() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
@@ -78,7 +79,7 @@ func bigFile(t *testing.T) (file []byte, want data) {
 // steps of a snapshot. The file must have what was there when it began.
 func TestBigValuesWhileOthersChange(t *testing.T) {
 	file, want := bigFile(t)
-	for seed := range uint64(4) {
+	for seed := range campaign.Seeds(t, 20) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		cfg := config.Defaults()
 		cfg.Rdbcompression = seed%2 == 0

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 	"vermilion/internal/resp"
 	"vermilion/internal/server/servertest"
@@ -28,7 +29,7 @@ func TestStatesWithinPipelines(t *testing.T) {
 		"client tracking on", "client tracking off", "watch k", "asking", "nosuch x", "ping",
 		"eval return(1) 0", "acl setuser default resetkeys", "acl setuser default ~*",
 	}
-	rng := rand.New(rand.NewPCG(oracletest.Seed(t), 0))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	for range 300 {
 		var pipeline []byte
 		var lines []string
@@ -58,7 +59,7 @@ func TestStatesWithinPipelines(t *testing.T) {
 // transactions about the same names.
 func TestRenameWithinPipelines(t *testing.T) {
 	oracle, ts := oracletest.StartReal(t, oracletest.Redis8), servertest.Start(t, 2)
-	rng := rand.New(rand.NewPCG(oracletest.Seed(t), 0))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	name := func() string { return string(rune('a' + rng.IntN(5))) }
 	members := strings.Repeat("a-member-of-a-set-that-is-no-small-one-%d ", 2000)
 	for i := range 2000 {

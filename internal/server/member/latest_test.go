@@ -8,6 +8,7 @@ import (
 	"os"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/fsys/faulty"
 )
@@ -18,7 +19,7 @@ func TestLatestStateSurvivesPowerLoss(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	for seed := range uint64(2000) {
+	for seed := range campaign.Seeds(t, 10_000) {
 		disk, random := faulty.New(seed), rand.New(rand.NewPCG(seed, 1))
 		nodes := []byte("state 0\n") // the text of nodes.conf
 		replaceNodes(t, disk, nodes)

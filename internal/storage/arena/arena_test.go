@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func newArena(t testing.TB) *Arena {
@@ -392,7 +394,7 @@ func randomSize(rng *rand.Rand) int {
 func TestAgainstModel(t *testing.T) { testAgainstModel(t) }
 
 func testAgainstModel(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range campaign.Seeds(t, 15) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		m := &model{t: t, a: newArena(t)}
 		for step := range 1000 {

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // check walks the graph when nobody changes it and reports what must not be.
@@ -102,7 +104,7 @@ func (m *frozenModel) read(t *testing.T, most int) bool {
 
 // TestModel changes a graph at random, compares it with a map, and reads frozen states piece by piece meanwhile.
 func TestModel(t *testing.T) {
-	for seed := range uint64(8 / slowness) {
+	for seed := range campaign.Seeds(t, 40) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		const dim = 5
 		g := New(Options{Dim: dim, Links: 4, Effort: 20})

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func TestSelf(t *testing.T) {
@@ -16,7 +18,7 @@ func TestSelf(t *testing.T) {
 // TestAgainstArray raises registers of a sparse value at random, each limit of its size in turn, and compares all of
 // them with an array.
 func TestAgainstArray(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range campaign.Seeds(t, 300) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		b, sparseMax := New(), int([]uint{0, 20, 300, 3000, 1 << 20}[seed%5])
 		var want Set

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 )
 
 // TestWalkGuarantee: between the steps of a walk the table grows and shrinks by far more than half; what is there all
 // the time is met.
 func TestWalkGuarantee(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range campaign.Seeds(t, 300) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		m := newModel(t, mixRef)
 		const others = 1000 // refs from here on come and go
@@ -82,7 +83,7 @@ func TestWalkAtRest(t *testing.T) {
 
 // TestPageGuarantee: as TestWalkGuarantee, for pages of any size.
 func TestPageGuarantee(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range campaign.Seeds(t, 300) {
 		rng := rand.New(rand.NewPCG(seed, 13))
 		hash := []Hash{mixRef, mixFew}[seed%2]
 		m := newModel(t, hash)

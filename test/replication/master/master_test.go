@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/base/campaign"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )
@@ -99,7 +99,7 @@ func load(t *testing.T, server *oracle.Server, connections int, others ...*oracl
 		}
 		specs = slices.DeleteFunc(slices.Clone(theirs), func(o differential.Spec) bool { return !knows(specs, o.Name) })
 	}
-	seed := oracletest.Seed(t)
+	seed := campaign.Seed(t)
 	keys := strings.Fields("a b c d e f g h i j")
 	var done sync.WaitGroup
 	end := make(chan struct{})

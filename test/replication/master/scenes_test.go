@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -113,10 +114,7 @@ func TestLaggingReplica(t *testing.T) {
 
 // TestRemoteBackup has redis-cli take a snapshot.
 func TestRemoteBackup(t *testing.T) {
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		oracle.Missing(t, err.Error())
-	}
+	cli := oracletest.Program(t, "redis-cli")
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0", "--rdb-version", "10")
 	m := master.Client(t)
 	m.Must(t, "DEBUG", "POPULATE", "10000", "k", "1000")

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/base/campaign"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )
@@ -54,7 +54,7 @@ func newWriter(t *testing.T, master *oracle.Server) *writer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := oracletest.Seed(t)
+	seed := campaign.Seed(t)
 	return &writer{t, master.Client(t), differential.NewGenerator(seed, time.Now()), specs, rand.New(rand.NewPCG(seed, 0))}
 }
 

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -23,10 +24,7 @@ type prompter struct {
 
 func startCLI(t *testing.T, port string) *prompter {
 	t.Helper()
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		oracle.Missing(t, err.Error())
-	}
+	cli := oracletest.Program(t, "redis-cli")
 	terminal, far := oracle.OpenTerminal(t)
 	cmd := exec.Command(cli, "-p", port)
 	cmd.Env = append(os.Environ(), "TERM=dumb", "HOME="+t.TempDir(), "REDISCLI_RCFILE=", "REDISCLI_HISTFILE=/dev/null")

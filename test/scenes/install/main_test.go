@@ -182,10 +182,7 @@ var withPassword = []string{"-a", "redis", "--no-auth-warning"}
 // cli runs redis-cli against the server and returns what it prints.
 func (p *process) cli(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
-	path, err := exec.LookPath("redis-cli")
-	if err != nil {
-		oracle.Missing(t, err.Error())
-	}
+	path := oracletest.Program(t, "redis-cli")
 	cmd := exec.Command(path, append([]string{"-p", p.port}, args...)...)
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()

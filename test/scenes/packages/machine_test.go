@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"vermilion/internal/base/oracletest"
 )
 
 // built is the folder with the packages, made once for all tests.
@@ -41,9 +43,9 @@ func machine(t *testing.T, args ...string) *exec.Cmd {
 		return exec.Command("systemd-nspawn", append([]string{"--quiet", "--register=no", "--keep-unit",
 			"--private-network", "--volatile=overlay", "--directory=" + debian}, args...)...)
 	}
-	// Not every system lets a process make a machine, and test/install-debian may have found no packages.
+	// This needs root, and the folder that test/install-debian makes.
 	if text, err := start("/bin/true").CombinedOutput(); err != nil {
-		t.Skipf("SKIPPED, NOTHING WAS TESTED: no machine can be made here: %v %s", err, text)
+		oracletest.Missing(t, "systemd-nspawn cannot start the Debian of test/install-debian: %v %s", err, text)
 	}
 	if _, err := os.Stat(built); err != nil {
 		buildPackages(t)

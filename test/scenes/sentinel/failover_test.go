@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"vermilion/internal/base/certtest"
+	"vermilion/internal/base/oracletest"
 	"vermilion/internal/tlsconf"
 	"vermilion/test/oracle"
 )
@@ -166,7 +167,7 @@ func (g *group) writeInPython() {
 	g.t.Helper()
 	const python = "/usr/bin/python3" // Debian's, for which its packages are
 	if err := exec.Command(python, "-c", "import redis").Run(); err != nil {
-		oracle.Missing(g.t, "python3-redis: "+err.Error())
+		oracletest.Missing(g.t, "python3-redis is not installed: %v", err)
 	}
 	program := fmt.Sprintf("from redis.sentinel import Sentinel\n"+
 		"s = Sentinel([('127.0.0.1', %s), ('127.0.0.1', %s)])\n"+

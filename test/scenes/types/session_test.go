@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -23,10 +24,7 @@ func TestSession(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(strings.TrimSuffix(string(session), "\n"), "\n")
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		oracle.Missing(t, err.Error())
-	}
+	cli := oracletest.Program(t, "redis-cli")
 	for _, c := range []struct {
 		name string
 		ask  way

@@ -1,0 +1,48 @@
+name: tests
+
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+# The tests compare with the programs of Debian 12, so all jobs run in a container of it. --privileged lets them mount
+# file systems and start containers; --init reaps the servers that they daemonize.
+jobs:
+  standard:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size=1g
+    steps:
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: ./test/all
+
+  full:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size=1g
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [units, suites, race-units, race-suites, soak, systems, packages, fuzz]
+    steps:
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: ./test/full ${{ matrix.part }}
+      - name: Keep the inputs that made a fuzz target fail
+        if: failure() && matrix.part == 'fuzz'
+        uses: actions/upload-artifact@v4
+        with:
+          name: fuzz-inputs
+          path: "**/testdata/fuzz/"

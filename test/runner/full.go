@@ -1,0 +1,190 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/base/campaign"
+)
+
+// A part of the full run stands alone, and takes less than 20 minutes on two cores.
+type part struct {
+	name    string
+	summary string
+	plan    func(*project, campaigns) []phase
+}
+
+var parts = []part{
+	{"units", "unit tests with full-size campaigns", fullUnits},
+	{"suites", "black-box suites with full-size campaigns, against the release build", fullSuites},
+	{"race-units", "all unit tests under the race detector", raceUnits},
+	{"race-suites", "black-box suites against a server under the race detector", raceSuites},
+	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
+	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
+	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
+	{"fuzz", "coverage-guided fuzzing of every fuzz target", fuzzing},
+}
+
+// runFull runs the named parts, or all if there are no names.
+func runFull(ctx context.Context, names []string) error {
+	if slices.Equal(names, []string{"--list"}) {
+		fmt.Print(listParts())
+		return nil
+	}
+	selected, err := selectParts(names)
+	if err != nil {
+		return err
+	}
+	c, err := fullCampaigns(os.Getenv)
+	if err != nil {
+		return err
+	}
+	var failures []error
+	for _, part := range selected {
+		again := fmt.Sprintf("%s test/full %s", strings.Join(c.settings(), " "), part.name)
+		fmt.Printf("##### %s\n", again)
+		plan := func(p *project) []phase { return part.plan(p, c) }
+		failures = append(failures, runPlan(ctx, again, plan))
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func listParts() string {
+	var list strings.Builder
+	for _, p := range parts {
+		fmt.Fprintf(&list, "%-12s %s\n", p.name, p.summary)
+	}
+	return list.String()
+}
+
+func selectParts(names []string) ([]part, error) {
+	if len(names) == 0 {
+		return parts, nil
+	}
+	var selected []part
+	for _, name := range names {
+		i := slices.IndexFunc(parts, func(p part) bool { return p.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("the full run has no part %q; its parts are:\n%s", name, listParts())
+		}
+		selected = append(selected, parts[i])
+	}
+	return selected, nil
+}
+
+// fullCampaigns returns campaigns of full size with a new seed, unless the environment sets the scale or the seed.
+func fullCampaigns(getenv func(string) string) (campaigns, error) {
+	c := campaigns{scale: 1, seed: campaign.NewSeed()}
+	var err error
+	if text := getenv(campaign.ScaleVariable); text != "" {
+		c.scale, err = campaign.ParseScale(text)
+		if err != nil {
+			return c, err
+		}
+	}
+	if text := getenv(campaign.SeedVariable); text != "" {
+		c.seed, err = campaign.ParseSeed(text)
+	}
+	return c, err
+}
+
+var installed = []string{"install"}
+
+func fullUnits(p *project, c campaigns) []phase {
+	units := p.unitPackages()
+	return []phase{
+		{name: "install", run: install},
+		{name: "unit tests", needs: installed,
+			run: c.tests(plainBuild, units.except(invariantPackages...).first("internal/cluster"))},
+		{name: "unit tests, invariants", needs: installed, after: []string{"unit tests"},
+			run: c.tests(invariantsBuild, units.in(invariantPackages...))},
+	}
+}
+
+func fullSuites(p *project, c campaigns) []phase {
+	return suitePhases(p.blackBoxSuites().except(soakSuite), p.server("release", releaseBuild), c)
+}
+
+// raceFactor scales campaigns under the race detector, which makes each case about ten times slower.
+const raceFactor = 0.05
+
+func raceUnits(p *project, c campaigns) []phase {
+	return []phase{
+		{name: "install", run: install},
+		{name: "unit tests, race", needs: installed,
+			run: c.times(raceFactor).tests(checkedBuild, p.unitPackages().first(concurrentPackages...))},
+	}
+}
+
+// raceSuites leaves out the soak: it measures resident memory, which the race detector multiplies.
+func raceSuites(p *project, c campaigns) []phase {
+	return suitePhases(p.blackBoxSuites().except(soakSuite), p.server("checked", checkedBuild), c.times(raceFactor))
+}
+
+func soak(p *project, c campaigns) []phase {
+	const fullSeconds = 180
+	s := p.server("plain", plainBuild)
+	lasts := "-lasts=" + strconv.Itoa(max(20, int(fullSeconds*c.scale))) + "s"
+	r := testRun{server: s, packages: []string{"./" + soakSuite}, args: []string{lasts}}
+	return []phase{
+		{name: "build", run: s.build},
+		{name: "soak", needs: []string{"build"}, run: r.run},
+	}
+}
+
+func otherSystems(*project, campaigns) []phase {
+	var builds []command
+	for _, target := range []string{"linux/amd64", "linux/arm64", "darwin/arm64", "freebsd/amd64", "windows/amd64"} {
+		system, processor, _ := strings.Cut(target, "/")
+		if system == runtime.GOOS && processor == runtime.GOARCH {
+			continue
+		}
+		builds = append(builds, command{
+			env: []string{"GOOS=" + system, "GOARCH=" + processor},
+			// Nothing runs these builds, so they need no optimization or debug information.
+			args: []string{"go", "build", "-gcflags=all=-N -l -dwarf=false", "./..."},
+		})
+	}
+	return []phase{
+		{name: "install", run: install},
+		{name: "other systems", run: func(j *job) error { return j.exec(builds...) }},
+		{name: "vet of other builds", needs: installed, after: []string{"other systems"}, run: vetOtherBuilds},
+		{name: "staticcheck", after: []string{"vet of other builds"}, run: staticcheck},
+	}
+}
+
+// vetOtherBuilds vets the packages that have files for the tags "invariants" and "race".
+func vetOtherBuilds(j *job) error {
+	invariants := words("go vet -tags invariants ./internal/base/invariants")
+	for _, tree := range invariantPackages {
+		invariants.args = append(invariants.args, "./"+tree+"/...")
+	}
+	race := words("go vet -race -tags invariants ./internal/base/race ./internal/storage/arena")
+	race.env = buildEnv(checkedBuild)
+	return j.exec(invariants, race)
+}
+
+// staticcheck checks both modules, with the version that the main module pins.
+func staticcheck(j *job) error {
+	dist := `staticcheck=$(go tool -n staticcheck) && cd dist && go vet ./... && "$staticcheck" ./...`
+	return j.exec(words("go tool staticcheck ./..."), command{args: []string{"sh", "-c", dist}})
+}
+
+func packages(*project, campaigns) []phase {
+	installation := testRun{packages: []string{"./" + packagingSuite}}
+	dist := testRun{dir: "dist", packages: []string{"./..."}}
+	return []phase{
+		{name: "install", run: commands("test/install-tools packaging", "test/install-debian")},
+		{name: "dist", run: dist.run},
+		{name: "installation", needs: installed, after: []string{"dist"}, run: installation.run},
+	}
+}

@@ -1,0 +1,208 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// module is the first element of all import paths of the project.
+const module = "vermilion"
+
+// A testRun is one invocation of "go test".
+type testRun struct {
+	dir      string   // of the Go module, if it is not the main one
+	build    []string // flags that change what is compiled, such as -race; a replay needs them too
+	flags    []string // flags that select and schedule tests
+	env      []string // NAME=value; a replay needs them too
+	server   *server  // the server that black-box tests start, if there are any
+	packages []string
+	args     []string // flags of the tests themselves
+}
+
+// A testResult is the outcome of a test, or of a subtest that was skipped.
+type testResult struct {
+	pkg, name string // pkg is relative to the root of the project
+	elapsed   time.Duration
+	skipped   string // the reason, if the test was skipped
+}
+
+// run runs the tests as a job. It prints a line for each package and the whole output of each test that fails.
+func (r testRun) run(j *job) error {
+	// Results depend on servers and browsers that the go command does not know of, so none may come from its cache.
+	args := slices.Concat(r.goTest(), []string{"-json", "-count=1", "-timeout=20m"}, r.flags, r.packages, r.args)
+	env := r.env
+	if r.server != nil {
+		env = append(slices.Clone(env), "VERMILION_SERVER="+r.server.path, r.server.buildSetting())
+	}
+	events := &eventLog{job: j, run: r, output: map[testID][]string{}, failed: map[string]bool{}}
+	cmd := j.process(command{env: env, args: args})
+	cmd.Stdout = events
+	cmd.Stderr = events
+	err := j.wait(cmd)
+	if len(events.failed) > 0 {
+		return fmt.Errorf("tests failed in %s", strings.Join(slices.Sorted(maps.Keys(events.failed)), ", "))
+	}
+	if err != nil {
+		return fmt.Errorf("go test: %w", err)
+	}
+	if events.passed == 0 {
+		return errors.New("no test was run")
+	}
+	return nil
+}
+
+// goTest returns the arguments that the run and its replays begin with.
+func (r testRun) goTest() []string {
+	args := []string{"go", "test"}
+	if r.dir != "" {
+		args = append(args, "-C", r.dir)
+	}
+	return append(args, r.build...)
+}
+
+// replay returns the command that repeats one test of the run, or a whole package if test is empty.
+func (r testRun) replay(pkg, test string) command {
+	c := command{env: slices.Clone(r.env), args: append(r.goTest(), "-count=1")}
+	if r.server != nil {
+		c.env = append(c.env, r.server.buildSetting())
+	}
+	if test != "" {
+		c.args = append(c.args, "-run", "^"+test+"$")
+	}
+	c.args = append(c.args, "./"+strings.TrimPrefix(pkg, r.dir+"/"))
+	c.args = append(c.args, r.args...)
+	return c
+}
+
+// An event is a line of "go test -json"; see "go doc test2json".
+type event struct {
+	Action  string
+	Package string
+	Test    string
+	Output  string
+	Elapsed float64 // seconds
+}
+
+// testID identifies a test or subtest, or a package if test is empty.
+type testID struct{ pkg, test string }
+
+// An eventLog is an io.Writer that consumes the output of "go test -json".
+type eventLog struct {
+	job     *job
+	run     testRun
+	partial []byte              // an incomplete last line
+	output  map[testID][]string // of the tests that have not ended
+	failed  map[string]bool     // packages
+	passed  int                 // tests
+}
+
+// Write implements io.Writer.
+func (l *eventLog) Write(p []byte) (int, error) {
+	l.partial = append(l.partial, p...)
+	for {
+		line, rest, complete := bytes.Cut(l.partial, []byte("\n"))
+		if !complete {
+			return len(p), nil
+		}
+		l.partial = rest
+		var e event
+		if json.Unmarshal(line, &e) != nil {
+			l.job.console.printf("%s\n", line) // a message of the go command itself
+			continue
+		}
+		l.handle(e)
+	}
+}
+
+// progressLine matches the lines with which a verbose test binary announces that a test starts or continues.
+var progressLine = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME) `)
+
+func (l *eventLog) handle(e event) {
+	id := testID{strings.TrimPrefix(e.Package, module+"/"), e.Test}
+	switch e.Action {
+	case "build-output":
+		l.job.console.printf("%s", e.Output)
+	case "run":
+		l.output[id] = nil
+	case "output":
+		if !progressLine.MatchString(e.Output) {
+			l.output[id] = append(l.output[id], e.Output)
+		}
+	case "pass", "skip", "fail":
+		if id.test == "" {
+			l.endPackage(id, e.Action)
+		} else {
+			l.endTest(id, e)
+		}
+		delete(l.output, id)
+	}
+}
+
+func (l *eventLog) endTest(id testID, e event) {
+	result := testResult{pkg: id.pkg, name: id.test, elapsed: time.Duration(e.Elapsed * float64(time.Second))}
+	isSubtest := strings.Contains(id.test, "/")
+	switch e.Action {
+	case "pass":
+		l.passed++
+	case "skip":
+		result.skipped = skipReason(l.output[id])
+	case "fail":
+		l.job.console.printf("--- output of %s in %s\n%s", id.test, id.pkg, strings.Join(l.output[id], ""))
+		if !isSubtest {
+			l.addFailure(id)
+		}
+	}
+	if !isSubtest || result.skipped != "" {
+		l.job.tests = append(l.job.tests, result)
+	}
+}
+
+func (l *eventLog) endPackage(id testID, action string) {
+	lines := l.output[id]
+	if action == "pass" && len(lines) > 0 {
+		l.job.console.printf("%s", lines[len(lines)-1]) // "ok", the package and its time
+	}
+	if action != "fail" {
+		return
+	}
+	// After a crash or a timeout, the report is in the output of a test that never ended.
+	for running, text := range l.output {
+		if running.pkg == id.pkg && running != id && len(text) > 0 {
+			l.job.console.printf("--- output of %s in %s\n%s", running.test, id.pkg, strings.Join(text, ""))
+			top, _, _ := strings.Cut(running.test, "/")
+			l.addFailure(testID{id.pkg, top})
+		}
+	}
+	l.job.console.printf("%s", strings.Join(lines, ""))
+	if !l.failed[id.pkg] {
+		l.addFailure(id)
+	}
+}
+
+func (l *eventLog) addFailure(id testID) {
+	l.failed[id.pkg] = true
+	replay := l.run.replay(id.pkg, id.test).String()
+	if !slices.Contains(l.job.replays, replay) {
+		l.job.replays = append(l.job.replays, replay)
+	}
+}
+
+// logLine matches a message of t.Log or t.Skip.
+var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.+)`)
+
+// skipReason returns the first line of the last message in the output of a skipped test.
+func skipReason(output []string) string {
+	for _, line := range slices.Backward(output) {
+		if match := logLine.FindStringSubmatch(line); match != nil {
+			return match[1]
+		}
+	}
+	return "no reason given"
+}

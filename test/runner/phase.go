@@ -1,0 +1,197 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A phase is one step of a run, such as "vet" or "unit tests".
+type phase struct {
+	name string
+	// after names the phases that must end before this one starts, whether or not they pass.
+	after []string
+	// needs names the phases that must pass before this one starts. If one fails, this phase is not run.
+	needs []string
+	// background lowers the priority of the phase's processes, so that they use only the CPU time that the tests
+	// with real timeouts leave.
+	background bool
+	run        func(*job) error
+}
+
+// A job is a phase that is being run, and afterwards its result.
+type job struct {
+	phase
+	ctx     context.Context
+	console *console
+	done    chan struct{} // closed when the fields below are final
+
+	start, end time.Time
+	cpu        time.Duration // of all child processes
+	tests      []testResult
+	replays    []string // shell commands that repeat what failed
+	err        error
+}
+
+// console serializes the output of concurrent jobs.
+type console struct {
+	mu  sync.Mutex
+	out io.Writer
+}
+
+func (c *console) printf(format string, args ...any) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	fmt.Fprintf(c.out, format, args...)
+}
+
+// checkPhases checks that names are unique and that each phase refers only to earlier ones, which rules out cycles.
+func checkPhases(phases []phase) error {
+	seen := map[string]bool{}
+	for _, p := range phases {
+		for _, name := range slices.Concat(p.after, p.needs) {
+			if !seen[name] {
+				return fmt.Errorf("phase %q waits for %q, which does not precede it", p.name, name)
+			}
+		}
+		if seen[p.name] {
+			return fmt.Errorf("there are two phases named %q", p.name)
+		}
+		seen[p.name] = true
+	}
+	return nil
+}
+
+// runPhases starts each phase as soon as its predecessors have ended, and returns when all phases have.
+func runPhases(ctx context.Context, console *console, phases []phase) ([]*job, error) {
+	if err := checkPhases(phases); err != nil {
+		return nil, err
+	}
+	jobs := map[string]*job{}
+	var ordered []*job
+	for _, p := range phases {
+		j := &job{phase: p, ctx: ctx, console: console, done: make(chan struct{})}
+		jobs[p.name] = j
+		ordered = append(ordered, j)
+	}
+	var running sync.WaitGroup
+	for _, j := range ordered {
+		running.Go(func() { j.execute(jobs) })
+	}
+	running.Wait()
+	return ordered, nil
+}
+
+// execute waits for the job's predecessors among jobs and then runs it.
+func (j *job) execute(jobs map[string]*job) {
+	defer close(j.done)
+	for _, name := range slices.Concat(j.after, j.needs) {
+		<-jobs[name].done
+	}
+	j.start = time.Now()
+	j.end = j.start
+	if j.ctx.Err() != nil {
+		j.err = fmt.Errorf("not run: %w", j.ctx.Err())
+		return
+	}
+	for _, name := range j.needs {
+		if jobs[name].err != nil {
+			j.err = fmt.Errorf("not run, because %q did not pass", name)
+			return
+		}
+	}
+	j.console.printf("=== %s: started\n", j.name)
+	j.err = j.run(j)
+	j.end = time.Now()
+	if j.err != nil {
+		j.console.printf("=== %s: FAILED: %v\n", j.name, j.err)
+		return
+	}
+	j.console.printf("=== %s: passed in %v\n", j.name, j.end.Sub(j.start).Round(time.Second))
+}
+
+// A command is a program with its arguments and its additions to the environment.
+type command struct {
+	env  []string // NAME=value
+	args []string
+}
+
+// words returns the command whose arguments are the words of line.
+func words(line string) command { return command{args: strings.Fields(line)} }
+
+// String returns the command as it would be typed into a shell.
+func (c command) String() string {
+	var quoted []string
+	for _, setting := range c.env {
+		name, value, _ := strings.Cut(setting, "=")
+		quoted = append(quoted, name+"="+shellQuote(value))
+	}
+	for _, arg := range c.args {
+		quoted = append(quoted, shellQuote(arg))
+	}
+	return strings.Join(quoted, " ")
+}
+
+func shellQuote(word string) string {
+	if word != "" && !strings.ContainsAny(word, " \t\n'\"\\$^*?|&;<>()[]{}#~`!") {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// process prepares c to run at the job's priority.
+func (j *job) process(c command) *exec.Cmd {
+	args := c.args
+	if j.background {
+		args = append([]string{"nice", "-n", "10"}, args...)
+	}
+	cmd := exec.CommandContext(j.ctx, args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), c.env...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	// A server that a crashed test has left behind keeps the output pipe open.
+	cmd.WaitDelay = 10 * time.Second
+	return cmd
+}
+
+// wait runs cmd to its end and adds its CPU time to the job's.
+func (j *job) wait(cmd *exec.Cmd) error {
+	err := cmd.Run()
+	if state := cmd.ProcessState; state != nil {
+		j.cpu += state.UserTime() + state.SystemTime()
+	}
+	return err
+}
+
+// output runs c and returns what it wrote to standard output and standard error.
+func (j *job) output(c command) (string, error) {
+	var text bytes.Buffer
+	cmd := j.process(c)
+	cmd.Stdout = &text
+	cmd.Stderr = &text
+	err := j.wait(cmd)
+	return text.String(), err
+}
+
+// exec runs the commands in turn and prints their output. It goes on after a failure and returns the first.
+func (j *job) exec(commands ...command) error {
+	var first error
+	for _, c := range commands {
+		text, err := j.output(c)
+		j.console.printf("%s", text)
+		if err == nil {
+			continue
+		}
+		j.replays = append(j.replays, c.String())
+		if first == nil {
+			first = fmt.Errorf("%s: %w", c, err)
+		}
+	}
+	return first
+}
