@@ -49,7 +49,7 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 		whole, cut, outlived = whole+r.whole, cut+r.cut, outlived+r.outlived
 	}
 	seeds := campaign.Size(t, scenarios)
-	if whole < seeds || cut < seeds/2 || outlived < seeds {
+	if campaign.Representative(t) && (whole < seeds || cut < seeds/2 || outlived < seeds) {
 		t.Errorf("%d snapshots were whole, %d were cut, %d ended on data that had been replaced", whole, cut, outlived)
 	}
 }

@@ -173,7 +173,7 @@ func TestWatchersAgainstModel(t *testing.T) {
 		}
 	}
 	seeds := campaign.Size(t, fullSize)
-	if fails < 100*seeds || fails > 800*seeds {
+	if campaign.Representative(t) && (fails < 100*seeds || fails > 800*seeds) {
 		t.Errorf("a watcher had failed %d times: the steps do not test both outcomes", fails)
 	}
 }

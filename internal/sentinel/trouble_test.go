@@ -79,8 +79,11 @@ func TestPromotedDies(t *testing.T) {
 		w.machines[6].fall()
 		w.machines[0].fall()
 		w.stuck = true
-		for w.agreed() == w.machines[0] || w.agreed() == nil {
+		for began := w.Elapsed(); w.agreed() == w.machines[0] || w.agreed() == nil; {
 			w.Run(10 * time.Millisecond)
+			if w.Elapsed()-began > time.Hour {
+				w.fail("seed %d: no first failover", seed)
+			}
 		}
 		first := w.agreed()
 		first.fall()

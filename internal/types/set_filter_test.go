@@ -54,8 +54,9 @@ func visited(t *testing.T, f SetFilter) map[string]bool {
 
 func TestSetFilterAgainstMaps(t *testing.T) {
 	arenas := []*arena.Arena{newSetModel(t, noListpacks).a, newSetModel(t, noListpacks).a}
+	const fullSize = 1500
 	met, left := 0, 0
-	for seed := range campaign.Seeds(t, 1500) {
+	for seed := range campaign.Seeds(t, fullSize) {
 		models := someSets(t, arenas, rand.New(rand.NewPCG(seed, 7)))
 		inAll, inFirst := map[string]bool{}, map[string]bool{}
 		for member := range models[0].want {
@@ -81,7 +82,8 @@ func TestSetFilterAgainstMaps(t *testing.T) {
 			met, left = met+len(inAll), left+len(inFirst)
 		}
 	}
-	if met < 500 || left < 500 {
+	enough := campaign.Size(t, fullSize) * 5 / 3
+	if campaign.Representative(t) && (met < enough || left < enough) {
 		t.Errorf("only %d common and %d other members: this compares little", met, left)
 	}
 }

@@ -98,7 +98,8 @@ func TestKill(t *testing.T) {
 			for i := range writers {
 				k.writers = append(k.writers, &writer{name: fmt.Sprintf("w%d", i)})
 			}
-			for round := range campaign.Size(t, 20) {
+			const kindsOfRounds = 4
+			for round := range max(kindsOfRounds, campaign.Size(t, 20)) {
 				k.round(t, rng, round)
 				if t.Failed() {
 					t.Fatalf("in round %d", round)

@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"flag"
 	"fmt"
 	"regexp"
 	"slices"
@@ -108,7 +109,13 @@ func playSequence(t *testing.T, w *World, specs []Spec, seed uint64) {
 
 // replayCommand returns the shell command that runs t with one seed.
 func replayCommand(t *testing.T, seed uint64) string {
-	return fmt.Sprintf("VERMILION_SEED=%d VERMILION_SCALE=0 go test ./test/differential -run '^%s$'", seed, t.Name())
+	command := fmt.Sprintf("VERMILION_SEED=%d VERMILION_SCALE=0 go test ./test/differential -run '^%s$'", seed, t.Name())
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "only" || f.Name == "real" {
+			command += fmt.Sprintf(" -%s '%s'", f.Name, f.Value)
+		}
+	})
+	return command
 }
 
 // A seed must always make the same commands, or a report could not be

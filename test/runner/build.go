@@ -29,6 +29,8 @@ func buildEnv(flags []string) []string {
 type server struct {
 	path  string
 	flags []string
+	// suiteFlags build the suites themselves. Some suites are also the tool that they test, such as redis-migrate.
+	suiteFlags []string
 }
 
 // server names a build of redis-server. Its method build makes it.

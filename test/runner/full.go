@@ -104,7 +104,7 @@ func fullUnits(p *project, c campaigns) []phase {
 	return []phase{
 		{name: "install", run: install},
 		{name: "unit tests", needs: installed,
-			run: c.tests(plainBuild, units.except(invariantPackages...).first("internal/cluster"))},
+			run: c.tests(plainBuild, units.first("internal/cluster"))},
 		{name: "unit tests, invariants", needs: installed, after: []string{"unit tests"},
 			run: c.tests(invariantsBuild, units.in(invariantPackages...))},
 	}
@@ -127,7 +127,9 @@ func raceUnits(p *project, c campaigns) []phase {
 
 // raceSuites leaves out the soak: it measures resident memory, which the race detector multiplies.
 func raceSuites(p *project, c campaigns) []phase {
-	return suitePhases(p.blackBoxSuites().except(soakSuite), p.server("checked", checkedBuild), c.times(raceFactor))
+	checked := p.server("checked", checkedBuild)
+	checked.suiteFlags = checkedBuild
+	return suitePhases(p.blackBoxSuites().except(soakSuite), checked, c.times(raceFactor))
 }
 
 func soak(p *project, c campaigns) []phase {

@@ -17,7 +17,12 @@ const fullFuzzTime = 4 * time.Second
 // A fuzzTarget is a function FuzzXxx.
 type fuzzTarget struct{ pkg, name string }
 
-var fuzzFunction = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
+var (
+	fuzzFunction = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
+	// These two match the output of "go test -fuzz".
+	failingInput = regexp.MustCompile(`Failing input written|failure while testing seed corpus`)
+	triedInputs  = regexp.MustCompile(`execs: [1-9]`)
+)
 
 func (p *project) fuzzTargets() ([]fuzzTarget, error) {
 	var targets []fuzzTarget
@@ -65,8 +70,13 @@ func (j *job) fuzz(target fuzzTarget, duration time.Duration) error {
 	}})
 	j.tests = append(j.tests, testResult{pkg: target.pkg, name: target.name, elapsed: time.Since(start)})
 	// The fuzzer sometimes reports its own deadline as an error when time runs out in the middle of an input.
-	outOfTime := strings.Contains(output, "context deadline exceeded") && !strings.Contains(output, "Failing input")
-	if err == nil || outOfTime {
+	if strings.Contains(output, "context deadline exceeded") && !failingInput.MatchString(output) {
+		err = nil
+	}
+	if err == nil && !triedInputs.MatchString(output) {
+		err = errors.New("the time ran out before a new input was tried; raise VERMILION_SCALE")
+	}
+	if err == nil {
 		j.console.printf("ok  \t%s/%s\t%s\n", module, target.pkg, target.name)
 		return nil
 	}

@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"vermilion/internal/base/campaign"
 )
 
 // module is the first element of all import paths of the project.
@@ -35,17 +39,20 @@ type testResult struct {
 
 // run runs the tests as a job. It prints a line for each package and the whole output of each test that fails.
 func (r testRun) run(j *job) error {
-	// Results depend on servers and browsers that the go command does not know of, so none may come from its cache.
-	args := slices.Concat(r.goTest(), []string{"-json", "-count=1", "-timeout=20m"}, r.flags, r.packages, r.args)
-	env := r.env
-	if r.server != nil {
-		env = append(slices.Clone(env), "VERMILION_SERVER="+r.server.path, r.server.buildSetting())
+	// A suite may kill a server without reading its log, so the race reports of servers are collected in files.
+	raceReports, err := os.MkdirTemp("", "vermilion-races")
+	if err != nil {
+		return err
 	}
+	defer os.RemoveAll(raceReports)
 	events := &eventLog{job: j, run: r, output: map[testID][]string{}, failed: map[string]bool{}}
-	cmd := j.process(command{env: env, args: args})
+	cmd := j.process(r.command(raceReports))
 	cmd.Stdout = events
 	cmd.Stderr = events
-	err := j.wait(cmd)
+	err = j.wait(cmd)
+	if races := printFiles(j.console, raceReports); races > 0 {
+		return fmt.Errorf("%d processes reported data races", races)
+	}
 	if len(events.failed) > 0 {
 		return fmt.Errorf("tests failed in %s", strings.Join(slices.Sorted(maps.Keys(events.failed)), ", "))
 	}
@@ -56,6 +63,34 @@ func (r testRun) run(j *job) error {
 		return errors.New("no test was run")
 	}
 	return nil
+}
+
+// command returns the run's "go test". Servers write their race reports into the folder raceReports.
+func (r testRun) command(raceReports string) command {
+	// Results depend on servers and browsers that the go command does not know of, so none may come from its cache.
+	// The timeout is for a package, and grows with campaigns beyond their full size.
+	scale, _ := campaign.ParseScale(os.Getenv(campaign.ScaleVariable)) // 0 if it is not set
+	timeout := fmt.Sprintf("-timeout=%.0fm", 20*max(1, scale))
+	args := slices.Concat(r.goTest(), []string{"-json", "-count=1", timeout}, r.flags, r.packages, r.args)
+	env := slices.Clone(r.env)
+	if r.server != nil {
+		env = append(env, "VERMILION_SERVER="+r.server.path, r.server.buildSetting(),
+			"GORACE=atexit_sleep_ms=0 log_path="+filepath.Join(raceReports, "race"))
+	}
+	return command{env: env, args: args}
+}
+
+// printFiles prints the files in a folder and returns their number.
+func printFiles(console *console, folder string) int {
+	files, _ := filepath.Glob(filepath.Join(folder, "*"))
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			text = []byte(err.Error())
+		}
+		console.printf("%s\n", text)
+	}
+	return len(files)
 }
 
 // goTest returns the arguments that the run and its replays begin with.

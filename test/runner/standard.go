@@ -11,7 +11,7 @@ import (
 // is below test/, so a new package is covered without a change here.
 var (
 	// invariantPackages are tested with -tags invariants, which poisons freed memory and checks the order of locks.
-	// That build is otherwise the same as the plain one, so they are not tested a second time without it.
+	// Only the full run tests them in the plain build too.
 	invariantPackages = []string{"internal/keyspace", "internal/command", "internal/storage", "internal/types"}
 
 	// concurrentPackages share memory between goroutines throughout. The standard run repeats their short tests under
@@ -50,7 +50,8 @@ const (
 	// with the race detector.
 	loadTests = "MixedLoad|RandomBytes|BlockedLoad|Histories"
 	// concurrentTests are the tests of sharedStructures that have several goroutines.
-	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|SeeOneMoment|RelinkBesideOthers"
+	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsTheStart|FreeInBackground|" +
+		"WhileDocumentsChange|SavedListsAreTaken|RelinkBesideOthers"
 	// bulkTests move so much data that the race detector takes up to 20 s for each. It is left to the full run.
 	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestManyVectorsAtOnce"
 )
@@ -99,7 +100,8 @@ func (c campaigns) tests(build []string, packages packageSet, flags ...string) f
 
 // suites returns the body of a phase that runs black-box suites against a server.
 func (c campaigns) suites(s *server, suites packageSet, flags ...string) func(*job) error {
-	r := testRun{server: s, flags: flags, env: c.env(), packages: suites.patterns()}
+	env := slices.Concat(buildEnv(s.suiteFlags), c.env())
+	r := testRun{server: s, build: s.suiteFlags, flags: flags, env: env, packages: suites.patterns()}
 	return r.run
 }
 

@@ -41,6 +41,14 @@ func Size(tb testing.TB, full int) int {
 	return max(1, int(math.Round(float64(full)*scale(tb))))
 }
 
+// Representative reports whether campaigns run with at least their default size. Only then can a test expect its
+// random cases to have reached every outcome; a replay of one seed, for instance, cannot.
+func Representative(tb testing.TB) bool {
+	tb.Helper()
+	_, replaying := replays.Load(topLevelName(tb))
+	return !replaying && scale(tb) >= DefaultScale
+}
+
 // Seed returns the seed of a test that needs only one. If the test fails, the seed is logged.
 func Seed(tb testing.TB) uint64 {
 	tb.Helper()
