@@ -46,7 +46,7 @@ func TestLuaPrograms(t *testing.T) {
 		c.Timeout = 5 * time.Minute // some programs double a table again and again
 	}
 	const batch = 100 // programs for each seed
-	for seed := range campaign.Seeds(t, 300) {
+	for seed := range campaign.Seeds(t, 1500) {
 		argv := []string{"EVAL", runPrograms, "0"}
 		for i := range uint64(batch) {
 			argv = append(argv, newLuaProgram(seed*batch+i))
