@@ -68,6 +68,28 @@ func (g listCommands) next() []string {
 	}
 }
 
+// A push of several elements takes a short list two bytes beyond its limit.
+func TestShortListBeyondItsLimit(t *testing.T) { campaign.Replay(t, 251867279, TestListAgainstRedis) }
+
+// isFullShortList reports whether a list has the encoding listpack and is so large that Redis 7.0 would have split it.
+// Later versions, which we follow, admit a push to such a list by the length of the elements alone, without their
+// overhead. From then on the blocks of the two servers differ.
+func isFullShortList(r *runner, key string, fill int) bool {
+	const overhead = 8 // that Redis 7.0 assumes for an element
+	limit := 8 << 10
+	if fill < 0 {
+		limit = 4 << 10 << (-fill - 1)
+	}
+	k := r.c.W.Space().Key([]byte(key))
+	e := r.c.DB.Peek(k)
+	if e.IsNil() || e.Type() != entry.List || e.Encoding() == entry.QuickList {
+		return false
+	}
+	size := 0
+	r.c.list(k, e).Blocks(func(pack []byte) { size += len(pack) })
+	return size+overhead > limit
+}
+
 func TestListAgainstRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -82,16 +104,23 @@ func TestListAgainstRedis(t *testing.T) {
 			oracle.Do("SET", "str", "1")
 			r.do("SET", "str", "1")
 			g := listCommands{rand.New(rand.NewPCG(seed, 5))}
+			compareBlocks := true
 			for range 400 {
 				args := g.next()
 				if got, want := r.do(args...), asSent(oracle.Do(args...)); got != want {
 					t.Fatalf("seed %d, fill %d, %.200q: got %.300q, Redis says %.300q", seed, fill, args, got, want)
 				}
 				for _, key := range []string{"l1", "l2", "l3"} {
-					if got, want := blocksOf(r, key), dumpedBlocks(t, oracle, key); got != want {
-						t.Fatalf("seed %d, fill %d, %.200q: the listpacks of %s are\n%.300q, Redis's are\n%.300q",
-							seed, fill, args, key, got, want)
+					got, want := blocksOf(r, key), dumpedBlocks(t, oracle, key)
+					if got == want || !compareBlocks {
+						continue
 					}
+					if isFullShortList(r, key, fill) {
+						compareBlocks = false
+						continue
+					}
+					t.Fatalf("seed %d, fill %d, %.200q: the listpacks of %s are\n%.300q, Redis's are\n%.300q",
+						seed, fill, args, key, got, want)
 				}
 			}
 		}
