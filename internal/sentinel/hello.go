@@ -181,7 +181,10 @@ func (s *Sentinel) heed(h hello) (repeats *instance) {
 	if h.configEpoch <= m.configEpoch {
 		return o
 	}
-	if s.is(m.addr, h.masterHost, h.masterPort) {
+	// After our own promotion of a replica, m.addr is the old master. If a newer failover has made that the master
+	// again, ours must be dropped: it would end by announcing its replica under the newer epoch.
+	promoted := m.failover.state >= reconfReplicas
+	if s.is(m.addr, h.masterHost, h.masterPort) && !promoted {
 		m.configEpoch = h.configEpoch
 		return nil
 	}

@@ -49,6 +49,10 @@ func TestFailover(t *testing.T) {
 	t.Logf("failover took %v, %v at most", sum/time.Duration(campaign.Size(t, worlds)), worst)
 }
 
+// A Sentinel that was still reconfiguring replicas learned of a newer failover back to the old master. It then finished
+// its own failover under the newer epoch, and disagreed with the others for ever.
+func TestNewerFailoverEndsOurs(t *testing.T) { campaign.Replay(t, 251867348, TestChaos) }
+
 // World 162 lies beyond the worlds that the standard run tries.
 func TestChaosWorld162(t *testing.T) { campaign.Replay(t, 162, TestChaos) }
 
