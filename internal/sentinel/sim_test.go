@@ -16,6 +16,7 @@ const worlds = 300
 func TestFailover(t *testing.T) {
 	const most = testDownAfter*time.Millisecond + 2*time.Second
 	var sum, worst time.Duration
+	splitVotes := 0
 	for seed := range campaign.Seeds(t, worlds) {
 		w := newWorld(t, seed, 3, 3)
 		w.Run(20*time.Second + time.Duration(w.Rand.IntN(3000))*time.Millisecond)
@@ -34,7 +35,12 @@ func TestFailover(t *testing.T) {
 		}
 		took := w.Elapsed() - began
 		sum, worst = sum+took, max(worst, took)
-		if took > most {
+		limit := most
+		if w.elected[1] == "" { // a split vote: the next election starts after twice the failover timeout
+			splitVotes++
+			limit += 2*testFailoverTimeout*time.Millisecond + time.Second
+		}
+		if took > limit {
 			w.fail("seed %d: the failover took %v", seed, took)
 		}
 		w.Run(5 * time.Second)
@@ -46,12 +52,18 @@ func TestFailover(t *testing.T) {
 			w.fail("seed %d, after: %s", seed, wrong)
 		}
 	}
+	if splitVotes > 1+campaign.Size(t, worlds)/100 {
+		t.Errorf("%d elections ended in a split vote", splitVotes)
+	}
 	t.Logf("failover took %v, %v at most", sum/time.Duration(campaign.Size(t, worlds)), worst)
 }
 
 // A Sentinel that was still reconfiguring replicas learned of a newer failover back to the old master. It then finished
 // its own failover under the newer epoch, and disagreed with the others for ever.
 func TestNewerFailoverEndsOurs(t *testing.T) { campaign.Replay(t, 251867348, TestChaos) }
+
+// Two Sentinels stand for election within a millisecond of each other, and the third is dead.
+func TestFailoverAfterSplitVote(t *testing.T) { campaign.Replay(t, 251867493, TestFailover) }
 
 // World 162 lies beyond the worlds that the standard run tries.
 func TestChaosWorld162(t *testing.T) { campaign.Replay(t, 162, TestChaos) }
