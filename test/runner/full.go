@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/base/campaign"
 )
 
-// A part of the full run stands alone, and takes less than 20 minutes on two cores.
+// A part of the full run stands alone. Split a part that takes more than 20 minutes on two cores.
 type part struct {
 	name    string
 	summary string
