@@ -183,5 +183,7 @@ func refused(r oracle.Reply) bool {
 	case "LOADING", "MASTERDOWN", "BUSY", "CLUSTERDOWN", "READONLY", "MISCONF", "NOREPLICAS", "OOM", "MOVED":
 		return true
 	}
-	return strings.HasSuffix(string(r.Text), "already in progress") // one that the server has begun itself
+	// The server may have begun a save or a rewrite itself, as a replica does after a full sync.
+	text := string(r.Text)
+	return strings.HasSuffix(text, "already in progress") || strings.HasPrefix(text, "ERR Another child process is active")
 }
