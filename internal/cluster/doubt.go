@@ -60,6 +60,14 @@ func (s *State) noteCondemned() {
 	}
 }
 
+// noteSuspected is called when another master reports this one as PFAIL. If this one has just come out of a pause, the
+// masters may be about to agree on FAIL, although each of them has answered its ping.
+func (s *State) noteSuspected() {
+	if s.doubt.since != 0 {
+		s.noteCondemned()
+	}
+}
+
 // InDoubt reports that clients have to wait until this master knows whether it still is one.
 func (s *State) InDoubt() bool { return s.doubt.since != 0 && !s.isolated() }
 

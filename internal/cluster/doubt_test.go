@@ -3,6 +3,8 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"vermilion/internal/base/campaign"
 )
 
 // A master that stood still takes no write that its successor does not get, whether the successor is there already, is
@@ -33,6 +35,9 @@ func TestStandstill(t *testing.T) {
 	})
 	t.Logf("%d were replaced, %d were not", replaced, stayed)
 }
+
+// In this world a master answers the ping of the node that has woken up, and marks it FAIL a moment later.
+func TestFailAfterPong(t *testing.T) { campaign.Replay(t, 251867333, TestStandstill) }
 
 // Clients don't wait for ever: where a master in doubt reaches no majority, they hear that the cluster is down.
 func TestStandstillAlone(t *testing.T) {

@@ -317,6 +317,8 @@ func (s *State) receiveGossip(from *Node, m *Message) {
 		}
 		if n == s.Self && g.Flags&Fail != 0 {
 			s.noteCondemned()
+		} else if n == s.Self && fails && s.votes(from) {
+			s.noteSuspected()
 		} else if from.Is(Master) && n != s.Self {
 			s.noteReport(n, from, fails)
 		}
