@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -92,6 +93,35 @@ func sortBoth(r *runner, oracle *oracletest.Server, args []string) (got, want st
 	return r.do(args...), asSent(oracle.Do(args...))
 }
 
+// emptyStringDecides reports whether args sorts by numbers, and the empty string is the only sort key that is not one.
+// The oracle, Redis 8.0, reads it as 0. Redis 8.8.0 refuses it, and so do we.
+func emptyStringDecides(oracle *oracletest.Server, args []string) bool {
+	pattern := "#"
+	for i, arg := range args {
+		if strings.EqualFold(arg, "ALPHA") {
+			return false
+		}
+		if arg == "BY" && i+1 < len(args) {
+			pattern = args[i+1]
+		}
+	}
+	found := false
+	for _, key := range oracle.Do("SORT_RO", args[1], "BY", "nosort", "GET", pattern).Elems {
+		_, err := strconv.ParseFloat(key.Text, 64)
+		switch {
+		case key.Null:
+		case key.Text == "":
+			found = true
+		case err != nil:
+			return false
+		}
+	}
+	return found
+}
+
+// In this sequence a collection holds the empty string and otherwise only numbers.
+func TestSortEmptyString(t *testing.T) { campaign.Replay(t, 251867334, TestSortAgainstRedis) }
+
 func TestSortAgainstRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -108,6 +138,9 @@ func TestSortAgainstRedis(t *testing.T) {
 		}
 		for range 150 {
 			args := g.next()
+			if emptyStringDecides(oracle, args) {
+				continue
+			}
 			got, want := sortBoth(r, oracle, args)
 			if args[1][0] == 's' && unsorted(args) { // a set without an order
 				if limit := slices.Contains(args, "LIMIT"); limit || len(got) != len(want) {
