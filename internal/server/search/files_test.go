@@ -142,7 +142,8 @@ func TestLinksOfChangedVectors(t *testing.T) {
 	putVectors(c, 0, third/2)
 	c.AwaitField("aof_rewrite_in_progress", "0")
 	putVectors(c, third/2, third)
-	for i := third; i < third+100; i++ {
+	const deleted = 100
+	for i := third; i < third+deleted; i++ {
 		c.Want(fmt.Sprint("del d:", i), "1")
 	}
 	before := nearest(c, "flat")
@@ -151,7 +152,10 @@ func TestLinksOfChangedVectors(t *testing.T) {
 	if n := missed(before, nearest(c, "i")); n > len(before)/10 {
 		t.Errorf("%d of %d nearest vectors were not found", n, len(before))
 	}
-	if n := linkedByFile(c); n < third || n > someVectors-third {
+	// The rewrite may or may not have seen the links of the vectors that were replaced while it ran. It cannot have
+	// seen those that were replaced or deleted after its end.
+	changedLater := third - third/2 + deleted
+	if n := linkedByFile(c); n < third || n > someVectors-changedLater {
 		t.Errorf("%d of %d vectors have their links from the file", n, someVectors)
 	}
 }
