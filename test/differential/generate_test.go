@@ -44,7 +44,7 @@ func playGenerated(t *testing.T, server, only string, fullSize int) {
 	t.Logf("%d commands to choose from", len(specs))
 	for seed := range campaign.Seeds(t, fullSize) {
 		w.proto = 2 + int(seed%2)
-		playSequence(t, w, specs, seed)
+		playSequence(t, w, server, specs, seed)
 	}
 }
 
@@ -63,11 +63,14 @@ func generatedWorld(t *testing.T, server string) *World {
 }
 
 // playSequence plays the sequence of one seed, and reports the first difference of each command.
-func playSequence(t *testing.T, w *World, specs []Spec, seed uint64) {
+func playSequence(t *testing.T, w *World, server string, specs []Spec, seed uint64) {
 	t.Helper()
 	steps, err := Sequence(seed, specs, sequenceLength, time.Now())
 	if err != nil {
 		t.Fatal(err)
+	}
+	if server == oracletest.Redis8 {
+		steps = slices.DeleteFunc(steps, func(s Step) bool { return hasFlexibleFieldOptions(s.Argv) })
 	}
 	if err := w.Reset(); err != nil {
 		t.Fatal(err)
@@ -106,6 +109,23 @@ func playSequence(t *testing.T, w *World, specs []Spec, seed uint64) {
 	}
 	Report(t, []Difference{d}, replay)
 }
+
+// hasFlexibleFieldOptions reports whether argv is a command of the HEXPIRE family with a repeated condition, or with a
+// condition after its fields. Redis 8.0 refuses these forms; Redis 8.8.0 accepts them, and so do we.
+func hasFlexibleFieldOptions(argv []string) bool {
+	family := []string{"hexpire", "hpexpire", "hexpireat", "hpexpireat"}
+	if !slices.Contains(family, strings.ToLower(argv[0])) {
+		return false
+	}
+	isCondition := func(arg string) bool {
+		return slices.Contains([]string{"nx", "xx", "gt", "lt"}, strings.ToLower(arg))
+	}
+	const afterCondition = 4 // HEXPIRE key seconds NX
+	return len(argv) > afterCondition && slices.ContainsFunc(argv[afterCondition:], isCondition)
+}
+
+// This sequence has HPEXPIREAT with NX twice.
+func TestRepeatedFieldCondition(t *testing.T) { campaign.Replay(t, 339964131, TestGenerated) }
 
 // replayCommand returns the shell command that runs t with one seed.
 func replayCommand(t *testing.T, seed uint64) string {
