@@ -96,7 +96,7 @@ func openRealProject(t *testing.T) *project {
 func TestGroupsNamePackages(t *testing.T) {
 	all := openRealProject(t).testedPackages()
 	groups := slices.Concat(invariantPackages, concurrentPackages, harnessPackages, waitingSuites, slowSuites,
-		loadSuites, sharedStructures, []string{packagingSuite, soakSuite})
+		loadSuites, sharedStructures, serialPackages, []string{packagingSuite, soakSuite})
 	for _, tree := range groups {
 		if len(all.in(tree)) == 0 {
 			t.Errorf("%s has no tests", tree)

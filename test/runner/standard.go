@@ -21,6 +21,13 @@ var (
 		"internal/sentinelserver", "redistest",
 	}
 
+	// serialPackages are among the concurrentPackages, but do little concurrently. They run under the race detector
+	// only in the full run.
+	serialPackages = []string{
+		"internal/server/admin", "internal/server/changes", "internal/server/info", "internal/server/member",
+		"internal/server/migration", "internal/server/observe", "internal/server/ports",
+	}
+
 	// sharedStructures are mostly tested by one goroutine. The standard run repeats only their concurrentTests under
 	// the race detector.
 	sharedStructures = []string{"internal/keyspace", "internal/search", "internal/storage/graph"}
@@ -134,6 +141,7 @@ var ready = []string{"install", "build"}
 func standardRun(p *project) []phase {
 	c := campaigns{scale: campaign.DefaultScale}
 	units := p.unitPackages()
+	concurrent := units.in(concurrentPackages...).except(serialPackages...)
 	suites := p.blackBoxSuites()
 	checked := p.server("checked", checkedBuild)
 	raceBuilt := []string{"build, race"}
@@ -152,7 +160,7 @@ func standardRun(p *project) []phase {
 		{name: "build, race", needs: ready, after: []string{"unit tests, invariants"}, background: true,
 			run: checked.build},
 		{name: "unit tests, race", needs: raceBuilt, after: []string{"unit tests"}, background: true,
-			run: c.times(0.1).tests(checkedBuild, units.in(concurrentPackages...), "-short", "-skip="+bulkTests)},
+			run: c.times(0.1).tests(checkedBuild, concurrent, "-short", "-skip="+bulkTests)},
 		{name: "load, race", needs: raceBuilt, after: []string{"other suites"},
 			run: c.times(0.5).suites(checked, suites.in(loadSuites...), "-p=1", "-run="+loadTests)},
 		{name: "data structures, race", needs: raceBuilt, after: []string{"load, race"}, background: true,
