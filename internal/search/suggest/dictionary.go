@@ -140,7 +140,7 @@ const maxSize = math.MaxUint32 / 2
 
 // Add adds a text, or gives it another score; with increment the score is added to the one that it has. An empty
 // payload leaves it the one that it has. Texts that are empty or too long, and those with the score 0, are not added.
-// It returns false if the dictionary is full.
+// A text whose score an increment brings to 0 is deleted. It returns false if the dictionary is full.
 func (e *Editor) Add(text []byte, score float32, increment bool, payload []byte) bool {
 	if len(text) == 0 || score == 0 || utf8.RuneCount(text) > maxLetters {
 		return true
@@ -150,11 +150,15 @@ func (e *Editor) Add(text []byte, score float32, increment bool, payload []byte)
 	}
 	node := e.reach(text)
 	before := e.float(node + toScore)
-	if before == 0 {
-		e.set(atTexts, uint32(e.Len()+1))
-	}
 	if increment {
 		score += before
+	}
+	if score == 0 {
+		e.remove()
+		return true
+	}
+	if before == 0 {
+		e.set(atTexts, uint32(e.Len()+1))
 	}
 	e.setFloat(node+toScore, score)
 	if len(payload) > 0 {
@@ -235,6 +239,12 @@ func (e *Editor) Delete(text []byte) bool {
 	if !e.find(text) {
 		return false
 	}
+	e.remove()
+	return true
+}
+
+// remove removes the text at the end of the path.
+func (e *Editor) remove() {
 	node := e.path[len(e.path)-1]
 	e.wastePayload(node)
 	e.setFloat(node+toScore, 0)
@@ -245,7 +255,6 @@ func (e *Editor) Delete(text []byte) bool {
 	}
 	e.rate()
 	e.pack()
-	return true
 }
 
 // find notes the path to a text and says whether it is there.

@@ -50,6 +50,16 @@ func TestFind(t *testing.T) {
 	}
 }
 
+func TestIncrementToZero(t *testing.T) {
+	d := newEditor(0)
+	d.Add([]byte("hell"), 1, false, nil)
+	d.Add([]byte("hello"), 1, false, []byte("payload"))
+	d.Add([]byte("hello"), -1, true, nil)
+	if got := texts(d.Find([]byte("h"), 5, false)); !slices.Equal(got, []string{"hell"}) || d.Len() != 1 {
+		t.Errorf("the dictionary has %v and counts %d", got, d.Len())
+	}
+}
+
 func TestScoresAndPayloads(t *testing.T) {
 	d := newEditor(0)
 	d.Add([]byte("a"), 1, false, []byte("old"))
