@@ -1,6 +1,8 @@
 package command
 
 import (
+	"errors"
+
 	"vermilion/internal/config"
 	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
@@ -18,10 +20,7 @@ func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 
 // jsonArg parses argument i. If it is no JSON, the error is the reply, with a prefix.
 func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
-	text, ok := c.jsonText(i)
-	if !ok {
-		return nil, false
-	}
+	text := c.Args[i]
 	if uint64(len(text)) > json.MaxSize {
 		c.Error(errJSONSize)
 		return nil, false
@@ -31,7 +30,10 @@ func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
 		depth = json.AnyDepth
 	}
 	v, err := json.Parse(nil, text, depth)
-	if err != nil {
+	switch {
+	case errors.Is(err, json.ErrNotUTF8):
+		c.Error(errJSONUTF8)
+	case err != nil:
 		c.Error(prefix + err.Error())
 	}
 	return v, err == nil

@@ -2,6 +2,7 @@ package json
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"strconv"
 	"unicode/utf8"
@@ -47,9 +48,15 @@ const (
 	tooDeep          = "recursion limit exceeded"
 )
 
-// Parse appends the value of a text, which must be UTF-8, to b. Containers may be nested so deep in each other. The
-// error is a *SyntaxError.
+// ErrNotUTF8 is the error for a text or a path that is not valid UTF-8. Its wording is RedisJSON's.
+var ErrNotUTF8 = errors.New("Couldn't parse as UTF-8 string") //lint:ignore ST1005 clients see this text
+
+// Parse appends the value of a text to b. Containers may be nested depth levels deep. The error is ErrNotUTF8 or a
+// *SyntaxError. Commands and the loader both use it, so that a document that was accepted can be loaded.
 func Parse(b, text []byte, depth int) (Value, error) {
+	if !utf8.Valid(text) {
+		return nil, ErrNotUTF8
+	}
 	p := parser{text: text, b: b, left: depth}
 	err := p.value()
 	if err == nil && p.peek() != 0 {

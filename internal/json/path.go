@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // Path says which parts of a document are meant. There are two kinds:
@@ -35,6 +36,9 @@ var Root = &Path{Text: ".", One: true}
 
 // ParsePath understands a path. Its errors are those of Redis.
 func ParsePath(text string) (*Path, error) {
+	if !utf8.ValidString(text) { // its names may become members of a document
+		return nil, ErrNotUTF8
+	}
 	p := &Path{Text: text}
 	full := text
 	if p.One = IsOne([]byte(text)); p.One {

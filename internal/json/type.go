@@ -1,9 +1,6 @@
 package json
 
 import (
-	"errors"
-	"unicode/utf8"
-
 	"vermilion/internal/storage/object"
 )
 
@@ -24,9 +21,6 @@ func load(from object.Reader, version int) ([]byte, error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if !utf8.Valid(text) {
-		return nil, errors.New("a JSON document that is not UTF-8")
 	}
 	return Parse(nil, text, AnyDepth)
 }
