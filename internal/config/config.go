@@ -255,6 +255,7 @@ type Config struct {
 	RdbVersion                        int             // of RDB files: 10 to 14, 80 for Valkey's, 0 for auto
 	Rdbcompression                    bool            // compress strings in RDB files
 	Rdbchecksum                       bool            // write and check the checksum of RDB files
+	RdbSkipInvalidKeys                bool            // whether files load without their invalid keys
 	RdbVersionCheck                   RdbVersionCheck // whether RDB files of later versions are tried
 	RdbSaveIncrementalFsync           bool            // sync an RDB file bit by bit while it is written
 	RdbDelSyncFiles                   bool            // delete RDB files of replication when persistence is off

@@ -79,6 +79,7 @@ func (c *Config) snapshotsParams() []*Param {
 		yesNo("rdbcompression", 0, &c.Rdbcompression, true).orYes("lz4", "zstd"), // of Valkey 9.2
 		yesNo("rdbchecksum", Immutable, &c.Rdbchecksum, true),
 		enum("rdb-version-check", ValkeyOnly, &c.RdbVersionCheck, rdbVersionCheckNames, RdbVersionCheckStrict),
+		yesNo("rdb-skip-invalid-keys", Extra|Hidden|Immutable, &c.RdbSkipInvalidKeys, false),
 		yesNo("rdb-save-incremental-fsync", 0, &c.RdbSaveIncrementalFsync, true),
 		yesNo("rdb-del-sync-files", 0, &c.RdbDelSyncFiles, false),
 		integer("rdb-key-save-delay", Hidden, &c.RdbKeySaveDelay, math.MinInt32, math.MaxInt32, 0),

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -11,6 +12,7 @@ import (
 
 	"vermilion/internal/base/num"
 	file "vermilion/internal/persist/rdb"
+	"vermilion/internal/persist/snapshot"
 )
 
 type checker struct {
@@ -18,6 +20,11 @@ type checker struct {
 	progress func(int64) // is told how many bytes are checked
 	reader   *file.Reader
 	visitor  *duplicates
+	names    *duplicates // of the keys, with their databases
+	loader   *snapshot.Validator
+
+	// duplicateKey is reported only at the end of the file: other damage may look like keys until it is found.
+	duplicateKey error
 
 	keys, expires, expired, subexpires uint64
 
@@ -59,6 +66,13 @@ func (c *checker) counts() {
 
 // check reads the file and prints what Redis's tool prints. The error, if there is one, is printed, too.
 func (c *checker) check(in io.Reader) error {
+	loader, err := snapshot.NewValidator()
+	if err != nil {
+		c.info(err.Error())
+		return err
+	}
+	defer loader.Close()
+	c.loader, c.names = loader, newDuplicates()
 	now := time.Now().UnixMilli()
 	c.reader, c.typed = file.NewReader(in, readOptions), true
 	for {
@@ -92,7 +106,7 @@ func (c *checker) record(rec *file.Record, now int64) error {
 	case file.RecordKey:
 		c.keys++
 		c.visitor.begin(rec.Type)
-		if err := c.reader.Value(c.visitor); err != nil {
+		if err := c.checkKey(rec); err != nil {
 			return err
 		}
 		if c.visitor.expiring {
@@ -107,6 +121,8 @@ func (c *checker) record(rec *file.Record, now int64) error {
 		c.typed = false
 	case file.RecordEnd:
 		switch {
+		case c.duplicateKey != nil:
+			return c.duplicateKey
 		case c.reader.Version() < 5:
 		case rec.Checksum == 0:
 			c.info("RDB file was saved with checksum disabled: no check performed.")
@@ -115,6 +131,49 @@ func (c *checker) record(rec *file.Record, now int64) error {
 		}
 	}
 	return nil
+}
+
+// checkKey reads the value of a key and applies the checks of the server's loader. Streams and the values of module
+// types are built as the loader builds them. Of the other types it checks only the encoding, which the reader does
+// too, and that there are no duplicates.
+func (c *checker) checkKey(rec *file.Record) error {
+	var err error
+	switch kind := rec.Type.Kind(); kind {
+	case file.KindStream:
+		err = c.loader.Validate(kind, c.reader.Value)
+	case file.KindModule:
+		err = c.loader.Validate(kind, func(v file.Visitor) error { return c.reader.Value(knownModules{v}) })
+	default:
+		err = c.reader.Value(c.visitor)
+	}
+	if !c.names.isNew(append(binary.AppendUvarint(nil, rec.DB), rec.Name...)) && c.duplicateKey == nil {
+		c.duplicateKey = c.invalid(rec, "the database has this key twice")
+	}
+	var damage *file.Error
+	if err == nil || errors.As(err, &damage) {
+		return err
+	}
+	return c.invalid(rec, err.Error())
+}
+
+// invalid returns the error for a key that is well-formed, but that the server would refuse.
+func (c *checker) invalid(rec *file.Record, why string) error {
+	return &file.Error{
+		Offset: c.offset(), Doing: file.DoingReadValue, Reason: file.ReasonValue, Detail: why,
+		HasKey: true, Key: string(rec.Name), Type: rec.Type,
+	}
+}
+
+// knownModules skips the values of module types that Vermilion does not have, as Redis's tool skips all of them.
+type knownModules struct{ file.Visitor }
+
+// Module implements file.Visitor.
+func (v knownModules) Module(m *file.Module) error {
+	err := v.Visitor.Module(m)
+	if errors.Is(err, snapshot.ErrUnsupported) {
+		return nil
+	}
+	return err
 }
 
 // damage prints what is wrong.

@@ -6,7 +6,7 @@ import file "vermilion/internal/persist/rdb"
 // lines is an unexpected end of the file to it.
 var reported = map[file.Reason]bool{
 	file.ReasonEOF: true, file.ReasonSignature: true, file.ReasonVersion: true, file.ReasonChecksum: true, file.ReasonType: true, file.ReasonFunction: true, file.ReasonModuleAux: true,
-	file.ReasonModuleOpcode: true,
+	file.ReasonModuleOpcode: true, file.ReasonValue: true,
 }
 
 // lines are where in the source of Redis 7.0.15, as Debian patched it, the loader gives up, for the reasons for which

@@ -208,3 +208,15 @@ func TestPreamble(t *testing.T) {
 		t.Errorf("%v %s", err, out.String())
 	}
 }
+
+// The server refuses a file in which a database has a key twice.
+func TestDuplicateKey(t *testing.T) {
+	const key, otherDB = "\x00\x01k\x01v", "\xfe\x01"
+	for keys, valid := range map[string]bool{key + key: false, key + otherDB + key: true} {
+		var out strings.Builder
+		_, err := Check(&out, "f.rdb", strings.NewReader("REDIS0010"+keys+noChecksum), func(int64) {})
+		if valid != (err == nil) || !valid && !strings.Contains(out.String(), "Reading key 'k'") {
+			t.Errorf("%q: %v\n%s", keys, err, &out)
+		}
+	}
+}

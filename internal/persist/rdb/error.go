@@ -118,6 +118,7 @@ const (
 	ReasonModuleDouble
 	ReasonModuleOpcode
 	ReasonTrailing
+	ReasonValue // the encoding is intact, but the data type refuses the value
 )
 
 // reasonTexts are Redis's own words where it has some. "%s" stands for Error.Detail.
@@ -206,6 +207,7 @@ var reasonTexts = [...]string{
 	ReasonModuleDouble:          "Error reading double from module %s value",
 	ReasonModuleOpcode:          "unknown part in a value of module %s",
 	ReasonTrailing:              "bytes after the end of the value",
+	ReasonValue:                 "Invalid value: %s",
 }
 
 // Error is the reason in Redis's words, where it has some.

@@ -47,6 +47,9 @@ type LoadOptions struct {
 	Command func(db int, args [][]byte) error
 	// Empty is told of each key without elements, which is left out, by several goroutines. It may be nil.
 	Empty func(key string)
+	// Invalid, if it is not nil, is told of each key whose value cannot be loaded, by several goroutines. The key is
+	// left out and the load goes on. Each value is then held in memory whole, so that its end is known.
+	Invalid func(*KeyError)
 }
 
 // ErrDatabases is the reason for which a file is refused that has data of a database which the server has not.
@@ -62,10 +65,14 @@ type Loaded struct {
 // end.
 func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (done Loaded, err error) {
 	l := &loader{LoadOptions: o, space: space}
-	l.in = rdb.NewReader(&source{l, in}, rdb.ReadOptions{
+	options := rdb.ReadOptions{
 		NoChecksum: !o.Cfg.Rdbchecksum || o.SkipChecksum, Deep: true,
 		AnyVersion: o.Cfg.RdbVersionCheck == config.RdbVersionCheckRelaxed,
-	})
+	}
+	if o.Invalid != nil {
+		options.HoldMax = math.MaxInt
+	}
+	l.in = rdb.NewReader(&source{l, in}, options)
 	l.own = l.newFiller(0)
 	l.delay.Read = l.readPace
 	fillers := l.startFillers()
@@ -381,6 +388,16 @@ func (l *loader) handOutAll(fillers []*filler, filling []*batch) error {
 	return nil
 }
 
+// refuse returns the error for a key whose value cannot be loaded, or nil if the key is to be left out.
+func (l *loader) refuse(r *rdb.Record, err error) error {
+	invalid := &KeyError{DB: r.DB, Key: string(r.Name), Err: err}
+	if l.Invalid == nil || errors.Is(err, ErrFull) { // a value without room is valid, and fits a larger shard
+		return invalid
+	}
+	l.Invalid(invalid)
+	return nil
+}
+
 // add adds one key of a database, whose shard is locked; decode decodes its value.
 func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func(rdb.Visitor) error) error {
 	l := f.l
@@ -401,7 +418,7 @@ func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func
 			}
 			return nil
 		}
-		return err
+		return l.refuse(r, err)
 	}
 	if !db.Peek(k).IsNil() {
 		if !l.Merge {

@@ -168,8 +168,10 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 	}
 	var empty atomic.Int64
 	space := workers[0].Space()
+	skipper := invalidKeys{log: p.Log}
 	done, err = snapshot.Load(space, in, snapshot.LoadOptions{
-		Cfg: p.Cfg, Workers: workers, Guards: guards, DropExpired: how != loadPreamble && how != LoadReplica, Merge: how == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
+		Invalid: skipper.handler(p.Cfg.RdbSkipInvalidKeys && how != LoadReplica),
+		Cfg:     p.Cfg, Workers: workers, Guards: guards, DropExpired: how != loadPreamble && how != LoadReplica, Merge: how == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
 		Progress: state.Loaded.Store,
 		Function: func(code string) error { return p.scripts.LoadLibrary(server, state.Functions, code, how == loadMerge) },
 		Aux: func(name, value string) {
@@ -208,6 +210,7 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 		p.logDamage(err)
 		return done, err
 	}
+	skipper.finish(state)
 	if done.Empty != 0 {
 		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d.", done.Keys, done.Expired, done.Empty)
 	} else {
@@ -276,7 +279,7 @@ func (p *Persistence) logRefusal(err error) {
 	switch {
 	case errors.Is(err, rdb.ReasonSignature), errors.Is(err, rdb.ReasonVersion):
 		err = syscall.EINVAL
-	case errors.As(err, &damage), errors.Is(err, snapshot.ErrUnsupported):
+	case errors.As(err, &damage), errors.Is(err, snapshot.ErrUnsupported), isInvalidKey(err):
 		p.Log.Warningf("Terminating server after rdb file reading failure.")
 		return
 	}
@@ -285,6 +288,9 @@ func (p *Persistence) logRefusal(err error) {
 
 // logDamage tells what is wrong with a file: in Redis's words, then at which offset and key.
 func (p *Persistence) logDamage(err error) {
+	if isInvalidKey(err) {
+		defer p.Log.Warningf("%s", rescueHint)
+	}
 	var damage *rdb.Error
 	if !errors.As(err, &damage) {
 		p.Log.Warningf("%v", err)

@@ -1,0 +1,47 @@
+package persistence
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"vermilion/internal/logfile"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/persist/snapshot"
+)
+
+const rescueHint = "To load the other keys of a file on disk, copy it to a safe place and start the server once " +
+	"with --rdb-skip-invalid-keys yes."
+
+// isInvalidKey reports whether err is about one key, so that rdb-skip-invalid-keys may help.
+func isInvalidKey(err error) bool {
+	var invalid *snapshot.KeyError
+	return errors.As(err, &invalid) && !errors.Is(err, snapshot.ErrFull) && !errors.Is(err, rdb.ReasonEOF)
+}
+
+// invalidKeys logs and counts the keys that rdb-skip-invalid-keys leaves out of one file.
+type invalidKeys struct {
+	log   *logfile.Logger
+	count atomic.Int64
+}
+
+// handler returns the value for [snapshot.LoadOptions.Invalid].
+func (k *invalidKeys) handler(skip bool) func(*snapshot.KeyError) {
+	if !skip {
+		return nil
+	}
+	return func(err *snapshot.KeyError) {
+		k.count.Add(1)
+		k.log.Warningf("Skipping an invalid key: %v", err)
+	}
+}
+
+// finish is called after a successful load.
+func (k *invalidKeys) finish(state *Loading) {
+	skipped := k.count.Load()
+	if skipped == 0 {
+		return
+	}
+	state.Stream.ID = "" // replicas may have these keys, so they need a full synchronization
+	k.log.Warningf("Skipped %d invalid keys. Run SAVE, and BGREWRITEAOF if appendonly is yes; "+
+		"then restart without rdb-skip-invalid-keys.", skipped)
+}
