@@ -17,23 +17,29 @@ type Spec struct {
 	Group string // "string", "sorted-set" ...
 	Arity int
 	Flags map[string]bool
-	Args  []argSpec
+	Args  []ArgSpec
 	// FirstKey is the position of the first key, 0 if the command has none.
 	FirstKey int
 }
 
-// argSpec is a node of the tree of arguments.
-type argSpec struct {
-	name, typ, token string
-	optional         bool
-	multiple         bool
-	repeatToken      bool
-	args             []argSpec
+// ArgSpec is a node of the tree of arguments.
+type ArgSpec struct {
+	Name        string
+	Type        string // "key", "integer", "oneof", "block" ...
+	Token       string // the keyword in front of the argument, if there is one
+	Optional    bool
+	Multiple    bool
+	RepeatToken bool      // the token is repeated with the argument
+	Args        []ArgSpec // of a oneof or a block
 }
 
-// ReadSpecs asks a server to describe all its commands. Containers are
-// replaced by their subcommands.
-func ReadSpecs(server Dialer) ([]Spec, error) {
+// ReadSpecs is ReadAllSpecs without the commands of modules, even if the module comes with the server.
+func ReadSpecs(server Dialer) ([]Spec, error) { return readSpecs(server, false) }
+
+// ReadAllSpecs asks a server to describe all its commands. Containers are replaced by their subcommands.
+func ReadAllSpecs(server Dialer) ([]Spec, error) { return readSpecs(server, true) }
+
+func readSpecs(server Dialer, withModules bool) ([]Spec, error) {
 	c, err := server.Dial()
 	if err != nil {
 		return nil, err
@@ -48,8 +54,8 @@ func ReadSpecs(server Dialer) ([]Spec, error) {
 	var specs []Spec
 	for _, e := range replies[1].Elems {
 		const flags = 2
-		// Commands of modules are no part of the server, also if the module comes with it.
-		if !slices.ContainsFunc(e.Elems[flags].Elems, func(f oracle.Reply) bool { return string(f.Text) == "module" }) {
+		isModule := func(flag oracle.Reply) bool { return string(flag.Text) == "module" }
+		if withModules || !slices.ContainsFunc(e.Elems[flags].Elems, isModule) {
 			specs = appendSpecs(specs, e, docs)
 		}
 	}
@@ -101,27 +107,27 @@ func appendSpecs(specs []Spec, info oracle.Reply, docs map[string]oracle.Reply) 
 	return append(specs, s)
 }
 
-func readArgs(list oracle.Reply) []argSpec {
-	var args []argSpec
+func readArgs(list oracle.Reply) []ArgSpec {
+	var args []ArgSpec
 	for _, e := range list.Elems {
 		text := func(name string) string {
 			r, _ := field(e, name)
 			return string(r.Text)
 		}
-		a := argSpec{name: text("name"), typ: text("type"), token: text("token")}
+		a := ArgSpec{Name: text("name"), Type: text("type"), Token: text("token")}
 		flags, _ := field(e, "flags")
 		for _, f := range flags.Elems {
 			switch string(f.Text) {
 			case "optional":
-				a.optional = true
+				a.Optional = true
 			case "multiple":
-				a.multiple = true
+				a.Multiple = true
 			case "multiple_token":
-				a.repeatToken = true
+				a.RepeatToken = true
 			}
 		}
 		if sub, ok := field(e, "arguments"); ok {
-			a.args = readArgs(sub)
+			a.Args = readArgs(sub)
 		}
 		args = append(args, a)
 	}
@@ -209,21 +215,21 @@ func (g *Generator) spoil(argv []string) []string {
 	return slices.Insert(argv, at, argv[at])
 }
 
-func (g *Generator) appendArgs(argv []string, args []argSpec) []string {
+func (g *Generator) appendArgs(argv []string, args []ArgSpec) []string {
 	for _, a := range args {
-		if a.optional && g.chance(60) {
+		if a.Optional && g.chance(60) {
 			continue
 		}
 		times := 1
-		if a.multiple {
+		if a.Multiple {
 			times = 1 + g.rng.IntN(3)
 			if g.countAt > 0 {
 				argv[g.countAt], g.countAt = strconv.Itoa(times), 0
 			}
 		}
 		for i := range times {
-			if a.token != "" && a.typ != "pure-token" && (i == 0 || a.repeatToken) {
-				argv = append(argv, a.token)
+			if a.Token != "" && a.Type != "pure-token" && (i == 0 || a.RepeatToken) {
+				argv = append(argv, a.Token)
 			}
 			argv = g.appendArg(argv, a)
 		}
@@ -231,47 +237,47 @@ func (g *Generator) appendArgs(argv []string, args []argSpec) []string {
 	return argv
 }
 
-func (g *Generator) appendArg(argv []string, a argSpec) []string {
-	switch a.typ {
+func (g *Generator) appendArg(argv []string, a ArgSpec) []string {
+	switch a.Type {
 	case "pure-token":
-		return append(argv, a.token)
+		return append(argv, a.Token)
 	case "oneof":
-		return g.appendArgs(argv, []argSpec{required(pick(g, a.args))})
+		return g.appendArgs(argv, []ArgSpec{required(pick(g, a.Args))})
 	case "block":
-		return g.appendArgs(argv, a.args)
+		return g.appendArgs(argv, a.Args)
 	case "key":
 		g.numKeys++
 		return append(argv, pick(g, g.keys))
 	}
-	if a.name == "numkeys" {
+	if a.Name == "numkeys" {
 		g.numKeysAt, g.numKeys = len(argv), 0
-	} else if strings.HasPrefix(a.name, "num") {
+	} else if strings.HasPrefix(a.Name, "num") {
 		g.countAt = len(argv)
 	}
 	if g.Value != nil {
-		if v := g.Value(a.name, a.typ); v != "" {
+		if v := g.Value(a.Name, a.Type); v != "" {
 			return append(argv, v)
 		}
 	}
 	return append(argv, g.value(a))
 }
 
-func required(a argSpec) argSpec {
-	a.optional = false
+func required(a ArgSpec) ArgSpec {
+	a.Optional = false
 	return a
 }
 
 // value makes an argument of a simple type. Times are either long past or far
 // away, so that it does not matter when exactly a command is run.
-func (g *Generator) value(a argSpec) string {
-	switch a.typ {
+func (g *Generator) value(a ArgSpec) string {
+	switch a.Type {
 	case "integer":
 		switch {
-		case strings.Contains(a.name, "milliseconds"):
+		case strings.Contains(a.Name, "milliseconds"):
 			return pick(g, []string{"100000", "5000000", "9999999999", "0", "-1", "9223372036854775807"})
-		case strings.Contains(a.name, "seconds"):
+		case strings.Contains(a.Name, "seconds"):
 			return pick(g, []string{"100", "5000", "999999", "0", "-1", "9223372036854775807"})
-		case a.name == "cursor":
+		case a.Name == "cursor":
 			return "0"
 		}
 		if g.chance(7) {
@@ -281,14 +287,14 @@ func (g *Generator) value(a argSpec) string {
 	case "double":
 		return pick(g, []string{"0", "1", "-1", "1.5", "3.14159", "1e10", "-0", "inf", "1e-5", "5e300"})
 	case "unix-time":
-		if strings.Contains(a.name, "milli") {
+		if strings.Contains(a.Name, "milli") {
 			return pick(g, []string{"1000", strconv.FormatInt((g.now+5000)*1000, 10), "0", "-1", "99999999999999"})
 		}
 		return pick(g, []string{"1", strconv.FormatInt(g.now+5000, 10), "0", "-1", "99999999999"})
 	case "pattern":
 		return pick(g, []string{"*", "s*", "?ash", "[a-h]*", "f*", "no"})
 	}
-	switch a.name {
+	switch a.Name {
 	case "field", "member", "element", "group", "consumer":
 		return pick(g, []string{"f1", "f2", "f3", "f4", "m1", "m2", "m3", "1", "field7", ""})
 	case "ifdeq-digest", "ifdne-digest":

@@ -15,13 +15,18 @@ const (
 // halves first, then smaller pieces, down to single steps. The keep last steps
 // are never removed. fails(steps) must be true to begin with.
 func Shrink(steps []Step, keep int, fails func([]Step) bool) []Step {
+	return ShrinkWithin(mostPlays, mostTime, steps, keep, fails)
+}
+
+// ShrinkWithin is Shrink for steps of any type. It gives up after maxPlays calls of fails, or after maxTime.
+func ShrinkWithin[S any](maxPlays int, maxTime time.Duration, steps []S, keep int, fails func([]S) bool) []S {
 	plays, start := 0, time.Now()
 	for size := max(1, (len(steps)-keep)/2); ; size = max(1, size/2) {
 		removed := false
 		for at := 0; at < len(steps)-keep; {
 			end := min(at+size, len(steps)-keep)
 			rest := slices.Concat(steps[:at], steps[end:])
-			if plays++; plays > mostPlays || time.Since(start) > mostTime {
+			if plays++; plays > maxPlays || time.Since(start) > maxTime {
 				return steps
 			}
 			if fails(rest) {

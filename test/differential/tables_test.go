@@ -150,7 +150,7 @@ func TestWrongType(t *testing.T) {
 	}
 }
 
-func hasKey(a argSpec) bool { return a.typ == "key" || slices.ContainsFunc(a.args, hasKey) }
+func hasKey(a ArgSpec) bool { return a.Type == "key" || slices.ContainsFunc(a.Args, hasKey) }
 
 // TestInfoFields compares the names of all fields of INFO, by section and in
 // their order.
