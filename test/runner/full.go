@@ -23,7 +23,8 @@ type part struct {
 var parts = []part{
 	{"units", "unit tests with full-size campaigns", fullUnits},
 	{"suites", "black-box suites with full-size campaigns, against the release build", fullSuites},
-	{"race-units", "all unit tests under the race detector", raceUnits},
+	{"race-server", "the unit tests of internal/server under the race detector", raceServer},
+	{"race-units", "all other unit tests under the race detector", raceUnits},
 	{"race-suites", "black-box suites against a server under the race detector", raceSuites},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
@@ -117,11 +118,20 @@ func fullSuites(p *project, c campaigns) []phase {
 // raceFactor scales campaigns under the race detector, which makes each case about ten times slower.
 const raceFactor = 0.05
 
+const serverTree = "internal/server"
+
+func raceServer(p *project, c campaigns) []phase {
+	return racePhases(p.unitPackages().in(serverTree).first(concurrentPackages...), c)
+}
+
 func raceUnits(p *project, c campaigns) []phase {
+	return racePhases(p.unitPackages().except(serverTree).first("internal/keyspace", "internal/cluster"), c)
+}
+
+func racePhases(units packageSet, c campaigns) []phase {
 	return []phase{
 		{name: "install", run: install},
-		{name: "unit tests, race", needs: installed,
-			run: c.times(raceFactor).tests(checkedBuild, p.unitPackages().first(concurrentPackages...))},
+		{name: "unit tests, race", needs: installed, run: c.times(raceFactor).tests(checkedBuild, units)},
 	}
 }
 

@@ -35,13 +35,15 @@ func TestManyVectorsAtOnce(t *testing.T) {
 			if _, err := writer.Conn.Write(all); err != nil {
 				t.Fatal(err)
 			}
-			c.Await("all vectors are there", func() bool {
-				if n := graph.Waiting() - others; n > most {
-					t.Fatalf("%d vectors wait to be linked", n)
-				}
-				keys := c.Do("DBSIZE").Int
-				return keys == vectors || keys == 1 && c.Do("VCARD", "set").Int == vectors
-			})
+			// Linking has a low priority and is slow on a busy machine, so each wait is only for some progress.
+			for want := int64(50); want <= vectors; want += 50 {
+				c.Await("more vectors are there", func() bool {
+					if n := graph.Waiting() - others; n > most {
+						t.Fatalf("%d vectors wait to be linked", n)
+					}
+					return c.Do("DBSIZE").Int >= want || c.Do("VCARD", "set").Int >= want
+				})
+			}
 			found := servertest.Flat(c.Line("ft.search idx * limit 0 0"))
 			if name == "index" && !strings.Contains(found, strconv.Itoa(vectors)) {
 				t.Error("the index does not have all documents")

@@ -104,9 +104,14 @@ func (c *Client) InfoField(name string) string {
 // Await asks again and again until ok, for at most Patience.
 func (c *Client) Await(what string, ok func() bool) {
 	c.T.Helper()
-	for end := time.Now().Add(Patience); !ok(); {
+	const eagerPolls = 100
+	end := time.Now().Add(Patience)
+	for polls := 0; !ok(); polls++ {
 		if time.Now().After(end) {
 			c.T.Fatalf("waited in vain: %s", what)
+		}
+		if polls > eagerPolls {
+			time.Sleep(time.Millisecond) // or background work of low priority would get no processor
 		}
 	}
 }
