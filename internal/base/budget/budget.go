@@ -1,0 +1,161 @@
+// Package budget bounds what one command may consume: the size of its reply, its memory, its recursion depth and the
+// number of steps it takes. JSON, search, vector-set and sketch commands use it, because a short request of theirs can
+// multiply its input: a JSONPath with unions, an indentation string, a chain of APPLY steps.
+//
+// A command gets a Budget, passes it to the code that does the work, and that code charges it before it works or
+// allocates. The first charge that does not fit exceeds the budget for good: all later charges fail, so loops and
+// recursions unwind without passing errors around, and the command replies with Err. A command that writes must make
+// all its charges before it changes anything.
+//
+// Work that is proportional to the data is legitimate however large the data is. So callers raise the limits in
+// proportion to what a command reads (AllowInput), and only work that grows faster than that runs out.
+//
+// Steps are counted, not timed, so that the same command on the same data always has the same outcome.
+//
+// A nil *Budget has no limits. Commands from a master or from the append-only file run with it: they have been accepted
+// once, perhaps under another configuration, and refusing them would lose data.
+//
+// docs/limits.md describes the limits for operators.
+package budget
+
+import (
+	"errors"
+	"math"
+)
+
+// The errors of an exceeded budget. Their texts are replies to clients.
+var (
+	ErrReply = errors.New("ERR reply too large: it exceeds the limit set by client-output-buffer-limit, " +
+		"maxmemory and proto-max-bulk-len")
+	ErrMemory = errors.New("ERR command needs too much memory: it exceeds the limit set by maxmemory and " +
+		"proto-max-bulk-len")
+	ErrSteps = errors.New("ERR command takes too many steps for the amount of data it reads")
+	ErrDepth = errors.New("ERR recursion limit exceeded")
+)
+
+// Budget is what a command may still consume. It must not be used by several goroutines at once.
+type Budget struct {
+	output int // limit of the reply that no input raises
+	memory int // limit of the allocated bytes, and separately of the reply
+	used   int // allocated bytes
+	steps  int // that are left
+	depth  int
+	err    error
+}
+
+// Err returns the error of the first charge that did not fit, or nil.
+func (b *Budget) Err() error {
+	if b == nil {
+		return nil
+	}
+	return b.err
+}
+
+// check exceeds the budget with err unless fits is true, and reports whether the budget still holds.
+func (b *Budget) check(fits bool, err error) bool {
+	if !fits && b.err == nil {
+		b.err = err
+	}
+	return b.err == nil
+}
+
+// Step charges n steps and reports whether the budget still holds. A step is about as much work as visiting one value:
+// some tens of nanoseconds.
+func (b *Budget) Step(n int) bool {
+	if b == nil {
+		return true
+	}
+	b.steps = max(b.steps-n, -1)
+	return b.check(b.steps >= 0, ErrSteps)
+}
+
+// Scan charges the steps for reading or copying n bytes, at least one, and reports whether the budget still holds.
+func (b *Budget) Scan(n int) bool { return b.Step(1 + n/bytesPerStep) }
+
+// Alloc charges n bytes of memory and reports whether the budget still holds.
+func (b *Budget) Alloc(n int) bool {
+	if b == nil {
+		return true
+	}
+	b.used = sum(b.used, n)
+	return b.check(b.used <= b.memory, ErrMemory)
+}
+
+// Free gives back n bytes that Alloc has charged.
+func (b *Budget) Free(n int) {
+	if b != nil {
+		b.used -= n
+	}
+}
+
+// Parse checks that there is memory for the syntax tree of a text of n bytes, and reports whether the budget still
+// holds. Nothing stays charged.
+func (b *Budget) Parse(n int) bool {
+	tree := Product(n, treeBytesPerByte)
+	defer b.Free(tree)
+	return b.Alloc(tree)
+}
+
+// MaxReply returns the size of the largest reply that fits.
+func (b *Budget) MaxReply() int {
+	if b == nil {
+		return math.MaxInt
+	}
+	return min(b.output, b.memory)
+}
+
+// Reply checks that a reply of size bytes in all fits, and reports whether the budget still holds.
+func (b *Budget) Reply(size int) bool { return b == nil || b.check(size <= b.MaxReply(), ErrReply) }
+
+// Enter charges one level of recursion and reports whether the budget still holds. If it does, the caller must call
+// Leave when it returns.
+func (b *Budget) Enter() bool {
+	if b == nil {
+		return true
+	}
+	b.depth++
+	return b.check(b.depth <= maxDepth, ErrDepth)
+}
+
+// Leave ends a level of recursion.
+func (b *Budget) Leave() {
+	if b != nil {
+		b.depth--
+	}
+}
+
+// AllowInput raises the limits for a command that reads a value of n bytes.
+func (b *Budget) AllowInput(n int) {
+	b.AllowSteps(Product(n, StepsPerByte))
+	b.AllowMemory(Product(n, memoryPerByte))
+}
+
+// AllowSteps raises the limit of steps by n.
+func (b *Budget) AllowSteps(n int) {
+	if b != nil {
+		b.steps = sum(b.steps, n)
+	}
+}
+
+// AllowMemory raises the limit of memory by n bytes. That of the reply rises too, up to the output buffer limit.
+func (b *Budget) AllowMemory(n int) {
+	if b != nil {
+		b.memory = sum(b.memory, n)
+	}
+}
+
+// Product returns a*b, or math.MaxInt if that overflows. Neither may be negative.
+func Product(a, b int) int {
+	if b != 0 && a > math.MaxInt/b {
+		return math.MaxInt
+	}
+	return a * b
+}
+
+// sum returns a+b, or math.MaxInt if that overflows. b must not be negative.
+func sum(a, b int) int {
+	if a > math.MaxInt-b {
+		return math.MaxInt
+	}
+	return a + b
+}
