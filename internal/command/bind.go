@@ -21,9 +21,9 @@ var families = []Handlers{
 	streamHandlers,
 	blockingHandlers,
 	arrayHandlers,
-	filterHandlers, jsonHandlers, vectorSetHandlers, suggestionHandlers,
+	budgeted(filterHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), suggestionHandlers,
 	genericHandlers,
-	dumpHandlers,
+	budgeted(dumpHandlers),
 }
 
 // Bind puts every handler into table at its row's ID. It panics on a handler without a row and on a name bound twice:

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
@@ -79,6 +80,12 @@ type Ctx struct {
 	Loans []keyspace.Loan
 
 	reduced []float32 // see ReduceAhead
+
+	// For handlers that are budgeted:
+	budget    *budget.Budget  // nil, or ownBudget
+	ownBudget budget.Budget   // kept here to save an allocation
+	replyFrom int             // where the reply begins in Buf
+	inputs    map[string]bool // keys whose values have raised the budget
 
 	places  places   // that GEOSEARCH finds
 	scratch [32]byte // digits of an integer, see stringValue

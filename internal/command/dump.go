@@ -124,8 +124,12 @@ func restore(c *Ctx) {
 	if c.MustObey {
 		longest = 0
 	}
+	c.budget.AllowInput(len(value))
 	// Built beside the old value, so that a payload which is damaged leaves that as it is.
-	restored, err := snapshot.Restore(c.DB.Arena(k), c.Cfg, value, version, longest)
+	restored, err := snapshot.Restore(c.DB.Arena(k), c.Cfg, value, version, longest, c.budget)
+	if c.budget.Err() != nil {
+		return
+	}
 	if errors.Is(err, snapshot.ErrFull) {
 		c.Error(ErrOOM)
 		return

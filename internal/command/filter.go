@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/filter"
 	"vermilion/internal/storage/entry"
@@ -80,8 +81,11 @@ func cmsInitByProb(c *Ctx) {
 	}
 	// In single precision, as in Redis, where it decides between two depths.
 	halves := float32(math.Log10(float64(float32(prob)))) / float32(math.Log10(0.5))
-	c.makeCMS(uint64(math.Ceil(2/over)), uint64(math.Ceil(float64(halves))))
+	c.makeCMS(cmsDimension(2/over), cmsDimension(float64(halves)))
 }
+
+// cmsDimension rounds a width or a depth up. It is at least 1, and small enough to be converted.
+func cmsDimension(f float64) uint64 { return uint64(min(max(math.Ceil(f), 1), math.MaxUint32)) }
 
 // cmsIsNew says that the key is free; if not, the error is the reply.
 func (c *Ctx) cmsIsNew() bool {
@@ -96,6 +100,9 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 	size, ok := filter.CountMinSize(width, depth)
 	if !ok || !c.MustObey && !c.DB.HasRoom(c.Keys[0], size) {
 		c.Error(errCMSSize)
+		return
+	}
+	if !c.budget.Alloc(size) {
 		return
 	}
 	a := c.DB.Arena(c.Keys[0])
@@ -130,6 +137,21 @@ func (c *Ctx) writeCMS() (s filter.CountMin, changing func(from, to int), ok boo
 	return s, func(from, to int) { types.Changing(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
 }
 
+// freeCMSDepth is the depth up to which a sketch can take any number of items at once. CMS.INITBYPROB stays below it.
+const freeCMSDepth = 256
+
+// chargeHashes charges hashing the arguments once for each row of a sketch, and reports whether the budget still holds.
+func (c *Ctx) chargeHashes(s filter.CountMin) bool {
+	if s.Depth() <= freeCMSDepth {
+		return true
+	}
+	for _, arg := range c.Args[2:] {
+		c.budget.Step(int(s.Depth()))
+		c.budget.Scan(budget.Product(int(s.Depth()), len(arg)))
+	}
+	return c.budget.Err() == nil
+}
+
 // cmsIncrBy is CMS.INCRBY key item increment [item increment ...].
 func cmsIncrBy(c *Ctx) {
 	if len(c.Args)%2 != 0 {
@@ -150,6 +172,9 @@ func cmsIncrBy(c *Ctx) {
 			return
 		}
 	}
+	if !c.chargeHashes(s) {
+		return
+	}
 	c.Array(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])
@@ -165,7 +190,7 @@ func cmsIncrBy(c *Ctx) {
 // cmsQuery is CMS.QUERY key item [item ...].
 func cmsQuery(c *Ctx) {
 	s, ok := c.cms(0, c.DB.Read(c.W, c.Keys[0]))
-	if !ok {
+	if !ok || !c.chargeHashes(s) {
 		return
 	}
 	c.Array(len(c.Args) - 2)
@@ -241,6 +266,10 @@ func cmsMerge(c *Ctx) {
 		}
 		if from[i].Width() != dst.Width() || from[i].Depth() != dst.Depth() {
 			c.Error(errCMSUnequal)
+			return
+		}
+		c.allowInput(c.Keys[1+i].Name, len(from[i]))
+		if !c.budget.Step(int(dst.Width() * dst.Depth())) {
 			return
 		}
 	}

@@ -1,9 +1,11 @@
 package command
 
 import (
+	"math"
 	"slices"
 	"unicode/utf8"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/json"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
@@ -48,7 +50,6 @@ const (
 	errJSONBounds   = "ERR index out of bounds"
 	errJSONFormat   = "ERR wrong reply format"
 	errJSONFormat2  = "ERR FORMAT argument is not supported on RESP2"
-	errJSONWork     = "ERR the path finds the same parts too often"
 	errJSONSize     = "ERR a JSON document can't be so large"
 	errJSONReadOnly = "ERR computed/projection expressions are only supported by JSON.GET/JSON.MGET/JSON.RESP"
 	errJSONExpected = "WRONGTYPE wrong type of path value - expected "
@@ -61,6 +62,14 @@ func (c *Ctx) jsonText(i int) (text []byte, ok bool) {
 		return nil, false
 	}
 	return c.Args[i], true
+}
+
+// parsePath is json.ParsePath within the budget.
+func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
+	if !c.budget.Parse(len(text)) {
+		return nil, c.budget.Err()
+	}
+	return json.ParsePath(string(text))
 }
 
 // jsonPath is argument i as a path to parts of a document, or that of the whole document if there is no such argument.
@@ -82,7 +91,7 @@ func (c *Ctx) readPath(i int) (p *json.Path, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	p, err := json.ParsePath(string(text))
+	p, err := c.parsePath(text)
 	if err != nil {
 		c.Error(err.Error())
 	}
@@ -98,7 +107,9 @@ func (c *Ctx) document(i int, e entry.Entry) (doc json.Value, ok bool) {
 		c.Error(errJSONType)
 		return nil, false
 	}
-	return types.Object(c.DB.Arena(c.Keys[i]), e), true
+	doc = types.Object(c.DB.Arena(c.Keys[i]), e)
+	c.allowInput(c.Keys[i].Name, doc.Size())
+	return doc, true
 }
 
 // readJSON is what a path, argument i, finds in the document at c.Keys[0]. doc is nil if there is none, and then the
@@ -111,7 +122,7 @@ func (c *Ctx) readJSON(i int, lenient bool) (doc json.Value, p *json.Path, found
 		return nil, &json.Path{One: i >= len(c.Args) || json.IsOne(c.Args[i])}, nil, true
 	}
 	if lenient && i < len(c.Args) && json.IsOne(c.Args[i]) {
-		p, err := json.ParsePath(string(c.Args[i]))
+		p, err := c.parsePath(c.Args[i])
 		switch {
 		case err != nil:
 			return doc, &json.Path{One: true}, nil, true
@@ -132,13 +143,27 @@ func (c *Ctx) readJSON(i int, lenient bool) (doc json.Value, p *json.Path, found
 	return doc, p, found, ok
 }
 
-// find is what a path finds in a document. If that is too much work, the error is the reply.
+// find is what a path finds in a document. ok is false if that exceeds the budget.
 func (c *Ctx) find(p *json.Path, doc json.Value) (found []json.Match, ok bool) {
-	s := p.Select(doc)
-	if !s.IsComplete() {
-		c.Error(errJSONWork)
+	s := p.SelectWithin(doc, c.budget)
+	s.Release()
+	return s.Matches(), s.Err() == nil
+}
+
+// limitText has a layout stop once the reply no longer fits the budget.
+func (c *Ctx) limitText(l *json.Layout) {
+	l.Max = c.replyFrom + min(c.budget.MaxReply(), math.MaxInt-c.replyFrom)
+}
+
+// replyEach replies an array with an element for each match, as long as the budget holds.
+func (c *Ctx) replyEach(found []json.Match, reply func(v json.Value)) {
+	c.Array(len(found))
+	for _, m := range found {
+		reply(m.Value)
+		if !c.replyFits() {
+			return
+		}
 	}
-	return s.Matches(), s.IsComplete()
 }
 
 // jsonGet is JSON.GET key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...].
@@ -199,7 +224,7 @@ func jsonGet(c *Ctx) {
 
 // replyPath replies what one path finds as text.
 func (c *Ctx) replyPath(doc json.Value, path []byte, l *json.Layout) {
-	p, err := json.ParsePath(string(path))
+	p, err := c.parsePath(path)
 	if err != nil {
 		c.Error(err.Error())
 		return
@@ -213,6 +238,7 @@ func (c *Ctx) replyPath(doc json.Value, path []byte, l *json.Layout) {
 // has not replied, if there is no such part.
 func (c *Ctx) replyFound(p *json.Path, found []json.Match, l *json.Layout) bool {
 	mark := c.Mark()
+	c.limitText(l)
 	switch {
 	case !p.One:
 		c.Buf = l.AppendList(c.Buf, found, 0)
@@ -221,7 +247,9 @@ func (c *Ctx) replyFound(p *json.Path, found []json.Match, l *json.Layout) bool 
 	default:
 		c.Buf = found[0].AppendText(c.Buf, l)
 	}
-	c.SetBulk(mark)
+	if c.replyFits() {
+		c.SetBulk(mark)
+	}
 	return true
 }
 
@@ -230,50 +258,52 @@ func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
 	one := true
 	var names [][]byte
 	var found [][]json.Match
-	for i, path := range paths {
-		p, err := json.ParsePath(string(path))
-		again := func(former []byte) bool { return string(former) == string(path) }
-		if err != nil || slices.ContainsFunc(paths[:i], again) {
+	seen := map[string]bool{}
+	for _, path := range paths {
+		p, err := c.parsePath(path)
+		if err != nil || seen[string(path)] {
 			continue
 		}
-		parts, ok := c.find(p, doc)
-		if !ok {
+		seen[string(path)] = true
+		c.budget.AllowSteps(budget.StepsPerItem)
+		s := p.SelectWithin(doc, c.budget)
+		if s.Err() != nil {
 			return
 		}
 		one = one && p.One
-		names, found = append(names, path), append(found, parts)
+		names, found = append(names, path), append(found, s.Matches())
 	}
 	if one && slices.ContainsFunc(found, func(v []json.Match) bool { return len(v) == 0 }) {
 		c.Error(errJSONPath)
 		return
 	}
 	mark := c.Mark()
+	c.limitText(l)
 	c.Buf = l.AppendNamed(c.Buf, names, func(b []byte, i int) []byte {
 		if one {
 			return l.Append(b, found[i][0].Value, 1)
 		}
 		return l.AppendList(b, found[i], 1)
 	})
-	c.SetBulk(mark)
+	if c.replyFits() {
+		c.SetBulk(mark)
+	}
 }
 
 // replyExpanded replies what paths find as values of RESP3. Without deep, containers are texts.
 func (c *Ctx) replyExpanded(doc json.Value, paths [][]byte, deep bool) {
 	c.Array(len(paths))
 	for _, path := range paths {
-		p, err := json.ParsePath(string(path))
+		p, err := c.parsePath(path)
 		if err != nil {
 			c.Array(0)
 			continue
 		}
 		found, ok := c.find(p, doc)
 		if !ok {
-			continue
+			return
 		}
-		c.Array(len(found))
-		for _, m := range found {
-			c.expand(m.Value, deep)
-		}
+		c.replyEach(found, func(v json.Value) { c.expand(v, deep) })
 	}
 }
 
@@ -324,8 +354,12 @@ func jsonMGet(c *Ctx) {
 			c.Null()
 			continue
 		}
-		found, ok := c.find(p, types.Object(c.DB.Arena(c.Keys[i]), e))
-		if ok && !c.replyFound(p, found, &json.Layout{}) {
+		doc, _ := c.document(i, e)
+		found, ok := c.find(p, doc)
+		if !ok {
+			return
+		}
+		if !c.replyFound(p, found, &json.Layout{}) {
 			c.Null()
 		}
 	}
@@ -351,10 +385,7 @@ func jsonType(c *Ctx) {
 	case p.One:
 		c.BulkString(jsonTypeNames[found[0].Kind()])
 	default:
-		c.Array(len(found))
-		for _, m := range found {
-			c.BulkString(jsonTypeNames[m.Kind()])
-		}
+		c.replyEach(found, func(v json.Value) { c.BulkString(jsonTypeNames[v.Kind()]) })
 	}
 }
 
@@ -383,14 +414,13 @@ func (m *jsonMeasure) run(c *Ctx) {
 	case doc == nil:
 		c.Error(m.many)
 	case !p.One:
-		c.Array(len(found))
-		for _, part := range found {
-			if part.Kind() == m.kind {
-				m.reply(c, part.Value)
+		c.replyEach(found, func(v json.Value) {
+			if v.Kind() == m.kind {
+				m.reply(c, v)
 			} else {
 				c.Null()
 			}
-		}
+		})
 	case len(found) == 0:
 		m.none(c)
 	case found[0].Kind() != m.kind:
@@ -400,7 +430,10 @@ func (m *jsonMeasure) run(c *Ctx) {
 	}
 }
 
-func replyLen(c *Ctx, v json.Value) { c.Int(int64(v.Len())) }
+func replyLen(c *Ctx, v json.Value) {
+	c.budget.Step(v.LenSteps())
+	c.Int(int64(v.Len()))
+}
 
 func jsonStrLen(c *Ctx) {
 	(&jsonMeasure{
@@ -478,14 +511,13 @@ func jsonArrIndex(c *Ctx) {
 		return
 	}
 	if !p.One {
-		c.Array(len(found))
-		for _, m := range found {
-			if m.Kind() == json.Array {
-				c.Int(indexIn(m.Value, value, limits[0], limits[1]))
+		c.replyEach(found, func(v json.Value) {
+			if v.Kind() == json.Array {
+				c.Int(c.indexIn(v, value, limits[0], limits[1]))
 			} else {
 				c.Null()
 			}
-		}
+		})
 		return
 	}
 	switch {
@@ -494,13 +526,14 @@ func jsonArrIndex(c *Ctx) {
 	case found[0].Kind() != json.Array:
 		c.Error(errJSONExpected + "array")
 	default:
-		c.Int(indexIn(found[0].Value, value, limits[0], limits[1]))
+		c.Int(c.indexIn(found[0].Value, value, limits[0], limits[1]))
 	}
 }
 
 // indexIn is the place of the first element of an array that equals v, from start on and before stop, which is the end
 // if it is 0; -1 if there is none.
-func indexIn(array, v json.Value, start, stop int64) int64 {
+func (c *Ctx) indexIn(array, v json.Value, start, stop int64) int64 {
+	c.budget.Step(array.LenSteps())
 	n := int64(array.Len())
 	if start < 0 {
 		start = max(start+n, 0)
@@ -512,6 +545,9 @@ func indexIn(array, v json.Value, start, stop int64) int64 {
 	}
 	i := int64(0)
 	for it := array.Elements(); i < stop && it.Next(); i++ {
+		if !c.budget.Step(json.CompareSteps(it.Value, v)) {
+			break
+		}
 		if i >= start && it.Value.Equal(v) {
 			return i
 		}
@@ -537,14 +573,12 @@ func jsonResp(c *Ctx) {
 	switch {
 	case !ok:
 	case !p.One:
-		c.Array(len(found))
-		for _, m := range found {
-			c.replyRESP(m.Value)
-		}
+		c.replyEach(found, c.replyRESP)
 	case len(found) == 0:
 		c.Error(errJSONPath)
 	default:
 		c.replyRESP(found[0].Value)
+		c.replyFits()
 	}
 }
 
@@ -603,10 +637,7 @@ func jsonDebug(c *Ctx) {
 	case doc == nil:
 		c.Array(0)
 	case !p.One:
-		c.Array(len(found))
-		for _, m := range found {
-			c.Int(int64(m.Size()))
-		}
+		c.replyEach(found, func(v json.Value) { c.Int(int64(v.Size())) })
 	case len(found) == 0:
 		c.Error(errJSONPath)
 	default:

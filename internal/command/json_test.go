@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/persist/rdb"
 )
 
@@ -40,7 +41,7 @@ func TestJSONExpressions(t *testing.T) {
 func TestJSONSameParts(t *testing.T) {
 	r := newRunner(t)
 	r.want("JSON.SET doc $ "+strings.Repeat("[", 100)+strings.Repeat("]", 100), `+OK|`)
-	const refused = `-ERR the path finds the same parts too often|`
+	refused := "-" + budget.ErrSteps.Error() + "|"
 	path := "$" + strings.Repeat("..*", 9)
 	for _, line := range []string{
 		"JSON.GET doc " + path, "JSON.DEL doc " + path, "JSON.GET doc $..[?(@" + path[1:] + ".nosuch)]",

@@ -54,10 +54,10 @@ func (c *Ctx) jsonArgs(i int) (values []byte, n int, ok bool) {
 func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, more int) (ed *json.Editor, err string) {
 	a := c.DB.Arena(c.Keys[i])
 	memory := types.Object(a, e)
-	ed = p.Edit(memory, func(n int) []byte { return types.ResizeObject(a, e, n+n/8) }, // the next changes find room
-		func(from, to int) { types.Changing(a, e, from, to) })
-	if !ed.IsComplete() {
-		return nil, errJSONWork
+	grow := func(n int) []byte { return types.ResizeObject(a, e, n+n/8) } // the next changes find room
+	ed = p.Edit(memory, c.budget, grow, func(from, to int) { types.Changing(a, e, from, to) })
+	if !ed.Charge(more) {
+		return nil, ed.Err().Error()
 	}
 	if more == 0 || c.MustObey {
 		return ed, ""
@@ -72,6 +72,14 @@ func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, more int) (ed *json.E
 		return nil, "ERR recursion limit exceeded"
 	}
 	return ed, ""
+}
+
+// jsonEditor is editJSON for one document.
+type jsonEditor func(p *json.Path, more int) (ed *json.Editor, err string)
+
+// editorOf edits the document of e, the entry of c.Keys[i].
+func (c *Ctx) editorOf(i int, e entry.Entry) jsonEditor {
+	return func(p *json.Path, more int) (*json.Editor, string) { return c.editJSON(i, e, p, more) }
 }
 
 // openJSON begins to change what the path in argument i finds in the document at c.Keys[0], which may grow by more
@@ -159,7 +167,7 @@ func jsonSet(c *Ctx) {
 	case doc == nil:
 		text = errJSONRoot
 	default:
-		changed, text = c.setJSON(0, e, v, &o)
+		changed, text = c.setJSON(0, c.editorOf(0, e), v, &o)
 	}
 	if c.replyChange("json.set", changed, text) {
 		c.expireDocument(&o, expiry)
@@ -200,8 +208,8 @@ func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 
 // setJSON gives the parts that a path, the argument behind that of c.Keys[i], finds another value, or adds that to an
 // object. err is what the reply should be if this can't be.
-func (c *Ctx) setJSON(i int, e entry.Entry, v json.Value, o *stringOptions) (changed bool, err string) {
-	p, bad := json.ParsePath(string(c.Args[2+3*i]))
+func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (changed bool, err string) {
+	p, bad := c.parsePath(c.Args[2+3*i])
 	switch {
 	case bad != nil:
 		return false, bad.Error()
@@ -209,7 +217,7 @@ func (c *Ctx) setJSON(i int, e entry.Entry, v json.Value, o *stringOptions) (cha
 		return false, errJSONReadOnly
 	}
 	if !o.nx {
-		ed, err := c.editJSON(i, e, p, len(v))
+		ed, err := edit(p, len(v))
 		if err != "" {
 			return false, err
 		}
@@ -222,22 +230,23 @@ func (c *Ctx) setJSON(i int, e entry.Entry, v json.Value, o *stringOptions) (cha
 			return len(order) > 0, ""
 		}
 	}
-	return c.addJSON(i, e, p, v)
+	return addJSON(edit, p, v)
 }
 
 // addJSON adds a member to the objects in which a path should have found one. err is as for setJSON.
-func (c *Ctx) addJSON(i int, e entry.Entry, p *json.Path, v json.Value) (changed bool, err string) {
+func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err string) {
 	parent, key, bad := p.Parent()
 	if bad != nil {
 		return false, bad.Error()
 	}
 	if parent == nil {
-		if len(p.Select(types.Object(c.DB.Arena(c.Keys[i]), e)).Matches()) == 0 {
-			return false, errJSONIndex
+		ed, err := edit(p, 0)
+		if err == "" && len(ed.Matches()) == 0 {
+			err = errJSONIndex
 		}
-		return false, ""
+		return false, err
 	}
-	ed, err := c.editJSON(i, e, parent, len(v)+len(key))
+	ed, err := edit(parent, len(v)+len(key))
 	if err != "" {
 		return false, err
 	}
@@ -250,83 +259,6 @@ func (c *Ctx) addJSON(i int, e entry.Entry, p *json.Path, v json.Value) (changed
 	}
 	ed.Done()
 	return changed, ""
-}
-
-// jsonMSet is JSON.MSET key path json [key path json ...]: all or, if one can't be set, none.
-func jsonMSet(c *Ctx) {
-	values, room := make([]json.Value, len(c.Keys)), 0
-	for i := range values {
-		more, ok := 0, false
-		if values[i], more, ok = c.checkMSet(i); !ok {
-			return
-		}
-		room += more
-	}
-	for _, k := range c.Keys {
-		if room > keyspace.LendFrom && !c.MustObey && !c.DB.HasRoom(k, room) {
-			c.Error(ErrOOM)
-			return
-		}
-	}
-	for i, v := range values {
-		e, changed := c.DB.Write(c.W, c.Keys[i]), false
-		if json.IsRoot(c.Args[2+3*i]) {
-			changed = c.storeDocument(i, e, v) == ""
-		} else if !e.IsNil() {
-			changed, _ = c.setJSON(i, e, v, &stringOptions{})
-		}
-		if changed {
-			c.jsonChanged(i, "json.mset")
-		}
-	}
-	c.OK()
-}
-
-// checkMSet is the value for c.Keys[i], and how many bytes the document may need at most. If the line has none, or it
-// can't be set, the error is the reply.
-func (c *Ctx) checkMSet(i int) (v json.Value, room int, ok bool) {
-	doc, ok := c.document(i, c.DB.Write(c.W, c.Keys[i]))
-	at, times := 2+3*i, 1
-	switch {
-	case !ok:
-		return nil, 0, false
-	case at == len(c.Args):
-		c.wrongArity()
-		return nil, 0, false
-	case json.IsRoot(c.Args[at]):
-	case doc == nil:
-		c.Error(errJSONRoot)
-		return nil, 0, false
-	default:
-		p, ok := c.jsonPath(at)
-		if !ok {
-			return nil, 0, false
-		}
-		found, ok := c.find(p, doc)
-		if !ok || len(found) == 0 && !c.canAdd(p) {
-			return nil, 0, false
-		}
-		times = max(len(found), 1)
-		room = doc.Size()
-	}
-	if at+1 == len(c.Args) {
-		c.wrongArity()
-		return nil, 0, false
-	}
-	v, ok = c.jsonArg(at+1, "")
-	room += len(v) * times
-	return v, room + room/4, ok
-}
-
-// canAdd says whether something could be added where a path finds nothing. If not, the error is the reply.
-func (c *Ctx) canAdd(p *json.Path) bool {
-	parent, _, err := p.Parent()
-	if err != nil {
-		c.Error(err.Error())
-	} else if parent == nil {
-		c.Error(errJSONIndex)
-	}
-	return err == nil && parent != nil
 }
 
 // jsonMerge is JSON.MERGE key path json [FORMAT JSON].
@@ -364,7 +296,7 @@ func jsonMerge(c *Ctx) {
 		}
 		ed.Done()
 		if !changed {
-			changed, text = c.addJSON(0, e, p, patch)
+			changed, text = addJSON(c.editorOf(0, e), p, patch)
 		}
 	}
 	c.replyChange("json.merge", changed, text)

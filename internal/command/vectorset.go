@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/graph"
@@ -177,6 +178,9 @@ func vadd(c *Ctx) {
 		return
 	}
 	if !there {
+		if !c.budget.Alloc(types.ReductionBytes(len(v), o.reduce)) {
+			return
+		}
 		s = c.newVectorSet(&o, len(v))
 	}
 	switch r := s.Reduction(); {
@@ -518,18 +522,28 @@ func vrandmember(c *Ctx) {
 	case !there:
 		c.Array(0)
 	case count < 0:
-		c.Array(int(-count))
-		c.inPieces(int(-count), func(n int) {
-			for range n {
-				c.Bulk(s.Random(c.W.Rng))
-			}
-		})
+		c.replyRandomElements(s, int(min(-count, math.MaxInt)))
 	default:
 		all := s.Sample(c.W.Rng, int(min(count, int64(s.Len()))))
 		c.Array(len(all))
 		for _, n := range all {
 			name, _, _ := s.Element(n)
 			c.Bulk(name)
+		}
+	}
+}
+
+// replyRandomElements replies n elements, which may repeat, as long as the budget holds.
+func (c *Ctx) replyRandomElements(s types.VectorSet, n int) {
+	const shortest = len("$0\r\n\r\n")
+	if !c.budget.Reply(budget.Product(n, shortest)) {
+		return
+	}
+	c.Array(n)
+	for range n {
+		c.Bulk(s.Random(c.W.Rng))
+		if !c.replyFits() {
+			return
 		}
 	}
 }

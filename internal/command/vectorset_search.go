@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/expr"
 	"vermilion/internal/keyspace"
@@ -63,6 +64,9 @@ func vsim(c *Ctx) {
 	if !ok || !c.readSimilarOptions(&q, next) {
 		return
 	}
+	if !c.chargeFilter(q.filter, s) {
+		return
+	}
 	q.effort = max(q.effort, q.count)
 	s, hits, ok := c.findSimilar(s, &q)
 	if !ok {
@@ -75,6 +79,18 @@ func vsim(c *Ctx) {
 		}
 	}
 	c.replySimilar(s, &q, hits)
+}
+
+// chargeFilter charges running a filter, which may be nil, on each element, and reports whether the budget still holds.
+// That is the worst case; it is charged in advance because the search may go on after the handler has returned.
+func (c *Ctx) chargeFilter(filter *expr.Program, s types.VectorSet) bool {
+	if filter == nil {
+		return true
+	}
+	c.budget.AllowSteps(budget.Product(s.Len(), budget.StepsPerItem))
+	c.budget.AllowInput(s.AttributeBytes())
+	steps, passes := filter.Cost()
+	return c.budget.Step(budget.Product(s.Len(), steps)) && c.budget.Scan(budget.Product(s.AttributeBytes(), passes))
 }
 
 // likeWhat sets the vector that elements should be like, and returns the argument behind it. If there is a mistake in
@@ -159,6 +175,9 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 			}
 		case c.Is(i, "filter") && more:
 			i++
+			if !c.budget.Parse(len(c.Args[i])) {
+				return false
+			}
 			p, err := expr.Compile(c.Args[i])
 			if err != nil {
 				c.Error("ERR " + err.Error())

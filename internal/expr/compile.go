@@ -10,6 +10,22 @@ import (
 // Program is a compiled expression. Any number of Matchers may use it at once.
 type Program struct{ steps []step }
 
+// comparedPerStep is how many elements of a list, or bytes of a text, are compared in the time of one step.
+const comparedPerStep = 16
+
+// Cost estimates the work for one element: so many steps of package budget, and so many passes over its attributes.
+func (p *Program) Cost() (steps, passes int) {
+	steps = len(p.steps)
+	for i := range p.steps {
+		v := &p.steps[i].value
+		steps += (len(v.list) + len(v.text)) / comparedPerStep
+		if p.steps[i].op == opField {
+			passes++
+		}
+	}
+	return steps, passes
+}
+
 // step puts a value on the stack, or replaces the last ones there by what an operator makes of them.
 type step struct {
 	op    op
@@ -275,7 +291,11 @@ func (s *scanner) list() (v value, ok bool) {
 // operator is null or the longest operator that begins here.
 func (s *scanner) operator() (next step, ok bool) {
 	from := s.at
-	word := string(s.take(inOperator))
+	// One byte more than the longest word is enough. To read all of ((((... each time would take quadratic time.
+	for s.at <= from+len("null") && inOperator(s.peek(0)) {
+		s.at++
+	}
+	word := string(s.text[from:s.at])
 	if word == "null" {
 		return step{value: value{kind: null}}, true
 	}

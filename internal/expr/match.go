@@ -31,6 +31,9 @@ type Matcher struct {
 	stack []value
 	lists []value // elements of the lists in fields
 	texts []byte  // texts in fields, where they are written with backslashes
+	// copied are the fields of the present element that are in lists or texts. Each is copied once, however often the
+	// program names it.
+	copied []step
 }
 
 // Matcher makes a Matcher for a program.
@@ -39,13 +42,14 @@ func (p *Program) Matcher() *Matcher { return &Matcher{p: p} }
 // Match says whether the expression is true of an element with these attributes.
 func (m *Matcher) Match(attributes []byte) bool {
 	m.stack, m.lists, m.texts = m.stack[:0], m.lists[:0], m.texts[:0]
+	m.copied = m.copied[:0]
 	for i := range m.p.steps {
 		s := &m.p.steps[i]
 		switch s.op {
 		case opValue:
 			m.stack = append(m.stack, s.value)
 		case opField:
-			v, ok := m.field(attributes, s.field)
+			v, ok := m.fieldOnce(attributes, s.field)
 			if !ok {
 				return false
 			}
@@ -60,6 +64,21 @@ func (m *Matcher) Match(attributes []byte) bool {
 		}
 	}
 	return m.stack[0].isTrue()
+}
+
+// fieldOnce is field, but returns what was copied before.
+func (m *Matcher) fieldOnce(attributes, name []byte) (v value, ok bool) {
+	for i := range m.copied {
+		if bytes.Equal(m.copied[i].field, name) {
+			return m.copied[i].value, true
+		}
+	}
+	before := len(m.lists) + len(m.texts)
+	v, ok = m.field(attributes, name)
+	if ok && len(m.lists)+len(m.texts) > before {
+		m.copied = append(m.copied, step{op: opField, field: name, value: v})
+	}
+	return v, ok
 }
 
 func apply(o op, a, b *value) value {

@@ -55,19 +55,18 @@ var mirrored = map[op]op{
 
 // Fields are the fields that a program names, each of them once.
 func (p *Program) Fields() (fields [][]byte) {
-next:
+	seen := map[string]bool{}
 	for _, s := range p.steps {
-		if s.op == opField {
-			for _, f := range fields {
-				if string(f) == string(s.field) {
-					continue next
-				}
-			}
+		if s.op == opField && !seen[string(s.field)] {
+			seen[string(s.field)] = true
 			fields = append(fields, s.field)
 		}
 	}
 	return fields
 }
+
+// maxScanFields bounds the fields of a Scan, whose construction takes quadratic time in their number.
+const maxScanFields = 64
 
 // Scans says whether columns of its fields are of use for a program, as NewScan does once there are some.
 func (p *Program) Scans() bool {
@@ -82,7 +81,7 @@ func (p *Program) Scans() bool {
 // NewScan makes a Scan for the program of m, whose fields have these columns. It says false if the program does what
 // columns are of no use for: it calculates, looks into lists, compares fields with each other, or names none.
 func NewScan(m *Matcher, columns []*Column, attributes func(row int) []byte) (*Scan, bool) {
-	if len(columns) == 0 {
+	if len(columns) == 0 || len(columns) > maxScanFields {
 		return nil, false
 	}
 	s := &Scan{matcher: m, columns: columns, attributes: attributes}

@@ -3,7 +3,6 @@ package json
 import (
 	"bytes"
 	"cmp"
-	"regexp"
 	"strconv"
 )
 
@@ -16,7 +15,6 @@ type test struct {
 	not      bool      // the opposite of inner
 	operator part      // 0: there is no other term
 	terms    [2]term
-	pattern  *regexp.Regexp // the second term, if that is always the same
 }
 
 // term is one side of a comparison: a value, what a path finds, or what is calculated of others.
@@ -53,9 +51,6 @@ func testOf(tokens []token) (t test) {
 	}
 	t.operator = tokens[0].part
 	t.terms[1] = termOf(tokens[1:])
-	if v := t.terms[1].value; t.operator == matches && v != nil && v.Kind() == String {
-		t.pattern, _ = regexp.Compile(string(v.Text()))
-	}
 	return t
 }
 
@@ -100,14 +95,17 @@ func (c condition) holds(v Value, in query) bool {
 }
 
 func (t *test) holds(v Value, in query) bool {
+	if !in.budget.Step(1) {
+		return false
+	}
 	if t.inner != nil {
 		return t.inner.holds(v, in) != t.not
 	}
 	if t.operator >= isIn {
-		return holdsForSets(t.operator, t.terms[0].result(v, in), t.terms[1].result(v, in))
+		return t.holdsForSets(v, in)
 	}
-	if c := t.terms[0].calculation; t.operator == 0 && c != nil {
-		r := c.result(v, in)
+	if t.operator == 0 && t.terms[0].calculation != nil {
+		r := t.terms[0].result(v, in)
 		return len(r.values) > 0 && (r.list || !r.made || r.values[0].Kind() != Bool || r.values[0].Bool())
 	}
 	var room [2]Value
@@ -117,25 +115,42 @@ func (t *test) holds(v Value, in query) bool {
 	}
 	right := t.terms[1].values(room[1:1], v, in)
 	if t.operator == unequal {
-		return !t.anyOf(equal, left, right)
+		return !t.anyOf(equal, left, right, in)
 	}
-	return t.anyOf(t.operator, left, right)
+	return t.anyOf(t.operator, left, right, in)
 }
+
+// isConstant reports whether a term has the same result for all elements that a filter tests.
+func (t *term) isConstant() bool {
+	if t.calculation != nil {
+		return t.calculation.constant
+	}
+	return t.value != nil || t.fromRoot
+}
+
+// isMemoized reports whether the result of a term is kept for the next element.
+func (t *term) isMemoized(in query) bool { return in.filters > 0 && t.value == nil && t.isConstant() }
 
 // values are those that a term stands for.
 func (t *term) values(room []Value, v Value, in query) []Value {
+	if t.calculation != nil || t.isMemoized(in) {
+		return t.result(v, in).values
+	}
+	return t.appendFound(room, v, in)
+}
+
+// appendFound appends the values of a term that is no calculation.
+func (t *term) appendFound(room []Value, v Value, in query) []Value {
 	switch {
 	case t.value != nil:
 		return append(room, t.value)
-	case t.calculation != nil:
-		return t.calculation.result(v, in).values
 	case t.fromRoot:
 		v = in.doc
 	}
 	if len(t.steps) == 0 {
 		return append(room, v)
 	}
-	s := Selection{query: query{v, in.left}}
+	s := Selection{query: query{v, in.evaluation}}
 	s.walk(t.steps, v, place{})
 	for _, m := range s.found {
 		room = append(room, m.Value)
@@ -145,16 +160,30 @@ func (t *term) values(room []Value, v Value, in query) []Value {
 
 // result is values, with what functions want to know of them.
 func (t *term) result(v Value, in query) result {
+	if t.isMemoized(in) {
+		return in.constant(t).result
+	}
+	return t.evaluate(v, in)
+}
+
+// evaluate is result without memoization.
+func (t *term) evaluate(v Value, in query) result {
 	if t.calculation != nil {
 		return t.calculation.result(v, in)
 	}
-	return result{values: t.values(nil, v, in), made: t.value != nil}
+	return result{values: t.appendFound(nil, v, in), made: t.value != nil}
 }
 
-func (t *test) anyOf(operator part, left, right []Value) bool {
+func (t *test) anyOf(operator part, left, right []Value, in query) bool {
+	if len(right) == 0 {
+		return false
+	}
 	for _, a := range left {
 		for _, b := range right {
-			if t.compare(operator, a, b) {
+			if !in.chargeCompare(a, b) {
+				return false
+			}
+			if t.compare(operator, a, b, in) {
 				return true
 			}
 		}
@@ -162,16 +191,12 @@ func (t *test) anyOf(operator part, left, right []Value) bool {
 	return false
 }
 
-func (t *test) compare(operator part, a, b Value) bool {
+func (t *test) compare(operator part, a, b Value, in query) bool {
 	if operator == matches {
 		if a.Kind() != String || b.Kind() != String || t.terms[0].value != nil {
 			return false
 		}
-		pattern := t.pattern
-		if pattern == nil {
-			pattern, _ = regexp.Compile(string(b.Text()))
-		}
-		return pattern != nil && pattern.Match(a.Text())
+		return in.match(string(b.Text()), a.Text())
 	}
 	if operator == equal && a.isContainer() && b.isContainer() {
 		return a.Equal(b)

@@ -89,6 +89,8 @@ type Elements struct {
 	run     int // where the present run begins; 0: there was none yet
 	runs    []byte
 	nextRun int // where runs begins
+
+	passed int // elements and runs so far, which is what a lookup costs
 }
 
 // Elements returns the elements of v, none if it is neither an Array nor an Object.
@@ -108,6 +110,7 @@ func (v Value) Elements() (it Elements) {
 
 // Next moves to the next element and says whether there is one.
 func (it *Elements) Next() bool {
+	it.passed++
 	for len(it.rest) == 0 {
 		if len(it.runs) == 0 {
 			return false
@@ -129,6 +132,7 @@ func (it *Elements) Next() bool {
 
 // enterRun moves to the beginning of the next run.
 func (it *Elements) enterRun() {
+	it.passed++
 	r := run(it.runs)
 	it.run, it.next, it.rest = it.nextRun, it.nextRun+r.begin(), r.elements()
 	it.runs, it.nextRun = it.runs[r.size():], it.nextRun+r.size()

@@ -2,7 +2,10 @@ package json
 
 import (
 	"cmp"
+	"math"
 	"slices"
+
+	"vermilion/internal/base/budget"
 )
 
 // Editor changes parts of a document that a path has found, in the memory in which the document lies. A part is named
@@ -18,11 +21,64 @@ type Editor struct {
 	size  int   // of the document
 	freed int   // bytes that runs of the document have got free
 	large []int // of those in around, some that may have to be divided into runs
+
+	// See moved.
+	matches, parents int // lengths of found and around before the first change
+	edge             int // position of the part that was changed last
+	pending          *pending
 }
 
 // Edit begins to change what a path finds in a document; memory is the document and the room behind it.
-func (p *Path) Edit(memory []byte, room func(size int) []byte, changing func(from, to int)) *Editor {
-	return &Editor{Selection: p.Select(memory), Room: room, Changing: changing, size: Value(memory).Size()}
+// Only finding the parts is charged to the budget: changes can't stop halfway. See Charge.
+func (p *Path) Edit(memory []byte, b *budget.Budget, room func(size int) []byte, changing func(from, to int)) *Editor {
+	s := p.SelectWithin(memory, b)
+	return &Editor{
+		Selection: s, Room: room, Changing: changing, size: Value(memory).Size(),
+		matches: len(s.found), parents: len(s.around), edge: math.MaxInt,
+	}
+}
+
+// changeSteps is what changing a part is charged, apart from its size.
+const changeSteps = 8
+
+// Charge charges the budget for changing all parts, each of which may grow by more bytes, and reports whether it still
+// holds. The growth of one part is free, because the request has brought these bytes.
+func (s *Selection) Charge(more int) bool {
+	b := s.query.budget
+	if len(s.found) <= 1 || b == nil {
+		return b.Err() == nil
+	}
+	growth := budget.Product(more, len(s.found)-1)
+	if !b.Alloc(growth) {
+		return false
+	}
+	// A part that the path finds several times has grown by the time it is changed again.
+	positions := make([]int, len(s.found))
+	for i, m := range s.found {
+		positions[i] = m.at
+		b.Step(changeSteps)
+		b.Scan(m.Size())
+	}
+	slices.Sort(positions)
+	repeats := 0
+	for i := 1; i < len(positions); i++ {
+		if positions[i] != positions[i-1] {
+			repeats = 0
+			continue
+		}
+		repeats++
+		b.Scan(budget.Product(repeats, more))
+	}
+	return b.Err() == nil
+}
+
+// begin prepares a change of part i. Nothing behind that part will be changed or looked at again.
+func (e *Editor) begin(i int) {
+	e.divide(e.found[i].at)
+	e.edge = e.found[i].at
+	for len(e.around) > e.parents && e.around[len(e.around)-1].at > e.edge {
+		e.around = e.around[:len(e.around)-1]
+	}
 }
 
 // Backwards is the order from the last part of the document to the first. What a part contains comes before it.
@@ -77,21 +133,21 @@ func (e *Editor) IsDocument(i int) bool { return e.found[i].in == 0 }
 
 // Replace gives part i another value.
 func (e *Editor) Replace(i int, v Value) {
-	e.divide(e.found[i].at)
+	e.begin(i)
 	m := e.found[i]
 	e.splice(m.at, e.Part(i).Size(), v[:v.Size()], m.in, 0)
 }
 
 // Remove removes part i, which is not the document.
 func (e *Editor) Remove(i int) {
-	e.divide(e.found[i].at)
+	e.begin(i)
 	m := e.found[i]
 	e.splice(m.from, m.at+e.Part(i).Size()-m.from, nil, m.in, -1)
 }
 
 // Insert puts n elements, one behind the other, into part i, an array, in front of the one with an index.
 func (e *Editor) Insert(i, index int, elements []byte, n int) {
-	e.divide(e.found[i].at)
+	e.begin(i)
 	it := e.Part(i).Elements()
 	it.Skip(index)
 	at, in := e.found[i].at+it.next, e.within(i, it.run)
@@ -126,7 +182,7 @@ func (e *Editor) insertRuns(at int, elements []byte, in, n, most int) {
 
 // Cut removes the elements from to to-1 of part i, an array.
 func (e *Editor) Cut(i, from, to int) {
-	e.divide(e.found[i].at)
+	e.begin(i)
 	it := e.Part(i).Elements()
 	it.Skip(from)
 	for n := 0; from < to; from += n {

@@ -16,7 +16,7 @@ func (m *memory) edit(t testing.TB, path string) *Editor {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return p.Edit(m.b, func(size int) []byte {
+	return p.Edit(m.b, nil, func(size int) []byte {
 		m.b = append(m.b, make([]byte, size-len(m.b))...)
 		return m.b
 	}, func(from, to int) {

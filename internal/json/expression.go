@@ -1,6 +1,10 @@
 package json
 
-import "strings"
+import (
+	"strings"
+
+	"vermilion/internal/base/budget"
+)
 
 // Redis 8.10 has more in paths than Redis 8.8: calculations, functions, sets and negation.
 //
@@ -13,9 +17,6 @@ type expressions struct {
 	grammar
 	nested int
 }
-
-// maxNested is how deep parentheses, brackets and functions may be nested in each other.
-const maxNested = 128
 
 // parseExpression returns what a path stands for that begins with $; ok is false if it is none.
 func parseExpression(path string) (t term, ok bool) {
@@ -138,7 +139,7 @@ func (x *expressions) test() (t test, ok bool) {
 
 func (x *expressions) enter() bool {
 	x.nested++
-	return x.nested <= maxNested
+	return x.nested <= budget.MaxPathNesting
 }
 
 func (x *expressions) leave() { x.nested-- }

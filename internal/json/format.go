@@ -6,7 +6,13 @@ import (
 )
 
 // Layout is what stands between the parts of a text. The zero value is the shortest text.
-type Layout struct{ Indent, Newline, Space string }
+type Layout struct {
+	Indent, Newline, Space string
+	// Max is the length of the buffer beyond which the text is cut short, because the caller will discard it; 0: none.
+	Max int
+}
+
+func (l *Layout) full(b []byte) bool { return l.Max != 0 && len(b) > l.Max }
 
 // AppendText appends v as text.
 func (v Value) AppendText(b []byte, l *Layout) []byte { return l.Append(b, v, 0) }
@@ -34,7 +40,7 @@ func (l *Layout) Append(b []byte, v Value, depth int) []byte {
 		ends = "{}"
 	}
 	b = append(b, ends[0])
-	for ; it.Next(); n++ {
+	for ; !l.full(b) && it.Next(); n++ {
 		b = l.begin(b, n, depth+1)
 		if it.object {
 			b = append(append(AppendQuoted(b, it.Key), ':'), l.Space...)
@@ -48,6 +54,9 @@ func (l *Layout) Append(b []byte, v Value, depth int) []byte {
 func (l *Layout) AppendList(b []byte, parts []Match, depth int) []byte {
 	b = append(b, '[')
 	for i, m := range parts {
+		if l.full(b) {
+			break
+		}
 		b = l.Append(l.begin(b, i, depth+1), m.Value, depth+1)
 	}
 	return append(l.end(b, len(parts), depth), ']')
@@ -57,6 +66,9 @@ func (l *Layout) AppendList(b []byte, parts []Match, depth int) []byte {
 func (l *Layout) AppendNamed(b []byte, names [][]byte, member func(b []byte, i int) []byte) []byte {
 	b = append(b, '{')
 	for i, name := range names {
+		if l.full(b) {
+			break
+		}
 		b = append(append(AppendQuoted(l.begin(b, i, 1), name), ':'), l.Space...)
 		b = member(b, i)
 	}
@@ -81,9 +93,12 @@ func (l *Layout) end(b []byte, n, depth int) []byte {
 
 // line begins a line.
 func (l *Layout) line(b []byte, depth int) []byte {
+	if l.full(b) {
+		return b
+	}
 	b = append(b, l.Newline...)
 	if l.Indent != "" {
-		for range depth {
+		for i := 0; i < depth && !l.full(b); i++ {
 			b = append(b, l.Indent...)
 		}
 	}

@@ -2,7 +2,6 @@ package json
 
 import (
 	"math"
-	"regexp"
 	"unicode/utf8"
 )
 
@@ -27,32 +26,58 @@ func madeFloat(f float64) result {
 
 // calculation is a function, which makes one result of others, with its arguments.
 type calculation struct {
-	apply     func(arguments []result) result
+	function
 	arguments []term
+	constant  bool // no argument depends on the current element of a filter
+}
+
+// function is what a path can call.
+type function struct {
+	apply func(arguments []result) result
+	// applyIn takes the place of apply in a function that needs the state of the evaluation.
+	applyIn func(e *evaluation, arguments []result) result
+	// charge charges the work for one argument; nil: the function takes constant time.
+	charge      func(e *evaluation, argument result) bool
+	least, most int // arguments
 }
 
 // call is the term for a call. A function that does not exist, or wants other arguments, finds nothing.
 func call(name string, arguments ...term) term {
-	f := functions[name]
-	if n := len(arguments); f.apply == nil || n < f.least || n > max(f.least, f.most) {
-		f.apply = func([]result) result { return nothing }
+	f, exists := functions[name]
+	if n := len(arguments); !exists || n < f.least || n > max(f.least, f.most) {
+		f = function{apply: func([]result) result { return nothing }}
 	}
-	return term{calculation: &calculation{f.apply, arguments}}
+	c := &calculation{function: f, arguments: arguments, constant: true}
+	for i := range arguments {
+		c.constant = c.constant && arguments[i].isConstant()
+	}
+	return term{calculation: c}
 }
 
 func (c *calculation) result(v Value, in query) result {
+	// A chain such as 1+1+1... is a tree as deep as the chain is long.
+	if !in.budget.Step(1+len(c.arguments)) || !in.budget.Enter() {
+		return nothing
+	}
+	defer in.budget.Leave()
 	arguments := make([]result, len(c.arguments))
 	for i := range arguments {
 		arguments[i] = c.arguments[i].result(v, in)
+		if in.stopped() || c.charge != nil && !c.charge(in.evaluation, arguments[i]) {
+			return nothing
+		}
+	}
+	if c.applyIn != nil {
+		return c.applyIn(in.evaluation, arguments)
 	}
 	return c.apply(arguments)
 }
 
-// functions are those that a path can call, and its operators, with how many arguments they want.
-var functions = map[string]struct {
-	apply       func(arguments []result) result
-	least, most int
-}{
+// unpacks is the charge of a function that goes through its arguments or copies them.
+var unpacks = (*evaluation).chargeUnpack
+
+// functions are those that a path can call, and its operators.
+var functions = map[string]function{
 	"+":       {apply: arithmetic('+'), least: 2},
 	"-":       {apply: arithmetic('-'), least: 2},
 	"*":       {apply: arithmetic('*'), least: 2},
@@ -63,22 +88,22 @@ var functions = map[string]struct {
 	"abs":     {apply: onNumber(math.Abs), least: 1},
 	"ceiling": {apply: round(math.Ceil), least: 1},
 	"floor":   {apply: round(math.Floor), least: 1},
-	"length":  {apply: length, least: 1},
+	"length":  {apply: length, charge: (*evaluation).chargeSize, least: 1},
 	"count":   {apply: count, least: 1},
 	"value":   {apply: onlyValue, least: 1},
-	"concat":  {apply: concat, least: 1, most: math.MaxInt},
-	"match":   {apply: match(`^(?:`, `)$`), least: 2},
-	"search":  {apply: match("", ""), least: 2},
-	"sum":     {apply: aggregate(sum), least: 1},
-	"min":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Min) }), least: 1},
-	"max":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Max) }), least: 1},
-	"avg":     {apply: aggregate(mean), least: 1},
-	"stddev":  {apply: aggregate(deviation), least: 1},
-	"first":   {apply: func(a []result) result { return a[0].element(0) }, least: 1},
-	"last":    {apply: func(a []result) result { return a[0].element(-1) }, least: 1},
-	"index":   {apply: elementAt, least: 2},
-	"keys":    {apply: keys, least: 1},
-	"append":  {apply: appendTo, least: 2},
+	"concat":  {apply: concat, charge: unpacks, least: 1, most: math.MaxInt},
+	"match":   {applyIn: match(`^(?:`, `)$`), least: 2},
+	"search":  {applyIn: match("", ""), least: 2},
+	"sum":     {apply: aggregate(sum), charge: unpacks, least: 1},
+	"min":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Min) }), charge: unpacks, least: 1},
+	"max":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Max) }), charge: unpacks, least: 1},
+	"avg":     {apply: aggregate(mean), charge: unpacks, least: 1},
+	"stddev":  {apply: aggregate(deviation), charge: unpacks, least: 1},
+	"first":   {apply: func(a []result) result { return a[0].element(0) }, charge: unpacks, least: 1},
+	"last":    {apply: func(a []result) result { return a[0].element(-1) }, charge: unpacks, least: 1},
+	"index":   {apply: elementAt, charge: unpacks, least: 2},
+	"keys":    {apply: keys, charge: unpacks, least: 1},
+	"append":  {apply: appendTo, charge: unpacks, least: 2},
 }
 
 // number is the number that r is, if it is one.
@@ -262,15 +287,14 @@ func concat(arguments []result) result {
 }
 
 // match says whether a string matches a pattern, which is put between two texts.
-func match(before, behind string) func(arguments []result) result {
-	return func(arguments []result) result {
+func match(before, behind string) func(e *evaluation, arguments []result) result {
+	return func(e *evaluation, arguments []result) result {
 		text, ok := arguments[0].text()
 		pattern, ok2 := arguments[1].text()
 		if !ok || !ok2 {
 			return made(OfBool(false))
 		}
-		r, err := regexp.Compile(before + string(pattern) + behind)
-		return made(OfBool(err == nil && r.Match(text)))
+		return made(OfBool(e.match(before+string(pattern)+behind, text)))
 	}
 }
 

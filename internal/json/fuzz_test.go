@@ -23,7 +23,7 @@ func FuzzEdit(f *testing.F) {
 		}
 		many := append([]byte{0, 0}, bytes.Repeat(part, int(times))...)
 		m := &memory{closeContainer(many, 0, tagArray8, int(times))}
-		e := p.Edit(m.b, func(size int) []byte {
+		e := p.Edit(m.b, nil, func(size int) []byte {
 			m.b = append(m.b, make([]byte, size-len(m.b))...)
 			return m.b
 		}, func(int, int) {})

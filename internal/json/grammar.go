@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"vermilion/internal/base/budget"
 )
 
 // What a path may consist of, in the order in which an error names what could have stood at a place.
@@ -345,9 +347,6 @@ func (g *grammar) operator() bool {
 	return false
 }
 
-// maxFilters is how many filters may be within each other: each takes some room on the stack.
-const maxFilters = 1000
-
 // comparison is a rule for a term that may be compared with another one. The first is read once: what it consists of
 // may be nested.
 func (g *grammar) comparison() bool {
@@ -370,7 +369,8 @@ func (g *grammar) filter() bool {
 		return g.part(comparison, g.comparison) ||
 			g.all(g.is("("), g.filter, g.is(")"))
 	}
-	if g.depth++; g.depth > maxFilters {
+	g.depth++
+	if g.depth > budget.MaxPathFilters {
 		return false // and so do all around it: the path is refused
 	}
 	defer func() { g.depth-- }()

@@ -98,7 +98,7 @@ func TestDeep(t *testing.T) {
 func TestLayout(t *testing.T) {
 	v := parse(t, `{"a":[1,{"b":[]}],"c":{}}`)
 	want := "{\n--\"a\":_[\n----1,\n----{\n------\"b\":_[]\n----}\n--],\n--\"c\":_{}\n}"
-	if got := string(v.AppendText(nil, &Layout{"--", "\n", "_"})); got != want {
+	if got := string(v.AppendText(nil, &Layout{Indent: "--", Newline: "\n", Space: "_"})); got != want {
 		t.Errorf("%q", got)
 	}
 }

@@ -151,13 +151,21 @@ type pathError string
 
 func (e pathError) Error() string { return string(e) }
 
+// IsStatic reports whether a path consists of single names and indexes, so that it finds one part at most.
+func (p *Path) IsStatic() bool {
+	for _, s := range p.steps { // a range has three indexes
+		if len(s.names)+len(s.indexes) != 1 {
+			return false
+		}
+	}
+	return true
+}
+
 // Parent says what an object must get for a path to mean something: a member with this name, in the parts that the
 // parent path means. It fails if the path may mean several things, or does not end with a name.
 func (p *Path) Parent() (parent *Path, key []byte, err error) {
-	for _, s := range p.steps { // a range has three indexes
-		if len(s.names)+len(s.indexes) != 1 {
-			return nil, nil, errNotStatic
-		}
+	if !p.IsStatic() {
+		return nil, nil, errNotStatic
 	}
 	if len(p.steps) == 0 {
 		return nil, nil, errNoKey

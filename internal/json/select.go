@@ -1,5 +1,7 @@
 package json
 
+import "vermilion/internal/base/budget"
+
 // Selection is the parts of a document that a path means, in the order in which the path finds them.
 type Selection struct {
 	doc   Value
@@ -11,19 +13,12 @@ type Selection struct {
 
 // query is what a path looks through, or a path in one of its filters.
 type query struct {
-	doc  Value
-	left *int // how many values all of them may still look at
+	doc Value
+	*evaluation
 }
 
-// Each .. of a path multiplies what the steps behind it look at, and a short path could find the parts of a deep
-// document billions of times. A path that finds parts once or some times stays far below the limit.
-const (
-	leastVisits   = 1 << 20
-	visitsPerByte = 2
-)
-
-// IsComplete says false if the path would have had to look at so much that the search was given up.
-func (s *Selection) IsComplete() bool { return *s.query.left > 0 }
+// Err returns the error of the budget if the search was given up. The matches are incomplete then.
+func (s *Selection) Err() error { return s.query.budget.Err() }
 
 // Match is a part of a document.
 type Match struct {
@@ -43,37 +38,80 @@ type container struct {
 	run bool // it is a run, and in is the container that has it
 }
 
-// Select finds the parts of a document that a path means.
+// Select finds the parts of a document that a path means, within a budget that does not depend on the configuration.
 func (p *Path) Select(doc Value) *Selection {
-	left := leastVisits + visitsPerByte*doc.Size()
-	s := &Selection{doc: doc, query: query{doc, &left}}
-	if p.calculation != nil {
-		r := p.calculation.result(doc, s.query)
-		if len(r.values) > 1 && !r.list {
-			r.values = []Value{r.one()}
-		}
-		for _, v := range r.values {
-			s.found = append(s.found, Match{Value: v})
-		}
-		return s
+	b := budget.Fixed()
+	b.AllowInput(doc.Size())
+	return p.SelectWithin(doc, &b)
+}
+
+// SelectWithin is Select with the budget of a command. The memory of the matches stays charged until Release.
+func (p *Path) SelectWithin(doc Value, b *budget.Budget) *Selection {
+	both := &struct { // one allocation
+		Selection
+		evaluation
+	}{evaluation: evaluation{budget: b}}
+	s := &both.Selection
+	s.doc, s.query = doc, query{doc, &both.evaluation}
+	if p.calculation == nil {
+		s.walk(p.steps, doc, place{})
+	} else {
+		s.calculate(p.calculation)
 	}
-	s.walk(p.steps, doc, place{})
+	for _, c := range both.constants {
+		b.Free(c.bytes)
+	}
+	for _, p := range both.patterns {
+		b.Free(p.bytes)
+	}
+	both.constants, both.patterns = nil, nil
 	return s
+}
+
+// calculate makes the result of a calculation the matches.
+func (s *Selection) calculate(t *term) {
+	r := t.result(s.doc, s.query)
+	if len(r.values) > 1 && !r.list {
+		if !s.query.chargeUnpack(r) {
+			return
+		}
+		r.values = []Value{r.one()}
+	}
+	for _, v := range r.values {
+		s.record(Match{Value: v})
+	}
+}
+
+// Release gives the memory of the matches back to the budget, for a command that goes on to other documents.
+func (s *Selection) Release() {
+	s.query.budget.Free(s.query.scratch)
+	s.query.scratch = 0
 }
 
 // Matches are the parts that were found.
 func (s *Selection) Matches() []Match { return s.found }
 
+// record adds a match.
+func (s *Selection) record(m Match) {
+	if s.query.budget.Step(matchSteps) && s.query.alloc(matchBytes) {
+		s.found = append(s.found, m)
+	}
+}
+
 // walk follows the rest of a path from v, which lies at a place.
 func (s *Selection) walk(steps []pathStep, v Value, at place) {
-	if *s.query.left <= 0 {
-		return
-	}
-	*s.query.left--
 	if len(steps) == 0 {
-		s.found = append(s.found, Match{v, at})
+		s.record(Match{v, at})
 		return
 	}
+	if b := s.query.budget; b.Step(1) && b.Enter() {
+		s.follow(steps, v, at)
+		b.Leave()
+	}
+}
+
+// follow is walk for a path that has steps left.
+func (s *Selection) follow(steps []pathStep, v Value, at place) {
 	step, rest := &steps[0], steps[1:]
 	if step.part == everywhere {
 		s.walk(rest, v, at)
@@ -86,18 +124,23 @@ func (s *Selection) walk(steps []pathStep, v Value, at place) {
 	in, found := s.enter(at), len(s.found)
 	switch step.part {
 	case wildcard:
-		for it := v.Elements(); it.Next(); {
+		for it := v.Elements(); !s.query.stopped() && it.Next(); {
 			s.walk(rest, it.Value, s.place(&in, &it))
 		}
 	case filter:
-		for it := v.Elements(); it.Next(); {
-			if step.condition.holds(it.Value, s.query) {
+		for it := v.Elements(); !s.query.stopped() && it.Next(); {
+			if s.query.passes(step.condition, it.Value) {
 				s.walk(rest, it.Value, s.place(&in, &it))
 			}
 		}
 	case name, nameList:
 		for _, key := range step.names {
-			if it := v.Elements(); it.find(key) {
+			it := v.Elements()
+			has := it.find(key)
+			if !s.chargeLookup(&it) {
+				break
+			}
+			if has {
 				s.walk(rest, it.Value, s.place(&in, &it))
 			}
 		}
@@ -107,6 +150,11 @@ func (s *Selection) walk(steps []pathStep, v Value, at place) {
 		}
 	}
 	s.leave(in, found)
+}
+
+// chargeLookup charges the elements that an iterator has passed over, and reports whether the budget still holds.
+func (s *Selection) chargeLookup(it *Elements) bool {
+	return s.query.budget.Step(1 + it.passed/skipsPerStep)
 }
 
 // inside is a container that the walk has entered, and its run in which the walk is.
@@ -121,6 +169,8 @@ func (s *Selection) enter(at place) inside {
 func (s *Selection) leave(in inside, found int) {
 	if len(s.found) == found {
 		s.around = s.around[:in.in-1]
+	} else {
+		s.query.alloc(parentBytes)
 	}
 }
 
@@ -139,11 +189,12 @@ func (s *Selection) place(i *inside, it *Elements) place {
 
 // below follows a path from all that v consists of.
 func (s *Selection) below(steps []pathStep, v Value, at place) {
-	if !v.isContainer() || *s.query.left <= 0 {
+	if !v.isContainer() || !s.query.budget.Enter() {
 		return
 	}
+	defer s.query.budget.Leave()
 	in, found := s.enter(at), len(s.found)
-	for it := v.Elements(); it.Next(); {
+	for it := v.Elements(); !s.query.stopped() && it.Next(); {
 		at := s.place(&in, &it)
 		s.walk(steps, it.Value, at)
 		s.below(steps, it.Value, at)
@@ -156,21 +207,26 @@ func (s *Selection) indexed(step *pathStep, rest []pathStep, v Value, in inside)
 	n := 0
 	if step.indexes[0] < 0 || step.part == indexRange && step.indexes[1] < 0 || len(step.indexes) > 1 {
 		n = v.Len()
+		s.query.budget.Step(v.LenSteps())
 	}
 	if step.part == indexRange {
 		from, to := fromEnd(step.indexes[0], n), fromEnd(step.indexes[1], n)
 		it := v.Elements()
 		it.Skip(from)
-		for i := from; i < to && it.Next(); i++ {
+		for i := from; i < to && !s.query.stopped() && it.Next(); i++ {
 			if (i-from)%step.indexes[2] == 0 {
 				s.walk(rest, it.Value, s.place(&in, &it))
 			}
 		}
+		s.chargeLookup(&it)
 		return
 	}
 	for _, index := range step.indexes {
 		it := v.Elements()
 		it.Skip(fromEnd(index, n))
+		if !s.chargeLookup(&it) {
+			return
+		}
 		if it.Next() {
 			s.walk(rest, it.Value, s.place(&in, &it))
 		}

@@ -1,6 +1,9 @@
 package json
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // splice puts bytes in the place of n others, in a container that has so many elements more then.
 func (e *Editor) splice(at, n int, with []byte, in, more int) {
@@ -95,7 +98,7 @@ func (e *Editor) resize(in, by, more int) {
 			v.setLen(v.Len() + more)
 		}
 		if r.isLarge(runSize(v.Size())) {
-			e.large = append(e.large, in)
+			e.noteLarge(in)
 		}
 		return
 	}
@@ -123,25 +126,76 @@ func (e *Editor) resizeContainer(in, by, more int) (extra int) {
 		}
 	}
 	if width == width32 {
-		e.large = append(e.large, in)
+		e.noteLarge(in)
 	}
 	e.Changing(c.at, c.at+header[width])
 	putHeader(v, first, width, size, n)
 	return extra
 }
 
-// moved corrects the places of all that lies behind a header that has grown.
+// noteLarge notes a container or a run that may have to be divided, unless it is noted already.
+func (e *Editor) noteLarge(in int) {
+	noted := func(other int) bool { return e.around[other-1].at == e.around[in-1].at }
+	if !slices.ContainsFunc(e.large, noted) {
+		e.large = append(e.large, in)
+	}
+}
+
+// pending are the matches and their containers that changes have not passed yet: indexes into found and around, sorted
+// by position.
+type pending struct{ matches, parents []int }
+
+// sortedBy returns the numbers below n in the order of their positions.
+func sortedBy(n int, position func(i int) int) []int {
+	order := make([]int, n)
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(position(a), position(b)) })
+	return order
+}
+
+// moved corrects the places of all that lies behind a header that has grown and is still needed. Changes go from the
+// end of the document to its beginning, so that is only what lies between the header and the last change. Correcting
+// all places would take quadratic time when many containers grow.
 func (e *Editor) moved(header, by int) {
-	for i := range e.found {
-		if m := &e.found[i]; m.at > header {
-			m.from, m.at = m.from+by, m.at+by
+	matchAt := func(i int) int { return e.found[i].at }
+	parentAt := func(i int) int { return e.around[i].at }
+	if e.pending == nil {
+		e.pending = &pending{sortedBy(e.matches, matchAt), sortedBy(e.parents, parentAt)}
+	}
+	moveMatch := func(i int) {
+		e.found[i].from += by
+		e.found[i].at += by
+	}
+	moveParent := func(i int) { e.around[i].at += by }
+	e.pending.matches = e.movePending(e.pending.matches, header, matchAt, moveMatch)
+	e.pending.parents = e.movePending(e.pending.parents, header, parentAt, moveParent)
+	for i := e.matches; i < len(e.found); i++ { // those that Merge has added
+		if matchAt(i) > header {
+			moveMatch(i)
 		}
 	}
-	for i := range e.around {
-		if e.around[i].at > header {
-			e.around[i].at += by
+	for i := e.parents; i < len(e.around); i++ { // those that within has added
+		if parentAt(i) > header {
+			moveParent(i)
 		}
 	}
+	if e.edge > header {
+		e.edge += by
+	}
+}
+
+// movePending drops from a sorted list what lies behind the last change, calls move for the rest that lies behind
+// header, and returns what is left of the list.
+func (e *Editor) movePending(list []int, header int, position func(i int) int, move func(i int)) []int {
+	for len(list) > 0 && position(list[len(list)-1]) > e.edge {
+		list = list[:len(list)-1]
+	}
+	for k := len(list) - 1; k >= 0 && position(list[k]) > header; k-- {
+		move(list[k])
+	}
+	return list
 }
 
 // divide divides containers and runs that begin at a place or behind it and have become large. No part that lies in

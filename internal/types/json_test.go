@@ -28,7 +28,7 @@ func TestFrozenDocument(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e := p.Edit(Object(a, temp.at), func(size int) []byte { return ResizeObject(a, temp.at, size) },
+		e := p.Edit(Object(a, temp.at), nil, func(size int) []byte { return ResizeObject(a, temp.at, size) },
 			func(from, to int) { Changing(a, temp.at, from, to) })
 		for _, i := range e.Outermost() {
 			change(e, i)

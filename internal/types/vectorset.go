@@ -46,6 +46,8 @@ type vectors struct {
 	columns    []*expr.Column                  // of fields that searches have asked for, the last used last
 	scratch    expr.Matcher                    // to read fields
 	searches   searches
+
+	attributeBytes int // of all elements together
 }
 
 // Link links all vectors that wait for that.
@@ -92,6 +94,9 @@ func (s VectorSet) Len() int { return s.table().Len() }
 
 // WithAttributes is how many elements have attributes.
 func (s VectorSet) WithAttributes() int { return s.attributes }
+
+// AttributeBytes is the size of the attributes of all elements.
+func (s VectorSet) AttributeBytes() int { return s.attributeBytes }
 
 func (s VectorSet) table() *table.Table { return rootTable(s.a, s.e.Root()) }
 
@@ -196,6 +201,7 @@ func (s VectorSet) insert(name, attributes []byte, n graph.Node) {
 	s.insertName(s.a, r)
 	s.setElement(s.a, n, r)
 	s.added++
+	s.attributeBytes += len(attributes)
 	if len(attributes) != 0 {
 		s.attributes++
 	}
@@ -204,6 +210,7 @@ func (s VectorSet) insert(name, attributes []byte, n graph.Node) {
 // replace gives the element at p other attributes and another node. They may be views of the old ones.
 func (s VectorSet) replace(p table.Probe, name, attributes []byte, n graph.Node) {
 	old := p.Ref()
+	s.attributeBytes += len(attributes) - len(pairAt(s.a, old).value()[nodeSize:])
 	if len(pairAt(s.a, old).value()) > nodeSize {
 		s.attributes--
 	}
@@ -239,6 +246,7 @@ func (s VectorSet) Remove(name []byte) bool {
 	r := p.Ref()
 	n := nodeAt(s.a, r)
 	s.keep(n)
+	s.attributeBytes -= len(pairAt(s.a, r).value()[nodeSize:])
 	if len(pairAt(s.a, r).value()) > nodeSize {
 		s.attributes--
 	}

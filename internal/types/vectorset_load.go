@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
@@ -35,14 +36,18 @@ type VectorSetReader interface {
 var errVectorForm = errors.New("a vector set with parameters out of range")
 
 // LoadVectorSet reads a vector set, of which it trusts nothing, into the arena a. room is called before size more bytes
-// are needed there. The value is to be taken or freed.
-func LoadVectorSet(a *arena.Arena, from VectorSetReader, room func(size int) error) (t TempVectorSet, err error) {
-	f, err := loadVectorForm(from)
+// are needed there. b is charged for what may be much larger in memory than in the file. The value is to be taken or
+// freed.
+func LoadVectorSet(
+	a *arena.Arena, from VectorSetReader, room func(size int) error, b *budget.Budget,
+) (t TempVectorSet, err error) {
+	f, err := loadVectorForm(from, b)
 	if err != nil {
 		return t, err
 	}
 	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Own, newVectorRoot(a, &vectors{reduction: f.reduction}))}
 	l := elementLoader{vectorForm: f, from: from, into: VectorSetOf(a, t.at), room: room, nodes: newNodeLoader(&f)}
+	l.nodes.budget = b
 	defer l.nodes.close()
 	if err = l.load(); err != nil {
 		t.Free()
@@ -50,7 +55,7 @@ func LoadVectorSet(a *arena.Arena, from VectorSetReader, room func(size int) err
 	return t, err
 }
 
-func loadVectorForm(from object.Reader) (f vectorForm, err error) {
+func loadVectorForm(from object.Reader, b *budget.Budget) (f vectorForm, err error) {
 	var n [4]uint64
 	for i := range n {
 		if n[i], err = from.Uint(); err != nil {
@@ -75,6 +80,9 @@ func loadVectorForm(from object.Reader) (f vectorForm, err error) {
 	}
 	if input < 1 || input > mostDimensions || input*uint64(f.Dim) > MostReduced {
 		return f, errVectorForm
+	}
+	if !b.Alloc(ReductionBytes(int(input), f.Dim)) {
+		return f, b.Err()
 	}
 	matrix, err := from.Text()
 	if err != nil {
@@ -147,6 +155,7 @@ func (l *elementLoader) element(n graph.Node) error {
 	if arena.CanPeek { // the name's bucket arrives before enter needs it
 		prefetch.Line(s.table().BucketLine(s.a, sum))
 	}
+	s.attributeBytes += len(attributes)
 	if len(attributes) != 0 {
 		s.attributes++
 	}
@@ -210,6 +219,7 @@ type nodeLoader struct {
 
 	// These are the goroutine's while it runs.
 	links  int
+	budget *budget.Budget
 	into   *graph.Loader
 	node   graph.Saved // scratch: views of a batch
 	levels [mostLevels]int
@@ -314,6 +324,10 @@ func (l *nodeLoader) add(b *nodeBatch) error {
 		l.node.Vector = b.vectors[from.vector:to.vector]
 		if err := l.parseNode(b.numbers[from.numbers:to.numbers]); err != nil {
 			return err
+		}
+		// The graph reserves room for all links that a node may get: twice as many on level 0 as on the others.
+		if !l.budget.Alloc(nodeSize * l.links * (len(l.node.Links) + 1)) {
+			return l.budget.Err()
 		}
 		if _, err := l.into.Add(&l.node); err != nil {
 			return err

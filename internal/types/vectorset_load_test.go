@@ -27,7 +27,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 	Visit(a, temp.at, saved)
 	temp.Free()
 	good := saved.parts.list
-	loaded, err := LoadVectorSet(a, &partsReader{good}, anyRoom)
+	loaded, err := LoadVectorSet(a, &partsReader{good}, anyRoom, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 			"too many numbers": with(3, "99999999"),
 			"another ID":       with(4, "99999"),
 		} {
-			if _, err := LoadVectorSet(a, &partsReader{list}, anyRoom); err == nil {
+			if _, err := LoadVectorSet(a, &partsReader{list}, anyRoom, nil); err == nil {
 				t.Errorf("element %d, %s: no error", i, fault)
 			}
 		}
@@ -59,7 +59,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 				return full
 			}
 			return nil
-		})
+		}, nil)
 		if err != full {
 			t.Errorf("with room for %d elements: %v", i, err)
 		}

@@ -18,6 +18,10 @@ type Reduction struct {
 // MostReduced is the largest product of From and To. Files have that many numbers for it.
 const MostReduced = 1 << 26
 
+// ReductionBytes returns the size of the matrix that reduces from dimensions to fewer. The usual matrix is not kept in
+// memory, but SAVE and DUMP have to make it, so it counts as memory of its set, as it does in Redis.
+func ReductionBytes(from, to int) int { return 4 * from * to }
+
 // IsUsual says that the matrix is the one that all servers have, and not another one from a file.
 func (r *Reduction) IsUsual() bool { return r.matrix == nil }
 
@@ -77,9 +81,22 @@ func (r *Reduction) file() []byte {
 	return b
 }
 
+// isUsualFile reports whether the matrix of a file is the usual one.
+func (r *Reduction) isUsualFile(b []byte) bool {
+	scale := math.Float32bits(r.scale())
+	for i := range r.To {
+		for j := range r.From {
+			if binary.LittleEndian.Uint32(b[4*(i*r.From+j):]) != scale^negates(i, j)<<31 {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // setFile takes the matrix of a file, which has the right size.
 func (r *Reduction) setFile(b []byte) {
-	if string(b) == string(r.file()) {
+	if r.isUsualFile(b) {
 		return
 	}
 	r.matrix = make([]float32, r.From*r.To)

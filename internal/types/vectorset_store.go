@@ -15,7 +15,7 @@ import (
 func (v *vectors) bytes() int {
 	n := int(unsafe.Sizeof(*v)) + 4*len(*v.elements.Load())
 	if v.reduction != nil {
-		n += 4 * len(v.reduction.matrix)
+		n += ReductionBytes(v.reduction.From, v.reduction.To)
 	}
 	for _, c := range v.columns {
 		n += c.Bytes()
@@ -142,6 +142,7 @@ func moveVectors(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	old := vectorsAt(from, root) // which is freed when no search reads it any more
 	v := &vectors{
 		graph: old.graph, reduction: old.reduction, attributes: old.attributes, added: old.added, levels: old.levels,
+		attributeBytes: old.attributeBytes,
 	}
 	old.graph = nil
 	old.levels = [len(old.levels)]int{}

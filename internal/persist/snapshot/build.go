@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -27,7 +28,8 @@ var ErrFull = errors.New("there is no room for a value in its shard")
 //
 // Each kind of value has its own state; the one in use is not nil or empty.
 type builder struct {
-	cfg *config.Config
+	cfg    *config.Config
+	budget *budget.Budget // of RESTORE; nil: no limits
 
 	a    *arena.Arena
 	kind rdb.Kind
@@ -329,14 +331,17 @@ type Restored struct {
 }
 
 // Restore makes a value in the arena a, whose shard must be locked, of what rdb.VerifyPayload returned. longestBitmap
-// is that of [rdb.Decoder].
-func Restore(a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int) (*Restored, error) {
+// is that of [rdb.Decoder]. b is charged for values that take much more memory than their payload.
+func Restore(
+	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
+) (*Restored, error) {
 	t, err := rdb.PayloadType(value, version)
 	if err != nil {
 		return nil, err
 	}
 	r := &Restored{decoder: rdb.Decoder{Deep: true, LongestBitmap: longestBitmap}, build: builder{cfg: cfg}}
 	r.build.begin(a, t.Kind())
+	r.build.budget = b
 	if err := r.decoder.Payload(value, version, &r.build); err != nil {
 		r.build.drop()
 		return nil, err

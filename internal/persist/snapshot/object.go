@@ -51,7 +51,7 @@ func (v valueScript) Object(t entry.Type, save func(to object.Writer)) {
 func (b *builder) Module(m *rdb.Module) error {
 	name, version := m.Type()
 	if name == entry.VectorSet.String() && version == types.VectorSetVersion {
-		set, err := types.LoadVectorSet(b.a, m, b.room)
+		set, err := types.LoadVectorSet(b.a, m, b.room, b.budget)
 		if err == nil {
 			b.vectors = &set
 		}

@@ -157,7 +157,7 @@ func tryRestore(t *testing.T, w *keyspace.Worker, cfg *config.Config, value []by
 	}()
 	var dump []byte
 	for range 3 {
-		r, err := Restore(a, cfg, value, version, 0)
+		r, err := Restore(a, cfg, value, version, 0, nil)
 		if err != nil {
 			if dump != nil {
 				t.Fatalf("what DUMP says is refused: %v", err)
@@ -174,7 +174,7 @@ func tryRestore(t *testing.T, w *keyspace.Worker, cfg *config.Config, value []by
 			t.Fatal(err)
 		}
 	}
-	r, err := Restore(a, cfg, value, version, 0)
+	r, err := Restore(a, cfg, value, version, 0, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,7 +208,7 @@ func TestRestoreLongBitmap(t *testing.T) {
 		t.Fatal(err)
 	}
 	for longest, want := range map[int]bool{0: true, 1 << 20: true, 1<<20 - 1: false} {
-		r, err := Restore(a, config.Defaults(), []byte(value), 16, longest)
+		r, err := Restore(a, config.Defaults(), []byte(value), 16, longest, nil)
 		if (err == nil) != want {
 			t.Errorf("up to %d bytes: %v", longest, err)
 		}

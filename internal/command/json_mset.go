@@ -1,0 +1,157 @@
+package command
+
+import (
+	"slices"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/json"
+	"vermilion/internal/keyspace"
+)
+
+// jsonAssignment is one key, path and value of JSON.MSET.
+type jsonAssignment struct {
+	value   json.Value
+	room    int  // bytes that the document may need at most
+	dynamic bool // the path may find several parts
+}
+
+// jsonMSet is JSON.MSET key path json [key path json ...]: all or, if one can't be set, none.
+func jsonMSet(c *Ctx) {
+	all, room := make([]jsonAssignment, len(c.Keys)), 0
+	for i := range all {
+		var ok bool
+		if all[i], ok = c.checkMSet(i); !ok {
+			return
+		}
+		room += all[i].room
+	}
+	for _, k := range c.Keys {
+		if room > keyspace.LendFrom && !c.MustObey && !c.DB.HasRoom(k, room) {
+			c.Error(ErrOOM)
+			return
+		}
+	}
+	if !c.rehearseMSet(all) {
+		return
+	}
+	c.budget = nil // everything has been charged, and the command must not stop halfway
+	for i, a := range all {
+		e, changed := c.DB.Write(c.W, c.Keys[i]), false
+		if json.IsRoot(c.Args[2+3*i]) {
+			changed = c.storeDocument(i, e, a.value) == ""
+		} else if !e.IsNil() {
+			changed, _ = c.setJSON(i, c.editorOf(i, e), a.value, &stringOptions{})
+		}
+		if changed {
+			c.jsonChanged(i, "json.mset")
+		}
+	}
+	c.OK()
+}
+
+// checkMSet checks the assignment to c.Keys[i] against the document as it is before the command. If the line has no
+// value, or it can't be set, the error is the reply.
+func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
+	doc, ok := c.document(i, c.DB.Write(c.W, c.Keys[i]))
+	c.budget.AllowSteps(budget.StepsPerItem)
+	at, times := 2+3*i, 1
+	var found *json.Selection
+	switch {
+	case !ok:
+		return a, false
+	case at == len(c.Args):
+		c.wrongArity()
+		return a, false
+	case json.IsRoot(c.Args[at]):
+	case doc == nil:
+		c.Error(errJSONRoot)
+		return a, false
+	default:
+		p, ok := c.jsonPath(at)
+		if !ok {
+			return a, false
+		}
+		found = p.SelectWithin(doc, c.budget)
+		defer found.Release()
+		if found.Err() != nil || len(found.Matches()) == 0 && !c.canAdd(p) {
+			return a, false
+		}
+		times = max(len(found.Matches()), 1)
+		a.room, a.dynamic = doc.Size(), !p.IsStatic()
+	}
+	if at+1 == len(c.Args) {
+		c.wrongArity()
+		return a, false
+	}
+	if a.value, ok = c.jsonArg(at+1, ""); !ok || found != nil && !found.Charge(len(a.value)) {
+		return a, false
+	}
+	a.room += len(a.value) * times
+	a.room += a.room / 4
+	return a, true
+}
+
+// canAdd says whether something could be added where a path finds nothing. If not, the error is the reply.
+func (c *Ctx) canAdd(p *json.Path) bool {
+	parent, _, err := p.Parent()
+	if err != nil {
+		c.Error(err.Error())
+	} else if parent == nil {
+		c.Error(errJSONIndex)
+	}
+	return err == nil && parent != nil
+}
+
+// rehearseMSet reports whether the budget holds for assignments that build on each other. A path that may find several
+// parts also finds those that earlier assignments to its key bring, which checkMSet has not seen. So the assignments to
+// such a key are tried on a copy of its document.
+func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
+	isDynamic := func(a jsonAssignment) bool { return a.dynamic }
+	if c.budget == nil || !slices.ContainsFunc(all[1:], isDynamic) {
+		return true
+	}
+	c.beginBudget()
+	assigned, copies := map[string]bool{}, map[string]json.Value{}
+	for i, a := range all {
+		key := string(c.Keys[i].Name)
+		if a.dynamic && assigned[key] && copies[key] == nil {
+			doc, _ := c.document(i, c.DB.Peek(c.Keys[i]))
+			copies[key] = slices.Clone(doc[:doc.Size()])
+		}
+		assigned[key] = true
+	}
+	for i, a := range all {
+		key := string(c.Keys[i].Name)
+		if copies[key] == nil {
+			continue
+		}
+		c.budget.AllowSteps(budget.StepsPerItem)
+		c.budget.AllowInput(len(a.value))
+		if json.IsRoot(c.Args[2+3*i]) {
+			copies[key] = slices.Clone(a.value)
+			continue
+		}
+		doc := copies[key]
+		c.setJSON(i, c.editorOfCopy(&doc), a.value, &stringOptions{})
+		if c.budget.Err() != nil {
+			return false
+		}
+		copies[key] = doc
+	}
+	return true
+}
+
+// editorOfCopy edits a document on Go's heap.
+func (c *Ctx) editorOfCopy(doc *json.Value) jsonEditor {
+	grow := func(size int) []byte {
+		*doc = append(*doc, make([]byte, max(size-len(*doc), 0))...)
+		return *doc
+	}
+	return func(p *json.Path, more int) (*json.Editor, string) {
+		ed := p.Edit(*doc, c.budget, grow, func(from, to int) {})
+		if !ed.Charge(more) {
+			return nil, ed.Err().Error()
+		}
+		return ed, ""
+	}
+}
