@@ -15,6 +15,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/search/text"
 )
 
@@ -42,6 +43,18 @@ const (
 	mostBetween = 8 // words between two of a piece
 	usualWord   = 6 // bytes
 )
+
+// Growth returns how many bytes of marks and separators Append may add to a text in which n words were found.
+func (s *Style) Growth(n int) int {
+	each := 0
+	if s.Marks {
+		each += len(s.Open) + len(s.Close)
+	}
+	if s.Pieces {
+		each += len(s.Separator)
+	}
+	return budget.Product(n, each)
+}
 
 // Append appends a text to dst, as it is shown. found are the words that were found, in order.
 func (s *Style) Append(dst, of []byte, found []Word) []byte {

@@ -4,10 +4,54 @@ import (
 	"fmt"
 	"math"
 	"strings"
+
+	"vermilion/internal/base/budget"
 )
 
-// Evaluate calculates the expression. values are those of Properties, in the same order. The error is an Error.
-func (e *Expression) Evaluate(values []Value) (Value, error) { return e.root.evaluate(values) }
+// Evaluate calculates the expression within a budget that does not depend on the configuration. values are those of
+// Properties, in the same order. The error is an Error, or that of the budget.
+func (e *Expression) Evaluate(values []Value) (Value, error) {
+	b := budget.Fixed()
+	for i := range values {
+		b.AllowInput(len(values[i].Text))
+	}
+	return e.EvaluateWithin(values, &b)
+}
+
+// EvaluateWithin is Evaluate with the budget of a command. No memory stays charged, not even that of the result.
+func (e *Expression) EvaluateWithin(values []Value, b *budget.Budget) (Value, error) {
+	if !b.Step(e.parts) {
+		return Value{}, b.Err()
+	}
+	in := &scope{values: values, budget: b}
+	v, err := e.root.evaluate(in)
+	b.Free(in.allocated)
+	return v, err
+}
+
+// scope is the state of one evaluation.
+type scope struct {
+	values    []Value
+	budget    *budget.Budget
+	allocated int // bytes charged for the results of functions
+}
+
+// charge charges a call before it is made, and reports whether the budget still holds. No function returns much more
+// text than its arguments have.
+func (in *scope) charge(function string, args []Value) bool {
+	size := 0
+	for i := range args {
+		size += len(args[i].Text)
+	}
+	if function == "contains" || function == "split" {
+		// In the worst case the other arguments are compared at each byte of the first one, many bytes at a time.
+		const vectorized = 4
+		text := len(args[0].Text)
+		in.budget.Scan(budget.Product(text, size-text) / vectorized)
+	}
+	in.allocated += size
+	return in.budget.Alloc(size)
+}
 
 // Outermost names the part that is evaluated last, as FT.PROFILE does: "Function upper", "Predicate <".
 func (e *Expression) Outermost() string {
@@ -36,7 +80,7 @@ func (e *Expression) Outermost() string {
 
 // node is a part of an expression.
 type node interface {
-	evaluate(values []Value) (Value, error)
+	evaluate(in *scope) (Value, error)
 }
 
 type (
@@ -80,30 +124,30 @@ func join(operator kind, left, right node) node {
 	return &arithmetic{operator, left, right}
 }
 
-func (c constant) evaluate([]Value) (Value, error) { return Value(c), nil }
+func (c constant) evaluate(*scope) (Value, error) { return Value(c), nil }
 
-func (f field) evaluate(values []Value) (Value, error) { return values[f.at], nil }
+func (f field) evaluate(in *scope) (Value, error) { return in.values[f.at], nil }
 
-func (n negation) evaluate(values []Value) (Value, error) {
-	v, err := needed(n.inner, values)
+func (n negation) evaluate(in *scope) (Value, error) {
+	v, err := needed(n.inner, in)
 	return ofBool(!v.True()), err
 }
 
-func (l *logical) evaluate(values []Value) (Value, error) {
-	v, err := needed(l.left, values)
+func (l *logical) evaluate(in *scope) (Value, error) {
+	v, err := needed(l.left, in)
 	if err != nil || v.True() == l.or {
 		return ofBool(l.or), err
 	}
-	v, err = needed(l.right, values)
+	v, err = needed(l.right, in)
 	return ofBool(v.True()), err
 }
 
-func (c *comparison) evaluate(values []Value) (Value, error) {
-	a, err := needed(c.left, values)
+func (c *comparison) evaluate(in *scope) (Value, error) {
+	a, err := needed(c.left, in)
 	if err != nil {
 		return Value{}, err
 	}
-	b, err := needed(c.right, values)
+	b, err := needed(c.right, in)
 	if err != nil {
 		return Value{}, err
 	}
@@ -128,12 +172,12 @@ func (c *comparison) evaluate(values []Value) (Value, error) {
 	return ofBool(n >= 0), nil
 }
 
-func (a *arithmetic) evaluate(values []Value) (Value, error) {
-	x, err := operand(a.left, values)
+func (a *arithmetic) evaluate(in *scope) (Value, error) {
+	x, err := operand(a.left, in)
 	if err != nil {
 		return Value{}, err
 	}
-	y, err := operand(a.right, values)
+	y, err := operand(a.right, in)
 	if err != nil {
 		return Value{}, err
 	}
@@ -170,8 +214,8 @@ func undefined(result float64, operands ...float64) float64 {
 }
 
 // operand returns a part's value as a number.
-func operand(n node, values []Value) (float64, error) {
-	v, err := needed(n, values)
+func operand(n node, in *scope) (float64, error) {
+	v, err := needed(n, in)
 	if err != nil {
 		return 0, err
 	}
@@ -188,43 +232,49 @@ const lacks = "Could not find the value for a parameter name, consider using EXI
 func IsMissing(err error) bool { return err != nil && strings.HasPrefix(err.Error(), lacks) }
 
 // needed returns a part's value, which must not be that of a property without one.
-func needed(n node, values []Value) (Value, error) {
-	v, err := n.evaluate(values)
+func needed(n node, in *scope) (Value, error) {
+	v, err := n.evaluate(in)
 	if f, ok := n.(field); ok && v.Kind == Missing {
 		return v, Error(lacks + f.name)
+	}
+	if err == nil && v.Text != "" && !in.budget.Scan(len(v.Text)) { // whoever needs a text reads it
+		return Value{}, in.budget.Err()
 	}
 	return v, err
 }
 
-func (c *call) evaluate(values []Value) (Value, error) {
+func (c *call) evaluate(in *scope) (Value, error) {
 	if c.name == "case" {
-		return choose(c.args, values)
+		return choose(c.args, in)
 	}
 	args := make([]Value, len(c.args))
 	for i, n := range c.args {
 		var err error
 		if c.name == "exists" || c.name == "matched_terms" {
-			args[i], err = n.evaluate(values)
+			args[i], err = n.evaluate(in)
 		} else {
-			args[i], err = needed(n, values)
+			args[i], err = needed(n, in)
 		}
 		if err != nil {
 			return Value{}, err
 		}
 	}
+	if !in.charge(c.name, args) {
+		return Value{}, in.budget.Err()
+	}
 	return c.run(args)
 }
 
 // choose is case(condition, a, b): a or b, of which the other one is not looked at.
-func choose(args []node, values []Value) (Value, error) {
-	condition, err := needed(args[0], values)
+func choose(args []node, in *scope) (Value, error) {
+	condition, err := needed(args[0], in)
 	switch {
 	case err != nil:
 		return Value{}, err
 	case condition.True():
-		return needed(args[1], values)
+		return needed(args[1], in)
 	}
-	return needed(args[2], values)
+	return needed(args[2], in)
 }
 
 // function is what can be called.

@@ -13,8 +13,9 @@ package expression
 
 import (
 	"fmt"
-	"slices"
 	"strings"
+
+	"vermilion/internal/base/budget"
 )
 
 // Error is what is wrong with an expression, in the words that clients get.
@@ -27,6 +28,7 @@ func (e Error) Error() string { return string(e) }
 type Expression struct {
 	root       node
 	properties []string
+	parts      int // constants, properties and calls
 }
 
 // MatchedTerms is the name of a property that the caller has to know if matched_terms() is called: a list of the words
@@ -36,16 +38,11 @@ const MatchedTerms = "matched_terms()"
 // Properties returns the names of the properties whose values Evaluate needs.
 func (e *Expression) Properties() []string { return e.properties }
 
-const (
-	maxDepth = 200    // of parentheses and other parts within each other
-	maxParts = 10_000 // constants, properties and calls
-)
-
 const errTooLarge = Error("The expression has too many parts")
 
 // Parse returns the tree of an expression. The error is an Error.
 func Parse(source string) (*Expression, error) {
-	p := parser{scanner: scanner{source: source}, e: new(Expression)}
+	p := parser{scanner: scanner{source: source}, e: new(Expression), known: map[string]int{}}
 	p.advance()
 	var err error
 	if p.e.root, err = p.expression(1); err != nil {
@@ -72,7 +69,7 @@ type parser struct {
 	token token  // the next one
 	open  []kind // parentheses: symbol for one around the arguments of a function
 	depth int
-	parts int
+	known map[string]int // index of each property
 }
 
 func (p *parser) advance() { p.token = p.next() }
@@ -104,7 +101,7 @@ func (p *parser) refuse(format string, args ...any) error {
 func (p *parser) expression(least uint8) (node, error) {
 	p.depth++
 	defer func() { p.depth-- }()
-	if p.depth > maxDepth {
+	if p.depth > budget.MaxExpressionNesting {
 		return nil, errTooLarge
 	}
 	left, err := p.operand()
@@ -133,7 +130,8 @@ func (p *parser) expression(least uint8) (node, error) {
 
 // operand reads a constant, a property, a call, or something in parentheses or behind an exclamation mark.
 func (p *parser) operand() (node, error) {
-	if p.parts++; p.parts > maxParts {
+	p.e.parts++
+	if p.e.parts > budget.MaxParts {
 		return nil, errTooLarge
 	}
 	t := p.token
@@ -183,9 +181,10 @@ func (p *parser) close() error {
 }
 
 func (p *parser) property(name string) node {
-	i := slices.Index(p.e.properties, name)
-	if i < 0 {
+	i, known := p.known[name]
+	if !known {
 		i = len(p.e.properties)
+		p.known[name] = i
 		p.e.properties = append(p.e.properties, name)
 	}
 	return field{i, name}

@@ -3,10 +3,9 @@ package expression
 import (
 	"strings"
 	"unicode/utf8"
-)
 
-// maxText is how long the texts that format makes can be. APPLY can put its results into itself again and again.
-const maxText = 1 << 20
+	"vermilion/internal/base/budget"
+)
 
 // maxSplit is into how many parts split cuts a text.
 const maxSplit = 1024
@@ -149,7 +148,7 @@ func format(args []Value) (Value, error) {
 			b.WriteString(rest[0].shown())
 			rest = rest[1:]
 		}
-		if b.Len() > maxText {
+		if b.Len() > budget.MaxText {
 			return Value{}, Error("The text that format makes is too long")
 		}
 		pattern = after[1:]

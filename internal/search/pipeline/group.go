@@ -27,6 +27,7 @@ type grouper struct {
 type oneGroup struct {
 	values   []expression.Value
 	reducers []reducer
+	bytes    int // charged for it
 }
 
 // maxGroups is in how many groups one document can be: it is in one for each part of a list, and for each combination
@@ -42,7 +43,7 @@ func (g *grouper) next() (*row, error) {
 			return nil, err
 		}
 		if r == nil {
-			g.ready = true
+			g.ready, g.index = true, nil
 			g.rows.total = len(g.groups)
 			break
 		}
@@ -54,11 +55,15 @@ func (g *grouper) next() (*row, error) {
 		}
 		g.values = g.values[:0]
 		g.add(r)
+		if err := g.rows.account.Err(); err != nil {
+			return nil, err
+		}
 	}
 	if g.at == len(g.groups) {
 		return nil, nil
 	}
 	found := &g.groups[g.at]
+	g.rows.account.handOver(found.bytes)
 	g.row.number = g.at
 	g.at++
 	g.row.values = append(g.row.values[:0], found.values...)
@@ -71,10 +76,18 @@ func (g *grouper) next() (*row, error) {
 
 // add adds a row to the groups whose properties begin with values.
 func (g *grouper) add(r *row) {
-	n := len(g.values)
+	n, account := len(g.values), &g.rows.account
+	if !account.Step(1) {
+		return
+	}
 	if n == len(g.columns) {
-		for _, reducer := range g.group().reducers {
-			reducer.add(r)
+		group := g.group()
+		for _, reducer := range group.reducers {
+			cost := reducer.add(r)
+			group.bytes += cost.kept
+			if !account.Alloc(cost.kept) || !account.Scan(cost.read) {
+				return
+			}
 		}
 		return
 	}
@@ -99,6 +112,7 @@ func (g *grouper) group() *oneGroup {
 	for _, v := range g.values {
 		g.key = appendKey(g.key, v)
 	}
+	g.rows.account.Scan(len(g.key))
 	i, ok := g.index[string(g.key)]
 	if !ok {
 		i = len(g.groups)
@@ -107,6 +121,8 @@ func (g *grouper) group() *oneGroup {
 		for _, make := range g.reducers {
 			made.reducers = append(made.reducers, make())
 		}
+		made.bytes = groupBytes + entryBytes + len(g.key) + sizeOfAll(g.values) + len(g.reducers)*reducerBytes
+		g.rows.account.Alloc(made.bytes)
 		g.groups = append(g.groups, made)
 	}
 	return &g.groups[i]

@@ -1,14 +1,14 @@
 package pipeline
 
-import "slices"
-
 // Needs returns the fields that the rows of the plan will ask of documents, each once, and says whether they will ask
 // for all that a document has, too. So documents can be read elsewhere before there are rows.
 func (p *Plan) Needs() (fields []Field, all bool) {
+	seen := map[Field]bool{}
 	for _, l := range p.loaders {
 		all = all || l.all
 		for _, f := range l.fields {
-			if !slices.Contains(fields, f) {
+			if !seen[f] {
+				seen[f] = true
 				fields = append(fields, f)
 			}
 		}

@@ -44,9 +44,13 @@ type operator interface {
 // and __score, which is the hit's Score. All are properties of the rows; after Complete only those that a LOAD names.
 // The error is a text for the client.
 func (s *Steps) Plan(index *schema.Schema, numbers []string) (*Plan, error) {
+	if err := s.checkSize(); err != nil {
+		return nil, err
+	}
 	t := &table{schema: index}
 	p := &Plan{steps: s, table: t, rows: new(Rows), source: &source{table: t, words: -1}, sortedBy: -1}
 	p.source.rows = p.rows
+	p.rows.account.Budget = s.Budget
 	for _, name := range numbers {
 		n := number{name, -1}
 		if !s.complete {
@@ -81,6 +85,7 @@ func (p *Plan) number(name string) int {
 // table is the columns of rows.
 type table struct {
 	columns []column
+	byName  map[string]int // the first column with each name
 	schema  *schema.Schema // nil behind GROUPBY: there are no documents any more
 	all     bool           // LOAD * has read all fields
 }
@@ -101,15 +106,19 @@ const (
 )
 
 func (t *table) add(name string, s state) int {
+	if t.byName == nil {
+		t.byName = map[string]int{}
+	}
+	if t.find(name) < 0 {
+		t.byName[name] = len(t.columns)
+	}
 	t.columns = append(t.columns, column{name, s})
 	return len(t.columns) - 1
 }
 
 func (t *table) find(name string) int {
-	for i := range t.columns {
-		if t.columns[i].name == name {
-			return i
-		}
+	if i, ok := t.byName[name]; ok {
+		return i
 	}
 	return -1
 }
@@ -170,7 +179,7 @@ func (p *Plan) expression(source string) (calculation, error) {
 	if err != nil {
 		return calculation{}, err
 	}
-	c := calculation{Expression: e}
+	c := calculation{Expression: e, account: &p.rows.account}
 	for _, name := range e.Properties() {
 		i := p.column(name, false)
 		if i < 0 {
@@ -256,7 +265,7 @@ func (a *arrange) compile(p *Plan) error {
 		if most == 0 {
 			most = usualLimit
 		}
-		p.add("Sorter", &sorter{source: p.last, keys: keys, most: most})
+		p.add("Sorter", &sorter{source: p.last, keys: keys, most: most, account: &p.rows.account})
 	}
 	if !p.steps.onlyCount && (a.offset > 0 || a.limit > 0 && !a.sorted) {
 		p.add("Pager/Limiter", &pager{p.last, a.offset, a.limit})

@@ -15,9 +15,15 @@ import (
 
 // reducer makes one value of the rows in a group.
 type reducer interface {
-	add(r *row)
+	add(r *row) cost
 	result() expression.Value
 }
+
+// cost is what a reducer has spent on a row, in bytes.
+type cost struct{ read, kept int }
+
+// reading is the cost of a reducer that looks at a value and keeps nothing.
+func reading(v expression.Value) cost { return cost{read: sizeOf(v) - valueBytes} }
 
 // compile returns what makes the reducer for a group.
 func (r *reduce) compile(p *Plan) (func() reducer, error) {
@@ -79,7 +85,11 @@ var simpleReducers = map[string]func(column int) reducer{
 
 type count struct{ n int }
 
-func (c *count) add(*row)                 { c.n++ }
+func (c *count) add(*row) cost {
+	c.n++
+	return cost{}
+}
+
 func (c *count) result() expression.Value { return expression.OfNumber(float64(c.n)) }
 
 // sum adds numbers up, or calculates their mean. Without any number the result is none.
@@ -90,11 +100,13 @@ type sum struct {
 	total  float64
 }
 
-func (s *sum) add(r *row) {
-	if f, ok := r.value(s.column).ToNumber(); ok {
+func (s *sum) add(r *row) cost {
+	v := r.value(s.column)
+	if f, ok := v.ToNumber(); ok {
 		s.n++
 		s.total += f
 	}
+	return reading(v)
 }
 
 func (s *sum) result() expression.Value {
@@ -114,10 +126,12 @@ type extreme struct {
 	sign   float64
 }
 
-func (e *extreme) add(r *row) {
-	if f, ok := r.value(e.column).ToNumber(); ok && (f-e.value)*e.sign > 0 {
+func (e *extreme) add(r *row) cost {
+	v := r.value(e.column)
+	if f, ok := v.ToNumber(); ok && (f-e.value)*e.sign > 0 {
 		e.value = f
 	}
+	return reading(v)
 }
 
 func (e *extreme) result() expression.Value { return expression.OfNumber(e.value) }
@@ -129,15 +143,17 @@ type deviation struct {
 	mean, squares float64
 }
 
-func (d *deviation) add(r *row) {
-	f, ok := r.value(d.column).ToNumber()
+func (d *deviation) add(r *row) cost {
+	v := r.value(d.column)
+	f, ok := v.ToNumber()
 	if !ok {
-		return
+		return reading(v)
 	}
 	d.n++
 	before := f - d.mean
 	d.mean += before / d.n
 	d.squares += before * (f - d.mean)
+	return reading(v)
 }
 
 func (d *deviation) result() expression.Value {
@@ -155,25 +171,30 @@ type toList struct {
 	list   []expression.Value
 }
 
-func (t *toList) add(r *row) {
+func (t *toList) add(r *row) cost {
 	v := r.value(t.column)
+	c := reading(v)
 	switch v.Kind {
 	case expression.Missing:
 	case expression.List:
 		for _, part := range v.List {
-			t.put(part)
+			c.kept += t.put(part)
 		}
 	default:
-		t.put(v)
+		c.kept = t.put(v)
 	}
+	return c
 }
 
-func (t *toList) put(v expression.Value) {
+// put adds a value unless the list has it, and returns how many bytes that takes.
+func (t *toList) put(v expression.Value) int {
 	t.key = appendKey(t.key[:0], v)
-	if _, has := t.seen[string(t.key)]; !has {
-		t.seen[string(t.key)] = struct{}{}
-		t.list = append(t.list, v)
+	if _, has := t.seen[string(t.key)]; has {
+		return 0
 	}
+	t.seen[string(t.key)] = struct{}{}
+	t.list = append(t.list, v)
+	return entryBytes + len(t.key) + sizeOf(v)
 }
 
 func (t *toList) result() expression.Value {
@@ -187,15 +208,18 @@ type distinct struct {
 	key    []byte
 }
 
-func (d *distinct) add(r *row) {
+func (d *distinct) add(r *row) cost {
 	v := r.value(d.column)
 	if v.Kind <= expression.Null {
-		return
+		return cost{}
 	}
+	c := reading(v)
 	d.key = appendKey(d.key[:0], v)
 	if _, has := d.seen[string(d.key)]; !has {
 		d.seen[string(d.key)] = struct{}{}
+		c.kept = entryBytes + len(d.key)
 	}
+	return c
 }
 
 func (d *distinct) result() expression.Value { return expression.OfNumber(float64(len(d.seen))) }
@@ -209,16 +233,17 @@ type distinctish struct {
 
 const registerBits = 8
 
-func (d *distinctish) add(r *row) {
+func (d *distinctish) add(r *row) cost {
 	v := r.value(d.column)
 	if v.Kind <= expression.Null {
-		return
+		return cost{}
 	}
 	h := hash(v, 0x5f61767a)
 	folded := uint32(h) ^ uint32(h>>32)
 	register := &d.registers[folded>>(32-registerBits)]
 	rank := min(bits.TrailingZeros32(folded), 32-registerBits) + 1
 	*register = max(*register, uint8(rank))
+	return reading(v)
 }
 
 // hash is FNV-1a, which goes on from h.
@@ -287,17 +312,21 @@ type sample struct {
 	list         []expression.Value
 }
 
-func (s *sample) add(r *row) {
+func (s *sample) add(r *row) cost {
 	v := r.value(s.column)
 	if v.Kind == expression.Missing {
-		return
+		return cost{}
 	}
+	c := reading(v)
 	s.seen++
 	if len(s.list) < s.size {
 		s.list = append(s.list, v)
+		c.kept = sizeOf(v)
 	} else if i := rand.IntN(s.seen); i < s.size {
+		c.kept = max(sizeOf(v)-sizeOf(s.list[i]), 0)
 		s.list[i] = v
 	}
+	return c
 }
 
 func (s *sample) result() expression.Value {
@@ -333,16 +362,19 @@ type quantile struct {
 	numbers []float64
 }
 
-func (q *quantile) add(r *row) {
+func (q *quantile) add(r *row) cost {
 	v := r.value(q.column)
+	c := reading(v)
 	if v.Kind != expression.List {
 		v.List = []expression.Value{v}
 	}
 	for _, part := range v.List {
 		if f, ok := part.ToNumber(); ok {
 			q.numbers = append(q.numbers, f)
+			c.kept += 8
 		}
 	}
+	return c
 }
 
 func (q *quantile) result() expression.Value {
@@ -375,15 +407,16 @@ type first struct {
 	descending bool
 	has        bool
 	value, key expression.Value
+	largest    int // bytes that value and key have had
 }
 
-func (f *first) add(r *row) {
+func (f *first) add(r *row) cost {
 	v := r.value(f.column)
 	if f.by < 0 {
-		if !f.has {
-			f.value, f.has = v, true
+		if f.has {
+			return cost{}
 		}
-		return
+		return f.take(v, expression.Value{})
 	}
 	key := r.value(f.by)
 	if f.has {
@@ -395,10 +428,18 @@ func (f *first) add(r *row) {
 			n = -n
 		}
 		if n >= 0 {
-			return
+			return reading(key)
 		}
 	}
-	f.value, f.key, f.has = v, key, true
+	return f.take(v, key)
+}
+
+// take makes v the value.
+func (f *first) take(v, key expression.Value) cost {
+	size := sizeOf(v) + sizeOf(key)
+	c := cost{read: size, kept: max(size-f.largest, 0)}
+	f.value, f.key, f.has, f.largest = v, key, true, max(f.largest, size)
+	return c
 }
 
 func (f *first) result() expression.Value {

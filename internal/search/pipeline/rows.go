@@ -1,8 +1,10 @@
 package pipeline
 
 import (
+	"cmp"
 	"slices"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/search"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
@@ -34,6 +36,7 @@ type Rows struct {
 	row      *row
 	total    int
 	err      error
+	account  account
 }
 
 // row is a row while it goes through the operators.
@@ -87,6 +90,7 @@ func (r *Rows) Hits() (hits []search.Hit, err error) {
 func (r *Rows) Next() bool {
 	if r.err == nil {
 		r.row, r.err = r.last.next()
+		r.err = cmp.Or(r.account.Err(), r.err)
 	}
 	return r.err == nil && r.row != nil
 }
@@ -153,6 +157,9 @@ func (n *number) of(hit *search.Hit) (value float64, ok bool) {
 	return 0, false
 }
 
+// columnsPerStep is how many columns of a row are cleared, or passed over in a reply, in the time of one step.
+const columnsPerStep = 8
+
 func (s *source) next() (*row, error) {
 	s.rows.total, s.skipped = s.rows.total+s.skipped, 0
 	if s.at == len(s.hits) && s.more != nil {
@@ -164,6 +171,12 @@ func (s *source) next() (*row, error) {
 	}
 	if s.at == len(s.hits) {
 		return nil, nil
+	}
+	account := &s.rows.account
+	account.beginRow()
+	account.AllowSteps(budget.StepsPerItem)
+	if !account.Step(1 + len(s.row.values)/columnsPerStep) {
+		return nil, account.Err()
 	}
 	hit := &s.hits[s.at]
 	clear(s.row.values)
@@ -199,8 +212,15 @@ type loader struct {
 func (l *loader) next() (*row, error) {
 	for {
 		r, err := l.source.next()
-		if r == nil || err != nil || l.load(r) {
+		if r == nil || err != nil {
 			return r, err
+		}
+		there := l.load(r)
+		if err := l.run.rows.account.Err(); err != nil {
+			return nil, err
+		}
+		if there {
+			return r, nil
 		}
 	}
 }
@@ -212,21 +232,32 @@ func (l *loader) load(r *row) (there bool) {
 	if len(l.fields) == 0 {
 		return true
 	}
+	l.run.rows.account.Step(len(l.fields))
 	for i, f := range l.fields {
 		if f.Name == "__key" {
-			r.set(l.columns[i], expression.OfText(string(r.hit.Key)))
+			l.set(r, l.columns[i], expression.OfText(string(r.hit.Key)))
 		}
 	}
 	return l.run.docs.Load(r.hit, l.fields, func(i int, value, first []byte) {
 		kind := l.fields[i].kind
 		if first == nil {
-			r.set(l.columns[i], valueOf(value, kind))
+			l.set(r, l.columns[i], valueOf(value, kind))
 			return
 		}
 		v := valueOf(first, kind)
 		v.Source = string(value)
-		r.set(l.columns[i], v)
+		l.set(r, l.columns[i], v)
 	})
+}
+
+// loadSteps is what a row may take for each field that LOAD * finds.
+const loadSteps = 16
+
+// set puts a field into a row, if the budget has room for it.
+func (l *loader) set(r *row, column int, v expression.Value) {
+	if l.run.rows.account.load(v) {
+		r.set(column, v)
+	}
 }
 
 // setAny sets a field that a document has. If no row had it before, the table gets another column.
@@ -235,7 +266,8 @@ func (l *loader) setAny(r *row, name string, value []byte) {
 	if i < 0 {
 		i = l.table.add(name, loaded)
 	}
-	r.set(i, valueOf(value, schema.Text)) // numbers are texts, too, and SORTBY orders them as such
+	l.run.rows.account.AllowSteps(loadSteps) // a document may have any number of fields
+	l.set(r, i, valueOf(value, schema.Text)) // numbers are texts, too, and SORTBY orders them as such
 }
 
 func valueOf(text []byte, kind schema.Kind) expression.Value {
@@ -256,13 +288,14 @@ type calculation struct {
 	*expression.Expression
 	columns []int
 	values  []expression.Value // memory for those of a row
+	account *account
 }
 
 func (c *calculation) of(r *row) (expression.Value, error) {
 	for i, column := range c.columns {
 		c.values[i] = r.value(column)
 	}
-	return c.Evaluate(c.values)
+	return c.EvaluateWithin(c.values, c.account.Budget)
 }
 
 // applier adds a column.
@@ -278,6 +311,9 @@ func (a *applier) next() (*row, error) {
 		return nil, err
 	}
 	v, err := a.of(r)
+	if !a.account.hold(v) {
+		return nil, a.account.Err()
+	}
 	r.set(a.column, v)
 	return r, err
 }
@@ -338,6 +374,9 @@ type sorter struct {
 	sorted []row
 	at     int
 	ready  bool
+
+	account *account
+	fresh   int // bytes of the rows that came since trim
 }
 
 type sortColumn struct {
@@ -348,6 +387,9 @@ type sortColumn struct {
 // sortAtLeast is how many rows more than needed there have to be before the sorter drops those.
 const sortAtLeast = 1000
 
+// sortBytes is from how many bytes on it drops them sooner, so that large rows stay within the budget.
+const sortBytes = 1 << 20
+
 func (s *sorter) next() (*row, error) {
 	for !s.ready {
 		r, err := s.source.next()
@@ -355,20 +397,39 @@ func (s *sorter) next() (*row, error) {
 			return nil, err
 		}
 		if r != nil {
+			size := sizeOfAll(r.values)
+			if !s.account.Alloc(size) || !s.account.Scan(size) {
+				return nil, s.account.Err()
+			}
+			s.fresh += size
 			s.sorted = append(s.sorted, row{r.hit, r.number, slices.Clone(r.values)})
 		}
 		s.ready = r == nil
-		if s.ready || len(s.sorted) >= 2*s.most+sortAtLeast {
-			slices.SortFunc(s.sorted, s.compare)
-			clear(s.sorted[min(s.most, len(s.sorted)):])
-			s.sorted = s.sorted[:min(s.most, len(s.sorted))]
+		if s.ready || len(s.sorted) >= 2*s.most+sortAtLeast || len(s.sorted) >= 2*s.most && s.fresh >= sortBytes {
+			s.trim()
 		}
 	}
 	if s.at == len(s.sorted) {
 		return nil, nil
 	}
+	r := &s.sorted[s.at]
+	if s.at > 0 {
+		s.sorted[s.at-1] = row{} // later steps may have added values to it
+	}
 	s.at++
-	return &s.sorted[s.at-1], nil
+	s.account.handOver(sizeOfAll(r.values))
+	return r, nil
+}
+
+// trim sorts the rows and drops those that are not needed.
+func (s *sorter) trim() {
+	slices.SortFunc(s.sorted, s.compare)
+	keep := min(s.most, len(s.sorted))
+	for _, dropped := range s.sorted[keep:] {
+		s.account.Free(sizeOfAll(dropped.values))
+	}
+	clear(s.sorted[keep:])
+	s.sorted, s.fresh = s.sorted[:keep], 0
 }
 
 // compare orders two rows. One without a value comes last. Of equal rows the older one comes first, or last if the

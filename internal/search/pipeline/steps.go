@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/search/arguments"
 )
@@ -31,6 +32,8 @@ type Steps struct {
 	Most   int     // the largest number of rows that LIMIT takes; 0: maxRows
 	// Watched says that plans shall be able to tell their Stages, which takes time.
 	Watched bool
+	// Budget is charged for planning the steps and for making their rows; nil: there are no limits.
+	Budget *budget.Budget
 
 	list []step
 	// onlyCount says that somewhere is a LIMIT 0 0: then there are no rows.
@@ -90,7 +93,7 @@ func (s *Steps) Enough(all int) int {
 // Ahead returns the steps that tell which documents can't be in the result, whatever others are beside them: those up
 // to the first SORTBY, LIMIT or GROUPBY. There are none if all count.
 func (s *Steps) Ahead() Steps {
-	ahead := Steps{Most: s.Most}
+	ahead := Steps{Most: s.Most, Budget: s.Budget}
 	for i, step := range s.list {
 		switch step := step.(type) {
 		case *group:
@@ -180,6 +183,9 @@ func (s *Steps) Read(args [][]byte) (n int, err error) {
 		err = s.cursor(a)
 	default:
 		return 0, nil
+	}
+	if err == nil && len(s.list) > budget.MaxParts { // at once, because SORTBY and LIMIT look through the list
+		err = errTooManyParts
 	}
 	return a.At, err
 }

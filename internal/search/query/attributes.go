@@ -25,7 +25,7 @@ func (p *parser) attributes(n Node) error {
 		}
 		text := value.text
 		if value.kind == parameter {
-			content, ok := p.Params[value.text]
+			content, ok := p.lookup(value.text)
 			if !ok {
 				return noParam(value.text)
 			}

@@ -15,9 +15,10 @@ type Related struct {
 	Stem bool   // only fields that know stems have it
 }
 
-// Explain returns the text of FT.EXPLAIN. related returns what is looked for beside a word.
-func Explain(root Node, s *schema.Schema, related func(*Word) []Related) string {
-	e := explainer{schema: s, related: related}
+// Explain returns the text of FT.EXPLAIN. related returns what is looked for beside a word. A text of more than
+// limit bytes is cut short somewhere behind that.
+func Explain(root Node, s *schema.Schema, related func(*Word) []Related, limit int) string {
+	e := explainer{schema: s, related: related, limit: limit}
 	e.node(root, 0)
 	return e.String()
 }
@@ -27,6 +28,7 @@ type explainer struct {
 	strings.Builder
 	schema  *schema.Schema
 	related func(*Word) []Related
+	limit   int
 }
 
 func (e *explainer) write(parts ...string) {
@@ -71,6 +73,9 @@ func (e *explainer) parts(depth int, head string, parts ...Node) {
 }
 
 func (e *explainer) node(n Node, depth int) {
+	if e.Len() > e.limit {
+		return
+	}
 	a := n.Common()
 	switch n := n.(type) {
 	case *Word:

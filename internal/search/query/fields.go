@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/search/schema"
 )
 
@@ -208,7 +209,7 @@ func (p *parser) tags(f *fieldNames) (Node, error) {
 // tag reads one value of the list: a pattern, an affix, or words.
 func (p *parser) tag() (Node, error) {
 	t := p.token
-	if p.parts++; p.parts > maxParts {
+	if p.parts++; p.parts > budget.MaxQueryParts {
 		return nil, errTooLarge
 	}
 	switch t.kind {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 )
 
@@ -18,9 +19,30 @@ func (p *parser) complain(err error) {
 	}
 }
 
+// lookup returns the value of a parameter, if there is one. Each use copies or scans the value, so a query that uses
+// large parameters too often is refused.
+func (p *parser) lookup(name string) (value []byte, ok bool) {
+	value, ok = p.Params[name]
+	if !ok {
+		return nil, false
+	}
+	if p.used[name] {
+		p.repeated += len(value)
+	} else if p.used == nil {
+		p.used = map[string]bool{name: true}
+	} else {
+		p.used[name] = true
+	}
+	if p.repeated > budget.MaxQueryExpansion {
+		p.complain(errTooLarge)
+		return nil, false
+	}
+	return value, true
+}
+
 // param returns the value of a parameter.
 func (p *parser) param(name string) []byte {
-	value, ok := p.Params[name]
+	value, ok := p.lookup(name)
 	if !ok {
 		p.complain(noParam(name))
 	}
@@ -32,7 +54,7 @@ func (p *parser) number(t token) float64 {
 	if t.kind != parameter {
 		return t.value
 	}
-	text, ok := p.Params[t.text]
+	text, ok := p.lookup(t.text)
 	if !ok {
 		p.complain(noParam(t.text))
 		return 0
@@ -52,7 +74,7 @@ func (p *parser) limit(t token, lower bool) float64 {
 	if t.kind != parameter {
 		return t.value
 	}
-	content, ok := p.Params[t.text]
+	content, ok := p.lookup(t.text)
 	if !ok {
 		p.complain(noParam(t.text))
 		return 0
@@ -83,7 +105,7 @@ func (p *parser) limit(t token, lower bool) float64 {
 func (p *parser) count(t token) int {
 	text := t.text
 	if t.kind == parameter {
-		content, ok := p.Params[t.text]
+		content, ok := p.lookup(t.text)
 		if !ok {
 			p.complain(noParam(t.text))
 			return 0

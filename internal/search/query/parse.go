@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/search/schema"
 )
 
@@ -26,11 +27,6 @@ type Options struct {
 
 	StopWords bool // are words like others
 }
-
-const (
-	maxDepth = 250       // of parentheses and other parts within each other
-	maxParts = 1_000_000 // of a query; each takes some hundred bytes
-)
 
 const errTooLarge = Error("The query has too many parts")
 
@@ -65,6 +61,10 @@ var laterPowers = powers{
 type parser struct {
 	scanner
 	Options
+
+	used     map[string]bool // parameters
+	repeated int             // bytes of those that were used again
+
 	powers *powers
 	token  token // the next one
 	read   int   // tokens, with the next one
@@ -228,12 +228,12 @@ func (p *parser) afterArrow(left Node, top bool) (Node, error) {
 
 // part reads one part of an expression, which is nil if it is a stop word.
 func (p *parser) part(onlyText bool) (Node, error) {
-	if p.parts++; p.parts > maxParts {
+	if p.parts++; p.parts > budget.MaxQueryParts {
 		return nil, errTooLarge
 	}
 	p.depth++
 	defer func() { p.depth-- }()
-	if p.depth > maxDepth {
+	if p.depth > budget.MaxQueryNesting {
 		return nil, Error("Parser stack overflow. Try moving nested parentheses more to the left")
 	}
 	t := p.token

@@ -3,6 +3,7 @@ package query
 import (
 	_ "embed"
 	"maps"
+	"math"
 	"strconv"
 	"strings"
 	"testing"
@@ -46,7 +47,7 @@ func explain(text string, o Options) string {
 	if err != nil {
 		return "-" + err.Error() + "\n"
 	}
-	return Explain(root, testSchema, relatedForTest)
+	return Explain(root, testSchema, relatedForTest, math.MaxInt)
 }
 
 func TestExplain(t *testing.T) {

@@ -238,9 +238,15 @@ func (s *Search) getMany(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
+	b, from := c.Cfg.NewBudget(), c.Mark()
 	c.Array(len(c.Keys))
 	for _, k := range c.Keys {
 		ix.replyDocument(c, k)
+		if !b.Reply(len(c.Buf) - from) {
+			c.Buf = c.Buf[:from]
+			c.Error(b.Err().Error())
+			return
+		}
 	}
 }
 
@@ -261,7 +267,7 @@ func (ix *index) replyDocument(c *command.Ctx, k keyspace.Key) {
 	mark, n := c.Mark(), 0
 	d.all(func(name string, value []byte) {
 		c.BulkString(name)
-		c.Bulk(value)
+		c.Writer.Bulk(value) // copied, so that the reply can be taken back
 		n += 2
 	})
 	c.SetArray(mark, n)

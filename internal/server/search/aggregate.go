@@ -1,6 +1,7 @@
 package search
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -102,8 +103,16 @@ func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, err
 	if a.find, err = s.newFind(e, r); err != nil {
 		return nil, err
 	}
+	s.budgetSteps(a)
 	a.plan, err = a.steps.Plan(e.schema, a.computed())
 	return a, err
+}
+
+// budgetSteps has the steps of an aggregation charge its budget. Sorting or grouping all documents is ordinary work, so
+// they may take as much more memory as the data has.
+func (s *Search) budgetSteps(a *aggregation) {
+	a.steps.Budget = &a.budget
+	a.budget.AllowMemory(int(min(s.Space.UsedMemory(), math.MaxInt)))
 }
 
 // computed are the names of what the search finds out of each document.
@@ -190,7 +199,11 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 	rows := to.Mark()
 	for more {
 		a.writeRow(to)
-		if written++; written == most {
+		written++
+		if !a.fits(to, mark) {
+			return false
+		}
+		if written == most {
 			break
 		}
 		more = a.rows.Next()
@@ -287,6 +300,7 @@ func (a *aggregation) look(hit *search.Hit, f func(d *view)) {
 	k := a.v.Space().Key(hit.Key)
 	a.v.read([]keyspace.Key{k}, func() {
 		d := a.edition.reader.open(a.v, k, a.shownIn())
+		d.chargeTo(&a.budget)
 		if a.resumed && d.there() && !a.edition.alive(hit) && !a.stillMatches(a.v, k) {
 			d.isHash, d.doc = false, nil
 		}

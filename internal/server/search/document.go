@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
@@ -74,6 +75,10 @@ func sourceOf(s *schema.Schema, identifier string) (of source, err error) {
 func parsePath(path string) (*json.Path, error) {
 	if len(path) > 1 && path[0] == '$' && json.IsOne([]byte(path)) {
 		path = "$." + path[1:]
+	}
+	b := budget.Fixed()
+	if !b.Parse(len(path)) {
+		return nil, b.Err()
 	}
 	return json.ParsePath(path)
 }
@@ -188,7 +193,12 @@ func (r *documentReader) readJSON(doc json.Value, d *document) error {
 	for i, of := range r.fields {
 		v := &d.Fields[i]
 		v.Has, v.Texts, v.Numbers = false, v.Texts[:0], v.Numbers[:0]
-		if err := d.addJSON(v, &r.schema.Fields[i], of.path.Select(doc).Matches()); err != nil {
+		found := of.path.Select(doc)
+		err := found.Err()
+		if err == nil {
+			err = d.addJSON(v, &r.schema.Fields[i], found.Matches())
+		}
+		if err != nil {
 			return &search.FieldError{Field: i, Text: err.Error()}
 		}
 	}

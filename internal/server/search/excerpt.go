@@ -117,6 +117,9 @@ func (r *request) checkExcerpts() error {
 	return nil
 }
 
+// tokenizedPerStep is how many bytes of a text are searched for words in the time of one step.
+const tokenizedPerStep = 2
+
 // excerpt returns what a reply shows of a field's text.
 func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte {
 	style, named := f.excerpts.fields[name]
@@ -133,5 +136,13 @@ func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte
 	if f.schemaField(field).Kind == schema.Numeric {
 		return value
 	}
-	return style.Append(nil, value, f.edition.core.Found(h, field, d.language(), value))
+	d.allow(len(value))
+	if !f.budget.Step(len(value) / tokenizedPerStep) {
+		return nil
+	}
+	found := f.edition.core.Found(h, field, d.language(), value)
+	if !f.budget.Reply(style.Growth(len(found))) {
+		return nil
+	}
+	return style.Append(nil, value, found)
 }

@@ -24,7 +24,11 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	tree := query.Explain(f.root, f.Schema, f.related)
+	tree := query.Explain(f.root, f.Schema, f.related, f.budget.MaxReply())
+	if !f.budget.Reply(len(tree)) {
+		c.Error(f.budget.Err().Error())
+		return
+	}
 	if c.Row.Name == "ft.explain" {
 		c.BulkString(tree)
 		return

@@ -189,6 +189,9 @@ func (s *Search) understandBy(e *edition, args [][]byte) (*find, error) {
 
 func (s *Search) newFind(e *edition, r *request) (f *find, err error) {
 	f = &find{request: r, edition: e, order: order{field: -1}, counters: &s.counters}
+	if !r.budget.Parse(len(r.text)) {
+		return nil, r.budget.Err()
+	}
 	if f.root, err = query.Parse(r.text, r.Options); err != nil {
 		return nil, err
 	}

@@ -102,6 +102,7 @@ func (s *Search) readStepsPart(ix *index, args [][]byte) (*find, func(*visitor, 
 	if _, near := a.root.(*query.Nearest); !near { // which of these count only all nodes together know
 		ahead.steps = a.steps.Ahead()
 	}
+	ahead.steps.Budget = a.steps.Budget
 	ahead.plan, err = ahead.steps.Plan(a.edition.schema, a.computed())
 	return a.find, func(v *visitor, to *resp.Writer) { a.part(ahead, v, to) }, err
 }
@@ -121,6 +122,7 @@ func (a *aggregation) part(ahead *aggregation, v *visitor, to *resp.Writer) {
 	to.Int(shortfall(ahead.late, ahead.cut))
 	to.Int(int64(ahead.rows.Total() - len(hits)))
 	to.SetArray(from, 2+a.send(to, hits))
+	a.fits(to, from)
 }
 
 // send writes hits for another node, with what the plan needs of their documents, and returns how many. Documents that
@@ -130,7 +132,8 @@ func (a *aggregation) part(ahead *aggregation, v *visitor, to *resp.Writer) {
 func (a *aggregation) send(to *resp.Writer, hits []search.Hit) (sent int) {
 	fields, all := a.plan.Needs()
 	values := make([]*[]byte, len(fields))
-	for i := range hits {
+	start := to.Mark()
+	for i := 0; i < len(hits) && a.budget.Reply(len(to.Buf)-start); i++ {
 		hit, from := &hits[i], to.Mark()
 		to.Array(4)
 		to.Bulk(hit.Key)
@@ -141,7 +144,13 @@ func (a *aggregation) send(to *resp.Writer, hits []search.Hit) (sent int) {
 			to.Int(int64(math.Float64bits(d.Value)))
 		}
 		clear(values)
-		there := len(fields) == 0 || a.Load(hit, fields, func(i int, value, _ []byte) { values[i] = &value })
+		size := 0
+		there := len(fields) == 0 || a.Load(hit, fields, func(i int, value, _ []byte) {
+			size += len(value)
+			if a.budget.Reply(size) {
+				values[i] = &value
+			}
+		})
 		mark, n := to.Mark(), len(fields)
 		for _, value := range values {
 			if value == nil {
@@ -177,15 +186,20 @@ func sendValue(to *resp.Writer, value []byte) {
 
 // fetched are documents of other nodes, as a pipeline.Documents.
 type fetched struct {
-	fields []pipeline.Field
-	rows   [][]resp.Value // of each document what stands in its row behind the distances; its hit's ID is the place
+	fields map[pipeline.Field]int // where each stands in a row
+	// rows has for each document what stands in its row behind the distances. Its hit's ID is the index.
+	rows   [][]resp.Value
 	places map[string]uint64
 	of     *request
 }
 
 func newFetched(p *pipeline.Plan, of *request) *fetched {
 	fields, _ := p.Needs()
-	return &fetched{fields: fields, places: map[string]uint64{}, of: of}
+	d := &fetched{fields: map[pipeline.Field]int{}, places: map[string]uint64{}, of: of}
+	for i, f := range fields {
+		d.fields[f] = i
+	}
+	return d
 }
 
 // take takes rows, and returns their hits. One that several nodes have, because it is moving, counts once.
@@ -223,7 +237,7 @@ func fetchedValue(v resp.Value) []byte {
 // Load implements pipeline.Documents.
 func (d *fetched) Load(hit *search.Hit, fields []pipeline.Field, set func(i int, value, first []byte)) bool {
 	for i, f := range fields {
-		if v := d.rows[hit.ID][slices.Index(d.fields, f)]; !v.Null {
+		if v := d.rows[hit.ID][d.fields[f]]; !v.Null {
 			value := fetchedValue(v)
 			set(i, value, d.of.firstOf(value))
 		}
@@ -296,10 +310,12 @@ func (h *hybrid) part(v *visitor, to *resp.Writer) {
 		return
 	}
 	h.v = v
+	from := to.Mark()
 	to.Array(3)
 	to.Int(map[bool]int64{true: 1}[h.late])
 	for _, hits := range [][]search.Hit{texts, vectors} {
 		mark := to.Mark()
 		to.SetArray(mark, h.send(to, hits))
 	}
+	h.fits(to, from)
 }

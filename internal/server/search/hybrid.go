@@ -94,6 +94,9 @@ func (h *hybrid) writeRows(to *resp.Writer, hits int, began time.Time) {
 		})
 		to.SetMap(row, n)
 		written++
+		if !h.fits(to, mark) {
+			return
+		}
 	}
 	if err := h.rows.Err(); err != nil {
 		to.Buf = to.Buf[:mark]
@@ -219,6 +222,7 @@ func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 		unless = unless[:1]
 	}
 	h.steps.Complete(unless, yielded)
+	s.budgetSteps(&h.aggregation)
 	h.plan, err = h.steps.Plan(e.schema, append(yielded, pipeline.Score))
 	return h, err
 }

@@ -215,6 +215,9 @@ func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 	all := plain()
 	var filter query.Node = &query.All{Attributes: all}
 	if v.filter != nil {
+		if !r.budget.Parse(len(v.filter)) {
+			return nil, r.budget.Err()
+		}
 		var err error
 		if filter, err = query.Parse(v.filter, o); err != nil {
 			return nil, err

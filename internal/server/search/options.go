@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -21,6 +22,8 @@ import (
 type request struct {
 	query.Options
 	text []byte
+	// budget lasts as long as the request: that of a cursor is for all its replies, but for the size of each.
+	budget budget.Budget
 
 	offset, limit int
 	noContent     bool
@@ -85,6 +88,7 @@ func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 		mostExpansions: cfg.SearchMaxPrefixExpansions, leastPrefix: cfg.SearchMinPrefix,
 		tanhFactor: cfg.SearchBm25stdTanhFactor, isPart: cfg.ClusterEnabled,
 	}
+	r.budget = cfg.NewBudget()
 	r.Schema, r.Dialect, r.Slop = s, cfg.SearchDefaultDialect, -1
 	return r
 }
@@ -307,6 +311,7 @@ func (r *request) readReturn(a *arguments.Reader) error {
 		return err
 	}
 	r.returnsSet, r.returns = true, nil
+	taken := map[string]bool{}
 	for i := 0; i < len(words); i++ {
 		f := returned{name: string(words[i]), as: string(words[i])}
 		if i+1 < len(words) && command.Fold(words[i+1], "as") {
@@ -317,7 +322,13 @@ func (r *request) readReturn(a *arguments.Reader) error {
 				return query.Error("Alias for RETURN cannot be `AS`")
 			}
 		}
-		r.returns = append(r.returns, f)
+		if !taken[f.as] { // else the first one has the name
+			taken[f.as] = true
+			r.returns = append(r.returns, f)
+		}
+	}
+	if len(r.returns) > budget.MaxParts {
+		return query.Error(fmt.Sprintf("RETURN can have at most %d fields", budget.MaxParts))
 	}
 	return nil
 }

@@ -44,12 +44,15 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 					!e.IsNil() && (v.db.Expired(v.Worker, e) || !v.counts(keys[i])): // and nobody has removed it yet
 					part[i].Key = nil
 					gone++
-				default:
+				case f.budget.Reply(len(to.Buf) - from):
 					f.hit(v, keys[i], to, &part[i])
 					written++
 				}
 			}
 		})
+		if !f.fits(to, from) {
+			return true
+		}
 	}
 	if gone > 0 {
 		found.Hits = slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return h.Key == nil })
@@ -59,6 +62,16 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 	}
 	f.end(to, found, mark, written)
 	return whole
+}
+
+// fits reports whether the budget still holds with the reply that begins at from. If not, the reply becomes its error.
+func (r *request) fits(to *resp.Writer, from int) bool {
+	if r.budget.Reply(len(to.Buf) - from) {
+		return true
+	}
+	to.Buf = to.Buf[:from]
+	to.Error(r.budget.Err().Error())
+	return false
 }
 
 // begin writes what stands in front of the hits.
@@ -235,7 +248,11 @@ func writeSortKey(to *resp.Writer, key expression.Value) {
 func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	mark, n := to.Mark(), 0
 	d := f.edition.reader.open(v, k, f.shownIn())
+	d.chargeTo(&f.budget)
 	add := func(name string, value []byte) {
+		if !f.budget.Reply(len(to.Buf) - mark) {
+			return
+		}
 		if f.excerpts.wanted() {
 			value = f.excerpt(&d, h, name, value)
 			if value == nil { // an empty text is not null
@@ -261,10 +278,7 @@ func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit
 		}
 		f.all(&d, add)
 	}
-	for i, r := range f.returns {
-		if slices.ContainsFunc(f.returns[:i], func(before returned) bool { return before.as == r.as }) {
-			continue // the first one has the name
-		}
+	for _, r := range f.returns {
 		if distance, ok := distanceOf(h, r.name); ok {
 			addDistance(r.as, distance)
 		} else if r.name == "__key" {

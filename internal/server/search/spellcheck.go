@@ -104,6 +104,10 @@ func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error
 	}
 	var err error
 	sp.dialect = o.Dialect
+	b := s.Cfg.NewBudget()
+	if !b.Parse(len(args[0])) {
+		return nil, b.Err()
+	}
 	sp.root, err = query.Parse(args[0], o)
 	return sp, err
 }

@@ -3,6 +3,7 @@ package search
 import (
 	"bytes"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/cores"
 	"vermilion/internal/base/num"
 	"vermilion/internal/json"
@@ -68,6 +69,42 @@ type view struct {
 	hash    types.Hash
 	isHash  bool
 	doc     json.Value // nil: there is no document
+
+	// budget is that of the request which reads the document. nil: it is read for an index, within fixed limits.
+	budget  *budget.Budget
+	largest int // size of the largest value that has raised the budget
+}
+
+// chargeTo has a request pay for reading the document.
+func (d *view) chargeTo(b *budget.Budget) {
+	d.budget = b
+	b.AllowSteps(budget.StepsPerItem)
+	if d.doc != nil {
+		d.allow(d.doc.Size())
+	}
+}
+
+// allow gives the request steps in proportion to the largest value that it reads of the document, however often.
+func (d *view) allow(size int) {
+	if size > d.largest {
+		d.budget.AllowSteps(budget.Product(size-d.largest, budget.StepsPerByte))
+		d.largest = size
+	}
+}
+
+// find returns what a path finds in the document: nothing if that exceeds the budget.
+func (d *view) find(path *json.Path) []json.Match {
+	var s *json.Selection
+	if d.budget == nil {
+		s = path.Select(d.doc)
+	} else {
+		s = path.SelectWithin(d.doc, d.budget)
+		s.Release()
+	}
+	if s.Err() != nil {
+		return nil
+	}
+	return s.Matches()
 }
 
 // open looks at a key, which must be locked.
@@ -119,6 +156,18 @@ func (s *source) is(name []byte) bool { return len(s.name) != 0 && bytes.Equal(s
 
 // value is that of a field, by its name in the schema or in the document. nil is the value null.
 func (d *view) value(name string) (value []byte, ok bool) {
+	if !d.budget.Scan(len(name)) {
+		return nil, false
+	}
+	value, ok = d.lookUp(name)
+	if d.isHash {
+		d.allow(len(value))
+	}
+	return value, d.budget.Scan(len(value)) && ok
+}
+
+// lookUp is value without the charge for copying it.
+func (d *view) lookUp(name string) (value []byte, ok bool) {
 	i := d.reader.schema.Lookup(name)
 	if d.isHash {
 		return d.hashValue(name, i)
@@ -129,10 +178,13 @@ func (d *view) value(name string) (value []byte, ok bool) {
 	var path *json.Path
 	if i >= 0 {
 		path = d.reader.fields[i].path
-	} else if path, _ = parsePath(name); path == nil || !isPath([]byte(name)) {
+	} else if isPath([]byte(name)) && d.budget.Parse(len(name)) && d.budget.Step(len(name)) {
+		path, _ = parsePath(name)
+	}
+	if path == nil {
 		return nil, false
 	}
-	found := path.Select(d.doc).Matches()
+	found := d.find(path)
 	if len(found) == 0 {
 		return nil, false
 	}
@@ -150,7 +202,7 @@ func (d *view) sortValue(i int) (value []byte, ok bool) {
 	if d.doc == nil || !f.Sortable {
 		return d.value(f.Name)
 	}
-	if found := d.reader.fields[i].path.Select(d.doc).Matches(); len(found) > 0 {
+	if found := d.find(d.reader.fields[i].path); len(found) > 0 {
 		value = first(found)
 	}
 	return value, value != nil
@@ -182,7 +234,11 @@ func (d *view) hashValue(name string, i int) (value []byte, ok bool) {
 // first value.
 func (d *view) text(found []json.Match) []byte {
 	if d.dialect >= 3 {
-		return new(json.Layout).AppendList(nil, found, 0)
+		text := (&json.Layout{Max: d.budget.MaxReply()}).AppendList(nil, found, 0)
+		if !d.budget.Reply(len(text)) {
+			return nil
+		}
+		return text
 	}
 	return single(found[0].Value)
 }
