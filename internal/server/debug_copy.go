@@ -26,6 +26,7 @@ import (
 //	          keyspace ─ snapshot ─────────> keyspace of the copy
 type copyDebugger struct {
 	srv    *Server
+	size   int64 // what reserveCopy has returned
 	client *engine.Session
 	origin debugOrigin
 	call   []byte      // EVAL with its arguments
@@ -47,15 +48,41 @@ func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Scripts of a transaction can only be debugged with SCRIPT DEBUG SYNC")
 		return
 	}
+	size, ok := srv.reserveCopy()
+	if !ok {
+		c.Error("ERR Not enough memory for another copy of the data. Use SCRIPT DEBUG SYNC")
+		return
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	d := &copyDebugger{
 		srv:    srv,
+		size:   size,
 		client: s, call: resp.AppendCommandArgs(nil, c.Args), heard: make(chan []byte, 1), ctx: ctx, cancel: cancel,
 		origin: debugOrigin{user: s.User.Name, db: s.DB.Index, proto: s.Proto},
 	}
 	s.Tunnel = d
 	go d.run()
 	s.Conn.ResumeRead() // what came behind the command is for the debugger
+}
+
+// copyOverhead is about what a server without data takes.
+const copyOverhead = 8 << 20
+
+// reserveCopy reserves the memory for a copy of the data, and returns its size. All copies together have the budget of
+// one command. Without maxmemory that is raised by the size of the data, so that there is room for one copy.
+func (srv *Server) reserveCopy() (size int64, ok bool) {
+	data := srv.Space.UsedMemory()
+	b := srv.Cfg.NewBudget()
+	if srv.Cfg.Maxmemory == 0 {
+		b.AllowMemory(int(data))
+	}
+	size = data + copyOverhead
+	all := srv.debugCopies.Add(size)
+	if !b.Alloc(int(all)) {
+		srv.debugCopies.Add(-size)
+		return 0, false
+	}
+	return size, true
 }
 
 // Leave implements Tunnel.
@@ -84,6 +111,7 @@ func (d *copyDebugger) run() {
 		double.Release()
 		srv.Log.Warningf("The script has been debugged, and the copy of the data is gone")
 	}
+	srv.debugCopies.Add(-d.size)
 	d.post((*engine.Session).CloseAfterReply)
 }
 

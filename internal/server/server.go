@@ -3,6 +3,7 @@ package server
 import (
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/acl"
@@ -48,6 +49,7 @@ type Server struct {
 	admin          *admin.Admin
 	observer       *observe.Observer
 	source         source
+	debugCopies    atomic.Int64 // bytes that the sessions of SCRIPT DEBUG YES have reserved
 	ending         ending
 	released       sync.Once
 }

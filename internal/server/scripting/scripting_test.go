@@ -375,6 +375,34 @@ func TestScriptDebuggedOnCopy(t *testing.T) {
 	}
 }
 
+// TestDebugCopiesAreBounded: the copies of all debugging sessions share one budget, and give it back when they end.
+func TestDebugCopiesAreBounded(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	other := ts.Dial()
+	other.Want("CONFIG SET proto-max-bulk-len 1mb", "OK") // which leaves 32 MiB: four empty servers
+	debug := func() (c *servertest.Client, refused bool) {
+		c = ts.Dial()
+		c.Want("SCRIPT DEBUG YES", "OK")
+		return c, strings.HasPrefix(c.Do("EVAL", "return 1", "0").Str, "ERR Not enough memory for another copy")
+	}
+	first, refused := debug()
+	if refused {
+		t.Fatal("the first session is refused")
+	}
+	for sessions := 1; !refused; sessions++ {
+		if sessions > 4 {
+			t.Fatalf("%d sessions run", sessions)
+		}
+		_, refused = debug()
+	}
+	first.Conn.Close()
+	other.Await("there is room for another copy", func() bool {
+		c, refused := debug()
+		c.Conn.Close()
+		return !refused
+	})
+}
+
 // TestFunctionsAreKept: in the log, in its base of either form, and in an RDB file; and FLUSHALL leaves them alone.
 func TestFunctionsAreKept(t *testing.T) {
 	for name, test := range map[string]struct {
