@@ -766,6 +766,16 @@ func TestDiffSketchSize(t *testing.T) {
 	}
 }
 
+// TestDiffBudget: a reply that would exceed the limits of one command is an error.
+func TestDiffBudget(t *testing.T) {
+	c := dialOurs(t)
+	c.Must(t, "VADD", "v", "VALUES", "1", "1", "e")
+	r, err := c.Do("VRANDMEMBER", "v", "-1000000000000")
+	if err != nil || !strings.HasPrefix(r.String(), "-ERR reply too large") {
+		t.Errorf("%s, %v", r, err)
+	}
+}
+
 func TestDiffModules(t *testing.T) {
 	gcc := oracletest.Program(t, "gcc")
 	source, module := filepath.Join(t.TempDir(), "tiny.c"), filepath.Join(t.TempDir(), "tiny.so")
