@@ -40,6 +40,7 @@ type Ctx struct {
 	FlushAll func(w *keyspace.Worker, lazy bool)
 	InScript bool // sent by a script; set by the owner
 	MustObey bool // sent by the master or read from the AOF: no limit on sizes applies; set by the owner
+	Migrated bool // sent by the source of an atomic slot migration, which has accepted it; set by the owner
 
 	// ReplyMax is the length of Buf beyond which the client will be dropped instead of getting it; 0: it never will.
 	// Set by the owner; see Full.

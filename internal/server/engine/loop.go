@@ -329,7 +329,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	}
 	l.Ctx.Proto, l.Ctx.DB, l.Ctx.User, l.Ctx.Fieldsets = s.Proto, s.DB, s.User, &s.Fieldsets
 	l.beginReplies(s, s.Conn.Unsent())
-	l.Running = s
+	l.Running, l.Ctx.Migrated = s, s.Porter != nil
 	l.Worker.NoTouch, l.Worker.Imports = s.noTouch, s.imports && l.Engine.Importing()
 	if s.Master != nil {
 		l.obey(true)
