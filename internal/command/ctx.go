@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
@@ -39,6 +40,7 @@ type Ctx struct {
 	FlushAll func(w *keyspace.Worker, lazy bool)
 	InScript bool // sent by a script; set by the owner
 	MustObey bool // sent by the master or read from the AOF: no limit on sizes applies; set by the owner
+	Migrated bool // sent by the source of an atomic slot migration, which has accepted it; set by the owner
 
 	// ReplyMax is the length of Buf beyond which the client will be dropped instead of getting it; 0: it never will.
 	// Set by the owner; see Full.
@@ -79,6 +81,12 @@ type Ctx struct {
 	Loans []keyspace.Loan
 
 	reduced []float32 // see ReduceAhead
+
+	// For handlers that are budgeted:
+	budget    *budget.Budget  // nil, or ownBudget
+	ownBudget budget.Budget   // kept here to save an allocation
+	replyFrom int             // where the reply begins in Buf
+	inputs    map[string]bool // keys whose values have raised the budget
 
 	places  places   // that GEOSEARCH finds
 	scratch [32]byte // digits of an integer, see stringValue
