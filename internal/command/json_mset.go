@@ -13,6 +13,7 @@ type jsonAssignment struct {
 	value   json.Value
 	room    int  // bytes that the document may need at most
 	dynamic bool // the path may find several parts
+	long    bool // the path may reach so deep that the value does not fit below it
 }
 
 // jsonMSet is JSON.MSET key path json [key path json ...]: all or, if one can't be set, none.
@@ -76,7 +77,12 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 		if found.Err() != nil || len(found.Matches()) == 0 && !c.canAdd(p) {
 			return a, false
 		}
+		if !c.MustObey && found.IsDeep() {
+			c.Error(budget.ErrDepth.Error())
+			return a, false
+		}
 		times = max(len(found.Matches()), 1)
+		a.long = len(c.Args[at]) >= json.AnyDepth-json.MaxDepth
 		a.room, a.dynamic = doc.Size(), !p.IsStatic()
 	}
 	if at+1 == len(c.Args) {
@@ -102,19 +108,20 @@ func (c *Ctx) canAdd(p *json.Path) bool {
 	return err == nil && parent != nil
 }
 
-// rehearseMSet reports whether the budget holds for assignments that build on each other. A path that may find several
-// parts also finds those that earlier assignments to its key bring, which checkMSet has not seen. So the assignments to
-// such a key are tried on a copy of its document.
+// rehearseMSet reports whether the limits hold for assignments that build on each other. A path also finds the parts
+// that earlier assignments to its key bring, which checkMSet has not seen. Where that can matter, the assignments to
+// the key are tried on a copy of its document. A replica has no limits, so none may be skipped later.
 func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
+	isLong := func(a jsonAssignment) bool { return a.long }
 	isDynamic := func(a jsonAssignment) bool { return a.dynamic }
-	if c.budget == nil || !slices.ContainsFunc(all[1:], isDynamic) {
+	if c.budget == nil || !slices.ContainsFunc(all, isLong) && !slices.ContainsFunc(all[1:], isDynamic) {
 		return true
 	}
 	c.beginBudget()
 	assigned, copies := map[string]bool{}, map[string]json.Value{}
 	for i, a := range all {
 		key := string(c.Keys[i].Name)
-		if a.dynamic && assigned[key] && copies[key] == nil {
+		if (a.long || a.dynamic && assigned[key]) && copies[key] == nil {
 			doc, _ := c.document(i, c.DB.Peek(c.Keys[i]))
 			copies[key] = slices.Clone(doc[:doc.Size()])
 		}
@@ -132,8 +139,12 @@ func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
 			continue
 		}
 		doc := copies[key]
-		c.setJSON(i, c.editorOfCopy(&doc), a.value, &stringOptions{})
-		if c.budget.Err() != nil {
+		refusal := ""
+		c.setJSON(i, c.editorOfCopy(i, &doc, &refusal), a.value, &stringOptions{})
+		if refusal != "" {
+			c.Error(refusal)
+		}
+		if refusal != "" || c.budget.Err() != nil {
 			return false
 		}
 		copies[key] = doc
@@ -141,17 +152,15 @@ func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
 	return true
 }
 
-// editorOfCopy edits a document on Go's heap.
-func (c *Ctx) editorOfCopy(doc *json.Value) jsonEditor {
+// editorOfCopy edits a copy, on Go's heap, of the document of c.Keys[i]. If a limit is exceeded, it sets refusal.
+func (c *Ctx) editorOfCopy(i int, doc *json.Value, refusal *string) jsonEditor {
 	grow := func(size int) []byte {
 		*doc = append(*doc, make([]byte, max(size-len(*doc), 0))...)
 		return *doc
 	}
 	return func(p *json.Path, more int) (*json.Editor, string) {
 		ed := p.Edit(*doc, c.budget, grow, func(from, to int) {})
-		if !ed.Charge(more) {
-			return nil, ed.Err().Error()
-		}
-		return ed, ""
+		ed, *refusal = c.allowGrowth(i, *doc, ed, more)
+		return ed, *refusal
 	}
 }

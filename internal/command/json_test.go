@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"vermilion/internal/base/budget"
+	"vermilion/internal/json"
 	"vermilion/internal/persist/rdb"
 )
 
@@ -65,4 +66,21 @@ func TestJSONOld(t *testing.T) {
 		t.Fatal(got)
 	}
 	r.want("JSON.GET doc", `$79|{"a":{"b":[{"c":{"d":[1,"2"],"e":null}},true],"a":"a"},"b":1,"c":true,"d":null}|`)
+}
+
+// JSON.MSET used to skip an assignment that went too deep and reply OK, while replicas applied it.
+func TestJSONMSetTooDeep(t *testing.T) {
+	const levels = 100
+	nested := strings.Repeat(`{"a":`, levels) + "1" + strings.Repeat("}", levels)
+	path := func(n int) string { return "$" + strings.Repeat(".a", n*levels) }
+	r := newRunner(t)
+	const deepest = json.AnyDepth/levels - 1 // the last assignment that fits
+	for n := range deepest - 1 {
+		r.want("JSON.SET doc "+path(n)+" "+nested, "+OK|")
+	}
+	refused := "-" + budget.ErrDepth.Error() + "|"
+	r.want("JSON.MSET other $ 1 doc "+path(deepest-1)+" "+nested+" doc "+path(deepest)+" 2", refused)
+	r.want("JSON.SET doc "+path(deepest-1)+" "+nested, "+OK|")
+	r.want("JSON.MSET other $ 1 doc "+path(deepest)+" 2", refused)
+	r.want("EXISTS other", ":0|")
 }

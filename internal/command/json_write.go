@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/config"
 	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
@@ -58,6 +59,12 @@ func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, more int) (ed *json.E
 	memory := types.Object(a, e)
 	grow := func(n int) []byte { return types.ResizeObject(a, e, n+n/8) } // the next changes find room
 	ed = p.Edit(memory, c.budget, grow, func(from, to int) { types.Changing(a, e, from, to) })
+	return c.allowGrowth(i, memory, ed, more)
+}
+
+// allowGrowth returns ed if each part that it has found in memory, the document of c.Keys[i], may grow by more bytes.
+// Otherwise err is the reply.
+func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, more int) (_ *json.Editor, err string) {
 	if !ed.Charge(more) {
 		return nil, ed.Err().Error()
 	}
@@ -71,7 +78,7 @@ func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, more int) (ed *json.E
 	case size > keyspace.LendFrom && size > len(memory) && !c.DB.HasRoom(c.Keys[i], size):
 		return nil, ErrOOM
 	case ed.IsDeep():
-		return nil, "ERR recursion limit exceeded"
+		return nil, budget.ErrDepth.Error()
 	}
 	return ed, ""
 }

@@ -110,11 +110,11 @@ func (e *Editor) Outermost() []int {
 
 // IsDeep says that one of the parts has so many containers around it that a value from a client could be too deep
 // there.
-func (e *Editor) IsDeep() bool {
-	for _, m := range e.found {
+func (s *Selection) IsDeep() bool {
+	for _, m := range s.found {
 		depth := 0
-		for in := m.in; in != 0; in = e.around[in-1].in {
-			if !e.around[in-1].run {
+		for in := m.in; in != 0; in = s.around[in-1].in {
+			if !s.around[in-1].run {
 				depth++
 			}
 		}
