@@ -35,12 +35,15 @@ type Listener interface {
 
 // Listen has l hear of changes from now on, or no longer. The gate must be closed. Without listeners a change costs one
 // comparison.
+//
+// A listener may call Listen from Emptied, Swapped or Loaded. The list is copied on write, so the notification in
+// progress still reaches every listener that was registered when it began.
 func (s *Space) Listen(l Listener, on bool) {
 	i := slices.Index(s.Listeners, l)
 	if on && i < 0 {
-		s.Listeners = append(s.Listeners, l)
+		s.Listeners = append(slices.Clone(s.Listeners), l)
 	} else if !on && i >= 0 {
-		s.Listeners = slices.Delete(s.Listeners, i, i+1)
+		s.Listeners = slices.Delete(slices.Clone(s.Listeners), i, i+1)
 	}
 }
 
