@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/types"
 )
@@ -65,6 +66,7 @@ const releaseAgain = 100 * time.Millisecond
 
 // releaseArenas gives arenas back to the system, in small steps.
 func releaseArenas(old []*arena.Arena) {
+	defer crash.Guard()
 	pace := NewPace()
 	for _, a := range old {
 		for !types.Release(a) || a.Loans() != 0 { // a slow client is still being sent a value

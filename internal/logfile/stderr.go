@@ -1,6 +1,10 @@
 package logfile
 
-import "time"
+import (
+	"time"
+
+	"vermilion/internal/base/crash"
+)
 
 // stderrPeriod is how long what is written to standard error may still go to a log file that was moved away.
 const stderrPeriod = 10 * time.Second
@@ -19,5 +23,5 @@ func (l *Logger) CatchStderr() {
 		f.Close()
 	}
 	// The file stays open, but by now it may have been moved or deleted, or the log lies in another working directory.
-	time.AfterFunc(stderrPeriod, l.CatchStderr)
+	time.AfterFunc(stderrPeriod, crash.Guarded(l.CatchStderr))
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"vermilion/internal/base/crash"
 )
 
 // Listener accepts connections for a Poll until it is closed.
@@ -117,7 +119,7 @@ func (p *Poll) serve(ln *Listener) (*Listener, error) {
 		return nil, ErrStopped
 	}
 	p.listeners[ln] = struct{}{}
-	p.done.Go(ln.run)
+	p.done.Go(crash.Guarded(ln.run))
 	return ln, nil
 }
 

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"vermilion/internal/base/crash"
 )
 
 // Poll is a set of event loops and the listeners that feed them.
@@ -67,6 +69,7 @@ func New(n int, h Handler, opts Options) (*Poll, error) {
 	}
 	for _, l := range p.loops {
 		p.done.Go(func() {
+			defer crash.Guard()
 			l.waiter.begin()
 			l.run()
 		})

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+
+	"vermilion/internal/base/crash"
 )
 
 const (
@@ -52,7 +54,7 @@ func newStream(l *Loop, nc net.Conn, info Info) *Conn {
 func (s *stream) start() error {
 	s.buf = make([]byte, streamReadMin)
 	s.granted, s.started = true, true
-	s.loop.poll.done.Go(s.readAll)
+	s.loop.poll.done.Go(crash.Guarded(s.readAll))
 	return nil
 }
 
@@ -82,7 +84,10 @@ func (s *stream) setNoDelay(on bool) {
 func (s *stream) release() {
 	s.released.Store(true)
 	close(s.grant)
-	s.loop.poll.done.Go(func() { s.nc.Close() })
+	s.loop.poll.done.Go(func() {
+		defer crash.Guard()
+		s.nc.Close()
+	})
 }
 
 // readAll is the reader goroutine.
@@ -183,7 +188,7 @@ func (s *stream) send() {
 		s.writing = true
 		s.mu.Unlock()
 		if start {
-			s.loop.poll.done.Go(s.writeAll)
+			s.loop.poll.done.Go(crash.Guarded(s.writeAll))
 		}
 	}
 	s.finishIfDone()
@@ -257,6 +262,7 @@ func (a *netAcceptor) accept(p *Poll) error {
 		rejectStream(nc, msg)
 	case a.secure != nil:
 		p.done.Go(func() {
+			defer crash.Guard()
 			if secured, data := a.secure(p.ctx, TLSCarrier(nc), &info); secured != nil {
 				p.adopt(secured, info, data)
 			}

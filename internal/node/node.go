@@ -12,6 +12,7 @@ import (
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/cores"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/version"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
@@ -83,6 +84,7 @@ func (n *node) run() int {
 		n.log.Warningf("Can't start: %v", err)
 		return 1
 	}
+	crash.SetReporter(n.srv.ReportGoroutinePanic)
 	// A loop that waits in the kernel without telling the scheduler keeps its P, so the rest of the process needs some
 	// of its own. There are three more: for a snapshot, the collector, and any other goroutine. With fewer a loop that
 	// had to wait for a lock gets no P back for as long as the scheduler lets others run, ten milliseconds at a time.
@@ -134,10 +136,8 @@ func (n *node) run() int {
 	if !n.srv.LoadModules() {
 		return 1
 	}
-	loaded := make(chan error, 1)
-	go func() { loaded <- n.srv.LoadData() }()
 	select {
-	case err := <-loaded:
+	case err := <-n.startLoading():
 		if err != nil {
 			return 1
 		}
@@ -146,6 +146,16 @@ func (n *node) run() int {
 	case <-n.exit: // while the data was being loaded
 	}
 	return n.end()
+}
+
+// startLoading loads the data in the background. The channel delivers the outcome.
+func (n *node) startLoading() <-chan error {
+	loaded := make(chan error, 1)
+	go func() {
+		defer crash.Guard()
+		loaded <- n.srv.LoadData()
+	}()
+	return loaded
 }
 
 // maxAutoLoops is the most event loops when io-threads is not set. There is one per core that the process may use, as
@@ -265,6 +275,7 @@ func (n *node) watchSignals() {
 	signal.Notify(signals, crashSignals...)
 	signal.Ignore(syscall.SIGHUP)
 	go func() {
+		defer crash.Guard()
 		for sig := range signals {
 			switch {
 			case slices.Contains(crashSignals, sig):

@@ -92,6 +92,7 @@ func (ix *Index) Expire(now int64) (changed [][]byte) {
 	}
 	ix.mu.Lock()
 	defer ix.unlock()
+	defer ix.failOnPanic()
 	defer ix.noteDue()
 	for range expireTogether {
 		id := ix.ends.take(now)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/geohash"
 	"vermilion/internal/base/num"
 	"vermilion/internal/search/geometry"
@@ -102,22 +103,17 @@ func newDraft(fields int) *draft {
 	return d
 }
 
-// draft makes the draft of a document. The error is a *FieldError.
+// draft makes the draft of a document. The error is a *FieldError, or a *crash.Panic of the analysis.
 func (ix *Index) draft(doc *Document) (*draft, error) {
 	d := newDraft(len(ix.schema.Fields))
-	d.key, d.score = append(d.key, doc.Key...), float32(doc.Score)
-	place := uint32(0)
-	for i := range ix.schema.Fields {
-		if err := ix.draftField(d, doc, i, &place); err != nil {
-			d.release()
-			return nil, &FieldError{Field: i, Text: err.Error()}
-		}
+	var err error
+	if p := crash.Catch(func() { err = ix.analyze(d, doc) }); p != nil {
+		return nil, p // d may be inconsistent, so it does not go back to the pool
 	}
-	if len(doc.Payload) > 0 {
-		payload := &d.columns[len(ix.schema.Fields)]
-		payload.text, payload.hasText = append(payload.text, doc.Payload...), true
+	if err != nil {
+		d.release()
+		return nil, err
 	}
-	d.learnStems()
 	for i, in := range ix.vectors { // when nothing can go wrong any more
 		if in != nil {
 			for _, t := range doc.Fields[i].Texts {
@@ -130,6 +126,23 @@ func (ix *Index) draft(doc *Document) (*draft, error) {
 		}
 	}
 	return d, nil
+}
+
+// analyze fills a draft with everything but the vectors of a document. It does not change the contents of the index.
+func (ix *Index) analyze(d *draft, doc *Document) error {
+	d.key, d.score = append(d.key, doc.Key...), float32(doc.Score)
+	place := uint32(0)
+	for i := range ix.schema.Fields {
+		if err := ix.draftField(d, doc, i, &place); err != nil {
+			return &FieldError{Field: i, Text: err.Error()}
+		}
+	}
+	if len(doc.Payload) > 0 {
+		payload := &d.columns[len(ix.schema.Fields)]
+		payload.text, payload.hasText = append(payload.text, doc.Payload...), true
+	}
+	d.learnStems()
+	return nil
 }
 
 func (ix *Index) draftField(d *draft, doc *Document, i int, place *uint32) error {

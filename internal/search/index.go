@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/storage/graph"
 )
@@ -25,6 +26,8 @@ type Index struct {
 	synonymsSum atomic.Uint64
 	salt        atomic.Uint64 // of sums
 	hasChinese  atomic.Bool   // a document in that language was put
+
+	failure atomic.Pointer[crash.Panic] // see failure.go; set with the lock held
 
 	mu       sync.Mutex // of all that follows; a leaf, held for some microseconds
 	segments []*segment // in the order of their documents
@@ -69,6 +72,7 @@ func New(s *schema.Schema) *Index {
 		case schema.Vectors:
 			ix.vectors[i] = newVectors(f.Vector)
 			if g := ix.vectors[i].Graph; !g.Options().Flat {
+				g.OnLinkPanic(ix.fail)
 				ix.graphs = append(ix.graphs, g)
 			}
 		}
@@ -88,7 +92,20 @@ func (ix *Index) SetSynonyms(s schema.Synonyms) {
 // Put adds a document, or replaces the one with its key. After an error, a *FieldError for a value such as a vector of
 // another length, the index has no document with that key; but if a shape is none, it has one without the shape. A
 // document that is there as it is stays as it is.
-func (ix *Index) Put(doc *Document) error {
+//
+// A panic while the document is analyzed is returned as a *crash.Panic. If the index has failed, now or earlier, the
+// error is ErrFailed.
+func (ix *Index) Put(doc *Document) (err error) {
+	if ix.Failure() == nil {
+		ix.contain(func() { err = ix.put(doc) })
+	}
+	if ix.Failure() != nil {
+		return ErrFailed
+	}
+	return err
+}
+
+func (ix *Index) put(doc *Document) error {
 	sum := ix.sum(doc)
 	if has, saved := ix.has(doc, sum); has || saved && ix.revive(doc, sum) {
 		return nil
@@ -102,7 +119,21 @@ func (ix *Index) Put(doc *Document) error {
 	if d.sum = sum; d.flaw != nil { // which has to be told each time
 		d.sum = 0
 	}
+	ix.insert(doc, d)
+	if d.flaw != nil {
+		return d.flaw
+	}
+	return nil
+}
+
+// insert adds an analyzed document to the last segment, in place of its previous version.
+func (ix *Index) insert(doc *Document, d *draft) {
 	ix.mu.Lock()
+	defer ix.unlock()
+	defer ix.failOnPanic()
+	if ix.Failure() != nil {
+		return
+	}
 	ix.forget(doc.Key)
 	s := ix.segments[len(ix.segments)-1]
 	if !s.takes(d) {
@@ -112,11 +143,6 @@ func (ix *Index) Put(doc *Document) error {
 	s.add(d, ix.nextID)
 	ix.enter(ix.nextID, doc, d)
 	ix.nextID++
-	ix.unlock()
-	if d.flaw != nil {
-		return d.flaw
-	}
-	return nil
 }
 
 // enter has a document that lives in a segment be found by its key, its vectors and its times. It needs the lock.
@@ -136,25 +162,32 @@ func (ix *Index) Graphs() []*graph.Graph { return ix.graphs }
 // Delete removes the document with a key and says whether there was one.
 func (ix *Index) Delete(key []byte) bool {
 	ix.mu.Lock()
-	found := ix.forget(key)
-	ix.unlock()
-	return found
+	defer ix.unlock()
+	defer ix.failOnPanic()
+	return ix.forget(key)
 }
 
 // unlock ends a change. What is left to do because of it happens without the lock.
 func (ix *Index) unlock() {
-	unused := slices.DeleteFunc(ix.searches.unused(), func(r retired) bool {
-		return ix.vectors[r.field].owners.of(graph.Node(r.node)) != r.owner
-	})
-	pack := ix.review && !ix.packing && !ix.closed && len(ix.toPack()) > 0
-	ix.review, ix.packing = false, ix.packing || pack
+	unused, pack := ix.pendingWork()
 	ix.mu.Unlock()
 	for _, r := range unused {
-		ix.vectors[r.field].Delete(graph.Node(r.node))
+		ix.contain(func() { ix.vectors[r.field].Delete(graph.Node(r.node)) })
 	}
 	if pack {
-		go ix.pack()
+		go crash.Guarded(ix.pack)()
 	}
+}
+
+// pendingWork returns the vectors that can be deleted now, and whether the caller must start pack. It needs the lock.
+func (ix *Index) pendingWork() (unused []retired, pack bool) {
+	defer ix.failOnPanic()
+	unused = slices.DeleteFunc(ix.searches.unused(), func(r retired) bool {
+		return ix.vectors[r.field].owners.of(graph.Node(r.node)) != r.owner
+	})
+	pack = ix.review && !ix.packing && !ix.closed && len(ix.toPack()) > 0
+	ix.review, ix.packing = false, ix.packing || pack
+	return unused, pack
 }
 
 // reviewEvery is after how many deaths in a segment the index looks whether there is something to pack.
@@ -239,6 +272,7 @@ func (ix *Index) Documents() (n int) {
 func (ix *Index) Stats() Stats {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
+	defer ix.failOnPanic()
 	keys, deadlines := ix.keys.bytes(), ix.ends.bytes()+ix.losses.bytes()
 	stats := Stats{MaxID: int(ix.nextID) - 1, Memory: Memory{Bytes: keys + deadlines, Keys: keys, Table: deadlines}}
 	for _, s := range ix.segments {
@@ -274,6 +308,7 @@ const (
 func (ix *Index) Tidy(now time.Time) {
 	ix.mu.Lock()
 	defer ix.unlock()
+	defer ix.failOnPanic()
 	if ix.rest.nextID != ix.nextID {
 		ix.rest = rest{ix.nextID, now}
 	}

@@ -12,7 +12,7 @@ import (
 // for a field whose vectors are not linked. The index may change meanwhile.
 func (ix *Index) Links(field int) iter.Seq[[]byte] {
 	in := ix.vectors[field]
-	if in == nil || in.Options().Flat {
+	if in == nil || in.Options().Flat || ix.Failure() != nil {
 		return func(func([]byte) bool) {}
 	}
 	ix.mu.Lock()
@@ -20,7 +20,7 @@ func (ix *Index) Links(field int) iter.Seq[[]byte] {
 	if saved := in.saved; saved != nil { // they were not taken up yet
 		return slices.Values(saved)
 	}
-	return in.Graph.Links(ix.owners(in))
+	return ix.containParts(in.Graph.Links(ix.owners(in)))
 }
 
 // ExpectLinks tells an empty index what a file has of a field's links. The vectors that are put from now on wait for
@@ -39,7 +39,7 @@ func (ix *Index) TakeLinks() (taken int) {
 		if in == nil || in.saved == nil {
 			continue
 		}
-		taken += in.Relink(in.saved, ix.owners(in))
+		ix.contain(func() { taken += in.Relink(in.saved, ix.owners(in)) })
 		ix.mu.Lock()
 		in.saved = nil
 		ix.mu.Unlock()

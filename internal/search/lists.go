@@ -1,6 +1,10 @@
 package search
 
-import "slices"
+import (
+	"slices"
+
+	"vermilion/internal/base/crash"
+)
 
 // Entry is a word of texts or a tag, with the numbers of the documents that have it.
 type Entry struct {
@@ -81,7 +85,7 @@ func (ix *Index) Collect() {
 	}
 	if !ix.packing && !ix.closed {
 		ix.packing = true
-		go ix.pack()
+		go crash.Guarded(ix.pack)()
 	}
 	for ix.packing {
 		ix.packed.Wait()

@@ -178,10 +178,7 @@ func (s *search) nearest(n *query.Nearest) part {
 		}
 	}
 	found, matching := s.candidates(n.Field, filters)
-	effort := max(n.Effort, n.K)
-	if n.Effort == 0 {
-		effort = max(in.effort, n.K)
-	}
+	effort := min(max(cmp.Or(n.Effort, in.effort), n.K), math.MaxInt32) // the costs that follow must not overflow
 	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
 		wanted := graph.Wanted{K: n.K, Radius: float32(math.Inf(1))}
 		for v := range s.views {
@@ -220,7 +217,7 @@ func (s *search) candidates(field int, filters []part) (found []set, n int) {
 // lookAtEach says whether it is quicker to measure all documents that match than to walk over the links of the graph. A
 // walk takes as long as so many measurements, and must be the longer the fewer documents match.
 func lookAtEach(matching, all, effort int) bool {
-	return matching*matching <= 25*effort*all
+	return float64(matching)*float64(matching) <= 25*float64(effort)*float64(all)
 }
 
 // walk finds the nearest by the links of the graph. It says no if there are fewer than there should be.

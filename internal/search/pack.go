@@ -58,35 +58,46 @@ func toJoin(row []*segment) int {
 func (ix *Index) pack() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	for !ix.closed {
-		from := slices.Clone(ix.toPack())
-		if len(from) == 0 {
-			break
-		}
-		views := make([]view, len(from))
-		for i, s := range from {
-			views[i] = s.view()
-		}
-		ix.mu.Unlock()
-		to := ix.packOf(views)
-		ix.mu.Lock()
-		for i, s := range from { // who has died meanwhile
-			deaths := slices.Clone(s.dead)
-			deaths.without(views[i].dead)
-			deaths.all(func(doc uint16) bool {
-				n, _ := to.find(s.id(doc))
-				to.kill(n)
-				return true
-			})
-		}
-		at := slices.Index(ix.segments, from[0])
-		ix.segments = slices.Replace(ix.segments, at, at+len(from), to)
-		if to.len() == 0 {
-			ix.segments = slices.Delete(ix.segments, at, at+1)
-		}
+	for !ix.closed && ix.packNext() {
 	}
 	ix.packing = false
 	ix.packed.Broadcast()
+}
+
+// packNext merges the next segments that need it, and reports whether it has done so. It needs the lock, which it
+// releases during the merge.
+func (ix *Index) packNext() (packed bool) {
+	defer ix.failOnPanic()
+	from := slices.Clone(ix.toPack())
+	if len(from) == 0 {
+		return false
+	}
+	views := make([]view, len(from))
+	for i, s := range from {
+		views[i] = s.view()
+	}
+	var to *segment
+	ix.mu.Unlock()
+	ix.contain(func() { to = ix.packOf(views) })
+	ix.mu.Lock()
+	if ix.Failure() != nil {
+		return false
+	}
+	for i, s := range from { // who has died meanwhile
+		deaths := slices.Clone(s.dead)
+		deaths.without(views[i].dead)
+		deaths.all(func(doc uint16) bool {
+			n, _ := to.find(s.id(doc))
+			to.kill(n)
+			return true
+		})
+	}
+	at := slices.Index(ix.segments, from[0])
+	ix.segments = slices.Replace(ix.segments, at, at+len(from), to)
+	if to.len() == 0 {
+		ix.segments = slices.Delete(ix.segments, at, at+1)
+	}
+	return true
 }
 
 // packer makes one segment of several.

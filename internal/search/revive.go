@@ -1,6 +1,7 @@
 package search
 
 import (
+	"vermilion/internal/base/crash"
 	"vermilion/internal/search/text"
 	"vermilion/internal/storage/graph"
 )
@@ -13,8 +14,16 @@ import (
 //	all are dead    most come to life     the others stay dead
 
 // ExpectLists gives an index the parts of Lists from a file. It takes about as long as to read them from a disk. After
-// an error, and if they are for another schema or version, the index is as it was.
-func (ix *Index) ExpectLists(parts [][]byte) error {
+// an error, and if they are for another schema or version, the index is as it was. A panic while they are decoded is
+// such an error, and wraps a *crash.Panic.
+func (ix *Index) ExpectLists(parts [][]byte) (err error) {
+	if p := crash.Catch(func() { err = ix.expectLists(parts) }); p != nil {
+		return p
+	}
+	return err
+}
+
+func (ix *Index) expectLists(parts [][]byte) error {
 	segments, salt, err := ix.readSaved(parts)
 	if len(segments) == 0 {
 		return err
@@ -34,6 +43,7 @@ func (ix *Index) ExpectLists(parts [][]byte) error {
 	}
 	ix.mu.Lock()
 	defer ix.unlock()
+	defer ix.failOnPanic()
 	ix.salt.Store(salt)
 	ix.saved = savedDocuments{bySum: expected, firstID: ix.nextID}
 	for _, s := range segments {
@@ -59,6 +69,7 @@ type savedDocuments struct {
 func (ix *Index) TakeLists() (taken int) {
 	ix.mu.Lock()
 	defer ix.unlock()
+	defer ix.failOnPanic()
 	for _, s := range ix.segments {
 		s.expected = false
 	}
@@ -100,6 +111,7 @@ func (ix *Index) revive(doc *Document, sum uint64) bool {
 func (ix *Index) reviveWith(doc *Document, sum uint64, d *draft) bool {
 	ix.mu.Lock()
 	defer ix.unlock()
+	defer ix.failOnPanic()
 	id, ok := ix.saved.bySum[sum]
 	if !ok {
 		return false

@@ -48,7 +48,11 @@ func (r *Running) Finish(o *Options) (Result, error) {
 		r.plan(0, o)
 	}
 	r.options, r.best.options, r.budget = o, o, 0
-	if r.run(); r.root == nil {
+	r.run()
+	if r.ix.Failure() != nil {
+		return Result{}, ErrFailed
+	}
+	if r.root == nil {
 		return Result{Late: r.late, Cut: r.cut}, r.err
 	}
 	result := r.best.result()

@@ -73,6 +73,7 @@ func sumOfSynonyms(all schema.Synonyms) (sum uint64) {
 func (ix *Index) has(doc *Document, sum uint64) (has, saved bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
+	defer ix.failOnPanic()
 	id := ix.keys.find(ix, doc.Key)
 	s, n := ix.locate(id)
 	if s == nil || s.sums[n] != sum {

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"unicode"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/search/schema"
 )
 
@@ -50,12 +51,13 @@ func savedFor(s *schema.Schema) []byte {
 // Lists returns the packed segments for a file, in parts that are valid until the next one. The index may change
 // meanwhile. An index of shapes has none: their numbers could not be trusted when they come back.
 func (ix *Index) Lists() iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		ix.mu.Lock()
-		segments := slices.DeleteFunc(slices.Clone(ix.segments), func(s *segment) bool {
-			return s.journal != nil || s.size < leastSaved
+	return ix.containParts(func(yield func([]byte) bool) {
+		var segments []*segment
+		ix.locked(func() {
+			segments = slices.DeleteFunc(slices.Clone(ix.segments), func(s *segment) bool {
+				return s.journal != nil || s.size < leastSaved
+			})
 		})
-		ix.mu.Unlock()
 		if len(segments) == 0 || ix.hasShapes() {
 			return
 		}
@@ -66,7 +68,7 @@ func (ix *Index) Lists() iter.Seq[[]byte] {
 			s.arrays(&c)
 		}
 		_ = to.Flush() // the only error is that no more is wanted
-	}
+	})
 }
 
 func (ix *Index) hasShapes() bool {
@@ -117,17 +119,31 @@ func (ix *Index) complete(segments []*segment) error {
 	errs, next := make([]error, len(segments)), atomic.Int64{}
 	for range min(len(segments), runtime.GOMAXPROCS(0)) {
 		workers.Go(func() {
+			defer crash.Guard()
 			for i := next.Add(1) - 1; i < int64(len(segments)); i = next.Add(1) - 1 {
-				if err := segments[i].check(ix.schema); err != nil {
+				if err := segments[i].complete(ix.schema); err != nil {
 					errs[i] = fmt.Errorf("segment %d of %d: %w", i+1, len(segments), err)
 					return
 				}
-				segments[i].derive(ix.schema)
 			}
 		})
 	}
 	workers.Wait()
 	return cmp.Or(errs...)
+}
+
+// complete checks a segment that was read and derives what files lack. It returns a panic as an error.
+func (s *segment) complete(of *schema.Schema) (err error) {
+	p := crash.Catch(func() {
+		err = s.check(of)
+		if err == nil {
+			s.derive(of)
+		}
+	})
+	if p != nil {
+		return p
+	}
+	return err
 }
 
 // codec writes arrays, or reads them. After an error it does nothing.

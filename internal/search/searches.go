@@ -84,8 +84,8 @@ func (s *search) end() {
 		largeSets.Put(memory)
 	}
 	s.ix.mu.Lock()
+	defer s.ix.unlock()
 	s.ix.searches.end(s.began)
-	s.ix.unlock()
 }
 
 // list returns the list of a name in a view.
@@ -94,9 +94,7 @@ func (s *search) list(v int, name []byte) list {
 	if of.journal == nil {
 		i = of.names.find(name)
 	} else {
-		s.ix.mu.Lock()
-		i = of.journal.find(&of.names, name)
-		s.ix.mu.Unlock()
+		s.ix.locked(func() { i = of.journal.find(&of.names, name) })
 	}
 	if i < 0 {
 		return list{}
@@ -110,9 +108,7 @@ func (s *search) listAt(v, i int) list {
 	if of.journal == nil {
 		return of.lists.at(i)
 	}
-	s.ix.mu.Lock()
-	of.journal.trail(&s.trail, i)
-	s.ix.mu.Unlock()
+	s.ix.locked(func() { of.journal.trail(&s.trail, i) })
 	if s.budget != 0 && !s.spend(of.journal.unread(&s.trail), perScore) {
 		return list{}
 	}
@@ -148,12 +144,12 @@ func (s *search) named() *matching {
 	docs := make([][]uint16, len(s.views))
 	m := &matching{own: record{kind: ofNothing, weight: 1}, found: s.scratch()}
 	m.add = func(v int, to set) { to.addAll(docs[v]) }
-	s.ix.mu.Lock()
 	ids := make([]uint64, len(keys))
-	for i, k := range keys {
-		ids[i] = s.ix.keys.find(s.ix, k)
-	}
-	s.ix.mu.Unlock()
+	s.ix.locked(func() {
+		for i, k := range keys {
+			ids[i] = s.ix.keys.find(s.ix, k)
+		}
+	})
 	for _, id := range ids {
 		if v, doc := s.locate(id); v >= 0 {
 			docs[v] = append(docs[v], doc)

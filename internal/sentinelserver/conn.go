@@ -9,6 +9,7 @@ import (
 	"net"
 	"strconv"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/num"
 	"vermilion/internal/netpoll"
 	"vermilion/internal/resp"
@@ -34,6 +35,7 @@ func (s *Sentinel) Dial(c *sentinel.Conn, ip string, port int) {
 	k := &socket{s: s, peer: c, stop: stop}
 	c.Socket = k
 	go func() {
+		defer crash.Guard()
 		defer stop()
 		addr := net.JoinHostPort(ip, strconv.Itoa(port))
 		conn, err := s.connect(ctx, addr)

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"syscall"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/logfile"
 )
@@ -41,6 +42,7 @@ func (s *Sentinel) Start(argv []string) (pid int, err error) {
 	pid = cmd.Process.Pid
 	s.scripts[pid] = cmd
 	go func() {
+		defer crash.Guard()
 		_ = cmd.Wait() // the state says what it would
 		signal, status := outcome(cmd.ProcessState)
 		s.srv.Post(func() {

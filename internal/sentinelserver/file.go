@@ -1,6 +1,7 @@
 package sentinelserver
 
 import (
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/logfile"
 	"vermilion/internal/resp"
@@ -10,6 +11,7 @@ import (
 // makes the new text of the old one: a loop that stands still hears no replies, and that would mean TILT.
 func (s *Sentinel) Save() {
 	go func() {
+		defer crash.Guard()
 		old, err := s.cfg.Text()
 		s.srv.Post(func() {
 			if err != nil {
@@ -18,6 +20,7 @@ func (s *Sentinel) Save() {
 			}
 			text := s.srv.RewrittenConfig(old, s.state.Rewrite)
 			go func() {
+				defer crash.Guard()
 				err := s.replace(text)
 				s.srv.Post(func() { s.saved(err) })
 			}()

@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"vermilion/internal/base/crash"
 )
 
 // resolver looks names up without holding up the loop: what is known is used while it is looked up again.
@@ -69,6 +71,7 @@ func (r *resolver) begin(host string) (l *lookup, isNew bool) {
 // ask looks a name up. An address of IPv4 is preferred: that is where servers listen by default. What was known stays
 // if there is no answer: in a failover of all moments the name server may be gone, too.
 func (r *resolver) ask(host string, l *lookup) {
+	defer crash.Guard()
 	ctx, stop := context.WithTimeout(context.Background(), 10*time.Second)
 	defer stop()
 	ip := ""

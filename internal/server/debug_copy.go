@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -54,7 +55,7 @@ func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 		origin: debugOrigin{user: s.User.Name, db: s.DB.Index, proto: s.Proto},
 	}
 	s.Tunnel = d
-	go d.run()
+	go crash.Guarded(d.run)()
 	s.Conn.ResumeRead() // what came behind the command is for the debugger
 }
 
@@ -106,6 +107,7 @@ func (d *copyDebugger) tunnel(double *Server) {
 		return
 	}
 	go func() {
+		defer crash.Guard()
 		defer near.Close()
 		for said := d.call; ; {
 			if _, err := near.Write(said); err != nil {
@@ -187,7 +189,10 @@ func (d *copyDebugger) begin() (b *persistence.BackgroundSave, cfg *config.Confi
 		})
 	}
 	if err == nil {
-		context.AfterFunc(d.ctx, func() { b.Cut() })
+		context.AfterFunc(d.ctx, func() {
+			defer crash.Guard()
+			b.Cut()
+		})
 		cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
 		cfg.Databases = srv.Space.Databases() // a cluster has a parameter of its own for them
 	}
@@ -196,6 +201,7 @@ func (d *copyDebugger) begin() (b *persistence.BackgroundSave, cfg *config.Confi
 
 // copyData passes a snapshot to the copy of the server, on a goroutine of its own.
 func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
+	defer crash.Guard()
 	err := srv.persist.WriteSnapshot(b, func(p []byte) error {
 		_, err := out.Write(p)
 		return err

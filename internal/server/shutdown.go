@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -180,6 +181,7 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 	}
 	if srv.Exit != nil {
 		go func() {
+			defer crash.Guard()
 			handedOver()
 			srv.admin.AwaitFiles()
 			srv.Exit()

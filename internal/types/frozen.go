@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
@@ -158,6 +159,7 @@ func (f *Frozen) forget() {
 // Step reads up to about max elements, which v receives; when all were read, it frees about as many blocks of a value
 // that is the reader's. It says whether nothing remains to be done.
 func (f *Frozen) Step(max int, v Visitor) (done bool) {
+	defer crash.GuardKey(f.key)
 	if f.parts != nil {
 		if !f.parts.read(f, max, v) {
 			return false

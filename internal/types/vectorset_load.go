@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
@@ -269,6 +270,7 @@ func (l *nodeLoader) handOver() error {
 
 // run is the goroutine.
 func (l *nodeLoader) run(full <-chan *nodeBatch) {
+	defer crash.Guard()
 	defer close(l.empty)
 	for b := range full {
 		if l.err = l.add(b); l.err != nil {

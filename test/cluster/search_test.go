@@ -206,6 +206,24 @@ func TestIndexesEverywhere(t *testing.T) {
 	know(only)
 }
 
+// An index has the settings of the node that was asked to create it on all nodes, whatever their configuration says.
+func TestIndexSettingsEverywhere(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	nodes := []*node{start(t, ours), start(t, ours)}
+	join(t, nodes, nil)
+	nodes[0].c.Must(t, "CONFIG", "SET", "search-min-stem-len", "9")
+	nodes[0].c.Must(t, "FT.CREATE", "unstemmed", "SCHEMA", "t", "TEXT")
+	nodes[1].c.Must(t, "FT.CREATE", "stemmed", "SCHEMA", "t", "TEXT")
+	nodes[0].c.Must(t, "HSET", "{b}", "t", "running")
+	nodes[1].c.Must(t, "HSET", "{a}", "t", "running")
+	for index, want := range map[string]string{"unstemmed": "*[:0]", "stemmed": "*[:2]"} {
+		if got := nodes[0].c.Must(t, "FT.SEARCH", index, "runs", "LIMIT", "0", "0").String(); got != want {
+			t.Errorf("%s finds %s, want %s", index, got, want)
+		}
+	}
+}
+
 // While an index is replaced, each search finds all documents, whichever node is asked, though one master has many more
 // of them, and also if a replica is gone.
 func TestReplaceEverywhere(t *testing.T) {

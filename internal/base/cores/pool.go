@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"vermilion/internal/base/crash"
 )
 
 // A Pool runs work on threads that give way (see GiveWay), so that an event loop which wakes up gets a core at once,
@@ -35,7 +37,7 @@ func (p *Pool) Go(work func()) {
 		p.wake <- struct{}{}
 	case p.threads < p.most:
 		p.threads++
-		go p.serve()
+		go crash.Guarded(p.serve)()
 	}
 }
 

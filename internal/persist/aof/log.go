@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/config"
 	"vermilion/internal/logfile"
@@ -271,8 +272,8 @@ func newLog(s *Set, opt LogOptions, f fsys.File) *Log {
 func (l *Log) start() {
 	l.updateAcked()
 	l.ended.Add(2)
-	go l.runWriter()
-	go l.runSyncer()
+	go crash.Guarded(l.runWriter)()
+	go crash.Guarded(l.runSyncer)()
 }
 
 // Append adds a record, one or more whole commands in RESP that belong together, and returns the position of its end.

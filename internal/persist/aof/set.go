@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/logfile"
 )
@@ -171,7 +172,7 @@ func Remove(opt Options) error {
 		path := filepath.Join(dir, e.Name())
 		release := fsys.Hold(opt.FS, path)
 		err = errors.Join(err, opt.FS.Remove(path))
-		go release()
+		go crash.Guarded(release)()
 	}
 	return err
 }
@@ -310,7 +311,7 @@ func (s *Set) RemoveHistory() {
 		if err := s.FS.Remove(s.path(info.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			next.History = append(next.History, info)
 		}
-		go release()
+		go crash.Guarded(release)()
 	}
 	_ = s.replaceManifest(next)
 }

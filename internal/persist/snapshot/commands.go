@@ -3,6 +3,7 @@ package snapshot
 import (
 	"sync/atomic"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/num"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -96,6 +97,7 @@ func bless(to *commands.Script, key []byte) { to.Add("BLESS", []byte("SET"), key
 
 // Key writes a key with its value, which must not change meanwhile.
 func (s *Script) Key(_ *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
+	defer crash.GuardKey(e.Key())
 	k := s.space.Key(e.Key())
 	to := &s.shards[s.space.ShardOf(k)]
 	if to.add(db) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
@@ -161,7 +162,7 @@ func (l *loader) startFillers() (fillers []*filler) {
 		f.queue = make(chan *batch, batchesAhead)
 		fillers = append(fillers, f)
 		l.wait.Add(1)
-		go f.run()
+		go crash.Guarded(f.run)()
 	}
 	l.spare = make(chan *batch, l.space.Shards()+len(fillers)*(batchesAhead+1))
 	return fillers
@@ -383,6 +384,7 @@ func (l *loader) handOutAll(fillers []*filler, filling []*batch) error {
 
 // add adds one key of a database, whose shard is locked; decode decodes its value.
 func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func(rdb.Visitor) error) error {
+	defer crash.GuardKey(k.Name)
 	l := f.l
 	if l.DropExpired && r.Expire >= 0 && r.Expire < f.w.Now {
 		l.expired.Add(1)

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"sync/atomic"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
@@ -150,6 +151,7 @@ func (s *Saver) Written() int64 {
 
 // Key writes a key with its value, which must not change meanwhile.
 func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
+	defer crash.GuardKey(e.Key())
 	key := s.space.Key(e.Key())
 	y, ok := s.wayOf(key.Name, e.Type(), e.Encoding(), types.ExtrasOf(a, e))
 	if !ok {
@@ -258,6 +260,7 @@ const drainEvery = 512
 func all(to stream, space *keyspace.Space, w *keyspace.Worker, write func([]byte) error, pace func()) error {
 	more, done := make(chan struct{}, 1), make(chan error, 1)
 	go func() {
+		defer crash.Guard()
 		for range more {
 			if err := to.Drain(write); err != nil {
 				done <- err

@@ -70,7 +70,7 @@ func apply(n Node, s Setting) error {
 	switch strings.ToLower(s.Name) {
 	case "slop":
 		slop, err := strconv.Atoi(s.Value)
-		if err != nil || slop < -1 {
+		if err != nil || slop < -1 || slop > math.MaxInt32 {
 			return invalid
 		}
 		a.Slop = slop

@@ -88,6 +88,10 @@ func (c *checker) checkSearch(n Node) error {
 	case *Near:
 		return n.Check()
 	case *Nearest:
+		if n.K < 0 || n.K > maxK {
+			return Error(fmt.Sprintf("Error parsing vector similarity query: query KNN K parameter is too large, "+
+				"must not exceed %d", maxK))
+		}
 		return c.checkVector(&n.Attributes, &n.Search, n.Field, n.Vector, false, n.Part)
 	case *Within:
 		if n.Radius < 0 {

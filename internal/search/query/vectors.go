@@ -9,6 +9,9 @@ import (
 	"vermilion/internal/search/schema"
 )
 
+// maxK is the largest K of a KNN query, as in Redis.
+const maxK = 1 << 58
+
 // nearest reads [KNN 10 @field $vector EF_RUNTIME 50 AS name] at the end of a query, and attributes behind it.
 func (p *parser) nearest(part Node) (Node, error) {
 	p.advance()
@@ -187,6 +190,6 @@ func setCount(count *int, text string) string {
 	case err != nil || value <= 0:
 		return invalidValue
 	}
-	*count = value
+	*count = min(value, math.MaxInt32) // no index has more vectors
 	return ""
 }

@@ -13,7 +13,12 @@ import (
 
 // Parse understands what stands behind the name of an index in FT.CREATE. Its errors are the texts that clients get.
 func Parse(args [][]byte) (*Schema, error) {
-	p := parser{arguments.Reader{Args: args}}
+	p := parser{Reader: arguments.Reader{Args: args}}
+	return p.schema()
+}
+
+// schema reads the options of an index and its fields.
+func (p *parser) schema() (*Schema, error) {
 	s := &Schema{Prefixes: []string{""}, Language: DefaultLanguage, Score: 1}
 	for !p.Word("SCHEMA") {
 		if p.Left() == 0 {
@@ -31,10 +36,8 @@ func Parse(args [][]byte) (*Schema, error) {
 
 // Extend is FT.ALTER: a schema with more fields, which stand behind SCHEMA ADD.
 func (s *Schema) Extend(args [][]byte) (*Schema, error) {
-	more := *s
-	more.Fields = slices.Clone(s.Fields)
-	p := parser{arguments.Reader{Args: args}}
-	return &more, p.fields(&more)
+	p := parser{Reader: arguments.Reader{Args: args}}
+	return p.extension(s)
 }
 
 // DefaultLanguage is that of texts whose index names none.
@@ -52,7 +55,11 @@ func LookupLanguage(name []byte) (language string, ok bool) {
 }
 
 // parser reads arguments one by one.
-type parser struct{ arguments.Reader }
+type parser struct {
+	arguments.Reader
+	clamps  bool     // see Clamp
+	clamped []string // describes the values that were clamped
+}
 
 const reasonUnknown = "Unknown argument"
 
@@ -122,15 +129,40 @@ func (p *parser) option(s *Schema) (err error) {
 	case p.Word("FILTER"):
 		s.Filter, err = p.text("FILTER")
 	case p.Word("PAYLOAD_FIELD"):
-		s.PayloadField, err = p.text("PAYLOAD_FIELD")
+		err = p.fieldName("PAYLOAD_FIELD", &s.PayloadField)
 	case p.Word("LANGUAGE_FIELD"):
-		s.LanguageField, err = p.text("LANGUAGE_FIELD")
+		err = p.fieldName("LANGUAGE_FIELD", &s.LanguageField)
 	case p.Word("SCORE_FIELD"):
-		s.ScoreField, err = p.text("SCORE_FIELD")
+		err = p.fieldName("SCORE_FIELD", &s.ScoreField)
+	case p.Word("MINSTEMLEN"):
+		s.LeastStemmed, err = p.atLeast("MINSTEMLEN", 2)
+	case p.Word("MIN_PHONETIC_TERM_LEN"):
+		s.LeastSpoken, err = p.atLeast("MIN_PHONETIC_TERM_LEN", 1)
+	case p.Word("MULTI_TEXT_SLOP"):
+		s.Gap, err = p.atLeast("MULTI_TEXT_SLOP", 1)
 	default:
 		return p.optionOfValue(s)
 	}
 	return err
+}
+
+// fieldName reads the name of a field. An empty name is the same as no option: it does not cancel an earlier one, which
+// FT.ADD may have put at the beginning of a stored definition.
+func (p *parser) fieldName(option string, name *string) error {
+	text, err := p.text(option)
+	if text != "" {
+		*name = text
+	}
+	return err
+}
+
+// atLeast reads the integer value of an option.
+func (p *parser) atLeast(option string, least int) (int, error) {
+	n, reason := p.integer(least)
+	if reason != "" {
+		return 0, arguments.Bad(option, reason)
+	}
+	return n, nil
 }
 
 // optionOfValue reads those options whose value can be wrong.
@@ -296,6 +328,9 @@ func (p *parser) textOptions(f *Field) error {
 			f.IndexMissing = true
 		case p.Word("WEIGHT"):
 			weight, reason := p.number()
+			if reason == "" {
+				reason = p.bound("WEIGHT", weight, maxWeight)
+			}
 			if reason != "" {
 				return arguments.Bad("weight", reason)
 			}

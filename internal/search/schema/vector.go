@@ -113,6 +113,9 @@ func (p *parser) vectorOption(v *Vector) error {
 		v.BlockSize, reason = p.integer(1)
 	case name == "M" && graph, name == "GRAPH_MAX_DEGREE" && graph:
 		v.Links, reason = p.integer(1)
+		if reason == "" {
+			reason = p.bound(name, float64(v.Links), maxLinks)
+		}
 	case name == "EF_CONSTRUCTION" && graph, name == "CONSTRUCTION_WINDOW_SIZE" && graph:
 		v.EffortOfNew, reason = p.integer(1)
 	case name == "EF_RUNTIME" && graph, name == "SEARCH_WINDOW_SIZE" && graph:
@@ -120,6 +123,9 @@ func (p *parser) vectorOption(v *Vector) error {
 	case name == "EPSILON" && graph:
 		if v.Epsilon, reason = p.number(); reason == "" && v.Epsilon < 0 {
 			reason = arguments.ReasonBounds
+		}
+		if reason == "" {
+			reason = p.bound(name, v.Epsilon, maxEpsilon)
 		}
 	case name == "COMPRESSION" && compressed:
 		v.Compression, reason = p.choice("LVQ8", "LVQ4", "LVQ4x4", "LVQ4x8", "LeanVec4x8", "LeanVec8x8")

@@ -3,6 +3,7 @@ package admin
 import (
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -31,6 +32,7 @@ func (a *Admin) replaceFile(s *engine.Session, c *command.Ctx, replace func() er
 func (a *Admin) AwaitFiles() {
 	locked := make(chan struct{})
 	go func() {
+		defer crash.Guard()
 		a.files.Lock()
 		close(locked)
 	}()

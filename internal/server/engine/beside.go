@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 )
@@ -77,7 +78,9 @@ func (l *Loop) callSearch(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 	s.search = search
 	done := s.awaitWork()
+	key := slices.Clone(c.Args[1]) // the loop reuses the buffer of the arguments
 	l.Engine.searchers.Go(func() {
+		defer crash.GuardKey(key)
 		search.Run()
 		done()
 	})

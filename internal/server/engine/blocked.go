@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -311,7 +312,10 @@ func (s *Session) takeBack(c *command.Ctx, mark int) []byte {
 // ReplyLater has the session alone wait for a reply, which a function finds on a goroutine of its own.
 func (s *Session) ReplyLater(c *command.Ctx, find func() []byte) {
 	answer := s.AwaitReply(c)
-	go func() { answer(find()) }()
+	go func() {
+		defer crash.Guard()
+		answer(find())
+	}()
 }
 
 // AwaitReply has the session alone wait until answer is called, by any goroutine.

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/base/cores"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
@@ -40,7 +41,7 @@ func (l *Loop) copyBeside(s *Session, c *command.Ctx) {
 		k.owner.Store(s)
 		e.copying = k
 		e.Conditions.Set(IsCopying, true)
-		go k.run(e)
+		go crash.Guarded(func() { k.run(e) })()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/latency"
 )
@@ -39,12 +40,21 @@ func newCron(s *Engine) *cron {
 // Start begins the work, on goroutines of its own.
 func (c *cron) Start() {
 	c.Rates.last = time.Now()
-	c.done.Go(func() { c.engine.Space.FreeInBackground(c.Quit) })
+	c.done.Go(func() {
+		defer crash.Guard()
+		c.engine.Space.FreeInBackground(c.Quit)
+	})
 	for range max(runtime.NumCPU()/2, 1) { // the system lets them delay event loops, though they give way
-		c.done.Go(func() { c.engine.Space.LinkInBackground(c.Quit) })
+		c.done.Go(func() {
+			defer crash.Guard()
+			c.engine.Space.LinkInBackground(c.Quit)
+		})
 	}
-	c.done.Go(func() { c.engine.Space.MeasureInBackground(c.Quit) })
-	c.done.Go(c.run)
+	c.done.Go(func() {
+		defer crash.Guard()
+		c.engine.Space.MeasureInBackground(c.Quit)
+	})
+	c.done.Go(crash.Guarded(c.run))
 }
 
 // Period is how long the cron pauses between two turns, unless there is more to do. The parts of a turn may ask for it.

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/process"
 )
 
@@ -61,6 +62,7 @@ func (e *Engine) SnapshotBegins(now int64, done <-chan struct{}) {
 	}
 	e.PauseClients(pausedByClient, PauseAll, now, now+(snapshotTime+2*answerTime).Milliseconds())
 	go func() {
+		defer crash.Guard()
 		select {
 		case <-done:
 		case <-time.After(snapshotTime):

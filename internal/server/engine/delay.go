@@ -3,6 +3,7 @@ package engine
 import (
 	"sync"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 )
@@ -49,6 +50,7 @@ func (l *Loop) HoldReply() (done func(text []byte)) {
 func (l *Loop) HoldReplyUntil(over <-chan struct{}) {
 	done := l.HoldReply()
 	go func() {
+		defer crash.Guard()
 		<-over
 		done(nil)
 	}()
@@ -61,6 +63,7 @@ func (l *Loop) HoldReplyFor(c *command.Ctx, find func() []byte) {
 		c.OK()
 	}
 	go func() {
+		defer crash.Guard()
 		text := find()
 		if scripted {
 			text = nil

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"strconv"
+
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/logfile"
 	"vermilion/internal/slowlog"
@@ -38,6 +41,34 @@ const (
 	reportArgLen = 128 // bytes of each
 )
 
+// ReportGoroutinePanic implements crash.Reporter: it is ReportPanic for a goroutine that is not running a command. The
+// goroutine may still hold locks, and other goroutines must not go on to save what it left half done. So the report
+// does not wait for the gate, and omits the parts that need it.
+func (e *Engine) ReportGoroutinePanic(p *crash.Panic) {
+	log := e.Log
+	log.Raw(logfile.Warning, reportStart)
+	logReason(log, p.Reason)
+	if p.Key != nil {
+		log.Warningf("The server was working on key %s", e.QuoteKey(p.Key))
+	}
+	if p.Index != "" {
+		log.Warningf("The server was working on index %q", p.Index)
+	}
+	if e.Cfg.CrashLogEnabled {
+		log.Raw(logfile.Warning, "\n------ STACK TRACE ------\n"+string(p.Stack))
+		crashPart(log, "INFO OUTPUT", func() string { return e.Parts.Report(nil) })
+		crashPart(log, "CONFIG DEBUG OUTPUT", e.Cfg.DebugInfo)
+	}
+	e.removePidFile()
+	log.Raw(logfile.Warning, reportEnd)
+	os.Exit(1)
+}
+
+// QuoteKey formats a key for the log: shortened, quoted, and redacted if hide-user-data-from-log is set.
+func (e *Engine) QuoteKey(key []byte) string {
+	return strconv.Quote(e.hide(string(key[:min(len(key), reportArgLen)])))
+}
+
 // crashPatience is how long a report waits for the gate: a server that got a signal of a crash may be stuck.
 const crashPatience = 5 * time.Second
 
@@ -65,6 +96,7 @@ type crashState struct{ info, clients string }
 func (e *Engine) stateAtCrash() crashState {
 	found := make(chan crashState, 1)
 	go func() {
+		defer crash.Guard()
 		w := e.Space.NewWorker()
 		w.CloseGate()
 		defer w.Leave()

@@ -3,6 +3,8 @@ package engine
 import (
 	"container/heap"
 	"time"
+
+	"vermilion/internal/base/crash"
 )
 
 // timeouts are a loop's blocked commands for which something is to be done at some time, the next one first.
@@ -68,7 +70,10 @@ func (l *Loop) setAlarm() {
 	ms := l.timeouts[0].next() + 1 - l.Engine.Space.Now().UnixMilli()
 	wait := time.Duration(min(max(ms, 0), alarmMax)) * time.Millisecond
 	if l.alarm == nil {
-		l.alarm = time.AfterFunc(wait, func() { l.Post(l.EndTimeouts) })
+		l.alarm = time.AfterFunc(wait, func() {
+			defer crash.Guard()
+			l.Post(l.EndTimeouts)
+		})
 	} else {
 		l.alarm.Reset(wait)
 	}

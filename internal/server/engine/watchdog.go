@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/logfile"
 )
 
@@ -32,6 +33,7 @@ func (e *Engine) StopWatchdog() {
 
 // watchLoops logs what all goroutines are doing when a loop has shown no life for a period: once each time.
 func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
+	defer crash.Guard()
 	look := time.NewTicker(period / 4)
 	defer look.Stop()
 	began := time.Now()

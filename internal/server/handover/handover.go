@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
@@ -73,7 +74,7 @@ func (h *Handover) run(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.ended {
-		h.done.Go(f)
+		h.done.Go(crash.Guarded(f))
 	}
 }
 

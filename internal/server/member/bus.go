@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cluster"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ports"
@@ -77,7 +78,10 @@ func (m *Node) accept(ln net.Listener) {
 			continue
 		}
 		m.part.Log.Verbosef("Accepting cluster node connection from %s", conn.RemoteAddr())
-		m.done.Go(func() { m.welcome(conn) })
+		m.done.Go(func() {
+			defer crash.Guard()
+			m.welcome(conn)
+		})
 	}
 }
 
@@ -132,6 +136,7 @@ func (m *Node) dial(l *cluster.Link) {
 		d.LocalAddr = &net.TCPAddr{IP: ip}
 	}
 	m.done.Go(func() {
+		defer crash.Guard()
 		ctx, cancel := context.WithTimeout(m.ctx, timeout)
 		defer cancel()
 		conn, err := d.DialContext(ctx, "tcp", address)
@@ -181,8 +186,8 @@ func (b *busLink) open(conn net.Conn) {
 		return
 	}
 	b.conn = conn
-	b.m.done.Go(b.read)
-	b.m.done.Go(b.write)
+	b.m.done.Go(crash.Guarded(b.read))
+	b.m.done.Go(crash.Guarded(b.write))
 }
 
 func (b *busLink) close() {

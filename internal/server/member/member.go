@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cluster"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -151,10 +152,13 @@ func (ms *Membership) OpenCluster() error {
 func (m *Node) Join(w *keyspace.Worker) {
 	m.joined = true
 	m.Apply(w, func(s *cluster.State) { s.Adopt(m.part.populatedSlots()) })
-	m.done.Go(m.run)
-	m.done.Go(m.writeFile)
+	m.done.Go(crash.Guarded(m.run))
+	m.done.Go(crash.Guarded(m.writeFile))
 	for _, ln := range m.listeners {
-		m.done.Go(func() { m.accept(ln) })
+		m.done.Go(func() {
+			defer crash.Guard()
+			m.accept(ln)
+		})
 	}
 }
 

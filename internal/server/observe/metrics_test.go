@@ -134,6 +134,7 @@ func TestMetricsValues(t *testing.T) {
 	for _, want := range []string{
 		`vermilion_search_documents{index="i"} 1`, `vermilion_search_documents_not_indexed{index="i"} 1`,
 		`vermilion_search_uses_total{index="i"} 1`,
+		`vermilion_search_index_failed{index="i"} 0`, `vermilion_search_indexing_panics_total{index="i"} 0`,
 		"redis_up 1", `redis_db_keys{db="db0"} 4`, `redis_db_keys{db="db15"} 0`, `redis_commands_total{cmd="get"} 2`,
 		`redis_commands_failed_calls_total{cmd="hset"} 1`, `redis_errors_total{err="WRONGTYPE"} 1`, "redis_connected_clients 1",
 		`redis_commands_latencies_usec_bucket{cmd="get",le="+Inf"} 2`, `redis_latency_percentiles_usec_count{cmd="get"} 2`,

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -64,6 +65,7 @@ func (o *Observer) StopMetrics() {
 // serveMetrics answers HTTP requests until the listener is closed. Two paths and a request per connection need no
 // net/http, which would take a megabyte of memory in every server, scraped or not.
 func (o *Observer) serveMetrics(ln net.Listener) {
+	defer crash.Guard()
 	free := make(chan struct{}, httpMaxConns)
 	for {
 		free <- struct{}{}
@@ -77,6 +79,7 @@ func (o *Observer) serveMetrics(ln net.Listener) {
 			continue
 		}
 		go func() {
+			defer crash.Guard()
 			o.answerHTTP(conn)
 			<-free
 		}()
@@ -240,6 +243,9 @@ func (f *figures) text() []byte {
 		set.Add("vermilion_search_filled_ratio", metrics.Gauge, filled, "index", ix.Index)
 		set.Add("vermilion_search_uses_total", metrics.Counter, uses, "index", ix.Index)
 		gauge("vermilion_search_documents_not_indexed", int64(ix.NotIndexed), "index", ix.Index)
+		gauge("vermilion_search_index_failed", info.Flag(ix.Failed), "index", ix.Index)
+		panics := strconv.FormatInt(ix.Panics, 10)
+		set.Add("vermilion_search_indexing_panics_total", metrics.Counter, panics, "index", ix.Index)
 	}
 	gauge("vermilion_vector_sets", int64(f.vectors.Sets))
 	gauge("vermilion_vector_elements", int64(f.vectors.Elements))

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -240,6 +241,7 @@ func (p *Persistence) StopLog() {
 	closed := make(chan struct{})
 	a.closed = closed
 	go func() {
+		defer crash.Guard()
 		defer close(closed)
 		if err := log.Close(); err != nil {
 			p.Log.Warningf("Fail to fsync the AOF file: %s", logfile.Strerror(err))
@@ -388,7 +390,7 @@ func (p *Persistence) watchLogConfig() {
 	cfg.OnChange(func() error {
 		if set := p.AOF.Set; set != nil && p.AOF.Own {
 			set.KeepHistory(cfg.AofDisableAutoGc)
-			go set.RemoveHistory() // if it may
+			go crash.Guarded(set.RemoveHistory)() // if it may
 		}
 		return nil
 	}, "aof-disable-auto-gc")

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/logfile"
@@ -122,6 +123,7 @@ func tempRewrite() string { return fmt.Sprintf("temp-rewriteaof-bg-%d.aof", os.G
 
 // runRewrite writes the new base, on a goroutine of its own.
 func (p *Persistence) runRewrite(r *rewrite, dir string) {
+	defer crash.Guard()
 	err := p.writeRewrite(r, dir)
 	if err == nil && r.first {
 		if err := p.noteOrigin(); err != nil {

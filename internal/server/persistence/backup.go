@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -94,6 +95,7 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 		Now:      time.Now(), MaxBuffer: math.MaxInt, // clients never wait for it: see tickBackup
 	}
 	go func() {
+		defer crash.Guard()
 		if removed != nil {
 			<-removed
 		}
@@ -129,7 +131,7 @@ func (p *Persistence) endStart(w *resp.Writer, made chan struct{}, b backup, ref
 	switch {
 	case now.made != made || now.phase != backupPending: // it has been given up, and its files are removed
 		if b.log != nil {
-			go b.log.Close()
+			go discardLog(b.log)
 		}
 		w.Error("ERR Can't start the backup: " + cmp.Or(now.reason, "it was given up"))
 	case refusal != "":
@@ -223,6 +225,7 @@ func (p *Persistence) beginBackup(w *keyspace.Worker) {
 
 // writeBackupBase writes the base, on a goroutine of its own.
 func (p *Persistence) writeBackupBase(r *rewrite, dir string) {
+	defer crash.Guard()
 	err := p.writeRewrite(r, dir)
 	p.Walker.CloseGate()
 	defer func() {
@@ -254,7 +257,7 @@ func (p *Persistence) CutBackup(reason string) {
 		b.base.Cut()
 	}
 	if b.log != nil {
-		go b.log.Close() // the end of the file is not needed
+		go discardLog(b.log) // the end of the file is not needed
 	}
 	p.removeBackup()
 	b.log, b.base = nil, nil
@@ -286,6 +289,7 @@ func (p *Persistence) removeBackup() {
 	before, removed := p.backupRemoved, make(chan struct{})
 	p.backupRemoved = removed
 	go func() {
+		defer crash.Guard()
 		defer close(removed)
 		if before != nil {
 			<-before
@@ -350,6 +354,7 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 
 // closeBackup completes the files of a backup that ends at a replication offset, on a goroutine of its own.
 func (p *Persistence) closeBackup(b backup, end int64, answer func(reply []byte)) {
+	defer crash.Guard()
 	err := b.log.Close()
 	if err == nil {
 		b.set.NoteEnd(end)
@@ -470,4 +475,10 @@ func backupHelp(_ *engine.Session, c *command.Ctx) {
 		"CLEANUP", "Remove the files of a backup that is sealed or that an earlier process has left.",
 		"STATUS", "Show how far the backup is.",
 		"LIST", "List the files of the backup that will not change any more, and can be copied.")
+}
+
+// discardLog closes the log of a backup that was abandoned. It runs on its own goroutine.
+func discardLog(log *aof.Log) {
+	defer crash.Guard()
+	_ = log.Close() // nobody will read the file
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/logfile"
 )
@@ -84,7 +85,7 @@ func (r *File) Sync() error {
 // Name gives the file its name, after Sync.
 func (r *File) Name(name string) error {
 	release := fsys.Hold(r.fs, filepath.Join(r.dir, name))
-	defer func() { go release() }()
+	defer func() { go crash.Guarded(release)() }()
 	if err := r.fs.Rename(filepath.Join(r.dir, r.temp), filepath.Join(r.dir, name)); err != nil {
 		return saveErrorf("Error moving temp DB file %s on the final destination %s (in server root dir %s): %s",
 			r.temp, name, r.dir, logfile.Strerror(err))

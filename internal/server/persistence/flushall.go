@@ -3,6 +3,7 @@ package persistence
 import (
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/server/engine"
@@ -36,6 +37,7 @@ func (p *Persistence) saveEmptied(w *keyspace.Worker) (written <-chan struct{}) 
 
 // runSaveEmptied writes the file of FLUSHALL, on a goroutine of its own, when what FLUSHALL has cut has ended.
 func (p *Persistence) runSaveEmptied(b, before *BackgroundSave, text []byte, dir, name string) {
+	defer crash.Guard()
 	if before != nil {
 		<-before.Done
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/cores"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -352,6 +353,7 @@ func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, inPieces bool, nam
 
 // runSave writes the file of BGSAVE, on a goroutine of its own.
 func (p *Persistence) runSave(b *BackgroundSave, dir, name string, inPieces bool) {
+	defer crash.Guard()
 	err := p.WriteRDB(b, dir, inPieces, func(file *File) error { return p.nameUncut(b, file, name) })
 	p.Walker.CloseGate()
 	if err == nil && b.IsCut() { // the file may be a newer one by now, which a replica must not take for this one

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/resp"
 )
 
@@ -40,7 +41,10 @@ func (p *Ports) Dial(ctx context.Context, address string, encrypted bool, patien
 		return nil, err
 	}
 	l := &Link{Conn: conn, Patience: patience, address: address}
-	l.replies, l.release = resp.NewReader(l), context.AfterFunc(ctx, func() { conn.Close() })
+	l.replies, l.release = resp.NewReader(l), context.AfterFunc(ctx, func() {
+		defer crash.Guard()
+		conn.Close()
+	})
 	return l, nil
 }
 

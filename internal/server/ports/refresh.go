@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/tlsconf"
 )
 
@@ -23,6 +24,7 @@ func (p *Ports) RefreshCertificates(now time.Time) {
 	p.files.last = now
 	old, o := p.endpoint.Load(), p.tlsOptions()
 	go func() { // the disk may take its time
+		defer crash.Guard()
 		defer p.files.looking.Store(false)
 		p.refresh(old, o)
 	}()

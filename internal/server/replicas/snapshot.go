@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/logfile"
@@ -127,6 +128,7 @@ func (k *snapshotSockets) leave(r *Replica) {
 // runSocketSave writes the snapshot, on a goroutine of its own. Its length is not known before, so that it stands
 // between two marks.
 func (a *Replicas) runSocketSave(b *persistence.BackgroundSave, k *snapshotSockets) {
+	defer crash.Guard()
 	mark := replication.NewID()
 	err := a.persist.WriteSnapshot(b, k.opened("$EOF:"+mark+"\r\n"))
 	if err == nil {
@@ -263,5 +265,5 @@ func (a *Replicas) removeSyncFile() {
 	path := filepath.Join(cfg.Dir(), cfg.Dbfilename)
 	release := fsys.Hold(a.FS, path)
 	_ = a.FS.Remove(path) // it may be gone already
-	go release()
+	go crash.Guarded(release)()
 }

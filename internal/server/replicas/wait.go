@@ -3,6 +3,7 @@ package replicas
 import (
 	"slices"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/resp"
 	"vermilion/internal/server/changes"
@@ -210,13 +211,14 @@ func (l *replicaLoop) serveAcked() {
 			l.Answer(w.Blocked, reply)
 			continue
 		}
-		go w.then(func(reply []byte) {
+		answer := func(reply []byte) {
 			w.Session.Post(func() {
 				l.Enter()
 				l.Answer(w.Blocked, reply)
 				l.Leave()
 			})
-		})
+		}
+		go crash.Guarded(func() { w.then(answer) })()
 	}
 	l.DropOverfull()
 	l.Leave()

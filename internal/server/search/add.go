@@ -74,11 +74,18 @@ func (s *Search) add(c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
+	deleted := false
 	if a.replace && !a.partial {
-		c.DB.Delete(c.W, c.Keys[0], true)
+		deleted = c.DB.Delete(c.W, c.Keys[0], true)
 	}
 	ix.learn(a)
+	dirty := c.W.Dirty
 	s.setHash(c, a)
+	if deleted && c.W.Dirty == dirty { // the new document has no fields, so no HSET has reported the change
+		c.DB.Modified(c.W, c.Keys[0])
+		c.W.Dirty++
+	}
+	propagateByName(c, ix)
 	c.OK()
 }
 
@@ -208,9 +215,11 @@ func (s *Search) setHash(c *command.Ctx, a *addition) {
 
 // deleteDocument is FT.DEL index key [DD].
 func (s *Search) deleteDocument(c *command.Ctx) {
-	if s.old(c, 3) == nil {
+	ix := s.old(c, 3)
+	if ix == nil {
 		return
 	}
+	propagateByName(c, ix)
 	row := cmdtable.Lookup([]byte("del"))
 	deletion := command.Ctx{Args: c.Args[1:3], Row: row, Keys: c.Keys, DB: c.DB, W: c.W, Cfg: c.Cfg}
 	s.Handlers[row.ID](&deletion)

@@ -11,6 +11,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/resp"
+	"vermilion/internal/search"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 )
@@ -207,6 +208,11 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 	of := s.cursors.take(id, c.User)
 	if of == nil {
 		c.Error("Cursor not found, id: " + string(c.Args[3]))
+		return
+	}
+	if of.edition.failed() {
+		s.cursors.end(of)
+		c.Error(search.ErrFailed.Error())
 		return
 	}
 	if count != 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/resp"
@@ -103,6 +104,7 @@ func beginToCollect(_ *engine.Session, c *command.Ctx, ix *index) {
 	e := ix.answering()
 	e.hold()
 	go func() {
+		defer crash.GuardIndex(ix.name)
 		defer e.release()
 		e.core.Collect()
 	}()

@@ -9,7 +9,6 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/search"
 	"vermilion/internal/search/query"
-	"vermilion/internal/search/schema"
 )
 
 // definitionHandlers are those of the commands that make, change and remove indexes and dictionaries. They run with the
@@ -66,10 +65,12 @@ func (s *Search) create(c *command.Ctx) {
 		c.Error(errNoPermission)
 		return
 	}
-	if err := s.define(c.Args); err != nil {
+	argv := s.canonicalCreate(c)
+	if err := s.define(argv); err != nil {
 		c.Error(err.Error())
 		return
 	}
+	c.Rewrite(argv...)
 	c.W.Dirty++
 	c.OK()
 }
@@ -82,7 +83,7 @@ func (s *Search) createIfMissing(c *command.Ctx) {
 	s.create(c)
 }
 
-// define makes the index of a command FT.CREATE, which has five arguments or more. Errors are texts for clients.
+// define makes the index of a canonical FT.CREATE with three arguments or more. Errors are texts for clients.
 func (s *Search) define(argv [][]byte) error {
 	argv, replace := cutReplace(argv)
 	name := string(argv[1])
@@ -90,7 +91,7 @@ func (s *Search) define(argv [][]byte) error {
 	if old != nil && (!replace || old.name != name) {
 		return errors.New(errIndexExists)
 	}
-	sch, err := schema.Parse(argv[2:])
+	sch, err := parseSchema(argv[2:])
 	switch {
 	case err != nil:
 		return err
@@ -99,13 +100,12 @@ func (s *Search) define(argv [][]byte) error {
 	case old != nil:
 		return s.replace(old, keep("FT.CREATE", argv), sch)
 	}
-	sch.LeastStemmed, sch.LeastSpoken = s.Cfg.SearchMinStemLen, s.Cfg.SearchMinPhoneticTermLen
-	sch.Gap = s.Cfg.SearchMultiTextSlop
-	e, err := newEdition(sch)
+	ix := &index{name: name, panics: panicLog{engine: s.Engine, index: name}}
+	e, err := ix.newEdition(sch)
 	if err != nil {
-		return errors.New(withIndex(err, name))
+		return err
 	}
-	ix := &index{name: name, definition: [][][]byte{keep("FT.CREATE", argv)}, editions: []*edition{e}}
+	ix.definition, ix.editions = [][][]byte{keep("FT.CREATE", argv)}, []*edition{e}
 	s.indexes = append(s.indexes, ix)
 	s.byName[name] = ix
 	s.listen()
@@ -139,10 +139,11 @@ func (s *Search) alter(c *command.Ctx) {
 		wrongInnerArity(c)
 		return
 	}
-	if err := s.extend(ix, c.Args); err != nil {
+	if err := s.extend(ix, c.Args, c.MustObey); err != nil {
 		c.Error(err.Error())
 		return
 	}
+	propagateByName(c, ix)
 	c.W.Dirty++
 	c.OK()
 }
@@ -156,14 +157,18 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	if err := s.extend(ix, c.Args); err == nil {
+	if err := s.extend(ix, c.Args, c.MustObey); err == nil {
+		propagateByName(c, ix)
 		c.W.Dirty++
 	}
 	c.OK()
 }
 
-// extend gives an index the further fields of a command FT.ALTER. Errors are texts for clients.
-func (s *Search) extend(ix *index, argv [][]byte) error {
+// extend gives an index the further fields of a command FT.ALTER. With clamp, for a file or a master, options that
+// are out of range are lowered instead of refused. Errors are texts for clients.
+func (s *Search) extend(ix *index, argv [][]byte, clamp bool) error {
+	argv = keep("FT.ALTER", argv)
+	argv[1] = []byte(ix.name)
 	args, skip := argv[2:], false
 	if command.Fold(args[0], "skipinitialscan") {
 		args, skip = args[1:], true
@@ -177,16 +182,19 @@ func (s *Search) extend(ix *index, argv [][]byte) error {
 	if len(args) < 4 {
 		return errors.New("No fields provided")
 	}
+	if clamp {
+		s.logClamped(ix.name, ix.newest().schema.ClampExtension(args[2:]))
+	}
 	sch, err := ix.newest().schema.Extend(args[2:])
 	if err != nil {
 		return err
 	}
-	e, err := newEdition(sch)
+	e, err := ix.newEdition(sch)
 	if err != nil {
-		return errors.New(withIndex(err, ix.name))
+		return err
 	}
 	e.replaces, e.failures = ix.newest().replaces, ix.newest().failures
-	ix.definition = append(ix.definition, keep("FT.ALTER", argv))
+	ix.definition = append(ix.definition, argv)
 	if skip { // what is known of the new fields comes with changes, and the rest must remain known
 		e.schema.SkipInitialScan = true
 	}
@@ -221,9 +229,15 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 		c.Error(errNoPermission)
 		return
 	}
+	if documents && ix.answering().failed() { // it does not know its documents
+		c.Error(search.ErrFailed.Error())
+		return
+	}
 	if documents {
-		c.Rewrite([]byte("FT.DROPINDEX"), c.Args[1])
+		c.Rewrite([]byte("FT.DROPINDEX"), []byte(ix.name))
 		s.deleteDocuments(c.W, ix)
+	} else {
+		propagateByName(c, ix)
 	}
 	s.remove(ix)
 	c.W.Dirty++

@@ -327,6 +327,9 @@ func (d *document) addVectors(v *search.Value, kind *schema.Vector, found []json
 
 // addVector adds an array of numbers.
 func (d *document) addVector(v *search.Value, kind *schema.Vector, array json.Value) error {
+	if array.Kind() != json.Array {
+		return errVectorValue
+	}
 	switch n := array.Len(); {
 	case n == 0:
 		return errEmptyVector

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/crash"
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
@@ -34,15 +36,28 @@ func (s *Search) defineEverywhere(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	argv, to := keep(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
+	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes use the settings of this one
+		argv = s.withSettings(argv)
+	}
 	session.ReplyLater(c, func() []byte {
 		s.writeOrder(&to, argv)
 		return to.Buf
 	})
 }
 
+// createsIndex reports whether a command is FT.CREATE or its variant for replicas.
+func createsIndex(row *cmdtable.Row) bool {
+	return row.ID == createRow.ID || row.ID == createIfMissingRow.ID
+}
+
+var (
+	createRow          = cmdtable.Lookup([]byte("ft.create"))
+	createIfMissingRow = cmdtable.Lookup([]byte("ft._createifnx"))
+)
+
 // writeOrder runs a command on all masters, and replies.
 func (s *Search) writeOrder(to *resp.Writer, argv [][]byte) {
-	defer s.survive(to, 0)
+	defer s.survive(to, 0, "")
 	switch reply, err := s.order(argv); {
 	case err != nil:
 		to.Error(err.Error())
@@ -131,6 +146,7 @@ func (s *Search) meetMasters(w *keyspace.Worker) {
 	s.met = met
 	if len(all) > 1 {
 		go func() {
+			defer crash.Guard()
 			if err := s.agree(); err != nil {
 				s.Log.Warningf("Search: other nodes of the cluster may lack indexes: %v", err)
 			}
@@ -188,7 +204,10 @@ func (s *Search) listDefinitions(c *command.Ctx) {
 	all := s.dictionaries.commands()
 	c.Array(3 + len(s.indexes) + len(all))
 	c.Int(map[bool]int64{true: 1}[s.dropped])
-	s.listNames(c, func(ix *index) bool { return ix.newest().scan != nil || ix.newest().stopped })
+	s.listNames(c, func(ix *index) bool {
+		e := ix.newest()
+		return e.scan != nil || e.stopped || e.failed()
+	})
 	s.listNames(c, func(ix *index) bool { return ix.before != nil })
 	for _, ix := range s.indexes {
 		writeCommands(c, ix.commands())
@@ -362,7 +381,7 @@ func without(words []string, d definition, from int) (missing []string) {
 	var known []string
 	for _, other := range d {
 		if len(other) > from && slices.Equal(other[:from], words[:from]) {
-			known = other[from:]
+			known = append(known, other[from:]...)
 		}
 	}
 	for _, w := range words[from:] {

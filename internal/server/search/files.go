@@ -6,6 +6,8 @@ import (
 	"iter"
 	"strings"
 
+	"vermilion/internal/base/crash"
+	"vermilion/internal/command"
 	"vermilion/internal/resp"
 	"vermilion/internal/search"
 )
@@ -97,55 +99,68 @@ func (s *Search) ExpectLinks(text string) {
 
 // savedLists are the lists that a file has for an index which is being filled.
 type savedLists struct {
-	name  string
-	of    *search.Index
-	parts [][]byte
+	of       *search.Index
+	parts    [][]byte
+	panics   *panicLog
+	failures *failures
 }
 
-// expect gives them to the index, which takes long: outside the gate.
+// expect gives them to the index, which takes long: outside the gate. If they are unusable the keys are indexed anew.
 func (l *savedLists) expect(s *Search) {
-	if err := l.of.ExpectLists(l.parts); err != nil {
-		s.Log.Warningf("Search: the file's lists of index '%s' are of no use, and are made anew: %v", l.name, err)
-	}
+	err := l.of.ExpectLists(l.parts)
 	l.parts = nil
+	if p, ok := errors.AsType[*crash.Panic](err); ok {
+		l.panics.count.Add(1)
+		l.panics.write("its persisted segments can't be restored, so it is rebuilt from the keys", p)
+		l.failures.noteIndex("The persisted segments were not restored: "+p.Error(), nil)
+	} else if err != nil {
+		s.Log.Warningf("Search: the file's lists of index '%s' are of no use, and are made anew: %v",
+			l.panics.index, err)
+	}
 }
 
-// Restore makes the index of a definition out of a file; the gate must be closed. An index that is there remains.
+// Restore makes the index or dictionary of a definition out of a file; the gate must be closed. An index that is there
+// remains as it is. A command of the definition that fails does not keep the later ones from running.
 func (s *Search) Restore(text string) error {
 	var p resp.Parser
 	limits := resp.DefaultLimits()
 	defer p.Release()
+	var ix *index
+	var errs []error
 	for rest := []byte(text); len(rest) != 0; {
 		argv, n, ok, err := p.Next(nil, rest, &limits, true)
-		if err != nil || !ok {
+		if err != nil || !ok || len(argv) < 3 {
 			return fmt.Errorf("search index: damaged definition %.100q", text)
 		}
-		if err := s.redo(argv); err != nil {
+		rest = rest[n:]
+		if !command.Fold(argv[0], "ft.create") {
+			if err := s.redo(ix, argv); err != nil {
+				errs = append(errs, fmt.Errorf("search index: command %.100q of its definition: %w", argv, err))
+			}
+			continue
+		}
+		if s.lookup(argv[1]) != nil {
+			return nil
+		}
+		if err := s.define(s.clampCreate(argv)); err != nil {
 			return fmt.Errorf("search index: command %.100q of its definition: %w", argv, err)
 		}
-		rest = rest[n:]
+		ix = s.lookup(argv[1])
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
-// redo runs a command of a definition.
-func (s *Search) redo(argv [][]byte) error {
-	if len(argv) < 3 {
-		return errors.New("too few arguments")
-	}
-	ix := s.lookup(argv[1])
+// redo runs a command that follows the FT.CREATE of ix in a definition; ix is nil for a dictionary. The name in the
+// command is ignored: earlier versions have stored the alias that a client used, which may not exist yet, or any more.
+func (s *Search) redo(ix *index, argv [][]byte) error {
 	switch name := strings.ToUpper(string(argv[0])); {
-	case name == "FT.CREATE" && len(argv) >= 5:
-		if ix == nil {
-			return s.define(argv)
-		}
 	case name == "FT.ALTER" && len(argv) >= 5 && ix != nil:
-		return s.extend(ix, argv)
+		return s.extend(ix, argv, true)
 	case name == "FT.SYNUPDATE" && len(argv) >= 5 && ix != nil:
 		s.addSynonyms(ix, string(argv[2]), argv[4:], true)
-	case name == "FT.ALIASADD":
-		if of := s.lookup(argv[2]); ix == nil && of != nil {
-			s.addAliasTo(of, string(argv[1]))
+	case name == "FT.ALIASADD" && ix != nil:
+		if s.lookup(argv[1]) == nil {
+			s.addAliasTo(ix, string(argv[1]))
 		}
 	case name == "FT.DICTADD":
 		s.dictionaries.add(string(argv[1]), argv[2:])

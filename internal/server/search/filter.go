@@ -125,6 +125,9 @@ func (r *request) filtered(root query.Node) (query.Node, error) {
 	if near, ok := root.(*query.Nearest); ok { // which is looked for among those that match
 		node := *near
 		parts[0] = near.Part
+		if near.Part == nil { // the query has only stop words in front of KNN, which restrict nothing
+			parts[0] = &query.All{Attributes: plain()}
+		}
 		node.Part = &query.And{Attributes: plain(), Parts: parts}
 		return &node, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -104,12 +105,13 @@ func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *editio
 	e.hold()
 	answer := session.AwaitReply(c)
 	s.threads.Go(func() {
+		defer crash.Guard()
 		defer e.release()
 		w := <-s.readers
 		defer func() { s.readers <- w }()
 		to := resp.Writer{Proto: proto}
 		func() {
-			defer s.survive(&to, 0)
+			defer s.survive(&to, 0, e.panics.index)
 			reply(&visitor{Worker: w, beside: true, db: s.Space.DB(0), slots: s.Slots}, &to)
 		}()
 		answer(to.Buf)

@@ -78,7 +78,7 @@ func (s *Search) gather(
 func (s *Search) writeGathered(
 	to *resp.Writer, argv [][]byte, user *acl.User, missing func(name string) string, read reading,
 ) {
-	defer s.survive(to, 0)
+	defer s.survive(to, 0, string(argv[1]))
 	for try := 1; ; try++ {
 		err := s.gatherOnce(argv, user, missing, read, to)
 		if u, ok := err.(unsettled); ok && try <= u.tries {

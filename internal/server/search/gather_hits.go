@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
 	"vermilion/internal/search"
@@ -45,7 +46,7 @@ func (s *Search) readSearchPart(ix *index, args [][]byte) (*find, func(*visitor,
 		f.offset, f.limit = 0, f.offset+f.limit
 		near, ok := f.root.(*query.Nearest)
 		if ok && (f.descending || f.order.distance != near.As) { // only all nodes together know which are the nearest
-			f.limit = near.K
+			f.limit = min(near.K, config.MostRows)
 		}
 	}
 	return f, f.reply, nil

@@ -334,6 +334,9 @@ func (c *combination) set(given map[string][]byte) error {
 		if *x.to, ok = num.ParseFloat(text); !ok || math.IsNaN(*x.to) {
 			return query.Error(x.name + ": " + arguments.ReasonType)
 		}
+		if math.IsInf(*x.to, 0) {
+			return query.Error(x.name + ": " + arguments.ReasonBounds)
+		}
 	}
 	if alpha, beta := given["ALPHA"] != nil, given["BETA"] != nil; alpha && !beta {
 		return query.Error("Missing value for BETA")

@@ -7,6 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cmp"
+	"errors"
+
+	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/search"
 	"vermilion/internal/search/schema"
@@ -26,6 +30,7 @@ type index struct {
 	uses       atomic.Int64
 	dialects   dialects     // of queries about it
 	lastUse    atomic.Int64 // Unix ms, of an index that goes when nobody uses it
+	panics     panicLog
 }
 
 // edition is an index filled by one schema. FT.ALTER, and FT.CREATE with REPLACE, begin another one, which is filled
@@ -48,6 +53,9 @@ type edition struct {
 	// partly is how much of the keys, from 0 to 1, it knows because there was no memory for all; 0 if it was not so.
 	// Written with the gate closed.
 	partly float64
+
+	panics          *panicLog   // that of its index
+	failureReported atomic.Bool // see reportFailure
 }
 
 func newEdition(s *schema.Schema) (*edition, error) {
@@ -57,6 +65,16 @@ func newEdition(s *schema.Schema) (*edition, error) {
 	}
 	e := &edition{schema: s, core: search.New(s), reader: r, failures: new(failures)}
 	e.users.Store(1)
+	return e, nil
+}
+
+// newEdition makes an edition for the index, without adding it.
+func (ix *index) newEdition(s *schema.Schema) (*edition, error) {
+	e, err := newEdition(s)
+	if err != nil {
+		return nil, errors.New(withIndex(err, ix.name))
+	}
+	e.panics = &ix.panics
 	return e, nil
 }
 
@@ -105,11 +123,30 @@ func (e *edition) covers(key []byte) bool {
 
 // update has the edition know a key as it is now, under the lock of its shard. An error is why it could not be indexed.
 func (e *edition) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) error {
+	if e.failed() {
+		return nil
+	}
 	began := time.Now()
-	defer func() { e.spent.Add(int64(time.Since(began))) }()
+	err := e.put(w, db, k)
+	e.spent.Add(int64(time.Since(began)))
+	if e.failed() {
+		e.reportFailure(k.Name)
+		return nil // reportFailure has counted it
+	}
+	if err != nil {
+		e.reportPanic(k.Name, err)
+	}
+	return err
+}
+
+// put reads a key and adds it to the edition, or removes it if it is no valid document.
+func (e *edition) put(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (err error) {
 	d := documents.Get().(*document)
 	defer documents.Put(d)
-	has, err := e.reader.read(w, db, k, d)
+	var has bool
+	if p := crash.Catch(func() { has, err = e.reader.read(w, db, k, d) }); p != nil {
+		err = p
+	}
 	if err != nil || !has {
 		e.core.Delete(k.Name)
 		return err
@@ -168,6 +205,13 @@ func (f *failures) note(e *edition, key []byte, err error, scanned bool) {
 		field.note(of.Text, string(key))
 		f.fields[name] = field
 	}
+}
+
+// noteIndex counts a failure that is not about one field. key is nil if no key was involved.
+func (f *failures) noteIndex(text string, key []byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.last.note(text, cmp.Or(string(key), "N/A"))
 }
 
 // filled notes that the scan has ended.

@@ -68,6 +68,7 @@ type figures struct {
 }
 
 func (ix *index) figures(e *edition) figures {
+	ix.reportFailures()
 	f := figures{Stats: e.core.Stats(), uses: int(ix.uses.Load()), done: cmp.Or(e.partly, 1), filling: e.scan != nil}
 	f.Memory, f.spent = ix.memory(), time.Duration(e.spent.Load())
 	if f.filling {
@@ -99,6 +100,9 @@ func (s *Search) replyInfo(c *command.Ctx, ix *index, e *edition, has figures) {
 	status := "OK"
 	if e.partly != 0 {
 		status = "OOM failure"
+	}
+	if len(ix.editions) != 0 && ix.failed() { // in a cluster it may have been dropped while the nodes were asked
+		status = "failed"
 	}
 	replyFailures(c, has.failures[0], status)
 	f.name("field statistics")

@@ -38,6 +38,7 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 		for _, e := range ix.editions {
 			e.core.Tidy(turn)
 		}
+		ix.reportFailures()
 	}
 	s.measure()
 	s.forgetUnheard()
@@ -87,6 +88,8 @@ type Figures struct {
 	Filled     float64 // the share of the keys that it has looked at, from 0 to 1
 	Uses       int64   // by commands
 	NotIndexed int     // documents that it could not take
+	Failed     bool    // a panic has made it unusable
+	Panics     int64   // recovered while it was maintained
 }
 
 // Figures returns those of all indexes; the gate must be closed.
@@ -94,6 +97,8 @@ func (s *Search) Figures() []Figures {
 	all := make([]Figures, len(s.indexes))
 	for i, ix := range s.indexes {
 		f := Figures{Index: ix.name, Filled: 1, Uses: ix.uses.Load(), Bytes: ix.memory().Bytes}
+		ix.reportFailures()
+		f.Failed, f.Panics = ix.failed(), ix.panics.count.Load()
 		f.NotIndexed = ix.newest().failures.get("").count
 		f.Documents = ix.answering().core.Documents()
 		if sc := ix.newest().scan; sc != nil {

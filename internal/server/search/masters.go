@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cluster"
 	"vermilion/internal/resp"
 	"vermilion/internal/server/engine"
@@ -143,7 +144,10 @@ func (s *Search) askAll(of []master, argv [][]byte, order bool) ([]resp.Value, e
 	replies, failures := make([]resp.Value, len(of)), make([]error, len(of))
 	var all sync.WaitGroup
 	for i := range of {
-		all.Go(func() { replies[i], failures[i] = s.ask(&of[i], argv, order) })
+		all.Go(func() {
+			defer crash.Guard()
+			replies[i], failures[i] = s.ask(&of[i], argv, order)
+		})
 	}
 	all.Wait()
 	for _, err := range failures {

@@ -80,7 +80,7 @@ func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request
 
 func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 	r := &request{
-		text: text, limit: 10, format: "STRING", scorer: cfg.SearchDefaultScorer.String(), timeout: cfg.SearchTimeout,
+		text: text, limit: 10, format: "STRING", scorer: cfg.SearchDefaultScorer.String(), timeout: timeoutOf(cfg),
 		strict: cfg.SearchOnTimeout == config.OnTimeoutFail, mostHits: cfg.SearchMaxSearchResults,
 		mostExpansions: cfg.SearchMaxPrefixExpansions, leastPrefix: cfg.SearchMinPrefix,
 		tanhFactor: cfg.SearchBm25stdTanhFactor, isPart: cfg.ClusterEnabled,
@@ -88,6 +88,13 @@ func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 	r.Schema, r.Dialect, r.Slop = s, cfg.SearchDefaultDialect, -1
 	return r
 }
+
+// maxTimeout is the longest timeout of a search in milliseconds, about 25 days. Longer ones are shortened to it,
+// because they could overflow a time.Duration.
+const maxTimeout = math.MaxInt32
+
+// timeoutOf returns the configured timeout of searches in milliseconds, or 0 for none.
+func timeoutOf(cfg *config.Config) int { return min(cfg.SearchTimeout, maxTimeout) }
 
 // expanders are the names of what expands words in Redis when nobody asks for something else.
 var expanders = []string{"DEFAULT", "SBSTEM", "SYNONYM", "PHONETIC"}
@@ -175,7 +182,7 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 		if !ok || n < 0 {
 			return query.Error("TIMEOUT requires a non negative integer")
 		}
-		r.timeout = int(min(n, math.MaxInt32))
+		r.timeout = int(min(n, maxTimeout))
 	case "BM25STD_TANH_FACTOR":
 		return r.readTanhFactor(a)
 	case "DIALECT":

@@ -15,7 +15,7 @@ import (
 func (s *Search) Refill() {
 	editions := map[*edition]*index{}
 	for _, ix := range s.indexes {
-		e, err := newEdition(ix.newest().schema)
+		e, err := ix.newEdition(ix.newest().schema)
 		if err != nil { // the same schema was good before
 			s.Log.Warningf("Search: index '%s' can't be filled: %v", ix.name, err)
 			continue

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/resp"
 	"vermilion/internal/server/ports"
 )
@@ -48,7 +49,7 @@ func (s *Search) newRelay(w *watch, argv [][]byte) *relay {
 func (r *relay) begin() error {
 	err := r.connect()
 	if err == nil {
-		go r.run()
+		go crash.Guarded(r.run)()
 	}
 	return err
 }
@@ -134,6 +135,7 @@ func (r *relay) follow(m *master) error {
 
 // listen hears what a master tells, until the connection ends or the master has nothing more to tell.
 func (r *relay) listen(id string, l *ports.Link) {
+	defer crash.Guard()
 	defer l.Close()
 	for {
 		v, err := l.Receive()

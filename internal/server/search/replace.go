@@ -2,10 +2,10 @@ package search
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/search"
 	"vermilion/internal/search/schema"
@@ -44,9 +44,9 @@ func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) err
 	if ix.isAs(definition) {
 		return nil
 	}
-	e, err := newEdition(sch)
+	e, err := ix.newEdition(sch)
 	if err != nil {
-		return errors.New(withIndex(err, ix.name))
+		return err
 	}
 	e.replaces = true
 	if ix.before == nil {
@@ -62,7 +62,7 @@ func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) err
 func (ix *index) isAs(definition [][]byte) bool {
 	e := ix.newest()
 	return len(ix.definition) == 1 && slices.EqualFunc(ix.definition[0], definition, bytes.Equal) &&
-		len(e.schema.Synonyms) == 0 && e.partly == 0
+		len(e.schema.Synonyms) == 0 && e.partly == 0 && !e.failed()
 }
 
 // follow has an edition take the place of those that an index has, when it is filled. The gate must be closed.
@@ -86,7 +86,7 @@ func (ix *index) seen() *edition {
 
 // waiting is the edition that only waits for other nodes to replace others, or nil.
 func (ix *index) waiting() *edition {
-	if e := ix.newest(); e.replaces && e.scan == nil && !e.stopped {
+	if e := ix.newest(); e.replaces && e.scan == nil && !e.stopped && !e.failed() {
 		return e
 	}
 	return nil
@@ -98,6 +98,7 @@ func (s *Search) turnOverSoon() {
 		return
 	}
 	go func() {
+		defer crash.Guard()
 		defer s.turning.Unlock()
 		if err := s.turnOver(); err != nil {
 			s.Log.Debugf("Search: an index is not replaced yet: %v", err)

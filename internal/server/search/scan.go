@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/cores"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/arena"
@@ -54,13 +55,13 @@ func (s *Search) fill(editions map[*edition]*index) {
 	}
 	if s.next == nil {
 		s.next = &scan{editions: map[*edition]*index{}}
-		go s.run()
+		go crash.Guarded(s.run)()
 	}
 	for e, ix := range editions {
 		e.scan, s.next.editions[e] = s.next, ix
 		e.stopped, e.partly = false, 0
 		if parts := saved[headOf(ix.name, listsField)]; parts != nil {
-			s.next.lists = append(s.next.lists, savedLists{ix.name, e.core, parts})
+			s.next.lists = append(s.next.lists, savedLists{e.core, parts, e.panics, e.failures})
 		}
 		s.next.awaited = s.next.awaited || !e.refilled.IsZero()
 		for i, f := range e.schema.Fields {
@@ -171,6 +172,7 @@ func (sc *scan) giveUp() {
 func (s *Search) index(sc *scan, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	w.Lock(db, []keyspace.Key{k})
 	defer w.Unlock()
+	defer crash.GuardKey(k.Name)
 	for e, ix := range sc.editions {
 		if e.covers(k.Name) {
 			if err := e.update(w, db, k); err != nil {
@@ -189,6 +191,10 @@ func (s *Search) end(sc *scan) {
 	for e, ix := range sc.editions {
 		e.scan = nil
 		e.failures.filled()
+		e.reportFailure(nil)
+		if e.failed() { // an older edition goes on answering
+			continue
+		}
 		if !e.replaces || s.Slots == nil || !s.Slots.Shared {
 			s.takeOver(ix, e)
 		}

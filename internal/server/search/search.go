@@ -82,7 +82,7 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 // left nothing half done. Nor does it answer from an index that is incomplete.
 func (s *Search) guarded(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
-		defer s.survive(&c.Writer, c.Mark())
+		defer s.survive(&c.Writer, c.Mark(), s.indexNamedBy(c.Args))
 		if s.incomplete(c.Row, c.Args) != nil {
 			c.Error(engine.ErrLoading)
 			return
@@ -91,11 +91,22 @@ func (s *Search) guarded(h engine.Handler) engine.Handler {
 	}
 }
 
+// indexNamedBy returns the name of the index that the first argument of a command refers to, or "". Inside the gate.
+func (s *Search) indexNamedBy(argv [][]byte) string {
+	if len(argv) < 2 {
+		return ""
+	}
+	if ix := s.lookup(argv[1]); ix != nil {
+		return ix.name
+	}
+	return ""
+}
+
 // survive is deferred around what writes a reply, which began at from. After a panic the reply is an error, and the log
-// has the rest.
-func (s *Search) survive(to *resp.Writer, from int) {
+// has the rest, with the name of the index unless that is "".
+func (s *Search) survive(to *resp.Writer, from int, index string) {
 	if reason := recover(); reason != nil {
-		s.report(reason)
+		s.report(index, reason)
 		to.Buf = to.Buf[:from]
 		to.Error(errDefect)
 	}
@@ -104,15 +115,15 @@ func (s *Search) survive(to *resp.Writer, from int) {
 const errDefect = "ERR The search has failed because of a defect of the server. See its log"
 
 // report writes the reason of a panic into the log.
-func (s *Search) report(reason any) {
-	s.Log.Warningf("Search: please report this defect: %v\n%s", reason, debug.Stack())
+func (s *Search) report(index string, reason any) {
+	s.Log.Warningf("Search: please report this defect: %v (index %q)\n%s", reason, index, debug.Stack())
 }
 
 // handlers are those of the commands that read indexes.
 func (s *Search) handlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"ft._list":      s.list,
-		"ft.aggregate":  s.aggregate,
+		"ft.aggregate":  s.unlessFailed(s.aggregate),
 		"ft.cursor":     s.cursor,
 		"_ft.config":    s.config,
 		"_ft.debug":     s.debug,
@@ -120,17 +131,17 @@ func (s *Search) handlers() map[string]engine.Handler {
 		"ft.dictdump":   s.dictDump,
 		"ft.explain":    s.explain,
 		"ft.explaincli": s.explain,
-		"ft.hybrid":     s.hybrid,
-		"ft.get":        s.get,
+		"ft.hybrid":     s.unlessFailed(s.hybrid),
+		"ft.get":        s.unlessFailed(s.get),
 		"ft.info":       s.info,
-		"ft.mget":       s.getMany,
-		"ft.profile":    s.profile,
-		"ft.search":     s.search,
-		"ft.spellcheck": s.spellcheck,
+		"ft.mget":       s.unlessFailed(s.getMany),
+		"ft.profile":    s.unlessFailed(s.profile),
+		"ft.search":     s.unlessFailed(s.search),
+		"ft.spellcheck": s.unlessFailed(s.spellcheck),
 		"ft.syndump":    s.dumpSynonyms,
-		"ft.tagvals":    s.tagvals,
+		"ft.tagvals":    s.unlessFailed(s.tagvals),
 		"ft.unwatch":    s.unwatch,
-		"ft.watch":      s.watch,
+		"ft.watch":      s.unlessFailed(s.watch),
 	}
 }
 

@@ -77,7 +77,7 @@ func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error
 	o := query.Options{Schema: e.schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, StopWords: true}
 	sp := &spelling{distance: 1}
 	if s.Cfg.SearchTimeout != 0 {
-		sp.deadline = time.Now().Add(time.Duration(s.Cfg.SearchTimeout) * time.Millisecond)
+		sp.deadline = time.Now().Add(time.Duration(timeoutOf(s.Cfg)) * time.Millisecond)
 	}
 	for i, arg := range args[1:] {
 		more := args[i+2:]

@@ -28,6 +28,7 @@ func (s *Search) updateSynonyms(c *command.Ctx) {
 		words, skip = words[1:], true
 	}
 	s.addSynonyms(ix, string(c.Args[2]), words, skip)
+	propagateByName(c, ix)
 	c.W.Dirty++
 	c.OK()
 }
@@ -56,17 +57,20 @@ func (s *Search) addSynonyms(ix *index, group string, words [][]byte, skip bool)
 	s.fill(map[*edition]*index{e: ix})
 }
 
-// synonymsOf are the commands that make the synonyms of an index.
+// synonymsOf are the commands that make the synonyms of an index. FT.SYNDUMP shows the groups of a word in the order in
+// which it has joined them, so the commands add each word to its first group, then each to its second one, and so on.
 func synonymsOf(name string, all schema.Synonyms) (commands [][][]byte) {
-	groups := map[string][][]byte{}
-	for _, word := range slices.Sorted(maps.Keys(all)) {
-		for _, group := range all[word] {
+	words := slices.Sorted(maps.Keys(all))
+	for rank := 0; len(words) != 0; rank++ {
+		groups := map[string][][]byte{}
+		for _, word := range words {
+			group := all[word][rank]
 			groups[group] = append(groups[group], []byte(word))
 		}
-	}
-	for _, group := range slices.Sorted(maps.Keys(groups)) {
-		argv := [][]byte{[]byte("FT.SYNUPDATE"), []byte(name), []byte(group), []byte("SKIPINITIALSCAN")}
-		commands = append(commands, append(argv, groups[group]...))
+		for _, group := range slices.Sorted(maps.Keys(groups)) {
+			commands = append(commands, append(line("FT.SYNUPDATE", name, group, "SKIPINITIALSCAN"), groups[group]...))
+		}
+		words = slices.DeleteFunc(words, func(word string) bool { return len(all[word]) == rank+1 })
 	}
 	return commands
 }

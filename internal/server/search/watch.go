@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/channels"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -117,7 +118,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 		q.relay = s.newRelay(q, c.Args)
 	}
 	s.addWatch(ix, q)
-	find := func() error { return s.surely(func() error { return q.find(e.core) }) }
+	find := func() error { return s.surely(ix, func() error { return q.find(e.core) }) }
 	switch {
 	case q.relay != nil:
 		find = q.relay.begin
@@ -128,6 +129,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 	e.hold()
 	answer := session.AwaitAnswer(c)
 	go func() {
+		defer crash.GuardIndex(ix.name)
 		defer e.release()
 		if q.relay == nil { // or else no reader may be kept: see masters.go
 			w := <-s.readers
@@ -325,7 +327,7 @@ func (s *Search) tell(ix *index, w *keyspace.Worker, db *keyspace.DB, k keyspace
 			}
 			matches := false
 			if m != nil {
-				_ = s.surely(func() error { // after a defect, which the log has, it does not
+				_ = s.surely(ix, func() error { // after a defect, which the log has, it does not
 					matches = m.Matches(of.root, &of.options)
 					return nil
 				})
@@ -340,12 +342,21 @@ func (s *Search) tell(ix *index, w *keyspace.Worker, db *keyspace.DB, k keyspace
 // compare gives a function a matcher for the document of a key, whose shard must be locked; nil if the index can't have
 // the key.
 func (e *edition) compare(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, with func(m *search.Matcher)) {
-	d, m := documents.Get().(*document), e.matchers.take(e.schema)
-	defer func() {
-		documents.Put(d)
-		e.matchers.put(m)
-	}()
-	if has, err := e.reader.read(w, db, k, d); !has || err != nil || m.Load(&d.Document) != nil {
+	d := documents.Get().(*document)
+	defer documents.Put(d)
+	m, loaded := e.matchers.take(e.schema), false
+	p := crash.Catch(func() {
+		has, err := e.reader.read(w, db, k, d)
+		loaded = has && err == nil && m.Load(&d.Document) == nil
+	})
+	if p != nil {
+		e.panics.document(k.Name, p)
+		m.Close() // it may be inconsistent
+		with(nil)
+		return
+	}
+	defer e.matchers.put(m)
+	if !loaded {
 		with(nil)
 		return
 	}
@@ -353,10 +364,10 @@ func (e *edition) compare(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, w
 }
 
 // surely calls a function whose defects must not cost everybody the server. After a panic the log has the reason.
-func (s *Search) surely(f func() error) (err error) {
+func (s *Search) surely(ix *index, f func() error) (err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
-			s.report(reason)
+			s.report(ix.name, reason)
 			err = query.Error(errDefect)
 		}
 	}()

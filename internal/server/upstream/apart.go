@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/logfile"
 	"vermilion/internal/netpoll"
@@ -32,7 +33,10 @@ func (f *follower) copyApart(h *replication.Handshake, o replication.Outcome) (*
 		return nil, errNoLink
 	}
 	defer second.conn.Close()
-	defer context.AfterFunc(f.ctx, func() { second.conn.Close() })()
+	defer context.AfterFunc(f.ctx, func() {
+		defer crash.Guard()
+		second.conn.Close()
+	})()
 	u.Debug.Reached(engine.BeforeSnapshot)
 	from, err := second.converse(&replication.SnapshotHandshake{Handshake: h, Apart: o.Apart, Client: o.Client})
 	if err != nil {
@@ -81,6 +85,7 @@ func (u *Upstream) readAhead(first, second *follower, how replication.Apart, fro
 	u.w.Leave()
 	u.ahead.Store(&a.Ahead)
 	go func() {
+		defer crash.Guard()
 		defer close(a.ended)
 		err := error(nil)
 		if how == replication.ApartValkey {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/logfile"
@@ -324,6 +325,7 @@ func (c *dataCopy) stayAlive() (stop func()) {
 	}
 	var pings sync.WaitGroup
 	pings.Go(func() {
+		defer crash.Guard()
 		tick := time.NewTicker(time.Second)
 		defer tick.Stop()
 		for {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/logfile"
 	"vermilion/internal/persist/rdb"
@@ -69,7 +70,10 @@ func (f *follower) attempt() error {
 		return err
 	}
 	conn := f.conn
-	release := context.AfterFunc(f.ctx, func() { conn.Close() })
+	release := context.AfterFunc(f.ctx, func() {
+		defer crash.Guard()
+		conn.Close()
+	})
 	s, err := f.synchronize(h)
 	if err != nil {
 		release()

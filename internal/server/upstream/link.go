@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/netpoll"
@@ -121,6 +122,7 @@ func (u *Upstream) Follow() {
 	u.enter(replication.LinkConnect)
 	f := &follower{up: u, ctx: ctx, master: u.Cfg.Replicaof}
 	go func() {
+		defer crash.Guard()
 		defer close(done)
 		if before != nil {
 			<-before

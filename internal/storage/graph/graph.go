@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"vermilion/internal/base/crash"
 )
 
 // Node names a vector of a graph. The name of a deleted one is given to another later. 0 names none.
@@ -53,6 +55,7 @@ type Graph struct {
 	// postponed is the first node whose links Relink has yet to decide about; 0: there is none. See Postpone.
 	postponed atomic.Uint32
 	recall    atomic.Pointer[experience] // nil: Measure was not called yet
+	onPanic   func(*crash.Panic)         // see OnLinkPanic
 }
 
 // entry is where searches begin: a node, and the highest level on which it is.
@@ -102,6 +105,7 @@ const mostEffort = 2000
 func (g *Graph) AddWith(effort int, vector []byte) Node {
 	code, norm := g.store.view.Load().encode(nil, vector)
 	g.mu.Lock()
+	defer g.mu.Unlock()
 	g.reclaim()
 	n := g.store.place()
 	for _, f := range g.frozen {
@@ -115,7 +119,6 @@ func (g *Graph) AddWith(effort int, vector []byte) Node {
 			g.efforts[n] = min(effort, mostEffort)
 		}
 	}
-	g.mu.Unlock()
 	return n
 }
 
@@ -247,7 +250,7 @@ func (g *Graph) release() {
 	blocks, bytes := g.store.blocks, g.store.bytes
 	g.store.blocks, g.store.bytes = nil, 0
 	if bytes > purgeStep { // the system takes a fifth of a second for a gigabyte
-		go freeAll(blocks)
+		go crash.Guarded(func() { freeAll(blocks) })()
 		return
 	}
 	freeAll(blocks)

@@ -3,6 +3,8 @@ package graph
 import (
 	"slices"
 	"sync/atomic"
+
+	"vermilion/internal/base/crash"
 )
 
 // Link links as many of the vectors that wait for it as most says, and returns how many are left, those included that
@@ -16,27 +18,57 @@ func (g *Graph) Link(most int) (left int) {
 		if s == nil {
 			return 0
 		}
-		g.mu.Lock()
-		n := g.waiting.take()
-		effort, other := g.efforts[n]
-		if other {
-			delete(g.efforts, n)
-		} else {
-			effort = s.view.options.Effort
-		}
-		g.mu.Unlock()
-		if n != 0 {
-			s.refresh(g)
-			s.link(g, n, effort)
-		}
-		s.leave()
-		if n == 0 {
+		if !g.linkOne(s) {
 			break
 		}
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.waiting.left()
+}
+
+// OnLinkPanic makes Link recover from a panic and call failed with it, without holding a lock. The links may be
+// inconsistent afterwards, so this is only for a graph that its owner can discard. Call it before the first Add.
+func (g *Graph) OnLinkPanic(failed func(*crash.Panic)) { g.onPanic = failed }
+
+// linkOne links the next waiting vector and ends the search s. It reports whether it has linked one.
+func (g *Graph) linkOne(s *searcher) (linked bool) {
+	defer s.leave()
+	if g.onPanic != nil {
+		defer g.recoverLink()
+	}
+	n, effort := g.takeWaiting()
+	if n == 0 {
+		return false
+	}
+	s.refresh(g)
+	s.link(g, n, effort)
+	return true
+}
+
+// recoverLink is deferred by linkOne. After a panic it empties the backlog, or writers would wait for it forever.
+func (g *Graph) recoverLink() {
+	reason := recover()
+	if reason == nil {
+		return
+	}
+	g.onPanic(crash.Recovered(reason))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.waiting.forget()
+}
+
+// takeWaiting returns the next node to link, or 0, and the effort of the search for its neighbours.
+func (g *Graph) takeWaiting() (n Node, effort int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	n = g.waiting.take()
+	effort, own := g.efforts[n]
+	if !own {
+		return n, min(g.Options().Effort, mostEffort)
+	}
+	delete(g.efforts, n)
+	return n, effort
 }
 
 // refresh has the search see what the graph has now.
@@ -60,10 +92,7 @@ func (s *searcher) link(g *Graph, n Node, effort int) {
 			s.walkQuickly(l, effort)
 			s.chosen[l] = s.choose(s.chosen[l], n, l)
 		}
-		g.mu.Lock()
-		s.refresh(g)
 		done = g.connectAll(s, n, level, top)
-		g.mu.Unlock()
 	}
 }
 
@@ -164,6 +193,9 @@ func (s *searcher) makeRoom(m Node, than candidate, level, enough int) (victim N
 // connectAll links a node with those that were chosen for it. It says no if another search is needed, because the graph
 // had no links when that for the node began.
 func (g *Graph) connectAll(s *searcher, n Node, own, top int) (done bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	s.refresh(g)
 	x := s.view.state(n)
 	if x.load()&alive == 0 {
 		return true

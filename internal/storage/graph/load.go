@@ -10,6 +10,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/storage/arena"
 )
 
@@ -122,6 +123,7 @@ func (l *Loader) growAhead() {
 			s.grow(func(v, rest []byte) { vectors, rests = append(vectors, v), append(rests, rest) })
 		}
 		l.clearing.Go(func() {
+			defer crash.Guard()
 			for i, rest := range rests {
 				arena.Populate(vectors[i])
 				arena.Populate(rest)

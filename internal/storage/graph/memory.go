@@ -6,6 +6,7 @@ import (
 	"time"
 	"unsafe"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/storage/arena"
 )
 
@@ -79,7 +80,7 @@ func (b block) free() {
 	}
 	if b.in.Used() == 0 && !memory.ending {
 		memory.ending = true
-		time.AfterFunc(idleTime, releaseIdle)
+		time.AfterFunc(idleTime, crash.Guarded(releaseIdle))
 	}
 }
 

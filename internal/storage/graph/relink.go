@@ -272,26 +272,34 @@ func (r *relinking) fetch(v *view) {
 // decide ends what Postpone began. Vectors that have lost more than half of their links, with neighbours that are no
 // more, wait for others.
 func (r *relinking) decide() (complete int) {
-	g := r.g
-	for n := Node(1); g.isPostponed(n); cores.Yield() {
-		g.mu.Lock()
-		v := g.store.view.Load()
-		for end := min(n+together, g.store.next); n < end; n++ {
-			if v.state(n).load()&alive == 0 {
-				continue
-			}
-			links := degree(v.links(n, 0))
-			if links > 0 && int(n) < len(r.links) && 2*links >= int(r.links[n]) {
-				g.begin(v, n)
-				complete++
-			} else {
-				g.waiting.add(n)
-			}
-		}
-		if g.postponed.Store(uint32(n)); n == g.store.next {
-			g.postponed.Store(0)
-		}
-		g.mu.Unlock()
+	for r.g.postponed.Load() != 0 {
+		complete += r.decideSome()
+		cores.Yield()
 	}
+	return complete
+}
+
+// decideSome decides about the next few postponed nodes, and returns how many of them need no further links.
+func (r *relinking) decideSome() (complete int) {
+	g := r.g
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	v, n := g.store.view.Load(), Node(g.postponed.Load())
+	for end := min(n+together, g.store.next); n < end; n++ {
+		if v.state(n).load()&alive == 0 {
+			continue
+		}
+		links := degree(v.links(n, 0))
+		if links > 0 && int(n) < len(r.links) && 2*links >= int(r.links[n]) {
+			g.begin(v, n)
+			complete++
+		} else {
+			g.waiting.add(n)
+		}
+	}
+	if n == g.store.next {
+		n = 0
+	}
+	g.postponed.Store(uint32(n))
 	return complete
 }

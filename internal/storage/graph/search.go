@@ -160,6 +160,8 @@ func (g *Graph) Search(dst []Hit, query []byte, k, effort int, accept func(Node)
 	}
 	defer s.leave()
 	s.encode(query)
+	// No graph has more nodes than this, and the estimates of costs must not overflow.
+	k, effort = min(k, math.MaxInt32), min(effort, math.MaxInt32)
 	if !s.search(g, k, max(effort, k), accept) {
 		s.lookAtAll(k, accept)
 	}

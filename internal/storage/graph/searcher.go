@@ -88,6 +88,10 @@ func takeSearcher() *searcher {
 // leave ends a search. The last one in a closed graph frees its memory.
 func (s *searcher) leave() {
 	g := s.graph.Load()
+	if len(s.near) != 0 { // a panic has interrupted a walk; the next search may be in another graph
+		clear(s.marks)
+		s.near = s.near[:0]
+	}
 	s.view, s.pause, s.remembers, s.isRough = nil, nil, false, false
 	s.since.Store(0)
 	s.graph.Store(nil)

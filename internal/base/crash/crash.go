@@ -1,0 +1,96 @@
+// Package crash decides what becomes of a panic.
+//
+// Go has no process-wide panic handler: a panic that a goroutine does not recover ends the process with a bare stack
+// trace. So every goroutine of the server defers [Guard] first, which passes the panic to the [Reporter] of the
+// process. Code that works on one key or index defers [GuardKey] or [GuardIndex] as well, so that the report names it.
+// Package archtest checks that no goroutine lacks its guard.
+//
+// Code that maintains derived data, which can be discarded and rebuilt, uses [Catch] instead and keeps the process
+// alive.
+package crash
+
+import (
+	"fmt"
+	"runtime/debug"
+	"sync/atomic"
+)
+
+// Panic is a recovered panic.
+type Panic struct {
+	Reason any    // the argument of panic
+	Stack  []byte // of the goroutine, at the point of the panic
+	Key    []byte // the key that the goroutine was working on; nil if unknown
+	Index  string // the search index that it was working on; "" if unknown
+}
+
+// Error implements error.
+func (p *Panic) Error() string { return fmt.Sprint("internal error: ", p.Reason) }
+
+// Recovered describes the panic for which recover has just returned reason. It must be called while the deferred
+// function is still running, because only then does the stack show where the panic began.
+func Recovered(reason any) *Panic { return &Panic{Reason: reason, Stack: debug.Stack()} }
+
+// Catch calls f and returns its panic, or nil if f returns normally. f must release its locks with defer.
+func Catch(f func()) (p *Panic) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			p = Recovered(reason)
+		}
+	}()
+	f()
+	return nil
+}
+
+// A Reporter writes the crash report and ends the process. It does not return.
+type Reporter func(p *Panic)
+
+var reporter atomic.Pointer[Reporter]
+
+// SetReporter installs the reporter of the process. Without one the guards do not recover, which leaves panics to the
+// Go runtime or to the program that embeds the server.
+func SetReporter(r Reporter) { reporter.Store(&r) }
+
+// Guard passes a panic of the calling goroutine to the reporter. It must be deferred directly.
+func Guard() {
+	report := reporter.Load()
+	if report == nil {
+		return
+	}
+	if reason := recover(); reason != nil {
+		(*report)(Recovered(reason))
+	}
+}
+
+// GuardKey is Guard for work on one key.
+func GuardKey(key []byte) {
+	report := reporter.Load()
+	if report == nil {
+		return
+	}
+	if reason := recover(); reason != nil {
+		p := Recovered(reason)
+		p.Key = key
+		(*report)(p)
+	}
+}
+
+// GuardIndex is Guard for work on one search index.
+func GuardIndex(name string) {
+	report := reporter.Load()
+	if report == nil {
+		return
+	}
+	if reason := recover(); reason != nil {
+		p := Recovered(reason)
+		p.Index = name
+		(*report)(p)
+	}
+}
+
+// Guarded returns a function that calls f under Guard: go crash.Guarded(f)(), or group.Go(crash.Guarded(f)).
+func Guarded(f func()) func() {
+	return func() {
+		defer Guard()
+		f()
+	}
+}

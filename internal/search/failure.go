@@ -1,0 +1,79 @@
+package search
+
+import (
+	"errors"
+	"iter"
+
+	"vermilion/internal/base/crash"
+)
+
+// An index is derived data, so a panic while it is maintained must not end the process. What happens depends on what
+// the panic may have left half done:
+//
+//   - The analysis of a document changes no shared state. Put returns the panic as the error of that document.
+//   - Anything else (an update under the lock, a merge, linking of vectors) fails the whole index. It drops its
+//     contents, ignores further documents, and answers searches with ErrFailed. The owner has to build a new one.
+
+// ErrFailed is the error of a search in an index that has failed. Clients get its text.
+var ErrFailed = errors.New("ERR The index has failed because of a defect of the server and must be rebuilt. " +
+	"See FT.INFO")
+
+// Failure returns the panic that has made the index fail, or nil.
+func (ix *Index) Failure() *crash.Panic { return ix.failure.Load() }
+
+// locked calls f with the lock held, and releases the lock even if f panics.
+func (ix *Index) locked(f func()) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	f()
+}
+
+// contain calls f and fails the index if f panics. The caller must not hold the lock.
+func (ix *Index) contain(f func()) {
+	if p := crash.Catch(f); p != nil {
+		ix.fail(p)
+	}
+}
+
+// containParts is contain for an iterator, which ends early after a panic. A panic of the loop's body is passed on.
+func (ix *Index) containParts(parts iter.Seq[[]byte]) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		inBody := false
+		defer func() {
+			if inBody {
+				return
+			}
+			if reason := recover(); reason != nil {
+				ix.fail(crash.Recovered(reason))
+			}
+		}()
+		parts(func(part []byte) bool {
+			inBody = true
+			more := yield(part)
+			inBody = false
+			return more
+		})
+	}
+}
+
+// failOnPanic is deferred after the deferred release of the lock. It therefore runs with the lock still held, and no
+// other goroutine sees the state that a panic has left.
+func (ix *Index) failOnPanic() {
+	if reason := recover(); reason != nil {
+		ix.failLocked(crash.Recovered(reason))
+	}
+}
+
+// fail marks the index as failed. The caller must not hold the lock.
+func (ix *Index) fail(p *crash.Panic) { ix.locked(func() { ix.failLocked(p) }) }
+
+// failLocked marks the index as failed and replaces its contents with those of an empty index, so that all methods
+// remain safe to call. The vectors stay allocated until Close, because other goroutines may be using them.
+func (ix *Index) failLocked(p *crash.Panic) {
+	ix.failure.CompareAndSwap(nil, p)
+	ix.segments = []*segment{newSegment(len(ix.vectors))}
+	ix.keys, ix.saved = keys{}, savedDocuments{}
+	ix.ends, ix.losses = deadlines{}, deadlines{}
+	ix.searches.retired = nil
+	ix.noteDue()
+}
