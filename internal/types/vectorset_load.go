@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"vermilion/internal/base/budget"
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
@@ -279,6 +280,7 @@ func (l *nodeLoader) handOver() error {
 
 // run is the goroutine.
 func (l *nodeLoader) run(full <-chan *nodeBatch) {
+	defer crash.Guard()
 	defer close(l.empty)
 	for b := range full {
 		if l.err = l.add(b); l.err != nil {
