@@ -73,6 +73,9 @@ func TestStringsAgainstRedis(t *testing.T) {
 	}
 }
 
+// In this sequence SET has an empty value and an expiry time.
+func TestEmptyValueWithExpiry(t *testing.T) { campaign.Replay(t, 57169193, TestStringsAgainstRedis) }
+
 // renewList makes a key that is no string, in both.
 func renewList(t *testing.T, r *runner, oracle *oracletest.Server) {
 	t.Helper()
@@ -163,7 +166,7 @@ func readAOF(t *testing.T, dir string) (log []string) {
 // untimed is a log in which times, which differ by the milliseconds between two calls, are left out.
 func untimed(log []string) []string {
 	for i, line := range log {
-		words := strings.Fields(line)
+		words := strings.Split(line, " ") // a value may be empty
 		if len(words) > 4 && strings.EqualFold(words[0], "SET") && strings.Contains(strings.ToUpper(line), " PXAT ") {
 			words = []string{"SET", words[1], words[2], "PXAT", "0"} // Redis leaves other options in it
 		}
