@@ -1,0 +1,86 @@
+package crossfeature
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"time"
+
+	"vermilion/internal/base/campaign"
+	"vermilion/test/differential"
+	"vermilion/test/oracle"
+)
+
+var (
+	scriptsFlag = flag.String("scripts", "testdata/*.txt", "TestScripts plays the files that match this `pattern`")
+	shrinkFlag  = flag.Duration("shrink", 2*time.Minute, "how long a failing sequence may be shrunk")
+)
+
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
+
+func TestGenerated(t *testing.T) {
+	binary := oracle.Ours(t)
+	specs, err := differential.ReadAllSpecs(oracle.Start(t, binary, oracle.Options{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for seed := range campaign.Seeds(t, 100) {
+		steps := newGenerator(specs, seed).sequence()
+		f := play(binary, steps)
+		if f != nil {
+			steps, f = shrink(binary, steps, f)
+			t.Errorf("seed %d: %v\nscript:\n%s", seed, f, formatScript(steps))
+		}
+	}
+}
+
+// shrink returns fewer steps that lead to a finding of the same kind, and that finding.
+func shrink(binary oracle.Binary, steps []step, f *finding) ([]step, *finding) {
+	const maxPlays = 1000
+	if f.steps > 0 {
+		steps = steps[:f.steps]
+	}
+	steps = differential.ShrinkWithin(maxPlays, *shrinkFlag, steps, 0, func(fewer []step) bool {
+		again := play(binary, fewer)
+		if again == nil || again.kind != f.kind {
+			return false
+		}
+		f = again
+		return true
+	})
+	return steps, f
+}
+
+// TestScripts plays the sequences that once failed.
+func TestScripts(t *testing.T) {
+	files, err := filepath.Glob(*scriptsFlag)
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no file matches %s (%v)", *scriptsFlag, err)
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			steps, err := parseScript(string(text))
+			if err != nil {
+				t.Fatal(err)
+			}
+			f := play(oracle.Ours(t), steps)
+			if f != nil {
+				t.Error(f)
+			}
+		})
+	}
+}
+
+func TestScriptFormat(t *testing.T) {
+	want := []step{{tracker, script, []string{"SET", "", "a b", "\xff\n", `"`, `a"b`, "#"}}}
+	got, err := parseScript(formatScript(want))
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}

@@ -1,0 +1,67 @@
+package crossfeature
+
+import "strings"
+
+// preludeInterval is the number of commands after which the prelude is repeated, since commands remove what it made.
+const preludeInterval = 200
+
+const indexes = `
+admin direct FT.CREATE i0 PREFIX 1 k: SCHEMA t TEXT SORTABLE n NUMERIC g TAG p GEO v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2
+admin direct FT.CREATE i1 ON JSON PREFIX 1 k: SCHEMA $.t AS t TEXT $.n AS n NUMERIC $.g AS g TAG $.p AS p GEO $.v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC COSINE
+admin direct FT.CREATE i2 SCHEMA t TEXT g TAG
+admin direct FT.DROPINDEX i3
+admin direct FT.ALIASADD a0 i0
+`
+
+const secrets = `
+admin direct SET secret:string ` + secret + `
+admin direct HSET secret:hash t "fox ` + secret + `" g ` + secret + `
+admin direct JSON.SET secret:json $ "{\"t\":\"fox ` + secret + `\"}"
+admin direct GEOADD secret:zset 1 1 ` + secret + `
+`
+
+const (
+	hashDocument = `HSET KEY t "red fox" n 1 g a,b p 1,2 v "\x00\x00\x80?\x00\x00\x00@"`
+	jsonDocument = `JSON.SET KEY $ {"t":"fox","n":1,"g":["a"],"v":[1,2],"o":{"a":[1.5,true]}}`
+	// multiValueDocument has several values in each field.
+	multiValueDocument = `JSON.SET KEY $ {"t":["fox","red"],"n":[1,2],"g":["a","b"],"p":["1,2"],"v":[[1,2],[2,1]]}`
+)
+
+// fixtures are commands that give KEY a value on which most commands of a family succeed. A family without one relies
+// on its random commands.
+var fixtures = map[string][]string{
+	"hash":       {hashDocument},
+	"json":       {"DEL KEY", jsonDocument},
+	"list":       {"RPUSH KEY a b 1"},
+	"set":        {"SADD KEY a b 1"},
+	"sorted-set": {"ZADD KEY 1 a 2 b"},
+	"geo":        {"GEOADD KEY 1 1 a 1 2 b"},
+	"cms":        {"DEL KEY", "CMS.INITBYDIM KEY 5 2"},
+	"vectorset":  {"DEL KEY"},
+	"stream": {
+		"XADD KEY 1-1 t a", "XADD KEY 2-1 t b", "XGROUP CREATE KEY a 0", "XREADGROUP GROUP a a COUNT 1 STREAMS KEY >",
+	},
+}
+
+// prelude makes the indexes and the secret keys, and turns tracking on.
+func prelude() []step {
+	return append(fixture("ft", ""), mustParse(secrets+"tracker direct CLIENT TRACKING ON")...)
+}
+
+// fixture returns steps that prepare a key for the commands of a family.
+func fixture(family, key string) []step {
+	steps := mustParse("admin direct SELECT 0")
+	if family == "ft" {
+		steps = append(steps, mustParse(indexes)...)
+		steps = append(steps, fixture("hash", "k:hash0")...)
+		return append(steps, fixture("json", "k:json0")...)
+	}
+	commands := fixtures[family]
+	if key == "k:json1" {
+		commands = []string{multiValueDocument}
+	}
+	for _, command := range commands {
+		steps = append(steps, mustParse("admin direct "+strings.ReplaceAll(command, "KEY", key))...)
+	}
+	return steps
+}

@@ -1,0 +1,286 @@
+package crossfeature
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+
+	"vermilion/test/differential"
+)
+
+// sequenceLength is the number of random commands and events in a sequence.
+const sequenceLength = 700
+
+// events are what operators and other clients do meanwhile.
+var events = []string{
+	"admin direct BGSAVE SCHEDULE",
+	"admin direct BGREWRITEAOF",
+	"admin direct CONFIG SET aof-use-rdb-preamble no",
+	"admin direct CONFIG SET aof-use-rdb-preamble yes",
+	"admin direct CONFIG SET maxmemory-policy allkeys-lru",
+	"admin direct CONFIG SET maxmemory-policy volatile-random",
+	"admin direct CONFIG SET notify-keyspace-events KEA",
+	"admin direct CONFIG SET hash-max-listpack-entries 1 set-max-listpack-entries 1 zset-max-listpack-entries 1",
+	"admin direct CONFIG SET list-max-listpack-size 1 stream-node-max-entries 1 set-max-intset-entries 1",
+	"admin direct DEBUG RELOAD",
+	"admin direct CLIENT KILL TYPE replica",
+	"admin direct SELECT 1",
+	"tracker direct CLIENT TRACKING OFF",
+	"tracker direct CLIENT TRACKING ON BCAST",
+	"admin detached PSUBSCRIBE *",
+	"admin detached MONITOR",
+}
+
+// A generator makes the sequence of one seed.
+type generator struct {
+	rng      *rand.Rand
+	families map[string][]differential.Spec // each command as often as its weight says
+	names    []string                       // of the families, sorted
+	favored  []string                       // the families on which the seed concentrates
+
+	// Of the command that is being made:
+	spec   differential.Spec
+	client string
+}
+
+// isGenerated reports whether a command may be generated. The others reconfigure or end the server, connect to other
+// servers, or are what the modes of a step send.
+func isGenerated(s differential.Spec) bool {
+	otherGroups := []string{"cluster", "sentinel", "transactions"}
+	return !s.Flags["admin"] && !slices.Contains(otherGroups, s.Group) && s.Name != "migrate"
+}
+
+// needsOwnConnection reports whether a command may wait, or may change how its connection replies.
+func needsOwnConnection(s differential.Spec) bool {
+	byName := []string{"ft.watch", "ft.unwatch", "script|debug", "wait", "waitaof"}
+	return s.Flags["blocking"] || s.Group == "connection" || s.Group == "pubsub" || slices.Contains(byName, s.Name)
+}
+
+// familyOf returns the name of the commands that work on the same type as s does.
+func familyOf(s differential.Spec) string {
+	prefix, _, hasPrefix := strings.Cut(strings.TrimPrefix(s.Name, "_"), ".")
+	switch {
+	case hasPrefix && s.FirstKey == 1 && prefix == "ft":
+		return "suggestions"
+	case hasPrefix:
+		return prefix
+	case s.Group == "module":
+		return "vectorset"
+	}
+	return s.Group
+}
+
+// weight returns how often a command is chosen relative to others: more often if it writes or has many arguments.
+func weight(s differential.Spec) int {
+	if s.Flags["denyoom"] {
+		return 3 + countArguments(s.Args)/2
+	}
+	return 1 + countArguments(s.Args)/2
+}
+
+func countArguments(args []differential.ArgSpec) int {
+	n := len(args)
+	for _, a := range args {
+		n += countArguments(a.Args)
+	}
+	return n
+}
+
+func newGenerator(specs []differential.Spec, seed uint64) *generator {
+	g := &generator{rng: rand.New(rand.NewPCG(seed, 1)), families: map[string][]differential.Spec{}}
+	for _, s := range specs {
+		s.Name = strings.ToLower(s.Name) // modules name their commands in capitals
+		if isGenerated(s) {
+			copies := slices.Repeat([]differential.Spec{s}, weight(s))
+			g.families[familyOf(s)] = append(g.families[familyOf(s)], copies...)
+		}
+	}
+	g.names = slices.Sorted(maps.Keys(g.families))
+	return g
+}
+
+func pick[T any](g *generator, list ...T) T { return list[g.rng.IntN(len(list))] }
+
+// chance is true in percent of 100 cases.
+func (g *generator) chance(percent int) bool { return g.rng.IntN(100) < percent }
+
+func mustParse(text string) []step {
+	steps, err := parseScript(text)
+	if err != nil {
+		panic(err) // the text is a constant of this file
+	}
+	return steps
+}
+
+// sequence returns the steps of the seed.
+func (g *generator) sequence() []step {
+	for range 1 + g.rng.IntN(4) {
+		g.favored = append(g.favored, pick(g, g.names...))
+	}
+	// These have the most complicated arguments.
+	g.favored = append(g.favored, pick(g, "ft", "json", "vectorset"))
+	var steps []step
+	for i := range sequenceLength {
+		family := g.family()
+		switch {
+		case i%preludeInterval == 0:
+			steps = append(steps, prelude()...)
+		case g.chance(2):
+			steps = append(steps, mustParse(pick(g, events...))...)
+		case g.chance(8):
+			steps = append(steps, fixture(family, g.keyOf(family))...)
+		}
+		steps = append(steps, g.step(family))
+	}
+	return steps
+}
+
+// family returns a family of commands, mostly a favored one.
+func (g *generator) family() string {
+	if g.chance(85) {
+		return pick(g, g.favored...)
+	}
+	return pick(g, g.names...)
+}
+
+func (g *generator) step(family string) step {
+	g.spec = pick(g, g.families[family]...)
+	g.client = pick(g, admin, admin, admin, tracker, restricted)
+	argv := strings.Split(strings.ToUpper(g.spec.Name), "|")
+	args := g.arguments(g.spec.Args)
+	if g.chance(8) {
+		args = g.mutateArguments(args)
+	}
+	s := step{client: g.client, mode: direct, argv: append(argv, args...)}
+	switch {
+	case needsOwnConnection(g.spec):
+		s.mode = detached
+	case g.chance(15):
+		s.mode = pick(g, transaction, script)
+	case g.chance(1):
+		s.mode = outOfMemory
+	}
+	return s
+}
+
+// mutateArguments repeats, drops or replaces arguments, regardless of the syntax.
+func (g *generator) mutateArguments(args []string) []string {
+	if len(args) == 0 {
+		return []string{g.oddString()}
+	}
+	at := g.rng.IntN(len(args))
+	run := slices.Clone(args[at:min(len(args), at+1+g.rng.IntN(4))])
+	switch g.rng.IntN(6) {
+	case 0:
+		return slices.Insert(args, at, slices.Repeat(run, pick(g, 1, 1, 3, 2000))...)
+	case 1: // an option is given again with another value
+		again := g.arguments(g.spec.Args)
+		return append(args, again[max(0, len(again)-len(run)):]...)
+	case 2:
+		return slices.Delete(args, at, at+1)
+	case 3:
+		return args[:at]
+	case 4:
+		args[at] = pick(g, extremeNumbers...)
+	default:
+		args[at] = g.oddString()
+	}
+	return args
+}
+
+// arguments makes a sequence of arguments. One that announces how many follow gets the right value.
+func (g *generator) arguments(specs []differential.ArgSpec) []string {
+	var args []string
+	countAt := -1
+	for i, spec := range specs {
+		needed := g.spec.Name == "ft.hybrid" && spec.Name == "params" || countAt >= 0 && spec.Type == "key"
+		if spec.Optional && !needed && g.chance(min(90, 45+4*len(specs))) { // some options are wrong in most combinations
+			continue
+		}
+		if spec.Token == "" && i+1 < len(specs) && g.isCount(spec) {
+			countAt = len(args)
+			args = append(args, "0")
+			continue
+		}
+		times := 1
+		if spec.Multiple {
+			times = pick(g, 1, 1, 2, 3)
+		}
+		args = append(args, g.repeated(spec, times)...)
+		switch {
+		case countAt < 0:
+		case familyOf(g.spec) == "ft": // counts words, where others count groups of words
+			args[countAt] = strconv.Itoa(len(args) - countAt - 1)
+		default:
+			args[countAt] = strconv.Itoa(times)
+		}
+		if spec.Multiple {
+			countAt = -1
+		}
+	}
+	return args
+}
+
+// isCount reports whether an argument tells how many follow it.
+func (g *generator) isCount(spec differential.ArgSpec) bool {
+	if familyOf(g.spec) == "ft" {
+		return spec.Name == "count" || spec.Name == "nargs"
+	}
+	return slices.Contains([]string{"numkeys", "numfields", "numids", "nummembers", "num-members"}, spec.Name)
+}
+
+// repeated makes an argument several times, with its token.
+func (g *generator) repeated(spec differential.ArgSpec, times int) []string {
+	var args []string
+	for i := range times {
+		if spec.Token != "" && (i == 0 || spec.RepeatToken) {
+			args = append(args, spec.Token)
+		}
+		args = append(args, g.argument(spec)...)
+	}
+	return args
+}
+
+// argument makes one argument without its token. It may have several words.
+func (g *generator) argument(spec differential.ArgSpec) []string {
+	if spec.Type == "pure-token" {
+		return nil
+	}
+	words := g.phrase(spec.Name)
+	if words != nil {
+		return words
+	}
+	switch spec.Type {
+	case "oneof":
+		choice := pick(g, spec.Args...)
+		choice.Optional = false
+		return g.arguments([]differential.ArgSpec{choice})
+	case "block":
+		return g.arguments(spec.Args)
+	case "key":
+		return []string{g.key()}
+	}
+	return []string{g.value(spec.Name, spec.Type)}
+}
+
+// key returns a key, mostly one of the command's own family. The restricted user also tries keys of others.
+func (g *generator) key() string {
+	if g.client == restricted && g.chance(20) {
+		return pick(g, secretKeys...)
+	}
+	family := familyOf(g.spec)
+	if family == "generic" || family == "scripting" || g.chance(5) {
+		family = g.family()
+	}
+	return g.keyOf(family)
+}
+
+// keyOf returns one of the two keys of a family.
+func (g *generator) keyOf(family string) string {
+	if family == "ft" {
+		family = pick(g, "hash", "json")
+	}
+	return "k:" + family + pick(g, "0", "0", "0", "1")
+}

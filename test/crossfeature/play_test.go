@@ -1,0 +1,408 @@
+package crossfeature
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/race"
+	"vermilion/test/oracle"
+)
+
+const (
+	maxMemory = "64mb"
+	// maxResident is the resident memory in bytes that no server with that maxmemory may reach.
+	maxResident = 600 << 20
+	// patience is how long anything may take before it counts as a hang.
+	patience = 60 * time.Second
+	// maxDetached is how many detached connections stay open.
+	maxDetached = 4
+
+	// secret is in the values of the secretKeys. No command of another client copies it to other keys.
+	secret = "hunter2"
+)
+
+// secretKeys are keys that the restricted user has no right to.
+var secretKeys = []string{"secret:string", "secret:hash", "secret:json", "secret:zset"}
+
+var (
+	serverArgs = []string{"--databases", "2", "--proto-max-bulk-len", "1mb", "--io-threads", "2"}
+	masterArgs = []string{
+		"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0",
+		"--maxmemory", maxMemory, "--maxmemory-policy", "volatile-random", "--repl-diskless-sync-delay", "0",
+		"--client-output-buffer-limit", "normal 64mb 0 0",
+	}
+	restrictedUser = "ACL SETUSER restricted on nopass ~k:* &* db=0 +@all -@admin -flushall -flushdb (~* +exists)"
+)
+
+// A finding is a broken promise. Shrinking keeps its kind.
+type finding struct {
+	kind   string
+	detail string
+	steps  int // how many steps had been sent; 0 if all
+}
+
+func (f *finding) Error() string { return f.kind + ": " + f.detail }
+
+// A process is a server whose memory is watched.
+type process struct {
+	*oracle.Server
+	role     string
+	mu       sync.Mutex
+	exceeded int64 // resident bytes at which it was killed, or 0
+}
+
+// A playground is the servers and connections of one sequence. They are new for each, so that a sequence replays.
+type playground struct {
+	binary          oracle.Binary
+	root            string // the folder of all servers
+	processes       []*process
+	master, replica *process
+	probe           *process // restores what the master dumps
+	toProbe         *oracle.Client
+	control         *oracle.Client            // to the master, for what is not a step
+	clients         map[string]*oracle.Client // by the names that steps use
+	detached        []*oracle.Client
+}
+
+// play runs steps on new servers and returns the first finding, or nil.
+func play(binary oracle.Binary, steps []step) *finding {
+	root, err := os.MkdirTemp("", "crossfeature")
+	if err != nil {
+		return &finding{kind: "setup", detail: err.Error()}
+	}
+	defer os.RemoveAll(root)
+	p := &playground{binary: binary, root: root, clients: map[string]*oracle.Client{}}
+	err = p.run(steps)
+	var f *finding
+	if err != nil && !errors.As(err, &f) {
+		f = &finding{kind: "setup", detail: err.Error()}
+	}
+	crash := p.close(f != nil)
+	if crash != nil && f != nil {
+		crash.steps = f.steps
+	}
+	if crash != nil {
+		return crash
+	}
+	return f
+}
+
+func (p *playground) run(steps []step) error {
+	err := p.open()
+	if err != nil {
+		return err
+	}
+	for i, s := range steps {
+		f := p.step(s)
+		if f == nil {
+			f = p.checkDumps(s)
+		}
+		if f != nil {
+			f.steps = i + 1
+			return f
+		}
+	}
+	return p.verify()
+}
+
+func (p *playground) open() (err error) {
+	p.master, err = p.start("master", nil, oracle.Options{TCP: true, Args: masterArgs})
+	if err != nil {
+		return err
+	}
+	p.control, err = p.master.connect()
+	if err != nil {
+		return err
+	}
+	_, err = demand(p.control, strings.Fields(restrictedUser))
+	if err != nil {
+		return err
+	}
+	p.replica, err = p.start("replica", nil, oracle.Options{Args: []string{"--replicaof", p.master.HostPort()}})
+	if err != nil {
+		return err
+	}
+	p.probe, err = p.start("server from DUMP", nil, oracle.Options{Args: []string{"--proto-max-bulk-len", "512mb"}})
+	if err != nil {
+		return err
+	}
+	p.toProbe, err = p.probe.connect()
+	return err
+}
+
+// start starts a server in a new folder, which prepare may fill first.
+func (p *playground) start(role string, prepare func(dir string) error, o oracle.Options) (*process, error) {
+	dir, err := os.MkdirTemp(p.root, "")
+	if err == nil && prepare != nil {
+		err = prepare(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	o.Args = slices.Concat(serverArgs, o.Args)
+	server, err := oracle.Launch(p.binary, dir, o)
+	if err != nil {
+		return nil, &finding{kind: role + " does not start", detail: err.Error()}
+	}
+	s := &process{Server: server, role: role}
+	p.processes = append(p.processes, s)
+	go s.watchMemory()
+	return s, nil
+}
+
+// watchMemory kills the process when it has too much resident memory, before it harms the machine.
+func (s *process) watchMemory() {
+	limit := int64(maxResident)
+	if race.Enabled {
+		limit *= 6 // shadow memory
+	}
+	for {
+		select {
+		case <-s.Exited():
+			return
+		case <-time.After(20 * time.Millisecond):
+		}
+		resident, err := s.RSS()
+		if err == nil && resident > limit {
+			s.mu.Lock()
+			s.exceeded = resident
+			s.mu.Unlock()
+			s.Kill()
+		}
+	}
+}
+
+func (s *process) connect() (*oracle.Client, error) {
+	c, err := s.Dial()
+	if err != nil {
+		return nil, fmt.Errorf("connect to the %s: %w", s.role, err)
+	}
+	c.Timeout = patience
+	return c, nil
+}
+
+// close ends all servers, and reports one that has crashed or has used too much memory. After a finding it gives a
+// server that is crashing the time to finish its report.
+func (p *playground) close(failed bool) *finding {
+	if failed && p.master != nil {
+		select {
+		case <-p.master.Exited():
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+	var crash *finding
+	for _, s := range p.processes {
+		err := s.Abort()
+		s.mu.Lock()
+		exceeded := s.exceeded
+		s.mu.Unlock()
+		switch {
+		case crash != nil:
+		case exceeded != 0:
+			crash = &finding{kind: s.role + " uses too much memory", detail: fmt.Sprintf("%d MB", exceeded>>20)}
+		case err != nil:
+			crash = &finding{kind: s.role + " crashes", detail: err.Error()}
+		case strings.Contains(s.Log.String(), "\ngoroutine "): // the stack trace of a panic that the server survived
+			crash = &finding{kind: s.role + " panics", detail: s.Log.String()}
+		}
+	}
+	for _, c := range p.clients {
+		c.Close()
+	}
+	for _, c := range append(p.detached, p.control, p.toProbe) {
+		if c != nil {
+			c.Close()
+		}
+	}
+	return crash
+}
+
+// step sends a step. For the restricted user it checks that the secret keys stay as they are.
+func (p *playground) step(s step) *finding {
+	if s.client != restricted {
+		_, f := p.send(s)
+		return f
+	}
+	before, evictedBefore, err := p.readSecrets()
+	if err != nil {
+		return &finding{kind: "no reply", detail: err.Error()}
+	}
+	replies, f := p.send(s)
+	if f != nil {
+		return f
+	}
+	for _, r := range replies {
+		if bytes.Contains(r.Raw, []byte(secret)) {
+			return &finding{kind: "the restricted user reads a secret", detail: r.String()}
+		}
+	}
+	after, evictedAfter, err := p.readSecrets()
+	if err != nil {
+		return &finding{kind: "no reply", detail: err.Error()}
+	}
+	if before != after && evictedBefore == evictedAfter {
+		return &finding{kind: "the restricted user changes a secret", detail: before + " became " + after}
+	}
+	return nil
+}
+
+// checkDumps checks that the keys of a step can be restored. Later steps might hide a value that cannot.
+func (p *playground) checkDumps(s step) *finding {
+	keys := slices.DeleteFunc(slices.Clone(s.argv), func(arg string) bool { return !strings.HasPrefix(arg, "k:") })
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		dump, err := exchange(p.control, []string{"DUMP", key})
+		if err != nil {
+			return asFinding(err)
+		}
+		if dump[0].Null || dump[0].IsError() {
+			continue
+		}
+		_, err = demand(p.toProbe, []string{"RESTORE", key, "0", string(dump[0].Text), "REPLACE"})
+		if err != nil {
+			return &finding{kind: "RESTORE refuses a DUMP", detail: err.Error()}
+		}
+	}
+	return nil
+}
+
+// readSecrets returns the digests of the secret keys, and the number of keys that were evicted so far.
+func (p *playground) readSecrets() (digests, evicted string, err error) {
+	digest := append([]string{"DEBUG", "DIGEST-VALUE"}, secretKeys...)
+	stats := []string{"INFO", "stats"}
+	replies, err := demand(p.control, stats, digest, stats)
+	if err != nil {
+		return "", "", err
+	}
+	return string(replies[1].Raw), infoField(replies[0], "evicted_keys") + " " + infoField(replies[2], "evicted_keys"), nil
+}
+
+// send sends a step in its mode and returns the replies.
+func (p *playground) send(s step) ([]oracle.Reply, *finding) {
+	commands := [][]string{s.argv}
+	switch s.mode {
+	case detached:
+		return nil, asFinding(p.detach(s))
+	case transaction:
+		commands = [][]string{{"MULTI"}, s.argv, s.argv, {"EXEC"}}
+	case script:
+		commands = [][]string{append([]string{"EVAL", "return redis.pcall(unpack(ARGV))", "0"}, s.argv...)}
+	case outOfMemory:
+		_, err := demand(p.control, []string{"CONFIG", "SET", "maxmemory", "1"})
+		if err != nil {
+			return nil, asFinding(err)
+		}
+		defer demand(p.control, []string{"CONFIG", "SET", "maxmemory", maxMemory}) // the next step finds a failure
+	}
+	c := p.clients[s.client]
+	if c == nil {
+		var err error
+		c, err = p.login(s.client)
+		if err != nil {
+			return nil, asFinding(err)
+		}
+		p.clients[s.client] = c
+	}
+	replies, err := exchange(c, commands...)
+	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		// The server may close a connection, for instance at its output buffer limit. It must still answer others.
+		c.Close()
+		delete(p.clients, s.client)
+		_, err = demand(p.control, []string{"PING"})
+	}
+	return replies, asFinding(err)
+}
+
+func asFinding(err error) *finding {
+	if err == nil {
+		return nil
+	}
+	return &finding{kind: "no reply", detail: err.Error()}
+}
+
+// login opens a connection of a client.
+func (p *playground) login(client string) (*oracle.Client, error) {
+	c, err := p.master.connect()
+	if err != nil {
+		return nil, err
+	}
+	switch client {
+	case tracker:
+		_, err = demand(c, []string{"HELLO", "3"})
+	case restricted:
+		_, err = demand(c, []string{"AUTH", restricted, "any"})
+	}
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// detach sends a step on a new connection. The reply to a PING in the same write shows that the server has read it.
+func (p *playground) detach(s step) error {
+	c, err := p.login(s.client)
+	if err != nil {
+		return err
+	}
+	if len(p.detached) == maxDetached {
+		p.detached[0].Close()
+		p.detached = p.detached[1:]
+	}
+	p.detached = append(p.detached, c)
+	err = c.Write(oracle.AppendCommand(oracle.AppendCommand(nil, "PING"), s.argv...))
+	if err == nil {
+		_, err = c.Read()
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return err
+	}
+	return nil // the server may close the connection
+}
+
+// exchange sends commands in one write and returns their replies, without push messages.
+func exchange(c *oracle.Client, commands ...[]string) ([]oracle.Reply, error) {
+	var request []byte
+	for _, argv := range commands {
+		request = oracle.AppendCommand(request, argv...)
+	}
+	err := c.Write(request)
+	if err != nil {
+		return nil, err
+	}
+	var replies []oracle.Reply
+	for len(replies) < len(commands) {
+		r, err := c.Read()
+		if err != nil {
+			return replies, fmt.Errorf("reply to %s: %w", commands[len(replies)][0], err)
+		}
+		if r.Type != '>' {
+			replies = append(replies, r)
+		}
+	}
+	return replies, nil
+}
+
+// demand is exchange for commands that must succeed.
+func demand(c *oracle.Client, commands ...[]string) ([]oracle.Reply, error) {
+	replies, err := exchange(c, commands...)
+	for i, r := range replies {
+		if r.IsError() {
+			return nil, fmt.Errorf("%.40q: %s", commands[i][:min(2, len(commands[i]))], r.Text)
+		}
+	}
+	return replies, err
+}
+
+// infoField returns a field of the reply to INFO.
+func infoField(info oracle.Reply, name string) string {
+	_, rest, _ := strings.Cut(string(info.Text), "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\r")
+	return value
+}

@@ -1,0 +1,217 @@
+package crossfeature
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var extremeNumbers = strings.Fields(`
+	0 -1 255 65536 1000000 1000000000 2147483647 2147483648 -2147483648 4294967295 4294967296 4611686018427387904
+	9223372036854775806 9223372036854775807 -9223372036854775807 -9223372036854775808 18446744073709551615
+	1e308 -1e308 1e-320 3.5e38 -0 inf -inf nan`)
+
+var (
+	fieldNames = []string{"t", "n", "g", "p", "v", "o"}
+	properties = []string{"@t", "@n", "@g", "@p", "@v", "@__key"}
+	words      = []string{"a", "b", "fox", "red fox", "the", "1", "1,2", "caf\u00e9"}
+	streamIDs  = []string{"0", "1-1", "2-1", "1-1", "2-1", "3-*", "5", "$", ">", "18446744073709551615-18446744073709551615"}
+
+	paths = strings.Fields(`$ $ $ . $.t $.n $.v $.v $.g .o $.o.a $.new $["new"] $["t","n"] $.v[0] $.v[-1] $.v[*] $.v[0:2]
+		$.v[0,0] $..* $..a $.* $..[0] $..[?(@>0)] $[?(@.a)] $.g[?(@=~"a.*")] $..[?match(@,"f.*")] $.n+1 $.v.length()`)
+	queries = []string{
+		"*", "fox", "the", "red|fox", `"red fox"`, "-fox", "~fox", "fo*", "*ox", "%fix%", "w'f?x'", "@t:(red fox)",
+		"@n:[0 5]", "@n:[(1 +inf]", "@n==1", "@g:{a|b}", "@p:[1 2 100 km]", "ismissing(@t)", "@n:[$x $x]",
+		"(fox)=>{$weight:2;$slop:1}", "*=>[KNN 2 @v $q]", "(fox)=>[KNN 1 @v $q EF_RUNTIME 5 AS d]",
+		"(the)=>[KNN 1 @v $q]", "@v:[VECTOR_RANGE 1 $q]",
+	}
+	expressions = []string{
+		"@n+1", "@n>0", "@n/0", "@n%2", "@n^2", "upper(@t)", "exists(@g)", `format("%s%s",@t,@t)`, "substr(@t,1,2)",
+		"split(@g)", "timefmt(@n)", "day(@n)", "geodistance(@p,1,2)", "startswith(@t,'f')", ".n>0", ".t in [1,'a']",
+	}
+	scripts = []string{
+		"return redis.call('SET', KEYS[1], ARGV[1] or 1)", "return redis.call('DUMP', KEYS[1])",
+		"return redis.call('RESTORE', KEYS[1], 0, redis.call('DUMP', KEYS[#KEYS]), 'REPLACE')",
+		"redis.call('DEL', KEYS[1]) return redis.call('INCR', KEYS[1], 1)", "return cjson.decode(ARGV[1])",
+	}
+	libraries = []string{
+		"#!lua name=a\nredis.register_function('a', function(keys) return redis.call('INCR', keys[1]) end)",
+		"#!lua name=b\nredis.register_function('b', function(keys) return redis.call('TYPE', keys[1]) end)",
+	}
+	indexNames   = []string{"i0", "i0", "i1", "i1", "i2", "i3", "i3", "a0"}
+	aliases      = []string{"a0", "a1"}
+	dictionaries = []string{"d0", "d1"}
+)
+
+// valuesByName are valid values for the arguments of some names. "family:name" takes precedence over "name".
+var valuesByName = map[string][]string{
+	"field": fieldNames, "numeric_field": {"n"}, "geo_field": {"p"}, "sortby": fieldNames, "ft:name": fieldNames,
+	"ft:identifier": {"t", "n", "g", "v", "o", "x", "y", "$.t", "$.n", "$.v", "$..*"}, "property": properties, "ft:arg": properties,
+	"vector_field": {"@v"}, "ft:vector": {"$q"}, "ft:index": indexNames, "alias": aliases, "dict": dictionaries,
+	"dictionary": dictionaries, "ft:prefix": {"k:", "k:hash", "", "secret:"}, "ft:dialect": {"1", "2", "2", "2", "3", "4"},
+	"ft:function": strings.Fields("COUNT_DISTINCT COUNT_DISTINCTISH SUM MAX AVG STDDEV TOLIST FIRST_VALUE QUANTILE"),
+	"language":    {"english", "german", "chinese"}, "default_lang": {"english", "german"}, "scorer": {"BM25STD", "TFIDF"},
+	"ft:score": {"0", "0.5", "1"}, "default_score": {"0", "0.5", "1"}, "matcher": {"dm:en"}, "separator": {",", ";"}, "ft:seconds": {"100000"},
+	"query": queries, "expression": expressions, "filter": expressions, "path": paths, "json:format": {"EXPAND", "STRING"},
+	"id": streamIDs, "last-id": streamIDs, "threshold": {"0", "1", "3", "2-1"}, "group": {"a", "b"}, "consumer": {"a", "b"},
+	"min-idle-time": {"0"}, "bitmap:bit": {"0", "1"}, "bitmap:value": {"0", "1", "1", "7"}, "encoding": {"u8", "i64", "u1"},
+	"script": scripts, "function-code": libraries, "function": {"a", "b"}, "library-name": {"a", "b"},
+	"error": {"0.1", "0.001"}, "probability": {"0.1", "0.5"}, "cms:width": {"5"}, "cms:depth": {"2"},
+	"vectorset:dim": {"1", "2"}, "numlinks": {"4", "16"}, "cursor": {"0"}, "db": {"0", "1"}, "index1": {"0"}, "index2": {"1"},
+	"destination-db": {"0", "1"}, "seconds": {"0", "1000", "5000"}, "milliseconds": {"0", "1", "5000000"},
+	"unix-time-seconds": {"1", "4000000000"}, "unix-time-milliseconds": {"1", "4000000000000"},
+}
+
+// value returns an argument of a simple type.
+func (g *generator) value(name, typ string) string {
+	numeric := typ == "integer" || typ == "double" || typ == "unix-time"
+	switch {
+	case numeric && g.chance(6):
+		return pick(g, extremeNumbers...)
+	case !numeric && g.chance(3):
+		return g.oddString()
+	case !numeric && g.chance(6):
+		return g.mutateText(g.validValue(name, typ))
+	}
+	return g.validValue(name, typ)
+}
+
+func (g *generator) validValue(name, typ string) string {
+	values := valuesByName[familyOf(g.spec)+":"+name]
+	if values == nil {
+		values = valuesByName[name]
+	}
+	switch {
+	case values != nil:
+		return pick(g, values...)
+	case (typ != "integer" || familyOf(g.spec) == "vectorset") && slices.Contains([]string{"start", "stop", "end", "min", "max"}, name):
+		return g.bound()
+	case name == "json" || name == "attributes":
+		return g.json(3)
+	case typ == "integer":
+		return strconv.Itoa(g.rng.IntN(8) - 1)
+	case typ == "double":
+		return pick(g, "0", "1", "1", "-1", "-1", "0.5", "2")
+	case typ == "pattern":
+		return pick(g, "*", "k:*", "k:hash*->t", "#", "[a-f]*")
+	case g.chance(10):
+		return g.vectorBytes(2)
+	}
+	return pick(g, words...)
+}
+
+// bound returns one end of a range.
+func (g *generator) bound() string {
+	switch {
+	case strings.Contains(g.spec.Name, "lex") || familyOf(g.spec) == "vectorset" || g.chance(5):
+		return pick(g, "-", "+", "[a", "(b")
+	case familyOf(g.spec) == "stream":
+		return pick(g, "-", "+", "0", "(1-1", "5")
+	case g.chance(25):
+		return pick(g, "(1", "-inf", "+inf")
+	}
+	return pick(g, "0", "0", "1", "5", "-1")
+}
+
+// phrase returns an argument of several words whose structure COMMAND DOCS does not describe, or nil for others.
+func (g *generator) phrase(name string) []string {
+	switch familyOf(g.spec) + ":" + name {
+	case "vectorset:format": // the format is made together with the vector
+		return []string{}
+	case "vectorset:vector", "vectorset:vector_or_element":
+		if name == "vector_or_element" && g.chance(30) {
+			return []string{"ELE", pick(g, words...)}
+		}
+		if g.chance(50) {
+			return []string{"FP32", g.vectorBytes(pick(g, 2, 2, 2, 2, 1, 3000))}
+		}
+		return []string{"VALUES", "2", g.value("", "double"), g.value("", "double")}
+	case "ft:query":
+		query := []string{g.value(name, "string")}
+		if strings.Contains(query[0], "$") && g.spec.Name != "ft.hybrid" {
+			return slices.Concat(query, []string{"PARAMS"}, g.phrase("params"), []string{"DIALECT", "2"})
+		}
+		return query
+	case "ft:params":
+		return []string{"4", "q", g.vectorBytes(2), "x", g.value("", "double")}
+	case "ft:vector":
+		if g.spec.Flags["write"] {
+			return g.vectorField()
+		}
+	}
+	return nil
+}
+
+// vectorField returns what follows VECTOR in the schema of an index.
+func (g *generator) vectorField() []string {
+	attributes := []string{
+		"TYPE", pick(g, "FLOAT32", "FLOAT32", "FLOAT64", "FLOAT16", "INT8"),
+		"DIM", pick(g, "2", "2", g.value("", "integer")),
+		"DISTANCE_METRIC", pick(g, "L2", "IP", "COSINE"),
+	}
+	if g.chance(50) {
+		option := pick(g, "M", "EF_CONSTRUCTION", "EF_RUNTIME", "EPSILON", "INITIAL_CAP", "BLOCK_SIZE")
+		attributes = append(attributes, option, pick(g, "4", pick(g, extremeNumbers...)))
+	}
+	return append([]string{pick(g, "HNSW", "FLAT"), strconv.Itoa(len(attributes))}, attributes...)
+}
+
+// vectorBytes returns a vector of little-endian 32-bit floats.
+func (g *generator) vectorBytes(dimensions int) string {
+	var vector []byte
+	for range dimensions {
+		x := float64(g.rng.IntN(5) - 2)
+		if g.chance(4) {
+			x = pick(g, math.NaN(), math.Inf(1), math.MaxFloat32, math.SmallestNonzeroFloat32)
+		}
+		vector = binary.LittleEndian.AppendUint32(vector, math.Float32bits(float32(x)))
+	}
+	return string(vector)
+}
+
+// json returns a JSON value that is nested at most depth levels deep. Objects have the fields that indexes look for.
+func (g *generator) json(depth int) string {
+	var parts []string
+	switch kind := g.rng.IntN(8); {
+	case kind < 2 && depth > 0:
+		for range g.rng.IntN(4) {
+			parts = append(parts, fmt.Sprintf("%q:%s", pick(g, fieldNames...), g.json(depth-1)))
+		}
+		return "{" + strings.Join(parts, ",") + "}"
+	case kind < 4 && depth > 0:
+		for range g.rng.IntN(4) {
+			parts = append(parts, g.json(depth-1))
+		}
+		return "[" + strings.Join(parts, ",") + "]"
+	case kind < 5:
+		return "[1,2]"
+	}
+	return pick(g, "null", "true", "0", "1", "-2.5", "1e308", "9223372036854775807", `"fox"`, `"1,2"`, `""`, `"\u0000"`)
+}
+
+// oddString returns a string that few commands expect.
+func (g *generator) oddString() string {
+	short := pick(g, "", " ", "\x00", "\xff", "\xc3", "\xed\xa0\x80", "\r\n", `"`, `\`, "*", "{", "(", "%s")
+	return strings.Repeat(short, pick(g, 1, 1, 1, 300, 70_000))
+}
+
+var number = regexp.MustCompile(`[0-9]+`)
+
+// mutateText changes a valid argument a little, so that it gets past the first checks.
+func (g *generator) mutateText(text string) string {
+	from := g.rng.IntN(len(text) + 1)
+	to := min(len(text), from+1+g.rng.IntN(6))
+	switch g.rng.IntN(4) {
+	case 0:
+		return text[:from] + pick(g, "\xe9", "\x00", `\`, "\u00e9") + text[from:]
+	case 1:
+		return text[:from] + strings.Repeat(text[from:to], pick(g, 2, 20, 10_000)) + text[to:]
+	case 2:
+		return number.ReplaceAllString(text, pick(g, extremeNumbers...))
+	}
+	return text[:from] + text[to:]
+}

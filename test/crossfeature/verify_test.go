@@ -1,0 +1,321 @@
+package crossfeature
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"vermilion/test/oracle"
+)
+
+// postponeExpiry is a script that makes sure that nothing expires while servers are compared.
+const postponeExpiry = `#!lua flags=allow-oom
+for _, key in ipairs(redis.call('KEYS', '*')) do
+	redis.call('EXPIRE', key, 3600, 'GT')
+	local kind = redis.call('TYPE', key).ok
+	for _, field in ipairs(kind == 'hash' and redis.call('HKEYS', key) or {}) do
+		redis.call('HEXPIRE', key, 3600, 'GT', 'FIELDS', 1, field)
+	end
+	for _, member in ipairs(kind == 'set' and redis.call('SMEMBERS', key) or {}) do
+		redis.call('SEXPIRE', key, 3600, 'GT', 'MEMBERS', 1, member)
+	end
+end`
+
+// databases are the last arguments of SELECT. Database 0 comes last, so that it stays selected.
+var databases = []string{"1", "0"}
+
+// A state describes what a server has, by the names of keys, indexes and so on.
+type state map[string]string
+
+// verify compares the master with its replica, and with servers that have loaded its files or the DUMP of each key.
+func (p *playground) verify() error {
+	err := p.quiesce()
+	if err != nil {
+		return &finding{kind: "the master cannot save", detail: err.Error()}
+	}
+	err = p.compare(p.replica, readState)
+	if err != nil {
+		return err
+	}
+	fromAOF, err := p.start("server from the AOF", p.copyAOF, oracle.Options{Args: []string{"--appendonly", "yes"}})
+	if err != nil {
+		return err
+	}
+	err = p.compare(fromAOF, readState)
+	if err != nil {
+		return err
+	}
+	fromRDB, err := p.start("server from the RDB file", p.copyRDB, oracle.Options{})
+	if err != nil {
+		return err
+	}
+	err = p.compare(fromRDB, readState)
+	if err != nil {
+		return err
+	}
+	err = p.restoreAll()
+	if err != nil {
+		return &finding{kind: "RESTORE refuses a DUMP", detail: err.Error()}
+	}
+	return p.compare(p.probe, readKeys)
+}
+
+// quiesce stops what changes the master's data by itself, waits for its background work, and saves.
+func (p *playground) quiesce() error {
+	_, err := demand(p.control, []string{"CONFIG", "SET", "maxmemory", "0", "client-output-buffer-limit", "normal 0 0 0"})
+	if err != nil {
+		return err
+	}
+	for _, db := range databases {
+		_, err := demand(p.control, []string{"SELECT", db}, []string{"EVAL", postponeExpiry, "0"})
+		if err != nil {
+			return err
+		}
+	}
+	return retry(patience, func() error {
+		replies, err := demand(p.control, []string{"INFO", "persistence"})
+		if err != nil {
+			return err
+		}
+		for _, work := range []string{"aof_rewrite_in_progress", "aof_rewrite_scheduled", "rdb_bgsave_in_progress"} {
+			if infoField(replies[0], work) != "0" {
+				return fmt.Errorf("%s does not end", work)
+			}
+		}
+		_, err = demand(p.control, []string{"SAVE"})
+		return err
+	}, p.master)
+}
+
+// retry calls try until it succeeds, the time is up or one of the servers has ended, and returns its last error.
+func retry(limit time.Duration, try func() error, servers ...*process) error {
+	deadline := time.Now().Add(limit)
+	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+		err := try()
+		if err == nil || time.Now().After(deadline) || slices.ContainsFunc(servers, (*process).hasEnded) {
+			return err
+		}
+		time.Sleep(pause)
+	}
+}
+
+func (s *process) hasEnded() bool {
+	select {
+	case <-s.Exited():
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *playground) copyRDB(dir string) error {
+	data, err := os.ReadFile(filepath.Join(p.master.Dir, "dump.rdb"))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "dump.rdb"), data, 0o600)
+}
+
+// copyAOF tries again if the master removes the files of an earlier rewrite meanwhile.
+func (p *playground) copyAOF(dir string) error {
+	const folder = "appendonlydir"
+	return retry(patience, func() error {
+		err := os.RemoveAll(filepath.Join(dir, folder))
+		if err != nil {
+			return err
+		}
+		return os.CopyFS(filepath.Join(dir, folder), os.DirFS(filepath.Join(p.master.Dir, folder)))
+	})
+}
+
+// restoreAll replaces the data of the probe by the DUMP of each key of the master.
+func (p *playground) restoreAll() error {
+	_, err := demand(p.toProbe, []string{"FLUSHALL"})
+	if err != nil {
+		return err
+	}
+	return eachKey(p.control, func(db, key string) error {
+		dump, err := demand(p.control, []string{"DUMP", key}, []string{"PEXPIRETIME", key})
+		if err != nil {
+			return err
+		}
+		expiry, _ := dump[1].Int()
+		restore := []string{"RESTORE", key, strconv.FormatInt(max(0, expiry), 10), string(dump[0].Text), "ABSTTL"}
+		_, err = demand(p.toProbe, []string{"SELECT", db}, restore)
+		return err
+	})
+}
+
+// compare waits until a server has caught up with the master, and then expects read to return the same for both.
+func (p *playground) compare(s *process, read func(*oracle.Client) (state, error)) error {
+	c, err := s.connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	same := func() error {
+		want, err := read(p.control)
+		if err != nil {
+			return err
+		}
+		got, err := read(c)
+		if err != nil {
+			return err
+		}
+		return difference(got, want)
+	}
+	// Both servers remove what has expired in their own time, so a difference counts only if it lasts.
+	const expiryDelay = time.Second
+	for range 2 {
+		err = retry(patience, func() error { return p.hasCaughtUp(c) }, p.master, s)
+		if err == nil {
+			err = retry(expiryDelay, same, p.master, s)
+		}
+		if err == nil {
+			return nil
+		}
+	}
+	return &finding{kind: s.role + " differs", detail: err.Error()}
+}
+
+// hasCaughtUp returns an error while the server of c loads data, indexes keys or lags behind the master.
+func (p *playground) hasCaughtUp(c *oracle.Client) error {
+	master, err := demand(p.control, []string{"INFO", "replication"})
+	if err != nil {
+		return err
+	}
+	replies, err := demand(c, []string{"INFO", "replication"}, []string{"FT._LIST"}) // refused while loading
+	if err != nil {
+		return err
+	}
+	if infoField(replies[0], "role") == "slave" {
+		want := "up " + infoField(master[0], "master_repl_offset")
+		got := infoField(replies[0], "master_link_status") + " " + infoField(replies[0], "master_repl_offset")
+		if got != want {
+			return fmt.Errorf("the link and the offset are %q, want %q", got, want)
+		}
+	}
+	for _, index := range replies[1].Elems {
+		info, err := demand(c, []string{"FT.INFO", string(index.Text)})
+		if err != nil {
+			return err
+		}
+		if string(mapValue(info[0], "indexing").Text) != "0" {
+			return fmt.Errorf("index %.40q is not complete", index.Text)
+		}
+	}
+	return nil
+}
+
+// difference describes the first entry in which two states differ.
+func difference(got, want state) error {
+	names := slices.Concat(slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(got)))
+	slices.Sort(names)
+	for _, name := range names {
+		if got[name] != want[name] {
+			return fmt.Errorf("%.100s\n\tis     %.1500q\n\tmaster %.1500q", name, got[name], want[name])
+		}
+	}
+	return nil
+}
+
+// eachKey calls visit for each key, while its database is selected.
+func eachKey(c *oracle.Client, visit func(db, key string) error) error {
+	for _, db := range databases {
+		replies, err := demand(c, []string{"SELECT", db}, []string{"KEYS", "*"})
+		if err != nil {
+			return err
+		}
+		for _, key := range replies[1].Elems {
+			err := visit(db, string(key.Text))
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readKeys returns the type, the expiry time and the digest of the value of each key.
+func readKeys(c *oracle.Client) (state, error) {
+	s := state{}
+	return s, eachKey(c, func(db, key string) error {
+		replies, err := demand(c, []string{"TYPE", key}, []string{"PEXPIRETIME", key},
+			[]string{"DEBUG", "DIGEST-VALUE", key})
+		s[fmt.Sprintf("key %q in database %s", key, db)] = flatten(replies...)
+		return err
+	})
+}
+
+// readState returns the keys, and what a server stores beside them.
+func readState(c *oracle.Client) (state, error) {
+	s, err := readKeys(c)
+	if err != nil {
+		return nil, err
+	}
+	lists, err := demand(c, []string{"FT._LIST"}, []string{"FUNCTION", "LIST", "WITHCODE"})
+	if err != nil {
+		return nil, err
+	}
+	for _, library := range lists[1].Elems {
+		s["library "+flatten(mapValue(library, "library_name"))] = flatten(mapValue(library, "library_code"))
+	}
+	names := slices.Clone(aliases)
+	for _, index := range lists[0].Elems {
+		names = append(names, string(index.Text))
+	}
+	for _, name := range names {
+		replies, err := exchange(c, []string{"FT.INFO", name}, []string{"FT.SYNDUMP", name})
+		if err != nil {
+			return nil, err
+		}
+		for _, part := range []string{"index_name", "index_options", "index_definition", "attributes", "stopwords_list"} {
+			s[fmt.Sprintf("%s of index %q", part, name)] = flatten(mapValue(replies[0], part))
+		}
+		for pair := range slices.Chunk(replies[1].Elems, 2) {
+			s[fmt.Sprintf("synonyms of %q in index %q", pair[0].Text, name)] = sortedTexts(pair[1])
+		}
+	}
+	for _, name := range dictionaries {
+		replies, err := exchange(c, []string{"FT.DICTDUMP", name})
+		if err != nil {
+			return nil, err
+		}
+		s["dictionary "+name] = sortedTexts(replies[0])
+	}
+	return s, nil
+}
+
+// mapValue returns a value of a reply that has names and values in turn.
+func mapValue(r oracle.Reply, name string) oracle.Reply {
+	for i := 0; i+1 < len(r.Elems); i += 2 {
+		if string(r.Elems[i].Text) == name {
+			return r.Elems[i+1]
+		}
+	}
+	return oracle.Reply{}
+}
+
+// flatten returns the texts of replies and of their elements, separated by blanks.
+func flatten(replies ...oracle.Reply) string {
+	var texts []string
+	for _, r := range replies {
+		texts = append(texts, string(r.Text)+flatten(r.Elems...))
+	}
+	return strings.Join(texts, " ")
+}
+
+// sortedTexts is flatten for an array whose order has no meaning.
+func sortedTexts(array oracle.Reply) string {
+	var texts []string
+	for _, r := range array.Elems {
+		texts = append(texts, flatten(r))
+	}
+	slices.Sort(texts)
+	return strings.Join(texts, " ")
+}
