@@ -217,6 +217,32 @@ func TestMetricsManyConnections(t *testing.T) {
 	}
 }
 
+// Idle connections give up their slots, oldest first, instead of holding them until they time out.
+func TestHealthzDespiteIdleConnections(t *testing.T) {
+	port := freePort(t)
+	servertest.Start(t, 1, port.configure)
+	var newest net.Conn
+	for range 16 {
+		conn, err := net.Dial("tcp", port.address())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		newest = conn
+	}
+	if status, _ := port.get(t, "/healthz"); status != http.StatusOK {
+		t.Errorf("healthz: %d", status)
+	}
+	// Had the health check waited for time-outs, this connection would be closed by now.
+	if _, err := io.WriteString(newest, "GET /healthz HTTP/1.1\r\n\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	reply, err := io.ReadAll(newest)
+	if !strings.HasPrefix(string(reply), "HTTP/1.1 200") {
+		t.Errorf("the newest idle connection got %q, %v", reply, err)
+	}
+}
+
 // BenchmarkMetrics scrapes without a pause. Each scrape then takes 20 times as long as it stops the event loops, which
 // the server sees to.
 func BenchmarkMetrics(b *testing.B) {

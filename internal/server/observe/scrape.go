@@ -64,21 +64,20 @@ func (o *Observer) StopMetrics() {
 // serveMetrics answers HTTP requests until the listener is closed. Two paths and a request per connection need no
 // net/http, which would take a megabyte of memory in every server, scraped or not.
 func (o *Observer) serveMetrics(ln net.Listener) {
-	free := make(chan struct{}, httpMaxConns)
+	slots := newHTTPSlots(httpMaxConns)
 	for {
-		free <- struct{}{}
 		conn, err := ln.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil { // no descriptors are left, for now
-			<-free
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
+		slots.acquire(conn)
 		go func() {
 			o.answerHTTP(conn)
-			<-free
+			slots.release(conn)
 		}()
 	}
 }
@@ -263,6 +262,6 @@ type metricsEndpoint struct {
 const (
 	httpTimeout  = 10 * time.Second // for the request, and again for the reply
 	httpMaxHead  = 16 << 10         // bytes of a request
-	httpMaxConns = 8                // at a time; others wait to be accepted. The server's spare descriptors are enough for so many
+	httpMaxConns = 8                // at a time; see httpSlots. The server's spare descriptors are enough for so many
 	scrapeRest   = 20               // times as long as it has stopped the event loops a scrape leaves them alone
 )
