@@ -120,7 +120,7 @@ func (m *Message) appendExtensions(b []byte) []byte {
 		extension(extForgotten, be.AppendUint64([]byte(f.ID), f.For)...)
 	}
 	extension(extShardID, []byte(m.ShardID)...)
-	if m.To&SpeaksSecret != 0 {
+	if m.To&SpeaksSecret != 0 && m.Secret != "" {
 		extension(extSecret, []byte(m.Secret)...)
 	}
 	be.PutUint16(b[atExtensions:], uint16(count))

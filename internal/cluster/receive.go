@@ -142,10 +142,20 @@ func (s *State) receivePing(l *Link, from *Node, m *Message) {
 	if m.Extended || m.Marks&markExtension == 0 { // else it does not know yet that this node understands more
 		s.noteProfile(from, m.Profile)
 	}
-	if m.Secret != "" {
-		s.Secret = min(s.Secret, m.Secret)
-	}
+	s.receiveSecret(from, m.Secret)
 	s.receiveForgotten(m.Forgotten)
+}
+
+// receiveSecret adopts a node's secret if it is the smaller one. If it is the larger one, the node is sent this one's
+// at once, because the reply to its Ping has gone over an inbound link and so without the secret.
+func (s *State) receiveSecret(from *Node, secret string) {
+	switch {
+	case secret == "":
+	case secret < s.Secret:
+		s.Secret = secret
+	case secret > s.Secret && from.link != nil:
+		s.sendPing(from.link, Pong)
+	}
 }
 
 // noteProfile takes over what a node tells of itself.

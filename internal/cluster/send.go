@@ -123,7 +123,10 @@ func (s *State) sendPing(l *Link, t MessageType) {
 	if l.Node != nil {
 		m.To |= l.Node.dialect
 	}
-	m.Profile, m.Secret = s.Self.Profile, s.Secret
+	m.Profile = s.Self.Profile
+	if l.reachesKnownNode() {
+		m.Secret = s.Secret
+	}
 	m.ShardID = s.Self.Shard()
 	for id, until := range s.forgotten {
 		if until > s.Now {
@@ -169,6 +172,10 @@ func (s *State) sendPing(l *Link, t MessageType) {
 	}
 	s.send(m, l)
 }
+
+// reachesKnownNode reports whether this node has dialed the link to a node that has completed its handshake. An inbound
+// link does not qualify even if it has a node: anybody can connect and claim an ID, and every Pong reveals some.
+func (l *Link) reachesKnownNode() bool { return !l.Inbound && !l.Node.Is(Handshake) }
 
 // tellAll sends a Pong to all nodes, which makes them learn at once what has changed here; onlyShard leaves out nodes
 // of other shards.
