@@ -101,6 +101,14 @@ func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
 	return ahead, more
 }
 
+// discardLookahead forgets what gather has parsed beyond the last command that ran. After RESET has logged a session
+// out, that input must be parsed again under the limits for unauthenticated clients.
+func (l *Loop) discardLookahead(s *Session) {
+	l.badInput = nil
+	s.Parser.Reset()
+	s.Conn.Want(0)
+}
+
 // cut adds the complete commands at in[from:] to the batch, as far as there is room, and returns their length.
 func (l *Loop) cut(in []byte, from int, limits *resp.Limits) (length int) {
 	var lines [batchMax]resp.Line

@@ -367,9 +367,14 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		}
 		l.prefetch()
 		l.Reach = l.Engine.Changes.Reach()
-		if n := l.runBatch(s, in, consumed); s.halted() {
-			consumed = n
-		} else {
+		end, loggedOut := l.runBatch(s, in, consumed)
+		switch {
+		case s.halted():
+			consumed = end
+		case loggedOut:
+			consumed, more = end, true
+			l.discardLookahead(s)
+		default:
 			consumed += ahead
 		}
 		if l.Worker.Crowd != (keyspace.Crowd{}) && !s.halted() {
@@ -388,9 +393,9 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 	return consumed
 }
 
-// runBatch runs the commands of the batch, whose input begins at in[base:], until one halts the session. It returns how
-// much input is consumed then.
-func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int) {
+// runBatch runs the commands of the batch, whose input begins at in[base:], until one halts the session or logs it
+// out. It returns how much input is consumed then.
+func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOut bool) {
 	consumed = base
 	plain := s.isPlain()
 	for i := range l.batch {
@@ -408,10 +413,11 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int) {
 				l.Worker.OpenGate()
 			}
 			if s.Postponed {
-				return consumed
+				return consumed, false
 			}
 			consumed = base + p.end
 			plain = s.isPlain()
+			loggedOut = p.row == ResetRow && s.mustLogIn()
 		}
 		if s.Master != nil {
 			s.Master.Applied(in, consumed)
@@ -421,14 +427,14 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int) {
 			s.overOutputLimit(s.Conn.Unsent())
 			l.beginReplies(s, s.Conn.Unsent())
 		}
-		if s.halted() {
+		if loggedOut || s.halted() {
 			if l.Worker.GateClosed() { // kept for the next script
 				l.Worker.OpenGate()
 			}
-			return consumed
+			return consumed, loggedOut
 		}
 	}
-	return consumed
+	return consumed, false
 }
 
 // finish ends what begin has begun, and returns how much input is consumed in the end.

@@ -1,0 +1,41 @@
+package engine_test
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"vermilion/internal/resp"
+	"vermilion/internal/server/servertest"
+)
+
+func TestPreAuthLimitsApplyAfterReset(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	ts.Dial().Want("config set requirepass pw", "OK")
+	command := func(args ...string) string { return string(resp.AppendCommand(nil, args...)) }
+	const (
+		tooMany = "-ERR Protocol error: unauthenticated multibulk length"
+		tooLong = "-ERR Protocol error: unauthenticated bulk length"
+	)
+	many := command(strings.Fields("exists 1 2 3 4 5 6 7 8 9 10 11")...)
+	for _, test := range []struct{ input, want string }{
+		{many, tooMany},
+		{"*1000000\r\n", tooMany},
+		{"*2\r\n$4\r\necho\r\n$100000000\r\n", tooLong},
+		{command("auth", "pw") + many, "+OK :0"},
+		{"\r\n" + command("ping"), "-NOAUTH Authentication required."},
+	} {
+		c := ts.Dial()
+		c.Want("auth pw", "OK")
+		if _, err := io.WriteString(c.Conn, command("reset")+test.input); err != nil {
+			t.Fatal(err)
+		}
+		got, want := servertest.Flat(c.Receive()), "+RESET "+test.want
+		for len(got) < len(want) && strings.HasPrefix(want, got) {
+			got += " " + servertest.Flat(c.Receive())
+		}
+		if got != want {
+			t.Errorf("%q: got %s, want %s", test.input, got, want)
+		}
+	}
+}
