@@ -70,6 +70,40 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+// TestCheckSeesWhatHandlersUse has lines with repeated options or misleading arguments, and commands that reach other
+// databases than the selected one, which is 0.
+func TestCheckSeesWhatHandlersUse(t *testing.T) {
+	for _, c := range []struct {
+		rules, line string
+		want        Verdict
+	}{
+		{"~a*", "georadius a 0 0 1 m store a1 store a2", Allowed},
+		{"~a*", "georadius a 0 0 1 m store a1 store b", DeniedKey},
+		{"~a*", "georadius a 0 0 1 m storedist a1 storedist b", DeniedKey},
+		{"~a*", "georadius a 0 0 1 m store b storedist a1", DeniedKey}, // as in Redis, although b is not written
+		{"~a*", "georadiusbymember a m 1 m store a1 store b", DeniedKey},
+		{"~a* ~by", "sort a store by store b", DeniedKey},
+		{"~a* ~streams ~noack", "xreadgroup noack group g streams noack streams b >", DeniedKey},
+		{"~a*", "migrate h 1 b 0 1 auth keys a", DeniedKey},
+		{"~* db=0,1", "copy a b db 1 db 0", Allowed},
+		{"~* db=0,1", "copy a b db 1 db 2", DeniedDatabase},
+		{"~* db=0", "cluster flushslot 1", DeniedDatabase},
+		{"~* db=0", "trimslots ranges 1 0 1", DeniedDatabase},
+		{"~* db=0", "psync ? -1", DeniedDatabase},
+		{"~* db=0", "debug digest", DeniedDatabase},
+		{"~* db=1", "cluster getkeysinslot 1 1", DeniedDatabase},
+		{"~* db=1", "cluster countkeysinslot 1", DeniedDatabase},
+		{"~* db=1", "bless scan 0 no-evict", DeniedDatabase},
+		{"~* db=1", "ft.create i schema t text", DeniedDatabase},
+		{"~* db=1", "exec", Allowed},
+		{"~* db=1", "exec xx a", DeniedDatabase},
+	} {
+		if got := may(userOf(t, "+@all "+c.rules), c.line); got != c.want {
+			t.Errorf("%q: %s: %d, want %d", c.rules, c.line, got, c.want)
+		}
+	}
+}
+
 func TestPasswords(t *testing.T) {
 	const rules = "on >one >two"
 	for _, c := range []struct {

@@ -53,7 +53,7 @@ func (u *User) Check(row *cmdtable.Row, argv [][]byte, db int) (v Verdict, pos i
 
 func (u *User) check(row *cmdtable.Row, argv [][]byte, db int) (worst Verdict, pos int) {
 	var room [16]cmdtable.KeyRef
-	keys, _ := row.KeyIndexes(argv, room[:0]) // none in a line that the command will refuse
+	keys := row.CheckedKeys(argv, room[:0])
 	worst = DeniedDatabase
 	for i := range u.selectors {
 		v, at := u.selectors[i].check(row, argv, keys, db)
@@ -69,7 +69,7 @@ func (u *User) check(row *cmdtable.Row, argv [][]byte, db int) (worst Verdict, p
 
 func (s *selector) check(row *cmdtable.Row, argv [][]byte, keys []cmdtable.KeyRef, db int) (v Verdict, pos int) {
 	if s.databases.some {
-		if ok, pos := s.databases.check(row, argv, db); !ok {
+		if ok, pos := s.databases.check(row, argv, len(keys) != 0, db); !ok {
 			return DeniedDatabase, pos
 		}
 	}
@@ -100,17 +100,17 @@ func (s *selector) allowsCommand(row *cmdtable.Row, argv [][]byte) bool {
 }
 
 // accessOf is what a command does with the user's data in a key.
-func accessOf(f cmdtable.KeyFlags) (a access) {
+func accessOf(f cmdtable.KeyFlags) (a Access) {
 	if f&cmdtable.Access != 0 {
-		a |= reading
+		a |= Read
 	}
 	if f&(cmdtable.Insert|cmdtable.Delete|cmdtable.Update) != 0 {
-		a |= writing
+		a |= Write
 	}
 	return a
 }
 
-func (s *selector) allowsKey(key []byte, a access) bool {
+func (s *selector) allowsKey(key []byte, a Access) bool {
 	return s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool {
 		return p.access&a == a && glob.Match([]byte(p.pattern), key, false)
 	})
@@ -128,22 +128,40 @@ func (u *User) AllowsChannel(name []byte, pattern bool) bool {
 	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsChannel(name, pattern) })
 }
 
-// ReadsPrefix says whether the user may read all keys that begin with a prefix.
-func (u *User) ReadsPrefix(prefix []byte) bool {
-	return u.usesPrefix(prefix, reading)
+// AllowsPrefixes reports whether one selector allows a command line while the database db is selected, and also allows
+// the access to every key that begins with one of the prefixes.
+func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes []string, a Access) bool {
+	return u.allowsWith(row, argv, db, func(s *selector) bool {
+		for _, prefix := range prefixes {
+			for _, how := range [...]Access{Read, Write} {
+				if a&how != 0 && !s.usesPrefix([]byte(prefix), how) {
+					return false
+				}
+			}
+		}
+		return true
+	})
 }
 
-// WritesPrefix says whether the user may change all keys that begin with a prefix.
-func (u *User) WritesPrefix(prefix []byte) bool {
-	return u.usesPrefix(prefix, writing)
-}
-
-func (u *User) usesPrefix(prefix []byte, how access) bool {
-	return u.free || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.usesPrefix(prefix, how) })
+// allowsWith reports whether one selector both allows a command line and meets a further condition.
+func (u *User) allowsWith(row *cmdtable.Row, argv [][]byte, db int, condition func(s *selector) bool) bool {
+	if u.free {
+		return true
+	}
+	var room [16]cmdtable.KeyRef
+	keys := row.CheckedKeys(argv, room[:0])
+	for i := range u.selectors {
+		s := &u.selectors[i]
+		v, _ := s.check(row, argv, keys, db)
+		if v == Allowed && condition(s) {
+			return true
+		}
+	}
+	return false
 }
 
 // usesPrefix: one pattern must do for all of these keys, so it ends with a star that means any text.
-func (s *selector) usesPrefix(prefix []byte, how access) bool {
+func (s *selector) usesPrefix(prefix []byte, how Access) bool {
 	return s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool {
 		text, ok := strings.CutSuffix(p.pattern, "*")
 		escapes := len(text) - len(strings.TrimRight(text, `\`))
@@ -154,17 +172,9 @@ func (s *selector) usesPrefix(prefix []byte, how access) bool {
 // ReadsAllKeys says whether the user may run a command line that reads keys which it does not name (SORT ... BY, GET)
 // while a database is selected.
 func (u *User) ReadsAllKeys(row *cmdtable.Row, argv [][]byte, db int) bool {
-	if u.free {
-		return true
-	}
-	var room [16]cmdtable.KeyRef
-	keys, _ := row.KeyIndexes(argv, room[:0])
-	for i := range u.selectors {
-		s := &u.selectors[i]
-		all := s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool { return p.access&reading != 0 && p.pattern == "*" })
-		if v, _ := s.check(row, argv, keys, db); v == Allowed && all {
-			return true
-		}
-	}
-	return false
+	return u.allowsWith(row, argv, db, func(s *selector) bool {
+		return s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool {
+			return p.access&Read != 0 && p.pattern == "*"
+		})
+	})
 }

@@ -55,40 +55,17 @@ func parseDatabases(text string) (d databases, err error) {
 	return d, nil
 }
 
-// named are the arguments of a command line that are databases.
-func named(row *cmdtable.Row, argv [][]byte) (positions []int) {
-	switch row.Name {
-	case "select":
-		return []int{1}
-	case "swapdb":
-		return []int{1, 2}
-	case "move":
-		return []int{2}
-	case "copy":
-		for i := 3; i+1 < len(argv); i++ {
-			if strings.EqualFold(string(argv[i]), "db") {
-				return []int{i + 1}
-			}
-		}
-	}
-	return nil
-}
-
-// check says whether a command line stays within the databases. db is the one that is selected; pos is the argument
-// that names another one, or 0.
-func (d databases) check(row *cmdtable.Row, argv [][]byte, db int) (ok bool, pos int) {
-	for _, pos := range named(row, argv) {
-		// What is no number the command will refuse.
-		if n, err := strconv.Atoi(string(argv[pos])); err == nil && !d.allows(n) {
-			return false, pos
-		}
-	}
-	switch row.Name {
-	case "select", "swapdb":
-		return true, 0
-	case "flushall":
+// check reports whether a command line stays within the databases. db is the selected database. If it does not, pos
+// is the argument that names a forbidden database, or 0 if there is no such argument.
+func (d databases) check(row *cmdtable.Row, argv [][]byte, hasKeys bool, db int) (ok bool, pos int) {
+	if row.DBs&cmdtable.DBAll != 0 {
 		return !d.some, 0
 	}
-	const aboutData = cmdtable.CatKeyspace | cmdtable.CatRead | cmdtable.CatWrite
-	return d.allows(db) || row.Cats&aboutData == 0 && row.Lock != cmdtable.LockKeys, 0
+	var room [4]cmdtable.DBRef
+	for _, ref := range row.Databases(argv, db, hasKeys, room[:0]) {
+		if !d.allows(ref.DB) {
+			return false, ref.Pos
+		}
+	}
+	return true, 0
 }

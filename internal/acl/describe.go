@@ -131,7 +131,7 @@ func (s *selector) describe() (d Selector) {
 }
 
 // accessSigns stand before a key pattern.
-var accessSigns = map[access]string{reading | writing: "~", reading: "%R~", writing: "%W~"}
+var accessSigns = map[Access]string{Read | Write: "~", Read: "%R~", Write: "%W~"}
 
 // sign stands before a command or a category.
 func sign(on bool) string {

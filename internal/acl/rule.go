@@ -199,16 +199,16 @@ func (s *selector) applyKeys(rule string) error {
 	if s.allKeys {
 		return ErrAfterAllKeys
 	}
-	a, pattern := reading|writing, rule[1:]
+	a, pattern := Read|Write, rule[1:]
 	if rule[0] == '%' {
 		a = 0
 		letters, rest, _ := strings.Cut(rule[1:], "~")
 		for _, c := range strings.ToUpper(letters) {
 			switch {
-			case c == 'R' && a&reading == 0:
-				a |= reading
-			case c == 'W' && a&writing == 0:
-				a |= writing
+			case c == 'R' && a&Read == 0:
+				a |= Read
+			case c == 'W' && a&Write == 0:
+				a |= Write
 			default:
 				return ErrSyntax
 			}

@@ -42,17 +42,18 @@ type selector struct {
 	databases   databases // replaced, never changed
 }
 
-// access is what may be done with a key.
-type access uint8
+// Access is what may be done with a key.
+type Access uint8
 
+// The kinds of access, which can be combined.
 const (
-	reading access = 1 << iota
-	writing
+	Read Access = 1 << iota
+	Write
 )
 
 type keyPattern struct {
 	pattern string
-	access  access
+	access  Access
 }
 
 func (s *selector) clone() selector {
@@ -160,7 +161,7 @@ func (s *selector) allowFirstArg(row *cmdtable.Row, arg string) {
 }
 
 // allowKeys allows a kind of access to the keys that match a pattern.
-func (s *selector) allowKeys(pattern string, a access) {
+func (s *selector) allowKeys(pattern string, a Access) {
 	for i := range s.keys {
 		if s.keys[i].pattern == pattern {
 			s.keys[i].access |= a

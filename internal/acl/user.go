@@ -33,6 +33,21 @@ type User struct {
 // more than its name.
 var Superuser = &User{Name: "(superuser)", free: true}
 
+// ClusterNode is the user of other nodes of the cluster, which log in with the cluster's secret to run distributed
+// searches. It may define and query any index, and do nothing else. It has the name that Redis shows for them.
+var ClusterNode = newClusterNode()
+
+func newClusterNode() *User {
+	s := selector{table: cmdtable.ServerTable(), allKeys: true}
+	for row := range Commands(s.table, cmdtable.CatSearch) {
+		// This leaves out FT.CONFIG, _FT.DEBUG and the commands on keys, which nodes never send each other.
+		s.setCommand(row, row.DBs == cmdtable.DBZero && row.Flags&cmdtable.Protected == 0)
+	}
+	u := &User{Name: Superuser.Name, own: permissions{s}}
+	u.settle()
+	return u
+}
+
 func (us *Users) newUser(name string) *User {
 	return &User{Name: name, own: us.newPermissions()}
 }

@@ -22,6 +22,7 @@ var clusterRows = []*Row{
 		Lock:  LockWorld,
 		Since: "3.0.0", Summary: "Give this node a configuration epoch above all others", Complexity: "O(1)"},
 	{Name: "cluster|cancelslotmigrations", Arity: 2, Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
+		DBs:   DBAll,
 		Since: "9.0.0", Summary: "Give up all migrations of whole slots from and to this node",
 		Complexity: "O(N), N migrations given up"},
 	{Name: "cluster|count-failure-reports", Arity: 3, Syntax: "node-id",
@@ -32,6 +33,7 @@ var clusterRows = []*Row{
 		Flags: Stale,
 		// In cluster mode a slot is a table, hence in one shard.
 		Lock:  LockSelf,
+		DBs:   DBSelected,
 		Since: "3.0.0", Summary: "Count the keys this node holds in a slot", Complexity: "O(1)"},
 	{Name: "cluster|delslots", Arity: -3, Syntax: "slot...",
 		Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
@@ -47,6 +49,7 @@ var clusterRows = []*Row{
 		Flags: Write | Admin | NoAsyncLoading, Cats: CatKeyspace,
 		// UNLINK for each key, because only Valkey's replicas know this command.
 		Lock: LockWorld, Propagate: PropagateRewrite,
+		DBs:   DBAll,
 		Since: "9.0.0", Summary: "Delete all keys of a slot", Complexity: "O(N), N keys in the slot"},
 	{Name: "cluster|flushslots", Arity: 2, Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
 		Since: "3.0.0", Summary: "Give up all slots of this node", Complexity: "O(1)"},
@@ -55,6 +58,7 @@ var clusterRows = []*Row{
 		Since: "3.0.0", Summary: "Drop a node from this node's view of the cluster", Complexity: "O(1)"},
 	{Name: "cluster|getkeysinslot", Arity: 4, Syntax: "slot count",
 		Flags: Stale, Tips: "nondeterministic_output", Lock: LockSelf,
+		DBs:   DBSelected,
 		Since: "3.0.0", Summary: "List some of the keys this node holds in a slot",
 		Complexity: "O(N), N keys asked for"},
 	{Name: "cluster|getslotmigrations", Arity: 2, Flags: Admin | Stale | NoAsyncLoading,
@@ -77,11 +81,13 @@ var clusterRows = []*Row{
 	{Name: "cluster|migrateslots", Arity: -4, Syntax: `<migration-group: <slotsrange-token: SLOTSRANGE>
 			<range: start-slot end-slot>... <node-token: NODE> node-id>...`,
 		Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
+		DBs:   DBAll,
 		Since: "9.0.0", Summary: "Move whole slots of this node to other ones, each set at one moment",
 		Complexity: "O(N), N slots in the ranges"},
 	{Name: "cluster|migration", Arity: -4, Syntax: `<subcommand: IMPORT <start-slot end-slot>... |
 			CANCEL <ID task-id | ALL> | STATUS <[ID task-id] | [ALL]>>`,
 		Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
+		DBs:   DBAll,
 		Since: "8.4.0", Summary: "Move whole slots to this node at one moment, watch and give up such migrations",
 		Complexity: "O(N), N slots in the ranges"},
 	{Name: "cluster|myid", Arity: 2, Flags: Loading | Stale,
@@ -97,10 +103,12 @@ var clusterRows = []*Row{
 		Since: "5.0.0", Summary: "List the replicas of a master", Complexity: "O(1)"},
 	{Name: "cluster|replicate", Arity: -3, Syntax: "<args: node-id | <no-one@9.0.0: NO ONE>>",
 		Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
+		DBs:   DBAll,
 		Since: "3.0.0", Summary: "Turn this node into a replica of a master, or a replica into an empty master",
 		Complexity: "O(1)", History: []Change{{"9.0.0", "`NO ONE` makes the node a master"}}},
 	{Name: "cluster|reset", Arity: -2, Syntax: "[reset-type: HARD | SOFT]",
 		Flags: Admin | NoScript | Stale, Lock: LockWorld,
+		DBs:   DBAll,
 		Since: "3.0.0", Summary: "Return this node to the state of a new one",
 		Complexity: "O(N), N nodes known; a replica loses its data as by FLUSHALL"},
 	{Name: "cluster|saveconfig", Arity: 2, Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
@@ -111,6 +119,7 @@ var clusterRows = []*Row{
 	{Name: "cluster|setslot", Arity: -4, Syntax: `slot <subcommand: <importing: IMPORTING node-id> |
 			<migrating: MIGRATING node-id> | <node: NODE node-id> | STABLE> [TIMEOUT@8.0.0 timeout:integer]`,
 		Flags: Admin | Stale | NoAsyncLoading, Lock: LockWorld,
+		DBs:   DBAll,
 		Since: "3.0.0", Summary: "Start, finish or cancel the move of a slot between nodes", Complexity: "O(1)",
 		History: []Change{{"8.0.0", "`TIMEOUT` has the replicas know first"}}},
 	{Name: "cluster|shards", Arity: 2, Flags: Loading | Stale, Tips: "nondeterministic_output",
@@ -139,6 +148,7 @@ var clusterRows = []*Row{
 			CONF <option... value...>>`,
 		// These are the words of Redis's nodes, as it documents them; package handover has others.
 		Flags: Admin | Stale | NoAsyncLoading, Tips: "nondeterministic_output", Lock: LockWorld,
+		DBs:   DBAll,
 		Since: "8.4.0", Summary: "Internal: what nodes tell each other about the migration of whole slots",
 		Complexity: "O(N), N slots in the ranges"},
 	{Name: "clusterscan", Arity: -2, Syntax: `cursor:string [MATCH match-pattern:pattern] [COUNT count] [TYPE type]

@@ -125,5 +125,6 @@ var connectionRows = []*Row{
 		Since: "6.2.0", Summary: "Return the connection to the state of a new one", Complexity: "O(1)"},
 	{Name: "select", Arity: 2, Syntax: "index",
 		Flags: Loading | Stale | Fast,
+		DBs:   DBArg1,
 		Since: "1.0.0", Summary: "Choose the database that this connection works on", Complexity: "O(1)"},
 }

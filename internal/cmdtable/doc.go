@@ -10,7 +10,7 @@
 //	string.go  ─┐                                  ┌─> Lookup(name)      10 ns, per command
 //	hash.go    ─┤    IDs, subcommands,             ├─> row.ArityOK, Flags, Cats, Lock
 //	...        ─┼──> implied categories,   ──> all ┼─> row.RoutingKeys   locks, slots, tracking
-//	sentinel.go─┘    movablekeys, indexes          ├─> row.KeyIndexes    ACL, COMMAND GETKEYS
+//	sentinel.go─┘    movablekeys, indexes          ├─> row.CheckedKeys   ACL
 //	                                               └─> row.WriteInfo, WriteDocs
 //
 // # A new command
@@ -55,12 +55,13 @@
 // different orders for different purposes, and for some lines the answers differ. So there are two
 // functions, and each does what Redis does for its purpose:
 //
-//	KeyIndexes    specs first, then search    COMMAND GETKEYS, ACL key permissions
+//	KeyIndexes    specs first, then search    COMMAND GETKEYS
 //	RoutingKeys   search first, then specs    cluster slots, tracking, and our locks
 //
 // For example, GEORADIUS with STORE a STOREDIST b writes b only. The specs name a and b, the search names b.
 // And in XREADGROUP COUNT 1 GROUP g streams STREAMS k > the specs take the consumer's name for the keyword.
-// What a command touches is always among its RoutingKeys, or else among what its lock class covers.
+// What a command touches is always among its RoutingKeys, or else among what its lock class covers. So the ACL
+// checks CheckedKeys, which is both lists together, and the databases that Row.DBs declares.
 //
 // # Lock classes
 //

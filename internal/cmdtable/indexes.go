@@ -4,7 +4,7 @@ package cmdtable
 // commands look for themselves, and those that read need nothing locked.
 func searchRow(name, syntax string, flags Flags, cats Category, summary, complexity string) *Row {
 	r := &Row{
-		Name: name, Arity: -1, Syntax: syntax, Flags: flags, Cats: CatSearch | cats, Lock: LockSelf,
+		Name: name, Arity: -1, Syntax: syntax, Flags: flags, Cats: CatSearch | cats, Lock: LockSelf, DBs: DBZero,
 		Since: "8.0.0", Summary: summary, Complexity: complexity,
 	}
 	if flags&Write != 0 {
@@ -16,6 +16,25 @@ func searchRow(name, syntax string, flags Flags, cats Category, summary, complex
 // DefinesIndexes says whether a command makes, changes or removes an index, or what belongs to indexes.
 func (r *Row) DefinesIndexes() bool {
 	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0
+}
+
+// Definition says what a command that defines indexes changes, and so which arguments name indexes.
+type Definition uint8
+
+// The kinds of definitions.
+const (
+	ChangesIndex      Definition = iota // argument 1 names an index
+	DefinesNewIndex                     // argument 1 is the new name, and the schema follows
+	DefinesAlias                        // argument 1 is the alias, and argument 2 names the index
+	DefinesDictionary                   // no argument names an index
+	DropsIndex                          // argument 1 names an index, whose documents are deleted if DD follows
+	DropsDocuments                      // argument 1 names an index, whose documents are deleted if nothing follows
+)
+
+// defining sets the Defines field of a row.
+func (r *Row) defining(d Definition) *Row {
+	r.Defines = d
+	return r
 }
 
 const (
@@ -73,6 +92,7 @@ var hybridRow = func() *Row {
 func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, instead, summary string) *Row {
 	r := searchRow(name, syntax, flags, cats, summary, "O(N), N fields")
 	r.Keys, r.DeprecatedSince, r.ReplacedBy = []KeySpec{keys}, "8.0.0", instead
+	r.DBs |= DBSelected
 	if flags&DenyOOM == 0 { // what adds documents may change the index
 		r.Lock = LockKeys
 	}
@@ -93,7 +113,7 @@ const addSyntax = `index key score:double [REPLACE] [PARTIAL] [NOCREATE] [LANGUA
 func configRow(name string) *Row {
 	r := searchRow(name, "<operation: GET | HELP | SET> option [value]", ReadOnly, CatAdmin,
 		"Read or change a parameter", "O(1)")
-	r.Lock = LockWorld
+	r.Lock, r.DBs = LockWorld, 0
 	return r
 }
 
@@ -103,42 +123,45 @@ var searchRows = []*Row{
 	searchRow("_ft.debug", "subcommand [index] [argument]", ReadOnly|Protected, CatSlow|CatAdmin,
 		"Show what an index has in memory", "O(N), N documents"),
 	searchRow("ft._aliasaddifnx", "alias index", Write|DenyOOM, 0,
-		"Add an alias, unless there is one of that name", "O(1)"),
+		"Add an alias, unless there is one of that name", "O(1)").defining(DefinesAlias),
 	searchRow("ft._aliasdelifx", "alias", Write, 0, "Delete an alias, if it is there", "O(1)"),
 	searchRow("ft._alterifnx", "index <SCHEMA> <ADD> "+schemaSyntax, Write|DenyOOM, 0,
 		"Add fields to an index, unless it has them", "O(N), N keys, in the background"),
 	searchRow("ft._createifnx", createSyntax, Write|DenyOOM, 0, "Create an index, unless there is one of that name",
-		"O(N), N keys, in the background"),
+		"O(N), N keys, in the background").defining(DefinesNewIndex),
 	searchRow("ft._dropifx", "index [KEEPDOCS]", Write, CatWrite|CatSlow|CatDangerous,
-		"Delete an index with its documents, if it is there", "O(N), N documents"),
+		"Delete an index with its documents, if it is there", "O(N), N documents").defining(DropsDocuments),
 	searchRow("ft._dropindexifx", "index [DD]", Write, CatWrite|CatSlow|CatDangerous, "Delete an index, if it is there",
-		"O(1), O(N) with DD, N documents"),
+		"O(1), O(N) with DD, N documents").defining(DropsIndex),
 	searchRow("ft._list", "", ReadOnly, CatSlow|CatAdmin, "List the names of all indexes", "O(N), N indexes"),
 	documentRow("ft.add", addSyntax, Write|DenyOOM, CatWrite, KeySpec{Flags: RW | Update, Index: 2}, "`HSET`",
 		"Add a document"),
 	searchRow("ft.aggregate", aggregateSyntax, ReadOnly, CatRead, "Find documents, and group, sort and calculate",
 		"O(N), N documents that are found"),
-	searchRow("ft.aliasadd", "alias index", Write|DenyOOM, 0, "Give an index one more name", "O(1)"),
+	searchRow("ft.aliasadd", "alias index", Write|DenyOOM, 0, "Give an index one more name", "O(1)").
+		defining(DefinesAlias),
 	searchRow("ft.aliasdel", "alias", Write, 0, "Take a name from an index", "O(1)"),
 	searchRow("ft.aliasupdate", "alias index", Write|DenyOOM, 0,
-		"Give an index a name that another one may have had", "O(1)"),
+		"Give an index a name that another one may have had", "O(1)").defining(DefinesAlias),
 	searchRow("ft.alter", "index [SKIPINITIALSCAN] <SCHEMA> <ADD> "+schemaSyntax, Write|DenyOOM, 0,
 		"Add fields to an index",
 		"O(N), N keys, in the background"),
 	configRow("ft.config"),
 	searchRow("ft.create", createSyntax, Write|DenyOOM, 0, "Create an index of hashes or JSON documents",
-		"O(N), N keys, in the background"),
+		"O(N), N keys, in the background").defining(DefinesNewIndex),
 	searchRow("ft.cursor", "<operation: READ | DEL> index cursor:integer [COUNT read_size:integer]", ReadOnly, CatRead,
 		"Read on, or delete, the result of FT.AGGREGATE WITHCURSOR", "O(N), N rows that are read"),
 	documentRow("ft.del", "index key [DD]", Write, CatWrite, KeySpec{Flags: RM | Delete, Index: 2}, "`DEL`",
 		"Delete a document"),
-	searchRow("ft.dictadd", "dict term...", Write|DenyOOM, 0, "Add words to a dictionary", "O(1) for each word"),
-	searchRow("ft.dictdel", "dict term...", Write, 0, "Delete words from a dictionary", "O(1) for each word"),
+	searchRow("ft.dictadd", "dict term...", Write|DenyOOM, 0, "Add words to a dictionary", "O(1) for each word").
+		defining(DefinesDictionary),
+	searchRow("ft.dictdel", "dict term...", Write, 0, "Delete words from a dictionary", "O(1) for each word").
+		defining(DefinesDictionary),
 	searchRow("ft.dictdump", "dict", ReadOnly, 0, "List the words of a dictionary", "O(N), N words"),
 	searchRow("ft.drop", "index [KEEPDOCS]", Write, CatWrite|CatSlow|CatDangerous, "Delete an index with its documents",
-		"O(N), N documents"),
+		"O(N), N documents").defining(DropsDocuments),
 	searchRow("ft.dropindex", "index [DD]", Write, CatWrite|CatSlow|CatDangerous, "Delete an index",
-		"O(1), O(N) with DD, N documents"),
+		"O(1), O(N) with DD, N documents").defining(DropsIndex),
 	searchRow("ft.explain", "index query [DIALECT dialect:integer]", ReadOnly, 0, "Show how a query is understood",
 		"O(1)"),
 	searchRow("ft.explaincli", "index query [DIALECT dialect:integer]", ReadOnly, 0,

@@ -1,6 +1,10 @@
 package cmdtable
 
-import "vermilion/internal/base/num"
+import (
+	"slices"
+
+	"vermilion/internal/base/num"
+)
 
 // KeyRef is one key of a command line.
 type KeyRef struct {
@@ -22,7 +26,7 @@ const (
 )
 
 // KeyIndexes appends to dst the keys of a command line, argv[0] being the command's name, with their
-// flags. It is what ACL checks and COMMAND GETKEYS see: key specs are believed where their flags are
+// flags. It is what COMMAND GETKEYS shows: key specs are believed where their flags are
 // reliable, and keys in a line that fits no spec have no flags. In odd but valid lines, such as GEORADIUS
 // with several STORE options, that is not exactly what the command touches; RoutingKeys is.
 //
@@ -84,6 +88,23 @@ func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 			}
 			dst = append(dst, KeyRef{int32(j), s.Flags})
 		}
+	}
+	return dst
+}
+
+// CheckedKeys appends to dst the keys that the ACL must allow: those that the handler gets (RoutingKeys), and those
+// that Redis checks (KeyIndexes), so that nothing is allowed here that Redis denies. A key may be appended twice.
+// It does not allocate if dst has room for both lists.
+func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
+	base := len(dst)
+	dst, _ = r.KeyIndexes(argv, dst) // a line without keys is no error here
+	if !r.ambiguous || !r.ArityOK(len(argv)) {
+		return dst
+	}
+	middle := len(dst)
+	dst = r.RoutingKeys(argv, dst)
+	if slices.Equal(dst[base:middle], dst[middle:]) {
+		return dst[:middle]
 	}
 	return dst
 }

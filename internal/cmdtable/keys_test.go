@@ -52,6 +52,8 @@ func TestRoutingKeys(t *testing.T) {
 		{"xread count 1 streams a b 0 0", "a:RO+access b:RO+access"},
 		{"xreadgroup count 1 group g streams streams k >", "k:RO+access"},
 		{"sort k by w_* store d", "k:RO+access d:OW+update"},
+		{"sort k store store alpha", "k:RO+access store:OW+update"},
+		{"sort k store by store d", "k:RO+access d:OW+update"},
 		{"sort_ro k get #", "k:RO+access"},
 		{"migrate h 1 k 0 1", "k:RW+access+delete"},
 		{`migrate h 1 "" 0 1 keys a b`, "a:RW+access+delete b:RW+access+delete"},

@@ -5,14 +5,16 @@ package cmdtable
 // The upper two parts are written by hand in the family files; the rest is computed once, when the
 // package is initialised. Rows are read-only afterwards and shared by all goroutines.
 type Row struct {
-	Name      string    // lower case; of a subcommand only its own part ("list" of CLIENT LIST)
-	Arity     int       // number of arguments including the name; -n means n or more
-	Flags     Flags     // declared ones, plus MovableKeys where the key specs demand it
-	Cats      Category  // declared ACL categories, or that of the family, plus those that follow from Flags
-	Keys      []KeySpec // where the keys are; nil if the command has none
-	Search    KeySearch // search by code where Keys alone cannot say it
-	Channels  Channels  // which arguments are pub/sub channels
-	Lock      LockClass // LockKeys need not be declared
+	Name      string     // lower case; of a subcommand only its own part ("list" of CLIENT LIST)
+	Arity     int        // number of arguments including the name; -n means n or more
+	Flags     Flags      // declared ones, plus MovableKeys where the key specs demand it
+	Cats      Category   // declared ACL categories, or that of the family, plus those that follow from Flags
+	Keys      []KeySpec  // where the keys are; nil if the command has none
+	Search    KeySearch  // search by code where Keys alone cannot say it
+	Channels  Channels   // which arguments are pub/sub channels
+	Lock      LockClass  // LockKeys need not be declared
+	DBs       DBUse      // which databases it reaches
+	Defines   Definition // what it changes, if DefinesIndexes reports true
 	Propagate Propagation
 	Tips      string // hints for clients and proxies, as COMMAND prints them, separated by blanks
 
@@ -35,6 +37,7 @@ type Row struct {
 	legacy     keyRange // what FirstLastStep returns
 	plain      keyRange // the keys, if they are one range and nothing else; else zero
 	plainFlags KeyFlags
+	ambiguous  bool  // KeyIndexes may miss a key that RoutingKeys finds
 	sub        index // of Sub
 }
 

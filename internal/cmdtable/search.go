@@ -92,7 +92,8 @@ func sortKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 		case equalFold(a, "get"), equalFold(a, "by"):
 			i++
 		case equalFold(a, "store") && i+1 < len(argv):
-			store = i + 1
+			i++
+			store = i
 		}
 	}
 	if store > 0 {

@@ -223,6 +223,9 @@ func (r *Row) complete(id int) int {
 		r.Lock = LockKeys
 	}
 	r.completeKeys()
+	if r.DBs == 0 {
+		r.DBs = r.impliedDBs()
+	}
 	if r.Sub == nil {
 		return id
 	}
@@ -250,6 +253,8 @@ func (r *Row) completeKeys() {
 	if len(r.Keys) == 1 && r.Search == SearchSpecs && r.Keys[0].plainRange() && r.Keys[0].Flags&NotKey == 0 {
 		r.plain, r.plainFlags = legacy, r.Keys[0].Flags
 	}
+	onlySearched := !r.specsReliable() && r.Search.knowsFlags()
+	r.ambiguous = r.hasKeys() && r.plain.first == 0 && !onlySearched
 }
 
 // forSentinel returns a copy of the row with the subcommands that a Sentinel has.

@@ -101,11 +101,6 @@ func (c *Ctx) leavesSlot(pattern []byte) bool {
 	return c.Cfg.ClusterEnabled
 }
 
-// readsAllKeys says whether the user may read keys that the command line does not name.
-func (c *Ctx) readsAllKeys() bool {
-	return c.User == nil || c.User.ReadsAllKeys(c.Row, c.Args, c.DB.Index)
-}
-
 func sortElements(c *Ctx, stores bool) {
 	o, ok := c.sortOptions(stores)
 	if !ok {

@@ -1,6 +1,10 @@
 package keyspace
 
-import "maps"
+import (
+	"maps"
+
+	"vermilion/internal/base/invariants"
+)
 
 // Blessed keys are never evicted. They are few, so each part keeps the names of its own in a map. As long as no key is
 // blessed, that costs a comparison with nil.
@@ -33,6 +37,9 @@ func (p *part) spares(name []byte) bool {
 // ScanBlessed visits the names of blessed keys from cursor on, those of a shard together, until there were count of
 // them or more, and returns the cursor for the next call: 0 if there are no more. Redis's guarantee for SCAN holds.
 func (db *DB) ScanBlessed(w *Worker, cursor uint64, count int, visit func(name string)) uint64 {
+	if invariants.Enabled {
+		w.mustCoverDB(db)
+	}
 	shards := len(db.s.shards)
 	for i := int(min(cursor, uint64(shards))); i < shards; i++ {
 		if count <= 0 {

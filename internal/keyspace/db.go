@@ -39,6 +39,7 @@ func (db *DB) Read(w *Worker, k Key) entry.Entry { return db.Lookup(w, k, 0) }
 func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
+		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)
 	if !e.IsNil() && e.HasExpiry() && db.expired(w, e) {
@@ -67,6 +68,7 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 func (db *DB) Write(w *Worker, k Key) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
+		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)
 	if e.IsNil() {
@@ -83,6 +85,9 @@ func (db *DB) Write(w *Worker, k Key) entry.Entry {
 
 // Peek is the entry of k as it is stored, without any effect: expired entries too.
 func (db *DB) Peek(k Key) entry.Entry {
+	if invariants.Enabled {
+		db.holderMustCoverKey(k)
+	}
 	e, _ := db.find(k)
 	return e
 }
@@ -106,6 +111,9 @@ func (db *DB) Put(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena
 
 // insert makes a new entry for a key that is not there and reports the event new.
 func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
+	if invariants.Enabled {
+		w.mustCoverKey(db, k)
+	}
 	a := db.arena(k)
 	r := a.Alloc(s.Size())
 	e := s.Init(a, r, k.Name)
@@ -150,6 +158,7 @@ func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.En
 func (db *DB) Delete(w *Worker, k Key, lazy bool) bool {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
+		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)
 	if e.IsNil() {

@@ -71,7 +71,11 @@ func (s *Space) Settle(w *Worker, to, k Key) Key {
 // hasName says whether any database has a key of that name.
 func (s *Space) hasName(k Key) bool {
 	for _, db := range s.dbs {
-		if db.parts[s.partOf(k.Hash)].keys.Len() > 0 && !db.Peek(k).IsNil() {
+		if db.parts[s.partOf(k.Hash)].keys.Len() == 0 {
+			continue
+		}
+		e, _ := db.find(k)
+		if !e.IsNil() {
 			return true
 		}
 	}

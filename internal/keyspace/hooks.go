@@ -3,6 +3,7 @@ package keyspace
 import (
 	"slices"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/config"
 )
 
@@ -78,6 +79,9 @@ func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, 
 func (db *DB) Modified(w *Worker, k Key) { db.modified(w, k, true) }
 
 func (db *DB) modified(w *Worker, k Key, asked bool) {
+	if invariants.Enabled && !asked { // expiry and eviction are not the command's doing
+		defer w.SetScope(nil)()
+	}
 	for _, l := range w.s.Listeners {
 		l.Changed(w, db, k, asked)
 	}
@@ -92,6 +96,11 @@ func (db *DB) modified(w *Worker, k Key, asked bool) {
 
 // emptied says that some databases have lost what they had.
 func (s *Space) emptied(w *Worker, dbs []*DB) {
+	if invariants.Enabled {
+		for _, db := range dbs {
+			w.mustCoverDB(db)
+		}
+	}
 	s.Flushes++
 	s.signalAll(w, s.dbs...)
 	for _, l := range s.Listeners {

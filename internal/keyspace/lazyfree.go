@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
 	"vermilion/internal/types"
@@ -171,7 +172,7 @@ func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 	s.publishUsed()
 	if s.UsedMemory() > fewBytes && removed == s.keys(s.dbs) {
 		if empty, err := s.Twin(); err == nil {
-			s.TakeOver(w, empty)
+			s.takeOver(w, empty, dbs)
 			if lazy {
 				w.Stats.LazyFreed += removed
 			}
@@ -235,6 +236,10 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 
 // Swap exchanges the content of two databases; the gate must be closed.
 func (s *Space) Swap(w *Worker, a, b *DB) {
+	if invariants.Enabled {
+		w.mustCoverDB(a)
+		w.mustCoverDB(b)
+	}
 	if a == b {
 		return
 	}

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"math/bits"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
 )
@@ -43,6 +44,9 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 // ScanSlots is Scan for the slots of a cluster from one to the last, in their order. It begins at a place in the first
 // slot, 0 being its start, and returns where the next call goes on: behind last if there are no more entries.
 func (db *DB) ScanSlots(w *Worker, slot, last int, place uint64, count int, visit func(e entry.Entry)) (int, uint64) {
+	if invariants.Enabled {
+		w.mustCoverDB(db)
+	}
 	page := table.Page{Cursor: place, Room: count}
 	for ; slot <= last; slot++ {
 		w.LockSlot(slot)
@@ -67,6 +71,9 @@ func (db *DB) ScanSlots(w *Worker, slot, last int, place uint64, count int, visi
 // most of a cluster node's, are passed over under one lock. The part that follows part i is i plus the number of
 // shards.
 func (db *DB) lockKeys(w *Worker, i int) int {
+	if invariants.Enabled {
+		w.mustCoverDB(db)
+	}
 	shards := len(db.s.shards)
 	for shard := i & (shards - 1); shard < shards; shard++ {
 		w.LockShard(shard)
@@ -110,6 +117,9 @@ func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 // RandomKey appends the name of a random key to dst; ok is false if there is none. Expired keys are passed over, and
 // removed where this server may.
 func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
+	if invariants.Enabled {
+		w.mustCoverDB(db)
+	}
 	for tries := 0; ; tries++ {
 		i, n := db.randomPart(w)
 		if n == 0 {

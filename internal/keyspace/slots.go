@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/config"
 	"vermilion/internal/storage/entry"
 )
@@ -42,6 +43,9 @@ func (s *Space) Hides(e entry.Entry) bool {
 
 // Listed is Len without the keys of hidden slots.
 func (db *DB) Listed(w *Worker) int {
+	if invariants.Enabled {
+		w.mustCoverDB(db)
+	}
 	n := db.Len(w)
 	for slot := 0; db.s.Hidden != nil && slot < len(db.parts); slot++ {
 		if db.s.Hidden(slot) {
@@ -55,6 +59,9 @@ func (db *DB) Listed(w *Worker) int {
 
 // EachInSlot visits up to most entries of a slot; visit may change nothing.
 func (db *DB) EachInSlot(w *Worker, slot, most int, visit func(e entry.Entry)) {
+	if invariants.Enabled {
+		w.mustCoverDB(db)
+	}
 	p, a := &db.parts[slot], db.s.shard(slot).a
 	for place, first := uint64(0), true; (first || place != 0) && most > 0; first = false {
 		w.refs, place = p.keys.Walk(a, place, w.refs[:0])

@@ -85,6 +85,7 @@ type Shard struct {
 	used    atomic.Int64
 	last    int64
 	tags    tagCount // of the indexes of expiries. It makes a shard so large that no two share a cache line
+	holder  *Worker  // of mu; only in the invariants build
 }
 
 // part is one table of a database.

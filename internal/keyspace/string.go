@@ -56,6 +56,7 @@ func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry in
 func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
+		w.mustCoverKey(db, k)
 	}
 	e, p := db.find(k)
 	if !e.IsNil() && e.HasExpiry() && db.expired(w, e) {

@@ -21,7 +21,11 @@ func (s *Space) Twin() (*Space, error) {
 
 // TakeOver replaces all data by that of t, a twin, which is of no use afterwards; the gate must be closed. The old data
 // goes back to the system in the background. If a snapshot of it runs, that keeps it until its end.
-func (s *Space) TakeOver(w *Worker, t *Space) {
+func (s *Space) TakeOver(w *Worker, t *Space) { s.takeOver(w, t, s.dbs) }
+
+// takeOver is TakeOver when only the databases dbs have keys. Listeners are told of these only: an index of another
+// database must not be dropped.
+func (s *Space) takeOver(w *Worker, t *Space, dbs []*DB) {
 	for i, db := range s.dbs {
 		db.touchAllWatched(w, t.dbs[i])
 	}
@@ -43,7 +47,7 @@ func (s *Space) TakeOver(w *Worker, t *Space) {
 	} else {
 		go releaseArenas(old)
 	}
-	s.emptied(w, s.dbs)
+	s.emptied(w, dbs)
 	if s.keys(s.dbs) != 0 {
 		s.Loaded(w)
 	}

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
@@ -10,6 +11,9 @@ import (
 // MemoryUsage is the number of bytes that k takes: its entry, its value, of which about samples elements are measured,
 // and its share of the tables that name it. Expired keys count while they are there; ok is false if there is no key.
 func (db *DB) MemoryUsage(k Key, samples int) (bytes int, ok bool) {
+	if invariants.Enabled {
+		db.holderMustCoverKey(k)
+	}
 	e, p := db.find(k)
 	if e.IsNil() {
 		return 0, false

@@ -36,6 +36,7 @@ func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
 	sh := db.shardOf(k)
 	if invariants.Enabled {
 		w.mustHold(sh)
+		w.mustCoverKey(db, k)
 	}
 	id := watchKey{db, string(k.Name)}
 	for _, other := range sh.watched[id] {

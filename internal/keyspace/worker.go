@@ -35,6 +35,7 @@ type Worker struct {
 	name   []byte      // scratch for a copy of a key
 	pool   evictionPool
 	unit   unit
+	scope  *Scope // only in the invariants build
 
 	following []*waitList // scratch of LockServing: the queues that it has been to
 
@@ -203,6 +204,9 @@ func (w *Worker) lock(i int) {
 	}
 	w.s.shards[i].mu.Lock()
 	w.held[i/64] |= 1 << (i % 64)
+	if invariants.Enabled {
+		w.s.shards[i].holder = w
+	}
 }
 
 // Unlock unlocks every shard the worker holds and publishes their use of memory.
@@ -215,6 +219,9 @@ func (w *Worker) Unlock() {
 		for ; b != 0; b &= b - 1 {
 			sh := w.s.shards[word*64+bits.TrailingZeros64(b)]
 			sh.publish()
+			if invariants.Enabled {
+				sh.holder = nil
+			}
 			sh.mu.Unlock()
 		}
 		w.held[word] = 0

@@ -958,6 +958,16 @@ func TestDiffJSONKeys(t *testing.T) {
 	}
 }
 
+// TestDiffSortDestination: the name of a destination is not taken for an option.
+func TestDiffSortDestination(t *testing.T) {
+	c := dialOurs(t)
+	c.Must(t, "ACL", "SETUSER", "sorter", "on", "nopass", "~k", "~by", "+@all")
+	r := c.Must(t, "ACL", "DRYRUN", "sorter", "SORT", "k", "STORE", "by", "STORE", "d")
+	if !strings.Contains(string(r.Text), "the 'd' key") {
+		t.Errorf("ACL DRYRUN: %s", r)
+	}
+}
+
 // TestDiffJSONTrailing: a text that is more than one value is no document.
 func TestDiffJSONTrailing(t *testing.T) {
 	c := dialOurs(t)

@@ -146,20 +146,27 @@ func isColleague(e *engine.Engine, password []byte) (is bool) {
 	return is
 }
 
-// login authenticates the session, or replies WRONGPASS.
-func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool {
-	if s.Colleague = user == colleague && isColleague(s.Loop.Engine, password); s.Colleague {
-		s.User, s.Authenticated = acl.Superuser, true
-		c.User = s.User
-		return true
+// authenticate returns the user whom a name and a password identify, or nil.
+func authenticate(e *engine.Engine, name string, password []byte) *acl.User {
+	if name == colleague && isColleague(e, password) {
+		return acl.ClusterNode
 	}
-	u := s.Loop.Engine.Users.Get(user)
+	u := e.Users.Get(name)
 	if u == nil || !u.Accepts(password) {
+		return nil
+	}
+	return u
+}
+
+// login authenticates the session. If that fails it replies WRONGPASS and leaves the session as it was.
+func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool {
+	u := authenticate(s.Loop.Engine, user, password)
+	if u == nil {
 		s.NoteDenied(c, acl.DeniedLogin, string(c.Args[0]), user)
 		c.Error(errWrongPass)
 		return false
 	}
-	s.User, s.Authenticated = u, true
+	s.User, s.Authenticated, s.Colleague = u, true, u == acl.ClusterNode
 	c.User = u
 	return true
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"vermilion/internal/acl"
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/server/ports"
@@ -12,9 +13,6 @@ func (s *Session) mustLogIn() bool { return !s.Authenticated && !s.Loop.Engine.U
 
 // denied is the error if the session's user may not run the command, or "".
 func (s *Session) denied(c *command.Ctx, row *cmdtable.Row) string {
-	if s.Colleague && row.Cats&cmdtable.CatSearch == 0 && row.Flags&cmdtable.NoAuth == 0 {
-		return "NOPERM Other nodes of the cluster may run no command but those on indexes"
-	}
 	v := s.Check(c, row)
 	if v == acl.Allowed {
 		return ""
@@ -56,8 +54,11 @@ func (s *Session) deniedInExec(c *command.Ctx, row *cmdtable.Row) string {
 // Check asks the user's rules, and puts what they deny into the log.
 func (s *Session) Check(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
 	db := c.DB.Index
-	if t := s.Multi; t != nil && t.exec == nil {
-		db = t.db
+	if t := s.Multi; t != nil && t.exec == nil && inTransaction(row) {
+		db = t.db // the command is queued, perhaps after a SELECT
+	}
+	if invariants.Enabled {
+		s.checked = recordScope(s.checked, row, c.Args, db)
 	}
 	v, pos := s.User.Check(row, c.Args, db)
 	if v == acl.Allowed {

@@ -39,3 +39,19 @@ func TestPreAuthLimitsApplyAfterReset(t *testing.T) {
 		}
 	}
 }
+
+// The conditions of EXEC read the database that is selected before the queued commands run.
+func TestExecConditionsObeyDatabaseRule(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("set k secret", "OK")
+	c.Want("acl setuser u on nopass ~* +@all db=1", "OK")
+	c.Want("auth u x", "OK")
+	for _, test := range []struct{ exec, want string }{
+		{"exec ifeq k secret", "-EXECABORT Transaction discarded because of: NOPERM No permissions to access database"},
+		{"exec", "*[+OK ]"},
+	} {
+		c.Want("multi", "OK")
+		c.Want("select 1", "QUEUED")
+		c.Want(test.exec, test.want)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -105,6 +106,10 @@ func (b *Blocked) keep(p []byte) []byte {
 // to the session, and says whether there was one. It runs on the loop that changed the key, under that command's locks
 // and those of all keys of b.
 func (l *Loop) serve(b *Blocked) bool {
+	if invariants.Enabled {
+		l.servingScope = recordScope(l.servingScope, b.row, b.args, b.DB.Index)
+		defer l.Worker.SetScope(l.servingScope)()
+	}
 	began := l.Clock.Now()
 	c := &l.serving
 	c.Reset()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -438,6 +439,9 @@ func (l *Loop) runLogged(s *Session, c *command.Ctx, row *cmdtable.Row) {
 
 // Handle runs the handler, for a client or for a script, and then tells client tracking and MONITOR of it.
 func (l *Loop) Handle(s *Session, c *command.Ctx, row *cmdtable.Row) {
+	if invariants.Enabled {
+		defer l.Worker.SetScope(s.handlerScope(row))()
+	}
 	if s.definesEverywhere(row) {
 		l.Engine.Parts.DefineEverywhere(s, c)
 	} else if h := l.Engine.Handlers[row.ID]; h != nil {

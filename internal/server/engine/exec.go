@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 )
@@ -67,6 +68,9 @@ func (s *Session) conditionsHold(c *command.Ctx, t *transaction) bool {
 
 // runQueue runs all commands of the transaction. Time stands still meanwhile, and c.Keys are those of all commands.
 func (s *Session) runQueue(c *command.Ctx, t *transaction) {
+	if invariants.Enabled { // each command is checked by itself
+		defer c.W.SetScope(nil)()
+	}
 	l := s.Loop
 	keys, args, row := c.Keys, c.Args, c.Row
 	c.MayBlock = false

@@ -57,6 +57,8 @@ type Loop struct {
 	timeouts timeouts
 	alarm    *time.Timer // for the first of them; nil before there was one
 
+	servingScope *keyspace.Scope // of Served; only in the invariants build
+
 	// Client side caching.
 	Full     bool // memory is over maxmemory, as of the present command
 	asks     bool // the present command has to ask for room; see full.go

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -23,7 +24,7 @@ func (e *Engine) plainRows() []bool {
 // isPlain says whether the session's commands can be plain. Only a command that is not plain, or another thread with
 // the gate closed, can change that.
 func (s *Session) isPlain() bool {
-	return s.Class == config.ClientNormal && s.Master == nil && s.Authenticated && s.User.Free() && !s.Colleague &&
+	return s.Class == config.ClientNormal && s.Master == nil && s.Authenticated && s.User.Free() &&
 		s.Multi == nil && s.Replies == ReplyOn && s.Reader == nil && !s.Asking && !s.Monitoring &&
 		s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
 }
@@ -45,6 +46,9 @@ func (s *Session) runPlain(c *command.Ctx, p *Parsed) bool {
 	c.Reset()
 	c.Args, c.Row, s.LastRow = l.Argv[p.from:p.to:p.to], row, row
 	c.Keys = append(c.Keys[:0], l.keyOf(p))
+	if invariants.Enabled {
+		s.Check(c, row) // it allows everything, but records the scope
+	}
 	l.Clock.Begin(l, s, row, c.Args)
 	c.Lends = s.lends
 	l.callOnKeys(s, c, row)

@@ -37,9 +37,10 @@ type Session struct {
 
 	User          *acl.User
 	Authenticated bool
-	Colleague     bool // the client is another node of the cluster, and has shown its secret
-	Closing       bool // no further commands: QUIT, a protocol error, CLIENT KILL
-	Gone          bool // off the list of clients
+	Colleague     bool            // the client is another node of the cluster, and has shown its secret
+	checked       *keyspace.Scope // what Check saw last; only in the invariants build
+	Closing       bool            // no further commands: QUIT, a protocol error, CLIENT KILL
+	Gone          bool            // off the list of clients
 	Replies       replyMode
 	noEvict       bool
 	noTouch       bool      // see LeaveUntouched

@@ -3,6 +3,7 @@ package member
 import (
 	"cmp"
 	"context"
+	cryptorand "crypto/rand"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/cluster"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -119,7 +121,7 @@ func (ms *Membership) OpenCluster() error {
 		return fmt.Errorf("make a pipe to the writer of %s: %w", ms.Cfg.ClusterConfigFile, err)
 	}
 	m.ctx, m.quit = context.WithCancel(context.Background())
-	m.state = cluster.New(ms.Log, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+	m.state = cluster.New(ms.Log, newSecureRand())
 	m.state.Now, m.state.TLS = ms.steady(time.Now()), ms.Cfg.TlsCluster
 	if err = m.openFile(); err == nil {
 		err = m.listen()
@@ -421,6 +423,9 @@ func (m *Node) align(w *keyspace.Worker) {
 	if !m.state.Changed() || ms.Exiting.Load() || ms.scripts.Running != nil {
 		return
 	}
+	if invariants.Enabled { // the changes may stem from the bus, not from the running command
+		defer w.SetScope(nil)()
+	}
 	flush, lost := m.state.TakeChange()
 	if n, known := m.state.Source(); known {
 		m.takeRole(w, n)
@@ -446,6 +451,14 @@ func (m *Node) align(w *keyspace.Worker) {
 	if hidden := m.state.Hidden(); hidden != (cluster.SlotSet{}) {
 		ms.Space.Hidden = hidden.Has
 	}
+}
+
+// newSecureRand returns a cryptographically strong generator. The cluster's secret and the public node ID come from the
+// same generator, so one must not allow conclusions about the other.
+func newSecureRand() *rand.Rand {
+	var seed [32]byte
+	cryptorand.Read(seed[:]) // never fails
+	return rand.New(rand.NewChaCha8(seed))
 }
 
 // emptyAtOnce is how many keys are deleted while all clients wait, because their slots have gone to another node.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
@@ -50,6 +51,9 @@ func askedMetrics(cfg *config.Config) (list []slotMetric) {
 // slotMemory is about how much memory the keys of a slot take: a few of them are measured, because all clients wait
 // meanwhile.
 func slotMemory(c *command.Ctx, slot int) (total int64) {
+	if invariants.Enabled { // statistics about all databases are not subject to the ACL, as in INFO
+		defer c.W.SetScope(nil)()
+	}
 	const keys, elements = 16, 5
 	space := c.W.Space()
 	for i := range space.Databases() {

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"vermilion/internal/acl"
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -73,13 +72,12 @@ func (cs *cursors) count(ix *index) (n int) {
 	return n
 }
 
-// take returns a cursor for reading on, or nil if there is none for the user, or another client reads on. The index may
-// have covered other keys when the cursor was made.
-func (cs *cursors) take(id int64, u *acl.User) *cursor {
+// take returns a cursor for reading on, or nil if there is none for the user, or another client reads on.
+func (cs *cursors) take(id int64, reader *command.Ctx) *cursor {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.byID[id]
-	if c == nil || c.busy || u != nil && !c.edition.all(u.ReadsPrefix) {
+	if c == nil || c.busy || !mayUseCursor(reader, c) {
 		return nil
 	}
 	c.busy = true
@@ -183,7 +181,7 @@ func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 		c.Int(int64(s.cursors.endIdle(time.Now())))
 	case !c.Is(1, "del"):
 		c.Error("Unknown subcommand")
-	case s.cursors.endAll(func(of *cursor) bool { return of.id == id }) == 0:
+	case s.cursors.endAll(func(of *cursor) bool { return of.id == id && mayUseCursor(c, of) }) == 0:
 		c.Error("Cursor does not exist")
 	default:
 		c.OK()
@@ -204,7 +202,7 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 		}
 		count = int(min(n, config.MostRows))
 	}
-	of := s.cursors.take(id, c.User)
+	of := s.cursors.take(id, c)
 	if of == nil {
 		c.Error("Cursor not found, id: " + string(c.Args[3]))
 		return

@@ -62,7 +62,7 @@ func (s *Search) create(c *command.Ctx) {
 	case c.DB.Index != 0:
 		c.Error(errOtherDatabase)
 		return
-	case !s.mayReplace(c.User, c.Args):
+	case !s.mayCreate(c):
 		c.Error(errNoPermission)
 		return
 	}
@@ -217,7 +217,7 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 		c.Error("Unknown argument")
 		return
 	}
-	if documents && !mayDelete(c.User, ix) {
+	if documents && !mayDelete(c, ix) {
 		c.Error(errNoPermission)
 		return
 	}
@@ -306,7 +306,7 @@ func (s *Search) addAlias(c *command.Ctx) {
 	case ix == nil, s.isAlias(c.Args[2]):
 		c.Error(errAliasOfAlias)
 		return
-	case !mayRead(c.User, ix):
+	case !mayRead(c, ix):
 		c.Error(errNoPermission)
 		return
 	case s.isAlias(c.Args[1]):
@@ -336,7 +336,7 @@ func (s *Search) aliasUpdate(c *command.Ctx) {
 		return
 	}
 	switch of := s.lookup(c.Args[1]); {
-	case of != nil && !mayRead(c.User, of):
+	case of != nil && !mayRead(c, of):
 		c.Error(errNoPermission)
 		return
 	case of != nil && !s.isAlias(c.Args[1]):
@@ -368,7 +368,7 @@ func (s *Search) aliasDelete(c *command.Ctx) {
 		c.Error(errNoAlias)
 	case !s.isAlias(c.Args[1]):
 		c.Error(errAliasElsewhere)
-	case !mayRead(c.User, s.lookup(c.Args[1])):
+	case !mayRead(c, s.lookup(c.Args[1])):
 		c.Error(errNoPermission)
 	default:
 		s.removeAlias(c.Args[1])

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
@@ -25,11 +25,15 @@ func (s *Search) defineEverywhere(session *engine.Session, c *command.Ctx) {
 	if !mayWait(c) {
 		return
 	}
+	allowed, creates := s.mayDefine(c), c.Row.Defines == cmdtable.DefinesNewIndex
 	switch {
-	case !s.mayDefine(c):
+	case !allowed && !creates && s.target(c) == nil:
+		s.Handlers[c.Row.ID](c) // it changes nothing, and replies as usual that there is no such index
+		return
+	case !allowed:
 		c.Error(errNoPermission)
 		return
-	case c.DB.Index != 0 && strings.Contains(c.Row.Name, "create"):
+	case c.DB.Index != 0 && creates:
 		c.Error(errOtherDatabase)
 		return
 	}
@@ -62,23 +66,6 @@ func mayWait(c *command.Ctx) bool {
 	}
 	c.Error("Cannot perform `" + string(c.Args[0]) + "`: Cannot block")
 	return false
-}
-
-// mayDefine says whether the user may change the indexes that a command names: the other nodes won't ask.
-func (s *Search) mayDefine(c *command.Ctx) bool {
-	if strings.HasPrefix(c.Row.Name, "ft.dict") {
-		return true
-	}
-	deletes := false // documents
-	if strings.Contains(c.Row.Name, "dropindex") {
-		deletes = len(c.Args) > 2 && c.Is(2, "dd")
-	} else if strings.Contains(c.Row.Name, "drop") {
-		deletes = len(c.Args) == 2
-	}
-	return !slices.ContainsFunc(c.Args[1:min(3, len(c.Args))], func(name []byte) bool {
-		ix := s.lookup(name)
-		return ix != nil && (!mayRead(c.User, ix) || deletes && !mayDelete(c.User, ix))
-	})
 }
 
 // order runs a command on all masters. The reply is that of the first one.

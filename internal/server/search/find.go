@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -100,13 +101,16 @@ func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock && !c.InScript && !c.
 
 // answerBeside is answer on another thread, for a reply that is framed.
 func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
-	proto := c.Proto
+	proto, scope := c.Proto, c.W.Scope().Clone()
 	e.hold()
 	answer := session.AwaitReply(c)
 	s.threads.Go(func() {
 		defer e.release()
 		w := <-s.readers
 		defer func() { s.readers <- w }()
+		if invariants.Enabled {
+			defer w.SetScope(scope)()
+		}
 		to := resp.Writer{Proto: proto}
 		func() {
 			defer s.survive(&to, 0)

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"vermilion/internal/acl"
 	"vermilion/internal/command"
 	"vermilion/internal/resp"
 	"vermilion/internal/server/engine"
@@ -67,20 +66,21 @@ func (s *Search) gather(
 	if !mayWait(c) {
 		return
 	}
-	argv, user, to := keep(c.Row.FullName(), c.Args), c.User, resp.Writer{Proto: c.Proto}
+	argv, to := keep(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
+	asker := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check, when c is reused
 	session.ReplyLater(c, func() []byte {
-		s.writeGathered(&to, argv, user, missing, read)
+		s.writeGathered(&to, argv, asker, missing, read)
 		return to.Buf
 	})
 }
 
 // writeGathered asks until all masters know the index in the same way, and replies.
 func (s *Search) writeGathered(
-	to *resp.Writer, argv [][]byte, user *acl.User, missing func(name string) string, read reading,
+	to *resp.Writer, argv [][]byte, asker *command.Ctx, missing func(name string) string, read reading,
 ) {
 	defer s.survive(to, 0)
 	for try := 1; ; try++ {
-		err := s.gatherOnce(argv, user, missing, read, to)
+		err := s.gatherOnce(argv, asker, missing, read, to)
 		if u, ok := err.(unsettled); ok && try <= u.tries {
 			time.Sleep(time.Duration(try-1) * 10 * time.Millisecond)
 			s.turnOverSoon()
@@ -108,13 +108,13 @@ func (s *Search) inside(f func()) {
 
 // gatherOnce is one try. After an error nothing is written.
 func (s *Search) gatherOnce(
-	argv [][]byte, user *acl.User, missing func(name string) string, read reading, to *resp.Writer,
+	argv [][]byte, asker *command.Ctx, missing func(name string) string, read reading, to *resp.Writer,
 ) error {
 	var q question
 	var sum []byte
 	var err error = unsettled{missing(string(argv[1])), 1}
 	s.inside(func() {
-		if ix := s.lookup(argv[1]); ix != nil && !mayRead(user, ix) {
+		if ix := s.lookup(argv[1]); ix != nil && !mayRead(asker, ix) {
 			err = errors.New(errNoPermission)
 		} else if ix != nil {
 			ix.used(s.Space.Now())
@@ -215,6 +215,10 @@ func (s *Search) asked(c *command.Ctx) (ix *index, proto int) {
 			s.turnOverSoon()
 		}
 		c.Error(errOtherDefinition)
+		return nil, 0
+	}
+	if !mayRead(c, ix) {
+		c.Error(errNoPermission)
 		return nil, 0
 	}
 	ix.used(s.Space.Now())

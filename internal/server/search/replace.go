@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"vermilion/internal/acl"
 	"vermilion/internal/command"
 	"vermilion/internal/search"
 	"vermilion/internal/search/schema"
@@ -31,12 +30,6 @@ func cutReplace(argv [][]byte) (_ [][]byte, replace bool) {
 		return argv, false
 	}
 	return slices.Concat(argv[:2], argv[3:]), true
-}
-
-// mayReplace says whether a user may run an FT.CREATE: an index is replaced by those who may drop it.
-func (s *Search) mayReplace(u *acl.User, argv [][]byte) bool {
-	ix := s.lookup(argv[1])
-	return !isReplace(argv) || ix == nil || mayRead(u, ix)
 }
 
 // replace has an index become another one as soon as that is filled. definition is the FT.CREATE of the new one.

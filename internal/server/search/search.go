@@ -3,11 +3,9 @@ package search
 import (
 	"context"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 
-	"vermilion/internal/acl"
 	"vermilion/internal/base/cores"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -95,6 +93,9 @@ func (s *Search) guarded(h engine.Handler) engine.Handler {
 // has the rest.
 func (s *Search) survive(to *resp.Writer, from int) {
 	if reason := recover(); reason != nil {
+		if _, fatal := reason.(keyspace.ScopeViolation); fatal { // tests must not mistake it for an error reply
+			panic(reason)
+		}
 		s.report(reason)
 		to.Buf = to.Buf[:from]
 		to.Error(errDefect)
@@ -137,8 +138,6 @@ func (s *Search) handlers() map[string]engine.Handler {
 // lookup is the index with a name or an alias, or nil.
 func (s *Search) lookup(name []byte) *index { return s.byName[string(name)] }
 
-const errNoPermission = "NOPERM User does not have the required permissions to query the index"
-
 // open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
 // keys that it covers, the error is the reply and the result nil.
 func (s *Search) open(c *command.Ctx, i int, missing func(name string) string) *index {
@@ -147,7 +146,7 @@ func (s *Search) open(c *command.Ctx, i int, missing func(name string) string) *
 	case ix == nil:
 		c.Error(missing(string(c.Args[i])))
 		return nil
-	case !mayRead(c.User, ix):
+	case !mayRead(c, ix):
 		c.Error(errNoPermission)
 		return nil
 	}
@@ -160,21 +159,6 @@ func (s *Search) open(c *command.Ctx, i int, missing func(name string) string) *
 // noSuchIndex and noIndex are how commands say that there is no index: some in the one way, some in the other.
 func noSuchIndex(name string) string { return "No such index " + name }
 func noIndex(name string) string     { return name + ": no such index" }
-
-// mayRead says whether a user may read all keys that an index covers.
-func mayRead(u *acl.User, ix *index) bool { return u == nil || ix.all(u.ReadsPrefix) }
-
-// mayDelete says whether a user may change all of them.
-func mayDelete(u *acl.User, ix *index) bool { return u == nil || ix.all(u.WritesPrefix) }
-
-// all says whether something holds for all prefixes of the keys that an index covers.
-func (ix *index) all(holds func(prefix []byte) bool) bool {
-	return !slices.ContainsFunc(ix.editions, func(e *edition) bool { return !e.all(holds) })
-}
-
-func (e *edition) all(holds func(prefix []byte) bool) bool {
-	return !slices.ContainsFunc(e.schema.Prefixes, func(p string) bool { return !holds([]byte(p)) })
-}
 
 // list is FT._LIST.
 func (s *Search) list(session *engine.Session, c *command.Ctx) {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 
-	"vermilion/internal/acl"
 	"vermilion/internal/channels"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -393,16 +392,6 @@ func (w *watch) event(key string, matches bool) (event pubsub.Event, told bool) 
 		return pubsub.Match, w.keys.set(key, true)
 	}
 	return pubsub.Unmatch, w.keys.set(key, false)
-}
-
-// mayWatch says whether a user may read all keys of which a watch tells.
-func (s *Search) mayWatch(u *acl.User, name string) bool {
-	for _, ix := range s.indexes {
-		if slices.ContainsFunc(ix.watched(), func(w *watch) bool { return w.name == name }) {
-			return mayRead(u, ix)
-		}
-	}
-	return true // it has just ended
 }
 
 // unwatch is FT.UNWATCH [watch ...]: without names it ends all that the client has.

@@ -1,0 +1,69 @@
+package cmdtable
+
+import "strconv"
+
+// DBUse says which databases a command reads or changes. The ACL rule db= is checked against it. A row that declares
+// nothing gets DBSelected if its categories say that it is about data, or else DBOfKeys if it locks keys.
+type DBUse uint8
+
+// The ways to reach a database.
+const (
+	DBSelected DBUse = 1 << iota // the selected database
+	DBOfKeys                     // the selected database, in command lines that have keys: EXEC with conditions
+	DBZero                       // database 0 whichever is selected, because only that one is indexed
+	DBArg1                       // the database whose number is argument 1
+	DBArg2                       // the database whose number is argument 2
+	DBOption                     // the databases named by DB options, from argument 3 on
+	DBAll                        // every key of every database
+)
+
+// DBRef is one database of a command line.
+type DBRef struct {
+	DB  int
+	Pos int // index in argv of its number, or 0 if the command line does not name it
+}
+
+// Databases appends to dst the databases that a command line reaches while the database selected is selected. hasKeys
+// is whether the line has keys. An argument that is not a number is skipped, because the command will refuse it. The
+// caller must handle DBAll itself. argv must have passed ArityOK.
+func (r *Row) Databases(argv [][]byte, selected int, hasKeys bool, dst []DBRef) []DBRef {
+	if r.DBs&DBArg1 != 0 {
+		dst = appendNamedDB(dst, argv, 1)
+	}
+	if r.DBs&DBArg2 != 0 {
+		dst = appendNamedDB(dst, argv, 2)
+	}
+	if r.DBs&DBOption != 0 {
+		for i := 3; i+1 < len(argv); i++ {
+			if equalFold(argv[i], "db") {
+				dst = appendNamedDB(dst, argv, i+1)
+			}
+		}
+	}
+	if r.DBs&DBSelected != 0 || r.DBs&DBOfKeys != 0 && hasKeys {
+		dst = append(dst, DBRef{DB: selected})
+	}
+	if r.DBs&DBZero != 0 {
+		dst = append(dst, DBRef{DB: 0})
+	}
+	return dst
+}
+
+func appendNamedDB(dst []DBRef, argv [][]byte, pos int) []DBRef {
+	n, err := strconv.Atoi(string(argv[pos]))
+	if err != nil {
+		return dst
+	}
+	return append(dst, DBRef{DB: n, Pos: pos})
+}
+
+// impliedDBs returns the DBUse of a row that declares none.
+func (r *Row) impliedDBs() DBUse {
+	switch {
+	case r.Cats&(CatKeyspace|CatRead|CatWrite) != 0:
+		return DBSelected
+	case r.Lock == LockKeys:
+		return DBOfKeys
+	}
+	return 0
+}

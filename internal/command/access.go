@@ -1,0 +1,26 @@
+package command
+
+import (
+	"vermilion/internal/acl"
+	"vermilion/internal/base/invariants"
+)
+
+// The ACL check before a command covers the keys that its arguments name. A handler that reaches other keys must ask
+// here first.
+
+// MayUsePrefixes reports whether the user may run the command on all keys that begin with one of the prefixes.
+func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
+	if invariants.Enabled && c.W != nil && c.W.Scope() != nil {
+		scope := c.W.Scope()
+		scope.Prefixes = append(scope.Prefixes, prefixes...)
+	}
+	return c.User == nil || c.User.AllowsPrefixes(c.Row, c.Args, c.DB.Index, prefixes, access)
+}
+
+// readsAllKeys reports whether the user may run the command if it reads arbitrary keys.
+func (c *Ctx) readsAllKeys() bool {
+	if invariants.Enabled && c.W.Scope() != nil {
+		c.W.Scope().AllKeys = true
+	}
+	return c.User == nil || c.User.ReadsAllKeys(c.Row, c.Args, c.DB.Index)
+}
