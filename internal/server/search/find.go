@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -101,7 +102,7 @@ func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock && !c.InScript && !c.
 
 // answerBeside is answer on another thread, for a reply that is framed.
 func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
-	proto := c.Proto
+	proto, scope := c.Proto, c.W.Scope().Clone()
 	e.hold()
 	answer := session.AwaitReply(c)
 	s.threads.Go(func() {
@@ -109,6 +110,9 @@ func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *editio
 		defer e.release()
 		w := <-s.readers
 		defer func() { s.readers <- w }()
+		if invariants.Enabled {
+			defer w.SetScope(scope)()
+		}
 		to := resp.Writer{Proto: proto}
 		func() {
 			defer s.survive(&to, 0, e.panics.index)
