@@ -30,15 +30,15 @@ const logo = `
 func (n *node) showLogo() {
 	mode := "standalone"
 	switch {
-	case n.cfg.ClusterEnabled:
+	case n.initial.ClusterEnabled:
 		mode = "cluster"
-	case n.cfg.Sentinel:
+	case n.initial.Sentinel:
 		mode = "sentinel"
 	}
-	terminal := n.cfg.Logfile == "" && !n.cfg.SyslogEnabled && term.IsTerminal(int(os.Stdout.Fd()))
-	if !terminal && !n.cfg.AlwaysShowLogo {
-		n.log.Noticef("Running mode=%s, port=%d.", mode, n.cfg.MainPort())
+	terminal := n.initial.Logfile == "" && !n.initial.SyslogEnabled && term.IsTerminal(int(os.Stdout.Fd()))
+	if !terminal && !n.initial.AlwaysShowLogo {
+		n.log.Noticef("Running mode=%s, port=%d.", mode, n.initial.MainPort())
 		return
 	}
-	n.log.Raw(logfile.Notice, fmt.Sprintf(logo, config.RedisVersion, mode, n.cfg.MainPort(), os.Getpid()))
+	n.log.Raw(logfile.Notice, fmt.Sprintf(logo, config.RedisVersion, mode, n.initial.MainPort(), os.Getpid()))
 }
