@@ -106,6 +106,14 @@ func goBuild(out string, flags []string) error {
 	return nil
 }
 
+// SkipUnderRaceDetector skips a test if our server is built with the race detector.
+func SkipUnderRaceDetector(t testing.TB, reason string) {
+	t.Helper()
+	if slices.Contains(strings.Fields(os.Getenv("VERMILION_BUILD")), "-race") {
+		t.Skipf("not with the race detector: %s", reason)
+	}
+}
+
 // RemoveBuild removes what BuildOurs made.
 func RemoveBuild() {
 	if build.dir != "" {

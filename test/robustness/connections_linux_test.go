@@ -84,6 +84,7 @@ func TestConnectionsLeakNothing(t *testing.T) {
 			now, err := s.OpenFiles()
 			return err == nil && now <= files
 		})
+		oracle.SkipUnderRaceDetector(t, "its own memory counts as RSS")
 		watcher.Must(t, "MEMORY", "PURGE")
 		if grown := rss(t, s) - memory; grown > 4<<20 {
 			t.Errorf("RSS grew by %d bytes over 3,000 connections", grown)

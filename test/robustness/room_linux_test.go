@@ -11,6 +11,7 @@ import (
 // TestAddressSpace: a server works in a process that may use little address space (ulimit -v), also when much data is
 // replaced at once, and refuses what has no room.
 func TestAddressSpace(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	ours := oracle.Ours(t)
 	for _, gigabytes := range []int{2, 4, 16, 100} {
 		t.Run(fmt.Sprint(gigabytes), func(t *testing.T) {

@@ -16,6 +16,10 @@ const errFull = "-OOM command not allowed when used memory > 'maxmemory'."
 // smallShards are eight, with as much data as one test can make.
 var smallShards = oracle.Options{Args: []string{"--shard-max-size", "16mb", "--io-threads", "1"}}
 
+// otherAllocator is why tests of the limits of a shard cannot use the race detector. It sees only Go's heap, so in that
+// build a shard has a fixed size and large values are stored outside it.
+const otherAllocator = "that build has another allocator"
+
 // TestFullShards fills a server to the last shard. What needs memory is refused and changes nothing, the rest goes on,
 // and what is deleted makes room again.
 func TestFullShards(t *testing.T) {
@@ -97,6 +101,7 @@ func TestFullShards(t *testing.T) {
 // TestRoomBetweenKeys: full shards take data again when every second key was deleted, though what is free lies between
 // the others.
 func TestRoomBetweenKeys(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	c := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--shard-max-size", "64mb"}}).Client(t)
 	value := strings.Repeat("x", 40_000)
 	n := 0
@@ -126,6 +131,7 @@ func must(t *testing.T, c *oracle.Client, argv ...string) string {
 
 // TestTooLargeForAShard: one command may bring more than fits although there is little data.
 func TestTooLargeForAShard(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
 	refuses := func(command ...string) {
 		t.Helper()
@@ -156,6 +162,7 @@ func TestTooLargeForAShard(t *testing.T) {
 
 // TestTooMuchToLoad: a server that has no room for all the data on its disk says so and ends, and the data stays there.
 func TestTooMuchToLoad(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	bin := oracle.Ours(t)
 	for _, appendonly := range []string{"no", "yes"} {
 		dir := t.TempDir()
@@ -190,6 +197,7 @@ func TestTooMuchToLoad(t *testing.T) {
 
 // TestLongestString: a string has less than 4 GiB, whatever proto-max-bulk-len allows.
 func TestLongestString(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
 	c.Must(t, "CONFIG", "SET", "proto-max-bulk-len", "10gb")
 	for _, command := range []struct{ line, reply string }{
@@ -224,6 +232,7 @@ RENAME s# s#|RENAME t# t#|RENAME h# h#|PEXPIRE s# N|PEXPIRE t# N|PERSIST h#|DEL 
 
 // TestGreedyCommands sends such commands to a server whose shards are full most of the time.
 func TestGreedyCommands(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	s := oracle.Start(t, oracle.Ours(t), smallShards)
 	c, rng, refused := s.Client(t), rand.New(rand.NewPCG(campaign.Seed(t), 0)), 0
 	commands := strings.FieldsFunc(greedyCommands, func(r rune) bool { return r == '|' || r == '\n' })

@@ -25,7 +25,9 @@ var parts = []part{
 	{"suites", "black-box suites with full-size campaigns, against the release build", fullSuites},
 	{"race-server", "the unit tests of internal/server under the race detector", raceServer},
 	{"race-units", "all other unit tests under the race detector", raceUnits},
-	{"race-suites", "black-box suites against a server under the race detector", raceSuites},
+	{"race-nodes", "black-box suites with several nodes, against a server under the race detector", raceNodes},
+	{"race-commands", "the black-box suites of commands, against a server under the race detector", raceCommands},
+	{"race-suites", "all other black-box suites against a server under the race detector", raceSuites},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
 	{"systems", "builds for other systems and processors; staticcheck; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
@@ -62,7 +64,7 @@ func runFull(ctx context.Context, names []string) error {
 func listParts() string {
 	var list strings.Builder
 	for _, p := range parts {
-		fmt.Fprintf(&list, "%-12s %s\n", p.name, p.summary)
+		fmt.Fprintf(&list, "%-13s %s\n", p.name, p.summary)
 	}
 	return list.String()
 }
@@ -135,11 +137,30 @@ func racePhases(units packageSet, c campaigns) []phase {
 	}
 }
 
-// raceSuites leaves out the soak: it measures resident memory, which the race detector multiplies.
+// commandSuites send every command to a server.
+var commandSuites = []string{"test/differential", "test/crossfeature"}
+
+// raceNodes leaves out the soak: it measures resident memory, which the race detector multiplies.
+func raceNodes(p *project, c campaigns) []phase {
+	return raceSuitePhases(p, p.blackBoxSuites().in(waitingSuites...).except(soakSuite), c)
+}
+
+func raceCommands(p *project, c campaigns) []phase {
+	return raceSuitePhases(p, p.blackBoxSuites().in(commandSuites...), c)
+}
+
 func raceSuites(p *project, c campaigns) []phase {
+	return raceSuitePhases(p, p.blackBoxSuites().except(waitingSuites...).except(commandSuites...), c)
+}
+
+func raceSuitePhases(p *project, suites packageSet, c campaigns) []phase {
 	checked := p.server("checked", checkedBuild)
 	checked.suiteFlags = checkedBuild
-	return suitePhases(p.blackBoxSuites().except(soakSuite), checked, c.times(raceFactor))
+	return []phase{
+		{name: "install", run: install},
+		{name: "build", run: checked.build},
+		{name: "suites, race", needs: ready, run: c.times(raceFactor).suites(checked, suites, "-p=2")},
+	}
 }
 
 func soak(p *project, c campaigns) []phase {
