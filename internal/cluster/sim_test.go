@@ -113,6 +113,9 @@ func TestChaos(t *testing.T) {
 	})
 }
 
+// With this seed a master was demoted, and crashed before its file said so.
+func TestRestartBeforeDemotionIsSaved(t *testing.T) { campaign.Replay(t, 260982451, TestChaos) }
+
 // A manual failover is quick, holds the clients of the old master, and ends with the replica as the master.
 func TestManualFailover(t *testing.T) {
 	seeds(t, 100, func(seed uint64) {

@@ -32,6 +32,7 @@ type machine struct {
 	stale    bool      // it is to be written
 	kept     time.Time // when the disk has all that was written until now
 	promised time.Time // when the disk has all that must be there before a message tells of it
+	booting  bool      // it is reading the file
 	offset   int64
 	source   *machine // whose data is copied
 	heard    time.Time
@@ -108,6 +109,7 @@ func (m *machine) boot() {
 	m.ends = map[*Link]*end{}
 	m.stale, m.kept, m.promised = false, time.Time{}, time.Time{}
 	m.heard, m.happened = m.Now(), m.Now().UnixMilli()
+	m.booting = true
 	_ = m.do(func(s *State) error {
 		if m.disk != "" {
 			m.must(s.Load(m.disk))
@@ -115,6 +117,7 @@ func (m *machine) boot() {
 		s.Configure(m.settings)
 		return nil
 	})
+	m.booting = false
 	m.Every(100*time.Millisecond, func() {
 		m.replicate()
 		if m.stale {
@@ -251,7 +254,9 @@ func (m *machine) align() {
 		}
 	}
 	m.held, m.waits = m.s.HoldUntil(), m.s.InDoubt()
-	m.checkChange(before)
+	if !m.booting { // the file may be older than the last change of role
+		m.checkChange(before)
+	}
 	me := m.s.Self
 	if !me.Is(Master) || me.NumSlots == 0 {
 		return

@@ -84,15 +84,22 @@ func (g setCommands) next() []string {
 	}
 }
 
+// In this sequence the union of intsets is too large to be one.
+func TestLargeUnionOfIntsets(t *testing.T) { campaign.Replay(t, 260982480, TestSetAgainstRedis) }
+
+// maxIntset is set-max-intset-entries in TestSetAgainstRedis.
+const maxIntset = 8
+
 func TestSetAgainstRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	oracle := oracletest.StartReal(t, oracletest.Redis8,
-		"--set-max-intset-entries", "8", "--set-max-listpack-entries", "6", "--set-max-listpack-value", "60")
+		"--set-max-intset-entries", fmt.Sprint(maxIntset),
+		"--set-max-listpack-entries", "6", "--set-max-listpack-value", "60")
 	for seed := range campaign.Seeds(t, 100) {
 		r := newRunner(t)
-		r.c.Cfg.SetMaxIntsetEntries, r.c.Cfg.SetMaxListpackEntries, r.c.Cfg.SetMaxListpackValue = 8, 6, 60
+		r.c.Cfg.SetMaxIntsetEntries, r.c.Cfg.SetMaxListpackEntries, r.c.Cfg.SetMaxListpackValue = maxIntset, 6, 60
 		oracle.Do("FLUSHALL")
 		g := setCommands{rand.New(rand.NewPCG(seed, 5))}
 		for i := range 600 {
@@ -116,7 +123,11 @@ func (r *runner) compareSets(oracle *oracletest.Server, args []string) {
 	// The order in a listpack is that of the hashtable which its members may have come from.
 	noIntset := func(key string) bool { return slices.Contains([]string{"hashtable", "listpack"}, r.encoding(key)) }
 	unordered := slices.ContainsFunc(setKeys, noIntset)
-	got, want := r.do(args...), asSent(oracle.Do(args...))
+	reply := oracle.Do(args...)
+	got, want := r.do(args...), asSent(reply)
+	if args[0] == "SUNION" && len(reply.Elems) > maxIntset { // Redis has collected it in a hashtable
+		unordered = true
+	}
 	if n := changes(oracle) - were; r.c.W.Dirty-dirty != n {
 		r.t.Errorf("%q: dirty %d, Redis says %d", args, r.c.W.Dirty-dirty, n)
 	}

@@ -122,6 +122,9 @@ func emptyStringDecides(oracle *oracletest.Server, args []string) bool {
 // In this sequence a collection holds the empty string and otherwise only numbers.
 func TestSortEmptyString(t *testing.T) { campaign.Replay(t, 251867334, TestSortAgainstRedis) }
 
+// This sequence has SORT key STORE BY STORE dst, which wrote to the key BY.
+func TestSortStoresToOptionName(t *testing.T) { campaign.Replay(t, 260982451, TestSortAgainstRedis) }
+
 func TestSortAgainstRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")

@@ -255,7 +255,7 @@ func configReads(file *ast.File) (reads []*ast.SelectorExpr) {
 			case *ast.SelectorExpr:
 				base = x.Sel.Name
 			}
-			if strings.EqualFold(base, "cfg") && !written[n] {
+			if strings.HasSuffix(strings.ToLower(base), "cfg") && !written[n] {
 				reads = append(reads, n)
 			}
 		}

@@ -30,15 +30,15 @@ const logo = `
 func (n *node) showLogo() {
 	mode := "standalone"
 	switch {
-	case n.initial.ClusterEnabled:
+	case n.startCfg.ClusterEnabled:
 		mode = "cluster"
-	case n.initial.Sentinel:
+	case n.startCfg.Sentinel:
 		mode = "sentinel"
 	}
-	terminal := n.initial.Logfile == "" && !n.initial.SyslogEnabled && term.IsTerminal(int(os.Stdout.Fd()))
-	if !terminal && !n.initial.AlwaysShowLogo {
-		n.log.Noticef("Running mode=%s, port=%d.", mode, n.initial.MainPort())
+	terminal := n.startCfg.Logfile == "" && !n.startCfg.SyslogEnabled && term.IsTerminal(int(os.Stdout.Fd()))
+	if !terminal && !n.startCfg.AlwaysShowLogo {
+		n.log.Noticef("Running mode=%s, port=%d.", mode, n.startCfg.MainPort())
 		return
 	}
-	n.log.Raw(logfile.Notice, fmt.Sprintf(logo, config.RedisVersion, mode, n.initial.MainPort(), os.Getpid()))
+	n.log.Raw(logfile.Notice, fmt.Sprintf(logo, config.RedisVersion, mode, n.startCfg.MainPort(), os.Getpid()))
 }

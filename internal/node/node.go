@@ -36,8 +36,8 @@ type node struct {
 	oomScore   *process.OOMScore
 	open       bool // at the start clients need no password
 
-	// initial is a copy of cfg for the messages of the start. Clients can change cfg as soon as the server listens.
-	initial config.Config
+	// startCfg is a copy of cfg for the messages of the start. Clients can change cfg as soon as the server listens.
+	startCfg config.Config
 
 	exit chan struct{} // closed when the process shall end
 }
@@ -117,7 +117,7 @@ func (n *node) run() int {
 	if n.open = n.srv.Users.Default().Open(); n.sentinel != nil {
 		n.sentinel.Serve(n.srv)
 	}
-	n.initial = *n.cfg
+	n.startCfg = *n.cfg
 	if err := n.srv.Start(); err != nil {
 		var listen *ports.ListenError
 		if errors.As(err, &listen) {
@@ -136,7 +136,7 @@ func (n *node) run() int {
 		return n.end()
 	}
 	n.log.Noticef("Server initialized")
-	warnAboutSystem(n.log, &n.initial)
+	warnAboutSystem(n.log, &n.startCfg)
 	if !n.srv.LoadModules() {
 		return 1
 	}
@@ -195,11 +195,11 @@ func (n *node) adjustOOM() error {
 }
 
 func (n *node) ready() {
-	if n.initial.MainPort() != 0 {
+	if n.startCfg.MainPort() != 0 {
 		n.log.Noticef("Ready to accept connections")
 	}
-	if n.initial.Unixsocket != "" {
-		n.log.Noticef("The server is now ready to accept connections at %s", n.initial.Unixsocket)
+	if n.startCfg.Unixsocket != "" {
+		n.log.Noticef("The server is now ready to accept connections at %s", n.startCfg.Unixsocket)
 	}
 	if n.open {
 		n.warnOfStrangers()
@@ -208,7 +208,7 @@ func (n *node) ready() {
 
 // warnOfStrangers logs from where clients can use the server without a password.
 func (n *node) warnOfStrangers() {
-	everywhere := slices.ContainsFunc(n.initial.Bind, func(address string) bool {
+	everywhere := slices.ContainsFunc(n.startCfg.Bind, func(address string) bool {
 		switch strings.TrimPrefix(address, "-") {
 		case "*", "0.0.0.0", "::", "::*":
 			return true
@@ -216,7 +216,7 @@ func (n *node) warnOfStrangers() {
 		return false
 	})
 	switch {
-	case n.initial.ProtectedMode:
+	case n.startCfg.ProtectedMode:
 		n.log.Warningf("WARNING: Redis does not require authentication. Redis will accept connections from any local " +
 			"client.")
 	case everywhere:

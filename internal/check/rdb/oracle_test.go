@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,9 +65,13 @@ func ours(t *testing.T, name string) (out string, code int) {
 	return comparable(b), code
 }
 
-// stricter are errors for what Redis's tool lets pass: scores that are no numbers, entries of a stream that are out of
-// order, and, before a security patch of 2026, one that two consumers own.
-var stricter = []string{"Zset listpack integrity check failed.", "Listpack re-added with existing key", "Stream consumer PEL entry already has a consumer assigned"}
+// stricter are errors for what Redis's tool lets pass: scores that are no numbers, entries of a stream that are
+// malformed, out of order or above its last ID, and, before a security patch of 2026, one that two consumers own.
+var stricter = []string{
+	"Zset listpack integrity check failed.", "Listpack re-added with existing key",
+	"Stream listpack integrity check failed.",
+	"Stream object metadata loading failed.", "Stream consumer PEL entry already has a consumer assigned",
+}
 
 // compare has both tools check a file.
 func compare(t *testing.T, path string, data []byte) (compared bool) {
@@ -110,6 +115,7 @@ func values(t *testing.T) (keys [][]byte, whole []byte) {
 		key := append([]byte{value[0], byte(len(name.Text))}, name.Text...)
 		keys = append(keys, append(key, value[1:]...))
 	}
+	slices.SortFunc(keys, bytes.Compare) // so that each run damages the same bytes
 	s.Do("PEXPIREAT", "hash", "4000000000000")
 	s.Do("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 1 end)")
 	s.Do("SELECT", "3")
