@@ -230,7 +230,6 @@ func (s *Server) Abort() error {
 		return err
 	}
 	s.Kill()
-	s.removeSocket()
 	return s.Check()
 }
 
@@ -249,11 +248,13 @@ func (s *Server) aliveStill() error {
 func (s *Server) Kill() {
 	s.cmd.Process.Kill()
 	<-s.exited
+	s.removeSocket()
 }
 
 // Wait waits until the process ends by itself and returns its exit code.
 func (s *Server) Wait() int {
 	<-s.exited
+	s.removeSocket()
 	return s.cmd.ProcessState.ExitCode()
 }
 
