@@ -172,6 +172,7 @@ func (s *State) takeOver() {
 		return
 	}
 	s.promote(me)
+	s.exportSince = s.Now
 	for slot, owner := range s.slots {
 		if owner == old {
 			s.dropSlot(slot)

@@ -66,6 +66,8 @@ type Node struct {
 	inbound *Link // from it
 	dialect Dialect
 
+	imported *SlotSet // the slots that this node has imported from it since the start; nil: none
+
 	created      int64
 	metAt        int64 // when an operator had it meet this node; 0: it was told of by others, or before a restart
 	dataReceived int64

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"net/url"
 	"strconv"
 	"strings"
 )
@@ -16,7 +18,7 @@ import (
 // Behind the slots of this node stand those on the move: [slot->-id] to there, [slot-<-id] from there. The file ends
 // with
 //
-//	vars currentEpoch n lastVoteEpoch n [staleSlots slot,slot-slot...]
+//	vars currentEpoch n lastVoteEpoch n [staleSlots slot,slot-slot...] [export id/target/shard/epoch/slots]
 //
 // Redis and Valkey skip variables that they don't know.
 
@@ -80,14 +82,44 @@ func (s *State) File() []byte {
 		b = append(s.appendView(b, n), '\n')
 	}
 	b = fmt.Appendf(b, "vars currentEpoch %d lastVoteEpoch %d", s.CurrentEpoch, s.voted)
-	for i, r := range s.stale.Ranges() {
-		separator := ","
-		if i == 0 {
-			separator = " staleSlots "
-		}
-		b = append(append(b, separator...), r.String()...)
+	if s.stale != (SlotSet{}) {
+		b = appendSlots(append(b, " staleSlots "...), &s.stale)
+	}
+	if s.export != nil {
+		b = fmt.Appendf(b, " export %v", s.export)
 	}
 	return append(b, '\n')
+}
+
+// appendSlots appends the ranges of a set, separated by commas.
+func appendSlots(b []byte, slots *SlotSet) []byte {
+	for i, r := range slots.Ranges() {
+		if i != 0 {
+			b = append(b, ',')
+		}
+		b = append(b, r.String()...)
+	}
+	return b
+}
+
+// String returns the export as one word, which ParseExport reads.
+func (e *Export) String() string {
+	return fmt.Sprintf("%s/%s/%s/%d/%s", url.QueryEscape(e.ID), e.Target, e.Shard, e.Epoch, appendSlots(nil, &e.Slots))
+}
+
+// ParseExport reads the result of Export.String.
+func ParseExport(word string) (*Export, error) {
+	fields := strings.Split(word, "/")
+	if len(fields) != 5 || !validID(fields[1]) || !validID(fields[2]) {
+		return nil, fmt.Errorf("%.200q is no export of slots", word)
+	}
+	id, idErr := url.QueryUnescape(fields[0])
+	epoch, epochErr := strconv.ParseUint(fields[3], 10, 64)
+	slots, slotsErr := ParseSlots(fields[4])
+	if err := cmp.Or(idErr, epochErr, slotsErr); err != nil {
+		return nil, fmt.Errorf("export of slots: %w", err)
+	}
+	return &Export{ID: id, Target: fields[1], Shard: fields[2], Epoch: epoch, Slots: slots}, nil
 }
 
 // fact is what the file says of a node behind its hostname: a word or a number.
@@ -162,7 +194,10 @@ func (s *State) loadVars(words []string) error {
 		n, err := strconv.ParseUint(words[i+1], 10, 64)
 		switch {
 		case words[i] == "staleSlots":
-			err = s.loadStale(words[i+1])
+			s.stale, err = ParseSlots(words[i+1])
+		case words[i] == "export":
+			s.export, err = ParseExport(words[i+1])
+			s.exportPhase, s.exportSince = ExportInDoubt, s.Now
 		case strings.EqualFold(words[i], "currentEpoch"):
 			s.CurrentEpoch = n
 		case strings.EqualFold(words[i], "lastVoteEpoch"):
@@ -360,16 +395,15 @@ func loadRange(word string) (Range, error) {
 	return Range{from, to}, nil
 }
 
-// loadStale reads which slots have keys that don't count.
-func (s *State) loadStale(list string) error {
+// ParseSlots reads slots and ranges of slots that are separated by commas.
+func ParseSlots(list string) (SlotSet, error) {
+	var ranges []Range
 	for word := range strings.SplitSeq(list, ",") {
 		r, err := loadRange(word)
 		if err != nil {
-			return err
+			return SlotSet{}, err
 		}
-		for slot := r.From; slot <= r.To; slot++ {
-			s.stale.Add(slot)
-		}
+		ranges = append(ranges, r)
 	}
-	return nil
+	return SetOf(ranges), nil
 }

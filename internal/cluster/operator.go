@@ -233,6 +233,7 @@ func (s *State) Reset(hard bool) {
 	clear(s.forgotten)
 	s.closeSlots()
 	s.stale = SlotSet{}
+	s.export, s.exportPhase, s.imports = nil, NoExport, nil
 	s.endManualFailover()
 	for slot := range s.slots {
 		s.dropSlot(slot)
@@ -254,8 +255,7 @@ func (s *State) Reset(hard bool) {
 }
 
 // Adopt brings the slots in line with the keys that were found at the start; slots are the slots that have keys. This
-// node becomes the owner of a slot without one. A slot of another node counts as a move from there, which an operator
-// can end.
+// node becomes the owner of a slot without one. The keys of another node's slot are stale.
 func (s *State) Adopt(slots []int) {
 	s.evaluated = 0 // loading has taken its time, in which nothing was heard of others
 	if s.Self.Is(Replica) {
@@ -269,8 +269,9 @@ func (s *State) Adopt(slots []int) {
 			s.log.Noticef("I have keys for unassigned slot %d. Taking responsibility for it.", slot)
 			s.giveSlot(s.Self, slot)
 		default:
-			s.log.Noticef("I have keys for slot %d, but the slot is assigned to another node. Setting it to importing state.", slot)
-			s.setImporting(slot, owner)
+			s.log.Noticef("I have keys for slot %d, but the slot is assigned to another node. Deleting keys in the slot.", slot)
+			s.stale.Add(slot)
+			s.changed = true
 		}
 		s.todo |= save | sync
 	}

@@ -14,7 +14,9 @@ func TestAdopt(t *testing.T) {
 	}
 	s.dropSlot(300)
 	s.Adopt([]int{7, 150, 300})
-	if other := s.Owner(400); s.Owner(7) != s.Self || s.Owner(300) != s.Self || s.Owner(150) != other || s.Importing(150) != other || s.Importing(7) != nil {
+	stale := s.Stale()
+	if s.Owner(7) != s.Self || s.Owner(300) != s.Self || s.Owner(150) != s.Owner(400) || s.Importing(150) != nil ||
+		!stale.Has(150) || stale.Has(7) {
 		t.Errorf("adopted as\n%s", s.File())
 	}
 }

@@ -123,11 +123,15 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 	me := s.Self
 	primary := me.primary()
 	var lost []int
-	claimed, taken := 0, 0 // slots that it claims, and those that were this shard's
+	claimed, taken := 0, 0       // slots that it claims, and those that were this shard's
+	if epoch >= by.ConfigEpoch { // an older message may have overtaken one that gave slots up
+		for i, b := range slots {
+			s.unclaimed[i] &^= b & by.Slots[i]
+		}
+	}
 	for slot := 0; slot < Slots; slot++ {
 		if i := slot / 8; slot%8 == 0 && slots[i] == by.Slots[i] { // nothing new about these eight, as of most
 			claimed += bits.OnesCount8(slots[i])
-			s.unclaimed[i] &^= slots[i]
 			slot += 7
 			continue
 		}
@@ -139,13 +143,12 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 			}
 			continue
 		case owner == by:
-			s.unclaimed.Remove(slot)
 			claimed++
 			continue
 		}
 		claimed++
 		// While this node imports a slot, only CLUSTER SETSLOT changes its owner.
-		if s.importing[slot] != nil || !s.free(slot) && owner.ConfigEpoch >= epoch {
+		if s.importing[slot] != nil || !s.free(slot) && !s.yields(slot, epoch) {
 			continue
 		}
 		if owner == me {

@@ -56,7 +56,7 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		if from == nil || from.Master != s.Self {
 			break
 		}
-		if s.committing {
+		if s.inCutover() {
 			s.postponed = from
 		} else {
 			s.holdFor(from)
@@ -91,7 +91,8 @@ func (s *State) sender(l *Link, m *Message) *Node {
 // noteProgress takes over what every message says of its sender.
 func (s *State) noteProgress(from *Node, m *Message) {
 	s.CurrentEpoch = max(s.CurrentEpoch, m.CurrentEpoch)
-	if m.ConfigEpoch > from.ConfigEpoch {
+	// An epoch is only valid together with its slots, and only these messages are used to update them.
+	if (m.Type == Ping || m.Type == Pong || m.Type == Meet) && m.ConfigEpoch > from.ConfigEpoch {
 		from.ConfigEpoch = m.ConfigEpoch
 		s.todo |= save
 	}
@@ -133,7 +134,12 @@ func (s *State) receivePing(l *Link, from *Node, m *Message) {
 	if from == nil {
 		return
 	}
+	wasOwnReplica := from.Master == s.Self
 	s.updateRole(from, m)
+	if wasOwnReplica && from.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch && m.Slots.Overlaps(&s.Self.Slots) {
+		// This node took its epoch for an import and failed before others heard of it. The elected replica wins.
+		s.claim(from, m.ConfigEpoch+1, &m.Slots)
+	}
 	s.compareSlots(from, m)
 	if s.Self.Is(Master) && from.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch {
 		s.resolveCollision(from)
@@ -142,6 +148,7 @@ func (s *State) receivePing(l *Link, from *Node, m *Message) {
 	if m.Extended || m.Marks&markExtension == 0 { // else it does not know yet that this node understands more
 		s.noteProfile(from, m.Profile)
 	}
+	s.followSuccessor(from)
 	s.receiveSecret(from, m.Secret)
 	s.receiveForgotten(m.Forgotten)
 }
@@ -280,7 +287,11 @@ func (s *State) updateRole(n *Node, m *Message) {
 // that is behind.
 func (s *State) compareSlots(from *Node, m *Message) {
 	primary := from.primary()
-	if primary == nil || primary.Slots == m.Slots {
+	if primary == nil {
+		return
+	}
+	reclaims := s.unclaimed != SlotSet{} && s.unclaimed.Overlaps(&m.Slots)
+	if primary.Slots == m.Slots && !reclaims {
 		return
 	}
 	if from.Is(Master) {
@@ -356,5 +367,6 @@ func (s *State) receiveUpdate(m *Message) {
 	s.promote(n)
 	n.ConfigEpoch = m.Epoch
 	s.todo |= save
-	s.claim(n, m.Epoch, m.Claims)
+	s.claim(n, m.Epoch, s.withoutImported(n, *m.Claims))
+	s.followSuccessor(n)
 }

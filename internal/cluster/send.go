@@ -81,11 +81,11 @@ func (s *State) header(t MessageType) *Message {
 	me := s.Self
 	m := &Message{
 		Type: t, Sender: me.ID, IP: s.AnnounceIP, Port: s.Port, OtherPort: s.OtherPort, BusPort: s.Bus, Flags: me.Flags,
-		CurrentEpoch: s.CurrentEpoch, ConfigEpoch: me.Epoch(), Offset: s.Offset, Slots: me.Slots, Down: s.down,
+		CurrentEpoch: s.CurrentEpoch, ConfigEpoch: me.Epoch(), Offset: s.Offset, Slots: s.claims(me), Down: s.down,
 		Marks: markExtension, Both: true,
 	}
 	if me.Master != nil {
-		m.Master, m.Slots = me.Master.ID, me.Master.Slots
+		m.Master, m.Slots = me.Master.ID, s.claims(me.Master)
 	}
 	if me.Is(Master) && s.manual.held {
 		m.Marks |= markPaused
@@ -219,10 +219,8 @@ func (s *State) Publish(channel, payload []byte, sharded bool) {
 // sendUpdate tells a node which other one serves slots that it still takes for its own.
 func (s *State) sendUpdate(l *Link, about *Node) {
 	m := s.header(Update)
-	claims := about.Slots
-	for i := range claims {
-		claims[i] &^= s.unclaimed[i]
-	}
+	claims := s.claims(about)
+	claims.RemoveAll(&s.unclaimed)
 	m.About, m.Epoch, m.Claims = about.ID, about.ConfigEpoch, &claims
 	s.send(m, l)
 }

@@ -64,8 +64,9 @@ func (s *State) SetSlot(o SlotOrder) error {
 	case Migrate:
 		s.setMigrating(o.Slot, n)
 		s.todo |= sync // or after a crash clients would hear that keys are missing which have moved
-	case Import: // comes in thousands, and shows again by its keys (Adopt), so it does not wait for the disk
+	case Import:
 		s.setImporting(o.Slot, n)
+		s.todo |= sync // or after a crash the keys that have arrived would be stale
 	case Assign:
 		s.assign(o.Slot, n, o.HasKeys)
 	default:

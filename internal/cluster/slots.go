@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"iter"
 	"math/bits"
 	"strconv"
 
@@ -25,6 +26,43 @@ func (s *SlotSet) Add(slot int) { s[slot/8] |= 1 << (slot % 8) }
 func (s *SlotSet) AddAll(other *SlotSet) {
 	for i, b := range other {
 		s[i] |= b
+	}
+}
+
+// RemoveAll takes all slots of another set out of the set.
+func (s *SlotSet) RemoveAll(other *SlotSet) {
+	for i, b := range other {
+		s[i] &^= b
+	}
+}
+
+// KeepAll reduces the set to its intersection with another one.
+func (s *SlotSet) KeepAll(other *SlotSet) {
+	for i, b := range other {
+		s[i] &= b
+	}
+}
+
+// Overlaps reports whether the sets have a slot in common.
+func (s *SlotSet) Overlaps(other *SlotSet) bool {
+	for i, b := range other {
+		if s[i]&b != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// All iterates over the slots of the set in ascending order.
+func (s *SlotSet) All() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i, b := range s {
+			for ; b != 0; b &= b - 1 {
+				if !yield(8*i + bits.TrailingZeros8(b)) {
+					return
+				}
+			}
+		}
 	}
 }
 

@@ -57,6 +57,11 @@ type State struct {
 	unclaimed SlotSet       // slots whose owner has stopped claiming them and which no other node has claimed yet
 	stale     SlotSet       // see Stale
 
+	export      *Export // see cutover.go
+	exportPhase ExportPhase
+	exportSince int64 // since when this master is in doubt about it
+	imports     []*pendingImport
+
 	down       bool
 	downFor    string // the reason, as logged last
 	size       int    // masters with slots
@@ -66,13 +71,12 @@ type State struct {
 	pinged     int64  // when one of the nodes was last pinged by chance
 	failing    int    // nodes with PFail, as of the last tick
 
-	election   election
-	manual     manualFailover
-	committing bool  // see Commit
-	postponed  *Node // the replica whose manual failover waits for the end of that
-	woke       int64 // when it went on after it stood still; 0: it never did
-	doubt      doubt
-	voted      uint64 // epoch of the last vote
+	election  election
+	manual    manualFailover
+	postponed *Node // the replica whose manual failover waits for the end of a cutover
+	woke      int64 // when it went on after it stood still; 0: it never did
+	doubt     doubt
+	voted     uint64 // epoch of the last vote
 
 	todo todo
 	work Work
@@ -147,6 +151,8 @@ func New(log Logger, random *rand.Rand) *State {
 // finish ends an event.
 func (s *State) finish() {
 	s.resolveDoubt()
+	s.releaseExported()
+	s.resumeManualFailover()
 	for again := true; again; {
 		do := s.todo
 		s.todo = 0
@@ -291,6 +297,7 @@ func (s *State) follow(master *Node) {
 	}
 	s.closeSlots()      // the new master may end moves without telling its replicas
 	s.stale = SlotSet{} // it tells of its own
+	s.export, s.exportPhase, s.imports = nil, NoExport, nil
 	me.Master = master
 	master.addReplica(me)
 	s.election = election{} // votes about another master are worth nothing

@@ -42,6 +42,8 @@ type machine struct {
 	waits    bool  // for others to say whether it is still a master; so do its clients
 	took     int64 // the offset at which it became a master
 	left     int64 // the offset at which it ceased to be one
+
+	aligned func() // is called after align; may be nil
 }
 
 // end is one end of a connection.
@@ -185,6 +187,9 @@ func (m *machine) do(event func(s *State) error) error {
 		m.write() // on other threads, while this one waits for them
 		s.TakeChange()
 		m.align()
+		if m.aligned != nil {
+			m.aligned()
+		}
 	}
 	work := s.Take()
 	m.stale = m.stale || work.Save
@@ -277,7 +282,9 @@ func (m *machine) checkChange(before *machine) {
 	switch {
 	case before != nil && m.source == nil:
 		m.took = m.offset
-		if old := before.s.Self; me.NumSlots > 0 && me.ConfigEpoch <= old.ConfigEpoch {
+		old := before.s.Self
+		newer := me.ConfigEpoch > old.ConfigEpoch || m.w.collide && me.ConfigEpoch == old.ConfigEpoch
+		if me.NumSlots > 0 && !newer {
 			m.w.t.Fatalf("seed %d: %s takes over in epoch %d from %s, which has %d", m.w.seed, me.ID, me.ConfigEpoch, old.ID, old.ConfigEpoch)
 		}
 	case before == nil && m.source != nil && m.w.gentle && m.offset > m.source.took:

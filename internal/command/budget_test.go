@@ -169,7 +169,7 @@ func TestVectorSetBudget(t *testing.T) {
 	if used := r.c.W.Space().UsedMemory() - before; used < 4*256*4096 {
 		t.Errorf("a set whose matrix has 4 MiB in a file counts as %d bytes", used)
 	}
-	r.c.Migrated = true
+	r.c.MustObey, r.c.Migrated = true, true
 	r.accepts("RESTORE", "large", "0", sparseVectorSet(1100))
 }
 

@@ -40,7 +40,7 @@ type Ctx struct {
 	FlushAll func(w *keyspace.Worker, lazy bool)
 	InScript bool // sent by a script; set by the owner
 	MustObey bool // sent by the master or read from the AOF: no limit on sizes applies; set by the owner
-	Migrated bool // sent by the source of an atomic slot migration, which has accepted it; set by the owner
+	Migrated bool // with MustObey: sent by the source of a slot migration; set by the owner
 
 	// ReplyMax is the length of Buf beyond which the client will be dropped instead of getting it; 0: it never will.
 	// Set by the owner; see Full.
@@ -181,6 +181,10 @@ func (c *Ctx) Rewrite(argv ...[]byte) {
 
 // noLog keeps the command out of the log.
 func (c *Ctx) noLog() { c.Unlogged = true }
+
+// MustFit reports whether the command is refused if its shard has no room. A replica cannot refuse its master's
+// commands, but a slot migration can fail.
+func (c *Ctx) MustFit() bool { return !c.MustObey || c.Migrated }
 
 // forceLog puts the command into the log even if it has changed nothing.
 func (c *Ctx) forceLog() { c.Forced = true }

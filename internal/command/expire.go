@@ -56,7 +56,7 @@ func setExpiry(c *Ctx, from, unit int64) {
 
 // past says that a key with that expiry would be removed at once.
 func (c *Ctx) past(ms int64) bool {
-	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete
+	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.Obeys
 }
 
 // deletePast deletes the key at c.Keys[0], which was given an expiry that is past. To Redis that is a deletion, to

@@ -98,7 +98,7 @@ func (c *Ctx) cmsIsNew() bool {
 
 func (c *Ctx) makeCMS(width, depth uint64) {
 	size, ok := filter.CountMinSize(width, depth)
-	if !ok || !c.MustObey && !c.DB.HasRoom(c.Keys[0], size) {
+	if !ok || c.MustFit() && !c.DB.HasRoom(c.Keys[0], size) {
 		c.Error(errCMSSize)
 		return
 	}

@@ -177,7 +177,7 @@ func copyKey(c *Ctx) {
 	switch {
 	case c.DB.Read(c.W, src).IsNil():
 		c.Int(0)
-	case !c.MustObey && !c.DB.HasRoomToCopy(c.W, src, dst):
+	case c.MustFit() && !c.DB.HasRoomToCopy(c.W, src, dst):
 		c.Error(ErrOOM)
 	default:
 		was, free := vacate(c, db, dst, replace)

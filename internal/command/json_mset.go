@@ -27,7 +27,7 @@ func jsonMSet(c *Ctx) {
 		room += all[i].room
 	}
 	for _, k := range c.Keys {
-		if room > keyspace.LendFrom && !c.MustObey && !c.DB.HasRoom(k, room) {
+		if room > keyspace.LendFrom && c.MustFit() && !c.DB.HasRoom(k, room) {
 			c.Error(ErrOOM)
 			return
 		}

@@ -68,7 +68,7 @@ func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, more int) (_ *j
 	if !ed.Charge(more) {
 		return nil, ed.Err().Error()
 	}
-	if more == 0 || c.MustObey {
+	if more == 0 || !c.MustFit() {
 		return ed, ""
 	}
 	size := json.Value(memory).Size() + more*len(ed.Matches())
@@ -128,7 +128,7 @@ func (c *Ctx) jsonChanged(i int, event string) {
 // storeDocument makes v the document at c.Keys[i]. A document that is there keeps its expiry.
 func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 	if e.IsNil() {
-		if len(v) > keyspace.LendFrom && !c.MustObey && !c.DB.HasRoom(c.Keys[i], len(v)) {
+		if len(v) > keyspace.LendFrom && c.MustFit() && !c.DB.HasRoom(c.Keys[i], len(v)) {
 			return ErrOOM // numbers may take more than their text
 		}
 		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Own, types.NewPacked(c.DB.Arena(c.Keys[i]), v))

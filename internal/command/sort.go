@@ -244,7 +244,7 @@ func storeSorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 		}
 		for i := range o.get {
 			v, _ := o.get[i].value(c, element) // nothing is stored as an empty string
-			if !c.MustObey && !c.DB.HasRoom(c.Keys[1], len(v.Bytes())) {
+			if c.MustFit() && !c.DB.HasRoom(c.Keys[1], len(v.Bytes())) {
 				result.Free()
 				c.Error(ErrOOM)
 				return

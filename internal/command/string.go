@@ -108,7 +108,7 @@ func fitsString(c *Ctx, size, more int64) bool {
 // findsRoom says whether there is room to change the first n bytes of the string at c.Keys[0], or to make them; if not,
 // the error is the reply. e is what Write returned for the key.
 func findsRoom(c *Ctx, e entry.Entry, n int) bool {
-	if c.DB.HasRoomToChange(c.Keys[0], e, n) || c.MustObey {
+	if c.DB.HasRoomToChange(c.Keys[0], e, n) || !c.MustFit() {
 		return true
 	}
 	c.Error(ErrOOM)

@@ -114,6 +114,9 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	if invariants.Enabled {
 		w.mustCoverKey(db, k)
 	}
+	if ss := db.s.slotSnapshot; ss != nil {
+		ss.preserve(w, db, k, entry.Entry{})
+	}
 	a := db.arena(k)
 	r := a.Alloc(s.Size())
 	e := s.Init(a, r, k.Name)
@@ -164,7 +167,7 @@ func (db *DB) Delete(w *Worker, k Key, lazy bool) bool {
 	if e.IsNil() {
 		return false
 	}
-	if w.s.expiry == ExpireDelete && db.Expired(w, e) {
+	if db.Expired(w, e) && db.s.deletesExpired(k) {
 		db.expire(w, k, e, p)
 		return false
 	}

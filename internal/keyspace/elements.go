@@ -77,7 +77,7 @@ func (db *DB) VolatileElements(w *Worker) (n int) {
 
 // elementsDue says that elements of k's value have expired and are the worker's to remove.
 func (db *DB) elementsDue(w *Worker, k Key, e entry.Entry) bool {
-	if !e.Volatile() || w.s.expiry != ExpireDelete || w.Obeys {
+	if !e.Volatile() || w.Obeys || !db.s.deletesExpired(k) {
 		return false
 	}
 	first, _ := types.NextExpiry(db.arena(k), e)
@@ -177,7 +177,7 @@ func (db *DB) expireElementsRef(w *Worker, sh *Shard, r arena.Ref, most int) (re
 	e := entry.At(sh.a, r)
 	w.name = append(w.name[:0], e.Key()...)
 	k := db.s.Key(w.name)
-	if db.Expired(w, e) {
+	if db.Expired(w, e) && db.s.deletesExpired(k) {
 		e, p := db.find(k)
 		db.expire(w, k, e, p)
 		return 1

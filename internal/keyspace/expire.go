@@ -39,9 +39,14 @@ func (db *DB) Expired(w *Worker, e entry.Entry) bool { return e.HasExpiry() && d
 
 // dropExpired removes an entry whose time has come, unless this server may only hide it.
 func (db *DB) dropExpired(w *Worker, k Key, e entry.Entry, p table.Probe) {
-	if w.s.expiry == ExpireDelete {
+	if db.s.deletesExpired(k) {
 		db.expire(w, k, e, p)
 	}
+}
+
+// deletesExpired reports whether it is up to this server to delete k, or its elements, when they have expired.
+func (s *Space) deletesExpired(k Key) bool {
+	return s.expiry == ExpireDelete && (s.Migrating == nil || !s.Migrating(s.SlotOf(k)))
 }
 
 // expire removes an entry whose time has come. Writers do so even where readers only hide it (a replica that takes
@@ -361,8 +366,12 @@ func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	// The name is copied because the entry is freed before the deletion is reported.
 	w.name = append(w.name[:0], e.Key()...)
 	k := db.s.Key(w.name)
+	if !db.s.deletesExpired(k) {
+		db.retagExpiry(w, k, r, w.Now) // the next pass looks again
+		return 0
+	}
 	e, p := db.find(k)
-	db.dropExpired(w, k, e, p)
+	db.expire(w, k, e, p)
 	return 1
 }
 

@@ -222,6 +222,9 @@ func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 	if sn := db.s.snapshot; sn != nil && e.SnapshotBit() != sn.bit {
 		sn.meet(w, db.shardOf(k).index, db.origin, e)
 	}
+	if ss := db.s.slotSnapshot; ss != nil {
+		ss.preserve(w, db, k, e)
+	}
 }
 
 // meet takes an entry that was not met into the snapshot. It returns how much work that was, as types.Weight does.

@@ -45,27 +45,32 @@ type Space struct {
 	workers   []*Worker // under world
 	closer    *Worker   // the worker that has closed the gate
 
-	ahead      atomic.Int64 // see Now, ns
-	expiry     ExpiryMode
-	ownExpiry  bool        // see SetOwnExpiry
-	expireNext int         // index that ExpireCycle comes to next; its caller's
-	noActive   atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
-	blesses    atomic.Bool // there are, or were, blessed keys
-	snapshot   *Snapshot   // of the data that is in force; nil: none runs
-	bit        bool        // that all entries have, unless a snapshot runs that has not met them
-	copier     *Copier     // nil: none is at work. Written with the gate closed
-	lazy       lazyFreer
-	linking    *linking
-	measuring  measuring
-	compaction compaction // of the caller of Compact
-	lfu        bool
-	lrm        bool       // reading leaves access clocks alone
-	hash       table.Hash // of an entry, for tables that split
+	ahead        atomic.Int64 // see Now, ns
+	expiry       ExpiryMode
+	ownExpiry    bool          // see SetOwnExpiry
+	expireNext   int           // index that ExpireCycle comes to next; its caller's
+	noActive     atomic.Bool   // DEBUG SET-ACTIVE-EXPIRE 0
+	blesses      atomic.Bool   // there are, or were, blessed keys
+	snapshot     *Snapshot     // of the data that is in force; nil: none runs
+	slotSnapshot *SlotSnapshot // nil: none runs. Written with the gate closed
+	bit          bool          // that all entries have, unless a snapshot runs that has not met them
+	copier       *Copier       // nil: none is at work. Written with the gate closed
+	lazy         lazyFreer
+	linking      *linking
+	measuring    measuring
+	compaction   compaction // of the caller of Compact
+	lfu          bool
+	lrm          bool       // reading leaves access clocks alone
+	hash         table.Hash // of an entry, for tables that split
 
 	// Hidden are the slots whose keys are not this server's to show: copies that are still arriving, and what is left
 	// of slots that have gone. Commands that list or count keys pass over them. nil: none. Written with the gate
 	// closed.
 	Hidden func(slot int) bool
+
+	// Migrating are the slots in which another node decides what has expired, or is about to. Expired keys and elements
+	// are not deleted there, only treated as absent. nil: none. Written with the gate closed.
+	Migrating func(slot int) bool
 
 	Flushes int64 // how often one or all databases were emptied; written with the gate closed
 }

@@ -172,7 +172,8 @@ func TestMoveWholeSlotsFails(t *testing.T) {
 			reply, err := s.Do("CLUSTER", "SYNCSLOTS", "BRING", strconv.Itoa(id), source.id, "15000", "15999")
 			return err == nil && !reply.IsError()
 		})
-		s.Must(t, "RESTORE", name, "0", payload, "REPLACE", "ABSTTL")
+		s.Send("RESTORE", name, "0", payload, "ABSTTL") // it has a reply only if it fails
+		s.Must(t, "PING")
 		if n := stored(t, target); n != 1 {
 			t.Errorf("the target has %d keys", n)
 		}
@@ -213,8 +214,10 @@ func TestMoveWholeSlotsFails(t *testing.T) {
 	gone(target)
 
 	s = bring()
-	if n, _ := target.c.Must(t, "CLUSTER", "SYNCSLOTS", "ENDED", strconv.Itoa(id), "15000", "15999").Int(); n != 0 {
-		t.Errorf("the target has taken over in epoch %d", n)
+	shard := string(source.c.Must(t, "CLUSTER", "MYSHARDID").Text)
+	export := fmt.Sprintf("%d/%s/%s/1/15000-15999", id, target.id, target.id)
+	if outcome := target.c.Must(t, "CLUSTER", "SYNCSLOTS", "ENDED", export, shard); len(outcome.Elems[0].Text) != 0 {
+		t.Errorf("the target has taken over: %s", outcome)
 	}
 	if reply, err := s.Do("CLUSTER", "SYNCSLOTS", "TAKE", strconv.Itoa(id), "1"); err == nil {
 		t.Errorf("the target takes over in the end: %s", reply)

@@ -30,6 +30,14 @@ type node struct {
 // start starts a node that knows no other one.
 func start(t *testing.T, bin oracle.Binary) *node {
 	t.Helper()
+	n := newNode(t)
+	n.launch(t, bin)
+	return n
+}
+
+// newNode chooses the ports and the folder of a node.
+func newNode(t *testing.T) *node {
+	t.Helper()
 	port, err := oracletest.FreePort()
 	if err != nil {
 		t.Fatal(err)
@@ -38,13 +46,10 @@ func start(t *testing.T, bin oracle.Binary) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{dir: t.TempDir(), args: []string{
+	return &node{dir: t.TempDir(), args: []string{
 		"--port", strconv.Itoa(port), "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(bus), "--cluster-node-timeout", "4000",
 		"--repl-diskless-sync-delay", "0", "--appendonly", "yes",
 	}}
-	n.launch(t, bin)
-	n.id = string(n.c.Must(t, "CLUSTER", "MYID").Text)
-	return n
 }
 
 // launch starts the process with what is in the node's directory.
@@ -56,6 +61,9 @@ func (n *node) launch(t *testing.T, bin oracle.Binary) {
 	}
 	s.Addr = net.JoinHostPort("127.0.0.1", n.args[1])
 	n.Server, n.c = s, s.Client(t)
+	if n.id == "" {
+		n.id = string(n.c.Must(t, "CLUSTER", "MYID").Text)
+	}
 	t.Cleanup(func() {
 		if n.Server != s { // killed
 			return

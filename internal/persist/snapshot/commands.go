@@ -119,6 +119,17 @@ func (s *Script) Key(_ *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) 
 	}
 }
 
+// AppendCommands appends the commands that make the value of an entry under its key, which must not exist. They do not
+// set its expiry.
+func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entry) []byte {
+	script := commands.Script{Buf: dst}
+	value := valueScript{&commands.Value{}, usualIdempotency(cfg)}
+	value.Begin(&script, e.Key(), formatOf(e.Type()).kind)
+	types.Visit(a, e, value)
+	value.End()
+	return script.Buf
+}
+
 // Big begins a large value.
 func (s *Script) Big(db int, f *types.Frozen) {
 	s.big = true

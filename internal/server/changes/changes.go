@@ -26,6 +26,8 @@ type Log struct {
 	followers []*Follower // that get changes at present
 	selected  []byte      // scratch for what a follower gets; under mu
 
+	tap Tap // see SetTap
+
 	File     Follower // the append-only file
 	Replicas Follower // the replicas, through Stream
 
@@ -70,6 +72,12 @@ func New(space *keyspace.Space, backlog int64) *Log {
 
 // record is keyspace.Hooks.Log.
 func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
+	if c.tap != nil {
+		c.tap(db, argv)
+		if len(c.followers) == 0 {
+			return
+		}
+	}
 	r := &w.Record
 	if !r.Open {
 		r.Text, r.Commands = r.Text[:0], r.Commands[:0]
@@ -165,8 +173,22 @@ func (c *Log) Follow(f *Follower, to receiver) {
 	if to != nil {
 		c.followers = append(c.followers, f)
 	}
+	c.setHook()
+}
+
+// A Tap sees each command that goes into the log, under the locks of its keys. It must not wait, or keep argv.
+type Tap func(db int, argv [][]byte)
+
+// SetTap sets the tap, or removes it if tap is nil; the gate must be closed.
+func (c *Log) SetTap(tap Tap) {
+	c.tap = tap
+	c.setHook()
+}
+
+// setHook has changes logged only while something receives them.
+func (c *Log) setHook() {
 	c.space.Hooks.Log = nil
-	if len(c.followers) != 0 {
+	if len(c.followers) != 0 || c.tap != nil {
 		c.space.Hooks.Log = c.record
 	}
 }

@@ -63,7 +63,7 @@ func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
 		most = 1
 	}
 	limits := &l.Limits
-	if s.Master != nil {
+	if s.replicates() {
 		limits = &masterLimits
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
@@ -79,7 +79,7 @@ func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
 		l.Argv = argv
 		if !ok {
 			l.badInput, more = err, false
-			if err == nil && s.Master == nil { // whose arguments have no limit: memory for them comes as they arrive
+			if err == nil && !s.replicates() { // whose arguments have no limit: memory for them comes as they arrive
 				s.Conn.Want(s.Parser.Want())
 			}
 			break

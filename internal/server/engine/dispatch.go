@@ -42,7 +42,7 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 			s.reject(c, row, text)
 		} else if s.Gone { // evicted, to make room
 			return
-		} else if l.Engine.Conditions.Any(isPaused|IsBusy) && s.mustWait(as) ||
+		} else if l.Engine.Conditions.Any(isPaused|pausesSlots|IsBusy) && s.mustWait(as) ||
 			row.Cats&cmdtable.CatSearch != 0 && l.Engine.Parts.AwaitsIndex(row, c.Args) {
 			s.postpone()
 			return
@@ -58,6 +58,8 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 			if !l.Engine.Code.Run(s, c, row) {
 				return
 			}
+		} else if s.importsData(row) {
+			l.callImported(s, c, row, p)
 		} else {
 			l.Call(s, c, row, p)
 		}
@@ -99,6 +101,9 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 		l.CountErrors(c)
 		if s.Master != nil {
 			s.Master.Failed(c, s.LastRow)
+		}
+		if s.Importer != nil && (s.LastRow == nil || s.LastRow == selectRow || s.importsData(s.LastRow)) {
+			s.Importer.Failed()
 		}
 	}
 	if s.Replies != ReplyOn || s.Master != nil {
@@ -386,7 +391,7 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	if text := s.refuseLate(c, row); text != "" {
 		return text
 	}
-	if e.Conditions.Any(isPaused) {
+	if e.Conditions.Any(isPaused | pausesSlots) {
 		as := row
 		if runsCode(row) {
 			as = e.Code.Declared(s.Loop, row, c.Args)

@@ -44,7 +44,7 @@ func (l *Loop) asksForRoom(row *cmdtable.Row, size int) bool {
 func (l *Loop) RefuseFull(s *Session, c *command.Ctx, row *cmdtable.Row) string {
 	brings, writes, combines := s.has(row, cmdtable.DenyOOM), s.Writes(row), l.Engine.combining[row.ID]
 	switch {
-	case c.MustObey, row.Lock != cmdtable.LockKeys && (row != ExecRow || !brings):
+	case !c.MustFit(), row.Lock != cmdtable.LockKeys && (row != ExecRow || !brings):
 		return ""
 	case !combines && !brings && (!writes || row.Keys[0].Flags&cmdtable.RM != 0):
 		return ""

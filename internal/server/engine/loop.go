@@ -256,8 +256,8 @@ func (l *Loop) forget(s *Session) {
 	if s.Reader != nil {
 		s.Reader.Leave()
 	}
-	if s.Porter != nil {
-		s.Porter.Leave()
+	if s.Importer != nil {
+		s.Importer.Leave()
 	}
 	if s.Tunnel != nil {
 		s.Tunnel.Leave()
@@ -331,7 +331,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	}
 	l.Ctx.Proto, l.Ctx.DB, l.Ctx.User, l.Ctx.Fieldsets = s.Proto, s.DB, s.User, &s.Fieldsets
 	l.beginReplies(s, s.Conn.Unsent())
-	l.Running, l.Ctx.Migrated = s, s.Porter != nil
+	l.Running = s
 	l.Worker.NoTouch, l.Worker.Imports = s.noTouch, s.imports && l.Engine.Importing()
 	if s.Master != nil {
 		l.obey(true)

@@ -25,7 +25,6 @@ const (
 	PausedByFailover
 	PausedByCluster  // the process stood still: do other nodes still take this one for a master?
 	PausedByReplicas // likewise: are they still there?
-	PausedByHandover // slots are about to go to another node
 	pauseReasons
 )
 
@@ -41,14 +40,17 @@ type pause struct {
 	}
 }
 
-// Describe is what INFO says of the pause in force: its reason, what it holds back, and for how many ms more.
-func (p *pause) Describe(now int64) (why, what string, ms int64) {
+// DescribePause is what INFO says of the pause in force: its reason, what it holds back, and for how many ms more.
+func (e *Engine) DescribePause(now int64) (why, what string, ms int64) {
+	p := &e.Pause
 	if p.Kind == NotPaused || p.end <= now {
+		if e.Conditions.Any(pausesSlots) {
+			return "slot_migration_in_progress", "write", e.Cfg.ClusterSlotMigrationWritePauseTimeout
+		}
 		return "none", "none", 0
 	}
 	names := [pauseReasons]string{
 		"client_pause", "shutdown_in_progress", "failover_in_progress", "standstill", "standstill",
-		"slot_migration_in_progress",
 	}
 	for i, by := range p.By {
 		if by.Kind == p.Kind && by.end == p.end {
@@ -60,16 +62,6 @@ func (p *pause) Describe(now int64) (why, what string, ms int64) {
 		what = "all"
 	}
 	return why, what, p.end - now
-}
-
-// onlyFor says whether there is no other reason for the pause in force.
-func (p *pause) onlyFor(why pauseReason) bool {
-	for i, by := range p.By {
-		if by.Kind != NotPaused && pauseReason(i) != why {
-			return false
-		}
-	}
-	return true
 }
 
 // shift has pauses end so many ms later by the clock.
@@ -192,14 +184,14 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	if e.Conditions.Any(IsBusy) && e.Code.Debugged() && row.Flags&cmdtable.AllowBusy == 0 {
 		return true
 	}
+	if e.Conditions.Any(pausesSlots) && s.writesPausedSlots(row) {
+		return true
+	}
 	if e.Pause.Kind == NotPaused || s.IsReplica() { // what it says of its progress may be what the pause waits for
 		return false
 	}
 	if e.Pause.Kind == PauseAll || s.awaitsFailover(row) {
 		return true
-	}
-	if s.Porter != nil && e.Pause.onlyFor(PausedByHandover) {
-		return false // two servers that exchange slots would wait for each other
 	}
 	flags := row.Flags
 	if row == ExecRow && s.Multi != nil {

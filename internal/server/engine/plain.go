@@ -24,7 +24,7 @@ func (e *Engine) plainRows() []bool {
 // isPlain says whether the session's commands can be plain. Only a command that is not plain, or another thread with
 // the gate closed, can change that.
 func (s *Session) isPlain() bool {
-	return s.Class == config.ClientNormal && s.Master == nil && s.Authenticated && s.User.Free() &&
+	return s.Class == config.ClientNormal && !s.replicates() && s.Authenticated && s.User.Free() &&
 		s.Multi == nil && s.Replies == ReplyOn && s.Reader == nil && !s.Asking && !s.Monitoring &&
 		s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
 }

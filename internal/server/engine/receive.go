@@ -25,7 +25,7 @@ func valueAt(row *cmdtable.Row) int {
 // receiveInPlace has the connection read into a shard, if the incomplete command in rest waits for such a value.
 func (s *Session) receiveInPlace(rest []byte) {
 	l := s.Loop
-	if !s.lends || s.Conn.Borrows() || s.halted() || s.Master != nil || s.Multi != nil ||
+	if !s.lends || s.Conn.Borrows() || s.halted() || s.replicates() || s.Multi != nil ||
 		l.Engine.Conditions.Any(IsBusy|IsLoading) || len(rest) >= s.Parser.Want() {
 		return
 	}

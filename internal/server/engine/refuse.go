@@ -30,6 +30,7 @@ const (
 	IsLoading                           // the data is not all there
 	IsBusy                              // a script was left in the middle
 	isPaused                            // CLIENT PAUSE, or another pauseReason
+	pausesSlots                         // writes to SlotMap.Paused wait
 	IsNearlyFull                        // a shard is; set under the shard's lock
 	IsCopying                           // see copying
 	IsChecked                           // some commands are checked for whether a cluster would take them
@@ -48,7 +49,7 @@ func (c *conditions) Set(which condition, on bool) {
 func (c *conditions) Any(of condition) bool { return c.word.Load()&uint32(of) != 0 }
 
 // awaited are the conditions whose end sessions wait for. Each tick of a loop looks whether it has come.
-const awaited = IsHollow | IsLoading | IsBusy | isPaused | IsCopying
+const awaited = IsHollow | IsLoading | IsBusy | isPaused | pausesSlots | IsCopying
 
 // refuse is the error with which the server's state refuses a command, or "".
 func (s *Session) refuse(c *command.Ctx, row *cmdtable.Row, p *Parsed) string {

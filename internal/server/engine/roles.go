@@ -116,14 +116,6 @@ func (s *Session) roleMemory() (n int64) {
 	return n
 }
 
-// Porter is a session that brings the keys of slots which this server will take over from another one.
-type Porter interface {
-	// Brings says whether it may use a slot that the other server serves yet.
-	Brings(slot int) bool
-	// Leave tells that the session has ended. On its loop inside the gate, or with the gate closed.
-	Leave()
-}
-
 // Tunnel is where everything goes that a session sends, in place of commands.
 type Tunnel interface {
 	// Hear takes what has arrived, and returns how much of it.

@@ -58,7 +58,7 @@ type Session struct {
 
 	search     *command.Search // that its postponed VSIM has asked for; nil: none
 	Replica    Replica
-	Porter     Porter        // nil: it brings no slots
+	Importer   Importer      // nil: it imports no slots
 	Wrote      changes.Reach // of the log of changes when the last commands had run that changed something; see WAIT
 	Monitoring bool          // shows every command; see monitor
 	Subscriber Subscriber    // nil without subscriptions
@@ -198,7 +198,7 @@ func (s *Session) overInputLimit(unread int) bool {
 	if s.Multi != nil {
 		waiting += len(s.Multi.text)
 	}
-	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.Master != nil {
+	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.replicates() {
 		return false
 	}
 	s.Unread = unread

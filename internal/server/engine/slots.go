@@ -22,6 +22,9 @@ type SlotMap struct {
 	Moves  map[int]Move
 	Down   bool
 
+	// During the cutover of a slot migration, writes to the Paused slots wait. Commands on Uncertain slots are refused.
+	Paused, Uncertain cluster.SlotSet
+
 	Self   *Endpoint
 	Master *Endpoint // of this node; nil: it has none
 	ends   map[*cluster.Node]*Endpoint
@@ -90,6 +93,12 @@ func (m *SlotMap) Take(s *cluster.State) {
 			m.Moves[slot] = Move{}
 		}
 		m.Served[slot] = false
+	}
+	m.Paused, m.Uncertain = s.PausedSlots()
+	for _, slots := range [...]*cluster.SlotSet{&m.Paused, &m.Uncertain} {
+		for slot := range slots.All() {
+			m.Served[slot] = false
+		}
 	}
 }
 
@@ -239,8 +248,11 @@ func (s *Session) redirectFrom(c *command.Ctx, row *cmdtable.Row, keys []keyspac
 			return ErrClusterReadOnly
 		}
 	}
-	if s.Porter != nil && s.Porter.Brings(slot) {
+	if s.Importer != nil && s.Importer.Imports(slot) {
 		return ""
+	}
+	if m.Uncertain.Has(slot) {
+		return errSlotUncertain
 	}
 	if move, ok := m.Moves[slot]; ok {
 		if row == migrateRow {
@@ -362,7 +374,13 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
 		}
 		defer e.forgetSlotUse(&ours)
 	}
+	paused := e.Slots.Paused
 	change(e.Slots)
+	e.Conditions.Set(pausesSlots, e.Slots.Paused != cluster.SlotSet{})
+	paused.RemoveAll(&e.Slots.Paused)
+	if paused != (cluster.SlotSet{}) {
+		e.ResumePostponed()
+	}
 	e.redirectBlocked(w)
 	for _, f := range e.Parts.Slots {
 		f()

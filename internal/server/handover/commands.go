@@ -119,7 +119,7 @@ func (h *Handover) importSlots(c *command.Ctx) {
 	slots := cluster.SetOf(ranges)
 	if t := h.overlapping(&slots, nil); t != nil {
 		for _, r := range ranges {
-			if one := cluster.SetOf([]cluster.Range{r}); overlap(&one, &t.slots) {
+			if one := cluster.SetOf([]cluster.Range{r}); one.Overlaps(&t.slots) {
 				c.Error(fmt.Sprintf("ERR overlapping import exists for slot range: %d-%d", r.From, r.To))
 				return
 			}
@@ -188,7 +188,7 @@ func (h *Handover) readGroup(c *command.Ctx, i int, s *cluster.State, t *task, b
 		return 0, reason(fmt.Sprintf("I am already migrating slot %d.", slot))
 	}
 	switch {
-	case overlap(before, &slots):
+	case before.Overlaps(&slots):
 		return 0, reason("Slot ranges in migrations overlap")
 	case i+1 >= len(c.Args) || !c.Is(i, "node"):
 		return 0, errSyntax
@@ -261,12 +261,8 @@ func (h *Handover) showJobs(_ *engine.Session, c *command.Ctx) {
 // syncSlots is CLUSTER SYNCSLOTS, by which the nodes speak to each other.
 func (h *Handover) syncSlots(s *engine.Session, c *command.Ctx) {
 	switch word := strings.ToLower(string(c.Args[2])); {
-	case c.MustObey && (word == "stale" || word == "taken"):
-		h.hearMaster(c, word == "taken")
-	case c.MustObey && word == "establish":
-		h.hideCopies(c)
-	case c.MustObey: // what else a Valkey tells its replicas of slots that come whole
-		c.OK()
+	case c.MustObey:
+		h.hearMaster(c)
 	case !c.MayBlock || len(c.Args) < 5:
 		c.Error(errForeign)
 	case word == "send":
@@ -275,6 +271,10 @@ func (h *Handover) syncSlots(s *engine.Session, c *command.Ctx) {
 		h.bring(s, c)
 	case word == "copied":
 		h.copied(s, c)
+	case word == "progress":
+		h.noteProgress(s, c)
+	case word == "secure":
+		h.secure(s, c)
 	case word == "take":
 		h.take(s, c)
 	case word == "ended":
@@ -282,55 +282,6 @@ func (h *Handover) syncSlots(s *engine.Session, c *command.Ctx) {
 	default:
 		c.Error(errForeign)
 	}
-}
-
-// hearMaster is what this replica's master tells it: CLUSTER SYNCSLOTS STALE range..., which slots have keys that don't
-// count, and CLUSTER SYNCSLOTS TAKEN epoch range..., which it has taken over.
-func (h *Handover) hearMaster(c *command.Ctx, taken bool) {
-	from, epoch := 3, int64(0)
-	if taken {
-		var ok bool
-		if epoch, ok = c.IntArg(3); !ok {
-			return
-		}
-		from = 4
-	}
-	var slots cluster.SlotSet
-	if from < len(c.Args) {
-		ranges, ok := rangesFrom(c, from)
-		if !ok {
-			return
-		}
-		slots = cluster.SetOf(ranges)
-	}
-	h.member.Node.Apply(c.W, func(s *cluster.State) {
-		if taken {
-			s.FollowTakeOver(&slots, uint64(epoch))
-		} else {
-			s.SetStale(slots)
-		}
-	})
-	c.OK()
-}
-
-// hideCopies is what a Valkey that is this replica's master tells it: CLUSTER SYNCSLOTS ESTABLISH SOURCE node NAME job
-// SLOTSRANGE range...: copies of slots come, which don't count before the slots are the master's.
-func (h *Handover) hideCopies(c *command.Ctx) {
-	from := 3
-	for from < len(c.Args) && !c.Is(from, "slotsrange") {
-		from += 2
-	}
-	ranges, ok := rangesFrom(c, from+1)
-	if !ok {
-		return
-	}
-	slots := cluster.SetOf(ranges)
-	h.member.Node.Apply(c.W, func(s *cluster.State) {
-		stale := s.Stale()
-		stale.AddAll(&slots)
-		s.SetStale(stale)
-	})
-	c.OK()
 }
 
 const errForeign = "ERR Slots move whole between Vermilion nodes only; redis-cli --cluster reshard moves them to others"

@@ -39,12 +39,12 @@ type Handover struct {
 	// Written with the gate closed.
 	arrivals []*arrival
 	swept    cluster.SlotSet // slots whose keys are being deleted
+	told     told
 
 	sweeping atomic.Bool
 	sweeps   sweeps
 
 	// The cron's.
-	told   time.Time // when replicas heard last which slots are stale
 	looked time.Time // when it looked last whether sources are still there
 }
 
@@ -93,18 +93,18 @@ func (h *Handover) alone(f func(w *keyspace.Worker)) error {
 		if err != nil || done {
 			return err
 		}
-		if err := h.rest(); err != nil {
+		if err := h.rest(time.Millisecond); err != nil {
 			return err
 		}
 	}
 }
 
-// rest waits a moment. It returns why the server ends, if it does.
-func (h *Handover) rest() error {
+// rest waits for some time. It returns why the server ends, if it does.
+func (h *Handover) rest(d time.Duration) error {
 	select {
 	case <-h.ctx.Done():
 		return context.Cause(h.ctx)
-	case <-time.After(time.Millisecond):
+	case <-time.After(d):
 		return nil
 	}
 }
@@ -118,7 +118,7 @@ func (h *Handover) add(t *task) *task {
 	}
 	t.slots = cluster.SetOf(t.ranges)
 	t.created = time.Now().UnixMilli()
-	t.changed = t.created
+	t.changed, t.progress.timeLeft = t.created, -1
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tasks = slices.DeleteFunc(h.tasks, func(old *task) bool { // the target tries again
@@ -135,7 +135,7 @@ func (h *Handover) add(t *task) *task {
 func (h *Handover) overlapping(slots *cluster.SlotSet, but *task) *task {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	i := slices.IndexFunc(h.tasks, func(t *task) bool { return t != but && !t.over() && overlap(&t.slots, slots) })
+	i := slices.IndexFunc(h.tasks, func(t *task) bool { return t != but && !t.over() && t.slots.Overlaps(slots) })
 	if i < 0 {
 		return nil
 	}
@@ -146,15 +146,6 @@ func (h *Handover) overlapping(slots *cluster.SlotSet, but *task) *task {
 func (h *Handover) Moving(slot int) bool {
 	one := cluster.SetOf([]cluster.Range{{From: slot, To: slot}})
 	return h.overlapping(&one, nil) != nil
-}
-
-func overlap(a, b *cluster.SlotSet) bool {
-	for i := range a {
-		if a[i]&b[i] != 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // reason is why a migration has failed, in the words of Redis or Valkey.
@@ -182,16 +173,23 @@ func (h *Handover) end(t *task, why error) {
 	h.enter(t, p, why.Error())
 }
 
-// cancel gives up the chosen tasks and says how many. What the target may have been told to take over can't be given up
-// any more. The gate is closed by w.
+// cancel gives up the chosen tasks and says how many. Once the slots have been offered to the target, that is possible
+// only when the source has been in doubt for some time. The gate is closed by w.
 func (h *Handover) cancel(w *keyspace.Worker, chosen func(t *task) bool) (n int) {
 	h.mu.Lock()
+	tasks := slices.DeleteFunc(slices.Clone(h.tasks), func(t *task) bool { return t.over() || !chosen(t) })
+	h.mu.Unlock()
 	var list []*task
-	for _, t := range h.tasks {
-		if !t.over() && !t.given && chosen(t) {
+	for _, t := range tasks {
+		possible := !t.given
+		if t.given && t.leaves {
+			h.member.Node.Apply(w, func(s *cluster.State) { possible = s.ForceExport(t.id) })
+		}
+		if possible {
 			list = append(list, t)
 		}
 	}
+	h.mu.Lock()
 	for _, j := range h.jobs {
 		if slices.Contains(list, j.task) {
 			j.quit(errCancelled)
@@ -220,9 +218,10 @@ func (h *Handover) tick(w *keyspace.Worker, now time.Time) {
 		h.looked = now
 		h.run(func() { _ = h.alone(h.dropVain) }) // it fails if the server ends
 	}
-	if stale != (cluster.SlotSet{}) && !follows && now.Sub(h.told) >= time.Second {
-		h.told = now // a replica may have come since it was told last
-		h.tellReplicas()
+	if !follows && h.told.syncs != h.syncs() {
+		w.CloseGate()
+		h.member.Node.Read(h.tellReplicas)
+		w.OpenGate()
 	}
 	w.Leave()
 	if stale != (cluster.SlotSet{}) && !follows && !h.sweeping.Swap(true) {

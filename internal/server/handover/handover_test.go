@@ -9,6 +9,7 @@ import (
 
 	"vermilion/internal/base/oracletest"
 	"vermilion/internal/config"
+	"vermilion/internal/resp"
 	"vermilion/internal/server/servertest"
 )
 
@@ -25,7 +26,7 @@ type node struct {
 	id     string
 }
 
-func startNode(t *testing.T, slots string) node {
+func startNode(t *testing.T, slots string, options ...func(*config.Config)) node {
 	t.Helper()
 	port, err := oracletest.FreePort()
 	if err != nil {
@@ -37,6 +38,9 @@ func startNode(t *testing.T, slots string) node {
 		patience := servertest.Patience.Milliseconds()
 		cfg.ClusterNodeTimeout, cfg.ClusterManualFailoverTimeout = patience, int(patience)
 		cfg.ClusterSlotMigrationWritePauseTimeout = patience
+		for _, option := range options {
+			option(cfg)
+		}
 	})
 	n := node{Client: ts.Dial(), server: ts}
 	n.id = n.Line("cluster myid").Str
@@ -45,9 +49,9 @@ func startNode(t *testing.T, slots string) node {
 }
 
 // startCluster returns two masters that know each other. The source serves the slot of {a}.
-func startCluster(t *testing.T) (source, target node) {
+func startCluster(t *testing.T, options ...func(*config.Config)) (source, target node) {
 	t.Helper()
-	source, target = startNode(t, "8192 16383"), startNode(t, "0 8191")
+	source, target = startNode(t, "8192 16383", options...), startNode(t, "0 8191", options...)
 	source.Want("cluster set-config-epoch 1", "OK")
 	target.Want("cluster set-config-epoch 2", "OK")
 	source.Want("cluster meet 127.0.0.1 "+target.port(), "OK")
@@ -63,19 +67,29 @@ func (n node) informs(line string) bool {
 	return strings.Contains(n.Line("cluster info").Str, line+"\r\n")
 }
 
-// awaitState waits until the move that the node lists first is in a state, and returns its message.
+// status returns the fields of the migration that the node lists first.
+func (n node) status() map[string]resp.Value {
+	fields := map[string]resp.Value{}
+	if list := n.Line("cluster getslotmigrations").Elems; len(list) != 0 {
+		for i := 0; i < len(list[0].Elems); i += 2 {
+			fields[list[0].Elems[i].Str] = list[0].Elems[i+1]
+		}
+	}
+	return fields
+}
+
+// awaitState waits until the migration that the node lists first is in a state, and returns its message.
 func (n node) awaitState(want string) string {
 	n.T.Helper()
-	fields := map[string]string{}
-	n.Await("a move in the state "+want, func() bool {
-		if moves := n.Line("cluster getslotmigrations").Elems; len(moves) != 0 {
-			for i := 0; i < len(moves[0].Elems); i += 2 {
-				fields[moves[0].Elems[i].Str] = moves[0].Elems[i+1].Str
-			}
+	var fields map[string]resp.Value
+	n.Await("a migration in the state "+want, func() bool {
+		fields = n.status()
+		if state := fields["state"].Str; state == "failed" && want == "success" {
+			n.T.Fatalf("the migration has failed: %s", fields["message"].Str)
 		}
-		return fields["state"] == want
+		return fields["state"].Str == want
 	})
-	return fields["message"]
+	return fields["message"].Str
 }
 
 // awaitEmpty waits until the node has deleted all keys, also those that it hides.
@@ -114,7 +128,7 @@ func TestMigrateSlots(t *testing.T) {
 	source.awaitEmpty()
 }
 
-// A write that comes behind the last changes waits, and is sent to the target.
+// During the cutover a write to a migrating slot waits, and is then redirected to the target.
 func TestWriteWhileSlotsChangeHands(t *testing.T) {
 	source, target := startCluster(t)
 	source.Want("set {a} before", "OK")
@@ -125,6 +139,12 @@ func TestWriteWhileSlotsChangeHands(t *testing.T) {
 	writer.Send("SET", "{a}", "meanwhile")
 	source.AwaitField("blocked_clients", "1")
 	source.Want("get {a}", "before")
+	source.Want("set {d}other value", "OK") // only the migrating slots pause
+	source.Do("EVAL", "return redis.call('del', KEYS[1])", "1", "{d}other")
+	source.Want("exists {d}other", "0")
+	script := source.server.Dial()
+	script.Send("EVAL", "return redis.call('set', '{a}', 'undeclared')", "0")
+	source.AwaitField("blocked_clients", "2")
 	source.Want("debug slotmigration prevent-failover 0", "OK")
 	if got := servertest.Flat(writer.Receive()); got != moved+target.port() {
 		t.Errorf("the writer hears %s", got)

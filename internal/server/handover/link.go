@@ -47,7 +47,7 @@ func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error
 	var at config.Master
 	var login []string
 	var patience time.Duration
-	encrypted := false
+	encrypted, source := false, ""
 	err = h.Look(func(*keyspace.Worker) {
 		h.member.Node.Read(func(s *cluster.State) {
 			if n := s.Node(id); n != nil {
@@ -55,6 +55,7 @@ func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error
 			}
 		})
 		cfg := h.Cfg
+		source = cfg.BindSourceAddr
 		encrypted, patience = cfg.TlsReplication, time.Duration(cfg.ReplTimeout)*time.Second
 		if cfg.Masterauth != "" {
 			if login = []string{"AUTH", cfg.Masterauth}; cfg.Masteruser != "" {
@@ -68,7 +69,7 @@ func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error
 	if err != nil {
 		return l, err
 	}
-	l.Link, err = h.Ports.Dial(ctx, net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), encrypted, patience)
+	l.Link, err = h.Ports.Dial(ctx, source, net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), encrypted, patience)
 	if err != nil {
 		return l, fmt.Errorf("connect to node %s: %w", id, err)
 	}

@@ -6,48 +6,41 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"vermilion/internal/base/num"
 	"vermilion/internal/cluster"
-	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
-	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/resp"
-	"vermilion/internal/storage/entry"
+	"vermilion/internal/server/engine"
 )
 
 const (
-	copyStep  = 64          // keys that are read under one lock,
-	copyBytes = 64 << 10    // or about as many bytes of them
-	ahead     = 8 << 10     // commands that are sent before their replies are read, which the sockets have to hold
-	patience  = time.Minute // for the target to delete what it has of the slots from before
+	copyStep       = 64          // keys that are read under one lock
+	chunkBytes     = 64 << 10    // that are collected before they are sent
+	maxWrite       = 1 << 20     // bytes that have to be written within the link's timeout
+	maxUnanswered  = 64          // PINGs, one after each chunk, that are sent before a reply is read
+	patience       = time.Minute // for the target to delete what it has of the slots from before
+	progressPeriod = 200 * time.Millisecond
 )
 
-// job is a task at its source. It is a keyspace.Listener that hears of the keys that change meanwhile.
+// job is a task at its source. It is a keyspace.Listener that hears when the data is replaced.
 type job struct {
 	h      *Handover
 	task   *task
 	ctx    context.Context
 	quit   context.CancelCauseFunc
 	answer func(reply []byte) // to the target, if an operator has asked that; or nil
-	link   link
 
 	// The goroutine's.
-	out        []byte // commands to be sent, of the database db
-	keys       int    // in out, and other commands
-	unanswered int    // commands that were sent before
-	spoke      time.Time
-	db         int
-	sent       int64 // bytes
-	compress   bool
-	policy     config.EvictionPolicy
-
-	mu      sync.Mutex // a leaf
-	begun   cluster.SlotSet
-	changed []map[string]struct{} // names of keys by database, of slots that were begun
+	link       link
+	stream     slotStream
+	snapshot   *keyspace.SlotSnapshot
+	spare      []byte    // the buffer that was sent last
+	unanswered int       // PINGs
+	began      time.Time // the snapshot
+	spoke      time.Time // when something was sent last
+	reported   time.Time // when the progress was
 }
 
 // start has the slots of a task leave when the jobs before it are done. answer, if not nil, gets the reply then.
@@ -80,7 +73,7 @@ func (h *Handover) next() *job {
 
 // finish notes how a job has ended, and tells the target if that has asked for the slots.
 func (j *job) finish(err error) {
-	if cause := context.Cause(j.ctx); err != nil && cause != nil {
+	if cause := context.Cause(j.ctx); err != nil && cause != nil && !j.task.given {
 		err = cause
 	}
 	reply := resp.Writer{Proto: 2}
@@ -88,6 +81,7 @@ func (j *job) finish(err error) {
 		j.h.end(j.task, err)
 		reply.Error("ERR " + err.Error())
 	} else {
+		j.h.enter(j.task, succeeded, "")
 		reply.OK()
 	}
 	if j.answer != nil {
@@ -98,6 +92,9 @@ func (j *job) finish(err error) {
 
 // run moves the slots.
 func (j *job) run() error {
+	if j.task.given { // see resumeExport
+		return j.resolve(reason("The source has restarted or was replaced"))
+	}
 	if j.ctx.Err() != nil {
 		return j.ctx.Err()
 	}
@@ -110,10 +107,10 @@ func (j *job) run() error {
 	if err := j.announce(); err != nil {
 		return err
 	}
-	if err := j.listen(true); err != nil {
+	if err := j.h.alone(j.attach); err != nil {
 		return err
 	}
-	defer j.listen(false)
+	defer j.h.alone(j.detach)
 	j.h.enter(j.task, copies, "")
 	if j.answer != nil {
 		if err := j.sendLibraries(); err != nil {
@@ -124,15 +121,16 @@ func (j *job) run() error {
 		return err
 	}
 	j.h.enter(j.task, follows, "")
-	if _, err := j.link.offer("CLUSTER", "SYNCSLOTS", "COPIED", j.task.id, j.task.source); err != nil {
+	if _, err := j.link.ask("CLUSTER", "SYNCSLOTS", "COPIED", j.task.id, j.task.source); err != nil {
 		return err
 	}
-	for _, step := range []func() error{j.follow, j.secure, j.follow, j.handOver} {
-		if err := step(); err != nil {
-			return err
-		}
+	if err := j.catchUp(); err != nil {
+		return err
 	}
-	return nil
+	if _, err := j.link.ask("CLUSTER", "SYNCSLOTS", "SECURE", j.task.id, j.task.source); err != nil {
+		return fmt.Errorf("the target can't secure the keys: %w", err)
+	}
+	return j.cutOver()
 }
 
 // announce tells the target what will come. It may have to delete something first.
@@ -160,7 +158,7 @@ func (j *job) sendLibraries() error {
 	var payload []byte
 	err := j.look(func(*keyspace.Worker) {
 		if codes := j.h.scripts.LibraryCodes(); len(codes) != 0 {
-			payload = rdb.FunctionPayload(codes, rdb.WriteOptions{Compress: j.compress})
+			payload = rdb.FunctionPayload(codes, rdb.WriteOptions{Compress: j.h.Cfg.Rdbcompression})
 		}
 	})
 	if err != nil || payload == nil {
@@ -173,14 +171,29 @@ func (j *job) sendLibraries() error {
 	return err
 }
 
-// listen begins or ends to hear of changes.
-func (j *job) listen(on bool) error {
-	return j.h.alone(func(*keyspace.Worker) {
-		j.changed = make([]map[string]struct{}, j.h.Space.Databases())
-		j.compress, j.policy = j.h.Cfg.Rdbcompression, j.h.Cfg.MaxmemoryPolicy
-		j.h.Space.Listen(j, on)
-	})
+// attach connects the job to the data and to the log of changes. The gate is closed.
+func (j *job) attach(*keyspace.Worker) {
+	h := j.h
+	j.stream = slotStream{cfg: h.Cfg, commands: h.Commands, copying: -1, overflow: func() { j.quit(errOverflow) }}
+	j.snapshot = h.Space.NewSlotSnapshot(j.stream.addKey)
+	h.Changes.SetTap(j.stream.addCommand)
+	h.Space.Listen(j, true)
+	keys := 0
+	for slot := range j.task.slots.All() {
+		keys += h.Space.SlotLen(slot)
+	}
+	j.began = time.Now()
+	h.update(func() { j.task.progress.keysTotal = int64(keys) })
 }
+
+// detach undoes attach. The gate is closed.
+func (j *job) detach(*keyspace.Worker) {
+	j.snapshot.Close()
+	j.h.Changes.SetTap(nil)
+	j.h.Space.Listen(j, false)
+}
+
+const errOverflow = reason("The changes that wait for the target exceed client-output-buffer-limit for replicas")
 
 // quitVain ends the jobs whose slots will not get to their target any more. Inside the gate.
 func (h *Handover) quitVain() {
@@ -197,29 +210,7 @@ func (h *Handover) quitVain() {
 }
 
 // Changed implements keyspace.Listener.
-func (j *job) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, _ bool) {
-	slot := w.Space().SlotOf(k)
-	if !j.task.slots.Has(slot) {
-		return
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.begun.Has(slot) {
-		j.note(db.Index, k.Name)
-	}
-}
-
-// note remembers a key that has to be sent, under the lock.
-func (j *job) note(db int, name []byte) {
-	names := j.changed[db]
-	if names == nil {
-		names = map[string]struct{}{}
-		j.changed[db] = names
-	}
-	if _, ok := names[string(name)]; !ok {
-		names[string(name)] = struct{}{}
-	}
-}
+func (j *job) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
 
 // The data was replaced. As Valkey and Redis do, the migration ends.
 const (
@@ -237,51 +228,50 @@ func (j *job) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) { j.quit(err
 // Loaded implements keyspace.Listener.
 func (j *job) Loaded(*keyspace.Worker) { j.quit(errLoaded) }
 
-// copy sends all keys.
+// copy sends the snapshots of all slots.
 func (j *job) copy() error {
-	for i := range j.changed {
-		for slot := range cluster.Slots {
-			if !j.task.slots.Has(slot) {
-				continue
-			}
-			j.mu.Lock()
-			j.begun.Add(slot)
-			j.mu.Unlock()
-			if err := j.copySlot(i, slot); err != nil {
-				return err
-			}
+	for slot := range j.task.slots.All() {
+		if err := j.copySlot(slot); err != nil {
+			return err
 		}
 	}
-	if err := j.flush(); err != nil {
+	j.reported = time.Time{}
+	if _, err := j.send(); err != nil {
 		return err
 	}
-	return j.settle(0)
+	return j.awaitReplies(0)
 }
 
-// copySlot sends the keys that a database has in a slot.
-func (j *job) copySlot(db, slot int) error {
-	for place, more := uint64(0), true; more; {
-		before, delay := j.keys, 0
+// copySlot takes the snapshot of a slot, and sends what has been collected whenever that is enough.
+func (j *job) copySlot(slot int) error {
+	for begun, done := false, false; !done; {
+		_, before := j.stream.size()
+		delay := 0
 		err := j.look(func(w *keyspace.Worker) {
 			delay = j.h.Cfg.RdbKeySaveDelay
-			d, full, at := j.h.Space.DB(db), len(j.out)+copyBytes, 0
-			at, place = d.ScanSlots(w, slot, slot, place, copyStep, func(e entry.Entry) {
-				if len(j.out) < full {
-					j.add(w, d, e)
-					return
-				}
-				j.mu.Lock()
-				j.note(db, e.Key())
-				j.mu.Unlock()
-			})
-			more = at == slot
+			if !begun && j.h.Conditions.Any(engine.IsBusy) { // a script has changed keys and not yet logged that
+				return
+			}
+			w.LockSlot(slot)
+			defer w.Unlock()
+			if !begun {
+				j.snapshot.Begin(slot)
+				j.stream.beginSlot(slot)
+				begun = true
+			}
+			if done = j.snapshot.Step(w, copyStep); done {
+				j.stream.endSlot()
+			}
 		})
-		keys := j.keys - before
-		if err == nil && (len(j.out) >= copyBytes || delay > 0) {
-			err = j.flush()
+		if err == nil && !begun {
+			err = j.h.rest(time.Millisecond)
+		}
+		bytes, keys := j.stream.size()
+		if err == nil && (bytes >= chunkBytes || !begun) {
+			_, err = j.send()
 		}
 		if err == nil && delay > 0 {
-			err = j.dawdle(keys)
+			err = j.dawdle(int(keys - before))
 		}
 		if err != nil {
 			return err
@@ -297,7 +287,7 @@ func (j *job) dawdle(keys int) error {
 		left := 0
 		err := j.look(func(*keyspace.Worker) { left = keys*j.h.Cfg.RdbKeySaveDelay - slept })
 		if err == nil && left > 0 {
-			err = j.flush()
+			_, err = j.send()
 		}
 		if err != nil || left <= 0 {
 			return err
@@ -324,182 +314,91 @@ func (j *job) look(f func(w *keyspace.Worker)) error {
 	return err
 }
 
-var (
-	restoreWord = []byte("RESTORE")
-	replaceWord = []byte("REPLACE")
-	absttlWord  = []byte("ABSTTL")
-	idleWord    = []byte("IDLETIME")
-	freqWord    = []byte("FREQ")
-)
-
-// add appends the command that makes a key, whose shard is locked.
-func (j *job) add(w *keyspace.Worker, db *keyspace.DB, e entry.Entry) {
-	j.selectDB(db.Index)
-	k, until := w.Space().Key(e.Key()), int64(0)
-	if ms, ok := e.Expiry(); ok {
-		until = max(ms, 1) // 0 is none
-	}
-	payload := snapshot.Dump(db.Arena(k), e, rdb.WriteOptions{Compress: j.compress})
-	argv := make([][]byte, 0, 8)
-	argv = append(argv, restoreWord, k.Name, num.AppendInt(nil, until), payload, replaceWord, absttlWord)
-	switch {
-	case j.policy&config.EvictLFU != 0:
-		argv = append(argv, freqWord, num.AppendInt(nil, int64(w.Frequency(e))))
-	case j.policy&config.EvictLRU != 0:
-		argv = append(argv, idleWord, num.AppendInt(nil, w.IdleSeconds(e)))
-	}
-	j.append(argv...)
-	if db.Blessed(k) {
-		j.append([]byte("BLESS"), []byte("SET"), k.Name, []byte("NO-EVICT"))
-	}
-}
-
-func (j *job) append(argv ...[]byte) {
-	j.out = resp.AppendCommandArgs(j.out, argv)
-	j.keys++
-}
-
-// selectDB is for what comes next.
-func (j *job) selectDB(db int) {
-	if j.db != db {
-		j.db = db
-		j.append([]byte("SELECT"), num.AppendInt(nil, int64(db)))
-	}
-}
-
-// flush sends what there is, so that the target always has something to do. If there was nothing for a while, it sends
-// a word, by which both sides know that the other one is still there.
-func (j *job) flush() error {
-	if j.keys == 0 && time.Since(j.spoke) > time.Second {
-		j.append([]byte("PING"))
-		j.sent -= int64(len(j.out)) // which is no key
-	}
-	if j.keys == 0 {
-		return nil
+// send sends what has been collected, and returns its size. If there was nothing for a second it sends a PING, by which
+// both sides know that the other one is still there.
+func (j *job) send() (bytes int64, err error) {
+	text, keys := j.stream.take(j.spare)
+	j.spare, bytes = text, int64(len(text))
+	if bytes == 0 && time.Since(j.spoke) < time.Second && !j.reported.IsZero() {
+		return 0, nil
 	}
 	j.spoke = time.Now()
-	if err := j.link.Send(j.out); err != nil {
-		return j.link.explained(err)
+	p := j.noteProgress(keys, bytes)
+	if j.spoke.Sub(j.reported) >= progressPeriod && j.link.Until.IsZero() {
+		j.reported = j.spoke
+		text = resp.AppendCommand(text, p.command()...)
 	}
-	j.sent += int64(len(j.out))
-	j.unanswered += j.keys
-	j.out, j.keys = j.out[:0], 0
-	if cap(j.out) > 16*copyBytes { // there was a large value
-		j.out = nil
+	text = resp.AppendCommand(text, "PING")
+	j.unanswered++
+	if j.spare = text; cap(text) > maxWrite { // there was a large value
+		j.spare = nil
 	}
-	return j.settle(ahead)
+	for part := range slices.Chunk(text, maxWrite) {
+		if err := j.link.Send(part); err != nil {
+			return 0, j.link.explained(err)
+		}
+	}
+	return bytes, j.awaitReplies(maxUnanswered)
 }
 
-// settle waits until the target has done what was sent, but for the last commands.
-func (j *job) settle(but int) error {
-	if j.unanswered <= but {
-		return nil
+// noteProgress updates and returns the progress of the task. keys were copied in all, and bytes more are being sent.
+func (j *job) noteProgress(keys, bytes int64) progress {
+	j.h.mu.Lock()
+	defer j.h.mu.Unlock()
+	p := &j.task.progress
+	p.keysSent, p.keysTotal = keys, max(p.keysTotal, keys)
+	p.bytesSent += bytes
+	if keys != 0 {
+		perKey := float64(time.Since(j.began).Milliseconds()) / float64(keys)
+		p.timeLeft = int64(perKey * float64(p.keysTotal-keys))
 	}
-	for ; j.unanswered > but; j.unanswered-- {
-		_, err := j.link.receive()
-		if no := refusal(""); errors.As(err, &no) {
+	return *p
+}
+
+// awaitReplies waits until the target has applied all chunks but the last ones.
+func (j *job) awaitReplies(but int) error {
+	for j.unanswered > but {
+		reply, err := j.link.receive()
+		if errors.As(err, new(refusal)) {
 			return fmt.Errorf("the target can't take a key: %w", err)
 		} else if err != nil {
 			return err
 		}
+		if reply.Str == "PONG" {
+			j.unanswered--
+			j.h.update(func() { j.task.heard = time.Now().UnixMilli() })
+		}
 	}
-	j.h.mu.Lock()
-	j.task.heard = time.Now().UnixMilli()
-	j.h.mu.Unlock()
 	return nil
 }
 
-// sendChanges sends the keys that have changed since the last time, and returns how many bytes they took.
-func (j *job) sendChanges() (int64, error) {
-	j.mu.Lock()
-	changed := j.changed
-	j.changed = make([]map[string]struct{}, len(changed))
-	j.mu.Unlock()
-	before := j.sent
-	for db, names := range changed {
-		for name := range names {
-			if err := j.look(func(w *keyspace.Worker) { j.addNamed(w, j.h.Space.DB(db), []byte(name)) }); err != nil {
-				return 0, err
-			}
-			if len(j.out) >= copyBytes {
-				if err := j.flush(); err != nil {
-					return 0, err
-				}
-			}
-		}
-	}
-	if err := j.flush(); err != nil {
-		return 0, err
-	}
-	return j.sent - before, j.settle(0)
-}
-
-// addNamed appends what makes the target have a key as it is here.
-func (j *job) addNamed(w *keyspace.Worker, db *keyspace.DB, name []byte) {
-	k := j.h.Space.Key(name)
-	w.Lock(db, []keyspace.Key{k})
-	defer w.Unlock()
-	if e := db.Peek(k); !e.IsNil() {
-		j.add(w, db, e)
-		return
-	}
-	j.selectDB(db.Index)
-	j.append([]byte("DEL"), name)
-}
-
-// follow sends what has changed, until little is left.
-func (j *job) follow() error {
-	most, allowed := int64(0), time.Duration(0)
-	err := j.look(func(*keyspace.Worker) {
-		most = int64(j.h.Cfg.ClusterSlotMigrationHandoffMaxLagBytes)
-		allowed = time.Duration(j.h.Cfg.ClusterSlotMigrationSyncBufferDrainTimeout) * time.Millisecond
-	})
-	for began := time.Now(); err == nil; {
-		var sent int64
-		if sent, err = j.sendChanges(); err != nil {
+// catchUp sends the stream until the target is close enough for writes to be paused.
+func (j *job) catchUp() error {
+	for began := time.Now(); ; {
+		if _, err := j.send(); err != nil {
 			return err
 		}
-		j.h.mu.Lock()
-		j.task.waiting = sent
-		j.h.mu.Unlock()
-		held := false
-		if err = j.look(func(*keyspace.Worker) { held = j.h.Debug.SlotsFollow }); err == nil && sent <= most && !held {
-			return nil
+		if err := j.awaitReplies(0); err != nil {
+			return err
 		}
-		if held {
+		lag, _ := j.stream.size()
+		j.h.update(func() { j.task.waiting = int64(lag) })
+		var held, near, late bool
+		err := j.look(func(*keyspace.Worker) {
+			cfg := j.h.Cfg
+			held, near = j.h.Debug.SlotsFollow, int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
+			late = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
+		})
+		switch {
+		case err != nil:
+			return err
+		case held:
 			time.Sleep(10 * time.Millisecond)
 			began = time.Now()
-		}
-		if time.Since(began) > allowed {
+		case near:
+			return nil
+		case late:
 			return reason("Sync buffer drain timeout: keys change faster than they can be sent")
 		}
 	}
-	return err
-}
-
-// secure waits until what was sent is also on the target's disk, if it has an append-only file, and on one of its
-// replicas: here it will be deleted.
-func (j *job) secure() error {
-	const most = "10000"                              // ms
-	_, err := j.link.offer("WAITAOF", "1", "0", most) // it refuses if it has no such file
-	if err == nil {
-		err = j.replicated(most)
-	}
-	return err
-}
-
-// replicated waits for a replica of the target, if there is one, but no longer than so many milliseconds.
-func (j *job) replicated(most string) error {
-	has := false
-	err := j.look(func(*keyspace.Worker) {
-		j.h.member.Node.Read(func(s *cluster.State) { has = s.HasReplicas(j.task.target) })
-	})
-	if err != nil || !has {
-		return err
-	}
-	n, err := j.link.ask("WAIT", "1", most)
-	if err == nil && n.Int == 0 {
-		j.h.Log.Warningf("Slot migration %s: no replica of the target has all keys after %s ms", j.task.id, most)
-	}
-	return err
 }

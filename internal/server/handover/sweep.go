@@ -2,6 +2,7 @@ package handover
 
 import (
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/cluster"
 	"vermilion/internal/keyspace"
@@ -69,7 +70,6 @@ func (h *Handover) sweep() {
 		h.swept = cluster.SlotSet{}
 		if !h.IsReplica() {
 			h.member.Node.Apply(w, func(s *cluster.State) { s.Cleared(list[:n]) })
-			h.tellReplicas()
 		}
 	})
 }
@@ -89,7 +89,7 @@ func (h *Handover) emptySlot(slot int) bool {
 				}
 			})
 			if err == nil && still && more { // nothing may change
-				err = h.rest()
+				err = h.rest(time.Millisecond)
 			}
 			if err != nil || follows {
 				return false
@@ -97,23 +97,4 @@ func (h *Handover) emptySlot(slot int) bool {
 		}
 	}
 	return true
-}
-
-// tellReplicas has replicas know which slots are stale, as one of them may take over. Inside the gate.
-func (h *Handover) tellReplicas() {
-	if h.IsReplica() || !h.replicas.AllKin() {
-		return
-	}
-	var stale cluster.SlotSet
-	h.member.Node.Read(func(s *cluster.State) { stale = s.Stale() })
-	h.replicate([]string{"STALE"}, stale.Ranges())
-}
-
-// replicate sends CLUSTER SYNCSLOTS with some words and ranges to the replicas.
-func (h *Handover) replicate(words []string, ranges []cluster.Range) {
-	var argv [][]byte
-	for _, word := range order(ranges, words...) {
-		argv = append(argv, []byte(word))
-	}
-	h.Changes.Replicate(-1, argv...)
 }

@@ -3,22 +3,23 @@ package handover
 import (
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
-	"vermilion/internal/base/num"
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/resp"
 	"vermilion/internal/server/engine"
 )
 
-// arrival is a task at its target: the engine.Porter of the session that brings the keys. It is a keyspace.Listener
+// arrival is a task at its target: the engine.Importer of the session that brings the keys. It is a keyspace.Listener
 // that hears when they are lost. All of it is used with the gate closed, or on the session's loop inside the gate.
 type arrival struct {
 	h       *Handover
 	task    *task
 	session *engine.Session
+	broken  bool // a command of the source has failed
 }
 
 // arriving is what brings the keys of a slot, or nil; the gate must be closed.
@@ -31,11 +32,17 @@ func (h *Handover) arriving(slot int) *arrival {
 	return nil
 }
 
-// Brings implements engine.Porter.
-func (a *arrival) Brings(slot int) bool { return a.task.slots.Has(slot) }
+// Imports implements engine.Importer.
+func (a *arrival) Imports(slot int) bool { return a.task.slots.Has(slot) && !a.task.given }
 
-// Leave implements engine.Porter.
+// Failed implements engine.Importer.
+func (a *arrival) Failed() { a.broken = true }
+
+// Leave implements engine.Importer.
 func (a *arrival) Leave() {
+	if a.task.given { // the slots have been accepted, and claim ends the arrival
+		return
+	}
 	a.h.mu.Lock()
 	known := a.task.phase >= succeeded // why it has ended
 	a.h.mu.Unlock()
@@ -45,7 +52,7 @@ func (a *arrival) Leave() {
 	a.h.run(func() { _ = a.h.alone(func(*keyspace.Worker) { a.h.forget(a) }) }) // it fails if the server ends
 }
 
-// bring is CLUSTER SYNCSLOTS BRING task source range...: the client is the source, and RESTOREs the keys from now on.
+// bring is CLUSTER SYNCSLOTS BRING task source range...: the client is the source, and sends the keys from now on.
 func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
 	ranges, ok := rangesFrom(c, 5)
 	if !ok {
@@ -55,8 +62,8 @@ func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
 	h.mu.Lock()
 	t := h.find(id)
 	h.mu.Unlock()
-	if t != nil && (t.over() || t.slots != slots || t.leaves) {
-		c.Error("ERR No such slot migration job")
+	if s.Importer != nil || t != nil && (t.over() || t.slots != slots || t.leaves) {
+		c.Error(errNoJob)
 		return
 	}
 	if h.overlapping(&slots, t) != nil {
@@ -64,8 +71,8 @@ func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	empty := true
-	for slot := range cluster.Slots {
-		if slots.Has(slot) && (h.swept.Has(slot) || h.Space.SlotLen(slot) != 0) {
+	for slot := range slots.All() {
+		if h.swept.Has(slot) || h.Space.SlotLen(slot) != 0 || h.arriving(slot) != nil {
 			empty = false
 		}
 	}
@@ -89,8 +96,8 @@ func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
 	a := &arrival{h: h, task: t, session: s}
 	h.arrivals = append(h.arrivals, a)
 	h.Space.Listen(a, true)
-	s.Porter = a
-	h.tellReplicas()
+	s.Importer = a
+	h.replicate(ranges, "FROM", source)
 	h.replyWhenKept(s)
 	c.OK()
 }
@@ -103,37 +110,159 @@ func (h *Handover) replyWhenKept(s *engine.Session) {
 
 // copied is CLUSTER SYNCSLOTS COPIED task source: what follows are changes.
 func (h *Handover) copied(s *engine.Session, c *command.Ctx) {
-	if a, ok := s.Porter.(*arrival); ok {
+	if a, ok := s.Importer.(*arrival); ok {
 		h.enter(a.task, follows, "")
 	}
 	c.OK()
 }
 
-// take is CLUSTER SYNCSLOTS TAKE task epoch: all keys are here, and the source lets nobody write.
-func (h *Handover) take(s *engine.Session, c *command.Ctx) {
-	a, ok := s.Porter.(*arrival)
-	epoch, isNumber := num.ParseInt(c.Args[len(c.Args)-1])
-	if !ok || len(c.Args) != 5 || a.task.id != string(c.Args[3]) || !isNumber {
-		c.Error("ERR No such slot migration job")
+// noteProgress is CLUSTER SYNCSLOTS PROGRESS keys-total keys-sent bytes-sent time-left.
+func (h *Handover) noteProgress(s *engine.Session, c *command.Ctx) {
+	a, ok := s.Importer.(*arrival)
+	if !ok || len(c.Args) != 7 {
+		c.Error(errNoJob)
 		return
 	}
+	var p progress
+	for i, field := range []*int64{&p.keysTotal, &p.keysSent, &p.bytesSent, &p.timeLeft} {
+		if *field, ok = c.IntArg(3 + i); !ok {
+			return
+		}
+	}
+	h.update(func() { a.task.progress = p })
+	c.OK()
+}
+
+const (
+	errNoJob         = "ERR No such slot migration job"
+	errReplicaBehind = reason("A replica of the target does not have the keys")
+)
+
+// arrivalOf returns the intact arrival of a session for the task that argument 3 names. If there is none, that is the
+// reply.
+func arrivalOf(s *engine.Session, c *command.Ctx) *arrival {
+	a, ok := s.Importer.(*arrival)
+	switch {
+	case !ok || len(c.Args) != 5 || a.task.id != string(c.Args[3]) || a.task.given:
+		c.Error(errNoJob)
+	case a.broken:
+		c.Error("ERR A command of the migration has failed")
+	default:
+		return a
+	}
+	return nil
+}
+
+// awaitKeysOnReplicas waits until all online replicas have the keys, but for those that have failed; and at least one.
+// It returns how many have them.
+func (h *Handover) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
+	ctx, cancel := context.WithTimeoutCause(h.ctx, timeout, errReplicaBehind)
+	defer cancel()
+	return h.awaitReplicas(ctx, func(acked, missing, failed int) bool {
+		return missing == 0 && (acked != 0 || failed == 0)
+	})
+}
+
+// secure is CLUSTER SYNCSLOTS SECURE task source. It replies when the keys that have come are on the replicas, and on the
+// disk if the append-only file is synced in time. The source will delete them.
+func (h *Handover) secure(s *engine.Session, c *command.Ctx) {
+	a := arrivalOf(s, c)
+	if a == nil {
+		return
+	}
+	syncs := h.Cfg.Appendfsync != config.FsyncNo
+	s.Loop.HoldReplyFor(c, func() []byte {
+		if _, err := h.awaitKeysOnReplicas(replicaTimeout); err != nil {
+			return a.refuse(err)
+		}
+		if syncs {
+			ctx, cancel := context.WithTimeout(h.ctx, replicaTimeout)
+			defer cancel()
+			_ = h.replicas.Await(ctx, h.replicas.OnDisk) // as with any write, a slow disk stops nothing
+		}
+		return []byte("+OK\r\n")
+	})
+}
+
+// refuse notes why an import has failed, and returns that as a reply.
+func (a *arrival) refuse(why error) []byte {
+	a.h.end(a.task, why)
+	reply := resp.Writer{Proto: 2}
+	reply.Error("ERR " + why.Error())
+	return reply.Buf
+}
+
+// take is CLUSTER SYNCSLOTS TAKE task epoch: all keys are here, and the source has paused writes. The reply is the epoch
+// under which this node owns the slots, or an error if it never will.
+func (h *Handover) take(s *engine.Session, c *command.Ctx) {
+	a := arrivalOf(s, c)
+	if a == nil {
+		return
+	}
+	epoch, ok := c.IntArg(4)
+	if !ok {
+		return
+	}
+	timeout := h.pauseTimeout() / 2 // so that a refusal reaches the source while that waits for it
+	s.Loop.HoldReplyFor(c, func() []byte {
+		replicas, err := h.awaitKeysOnReplicas(timeout)
+		if err == nil {
+			err = h.apply(func(state *cluster.State) error { return a.accept(state, uint64(max(epoch, 0))) })
+		}
+		if err != nil {
+			return a.refuse(err)
+		}
+		return a.claim(replicas)
+	})
+}
+
+// accept decides that this node takes the slots, and tells the replicas. The gate is closed.
+func (a *arrival) accept(state *cluster.State, epoch uint64) error {
+	h, t := a.h, a.task
+	if a.session.Gone { // the source may have been told that the slots are still its own
+		return reason("Connection lost to source")
+	}
+	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch); err != nil {
+		return err
+	}
+	h.update(func() { t.given = true })
+	h.replicate(t.ranges, "TAKEN")
+	return nil
+}
+
+// claim makes this node the owner of accepted slots once that many replicas know, and returns the reply to TAKE.
+func (a *arrival) claim(replicas int) []byte {
+	h, t := a.h, a.task
+	var epoch uint64
 	var err error
-	var taken uint64
-	h.member.Node.Apply(c.W, func(state *cluster.State) {
-		taken, err = state.TakeOver(&a.task.slots, a.task.source, uint64(epoch))
+	for epoch == 0 && err == nil {
+		ctx, cancel := context.WithTimeout(h.ctx, time.Second)
+		_, late := h.awaitReplicas(ctx, func(acked, _, _ int) bool { return acked >= replicas })
+		cancel()
+		err = h.apply(func(s *cluster.State) (err error) {
+			epoch, err = s.ClaimImport(t.id, late == nil)
+			return err
+		})
+		if epoch == 0 && err == nil {
+			err = h.rest(10 * time.Millisecond)
+		}
+	}
+	if err == nil {
+		err = h.awaitKept(h.ctx)
+	}
+	_ = h.alone(func(w *keyspace.Worker) { // it fails if the server ends
+		h.member.Node.Apply(w, func(s *cluster.State) { s.FinishImport(t.id) })
+		h.forget(a)
+		if err != nil { // a refusal would be a promise that this node's successor does not take the slots
+			h.end(t, errDemoted)
+			a.session.KillFromOutside(w, err)
+		}
 	})
 	if err != nil {
-		c.Error("ERR " + err.Error())
-		return
+		return nil
 	}
-	if h.replicas.AllKin() { // those that know it have all keys that came before
-		h.replicate([]string{"TAKEN", strconv.FormatUint(taken, 10)}, a.task.ranges)
-	}
-	s.Porter = nil
-	h.forget(a)
-	h.enter(a.task, succeeded, "")
-	c.Int(int64(taken))
-	h.replyWhenKept(s)
+	h.enter(t, succeeded, "")
+	return resp.AppendInt(nil, int64(epoch))
 }
 
 // forget takes an arrival off the list; the gate must be closed.
@@ -144,10 +273,10 @@ func (h *Handover) forget(a *arrival) {
 	}
 }
 
-// drop ends the arrival of a task, if there is one; the gate must be closed by w.
+// drop ends the arrival of a task, if there is one whose slots have not been accepted; the gate must be closed by w.
 func (h *Handover) drop(w *keyspace.Worker, id string, why error) {
 	for _, a := range slices.Clone(h.arrivals) {
-		if a.task.id == id {
+		if a.task.id == id && !a.task.given {
 			h.end(a.task, why)
 			a.session.KillFromOutside(w, why)
 		}
@@ -162,21 +291,24 @@ func (h *Handover) woken(w *keyspace.Worker, _ time.Duration) {
 	}
 }
 
-// outcomeOf is CLUSTER SYNCSLOTS ENDED task range...: the source does not know whether this node has taken over. The
-// reply is the epoch under which it has, or 0: then it never will.
+// outcomeOf is CLUSTER SYNCSLOTS ENDED export shard: a source is in doubt. The reply is a cluster.Outcome.
 func (h *Handover) outcomeOf(s *engine.Session, c *command.Ctx) {
-	ranges, ok := rangesFrom(c, 4)
-	if !ok {
+	export, err := cluster.ParseExport(string(c.Args[3]))
+	if err != nil {
+		c.Error("ERR " + err.Error())
 		return
 	}
-	h.drop(c.W, string(c.Args[3]), reason("The source has given up"))
-	slots, epoch := cluster.SetOf(ranges), uint64(0)
-	h.member.Node.Read(func(state *cluster.State) {
-		if state.Owns(state.Self.ID, &slots) {
-			epoch = state.Self.ConfigEpoch
-		}
+	h.drop(c.W, export.ID, reason("The source has given up"))
+	var outcome cluster.Outcome
+	known := false
+	h.member.Node.Apply(c.W, func(state *cluster.State) {
+		outcome, known = state.ImportOutcome(export, string(c.Args[4]))
 	})
-	c.Int(int64(epoch))
+	if !known {
+		c.Error("TRYAGAIN The outcome is not known yet")
+		return
+	}
+	replyOutcome(&c.Writer, outcome)
 	h.replyWhenKept(s)
 }
 
@@ -229,8 +361,9 @@ func (h *Handover) want(t *task) {
 	}
 	h.mu.Lock()
 	t.asks = false
+	accepted := t.given // then claim ends the task
 	h.mu.Unlock()
-	if err != nil {
+	if err != nil && !accepted {
 		h.end(t, explained(err))
 	}
 }
@@ -274,7 +407,7 @@ func (h *Handover) retry(now time.Time) {
 		if !t.over() && !t.asks && t.phase == failed && now.UnixMilli()-t.changed >= 1000 {
 			t.asks = true
 			t.retries++
-			t.changed = now.UnixMilli()
+			t.changed, t.progress = now.UnixMilli(), progress{timeLeft: -1}
 			list = append(list, t)
 		}
 	}

@@ -3,6 +3,7 @@ package handover
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -49,7 +50,7 @@ func (t *task) state() (redis, valkey string) {
 }
 
 // task is a set of slots on its way, as this node knows it. The first fields never change, the others are guarded by
-// Handover.mu.
+// Handover.mu. given changes only with the gate closed, too.
 type task struct {
 	id             string
 	ranges         []cluster.Range
@@ -59,14 +60,45 @@ type task struct {
 	wanted         bool   // an operator wants it here: it begins anew after a failure
 
 	phase                            phase
-	given                            bool   // the target may have been told to take over
+	given                            bool   // it cannot be cancelled: the slots were offered or accepted
 	asks                             bool   // the source was asked for the slots and has not replied
 	problem                          string // why it has failed
 	retries                          int
 	created, started, changed, ended int64 // Unix ms; 0: not yet
 	heard                            int64 // when the other side has said something, Unix ms
 	paused                           int64 // for how many ms clients of the source could not write
-	waiting                          int64 // bytes that the last round of changes had
+	waiting                          int64 // bytes of the stream that the source has not sent yet
+	progress                         progress
+}
+
+// progress is how much of a migration is done.
+type progress struct {
+	keysTotal, keysSent int64 // of the snapshots
+	bytesSent           int64 // of the snapshots and the stream
+	timeLeft            int64 // an estimate in ms; -1: unknown
+}
+
+// command returns the command by which the source tells the target.
+func (p progress) command() []string {
+	words := order(nil, "PROGRESS")
+	for _, n := range p.numbers() {
+		words = append(words, strconv.FormatInt(n.value, 10))
+	}
+	return words
+}
+
+func (p progress) numbers() []number {
+	return []number{
+		{"keys_total", p.keysTotal}, {"keys_sent", p.keysSent}, {"bytes_sent", p.bytesSent},
+		{"time_left_ms", p.timeLeft},
+	}
+}
+
+// update calls f, which changes a task, under the lock.
+func (h *Handover) update(f func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f()
 }
 
 func (t *task) over() bool { return t.phase >= succeeded && !(t.wanted && t.phase == failed) }
@@ -94,7 +126,7 @@ func (h *Handover) enter(t *task, p phase, problem string) {
 		h.Log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s", t.id, t.text(), t.source, problem)
 	}
 	if p >= succeeded {
-		t.ended = now
+		t.ended, t.progress.timeLeft = now, 0
 	}
 }
 
@@ -153,13 +185,11 @@ func (h *Handover) listed() (list []*task) {
 func (h *Handover) Inform(i *info.Writer, s *cluster.State) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	active, stale := 0, s.Stale()
+	active, stale := 0, s.Hidden()
 	for _, t := range h.tasks {
 		if !t.over() {
 			active++
-			for j, b := range t.slots {
-				stale[j] &^= b
-			}
+			stale.RemoveAll(&t.slots)
 		}
 	}
 	i.Num("cluster_slot_migration_active_tasks", int64(active))
@@ -174,7 +204,7 @@ func (t *task) show(c *command.Ctx) {
 		operation = "migrate"
 	}
 	state, _ := t.state()
-	c.Map(12)
+	c.Map(16)
 	for _, pair := range [][2]string{
 		{"id", t.id}, {"slots", t.text()}, {"source", t.source}, {"dest", t.target}, {"operation", operation},
 		{"state", state}, {"last_error", t.problem},
@@ -186,6 +216,7 @@ func (t *task) show(c *command.Ctx) {
 		{"retries", int64(t.retries)}, {"create_time", t.created}, {"start_time", t.started}, {"end_time", t.ended},
 		{"write_pause_ms", t.paused},
 	})
+	showNumbers(c, t.progress.numbers())
 }
 
 type number struct {
@@ -206,7 +237,7 @@ func (t *task) showAsJob(c *command.Ctx) {
 	if t.leaves {
 		operation = "EXPORT"
 	}
-	c.Map(12)
+	c.Map(16)
 	words := func(pairs ...string) {
 		for _, word := range pairs {
 			c.BulkString(word)
@@ -220,4 +251,5 @@ func (t *task) showAsJob(c *command.Ctx) {
 	_, state := t.state()
 	words("state", state, "message", t.problem)
 	showNumbers(c, []number{{"cow_size", 0}, {"remaining_repl_size", t.waiting}})
+	showNumbers(c, t.progress.numbers())
 }

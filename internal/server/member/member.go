@@ -45,6 +45,8 @@ type Migrations interface {
 	Moving(slot int) bool
 	// Inform adds to CLUSTER INFO.
 	Inform(i *info.Writer, s *cluster.State)
+	// Aligned is called with the gate closed when the server has followed a change of the state.
+	Aligned(s *cluster.State)
 }
 
 // New makes the part for an engine, and binds its commands.
@@ -430,6 +432,9 @@ func (m *Node) align(w *keyspace.Worker) {
 	if invariants.Enabled { // the changes may stem from the bus, not from the running command
 		defer w.SetScope(nil)()
 	}
+	if ms.IsReplica() && m.state.Self.Is(cluster.Master) {
+		m.state.DiscardForeign(ms.populatedSlots())
+	}
 	flush, lost := m.state.TakeChange()
 	if n, known := m.state.Source(); known {
 		m.takeRole(w, n)
@@ -451,9 +456,23 @@ func (m *Node) align(w *keyspace.Worker) {
 		ms.EndPause(engine.PausedByCluster, w.Now)
 	}
 	ms.ChangeSlots(w, func(loops *engine.SlotMap) { loops.Take(m.state) })
-	ms.Space.Hidden = nil
-	if hidden := m.state.Hidden(); hidden != (cluster.SlotSet{}) {
+	m.alignKeyspace()
+	ms.Migrations.Aligned(m.state)
+}
+
+// alignKeyspace tells the keyspace which slots are hidden, and in which it must not delete expired keys.
+func (m *Node) alignKeyspace() {
+	ms := m.part
+	ms.Space.Hidden, ms.Space.Migrating = nil, nil
+	hidden := m.state.Hidden()
+	if hidden != (cluster.SlotSet{}) {
 		ms.Space.Hidden = hidden.Has
+	}
+	migrating := hidden
+	migrating.AddAll(&ms.Slots.Paused)
+	migrating.AddAll(&ms.Slots.Uncertain)
+	if migrating != (cluster.SlotSet{}) {
+		ms.Space.Migrating = migrating.Has
 	}
 }
 

@@ -38,7 +38,7 @@ func (p *Sockets) dialMigrate(host, port string, timeout time.Duration) (*ports.
 	if host == "" { // to net it means this machine
 		return nil, &net.AddrError{Err: "missing host"}
 	}
-	l, err := p.Ports.Dial(context.Background(), addressOf(host, port), p.Cfg.TlsCluster, timeout)
+	l, err := p.Ports.Dial(context.Background(), p.Cfg.BindSourceAddr, addressOf(host, port), p.Cfg.TlsCluster, timeout)
 	if err == nil {
 		l.DB = -1
 	}

@@ -149,7 +149,7 @@ func (o *Observer) infoClients(i *info.Writer) {
 	i.Num("total_blocking_keys", int64(awaited))
 	i.Num("total_blocking_keys_on_nokey", int64(awaitedLost))
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		why, what, ms := o.Pause.Describe(now)
+		why, what, ms := o.DescribePause(now)
 		i.Word("paused_reason", why)
 		i.Word("paused_actions", what)
 		i.Num("paused_timeout_milliseconds", ms)

@@ -26,14 +26,21 @@ type Link struct {
 	used    time.Time
 }
 
-// Dial connects to a server, by TLS if that is wanted. The link ends with ctx.
-func (p *Ports) Dial(ctx context.Context, address string, encrypted bool, patience time.Duration) (*Link, error) {
+// Dial connects to a server, by TLS if that is wanted. source is the local IP address to use, or "" for any. The link
+// ends with ctx.
+func (p *Ports) Dial(
+	ctx context.Context, source, address string, encrypted bool, patience time.Duration,
+) (*Link, error) {
 	connecting, cancel := ctx, context.CancelFunc(func() {})
 	if patience != 0 {
 		connecting, cancel = context.WithTimeout(ctx, patience)
 	}
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(connecting, "tcp", address)
+	var dialer net.Dialer
+	if ip := net.ParseIP(source); ip != nil {
+		dialer.LocalAddr = &net.TCPAddr{IP: ip}
+	}
+	conn, err := dialer.DialContext(connecting, "tcp", address)
 	if err == nil && encrypted {
 		conn, err = p.Connect(connecting, conn)
 	}

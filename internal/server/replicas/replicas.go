@@ -42,6 +42,8 @@ type Replicas struct {
 	announced atomic.Int64 // length of the stream when replicas' loops were called last
 	askAcks   atomic.Bool  // at the end of the turn replicas are asked how far they are: a command waits for that
 
+	progressed progressSignal
+
 	// Synchronizations: full ones, partial ones, and requests for partial ones that were answered with a full one.
 	Full, Partial, Refused int64
 

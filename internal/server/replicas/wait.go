@@ -184,6 +184,7 @@ func (a *Replicas) acknowledged(g goal) (n int64) {
 
 // callWaiting has all loops look at their commands that wait for replicas or for the disk. Any goroutine may call it.
 func (a *Replicas) callWaiting() {
+	a.progressed.broadcast()
 	for _, here := range a.loops {
 		if here.waiting.Load() != 0 {
 			here.Post(here.serveAcked)

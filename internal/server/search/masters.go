@@ -83,7 +83,7 @@ const dialing = 5 * time.Second
 
 // dial connects to a master, until ctx ends.
 func (s *Search) dial(ctx context.Context, m *master) (*ports.Link, error) {
-	l, err := s.Ports.Dial(ctx, m.address, m.tls, dialing)
+	l, err := s.Ports.Dial(ctx, "", m.address, m.tls, dialing)
 	if err != nil {
 		return nil, err
 	}

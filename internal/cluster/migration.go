@@ -2,19 +2,12 @@ package cluster
 
 import "slices"
 
-// Whole slots move from one master to another with all their keys at once. Until the last moment the source serves
-// them alone:
+// During an atomic slot migration the source serves the slots alone while the target receives their keys. This file has
+// the conditions for starting one; cutover.go has its end.
 //
-//	source                                             target
-//	  ── copies of all keys, and of what changes ────>   Expect: the copies don't count yet
-//	  Commit: no failover begins from here on
-//	  holds its clients' writes ── the last changes ──>
-//	  ── take them ──────────────────────────────────>   TakeOver: it is the owner, under a new epoch
-//	  HandOver <──────────────────────── the epoch ──
-//
-// The target decides, and others believe the newer epoch. So the source holds the writes until it knows what has become
-// of the slots. Keys that don't count, those of a move that has failed and those left behind at the source, are stale:
-// the owner of the state deletes them and says so (Cleared). Which slots have some is in the file.
+// Keys of slots that this node does not serve are stale: those that are still being imported, those of an import that
+// has failed, and those left behind on the source. The owner of the state hides them, deletes them and then calls
+// Cleared. The configuration file records which slots have stale keys.
 
 const stillStale = "Slot %d has keys from before that are still being deleted"
 
@@ -26,9 +19,7 @@ func (s *State) Stale() SlotSet { return s.stale }
 func (s *State) Hidden() SlotSet {
 	hidden := s.stale
 	if primary := s.Self.primary(); primary != nil {
-		for i, b := range primary.Slots {
-			hidden[i] &^= b
-		}
+		hidden.RemoveAll(&primary.Slots)
 	}
 	return hidden
 }
@@ -41,23 +32,6 @@ func (s *State) SetStale(slots SlotSet) {
 		s.todo |= save
 		s.finish()
 	}
-}
-
-// FollowTakeOver is for a replica whose master has taken over some slots. It has their keys, too, so should the master
-// fail before it is heard on the bus, the slots are not lost.
-func (s *State) FollowTakeOver(slots *SlotSet, epoch uint64) {
-	if s.Self.Is(Replica) && s.Self.Master != nil {
-		for i, b := range slots {
-			s.stale[i] &^= b
-		}
-		s.HandOver(slots, s.Self.Master.ID, epoch)
-	}
-}
-
-// HasReplicas says whether a node has a replica that works.
-func (s *State) HasReplicas(id string) bool {
-	n := s.byID[id]
-	return n != nil && n.workingReplicas(Fail|PFail) != 0
 }
 
 // Expect notes that copies of all keys of some slots are about to come from their owner.
@@ -172,31 +146,6 @@ func (s *State) checkMove(slots *SlotSet, from string) error {
 	return nil
 }
 
-// TakeOver makes this node the owner of slots whose keys have all come, under an epoch that is newer than that of the
-// former owner, from, and returns that.
-func (s *State) TakeOver(slots *SlotSet, from string, epoch uint64) (uint64, error) {
-	err := s.checkMove(slots, from)
-	if err == nil && (s.manual.by != nil || s.InDoubt()) {
-		err = refuse("a failover is under way")
-	}
-	if err != nil {
-		return 0, err
-	}
-	for slot := range Slots {
-		if slots.Has(slot) {
-			s.dropSlot(slot)
-			s.giveSlot(s.Self, slot)
-			s.stale.Remove(slot)
-		}
-	}
-	s.CurrentEpoch = max(s.CurrentEpoch, epoch)
-	s.bumpEpoch()
-	s.tellAll(false)
-	s.todo |= save | sync | evaluate
-	s.finish()
-	return s.Self.ConfigEpoch, nil
-}
-
 // Hinders returns why slots that are on their way from one master to another will not get there, or nil. One of both is
 // this node.
 func (s *State) Hinders(slots *SlotSet, source, target string) error {
@@ -211,53 +160,6 @@ func (s *State) Hinders(slots *SlotSet, source, target string) error {
 	return nil
 }
 
-// Commit is called when this node holds the writes of clients to give slots away, and when that is over. A replica that
-// asks for a manual failover in between has to wait, because it might not know in time that the slots have gone.
-func (s *State) Commit(on bool) error {
-	if on && (s.manual.until != 0 || s.InDoubt() || s.Self.Is(Replica)) {
-		return refuse("a failover is under way")
-	}
-	s.committing = on
-	if by := s.postponed; !on && by != nil {
-		if s.postponed = nil; by.Master == s.Self {
-			s.holdFor(by)
-			s.finish()
-		}
-	}
-	return nil
-}
-
-// HandOver notes that a node has taken over some slots of this one, under an epoch.
-func (s *State) HandOver(slots *SlotSet, to string, epoch uint64) {
-	n := s.byID[to]
-	switch {
-	case n == nil: // an operator has just had it forgotten: nobody may write here what it does not have
-		s.abandon(slots)
-		return
-	case !n.Is(Master):
-		return // others will tell
-	}
-	claims := n.Slots
-	claims.AddAll(slots)
-	n.ConfigEpoch = max(n.ConfigEpoch, epoch)
-	s.CurrentEpoch = max(s.CurrentEpoch, epoch)
-	s.claim(n, n.ConfigEpoch, &claims)
-	s.todo |= save | sync
-	s.finish()
-}
-
-// abandon gives up some slots of this node, whose keys don't count any more.
-func (s *State) abandon(slots *SlotSet) {
-	for slot := range Slots {
-		if slots.Has(slot) && s.slots[slot] == s.Self {
-			s.dropSlot(slot)
-			s.stale.Add(slot)
-		}
-	}
-	s.todo |= save | sync | evaluate
-	s.finish()
-}
-
 // Discard has the keys that this node has of some slots not count any more, unless it serves them.
 func (s *State) Discard(slots *SlotSet) error {
 	for slot := range Slots {
@@ -270,6 +172,19 @@ func (s *State) Discard(slots *SlotSet) error {
 	s.todo |= save
 	s.finish()
 	return nil
+}
+
+// DiscardForeign marks the keys of slots as stale that this master neither serves nor imports. slots are the slots that
+// have keys. A replica has such keys if its master failed before it had deleted them.
+func (s *State) DiscardForeign(slots []int) {
+	for _, slot := range slots {
+		if s.slots[slot] != s.Self && s.importing[slot] == nil {
+			s.stale.Add(slot)
+			s.changed = true
+			s.todo |= save
+		}
+	}
+	s.finish()
 }
 
 // Cleared notes that this node has no keys any more of some slots.

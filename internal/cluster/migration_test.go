@@ -1,0 +1,32 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+)
+
+// What an operator can't have is refused.
+func TestMigrationRefused(t *testing.T) {
+	w := newWorld(t, 1, 2, 1)
+	first, second, replica := w.nodes[0].s, w.nodes[1].s, w.nodes[2].s
+	low, both := SetOf([]Range{{0, 10}}), SetOf([]Range{{0, 10}, {16000, 16000}})
+	source := func(s *State, slots SlotSet) error { _, err := s.SourceOf(&slots); return err }
+	for want, err := range map[string]error{
+		"already the owner":     source(first, low),
+		"different source":      source(first, both),
+		"on replica":            source(replica, low),
+		"Target node can not":   first.MayLeave(&low, first.Self.ID),
+		"Invalid node name: x":  first.MayLeave(&low, "x"),
+		"Unknown node name":     first.MayLeave(&low, strings.Repeat("0", idLen)),
+		"not served by this":    second.MayLeave(&low, first.Self.ID),
+		"only be used on prim":  replica.MayLeave(&low, first.Self.ID),
+		"Target node is not a ": second.MayLeave(&low, replica.Self.ID),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+	if id, err := second.SourceOf(&low); id != first.Self.ID || err != nil {
+		t.Errorf("the source is %s, %v", id, err)
+	}
+}

@@ -1,0 +1,103 @@
+package keyspace
+
+import (
+	"math/bits"
+	"sync/atomic"
+
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/table"
+)
+
+// SlotSnapshot is a copy-on-write snapshot of one cluster slot at a time, in all databases. Each key that the slot had
+// at Begin goes to the sink exactly once, as it was then: when Step scans it, or before a command changes it.
+//
+// Unlike a Snapshot it does not mark entries, so both can run at the same time. A key is done if the scan has passed
+// its hash. Keys that are changed or created ahead of the scan are remembered by name.
+type SlotSnapshot struct {
+	s    *Space
+	sink func(w *Worker, db *DB, k Key, e entry.Entry)
+	slot atomic.Int32 // -1: none. It changes under the lock of that slot
+
+	// Under the lock of the slot:
+	db     int    // that is being scanned
+	cursor uint64 // in that database
+	ahead  map[dbKey]struct{}
+}
+
+type dbKey struct {
+	db   int
+	name string
+}
+
+// NewSlotSnapshot starts a SlotSnapshot, of which there can be one. The sink is called by any worker, under the lock of
+// the key, and must not wait. The gate must be closed. A snapshot is invalid once a database is flushed or swapped.
+func (s *Space) NewSlotSnapshot(sink func(w *Worker, db *DB, k Key, e entry.Entry)) *SlotSnapshot {
+	if s.slotSnapshot != nil {
+		panic("BUG: keyspace: a slot snapshot begins while one is running")
+	}
+	s.slotSnapshot = &SlotSnapshot{s: s, sink: sink, ahead: map[dbKey]struct{}{}}
+	s.slotSnapshot.slot.Store(-1)
+	return s.slotSnapshot
+}
+
+// Close ends the snapshot. The gate must be closed.
+func (ss *SlotSnapshot) Close() { ss.s.slotSnapshot = nil }
+
+// Begin fixes the present state of a slot, which must be locked. The previous slot must be done.
+func (ss *SlotSnapshot) Begin(slot int) {
+	ss.db, ss.cursor = 0, 0
+	clear(ss.ahead)
+	ss.slot.Store(int32(slot))
+}
+
+// Step scans about n keys of the slot, which must be locked, and reports whether the slot is done.
+func (ss *SlotSnapshot) Step(w *Worker, n int) (done bool) {
+	slot := int(ss.slot.Load())
+	a := ss.s.shard(slot).a
+	page := table.Page{Cursor: ss.cursor, Room: n}
+	for ; ss.db < len(ss.s.dbs); ss.db++ {
+		db := ss.s.dbs[ss.db]
+		keys := &db.parts[slot].keys
+		for more := keys.Len() != 0; more; more = page.More() {
+			w.refs = keys.Page(a, &page, ss.s.hash, w.refs[:0])
+			for _, r := range w.refs {
+				ss.scanned(w, db, entry.At(a, r))
+			}
+		}
+		if page.Full {
+			ss.cursor = page.Cursor
+			return false
+		}
+		page.Cursor = 0
+	}
+	ss.slot.Store(-1)
+	return true
+}
+
+func (ss *SlotSnapshot) scanned(w *Worker, db *DB, e entry.Entry) {
+	if _, done := ss.ahead[dbKey{db.Index, string(e.Key())}]; !done {
+		ss.sink(w, db, ss.s.Key(e.Key()), e)
+	}
+}
+
+// preserve is called before the key k changes. e is its entry, or nil if the key is about to be created.
+func (ss *SlotSnapshot) preserve(w *Worker, db *DB, k Key, e entry.Entry) {
+	if int(ss.slot.Load()) != ss.s.partOf(k.Hash) || ss.passed(db, k) {
+		return
+	}
+	if _, done := ss.ahead[dbKey{db.Index, string(k.Name)}]; done {
+		return
+	}
+	ss.ahead[dbKey{db.Index, string(k.Name)}] = struct{}{}
+	if !e.IsNil() {
+		ss.sink(w, db, k, e)
+	}
+}
+
+// passed reports whether the scan has passed a key. It goes in the order of the reversed bits of the hashes.
+func (ss *SlotSnapshot) passed(db *DB, k Key) bool {
+	if db.Index != ss.db {
+		return db.Index < ss.db
+	}
+	return bits.Reverse32(uint32(k.Hash)) < bits.Reverse32(uint32(ss.cursor))
+}

@@ -1,0 +1,75 @@
+package engine
+
+import (
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+)
+
+// Importer is the session on which the source of an atomic slot migration sends keys and its replication stream.
+type Importer interface {
+	// Imports reports whether the session may write to a slot that the source still serves.
+	Imports(slot int) bool
+	// Failed tells that one of its commands has failed, so that the keys here differ from the source's.
+	Failed()
+	// Leave tells that the session has ended. On its loop inside the gate, or with the gate closed.
+	Leave()
+}
+
+const (
+	errNotImported   = "ERR The command is not about the slots that are being imported"
+	errSlotUncertain = "TRYAGAIN The outcome of the migration of this slot is not known yet"
+)
+
+// replicates reports whether the session applies another server's stream, whose sizes that server has accepted.
+func (s *Session) replicates() bool { return s.Master != nil || s.Importer != nil }
+
+// importsData reports whether a command is one with which the source of a slot migration changes keys.
+func (s *Session) importsData(row *cmdtable.Row) bool {
+	return s.Importer != nil && row.Flags&cmdtable.Write != 0 && s.Loop.Engine.routed[row.ID]
+}
+
+// callImported runs such a command as a replica would: nothing expires, and limits on sizes do not apply. It causes no
+// keyspace notifications, because the source has sent them. Only an error is replied.
+func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
+	if l.Slot < 0 || !s.Importer.Imports(l.Slot) {
+		s.reject(c, row, errNotImported)
+		return
+	}
+	l.obey(true)
+	c.Migrated, c.Lends, l.Worker.Quiet = true, false, true
+	l.Call(s, c, row, p)
+	c.Migrated, l.Worker.Quiet = false, false
+	l.obey(false)
+	if c.Errors == 0 {
+		c.Buf = c.Buf[:l.ReplyMark]
+	}
+}
+
+// writesPausedSlots reports whether a command may write to a slot that is about to change its owner. Redirect has set
+// Loop.Slot.
+func (s *Session) writesPausedSlots(row *cmdtable.Row) bool {
+	l := s.Loop
+	if !s.has(row, cmdtable.Write|cmdtable.MayReplicate) {
+		return false
+	}
+	if l.Slot >= 0 && l.Engine.Slots.Paused.Has(l.Slot) {
+		return true
+	}
+	if s.mayRunCode(row) { // a script may use keys that it does not declare
+		return !runsCode(row) || !l.Engine.Code.Confined(s, s.LastRow, l.Ctx.Args)
+	}
+	if row == ExecRow {
+		return s.Multi != nil && s.Multi.writesWithoutKeys(l.Engine)
+	}
+	return l.Slot < 0 && row.Flags&cmdtable.Write != 0
+}
+
+// writesWithoutKeys reports whether the transaction has a command like FLUSHALL.
+func (t *transaction) writesWithoutKeys(e *Engine) bool {
+	for _, q := range t.commands {
+		if q.row.Flags&cmdtable.Write != 0 && !e.routed[q.row.ID] {
+			return true
+		}
+	}
+	return false
+}
