@@ -276,7 +276,7 @@ func (s *State) releaseExported() {
 		return
 	}
 	left := *s.export
-	left.Slots.KeepAll(&primary.Slots)
+	left.Slots.keepAll(&primary.Slots)
 	switch left.Slots {
 	case s.export.Slots:
 	case SlotSet{}:
@@ -347,7 +347,7 @@ func (s *State) handOver(slots SlotSet, to string, epoch uint64) {
 		return
 	}
 	if primary := s.Self.primary(); primary != nil && primary != n {
-		slots.KeepAll(&primary.Slots)
+		slots.keepAll(&primary.Slots)
 		s.unclaimed.AddAll(&slots) // whatever the epochs are
 	}
 	announced := n.Slots
@@ -412,7 +412,7 @@ func (s *State) NewOwners(slots *SlotSet) []Ownership {
 	for _, n := range s.nodes {
 		if n != s.Self && n.NumSlots != 0 && n.Slots.Overlaps(slots) {
 			o := Ownership{Owner: n, Slots: n.Slots}
-			o.Slots.KeepAll(slots)
+			o.Slots.keepAll(slots)
 			list = append(list, o)
 		}
 	}
@@ -534,7 +534,7 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, known b
 	}
 	claimed := owner.Slots
 	claimed.RemoveAll(&s.unclaimed)
-	claimed.KeepAll(&e.Slots)
+	claimed.keepAll(&e.Slots)
 	current := owner.ConfigEpoch > e.Epoch
 	if owner == s.Self {
 		// If this node is in doubt about an earlier export of the slots, the node that asks has taken them since.
@@ -564,7 +564,7 @@ func (n *Node) noteImported(slots *SlotSet) {
 func (s *State) withoutImported(n *Node, slots SlotSet) *SlotSet {
 	if n.imported != nil {
 		mine := s.claims(s.Self)
-		mine.KeepAll(n.imported)
+		mine.keepAll(n.imported)
 		slots.RemoveAll(&mine)
 	}
 	return &slots

@@ -36,8 +36,8 @@ func (s *SlotSet) RemoveAll(other *SlotSet) {
 	}
 }
 
-// KeepAll reduces the set to its intersection with another one.
-func (s *SlotSet) KeepAll(other *SlotSet) {
+// keepAll reduces the set to its intersection with another one.
+func (s *SlotSet) keepAll(other *SlotSet) {
 	for i, b := range other {
 		s[i] &= b
 	}

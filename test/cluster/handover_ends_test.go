@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"vermilion/internal/base/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -126,4 +127,65 @@ func TestMoveWholeSlotsFromSilence(t *testing.T) {
 	}
 	source.c.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "0")
 	target.awaitStatus(t, id, "completed", "")
+}
+
+// A master deletes the keys of slots that are not its own when it starts from an older file, and when it is promoted.
+func TestForeignKeysAreDeleted(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	source, target, heir := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{source, target}, []*node{heir})
+	source.c.Must(t, "SET", "{b}", "value") // of slot 3300
+	source.c.Must(t, "WAIT", "1", "0")
+	if err := syscall.Kill(source.PID(), syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	target.c.Must(t, "CLUSTER", "SETSLOT", "3300", "IMPORTING", source.id)
+	target.c.Must(t, "CLUSTER", "SETSLOT", "3300", "NODE", target.id)
+	oracle.Eventually(t, "the replica knows the new owner", func() bool { return heir.word(t, target, 8) == "3300" })
+	source.kill(t)
+	heir.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
+	for _, n := range []*node{heir, target} {
+		_, _ = n.c.Do("CLUSTER", "FORGET", source.id) // the other one may have told it
+	}
+	oracle.Eventually(t, "the promoted replica deletes the key", func() bool { return stored(t, heir) == 0 })
+
+	serving(t, []*node{heir}, 3168).c.Must(t, "SET", "{f}", "value") // of that slot
+	heir.c.Must(t, "CONFIG", "SET", "appendonly", "no")
+	heir.c.Must(t, "SAVE")
+	id := ""
+	oracle.Eventually(t, "the target begins the import", func() bool {
+		reply, err := target.c.Do("CLUSTER", "MIGRATION", "IMPORT", "3168", "3168")
+		id = string(reply.Text)
+		return err == nil && !reply.IsError()
+	})
+	heir.awaitStatus(t, id, "completed", "")
+	oracle.Eventually(t, "the source has trimmed the slot", func() bool {
+		return strings.Contains(string(heir.c.Must(t, "CLUSTER", "INFO").Text), "trim_running:0")
+	})
+	heir.c.Must(t, "CLUSTER", "SAVECONFIG")
+	heir.kill(t)
+	heir.args = append(heir.args, "--appendonly", "no")
+	heir.launch(t, ours)
+	if loaded := heir.c.Info(t, "rdb_last_load_keys_loaded"); loaded != "1" {
+		t.Fatalf("%s keys were loaded", loaded)
+	}
+	oracle.Eventually(t, "the restarted master deletes the key", func() bool { return stored(t, heir) == 0 })
+}
+
+// Our replica of a Redis 8.8 that imports slots does not show their keys before the slots are its master's.
+func TestFollowRedisThatGetsSlots(t *testing.T) {
+	t.Parallel()
+	redis := oracle.Newer(t, oracletest.Redis88)
+	source, target, replica := start(t, redis), start(t, redis), start(t, oracle.Ours(t))
+	join(t, []*node{target, source}, []*node{replica})
+	source.c.Must(t, "SET", "a", "value") // of slot 15495
+	source.c.Must(t, "DEBUG", "ASM-FAILPOINT", "migrate-main-channel", "handoff-prep")
+	target.c.Must(t, "CLUSTER", "MIGRATION", "IMPORT", "15000", "15999")
+	oracle.Eventually(t, "the replica has the copy", func() bool { return stored(t, replica) == 1 })
+	if n := size(t, []*node{replica}); n != 0 {
+		t.Errorf("the replica shows %d keys", n)
+	}
+	source.c.Must(t, "DEBUG", "ASM-FAILPOINT", "", "")
+	oracle.Eventually(t, "the replica shows the key", func() bool { return size(t, []*node{replica}) == 1 })
 }

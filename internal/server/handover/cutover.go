@@ -145,8 +145,8 @@ func (j *job) offer() (epoch uint64, err error) {
 	return epoch, err
 }
 
-// resolve asks other nodes about the job's export for as long as it is in doubt. It returns nil if the slots have moved,
-// and otherwise why not. failure is what went wrong.
+// resolve asks other nodes about the job's export for as long as it is in doubt. It returns nil if the slots have
+// moved, and otherwise why not. failure is what went wrong.
 func (j *job) resolve(failure error) error {
 	h, t := j.h, j.task
 	for round := 0; ; round++ {

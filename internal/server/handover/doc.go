@@ -15,8 +15,8 @@
 //	TAKE ────────────────────────────────────────> takes the slots, and replies the new epoch
 //	trims the keys in the background (sweep.go)
 //
-// The target replies to data only with errors. The source sends PING for backpressure. A target that is asked by CLUSTER
-// MIGRATION IMPORT has the source begin by SEND. A source that has no reply to TAKE asks by ENDED.
+// The target replies to data only with errors. The source sends PING for backpressure. A target that is asked by
+// CLUSTER MIGRATION IMPORT has the source begin by SEND. A source that has no reply to TAKE asks by ENDED.
 //
 // Who owns the slots is decided by package cluster; see its cutover.go. A master tells its replicas what they need to
 // know about migrations in the replication stream (replicate.go).

@@ -163,8 +163,8 @@ func (h *Handover) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
 	})
 }
 
-// secure is CLUSTER SYNCSLOTS SECURE task source. It replies when the keys that have come are on the replicas, and on the
-// disk if the append-only file is synced in time. The source will delete them.
+// secure is CLUSTER SYNCSLOTS SECURE task source. It replies when the keys that have come are on the replicas, and on
+// the disk if the append-only file is synced in time. The source will delete them.
 func (h *Handover) secure(s *engine.Session, c *command.Ctx) {
 	a := arrivalOf(s, c)
 	if a == nil {
@@ -192,8 +192,8 @@ func (a *arrival) refuse(why error) []byte {
 	return reply.Buf
 }
 
-// take is CLUSTER SYNCSLOTS TAKE task epoch: all keys are here, and the source has paused writes. The reply is the epoch
-// under which this node owns the slots, or an error if it never will.
+// take is CLUSTER SYNCSLOTS TAKE task epoch: all keys are here, and the source has paused writes. The reply is the
+// epoch under which this node owns the slots, or an error if it never will.
 func (h *Handover) take(s *engine.Session, c *command.Ctx) {
 	a := arrivalOf(s, c)
 	if a == nil {

@@ -457,7 +457,9 @@ func (m *Node) align(w *keyspace.Worker) {
 	}
 	ms.ChangeSlots(w, func(loops *engine.SlotMap) { loops.Take(m.state) })
 	m.alignKeyspace()
-	ms.Migrations.Aligned(m.state)
+	if m.joined {
+		ms.Migrations.Aligned(m.state)
+	}
 }
 
 // alignKeyspace tells the keyspace which slots are hidden, and in which it must not delete expired keys.

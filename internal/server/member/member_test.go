@@ -65,6 +65,7 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	persist := persistence.New(e, scripts, search.New(e, broker))
 	followers := replicas.New(e, scripts, persist)
 	ms := New(e, broker, scripts, persist, followers, upstream.New(e, scripts, persist, followers))
+	ms.Migrations = noMigrations{}
 	if err := ms.OpenCluster(); err != nil {
 		t.Fatal(err)
 	}
@@ -73,6 +74,10 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	w.Alone(func() { ms.Node.Join(w) })
 	return ms.Node, w
 }
+
+type noMigrations struct{ Migrations }
+
+func (noMigrations) Aligned(*cluster.State) {}
 
 // What has arrived on the bus happens in its order, also when an operator's commands come between.
 func TestEventsKeepTheirOrder(t *testing.T) {
