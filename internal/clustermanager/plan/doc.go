@@ -5,6 +5,7 @@
 //	CLUSTER NODES ─▶ Parse ─▶ []*Node ─┬▶ Open, Uncovered, Signature   what is wrong
 //	                                   ├▶ MendOpen, Cover, MendOwners  how it is mended, as Steps
 //	                                   ├▶ Take, Balance                which slots move
+//	                                   ├▶ Estimate, BalanceLoad        which slots move to even out the load
 //	                                   └▶ Place                        a new cluster
 //
 // Where the result is a fact that scripts read (which master gets which slots), it is that of redis-cli 7.0.15, down to
