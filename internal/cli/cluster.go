@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"vermilion/internal/clustermanager"
+	"vermilion/internal/progress"
 	"vermilion/internal/resp"
 )
 
@@ -44,6 +45,15 @@ func (o *Options) clusterWeights(args []string) (taken int, err error) {
 	return taken, nil
 }
 
+// setRebalanceBy is --cluster-by. An empty argument, as from an unset variable, must not rebalance by slots instead.
+func setRebalanceBy(o *Options, arg string) error {
+	if arg == "" {
+		return fail("Option --cluster-by needs one of cpu, memory, network and keys.\n")
+	}
+	o.Cluster.By = arg
+	return nil
+}
+
 // clusterMode is --cluster.
 func (c *CLI) clusterMode() error {
 	o := &c.opt.Cluster
@@ -58,7 +68,8 @@ func (c *CLI) clusterMode() error {
 		}
 	}
 	m := clustermanager.Manager{
-		Options: *o, In: c.in, Out: c.out, Err: c.stderr, User: c.opt.User, Pass: c.opt.Pass,
+		Options: *o, In: c.in, Out: c.out, Err: c.stderr, Terminal: progress.Visible(),
+		User: c.opt.User, Pass: c.opt.Pass,
 		Dial: func(host string, port int) (clustermanager.Conn, error) { return newNodeConn(c.dial("", host, port)) },
 		DialSource: func(host string, port int) (clustermanager.Conn, error) {
 			return newNodeConn(c.opt.Reach.dial("", host, port))

@@ -137,6 +137,10 @@ var optionTable = map[string]option{
 		return &o.Cluster.FixUnreachable
 	})},
 	"--cluster-use-atomic-slot-migration": {false, flag(func(o *Options) *bool { return &o.Cluster.OnlyWhole })},
+
+	"--by":                  {true, setRebalanceBy},
+	"--cluster-by":          {true, setRebalanceBy},
+	"--cluster-sample-time": {true, number(func(o *Options) *int { return &o.Cluster.SampleMs })},
 }
 
 // listTable has the options that take any number of arguments. They return how many of those behind them are theirs.

@@ -122,6 +122,8 @@ Instead of a command
   --replica          print what a master sends to its replicas
   --cluster <command> [args ...]
                      create, check, mend and change a cluster: --cluster help
+  --by <load>        with --cluster rebalance: even out cpu, memory, network or
+                     keys instead of the number of slots; also --cluster-by
 
   --verbose          with --cluster rebalance: print how many slots are moved
                      from or to each master

@@ -26,7 +26,8 @@ func commands() []command {
 		{"info", 1, -1, member, "", (*Manager).info},
 		{"fix", 1, -1, member, "search-multiple-owners,fix-with-unreachable-masters,replace", (*Manager).fix},
 		{"reshard", 1, -1, member, "from <IDs or all>,to <ID>,slots <n>,yes," + moving, (*Manager).reshard},
-		{"rebalance", 1, -1, member, "weight <ID=weight> ...,use-empty-masters,threshold <percent>,simulate," + moving, (*Manager).rebalance},
+		{"rebalance", 1, -1, member, "weight <ID=weight> ...,use-empty-masters,threshold <percent>,simulate," +
+			"by <cpu|memory|network|keys>,sample-time <ms>," + moving, (*Manager).rebalance},
 		{"add-node", 2, 2, "new_host:port host:port", "slave,master-id <ID>", (*Manager).addNode},
 		{"del-node", 2, 2, "host:port ID", "", (*Manager).delNode},
 		{"call", 2, -1, "host:port command [arg ...]", "only-masters,only-replicas", (*Manager).call},
@@ -53,6 +54,8 @@ func (m *Manager) help() error {
 	m.Out.WriteString(`
 Where a command takes a node of the cluster, any one that works will do.
 --cluster-yes answers the questions of create and reshard; those of fix are always asked.
+rebalance evens out the number of slots, or with --cluster-by (also --by) the load that
+CLUSTER SLOT-STATS reports. cpu and network are measured for --cluster-sample-time (6000).
 `)
 	return errTold
 }

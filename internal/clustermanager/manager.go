@@ -30,6 +30,8 @@ type Options struct {
 	Threshold float64 // rebalance: percent
 	UseEmpty  bool    // rebalance: masters without slots get some
 	Simulate  bool
+	By        string // rebalance: the kind of load to even out; "": the number of slots
+	SampleMs  int    // rebalance: for how long rates are measured
 
 	TimeoutMs int // of MIGRATE
 	Pipeline  int // keys in one MIGRATE
@@ -49,7 +51,7 @@ type Options struct {
 }
 
 // Defaults are the options that are not given.
-var Defaults = Options{TimeoutMs: 60000, Pipeline: 10, Threshold: 2}
+var Defaults = Options{TimeoutMs: 60000, Pipeline: 10, Threshold: 2, SampleMs: 6000}
 
 // Conn is a connection to a server, ready for commands.
 type Conn interface {
@@ -66,6 +68,8 @@ type Manager struct {
 	In  *bufio.Reader
 	Out *bufio.Writer
 	Err io.Writer
+	// Terminal says that Err is a terminal, on which progress is updated in place.
+	Terminal bool
 
 	User, Pass string // of all nodes; no password if Pass is "", the default user if User is ""
 
@@ -93,6 +97,7 @@ type Manager struct {
 	mend        bool      // check mends them
 
 	keyByKey map[*plan.Node]bool // masters whose slots can't move whole
+	inSigns  bool                // the last line of Out has signs for moved slots, and no end yet
 }
 
 // A message is an error in the words for the user. It goes to standard output, where scripts look for it, or is an

@@ -31,6 +31,11 @@ func refusal(err error) string {
 	return ""
 }
 
+// isUnknownSubcommand reports whether a node has refused a subcommand because it does not have it.
+func isUnknownSubcommand(err error) bool {
+	return strings.Contains(strings.ToLower(refusal(err)), "unknown subcommand")
+}
+
 // reason is the text of a *nodeError without the node.
 func reason(err error) string { return err.(*nodeError).text }
 
@@ -259,6 +264,16 @@ func (m *Manager) countKeys(slots ...int) (holders map[int][]plan.Holder, failed
 
 // knownAs is the host by which other nodes reach n.
 func knownAs(n *plan.Node) string { return cmp.Or(n.Known, n.Host) }
+
+// field returns the value of a name in a map, or in an array that has names and values in turn.
+func field(v resp.Value, name string) (value resp.Value, found bool) {
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		if v.Elems[i].Str == name {
+			return v.Elems[i+1], true
+		}
+	}
+	return resp.Value{}, false
+}
 
 // texts returns the elements of an array of strings.
 func texts(v resp.Value) []string {

@@ -2,6 +2,7 @@ package clustermanager
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,21 +143,45 @@ func (m *Manager) showReshard(sources []*plan.Node, target *plan.Node, moves []p
 	}
 }
 
+const withinThreshold = "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n"
+
 // rebalance is the command: every master gets slots in proportion to its weight.
 func (m *Manager) rebalance() error {
-	if err := m.load(m.Args); err != nil {
-		return err
+	if m.By != "" {
+		return m.rebalanceByLoad()
 	}
-	weights, err := m.weights()
+	shares, total, err := m.loadShares()
 	if err != nil {
 		return err
 	}
+	transfers, needed := plan.Balance(shares, float32(m.Threshold))
+	if !needed {
+		m.say(plan.Warning, withinThreshold, m.Threshold)
+		return nil
+	}
+	m.say(plan.Info, ">>> Rebalancing across %d nodes. Total weight = %.2f\n", len(shares), total)
+	if m.Verbose {
+		for _, s := range shares {
+			fmt.Fprintf(m.Out, "%s balance is %d slots\n", s.Addr(), s.Excess)
+		}
+	}
+	return m.transferAll(plan.Steps(transfers))
+}
+
+// loadShares connects to the cluster and checks it. It returns the masters that take part in a rebalancing, and the sum
+// of their weights.
+func (m *Manager) loadShares() (shares []plan.Share, total float32, err error) {
+	if err := m.load(m.Args); err != nil {
+		return nil, 0, err
+	}
+	weights, err := m.weights()
+	if err != nil {
+		return nil, 0, err
+	}
 	m.check(false) // it counts problems
 	if m.problems > 0 {
-		return failf("*** Please fix your cluster problems before rebalancing")
+		return nil, 0, failf("*** Please fix your cluster problems before rebalancing")
 	}
-	var shares []plan.Share
-	var total float32
 	for _, n := range plan.Masters(m.nodes) {
 		if n.Slots.Len() == 0 && !m.UseEmpty {
 			continue
@@ -168,28 +193,7 @@ func (m *Manager) rebalance() error {
 		shares = append(shares, plan.Share{Node: n, Weight: weight})
 		total += weight
 	}
-	transfers, needed := plan.Balance(shares, float32(m.Threshold))
-	if !needed {
-		m.say(plan.Warning, "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n", m.Threshold)
-		return nil
-	}
-	m.say(plan.Info, ">>> Rebalancing across %d nodes. Total weight = %.2f\n", len(shares), total)
-	if m.Verbose {
-		for _, s := range shares {
-			fmt.Fprintf(m.Out, "%s balance is %d slots\n", s.Addr(), s.Excess)
-		}
-	}
-	steps := plan.Steps(transfers)
-	if err := m.review(steps); err != nil {
-		return err
-	}
-	for _, t := range transfers {
-		if err := m.transfer(t, steps[:t.Slots]); err != nil {
-			return err
-		}
-		steps = steps[t.Slots:]
-	}
-	return nil
+	return shares, total, nil
 }
 
 // weights reads the arguments of --cluster-weight: ID=weight, where the start of an ID is enough.
@@ -202,7 +206,7 @@ func (m *Manager) weights() (map[*plan.Node]float32, error) {
 			return nil, failf("*** No such master node %s", id)
 		}
 		weight, err := strconv.ParseFloat(text, 32)
-		if err != nil || !(weight >= 0) {
+		if err != nil || !(weight >= 0) || math.IsInf(weight, 0) {
 			return nil, failf("*** invalid input %s", arg)
 		}
 		weights[n] = float32(weight)
@@ -210,13 +214,32 @@ func (m *Manager) weights() (map[*plan.Node]float32, error) {
 	return weights, nil
 }
 
-func (m *Manager) transfer(t plan.Transfer, steps []plan.Step) error {
-	fmt.Fprintf(m.Out, "Moving %d slots from %s to %s\n", t.Slots, t.From.Addr(), t.To.Addr())
+// transferAll carries out the steps of a rebalancing. Consecutive steps between the same masters are one transfer.
+func (m *Manager) transferAll(steps []plan.Step) error {
+	if err := m.review(steps); err != nil {
+		return err
+	}
+	for len(steps) > 0 {
+		count := 1
+		for count < len(steps) && steps[count].Node == steps[0].Node && steps[count].To == steps[0].To {
+			count++
+		}
+		if err := m.transfer(steps[:count]); err != nil {
+			return err
+		}
+		steps = steps[count:]
+	}
+	return nil
+}
+
+func (m *Manager) transfer(steps []plan.Step) error {
+	fmt.Fprintf(m.Out, "Moving %d slots from %s to %s\n", len(steps), steps[0].Node.Addr(), steps[0].To.Addr())
 	if m.Simulate {
-		m.Out.WriteString(strings.Repeat("#", t.Slots))
+		m.Out.WriteString(strings.Repeat("#", len(steps)))
 	} else if err := m.moveSlots(steps, false); err != nil {
 		return err
 	}
 	m.Out.WriteByte('\n')
+	m.inSigns = false
 	return nil
 }

@@ -1,13 +1,10 @@
 package clustermanager
 
 import (
-	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"vermilion/internal/clustermanager/plan"
-	"vermilion/internal/resp"
 )
 
 // Slots that move whole (CLUSTER MIGRATESLOTS) take a fraction of the time, and no client is redirected for a single
@@ -34,6 +31,7 @@ func (m *Manager) moveSlots(steps []plan.Step, tell bool) error {
 		}
 		if !tell {
 			m.Out.WriteString(strings.Repeat("#", moved))
+			m.inSigns = true
 		}
 		m.Out.Flush()
 		steps = steps[moved:]
@@ -52,21 +50,14 @@ func (m *Manager) moveWhole(steps []plan.Step, tell bool) (moved int, err error)
 	if err != nil {
 		return 0, err
 	}
-	order, name := []string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}, ""
-	for first, last := range slots.Ranges() {
-		order = append(order, strconv.Itoa(first), strconv.Itoa(last))
-		name += fmt.Sprintf(" %d-%d", first, last)
-	}
-	if _, err = m.do(from, append(order, "NODE", to.ID)...); err == nil {
-		err = m.arrival(from, name[1:])
-	}
+	err = m.migrateAtomically(&migration{from: from, to: to, slots: slots})
 	switch why := refusal(err); {
 	case err == nil:
 	case why == "" || m.OnlyWhole:
 		return 0, err
 	default:
 		m.keyByKey[from] = true
-		if !strings.Contains(strings.ToLower(why), "unknown subcommand") { // it is a Redis, or an old Valkey
+		if !isUnknownSubcommand(err) { // it is a Redis, or an old Valkey
 			m.say(plan.Warning, "*** Slots of %s can't move whole, so they move key by key: %s\n", from.Addr(), why)
 		}
 		return 0, nil
@@ -111,39 +102,4 @@ func (m *Manager) together(steps []plan.Step) (slots plan.Slots, keys []int, err
 		keys = append(keys, count)
 	}
 	return slots, keys, err
-}
-
-// arrival waits until slots have arrived that a master was ordered to give away; slots is how it names them. If they
-// have not, the reason comes as that node's refusal.
-func (m *Manager) arrival(from *plan.Node, slots string) error {
-	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
-		v, err := m.do(from, "CLUSTER", "GETSLOTMIGRATIONS")
-		if err != nil {
-			return err
-		}
-		job := migrationOf(v, slots)
-		switch job["state"] {
-		case "success":
-			return nil
-		case "cancelled":
-			return failf("*** The move of the slots %s has been cancelled.", slots)
-		case "", "failed":
-			return &nodeError{addr: from.Addr(), text: job["message"], refused: true}
-		}
-		time.Sleep(wait)
-	}
-}
-
-// migrationOf returns the texts of the newest migration of some slots in a reply to CLUSTER GETSLOTMIGRATIONS.
-func migrationOf(v resp.Value, slots string) map[string]string {
-	for _, one := range v.Elems {
-		fields := map[string]string{}
-		for i := 0; i+1 < len(one.Elems); i += 2 {
-			fields[one.Elems[i].Str] = one.Elems[i+1].Str
-		}
-		if fields["slot_ranges"] == slots {
-			return fields
-		}
-	}
-	return nil
 }
