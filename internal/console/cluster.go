@@ -41,14 +41,16 @@ type clusterRun struct {
 
 	mu    sync.Mutex
 	state runState
+	began time.Time // when the visitor accepted the present plan
 	conns []clustermanager.Conn
 }
 
 // runState is what the page sees of a run.
 type runState struct {
-	Phase    string   `json:"phase"` // "" if there is no run
-	Slots    int      `json:"slots"` // slots that have moved since the plan was shown
-	Keys     int      `json:"keys"`  // keys that have moved with them
+	Phase    string   `json:"phase"`  // "" if there is no run
+	Slots    int      `json:"slots"`  // slots that have moved since the plan was shown
+	Keys     int      `json:"keys"`   // keys that have moved with them
+	LeftMs   int64    `json:"leftMs"` // estimated time until the plan is done; 0: unknown
 	Action   string   `json:"action"`
 	User     string   `json:"user"` // the user that has begun the run
 	Stopping bool     `json:"stopping"`
@@ -56,6 +58,24 @@ type runState struct {
 	Begun    bool     `json:"begun"`   // the visitor has agreed to one, so something may have changed
 	Changes  []change `json:"changes"` // the parts of the plan
 	Told     []string `json:"told"`    // what went wrong, or why nothing was to be done
+}
+
+// timeLeft extrapolates how long the rest of the plan takes, from the time that its beginning took. It returns 0 if it
+// is too early to tell.
+func (s *runState) timeLeft(elapsed time.Duration) time.Duration {
+	// A slot takes about six round trips, and each ten keys take two.
+	const keysPerSlot = 30
+	total := 0
+	for _, c := range s.Changes {
+		if c.Counted {
+			total += c.Count*keysPerSlot + c.Keys
+		}
+	}
+	finished := s.Slots*keysPerSlot + s.Keys
+	if finished == 0 || finished >= total || elapsed < time.Second {
+		return 0
+	}
+	return time.Duration(float64(elapsed) * float64(total-finished) / float64(finished))
 }
 
 // The phases of a run. After "running" another part of a plan may have to be looked at.
@@ -181,6 +201,9 @@ func (c *clusterWork) look(user string) runState {
 	defer run.mu.Unlock()
 	state := run.state
 	state.Action, state.User, state.Stopping = run.action, run.user, isClosed(run.stopping)
+	if state.Phase == running {
+		state.LeftMs = state.timeLeft(time.Since(run.began)).Milliseconds()
+	}
 	state.Told = []string{}
 	if user == run.user {
 		state.Told = append(state.Told, run.state.Told...)
@@ -355,6 +378,7 @@ func (r *clusterRun) Review(changes []clustermanager.Change) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state.Phase, r.state.Begun = running, true
+	r.began = time.Now()
 	return true
 }
 

@@ -81,10 +81,16 @@ var quiet = []string{"PING", "ECHO", "TIME", "ROLE", "COMMAND", "WAIT", "LOLWUT"
 	"CLUSTER SLOTS", "CLUSTER KEYSLOT", "CLUSTER MYID", "CLUSTER COUNTKEYSINSLOT", "CLUSTER GETKEYSINSLOT",
 	"COMMANDLOG LEN", "SLOWLOG LEN", "FUNCTION LIST", "FUNCTION DUMP", "FUNCTION STATS", "LASTSAVE", "LATENCY DOCTOR",
 	"LATENCY GRAPH", "MEMORY STATS", "MEMORY DOCTOR", "SCRIPT EXISTS", "SENTINEL MASTER", "SENTINEL MASTERS",
-	"SENTINEL SENTINELS", "SENTINEL REPLICAS", "SENTINEL CKQUORUM", "SENTINEL GET-MASTER-ADDR-BY-NAME"}
+	"SENTINEL SENTINELS", "SENTINEL REPLICAS", "SENTINEL CKQUORUM", "SENTINEL GET-MASTER-ADDR-BY-NAME",
+	"CLUSTER GETSLOTMIGRATIONS"}
 
 // changes says whether a command may change something that others see.
-func (c command) changes() bool { return !c.isHarmless() && !c.is(quiet) }
+func (c command) changes() bool { return !c.isHarmless() && !c.is(quiet) && !c.isMigrationStatus() }
+
+// isMigrationStatus reports whether c is the only form of CLUSTER MIGRATION that changes nothing.
+func (c command) isMigrationStatus() bool {
+	return len(c) > 2 && c.is([]string{"CLUSTER MIGRATION"}) && strings.EqualFold(c[2], "STATUS")
+}
 
 // lookup returns the row of a command, with its arguments or without, or of its subcommand, nil if ours has none.
 func lookup(name []string) *cmdtable.Row {

@@ -13,6 +13,7 @@ import {
 } from './topology/cluster.js';
 import { describe, draw, linkText, slotBar } from './topology/draw.js';
 import { Group } from './topology/group.js';
+import { Migrations, statusCommands } from './topology/migrations.js';
 import { problems } from './topology/problems.js';
 import { candidates, failOver, follow } from './topology/replication.js';
 import { Sentinels } from './topology/sentinel.js';
@@ -26,19 +27,20 @@ export default {
 	title: 'Topology',
 	icon: 'nodes',
 	needs: ['INFO'],
-	uses: ['FAILOVER', 'REPLICAOF', 'CLUSTER FAILOVER', 'CLUSTER FORGET'],
+	uses: ['FAILOVER', 'REPLICAOF', 'CLUSTER FAILOVER', 'CLUSTER FORGET', ...statusCommands],
 
 	mount(el, ctx) {
 		const group = new Group(ctx);
 		const work = new Work();
 		const manager = new Manager(ctx, work, group);
+		const migrations = new Migrations(ctx, group);
 		const sentinels = new Sentinels(ctx);
 		const wrong = health();
 		const tools = new Tools(ctx, group, work, manager, sentinels);
 		const picture = h('section.card.map', { 'aria-label': 'Picture' });
 		const list = h('section.card', h('h2', 'Servers'));
 		let servers = null;
-		el.append(tools.el, work.el, wrong.el, picture, list, sentinels.el);
+		el.append(tools.el, work.el, migrations.el, wrong.el, picture, list, sentinels.el);
 
 		function drawPicture() {
 			const width = picture.clientWidth - 2 * parseFloat(getComputedStyle(picture).paddingLeft);
@@ -53,6 +55,7 @@ export default {
 				list.append(servers.el);
 			}
 			servers.show(group.servers);
+			migrations.show();
 			tools.show();
 			work.looked();
 		}
@@ -67,7 +70,7 @@ export default {
 				await Promise.all([group.look(), sentinels.look()]);
 				if (group.isCluster) {
 					const wasBusy = manager.busy;
-					await manager.look();
+					await Promise.all([manager.look(), migrations.look()]);
 					looked = wasBusy && !manager.busy ? 0 : looked; // so that the picture is that of the end
 				}
 			} catch (error) {

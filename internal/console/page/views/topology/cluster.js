@@ -2,6 +2,7 @@
 
 import { cluster } from '../../api.js';
 import { count, dialog, field, h, notice, plural, table } from '../../ui.js';
+import { timeLeft } from './migrations.js';
 import { behindText, choose, steps } from './replication.js';
 
 const titles = {
@@ -109,11 +110,12 @@ export class Manager {
 		const text = moves
 			? `${count(run.slots)} of ${plural(slots, 'slot')} and ${count(run.keys)} of ${plural(keys, 'key')} have moved.`
 			: `${count(run.slots)} of ${plural(slots, 'slot')} have a new owner.`;
+		const left = run.leftMs > 0 ? ` About ${timeLeft(run.leftMs)} left.` : '';
 		return {
 			text: run.stopping
 				? 'It ends when the present slot is done. Stopped at once, that slot stays between two masters until you fix it.'
 				: slots
-					? text
+					? text + left
 					: 'It is being done.',
 			progress: slots ? run.slots / slots : null,
 		};

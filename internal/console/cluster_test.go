@@ -1,0 +1,38 @@
+package console
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTimeLeft(t *testing.T) {
+	changes := []change{{Counted: true, Count: 100, Keys: 3000}, {Count: 50}}
+	for _, c := range []struct {
+		slots, keys   int
+		elapsed, want time.Duration
+	}{
+		{0, 0, time.Minute, 0},
+		{50, 1500, time.Millisecond, 0},
+		{25, 750, time.Minute, 3 * time.Minute},
+		{100, 0, time.Minute, time.Minute}, // the keys are as much work as the slots
+		{100, 4000, time.Minute, 0},        // clients have added keys
+	} {
+		state := runState{Slots: c.slots, Keys: c.keys, Changes: changes}
+		if got := state.timeLeft(c.elapsed); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+// The topology polls the status of migrations, which must work where only reading is allowed.
+func TestMigrationStatusChangesNothing(t *testing.T) {
+	for text, want := range map[string]bool{
+		"CLUSTER GETSLOTMIGRATIONS": false, "cluster migration status all": false,
+		"CLUSTER MIGRATION IMPORT 1 2": true, "CLUSTER MIGRATION CANCEL ALL": true, "CLUSTER MIGRATION": true,
+	} {
+		if got := command(strings.Fields(text)).changes(); got != want {
+			t.Errorf("%s: changes is %t", text, got)
+		}
+	}
+}
