@@ -29,6 +29,7 @@ func TestMigrations(t *testing.T) {
 			job('b', '10-19', 5, 'state', 'failed', 'message', 'no replica has the data'),
 			job('c', '20-29', 3600, 'state', 'failed', 'message', 'long ago'),
 			job('d', '30-39', 5, 'state', 'success', 'message', ''),
+			['id', 'e', 'slots', '40-49', 'source', 'x', 'dest', 'y', 'state', 'failed', 'last_error', 'as in Redis'],
 		]];
 		const fetch = window.fetch;
 		window.fetch = async (path, request) => request.body.includes('GETSLOTMIGRATIONS')
@@ -37,8 +38,9 @@ func TestMigrations(t *testing.T) {
 	}; ''`, source, target))
 	p.sees("snapshotting\t1,000 of 4,000\t3.0 MB\t1 min 2 s")
 	p.sees("failed: no replica has the data")
-	if rows := p.ask(`String(document.querySelectorAll('.migrations tbody tr').length)`); rows != "2" {
-		t.Errorf("%s migrations are shown, want 2:\n%s", rows, p.text())
+	p.sees("x\ty\tfailed: as in Redis")
+	if rows := p.ask(`String(document.querySelectorAll('.migrations tbody tr').length)`); rows != "3" {
+		t.Errorf("%s migrations are shown, want 3:\n%s", rows, p.text())
 	}
 	p.looks("topology-migrations")
 }
