@@ -163,7 +163,9 @@ func TestFullSync(t *testing.T) {
 			master := start(t, oracle.Ours(t), append(args, "--io-threads", "2", "--proto-max-bulk-len", "1mb",
 				"--repl-backlog-size", "100mb")...)
 			m := master.Client(t)
-			m.Must(t, "DEBUG", "POPULATE", "20000", "many", "100")
+			// Under the race detector, where campaigns are smaller, the load leaves little time for a snapshot.
+			keys := min(20_000, campaign.Size(t, 100_000))
+			m.Must(t, "DEBUG", "POPULATE", strconv.Itoa(keys), "many", "100")
 			stop := load(t, master, 4, start(t, oracle.Real(t)))
 			var replicas []*oracle.Client
 			for range 2 {
