@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -60,13 +61,7 @@ func StartReal(tb testing.TB, server string, args ...string) *Server {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
+	startForTest(tb, cmd)
 	waitReady(tb, log)
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
@@ -74,6 +69,31 @@ func StartReal(tb testing.TB, server string, args ...string) *Server {
 	}
 	tb.Cleanup(func() { conn.Close() })
 	return &Server{tb, conn, bufio.NewReaderSize(conn, 1<<16), bufio.NewWriterSize(conn, 1<<16)}
+}
+
+// startForTest starts cmd and kills it when the test ends. On Linux it also dies if the test process is killed.
+func startForTest(tb testing.TB, cmd *exec.Cmd) {
+	tb.Helper()
+	cmd.SysProcAttr = childAttr()
+	started := make(chan error)
+	ended := make(chan struct{})
+	tb.Cleanup(func() { close(ended) })
+	go func() {
+		// The kernel kills the child when the thread that started it ends. Go ends a thread when a goroutine exits
+		// while locked to it, so no other goroutine may get this one.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		started <- cmd.Start()
+		<-ended
+	}()
+	err := <-started
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		cmd.Process.Kill()
+		cmd.Wait()
+	})
 }
 
 // waitReady reads the server's log until it serves clients, and drains the rest of it.
