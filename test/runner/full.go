@@ -167,7 +167,7 @@ func soak(p *project, c campaigns) []phase {
 	const fullSeconds = 180
 	s := p.server("plain", plainBuild)
 	lasts := "-lasts=" + strconv.Itoa(max(20, int(fullSeconds*c.scale))) + "s"
-	r := testRun{server: s, packages: []string{"./" + soakSuite}, args: []string{lasts}}
+	r := testRun{server: s, env: c.settings(), packages: []string{"./" + soakSuite}, args: []string{lasts}}
 	return []phase{
 		{name: "build", run: s.build},
 		{name: "soak", needs: []string{"build"}, run: r.run},

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/campaign"
+	"vermilion/internal/base/oracletest"
 )
 
 // module is the first element of all import paths of the project.
@@ -45,12 +46,18 @@ func (r testRun) run(j *job) error {
 		return err
 	}
 	defer os.RemoveAll(raceReports)
-	events := &eventLog{job: j, run: r, output: map[testID][]string{}, failed: map[string]bool{}}
+	events := &eventLog{
+		job: j, run: r, output: map[testID][]string{}, ended: map[testID]bool{}, failed: map[string]bool{},
+	}
 	cmd := j.process(r.command(raceReports))
 	cmd.Stdout = events
 	cmd.Stderr = events
 	err = j.wait(cmd)
+	if j.ctx.Err() == nil {
+		events.failOpenPackages()
+	}
 	if races := printFiles(j.console, raceReports); races > 0 {
+		j.replays = append(j.replays, r.replayRace().String())
 		return fmt.Errorf("%d processes reported data races", races)
 	}
 	if len(events.failed) > 0 {
@@ -102,12 +109,28 @@ func (r testRun) goTest() []string {
 	return append(args, r.build...)
 }
 
+// replayPrefix returns what all replays of the run begin with. A test that lacks a program must fail there as it does
+// in the run, and not be skipped.
+func (r testRun) replayPrefix() command {
+	env := append([]string{oracletest.RequireVariable + "=1"}, r.env...)
+	if r.server != nil {
+		env = append(env, r.server.buildSetting())
+	}
+	return command{env: env, args: append(r.goTest(), "-count=1")}
+}
+
+// replayRace returns the command that repeats the whole run, since a server's race report does not name the test. A
+// server that finds a race exits, so that its test notices.
+func (r testRun) replayRace() command {
+	c := r.replayPrefix()
+	c.env = append(c.env, "GORACE=halt_on_error=1")
+	c.args = slices.Concat(c.args, r.flags, r.packages, r.args)
+	return c
+}
+
 // replay returns the command that repeats one test of the run, or a whole package if test is empty.
 func (r testRun) replay(pkg, test string) command {
-	c := command{env: slices.Clone(r.env), args: append(r.goTest(), "-count=1")}
-	if r.server != nil {
-		c.env = append(c.env, r.server.buildSetting())
-	}
+	c := r.replayPrefix()
 	if test != "" {
 		c.args = append(c.args, "-run", "^"+test+"$")
 	}
@@ -134,6 +157,8 @@ type eventLog struct {
 	run     testRun
 	partial []byte              // an incomplete last line
 	output  map[testID][]string // of the tests that have not ended
+	ended   map[testID]bool     // has an entry for each top-level test that has started
+	open    []string            // packages that have started and not ended
 	failed  map[string]bool     // packages
 	passed  int                 // tests
 }
@@ -164,8 +189,13 @@ func (l *eventLog) handle(e event) {
 	switch e.Action {
 	case "build-output":
 		l.job.console.printf("%s", e.Output)
+	case "start":
+		l.open = append(l.open, id.pkg)
 	case "run":
 		l.output[id] = nil
+		if !strings.Contains(id.test, "/") {
+			l.ended[id] = false
+		}
 	case "output":
 		if !progressLine.MatchString(e.Output) {
 			l.output[id] = append(l.output[id], e.Output)
@@ -183,6 +213,9 @@ func (l *eventLog) handle(e event) {
 func (l *eventLog) endTest(id testID, e event) {
 	result := testResult{pkg: id.pkg, name: id.test, elapsed: time.Duration(e.Elapsed * float64(time.Second))}
 	isSubtest := strings.Contains(id.test, "/")
+	if !isSubtest {
+		l.ended[id] = true
+	}
 	switch e.Action {
 	case "pass":
 		l.passed++
@@ -200,11 +233,13 @@ func (l *eventLog) endTest(id testID, e event) {
 }
 
 func (l *eventLog) endPackage(id testID, action string) {
+	l.open = slices.DeleteFunc(l.open, func(pkg string) bool { return pkg == id.pkg })
 	lines := l.output[id]
-	if action == "pass" && len(lines) > 0 {
-		l.job.console.printf("%s", lines[len(lines)-1]) // "ok", the package and its time
-	}
 	if action != "fail" {
+		complete := l.checkComplete(id.pkg, strings.Join(lines, ""))
+		if complete && action == "pass" && len(lines) > 0 {
+			l.job.console.printf("%s", lines[len(lines)-1]) // "ok", the package and its time
+		}
 		return
 	}
 	// After a crash or a timeout, the report is in the output of a test that never ended.
@@ -219,6 +254,75 @@ func (l *eventLog) endPackage(id testID, action string) {
 	if !l.failed[id.pkg] {
 		l.addFailure(id)
 	}
+}
+
+// failOpenPackages fails the packages that have no result. If a test exits the process with status 0, the go command
+// reports the package's success as that test's.
+func (l *eventLog) failOpenPackages() {
+	for _, pkg := range l.open {
+		l.job.console.printf("FAIL\t%s: the process exited during a test\n", pkg)
+		l.addFailure(testID{pkg: pkg})
+	}
+}
+
+// checkComplete reports whether a package that did not fail has run its tests to their end, and records a failure if
+// not. The go command looks only at the exit status of the test binary.
+func (l *eventLog) checkComplete(pkg, output string) bool {
+	started := false
+	for id, ended := range l.ended {
+		if id.pkg != pkg {
+			continue
+		}
+		started = true
+		if !ended {
+			text := strings.Join(l.output[id], "")
+			l.job.console.printf("FAIL\t%s: the process exited during %s\n%s", pkg, id.test, text)
+			l.addFailure(id)
+		}
+	}
+	if !started && !l.run.mayRunNothing(pkg, output) {
+		l.job.console.printf("FAIL\t%s: none of its tests was run\n%s", pkg, output)
+		l.addFailure(testID{pkg: pkg})
+	}
+	return !l.failed[pkg]
+}
+
+// nothingToRun matches the output for a package in which the go command or m.Run has found no test to run.
+var nothingToRun = regexp.MustCompile(`\[no test files\]|no tests to run`)
+
+// mayRunNothing reports whether it is in order that a package with this output has started no test.
+func (r testRun) mayRunNothing(pkg, output string) bool {
+	if !nothingToRun.MatchString(output) {
+		return false // TestMain has not called m.Run
+	}
+	filtered := slices.ContainsFunc(r.flags, func(flag string) bool { return strings.HasPrefix(flag, "-run=") })
+	if filtered || !slices.Contains(r.packages, "./"+pkg) {
+		return true
+	}
+	// Either the package has only benchmarks and examples, or build constraints hide its tests.
+	names, err := testNames(pkg)
+	return err == nil && len(names) == 0
+}
+
+var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\)`)
+
+// testNames returns the tests and fuzz targets in a package's folder, whatever the build constraints of their files.
+func testNames(pkg string) ([]string, error) {
+	files, err := filepath.Glob(filepath.Join(pkg, "*_test.go"))
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		for _, match := range testFunction.FindAllSubmatch(source, -1) {
+			names = append(names, string(match[1]))
+		}
+	}
+	return names, nil
 }
 
 func (l *eventLog) addFailure(id testID) {

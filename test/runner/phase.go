@@ -154,15 +154,22 @@ func (j *job) process(c command) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(j.ctx, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), c.env...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	// A server that a crashed test has left behind keeps the output pipe open.
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }
 
-// wait runs cmd to its end and adds its CPU time to the job's.
+// wait runs cmd to its end and adds its CPU time to the job's. If the run is canceled, it ends cmd and its descendants.
 func (j *job) wait(cmd *exec.Cmd) error {
+	var signaled []*os.Process
+	cmd.Cancel = func() (err error) {
+		signaled, err = interruptTree(cmd.Process)
+		return err
+	}
 	err := cmd.Run()
+	for _, p := range signaled {
+		p.Kill() // most have ended by now
+	}
 	if state := cmd.ProcessState; state != nil {
 		j.cpu += state.UserTime() + state.SystemTime()
 	}

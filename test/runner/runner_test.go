@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -50,24 +51,46 @@ func TestFailureStopsOnlyPhasesThatNeedIt(t *testing.T) {
 	wantOutput(t, output, "FAIL\ta: broken", `FAIL	b: not run, because "a" did not pass`)
 }
 
+// writeFile creates an executable file and its folders.
+func writeFile(t *testing.T, name, text string) {
+	t.Helper()
+	err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o755))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// stubPrograms puts shell scripts at the front of PATH.
+func stubPrograms(t *testing.T, scripts map[string]string) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("the scripts need Linux")
+	}
+	bin := t.TempDir()
+	for name, script := range scripts {
+		writeFile(t, filepath.Join(bin, name), "#!/bin/sh\n"+script+"\n")
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+}
+
+// enterModule changes to a new module with these Go files, which get a package clause and import "testing".
+func enterModule(t *testing.T, files map[string]string) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	writeFile(t, "go.mod", "module "+module)
+	for name, text := range files {
+		writeFile(t, name, "package a; import \"testing\"\n"+text)
+	}
+}
+
 // TestEveryKindOfFailureIsReported runs the go command on a small module, so it also notices a change of its output.
 func TestEveryKindOfFailureIsReported(t *testing.T) {
-	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{
-		"go.mod":            "module " + module,
+	enterModule(t, map[string]string{
 		"passes/a_test.go":  `func TestA(t *testing.T) {}; func TestB(t *testing.T) { t.Skip("no such program") }`,
 		"fails/a_test.go":   `func TestA(t *testing.T) { t.Run("x", func(t *testing.T) { t.Error("wrong reply") }) }`,
 		"crashes/a_test.go": `func TestA(t *testing.T) { go panic("in a goroutine"); select {} }`,
 		"broken/a_test.go":  `func TestA(t *testing.T) { undefinedName() }`,
-	} {
-		if strings.HasSuffix(name, ".go") {
-			text = `package a; import "testing"; ` + text
-		}
-		err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644))
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	})
 	all := testRun{env: []string{"VERMILION_SEED=7"}, packages: []string{"./..."}}
 	none := testRun{flags: []string{"-run=NoSuchTest"}, packages: []string{"./passes"}}
 	output, passed := runAndReport(t, phase{name: "all", run: all.run}, phase{name: "none", run: none.run})
@@ -79,7 +102,33 @@ func TestEveryKindOfFailureIsReported(t *testing.T) {
 		"undefined: undefinedName", "FAIL\tall: tests failed in broken, crashes, fails", "FAIL\tnone: no test was run",
 		"VERMILION_SEED=7 go test -count=1 -run '^TestA$' ./fails\n",
 		"VERMILION_SEED=7 go test -count=1 -run '^TestA$' ./crashes\n",
-		"VERMILION_SEED=7 go test -count=1 ./broken\n")
+		"VERMILION_REQUIRE_PROGRAMS=1 VERMILION_SEED=7 go test -count=1 ./broken\n")
+}
+
+func TestPackagesMustRunTheirTests(t *testing.T) {
+	const test = "func TestA(t *testing.T) {}\n"
+	enterModule(t, map[string]string{
+		"passes/a_test.go":    test,
+		"benchmark/a_test.go": `func BenchmarkA(b *testing.B) {}`,
+		"nomain/a_test.go":    test + `func TestMain(m *testing.M) {}`,
+		"exits/a_test.go":     `import "syscall"; func TestA(t *testing.T) { syscall.Exit(0) }`,
+		"hidden/a.go":         `var _ testing.T`,
+		"hidden/a_js_test.go": test,
+	})
+	all := testRun{packages: []string{"./passes", "./benchmark", "./nomain", "./exits", "./hidden"}}
+	filtered := testRun{flags: []string{"-run=TestA"}, packages: []string{"./passes", "./hidden"}}
+	output, _ := runAndReport(t, phase{name: "all", run: all.run}, phase{name: "filtered", run: filtered.run})
+	wantOutput(t, output,
+		"FAIL\tall: tests failed in exits, hidden, nomain\n", "exits: the process exited during a test",
+		"nomain: none of its tests was run", "=== filtered: passed")
+}
+
+func TestRaceInServerHasReplay(t *testing.T) {
+	stubPrograms(t, map[string]string{"go": `echo "DATA RACE" >"${GORACE##*log_path=}.1"`})
+	r := testRun{server: &server{flags: []string{"-race"}}, flags: []string{"-run=Load"}, packages: []string{"./a"}}
+	output, _ := runAndReport(t, phase{name: "load", run: r.run})
+	wantOutput(t, output, "1 processes reported data races",
+		"VERMILION_BUILD=-race GORACE=halt_on_error=1 go test -count=1 -run=Load ./a\n")
 }
 
 func openRealProject(t *testing.T) *project {
@@ -100,6 +149,30 @@ func TestGroupsNamePackages(t *testing.T) {
 	for _, tree := range groups {
 		if len(all.in(tree)) == 0 {
 			t.Errorf("%s has no tests", tree)
+		}
+	}
+}
+
+// A test that is renamed must not silently drop out of its selection.
+func TestPatternsNameTests(t *testing.T) {
+	all := openRealProject(t).testedPackages()
+	for pattern, packages := range map[string]packageSet{
+		loadTests:       all.in(loadSuites...),
+		concurrentTests: sharedStructures,
+		bulkTests:       all.in(concurrentPackages...).except(serialPackages...),
+	} {
+		var names []string
+		for _, pkg := range packages {
+			found, err := testNames(pkg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			names = append(names, found...)
+		}
+		for alternative := range strings.SplitSeq(pattern, "|") {
+			if !slices.ContainsFunc(names, regexp.MustCompile(alternative).MatchString) {
+				t.Errorf("%s matches no test in %s", alternative, packages)
+			}
 		}
 	}
 }

@@ -30,7 +30,7 @@ var (
 
 	// sharedStructures are mostly tested by one goroutine. The standard run repeats only their concurrentTests under
 	// the race detector.
-	sharedStructures = []string{"internal/keyspace", "internal/search", "internal/storage/graph"}
+	sharedStructures = []string{"internal/keyspace", "internal/search", "internal/storage/graph", "internal/logfile"}
 
 	// harnessPackages are below test/ but are no black-box suites.
 	harnessPackages = []string{"test/oracle", "test/runner"}
@@ -56,9 +56,10 @@ const (
 	// loadTests send commands from many clients at once. The standard run repeats them against a server that is built
 	// with the race detector.
 	loadTests = "MixedLoad|RandomBytes|BlockedLoad|Histories"
-	// concurrentTests are the tests of sharedStructures that have several goroutines.
+	// concurrentTests are the tests of sharedStructures that have several goroutines. TestBigSnapshotIsTheStart
+	// is left to the full run: the race detector takes up to 30 s for it, in the phase that ends last.
 	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsTheStart|FreeInBackground|" +
-		"WhileDocumentsChange|SavedListsAreTaken|RelinkBesideOthers"
+		"WhileDocumentsChange|SavedListsAreTaken|RelinkBesideOthers|LinkMoved"
 	// bulkTests move so much data that the race detector takes up to 20 s for each. It is left to the full run.
 	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestManyVectorsAtOnce"
 )
