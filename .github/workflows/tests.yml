@@ -39,6 +39,19 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Install micromamba, with which test/install-servers fetches Redis 8.8.0
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      # A cache entry cannot be updated, so each run saves a new one and restores the latest.
+      - name: Keep the fuzz corpus from night to night
+        if: matrix.part == 'fuzz'
+        uses: actions/cache@v4
+        with:
+          path: ~/.cache/go-build/fuzz
+          key: fuzz-corpus-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: fuzz-corpus-
       - run: ./test/full ${{ matrix.part }}
       - name: Keep the inputs that made a fuzz target fail
         if: failure() && matrix.part == 'fuzz'
