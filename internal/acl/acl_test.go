@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/cmdtable"
 )
 
@@ -139,7 +140,7 @@ func TestSetIsWhole(t *testing.T) {
 
 // TestRules: a user can be made again from its description, and the description from that.
 func TestRules(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	choices := []string{"+@all", "-@all", "on", "off", "nopass", ">a", ">b", "~a*", "~b", "%R~c", "%W~c", "%W~d", "&x", "&y", "allkeys", "resetkeys", "allchannels",
 		"resetchannels", "sanitize-payload", "skip-sanitize-payload", "(+get ~a)", "(+@all ~* &*)", "(+@read %R~x &y)",
 		"+select|1", "+select|2", "role=r", "role=s,r", "resetroles"}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 	"vermilion/internal/resp"
 )
@@ -352,6 +353,16 @@ func TestOracleGetKeys(t *testing.T) {
 	})
 }
 
+// storesIntoOption reports whether a line of SORT has a destination that is named like an option.
+func storesIntoOption(line []string) bool {
+	for i := 1; i < len(line); i++ {
+		if line[i-1] == "store" && slices.Contains([]string{"store", "by", "get", "limit"}, line[i]) {
+			return true
+		}
+	}
+	return false
+}
+
 // TestOracleGetKeysRandom compares lines of every row made of words that the searches look for.
 func TestOracleGetKeysRandom(t *testing.T) {
 	o := startOracle(t)
@@ -361,7 +372,8 @@ func TestOracleGetKeysRandom(t *testing.T) {
 		"keys", "KEYS", "auth", "AUTH2", "copy", "streams", "STREAMS", "count", "block", "group", "noack",
 		"set", "incrby", "overflow",
 	}
-	rng := rand.New(rand.NewPCG(7, 15))
+	seed := campaign.Seed(t)
+	rng := rand.New(rand.NewPCG(seed+7, 15))
 	lines := func(prefix []string, r *Row) {
 		n := 3
 		if r.Search != SearchSpecs {
@@ -374,6 +386,9 @@ func TestOracleGetKeysRandom(t *testing.T) {
 			}
 			if r.Arity > len(line) && rng.IntN(4) > 0 {
 				line = append(line, slices.Repeat([]string{"k"}, r.Arity-len(line))...)
+			}
+			if seed != 0 && r.Search == SearchSort && storesIntoOption(line) {
+				continue // we may differ on purpose, see docs/differences.md; the lines of seed 0 all agree
 			}
 			compareKeys(t, o, 3, line)
 		}

@@ -5,6 +5,8 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func TestBitmaps(t *testing.T) {
@@ -61,7 +63,7 @@ func TestBitfields(t *testing.T) {
 // TestBitfieldPlaces stores and loads fields of every width at every alignment and compares all bits with a plain
 // array.
 func TestBitfieldPlaces(t *testing.T) {
-	rng := rand.New(rand.NewPCG(3, 4))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	b := make([]byte, 24)
 	var bits [24 * 8]byte
 	for width := uint(1); width <= 64; width++ {
@@ -86,7 +88,7 @@ func TestBitfieldPlaces(t *testing.T) {
 
 // TestBitfieldOverflow compares INCRBY with exact arithmetic.
 func TestBitfieldOverflow(t *testing.T) {
-	rng := rand.New(rand.NewPCG(5, 6))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+5, 6))
 	for range 50_000 {
 		width := uint(1 + rng.IntN(64))
 		op := fieldOp{verb: fieldIncrby, bitField: bitField{width: width, signed: width == 64 || rng.IntN(2) == 0}}
@@ -115,7 +117,7 @@ func TestBitfieldOverflow(t *testing.T) {
 
 // TestBitRanges compares BITCOUNT's and BITPOS's search with a walk over the bits.
 func TestBitRanges(t *testing.T) {
-	rng := rand.New(rand.NewPCG(7, 8))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+7, 8))
 	for range 20_000 {
 		b := bytes.Repeat([]byte{byte(rng.IntN(2)) * 0xFF}, 1+rng.IntN(100))
 		for range rng.IntN(3) {
@@ -145,7 +147,7 @@ func TestBitRanges(t *testing.T) {
 
 // TestBitopModel compares BITOP, destination among the sources or not, with a loop over bytes.
 func TestBitopModel(t *testing.T) {
-	rng := rand.New(rand.NewPCG(9, 10))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+9, 10))
 	r := newRunner(t)
 	for range 300 {
 		model := map[string][]byte{}

@@ -6,12 +6,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // TestNearestOfMany: COUNT replies the first of what would be there without it, also where some are equally far.
 func TestNearestOfMany(t *testing.T) {
 	r := newRunner(t)
-	rng := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for i := range 300 {
 		lon, lat := fmt.Sprint(2+float64(rng.IntN(20))/100), fmt.Sprint(48+float64(rng.IntN(20))/100)
 		r.do("GEOADD", "k", lon, lat, "place:"+strconv.Itoa(i))

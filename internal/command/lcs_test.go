@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // TestLCSLength compares the length with that of a plain recursion and checks the text that LCS replies.
 func TestLCSLength(t *testing.T) {
-	rng := rand.New(rand.NewPCG(11, 12))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+11, 12))
 	word := func() []byte {
 		b := make([]byte, 1+rng.IntN(8))
 		for i := range b {

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func TestSort(t *testing.T) {
@@ -65,7 +67,7 @@ func TestSortByOtherKeys(t *testing.T) {
 // A part of an order is what a full sort would have there, also where the numbers are made to mislead the choice of
 // pivots.
 func TestSortPart(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for _, shape := range []string{"random", "ascending", "descending", "equal", "organ pipe"} {
 		for range 40 {
 			n := 1 + rng.IntN(2000)

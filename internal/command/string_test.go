@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 )
@@ -242,7 +243,7 @@ func TestStringSizeLimit(t *testing.T) {
 
 // TestGrowingStrings appends to and patches strings of every kind of storage and compares them with plain slices.
 func TestGrowingStrings(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	r := newRunner(t)
 	for range 20 {
 		model := []byte("17")

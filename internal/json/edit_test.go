@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // memory is what an Editor of a test works in: never larger than it must be.
@@ -78,7 +80,7 @@ func TestEditGrows(t *testing.T) {
 
 // TestEditAgainstModel: many changes of an array that becomes large and small again.
 func TestEditAgainstModel(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 28))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 28))
 	m, model := &memory{parse(t, `{"a":[]}`)}, []int{}
 	for step := range 3000 {
 		e := m.edit(t, "$.a")

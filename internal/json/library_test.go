@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // generator makes documents as encoding/json has them.
@@ -103,7 +105,7 @@ func (g generator) path(v any) (path string, found []any) {
 // TestAgainstLibrary: encoding/json reads what is written here as the document that it was, and parts are those that
 // paths find in its maps and slices.
 func TestAgainstLibrary(t *testing.T) {
-	g := generator{rand.New(rand.NewPCG(4, 28))}
+	g := generator{rand.New(rand.NewPCG(campaign.Seed(t)+4, 28))}
 	for i := range 60 {
 		doc := g.value(4, 6)
 		if i%30 == 0 {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // check reports what is wrong with the runs of v, which lies in a document.
@@ -46,7 +48,7 @@ type member struct {
 // TestLargeAgainstModel: an object of arrays grows to some hundred kilobytes and shrinks again, by all kinds of
 // changes.
 func TestLargeAgainstModel(t *testing.T) {
-	rng := rand.New(rand.NewPCG(3, 28))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 28))
 	m, model := &memory{parse(t, `{"before":{},"in":{},"behind":[1,2]}`)}, []member{}
 	value := func() string {
 		switch rng.IntN(30) {

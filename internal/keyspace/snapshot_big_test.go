@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/streampack"
 	"vermilion/internal/types"
@@ -232,9 +233,10 @@ func TestBigSnapshotIsTheStart(t *testing.T) {
 	var stop atomic.Bool
 	var turns atomic.Int64
 	var all sync.WaitGroup
+	seed := campaign.Seed(t)
 	for i := range 3 {
 		all.Go(func() {
-			rng := rand.New(rand.NewPCG(uint64(i), 61))
+			rng := rand.New(rand.NewPCG(seed+uint64(i), 61))
 			w := s.NewWorker()
 			w.Now, w.Rng = 1_700_000_000_000, rng
 			for turn := 1; !stop.Load(); turn++ {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
@@ -227,8 +228,9 @@ func TestSnapshotIsTheStart(t *testing.T) {
 	var stop atomic.Bool
 	var turns atomic.Int64
 	var all sync.WaitGroup
+	seed := campaign.Seed(t)
 	for i := range 3 {
-		all.Go(func() { disturb(s, uint64(i), &turns, &stop) })
+		all.Go(func() { disturb(s, seed+uint64(i), &turns, &stop) })
 	}
 	others := func(n int64) { // lets them have n turns
 		for until := turns.Load() + n; turns.Load() < until; {

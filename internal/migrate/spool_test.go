@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // What is written comes out, through more segments than one, and nothing is left of it.
@@ -17,9 +19,10 @@ func TestSpool(t *testing.T) {
 	for i := range 50000 {
 		want = append(want, byte(i*i))
 	}
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	go func() {
 		for left := want; len(left) > 0; {
-			n := min(len(left), rand.IntN(2500))
+			n := min(len(left), rng.IntN(2500))
 			if _, err := s.Write(left[:n]); err != nil {
 				t.Error(err)
 			}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"vermilion/internal/base/campaign"
 )
 
 // phase is a time with the same load.
@@ -15,11 +17,12 @@ type phase struct {
 }
 
 // play has a balance look at phases, and returns when shared has changed.
-func play(phases ...phase) (changes []time.Duration) {
+func play(t *testing.T, phases ...phase) (changes []time.Duration) {
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	b, now := &balance{}, time.Duration(0)
 	for _, p := range phases {
 		for end := now + p.lasts; now < end; {
-			passed := balanceEvery + rand.N(time.Millisecond)
+			passed := balanceEvery + time.Duration(rng.Int64N(int64(time.Millisecond)))
 			if p.reads == 0 {
 				passed = min(100*time.Millisecond, end-now) // only its tick wakes the loop
 			}
@@ -39,12 +42,12 @@ func play(phases ...phase) (changes []time.Duration) {
 func TestBalance(t *testing.T) {
 	full, quiet := phase{time.Minute, 1.5, 500}, phase{time.Minute, 0.01, 0}
 	t.Run("a small load stays on one loop", func(t *testing.T) {
-		if changes := play(quiet, phase{time.Minute, 0.6, 300}, quiet); len(changes) != 0 {
+		if changes := play(t, quiet, phase{time.Minute, 0.6, 300}, quiet); len(changes) != 0 {
 			t.Errorf("changes at %v", changes)
 		}
 	})
 	t.Run("a large load is shared at once, and for its whole time", func(t *testing.T) {
-		changes := play(quiet, full, quiet)
+		changes := play(t, quiet, full, quiet)
 		if len(changes) != 2 || changes[0] > time.Minute+70*time.Millisecond ||
 			changes[1] < 2*time.Minute || changes[1] > 2*time.Minute+shareLeast {
 			t.Errorf("changes at %v", changes)
@@ -52,18 +55,18 @@ func TestBalance(t *testing.T) {
 	})
 	t.Run("a slow command now and then is no load", func(t *testing.T) {
 		phases := slices.Repeat([]phase{{200 * time.Millisecond, 1, 0}, {2 * time.Second, 0.1, 50}}, 100)
-		if changes := play(phases...); len(changes) != 0 {
+		if changes := play(t, phases...); len(changes) != 0 {
 			t.Errorf("changes at %v", changes)
 		}
 	})
 	t.Run("slow commands one after the other are", func(t *testing.T) {
-		if changes := play(quiet, phase{time.Minute, 1, 0}); len(changes) != 1 || changes[0] > 62*time.Second {
+		if changes := play(t, quiet, phase{time.Minute, 1, 0}); len(changes) != 1 || changes[0] > 62*time.Second {
 			t.Errorf("changes at %v", changes)
 		}
 	})
 	t.Run("a load that comes and goes does not move connections all the time", func(t *testing.T) {
 		phases := slices.Repeat([]phase{{50 * time.Millisecond, 1, 500}, {50 * time.Millisecond, 0.05, 50}}, 600)
-		if changes := play(phases...); len(changes) != 1 {
+		if changes := play(t, phases...); len(changes) != 1 {
 			t.Errorf("%d changes in a minute", len(changes))
 		}
 	})

@@ -8,15 +8,23 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"vermilion/internal/base/campaign"
 )
 
 // Connections change their loops again and again while they are in use. Nothing is lost, and nothing comes twice or in
 // another order.
 func TestMoving(t *testing.T) {
 	var moved, kept atomic.Int64
+	seed := campaign.Seed(t)
+	var mu sync.Mutex // guards moveRng, which all loops use
+	moveRng := rand.New(rand.NewPCG(seed, 0))
 	move := func(_ *Loop, moves []Move) {
 		for i := range moves {
-			if rand.IntN(8) == 0 {
+			mu.Lock()
+			keep := moveRng.IntN(8) == 0
+			mu.Unlock()
+			if keep {
 				kept.Add(1)
 				continue
 			}
@@ -26,17 +34,18 @@ func TestMoving(t *testing.T) {
 	}
 	p, addr := serve(t, 3, &funcs{data: echoFrames}, Options{Move: move})
 	var clients sync.WaitGroup
-	for range 8 {
+	for client := range uint64(8) {
 		c := dial(t, "tcp", addr)
+		rng := rand.New(rand.NewPCG(seed, 1+client))
 		clients.Go(func() {
 			for n := range 400 {
-				frame := make([]byte, 4+rand.IntN(1<<(n%20)))
+				frame := make([]byte, 4+rng.IntN(1<<(n%20)))
 				for i := range frame[4:] {
 					frame[4+i] = byte(n + i)
 				}
 				size := len(frame) - 4
 				frame[0], frame[1], frame[2] = byte(size), byte(size>>8), byte(size>>16)
-				cut := rand.IntN(len(frame) + 1)
+				cut := rng.IntN(len(frame) + 1)
 				go func() {
 					_, _ = c.Write(frame[:cut]) // what goes wrong here, the reader will notice
 					_, _ = c.Write(frame[cut:])

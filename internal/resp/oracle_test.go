@@ -215,7 +215,7 @@ func TestOracleReplies(t *testing.T) {
 // TestOracleDoubles compares the texts of random doubles, which Redis is given in hexadecimal.
 func TestOracleDoubles(t *testing.T) {
 	redis := startOracle(t, "--zset-max-listpack-entries", "0") // a listpack forgets the sign of -0
-	rng := rand.New(rand.NewPCG(3, 0))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 0))
 	numbers := []float64{0, math.Copysign(0, -1), 0.1, 123456.789, 1e15, 1e16, 1e17, -1e17, 99999999999999999,
 		1 << 53, 1e-4, 1e-5, math.MaxFloat64, math.SmallestNonzeroFloat64, math.Inf(1), math.Inf(-1)}
 	for range 1000 {

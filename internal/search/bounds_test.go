@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/search/query"
 )
 
 // The hits of a search that passes over weak documents are those of one that explains, and so scores, every document.
 // Texts become longer from segment to segment and then shorter again, and documents have scores of their own.
 func TestBoundsLoseNoHit(t *testing.T) {
-	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 2))
+	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	defer ix.Close()
 	word := func() string { return fmt.Sprint("w", min(r.IntN(60), r.IntN(60), r.IntN(60))) }
 	for part, longest := range []int{6, 30, 4, 60, 12} {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func putText(t *testing.T, ix *Index, key, text string) {
@@ -50,7 +52,7 @@ func TestJournalIsReadAsItWas(t *testing.T) {
 
 // Lists are the same whether they were read bit by bit from the journal or packed, across its blocks, too.
 func TestJournalAndPackedListsAgree(t *testing.T) {
-	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 1))
+	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	defer ix.Close()
 	const words = 300
 	want := map[string][]string{}

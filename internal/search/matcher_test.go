@@ -5,13 +5,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/search/query"
 )
 
 // TestMatcherAnswersAsAnIndex: a document matches exactly the queries with which an index of many documents finds it.
 func TestMatcherAnswersAsAnIndex(t *testing.T) {
 	const documents, queries = 60, 300
-	r := rand.New(rand.NewPCG(1, 1))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	ix, m := New(modelSchema()), NewMatcher(modelSchema())
 	defer ix.Close()
 	defer m.Close()

@@ -4,10 +4,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func TestNarrowArraysOfAllWidths(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	for width := range 33 {
 		for _, n := range []int{0, 1, 31, 32, 33, 1000} {
 			span := uint64(1) << width

@@ -6,10 +6,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func TestNumbersAreOrdered(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	odd := []float64{0, math.Copysign(0, -1), math.Inf(1), math.Inf(-1), math.NaN(), 5e-324, -5e-324, 1, -1}
 	for _, n := range []int{0, 1, 100, 3 * yieldEvery} {
 		var c column

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/search/geometry"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -29,7 +30,7 @@ func inSegments(t *testing.T, s *schema.Schema, documents []*Document, f func(ix
 }
 
 func TestRangesOfNumbers(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	limits := []float64{math.Inf(-1), -math.MaxFloat64, -1, 0, 0.5, 1, 2, 3, 7, 20, math.MaxFloat64, math.Inf(1)}
 	documents, numbers := make([]*Document, 300), make([][]float64, 300)
 	for i := range documents {

@@ -269,7 +269,7 @@ func TestListAgainstSlice(t *testing.T) {
 func TestListEnds(t *testing.T) {
 	for _, fill := range []ListFill{-2, -1, 5, 128, -5} {
 		t.Run(fmt.Sprint(fill), func(t *testing.T) {
-			m, rng := newListModel(t, fill), rand.New(rand.NewPCG(uint64(fill+10), 2))
+			m, rng := newListModel(t, fill), rand.New(rand.NewPCG(campaign.Seed(t)+uint64(fill+10), 2))
 			for range 60 {
 				bias, steps := rng.IntN(8), rng.IntN(700)
 				for i := range steps {

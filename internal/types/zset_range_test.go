@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/table"
 )
 
@@ -36,7 +37,7 @@ func inScoreRange(r ScoreRange, score float64) bool {
 func TestByScore(t *testing.T) {
 	bounds := []float64{math.Inf(-1), -3, math.Copysign(0, -1), 0, 0.5, 2, 2.5, 7, 100, math.Inf(1)}
 	forZSetEncodings(t, func(t *testing.T, m *zsetModel) {
-		rng := rand.New(rand.NewPCG(3, 4))
+		rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 		for i := range 200 {
 			m.add(fmt.Sprint(i), float64(rng.IntN(14)-6)/2, 0)
 		}

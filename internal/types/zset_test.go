@@ -296,7 +296,7 @@ func (m *zsetModel) fill(rng *rand.Rand, n int) {
 // Large ones, where trees have inner nodes.
 func TestLargeZSet(t *testing.T) {
 	m := newZSetModel(t, ZSetLimits{128, 64})
-	rng := rand.New(rand.NewPCG(7, 8))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+7, 8))
 	m.fill(rng, 3000)
 	m.check()
 	for range 2000 {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -57,7 +58,7 @@ func TestPlaces(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	units := []string{"m", "km", "ft", "mi"}
 	for _, r := range regions {
 		r.fill(t, random, pair, members)

@@ -3,6 +3,7 @@ package interop
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"strconv"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/push"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -30,10 +32,12 @@ func TestClientSideCache(t *testing.T) {
 		var acknowledged [trackedKeys]atomic.Int64
 		var over atomic.Bool
 		var writers, readers sync.WaitGroup
+		seed := campaign.Seed(t)
 		for i := range 2 {
+			rng := rand.New(rand.NewPCG(seed, uint64(i)))
 			writers.Go(func() {
 				for version := int64(1); !over.Load(); version++ {
-					n := i + 2*rand.IntN(trackedKeys/2) // no key has two writers
+					n := i + 2*rng.IntN(trackedKeys/2) // no key has two writers
 					if err := client.Set(context.Background(), trackedKey(n), version, 0).Err(); err != nil {
 						t.Error(err)
 						return
@@ -92,8 +96,9 @@ func (c *localCache) keep(key string, version int64) {
 // use reads keys through the cache. settle waits until what the server had sent has come.
 func (c *localCache) use(t *testing.T, name string, conn *redis.Conn, settle func() error, acknowledged *[trackedKeys]atomic.Int64) {
 	ctx := context.Background()
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), uint64(crc32.ChecksumIEEE([]byte(name)))))
 	for round := 0; round < trackedRounds || !c.invalidated(); round++ {
-		n := rand.IntN(trackedKeys)
+		n := rng.IntN(trackedKeys)
 		key, least := trackedKey(n), acknowledged[n].Load()
 		if err := settle(); err != nil {
 			t.Errorf("%s: %v", name, err)

@@ -188,7 +188,7 @@ func touchStarts(t *testing.T, role string, s *subject, times int) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), uint64(len(t.Name()))))
 	for i := range times {
 		touch := touches[(i+rng.IntN(2))%len(touches)]
-		delay := earliest + rand.N(latest)
+		delay := earliest + time.Duration(rng.Int64N(int64(latest)))
 		s.begin()
 		time.Sleep(delay)
 		if !touch.do(s) {

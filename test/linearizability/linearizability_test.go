@@ -39,13 +39,14 @@ func TestHistories(t *testing.T) {
 func TestHistoriesOnTheMove(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{})
 	c, done := s.Client(t), make(chan struct{})
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	var mover sync.WaitGroup
 	mover.Go(func() {
 		for spread := 1; ; spread = 1 - spread {
 			select {
 			case <-done:
 				return
-			case <-time.After(rand.N(2 * time.Millisecond)):
+			case <-time.After(time.Duration(rng.Int64N(int64(2 * time.Millisecond)))):
 			}
 			if r, err := c.Do("DEBUG", "SPREAD-CLIENTS", fmt.Sprint(spread)); err != nil || r.IsError() {
 				t.Errorf("DEBUG SPREAD-CLIENTS: %v, %v", r, err)

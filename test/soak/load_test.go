@@ -41,13 +41,13 @@ func (l *load) note(err error) {
 func (l *load) over() bool { return time.Now().After(l.ends) || len(l.failed) > 0 }
 
 // size is how long values are at this time of the day, more or less.
-func (l *load) size() int {
+func (l *load) size(rng *rand.Rand) int {
 	noon := (1 - math.Cos(2*math.Pi*time.Since(l.began).Seconds()/day.Seconds())) / 2
-	return int(smallest * math.Pow(largest/smallest, noon) * (0.5 + rand.Float64()))
+	return int(smallest * math.Pow(largest/smallest, noon) * (0.5 + rng.Float64()))
 }
 
 // write writes and reads data of all types.
-func (l *load) write() error {
+func (l *load) write(rng *rand.Rand) error {
 	c, err := l.server.Dial()
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (l *load) write() error {
 		var sent [][]string
 		var out []byte
 		for range pipeline {
-			argv := command(l.size(), text)
+			argv := command(rng, l.size(rng), text)
 			out, sent = oracle.AppendCommand(out, argv...), append(sent, argv)
 		}
 		if err := c.Write(out); err != nil {
@@ -79,15 +79,15 @@ func (l *load) write() error {
 }
 
 // command is one for values of about a size. The first letters of a key's name are its type.
-func command(size int, text string) []string {
+func command(rng *rand.Rand, size int, text string) []string {
 	// There are fewer keys of large values than of small ones, and all would not fit into the memory.
-	name := strconv.Itoa(rand.IntN(1 + 2**limit<<20/(size+50)))
-	few := strconv.Itoa(rand.IntN(2000)) // collections
-	value := text[rand.IntN(26):][:size]
-	element := "element:" + strconv.Itoa(rand.IntN(1000))
-	soon := strconv.Itoa(1 + rand.IntN(4))
+	name := strconv.Itoa(rng.IntN(1 + 2**limit<<20/(size+50)))
+	few := strconv.Itoa(rng.IntN(2000)) // collections
+	value := text[rng.IntN(26):][:size]
+	element := "element:" + strconv.Itoa(rng.IntN(1000))
+	soon := strconv.Itoa(1 + rng.IntN(4))
 	small := value[:min(size, 300)]
-	switch rand.IntN(24) {
+	switch rng.IntN(24) {
 	default:
 		return []string{"SET", "string:" + name, value}
 	case 1, 2: // storms: all of a time of the day expire in the same second
@@ -107,9 +107,9 @@ func command(size int, text string) []string {
 	case 10:
 		return []string{"SADD", "set:new:" + few, element, small}
 	case 11: // a new version takes the place of the old one
-		return []string{"RENAME", "set:new:" + few, "set:live:" + strconv.Itoa(rand.IntN(200))}
+		return []string{"RENAME", "set:new:" + few, "set:live:" + strconv.Itoa(rng.IntN(200))}
 	case 12:
-		return []string{"ZADD", "zset:" + few, strconv.Itoa(rand.IntN(1000)), element}
+		return []string{"ZADD", "zset:" + few, strconv.Itoa(rng.IntN(1000)), element}
 	case 13:
 		return []string{"ZREMRANGEBYRANK", "zset:" + few, "0", "2"}
 	case 14:
@@ -127,7 +127,7 @@ func command(size int, text string) []string {
 
 // breakOff is clients that go away in the middle of a command, or while they wait, or before they have read their
 // replies.
-func (l *load) breakOff() error {
+func (l *load) breakOff(rng *rand.Rand) error {
 	requests := []string{
 		"*3\r\n$3\r\nSET\r\n$8\r\nstring:0\r\n$50000\r\nabc",
 		"*3\r\n$5\r\nBLPOP\r\n$7\r\nnothing\r\n$1\r\n0\r\n",
@@ -143,30 +143,32 @@ func (l *load) breakOff() error {
 		if err := c.Write([]byte(requests[i%len(requests)])); err != nil {
 			return err
 		}
-		time.Sleep(time.Duration(rand.IntN(50)) * time.Millisecond)
+		time.Sleep(time.Duration(rng.IntN(50)) * time.Millisecond)
 		c.Close()
 	}
 	return nil
 }
 
 // cutReplica cuts the link of the replica.
-func (l *load) cutReplica() error {
-	return l.nowAndThen(3*time.Second, "CLIENT", "KILL", "TYPE", "replica")
+func (l *load) cutReplica(rng *rand.Rand) error {
+	return l.nowAndThen(rng, 3*time.Second, "CLIENT", "KILL", "TYPE", "replica")
 }
 
 // save and rewrite have the server write all its data.
-func (l *load) save() error    { return l.nowAndThen(4*time.Second, "BGSAVE", "SCHEDULE") }
-func (l *load) rewrite() error { return l.nowAndThen(7*time.Second, "BGREWRITEAOF") }
+func (l *load) save(rng *rand.Rand) error {
+	return l.nowAndThen(rng, 4*time.Second, "BGSAVE", "SCHEDULE")
+}
+func (l *load) rewrite(rng *rand.Rand) error { return l.nowAndThen(rng, 7*time.Second, "BGREWRITEAOF") }
 
 // nowAndThen sends a command at random moments.
-func (l *load) nowAndThen(pause time.Duration, argv ...string) error {
+func (l *load) nowAndThen(rng *rand.Rand, pause time.Duration, argv ...string) error {
 	c, err := l.server.Dial()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	for !l.over() {
-		time.Sleep(time.Duration(rand.Int64N(int64(2 * pause))))
+		time.Sleep(time.Duration(rng.Int64N(int64(2 * pause))))
 		r, err := c.Do(argv...)
 		if err == nil && r.IsError() && !strings.Contains(string(r.Text), "in progress") {
 			err = fmt.Errorf("%s: %s", argv, r)

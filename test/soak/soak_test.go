@@ -2,6 +2,7 @@ package soak
 
 import (
 	"flag"
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/test/oracle"
 )
 
@@ -48,8 +50,11 @@ func TestSoak(t *testing.T) {
 
 	l := &load{server: master, began: time.Now(), ends: time.Now().Add(*lasts), failed: make(chan error, 1)}
 	var actors sync.WaitGroup
-	for _, act := range []func() error{l.write, l.write, l.write, l.breakOff, l.cutReplica, l.save, l.rewrite} {
-		actors.Go(func() { l.note(act()) })
+	seed := campaign.Seed(t)
+	acts := []func(*rand.Rand) error{l.write, l.write, l.write, l.breakOff, l.cutReplica, l.save, l.rewrite}
+	for i, act := range acts {
+		rng := rand.New(rand.NewPCG(seed, uint64(i)))
+		actors.Go(func() { l.note(act(rng)) })
 	}
 	actors.Wait()
 	select {

@@ -103,7 +103,8 @@ func TestCluster(t *testing.T) {
 			master.Store(&to)
 		}
 	}}
-	l.begin()
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
+	l.begin(rng)
 	defer l.end()
 	var sum losses
 	pauses := campaign.Size(t, fullPauses)
@@ -111,14 +112,14 @@ func TestCluster(t *testing.T) {
 		if pair[1].isMaster(t) {
 			pair[0], pair[1] = pair[1], pair[0]
 		}
-		time.Sleep(rand.N(100 * time.Millisecond))
+		time.Sleep(upTo(rng, 100*time.Millisecond))
 		paused := pause(t, pair[0].PID(), func() {
 			if i%4 == 3 { // it may just be replaced, or not yet
-				time.Sleep(time.Second + rand.N(1200*time.Millisecond))
+				time.Sleep(time.Second + upTo(rng, 1200*time.Millisecond))
 				return
 			}
 			oracle.Eventually(t, "the replica takes over", func() bool { return pair[1].isMaster(t) })
-			time.Sleep(rand.N(200 * time.Millisecond))
+			time.Sleep(upTo(rng, 200*time.Millisecond))
 		})
 		oracle.Eventually(t, "a cluster that works again", settled)
 		heir := pair[0]

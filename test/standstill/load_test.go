@@ -42,10 +42,16 @@ const (
 	fresh   = 12 // clients that connect for each write, and again if there is no reply for a while
 )
 
-// begin starts the clients.
-func (l *load) begin() {
+// upTo returns a random duration below limit.
+func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(rng.Int64N(int64(limit)))
+}
+
+// begin starts the clients, each with a random source of its own that is seeded from rng.
+func (l *load) begin(rng *rand.Rand) {
 	for i := range lasting + fresh {
-		l.clients.Go(func() { l.run(i >= lasting) })
+		own := rand.New(rand.NewPCG(rng.Uint64(), 0))
+		l.clients.Go(func() { l.run(own, i >= lasting) })
 	}
 }
 
@@ -55,7 +61,7 @@ func (l *load) end() {
 	l.clients.Wait()
 }
 
-func (l *load) run(fresh bool) {
+func (l *load) run(rng *rand.Rand, fresh bool) {
 	var c *oracle.Client
 	var connected time.Time
 	for !l.stop.Load() {
@@ -69,7 +75,7 @@ func (l *load) run(fresh bool) {
 			}
 			c = oracle.NewClient(conn)
 			if fresh {
-				c.Timeout = 50*time.Millisecond + rand.N(300*time.Millisecond)
+				c.Timeout = 50*time.Millisecond + upTo(rng, 300*time.Millisecond)
 			}
 		}
 		key := l.prefix + fmt.Sprint(l.next.Add(1))

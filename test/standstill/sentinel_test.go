@@ -107,18 +107,19 @@ func TestSentinel(t *testing.T) {
 	var present atomic.Pointer[oracle.Server]
 	present.Store(g.master())
 	l := &load{t: t, prefix: "k", find: func() string { return present.Load().Addr }, moved: func(string) {}}
-	l.begin()
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
+	l.begin(rng)
 	defer l.end()
 	var sum losses
 	pauses := campaign.Size(t, fullPauses)
 	for i := range pauses {
 		old := present.Load()
-		time.Sleep(rand.N(100 * time.Millisecond))
+		time.Sleep(upTo(rng, 100*time.Millisecond))
 		paused := pause(t, old.PID(), func() {
 			oracle.Eventually(t, "a successor", func() bool {
 				return slices.ContainsFunc(g.servers, func(s *oracle.Server) bool { return s != old && g.follow(s, 1) })
 			})
-			time.Sleep(rand.N(200 * time.Millisecond))
+			time.Sleep(upTo(rng, 200*time.Millisecond))
 		})
 		master := g.master()
 		present.Store(master)

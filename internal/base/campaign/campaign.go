@@ -35,6 +35,9 @@ const DefaultScale = 0.2
 // replays maps the name of a top-level test to the only seed that its campaigns try.
 var replays sync.Map
 
+// firstSeeds maps the name of a running test or subtest to the seed that "random" stands for in it.
+var firstSeeds sync.Map
+
 // Size returns how many cases to try of a campaign whose full size is full. It is at least 1.
 func Size(tb testing.TB, full int) int {
 	tb.Helper()
@@ -112,7 +115,12 @@ func firstSeed(tb testing.TB) (seed uint64, replaying bool) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return seed, false
+	if os.Getenv(SeedVariable) != "random" {
+		return seed, false
+	}
+	first, _ := firstSeeds.LoadOrStore(tb.Name(), seed)
+	tb.Cleanup(func() { firstSeeds.Delete(tb.Name()) })
+	return first.(uint64), false
 }
 
 func scale(tb testing.TB) float64 {

@@ -27,6 +27,15 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// A test that asks twice could not be replayed if it got two seeds.
+func TestRandomIsOneSeedPerTest(t *testing.T) {
+	setEnv(t, "0", "random")
+	first := Seed(t)
+	if again := slices.Collect(Seeds(t, 10)); !slices.Equal(again, []uint64{first}) {
+		t.Errorf("got the seed %d and then %v", first, again)
+	}
+}
+
 // recorder is a test whose failure does not fail the real one.
 type recorder struct {
 	testing.TB

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -49,7 +50,7 @@ func TestOrderOracle(t *testing.T) {
 	}
 	locales := []string{"fr_CA.UTF-8", "cs_CZ.UTF-8", "en_US.ISO-8859-1"}
 	oracletest.Locales(t, locales...)
-	r := rand.New(rand.NewPCG(7, 8))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+7, 8))
 	for _, locale := range locales {
 		t.Setenv("LC_ALL", locale)
 		order := FromEnvironment()

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -108,7 +109,7 @@ func TestSlot(t *testing.T) {
 // TestSlotOracle compares key slots.
 func TestSlotOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--cluster-enabled", "yes", "--cluster-port", freePort(t))
-	r := rand.New(rand.NewPCG(2, 3))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+2, 3))
 	keys := slotKeys
 	for range 1000 {
 		b := make([]byte, r.IntN(30))

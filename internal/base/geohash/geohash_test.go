@@ -4,11 +4,13 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 // TestEncode: a position comes back within the width of the smallest cell.
 func TestEncode(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for range 10_000 {
 		p := Point{(r.Float64()*2 - 1) * LonMax, (r.Float64()*2 - 1) * LatMax}
 		bits := Encode(p)
@@ -31,7 +33,7 @@ func TestText(t *testing.T) {
 
 // TestRangesCover: what is in an area is in exactly one of its ranges, and its Finder finds it.
 func TestRangesCover(t *testing.T) {
-	r := rand.New(rand.NewPCG(3, 4))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	for range 2000 {
 		a := Area{Center: Point{r.Float64()*240 - 120, r.Float64()*120 - 60}, Box: r.IntN(2) == 0}
 		size := math.Exp(r.Float64() * math.Log(2e6)) // 1 m to 2000 km

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -20,7 +21,8 @@ func randomText(r *rand.Rand, alphabet string, maxLen int) string {
 // TestKeysOracle compares random patterns over random keys with KEYS.
 func TestKeysOracle(t *testing.T) {
 	redis := oracletest.Start(t)
-	r := rand.New(rand.NewPCG(5, 6))
+	seed := campaign.Seed(t)
+	r := rand.New(rand.NewPCG(seed+5, 6))
 	var keys []string
 	for len(keys) < 300 {
 		key := randomText(r, "abcABC-]\\^*\x00\x7f\x80\xff", 7)
@@ -53,7 +55,7 @@ func TestKeysOracle(t *testing.T) {
 		}
 		matches += len(want)
 	}
-	if matches < 10000 {
+	if seed == 0 && matches < 10000 { // checks the generator; the number varies widely with the seed
 		t.Errorf("only %d matches: the patterns are not telling", matches)
 	}
 }
@@ -61,7 +63,7 @@ func TestKeysOracle(t *testing.T) {
 // TestNocaseOracle compares patterns that ignore case, by way of COMMAND LIST.
 func TestNocaseOracle(t *testing.T) {
 	redis := oracletest.Start(t)
-	r := rand.New(rand.NewPCG(8, 9))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+8, 9))
 	var names []string
 	for _, elem := range redis.Do("COMMAND", "LIST").Elems {
 		names = append(names, elem.Text)

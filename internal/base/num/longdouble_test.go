@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func mustParse(t *testing.T, text string) LongDouble {
@@ -129,10 +131,11 @@ func isRounded(x LongDouble, v *big.Rat) bool {
 
 // TestLongDoubleRounding checks conversions and sums against exact fractions.
 func TestLongDoubleRounding(t *testing.T) {
-	r := rand.New(rand.NewPCG(30, 31))
+	seed := campaign.Seed(t)
+	r := rand.New(rand.NewPCG(seed+30, 31))
 	var last LongDouble
 	checked := 0
-	for _, text := range testTexts(3000) {
+	for _, text := range testTexts(seed, 3000) {
 		x, ok := ParseLongDouble([]byte(text))
 		if !ok || x.IsNaNOrInf() {
 			continue

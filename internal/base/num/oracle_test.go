@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 )
 
@@ -85,8 +86,8 @@ func randomFloatText(r *rand.Rand) string {
 	return text
 }
 
-func testTexts(random int) []string {
-	r := rand.New(rand.NewPCG(7, 15))
+func testTexts(seed uint64, random int) []string {
+	r := rand.New(rand.NewPCG(seed+7, 15))
 	texts := append(longTexts(), floatTexts...)
 	for range random {
 		texts = append(texts, randomFloatText(r))
@@ -100,7 +101,7 @@ const notAFloat = "ERR value is not a valid float"
 func TestFloatOracle(t *testing.T) {
 	// Not a listpack, because that turns -0 into 0.
 	redis := oracletest.Start(t, "--zset-max-listpack-entries", "0")
-	texts := testTexts(6000)
+	texts := testTexts(campaign.Seed(t), 6000)
 	for len(texts) > 0 {
 		now := texts[:min(batch, len(texts))]
 		texts = texts[len(now):]
@@ -129,7 +130,7 @@ func TestFloatOracle(t *testing.T) {
 // integers as such, everything else as text.
 func TestScoreOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--rdbcompression", "no")
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for i := range 2000 {
 		f := randomScore(r, i)
 		if f != f {
@@ -169,8 +170,9 @@ func randomScore(r *rand.Rand, i int) float64 {
 // TestLongDoubleOracle compares INCRBYFLOAT of random pairs, errors included.
 func TestLongDoubleOracle(t *testing.T) {
 	redis := oracletest.Start(t)
-	texts := testTexts(8000)
-	r := rand.New(rand.NewPCG(3, 4))
+	seed := campaign.Seed(t)
+	texts := testTexts(seed, 8000)
+	r := rand.New(rand.NewPCG(seed+3, 4))
 	for start := 0; start < len(texts); start += batch {
 		now := texts[start:min(start+batch, len(texts))]
 		others := make([]string, len(now))

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func byKey(a, b Item) int { return cmp.Compare(a.Key, b.Key) }
@@ -41,7 +43,7 @@ func TestSort(t *testing.T) {
 
 // Texts of few letters, zero bytes among them, share beginnings of all lengths.
 func TestSortTexts(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	texts, all := make([][]byte, 5000), make([]Item, 5000)
 	for i := range texts {
 		texts[i] = bytes.Repeat([]byte("a"), r.IntN(10*mostHeads))

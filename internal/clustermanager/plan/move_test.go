@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
 )
 
@@ -90,7 +91,7 @@ func transfers(t *testing.T, nodes []*Node, weights []float32) string {
 // TestBalanceEnds looks at clusters of any size: afterwards no master's number of slots is further off than the number
 // of masters.
 func TestBalanceEnds(t *testing.T) {
-	chance := rand.New(rand.NewPCG(1, 2))
+	chance := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for range 300 {
 		var shares []Share
 		var total float32

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
 )
 
@@ -47,7 +48,7 @@ func TestPlace(t *testing.T) {
 }
 
 func TestPlaceAnywhere(t *testing.T) {
-	chance := rand.New(rand.NewPCG(3, 4))
+	chance := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	for range 50 {
 		counts, replicas := make([]int, 1+chance.IntN(6)), chance.IntN(4)
 		for range 3*(replicas+1) + chance.IntN(20) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"vermilion/internal/base/campaign"
 )
 
 // readAll returns the commands of a file, as words in brackets, and how it ended.
@@ -71,7 +73,7 @@ func TestReaderPassesOnErrors(t *testing.T) {
 
 // TestReaderLongCommands reads random commands around the size of the buffer, which come in small pieces.
 func TestReaderLongCommands(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	var file []byte
 	var want [][][]byte
 	for range 60 {

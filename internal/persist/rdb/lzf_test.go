@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 func FuzzLZF(f *testing.F) {
@@ -39,7 +41,7 @@ func FuzzLZF(f *testing.F) {
 // TestLZFManyStrings compresses one string after the other with a table that is never cleared, also where its positions
 // run out.
 func TestLZFManyStrings(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	var c compressor
 	for i := range 2000 {
 		if i == 1000 && c.table != nil {

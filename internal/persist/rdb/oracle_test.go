@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/oracletest"
 	"vermilion/internal/storage/listpack"
 )
@@ -344,7 +345,7 @@ func TestOracleReads(t *testing.T) {
 func TestDumpIsOracles(t *testing.T) {
 	s := oracletest.StartReal(t, oracletest.Redis7)
 	fill(s)
-	r := rand.New(rand.NewPCG(3, 4))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	for i := range 300 { // texts that compress in many ways
 		b := make([]byte, r.IntN(3000))
 		alphabet := 1 + r.IntN(6)

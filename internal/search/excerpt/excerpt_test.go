@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/search/text"
 )
 
@@ -59,7 +60,7 @@ func TestStyles(t *testing.T) {
 
 // TestAnyText checks that marks change nothing else, and that no text is too strange.
 func TestAnyText(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	parts := []string{"fox", "owl", " ", "  ", "-", "\\", "\xff", "é", "\n", "\x00", "a", "river"}
 	for range 3000 {
 		of := ""

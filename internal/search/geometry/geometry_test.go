@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/campaign"
 )
 
 const (
@@ -96,7 +98,7 @@ func TestSphere(t *testing.T) {
 
 // TestAgainstCells compares with shapes made of squares, which can be counted.
 func TestAgainstCells(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	const size = 6
 	box := func() (text string, cells [size][size]bool) {
 		x, y := r.IntN(size-1), r.IntN(size-1)
@@ -194,7 +196,7 @@ func FuzzShapes(f *testing.F) {
 
 // TestSharedMeridian: on a sphere, too, a border may lie on another one, which numbers with rounding errors hide.
 func TestSharedMeridian(t *testing.T) {
-	r := rand.New(rand.NewPCG(3, 4))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	for range 3000 {
 		x, y, w, h := r.IntN(300)-150, r.IntN(80)-40, 1+r.IntN(20), 3+r.IntN(20)
 		big := fmt.Sprintf("POLYGON((%d %d, %d %d, %d %d, %d %d))", x, y, x, y+h, x+w, y+h, x+w, y)

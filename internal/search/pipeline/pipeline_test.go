@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/search"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
@@ -203,7 +204,7 @@ func TestErrors(t *testing.T) {
 
 // Groups and orders of many documents are those that a simple loop finds.
 func TestManyDocuments(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	docs := make(memory, 5000)
 	sums, counts := map[string]int{}, map[string]int{}
 	var prices []int
@@ -236,7 +237,7 @@ func TestManyDocuments(t *testing.T) {
 
 // TestAhead: documents that are left out of each part of all are not missed, and count.
 func TestAhead(t *testing.T) {
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	docs := make(memory, 400)
 	for i := range docs {
 		if i%7 != 0 { // the others are gone

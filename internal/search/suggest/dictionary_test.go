@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"vermilion/internal/base/campaign"
 )
 
 func texts(found []Suggestion) (all []string) {
@@ -102,7 +104,7 @@ func prefixDistance(typed, text []rune) int {
 
 // A dictionary finds what a look at each text finds, after any additions and deletions.
 func TestAgainstAllTexts(t *testing.T) {
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	word := func(most int) string {
 		letters := []rune("abcé")
 		w := make([]rune, 1+random.IntN(most))

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
@@ -74,7 +75,9 @@ func staleCaches(t *testing.T, ts *servertest.Server, modes []string) {
 	var caches []*cachingClient
 	var readers, writers sync.WaitGroup
 	var over atomic.Bool
+	seed := campaign.Seed(t)
 	for i := range 6 {
+		rng := rand.New(rand.NewPCG(seed, uint64(i)))
 		mode := modes[i%len(modes)]
 		c := dialCaching(ts, mode)
 		caches = append(caches, c)
@@ -84,7 +87,7 @@ func staleCaches(t *testing.T, ts *servertest.Server, modes []string) {
 		}
 		readers.Go(func() {
 			for range rounds {
-				n := first + rand.IntN(keys-first)
+				n := first + rng.IntN(keys-first)
 				if first == 1 {
 					n = 1 + n%3
 				}
@@ -101,9 +104,10 @@ func staleCaches(t *testing.T, ts *servertest.Server, modes []string) {
 	}
 	for i := range 2 {
 		w := ts.Dial()
+		rng := rand.New(rand.NewPCG(seed, uint64(100+i)))
 		writers.Go(func() {
 			for version := int64(1); !over.Load(); version++ {
-				n := i + 2*rand.IntN(keys/2) // no key has two writers
+				n := i + 2*rng.IntN(keys/2) // no key has two writers
 				key := fmt.Sprint("k", n)
 				if version%3 == 0 {
 					w.Do("MULTI")

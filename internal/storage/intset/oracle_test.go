@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/oracletest"
 )
@@ -29,7 +30,7 @@ func payload(b []byte) string {
 // TestOracle changes a set in Redis and one of ours alike and compares their bytes.
 func TestOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--rdbcompression", "no")
-	r := rand.New(rand.NewPCG(20, 21))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+20, 21))
 	for range 30 {
 		redis.Do("DEL", "s")
 		b := New(nil)
@@ -62,7 +63,7 @@ func TestOracle(t *testing.T) {
 // TestValidateOracle hands damaged sets to RESTORE, which looks at them as deeply.
 func TestValidateOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--sanitize-dump-payload", "yes")
-	r := rand.New(rand.NewPCG(22, 23))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+22, 23))
 	accepted := 0
 	for range 3000 {
 		b := New(nil)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/num"
 	"vermilion/internal/base/oracletest"
@@ -110,7 +111,7 @@ func TestEntriesOracle(t *testing.T) {
 // TestListOracle edits a list in Redis and a listpack of ours alike.
 func TestListOracle(t *testing.T) {
 	redis := startOracle(t)
-	r := rand.New(rand.NewPCG(10, 11))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+10, 11))
 	for range 10 {
 		redis.Do("DEL", "l")
 		redis.Do("RPUSH", "l", "first")
@@ -170,7 +171,7 @@ func editBoth(r *rand.Rand, redis *oracletest.Server, b []byte) []byte {
 // TestHashOracle sets and deletes fields, where Redis finds them by value.
 func TestHashOracle(t *testing.T) {
 	redis := startOracle(t)
-	r := rand.New(rand.NewPCG(12, 13))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+12, 13))
 	b := New(nil)
 	for range 1500 {
 		field, val := randomValue(r), randomValue(r)
@@ -201,7 +202,7 @@ func TestHashOracle(t *testing.T) {
 // TestValidateOracle hands damaged listpacks to RESTORE, which looks at them as deeply.
 func TestValidateOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--rdbcompression", "no", "--sanitize-dump-payload", "yes", "--hash-max-listpack-entries", "100000")
-	r := rand.New(rand.NewPCG(14, 15))
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+14, 15))
 	accepted := 0
 	for range 5000 {
 		b := New(nil)

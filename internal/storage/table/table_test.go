@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 )
 
@@ -187,7 +188,7 @@ func TestCheckSeesDamage(t *testing.T) {
 func TestAgainstModel(t *testing.T) {
 	for name, hash := range map[string]Hash{"mix": mixRef, "few": mixFew} {
 		t.Run(name, func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(1, 2))
+			rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 			m := newModel(t, hash)
 			for step := range 6000 {
 				r := arena.Ref(1 + rng.IntN(1500))
@@ -356,7 +357,7 @@ func TestSegments(t *testing.T) {
 }
 
 func TestMatch(t *testing.T) {
-	rng := rand.New(rand.NewPCG(3, 4))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	values := []uint8{0, 1, 0x7F, 0x80, 0x81, 0xFE, 0xFF}
 	for range 20_000 {
 		var b bucket

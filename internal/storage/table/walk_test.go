@@ -57,7 +57,7 @@ func TestWalkGuarantee(t *testing.T) {
 // TestWalkAtRest: with no changes each entry is met once, at every size; and any number is a cursor.
 func TestWalkAtRest(t *testing.T) {
 	m := newModel(t, mixRef)
-	rng := rand.New(rand.NewPCG(6, 7))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+6, 7))
 	for r := arena.Ref(1); r <= 1300; r++ {
 		m.insert(r)
 		if r > 100 && r%13 != 0 {
@@ -161,7 +161,7 @@ func TestPageSizes(t *testing.T) {
 
 func TestTagged(t *testing.T) {
 	m := newModel(t, mixRef)
-	rng := rand.New(rand.NewPCG(8, 9))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+8, 9))
 	for r := arena.Ref(1); r <= 2000; r++ {
 		m.insert(r)
 		m.setTag(r, uint8(1+rng.IntN(255)))

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 )
 
@@ -439,7 +440,7 @@ func TestModel(t *testing.T) {
 					limit = 1000
 				}
 				m := newModel(t, kind.form, kind.keyed)
-				rng := rand.New(rand.NewPCG(1, 2))
+				rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 				highest, most, sum := uint8(0), 0, 0
 				for i := range 2000 {
 					op, x, y := byte(rng.Uint32()), uint16(rng.Uint32()), uint16(rng.Uint32())

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 )
 
@@ -146,7 +147,7 @@ func TestEqualKeys(t *testing.T) {
 	smallNodes(t)
 	a := newArena(t)
 	var tree Tree
-	rng := rand.New(rand.NewPCG(13, 14))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+13, 14))
 	for range 3000 {
 		r := a.Alloc(8)
 		*key(a, r) = rng.Uint64N(3) << tieBits
