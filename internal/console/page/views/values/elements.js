@@ -21,10 +21,23 @@ export function elements(ctx, { noun, columns, buttons, id = same, tools, live =
 	const list = table([...columns, ...end], { label: nouns(noun) });
 	const state = h('span.muted', { role: 'status' });
 	const more = h('button', { type: 'button', onclick: () => ctx.try(go) }, 'Read more');
-	let reading = null; // {read, rows, next, total, pieces}
+	let reading = null; // {read, rows, next, total, pieces, pending}
 
-	async function go() {
+	// go reads the next piece. It waits for one that is being read, by a refresh for example, or both would be the same.
+	function go() {
 		const mine = reading;
+		const before = mine.pending;
+		mine.pieces++;
+		mine.pending = (async () => {
+			await before?.catch(() => {}); // its caller has shown the error
+			if (mine.next !== null || mine.rows.size === 0) {
+				await readPiece(mine);
+			}
+		})();
+		return mine.pending;
+	}
+
+	async function readPiece(mine) {
 		const enough = mine.rows.size + portion / 2;
 		const total = await mine.total?.();
 		do {
@@ -32,7 +45,6 @@ export function elements(ctx, { noun, columns, buttons, id = same, tools, live =
 			rows.forEach((row) => mine.rows.set(id(row), row));
 			mine.next = next;
 		} while (mine === reading && mine.next !== null && mine.rows.size < enough);
-		mine.pieces++;
 		if (mine !== reading) {
 			return;
 		}
