@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -94,9 +95,19 @@ func join(t *testing.T, masters, replicas []*node) {
 			from, to := i*slots/len(masters), (i+1)*slots/len(masters)-1
 			n.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(from), strconv.Itoa(to))
 		}
-		first := all[0]
-		n.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.args[1], first.args[5])
 	}
+	first := all[0]
+	oracle.Eventually(t, "all nodes have met", func() bool {
+		met := true
+		for _, n := range all[1:] {
+			if n.word(t, first, 0) == "" || first.word(t, n, 0) == "" { // a handshake times out on a busy machine
+				n.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.args[1], first.args[5])
+				met = false
+			}
+		}
+		time.Sleep(50 * time.Millisecond)
+		return met
+	})
 	for i, r := range replicas {
 		oracle.Eventually(t, "the replica knows its master", func() bool {
 			reply, err := r.c.Do("CLUSTER", "REPLICATE", masters[i].id)
