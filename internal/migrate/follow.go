@@ -159,6 +159,10 @@ func (f *follower) change(row *cmdtable.Row, name string, args [][]byte) error {
 	case "swapdb":
 		f.swap(args)
 		return nil
+	case "xadd":
+		if args = withoutIdempotency(args); args == nil {
+			return nil
+		}
 	}
 	db, ok := f.scope.db(f.db)
 	if !ok {
@@ -227,6 +231,37 @@ func withoutPXAT(args [][]byte) (set, expire [][]byte) {
 		return args, nil
 	}
 	return args[:at], [][]byte{[]byte("PEXPIREAT"), args[1], args[at+1]}
+}
+
+// withoutIdempotency removes IDMP or IDMPAUTO from a replicated XADD, because only a master may send these with an ID.
+// It returns nil if the ID is still "*": then the source has recognized a duplicate and added nothing.
+func withoutIdempotency(args [][]byte) [][]byte {
+	from, to := 0, 0
+	for i := 2; i < len(args); i++ {
+		switch word := strings.ToLower(string(args[i])); word {
+		case "idmp":
+			from, to = i, i+3
+			i += 2
+		case "idmpauto":
+			from, to = i, i+2
+			i++
+		case "maxlen", "minid", "limit":
+			i++
+			if i < len(args) && (string(args[i]) == "~" || string(args[i]) == "=") {
+				i++
+			}
+		case "nomkstream", "keepref", "delref", "acked":
+		default: // the ID
+			if from == 0 {
+				return args
+			}
+			if word == "*" {
+				return nil
+			}
+			return slices.Concat(args[:from], args[to:])
+		}
+	}
+	return args
 }
 
 // keysOf returns the keys of a command. One that is not known is taken to have one, as most have.

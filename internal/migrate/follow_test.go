@@ -72,6 +72,9 @@ func TestChanges(t *testing.T) {
 		{"some keys", Scope{Match: "a*"}, false, []string{"SET a 0", "SET b 1", "DEL a b", "RENAME b a"}, []string{"0: DEL a", "0: SADD n:again 0 a", "0: SET a 0"}},
 		{"not our notes", Scope{}, false, []string{"SET redis-migrate:x 1", "SET a 1"}, []string{"0: SET a 1"}},
 		{"for servers before 6.2", Scope{}, false, []string{"SET a 1 PXAT 0"}, []string{"0: PEXPIREAT a 0", "0: SET a 1"}},
+		{"idempotent entries", Scope{}, false,
+			[]string{"XADD a MAXLEN = 5 IDMP p 1 1-1 f v", "XADD a IDMP p 1 * f v", "XADD a IDMPAUTO p 2-1 idmp v"},
+			[]string{"0: XADD a MAXLEN = 5 1-1 f v", "0: XADD a 2-1 idmp v"}},
 		{"unknown ones", Scope{}, true, []string{"HSETEX a 1"}, []string{at(a, "HSETEX a 1")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
