@@ -109,10 +109,14 @@ func (s *Stemmer) Expect(hash uint64) {
 	}
 }
 
+// maxStemmed is the length in bytes of the longest word that is stemmed. The Snowball stemmers copy the whole word for
+// each letter that they replace, so their time grows with the square of its length.
+const maxStemmed = 512
+
 // AppendStem appends the stem of a word in lower case, "run" for "running", if that differs from the word. hash is the
-// lower half of the word's Hash.
+// lower half of the word's Hash. A word of more than 512 bytes is its own stem.
 func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs bool) {
-	if s.find == nil {
+	if s.find == nil || len(word) > maxStemmed {
 		return dst, false
 	}
 	l := &s.known[hash%knownLines]

@@ -107,3 +107,19 @@ func FuzzSound(f *testing.F) {
 		}
 	})
 }
+
+// The time to stem a word grows with the square of its length, so long ones are left as they are.
+func TestLongWordsAreNotStemmed(t *testing.T) {
+	longest := strings.Repeat("ab", maxStemmed/2-1) + "ed"
+	if Stem("english", []byte(longest)) == longest {
+		t.Error("the longest word that should be stemmed is not")
+	}
+	for language, word := range map[string]string{
+		"english": strings.Repeat("y", 600), "arabic": strings.Repeat("أَ", 200), "german": strings.Repeat("ß", 300),
+		"tamil": strings.Repeat("அ", 200) + "கள்", "greek": strings.Repeat("ά", 300),
+	} {
+		if got := Stem(language, []byte(word)); got != word {
+			t.Errorf("%s: a word of %d bytes has a stem of %d", language, len(word), len(got))
+		}
+	}
+}
