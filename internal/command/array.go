@@ -18,7 +18,6 @@ var arrayHandlers = Handlers{
 	"ardelrange":  ardelrange,
 	"arget":       arget,
 	"argetrange":  argetrange,
-	"argrep":      argrep,
 	"arinfo":      arinfo,
 	"arinsert":    arinsert,
 	"arlastitems": arlastitems,
@@ -32,6 +31,9 @@ var arrayHandlers = Handlers{
 	"arseek":      arseek,
 	"arset":       arset,
 }
+
+// arraySearchHandlers run within a budget.
+var arraySearchHandlers = Handlers{"argrep": argrep}
 
 const (
 	errArrayIndex    = "ERR invalid array index"

@@ -10,21 +10,27 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 )
 
-// byteExpression is a regular expression for bytes, in the extended syntax of POSIX. It takes time in proportion to the
-// text, whatever it looks like.
+// byteExpression is a regular expression for bytes, in the extended syntax of POSIX. Its time is bounded by the length
+// of the text times that of its program.
 //
 // Package regexp is about characters of UTF-8. So each byte above 127, of the expression and of the text, is given to
 // it as a character that is no letter, see runeOf.
 type byteExpression struct {
 	re   *regexp.Regexp
 	wide []byte // the last text that had such bytes, as characters
+
+	program  *syntax.Prog // the same expression, for matchCounting
+	prefix   []byte       // of each match
+	anchored bool         // a match begins where the text does
+	threads  threads
 }
 
 // compileBytes compiles an expression. The texts of errors are for the client.
-func compileBytes(pattern []byte, nocase bool) (*byteExpression, error) {
+func compileBytes(pattern []byte, nocase bool, b *budget.Budget) (*byteExpression, error) {
 	if len(pattern) == 0 {
 		return nil, errors.New("regular expression is empty")
 	}
@@ -35,11 +41,24 @@ func compileBytes(pattern []byte, nocase bool) (*byteExpression, error) {
 	if err := t.translate(); err != nil {
 		return nil, err
 	}
-	re, err := regexp.Compile(string(t.text))
+	tree, err := syntax.Parse(string(t.text), syntax.Perl)
 	if err != nil {
 		return nil, invalidExpression(reasonOf(err))
 	}
-	return &byteExpression{re: re}, nil
+	size := budget.Product(budget.Instructions(tree), 2*budget.InstructionBytes) // of both programs
+	if !b.Alloc(size) || !b.Scan(size) {
+		return nil, b.Err()
+	}
+	x := &byteExpression{}
+	x.re, err = regexp.Compile(string(t.text))
+	if err == nil {
+		x.program, err = syntax.Compile(tree.Simplify())
+	}
+	if err != nil {
+		return nil, invalidExpression(reasonOf(err))
+	}
+	x.findStart()
+	return x, nil
 }
 
 func runeOf(c byte) rune {

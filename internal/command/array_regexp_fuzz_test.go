@@ -8,12 +8,12 @@ func FuzzArrayExpression(f *testing.F) {
 		f.Add([]byte(pattern), []byte("Ab\xffc"), true)
 	}
 	f.Fuzz(func(t *testing.T, pattern, text []byte, nocase bool) {
-		x, err := compileBytes(pattern, nocase)
+		x, err := compileBytes(pattern, nocase, nil)
 		if (x == nil) != (err != nil) {
 			t.Fatalf("an expression %v with the error %v", x, err)
 		}
-		if err == nil {
-			x.match(text)
+		if err == nil && x.match(text) != x.matchCounting(text, nil) {
+			t.Errorf("%q matches %q in only one of the two ways", pattern, text)
 		}
 	})
 }

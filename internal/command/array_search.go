@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/base/glob"
 	"vermilion/internal/base/num"
 	"vermilion/internal/types"
@@ -11,6 +12,10 @@ import (
 const (
 	mostPredicates    = 250  // of an ARGREP
 	longestExpression = 2048 // bytes of a regular expression
+
+	// grepStepsPerByte is how many more steps ARGREP has for each byte of a value. It is more than
+	// budget.StepsPerByte, because each of many predicates reads the value.
+	grepStepsPerByte = 64
 )
 
 // predicate is a condition of ARGREP on a value.
@@ -51,6 +56,9 @@ type arrayFilter struct {
 	all                bool // must hold, not only one of them
 	nocase, withValues bool
 	limit              int64 // 0: none
+
+	countsExactly bool   // the expressions are long: see matchCounting
+	lowered       []byte // the present value in lower case, once a predicate has needed it
 }
 
 // arrayFilter reads the arguments from index i on. If they are wrong, the error is the reply.
@@ -89,55 +97,74 @@ func (c *Ctx) arrayFilter(i int) (f arrayFilter, ok bool) {
 		c.Error(ErrSyntax)
 		return f, false
 	}
-	for i := range f.predicates {
-		if p := &f.predicates[i]; p.kind == matchesRE {
-			var err error
-			if p.re, err = compileBytes(p.pattern, f.nocase); err != nil {
-				c.Error("ERR " + err.Error())
-				return f, false
-			}
-		}
+	if err := f.prepare(c.budget); err != nil {
+		c.Error("ERR " + err.Error())
+		return f, false
 	}
 	return f, true
 }
 
-// matches says whether a value is what is looked for.
-func (f *arrayFilter) matches(value []byte) bool {
+// prepare compiles the predicates, or puts their texts into lower case. The error is for the client.
+func (f *arrayFilter) prepare(b *budget.Budget) error {
+	instructions := 0
 	for i := range f.predicates {
-		if f.predicates[i].holds(value, f.nocase) != f.all {
+		switch p := &f.predicates[i]; {
+		case p.kind == contains && f.nocase:
+			p.pattern = appendLower(nil, p.pattern)
+		case p.kind == matchesRE:
+			var err error
+			p.re, err = compileBytes(p.pattern, f.nocase, b)
+			if err != nil {
+				return err
+			}
+			instructions += len(p.re.program.Inst)
+		}
+	}
+	// If even the worst case takes only half of what a value allows, it need not be counted exactly.
+	f.countsExactly = instructions > grepStepsPerByte*instructionsPerStep/2
+	return nil
+}
+
+// matches says whether a value is what is looked for. The answer means nothing if the budget is exceeded.
+func (f *arrayFilter) matches(value []byte, b *budget.Budget) bool {
+	b.AllowSteps(mostPredicates + len(value)*grepStepsPerByte)
+	f.lowered = f.lowered[:0]
+	for i := range f.predicates {
+		if f.holds(&f.predicates[i], value, b) != f.all {
 			return !f.all
 		}
 	}
 	return f.all
 }
 
-func (p *predicate) holds(value []byte, nocase bool) bool {
-	switch p.kind {
-	case isExactly:
-		return len(value) == len(p.pattern) && hasPrefix(value, p.pattern, nocase)
-	case contains:
-		return containsText(value, p.pattern, nocase)
-	case matchesGlob:
-		return glob.Match(p.pattern, value, nocase)
+func (f *arrayFilter) holds(p *predicate, value []byte, b *budget.Budget) bool {
+	switch {
+	case !b.Scan(len(value)):
+		return false
+	case p.kind == isExactly:
+		return len(value) == len(p.pattern) && hasPrefix(value, p.pattern, f.nocase)
+	case p.kind == contains && f.nocase:
+		if len(f.lowered) == 0 {
+			f.lowered = appendLower(f.lowered, value)
+		}
+		return bytes.Contains(f.lowered, p.pattern)
+	case p.kind == contains:
+		return bytes.Contains(value, p.pattern)
+	case p.kind == matchesGlob:
+		return glob.MatchWithin(p.pattern, value, f.nocase, b)
+	case f.countsExactly:
+		return p.re.matchCounting(value, b)
 	default:
-		return p.re.match(value)
+		return b.Step(len(value)*len(p.re.program.Inst)/instructionsPerStep) && p.re.match(value)
 	}
 }
 
-// containsText says whether part is somewhere in b. Only the letters of ASCII have two cases.
-func containsText(b, part []byte, nocase bool) bool {
-	if !nocase {
-		return bytes.Contains(b, part)
+// appendLower appends a text in lower case. Only the letters of ASCII have two cases.
+func appendLower(dst, text []byte) []byte {
+	for _, x := range text {
+		dst = append(dst, lower(x))
 	}
-	for ; len(b) >= len(part); b = b[1:] {
-		if hasPrefix(b, part, true) {
-			return true
-		}
-		if len(b) == 0 {
-			break
-		}
-	}
-	return false
+	return dst
 }
 
 func hasPrefix(b, prefix []byte, nocase bool) bool {
@@ -186,8 +213,8 @@ func argrep(c *Ctx) {
 		x.Each(start, end, func(i uint64, v types.ArrayValue) bool {
 			var room [32]byte
 			value := v.Text(&room)
-			if !f.matches(value) {
-				return true
+			if !f.matches(value, c.budget) {
+				return c.budget.Err() == nil
 			}
 			if f.withValues {
 				c.Array(2)

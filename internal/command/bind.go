@@ -20,8 +20,8 @@ var families = []Handlers{
 	listHandlers,
 	streamHandlers,
 	blockingHandlers,
-	arrayHandlers,
-	budgeted(filterHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), suggestionHandlers,
+	arrayHandlers, budgeted(arraySearchHandlers),
+	budgeted(filterHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), budgeted(suggestionHandlers),
 	genericHandlers,
 	budgeted(dumpHandlers),
 }

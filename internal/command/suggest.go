@@ -172,6 +172,7 @@ func sugGet(c *Ctx) {
 	}
 	var found []suggest.Suggestion
 	if d != nil {
+		c.budget.AllowInput(len(d))
 		found = d.Find(c.Args[2], most, fuzzy)
 	}
 	if trim && len(found) > 0 {
@@ -212,6 +213,9 @@ func (c *Ctx) replySuggestions(found []suggest.Suggestion, scores, payloads bool
 				c.Bulk(s.Payload)
 			}
 			n++
+		}
+		if !c.replyFits() {
+			return
 		}
 	}
 	c.SetArray(mark, n)

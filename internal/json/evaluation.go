@@ -17,7 +17,6 @@ const (
 	skipsPerStep = 4  // elements that are passed over
 	textPerStep  = 64 // bytes that are compared
 
-	instructionBytes   = 128     // of a compiled regular expression, with the state to run it
 	unicodeClassBytes  = 8 << 10 // \pL has hundreds of ranges
 	patternByteSteps   = 16      // to compile a byte of a pattern
 	transitionsPerStep = 32      // of the worst case, in which each instruction sees each byte of a text
@@ -128,7 +127,7 @@ func (e *evaluation) remember(source string, p pattern) {
 // compile compiles a pattern if the budget allows it. Its size is found first, because x{1000} multiplies it.
 func (e *evaluation) compile(source string) (p pattern) {
 	classes := strings.Count(source, `\p`) + strings.Count(source, `\P`)
-	p.bytes = budget.Product(len(source)+classes*(unicodeClassBytes/instructionBytes), instructionBytes)
+	p.bytes = budget.Product(len(source)+classes*(unicodeClassBytes/budget.InstructionBytes), budget.InstructionBytes)
 	if !e.budget.Alloc(p.bytes) || !e.budget.Step(budget.Product(len(source), patternByteSteps)) {
 		return p
 	}
@@ -136,29 +135,13 @@ func (e *evaluation) compile(source string) (p pattern) {
 	if err != nil {
 		return p
 	}
-	p.instructions = countInstructions(tree)
-	program := budget.Product(p.instructions, instructionBytes)
+	p.instructions = budget.Instructions(tree)
+	program := budget.Product(p.instructions, budget.InstructionBytes)
 	p.bytes += program
 	if e.budget.Alloc(program) && e.budget.Scan(program) {
 		p.regexp, _ = regexp.Compile(source)
 	}
 	return p
-}
-
-// countInstructions estimates the length of the program for a regular expression. The parser bounds both the depth of
-// the tree and the result.
-func countInstructions(re *syntax.Regexp) int {
-	n := 1
-	if re.Op == syntax.OpLiteral {
-		n = len(re.Rune)
-	}
-	for _, sub := range re.Sub {
-		n += countInstructions(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		n *= max(re.Min, re.Max, 1)
-	}
-	return n
 }
 
 // CompareSteps returns how many steps of a budget a comparison of two values takes.

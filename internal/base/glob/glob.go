@@ -1,11 +1,31 @@
 package glob
 
+import "vermilion/internal/base/budget"
+
 // maxStars is the number of groups of '*' that may precede the rest of a pattern.
 const maxStars = 1000
 
 // Match tells whether the whole of s matches pattern. If nocase is set, ASCII letters
 // match in either case.
 func Match(pattern, s []byte, nocase bool) bool {
+	matched, _ := match(pattern, s, nocase, nil)
+	return matched
+}
+
+// MatchWithin is Match that charges its steps to a budget. It returns false if they
+// exceed it.
+func MatchWithin(pattern, s []byte, nocase bool, b *budget.Budget) bool {
+	matched, read := match(pattern, s, nocase, b)
+	return b.Step(1+read/readPerStep) && matched
+}
+
+const (
+	readPerStep   = 8    // bytes of the pattern
+	chargedAtOnce = 4096 // likewise
+)
+
+// match also returns how many bytes of the pattern it has read but not charged to b.
+func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, read int) {
 	// The last '*': where the pattern goes on after it and where in s it was tried.
 	star, from, stars := -1, 0, 0
 	p, i := 0, 0
@@ -14,10 +34,10 @@ func Match(pattern, s []byte, nocase bool) bool {
 			for p++; p < len(pattern) && pattern[p] == '*'; p++ {
 			}
 			if p == len(pattern) {
-				return true
+				return true, read + p
 			}
 			if stars++; stars > maxStars {
-				return false
+				return false, read + p
 			}
 			star, from = p, i
 			continue
@@ -32,7 +52,7 @@ func Match(pattern, s []byte, nocase bool) bool {
 				}
 			}
 			if p == len(pattern) && i == len(s) {
-				return true
+				return true, read + p
 			}
 			if p < len(pattern) && i < len(s) {
 				continue
@@ -40,12 +60,19 @@ func Match(pattern, s []byte, nocase bool) bool {
 		}
 		// A mismatch, or one side ended before the other: widen the last '*'.
 		if star < 0 {
-			return false
+			return false, max(p, next)
+		}
+		read += max(p, next) - star
+		if read >= chargedAtOnce {
+			if !b.Step(read / readPerStep) {
+				return false, 0
+			}
+			read = 0
 		}
 		from++
 		p, i = star, from
 	}
-	return len(pattern) == 0 && len(s) == 0
+	return len(pattern) == 0 && len(s) == 0, read + p
 }
 
 // matchOne matches c against the element of pattern at p, which is not '*', and returns
