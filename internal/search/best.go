@@ -11,6 +11,7 @@ import (
 
 // best is the hits that a search will return, as far as they are known.
 type best struct {
+	search  *search
 	schema  *schema.Schema
 	options *Options
 	scorer  *scorer
@@ -57,7 +58,10 @@ func (b *best) take(of *view, docs set, root part) {
 				continue
 			}
 		}
-		r := root.record(doc)
+		r := b.record(root, doc)
+		if r == nil {
+			return
+		}
 		c.score = b.scorer.score(r, of, doc)
 		b.highest = max(b.highest, c.score)
 		if b.worst != nil && b.compare(&c, b.worst) > 0 {
@@ -66,6 +70,19 @@ func (b *best) take(of *view, docs set, root part) {
 		c.more = b.details(r, of, doc)
 		b.add(c)
 	}
+}
+
+// record returns the record of a document that was found, or nil if the search stops before it can be scored.
+func (b *best) record(root part, doc uint16) *record {
+	s := b.search
+	if s.width > cheapWork && !s.work(s.width, perScore) {
+		return nil
+	}
+	r := root.record(doc)
+	if s.stopped || b.scorer.readsPlaces() && len(r.parts) > 1 && !s.mayReadPlaces(r) {
+		return nil
+	}
+	return r
 }
 
 // goesOn is asked before each document. Now and then it pauses, and looks whether there is time left.
@@ -90,7 +107,20 @@ func (b *best) details(r *record, of *view, doc uint16) *details {
 	if d.distances == nil && d.why == nil && d.words == nil {
 		return nil
 	}
+	b.search.alloc(d.size()) // if that fails, the search stops before the next document
 	return &d
+}
+
+// size is about the memory of those details that grow with the query. d may be nil.
+func (d *details) size() int {
+	if d == nil {
+		return 0
+	}
+	size := int(bytesOf(d.words))
+	if d.why != nil {
+		size += d.why.size()
+	}
+	return size
 }
 
 func (b *best) add(c candidate) {
@@ -175,6 +205,9 @@ func (b *best) takeSums(s *sums, of *view, docs set, root summed) {
 func (b *best) cut() {
 	slices.SortFunc(b.found, func(x, y candidate) int { return b.compare(&x, &y) })
 	if most := b.options.Offset + b.options.Limit; most > 0 && len(b.found) >= most {
+		for i := most; i < len(b.found); i++ {
+			b.search.free(b.found[i].more.size())
+		}
 		clear(b.found[most:])
 		b.found = b.found[:most]
 		worst := b.found[most-1]

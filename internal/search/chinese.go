@@ -31,8 +31,15 @@ func (s *search) orChineseSynonyms(written part, n *query.Word) part {
 		return written
 	}
 	var others []string
-	shared := func(group string) bool { return slices.Contains(groups, group) }
+	own := make(map[string]bool, len(groups))
+	for _, group := range groups {
+		own[group] = true
+	}
+	shared := func(group string) bool { return own[group] }
 	for other, of := range synonyms {
+		if !s.spend(len(of), perScore) {
+			return written
+		}
 		if other != n.Text && slices.ContainsFunc(of, shared) {
 			others = append(others, other)
 		}

@@ -4,7 +4,7 @@ import "time"
 
 // To hand a search to another thread and to get its reply back takes longer than most searches do. So a search can
 // begin where others wait for it, with a budget. It says before each step about how long that will take, and stops in
-// front of the one that it can't afford: see Running.Within. No clock is read, so a query always goes the same way.
+// front of the one that it can't afford: see Running.Within. No clock decides, so a query always goes the same way.
 //
 // The prices are rough estimates for one core of 2 GHz:
 const (
@@ -23,9 +23,15 @@ const (
 // all of it counts as late from then on.
 func (s *search) spend(things int, price time.Duration) bool {
 	s.spent += time.Duration(things) * price
+	if s.spent > s.checkAt {
+		s.check()
+	}
 	s.late = s.late || s.isOverBudget()
-	return !s.isOverBudget()
+	return !s.isOverBudget() && !s.stopped
 }
+
+// isMetered says whether work counts even if it takes some effort to find out how much it is.
+func (s *search) isMetered() bool { return s.budget != 0 || s.maxWork != 0 }
 
 // priced is for a function that may hold each of so many letters against each letter of a word.
 func (s *search) priced(letters int, matches func(word []byte) bool) func(word []byte) bool {

@@ -141,6 +141,9 @@ func (ix *Index) analyze(d *draft, doc *Document) error {
 		payload := &d.columns[len(ix.schema.Fields)]
 		payload.text, payload.hasText = append(payload.text, doc.Payload...), true
 	}
+	if err := ix.checkSynonyms(d); err != nil {
+		return err
+	}
 	d.learnStems()
 	return nil
 }

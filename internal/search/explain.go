@@ -39,6 +39,15 @@ func (s *scorer) explain(r *record, of *view, doc uint16) *Explanation {
 	return why
 }
 
+// size is about the memory that an explanation refers to.
+func (e *Explanation) size() int {
+	size := len(e.Text) + int(bytesOf(e.Parts))
+	for i := range e.Parts {
+		size += e.Parts[i].size()
+	}
+	return size
+}
+
 // because returns an explanation with a part, if there is one.
 func because(part *Explanation, format string, values ...any) *Explanation {
 	e := &Explanation{Text: fmt.Sprintf(format, values...)}

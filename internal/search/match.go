@@ -2,8 +2,12 @@ package search
 
 import "unicode/utf8"
 
-// matches says whether a word matches a pattern, in which ? stands for any letter and * for any number of them.
-func matches(pattern []rune, word []byte) bool {
+// matches says whether a word matches a pattern, in which ? stands for any letter and * for any number of them. That
+// may take as long as the product of their lengths, so it tells goOn now and then how many letters it has compared in
+// vain, and gives up if that returns false.
+func matches(pattern []rune, word []byte, goOn func(letters int) bool) bool {
+	const reportedAtOnce = 1 << 14
+	wasted := 0
 	star, from := -1, 0 // the last star, and up to where it reaches
 	p := 0
 	for i := 0; i < len(word); {
@@ -19,6 +23,13 @@ func matches(pattern []rune, word []byte) bool {
 			continue
 		case star < 0:
 			return false
+		}
+		wasted += p - star
+		if wasted >= reportedAtOnce {
+			if !goOn(wasted) {
+				return false
+			}
+			wasted = 0
 		}
 		_, size = utf8.DecodeRune(word[from:])
 		from += size
@@ -45,37 +56,48 @@ func newFuzzy(text string, distance int) *fuzzy {
 
 // finds is what counts in queries. As in RediSearch the last letter of a word may be one too many, if some beginning of
 // the other word is near enough to all of it.
+//
+// Two texts whose lengths differ by more than the distance are too far apart. So only a band of the row is computed for
+// each letter, and the time is linear in the length of the word.
 func (f *fuzzy) finds(word []byte) bool {
-	before, near := f.read(word)
-	return near && min(before, f.row[len(f.text)]) <= f.distance
-}
-
-// read fills the row. near says whether a beginning of text is near enough to the word, and before how far all of it is
-// away from the word without its last letter.
-func (f *fuzzy) read(word []byte) (before int, near bool) {
-	if n := utf8.RuneCount(word) - len(f.text); n > f.distance+1 || -n > f.distance {
-		return 0, false
+	row, n, far := f.row, len(f.text), f.distance+1
+	if len(word) > utf8.UTFMax*(n+far) { // its letters need not be counted
+		return false
 	}
-	for i := range f.row {
-		f.row[i] = i
+	if longer := utf8.RuneCount(word) - n; longer > far || -longer > f.distance {
+		return false
 	}
-	before = f.distance + 1
-	for len(word) > 0 {
+	for i := range min(n, f.distance) + 1 {
+		row[i] = i
+	}
+	// The distances of all of text from the letters that were read, and from these without the last one.
+	last, before := min(n, far), far
+	for read := 1; len(word) > 0; read++ {
 		r, size := utf8.DecodeRune(word)
-		word, before = word[size:], f.row[len(f.text)]
-		diagonal, least := f.row[0], f.row[0]+1
-		f.row[0]++
-		for i, t := range f.text {
+		word = word[size:]
+		from, to := max(0, read-far), min(n, read+f.distance)
+		if to == read+f.distance { // it enters the band
+			row[to] = far
+		}
+		diagonal, least := row[from], min(read, far)
+		row[from] = least
+		for i := from; i < to; i++ {
 			cost := diagonal
-			if r != t {
-				cost = 1 + min(diagonal, f.row[i], f.row[i+1])
+			if r != f.text[i] {
+				cost = 1 + min(diagonal, row[i], row[i+1])
 			}
-			diagonal, f.row[i+1] = f.row[i+1], cost
+			diagonal, row[i+1] = row[i+1], cost
 			least = min(least, cost)
 		}
 		if least > f.distance {
-			return 0, false
+			return false
+		}
+		if to == n {
+			before, last = last, row[n]
 		}
 	}
-	return before, true
+	return min(before, last) <= f.distance
 }
+
+// band is with how many letters of the text a letter of a word is compared at most.
+func (f *fuzzy) band() int { return min(len(f.text), 2*f.distance+1) }

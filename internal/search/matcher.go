@@ -2,7 +2,9 @@ package search
 
 import (
 	"slices"
+	"time"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/storage/graph"
@@ -10,7 +12,22 @@ import (
 
 // Matcher says whether single documents match queries, without a look at any other document. It is an index that has
 // one document at a time, so its answers are those of an Index. One goroutine at a time may use it.
-type Matcher struct{ ix *Index }
+type Matcher struct {
+	ix *Index
+
+	// Of MatchesWithinLimits:
+	allowance time.Duration // work that one query may do for the document
+	shared    time.Duration // work that is left for all expensive queries together
+	options   Options
+	memory    budget.Budget
+}
+
+// The limits of MatchesWithinLimits.
+const (
+	matcherSteps     = 1 << 20 // of the allowance, beside budget.StepsPerByte for each byte of the document
+	sharedAllowances = 4       // how many allowances all expensive queries have together
+	cheapShare       = 64      // a query is expensive if it takes more than one in so many parts of its allowance
+)
 
 // NewMatcher makes one for a schema, which Close frees.
 func NewMatcher(s *schema.Schema) *Matcher {
@@ -22,7 +39,7 @@ func NewMatcher(s *schema.Schema) *Matcher {
 			flat.Algorithm, of.Fields[i].Vector = "FLAT", &flat
 		}
 	}
-	return &Matcher{New(&of)}
+	return &Matcher{ix: New(&of)}
 }
 
 // Load takes the document that Matches is about from now on, in place of the one before. After an error, which is that
@@ -37,6 +54,8 @@ func (m *Matcher) Load(doc *Document) error {
 	}
 	s := newSegment(len(ix.schema.Fields))
 	ix.segments[0] = s
+	m.allowance = time.Duration(matcherSteps+doc.size()*budget.StepsPerByte) * perStep
+	m.shared = sharedAllowances * m.allowance
 	d, err := ix.draft(doc)
 	if err != nil {
 		return err
@@ -50,13 +69,49 @@ func (m *Matcher) Load(doc *Document) error {
 func (m *Matcher) Matches(q query.Node, o *Options) bool {
 	s := m.ix.begin(o)
 	defer s.end()
+	return s.matchesFirst(q)
+}
+
+// MatchesWithinLimits is Matches for the queries of others, which must not hold up whoever writes the document. The
+// work of each is limited in proportion to the document, and so is that of all expensive ones since Load together. The
+// error is one of package budget.
+func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
+	m.options, m.memory = *o, budget.Fixed()
+	m.options.Budget = &m.memory
+	s := m.ix.begin(&m.options)
+	defer s.end()
+	cheap := m.allowance / cheapShare
+	s.maxWork = max(cheap, min(m.allowance, m.shared))
+	matches := s.matchesFirst(q)
+	if s.spent > cheap {
+		m.shared -= min(s.spent, s.maxWork)
+	}
+	if s.stopped {
+		return false, s.err
+	}
+	return matches, nil
+}
+
+// size is the number of bytes of the document's values.
+func (doc *Document) size() (size int) {
+	for i := range doc.Fields {
+		size += 8 * len(doc.Fields[i].Numbers)
+		for _, text := range doc.Fields[i].Texts {
+			size += len(text)
+		}
+	}
+	return size
+}
+
+// matchesFirst says whether the first document of the index matches a query.
+func (s *search) matchesFirst(q query.Node) bool {
 	root := s.part(q)
-	if root == nil || s.err != nil || s.documents == 0 {
+	if root == nil || s.err != nil || s.stopped || s.documents == 0 {
 		return false
 	}
 	found := newSet(1)
 	root.find(0, found)
-	return found.has(0)
+	return found.has(0) && !s.stopped
 }
 
 // Close frees the matcher's memory.

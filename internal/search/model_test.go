@@ -247,7 +247,9 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 	case *query.Affix:
 		found = m.any(d, func(w string) bool { return strings.HasPrefix(w, n.Text) })
 	case *query.Pattern:
-		found = m.any(d, func(w string) bool { return matches([]rune(n.Text), []byte(w)) })
+		found = m.any(d, func(w string) bool {
+			return matches([]rune(n.Text), []byte(w), func(int) bool { return true })
+		})
 	case *query.Numbers:
 		found = !d.hasNoNumber && d.number >= n.Min && d.number <= n.Max && !(n.MinOpen && d.number == n.Min)
 	case *query.Near:

@@ -88,7 +88,7 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		if len(got) < len(want)*98/100 || slices.ContainsFunc(got, func(h Hit) bool { return !want[h.ID] }) {
 			t.Errorf("within %v: %d documents, of %d or others", radius, len(got), len(want))
 		}
-		if _, walked := ix.vectors[1].around(within, (&search{}).spend); walked != walks {
+		if _, walked := ix.vectors[1].around(within, (&search{options: &Options{}}).spend); walked != walks {
 			t.Errorf("within %v, with %d documents: by the links: %v", radius, len(want), walked)
 		}
 	}

@@ -125,6 +125,7 @@ func (u *union) record(doc uint16) *record {
 // expansion is the documents that have one of the words, or tags, for which something such as a prefix stands. Of
 // several words in a document only the first counts.
 type expansion struct {
+	search *search
 	terms  []*term
 	weight float64
 	by     []uint16 // by document: the number of the term that it has, from 1 on; empty until a record is wanted
@@ -148,6 +149,9 @@ func (e *expansion) find(v int, found set) {
 
 func (e *expansion) record(doc uint16) *record {
 	if len(e.by) == 0 {
+		if cap(e.by) < e.places && !e.search.alloc(2*(e.places-cap(e.by))) {
+			return nil
+		}
 		e.by = append(e.by, make([]uint16, e.places)...)
 		for k, t := range slices.Backward(e.terms) {
 			for i, doc := range t.docs {
@@ -209,6 +213,9 @@ func setOf(p part, v int) set {
 }
 
 func (n *intersection) find(v int, found set) {
+	if n.search.stopped {
+		return
+	}
 	if len(n.parts) == 2 && n.slop < 0 {
 		if a, b := setOf(n.parts[0], v), setOf(n.parts[1], v); a != nil && b != nil {
 			found.orBoth(a, b)
@@ -235,6 +242,9 @@ func (n *intersection) find(v int, found set) {
 		return
 	}
 	for doc := range all.all {
+		if n.search.stopped {
+			return
+		}
 		if n.record(doc) != nil {
 			found.add(doc)
 		}
@@ -242,6 +252,9 @@ func (n *intersection) find(v int, found set) {
 }
 
 func (n *intersection) record(doc uint16) *record {
+	if n.search.stopped { // its parts may not have been asked to find
+		return nil
+	}
 	n.own.sum(ofIntersection, n.weight)
 	for _, p := range n.parts {
 		r := p.record(doc)
@@ -250,7 +263,7 @@ func (n *intersection) record(doc uint16) *record {
 		}
 		n.own.add(r)
 	}
-	if n.slop >= 0 && !n.own.near(n.slop, n.inOrder) {
+	if n.slop >= 0 && !n.search.wordsAreNear(&n.own, n.slop, n.inOrder) {
 		return nil
 	}
 	return &n.own

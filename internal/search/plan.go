@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
+	"unsafe"
 
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -26,7 +28,8 @@ func (s *search) part(n query.Node) part {
 }
 
 func (s *search) partOf(n query.Node) part {
-	s.spend(s.documents/64, perSetWord)
+	s.width++
+	s.spend(1, perName+time.Duration(s.documents/64)*perSetWord)
 	if s.late = s.late || s.options.isOver(); s.late {
 		return nil
 	}
@@ -122,7 +125,8 @@ func (s *search) fieldsOf(a *query.Attributes) fieldSet {
 
 // term returns what finds a word or a tag, or nil if no document has it.
 func (s *search) term(kind int, text string, fields fieldSet, weight float64) *term {
-	if !s.spend(len(s.views), perLookup) {
+	s.width++
+	if !s.spend(len(s.views), perLookup+time.Duration(len(text))) {
 		return nil
 	}
 	s.name = appendName(s.name[:0], kind, []byte(text))
@@ -157,7 +161,7 @@ func (s *search) termOf(kind int, text string, lists []list, fields fieldSet, we
 		}
 		t.documents += s.views[v].livingOf(l)
 	}
-	if !t.exists() {
+	if !t.exists() || !s.alloc(int(unsafe.Sizeof(*t))+int(bytesOf(lists))+len(text)) {
 		return nil
 	}
 	t.idf, t.idfStd = rarity(s.documents, t.documents)
@@ -180,6 +184,9 @@ func (s *search) word(n *query.Word) part {
 		return s.or(parts, 1)
 	}
 	for _, group := range (*s.ix.synonyms.Load())[n.Text] {
+		if s.late {
+			return nil
+		}
 		parts = s.add(parts, ofWords, "~"+group, fields, 1)
 	}
 	if n.Phonetic && s.ix.schema.Phonetic(n.Fields) {
@@ -250,14 +257,17 @@ func (s *search) expand(kind int, n query.Node, fields fieldSet, each, weight fl
 		names = s.affix(kind, n, most)
 	case *query.Pattern:
 		pattern := []rune(n.Text)
-		fits := s.priced(len(pattern), func(word []byte) bool { return matches(pattern, word) })
+		s.spend(len(pattern), perEntry)
+		goOn := func(letters int) bool { return s.spend(letters, perEntry) }
+		fits := s.priced(len(pattern), func(word []byte) bool { return matches(pattern, word, goOn) })
 		names = s.spread(kind, nil, s.asWritten(kind, fits), most)
 	case *query.Fuzzy:
 		f := newFuzzy(n.Text, n.Distance)
+		s.spend(len(n.Text), perEntry)
 		finds := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.finds(word) }
-		names = s.spread(kind, nil, s.priced(len(n.Text), finds), most)
+		names = s.spread(kind, nil, s.priced(f.band(), finds), most)
 	}
-	e := &expansion{weight: weight}
+	e := &expansion{search: s, weight: weight}
 	for _, name := range names {
 		if t := s.seen(kind, name, fields, each); t != nil {
 			e.terms = append(e.terms, t)
@@ -274,6 +284,7 @@ func (s *search) expand(kind int, n query.Node, fields fieldSet, each, weight fl
 
 func (s *search) affix(kind int, n *query.Affix, most int) [][]sighting {
 	affix := []byte(n.Text)
+	s.spend(len(affix)/64, perEntry)
 	switch {
 	case len(affix) < cmp.Or(s.options.LeastPrefix, usualPrefix):
 		return nil
@@ -325,7 +336,7 @@ func (s *search) spread(kind int, prefix []byte, matches func(text []byte) bool,
 				here = append(here, sighting{name, v, i})
 			}
 			enough := most >= 0 && len(here) > most && of.inOrder() // those in no order are all needed
-			return s.spend(1, perName) && !enough
+			return s.spend(1+len(name)/64, perName) && !enough
 		})
 		if !of.inOrder() {
 			slices.SortFunc(here, func(a, b sighting) int { return bytes.Compare(a.name, b.name) })

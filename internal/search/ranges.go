@@ -105,7 +105,7 @@ func (s *search) inColumn(
 	for v := range s.views {
 		c := &s.views[v].columns[field]
 		m.number += float64(len(c.docs))
-		if s.budget != 0 && s.spend(1, 2*perLookup) {
+		if s.isMetered() && s.spend(1, 2*perLookup) {
 			s.spend(reads(c), price)
 		}
 	}

@@ -84,15 +84,35 @@ func (r *record) hasPlaces() bool {
 
 // appendPlaces appends where the words of the record stand in the document, in order.
 func (r *record) appendPlaces(dst []uint32) []uint32 {
+	from := len(dst)
+	dst = r.appendUnsortedPlaces(dst)
+	if r.kind != ofTerm {
+		slices.Sort(dst[from:])
+	}
+	return dst
+}
+
+func (r *record) appendUnsortedPlaces(dst []uint32) []uint32 {
 	if r.kind == ofTerm {
 		return r.term.appendPlaces(dst)
 	}
-	from := len(dst)
 	for _, p := range r.parts {
-		dst = p.appendPlaces(dst)
+		dst = p.appendUnsortedPlaces(dst)
 	}
-	slices.Sort(dst[from:])
 	return dst
+}
+
+// countPlaces returns how many places appendPlaces would append, and the most that one word has.
+func (r *record) countPlaces() (all, most int) {
+	if r.kind == ofTerm && len(r.term.places) > 0 {
+		n := int(r.term.mark().places)
+		return n, n
+	}
+	for _, p := range r.parts {
+		n, m := p.countPlaces()
+		all, most = all+n, max(most, m)
+	}
+	return all, most
 }
 
 // slop is by how much scorers divide when the words of a query lie apart. It looks at the parts two by two, as
@@ -137,25 +157,38 @@ func nearest(a, b []uint32) int {
 	return least
 }
 
-// near says whether the words of the parts stand so near to each other that at most slop others lie between them.
-func (r *record) near(slop int, inOrder bool) bool {
-	var places [][]uint32
+// wordsAreNear says whether the words of the parts of a record stand so near to each other that at most slop others lie
+// between them. It says no if the search stops.
+func (s *search) wordsAreNear(r *record, slop int, inOrder bool) bool {
+	if !s.mayReadPlaces(r) {
+		return false
+	}
+	all, places := s.places[:0], s.placesOf[:0]
 	for _, p := range r.parts {
 		if p.hasPlaces() {
-			places = append(places, p.appendPlaces(nil))
+			from := len(all)
+			all = p.appendPlaces(all)
+			places = append(places, all[from:])
 		}
 	}
+	s.placesOf = places
 	switch {
 	case len(r.parts) <= 1 || len(places) == 0:
 		return true
 	case inOrder:
-		return nearInOrder(places, slop)
+		return s.nearInOrder(places, slop)
 	}
-	return nearInAnyOrder(places, slop)
+	return s.nearInAnyOrder(places, slop)
 }
 
-func nearInOrder(places [][]uint32, slop int) bool {
+// fewParts is up to how many parts it takes about as long to compare their places as to read them.
+const fewParts = 16
+
+func (s *search) nearInOrder(places [][]uint32, slop int) bool {
 	for _, first := range places[0] {
+		if len(places) > fewParts && !s.work(len(places), perEntry) {
+			return false
+		}
 		span, last := 0, first
 		for i := 1; i < len(places); i++ {
 			for len(places[i]) > 0 && places[i][0] < last {
@@ -174,8 +207,11 @@ func nearInOrder(places [][]uint32, slop int) bool {
 	return false
 }
 
-func nearInAnyOrder(places [][]uint32, slop int) bool {
+func (s *search) nearInAnyOrder(places [][]uint32, slop int) bool {
 	for {
+		if len(places) > fewParts && !s.work(len(places), perEntry) {
+			return false
+		}
 		least, most := 0, uint32(0)
 		for i, p := range places {
 			if len(p) == 0 {

@@ -37,8 +37,9 @@ func (r *Running) Within(budget time.Duration, o *Options) (done bool) {
 	if r.plan(budget, o); r.isOverBudget() { // a part of the query is missing
 		return false
 	}
-	done, keep = r.run(), true
-	return done
+	done = r.run()
+	keep = !r.stopped // a step that is half done can't be resumed, so Finish begins anew
+	return done && keep
 }
 
 // Finish returns what the search finds. The options are those that Within has had, but for Pause.
@@ -52,7 +53,7 @@ func (r *Running) Finish(o *Options) (Result, error) {
 	if r.ix.Failure() != nil {
 		return Result{}, ErrFailed
 	}
-	if r.root == nil {
+	if r.root == nil || r.err != nil {
 		return Result{Late: r.late, Cut: r.cut}, r.err
 	}
 	result := r.best.result()
@@ -63,7 +64,7 @@ func (r *Running) Finish(o *Options) (Result, error) {
 // plan makes the parts of the query.
 func (r *Running) plan(budget time.Duration, o *Options) {
 	r.search = r.ix.begin(o)
-	r.budget = budget
+	r.budget, r.next = budget, 0
 	r.spend(len(o.Keys), perLookup)
 	if r.root = r.part(r.query); o.Keys != nil {
 		r.root = r.among(r.root)
@@ -72,7 +73,7 @@ func (r *Running) plan(budget time.Duration, o *Options) {
 		r.root = nil
 		return
 	}
-	r.best = best{schema: r.ix.schema, options: o, scorer: r.scorer()}
+	r.best = best{search: r.search, schema: r.ix.schema, options: o, scorer: r.scorer()}
 	r.found, r.summing = r.scratch(), canSum(r.root, o)
 }
 
@@ -88,7 +89,11 @@ func (r *Running) run() (done bool) {
 		r.root.find(r.next, docs)
 		docs.without(of.dead)
 		n := docs.len()
-		if !r.spend(n, r.best.price(of, r.summing)) {
+		affordable := r.spend(n, r.best.price(of, r.summing))
+		if r.stopped {
+			break
+		}
+		if !affordable {
 			r.late = false // it will go on
 			return false
 		}
@@ -100,7 +105,7 @@ func (r *Running) run() (done bool) {
 		default:
 			r.best.take(of, docs, r.root)
 		}
-		r.late = r.best.late
+		r.late = r.best.late || r.stopped
 		r.options.pause()
 	}
 	return true

@@ -28,6 +28,11 @@ func rarity(documents, having int) (idf, idfStd float64) {
 	return idf, math.Log(float64(1 + others/(float32(having)+0.5)))
 }
 
+// readsPlaces says whether scores depend on how far words lie apart.
+func (s *scorer) readsPlaces() bool {
+	return s.name == "TFIDF" || s.name == "TFIDF.DOCNORM" || s.name == "BM25"
+}
+
 // score is that of a document for which a search has made a record.
 func (s *scorer) score(r *record, of *view, doc uint16) float64 {
 	score := float64(of.score(doc))

@@ -27,7 +27,11 @@
 // gets its score. A search may begin with a budget of time, and go on elsewhere when that is spent (cost.go).
 package search
 
-import "time"
+import (
+	"time"
+
+	"vermilion/internal/base/budget"
+)
 
 // Document is what an index is told of a key.
 type Document struct {
@@ -71,6 +75,8 @@ type Options struct {
 	TanhFactor     float64 // by which BM25STD.TANH divides
 
 	Deadline time.Time // after which the search ends with what it has; zero: none
+	// Budget is charged the memory that the search takes while it runs. It may be nil.
+	Budget *budget.Budget
 	// Pause is called after each step of a search, which takes a part of a millisecond in most cases. It may be nil.
 	Pause func()
 }

@@ -25,6 +25,16 @@ type search struct {
 
 	budget, spent time.Duration // see cost.go; a budget of 0 is none
 
+	// See limits.go.
+	maxWork   time.Duration // of spent, beyond which the search fails; 0: none
+	checkAt   time.Duration // of spent, at which the deadline and maxWork are checked next
+	stopped   bool          // in the middle of a step: parts and records are incomplete from now on
+	allocated int           // bytes that Options.Budget was charged
+	width     int           // nodes and words of the query: at most so many are asked for the record of a document
+
+	places   []uint32   // scratch of wordsAreNear
+	placesOf [][]uint32 // likewise
+
 	sets    []*[mostDocuments / 64]uint64 // see newSet
 	origins map[part]query.Node           // for what parts stand; nil: nobody wants to know
 }
@@ -34,6 +44,7 @@ func (ix *Index) begin(o *Options) *search {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	s := &search{ix: ix, options: o, views: make([]view, len(ix.segments)), began: ix.searches.begin()}
+	s.checkAt = checkInterval
 	ix.segments[len(ix.segments)-1].searched = true
 	length := 0
 	for i, of := range ix.segments {
@@ -52,6 +63,7 @@ var largeSets = sync.Pool{New: func() any { return new([mostDocuments / 64]uint6
 
 // newSet returns an empty set for so many documents, which is valid until the search ends.
 func (s *search) newSet(documents int) set {
+	s.alloc(documents / 8) // if that fails, the search stops before it makes many more
 	if documents < mostDocuments/8 {
 		return newSet(documents)
 	}
@@ -80,6 +92,7 @@ func (s *search) living(v int) set {
 }
 
 func (s *search) end() {
+	s.free(s.allocated)
 	for _, memory := range s.sets {
 		largeSets.Put(memory)
 	}

@@ -38,24 +38,41 @@ func (ix *Index) Correct(word string, fields []int, distance int, dictionaries [
 			found = append(found, Correction{t.text, float64(t.documents) / float64(s.documents)})
 		}
 	}
-	for _, d := range dictionaries {
-		for _, w := range d {
-			has := func(c Correction) bool { return strings.EqualFold(c.Text, w) }
-			if near.finds(text.Lower(nil, []byte(w))) && !slices.ContainsFunc(found, has) {
-				found = append(found, Correction{w, 0})
-			}
-		}
+	if len(dictionaries) > 0 {
+		found = appendFromDictionaries(found, near, dictionaries)
 	}
 	rank(found)
 	return found, false
 }
+
+// appendFromDictionaries appends the words that are near enough, unless found has them in any letter case.
+func appendFromDictionaries(found []Correction, near *fuzzy, dictionaries [][]string) []Correction {
+	fold := func(word string) string { return strings.ToLower(strings.ToUpper(word)) }
+	has := make(map[string]bool, len(found))
+	for _, c := range found {
+		has[fold(c.Text)] = true
+	}
+	for _, d := range dictionaries {
+		for _, w := range d {
+			if near.finds(text.Lower(nil, []byte(w))) && !has[fold(w)] {
+				has[fold(w)] = true
+				found = append(found, Correction{w, 0})
+			}
+		}
+	}
+	return found
+}
+
+// rankedPrefix is the length in bytes of the longest beginning of a word that rank considers. To hash all of them would
+// take time that grows with the square of the word's length.
+const rankedPrefix = 64
 
 // rank sorts by scores. Of words with the same one those come first whose beginnings are those of better words, as in
 // Redis.
 func rank(found []Correction) {
 	best := map[string]float64{} // of all words that begin with a text
 	for _, c := range found {
-		for i := range len(c.Text) + 1 {
+		for i := range min(len(c.Text), rankedPrefix) + 1 {
 			best[c.Text[:i]] = max(best[c.Text[:i]], c.Score)
 		}
 	}

@@ -211,6 +211,9 @@ func stemmed(s *schema.Schema, fields []int) bool {
 }
 
 func (e *explainer) line(depth int, fields []int, text string) {
+	if e.Len() > e.limit { // a word or a phrase may have many lines, each with the names of all fields
+		return
+	}
 	e.indent(depth, fields)
 	e.write(text, "\n")
 }

@@ -99,8 +99,6 @@ func (s *Search) dictDump(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	words := slices.Sorted(maps.Keys(s.dictionaries[string(c.Args[1])]))
-	c.Set(len(words))
-	for _, w := range words {
-		c.BulkString(w)
-	}
+	b := s.Cfg.NewBudget()
+	replySet(&b, &c.Writer, words)
 }

@@ -257,7 +257,7 @@ func (f *find) options() search.Options {
 	o := search.Options{
 		SortBy: search.ByScore, Descending: f.descending, Scorer: f.scorer, Language: f.language, Payload: f.payload,
 		Explain: f.explain, Words: f.excerpts.wanted(), Keys: f.inKeys, LeastPrefix: f.leastPrefix,
-		MostExpansions: f.mostExpansions, TanhFactor: float64(f.tanhFactor),
+		MostExpansions: f.mostExpansions, TanhFactor: float64(f.tanhFactor), Budget: &f.budget,
 	}
 	if f.timeout != 0 {
 		o.Deadline = time.Now().Add(time.Duration(f.timeout) * time.Millisecond)

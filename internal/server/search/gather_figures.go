@@ -22,6 +22,7 @@ func (q plainQuestion) answer(parts []resp.Value, to *resp.Writer) { q(parts, to
 func (s *Search) tagvalsAll(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, noIndex, func(ix *index, args [][]byte, _ int) (question, error) {
 		_, err := ix.answering().tagField(args[0])
+		b := s.Cfg.NewBudget()
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			var tags [][]byte
 			for _, part := range parts {
@@ -31,10 +32,7 @@ func (s *Search) tagvalsAll(session *engine.Session, c *command.Ctx) {
 			}
 			slices.SortFunc(tags, bytes.Compare)
 			tags = slices.CompactFunc(tags, bytes.Equal)
-			to.Set(len(tags))
-			for _, tag := range tags {
-				to.Bulk(tag)
-			}
+			replySet(&b, to, tags)
 		}), err
 	})
 }
@@ -195,8 +193,13 @@ func (s *Search) spellcheckPart(session *engine.Session, c *command.Ctx) {
 				part.Int(int64(math.Float64bits(f.Score)))
 			}
 			words++
+			sp.budget.Reply(len(part.Buf))
 			return nil, true
 		}, new(resp.Writer))
+		if err := sp.budget.Err(); err != nil {
+			to.Error(err.Error())
+			return
+		}
 		to.Array(1 + words)
 		to.Int(int64(e.core.Documents()))
 		to.Buf = append(to.Buf, part.Buf...)

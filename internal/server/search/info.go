@@ -83,6 +83,8 @@ func (ix *index) figures(e *edition) figures {
 
 // replyInfo writes what there is to say of an index. Inside the gate.
 func (s *Search) replyInfo(c *command.Ctx, ix *index, e *edition, has figures) {
+	b := s.Cfg.NewBudget()
+	defer replyFits(&b, &c.Writer, c.Mark()) // afterwards is early enough: it has little more than the definition
 	f := newFields(c)
 	defer f.end()
 	f.text("index_name", ix.name)

@@ -139,6 +139,10 @@ func (r *relay) listen(id string, l *ports.Link) {
 	defer l.Close()
 	for {
 		v, err := l.Receive()
+		if err == nil && len(v.Elems) == 3 && v.Elems[0].Str == "unwatch" && v.Elems[2].Str == errTooCostly {
+			r.s.endCostly(r.watch)
+			r.end()
+		}
 		if err != nil || len(v.Elems) != 3 || v.Elems[0].Str == "unwatch" {
 			break
 		}

@@ -65,14 +65,7 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 }
 
 // fits reports whether the budget still holds with the reply that begins at from. If not, the reply becomes its error.
-func (r *request) fits(to *resp.Writer, from int) bool {
-	if r.budget.Reply(len(to.Buf) - from) {
-		return true
-	}
-	to.Buf = to.Buf[:from]
-	to.Error(r.budget.Err().Error())
-	return false
-}
+func (r *request) fits(to *resp.Writer, from int) bool { return replyFits(&r.budget, to, from) }
 
 // begin writes what stands in front of the hits.
 func (f *find) begin(to *resp.Writer, found *search.Result) (mark int) {

@@ -202,13 +202,8 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		tags := e.core.Tags(field)
-		to.Set(len(tags))
-		for _, tag := range tags {
-			to.Bulk(tag)
-		}
-	})
+	b := s.Cfg.NewBudget()
+	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) { replySet(&b, to, e.core.Tags(field)) })
 }
 
 // tagField returns the number of a TAG field. Errors are texts for clients.

@@ -18,11 +18,12 @@ import (
 
 // spelling is what FT.SPELLCHECK asks for.
 type spelling struct {
+	*searchLimits
 	root     query.Node
 	distance int
-	include  [][]string // dictionaries with words that may have been meant, in order
-	exclude  [][]string // those with words that are right
-	deadline time.Time  // zero: none
+	include  [][]string         // dictionaries with words that may have been meant, in order
+	exclude  [][]string         // those with words that are right
+	named    map[[2]string]bool // the kinds and names of these dictionaries: to repeat one changes nothing
 	dialect  int
 
 	// counted says that scores are numbers of documents, and not their shares; then the reply has the number of all,
@@ -75,10 +76,7 @@ func (sp *spelling) correct(core *search.Index) correction {
 
 func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error) {
 	o := query.Options{Schema: e.schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, StopWords: true}
-	sp := &spelling{distance: 1}
-	if s.Cfg.SearchTimeout != 0 {
-		sp.deadline = time.Now().Add(time.Duration(timeoutOf(s.Cfg)) * time.Millisecond)
-	}
+	sp := &spelling{searchLimits: s.searchLimits(), distance: 1, named: map[[2]string]bool{}}
 	for i, arg := range args[1:] {
 		more := args[i+2:]
 		var err error
@@ -104,9 +102,8 @@ func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error
 	}
 	var err error
 	sp.dialect = o.Dialect
-	b := s.Cfg.NewBudget()
-	if !b.Parse(len(args[0])) {
-		return nil, b.Err()
+	if !sp.budget.Parse(len(args[0])) {
+		return nil, sp.budget.Err()
 	}
 	sp.root, err = query.Parse(args[0], o)
 	return sp, err
@@ -117,8 +114,8 @@ func (s *Search) readTerms(sp *spelling, args [][]byte) error {
 	if len(args) < 2 {
 		return query.Error("TERM arg is given but no TERM params comes after")
 	}
-	to := &sp.include
-	switch strings.ToUpper(string(args[0])) {
+	to, kind := &sp.include, strings.ToUpper(string(args[0]))
+	switch kind {
 	case "INCLUDE":
 	case "EXCLUDE":
 		to = &sp.exclude
@@ -129,7 +126,10 @@ func (s *Search) readTerms(sp *spelling, args [][]byte) error {
 	if words == nil {
 		return query.Error("Dict does not exist: " + string(args[1]))
 	}
-	*to = append(*to, slices.Sorted(maps.Keys(words)))
+	if name := [2]string{kind, string(args[1])}; !sp.named[name] {
+		sp.named[name] = true
+		*to = append(*to, slices.Sorted(maps.Keys(words)))
+	}
 	return nil
 }
 
@@ -155,6 +155,9 @@ func (sp *spelling) reply(correct correction, to *resp.Writer) {
 		if late = late || !sp.deadline.IsZero() && time.Now().After(sp.deadline); late {
 			return
 		}
+		if !sp.budget.Reply(len(to.Buf) - begin) {
+			return
+		}
 		for _, d := range sp.exclude {
 			if _, right := slices.BinarySearch(d, word); right {
 				return
@@ -167,6 +170,9 @@ func (sp *spelling) reply(correct correction, to *resp.Writer) {
 		words++
 		sp.replyWord(word, found, known, to)
 	})
+	if !replyFits(&sp.budget, to, begin) {
+		return
+	}
 	if late {
 		to.Buf = to.Buf[:begin]
 		to.Error(errTimeout.Error())

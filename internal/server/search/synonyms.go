@@ -86,12 +86,16 @@ func (s *Search) dumpSynonyms(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	all := ix.newest().schema.Synonyms
+	b, from := s.Cfg.NewBudget(), c.Mark()
 	c.Map(len(all))
 	for _, word := range slices.Sorted(maps.Keys(all)) {
 		c.BulkString(word)
 		c.Array(len(all[word]))
 		for _, group := range all[word] {
 			c.BulkString(group)
+			if !replyFits(&b, &c.Writer, from) {
+				return
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/channels"
@@ -46,6 +47,8 @@ type watch struct {
 	options search.Options
 	over    bool   // its index is no more; written with the gate closed
 	relay   *relay // it is of the documents of all masters; nil: of those of this node
+
+	tooCostly atomic.Bool // see endCostly; written under watches.mu
 
 	mu      sync.Mutex      // of all that follows
 	keys    keySet          // those that match
@@ -117,11 +120,12 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 		q.relay = s.newRelay(q, c.Args)
 	}
 	s.addWatch(ix, q)
-	find := func() error { return s.surely(ix, func() error { return q.find(e.core) }) }
+	limits := s.searchLimits()
+	find := func() error { return s.surely(ix, func() error { return q.find(e.core, limits) }) }
 	switch {
 	case q.relay != nil:
 		find = q.relay.begin
-	case !c.MayBlock || e.core.Documents() <= quick:
+	case !c.MayBlock || e.core.Documents() <= quick && isQuick(c.Args):
 		s.begin(session, ix, q, find(), &c.Writer)
 		return
 	}
@@ -199,7 +203,7 @@ func (s *Search) join(session *engine.Session, ix *index, q *watch, everywhere b
 	defer s.watches.mu.Unlock()
 	for _, w := range ix.watched() {
 		if w.dialect == q.dialect && slices.EqualFunc(w.args, q.args, bytes.Equal) && w.hasBegun() &&
-			(w.relay != nil) == everywhere {
+			(w.relay != nil) == everywhere && !w.tooCostly.Load() {
 			s.broker.Watch(session, w.name)
 			return w
 		}
@@ -243,10 +247,13 @@ func (ix *index) forgetWatches(which func(w *watch) bool) {
 }
 
 // find finds the keys that match already.
-func (w *watch) find(core *search.Index) error {
+func (w *watch) find(core *search.Index, limits *searchLimits) error {
 	o := w.options
-	o.Limit = config.MostRows
+	o.Limit, o.Deadline, o.Budget = config.MostRows, limits.deadline, &limits.budget
 	found, err := core.Search(w.root, &o)
+	if err == nil && found.Late {
+		return errTimeout
+	}
 	for i := range found.Hits {
 		w.mu.Lock()
 		w.keys.set(string(found.Hits[i].Key), true)
@@ -268,6 +275,11 @@ func (s *Search) begin(session *engine.Session, ix *index, w *watch, err error, 
 	}
 	s.watches.mu.Lock()
 	defer s.watches.mu.Unlock()
+	if w.tooCostly.Load() {
+		ix.forgetWatches(func(other *watch) bool { return other == w })
+		to.Error(errTooCostly)
+		return
+	}
 	s.broker.Watch(session, w.name)
 	w.mu.Lock()
 	for key, matches := range w.touched { // what the search has found of them may be older
@@ -321,15 +333,19 @@ func (s *Search) tell(ix *index, w *keyspace.Worker, db *keyspace.DB, k keyspace
 	}
 	e.compare(w, db, k, func(m *search.Matcher) {
 		for _, of := range ix.watched() {
-			if of.relay != nil {
+			if of.relay != nil || of.tooCostly.Load() {
 				continue
 			}
-			matches := false
+			matches, exceeded := false, error(nil)
 			if m != nil {
 				_ = s.surely(ix, func() error { // after a defect, which the log has, it does not
-					matches = m.Matches(of.root, &of.options)
+					matches, exceeded = m.MatchesWithinLimits(of.root, &of.options)
 					return nil
 				})
+			}
+			if exceeded != nil {
+				s.endCostly(of)
+				continue
 			}
 			if event, told := of.note(k.Name, matches); told {
 				s.broker.Tell(s.LoopOf(w), of.name, event, k.Name)

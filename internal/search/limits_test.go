@@ -1,0 +1,206 @@
+package search
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+)
+
+func phraseOf(word string, times int) *query.Phrase {
+	return &query.Phrase{Attributes: plain(), Words: slices.Repeat([]string{word}, times)}
+}
+
+func anyOf(n query.Node, times int) *query.Or {
+	return &query.Or{Attributes: plain(), Parts: slices.Repeat([]query.Node{n}, times)}
+}
+
+func textDocument(text string) *Document {
+	return &Document{Key: []byte("k"), Score: 1, Fields: []Value{{Has: true, Texts: [][]byte{[]byte(text)}}}}
+}
+
+// smallBudget has so many bytes of memory left.
+func smallBudget(bytes int) *budget.Budget {
+	b := budget.New(budget.Settings{})
+	b.Alloc(b.MaxReply() - bytes)
+	return &b
+}
+
+// findsByFullTable is fuzzy.finds by its definition.
+func findsByFullTable(text, word []rune, distance int) bool {
+	row := make([]int, len(text)+1)
+	for i := range row {
+		row[i] = i
+	}
+	before := distance + 1
+	for _, r := range word {
+		next := []int{row[0] + 1}
+		for i, t := range text {
+			changed := row[i]
+			if r != t {
+				changed++
+			}
+			next = append(next, min(changed, row[i+1]+1, next[i]+1))
+		}
+		before, row = row[len(text)], next
+	}
+	return slices.Min(row) <= distance && min(before, row[len(text)]) <= distance
+}
+
+func TestFuzzyBand(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	word := func() (letters []rune) {
+		for range r.IntN(12) {
+			letters = append(letters, []rune("aabé")[r.IntN(4)])
+		}
+		return letters
+	}
+	for range 2000 {
+		text, distance := word(), 1+r.IntN(4)
+		f := newFuzzy(string(text), distance)
+		for range 10 {
+			w := word()
+			if got := f.finds([]byte(string(w))); got != findsByFullTable(text, w, distance) {
+				t.Fatalf("%q within %d of %q: %v", string(w), distance, string(text), got)
+			}
+		}
+	}
+}
+
+// With quadratic time this takes an hour.
+func TestFuzzyLongWord(t *testing.T) {
+	long := strings.Repeat("a", 1<<20)
+	ix := indexOf(t, long+"b")
+	fuzzy := &query.Fuzzy{Attributes: plain(), Text: long + "c", Distance: 3}
+	if n := find(t, ix, fuzzy, Options{}).Total; n != 1 {
+		t.Errorf("%d documents", n)
+	}
+	if found, _ := ix.Correct(long+"c", nil, 4, nil); len(found) != 1 {
+		t.Errorf("%d corrections", len(found))
+	}
+}
+
+func TestPatternGivesUp(t *testing.T) {
+	long := strings.Repeat("a", 1<<20)
+	if matches([]rune("*"+long[:1<<19]+"b"), []byte(long+"b"), func(int) bool { return false }) {
+		t.Error("it went on to the end")
+	}
+}
+
+func TestPlacesAreLimited(t *testing.T) {
+	ix := indexOf(t, strings.Repeat("fox ", 10_000))
+	fox := &query.Word{Attributes: plain(), Text: "fox"}
+	near := &query.And{Attributes: query.Attributes{Weight: 1, Slop: 1}, Parts: []query.Node{fox, anyOf(fox, 500)}}
+	for name, test := range map[string]struct {
+		q    query.Node
+		o    Options
+		want error
+	}{
+		"phrase":     {phraseOf("fox", 500), Options{}, budget.ErrSteps},
+		"slop":       {near, Options{}, budget.ErrSteps},
+		"scorer":     {anyOf(fox, 500), Options{Limit: 1, SortBy: ByScore, Scorer: "TFIDF"}, budget.ErrSteps},
+		"memory":     {phraseOf("fox", 50), Options{Budget: smallBudget(1 << 20)}, budget.ErrMemory},
+		"few repeat": {phraseOf("fox", 5), Options{Budget: smallBudget(1 << 20)}, nil},
+	} {
+		if _, err := ix.Search(test.q, &test.o); err != test.want {
+			t.Errorf("%s: %v, want %v", name, err, test.want)
+		}
+	}
+}
+
+// A search notices its deadline while it compares the places of one document.
+func TestDeadlineWithinDocument(t *testing.T) {
+	ix := indexOf(t, strings.Repeat("fox ", 10_000))
+	o := Options{}
+	s := ix.begin(&o)
+	defer s.end()
+	root, found := s.part(phraseOf("fox", 5)), newSet(1)
+	o.Deadline = time.Unix(1, 0)
+	root.find(0, found)
+	if found.has(0) || !s.late {
+		t.Errorf("found: %v, late: %v", found.has(0), s.late)
+	}
+}
+
+// A search that meets a long document leaves the event loop, and finds it nevertheless.
+func TestWithinStopsAtLongDocument(t *testing.T) {
+	ix := indexOf(t, strings.Repeat("fox ", 10_000), "fox fox")
+	o := Options{Limit: 9, SortBy: ByScore}
+	find(t, ix, phraseOf("fox", 2), o) // the journal has the list from now on
+	r := ix.Begin(phraseOf("fox", 2))
+	if r.Within(100*time.Microsecond, &o) {
+		t.Error("it is done within its budget")
+	}
+	if found, err := r.Finish(&o); err != nil || found.Late || found.Total != 2 || len(found.Hits) != 2 {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
+
+func TestSearchMemoryIsCharged(t *testing.T) {
+	ix := indexOf(t, slices.Repeat([]string{"fox"}, 200)...)
+	fox := &query.Word{Attributes: plain(), Text: "fox"}
+	b := smallBudget(1 << 20)
+	for range 5 { // what is dropped is free again, and so is all at the end
+		find(t, ix, anyOf(fox, 100), Options{Limit: 1, SortBy: ByScore, Explain: true, Budget: b})
+	}
+	all := Options{Limit: 200, SortBy: ByScore, Explain: true, Budget: b}
+	if _, err := ix.Search(anyOf(fox, 100), &all); err != budget.ErrMemory {
+		t.Errorf("explanations: %v", err)
+	}
+	if _, err := ix.Search(anyOf(fox, 5000), &Options{Budget: smallBudget(1 << 20)}); err != budget.ErrMemory {
+		t.Errorf("terms: %v", err)
+	}
+}
+
+func TestSynonymsOfADocumentAreLimited(t *testing.T) {
+	ix := indexOf(t)
+	all := schema.Synonyms{}
+	for i := range 1000 {
+		all["fox"] = append(all["fox"], fmt.Sprint(i))
+	}
+	ix.SetSynonyms(all)
+	if err := ix.Put(textDocument(strings.Repeat("fox ", 10))); err != nil {
+		t.Error(err)
+	}
+	err := ix.Put(textDocument(strings.Repeat("fox ", 2000)))
+	if refused := new(FieldError); !errors.As(err, &refused) || refused.Text != errTooManySynonyms {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestMatcherLimits(t *testing.T) {
+	m := NewMatcher(indexOf(t).schema)
+	defer m.Close()
+	var text strings.Builder
+	for i := range 1000 {
+		fmt.Fprint(&text, "w", i, " ")
+	}
+	absent := &query.Fuzzy{Attributes: plain(), Text: "absent", Distance: 1}
+	cheap := &query.Word{Attributes: plain(), Text: "w7"}
+	for range 2 { // each document has limits of its own
+		if err := m.Load(textDocument(text.String())); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := m.MatchesWithinLimits(anyOf(absent, 20), &Options{}); err != nil {
+			t.Errorf("20 fuzzy words: %v", err)
+		}
+		for range sharedAllowances {
+			if _, err := m.MatchesWithinLimits(anyOf(absent, 1000), &Options{}); err != budget.ErrSteps {
+				t.Errorf("1000 fuzzy words: %v", err)
+			}
+		}
+		if _, err := m.MatchesWithinLimits(anyOf(absent, 20), &Options{}); err != budget.ErrSteps {
+			t.Errorf("20 fuzzy words after several expensive queries: %v", err)
+		}
+		if matches, err := m.MatchesWithinLimits(cheap, &Options{}); !matches || err != nil {
+			t.Errorf("one word after several expensive queries: %v, %v", matches, err)
+		}
+	}
+}

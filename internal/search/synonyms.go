@@ -1,0 +1,41 @@
+package search
+
+// Each occurrence of a word is also an entry in the list of each of its synonym groups. So that a word in thousands of
+// groups does not multiply a document, their number is limited. The limits do not depend on the configuration, because
+// all servers must index the same documents.
+const (
+	baseSynonymEntries    = 1 << 20
+	synonymEntriesPerWord = 8
+	groupBytesPerEntry    = 16 // the name of a group is copied and hashed for each word
+)
+
+const errTooManySynonyms = "The words of the document belong to too many synonym groups"
+
+// checkSynonyms returns a *FieldError if the synonyms of a draft's words exceed these limits.
+func (ix *Index) checkSynonyms(d *draft) error {
+	left := baseSynonymEntries + synonymEntriesPerWord*len(d.met)
+	for i := range d.passages {
+		p := &d.passages[i]
+		if p.kind != ofWords || len(*p.synonyms) == 0 {
+			continue
+		}
+		for _, w := range d.wordsOf(i) {
+			for _, group := range (*p.synonyms)[string(w.text)] {
+				left -= int(w.times) + len(group)/groupBytesPerEntry
+			}
+			if left < 0 {
+				return &FieldError{Field: ix.numberOfField(p.field), Text: errTooManySynonyms}
+			}
+		}
+	}
+	return nil
+}
+
+// numberOfField returns the position of a TEXT field in the schema.
+func (ix *Index) numberOfField(f *textField) int {
+	i := 0
+	for &ix.textFields[i] != f {
+		i++
+	}
+	return i
+}
