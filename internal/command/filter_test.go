@@ -47,3 +47,13 @@ func TestCountMinAnswers(t *testing.T) {
 		r.want(test.line, test.want)
 	}
 }
+
+// An overflow changes the sketch and is propagated, so a replica and the AOF loader must not take it for a failure.
+func TestCountMinOverflowIsReplayedWithoutError(t *testing.T) {
+	for _, migrated := range []bool{false, true} {
+		r := newRunner(t)
+		r.want("CMS.INITBYDIM m 100 3", "+OK|")
+		r.c.MustObey, r.c.Migrated = !migrated, migrated
+		r.want("CMS.INCRBY m a 4294967296 b 1", "*2|:4294967295|:1|")
+	}
+}

@@ -11,6 +11,7 @@
 //
 //   - the server or its replica ends, logs a panic, stops answering or uses too much memory;
 //   - the restricted user sees or changes a key that it has no right to;
+//   - a propagated command replies an error on the replica or while the append-only file is loaded;
 //   - keys, index definitions or functions differ on the replica, or after loading the RDB file, the append-only file
 //     or the DUMP of each key.
 //

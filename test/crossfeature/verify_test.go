@@ -177,10 +177,25 @@ func (p *playground) compare(s *process, read func(*oracle.Client) (state, error
 			err = retry(expiryDelay, same, p.master, s)
 		}
 		if err == nil {
-			return nil
+			return checkReplayErrors(s, c)
 		}
 	}
 	return &finding{kind: s.role + " differs", detail: err.Error()}
+}
+
+// checkReplayErrors reports commands from the master or the append-only file that have failed on the server of c. Even
+// if the data is equal, they would end a server with propagation-error-behavior panic.
+func checkReplayErrors(s *process, c *oracle.Client) error {
+	replies, err := demand(c, []string{"INFO", "stats"})
+	if err != nil {
+		return err
+	}
+	if infoField(replies[0], "unexpected_error_replies") == "0" {
+		return nil
+	}
+	_, first, _ := strings.Cut(s.Log.String(), "== CRITICAL == ")
+	first, _, _ = strings.Cut(first, "\n")
+	return &finding{kind: s.role + " fails on a propagated command", detail: first}
 }
 
 // hasCaughtUp returns an error while the server of c loads data, indexes keys or lags behind the master.
