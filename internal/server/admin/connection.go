@@ -115,6 +115,7 @@ const (
 )
 
 func auth(s *engine.Session, c *command.Ctx) {
+	defer endWatchesOf(s, s.User)
 	switch len(c.Args) {
 	case 2:
 		if s.Loop.Engine.Users.Default().NoPassword() {
@@ -171,8 +172,17 @@ func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool
 	return true
 }
 
+// endWatchesOf ends the watches of a session that is no longer logged in as previous, because they reveal data by that
+// user's rights. It runs at the end of a login, so that the client is told in the protocol that it speaks from now on.
+func endWatchesOf(s *engine.Session, previous *acl.User) {
+	if s.User != previous && s.Subscriber != nil {
+		s.Subscriber.EndWatches("The connection has another user")
+	}
+}
+
 // hello is HELLO [protover [AUTH username password] [SETNAME clientname]]. If one part fails, none has an effect.
 func hello(s *engine.Session, c *command.Ctx) {
+	defer endWatchesOf(s, s.User)
 	proto := int64(0)
 	next := 1
 	if len(c.Args) > 1 {

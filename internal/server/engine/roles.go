@@ -82,6 +82,8 @@ type Subscriber interface {
 	Count(kind channels.Kind) int
 	// Bytes is the memory that this takes.
 	Bytes() int64
+	// EndWatches cancels those of FT.WATCH, and tells the client the reason. On its loop.
+	EndWatches(reason string)
 	// Leave cancels all. On its loop inside the gate, or with the gate closed.
 	Leave()
 }

@@ -65,6 +65,20 @@ func (b *Broker) Unwatch(s *engine.Session, watches [][]byte) (n int) {
 	return before - sub.Count(channels.Query)
 }
 
+// EndWatches implements Subscriber.
+func (s *subscriber) EndWatches(reason string) {
+	for _, sub := range s.InOrder(channels.Query) {
+		w := resp.Writer{Proto: s.Proto}
+		w.Push(3)
+		w.BulkString(eventWords[Unwatch])
+		w.Bulk(sub.Topic.Name)
+		w.BulkString(reason)
+		s.unsubscribe(sub)
+		s.Push(w.Buf)
+	}
+	s.rest()
+}
+
 // MayHear says whether a session's user may use what it subscribes to. The gate must be closed.
 func (b *Broker) MayHear(s *engine.Session, kind channels.Kind, name []byte) bool {
 	if kind == channels.Query {

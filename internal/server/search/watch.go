@@ -260,6 +260,8 @@ func (w *watch) find(core *search.Index) error {
 func (s *Search) begin(session *engine.Session, ix *index, w *watch, err error, to *resp.Writer) {
 	if w.over {
 		err = query.Error(noSuchIndex(ix.name))
+	} else if !s.mayWatch(session.User, w.name) { // the rules may have changed during the search
+		err = query.Error(errNoPermission)
 	}
 	if err != nil {
 		s.forgetUnbegun(ix, w)
