@@ -3,7 +3,7 @@ package cmdtable
 // filterRows are the commands on structures that answer what is likely.
 var filterRows = []*Row{
 	{Name: "cms.incrby", Arity: -4, Syntax: "key <items: item increment>...",
-		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Update), Propagate: PropagateVerbatim, Cats: CatCMS,
+		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateVerbatim, Cats: CatCMS,
 		Since: "8.0.0", Summary: "Count items in a count-min sketch", Complexity: "O(N), N items"},
 	{Name: "cms.info", Arity: 2, Syntax: "key",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Cats: CatCMS,

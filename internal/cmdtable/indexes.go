@@ -109,6 +109,9 @@ func watchRow(name, syntax, summary, complexity string) *Row {
 const addSyntax = `index key score:double [REPLACE] [PARTIAL] [NOCREATE] [LANGUAGE language] [PAYLOAD payload]
 		[IF expression] <FIELDS> <fields: field value>...`
 
+// addedKey is the key of FT.ADD. The command reads it, because the reply tells the result of the expression behind IF.
+var addedKey = KeySpec{Flags: RW | Access | Update, Index: 2}
+
 // configRow is FT.CONFIG, which Redis has under two names.
 func configRow(name string) *Row {
 	r := searchRow(name, "<operation: GET | HELP | SET> option [value]", ReadOnly, CatAdmin,
@@ -134,7 +137,7 @@ var searchRows = []*Row{
 	searchRow("ft._dropindexifx", "index [DD]", Write, CatWrite|CatSlow|CatDangerous, "Delete an index, if it is there",
 		"O(1), O(N) with DD, N documents").defining(DropsIndex),
 	searchRow("ft._list", "", ReadOnly, CatSlow|CatAdmin, "List the names of all indexes", "O(N), N indexes"),
-	documentRow("ft.add", addSyntax, Write|DenyOOM, CatWrite, KeySpec{Flags: RW | Update, Index: 2}, "`HSET`",
+	documentRow("ft.add", addSyntax, Write|DenyOOM, CatWrite, addedKey, "`HSET`",
 		"Add a document"),
 	searchRow("ft.aggregate", aggregateSyntax, ReadOnly, CatRead, "Find documents, and group, sort and calculate",
 		"O(N), N documents that are found"),
@@ -175,7 +178,7 @@ var searchRows = []*Row{
 	searchRow("ft.profile",
 		"index <querytype: SEARCH | AGGREGATE> [LIMITED] <QUERY> query [option]...", ReadOnly, CatRead,
 		"Run FT.SEARCH or FT.AGGREGATE, and tell what each part has done", "O(N), N documents that are found"),
-	documentRow("ft.safeadd", addSyntax, Write|DenyOOM, CatWrite, KeySpec{Flags: RW | Update, Index: 2}, "`HSET`",
+	documentRow("ft.safeadd", addSyntax, Write|DenyOOM, CatWrite, addedKey, "`HSET`",
 		"Add a document"),
 	searchRow("ft.search", searchSyntax, ReadOnly, CatRead, "Find documents", "O(N), N documents that are found"),
 	searchRow("ft.spellcheck", `index query [DISTANCE distance:integer]

@@ -44,7 +44,9 @@ var jsonRows = []*Row{
 		Flags: ReadOnly, Keys: []KeySpec{{Flags: RO | Access, Index: 1, Last: -2, Step: 1}}, Cats: CatJSON,
 		Since: "8.0.0", Summary: "Fetch a part of several documents", Complexity: "O(N), N values"},
 	{Name: "json.mset", Arity: -4, Syntax: "<documents: key path json>...",
-		Flags: Write | DenyOOM, Keys: []KeySpec{{Flags: RW | Update, Index: 1, Last: -1, Step: 3}}, Cats: CatJSON,
+		Flags: Write | DenyOOM, Cats: CatJSON,
+		// Whether the filter of a path finds something shows in the reply, so the command reads its keys.
+		Keys:      []KeySpec{{Flags: RW | Access | Update, Index: 1, Last: -1, Step: 3}},
 		Propagate: PropagateVerbatim,
 		Since:     "8.0.0", Summary: "Set parts of several documents, all or none", Complexity: "O(N), N values"},
 	jsonRow("json.numincrby", -4, "key path number:double", Write, "Add to numbers", "O(N), N numbers"),

@@ -116,3 +116,48 @@ func TestFlushOfOtherDatabaseKeepsIndexes(t *testing.T) {
 	c.Want("flushdb", "OK")
 	c.Want("ft._list", "*[+i ]")
 }
+
+// The replies of these writes tell something about the value, so write access alone is not enough.
+func TestWriteOnlyUserCannotRead(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	admin := secretIndex(ts)
+	admin.Want("cms.initbydim secret:cms 9 3", "OK")
+	admin.Do("JSON.SET", "secret:json", "$", `[{"pin":7}]`)
+	c := dialAs(ts, "+@all ~shop:* %W~secret:*")
+	c.Want("ft.create own prefix 1 shop: schema pw tag", "OK")
+	for _, line := range []string{
+		"cms.incrby secret:cms x 0", "json.mset secret:json $[?(@.pin>5)].pin 1", "json.numincrby secret:json $..pin 0",
+		"ft.add own secret:1 1 replace partial if @pw>'h' fields a b",
+		"ft.safeadd own secret:1 1 replace partial if @pw>'h' fields a b",
+		"ft.sugadd secret:words w 0 incr", "vrem secret:vectors a",
+	} {
+		if got := c.Do(strings.Fields(line)...); !strings.HasPrefix(got.Str, "NOPERM") {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+}
+
+func TestWatchEndsWithItsUser(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	admin := secretIndex(ts)
+	admin.Want("acl setuser low on nopass +@all ~shop:*", "OK")
+	for i, login := range []string{"auth low x", "hello 3 auth low x", "hello 2 auth low x", "reset"} {
+		c := dialAs(ts, "+@all ~*")
+		c.Line("hello 3")
+		c.Line("ft.watch sec *")
+		c.Want("auth u x", "OK") // neither the same user nor a failed login ends the watch
+		c.Line("auth nobody x")
+		admin.Want(fmt.Sprintf("hset secret:before%d pw x", i), "1")
+		if got := event(c); !strings.HasPrefix(got, "match ") {
+			t.Fatalf("before %s: %s", login, got)
+		}
+		c.Line(login)
+		admin.Want(fmt.Sprintf("hset secret:after%d pw x", i), "1")
+		if login != "reset" {
+			if got := event(c); got != "unwatch The connection has another user" {
+				t.Errorf("after %s: %s", login, got)
+			}
+		}
+		c.Want("ping", "PONG")
+	}
+}
