@@ -48,13 +48,17 @@ type LoadOptions struct {
 	Command func(db int, args [][]byte) error
 	// Empty is told of each key without elements, which is left out, by several goroutines. It may be nil.
 	Empty func(key string)
-	// Invalid, if it is not nil, is told of each key whose value cannot be loaded, by several goroutines. The key is
-	// left out and the load goes on. Each value is then held in memory whole, so that its end is known.
+	// Invalid, if it is not nil, is told of each value that cannot be loaded or whose key is there already, by several
+	// goroutines. It is left out and the load goes on. Each value is then held in memory whole, so that its end is
+	// known.
 	Invalid func(*KeyError)
 }
 
 // ErrDatabases is the reason for which a file is refused that has data of a database which the server has not.
 var ErrDatabases = errors.New("FATAL: Data file was created with a Redis server configured to handle more than")
+
+// ErrDuplicateKey is the reason for which a file is refused that has a key twice.
+var ErrDuplicateKey = errors.New("RDB has duplicated key")
 
 // Loaded is what came of loading a file.
 type Loaded struct {
@@ -399,6 +403,14 @@ func (l *loader) refuse(r *rdb.Record, err error) error {
 	return nil
 }
 
+// refuseDuplicate is refuse for a key that the database has already.
+func (l *loader) refuseDuplicate(r *rdb.Record) error {
+	if l.Invalid == nil {
+		return fmt.Errorf("%w '%s' in DB %d", ErrDuplicateKey, r.Name, r.DB)
+	}
+	return l.refuse(r, fmt.Errorf("%w; the value that was loaded first is kept", ErrDuplicateKey))
+}
+
 // add adds one key of a database, whose shard is locked; decode decodes its value.
 func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func(rdb.Visitor) error) error {
 	defer crash.GuardKey(k.Name)
@@ -425,7 +437,7 @@ func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func
 	if !db.Peek(k).IsNil() {
 		if !l.Merge {
 			f.build.drop()
-			return fmt.Errorf("RDB has duplicated key '%s' in DB %d", r.Name, r.DB)
+			return l.refuseDuplicate(r)
 		}
 		db.Delete(f.w, k, false)
 	}

@@ -101,6 +101,30 @@ func TestLoadMergesOrRefusesWhatIsThere(t *testing.T) {
 	})
 }
 
+func TestLoadSkipsDuplicateKey(t *testing.T) {
+	both(t, func(t *testing.T, workers int) {
+		w := newWriter()
+		text(w, 0, "twice", "1", -1)
+		first := w.data["0/twice"]
+		text(w, 0, "twice", "2", later)
+		text(w, 0, "other", "3", -1)
+		cfg := config.Defaults()
+		space, list := newSpace(t, cfg, 4, workers)
+		var skipped []*KeyError
+		o := LoadOptions{Cfg: cfg, Workers: list, Invalid: func(e *KeyError) { skipped = append(skipped, e) }}
+		if _, err := load(space, w.file(t), o); err != nil {
+			t.Fatal(err)
+		}
+		if len(skipped) != 1 || skipped[0].Key != "twice" || !errors.Is(skipped[0], ErrDuplicateKey) {
+			t.Errorf("skipped %v", skipped)
+		}
+		want := data{"0/twice": first, "0/other": w.data["0/other"]}
+		if got, _ := contents(t, save(t, space, list[0], cfg)); difference(got, want) != "" {
+			t.Error(difference(got, want))
+		}
+	})
+}
+
 // Of a compressed file, its own bytes count: behind them the commands of an AOF would begin.
 func TestLoadCompressed(t *testing.T) {
 	w := newWriter()

@@ -14,6 +14,9 @@ const rescueHint = "To load the other keys of a file on disk, copy it to a safe 
 
 // isInvalidKey reports whether err is about one key, so that rdb-skip-invalid-keys may help.
 func isInvalidKey(err error) bool {
+	if errors.Is(err, snapshot.ErrDuplicateKey) {
+		return true
+	}
 	var invalid *snapshot.KeyError
 	return errors.As(err, &invalid) && !errors.Is(err, snapshot.ErrFull) && !errors.Is(err, rdb.ReasonEOF)
 }
