@@ -32,6 +32,8 @@ type documentReader struct {
 type source struct {
 	name []byte
 	path *json.Path // nil: of a hash
+	// repeated says that an earlier field of the schema has the same source.
+	repeated bool
 }
 
 // newDocumentReader makes the reader for a schema. Its error is one for the client, but for the name of the index.
@@ -43,12 +45,15 @@ func newDocumentReader(s *schema.Schema) (*documentReader, error) {
 			return nil, err
 		}
 	}
+	seen := map[string]bool{}
 	for i := range s.Fields {
 		f := &s.Fields[i]
 		of, err := sourceOf(s, f.Identifier)
 		if err != nil || s.JSON && of.path == nil {
 			return nil, fmt.Errorf("Invalid JSONPath '%s' in attribute '%s'", f.Identifier, f.Name)
 		}
+		of.repeated = seen[f.Identifier]
+		seen[f.Identifier] = true
 		r.fields = append(r.fields, of)
 	}
 	for _, of := range []struct {
@@ -89,13 +94,17 @@ type document struct {
 	hash []types.HashField // their values may be in them
 	text []byte
 	meta types.HashField
+
+	// For all fields together:
+	quota  quota
+	budget budget.Budget // of the paths
 }
 
 // documents are those that nobody uses just now.
 var documents = sync.Pool{New: func() any { return new(document) }}
 
 // read reads a key, whose shard must be locked, into d. It says false if the key is none that an index can have. An
-// error is a *search.FieldError.
+// error is a *search.FieldError if it is about a field of the schema.
 func (r *documentReader) read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *document) (has bool, err error) {
 	e := db.Peek(k)
 	if e.IsNil() || db.Expired(w, e) || r.filter != nil && !r.passes(w, db, k) {
@@ -114,7 +123,7 @@ func (r *documentReader) read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Ke
 	switch {
 	case e.Type() == entry.Hash && !r.schema.JSON:
 		r.readHash(types.HashOf(db.Arena(k), e).At(w.ElementsAt()), d)
-		return true, nil
+		return true, r.checkHashQuota(d)
 	case e.Type() == entry.JSON && r.schema.JSON:
 		return true, r.readJSON(types.Object(db.Arena(k), e), d)
 	}
@@ -132,15 +141,41 @@ func (r *documentReader) evaluate(
 	of *expression.Expression, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key,
 ) (expression.Value, error) {
 	d := r.open(&visitor{Worker: w, db: db}, k, 1)
+	b, q := budget.Fixed(), quota{unmeasured: d.doc}
+	d.chargeTo(&b)
+	allowed := map[string]bool{} // fields of a hash
 	values := make([]expression.Value, len(of.Properties()))
 	for i, name := range of.Properties() {
 		if name == "__key" {
 			values[i] = expression.OfText(string(k.Name))
-		} else if value, ok := d.value(name); ok {
-			values[i] = expression.OfText(string(value))
+			continue
 		}
+		b.AllowSteps(budget.StepsPerItem)
+		value, ok := d.value(name)
+		if !ok {
+			continue
+		}
+		if field := r.identifierOf(name); d.isHash && !allowed[field] {
+			allowed[field] = true
+			q.allow(value)
+		}
+		if err := q.take(1, len(value)); err != nil {
+			return expression.Value{}, err
+		}
+		values[i] = expression.OfText(string(value))
+	}
+	if err := b.Err(); err != nil {
+		return expression.Value{}, err
 	}
 	return of.Evaluate(values)
+}
+
+// identifierOf returns what documents call a field that is named as in a query.
+func (r *documentReader) identifierOf(name string) string {
+	if i := r.schema.Lookup(name); i >= 0 {
+		return r.schema.Fields[i].Identifier
+	}
+	return name
 }
 
 // readHash reads a hash.
@@ -171,6 +206,27 @@ func (r *documentReader) readHash(h types.Hash, d *document) {
 	}
 }
 
+// checkHashQuota returns an error if the fields that readHash has read exceed the quota. Only these count as the size of
+// the hash, which may have any number of others.
+func (r *documentReader) checkHashQuota(d *document) error {
+	var q quota
+	for i := range d.Fields {
+		if v := &d.Fields[i]; v.Has && !r.fields[i].repeated {
+			q.allow(v.Texts[0])
+		}
+	}
+	for i := range d.Fields {
+		v := &d.Fields[i]
+		if !v.Has {
+			continue
+		}
+		if err := q.take(1, len(v.Texts[0])); err != nil {
+			return &search.FieldError{Field: i, Text: err.Error()}
+		}
+	}
+	return nil
+}
+
 // find finds a field, and notes when the document will lose it.
 func (d *document) find(h types.Hash, name []byte, f *types.HashField) (ok bool) {
 	if *f, ok = h.Find(name); ok {
@@ -190,13 +246,15 @@ func (d *document) setLanguage(name []byte) {
 
 // readJSON reads a JSON document.
 func (r *documentReader) readJSON(doc json.Value, d *document) error {
+	d.quota, d.budget = quota{unmeasured: doc}, budget.Fixed()
+	d.budget.AllowInput(doc.Size())
 	for i, of := range r.fields {
 		v := &d.Fields[i]
 		v.Has, v.Texts, v.Numbers = false, v.Texts[:0], v.Numbers[:0]
-		found := of.path.Select(doc)
-		err := found.Err()
+		found := d.selectIn(doc, of.path)
+		err := d.budget.Err()
 		if err == nil {
-			err = d.addJSON(v, &r.schema.Fields[i], found.Matches())
+			err = d.addJSON(v, &r.schema.Fields[i], found)
 		}
 		if err != nil {
 			return &search.FieldError{Field: i, Text: err.Error()}
@@ -206,7 +264,7 @@ func (r *documentReader) readJSON(doc json.Value, d *document) error {
 		if of.path == nil {
 			return nil, false
 		}
-		found := of.path.Select(doc).Matches()
+		found := d.selectIn(doc, of.path)
 		if len(found) == 0 {
 			return nil, false
 		}
@@ -221,7 +279,15 @@ func (r *documentReader) readJSON(doc json.Value, d *document) error {
 	if v, ok := first(r.payload); ok && v.Kind() == json.String {
 		d.Payload = v.Text()
 	}
-	return nil
+	return d.budget.Err()
+}
+
+// selectIn returns what a path finds, which is incomplete if that exceeds d.budget.
+func (d *document) selectIn(doc json.Value, path *json.Path) []json.Match {
+	d.budget.AllowSteps(budget.StepsPerItem)
+	found := path.SelectWithin(doc, &d.budget)
+	found.Release()
+	return found.Matches()
 }
 
 // addJSON adds what a path has found to the value of a field.
@@ -291,6 +357,9 @@ func (d *document) addSingle(v *search.Value, f *schema.Field, value json.Value)
 
 // addPart adds one of several values.
 func (d *document) addPart(v *search.Value, f *schema.Field, part json.Value) error {
+	if err := d.quota.take(1, textLen(part)); err != nil {
+		return err
+	}
 	kind := part.Kind()
 	switch isNumber := kind == json.Integer || kind == json.Number; {
 	case kind == json.Null:
@@ -359,6 +428,9 @@ func (d *document) addVector(v *search.Value, kind *schema.Vector, array json.Va
 func (d *document) addNumbers(v *search.Value, kind *schema.Vector, numbers []float64) error {
 	if len(numbers) == 0 {
 		return nil
+	}
+	if err := d.quota.take(len(numbers), 0); err != nil {
+		return err
 	}
 	from := len(d.text)
 	text, ok := appendVector(d.text, kind.Type, numbers)

@@ -70,7 +70,7 @@ type view struct {
 	isHash  bool
 	doc     json.Value // nil: there is no document
 
-	// budget is that of the request which reads the document. nil: it is read for an index, within fixed limits.
+	// budget is that of the request or the expression which reads the document. nil: each path has fixed limits.
 	budget  *budget.Budget
 	largest int // size of the largest value that has raised the budget
 }
