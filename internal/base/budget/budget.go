@@ -88,10 +88,16 @@ func (b *Budget) Free(n int) {
 	}
 }
 
+// Memory returns the bytes that are charged, and their limit. b must not be nil.
+func (b *Budget) Memory() (used, limit int) { return b.used, b.memory }
+
+// TreeBytes returns about how much memory the syntax tree of a text of n bytes takes at most.
+func TreeBytes(n int) int { return Product(n, treeBytesPerByte) }
+
 // Parse checks that there is memory for the syntax tree of a text of n bytes, and reports whether the budget still
 // holds. Nothing stays charged.
 func (b *Budget) Parse(n int) bool {
-	tree := Product(n, treeBytesPerByte)
+	tree := TreeBytes(n)
 	defer b.Free(tree)
 	return b.Alloc(tree)
 }

@@ -14,6 +14,7 @@ const (
 	entryBytes   = 48  // of a map, without its key
 	groupBytes   = 96  // without its values and reducers
 	reducerBytes = 128 // with what refers to it
+	partBytes    = 256 // a step, field or reducer of the plan itself
 )
 
 var errTooManyParts = fmt.Errorf("An aggregation can have at most %d steps, fields and reducers", budget.MaxParts)
@@ -69,7 +70,23 @@ func sizeOfAll(values []expression.Value) (n int) {
 // checkSize returns an error if there are so many steps that planning them, or passing a row through them, would take
 // too much time or stack.
 func (s *Steps) checkSize() error {
-	parts, source := len(s.list), 0
+	parts, source := s.size()
+	if parts > budget.MaxParts {
+		return errTooManyParts
+	}
+	s.Budget.Parse(source)
+	return s.Budget.Err()
+}
+
+// Bytes returns about how much memory the steps and their plan take without any rows.
+func (s *Steps) Bytes() int {
+	parts, source := s.size()
+	return parts*partBytes + budget.TreeBytes(source)
+}
+
+// size returns the number of steps, fields and reducers, and the length of all expressions.
+func (s *Steps) size() (parts, source int) {
+	parts = len(s.list)
 	for _, step := range s.list {
 		switch step := step.(type) {
 		case *load:
@@ -82,9 +99,5 @@ func (s *Steps) checkSize() error {
 			source += len(step.source)
 		}
 	}
-	if parts > budget.MaxParts {
-		return errTooManyParts
-	}
-	s.Budget.Parse(source)
-	return s.Budget.Err()
+	return parts, source
 }

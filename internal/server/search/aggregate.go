@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
@@ -53,7 +54,7 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.answer(session, c, a.edition, func(v *visitor, to *resp.Writer) {
+	s.answerCursor(session, c, cursor, func(v *visitor, to *resp.Writer) {
 		if a.begin(v, to) {
 			s.cursors.reply(cursor, to)
 		} else {
@@ -72,6 +73,8 @@ type aggregation struct {
 	v     *visitor // that reads documents for the present reply
 	// resumed says that a cursor reads on, so that documents may have changed long after they were found.
 	resumed bool
+	// retained is the bytes that it keeps beside those in its budget: the command and the hits.
+	retained int
 }
 
 // understandSteps is understand for FT.AGGREGATE.
@@ -104,6 +107,7 @@ func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, err
 		return nil, err
 	}
 	s.budgetSteps(a)
+	a.retained = sizeOfCommand(args) + budget.TreeBytes(len(r.text)) + a.steps.Bytes()
 	a.plan, err = a.steps.Plan(e.schema, a.computed())
 	return a, err
 }
@@ -159,12 +163,20 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	if isNear {
 		found.Hits = nearestOf(found.Hits, near)
 	}
+	a.retain(found.Hits)
 	a.v, a.rows = v, a.plan.Rows(found.Hits, a)
 	a.late, a.cut, a.took = found.Late, found.Cut, time.Since(began)
 	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
 		a.plan.More(func() ([]search.Hit, error) { return a.others(found.Hits, o) })
 	}
 	return true
+}
+
+// retain notes the memory of hits, if a cursor will keep them.
+func (a *aggregation) retain(hits []search.Hit) {
+	if a.steps.Cursor != nil {
+		a.retained += sizeOfHits(hits)
+	}
 }
 
 // others are the documents that a search finds beside the first ones.
@@ -176,6 +188,7 @@ func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit
 	o.Limit = config.MostRows
 	found, err := a.ask(a.root, &o)
 	a.late = a.late || found.Late
+	a.retain(found.Hits)
 	return slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return seen[string(h.Key)] }), err
 }
 

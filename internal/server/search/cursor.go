@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/base/num"
@@ -19,6 +20,8 @@ import (
 type cursors struct {
 	mu   sync.Mutex
 	byID map[int64]*cursor
+	// bytes is the sum of their sizes. It is written under mu, and counts in used_memory.
+	bytes atomic.Int64
 }
 
 // cursor is one of them. Its fields belong to whoever reads on, the rest to cursors.
@@ -31,10 +34,14 @@ type cursor struct {
 	busy    bool // somebody reads on
 	over    bool // it shall end when that is done
 	maxIdle int  // ms
+	size    int  // bytes that it kept after its last reply
 	lastUse time.Time
 }
 
 const usualRows = 1000 // of a reply
+
+const errCursorMemory = "ERR cursors need too much memory: together they exceed the limit set by maxmemory and " +
+	"proto-max-bulk-len"
 
 // openCursor begins a cursor, which is busy. Inside the gate.
 func (s *Search) openCursor(ix *index, a *aggregation) (*cursor, error) {
@@ -87,6 +94,7 @@ func (cs *cursors) take(id int64, reader *command.Ctx) *cursor {
 
 // reply replies some more rows of a cursor that is busy, and its ID, or 0 if these were the last.
 func (cs *cursors) reply(c *cursor, to *resp.Writer) {
+	from := to.Mark()
 	to.Array(2)
 	if !c.write(to, c.count) {
 		cs.end(c)
@@ -94,12 +102,54 @@ func (cs *cursors) reply(c *cursor, to *resp.Writer) {
 		return
 	}
 	to.Int(c.id)
+	if !cs.park(c) {
+		to.Buf = to.Buf[:from]
+		to.Error(errCursorMemory)
+	}
+}
+
+// park keeps a busy cursor for the next FT.CURSOR READ, and reports whether there is memory for it. If not, it ends.
+// All cursors together have the limit of one aggregation, but one alone always fits: it needs no more than the same
+// command without a cursor.
+func (cs *cursors) park(c *cursor) bool {
+	used, limit := c.budget.Memory()
+	size := used + c.retained
 	c.v = nil
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if c.busy, c.lastUse = false, time.Now(); c.over {
+	if c.over {
 		cs.remove(c)
+		return true
 	}
+	others := int(cs.bytes.Load()) - c.size
+	if size > c.size && others > 0 && others+size > limit {
+		cs.remove(c)
+		return false
+	}
+	cs.bytes.Store(int64(others + size))
+	c.size, c.busy, c.lastUse = size, false, time.Now()
+	return true
+}
+
+// endOnPanic calls read, which uses a busy cursor. If that panics the cursor ends, because nothing else would end it
+// while it is busy.
+func (cs *cursors) endOnPanic(c *cursor, read func()) {
+	returned := false
+	defer func() {
+		if !returned {
+			cs.end(c)
+		}
+	}()
+	read()
+	returned = true
+}
+
+// answerCursor is answer for a function that uses a busy cursor.
+func (s *Search) answerCursor(session *engine.Session, c *command.Ctx, of *cursor, reply func(*visitor, *resp.Writer)) {
+	reply = s.framed(of.edition, reply)
+	s.answerFramed(session, c, of.edition, func(v *visitor, to *resp.Writer) {
+		s.cursors.endOnPanic(of, func() { reply(v, to) })
+	})
 }
 
 // end ends a cursor that is busy.
@@ -109,9 +159,13 @@ func (cs *cursors) end(c *cursor) {
 	cs.remove(c)
 }
 
-// remove removes a cursor; cs.mu must be locked.
+// remove removes a cursor, unless that was done; cs.mu must be locked.
 func (cs *cursors) remove(c *cursor) {
+	if cs.byID[c.id] != c {
+		return
+	}
 	delete(cs.byID, c.id)
+	cs.bytes.Add(-int64(c.size))
 	c.edition.release()
 }
 
@@ -217,7 +271,7 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 		of.count = count
 	}
 	s.counters.reads.Add(1)
-	s.answer(session, c, of.edition, func(v *visitor, to *resp.Writer) {
+	s.answerCursor(session, c, of, func(v *visitor, to *resp.Writer) {
 		of.v, of.resumed = v, true
 		s.cursors.reply(of, to)
 	})

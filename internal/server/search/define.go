@@ -106,6 +106,7 @@ func (s *Search) define(argv [][]byte) error {
 		return err
 	}
 	ix.definition, ix.editions = [][][]byte{keep("FT.CREATE", argv)}, []*edition{e}
+	ix.measureCommands()
 	s.indexes = append(s.indexes, ix)
 	s.byName[name] = ix
 	s.listen()
@@ -195,6 +196,7 @@ func (s *Search) extend(ix *index, argv [][]byte, clamp bool) error {
 	}
 	e.replaces, e.failures = ix.newest().replaces, ix.newest().failures
 	ix.definition = append(ix.definition, argv)
+	ix.measureCommands()
 	if skip { // what is known of the new fields comes with changes, and the rest must remain known
 		e.schema.SkipInitialScan = true
 	}
@@ -262,7 +264,8 @@ func (s *Search) remove(ix *index) {
 	s.indexes = slices.DeleteFunc(s.indexes, func(other *index) bool { return other == ix })
 	s.cursors.endAll(func(c *cursor) bool { return c.index == ix })
 	s.endWatches(ix, "The index was dropped")
-	s.memory.Store(max(0, s.memory.Load()-ix.memory().Bytes)) // the next write may need it, before the cron has looked
+	freed := ix.memory().Bytes + ix.definitionBytes()
+	s.memory.Store(max(0, s.memory.Load()-freed)) // the next write may need it, before the cron has looked
 	ix.drop()
 	s.listen()
 }
@@ -337,6 +340,7 @@ func (s *Search) addAlias(c *command.Ctx) {
 
 func (s *Search) addAliasTo(ix *index, alias string) {
 	s.byName[alias], ix.aliases = ix, append(ix.aliases, alias)
+	ix.aliasBytes += sizeOfAlias(alias)
 }
 
 // aliasUpdate is FT.ALIASUPDATE alias index: the alias may have been that of another index.
@@ -370,6 +374,7 @@ func (s *Search) aliasUpdate(c *command.Ctx) {
 func (s *Search) removeAlias(alias []byte) {
 	ix := s.lookup(alias)
 	ix.aliases = slices.DeleteFunc(ix.aliases, func(other string) bool { return other == string(alias) })
+	ix.aliasBytes -= sizeOfAlias(string(alias))
 	delete(s.byName, string(alias))
 }
 

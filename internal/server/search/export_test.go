@@ -44,3 +44,24 @@ func Definitions(e *engine.Engine) (texts []string) {
 	e.Space.NewWorker().Alone(func() { texts = partOf(e).Definitions() })
 	return texts
 }
+
+// BreakCursors makes reading on panic for all cursors.
+func BreakCursors(e *engine.Engine) {
+	e.Space.NewWorker().Alone(func() {
+		partOf(e).cursors.endAll(func(c *cursor) bool {
+			c.rows = nil
+			return false
+		})
+	})
+}
+
+// CountedMemory returns what indexes and cursors add to used_memory after the next turn of the cron.
+func CountedMemory(e *engine.Engine) (bytes int64) {
+	e.Space.NewWorker().Alone(func() {
+		partOf(e).measure()
+		for _, part := range e.Parts.Memory {
+			bytes += part()
+		}
+	})
+	return bytes
+}

@@ -90,7 +90,11 @@ func (f *find) beginHere(session *engine.Session, c *command.Ctx) (done bool) {
 // answer has the client hear what a function replies. Only where a client can't wait, as in transactions and scripts,
 // all others do.
 func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, reply func(v *visitor, to *resp.Writer)) {
-	reply = s.framed(e, reply)
+	s.answerFramed(session, c, e, s.framed(e, reply))
+}
+
+// answerFramed is answer for a reply that is framed.
+func (s *Search) answerFramed(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
 	if !canLeaveLoop(c) || e.core.Documents() <= quick && isQuick(c.Args) {
 		reply(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
 		return

@@ -59,6 +59,8 @@ func (q *allRows) answer(parts []resp.Value, to *resp.Writer) {
 		q.write(to, config.MostRows)
 		return
 	}
+	q.retain(hits)
+	q.retained += sizeOfReplies(rows)
 	var cursor *cursor
 	var err error = query.Error(noSuchIndex(q.ix.name))
 	q.s.inside(func() {
@@ -70,7 +72,7 @@ func (q *allRows) answer(parts []resp.Value, to *resp.Writer) {
 		to.Error(err.Error())
 		return
 	}
-	q.s.cursors.reply(cursor, to)
+	q.s.cursors.endOnPanic(cursor, func() { q.s.cursors.reply(cursor, to) })
 }
 
 // nearestOf leaves the nearest of some documents, the nearest first.

@@ -31,6 +31,8 @@ type index struct {
 	dialects   dialects     // of queries about it
 	lastUse    atomic.Int64 // Unix ms, of an index that goes when nobody uses it
 	panics     panicLog
+
+	commandBytes, aliasBytes int // see definitionBytes
 }
 
 // edition is an index filled by one schema. FT.ALTER, and FT.CREATE with REPLACE, begin another one, which is filled
@@ -56,6 +58,8 @@ type edition struct {
 
 	panics          *panicLog   // that of its index
 	failureReported atomic.Bool // see reportFailure
+
+	schemaBytes int // see definitionBytes
 }
 
 func newEdition(s *schema.Schema) (*edition, error) {
@@ -63,7 +67,7 @@ func newEdition(s *schema.Schema) (*edition, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &edition{schema: s, core: search.New(s), reader: r, failures: new(failures)}
+	e := &edition{schema: s, core: search.New(s), reader: r, failures: new(failures), schemaBytes: sizeOfSchema(s)}
 	e.users.Store(1)
 	return e, nil
 }

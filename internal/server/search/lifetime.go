@@ -64,7 +64,7 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 func (s *Search) measure() {
 	sum := s.dictionaries.bytes()
 	for _, ix := range s.indexes {
-		sum += ix.memory().Bytes
+		sum += ix.memory().Bytes + ix.definitionBytes()
 	}
 	s.memory.Store(sum)
 }

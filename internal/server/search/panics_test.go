@@ -110,6 +110,22 @@ func TestPanicFailsOneIndex(t *testing.T) {
 	}
 }
 
+func TestPanicEndsCursor(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	c := ts.Dial()
+	c.Want("ft.create i schema t text", "OK")
+	c.Want("hset a t one", "1")
+	c.Want("hset b t one", "1")
+	cursor := c.Line("ft.aggregate i * withcursor count 1").Elems[1]
+	search.BreakCursors(ts.Engine)
+	if got := c.Line("ft.cursor read i " + servertest.Flat(cursor)[1:]); !strings.Contains(got.Str, "defect") {
+		t.Fatal(got)
+	}
+	if got := infoOf(c, "i", "cursor_stats"); !strings.Contains(got, "global_total :0") {
+		t.Errorf("the cursor is still there: %s", got)
+	}
+}
+
 // TestFlushWithAnotherListener: the index stops listening while the keyspace goes through its listeners.
 func TestFlushWithAnotherListener(t *testing.T) {
 	for _, flush := range []string{"flushall", "flushdb"} {

@@ -24,6 +24,7 @@ func (s *Search) Refill() {
 		s.endWatches(ix, "The data was replaced")
 		ix.drop()
 		ix.editions, ix.before = []*edition{e}, nil
+		ix.measureCommands()
 		editions[e] = ix
 	}
 	s.fill(editions)

@@ -46,6 +46,7 @@ func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) err
 		ix.before = ix.definition
 	}
 	ix.definition = [][][]byte{definition}
+	ix.measureCommands()
 	s.follow(ix, e)
 	return nil
 }

@@ -212,6 +212,7 @@ func (s *Search) takeOver(ix *index, e *edition) {
 	if e.replaces {
 		s.endWatches(ix, "The index was replaced")
 		ix.before = nil
+		ix.measureCommands()
 	}
 	ix.former = append(ix.former, ix.editions[:i]...)
 	ix.editions, e.replaces = ix.editions[i:], false

@@ -64,7 +64,7 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 		s.readers <- e.Space.NewWorker()
 	}
 	s.scanner <- e.Space.NewWorker()
-	e.Parts.Memory = append(e.Parts.Memory, s.memory.Load)
+	e.Parts.Memory = append(e.Parts.Memory, s.memory.Load, s.cursors.bytes.Load)
 	e.Parts.Periodic = append(e.Parts.Periodic, s.tick)
 	e.Parts.DefineEverywhere = s.defineEverywhere
 	e.BindPlain(s.definitionHandlers())

@@ -44,6 +44,7 @@ func (s *Search) addSynonyms(ix *index, group string, words [][]byte, skip bool)
 		changed := *e.schema
 		changed.Synonyms = all
 		e.schema, e.reader.schema = &changed, &changed
+		e.schemaBytes = sizeOfSchema(e.schema)
 		e.core.SetSynonyms(all)
 		e.matchers.close()
 	}
