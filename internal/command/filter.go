@@ -177,12 +177,11 @@ func cmsIncrBy(c *Ctx) {
 	}
 	// A counter that overflows stays at its maximum and the other items are counted, so the command is propagated
 	// despite the errors in its reply. Where it is replayed, the same outcome is a success.
-	replayed := c.MustObey || c.Migrated
 	c.Array(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])
 		count := s.Add(c.Args[i], uint64(n), changing)
-		if count == math.MaxUint32 && !replayed {
+		if count == math.MaxUint32 && !c.isReplayed() {
 			c.Error(errCMSIncrBy)
 		} else {
 			c.Int(int64(count))

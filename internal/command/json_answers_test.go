@@ -1,5 +1,7 @@
 package command
 
+import "testing"
+
 // jsonAnswers are commands and their replies in RESP2, from an empty keyspace on.
 var jsonAnswers = []struct{ line, want string }{
 	{`JSON.SET doc $.a 1`, `-ERR new objects must be created at the root|`},
@@ -70,4 +72,14 @@ var jsonAnswers = []struct{ line, want string }{
 	{`JSON.SET deep $ [[1]]`, `+OK|`},
 	{`JSON.DEL deep $[0]`, `:1|`},
 	{`EXISTS deep`, `:0|`},
+}
+
+// A master accepts FORMAT from a RESP3 client, and its replicas and the AOF loader run the command in RESP2.
+func TestJSONArrPopWithFormatIsReplayed(t *testing.T) {
+	r := newRunner(t)
+	r.want("JSON.SET doc $ [1,2]", "+OK|")
+	r.want("JSON.ARRPOP doc FORMAT EXPAND $", "-"+errJSONFormat2+"|")
+	r.c.MustObey = true
+	r.want("JSON.ARRPOP doc FORMAT EXPAND $", "*1|:2|")
+	r.want("JSON.GET doc", "$3|[1]|")
 }

@@ -206,8 +206,8 @@ func (r *documentReader) readHash(h types.Hash, d *document) {
 	}
 }
 
-// checkHashQuota returns an error if the fields that readHash has read exceed the quota. Only these count as the size of
-// the hash, which may have any number of others.
+// checkHashQuota returns an error if the fields that readHash has read exceed the quota. Only these count as the size
+// of the hash, which may have any number of others.
 func (r *documentReader) checkHashQuota(d *document) error {
 	var q quota
 	for i := range d.Fields {
