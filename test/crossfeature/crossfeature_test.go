@@ -20,6 +20,9 @@ var (
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
+// In this sequence a score of -0 is in a skiplist on the master, and in a listpack on the replica.
+func TestNegativeZero(t *testing.T) { campaign.Replay(t, 100, TestGenerated) }
+
 func TestGenerated(t *testing.T) {
 	binary := oracle.Ours(t)
 	specs, err := differential.ReadAllSpecs(oracle.Start(t, binary, oracle.Options{}))

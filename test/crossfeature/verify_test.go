@@ -262,9 +262,28 @@ func readKeys(c *oracle.Client) (state, error) {
 	return s, eachKey(c, func(db, key string) error {
 		replies, err := demand(c, []string{"TYPE", key}, []string{"PEXPIRETIME", key},
 			[]string{"DEBUG", "DIGEST-VALUE", key})
+		if err == nil && string(replies[0].Text) == "zset" {
+			replies[2], err = readSortedSet(c, key)
+		}
 		s[fmt.Sprintf("key %q in database %s", key, db)] = flatten(replies...)
 		return err
 	})
+}
+
+// readSortedSet returns the members and scores of a key, with 0 for -0. As in Redis 8.8.0, only the skiplist encoding
+// keeps that sign, and servers need not use the same encoding.
+func readSortedSet(c *oracle.Client, key string) (oracle.Reply, error) {
+	replies, err := demand(c, []string{"ZRANGE", key, "0", "-1", "WITHSCORES"})
+	if err != nil {
+		return oracle.Reply{}, err
+	}
+	elements := replies[0].Elems
+	for i := 1; i < len(elements); i += 2 {
+		if string(elements[i].Text) == "-0" {
+			elements[i].Text = []byte("0")
+		}
+	}
+	return replies[0], nil
 }
 
 // readState returns the keys, and what a server stores beside them.
