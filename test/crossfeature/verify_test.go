@@ -177,10 +177,25 @@ func (p *playground) compare(s *process, read func(*oracle.Client) (state, error
 			err = retry(expiryDelay, same, p.master, s)
 		}
 		if err == nil {
-			return nil
+			return checkReplayErrors(s, c)
 		}
 	}
 	return &finding{kind: s.role + " differs", detail: err.Error()}
+}
+
+// checkReplayErrors reports commands from the master or the append-only file that have failed on the server of c. Even
+// if the data is equal, they would end a server with propagation-error-behavior panic.
+func checkReplayErrors(s *process, c *oracle.Client) error {
+	replies, err := demand(c, []string{"INFO", "stats"})
+	if err != nil {
+		return err
+	}
+	if infoField(replies[0], "unexpected_error_replies") == "0" {
+		return nil
+	}
+	_, first, _ := strings.Cut(s.Log.String(), "== CRITICAL == ")
+	first, _, _ = strings.Cut(first, "\n")
+	return &finding{kind: s.role + " fails on a propagated command", detail: first}
 }
 
 // hasCaughtUp returns an error while the server of c loads data, indexes keys or lags behind the master.
@@ -247,9 +262,28 @@ func readKeys(c *oracle.Client) (state, error) {
 	return s, eachKey(c, func(db, key string) error {
 		replies, err := demand(c, []string{"TYPE", key}, []string{"PEXPIRETIME", key},
 			[]string{"DEBUG", "DIGEST-VALUE", key})
+		if err == nil && string(replies[0].Text) == "zset" {
+			replies[2], err = readSortedSet(c, key)
+		}
 		s[fmt.Sprintf("key %q in database %s", key, db)] = flatten(replies...)
 		return err
 	})
+}
+
+// readSortedSet returns the members and scores of a key, with 0 for -0. As in Redis 8.8.0, only the skiplist encoding
+// keeps that sign, and servers need not use the same encoding.
+func readSortedSet(c *oracle.Client, key string) (oracle.Reply, error) {
+	replies, err := demand(c, []string{"ZRANGE", key, "0", "-1", "WITHSCORES"})
+	if err != nil {
+		return oracle.Reply{}, err
+	}
+	elements := replies[0].Elems
+	for i := 1; i < len(elements); i += 2 {
+		if string(elements[i].Text) == "-0" {
+			elements[i].Text = []byte("0")
+		}
+	}
+	return replies[0], nil
 }
 
 // readState returns the keys, and what a server stores beside them.

@@ -44,6 +44,7 @@ func (s *Search) addSynonyms(ix *index, group string, words [][]byte, skip bool)
 		changed := *e.schema
 		changed.Synonyms = all
 		e.schema, e.reader.schema = &changed, &changed
+		e.schemaBytes = sizeOfSchema(e.schema)
 		e.core.SetSynonyms(all)
 		e.matchers.close()
 	}
@@ -86,12 +87,16 @@ func (s *Search) dumpSynonyms(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	all := ix.newest().schema.Synonyms
+	b, from := s.Cfg.NewBudget(), c.Mark()
 	c.Map(len(all))
 	for _, word := range slices.Sorted(maps.Keys(all)) {
 		c.BulkString(word)
 		c.Array(len(all[word]))
 		for _, group := range all[word] {
 			c.BulkString(group)
+			if !replyFits(&b, &c.Writer, from) {
+				return
+			}
 		}
 	}
 }
