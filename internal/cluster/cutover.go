@@ -1,6 +1,9 @@
 package cluster
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // The cutover ends an atomic slot migration: the slots change their owner once the target has all their keys. It is a
 // two-phase commit in which the target decides. Each side replicates its part before it acts on it, so that a replica
@@ -113,7 +116,8 @@ func (s *State) mayCutOver() error {
 	return nil
 }
 
-// PrepareExport begins a cutover. Before PauseExport the caller waits until the record is on disk and on the replicas.
+// PrepareExport begins a cutover. Before PauseExport the caller waits until the record is on disk and on the replicas,
+// all of which must be connected unless they cannot be elected.
 func (s *State) PrepareExport(id string, slots *SlotSet, target string) error {
 	if s.export != nil {
 		return refuse("the outcome of slot migration %s is not known yet", s.export.ID)
@@ -137,6 +141,9 @@ func (s *State) mayExport(slots *SlotSet, target string) error {
 	}
 	return s.mayCutOver()
 }
+
+// ElectableReplicas counts this node's replicas that are not known to have failed, and that may be elected.
+func (s *State) ElectableReplicas() int { return s.Self.workingReplicas(Fail | NoFailover) }
 
 // PauseExport pauses writes to the slots of a prepared export.
 func (s *State) PauseExport(slots *SlotSet) error {
@@ -441,13 +448,20 @@ func (s *State) FollowExpect(slots *SlotSet, source string) {
 }
 
 // AcceptImport decides that this node takes slots whose keys it has, as have its replicas. epoch is the result of the
-// source's OfferExport. The caller then tells the replicas, and calls ClaimImport until that has a result.
-func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uint64) error {
+// source's OfferExport. paused is when this node heard that the source had paused writes, in Unix ms. The caller then
+// tells the replicas, and calls ClaimImport until that has a result.
+func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uint64, paused int64) error {
+	if s.Now-paused >= s.NodeTimeout { // an operator may have used ForceExport since
+		return refuse("the offer has come too late")
+	}
 	if err := s.checkMove(slots, source); err != nil {
 		return err
 	}
 	if err := s.mayCutOver(); err != nil {
 		return err
+	}
+	if epoch > math.MaxInt64/2 {
+		return refuse("the epoch %d is too large", epoch)
 	}
 	s.CurrentEpoch = max(s.CurrentEpoch, epoch)
 	s.imports = append(s.imports, &pendingImport{id: id, slots: *slots, source: source, since: s.Now})

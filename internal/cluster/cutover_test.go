@@ -163,6 +163,31 @@ func TestSourceInDoubt(t *testing.T) {
 	}
 }
 
+// An offer that was delayed for so long that an operator could have ended the source's doubt is refused.
+func TestLateOffer(t *testing.T) {
+	mw := newMigrationWorld(newWorld(t, 1, 3, 0))
+	source, target, g := mw.servers[0], mw.servers[1], mw.groups[0]
+	err := target.do(func(s *State) error {
+		return s.AcceptImport("late", &g.slots, source.s.Self.ID, 1, s.Now-s.NodeTimeout)
+	})
+	if err == nil {
+		t.Error("the target accepts the slots")
+	}
+}
+
+// The source does not offer slots while a replica that could be elected is not connected.
+func TestCutoverNeedsSourcesReplica(t *testing.T) {
+	mw := newMigrationWorld(newWorld(t, 1, 3, 1))
+	source, target, g := mw.servers[0], mw.servers[1], mw.groups[0]
+	mw.Cut(source.Node, mw.servers[3].Node)
+	source.streams = nil
+	source.export(g, target)
+	mw.Run(10 * time.Second)
+	if !source.serves(g) {
+		t.Error("the source has not kept the slots")
+	}
+}
+
 // The target does not take slots that its online replica lacks.
 func TestCutoverWaitsForReplica(t *testing.T) {
 	mw := newMigrationWorld(newWorld(t, 1, 3, 1))

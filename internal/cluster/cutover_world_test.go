@@ -248,7 +248,8 @@ func (sv *server) export(g *slotGroup, to *server) {
 	prepared := func() bool {
 		_, missing := count()
 		_, lacking := copied()
-		return missing == 0 && lacking == 0 && sv.onDisk() && to.Up()
+		connected := len(sv.streams) >= sv.s.ElectableReplicas()
+		return missing == 0 && connected && lacking == 0 && sv.onDisk() && to.Up()
 	}
 	sv.await(2*pauseTimeout, prepared, func(ok bool) {
 		if !ok || sv.do(func(s *State) error { return s.PauseExport(&g.slots) }) != nil {
@@ -275,9 +276,9 @@ func (sv *server) offer(id string, g *slotGroup, to *server) {
 		return
 	}
 	source, target := sv.s, to.s.Self.ID
-	answered, waiting := false, true
+	answered, waiting, paused := false, true, to.Now().UnixMilli()
 	sv.Send(to.Node, func() {
-		to.take(id, g, source.Self.ID, epoch, func(taken uint64) {
+		to.take(id, g, source.Self.ID, epoch, paused, func(taken uint64) {
 			var outcome Outcome
 			if taken != 0 {
 				outcome = Outcome{Owner: target, Epoch: taken}
@@ -297,7 +298,7 @@ func (sv *server) offer(id string, g *slotGroup, to *server) {
 }
 
 // take is the target's side of a cutover.
-func (sv *server) take(id string, g *slotGroup, source string, epoch uint64, reply func(epoch uint64)) {
+func (sv *server) take(id string, g *slotGroup, source string, epoch uint64, paused int64, reply func(epoch uint64)) {
 	count := sv.record(func(*State) {})
 	replicas := 0
 	hasKeys := func() bool {
@@ -308,7 +309,7 @@ func (sv *server) take(id string, g *slotGroup, source string, epoch uint64, rep
 	sv.await(pauseTimeout, hasKeys, func(ok bool) {
 		sv.step("accept", func() {
 			if !ok || !sv.imports[id] ||
-				sv.do(func(s *State) error { return s.AcceptImport(id, &g.slots, source, epoch) }) != nil {
+				sv.do(func(s *State) error { return s.AcceptImport(id, &g.slots, source, epoch, paused) }) != nil {
 				reply(0)
 				return
 			}

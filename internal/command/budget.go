@@ -26,7 +26,7 @@ func budgeted(handlers Handlers) Handlers {
 // beginBudget gives the command a full budget, or none if it must not be refused.
 func (c *Ctx) beginBudget() {
 	c.budget, c.inputs = nil, nil
-	if !c.isReplayed() {
+	if !c.MustObey {
 		c.ownBudget = c.Cfg.NewBudget()
 		c.budget = &c.ownBudget
 	}

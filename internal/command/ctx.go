@@ -179,10 +179,6 @@ func (c *Ctx) Rewrite(argv ...[]byte) {
 	}
 }
 
-// isReplayed reports whether a server has accepted the command before: it comes from the master, the append-only file
-// or the source of a slot migration. An error reply then means that the data has diverged.
-func (c *Ctx) isReplayed() bool { return c.MustObey || c.Migrated }
-
 // noLog keeps the command out of the log.
 func (c *Ctx) noLog() { c.Unlogged = true }
 

@@ -181,7 +181,7 @@ func cmsIncrBy(c *Ctx) {
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])
 		count := s.Add(c.Args[i], uint64(n), changing)
-		if count == math.MaxUint32 && !c.isReplayed() {
+		if count == math.MaxUint32 && !c.MustObey {
 			c.Error(errCMSIncrBy)
 		} else {
 			c.Int(int64(count))

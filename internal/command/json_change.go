@@ -215,7 +215,7 @@ func (c *Ctx) popFormatError(format string, path int) string {
 	switch {
 	case !slices.Contains([]string{"STRINGS", "EXPAND", "EXPAND1"}, format):
 		return errJSONFormat
-	case c.Proto == 2 && !c.isReplayed(): // commands of RESP3 clients are replayed in RESP2
+	case c.Proto == 2 && !c.MustObey: // commands of RESP3 clients are replayed in RESP2
 		return errJSONFormat2
 	case format != "STRINGS" && (path >= len(c.Args) || json.IsOne(c.Args[path])):
 		return "Legacy paths are supported only with FORMAT STRINGS"

@@ -13,6 +13,9 @@ func (s *Session) mustLogIn() bool { return !s.Authenticated && !s.Loop.Engine.U
 
 // denied is the error if the session's user may not run the command, or "".
 func (s *Session) denied(c *command.Ctx, row *cmdtable.Row) string {
+	if s.exemptFromACL(row) {
+		return ""
+	}
 	v := s.Check(c, row)
 	if v == acl.Allowed {
 		return ""

@@ -28,6 +28,9 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 		s.sendHeld(c)
 		return
 	}
+	if p.row == nil && s.Importer != nil {
+		p.row = s.importRow(c.Args[0])
+	}
 	row := l.resolve(s, c, p.row)
 	if row != nil {
 		as := row

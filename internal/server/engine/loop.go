@@ -290,7 +290,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	switch {
 	case s.Gone || e.Exiting.Load(): // what came after the data was saved would be lost
 		consumed = len(in)
-	case s.Master != nil && e.Conditions.Any(IsBusy): // the data stands still; see tick
+	case s.replicates() && e.Conditions.Any(IsBusy): // the data stands still; see tick
 		s.postpone()
 	case s.awaitsWork: // the end of a pause has had all try again that was postponed
 		s.postponeFirmly()

@@ -35,7 +35,7 @@ func recordScope(scope *keyspace.Scope, row *cmdtable.Row, argv [][]byte, select
 // handlerScope returns the scope in which the handler of the command that was checked last must stay.
 func (s *Session) handlerScope(row *cmdtable.Row) *keyspace.Scope {
 	switch {
-	case s.Master != nil: // not subject to the ACL
+	case s.Master != nil, s.exemptFromACL(row): // not subject to the ACL
 		return nil
 	case runsCode(row): // each command of a script is checked by itself
 		return nil

@@ -18,6 +18,7 @@ type Importer interface {
 const (
 	errNotImported   = "ERR The command is not about the slots that are being imported"
 	errSlotUncertain = "TRYAGAIN The outcome of the migration of this slot is not known yet"
+	errSlotPaused    = "TRYAGAIN The slot is about to move to another node"
 )
 
 // replicates reports whether the session applies another server's stream, whose sizes that server has accepted.
@@ -26,6 +27,20 @@ func (s *Session) replicates() bool { return s.Master != nil || s.Importer != ni
 // importsData reports whether a command is one with which the source of a slot migration changes keys.
 func (s *Session) importsData(row *cmdtable.Row) bool {
 	return s.Importer != nil && row.Flags&cmdtable.Write != 0 && s.Loop.Engine.routed[row.ID]
+}
+
+// importRow returns the row of an importer's command that rename-command has hidden, or nil.
+func (s *Session) importRow(name []byte) *cmdtable.Row {
+	if row := cmdtable.Lookup(name); row != nil && s.importsData(row) {
+		return row
+	}
+	return nil
+}
+
+// exemptFromACL reports whether a command belongs to the stream of a slot migration. Like a master's stream it is not
+// checked: the user has needed the right to begin the migration.
+func (s *Session) exemptFromACL(row *cmdtable.Row) bool {
+	return s.Importer != nil && s.Multi == nil && (s.importsData(row) || row == selectRow || row == pingRow)
 }
 
 // callImported runs such a command as a replica would: nothing expires, and limits on sizes do not apply. It causes no
@@ -37,7 +52,9 @@ func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Pa
 	}
 	l.obey(true)
 	c.Migrated, c.Lends, l.Worker.Quiet = true, false, true
+	c.User = nil
 	l.Call(s, c, row, p)
+	c.User = s.User
 	c.Migrated, l.Worker.Quiet = false, false
 	l.obey(false)
 	if c.Errors == 0 {
@@ -46,7 +63,8 @@ func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Pa
 }
 
 // writesPausedSlots reports whether a command may write to a slot that is about to change its owner. Redirect has set
-// Loop.Slot.
+// Loop.Slot. A script with keys in another slot runs, and gets an error if it writes to such a slot, as it would a
+// moment later.
 func (s *Session) writesPausedSlots(row *cmdtable.Row) bool {
 	l := s.Loop
 	if !s.has(row, cmdtable.Write|cmdtable.MayReplicate) {
@@ -55,13 +73,10 @@ func (s *Session) writesPausedSlots(row *cmdtable.Row) bool {
 	if l.Slot >= 0 && l.Engine.Slots.Paused.Has(l.Slot) {
 		return true
 	}
-	if s.mayRunCode(row) { // a script may use keys that it does not declare
-		return !runsCode(row) || !l.Engine.Code.Confined(s, s.LastRow, l.Ctx.Args)
+	if row == ExecRow && s.Multi != nil && s.Multi.writesWithoutKeys(l.Engine) {
+		return true
 	}
-	if row == ExecRow {
-		return s.Multi != nil && s.Multi.writesWithoutKeys(l.Engine)
-	}
-	return l.Slot < 0 && row.Flags&cmdtable.Write != 0
+	return l.Slot < 0 && (row.Flags&cmdtable.Write != 0 || s.mayRunCode(row))
 }
 
 // writesWithoutKeys reports whether the transaction has a command like FLUSHALL.

@@ -254,6 +254,9 @@ func (s *Session) redirectFrom(c *command.Ctx, row *cmdtable.Row, keys []keyspac
 	if m.Uncertain.Has(slot) {
 		return errSlotUncertain
 	}
+	if c.InScript && m.Paused.Has(slot) && s.Writes(row) { // a key that the script has not declared
+		return errSlotPaused
+	}
 	if move, ok := m.Moves[slot]; ok {
 		if row == migrateRow {
 			return ""
@@ -416,6 +419,8 @@ func (m *SlotMap) unreachable(space *keyspace.Space, b *Blocked) string {
 	switch {
 	case m.Down:
 		return ErrClusterDown
+	case m.Uncertain.Has(slot):
+		return errSlotUncertain
 	case owner == m.Self, m.Arriving(slot):
 		return ""
 	case owner == nil:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/keyspace"
 )
 
 // timeouts are a loop's blocked commands for which something is to be done at some time, the next one first.
@@ -88,12 +89,23 @@ func (l *Loop) tryAgain(b *Blocked) {
 	if b.Over { // its reply is on its way
 		return
 	}
+	if l.Engine.holdsWrites(b.Keys[0]) {
+		const recheck = 10 // ms
+		b.again = w.Now + recheck
+		l.awaitTimeout(b)
+		return
+	}
 	if l.serve(b) {
 		w.Space().Unwait(w, &b.Waiter)
 		return
 	}
 	b.again = l.serving.Wait.Again
 	l.awaitTimeout(b)
+}
+
+// holdsWrites reports whether a key must not change at the moment.
+func (e *Engine) holdsWrites(k keyspace.Key) bool {
+	return e.Conditions.Any(isPaused|IsBusy) || e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
 }
 
 // EndTimeouts answers all blocked commands whose time-out is over, and tries those again that asked for that.

@@ -275,6 +275,8 @@ func (h *Handover) syncSlots(s *engine.Session, c *command.Ctx) {
 		h.noteProgress(s, c)
 	case word == "secure":
 		h.secure(s, c)
+	case word == "paused":
+		h.notePause(s, c)
 	case word == "take":
 		h.take(s, c)
 	case word == "ended":

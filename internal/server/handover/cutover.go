@@ -74,7 +74,12 @@ func (j *job) cutOver() error {
 func (j *job) awaitPrepared() error {
 	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, reason("A replica of the source does not answer"))
 	defer cancel()
-	if _, err := j.h.awaitReplicas(ctx, func(_, missing, _ int) bool { return missing == 0 }); err != nil {
+	_, err := j.h.awaitReplicas(ctx, func(_, missing, _ int) bool {
+		electable := 0
+		j.h.member.Node.Read(func(s *cluster.State) { electable = s.ElectableReplicas() })
+		return missing == 0 && j.h.replicas.Count() >= electable
+	})
+	if err != nil {
 		return err
 	}
 	return j.h.awaitKept(j.ctx)
@@ -97,6 +102,7 @@ func (j *job) pauseAndOffer() error {
 	}
 	defer h.update(func() { t.paused = time.Since(began).Milliseconds() })
 	h.enter(t, hands, "")
+	j.stream.addControl("PAUSED", t.id, t.source)
 	if _, err := j.send(); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@
 //	PROGRESS, COPIED ────────────────────────────> shows them in its status
 //	SECURE ──────────────────────────────────────> replies when its replicas and its disk have the keys
 //	pauses writes to the slots, sends the rest
+//	PAUSED ──────────────────────────────────────> accepts TAKE for the node timeout from now on
 //	TAKE ────────────────────────────────────────> takes the slots, and replies the new epoch
 //	trims the keys in the background (sweep.go)
 //

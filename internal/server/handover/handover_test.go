@@ -140,8 +140,11 @@ func TestWriteWhileSlotsChangeHands(t *testing.T) {
 	source.AwaitField("blocked_clients", "1")
 	source.Want("get {a}", "before")
 	source.Want("set {d}other value", "OK") // only the migrating slots pause
-	source.Do("EVAL", "return redis.call('del', KEYS[1])", "1", "{d}other")
-	source.Want("exists {d}other", "0")
+	source.Do("EVAL", "return redis.call('set', KEYS[1], 'script')", "1", "{d}other")
+	source.Want("get {d}other", "script")
+	if reply := source.Do("EVAL", "return redis.call('set', '{a}', 'x')", "1", "{d}other"); !reply.IsError() {
+		t.Errorf("a script writes to the paused slot: %s", servertest.Flat(reply))
+	}
 	script := source.server.Dial()
 	script.Send("EVAL", "return redis.call('set', '{a}', 'undeclared')", "0")
 	source.AwaitField("blocked_clients", "2")

@@ -81,6 +81,13 @@ func (st *slotStream) size() (bytes int, keys int64) {
 	return len(st.ready.text), st.keys
 }
 
+// addControl adds a subcommand of CLUSTER SYNCSLOTS.
+func (st *slotStream) addControl(words ...string) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.ready.text = resp.AppendCommand(st.ready.text, order(nil, words...)...)
+}
+
 // addCommand is a changes.Tap: it keeps the commands that write to a slot whose snapshot has begun.
 func (st *slotStream) addCommand(db int, argv [][]byte) {
 	slot := st.writtenSlot(argv)
@@ -133,8 +140,7 @@ func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 	a := db.Arena(k)
 	var restore [][]byte
 	var text []byte
-	const samples = 16
-	if types.MemoryUsage(a, e, samples) <= st.cfg.ProtoMaxBulkLen {
+	if st.fitsOneArgument(a, e) {
 		restore = st.restoreCommand(w, a, e)
 	} else {
 		text = st.buildCommands(a, e)
@@ -150,6 +156,14 @@ func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 	if db.Blessed(k) {
 		st.ready.append([]byte("BLESS"), []byte("SET"), k.Name, []byte("NO-EVICT"))
 	}
+}
+
+// fitsOneArgument reports whether a value is sent with RESTORE. A stream is if at all possible, because commands cannot
+// make a pending entry whose message has been deleted.
+func (st *slotStream) fitsOneArgument(a *arena.Arena, e entry.Entry) bool {
+	const samples = 16
+	size := types.MemoryUsage(a, e, samples)
+	return size <= st.cfg.ProtoMaxBulkLen || e.Type() == entry.Stream && size <= entry.MaxLen/2
 }
 
 var (

@@ -3,6 +3,7 @@ package handover
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/cluster"
@@ -19,7 +20,8 @@ type arrival struct {
 	h       *Handover
 	task    *task
 	session *engine.Session
-	broken  bool // a command of the source has failed
+	broken  atomic.Bool // the keys here differ from the source's; any worker may set it
+	paused  int64       // when the source said that it had paused writes, by cluster.State.Now; 0: it has not
 }
 
 // arriving is what brings the keys of a slot, or nil; the gate must be closed.
@@ -36,7 +38,7 @@ func (h *Handover) arriving(slot int) *arrival {
 func (a *arrival) Imports(slot int) bool { return a.task.slots.Has(slot) && !a.task.given }
 
 // Failed implements engine.Importer.
-func (a *arrival) Failed() { a.broken = true }
+func (a *arrival) Failed() { a.broken.Store(true) }
 
 // Leave implements engine.Importer.
 func (a *arrival) Leave() {
@@ -135,6 +137,7 @@ func (h *Handover) noteProgress(s *engine.Session, c *command.Ctx) {
 
 const (
 	errNoJob         = "ERR No such slot migration job"
+	errBroken        = reason("A command of the migration has failed, or another client has changed its keys on the target")
 	errReplicaBehind = reason("A replica of the target does not have the keys")
 )
 
@@ -145,8 +148,8 @@ func arrivalOf(s *engine.Session, c *command.Ctx) *arrival {
 	switch {
 	case !ok || len(c.Args) != 5 || a.task.id != string(c.Args[3]) || a.task.given:
 		c.Error(errNoJob)
-	case a.broken:
-		c.Error("ERR A command of the migration has failed")
+	case a.broken.Load():
+		c.Buf = append(c.Buf, a.refuse(errBroken)...)
 	default:
 		return a
 	}
@@ -192,6 +195,14 @@ func (a *arrival) refuse(why error) []byte {
 	return reply.Buf
 }
 
+// notePause is CLUSTER SYNCSLOTS PAUSED task source.
+func (h *Handover) notePause(s *engine.Session, c *command.Ctx) {
+	if a := arrivalOf(s, c); a != nil {
+		h.member.Node.Read(func(state *cluster.State) { a.paused = state.Now })
+		c.OK()
+	}
+}
+
 // take is CLUSTER SYNCSLOTS TAKE task epoch: all keys are here, and the source has paused writes. The reply is the
 // epoch under which this node owns the slots, or an error if it never will.
 func (h *Handover) take(s *engine.Session, c *command.Ctx) {
@@ -222,7 +233,10 @@ func (a *arrival) accept(state *cluster.State, epoch uint64) error {
 	if a.session.Gone { // the source may have been told that the slots are still its own
 		return reason("Connection lost to source")
 	}
-	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch); err != nil {
+	if a.broken.Load() {
+		return errBroken
+	}
+	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch, a.paused); err != nil {
 		return err
 	}
 	h.update(func() { t.given = true })
@@ -283,11 +297,13 @@ func (h *Handover) drop(w *keyspace.Worker, id string, why error) {
 	}
 }
 
-// woken is called when the process stood still. Others may have seen this node fail, and the source have gone on with
-// its slots, so an order to take over that has waited here comes too late. The gate is closed by w.
+// woken is called when the process was paused. Its clock may not have counted that time, so it cannot tell whether an
+// offer is too late. The gate is closed by w.
 func (h *Handover) woken(w *keyspace.Worker, _ time.Duration) {
 	for _, a := range slices.Clone(h.arrivals) {
-		h.drop(w, a.task.id, reason("The target stood still"))
+		if a.paused != 0 {
+			h.drop(w, a.task.id, reason("The target's process was paused during the cutover"))
+		}
 	}
 }
 
@@ -312,8 +328,13 @@ func (h *Handover) outcomeOf(s *engine.Session, c *command.Ctx) {
 	h.replyWhenKept(s)
 }
 
-// Changed implements keyspace.Listener.
-func (a *arrival) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
+// Changed implements keyspace.Listener. Only the source may change the keys, but commands like CLUSTER FLUSHSLOT reach
+// them too.
+func (a *arrival) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
+	if !w.Obeys && a.task.slots.Has(w.Space().SlotOf(k)) {
+		a.broken.Store(true)
+	}
+}
 
 // Emptied implements keyspace.Listener.
 func (a *arrival) Emptied(w *keyspace.Worker, _ []*keyspace.DB) { a.h.drop(w, a.task.id, errFlushed) }
@@ -336,6 +357,8 @@ func (h *Handover) dropVain(w *keyspace.Worker) {
 			h.drop(w, t.id, errDemoted)
 		case err != nil:
 			h.drop(w, t.id, reason("The source can't give the slots any more: "+err.Error()))
+		case a.broken.Load():
+			h.drop(w, t.id, errBroken)
 		case a.session.Postponed || a.session.Blocked != nil: // it waits for this node
 		case idle > int64(h.Cfg.ReplTimeout):
 			h.drop(w, t.id, errSilent)

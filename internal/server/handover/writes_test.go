@@ -178,19 +178,60 @@ func TestEveryWriteMigrates(t *testing.T) {
 }
 
 // Of the commands that write without naming keys, these two delete keys of a slot. Flushes end the migration, and the
-// others change no key of a slot that the node serves.
-func TestKeylessWritesMigrate(t *testing.T) {
-	for _, line := range []string{"cluster flushslot 15495", "ft.dropindex index dd"} {
+// others change no key of a slot that the node serves. FT.DROPINDEX also runs on the target, which ends the migration.
+func TestKeylessWritesDuringMigration(t *testing.T) {
+	for line, state := range map[string]string{"cluster flushslot 15495": "success", "ft.dropindex index dd": "failed"} {
 		source, target := startCluster(t)
 		source.Want("ft.create index schema f text", "OK")
 		source.Want("hset {a} f text", "1")
-		source.Want("debug slotmigration prevent-pause 1", "OK")
-		source.Want(migrate+target.id, "OK")
-		source.awaitState("waiting-to-pause")
+		source.holdMigration(target)
 		source.Want(line, "OK")
 		source.Want("debug slotmigration prevent-pause 0", "OK")
-		source.awaitState("success")
-		target.Want("exists {a}", "0")
+		source.Await("the migration ends", func() bool { return source.informs("cluster_slot_migration_active_tasks:0") })
+		if got := source.status()["state"].Str; got != state && got != "success" {
+			t.Errorf("after %s the migration is %s", line, got)
+		}
+		source.awaitEmpty()
+		target.awaitEmpty()
+	}
+}
+
+// holdMigration begins a migration that stays in the state after the snapshot.
+func (n node) holdMigration(target node) {
+	n.T.Helper()
+	n.Want("debug slotmigration prevent-pause 1", "OK")
+	n.Want(migrate+target.id, "OK")
+	n.awaitState("waiting-to-pause")
+}
+
+// A migration fails if another client deletes imported keys.
+func TestImportedKeysAreDeleted(t *testing.T) {
+	source, target := startCluster(t)
+	source.Want("set {a} value", "OK")
+	source.holdMigration(target)
+	target.Want("cluster flushslot 15495", "OK")
+	source.Want("debug slotmigration prevent-pause 0", "OK")
+	source.awaitState("failed")
+	source.Want("get {a}", "value")
+}
+
+// A blocked XREADGROUP does not claim an entry during the cutover, when its timer says that the entry is idle.
+func TestBlockedClaimDuringCutover(t *testing.T) {
+	source, target := startCluster(t)
+	source.Want("xadd {a} 1-1 f v", "1-1")
+	source.Want("xgroup create {a} group 0", "OK")
+	source.Line("xreadgroup group group first streams {a} >")
+	second := source.server.Dial()
+	second.Send(strings.Fields("xreadgroup group group second block 0 claim 3600000 streams {a} >")...)
+	source.AwaitField("blocked_clients", "1")
+	source.Want("debug slotmigration prevent-failover 1", "OK")
+	source.Want(migrate+target.id, "OK")
+	source.awaitState("failover-granted")
+	source.server.MoveClock(2 * time.Hour)
+	source.Line("blpop {d}other 0.05") // its timer comes after the other one
+	source.Want("debug slotmigration prevent-failover 0", "OK")
+	if got := servertest.Flat(second.Receive()); got != moved+target.port() {
+		t.Errorf("the blocked client gets %s", got)
 	}
 }
 
@@ -203,6 +244,13 @@ func TestLargeValuesMigrate(t *testing.T) {
 	}
 	source.Want("pexpireat {a}hash 9000000000000", "1")
 	source.Want("setrange {a}string 3000000 x", "3000001")
+	for i := range 2000 {
+		source.Do("XADD", "{a}stream", fmt.Sprint(i+1), "f", element)
+	}
+	source.Want("xgroup create {a}stream group 0", "OK")
+	source.Line("xreadgroup group group consumer count 3 streams {a}stream >")
+	source.Want("xdel {a}stream 2", "1")
+	pending := servertest.Flat(source.Line("xpending {a}stream group"))
 	want := source.Digest()
 	for _, n := range []node{source, target} {
 		n.Want("config set proto-max-bulk-len 1mb client-query-buffer-limit 1mb", "OK")
@@ -210,6 +258,7 @@ func TestLargeValuesMigrate(t *testing.T) {
 	source.Want(migrate+target.id, "OK")
 	source.awaitState("success")
 	target.Want("pexpiretime {a}hash", "9000000000000")
+	target.Want("xpending {a}stream group", pending)
 	if got := target.Digest(); got != want {
 		t.Errorf("the target's digest is %s, the source's was %s", got, want)
 	}
@@ -221,9 +270,7 @@ func TestTargetDoesNotExpireImportedKeys(t *testing.T) {
 	target.server.MoveClock(time.Hour)
 	source.Want("set {a}key value ex 600", "OK")
 	source.Want("hsetex {a}hash ex 600 fields 1 f v", "1")
-	source.Want("debug slotmigration prevent-pause 1", "OK")
-	source.Want(migrate+target.id, "OK")
-	source.awaitState("waiting-to-pause")
+	source.holdMigration(target)
 	target.Want("set {b} value px 1", "OK")
 	target.AwaitField("expired_keys", "1") // so the active expiry has run
 	source.Want("persist {a}key", "1")
@@ -240,9 +287,7 @@ func TestTargetDoesNotExpireImportedKeys(t *testing.T) {
 func TestStreamIsBounded(t *testing.T) {
 	source, target := startCluster(t)
 	source.Do("CONFIG", "SET", "client-output-buffer-limit", "replica 100000 0 0")
-	source.Want("debug slotmigration prevent-pause 1", "OK")
-	source.Want(migrate+target.id, "OK")
-	source.awaitState("waiting-to-pause")
+	source.holdMigration(target)
 	source.Do("SET", "{a}", strings.Repeat("x", 200_000))
 	if message := source.awaitState("failed"); !strings.Contains(message, "client-output-buffer-limit") {
 		t.Errorf("the migration fails with %q", message)
@@ -265,13 +310,16 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-// A migration needs no more rights than Valkey's documentation gives the user for replication.
+// The user for replication needs the right to one command.
 func TestReplicationUserMigrates(t *testing.T) {
 	source, target := startCluster(t)
-	target.Want("acl setuser replication on >secret +ping +select +cluster|syncslots +@write ~*", "OK")
+	target.Want("acl setuser replication on >secret +cluster|syncslots", "OK")
 	source.Want("config set masteruser replication masterauth secret", "OK")
-	source.Want("set {a} value", "OK")
-	source.Want(migrate+target.id, "OK")
+	source.Want("rpush {a} 1", "1")
+	source.holdMigration(target)
+	source.Want("vadd {a}vectors values 1 1 element", "1")
+	source.Want("sort {a} by {a}* store {a}sorted", "1")
+	source.Want("debug slotmigration prevent-pause 0", "OK")
 	source.awaitState("success")
 	if log := target.Line("acl log"); len(log.Elems) != 0 {
 		t.Errorf("the target has denied %s", servertest.Flat(log))
