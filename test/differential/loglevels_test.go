@@ -62,10 +62,17 @@ func logOfLife(t *testing.T, bin oracle.Binary) map[string]string {
 	run(m, "SET k v", "SAVE", "DEBUG RELOAD", "CONFIG SET appendonly no", "CONFIG SET appendonly yes", "CONFIG REWRITE")
 	run(r, "REPLICAOF "+servers[0].HostPort())
 	oracle.Eventually(t, "the replica to be linked", linked)
-	run(m, "CLIENT KILL TYPE replica")
-	oracle.Eventually(t, "the replica to be linked again", linked)
-	run(r, "CLIENT KILL TYPE master")
-	oracle.Eventually(t, "the replica to be linked once more", linked)
+	// The link's status alone does not tell whether the replica has noticed the loss yet.
+	relink := func(c *oracle.Client, kill string) {
+		syncs := func() string { return m.Info(t, "sync_full") + " " + m.Info(t, "sync_partial_ok") }
+		before := syncs()
+		oracle.Eventually(t, "the link to be cut", func() bool {
+			return c.Must(t, strings.Fields(kill)...).String() != ":0"
+		})
+		oracle.Eventually(t, "the replica to be linked again", func() bool { return syncs() != before && linked() })
+	}
+	relink(m, "CLIENT KILL TYPE replica")
+	relink(r, "CLIENT KILL TYPE master")
 	run(r, "REPLICAOF NO ONE")
 	run(n, "CLUSTER SET-CONFIG-EPOCH 7", "CLUSTER ADDSLOTSRANGE 0 16383")
 	oracle.Eventually(t, "the cluster to work", state("ok"))
