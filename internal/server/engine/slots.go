@@ -50,16 +50,18 @@ func (s *Session) Audience() cluster.Audience {
 
 // Take takes over the state of the cluster.
 func (m *SlotMap) Take(s *cluster.State) {
-	ends := map[*cluster.Node]*Endpoint{}
+	ends := make(map[*cluster.Node]*Endpoint, len(s.Nodes()))
 	self, master, former := m.Self, m.Master, m.ends
 	for _, n := range s.Nodes() {
 		end := Endpoint{
 			IP: n.ClientIP(cluster.Audience{}), IPv6: n.ClientIP(cluster.Audience{IPv6: true}), Hostname: n.Hostname,
 			Port: s.ClientPort(n, cluster.Audience{}), TLSPort: s.ClientPort(n, cluster.Audience{TLS: true}),
 		}
-		if ends[n] = former[n]; ends[n] == nil || *ends[n] != end {
-			ends[n] = &end
+		kept := former[n]
+		if kept == nil || *kept != end {
+			kept = new(end) // a copy, so that unchanged endpoints cost no allocation
 		}
+		ends[n] = kept
 	}
 	m.Down, m.Self, m.Master, m.ends, m.Moves = s.Down(), ends[s.Self], ends[s.Self.Master], ends, nil
 	var owner *cluster.Node
