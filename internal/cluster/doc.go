@@ -26,8 +26,8 @@
 //	no answer for the timeout ──> PFail: one node's suspicion
 //	most masters say the same ──> Fail: told to all, and a replica may take over
 //
-// A node that begins to suspect another one tells all others at once. Redis leaves that to the next pings, which costs
-// a failover up to a second more; nodes of both kinds understand it.
+// A master that begins to suspect a node reports that at once to a few collectors, which are about the same for all
+// masters (gossip.go). Redis leaves it to the next pings, which is slower; nodes of both kinds understand the report.
 //
 // # What must not be forgotten
 //

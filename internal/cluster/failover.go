@@ -4,6 +4,9 @@ package cluster
 //
 //	master fails ── delay ──> ask all masters for a vote ── a majority ──> new epoch, the master's slots, tell all
 //	                 │ longer for replicas with older data
+//
+// A master has one vote per epoch, so elections of different shards at the same time split the vote. Shards therefore
+// take turns (awaitsTurn), and an election that has collided all the same is repeated early (lostToRival).
 type election struct {
 	at     int64  // when the votes are asked for
 	asked  bool   // whether they were asked for
@@ -12,6 +15,11 @@ type election struct {
 	epoch  uint64 // the epoch of the election
 	reason string // why it does not go on, as logged last
 	logged int64  // when
+
+	ahead     int   // failed shards whose turn comes first
+	queuedAt  int64 // when ahead changed last; 0: it was always 0
+	contested bool  // a replica of another shard has asked for votes in this epoch or a later one
+	retries   int   // early repetitions in a row
 }
 
 const (
@@ -56,6 +64,12 @@ func (s *State) advanceElection() {
 	timeout := max(2*s.NodeTimeout, 2000)
 	since := s.Now - e.at
 	if since > 2*timeout {
+		e.retries = 0
+		s.schedule()
+		return
+	}
+	if s.lostToRival() {
+		e.retries++
 		s.schedule()
 		return
 	}
@@ -73,6 +87,12 @@ func (s *State) advanceElection() {
 	case since > timeout:
 		s.stuck(reasonExpired)
 	case !e.asked:
+		s.updateQueue()
+		if s.awaitsTurn() {
+			e.at = s.Now // the election does not expire before it has begun
+			s.stuck(reasonDelay)
+			return
+		}
 		s.askForVotes()
 	case e.votes >= s.quorum():
 		s.log.Noticef("Failover election won: I'm the new master.")
@@ -100,6 +120,7 @@ func (s *State) schedule() {
 	}
 	e := &s.election
 	e.at, e.asked, e.votes, e.rank = s.Now+delay, false, 0, rank
+	e.ahead, e.queuedAt, e.contested = 0, 0, false
 	s.log.Noticef("Start of election delayed for %d milliseconds (rank #%d, offset %d).", delay, rank, s.Offset)
 	s.tellAll(true) // so that the others know this replica's offset
 }
@@ -114,6 +135,56 @@ func (s *State) rank() (n int) {
 		}
 	}
 	return n
+}
+
+// turnTime is how many ms an election is given before the next one may start.
+const turnTime = 500
+
+// updateQueue counts the failed shards whose turn comes before this one's. The order is that of the shard IDs, as in
+// Valkey.
+func (s *State) updateQueue() {
+	ahead := 0
+	for _, n := range s.nodes {
+		awaitsFailover := n.Is(Fail) && n.NumSlots > 0 && n.workingReplicas(Fail|PFail|NoFailover) > 0
+		if awaitsFailover && n.ShardID < s.Self.Master.ShardID {
+			ahead++
+		}
+	}
+	if e := &s.election; ahead != e.ahead {
+		e.ahead, e.queuedAt = ahead, s.Now
+	}
+}
+
+// awaitsTurn reports whether this replica lets other elections go first. Normally the queue empties as fast as those
+// are won. If it stands still, each replica ahead gets turnTime.
+func (s *State) awaitsTurn() bool {
+	e, me := &s.election, s.Self
+	if e.queuedAt == 0 || s.manual.until != 0 {
+		return false
+	}
+	// The replicas of a shard reach the front together, which undoes the delays that had put them in order.
+	position := e.ahead + s.rank()
+	for _, r := range me.Master.Replicas {
+		tied := r.Offset == s.Offset && r.ReplicaPriority == me.ReplicaPriority
+		if tied && r.ID < me.ID && !r.Is(Fail|PFail|NoFailover) {
+			position++
+		}
+	}
+	return s.Now-e.queuedAt < int64(position)*turnTime
+}
+
+// noteRival notes another replica's request for votes.
+func (s *State) noteRival(from *Node, m *Message) {
+	if e := &s.election; e.asked && m.CurrentEpoch >= e.epoch && from.Master != s.Self.Master {
+		e.contested = true
+	}
+}
+
+// lostToRival reports whether the missing votes have probably gone to another shard. The time for which they are
+// awaited doubles with each repetition, in case they are merely slow.
+func (s *State) lostToRival() bool {
+	e := &s.election
+	return e.contested && s.manual.until == 0 && e.votes < s.quorum() && s.Now-e.at > turnTime<<e.retries
 }
 
 func (s *State) askForVotes() {
@@ -149,7 +220,7 @@ func (s *State) vote(from *Node, m *Message) {
 		deny("I don't know its master")
 	case !master.Is(Fail) && m.Marks&markForceAck == 0:
 		deny("its master is up")
-	case s.Now-master.votedAt < 2*s.NodeTimeout:
+	case s.Now-master.votedAt < 2*s.NodeTimeout && master.votedFor != from: // the same replica may try again
 		deny("can't vote about this master before %d milliseconds", 2*s.NodeTimeout-(s.Now-master.votedAt))
 	default:
 		for slot := range Slots {
@@ -158,7 +229,7 @@ func (s *State) vote(from *Node, m *Message) {
 				return
 			}
 		}
-		s.voted, master.votedAt = s.CurrentEpoch, s.Now
+		s.voted, master.votedAt, master.votedFor = s.CurrentEpoch, s.Now, from
 		s.todo |= save | sync
 		s.send(s.header(AuthAck), from.link)
 		s.log.Noticef("Failover auth granted to %s for epoch %d", from, s.CurrentEpoch)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -33,6 +34,7 @@ func (s *State) Tick() {
 
 // Calm says that all nodes are connected, answer, and have nothing to decide, and that the timeout is so long that half
 // a second more or less until the next Tick does not matter. A ping that is not answered by then ends the calm.
+// A node that is only dialed now and then does not end it: see awaitsRedial.
 func (s *State) Calm() bool {
 	if s.down || s.doubt.since != 0 || s.manual.until != 0 ||
 		min(s.NodeTimeout, cmp.Or(s.PingInterval, s.NodeTimeout)) < 5000 {
@@ -40,42 +42,13 @@ func (s *State) Calm() bool {
 	}
 	return !slices.ContainsFunc(s.nodes, func(n *Node) bool {
 		switch {
-		case n.Is(Myself | NoAddr):
+		case n.Is(Myself|NoAddr) || s.awaitsRedial(n):
 			return false
 		case n.Is(Handshake|PFail|Fail) || n.link == nil || !n.link.up:
 			return true
 		}
 		return n.PingSent != 0 && s.Now-n.PingSent >= 500
 	})
-}
-
-// reconnect makes the links that are missing, and forgets nodes that were to be met and never answered.
-func (s *State) reconnect() {
-	s.failing = 0
-	for _, n := range slices.Clone(s.nodes) {
-		if n.Is(Myself | NoAddr) {
-			continue
-		}
-		if n.Is(PFail) {
-			s.failing++
-		}
-		if n.Is(Handshake) && s.Now-n.created > max(s.NodeTimeout, 1000) {
-			s.dropNode(n)
-			continue
-		}
-		if n.link == nil {
-			n.link = &Link{Node: n, Created: s.Now}
-			s.work.Dial = append(s.work.Dial, n.link)
-		}
-	}
-}
-
-// Unreachable tells that a connection could not even be tried, which counts like a ping without an answer.
-func (s *State) Unreachable(l *Link) {
-	if n := l.Node; !l.closed && n.PingSent == 0 {
-		n.PingSent = s.Now
-	}
-	s.Disconnected(l)
 }
 
 // pingOldest pings, of a few nodes by chance, the one that was heard of least recently.
@@ -99,7 +72,7 @@ func (s *State) pingOldest() {
 // suspects. It reports whether a master has lost its replicas and this node could be the one to move there.
 func (s *State) checkNodes() (orphans bool) {
 	me, most, mine := s.Self, 0, 0
-	suspects := s.failing
+	var suspects, newSuspects []*Node
 	for _, n := range s.nodes {
 		if n.Is(Myself | NoAddr | Handshake) {
 			continue
@@ -112,11 +85,18 @@ func (s *State) checkNodes() (orphans bool) {
 				mine = ok
 			}
 		}
+		suspected := n.Is(PFail)
 		s.checkNode(n)
+		if !n.Is(PFail) {
+			continue
+		}
+		suspects = append(suspects, n)
+		if !suspected {
+			newSuspects = append(newSuspects, n)
+		}
 	}
-	if s.failing != suspects {
-		s.tellAll(false) // or it could take a second until a majority has heard of each other's suspicion
-	}
+	s.suspects = suspects
+	s.reportSuspects(newSuspects)
 	return orphans && most >= 2 && mine == most
 }
 
@@ -144,7 +124,6 @@ func (s *State) checkNode(n *Node) {
 	if n.PingSent != 0 && min(s.Now-n.PingSent, silence) > s.NodeTimeout && !n.Is(PFail|Fail) {
 		s.log.Debugf("*** NODE %s possibly failing", n)
 		n.Flags |= PFail
-		s.failing++
 		s.todo |= evaluate
 		s.judge(n) // a single master decides alone
 	}
@@ -154,9 +133,10 @@ func (s *State) checkNode(n *Node) {
 func (s *State) noteAnswer(n *Node) {
 	n.PongReceived, n.PingSent = s.Now, 0
 	n.owed = max(n.owed-1, 0)
+	n.reports = nil // they are about an outage that is over, and must not count towards the quorum in the next one
 	if n.Is(PFail) {
 		n.Flags &^= PFail
-		s.todo |= save | evaluate
+		s.healthChanged(n)
 	} else if n.Is(Fail) {
 		s.forgive(n)
 	}
@@ -176,7 +156,16 @@ func (s *State) forgive(n *Node) {
 		return
 	}
 	n.Flags &^= Fail
-	s.todo |= save | evaluate
+	s.healthChanged(n)
+}
+
+// healthChanged is called when a node's PFail or Fail flag has changed. Evaluating the cluster looks at all nodes, and
+// only those with slots matter to it.
+func (s *State) healthChanged(n *Node) {
+	s.todo |= save
+	if n.NumSlots > 0 {
+		s.todo |= evaluate
+	}
 }
 
 // noteReport notes what a master says of a node.
@@ -187,30 +176,44 @@ func (s *State) noteReport(n, by *Node, fails bool) {
 		}
 		return
 	}
-	if i := slices.IndexFunc(n.reports, func(r failureReport) bool { return r.by == by }); i >= 0 {
-		n.reports[i].at = s.Now
-	} else {
-		n.reports = append(n.reports, failureReport{by, s.Now})
+	if _, known := n.reports[by]; !known {
 		s.log.Verbosef("Node %s reported node %s as not reachable.", by, n)
 	}
+	if n.reports == nil {
+		n.reports = map[*Node]int64{}
+	}
+	n.reports[by], n.reportedAt = s.Now, s.Now
 	s.judge(n)
 }
 
 func (s *State) dropReport(n, by *Node) bool {
-	before := len(n.reports)
-	n.reports = slices.DeleteFunc(n.reports, func(r failureReport) bool { return r.by == by })
-	return len(n.reports) != before
+	_, known := n.reports[by]
+	delete(n.reports, by)
+	return known
 }
 
 // FailureReports counts the masters that say that a node fails, this one left out.
 func (s *State) FailureReports(n *Node) int {
-	n.reports = slices.DeleteFunc(n.reports, func(r failureReport) bool { return s.Now-r.at > 2*s.NodeTimeout })
+	maps.DeleteFunc(n.reports, func(_ *Node, at int64) bool { return s.reportExpired(at) })
 	return len(n.reports)
 }
+
+// isReported reports in constant time whether a master has recently said that a node fails.
+func (s *State) isReported(n *Node) bool {
+	if n.reports != nil && (len(n.reports) == 0 || s.reportExpired(n.reportedAt)) {
+		n.reports = nil
+	}
+	return n.reports != nil
+}
+
+func (s *State) reportExpired(at int64) bool { return s.Now-at > 2*s.NodeTimeout }
 
 // judge declares a node as failed if this one can't reach it and most masters say the same.
 func (s *State) judge(n *Node) {
 	if !n.Is(PFail) || n.Is(Fail) {
+		return
+	}
+	if len(n.reports)+1 < s.quorum() { // too few even with the expired ones, so there is no need to look at each
 		return
 	}
 	votes := s.FailureReports(n)
@@ -230,7 +233,7 @@ func (s *State) judge(n *Node) {
 func (s *State) condemn(n *Node) {
 	n.Flags = n.Flags&^PFail | Fail
 	n.failedAt = s.Now
-	s.todo |= save | evaluate
+	s.healthChanged(n)
 }
 
 func (s *State) receiveFail(from *Node, m *Message) {

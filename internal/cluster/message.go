@@ -83,7 +83,8 @@ type Message struct {
 	Payload   []byte
 }
 
-// Gossip is what a message tells about another node. Times are Unix seconds.
+// Gossip is what a message tells about another node. Times are Unix seconds. The strings of a decoded message's
+// entries share one allocation, so clone those that are kept.
 type Gossip struct {
 	ID           string
 	PingSent     uint32
@@ -133,7 +134,8 @@ func MessageLen(prefix []byte) (int, error) {
 // Encode returns the message as it is sent.
 func (m *Message) Encode() []byte {
 	be := binary.BigEndian
-	b := make([]byte, headerLen, headerLen+gossipLen*len(m.Gossip)+updateLen)
+	const usualExtensions = 128 // bytes; a shard ID and a secret
+	b := make([]byte, headerLen, headerLen+gossipLen*len(m.Gossip)+usualExtensions)
 	copy(b, signature)
 	be.PutUint16(b[atVersion:], version)
 	be.PutUint16(b[atPort:], uint16(m.Port))
@@ -247,7 +249,12 @@ func (m *Message) speakable() bool {
 }
 
 func speakable(address string) bool {
-	return !strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r >= 0x7f || r == ',' })
+	for i := range len(address) {
+		if c := address[i]; c <= ' ' || c >= 0x7f || c == ',' {
+			return false
+		}
+	}
+	return true
 }
 
 // decodeContent reads what follows the header and returns what is left.
@@ -300,9 +307,12 @@ func (m *Message) decodeGossip(b []byte, count, extensions int) (rest []byte, er
 		return nil, errShort
 	}
 	m.Gossip = make([]Gossip, count)
+	entries := string(b[:count*gossipLen])
 	for i := range m.Gossip {
+		entry := entries[i*gossipLen:]
+		ip, _, _ := strings.Cut(entry[48:48+ipLen], "\x00")
 		m.Gossip[i] = Gossip{
-			ID: string(b[:idLen]), PingSent: be.Uint32(b[40:]), PongReceived: be.Uint32(b[44:]), IP: text(b[48 : 48+ipLen]),
+			ID: entry[:idLen], PingSent: be.Uint32(b[40:]), PongReceived: be.Uint32(b[44:]), IP: ip,
 			Port: int(be.Uint16(b[94:])), BusPort: int(be.Uint16(b[96:])), OtherPort: int(be.Uint16(b[100:])),
 			Flags: Flags(be.Uint16(b[98:])),
 		}

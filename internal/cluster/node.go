@@ -44,36 +44,45 @@ func (f Flags) String() string {
 }
 
 // Node is what is known of one node. Times are Unix milliseconds, 0 being never.
+//
+// The fields that every tick reads for every node come first, to share a cache line. Slots comes last, where the
+// garbage collector need not scan it.
 type Node struct {
+	Flags        Flags // flags without a name here are kept and passed on
+	NumSlots     int
+	PingSent     int64 // the ping that waits for its pong; 0: none
+	PongReceived int64
+	dataReceived int64
+	link         *Link           // to it
+	reports      map[*Node]int64 // masters that say that it fails, and when each said so last
+	lastSample   uint64          // the last gossip sample that it was in; see State.samples
+
 	ID          string
 	IP          string
 	Port        int // for clients with TLS if the bus has it, else for those without
 	OtherPort   int // for the other ones; 0: none, or not told
 	BusPort     int
 	Profile            // as it said last
-	Flags       Flags  // flags without a name here are kept and passed on
 	ConfigEpoch uint64 // of the slots it serves
-	Slots       SlotSet
-	NumSlots    int
-	Master      *Node // of a replica; nil: not known
+	Master      *Node  // of a replica; nil: not known
 	Replicas    []*Node
 	Offset      int64 // in the replication stream, as it said last
 
-	PingSent     int64 // the ping that waits for its pong; 0: none
-	PongReceived int64
+	inbound   *Link // from it
+	dialect   Dialect
+	dialedAt  int64
+	dialDelay int64 // ms from dialedAt until the next attempt
 
-	link    *Link // to it
-	inbound *Link // from it
-	dialect Dialect
+	created    int64
+	metAt      int64 // when an operator had it meet this node; 0: it was told of by others, or before a restart
+	failedAt   int64
+	reportedAt int64 // of the newest failure report
+	votedAt    int64 // this node's last vote for one of its replicas
+	votedFor   *Node // that replica
+	orphanedAt int64 // since when it has no working replica
+	owed       int   // answers until the one that this node waits for in its doubt
 
-	created      int64
-	metAt        int64 // when an operator had it meet this node; 0: it was told of by others, or before a restart
-	dataReceived int64
-	failedAt     int64
-	votedAt      int64 // this node's last vote for one of its replicas
-	orphanedAt   int64 // since when it has no working replica
-	reports      []failureReport
-	owed         int // answers until the one that this node waits for in its doubt
+	Slots SlotSet
 }
 
 // String is how logs name the node.
@@ -130,11 +139,6 @@ func (n *Node) Shard() string {
 	return n.ShardID
 }
 
-type failureReport struct {
-	by *Node
-	at int64
-}
-
 // Is reports whether the node has one of the flags.
 func (n *Node) Is(f Flags) bool { return n.Flags&f != 0 }
 
@@ -177,7 +181,7 @@ func validID(id string) bool {
 // addReplica keeps replicas in the order of their IDs, so that all nodes show the same.
 func (n *Node) addReplica(r *Node) {
 	if !slices.Contains(n.Replicas, r) {
-		at, _ := slices.BinarySearchFunc(n.Replicas, r, func(a, b *Node) int { return strings.Compare(a.ID, b.ID) })
+		at, _ := slices.BinarySearchFunc(n.Replicas, r, compareIDs)
 		n.Replicas = slices.Insert(n.Replicas, at, r)
 		n.Flags |= MigrateTo
 	}

@@ -1,5 +1,7 @@
 package cluster
 
+import "strings"
+
 // Receive takes up a message that has arrived over a link. A message on a channel is returned: its subscribers are the
 // owner's matter.
 func (s *State) Receive(l *Link, data []byte) (published *Message) {
@@ -30,6 +32,7 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 	}
 	if from != nil && from != s.Self {
 		from.dataReceived = s.Now
+		from.resetBackoff()
 		if !from.Is(Handshake) {
 			s.noteProgress(from, m)
 		}
@@ -45,6 +48,7 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		}
 	case AuthRequest:
 		if from != nil {
+			s.noteRival(from, m)
 			s.vote(from, m)
 		}
 	case AuthAck:
@@ -84,6 +88,7 @@ func (s *State) sender(l *Link, m *Message) *Node {
 			s.closeLink(n.inbound)
 		}
 		n.inbound, l.Node = l, n
+		s.abandonStalledDial(n)
 	}
 	return n
 }
@@ -259,6 +264,7 @@ func (s *State) updateRole(n *Node, m *Message) {
 		s.promote(n)
 		return
 	}
+	hadSlots := n.NumSlots > 0
 	if n.Is(Master) {
 		s.dropSlotsOf(n)
 		n.Flags = n.Flags&^(Master|MigrateTo) | Replica
@@ -274,6 +280,11 @@ func (s *State) updateRole(n *Node, m *Message) {
 	master.addReplica(n)
 	n.Master = master
 	s.todo |= save
+	// A former master may announce that it follows its replica before that one's own message arrives. Its header has
+	// the successor's epoch and slots, which would otherwise be without an owner until then.
+	if hadSlots && master.Master == n && m.ConfigEpoch >= n.ConfigEpoch {
+		s.receiveUpdate(&Message{About: master.ID, Epoch: m.ConfigEpoch, Claims: &m.Slots})
+	}
 }
 
 // compareSlots compares the slots that a node claims, or its master, with what is known, and tells it if it is the one
@@ -320,8 +331,8 @@ func (s *State) receiveGossip(from *Node, m *Message) {
 		n := s.byID[g.ID]
 		if n == nil {
 			if g.Flags&NoAddr == 0 && validID(g.ID) && !s.isForgotten(g.ID) && len(s.nodes) < mostNodes {
-				n = s.addNode(g.ID, g.Flags&^(Myself|Handshake))
-				n.IP, n.Port, n.OtherPort, n.BusPort = g.IP, g.Port, g.OtherPort, g.BusPort
+				n = s.addNode(strings.Clone(g.ID), g.Flags&^(Myself|Handshake))
+				n.IP, n.Port, n.OtherPort, n.BusPort = strings.Clone(g.IP), g.Port, g.OtherPort, g.BusPort
 			}
 			continue
 		}
@@ -332,7 +343,8 @@ func (s *State) receiveGossip(from *Node, m *Message) {
 		} else if from.Is(Master) && n != s.Self {
 			s.noteReport(n, from, fails)
 		}
-		if !fails && n.PingSent == 0 && s.FailureReports(n) == 0 {
+		// Only a pong clears Fail, so the ping of a node with that flag is not put off.
+		if !fails && n.PingSent == 0 && !n.Is(Fail) && !s.isReported(n) {
 			// Not by a clock that is ahead.
 			if pong := int64(g.PongReceived) * 1000; pong > n.PongReceived && pong <= s.Now+500 {
 				n.PongReceived = pong
@@ -340,7 +352,8 @@ func (s *State) receiveGossip(from *Node, m *Message) {
 		}
 		if n.Is(Fail|PFail|NoAddr) && !fails && g.Flags&NoAddr == 0 && !n.sameAddress(g.IP, g.Port, g.BusPort) {
 			s.closeLink(n.link)
-			n.IP, n.Port, n.OtherPort, n.BusPort = g.IP, g.Port, g.OtherPort, g.BusPort
+			n.resetBackoff()
+			n.IP, n.Port, n.OtherPort, n.BusPort = strings.Clone(g.IP), g.Port, g.OtherPort, g.BusPort
 			n.Flags &^= NoAddr
 			s.changed = true
 		}

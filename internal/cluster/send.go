@@ -16,10 +16,13 @@ func (s *State) Connected(l *Link) {
 	}
 	l.up = true
 	waiting := n.PingSent
-	if n.Is(MeetIt) {
+	switch {
+	case n.Is(MeetIt):
 		s.sendPing(l, Meet) // and again over the next connection, should this one break before the answer
-	} else {
+	case n.PongReceived == 0:
 		s.sendPing(l, Ping)
+	default: // after a restart or a partition all links come up together
+		s.sendGossip(l, Ping, nil)
 	}
 	if waiting != 0 {
 		n.PingSent = waiting // of the former connection
@@ -115,9 +118,11 @@ func (s *State) broadcast(m *Message) {
 	s.send(m, links...)
 }
 
-// sendPing sends a Ping, Pong or Meet, with gossip about some other nodes, and about all that seem to fail, so that
-// word of that spreads within the time in which reports count.
-func (s *State) sendPing(l *Link, t MessageType) {
+// sendPing sends a Ping, Pong or Meet with the usual gossip.
+func (s *State) sendPing(l *Link, t MessageType) { s.sendGossip(l, t, s.sampleGossip()) }
+
+// sendGossip sends a Ping, Pong or Meet with gossip about the given nodes.
+func (s *State) sendGossip(l *Link, t MessageType, about []*Node) {
 	m := s.header(t)
 	m.To = l.dialect
 	if l.Node != nil {
@@ -139,32 +144,11 @@ func (s *State) sendPing(l *Link, t MessageType) {
 	if !l.Inbound && t == Ping {
 		l.Node.PingSent = s.Now
 	}
-	fresh := len(s.nodes) - 2 // neither this node nor the receiver
-	wanted := min(max(len(s.nodes)*s.GossipPercent/100, 3), fresh)
-	var told []*Node
-	if l.Node != nil && l.Node.Is(Fail) { // one that stood still has to know: see doubt
-		told = append(told, l.Node)
+	if n := l.Node; n != nil && n.Is(Fail) && !slices.Contains(about, n) { // one that stood still has to know: see doubt
+		about = append(about, n)
 	}
-	for tries := wanted * 3; fresh > 0 && len(told) < wanted && tries > 0; tries-- {
-		n := s.nodes[s.rand.IntN(len(s.nodes))]
-		switch {
-		case n == s.Self || n.Is(PFail) || slices.Contains(told, n):
-			continue
-		case n.Is(Handshake|NoAddr) || n.link == nil && n.NumSlots == 0:
-			fresh--
-			continue
-		}
-		told = append(told, n)
-		fresh--
-	}
-	if s.failing > 0 {
-		for _, n := range s.nodes {
-			if n.Is(PFail) && !n.Is(Handshake|NoAddr) {
-				told = append(told, n)
-			}
-		}
-	}
-	for _, n := range told {
+	m.Gossip = make([]Gossip, 0, len(about))
+	for _, n := range about {
 		m.Gossip = append(m.Gossip, Gossip{
 			ID: n.ID, PingSent: uint32(n.PingSent / 1000), PongReceived: uint32(n.PongReceived / 1000),
 			IP: n.IP, Port: n.Port, BusPort: n.BusPort, OtherPort: n.OtherPort, Flags: n.Flags,
@@ -177,8 +161,8 @@ func (s *State) sendPing(l *Link, t MessageType) {
 // link does not qualify even if it has a node: anybody can connect and claim an ID, and every Pong reveals some.
 func (l *Link) reachesKnownNode() bool { return !l.Inbound && !l.Node.Is(Handshake) }
 
-// tellAll sends a Pong to all nodes, which makes them learn at once what has changed here; onlyShard leaves out nodes
-// of other shards.
+// tellAll sends a Pong without gossip to all nodes, which makes them learn at once what has changed here; onlyShard
+// leaves out nodes of other shards.
 func (s *State) tellAll(onlyShard bool) {
 	me := s.Self
 	for _, n := range s.nodes {
@@ -188,7 +172,7 @@ func (s *State) tellAll(onlyShard bool) {
 		if onlyShard && (!n.Is(Replica) || n.Master == nil || n.Master != me && n.Master != me.Master) {
 			continue
 		}
-		s.sendPing(n.link, Pong)
+		s.sendGossip(n.link, Pong, nil)
 	}
 }
 

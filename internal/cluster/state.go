@@ -64,7 +64,10 @@ type State struct {
 	minorityAt int64  // when this node was last with a minority of the masters
 	lastEpoch  uint64 // CurrentEpoch at the last tick
 	pinged     int64  // when one of the nodes was last pinged by chance
-	failing    int    // nodes with PFail, as of the last tick
+
+	suspects    []*Node // nodes with PFail, as of the last tick
+	nextSuspect int     // index of the one that gossip has named last
+	samples     uint64  // how many gossip samples were drawn
 
 	election   election
 	manual     manualFailover
@@ -130,6 +133,7 @@ const (
 	sync                          // a decision of this node: it has to be on disk before any message tells of it
 	lookElection                  // whether this replica takes over
 	lookManual                    // whether a manual failover goes on
+	announce                      // this node's new role, to all nodes
 )
 
 // New makes the state of a node that knows no other one yet. It is down for a moment.
@@ -153,11 +157,14 @@ func (s *State) finish() {
 		if do&lookManual != 0 && s.Self.Is(Replica) {
 			s.advanceManualFailover()
 			s.advanceElection()
-		} else if do&lookElection != 0 {
+		} else if do&lookElection != 0 || do&evaluate != 0 && s.election.ahead > 0 { // its turn may have come
 			s.advanceElection()
 		}
 		if do&evaluate != 0 {
 			s.evaluate()
+		}
+		if do&announce != 0 {
+			s.tellAll(false)
 		}
 		s.work.Save = s.work.Save || do&save != 0
 		s.work.Sync = s.work.Sync || do&sync != 0
@@ -215,6 +222,7 @@ func (s *State) dropNode(n *Node) {
 	}
 	s.closeLink(n.link)
 	s.closeLink(n.inbound)
+	s.suspects = slices.DeleteFunc(s.suspects, func(o *Node) bool { return o == n })
 	s.nodes = slices.DeleteFunc(s.nodes, func(o *Node) bool { return o == n })
 	delete(s.byID, n.ID)
 }
@@ -293,7 +301,8 @@ func (s *State) follow(master *Node) {
 	s.stale = SlotSet{} // it tells of its own
 	me.Master = master
 	master.addReplica(me)
-	s.election = election{} // votes about another master are worth nothing
+	s.election = election{}   // votes about another master are worth nothing
+	s.todo |= save | announce // masters vote only for a node that they know as a replica
 	s.endManualFailover()
 	s.changed = true
 }

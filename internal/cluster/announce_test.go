@@ -1,0 +1,63 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+)
+
+// After a manual failover the former master can take over again at once: the voters know that it is a replica.
+func TestFailoverAndBack(t *testing.T) {
+	seeds(t, 20, func(seed uint64) {
+		w := newWorld(t, seed, 3, 1)
+		w.gentle = true
+		w.setTimeout(largeTimeout)
+		master, replica := w.nodes[0], w.nodes[3]
+		for range 4 {
+			replica.must(replica.do(func(s *State) error { return s.Failover(Agreed) }))
+			w.until(2*time.Second, func() bool { return master.s.Self.Is(Replica) })
+			w.Run(500 * time.Millisecond)
+			master, replica = replica, master
+		}
+	})
+}
+
+func TestNewMasterOfReplicaIsAnnounced(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	w.setTimeout(largeTimeout)
+	replica, masterID := w.nodes[3], w.nodes[1].s.Self.ID
+	replica.must(replica.do(func(s *State) error { return s.Replicate(masterID, false) }))
+	w.Run(2 * w.MaxDelay)
+	for _, m := range w.nodes {
+		if got := m.s.Node(replica.s.Self.ID).Master.ID; got != masterID {
+			t.Errorf("node %d takes it for a replica of %s", m.ID, got)
+		}
+	}
+}
+
+// The former master's announcement may overtake that of its successor. The slots must have an owner all the time.
+func TestDemotionArrivesBeforePromotion(t *testing.T) {
+	w := newWorld(t, 1, 3, 2)
+	w.setTimeout(largeTimeout)
+	heir := w.nodes[3]
+	observers := []*machine{w.nodes[4], w.nodes[6]} // replicas of another master and of the same one
+	for _, m := range observers {
+		w.Cut(m.Node, heir.Node)
+	}
+	heir.must(heir.do(func(s *State) error { return s.Failover(Agreed) }))
+	for range 2000 {
+		w.Run(time.Millisecond)
+		for _, m := range observers {
+			if m.s.Down() {
+				t.Fatalf("node %d is down", m.ID)
+			}
+		}
+	}
+	for _, m := range observers {
+		if m.s.Owner(0).ID != heir.s.Self.ID {
+			t.Errorf("node %d does not know the new master", m.ID)
+		}
+	}
+	if w.nodes[6].source != heir {
+		t.Error("the other replica does not follow the new master")
+	}
+}
