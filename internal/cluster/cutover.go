@@ -508,7 +508,7 @@ func (s *State) ClaimImport(id string, replicated bool) (epoch uint64, err error
 	}
 	s.stale.RemoveAll(&in.slots)
 	if source := s.byID[in.source]; source != nil {
-		source.noteImported(&in.slots)
+		s.noteImported(source.Shard(), &in.slots)
 	}
 	in.claimed = true
 	s.newEpoch()
@@ -565,20 +565,22 @@ func (s *State) newEpoch() {
 	s.log.Noticef("New configEpoch set to %d", s.Self.ConfigEpoch)
 }
 
-// noteImported remembers that this node has imported slots from n.
-func (n *Node) noteImported(slots *SlotSet) {
-	if n.imported == nil {
-		n.imported = new(SlotSet)
+// noteImported remembers that this node has imported slots from a shard.
+func (s *State) noteImported(shard string, slots *SlotSet) {
+	if s.imported == nil {
+		s.imported = map[string]SlotSet{}
 	}
-	n.imported.AddAll(slots)
+	all := s.imported[shard]
+	all.AddAll(slots)
+	s.imported[shard] = all
 }
 
-// withoutImported removes from what a third node says about n the slots that this node has imported from n and still
-// claims. That node may know a newer epoch of n without knowing that n gave the slots away.
+// withoutImported removes from what a third node says about n the slots that this node has imported from n's shard and
+// still claims. That node may know a newer epoch of the shard without knowing that it gave the slots away.
 func (s *State) withoutImported(n *Node, slots SlotSet) *SlotSet {
-	if n.imported != nil {
+	if imported, ok := s.imported[n.Shard()]; ok {
 		mine := s.claims(s.Self)
-		mine.keepAll(n.imported)
+		mine.keepAll(&imported)
 		slots.RemoveAll(&mine)
 	}
 	return &slots
