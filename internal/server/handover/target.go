@@ -137,7 +137,7 @@ func (h *Handover) noteProgress(s *engine.Session, c *command.Ctx) {
 
 const (
 	errNoJob         = "ERR No such slot migration job"
-	errBroken        = reason("A command of the migration has failed, or another client has changed its keys on the target")
+	errBroken        = reason("A command of the migration has failed, or a client has changed its keys on the target")
 	errReplicaBehind = reason("A replica of the target does not have the keys")
 )
 

@@ -180,14 +180,15 @@ func TestEveryWriteMigrates(t *testing.T) {
 // Of the commands that write without naming keys, these two delete keys of a slot. Flushes end the migration, and the
 // others change no key of a slot that the node serves. FT.DROPINDEX also runs on the target, which ends the migration.
 func TestKeylessWritesDuringMigration(t *testing.T) {
-	for line, state := range map[string]string{"cluster flushslot 15495": "success", "ft.dropindex index dd": "failed"} {
+	states := map[string]string{"cluster flushslot 15495": "success", "ft.dropindex index dd": "failed"}
+	for line, state := range states {
 		source, target := startCluster(t)
 		source.Want("ft.create index schema f text", "OK")
 		source.Want("hset {a} f text", "1")
 		source.holdMigration(target)
 		source.Want(line, "OK")
 		source.Want("debug slotmigration prevent-pause 0", "OK")
-		source.Await("the migration ends", func() bool { return source.informs("cluster_slot_migration_active_tasks:0") })
+		source.Await("its end", func() bool { return source.informs("cluster_slot_migration_active_tasks:0") })
 		if got := source.status()["state"].Str; got != state && got != "success" {
 			t.Errorf("after %s the migration is %s", line, got)
 		}
