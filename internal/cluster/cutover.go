@@ -108,7 +108,7 @@ func (s *State) resumeManualFailover() {
 // mayCutOver returns why this master must not give or take slots now, or nil.
 func (s *State) mayCutOver() error {
 	switch {
-	case s.Self.Is(Replica), s.manual.until != 0, s.InDoubt():
+	case s.Self.Is(Replica), s.InDoubt(), s.mayBeReplaced():
 		return errFailover
 	case s.down:
 		return refuse("the cluster is down")
@@ -236,8 +236,7 @@ func (s *State) ResolveExport(id, by string, o Outcome) {
 	case o.Owner != "":
 		s.handOver(s.export.Slots, o.Owner, o.Epoch)
 	case by != s.Arbiter():
-	case s.exportPhase == ExportInDoubt && s.mayCutOver() != nil:
-		// A replica may have replaced this node, and then the slots are not this node's to keep.
+	case s.exportPhase == ExportInDoubt && s.mayBeReplaced(): // then the slots are not this node's to keep
 	case by == s.export.Target:
 		s.keepExport()
 	default:
@@ -499,7 +498,7 @@ func (s *State) ClaimImport(id string, replicated bool) (epoch uint64, err error
 	if in == nil {
 		return 0, errFailover
 	}
-	if s.InDoubt() || !replicated && (s.down || s.Now-in.since < 2*s.NodeTimeout) {
+	if s.InDoubt() || s.mayBeReplaced() || !replicated && (s.down || s.Now-in.since < 2*s.NodeTimeout) {
 		return 0, nil
 	}
 	for slot := range in.slots.All() {
@@ -539,7 +538,7 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, known b
 	}
 	var owner *Node
 	for slot := range e.Slots.All() {
-		if n := s.slots[slot]; n != nil && n.Shard() != sourceShard {
+		if n := s.slots[slot]; n != nil && n.Shard() != sourceShard && (n == s.Self || n.ConfigEpoch > e.Epoch) {
 			owner = n
 		}
 	}
@@ -549,7 +548,7 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, known b
 	claimed := owner.Slots
 	claimed.RemoveAll(&s.unclaimed)
 	claimed.keepAll(&e.Slots)
-	current := owner.ConfigEpoch > e.Epoch
+	current := true
 	if owner == s.Self {
 		// If this node is in doubt about an earlier export of the slots, the node that asks has taken them since.
 		current = s.export == nil || s.export.Epoch > e.Epoch || !s.export.Slots.Overlaps(&e.Slots)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"vermilion/internal/base/campaign"
 )
 
 // migrateAtRandom starts some migrations at the same time.
@@ -103,6 +105,44 @@ func TestBothSidesInDoubt(t *testing.T) {
 	first.disk = file
 	mw.settle()
 }
+
+// Concurrent imports give masters the same epoch. A master that is being replaced must not resolve that by taking an
+// epoch above its successor's.
+func TestNoNewEpochDuringFailover(t *testing.T) {
+	for _, mode := range []FailoverMode{Agreed, Forced} {
+		w := newWorld(t, 1, 3, 1)
+		old, heir := w.nodes[0], w.nodes[3]
+		heir.must(heir.do(func(s *State) error { return s.Failover(mode) }))
+		for began := w.Elapsed(); old.s.CurrentEpoch == old.s.lastEpoch && w.Elapsed()-began < time.Second; {
+			w.Run(100 * time.Microsecond) // until the request for votes arrives
+		}
+		old.must(old.do(func(s *State) error { s.resolveCollision(&Node{ID: "z"}); return nil }))
+		w.Run(10 * time.Second)
+		if w.mustAgree(); heir.s.Self.Is(Replica) || old.s.Self.Is(Master) {
+			t.Errorf("mode %d: the failover was undone", mode)
+		}
+	}
+}
+
+// Manual failovers lose nothing while slots migrate.
+func TestManualFailoverDuringMigrations(t *testing.T) {
+	seeds(t, 25, func(seed uint64) {
+		mw := newMigrationWorld(newWorld(t, seed, 3, 1))
+		mw.gentle = true
+		for range 60 {
+			mw.migrateAtRandom()
+			if sv := mw.servers[mw.Rand.IntN(len(mw.servers))]; mw.Rand.IntN(3) == 0 {
+				_ = sv.do(func(s *State) error { return s.Failover(Agreed) }) // a master refuses
+			}
+			mw.Run(time.Duration(mw.Rand.IntN(100)) * time.Millisecond)
+		}
+		mw.settle()
+	})
+}
+
+// Seeds with which a source stayed in doubt.
+func TestStaleOwnerAtTarget(t *testing.T)   { campaign.Replay(t, 1107, TestCutoverChaos) }
+func TestTwoSuccessorsInDoubt(t *testing.T) { campaign.Replay(t, 1196, TestCutoverChaos) }
 
 // at calls do before a step of a cutover on any server.
 func (mw *migrationWorld) at(step string, do func()) {

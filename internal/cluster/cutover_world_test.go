@@ -414,6 +414,9 @@ func (mw *migrationWorld) settle() {
 	})
 	mw.Run(5 * time.Second)
 	mw.mustAgree()
+	if masters := mw.servers[0].s.Size(); masters != 3 {
+		mw.t.Fatalf("seed %d: %d masters have slots, so a failover was undone in part", mw.seed, masters)
+	}
 	for _, g := range mw.groups {
 		if owner := mw.owner(g); owner == nil || owner.s.Self.Shard() != g.shard {
 			mw.t.Fatalf("seed %d: slot %d is not served by the shard that has its data", mw.seed, g.first)

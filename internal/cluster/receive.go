@@ -48,6 +48,9 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		}
 	case AuthRequest:
 		if from != nil {
+			if from.Master == s.Self {
+				s.challengedAt = s.Now
+			}
 			s.noteRival(from, m)
 			s.vote(from, m)
 		}
@@ -325,7 +328,7 @@ func (s *State) compareSlots(from *Node, m *Message) {
 // resolveCollision gives one of two masters with the same epoch a new one: that with the smaller ID, so that there is
 // always one that stays.
 func (s *State) resolveCollision(other *Node) {
-	if other.ID <= s.Self.ID {
+	if other.ID <= s.Self.ID || s.Self.NumSlots > 0 && s.mayBeReplaced() {
 		return
 	}
 	s.CurrentEpoch++

@@ -75,12 +75,13 @@ type State struct {
 	nextSuspect int     // index of the one that gossip has named last
 	samples     uint64  // how many gossip samples were drawn
 
-	election  election
-	manual    manualFailover
-	postponed *Node // the replica whose manual failover waits for the end of a cutover
-	woke      int64 // when it went on after it stood still; 0: it never did
-	doubt     doubt
-	voted     uint64 // epoch of the last vote
+	election     election
+	manual       manualFailover
+	challengedAt int64 // when a replica of this master last asked for votes; 0: never
+	postponed    *Node // the replica whose manual failover waits for the end of a cutover
+	woke         int64 // when it went on after it stood still; 0: it never did
+	doubt        doubt
+	voted        uint64 // epoch of the last vote
 
 	todo todo
 	work Work
@@ -307,6 +308,7 @@ func (s *State) follow(master *Node) {
 	s.closeSlots()      // the new master may end moves without telling its replicas
 	s.stale = SlotSet{} // it tells of its own
 	s.export, s.exportPhase, s.imports = nil, NoExport, nil
+	s.challengedAt = 0
 	me.Master = master
 	master.addReplica(me)
 	s.election = election{}   // votes about another master are worth nothing
@@ -333,9 +335,14 @@ func (s *State) promote(n *Node) {
 	s.todo |= save | evaluate
 }
 
+// writableDelay is how many ms a master that has just started waits to hear what has happened.
+const writableDelay = 2000
+
+// rejoinDelay is the same for a master that was in a minority.
+func (s *State) rejoinDelay() int64 { return min(max(s.NodeTimeout, 500), 5000) }
+
 // evaluate finds out whether the cluster works.
 func (s *State) evaluate() {
-	const writableDelay = 2000 // for a master that has just started, to hear what has happened
 	if s.evaluated == 0 {
 		s.evaluated = s.Now
 	}
@@ -365,7 +372,7 @@ func (s *State) evaluate() {
 	}
 	down := why != ""
 	// A master that was cut off has to hear first which node serves its slots now.
-	if !down && s.Self.Is(Master) && s.Now-s.minorityAt < min(max(s.NodeTimeout, 500), 5000) {
+	if !down && s.Self.Is(Master) && s.Now-s.minorityAt < s.rejoinDelay() {
 		return
 	}
 	s.setDown(down)

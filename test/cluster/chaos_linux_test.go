@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,6 +45,7 @@ func TestMigrationChaos(t *testing.T) {
 		t.Skip("waits for failovers")
 	}
 	ch := startChaos(t)
+	defer ch.logElections()
 	faults := []struct {
 		name     string
 		graceful bool // a failover in it loses nothing
@@ -156,6 +158,18 @@ func (ch *chaos) elections() int {
 }
 
 func (n *node) electionsWon() int { return strings.Count(n.Log.String(), "Failover election won") }
+
+var aboutRoles = regexp.MustCompile(`(?m)^.*(?i:failover|epoch|reconfiguring|stood still|as failing|not known).*$`)
+
+// logElections shows what the nodes have logged last about roles and epochs, if the test has failed.
+func (ch *chaos) logElections() {
+	for i, n := range ch.nodes {
+		if ch.t.Failed() && n.Server != nil {
+			lines := aboutRoles.FindAllString(n.Log.String(), -1)
+			ch.t.Logf("node %d, %s:\n%s", i, n.id, strings.Join(lines[max(0, len(lines)-40):], "\n"))
+		}
+	}
+}
 
 // under runs a fault while each slot has a writer and keeps migrating. It begins when all of that is under way.
 func (ch *chaos) under(fault func()) []*writer {
