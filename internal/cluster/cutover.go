@@ -308,12 +308,28 @@ func (s *State) yields(slot int, epoch uint64) bool {
 	return exported || s.slots[slot].ConfigEpoch < epoch
 }
 
-// followSuccessor makes this node a replica of a node that has been elected in its shard during a cutover. That node
-// does not claim the exported slots, so the former master would never lose its last slot, which is the usual signal.
+// succeeds reports whether n has been elected in place of this node, or of its master.
+func (s *State) succeeds(n *Node) bool {
+	primary := s.Self.primary()
+	return primary != nil && n.Is(Master) && n.ShardID == primary.ShardID && n.ConfigEpoch > primary.ConfigEpoch
+}
+
+// successor returns a node with slots for which succeeds is true, or nil.
+func (s *State) successor() *Node {
+	for _, n := range s.nodes {
+		if n.NumSlots > 0 && s.succeeds(n) {
+			return n
+		}
+	}
+	return nil
+}
+
+// followSuccessor makes this node a replica of a node that has been elected in its shard. The usual signal is that the
+// former master loses its last slot to it, but that does not happen to slots that were being exported or have migrated
+// since.
 func (s *State) followSuccessor(n *Node) {
 	primary := s.Self.primary()
-	if primary == nil || primary.NumSlots == 0 || !n.Is(Master) || n.ShardID != primary.ShardID ||
-		n.ConfigEpoch <= primary.ConfigEpoch {
+	if !s.succeeds(n) || primary.NumSlots+n.NumSlots == 0 {
 		return
 	}
 	claimed := s.claims(primary)

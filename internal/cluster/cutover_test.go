@@ -124,6 +124,25 @@ func TestNoNewEpochDuringFailover(t *testing.T) {
 	}
 }
 
+// A master that comes back follows its successor, although that has exported and imported slots meanwhile.
+func TestFollowSuccessorAfterMigrations(t *testing.T) {
+	for _, allowMigration := range []bool{false, true} {
+		mw := newMigrationWorld(newWorld(t, 1, 3, 1))
+		old, other, heir := mw.servers[0], mw.servers[1], mw.servers[3]
+		old.settings.AllowMigration = allowMigration
+		old.crash()
+		mw.Run(10 * time.Second)
+		heir.export(mw.groups[0], other)
+		other.export(mw.groups[2], heir)
+		mw.Run(time.Second)
+		old.restart()
+		mw.until(5*time.Second, func() bool { return old.source == heir.machine })
+		if mw.claimed != 2 {
+			t.Errorf("%d migrations were completed", mw.claimed)
+		}
+	}
+}
+
 // Manual failovers lose nothing while slots migrate.
 func TestManualFailoverDuringMigrations(t *testing.T) {
 	seeds(t, 25, func(seed uint64) {

@@ -259,12 +259,12 @@ func (s *State) takeOver() {
 // mayBeReplaced reports whether a replica of this master may have been elected, or may be about to be, without this
 // node knowing. It must not take a new epoch then, which would win the slots back and lose the successor's writes.
 func (s *State) mayBeReplaced() bool {
-	if len(s.Self.Replicas) == 0 {
-		return false
+	if s.challengedAt != 0 && s.Now-s.challengedAt < 2*s.NodeTimeout {
+		return true
 	}
 	starting := s.down && s.Now-s.evaluated < writableDelay
-	challenged := s.challengedAt != 0 && s.Now-s.challengedAt < 2*s.NodeTimeout
-	return starting || challenged || s.manual.until != 0 || s.InDoubt() || s.Now-s.minorityAt < s.rejoinDelay()
+	cutOff := s.InDoubt() || s.Now-s.minorityAt < s.rejoinDelay()
+	return len(s.Self.Replicas) != 0 && (starting || cutOff || s.manual.until != 0)
 }
 
 // bumpEpoch gives this node an epoch above all others without asking for votes, unless it has that already. Should two

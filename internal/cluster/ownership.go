@@ -165,7 +165,18 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 	if me.Master != nil {
 		grandmaster = me.Master.Master
 	}
+	var successor *Node
+	if taken > 0 {
+		successor = s.successor()
+	}
+	if successor != nil {
+		s.challengedAt = s.Now // it may have given the remaining slots to nodes that this one has not heard yet
+	}
 	switch {
+	case successor != nil && primary.NumSlots == 0:
+		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", successor)
+		s.follow(successor)
+		s.todo |= save | evaluate
 	case taken > 0 && primary.NumSlots == 0 && (s.AllowMigration || claimed == taken):
 		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", by)
 		s.follow(by)

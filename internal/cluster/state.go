@@ -77,7 +77,7 @@ type State struct {
 
 	election     election
 	manual       manualFailover
-	challengedAt int64 // when a replica of this master last asked for votes; 0: never
+	challengedAt int64 // when a replica of this master last asked for votes or took slots; 0: never
 	postponed    *Node // the replica whose manual failover waits for the end of a cutover
 	woke         int64 // when it went on after it stood still; 0: it never did
 	doubt        doubt

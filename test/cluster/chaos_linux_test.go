@@ -159,7 +159,7 @@ func (ch *chaos) elections() int {
 
 func (n *node) electionsWon() int { return strings.Count(n.Log.String(), "Failover election won") }
 
-var aboutRoles = regexp.MustCompile(`(?m)^.*(?i:failover|epoch|reconfiguring|stood still|as failing|not known).*$`)
+var aboutRoles = regexp.MustCompile(`(?m)^.*(?i:failover|reconfiguring|stood still|as failing|not known).*$`)
 
 // logElections shows what the nodes have logged last about roles and epochs, if the test has failed.
 func (ch *chaos) logElections() {

@@ -32,7 +32,7 @@ var ping = resp.AppendCommand(nil, "PING")
 
 func dialLink(t *testing.T, ctx context.Context, address string, patience time.Duration) *Link {
 	t.Helper()
-	l, err := new(Ports).Dial(ctx, address, false, patience)
+	l, err := new(Ports).Dial(ctx, "", address, false, patience)
 	if err != nil {
 		t.Fatal(err)
 	}
