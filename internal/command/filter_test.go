@@ -53,7 +53,7 @@ func TestCountMinOverflowIsReplayedWithoutError(t *testing.T) {
 	for _, migrated := range []bool{false, true} {
 		r := newRunner(t)
 		r.want("CMS.INITBYDIM m 100 3", "+OK|")
-		r.c.MustObey, r.c.Migrated = !migrated, migrated
+		r.c.MustObey, r.c.Migrated = true, migrated
 		r.want("CMS.INCRBY m a 4294967296 b 1", "*2|:4294967295|:1|")
 	}
 }

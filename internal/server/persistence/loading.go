@@ -30,8 +30,9 @@ import (
 // data of its master. Code that answers from data, saves it or removes some checks [engine.Engine.Loading] first.
 type Loading struct {
 	engine.LoadState
-	used   atomic.Int64 // rdb_used_mem: what the data took when it was saved
-	Stream savedStream
+	keepExpired bool         // keys are loaded even if their time has come
+	used        atomic.Int64 // rdb_used_mem: what the data took when it was saved
+	Stream      savedStream
 
 	Functions *script.Libraries // where those of the file go
 	Indexes   []string          // the definitions of search indexes, if they have to wait for the end
@@ -120,6 +121,8 @@ func (p *Persistence) loadRDB(path string, workers []*keyspace.Worker, how loadM
 	state := p.Load.Load()
 	if state == nil { // DEBUG RELOAD
 		state = &Loading{Functions: p.scripts.Lua.Libraries}
+		// Replicas and the append-only file have the keys, so one that has expired must be deleted in the usual way.
+		state.keepExpired = p.Space.Hooks.Log != nil || p.IsReplica()
 	}
 	if info, err := f.Stat(); err == nil {
 		state.Total.Store(info.Size())
@@ -171,9 +174,10 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 	skipper := invalidKeys{log: p.Log}
 	done, err = snapshot.Load(space, in, snapshot.LoadOptions{
 		Invalid: skipper.handler(p.Cfg.RdbSkipInvalidKeys && how != LoadReplica),
-		Cfg:     p.Cfg, Workers: workers, Guards: guards, DropExpired: how != loadPreamble && how != LoadReplica, Merge: how == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
-		Progress: state.Loaded.Store,
-		Function: func(code string) error { return p.scripts.LoadLibrary(server, state.Functions, code, how == loadMerge) },
+		Cfg:     p.Cfg, Workers: workers, Guards: guards, Merge: how == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
+		DropExpired: how != loadPreamble && how != LoadReplica && !state.keepExpired,
+		Progress:    state.Loaded.Store,
+		Function:    func(code string) error { return p.scripts.LoadLibrary(server, state.Functions, code, how == loadMerge) },
 		Aux: func(name, value string) {
 			switch name {
 			case rdb.AuxIndex:
