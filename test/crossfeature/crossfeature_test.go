@@ -23,6 +23,10 @@ func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 // In this sequence a score of -0 is in a skiplist on the master, and in a listpack on the replica.
 func TestNegativeZero(t *testing.T) { campaign.Replay(t, 100, TestGenerated) }
 
+// These sequences had a request of 280 MB, and an index that was dropped too early.
+func TestLongRequest(t *testing.T)    { campaign.Replay(t, 727985248, TestGenerated) }
+func TestTemporaryIndex(t *testing.T) { campaign.Replay(t, 727985265, TestGenerated) }
+
 func TestGenerated(t *testing.T) {
 	binary := oracle.Ours(t)
 	specs, err := differential.ReadAllSpecs(oracle.Start(t, binary, oracle.Options{}))

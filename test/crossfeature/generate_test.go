@@ -174,7 +174,10 @@ func (g *generator) mutateArguments(args []string) []string {
 	run := slices.Clone(args[at:min(len(args), at+1+g.rng.IntN(4))])
 	switch g.rng.IntN(6) {
 	case 0:
-		return slices.Insert(args, at, slices.Repeat(run, pick(g, 1, 1, 3, 2000))...)
+		// The request itself must stay far below the limit of the server's memory.
+		const maxBytes = 8 << 20
+		times := min(pick(g, 1, 1, 3, 2000), 1+maxBytes/(1+len(strings.Join(run, " "))))
+		return slices.Insert(args, at, slices.Repeat(run, times)...)
 	case 1: // an option is given again with another value
 		again := g.arguments(g.spec.Args)
 		return append(args, again[max(0, len(again)-len(run)):]...)

@@ -30,12 +30,21 @@ import (
 // data of its master. Code that answers from data, saves it or removes some checks [engine.Engine.Loading] first.
 type Loading struct {
 	engine.LoadState
-	keepExpired bool         // keys are loaded even if their time has come
-	used        atomic.Int64 // rdb_used_mem: what the data took when it was saved
-	Stream      savedStream
+	expired func(db int, name []byte) // is told of keys that are left out, in place of Stream; or nil
+	used    atomic.Int64              // rdb_used_mem: what the data took when it was saved
+	Stream  savedStream
 
 	Functions *script.Libraries // where those of the file go
 	Indexes   []string          // the definitions of search indexes, if they have to wait for the end
+}
+
+// noteExpired is called for each key that is not loaded because it has expired.
+func (l *Loading) noteExpired(db int, name []byte) {
+	if l.expired != nil {
+		l.expired(db, name)
+	} else {
+		l.Stream.expire(db, name)
+	}
 }
 
 // ChangeLoading begins or, without a state, ends loading; the gate must be closed. What CONFIG SET has made of the
@@ -121,8 +130,8 @@ func (p *Persistence) loadRDB(path string, workers []*keyspace.Worker, how loadM
 	state := p.Load.Load()
 	if state == nil { // DEBUG RELOAD
 		state = &Loading{Functions: p.scripts.Lua.Libraries}
-		// Replicas and the append-only file have the keys, so one that has expired must be deleted in the usual way.
-		state.keepExpired = p.Space.Hooks.Log != nil || p.IsReplica()
+		// Replicas and the append-only file still have the keys that are left out. There is one worker.
+		state.expired = func(db int, name []byte) { workers[0].Log(db, []byte("DEL"), name) }
 	}
 	if info, err := f.Stat(); err == nil {
 		state.Total.Store(info.Size())
@@ -175,7 +184,7 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 	done, err = snapshot.Load(space, in, snapshot.LoadOptions{
 		Invalid: skipper.handler(p.Cfg.RdbSkipInvalidKeys && how != LoadReplica),
 		Cfg:     p.Cfg, Workers: workers, Guards: guards, Merge: how == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
-		DropExpired: how != loadPreamble && how != LoadReplica && !state.keepExpired,
+		DropExpired: how != loadPreamble && how != LoadReplica,
 		Progress:    state.Loaded.Store,
 		Function:    func(code string) error { return p.scripts.LoadLibrary(server, state.Functions, code, how == loadMerge) },
 		Aux: func(name, value string) {
@@ -201,7 +210,7 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 				p.Log.Warningf("Can't read all definitions of search indexes: %v", err)
 			}
 		},
-		Expired: state.Stream.expire,
+		Expired: state.noteExpired,
 		Command: command,
 		Empty: func(key string) {
 			if empty.Add(1) <= emptyKeysNamed {

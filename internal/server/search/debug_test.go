@@ -48,4 +48,9 @@ func TestDebug(t *testing.T) {
 	if left := c.Line("_FT.DEBUG TTL j").Int; left < 900000 || left > 1000000 {
 		t.Errorf("the index goes in %d seconds", left)
 	}
+	want(t, c, "FT.CREATE k SCHEMA t TEXT", "OK")
+	want(t, c, "FT.CREATE k REPLACE TEMPORARY 1000000 SCHEMA t TEXT", "OK")
+	if left := c.Line("_FT.DEBUG TTL k").Int; left < 900000 {
+		t.Errorf("the index that became temporary goes in %d seconds", left)
+	}
 }

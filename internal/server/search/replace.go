@@ -47,6 +47,7 @@ func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) err
 	}
 	ix.definition = [][][]byte{definition}
 	ix.measureCommands()
+	ix.lastUse.Store(s.Space.Now().UnixMilli()) // the new definition may be the first temporary one
 	s.follow(ix, e)
 	return nil
 }
