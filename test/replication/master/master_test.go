@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/campaign"
+	"vermilion/internal/base/race"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )
@@ -121,9 +122,13 @@ func load(t *testing.T, server *oracle.Server, connections int, others ...*oracl
 				if rng.IntN(3) == 0 {
 					batch = append(append([][]string{{"MULTI"}}, batch...), []string{"EXEC"})
 				}
+				began := time.Now()
 				if err := send(c, batch); err != nil {
 					t.Errorf("%v", err)
 					return
+				}
+				if race.Enabled { // or the server is never idle, and its snapshots take minutes
+					time.Sleep(time.Duration(connections) * time.Since(began))
 				}
 			}
 		})
