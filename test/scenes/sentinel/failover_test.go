@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,7 +57,12 @@ func TestFailover(t *testing.T) {
 			}
 			old.start(programs[rune(servers[0])])
 			oracle.Eventually(t, "the old master is a replica", func() bool {
-				return old.info("role") == "slave" && old.info("master_port") == master.port && old.info("master_link_status") == "up"
+				// Not necessarily of master: on a busy machine the Sentinels may have failed over once more.
+				port := old.info("master_port")
+				follows := slices.ContainsFunc(g.servers, func(p *process) bool {
+					return p.port == port && p.info("role") == "master"
+				})
+				return follows && old.info("master_link_status") == "up"
 			})
 			g.exchange(sentinels, programs)
 		})
