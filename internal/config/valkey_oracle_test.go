@@ -57,8 +57,12 @@ func TestShippedFiles(t *testing.T) {
 		oracletest.Redis8: "redis/redis.conf", oracletest.Valkey9: "valkey/valkey.conf",
 	} {
 		dir := filepath.Dir(oracletest.Need(t, server, "redis-server"))
+		found, err := filepath.Glob(filepath.Join(dir, "../*root/etc", file)) // older installations have root/
+		if err != nil || len(found) == 0 {
+			t.Fatalf("test/install-servers has not unpacked %s beside %s: %v", file, dir, err)
+		}
 		var lines []string
-		for line := range strings.Lines(readDoc(t, filepath.Join(dir, "../root/etc", file))) {
+		for line := range strings.Lines(readDoc(t, found[0])) {
 			if !strings.HasPrefix(line, "dir ") && !strings.HasPrefix(line, "logfile ") { // made by the package
 				lines = append(lines, line)
 			}
