@@ -357,7 +357,7 @@ func (s *State) assignUnclaimed(n *Node, slots *SlotSet) {
 func (s *State) handOver(slots SlotSet, to string, epoch uint64) {
 	n := s.byID[to]
 	switch {
-	case n == nil: // an operator has just had it forgotten: nobody may write here what it does not have
+	case n == nil: // it has just been forgotten, but it owns the slots, so this node must not serve them
 		s.abandon(&slots)
 		return
 	case n == s.Self:
@@ -406,7 +406,7 @@ func (s *State) FollowExport(e *Export) {
 }
 
 // adoptExported assigns exported slots to this replica's master if it has not heard yet that they are the master's. It
-// would not hear of it any more, because the master does not claim them.
+// would not learn it later, because the master does not claim them.
 func (s *State) adoptExported() {
 	master := s.Self.Master
 	if master == nil {
@@ -503,7 +503,7 @@ func (s *State) pendingImport(id string) *pendingImport {
 	return s.imports[i]
 }
 
-// ClaimImport makes this node the owner of accepted slots, and returns the new epoch. replicated says whether the
+// ClaimImport makes this node the owner of accepted slots, and returns the new epoch. replicated is whether the
 // replicas have acknowledged FollowImport. The result is 0 if the caller has to try again later, and an error if this
 // node has lost its role, so that the decision has passed to its successor.
 //

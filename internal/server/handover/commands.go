@@ -262,7 +262,7 @@ func (h *Handover) showJobs(_ *engine.Session, c *command.Ctx) {
 func (h *Handover) syncSlots(s *engine.Session, c *command.Ctx) {
 	switch word := strings.ToLower(string(c.Args[2])); {
 	case c.MustObey:
-		h.hearMaster(c)
+		h.receiveFromMaster(c)
 	case !c.MayBlock || len(c.Args) < 5:
 		c.Error(errForeign)
 	case word == "send":

@@ -220,7 +220,7 @@ func (h *Handover) tick(w *keyspace.Worker, now time.Time) {
 	}
 	if !follows && h.told.syncs != h.syncs() {
 		w.CloseGate()
-		h.member.Node.Read(h.tellReplicas)
+		h.member.Node.Read(h.notifyReplicas)
 		w.OpenGate()
 	}
 	w.Leave()

@@ -28,15 +28,15 @@ type told struct {
 
 // Aligned implements member.Migrations.
 func (h *Handover) Aligned(s *cluster.State) {
-	h.tellReplicas(s)
+	h.notifyReplicas(s)
 	h.resumeExport(s)
 }
 
 // syncs counts the synchronizations of replicas. Inside the gate.
 func (h *Handover) syncs() int64 { return h.replicas.Full + h.replicas.Partial }
 
-// tellReplicas replicates what has changed, and everything if a replica has come. The gate must be closed.
-func (h *Handover) tellReplicas(s *cluster.State) {
+// notifyReplicas replicates what has changed, and everything if a replica has come. The gate must be closed.
+func (h *Handover) notifyReplicas(s *cluster.State) {
 	if s.HoldUntil() != 0 { // a manual failover needs the stream to stand still
 		return
 	}
@@ -108,8 +108,8 @@ func (h *Handover) hasFailed(id string) (failed bool) {
 	return failed
 }
 
-// hearMaster is CLUSTER SYNCSLOTS from this replica's master. It ignores what it does not know.
-func (h *Handover) hearMaster(c *command.Ctx) {
+// receiveFromMaster is CLUSTER SYNCSLOTS from this replica's master. It ignores what it does not know.
+func (h *Handover) receiveFromMaster(c *command.Ctx) {
 	var event func(s *cluster.State)
 	ok := true
 	switch strings.ToLower(string(c.Args[2])) {
