@@ -182,6 +182,7 @@ func (s *search) nearest(n *query.Nearest) part {
 	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
 		wanted := graph.Wanted{K: n.K, Radius: float32(math.Inf(1))}
 		for v := range s.views {
+			s.filter(v, found[v])
 			m.views[v] = s.measure(v, n.Field, n.Vector, found[v], wanted)
 		}
 	}
@@ -208,6 +209,9 @@ func (s *search) candidates(field int, filters []part) (found []set, n int) {
 			p.find(v, scratch.first(of.n))
 			found[v].and(scratch)
 		}
+		if f := s.options.Filter; f != nil && f.Selective {
+			s.filter(v, found[v])
+		}
 		n += (found[v].len()*min(vectors, of.n) + of.n - 1) / of.n
 		s.options.pause()
 	}
@@ -227,7 +231,7 @@ func (s *search) walk(n *query.Nearest, effort int, m *measured, found []set, ma
 		return true
 	}
 	var accept func(graph.Node) bool
-	if m.part != nil {
+	if m.part != nil || s.options.Filter != nil {
 		accept = s.belongs(in, found)
 	}
 	s.admit(in, in.Search(nil, n.Vector, n.K, effort, accept), found, m)
@@ -269,7 +273,7 @@ func (s *search) belongs(in *vectors, found []set) func(graph.Node) bool {
 	return func(n graph.Node) bool {
 		id := owners.of(n)
 		if v, doc := s.locate(id); v >= 0 {
-			return found[v] != nil && found[v].has(doc)
+			return found[v] != nil && found[v].has(doc) && (s.options.Filter == nil || s.admits(v, doc))
 		}
 		return id == 0 || float64(id) > last
 	}

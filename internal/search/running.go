@@ -88,6 +88,7 @@ func (r *Running) run() (done bool) {
 		clear(docs)
 		r.root.find(r.next, docs)
 		docs.without(of.dead)
+		r.filter(r.next, docs)
 		n := docs.len()
 		affordable := r.spend(n, r.best.price(of, r.summing))
 		if r.stopped {

@@ -69,6 +69,8 @@ type Options struct {
 	Keys          [][]byte // only these may be found, unless it is nil
 	TagsOnlyFind  bool     // tags add nothing to scores
 
+	Filter *KeyFilter // nil: all documents may be found
+
 	// 0 stands for what is usual:
 	LeastPrefix    int     // bytes of the shortest prefix, or the like, that stands for words
 	MostExpansions int     // words for which one stands

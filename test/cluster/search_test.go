@@ -313,3 +313,44 @@ func TestWatchEverywhere(t *testing.T) {
 	masters[1].c.Must(t, "FT.DROPINDEX", "i")
 	hear("unwatch The index was dropped")
 }
+
+// During a manual failover both the former and the new master may answer, or neither. Totals stay right, and clients
+// of the former master keep their connections.
+func TestSearchDuringFailover(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	nodes := []*node{start(t, ours), start(t, ours), start(t, ours)}
+	join(t, nodes[:2], nodes[2:])
+	nodes[0].c.Must(t, strings.Fields("FT.CREATE i SCHEMA t TEXT")...)
+	for i := range 20 {
+		nodes[0].c.Must(t, "HSET", fmt.Sprint("{b}", i), "t", "oak")
+		nodes[1].c.Must(t, "HSET", fmt.Sprint("{a}", i), "t", "oak")
+	}
+	check := func() {
+		for _, n := range nodes {
+			for line, want := range map[string]string{
+				"FT.SEARCH i oak LIMIT 0 0":                        `*[:40]`,
+				"FT.AGGREGATE i oak GROUPBY 0 REDUCE COUNT 0 AS n": `*[:1 *[$"n" $"40"]]`,
+			} {
+				reply, err := n.c.Do(strings.Fields(line)...)
+				code, _, _ := strings.Cut(string(reply.Text), " ")
+				transient := reply.IsError() && (code == "TRYAGAIN" || code == "CLUSTERDOWN" || code == "LOADING")
+				if err != nil || !transient && reply.String() != want {
+					t.Fatalf("%s: %s: %s, %v", n.Name, line, reply, err)
+				}
+			}
+		}
+	}
+	for _, next := range []*node{nodes[2], nodes[0]} {
+		oracle.Eventually(t, "the replica follows", func() bool { return next.c.Info(t, "master_link_status") == "up" })
+		oracle.Eventually(t, "the replica takes over", func() bool {
+			if _, err := next.c.Do("CLUSTER", "FAILOVER", "TAKEOVER"); err != nil {
+				t.Fatal(err)
+			}
+			for range 20 {
+				check()
+			}
+			return next.word(t, next, 2) == "myself,master"
+		})
+	}
+}

@@ -97,6 +97,13 @@ func apply(n Node, s Setting) error {
 			return Error("Invalid attribute " + s.Name)
 		}
 		a.As = s.Value
+	case "shard_k_ratio":
+		if search == nil {
+			return Error("Invalid attribute " + s.Name)
+		}
+		ratio, err := ParseShardRatio(s.Value)
+		search.ShardRatio = ratio
+		return err
 	case "ef_runtime", "epsilon", "hybrid_policy", "batch_size":
 		if search == nil {
 			return Error("Invalid attribute " + s.Name)

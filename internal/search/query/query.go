@@ -140,6 +140,8 @@ type Search struct {
 	Epsilon float64 // EPSILON; 0: that of the field
 	Policy  string  // HYBRID_POLICY: BATCHES, ADHOC_BF or nothing
 	Batch   int     // BATCH_SIZE, or 0
+	// ShardRatio is SHARD_K_RATIO: the share of K that each master of a cluster looks for. 0 stands for all of K.
+	ShardRatio float64
 
 	VectorName string    // of the parameter that has the vector
 	Settings   []Setting // as they stand in the query, for Explain

@@ -63,6 +63,19 @@ func (p *parser) nearest(part Node) (Node, error) {
 	return n, nil
 }
 
+// ParseShardRatio reads the value of SHARD_K_RATIO.
+func ParseShardRatio(text string) (float64, error) {
+	ratio, err := strconv.ParseFloat(text, 64)
+	if err != nil || math.IsNaN(ratio) {
+		return 0, Error("Invalid shard k ratio value '" + text + "'")
+	}
+	if ratio <= 0 || ratio > 1 {
+		return 0, Error(fmt.Sprintf("Invalid shard k ratio value: Shard k ratio must be greater than 0 and at most 1 "+
+			"(got %.6g)", ratio))
+	}
+	return ratio, nil
+}
+
 // name passes over a word, which it returns.
 func (p *parser) name() (token, error) {
 	t := p.token

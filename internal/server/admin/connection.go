@@ -77,6 +77,10 @@ func quit(s *engine.Session, c *command.Ctx) {
 
 // reset puts the session back to how it was when it was accepted.
 func reset(s *engine.Session, c *command.Ctx) {
+	if s.Internal {
+		c.Error(errInternalUser)
+		return
+	}
 	s.Discard(c.W)
 	if s.Subscriber != nil {
 		s.Subscriber.Leave()
@@ -112,6 +116,8 @@ const (
 	errWrongPass = "WRONGPASS invalid username-password pair or user is disabled."
 	errNoPass    = "ERR AUTH <password> called without any password configured for the default user. Are you sure your " +
 		"configuration is correct?"
+	// An internal connection must not become a client: it has not passed the checks of the client port.
+	errInternalUser = "NOPERM An internal connection cannot change its user"
 )
 
 func auth(s *engine.Session, c *command.Ctx) {
@@ -161,6 +167,10 @@ func authenticate(e *engine.Engine, name string, password []byte) *acl.User {
 
 // login authenticates the session. If that fails it replies WRONGPASS and leaves the session as it was.
 func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool {
+	if s.Internal {
+		c.Error(errInternalUser)
+		return false
+	}
 	u := authenticate(s.Loop.Engine, user, password)
 	if u == nil {
 		s.NoteDenied(c, acl.DeniedLogin, string(c.Args[0]), user)

@@ -193,6 +193,9 @@ func (s *Session) Flags() string {
 	if s.Closing {
 		f = append(f, 'c')
 	}
+	if s.Internal {
+		f = append(f, 'I')
+	}
 	if s.Conn.Kind != 0 {
 		f = append(f, 'U')
 	}

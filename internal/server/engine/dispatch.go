@@ -63,6 +63,8 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 			}
 		} else if s.importsData(row) {
 			l.callImported(s, c, row, p)
+		} else if row == migrateRow {
+			l.callMigrate(s, c, row, p)
 		} else {
 			l.Call(s, c, row, p)
 		}

@@ -89,6 +89,7 @@ type Engine struct {
 	Pause                       pause
 	watchdog                    chan struct{} // closed to end it; nil: none
 	Slots                       *SlotMap      // nil: the server is in no cluster
+	Departures                  Departures
 
 	Users  *acl.Users // changed with the gate closed
 	ACLLog acl.Log

@@ -233,7 +233,9 @@ func (e *Engine) Closed(c *netpoll.Conn, err error) {
 	if sess.Scripting {
 		e.Code.Gone(sess)
 	}
-	e.Ports.Left(&c.Info)
+	if !sess.Internal {
+		e.Ports.Left(&c.Info)
+	}
 	if e.Log.Enabled(1) {
 		e.Log.Verbosef("Client closed connection %s: %v", sess.brief(), err)
 	}

@@ -38,6 +38,7 @@ type Session struct {
 	User          *acl.User
 	Authenticated bool
 	Colleague     bool            // the client is another node of the cluster, and has shown its secret
+	Internal      bool            // such a node that has come in at the bus port; it is not counted as a client
 	checked       *keyspace.Scope // what Check saw last; only in the invariants build
 	Closing       bool            // no further commands: QUIT, a protocol error, CLIENT KILL
 	Gone          bool            // off the list of clients
@@ -70,7 +71,8 @@ type Session struct {
 	loans     []keyspace.Loan   // strings that are being sent from where they lie, the oldest first
 	Reader    Reader            // nil if its client keeps no copies of what it reads, and no other one redirects to it
 
-	receivesSince int64 // Unix ms; see receiveInPlace
+	receivesSince  int64  // Unix ms; see receiveInPlace
+	endMigrateTurn func() // set while its MIGRATE is postponed; see callMigrate
 
 	// What CLIENT LIST shows of the connection's buffers, as of the end of the last batch.
 	Unread, InputCap, Unsent int

@@ -24,6 +24,8 @@ type SlotMap struct {
 
 	// During the cutover of a slot migration, writes to the Paused slots wait. Commands on Uncertain slots are refused.
 	Paused, Uncertain cluster.SlotSet
+	// Hidden slots belong to other nodes, but may have keys here that are being imported or trimmed.
+	Hidden cluster.SlotSet
 
 	Self   *Endpoint
 	Master *Endpoint // of this node; nil: it has none
@@ -41,6 +43,7 @@ type Move struct{ To *Endpoint }
 
 // Endpoint is how clients reach a node.
 type Endpoint struct {
+	ID            string // of the node
 	IP, IPv6      string // for clients that are connected by IPv4 and by IPv6
 	Hostname      string
 	Port, TLSPort int // for clients without and with TLS
@@ -57,6 +60,7 @@ func (m *SlotMap) Take(s *cluster.State) {
 	self, master, former := m.Self, m.Master, m.ends
 	for _, n := range s.Nodes() {
 		end := Endpoint{
+			ID: n.ID,
 			IP: n.ClientIP(cluster.Audience{}), IPv6: n.ClientIP(cluster.Audience{IPv6: true}), Hostname: n.Hostname,
 			Port: s.ClientPort(n, cluster.Audience{}), TLSPort: s.ClientPort(n, cluster.Audience{TLS: true}),
 		}
@@ -96,6 +100,7 @@ func (m *SlotMap) Take(s *cluster.State) {
 		}
 		m.Served[slot] = false
 	}
+	m.Hidden = s.Hidden()
 	m.Paused, m.Uncertain = s.PausedSlots()
 	for _, slots := range [...]*cluster.SlotSet{&m.Paused, &m.Uncertain} {
 		for slot := range slots.All() {

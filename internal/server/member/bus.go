@@ -191,18 +191,26 @@ func (b *busLink) open(conn net.Conn) {
 }
 
 func (b *busLink) close() {
-	b.mu.Lock()
-	b.closed = true
-	b.wake.Signal()
-	b.mu.Unlock()
+	b.stopWriter()
 	if b.conn != nil {
 		hangUp(b.conn)
 	}
 }
 
+func (b *busLink) stopWriter() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closed = true
+	b.wake.Signal()
+}
+
 // read hands over what arrives, one message at a time, until the connection ends.
 func (b *busLink) read() {
 	m, in := b.m, bufio.NewReader(b.conn)
+	if b.link.Inbound && isInternal(in) {
+		b.acceptInternal(in)
+		return
+	}
 	var err error
 	for err == nil {
 		var data []byte

@@ -466,7 +466,7 @@ func (m *Node) align(w *keyspace.Worker) {
 func (m *Node) alignKeyspace() {
 	ms := m.part
 	ms.Space.Hidden, ms.Space.Migrating = nil, nil
-	hidden := m.state.Hidden()
+	hidden := ms.Slots.Hidden
 	if hidden != (cluster.SlotSet{}) {
 		ms.Space.Hidden = hidden.Has
 	}

@@ -62,8 +62,8 @@ func (p *Sockets) migrate(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	failure := m.run(c, p)
-	if !m.copy {
-		m.deleteAccepted(c)
+	if !m.copy && len(m.accepted) != 0 {
+		s.Loop.Engine.Departures.Record(func() { m.deleteAccepted(c) })
 	}
 	switch {
 	case m.refusal != "":
@@ -218,9 +218,6 @@ func (m *migration) receive(t *ports.Link) (ok bool, err error) {
 // deleteAccepted removes what has been moved. A key that was named twice counts twice, as the target has accepted it
 // twice.
 func (m *migration) deleteAccepted(c *command.Ctx) {
-	if len(m.accepted) == 0 {
-		return
-	}
 	argv := [][]byte{[]byte("DEL")}
 	for _, k := range m.accepted {
 		c.DB.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)

@@ -107,9 +107,13 @@ func (o *Observer) infoThreads(i *info.Writer) {
 const activeTime = 512
 
 func (o *Observer) infoClients(i *info.Writer) {
-	var clients, maxInput, maxOutput, blocked, timed, subscribers, watchers, active int
+	var clients, maxInput, maxOutput, blocked, timed, subscribers, watchers, active, internal int
 	now := time.Now().UnixMilli()
 	for c := range o.AllClients {
+		if c.Internal {
+			internal++
+			continue
+		}
 		clients++
 		maxInput = max(maxInput, c.InputCap)
 		maxOutput = max(maxOutput, c.Backlog)
@@ -135,7 +139,7 @@ func (o *Observer) infoClients(i *info.Writer) {
 	if o.Cfg.PrioritySubnets != "" {
 		i.Num("connected_priority_clients", o.Ports.Preferred.Load())
 	}
-	i.Num("cluster_connections", o.Membership.ClusterConnections())
+	i.Num("cluster_connections", o.Membership.ClusterConnections()+int64(internal))
 	i.Num("maxclients", int64(o.Cfg.Maxclients))
 	i.Num("client_recent_max_input_buffer", int64(maxInput))
 	i.Num("client_recent_max_output_buffer", int64(maxOutput))

@@ -84,9 +84,16 @@ func (p *Ports) Left(info *netpoll.Info) {
 	}
 }
 
+// Protects reports whether protected mode refuses connections from an address.
+func (p *Ports) Protects(from netip.Addr) bool { return p.limits.Load().protects(from) }
+
+func (lim *acceptLimits) protects(from netip.Addr) bool {
+	return lim.protected && !from.Unmap().IsLoopback()
+}
+
 // welcome says whether protected mode lets a client in, and counts it if not.
 func (p *Ports) welcome(lim *acceptLimits, info *netpoll.Info) bool {
-	if lim.protected && info.Kind == netpoll.TCP && !info.Remote.Addr().Unmap().IsLoopback() {
+	if info.Kind == netpoll.TCP && lim.protects(info.Remote.Addr()) {
 		p.Left(info)
 		p.Rejected.Add(1)
 		return false

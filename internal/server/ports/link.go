@@ -26,6 +26,11 @@ type Link struct {
 	used    time.Time
 }
 
+// InternalGreeting begins an internal connection, which a node of a cluster opens at the bus port of another one in
+// order to send it commands. No bus message begins like this. The cluster's secret follows, and the reply is +OK or an
+// error. After +OK the connection speaks RESP.
+const InternalGreeting = "VRMLRESP"
+
 // Dial connects to a server, by TLS if that is wanted. source is the local IP address to use, or "" for any. The link
 // ends with ctx.
 func (p *Ports) Dial(

@@ -149,8 +149,9 @@ type find struct {
 	root     query.Node
 	order    order
 	// unranked says that no hit is better than another one: then the oldest come first, and nobody counts the others.
-	unranked bool
-	whole    *find // in place of a find for another node: what its client has asked for
+	unranked  bool
+	whole     *find             // in place of a find for another node: what its client has asked for
+	keyFilter *search.KeyFilter // of a search for another node: the documents that it covers; nil: all
 	// onOOM is what becomes of the search because memory is short now: it is ignored if it is not.
 	onOOM config.OnOOM
 
@@ -263,6 +264,7 @@ func (f *find) options() search.Options {
 		Explain: f.explain, Words: f.excerpts.wanted(), Keys: f.inKeys, LeastPrefix: f.leastPrefix,
 		MostExpansions: f.mostExpansions, TanhFactor: float64(f.tanhFactor), Budget: &f.budget,
 	}
+	o.Filter = f.keyFilter
 	if f.timeout != 0 {
 		o.Deadline = time.Now().Add(time.Duration(f.timeout) * time.Millisecond)
 	}

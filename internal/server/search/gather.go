@@ -1,6 +1,7 @@
 package search
 
 import (
+	"context"
 	"errors"
 	"hash/fnv"
 	"slices"
@@ -12,13 +13,15 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A command that needs the documents of all masters goes to each of them as it is, with two words behind it: the
-// protocol of the client, and a checksum of the index's definition. Each replies its part, and the node that was asked
-// puts the parts together:
+// Scatter-gather: a command that needs the documents of all masters goes to each of them as it is, with three more
+// arguments: a scope (shard.go), the protocol of the client, and a checksum of the index's definition. Each replies a
+// partial result, and the node that was asked, the coordinator, merges them:
 //
-//	client ── FT.SEARCH ──> node ──┬── FT.SEARCH ... 3 checksum ──> master ── hits, each as the client gets it ──┐
-//	       <── the best ──────┐    └── FT.SEARCH ... 3 checksum ──> master ──────────────────────────────────────┤
-//	                          └──────────────────────────────────────────────────────────────────────────────────┘
+//	client ── FT.SEARCH ──> node ──┬── FT.SEARCH ... "" 3 checksum ──> master ── its slots, and its hits ──┐
+//	       <── the best ──────┐    └── FT.SEARCH ... "" 3 checksum ──> master ─────────────────────────────┤
+//	                          └────────────────────────────────────────────────────────────────────────────┘
+//
+// coverage.go sees to it that each document is in exactly one of the partial results.
 //
 // A master with another definition refuses: then both are brought in line first. So what the user may read was decided
 // by the definition that all of them use.
@@ -27,7 +30,7 @@ import (
 type question interface {
 	// more are words that the other nodes need behind the command, for what their own configuration must not decide.
 	more() [][]byte
-	// answer replies what follows from the parts, one of each master.
+	// answer replies what follows from the partial results. Ties keep the order of these.
 	answer(parts []resp.Value, to *resp.Writer)
 }
 
@@ -68,19 +71,23 @@ func (s *Search) gather(
 	}
 	argv, to := keep(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
 	asker := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check, when c is reused
+	ctx, cancel := context.WithCancel(s.ctx)
 	session.ReplyLater(c, func() []byte {
-		s.writeGathered(&to, argv, asker, missing, read)
+		defer cancel()
+		s.writeGathered(ctx, &to, argv, asker, missing, read)
 		return to.Buf
 	})
+	session.Blocked.Ended = cancel // a client that has left does not keep its place in the queue for a connection
 }
 
 // writeGathered asks until all masters know the index in the same way, and replies.
 func (s *Search) writeGathered(
-	to *resp.Writer, argv [][]byte, asker *command.Ctx, missing func(name string) string, read reading,
+	ctx context.Context, to *resp.Writer, argv [][]byte, asker *command.Ctx, missing func(name string) string,
+	read reading,
 ) {
 	defer s.survive(to, 0, string(argv[1]))
 	for try := 1; ; try++ {
-		err := s.gatherOnce(argv, asker, missing, read, to)
+		err := s.gatherOnce(ctx, argv, asker, missing, read, to)
 		if u, ok := err.(unsettled); ok && try <= u.tries {
 			time.Sleep(time.Duration(try-1) * 10 * time.Millisecond)
 			s.turnOverSoon()
@@ -95,20 +102,25 @@ func (s *Search) writeGathered(
 	}
 }
 
-// inside calls a function inside the gate, for goroutines that are no event loops.
+// coordinatorWorkers is how many goroutines can be in a call of inside.
+const coordinatorWorkers = 2
+
+// inside calls a short function inside the gate, for goroutines that are no event loops. It has workers of its own,
+// because long searches may hold all readers.
 func (s *Search) inside(f func()) {
-	w := <-s.readers
+	w := <-s.coordinators
 	w.Enter()
 	defer func() {
 		w.Leave()
-		s.readers <- w
+		s.coordinators <- w
 	}()
 	f()
 }
 
 // gatherOnce is one try. After an error nothing is written.
 func (s *Search) gatherOnce(
-	argv [][]byte, asker *command.Ctx, missing func(name string) string, read reading, to *resp.Writer,
+	ctx context.Context, argv [][]byte, asker *command.Ctx, missing func(name string) string, read reading,
+	to *resp.Writer,
 ) error {
 	var q question
 	var sum []byte
@@ -125,105 +137,51 @@ func (s *Search) gatherOnce(
 	if err != nil {
 		return err
 	}
-	parts, err := s.parts(slices.Concat(argv, q.more(), [][]byte{strconv.AppendInt(nil, int64(to.Proto), 10), sum}))
+	trailer := [][]byte{strconv.AppendInt(nil, int64(to.Proto), 10), sum}
+	parts, err := s.scatter(ctx, slices.Concat(argv, q.more()), trailer)
 	if err == nil {
 		q.answer(parts, to)
 	}
 	return err
 }
 
-// motion says whether documents move to or from a node.
-type motion int
-
-const (
-	resting motion = iota
-	arriving
-	leaving
-)
-
-// motion is that of this node. Inside the gate.
-func (s *Search) motion() (m motion) {
-	for _, move := range s.Slots.Moves {
-		if move.To != nil {
-			return leaving
-		}
-		m = arriving
-	}
-	return m
-}
-
-// parts asks all masters. While documents move, those that may get some are asked once more when the others have
-// answered: so each document is in one part at least.
-func (s *Search) parts(argv [][]byte) ([]resp.Value, error) {
-	all, err := s.masters()
-	if err != nil {
-		return nil, err
-	}
-	parts, moves, err := s.partsOf(all, argv)
-	if err != nil || slices.Max(moves) == resting {
-		return parts, err
-	}
-	var again []master
-	var at []int
-	for i := range all {
-		if moves[i] != leaving {
-			again, at = append(again, all[i]), append(at, i)
-		}
-	}
-	newer, _, err := s.partsOf(again, argv)
-	for i := range newer {
-		parts[at[i]] = newer[i]
-	}
-	return parts, err
-}
-
-func (s *Search) partsOf(of []master, argv [][]byte) (parts []resp.Value, moves []motion, err error) {
-	replies, err := s.askAll(of, argv, false)
-	if err != nil {
-		return nil, nil, err
-	}
-	for i, reply := range replies {
-		if len(reply.Elems) == 2 && reply.Elems[1].IsError() {
-			reply = reply.Elems[1]
-		}
-		switch {
-		case reply.IsError() && reply.Str == errOtherDefinition:
-			return nil, nil, unsettled{reply.Str, 20}
-		case reply.IsError():
-			return nil, nil, errors.New(reply.Str)
-		case len(reply.Elems) != 2:
-			return nil, nil, errors.New("ERR The node " + of[i].id + " of the cluster does not share its documents")
-		}
-		parts, moves = append(parts, reply.Elems[1]), append(moves, motion(reply.Elems[0].Int))
-	}
-	return parts, moves, nil
+// partRequest is what a coordinator sends after the command of its client.
+type partRequest struct {
+	scope *scope
+	proto int // of the client
 }
 
 // asked reads what stands behind a command of another node, and leaves the command as the client has sent it to that.
 // If this one knows the index in another way, that is the reply and ix is nil.
-func (s *Search) asked(c *command.Ctx) (ix *index, proto int) {
+func (s *Search) asked(c *command.Ctx) (ix *index, req partRequest) {
 	last := len(c.Args) - 1
-	if last < 3 {
+	if last < 4 {
 		c.Error(command.ErrSyntax)
-		return nil, 0
+		return nil, req
 	}
-	sum := string(c.Args[last])
-	proto, _ = strconv.Atoi(string(c.Args[last-1]))
-	c.Args = c.Args[:last-1]
+	encodedScope, sum := c.Args[last-2], string(c.Args[last])
+	req.proto, _ = strconv.Atoi(string(c.Args[last-1]))
+	c.Args = c.Args[:last-2]
 	if ix = s.lookup(c.Args[1]); ix == nil || string(ix.checksum()) != sum {
 		if ix != nil && ix.waiting() != nil { // the other node may have found that all are ready
 			s.turnOverSoon()
 		}
 		c.Error(errOtherDefinition)
-		return nil, 0
+		return nil, req
 	}
 	if !mayRead(c, ix) {
 		c.Error(errNoPermission)
-		return nil, 0
+		return nil, req
+	}
+	var ok bool
+	req.scope, ok = decodeScope(encodedScope)
+	if !ok {
+		c.Error(command.ErrSyntax)
+		return nil, req
 	}
 	ix.used(s.Space.Now())
 	s.expire(ix, c.W)
-	return ix, proto
+	return ix, req
 }
 
 // checksum is that of what defines the index, and the one that answers in its place. Inside the gate.
@@ -243,7 +201,7 @@ type partReading func(ix *index, args [][]byte) (f *find, part func(v *visitor, 
 
 // replyPart replies to another node that needs documents.
 func (s *Search) replyPart(session *engine.Session, c *command.Ctx, read partReading) {
-	ix, proto := s.asked(c)
+	ix, req := s.asked(c)
 	if ix == nil {
 		return
 	}
@@ -252,26 +210,25 @@ func (s *Search) replyPart(session *engine.Session, c *command.Ctx, read partRea
 		c.Error(err.Error())
 		return
 	}
-	s.answerPart(session, c, f.edition, proto, part)
+	s.answerPart(session, c, f.edition, req, f, part)
 }
 
-// beginPart begins a reply to another node, whose second half the caller writes.
-func (s *Search) beginPart(c *command.Ctx) {
+// beginPart begins a reply to another node about the whole index. The caller writes the payload.
+func (s *Search) beginPart(c *command.Ctx, req partRequest) {
+	r := s.newReport(s.currentOwnership(), req.scope)
+	r.flags |= reportWholeNode
 	c.Array(2)
-	c.Int(int64(s.motion()))
+	r.write(&c.Writer)
 }
 
-// answerPart is answer for another node, whose client speaks a version of the protocol.
+// answerPart is answer for another node. See writePartialResult for f.
 func (s *Search) answerPart(
-	session *engine.Session, c *command.Ctx, e *edition, proto int, reply func(v *visitor, to *resp.Writer),
+	session *engine.Session, c *command.Ctx, e *edition, req partRequest, f *find, reply func(*visitor, *resp.Writer),
 ) {
-	moves := s.motion()
-	s.answer(session, c, e, func(v *visitor, to *resp.Writer) {
-		to.Array(2)
-		to.Int(int64(moves))
-		own := to.Proto
-		to.Proto = proto
-		reply(v, to)
-		to.Proto = own
-	})
+	write := func(v *visitor, to *resp.Writer) { s.writePartialResult(v, to, req, f, reply) }
+	if req.scope != nil && req.scope.hold && canLeaveLoop(c) { // it may have to wait for MIGRATE
+		s.answerBeside(session, c, e, s.framed(e, write))
+		return
+	}
+	s.answer(session, c, e, write)
 }

@@ -39,7 +39,7 @@ func (s *Search) tagvalsAll(session *engine.Session, c *command.Ctx) {
 
 // tagvalsPart is FT.TAGVALS of another node.
 func (s *Search) tagvalsPart(_ *engine.Session, c *command.Ctx) {
-	ix, _ := s.asked(c)
+	ix, req := s.asked(c)
 	if ix == nil {
 		return
 	}
@@ -51,7 +51,7 @@ func (s *Search) tagvalsPart(_ *engine.Session, c *command.Ctx) {
 	}
 	e.expireAll(&visitor{Worker: c.W, db: s.Space.DB(0)})
 	tags := e.core.Tags(field)
-	s.beginPart(c)
+	s.beginPart(c, req)
 	c.Array(len(tags))
 	for _, tag := range tags {
 		c.Bulk(tag)
@@ -78,11 +78,11 @@ func (s *Search) infoAll(session *engine.Session, c *command.Ctx) {
 
 // infoPart is FT.INFO of another node.
 func (s *Search) infoPart(_ *engine.Session, c *command.Ctx) {
-	ix, _ := s.asked(c)
+	ix, req := s.asked(c)
 	if ix == nil {
 		return
 	}
-	s.beginPart(c)
+	s.beginPart(c, req)
 	f := ix.figures(ix.newest())
 	numbers := []int64{
 		int64(f.Documents), int64(f.MaxID), int64(f.Terms), int64(f.Records), int64(f.uses),
@@ -171,7 +171,7 @@ func readShare(part resp.Value, word int) search.Share {
 
 // spellcheckPart is FT.SPELLCHECK of another node.
 func (s *Search) spellcheckPart(session *engine.Session, c *command.Ctx) {
-	ix, proto := s.asked(c)
+	ix, req := s.asked(c)
 	if ix == nil {
 		return
 	}
@@ -181,7 +181,7 @@ func (s *Search) spellcheckPart(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.answerPart(session, c, e, proto, func(_ *visitor, to *resp.Writer) {
+	s.answerPart(session, c, e, req, nil, func(_ *visitor, to *resp.Writer) {
 		part, words := resp.Writer{Proto: 2}, 0
 		correct := sp.correct(e.core)
 		sp.reply(func(word string, fields []int) ([]search.Correction, bool) {

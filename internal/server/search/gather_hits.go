@@ -40,6 +40,7 @@ func (s *Search) readSearchPart(ix *index, args [][]byte) (*find, func(*visitor,
 	if err != nil {
 		return nil, nil, err
 	}
+	s.applyShardRatio(f.root)
 	whole := *f
 	f.whole = &whole
 	if f.limit != 0 {
@@ -139,18 +140,12 @@ func readHit(v resp.Value) gathered {
 func (f *find) answer(parts []resp.Value, to *resp.Writer) {
 	var found search.Result
 	var hits []gathered
-	seen := map[string]bool{}
 	for _, part := range parts {
 		found.Total += int(part.Elems[0].Int)
 		found.Late = found.Late || part.Elems[1].Int&partLate != 0
 		found.Cut = found.Cut || part.Elems[1].Int&partCut != 0
 		for _, of := range part.Elems[2:] {
-			if hit := readHit(of); !seen[hit.key] {
-				seen[hit.key] = true
-				hits = append(hits, hit)
-			} else { // it is moving
-				found.Total--
-			}
+			hits = append(hits, readHit(of))
 		}
 	}
 	if near, ok := f.root.(*query.Nearest); ok {
@@ -168,7 +163,8 @@ func (f *find) answer(parts []resp.Value, to *resp.Writer) {
 	f.end(to, &found, mark, len(hits))
 }
 
-// arrange sorts hits. Of equal ones those of one node stay together in their order, so that pages don't overlap.
+// arrange sorts hits. Ties keep the order of the partial results, and within each the order of its node. Neither
+// depends on LIMIT or on the coordinator, so pages do not overlap.
 func (f *find) arrange(hits []gathered) {
 	switch {
 	case f.unranked:

@@ -100,6 +100,7 @@ func (s *Search) readStepsPart(ix *index, args [][]byte) (*find, func(*visitor, 
 	if err != nil {
 		return nil, nil, err
 	}
+	s.applyShardRatio(a.root)
 	ahead := &aggregation{find: a.find}
 	if _, near := a.root.(*query.Nearest); !near { // which of these count only all nodes together know
 		ahead.steps = a.steps.Ahead()
@@ -204,16 +205,11 @@ func newFetched(p *pipeline.Plan, of *request) *fetched {
 	return d
 }
 
-// take takes rows, and returns their hits. One that several nodes have, because it is moving, counts once.
+// take takes rows, and returns their hits.
 func (d *fetched) take(rows []resp.Value) (hits []search.Hit) {
-	seen := make(map[string]bool, len(rows))
 	for _, row := range rows {
 		of := row.Elems
 		key := of[0].Str
-		if seen[key] {
-			continue
-		}
-		seen[key] = true
 		id, known := d.places[key]
 		if !known {
 			id = uint64(len(d.rows))
@@ -300,6 +296,7 @@ func (s *Search) hybridPart(session *engine.Session, c *command.Ctx) {
 		if err != nil {
 			return nil, nil, err
 		}
+		s.applyShardRatio(h.vectors)
 		return h.find, h.part, nil
 	})
 }

@@ -91,6 +91,7 @@ type vectorSearch struct {
 	isRange       bool
 	k             int
 	radius        float64
+	shardRatio    float64
 	settings      []query.Setting
 	filter        []byte
 	as            string
@@ -152,16 +153,23 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 		if text == nil {
 			continue
 		}
+		if name == "SHARD_K_RATIO" {
+			v.shardRatio, err = query.ParseShardRatio(string(text))
+			if err != nil {
+				return err
+			}
+			continue
+		}
 		x, ok := num.ParseFloat(text)
 		switch whole := x == math.Trunc(x) && x >= 1 && x <= mostNear; {
 		case !ok || name == "RADIUS" && x < 0 || name == "EPSILON" && x <= 0,
-			(name == "K" || name == "EF_RUNTIME") && !whole, name == "SHARD_K_RATIO" && (x <= 0 || x > 1):
+			(name == "K" || name == "EF_RUNTIME") && !whole:
 			return query.Error("Invalid " + name + " value")
 		case name == "K":
 			v.k = int(x)
 		case name == "RADIUS":
 			v.radius = x
-		case name != "SHARD_K_RATIO": // which is for clusters
+		default:
 			v.settings = append(v.settings, query.Setting{Name: name, Value: string(text)})
 		}
 	}
@@ -224,7 +232,7 @@ func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 		}
 	}
 	all.As = distanceName
-	how := query.Search{VectorName: v.vector, Settings: v.settings}
+	how := query.Search{VectorName: v.vector, Settings: v.settings, ShardRatio: v.shardRatio}
 	if !v.isRange {
 		node := &query.Nearest{
 			Attributes: all, Part: filter, Field: field, K: min(v.k, window), Vector: vector, Search: how,

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,14 +19,16 @@ import (
 )
 
 // In a cluster each master has indexes of its own keys. The node that a client asks asks all masters, itself included,
-// over connections like those of clients. There it is no user, but shows the secret of the cluster: that makes it a
-// colleague (engine.Session.Colleague), who gets what a node has itself, in a form that can be put together.
+// over internal connections. It opens these at the bus port, and shows the secret of the cluster there. Then it is a
+// colleague (engine.Session.Colleague), which sends commands as a client does, and gets what a node has itself in a
+// form that can be merged. links.go bounds the number of connections.
 //
 // No goroutine keeps a reader while it waits for another node: that one may be waiting for a reader of this one.
 
 // master is another master of the cluster, or this one, as the others reach it.
 type master struct {
-	id, address string
+	id, address string // the address is that of its bus
+	hasSlots    bool
 	tls         bool
 	leads       bool // it serves slot 0, and therefore what it says of definitions counts
 }
@@ -53,7 +56,8 @@ func (s *Search) nodes(replicas bool) (all []master, err error) {
 				host = "127.0.0.1"
 			}
 			all = append(all, master{
-				id: n.ID, address: net.JoinHostPort(host, strconv.Itoa(n.Port)), tls: c.TLS, leads: c.Owner(0) == n,
+				id: n.ID, address: net.JoinHostPort(host, strconv.Itoa(n.BusPort)), tls: c.TLS,
+				hasSlots: n.NumSlots != 0, leads: c.Owner(0) == n,
 			})
 		}
 		if served < cluster.Slots || !slices.ContainsFunc(all, func(m master) bool { return m.leads }) {
@@ -81,44 +85,81 @@ func (s *Search) CloseLinks() {
 // dialing is how long it may take until a node has accepted a connection and its secret.
 const dialing = 5 * time.Second
 
-// dial connects to a master, until ctx ends.
+// dial opens an internal connection to a master, which lasts until ctx ends. A wrong secret is tried again, because it
+// takes a moment until nodes that have just met agree on one.
 func (s *Search) dial(ctx context.Context, m *master) (*ports.Link, error) {
-	l, err := s.Ports.Dial(ctx, "", m.address, m.tls, dialing)
-	if err != nil {
-		return nil, err
-	}
-	l.There = func() bool { return s.isThere(m.id) }
-	if err := s.logIn(l); err != nil {
-		l.Close()
-		return nil, err
-	}
-	return l, nil
-}
-
-// logIn shows the cluster's secret. It takes a moment until nodes that have just met agree on one.
-func (s *Search) logIn(l *ports.Link) error {
 	for began := time.Now(); ; time.Sleep(dialing / 50) {
+		l, err := s.Ports.Dial(ctx, "", m.address, m.tls, dialing)
+		if err != nil {
+			return nil, err
+		}
+		id := m.id
+		l.There = func() bool { return s.isThere(id) }
 		var secret string
 		s.Parts.Cluster(func(c *cluster.State) { secret = c.Secret })
-		reply, err := l.Ask(resp.AppendCommand(nil, "AUTH", "internal connection", secret))
-		switch {
-		case err != nil:
-			return err
-		case !reply.IsError():
-			return nil
-		case time.Since(began) > dialing:
-			return errors.New(reply.Str)
+		reply, err := l.Ask([]byte(ports.InternalGreeting + secret))
+		if err == nil && !reply.IsError() {
+			return l, nil
+		}
+		l.Close()
+		if err != nil {
+			return nil, err
+		}
+		if !strings.HasPrefix(reply.Str, "WRONGPASS") || time.Since(began) > dialing {
+			return nil, errors.New(reply.Str)
 		}
 	}
 }
 
-// ask returns a master's reply, which may be an error reply. A question may come twice if a connection ends, an order
-// must not: it gets a connection of its own.
+// ask sends a command about definitions to a master, and returns the reply, which may be an error reply. A question may
+// come twice if a connection ends, an order must not: it gets a new connection.
 func (s *Search) ask(m *master, argv [][]byte, order bool) (resp.Value, error) {
+	release, err := s.enterLane(s.ctx, lane{node: m.id, limit: maxDefinitionsPerNode})
+	if err != nil {
+		return resp.Value{}, err
+	}
+	defer release()
+	return s.exchange(m, argv, order)
+}
+
+// query is ask for a command that reads the index which its first argument names. It stops waiting for a connection
+// when ctx ends.
+func (s *Search) query(ctx context.Context, m *master, argv [][]byte) (resp.Value, error) {
+	for _, l := range [...]lane{
+		{node: m.id, index: string(argv[1]), limit: maxQueriesPerIndex},
+		{node: m.id, limit: maxQueriesPerNode},
+	} {
+		release, err := s.enterLane(ctx, l)
+		if err != nil {
+			return resp.Value{}, err
+		}
+		defer release()
+	}
+	return s.exchange(m, argv, false)
+}
+
+// enterLane waits until a connection may be used. If the node has failed meanwhile that is an error, so that those in
+// the queue do not wait for it one after the other.
+func (s *Search) enterLane(ctx context.Context, l lane) (release func(), err error) {
+	release, waited, err := s.lanes.acquire(ctx, l)
+	if err != nil {
+		return nil, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", l.node, err)
+	}
+	if waited && !s.isThere(l.node) {
+		release()
+		return nil, fmt.Errorf("CLUSTERDOWN The node %s does not answer", l.node)
+	}
+	return release, nil
+}
+
+// exchange sends a command and reads the reply. The caller has entered a lane. A connection is opened only when none is
+// idle, or in place of an idle one, so the lanes bound their number.
+func (s *Search) exchange(m *master, argv [][]byte, order bool) (resp.Value, error) {
 	for {
-		var l *ports.Link
-		if !order {
-			l = s.links.Take(m.address)
+		l := s.links.Take(m.address)
+		if l != nil && order {
+			l.Close()
+			l = nil
 		}
 		kept := l != nil
 		if !kept {

@@ -39,13 +39,16 @@ type Search struct {
 	memory   atomic.Int64   // bytes of all indexes, as the cron has found them
 
 	// In a cluster:
-	ctx      context.Context // of connections that last
-	quit     context.CancelFunc
-	links    ports.Links
-	agreeing sync.Mutex // see agree
-	turning  sync.Mutex // see turnOverSoon
-	dropped  bool       // an index was dropped since the data was last emptied
-	met      string     // the masters that were there when agree was called last; the cron's
+	ctx          context.Context // of connections that last
+	quit         context.CancelFunc
+	links        ports.Links
+	lanes        lanes
+	ownership    *ownership            // nil until the slots change for the first time
+	coordinators chan *keyspace.Worker // see inside
+	agreeing     sync.Mutex            // see agree
+	turning      sync.Mutex            // see turnOverSoon
+	dropped      bool                  // an index was dropped since the data was last emptied
+	met          string                // the masters that were there when agree was called last; the cron's
 }
 
 // New makes the part for an engine, and binds its commands.
@@ -64,6 +67,13 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 		s.readers <- e.Space.NewWorker()
 	}
 	s.scanner <- e.Space.NewWorker()
+	if e.Cfg.ClusterEnabled {
+		e.Parts.Slots = append(e.Parts.Slots, s.slotsChanged)
+	}
+	s.coordinators = make(chan *keyspace.Worker, coordinatorWorkers)
+	for range coordinatorWorkers {
+		s.coordinators <- e.Space.NewWorker()
+	}
 	e.Parts.Memory = append(e.Parts.Memory, s.memory.Load, s.cursors.bytes.Load)
 	e.Parts.Periodic = append(e.Parts.Periodic, s.tick)
 	e.Parts.DefineEverywhere = s.defineEverywhere

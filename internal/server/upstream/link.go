@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/netpoll"
@@ -219,7 +220,7 @@ func (u *Upstream) forgetMaster() {
 func (u *Upstream) endWaits(w *keyspace.Worker, master config.Master) (ended int) {
 	for _, s := range u.Clients() {
 		b := s.Blocked
-		if b == nil || s.ReadOnly && u.Slots == nil && !s.Writes(s.LastRow) || !b.Cancel(w) {
+		if b == nil || u.mayKeepWaiting(s) || !b.Cancel(w) {
 			continue
 		}
 		ended++
@@ -253,4 +254,13 @@ func (u *Upstream) roleChanged() {
 	if u.AdjustOOM != nil {
 		_ = u.AdjustOOM() // logged
 	}
+}
+
+// mayKeepWaiting reports whether a replica can answer the command for which a session waits. Any node of a cluster
+// coordinates commands on indexes.
+func (u *Upstream) mayKeepWaiting(s *engine.Session) bool {
+	if u.Slots != nil {
+		return s.LastRow.Cats&cmdtable.CatSearch != 0
+	}
+	return s.ReadOnly && !s.Writes(s.LastRow)
 }

@@ -1,0 +1,55 @@
+package engine
+
+import (
+	"runtime"
+	"testing"
+)
+
+func TestDeparturesSince(t *testing.T) {
+	var d Departures
+	before, during := d.Mark(), uint64(0)
+	if d.Since(before) {
+		t.Error("keys have left without a migration")
+	}
+	d.Record(func() {
+		during = d.Mark()
+		if !d.Since(before) || !d.Since(during) {
+			t.Error("a deletion in progress is not noticed")
+		}
+	})
+	if !d.Since(during) || d.Since(d.Mark()) {
+		t.Error("the end of a deletion is not noticed")
+	}
+}
+
+// Readers and migrations take turns, whichever of them keep coming.
+func TestDeparturesTakeTurns(t *testing.T) {
+	var d Departures
+	resumed := 0
+	suspend := func() func() { return func() { resumed++ } }
+	release := d.Hold()
+	if d.beginMigration(suspend) {
+		t.Fatal("a migration runs while the keys are held")
+	}
+	held := make(chan func())
+	go func() { held <- d.Hold() }()
+	for queued := 0; queued == 0; runtime.Gosched() {
+		d.mu.Lock()
+		queued = len(d.nextReaders)
+		d.mu.Unlock()
+	}
+	release()
+	if resumed != 1 || d.beginMigration(suspend) {
+		t.Fatalf("%d migrations were resumed, or a later one has overtaken a reader", resumed)
+	}
+	d.endMigration()
+	release = <-held
+	if resumed != 1 {
+		t.Fatal("a migration runs while the keys are held")
+	}
+	release()
+	d.endMigration()
+	if resumed != 2 || !d.beginMigration(suspend) {
+		t.Errorf("%d migrations were resumed, or one waits for nothing", resumed)
+	}
+}
