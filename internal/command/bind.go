@@ -50,4 +50,4 @@ type Module struct {
 }
 
 // BuiltIn are these modules.
-var BuiltIn = []Module{{"ReJSON", 80800}, {"search", 80002}, {"vectorset", 1}}
+var BuiltIn = []Module{{"ReJSON", 80800}, {"search", 80800}, {"vectorset", 1}}

@@ -158,11 +158,11 @@ func sugGet(c *Ctx) {
 			i++
 			var problem string
 			if most, problem = c.mostSuggestions(i); problem != "" {
-				c.Error("MAX: " + problem)
+				c.Error("SEARCH_PARSE_ARGS MAX: " + problem)
 				return
 			}
 		default:
-			c.Error("Unrecognized argument: " + string(c.Args[i]))
+			c.Error("SEARCH_PARSE_ARGS Unrecognized argument: " + string(c.Args[i]))
 			return
 		}
 	}

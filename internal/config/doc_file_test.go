@@ -128,8 +128,15 @@ func TestDefaultFileComplete(t *testing.T) {
 			notSet.WriteString(s.line + "\n")
 		}
 	}
+	leftOut := map[string]bool{"search-_print-profile-clock": true} // for tests, or without effect
+	for _, u := range unusedNumbers {
+		leftOut["search-"+u.name] = true
+	}
+	for _, u := range unusedSwitches {
+		leftOut["search-"+u.name] = true
+	}
 	for _, p := range Params() {
-		if _, there := blocks[p.Name]; there == p.Flags.Has(Hidden) {
+		if _, there := blocks[p.Name]; there == (p.Flags.Has(Hidden) || leftOut[p.Name]) {
 			t.Errorf("%s: is in the file: %v; is hidden: %v", p.Name, there, !there)
 		}
 	}

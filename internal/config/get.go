@@ -66,7 +66,7 @@ func (c *Config) match(pattern string, names func(*Param) []string) (found []str
 func (c *Config) listed(p *Param) []string {
 	absent := Extra | ValkeyOnly
 	if c.Compatibility == ValkeyCompatible {
-		absent = Extra | RedisOnly
+		absent = Extra | Module | RedisOnly
 	}
 	if p.Flags&absent != 0 {
 		return nil

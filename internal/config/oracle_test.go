@@ -45,7 +45,7 @@ var laterWords = strings.NewReplacer("tmdnocaSTIV", "tmdn", ", flushdb", "", ", 
 
 // unknownThere reports whether the server that these tests ask does not know the parameter.
 func unknownThere(p *Param) bool {
-	return p.Flags&(Extra|ValkeyOnly) != 0 || slices.Contains(later, p.Name)
+	return p.Flags&(Extra|Module|ValkeyOnly) != 0 || slices.Contains(later, p.Name)
 }
 
 // getKnown is getMap without what the server that these tests ask does not know.

@@ -35,6 +35,7 @@ const (
 	RedisOnly                     // Valkey 9.1 does not have it
 	ValkeyOnly                    // Redis 8.8 does not have it
 	Extra                         // neither has it: this server's own, or a newer version's
+	Module                        // Redis 8.8 has it through a bundled module, Valkey 9.1 not at all
 	DenyLoading                   // CONFIG SET refuses it while the data set is loaded
 	MultiArg                      // takes several words
 	Volatile                      // setting it to its own value counts as a change: files are read again

@@ -7,22 +7,22 @@ const MostRows = 1 << 31
 
 func (c *Config) searchParams() []*Param {
 	all := []*Param{
-		integer("search-default-dialect", Extra, &c.SearchDefaultDialect, 1, 4, 1),
-		enum("search-default-scorer", Extra, &c.SearchDefaultScorer, scorerNames, ScorerBM25Std),
-		yesNo("search-_print-profile-clock", Extra|Hidden, &c.SearchPrintProfileClock, true),
-		integer("search-timeout", Extra, &c.SearchTimeout, 0, math.MaxInt64, 10000),
-		enum("search-on-timeout", Extra, &c.SearchOnTimeout, onTimeoutNames, OnTimeoutFail),
-		enum("search-on-oom", Extra, &c.SearchOnOom, onOOMNames, OnOOMIgnore),
-		integer("search-min-prefix", Extra, &c.SearchMinPrefix, 1, math.MaxInt64, 2),
-		integer("search-max-prefix-expansions", Extra, &c.SearchMaxPrefixExpansions, 1, math.MaxInt64, 200),
-		integer("search-max-search-results", Extra, &c.SearchMaxSearchResults, 0, MostRows, 1000000),
-		integer("search-max-aggregate-results", Extra, &c.SearchMaxAggregateResults, 0, MostRows, MostRows),
-		integer("search-min-stem-len", Extra, &c.SearchMinStemLen, 2, math.MaxUint32, 4),
-		integer("search-min-phonetic-term-len", Extra, &c.SearchMinPhoneticTermLen, 1, math.MaxInt64, 3),
+		integer("search-default-dialect", Module, &c.SearchDefaultDialect, 1, 4, 1),
+		enum("search-default-scorer", Module, &c.SearchDefaultScorer, scorerNames, ScorerBM25Std),
+		yesNo("search-_print-profile-clock", Module, &c.SearchPrintProfileClock, true),
+		integer("search-timeout", Module, &c.SearchTimeout, 0, math.MaxInt64, 10000),
+		enum("search-on-timeout", Module, &c.SearchOnTimeout, onTimeoutNames, OnTimeoutFail),
+		enum("search-on-oom", Module, &c.SearchOnOom, onOOMNames, OnOOMIgnore),
+		integer("search-min-prefix", Module, &c.SearchMinPrefix, 1, math.MaxInt64, 2),
+		integer("search-max-prefix-expansions", Module, &c.SearchMaxPrefixExpansions, 1, math.MaxInt64, 200),
+		integer("search-max-search-results", Module, &c.SearchMaxSearchResults, 0, MostRows, 1000000),
+		integer("search-max-aggregate-results", Module, &c.SearchMaxAggregateResults, 0, MostRows, MostRows),
+		integer("search-min-stem-len", Module, &c.SearchMinStemLen, 2, math.MaxUint32, 4),
+		integer("search-min-phonetic-term-len", Module, &c.SearchMinPhoneticTermLen, 1, math.MaxInt64, 3),
 		integer("search-multi-text-slop", Extra|Immutable, &c.SearchMultiTextSlop, 1, math.MaxUint32, 100),
-		integer("search-bm25std-tanh-factor", Extra, &c.SearchBm25stdTanhFactor, 1, 10000, 4),
-		integer("search-cursor-max-idle", Extra, &c.SearchCursorMaxIdle, 1, math.MaxInt64, 300000),
-		integer("search-index-cursor-limit", Extra, &c.SearchIndexCursorLimit, 0, math.MaxInt64, 128),
+		integer("search-bm25std-tanh-factor", Module, &c.SearchBm25stdTanhFactor, 1, 10000, 4),
+		integer("search-cursor-max-idle", Module, &c.SearchCursorMaxIdle, 1, math.MaxInt64, 300000),
+		integer("search-index-cursor-limit", Module, &c.SearchIndexCursorLimit, 0, math.MaxInt64, 128),
 	}
 	for i, u := range unusedNumbers {
 		all = append(all, integer("search-"+u.name, unusedFlags(u.name), &c.SearchUnused[i], u.lo, u.hi, u.def))
@@ -89,15 +89,18 @@ var unusedSwitches = [...]struct {
 	{"raw-docid-encoding", false},
 }
 
-// unusedFlags are those of an unused parameter. Redis refuses to change some of them while it runs.
+// unusedFlags are those of an unused parameter. Redis refuses to change some of them while it runs. CONFIG GET * leaves
+// these out: programs that pass its reply to CONFIG SET skip only the immutable parameters of Redis's core.
 func unusedFlags(name string) Flags {
 	switch name {
 	case "_simulate-in-flex", "bg-index-sleep-gap", "io-threads", "max-doctablesize", "no-gc", "no-mem-pools",
 		"partial-indexed-docs", "raw-docid-encoding", "threads", "tiered-hnsw-buffer-limit",
 		"workers-priority-bias-threshold":
-		return Extra | Hidden | Immutable
+		return Module | Hidden | Immutable
+	case "max-aggregate-groups": // newer than 8.8.0
+		return Extra | Hidden
 	}
-	return Extra | Hidden
+	return Module
 }
 
 // OnTimeout says what a search replies whose time is over.

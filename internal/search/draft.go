@@ -295,7 +295,7 @@ func (d *draft) addNumbers(field int, v *Value) error {
 	for _, t := range v.Texts {
 		f, ok := num.ParseFloat(t)
 		if !ok {
-			return fmt.Errorf("Invalid numeric value: '%s'", t)
+			return fmt.Errorf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value: '%s'", t)
 		}
 		c.numbers = append(c.numbers, f)
 	}
@@ -310,11 +310,11 @@ func (d *draft) addPlaces(field int, v *Value) error {
 		x, okX := num.ParseFloat(t[:max(0, end)])
 		y, okY := num.ParseFloat(bytes.TrimLeft(t[end+1:], " "))
 		if !okX || !okY {
-			return fmt.Errorf("Invalid geo string")
+			return fmt.Errorf("SEARCH_PARSE_ARGS Invalid geo string")
 		}
 		p := geohash.Point{Lon: x, Lat: y}
 		if !p.Valid() {
-			return fmt.Errorf("Invalid geo coordinates: %f, %f", x, y)
+			return fmt.Errorf("SEARCH_GEO_COORDINATES_INVALID Invalid geo coordinates: %f, %f", x, y)
 		}
 		c.numbers = append(c.numbers, float64(geohash.Encode(p)))
 	}
@@ -329,14 +329,15 @@ func (d *draft) addShape(f *schema.Field, field int, v *Value) {
 	var err error
 	c := &d.columns[field]
 	if c.numbers, err = geometry.Numbers(c.numbers, string(v.Texts[0]), f.Flat); err != nil {
-		d.flaw = &FieldError{Field: field, Text: "Error indexing geoshape: " + err.Error()}
+		d.flaw = &FieldError{Field: field, Text: "SEARCH_VALUE_BAD Error indexing geoshape: " + err.Error()}
 	}
 }
 
 func checkVectors(in *vectors, v *Value) error {
 	for _, t := range v.Texts {
 		if len(t) != in.size {
-			return fmt.Errorf("Could not add vector with blob size %d (expected size %d)", len(t), in.size)
+			return fmt.Errorf("SEARCH_VECTOR_BLOB_SIZE_MISMATCH Could not add vector with blob size %d (expected "+
+				"size %d)", len(t), in.size)
 		}
 	}
 	return nil

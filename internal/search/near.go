@@ -15,7 +15,8 @@ import (
 func (s *search) vectorsFor(field int, vector []byte) *vectors {
 	in := s.ix.vectors[field]
 	if len(vector) != in.size {
-		s.err = fmt.Errorf("Error parsing vector similarity query: query vector blob size (%d) does not match index's "+
+		s.err = fmt.Errorf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size (%d) "+
+			"does not match index's "+
 			"expected size (%d).", len(vector), in.size)
 		return nil
 	}

@@ -198,7 +198,7 @@ func (s *search) shape(n *query.Shape) part {
 	flat := s.ix.schema.Fields[n.Field].Flat
 	finder, err := geometry.NewFinder(n.Relation, n.Text, flat)
 	if err != nil {
-		s.err = fmt.Errorf("Error querying geoshape index: %w", err)
+		s.err = fmt.Errorf("SEARCH_VALUE_BAD Error querying geoshape index: %w", err)
 		return nil
 	}
 	views := make([]set, len(s.views))

@@ -9,7 +9,7 @@ const (
 	groupBytesPerEntry    = 16 // the name of a group is copied and hashed for each word
 )
 
-const errTooManySynonyms = "The words of the document belong to too many synonym groups"
+const errTooManySynonyms = "SEARCH_LIMIT_OVER The words of the document belong to too many synonym groups"
 
 // checkSynonyms returns a *FieldError if the synonyms of a draft's words exceed these limits.
 func (ix *Index) checkSynonyms(d *draft) error {

@@ -47,6 +47,7 @@ func TestSearch(t *testing.T) {
 
 	p.fill("[name=query]", "lamp @colour:red\r")
 	p.sees("Unknown field at offset 5")
+	p.sees("The fields of this index stand above the query.")
 	p.fill("[name=query]", "jacket\r")
 	p.click("product:2")
 	p.sees("4 fields")

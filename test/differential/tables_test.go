@@ -260,7 +260,8 @@ func TestConfigDefaults(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(params[ours])) {
-		if _, ok := params[real][name]; !ok && !slices.Contains(newerNames, name) {
+		ofModule := strings.HasPrefix(name, "search-") // the real server runs without its modules
+		if _, ok := params[real][name]; !ok && !ofModule && !slices.Contains(newerNames, name) {
 			t.Errorf("CONFIG GET %s: only our server has this parameter", name)
 		}
 	}

@@ -43,7 +43,7 @@ const (
 
 // Bad is the error for the arguments of an option.
 func Bad(option, reason string) error {
-	return errors.New("Bad arguments for " + option + ": " + reason)
+	return errors.New("SEARCH_PARSE_ARGS Bad arguments for " + option + ": " + reason)
 }
 
 // Text returns the next argument, which belongs to an option.

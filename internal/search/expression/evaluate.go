@@ -11,21 +11,39 @@ import (
 // Evaluate calculates the expression within a budget that does not depend on the configuration. values are those of
 // Properties, in the same order. The error is an Error, or that of the budget.
 func (e *Expression) Evaluate(values []Value) (Value, error) {
+	b := budgetFor(values)
+	return e.EvaluateWithin(values, &b)
+}
+
+// Matches evaluates the expression as the FILTER of an index. Unlike in a query, a property without a value is false
+// as an operand of && and ||, and so is any comparison with it, even !=. If the expression fails in any other way, it
+// does not match either. The only error is that of the budget.
+func (e *Expression) Matches(values []Value) (bool, error) {
+	b := budgetFor(values)
+	v, err := e.evaluate(&scope{values: values, budget: &b, missingIsFalse: true})
+	return err == nil && v.True(), b.Err()
+}
+
+// budgetFor returns the budget of one evaluation outside a command.
+func budgetFor(values []Value) budget.Budget {
 	b := budget.Fixed()
 	for i := range values {
 		b.AllowInput(len(values[i].Text))
 	}
-	return e.EvaluateWithin(values, &b)
+	return b
 }
 
 // EvaluateWithin is Evaluate with the budget of a command. No memory stays charged, not even that of the result.
 func (e *Expression) EvaluateWithin(values []Value, b *budget.Budget) (Value, error) {
-	if !b.Step(e.parts) {
-		return Value{}, b.Err()
+	return e.evaluate(&scope{values: values, budget: b})
+}
+
+func (e *Expression) evaluate(in *scope) (Value, error) {
+	if !in.budget.Step(e.parts) {
+		return Value{}, in.budget.Err()
 	}
-	in := &scope{values: values, budget: b}
 	v, err := e.root.evaluate(in)
-	b.Free(in.allocated)
+	in.budget.Free(in.allocated)
 	return v, err
 }
 
@@ -34,6 +52,17 @@ type scope struct {
 	values    []Value
 	budget    *budget.Budget
 	allocated int // bytes charged for the results of functions
+
+	missingIsFalse bool // see Matches
+}
+
+// isFalse reports whether n is a property without a value that counts as false instead of as an error.
+func (in *scope) isFalse(n node) bool {
+	if !in.missingIsFalse {
+		return false
+	}
+	f, ok := n.(field)
+	return ok && in.values[f.at].Kind == Missing
 }
 
 // charge charges a call before it is made, and reports whether the budget still holds. No function returns much more
@@ -134,15 +163,27 @@ func (n negation) evaluate(in *scope) (Value, error) {
 }
 
 func (l *logical) evaluate(in *scope) (Value, error) {
-	v, err := needed(l.left, in)
-	if err != nil || v.True() == l.or {
+	holds, err := truth(l.left, in)
+	if err != nil || holds == l.or {
 		return ofBool(l.or), err
 	}
-	v, err = needed(l.right, in)
-	return ofBool(v.True()), err
+	holds, err = truth(l.right, in)
+	return ofBool(holds), err
+}
+
+// truth evaluates an operand of && or ||.
+func truth(n node, in *scope) (bool, error) {
+	if in.isFalse(n) {
+		return false, nil
+	}
+	v, err := needed(n, in)
+	return v.True(), err
 }
 
 func (c *comparison) evaluate(in *scope) (Value, error) {
+	if in.isFalse(c.left) || in.isFalse(c.right) {
+		return ofBool(false), nil
+	}
 	a, err := needed(c.left, in)
 	if err != nil {
 		return Value{}, err
@@ -159,7 +200,7 @@ func (c *comparison) evaluate(in *scope) (Value, error) {
 	}
 	n, problem := compare(a, b)
 	if problem != "" {
-		return Value{}, Error("Error converting string '" + problem + "' to number")
+		return Value{}, Error("Error converting string") // Redis sends this one without a code
 	}
 	switch c.operator {
 	case less:
@@ -221,12 +262,13 @@ func operand(n node, in *scope) (float64, error) {
 	}
 	f, ok := v.ToNumber()
 	if !ok {
-		return 0, Error("Could not convert value to a number")
+		return 0, Error("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value")
 	}
 	return f, nil
 }
 
-const lacks = "Could not find the value for a parameter name, consider using EXISTS if applicable for "
+const lacks = "SEARCH_VALUE_NOT_FOUND Could not find the value for a parameter name, consider using EXISTS if " +
+	"applicable for "
 
 // IsMissing says whether an error of Evaluate is that a property has no value.
 func IsMissing(err error) bool { return err != nil && strings.HasPrefix(err.Error(), lacks) }
@@ -321,7 +363,8 @@ var typeNumbers = [...]int{Missing: 4, Null: 4, Number: 1, Text: 3, List: 6}
 
 // wrongKind is the error for an argument of the wrong kind.
 func wrongKind(args []Value, i int, function, check string) error {
-	return Error(fmt.Sprintf("Invalid type (%d) for argument %d in function '%s'. VALIDATE_ARG__%s was false.",
+	return Error(fmt.Sprintf("SEARCH_PARSE_ARGS Invalid type (%d) for argument %d in function '%s'. "+
+		"VALIDATE_ARG__%s was false.",
 		typeNumbers[args[i].Kind], i, function, check))
 }
 

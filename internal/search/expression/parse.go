@@ -38,7 +38,7 @@ const MatchedTerms = "matched_terms()"
 // Properties returns the names of the properties whose values Evaluate needs.
 func (e *Expression) Properties() []string { return e.properties }
 
-const errTooLarge = Error("The expression has too many parts")
+const errTooLarge = Error("SEARCH_LIMIT_OVER The expression has too many parts")
 
 // Parse returns the tree of an expression. The error is an Error.
 func Parse(source string) (*Expression, error) {
@@ -79,7 +79,7 @@ func (p *parser) unexpected(problem string) error {
 	if problem != "" {
 		problem = ": " + problem
 	}
-	return Error(fmt.Sprintf("Syntax error at offset %d near '%s'%s", p.token.at, p.token.text, problem))
+	return Error(fmt.Sprintf("SEARCH_EXPR Syntax error at offset %d near '%s'%s", p.token.at, p.token.text, problem))
 }
 
 // refuse returns the error for what stands in front of the next token. Redis finds it only when it has read that token,
@@ -92,7 +92,7 @@ func (p *parser) refuse(format string, args ...any) error {
 	}
 	switch k := p.token.kind; {
 	case operators[k] > 0, k == closing && inside != end, k == comma && inside == symbol, k == end && inside == end:
-		return Error(problem)
+		return Error("SEARCH_EXPR " + problem)
 	}
 	return p.unexpected(problem)
 }

@@ -42,12 +42,12 @@ func place(v Value) (p geohash.Point, err error) {
 	}
 	i := strings.IndexAny(v.Text, " ,")
 	if i < 0 {
-		return p, Error("Invalid geo string")
+		return p, Error("SEARCH_PARSE_ARGS Invalid geo string")
 	}
 	lon, ok := parseNumber(v.Text[:i])
 	lat, ok2 := parseNumber(v.Text[i+1:])
 	if !ok || !ok2 {
-		return p, Error("Invalid geo string")
+		return p, Error("SEARCH_PARSE_ARGS Invalid geo string")
 	}
 	return geohash.Point{Lon: lon, Lat: lat}, nil
 }

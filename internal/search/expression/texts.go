@@ -90,7 +90,7 @@ func substring(args []Value) (Value, error) {
 		}
 	}
 	if args[0].Kind != Text {
-		return Value{}, Error("Invalid type for substr. Expected string")
+		return Value{}, Error("SEARCH_PARSE_ARGS Invalid type for substr. Expected string")
 	}
 	text := args[0].Text
 	from, n := toInt(args[1].Number), toInt(args[2].Number)
@@ -111,7 +111,7 @@ func toInt(f float64) int { return int(max(-1<<31, min(f, 1<<31-1))) }
 func toNumber(args []Value) (Value, error) {
 	f, ok := args[0].ToNumber()
 	if !ok {
-		return Value{}, Error("to_number: cannot convert string '" + args[0].shown() + "'")
+		return Value{}, Error("SEARCH_PARSE_ARGS to_number: cannot convert string '" + args[0].shown() + "'")
 	}
 	return OfNumber(f), nil
 }
@@ -137,19 +137,19 @@ func format(args []Value) (Value, error) {
 		case !found:
 			return OfText(b.String()), nil
 		case after == "":
-			return Value{}, Error("Bad format string!")
+			return Value{}, Error("SEARCH_PARSE_ARGS Bad format string!")
 		case after[0] == '%':
 			b.WriteByte('%')
 		case len(rest) == 0:
-			return Value{}, Error("Not enough arguments for format")
+			return Value{}, Error("SEARCH_PARSE_ARGS Not enough arguments for format")
 		case after[0] != 's':
-			return Value{}, Error("Unknown format specifier passed")
+			return Value{}, Error("SEARCH_PARSE_ARGS Unknown format specifier passed")
 		default:
 			b.WriteString(rest[0].shown())
 			rest = rest[1:]
 		}
 		if b.Len() > budget.MaxText {
-			return Value{}, Error("The text that format makes is too long")
+			return Value{}, Error("SEARCH_LIMIT_OVER The text that format makes is too long")
 		}
 		pattern = after[1:]
 	}

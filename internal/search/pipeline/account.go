@@ -17,7 +17,8 @@ const (
 	partBytes    = 256 // a step, field or reducer of the plan itself
 )
 
-var errTooManyParts = fmt.Errorf("An aggregation can have at most %d steps, fields and reducers", budget.MaxParts)
+var errTooManyParts = fmt.Errorf("SEARCH_LIMIT_OVER An aggregation can have at most %d steps, fields and reducers",
+	budget.MaxParts)
 
 // account charges the work of a plan to its budget.
 type account struct {

@@ -34,7 +34,7 @@ type oneGroup struct {
 // of the parts of several.
 const maxGroups = 10_000
 
-var errGroups = errors.New("A document is in too many groups")
+var errGroups = errors.New("SEARCH_LIMIT_OVER A document is in too many groups")
 
 func (g *grouper) next() (*row, error) {
 	for !g.ready {

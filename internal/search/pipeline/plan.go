@@ -183,7 +183,7 @@ func (p *Plan) expression(source string) (calculation, error) {
 	for _, name := range e.Properties() {
 		i := p.column(name, false)
 		if i < 0 {
-			return c, fmt.Errorf("Property `%s` not loaded nor in pipeline", name)
+			return c, fmt.Errorf("SEARCH_PROP_NOT_FOUND Property not loaded nor in pipeline: `%s`", name)
 		}
 		c.columns = append(c.columns, i)
 	}
@@ -194,7 +194,7 @@ func (p *Plan) expression(source string) (calculation, error) {
 func (l *load) compile(p *Plan) error {
 	t := p.table
 	if t.schema == nil {
-		return fmt.Errorf("LOAD cannot be applied after projectors or reducers")
+		return fmt.Errorf("SEARCH_QUERY_BAD LOAD cannot be applied after projectors or reducers")
 	}
 	if l.all {
 		t.all = true
@@ -253,7 +253,7 @@ func (a *arrange) compile(p *Plan) error {
 	for _, k := range a.keys {
 		i := p.column(k.name, true)
 		if i < 0 {
-			return fmt.Errorf("Property `%s` not loaded nor in schema", k.name)
+			return fmt.Errorf("SEARCH_PROP_NOT_FOUND Property `%s` not loaded nor in schema", k.name)
 		}
 		keys = append(keys, sortColumn{i, k.descending})
 	}
@@ -283,10 +283,10 @@ func (g *group) compile(p *Plan) error {
 	for _, name := range g.properties {
 		i := p.column(name, true)
 		if i < 0 {
-			return fmt.Errorf("No such property `%s`", name)
+			return fmt.Errorf("SEARCH_PROP_NOT_FOUND No such property `%s`", name)
 		}
 		if t.find(name) >= 0 {
-			return fmt.Errorf("Property `%s` specified more than once", name)
+			return fmt.Errorf("SEARCH_FIELD_DUP Property `%s` specified more than once", name)
 		}
 		op.columns = append(op.columns, i)
 		t.add(name, computed)
@@ -297,7 +297,7 @@ func (g *group) compile(p *Plan) error {
 			return err
 		}
 		if t.find(r.alias) >= 0 {
-			return fmt.Errorf("Property `%s` specified more than once", r.alias)
+			return fmt.Errorf("SEARCH_FIELD_DUP Property `%s` specified more than once", r.alias)
 		}
 		op.reducers = append(op.reducers, make)
 		t.add(r.alias, computed)

@@ -30,14 +30,14 @@ func (r *reduce) compile(p *Plan) (func() reducer, error) {
 	name := strings.ToUpper(r.name)
 	if name == "COUNT" {
 		if len(r.args) > 0 {
-			return nil, errors.New("Count accepts 0 values only")
+			return nil, errors.New("SEARCH_ATTR_BAD Count accepts 0 values only")
 		}
 		return func() reducer { return new(count) }, nil
 	}
 	make := simpleReducers[name]
 	special := specialReducers[name]
 	if make == nil && special == nil {
-		return nil, errors.New("No such reducer: " + r.name)
+		return nil, errors.New("SEARCH_REDUCER_NOT_FOUND No such reducer: " + r.name)
 	}
 	a := &arguments.Reader{Args: r.args, Most: math.MaxUint32}
 	column, err := r.property(p, a)
@@ -53,12 +53,12 @@ func (r *reduce) compile(p *Plan) (func() reducer, error) {
 // property returns the column that the next argument names.
 func (r *reduce) property(p *Plan, a *arguments.Reader) (int, error) {
 	if a.Left() == 0 {
-		return 0, errors.New("Missing arguments for " + r.name)
+		return 0, errors.New("SEARCH_PARSE_ARGS Missing arguments for " + r.name)
 	}
 	name := strings.TrimPrefix(string(a.Next()), "@")
 	i := p.column(name, true)
 	if i < 0 {
-		return 0, fmt.Errorf("Property is not present in document or pipeline: `%s`", name)
+		return 0, fmt.Errorf("SEARCH_PROP_NOT_FOUND Property not loaded nor in pipeline: `%s`", name)
 	}
 	return i, nil
 }
@@ -68,7 +68,7 @@ func (r *reduce) end(a *arguments.Reader) error {
 	if a.Left() == 0 {
 		return nil
 	}
-	return fmt.Errorf("Unknown argument `%s` at position %d for %s", a.Args[a.At], a.At, r.name)
+	return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for %s", a.Args[a.At], a.At, r.name)
 }
 
 // simpleReducers need nothing but a column.
@@ -300,7 +300,7 @@ func newSample(r *reduce, _ *Plan, a *arguments.Reader, column int) (func() redu
 		return nil, err
 	}
 	if n > maxSample {
-		return nil, errors.New("Sample size too large")
+		return nil, errors.New("SEARCH_PARSE_ARGS Sample size too large")
 	}
 	return func() reducer { return &sample{column: column, size: n} }, nil
 }
@@ -343,13 +343,13 @@ func newQuantile(r *reduce, _ *Plan, a *arguments.Reader, column int) (func() re
 		return nil, arguments.Bad(r.name, arguments.ReasonType)
 	}
 	if !(share >= 0 && share <= 1) {
-		return nil, errors.New("Percentage must be between 0.0 and 1.0")
+		return nil, errors.New("SEARCH_PARSE_ARGS Percentage must be between 0.0 and 1.0")
 	}
 	if a.Left() > 0 { // how exact Redis shall be; here the result is exact
 		if n, err := a.Integer("<resolution>", 0); err != nil {
 			return nil, err
 		} else if n < 1 || n > maxSample {
-			return nil, errors.New("Invalid resolution")
+			return nil, errors.New("SEARCH_PARSE_ARGS Invalid resolution")
 		}
 	}
 	return func() reducer { return &quantile{column: column, share: share} }, r.end(a)

@@ -199,7 +199,7 @@ func (s *Steps) load(a *arguments.Reader) error {
 	words, err := a.List("LOAD")
 	if err != nil {
 		if strings.HasSuffix(err.Error(), arguments.ReasonType) {
-			return fmt.Errorf("Bad arguments for LOAD: Expected number of fields or `*`")
+			return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for LOAD: Expected number of fields or `*`")
 		}
 		return err
 	}
@@ -209,7 +209,7 @@ func (s *Steps) load(a *arguments.Reader) error {
 		f := loadField{path, path}
 		if i+1 < len(words) && strings.EqualFold(string(words[i+1]), "AS") {
 			if i += 2; i == len(words) {
-				return fmt.Errorf("LOAD path AS name - must be accompanied with NAME")
+				return fmt.Errorf("SEARCH_PARSE_ARGS LOAD path AS name - must be accompanied with NAME")
 			}
 			f.name = string(words[i])
 		}
@@ -228,13 +228,14 @@ func (s *Steps) group(a *arguments.Reader) error {
 	for _, w := range words {
 		name, ok := strings.CutPrefix(string(w), "@")
 		if !ok {
-			return fmt.Errorf("Bad arguments for GROUPBY: Unknown property `%s`. Did you mean `@%s`?", name, name)
+			return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for GROUPBY: Unknown property `%s`. Did you mean `@%s`?",
+				name, name)
 		}
 		g.properties = append(g.properties, name)
 	}
 	for a.Word("REDUCE") {
 		if a.Left() == 0 {
-			return fmt.Errorf("Bad arguments for REDUCE: SUCCESS")
+			return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for REDUCE: SUCCESS")
 		}
 		r := reduce{name: string(a.Next())}
 		if r.args, err = a.List(r.name); err != nil {
@@ -270,7 +271,7 @@ func (s *Steps) apply(a *arguments.Reader) error {
 	as := source
 	if a.Word("AS") {
 		if a.Left() == 0 {
-			return fmt.Errorf("AS needs argument")
+			return fmt.Errorf("SEARCH_PARSE_ARGS AS needs argument")
 		}
 		as = a.Next()
 	}
@@ -296,7 +297,8 @@ func (s *Steps) arrange() *arrange {
 func (s *Steps) sort(a *arguments.Reader) error {
 	step := s.arrange()
 	if step.sorted {
-		return fmt.Errorf("Multiple SORTBY steps are not allowed. Sort multiple fields in a single step")
+		return fmt.Errorf("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed. Sort multiple fields in a " +
+			"single step")
 	}
 	step.sorted = true
 	words, err := a.List("SORTBY")
@@ -309,11 +311,11 @@ func (s *Steps) sort(a *arguments.Reader) error {
 		switch {
 		case strings.HasPrefix(word, "@"):
 			if len(step.keys) == maxKeys {
-				return fmt.Errorf("Cannot sort by more than %d fields", maxKeys)
+				return fmt.Errorf("SEARCH_LIMIT_OVER Cannot sort by more than %d fields", maxKeys)
 			}
 			step.keys = append(step.keys, sortKey{name: word[1:]})
 		case !descending && !strings.EqualFold(word, "ASC"):
-			return fmt.Errorf("MISSING ASC or DESC after sort field (%s)", word)
+			return fmt.Errorf("SEARCH_PARSE_ARGS MISSING ASC or DESC after sort field (%s)", word)
 		case len(step.keys) > 0:
 			step.keys[len(step.keys)-1].descending = descending
 		}
@@ -330,20 +332,20 @@ func (s *Steps) sort(a *arguments.Reader) error {
 
 func (s *Steps) limit(a *arguments.Reader) error {
 	if a.Left() < 2 {
-		return fmt.Errorf("LIMIT requires two arguments")
+		return fmt.Errorf("SEARCH_PARSE_ARGS LIMIT requires two arguments")
 	}
 	offset, ok := num.ParseInt(a.Next())
 	limit, ok2 := num.ParseInt(a.Next())
 	most := cmp.Or(s.Most, maxRows)
 	switch {
 	case !ok || !ok2 || offset < 0 || limit < 0:
-		return fmt.Errorf("LIMIT needs two numeric arguments")
+		return fmt.Errorf("SEARCH_PARSE_ARGS LIMIT needs two numeric arguments")
 	case limit == 0 && offset != 0:
-		return fmt.Errorf("The `offset` of the LIMIT must be 0 when `num` is 0")
+		return fmt.Errorf("SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0 when `num` is 0")
 	case limit > int64(most):
-		return fmt.Errorf("LIMIT exceeds maximum of %d", most)
+		return fmt.Errorf("SEARCH_LIMIT_OVER LIMIT exceeds maximum of %d", most)
 	case offset > maxOffset:
-		return fmt.Errorf("OFFSET exceeds maximum of %d", maxOffset)
+		return fmt.Errorf("SEARCH_LIMIT_OVER OFFSET exceeds maximum of %d", maxOffset)
 	}
 	step := s.arrange()
 	step.offset, step.limit = int(offset), int(limit)

@@ -56,7 +56,7 @@ func (p *parser) attributes(n Node) error {
 // apply sets an attribute of a part.
 func apply(n Node, s Setting) error {
 	a := n.Common()
-	invalid := Error(fmt.Sprintf("Invalid value (%s) for `%s`", s.Value, s.Name))
+	invalid := Error(fmt.Sprintf("SEARCH_SYNTAX Invalid value (%s) for `%s`", s.Value, s.Name))
 	if s.Value == "" {
 		return invalid
 	}
@@ -94,7 +94,7 @@ func apply(n Node, s Setting) error {
 		a.Phonetic, a.phoneticSet = phonetic, true
 	case "yield_distance_as":
 		if search == nil {
-			return Error("Invalid attribute " + s.Name)
+			return Error("SEARCH_OPTION_INVALID Invalid attribute " + s.Name)
 		}
 		a.As = s.Value
 	case "shard_k_ratio":
@@ -106,11 +106,11 @@ func apply(n Node, s Setting) error {
 		return err
 	case "ef_runtime", "epsilon", "hybrid_policy", "batch_size":
 		if search == nil {
-			return Error("Invalid attribute " + s.Name)
+			return Error("SEARCH_OPTION_INVALID Invalid attribute " + s.Name)
 		}
 		search.Settings = append(search.Settings, s)
 	default:
-		return Error("Invalid attribute " + s.Name)
+		return Error("SEARCH_OPTION_INVALID Invalid attribute " + s.Name)
 	}
 	return nil
 }

@@ -165,7 +165,8 @@ func (p *parser) shape(f *fieldNames, relation, text token) (Node, error) {
 	p.advance()
 	name := strings.ToUpper(relation.text)
 	if !slices.Contains(relations, name) {
-		return nil, Error("Syntax error: Expecting a geoshape predicate at offset " + strconv.Itoa(text.at))
+		return nil, Error("SEARCH_SYNTAX Syntax error: Expecting a geoshape predicate at offset " +
+			strconv.Itoa(text.at))
 	}
 	if err := p.must(f, schema.GeoShape, "GEOSHAPE"); err != nil {
 		return nil, err

@@ -50,7 +50,8 @@ func (c *checker) checkValue(n Node) error {
 	switch n := n.(type) {
 	case *Numbers:
 		if n.Min > n.Max {
-			return Error(fmt.Sprintf("Invalid numeric range (min > max): @%s:[%s %s]", c.Schema.Fields[n.Field].Name,
+			return Error(fmt.Sprintf("SEARCH_SYNTAX Invalid numeric range (min > max): @%s:[%s %s]",
+				c.Schema.Fields[n.Field].Name,
 				fixed(n.Min), fixed(n.Max)))
 		}
 	case *Tags:
@@ -58,7 +59,8 @@ func (c *checker) checkValue(n Node) error {
 		c.empty = c.empty || c.Schema.Fields[n.Field].IndexEmpty
 	case *Word:
 		if n.Text == "" && !c.indexesEmpty(n) {
-			return Error("Use `INDEXEMPTY` in field creation in order to index and query for empty strings")
+			return Error("SEARCH_SYNTAX Use `INDEXEMPTY` in field creation in order to index and query for empty " +
+				"strings")
 		}
 	}
 	return nil
@@ -79,7 +81,7 @@ func (c *checker) checkSound(n Node) error {
 		c.Schema.Phonetic(w.Fields) {
 		return nil
 	}
-	return Error("field does not support phonetics")
+	return Error("SEARCH_QUERY_BAD field does not support phonetics")
 }
 
 // checkSearch finds circles that are not on Earth, and searches for vectors that can't be done.
@@ -89,13 +91,15 @@ func (c *checker) checkSearch(n Node) error {
 		return n.Check()
 	case *Nearest:
 		if n.K < 0 || n.K > maxK {
-			return Error(fmt.Sprintf("Error parsing vector similarity query: query KNN K parameter is too large, "+
+			return Error(fmt.Sprintf("SEARCH_QUERY_BAD Error parsing vector similarity query: query KNN K "+
+				"parameter is too large, "+
 				"must not exceed %d", maxK))
 		}
 		return c.checkVector(&n.Attributes, &n.Search, n.Field, n.Vector, false, n.Part)
 	case *Within:
 		if n.Radius < 0 {
-			return Error("Error parsing vector similarity query: negative radius (" + general(n.Radius) +
+			return Error("SEARCH_QUERY_BAD Error parsing vector similarity query: negative radius (" +
+				general(n.Radius) +
 				") given in a range query")
 		}
 		return c.checkVector(&n.Attributes, &n.Search, n.Field, n.Vector, true, nil)
@@ -107,11 +111,11 @@ func (c *checker) checkSearch(n Node) error {
 func (n *Near) Check() error {
 	switch _, known := Meters[n.Unit]; {
 	case !known:
-		return Error("Invalid GeoFilter unit")
+		return Error("SEARCH_SYNTAX Invalid GeoFilter unit")
 	case n.Lat > 90 || n.Lat < -90 || n.Lon > 180 || n.Lon < -180:
-		return Error("Invalid GeoFilter lat/lon")
+		return Error("SEARCH_SYNTAX Invalid GeoFilter lat/lon")
 	case n.Radius <= 0:
-		return Error("Invalid GeoFilter radius")
+		return Error("SEARCH_SYNTAX Invalid GeoFilter radius")
 	}
 	return nil
 }
@@ -122,10 +126,10 @@ func (c *checker) checkVector(a *Attributes, s *Search, field int, vector []byte
 		return err
 	}
 	if a.As != "" && c.Schema.Lookup(a.As) >= 0 {
-		return Error("Property `" + a.As + "` already exists in schema")
+		return Error("SEARCH_INDEX_EXISTS Property `" + a.As + "` already exists in schema")
 	}
 	if a.As != "" && slices.Contains(c.named, a.As) {
-		return Error("Property `" + a.As + "` specified more than once")
+		return Error("SEARCH_FIELD_DUP Property `" + a.As + "` specified more than once")
 	}
 	c.named = append(c.named, a.As)
 	return nil

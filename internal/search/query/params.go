@@ -10,7 +10,9 @@ import (
 	"vermilion/internal/base/num"
 )
 
-func noParam(name string) error { return Error("No such parameter `" + name + "`") }
+func noParam(name string) error {
+	return Error("SEARCH_PARAM_NOT_FOUND Parameter not found `" + name + "`")
+}
 
 // complain keeps the first thing that is wrong with a parameter until the syntax is known to be right.
 func (p *parser) complain(err error) {
@@ -61,7 +63,8 @@ func (p *parser) number(t token) float64 {
 	}
 	value, ok := num.ParseFloat(text)
 	if !ok {
-		p.complain(Error(fmt.Sprintf("Invalid numeric value (%s) for parameter `%s`", text, t.text)))
+		p.complain(Error(fmt.Sprintf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (%s) for parameter `%s`",
+			text, t.text)))
 	}
 	if t.negative {
 		return -value
@@ -96,7 +99,7 @@ func (p *parser) limit(t token, lower bool) float64 {
 		if lower {
 			name = "lower"
 		}
-		p.complain(Error("Bad " + name + " range: " + text))
+		p.complain(Error("SEARCH_PARSE_ARGS Bad " + name + " range: " + text))
 	}
 	return value
 }
@@ -114,7 +117,8 @@ func (p *parser) count(t token) int {
 	}
 	value, err := strconv.ParseInt(text, 10, 64)
 	if t.kind == parameter && (err != nil || value < 0) {
-		p.complain(Error(fmt.Sprintf("Invalid numeric value (%s) for parameter `%s`", text, t.text)))
+		p.complain(Error(fmt.Sprintf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (%s) for parameter `%s`",
+			text, t.text)))
 	}
 	return int(value)
 }

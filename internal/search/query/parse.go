@@ -28,7 +28,7 @@ type Options struct {
 	StopWords bool // are words like others
 }
 
-const errTooLarge = Error("The query has too many parts")
+const errTooLarge = Error("SEARCH_LIMIT_OVER The query has too many parts")
 
 // powers say for each token how strongly it binds what stands on its left: of two parts in a row that could both take
 // the token, the one that began later gets it if the token binds more strongly than what began that part. Tokens that
@@ -147,7 +147,7 @@ func (p *parser) unexpected() error { return at("Syntax error", p.token) }
 
 // at is an error about a token.
 func at(problem string, t token) error {
-	return Error(problem + " at offset " + strconv.Itoa(t.at) + " near " + t.text)
+	return Error("SEARCH_SYNTAX " + problem + " at offset " + strconv.Itoa(t.at) + " near " + t.text)
 }
 
 // query reads all: nothing, or an expression, perhaps with =>[KNN ...] behind it.
@@ -234,7 +234,7 @@ func (p *parser) part(onlyText bool) (Node, error) {
 	p.depth++
 	defer func() { p.depth-- }()
 	if p.depth > budget.MaxQueryNesting {
-		return nil, Error("Parser stack overflow. Try moving nested parentheses more to the left")
+		return nil, Error("SEARCH_SYNTAX Parser stack overflow. Try moving nested parentheses more to the left")
 	}
 	t := p.token
 	switch t.kind {

@@ -73,16 +73,17 @@ func TestParams(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"@price:[$low 3]", "NUMERIC {1.500000 <= @price <= 3.000000}"},
 		{"@price:[$low $high]", "NUMERIC {1.500000 <= @price <= 20.000000}"},
-		{"@price:[$word 3]", "-Bad lower range: Running"},
-		{"@price:[$none 3]", "-No such parameter `none`"},
+		{"@price:[$word 3]", "-SEARCH_PARSE_ARGS Bad lower range: Running"},
+		{"@price:[$none 3]", "-SEARCH_PARAM_NOT_FOUND Parameter not found `none`"},
 		{"@tag:{$word}", "TAG:@tag {\n  Running\n}"},
 		{"$word", "UNION {\n  running\n  +run(expanded)\n  run(expanded)\n}"},
 		{"*=>[KNN $k @v $v AS d]",
 			"VECTOR {K=3 nearest vectors to `$v` in vector index associated with field @v, yields distance as `d`}"},
-		{"*=>[KNN $minus @v $v]", "-Invalid numeric value (-3) for parameter `minus`"},
-		{"*=>[KNN 3 @v $short]", "-Error parsing vector similarity query: query vector blob size (2) does not match " +
+		{"*=>[KNN $minus @v $v]", "-SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (-3) for parameter `minus`"},
+		{"*=>[KNN 3 @v $short]", "-SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size " +
+			"(2) does not match " +
 			"index's expected size (8)."},
-		{"*=>[KNN 3 @v $v]=>{$yield_distance_as: price}", "-Property `price` already exists in schema"},
+		{"*=>[KNN 3 @v $v]=>{$yield_distance_as: price}", "-SEARCH_INDEX_EXISTS Property `price` already exists in schema"},
 	} {
 		o := Options{Dialect: 2, Slop: -1, Params: params}
 		if got := strings.TrimSpace(explain(c.text, o)); got != c.want {

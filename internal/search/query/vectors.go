@@ -57,7 +57,8 @@ func (p *parser) nearest(part Node) (Node, error) {
 		if n.As == "" {
 			n.As = usual
 		} else if !strings.EqualFold(usual, "__"+f.names[0].text+"_score") {
-			return nil, Error("Distance field was specified twice for vector query: " + usual + " and " + n.As)
+			return nil, Error("SEARCH_FIELD_DUP Distance field was specified twice for vector query: " +
+				usual + " and " + n.As)
 		}
 	}
 	return n, nil
@@ -120,19 +121,20 @@ func (p *parser) settings(n *Nearest) error {
 // resolve checks the vector and the settings of a search, and puts the latter into their fields.
 func (s *Search) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool) error {
 	if size := v.Dim * elementSizes[v.Type]; size != len(vector) {
-		return Error(fmt.Sprintf("Error parsing vector similarity query: query vector blob size (%d) does not match "+
+		return Error(fmt.Sprintf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size "+
+			"(%d) does not match "+
 			"index's expected size (%d).", len(vector), size))
 	}
 	for _, setting := range s.Settings {
 		if problem := s.set(v, setting, isRange, isHybrid); problem != "" {
-			return Error("Error parsing vector similarity parameters: " + problem)
+			return Error(problem + inSettings)
 		}
 	}
 	if s.Policy == "ADHOC_BF" && s.Batch > 0 {
-		return Error("Error parsing vector similarity parameters: 'batch size' is irrelevant for 'ADHOC_BF' policy")
+		return Error(needlessBatch + inSettings)
 	}
 	if s.Policy == "ADHOC_BF" && s.Effort > 0 {
-		return Error("Error parsing vector similarity parameters: 'EF_RUNTIME' is irrelevant for 'ADHOC_BF' policy")
+		return Error(needlessEffort + inSettings)
 	}
 	return nil
 }
@@ -140,12 +142,17 @@ func (s *Search) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool
 // elementSizes are the bytes of a number of a vector.
 var elementSizes = map[string]int{"FLOAT32": 4, "FLOAT64": 8, "FLOAT16": 2, "BFLOAT16": 2, "INT8": 1, "UINT8": 1}
 
+// Errors in the settings of a vector query. Clients get them with inSettings appended.
 const (
-	invalidOption = "Invalid option"
-	invalidValue  = "Invalid value was given"
-	setTwice      = "Parameter was specified twice"
-	notHybrid     = "hybrid query attributes were sent for a non-hybrid query"
-	notRange      = "range query attributes were sent for a non-range query"
+	inSettings = " (Error parsing vector similarity parameters)"
+
+	needlessBatch  = "SEARCH_ADHOC_BATCH_SIZE_IRRELEVANT 'batch size' is irrelevant for the selected policy"
+	needlessEffort = "SEARCH_ADHOC_EF_RUNTIME_IRRELEVANT 'EF_RUNTIME' is irrelevant for the selected policy"
+	invalidOption  = "SEARCH_OPTION_INVALID Invalid option"
+	invalidValue   = "SEARCH_VALUE_BAD Invalid value was given"
+	setTwice       = "SEARCH_PARAM_DUP Parameter was specified twice"
+	notHybrid      = "SEARCH_HYBRID_ATTR_NON_HYBRID hybrid query attributes were sent for a non-hybrid query"
+	notRange       = "SEARCH_RANGE_ATTR_NON_RANGE range query attributes were sent for a non-range query"
 )
 
 // set puts one setting into its field, and returns what is wrong with it, or nothing.
@@ -185,7 +192,7 @@ func (s *Search) set(v *schema.Vector, setting Setting, isRange, isHybrid bool) 
 		case s.Policy != "":
 			return setTwice
 		case policy != "BATCHES" && policy != "ADHOC_BF":
-			return "invalid hybrid policy was given"
+			return "SEARCH_HYBRID_POLICY_BAD invalid hybrid policy was given"
 		}
 		s.Policy = policy
 	default:

@@ -22,14 +22,14 @@ func (p *parser) schema() (*Schema, error) {
 	s := &Schema{Prefixes: []string{""}, Language: DefaultLanguage, Score: 1}
 	for !p.Word("SCHEMA") {
 		if p.Left() == 0 {
-			return nil, errors.New("No schema found")
+			return nil, errors.New("SEARCH_PARSE_ARGS No schema found")
 		}
 		if err := p.option(s); err != nil {
 			return nil, err
 		}
 	}
 	if p.Left() == 0 {
-		return nil, errors.New("Fields arguments are missing")
+		return nil, errors.New("SEARCH_PARSE_ARGS Fields arguments are missing")
 	}
 	return s, p.fields(s)
 }
@@ -175,12 +175,12 @@ func (p *parser) optionOfValue(s *Schema) error {
 		}
 		var ok bool
 		if s.Language, ok = LookupLanguage([]byte(text)); !ok {
-			return errors.New("Invalid language")
+			return errors.New("SEARCH_ADD_ARGS Invalid language")
 		}
 	case p.Word("SCORE"):
 		score, reason := p.number()
 		if reason != "" || score < 0 || score > 1 {
-			return errors.New("Invalid score")
+			return errors.New("SEARCH_ADD_ARGS Invalid score")
 		}
 		s.Score = score
 	case p.Word("TEMPORARY"):
@@ -191,10 +191,10 @@ func (p *parser) optionOfValue(s *Schema) error {
 		s.Temporary = max(n, 1)
 	case p.Word("INDEXALL"):
 		if s.IndexAll = p.Word("ENABLE"); !s.IndexAll && !p.Word("DISABLE") {
-			return errors.New("Invalid argument for `INDEXALL`, use ENABLE/DISABLE")
+			return errors.New("SEARCH_ADD_ARGS Invalid argument for `INDEXALL`, use ENABLE/DISABLE")
 		}
 	default:
-		return fmt.Errorf("Unknown argument `%s`", p.Args[p.At])
+		return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s`", p.Args[p.At])
 	}
 	return nil
 }
@@ -211,7 +211,7 @@ func (p *parser) on(s *Schema) error {
 	case "JSON":
 		s.JSON = true
 	default:
-		return fmt.Errorf("Invalid rule type: %s", text)
+		return fmt.Errorf("SEARCH_ADD_ARGS Invalid rule type: %s", text)
 	}
 	return nil
 }
@@ -232,33 +232,34 @@ func (p *parser) fields(s *Schema) error {
 	}
 	for p.Left() != 0 {
 		if len(s.Fields) == mostFields {
-			return fmt.Errorf("Schema is limited to %d fields", mostFields)
+			return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d fields", mostFields)
 		}
 		f := Field{Identifier: string(p.Args[p.At]), Weight: 1}
 		p.At++
 		f.Name = f.Identifier
 		if p.Word("AS") {
 			if p.Left() == 0 {
-				return errors.New("AS requires an argument")
+				return errors.New("SEARCH_PARSE_ARGS AS requires an argument")
 			}
 			f.Name = string(p.Args[p.At])
 			p.At++
 		}
 		if s.Lookup(f.Name) >= 0 {
-			return fmt.Errorf("Duplicate field in schema - %s", f.Name)
+			return fmt.Errorf("SEARCH_QUERY_BAD Duplicate field in schema - %s", f.Name)
 		}
 		if p.Left() == 0 {
-			return fmt.Errorf("Field `%s` does not have a type", f.Name)
+			return fmt.Errorf("SEARCH_PARSE_ARGS Field `%s` does not have a type", f.Name)
 		}
 		if err := p.kind(&f, s.JSON); err != nil {
 			return err
 		}
 		if f.NoIndex && f.IndexMissing {
-			return fmt.Errorf("'Field cannot be defined with both `NOINDEX` and `INDEXMISSING` `%s` '", f.Name)
+			return fmt.Errorf("SEARCH_PARSE_ARGS 'Field cannot be defined with both `NOINDEX` and "+
+				"`INDEXMISSING` `%s` '", f.Name)
 		}
 		if f.hasWords() {
 			if texts++; texts > MostTexts {
-				return fmt.Errorf("Schema is limited to %d TEXT fields", MostTexts)
+				return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d TEXT fields", MostTexts)
 			}
 		}
 		s.Fields = append(s.Fields, f)
@@ -299,7 +300,7 @@ func (p *parser) kind(f *Field, inJSON bool) (err error) {
 		}
 		return err // which can be neither sorted by nor left out
 	default:
-		return fmt.Errorf("Invalid field type for field `%s`", f.Name)
+		return fmt.Errorf("SEARCH_PARSE_ARGS Invalid field type for field `%s`", f.Name)
 	}
 	for err == nil {
 		switch {
@@ -337,12 +338,13 @@ func (p *parser) textOptions(f *Field) error {
 			f.Weight = weight
 		case p.Word("PHONETIC"):
 			if p.Left() == 0 {
-				return errors.New("PHONETIC requires an argument")
+				return errors.New("SEARCH_PARSE_ARGS PHONETIC requires an argument")
 			}
 			f.Phonetic = string(p.Args[p.At])
 			p.At++
 			if !slices.Contains([]string{"dm:en", "dm:fr", "dm:pt", "dm:es"}, f.Phonetic) {
-				return errors.New("Matcher Format: <2 chars algorithm>:<2 chars language>. Support algorithms: " +
+				return errors.New("SEARCH_QUERY_BAD Matcher Format: <2 chars algorithm>:<2 chars language>. " +
+					"Support algorithms: " +
 					"double metaphone (dm). Supported languages: English (en), French (fr), Portuguese (pt) and " +
 					"Spanish (es)")
 			}
@@ -365,11 +367,12 @@ func (p *parser) tagOptions(f *Field) error {
 			f.IndexMissing = true
 		case p.Word("SEPARATOR"):
 			if p.Left() == 0 {
-				return errors.New("SEPARATOR requires an argument")
+				return errors.New("SEARCH_PARSE_ARGS SEPARATOR requires an argument")
 			}
 			text := p.Args[p.At]
-			if p.At++; len(text) != 1 { // Redis's message has a mistake, too
-				return fmt.Errorf("Tag separator must be a single character. Got `%%s`%s",
+			p.At++
+			if len(text) != 1 {
+				return fmt.Errorf("SEARCH_PARSE_ARGS Tag separator must be a single character. Got `%s`",
 					bytes.TrimRight(text, "\x00"))
 			}
 			f.Separator = text[0]

@@ -66,12 +66,13 @@ func (p *parser) vector() (*Vector, error) {
 	case reason != "":
 		return nil, arguments.Bad("vector similarity number of parameters", reason)
 	case n%2 != 0:
-		return nil, fmt.Errorf("Bad number of arguments for vector similarity index: got %d but expected even number "+
+		return nil, fmt.Errorf("SEARCH_PARSE_ARGS Bad number of arguments for vector similarity index: got %d but "+
+			"expected even number "+
 			"as algorithm parameters (should be submitted as named arguments)", n)
 	}
 	for read := 0; read < n; read += 2 {
 		if p.Left() == 0 {
-			return nil, fmt.Errorf("Expected %d parameters but got %d", n, read)
+			return nil, fmt.Errorf("SEARCH_PARSE_ARGS Expected %d parameters but got %d", n, read)
 		}
 		if err := p.vectorOption(v); err != nil {
 			return nil, err
@@ -82,7 +83,8 @@ func (p *parser) vector() (*Vector, error) {
 		has  bool
 	}{{"TYPE", v.Type != ""}, {"DIM", v.Dim != 0}, {"DISTANCE_METRIC", v.Metric != ""}} {
 		if !must.has {
-			return nil, fmt.Errorf("Missing mandatory parameter: cannot create %s index without specifying %s argument",
+			return nil, fmt.Errorf("SEARCH_PARSE_ARGS Missing mandatory parameter: cannot create %s index without "+
+				"specifying %s argument",
 				v.Algorithm, must.name)
 		}
 	}
@@ -90,7 +92,8 @@ func (p *parser) vector() (*Vector, error) {
 		return nil, err
 	}
 	if v.Size() > maxVectorSize {
-		return nil, fmt.Errorf("Vector of %d dimensions is too large: it may have %d bytes", v.Dim, maxVectorSize)
+		return nil, fmt.Errorf("SEARCH_LIMIT_OVER Vector of %d dimensions is too large: it may have %d bytes",
+			v.Dim, maxVectorSize)
 	}
 	return v, nil
 }
@@ -137,7 +140,8 @@ func (p *parser) vectorOption(v *Vector) error {
 		return arguments.Bad("algorithm "+v.Algorithm, name)
 	}
 	if reason != "" {
-		return fmt.Errorf("Bad arguments for vector similarity %s index `%s`: %s", v.Algorithm, name, reason)
+		return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for vector similarity %s index `%s`: %s",
+			v.Algorithm, name, reason)
 	}
 	return nil
 }
@@ -149,11 +153,12 @@ const leastTraining = 1024
 func (v *Vector) checkCompression() error {
 	switch {
 	case v.TrainingSize != 0 && v.TrainingSize < leastTraining:
-		return fmt.Errorf("Invalid TRAINING_THRESHOLD: cannot be lower than DEFAULT_BLOCK_SIZE (%d)", leastTraining)
+		return fmt.Errorf("SEARCH_PARSE_ARGS Invalid TRAINING_THRESHOLD: cannot be lower than DEFAULT_BLOCK_SIZE (%d)",
+			leastTraining)
 	case v.TrainingSize != 0 && v.Compression == "":
-		return errors.New("TRAINING_THRESHOLD is irrelevant when compression was not requested")
+		return errors.New("SEARCH_PARSE_ARGS TRAINING_THRESHOLD is irrelevant when compression was not requested")
 	case v.ReducedDim != 0 && !strings.HasPrefix(v.Compression, "LeanVec"):
-		return errors.New("REDUCE is irrelevant when compression is not of type LeanVec")
+		return errors.New("SEARCH_PARSE_ARGS REDUCE is irrelevant when compression is not of type LeanVec")
 	}
 	return nil
 }

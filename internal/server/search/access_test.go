@@ -104,7 +104,7 @@ func TestClusterChecksDefinitionsBeforeForwarding(t *testing.T) {
 	} {
 		c.Want(line, noIndexPermission)
 	}
-	c.Want("ft.dropindex unknown dd", "-unknown: no such index")
+	c.Want("ft.dropindex unknown dd", "-SEARCH_INDEX_NOT_FOUND Index not found: unknown")
 }
 
 // FLUSHDB replaces all databases at once if it has much to free and the others are empty.

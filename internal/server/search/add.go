@@ -93,9 +93,9 @@ func parseAddition(args [][]byte) (*addition, error) {
 	a := &addition{score: args[0]}
 	switch score, ok := num.ParseFloat(args[0]); {
 	case !ok:
-		return nil, errors.New("Could not parse document score")
+		return nil, errors.New("SEARCH_ADD_ARGS Could not parse document score")
 	case score < 0 || score > 1:
-		return nil, errors.New("Score must be between 0 and 1")
+		return nil, errors.New("SEARCH_ADD_ARGS Score must be between 0 and 1")
 	}
 	for rest := (readFrom(args, 1)); rest.Left() > 0; {
 		var err error
@@ -111,24 +111,24 @@ func parseAddition(args [][]byte) (*addition, error) {
 		case "LANGUAGE":
 			if a.language, err = rest.Text("LANGUAGE"); err == nil {
 				if _, ok := schema.LookupLanguage(a.language); !ok {
-					err = errors.New("Unsupported language")
+					err = errors.New("SEARCH_ADD_ARGS Unsupported language")
 				}
 			}
 		case "IF":
 			a.condition, err = rest.Text("IF")
 		case "FIELDS":
 			if a.fields = args[rest.At:]; len(a.fields)%2 != 0 {
-				err = errors.New("Fields must be specified in FIELD VALUE pairs")
+				err = errors.New("SEARCH_ADD_ARGS Fields must be specified in FIELD VALUE pairs")
 			}
 			return a, err
 		default:
-			err = errors.New("Unknown keyword `" + string(word) + "` provided")
+			err = errors.New("SEARCH_ADD_ARGS Unknown keyword `" + string(word) + "` provided")
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return nil, errors.New("No field list found")
+	return nil, errors.New("SEARCH_ADD_ARGS No field list found")
 }
 
 var errNotAdded = errors.New("the condition is not met")
@@ -138,13 +138,13 @@ func (s *Search) mayAdd(c *command.Ctx, ix *index, a *addition) error {
 	e := c.DB.Read(c.W, c.Keys[0])
 	switch {
 	case e.IsNil() && a.noCreate:
-		return errors.New("Document does not exist")
+		return errors.New("SEARCH_DOC_NOT_FOUND Document does not exist")
 	case e.IsNil():
 		return nil
 	case e.Type() != entry.Hash:
-		return errors.New(command.ErrWrongType)
+		return errors.New("SEARCH_REDIS_KEY_TYPE_BAD Invalid Redis key")
 	case !a.replace:
-		return errors.New("Document already exists")
+		return errors.New("SEARCH_DOCUMENT_EXISTS Document already exists")
 	case a.condition == nil:
 		return nil
 	}
@@ -155,10 +155,14 @@ func (s *Search) mayAdd(c *command.Ctx, ix *index, a *addition) error {
 	for _, name := range condition.Properties() {
 		known := name == "__key" || name == expression.MatchedTerms || ix.newest().schema.Lookup(name) >= 0
 		if !known && !c.MustObey {
-			return errors.New("Property `" + name + "` not loaded nor in pipeline")
+			return errors.New("SEARCH_PROP_NOT_FOUND Property not loaded nor in pipeline: `" + name + "`")
 		}
 	}
-	met, err := ix.newest().reader.evaluate(condition, c.W, c.DB, c.Keys[0])
+	values, err := ix.newest().reader.properties(condition, c.W, c.DB, c.Keys[0])
+	if err != nil {
+		return err
+	}
+	met, err := condition.Evaluate(values)
 	if expression.IsMissing(err) || err == nil && !met.True() {
 		return errNotAdded
 	}

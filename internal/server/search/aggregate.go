@@ -132,7 +132,7 @@ func (a *aggregation) computed() []string {
 func (r *request) optionOfSteps(a *arguments.Reader) error {
 	switch word := strings.ToUpper(string(a.Args[a.At])); word {
 	case "RETURN", "SUMMARIZE", "HIGHLIGHT":
-		return query.Error(word + " is not supported on FT.AGGREGATE")
+		return query.Error("SEARCH_PARSE_ARGS " + word + " is not supported on FT.AGGREGATE")
 	case "WITHCOUNT", "WITHOUTCOUNT": // there is nothing to count: the first number of the reply is another one
 		a.At++
 		return nil

@@ -55,7 +55,8 @@ func TestHugeKNN(t *testing.T) {
 		c.Want(fmt.Sprintf(line, k), "*[:10 ]")
 	}
 	for _, k := range []string{"288230376151711745", "9223372036854775807", "99999999999999999999"} {
-		c.Want(fmt.Sprintf(line, k), "-Error parsing vector similarity query: query KNN K parameter is too large, "+
+		c.Want(fmt.Sprintf(line, k), "-SEARCH_QUERY_BAD Error parsing vector similarity query: query KNN K "+
+			"parameter is too large, "+
 			"must not exceed 288230376151711744")
 	}
 }

@@ -26,11 +26,11 @@ var parameters = map[string]parameter{
 	"DEFAULT_DIALECT": {
 		name:    "search-default-dialect",
 		help:    "Set RediSearch default dialect version throught the lifetime of the server.",
-		refusal: "Default dialect version cannot be higher than 4",
+		refusal: "SEARCH_VALUE_BAD Default dialect version cannot be higher than 4",
 	},
 	"TIMEOUT":             {name: "search-timeout", help: "Query (search) timeout"},
-	"ON_TIMEOUT":          {name: "search-on-timeout", refusal: "Invalid ON_TIMEOUT value"},
-	"ON_OOM":              {name: "search-on-oom", refusal: "Invalid ON_OOM value"},
+	"ON_TIMEOUT":          {name: "search-on-timeout", refusal: "SEARCH_VALUE_BAD Invalid ON_TIMEOUT value"},
+	"ON_OOM":              {name: "search-on-oom", refusal: "SEARCH_VALUE_BAD Invalid ON_OOM value"},
 	"MINPREFIX":           {name: "search-min-prefix", help: "Set the minimum prefix for expansions (`*`)"},
 	"MAXEXPANSIONS":       {name: "search-max-prefix-expansions", help: helpExpansions},
 	"MAXPREFIXEXPANSIONS": {name: "search-max-prefix-expansions", help: helpExpansions},
@@ -45,16 +45,18 @@ var parameters = map[string]parameter{
 	},
 	"BM25STD_TANH_FACTOR": {
 		name:    "search-bm25std-tanh-factor",
-		refusal: fmt.Sprintf(errTanhFactor, mostTanhFactor),
+		refusal: fmt.Sprintf("SEARCH_LIMIT_OVER "+errTanhFactor, mostTanhFactor),
 	},
 	"_NUMERIC_RANGES_PARENTS": {
 		name:    "search-_numeric-ranges-parents",
-		refusal: "Max depth for range cannot be higher than max depth for balance",
+		refusal: "SEARCH_PARSE_ARGS Max depth for range cannot be higher than max depth for balance",
 	},
 	"_BG_INDEX_MEM_PCT_THR": {
-		name: "search-_bg-index-mem-pct-thr", refusal: "Memory limit for indexing cannot be greater then 100%",
+		name: "search-_bg-index-mem-pct-thr", refusal: "SEARCH_LIMIT_OVER Memory limit for indexing cannot be " +
+			"greater then 100%",
 	},
-	"MINSTEMLEN":               {name: "search-min-stem-len", refusal: "Minimum stem length cannot be lower than 2"},
+	"MINSTEMLEN": {name: "search-min-stem-len", refusal: "SEARCH_PARSE_ARGS Minimum stem length " +
+		"cannot be lower than 2"},
 	"WORKERS":                  {name: "search-workers", refusal: errThreads},
 	"MIN_OPERATION_WORKERS":    {name: "search-min-operation-workers", refusal: errThreads},
 	"FORKGC_SLEEP_BEFORE_EXIT": {name: "search-fork-gc-sleep-before-exit"},
@@ -79,7 +81,7 @@ var parameters = map[string]parameter{
 
 const (
 	helpExpansions = "Maximum prefix expansions to be used in a query"
-	errThreads     = "Number of worker threads cannot exceed 16"
+	errThreads     = "SEARCH_LIMIT_OVER Number of worker threads cannot exceed 16"
 )
 
 // parameter is the one with a name of FT.CONFIG.
@@ -138,11 +140,11 @@ func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	case !c.Is(1, "set"):
 		c.Status("No such configuration action")
 	case !known:
-		c.Error("Invalid option")
+		c.Error("SEARCH_OPTION_INVALID Invalid option")
 	case p.name == "", config.Lookup(p.name).Flags.Has(config.Immutable):
-		c.Error("Not modifiable at runtime")
+		c.Error("SEARCH_OPTION_BAD Not modifiable at runtime")
 	case len(c.Args) < 4:
-		c.Error(arguments.ReasonNone)
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonNone)
 	case len(c.Args) > 4:
 		c.Status("EXCESSARGS")
 	default:
@@ -166,9 +168,9 @@ func setParameter(c *command.Ctx, p parameter) {
 	case p.refusal != "" && (kind != config.Integer || n >= 0 && isNumber || p.name == "search-default-dialect"):
 		c.Error(p.refusal)
 	case kind == config.Integer && !isNumber:
-		c.Error(arguments.ReasonType)
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonType)
 	default:
-		c.Error(arguments.ReasonBounds)
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonBounds)
 	}
 }
 

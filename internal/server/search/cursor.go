@@ -57,7 +57,7 @@ func (s *Search) openCursor(ix *index, a *aggregation) (*cursor, error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.count(ix) >= s.Cfg.SearchIndexCursorLimit {
-		return nil, query.Error(fmt.Sprintf("INDEX_CURSOR_LIMIT of %d has been reached for an index",
+		return nil, query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER INDEX_CURSOR_LIMIT of %d has been reached for an index",
 			s.Cfg.SearchIndexCursorLimit))
 	}
 	for c.id == 0 || cs.byID[c.id] != nil {

@@ -37,7 +37,7 @@ func TestDebug(t *testing.T) {
 		{"_FT.DEBUG GC_FORCEBGINVOKE i", "OK"},
 		{"FT.SEARCH i running NOCONTENT", "1 d"},
 		{"_FT.DEBUG DUMP_TAGIDX i n", "-Could not find given field in index spec"},
-		{"_FT.DEBUG DUMP_TERMS nosuch", "-Unknown index name"},
+		{"_FT.DEBUG DUMP_TERMS nosuch", "-SEARCH_INDEX_NOT_FOUND Index not found: nosuch"},
 		{"_FT.DEBUG DUMP_TERMS", "-ERR wrong number of arguments for '_FT.DEBUG|DUMP_TERMS' command"},
 		{"_FT.DEBUG nosuch i", "-ERR unknown subcommand 'nosuch'. Try _FT.DEBUG HELP."},
 		{"_FT.DEBUG TTL i", "-Index is not temporary"},

@@ -40,13 +40,13 @@ func (s *Search) definitionHandlers() command.Handlers {
 }
 
 const (
-	errIndexExists    = "Index already exists"
+	errIndexExists    = "SEARCH_INDEX_EXISTS Index already exists"
 	errOtherDatabase  = "Cannot create index on db != 0"
-	errAliasOfAlias   = "Unknown index name (or name is an alias itself)"
-	errAliasExists    = "Alias already exists"
-	errAliasIsIndex   = "Alias conflicts with an existing index name"
+	errAliasOfAlias   = "SEARCH_INDEX_NOT_FOUND Unknown index name (or name is an alias itself)"
+	errAliasExists    = "SEARCH_INDEX_EXISTS Alias already exists"
+	errAliasIsIndex   = "SEARCH_ALIAS_CONFLICT Alias conflicts with an existing index name"
 	errNoAlias        = "Alias does not exist"
-	errAliasElsewhere = "Alias does not belong to provided spec"
+	errAliasElsewhere = "SEARCH_INDEX_NOT_FOUND Alias does not belong to provided spec"
 )
 
 // create is FT.CREATE index [REPLACE] [options] SCHEMA field ...
@@ -224,7 +224,7 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 	case len(c.Args) == 3 && (c.Is(2, "keepdocs") || c.Is(2, "_forcekeepdocs")):
 		documents = false
 	case len(c.Args) == 3:
-		c.Error("Unknown argument")
+		c.Error("SEARCH_ARG_UNRECOGNIZED Unknown argument")
 		return
 	}
 	if documents && !mayDelete(c, ix) {

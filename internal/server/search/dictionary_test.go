@@ -55,7 +55,7 @@ func TestSpelling(t *testing.T) {
 		{"FT.SPELLCHECK idx wurld TERMS EXCLUDE d", ""},
 		{"FT.SPELLCHECK idx x TERMS INCLUDE nosuch", "-Dict does not exist: nosuch"},
 		{"FT.SPELLCHECK idx x DISTANCE 5", "-bad distance given, distance must be a natural number between 1 to 4"},
-		{"FT.SPELLCHECK nosuch x", "-nosuch: no such index"},
+		{"FT.SPELLCHECK nosuch x", "-SEARCH_INDEX_NOT_FOUND Index not found: nosuch"},
 	} {
 		want(t, c, step[0], step[1])
 	}

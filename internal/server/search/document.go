@@ -50,7 +50,7 @@ func newDocumentReader(s *schema.Schema) (*documentReader, error) {
 		f := &s.Fields[i]
 		of, err := sourceOf(s, f.Identifier)
 		if err != nil || s.JSON && of.path == nil {
-			return nil, fmt.Errorf("Invalid JSONPath '%s' in attribute '%s'", f.Identifier, f.Name)
+			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s' in attribute '%s'", f.Identifier, f.Name)
 		}
 		of.repeated = seen[f.Identifier]
 		seen[f.Identifier] = true
@@ -62,7 +62,7 @@ func newDocumentReader(s *schema.Schema) (*documentReader, error) {
 	}{{&r.language, s.LanguageField}, {&r.score, s.ScoreField}, {&r.payload, s.PayloadField}} {
 		var err error
 		if *of.to, err = sourceOf(s, of.name); err != nil {
-			return nil, fmt.Errorf("Invalid JSONPath '%s'", of.name)
+			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s'", of.name)
 		}
 	}
 	return r, nil
@@ -107,8 +107,11 @@ var documents = sync.Pool{New: func() any { return new(document) }}
 // error is a *search.FieldError if it is about a field of the schema.
 func (r *documentReader) read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *document) (has bool, err error) {
 	e := db.Peek(k)
-	if e.IsNil() || db.Expired(w, e) || r.filter != nil && !r.passes(w, db, k) {
+	if e.IsNil() || db.Expired(w, e) {
 		return false, nil
+	}
+	if passes, err := r.passes(w, db, k); !passes {
+		return false, err
 	}
 	d.Key, d.Score, d.Language, d.Payload = k.Name, r.schema.Score, r.schema.Language, nil
 	d.Ends, d.Loses = 0, 0
@@ -130,16 +133,23 @@ func (r *documentReader) read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Ke
 	return false, nil
 }
 
-// passes says whether a key meets the filter. One for which it can't be calculated does.
-func (r *documentReader) passes(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) bool {
-	v, err := r.evaluate(r.filter, w, db, k)
-	return err != nil || v.Kind == expression.Null || v.True()
+// passes reports whether a key matches the FILTER of the index, if there is one. An error means that the filter
+// exceeded its budget, which counts as an indexing failure.
+func (r *documentReader) passes(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (bool, error) {
+	if r.filter == nil {
+		return true, nil
+	}
+	values, err := r.properties(r.filter, w, db, k)
+	if err != nil {
+		return false, err
+	}
+	return r.filter.Matches(values)
 }
 
-// evaluate calculates an expression of a key's fields; the key must be locked.
-func (r *documentReader) evaluate(
+// properties reads the values that an expression needs from a key, which must be locked.
+func (r *documentReader) properties(
 	of *expression.Expression, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key,
-) (expression.Value, error) {
+) ([]expression.Value, error) {
 	d := r.open(&visitor{Worker: w, db: db}, k, 1)
 	b, q := budget.Fixed(), quota{unmeasured: d.doc}
 	d.chargeTo(&b)
@@ -160,14 +170,11 @@ func (r *documentReader) evaluate(
 			q.allow(value)
 		}
 		if err := q.take(1, len(value)); err != nil {
-			return expression.Value{}, err
+			return nil, err
 		}
 		values[i] = expression.OfText(string(value))
 	}
-	if err := b.Err(); err != nil {
-		return expression.Value{}, err
-	}
-	return of.Evaluate(values)
+	return values, b.Err()
 }
 
 // identifierOf returns what documents call a field that is named as in a query.
@@ -319,13 +326,14 @@ func (d *document) addJSON(v *search.Value, f *schema.Field, found []json.Match)
 
 // Why a document has no place in an index.
 const (
-	errOnlyText    = "Invalid JSON type: String type can represent only TEXT, TAG, GEO or GEOMETRY field"
-	errOnlyTags    = "Invalid JSON type: Boolean type can be represent only TAG field"
-	errOnlyNumeric = "Invalid JSON type: Numeric type can represent only NUMERIC field"
-	errNoObject    = "Invalid JSON type: Object type can represent only GEOMETRY fields"
-	errNoShapes    = "Invalid JSON type: Array type cannot represent GEOMETRY field"
-	errTextParts   = "TEXT/TAG fields can only contain strings or nulls"
-	errNumberParts = "NUMERIC fields can only contain numeric or nulls"
+	errOnlyText = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: String type can represent only TEXT, TAG, GEO or " +
+		"GEOMETRY field"
+	errOnlyTags    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Boolean type can be represent only TAG field"
+	errOnlyNumeric = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Numeric type can represent only NUMERIC field"
+	errNoObject    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Object type can represent only GEOMETRY fields"
+	errNoShapes    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Array type cannot represent GEOMETRY field"
+	errTextParts   = "SEARCH_VALUE_BAD TEXT/TAG fields can only contain strings or nulls"
+	errNumberParts = "SEARCH_VALUE_BAD NUMERIC fields can only contain numeric or nulls"
 )
 
 // addSingle adds the only value that a path has found. null stands for none.
@@ -413,7 +421,7 @@ func (d *document) addVector(v *search.Value, kind *schema.Vector, array json.Va
 	case n == 0:
 		return errEmptyVector
 	case n != kind.Dim:
-		return fmt.Errorf("Invalid vector length. Expected %d, got %d", kind.Dim, n)
+		return fmt.Errorf("SEARCH_VECTOR_LEN_BAD Invalid vector length. Expected %d, got %d", kind.Dim, n)
 	}
 	numbers := make([]float64, 0, kind.Dim)
 	for it := array.Elements(); it.Next(); {
@@ -435,7 +443,7 @@ func (d *document) addNumbers(v *search.Value, kind *schema.Vector, numbers []fl
 	from := len(d.text)
 	text, ok := appendVector(d.text, kind.Type, numbers)
 	if !ok {
-		return errors.New("Invalid vector: a number is too large for type " + kind.Type)
+		return errors.New("SEARCH_GENERIC Invalid vector: a number is too large for type " + kind.Type)
 	}
 	d.text = text
 	v.Texts, v.Has = append(v.Texts, text[from:len(text):len(text)]), true
@@ -443,8 +451,8 @@ func (d *document) addNumbers(v *search.Value, kind *schema.Vector, numbers []fl
 }
 
 var (
-	errVectorValue = errors.New("Invalid vector: its values must be numbers")
-	errEmptyVector = errors.New("Empty array for vector field on JSON document")
+	errVectorValue = errors.New("SEARCH_GENERIC Invalid vector: its values must be numbers")
+	errEmptyVector = errors.New("SEARCH_VALUE_BAD Empty array for vector field on JSON document")
 )
 
 // precisions are how the types of vectors keep a number, but for INT8 and UINT8.
@@ -474,7 +482,7 @@ func isPath(name []byte) bool { return bytes.HasPrefix(name, []byte("$")) }
 
 // withIndex puts the name of an index into an error of newDocumentReader, as clients get it.
 func withIndex(err error, name string) string {
-	if strings.HasPrefix(err.Error(), "Invalid JSONPath") {
+	if strings.HasPrefix(err.Error(), "SEARCH_PATH_BAD Invalid JSONPath") {
 		return err.Error() + " in index '" + name + "'"
 	}
 	return err.Error()

@@ -37,7 +37,7 @@ func (r *request) readExcerpts(a *arguments.Reader, option string) error {
 		a.At++
 		var err error
 		if names, err = a.List(option); err != nil {
-			return query.Error("Bad arguments for " + option)
+			return query.Error("SEARCH_PARSE_ARGS Bad arguments for " + option)
 		}
 	}
 	style, read := excerpt.Style{Pieces: true, Most: 3, Words: 20, Separator: "... "}, readPieces
@@ -47,7 +47,7 @@ func (r *request) readExcerpts(a *arguments.Reader, option string) error {
 	for more := true; more && a.Left() != 0; {
 		var err error
 		if more, err = read(a, &style); err != nil {
-			return query.Error("Bad arguments for " + option)
+			return query.Error("SEARCH_PARSE_ARGS Bad arguments for " + option)
 		}
 	}
 	if len(names) == 0 {
@@ -103,15 +103,16 @@ func (r *request) checkExcerpts() error {
 	case !r.excerpts.wanted():
 		return nil
 	case r.Schema.JSON:
-		return query.Error("HIGHLIGHT/SUMMARIZE is not supported with JSON indexes")
+		return query.Error("SEARCH_QUERY_BAD HIGHLIGHT/SUMMARIZE is not supported with JSON indexes")
 	case r.Schema.NoHighlight:
-		return query.Error("Cannot use HIGHLIGHT/SUMMARIZE because NOHL was specified at index level")
+		return query.Error("SEARCH_QUERY_BAD Cannot use HIGHLIGHT/SUMMARIZE because NOOFSETS was specified at " +
+			"index level")
 	case r.returnsSet || r.noContent:
 		return nil
 	}
 	for name := range r.excerpts.fields {
 		if r.Schema.Lookup(name) < 0 {
-			return query.Error("No such property `" + name + "`")
+			return query.Error("SEARCH_PROP_NOT_FOUND No such property `" + name + "`")
 		}
 	}
 	return nil

@@ -22,10 +22,10 @@ func TestExcerpts(t *testing.T) {
 			"title=<b>Foxes</b>, red body=The fox was red; it ran over ice and snow"},
 		{"idx snow RETURN 1 body SUMMARIZE FRAGS 1 LEN 4 SEPARATOR | HIGHLIGHT", "body=ice and <b>snow</b>|"},
 		{"idx red RETURN 1 title SUMMARIZE", "title=red... "},
-		{"idx red SUMMARIZE FIELDS 1 none", "No such property `none`"},
-		{"idx red SUMMARIZE LEN x", "Bad arguments for SUMMARIZE"},
-		{"idx red HIGHLIGHT TAGS <b>", "Bad arguments for HIGHLIGHT"},
-		{"plain red HIGHLIGHT", "Cannot use HIGHLIGHT/SUMMARIZE because NOHL was specified at index level"},
+		{"idx red SUMMARIZE FIELDS 1 none", "SEARCH_PROP_NOT_FOUND No such property `none`"},
+		{"idx red SUMMARIZE LEN x", "SEARCH_PARSE_ARGS Bad arguments for SUMMARIZE"},
+		{"idx red HIGHLIGHT TAGS <b>", "SEARCH_PARSE_ARGS Bad arguments for HIGHLIGHT"},
+		{"plain red HIGHLIGHT", "SEARCH_QUERY_BAD Cannot use HIGHLIGHT/SUMMARIZE because NOOFSETS was specified at index level"},
 	} {
 		r := c.Do(append([]string{"FT.SEARCH"}, strings.Fields(test.query)...)...)
 		got := r.Str

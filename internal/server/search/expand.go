@@ -45,11 +45,11 @@ func (r *request) checkFormat(proto int) error {
 	case !r.expanded():
 		return nil
 	case r.Dialect < 3 && r.dialectSet:
-		return query.Error("EXPAND format requires dialect 3 or greater")
+		return query.Error("SEARCH_LIMIT_OVER EXPAND format requires dialect 3 or greater")
 	case proto != 3:
-		return query.Error("EXPAND format is only supported with RESP3")
+		return query.Error("SEARCH_VALUE_BAD EXPAND format is only supported with RESP3")
 	case !r.Schema.JSON:
-		return query.Error("EXPAND format is only supported with JSON")
+		return query.Error("SEARCH_VALUE_BAD EXPAND format is only supported with JSON")
 	}
 	return nil
 }

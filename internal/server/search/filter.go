@@ -24,16 +24,16 @@ func (r *request) readFilter(a *arguments.Reader, geo bool) error {
 		return r.readGeoFilter(a)
 	}
 	if a.Left() < 3 {
-		return query.Error("FILTER requires 3 arguments")
+		return query.Error("SEARCH_PARSE_ARGS FILTER requires 3 arguments")
 	}
 	f := filter{field: string(a.Next()), kind: schema.Numeric}
 	low, lowOpen, ok := limit(f.number(a))
 	if !ok {
-		return query.Error("Bad lower range: " + string(a.Args[a.At-1]))
+		return query.Error("SEARCH_PARSE_ARGS Bad lower range: " + string(a.Args[a.At-1]))
 	}
 	high, highOpen, ok := limit(f.number(a))
 	if !ok {
-		return query.Error("Bad upper range: " + string(a.Args[a.At-1]))
+		return query.Error("SEARCH_PARSE_ARGS Bad upper range: " + string(a.Args[a.At-1]))
 	}
 	f.node = func(field int) query.Node {
 		return &query.Numbers{
@@ -66,7 +66,7 @@ func limit(text []byte) (f float64, open, ok bool) {
 
 func (r *request) readGeoFilter(a *arguments.Reader) error {
 	if a.Left() < 5 {
-		return query.Error("GEOFILTER requires 5 arguments")
+		return query.Error("SEARCH_PARSE_ARGS GEOFILTER requires 5 arguments")
 	}
 	near := query.Near{Attributes: plain()}
 	f := filter{field: string(a.Next()), kind: schema.Geo}
@@ -82,7 +82,7 @@ func (r *request) readGeoFilter(a *arguments.Reader) error {
 	near.Unit = strings.ToLower(string(a.Next()))
 	unit, ok := query.Meters[near.Unit]
 	if !ok {
-		return query.Error("Unknown distance unit " + string(a.Args[a.At-1]))
+		return query.Error("SEARCH_PARSE_ARGS Unknown distance unit " + string(a.Args[a.At-1]))
 	}
 	if err := near.Check(); err != nil {
 		return err
@@ -109,17 +109,17 @@ func (r *request) filtered(root query.Node) (query.Node, error) {
 		good := i >= 0 && r.Schema.Fields[i].Kind == f.kind
 		switch {
 		case f.empty && r.Dialect > 1:
-			return nil, query.Error("Numeric/Geo filter value/s cannot be empty")
+			return nil, query.Error("SEARCH_PARSE_ARGS Numeric/Geo filter value/s cannot be empty")
 		case good:
 			parts = append(parts, f.node(i))
 		case r.Dialect == 1:
 			return &query.None{Attributes: plain()}, nil
 		case i < 0:
-			return nil, query.Error("Unknown Field '" + f.field + "'")
+			return nil, query.Error("SEARCH_QUERY_BAD Unknown Field '" + f.field + "'")
 		case f.kind == schema.Geo:
-			return nil, query.Error("Field is not a geo field, field: " + f.field)
+			return nil, query.Error("SEARCH_QUERY_BAD Field is not a geo field, field: " + f.field)
 		default:
-			return nil, query.Error("Field is not a numeric field, field: " + f.field)
+			return nil, query.Error("SEARCH_QUERY_BAD Field is not a numeric field, field: " + f.field)
 		}
 	}
 	if near, ok := root.(*query.Nearest); ok { // which is looked for among those that match

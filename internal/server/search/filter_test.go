@@ -13,7 +13,7 @@ func TestEmptyNumberInFilter(t *testing.T) {
 	c.Want("hset d n 0 place 0,51", "2")
 	for _, filter := range [][]string{{"FILTER", "n", "", ""}, {"GEOFILTER", "place", "", "51", "1", "km"}} {
 		for dialect, want := range map[string]string{
-			"1": `[:1 "d"]`, "2": `-"Numeric/Geo filter value/s cannot be empty"`,
+			"1": `[:1 "d"]`, "2": `-"SEARCH_PARSE_ARGS Numeric/Geo filter value/s cannot be empty"`,
 		} {
 			argv := append(append([]string{"FT.SEARCH", "i", "*", "NOCONTENT"}, filter...), "DIALECT", dialect)
 			if got := c.Do(argv...).String(); got != want {

@@ -191,7 +191,7 @@ func (s *Search) understandBy(e *edition, args [][]byte) (*find, error) {
 	}
 	if f.order.field = e.schema.Lookup(r.sortBy); f.order.field < 0 {
 		if !slices.Contains(query.Distances(f.root), r.sortBy) {
-			return nil, query.Error("Property `" + r.sortBy + "` not loaded nor in schema")
+			return nil, query.Error("SEARCH_PROP_NOT_FOUND Property `" + r.sortBy + "` not loaded nor in schema")
 		}
 		f.order.distance = r.sortBy
 	}
@@ -272,8 +272,8 @@ func (f *find) options() search.Options {
 }
 
 const (
-	errTimeout = query.Error("Timeout limit was reached")
-	errMemory  = query.Error("Not enough memory available to execute the query")
+	errTimeout = query.Error("SEARCH_TIMEOUT " + timeoutWarning)
+	errMemory  = query.Error("SEARCH_OOM Not enough memory available to execute the query")
 )
 
 // ask asks the index.

@@ -13,27 +13,28 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-const errNoDialect = query.Error("DIALECT is not supported in FT.HYBRID or any of its subqueries. Please check the " +
+const errNoDialect = query.Error("SEARCH_PARSE_ARGS DIALECT is not supported in FT.HYBRID or any of its " +
+	"subqueries. Please check the " +
 	"documentation on search-default-dialect configuration.")
 
 // readWords reads [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name].
 func (h *hybrid) readWords(a *arguments.Reader, r *request) (err error) {
 	if n, ok := num.ParseInt(a.Args[a.At]); ok {
 		if a.At++; n != 2 {
-			return query.Error("FT.HYBRID currently supports only two subqueries")
+			return query.Error("SEARCH_PARSE_ARGS FT.HYBRID currently supports only two subqueries")
 		}
 	}
 	if !a.Word("SEARCH") {
-		return query.Error("Invalid subqueries count: expected an unsigned integer")
+		return query.Error("SEARCH_SYNTAX Invalid subqueries count: expected an unsigned integer")
 	}
 	if a.Left() == 0 {
-		return query.Error("No query string provided for SEARCH")
+		return query.Error("SEARCH_PARSE_ARGS No query string provided for SEARCH")
 	}
 	r.text = a.Next()
 	for err == nil && !a.Word("VSIM") {
 		switch {
 		case a.Left() == 0:
-			return query.Error("Missing VSIM argument")
+			return query.Error("SEARCH_SYNTAX VSIM argument is required")
 		case a.Word("SCORER"):
 			err = r.readScorer(a)
 		case a.Word("YIELD_SCORE_AS"):
@@ -48,18 +49,19 @@ func (h *hybrid) readWords(a *arguments.Reader, r *request) (err error) {
 }
 
 func unknownIn(clause string, word []byte) error {
-	return query.Error(fmt.Sprintf("Unknown argument `%s` in %s", word, clause))
+	return query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` in %s", word, clause))
 }
 
 func tooFewIn(clause string, n int64, a *arguments.Reader) error {
-	return query.Error(fmt.Sprintf("Not enough arguments in %s, specified %d but provided only %d", clause, n,
+	return query.Error(fmt.Sprintf("SEARCH_SYNTAX Not enough arguments in %s, specified %d but provided only %d",
+		clause, n,
 		a.Left()))
 }
 
 // alias reads the name behind YIELD_SCORE_AS.
 func alias(a *arguments.Reader) (string, error) {
 	if a.Left() == 0 {
-		return "", query.Error("Missing argument value for YIELD_SCORE_AS")
+		return "", query.Error("SEARCH_PARSE_ARGS Missing argument value for YIELD_SCORE_AS")
 	}
 	return string(a.Next()), nil
 }
@@ -69,16 +71,16 @@ func settings(a *arguments.Reader, clause string, n int, names ...string) (map[s
 	all := map[string][]byte{}
 	for i := 0; i < n; i += 2 {
 		if a.Left() == 0 {
-			return nil, query.Error(fmt.Sprintf("Expected arguments %d, but %d were provided", n, i))
+			return nil, query.Error(fmt.Sprintf("SEARCH_SYNTAX Expected arguments %d, but %d were provided", n, i))
 		}
 		name := strings.ToUpper(string(a.Next()))
 		switch {
 		case !slices.Contains(names, name):
 			return nil, unknownIn(clause, a.Args[a.At-1])
 		case all[name] != nil:
-			return nil, query.Error("Duplicate " + name + " argument")
+			return nil, query.Error("SEARCH_PARAM_DUP Duplicate " + name + " argument")
 		case a.Left() == 0:
-			return nil, query.Error("Missing argument value for " + name)
+			return nil, query.Error("SEARCH_PARSE_ARGS Missing argument value for " + name)
 		}
 		all[name] = a.Next()
 	}
@@ -101,14 +103,14 @@ type vectorSearch struct {
 func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
 	v.k = 10
 	if a.Left() < 2 {
-		return v, query.Error("Missing vector argument")
+		return v, query.Error("SEARCH_SYNTAX Missing vector argument")
 	}
 	var ok bool
 	if v.field, ok = strings.CutPrefix(string(a.Next()), "@"); !ok {
-		return v, query.Error("Missing @ prefix for vector field name")
+		return v, query.Error("SEARCH_SYNTAX Missing @ prefix for vector field name")
 	}
 	if v.vector, ok = strings.CutPrefix(string(a.Next()), "$"); !ok {
-		return v, query.Error("Invalid vector argument, expected a parameter name starting with $")
+		return v, query.Error("SEARCH_SYNTAX Invalid vector argument, expected a parameter name starting with $")
 	}
 	if a.Word("KNN") {
 		err = v.readMethod(a, "KNN", "K", "K", "EF_RUNTIME", "SHARD_K_RATIO")
@@ -121,7 +123,7 @@ func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
 	}
 	for err == nil && a.Word("YIELD_SCORE_AS") {
 		if v.as != "" {
-			return v, query.Error("Duplicate YIELD_SCORE_AS argument")
+			return v, query.Error("SEARCH_PARAM_DUP Duplicate YIELD_SCORE_AS argument")
 		}
 		v.as, err = alias(a)
 	}
@@ -131,14 +133,14 @@ func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
 // readMethod reads the settings of KNN or RANGE, of which one is needed.
 func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, names ...string) error {
 	if a.Left() == 0 {
-		return query.Error("Missing argument count")
+		return query.Error("SEARCH_PARSE_ARGS Missing argument count")
 	}
 	n, ok := num.ParseInt(a.Next())
 	switch {
 	case !ok || n < 0:
-		return query.Error("Invalid argument count: expected an unsigned integer")
+		return query.Error("SEARCH_PARSE_ARGS Invalid argument count: expected an unsigned integer")
 	case n == 0 || n%2 != 0 || n > math.MaxInt32:
-		return query.Error(fmt.Sprintf("Invalid argument count: %d (must be a positive even number for "+
+		return query.Error(fmt.Sprintf("SEARCH_SYNTAX Invalid argument count: %d (must be a positive even number for "+
 			"key/value pairs)", n))
 	}
 	given, err := settings(a, clause, int(n), names...)
@@ -146,7 +148,7 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 		return err
 	}
 	if given[needed] == nil {
-		return query.Error("Missing required argument " + needed)
+		return query.Error("SEARCH_PARSE_ARGS Missing required argument " + needed)
 	}
 	for _, name := range names {
 		text := given[name]
@@ -164,7 +166,7 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 		switch whole := x == math.Trunc(x) && x >= 1 && x <= mostNear; {
 		case !ok || name == "RADIUS" && x < 0 || name == "EPSILON" && x <= 0,
 			(name == "K" || name == "EF_RUNTIME") && !whole:
-			return query.Error("Invalid " + name + " value")
+			return query.Error("SEARCH_SYNTAX Invalid " + name + " value")
 		case name == "K":
 			v.k = int(x)
 		case name == "RADIUS":
@@ -179,7 +181,7 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 // readFilter reads [count] query [POLICY ADHOC|BATCHES] [BATCH_SIZE n]. Without the count there is a query only.
 func (v *vectorSearch) readFilter(a *arguments.Reader) error {
 	if a.Left() == 0 {
-		return query.Error("Missing argument count for FILTER")
+		return query.Error("SEARCH_PARSE_ARGS Missing argument count for FILTER")
 	}
 	n, counted := num.ParseInt(a.Args[a.At])
 	if !counted {
@@ -210,14 +212,14 @@ func (v *vectorSearch) readFilter(a *arguments.Reader) error {
 func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 	field := r.Schema.Lookup(v.field)
 	if field < 0 {
-		return nil, query.Error("Unknown field `" + v.field + "`")
+		return nil, query.Error("SEARCH_SYNTAX Unknown field `" + v.field + "`")
 	}
 	if r.Schema.Fields[field].Kind != schema.Vectors {
-		return nil, query.Error("Expected a VECTOR field `" + v.field + "`")
+		return nil, query.Error("SEARCH_SYNTAX Expected a VECTOR field `" + v.field + "`")
 	}
 	vector, ok := r.Params[v.vector]
 	if !ok {
-		return nil, query.Error("No such parameter `" + v.vector + "`")
+		return nil, query.Error("SEARCH_PARAM_NOT_FOUND Parameter not found `" + v.vector + "`")
 	}
 	o := query.Options{Schema: r.Schema, Dialect: r.Dialect, Params: r.Params, Slop: -1}
 	all := plain()
@@ -271,11 +273,11 @@ func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
 			return err
 		}
 		if sorted && unsorted {
-			return query.Error("NOSORT is not allowed with SORTBY")
+			return query.Error("SEARCH_PARSE_ARGS NOSORT is not allowed with SORTBY")
 		}
 	}
 	if h.steps.Cursor != nil {
-		return query.Error("WITHCURSOR is not supported in FT.HYBRID")
+		return query.Error("SEARCH_PARSE_ARGS WITHCURSOR is not supported in FT.HYBRID")
 	}
 	return nil
 }
@@ -293,17 +295,18 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 		h.combine.linear = true
 		names = []string{"WINDOW", "YIELD_SCORE_AS", "ALPHA", "BETA"}
 	default:
-		return query.Error("Unknown COMBINE method `" + string(a.Args[a.At-1]) + "`")
+		return query.Error("SEARCH_SYNTAX Unknown COMBINE method `" + string(a.Args[a.At-1]) + "`")
 	}
 	if a.Left() == 0 {
-		return query.Error("Missing " + method + " argument count")
+		return query.Error("SEARCH_PARSE_ARGS Missing " + method + " argument count")
 	}
 	n, ok := num.ParseInt(a.Next())
 	switch {
 	case !ok || n < 0:
-		return query.Error("Invalid " + method + " argument count, error: " + arguments.ReasonType)
+		return query.Error("SEARCH_PARSE_ARGS Invalid " + method + " argument count, error: " + arguments.ReasonType)
 	case n%2 != 0:
-		return query.Error(method + " expects pairs of key value arguments, argument count must be an even number")
+		return query.Error("SEARCH_PARSE_ARGS " +
+			method + " expects pairs of key value arguments, argument count must be an even number")
 	case n > int64(a.Left()):
 		return tooFewIn(method, n, a)
 	}
@@ -317,7 +320,7 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 	h.as = string(given["YIELD_SCORE_AS"])
 	if a.Word("YIELD_SCORE_AS") {
 		if h.as != "" {
-			return query.Error("YIELD_SCORE_AS specified more than once")
+			return query.Error("SEARCH_PARSE_ARGS YIELD_SCORE_AS specified more than once")
 		}
 		h.as, err = alias(a)
 	}
@@ -329,7 +332,7 @@ func (c *combination) set(given map[string][]byte) error {
 	if text := given["WINDOW"]; text != nil {
 		n, ok := num.ParseInt(text)
 		if !ok || n < 1 {
-			return query.Error("WINDOW: " + arguments.ReasonBounds)
+			return query.Error("SEARCH_PARSE_ARGS WINDOW: " + arguments.ReasonBounds)
 		}
 		c.window = int(min(n, mostNear))
 	}
@@ -343,16 +346,16 @@ func (c *combination) set(given map[string][]byte) error {
 		}
 		var ok bool
 		if *x.to, ok = num.ParseFloat(text); !ok || math.IsNaN(*x.to) {
-			return query.Error(x.name + ": " + arguments.ReasonType)
+			return query.Error("SEARCH_PARSE_ARGS " + x.name + ": " + arguments.ReasonType)
 		}
 		if math.IsInf(*x.to, 0) {
-			return query.Error(x.name + ": " + arguments.ReasonBounds)
+			return query.Error("SEARCH_PARSE_ARGS " + x.name + ": " + arguments.ReasonBounds)
 		}
 	}
 	if alpha, beta := given["ALPHA"] != nil, given["BETA"] != nil; alpha && !beta {
-		return query.Error("Missing value for BETA")
+		return query.Error("SEARCH_SYNTAX Missing value for BETA")
 	} else if beta && !alpha {
-		return query.Error("Missing value for ALPHA")
+		return query.Error("SEARCH_SYNTAX Missing value for ALPHA")
 	}
 	return nil
 }

@@ -38,11 +38,11 @@ func TestHybrid(t *testing.T) {
 		{"SEARCH gear VSIM @v $q KNN 2 K 1 COMBINE RRF 2 CONSTANT 1 YIELD_SCORE_AS s LIMIT 0 1", "__key 2 s 0.5"},
 		{"SEARCH * VSIM @v $q GROUPBY 1 @kind REDUCE COUNT 0 AS n SORTBY 2 @n DESC", "kind shoes n 3 kind gear n 1"},
 		{"SEARCH * VSIM @v $q LIMIT 0 0", ""},
-		{"SEARCH * VSIM @text $q", "-Expected a VECTOR field `text`"},
-		{"SEARCH * VSIM @v $none", "-No such parameter `none`"},
-		{"SEARCH * VSIM @v $q KNN 4 K 1 COMBINE RRF", "-Unknown argument `COMBINE` in KNN"},
-		{"SEARCH * VSIM @v $q COMBINE LINEAR 2 ALPHA 1", "-Missing value for BETA"},
-		{"SEARCH *", "-Unknown argument `PARAMS` in SEARCH"},
+		{"SEARCH * VSIM @text $q", "-SEARCH_SYNTAX Expected a VECTOR field `text`"},
+		{"SEARCH * VSIM @v $none", "-SEARCH_PARAM_NOT_FOUND Parameter not found `none`"},
+		{"SEARCH * VSIM @v $q KNN 4 K 1 COMBINE RRF", "-SEARCH_ARG_UNRECOGNIZED Unknown argument `COMBINE` in KNN"},
+		{"SEARCH * VSIM @v $q COMBINE LINEAR 2 ALPHA 1", "-SEARCH_SYNTAX Missing value for BETA"},
+		{"SEARCH *", "-SEARCH_ARG_UNRECOGNIZED Unknown argument `PARAMS` in SEARCH"},
 	} {
 		args := append([]string{"FT.HYBRID", "idx"}, strings.Fields(step.line)...)
 		reply := c.Do(append(args, "PARAMS", "2", "q", vector(1, 0))...)

@@ -2,6 +2,7 @@ package search
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +37,9 @@ func (f *fields) text(name, value string) { f.name(name).Status(oneLine(value)) 
 func (f *fields) int(name string, n int)  { f.name(name).Int(int64(n)) }
 
 func (f *fields) double(name string, x float64) {
+	if math.IsNaN(x) { // 0/0 has the sign bit set on some processors, and RESP3 has no "-nan"
+		x = math.NaN()
+	}
 	f.name(name).HumanDouble(expression.AppendNumber(nil, x))
 }
 
@@ -326,5 +330,7 @@ func replyFieldStatistics(c *command.Ctx, a *schema.Field, of failure, vectors i
 	if a.Kind == schema.Vectors {
 		f.int("memory", int(vectors))
 		f.int("marked_deleted", 0)
+		f.int("direct_hnsw_insertions", 0)
+		f.int("flat_buffer_size", 0)
 	}
 }

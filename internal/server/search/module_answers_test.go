@@ -67,7 +67,8 @@ func TestAnswersOfModule(t *testing.T) {
 			{"HSET a v c", "1"}, {"HSET b v a", "1"}, {"HSET c v b", "1"},
 			{"FT.AGGREGATE\ti\t*=>[KNN 3 @v $q AS d]\tPARAMS\t2\tq\ta\tLIMIT\t0\t2\tDIALECT\t2", "1 d 0 d 1"},
 			{"FT.SEARCH\ti\t@v:[VECTOR_RANGE 1 $q]=>{$YIELD_DISTANCE_AS: d} @v:[VECTOR_RANGE 2 $q]=>" +
-				"{$YIELD_DISTANCE_AS: d}\tPARAMS\t2\tq\ta\tDIALECT\t2", "-Property `d` specified more than once"},
+				"{$YIELD_DISTANCE_AS: d}\tPARAMS\t2\tq\ta\tDIALECT\t2", "-SEARCH_FIELD_DUP Property `d` specified " +
+				"more than once"},
 		}},
 		{"an empty text with HIGHLIGHT is not null", [][2]string{
 			{"FT.CREATE i SCHEMA t TEXT u TEXT", "OK"}, {"HSET\ta\tt\tx\tu\t", "2"},
@@ -86,18 +87,18 @@ func TestAnswersOfModule(t *testing.T) {
 			{"FT.CREATE i SCHEMA t TEXT", "OK"}, {"HSET a t x", "1"}, {"HSET b t x", "1"}, {"HSET c t x", "1"},
 			{"CONFIG SET search-max-search-results 2 search-max-aggregate-results 2", "OK"},
 			{"FT.SEARCH i * NOCONTENT LIMIT 1 2", "3 b"},
-			{"FT.AGGREGATE i * LIMIT 0 3", "-LIMIT exceeds maximum of 2"},
+			{"FT.AGGREGATE i * LIMIT 0 3", "-SEARCH_LIMIT_OVER LIMIT exceeds maximum of 2"},
 		}},
 		{"BM25STD.NORM and BM25STD_TANH_FACTOR", [][2]string{
 			{"FT.CREATE i SCHEMA t TEXT", "OK"}, {"HSET a t dog", "1"}, {`HSET b t "dog cat"`, "1"},
 			{"FT.SEARCH i dog NOCONTENT WITHSCORES SCORER BM25STD.NORM LIMIT 0 1", "2 a 1"},
 			{"FT.SEARCH i dog SCORER BM25STD.TANH BM25STD_TANH_FACTOR 0",
-				"-BM25STD_TANH_FACTOR must be between 1 and 10000 inclusive"},
-			{"FT.SEARCH i dog ADDSCORES", "-ADDSCORES is not supported on FT.SEARCH"},
+				"-SEARCH_PARSE_ARGS BM25STD_TANH_FACTOR must be between 1 and 10000 inclusive"},
+			{"FT.SEARCH i dog ADDSCORES", "-SEARCH_PARSE_ARGS ADDSCORES is not supported on FT.SEARCH"},
 		}},
 		{"a field without an index can't tell who lacks it", [][2]string{
 			{"FT.CREATE i SCHEMA t TEXT INDEXMISSING NOINDEX",
-				"-'Field cannot be defined with both `NOINDEX` and `INDEXMISSING` `t` '"},
+				"-SEARCH_PARSE_ARGS 'Field cannot be defined with both `NOINDEX` and `INDEXMISSING` `t` '"},
 		}},
 		{"FULLSCOREINFO", [][2]string{
 			{"FT.CREATE i SCHEMA t TEXT", "OK"}, {"HSET a t dog", "1"}, {"HSET b t dog", "1"},

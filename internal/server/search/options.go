@@ -116,7 +116,7 @@ func (r *request) option(a *arguments.Reader) (err error) {
 	case "NOSTOPWORDS":
 		r.StopWords = true
 	case "ADDSCORES":
-		return query.Error("ADDSCORES is not supported on FT.SEARCH")
+		return query.Error("SEARCH_PARSE_ARGS ADDSCORES is not supported on FT.SEARCH")
 	case "WITHCOUNT", "WITHOUTCOUNT":
 		r.counted, r.countSet = word == "WITHCOUNT", true
 	case "WITHSCORES":
@@ -180,11 +180,11 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 		return r.readParams(a)
 	case "TIMEOUT":
 		if a.Left() == 0 {
-			return query.Error("Need an argument for TIMEOUT")
+			return query.Error("SEARCH_PARSE_ARGS Need argument for TIMEOUT")
 		}
 		n, ok := num.ParseInt(a.Next())
 		if !ok || n < 0 {
-			return query.Error("TIMEOUT requires a non negative integer")
+			return query.Error("SEARCH_PARSE_ARGS TIMEOUT requires a non negative integer")
 		}
 		r.timeout = int(min(n, maxTimeout))
 	case "BM25STD_TANH_FACTOR":
@@ -195,24 +195,25 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 		return err
 	case "FORMAT":
 		if a.Left() == 0 {
-			return query.Error("Need an argument for FORMAT")
+			return query.Error("SEARCH_VALUE_BAD Need an argument for FORMAT")
 		}
 		if r.format = string(a.Next()); !strings.EqualFold(r.format, "STRING") && !r.expanded() {
-			return query.Error("FORMAT " + r.format + " is not supported")
+			return query.Error("SEARCH_PARSE_ARGS FORMAT " + r.format + " is not supported")
 		}
 	default:
-		return query.Error(fmt.Sprintf("Unknown argument `%s` at position %d for <main>", a.Args[a.At-1], a.At-1))
+		return query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for <main>",
+			a.Args[a.At-1], a.At-1))
 	}
 	return nil
 }
 
 func (r *request) readTanhFactor(a *arguments.Reader) error {
 	if a.Left() == 0 {
-		return query.Error("Need an argument for BM25STD_TANH_FACTOR")
+		return query.Error("SEARCH_PARSE_ARGS Need an argument for BM25STD_TANH_FACTOR")
 	}
 	n, ok := num.ParseInt(a.Next())
 	if !ok || n < 1 || n > mostTanhFactor {
-		return query.Error(fmt.Sprintf(errTanhFactor, mostTanhFactor))
+		return query.Error(fmt.Sprintf("SEARCH_PARSE_ARGS "+errTanhFactor, mostTanhFactor))
 	}
 	r.tanhFactor = int(n)
 	return nil
@@ -225,30 +226,30 @@ const (
 
 func readDialect(a *arguments.Reader) (int, error) {
 	if a.Left() == 0 {
-		return 0, query.Error("Need an argument for DIALECT")
+		return 0, query.Error("SEARCH_PARSE_ARGS Need an argument for DIALECT")
 	}
 	n, ok := num.ParseInt(a.Next())
 	if !ok || n < 1 || n > 4 {
-		return 0, query.Error("DIALECT requires a non negative integer >=1 and <= 4")
+		return 0, query.Error("SEARCH_PARSE_ARGS DIALECT requires a non negative integer >=1 and <= 4")
 	}
 	return int(n), nil
 }
 
 func (r *request) readLimit(a *arguments.Reader) error {
 	if a.Left() < 2 {
-		return query.Error("LIMIT requires two arguments")
+		return query.Error("SEARCH_PARSE_ARGS LIMIT requires two arguments")
 	}
 	offset, ok := num.ParseInt(a.Next())
 	count, ok2 := num.ParseInt(a.Next())
 	switch {
 	case !ok || !ok2 || offset < 0 || count < 0:
-		return query.Error("LIMIT needs two numeric arguments")
+		return query.Error("SEARCH_PARSE_ARGS LIMIT needs two numeric arguments")
 	case count == 0 && offset != 0:
-		return query.Error("The `offset` of the LIMIT must be 0 when `num` is 0")
+		return query.Error("SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0 when `num` is 0")
 	case count > int64(r.mostHits):
-		return query.Error(fmt.Sprintf("LIMIT exceeds maximum of %d", r.mostHits))
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER LIMIT exceeds maximum of %d", r.mostHits))
 	case offset > int64(r.mostHits):
-		return query.Error(fmt.Sprintf("OFFSET exceeds maximum of %d", r.mostHits))
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER OFFSET exceeds maximum of %d", r.mostHits))
 	}
 	r.offset, r.limit = int(offset), int(count)
 	return nil
@@ -257,36 +258,36 @@ func (r *request) readLimit(a *arguments.Reader) error {
 func (r *request) readSortBy(a *arguments.Reader) error {
 	switch {
 	case r.sortBy != "":
-		return query.Error("Multiple SORTBY steps are not allowed")
+		return query.Error("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed")
 	case a.Left() == 0:
-		return query.Error("Bad SORTBY arguments")
+		return query.Error("SEARCH_PARSE_ARGS Bad SORTBY arguments")
 	}
 	r.sortBy = strings.TrimPrefix(string(a.Next()), "@")
 	if a.Left() != 0 && (command.Fold(a.Args[a.At], "asc") || command.Fold(a.Args[a.At], "desc")) {
 		r.descending = command.Fold(a.Next(), "desc")
 	}
 	if a.Word("MAX") {
-		return query.Error("SORTBY MAX is not supported by FT.SEARCH")
+		return query.Error("SEARCH_PARSE_ARGS SORTBY MAX is not supported by FT.SEARCH")
 	}
 	return nil
 }
 
 func (r *request) readParams(a *arguments.Reader) error {
 	if r.Params != nil {
-		return query.Error("Multiple PARAMS are not allowed. Parameters can be defined only once")
+		return query.Error("SEARCH_ADD_ARGS Multiple PARAMS are not allowed. Parameters can be defined only once")
 	}
 	words, err := a.List("PARAMS")
 	if err != nil {
 		return err
 	}
 	if len(words) == 0 || len(words)%2 != 0 {
-		return query.Error("Parameters must be specified in PARAM VALUE pairs")
+		return query.Error("SEARCH_ADD_ARGS Parameters must be specified in PARAM VALUE pairs")
 	}
 	r.Params = make(map[string][]byte, len(words)/2)
 	for i := 0; i < len(words); i += 2 {
 		name := string(words[i])
 		if _, ok := r.Params[name]; ok {
-			return query.Error("Duplicate parameter `" + name + "`")
+			return query.Error("SEARCH_ADD_ARGS Duplicate parameter `" + name + "`")
 		}
 		r.Params[name] = append([]byte{}, words[i+1]...)
 	}
@@ -323,10 +324,10 @@ func (r *request) readReturn(a *arguments.Reader) error {
 		f := returned{name: string(words[i]), as: string(words[i])}
 		if i+1 < len(words) && command.Fold(words[i+1], "as") {
 			if i += 2; i == len(words) {
-				return query.Error("RETURN path AS name - must be accompanied with NAME")
+				return query.Error("SEARCH_PARSE_ARGS RETURN path AS name - must be accompanied with NAME")
 			}
 			if f.as = string(words[i]); strings.EqualFold(f.as, "as") {
-				return query.Error("Alias for RETURN cannot be `AS`")
+				return query.Error("SEARCH_PARSE_ARGS Alias for RETURN cannot be `AS`")
 			}
 		}
 		if !taken[f.as] { // else the first one has the name
@@ -335,7 +336,7 @@ func (r *request) readReturn(a *arguments.Reader) error {
 		}
 	}
 	if len(r.returns) > budget.MaxParts {
-		return query.Error(fmt.Sprintf("RETURN can have at most %d fields", budget.MaxParts))
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER RETURN can have at most %d fields", budget.MaxParts))
 	}
 	return nil
 }
@@ -348,17 +349,17 @@ var scorers = []string{
 // check looks at what can be judged only when all options are known, and completes the request.
 func (r *request) check() error {
 	if r.explain && !r.scores {
-		return query.Error("EXPLAINSCORE must be accompanied with WITHSCORES")
+		return query.Error("SEARCH_PARSE_ARGS EXPLAINSCORE must be accompanied with WITHSCORES")
 	}
 	if r.language != "" {
 		language, ok := schema.LookupLanguage([]byte(r.language))
 		if !ok {
-			return query.Error("No such language")
+			return query.Error("SEARCH_QUERY_BAD No such language")
 		}
 		r.language = language
 	}
 	if !slices.Contains(scorers, r.scorer) || r.scorer == "BM25STD.NORM" && r.isPart {
-		return query.Error("No such scorer " + r.scorer)
+		return query.Error("SEARCH_QUERY_BAD No such scorer " + r.scorer)
 	}
 	r.limit = min(r.limit, r.mostHits-r.offset)
 	r.noContent = r.noContent || r.returnsSet && len(r.returns) == 0

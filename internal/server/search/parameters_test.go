@@ -20,22 +20,22 @@ func TestParameters(t *testing.T) {
 		{"FT.SEARCH new runs NOCONTENT WITHSCORES", "1 d 1"},
 		{"FT.AGGREGATE old * WITHCURSOR COUNT 1 LIMIT 0 0", "1 0"},
 		{"CONFIG SET search-index-cursor-limit 0", "OK"},
-		{"FT.AGGREGATE old * WITHCURSOR", "-INDEX_CURSOR_LIMIT of 0 has been reached for an index"},
+		{"FT.AGGREGATE old * WITHCURSOR", "-SEARCH_LIMIT_OVER INDEX_CURSOR_LIMIT of 0 has been reached for an index"},
 
 		{"FT.CONFIG GET MINSTEMLEN", "MINSTEMLEN 5"},
-		{"FT.CONFIG SET MINSTEMLEN 1", "-Minimum stem length cannot be lower than 2"},
-		{"FT.CONFIG SET MINSTEMLEN x", "-Could not convert argument to expected type"},
-		{"FT.CONFIG SET MINSTEMLEN -5", "-Value is outside acceptable bounds"},
-		{"FT.CONFIG SET DEFAULT_DIALECT -5", "-Default dialect version cannot be higher than 4"},
+		{"FT.CONFIG SET MINSTEMLEN 1", "-SEARCH_PARSE_ARGS Minimum stem length cannot be lower than 2"},
+		{"FT.CONFIG SET MINSTEMLEN x", "-SEARCH_PARSE_ARGS Could not convert argument to expected type"},
+		{"FT.CONFIG SET MINSTEMLEN -5", "-SEARCH_PARSE_ARGS Value is outside acceptable bounds"},
+		{"FT.CONFIG SET DEFAULT_DIALECT -5", "-SEARCH_VALUE_BAD Default dialect version cannot be higher than 4"},
 		{"FT.CONFIG SET MAXSEARCHRESULTS -1", "OK"},
 		{"FT.CONFIG GET MAXSEARCHRESULTS", "MAXSEARCHRESULTS unlimited"},
-		{"FT.CONFIG SET ON_TIMEOUT nothing", "-Invalid ON_TIMEOUT value"},
-		{"FT.CONFIG SET MULTI_TEXT_SLOP 5", "-Not modifiable at runtime"},
+		{"FT.CONFIG SET ON_TIMEOUT nothing", "-SEARCH_VALUE_BAD Invalid ON_TIMEOUT value"},
+		{"FT.CONFIG SET MULTI_TEXT_SLOP 5", "-SEARCH_OPTION_BAD Not modifiable at runtime"},
 		{"FT.CONFIG GET NOGC", "NOGC false"},
-		{"FT.CONFIG SET NOGC", "-Not modifiable at runtime"},
+		{"FT.CONFIG SET NOGC", "-SEARCH_OPTION_BAD Not modifiable at runtime"},
 		{"FT.CONFIG GET GC_POLICY", "GC_POLICY fork"},
 		{"FT.CONFIG GET EXTLOAD", "EXTLOAD null"},
-		{"FT.CONFIG SET EXTLOAD x", "-Not modifiable at runtime"},
+		{"FT.CONFIG SET EXTLOAD x", "-SEARCH_OPTION_BAD Not modifiable at runtime"},
 	} {
 		want(t, c, step.line, step.want)
 	}
@@ -56,9 +56,9 @@ func TestShortMemory(t *testing.T) {
 		{"FT.SEARCH i * NOCONTENT", "0"},
 		{"FT.AGGREGATE i * WITHCURSOR", "0 0"},
 		{"FT.CONFIG SET ON_OOM fail", "OK"},
-		{"FT.SEARCH i * NOCONTENT", "-Not enough memory available to execute the query"},
-		{"FT.PROFILE i AGGREGATE QUERY *", "-Not enough memory available to execute the query"},
-		{"FT.CONFIG SET ON_OOM nothing", "-Invalid ON_OOM value"},
+		{"FT.SEARCH i * NOCONTENT", "-SEARCH_OOM Not enough memory available to execute the query"},
+		{"FT.PROFILE i AGGREGATE QUERY *", "-SEARCH_OOM Not enough memory available to execute the query"},
+		{"FT.CONFIG SET ON_OOM nothing", "-SEARCH_VALUE_BAD Invalid ON_OOM value"},
 		{"CONFIG SET maxmemory 0", "OK"},
 		{"FT.SEARCH i * NOCONTENT", "1 d"},
 	} {
@@ -120,7 +120,7 @@ func TestRepliesOfFields(t *testing.T) {
 	for _, step := range []struct{ line, want string }{
 		{"FT.SEARCH j one RETURN 1 $.g DIALECT 2", `1 d $.g ["big"]`},
 		{"FT.SEARCH j one NOCONTENT WITHRAWIDS", "1 d 1"},
-		{"FT.SEARCH j one SORTBY t MAX 1", "-SORTBY MAX is not supported by FT.SEARCH"},
+		{"FT.SEARCH j one SORTBY t MAX 1", "-SEARCH_PARSE_ARGS SORTBY MAX is not supported by FT.SEARCH"},
 		{"FT.AGGREGATE j one APPLY matched_terms() AS words", "1 words one"},
 		{"FT.AGGREGATE j * APPLY matched_terms() AS words", "1 words null"},
 	} {

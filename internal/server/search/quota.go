@@ -15,7 +15,8 @@ const (
 	valueWeight = 8       // bytes that a value counts beside its text
 )
 
-var errQuota = errors.New("The document is too large for this index: its fields repeat the same values too often")
+var errQuota = errors.New("SEARCH_LIMIT_OVER The document is too large for this index: its fields repeat the same " +
+	"values too often")
 
 // quota counts what is taken from one document. The zero value is that of an empty one.
 type quota struct {

@@ -13,7 +13,7 @@ func repeated(n int, item string) string { return "[" + strings.Repeat(item+",",
 
 // TestDocumentQuota: a document whose values a schema multiplies is an indexing failure, also after a reload.
 func TestDocumentQuota(t *testing.T) {
-	const tooLarge = "The document is too large for this index"
+	const tooLarge = "SEARCH_LIMIT_OVER The document is too large for this index"
 	text := strings.Repeat("x", 20_000)
 	union := "$" + repeated(20, "0") + repeated(20, "0")
 	for _, test := range []struct{ name, schema, write, large, small, want string }{
@@ -67,7 +67,7 @@ func TestExpressionQuota(t *testing.T) {
 	c.Want("FT.CREATE i SCHEMA"+numbered(100, "t AS f# TAG"), "OK")
 	c.Do("HSET", "k", "t", strings.Repeat("x", 20_000))
 	got := c.Do("FT.ADD", "i", "k", "1", "REPLACE", "PARTIAL", "IF", numbered(100, "@f# &&")+" 1", "FIELDS", "a", "b")
-	if !strings.HasPrefix(got.Str, "The document is too large") {
+	if !strings.HasPrefix(got.Str, "SEARCH_LIMIT_OVER The document is too large") {
 		t.Error(got)
 	}
 }

@@ -19,7 +19,8 @@ import (
 // moment in which some have turned over and others have not, their definitions differ, and searches wait until it has
 // passed, as they do whenever definitions differ: no answer mixes both indexes.
 
-const errReplaceEmpty = "REPLACE needs the keys that are there: SKIPINITIALSCAN would leave the index empty"
+const errReplaceEmpty = "SEARCH_PARSE_ARGS REPLACE needs the keys that are there: SKIPINITIALSCAN would leave the " +
+	"index empty"
 
 // isReplace says whether a command FT.CREATE has the word REPLACE behind the name of the index.
 func isReplace(argv [][]byte) bool { return command.Fold(argv[2], "replace") }

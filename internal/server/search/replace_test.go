@@ -108,12 +108,12 @@ func TestReplaceIsRefused(t *testing.T) {
 	for _, test := range []struct{ line, want string }{
 		{"ft.create i replace schema n numeric", "OK"}, // as without REPLACE
 		{"ft.aliasadd a i", "OK"},
-		{"ft.create i schema n numeric", "-Index already exists"},
-		{"ft.create a replace schema n numeric", "-Index already exists"},
+		{"ft.create i schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
+		{"ft.create a replace schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
 		{"ft.create i replace skipinitialscan schema n numeric",
-			"-REPLACE needs the keys that are there: SKIPINITIALSCAN would leave the index empty"},
-		{"ft.create i replace schema n", "-Field `n` does not have a type"},
-		{"ft.create j on hash replace schema n numeric", "-Unknown argument `replace`"},
+			"-SEARCH_PARSE_ARGS REPLACE needs the keys that are there: SKIPINITIALSCAN would leave the index empty"},
+		{"ft.create i replace schema n", "-SEARCH_PARSE_ARGS Field `n` does not have a type"},
+		{"ft.create j on hash replace schema n numeric", "-SEARCH_ARG_UNRECOGNIZED Unknown argument `replace`"},
 		{"acl setuser other on nopass ~e:* +@all", "OK"},
 		{"auth other x", "OK"},
 		{"ft.create i replace prefix 1 e: schema n numeric",

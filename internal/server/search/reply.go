@@ -115,13 +115,16 @@ func (f *find) end(to *resp.Writer, found *search.Result, mark, written int) {
 	writeWarnings(to, "warning", f.warningOf(found.Late, found.Cut))
 }
 
+// timeoutWarning is the warning of a partial result. Unlike errors, warnings have no code.
+const timeoutWarning = "Timeout limit was reached"
+
 // warningOf says in RESP3 why a search has not found all that there is; "" if it has.
 func (f *find) warningOf(late, cut bool) string {
 	switch {
 	case f.onOOM == config.OnOOMReturn:
 		return "Coordinator failed to execute the query due to insufficient memory"
 	case late:
-		return errTimeout.Error()
+		return timeoutWarning
 	case cut:
 		return "Max prefix expansions limit was reached"
 	}

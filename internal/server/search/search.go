@@ -177,9 +177,9 @@ func (s *Search) open(c *command.Ctx, i int, missing func(name string) string) *
 	return ix
 }
 
-// noSuchIndex and noIndex are how commands say that there is no index: some in the one way, some in the other.
-func noSuchIndex(name string) string { return "No such index " + name }
-func noIndex(name string) string     { return name + ": no such index" }
+// noIndex and noSuchIndex return the error for a name that is neither an index nor an alias.
+func noIndex(name string) string     { return "SEARCH_INDEX_NOT_FOUND Index not found: " + name }
+func noSuchIndex(name string) string { return noIndex(name) }
 
 // list is FT._LIST.
 func (s *Search) list(session *engine.Session, c *command.Ctx) {
@@ -221,9 +221,9 @@ func (e *edition) tagField(name []byte) (int, error) {
 	field := e.schema.Lookup(string(name))
 	switch {
 	case field < 0:
-		return 0, query.Error("No such field")
+		return 0, query.Error("SEARCH_ATTR_BAD No such field")
 	case e.schema.Fields[field].Kind != tagField:
-		return 0, query.Error("Not a tag field")
+		return 0, query.Error("SEARCH_ATTR_BAD Not a tag field")
 	}
 	return field, nil
 }

@@ -152,7 +152,7 @@ func TestSearchDiffers(t *testing.T) {
 		{"ft.create v schema v vector svs-vamana 6 type float32 dim 2 distance_metric l2", "OK"},
 		{"ft.create f schema t text v vector flat 6 type float32 dim 1 distance_metric l2", "OK"},
 		{`ft.search f "@t:none=>[KNN 1 @v $b EF_RUNTIME 5]" params 2 b 1234 dialect 2`,
-			"-Error parsing vector similarity parameters: Invalid option"},
+			"-SEARCH_OPTION_INVALID Invalid option (Error parsing vector similarity parameters)"},
 	} {
 		c.Want(test.line, test.want)
 	}
@@ -201,9 +201,10 @@ func TestImpossibleCircles(t *testing.T) {
 	c.Want("ft.create i schema loc geo", "OK")
 	c.Want("hset a loc 1,2", "1")
 	for circle, want := range map[string]string{
-		"1 2 -1 km": "-Invalid GeoFilter radius", "1 2 0 km": "-Invalid GeoFilter radius",
-		"500 2 1 km": "-Invalid GeoFilter lat/lon", "inf 2 1 km": "-Invalid GeoFilter lat/lon",
-		"1 2 1 km": "*[:1 $a ]", "1 2 inf km": "*[:1 $a ]", "1 2 1e300 km": "*[:1 $a ]",
+		"1 2 -1 km": "-SEARCH_SYNTAX Invalid GeoFilter radius", "1 2 0 km": "-SEARCH_SYNTAX Invalid GeoFilter radius",
+		"500 2 1 km": "-SEARCH_SYNTAX Invalid GeoFilter lat/lon",
+		"inf 2 1 km": "-SEARCH_SYNTAX Invalid GeoFilter lat/lon",
+		"1 2 1 km":   "*[:1 $a ]", "1 2 inf km": "*[:1 $a ]", "1 2 1e300 km": "*[:1 $a ]",
 	} {
 		c.Want("ft.search i * nocontent geofilter loc "+circle, want)
 	}
@@ -213,7 +214,7 @@ func TestImpossibleCircles(t *testing.T) {
 func TestFieldWithoutPath(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	r := c.Do("FT.CREATE", "i", "ON", "JSON", "SCHEMA", "", "AS", "t", "TEXT")
-	if r.Str != "Invalid JSONPath '' in attribute 't' in index 'i'" {
+	if r.Str != "SEARCH_PATH_BAD Invalid JSONPath '' in attribute 't' in index 'i'" {
 		t.Errorf("FT.CREATE: %s", r)
 	}
 }
@@ -259,7 +260,8 @@ func TestProfile(t *testing.T) {
 			"+Result processors profile *[*[+Type +Index +Counter :1 ] *[+Type +Scorer +Counter :1 ] " +
 			"*[+Type +Sorter +Counter :1 ] ] ] ] +Coordinator *[] ] ]"},
 		{"ft.profile i aggregate query la* withcursor", "-FT.PROFILE does not support cursor"},
-		{"ft.profile i aggregate query la* apply to_number('x') as n", "-to_number: cannot convert string 'x'"},
+		{"ft.profile i aggregate query la* apply to_number('x') as n", "-SEARCH_PARSE_ARGS to_number: cannot " +
+			"convert string 'x'"},
 	} {
 		c.Want(test.line, test.want)
 	}

@@ -120,7 +120,7 @@ func (s *Search) readTerms(sp *spelling, args [][]byte) error {
 	case "EXCLUDE":
 		to = &sp.exclude
 	default:
-		return query.Error("bad format, exlude/include operation was not given")
+		return query.Error("bad format, exclude/include operation was not given")
 	}
 	words := s.dictionaries[string(args[1])]
 	if words == nil {

@@ -178,7 +178,8 @@ func (s *Search) understandWatch(e *edition, argv [][]byte) (*watch, error) {
 		case "DIALECT":
 			r.Dialect, err = readDialect(options)
 		default:
-			err = query.Error(fmt.Sprintf("Unknown argument `%s`: a watch has PARAMS and DIALECT", word))
+			err = query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s`: a watch has PARAMS and "+
+				"DIALECT", word))
 		}
 		if err != nil {
 			return nil, err
@@ -189,7 +190,8 @@ func (s *Search) understandWatch(e *edition, argv [][]byte) (*watch, error) {
 		return nil, err
 	}
 	if query.HasNearest(f.root) {
-		return nil, query.Error("KNN can't be watched: any document may change who is nearest. Use VECTOR_RANGE")
+		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED KNN can't be watched: any document may change who is " +
+			"nearest. Use VECTOR_RANGE")
 	}
 	return &watch{
 		args: args, dialect: r.Dialect, root: f.root, touched: map[string]bool{},

@@ -95,7 +95,7 @@ func TestWatchByMeaning(t *testing.T) {
 	watch := func(query string) resp.Value {
 		return watcher.Do("FT.WATCH", "i", query, "PARAMS", "2", "v", vector(1, 1), "DIALECT", "2")
 	}
-	if r := watch("*=>[KNN 3 @v $v]"); !strings.HasPrefix(r.Str, "KNN can't be watched") {
+	if r := watch("*=>[KNN 3 @v $v]"); !strings.HasPrefix(r.Str, "SEARCH_VECTOR_NOT_ALLOWED KNN can't be watched") {
 		t.Errorf("KNN: %s", r)
 	}
 	if r := watch("@v:[VECTOR_RANGE 0.5 $v]"); r.Str != "i:1" {
@@ -117,8 +117,8 @@ func TestWatchersComeAndGo(t *testing.T) {
 	c.Want("ft.create i schema t text", "OK")
 	for _, test := range []struct{ line, want string }{
 		{"ft.watch i", "-ERR wrong number of arguments for 'FT.WATCH' command"},
-		{"ft.watch j *", "-No such index j"},
-		{"ft.watch i * limit 0 1", "-Unknown argument `limit`: a watch has PARAMS and DIALECT"},
+		{"ft.watch j *", "-SEARCH_INDEX_NOT_FOUND Index not found: j"},
+		{"ft.watch i * limit 0 1", "-SEARCH_ARG_UNRECOGNIZED Unknown argument `limit`: a watch has PARAMS and DIALECT"},
 		{"ft.unwatch", "0"},
 		{"ft.watch i *", "i:1"}, {"ft.watch i *", "i:1"}, {"ft.watch i fox", "i:2"},
 		{"get x", "-ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are " +

@@ -285,13 +285,13 @@ function trouble(error, query, ctx) {
 	const told = [h('p.error', { role: 'alert' }, message)];
 	if (message.startsWith('NOPERM')) {
 		told.push(h('p', `${ctx.app.session.user} may not read all keys that this index covers, so it finds nothing.`));
-	} else if (/no such index|unknown index/i.test(message)) {
+	} else if (message.startsWith('SEARCH_INDEX_NOT_FOUND')) {
 		told.push(h('p', 'Choose another one above.'));
 	} else if (offset !== undefined) {
 		const bytes = new TextEncoder().encode(query);
 		const text = (part) => new TextDecoder().decode(part);
 		told.push(h('p.wrong', h('code', text(bytes.slice(0, offset)), h('mark', text(bytes.slice(offset)) || ' '))));
-		const isUnknown = message.startsWith('Unknown field');
+		const isUnknown = message.startsWith('SEARCH_SYNTAX Unknown field');
 		const help = isUnknown
 			? 'The fields of this index stand above the query.'
 			: 'Signs such as - . @ in a word or a tag need a \\ in front of them.';
