@@ -243,6 +243,7 @@ type Config struct {
 	SearchBm25stdTanhFactor                 int       // by which BM25STD.TANH divides
 	SearchCursorMaxIdle                     int       // ms for which a cursor stays when nobody reads on
 	SearchIndexCursorLimit                  int       // cursors of an index
+	SearchWorkers                           int       // only decides which total FT.AGGREGATE reports in RESP2
 
 	// Kept; there are no such threads, buffers and garbage collectors here. See searchParams.
 	SearchUnused         [len(unusedNumbers)]int

@@ -23,6 +23,7 @@ func (c *Config) searchParams() []*Param {
 		integer("search-bm25std-tanh-factor", Module, &c.SearchBm25stdTanhFactor, 1, 10000, 4),
 		integer("search-cursor-max-idle", Module, &c.SearchCursorMaxIdle, 1, math.MaxInt64, 300000),
 		integer("search-index-cursor-limit", Module, &c.SearchIndexCursorLimit, 0, math.MaxInt64, 128),
+		integer("search-workers", Module, &c.SearchWorkers, 0, 16, 16),
 	}
 	for i, u := range unusedNumbers {
 		all = append(all, integer("search-"+u.name, unusedFlags(u.name), &c.SearchUnused[i], u.lo, u.hi, u.def))
@@ -66,7 +67,6 @@ var unusedNumbers = [...]struct {
 	{"topology-validation-timeout", 0, math.MaxInt64, 30000},
 	{"union-iterator-heap", 1, math.MaxInt64, 20},
 	{"vss-max-resize", 0, math.MaxUint32, 0},
-	{"workers", 0, 16, 0},
 	{"workers-priority-bias-threshold", 0, math.MaxInt64, 1},
 }
 

@@ -181,6 +181,7 @@ func (s *search) nearest(n *query.Nearest) part {
 	found, matching := s.candidates(n.Field, filters)
 	effort := min(max(cmp.Or(n.Effort, in.effort), n.K), math.MaxInt32) // the costs that follow must not overflow
 	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
+		m.exhaustive = true
 		wanted := graph.Wanted{K: n.K, Radius: float32(math.Inf(1))}
 		for v := range s.views {
 			s.filter(v, found[v])

@@ -368,6 +368,8 @@ type measured struct {
 	far     record
 	found   distances
 	scratch set
+	// exhaustive says that a KNN search has measured every candidate instead of walking the graph.
+	exhaustive bool
 }
 
 func (m *measured) estimate() float64 { return m.number }

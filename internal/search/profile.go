@@ -11,6 +11,7 @@ type Profile struct {
 	Kind  string     // TEXT, TAG, UNION, INTERSECT, NOT ...
 	Of    query.Node // of the query; nil for a word that the index has added, and if nothing is found
 	Term  string     // of TEXT and TAG
+	Mode  string     // of a vector search: STANDARD_KNN, RANGE_QUERY ...
 	Found int        // documents
 	Size  int        // documents that have the term
 	Took  time.Duration
@@ -68,11 +69,9 @@ func (s *search) profile(of part) Profile {
 	case *everything:
 		p.Kind = "WILDCARD"
 	case *measured:
-		if p.Kind = "VECTOR"; of.part != nil {
+		p.Kind, p.Mode = kindOfVectorSearch(p.Of, of)
+		if of.part != nil {
 			parts = []part{of.part}
-		}
-		if _, ok := p.Of.(*query.Within); ok {
-			p.Kind = "METRIC - VECTOR DISTANCE"
 		}
 	case *matching:
 		p.Kind = kindOfField(p.Of)
@@ -83,6 +82,19 @@ func (s *search) profile(of part) Profile {
 	return p
 }
 
+// kindOfVectorSearch returns the names that Redis has for a vector iterator and for the way in which it searches.
+func kindOfVectorSearch(n query.Node, m *measured) (kind, mode string) {
+	switch _, isRange := n.(*query.Within); {
+	case isRange:
+		return "METRIC SORTED BY ID - VECTOR DISTANCE", "RANGE_QUERY"
+	case m.part == nil:
+		return "VECTOR", "STANDARD_KNN"
+	case m.exhaustive:
+		return "VECTOR", "HYBRID_ADHOC_BF"
+	}
+	return "VECTOR", "HYBRID_BATCHES"
+}
+
 // kindOfField names what a part looks at that is no text.
 func kindOfField(n query.Node) string {
 	switch n.(type) {
@@ -91,9 +103,9 @@ func kindOfField(n query.Node) string {
 	case *query.Near:
 		return "GEO"
 	case *query.Shape:
-		return "GEOSHAPE"
+		return "GEO-SHAPE"
 	case *query.Missing:
 		return "MISSING"
 	}
-	return "ID-LIST" // of the keys that may be found
+	return "ID-LIST-SORTED" // of the keys that may be found
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -107,6 +108,9 @@ func TestSearchEverywhere(t *testing.T) {
 		"FT.AGGREGATE docs red LOAD 2 @__key @other APPLY @other*2 AS twice FILTER @twice>50 SORTBY 2 @number DESC",
 		"FT.AGGREGATE docs * LOAD * SORTBY 2 @number ASC LIMIT 40 5",
 		"FT.AGGREGATE docs * SORTBY 2 @none ASC",
+		"FT.AGGREGATE docs * WITHCOUNT NOCONTENT LIMIT 2 3",
+		"FT.AGGREGATE docs * WITHCOUNT NOCONTENT FILTER @number>30 LIMIT 0 3",
+		"FT.AGGREGATE docs * GROUPBY 1 @kind REDUCE COLLECT 7 FIELDS 1 @other SORTBY 2 @number DESC SORTBY 1 @kind",
 		"FT.TAGVALS docs kind",
 		"FT.SPELLCHECK docs grean|red DISTANCE 2",
 	} {
@@ -121,6 +125,7 @@ func TestSearchEverywhere(t *testing.T) {
 		n.c.Must(t, "HELLO", "3")
 	}
 	s.readCursor()
+	s.hybridCursorsAndProfile()
 	s.agree("FT.SEARCH docs green SORTBY number LIMIT 3 2")
 	s.profile("FT.SEARCH docs red SORTBY number LIMIT 3 2")
 	s.profile("FT.AGGREGATE docs red GROUPBY 1 @kind SORTBY 2 @kind ASC")
@@ -142,6 +147,27 @@ func (s *searchNodes) profile(line string) {
 			if id := string(m.c.Must(s.t, "CLUSTER", "MYID").Text); strings.Count(shards, id) != 1 {
 				s.t.Errorf("%s: %q does not tell of %s: %s", n.Name, argv, id, shards)
 			}
+		}
+	}
+}
+
+// hybridCursorsAndProfile checks that the cursors of FT.HYBRID have the hits of all masters, and that its profile has
+// an entry for each master. The nodes speak RESP3.
+func (s *searchNodes) hybridCursorsAndProfile() {
+	s.t.Helper()
+	query := []string{"SEARCH", "red", "VSIM", "@place", "$v", "PARAMS", "2", "v", vector(200), "LOAD", "1", "@number"}
+	nearest := func(n *node) string {
+		ids := n.c.Must(s.t, slices.Concat([]string{"FT.HYBRID", "docs"}, query, []string{"WITHCURSOR"})...)
+		return n.c.Must(s.t, "FT.CURSOR", "READ", "docs", string(ids.Elems[3].Text)).String()
+	}
+	want := nearest(s.one)
+	for _, n := range s.all {
+		if got := nearest(n); got != want {
+			s.t.Errorf("%s: the VSIM cursor has\n     %s\nwant %s", n.Name, got, want)
+		}
+		reply := n.c.Must(s.t, append([]string{"FT.PROFILE", "docs", "HYBRID", "QUERY"}, query...)...)
+		if shards := reply.Elems[9].Elems[1].String(); strings.Count(shards, "STANDARD_KNN") != len(s.masters) {
+			s.t.Errorf("%s: the profile of FT.HYBRID has the shards %s", n.Name, shards)
 		}
 	}
 }

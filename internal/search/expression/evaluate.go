@@ -359,7 +359,7 @@ func ofNumber(f func(float64) float64) func([]Value) (Value, error) {
 }
 
 // typeNumbers are how Redis's errors call the kinds of values.
-var typeNumbers = [...]int{Missing: 4, Null: 4, Number: 1, Text: 3, List: 6}
+var typeNumbers = [...]int{Missing: 3, Null: 3, Number: 1, Text: 2, List: 5, Map: 8}
 
 // wrongKind is the error for an argument of the wrong kind.
 func wrongKind(args []Value, i int, function, check string) error {

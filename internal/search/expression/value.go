@@ -30,6 +30,7 @@ const (
 	Number
 	Text
 	List
+	Map // List holds names and values in turn
 )
 
 // OfNumber returns a number as a value.
@@ -61,6 +62,11 @@ func (v Value) Reply(to *resp.Writer) {
 		to.Bulk(AppendNumber(nil, v.Number))
 	case List:
 		to.Array(len(v.List))
+		for _, part := range v.List {
+			part.Reply(to)
+		}
+	case Map:
+		to.Map(len(v.List) / 2)
 		for _, part := range v.List {
 			part.Reply(to)
 		}

@@ -49,7 +49,10 @@ func (g *grouper) next() (*row, error) {
 		}
 		count := 1
 		for _, c := range g.columns {
-			if count *= max(1, len(r.value(c).List)); count > maxGroups {
+			if v := r.value(c); v.Kind == expression.List {
+				count *= max(1, len(v.List))
+			}
+			if count > maxGroups {
 				return nil, errGroups
 			}
 		}
@@ -95,12 +98,13 @@ func (g *grouper) add(r *row) {
 	if v.Kind == expression.Missing || v.Kind == expression.List && len(v.List) == 0 {
 		v = expression.Value{Kind: expression.Null}
 	}
-	if v.Kind != expression.List {
+	if v.Kind == expression.List {
+		for _, part := range v.List {
+			g.values = append(g.values[:n], part)
+			g.add(r)
+		}
+	} else {
 		g.values = append(g.values, v)
-		g.add(r)
-	}
-	for _, part := range v.List {
-		g.values = append(g.values[:n], part)
 		g.add(r)
 	}
 	g.values = g.values[:n]
@@ -137,7 +141,7 @@ func appendKey(b []byte, v expression.Value) []byte {
 	case expression.Text:
 		b = binary.AppendUvarint(b, uint64(len(v.Text)))
 		return append(b, v.Text...)
-	case expression.List:
+	case expression.List, expression.Map:
 		b = binary.AppendUvarint(b, uint64(len(v.List)))
 		for _, part := range v.List {
 			b = appendKey(b, part)

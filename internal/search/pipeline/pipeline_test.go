@@ -2,12 +2,14 @@ package pipeline
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/base/campaign"
 	"vermilion/internal/search"
@@ -119,7 +121,7 @@ func show(v expression.Value) string {
 		return string(expression.AppendNumber(nil, v.Number))
 	case expression.Text:
 		return v.Text
-	case expression.List:
+	case expression.List, expression.Map:
 		var parts []string
 		for _, part := range v.List {
 			parts = append(parts, show(part))
@@ -156,6 +158,7 @@ func TestSteps(t *testing.T) {
 		{"GROUPBY 0 REDUCE QUANTILE 2 @title 0.5 AS a", "a=nan"},
 		{"GROUPBY 1 @tag GROUPBY 0 REDUCE COUNT 0 AS n", "n=3"},
 		{"LIMIT 0 0", ""},
+		{"LOAD 1 @none SORTBY 4 @none ASC @price ASC MAX 2", "price=5\nprice=7"},
 	} {
 		if got := aggregate(shop, c.args); got != c.want {
 			t.Errorf("%s\ngot:\n%s\nwant:\n%s", c.args, got, c.want)
@@ -163,7 +166,7 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// The texts are those of RediSearch 8.0.
+// The texts are those of RediSearch 8.8.
 func TestErrors(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
 		{"LOAD", "SEARCH_PARSE_ARGS Bad arguments for LOAD: Expected an argument, but none provided"},
@@ -240,8 +243,10 @@ func TestManyDocuments(t *testing.T) {
 func TestAhead(t *testing.T) {
 	random := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	docs := make(memory, 400)
+	living := 0
 	for i := range docs {
 		if i%7 != 0 { // the others are gone
+			living++
 			docs[i] = map[string]string{"tag": strconv.Itoa(random.IntN(5)), "price": strconv.Itoa(random.IntN(50)),
 				"title": strconv.Itoa(random.IntN(9)), "n": strconv.Itoa(i)}
 		}
@@ -273,8 +278,8 @@ func TestAhead(t *testing.T) {
 		all, together := plan(steps), []search.Hit(nil)
 		for part := range slices.Chunk(docs.hits(), 200) {
 			ahead := plan(steps.Ahead()).Rows(part, docs)
-			hits, err := ahead.Hits()
-			if err != nil || len(hits) > test.most {
+			hits := ahead.Hits()
+			if err := ahead.Err(); err != nil || len(hits) > test.most {
 				t.Errorf("%s: a part has %d documents, %v", test.args, len(hits), err)
 			}
 			all.Skip(ahead.Total() - len(hits))
@@ -284,9 +289,23 @@ func TestAhead(t *testing.T) {
 		if got, want := linesOf(rows), aggregate(docs, test.args); got != want {
 			t.Errorf("%s: found\n%s\nwant\n%s", test.args, got, want)
 		}
-		if sorts := strings.Contains(test.args, "SORTBY") || test.most == 0; sorts && rows.Total() != len(docs) &&
+		if sorts := strings.Contains(test.args, "SORTBY") || test.most == 0; sorts && rows.Total() != living &&
 			!strings.Contains(test.args, "GROUPBY") {
 			t.Errorf("%s: %d documents count", test.args, rows.Total())
+		}
+	}
+}
+
+// A deadline that has passed stops the steps: with an error, or with the rows of the documents read so far.
+func TestDeadline(t *testing.T) {
+	docs := make(memory, 3*documentsPerClock)
+	for want, timeout := range map[string]error{"-late": errors.New("late"), fmt.Sprint("n=", documentsPerClock): nil} {
+		steps, _ := stepsOf("GROUPBY 0 REDUCE COUNT 0 AS n")
+		plan, _ := steps.Plan(testSchema, nil)
+		rows := plan.Rows(docs.hits(), docs)
+		rows.SetDeadline(time.Unix(1, 0), timeout)
+		if got := linesOf(rows); got != want || !rows.Late() {
+			t.Errorf("got %s, late %v; want %s", got, rows.Late(), want)
 		}
 	}
 }
@@ -294,5 +313,6 @@ func TestAhead(t *testing.T) {
 func FuzzSteps(f *testing.F) {
 	f.Add("LOAD 3 tag AS t GROUPBY 1 @t REDUCE FIRST_VALUE 4 @title BY @price DESC AS a LIMIT 1 2")
 	f.Add("WITHCURSOR COUNT 3 LOAD * APPLY split(@title,'~') AS x GROUPBY 1 @x REDUCE QUANTILE 3 @price 0.5 9 AS b")
+	f.Add("LOAD * GROUPBY 1 @tag REDUCE COLLECT 9 FIELDS * SORTBY 2 @price DESC LIMIT 1 2 AS c GROUPBY 1 @c")
 	f.Fuzz(func(_ *testing.T, args string) { aggregate(shop, args) })
 }

@@ -41,7 +41,7 @@ type operator interface {
 }
 
 // Plan prepares the steps for an index. numbers are what a search has made of each document, as Distances of its hits,
-// and __score, which is the hit's Score. All are properties of the rows; after Complete only those that a LOAD names.
+// and __score, which is the hit's Score. All are properties of the rows; for FT.HYBRID only those that a LOAD names.
 // The error is a text for the client.
 func (s *Steps) Plan(index *schema.Schema, numbers []string) (*Plan, error) {
 	if err := s.checkSize(); err != nil {
@@ -53,12 +53,13 @@ func (s *Steps) Plan(index *schema.Schema, numbers []string) (*Plan, error) {
 	p.rows.account.Budget = s.Budget
 	for _, name := range numbers {
 		n := number{name, -1}
-		if !s.complete {
+		if !s.Hybrid {
 			n.column = t.add(name, computed)
 		}
 		p.source.numbers = append(p.source.numbers, n)
 	}
 	p.add("Index", p.source)
+	p.rows.counting = []operator{p.last}
 	for _, step := range s.list {
 		if err := step.compile(p); err != nil {
 			return nil, err
@@ -147,6 +148,9 @@ func (p *Plan) column(name string, anyField bool) int {
 		return t.add(name, loaded)
 	case field.Sortable:
 		i := t.add(name, indexed)
+		if p.steps.Hybrid {
+			t.columns[i].state = hidden
+		}
 		p.loadField(i, Field{Name: name, Indexed: !field.Unnormalized, kind: field.Kind})
 		return i
 	case t.all || anyField:
@@ -240,7 +244,8 @@ func (f *filter) compile(p *Plan) error {
 	if err != nil {
 		return err
 	}
-	p.add("Filter - "+c.Outermost(), &filterer{p.last, c})
+	p.add("Filter - "+c.Outermost(), &filterer{p.last, c, p.rows})
+	p.rows.counting = append(p.rows.counting, p.last)
 	p.load = nil
 	return nil
 }
@@ -260,15 +265,19 @@ func (a *arrange) compile(p *Plan) error {
 	switch {
 	case p.steps.onlyCount:
 		p.add("Counter", &counter{p.last})
-	case a.sorted:
+	case keys != nil:
 		most := a.offset + a.limit
 		if most == 0 {
 			most = usualLimit
 		}
 		p.add("Sorter", &sorter{source: p.last, keys: keys, most: most, account: &p.rows.account})
 	}
-	if !p.steps.onlyCount && (a.offset > 0 || a.limit > 0 && !a.sorted) {
-		p.add("Pager/Limiter", &pager{p.last, a.offset, a.limit})
+	if !p.steps.onlyCount && (a.offset > 0 || a.limit > 0 && keys == nil) {
+		name := "Pager/Limiter"
+		if p.steps.Hybrid && keys == nil { // it takes the top rows by score
+			name = "Sorter"
+		}
+		p.add(name, &pager{p.last, a.offset, a.limit})
 	}
 	p.load, p.sortedBy = nil, -1
 	if len(keys) > 0 {
@@ -291,6 +300,7 @@ func (g *group) compile(p *Plan) error {
 		op.columns = append(op.columns, i)
 		t.add(name, computed)
 	}
+	visible := len(p.table.columns)
 	for _, r := range g.reducers {
 		make, err := r.compile(p)
 		if err != nil {
@@ -302,6 +312,12 @@ func (g *group) compile(p *Plan) error {
 		op.reducers = append(op.reducers, make)
 		t.add(r.alias, computed)
 	}
+	if !p.table.all { // COLLECT FIELDS * leaves out what was loaded only for a reducer
+		for i := visible; i < len(p.table.columns); i++ {
+			p.table.columns[i].state = hidden
+		}
+	}
+	p.rows.counting = nil
 	op.source = p.last // the properties may have needed a loader
 	p.add("Grouper", op)
 	p.table, p.load, p.sortedBy = t, nil, -1

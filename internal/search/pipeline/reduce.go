@@ -34,6 +34,9 @@ func (r *reduce) compile(p *Plan) (func() reducer, error) {
 		}
 		return func() reducer { return new(count) }, nil
 	}
+	if name == "COLLECT" {
+		return newCollect(r, p)
+	}
 	make := simpleReducers[name]
 	special := specialReducers[name]
 	if make == nil && special == nil {
@@ -55,7 +58,15 @@ func (r *reduce) property(p *Plan, a *arguments.Reader) (int, error) {
 	if a.Left() == 0 {
 		return 0, errors.New("SEARCH_PARSE_ARGS Missing arguments for " + r.name)
 	}
-	name := strings.TrimPrefix(string(a.Next()), "@")
+	return p.reducerInput(string(a.Next()), r.name)
+}
+
+// reducerInput returns the column that an argument of a reducer names. clause is where the argument stands.
+func (p *Plan) reducerInput(arg, clause string) (int, error) {
+	name, err := p.steps.propertyName(arg, clause)
+	if err != nil {
+		return 0, err
+	}
 	i := p.column(name, true)
 	if i < 0 {
 		return 0, fmt.Errorf("SEARCH_PROP_NOT_FOUND Property not loaded nor in pipeline: `%s`", name)
@@ -259,7 +270,7 @@ func hash(v expression.Value, h uint64) uint64 {
 		for i := range len(v.Text) {
 			h = (h ^ uint64(v.Text[i])) * 0x100000001b3
 		}
-	case expression.List:
+	case expression.List, expression.Map:
 		for _, part := range v.List {
 			h = hash(part, h)
 		}

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/search"
@@ -37,6 +38,12 @@ type Rows struct {
 	total    int
 	err      error
 	account  account
+	// counting are the operators that change total: the source and the filters, or the filters after the last GROUPBY.
+	counting []operator
+
+	deadline   time.Time // zero: none
+	errTimeout error     // see SetDeadline
+	late       bool
 }
 
 // row is a row while it goes through the operators.
@@ -74,7 +81,7 @@ func (p *Plan) More(more func() ([]search.Hit, error)) { p.source.more = more }
 func (p *Plan) Skip(documents int) { p.source.skipped += documents }
 
 // Hits takes all rows and returns the hits from which they are, in the order that these had. There must be no GROUPBY.
-func (r *Rows) Hits() (hits []search.Hit, err error) {
+func (r *Rows) Hits() (hits []search.Hit) {
 	var all []row
 	for r.Next() {
 		all = append(all, row{hit: r.row.hit, number: r.row.number})
@@ -83,7 +90,7 @@ func (r *Rows) Hits() (hits []search.Hit, err error) {
 	for _, of := range all {
 		hits = append(hits, *of.hit)
 	}
-	return hits, r.err
+	return hits
 }
 
 // Next goes on to the next row. It returns false if there is none, or after an error.
@@ -98,8 +105,37 @@ func (r *Rows) Next() bool {
 // Err returns what was wrong: a text for the client.
 func (r *Rows) Err() error { return r.err }
 
-// Total returns how many documents the present reply took so far, or how many groups there are.
-func (r *Rows) Total() int { return r.total }
+// Total returns how many documents the present reply took so far, or how many groups there are, less those that a
+// FILTER has rejected or that were gone when they were loaded.
+func (r *Rows) Total() int { return max(r.total, 0) }
+
+// CountAll makes Total include the rows that a LIMIT has left unread. There are no rows after it.
+func (r *Rows) CountAll() {
+	for _, o := range slices.Backward(r.counting) {
+		r.last = o
+		for r.Next() {
+			continue
+		}
+	}
+}
+
+// SetDeadline stops the reading of documents at a time. The rows then end with err. If that is nil they are made of the
+// documents read so far, and Late reports true.
+func (r *Rows) SetDeadline(deadline time.Time, err error) { r.deadline, r.errTimeout = deadline, err }
+
+// Late reports whether documents were left out because of the deadline.
+func (r *Rows) Late() bool { return r.late }
+
+// documentsPerClock is how many documents are read between two looks at the clock.
+const documentsPerClock = 128
+
+// timedOut reports whether the deadline has passed after n documents.
+func (r *Rows) timedOut(n int) bool {
+	if !r.late && n > 0 && n%documentsPerClock == 0 && !r.deadline.IsZero() {
+		r.late = time.Now().After(r.deadline)
+	}
+	return r.late
+}
 
 // Restart begins another reply from the same rows, for a cursor.
 func (r *Rows) Restart() { r.total = 0 }
@@ -172,6 +208,9 @@ func (s *source) next() (*row, error) {
 	if s.at == len(s.hits) {
 		return nil, nil
 	}
+	if s.rows.timedOut(s.at) {
+		return nil, s.rows.errTimeout
+	}
 	account := &s.rows.account
 	account.beginRow()
 	account.AllowSteps(budget.StepsPerItem)
@@ -222,6 +261,7 @@ func (l *loader) next() (*row, error) {
 		if there {
 			return r, nil
 		}
+		l.run.rows.total--
 	}
 }
 
@@ -322,6 +362,7 @@ func (a *applier) next() (*row, error) {
 type filterer struct {
 	source operator
 	calculation
+	rows *Rows
 }
 
 func (f *filterer) next() (*row, error) {
@@ -333,6 +374,7 @@ func (f *filterer) next() (*row, error) {
 		if v, err := f.of(r); err != nil || v.True() {
 			return r, err
 		}
+		f.rows.total--
 	}
 }
 
@@ -382,6 +424,21 @@ type sorter struct {
 type sortColumn struct {
 	column     int
 	descending bool
+}
+
+// compare orders two values of the column. A missing value comes last in either direction.
+func (k sortColumn) compare(x, y expression.Value) int {
+	switch xMissing, yMissing := x.Kind == expression.Missing, y.Kind == expression.Missing; {
+	case xMissing && yMissing:
+		return 0
+	case xMissing:
+		return 1
+	case yMissing:
+		return -1
+	case k.descending:
+		return expression.Compare(y, x)
+	}
+	return expression.Compare(x, y)
 }
 
 // sortAtLeast is how many rows more than needed there have to be before the sorter drops those.
@@ -437,20 +494,8 @@ func (s *sorter) trim() {
 func (s *sorter) compare(a, b row) int {
 	older, descending := a.number-b.number, false
 	for _, k := range s.keys {
-		x, y := a.value(k.column), b.value(k.column)
 		descending = k.descending
-		switch xMissing, yMissing := x.Kind == expression.Missing, y.Kind == expression.Missing; {
-		case xMissing && yMissing:
-			return -older
-		case xMissing:
-			return 1
-		case yMissing:
-			return -1
-		}
-		if n := expression.Compare(x, y); n != 0 {
-			if descending {
-				return -n
-			}
+		if n := k.compare(a.value(k.column), b.value(k.column)); n != 0 {
 			return n
 		}
 	}

@@ -30,6 +30,11 @@ import (
 type Steps struct {
 	Cursor *Cursor // WITHCURSOR, or nil
 	Most   int     // the largest number of rows that LIMIT takes; 0: maxRows
+	// Hybrid selects the rules of FT.HYBRID: the names of properties need their prefix, rows have only the scores that a
+	// LOAD names, and sortable fields are shown only if they are loaded. Set it before Read, and call Complete after it.
+	Hybrid bool
+	// WithCount says that the caller will ask for Rows.CountAll, so that a LIMIT must not end the search early.
+	WithCount bool
 	// Watched says that plans shall be able to tell their Stages, which takes time.
 	Watched bool
 	// Budget is charged for planning the steps and for making their rows; nil: there are no limits.
@@ -38,14 +43,11 @@ type Steps struct {
 	list []step
 	// onlyCount says that somewhere is a LIMIT 0 0: then there are no rows.
 	onlyCount bool
-	complete  bool // see Complete
 }
 
 // Complete adds what FT.HYBRID does without being asked. It loads some properties unless there is a LOAD, and others in
-// any case. LOAD comes first wherever it stands. Without LIMIT there are 10 rows.
-func (s *Steps) Complete(unless, always []string) {
-	s.complete = true
-	isLoad := func(s step) bool { _, ok := s.(*load); return ok }
+// any case. LOAD comes first wherever it stands. If limited is set, there are 10 rows without a LIMIT.
+func (s *Steps) Complete(unless, always []string, limited bool) {
 	names := always
 	if !slices.ContainsFunc(s.list, isLoad) {
 		names = slices.Concat(unless, always)
@@ -64,24 +66,34 @@ func (s *Steps) Complete(unless, always []string) {
 		}
 		return 1
 	})
-	if last := s.arrange(); last.limit == 0 {
-		last.limit = usualLimit
+	if limited {
+		last := s.arrange()
+		last.limit = cmp.Or(last.limit, usualLimit)
 	}
 }
 
-// Groups says whether rows are groups of documents.
-func (s *Steps) Groups() bool {
-	return slices.ContainsFunc(s.list, func(s step) bool { _, ok := s.(*group); return ok })
+func isLoad(s step) bool {
+	_, ok := s.(*load)
+	return ok
+}
+
+// KeepLoads removes all steps but LOAD.
+func (s *Steps) KeepLoads() {
+	s.list = slices.DeleteFunc(s.list, func(s step) bool { return !isLoad(s) })
+	s.onlyCount = false
 }
 
 // Enough returns how many of the first documents make all rows, if none of them is gone; all if only the rows can tell.
 func (s *Steps) Enough(all int) int {
+	if s.WithCount {
+		return all
+	}
 	for _, step := range s.list {
 		switch step := step.(type) {
 		case *group, *filter:
 			return all
 		case *arrange:
-			if step.sorted || step.limit == 0 {
+			if step.keys != nil || step.limit == 0 {
 				return all
 			}
 			all = min(all, step.offset+step.limit)
@@ -93,7 +105,7 @@ func (s *Steps) Enough(all int) int {
 // Ahead returns the steps that tell which documents can't be in the result, whatever others are beside them: those up
 // to the first SORTBY, LIMIT or GROUPBY. There are none if all count.
 func (s *Steps) Ahead() Steps {
-	ahead := Steps{Most: s.Most, Budget: s.Budget}
+	ahead := Steps{Most: s.Most, WithCount: s.WithCount, Budget: s.Budget}
 	for i, step := range s.list {
 		switch step := step.(type) {
 		case *group:
@@ -144,7 +156,6 @@ type (
 
 	// arrange is SORTBY and LIMIT: there is one at most between two GROUPBY.
 	arrange struct {
-		sorted        bool
 		keys          []sortKey
 		offset, limit int // limit 0: the usual one
 	}
@@ -205,18 +216,34 @@ func (s *Steps) load(a *arguments.Reader) error {
 	}
 	l := new(load)
 	for i := 0; i < len(words); i++ {
-		path := strings.TrimPrefix(string(words[i]), "@")
+		path, err := s.propertyName(string(words[i]), "LOAD")
+		if err != nil {
+			return err
+		}
 		f := loadField{path, path}
 		if i+1 < len(words) && strings.EqualFold(string(words[i+1]), "AS") {
 			if i += 2; i == len(words) {
 				return fmt.Errorf("SEARCH_PARSE_ARGS LOAD path AS name - must be accompanied with NAME")
 			}
 			f.name = string(words[i])
+			if strings.EqualFold(f.name, "AS") {
+				return fmt.Errorf("SEARCH_PARSE_ARGS Alias for LOAD cannot be `AS`")
+			}
 		}
 		l.fields = append(l.fields, f)
 	}
 	s.list = append(s.list, l)
 	return nil
+}
+
+// propertyName returns the name of a property without its @. clause is where the argument stands.
+func (s *Steps) propertyName(arg, clause string) (string, error) {
+	name, prefixed := strings.CutPrefix(arg, "@")
+	if s.Hybrid && !prefixed && !strings.HasPrefix(arg, "$") {
+		return "", fmt.Errorf("SEARCH_PARSE_ARGS Missing prefix: name requires '@' prefix, JSON path require '$' "+
+			"prefix, got: %s in %s", arg, clause)
+	}
+	return name, nil
 }
 
 func (s *Steps) group(a *arguments.Reader) error {
@@ -295,39 +322,55 @@ func (s *Steps) arrange() *arrange {
 }
 
 func (s *Steps) sort(a *arguments.Reader) error {
-	step := s.arrange()
-	if step.sorted {
-		return fmt.Errorf("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed. Sort multiple fields in a " +
-			"single step")
-	}
-	step.sorted = true
 	words, err := a.List("SORTBY")
 	if err != nil {
 		return err
 	}
+	keys, err := s.sortKeys(words)
+	if err != nil {
+		return err
+	}
+	limit := 0
+	if a.Word("MAX") {
+		limit, err = a.Integer("MAX", 0)
+		if err != nil {
+			return arguments.Bad("MAX", arguments.ReasonType)
+		}
+	}
+	if keys == nil && limit == 0 { // SORTBY 0 does nothing
+		return nil
+	}
+	step := s.arrange()
+	if step.keys != nil {
+		return fmt.Errorf("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed. Sort multiple fields in a " +
+			"single step")
+	}
+	step.keys, step.limit = keys, cmp.Or(limit, step.limit)
+	return nil
+}
+
+func (s *Steps) sortKeys(words [][]byte) (keys []sortKey, err error) {
 	for _, w := range words {
 		word := string(w)
 		descending := strings.EqualFold(word, "DESC")
 		switch {
-		case strings.HasPrefix(word, "@"):
-			if len(step.keys) == maxKeys {
-				return fmt.Errorf("SEARCH_LIMIT_OVER Cannot sort by more than %d fields", maxKeys)
+		case descending || strings.EqualFold(word, "ASC"):
+			if keys != nil {
+				keys[len(keys)-1].descending = descending
 			}
-			step.keys = append(step.keys, sortKey{name: word[1:]})
-		case !descending && !strings.EqualFold(word, "ASC"):
-			return fmt.Errorf("SEARCH_PARSE_ARGS MISSING ASC or DESC after sort field (%s)", word)
-		case len(step.keys) > 0:
-			step.keys[len(step.keys)-1].descending = descending
+		case !s.Hybrid && !strings.HasPrefix(word, "@"):
+			return nil, fmt.Errorf("SEARCH_PARSE_ARGS MISSING ASC or DESC after sort field (%s)", word)
+		case len(keys) == maxKeys:
+			return nil, fmt.Errorf("SEARCH_LIMIT_OVER Cannot sort by more than %d fields", maxKeys)
+		default:
+			name, err := s.propertyName(word, "SORTBY")
+			if err != nil {
+				return nil, err
+			}
+			keys = append(keys, sortKey{name: name})
 		}
 	}
-	if a.Word("MAX") {
-		n, err := a.Integer("MAX", 0)
-		if err != nil {
-			return arguments.Bad("MAX", arguments.ReasonType)
-		}
-		step.limit = n
-	}
-	return nil
+	return keys, nil
 }
 
 func (s *Steps) limit(a *arguments.Reader) error {

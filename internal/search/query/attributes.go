@@ -85,7 +85,7 @@ func apply(n Node, s Setting) error {
 		if err != nil || !(weight >= 0) || math.IsInf(weight, 0) {
 			return invalid
 		}
-		a.Weight = weight
+		a.Weight, a.weightSet = weight, true
 	case "phonetic":
 		phonetic, ok := toBool(s.Value)
 		if !ok {

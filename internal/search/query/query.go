@@ -16,6 +16,7 @@ type Attributes struct {
 	As       string  // the name under which replies have the distance of Nearest and Within, or nothing
 
 	phoneticSet bool // the query says itself what holds for Phonetic
+	weightSet   bool // the query has a $weight here
 }
 
 // Common implements Node.
@@ -156,6 +157,23 @@ func HasNearest(root Node) (has bool) {
 		_, nearest := n.(*Nearest)
 		has = has || nearest
 	})
+	return has
+}
+
+// HasVectors reports whether a query has a KNN or VECTOR_RANGE clause.
+func HasVectors(root Node) (has bool) {
+	walk(root, func(n Node) {
+		switch n.(type) {
+		case *Nearest, *Within:
+			has = true
+		}
+	})
+	return has
+}
+
+// HasWeight reports whether a query has a $weight attribute.
+func HasWeight(root Node) (has bool) {
+	walk(root, func(n Node) { has = has || n.Common().weightSet })
 	return has
 }
 

@@ -71,6 +71,8 @@ type aggregation struct {
 	rows  *pipeline.Rows
 	left  int      // rows that may still be replied
 	v     *visitor // that reads documents for the present reply
+	// buffered makes the total of a RESP2 reply that of Redis with worker threads: see write.
+	buffered bool
 	// resumed says that a cursor reads on, so that documents may have changed long after they were found.
 	resumed bool
 	// retained is the bytes that it keeps beside those in its budget: the command and the hits.
@@ -87,7 +89,7 @@ func (s *Search) understandSteps(ix *index, args [][]byte) (*aggregation, error)
 }
 
 func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, error) {
-	a := &aggregation{left: s.Cfg.SearchMaxAggregateResults}
+	a := &aggregation{left: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
 	a.steps.Most = a.left
 	r := newRequest(args[0], e.schema, s.Cfg)
 	for options := (readFrom(args, 1)); options.Left() != 0; {
@@ -98,6 +100,11 @@ func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, err
 		if err != nil {
 			return nil, err
 		}
+	}
+	a.steps.WithCount = r.countSet && r.counted
+	if a.steps.WithCount && a.steps.Cursor != nil {
+		return nil, query.Error("SEARCH_PARSE_ARGS FT.AGGREGATE does not support using WITHCOUNT and " +
+			"WITHCURSOR together")
 	}
 	err := r.check()
 	if err != nil {
@@ -133,9 +140,6 @@ func (r *request) optionOfSteps(a *arguments.Reader) error {
 	switch word := strings.ToUpper(string(a.Args[a.At])); word {
 	case "RETURN", "SUMMARIZE", "HIGHLIGHT":
 		return query.Error("SEARCH_PARSE_ARGS " + word + " is not supported on FT.AGGREGATE")
-	case "WITHCOUNT", "WITHOUTCOUNT": // there is nothing to count: the first number of the reply is another one
-		a.At++
-		return nil
 	case "ADDSCORES":
 		a.At++
 		r.scores = true
@@ -165,11 +169,41 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	}
 	a.retain(found.Hits)
 	a.v, a.rows = v, a.plan.Rows(found.Hits, a)
+	if !found.Late { // otherwise the documents found in time are the partial result
+		a.setDeadline(o.Deadline)
+	}
 	a.late, a.cut, a.took = found.Late, found.Cut, time.Since(began)
 	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
 		a.plan.More(func() ([]search.Hit, error) { return a.others(found.Hits, o) })
 	}
 	return true
+}
+
+// setDeadline applies the timeout to the steps. A cursor that may return partial results has none, because it would
+// lose the rest of its rows.
+func (a *aggregation) setDeadline(deadline time.Time) {
+	switch {
+	case a.strict:
+		a.rows.SetDeadline(deadline, errTimeout)
+	case a.steps.Cursor == nil:
+		a.rows.SetDeadline(deadline, nil)
+	}
+}
+
+// finishRows is called after the last row of a reply. It completes the total for WITHCOUNT, and notes a timeout.
+func (a *aggregation) finishRows() {
+	if a.steps.WithCount {
+		a.rows.CountAll()
+	}
+	if a.late || !a.rows.Late() {
+		return
+	}
+	a.late = true
+	if a.strict {
+		a.counters.late.Add(1)
+	} else {
+		a.counters.shortened.Add(1)
+	}
 }
 
 // retain notes the memory of hits, if a cursor will keep them.
@@ -192,13 +226,17 @@ func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit
 	return slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return seen[string(h.Key)] }), err
 }
 
-// write replies up to most rows, and says whether there can be more. The number in front of them is in RESP2 how many
-// documents it took to have the first row, as in Redis.
+// write replies up to most rows, and reports whether there can be more.
+//
+// The total is the number of documents or groups that the reply took and no FILTER rejected. In RESP2 it precedes the
+// rows, and without WITHCOUNT Redis writes it as soon as it has the first row. Its worker threads load the documents of
+// a whole reply before that, so there the total includes them all.
 func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 	a.rows.Restart()
 	mark, written := to.Mark(), 0
 	most = min(most, a.left)
 	more = most > 0 && a.rows.Next()
+	total := a.rows.Total()
 	if to.Proto == 3 {
 		to.Map(5)
 		to.Status("attributes")
@@ -206,8 +244,6 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 		to.Status("format")
 		to.Status(strings.ToUpper(a.format))
 		to.Status("results")
-	} else {
-		to.Int(int64(a.rows.Total()))
 	}
 	rows := to.Mark()
 	for more {
@@ -221,6 +257,7 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 		}
 		more = a.rows.Next()
 	}
+	a.finishRows()
 	a.left -= written
 	more = more && a.left > 0
 	switch err := a.rows.Err(); {
@@ -240,7 +277,13 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 		if a.sortKeys {
 			each++
 		}
-		to.SetArray(mark, 1+each*written)
+		if a.steps.WithCount || a.buffered && a.plan.StreamsDocuments() {
+			total = a.rows.Total()
+		}
+		var head resp.Writer
+		head.Array(1 + each*written)
+		head.Int(int64(total))
+		to.Insert(mark, head.Buf)
 	}
 	return more
 }

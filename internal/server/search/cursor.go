@@ -3,6 +3,7 @@ package search
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// cursors are the answers of FT.AGGREGATE WITHCURSOR that were not read to their ends.
+// cursors are the results of FT.AGGREGATE and FT.HYBRID WITHCURSOR that were not read to their ends.
 type cursors struct {
 	mu   sync.Mutex
 	byID map[int64]*cursor
@@ -219,8 +220,16 @@ func (cs *cursors) replyStats(c *command.Ctx, ix *index, capacity int) {
 
 // cursor is FT.CURSOR READ index id [COUNT n], DEL index id, or GC index id, which ignores the id.
 func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) < 4 {
+	if len(c.Args) < 2 {
 		wrongArity(c)
+		return
+	}
+	if !c.Is(1, "read") && !c.Is(1, "del") && !c.Is(1, "gc") {
+		c.Error("ERR unknown subcommand '" + command.Quoted(c.Args[1], 128) + "'. Try FT.CURSOR HELP.")
+		return
+	}
+	if len(c.Args) < 4 {
+		c.Error("ERR wrong number of arguments for 'FT.CURSOR|" + strings.ToUpper(string(c.Args[1])) + "' command")
 		return
 	}
 	if s.open(c, 2, noIndex) == nil {
@@ -234,8 +243,6 @@ func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 		s.readCursor(session, c, id)
 	case c.Is(1, "gc"):
 		c.Int(int64(s.cursors.endIdle(time.Now())))
-	case !c.Is(1, "del"):
-		c.Error("Unknown subcommand")
 	case s.cursors.endAll(func(of *cursor) bool { return of.id == id && mayUseCursor(c, of) }) == 0:
 		c.Error("Cursor does not exist")
 	default:
@@ -273,6 +280,7 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 	s.counters.reads.Add(1)
 	s.answerCursor(session, c, of, func(v *visitor, to *resp.Writer) {
 		of.v, of.resumed = v, true
+		of.setDeadline(of.options().Deadline)
 		s.cursors.reply(of, to)
 	})
 }

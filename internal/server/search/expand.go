@@ -78,6 +78,12 @@ func (r *request) writeExpanded(to *resp.Writer, v expression.Value) {
 		for _, part := range v.List {
 			r.writeExpanded(to, part)
 		}
+	case v.Kind == expression.Map:
+		to.Map(len(v.List) / 2)
+		for i := 0; i < len(v.List); i += 2 {
+			to.BulkString(v.List[i].Text)
+			r.writeExpanded(to, v.List[i+1])
+		}
 	default:
 		to.Null()
 	}

@@ -18,17 +18,27 @@ func (s *Search) profileAll(session *engine.Session, c *command.Ctx) {
 		if err != nil {
 			return nil, err
 		}
-		read := s.readSearch
-		if !p.isSearch {
-			read = s.readSteps
-		}
-		of, err := read(ix, args, proto)
-		if rows, ok := of.(*allRows); ok && err == nil {
-			rows.steps.Cursor = nil // all rows are in the reply
-		}
+		of, err := s.readProfiled(p, ix, args, proto)
+		s.Parts.Cluster(func(state *cluster.State) { p.node = state.Self.ID })
 		p.parsed = time.Since(began)
 		return &allProfiles{of: of, profile: p, began: began, queued: began.Sub(asked)}, err
 	})
+}
+
+// readProfiled is the reading of the command that is profiled.
+func (s *Search) readProfiled(p *profile, ix *index, args [][]byte, proto int) (question, error) {
+	switch {
+	case p.isSearch:
+		return s.readSearch(ix, args, proto)
+	case p.isHybrid:
+		err := s.profiledHybrid(ix, args, p)
+		return &allLists{p.hybrid, s, ix, time.Now()}, err
+	}
+	of, err := s.readSteps(ix, args, proto)
+	if err != nil {
+		return nil, err
+	}
+	return of, of.(*allRows).watch()
 }
 
 // allProfiles is a command that is profiled on all masters. A part has what the master replies to the command, and what
@@ -54,13 +64,20 @@ func (q *allProfiles) answer(parts []resp.Value, to *resp.Writer) {
 		}
 		documents += len(results[i].Elems) - 2
 	}
-	beginResults(to)
+	from := to.Mark()
 	q.of.answer(results, to)
+	if !q.profile.wrapResults(to, from) {
+		return
+	}
 	beginShards(to, len(parts))
 	for _, part := range parts {
 		to.Buf = append(to.Buf, part.Elems[1].Str...)
 	}
 	to.Status("Coordinator")
+	if q.profile.isHybrid {
+		q.profile.hybridCoordinator(to, time.Since(q.began), true)
+		return
+	}
 	if rows, ok := q.of.(*allRows); ok {
 		q.profile.steps(to, rows, documents, time.Since(q.began))
 		return
@@ -74,15 +91,13 @@ func (q *allProfiles) answer(parts []resp.Value, to *resp.Writer) {
 // steps writes what the node that was asked has done for FT.AGGREGATE with the documents that it got.
 func (p *profile) steps(to *resp.Writer, rows *allRows, documents int, took time.Duration) {
 	mark := to.Mark()
-	n := p.times(to, took-p.parsed)
+	n := p.shardID(to)
+	n += p.times(to, took-p.parsed)
 	p.warning(to, rows.warningOf(rows.late, rows.cut))
 	to.Status("Result processors profile")
-	to.Array(1)
-	to.Map(2)
-	to.Status("Type")
-	to.Status("Network")
-	to.Status("Counter")
-	to.Int(int64(documents))
+	stages := rows.plan.Stages()
+	stages[0].Name, stages[0].Rows = "Network", documents
+	p.writeStages(to, stages)
 	to.SetMap(mark, n+2)
 }
 
@@ -94,11 +109,7 @@ func (s *Search) profilePart(session *engine.Session, c *command.Ctx) {
 		if err != nil {
 			return nil, nil, err
 		}
-		read := s.readSearchPart
-		if !p.isSearch {
-			read = s.readStepsPart
-		}
-		f, part, err := read(ix, args)
+		f, part, err := s.readProfiledPart(p, ix, args)
 		p.find, p.parsed = f, time.Since(began)
 		s.Parts.Cluster(func(of *cluster.State) { p.node = of.Self.ID })
 		return f, func(v *visitor, to *resp.Writer) {
@@ -110,4 +121,18 @@ func (s *Search) profilePart(session *engine.Session, c *command.Ctx) {
 			to.SetBulk(mark)
 		}, err
 	})
+}
+
+// readProfiledPart is the partReading of the command that is profiled.
+func (s *Search) readProfiledPart(p *profile, ix *index, args [][]byte) (*find, func(*visitor, *resp.Writer), error) {
+	switch {
+	case p.isSearch:
+		return s.readSearchPart(ix, args)
+	case !p.isHybrid:
+		return s.readStepsPart(ix, args)
+	}
+	if err := s.profiledHybrid(ix, args, p); err != nil {
+		return nil, nil, err
+	}
+	return p.find, p.hybrid.part, nil
 }

@@ -116,8 +116,9 @@ func (a *aggregation) part(ahead *aggregation, v *visitor, to *resp.Writer) {
 	if !ahead.begin(v, to) {
 		return
 	}
-	hits, err := ahead.rows.Hits()
-	if err != nil {
+	hits := ahead.rows.Hits()
+	ahead.finishRows()
+	if err := ahead.rows.Err(); err != nil {
 		to.Error(err.Error())
 		return
 	}
@@ -254,15 +255,20 @@ func (d *fetched) LoadAll(hit *search.Hit, set func(name string, value []byte)) 
 
 // hybridAll is FT.HYBRID of a client that wants the documents of all nodes.
 func (s *Search) hybridAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, noSuchIndex, func(ix *index, args [][]byte, _ int) (question, error) {
-		h, err := s.understandHybrid(ix.answering(), args)
-		return &allLists{h, time.Now()}, err
-	})
+	s.gather(session, c, noSuchIndex, s.readHybrid)
+}
+
+// readHybrid is a reading.
+func (s *Search) readHybrid(ix *index, args [][]byte, _ int) (question, error) {
+	h, err := s.understandHybrid(ix.answering(), args)
+	return &allLists{h, s, ix, time.Now()}, err
 }
 
 // allLists is an FT.HYBRID over the documents of all nodes.
 type allLists struct {
 	*hybrid
+	s     *Search
+	ix    *index
 	began time.Time
 }
 
@@ -274,7 +280,10 @@ func (q *allLists) answer(parts []resp.Value, to *resp.Writer) {
 	docs := newFetched(q.plan, q.request)
 	var texts, vectors []resp.Value
 	for _, part := range parts {
-		q.late = q.late || part.Elems[0].Int != 0
+		for i, short := range part.Elems[0].Elems {
+			o := &q.outcomes[i]
+			o.late, o.cut = o.late || short.Int&partLate != 0, o.cut || short.Int&partCut != 0
+		}
 		texts, vectors = append(texts, part.Elems[1].Elems...), append(vectors, part.Elems[2].Elems...)
 	}
 	words, near := docs.take(texts), docs.take(vectors)
@@ -284,9 +293,15 @@ func (q *allLists) answer(parts []resp.Value, to *resp.Writer) {
 	if of, ok := q.vectors.(*query.Nearest); ok {
 		most = min(most, of.K)
 	}
-	hits := q.combined(words[:min(len(words), q.combine.window)], near[:min(len(near), most)])
-	q.rows = q.plan.Rows(hits, docs)
-	q.writeRows(to, len(hits), q.began)
+	q.outcomes[textSubquery].hits, q.outcomes[vectorSubquery].hits = len(words), len(near)
+	words, near = words[:min(len(words), q.combine.window)], near[:min(len(near), most)]
+	if q.steps.Cursor != nil {
+		q.retained += sizeOfReplies(texts) + sizeOfReplies(vectors)
+		q.replyCursors(words, near, docs, to)
+		return
+	}
+	q.rows = q.plan.Rows(q.combined(words, near), docs)
+	q.writeRows(to, q.began)
 }
 
 // hybridPart is FT.HYBRID of another node.
@@ -301,7 +316,7 @@ func (s *Search) hybridPart(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// part writes whether there may be more, and both lists.
+// part writes the shortfall of each subquery, and both lists.
 func (h *hybrid) part(v *visitor, to *resp.Writer) {
 	texts, vectors, err := h.lists(v)
 	if err != nil {
@@ -311,7 +326,10 @@ func (h *hybrid) part(v *visitor, to *resp.Writer) {
 	h.v = v
 	from := to.Mark()
 	to.Array(3)
-	to.Int(map[bool]int64{true: 1}[h.late])
+	to.Array(len(h.outcomes))
+	for _, o := range h.outcomes {
+		to.Int(shortfall(o.late, o.cut))
+	}
 	for _, hits := range [][]search.Hit{texts, vectors} {
 		mark := to.Mark()
 		to.SetArray(mark, h.send(to, hits))

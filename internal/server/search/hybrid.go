@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"vermilion/internal/base/budget"
 	"vermilion/internal/command"
 	"vermilion/internal/resp"
 	"vermilion/internal/search"
@@ -19,13 +20,30 @@ import (
 type hybrid struct {
 	aggregation // root and options are those of the words
 	vectors     query.Node
-	metric      string // of the vectors
-	wordsInTime bool   // if the search was late, that was the one for vectors
+	metric      string     // of the vectors
+	outcomes    [2]outcome // of the subqueries
+	unsorted    bool       // NOSORT
 
 	combine  combination
 	textAs   string // names under which rows have the scores; "": they have none
 	vectorAs string
 	as       string
+}
+
+// The subqueries of FT.HYBRID.
+const (
+	textSubquery = iota
+	vectorSubquery
+)
+
+// subqueryNames are how replies refer to the subqueries.
+var subqueryNames = [2]string{textSubquery: "SEARCH", vectorSubquery: "VSIM"}
+
+// outcome is what warnings and FT.PROFILE report about a subquery.
+type outcome struct {
+	late, cut bool // see search.Result
+	hits      int  // within the window
+	took      time.Duration
 }
 
 // combination is how two scores become one.
@@ -61,6 +79,10 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	s.noted(ix, h.Dialect)
+	if h.steps.Cursor != nil {
+		s.answerHybridCursors(session, c, ix, h)
+		return
+	}
 	s.answer(session, c, h.edition, h.reply)
 }
 
@@ -72,15 +94,17 @@ func (h *hybrid) reply(v *visitor, to *resp.Writer) {
 		to.Error(err.Error())
 		return
 	}
-	hits := h.combined(texts, vectors)
-	h.v, h.rows = v, h.plan.Rows(hits, h)
-	h.writeRows(to, len(hits), began)
+	h.v, h.rows = v, h.plan.Rows(h.combined(texts, vectors), h)
+	h.writeRows(to, began)
 }
 
-// writeRows replies the rows of so many hits.
-func (h *hybrid) writeRows(to *resp.Writer, hits int, began time.Time) {
+// hybridFields is the number of entries in the reply of FT.HYBRID.
+const hybridFields = 4
+
+// writeRows replies the rows.
+func (h *hybrid) writeRows(to *resp.Writer, began time.Time) {
 	mark := to.Mark()
-	to.Map(4)
+	to.Map(hybridFields)
 	to.Status("total_results")
 	total := to.Mark()
 	to.Status("results")
@@ -98,48 +122,58 @@ func (h *hybrid) writeRows(to *resp.Writer, hits int, began time.Time) {
 			return
 		}
 	}
+	h.rows.CountAll()
 	if err := h.rows.Err(); err != nil {
 		to.Buf = to.Buf[:mark]
 		to.Error(err.Error())
 		return
 	}
 	to.SetArray(rows, written)
-	which := " (SEARCH)"
-	if h.wordsInTime {
-		which = " (VSIM)"
-	}
-	warning := h.warningOf(h.late, false)
-	if h.late { // which of the two searches it was
-		warning += which
-	}
-	writeWarnings(to, "warnings", warning)
+	h.writeWarnings(to)
 	to.Status("execution_time")
 	to.Double(float64(time.Since(began).Microseconds()) / 1000)
 	count := resp.Writer{Proto: to.Proto}
-	if h.steps.Groups() {
-		count.Int(int64(h.rows.Total()))
-	} else {
-		count.Int(int64(hits))
-	}
+	count.Int(int64(h.rows.Total()))
 	to.Insert(total, count.Buf)
+}
+
+// writeWarnings writes the field "warnings". A warning about a subquery ends with its name.
+func (h *hybrid) writeWarnings(to *resp.Writer) {
+	if general := h.warningOf(false, false); general != "" {
+		writeWarnings(to, "warnings", general)
+		return
+	}
+	to.Status("warnings")
+	mark, n := to.Mark(), 0
+	for i, o := range h.outcomes {
+		if warning := h.warningOf(o.late, o.cut); warning != "" {
+			to.Status(warning + " (" + subqueryNames[i] + ")")
+			n++
+		}
+	}
+	to.SetArray(mark, n)
 }
 
 // lists returns what either search has found, the best first.
 func (h *hybrid) lists(v *visitor) (words, near []search.Hit, err error) {
 	o := h.options()
 	o.Limit, o.TagsOnlyFind, o.Pause = h.combine.window, true, v.pause
+	began := time.Now()
 	texts, err := h.ask(h.root, &o)
 	if err != nil {
 		return nil, nil, err
 	}
+	h.outcomes[textSubquery] = outcome{texts.Late, texts.Cut, len(texts.Hits), time.Since(began)}
+	began = time.Now()
 	o.SortBy, o.Limit = search.ByAge, mostNear
 	vectors, err := h.ask(h.vectors, &o)
 	if err != nil {
 		return nil, nil, err
 	}
-	h.late, h.wordsInTime = texts.Late || vectors.Late, !texts.Late
 	sortByDistance(vectors.Hits, distanceName)
-	return texts.Hits, vectors.Hits[:min(h.combine.window, len(vectors.Hits))], nil
+	near = vectors.Hits[:min(h.combine.window, len(vectors.Hits))]
+	h.outcomes[vectorSubquery] = outcome{vectors.Late, vectors.Cut, len(near), time.Since(began)}
+	return texts.Hits, near, nil
 }
 
 // combined makes one list of both, the best first.
@@ -188,6 +222,7 @@ func similarity(metric string, distance float64) float64 {
 // understandHybrid understands FT.HYBRID behind the name of the index. Errors are texts for clients.
 func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 	h := &hybrid{combine: combination{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
+	h.steps.Hybrid, h.steps.Most = true, s.Cfg.SearchMaxSearchResults
 	a := readFrom(args, 0)
 	r := newRequest(nil, e.schema, s.Cfg)
 	r.Dialect, r.scorer = max(r.Dialect, 2), "BM25STD"
@@ -207,22 +242,42 @@ func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 	if h.find, err = s.newFind(e, r); err != nil {
 		return nil, err
 	}
+	if query.HasVectors(h.root) {
+		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED Vector expressions are not allowed in FT.HYBRID SEARCH")
+	}
 	if h.vectors, err = v.node(r, h.combine.window); err != nil {
 		return nil, err
 	}
 	h.metric, h.vectorAs = e.schema.Fields[e.schema.Lookup(v.field)].Vector.Metric, v.as
-	var yielded []string
-	for _, name := range []string{h.textAs, h.vectorAs, h.as} {
-		if name != "" {
-			yielded = append(yielded, name)
-		}
-	}
-	unless := []string{"__key", pipeline.Score}
-	if h.as != "" {
-		unless = unless[:1]
-	}
-	h.steps.Complete(unless, yielded)
+	h.completeSteps()
 	s.budgetSteps(&h.aggregation)
-	h.plan, err = h.steps.Plan(e.schema, append(yielded, pipeline.Score))
+	h.retained = sizeOfCommand(args) + budget.TreeBytes(len(r.text)+len(v.filter)) + h.steps.Bytes()
+	h.plan, err = h.steps.Plan(e.schema, h.computed())
 	return h, err
+}
+
+// completeSteps adds the steps that are implied. The rows of a cursor are those of one subquery, which only LOAD
+// applies to.
+func (h *hybrid) completeSteps() {
+	implied := []string{"__key"}
+	if h.steps.Cursor != nil {
+		h.as = ""
+		h.steps.KeepLoads()
+	} else if h.as == "" {
+		implied = append(implied, pipeline.Score)
+	}
+	h.steps.Complete(implied, h.yielded(), !h.unsorted && h.steps.Cursor == nil)
+}
+
+// yielded returns the names that YIELD_SCORE_AS has given to scores.
+func (h *hybrid) yielded() []string {
+	return slices.DeleteFunc([]string{h.textAs, h.vectorAs, h.as}, func(name string) bool { return name == "" })
+}
+
+// computed returns the names of the scores that steps can use.
+func (h *hybrid) computed() []string {
+	if h.steps.Cursor != nil { // there is no combined score
+		return h.yielded()
+	}
+	return append(h.yielded(), pipeline.Score)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/command"
 	"vermilion/internal/search/arguments"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -19,12 +18,15 @@ const errNoDialect = query.Error("SEARCH_PARSE_ARGS DIALECT is not supported in 
 
 // readWords reads [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name].
 func (h *hybrid) readWords(a *arguments.Reader, r *request) (err error) {
-	if n, ok := num.ParseInt(a.Args[a.At]); ok {
-		if a.At++; n != 2 {
+	if n, ok := num.ParseInt(a.Args[a.At]); ok && n > 0 {
+		a.At++
+		if n != 2 {
 			return query.Error("SEARCH_PARSE_ARGS FT.HYBRID currently supports only two subqueries")
 		}
-	}
-	if !a.Word("SEARCH") {
+		if !a.Word("SEARCH") {
+			return query.Error("SEARCH_SYNTAX SEARCH keyword is required")
+		}
+	} else if !a.Word("SEARCH") {
 		return query.Error("SEARCH_SYNTAX Invalid subqueries count: expected an unsigned integer")
 	}
 	if a.Left() == 0 {
@@ -102,12 +104,15 @@ type vectorSearch struct {
 // readVectors reads @field $vector [KNN ...|RANGE ...] [FILTER ...] [YIELD_SCORE_AS name].
 func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
 	v.k = 10
-	if a.Left() < 2 {
-		return v, query.Error("SEARCH_SYNTAX Missing vector argument")
+	if a.Left() == 0 {
+		return v, query.Error("SEARCH_SYNTAX Missing vector field name")
 	}
 	var ok bool
 	if v.field, ok = strings.CutPrefix(string(a.Next()), "@"); !ok {
 		return v, query.Error("SEARCH_SYNTAX Missing @ prefix for vector field name")
+	}
+	if a.Left() == 0 {
+		return v, query.Error("SEARCH_SYNTAX Missing vector argument")
 	}
 	if v.vector, ok = strings.CutPrefix(string(a.Next()), "$"); !ok {
 		return v, query.Error("SEARCH_SYNTAX Invalid vector argument, expected a parameter name starting with $")
@@ -164,6 +169,11 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 		}
 		x, ok := num.ParseFloat(text)
 		switch whole := x == math.Trunc(x) && x >= 1 && x <= mostNear; {
+		case name == "SHARD_K_RATIO" && !ok:
+			return query.Error("SEARCH_QUERY_BAD Invalid shard k ratio value '" + string(text) + "'")
+		case name == "SHARD_K_RATIO" && !(x > 0 && x <= 1):
+			return query.Error(fmt.Sprintf("SEARCH_QUERY_BAD Invalid shard k ratio value: Shard k ratio must be "+
+				"greater than 0 and at most 1 (got %g)", x))
 		case !ok || name == "RADIUS" && x < 0 || name == "EPSILON" && x <= 0,
 			(name == "K" || name == "EF_RUNTIME") && !whole:
 			return query.Error("SEARCH_SYNTAX Invalid " + name + " value")
@@ -196,9 +206,12 @@ func (v *vectorSearch) readFilter(a *arguments.Reader) error {
 	if err != nil {
 		return err
 	}
-	if policy := strings.ToUpper(string(given["POLICY"])); policy != "" {
+	if given["POLICY"] != nil {
+		policy := strings.ToUpper(string(given["POLICY"]))
 		if policy == "ADHOC" {
 			policy = "ADHOC_BF"
+		} else if policy != "BATCHES" {
+			return query.Error("SEARCH_PARSE_ARGS POLICY: Invalid value for argument")
 		}
 		v.settings = append(v.settings, query.Setting{Name: "HYBRID_POLICY", Value: policy})
 	}
@@ -232,6 +245,14 @@ func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 		if filter, err = query.Parse(v.filter, o); err != nil {
 			return nil, err
 		}
+		if query.HasWeight(filter) {
+			return nil, query.Error("SEARCH_WEIGHT_NOT_ALLOWED Weight attributes are not allowed in " +
+				"FT.HYBRID VSIM FILTER")
+		}
+		if query.HasVectors(filter) {
+			return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED Vector expressions are not allowed in " +
+				"FT.HYBRID VSIM FILTER")
+		}
 	}
 	all.As = distanceName
 	how := query.Search{VectorName: v.vector, Settings: v.settings, ShardRatio: v.shardRatio}
@@ -250,42 +271,49 @@ func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 
 // readRest reads COMBINE, the steps, and what FT.SEARCH has, too.
 func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
-	sorted, unsorted := false, false
+	sorted := false
 	for a.Left() != 0 {
-		sorted = sorted || command.Fold(a.Args[a.At], "SORTBY")
 		var err error
-		switch {
-		case a.Word("COMBINE"):
+		switch word := strings.ToUpper(string(a.Next())); word {
+		case "COMBINE":
 			err = h.readCombine(a)
-		case a.Word("NOSORT"): // nobody minds an order
-			unsorted = true
-		case a.Word("DIALECT"):
+		case "NOSORT":
+			h.unsorted = true
+		case "DIALECT":
 			return errNoDialect
+		case "EXPLAINSCORE":
+			return query.Error("SEARCH_PARSE_ARGS EXPLAINSCORE is not yet supported by FT.HYBRID")
+		case "PARAMS", "TIMEOUT", "FORMAT", "BM25STD_TANH_FACTOR":
+			err = r.commonOption(a, word)
 		default:
-			var n int
-			if n, err = h.steps.Read(a.Args[a.At:]); n != 0 || err != nil {
-				a.At += n
-			} else {
-				err = r.commonOption(a, strings.ToUpper(string(a.Next())))
-			}
+			sorted = sorted || word == "SORTBY"
+			err = h.readStep(a)
 		}
 		if err != nil {
 			return err
 		}
-		if sorted && unsorted {
+		if sorted && h.unsorted {
 			return query.Error("SEARCH_PARSE_ARGS NOSORT is not allowed with SORTBY")
 		}
 	}
-	if h.steps.Cursor != nil {
-		return query.Error("SEARCH_PARSE_ARGS WITHCURSOR is not supported in FT.HYBRID")
-	}
 	return nil
+}
+
+// readStep reads the step whose keyword was the last argument.
+func (h *hybrid) readStep(a *arguments.Reader) error {
+	a.At--
+	n, err := h.steps.Read(a.Args[a.At:])
+	if n == 0 && err == nil {
+		return query.Error("SEARCH_PARSE_ARGS " + string(a.Args[a.At]) + ": Unknown argument")
+	}
+	a.At += n
+	return err
 }
 
 // readCombine reads RRF or LINEAR with its settings, and perhaps YIELD_SCORE_AS behind them.
 func (h *hybrid) readCombine(a *arguments.Reader) error {
 	if a.Left() == 0 {
-		return arguments.Bad("COMBINE", arguments.ReasonNone)
+		return query.Error("SEARCH_PARSE_ARGS COMBINE: " + arguments.ReasonNone)
 	}
 	method := strings.ToUpper(string(a.Next()))
 	names := []string{"WINDOW", "YIELD_SCORE_AS", "CONSTANT"}
@@ -295,7 +323,7 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 		h.combine.linear = true
 		names = []string{"WINDOW", "YIELD_SCORE_AS", "ALPHA", "BETA"}
 	default:
-		return query.Error("SEARCH_SYNTAX Unknown COMBINE method `" + string(a.Args[a.At-1]) + "`")
+		return query.Error("SEARCH_PARSE_ARGS COMBINE: Invalid value for argument")
 	}
 	if a.Left() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing " + method + " argument count")
@@ -304,6 +332,9 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 	switch {
 	case !ok || n < 0:
 		return query.Error("SEARCH_PARSE_ARGS Invalid " + method + " argument count, error: " + arguments.ReasonType)
+	case n == 0:
+		return query.Error("SEARCH_PARSE_ARGS Explicitly specifying " + method + " requires at least one " +
+			"argument, argument count must be positive")
 	case n%2 != 0:
 		return query.Error("SEARCH_PARSE_ARGS " +
 			method + " expects pairs of key value arguments, argument count must be an even number")
@@ -331,8 +362,11 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 func (c *combination) set(given map[string][]byte) error {
 	if text := given["WINDOW"]; text != nil {
 		n, ok := num.ParseInt(text)
-		if !ok || n < 1 {
-			return query.Error("SEARCH_PARSE_ARGS WINDOW: " + arguments.ReasonBounds)
+		if !ok {
+			return query.Error("SEARCH_PARSE_ARGS WINDOW: " + arguments.ReasonType)
+		}
+		if n < 1 {
+			return query.Error("SEARCH_PARSE_ARGS WINDOW: Value below minimum")
 		}
 		c.window = int(min(n, mostNear))
 	}

@@ -152,9 +152,9 @@ func TestEarlyEnd(t *testing.T) {
 	for _, step := range [][2]string{
 		{"DEBUG SET-ACTIVE-EXPIRE 0", "OK"}, {"FT.CREATE i SCHEMA n NUMERIC", "OK"},
 		{"HSET a n 1", "1"}, {"HSET b n 2", "1"}, {"HSET c n 3", "1"}, {"HSET d n 4", "1"},
-		{"FT.AGGREGATE i * LOAD 1 @n LIMIT 1 2", "2 n 2 n 3"},
+		{"FT.AGGREGATE i * LOAD 1 @n LIMIT 1 2", "3 n 2 n 3"},
 		{"PEXPIRE a 1", "1"}, {"PEXPIRE b 1", "1"}, {"DEBUG SLEEP 0.01", "OK"},
-		{"FT.AGGREGATE i * LOAD 1 @n LIMIT 0 2", "1 n 3 n 4"},
+		{"FT.AGGREGATE i * LOAD 1 @n LIMIT 0 2", "2 n 3 n 4"},
 	} {
 		want(t, c, step[0], step[1])
 	}

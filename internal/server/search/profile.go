@@ -16,8 +16,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// profile is FT.PROFILE index SEARCH|AGGREGATE [LIMITED] QUERY query [options]: the reply of the command, and what the
-// parts of the query have found.
+// profile is FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [options]: the reply of the command, and
+// what the parts of the query have found.
 func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 5 {
 		wrongArity(c)
@@ -48,8 +48,9 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 // readProfile reads what stands between the index and the query, and returns what begins with that.
 func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err error) {
 	p = &profile{clock: s.Cfg.SearchPrintProfileClock, isSearch: command.Fold(args[0], "search")}
-	if !p.isSearch && !command.Fold(args[0], "aggregate") {
-		return nil, nil, query.Error("No `SEARCH` or `AGGREGATE` provided")
+	p.isHybrid = command.Fold(args[0], "hybrid")
+	if !p.isSearch && !p.isHybrid && !command.Fold(args[0], "aggregate") {
+		return nil, nil, query.Error("No `SEARCH`, `AGGREGATE`, or `HYBRID` provided")
 	}
 	args = args[1:]
 	if p.limited = command.Fold(args[0], "limited"); p.limited {
@@ -61,8 +62,13 @@ func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err erro
 	return p, args[1:], nil
 }
 
+const errProfileCursor = query.Error("FT.PROFILE does not support cursor")
+
 // profiled understands the command that is profiled.
 func (s *Search) profiled(ix *index, args [][]byte, p *profile) (err error) {
+	if p.isHybrid {
+		return s.profiledHybrid(ix, args, p)
+	}
 	if p.isSearch {
 		if p.find, err = s.understand(ix, args); err == nil {
 			p.run = p.find.reply
@@ -73,16 +79,21 @@ func (s *Search) profiled(ix *index, args [][]byte, p *profile) (err error) {
 	if err != nil {
 		return err
 	}
-	if a.steps.Cursor != nil {
-		return query.Error("FT.PROFILE does not support cursor")
-	}
-	a.steps.Watched = true
 	p.find, p.run = a.find, func(v *visitor, to *resp.Writer) {
 		if a.begin(v, to) {
 			a.write(to, config.MostRows)
 		}
 		p.stages = a.plan.Stages()
 	}
+	return a.watch()
+}
+
+// watch plans the steps again, so that they are measured.
+func (a *aggregation) watch() (err error) {
+	if a.steps.Cursor != nil {
+		return errProfileCursor
+	}
+	a.steps.Watched = true
 	a.plan, err = a.steps.Plan(a.edition.schema, a.computed())
 	return err
 }
@@ -91,9 +102,11 @@ func (s *Search) profiled(ix *index, args [][]byte, p *profile) (err error) {
 type profile struct {
 	*find
 	run      func(v *visitor, to *resp.Writer) // replies what the command does
-	isSearch bool                              // and not FT.AGGREGATE
-	limited  bool                              // long lists of words are not shown
-	clock    bool                              // times are
+	isSearch bool
+	isHybrid bool    // if neither is set, the command is FT.AGGREGATE
+	hybrid   *hybrid // the FT.HYBRID
+	limited  bool    // long lists of words are not shown
+	clock    bool    // times are
 	parsed   time.Duration
 	node     string           // the ID of this node, if it is one of several in the reply
 	stages   []pipeline.Stage // of FT.AGGREGATE; nil if this node only sends documents to another one
@@ -101,28 +114,46 @@ type profile struct {
 
 func (p *profile) write(v *visitor, to *resp.Writer) {
 	began, from := time.Now(), to.Mark()
-	beginResults(to)
-	reply := to.Mark()
 	p.run(v, to)
-	if to.Buf[reply] == '-' { // an error stands alone
-		to.Buf = append(to.Buf[:from], to.Buf[reply:]...)
+	took := time.Since(began)
+	if !p.wrapResults(to, from) {
 		return
 	}
-	took := time.Since(began)
 	beginShards(to, 1)
 	p.shard(to, took)
 	to.Status("Coordinator")
-	to.Map(0)
+	if p.isHybrid {
+		p.hybridCoordinator(to, took, false)
+	} else {
+		to.Map(0)
+	}
 }
 
-// beginResults begins the reply. Then comes that of the command that is profiled.
-func beginResults(to *resp.Writer) {
-	if to.Proto == 3 {
-		to.Map(2)
-		to.Status("Results")
-	} else {
-		to.Array(2)
+// wrapResults makes the reply of the profiled command, which begins at from, the beginning of that of FT.PROFILE. It
+// returns false if the reply is an error, which stands alone.
+func (p *profile) wrapResults(to *resp.Writer, from int) bool {
+	if to.Buf[from] == '-' {
+		return false
 	}
+	head := resp.Writer{Proto: to.Proto}
+	if p.isHybrid { // the profile is one more entry of the map, which has no name in RESP2
+		head.Map(hybridFields)
+		to.Buf = slices.Delete(to.Buf, from, from+len(head.Buf))
+		head.Buf = head.Buf[:0]
+	}
+	switch {
+	case p.isHybrid && to.Proto == 3:
+		head.Map(hybridFields + 1)
+	case p.isHybrid:
+		head.Array(2*hybridFields + 1)
+	case to.Proto == 3:
+		head.Map(2)
+		head.Status("Results")
+	default:
+		head.Array(2)
+	}
+	to.Insert(from, head.Buf)
+	return true
 }
 
 // beginShards goes on behind the results. Then comes what each of some servers has done, and Coordinator.
@@ -137,6 +168,10 @@ func beginShards(to *resp.Writer, n int) {
 
 // shard writes what this server has done.
 func (p *profile) shard(to *resp.Writer, took time.Duration) {
+	if p.isHybrid {
+		p.hybridShard(to)
+		return
+	}
 	o := p.options()
 	root, err := p.edition.core.Profile(p.root, &o)
 	if err != nil {
@@ -144,40 +179,47 @@ func (p *profile) shard(to *resp.Writer, took time.Duration) {
 		return
 	}
 	mark, n := to.Mark(), 3
-	if p.node != "" {
-		n++
-		to.Status("Shard ID")
-		to.Status(p.node)
-	}
+	n += p.shardID(to)
 	n += p.times(to, took)
 	p.warning(to, p.warningOf(p.late, root.Cut))
 	to.Status("Iterators profile")
 	p.part(to, &root)
 	to.Status("Result processors profile")
-	p.processors(to, took, root.Found)
+	p.writeStages(to, p.processors(took, root.Found))
 	to.SetMap(mark, n)
 }
 
-// times writes how long it took to understand the command and to run it, and returns how many fields that are. Making
-// the steps takes no time of its own here, and no search holds up all others, which the last two fields tell of.
+// shardID writes the ID of this node in a cluster, and returns how many fields that are.
+func (p *profile) shardID(to *resp.Writer) (fields int) {
+	if p.node == "" {
+		return 0
+	}
+	to.Status("Shard ID")
+	to.Status(p.node)
+	return 1
+}
+
+// times writes how long it took to understand the command and to run it, and returns how many fields that are. The
+// wait for a thread and the planning of the steps are not measured separately.
 func (p *profile) times(to *resp.Writer, took time.Duration) (fields int) {
 	if !p.clock {
 		return 0
 	}
 	p.time(to, "Total profile time", p.parsed+took)
 	p.time(to, "Parsing time", p.parsed)
+	p.time(to, "Workers queue time", 0)
 	p.time(to, "Pipeline creation time", 0)
-	p.time(to, "Total GIL time", 0)
 	return 4
 }
 
 func (p *profile) warning(to *resp.Writer, text string) {
 	to.Status("Warning")
+	to.Array(1)
 	to.Status(cmp.Or(text, "None"))
 }
 
-// processors writes what documents went through behind the parts of the query, and how many came out of each step.
-func (p *profile) processors(to *resp.Writer, took time.Duration, found int) {
+// processors returns what documents went through behind the parts of the query, and how many came out of each step.
+func (p *profile) processors(took time.Duration, found int) []pipeline.Stage {
 	all := []pipeline.Stage{{Name: "Index", Rows: found, Took: p.took}}
 	if p.isSearch {
 		all = append(all, p.stagesOfSearch(took, found)...)
@@ -185,7 +227,10 @@ func (p *profile) processors(to *resp.Writer, took time.Duration, found int) {
 		p.stages[0].Took += p.took
 		all = p.stages
 	}
-	all = slices.Insert(all, 1, p.scoring(all[0].Rows)...)
+	return slices.Insert(all, 1, p.scoring(all[0].Rows)...)
+}
+
+func (p *profile) writeStages(to *resp.Writer, all []pipeline.Stage) {
 	to.Array(len(all))
 	for _, stage := range all {
 		mark, n := to.Mark(), 2
@@ -195,7 +240,7 @@ func (p *profile) processors(to *resp.Writer, took time.Duration, found int) {
 			n++
 			p.time(to, "Time", stage.Took)
 		}
-		to.Status("Counter")
+		to.Status("Results processed")
 		to.Int(int64(stage.Rows))
 		to.SetMap(mark, n)
 	}
@@ -250,16 +295,25 @@ func (p *profile) part(to *resp.Writer, of *search.Profile) {
 		field("Query type").Status(kind)
 	}
 	if of.Term != "" {
-		field("Term").Status(of.Term)
+		field("Term").BulkString(of.Term)
+	}
+	missing, isMissing := of.Of.(*query.Missing)
+	if isMissing {
+		field("Field").BulkString(p.schemaField(missing.Field).Name)
 	}
 	if p.clock {
 		n++
 		p.time(to, "Time", of.Took)
 	}
-	field("Counter").Int(int64(of.Found))
+	field("Number of reading operations").Int(int64(of.Found))
+	if of.Mode != "" {
+		field("Vector search mode").Status(of.Mode)
+	}
 	switch {
 	case of.Term != "":
-		field("Size").Int(int64(of.Size))
+		field("Estimated number of matches").Int(int64(of.Size))
+	case isMissing:
+		field("Estimated number of matches").Int(int64(of.Found))
 	case len(of.Parts) == 1 && of.Kind != "UNION":
 		field("Child iterator")
 		p.part(to, &of.Parts[0])

@@ -237,28 +237,30 @@ func TestAlterAtOnce(t *testing.T) {
 
 // TestProfile: FT.PROFILE replies what the search does, and what each part of the query has found.
 func TestProfile(t *testing.T) {
+	const reads = "+Number of reading operations"
+	term := func(kind, text string, n int) string {
+		return fmt.Sprintf("*[+Type +%s +Term $%s %s :%d +Estimated number of matches :%[4]d ] ", kind, text, reads, n)
+	}
+	stage := func(name string, n int) string { return fmt.Sprintf("*[+Type +%s +Results processed :%d ] ", name, n) }
+	shard := func(iterators, stages string) string {
+		return "*[+Shards *[*[+Warning *[+None ] +Iterators profile " + iterators + "+Result processors profile *[" +
+			stages + "] ] ] +Coordinator *[] ] ]"
+	}
+	prefix := "*[+Type +UNION +Query type +PREFIX - la " + reads + " :3 +Child iterators *[" + term("TEXT", "lane", 2) +
+		term("TEXT", "late", 1) + "] ] "
 	c := servertest.Start(t, 1).Dial()
 	for _, test := range []struct{ line, want string }{
 		{"ft.create i schema t text g tag", "OK"},
 		{"hset d:1 t late g x", "2"}, {"hset d:2 t lane g y", "2"}, {"hset d:3 t lane g x", "2"},
 		{"ft.config set _print_profile_clock false", "OK"},
-		{`ft.profile i search query "la* @g:{x}" nocontent`, "*[*[:2 $d:1 $d:3 ] *[+Shards *[*[+Warning +None " +
-			"+Iterators profile *[+Type +INTERSECT +Counter :2 +Child iterators *[" +
-			"*[+Type +TAG +Term +x +Counter :2 +Size :2 ] " +
-			"*[+Type +UNION +Query type +PREFIX - la +Counter :3 +Child iterators *[" +
-			"*[+Type +TEXT +Term +lane +Counter :2 +Size :2 ] " +
-			"*[+Type +TEXT +Term +late +Counter :1 +Size :1 ] ] ] ] ] " +
-			"+Result processors profile *[*[+Type +Index +Counter :2 ] *[+Type +Scorer +Counter :2 ] " +
-			"*[+Type +Sorter +Counter :2 ] ] ] ] +Coordinator *[] ] ]"},
-		{"ft.profile i aggregate query la*", "*[*[:1 *[] *[] *[] ] *[+Shards *[*[+Warning +None +Iterators profile " +
-			"*[+Type +UNION +Query type +PREFIX - la +Counter :3 +Child iterators *[" +
-			"*[+Type +TEXT +Term +lane +Counter :2 +Size :2 ] *[+Type +TEXT +Term +late +Counter :1 +Size :1 ] ] ] " +
-			"+Result processors profile *[*[+Type +Index +Counter :3 ] ] ] ] +Coordinator *[] ] ]"},
-		{"ft.profile i search query lane inkeys 2 d:1 d:2 nocontent", "*[*[:1 $d:2 ] *[+Shards *[*[+Warning +None " +
-			"+Iterators profile *[+Type +INTERSECT +Counter :1 +Child iterators *[*[+Type +ID-LIST +Counter :2 ] " +
-			"*[+Type +TEXT +Term +lane +Counter :2 +Size :2 ] ] ] " +
-			"+Result processors profile *[*[+Type +Index +Counter :1 ] *[+Type +Scorer +Counter :1 ] " +
-			"*[+Type +Sorter +Counter :1 ] ] ] ] +Coordinator *[] ] ]"},
+		{`ft.profile i search query "la* @g:{x}" nocontent`, "*[*[:2 $d:1 $d:3 ] " + shard(
+			"*[+Type +INTERSECT "+reads+" :2 +Child iterators *["+term("TAG", "x", 2)+prefix+"] ] ",
+			stage("Index", 2)+stage("Scorer", 2)+stage("Sorter", 2))},
+		{"ft.profile i aggregate query la*", "*[*[:1 *[] *[] *[] ] " + shard(prefix, stage("Index", 3))},
+		{"ft.profile i search query lane inkeys 2 d:1 d:2 nocontent", "*[*[:1 $d:2 ] " + shard(
+			"*[+Type +INTERSECT "+reads+" :1 +Child iterators *[*[+Type +ID-LIST-SORTED "+reads+" :2 ] "+
+				term("TEXT", "lane", 2)+"] ] ",
+			stage("Index", 1)+stage("Scorer", 1)+stage("Sorter", 1))},
 		{"ft.profile i aggregate query la* withcursor", "-FT.PROFILE does not support cursor"},
 		{"ft.profile i aggregate query la* apply to_number('x') as n", "-SEARCH_PARSE_ARGS to_number: cannot " +
 			"convert string 'x'"},
@@ -283,7 +285,7 @@ func TestSteps(t *testing.T) {
 		shard := reply.Elems[1].Elems[1].Elems[0].Elems
 		var steps []string
 		for _, step := range shard[len(shard)-1].Elems {
-			of := step.Elems // Type, its name, Time, that, Counter, that
+			of := step.Elems // Type, its name, Time, that, Results processed, that
 			if took, err := strconv.ParseFloat(of[3].Str, 64); err != nil || took < 0 {
 				t.Errorf("%s: %s took %q", test.steps, of[1].Str, of[3].Str)
 			}
