@@ -37,6 +37,8 @@ type cursor struct {
 	maxIdle int  // ms
 	size    int  // bytes that it kept after its last reply
 	lastUse time.Time
+
+	keysLeft func() bool // see watchDepartures; may be nil
 }
 
 const usualRows = 1000 // of a reply
@@ -51,6 +53,7 @@ func (s *Search) openCursor(ix *index, a *aggregation) (*cursor, error) {
 	if c.count == 0 {
 		c.count = usualRows
 	}
+	c.keysLeft = s.watchDepartures()
 	c.maxIdle = s.Cfg.SearchCursorMaxIdle
 	if wanted := a.steps.Cursor.MaxIdle; wanted != 0 {
 		c.maxIdle = min(c.maxIdle, wanted)
@@ -267,6 +270,11 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 	of := s.cursors.take(id, c)
 	if of == nil {
 		c.Error("Cursor not found, id: " + string(c.Args[3]))
+		return
+	}
+	if of.keysLeft != nil && of.keysLeft() {
+		s.cursors.end(of)
+		c.Error(errKeysLeft)
 		return
 	}
 	if of.edition.failed() {

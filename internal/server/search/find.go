@@ -107,6 +107,10 @@ func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock && !c.InScript && !c.
 // answerBeside is answer on another thread, for a reply that is framed.
 func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
 	proto, scope := c.Proto, c.W.Scope().Clone()
+	var keysLeft func() bool
+	if !session.Colleague { // a partial result has its own check
+		keysLeft = s.watchDepartures()
+	}
 	e.hold()
 	answer := session.AwaitReply(c)
 	s.threads.Go(func() {
@@ -122,6 +126,10 @@ func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *editio
 			defer s.survive(&to, 0, e.panics.index)
 			reply(&visitor{Worker: w, beside: true, db: s.Space.DB(0), slots: s.Slots}, &to)
 		}()
+		if keysLeft != nil && keysLeft() {
+			to.Buf = to.Buf[:0]
+			to.Error(errKeysLeft)
+		}
 		answer(to.Buf)
 	})
 }

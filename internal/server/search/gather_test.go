@@ -15,6 +15,7 @@ import (
 	"vermilion/internal/cluster"
 	"vermilion/internal/config"
 	"vermilion/internal/resp"
+	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ports"
 	"vermilion/internal/server/servertest"
 )
@@ -360,4 +361,21 @@ func testAtomicMigration(_ *testing.T, shards []shard) {
 		return strings.HasPrefix(source.InfoField("db0"), fmt.Sprintf("keys=%d,", filledSlots*docsPerSlot))
 	})
 	source.wantAll("after the migration")
+}
+
+// The cursor of a node that has all slots reads its own keys, and must not pass over those that have left.
+func TestCursorAfterSlotsHaveLeft(t *testing.T) {
+	ts := servertest.StartNode(t, 1)
+	c := ts.Dial()
+	c.Want("ft.create i schema t text", "OK")
+	for _, key := range keysOfSlot(0) {
+		c.Do("HSET", key, "t", "oak")
+	}
+	id := c.Line("ft.aggregate i * load 1 @t withcursor count 1").Elems[1].Int
+	ts.Arrange(func(m *engine.SlotMap) {
+		m.Served[0], m.Owner[0], m.Shared = false, &engine.Endpoint{ID: "other"}, true
+	})
+	if reply := c.Line(fmt.Sprint("ft.cursor read i ", id)); !strings.HasPrefix(reply.Str, "TRYAGAIN") {
+		t.Errorf("got %s", servertest.Flat(reply))
+	}
 }

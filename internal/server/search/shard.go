@@ -81,7 +81,7 @@ func (o *ownership) losesKeys(next *ownership) bool {
 	for slot := range o.leaving {
 		lost.Remove(slot)
 	}
-	return lost != cluster.SlotSet{} || o.master != next.master
+	return lost != cluster.SlotSet{} || o.master && !next.master
 }
 
 func (o *ownership) equal(other *ownership) bool {
@@ -300,6 +300,20 @@ func (s *Search) writePartialResult(
 	head := resp.Writer{Proto: own}
 	r.write(&head)
 	to.Insert(from, head.Buf)
+}
+
+// A node that has all slots of its cluster answers from its own index. It cannot fetch documents that leave while it
+// does so, when a second master gets its first slots.
+const errKeysLeft = "TRYAGAIN Documents have moved to another node during the query"
+
+// watchDepartures returns a function that reports whether such a node has lost keys since now, or nil if this is no
+// such node. Inside the gate.
+func (s *Search) watchDepartures() (keysLeft func() bool) {
+	if s.Slots == nil || s.Slots.Shared {
+		return nil
+	}
+	mark := s.Departures.Mark()
+	return func() bool { return s.Departures.Since(mark) }
 }
 
 // applyShardRatio lowers the K of a KNN query to this node's share, if SHARD_K_RATIO asks for that. All masters
