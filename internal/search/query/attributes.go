@@ -99,12 +99,12 @@ func apply(n Node, s Setting) error {
 		a.As = s.Value
 	case "shard_k_ratio":
 		if search == nil {
-			return Error("Invalid attribute " + s.Name)
+			return Error("SEARCH_OPTION_INVALID Invalid attribute " + s.Name)
 		}
 		ratio, err := ParseShardRatio(s.Value)
 		search.ShardRatio = ratio
 		return err
-	case "ef_runtime", "epsilon", "hybrid_policy", "batch_size":
+	case "ef_runtime", "epsilon", "hybrid_policy", "batch_size", "rerank":
 		if search == nil {
 			return Error("SEARCH_OPTION_INVALID Invalid attribute " + s.Name)
 		}

@@ -68,11 +68,11 @@ func (p *parser) nearest(part Node) (Node, error) {
 func ParseShardRatio(text string) (float64, error) {
 	ratio, err := strconv.ParseFloat(text, 64)
 	if err != nil || math.IsNaN(ratio) {
-		return 0, Error("Invalid shard k ratio value '" + text + "'")
+		return 0, Error("SEARCH_QUERY_BAD Invalid shard k ratio value '" + text + "'")
 	}
 	if ratio <= 0 || ratio > 1 {
-		return 0, Error(fmt.Sprintf("Invalid shard k ratio value: Shard k ratio must be greater than 0 and at most 1 "+
-			"(got %.6g)", ratio))
+		return 0, Error(fmt.Sprintf("SEARCH_QUERY_BAD Invalid shard k ratio value: Shard k ratio must be greater "+
+			"than 0 and at most 1 (got %.6g)", ratio))
 	}
 	return ratio, nil
 }

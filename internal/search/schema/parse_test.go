@@ -33,6 +33,11 @@ var refused = []struct{ text, want string }{
 			"DISTANCE_METRIC argument"},
 	{"SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 0 DISTANCE_METRIC L2",
 		"SEARCH_PARSE_ARGS Bad arguments for vector similarity FLAT index `DIM`: Value is outside acceptable bounds"},
+	{"SCHEMA v VECTOR HNSW 6 TYPE FLOAT32",
+		"SEARCH_PARSE_ARGS Bad arguments for vector similarity: not enough arguments"},
+	{"SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 300000 DISTANCE_METRIC L2",
+		"SEARCH_LIMIT_OVER Vector index element size 1200000 exceeded maximum size allowed by server limit which is " +
+			"1048576"},
 	{"SCHEMA v VECTOR SVS-VAMANA 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 REDUCE 1",
 		"SEARCH_PARSE_ARGS REDUCE is irrelevant when compression is not of type LeanVec"},
 	{"SCHEMA v VECTOR SVS-VAMANA 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 TRAINING_THRESHOLD 2000",

@@ -92,8 +92,6 @@ type Vector struct {
 	EffortOfNew    int // EF_CONSTRUCTION
 	EffortOfSearch int // EF_RUNTIME
 	Epsilon        float64
-	InitialCap     int
-	BlockSize      int
 
 	// Of SVS-VAMANA. The index keeps vectors as they are, and FT.INFO tells what was asked for.
 	Compression  string // LVQ8 ...; "": none

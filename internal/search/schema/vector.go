@@ -27,6 +27,18 @@ func (p *parser) integer(least int) (n int, reason string) {
 	return int(i), ""
 }
 
+// ignoredSize passes over a number that is not less than least, and has no effect however large it is.
+func (p *parser) ignoredSize(least int) (reason string) {
+	if p.Left() != 0 {
+		if n, ok := num.ParseInt(p.Args[p.At]); ok && n > math.MaxInt32 {
+			p.At++
+			return ""
+		}
+	}
+	_, reason = p.integer(least)
+	return reason
+}
+
 // number is the next argument.
 func (p *parser) number() (f float64, reason string) {
 	if p.Left() == 0 {
@@ -65,6 +77,8 @@ func (p *parser) vector() (*Vector, error) {
 	switch {
 	case reason != "":
 		return nil, arguments.Bad("vector similarity number of parameters", reason)
+	case v.Algorithm == "HNSW" && n > p.Left():
+		return nil, errors.New("SEARCH_PARSE_ARGS Bad arguments for vector similarity: not enough arguments")
 	case n%2 != 0:
 		return nil, fmt.Errorf("SEARCH_PARSE_ARGS Bad number of arguments for vector similarity index: got %d but "+
 			"expected even number "+
@@ -92,8 +106,8 @@ func (p *parser) vector() (*Vector, error) {
 		return nil, err
 	}
 	if v.Size() > maxVectorSize {
-		return nil, fmt.Errorf("SEARCH_LIMIT_OVER Vector of %d dimensions is too large: it may have %d bytes",
-			v.Dim, maxVectorSize)
+		return nil, fmt.Errorf("SEARCH_LIMIT_OVER Vector index element size %d exceeded maximum size allowed by "+
+			"server limit which is %d", v.Size(), maxVectorSize)
 	}
 	return v, nil
 }
@@ -111,9 +125,9 @@ func (p *parser) vectorOption(v *Vector) error {
 	case name == "DISTANCE_METRIC":
 		v.Metric, reason = p.choice("L2", "IP", "COSINE")
 	case name == "INITIAL_CAP":
-		v.InitialCap, reason = p.integer(0)
+		reason = p.ignoredSize(0)
 	case name == "BLOCK_SIZE" && !graph:
-		v.BlockSize, reason = p.integer(1)
+		reason = p.ignoredSize(1)
 	case name == "M" && graph, name == "GRAPH_MAX_DEGREE" && graph:
 		v.Links, reason = p.integer(1)
 		if reason == "" {
@@ -130,6 +144,8 @@ func (p *parser) vectorOption(v *Vector) error {
 		if reason == "" {
 			reason = p.bound(name, v.Epsilon, maxEpsilon)
 		}
+	case name == "RERANK" && v.Algorithm == "HNSW": // distances in replies are always exact
+		_, reason = p.choice("TRUE")
 	case name == "COMPRESSION" && compressed:
 		v.Compression, reason = p.choice("LVQ8", "LVQ4", "LVQ4x4", "LVQ4x8", "LeanVec4x8", "LeanVec8x8")
 	case name == "TRAINING_THRESHOLD" && compressed:

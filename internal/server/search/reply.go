@@ -274,10 +274,18 @@ func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit
 		}
 		f.all(&d, add)
 	}
+	for _, distance := range h.Distances { // they come first, as in Redis, wherever RETURN names them
+		for _, r := range f.returns {
+			if r.name == distance.As {
+				addDistance(r.as, distance.Value)
+			}
+		}
+	}
 	for _, r := range f.returns {
-		if distance, ok := distanceOf(h, r.name); ok {
-			addDistance(r.as, distance)
-		} else if r.name == "__key" {
+		if _, isDistance := distanceOf(h, r.name); isDistance {
+			continue
+		}
+		if r.name == "__key" {
 			add(r.as, h.Key)
 		} else if value, ok := d.value(r.name); ok {
 			add(r.as, value)
