@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -79,6 +80,26 @@ func TestScan(t *testing.T) {
 	}
 	if got := elements(r.do("SCAN", "0", "COUNT", "3000")); len(got) != 3001 {
 		t.Errorf("COUNT of all keys: %d elements", len(got))
+	}
+}
+
+// Many programs parse a cursor as a signed 32-bit integer.
+func TestCursorsFitInt32(t *testing.T) {
+	r := newRunner(t)
+	for i := range 600 {
+		name := fmt.Sprint("name:", i)
+		r.do("SET", name, "v")
+		r.do("HSET", "h", name, "v")
+		r.do("SADD", "s", name)
+		r.do("ZADD", "z", "1", name)
+	}
+	for _, scan := range [][]string{{"SCAN"}, {"HSCAN", "h"}, {"SSCAN", "s"}, {"ZSCAN", "z"}} {
+		for cursor, first := "0", true; first || cursor != "0"; first = false {
+			cursor = elements(r.do(append(scan, cursor)...))[0]
+			if _, err := strconv.ParseInt(cursor, 10, 32); err != nil {
+				t.Fatalf("%s: %v", scan[0], err)
+			}
+		}
 	}
 }
 

@@ -178,12 +178,13 @@ func TestScanCursors(t *testing.T) {
 		w.Leave()
 		fillVolatile(s, w, "k", 2000, func(int) int64 { return NoExpiry })
 		w.Enter()
+		ties := countTies(w, db)
 		for range 100 {
 			cursor, count := rng.Uint64(), 1+rng.IntN(300)
 			for first := true; first || cursor != 0; first = false {
 				seen := 0
 				cursor = db.Scan(w, cursor, count, func(entry.Entry) { seen++ })
-				if seen != count && cursor != 0 || seen > count || seen == 0 && !first {
+				if seen < count && cursor != 0 || seen > count+ties || seen == 0 && !first {
 					t.Fatalf("a page of %d has %d entries, the next cursor is %d", count, seen, cursor)
 				}
 			}

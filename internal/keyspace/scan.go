@@ -13,11 +13,13 @@ import (
 //
 //	place in the part's table << log2(parts) | part
 //
-// so Redis's guarantee for SCAN holds: what is there from the first call to the last is returned. visit is called
-// under the shard's lock and may not change anything.
+// so Redis's guarantee for SCAN holds: what is there from the first call to the last is returned. The cursor fits in
+// table.CursorBits unless a table's bucket numbers need more, which takes more keys than it does in Redis. For that, a
+// call visits more than count entries if the bits that are left cannot separate the last ones. visit is called under
+// the shard's lock and may not change anything.
 func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry)) uint64 {
-	partBits := bits.TrailingZeros(uint(len(db.parts)))
-	i, page := int(cursor&db.s.mask), table.Page{Cursor: cursor >> partBits, Room: count}
+	partBits := db.s.partBits()
+	i, page := int(cursor&db.s.mask), table.Page{Cursor: cursor >> partBits, Room: count, Reserved: partBits}
 	for {
 		had := i
 		if i = db.lockKeys(w, i); i == len(db.parts) {
@@ -41,13 +43,17 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 	}
 }
 
+// partBits is the number of bits that a part's number takes in a cursor.
+func (s *Space) partBits() uint8 { return uint8(bits.Len64(s.mask)) }
+
 // ScanSlots is Scan for the slots of a cluster from one to the last, in their order. It begins at a place in the first
-// slot, 0 being its start, and returns where the next call goes on: behind last if there are no more entries.
+// slot, 0 being its start, and returns where the next call goes on: behind last if there are no more entries. The
+// place leaves room for the slot's number in a cursor.
 func (db *DB) ScanSlots(w *Worker, slot, last int, place uint64, count int, visit func(e entry.Entry)) (int, uint64) {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
 	}
-	page := table.Page{Cursor: place, Room: count}
+	page := table.Page{Cursor: place, Room: count, Reserved: db.s.partBits()}
 	for ; slot <= last; slot++ {
 		w.LockSlot(slot)
 		keys, a := &db.parts[slot].keys, db.s.shard(slot).a

@@ -65,7 +65,7 @@ func (s *Search) openCursor(ix *index, a *aggregation) (*cursor, error) {
 			s.Cfg.SearchIndexCursorLimit))
 	}
 	for c.id == 0 || cs.byID[c.id] != nil {
-		c.id = rand.Int64N(1 << 32)
+		c.id = int64(rand.Int32()) // programs parse it as a signed 32-bit integer
 	}
 	if cs.byID == nil {
 		cs.byID = map[int64]*cursor{}

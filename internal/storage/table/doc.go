@@ -25,7 +25,8 @@
 // A cursor walks the hashes in the order of their reversed bits. Splitting a bucket divides a stretch of that
 // order in two, joining makes one of two, and neither reorders anything; so a walk from cursor to cursor while the
 // table changes meets every entry that is there all the time (Redis's guarantee for SCAN). A cursor may also stand
-// between two entries of a bucket: so a Page has as many entries as were asked for.
+// between two entries of a bucket: so a Page has as many entries as were asked for. Such a cursor has only as many
+// bits of a hash as it takes to tell the two entries apart, and at most CursorBits.
 //
 // Bytes per entry: between 8 and 8.5 for tables above some thousand entries, overflow and directory included
 // (BenchmarkBytesPerEntry).

@@ -20,14 +20,21 @@ type Page struct {
 	Cursor uint64 // where the next visit goes on; 0 starts a walk, and ends it if the page is not full
 	Room   int    // the number of entries that the page takes yet
 	Full   bool   // there is no room for the entry at Cursor
+
+	// Reserved is the number of bits, out of CursorBits, that the caller needs for its own part of a client's cursor.
+	Reserved uint8
 }
+
+// CursorBits is the width of the cursors that clients get. Many programs parse a cursor as a signed 32-bit integer,
+// which works with Redis because its cursors are bucket numbers. A cursor is wider only if a bucket number is.
+const CursorBits = 31
 
 // More says whether there is more to visit for this page, once a part was visited.
 func (p *Page) More() bool { return !p.Full && p.Cursor != 0 }
 
 // Page sets dst, which must be empty, to the entries of one bucket from p.Cursor on, as far as there is room for them,
-// and moves p on. Between two calls the table may change in any way, as with Walk. Entries whose hashes agree in the
-// lower 32 bits stay together, even beyond the page's room.
+// and moves p on. Between two calls the table may change in any way, as with Walk. Entries of a bucket whose hashes
+// agree in all bits that the cursor may use stay together, even beyond the page's room.
 func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []arena.Ref {
 	if t.size == 0 {
 		p.Cursor = 0
@@ -61,17 +68,28 @@ func (p *Page) cut(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
 	}
 	if n := max(p.Room, 0); n < len(placed) {
 		slices.Sort(placed)
-		for n > 0 && n < len(placed) && placed[n]>>32 == placed[n-1]>>32 {
+		for n < len(placed) && !p.endBefore(placed, n) {
 			n++
 		}
-		if n < len(placed) {
-			p.Cursor, p.Full = uint64(bits.Reverse32(uint32(placed[n]>>32))), true
-			placed = placed[:n]
-		}
+		placed = placed[:n]
 	}
 	refs = refs[:0]
 	for _, r := range placed {
 		refs = append(refs, arena.Ref(r))
 	}
 	return refs
+}
+
+// endBefore ends the page before entry n of the sorted entries of cut, and reports whether a cursor can point there.
+// The cursor is the shortest prefix of that entry's reversed hash that separates it from the previous entry.
+func (p *Page) endBefore(placed []uint64, n int) bool {
+	if n > 0 { // otherwise the cursor is there already
+		width := bits.LeadingZeros64(placed[n-1]^placed[n]) + 1
+		if width > CursorBits-int(p.Reserved) {
+			return false
+		}
+		p.Cursor = bits.Reverse64(placed[n]) & (1<<width - 1)
+	}
+	p.Full = true
+	return true
 }

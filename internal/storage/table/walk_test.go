@@ -1,6 +1,7 @@
 package table
 
 import (
+	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -95,6 +96,9 @@ func TestPageGuarantee(t *testing.T) {
 		met := map[arena.Ref]bool{}
 		var refs []arena.Ref
 		p := Page{Room: 1 + rng.IntN(50)}
+		if seed%4 >= 2 { // at times the cursor may use fewer bits than bucket numbers have
+			p.Reserved = uint8(CursorBits - rng.IntN(12))
+		}
 		for more := true; more; {
 			refs = m.tab.Page(m.a, &p, hash, refs[:0])
 			for _, r := range refs {
@@ -155,6 +159,31 @@ func TestPageSizes(t *testing.T) {
 			if left != 0 {
 				t.Fatalf("%d of %d entries are on no page of %d", left, r, room)
 			}
+		}
+	}
+}
+
+// TestPageCursorWidth: a cursor is wider than allowed only if the table's bucket numbers are.
+func TestPageCursorWidth(t *testing.T) {
+	const entries = 2000
+	m := newModel(t, mixRef)
+	for r := arena.Ref(1); r <= entries; r++ {
+		m.insert(r)
+	}
+	bucketBits := bits.Len(uint(m.tab.Buckets() - 1))
+	for _, width := range []int{bucketBits - 2, bucketBits, bucketBits + 3, CursorBits} {
+		p, seen := Page{Full: true, Reserved: uint8(CursorBits - width)}, 0
+		for p.Full {
+			p.Full, p.Room = false, 1
+			for more := true; more; more = p.More() {
+				seen += len(m.tab.Page(m.a, &p, mixRef, nil))
+			}
+			if bits.Len64(p.Cursor) > max(width, bucketBits) {
+				t.Fatalf("%d bits allowed: cursor %d", width, p.Cursor)
+			}
+		}
+		if seen != entries {
+			t.Errorf("%d bits allowed: %d of %d entries", width, seen, entries)
 		}
 	}
 }

@@ -1,0 +1,58 @@
+package keyspace
+
+import (
+	"fmt"
+	"math"
+	"testing"
+
+	"vermilion/internal/config"
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/table"
+)
+
+// countTies returns the number of keys that no cursor can separate from another key. It is nearly always 0.
+func countTies(w *Worker, db *DB) int {
+	positions := map[uint64]bool{}
+	db.Each(w, func(e entry.Entry) bool {
+		h := db.s.Key(e.Key()).Hash
+		positions[(h<<db.s.partBits()|uint64(db.s.partOf(h)))%(1<<table.CursorBits)] = true
+		return true
+	})
+	return db.Len(w) - len(positions)
+}
+
+func TestScanCursorFitsInt32(t *testing.T) {
+	const keys = 3000
+	for _, test := range []struct {
+		shards  int
+		cluster bool
+		prefix  string
+	}{{1, false, "k"}, {8, false, "k"}, {maxShards, false, "k"}, {4, true, "k"}, {4, true, "{one slot}"}} {
+		t.Run(fmt.Sprint(test), func(t *testing.T) {
+			s, err := New(Options{Databases: 1, Shards: test.shards, Cluster: test.cluster, Config: config.Defaults()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer release(t, s)
+			w, db := s.NewWorker(), s.DB(0)
+			fillVolatile(s, w, test.prefix, keys, func(int) int64 { return NoExpiry })
+			w.Enter()
+			defer w.Leave()
+			for _, count := range []int{1, 10} {
+				seen, visits := map[string]bool{}, 0
+				for cursor, first := uint64(0), true; first || cursor != 0; first = false {
+					cursor = db.Scan(w, cursor, count, func(e entry.Entry) {
+						seen[string(e.Key())] = true
+						visits++
+					})
+					if cursor > math.MaxInt32 {
+						t.Fatalf("COUNT %d: cursor %d", count, cursor)
+					}
+				}
+				if len(seen) != keys || visits != keys {
+					t.Errorf("COUNT %d: %d visits of %d keys, want %d", count, visits, len(seen), keys)
+				}
+			}
+		})
+	}
+}
