@@ -243,8 +243,8 @@ func xinfoHelp(c *Ctx) {
 // radixNodes is the number of nodes of the radix tree in which Redis would keep the packs of s, by master IDs. Beyond
 // the first thousands they are taken to be like these.
 //
-// That tree has a node for each place where keys part, and for each stretch that is common to keys between two such
-// places, or between one and the end of a key.
+// That tree has a node for each place where keys part, for each stretch that is common to keys between two such places,
+// or between one and the end of a key, and a leaf for each key.
 func radixNodes(s types.Stream) int64 {
 	const most = 4096
 	var last, key [16]byte
@@ -291,5 +291,5 @@ func radixNodes(s types.Stream) int64 {
 		below = forks[i]
 	}
 	stretch(0, below)
-	return nodes * int64(s.Packs()) / int64(keys)
+	return nodes*int64(s.Packs())/int64(keys) + int64(s.Packs())
 }

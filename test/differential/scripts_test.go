@@ -32,9 +32,6 @@ var differsFromRedis88 = map[string]string{
 	"connection/protocol":  "8.8.0 treats a NUL byte and an overlong line in a bulk header differently",
 	"sets/cardinality":     "SUNIONCARD and SDIFFCARD are newer than 8.8.0",
 	"sets/expiry":          "expiring members are newer than 8.8.0",
-	"streams/entries":      "XINFO STREAM counts radix-tree-nodes as later versions do",
-	"streams/groups":       "XINFO STREAM counts radix-tree-nodes as later versions do",
-	"streams/idempotency":  "XINFO STREAM counts radix-tree-nodes as later versions do",
 	"strings/set":          "8.8.0 counts the key's length towards the limit of the embstr encoding",
 }
 

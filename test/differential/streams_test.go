@@ -112,13 +112,7 @@ func TestGeneratedStreams(t *testing.T) { playStreams(t, oracletest.Redis8, stre
 
 // TestGeneratedStreamsRedis88 adds the commands that Redis 8.0 does not have.
 func TestGeneratedStreamsRedis88(t *testing.T) {
-	choices := slices.Concat(streamCommands, newerStreamCommands)
-	for i, line := range choices {
-		if strings.HasPrefix(line, "XINFO STREAM") {
-			choices[i] = "!shape " + line // radix-tree-nodes differs; see differsFromRedis88
-		}
-	}
-	playStreams(t, oracletest.Redis88, choices)
+	playStreams(t, oracletest.Redis88, slices.Concat(streamCommands, newerStreamCommands))
 }
 
 func playStreams(t *testing.T, server string, choices []string) {
