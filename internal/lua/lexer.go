@@ -309,12 +309,6 @@ func (l *lexer) long(level, begin int, unfinished string) string {
 		switch c := l.char(0); c {
 		case end:
 			l.fail(unfinished, tokenEOF)
-		case '[':
-			if l.brackets('[') == level && level == 0 {
-				l.at++
-				l.read = l.source[begin:l.at]
-				l.fail("nesting of [[...]] is deprecated", '[')
-			}
 		case ']':
 			before := l.at
 			if l.brackets(']') == level {

@@ -113,8 +113,7 @@ func (m *machine) refusal(text string) lua.Value {
 
 // valkeyWords puts Valkey's words into the texts of errors.
 var valkeyWords = strings.NewReplacer("redis.", "server.", "this redis lib call", "this call",
-	"Lua redis lib command arguments", "Command arguments", "Invalid debug level", "Invalid log level",
-	"set_repl() requires two arguments", "set_repl() requires one argument")
+	"Lua redis lib command arguments", "Command arguments")
 
 // running raises an error unless code of a script or function runs.
 func (c call) running(name string) {
@@ -257,7 +256,7 @@ func log(c call) int {
 		return c.refuse("First argument must be a number (log level).")
 	}
 	if level <= -1 || level >= 4 {
-		return c.refuse("Invalid debug level.")
+		return c.refuse("Invalid log level.")
 	}
 	var words []string
 	for i := 2; i <= c.Len(); i++ {
@@ -282,7 +281,7 @@ func (m *machine) log(level int, text string) {
 func setRepl(c call) int {
 	c.running("set_repl")
 	if c.Len() != 1 {
-		return c.refuse("redis.set_repl() requires two arguments.")
+		return c.refuse("redis.set_repl() requires one argument.")
 	}
 	f, _ := c.Arg(1).ToNumber()
 	to := Repl(lua.Integer(f))

@@ -84,13 +84,21 @@ const (
 	errorStatsStopped = "ERRORSTATS_DISABLED"
 )
 
-// CountError counts n errors with the first word of text.
+// errorCode returns the word under which INFO errorstats counts an error. As in Redis, that is the first word if it is
+// short and more text follows.
+func errorCode(text string) string {
+	const maxCodeLen = 30
+	end := strings.IndexAny(text, " \r\n")
+	if end < 0 || end > maxCodeLen {
+		return "ERR"
+	}
+	return text[:end]
+}
+
+// CountError counts n errors with the code of text.
 func (l *Loop) CountError(text string, n int64) {
 	l.Count.Errors += n
-	word := text
-	if end := strings.IndexAny(text, " \r\n"); end >= 0 {
-		word = text[:end]
-	}
+	word := errorCode(text)
 	switch _, known := l.Errs[word]; {
 	case known:
 		l.Errs[word] += n

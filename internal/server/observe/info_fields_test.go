@@ -186,6 +186,19 @@ func TestErrorStatsAreLimited(t *testing.T) {
 	}
 }
 
+// An error that has no code word counts as ERR.
+func TestErrorStatsWithoutCode(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	longest := strings.Repeat("X", 30)
+	for _, text := range []string{"word", longest + "X text", longest + " text"} {
+		c.Do("EVAL", "return {err=ARGV[1]}", "0", text)
+	}
+	want := "# Errorstats\r\nerrorstat_ERR:count=2\r\nerrorstat_" + longest + ":count=1\r\n"
+	if text := c.Do("INFO", "errorstats").Str; text != want {
+		t.Errorf("INFO has %s", text)
+	}
+}
+
 // For Valkey a key has expired that is given a past expiry, for Redis it was deleted.
 func TestPastExpiryIsCounted(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
