@@ -91,7 +91,7 @@ type Record struct {
 	Text     []byte // the commands, one behind the other
 	Commands []Logged
 	Open     bool  // its end is still to come
-	Fed      int64 // bytes that the worker has given to replicas, in all units
+	Fed      int64 // bytes that the worker has given to replicas, in all units, not counting SELECT
 }
 
 // Logged is a command of a Record.

@@ -45,7 +45,8 @@ type Follower struct {
 	DB    int          // that the follower has selected; -1: none. Under the log's mu
 	End   atomic.Int64 // position of the end of the last unit
 
-	to receiver
+	to          receiver
+	selectBytes int64 // of the SELECT commands that the log has added for it. Under the log's mu
 }
 
 // receiver keeps what is appended and returns where it ends.
@@ -103,12 +104,12 @@ const recordKeep = 64 << 10
 func (c *Log) passOn(r *keyspace.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := c.Replicas.End.Load()
+	before := c.Replicas.End.Load() - c.Replicas.selectBytes
 	for _, f := range c.followers {
 		c.give(f, r)
 	}
 	if c.On {
-		r.Fed += c.Replicas.End.Load() - before
+		r.Fed += c.Replicas.End.Load() - c.Replicas.selectBytes - before
 	} else if c.Own {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
@@ -142,7 +143,9 @@ func (c *Log) choose(f *Follower, r *keyspace.Record) []byte {
 			}
 			if l.DB != f.DB {
 				f.DB = l.DB
+				had := len(out)
 				out = appendSelect(out, l.DB)
+				f.selectBytes += int64(len(out) - had)
 			}
 			some = true
 		}

@@ -169,3 +169,16 @@ func TestFilterBySomeKeys(t *testing.T) {
 		t.Errorf("got\n%s, want\n%s", got, want)
 	}
 }
+
+// CLUSTER SLOT-STATS charges a slot for the bytes that replicas get. A SELECT belongs to no slot.
+func TestFedBytesExcludeSelect(t *testing.T) {
+	l, w, _ := begin(t)
+	w.Enter()
+	defer w.Leave()
+	argv := words("SET k v")
+	l.record(w, 0, argv...)
+	l.record(w, 1, argv...)
+	if want := int64(2 * len(resp.AppendCommandArgs(nil, argv))); w.Record.Fed != want {
+		t.Errorf("%d bytes, want %d", w.Record.Fed, want)
+	}
+}
