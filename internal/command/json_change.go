@@ -14,8 +14,8 @@ type jsonChange struct {
 	other string // what is missing where a path that means one part finds none of the kind
 	event string
 	more  int // bytes by which the document may grow
-	// check says whether a part can be changed; if not, it has replied why, and nothing changes. nil: all can.
-	check func(v json.Value) (ok bool)
+	// check says whether part i can be changed; if not, it has replied why, and nothing changes. nil: all can.
+	check func(ed *json.Editor, i int) (ok bool)
 	// idle says that a part stays as it is, though it is of the kind; nil: none does.
 	idle func(v json.Value) bool
 	// change changes part i and returns its reply.
@@ -36,7 +36,7 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 	replies, n, last, changed := make([]func(), len(ed.Matches())), 0, 0, false
 	for at := range replies {
 		if v := ed.Part(at); ch.kind(v.Kind()) {
-			if ch.check != nil && !ch.check(v) {
+			if ch.check != nil && !ch.check(ed, at) {
 				return
 			}
 			n, last = n+1, at
@@ -74,6 +74,9 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 
 // jsonToggle is JSON.TOGGLE key path.
 func jsonToggle(c *Ctx) {
+	if !c.jsonArgsAtMost(3) {
+		return
+	}
 	one := json.IsOne(c.Args[2])
 	(&jsonChange{
 		kind: isKind(json.Bool), other: "not a bool", event: "json.toggle",
@@ -100,7 +103,7 @@ func jsonStrAppend(c *Ctx) {
 	var more json.Value
 	(&jsonChange{
 		kind: isKind(json.String), other: "not a string", event: "json.strappend", more: len(c.Args[last]),
-		check: func(json.Value) (ok bool) {
+		check: func(*json.Editor, int) (ok bool) {
 			if more != nil { // for another part
 				return true
 			}
@@ -154,7 +157,8 @@ func jsonArrInsert(c *Ctx) {
 	}
 	(&jsonChange{
 		kind: isKind(json.Array), other: "not an array", event: "json.arrinsert", more: len(values),
-		check: func(v json.Value) bool {
+		check: func(ed *json.Editor, i int) bool {
+			v := ed.Part(i)
 			ok := place(v) >= 0 && place(v) <= int64(v.Len())
 			if !ok {
 				c.Error(errJSONBounds)
@@ -225,6 +229,9 @@ func (c *Ctx) popFormatError(format string, path int) string {
 
 // jsonArrTrim is JSON.ARRTRIM key path start stop: only the elements from start to stop stay.
 func jsonArrTrim(c *Ctx) {
+	if !c.jsonArgsAtMost(5) {
+		return
+	}
 	var limits [2]int64
 	for i := range limits {
 		var ok bool
@@ -252,37 +259,30 @@ func jsonArrTrim(c *Ctx) {
 }
 
 // jsonNumIncrBy is JSON.NUMINCRBY key path number.
-func jsonNumIncrBy(c *Ctx) {
-	c.calculate("json.numincrby", func(a, b int64) int64 { return a + b }, func(a, b float64) float64 { return a + b })
-}
+func jsonNumIncrBy(c *Ctx) { c.calculate("json.numincrby", json.Add) }
 
 // jsonNumMultBy is JSON.NUMMULTBY key path number.
-func jsonNumMultBy(c *Ctx) {
-	c.calculate("json.nummultby", func(a, b int64) int64 { return a * b }, func(a, b float64) float64 { return a * b })
-}
+func jsonNumMultBy(c *Ctx) { c.calculate("json.nummultby", json.Multiply) }
 
 // jsonNumPowBy is JSON.NUMPOWBY key path exponent.
-func jsonNumPowBy(c *Ctx) {
-	c.calculate("json.numpowby", func(a, b int64) int64 {
-		n := int64(1)
-		for exp := uint32(b); exp > 0; exp >>= 1 {
-			if exp&1 != 0 {
-				n *= a
-			}
-			a *= a
-		}
-		return n
-	}, json.Power)
-}
+func jsonNumPowBy(c *Ctx) { c.calculate("json.numpowby", json.Raise) }
 
-// calculate changes numbers. Two integers make an integer, anything else another number.
-func (c *Ctx) calculate(event string, ints func(a, b int64) int64, floats func(a, b float64) float64) {
+// calculate applies an operation to the numbers that the path finds.
+func (c *Ctx) calculate(event string, op json.Operation) {
+	if !c.jsonArgsAtMost(4) {
+		return
+	}
+	apply := op.Apply
+	if c.MustObey {
+		apply = op.Replay
+	}
 	var by json.Value
 	results := map[int]json.Value{}
+	latest := map[int]json.Value{} // by position: a path such as $[0,0] finds a number more than once
 	(&jsonChange{
 		kind:  func(k json.Kind) bool { return k == json.Integer || k == json.Number },
 		other: "does not contains a number", event: event, more: 9,
-		check: func(v json.Value) (ok bool) {
+		check: func(ed *json.Editor, i int) (ok bool) {
 			if by == nil { // else it was read for another part
 				if by, ok = c.jsonArg(3, "ERR "); !ok {
 					return false
@@ -292,13 +292,19 @@ func (c *Ctx) calculate(event string, ints func(a, b int64) int64, floats func(a
 					return false
 				}
 			}
-			if _, ok = v.Calculate(by, ints, floats); !ok {
-				c.Error("result is not a number")
+			v, repeated := latest[ed.Position(i)]
+			if !repeated {
+				v = ed.Part(i)
 			}
-			return ok
+			result, err := apply(v, by, ed.IsElement(i))
+			if err != nil {
+				c.Error(err.Error())
+				return false
+			}
+			results[i], latest[ed.Position(i)] = result, result
+			return true
 		},
 		change: func(ed *json.Editor, i int) func() {
-			results[i], _ = ed.Part(i).Calculate(by, ints, floats)
 			ed.Replace(i, results[i])
 			return nil
 		},

@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/hex"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -10,11 +11,59 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// TestJSONAnswers: documents are answered as RedisJSON 8.2.9 answered when it was asked the same.
+// TestJSONAnswers: documents are answered as by RedisJSON 8.8.
 func TestJSONAnswers(t *testing.T) {
 	r := newRunner(t)
 	for _, test := range jsonAnswers {
 		r.want(test.line, test.want)
+	}
+}
+
+func TestJSONArithmetic(t *testing.T) {
+	const (
+		maxInt, minInt, maxUint = "9223372036854775807", "-9223372036854775808", "18446744073709551615"
+		overflow, notNumber     = "ERR numeric overflow", "ERR result is not a number"
+	)
+	for _, test := range []struct {
+		doc, command, want string
+		replayed           string // the document after a replay, where a client gets an error
+	}{
+		{maxInt, "NUMINCRBY k $ 1", overflow, minInt},
+		{minInt, "NUMINCRBY k $ -1", overflow, maxInt},
+		{"9223372036854775806", "NUMINCRBY k $ 1", maxInt, ""},
+		{minInt, "NUMMULTBY k $ -1", overflow, minInt},
+		{"4294967296", "NUMMULTBY k $ 4294967296", overflow, "0"},
+		{"2", "NUMPOWBY k $ 63", overflow, minInt},
+		{"-2", "NUMPOWBY k $ 63", minInt, ""},
+		{"2", "NUMPOWBY k $ 5000", overflow, "0"},
+		{"2", "NUMPOWBY k $ -1", overflow, "0"},
+		{"-1", "NUMPOWBY k $ 4294967295", "-1", ""},
+		{maxUint, "NUMINCRBY k $ 1", "1.8446744073709552e19", ""},
+		{"1e308", "NUMMULTBY k $ 2", notNumber, "1e308"},
+		{`{"a":1,"b":` + maxInt + "}", "NUMINCRBY k $.* 1", overflow, `{"a":2,"b":` + minInt + "}"},
+		{"[" + maxInt + "]", "NUMINCRBY k $[0] 1", "[9223372036854775808]", ""},
+		{"[" + maxUint + "]", "NUMINCRBY k $[0] -1", "[18446744073709551614]", ""},
+		{"[" + maxUint + "]", "NUMINCRBY k $[0] 1", overflow, "[1.8446744073709552e19]"},
+		{"[1e308]", "NUMMULTBY k $[0] 2", overflow, "[1e308]"},
+		{"[3]", "NUMMULTBY k $[0,0] 2", "[12]", ""},
+		{"[1e300]", "NUMMULTBY k $[0,0] 1e5", overflow, "[1e300]"},
+		{"1", "NUMINCRBY k $ 1 extra", "ERR wrong number of arguments for 'json.numincrby' command", "2"},
+	} {
+		t.Run(test.doc+" "+test.command, func(t *testing.T) {
+			r := newRunner(t)
+			wantDocument := func(text string) { r.want("JSON.GET k", fmt.Sprintf("$%d|%s|", len(text), text)) }
+			r.want("JSON.SET k $ "+test.doc, "+OK|")
+			if test.replayed == "" {
+				r.do(strings.Fields("JSON." + test.command)...)
+				wantDocument(test.want)
+				return
+			}
+			r.want("JSON."+test.command, "-"+test.want+"|")
+			wantDocument(test.doc)
+			r.c.MustObey = true
+			r.do(strings.Fields("JSON." + test.command)...)
+			wantDocument(test.replayed)
+		})
 	}
 }
 

@@ -19,6 +19,16 @@ func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 	return e, doc, ok
 }
 
+// jsonArgsAtMost reports whether the command has at most n arguments, its name included. If not, the error is the
+// reply. The row's arity cannot say this: earlier versions ignored extra arguments, and their logs must be replayed.
+func (c *Ctx) jsonArgsAtMost(n int) bool {
+	if len(c.Args) > n && !c.MustObey {
+		c.wrongArity()
+		return false
+	}
+	return true
+}
+
 // jsonArg parses argument i. If it is no JSON, the error is the reply, with a prefix.
 func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
 	text := c.Args[i]
@@ -342,6 +352,9 @@ func jsonDel(c *Ctx) {
 
 // jsonClear is JSON.CLEAR key [path]: containers become empty and numbers 0.
 func jsonClear(c *Ctx) {
+	if !c.jsonArgsAtMost(3) {
+		return
+	}
 	_, _, ed := c.openJSON(2, 0, errorReply(errJSONMissing))
 	if ed == nil {
 		return

@@ -83,14 +83,18 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 			continue
 		}
 		last := i+1 == len(c.Args)
-		if of == optionsOfJSON && Fold(word, "format") && !last {
+		if of == optionsOfJSON && last && (Fold(word, "format") || Fold(word, "fpha")) {
+			c.wrongArity()
+			return o, false
+		}
+		if of == optionsOfJSON && Fold(word, "format") {
 			if i++; !Fold(c.Args[i], "json") && !Fold(c.Args[i], "string") {
 				c.Error("ERR wrong format")
 				return o, false
 			}
 			continue
 		}
-		if of == optionsOfJSON && Fold(word, "fpha") && !last {
+		if of == optionsOfJSON && Fold(word, "fpha") {
 			i++
 			if o.precision = json.PrecisionOf(c.Args[i]); o.precision == nil {
 				c.Error("ERR invalid FPHA type")

@@ -131,6 +131,12 @@ func (e *Editor) Part(i int) Value { return Value(e.doc[e.found[i].at:]) }
 // IsDocument says that part i is the whole document.
 func (e *Editor) IsDocument(i int) bool { return e.found[i].in == 0 }
 
+// Position identifies part i: matches with the same position are the same value.
+func (e *Editor) Position(i int) int { return e.found[i].at }
+
+// IsElement reports whether part i is an element of an array.
+func (e *Editor) IsElement(i int) bool { return !e.IsDocument(i) && e.found[i].from == e.found[i].at }
+
 // Replace gives part i another value.
 func (e *Editor) Replace(i int, v Value) {
 	e.begin(i)

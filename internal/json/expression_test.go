@@ -103,7 +103,7 @@ func TestPower(t *testing.T) {
 		{2, 0.5, math.Sqrt2},
 		{2, -1074, 5e-324}, {10, 400, math.Inf(1)}, {0, 0, 1}, {0, -1, math.Inf(1)}, {-2, 3, -8},
 	} {
-		if got := Power(c[0], c[1]); got != c[2] {
+		if got := power(c[0], c[1]); got != c[2] {
 			t.Errorf("%v to the power of %v: %v, want %v", c[0], c[1], got, c[2])
 		}
 	}

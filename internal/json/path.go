@@ -146,14 +146,14 @@ func (t token) unquoted() []byte {
 
 // What is wrong with a path at which something is to be added.
 const (
-	errNotStatic = pathError("Err wrong static path")
-	errNoKey     = pathError("Err path must end with object key to set")
+	errNotStatic = replyError("Err wrong static path")
+	errNoKey     = replyError("Err path must end with object key to set")
 )
 
-// pathError is the reply that a client gets.
-type pathError string
+// replyError is the reply that a client gets.
+type replyError string
 
-func (e pathError) Error() string { return string(e) }
+func (e replyError) Error() string { return string(e) }
 
 // IsStatic reports whether a path consists of single names and indexes, so that it finds one part at most.
 func (p *Path) IsStatic() bool {

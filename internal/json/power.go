@@ -2,8 +2,8 @@ package json
 
 import "math"
 
-// Power is math.Pow, and exact to the last digit for whole exponents: 10 to the power of 300 is 1e300.
-func Power(x, exp float64) float64 {
+// power is math.Pow, and exact to the last digit for whole exponents: 10 to the power of 300 is 1e300.
+func power(x, exp float64) float64 {
 	if exp != math.Trunc(exp) || math.Abs(exp) > 1<<40 {
 		return math.Pow(x, exp)
 	}

@@ -240,18 +240,3 @@ func (v Value) Cleared() Value {
 	}
 	return nil
 }
-
-// Calculate applies one of two functions to v and another number: that for integers if both are integers. ok is false
-// if no document can have the result.
-func (v Value) Calculate(
-	by Value, ints func(a, b int64) int64, floats func(a, b float64) float64,
-) (result Value, ok bool) {
-	if v.Kind() == Integer && by.Kind() == Integer {
-		a, aOK := v.Int()
-		if b, bOK := by.Int(); aOK && bOK {
-			return appendInt(nil, ints(a, b)), true
-		}
-	}
-	f := floats(v.Float(), by.Float())
-	return appendFloat(nil, f), !math.IsNaN(f) && !math.IsInf(f, 0)
-}

@@ -277,8 +277,7 @@ func streamWithTwins() string {
 }
 
 // TestDiffRadixTreeNodes: a stream is in no radix tree here. Up to 4096 blocks XINFO STREAM replies the number of nodes
-// that Redis's would have, and beyond that about the number: to count them takes time in which others wait. The tree of
-// the server here, which is older than Redis 8.8, has a node more for each block.
+// that Redis's would have, and beyond that about the number: to count them takes time in which others wait.
 func TestDiffRadixTreeNodes(t *testing.T) {
 	const blocks = 6000
 	w := NewWorld(t, 2)
@@ -299,7 +298,7 @@ func TestDiffRadixTreeNodes(t *testing.T) {
 		nodes[i], _ = r.Int()
 		c.Must(t, "CONFIG", "SET", "stream-node-max-entries", "100")
 	}
-	if a, b := nodes[ours], nodes[real]-blocks; a < b*9/10 || a > b*11/10 {
+	if a, b := nodes[ours], nodes[real]; a < b*9/10 || a > b*11/10 {
 		t.Errorf("ours: %d nodes, real: %d", a, b)
 	}
 }
@@ -978,11 +977,15 @@ func TestDiffSortDestination(t *testing.T) {
 	}
 }
 
-// TestDiffJSONTrailing: a text that is more than one value is no document.
-func TestDiffJSONTrailing(t *testing.T) {
+// TestDiffJSONDepth: changes can make a document deeper than a value that a client may send.
+func TestDiffJSONDepth(t *testing.T) {
+	const levels = 100
 	c := dialOurs(t)
-	if r, err := c.Do("JSON.SET", "price", "$", "1,000"); err != nil || !r.IsError() {
-		t.Errorf("JSON.SET: %s, %v", r, err)
+	nested := func(n int) string { return strings.Repeat(`{"a":`, n) + "1" + strings.Repeat("}", n) }
+	c.Must(t, "JSON.SET", "doc", "$", nested(levels))
+	c.Must(t, "JSON.SET", "doc", "$"+strings.Repeat(".a", levels), nested(levels))
+	if r := c.Must(t, "JSON.GET", "doc"); string(r.Text) != nested(2*levels) {
+		t.Errorf("the document is %s", r)
 	}
 }
 

@@ -1,0 +1,97 @@
+package json
+
+import (
+	"encoding/binary"
+	"math"
+)
+
+// Operation is the arithmetic of JSON.NUMINCRBY, JSON.NUMMULTBY or JSON.NUMPOWBY.
+type Operation struct {
+	ints   func(a, b int64) int64 // returns the low 64 bits of the result
+	floats func(a, b float64) float64
+	power  bool
+}
+
+// The operations.
+var (
+	Add = Operation{
+		ints:   func(a, b int64) int64 { return a + b },
+		floats: func(a, b float64) float64 { return a + b },
+	}
+	Multiply = Operation{
+		ints:   func(a, b int64) int64 { return a * b },
+		floats: func(a, b float64) float64 { return a * b },
+	}
+	Raise = Operation{ints: intPower, floats: power, power: true}
+)
+
+const (
+	errOverflow  = replyError("ERR numeric overflow")
+	errNotNumber = replyError("ERR result is not a number")
+)
+
+// Apply returns the result of the operation on two numbers. Two signed 64-bit integers give another one, or an error.
+// If v is an array element, the operands and the result may also be unsigned, as in Redis's arrays of integers. All
+// other operands give a floating-point number.
+func (op Operation) Apply(v, by Value, element bool) (Value, error) {
+	estimate := op.floats(v.Float(), by.Float())
+	integers := v.isInt64() && by.isInt64() || element && v.Kind() == Integer && by.Kind() == Integer
+	if !integers {
+		switch {
+		case !math.IsNaN(estimate) && !math.IsInf(estimate, 0):
+			return appendFloat(nil, estimate), nil
+		case element && v.Kind() == Number:
+			return nil, errOverflow
+		}
+		return nil, errNotNumber
+	}
+	if op.power && (by.Float() < 0 || by.Float() > math.MaxUint32) {
+		return nil, errOverflow
+	}
+	// A result that has wrapped around is off by a multiple of 2^64, far more than the error of the estimate.
+	const tolerance = 1 << 62
+	low := op.ints(v.lowBits(), by.lowBits())
+	switch {
+	case math.Abs(float64(low)-estimate) < tolerance:
+		return appendInt(nil, low), nil
+	case element && math.Abs(float64(uint64(low))-estimate) < tolerance:
+		return binary.LittleEndian.AppendUint64(Value{tagUint64}, uint64(low)), nil
+	}
+	return nil, errOverflow
+}
+
+// Replay is Apply for a command from a master or an append-only file, which must not be refused. Servers that do not
+// detect overflow have let signed integers wrap around, and used floating point for unsigned ones.
+func (op Operation) Replay(v, by Value, element bool) (Value, error) {
+	result, err := op.Apply(v, by, element)
+	switch {
+	case err == nil:
+		return result, nil
+	case v.isInt64() && by.isInt64():
+		return appendInt(nil, op.ints(v.lowBits(), by.lowBits())), nil
+	}
+	return op.Apply(v, by, false)
+}
+
+func (v Value) isInt64() bool { return v.Kind() == Integer && v[0] != tagUint64 }
+
+// lowBits returns an Integer in two's complement.
+func (v Value) lowBits() int64 {
+	n, ok := v.Int()
+	if !ok {
+		return int64(v.uint())
+	}
+	return n
+}
+
+// intPower is exponentiation by squaring. It ignores all but the low 32 bits of the exponent.
+func intPower(base, exponent int64) int64 {
+	n := int64(1)
+	for exp := uint32(exponent); exp > 0; exp >>= 1 {
+		if exp&1 != 0 {
+			n *= base
+		}
+		base *= base
+	}
+	return n
+}
