@@ -393,6 +393,7 @@ func (d *document) addVectors(v *search.Value, kind *schema.Vector, found []json
 		switch m.Kind() {
 		case json.Null:
 		case json.Integer, json.Number:
+			err = checkComponent(kind, m.Value)
 			single = append(single, m.Float())
 		case json.Array:
 			if it := m.Elements(); it.Next() && it.Value.Kind() == json.Array {
@@ -425,12 +426,25 @@ func (d *document) addVector(v *search.Value, kind *schema.Vector, array json.Va
 	}
 	numbers := make([]float64, 0, kind.Dim)
 	for it := array.Elements(); it.Next(); {
-		if k := it.Value.Kind(); k != json.Integer && k != json.Number {
-			return errVectorValue
+		if err := checkComponent(kind, it.Value); err != nil {
+			return err
 		}
 		numbers = append(numbers, it.Value.Float())
 	}
 	return d.addNumbers(v, kind, numbers)
+}
+
+// checkComponent returns an error unless a JSON value can be a component of a vector of this kind.
+func checkComponent(kind *schema.Vector, v json.Value) error {
+	switch k := v.Kind(); {
+	case k == json.Integer:
+		return nil
+	case k != json.Number:
+		return errVectorValue
+	case kind.Type == "INT8" || kind.Type == "UINT8":
+		return errors.New("SEARCH_GENERIC Invalid vector: type " + kind.Type + " takes only integers")
+	}
+	return nil
 }
 
 func (d *document) addNumbers(v *search.Value, kind *schema.Vector, numbers []float64) error {

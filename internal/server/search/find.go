@@ -162,6 +162,8 @@ type find struct {
 	keyFilter *search.KeyFilter // of a search for another node: the documents that it covers; nil: all
 	// onOOM is what becomes of the search because memory is short now: it is ignored if it is not.
 	onOOM config.OnOOM
+	// incomplete reports that the index lacks documents, because its backfill ran out of memory.
+	incomplete bool
 
 	begun *search.Running // on the event loop, for the first call of ask; or nil
 
@@ -208,6 +210,7 @@ func (s *Search) understandBy(e *edition, args [][]byte) (*find, error) {
 
 func (s *Search) newFind(e *edition, r *request) (f *find, err error) {
 	f = &find{request: r, edition: e, order: order{field: -1}, counters: &s.counters}
+	f.incomplete = e.partly != 0
 	if !r.budget.Parse(len(r.text)) {
 		return nil, r.budget.Err()
 	}

@@ -123,6 +123,8 @@ func (f *find) warningOf(late, cut bool) string {
 	switch {
 	case f.onOOM == config.OnOOMReturn:
 		return "Coordinator failed to execute the query due to insufficient memory"
+	case f.incomplete:
+		return "Index contains partial data due to an indexing failure caused by insufficient memory"
 	case late:
 		return timeoutWarning
 	case cut:

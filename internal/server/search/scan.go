@@ -160,6 +160,7 @@ func (s *Search) isFull() bool {
 func (sc *scan) giveUp() {
 	for e := range sc.editions {
 		e.scan, e.partly = nil, sc.progress()
+		e.failures.noteIndex("Used memory is more than max memory, cancelling the scan", nil)
 		e.failures.filled()
 		if e.replaces {
 			e.abandon()

@@ -326,6 +326,22 @@ func startSmall(t *testing.T) *servertest.Client {
 	return servertest.Start(t, 1).Dial()
 }
 
+// A fraction in a vector of integers is an indexing failure; it must not be truncated.
+func TestIntegerVectorInJSON(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	const vector = " vector flat 6 type int8 dim 2 distance_metric l2"
+	c.Want("ft.create array on json schema $.v as v"+vector, "OK")
+	c.Want("ft.create numbers on json schema $.v[*] as v"+vector, "OK")
+	c.Do("JSON.SET", "good", "$", `{"v":[1,2]}`)
+	c.Do("JSON.SET", "bad", "$", `{"v":[1,2.5]}`)
+	for _, index := range []string{"array", "numbers"} {
+		docs, failures := infoOf(c, index, "num_docs"), infoOf(c, index, "hash_indexing_failures")
+		if docs != "1" || failures != "1" {
+			t.Errorf("%s: %s documents, %s failures", index, docs, failures)
+		}
+	}
+}
+
 // TestIndexWithoutMemory: the keys that are there are not all indexed if that takes more than maxmemory allows.
 func TestIndexWithoutMemory(t *testing.T) {
 	if race.Enabled {
@@ -345,9 +361,16 @@ func TestIndexWithoutMemory(t *testing.T) {
 	c.Want("ft.create i schema t text sortable", "OK")
 	found(c, "i", "*")
 	info := c.Do("FT.INFO", "i").String()
-	if !strings.Contains(info, "OOM failure") {
+	if !strings.Contains(info, "OOM failure") || !strings.Contains(info, "cancelling the scan") {
 		t.Errorf("FT.INFO: %s", info)
 	}
+	c.Do("HELLO", "3")
+	for _, line := range []string{"ft.search i * limit 0 0", "ft.aggregate i * limit 0 1"} {
+		if reply := c.Line(line).String(); !strings.Contains(reply, "Index contains partial data") {
+			t.Errorf("%s has no warning: %s", line, reply)
+		}
+	}
+	c.Do("HELLO", "2")
 	c.Want("ft.dropindex i", "OK")
 	c.Want("config set maxmemory 0", "OK")
 	c.Want("ft.create i schema t text sortable", "OK")
