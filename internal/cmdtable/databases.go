@@ -25,7 +25,7 @@ type DBRef struct {
 
 // Databases appends to dst the databases that a command line reaches while the database selected is selected. hasKeys
 // is whether the line has keys. An argument that is not a number is skipped, because the command will refuse it. The
-// caller must handle DBAll itself. argv must have passed ArityOK.
+// caller must handle DBAll itself. argv must have passed Accepts.
 func (r *Row) Databases(argv [][]byte, selected int, hasKeys bool, dst []DBRef) []DBRef {
 	if r.DBs&DBArg1 != 0 {
 		dst = appendNamedDB(dst, argv, 1)

@@ -8,7 +8,7 @@
 //
 //	family files      build (once)                     used as
 //	string.go  ─┐                                  ┌─> Lookup(name)      10 ns, per command
-//	hash.go    ─┤    IDs, subcommands,             ├─> row.ArityOK, Flags, Cats, Lock
+//	hash.go    ─┤    IDs, subcommands,             ├─> row.Accepts, Flags, Cats, Lock
 //	...        ─┼──> implied categories,   ──> all ┼─> row.RoutingKeys   locks, slots, tracking
 //	sentinel.go─┘    movablekeys, indexes          ├─> row.CheckedKeys   ACL
 //	                                               └─> row.WriteInfo, WriteDocs

@@ -74,7 +74,7 @@ var genericRows = []*Row{
 			{"4.0.7", "`AUTH` logs in to the target"},
 			{"6.0.0", "`AUTH2` logs in to the target with a user name"},
 		}},
-	{Name: "move", Arity: -3, Syntax: "key db [REPLACE@9.2.0]",
+	{Name: "move", Arity: 3, Syntax: "key db [REPLACE@9.2.0]", Extension: oneKeyword("replace"),
 		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateVerbatim,
 		DBs:   DBSelected | DBArg2,
 		Since: "1.0.0", Summary: "Put a key into another database", Complexity: "O(1)",

@@ -34,7 +34,7 @@ const (
 // needs keys and argv has none. It does not allocate if dst has room.
 func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	argc := len(argv)
-	if r.plain.first > 0 && r.ArityOK(argc) {
+	if r.plain.first > 0 && r.Accepts(argv) {
 		keys := r.plainKeys(argc, dst)
 		if len(keys) == len(dst) {
 			return dst, ErrInvalidArguments
@@ -44,7 +44,7 @@ func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	if !r.hasKeys() {
 		return dst, ErrNoKeyArguments
 	}
-	if !r.ArityOK(argc) {
+	if !r.Accepts(argv) {
 		return dst, ErrInvalidArity
 	}
 	base, ok := len(dst), false
@@ -70,7 +70,7 @@ func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 // RoutingKeys appends to dst the keys that the command will touch, with their flags: what must be locked,
 // what decides about the cluster slot, what client tracking remembers. Channels of sharded pub/sub are
 // included, they are routed by slot too. A line that the command will refuse as malformed may have none.
-// argv must have passed ArityOK. It does not allocate if dst has room.
+// argv must have passed Accepts. It does not allocate if dst has room.
 func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	if r.Search != SearchSpecs {
 		return r.keysBySearch(argv, dst)
@@ -98,7 +98,7 @@ func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	base := len(dst)
 	dst, _ = r.KeyIndexes(argv, dst) // a line without keys is no error here
-	if !r.ambiguous || !r.ArityOK(len(argv)) {
+	if !r.ambiguous || !r.Accepts(argv) {
 		return dst
 	}
 	middle := len(dst)

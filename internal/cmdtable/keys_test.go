@@ -157,10 +157,10 @@ func FuzzKeys(f *testing.F) {
 		}
 		got, err := r.KeyIndexes(argv, []KeyRef{before})
 		indexes := check("KeyIndexes", got)
-		if (err == nil) != (len(indexes) > 0 || r.hasKeys() && r.Flags&NoMandatoryKeys != 0 && r.ArityOK(len(argv))) {
+		if (err == nil) != (len(indexes) > 0 || r.hasKeys() && r.Flags&NoMandatoryKeys != 0 && r.Accepts(argv)) {
 			t.Fatalf("KeyIndexes of %s %q: %v, %v", r.FullName(), argv, indexes, err)
 		}
-		if !r.ArityOK(len(argv)) {
+		if !r.Accepts(argv) {
 			return
 		}
 		routing := check("RoutingKeys", r.RoutingKeys(argv, []KeyRef{before}))

@@ -2,7 +2,7 @@ package cmdtable
 
 // Row is everything Vermilion knows about one command or subcommand except its code.
 //
-// The upper two parts are written by hand in the family files; the rest is computed once, when the
+// The upper three parts are written by hand in the family files; the rest is computed once, when the
 // package is initialised. Rows are read-only afterwards and shared by all goroutines.
 type Row struct {
 	Name      string     // lower case; of a subcommand only its own part ("list" of CLIENT LIST)
@@ -17,6 +17,10 @@ type Row struct {
 	Defines   Definition // what it changes, if DefinesIndexes reports true
 	Propagate Propagation
 	Tips      string // hints for clients and proxies, as COMMAND prints them, separated by blanks
+
+	// Extension reports whether the arguments beyond a fixed Arity are an option that Redis does not have. With any
+	// others the command is rejected before it runs or is queued, as in Redis. It is nil for most rows.
+	Extension func(extra [][]byte) bool
 
 	// What only COMMAND DOCS and the tools' help show.
 	Syntax          string // the arguments, in the notation that the package's documentation explains
@@ -72,7 +76,17 @@ func (r *Row) FirstLastStep() (first, last, step int) {
 	return r.legacy.first, r.legacy.last, r.legacy.step
 }
 
-// ArityOK reports whether a command line of argc words, name included, has an acceptable length.
+// Accepts reports whether a command line, name included, has an acceptable length.
+func (r *Row) Accepts(argv [][]byte) bool {
+	return r.ArityOK(len(argv)) || r.Extension != nil && len(argv) > r.Arity && r.Extension(argv[r.Arity:])
+}
+
+// oneKeyword returns an Extension that consists of a single keyword.
+func oneKeyword(keyword string) func(extra [][]byte) bool {
+	return func(extra [][]byte) bool { return len(extra) == 1 && equalFold(extra[0], keyword) }
+}
+
+// ArityOK is Accepts for a command line of argc words that does not use the row's Extension.
 func (r *Row) ArityOK(argc int) bool {
 	return argc == r.Arity || r.Arity < 0 && argc >= -r.Arity
 }

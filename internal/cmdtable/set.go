@@ -59,7 +59,7 @@ var setRows = []*Row{
 		Propagate: PropagateVerbatim,
 		Since:     "1.0.0", Summary: "Store the members that all sets share",
 		Complexity: "O(N*M) at worst, N members of the smallest set, M sets"},
-	{Name: "sismember", Arity: -3, Syntax: "key member [XX@9.2.0]",
+	{Name: "sismember", Arity: 3, Syntax: "key member [XX@9.2.0]", Extension: oneKeyword("xx"),
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO),
 		Since: "1.0.0", Summary: "Tell whether a set has a member", Complexity: "O(1)",
 		History: []Change{{"9.2.0", "Option `XX`, as in Valkey"}}},

@@ -115,7 +115,7 @@ func TestArityMatchesArguments(t *testing.T) {
 			t.Errorf("%s: arity %d, but the arguments take %d words", r.FullName(), r.Arity, words)
 		}
 		variable := slices.ContainsFunc(r.args(), func(a Arg) bool { return a.Flags&(Optional|Multiple) != 0 })
-		if r.Arity > 0 && variable {
+		if r.Arity > 0 && variable && r.Extension == nil {
 			t.Errorf("%s has a fixed arity and variable arguments", r.FullName())
 		}
 	})

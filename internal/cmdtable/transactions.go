@@ -5,10 +5,11 @@ var transactionsRows = []*Row{
 	{Name: "discard", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy,
 		Since: "2.0.0", Summary: "Give up a transaction and what was queued for it",
 		Complexity: "O(N), N commands queued"},
-	{Name: "exec", Arity: -1, Syntax: `[condition@9.2.0: IFEQ <key value> | IFNE <key value> |
+	{Name: "exec", Arity: 1, Syntax: `[condition@9.2.0: IFEQ <key value> | IFNE <key value> |
 			NX nonexisting-key:key | XX existing-key:key]...`,
-		Flags: NoScript | Loading | Stale | SkipSlowlog | NoMandatoryKeys,
-		Keys:  []KeySpec{{Flags: RO | Access, Notes: "Each condition has its key"}}, Search: SearchExec,
+		Extension: beginsWithCondition,
+		Flags:     NoScript | Loading | Stale | SkipSlowlog | NoMandatoryKeys,
+		Keys:      []KeySpec{{Flags: RO | Access, Notes: "Each condition has its key"}}, Search: SearchExec,
 		// The keys of the queued commands are locked, too, all before the first runs. One queued command of LockSelf or
 		// LockWorld makes it LockWorld.
 		Lock:  LockKeys,
@@ -22,4 +23,10 @@ var transactionsRows = []*Row{
 		Flags: NoScript | Loading | Stale | Fast | AllowBusy, Keys: []KeySpec{{Flags: RO, Index: 1, Last: -1}},
 		Since: "2.2.0", Summary: "Let the next EXEC fail if one of these keys changes before it",
 		Complexity: "O(1) per key"},
+}
+
+// beginsWithCondition reports whether the arguments of EXEC are meant as conditions. EXEC checks their syntax itself.
+func beginsWithCondition(args [][]byte) bool {
+	first := args[0]
+	return equalFold(first, "ifeq") || equalFold(first, "ifne") || equalFold(first, "nx") || equalFold(first, "xx")
 }

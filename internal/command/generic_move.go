@@ -110,11 +110,7 @@ func move(c *Ctx) {
 		c.Error(errMoveCluster)
 		return
 	}
-	replace := len(c.Args) == 4 && c.Is(3, "replace")
-	if len(c.Args) > 3 && !replace {
-		c.wrongArity()
-		return
-	}
+	replace := len(c.Args) > 3
 	db, ok := c.dbArg(2)
 	if ok && db != c.DB {
 		c.W.Stats.Unclustered++

@@ -77,7 +77,7 @@ func (r *runner) run(argv [][]byte) []byte {
 	if row == nil || r.handlers[row.ID] == nil {
 		r.t.Fatalf("unknown command %q", argv)
 	}
-	if !row.ArityOK(len(argv)) {
+	if !row.Accepts(argv) {
 		return []byte("-ERR wrong number of arguments for '" + row.FullName() + "' command\r\n")
 	}
 	c.Reset()

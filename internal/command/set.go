@@ -203,10 +203,6 @@ func replyHas(c *Ctx, s types.Set, member []byte) {
 // sismember is SISMEMBER key member [XX]. XX tells a key that is not there from a set without the member.
 func sismember(c *Ctx) {
 	exists := len(c.Args) > 3
-	if exists && (len(c.Args) > 4 || !c.Is(3, "xx")) {
-		c.wrongArity()
-		return
-	}
 	switch s, ok := c.setToRead(); {
 	case !ok:
 	case exists && s.IsNil():

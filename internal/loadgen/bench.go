@@ -404,7 +404,7 @@ func (b *bench) checkKeys(line []string) {
 		argv[i] = []byte(a)
 	}
 	row := cmdtable.Lookup(argv[0])
-	if row == nil || !row.ArityOK(len(argv)) {
+	if row == nil || !row.Accepts(argv) {
 		return // the server will say so
 	}
 	for _, k := range row.RoutingKeys(argv, nil) {

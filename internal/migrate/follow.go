@@ -120,7 +120,7 @@ func (f *follower) recall() error {
 func (f *follower) take(args [][]byte, offset int64) error {
 	name := "" // of a command that is not known
 	row := cmdtable.Lookup(args[0])
-	if row != nil && row.ArityOK(len(args)) {
+	if row != nil && row.Accepts(args) {
 		name = row.Name
 	}
 	f.at = offset
@@ -267,7 +267,7 @@ func withoutIdempotency(args [][]byte) [][]byte {
 // keysOf returns the keys of a command. One that is not known is taken to have one, as most have.
 func keysOf(row *cmdtable.Row, args [][]byte, room []cmdtable.KeyRef) []cmdtable.KeyRef {
 	switch {
-	case row != nil && row.ArityOK(len(args)):
+	case row != nil && row.Accepts(args):
 		return row.RoutingKeys(args, room)
 	case len(args) > 1:
 		return append(room, cmdtable.KeyRef{Pos: 1, Flags: cmdtable.RW})

@@ -333,7 +333,7 @@ func aclDryRun(s *engine.Session, c *command.Ctx) {
 	case row == nil:
 		c.Error("ERR Command '" + engine.Shown(argv[0]) + "' not found")
 		return
-	case !row.ArityOK(len(argv)):
+	case !row.Accepts(argv):
 		c.Error("ERR wrong number of arguments for '" + row.FullName() + "' command")
 		return
 	}

@@ -171,7 +171,7 @@ func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.
 		return nil
 	}
 	s.LastRow = row
-	if !row.ArityOK(len(c.Args)) {
+	if !row.Accepts(c.Args) {
 		l.Stats[row.ID].Rejected++
 		s.rejectMalformed(c, row, "ERR wrong number of arguments for '"+row.FullName()+"' command")
 		return nil

@@ -131,6 +131,18 @@ func TestTransactionsAgainstRedis(t *testing.T) {
 	}
 }
 
+// Commands that have an option of Valkey's reject other extra arguments before they run or are queued, as in Redis.
+func TestExtraArguments(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Want("exec x", "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
+	c.Want("multi", "OK")
+	c.Want("sismember s m xx", "QUEUED")
+	c.Want("sismember s m x", "-ERR wrong number of arguments for 'sismember' command")
+	c.Want("move k 1 replace x", "-ERR wrong number of arguments for 'move' command")
+	c.Want("exec", "-EXECABORT Transaction discarded because of previous errors.")
+	c.Want("sismember s m xx", "-1")
+}
+
 // TestExecConditions: EXEC runs nothing unless all its conditions hold.
 func TestExecConditions(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
@@ -212,7 +224,8 @@ func TestStatisticsOfTransactions(t *testing.T) {
 	for _, line := range strings.Split("config resetstat|multi|set k v|incr k|sadd k x|get k|exec|exec|discard|multi|nosuch|get k|exec|"+
 		"exec|multi|get|discard|multi|multi|watch k|exec|watch k|set k 1|multi|get k|exec|config set maxmemory 1|multi|"+
 		"get k|"+
-		"set k 1|exec|config set maxmemory 0|multi|shutdown|exec|multi|keys *|flushall|exec", "|") {
+		"set k 1|exec|config set maxmemory 0|multi|shutdown|exec|multi|keys *|flushall|exec|"+
+		"exec x|sismember s m x|move k 1 x|multi|sismember s m x|exec|multi|get k|exec x", "|") {
 		oracle.Do(servertest.Words(line)...)
 		ours.Line(line)
 	}

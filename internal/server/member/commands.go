@@ -282,7 +282,7 @@ func (m *Node) meet(c *command.Ctx) {
 
 func (m *Node) replicate(c *command.Ctx) {
 	if len(c.Args) > 3 {
-		if len(c.Args) != 4 || !c.Is(2, "no") || !c.Is(3, "one") {
+		if !c.Is(2, "no") { // the row has checked ONE
 			c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 			return
 		}

@@ -81,7 +81,7 @@ func (r *replayer) command(row *cmdtable.Row, args [][]byte) error {
 	if row == scripting.SelectRow {
 		return r.selectDB(args)
 	}
-	if !row.ArityOK(len(args)) {
+	if !row.Accepts(args) {
 		return fmt.Errorf("wrong number of arguments for the command '%s': %d", row.FullName(), len(args)-1)
 	}
 	h := r.persist.scripts.ReplayHandler(row)

@@ -196,7 +196,7 @@ func (r *scriptRun) refuse(row *cmdtable.Row) string {
 	switch {
 	case row == nil:
 		return errUnknownScripted
-	case !row.ArityOK(len(c.Args)):
+	case !row.Accepts(c.Args):
 		return "ERR Wrong number of args calling Redis command from script"
 	case row.Flags&cmdtable.NoScript != 0 && !r.scripts.AllowAll:
 		return "ERR This Redis command is not allowed from script"
@@ -267,7 +267,7 @@ func (r *scriptRun) Allowed(args [][]byte) (known, complete, allowed bool) {
 	if row == nil || !r.scripts.Offers(row) {
 		return false, false, false
 	}
-	if !row.ArityOK(len(args)) {
+	if !row.Accepts(args) {
 		return true, false, false
 	}
 	if r.out.User == nil {
