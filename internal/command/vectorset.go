@@ -157,6 +157,10 @@ type vectorOptions struct {
 	attributes []byte
 }
 
+// linkedInline is the size up to which VADD links an element itself. That is quicker than to wake another goroutine,
+// and elements that are linked concurrently would not become each other's neighbours.
+const linkedInline = 16
+
 // vadd is VADD key [REDUCE dim] FP32 blob|VALUES n x ... element [CAS] [NOQUANT|Q8|BIN] [EF n] [SETATTR json] [M n].
 // CAS is ignored: Redis searches for neighbours in another thread then.
 func vadd(c *Ctx) {
@@ -191,6 +195,9 @@ func vadd(c *Ctx) {
 		v = r.Apply(v)
 	}
 	created := s.Add(c.Args[at], v, o.attributes, o.effort)
+	if s.Len() <= linkedInline {
+		s.Graph().Link(1)
+	}
 	c.W.LinkSoon(s.Graph())
 	c.vectorChanged()
 	c.Bool(created)
@@ -476,10 +483,8 @@ func vlinks(c *Ctx) {
 		return
 	}
 	g := s.Graph()
-	near := g.Neighbours(nil, n, 0)
-	if len(near) == 0 { // it waits to be linked
-		s.Link()
-	}
+	s.Link() // any element that still waits may become a neighbour of this one
+	var near []graph.Node
 	c.Array(g.Level(n) + 1)
 	for level := g.Level(n); level >= 0; level-- {
 		near = g.Neighbours(near[:0], n, level)

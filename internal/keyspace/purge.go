@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/types"
 )
 
 const (
@@ -17,6 +18,9 @@ const (
 func (s *Space) Purge(w *Worker, budget time.Duration) {
 	pace := NewPace()
 	for i := range s.shards {
+		for s.trimVectorSets(w, i) && pace.Worked() <= budget {
+			pace.Step(budget / turnRests)
+		}
 		spare := 0
 		s.onArena(w, i, func(a *arena.Arena) { spare = a.Spare() })
 		for left := min(spare, max(spare/purgePart, purgeStep)); left > 0; left -= purgeStep {
@@ -27,6 +31,12 @@ func (s *Space) Purge(w *Worker, budget time.Duration) {
 			pace.Step(budget / turnRests)
 		}
 	}
+}
+
+// trimVectorSets is types.TrimVectorSets for shard i.
+func (s *Space) trimVectorSets(w *Worker, i int) (more bool) {
+	s.onArena(w, i, func(a *arena.Arena) { more = types.TrimVectorSets(a) })
+	return more
 }
 
 // onArena calls f with the arena of shard i, under its lock.

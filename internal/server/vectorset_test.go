@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -73,5 +74,36 @@ func TestRecallOfVectorSet(t *testing.T) {
 	exact, found := c.Line("VSIM v "+query+" TRUTH"), c.Line("VSIM v "+query+" RECALL 1")
 	if exact.String() != found.String() {
 		t.Errorf("RECALL 1 finds %s, TRUTH %s", found, exact)
+	}
+}
+
+// TestLinksOfNewElements: VLINKS shows the elements that VADD has acknowledged, however soon it follows.
+func TestLinksOfNewElements(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	neighbours := func(name string, commands ...string) (names []string) {
+		c.Line("MULTI")
+		for _, line := range append(commands, "VLINKS v "+name) {
+			c.Line(line)
+		}
+		levels := c.Line("EXEC").Elems[len(commands)].Elems
+		for _, n := range levels[len(levels)-1].Elems {
+			names = append(names, n.Str)
+		}
+		slices.Sort(names)
+		return names
+	}
+	got := neighbours("a", "VADD v VALUES 2 1 0 a", "VADD v VALUES 2 1 1 b", "VADD v VALUES 2 0 1 c")
+	if !slices.Equal(got, []string{"b", "c"}) {
+		t.Errorf("in a set of three, a has the neighbours %v", got)
+	}
+	for i := range 30 {
+		c.Line(fmt.Sprintf("VADD v VALUES 2 -1 %d far%d", i, i))
+	}
+	for i := range 10 {
+		name := fmt.Sprint("near", i)
+		got := neighbours("a", fmt.Sprintf("VADD v VALUES 2 1 %g %s", -1+float64(i)/11, name))
+		if !slices.Contains(got, name) {
+			t.Errorf("a has the neighbours %v, without %s", got, name)
+		}
 	}
 }

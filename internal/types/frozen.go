@@ -98,12 +98,15 @@ type outside struct {
 	frozen  map[arena.Ref]*Frozen // what is frozen and still has its entry
 	vectors map[arena.Ref]*vectors
 	totals  VectorTotals // of vectors
+
+	untrimmed map[*vectors]struct{} // see TrimVectorSets
 }
 
 func outsideOf(a *arena.Arena) *outside {
 	o, ok := a.Attached.(*outside)
 	if !ok {
 		o = &outside{frozen: map[arena.Ref]*Frozen{}, vectors: map[arena.Ref]*vectors{}}
+		o.untrimmed = map[*vectors]struct{}{}
 		a.Attached = o
 	}
 	return o

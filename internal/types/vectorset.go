@@ -42,7 +42,6 @@ type vectors struct {
 	id         int                             // no two sets have the same
 	added      int                             // nodes that there have been
 	places     int                             // more than the number of any node that has had an element
-	levels     [mostLevels]int                 // by level, the elements that have no higher one
 	columns    []*expr.Column                  // of fields that searches have asked for, the last used last
 	scratch    expr.Matcher                    // to read fields
 	searches   searches
@@ -176,7 +175,6 @@ func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort 
 	if !found {
 		n := s.graph.AddWith(effort, graph.Floats(vector))
 		s.insert(name, attributes, n)
-		s.levels[s.graph.Level(n)]++
 		s.changed()
 		return true
 	}
@@ -187,7 +185,6 @@ func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort 
 	s.keep(old)
 	n := s.graph.AddWith(effort, graph.Floats(vector))
 	s.replace(p, name, attributes, n)
-	s.levels[s.graph.Level(n)]++
 	s.drop(old)
 	s.added++
 	s.changed()
@@ -261,7 +258,6 @@ func (s VectorSet) Remove(name []byte) bool {
 
 // drop removes a node whose element has gone, or has another one.
 func (s VectorSet) drop(n graph.Node) {
-	s.levels[s.graph.Level(n)]--
 	s.setElement(s.a, n, 0)
 	s.graph.Delete(n)
 }
@@ -303,7 +299,7 @@ func (s VectorSet) Added() int { return s.added }
 
 // TopLevel is the highest level of the graph on which an element is.
 func (s VectorSet) TopLevel() (level int) {
-	for i, n := range s.levels {
+	for i, n := range s.graph.Levels() {
 		if n != 0 {
 			level = i
 		}

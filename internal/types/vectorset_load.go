@@ -128,7 +128,7 @@ func (l *elementLoader) load() error {
 		return err
 	}
 	s := l.into
-	s.graph, s.levels, s.added = share(g), l.nodes.levels, l.elements
+	s.graph, s.added = share(g), l.elements
 	s.charge(s.a)
 	return nil
 }
@@ -223,7 +223,6 @@ type nodeLoader struct {
 	budget *budget.Budget
 	into   *graph.Loader
 	node   graph.Saved // scratch: views of a batch
-	levels [mostLevels]int
 	err    error
 }
 
@@ -334,7 +333,6 @@ func (l *nodeLoader) add(b *nodeBatch) error {
 		if _, err := l.into.Add(&l.node); err != nil {
 			return err
 		}
-		l.levels[len(l.node.Links)-1]++
 		from = to
 	}
 	return nil

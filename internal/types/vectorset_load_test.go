@@ -23,7 +23,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 		s.Add([]byte(nameOf(i)), vector, []byte([]string{"", "{}"}[i%2]), 10)
 	}
 	s.Link()
-	want, levels, saved := textOf(s), s.levels, &partsVisitor{}
+	want, levels, saved := textOf(s), s.graph.Levels(), &partsVisitor{}
 	Visit(a, temp.at, saved)
 	temp.Free()
 	good := saved.parts.list
@@ -32,7 +32,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = VectorSetOf(a, loaded.at)
-	if textOf(s) != want || s.levels != levels || s.WithAttributes() != elements/2 || s.Added() != elements {
+	if textOf(s) != want || s.graph.Levels() != levels || s.WithAttributes() != elements/2 || s.Added() != elements {
 		t.Error("another set was loaded")
 	}
 	loaded.Free()

@@ -45,10 +45,34 @@ func VectorTotalsOf(a *arena.Arena) VectorTotals { return outsideOf(a).totals }
 // charge tells the arena how much memory v has now, and brings its totals up to date.
 func (v *vectors) charge(a *arena.Arena) {
 	now := VectorTotals{Sets: 1, Bytes: v.bytes()}
-	for _, n := range v.levels {
-		now.Elements += n
+	if v.graph != nil {
+		now.Elements = v.graph.Len()
+		if v.graph.Reclaimable() > 0 {
+			outsideOf(a).untrimmed[v] = struct{}{}
+		}
 	}
 	v.count(a, now)
+}
+
+// TrimVectorSets releases the memory of removed elements that searches or snapshots have held on to, for a few vector
+// sets of an arena. It reports whether another call may release more right away.
+func TrimVectorSets(a *arena.Arena) (more bool) {
+	const maxSets = 16
+	untrimmed, seen := outsideOf(a).untrimmed, 0
+	for v := range untrimmed { // in random order, so each set has its turn
+		if v.graph != nil {
+			more = v.graph.Trim()
+			v.charge(a)
+		}
+		if v.graph == nil || v.graph.Reclaimable() == 0 {
+			delete(untrimmed, v)
+		}
+		seen++
+		if more || seen == maxSets {
+			break
+		}
+	}
+	return more
 }
 
 func (v *vectors) count(a *arena.Arena, now VectorTotals) {
@@ -78,6 +102,7 @@ func freeVectors(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	v.searches.freeDropped(a, 1)
 	v.count(a, VectorTotals{})
 	delete(outsideOf(a).vectors, root)
+	delete(outsideOf(a).untrimmed, v)
 	return true
 }
 
@@ -141,11 +166,10 @@ func vectorsWeight(a *arena.Arena, root arena.Ref) int {
 func moveVectors(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	old := vectorsAt(from, root) // which is freed when no search reads it any more
 	v := &vectors{
-		graph: old.graph, reduction: old.reduction, attributes: old.attributes, added: old.added, levels: old.levels,
+		graph: old.graph, reduction: old.reduction, attributes: old.attributes, added: old.added,
 		attributeBytes: old.attributeBytes,
 	}
 	old.graph = nil
-	old.levels = [len(old.levels)]int{}
 	old.charge(from)
 	return newVectorRoot(into, v)
 }

@@ -339,3 +339,35 @@ func TestReduction(t *testing.T) {
 		}
 	}
 }
+
+// TestVectorSetShrinks: a set releases the memory of removed elements, at once or when a snapshot has read them.
+func TestVectorSetShrinks(t *testing.T) {
+	const elements = 3000
+	for _, snapshot := range []bool{false, true} {
+		a, rng := pairsArena(t), rand.New(rand.NewPCG(1, 2))
+		temp, s := newTestVectors(a, nil)
+		for i := range elements {
+			s.Add(fmt.Append(nil, i), []float32{rng.Float32(), rng.Float32(), rng.Float32(), 1}, nil, 10)
+			s.Link()
+		}
+		full := a.Used()
+		var frozen *Frozen
+		if snapshot {
+			frozen = Freeze(a, temp.at)
+		}
+		for _, i := range rng.Perm(elements)[elements/20:] {
+			s.Remove(fmt.Append(nil, i))
+		}
+		want := textOf(s)
+		if snapshot {
+			for !frozen.Step(64, &partsVisitor{}) {
+			}
+			for TrimVectorSets(a) {
+			}
+		}
+		if a.Used() > full/5 || textOf(s) != want {
+			t.Errorf("snapshot %v: a twentieth of the elements has %d of %d bytes", snapshot, a.Used(), full)
+		}
+		temp.Free()
+	}
+}

@@ -4,6 +4,12 @@ import "slices"
 
 // Delete removes a vector. Searches that have begun before may still find it.
 func (g *Graph) Delete(n Node) {
+	g.remove(n)
+	g.trimStep() // once remove has left the graph, or its searcher would keep the node from being freed
+}
+
+// remove takes a node out of the graph and retires it.
+func (g *Graph) remove(n Node) {
 	s := g.enter()
 	if s == nil {
 		return
@@ -17,6 +23,7 @@ func (g *Graph) Delete(n Node) {
 	g.preserve(n)
 	x.store(flags &^ alive)
 	g.count.Add(-1)
+	g.store.levels[flags&levelBits]--
 	if flags&linked == 0 {
 		g.waiting.remove(n)
 		delete(g.efforts, n)
@@ -33,13 +40,18 @@ func (g *Graph) Delete(n Node) {
 // bridge takes a node out of its neighbours' links and links these with each other where the way led over the node. The
 // node's own links stay for the searches that are there.
 func (g *Graph) bridge(s *searcher, n Node, level int) {
-	var near []Node
-	near = g.Neighbours(near, n, level)
+	near := s.view.neighbours(nil, n, level)
 	for _, m := range near {
 		g.preserve(m)
 		removeLink(s.view.links(m, level), n)
 	}
-	for _, m := range near {
+	unbridged := near
+	if level == 0 {
+		if heir := s.view.linkedTwin(n); heir != 0 {
+			unbridged = g.inherit(s.view, heir, slices.Clone(near))
+		}
+	}
+	for _, m := range unbridged {
 		g.linkNearest(s, m, near, level)
 	}
 	if level == 0 {

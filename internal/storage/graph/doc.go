@@ -17,6 +17,8 @@
 // linked with another. Nothing is marked as deleted and cleaned up later, and a graph whose vectors were all replaced
 // twice answers as well as before. Redis refuses files in which a link has no counterpart.
 //
+// Identical vectors form a chain that counts as one node (twins.go).
+//
 // A new vector is found at once, because searches look at all that wait, but it is linked later (Link), by whoever has
 // time. That takes as long as two searches. Who adds vectors faster than that has to wait (Crowded).
 //
@@ -39,7 +41,8 @@
 //
 // A vector costs about 175 bytes beside itself: 32 links of 4 bytes, 12 bytes of state, a third of 16 links for higher
 // levels, and what is left over in the last chunk. It lies in arenas outside Go's heap (see store), as many as it
-// takes. A graph uses the places of deleted vectors again; it gives memory back when it is closed.
+// takes. A graph uses the places of deleted vectors again, and releases their memory once more than an eighth of it
+// is unused (array.go). Nodes keep their numbers when that happens.
 //
 // # What is near
 //

@@ -51,7 +51,9 @@ type Graph struct {
 	queued  atomic.Bool  // see Enqueue
 	efforts map[Node]int // of those that wait and were added by AddWith
 	frozen  []*Frozen
-	closed  atomic.Bool
+	// reclaimable is the result of Reclaimable.
+	reclaimable atomic.Int64
+	closed      atomic.Bool
 	// postponed is the first node whose links Relink has yet to decide about; 0: there is none. See Postpone.
 	postponed atomic.Uint32
 	recall    atomic.Pointer[experience] // nil: Measure was not called yet
@@ -73,12 +75,6 @@ func (e *entry) raise(n Node, level int) {
 	if before, highest := e.get(); before == 0 || level > highest {
 		e.set(n, level)
 	}
-}
-
-// retired is a deleted node and the time on the clock from which on searches can't come to it.
-type retired struct {
-	node Node
-	at   uint64
 }
 
 // New makes an empty graph, which Close frees.
@@ -113,6 +109,7 @@ func (g *Graph) AddWith(effort int, vector []byte) Node {
 	}
 	g.store.settle(n, code, norm, g.store.randomLevel())
 	g.count.Add(1)
+	g.noteReclaimable()
 	if !g.store.view.Load().options.Flat && !g.isPostponed(n) {
 		g.waiting.add(n)
 		if effort != 0 {
@@ -122,29 +119,20 @@ func (g *Graph) AddWith(effort int, vector []byte) Node {
 	return n
 }
 
-// reclaim makes the places of deleted nodes free that no search and no reader of a frozen graph can come to.
-func (g *Graph) reclaim() {
-	if len(g.retired) == 0 {
-		return
-	}
-	oldest := g.oldestSearch()
-	i := 0
-	for ; i < len(g.retired) && g.retired[i].at <= oldest && !g.isAhead(g.retired[i].node); i++ {
-		g.store.giveBack(g.retired[i].node)
-	}
-	g.retired = g.retired[i:]
-}
-
 // Distance is that between a vector of the graph and another one, which has the form that Add wants.
 func (g *Graph) Distance(n Node, query []byte) float32 {
-	v := g.store.view.Load()
+	s := g.pin()
+	defer s.leave()
+	v := s.view
 	code, _ := v.encode(nil, query)
 	return v.distance(n, unsafe.Pointer(unsafe.SliceData(code)))
 }
 
 // Precise is Distance with all digits, in a graph of FP64, whose searches compare the first seven.
 func (g *Graph) Precise(n Node, query []byte) float64 {
-	v := g.store.view.Load()
+	s := g.pin()
+	defer s.leave()
+	v := s.view
 	code, _ := v.encode(nil, query)
 	a, b := numbers[float64](code), numbers[float64](v.raw(n))
 	if v.options.Metric == L2 {
@@ -155,8 +143,9 @@ func (g *Graph) Precise(n Node, query []byte) float64 {
 
 // Between is the distance between two vectors of the graph, as in Hit.
 func (g *Graph) Between(a, b Node) float32 {
-	v := g.store.view.Load()
-	return v.distance(a, v.vector(b))
+	s := g.pin()
+	defer s.leave()
+	return s.view.distance(a, s.view.vector(b))
 }
 
 func (v *view) distance(n Node, to unsafe.Pointer) float32 {
@@ -167,7 +156,9 @@ func (v *view) distance(n Node, to unsafe.Pointer) float32 {
 
 // Has says whether a node's vector is the same as another one, as far as the graph can tell them apart.
 func (g *Graph) Has(n Node, vector []byte) bool {
-	v := g.store.view.Load()
+	s := g.pin()
+	defer s.leave()
+	v := s.view
 	code, _ := v.encode(nil, vector)
 	return bytes.Equal(v.raw(n), code[:vectorBytes(v.options)])
 }
@@ -175,19 +166,26 @@ func (g *Graph) Has(n Node, vector []byte) bool {
 // Vector appends a vector to dst as far as a graph of FP32, Q8 or BIN knows it: of length 1 if the metric is an angle,
 // and with the precision of its code, which for BIN leaves 1 and -1. The one that was added was Norm times as long.
 func (g *Graph) Vector(dst []float32, n Node) []float32 {
-	v := g.store.view.Load()
+	s := g.pin()
+	defer s.leave()
+	v := s.view
 	return decode(dst, v.raw(n), v.scaleOf(n), v.options)
 }
 
 // Norm is the length of the vector that was added; 1 for one that is all zero, and if lengths do not matter.
-func (g *Graph) Norm(n Node) float32 { return g.store.view.Load().state(n).norm }
+func (g *Graph) Norm(n Node) float32 {
+	s := g.pin()
+	defer s.leave()
+	return s.view.state(n).norm
+}
 
 // Raw appends to dst the bytes of a vector as they are kept: little-endian numbers, signed bytes (Q8), or words of 64
 // bits, the first dimension in the lowest bit (BIN). UINT8 has each byte less 128. scale is the absolute value for
 // which 127 stands in Q8, otherwise 0. Redis calls it range.
 func (g *Graph) Raw(dst []byte, n Node) (raw []byte, scale float32) {
-	v := g.store.view.Load()
-	return append(dst, v.raw(n)...), v.scaleOf(n)
+	s := g.pin()
+	defer s.leave()
+	return append(dst, s.view.raw(n)...), s.view.scaleOf(n)
 }
 
 func (v *view) scaleOf(n Node) float32 {
@@ -201,20 +199,25 @@ func (v *view) raw(n Node) []byte {
 	return unsafe.Slice((*byte)(v.vector(n)), vectorBytes(v.options))
 }
 
-// Level is the highest level on which a node is, from 0 to 16.
-func (g *Graph) Level(n Node) int { return int(g.store.view.Load().state(n).load() & levelBits) }
+// Level is the highest level on which a node is, from 0 to 16. It may fall to 0 when the node is linked.
+func (g *Graph) Level(n Node) int {
+	s := g.pin()
+	defer s.leave()
+	return s.view.level(n)
+}
+
+// Levels returns, by level, the number of nodes that have no higher one.
+func (g *Graph) Levels() [maxLevel + 1]int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.store.levels
+}
 
 // Neighbours appends to dst the nodes with which n is linked on a level. A node that waits to be linked has none.
 func (g *Graph) Neighbours(dst []Node, n Node, level int) []Node {
-	links := g.store.view.Load().links(n, level)
-	for i := range links {
-		other := Node(atomic.LoadUint32(&links[i]))
-		if other == 0 {
-			break
-		}
-		dst = append(dst, other)
-	}
-	return dst
+	s := g.pin()
+	defer s.leave()
+	return s.view.neighbours(dst, n, level)
 }
 
 // Options are those that the graph was made with, defaults filled in.
@@ -223,13 +226,6 @@ func (g *Graph) Options() Options { return g.store.view.Load().options }
 // Len is the number of vectors.
 func (g *Graph) Len() int { return int(g.count.Load()) }
 
-// Bytes is the memory that the graph has, in bytes.
-func (g *Graph) Bytes() int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.store.bytes
-}
-
 // Closed says that Close was called. A long search may look at it, because nobody wants its result then.
 func (g *Graph) Closed() bool { return g.closed.Load() }
 
@@ -237,21 +233,4 @@ func (g *Graph) Closed() bool { return g.closed.Load() }
 func (g *Graph) Close() {
 	g.closed.Store(true)
 	g.release()
-}
-
-// release gives the memory of a closed graph back if no search is left in it.
-func (g *Graph) release() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.oldestSearch() != ^uint64(0) || len(g.frozen) > 0 {
-		return
-	}
-	g.waiting.forget()
-	blocks, bytes := g.store.blocks, g.store.bytes
-	g.store.blocks, g.store.bytes = nil, 0
-	if bytes > purgeStep { // the system takes a fifth of a second for a gigabyte
-		go crash.Guarded(func() { freeAll(blocks) })()
-		return
-	}
-	freeAll(blocks)
 }

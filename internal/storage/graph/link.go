@@ -82,6 +82,7 @@ func (s *searcher) refresh(g *Graph) {
 // link finds neighbours for a node on each of its levels, without the lock, and then links them.
 func (s *searcher) link(g *Graph, n Node, effort int) {
 	level := int(s.view.state(n).load() & levelBits)
+	s.exhaustive = g.Len() <= s.view.options.Links/2+1
 	for done := false; !done; {
 		s.query = s.view.vector(n)
 		top := s.descend(g, level)
@@ -92,7 +93,11 @@ func (s *searcher) link(g *Graph, n Node, effort int) {
 			s.walkQuickly(l, effort)
 			s.chosen[l] = s.choose(s.chosen[l], n, l)
 		}
-		done = g.connectAll(s, n, level, top)
+		twin := Node(0)
+		if !s.exhaustive {
+			twin = s.queuedTwin(n)
+		}
+		done = g.connectAll(s, n, twin, level, top)
 	}
 }
 
@@ -105,10 +110,10 @@ type choice struct {
 // choose appends those of the queue to chosen, which is empty, that are to be neighbours of n on a level: the nearest
 // first, and none that is nearer to one that was taken than to n, because the way leads over that one. So there are
 // neighbours in each direction. On level 0 they are three quarters of what has room, so that some is left for nodes
-// that come later.
+// that come later. In a graph of a few nodes all are chosen, as in Redis.
 //
-// Twins, vectors like n itself, show no direction. They get few links and drive nobody away; else a thousand of them
-// would know each other only, and a search that comes there would not get out again.
+// Vectors that are the same as n but for rounding show no direction. They get few links and drive nobody away; else a
+// thousand of them would know each other only, and a search that comes there would not get out again.
 func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
 	most, twins := s.view.options.Links, 0
 	if level == 0 {
@@ -130,7 +135,7 @@ func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
 			}
 			continue
 		}
-		if s.hasNearer(m, c, chosen[twins:]) {
+		if !s.exhaustive && s.hasNearer(m, c, chosen[twins:]) {
 			continue
 		}
 		if victim, ok := s.makeRoom(m, c, level, s.view.options.Links/2); ok {
@@ -190,9 +195,9 @@ func (s *searcher) makeRoom(m Node, than candidate, level, enough int) (victim N
 	return worst.node(), worst != 0
 }
 
-// connectAll links a node with those that were chosen for it. It says no if another search is needed, because the graph
-// had no links when that for the node began.
-func (g *Graph) connectAll(s *searcher, n Node, own, top int) (done bool) {
+// connectAll links a node with its twin if it has one, or else with those that were chosen for it. It says no if
+// another search is needed, because the graph had no links when that for the node began.
+func (g *Graph) connectAll(s *searcher, n, twin Node, own, top int) (done bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s.refresh(g)
@@ -204,9 +209,13 @@ func (g *Graph) connectAll(s *searcher, n Node, own, top int) (done bool) {
 	if entry != 0 && top < 0 {
 		return false
 	}
-	for level, near := range s.chosen {
-		for _, c := range near {
-			g.connect(s, n, c, level)
+	if twin != 0 && s.view.isUnlinked(n) && g.chain(s, n, twin) {
+		own = 0
+	} else {
+		for level, near := range s.chosen {
+			for _, c := range near {
+				g.connect(s, n, c, level)
+			}
 		}
 	}
 	links := s.view.links(n, 0)

@@ -63,12 +63,12 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 		return 0, fmt.Errorf("vector %d has %d bytes instead of %d", s.ID, len(s.Vector), size)
 	case len(s.Links) < 1 || len(s.Links) > maxLevel+1:
 		return 0, fmt.Errorf("vector %d is on %d levels", s.ID, len(s.Links))
-	case len(l.aliases) >= min(l.most, mostPlaces-1):
+	case len(l.aliases) >= min(l.most, maxRecords-1):
 		return 0, errors.New("more vectors than announced")
 	}
 	l.aliases = append(l.aliases, l.aliasOf(s.ID))
 	l.growAhead()
-	n := l.g.store.unusedPlace()
+	n := l.g.store.place()
 	v := l.settle(n, s)
 	for level, ids := range s.Links {
 		if err := l.link(v.links(n, level), n, level, ids); err != nil {
@@ -94,6 +94,7 @@ func (l *Loader) settle(n Node, s *Saved) *view {
 	if level > 0 {
 		x.upper = l.g.store.takeRuns(level)
 	}
+	l.g.store.levels[level]++
 	v := l.g.store.view.Load()
 	*v.state(n) = x
 	code := unsafe.Slice((*byte)(v.vector(n)), v.stride)
@@ -117,10 +118,10 @@ func (l *Loader) growAhead() {
 	s := &l.g.store
 	for s.next >= aheadFrom && uint32(s.next) >= l.cleared {
 		l.clearing.Wait()
-		l.cleared = s.view.Load().places
+		l.cleared = s.nodes.len()
 		var vectors, rests [][]byte
-		for i := 0; i < aheadChunks && int(s.view.Load().places) <= l.most; i++ {
-			s.grow(func(v, rest []byte) { vectors, rests = append(vectors, v), append(rests, rest) })
+		for i := 0; i < aheadChunks && int(s.nodes.len()) <= l.most; i++ {
+			s.nodes.grow(func(v, rest []byte) { vectors, rests = append(vectors, v), append(rests, rest) })
 		}
 		l.clearing.Go(func() {
 			defer crash.Guard()

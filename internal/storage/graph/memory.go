@@ -24,11 +24,12 @@ const (
 	purgeStep  = 4 << 20  // bytes
 )
 
-// block is a piece of memory that does not move.
+// block is a piece of memory.
 type block struct {
-	in  *arena.Arena
-	ref arena.Ref
-	p   unsafe.Pointer
+	in   *arena.Arena
+	ref  arena.Ref
+	p    unsafe.Pointer
+	size int // bytes that it takes
 }
 
 // allocate returns a block of size bytes, whose content is undefined.
@@ -37,7 +38,7 @@ func allocate(size int) block {
 	defer memory.Unlock()
 	a := roomyArena(size)
 	b := block{in: a, ref: a.Alloc(size)}
-	b.p = a.Ptr(b.ref)
+	b.p, b.size = a.Ptr(b.ref), a.Size(b.ref)
 	return b
 }
 
@@ -59,18 +60,11 @@ func roomyArena(size int) *arena.Arena {
 	}
 }
 
-// size is the number of bytes that the block takes.
-func (b block) size() int {
-	memory.Lock()
-	defer memory.Unlock()
-	return b.in.Size(b.ref)
-}
-
 // free gives the block back.
 func (b block) free() {
 	memory.Lock()
 	defer memory.Unlock()
-	memory.unused += b.in.Size(b.ref)
+	memory.unused += b.size
 	b.in.Free(b.ref)
 	if memory.unused >= purgeStep {
 		memory.unused = 0

@@ -270,7 +270,7 @@ func (r *relinking) fetch(v *view) {
 }
 
 // decide ends what Postpone began. Vectors that have lost more than half of their links, with neighbours that are no
-// more, wait for others.
+// more, wait for others. So do those that had only two and have lost one: a chain of twins is broken there.
 func (r *relinking) decide() (complete int) {
 	for r.g.postponed.Load() != 0 {
 		complete += r.decideSome()
@@ -278,6 +278,9 @@ func (r *relinking) decide() (complete int) {
 	}
 	return complete
 }
+
+// hasEnoughLinks reports whether a node that has some of the links that it had in a file needs no others.
+func hasEnoughLinks(links, had int) bool { return 2*links >= had && links >= min(had, 2) }
 
 // decideSome decides about the next few postponed nodes, and returns how many of them need no further links.
 func (r *relinking) decideSome() (complete int) {
@@ -290,7 +293,7 @@ func (r *relinking) decideSome() (complete int) {
 			continue
 		}
 		links := degree(v.links(n, 0))
-		if links > 0 && int(n) < len(r.links) && 2*links >= int(r.links[n]) {
+		if links > 0 && int(n) < len(r.links) && hasEnoughLinks(links, int(r.links[n])) {
 			g.begin(v, n)
 			complete++
 		} else {

@@ -50,10 +50,7 @@ func (l *layout) roughStride() uintptr {
 	return l.rough.stride
 }
 
-func (v *view) roughVector(n Node) unsafe.Pointer {
-	c, i := locate(uint32(n), v.shift)
-	return unsafe.Add(v.chunks[c].vectors, v.stride*uintptr(chunkSize(c, v.shift))+i*v.rough.stride)
-}
+func (v *view) roughVector(n Node) unsafe.Pointer { return v.column(n, v.stride, v.rough.stride) }
 
 // roughen writes the rough copy of a vector. Unlike encode it need not round as Redis does, and so is quicker. Numbers
 // that are not finite give a copy that is of no use, which endRough notices.

@@ -66,6 +66,9 @@ func (f *Frozen) Settle() (more bool) {
 // link finds neighbours for a node that waited: among the nodes that had links when the graph was frozen and those that
 // have got some since, so that there is a way from each to all others.
 func (f *Frozen) link(s *searcher, n Node) {
+	if f.chain(s.view, n) {
+		return
+	}
 	o := &s.view.options
 	s.query = s.view.vector(n)
 	s.descend(f.g, 0)
@@ -104,6 +107,23 @@ func (f *Frozen) link(s *searcher, n Node) {
 	}
 }
 
+// chain links a node that waited with the last twin that was settled before it, and reports whether there is one.
+func (f *Frozen) chain(v *view, n Node) bool {
+	for _, m := range slices.Backward(f.late[:f.settled]) {
+		if v.isTwin(n, m) {
+			f.g.mu.Lock()
+			defer f.g.mu.Unlock()
+			own, theirs := f.keep(n), f.keep(m)
+			if len(theirs[0]) >= 2*v.options.Links || slices.Contains(own[0], m) {
+				return false
+			}
+			f.join(own, theirs, n, m)
+			return true
+		}
+	}
+	return false
+}
+
 func (f *Frozen) join(ofA, ofB [][]Node, a, b Node) {
 	ofA[0], ofB[0] = append(ofA[0], b), append(ofB[0], a)
 }
@@ -128,9 +148,10 @@ func (g *Graph) preserve(n Node) {
 }
 
 func (g *Graph) linksOf(n Node) [][]Node {
-	links := make([][]Node, 1+g.Level(n))
+	v := g.store.view.Load()
+	links := make([][]Node, 1+v.level(n))
 	for level := range links {
-		links[level] = g.Neighbours(nil, n, level)
+		links[level] = v.neighbours(nil, n, level)
 	}
 	return links
 }
@@ -177,8 +198,9 @@ func (f *Frozen) Next(s *Saved) bool {
 		if !changed {
 			links = f.g.linksOf(n)
 		}
-		s.ID, s.Norm = uint64(n), f.g.Norm(n)
-		s.Vector, s.Scale = f.g.Raw(s.Vector[:0], n)
+		v := f.g.store.view.Load()
+		s.ID, s.Norm = uint64(n), v.state(n).norm
+		s.Vector, s.Scale = append(s.Vector[:0], v.raw(n)...), v.scaleOf(n)
 		s.Links = slices.Grow(s.Links[:0], len(links))[:len(links)]
 		for level, near := range links {
 			s.Links[level] = s.Links[level][:0]

@@ -43,21 +43,30 @@ func insert(list []candidate, c candidate, most int) ([]candidate, int) {
 	if len(list) >= most && (most == 0 || c >= list[most-1]) {
 		return list, most
 	}
-	low := 0
+	return insertAt(list, rank(list, c), c, most)
+}
+
+// rank returns how many candidates of a sorted list are less than c.
+func rank(list []candidate, c candidate) (low int) {
 	for n := len(list); n > 0; { // without jumps that depend on c: the processor would guess half of them wrong
 		half := (n + 1) / 2
 		low += half & -btoi(list[low+half-1] < c)
 		n -= half
 	}
-	if low < len(list) && list[low] == c {
+	return low
+}
+
+// insertAt is insert for a candidate whose rank is known.
+func insertAt(list []candidate, at int, c candidate, most int) ([]candidate, int) {
+	if at >= most || at < len(list) && list[at] == c {
 		return list, most
 	}
 	if len(list) < most {
 		list = append(list, 0)
 	}
-	copy(list[low+1:], list[low:])
-	list[low] = c
-	return list, low
+	copy(list[at+1:], list[at:])
+	list[at] = c
+	return list, at
 }
 
 // encode has the search look for a vector from outside.
@@ -183,6 +192,7 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 		return false
 	}
 	s.admit(k, accept)
+	s.admitTwins(k, accept)
 	return len(s.hits) >= min(k, g.Len())
 }
 

@@ -30,6 +30,9 @@ type searcher struct {
 	pause   func()                 // called now and then during long work; may be nil
 	chosen  [maxLevel + 1][]choice // by level: neighbours for the node that is being linked
 
+	twins      []Node // that the walk has kept out of its queue: see twins.go
+	exhaustive bool   // the graph is so small that the node is linked with all others, twins included
+
 	remembers bool        // the walk fills met
 	met       []candidate // all nodes that it has measured
 
@@ -45,7 +48,7 @@ type candidate uint64
 const followed candidate = 1
 
 var (
-	clock     atomic.Uint64 // counts deletions, from 1
+	clock     atomic.Uint64 // counts what was retired, from 1
 	searchers struct {
 		sync.Mutex
 		idle []*searcher
@@ -57,14 +60,21 @@ func init() { clock.Store(1) }
 
 // enter begins a search. It returns nil if the graph is closed.
 func (g *Graph) enter() *searcher {
-	s := takeSearcher()
-	s.graph.Store(g)
-	s.since.Store(clock.Load())
+	s := g.pin()
 	if g.closed.Load() {
 		s.leave()
 		return nil
 	}
 	s.refresh(g)
+	return s
+}
+
+// pin keeps the graph's memory from being freed until leave, for a caller who reads nodes but does not walk.
+func (g *Graph) pin() *searcher {
+	s := takeSearcher()
+	s.graph.Store(g)
+	s.since.Store(clock.Load())
+	s.view = g.store.view.Load()
 	return s
 }
 
@@ -92,7 +102,7 @@ func (s *searcher) leave() {
 		clear(s.marks)
 		s.near = s.near[:0]
 	}
-	s.view, s.pause, s.remembers, s.isRough = nil, nil, false, false
+	s.view, s.pause, s.remembers, s.isRough, s.exhaustive = nil, nil, false, false, false
 	s.since.Store(0)
 	s.graph.Store(nil)
 	searchers.Lock()
@@ -137,8 +147,10 @@ func (s *searcher) forget() {
 			s.marks[n/64] = 0
 		}
 	}
-	s.seen = s.seen[:0]
+	s.seen, s.twins = s.seen[:0], s.twins[:0]
 }
+
+func (s *searcher) hasSeen(n Node) bool { return s.marks[n/64]>>(n%64)&1 != 0 }
 
 // see marks a node of the search's view.
 func (s *searcher) see(n Node) {

@@ -7,32 +7,26 @@ import (
 	"unsafe"
 )
 
-// A node's number is its place in three arrays outside Go's heap, and the first of its runs of links for higher levels
-// is a place in a fourth:
+// A graph has two arrays (see array.go). A node's number, its place, is the index of its record in the first one:
 //
-//	vectors   the vector in the graph's code; with some its scale or sums follow
-//	          behind those of a chunk their rough copies, if the graph has any
+//	vector    in the graph's code; with some its scale or sums follow
+//	rough     the quantized copy of the vector, if the graph has any
 //	links     twice Links neighbours on level 0, 4 bytes each, those that are not used are 0 and come last
-//	states    12 bytes: see state
-//	upper     Links neighbours on one level; the runs of a node for levels 1, 2 ... follow each other
+//	state     12 bytes: see state
 //
-// The arrays consist of chunks, which never move, so that searches read them without a lock. The first chunks are
-// small, because many graphs are.
-
-const (
-	firstChunk = 4       // log2 of the places in the first chunk and in the second, from which on they double
-	chunkBytes = 1 << 18 // about the size of the largest chunks
-	mostPlaces = 1 << 31 // one bit of a candidate says whether its links were followed
-)
+// A record of the second one is a run: a node's Links neighbours on one higher level, followed by the index of its run
+// for the next level, or 0.
 
 // state is what a node has beside its vector and its links.
 type state struct {
 	norm  float32
-	upper uint32 // number of the run of links on level 1
+	upper uint32 // index of the run of links on level 1, or 0
 	flags uint32 // level, and what follows; changed under the graph's lock, read without it
 }
 
 const (
+	stateBytes = unsafe.Sizeof(state{})
+
 	levelBits = 1<<5 - 1
 	alive     = 1 << 5
 	linked    = 1 << 6 // its links were chosen
@@ -41,28 +35,28 @@ const (
 func (s *state) load() uint32       { return atomic.LoadUint32(&s.flags) }
 func (s *state) store(flags uint32) { atomic.StoreUint32(&s.flags, flags) }
 
-// chunk is a piece of the first three arrays.
-type chunk struct{ vectors, links, states unsafe.Pointer }
-
-// view is the memory of a graph at one moment. It never changes: a graph that grows gets another one.
+// view is the chunks of a graph at one moment: a graph that grows gets another view. Addresses that it returns are
+// valid while the caller has a searcher in the graph. With only the graph's lock they are valid until a node is added
+// or the graph is trimmed.
 type view struct {
 	*layout
 	places uint32 // for which there are chunks
-	chunks []chunk
-	upper  []unsafe.Pointer // chunks of the array upper
+	runs   uint32 // likewise
+	chunks directory
+	upper  directory // of runs
 }
 
 // layout is how the arrays of a graph are cut.
 type layout struct {
-	options    Options
-	kernel     kernel
-	size       int     // of a vector, as the kernel wants it
-	body       uintptr // bytes from the beginning of a vector to what follows it: its scale or sums
-	stride     uintptr // bytes between two vectors
-	linkBytes  uintptr // of a run of links on level 0; half of it on the others
-	shift      uint8   // log2 of the places in the largest chunks
-	upperShift uint8   // the same for runs in the array upper
-	rough      *layout // of the rough copies; nil: there are none
+	options   Options
+	kernel    kernel
+	size      int     // of a vector, as the kernel wants it
+	body      uintptr // bytes from the beginning of a vector to what follows it: its scale or sums
+	stride    uintptr // bytes between two vectors
+	linkBytes uintptr // of a node's links on level 0; half of it on the others
+	nodeShape shape
+	runShape  shape
+	rough     *layout // of the rough copies; nil: there are none
 }
 
 func newLayout(o Options) *layout {
@@ -73,74 +67,81 @@ func newLayout(o Options) *layout {
 	l.body = (uintptr(vectorBytes(o)) + 3) &^ 3
 	l.stride = l.body + uintptr(trailerBytes(o.Code))
 	l.rough = roughLayout(o)
-	l.shift = shiftFor(l.stride + l.roughStride() + l.linkBytes + unsafe.Sizeof(state{}))
-	l.upperShift = shiftFor(l.linkBytes / 2)
+	l.nodeShape = newShape(l.stride+l.roughStride(), [...]uintptr{l.stride, l.roughStride(), l.linkBytes, stateBytes})
+	l.runShape = newShape(0, [4]uintptr{l.linkBytes/2 + 4})
 	return l
 }
 
-// shiftFor is the log2 of how many things of a size go into one of the largest chunks.
-func shiftFor(size uintptr) uint8 { return uint8(max(bits.Len(uint(chunkBytes/size))-1, firstChunk)) }
-
-// locate says in which chunk a place is, and where there.
-func locate(place uint32, shift uint8) (chunk int, at uintptr) {
-	if place>>(shift&31) != 0 {
-		return int(place>>(shift&31)) + int(shift) - firstChunk, uintptr(place & (1<<(shift&31) - 1))
+// column is shape.address for a node, with a fast path for the large dense chunks that nearly all nodes are in.
+func (v *view) column(n Node, before, width uintptr) unsafe.Pointer {
+	shift := v.nodeShape.shift & 31
+	if c := uint32(n) >> shift; c != 0 {
+		if p := atomic.LoadPointer(&v.chunks[int(c)+int(shift)-firstChunk]); uintptr(p)&denseTag != 0 {
+			return unsafe.Add(p, before<<shift+uintptr(uint32(n)&(1<<shift-1))*width-denseTag)
+		}
 	}
-	chunk = bits.Len32(place >> firstChunk)
-	if chunk == 0 {
-		return 0, uintptr(place)
-	}
-	return chunk, uintptr(place) - 1<<(chunk+firstChunk-1)
+	return v.nodeShape.address(v.chunks, uint32(n), before, width)
 }
 
-// chunkSize is how many places chunk i has.
-func chunkSize(i int, shift uint8) int {
-	return 1 << min(max(i-1, 0)+firstChunk, int(shift))
-}
+func (v *view) vector(n Node) unsafe.Pointer { return v.column(n, 0, v.stride) }
 
-func (v *view) vector(n Node) unsafe.Pointer {
-	c, i := locate(uint32(n), v.shift)
-	return unsafe.Add(v.chunks[c].vectors, i*v.stride)
-}
-
-// addresses returns where some nodes lie in an array of their chunks, which has stride bytes for each place. The arrays
-// in front of it have so many together. It uses the memory of room.
-func (v *view) addresses(room []unsafe.Pointer, nodes []Node, before, stride uintptr) []unsafe.Pointer {
+// addresses is column for several nodes. It uses the memory of room.
+func (v *view) addresses(room []unsafe.Pointer, nodes []Node, before, width uintptr) []unsafe.Pointer {
 	to := slices.Grow(room[:0], len(nodes))[:len(nodes)]
-	chunks, shift := v.chunks, v.shift&31
-	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, before<<shift
+	chunks, shift := v.chunks, v.nodeShape.shift&31
+	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, before<<shift-denseTag
 	for k, n := range nodes {
 		if c := uint32(n) >> shift; c != 0 {
-			to[k] = unsafe.Add(chunks[int(c)+large].vectors, offset+uintptr(uint32(n)&mask)*stride)
-		} else {
-			c, i := locate(uint32(n), shift)
-			to[k] = unsafe.Add(chunks[c].vectors, before*uintptr(chunkSize(c, shift))+i*stride)
+			if p := atomic.LoadPointer(&chunks[int(c)+large]); uintptr(p)&denseTag != 0 {
+				to[k] = unsafe.Add(p, offset+uintptr(uint32(n)&mask)*width)
+				continue
+			}
 		}
+		to[k] = v.nodeShape.address(chunks, uint32(n), before, width)
 	}
 	return to
 }
 
 func (v *view) state(n Node) *state {
-	c, i := locate(uint32(n), v.shift)
-	return (*state)(unsafe.Add(v.chunks[c].states, i*unsafe.Sizeof(state{})))
+	return (*state)(v.column(n, v.nodeShape.width-stateBytes, stateBytes))
 }
+
+func (v *view) level(n Node) int { return int(v.state(n).load() & levelBits) }
 
 // links are the places for the neighbours of a node on a level that it has. They are read and written by atomic
 // instructions. There are none if the node is younger than the view.
 func (v *view) links(n Node, level int) []uint32 {
 	if level == 0 {
-		c, i := locate(uint32(n), v.shift)
-		return unsafe.Slice((*uint32)(unsafe.Add(v.chunks[c].links, i*v.linkBytes)), 2*v.options.Links)
+		return unsafe.Slice((*uint32)(v.column(n, v.nodeShape.dirty, v.linkBytes)), 2*v.options.Links)
 	}
-	return v.run(v.state(n).upper + uint32(level) - 1)
+	for i := atomic.LoadUint32(&v.state(n).upper); i != 0 && i < v.runs; level-- {
+		links, next := v.run(i)
+		if level == 1 {
+			return links
+		}
+		i = atomic.LoadUint32(next)
+	}
+	return nil
 }
 
-func (v *view) run(i uint32) []uint32 {
-	c, at := locate(i, v.upperShift)
-	if c >= len(v.upper) {
-		return nil
+// run returns the links of a run, and where it has the index of the next one.
+func (v *view) run(i uint32) (links []uint32, next *uint32) {
+	m := v.options.Links
+	record := unsafe.Slice((*uint32)(v.runShape.address(v.upper, i, 0, v.runShape.width)), m+1)
+	return record[:m:m], &record[m]
+}
+
+// neighbours appends to dst the nodes with which n is linked on a level.
+func (v *view) neighbours(dst []Node, n Node, level int) []Node {
+	links := v.links(n, level)
+	for i := range links {
+		other := Node(atomic.LoadUint32(&links[i]))
+		if other == 0 {
+			break
+		}
+		dst = append(dst, other)
 	}
-	return unsafe.Slice((*uint32)(unsafe.Add(v.upper[c], at*v.linkBytes/2)), v.options.Links)
+	return dst
 }
 
 // has says whether a node is there and on a level.
@@ -152,132 +153,101 @@ func (v *view) has(n Node, level int) bool {
 // store gives out places. Its methods need the graph's lock.
 type store struct {
 	view      atomic.Pointer[view]
-	blocks    []block
-	bytes     int
-	next      Node   // place that was never used, as all behind it
-	nextRun   uint32 // the same in the array upper
-	free      []Node // places of deleted nodes that nobody sees any more
-	freeRuns  [maxLevel + 1][]uint32
-	nextLevel uint64 // state of the generator of levels
+	heap      heap
+	nodes     array
+	runs      array
+	next      Node              // place that was never used, as all behind it
+	levels    [maxLevel + 1]int // by level, the living nodes that have no higher one
+	nextLevel uint64            // state of the generator of levels
 }
 
 func (s *store) open(o Options) {
-	s.view.Store(&view{layout: newLayout(o)})
+	l := newLayout(o)
+	s.view.Store(&view{layout: l})
+	s.nodes, s.runs = array{shape: &l.nodeShape, heap: &s.heap}, array{shape: &l.runShape, heap: &s.heap}
 	s.next, s.nextLevel = 1, 1
 }
 
-func (s *store) allocate(size uintptr) unsafe.Pointer {
-	b := allocate(int(size))
-	s.blocks = append(s.blocks, b)
-	s.bytes += b.size()
-	return b.p
+// currentView returns the view, which it replaces first if an array has grown.
+func (s *store) currentView() *view {
+	v := s.view.Load()
+	if len(v.chunks) != len(s.nodes.directory) || len(v.upper) != len(s.runs.directory) {
+		v = &view{v.layout, s.nodes.len(), s.runs.len(), s.nodes.directory, s.runs.directory}
+		s.view.Store(v)
+	}
+	return v
 }
 
 // place takes a place. Its links on level 0 are empty, the vector is undefined, and nobody lives there yet.
 func (s *store) place() Node {
-	last := len(s.free) - 1
-	if last < 0 {
-		return s.unusedPlace()
+	n := Node(s.nodes.take())
+	v := s.currentView()
+	if n < s.next {
+		clearLinks(v.links(n, 0))
 	}
-	n := s.free[last]
-	s.free = s.free[:last]
-	clearLinks(s.view.Load().links(n, 0))
-	return n
-}
-
-// unusedPlace is place, but takes the one behind all that were ever used.
-func (s *store) unusedPlace() Node {
-	n := s.next
-	s.next++
-	if uint32(n) >= s.view.Load().places {
-		s.grow(func(_, rest []byte) { clear(rest) })
-	}
+	s.next = max(s.next, n+1)
 	return n
 }
 
 // settle has a node live in a place, with empty links on the levels from 1 up to its own. code is what encode returns.
 func (s *store) settle(n Node, code []byte, norm float32, level int) {
-	x := s.view.Load().state(n)
-	x.store(0)
-	s.setLevel(n, level)
+	upper := s.takeRuns(level)
 	v := s.view.Load()
 	copy(unsafe.Slice((*byte)(v.vector(n)), len(code)), code)
 	if v.rough != nil {
 		v.roughen(v.roughVector(n), v.vector(n))
 	}
+	x := v.state(n)
 	x.norm = norm
+	atomic.StoreUint32(&x.upper, upper)
 	x.store(uint32(level) | alive)
+	s.levels[level]++
 }
 
-// setLevel puts a node without links on another level.
+// setLevel puts a living node that has no links above level 0 on another level.
 func (s *store) setLevel(n Node, level int) {
+	s.releaseRuns(n)
 	x := s.view.Load().state(n)
-	s.giveRunsBack(x)
-	x.upper = 0
-	if level > 0 {
-		x.upper = s.takeRuns(level)
-	}
-	v := s.view.Load()
-	for l := 1; l <= level; l++ {
-		clearLinks(v.links(n, l))
-	}
+	atomic.StoreUint32(&x.upper, s.takeRuns(level))
+	s.levels[x.load()&levelBits]--
+	s.levels[level]++
 	x.store(x.load()&^levelBits | uint32(level))
 }
 
 func clearLinks(links []uint32) {
 	for i := range links {
-		atomic.StoreUint32(&links[i], 0)
-	}
-}
-
-// grow adds a chunk of places. It calls prepare with the memory of the vectors and with the rest, which must be cleared
-// before anybody looks at it: nobody lives there yet.
-func (s *store) grow(prepare func(vectors, rest []byte)) {
-	v := s.view.Load()
-	if v.places >= mostPlaces {
-		panic("graph: more than 2 billion vectors")
-	}
-	size := uintptr(chunkSize(len(v.chunks), v.shift))
-	links := (v.stride + v.roughStride()) * size
-	states := links + v.linkBytes*size
-	all := states + unsafe.Sizeof(state{})*size
-	p := s.allocate(all)
-	memory := unsafe.Slice((*byte)(p), all)
-	prepare(memory[:links], memory[links:])
-	grown := *v
-	grown.places += uint32(size)
-	grown.chunks = append(v.chunks, chunk{p, unsafe.Add(p, links), unsafe.Add(p, states)})
-	s.view.Store(&grown)
-}
-
-// takeRuns takes runs of links for so many levels.
-func (s *store) takeRuns(levels int) (first uint32) {
-	if free := s.freeRuns[levels]; len(free) > 0 {
-		s.freeRuns[levels] = free[:len(free)-1]
-		return free[len(free)-1]
-	}
-	first = s.nextRun
-	s.nextRun += uint32(levels)
-	for {
-		v := s.view.Load()
-		if c, _ := locate(s.nextRun-1, v.upperShift); c < len(v.upper) {
-			return first
+		if links[i] != 0 { // an atomic store is much slower than the comparison
+			atomic.StoreUint32(&links[i], 0)
 		}
-		grown := *v
-		grown.upper = append(v.upper, s.allocate(uintptr(chunkSize(len(v.upper), v.upperShift))*v.linkBytes/2))
-		s.view.Store(&grown)
 	}
+}
+
+// takeRuns returns the first of a chain of empty runs for so many levels.
+func (s *store) takeRuns(levels int) (first uint32) {
+	for range levels {
+		i := s.runs.take()
+		links, next := s.currentView().run(i)
+		clearLinks(links)
+		if *next != first {
+			atomic.StoreUint32(next, first)
+		}
+		first = i
+	}
+	return first
 }
 
 // giveBack makes a place free whose node nobody sees any more.
 func (s *store) giveBack(n Node) {
-	s.giveRunsBack(s.view.Load().state(n))
-	s.free = append(s.free, n)
+	s.releaseRuns(n)
+	s.nodes.release(uint32(n))
 }
 
-func (s *store) giveRunsBack(x *state) {
-	if level := x.load() & levelBits; level > 0 {
-		s.freeRuns[level] = append(s.freeRuns[level], x.upper)
+func (s *store) releaseRuns(n Node) {
+	v := s.view.Load()
+	for i := v.state(n).upper; i != 0; {
+		_, next := v.run(i)
+		s.runs.release(i)
+		i = *next
 	}
 }
 

@@ -132,13 +132,25 @@ func (s *searcher) enqueue(nodes []Node, distances []float32, effort int) (first
 		n = 0
 		for i, d := range distances { // few are near enough, and the processor could not foretell which
 			nodes[n], distances[n] = nodes[i], d
-			n += btoi(!(d >= limit))
+			n += btoi(!(d > limit))
 		}
 	}
 	first = effort
 	for i, d := range distances[:n] {
-		var at int
-		s.queue, at = insert(s.queue, candidateOf(d, nodes[i]), effort)
+		c, queue := candidateOf(d, nodes[i]), s.queue
+		if len(queue) >= effort && c>>32 > queue[effort-1]>>32 {
+			continue
+		}
+		at := rank(queue, c)
+		isTie := at > 0 && queue[at-1]>>32 == c>>32 || at < len(queue) && queue[at]>>32 == c>>32
+		if isTie && !s.exhaustive && s.hasTwinAround(c, at) {
+			s.setAside(c)
+			continue
+		}
+		if len(queue) >= effort && c>>32 == queue[effort-1]>>32 {
+			continue
+		}
+		s.queue, at = insertAt(queue, at, c, effort)
 		first = min(first, at)
 	}
 	return first
