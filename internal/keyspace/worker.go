@@ -26,6 +26,10 @@ type Worker struct {
 	Ready   []ReadyKey // keys with waiters that the command being run has changed
 	Crowd   Crowd      // where it has added vectors faster than they are linked; see LinkSoon
 
+	// Backpressure is set by a listener whose background work can't keep up with the worker's writes. The worker's
+	// owner should take it and pause the writer until it calls resume.
+	Backpressure func(resume func())
+
 	served int // how many of Ready ServeReady has taken up
 	s      *Space
 	held   [maxShards / 64]uint64 // shards locked

@@ -25,6 +25,7 @@ func (d *deadlines) set(id uint64, at int64) {
 	switch {
 	case there && at == 0:
 		heap.Remove(d, i)
+		d.shrink()
 	case there && at != d.all[i].at:
 		d.all[i].at = at
 		heap.Fix(d, i)
@@ -38,7 +39,22 @@ func (d *deadlines) take(now int64) (id uint64) {
 	if d.first() >= now {
 		return 0
 	}
-	return heap.Pop(d).(deadline).id
+	id = heap.Pop(d).(deadline).id
+	d.shrink()
+	return id
+}
+
+// shrink copies the deadlines if they use a small part of their memory. A Go map never gets smaller by itself.
+func (d *deadlines) shrink() {
+	const minCapacity, unusedFactor = 64, 8
+	if cap(d.all) <= minCapacity || len(d.all)*unusedFactor > cap(d.all) {
+		return
+	}
+	d.all = append(make([]deadline, 0, len(d.all)), d.all...)
+	d.places = make(map[uint64]int, len(d.all))
+	for i, x := range d.all {
+		d.places[x.id] = i
+	}
 }
 
 // first is the first deadline, or a time that never comes.

@@ -75,5 +75,11 @@ func (ix *Index) failLocked(p *crash.Panic) {
 	ix.keys, ix.saved = keys{}, savedDocuments{}
 	ix.ends, ix.losses = deadlines{}, deadlines{}
 	ix.searches.retired = nil
+	for _, in := range ix.vectors {
+		if in != nil {
+			in.retired = 0
+		}
+	}
+	ix.accounting.segments = usage{}
 	ix.noteDue()
 }

@@ -43,6 +43,8 @@ type Index struct {
 	packing  bool
 	packed   sync.Cond // of mu: packing has ended
 	closed   bool
+
+	accounting accounting
 }
 
 // New makes an empty index, which Close frees.
@@ -138,11 +140,12 @@ func (ix *Index) insert(doc *Document, d *draft) {
 	s := ix.segments[len(ix.segments)-1]
 	if !s.takes(d) {
 		s = s.successor()
-		ix.segments, ix.review = append(ix.segments, s), true
+		ix.seal(s)
 	}
 	s.add(d, ix.nextID)
 	ix.enter(ix.nextID, doc, d)
 	ix.nextID++
+	ix.changed(s)
 }
 
 // enter has a document that lives in a segment be found by its key, its vectors and its times. It needs the lock.
@@ -170,9 +173,13 @@ func (ix *Index) Delete(key []byte) bool {
 // unlock ends a change. What is left to do because of it happens without the lock.
 func (ix *Index) unlock() {
 	unused, pack := ix.pendingWork()
+	ix.report()
 	ix.mu.Unlock()
 	for _, r := range unused {
 		ix.contain(func() { ix.vectors[r.field].Delete(graph.Node(r.node)) })
+	}
+	if len(unused) > 0 {
+		ix.locked(ix.report)
 	}
 	if pack {
 		go crash.Guarded(ix.pack)()
@@ -182,7 +189,11 @@ func (ix *Index) unlock() {
 // pendingWork returns the vectors that can be deleted now, and whether the caller must start pack. It needs the lock.
 func (ix *Index) pendingWork() (unused []retired, pack bool) {
 	defer ix.failOnPanic()
-	unused = slices.DeleteFunc(ix.searches.unused(), func(r retired) bool {
+	unused = ix.searches.unused()
+	for _, r := range unused {
+		ix.vectors[r.field].retired--
+	}
+	unused = slices.DeleteFunc(unused, func(r retired) bool {
 		return ix.vectors[r.field].owners.of(graph.Node(r.node)) != r.owner
 	})
 	pack = ix.review && !ix.packing && !ix.closed && len(ix.toPack()) > 0
@@ -208,8 +219,10 @@ func (ix *Index) forget(key []byte) bool {
 			c := &s.columns[field]
 			from, to := c.entries(doc)
 			ix.searches.retire(field, c.nodes[from:to], id)
+			ix.vectors[field].retired += to - from
 		}
 	}
+	ix.changed(s)
 	return true
 }
 
@@ -284,7 +297,7 @@ func (ix *Index) Stats() Stats {
 	}
 	for _, in := range ix.vectors {
 		if in != nil {
-			stats.Vectors += int64(in.Bytes())
+			stats.Vectors += in.bytes()
 		}
 	}
 	stats.Bytes += stats.Vectors
@@ -304,18 +317,27 @@ const (
 )
 
 // Tidy has a large open segment packed if no document has come for a while, so that it takes less memory and is
-// searched more quickly. It is to be called a few times a second.
+// searched more quickly. It also releases memory of deleted documents that no further change would release. It is to
+// be called a few times a second.
 func (ix *Index) Tidy(now time.Time) {
+	for _, in := range ix.vectors {
+		if in != nil && ix.Failure() == nil {
+			ix.contain(func() { in.Trim() })
+		}
+	}
 	ix.mu.Lock()
 	defer ix.unlock()
 	defer ix.failOnPanic()
 	if ix.rest.nextID != ix.nextID {
 		ix.rest = rest{ix.nextID, now}
 	}
-	s := ix.segments[len(ix.segments)-1]
+	ix.recountAll() // the limit may have changed, and searches add to the memory of a write buffer
+	s := ix.openSegment()
 	large := s.len() >= manyOpen || s.journal.bytes()+s.journal.tokens.bytes() >= largeJournal
-	if large && now.Sub(ix.rest.since) >= restsAfter {
-		ix.segments, ix.review = append(ix.segments, newSegment(len(ix.schema.Fields))), true
+	atRest := now.Sub(ix.rest.since) >= restsAfter
+	worthIt := atRest && (large || ix.hasGarbage(s, minGarbageAtRest))
+	if worthIt || ix.isNearLimit() && ix.hasGarbage(s, minGarbageNearLimit) {
+		ix.seal(newSegment(len(ix.schema.Fields)))
 	}
 }
 
@@ -324,6 +346,7 @@ func (ix *Index) Close() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	ix.closed = true
+	ix.setAccount(nil)
 	for _, in := range ix.vectors {
 		if in != nil {
 			in.Close()

@@ -99,7 +99,7 @@ func TestSegmentsWaitToBeJoined(t *testing.T) {
 		for _, n := range c.living {
 			row = append(row, &segment{living: n, size: 300 * n})
 		}
-		if got := toJoin(row); got != c.want {
+		if got := toJoin(row, 4*openBytes); got != c.want {
 			t.Errorf("of %v, %d are joined, want %d", c.living, got, c.want)
 		}
 	}

@@ -96,7 +96,43 @@ func (k *keys) take(ix *Index, key []byte) uint64 {
 	if p.len--; 4*(p.len+leastKeySlots) < len(p.slots) {
 		k.refill(p, p.slots, p.len)
 	}
+	if p.len < mostKeysHere/4 && p.depth > 0 {
+		k.merge(p, hashOfKey(key))
+	}
 	return id
+}
+
+// merge reverses split for the page of a hash, as long as it and its other half have few keys together.
+func (k *keys) merge(p *keyPage, hash uint64) {
+	for p.depth > 0 {
+		n := uint64(1) << (k.depth - p.depth)
+		first := (hash>>(64-p.depth) ^ 1) * n
+		other := k.pages[first]
+		if other.depth != p.depth || p.len+other.len >= mostKeysHere/4 {
+			return
+		}
+		k.slots -= len(other.slots)
+		k.refill(p, slices.Concat(p.slots, other.slots), p.len+other.len)
+		p.depth--
+		for i := range n {
+			k.pages[first+i] = p
+		}
+		if n == 1 {
+			k.halve()
+		}
+	}
+}
+
+// halve makes the directory half as long if no page needs all of its bits.
+func (k *keys) halve() {
+	if slices.ContainsFunc(k.pages, func(p *keyPage) bool { return p.depth == k.depth }) {
+		return
+	}
+	halved := make([]*keyPage, len(k.pages)/2)
+	for i := range halved {
+		halved[i] = k.pages[2*i]
+	}
+	k.pages, k.depth = halved, k.depth-1
 }
 
 const leastKeySlots = 8

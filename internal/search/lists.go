@@ -78,7 +78,7 @@ func (ix *Index) Collect() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	if last := ix.segments[len(ix.segments)-1]; last.living < last.len() {
-		ix.segments = append(ix.segments, newSegment(len(ix.schema.Fields)))
+		ix.seal(newSegment(len(ix.schema.Fields)))
 	}
 	for _, s := range ix.segments {
 		s.stale = s.living < s.len()

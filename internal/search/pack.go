@@ -22,10 +22,10 @@ func (ix *Index) toPack() []*segment {
 		return nil
 	}
 	for i, s := range full {
-		if n := toJoin(full[i:]); n > 1 {
+		if n := toJoin(full[i:], ix.maxJoinedBytes()); n > 1 {
 			return full[i : i+n]
 		}
-		if s.stale || s.living < s.len()/2 {
+		if s.stale || ix.isWorthMerging(s) {
 			return full[i : i+1]
 		}
 	}
@@ -38,13 +38,21 @@ const (
 	mostMarks    = 1 << 16 // of one that is made of several: it keeps those of dead documents, too
 )
 
+// maxJoinedBytes is the size up to which segments are joined.
+func (ix *Index) maxJoinedBytes() int {
+	if limit := ix.memoryLimit(); limit != 0 {
+		return int(min(limit/segmentShare, 4*openBytes))
+	}
+	return 4 * openBytes
+}
+
 // toJoin returns how many segments at the beginning of a row should become one. Those at the end wait for more to come,
 // so that a document is not copied again for each new segment.
-func toJoin(row []*segment) int {
+func toJoin(row []*segment, maxBytes int) int {
 	var living, size, marks int
 	for n, s := range row {
 		living, size, marks = living+s.living, size+s.size, marks+len(s.marks.known)
-		if living > mostDocuments || size > 4*openBytes || marks > mostMarks {
+		if living > mostDocuments || size > maxBytes || marks > mostMarks {
 			return n
 		}
 	}
@@ -61,6 +69,7 @@ func (ix *Index) pack() {
 	for !ix.closed && ix.packNext() {
 	}
 	ix.packing = false
+	ix.report()
 	ix.packed.Broadcast()
 }
 
@@ -97,6 +106,8 @@ func (ix *Index) packNext() (packed bool) {
 	if to.len() == 0 {
 		ix.segments = slices.Delete(ix.segments, at, at+1)
 	}
+	ix.recountAll()
+	ix.report()
 	return true
 }
 

@@ -55,6 +55,7 @@ func (ix *Index) expectLists(parts [][]byte) error {
 	}
 	ix.segments = append(append(ix.segments, segments...), newSegment(len(ix.schema.Fields)))
 	ix.review = true
+	ix.recountAll()
 	return nil
 }
 
@@ -136,6 +137,7 @@ func (ix *Index) reviveWith(doc *Document, sum uint64, d *draft) bool {
 	s.living++
 	s.length += int(s.lengthOf(n))
 	ix.saved.revived++
+	ix.recount(s)
 	ix.enter(id, doc, d)
 	return true
 }

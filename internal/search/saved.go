@@ -255,6 +255,7 @@ func (s *segment) derive(of *schema.Schema) {
 	for doc := range s.len() {
 		s.length, s.topScore = s.length+int(s.lengths.at(doc)), max(s.topScore, s.score(uint16(doc)))
 	}
+	s.fullLength = s.length
 	for i := range s.names.len() {
 		if isWord(s.names.at(i)) {
 			s.words++

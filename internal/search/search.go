@@ -14,6 +14,9 @@
 // Documents never change. A new version of one is another document with a number of its own, and of the old one it is
 // noted that it is dead.
 //
+// The memory of dead documents is released when their segment is merged. Indexes report their memory to an Account,
+// which eviction reads, and merge earlier under a memory limit (account.go).
+//
 // # One moment
 //
 // Everything in a segment only grows. So a search notes how many documents there are and which are dead, and then reads

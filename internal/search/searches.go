@@ -234,5 +234,8 @@ func (s *searches) unused() []retired {
 	}
 	unused := slices.Clone(s.retired[:n])
 	s.retired = s.retired[n:]
+	if len(s.retired) == 0 && n > reviewEvery {
+		s.retired = nil // the array has grown during a long search
+	}
 	return unused
 }

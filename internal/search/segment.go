@@ -48,6 +48,9 @@ type segment struct {
 	living   int  // documents
 	length   int  // of these, in words
 
+	fullLength int   // length with the dead documents
+	usage      usage // as Index.recount has found it
+
 	words   int // names that are words of texts
 	records int // entries of lists and columns
 	size    int // bytes that were added, about
@@ -248,6 +251,7 @@ func (s *segment) addDocument(id uint64, key []byte, score float32, length, most
 	s.lengths.add(length)
 	s.most.add(most)
 	s.living++
+	s.fullLength += int(length)
 	s.length, s.topScore = s.length+int(length), max(s.topScore, score)
 }
 

@@ -14,11 +14,12 @@ import (
 // vectors are those of a field. Each is a node of a graph, which a column has for the document.
 type vectors struct {
 	*graph.Graph
-	size   int     // of a vector, in bytes
-	effort int     // of searches that do not say it
-	margin float64 // EPSILON of searches that do not say it
-	owners owners
-	saved  [][]byte // the links in a file, until the vectors take them up; changed with the index's lock
+	size    int     // of a vector, in bytes
+	effort  int     // of searches that do not say it
+	margin  float64 // EPSILON of searches that do not say it
+	owners  owners
+	retired int      // vectors in searches.retired; needs the index's lock
+	saved   [][]byte // the links in a file, until the vectors take them up; changed with the index's lock
 }
 
 // usualEffort finds more than RediSearch does with the 10 that it has for it, and takes less time.
@@ -57,6 +58,9 @@ func newVectors(v *schema.Vector) *vectors {
 		effort: cmp.Or(v.EffortOfSearch, usualEffort), margin: cmp.Or(v.Epsilon, usualMargin),
 	}
 }
+
+// bytes returns the memory of the vectors. It needs the index's lock.
+func (in *vectors) bytes() int64 { return int64(in.Bytes()) + 8*ownersTogether*int64(len(in.owners)) }
 
 // around finds the vectors within a radius by the links of the graph. It asks for more and more of the nearest, until
 // half of them are beyond the radius and its margin. It says no if it is quicker to measure all vectors. It asks spend
@@ -100,7 +104,7 @@ func (ix *Index) claim(key []byte, field int, vector []byte) (n graph.Node, same
 // but a copy may be read without it.
 type owners [][]atomic.Uint64
 
-const ownersTogether = 1 << 12
+const ownersTogether = 1 << 9
 
 func (o *owners) set(n uint32, id uint64) {
 	for int(n/ownersTogether) >= len(*o) {

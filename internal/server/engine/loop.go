@@ -384,6 +384,10 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		if l.Worker.Crowd != (keyspace.Crowd{}) && !s.halted() {
 			s.awaitLinks()
 		}
+		if await := l.Worker.Backpressure; await != nil && !s.halted() {
+			l.Worker.Backpressure = nil
+			await(s.awaitWork())
+		}
 		if now := l.Engine.Changes.Reach(); now != l.Reach { // by others, maybe: then it would wait a little longer
 			s.Wrote = now
 		}

@@ -21,10 +21,18 @@ func (e *Engine) UsedMemory() int64 {
 	return n
 }
 
-// OverMemory is by how much the memory exceeds maxmemory. What the stream keeps for slow replicas alone does not count:
-// evicting keys would make it longer.
+// OverMemory is by how much the memory exceeds maxmemory, without NotCountedMemory.
 func (e *Engine) OverMemory() int64 {
-	return e.UsedMemory() - e.ReplicasMemory() - int64(e.Cfg.Maxmemory)
+	return e.UsedMemory() - e.NotCountedMemory() - int64(e.Cfg.Maxmemory)
+}
+
+// NotCountedMemory is the part of UsedMemory that is no reason to evict keys. What the stream keeps for slow replicas
+// would only grow by that, and what indexes are about to release has been paid for by earlier deletions.
+func (e *Engine) NotCountedMemory() int64 {
+	if e.Parts.Reclaimable == nil {
+		return e.ReplicasMemory()
+	}
+	return e.ReplicasMemory() + e.Parts.Reclaimable()
 }
 
 // ReplicasMemory is what the stream takes beyond repl-backlog-size.

@@ -18,6 +18,9 @@ type parts struct {
 	Slots    []func()        // for when slots have moved to or from this node; the gate is closed
 	Memory   []func() int64  // bytes that the parts take beside the data; any goroutine may ask
 
+	// Reclaimable returns how much of Memory is about to be released. Any goroutine may ask. nil: nothing is.
+	Reclaimable func() int64
+
 	// For when the process stood still, and for when the system's clock was set. The gate is closed, by w.
 	Woken    []func(w *keyspace.Worker, still time.Duration)
 	ClockSet []func(by time.Duration)

@@ -34,9 +34,9 @@ func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
 	m.overhead = m.startup
 	m.clients, _ = o.ClientMemory()
 	m.shared, m.kept = o.Lent()
-	m.notEvictable = o.ReplicasMemory()
+	m.notEvictable = o.NotCountedMemory()
 	if o.Replicas.Count() != 0 {
-		m.replicas = m.notEvictable
+		m.replicas = o.ReplicasMemory()
 	}
 	m.backlog = o.Changes.Stream.Memory() - m.replicas
 	o.Replicas.Each(func(r *replicas.Replica) { // they are clients, too, and counted once

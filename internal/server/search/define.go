@@ -100,7 +100,7 @@ func (s *Search) define(argv [][]byte) error {
 	case old != nil:
 		return s.replace(old, keep("FT.CREATE", argv), sch)
 	}
-	ix := &index{name: name, panics: panicLog{engine: s.Engine, index: name}}
+	ix := &index{name: name, account: &s.account, panics: panicLog{engine: s.Engine, index: name}}
 	e, err := ix.newEdition(sch)
 	if err != nil {
 		return err
@@ -264,7 +264,7 @@ func (s *Search) remove(ix *index) {
 	s.indexes = slices.DeleteFunc(s.indexes, func(other *index) bool { return other == ix })
 	s.cursors.endAll(func(c *cursor) bool { return c.index == ix })
 	s.endWatches(ix, "The index was dropped")
-	freed := ix.memory().Bytes + ix.definitionBytes()
+	freed := ix.watchBytes() + ix.definitionBytes()
 	s.memory.Store(max(0, s.memory.Load()-freed)) // the next write may need it, before the cron has looked
 	ix.drop()
 	s.listen()

@@ -31,6 +31,7 @@ type index struct {
 	dialects   dialects     // of queries about it
 	lastUse    atomic.Int64 // Unix ms, of an index that goes when nobody uses it
 	panics     panicLog
+	account    *search.Account // that its editions report their memory to
 
 	commandBytes, aliasBytes int // see definitionBytes
 }
@@ -79,6 +80,7 @@ func (ix *index) newEdition(s *schema.Schema) (*edition, error) {
 		return nil, errors.New(withIndex(err, ix.name))
 	}
 	e.panics = &ix.panics
+	e.core.SetAccount(ix.account)
 	return e, nil
 }
 
@@ -115,6 +117,7 @@ func (e *edition) leave() {
 	if e.scan != nil {
 		delete(e.scan.editions, e)
 	}
+	e.core.SetAccount(nil) // the next write may need the memory, before the last search has ended
 	e.release()
 }
 
@@ -158,6 +161,9 @@ func (e *edition) put(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (err 
 	err = e.core.Put(&d.Document)
 	for _, g := range e.core.Graphs() {
 		w.LinkSoon(g)
+	}
+	if await := e.core.Backpressure(); await != nil {
+		w.Backpressure = await
 	}
 	return err
 }

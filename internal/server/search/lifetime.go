@@ -34,6 +34,7 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	s.meetMasters(w)
 	s.cursors.endIdle(turn)
 	w.Enter()
+	s.noteMemoryLimit()
 	for _, ix := range s.indexes {
 		for _, e := range ix.editions {
 			e.core.Tidy(turn)
@@ -60,11 +61,26 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	}
 }
 
-// measure finds out how much memory all indexes take. Inside the gate.
+// followMemoryLimit keeps the indexes informed of maxmemory.
+func (s *Search) followMemoryLimit() {
+	s.account.SetLimit(int64(s.Cfg.Maxmemory), false)
+	s.Cfg.OnChange(func() error {
+		s.noteMemoryLimit()
+		return nil
+	}, "maxmemory")
+}
+
+// noteMemoryLimit tells the indexes of maxmemory, and whether less than an eighth of it is free. Inside the gate.
+func (s *Search) noteMemoryLimit() {
+	limit := int64(s.Cfg.Maxmemory)
+	s.account.SetLimit(limit, limit != 0 && s.OverMemory() > -limit/8)
+}
+
+// measure finds out how much memory the indexes take beside what they report themselves. Inside the gate.
 func (s *Search) measure() {
 	sum := s.dictionaries.bytes()
 	for _, ix := range s.indexes {
-		sum += ix.memory().Bytes + ix.definitionBytes()
+		sum += ix.watchBytes() + ix.definitionBytes()
 	}
 	s.memory.Store(sum)
 }
@@ -74,10 +90,16 @@ func (ix *index) memory() (all search.Memory) {
 	for _, e := range slices.Concat(ix.editions, ix.former) {
 		all.Add(e.core.Stats().Memory)
 	}
-	for _, w := range ix.watched() {
-		all.Bytes += w.size()
-	}
+	all.Bytes += ix.watchBytes()
 	return all
+}
+
+// watchBytes returns the memory of the index's watches.
+func (ix *index) watchBytes() (bytes int64) {
+	for _, w := range ix.watched() {
+		bytes += w.size()
+	}
+	return bytes
 }
 
 // Figures are what metrics tell of an index.

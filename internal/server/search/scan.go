@@ -115,6 +115,7 @@ func (s *Search) run() {
 		more = cursor != 0 && len(sc.editions) != 0 && !full
 		w.Leave()
 		w.LinkCrowd()
+		awaitMerges(w)
 		if step < scanAtOnce {
 			continue
 		}
@@ -148,12 +149,24 @@ func (s *Search) run() {
 	})
 }
 
+// awaitMerges blocks while the merges of segments are behind what a worker has indexed. It must hold no lock.
+func awaitMerges(w *keyspace.Worker) {
+	await := w.Backpressure
+	if await == nil {
+		return
+	}
+	w.Backpressure = nil
+	done := make(chan struct{})
+	await(func() { close(done) })
+	<-done
+}
+
 // isFull says whether the server takes clearly more memory than it may. Eviction has then not helped, and an index must
-// not take what is left of the machine's. Inside the gate.
+// not take what is left of the machine's. Write buffers that are about to be packed do not count. Inside the gate.
 func (s *Search) isFull() bool {
 	s.measure()
 	limit := int64(s.Cfg.Maxmemory)
-	return limit != 0 && s.OverMemory() > limit/20
+	return limit != 0 && s.OverMemory()-s.account.Unpacked() > limit/20
 }
 
 // giveUp leaves the editions as they are; the gate must be closed. Those that are older go on answering.

@@ -11,6 +11,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
+	"vermilion/internal/search"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ports"
@@ -36,7 +37,8 @@ type Search struct {
 	counters counters
 	watches  watches
 	broker   *pubsub.Broker // brings what watches tell to clients
-	memory   atomic.Int64   // bytes of all indexes, as the cron has found them
+	memory   atomic.Int64   // bytes of definitions, dictionaries and watches, as the cron has found them
+	account  search.Account // the memory of what the indexes contain, which is always up to date
 
 	// In a cluster:
 	ctx          context.Context // of connections that last
@@ -74,7 +76,9 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 	for range coordinatorWorkers {
 		s.coordinators <- e.Space.NewWorker()
 	}
-	e.Parts.Memory = append(e.Parts.Memory, s.memory.Load, s.cursors.bytes.Load)
+	e.Parts.Memory = append(e.Parts.Memory, s.memory.Load, s.account.Bytes, s.cursors.bytes.Load)
+	e.Parts.Reclaimable = s.account.Reclaimable
+	s.followMemoryLimit()
 	e.Parts.Periodic = append(e.Parts.Periodic, s.tick)
 	e.Parts.DefineEverywhere = s.defineEverywhere
 	e.BindPlain(s.definitionHandlers())

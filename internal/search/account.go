@@ -1,0 +1,253 @@
+package search
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// A deleted document keeps its memory until its segment is merged, so eviction can't see the effect of a deletion at
+// once. Indexes therefore report to an Account, after each change, what they use and how much of that is about to be
+// released. Under a memory limit three rules keep the rest small, so that a full cache has a steady number of keys:
+//
+//   - A segment is merged when a quarter of it is deleted, instead of half.
+//   - The write buffer, which takes about three times the memory of a packed segment, is flushed at a small share of
+//     the limit. The size of merged segments is limited too, because a merge needs their memory twice.
+//   - Writers wait while the merges are too far behind (backpressure).
+
+// Shares of the memory limit: one part in so many.
+const (
+	journalShare = 32 // the write buffer of an index
+	garbageShare = 64 // deleted documents in it
+	segmentShare = 4  // the result of a merge
+	backlogShare = 8  // memory of all indexes that waits for merges
+)
+
+// Bytes of deleted documents in a write buffer for which Tidy flushes it.
+const (
+	minGarbageAtRest    = 64 << 10
+	minGarbageNearLimit = 4 << 10
+)
+
+// Account sums up the memory of the indexes that share a limit. The zero value has no limit. All methods may be called
+// concurrently.
+type Account struct {
+	bytes, reclaimable, unpacked, merging atomic.Int64 // see usage
+
+	limit     atomic.Int64
+	nearLimit atomic.Bool
+
+	mu      sync.Mutex // a leaf, which is taken under the lock of an index
+	waiters []func()
+}
+
+// usage is what a segment or an index adds to an Account.
+type usage struct {
+	bytes       int64
+	reclaimable int64 // of bytes: what is about to be released
+	unpacked    int64 // of bytes: living documents in write buffers that wait to be packed
+	merging     int64 // 1 for an index that is merging segments
+}
+
+func (u *usage) add(v usage, sign int64) {
+	u.bytes += sign * v.bytes
+	u.reclaimable += sign * v.reclaimable
+	u.unpacked += sign * v.unpacked
+	u.merging += sign * v.merging
+}
+
+// SetLimit sets the memory limit of the server, 0 for none, and whether the server is near it.
+func (a *Account) SetLimit(bytes int64, near bool) {
+	a.limit.Store(bytes)
+	a.nearLimit.Store(near)
+}
+
+// Bytes returns the memory of the indexes.
+func (a *Account) Bytes() int64 { return a.bytes.Load() }
+
+// Reclaimable returns how much of Bytes belongs to deleted documents and will be released without further deletions:
+// by a merge that is due, or when the searches have ended that may still read it.
+func (a *Account) Reclaimable() int64 { return a.reclaimable.Load() }
+
+// Unpacked returns how much of Bytes is in write buffers that are about to be packed, which makes them smaller.
+func (a *Account) Unpacked() int64 { return a.unpacked.Load() }
+
+// isBehind reports whether writers should wait for merges.
+func (a *Account) isBehind() bool {
+	limit := a.limit.Load()
+	return limit != 0 && a.merging.Load() > 0 && a.Reclaimable()+a.Unpacked() > limit/backlogShare
+}
+
+// await calls resume, on any goroutine, when the merges have caught up.
+func (a *Account) await(resume func()) {
+	a.mu.Lock()
+	a.waiters = append(a.waiters, resume)
+	a.mu.Unlock()
+	a.resumeWaiters()
+}
+
+func (a *Account) resumeWaiters() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.isBehind() {
+		return
+	}
+	for _, resume := range a.waiters {
+		resume()
+	}
+	a.waiters = nil
+}
+
+// change replaces what an index has reported.
+func (a *Account) change(from, to usage) {
+	if from == to {
+		return
+	}
+	to.add(from, -1)
+	a.bytes.Add(to.bytes)
+	if to == (usage{bytes: to.bytes}) {
+		return
+	}
+	a.reclaimable.Add(to.reclaimable)
+	a.unpacked.Add(to.unpacked)
+	a.merging.Add(to.merging)
+	if to.reclaimable+to.unpacked < 0 || to.merging < 0 {
+		a.resumeWaiters()
+	}
+}
+
+// accounting is the state of an index's reports. It needs the index's lock.
+type accounting struct {
+	account  atomic.Pointer[Account] // nil: none; may be read without the lock
+	reported usage
+	segments usage // the sum of segment.usage
+}
+
+// SetAccount makes the index report to an account, or to none if it is nil. The previous one no longer counts it.
+func (ix *Index) SetAccount(a *Account) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	ix.setAccount(a)
+}
+
+func (ix *Index) setAccount(a *Account) {
+	if old := ix.accounting.account.Swap(a); old != nil {
+		old.change(ix.accounting.reported, usage{})
+	}
+	ix.accounting.reported = usage{}
+	ix.report()
+}
+
+// Backpressure returns nil unless a writer should pause because merges are behind. The function that it returns then
+// calls resume, on any goroutine, when the writer may go on. resume must not block or use an index.
+func (ix *Index) Backpressure() (await func(resume func())) {
+	if a := ix.accounting.account.Load(); a != nil && a.isBehind() {
+		return a.await
+	}
+	return nil
+}
+
+// memoryLimit returns the limit of the index's account, or 0.
+func (ix *Index) memoryLimit() int64 {
+	if a := ix.accounting.account.Load(); a != nil {
+		return a.limit.Load()
+	}
+	return 0
+}
+
+// report brings the account up to date. It needs the lock.
+func (ix *Index) report() {
+	a := ix.accounting.account.Load()
+	if a == nil {
+		return
+	}
+	now := ix.accounting.segments
+	now.bytes += ix.keys.bytes() + ix.ends.bytes() + ix.losses.bytes()
+	for _, in := range ix.vectors {
+		if in != nil {
+			now.bytes += in.bytes()
+			now.reclaimable += int64(in.Reclaimable()) + int64(in.retired)*int64(in.size)
+		}
+	}
+	if ix.packing {
+		now.merging = 1
+	}
+	a.change(ix.accounting.reported, now)
+	ix.accounting.reported = now
+}
+
+// recount measures a segment that has changed, and asks for a merge if one is due. It needs the lock.
+func (ix *Index) recount(s *segment) {
+	now := usage{bytes: s.memory().Bytes}
+	garbage := int64(float64(now.bytes) * s.deadShare())
+	switch {
+	case s == ix.openSegment():
+	case s.journal != nil:
+		now.reclaimable, now.unpacked = garbage, now.bytes-garbage
+	case ix.isWorthMerging(s):
+		now.reclaimable = garbage
+		ix.review = true
+	}
+	ix.accounting.segments.add(s.usage, -1)
+	ix.accounting.segments.add(now, 1)
+	s.usage = now
+}
+
+// recountAll must be called when segments were replaced. It needs the lock.
+func (ix *Index) recountAll() {
+	ix.accounting.segments = usage{}
+	for _, s := range ix.segments {
+		s.usage = usage{}
+		ix.recount(s)
+	}
+}
+
+// deadShare estimates the share of the segment's memory that deleted documents have, from their number and their
+// length in words.
+func (s *segment) deadShare() float64 {
+	if s.living == s.len() {
+		return 0
+	}
+	byNumber := float64(s.len()-s.living) / float64(s.len())
+	return max(byNumber, float64(s.fullLength-s.length)/float64(max(s.fullLength, 1)))
+}
+
+// isWorthMerging reports whether so much of a segment is deleted that it is worth a merge.
+func (ix *Index) isWorthMerging(s *segment) bool {
+	if ix.memoryLimit() != 0 {
+		return s.deadShare() > 0.25
+	}
+	return s.deadShare() > 0.5
+}
+
+// hasGarbage reports whether a segment is worth a merge that would release more than so many bytes.
+func (ix *Index) hasGarbage(s *segment, bytes int64) bool {
+	return ix.isWorthMerging(s) && float64(s.usage.bytes)*s.deadShare() > float64(bytes)
+}
+
+// openSegment returns the segment that new documents go into.
+func (ix *Index) openSegment() *segment { return ix.segments[len(ix.segments)-1] }
+
+// seal has the open segment packed in the background, and makes next the open one. It needs the lock.
+func (ix *Index) seal(next *segment) {
+	full := ix.openSegment()
+	ix.segments, ix.review = append(ix.segments, next), true
+	ix.recount(full)
+}
+
+// changed must follow the insertion or deletion of a document in a segment. It needs the lock.
+func (ix *Index) changed(s *segment) {
+	ix.recount(s)
+	limit := ix.memoryLimit()
+	if limit == 0 || s != ix.openSegment() {
+		return
+	}
+	if s.usage.bytes > limit/journalShare || ix.hasGarbage(s, limit/garbageShare) {
+		ix.seal(newSegment(len(ix.schema.Fields)))
+	}
+}
+
+// isNearLimit reports whether the server is short of memory.
+func (ix *Index) isNearLimit() bool {
+	a := ix.accounting.account.Load()
+	return a != nil && a.nearLimit.Load()
+}

@@ -1,0 +1,89 @@
+package search
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"vermilion/internal/search/schema"
+)
+
+// settle waits for the merges that are due.
+func settle(ix *Index) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	for ix.packing {
+		ix.packed.Wait()
+	}
+}
+
+// An index reports its memory after each change, and releases nearly all of it when its documents are deleted.
+func TestMemoryFollowsDocuments(t *testing.T) {
+	const documents, dim = 4000, 32
+	vector := &schema.Vector{Algorithm: "FLAT", Type: "FLOAT32", Dim: dim, Metric: "L2"}
+	fields := []schema.Field{{Kind: schema.Text, Weight: 1}, {Kind: schema.Vectors, Vector: vector}}
+	for _, limit := range []int64{0, 8 << 20} {
+		ix, r := New(&schema.Schema{Language: "english", Fields: fields}), rand.New(rand.NewPCG(1, 1))
+		var account Account
+		account.SetLimit(limit, false)
+		ix.SetAccount(&account)
+		measure := func() int64 {
+			settle(ix)
+			if got, want := account.Bytes(), ix.Stats().Bytes; got != want {
+				t.Errorf("limit %d: the account has %d bytes, the index %d", limit, got, want)
+			}
+			return account.Bytes()
+		}
+		for i := range documents {
+			text := fmt.Appendf(nil, "%x %x %x", r.Uint64(), r.Uint64(), r.Uint64())
+			values := []Value{{Has: true, Texts: [][]byte{text}}, {Has: true, Texts: [][]byte{make([]byte, 4*dim)}}}
+			if err := ix.Put(&Document{Key: fmt.Append(nil, i), Fields: values, Ends: 1 << 50}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		full := measure()
+		running := ix.begin(&Options{})
+		for _, i := range r.Perm(documents)[1:] {
+			ix.Delete(fmt.Append(nil, i))
+		}
+		if account.Reclaimable() < documents*4*dim*9/10 {
+			t.Errorf("limit %d: only %d bytes are reclaimable during a search", limit, account.Reclaimable())
+		}
+		running.end()
+		ix.Tidy(time.Unix(1, 0))
+		ix.Tidy(time.Unix(2, 0))
+		if left := measure(); left > full/20 || account.Reclaimable() != 0 {
+			t.Errorf("limit %d: %d of %d bytes are left, %d reclaimable", limit, left, full, account.Reclaimable())
+		}
+		ix.Close()
+		if account.Bytes() != 0 {
+			t.Errorf("limit %d: a closed index has %d bytes", limit, account.Bytes())
+		}
+	}
+}
+
+// Writers wait while full write buffers pile up, and go on when these are packed.
+func TestBackpressure(t *testing.T) {
+	ix := New(benchmarkSchema)
+	defer ix.Close()
+	var account Account
+	account.SetLimit(1<<20, true)
+	ix.SetAccount(&account)
+	ix.packing = true // as if a merge took long
+	for i := 0; ix.Backpressure() == nil; i++ {
+		if account.Bytes() > 1<<18 {
+			t.Fatalf("no backpressure at %d bytes", account.Bytes())
+		}
+		putText(t, ix, fmt.Sprint(i), fmt.Sprint("a", i, " b", i))
+	}
+	resumed := 0
+	ix.Backpressure()(func() { resumed++ })
+	if resumed != 0 {
+		t.Error("the writer does not wait")
+	}
+	ix.pack()
+	if resumed != 1 || ix.Backpressure() != nil {
+		t.Errorf("the writer was resumed %d times", resumed)
+	}
+}
