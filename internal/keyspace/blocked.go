@@ -240,6 +240,7 @@ func (w *Worker) LockServing(db *DB, keys []Key) {
 		}
 		w.Unlock() // to lock in ascending order; meanwhile the queues may change
 		w.lockSet(&set)
+		w.compound = len(keys) > 1
 	}
 }
 

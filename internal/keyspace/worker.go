@@ -41,6 +41,9 @@ type Worker struct {
 	unit   unit
 	scope  *Scope // only in the invariants build
 
+	compound bool       // see MarkCompound
+	writing  []*SeqLock // see BeginWrite
+
 	following []*waitList // scratch of LockServing: the queues that it has been to
 
 	_    [64]byte
@@ -168,6 +171,7 @@ func (w *Worker) Lock(db *DB, keys []Key) {
 		w.lock(db.shardOf(keys[0]).index)
 		return
 	}
+	w.compound = true
 	var set [maxShards / 64]uint64
 	for _, k := range keys {
 		i := db.shardOf(k).index
@@ -218,6 +222,9 @@ func (w *Worker) Unlock() {
 	if w.closed {
 		w.s.publishUsed()
 		return
+	}
+	if w.compound {
+		w.endWrites()
 	}
 	for word, b := range w.held[:w.s.heldWords] {
 		for ; b != 0; b &= b - 1 {

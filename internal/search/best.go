@@ -282,6 +282,7 @@ func (b *best) result() Result {
 		from := len(keys)
 		keys = c.of.appendKey(keys, c.doc)
 		r.Hits[i] = Hit{ID: c.of.id(c.doc), Key: slices.Clip(keys[from:]), Score: c.score, Payload: c.of.payload(c.doc)}
+		r.Hits[i].Values = DocValues{c.of.segment, c.doc}
 		if c.more != nil {
 			r.Hits[i].Why, r.Hits[i].Distances, r.Hits[i].Words = c.more.why, c.more.distances, c.more.words
 		}

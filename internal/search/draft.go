@@ -63,6 +63,7 @@ type draftColumn struct {
 	nodes   []uint32
 	text    []byte
 	hasText bool
+	stored  []byte // an entry of storedValues, or empty
 }
 
 var drafts = sync.Pool{New: func() any { return &draft{} }}
@@ -80,7 +81,7 @@ func (d *draft) size() int {
 	n := len(d.key) + d.named + 40
 	for i := range d.columns {
 		c := &d.columns[i]
-		n += len(c.text) + 10*len(c.numbers) + 6*len(c.nodes)
+		n += len(c.text) + len(c.stored) + 10*len(c.numbers) + 6*len(c.nodes)
 	}
 	return n
 }
@@ -98,7 +99,7 @@ func newDraft(fields int) *draft {
 	d.columns = d.columns[:fields+1]
 	for i := range d.columns {
 		c := &d.columns[i]
-		*c = draftColumn{numbers: c.numbers[:0], nodes: c.nodes[:0], text: c.text[:0]}
+		*c = draftColumn{numbers: c.numbers[:0], nodes: c.nodes[:0], text: c.text[:0], stored: c.stored[:0]}
 	}
 	return d
 }
@@ -136,6 +137,7 @@ func (ix *Index) analyze(d *draft, doc *Document) error {
 		if err := ix.draftField(d, doc, i, &place); err != nil {
 			return &FieldError{Field: i, Text: err.Error()}
 		}
+		d.columns[i].store(&ix.schema.Fields[i], &doc.Fields[i])
 	}
 	if len(doc.Payload) > 0 {
 		payload := &d.columns[len(ix.schema.Fields)]

@@ -255,8 +255,8 @@ func (ix *Index) Alive(id uint64) bool {
 }
 
 // Tags returns the values of a TAG field that documents have, in order.
-func (ix *Index) Tags(field int) [][]byte {
-	s := ix.begin(&Options{})
+func (sn *Snapshot) Tags(field int) [][]byte {
+	s := sn.ix.begin(&Options{Snapshot: sn})
 	defer s.end()
 	var tags [][]byte
 	for _, name := range s.spread(ofTags+field, nil, func([]byte) bool { return true }, -1) {

@@ -130,6 +130,7 @@ func (ix *Index) packOf(from []view) *segment {
 	for v := range from {
 		p.addDocuments(&from[v])
 	}
+	p.addStored()
 	if from[0].journal != nil {
 		p.invert(&ix.marking)
 	} else {
@@ -146,6 +147,7 @@ func (s *segment) finish(of *schema.Schema) {
 		if c := &s.columns[i]; len(c.docs) <= mostDocuments && slices.Equal(c.docs, eachDocument()[:len(c.docs)]) {
 			c.docs, c.single = eachDocument()[:len(c.docs):len(c.docs)], true
 		}
+		s.stored[i].shareDocs()
 		if f.Kind == schema.GeoShape {
 			s.columns[i].orderShapes(f.Flat)
 		} else {

@@ -19,6 +19,7 @@ type Running struct {
 	best    best
 	found   set
 	summing bool
+	matches *Matches
 	next    int // view
 }
 
@@ -57,7 +58,7 @@ func (r *Running) Finish(o *Options) (Result, error) {
 		return Result{Late: r.late, Cut: r.cut}, r.err
 	}
 	result := r.best.result()
-	result.Late, result.Cut = r.late, r.cut
+	result.Late, result.Cut, result.Matches, result.Cost = r.late, r.cut, r.matches, r.spent
 	return result, nil
 }
 
@@ -75,6 +76,9 @@ func (r *Running) plan(budget time.Duration, o *Options) {
 	}
 	r.best = best{search: r.search, schema: r.ix.schema, options: o, scorer: r.scorer()}
 	r.found, r.summing = r.scratch(), canSum(r.root, o)
+	if o.Unscored {
+		r.matches = new(Matches)
+	}
 }
 
 // run goes through the views that are left, and says whether it has come to an end.
@@ -101,6 +105,8 @@ func (r *Running) run() (done bool) {
 		r.best.total += n
 		switch {
 		case n == 0:
+		case r.matches != nil:
+			r.matches.add(of, docs)
 		case r.summing:
 			r.spent += time.Duration(r.best.takeSummed(of, docs, r.root.(summed))) * perScore
 		default:

@@ -11,6 +11,16 @@ import (
 	"vermilion/internal/search/query"
 )
 
+// comparablePart clears what two searches with the same result need not share: the estimate of their work, and their
+// copies of the open segment.
+func comparablePart(r Result) Result {
+	r.Cost = 0
+	for i := range r.Hits {
+		r.Hits[i].Values.segment = nil
+	}
+	return r
+}
+
 // Wherever its budget stops a search, that finds the same in the end, and nothing of it is left in the index.
 func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 	ix, r := New(modelSchema()), rand.New(rand.NewPCG(1, 1))
@@ -34,7 +44,8 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 			default:
 				anew++
 			}
-			if got, err := running.Finish(&o); !reflect.DeepEqual(got, want) || (err == nil) != (wantErr == nil) {
+			got, err := running.Finish(&o)
+			if !reflect.DeepEqual(comparablePart(got), comparablePart(want)) || (err == nil) != (wantErr == nil) {
 				t.Fatalf("with %v for %#v:\n%+v, %v; want\n%+v, %v", budget, q, got, err, want, wantErr)
 			}
 		}

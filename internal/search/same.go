@@ -22,10 +22,11 @@ func (ix *Index) sum(doc *Document) uint64 {
 	b := appendNumbers(room[:0], math.Float64bits(doc.Score))
 	b = key.appendText(key.appendText(key.appendText(b, doc.Key), doc.Payload), []byte(doc.Language))
 	for i := range doc.Fields {
-		if v := &doc.Fields[i]; v.Has {
+		if v := &doc.Fields[i]; v.Has || len(v.Source) > 0 {
 			for _, n := range [...]int{i, len(v.Texts), len(v.Numbers)} {
 				b = binary.AppendUvarint(b, uint64(n))
 			}
+			b = key.appendText(b, v.Source)
 			for _, t := range v.Texts {
 				b = key.appendText(b, t)
 			}

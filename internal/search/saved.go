@@ -31,7 +31,7 @@ import (
 
 // savedVersion has to change with the format, and whenever a document would get other lists than before.
 // TestSavedVersion notices much of that.
-const savedVersion = 2
+const savedVersion = 3
 
 const (
 	leastSaved = 1 << 20 // bytes of a segment; a smaller one is made anew in no time
@@ -246,6 +246,12 @@ func (s *segment) arrays(c *codec) {
 		array(c, &s.texts[i].docs)
 		array(c, &s.texts[i].all)
 		array(c, &s.texts[i].ends)
+	}
+	for i := range s.stored {
+		array(c, &s.stored[i].docs)
+		c.narrow(&s.stored[i].ordinals)
+		array(c, &s.stored[i].entries)
+		c.narrow(&s.stored[i].ends)
 	}
 }
 

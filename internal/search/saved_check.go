@@ -24,7 +24,7 @@ func (s *segment) check(of *schema.Schema) error {
 			numbers = len(c.docs)
 		}
 		if len(c.numbers) != numbers || len(c.docs) != numbers && f.Kind != schema.Vectors ||
-			!slices.IsSorted(c.docs) || len(c.docs) > 0 && int(c.docs[len(c.docs)-1]) >= n {
+			!slices.IsSorted(c.docs) || len(c.docs) > 0 && int(c.docs[len(c.docs)-1]) >= n || !s.stored[i].valid(n) {
 			return fmt.Errorf("the values of field %s are damaged", f.Name)
 		}
 	}

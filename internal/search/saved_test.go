@@ -128,7 +128,7 @@ func TestSavedVersion(t *testing.T) {
 		}
 	}
 	_, segments, _ := bytes.Cut(slices.Concat(savedOf(ix)...), savedFor(ix.schema))
-	if got, want := fmt.Sprintf("%d %.6x", savedVersion, sha256.Sum256(segments)), "2 72b5d885de65"; got != want {
+	if got, want := fmt.Sprintf("%d %.6x", savedVersion, sha256.Sum256(segments)), "3 cf6cad173e92"; got != want {
 		t.Errorf("version and lists are %s, and were %s", got, want)
 	}
 }

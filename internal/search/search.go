@@ -20,7 +20,8 @@
 // # One moment
 //
 // Everything in a segment only grows. So a search notes how many documents there are and which are dead, and then reads
-// at leisure what was there at that moment. The index's lock is held for some microseconds by each.
+// at leisure what was there at that moment. The index's lock is held for some microseconds by each (snapshot.go). Hits
+// also give access to the values of NUMERIC, TAG and SORTABLE fields at that moment (docvalues.go).
 //
 // # Searching
 //
@@ -57,6 +58,9 @@ type Value struct {
 	Texts [][]byte
 	// Numbers are those of a NUMERIC field in a JSON document.
 	Numbers []float64
+	// Source is the doc value of a field whose first text or number does not tell all that replies show, also if Has is
+	// false. The index does not interpret it.
+	Source []byte
 }
 
 // Options are what a search wants beside its query.
@@ -71,6 +75,11 @@ type Options struct {
 	Words         bool     // hits say by which words they were found
 	Keys          [][]byte // only these may be found, unless it is nil
 	TagsOnlyFind  bool     // tags add nothing to scores
+
+	// Snapshot is what is searched; it must have been taken for Keys. nil: the index as it is when the search begins.
+	Snapshot *Snapshot
+	// Unscored asks for all documents as Result.Matches, in place of hits.
+	Unscored bool
 
 	Filter *KeyFilter // nil: all documents may be found
 
@@ -109,6 +118,7 @@ type Hit struct {
 	Payload   []byte
 	Distances []Distance
 	Words     []Word
+	Values    DocValues
 }
 
 // Word is a word of texts by which a document was found, in the way of the index: a stem has a + in front.
@@ -135,6 +145,9 @@ type Result struct {
 	Hits  []Hit
 	Late  bool // the deadline came before all was looked at
 	Cut   bool // a prefix or the like stands for more words than Options.MostExpansions, and some were left out
+
+	Matches *Matches      // if Options.Unscored is set; nil if there are none
+	Cost    time.Duration // an estimate of the work, which does not depend on the clock
 }
 
 // Stats are an index's figures: what it has, and bytes of memory.
@@ -150,7 +163,7 @@ type Stats struct {
 // Memory is how many bytes an index takes.
 type Memory struct {
 	Bytes   int64 // all, with what follows
-	Table   int64 // of documents: their numbers, scores and lengths
+	Table   int64 // of documents: their numbers, scores, lengths and stored values
 	Keys    int64 // names of the documents
 	Sorting int64 // texts that documents are sorted by
 	Places  int64 // of words in texts

@@ -11,17 +11,14 @@ import (
 
 // search is a search that is being carried out.
 type search struct {
-	ix        *Index
-	options   *Options
-	views     []view
-	began     uint64
-	documents int     // that live
-	average   float64 // length of a document, in words
-	name      []byte  // scratch
-	trail     trail   // likewise
-	err       error
-	late      bool // the deadline came before all parts of the query were ready
-	cut       bool // see Result
+	Snapshot
+	options      *Options
+	ownsSnapshot bool
+	name         []byte // scratch
+	trail        trail  // likewise
+	err          error
+	late         bool // the deadline came before all parts of the query were ready
+	cut          bool // see Result
 
 	budget, spent time.Duration // see cost.go; a budget of 0 is none
 
@@ -39,21 +36,13 @@ type search struct {
 	origins map[part]query.Node           // for what parts stand; nil: nobody wants to know
 }
 
-// begin notes the state of the index for a search, which must end.
+// begin begins a search, which must end.
 func (ix *Index) begin(o *Options) *search {
-	ix.mu.Lock()
-	defer ix.mu.Unlock()
-	s := &search{ix: ix, options: o, views: make([]view, len(ix.segments)), began: ix.searches.begin()}
-	s.checkAt = checkInterval
-	ix.segments[len(ix.segments)-1].searched = true
-	length := 0
-	for i, of := range ix.segments {
-		s.views[i] = of.view()
-		s.documents += of.living
-		length += of.length
-	}
-	if s.documents > 0 {
-		s.average = float64(length) / float64(s.documents)
+	s := &search{options: o, checkAt: checkInterval, ownsSnapshot: o.Snapshot == nil}
+	if s.ownsSnapshot {
+		s.Snapshot.take(ix, o.Keys)
+	} else {
+		s.Snapshot = *o.Snapshot
 	}
 	return s
 }
@@ -96,9 +85,9 @@ func (s *search) end() {
 	for _, memory := range s.sets {
 		largeSets.Put(memory)
 	}
-	s.ix.mu.Lock()
-	defer s.ix.unlock()
-	s.ix.searches.end(s.began)
+	if s.ownsSnapshot {
+		s.Release()
+	}
 }
 
 // list returns the list of a name in a view.
@@ -153,17 +142,10 @@ func (s *search) lastDocument() float64 {
 
 // named are the documents of Options.Keys.
 func (s *search) named() *matching {
-	keys := s.options.Keys
 	docs := make([][]uint16, len(s.views))
 	m := &matching{own: record{kind: ofNothing, weight: 1}, found: s.scratch()}
 	m.add = func(v int, to set) { to.addAll(docs[v]) }
-	ids := make([]uint64, len(keys))
-	s.ix.locked(func() {
-		for i, k := range keys {
-			ids[i] = s.ix.keys.find(s.ix, k)
-		}
-	})
-	for _, id := range ids {
+	for _, id := range s.keyIDs {
 		if v, doc := s.locate(id); v >= 0 {
 			docs[v] = append(docs[v], doc)
 			m.number++

@@ -37,8 +37,9 @@ type segment struct {
 	journal *journal // nil once the segment is packed
 	lists   lists    // from then on
 	marks   marks
-	columns []column // by field
-	texts   []texts  // by field: what documents are sorted by; then their payloads
+	columns []column       // by field
+	texts   []texts        // by field: what documents are sorted by; then their payloads
+	stored  []storedValues // by field: see docvalues.go
 
 	dead     set  // nil as long as there are none
 	searched bool // while it was open
@@ -57,7 +58,10 @@ type segment struct {
 }
 
 func newSegment(fields int) *segment {
-	return &segment{journal: new(journal), columns: make([]column, fields), texts: make([]texts, fields+1)}
+	return &segment{
+		journal: new(journal), columns: make([]column, fields), texts: make([]texts, fields+1),
+		stored: make([]storedValues, fields),
+	}
 }
 
 // successor returns the segment for the documents that this one does not take. It has room for as many names, which
@@ -230,6 +234,9 @@ func (s *segment) add(d *draft, id uint64) {
 		if c.hasText {
 			s.texts[i].add(doc, c.text)
 		}
+		if len(c.stored) > 0 {
+			s.stored[i].add(doc, c.stored)
+		}
 	}
 }
 
@@ -308,6 +315,9 @@ func (s *segment) memory() Memory {
 		t := &s.texts[i]
 		m.Sorting += bytesOf(t.docs) + bytesOf(t.all) + bytesOf(t.ends)
 	}
+	for i := range s.stored {
+		m.Table += s.stored[i].bytes()
+	}
 	m.Bytes += m.Table + m.Keys + m.Places + m.Sorting
 	m.Bytes += bytesOf(s.names.text) + s.names.ends.bytes() + bytesOf(s.names.starts) + bytesOf(s.names.posts)
 	m.Bytes += bytesOf(l.docs) + l.marks.bytes() + l.docEnds.bytes() + l.placeEnds.bytes() + 2*bytesOf(s.marks.known)
@@ -358,6 +368,7 @@ func (s *segment) view() view {
 	if s.journal != nil || s.expected {
 		seen := *s
 		seen.columns, seen.texts = slices.Clone(s.columns), slices.Clone(s.texts)
+		seen.stored = slices.Clone(s.stored)
 		for i := 0; i < len(s.columns) && s.expected; i++ { // they are filled in when documents come to life
 			seen.columns[i].nodes = slices.Clone(s.columns[i].nodes)
 		}

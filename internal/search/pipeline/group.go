@@ -112,6 +112,9 @@ func (g *grouper) add(r *row) {
 
 // group returns the one with the present values, which may be new.
 func (g *grouper) group() *oneGroup {
+	if len(g.columns) == 0 && len(g.groups) == 1 {
+		return &g.groups[0]
+	}
 	g.key = g.key[:0]
 	for _, v := range g.values {
 		g.key = appendKey(g.key, v)

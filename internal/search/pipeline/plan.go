@@ -173,6 +173,10 @@ func (p *Plan) loader() *loader {
 
 func (p *Plan) loadField(column int, f Field) {
 	l := p.loader()
+	if n := p.table.schema.Lookup(f.Name); n >= 0 && p.table.schema.Fields[n].HasDocValues() && f.Name != "__key" {
+		f.HasDocValues, f.Number = true, n
+	}
+	l.readsKeys = l.readsKeys || !f.HasDocValues
 	l.fields = append(l.fields, f)
 	l.columns = append(l.columns, column)
 }

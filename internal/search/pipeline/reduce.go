@@ -112,6 +112,11 @@ type sum struct {
 }
 
 func (s *sum) add(r *row) cost {
+	if s.column < len(r.values) && r.values[s.column].Kind == expression.Number { // spares copying the value
+		s.n++
+		s.total += r.values[s.column].Number
+		return cost{}
+	}
 	v := r.value(s.column)
 	if f, ok := v.ToNumber(); ok {
 		s.n++

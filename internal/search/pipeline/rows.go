@@ -26,6 +26,9 @@ type Field struct {
 	Name    string // in the schema, or else in documents
 	Indexed bool   // the value is needed as the index has it to sort by: without capitals and accents
 
+	HasDocValues bool // hits have its value, so the document need not be read
+	Number       int  // in the schema, if it has doc values
+
 	kind schema.Kind
 }
 
@@ -70,6 +73,7 @@ func (r *row) set(column int, v expression.Value) {
 // Rows returns the rows for the hits of a search.
 func (p *Plan) Rows(hits []search.Hit, docs Documents) *Rows {
 	p.source.hits, p.source.docs = hits, docs
+	p.source.direct, _ = docs.(DirectDocuments)
 	p.rows.table, p.rows.last, p.rows.sortedBy = p.table, p.last, p.sortedBy
 	return p.rows
 }
@@ -161,7 +165,9 @@ func (r *Rows) SortKey() expression.Value {
 type source struct {
 	hits    []search.Hit
 	more    func() ([]search.Hit, error) // nil: there are none
+	matches *search.Matches              // in place of hits, or nil
 	docs    Documents
+	direct  DirectDocuments // docs, or nil
 	table   *table
 	rows    *Rows
 	row     row
@@ -205,7 +211,8 @@ func (s *source) next() (*row, error) {
 		}
 		s.hits, s.more = append(s.hits, more...), nil
 	}
-	if s.at == len(s.hits) {
+	hit := s.nextHit()
+	if hit == nil {
 		return nil, nil
 	}
 	if s.rows.timedOut(s.at) {
@@ -217,7 +224,6 @@ func (s *source) next() (*row, error) {
 	if !account.Step(1 + len(s.row.values)/columnsPerStep) {
 		return nil, account.Err()
 	}
-	hit := &s.hits[s.at]
 	clear(s.row.values)
 	s.row.hit, s.row.number = hit, s.at
 	s.at++
@@ -246,6 +252,8 @@ type loader struct {
 	fields  []Field
 	columns []int // of the fields
 	all     bool
+
+	readsKeys bool // one of the fields has no doc values
 }
 
 func (l *loader) next() (*row, error) {
@@ -266,6 +274,9 @@ func (l *loader) next() (*row, error) {
 }
 
 func (l *loader) load(r *row) (there bool) {
+	if l.loadDirect(r) {
+		return true
+	}
 	if l.all && !l.run.docs.LoadAll(r.hit, func(name string, value []byte) { l.setAny(r, name, value) }) {
 		return false
 	}

@@ -80,6 +80,11 @@ type Field struct {
 	Vector *Vector
 }
 
+// HasDocValues reports whether an index can return the value that each of its documents has in the field.
+func (f *Field) HasDocValues() bool {
+	return f.Kind == Numeric || f.Kind == Tag || f.Sortable && (f.Kind == Text || f.Kind == Geo)
+}
+
 // Vector is what an index knows of a field's vectors.
 type Vector struct {
 	Algorithm string // FLAT, HNSW or SVS-VAMANA

@@ -60,6 +60,7 @@ func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags 
 		}
 		r.db, r.full, r.slot = s.DB, c.Cfg.Maxmemory > 0 && r.l.Full, r.l.Slot
 	}
+	c.W.MarkCompound()
 	r.s, r.out = s, c
 	r.anySlot = flags&script.Declared == 0 || flags&script.AllowCrossSlot != 0
 	r.name, r.command, r.function = name, c.Args, function

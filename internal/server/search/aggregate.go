@@ -158,7 +158,9 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 		o.Limit = a.steps.Enough(config.MostRows)
 	}
 	first := o // what follows may be asked for with keys locked, and must not pause
-	first.Pause = v.pause
+	first.Pause, first.Unscored = v.pause, !isNear && a.plan.GroupsFirst()
+	first.Snapshot = a.edition.snapshot(v, o.Keys)
+	defer first.Snapshot.Release()
 	found, err := a.ask(a.root, &first)
 	if err != nil {
 		to.Error(err.Error())
@@ -167,7 +169,8 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	if isNear {
 		found.Hits = nearestOf(found.Hits, near)
 	}
-	a.retain(found.Hits)
+	a.retainOwn(found.Hits)
+	a.stream(v, found.Matches)
 	a.v, a.rows = v, a.plan.Rows(found.Hits, a)
 	if !found.Late { // otherwise the documents found in time are the partial result
 		a.setDeadline(o.Deadline)
@@ -219,10 +222,11 @@ func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit
 	for i := range first {
 		seen[string(first[i].Key)] = true
 	}
-	o.Limit = config.MostRows
+	o.Limit, o.Snapshot = config.MostRows, a.edition.snapshot(a.v, o.Keys)
+	defer o.Snapshot.Release()
 	found, err := a.ask(a.root, &o)
 	a.late = a.late || found.Late
-	a.retain(found.Hits)
+	a.retainOwn(found.Hits)
 	return slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return seen[string(h.Key)] }), err
 }
 
@@ -322,23 +326,6 @@ func (a *aggregation) writeProperties(to *resp.Writer) {
 		n++
 	})
 	to.SetMap(mark, n)
-}
-
-// Load implements pipeline.Documents.
-func (a *aggregation) Load(hit *search.Hit, fields []pipeline.Field, set func(i int, value, first []byte)) bool {
-	there := false
-	a.look(hit, func(d *view) {
-		there = d.there()
-		for i := range fields {
-			if value, ok := d.value(fields[i].Name); ok {
-				if fields[i].Indexed {
-					value = normalized(value)
-				}
-				set(i, value, a.firstOf(value))
-			}
-		}
-	})
-	return there
 }
 
 // LoadAll implements pipeline.Documents.

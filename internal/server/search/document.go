@@ -193,7 +193,7 @@ func (r *documentReader) readHash(h types.Hash, d *document) {
 	d.hash = d.hash[:len(r.fields)+1]
 	for i, of := range r.fields {
 		v := &d.Fields[i]
-		v.Texts, v.Numbers = v.Texts[:0], v.Numbers[:0]
+		v.Texts, v.Numbers, v.Source = v.Texts[:0], v.Numbers[:0], v.Source[:0]
 		if v.Has = d.find(h, of.name, &d.hash[i]); v.Has {
 			v.Texts = append(v.Texts, d.hash[i].Value())
 		}
@@ -257,7 +257,7 @@ func (r *documentReader) readJSON(doc json.Value, d *document) error {
 	d.budget.AllowInput(doc.Size())
 	for i, of := range r.fields {
 		v := &d.Fields[i]
-		v.Has, v.Texts, v.Numbers = false, v.Texts[:0], v.Numbers[:0]
+		v.Has, v.Texts, v.Numbers, v.Source = false, v.Texts[:0], v.Numbers[:0], v.Source[:0]
 		found := d.selectIn(doc, of.path)
 		err := d.budget.Err()
 		if err == nil {
@@ -265,6 +265,9 @@ func (r *documentReader) readJSON(doc json.Value, d *document) error {
 		}
 		if err != nil {
 			return &search.FieldError{Field: i, Text: err.Error()}
+		}
+		if r.schema.Fields[i].HasDocValues() {
+			v.Source = appendSource(v.Source, found)
 		}
 	}
 	first := func(of source) (v json.Value, ok bool) {

@@ -41,8 +41,9 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	s.noted(ix, f.Dialect)
-	if f.beginHere(session, c) {
-		s.framed(f.edition, f.reply)(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
+	v := s.visitorOf(c.W)
+	if f.beginHere(session, c, v) {
+		s.framed(f.edition, f.reply)(v, &c.Writer)
 		return
 	}
 	if f.begun != nil && canLeaveLoop(c) { // however few documents there are
@@ -72,7 +73,7 @@ func isQuick(args [][]byte) bool {
 }
 
 // beginHere begins the search on the event loop, and says whether no more than the reply is left to be done.
-func (f *find) beginHere(session *engine.Session, c *command.Ctx) (done bool) {
+func (f *find) beginHere(session *engine.Session, c *command.Ctx, v *visitor) (done bool) {
 	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.excerpts.wanted() ||
 		f.onOOM != config.OnOOMIgnore || f.edition.core.Overdue(c.W.ElementsAt()) {
 		return false
@@ -81,8 +82,15 @@ func (f *find) beginHere(session *engine.Session, c *command.Ctx) (done bool) {
 	if session.OthersWait() && f.edition.core.Documents() > quick {
 		budget = besideOthers
 	}
-	f.begun = f.edition.core.Begin(f.root)
-	done = f.begun.Within(budget, &o)
+	o.Snapshot = f.edition.snapshot(v, o.Keys)
+	defer func() {
+		if f.begun == nil { // after a panic
+			o.Snapshot.Release()
+		}
+	}()
+	running := f.edition.core.Begin(f.root)
+	done = running.Within(budget, &o)
+	f.begun, f.begunOn = running, o.Snapshot
 	f.counters.spent.Add(int64(time.Since(began)))
 	return done
 }
@@ -96,7 +104,7 @@ func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, rep
 // answerFramed is answer for a reply that is framed.
 func (s *Search) answerFramed(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
 	if !canLeaveLoop(c) || e.core.Documents() <= quick && isQuick(c.Args) {
-		reply(&visitor{Worker: c.W, db: s.Space.DB(0), slots: s.Slots}, &c.Writer)
+		reply(s.visitorOf(c.W), &c.Writer)
 		return
 	}
 	s.answerBeside(session, c, e, reply)
@@ -124,7 +132,7 @@ func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *editio
 		to := resp.Writer{Proto: proto}
 		func() {
 			defer s.survive(&to, 0, e.panics.index)
-			reply(&visitor{Worker: w, beside: true, db: s.Space.DB(0), slots: s.Slots}, &to)
+			reply(&visitor{Worker: w, server: s, beside: true, db: s.Space.DB(0), slots: s.Slots}, &to)
 		}()
 		if keysLeft != nil && keysLeft() {
 			to.Buf = to.Buf[:0]
@@ -165,7 +173,10 @@ type find struct {
 	// incomplete reports that the index lacks documents, because its backfill ran out of memory.
 	incomplete bool
 
-	begun *search.Running // on the event loop, for the first call of ask; or nil
+	begun   *search.Running  // on the event loop, for the first call of ask; or nil
+	begunOn *search.Snapshot // what begun searches
+
+	keysNeeded bool // see readsKeys
 
 	digits [24]byte // scratch for a distance
 
@@ -196,16 +207,29 @@ func (s *Search) understandBy(e *edition, args [][]byte) (*find, error) {
 		return nil, err
 	}
 	f, err := s.newFind(e, r)
-	if err != nil || r.sortBy == "" || r.limit == 0 { // who only counts does not sort
-		return f, err
+	if err == nil {
+		err = f.resolveOrder()
+	}
+	if err != nil {
+		return nil, err
+	}
+	f.keysNeeded = f.readsKeys()
+	return f, nil
+}
+
+// resolveOrder finds out what SORTBY names.
+func (f *find) resolveOrder() error {
+	e, r := f.edition, f.request
+	if r.sortBy == "" || r.limit == 0 { // who only counts does not sort
+		return nil
 	}
 	if f.order.field = e.schema.Lookup(r.sortBy); f.order.field < 0 {
 		if !slices.Contains(query.Distances(f.root), r.sortBy) {
-			return nil, query.Error("SEARCH_PROP_NOT_FOUND Property `" + r.sortBy + "` not loaded nor in schema")
+			return query.Error("SEARCH_PROP_NOT_FOUND Property `" + r.sortBy + "` not loaded nor in schema")
 		}
 		f.order.distance = r.sortBy
 	}
-	return f, nil
+	return nil
 }
 
 func (s *Search) newFind(e *edition, r *request) (f *find, err error) {
@@ -236,22 +260,52 @@ func (s *Search) newFind(e *edition, r *request) (f *find, err error) {
 // patience is how often a search is made because documents have changed before they were read.
 const patience = 3
 
+// The last try locks all keys, so that nothing can change, if its estimated cost is at most maxLocked.
+const (
+	maxLocked   = 5 * time.Millisecond
+	costPerKey  = time.Microsecond
+	costPerByte = time.Nanosecond // of the reply
+)
+
 // reply finds, and replies.
 func (f *find) reply(v *visitor, to *resp.Writer) {
-	for try := 1; ; try++ {
-		began := time.Now()
-		found, err := f.hits(v)
-		if err != nil {
-			to.Error(err.Error())
+	var cost time.Duration
+	for range patience - 1 {
+		var done bool
+		if cost, done = f.try(v, to, false); done {
 			return
 		}
-		f.late, f.cut, f.took = found.Late, found.Cut, time.Since(began)
-		from := to.Mark()
-		if f.write(v, to, &found, try == patience) {
-			return
-		}
-		to.Buf = to.Buf[:from]
 	}
+	if cost > maxLocked || f.excerpts.wanted() {
+		f.try(v, to, true)
+		return
+	}
+	v.inside(func() {
+		v.lockAll(func() { f.try(v, to, true) })
+	})
+}
+
+// try searches once and replies. Unless it is the last try, it replies nothing if a hit has changed before its key was
+// read; then it returns an estimate of what another try will cost.
+func (f *find) try(v *visitor, to *resp.Writer, last bool) (cost time.Duration, done bool) {
+	began := time.Now()
+	found, err := f.hits(v)
+	if err != nil {
+		to.Error(err.Error())
+		return 0, true
+	}
+	f.late, f.cut, f.took = found.Late, found.Cut, time.Since(began)
+	from := to.Mark()
+	if f.write(v, to, &found, last) {
+		return 0, true
+	}
+	keys := len(found.Hits)
+	if f.sortsItself() {
+		keys += found.Total
+	}
+	cost = found.Cost + time.Duration(keys)*costPerKey + time.Duration(len(to.Buf)-from)*costPerByte
+	to.Buf = to.Buf[:from]
+	return cost, false
 }
 
 // stillMatches says whether a document that has changed since it was found would be found again; its key must be
@@ -337,7 +391,12 @@ func (f *find) wanted() search.Options {
 // hits are those hits that the reply shall have.
 func (f *find) hits(v *visitor) (search.Result, error) {
 	o := f.wanted()
-	o.Pause = v.pause
+	o.Pause, o.Snapshot = v.pause, f.begunOn
+	f.begunOn = nil
+	if o.Snapshot == nil {
+		o.Snapshot = f.edition.snapshot(v, o.Keys)
+	}
+	defer o.Snapshot.Release()
 	found, err := f.ask(f.root, &o)
 	if f.unranked {
 		found.Total = len(found.Hits)
@@ -353,16 +412,23 @@ func (f *find) hits(v *visitor) (search.Result, error) {
 
 func (f *find) schemaField(i int) *schema.Field { return &f.edition.schema.Fields[i] }
 
-// sort sorts hits by a distance, or by a field of which the index keeps no values: then it is read of each key.
+// sort sorts hits by a distance, or by a field that is not sortable. One without doc values is read of each key.
 func (f *find) sort(v *visitor, hits []search.Hit) {
 	keys := make([]sortKey, len(hits))
 	for i := range hits {
 		keys[i].hit = hits[i]
-		if f.order.field < 0 {
+		switch field := f.order.field; {
+		case field < 0:
 			keys[i].number, keys[i].has = distanceOf(&hits[i], f.order.distance)
-		} else {
+		case f.schemaField(field).HasDocValues():
+			d := f.edition.reader.openDocValues(&hits[i], 1)
+			d.sortKey(field, &keys[i])
+		default:
 			k := v.Space().Key(hits[i].Key)
-			v.read([]keyspace.Key{k}, func() { f.edition.reader.sortKey(v, k, f.order.field, &keys[i]) })
+			v.read([]keyspace.Key{k}, func() {
+				d := f.edition.reader.open(v, k, 1)
+				d.sortKey(field, &keys[i])
+			})
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b sortKey) int { return a.compare(&b, f.descending) })

@@ -49,8 +49,9 @@ func (s *Search) tagvalsPart(_ *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	e.expireAll(&visitor{Worker: c.W, db: s.Space.DB(0)})
-	tags := e.core.Tags(field)
+	v := s.visitorOf(c.W)
+	e.expireAll(v)
+	tags := e.tags(v, field)
 	s.beginPart(c, req)
 	c.Array(len(tags))
 	for _, tag := range tags {

@@ -159,6 +159,8 @@ func (h *hybrid) lists(v *visitor) (words, near []search.Hit, err error) {
 	o := h.options()
 	o.Limit, o.TagsOnlyFind, o.Pause = h.combine.window, true, v.pause
 	began := time.Now()
+	o.Snapshot = h.edition.snapshot(v, o.Keys)
+	defer o.Snapshot.Release()
 	texts, err := h.ask(h.root, &o)
 	if err != nil {
 		return nil, nil, err
@@ -184,7 +186,7 @@ func (h *hybrid) combined(texts, vectors []search.Hit) []search.Hit {
 		if !ok {
 			i = len(all)
 			at[hit.ID] = i
-			all = append(all, search.Hit{ID: hit.ID, Key: hit.Key, Payload: hit.Payload})
+			all = append(all, search.Hit{ID: hit.ID, Key: hit.Key, Payload: hit.Payload, Values: hit.Values})
 		}
 		if h.combine.linear {
 			all[i].Score += weight * score

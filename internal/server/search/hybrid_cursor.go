@@ -70,7 +70,7 @@ func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix
 			return
 		}
 		for i, hits := range h.scored(texts, vectors) {
-			both[i].retain(hits)
+			both[i].retainOwn(hits)
 			both[i].rows = both[i].plan.Rows(hits, both[i].aggregation)
 		}
 		s.cursors.replyBoth(both, h, to)

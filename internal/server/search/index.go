@@ -44,9 +44,10 @@ type edition struct {
 	reader   *documentReader
 	failures *failures
 	matchers matchers
-	replaces bool      // FT.CREATE ... REPLACE began it: until it is complete it is for no query
-	refilled time.Time // when Refill began it; zero: a command did
-	stopped  bool      // it is for no query, and will not be complete: see abandon
+	writes   keyspace.SeqLock // see snapshot.go
+	replaces bool             // FT.CREATE ... REPLACE began it: until it is complete it is for no query
+	refilled time.Time        // when Refill began it; zero: a command did
+	stopped  bool             // it is for no query, and will not be complete: see abandon
 
 	scan  *scan        // that fills it; nil: it is complete
 	users atomic.Int64 // searches that use it, and one more until it is dropped
@@ -133,6 +134,7 @@ func (e *edition) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) er
 	if e.failed() {
 		return nil
 	}
+	w.BeginWrite(&e.writes)
 	began := time.Now()
 	err := e.put(w, db, k)
 	e.spent.Add(int64(time.Since(began)))

@@ -21,11 +21,12 @@ import (
 const together = 100
 
 // write replies hits. It says false if one of them is no longer what was found: then the search has to be repeated.
-// The last time such a hit is shown as it is now, in the place where it was found, unless it matches no more.
+// The last time such a hit is shown as it is now, in the place where it was found, unless it matches no more. A
+// reply that needs only doc values shows the snapshot, whatever has changed since.
 func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last bool) (whole bool) {
 	whole = true
 	from := to.Mark()
-	mark, written, gone := f.begin(to, found), 0, 0
+	mark, written, gone, outdated := f.begin(to, found), 0, 0, 0
 	locked := together
 	if f.excerpts.wanted() { // to find words in long texts takes a while
 		locked = 1
@@ -35,13 +36,15 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 		for i := range part {
 			keys[i] = v.Space().Key(part[i].Key)
 		}
-		v.read(keys, func() {
+		f.lockKeys(v, keys, func() {
 			for i := range part {
-				switch e, changed := v.db.Peek(keys[i]), !f.edition.alive(&part[i]); {
+				switch changed := f.keysNeeded && !f.edition.alive(&part[i]); {
 				case changed && !last:
 					whole = false
-				case changed && !f.stillMatches(v, keys[i]),
-					!e.IsNil() && (v.db.Expired(v.Worker, e) || !v.counts(keys[i])): // and nobody has removed it yet
+				case changed && !f.stillMatches(v, keys[i]): // the total stays that of the snapshot
+					part[i].Key = nil
+					outdated++
+				case !v.counts(keys[i]) || f.keysNeeded && v.expired(keys[i]):
 					part[i].Key = nil
 					gone++
 				case f.budget.Reply(len(to.Buf) - from):
@@ -54,7 +57,7 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 			return true
 		}
 	}
-	if gone > 0 {
+	if gone+outdated > 0 {
 		found.Hits = slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return h.Key == nil })
 		found.Total -= gone
 		to.Buf = to.Buf[:from]
@@ -62,6 +65,21 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 	}
 	f.end(to, found, mark, written)
 	return whole
+}
+
+// lockKeys calls write with what it needs to show some hits: their keys locked, or only the gate.
+func (f *find) lockKeys(v *visitor, keys []keyspace.Key, write func()) {
+	if f.keysNeeded {
+		v.read(keys, write)
+	} else {
+		v.inside(write)
+	}
+}
+
+// expired reports whether a key, which must be locked, has expired and nobody has removed it yet.
+func (v *visitor) expired(k keyspace.Key) bool {
+	e := v.db.Peek(k)
+	return !e.IsNil() && v.db.Expired(v.Worker, e)
 }
 
 // fits reports whether the budget still holds with the reply that begins at from. If not, the reply becomes its error.
@@ -143,7 +161,7 @@ func writeWarnings(to *resp.Writer, name, warning string) {
 	to.Status(warning)
 }
 
-// hit writes one hit, whose key is locked.
+// hit writes one hit: see lockKeys.
 func (f *find) hit(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	if f.whole != nil {
 		f.hitOfPart(v, k, to, h)
@@ -211,7 +229,8 @@ func writeExplanation(to *resp.Writer, of *search.Explanation) {
 func (f *find) sortKeyOf(v *visitor, k keyspace.Key, h *search.Hit) (key sortKey) {
 	switch {
 	case f.order.field >= 0:
-		f.edition.reader.sortKey(v, k, f.order.field, &key)
+		d := f.open(v, k, h, 1)
+		d.sortKey(f.order.field, &key)
 	case f.order.distance != "":
 		key.number, key.has = distanceOf(h, f.order.distance)
 	}
@@ -245,7 +264,7 @@ func writeSortKey(to *resp.Writer, key expression.Value) {
 // fields writes the fields that the reply shall have.
 func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	mark, n := to.Mark(), 0
-	d := f.edition.reader.open(v, k, f.shownIn())
+	d := f.open(v, k, h, f.shownIn())
 	d.chargeTo(&f.budget)
 	add := func(name string, value []byte) {
 		if !f.budget.Reply(len(to.Buf) - mark) {
@@ -327,10 +346,9 @@ func (f *find) all(d *view, add func(name string, value []byte)) {
 	})
 }
 
-// sortKey reads the value of a field by which documents are sorted, of a key that is locked.
-func (r *documentReader) sortKey(v *visitor, k keyspace.Key, field int, key *sortKey) {
-	f := &r.schema.Fields[field]
-	d := r.open(v, k, 1)
+// sortKey reads the value of a field by which documents are sorted.
+func (d *view) sortKey(field int, key *sortKey) {
+	f := &d.reader.schema.Fields[field]
 	value, ok := d.sortValue(field)
 	if !ok {
 		return

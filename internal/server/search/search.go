@@ -217,7 +217,7 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	b := s.Cfg.NewBudget()
-	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) { replySet(&b, to, e.core.Tags(field)) })
+	s.answer(session, c, e, func(v *visitor, to *resp.Writer) { replySet(&b, to, e.tags(v, field)) })
 }
 
 // tagField returns the number of a TAG field. Errors are texts for clients.

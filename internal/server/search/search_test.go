@@ -536,10 +536,11 @@ func TestLowerCase(t *testing.T) {
 	}
 }
 
-// TestCursorOfChangedDocuments: a cursor gives no documents that have ceased to match since they were found.
+// TestCursorOfChangedDocuments: a cursor that reads keys gives no documents that have ceased to match since they were
+// found.
 func TestCursorOfChangedDocuments(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
-	c.Want("ft.create i schema state tag n numeric", "OK")
+	c.Want("ft.create i schema state tag", "OK")
 	for _, key := range []string{"a", "b", "c", "d"} {
 		c.Want("hset "+key+" state open", "1")
 	}

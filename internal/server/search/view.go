@@ -9,6 +9,7 @@ import (
 	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
+	"vermilion/internal/search"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
@@ -20,9 +21,13 @@ import (
 // loops, which enters it only to read.
 type visitor struct {
 	*keyspace.Worker
+	server *Search
 	beside bool
 	db     *keyspace.DB
 	slots  *engine.SlotMap // nil: all keys count
+
+	entered   bool // it is beside the loops, and inside the gate just now
+	lockedAll bool // see lockAll
 }
 
 // counts says whether a key is one that clients of this node can have. Others are copies that came too early, or were
@@ -38,16 +43,20 @@ func (v *visitor) counts(k keyspace.Key) bool {
 // pause is what a search calls between its steps. Beside the event loops it lets these have the core: they would else
 // wait for milliseconds where there are more searches than cores.
 func (v *visitor) pause() {
-	if v.beside {
+	if v.beside && !v.entered {
 		cores.Yield()
 	}
 }
 
 // inside calls a function inside the gate.
 func (v *visitor) inside(f func()) {
-	if v.beside {
-		v.Enter()
-		defer v.Leave()
+	if v.beside && !v.entered {
+		v.enter()
+		v.entered = true
+		defer func() {
+			v.entered = false
+			v.Leave()
+		}()
 		v.Now = v.Space().Now().UnixMilli()
 	}
 	f()
@@ -55,6 +64,10 @@ func (v *visitor) inside(f func()) {
 
 // read calls a function while the keys are locked.
 func (v *visitor) read(keys []keyspace.Key, f func()) {
+	if v.lockedAll {
+		f()
+		return
+	}
 	v.inside(func() {
 		v.Lock(v.db, keys)
 		defer v.Unlock()
@@ -68,7 +81,8 @@ type view struct {
 	dialect int
 	hash    types.Hash
 	isHash  bool
-	doc     json.Value // nil: there is no document
+	doc     json.Value        // nil: there is no document
+	values  *search.DocValues // in place of hash and doc: see openDocValues
 
 	// budget is that of the request or the expression which reads the document. nil: each path has fixed limits.
 	budget  *budget.Budget
@@ -160,7 +174,7 @@ func (d *view) value(name string) (value []byte, ok bool) {
 		return nil, false
 	}
 	value, ok = d.lookUp(name)
-	if d.isHash {
+	if d.doc == nil {
 		d.allow(len(value))
 	}
 	return value, d.budget.Scan(len(value)) && ok
@@ -172,19 +186,10 @@ func (d *view) lookUp(name string) (value []byte, ok bool) {
 	if d.isHash {
 		return d.hashValue(name, i)
 	}
-	if d.doc == nil {
-		return nil, false
+	if d.values != nil && !d.reader.schema.JSON {
+		return d.hashDocValue(i)
 	}
-	var path *json.Path
-	if i >= 0 {
-		path = d.reader.fields[i].path
-	} else if isPath([]byte(name)) && d.budget.Parse(len(name)) && d.budget.Step(len(name)) {
-		path, _ = parsePath(name)
-	}
-	if path == nil {
-		return nil, false
-	}
-	found := d.find(path)
+	found := d.selectField(name, i)
 	if len(found) == 0 {
 		return nil, false
 	}
@@ -196,13 +201,32 @@ func (d *view) lookUp(name string) (value []byte, ok bool) {
 	return d.text(found), true
 }
 
+// selectField returns what a JSON document has in a field or at a path. i is the number of the field, or -1.
+func (d *view) selectField(name string, i int) []json.Match {
+	switch {
+	case d.values != nil:
+		return d.jsonDocValue(i)
+	case d.doc == nil:
+		return nil
+	case i >= 0:
+		return d.find(d.reader.fields[i].path)
+	case !isPath([]byte(name)) || !d.budget.Parse(len(name)) || !d.budget.Step(len(name)):
+		return nil
+	}
+	path, _ := parsePath(name)
+	if path == nil {
+		return nil
+	}
+	return d.find(path)
+}
+
 // sortValue is that by which documents are sorted: of several values the first.
 func (d *view) sortValue(i int) (value []byte, ok bool) {
 	f := &d.reader.schema.Fields[i]
-	if d.doc == nil || !f.Sortable {
+	if !d.reader.schema.JSON || !f.Sortable {
 		return d.value(f.Name)
 	}
-	if found := d.find(d.reader.fields[i].path); len(found) > 0 {
+	if found := d.selectField(f.Name, i); len(found) > 0 {
 		value = first(found)
 	}
 	return value, value != nil

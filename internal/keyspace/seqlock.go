@@ -1,0 +1,58 @@
+package keyspace
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// SeqLock is a sequence lock for data that a Listener derives from keys, such as an index. A listener hears of one key
+// at a time, so such data is inconsistent while a command that changes several keys, a transaction or a script is half
+// done. The lock lets a reader inside the gate find that out without locking any key, and writers never wait for it.
+// The zero value is ready to use.
+type SeqLock struct{ begun, ended atomic.Uint64 }
+
+// BeginRead returns the version for Validate. ok is false if a writer is active.
+func (l *SeqLock) BeginRead() (version uint64, ok bool) {
+	version = l.ended.Load()
+	return version, l.Validate(version)
+}
+
+// Validate reports whether no writer has been active since BeginRead returned the version.
+func (l *SeqLock) Validate(version uint64) bool { return l.begun.Load() == version }
+
+// MarkCompound declares that the worker may make several changes before it unlocks its shards. Locking several keys
+// implies that.
+func (w *Worker) MarkCompound() {
+	if !w.closed {
+		w.compound = true
+	}
+}
+
+// BeginWrite makes the worker a writer of l until it unlocks its shards. A listener calls it before it changes the
+// derived data. It does nothing for a single change, which the listener must apply atomically, nor while the gate is
+// closed, which keeps readers out.
+func (w *Worker) BeginWrite(l *SeqLock) {
+	if w.compound && !slices.Contains(w.writing, l) {
+		l.begun.Add(1)
+		w.writing = append(w.writing, l)
+	}
+}
+
+// endWrites ends what BeginWrite has begun. The shards are still locked.
+func (w *Worker) endWrites() {
+	for _, l := range w.writing {
+		l.ended.Add(1)
+	}
+	clear(w.writing)
+	w.writing, w.compound = w.writing[:0], false
+}
+
+// LockAll locks all shards, and so waits for every command that is changing keys. The worker must hold none.
+func (w *Worker) LockAll() {
+	if w.closed {
+		return
+	}
+	for i := range w.s.shards {
+		w.lock(i)
+	}
+}
