@@ -56,6 +56,9 @@ func (s *search) profile(of part) Profile {
 	case *union:
 		p.Kind, parts = "UNION", of.parts
 	case *expansion:
+		if len(of.terms) == 1 {
+			return s.profile(of.terms[0])
+		}
 		p.Kind = "UNION"
 		for _, t := range of.terms {
 			parts = append(parts, t)

@@ -135,9 +135,6 @@ func (p *Plan) column(name string, anyField bool) int {
 		p.source.words = t.add(name, hidden)
 		return p.source.words
 	}
-	if i := p.number(name); i >= 0 {
-		return i
-	}
 	f := t.schema.Lookup(name)
 	if f < 0 {
 		return -1

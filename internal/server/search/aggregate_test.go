@@ -85,6 +85,8 @@ func TestHybridSteps(t *testing.T) {
 		{"oak VSIM @v $q FILTER 3 oak POLICY ADHOC_BF", "-SEARCH_PARSE_ARGS POLICY: Invalid value for argument"},
 		{"oak VSIM @v $q FILTER oak=>{$weight:1}",
 			"-SEARCH_WEIGHT_NOT_ALLOWED Weight attributes are not allowed in FT.HYBRID VSIM FILTER"},
+		{"oak VSIM @v $q LOAD 1 @n APPLY @__score",
+			"-SEARCH_PROP_NOT_FOUND Property not loaded nor in pipeline: `__score`"},
 		{"oak VSIM @v $q NOSUCH", "-SEARCH_PARSE_ARGS NOSUCH: Unknown argument"},
 	} {
 		got, _, _ := strings.Cut(flat(doHybrid(c, "FT.HYBRID i SEARCH "+step[0])), " execution_time")
@@ -146,6 +148,9 @@ func TestProfileHybrid(t *testing.T) {
 		if got := flat(reply.Elems[8]); !strings.Contains(got, part) {
 			t.Errorf("the profile lacks %q: %s", part, got)
 		}
+	}
+	if got := flat(c.Line("FT.PROFILE i SEARCH QUERY oak3*")); strings.Contains(got, "UNION") {
+		t.Errorf("a prefix of one term is a union: %s", got)
 	}
 	if got := flat(doHybrid(c, line+" WITHCURSOR")); got != "-FT.PROFILE does not support cursor" {
 		t.Errorf("with a cursor: %s", got)

@@ -134,5 +134,6 @@ func (s *Search) readProfiledPart(p *profile, ix *index, args [][]byte) (*find, 
 	if err := s.profiledHybrid(ix, args, p); err != nil {
 		return nil, nil, err
 	}
+	s.applyShardRatio(p.hybrid.vectors)
 	return p.find, p.hybrid.part, nil
 }

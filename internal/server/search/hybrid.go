@@ -88,13 +88,16 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 
 // reply finds, and replies.
 func (h *hybrid) reply(v *visitor, to *resp.Writer) {
-	began := time.Now()
+	began, deadline := time.Now(), h.options().Deadline
 	texts, vectors, err := h.lists(v)
 	if err != nil {
 		to.Error(err.Error())
 		return
 	}
 	h.v, h.rows = v, h.plan.Rows(h.combined(texts, vectors), h)
+	if !h.outcomes[textSubquery].late && !h.outcomes[vectorSubquery].late {
+		h.setDeadline(deadline)
+	}
 	h.writeRows(to, began)
 }
 
@@ -123,6 +126,7 @@ func (h *hybrid) writeRows(to *resp.Writer, began time.Time) {
 		}
 	}
 	h.rows.CountAll()
+	h.finishRows()
 	if err := h.rows.Err(); err != nil {
 		to.Buf = to.Buf[:mark]
 		to.Error(err.Error())
@@ -150,6 +154,10 @@ func (h *hybrid) writeWarnings(to *resp.Writer) {
 			to.Status(warning + " (" + subqueryNames[i] + ")")
 			n++
 		}
+	}
+	if h.late {
+		to.Status(timeoutWarning + " (POST PROCESSING)")
+		n++
 	}
 	to.SetArray(mark, n)
 }
@@ -261,14 +269,11 @@ func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 // completeSteps adds the steps that are implied. The rows of a cursor are those of one subquery, which only LOAD
 // applies to.
 func (h *hybrid) completeSteps() {
-	implied := []string{"__key"}
 	if h.steps.Cursor != nil {
 		h.as = ""
 		h.steps.KeepLoads()
-	} else if h.as == "" {
-		implied = append(implied, pipeline.Score)
 	}
-	h.steps.Complete(implied, h.yielded(), !h.unsorted && h.steps.Cursor == nil)
+	h.steps.Complete([]string{"__key", pipeline.Score}, h.yielded(), !h.unsorted && h.steps.Cursor == nil)
 }
 
 // yielded returns the names that YIELD_SCORE_AS has given to scores.
@@ -278,7 +283,7 @@ func (h *hybrid) yielded() []string {
 
 // computed returns the names of the scores that steps can use.
 func (h *hybrid) computed() []string {
-	if h.steps.Cursor != nil { // there is no combined score
+	if h.steps.Cursor != nil || h.as != "" { // there is no combined score, or it has another name
 		return h.yielded()
 	}
 	return append(h.yielded(), pipeline.Score)

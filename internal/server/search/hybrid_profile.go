@@ -73,7 +73,7 @@ func (p *profile) hybridCoordinator(to *resp.Writer, took time.Duration, gathere
 	mark := to.Mark()
 	n := p.shardID(to)
 	n += p.times(to, took)
-	p.warning(to, p.warningOf(false, false))
+	p.warning(to, p.warningOf(p.late, false))
 	if gathered {
 		n++
 		to.Status("Subqueries result processors profile")
