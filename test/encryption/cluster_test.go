@@ -111,6 +111,20 @@ func TestCluster(t *testing.T) {
 	}
 }
 
+// Nodes search together over their encrypted bus.
+func TestClusterSearch(t *testing.T) {
+	t.Parallel()
+	a, ours := certtest.NewAuthority(t), oracle.Ours(t)
+	first, second, replica := startNode(t, ours, a), startNode(t, ours, a), startNode(t, ours, a)
+	join(t, first, second, replica)
+	first.c.Must(t, "FT.CREATE", "i", "SCHEMA", "t", "TEXT")
+	first.c.Must(t, "HSET", "b", "t", "oak")
+	second.c.Must(t, "HSET", "a", "t", "oak")
+	if got := first.c.Must(t, "FT.SEARCH", "i", "oak", "NOCONTENT").String(); got != `*[:2 $"b" $"a"]` {
+		t.Errorf("found %s", got)
+	}
+}
+
 // join makes a cluster of two masters and a replica of the second.
 func join(t *testing.T, first, second, replica *node) {
 	t.Helper()

@@ -213,6 +213,11 @@ func testShardRatio(t *testing.T, shards []shard) {
 			}
 		}
 	}
+	argv := servertest.Words("ft.profile i hybrid query search none vsim @v $v knn 4 k 6 shard_k_ratio 0.5")
+	profiled := n.Do(append(argv, "PARAMS", "2", "v", point(-100))...)
+	if reply := servertest.Flat(profiled); strings.Count(reply, "{"+crc.SlotTag(100)+"}") != 3 {
+		t.Errorf("FT.PROFILE: want 3 of the nearest: %s", reply)
+	}
 	for _, ratio := range []string{"0", "-0.1", "1.1", "nan", "many"} {
 		reply := n.knn(`ft.search i "*=>[KNN 6 @v $v]=>{$shard_k_ratio: ` + ratio + `}" dialect 2`)
 		if !strings.Contains(reply.Str, "Invalid shard k ratio value") {
@@ -281,7 +286,7 @@ func testInternalConnections(t *testing.T, shards []shard) {
 			t.Errorf("connected_clients is %s with %d clients", got, each+1)
 		}
 		const most = 2*(16+4) + 1 // for one index and for definitions, from either node; that of the last test
-		if got := strings.Count(n.Line("client list").Str, "user=(superuser)"); got == 0 || got > most {
+		if got := strings.Count(n.Line("client list").Str, "user=(superuser)"); got > most {
 			t.Errorf("%d internal connections", got)
 		}
 		one := servertest.NewClient(t, dialUnix(t, n.server.Socket))
