@@ -989,6 +989,15 @@ func TestDiffJSONDepth(t *testing.T) {
 	}
 }
 
+// TestDiffJSONBinaryFormat: BSON is refused.
+func TestDiffJSONBinaryFormat(t *testing.T) {
+	const empty = "\x05\x00\x00\x00\x00"
+	r, err := dialOurs(t).Do("JSON.SET", "doc", "$", empty, "FORMAT", "BSON")
+	if err != nil || !r.IsError() {
+		t.Errorf("JSON.SET: %s, %v", r, err)
+	}
+}
+
 // TestDiffJSONExpressions: filters and paths calculate, as those of Redis 8.10 do.
 func TestDiffJSONExpressions(t *testing.T) {
 	c := dialOurs(t)
