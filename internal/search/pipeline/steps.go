@@ -30,8 +30,9 @@ import (
 type Steps struct {
 	Cursor *Cursor // WITHCURSOR, or nil
 	Most   int     // the largest number of rows that LIMIT takes; 0: maxRows
-	// Hybrid selects the rules of FT.HYBRID: the names of properties need their prefix, rows have only the scores that a
-	// LOAD names, and sortable fields are shown only if they are loaded. Set it before Read, and call Complete after it.
+	// Hybrid selects the rules of FT.HYBRID: the names of properties need their prefix, rows have only the scores that
+	// a LOAD names, and sortable fields are shown only if they are loaded. Set it before Read, and call Complete after
+	// it.
 	Hybrid bool
 	// WithCount says that the caller will ask for Rows.CountAll, so that a LIMIT must not end the search early.
 	WithCount bool

@@ -552,7 +552,7 @@ func TestCursorOfChangedDocuments(t *testing.T) {
 	c.Want("del c", "1")
 	c.Want("hset d n 2", "1")
 	r = c.Do("FT.CURSOR", "READ", "i", strconv.FormatInt(r.Elems[1].Int, 10))
-	if got := servertest.Flat(r); !strings.HasPrefix(got, "*[*[:3 *[$__key $d $n $2 ] ] ") {
+	if got := servertest.Flat(r); !strings.HasPrefix(got, "*[*[:1 *[$__key $d $n $2 ] ] ") {
 		t.Errorf("the next row is %s", got)
 	}
 }

@@ -130,7 +130,8 @@ func TestCursorKeepsItsSnapshot(t *testing.T) {
 // FT.AGGREGATE take the path that formats and parses values.
 func TestDocValuesEqualKeys(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
-	c.Want("ft.create h schema n numeric n as ns numeric sortable t tag t as ts tag sortable t as x text sortable", "OK")
+	c.Want("ft.create h schema n numeric n as ns numeric sortable t tag t as ts tag sortable "+
+		"t as x text sortable", "OK")
 	c.Want("ft.create j on json schema $.n as n numeric $.n as ns numeric sortable $.t as t tag "+
 		"$.t as ts tag sortable $.x[*] as x text sortable", "OK")
 	numbers := strings.Fields("5 5.0 -0.0 1.50 1e3 0.1234567890123456 1234567890123.5 9007199254740993 1e300 -2.5e-9")
