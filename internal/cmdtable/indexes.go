@@ -1,5 +1,7 @@
 package cmdtable
 
+import "bytes"
+
 // searchRow is a command on the indexes of FT.CREATE. Redis's module says of none how many arguments it has: the
 // commands look for themselves, and those that read need nothing locked.
 func searchRow(name, syntax string, flags Flags, cats Category, summary, complexity string) *Row {
@@ -13,9 +15,20 @@ func searchRow(name, syntax string, flags Flags, cats Category, summary, complex
 	return r
 }
 
-// DefinesIndexes says whether a command makes, changes or removes an index, or what belongs to indexes.
+// DefinesIndexes says whether a command makes, changes or removes an index, or what belongs to indexes. The
+// commands that nodes send each other for that are flagged Admin, and do not count.
 func (r *Row) DefinesIndexes() bool {
-	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0
+	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0 && r.Flags&Admin == 0
+}
+
+// LookupPropagated is Lookup for a name that is not in the table, and comes from a master or an append-only file.
+// Redis 8.8 propagates the commands that define indexes under internal names, with an underscore in front.
+func (t *Table) LookupPropagated(name []byte) *Row {
+	public, ok := bytes.CutPrefix(name, []byte("_"))
+	if row := t.Lookup(public); ok && row != nil && row.DefinesIndexes() {
+		return row
+	}
+	return nil
 }
 
 // Definition says what a command that defines indexes changes, and so which arguments name indexes.
@@ -80,13 +93,28 @@ const (
 		[params: PARAMS <nargs:integer <values: name value>...>] [DIALECT dialect:integer]`
 )
 
-// hybridRow is the one command on indexes that is younger than Redis 8.
+// hybridRow is FT.HYBRID.
 var hybridRow = func() *Row {
 	r := searchRow("ft.hybrid", hybridSyntax, ReadOnly, CatRead,
 		"Find documents by words and by vectors at the same time", "O(N), N documents that are found")
 	r.Since = "8.4.0"
 	return r
 }()
+
+// aliasListRow is FT.ALIASLIST.
+var aliasListRow = func() *Row {
+	r := searchRow("ft.aliaslist", "index", ReadOnly, 0, "List the aliases of an index", "O(N), N aliases")
+	r.Since = "8.10.0"
+	return r
+}()
+
+// catalogRow is a command by which the nodes of a cluster keep their definitions the same. Redis has none of these.
+func catalogRow(name string, flags Flags, summary string) *Row {
+	r := searchRow(name, "subcommand [argument]...", flags|Admin|NoScript, CatAdmin|CatSlow|CatDangerous, summary,
+		"O(N), N definitions")
+	r.Since, r.DocFlags = "8.12.0", SysCmd
+	return r
+}
 
 // documentRow is a command from the time when documents went through an index.
 func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, instead, summary string) *Row {
@@ -122,6 +150,8 @@ func configRow(name string) *Row {
 
 // searchRows are the commands on indexes. Redis sends those that begin with ft._ to its replicas.
 var searchRows = []*Row{
+	catalogRow("_ft.apply", Write, "Change the definitions of indexes for another node of the cluster"),
+	catalogRow("_ft.catalog", ReadOnly, "Show the versions of the definitions of indexes to another node"),
 	configRow("_ft.config"),
 	searchRow("_ft.debug", "subcommand [index] [argument]", ReadOnly|Protected, CatSlow|CatAdmin,
 		"Show what an index has in memory", "O(N), N documents"),
@@ -144,6 +174,7 @@ var searchRows = []*Row{
 	searchRow("ft.aliasadd", "alias index", Write|DenyOOM, 0, "Give an index one more name", "O(1)").
 		defining(DefinesAlias),
 	searchRow("ft.aliasdel", "alias", Write, 0, "Take a name from an index", "O(1)"),
+	aliasListRow,
 	searchRow("ft.aliasupdate", "alias index", Write|DenyOOM, 0,
 		"Give an index a name that another one may have had", "O(1)").defining(DefinesAlias),
 	searchRow("ft.alter", "index [SKIPINITIALSCAN] <SCHEMA> <ADD> "+schemaSyntax, Write|DenyOOM, 0,

@@ -129,6 +129,14 @@ func (ix *Index) draft(doc *Document) (*draft, error) {
 	return d, nil
 }
 
+// Accepts reports whether Put would add a document, without adding it.
+func (ix *Index) Accepts(doc *Document) bool {
+	d := newDraft(len(ix.schema.Fields))
+	err := ix.analyze(d, doc)
+	d.release()
+	return err == nil
+}
+
 // analyze fills a draft with everything but the vectors of a document. It does not change the contents of the index.
 func (ix *Index) analyze(d *draft, doc *Document) error {
 	d.key, d.score = append(d.key, doc.Key...), float32(doc.Score)

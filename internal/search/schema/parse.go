@@ -188,7 +188,7 @@ func (p *parser) optionOfValue(s *Schema) error {
 		if reason != "" {
 			return arguments.Bad("TEMPORARY", reason)
 		}
-		s.Temporary = max(n, 1)
+		s.Temporary, s.IdleSeconds = true, n
 	case p.Word("INDEXALL"):
 		if s.IndexAll = p.Word("ENABLE"); !s.IndexAll && !p.Word("DISABLE") {
 			return errors.New("SEARCH_ADD_ARGS Invalid argument for `INDEXALL`, use ENABLE/DISABLE")

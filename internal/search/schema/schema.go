@@ -31,7 +31,8 @@ type Schema struct {
 	NoFrequencies   bool
 	SkipInitialScan bool // keys from before FT.CREATE are not indexed
 	IndexAll        bool
-	Temporary       int // seconds without a search after which the index goes; 0: it stays
+	Temporary       bool // the index is dropped with its documents after IdleSeconds without a use
+	IdleSeconds     int
 
 	// 0 stands for what is usual:
 	LeastStemmed int // bytes: shorter words are their own stems

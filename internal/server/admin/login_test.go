@@ -45,7 +45,7 @@ func TestFailedLoginChangesNothing(t *testing.T) {
 		if v := c.Line(test.login); v.Type == resp.TypeError {
 			t.Fatalf("%s: %s", test.login, v)
 		}
-		before, list := newestClient(), c.Line("ft._list").String()
+		before, list := newestClient(), c.Line("_ft.catalog summary").String()
 		for _, line := range failingLogins {
 			if v := c.Line(line); v.Type != resp.TypeError {
 				t.Fatalf("%s: %s", line, v)
@@ -56,8 +56,8 @@ func TestFailedLoginChangesNothing(t *testing.T) {
 			if v := c.Line("config get requirepass"); !strings.HasPrefix(v.Str, test.refusal) {
 				t.Errorf("%s, then %s: CONFIG GET replies %s", test.login, line, v)
 			}
-			if v := c.Line("ft._list"); v.String() != list {
-				t.Errorf("%s, then %s: FT._LIST replies %s", test.login, line, v)
+			if v := c.Line("_ft.catalog summary"); v.String() != list {
+				t.Errorf("%s, then %s: _FT.CATALOG replies %s", test.login, line, v)
 			}
 		}
 	}

@@ -31,6 +31,9 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 	if p.row == nil && s.Importer != nil {
 		p.row = s.importRow(c.Args[0])
 	}
+	if p.row == nil && s.Master != nil {
+		p.row = l.Engine.Commands.LookupPropagated(c.Args[0])
+	}
 	row := l.resolve(s, c, p.row)
 	if row != nil {
 		as := row

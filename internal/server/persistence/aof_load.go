@@ -66,7 +66,10 @@ func (r *replayer) run(args [][]byte) error {
 // lookup returns the row of a command or subcommand, nil if there is none.
 func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
 	row := r.persist.Commands.Lookup(args[0])
-	if row != nil && row.Sub != nil && len(args) > 1 {
+	if row == nil {
+		return r.persist.Commands.LookupPropagated(args[0])
+	}
+	if row.Sub != nil && len(args) > 1 {
 		return row.LookupSub(args[1])
 	}
 	return row
@@ -246,6 +249,7 @@ func (p *Persistence) ReloadLog(w *keyspace.Worker) error {
 	}
 	p.CutBackup("debug loadaof executed")
 	p.Space.FlushAll(w, false)
+	p.ForgetDefinitions()
 	p.scripts.Lua.Clear()
 	hook := p.Space.Hooks.Log
 	p.Space.Hooks.Log = nil

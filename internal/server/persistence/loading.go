@@ -242,9 +242,9 @@ func (p *Persistence) RestoreIndexes(definitions ...string) {
 	}
 }
 
-// ForgetDictionaries removes those that belong to no database, and so remain when all data is removed, for data that
-// takes the place of all; the gate must be closed.
-func (p *Persistence) ForgetDictionaries() { p.indexes.ForgetDictionaries() }
+// ForgetDefinitions removes all search indexes and dictionaries with their versions, for data that takes the place of
+// all; the gate must be closed.
+func (p *Persistence) ForgetDefinitions() { p.indexes.ForgetDefinitions() }
 
 // emptyKeysNamed is how many keys without elements are named in the log.
 const emptyKeysNamed = 10
@@ -344,6 +344,7 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 	}
 	if flush {
 		p.Space.FlushAll(w, false)
+		p.ForgetDefinitions()
 		p.scripts.Lua.Clear()
 	}
 	how := loadData

@@ -56,6 +56,9 @@ func (s *Search) mayCreate(c *command.Ctx) bool {
 	if old := s.lookup(argv[1]); replace && old != nil {
 		prefixes = slices.Concat(prefixes, old.prefixes())
 	}
+	if sch.Temporary { // its expiry deletes the documents
+		return c.MayUsePrefixes(prefixes, acl.Read|acl.Write)
+	}
 	return c.MayUsePrefixes(prefixes, acl.Read)
 }
 
@@ -76,7 +79,7 @@ func (s *Search) mayDefine(c *command.Ctx) bool {
 	switch {
 	case ix == nil: // other nodes may have the index, with any prefix
 		return c.MayUsePrefixes([]string{""}, acl.Read|acl.Write)
-	case deletesDocuments(c):
+	case s.deletesDocuments(c):
 		return mayDelete(c, ix)
 	}
 	return mayRead(c, ix)
@@ -99,10 +102,14 @@ func (s *Search) indexAt(c *command.Ctx, i int) *index {
 }
 
 // deletesDocuments reports whether a command drops an index together with its documents.
-func deletesDocuments(c *command.Ctx) bool {
+func (s *Search) deletesDocuments(c *command.Ctx) bool {
 	switch c.Row.Defines {
 	case cmdtable.DropsIndex:
-		return len(c.Args) > 2 && c.Is(2, "dd")
+		if len(c.Args) == 2 {
+			ix := s.target(c)
+			return ix != nil && ix.isTemporary()
+		}
+		return len(c.Args) == 3 && c.Is(2, "dd")
 	case cmdtable.DropsDocuments:
 		return len(c.Args) == 2
 	}

@@ -71,7 +71,7 @@ func (s *Search) canonicalCreate(c *command.Ctx) [][]byte {
 	if c.MustObey {
 		return s.clampCreate(c.Args)
 	}
-	if l := s.LoopOf(c.W); l != nil && l.Running != nil && l.Running.Colleague {
+	if s.fromColleague(c) {
 		return c.Args // the node that the client has asked has added its own settings
 	}
 	return s.withSettings(c.Args)

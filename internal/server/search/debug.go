@@ -83,11 +83,11 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 
 // showTimeLeft replies after how many seconds a temporary index goes if nobody uses it.
 func (s *Search) showTimeLeft(_ *engine.Session, c *command.Ctx, ix *index) {
-	if ix.newest().schema.Temporary == 0 {
+	if !ix.isTemporary() {
 		c.Error("Index is not temporary")
 		return
 	}
-	c.Int(int64(ix.left(s.Space.Now()).Seconds()))
+	c.Int(int64(s.timeLeft(ix).Seconds()))
 }
 
 // collect has the index give back the memory of documents that are dead.

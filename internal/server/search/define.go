@@ -4,11 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/config"
-	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
-	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
 )
 
 // definitionHandlers are those of the commands that make, change and remove indexes and dictionaries. They run with the
@@ -37,6 +35,19 @@ func (s *Search) definitionHandlers() command.Handlers {
 		"ft.synadd":        addOldSynonyms,
 		"ft.synupdate":     s.updateSynonyms,
 	}
+}
+
+// bindDefinitions binds these handlers, and that of _FT.APPLY.
+func (s *Search) bindDefinitions() {
+	s.definers = s.definitionHandlers()
+	handlers := command.Handlers{"_ft.apply": s.apply}
+	for name, h := range s.definers {
+		if cmdtable.Lookup([]byte(name)).DefinesIndexes() {
+			h = s.versioned(h)
+		}
+		handlers[name] = h
+	}
+	s.BindPlain(handlers)
 }
 
 const (
@@ -109,11 +120,14 @@ func (s *Search) define(argv [][]byte) error {
 	ix.measureCommands()
 	s.indexes = append(s.indexes, ix)
 	s.byName[name] = ix
+	s.prefixes.route(ix)
+	s.touchName(name)
 	s.listen()
 	if !sch.SkipInitialScan && !s.isEmpty() {
 		s.fill(map[*edition]*index{e: ix})
 	}
 	ix.used(s.Space.Now())
+	s.expiry.schedule(sch)
 	return nil
 }
 
@@ -158,11 +172,15 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	if err := s.extend(ix, c.Args, c.MustObey); err == nil {
-		propagateByName(c, ix)
-		c.W.Dirty++
+	first := 4 // the position of the first field, which decides
+	if c.Is(2, "skipinitialscan") {
+		first++
 	}
-	c.OK()
+	if first < len(c.Args) && ix.newest().schema.Lookup(string(c.Args[first])) >= 0 {
+		c.OK()
+		return
+	}
+	s.alter(c)
 }
 
 // extend gives an index the further fields of a command FT.ALTER. With clamp, for a file or a master, options that
@@ -200,6 +218,7 @@ func (s *Search) extend(ix *index, argv [][]byte, clamp bool) error {
 	if skip { // what is known of the new fields comes with changes, and the rest must remain known
 		e.schema.SkipInitialScan = true
 	}
+	s.touchName(ix.name)
 	s.follow(ix, e)
 	return nil
 }
@@ -214,7 +233,7 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 	if ix == nil {
 		return
 	}
-	documents := old
+	documents := old || ix.isTemporary() && !c.MustObey // a master sends the deletions
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)
@@ -231,8 +250,8 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 		c.Error(errNoPermission)
 		return
 	}
-	if documents && ix.answering().failed() { // it does not know its documents
-		c.Error(search.ErrFailed.Error())
+	if err := ix.checkDeletable(); documents && err != nil {
+		c.Error(err.Error())
 		return
 	}
 	if documents {
@@ -256,38 +275,19 @@ func (s *Search) dropIfThere(c *command.Ctx, old bool) {
 
 // remove removes an index with its aliases; the gate must be closed.
 func (s *Search) remove(ix *index) {
-	s.dropped = true
 	delete(s.byName, ix.name)
+	s.touchName(ix.name)
 	for _, alias := range ix.aliases {
 		delete(s.byName, alias)
+		s.touchName(alias)
 	}
 	s.indexes = slices.DeleteFunc(s.indexes, func(other *index) bool { return other == ix })
 	s.cursors.endAll(func(c *cursor) bool { return c.index == ix })
 	s.endWatches(ix, "The index was dropped")
-	freed := ix.watchBytes() + ix.definitionBytes()
-	s.memory.Store(max(0, s.memory.Load()-freed)) // the next write may need it, before the cron has looked
+	s.memory.Add(-ix.measured.Swap(0)) // the next write may need it, before the cron has looked
 	ix.drop()
+	s.prefixes.route(ix)
 	s.listen()
-}
-
-// deleteDocuments deletes the keys that an index has. The log gets a command for each.
-func (s *Search) deleteDocuments(w *keyspace.Worker, ix *index) {
-	db, core := s.Space.DB(0), ix.answering().core
-	found, err := core.Search(&query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
-		&search.Options{SortBy: -1, Limit: core.Documents()})
-	if err != nil { // there is nothing in it that could be wrong
-		s.Log.Warningf("Search: the documents of index '%s' can't be deleted: %v", ix.name, err)
-		return
-	}
-	for _, h := range found.Hits {
-		k := s.Space.Key(h.Key)
-		if db.Delete(w, k, true) {
-			w.Log(db.Index, []byte("UNLINK"), h.Key)
-			db.Modified(w, k)
-			w.Notify(config.NotifyGeneric, "del", db, h.Key)
-			w.Dirty++
-		}
-	}
 }
 
 // aliasAdd is FT.ALIASADD alias index.
@@ -304,7 +304,7 @@ func (s *Search) aliasAddIfMissing(c *command.Ctx) {
 	switch {
 	case len(c.Args) != 3:
 		wrongArity(c)
-	case s.isAlias(c.Args[1]):
+	case s.isAlias(c.Args[1]) && s.lookup(c.Args[1]).name == string(c.Args[2]):
 		c.OK()
 	default:
 		s.addAlias(c)
@@ -341,6 +341,7 @@ func (s *Search) addAlias(c *command.Ctx) {
 func (s *Search) addAliasTo(ix *index, alias string) {
 	s.byName[alias], ix.aliases = ix, append(ix.aliases, alias)
 	ix.aliasBytes += sizeOfAlias(alias)
+	s.touchName(alias)
 }
 
 // aliasUpdate is FT.ALIASUPDATE alias index: the alias may have been that of another index.
@@ -376,6 +377,20 @@ func (s *Search) removeAlias(alias []byte) {
 	ix.aliases = slices.DeleteFunc(ix.aliases, func(other string) bool { return other == string(alias) })
 	ix.aliasBytes -= sizeOfAlias(string(alias))
 	delete(s.byName, string(alias))
+	s.touchName(string(alias))
+}
+
+// aliasList is FT.ALIASLIST index.
+func (s *Search) aliasList(_ *engine.Session, c *command.Ctx) {
+	switch {
+	case len(c.Args) != 2:
+		wrongArity(c)
+	case s.isAlias(c.Args[1]):
+		c.Error(noIndex(string(c.Args[1])))
+	case s.open(c, 1, noIndex) != nil:
+		b := s.Cfg.NewBudget()
+		replySet(&b, &c.Writer, s.lookup(c.Args[1]).aliases)
+	}
 }
 
 // aliasDelete is FT.ALIASDEL alias.

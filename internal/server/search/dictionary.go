@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"vermilion/internal/command"
+	"vermilion/internal/search/catalog"
 	"vermilion/internal/server/engine"
 )
 
@@ -14,68 +15,60 @@ type dictionaries map[string]map[string]bool
 // bytesOfWord is about what a word takes in a dictionary beside its letters.
 const bytesOfWord = 40
 
-func (d dictionaries) bytes() (sum int64) {
-	for _, words := range d {
-		for w := range words {
-			sum += bytesOfWord + int64(len(w))
-		}
+// bytesOf returns the memory of one dictionary.
+func (d dictionaries) bytesOf(name string) (sum int64) {
+	for w := range d[name] {
+		sum += bytesOfWord + int64(len(w))
 	}
 	return sum
 }
 
-// add adds words to a dictionary, which may be new, and says how many it did not have. The empty one is none.
-func (d dictionaries) add(name string, words [][]byte) (added int) {
-	of := d[name]
+// addWords adds words to a dictionary, which may be new, and says how many it did not have. The empty one is none.
+func (s *Search) addWords(name string, words [][]byte) (added int) {
+	of := s.dictionaries[name]
 	for _, w := range words {
 		if len(w) == 0 || of[string(w)] {
 			continue
 		}
 		if of == nil {
 			of = map[string]bool{}
-			d[name] = of
+			s.dictionaries[name] = of
 		}
 		of[string(w)] = true
+		s.dictionaryBytes += bytesOfWord + int64(len(w))
+		s.touch(catalog.Key{Name: name, Dictionary: true})
 		added++
 	}
 	return added
 }
 
-// delete removes words from a dictionary and says how many it had.
-func (d dictionaries) delete(name string, words [][]byte) (deleted int) {
-	of := d[name]
+// deleteWords removes words from a dictionary and says how many it had.
+func (s *Search) deleteWords(name string, words [][]byte) (deleted int) {
+	of := s.dictionaries[name]
 	for _, w := range words {
 		if of[string(w)] {
 			delete(of, string(w))
+			s.dictionaryBytes -= bytesOfWord + int64(len(w))
+			s.touch(catalog.Key{Name: name, Dictionary: true})
 			deleted++
 		}
 	}
 	if len(of) == 0 {
-		delete(d, name)
+		delete(s.dictionaries, name)
 	}
 	return deleted
 }
 
-// commands are those that make the dictionaries.
-func (d dictionaries) commands() (all [][][]byte) {
-	for _, name := range slices.Sorted(maps.Keys(d)) {
-		argv := [][]byte{[]byte("FT.DICTADD"), []byte(name)}
-		for _, w := range slices.Sorted(maps.Keys(d[name])) {
-			argv = append(argv, []byte(w))
-		}
-		all = append(all, argv)
-	}
-	return all
+// command returns the command that makes a dictionary.
+func (d dictionaries) command(name string) [][]byte {
+	return append(line("FT.DICTADD", name), line(slices.Sorted(maps.Keys(d[name]))...)...)
 }
 
-// ForgetDictionaries removes all dictionaries, for data that takes the place of what was there; the gate must be
-// closed.
-func (s *Search) ForgetDictionaries() { clear(s.dictionaries) }
-
 // dictAdd is FT.DICTADD dictionary word ...
-func (s *Search) dictAdd(c *command.Ctx) { s.changeDictionary(c, s.dictionaries.add) }
+func (s *Search) dictAdd(c *command.Ctx) { s.changeDictionary(c, s.addWords) }
 
 // dictDel is FT.DICTDEL dictionary word ...
-func (s *Search) dictDel(c *command.Ctx) { s.changeDictionary(c, s.dictionaries.delete) }
+func (s *Search) dictDel(c *command.Ctx) { s.changeDictionary(c, s.deleteWords) }
 
 func (s *Search) changeDictionary(c *command.Ctx, change func(name string, words [][]byte) int) {
 	switch len(c.Args) {

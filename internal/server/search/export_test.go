@@ -65,3 +65,11 @@ func CountedMemory(e *engine.Engine) (bytes int64) {
 	})
 	return bytes
 }
+
+// HoldScans keeps indexes from being filled until release is called, on a server that has an index.
+func HoldScans(e *engine.Engine) (release func()) {
+	var s *Search
+	e.Space.NewWorker().Alone(func() { s = partOf(e) })
+	w := <-s.scanner
+	return func() { s.scanner <- w }
+}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
 	"strings"
 
 	"vermilion/internal/base/crash"
@@ -25,29 +27,43 @@ import (
 // them is needed: what does not fit is indexed or linked anew.
 
 // Definitions are the commands that make all indexes, with their aliases, and all dictionaries: for each of them a
-// text, in which they stand as clients send them. The gate must be closed.
+// text, in which they stand as clients send them. In a cluster their versions follow. The gate must be closed.
 func (s *Search) Definitions() (texts []string) {
 	for _, ix := range s.indexes {
-		var text []byte
-		for _, argv := range ix.commands() {
-			text = resp.AppendCommandArgs(text, argv)
+		commands := ix.commands()
+		for _, alias := range ix.aliases {
+			commands = append(commands, line("FT.ALIASADD", alias, ix.name))
 		}
-		texts = append(texts, string(text))
+		texts = append(texts, commandsText(commands...))
 	}
-	for _, argv := range s.dictionaries.commands() {
-		texts = append(texts, string(resp.AppendCommandArgs(nil, argv)))
+	for _, name := range slices.Sorted(maps.Keys(s.dictionaries)) {
+		texts = append(texts, commandsText(s.dictionaries.command(name)))
+	}
+	for _, argv := range s.catalogRecords() {
+		texts = append(texts, commandsText(argv))
 	}
 	return texts
 }
 
-// commands are those that make an index.
+// commands are those that make an index with its synonyms.
 func (ix *index) commands() [][][]byte {
-	all := ix.definition[:len(ix.definition):len(ix.definition)]
-	all = append(all, synonymsOf(ix.name, ix.newest().schema.Synonyms)...)
-	for _, alias := range ix.aliases {
-		all = append(all, [][]byte{[]byte("FT.ALIASADD"), []byte(alias), []byte(ix.name)})
+	return slices.Concat(ix.definition, synonymsOf(ix.name, ix.newest().schema.Synonyms))
+}
+
+// parseCommands is the inverse of commandsText, for commands with two arguments or more. After an error it returns
+// the commands before the damage.
+func parseCommands(text string) (commands [][][]byte, err error) {
+	var p resp.Parser
+	limits := resp.DefaultLimits()
+	defer p.Release()
+	for rest := []byte(text); len(rest) != 0; {
+		argv, n, ok, err := p.Next(nil, rest, &limits, true)
+		if err != nil || !ok || len(argv) < 3 {
+			return commands, fmt.Errorf("search index: damaged definition %.100q", text)
+		}
+		commands, rest = append(commands, keep(string(argv[0]), argv)), rest[n:]
 	}
-	return all
+	return commands, nil
 }
 
 // Links returns the lists of all indexes and the links of all vectors, as files have them. The gate must be closed for
@@ -122,17 +138,10 @@ func (l *savedLists) expect(s *Search) {
 // Restore makes the index or dictionary of a definition out of a file; the gate must be closed. An index that is there
 // remains as it is. A command of the definition that fails does not keep the later ones from running.
 func (s *Search) Restore(text string) error {
-	var p resp.Parser
-	limits := resp.DefaultLimits()
-	defer p.Release()
+	commands, err := parseCommands(text)
+	errs := []error{err}
 	var ix *index
-	var errs []error
-	for rest := []byte(text); len(rest) != 0; {
-		argv, n, ok, err := p.Next(nil, rest, &limits, true)
-		if err != nil || !ok || len(argv) < 3 {
-			return fmt.Errorf("search index: damaged definition %.100q", text)
-		}
-		rest = rest[n:]
+	for _, argv := range commands {
 		if !command.Fold(argv[0], "ft.create") {
 			if err := s.redo(ix, argv); err != nil {
 				errs = append(errs, fmt.Errorf("search index: command %.100q of its definition: %w", argv, err))
@@ -163,8 +172,10 @@ func (s *Search) redo(ix *index, argv [][]byte) error {
 			s.addAliasTo(ix, string(argv[1]))
 		}
 	case name == "FT.DICTADD":
-		s.dictionaries.add(string(argv[1]), argv[2:])
+		s.addWords(string(argv[1]), argv[2:])
 		s.listen()
+	case name == applyCommand:
+		return s.replay(argv[1:])
 	default:
 		return errors.New("it makes no index")
 	}

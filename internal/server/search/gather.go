@@ -188,7 +188,7 @@ func (s *Search) asked(c *command.Ctx) (ix *index, req partRequest) {
 func (ix *index) checksum() []byte {
 	sum := fnv.New64a()
 	for _, argv := range slices.Concat(ix.before, ix.definition) {
-		for _, arg := range argv {
+		for _, arg := range withoutLearned(argv) {
 			sum.Write(strconv.AppendInt(nil, int64(len(arg)), 10))
 			sum.Write(arg)
 		}

@@ -22,11 +22,14 @@ const tagField = schema.Tag
 type index struct {
 	name       string
 	aliases    []string
+	routes     []string                 // the prefixes under which Search.prefixes has it
 	definition [][][]byte               // the commands that made it: FT.CREATE, then FT.ALTER
 	before     [][][]byte               // of the one that answers until FT.CREATE ... REPLACE is done; or nil
 	editions   []*edition               // what it knows, in some forms; see answering
 	former     []*edition               // whose place others have taken, and which searches still use
 	watches    atomic.Pointer[[]*watch] // nil: there are none; see watches
+	turnsLeft  atomic.Int32             // until it leaves the activeSet
+	measured   atomic.Int64             // its share of Search.memory
 	uses       atomic.Int64
 	dialects   dialects     // of queries about it
 	lastUse    atomic.Int64 // Unix ms, of an index that goes when nobody uses it

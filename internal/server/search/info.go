@@ -276,7 +276,7 @@ func (s *Search) replyFigures(f *fields, ix *index, e *edition, stats *figures) 
 	}
 	f.int("number_of_uses", stats.uses)
 	f.int("cleaning", 0)
-	if e.schema.Temporary == 0 { // the others are too short-lived for it
+	if !e.schema.Temporary { // the others are too short-lived for it
 		f.name("gc_stats")
 		garbage := newFields(f.c) // there is none
 		for _, name := range []string{"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",

@@ -2,6 +2,7 @@ package search
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/keyspace"
@@ -9,44 +10,26 @@ import (
 	"vermilion/internal/server/ports"
 )
 
-// used notes that somebody needs the index. One with TEMPORARY goes when nobody has for so long. Inside the gate.
-func (ix *index) used(now time.Time) {
-	ix.uses.Add(1)
-	if ix.newest().schema.Temporary != 0 {
-		ix.lastUse.Store(now.UnixMilli())
-	}
-}
-
-// left is how long a temporary index stays if nobody uses it.
-func (ix *index) left(now time.Time) time.Duration {
-	limit := time.Duration(ix.newest().schema.Temporary) * time.Second
-	return limit - time.Duration(now.UnixMilli()-ix.lastUse.Load())*time.Millisecond
-}
-
-// idle says whether a temporary index has had its time.
-func (ix *index) idle(now time.Time) bool {
-	return ix.newest().schema.Temporary != 0 && ix.left(now) <= 0
-}
-
 // tick is the cron's part in searching: it measures memory, and removes temporary indexes.
 func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	s.links.CloseUnused(turn.Add(-ports.IdleLink))
-	s.meetMasters(w)
 	s.cursors.endIdle(turn)
 	w.Enter()
 	s.noteMemoryLimit()
-	for _, ix := range s.indexes {
+	due := s.active.turn(s.indexes)
+	for _, ix := range due {
 		for _, e := range ix.editions {
 			e.core.Tidy(turn)
 		}
 		ix.reportFailures()
 	}
-	s.measure()
-	s.forgetUnheard()
-	now := s.Space.Now()
-	idle := !s.IsReplica() && slices.ContainsFunc(s.indexes, func(ix *index) bool { return ix.idle(now) })
-	waiting := slices.ContainsFunc(s.indexes, func(ix *index) bool { return ix.waiting() != nil })
-	spent := slices.ContainsFunc(s.indexes, func(ix *index) bool {
+	s.measureSome(due)
+	s.forgetUnheard(due)
+	expired, unversioned := s.expired(), len(s.touched) != 0
+	own, checks := s.summary(), s.Slots != nil && !s.IsReplica()
+	leads := checks && s.Slots.Owner[0] == s.Slots.Self
+	waiting := slices.ContainsFunc(due, func(ix *index) bool { return ix.waiting() != nil })
+	spent := slices.ContainsFunc(due, func(ix *index) bool {
 		return slices.ContainsFunc(ix.former, (*edition).isSpent)
 	})
 	w.Leave()
@@ -56,8 +39,14 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	if waiting {
 		s.turnOverSoon()
 	}
-	if idle {
-		w.Alone(func() { s.removeIdle(w, now) })
+	if unversioned {
+		w.Alone(s.stampUnversioned)
+	}
+	if len(expired) != 0 {
+		w.Alone(func() { s.removeExpired(w, expired) })
+	}
+	if checks && own.Clock != 0 {
+		s.checkCatalogs(own, leads, turn)
 	}
 }
 
@@ -77,12 +66,15 @@ func (s *Search) noteMemoryLimit() {
 }
 
 // measure finds out how much memory the indexes take beside what they report themselves. Inside the gate.
-func (s *Search) measure() {
-	sum := s.dictionaries.bytes()
-	for _, ix := range s.indexes {
-		sum += ix.watchBytes() + ix.definitionBytes()
+func (s *Search) measure() { s.measureSome(s.indexes) }
+
+// measureSome is measure if only some indexes may have changed.
+func (s *Search) measureSome(indexes []*index) {
+	update := func(share *atomic.Int64, bytes int64) { s.memory.Add(bytes - share.Swap(bytes)) }
+	update(&s.measured, s.dictionaryBytes+s.catalog.Bytes())
+	for _, ix := range indexes {
+		update(&ix.measured, ix.watchBytes()+ix.definitionBytes())
 	}
-	s.memory.Store(sum)
 }
 
 // memory is that of all that the index knows. Editions that are being filled, or still in use, count as well.
@@ -129,14 +121,4 @@ func (s *Search) Figures() []Figures {
 		all[i] = f
 	}
 	return all
-}
-
-// removeIdle removes the temporary indexes that have had their time; the gate must be closed.
-func (s *Search) removeIdle(w *keyspace.Worker, now time.Time) {
-	for _, ix := range slices.Clone(s.indexes) {
-		if ix.idle(now) {
-			w.Log(0, []byte("FT.DROPINDEX"), []byte(ix.name))
-			s.remove(ix)
-		}
-	}
 }

@@ -17,20 +17,28 @@ func (s *Search) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, _ 
 	if db.Index != 0 || s.Conditions.Any(engine.IsLoading) {
 		return
 	}
-	for _, ix := range s.indexes {
-		for _, e := range ix.editions {
-			if e.covers(k.Name) {
-				ix.update(e, w, db, k)
-			}
+	for node, rest := &s.prefixes, k.Name; node != nil; node, rest = node.next(rest) {
+		for _, ix := range node.indexes {
+			s.changed(ix, w, db, k)
 		}
-		for _, e := range ix.former {
-			if e.covers(k.Name) {
-				ix.update(e, w, db, k)
-			}
+	}
+}
+
+// changed updates an index that has a prefix of the key.
+func (s *Search) changed(ix *index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
+	s.active.add(ix)
+	for _, e := range ix.editions {
+		if e.covers(k.Name) {
+			ix.update(e, w, db, k)
 		}
-		if ix.watches.Load() != nil { // after the index knows the change; see watch
-			s.tell(ix, w, db, k)
+	}
+	for _, e := range ix.former {
+		if e.covers(k.Name) {
+			ix.update(e, w, db, k)
 		}
+	}
+	if ix.watches.Load() != nil { // after the index knows the change; see watch
+		s.tell(ix, w, db, k)
 	}
 }
 
@@ -70,18 +78,25 @@ func (e *edition) expireAll(v *visitor) {
 func (s *Search) Emptied(_ *keyspace.Worker, dbs []*keyspace.DB) {
 	for _, db := range dbs {
 		if db.Index == 0 {
-			clear(s.dictionaries)
+			if s.Conditions.Any(engine.IsLoading) { // the vote of a FLUSHALL in the append-only file is long over
+				s.ForgetDefinitions()
+				return
+			}
+			s.catalog.Flush(s.Space.Now())
 			s.clear()
 			return
 		}
 	}
 }
 
-// clear removes all indexes; the gate must be closed.
+// clear removes all indexes and dictionaries; the gate must be closed.
 func (s *Search) clear() {
-	s.dropped = false
+	clear(s.touched)
+	clear(s.dictionaries)
+	s.dictionaryBytes, s.prefixes = 0, prefixTree{}
 	for _, ix := range s.indexes {
 		s.endWatches(ix, "The index was dropped")
+		s.memory.Add(-ix.measured.Swap(0))
 		ix.drop()
 	}
 	s.indexes = nil

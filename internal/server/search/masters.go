@@ -30,7 +30,8 @@ type master struct {
 	id, address string // the address is that of its bus
 	hasSlots    bool
 	tls         bool
-	leads       bool // it serves slot 0, and therefore what it says of definitions counts
+	leads       bool // it serves slot 0, and therefore runs each change of definitions first
+	isSelf      bool
 }
 
 // masters returns all masters. It is an error if one that has keys is down.
@@ -57,7 +58,7 @@ func (s *Search) nodes(replicas bool) (all []master, err error) {
 			}
 			all = append(all, master{
 				id: n.ID, address: net.JoinHostPort(host, strconv.Itoa(n.BusPort)), tls: c.TLS,
-				hasSlots: n.NumSlots != 0, leads: c.Owner(0) == n,
+				hasSlots: n.NumSlots != 0, leads: c.Owner(0) == n, isSelf: n == c.Self,
 			})
 		}
 		if served < cluster.Slots || !slices.ContainsFunc(all, func(m master) bool { return m.leads }) {

@@ -25,7 +25,7 @@ func TestColleague(t *testing.T) {
 			t.Errorf("%s: %s", line, v)
 		}
 	}
-	c.Want("ft._list", "*[:0 *[] *[] ]")
+	c.Want("_ft.catalog list", "*[:0 :0 :0 :0 :0 :0 ]")
 	if v := c.Line("ft.search i * 2 0"); !strings.HasPrefix(v.Str, "TRYAGAIN") {
 		t.Errorf("a search of an unknown index: %s", v)
 	}

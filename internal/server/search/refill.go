@@ -13,8 +13,15 @@ import (
 
 // Refill has all indexes begin anew, because other data is there; the gate must be closed.
 func (s *Search) Refill() {
+	s.stampUnversioned()
+	s.expiry.restart(s.Space.Now())
+	s.refill(s.indexes)
+}
+
+// refill has some indexes begin anew. Searches wait until they are complete.
+func (s *Search) refill(indexes []*index) {
 	editions := map[*edition]*index{}
-	for _, ix := range s.indexes {
+	for _, ix := range indexes {
 		e, err := ix.newEdition(ix.newest().schema)
 		if err != nil { // the same schema was good before
 			s.Log.Warningf("Search: index '%s' can't be filled: %v", ix.name, err)
@@ -25,6 +32,7 @@ func (s *Search) Refill() {
 		ix.drop()
 		ix.editions, ix.before = []*edition{e}, nil
 		ix.measureCommands()
+		s.prefixes.route(ix)
 		editions[e] = ix
 	}
 	s.fill(editions)

@@ -7,6 +7,7 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/search"
+	"vermilion/internal/search/catalog"
 	"vermilion/internal/search/schema"
 )
 
@@ -35,6 +36,7 @@ func cutReplace(argv [][]byte) (_ [][]byte, replace bool) {
 
 // replace has an index become another one as soon as that is filled. definition is the FT.CREATE of the new one.
 func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) error {
+	s.touchName(ix.name) // even if nothing changes here: another node may have to rebuild the index
 	if ix.isAs(definition) {
 		return nil
 	}
@@ -49,6 +51,7 @@ func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) err
 	ix.definition = [][][]byte{definition}
 	ix.measureCommands()
 	ix.lastUse.Store(s.Space.Now().UnixMilli()) // the new definition may be the first temporary one
+	s.expiry.schedule(sch)
 	s.follow(ix, e)
 	return nil
 }
@@ -68,6 +71,7 @@ func (s *Search) follow(ix *index, e *edition) {
 		ix.editions = ix.editions[:len(ix.editions)-1]
 	}
 	ix.editions = append(ix.editions, e)
+	s.prefixes.route(ix)
 	s.fill(map[*edition]*index{e: ix})
 }
 
@@ -105,10 +109,11 @@ func (s *Search) turnOverSoon() {
 // turnOver has indexes that wait for other nodes take the place of older ones, if all nodes have filled theirs.
 func (s *Search) turnOver() error {
 	waiting := map[*index]*edition{}
+	request := []string{"LIST"}
 	s.inside(func() {
 		for _, ix := range s.indexes {
 			if e := ix.waiting(); e != nil {
-				waiting[ix] = e
+				waiting[ix], request = e, append(request, ix.name)
 			}
 		}
 	})
@@ -119,7 +124,7 @@ func (s *Search) turnOver() error {
 	if err != nil {
 		return err
 	}
-	lists, err := s.definitions(all)
+	nodes, err := s.catalogs(all, request...)
 	if err != nil {
 		return err
 	}
@@ -127,8 +132,9 @@ func (s *Search) turnOver() error {
 	defer func() { s.readers <- w }()
 	w.Alone(func() {
 		for ix, e := range waiting {
-			ready := !slices.ContainsFunc(lists, func(l definitions) bool {
-				return slices.Contains(l.filling, ix.name) || !l.has(ix.definition)
+			k := catalog.Key{Name: ix.name}
+			ready := !slices.ContainsFunc(nodes, func(n catalog.Node) bool {
+				return n.Entries[k].Filling || n.Entries[k].Stamp != s.catalog.Get(k)
 			})
 			if ready {
 				s.takeOver(ix, e)
@@ -151,6 +157,9 @@ func (e *edition) isSpent() bool { return e.users.Load() == 1 }
 // releaseFormer gives back the memory of such editions. The gate must be closed.
 func (s *Search) releaseFormer() {
 	for _, ix := range s.indexes {
+		if len(ix.former) == 0 {
+			continue
+		}
 		ix.former = slices.DeleteFunc(ix.former, func(e *edition) bool {
 			spent := e.isSpent()
 			if spent {
@@ -158,5 +167,6 @@ func (s *Search) releaseFormer() {
 			}
 			return spent
 		})
+		s.prefixes.route(ix)
 	}
 }

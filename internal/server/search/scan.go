@@ -60,6 +60,7 @@ func (s *Search) fill(editions map[*edition]*index) {
 	for e, ix := range editions {
 		e.scan, s.next.editions[e] = s.next, ix
 		e.stopped, e.partly = false, 0
+		s.active.add(ix)
 		if parts := saved[headOf(ix.name, listsField)]; parts != nil {
 			s.next.lists = append(s.next.lists, savedLists{e.core, parts, e.panics, e.failures})
 		}

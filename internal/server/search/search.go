@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
 	"vermilion/internal/search"
+	"vermilion/internal/search/catalog"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ports"
@@ -26,13 +27,19 @@ type Search struct {
 	indexes []*index          // in the order in which they were made
 	byName  map[string]*index // by their names, and by their aliases
 
-	dictionaries dictionaries
-	saved        map[string][][]byte // lists and links in a file that is being loaded: see ExpectLinks
+	prefixes prefixTree // the indexes by the prefixes of their keys
+
+	dictionaries    dictionaries
+	dictionaryBytes int64
+	saved           map[string][][]byte // lists and links in a file that is being loaded: see ExpectLinks
 
 	threads  *cores.Pool           // on which the readers search
 	readers  chan *keyspace.Worker // of searches beside the loops
 	scanner  chan *keyspace.Worker // of the scan that fills indexes: one at a time
 	next     *scan                 // the one that waits for its turn, or nil
+	expiry   expiry                // of temporary indexes
+	active   activeSet
+	measured atomic.Int64 // the share of the dictionaries and the catalog in memory
 	cursors  cursors
 	counters counters
 	watches  watches
@@ -47,10 +54,16 @@ type Search struct {
 	lanes        lanes
 	ownership    *ownership            // nil until the slots change for the first time
 	coordinators chan *keyspace.Worker // see inside
-	agreeing     sync.Mutex            // see agree
-	turning      sync.Mutex            // see turnOverSoon
-	dropped      bool                  // an index was dropped since the data was last emptied
-	met          string                // the masters that were there when agree was called last; the cron's
+
+	catalog  catalog.Catalog          // the versions of the definitions: see versions.go
+	touched  map[catalog.Key]struct{} // definitions that have changed and have no version yet
+	definers command.Handlers         // definitionHandlers, without what gives their changes a version
+	check    catalogCheck
+	ordering sync.Mutex // see broadcast
+	agreeing sync.Mutex // see reconcile
+	checking sync.Mutex // see checkCatalogs
+	expiring sync.Mutex // see expireEverywhere
+	turning  sync.Mutex // see turnOverSoon
 }
 
 // New makes the part for an engine, and binds its commands.
@@ -60,6 +73,7 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 		threads: cores.NewPool(engine.MostReaders),
 		readers: make(chan *keyspace.Worker, engine.MostReaders), scanner: make(chan *keyspace.Worker, 1),
 	}
+	s.touched = map[catalog.Key]struct{}{}
 	s.ctx, s.quit = context.WithCancel(context.Background())
 	broker.MayWatch, e.Parts.AwaitsIndex = s.mayWatch, s.awaitsIndex
 	if e.Cfg.Sentinel { // which has no data
@@ -81,7 +95,7 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 	s.followMemoryLimit()
 	e.Parts.Periodic = append(e.Parts.Periodic, s.tick)
 	e.Parts.DefineEverywhere = s.defineEverywhere
-	e.BindPlain(s.definitionHandlers())
+	s.bindDefinitions()
 	handlers := s.handlers()
 	for name, h := range handlers {
 		handlers[name] = s.guarded(h)
@@ -138,6 +152,8 @@ func (s *Search) report(index string, reason any) {
 func (s *Search) handlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"ft._list":      s.list,
+		"_ft.catalog":   s.readCatalog,
+		"ft.aliaslist":  s.aliasList,
 		"ft.aggregate":  s.unlessFailed(s.aggregate),
 		"ft.cursor":     s.cursor,
 		"_ft.config":    s.config,
@@ -186,11 +202,7 @@ func noIndex(name string) string     { return "SEARCH_INDEX_NOT_FOUND Index not 
 func noSuchIndex(name string) string { return noIndex(name) }
 
 // list is FT._LIST.
-func (s *Search) list(session *engine.Session, c *command.Ctx) {
-	if session.Colleague {
-		s.listDefinitions(c)
-		return
-	}
+func (s *Search) list(_ *engine.Session, c *command.Ctx) {
 	c.Set(len(s.indexes))
 	for _, ix := range s.indexes {
 		c.Status(oneLine(ix.name))

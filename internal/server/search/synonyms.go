@@ -35,22 +35,44 @@ func (s *Search) updateSynonyms(c *command.Ctx) {
 
 // addSynonyms adds words to a group, which may be new. The index goes on answering while its documents are read again.
 func (s *Search) addSynonyms(ix *index, group string, words [][]byte, skip bool) {
+	texts := stringsOf(words)
+	for _, e := range ix.editions {
+		e.setSynonyms(e.schema.Synonyms.With(group, texts))
+	}
+	s.touchName(ix.name)
+	if !skip {
+		s.reindex(ix)
+	}
+}
+
+// setSynonyms replaces the synonyms of an index, except in the editions that REPLACE is about to remove.
+func (ix *index) setSynonyms(all schema.Synonyms) {
+	for _, e := range ix.editions {
+		if e.replaces == ix.newest().replaces {
+			e.setSynonyms(all)
+		}
+	}
+}
+
+func (e *edition) setSynonyms(all schema.Synonyms) {
+	changed := *e.schema
+	changed.Synonyms = all
+	e.schema, e.reader.schema = &changed, &changed
+	e.schemaBytes = sizeOfSchema(e.schema)
+	e.core.SetSynonyms(all)
+	e.matchers.close()
+}
+
+func stringsOf(words [][]byte) []string {
 	texts := make([]string, len(words))
 	for i, w := range words {
 		texts[i] = string(w)
 	}
-	for _, e := range ix.editions {
-		all := e.schema.Synonyms.With(group, texts)
-		changed := *e.schema
-		changed.Synonyms = all
-		e.schema, e.reader.schema = &changed, &changed
-		e.schemaBytes = sizeOfSchema(e.schema)
-		e.core.SetSynonyms(all)
-		e.matchers.close()
-	}
-	if skip {
-		return
-	}
+	return texts
+}
+
+// reindex reads all documents again, after the synonyms have changed.
+func (s *Search) reindex(ix *index) {
 	e := ix.newest()
 	if e.scan != nil { // it has read some keys by the old synonyms
 		delete(e.scan.editions, e)

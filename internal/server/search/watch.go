@@ -221,6 +221,7 @@ func (w *watch) hasBegun() bool {
 
 // addWatch has a watch hear of changes.
 func (s *Search) addWatch(ix *index, w *watch) {
+	s.active.add(ix)
 	s.watches.mu.Lock()
 	defer s.watches.mu.Unlock()
 	s.watches.number++
@@ -304,8 +305,8 @@ func (s *Search) forgetUnbegun(ix *index, w *watch) {
 }
 
 // forgetUnheard removes the watches that have no subscriber any more. Inside the gate.
-func (s *Search) forgetUnheard() {
-	for _, ix := range s.indexes {
+func (s *Search) forgetUnheard(indexes []*index) {
+	for _, ix := range indexes {
 		if ix.watches.Load() == nil {
 			continue
 		}

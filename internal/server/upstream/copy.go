@@ -314,7 +314,7 @@ func (c *dataCopy) attach() {
 // empty removes all data; the gate must be closed.
 func (c *dataCopy) empty() {
 	c.up.Space.FlushAll(c.up.w, c.up.Cfg.ReplicaLazyFlush)
-	c.up.persist.ForgetDictionaries()
+	c.up.persist.ForgetDefinitions()
 }
 
 // stayAlive has the master hear from time to time that its replica is alive, until stop is called.
@@ -409,7 +409,7 @@ func (c *dataCopy) finish(twin *keyspace.Space) error {
 		c.attach()
 		u.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
 		u.Space.TakeOver(w, twin)
-		u.persist.ForgetDictionaries()
+		u.persist.ForgetDefinitions()
 		u.Log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
 	}
 	u.persist.Loaded = c.loaded

@@ -1,0 +1,193 @@
+// Package catalog versions the definitions of indexes, aliases and dictionaries, so that the masters of a cluster can
+// tell which of two definitions is the newer one. It does no I/O and does not interpret definitions.
+//
+// A catalog is a last-writer-wins map. Each change of a name gets a [Version] from a hybrid logical clock (Kulkarni et
+// al. 2014), and a drop leaves a tombstone. [Reconcile] merges the catalogs of all masters.
+//
+// # Tombstones are bounded
+//
+// A node that has all live entries may raise its horizon and forget the tombstones up to it. From then on, the absence
+// of a name on that node proves that any version of it up to the horizon was dropped.
+//
+// # FLUSHALL
+//
+// FLUSHALL empties one master, while the others still need their indexes. So it leaves no tombstones, and is a vote
+// instead: once all masters with slots have voted, the entries that all of them had seen are dropped.
+package catalog
+
+import (
+	"encoding/binary"
+	"hash/fnv"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// Version orders the changes of a catalog. It is about the time of the change in Unix nanoseconds. 0 is no version.
+type Version uint64
+
+// After returns a new version that is greater than v, whatever the wall clock says. The random part keeps two nodes
+// from choosing the same one.
+func After(v Version, now time.Time) Version {
+	return max(v, Version(max(0, now.UnixNano()))) + 1 + rand.N[Version](1<<16)
+}
+
+// ContentVersion returns the version of a definition that came without one, such as from a file of Redis. It is the
+// same on all nodes that have this definition, and older than any change.
+func ContentVersion(content string) Version {
+	sum := fnv.New32a()
+	sum.Write([]byte(content))
+	return Version(sum.Sum32()) + 1
+}
+
+// Key identifies an entry. Indexes and aliases share one namespace, and dictionaries have another.
+type Key struct {
+	Name       string
+	Dictionary bool
+}
+
+// Stamp is the last change of a key.
+type Stamp struct {
+	Version Version
+	Dropped bool // a tombstone
+}
+
+// supersedes reports whether s wins against other. A tombstone wins against the live entry of the same version.
+func (s Stamp) supersedes(other Stamp) bool {
+	return s.Version > other.Version || s.Version == other.Version && s.Dropped && !other.Dropped
+}
+
+// hash returns what an entry adds to the checksum of its catalog.
+func hash(k Key, s Stamp) uint64 {
+	head := binary.LittleEndian.AppendUint64(nil, uint64(s.Version))
+	head = append(head, byte(flagsOf(&Entry{Key: k, Stamp: s})))
+	sum := fnv.New64a()
+	sum.Write(head)
+	sum.Write([]byte(k.Name))
+	return sum.Sum64()
+}
+
+// Summary describes a catalog in constant space.
+type Summary struct {
+	Live, Dropped uint64  // checksums of the live entries and of the tombstones
+	Clock         Version // the greatest version that the node has seen
+	Horizon       Version // tombstones up to it were forgotten
+	Flushed       Version // the clock at the time of a FLUSHALL whose vote still counts, or 0
+	JustFlushed   bool    // that was so recently that the client is probably about to flush the other masters
+}
+
+// Digest returns a checksum of all entries.
+func (s Summary) Digest() uint64 { return s.Live + s.Dropped }
+
+const (
+	// maxTombstones is the number of tombstones beyond which the older half is forgotten.
+	maxTombstones = 1024
+	// voteLifetime is how long a FLUSHALL counts. Without a limit, the removal of the last master that was never
+	// flushed would drop the indexes of a cluster.
+	voteLifetime = 10 * time.Minute
+	// flushGrace is how long Summary.JustFlushed is set.
+	flushGrace = 5 * time.Second
+	// entryBytes is about the memory of an entry without its name.
+	entryBytes = 64
+)
+
+// Catalog has the stamps of one node. The zero value is empty. It is not safe for concurrent writes.
+type Catalog struct {
+	stamps     map[Key]Stamp
+	summary    Summary
+	flushedAt  time.Time
+	tombstones int
+	bytes      int64
+}
+
+// Summary returns the summary at a time.
+func (c *Catalog) Summary(now time.Time) Summary {
+	s, age := c.summary, now.Sub(c.flushedAt)
+	if age > voteLifetime {
+		s.Flushed = 0
+	}
+	s.JustFlushed = s.Flushed != 0 && age < flushGrace
+	return s
+}
+
+// Bytes returns an estimate of the catalog's memory.
+func (c *Catalog) Bytes() int64 { return c.bytes }
+
+// Get returns the stamp of a key, or the zero Stamp.
+func (c *Catalog) Get(k Key) Stamp { return c.stamps[k] }
+
+// All returns all stamps, in no particular order.
+func (c *Catalog) All() iter.Seq2[Key, Stamp] { return maps.All(c.stamps) }
+
+// Accepts reports whether a stamp from another node is newer than what this catalog knows of the key.
+func (c *Catalog) Accepts(k Key, s Stamp) bool {
+	if own, ok := c.stamps[k]; ok {
+		return s.supersedes(own)
+	}
+	return s.Version > c.summary.Horizon
+}
+
+// Set replaces the stamp of a key.
+func (c *Catalog) Set(k Key, s Stamp) {
+	c.Delete(k)
+	if c.stamps == nil {
+		c.stamps = map[Key]Stamp{}
+	}
+	c.stamps[k] = s
+	c.count(k, s, 1)
+	c.summary.Clock = max(c.summary.Clock, s.Version)
+}
+
+// Delete removes the stamp of a key without leaving a tombstone.
+func (c *Catalog) Delete(k Key) {
+	if s, ok := c.stamps[k]; ok {
+		delete(c.stamps, k)
+		c.count(k, s, -1)
+	}
+}
+
+// count adds an entry to the sums, or with sign -1 subtracts it.
+func (c *Catalog) count(k Key, s Stamp, sign int) {
+	c.bytes += int64(sign * (entryBytes + len(k.Name)))
+	if s.Dropped {
+		c.summary.Dropped += uint64(sign) * hash(k, s)
+		c.tombstones += sign
+	} else {
+		c.summary.Live += uint64(sign) * hash(k, s)
+	}
+}
+
+// SetHorizon sets the horizon and forgets the tombstones up to it. The catalog must have all live entries up to it.
+func (c *Catalog) SetHorizon(horizon Version) {
+	c.summary.Horizon, c.summary.Clock = horizon, max(c.summary.Clock, horizon)
+	for k, s := range c.stamps {
+		if s.Dropped && s.Version <= horizon {
+			c.Delete(k)
+		}
+	}
+}
+
+// Prune raises the horizon if there are too many tombstones, and reports whether it did. The catalog must have all
+// live entries.
+func (c *Catalog) Prune() bool {
+	if c.tombstones <= maxTombstones {
+		return false
+	}
+	versions := make([]Version, 0, c.tombstones)
+	for _, s := range c.stamps {
+		if s.Dropped {
+			versions = append(versions, s.Version)
+		}
+	}
+	slices.Sort(versions)
+	c.SetHorizon(max(c.summary.Horizon, versions[len(versions)-maxTombstones/2]))
+	return true
+}
+
+// Flush removes all entries, and votes to drop them everywhere. The horizon goes too, because the absence of a name no
+// longer proves anything.
+func (c *Catalog) Flush(now time.Time) {
+	*c = Catalog{summary: Summary{Clock: c.summary.Clock, Flushed: c.summary.Clock}, flushedAt: now}
+}

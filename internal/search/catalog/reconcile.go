@@ -1,0 +1,159 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Node is what one master has reported.
+type Node struct {
+	Summary
+	HasSlots bool
+	Entries  map[Key]Entry // only Reconcile needs them
+}
+
+// flushedEverywhere returns the version up to which all masters with slots have voted to drop the entries.
+func flushedEverywhere(nodes []Node) Version {
+	var votes []Version
+	for _, n := range nodes {
+		if n.HasSlots {
+			votes = append(votes, n.Flushed)
+		}
+	}
+	if len(votes) == 0 {
+		return 0
+	}
+	return slices.Min(votes)
+}
+
+// InSync reports whether Reconcile would change nothing. There must be at least one node.
+func InSync(nodes []Node) bool {
+	first := nodes[0]
+	differs := func(n Node) bool { return n.Digest() != first.Digest() || n.Horizon != first.Horizon }
+	return !slices.ContainsFunc(nodes, differs) && flushedEverywhere(nodes) <= first.Horizon
+}
+
+// Flushing reports whether a client seems to be in the middle of flushing all masters.
+func Flushing(nodes []Node) bool {
+	everywhere := flushedEverywhere(nodes)
+	return slices.ContainsFunc(nodes, func(n Node) bool {
+		return n.HasSlots && n.JustFlushed && n.Flushed > everywhere
+	})
+}
+
+// Repair is what one node has to do, in the order of the fields.
+type Repair struct {
+	Reset   bool    // forget all definitions
+	Entries []Entry // install those that the catalog accepts; aliases come after their indexes
+	Horizon Version // unless it is 0, raise the horizon to it, if Summary.Live is Live then
+	Live    uint64
+}
+
+// Reconcile merges the catalogs of all masters, and returns a Repair for each of them.
+//
+// A master without slots may just have joined, with definitions and tombstones that have nothing to do with this
+// cluster. So its catalog counts only if no master with slots has ever seen a definition.
+func Reconcile(nodes []Node) []Repair {
+	sources := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !n.HasSlots || n.Clock == 0 })
+	if len(sources) == 0 {
+		sources = nodes
+	}
+	flushed := flushedEverywhere(nodes)
+	horizon := flushed
+	for _, n := range sources {
+		horizon = max(horizon, n.Horizon)
+	}
+	merged := merge(sources, flushed)
+	repairs := make([]Repair, len(nodes))
+	for i, n := range nodes {
+		repairs[i] = repair(n, merged, horizon)
+	}
+	return repairs
+}
+
+// merge returns the newest entry of each key. Those that were dropped in any way are tombstones.
+func merge(sources []Node, flushed Version) map[Key]Entry {
+	merged := map[Key]Entry{}
+	for _, n := range sources {
+		for k, e := range n.Entries {
+			best := merged[k]
+			if e.Stamp == best.Stamp {
+				e.Filling, e.Replacing = e.Filling || best.Filling, e.Replacing || best.Replacing
+			}
+			if !best.supersedes(e.Stamp) {
+				merged[k] = e
+			}
+		}
+	}
+	for k, e := range merged {
+		if e.Version <= flushed || slices.ContainsFunc(sources, func(n Node) bool { return n.hasForgotten(&e) }) {
+			merged[k] = e.tombstone()
+		}
+	}
+	for k, e := range merged {
+		target, ok := merged[Key{Name: e.Target}]
+		if e.Alias && (!ok || target.Dropped || target.Alias) {
+			merged[k] = e.tombstone()
+		}
+	}
+	return merged
+}
+
+func (e *Entry) tombstone() Entry {
+	return Entry{Key: e.Key, Stamp: Stamp{Version: e.Version, Dropped: true}}
+}
+
+// hasForgotten reports whether the node lacks an entry from before its horizon.
+func (n *Node) hasForgotten(e *Entry) bool {
+	if e.Version > n.Horizon {
+		return false
+	}
+	_, has := n.Entries[e.Key]
+	return !has
+}
+
+// repair returns what makes the catalog of a node the merged one.
+func repair(n Node, merged map[Key]Entry, horizon Version) (r Repair) {
+	if !n.HasSlots && n.contradicts(merged, horizon) {
+		r.Reset, n = true, Node{}
+	}
+	for k, e := range merged {
+		if !e.Dropped {
+			r.Live += hash(k, e.Stamp)
+		}
+		own, has := n.Entries[k]
+		obsolete := e.Dropped && e.Version <= horizon && !has
+		if e.supersedes(own.Stamp) && !obsolete {
+			r.Entries = append(r.Entries, e)
+		}
+	}
+	slices.SortFunc(r.Entries, func(a, b Entry) int {
+		switch {
+		case a.Alias == b.Alias:
+			return cmp.Compare(a.Version, b.Version)
+		case a.Alias:
+			return 1
+		}
+		return -1
+	})
+	if horizon > n.Horizon || len(r.Entries) != 0 { // the entries may include tombstones from before the horizon
+		r.Horizon = horizon
+	}
+	return r
+}
+
+// contradicts reports whether installing entries is not enough to make the node's catalog the merged one.
+func (n *Node) contradicts(merged map[Key]Entry, horizon Version) bool {
+	for k, own := range n.Entries {
+		obsolete := own.Dropped && own.Version <= horizon && merged[k].Version == 0
+		if own.supersedes(merged[k].Stamp) && !obsolete {
+			return true
+		}
+	}
+	for _, e := range merged {
+		if !e.Dropped && n.hasForgotten(&e) {
+			return true
+		}
+	}
+	return n.Horizon > horizon
+}

@@ -1,0 +1,102 @@
+package search_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"vermilion/internal/base/fsys/faulty"
+	"vermilion/internal/server/search"
+	"vermilion/internal/server/servertest"
+)
+
+// wantOK runs commands, separated by |, none of which may fail.
+func wantOK(c *servertest.Client, script string) {
+	c.T.Helper()
+	for line := range strings.SplitSeq(script, "|") {
+		if r := c.Line(line); r.IsError() {
+			c.T.Fatalf("%s: %s", line, r.Str)
+		}
+	}
+}
+
+// DD deletes the documents that an index has not read yet, and no other keys. The log has the deletions.
+func TestDropIncompleteIndexWithDocuments(t *testing.T) {
+	disk := faulty.New(1)
+	ts := servertest.StartLogged(t, disk)
+	c := ts.Dial()
+	wantOK(c, "ft.create i prefix 1 d: filter @n!=2 schema n numeric|hset d:1 n 1|hset d:filtered n 2|"+
+		"hset d:invalid n x|set d:string x|hset other n 1")
+	release := search.HoldScans(ts.Engine)
+	wantOK(c, "debug reload|ft.dropindex i dd")
+	release()
+	c.Want("exists d:1", "0")
+	ts.Stop()
+	disk.Kill()
+	c = servertest.StartLogged(t, disk).Dial()
+	c.Want("exists d:1", "0")
+	c.Want("dbsize", "4")
+}
+
+func TestTemporaryIndexDeletesDocuments(t *testing.T) {
+	disk := faulty.New(1)
+	ts := servertest.StartLogged(t, disk)
+	c := ts.Dial()
+	wantOK(c, "hset a:1 t x|hset b:1 t x|hset c:1 t x|ft.create b temporary 1000 prefix 1 b: schema t text|"+
+		"ft.create a temporary 0 prefix 1 a: schema t text")
+	c.Await("the index has expired", func() bool { return len(c.Do("ft._list").Elems) == 1 })
+	c.Want("exists a:1 b:1", "1")
+	wantOK(c, "ft.dropindex b")
+	ts.Stop()
+	disk.Kill()
+	c = servertest.StartLogged(t, disk).Dial()
+	c.Want("ft._list", "*[]")
+	c.Want("exists c:1", "1")
+	c.Want("dbsize", "1")
+
+	wantOK(c, "acl setuser reader on nopass %R~* +@all|auth reader x")
+	if r := c.Line("ft.create c temporary 0 schema t text"); !strings.HasPrefix(r.Str, "NOPERM") {
+		t.Errorf("a user who may only read has created a temporary index: %s", r)
+	}
+}
+
+func TestConditionalDefinitions(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	wantOK(c, "ft.create i schema t text|ft.create j schema t text|ft._aliasaddifnx a i|ft._aliasaddifnx a i|"+
+		"ft._alterifnx i schema add n numeric|ft._alterifnx i schema add n numeric")
+	for line, want := range map[string]string{
+		"ft._aliasaddifnx a j":               "Alias already exists",
+		"ft._aliasaddifnx a nothing":         "Unknown index name",
+		"ft._alterifnx i schema add x wrong": "Invalid field type",
+		"ft.aliaslist a":                     "a",
+		"_ft.apply reset":                    "only for the nodes of a cluster",
+		"_ft.catalog list":                   "only for the nodes of a cluster",
+		"_ft._createifnx k schema t text":    "unknown command",
+	} {
+		if r := c.Line(line); !r.IsError() || !strings.Contains(r.Str, want) {
+			t.Errorf("%s: %s", line, r)
+		}
+	}
+	if r := c.Line("ft.aliaslist i"); len(r.Elems) != 1 || r.Elems[0].Str != "a" {
+		t.Errorf("the aliases are %s", r)
+	}
+	c.Want("ft.aliaslist j", "*[]")
+}
+
+// Redis 8.8 writes definitions into its append-only file, and sends them to replicas, under internal names.
+func TestInternalNamesInLog(t *testing.T) {
+	disk := faulty.New(1)
+	ts := servertest.StartLogged(t, disk)
+	w := ts.Space.NewWorker()
+	w.Alone(func() {
+		for _, line := range []string{"_FT._CREATEIFNX i SCHEMA t TEXT", "_FT.ALIASUPDATE a i"} {
+			w.Log(0, bytes.Fields([]byte(line))...)
+		}
+	})
+	ts.Dial().Want("hset d t oak", "1")
+	ts.Stop()
+	disk.Kill()
+	if got := found(servertest.StartLogged(t, disk).Dial(), "a", "oak"); got != "d" {
+		t.Errorf("found %q", got)
+	}
+}

@@ -1,0 +1,159 @@
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"vermilion/test/oracle"
+)
+
+// run runs commands, separated by |, none of which may fail.
+func (n *node) run(t *testing.T, script string) {
+	t.Helper()
+	for line := range strings.SplitSeq(script, "|") {
+		n.c.Must(t, strings.Fields(line)...)
+	}
+}
+
+// definitions describes the indexes of a node with their aliases and synonyms, and its dictionary d.
+func (n *node) definitions(t *testing.T) string {
+	t.Helper()
+	words := func(argv ...string) (all []string) {
+		reply, err := n.c.Do(argv...) // it may be loading, or the index may just have gone
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range reply.Elems {
+			if len(e.Text) != 0 {
+				all = append(all, string(e.Text))
+			}
+		}
+		slices.Sort(all)
+		return all
+	}
+	var all []string
+	for _, name := range words("FT._LIST") {
+		all = slices.Concat(all, []string{name + ":"}, words("FT.ALIASLIST", name), words("FT.SYNDUMP", name))
+	}
+	return strings.Join(slices.Concat(all, []string{"d:"}, words("FT.DICTDUMP", "d")), " ")
+}
+
+func awaitDefinitions(t *testing.T, want string, nodes ...*node) {
+	t.Helper()
+	for _, n := range nodes {
+		oracle.Eventually(t, n.Name+" has "+want, func() bool { return n.definitions(t) == want })
+	}
+}
+
+// The newer definitions win when the owner of slot 0 restarts from an old file, of any kind.
+func TestOldFileLosesAgainstNewerDefinitions(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	for _, kind := range []string{"rdb", "aof", "rewritten aof"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			first, second := newNode(t), start(t, ours)
+			first.args = append(first.args, "--aof-use-rdb-preamble", "no", "--appendfsync", "always")
+			if kind == "rdb" {
+				first.args = append(first.args, "--appendonly", "no", "--save", "")
+			}
+			first.launch(t, ours)
+			join(t, []*node{first, second}, nil)
+			second.run(t, "FT.CREATE old SCHEMA t TEXT|FT.ALIASADD live old|FT.CREATE i SCHEMA t TEXT|FT.ALIASADD a i|"+
+				"FT.SYNUPDATE i g car|FT.DICTADD d one two|FT.CREATE kept SCHEMA t TEXT")
+			first.run(t, "HSET {b} t oak n 1|SAVE")
+			if kind == "rewritten aof" {
+				first.run(t, "BGREWRITEAOF")
+				oracle.Eventually(t, "the rewrite has ended", func() bool {
+					return first.c.Info(t, "aof_rewrite_scheduled")+first.c.Info(t, "aof_rewrite_in_progress") == "00"
+				})
+			}
+			backup, logs := filepath.Join(t.TempDir(), "backup"), filepath.Join(first.dir, "appendonlydir")
+			if kind != "rdb" {
+				oracle.Eventually(t, "the log is copied", func() bool { // a rewrite may still be removing its old files
+					return os.RemoveAll(backup) == nil && os.CopyFS(backup, os.DirFS(logs)) == nil
+				})
+			}
+			second.run(t, "FT.CREATE new SCHEMA n NUMERIC|FT.ALIASUPDATE live new|FT.DROPINDEX old|FT.DROPINDEX i|"+
+				"FT.CREATE i SCHEMA n NUMERIC|FT.SYNUPDATE i g bus|FT.DICTDEL d one|FT.ALTER kept SCHEMA ADD n NUMERIC")
+			const want = "i: bus kept: new: live d: two"
+			awaitDefinitions(t, want, first, second)
+			first.kill(t)
+			if kind != "rdb" {
+				restoreDir(t, backup, logs)
+			}
+			first.launch(t, ours)
+			awaitDefinitions(t, want, first, second)
+			for _, index := range []string{"live", "i", "kept"} {
+				oracle.Eventually(t, index+" finds the document", func() bool {
+					reply, err := second.c.Do("FT.SEARCH", index, "@n:[1 1]", "LIMIT", "0", "0")
+					return err == nil && reply.String() == "*[:1]"
+				})
+			}
+		})
+	}
+}
+
+// restoreDir replaces a directory with a copy of another one.
+func restoreDir(t *testing.T, from, dir string) {
+	t.Helper()
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(dir, os.DirFS(from)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCatalogOfCluster(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	first, second, replica := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{first, second}, []*node{replica})
+
+	// FLUSHALL on each master removes the indexes, even if a search in between has brought them back.
+	second.run(t, "FT.CREATE i SCHEMA t TEXT|FT.ALIASADD a i|FT.DICTADD d one")
+	first.run(t, "FLUSHALL")
+	second.run(t, "FT.SEARCH a oak|FLUSHALL|FT.CREATE i PREFIX 1 none SCHEMA n NUMERIC")
+	awaitDefinitions(t, "i: d:", first, second, replica)
+
+	// Expiry and DD delete the documents of all masters, and of their replicas.
+	for _, script := range []string{
+		"FT.CREATE j TEMPORARY 0 SCHEMA t TEXT", "FT.CREATE j SCHEMA t TEXT|FT.DROPINDEX j DD",
+	} {
+		first.run(t, "HSET {b} t oak")
+		second.run(t, "HSET {a} t oak|"+script)
+		for _, n := range []*node{first, second, replica} {
+			oracle.Eventually(t, n.Name+" is empty", func() bool { return n.c.Must(t, "DBSIZE").String() == ":0" })
+		}
+		awaitDefinitions(t, "i: d:", first, second, replica)
+	}
+
+	// Neither the indexes of a node that joins count, nor its later drops.
+	newcomer := start(t, ours)
+	newcomer.run(t, "CLUSTER ADDSLOTSRANGE 0 16383")
+	oracle.Eventually(t, "the newcomer takes commands", func() bool {
+		reply, err := newcomer.c.Do("FT._CREATEIFNX", "foreign", "SCHEMA", "t", "TEXT")
+		return err == nil && !reply.IsError()
+	})
+	newcomer.run(t, "FT.CREATE i SCHEMA t TEXT|FT.DROPINDEX i|CLUSTER RESET HARD")
+	oracle.Eventually(t, "the newcomer has joined", func() bool {
+		newcomer.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.args[1], first.args[5])
+		return newcomer.word(t, first, 0) != ""
+	})
+	awaitDefinitions(t, "i: d:", newcomer, first, second)
+
+	// After a failover the new owner of slot 0 runs the changes.
+	oracle.Eventually(t, "the replica takes over", func() bool {
+		_, _ = replica.c.Do("CLUSTER", "FAILOVER", "TAKEOVER") // refused once it is a master
+		return second.word(t, replica, 2) == "master" && second.word(t, first, 2) == "slave"
+	})
+	oracle.Eventually(t, "the index is dropped", func() bool {
+		reply, err := second.c.Do("FT._DROPINDEXIFX", "i")
+		return err == nil && !reply.IsError()
+	})
+	awaitDefinitions(t, "d:", replica, second, newcomer)
+}
