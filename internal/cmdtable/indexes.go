@@ -214,7 +214,8 @@ var searchRows = []*Row{
 		"Add a document"),
 	searchRow("ft.search", searchSyntax, ReadOnly, CatRead, "Find documents", "O(N), N documents that are found"),
 	searchRow("ft.spellcheck", `index query [DISTANCE distance:integer]
-		[terms: TERMS <inclusion: INCLUDE | EXCLUDE> dictionary [terms...]]... [DIALECT dialect:integer]`, ReadOnly, 0,
+		[terms: TERMS <inclusion: INCLUDE | EXCLUDE> dictionary [terms...]]...
+		[params: PARAMS <nargs:integer <values: name value>...>] [DIALECT dialect:integer]`, ReadOnly, 0,
 		"Find words that may have been meant by those of a query", "O(N), N words of the index"),
 	searchRow("ft.synadd", "", Write, 0, "Does nothing any more: see FT.SYNUPDATE", "O(1)"),
 	searchRow("ft.syndump", "index", ReadOnly, 0, "List words that mean the same, with the groups that they belong to",

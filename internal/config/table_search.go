@@ -137,7 +137,7 @@ const ScorerBM25Std Scorer = 0
 
 var scorerNames = names[Scorer]{
 	{"BM25STD", ScorerBM25Std}, {"BM25STD.TANH", 1}, {"BM25", 2}, {"TFIDF", 3}, {"TFIDF.DOCNORM", 4}, {"DISMAX", 5},
-	{"DOCSCORE", 6}, {"HAMMING", 7},
+	{"DOCSCORE", 6}, {"HAMMING", 7}, {"BM25STD.NORM", 8},
 }
 
 // String is the name that queries use.

@@ -319,6 +319,9 @@ func (d *draft) addPlaces(field int, v *Value) error {
 		end := bytes.IndexAny(t, ", ")
 		x, okX := num.ParseFloat(t[:max(0, end)])
 		y, okY := num.ParseFloat(bytes.TrimLeft(t[end+1:], " "))
+		if (!okX || !okY) && len(t) > 128 {
+			return fmt.Errorf("SEARCH_PARSE_ARGS Geo string cannot be longer than 128 bytes")
+		}
 		if !okX || !okY {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Invalid geo string")
 		}

@@ -24,8 +24,8 @@ func (s *search) scorer() *scorer {
 // rarity is how rare a word is that so many of all documents have: as TFIDF and BM25 want it, and as BM25STD does.
 func rarity(documents, having int) (idf, idfStd float64) {
 	idf = math.Logb(1 + float64(documents+1)/float64(max(1, having)))
-	others := float32(max(0, documents-having)) + 0.5
-	return idf, math.Log(float64(1 + others/(float32(having)+0.5)))
+	others := float64(max(0, documents-having)) + 0.5
+	return idf, math.Log(1 + others/(float64(having)+0.5))
 }
 
 // readsPlaces says whether scores depend on how far words lie apart.

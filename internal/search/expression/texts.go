@@ -86,7 +86,7 @@ func contains(args []Value) (Value, error) {
 func substring(args []Value) (Value, error) {
 	for i := 1; i <= 2; i++ {
 		if args[i].Kind != Number {
-			return Value{}, wrongKind(args, i, "substr", "TYPE(v, RSValue_Number)")
+			return Value{}, wrongKind(args, i, "substr", "TYPE(v, RSValueType_Number)")
 		}
 	}
 	if args[0].Kind != Text {

@@ -49,7 +49,7 @@ func formatTime(args []Value) (Value, error) {
 	pattern := "%FT%TZ"
 	if len(args) == 2 {
 		if args[1].Kind != Text {
-			return Value{}, wrongKind(args, 1, "time", "TYPE(v, RSValue_String)")
+			return Value{}, wrongKind(args, 1, "time", "TYPE(v, RSValueType_String)")
 		}
 		pattern = args[1].Text
 	}

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -52,4 +53,20 @@ func (p *parser) bound(option string, value, limit float64) (reason string) {
 	p.clamped = append(p.clamped, fmt.Sprintf("%s %.40s is out of range, using %s", option, p.Args[p.At-1], text))
 	p.Args[p.At-1] = []byte(text)
 	return ""
+}
+
+// checkFieldFlags refuses MAXTEXTFIELDS together with NOFIELDS, as Redis 8.8 does. Earlier versions accepted the two,
+// so Clamp drops MAXTEXTFIELDS instead, by overwriting it with another NOFIELDS.
+func (p *parser) checkFieldFlags(s *Schema) error {
+	if !s.MaxTextFields || !s.NoFields {
+		return nil
+	}
+	if !p.clamps {
+		return errors.New("SEARCH_QUERY_BAD MAXTEXTFIELDS cannot be used with NOFIELDS")
+	}
+	for _, at := range p.maxTextFieldsAt {
+		p.Args[at] = []byte("NOFIELDS")
+	}
+	p.clamped = append(p.clamped, "MAXTEXTFIELDS cannot be used with NOFIELDS, ignoring it")
+	return nil
 }

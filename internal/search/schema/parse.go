@@ -31,7 +31,29 @@ func (p *parser) schema() (*Schema, error) {
 	if p.Left() == 0 {
 		return nil, errors.New("SEARCH_PARSE_ARGS Fields arguments are missing")
 	}
-	return s, p.fields(s)
+	if err := p.checkFieldFlags(s); err != nil {
+		return nil, err
+	}
+	if err := p.fields(s); err != nil {
+		return nil, err
+	}
+	if s.textFields() > narrowTextFields && !s.NoFields {
+		s.MaxTextFields = true
+	}
+	return s, nil
+}
+
+// narrowTextFields is the number of TEXT fields above which Redis gives a new index the option MAXTEXTFIELDS.
+const narrowTextFields = 32
+
+// textFields returns the number of TEXT fields that are indexed.
+func (s *Schema) textFields() (n int) {
+	for i := range s.Fields {
+		if s.Fields[i].hasWords() {
+			n++
+		}
+	}
+	return n
 }
 
 // Extend is FT.ALTER: a schema with more fields, which stand behind SCHEMA ADD.
@@ -46,7 +68,7 @@ const DefaultLanguage = "english"
 // languages are those that words of a text can be in.
 var languages = strings.Fields(`arabic armenian basque catalan chinese danish dutch english finnish french german greek
 	hindi hungarian indonesian irish italian lithuanian nepali norwegian portuguese romanian russian serbian spanish
-	swedish tamil turkish yiddish`)
+	swedish tagalog tamil turkish yiddish`)
 
 // LookupLanguage returns the name of a language in lower case; ok is false if there is none of that name.
 func LookupLanguage(name []byte) (language string, ok bool) {
@@ -59,6 +81,8 @@ type parser struct {
 	arguments.Reader
 	clamps  bool     // see Clamp
 	clamped []string // describes the values that were clamped
+
+	maxTextFieldsAt []int // positions of the option MAXTEXTFIELDS
 }
 
 const reasonUnknown = "Unknown argument"
@@ -114,6 +138,7 @@ func (p *parser) option(s *Schema) (err error) {
 		s.NoFrequencies = true
 	case p.Word("MAXTEXTFIELDS"):
 		s.MaxTextFields = true
+		p.maxTextFieldsAt = append(p.maxTextFieldsAt, p.At-1)
 	case p.Word("ASYNC"): // as every index is filled
 	case p.Word("NOSCOREIDX"): // of an old version
 	case p.Word("SKIPINITIALSCAN"):
@@ -224,12 +249,7 @@ const (
 
 // fields reads fields up to the last argument.
 func (p *parser) fields(s *Schema) error {
-	texts := 0
-	for i := range s.Fields {
-		if s.Fields[i].hasWords() {
-			texts++
-		}
-	}
+	texts := s.textFields()
 	for p.Left() != 0 {
 		if len(s.Fields) == mostFields {
 			return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d fields", mostFields)

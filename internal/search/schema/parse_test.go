@@ -76,3 +76,14 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// TestClampDropsMaxTextFields checks that a definition which earlier versions accepted still loads.
+func TestClampDropsMaxTextFields(t *testing.T) {
+	args := bytes.Fields([]byte("MAXTEXTFIELDS NOFIELDS maxtextfields SCHEMA t TEXT"))
+	if changes := Clamp(args); len(changes) != 1 {
+		t.Errorf("changes: %q", changes)
+	}
+	if s, err := Parse(args); err != nil || s.MaxTextFields || !s.NoFields {
+		t.Errorf("got %+v, %v", s, err)
+	}
+}

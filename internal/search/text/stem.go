@@ -90,6 +90,9 @@ func finderOf(language string) func(word string) string {
 			return env.Current()
 		}
 	}
+	if language == "tagalog" {
+		return tagalogStem
+	}
 	if of := grammars[language]; of != nil {
 		return of().stemmer()
 	}

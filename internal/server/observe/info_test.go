@@ -21,7 +21,7 @@ func TestWantedSections(t *testing.T) {
 		return got
 	}
 	standard := names()
-	if len(standard) != len(sections)-14 || slices.Contains(standard, "Commandstats") || slices.Contains(standard, "Latencystats") {
+	if len(standard) != len(sections)-18 || slices.Contains(standard, "Commandstats") || slices.Contains(standard, "Latencystats") {
 		t.Errorf("default: %v", standard)
 	}
 	for _, c := range []struct {
@@ -39,13 +39,13 @@ func TestWantedSections(t *testing.T) {
 			t.Errorf("%q: got %v, want %v", c.words, got, c.want)
 		}
 	}
-	if got := names("all"); len(got) != len(sections)-10 { // without Debug and those about searches
+	if got := names("all"); len(got) != len(sections)-14 { // without Debug and those about searches
 		t.Errorf("all: %v", got)
 	}
 	if got := names("everything"); len(got) != len(sections)-1 {
 		t.Errorf("everything: %v", got)
 	}
-	if got := names("modules"); len(got) != 10 || len(names("search")) != 9 {
+	if got := names("modules"); len(got) != 14 || len(names("search")) != 13 {
 		t.Errorf("modules: %v", got)
 	}
 }

@@ -47,6 +47,11 @@ var parameters = map[string]parameter{
 		name:    "search-bm25std-tanh-factor",
 		refusal: fmt.Sprintf("SEARCH_LIMIT_OVER "+errTanhFactor, mostTanhFactor),
 	},
+	"DEFAULT_SCORER": {name: "search-default-scorer", refusal: "SEARCH_VALUE_BAD Invalid default scorer value"},
+	"BG_INDEX_SLEEP_DURATION_US": {
+		name:    "search-bg-index-sleep-duration-us",
+		refusal: "SEARCH_LIMIT_OVER BG_INDEX_SLEEP_DURATION_US must be between 1 and 999999 (usleep POSIX limit)",
+	},
 	"_NUMERIC_RANGES_PARENTS": {
 		name:    "search-_numeric-ranges-parents",
 		refusal: "SEARCH_PARSE_ARGS Max depth for range cannot be higher than max depth for balance",
@@ -115,6 +120,10 @@ func options() (all []string) {
 // config is FT.CONFIG GET option, HELP option, or SET option value: an older way to CONFIG. The option * stands for all
 // of them. It runs with the gate closed.
 func (s *Search) config(_ *engine.Session, c *command.Ctx) {
+	if len(c.Args) > 1 && !c.Is(1, "get") && !c.Is(1, "help") && !c.Is(1, "set") {
+		c.Error(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try %s HELP.", c.Args[1], c.Row.FullName()))
+		return
+	}
 	if len(c.Args) < 3 {
 		wrongArity(c)
 		return
@@ -137,8 +146,6 @@ func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 		for _, option := range shown {
 			s.showParameter(c, option, c.Is(1, "help"))
 		}
-	case !c.Is(1, "set"):
-		c.Status("No such configuration action")
 	case !known:
 		c.Error("SEARCH_OPTION_INVALID Invalid option")
 	case p.name == "", config.Lookup(p.name).Flags.Has(config.Immutable):
@@ -165,6 +172,8 @@ func setParameter(c *command.Ctx, p parameter) {
 	switch err := c.Cfg.Set([]config.Pair{{Name: p.name, Value: value}}, config.SetOptions{}); {
 	case err == nil:
 		c.OK()
+	case isNumber && n == 0 && p.name == "search-bg-index-sleep-duration-us": // its refusal is for large values
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonBounds)
 	case p.refusal != "" && (kind != config.Integer || n >= 0 && isNumber || p.name == "search-default-dialect"):
 		c.Error(p.refusal)
 	case kind == config.Integer && !isNumber:

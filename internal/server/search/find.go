@@ -356,6 +356,9 @@ func (f *find) ask(root query.Node, o *search.Options) (search.Result, error) {
 		running = f.edition.core.Begin(root)
 	}
 	found, err := running.Finish(o)
+	if found.Cut {
+		f.counters.truncated.Add(1)
+	}
 	switch {
 	case err != nil || !found.Late:
 		return found, err

@@ -135,6 +135,7 @@ func (s *Search) gatherOnce(
 		}
 	})
 	if err != nil {
+		s.counters.noteRefusal(err.Error())
 		return err
 	}
 	trailer := [][]byte{strconv.AppendInt(nil, int64(to.Proto), 10), sum}

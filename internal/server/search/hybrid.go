@@ -235,7 +235,7 @@ func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 	h.steps.Hybrid, h.steps.Most = true, s.Cfg.SearchMaxSearchResults
 	a := readFrom(args, 0)
 	r := newRequest(nil, e.schema, s.Cfg)
-	r.Dialect, r.scorer = max(r.Dialect, 2), "BM25STD"
+	r.Dialect = max(r.Dialect, 2)
 	if err := h.readWords(a, r); err != nil {
 		return nil, err
 	}

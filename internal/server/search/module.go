@@ -104,6 +104,7 @@ func (r *moduleReader) choice(of string, words ...string) string {
 var moduleLanguages = strings.Fields(`
 	english arabic basque catalan chinese danish dutch finnish french german greek hindi hungarian italian indonesian
 	irish lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian serbian yiddish
+	tagalog
 `)
 
 // A flag has a word in FT.CREATE, if it is set or if it is not.

@@ -65,7 +65,7 @@ func TestShortMemory(t *testing.T) {
 		want(t, c, step.line, step.want)
 	}
 	for name, want := range map[string]string{
-		"search_shard_total_query_warnings_oom": "2", "search_shard_total_query_errors_oom": "2",
+		"search_coord_total_query_warnings_oom": "2", "search_coord_total_query_errors_oom": "2",
 	} {
 		if got := c.InfoField(name); got != want {
 			t.Errorf("%s is %q, not %q", name, got, want)

@@ -36,7 +36,7 @@ type spelling struct {
 const mostDistance = 4
 
 // spellcheck is FT.SPELLCHECK index query [DISTANCE n] [TERMS INCLUDE|EXCLUDE dictionary] ... [FULLSCOREINFO]
-// [DIALECT n].
+// [PARAMS n name value ...] [DIALECT n].
 func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
@@ -77,10 +77,15 @@ func (sp *spelling) correct(core *search.Index) correction {
 func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error) {
 	o := query.Options{Schema: e.schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, StopWords: true}
 	sp := &spelling{searchLimits: s.searchLimits(), distance: 1, named: map[[2]string]bool{}}
-	for i, arg := range args[1:] {
-		more := args[i+2:]
+	var withParams request
+	for a := readFrom(args, 1); a.Left() > 0; {
+		arg := a.Next()
+		more := args[a.At:]
 		var err error
 		switch {
+		case command.Fold(arg, "params"):
+			err = withParams.readParams(a)
+			o.Params = withParams.Params
 		case command.Fold(arg, "distance"):
 			n, ok := int64(0), false
 			if len(more) > 0 {

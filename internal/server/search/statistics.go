@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/command"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/server/engine"
 	"vermilion/internal/server/info"
 )
 
@@ -28,6 +30,9 @@ type counters struct {
 	shortened atomic.Int64 // searches that replied a part then
 	refused   atomic.Int64 // searches that ended with an error because memory was short
 	skipped   atomic.Int64 // searches that found nothing because of that
+	truncated atomic.Int64 // searches that reached search-max-prefix-expansions
+	badSyntax atomic.Int64 // queries that could not be parsed
+	badArgs   atomic.Int64 // commands whose other arguments could not
 	revived   atomic.Int64 // documents that took their words from a file
 	relinked  atomic.Int64 // vectors that took their links from a file
 }
@@ -37,6 +42,27 @@ func (s *Search) noted(ix *index, dialect int) {
 	ix.used(s.Space.Now())
 	ix.dialects.Or(1 << dialect)
 	s.counters.queries.Add(1)
+}
+
+// noteRefusal counts the error with which a query was refused, by its code.
+func (n *counters) noteRefusal(text string) {
+	switch code, _, _ := strings.Cut(text, " "); code {
+	case "SEARCH_SYNTAX":
+		n.badSyntax.Add(1)
+	case "SEARCH_PARSE_ARGS", "SEARCH_ARG_UNRECOGNIZED":
+		n.badArgs.Add(1)
+	}
+}
+
+// countingRefusals wraps the handler of a query command, and counts the errors that it replies at once.
+func (s *Search) countingRefusals(h engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		from := c.Mark()
+		h(session, c)
+		if len(c.Buf) > from && c.Buf[from] == '-' {
+			s.counters.noteRefusal(string(c.Buf[from+1:]))
+		}
+	}
 }
 
 // Section is a section of INFO.
@@ -49,16 +75,33 @@ type Section struct {
 // collector and threads, which are 0 here.
 func (s *Search) Sections() []Section {
 	return []Section{
+		{"search_version", infoVersion},
 		{"search_indexes", s.infoIndexes},
 		{"search_fields_statistics", s.infoFields},
 		{"search_memory", s.infoMemory},
+		{"search_vector_index", s.infoVectors},
 		{"search_cursors", s.infoCursors},
 		{"search_garbage_collector", s.infoGarbage},
 		{"search_queries", s.infoQueries},
 		{"search_warnings_and_errors", s.infoErrors},
+		{"search_coordinator_warnings_and_errors", s.infoCoordinatorErrors},
+		{"search_multi_threading", infoThreads},
 		{"search_dialect_statistics", s.infoDialects},
 		{"search_runtime_configurations", s.infoConfiguration},
 	}
+}
+
+func infoVersion(i *info.Writer) {
+	i.Word("search_version", "8.8.0")
+	i.Word("search_redis_version", "8.8.0 - oss")
+}
+
+// infoThreads has the gauges of the module's thread pools, which do not exist here.
+func infoThreads(i *info.Writer) {
+	i.Nums(0, "search_uv_threads_running_queries", "search_uv_threads_running_topology_update",
+		"search_active_worker_threads", "search_active_coord_threads", "search_workers_low_priority_pending_jobs",
+		"search_workers_high_priority_pending_jobs", "search_workers_admin_priority_pending_jobs",
+		"search_coord_high_priority_pending_jobs")
 }
 
 func (s *Search) infoIndexes(i *info.Writer) {
@@ -81,10 +124,9 @@ func (s *Search) infoIndexes(i *info.Writer) {
 }
 
 func (s *Search) infoMemory(i *info.Writer) {
-	var sum, least, most, vectors int64
+	var sum, least, most int64
 	for n, ix := range s.indexes {
 		of := ix.memory()
-		vectors += of.Vectors
 		if sum += of.Bytes; n == 0 || of.Bytes < least {
 			least = of.Bytes
 		}
@@ -100,14 +142,27 @@ func (s *Search) infoMemory(i *info.Writer) {
 		i.Num(of.name, of.bytes)
 		i.Word(of.name+"_human", fmt.Sprint(float64(of.bytes)/(1<<20)))
 	}
+}
+
+func (s *Search) infoVectors(i *info.Writer) {
+	var vectors int64
+	for _, ix := range s.indexes {
+		vectors += ix.memory().Vectors
+	}
 	i.Num("search_used_memory_vector_index", vectors)
+	i.Nums(0, "search_hnsw_direct_main_thread_insertions", "search_tiered_index_frontend_buffer_size")
+}
+
+// fieldProperties are the names under which INFO counts fields.
+var fieldProperties = [...]string{
+	"Sortable", "NoIndex", "CaseSensitive", "Flat", "HNSW", "SVS_VAMANA", "SVS_VAMANA_Compressed",
 }
 
 // infoFields tells how many fields of each kind all schemas have, and what of that kind could not be indexed.
 func (s *Search) infoFields(i *info.Writer) {
 	for kind := schema.Text; kind <= schema.Vectors; kind++ {
 		var all, failed int
-		var properties [5]int
+		var properties [len(fieldProperties)]int
 		for _, ix := range s.indexes {
 			for _, f := range ix.newest().schema.Fields {
 				if f.Kind != kind {
@@ -118,6 +173,8 @@ func (s *Search) infoFields(i *info.Writer) {
 				for k, is := range []bool{
 					f.Sortable, f.NoIndex, f.CaseSensitive, f.Vector != nil && f.Vector.Algorithm == "FLAT",
 					f.Vector != nil && f.Vector.Algorithm == "HNSW",
+					f.Vector != nil && f.Vector.Algorithm == "SVS-VAMANA",
+					f.Vector != nil && f.Vector.Compression != "",
 				} {
 					if is {
 						properties[k]++
@@ -132,7 +189,7 @@ func (s *Search) infoFields(i *info.Writer) {
 		line := fmt.Sprintf("%s%s=%d", name[:1], strings.ToLower(name[1:]), all)
 		for k, n := range properties {
 			if n > 0 {
-				line += fmt.Sprintf(",%s=%d", []string{"Sortable", "NoIndex", "CaseSensitive", "Flat", "HNSW"}[k], n)
+				line += fmt.Sprintf(",%s=%d", fieldProperties[k], n)
 			}
 		}
 		i.Word("search_fields_"+strings.ToLower(name), fmt.Sprintf("%s,IndexErrors=%d", line, failed))
@@ -188,10 +245,33 @@ func (s *Search) infoErrors(i *info.Writer) {
 	i.Num("search_errors_indexing_failures", int64(sum))
 	i.Num("search_errors_for_index_with_max_failures", int64(most))
 	i.Num("search_OOM_indexing_failures_indexes_count", partly)
-	i.Num("search_shard_total_query_errors_timeout", s.counters.late.Load())
-	i.Num("search_shard_total_query_warnings_timeout", s.counters.shortened.Load())
-	i.Num("search_shard_total_query_errors_oom", s.counters.refused.Load())
-	i.Num("search_shard_total_query_warnings_oom", s.counters.skipped.Load())
+	ofShard := &s.counters
+	if !s.Cfg.ClusterEnabled {
+		ofShard = new(counters)
+	}
+	infoQueryErrors(i, "search_shard_total_query_", new(counters), ofShard)
+}
+
+// infoCoordinatorErrors has the errors that the node which receives a query finds. Without a cluster these are all.
+func (s *Search) infoCoordinatorErrors(i *info.Writer) {
+	own := &s.counters
+	if s.Cfg.ClusterEnabled {
+		own = new(counters)
+	}
+	infoQueryErrors(i, "search_coord_total_query_", &s.counters, own)
+}
+
+// infoQueryErrors writes the counters of errors in parsing queries, and of errors and warnings in running them.
+func infoQueryErrors(i *info.Writer, prefix string, parsing, running *counters) {
+	i.Num(prefix+"errors_syntax", parsing.badSyntax.Load())
+	i.Num(prefix+"errors_arguments", parsing.badArgs.Load())
+	i.Num(prefix+"errors_timeout", running.late.Load())
+	i.Num(prefix+"warnings_timeout", running.shortened.Load())
+	i.Num(prefix+"errors_oom", running.refused.Load())
+	i.Num(prefix+"errors_unavailable_slots", 0)
+	i.Num(prefix+"warnings_oom", running.skipped.Load())
+	i.Num(prefix+"warnings_max_prefix_expansions", running.truncated.Load())
+	i.Num(prefix+"warnings_asm_inaccurate_results", 0)
 }
 
 // infoDialects tells in which dialects there were queries.
@@ -210,6 +290,7 @@ func (s *Search) infoConfiguration(i *info.Writer) {
 		{"max_search_results", "max-search-results"}, {"max_aggregate_results", "max-aggregate-results"},
 		{"min_phonetic_term_length", "min-phonetic-term-len"}, {"bm25std_tanh_factor", "bm25std-tanh-factor"},
 		{"max_doc_table_size", "max-doctablesize"}, {"gc_scan_size", "gc-scan-size"},
+		{"default_scorer", "default-scorer"},
 	} {
 		i.Word("search_"+p.name, s.Cfg.Get("search-" + p.parameter)[0].Value)
 	}

@@ -98,3 +98,43 @@ func TestInfoHasNoNegativeNaN(t *testing.T) {
 		t.Errorf("records_per_doc_avg is %q", got)
 	}
 }
+
+// TestSearchOfVersion has smaller things that the search of Redis 8.8 does and that of 8.0 does not.
+func TestSearchOfVersion(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	for _, step := range [][2]string{
+		{"FT.CREATE i PREFIX 1 d SCHEMA t TEXT", "OK"},
+		{"FT.CREATE tl PREFIX 1 w LANGUAGE tagalog SCHEMA t TEXT", "OK"},
+		{"HSET d t word", "1"},
+		{"FT.SEARCH i word VERBATIM NOCONTENT WITHSCORES", "1 d 0.28768207245178085"},
+		{"FT.SPELLCHECK i $distance PARAMS 2 distance ward DIALECT 2", "TERM ward 1 word"},
+		{"HSET w1 t kumakain", "1"}, {"HSET w2 t pagkain", "1"}, {"HSET w3 t kanin", "1"},
+		{"FT.SEARCH tl kumain NOCONTENT", "2 w1 w2"},
+		{"FT.CREATE j NOFIELDS MAXTEXTFIELDS SCHEMA t TEXT",
+			"-SEARCH_QUERY_BAD MAXTEXTFIELDS cannot be used with NOFIELDS"},
+		{"FT.CONFIG nosuch", "-ERR unknown subcommand 'nosuch'. Try FT.CONFIG HELP."},
+		{"FT.CONFIG SET DEFAULT_SCORER BM25STD.NORM", "OK"},
+		{"FT.SEARCH i word NOCONTENT WITHSCORES", "1 d 1"},
+	} {
+		want(t, c, step[0], step[1])
+	}
+}
+
+// TestQueryErrorsAreCounted checks the counters of INFO. Without a cluster they are those of the coordinator.
+func TestQueryErrorsAreCounted(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	for _, line := range []string{
+		"FT.CREATE i SCHEMA t TEXT", "HSET a t late", "HSET b t lane", "CONFIG SET search-max-prefix-expansions 1",
+		"FT.SEARCH i (", "FT.AGGREGATE i (", "FT.SEARCH i * NOSUCH", "FT.SEARCH i la*", "FT.SEARCH nosuch *",
+	} {
+		c.Line(line)
+	}
+	for name, count := range map[string]string{
+		"coord_total_query_errors_syntax": "2", "coord_total_query_errors_arguments": "1",
+		"coord_total_query_warnings_max_prefix_expansions": "1", "shard_total_query_errors_syntax": "0",
+	} {
+		if got := c.InfoField("search_" + name); got != count {
+			t.Errorf("search_%s is %q, want %s", name, got, count)
+		}
+	}
+}
