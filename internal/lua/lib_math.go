@@ -1,6 +1,10 @@
 package lua
 
-import "math"
+import (
+	"math"
+
+	"vermilion/internal/base/elementary"
+)
 
 // ofOne is a function of the library that maps one number to another.
 func ofOne(f func(float64) float64) Native {
@@ -43,9 +47,12 @@ func ofTwo(f func(a, b float64) float64) Native {
 }
 
 var mathFunctions = []entry{
-	{"abs", func(c Call) int { return c.ReturnNumber(math.Abs(c.Number(1))) }}, {"acos", ofOnePositive(acos)}, {"asin", ofOnePositive(asin)}, {"atan2", angleOf}, {"atan", ofOne(atan)},
-	{"ceil", ofOne(math.Ceil)}, {"cosh", ofOne(math.Cosh)}, {"cos", ofOne(cos)}, {"deg", ofOne(func(f float64) float64 { return f / (math.Pi / 180) })},
-	{"exp", ofOne(exp)}, {"floor", ofOne(math.Floor)}, {"fmod", ofTwo(math.Mod)},
+	{"abs", func(c Call) int { return c.ReturnNumber(math.Abs(c.Number(1))) }},
+	{"acos", ofOnePositive(elementary.Acos)}, {"asin", ofOnePositive(elementary.Asin)},
+	{"atan2", angleOf}, {"atan", ofOne(elementary.Atan)},
+	{"ceil", ofOne(math.Ceil)}, {"cosh", ofOne(math.Cosh)}, {"cos", ofOne(elementary.Cos)},
+	{"deg", ofOne(func(f float64) float64 { return f / (math.Pi / 180) })},
+	{"exp", ofOne(elementary.Exp)}, {"floor", ofOne(math.Floor)}, {"fmod", ofTwo(math.Mod)},
 	{"frexp", func(c Call) int {
 		fraction, exponent := math.Frexp(c.Number(1))
 		return c.Return(Number(fraction), Number(float64(exponent)))
@@ -54,11 +61,21 @@ var mathFunctions = []entry{
 		exponent := c.Int32(2)
 		return c.ReturnNumber(math.Ldexp(c.Number(1), exponent))
 	}},
-	{"log10", ofOnePositive(log10)}, {"log", ofOne(log)},
+	{"log10", ofOnePositive(elementary.Log10)}, {"log", ofOne(elementary.Log)},
 	{"max", func(c Call) int { return most(c, func(a, b float64) bool { return a > b }) }},
 	{"min", func(c Call) int { return most(c, func(a, b float64) bool { return a < b }) }},
 	{"modf", modf}, {"pow", ofTwo(power)}, {"rad", ofOne(func(f float64) float64 { return f * (math.Pi / 180) })},
-	{"sinh", ofOne(math.Sinh)}, {"sin", ofOne(sin)}, {"sqrt", ofOne(math.Sqrt)}, {"tanh", ofOne(math.Tanh)}, {"tan", ofOne(tan)},
+	{"sinh", ofOne(math.Sinh)}, {"sin", ofOne(elementary.Sin)}, {"sqrt", ofOne(math.Sqrt)},
+	{"tanh", ofOne(math.Tanh)}, {"tan", ofOne(elementary.Tan)},
+}
+
+// power is a ^ b.
+func power(a, b float64) float64 {
+	f := elementary.Pow(a, b)
+	if math.IsNaN(f) {
+		return nanOf(a, b)
+	}
+	return f
 }
 
 func angleOf(c Call) int {
@@ -67,7 +84,7 @@ func angleOf(c Call) int {
 	if math.IsNaN(x) || math.IsNaN(y) {
 		return c.ReturnNumber(nanOf(x, y))
 	}
-	return c.ReturnNumber(atan2(y, x))
+	return c.ReturnNumber(elementary.Atan2(y, x))
 }
 
 func modf(c Call) int {

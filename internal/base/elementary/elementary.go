@@ -1,13 +1,12 @@
-package lua
+// Package elementary has elementary functions that round as the C library does: to the nearest number, in all but a few
+// cases of a thousand. Those of package math are more often off in the last place, which shows in the results of Lua
+// scripts and in search scores. The functions here calculate in double-double arithmetic.
+package elementary
 
 import "math"
 
-// Elementary functions with the rounding of C's library, which is to the nearest number but for a few cases of a
-// thousand. The functions of package math are off by one or more units of the last place more often, and programs see
-// that when they calculate on.
-
-// power is a ^ b.
-func power(a, b float64) float64 {
+// Pow is a ^ b.
+func Pow(a, b float64) float64 {
 	switch {
 	case b == 2:
 		return a * a
@@ -16,7 +15,7 @@ func power(a, b float64) float64 {
 	}
 	whole := math.Round(b)
 	if !(math.Abs(a) > 0) || math.IsInf(a, 0) || math.IsInf(b, 0) || math.IsNaN(b) || a < 0 && whole != b {
-		return specialPower(a, b)
+		return math.Pow(a, b)
 	}
 	if whole == b && math.Abs(b) <= 1<<10 {
 		if f := wholePower(a, int(b)); !math.IsInf(f, 0) && !math.IsNaN(f) && math.Abs(f) > 1e-290 {
@@ -25,19 +24,11 @@ func power(a, b float64) float64 {
 	}
 	exponent := logarithm(math.Abs(a)).times(pair{b, 0})
 	if math.Abs(exponent.high) > 700 || math.IsNaN(exponent.low) {
-		return specialPower(a, b)
+		return math.Pow(a, b)
 	}
 	f := exponential(exponent)
 	if a < 0 && math.Mod(b, 2) != 0 {
 		f = -f
-	}
-	return f
-}
-
-func specialPower(a, b float64) float64 {
-	f := math.Pow(a, b)
-	if math.IsNaN(f) {
-		return nanOf(a, b)
 	}
 	return f
 }
@@ -110,24 +101,24 @@ func logarithm(a float64) pair {
 	return sum.times(s).times(pair{2, 0}).plus(log2.times(pair{float64(e), 0}))
 }
 
-// exp is e ^ x.
-func exp(x float64) float64 {
+// Exp is e ^ x.
+func Exp(x float64) float64 {
 	if !(math.Abs(x) < 700) {
 		return math.Exp(x)
 	}
 	return exponential(pair{x, 0})
 }
 
-// log is the natural logarithm.
-func log(x float64) float64 {
+// Log is the natural logarithm.
+func Log(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log(x)
 	}
 	return logarithm(x).high
 }
 
-// log10 is rounded in the steps of C's library: those of the exponent and of the rest.
-func log10(x float64) float64 {
+// Log10 is rounded in the steps of C's library: those of the exponent and of the rest.
+func Log10(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log10(x)
 	}
@@ -137,7 +128,7 @@ func log10(x float64) float64 {
 	}
 	const high, low = 3.01029995663611771306e-01, 3.69423907715893078616e-13 // of the decimal logarithm of 2
 	n := float64(exponent)
-	small := float64(n*low) + float64((1/math.Ln10)*log(rest))
+	small := float64(n*low) + float64((1/math.Ln10)*Log(rest))
 	return small + float64(n*high)
 }
 
@@ -178,21 +169,24 @@ func sineAndCosine(x float64) (sine, cosine pair, ok bool) {
 	return sine, cosine, true
 }
 
-func sin(x float64) float64 {
+// Sin returns the sine of x.
+func Sin(x float64) float64 {
 	if s, _, ok := sineAndCosine(x); ok && x != 0 {
 		return s.high
 	}
 	return math.Sin(x)
 }
 
-func cos(x float64) float64 {
+// Cos returns the cosine of x.
+func Cos(x float64) float64 {
 	if _, c, ok := sineAndCosine(x); ok {
 		return c.high
 	}
 	return math.Cos(x)
 }
 
-func tan(x float64) float64 {
+// Tan returns the tangent of x.
+func Tan(x float64) float64 {
 	if s, c, ok := sineAndCosine(x); ok && x != 0 {
 		return s.over(c).high
 	}
@@ -202,7 +196,8 @@ func tan(x float64) float64 {
 // The inverse functions are those of package math with what is missing to the value whose sine, cosine or tangent is
 // the argument.
 
-func atan2(y, x float64) float64 {
+// Atan2 returns the arc tangent of y/x, in the quadrant of the point (x, y).
+func Atan2(y, x float64) float64 {
 	angle := math.Atan2(y, x)
 	s, c, _ := sineAndCosine(angle)
 	missing := c.times(pair{y, 0}).plus(s.times(pair{-x, 0})).high / (x*c.high + y*s.high)
@@ -212,9 +207,11 @@ func atan2(y, x float64) float64 {
 	return angle
 }
 
-func atan(x float64) float64 { return atan2(x, 1) }
+// Atan returns the arc tangent of x.
+func Atan(x float64) float64 { return Atan2(x, 1) }
 
-func asin(x float64) float64 {
+// Asin returns the arc sine of x.
+func Asin(x float64) float64 {
 	angle := math.Asin(x)
 	if s, c, _ := sineAndCosine(angle); c.high > 1e-3 {
 		return angle + pair{x, 0}.plus(s.times(pair{-1, 0})).high/c.high
@@ -222,7 +219,8 @@ func asin(x float64) float64 {
 	return angle
 }
 
-func acos(x float64) float64 {
+// Acos returns the arc cosine of x.
+func Acos(x float64) float64 {
 	angle := math.Acos(x)
 	if s, c, _ := sineAndCosine(angle); s.high > 1e-3 {
 		return angle + c.plus(pair{-x, 0}).high/s.high
