@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"math/bits"
+
+	"vermilion/internal/base/elementary"
 )
 
 // scorer gives documents their scores. They are the same as RediSearch's, down to how its figures are rounded.
@@ -25,7 +27,7 @@ func (s *search) scorer() *scorer {
 func rarity(documents, having int) (idf, idfStd float64) {
 	idf = math.Logb(1 + float64(documents+1)/float64(max(1, having)))
 	others := float64(max(0, documents-having)) + 0.5
-	return idf, math.Log(1 + others/(float64(having)+0.5))
+	return idf, elementary.Log(1 + others/(float64(having)+0.5))
 }
 
 // readsPlaces says whether scores depend on how far words lie apart.
