@@ -117,7 +117,11 @@ func load(t *testing.T, server *oracle.Server, connections int, others ...*oracl
 				}
 				var batch [][]string
 				for range 1 + rng.IntN(20) {
-					batch = append(batch, gen.Command(specs[rng.IntN(len(specs))]))
+					argv := gen.Command(specs[rng.IntN(len(specs))])
+					if server.Name != "ours" && differential.Unreplicated(argv) {
+						argv = []string{"PING"}
+					}
+					batch = append(batch, argv)
 				}
 				if rng.IntN(3) == 0 {
 					batch = append(append([][]string{{"MULTI"}}, batch...), []string{"EXEC"})
