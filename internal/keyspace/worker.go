@@ -112,6 +112,9 @@ func (w *Worker) Leave() {
 // CloseGate leaves the gate, if the worker is inside, and waits until every worker has left and none can enter.
 // Everything that is only touched inside the gate is the caller's until OpenGate.
 func (w *Worker) CloseGate() {
+	if w.closed { // a crash report is better than a server that hangs without a word
+		panic("keyspace: the worker has closed the gate already")
+	}
 	if w.inside {
 		w.Leave()
 	}

@@ -30,7 +30,8 @@ const (
 	clockStep = 100 * time.Millisecond
 )
 
-// Awake is called by each thread that has waited for the system, inside the gate with w and nothing locked.
+// Awake is called by each thread that has waited for the system, inside the gate with w and nothing locked. If w has
+// closed the gate, it stays closed.
 func (e *Engine) Awake(w *keyspace.Worker) {
 	last, now := e.looked.Load(), time.Now()
 	ran := int64(now.Sub(e.Started))
@@ -38,7 +39,10 @@ func (e *Engine) Awake(w *keyspace.Worker) {
 		e.looked.CompareAndSwap(last, max(last, ran))
 		return
 	}
-	w.CloseGate()
+	if !w.GateClosed() {
+		w.CloseGate()
+		defer w.OpenGate()
+	}
 	now = time.Now()
 	still, set := now.Sub(e.Started)-time.Duration(e.looked.Load()), e.clockError(now)
 	if set.Abs() >= clockStep {
@@ -53,7 +57,6 @@ func (e *Engine) Awake(w *keyspace.Worker) {
 		}
 	}
 	e.looked.Store(int64(time.Since(e.Started)))
-	w.OpenGate()
 }
 
 // clockError is by how much the system's clock was set since the last check.

@@ -46,3 +46,21 @@ func TestJumpsAreNoticed(t *testing.T) {
 		e.Space.Release(w)
 	}
 }
+
+// A slot migration may be the first to notice a process pause, and it checks with the gate closed.
+func TestPauseIsNoticedWithGateClosed(t *testing.T) {
+	e, err := New(config.Defaults(), logfile.New())
+	if err != nil {
+		t.Fatal(err)
+	}
+	notified := false
+	e.Parts.Woken = append(e.Parts.Woken, func(*keyspace.Worker, time.Duration) { notified = true })
+	e.looked.Store(int64(-time.Hour))
+	w := e.Space.NewWorker()
+	w.CloseGate()
+	e.Awake(w)
+	if !notified || !w.GateClosed() {
+		t.Fatalf("notified: %v, gate closed: %v; want both", notified, w.GateClosed())
+	}
+	e.Space.Release(w)
+}
