@@ -131,6 +131,9 @@ func (a *aside) forget() {
 
 // Gone implements Scripts.
 func (g *Scripting) Gone(s *engine.Session) {
+	if s.Debugs != engine.DebugsNot {
+		g.debugging.Store(false)
+	}
 	if l := g.Of(s.Loop); l.aside.listening {
 		l.resumeAside()
 	}

@@ -27,9 +27,7 @@ func scriptDebug(s *engine.Session, c *command.Ctx) {
 }
 
 // Debugged implements Scripts. Other clients wait for the end of the debugging, as in Redis.
-func (g *Scripting) Debugged() bool {
-	return g.Running != nil && g.Running.s != nil && g.Running.s.Debugs != engine.DebugsNot && !g.Running.s.Gone
-}
+func (g *Scripting) Debugged() bool { return g.debugging.Load() }
 
 // debug runs a script under the eyes of its client, whose connection ends with it. The script is left wherever it
 // stops, as a slow one is.
@@ -40,6 +38,8 @@ func (l *scriptLoop) debug(s *engine.Session, c *command.Ctx) {
 		e.Log.Noticef("Redis synchronous debugging eval session started")
 		defer e.Log.Noticef("Redis synchronous debugging eval session ended")
 	}
+	e.debugging.Store(true)
+	defer e.debugging.Store(false)
 	l.script.eval(s, c, debugger)
 	c.Buf = slices.Insert(c.Buf, mark, statusLines(debugger.End())...)
 	s.CloseAfterReply()

@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"strings"
+	"sync/atomic"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/base/version"
@@ -41,6 +42,9 @@ type Scripting struct {
 	DebugInCopy func(s *engine.Session, c *command.Ctx) // runs a script under SCRIPT DEBUG YES
 	AllowAll    bool                                    // DEBUG SET-DISABLE-DENY-SCRIPTS: scripts may run any command
 	replayed    scriptRun                               // of what an append-only file has
+
+	// debugging is set while a script is debugged and its client is connected. All event loops read it.
+	debugging atomic.Bool
 }
 
 // New makes the part for an engine, and binds its commands.
