@@ -76,6 +76,9 @@ XCFGSET future IDMP-MAXSIZE N
 XIDMPRECORD future WHO N 9000000000000-N
 XINFO STREAM future`), "\n")
 
+// deliveringCommands set the delivery time of pending entries.
+var deliveringCommands = []string{"XREADGROUP", "XCLAIM", "XAUTOCLAIM"}
+
 // streamWord chooses for a word of streamCommands.
 func streamWord(rng *rand.Rand, word string) string {
 	id := func() string { return fmt.Sprintf("%d-%d", rng.IntN(30), rng.IntN(3)) }
@@ -136,6 +139,10 @@ func playStreams(t *testing.T, server string, choices []string) {
 				words[i] = streamWord(rng, word)
 			}
 			script = append(script, strings.Join(words, " "))
+			// XREADGROUP CLAIM sorts by delivery time, so two deliveries must never share a millisecond.
+			if server == oracletest.Redis88 && slices.Contains(deliveringCommands, words[0]) {
+				script = append(script, "DEBUG SLEEP 0.002")
+			}
 		}
 		parsed, err := ParseScript(strings.Join(script, "\n"))
 		if err != nil {
