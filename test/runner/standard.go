@@ -21,6 +21,11 @@ var (
 		"internal/sentinelserver", "redistest",
 	}
 
+	// slowUnderRace take the longest of the concurrentPackages. They start first, because their phase ends the run.
+	slowUnderRace = []string{
+		"internal/server/search", "internal/server/engine", "internal/server/handover", "internal/server/persistence",
+	}
+
 	// serialPackages are among the concurrentPackages, but do little concurrently. They run under the race detector
 	// only in the full run.
 	serialPackages = []string{
@@ -142,7 +147,7 @@ var ready = []string{"install", "build"}
 func standardRun(p *project) []phase {
 	c := campaigns{scale: campaign.DefaultScale}
 	units := p.unitPackages()
-	concurrent := units.in(concurrentPackages...).except(serialPackages...)
+	concurrent := units.in(concurrentPackages...).except(serialPackages...).first(slowUnderRace...)
 	suites := p.blackBoxSuites()
 	checked := p.server("checked", checkedBuild)
 	raceBuilt := []string{"build, race"}
@@ -161,7 +166,7 @@ func standardRun(p *project) []phase {
 		{name: "build, race", needs: ready, after: []string{"unit tests, invariants"}, background: true,
 			run: checked.build},
 		{name: "unit tests, race", needs: raceBuilt, after: []string{"unit tests"}, background: true,
-			run: c.times(0.1).tests(checkedBuild, concurrent, "-short", "-skip="+bulkTests)},
+			run: c.times(0.1).tests(checkedBuild, concurrent, "-p=3", "-short", "-skip="+bulkTests)},
 		{name: "load, race", needs: raceBuilt, after: []string{"other suites"},
 			run: c.times(0.5).suites(checked, suites.in(loadSuites...), "-p=1", "-run="+loadTests)},
 		{name: "data structures, race", needs: raceBuilt, after: []string{"load, race"}, background: true,
