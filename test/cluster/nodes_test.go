@@ -139,7 +139,8 @@ func (n *node) word(t *testing.T, of *node, field int) string {
 // client is a cluster client that knows some nodes.
 func client(t *testing.T, nodes ...*node) *redis.ClusterClient {
 	t.Helper()
-	o := &redis.ClusterOptions{MaxRedirects: 100}
+	// After a timeout the client sends the command again, so on a slow machine the default would count an INCR twice.
+	o := &redis.ClusterOptions{MaxRedirects: 100, ReadTimeout: time.Minute}
 	for _, n := range nodes {
 		o.Addrs = append(o.Addrs, n.Addr)
 	}
