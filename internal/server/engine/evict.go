@@ -85,6 +85,23 @@ func (c *cron) makeRoom() {
 	}
 }
 
+// EvictAndWait has the cron evict keys until memory is below maxmemory, as far as the policy allows. It is for
+// background work that allocates while no command may come to evict. The caller must be outside the gate.
+func (c *cron) EvictAndWait() {
+	more := make(chan bool, 1)
+	step := func() { more <- !c.engine.Loading() && c.evictSome() }
+	for {
+		select {
+		case c.Calls <- step:
+		case <-c.Quit:
+			return
+		}
+		if !<-more {
+			return
+		}
+	}
+}
+
 // evictSome evicts for a while and says whether there is more to evict.
 func (c *cron) evictSome() (more bool) {
 	c.Worker.Enter()

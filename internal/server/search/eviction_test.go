@@ -5,10 +5,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"vermilion/internal/base/race"
 	"vermilion/internal/resp"
+	"vermilion/internal/server/search"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/storage/graph"
 )
@@ -97,5 +99,22 @@ func TestCacheReachesSteadyState(t *testing.T) {
 				t.Errorf("with half of the memory %d of %d keys are left", size, steady)
 			}
 		})
+	}
+}
+
+// TestBackfillOfFullCache: an index that is built at maxmemory evicts keys, also if no command comes to do that.
+func TestBackfillOfFullCache(t *testing.T) {
+	const keys = 2500
+	ts, r := servertest.Start(t, 1), rand.New(rand.NewPCG(1, 1))
+	c := ts.Dial()
+	for i := range keys {
+		c.Do("HSET", fmt.Sprint(i), "f", cachedVector(r))
+	}
+	c.Want(fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", infoNumber(c, "used_memory")+100_000), "OK")
+	c.Want("FT.CREATE i SCHEMA f "+cacheKinds[0].field, "OK")
+	c.Await("the backfill has ended", func() bool { return search.FiguresOf(ts.Engine).Filled == 1 })
+	c.Want("CONFIG SET maxmemory 0", "OK")
+	if got, want := len(strings.Fields(found(c, "i", "*"))), int(c.Do("DBSIZE").Int); got != want || want < keys/5 {
+		t.Errorf("%d of %d keys are indexed", got, want)
 	}
 }

@@ -113,6 +113,9 @@ func (s *Search) run() {
 		}
 		sc.seen.Add(int64(len(found)))
 		full = step%scanLook == 0 && s.isFull()
+		if full {
+			full = s.isFullAfterEviction(w)
+		}
 		more = cursor != 0 && len(sc.editions) != 0 && !full
 		w.Leave()
 		w.LinkCrowd()
@@ -168,6 +171,15 @@ func (s *Search) isFull() bool {
 	s.measure()
 	limit := int64(s.Cfg.Maxmemory)
 	return limit != 0 && s.OverMemory()-s.account.Unpacked() > limit/20
+}
+
+// isFullAfterEviction evicts keys and then asks isFull again: a cache is always full, and still needs its indexes after
+// a restart. The worker is inside the gate, and leaves it meanwhile.
+func (s *Search) isFullAfterEviction(w *keyspace.Worker) bool {
+	w.Leave()
+	s.Cron.EvictAndWait()
+	w.Enter()
+	return s.isFull()
 }
 
 // giveUp leaves the editions as they are; the gate must be closed. Those that are older go on answering.
