@@ -42,7 +42,7 @@ func (s *Search) old(c *command.Ctx, least int) *index {
 		wrongArity(c)
 		return nil
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix != nil && len(c.Args) < least {
 		wrongInnerArity(c)
 		return nil
@@ -247,7 +247,7 @@ func (s *Search) getMany(_ *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

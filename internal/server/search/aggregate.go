@@ -28,7 +28,7 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 	if s.spread(session, c, s.aggregateAll, s.aggregatePart) {
 		return
 	}
-	ix := s.open(c, 1, noSuchIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

@@ -235,7 +235,7 @@ func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 		c.Error("ERR wrong number of arguments for 'FT.CURSOR|" + strings.ToUpper(string(c.Args[1])) + "' command")
 		return
 	}
-	if s.open(c, 2, noIndex) == nil {
+	if s.open(c, 2) == nil {
 		return
 	}
 	id, ok := num.ParseInt(c.Args[3])

@@ -146,7 +146,7 @@ func (s *Search) alter(c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
@@ -168,7 +168,7 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
@@ -229,7 +229,7 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
@@ -295,7 +295,7 @@ func (s *Search) aliasAdd(c *command.Ctx) {
 	switch {
 	case len(c.Args) != 3:
 		wrongArity(c)
-	case s.open(c, 2, noIndex) != nil:
+	case s.open(c, 2) != nil:
 		s.addAlias(c)
 	}
 }
@@ -350,7 +350,7 @@ func (s *Search) aliasUpdate(c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 2, noIndex)
+	ix := s.open(c, 2)
 	if ix == nil {
 		return
 	}
@@ -387,7 +387,7 @@ func (s *Search) aliasList(_ *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 	case s.isAlias(c.Args[1]):
 		c.Error(noIndex(string(c.Args[1])))
-	case s.open(c, 1, noIndex) != nil:
+	case s.open(c, 1) != nil:
 		b := s.Cfg.NewBudget()
 		replySet(&b, &c.Writer, s.lookup(c.Args[1]).aliases)
 	}

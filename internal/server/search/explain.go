@@ -15,7 +15,7 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

@@ -28,7 +28,7 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 	if s.spread(session, c, s.searchAll, s.searchPart) {
 		return
 	}
-	ix := s.open(c, 1, noSuchIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

@@ -63,9 +63,7 @@ func (u unsettled) Error() string { return u.text }
 const errOtherDefinition = "TRYAGAIN The nodes of the cluster know this index in different ways"
 
 // gather replies to a command on an index with the help of all masters.
-func (s *Search) gather(
-	session *engine.Session, c *command.Ctx, missing func(name string) string, read reading,
-) {
+func (s *Search) gather(session *engine.Session, c *command.Ctx, read reading) {
 	if !mayWait(c) {
 		return
 	}
@@ -74,7 +72,7 @@ func (s *Search) gather(
 	ctx, cancel := context.WithCancel(s.ctx)
 	session.ReplyLater(c, func() []byte {
 		defer cancel()
-		s.writeGathered(ctx, &to, argv, asker, missing, read)
+		s.writeGathered(ctx, &to, argv, asker, read)
 		return to.Buf
 	})
 	session.Blocked.Ended = cancel // a client that has left does not keep its place in the queue for a connection
@@ -82,12 +80,11 @@ func (s *Search) gather(
 
 // writeGathered asks until all masters know the index in the same way, and replies.
 func (s *Search) writeGathered(
-	ctx context.Context, to *resp.Writer, argv [][]byte, asker *command.Ctx, missing func(name string) string,
-	read reading,
+	ctx context.Context, to *resp.Writer, argv [][]byte, asker *command.Ctx, read reading,
 ) {
 	defer s.survive(to, 0, string(argv[1]))
 	for try := 1; ; try++ {
-		err := s.gatherOnce(ctx, argv, asker, missing, read, to)
+		err := s.gatherOnce(ctx, argv, asker, read, to)
 		if u, ok := err.(unsettled); ok && try <= u.tries {
 			time.Sleep(time.Duration(try-1) * 10 * time.Millisecond)
 			s.turnOverSoon()
@@ -119,12 +116,11 @@ func (s *Search) inside(f func()) {
 
 // gatherOnce is one try. After an error nothing is written.
 func (s *Search) gatherOnce(
-	ctx context.Context, argv [][]byte, asker *command.Ctx, missing func(name string) string, read reading,
-	to *resp.Writer,
+	ctx context.Context, argv [][]byte, asker *command.Ctx, read reading, to *resp.Writer,
 ) error {
 	var q question
 	var sum []byte
-	var err error = unsettled{missing(string(argv[1])), 1}
+	var err error = unsettled{noIndex(string(argv[1])), 1}
 	s.inside(func() {
 		if ix := s.lookup(argv[1]); ix != nil && !mayRead(asker, ix) {
 			err = errors.New(errNoPermission)

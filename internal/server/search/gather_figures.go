@@ -20,7 +20,7 @@ func (q plainQuestion) answer(parts []resp.Value, to *resp.Writer) { q(parts, to
 
 // tagvalsAll is FT.TAGVALS for the documents of all nodes.
 func (s *Search) tagvalsAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, noIndex, func(ix *index, args [][]byte, _ int) (question, error) {
+	s.gather(session, c, func(ix *index, args [][]byte, _ int) (question, error) {
 		_, err := ix.answering().tagField(args[0])
 		b := s.Cfg.NewBudget()
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
@@ -61,7 +61,7 @@ func (s *Search) tagvalsPart(_ *engine.Session, c *command.Ctx) {
 
 // infoAll is FT.INFO of a client: figures are sums of those of all nodes.
 func (s *Search) infoAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, noIndex, func(ix *index, _ [][]byte, _ int) (question, error) {
+	s.gather(session, c, func(ix *index, _ [][]byte, _ int) (question, error) {
 		e := ix.newest()
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			all := readFigures(parts[0])
@@ -140,7 +140,7 @@ func (f *figures) add(other figures) {
 
 // spellcheckAll is FT.SPELLCHECK with the words of all nodes.
 func (s *Search) spellcheckAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, noIndex, func(ix *index, args [][]byte, _ int) (question, error) {
+	s.gather(session, c, func(ix *index, args [][]byte, _ int) (question, error) {
 		sp, err := s.understandSpelling(ix.answering(), args)
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			next := 0

@@ -17,7 +17,7 @@ import (
 
 // searchAll is FT.SEARCH of a client that wants the documents of all nodes.
 func (s *Search) searchAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, noSuchIndex, s.readSearch)
+	s.gather(session, c, s.readSearch)
 }
 
 // readSearch is a reading.

@@ -12,7 +12,7 @@ import (
 // profileAll is FT.PROFILE of a client that wants the documents of all nodes: its reply tells of each master.
 func (s *Search) profileAll(session *engine.Session, c *command.Ctx) {
 	asked := time.Now()
-	s.gather(session, c, noIndex, func(ix *index, args [][]byte, proto int) (question, error) {
+	s.gather(session, c, func(ix *index, args [][]byte, proto int) (question, error) {
 		began := time.Now()
 		p, args, err := s.readProfile(args)
 		if err != nil {

@@ -22,7 +22,7 @@ import (
 
 // aggregateAll is FT.AGGREGATE of a client that wants the documents of all nodes.
 func (s *Search) aggregateAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, noSuchIndex, s.readSteps)
+	s.gather(session, c, s.readSteps)
 }
 
 // readSteps is a reading.
@@ -62,7 +62,7 @@ func (q *allRows) answer(parts []resp.Value, to *resp.Writer) {
 	q.retain(hits)
 	q.retained += sizeOfReplies(rows)
 	var cursor *cursor
-	var err error = query.Error(noSuchIndex(q.ix.name))
+	var err error = query.Error(noIndex(q.ix.name))
 	q.s.inside(func() {
 		if !q.edition.gone {
 			cursor, err = q.s.openCursor(q.ix, q.aggregation)
@@ -255,7 +255,7 @@ func (d *fetched) LoadAll(hit *search.Hit, set func(name string, value []byte)) 
 
 // hybridAll is FT.HYBRID of a client that wants the documents of all nodes.
 func (s *Search) hybridAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, noSuchIndex, s.readHybrid)
+	s.gather(session, c, s.readHybrid)
 }
 
 // readHybrid is a reading.

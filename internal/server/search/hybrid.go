@@ -69,7 +69,7 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 	if s.spread(session, c, s.hybridAll, s.hybridPart) {
 		return
 	}
-	ix := s.open(c, 1, noSuchIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

@@ -83,7 +83,7 @@ func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix
 // replyCursors is FT.HYBRID ... WITHCURSOR on the coordinator of a cluster.
 func (q *allLists) replyCursors(texts, vectors []search.Hit, docs pipeline.Documents, to *resp.Writer) {
 	var both hybridCursors
-	var err error = query.Error(noSuchIndex(q.ix.name))
+	var err error = query.Error(noIndex(q.ix.name))
 	q.s.inside(func() {
 		if !q.edition.gone {
 			both, err = q.s.openHybridCursors(q.ix, q.hybrid)

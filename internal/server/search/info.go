@@ -55,7 +55,7 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 	if s.spread(session, c, s.infoAll, s.infoPart) {
 		return
 	}
-	if ix := s.open(c, 1, noIndex); ix != nil {
+	if ix := s.open(c, 1); ix != nil {
 		e := ix.newest()
 		s.replyInfo(c, ix, e, ix.figures(e))
 	}

@@ -26,7 +26,7 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 	if s.spread(session, c, s.profileAll, s.profilePart) {
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

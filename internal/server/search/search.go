@@ -181,11 +181,11 @@ func (s *Search) lookup(name []byte) *index { return s.byName[string(name)] }
 
 // open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
 // keys that it covers, the error is the reply and the result nil.
-func (s *Search) open(c *command.Ctx, i int, missing func(name string) string) *index {
+func (s *Search) open(c *command.Ctx, i int) *index {
 	ix := s.lookup(c.Args[i])
 	switch {
 	case ix == nil:
-		c.Error(missing(string(c.Args[i])))
+		c.Error(noIndex(string(c.Args[i])))
 		return nil
 	case !mayRead(c, ix):
 		c.Error(errNoPermission)
@@ -197,9 +197,8 @@ func (s *Search) open(c *command.Ctx, i int, missing func(name string) string) *
 	return ix
 }
 
-// noIndex and noSuchIndex return the error for a name that is neither an index nor an alias.
-func noIndex(name string) string     { return "SEARCH_INDEX_NOT_FOUND Index not found: " + name }
-func noSuchIndex(name string) string { return noIndex(name) }
+// noIndex returns the error for a name that is neither an index nor an alias.
+func noIndex(name string) string { return "SEARCH_INDEX_NOT_FOUND Index not found: " + name }
 
 // list is FT._LIST.
 func (s *Search) list(_ *engine.Session, c *command.Ctx) {
@@ -218,7 +217,7 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 	if s.spread(session, c, s.tagvalsAll, s.tagvalsPart) {
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

@@ -45,7 +45,7 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	if s.spread(session, c, s.spellcheckAll, s.spellcheckPart) {
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

@@ -15,7 +15,7 @@ func (s *Search) updateSynonyms(c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
@@ -104,7 +104,7 @@ func (s *Search) dumpSynonyms(_ *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}

@@ -97,7 +97,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	ix := s.open(c, 1, noSuchIndex)
+	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
@@ -269,7 +269,7 @@ func (w *watch) find(core *search.Index, limits *searchLimits) error {
 // before has failed; then, and if the index has gone meanwhile, there is no watch.
 func (s *Search) begin(session *engine.Session, ix *index, w *watch, err error, to *resp.Writer) {
 	if w.over {
-		err = query.Error(noSuchIndex(ix.name))
+		err = query.Error(noIndex(ix.name))
 	} else if !s.mayWatch(session.User, w.name) { // the rules may have changed during the search
 		err = query.Error(errNoPermission)
 	}
