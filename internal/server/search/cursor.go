@@ -100,8 +100,13 @@ func (cs *cursors) take(id int64, reader *command.Ctx) *cursor {
 func (cs *cursors) reply(c *cursor, to *resp.Writer) {
 	from := to.Mark()
 	to.Array(2)
+	rows := to.Mark()
 	if !c.write(to, c.count) {
 		cs.end(c)
+		if to.Buf[rows] == '-' { // the error is the whole reply: clients do not look for one in the array
+			to.Buf = append(to.Buf[:from], to.Buf[rows:]...)
+			return
+		}
 		to.Int(0)
 		return
 	}

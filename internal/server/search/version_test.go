@@ -138,3 +138,13 @@ func TestQueryErrorsAreCounted(t *testing.T) {
 		}
 	}
 }
+
+// TestCursorErrorIsWholeReply checks that an error in a cursor's rows is not wrapped in the array with the cursor's ID.
+func TestCursorErrorIsWholeReply(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	want(t, c, "FT.CREATE i SCHEMA t TEXT", "OK")
+	want(t, c, "HSET d t word", "1")
+	if reply := c.Line("FT.AGGREGATE i * LOAD 1 @t APPLY to_number(@t) AS n WITHCURSOR"); !reply.IsError() {
+		t.Errorf("got %s", reply)
+	}
+}
