@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/test/oracle"
 )
@@ -156,4 +157,49 @@ func TestCatalogOfCluster(t *testing.T) {
 		return err == nil && !reply.IsError()
 	})
 	awaitDefinitions(t, "d:", replica, second, newcomer)
+}
+
+func TestChangesOfDefinitionsAreGuarded(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	first, second := start(t, ours), start(t, ours)
+	join(t, []*node{first, second}, nil)
+	second.run(t, "HSET secret:{a} t oak|FT.CREATE s PREFIX 1 secret: SCHEMA t TEXT|"+
+		"FT.CREATE m PREFIX 1 mine: SCHEMA t TEXT|FT.ALIASADD a m|ACL SETUSER u on nopass ~mine:* +@all")
+	dropKeepsDocument := func(when string, do func(...string), name string) {
+		t.Helper()
+		do("FT.DROPINDEX", name, "DD")
+		if got := second.c.Must(t, "DBSIZE").String(); got != ":1" {
+			t.Fatalf("%s: DBSIZE is %s", when, got)
+		}
+	}
+
+	first.run(t, "CONFIG SET min-replicas-to-write 1")
+	dropKeepsDocument("a master refuses writes", func(argv ...string) { _, _ = second.c.Do(argv...) }, "s")
+	first.run(t, "CONFIG SET min-replicas-to-write 0")
+
+	// The alias moves to the secret index while the user's command waits for its turn.
+	admin, user, moved := second.Client(t), second.Client(t), make(chan struct{})
+	user.Must(t, "AUTH", "u", "any")
+	first.run(t, "CLIENT PAUSE 100 WRITE")
+	go func() {
+		defer close(moved)
+		_, _ = admin.Do("FT.ALIASUPDATE", "a", "s")
+	}()
+	time.Sleep(20 * time.Millisecond) // the document must stay in either order
+	dropKeepsDocument("the alias has moved", func(argv ...string) { _, _ = user.Do(argv...) }, "a")
+	<-moved
+	for _, line := range []string{"FT.CREATE o PREFIX 1 mine: SCHEMA t TEXT", "FT.ALIASADD b o", "FT.DROPINDEX b DD"} {
+		user.Must(t, strings.Fields(line)...)
+	}
+
+	// A definition may be larger than what clients can send.
+	for _, letter := range []string{"x", "y"} {
+		second.c.Must(t, "FT.DICTADD", "large", strings.Repeat(letter, 600_000))
+	}
+	first.run(t, "CONFIG SET proto-max-bulk-len 1mb client-query-buffer-limit 1mb|FLUSHALL")
+	second.run(t, "FT.DICTADD d one")
+	if got := len(first.c.Must(t, "FT.DICTDUMP", "large").Elems); got != 2 {
+		t.Errorf("the flushed master has %d words", got)
+	}
 }

@@ -35,11 +35,13 @@ func After(v Version, now time.Time) Version {
 }
 
 // ContentVersion returns the version of a definition that came without one, such as from a file of Redis. It is the
-// same on all nodes that have this definition, and older than any change.
+// same on all nodes that have this definition, and older than any change. The longer of two definitions is the newer
+// one, because FT.ALTER and FT.SYNUPDATE only add.
 func ContentVersion(content string) Version {
 	sum := fnv.New32a()
 	sum.Write([]byte(content))
-	return Version(sum.Sum32()) + 1
+	const maxLength = 1 << 24 // as a time, that is in 1972
+	return Version(min(len(content), maxLength))<<32 + Version(sum.Sum32()) + 1
 }
 
 // Key identifies an entry. Indexes and aliases share one namespace, and dictionaries have another.
@@ -190,4 +192,14 @@ func (c *Catalog) Prune() bool {
 // longer proves anything.
 func (c *Catalog) Flush(now time.Time) {
 	*c = Catalog{summary: Summary{Clock: c.summary.Clock, Flushed: c.summary.Clock}, flushedAt: now}
+}
+
+// WithdrawVote makes an earlier Flush no longer count.
+func (c *Catalog) WithdrawVote() { c.summary.Flushed = 0 }
+
+// ForgetDrops removes all that could drop an entry of another node: the tombstones, the horizon and the vote.
+func (c *Catalog) ForgetDrops() {
+	c.SetHorizon(c.summary.Clock)
+	c.summary.Horizon = 0
+	c.WithdrawVote()
 }

@@ -240,3 +240,26 @@ func TestEntryWords(t *testing.T) {
 		}
 	}
 }
+
+func TestLongerUnversionedDefinitionWins(t *testing.T) {
+	text := "create"
+	for range 20 {
+		longer := text + " alter"
+		if ContentVersion(longer) <= ContentVersion(text) || ContentVersion(longer) >= After(0, time.Unix(1e9, 0)) {
+			t.Fatalf("%q has the version %d", longer, ContentVersion(longer))
+		}
+		text = longer
+	}
+}
+
+func TestForgetDrops(t *testing.T) {
+	c := newCluster(t, 2)
+	c.change("a", false)
+	later := After(0, c.now.Add(time.Hour))
+	c.nodes[1] = Catalog{}
+	c.nodes[1].SetHorizon(later)
+	c.nodes[1].Set(Key{Name: "a"}, Stamp{later + 1, true})
+	c.nodes[1].Set(Key{Name: "own"}, Stamp{Version: later})
+	c.nodes[1].ForgetDrops()
+	c.want("a own")
+}

@@ -63,7 +63,7 @@ func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
 		most = 1
 	}
 	limits := &l.Limits
-	if s.replicates() {
+	if s.replicates() || s.Colleague { // another node sends a definition of any size as one argument
 		limits = &masterLimits
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]

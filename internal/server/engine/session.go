@@ -200,7 +200,7 @@ func (s *Session) overInputLimit(unread int) bool {
 	if s.Multi != nil {
 		waiting += len(s.Multi.text)
 	}
-	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.replicates() {
+	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.replicates() || s.Colleague {
 		return false
 	}
 	s.Unread = unread

@@ -1,6 +1,9 @@
 package search
 
 import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
 	"slices"
 
 	"vermilion/internal/acl"
@@ -63,7 +66,7 @@ func (s *Search) mayCreate(c *command.Ctx) bool {
 }
 
 // mayDefine reports whether the user may run a command that all masters of a cluster will run. They do not know the
-// user, so this node decides by its own definitions.
+// user, so this node decides by its own definitions: see authorize.
 func (s *Search) mayDefine(c *command.Ctx) bool {
 	switch c.Row.Defines {
 	case cmdtable.DefinesNewIndex:
@@ -83,6 +86,43 @@ func (s *Search) mayDefine(c *command.Ctx) bool {
 		return mayDelete(c, ix)
 	}
 	return mayRead(c, ix)
+}
+
+// authorize decides by this node's definitions whether a client's change may run, and whether it deletes documents.
+// These may be out of date by the time that a master runs it, so it gets the condition that they still hold there.
+// Inside the gate.
+func (s *Search) authorize(o *change) error {
+	c := o.asker
+	changesNothing := c.Row.Defines != cmdtable.DefinesNewIndex && s.target(c) == nil
+	if !changesNothing && !s.mayDefine(c) {
+		return errors.New(errNoPermission)
+	}
+	o.purge = s.deletesDocuments(c)
+	purgesTemporary := o.purge && c.Row.Defines == cmdtable.DropsIndex && len(c.Args) == 2
+	if !purgesTemporary && c.MayUsePrefixes([]string{""}, acl.Read|acl.Write) {
+		return nil
+	}
+	names := 1
+	switch c.Row.Defines {
+	case cmdtable.DefinesDictionary:
+		names = 0
+	case cmdtable.DefinesAlias:
+		names = 2
+	}
+	for _, name := range c.Args[1:min(1+names, len(c.Args))] {
+		o.condition = append(o.condition, line("IFKEYS", string(name), keysChecksum(s.lookup(name)))...)
+	}
+	return nil
+}
+
+// keysChecksum covers all that authorize needs to know of an index, which may be nil. Users choose prefixes, so they
+// must not be able to find collisions.
+func keysChecksum(ix *index) string {
+	if ix == nil {
+		return ""
+	}
+	prefixes := slices.Compact(slices.Sorted(slices.Values(ix.prefixes())))
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%t %q", ix.isTemporary(), prefixes)))
 }
 
 // target returns the index that a command changes, or nil if this node does not have it.

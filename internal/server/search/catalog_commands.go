@@ -95,8 +95,10 @@ func (s *Search) replyCatalog(c *command.Ctx, words [][]byte) {
 //	MERGE entry ...                     install the entries that are newer
 //	HORIZON version live                raise the horizon, if the live entries have that checksum
 //	RESET                               forget all definitions, if this node has no slots
+//	PREPARE index                       fail if PURGE would
 //	PURGE index                         delete the documents of an index
 //	IF index version subcommand ...     do one of these, if the index has that version
+//	IFKEYS name checksum subcommand ... do one of these, if the name has that keysChecksum; may be repeated
 func (s *Search) apply(c *command.Ctx) {
 	var err error
 	switch {
@@ -139,6 +141,11 @@ func (s *Search) applyRequest(c *command.Ctx, args [][]byte) error {
 		}
 		args = args[3:]
 	}
+	for ; len(args) > 3 && command.Fold(args[0], "ifkeys"); args = args[3:] {
+		if keysChecksum(s.lookup(args[1])) != string(args[2]) {
+			return errors.New(errOtherDefinition)
+		}
+	}
 	var version catalog.Version
 	hasVersion := false
 	if len(args) > 1 {
@@ -165,6 +172,12 @@ func (s *Search) applyRequest(c *command.Ctx, args [][]byte) error {
 			s.Log.Noticef("Search: the definitions of the cluster replace those of this node")
 			s.ForgetDefinitions()
 			propagate(c, line(applyCommand, "RESET"))
+		}
+	case name == "PREPARE" && len(args) == 2:
+		if ix := s.lookup(args[1]); ix != nil {
+			if err := ix.checkDeletable(); err != nil {
+				return err
+			}
 		}
 	case name == "PURGE" && len(args) == 2:
 		c.Unlogged = true // the deletions are logged one by one

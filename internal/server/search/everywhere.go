@@ -3,6 +3,7 @@ package search
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -38,10 +39,12 @@ func (s *Search) defineEverywhere(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	argv, to := keep(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
+	// The ACL is checked again later, when c has been reused.
+	asker := &command.Ctx{Row: c.Row, Args: keep(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
 	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes use the settings of this one
 		argv = s.withSettings(argv)
 	}
-	o := change{argv: argv, purge: s.deletesDocuments(c)}
+	o := change{argv: argv, asker: asker}
 	session.ReplyLater(c, func() []byte {
 		s.writeOrder(&to, o)
 		return to.Buf
@@ -61,7 +64,7 @@ var (
 // writeOrder runs a command on all masters, and replies.
 func (s *Search) writeOrder(to *resp.Writer, o change) {
 	defer s.survive(to, 0, "")
-	switch reply, err := s.broadcast(o); {
+	switch reply, err := s.broadcastSettled(o); {
 	case err != nil:
 		to.Error(err.Error())
 	case reply.IsError():
@@ -86,7 +89,23 @@ func mayWait(c *command.Ctx) bool {
 type change struct {
 	argv      [][]byte
 	purge     bool     // it drops the index that argv[1] names, with its documents
-	condition [][]byte // the IF clause of _FT.APPLY, or nil
+	condition [][]byte // the IF and IFKEYS clauses of _FT.APPLY, or nil
+
+	asker *command.Ctx // the client's command, from which authorize sets purge and condition; or nil
+}
+
+// changeTries is how often a change is tried while the masters know its index differently than this node does.
+const changeTries = 20
+
+// broadcastSettled is broadcast, repeated if the definitions by which the change was authorized were out of date.
+func (s *Search) broadcastSettled(o change) (resp.Value, error) {
+	for try := 1; ; try++ {
+		reply, err := s.broadcast(o)
+		if err != nil || !reply.IsError() || reply.Str != errOtherDefinition || try == changeTries {
+			return reply, err
+		}
+		time.Sleep(time.Duration(try) * 10 * time.Millisecond) // a replica has to hear from its master
+	}
 }
 
 // broadcast runs a command on all masters. The reply is that of the owner of slot 0.
@@ -103,9 +122,21 @@ func (s *Search) broadcast(o change) (resp.Value, error) {
 	if err != nil {
 		return resp.Value{}, err
 	}
+	if o.asker != nil {
+		s.inside(func() { err = s.authorize(&o) })
+		if err != nil {
+			return resp.Value{}, err
+		}
+	}
 	request := append(line(applyCommand), o.condition...)
-	if o.purge { // first, because a master that gets the drop by reconciliation keeps its documents
-		replies, err := s.askAll(all, slices.Concat(request, line("PURGE"), o.argv[1:2]), true)
+	// Documents go first, because a master that gets the drop by reconciliation keeps them. None is deleted unless all
+	// masters are ready to.
+	var steps []string
+	if o.purge {
+		steps = []string{"PREPARE", "PURGE"}
+	}
+	for _, step := range steps {
+		replies, err := s.askAll(all, slices.Concat(request, line(step), o.argv[1:2]), step == "PURGE")
 		if err != nil {
 			return resp.Value{}, err
 		}

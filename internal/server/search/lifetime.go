@@ -27,6 +27,7 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	s.forgetUnheard(due)
 	expired, unversioned := s.expired(), len(s.touched) != 0
 	own, checks := s.summary(), s.Slots != nil && !s.IsReplica()
+	detached := s.detached
 	leads := checks && s.Slots.Owner[0] == s.Slots.Self
 	waiting := slices.ContainsFunc(due, func(ix *index) bool { return ix.waiting() != nil })
 	spent := slices.ContainsFunc(due, func(ix *index) bool {
@@ -38,6 +39,9 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	}
 	if waiting {
 		s.turnOverSoon()
+	}
+	if detached {
+		w.Alone(func() { s.logDetached(w) })
 	}
 	if unversioned {
 		w.Alone(s.stampUnversioned)

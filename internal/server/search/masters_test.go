@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"vermilion/internal/cluster"
+	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
 )
 
@@ -31,4 +32,31 @@ func TestColleague(t *testing.T) {
 	}
 	c.Want("reset", "RESET")
 	c.Want("get k", "v")
+}
+
+// What a node has dropped must not count for slots that it gets later, nor in another cluster.
+func TestDropsDoNotFollowSlots(t *testing.T) {
+	ts := servertest.StartNode(t, 1)
+	c, colleague, secret := ts.Dial(), ts.Dial(), ""
+	ts.Parts.Cluster(func(s *cluster.State) { secret = s.Secret })
+	colleague.Do("AUTH", "internal connection", secret)
+	const tombstones, vote = 1, 4
+	want := func(field int, set bool) {
+		t.Helper()
+		if v := colleague.Line("_ft.catalog summary"); (v.Elems[field].Int != 0) != set {
+			t.Errorf("field %d of %s: want it set: %t", field, v, set)
+		}
+	}
+	c.Want("ft.create i schema t text", "OK")
+	ts.Arrange(func(m *engine.SlotMap) { m.Owner[1] = nil })
+	c.Want("flushall", "OK")
+	want(vote, true)
+	ts.Arrange(func(m *engine.SlotMap) { m.Owner[1] = m.Self })
+	want(vote, false)
+
+	c.Want("ft.create i schema t text", "OK")
+	c.Want("ft.dropindex i", "OK")
+	want(tombstones, true)
+	ts.Arrange(func(m *engine.SlotMap) { clear(m.Owner[:]) })
+	want(tombstones, false)
 }

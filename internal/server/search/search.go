@@ -59,6 +59,7 @@ type Search struct {
 	touched  map[catalog.Key]struct{} // definitions that have changed and have no version yet
 	definers command.Handlers         // definitionHandlers, without what gives their changes a version
 	check    catalogCheck
+	detached bool       // the node has left its cluster, and logDetached has yet to run
 	ordering sync.Mutex // see broadcast
 	agreeing sync.Mutex // see reconcile
 	checking sync.Mutex // see checkCatalogs

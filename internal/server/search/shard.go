@@ -68,6 +68,7 @@ func (s *Search) slotsChanged() {
 		now.exclusive = now.owned.Has(slot) || s.Space.DB(0).SlotLen(slot) == 0
 	}
 	s.ownership = now
+	s.followOwnership(before, now)
 	if before == nil || before.losesKeys(now) {
 		s.Departures.Record(func() {}) // they are deleted at any time from now on
 	}
@@ -82,6 +83,13 @@ func (o *ownership) losesKeys(next *ownership) bool {
 		lost.Remove(slot)
 	}
 	return lost != cluster.SlotSet{} || o.master && !next.master
+}
+
+// gainsSlots reports whether another ownership has slots that this one lacks.
+func (o *ownership) gainsSlots(next *ownership) bool {
+	gained := next.owned
+	gained.RemoveAll(&o.owned)
+	return gained != cluster.SlotSet{}
 }
 
 func (o *ownership) equal(other *ownership) bool {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/resp"
 	"vermilion/internal/search/catalog"
 )
@@ -127,6 +128,33 @@ func (s *Search) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 	return e
 }
 
+// followOwnership keeps what this node has dropped from reaching documents that it was not about. before may be nil.
+func (s *Search) followOwnership(before, now *ownership) {
+	if before == nil || before.gainsSlots(now) { // a FLUSHALL says nothing about the keys of the new slots
+		s.catalog.WithdrawVote()
+	}
+	left := now.shards == 0 && (before == nil || before.shards != 0) // as after CLUSTER RESET
+	if left && s.summary().Clock != 0 {
+		s.catalog.ForgetDrops()
+		s.detached = true
+	}
+}
+
+// logDetached keeps the drops of a former cluster from coming back with the append-only file. Nothing may be logged
+// while writes are paused, so it may have to be called again.
+func (s *Search) logDetached(w *keyspace.Worker) {
+	switch {
+	case s.IsReplica(): // it gets the catalog of its master
+		s.detached = false
+	case s.Space.ExpiryMode() == keyspace.ExpireDelete:
+		s.detached = false
+		w.BeginUnit()
+		w.Log(0, line(applyCommand, "DETACH")...)
+		w.EndUnit()
+		w.Dirty++
+	}
+}
+
 // stampsPerRecord keeps the records of a snapshot small.
 const stampsPerRecord = 256
 
@@ -172,6 +200,9 @@ func (s *Search) replay(args [][]byte) error {
 			err = errors.Join(err, s.install(&entries[i]))
 		}
 		return err
+	case command.Fold(args[0], "detach"):
+		s.catalog.ForgetDrops()
+		return nil
 	case command.Fold(args[0], "reset"):
 		s.ForgetDefinitions()
 		return nil
