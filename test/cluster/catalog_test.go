@@ -203,3 +203,19 @@ func TestChangesOfDefinitionsAreGuarded(t *testing.T) {
 		t.Errorf("the flushed master has %d words", got)
 	}
 }
+
+// A replica that still knows an index as temporary must not delete the documents of its permanent successor.
+func TestDropAtLaggingReplicaKeepsDocuments(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	first, second, replica := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{first, second}, []*node{replica})
+	first.run(t, "FT.CREATE i TEMPORARY 9999 SCHEMA t TEXT")
+	awaitDefinitions(t, "i: d:", replica)
+	replica.run(t, "CONFIG SET masteruser nobody masterauth wrong")
+	first.run(t, "CLIENT KILL TYPE replica|FT.DROPINDEX i|FT.CREATE i SCHEMA t TEXT|HSET {b} t oak")
+	_, _ = replica.c.Do("FT.DROPINDEX", "i") // it may be refused
+	if got := first.c.Must(t, "DBSIZE").String(); got != ":1" {
+		t.Errorf("DBSIZE is %s", got)
+	}
+}
