@@ -11,7 +11,8 @@ import (
 //
 //   - A segment is merged when a quarter of it is deleted, instead of half.
 //   - The write buffer, which takes about three times the memory of a packed segment, is flushed at a small share of
-//     the limit. The size of merged segments is limited too, because a merge needs their memory twice.
+//     the limit, and earlier if the buffers of all indexes together are large: documents that are deleted from a
+//     buffer release nothing. The size of merged segments is limited too, because a merge needs their memory twice.
 //   - Writers wait while the merges are too far behind (backpressure).
 
 // Shares of the memory limit: one part in so many.
@@ -20,7 +21,13 @@ const (
 	garbageShare = 64 // deleted documents in it
 	segmentShare = 4  // the result of a merge
 	backlogShare = 8  // memory of all indexes that waits for merges
+	buffersShare = 8  // the write buffers of all indexes, for writers
+	// tidyBuffersShare is the same for Tidy. It flushes first, so that idle indexes leave room for the busy ones.
+	tidyBuffersShare = 16
 )
+
+// minBuffer is the size up to which a write buffer is not flushed to make room for those of other indexes.
+const minBuffer = 4 << 10
 
 // Bytes of deleted documents in a write buffer for which Tidy flushes it.
 const (
@@ -31,7 +38,7 @@ const (
 // Account sums up the memory of the indexes that share a limit. The zero value has no limit. All methods may be called
 // concurrently.
 type Account struct {
-	bytes, reclaimable, unpacked, merging atomic.Int64 // see usage
+	bytes, reclaimable, unpacked, buffered, merging atomic.Int64 // see usage
 
 	limit     atomic.Int64
 	nearLimit atomic.Bool
@@ -45,6 +52,7 @@ type usage struct {
 	bytes       int64
 	reclaimable int64 // of bytes: what is about to be released
 	unpacked    int64 // of bytes: living documents in write buffers that wait to be packed
+	buffered    int64 // of bytes: open write buffers that are larger than minBuffer
 	merging     int64 // 1 for an index that is merging segments
 }
 
@@ -52,6 +60,7 @@ func (u *usage) add(v usage, sign int64) {
 	u.bytes += sign * v.bytes
 	u.reclaimable += sign * v.reclaimable
 	u.unpacked += sign * v.unpacked
+	u.buffered += sign * v.buffered
 	u.merging += sign * v.merging
 }
 
@@ -104,7 +113,10 @@ func (a *Account) change(from, to usage) {
 	}
 	to.add(from, -1)
 	a.bytes.Add(to.bytes)
-	if to == (usage{bytes: to.bytes}) {
+	if to.buffered != 0 {
+		a.buffered.Add(to.buffered)
+	}
+	if to == (usage{bytes: to.bytes, buffered: to.buffered}) {
 		return
 	}
 	a.reclaimable.Add(to.reclaimable)
@@ -181,6 +193,9 @@ func (ix *Index) recount(s *segment) {
 	garbage := int64(float64(now.bytes) * s.deadShare())
 	switch {
 	case s == ix.openSegment():
+		if now.bytes > minBuffer && s.len() > 0 {
+			now.buffered = now.bytes
+		}
 	case s.journal != nil:
 		now.reclaimable, now.unpacked = garbage, now.bytes-garbage
 	case ix.isWorthMerging(s):
@@ -202,13 +217,13 @@ func (ix *Index) recountAll() {
 }
 
 // deadShare estimates the share of the segment's memory that deleted documents have, from their number and their
-// length in words.
+// sizes.
 func (s *segment) deadShare() float64 {
 	if s.living == s.len() {
 		return 0
 	}
 	byNumber := float64(s.len()-s.living) / float64(s.len())
-	return max(byNumber, float64(s.fullLength-s.length)/float64(max(s.fullLength, 1)))
+	return max(byNumber, float64(s.deadWeight)/float64(max(s.weight, 1)))
 }
 
 // isWorthMerging reports whether so much of a segment is deleted that it is worth a merge.
@@ -241,9 +256,20 @@ func (ix *Index) changed(s *segment) {
 	if limit == 0 || s != ix.openSegment() {
 		return
 	}
-	if s.usage.bytes > limit/journalShare || ix.hasGarbage(s, limit/garbageShare) {
+	if s.usage.bytes > limit/journalShare || ix.hasGarbage(s, limit/garbageShare) || ix.isCrowded(buffersShare) {
 		ix.seal(newSegment(len(ix.schema.Fields)))
 	}
+}
+
+// isCrowded reports whether the write buffer should be flushed because those of all indexes together exceed one part in
+// share of the memory limit. It needs the lock.
+func (ix *Index) isCrowded(share int64) bool {
+	a := ix.accounting.account.Load()
+	if a == nil || ix.openSegment().usage.buffered == 0 {
+		return false
+	}
+	limit := a.limit.Load()
+	return limit != 0 && a.buffered.Load() > limit/share
 }
 
 // isNearLimit reports whether the server is short of memory.

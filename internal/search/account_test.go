@@ -1,6 +1,7 @@
 package search
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -60,6 +61,90 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 		if account.Bytes() != 0 {
 			t.Errorf("limit %d: a closed index has %d bytes", limit, account.Bytes())
 		}
+	}
+}
+
+// A few large documents among many small ones release their memory, also in segments that come from a file.
+func TestLargeDocumentsAreReleased(t *testing.T) {
+	of := &schema.Schema{Language: "english", Fields: []schema.Field{{Kind: schema.Tag, Separator: ','}}}
+	fill := func(ix *Index) {
+		for i := range 200 {
+			tag := []byte("a")
+			if i%10 == 0 {
+				tag = bytes.Repeat(fmt.Appendf(nil, "%04d", i), 15000)
+			}
+			values := []Value{{Has: true, Texts: [][]byte{tag}}}
+			if err := ix.Put(&Document{Key: fmt.Append(nil, i), Fields: values}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	built, loaded := New(of), New(of)
+	defer built.Close()
+	defer loaded.Close()
+	fill(built)
+	built.mu.Lock()
+	built.seal(newSegment(1))
+	built.unlock()
+	settle(built)
+	var parts [][]byte
+	for part := range built.Lists() {
+		parts = append(parts, bytes.Clone(part))
+	}
+	if err := loaded.ExpectLists(parts); err != nil {
+		t.Fatal(err)
+	}
+	fill(loaded)
+	if taken := loaded.TakeLists(); taken != 200 {
+		t.Fatalf("%d documents come from the file", taken)
+	}
+	for name, ix := range map[string]*Index{"built": built, "loaded": loaded} {
+		full := ix.Stats().Bytes
+		for i := 0; i < 200; i += 10 {
+			ix.Delete(fmt.Append(nil, i))
+			settle(ix)
+		}
+		if left := ix.Stats().Bytes; left > full/10 {
+			t.Errorf("%s: %d of %d bytes are left", name, left, full)
+		}
+	}
+}
+
+// The write buffers of many indexes share a part of the limit: deleting their documents would release nothing.
+func TestWriteBuffersShareLimit(t *testing.T) {
+	const limit = 4 << 20
+	var account Account
+	account.SetLimit(limit, false)
+	indexes := make([]*Index, 40)
+	for i := range indexes {
+		indexes[i] = New(benchmarkSchema)
+		indexes[i].SetAccount(&account)
+	}
+	buffers := func() (bytes int64) {
+		for _, ix := range indexes {
+			settle(ix)
+			bytes += ix.openSegment().memory().Bytes
+		}
+		return bytes
+	}
+	for i := range 8000 {
+		putText(t, indexes[i%len(indexes)], fmt.Sprint(i), fmt.Sprint("a", i, " b", i, " c", i, " d", i))
+	}
+	small := int64(len(indexes)) * minBuffer
+	if got := buffers(); got > limit/buffersShare+limit/journalShare+small {
+		t.Errorf("the write buffers have %d bytes", got)
+	}
+	for _, ix := range indexes {
+		ix.Tidy(time.Unix(1, 0))
+	}
+	if got := buffers(); got > limit/tidyBuffersShare+small {
+		t.Errorf("after Tidy the write buffers have %d bytes", got)
+	}
+	for _, ix := range indexes {
+		ix.Close()
+	}
+	if got := account.buffered.Load(); got != 0 {
+		t.Errorf("closed indexes have %d bytes of write buffers", got)
 	}
 }
 

@@ -78,7 +78,7 @@ func (d *draft) release() {
 
 // size is about how many bytes of a segment the draft will take, beside placeBytes for each place of a name.
 func (d *draft) size() int {
-	n := len(d.key) + d.named + 40
+	n := len(d.key) + d.named + documentBytes
 	for i := range d.columns {
 		c := &d.columns[i]
 		n += len(c.text) + len(c.stored) + 10*len(c.numbers) + 6*len(c.nodes)

@@ -171,6 +171,7 @@ var eachDocument = sync.OnceValue(func() []uint16 {
 
 func (p *packer) addDocuments(from *view) {
 	moved, key := make([]int32, from.n), []byte(nil)
+	weightBefore := p.to.weight
 	for doc := range moved {
 		yieldAt(doc)
 		moved[doc] = -1
@@ -178,6 +179,7 @@ func (p *packer) addDocuments(from *view) {
 			moved[doc] = int32(p.to.len())
 			key = from.appendKey(key[:0], d)
 			p.to.addDocument(from.id(d), key, from.score(d), from.lengthOf(d), from.mostOf(d))
+			p.to.addWeight(from.weightOf(d))
 			p.to.sums = append(p.to.sums, from.sums[doc])
 		}
 	}
@@ -203,7 +205,8 @@ func (p *packer) addDocuments(from *view) {
 	p.moved = append(p.moved, moved)
 	living := from.n - from.dead.len()
 	p.to.records += from.records * living / max(1, from.n)
-	p.to.size += from.size / max(1, from.n) * living
+	livingShare := float64(p.to.weight-weightBefore) / float64(max(1, from.weight))
+	p.to.size += int(float64(from.size) * livingShare)
 }
 
 // makeRoom makes the arrays of the new segment as large as those of all old ones together.
@@ -233,7 +236,8 @@ func (p *packer) trim() {
 	p.to.cutPrefix()
 	l, n := &p.to.lists, &p.to.names
 	l.docs, l.places, l.marks.words = trimmed(p.lists.docs), trimmed(p.lists.places), trimmed(l.marks.words)
-	for _, a := range append(p.to.figures(), &p.to.gaps[0], &p.to.gaps[1], &l.docEnds, &l.placeEnds, &n.ends) {
+	arrays := append(p.to.figures(), &p.to.weights, &p.to.gaps[0], &p.to.gaps[1], &l.docEnds, &l.placeEnds, &n.ends)
+	for _, a := range arrays {
 		cores.Yield()
 		*a = a.narrowed()
 	}

@@ -33,6 +33,7 @@ func (ix *Index) expectLists(parts [][]byte) error {
 		documents += s.len()
 		s.dead, s.living, s.length, s.expected = newSet(s.len()), 0, 0, true
 		s.dead.fill(s.len())
+		s.deadWeight = s.weight
 	}
 	expected, id := make(map[uint64]uint64, documents), uint64(0)
 	for _, s := range segments {
@@ -135,6 +136,7 @@ func (ix *Index) reviveWith(doc *Document, sum uint64, d *draft) bool {
 	ix.forget(doc.Key)
 	s.ownDead().remove(n)
 	s.living++
+	s.deadWeight -= s.weightOf(n)
 	s.length += int(s.lengthOf(n))
 	ix.saved.revived++
 	ix.recount(s)

@@ -261,7 +261,7 @@ func (s *segment) derive(of *schema.Schema) {
 	for doc := range s.len() {
 		s.length, s.topScore = s.length+int(s.lengths.at(doc)), max(s.topScore, s.score(uint16(doc)))
 	}
-	s.fullLength = s.length
+	s.deriveWeights()
 	for i := range s.names.len() {
 		if isWord(s.names.at(i)) {
 			s.words++
@@ -273,4 +273,34 @@ func (s *segment) derive(of *schema.Schema) {
 		}
 	}
 	s.finish(of)
+}
+
+// deriveWeights estimates the sizes of the documents of a segment that was read, on the scale of draft.size.
+func (s *segment) deriveWeights() {
+	sizes := make([]int, s.len())
+	for i := range s.names.len() {
+		yieldAt(i)
+		size := len(s.names.at(i)) - kindBytes + placeBytes
+		from, to := s.lists.docEnds.span(i)
+		for _, doc := range s.lists.docs[from:to] {
+			sizes[doc] += size
+		}
+	}
+	for i := range s.columns {
+		for _, doc := range s.columns[i].docs {
+			sizes[doc] += 10
+		}
+		for k, doc := range s.stored[i].docs {
+			sizes[doc] += len(s.stored[i].at(k))
+		}
+	}
+	for i := range s.texts {
+		for k, doc := range s.texts[i].docs {
+			sizes[doc] += len(s.texts[i].at(k))
+		}
+	}
+	for doc, size := range sizes {
+		s.addWeight(size + len(s.prefix) + len(s.rest(uint16(doc))) + documentBytes)
+	}
+	s.weights = s.weights.narrowed()
 }

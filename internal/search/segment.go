@@ -15,7 +15,8 @@ const (
 	openPlaces    = 5 << 19 // of names in documents, likewise
 	mostWaste     = 1 << 22 // bytes about dead documents, likewise
 
-	placeBytes = 6 // about what a place of a name takes
+	placeBytes    = 6  // about what a place of a name takes
+	documentBytes = 40 // about what a document takes beside its key and fields
 )
 
 // segment is some of the documents of an index, in the order in which they came, with all that is known of them.
@@ -28,6 +29,7 @@ type segment struct {
 	scores  narrow    // the bits of a float32
 	lengths narrow    // words, weighed by fields
 	most    narrow    // how often the most frequent word is there, weighed by fields
+	weights narrow    // about how many bytes each document has added; files lack them: see deriveWeights
 	sums    []uint64  // see Index.sum; 0: of no use
 
 	topScore float32 // none of scores is higher
@@ -49,7 +51,8 @@ type segment struct {
 	living   int  // documents
 	length   int  // of these, in words
 
-	fullLength int   // length with the dead documents
+	weight     int   // the sum of weights
+	deadWeight int   // of that, what dead documents have
 	usage      usage // as Index.recount has found it
 
 	words   int // names that are words of texts
@@ -83,7 +86,7 @@ func (s *segment) successor() *segment {
 // makeRoom makes the arrays about the documents of an empty segment, whose keys will have so many bytes.
 func (s *segment) makeRoom(documents, keys int) {
 	s.keys, s.sums = make([]byte, 0, keys), make([]uint64, 0, documents)
-	for _, a := range s.figures() {
+	for _, a := range append(s.figures(), &s.weights) {
 		a.makeRoom(documents)
 	}
 }
@@ -222,7 +225,9 @@ func (s *segment) add(d *draft, id uint64) {
 	for i := range d.passages {
 		s.addPassage(doc, d, i)
 	}
-	s.size += d.size() + placeBytes*(s.journal.places-before)
+	size := d.size() + placeBytes*(s.journal.places-before)
+	s.size += size
+	s.addWeight(size)
 	s.records += d.records + d.freqs.len
 	s.addDocument(id, d.key, d.score, d.length, d.freqs.most)
 	s.sums = append(s.sums, d.sum)
@@ -258,9 +263,17 @@ func (s *segment) addDocument(id uint64, key []byte, score float32, length, most
 	s.lengths.add(length)
 	s.most.add(most)
 	s.living++
-	s.fullLength += int(length)
 	s.length, s.topScore = s.length+int(length), max(s.topScore, score)
 }
+
+// addWeight notes the size of the next document.
+func (s *segment) addWeight(bytes int) {
+	weight := min(bytes, math.MaxInt32)
+	s.weights.add(uint32(weight))
+	s.weight += weight
+}
+
+func (s *segment) weightOf(doc uint16) int { return int(s.weights.at(int(doc))) }
 
 // makeRoom makes the arrays of an empty column as large as those of some others together.
 func (c *column) makeRoom(as ...*column) {
@@ -285,6 +298,7 @@ func (s *segment) kill(doc uint16) {
 	s.ownDead().add(doc)
 	s.living--
 	s.length -= int(s.lengthOf(doc))
+	s.deadWeight += s.weightOf(doc)
 }
 
 // ownDead returns the dead documents as a set that may be changed.
@@ -305,7 +319,7 @@ func (s *segment) memory() Memory {
 	l := &s.lists
 	m := Memory{
 		Table: s.gaps[0].bytes() + s.gaps[1].bytes() + s.scores.bytes() + s.lengths.bytes() + s.most.bytes() +
-			bytesOf(s.sums) + bytesOf(s.dead),
+			s.weights.bytes() + bytesOf(s.sums) + bytesOf(s.dead),
 		Keys: bytesOf(s.prefix) + bytesOf(s.keys) + s.ends.bytes(), Places: bytesOf(l.places),
 	}
 	if j := s.journal; j != nil {

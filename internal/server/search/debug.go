@@ -65,7 +65,7 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 		c.Error("ERR wrong number of arguments for '_FT.DEBUG|" + name + "' command")
 		return
 	}
-	ix := s.open(c, 2)
+	ix := s.inspect(c, 2)
 	if ix == nil {
 		return
 	}

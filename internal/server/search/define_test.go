@@ -2,8 +2,10 @@ package search_test
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/server/search"
@@ -57,6 +59,46 @@ func TestTemporaryIndexDeletesDocuments(t *testing.T) {
 	wantOK(c, "acl setuser reader on nopass %R~* +@all|auth reader x")
 	if r := c.Line("ft.create c temporary 0 schema t text"); !strings.HasPrefix(r.Str, "NOPERM") {
 		t.Errorf("a user who may only read has created a temporary index: %s", r)
+	}
+}
+
+// The documents of a permanent index stay if the temporary index that replaces it goes before it is filled.
+func TestTemporaryReplacementDeletesOnlyItsDocuments(t *testing.T) {
+	for _, end := range []string{"ft.dropindex i", "expiry"} {
+		ts := servertest.Start(t, 1)
+		c := ts.Dial()
+		wantOK(c, "ft.create i prefix 1 a: schema t text|hset a:1 t x|hset b:1 t x")
+		release := search.HoldScans(ts.Engine)
+		wantOK(c, "debug reload|ft.create i replace temporary 100000 prefix 1 b: schema t text")
+		if end == "expiry" {
+			ts.Space.SetAhead(200000 * time.Second)
+		} else {
+			wantOK(c, end)
+		}
+		c.Await("the index is gone", func() bool { return len(c.Do("ft._list").Elems) == 0 })
+		release()
+		c.Want("exists a:1", "1")
+		c.Want("exists b:1", "0")
+	}
+}
+
+func TestCommandsKeepTemporaryIndexAlive(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	c := ts.Dial()
+	wantOK(c, "config set search-cursor-max-idle 100000000|ft.create i temporary 100000 schema g tag|"+
+		"hset a g x|hset b g y|hset c g z")
+	cursor := c.Line("ft.aggregate i * load 1 @g withcursor count 1").Elems[1].Int
+	for n, line := range []string{
+		fmt.Sprint("ft.cursor read i ", cursor), "ft.info i", "ft.tagvals i g", "ft.explain i *", "ft.syndump i",
+	} {
+		ts.Space.SetAhead(time.Duration(n+1) * 10000 * time.Second)
+		if left := c.Line("_ft.debug ttl i").Int; left > 90000 {
+			t.Errorf("%d seconds are left before %s", left, line)
+		}
+		wantOK(c, line)
+		if left := c.Line("_ft.debug ttl i").Int; left <= 90000 {
+			t.Errorf("%d seconds are left after %s", left, line)
+		}
 	}
 }
 

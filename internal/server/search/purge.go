@@ -21,11 +21,20 @@ func (ix *index) checkDeletable() error {
 	return nil
 }
 
+// owner returns the edition whose documents are deleted with the index. While a temporary index replaces another one,
+// the documents of the other one stay: they may never have been temporary.
+func (ix *index) owner() *edition {
+	if e := ix.newest(); e.replaces && e.schema.Temporary {
+		return e
+	}
+	return ix.answering()
+}
+
 // deleteDocuments deletes the keys that an index has, or will have when it is filled. The log gets a command for each.
 // The gate must be closed.
 func (s *Search) deleteDocuments(w *keyspace.Worker, ix *index) {
 	db := s.Space.DB(0)
-	for _, name := range s.documentsOf(w, ix.answering()) {
+	for _, name := range s.documentsOf(w, ix.owner()) {
 		k := s.Space.Key(name)
 		if db.Delete(w, k, true) {
 			w.Log(db.Index, []byte("UNLINK"), name)

@@ -183,6 +183,15 @@ func (s *Search) lookup(name []byte) *index { return s.byName[string(name)] }
 // open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
 // keys that it covers, the error is the reply and the result nil.
 func (s *Search) open(c *command.Ctx, i int) *index {
+	ix := s.inspect(c, i)
+	if ix != nil {
+		ix.keepAlive(s.Space.Now())
+	}
+	return ix
+}
+
+// inspect is open without restarting the idle time of a temporary index.
+func (s *Search) inspect(c *command.Ctx, i int) *index {
 	ix := s.lookup(c.Args[i])
 	switch {
 	case ix == nil:

@@ -41,6 +41,11 @@ func (ix *index) isTemporary() bool { return ix.newest().schema.Temporary }
 // used notes that somebody needs the index. Inside the gate.
 func (ix *index) used(now time.Time) {
 	ix.uses.Add(1)
+	ix.keepAlive(now)
+}
+
+// keepAlive restarts the idle time of a temporary index. Inside the gate.
+func (ix *index) keepAlive(now time.Time) {
 	if ix.isTemporary() {
 		ix.lastUse.Store(now.UnixMilli())
 	}
