@@ -11,12 +11,12 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// comparablePart clears what two searches with the same result need not share: the estimate of their work, and their
-// copies of the open segment.
+// comparablePart clears what two searches with the same result need not share: the estimate of their work, and the
+// places of the documents, which a merge in the background changes.
 func comparablePart(r Result) Result {
 	r.Cost = 0
 	for i := range r.Hits {
-		r.Hits[i].Values.segment = nil
+		r.Hits[i].Values = DocValues{}
 	}
 	return r
 }

@@ -118,6 +118,7 @@ func (s *Search) define(argv [][]byte) error {
 	}
 	ix.definition, ix.editions = [][][]byte{keep("FT.CREATE", argv)}, []*edition{e}
 	ix.measureCommands()
+	ix.skipsKeys = sch.SkipInitialScan
 	s.indexes = append(s.indexes, ix)
 	s.byName[name] = ix
 	s.prefixes.route(ix)
@@ -233,7 +234,7 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 	if ix == nil {
 		return
 	}
-	documents := old || ix.isTemporary() && !c.MustObey // a master sends the deletions
+	documents := old || ix.takesDocuments() && !c.MustObey // a master sends the deletions
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)

@@ -82,6 +82,26 @@ func TestTemporaryReplacementDeletesOnlyItsDocuments(t *testing.T) {
 	}
 }
 
+// Keys that a temporary index has skipped outlive it, also if it was built again meanwhile.
+func TestTemporaryIndexKeepsSkippedKeys(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	c := ts.Dial()
+	const create = "hset old n 1|ft.create i temporary 100000 skipinitialscan schema n numeric|hset new n 1|"
+	wantOK(c, create+"ft.dropindex i")
+	c.Want("exists new", "0")
+	rebuilds := []string{"ft.alter i skipinitialscan schema add g tag", "debug reload", "swapdb 0 1|swapdb 0 1"}
+	for _, rebuild := range rebuilds {
+		wantOK(c, create+rebuild)
+		found(c, "i", "*")
+		wantOK(c, "ft.dropindex i")
+		c.Want("exists old", "1")
+	}
+	wantOK(c, create+"debug reload")
+	ts.Space.SetAhead(200000 * time.Second)
+	c.Await("the index has expired", func() bool { return len(c.Do("ft._list").Elems) == 0 })
+	c.Want("exists old", "1")
+}
+
 func TestCommandsKeepTemporaryIndexAlive(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()

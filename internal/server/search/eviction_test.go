@@ -118,3 +118,18 @@ func TestBackfillOfFullCache(t *testing.T) {
 		t.Errorf("%d of %d keys are indexed", got, want)
 	}
 }
+
+// A replica ignores maxmemory, also while it builds an index.
+func TestBackfillOfReplicaIgnoresLimit(t *testing.T) {
+	const keys = 2500
+	ts := servertest.Start(t, 1)
+	c := ts.Dial()
+	wantOK(c, "ft.create other prefix 1 other: schema n numeric")
+	c.Do("EVAL", "for i = 1, ARGV[1] do redis.call('HSET', i, 'n', i) end", "0", fmt.Sprint(keys))
+	release := search.HoldScans(ts.Engine)
+	wantOK(c, "ft.create i schema n numeric|replicaof 127.0.0.1 1|config set maxmemory 1000000")
+	release()
+	if got := len(strings.Fields(found(c, "i", "*"))); got != keys {
+		t.Errorf("%d of %d keys are indexed", got, keys)
+	}
+}

@@ -36,6 +36,10 @@ type index struct {
 	panics     panicLog
 	account    *search.Account // that its editions report their memory to
 
+	// skipsKeys says that it was created with SKIPINITIALSCAN, and hasSkipped that a later scan may have added the keys
+	// that it had left out. They are written with the gate closed.
+	skipsKeys, hasSkipped bool
+
 	commandBytes, aliasBytes int // see definitionBytes
 }
 

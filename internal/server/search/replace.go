@@ -45,6 +45,7 @@ func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) err
 		return err
 	}
 	e.replaces = true
+	ix.skipsKeys, ix.hasSkipped = false, false
 	if ix.before == nil {
 		ix.before = ix.definition
 	}

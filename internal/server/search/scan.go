@@ -60,6 +60,7 @@ func (s *Search) fill(editions map[*edition]*index) {
 	for e, ix := range editions {
 		e.scan, s.next.editions[e] = s.next, ix
 		e.stopped, e.partly = false, 0
+		ix.hasSkipped = ix.skipsKeys
 		s.active.add(ix)
 		if parts := saved[headOf(ix.name, listsField)]; parts != nil {
 			s.next.lists = append(s.next.lists, savedLists{e.core, parts, e.panics, e.failures})
@@ -169,6 +170,9 @@ func awaitMerges(w *keyspace.Worker) {
 // not take what is left of the machine's. Write buffers that are about to be packed do not count. Inside the gate.
 func (s *Search) isFull() bool {
 	s.measure()
+	if s.IsReplica() && s.Cfg.ReplicaIgnoreMaxmemory { // it has to index what its master has
+		return false
+	}
 	limit := int64(s.Cfg.Maxmemory)
 	return limit != 0 && s.OverMemory()-s.account.Unpacked() > limit/20
 }

@@ -38,6 +38,10 @@ func (x *expiry) schedule(sch *schema.Schema) {
 
 func (ix *index) isTemporary() bool { return ix.newest().schema.Temporary }
 
+// takesDocuments reports whether the documents go with the index even without DD. They stay if they can't be told from
+// the keys that SKIPINITIALSCAN has left out, which were never temporary.
+func (ix *index) takesDocuments() bool { return ix.isTemporary() && !ix.hasSkipped }
+
 // used notes that somebody needs the index. Inside the gate.
 func (ix *index) used(now time.Time) {
 	ix.uses.Add(1)
@@ -108,7 +112,9 @@ func (s *Search) removeExpired(w *keyspace.Worker, expired []*index) {
 	}
 	s.stampUnversioned()
 	for _, ix := range expired {
-		s.deleteDocuments(w, ix)
+		if ix.takesDocuments() {
+			s.deleteDocuments(w, ix)
+		}
 		s.remove(ix)
 		w.BeginUnit()
 		w.Log(0, line("FT.DROPINDEX", ix.name)...)
