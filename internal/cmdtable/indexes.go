@@ -148,6 +148,14 @@ func configRow(name string) *Row {
 	return r
 }
 
+// cursorRow is a subcommand of FT.CURSOR. The tip request_policy:special tells a cluster client that it has to
+// choose the node itself: the one that has the cursor.
+func cursorRow(name, syntax, tips, summary, complexity string) *Row {
+	r := searchRow(name, syntax, ReadOnly, CatRead, summary, complexity)
+	r.Arity, r.Tips = -2, tips
+	return r
+}
+
 // searchRows are the commands on indexes. Redis sends those that begin with ft._ to its replicas.
 var searchRows = []*Row{
 	catalogRow("_ft.apply", Write, "Change the definitions of indexes for another node of the cluster"),
@@ -183,8 +191,13 @@ var searchRows = []*Row{
 	configRow("ft.config"),
 	searchRow("ft.create", createSyntax, Write|DenyOOM, 0, "Create an index of hashes or JSON documents",
 		"O(N), N keys, in the background").defining(DefinesNewIndex),
-	searchRow("ft.cursor", "<operation: READ | DEL> index cursor:integer [COUNT read_size:integer]", ReadOnly, CatRead,
-		"Read on, or delete, the result of FT.AGGREGATE WITHCURSOR", "O(N), N rows that are read"),
+	{Name: "ft.cursor", Arity: -2, Flags: ReadOnly, Cats: CatSearch | CatRead, DBs: DBZero,
+		Since: "8.0.0", Summary: "Commands on the cursors of FT.AGGREGATE", Complexity: "See the subcommands"},
+	cursorRow("ft.cursor|del", "index cursor:integer", "request_policy:special", "Delete a cursor", "O(N), N cursors"),
+	cursorRow("ft.cursor|gc", "index cursor:integer", "", "Delete the cursors that have been idle for too long",
+		"O(N), N cursors"),
+	cursorRow("ft.cursor|read", "index cursor:integer [COUNT read_size:integer]", "request_policy:special",
+		"Read the next rows of a cursor", "O(N), N rows that are read"),
 	documentRow("ft.del", "index key [DD]", Write, CatWrite, KeySpec{Flags: RM | Delete, Index: 2}, "`DEL`",
 		"Delete a document"),
 	searchRow("ft.dictadd", "dict term...", Write|DenyOOM, 0, "Add words to a dictionary", "O(1) for each word").

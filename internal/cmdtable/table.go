@@ -199,7 +199,7 @@ func build(families []family) (rows []*Row, ids int) {
 				r.Cats = f.cats
 			}
 			if r.Cats&(CatNone|CatSearch) != 0 { // the modules have registered them in capitals
-				r.fullName = strings.ToUpper(r.Name)
+				r.fullName = strings.ToUpper(r.fullName)
 			}
 		}
 	}

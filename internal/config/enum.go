@@ -68,6 +68,8 @@ type enumValue[T ~int] struct {
 	def   T
 	bits  bool
 	check func(T) error // nil accepts every combination
+	// refusal precedes the list of known words in the error for an unknown one.
+	refusal string
 }
 
 func enum[T ~int](name string, f Flags, field *T, ns names[T], def T, check ...func(T) error) *Param {
@@ -108,7 +110,7 @@ func (e *enumValue[T]) listed() (list []string) {
 func (e *enumValue[T]) set(args []string) (bool, error) {
 	v, ok := e.names.parse(args, e.bits)
 	if !ok {
-		return false, reason("argument(s) must be one of the following: " + strings.Join(e.listed(), ", "))
+		return false, reason(e.refusal + "argument(s) must be one of the following: " + strings.Join(e.listed(), ", "))
 	}
 	if e.check != nil {
 		if err := e.check(v); err != nil {

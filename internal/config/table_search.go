@@ -6,9 +6,13 @@ import "math"
 const MostRows = 1 << 31
 
 func (c *Config) searchParams() []*Param {
+	scorer := &enumValue[Scorer]{
+		field: &c.SearchDefaultScorer, names: scorerNames, def: ScorerBM25Std,
+		refusal: "Invalid default scorer value; ",
+	}
 	all := []*Param{
 		integer("search-default-dialect", Module, &c.SearchDefaultDialect, 1, 4, 1),
-		enum("search-default-scorer", Module, &c.SearchDefaultScorer, scorerNames, ScorerBM25Std),
+		{Name: "search-default-scorer", Kind: Enum, Flags: Module, val: scorer},
 		yesNo("search-_print-profile-clock", Module, &c.SearchPrintProfileClock, true),
 		integer("search-timeout", Module, &c.SearchTimeout, 0, math.MaxInt64, 10000),
 		enum("search-on-timeout", Module, &c.SearchOnTimeout, onTimeoutNames, OnTimeoutFail),

@@ -26,8 +26,8 @@ func (s *search) orChinese(written part, words []string, a *query.Attributes) pa
 // index does not know that these have one if it is longer than a pair of characters.
 func (s *search) orChineseSynonyms(written part, n *query.Word) part {
 	synonyms := *s.ix.synonyms.Load()
-	groups := synonyms[n.Text]
-	if n.Verbatim || len(groups) == 0 || !s.ix.hasChinese.Load() || !s.spend(len(synonyms), perName) {
+	groups := synonyms.Groups([]byte(n.Text))
+	if n.Verbatim || len(groups) == 0 || !s.ix.hasChinese.Load() || !s.spend(synonyms.Len(), perName) {
 		return written
 	}
 	var others []string
@@ -36,7 +36,7 @@ func (s *search) orChineseSynonyms(written part, n *query.Word) part {
 		own[group] = true
 	}
 	shared := func(group string) bool { return own[group] }
-	for other, of := range synonyms {
+	for other, of := range synonyms.All() {
 		if !s.spend(len(of), perScore) {
 			return written
 		}

@@ -129,7 +129,7 @@ func (d *draft) eachForm(w *word, how *wording, f func(form []byte)) {
 			f(d.form)
 		}
 	}
-	for _, group := range (*how.synonyms)[string(w.text)] {
+	for _, group := range how.synonyms.Groups(w.text) {
 		d.form = append(append(d.form[:0], '~'), group...)
 		f(d.form)
 	}

@@ -21,6 +21,9 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.
 	place := uint32(0)
 	ix.draftText(d, [][]byte{of}, language, field, &place)
 	terms := d.placesOf(h.Words, place)
+	if len(of) == 0 && terms[place] != 0 { // with INDEXEMPTY an empty text is a word, which the cutter does not return
+		return []excerpt.Word{{Place: int(place), Term: terms[place]}}
+	}
 	var found []excerpt.Word
 	var c text.Cutter
 	c.Start(of, language)

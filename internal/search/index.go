@@ -22,6 +22,7 @@ type Index struct {
 	mayStop     [16]uint64 // a bit for each of stopWords, where its digest says
 	vectors     []*vectors // by field; nil for others
 	graphs      []*graph.Graph
+	operations  *Operations // may be nil
 	synonyms    atomic.Pointer[schema.Synonyms]
 	synonymsSum atomic.Uint64
 	salt        atomic.Uint64 // of sums
@@ -88,7 +89,7 @@ func (ix *Index) stopBit(d digest) uint16 { return uint16(d.high % uint32(64*len
 // SetSynonyms says which words mean the same. Documents that the index has are found by that when they are put again.
 func (ix *Index) SetSynonyms(s schema.Synonyms) {
 	ix.synonyms.Store(&s)
-	ix.synonymsSum.Store(sumOfSynonyms(s))
+	ix.synonymsSum.Store(s.Sum())
 }
 
 // Put adds a document, or replaces the one with its key. After an error, a *FieldError for a value such as a vector of
@@ -142,7 +143,9 @@ func (ix *Index) insert(doc *Document, d *draft) {
 		s = s.successor()
 		ix.seal(s)
 	}
+	terms := s.words
 	s.add(d, ix.nextID)
+	ix.countOperations(doc, d, s.words-terms)
 	ix.enter(ix.nextID, doc, d)
 	ix.nextID++
 	ix.changed(s)

@@ -163,7 +163,7 @@ func TestSynonymsOfADocumentAreLimited(t *testing.T) {
 	ix := indexOf(t)
 	all := schema.Synonyms{}
 	for i := range 1000 {
-		all["fox"] = append(all["fox"], fmt.Sprint(i))
+		all = all.With(fmt.Sprint(i), []string{"fox"})
 	}
 	ix.SetSynonyms(all)
 	if err := ix.Put(textDocument(strings.Repeat("fox ", 10))); err != nil {

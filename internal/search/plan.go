@@ -183,7 +183,7 @@ func (s *search) word(n *query.Word) part {
 	if n.Verbatim || n.Text == "" {
 		return s.or(parts, 1)
 	}
-	for _, group := range (*s.ix.synonyms.Load())[n.Text] {
+	for _, group := range s.ix.synonyms.Load().Groups([]byte(n.Text)) {
 		if s.late {
 			return nil
 		}

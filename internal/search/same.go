@@ -5,9 +5,6 @@ import (
 	"math"
 
 	"github.com/dchest/siphash"
-	"github.com/zeebo/xxh3"
-
-	"vermilion/internal/search/schema"
 )
 
 // Many documents have fields that no index covers, such as counters. A change of these alone shall cost next to
@@ -55,18 +52,6 @@ func (key sumKey) appendText(b, text []byte) []byte {
 		return appendNumbers(b, low, high)
 	}
 	return append(b, text...)
-}
-
-// sumOfSynonyms is the same for the same synonyms, in whatever order their words come.
-func sumOfSynonyms(all schema.Synonyms) (sum uint64) {
-	for word, groups := range all {
-		one := xxh3.HashString(word)
-		for _, group := range groups {
-			one = xxh3.HashStringSeed(group, one)
-		}
-		sum += one
-	}
-	return sum
 }
 
 // has says whether the index has a document as it is, with that sum; it may expire at another time now. If not, saved

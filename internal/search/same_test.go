@@ -44,7 +44,7 @@ func TestSameDocument(t *testing.T) {
 		put(what, doc, true)
 		put("back from "+what, one(), true)
 	}
-	ix.SetSynonyms(schema.Synonyms{"ab": {"group"}})
+	ix.SetSynonyms(schema.Synonyms{}.With("group", []string{"ab"}))
 	put("synonyms", one(), true)
 	ix.Delete([]byte("k"))
 	put("deleted", one(), true)

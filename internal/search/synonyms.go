@@ -16,11 +16,11 @@ func (ix *Index) checkSynonyms(d *draft) error {
 	left := baseSynonymEntries + synonymEntriesPerWord*len(d.met)
 	for i := range d.passages {
 		p := &d.passages[i]
-		if p.kind != ofWords || len(*p.synonyms) == 0 {
+		if p.kind != ofWords || p.synonyms.Len() == 0 {
 			continue
 		}
 		for _, w := range d.wordsOf(i) {
-			for _, group := range (*p.synonyms)[string(w.text)] {
+			for _, group := range p.synonyms.Groups(w.text) {
 				left -= int(w.times) + len(group)/groupBytesPerEntry
 			}
 			if left < 0 {

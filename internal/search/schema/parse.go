@@ -17,6 +17,18 @@ func Parse(args [][]byte) (*Schema, error) {
 	return p.schema()
 }
 
+// FilterOf returns the FILTER among the options in args that precede the first error, or "".
+func FilterOf(args [][]byte) string {
+	p := parser{Reader: arguments.Reader{Args: args}}
+	var s Schema
+	for p.Left() != 0 && !p.Word("SCHEMA") {
+		if err := p.option(&s); err != nil {
+			break
+		}
+	}
+	return s.Filter
+}
+
 // schema reads the options of an index and its fields.
 func (p *parser) schema() (*Schema, error) {
 	s := &Schema{Prefixes: []string{""}, Language: DefaultLanguage, Score: 1}

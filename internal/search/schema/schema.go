@@ -2,11 +2,8 @@
 package schema
 
 import (
-	"maps"
 	"slices"
 	"strings"
-
-	"vermilion/internal/search/text"
 )
 
 // Schema is the definition of an index. It does not change: FT.ALTER makes another one.
@@ -103,23 +100,6 @@ type Vector struct {
 	Compression  string // LVQ8 ...; "": none
 	TrainingSize int    // TRAINING_THRESHOLD
 	ReducedDim   int    // REDUCE
-}
-
-// Synonyms are words that mean the same: for each word, in lower case, the names of its groups.
-type Synonyms map[string][]string
-
-// With returns synonyms with further words of a group, in any case.
-func (s Synonyms) With(group string, words []string) Synonyms {
-	more := maps.Clone(s)
-	if more == nil {
-		more = Synonyms{}
-	}
-	for _, w := range words {
-		if w = text.LowerString(w); !slices.Contains(more[w], group) {
-			more[w] = append(slices.Clip(more[w]), group)
-		}
-	}
-	return more
 }
 
 // Phonetic says whether one of some fields knows how words sound; nil stands for all fields.

@@ -148,6 +148,16 @@ func (r *request) optionOfSteps(a *arguments.Reader) error {
 	return r.option(a)
 }
 
+// options returns the options of the search. A cursor has no deadline unless a timeout is an error: a search that was
+// cut short cannot be resumed, so the cursor would lose the rest of its rows.
+func (a *aggregation) options() search.Options {
+	o := a.find.options()
+	if a.steps.Cursor != nil && !a.strict {
+		o.Deadline = time.Time{}
+	}
+	return o
+}
+
 // begin finds the documents. If there is an error, it is the reply, and the result is false.
 func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	began := time.Now()
@@ -182,13 +192,11 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	return true
 }
 
-// setDeadline applies the timeout to the steps. A cursor that may return partial results has none, because it would
-// lose the rest of its rows.
+// setDeadline applies the timeout to the steps.
 func (a *aggregation) setDeadline(deadline time.Time) {
-	switch {
-	case a.strict:
+	if a.strict {
 		a.rows.SetDeadline(deadline, errTimeout)
-	case a.steps.Cursor == nil:
+	} else {
 		a.rows.SetDeadline(deadline, nil)
 	}
 }

@@ -3,7 +3,6 @@ package search
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -228,16 +227,8 @@ func (cs *cursors) replyStats(c *command.Ctx, ix *index, capacity int) {
 
 // cursor is FT.CURSOR READ index id [COUNT n], DEL index id, or GC index id, which ignores the id.
 func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) < 2 {
-		wrongArity(c)
-		return
-	}
-	if !c.Is(1, "read") && !c.Is(1, "del") && !c.Is(1, "gc") {
-		c.Error("ERR unknown subcommand '" + command.Quoted(c.Args[1], 128) + "'. Try FT.CURSOR HELP.")
-		return
-	}
 	if len(c.Args) < 4 {
-		c.Error("ERR wrong number of arguments for 'FT.CURSOR|" + strings.ToUpper(string(c.Args[1])) + "' command")
+		c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 		return
 	}
 	if s.open(c, 2) == nil {

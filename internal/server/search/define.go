@@ -1,11 +1,14 @@
 package search
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
 )
 
@@ -105,13 +108,16 @@ func (s *Search) define(argv [][]byte) error {
 	sch, err := parseSchema(argv[2:])
 	switch {
 	case err != nil:
-		return err
+		return cmp.Or(checkFilter(name, argv[2:]), err)
 	case replace && sch.SkipInitialScan:
 		return errors.New(errReplaceEmpty)
 	case old != nil:
 		return s.replace(old, keep("FT.CREATE", argv), sch)
 	}
-	ix := &index{name: name, account: &s.account, panics: panicLog{engine: s.Engine, index: name}}
+	ix := &index{
+		name: name, account: &s.account, operations: &s.counters.indexing,
+		panics: panicLog{engine: s.Engine, index: name},
+	}
 	e, err := ix.newEdition(sch)
 	if err != nil {
 		return err
@@ -129,6 +135,18 @@ func (s *Search) define(argv [][]byte) error {
 	}
 	ix.used(s.Space.Now())
 	s.expiry.schedule(sch)
+	return nil
+}
+
+// checkFilter returns the error in the FILTER of a definition, if any. Redis reports it before errors that follow it.
+func checkFilter(name string, args [][]byte) error {
+	filter := schema.FilterOf(args)
+	if filter == "" {
+		return nil
+	}
+	if _, err := expression.Parse(filter); err != nil {
+		return errors.New(withIndex(err, name))
+	}
 	return nil
 }
 

@@ -70,3 +70,19 @@ func TestSynonyms(t *testing.T) {
 		t.Errorf("after a restart vehicle finds %q", got)
 	}
 }
+
+func TestExcerptsOfAnEmptyText(t *testing.T) {
+	c := servertest.Start(t, 1).Dial()
+	c.Do("FT.CREATE", "idx", "SCHEMA", "t", "TEXT", "INDEXEMPTY")
+	c.Do("HSET", "d", "t", "")
+	for _, test := range []struct{ query, option, want string }{
+		{`@t:("")`, "HIGHLIGHT", "<b></b>"},
+		{`@t:("")`, "SUMMARIZE", "... "},
+		{"*", "HIGHLIGHT", ""},
+	} {
+		r := c.Do("FT.SEARCH", "idx", test.query, test.option, "DIALECT", "2")
+		if len(r.Elems) != 3 || r.Elems[2].Elems[1].Str != test.want {
+			t.Errorf("%s %s: %s, want %q", test.query, test.option, r, test.want)
+		}
+	}
+}

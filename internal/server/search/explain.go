@@ -43,7 +43,7 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 // related are the words that are looked for beside one: those that mean the same or sound alike, those with the same
 // stem, and the stem itself.
 func (f *find) related(w *query.Word) (all []query.Related) {
-	for _, group := range f.Schema.Synonyms[w.Text] {
+	for _, group := range f.Schema.Synonyms.Groups([]byte(w.Text)) {
 		all = append(all, query.Related{Text: "~" + group})
 	}
 	if w.Phonetic && f.Schema.Phonetic(w.Fields) {

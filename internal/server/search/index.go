@@ -34,7 +34,8 @@ type index struct {
 	dialects   dialects     // of queries about it
 	lastUse    atomic.Int64 // Unix ms, of an index that goes when nobody uses it
 	panics     panicLog
-	account    *search.Account // that its editions report their memory to
+	account    *search.Account    // that its editions report their memory to
+	operations *search.Operations // that they count their work in
 
 	// skipsKeys says that it was created with SKIPINITIALSCAN, and hasSkipped that a later scan may have added the keys
 	// that it had left out. They are written with the gate closed.
@@ -89,6 +90,7 @@ func (ix *index) newEdition(s *schema.Schema) (*edition, error) {
 	}
 	e.panics = &ix.panics
 	e.core.SetAccount(ix.account)
+	e.core.CountIn(ix.operations)
 	return e, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"vermilion/internal/command"
@@ -102,7 +101,7 @@ func (s *Search) installIndex(e *catalog.Entry) error {
 			return err
 		}
 	}
-	if !maps.EqualFunc(ix.newest().schema.Synonyms, synonyms, slices.Equal) {
+	if !ix.newest().schema.Synonyms.Equal(synonyms) {
 		ix.setSynonyms(synonyms)
 		if ix == old {
 			s.reindex(ix)

@@ -62,7 +62,7 @@ func (s *Search) replace(ix *index, definition [][]byte, sch *schema.Schema) err
 func (ix *index) isAs(definition [][]byte) bool {
 	e := ix.newest()
 	return len(ix.definition) == 1 && slices.EqualFunc(ix.definition[0], definition, bytes.Equal) &&
-		len(e.schema.Synonyms) == 0 && e.partly == 0 && !e.failed()
+		e.schema.Synonyms.Len() == 0 && e.partly == 0 && !e.failed()
 }
 
 // follow has an edition take the place of those that an index has, when it is filled. The gate must be closed.

@@ -59,7 +59,7 @@ func sizeOfSchema(s *schema.Schema) int {
 		}
 		return 2 * len(identifier)
 	}
-	size := budget.TreeBytes(len(s.Filter)) + sizeOfSynonyms(s.Synonyms)
+	size := budget.TreeBytes(len(s.Filter)) + s.Synonyms.Bytes()
 	size += sizeOfSource(s.LanguageField) + sizeOfSource(s.ScoreField) + sizeOfSource(s.PayloadField)
 	for _, prefix := range s.Prefixes {
 		size += stringBytes + len(prefix)
@@ -69,20 +69,6 @@ func sizeOfSchema(s *schema.Schema) int {
 	}
 	for i := range s.Fields {
 		size += fieldBytes + len(s.Fields[i].Name) + sizeOfSource(s.Fields[i].Identifier)
-	}
-	return size
-}
-
-func sizeOfSynonyms(all schema.Synonyms) (size int) {
-	counted := map[*byte]bool{} // the words of one FT.SYNUPDATE share a copy of the name of their group
-	for word, groups := range all {
-		size += mapEntryBytes + len(word) + stringBytes*cap(groups)
-		for _, group := range groups {
-			if text := unsafe.StringData(group); !counted[text] {
-				counted[text] = true
-				size += len(group)
-			}
-		}
 	}
 	return size
 }

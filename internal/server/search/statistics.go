@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/command"
+	"vermilion/internal/search"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/info"
@@ -35,6 +36,8 @@ type counters struct {
 	badArgs   atomic.Int64 // commands whose other arguments could not
 	revived   atomic.Int64 // documents that took their words from a file
 	relinked  atomic.Int64 // vectors that took their links from a file
+
+	indexing search.Operations
 }
 
 // noted counts a query about an index. Inside the gate.
@@ -158,7 +161,7 @@ var fieldProperties = [...]string{
 	"Sortable", "NoIndex", "CaseSensitive", "Flat", "HNSW", "SVS_VAMANA", "SVS_VAMANA_Compressed",
 }
 
-// infoFields tells how many fields of each kind all schemas have, and what of that kind could not be indexed.
+// infoFields tells how many fields of each kind all schemas have, and how indexing them has gone.
 func (s *Search) infoFields(i *info.Writer) {
 	for kind := schema.Text; kind <= schema.Vectors; kind++ {
 		var all, failed int
@@ -193,6 +196,10 @@ func (s *Search) infoFields(i *info.Writer) {
 			}
 		}
 		i.Word("search_fields_"+strings.ToLower(name), fmt.Sprintf("%s,IndexErrors=%d", line, failed))
+	}
+	for kind := schema.Text; kind <= schema.Vectors; kind++ {
+		name := "search_total_indexing_ops_" + strings.ToLower(kindNames[kind]) + "_fields"
+		i.Num(name, s.counters.indexing[kind].Load())
 	}
 }
 

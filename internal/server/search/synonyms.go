@@ -27,10 +27,26 @@ func (s *Search) updateSynonyms(c *command.Ctx) {
 	if command.Fold(words[0], "skipinitialscan") {
 		words, skip = words[1:], true
 	}
-	s.addSynonyms(ix, string(c.Args[2]), words, skip)
+	group := string(c.Args[2])
+	if !c.MustObey && exceedsSynonymLimit(ix.newest().schema.Synonyms, group, words, maxSynonymWords) {
+		c.Error("Maximum synonym terms limit reached")
+		return
+	}
+	s.addSynonyms(ix, group, words, skip)
 	propagateByName(c, ix)
 	c.W.Dirty++
 	c.OK()
+}
+
+// maxSynonymWords is how many different words the synonym groups of an index may have, as in Redis.
+const maxSynonymWords = 1_000_000
+
+// exceedsSynonymLimit reports whether an update adds new words, so that there are more than limit.
+func exceedsSynonymLimit(all schema.Synonyms, group string, words [][]byte, limit int) bool {
+	if all.Len()+len(words) <= limit {
+		return false
+	}
+	return all.With(group, stringsOf(words)).Len() > max(limit, all.Len())
 }
 
 // addSynonyms adds words to a group, which may be new. The index goes on answering while its documents are read again.
@@ -82,7 +98,8 @@ func (s *Search) reindex(ix *index) {
 
 // synonymsOf are the commands that make the synonyms of an index. FT.SYNDUMP shows the groups of a word in the order in
 // which it has joined them, so the commands add each word to its first group, then each to its second one, and so on.
-func synonymsOf(name string, all schema.Synonyms) (commands [][][]byte) {
+func synonymsOf(name string, synonyms schema.Synonyms) (commands [][][]byte) {
+	all := maps.Collect(synonyms.All())
 	words := slices.Sorted(maps.Keys(all))
 	for rank := 0; len(words) != 0; rank++ {
 		groups := map[string][][]byte{}
@@ -108,7 +125,7 @@ func (s *Search) dumpSynonyms(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	all := ix.newest().schema.Synonyms
+	all := maps.Collect(ix.newest().schema.Synonyms.All())
 	b, from := s.Cfg.NewBudget(), c.Mark()
 	c.Map(len(all))
 	for _, word := range slices.Sorted(maps.Keys(all)) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/search"
+	"vermilion/internal/search/pipeline"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 )
@@ -27,5 +28,18 @@ func TestTimeIsOver(t *testing.T) {
 	}
 	if f.counters.late.Load() != 1 || f.counters.shortened.Load() != 1 {
 		t.Error("both are to be counted")
+	}
+}
+
+func TestCursorIsNotCutShortByATimeout(t *testing.T) {
+	for _, strict := range []bool{false, true} {
+		a := &aggregation{find: &find{request: &request{timeout: 1, strict: strict}}}
+		if a.options().Deadline.IsZero() {
+			t.Errorf("strict %v: no deadline without a cursor", strict)
+		}
+		a.steps.Cursor = new(pipeline.Cursor)
+		if has := !a.options().Deadline.IsZero(); has != strict {
+			t.Errorf("strict %v: a cursor has a deadline: %v", strict, has)
+		}
 	}
 }

@@ -1,0 +1,35 @@
+package search
+
+import (
+	"sync/atomic"
+
+	"vermilion/internal/search/schema"
+)
+
+// Operations counts the indexing work of any number of indexes, by the kind of field. For TEXT it counts the terms that
+// were new to their segment, and for other kinds each field of a document once, however many values it has.
+type Operations [schema.Vectors + 1]atomic.Int64
+
+// CountIn has the index add its work to ops. It must be called before the first Put.
+func (ix *Index) CountIn(ops *Operations) { ix.operations = ops }
+
+// countOperations counts a document that was inserted, and has added newTerms to its segment.
+func (ix *Index) countOperations(doc *Document, d *draft, newTerms int) {
+	if ix.operations == nil {
+		return
+	}
+	var counts [len(ix.operations)]int64
+	counts[schema.Text] = int64(newTerms)
+	for i := range ix.schema.Fields {
+		f, v := &ix.schema.Fields[i], &doc.Fields[i]
+		refused := d.flaw != nil && d.flaw.Field == i
+		if f.Kind != schema.Text && !f.NoIndex && !refused && len(v.Texts)+len(v.Numbers) > 0 {
+			counts[f.Kind]++
+		}
+	}
+	for kind, n := range counts {
+		if n != 0 {
+			ix.operations[kind].Add(n)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package schema
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"unsafe"
+
+	"github.com/zeebo/xxh3"
+
+	"vermilion/internal/search/text"
+)
+
+// Synonyms maps each word, in lower case, to the names of its synonym groups. The zero value is empty.
+//
+// A value is immutable, because searches read it without a lock. So that an update need not copy all words, they are
+// kept in layers, which versions share. A later layer overrides the earlier ones, and is much smaller.
+type Synonyms []synonymLayer
+
+type synonymLayer struct {
+	groups map[string][]string
+	synonymTotals
+}
+
+// synonymTotals describe a layer together with all earlier ones.
+type synonymTotals struct {
+	words, bytes int
+	sum          uint64
+}
+
+const (
+	layerRatio       = 8  // a layer has more than this many times the words of the next one
+	synonymWordBytes = 64 // of an entry in a map
+	groupBytes       = int(unsafe.Sizeof(""))
+)
+
+func (s Synonyms) totals() synonymTotals {
+	if len(s) == 0 {
+		return synonymTotals{}
+	}
+	return s[len(s)-1].synonymTotals
+}
+
+// Len returns the number of words.
+func (s Synonyms) Len() int { return s.totals().words }
+
+// Bytes returns an estimate of the memory in use.
+func (s Synonyms) Bytes() int { return s.totals().bytes }
+
+// Sum returns a hash that does not depend on the order in which the words were added. Files depend on its value.
+func (s Synonyms) Sum() uint64 { return s.totals().sum }
+
+// Groups returns the groups of a word, in the order in which it joined them. The caller must not change them.
+func (s Synonyms) Groups(word []byte) []string {
+	for i := len(s) - 1; i >= 0; i-- {
+		if groups, ok := s[i].groups[string(word)]; ok {
+			return groups
+		}
+	}
+	return nil
+}
+
+// All returns each word with its groups, in no particular order.
+func (s Synonyms) All() iter.Seq2[string, []string] {
+	return func(yield func(string, []string) bool) {
+		for i := range s {
+			for word, groups := range s[i].groups {
+				if s[i+1:].Groups([]byte(word)) == nil && !yield(word, groups) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Equal reports whether s and other have the same words in the same groups.
+func (s Synonyms) Equal(other Synonyms) bool {
+	if s.Len() != other.Len() {
+		return false
+	}
+	for word, groups := range s.All() {
+		if !slices.Equal(groups, other.Groups([]byte(word))) {
+			return false
+		}
+	}
+	return true
+}
+
+// With returns synonyms with further words of a group, in any case. Its amortized time for each of these words is
+// logarithmic in the number of all words.
+func (s Synonyms) With(group string, words []string) Synonyms {
+	top := synonymLayer{map[string][]string{}, s.totals()}
+	for _, word := range words {
+		word = text.LowerString(word)
+		before := s.Groups([]byte(word))
+		if top.groups[word] == nil && !slices.Contains(before, group) {
+			top.add(word, before, group)
+		}
+	}
+	if len(top.groups) == 0 {
+		return s
+	}
+	top.bytes += len(group)
+	for len(s) > 0 && len(s[len(s)-1].groups) <= layerRatio*len(top.groups) {
+		merged := maps.Clone(s[len(s)-1].groups)
+		maps.Copy(merged, top.groups)
+		s, top.groups = s[:len(s)-1], merged
+	}
+	return append(slices.Clip(s), top)
+}
+
+// add puts a word into one more group than it was in before.
+func (l *synonymLayer) add(word string, before []string, group string) {
+	hash := xxh3.HashString(word)
+	for _, earlier := range before {
+		hash = xxh3.HashStringSeed(earlier, hash)
+	}
+	if before == nil {
+		l.words++
+		l.bytes += synonymWordBytes + len(word)
+	} else {
+		l.sum -= hash
+	}
+	l.sum += xxh3.HashStringSeed(group, hash)
+	l.bytes += groupBytes
+	l.groups[word] = slices.Concat(before, []string{group})
+}
