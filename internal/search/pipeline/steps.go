@@ -331,8 +331,8 @@ func (s *Steps) sort(a *arguments.Reader) error {
 	if err != nil {
 		return err
 	}
-	limit := 0
-	if a.Word("MAX") {
+	limit, hasMax := 0, a.Word("MAX")
+	if hasMax {
 		limit, err = a.Integer("MAX", 0)
 		if err != nil {
 			return arguments.Bad("MAX", arguments.ReasonType)
@@ -346,7 +346,10 @@ func (s *Steps) sort(a *arguments.Reader) error {
 		return fmt.Errorf("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed. Sort multiple fields in a " +
 			"single step")
 	}
-	step.keys, step.limit = keys, cmp.Or(limit, step.limit)
+	step.keys = keys
+	if hasMax { // as in Redis, even MAX 0 replaces an earlier LIMIT
+		step.limit = limit
+	}
 	return nil
 }
 

@@ -42,6 +42,7 @@ func TestAggregateTotals(t *testing.T) {
 		{"FILTER @s>2 SORTBY 2 @s DESC", "2 s 4 s 3"},
 		{"LOAD 1 @n SORTBY 0 MAX 2", "2 n 0 n 1"},
 		{"SORTBY 0 SORTBY 2 @s DESC MAX 1", "5 s 4"},
+		{"LIMIT 0 1 SORTBY 2 @s DESC MAX 0", "5 s 4 s 3 s 2 s 1 s 0"},
 	} {
 		want(t, c, "FT.AGGREGATE i * "+step[0], step[1])
 	}
