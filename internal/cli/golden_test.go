@@ -140,6 +140,9 @@ type transcript struct {
 
 var numbers = regexp.MustCompile(`[0-9]+(\.[0-9]+)?`)
 
+// elapsedLine follows the reply to a command that took half a second, as any command may on a busy machine.
+var elapsedLine = regexp.MustCompile(`(?m)^\([0-9]+\.[0-9]{2}s\)\n`)
+
 // run runs a line of invocations.txt with the redis-cli in bin.
 func (s *oracleServer) run(tb testing.TB, bin, script string) transcript {
 	tb.Helper()
@@ -177,6 +180,8 @@ func TestInvocations(t *testing.T) {
 		}
 		t.Run(fmt.Sprintf("line %d", i+1), func(t *testing.T) {
 			want, got := s.run(t, theirs, line), s.run(t, ours, line)
+			want.Out = elapsedLine.ReplaceAllString(want.Out, "")
+			got.Out = elapsedLine.ReplaceAllString(got.Out, "")
 			if strings.Contains(line, "mask ") {
 				for _, text := range []*string{&want.Out, &want.Err, &got.Out, &got.Err} {
 					*text = numbers.ReplaceAllString(*text, "N")
