@@ -65,8 +65,14 @@ func (s *Search) followMemoryLimit() {
 
 // noteMemoryLimit tells the indexes of maxmemory, and whether less than an eighth of it is free. Inside the gate.
 func (s *Search) noteMemoryLimit() {
-	limit := int64(s.Cfg.Maxmemory)
-	s.account.SetLimit(limit, limit != 0 && s.OverMemory() > -limit/8)
+	if s.Cfg.Maxmemory == 0 {
+		s.account.SetLimit(0, false)
+		return
+	}
+	// Write buffers and the merge backlog are shares of this limit. They displace keys, so what the server needs
+	// without any data does not count.
+	limit := max(1, int64(s.Cfg.Maxmemory)-s.Counters.StartMemory)
+	s.account.SetLimit(limit, s.OverMemory() > -limit/8)
 }
 
 // measure finds out how much memory the indexes take beside what they report themselves. Inside the gate.
