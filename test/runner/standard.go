@@ -65,8 +65,9 @@ const (
 	// is left to the full run: the race detector takes up to 30 s for it, in the phase that ends last.
 	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsTheStart|FreeInBackground|" +
 		"WhileDocumentsChange|SavedListsAreTaken|RelinkBesideOthers|LinkMoved"
-	// bulkTests move so much data that the race detector takes up to 20 s for each. It is left to the full run.
-	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestManyVectorsAtOnce"
+	// bulkTests move so much data that the race detector takes 20 s or more for each. It is left to the full run.
+	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestManyVectorsAtOnce|TestCacheReachesSteadyState|" +
+		"TestBackfillOfReplicaIgnoresLimit"
 )
 
 func (p *project) unitPackages() packageSet {
