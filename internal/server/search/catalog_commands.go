@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"vermilion/internal/base/invariants"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/search/catalog"
@@ -100,6 +101,9 @@ func (s *Search) replyCatalog(c *command.Ctx, words [][]byte) {
 //	IF index version subcommand ...     do one of these, if the index has that version
 //	IFKEYS name checksum subcommand ... do one of these, if the name has that keysChecksum; may be repeated
 func (s *Search) apply(c *command.Ctx) {
+	if invariants.Enabled { // the coordinator has checked the user's permissions for the documents that are deleted
+		defer c.W.SetScope(nil)()
+	}
 	var err error
 	switch {
 	case len(c.Args) < 2:
