@@ -15,7 +15,7 @@ func searchRow(name, syntax string, flags Flags, cats Category, summary, complex
 	return r
 }
 
-// DefinesIndexes says whether a command makes, changes or removes an index, or what belongs to indexes. The
+// DefinesIndexes reports whether a command makes, changes or removes an index, or what belongs to indexes. The
 // commands that nodes send each other for that are flagged Admin, and do not count.
 func (r *Row) DefinesIndexes() bool {
 	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0 && r.Flags&Admin == 0

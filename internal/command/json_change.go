@@ -14,7 +14,7 @@ type jsonChange struct {
 	other string // what is missing where a path that means one part finds none of the kind
 	event string
 	more  int // bytes by which the document may grow
-	// check says whether part i can be changed; if not, it has replied why, and nothing changes. nil: all can.
+	// check, unless nil, reports whether match i can be changed. If not, it has sent an error and nothing changes.
 	check func(ed *json.Editor, i int) (ok bool)
 	// idle says that a part stays as it is, though it is of the kind; nil: none does.
 	idle func(v json.Value) bool
@@ -74,7 +74,7 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 
 // jsonToggle is JSON.TOGGLE key path.
 func jsonToggle(c *Ctx) {
-	if !c.jsonArgsAtMost(3) {
+	if !c.checkMaxArgs(3) {
 		return
 	}
 	one := json.IsOne(c.Args[2])
@@ -229,7 +229,7 @@ func (c *Ctx) popFormatError(format string, path int) string {
 
 // jsonArrTrim is JSON.ARRTRIM key path start stop: only the elements from start to stop stay.
 func jsonArrTrim(c *Ctx) {
-	if !c.jsonArgsAtMost(5) {
+	if !c.checkMaxArgs(5) {
 		return
 	}
 	var limits [2]int64
@@ -269,7 +269,7 @@ func jsonNumPowBy(c *Ctx) { c.calculate("json.numpowby", json.Raise) }
 
 // calculate applies an operation to the numbers that the path finds.
 func (c *Ctx) calculate(event string, op json.Operation) {
-	if !c.jsonArgsAtMost(4) {
+	if !c.checkMaxArgs(4) {
 		return
 	}
 	apply := op.Apply

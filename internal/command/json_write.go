@@ -19,9 +19,9 @@ func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 	return e, doc, ok
 }
 
-// jsonArgsAtMost reports whether the command has at most n arguments, its name included. If not, the error is the
+// checkMaxArgs reports whether the command has at most n arguments, its name included. If not, the error is the
 // reply. The row's arity cannot say this: earlier versions ignored extra arguments, and their logs must be replayed.
-func (c *Ctx) jsonArgsAtMost(n int) bool {
+func (c *Ctx) checkMaxArgs(n int) bool {
 	if len(c.Args) > n && !c.MustObey {
 		c.wrongArity()
 		return false
@@ -352,7 +352,7 @@ func jsonDel(c *Ctx) {
 
 // jsonClear is JSON.CLEAR key [path]: containers become empty and numbers 0.
 func jsonClear(c *Ctx) {
-	if !c.jsonArgsAtMost(3) {
+	if !c.checkMaxArgs(3) {
 		return
 	}
 	_, _, ed := c.openJSON(2, 0, errorReply(errJSONMissing))

@@ -93,8 +93,9 @@ var unusedSwitches = [...]struct {
 	{"raw-docid-encoding", false},
 }
 
-// unusedFlags are those of an unused parameter. Redis refuses to change some of them while it runs. CONFIG GET * leaves
-// these out: programs that pass its reply to CONFIG SET skip only the immutable parameters of Redis's core.
+// unusedFlags returns the flags of an unused parameter. Redis refuses to change some of them while it runs.
+// CONFIG GET * leaves these out: programs that pass its reply to CONFIG SET skip only the immutable parameters of
+// Redis's core.
 func unusedFlags(name string) Flags {
 	switch name {
 	case "_simulate-in-flex", "bg-index-sleep-gap", "io-threads", "max-doctablesize", "no-gc", "no-mem-pools",

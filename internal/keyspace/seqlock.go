@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 )
 
-// SeqLock is a sequence lock for data that a Listener derives from keys, such as an index. A listener hears of one key
-// at a time, so such data is inconsistent while a command that changes several keys, a transaction or a script is half
-// done. The lock lets a reader inside the gate find that out without locking any key, and writers never wait for it.
-// The zero value is ready to use.
+// SeqLock is a sequence lock for data that a Listener derives from keys, such as an index. A listener is notified of
+// one key at a time, so such data is inconsistent while a command that changes several keys, a transaction or a script
+// is half done. The lock lets a reader inside the gate find that out without locking any key, and writers never wait
+// for it. The zero value is ready to use.
 type SeqLock struct{ begun, ended atomic.Uint64 }
 
 // BeginRead returns the version for Validate. ok is false if a writer is active.

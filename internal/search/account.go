@@ -15,13 +15,13 @@ import (
 //     buffer release nothing. The size of merged segments is limited too, because a merge needs their memory twice.
 //   - Writers wait while the merges are too far behind (backpressure).
 
-// Shares of the memory limit: one part in so many.
+// Divisors of the memory limit: 32 means 1/32 of it.
 const (
-	journalShare = 32 // the write buffer of an index
-	garbageShare = 64 // deleted documents in it
-	segmentShare = 4  // the result of a merge
-	backlogShare = 8  // memory of all indexes that waits for merges
-	buffersShare = 8  // the write buffers of all indexes, for writers
+	writeBufferShare = 32 // the write buffer of an index
+	garbageShare     = 64 // deleted documents in it
+	segmentShare     = 4  // the result of a merge
+	backlogShare     = 8  // memory of all indexes that waits for merges
+	buffersShare     = 8  // the write buffers of all indexes, for writers
 	// tidyBuffersShare is the same for Tidy. It flushes first, so that idle indexes leave room for the busy ones.
 	tidyBuffersShare = 16
 )
@@ -234,7 +234,7 @@ func (ix *Index) isWorthMerging(s *segment) bool {
 	return s.deadShare() > 0.5
 }
 
-// hasGarbage reports whether a segment is worth a merge that would release more than so many bytes.
+// hasGarbage reports whether a segment is worth a merge that would release more than the given bytes.
 func (ix *Index) hasGarbage(s *segment, bytes int64) bool {
 	return ix.isWorthMerging(s) && float64(s.usage.bytes)*s.deadShare() > float64(bytes)
 }
@@ -256,14 +256,15 @@ func (ix *Index) changed(s *segment) {
 	if limit == 0 || s != ix.openSegment() {
 		return
 	}
-	if s.usage.bytes > limit/journalShare || ix.hasGarbage(s, limit/garbageShare) || ix.isCrowded(buffersShare) {
+	full := s.usage.bytes > limit/writeBufferShare
+	if full || ix.hasGarbage(s, limit/garbageShare) || ix.buffersExceed(buffersShare) {
 		ix.seal(newSegment(len(ix.schema.Fields)))
 	}
 }
 
-// isCrowded reports whether the write buffer should be flushed because those of all indexes together exceed one part in
-// share of the memory limit. It needs the lock.
-func (ix *Index) isCrowded(share int64) bool {
+// buffersExceed reports whether the write buffer should be flushed because those of all indexes together exceed one
+// part in share of the memory limit. It needs the lock.
+func (ix *Index) buffersExceed(share int64) bool {
 	a := ix.accounting.account.Load()
 	if a == nil || ix.openSegment().usage.buffered == 0 {
 		return false

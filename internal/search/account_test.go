@@ -131,7 +131,7 @@ func TestWriteBuffersShareLimit(t *testing.T) {
 		putText(t, indexes[i%len(indexes)], fmt.Sprint(i), fmt.Sprint("a", i, " b", i, " c", i, " d", i))
 	}
 	small := int64(len(indexes)) * minBuffer
-	if got := buffers(); got > limit/buffersShare+limit/journalShare+small {
+	if got := buffers(); got > limit/buffersShare+limit/writeBufferShare+small {
 		t.Errorf("the write buffers have %d bytes", got)
 	}
 	for _, ix := range indexes {

@@ -339,7 +339,7 @@ func (ix *Index) Tidy(now time.Time) {
 	large := s.len() >= manyOpen || s.journal.bytes()+s.journal.tokens.bytes() >= largeJournal
 	atRest := now.Sub(ix.rest.since) >= restsAfter
 	worthIt := atRest && (large || ix.hasGarbage(s, minGarbageAtRest))
-	if worthIt || ix.isCrowded(tidyBuffersShare) || ix.isNearLimit() && ix.hasGarbage(s, minGarbageNearLimit) {
+	if worthIt || ix.buffersExceed(tidyBuffersShare) || ix.isNearLimit() && ix.hasGarbage(s, minGarbageNearLimit) {
 		ix.seal(newSegment(len(ix.schema.Fields)))
 	}
 }

@@ -12,8 +12,8 @@ type Node struct {
 	Entries  map[Key]Entry // only Reconcile needs them
 }
 
-// flushedEverywhere returns the version up to which all masters with slots have voted to drop the entries.
-func flushedEverywhere(nodes []Node) Version {
+// flushedOnAll returns the version up to which all masters with slots have voted to drop the entries.
+func flushedOnAll(nodes []Node) Version {
 	var votes []Version
 	for _, n := range nodes {
 		if n.HasSlots {
@@ -30,12 +30,12 @@ func flushedEverywhere(nodes []Node) Version {
 func InSync(nodes []Node) bool {
 	first := nodes[0]
 	differs := func(n Node) bool { return n.Digest() != first.Digest() || n.Horizon != first.Horizon }
-	return !slices.ContainsFunc(nodes, differs) && flushedEverywhere(nodes) <= first.Horizon
+	return !slices.ContainsFunc(nodes, differs) && flushedOnAll(nodes) <= first.Horizon
 }
 
 // Flushing reports whether a client seems to be in the middle of flushing all masters.
 func Flushing(nodes []Node) bool {
-	everywhere := flushedEverywhere(nodes)
+	everywhere := flushedOnAll(nodes)
 	return slices.ContainsFunc(nodes, func(n Node) bool {
 		return n.HasSlots && n.JustFlushed && n.Flushed > everywhere
 	})
@@ -58,7 +58,7 @@ func Reconcile(nodes []Node) []Repair {
 	if len(sources) == 0 {
 		sources = nodes
 	}
-	flushed := flushedEverywhere(nodes)
+	flushed := flushedOnAll(nodes)
 	horizon := flushed
 	for _, n := range sources {
 		horizon = max(horizon, n.Horizon)

@@ -17,7 +17,7 @@ func (e *Expression) Evaluate(values []Value) (Value, error) {
 
 // Matches evaluates the expression as the FILTER of an index. Unlike in a query, a property without a value is false
 // as an operand of && and ||, and so is any comparison with it, even !=. If the expression fails in any other way, it
-// does not match either. The only error is that of the budget.
+// does not match either. It fails only if the budget is exhausted.
 func (e *Expression) Matches(values []Value) (bool, error) {
 	b := budgetFor(values)
 	v, err := e.evaluate(&scope{values: values, budget: &b, missingIsFalse: true})

@@ -108,7 +108,7 @@ func (s *Search) broadcastSettled(o change) (resp.Value, error) {
 	}
 }
 
-// broadcast runs a command on all masters. The reply is that of the owner of slot 0.
+// broadcast runs a command on all masters. It returns the reply from the owner of slot 0.
 func (s *Search) broadcast(o change) (resp.Value, error) {
 	s.ordering.Lock() // overlapping changes would each need a full reconciliation
 	defer s.ordering.Unlock()

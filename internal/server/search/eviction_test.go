@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/race"
 	"vermilion/internal/resp"
 	"vermilion/internal/server/search"
 	"vermilion/internal/server/servertest"
@@ -53,9 +52,6 @@ func TestCacheReachesSteadyState(t *testing.T) {
 	const room, batch = 1 << 20, 50 // bytes beside those of an empty server; writes
 	for _, kind := range cacheKinds {
 		t.Run(kind.name, func(t *testing.T) {
-			if race.Enabled && kind.name == "FLAT" {
-				t.Skip("slow, and HNSW runs the same code")
-			}
 			c, r := servertest.Start(t, 1).Dial(), rand.New(rand.NewPCG(1, 1))
 			c.Want("FT.CREATE i SCHEMA f "+kind.field, "OK")
 			empty := infoNumber(c, "used_memory")

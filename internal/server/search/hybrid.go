@@ -266,7 +266,7 @@ func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 	return h, err
 }
 
-// completeSteps adds the steps that are implied. The rows of a cursor are those of one subquery, which only LOAD
+// completeSteps adds the steps that are implied. The rows of a cursor come from one subquery, which only LOAD
 // applies to.
 func (h *hybrid) completeSteps() {
 	if h.steps.Cursor != nil {

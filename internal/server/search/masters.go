@@ -27,7 +27,7 @@ import (
 
 // master is another master of the cluster, or this one, as the others reach it.
 type master struct {
-	id, address string // the address is that of its bus
+	id, address string // address has the port of the cluster bus
 	hasSlots    bool
 	tls         bool
 	leads       bool // it serves slot 0, and therefore runs each change of definitions first

@@ -18,7 +18,7 @@ func (s *Search) Refill() {
 	s.refill(s.indexes)
 }
 
-// refill has some indexes begin anew. Searches wait until they are complete.
+// refill rebuilds indexes from the keys. Searches wait until they are complete.
 func (s *Search) refill(indexes []*index) {
 	editions := map[*edition]*index{}
 	for _, ix := range indexes {

@@ -63,7 +63,7 @@ type Search struct {
 	ordering sync.Mutex // see broadcast
 	agreeing sync.Mutex // see reconcile
 	checking sync.Mutex // see checkCatalogs
-	expiring sync.Mutex // see expireEverywhere
+	expiring sync.Mutex // see broadcastExpiry
 	turning  sync.Mutex // see turnOverSoon
 }
 

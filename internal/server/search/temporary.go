@@ -107,7 +107,7 @@ func (s *Search) removeExpired(w *keyspace.Worker, expired []*index) {
 		return
 	}
 	if s.Slots != nil && s.Slots.Shared {
-		s.expireEverywhere(expired)
+		s.broadcastExpiry(expired)
 		return
 	}
 	s.stampUnversioned()
@@ -126,8 +126,8 @@ func (s *Search) removeExpired(w *keyspace.Worker, expired []*index) {
 	}
 }
 
-// expireEverywhere starts to drop indexes on all masters, unless that is in progress. Inside the gate.
-func (s *Search) expireEverywhere(expired []*index) {
+// broadcastExpiry starts to drop indexes on all masters, unless that is in progress. Inside the gate.
+func (s *Search) broadcastExpiry(expired []*index) {
 	if !s.expiring.TryLock() {
 		return
 	}

@@ -47,7 +47,7 @@ func (g *Graph) bridge(s *searcher, n Node, level int) {
 	}
 	unbridged := near
 	if level == 0 {
-		if heir := s.view.linkedTwin(n); heir != 0 {
+		if heir := s.view.linkedDuplicate(n); heir != 0 {
 			unbridged = g.inherit(s.view, heir, slices.Clone(near))
 		}
 	}

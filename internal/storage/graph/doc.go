@@ -17,7 +17,7 @@
 // linked with another. Nothing is marked as deleted and cleaned up later, and a graph whose vectors were all replaced
 // twice answers as well as before. Redis refuses files in which a link has no counterpart.
 //
-// Identical vectors form a chain that counts as one node (twins.go).
+// Identical vectors form a chain that counts as one node (duplicates.go).
 //
 // A new vector is found at once, because searches look at all that wait, but it is linked later (Link), by whoever has
 // time. That takes as long as two searches. Who adds vectors faster than that has to wait (Crowded).

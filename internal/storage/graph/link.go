@@ -93,11 +93,11 @@ func (s *searcher) link(g *Graph, n Node, effort int) {
 			s.walkQuickly(l, effort)
 			s.chosen[l] = s.choose(s.chosen[l], n, l)
 		}
-		twin := Node(0)
+		duplicate := Node(0)
 		if !s.exhaustive {
-			twin = s.queuedTwin(n)
+			duplicate = s.queuedDuplicate(n)
 		}
-		done = g.connectAll(s, n, twin, level, top)
+		done = g.connectAll(s, n, duplicate, level, top)
 	}
 }
 
@@ -115,7 +115,7 @@ type choice struct {
 // Vectors that are the same as n but for rounding show no direction. They get few links and drive nobody away; else a
 // thousand of them would know each other only, and a search that comes there would not get out again.
 func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
-	most, twins := s.view.options.Links, 0
+	most, duplicates := s.view.options.Links, 0
 	if level == 0 {
 		most += most / 2
 	}
@@ -128,14 +128,14 @@ func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
 		if m == n {
 			continue
 		}
-		if s.view.areTwins(own, c) {
-			if links := s.view.links(m, level); twins < most/3 && degree(links) < len(links) {
+		if s.view.areDuplicates(own, c) {
+			if links := s.view.links(m, level); duplicates < most/3 && degree(links) < len(links) {
 				chosen = append(chosen, choice{c, 0})
-				twins++
+				duplicates++
 			}
 			continue
 		}
-		if !s.exhaustive && s.hasNearer(m, c, chosen[twins:]) {
+		if !s.exhaustive && s.hasNearer(m, c, chosen[duplicates:]) {
 			continue
 		}
 		if victim, ok := s.makeRoom(m, c, level, s.view.options.Links/2); ok {
@@ -151,8 +151,8 @@ func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
 // rounding is more than what two ways to compute an angle differ by.
 const rounding = 1e-6
 
-// areTwins says whether a node at some distance has the vector of another one, which is so far from itself.
-func (v *view) areTwins(own float32, c candidate) bool {
+// areDuplicates says whether a node at some distance has the vector of another one, which is so far from itself.
+func (v *view) areDuplicates(own float32, c candidate) bool {
 	switch d := c.distance(); v.options.Metric {
 	case L2:
 		return d == 0
@@ -195,9 +195,9 @@ func (s *searcher) makeRoom(m Node, than candidate, level, enough int) (victim N
 	return worst.node(), worst != 0
 }
 
-// connectAll links a node with its twin if it has one, or else with those that were chosen for it. It says no if
+// connectAll links a node with its duplicate if it has one, or else with those that were chosen for it. It says no if
 // another search is needed, because the graph had no links when that for the node began.
-func (g *Graph) connectAll(s *searcher, n, twin Node, own, top int) (done bool) {
+func (g *Graph) connectAll(s *searcher, n, duplicate Node, own, top int) (done bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s.refresh(g)
@@ -209,7 +209,7 @@ func (g *Graph) connectAll(s *searcher, n, twin Node, own, top int) (done bool) 
 	if entry != 0 && top < 0 {
 		return false
 	}
-	if twin != 0 && s.view.isUnlinked(n) && g.chain(s, n, twin) {
+	if duplicate != 0 && s.view.isUnlinked(n) && g.chain(s, n, duplicate) {
 		own = 0
 	} else {
 		for level, near := range s.chosen {

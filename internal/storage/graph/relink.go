@@ -270,7 +270,7 @@ func (r *relinking) fetch(v *view) {
 }
 
 // decide ends what Postpone began. Vectors that have lost more than half of their links, with neighbours that are no
-// more, wait for others. So do those that had only two and have lost one: a chain of twins is broken there.
+// more, wait for others. So do those that had only two and have lost one: a chain of duplicates is broken there.
 func (r *relinking) decide() (complete int) {
 	for r.g.postponed.Load() != 0 {
 		complete += r.decideSome()

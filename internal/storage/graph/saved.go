@@ -107,10 +107,10 @@ func (f *Frozen) link(s *searcher, n Node) {
 	}
 }
 
-// chain links a node that waited with the last twin that was settled before it, and reports whether there is one.
+// chain links a node that waited with the last duplicate that was settled before it, and reports whether there is one.
 func (f *Frozen) chain(v *view, n Node) bool {
 	for _, m := range slices.Backward(f.late[:f.settled]) {
-		if v.isTwin(n, m) {
+		if v.isDuplicate(n, m) {
 			f.g.mu.Lock()
 			defer f.g.mu.Unlock()
 			own, theirs := f.keep(n), f.keep(m)

@@ -192,7 +192,7 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 		return false
 	}
 	s.admit(k, accept)
-	s.admitTwins(k, accept)
+	s.admitDuplicates(k, accept)
 	return len(s.hits) >= min(k, g.Len())
 }
 

@@ -30,8 +30,8 @@ type searcher struct {
 	pause   func()                 // called now and then during long work; may be nil
 	chosen  [maxLevel + 1][]choice // by level: neighbours for the node that is being linked
 
-	twins      []Node // that the walk has kept out of its queue: see twins.go
-	exhaustive bool   // the graph is so small that the node is linked with all others, twins included
+	duplicates []Node // that the walk has kept out of its queue: see duplicates.go
+	exhaustive bool   // the graph is so small that the node is linked with all others, duplicates included
 
 	remembers bool        // the walk fills met
 	met       []candidate // all nodes that it has measured
@@ -147,7 +147,7 @@ func (s *searcher) forget() {
 			s.marks[n/64] = 0
 		}
 	}
-	s.seen, s.twins = s.seen[:0], s.twins[:0]
+	s.seen, s.duplicates = s.seen[:0], s.duplicates[:0]
 }
 
 func (s *searcher) hasSeen(n Node) bool { return s.marks[n/64]>>(n%64)&1 != 0 }

@@ -143,8 +143,8 @@ func (s *searcher) enqueue(nodes []Node, distances []float32, effort int) (first
 		}
 		at := rank(queue, c)
 		isTie := at > 0 && queue[at-1]>>32 == c>>32 || at < len(queue) && queue[at]>>32 == c>>32
-		if isTie && !s.exhaustive && s.hasTwinAround(c, at) {
-			s.setAside(c)
+		if isTie && !s.exhaustive && s.hasDuplicateAround(c, at) {
+			s.postponeDuplicate(c)
 			continue
 		}
 		if len(queue) >= effort && c>>32 == queue[effort-1]>>32 {

@@ -18,10 +18,10 @@ func TestIdenticalVectors(t *testing.T) {
 				centre[i] += x / size
 			}
 		}
-		var twins []Node
+		var duplicates []Node
 		for i, v := range vectors {
 			if i%every == 0 {
-				twins = append(twins, g.Add(Floats(centre)))
+				duplicates = append(duplicates, g.Add(Floats(centre)))
 			} else {
 				g.Add(Floats(v))
 			}
@@ -39,18 +39,18 @@ func TestIdenticalVectors(t *testing.T) {
 				t.Errorf("%+v: %d of 100 searches miss the nearest vector", o, missed)
 			}
 			hits := g.Search(nil, Floats(centre), 50, 50, nil)
-			if len(hits) != 50 || !slices.Contains(twins, hits[49].Node) {
+			if len(hits) != 50 || !slices.Contains(duplicates, hits[49].Node) {
 				t.Errorf("%+v: the search for the copies finds %v", o, hits)
 			}
-			wanted := twins[len(twins)/2]
-			accept := func(n Node) bool { return n == wanted || !slices.Contains(twins, n) }
+			wanted := duplicates[len(duplicates)/2]
+			accept := func(n Node) bool { return n == wanted || !slices.Contains(duplicates, n) }
 			if hits := g.Search(nil, Floats(centre), 1, 32, accept); hits[0].Node != wanted {
 				t.Errorf("%+v: the search for one copy finds %v", o, hits)
 			}
-			for _, n := range twins[:len(twins)/2] {
+			for _, n := range duplicates[:len(duplicates)/2] {
 				g.Delete(n)
 			}
-			twins = twins[len(twins)/2:]
+			duplicates = duplicates[len(duplicates)/2:]
 		}
 		g.Close()
 	}
