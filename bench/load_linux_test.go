@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

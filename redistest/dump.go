@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // Dump is all data as commands that would make it, sorted by database and key: to look at, or to compare. Times to live

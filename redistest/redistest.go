@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/server"
-	"vermilion/internal/server/ports"
+	"vermilion/internal/server/listen"
 )
 
 // Server is a server in this process. Its methods may be called by any goroutine.
@@ -120,7 +120,7 @@ func (s *Server) startAnywhere(config []string) error {
 		}
 		ln.Close()
 		s.config = fmt.Sprintf(defaults, ln.Addr().(*net.TCPAddr).Port) + strings.Join(config, "\n")
-		var taken *ports.ListenError
+		var taken *listen.ListenError
 		if err = s.start(); err == nil || tries == 10 || !errors.As(err, &taken) {
 			return err
 		}

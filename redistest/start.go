@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 	"vermilion/internal/server"
 )
 

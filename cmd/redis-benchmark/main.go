@@ -6,10 +6,10 @@ import (
 	"os/signal"
 	"syscall"
 
-	"vermilion/internal/loadgen"
+	"vermilion/internal/tools/benchmark"
 )
 
 func main() {
 	signal.Ignore(syscall.SIGHUP) // a long run outlives its terminal
-	os.Exit(loadgen.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(benchmark.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // TestLoadPerCPU wants the same number of requests for no more CPU time than the real redis-benchmark needs. Which

@@ -5,8 +5,8 @@ import (
 	"io"
 	"os"
 
-	"vermilion/internal/check/aof"
-	"vermilion/internal/check/rdb"
+	"vermilion/internal/tools/check/aof"
+	"vermilion/internal/tools/check/rdb"
 )
 
 func main() {

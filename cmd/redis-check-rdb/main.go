@@ -4,7 +4,7 @@ package main
 import (
 	"os"
 
-	"vermilion/internal/check/rdb"
+	"vermilion/internal/tools/check/rdb"
 )
 
 func main() { os.Exit(rdb.Main(os.Args[0], os.Args[1:], os.Stdout, os.Stderr)) }

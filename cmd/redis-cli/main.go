@@ -4,8 +4,8 @@ package main
 import (
 	"os"
 
-	"vermilion/internal/cli"
-	"vermilion/internal/process"
+	"vermilion/internal/base/process"
+	"vermilion/internal/tools/cli"
 )
 
 func main() {

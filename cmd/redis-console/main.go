@@ -4,7 +4,7 @@ package main
 import (
 	"os"
 
-	"vermilion/internal/console"
+	"vermilion/internal/tools/console"
 )
 
 func main() { os.Exit(console.Main(os.Args[1:], os.Stdout, os.Stderr)) }

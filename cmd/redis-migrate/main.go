@@ -4,7 +4,7 @@ package main
 import (
 	"os"
 
-	"vermilion/internal/migrate"
+	"vermilion/internal/tools/migrate"
 )
 
 func main() { os.Exit(migrate.Main(os.Args[1:], os.Stdout, os.Stderr)) }

@@ -5,8 +5,8 @@ package main
 import (
 	"os"
 
-	"vermilion/internal/node"
-	"vermilion/internal/process"
+	"vermilion/internal/base/process"
+	"vermilion/internal/server/node"
 )
 
 func main() {

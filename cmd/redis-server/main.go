@@ -11,8 +11,8 @@ package main
 import (
 	"os"
 
-	"vermilion/internal/node"
-	"vermilion/internal/process"
+	"vermilion/internal/base/process"
+	"vermilion/internal/server/node"
 )
 
 func main() {

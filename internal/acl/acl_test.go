@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/testutil/campaign"
 )
 
 // may asks for a command line.

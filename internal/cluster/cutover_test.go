@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // migrateAtRandom starts some migrations at the same time.

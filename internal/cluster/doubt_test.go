@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // A master that stood still takes no write that its successor does not get, whether the successor is there already, is

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/sim"
+	"vermilion/internal/testutil/sim"
 )
 
 // largeWorld simulates clusters of up to a thousand nodes. Unlike world it has no disks and no replication, and it

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // seeds calls test for each world of a campaign whose full size is worlds.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/sim"
+	"vermilion/internal/testutil/sim"
 )
 
 // world is a cluster on simulated machines: masters first, then their replicas.

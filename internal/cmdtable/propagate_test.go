@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // effects has for each row with a propagation rule some lines, the last of which is the command. Their keys

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"strings"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // WriteInfo appends the row as COMMAND and COMMAND INFO show it: ten elements, the last being the rows of

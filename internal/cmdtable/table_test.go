@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // everyRow calls f for all rows, subcommands and those of Sentinels included.

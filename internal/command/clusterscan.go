@@ -7,7 +7,7 @@ import (
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/num"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // ClusterScan is CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot], on a node of a cluster. It

@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
 )

@@ -5,9 +5,9 @@ import (
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
-	"vermilion/internal/filter"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
+	"vermilion/internal/types/probabilistic"
 )
 
 var filterHandlers = Handlers{
@@ -97,7 +97,7 @@ func (c *Ctx) cmsIsNew() bool {
 }
 
 func (c *Ctx) makeCMS(width, depth uint64) {
-	size, ok := filter.CountMinSize(width, depth)
+	size, ok := probabilistic.CountMinSize(width, depth)
 	if !ok || c.MustFit() && !c.DB.HasRoom(c.Keys[0], size) {
 		c.Error(errCMSSize)
 		return
@@ -107,7 +107,7 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 	}
 	a := c.DB.Arena(c.Keys[0])
 	e := c.DB.Add(c.W, c.Keys[0], entry.CountMin, entry.Own, types.NewObject(a, size))
-	filter.MakeCountMin(types.Object(a, e), width, depth)
+	probabilistic.MakeCountMin(types.Object(a, e), width, depth)
 	c.changedQuietly()
 	c.OK()
 }
@@ -119,7 +119,7 @@ func (c *Ctx) changedQuietly() {
 }
 
 // cms is the sketch in an entry of c.Keys[i]. If there is none, the error is the reply.
-func (c *Ctx) cms(i int, e entry.Entry) (s filter.CountMin, ok bool) {
+func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
 	if e, ok = c.typed(e, entry.CountMin); !ok {
 		return nil, false
 	}
@@ -131,7 +131,7 @@ func (c *Ctx) cms(i int, e entry.Entry) (s filter.CountMin, ok bool) {
 }
 
 // writeCMS is the sketch at c.Keys[0], and what must be told before its bytes change.
-func (c *Ctx) writeCMS() (s filter.CountMin, changing func(from, to int), ok bool) {
+func (c *Ctx) writeCMS() (s probabilistic.CountMin, changing func(from, to int), ok bool) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	s, ok = c.cms(0, e)
 	return s, func(from, to int) { types.Changing(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
@@ -141,7 +141,7 @@ func (c *Ctx) writeCMS() (s filter.CountMin, changing func(from, to int), ok boo
 const freeCMSDepth = 256
 
 // chargeHashes charges hashing the arguments once for each row of a sketch, and reports whether the budget still holds.
-func (c *Ctx) chargeHashes(s filter.CountMin) bool {
+func (c *Ctx) chargeHashes(s probabilistic.CountMin) bool {
 	if s.Depth() <= freeCMSDepth {
 		return true
 	}
@@ -256,7 +256,7 @@ func cmsMerge(c *Ctx) {
 	if !ok {
 		return
 	}
-	from, weights := make([]filter.CountMin, n), make([]int64, n)
+	from, weights := make([]probabilistic.CountMin, n), make([]int64, n)
 	for i := range from {
 		weights[i] = 1
 		if first != 0 {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // keyCommands makes random commands on few keys of a few databases. No key expires during the test.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // TestNearestOfMany: COUNT replies the first of what would be there without it, also where some are equally far.

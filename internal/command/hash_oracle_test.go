@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // asSent is a reply of the oracle as it came over the wire.

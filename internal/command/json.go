@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 
 	"vermilion/internal/base/budget"
-	"vermilion/internal/json"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
+	"vermilion/internal/types/json"
 )
 
 var jsonHandlers = Handlers{

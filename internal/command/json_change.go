@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/json"
+	"vermilion/internal/types/json"
 )
 
 // jsonChange is a command that changes parts of one kind.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"vermilion/internal/base/budget"
-	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/types/json"
 )
 
 // jsonAssignment is one key, path and value of JSON.MSET.

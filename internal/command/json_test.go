@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"vermilion/internal/base/budget"
-	"vermilion/internal/json"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/types/json"
 )
 
 // TestJSONAnswers: documents are answered as by RedisJSON 8.8.

@@ -5,10 +5,10 @@ import (
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/config"
-	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
+	"vermilion/internal/types/json"
 )
 
 // writeDocument is the document at c.Keys[0], nil if there is none, with its entry. If it is another value, the error

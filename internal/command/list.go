@@ -6,7 +6,7 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )

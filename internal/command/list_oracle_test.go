@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // listCommands makes random commands on few keys with few elements, so that they meet.

@@ -5,7 +5,7 @@ import (
 	"vermilion/internal/base/glob"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/storage/entry"
 )
 

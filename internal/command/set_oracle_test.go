@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // setCommands makes random commands on few keys and members, so that they meet.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // sortCommands makes random SORT commands.

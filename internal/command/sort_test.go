@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 func TestSort(t *testing.T) {

@@ -3,7 +3,7 @@ package command
 import (
 	"math"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/types"
 )
 

@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"vermilion/internal/config"
-	"vermilion/internal/json"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/types/json"
 )
 
 // ttlOption is what a SET or GETEX does to the key's expiry. Only one kind may be given, but it may be repeated.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"vermilion/internal/cmdtable"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // FuzzStringCommands runs any words as commands on strings and bitmaps: each must reply exactly once. Lines are

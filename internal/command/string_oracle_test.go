@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // TestStringsAgainstRedis sends random commands on strings and bitmaps, right and wrong ones, to Redis and to the

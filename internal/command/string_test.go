@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/testutil/campaign"
 )
 
 // session runs pairs of a command line and its reply.

@@ -6,9 +6,9 @@ import (
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search/suggest"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
+	"vermilion/internal/types/suggest"
 )
 
 var suggestionHandlers = Handlers{

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/types"
+	"vermilion/internal/vector/hnsw"
 )
 
 var vectorSetHandlers = Handlers{
@@ -48,7 +48,7 @@ const (
 )
 
 // codeNames are what vector sets call their codes.
-var codeNames = [...]string{graph.FP32: "f32", graph.Q8: "int8", graph.BIN: "bin"}
+var codeNames = [...]string{hnsw.FP32: "f32", hnsw.Q8: "int8", hnsw.BIN: "bin"}
 
 // vectorSet is the vector set at c.Keys[0], for reading. there is false if there is none; ok is false if the error that
 // it is another value was the reply.
@@ -69,7 +69,7 @@ func (c *Ctx) vectorSetIn(e entry.Entry, ok bool) (s types.VectorSet, there, _ b
 }
 
 // vectorElement is what most commands begin with: the set at c.Keys[0] and the node of the element, argument 2.
-func (c *Ctx) vectorElement() (s types.VectorSet, n graph.Node, there, ok bool) {
+func (c *Ctx) vectorElement() (s types.VectorSet, n hnsw.Node, there, ok bool) {
 	s, there, ok = c.vectorSet()
 	if there {
 		n, there = s.Node(c.Args[2])
@@ -78,7 +78,7 @@ func (c *Ctx) vectorElement() (s types.VectorSet, n graph.Node, there, ok bool) 
 }
 
 // vectorElementOrNull is vectorElement for commands that reply null where there is no element. ok says that there is.
-func (c *Ctx) vectorElementOrNull() (s types.VectorSet, n graph.Node, ok bool) {
+func (c *Ctx) vectorElementOrNull() (s types.VectorSet, n hnsw.Node, ok bool) {
 	s, n, there, ok := c.vectorElement()
 	if ok && !there {
 		c.Null()
@@ -151,7 +151,7 @@ func (c *Ctx) finite(v []float32) bool {
 
 // vectorOptions are those of VADD.
 type vectorOptions struct {
-	graph.Options
+	hnsw.Options
 	effort     int // EF, which counts for this vector only; 0: the usual one
 	reduce     int // to so many dimensions; 0: not at all
 	attributes []byte
@@ -233,7 +233,7 @@ func (c *Ctx) ReduceAhead() {
 
 // readVectorOptions reads the options that begin with argument i. If one is wrong, the error is the reply.
 func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
-	o.Code, o.Links = graph.Q8, 16
+	o.Code, o.Links = hnsw.Q8, 16
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
 		switch {
@@ -252,11 +252,11 @@ func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
 			i++
 			o.attributes = c.Args[i]
 		case c.Is(i, "noquant"):
-			o.Code = graph.FP32
+			o.Code = hnsw.FP32
 		case c.Is(i, "bin"):
-			o.Code = graph.BIN
+			o.Code = hnsw.BIN
 		case c.Is(i, "q8"):
-			o.Code = graph.Q8
+			o.Code = hnsw.Q8
 		default:
 			c.Error(errVectorOption)
 			return false
@@ -408,19 +408,19 @@ func vemb(c *Ctx) {
 	}
 	code := g.Options().Code
 	raw, scale := g.Raw(nil, n)
-	c.Array(3 + int(code&graph.Q8))
+	c.Array(3 + int(code&hnsw.Q8))
 	c.Status(codeNames[code])
 	c.Writer.Bulk(raw)
 	c.Double(float64(g.Norm(n)))
-	if code == graph.Q8 {
+	if code == hnsw.Q8 {
 		c.Double(float64(scale))
 	}
 }
 
 // vectorOf is the vector of an element as it was added, as far as the set knows it.
-func vectorOf(g *graph.Graph, n graph.Node) []float32 {
+func vectorOf(g *hnsw.Graph, n hnsw.Node) []float32 {
 	v := g.Vector(nil, n)
-	if g.Options().Code != graph.BIN {
+	if g.Options().Code != hnsw.BIN {
 		norm := g.Norm(n)
 		for i := range v {
 			v[i] *= norm
@@ -484,7 +484,7 @@ func vlinks(c *Ctx) {
 	}
 	g := s.Graph()
 	s.Link() // any element that still waits may become a neighbour of this one
-	var near []graph.Node
+	var near []hnsw.Node
 	c.Array(g.Level(n) + 1)
 	for level := g.Level(n); level >= 0; level-- {
 		near = g.Neighbours(near[:0], n, level)

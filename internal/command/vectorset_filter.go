@@ -3,9 +3,9 @@ package command
 import (
 	"math/bits"
 
-	"vermilion/internal/expr"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/types"
+	"vermilion/internal/vector/filter"
+	"vermilion/internal/vector/hnsw"
 )
 
 // How a search with a filter goes depends on how many elements match. To look at each of a few thousand is quick, and
@@ -18,8 +18,8 @@ const (
 )
 
 // search finds the nearest elements. It needs no lock.
-func (q *similar) search(look *types.VectorSearch) []graph.Hit {
-	g, to := look.Graph(), graph.Floats(q.to)
+func (q *similar) search(look *types.VectorSearch) []hnsw.Hit {
+	g, to := look.Graph(), hnsw.Floats(q.to)
 	if q.filter == nil {
 		if q.exact {
 			return g.Exact(nil, to, q.count, nil)
@@ -44,7 +44,7 @@ func (q *similar) search(look *types.VectorSearch) []graph.Hit {
 
 // searchFew is for a client that wants only some of the nearest elements to be looked at, fewer than any search meets.
 // Redis stops there whatever FILTER-EF is; here a larger one makes no difference, because no match is missed.
-func (q *similar) searchFew(look *types.VectorSearch, to []byte) (hits []graph.Hit) {
+func (q *similar) searchFew(look *types.VectorSearch, to []byte) (hits []hnsw.Hit) {
 	for _, h := range look.Graph().Search(nil, to, q.filterEF, q.effort, nil) {
 		if a := look.Attributes(h.Node); len(hits) < q.count && len(a) != 0 && q.matcher.Match(a) {
 			hits = append(hits, h)
@@ -58,21 +58,21 @@ func (q *similar) scan(look *types.VectorSearch) *scanned {
 	if q.columns == nil {
 		return nil
 	}
-	attributes := func(row int) []byte { return look.Attributes(graph.Node(row)) }
-	s, _ := expr.NewScan(q.matcher, q.columns, attributes) // there are columns only if it can
+	attributes := func(row int) []byte { return look.Attributes(hnsw.Node(row)) }
+	s, _ := filter.NewScan(q.matcher, q.columns, attributes) // there are columns only if it can
 	words := look.Places()/64 + 1
 	return &scanned{Scan: s, of: look.Graph(), words: make([]uint64, words), known: make([]bool, words)}
 }
 
 // matches is a function that says which nodes match, and whether these are so few that each should be looked at.
-func (q *similar) matches(look *types.VectorSearch) (accept func(n graph.Node) bool, few bool) {
-	accept = func(n graph.Node) bool {
+func (q *similar) matches(look *types.VectorSearch) (accept func(n hnsw.Node) bool, few bool) {
+	accept = func(n hnsw.Node) bool {
 		a := look.Attributes(n)
 		return len(a) != 0 && q.matcher.Match(a)
 	}
 	found, step := 0, max(look.Places()/sampledNodes, 1)
 	for n := 0; n < look.Places(); n += step {
-		if accept(graph.Node(n)) {
+		if accept(hnsw.Node(n)) {
 			found++
 		}
 	}
@@ -81,13 +81,13 @@ func (q *similar) matches(look *types.VectorSearch) (accept func(n graph.Node) b
 
 // scanned are the matches as far as somebody has asked for them, 64 nodes in a word.
 type scanned struct {
-	*expr.Scan
-	of    *graph.Graph
+	*filter.Scan
+	of    *hnsw.Graph
 	words []uint64
 	known []bool
 }
 
-func (m *scanned) accept(n graph.Node) bool {
+func (m *scanned) accept(n hnsw.Node) bool {
 	return int(n)/64 < len(m.words) && m.word(int(n)/64)>>(n%64)&1 != 0
 }
 
@@ -99,13 +99,13 @@ func (m *scanned) word(i int) uint64 {
 }
 
 // nodes are all that match.
-func (m *scanned) nodes() (all []graph.Node) {
+func (m *scanned) nodes() (all []hnsw.Node) {
 	for i := range m.words {
 		if i%64 == 0 && m.of.Closed() {
 			break
 		}
 		for word := m.word(i); word != 0; word &= word - 1 {
-			all = append(all, graph.Node(64*i+bits.TrailingZeros64(word)))
+			all = append(all, hnsw.Node(64*i+bits.TrailingZeros64(word)))
 		}
 	}
 	return all

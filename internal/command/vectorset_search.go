@@ -8,11 +8,11 @@ import (
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
-	"vermilion/internal/expr"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/types"
+	"vermilion/internal/vector/filter"
+	"vermilion/internal/vector/hnsw"
 )
 
 const (
@@ -40,9 +40,9 @@ type similar struct {
 	scores     bool
 	attributes bool
 	exact      bool
-	filter     *expr.Program  // nil: all elements will do
-	matcher    *expr.Matcher  // of filter
-	columns    []*expr.Column // of its fields; nil: there are too many, or they are of no use
+	filter     *filter.Program  // nil: all elements will do
+	matcher    *filter.Matcher  // of filter
+	columns    []*filter.Column // of its fields; nil: there are too many, or they are of no use
 }
 
 // vsim is VSIM key ELE element|FP32 blob|VALUES n x ... [options].
@@ -83,7 +83,7 @@ func vsim(c *Ctx) {
 
 // chargeFilter charges running a filter, which may be nil, on each element, and reports whether the budget still holds.
 // That is the worst case; it is charged in advance because the search may go on after the handler has returned.
-func (c *Ctx) chargeFilter(filter *expr.Program, s types.VectorSet) bool {
+func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 	if filter == nil {
 		return true
 	}
@@ -178,7 +178,7 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 			if !c.budget.Parse(len(c.Args[i])) {
 				return false
 			}
-			p, err := expr.Compile(c.Args[i])
+			p, err := filter.Compile(c.Args[i])
 			if err != nil {
 				c.Error("ERR " + err.Error())
 				return false
@@ -230,7 +230,7 @@ type Search struct {
 
 	query similar
 	look  types.VectorSearch
-	hits  []graph.Hit
+	hits  []hnsw.Hit
 }
 
 // Run searches. It must be called once, by any goroutine, and soon: the set can't be freed before.
@@ -254,7 +254,7 @@ func (q *similar) isLong(s types.VectorSet) bool {
 // findSimilar searches without the lock if it may take a while, so that others can use the key, and the shard, at the
 // same time. It returns the set in which the hits are now; ok is false if there is nothing to be replied: the error
 // that the key has got another type was the reply, or VSIM is to run once more.
-func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, hits []graph.Hit, ok bool) {
+func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, hits []hnsw.Hit, ok bool) {
 	q.count = min(q.count, s.Len())
 	switch q.recall {
 	case 0:
@@ -293,7 +293,7 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, h
 
 // hitsNow are the hits of a search that had no lock, corrected by what has changed meanwhile. If that leaves too few
 // elements, or if the key or the element of ELE has another value, it searches once more under the lock.
-func (q *similar) hitsNow(s types.VectorSet, done *Search) []graph.Hit {
+func (q *similar) hitsNow(s types.VectorSet, done *Search) []hnsw.Hit {
 	switch same, unchanged := s.SeenBy(&done.look); {
 	case unchanged:
 		return done.hits
@@ -307,7 +307,7 @@ func (q *similar) hitsNow(s types.VectorSet, done *Search) []graph.Hit {
 	return q.searchLocked(s)
 }
 
-func (q *similar) searchLocked(s types.VectorSet) []graph.Hit {
+func (q *similar) searchLocked(s types.VectorSet) []hnsw.Hit {
 	q.takeColumns(s)
 	look := s.Search()
 	defer look.End()
@@ -324,20 +324,20 @@ func (q *similar) takeColumns(s types.VectorSet) {
 
 // correct brings hits up to date with a set that has changed. It says false if there may be others in place of those
 // that have gone.
-func (q *similar) correct(s types.VectorSet, hits []graph.Hit) (now []graph.Hit, enough bool) {
+func (q *similar) correct(s types.VectorSet, hits []hnsw.Hit) (now []hnsw.Hit, enough bool) {
 	now = hits[:0]
 	for _, h := range hits {
 		_, attributes, there := s.Element(h.Node)
 		if there && (q.filter == nil || q.matcher.Match(attributes)) {
-			now = append(now, graph.Hit{Node: h.Node, Distance: s.Graph().Distance(h.Node, graph.Floats(q.to))})
+			now = append(now, hnsw.Hit{Node: h.Node, Distance: s.Graph().Distance(h.Node, hnsw.Floats(q.to))})
 		}
 	}
-	slices.SortFunc(now, func(a, b graph.Hit) int { return cmp.Compare(a.Distance, b.Distance) })
+	slices.SortFunc(now, func(a, b hnsw.Hit) int { return cmp.Compare(a.Distance, b.Distance) })
 	return now, len(now) == min(q.count, s.Len())
 }
 
 // replySimilar replies the elements, with what was asked for. RESP3 has a map if that is anything.
-func (c *Ctx) replySimilar(s types.VectorSet, q *similar, hits []graph.Hit) {
+func (c *Ctx) replySimilar(s types.VectorSet, q *similar, hits []hnsw.Hit) {
 	per := 1
 	if q.scores {
 		per++

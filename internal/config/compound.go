@@ -6,9 +6,9 @@ import (
 	"strings"
 	"syscall"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/num"
 	"vermilion/internal/base/words"
-	"vermilion/internal/logfile"
 )
 
 // special declares a parameter with a grammar of its own.

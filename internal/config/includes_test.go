@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 
 	"github.com/google/go-cmp/cmp"
 )

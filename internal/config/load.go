@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/words"
-	"vermilion/internal/logfile"
 )
 
 // A Directive is a line of the configuration that is no parameter: sentinel, user, loadmodule,

@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/words"
-	"vermilion/internal/logfile"
 )
 
 // signature stands above the first line that a rewrite appends.

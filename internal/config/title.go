@@ -3,7 +3,7 @@ package config
 import (
 	"strconv"
 
-	"vermilion/internal/process"
+	"vermilion/internal/base/process"
 )
 
 // Title expands proc-title-template; title is the program's name, or what the process is doing.

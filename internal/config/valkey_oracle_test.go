@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // TestValkeyOracle compares CONFIG GET * with Valkey's, and CONFIG SET for what only Valkey has.

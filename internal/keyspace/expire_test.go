@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/table"
+	"vermilion/internal/testutil/campaign"
 )
 
 // many is the size of the large data sets of these tests; builds that check themselves make do with less.

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"vermilion/internal/base/cores"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/vector/hnsw"
 )
 
 // A new vector is found at once, but to link it with its neighbours in the graph takes longer than all else that VADD
@@ -20,7 +20,7 @@ import (
 // linking is the queue of graphs, those of vector sets and of indexes, in which vectors wait to be linked.
 type linking struct {
 	mu     sync.Mutex
-	graphs []*graph.Graph
+	graphs []*hnsw.Graph
 	wake   chan struct{}
 	late   []late
 }
@@ -28,20 +28,20 @@ type linking struct {
 // A Crowd is a graph in which too many vectors wait to be linked, and how many a worker has added while that was so.
 // The zero Crowd is none.
 type Crowd struct {
-	graph *graph.Graph
+	graph *hnsw.Graph
 	added int
 }
 
 // late is who waits for vectors of a graph to be linked.
 type late struct {
-	graph *graph.Graph
+	graph *hnsw.Graph
 	until uint32 // the graph's Progress
 	goOn  func()
 }
 
 // LinkSoon has new vectors of a graph linked in the background. If too many wait for that already, the graph is the
 // worker's Crowd.
-func (w *Worker) LinkSoon(g *graph.Graph) {
+func (w *Worker) LinkSoon(g *hnsw.Graph) {
 	if g.Enqueue() {
 		w.s.linking.push(g)
 	}
@@ -79,7 +79,7 @@ func (w *Worker) LinkCrowd() {
 }
 
 // release lets those go on who have waited long enough for a graph.
-func (l *linking) release(g *graph.Graph) {
+func (l *linking) release(g *hnsw.Graph) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.late) == 0 {
@@ -95,14 +95,14 @@ func (l *linking) release(g *graph.Graph) {
 	})
 }
 
-func (l *linking) push(g *graph.Graph) {
+func (l *linking) push(g *hnsw.Graph) {
 	l.mu.Lock()
 	l.graphs = append(l.graphs, g)
 	l.mu.Unlock()
 	signal(l.wake)
 }
 
-func (l *linking) pop() (g *graph.Graph, ok bool) {
+func (l *linking) pop() (g *hnsw.Graph, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.graphs) == 0 {

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/types"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/types"
 )
 

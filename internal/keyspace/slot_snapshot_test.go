@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/testutil/campaign"
 )
 
 // Whatever is written between its steps, a slot snapshot delivers each key once, as it was at the beginning.

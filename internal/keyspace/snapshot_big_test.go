@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/streampack"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/types"
 )
 

@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/types"
 )
 

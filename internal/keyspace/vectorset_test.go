@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/types"
+	"vermilion/internal/vector/hnsw"
 )
 
 // addVectors makes a vector set with n elements, whose vectors wait to be linked, the value of k.
 func addVectors(w *Worker, db *DB, k Key, n int) {
 	on(w, db, func() {
 		a := db.Arena(k)
-		root := types.NewVectorSet(a, graph.Options{Dim: 2}, nil)
+		root := types.NewVectorSet(a, hnsw.Options{Dim: 2}, nil)
 		set := types.VectorSetOf(a, db.Add(w, k, entry.VectorSet, entry.Own, root))
 		for i := range n {
 			set.Add([]byte(strconv.Itoa(i)), []float32{float32(i), 1}, nil, 0)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // watchModel is what watching means, said simply: each name in each database has a version, 0 if there is no key or it

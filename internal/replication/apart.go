@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // Apart says whether a snapshot comes over a connection of its own. Then the first connection brings what has changed

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // Handshake is a replica's side of the conversation with which a link begins. It decides and logs; its owner carries

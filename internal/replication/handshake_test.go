@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // TestHandshake plays conversations: "<" a line of the master, ">" what the replica sends then, "=" the outcome.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // scriptFunctions are functions of the table redis that only scripts have.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/bits"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // bitFunctions work on 32 bits.

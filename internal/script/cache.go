@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // Script is a script of EVAL, compiled.

@@ -1,7 +1,7 @@
 package script
 
 import (
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // call is one call of a function of Redis's library.

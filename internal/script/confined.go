@@ -3,7 +3,7 @@ package script
 import (
 	"slices"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // KeysOf tells where a command has its keys: at the arguments first, first+step, ... last, the name being argument 0,

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // keysOf knows a command of each kind.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/words"
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // Debugger stops a script at its lines and takes commands from the client that debugs it: SCRIPT DEBUG.

@@ -1,8 +1,8 @@
 package script
 
 import (
-	"vermilion/internal/lua"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/script/lua"
 )
 
 // Host is the server as running code sees it.

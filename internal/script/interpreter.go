@@ -3,7 +3,7 @@ package script
 import (
 	"maps"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // Interpreter runs scripts of an engine, one at a time. Several of them may run beside each other, and load scripts, if

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // jsonConfig are the settings of one cjson table.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // jsonDecoder reads JSON token by token. Positions in errors count from one.

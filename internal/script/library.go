@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/words"
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // Libraries are libraries of functions, and the functions by name. Values are not changed once they are in here, so

@@ -3,7 +3,7 @@ package script
 import (
 	"time"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // machine is one interpreter of Lua with Redis's library. Scripts and functions have one each, as in Redis: their

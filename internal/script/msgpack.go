@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // msgpackDepth is how many levels of tables are packed; deeper ones become nil, so that a table may contain itself.

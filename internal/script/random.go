@@ -3,7 +3,7 @@ package script
 import (
 	"math"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // random is the generator of math.random: that of drand48, so that a seed gives the same numbers as in Redis.

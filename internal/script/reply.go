@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // maxReplyDepth is how many levels of tables a reply may have; Redis stops where the stack of its interpreter is full.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // fakeHost answers ECHO and SET, and remembers what it is told.

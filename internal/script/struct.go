@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 // structFunctions pack values into bytes, and back, as a format says:

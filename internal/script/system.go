@@ -3,7 +3,7 @@ package script
 import (
 	"time"
 
-	"vermilion/internal/lua"
+	"vermilion/internal/script/lua"
 )
 
 var started = time.Now()

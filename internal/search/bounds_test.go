@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/search/query"
+	"vermilion/internal/testutil/campaign"
 )
 
 // The hits of a search that passes over weak documents are those of one that explains, and so scores, every document.

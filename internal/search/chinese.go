@@ -3,12 +3,14 @@ package search
 import (
 	"slices"
 
+	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/query"
-	"vermilion/internal/search/text"
 )
 
 // mayBeChinese says whether a word of a query may stand in documents that were cut as Chinese is: see text.Chinese.
-func (s *search) mayBeChinese(word string) bool { return s.ix.hasChinese.Load() && text.HasHan(word) }
+func (s *search) mayBeChinese(word string) bool {
+	return s.ix.hasChinese.Load() && analysis.HasHan(word)
+}
 
 // orChinese returns what finds the documents of a part, and those in Chinese that have some words behind each other.
 func (s *search) orChinese(written part, words []string, a *query.Attributes) part {
@@ -53,14 +55,14 @@ func (s *search) orChineseSynonyms(written part, n *query.Word) part {
 
 // cutChinese returns what a document in Chinese has in each place where some words stand.
 func (s *search) cutChinese(words []string) (pieces []string) {
-	var c text.Cutter
+	var c analysis.Cutter
 	wasPair, covered := false, false // covered: the last piece is the end of the pair before it
 	for _, word := range words {
-		if !text.HasHan(word) { // it may have characters that were escaped
+		if !analysis.HasHan(word) { // it may have characters that were escaped
 			pieces, wasPair, covered = append(pieces, word), false, false
 			continue
 		}
-		c.Start([]byte(word), text.Chinese)
+		c.Start([]byte(word), analysis.Chinese)
 		for piece := c.Next(); piece != nil; piece = c.Next() {
 			if s.ix.stopWords[string(piece)] {
 				wasPair = false

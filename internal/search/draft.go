@@ -8,9 +8,9 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/geohash"
 	"vermilion/internal/base/num"
+	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/geometry"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/search/text"
 )
 
 // draft is a document as an index will keep it. It is made before the index is locked, because to cut texts into words
@@ -29,7 +29,7 @@ type draft struct {
 	records int         // entries of lists and columns, but for those of words; the tags of a field are one
 	freqs   frequencies // which the journal counts
 
-	cutter  text.Cutter
+	cutter  analysis.Cutter
 	repeats numbering // of the words behind the first fewWords
 	made    []byte    // the texts of words that do not stand in the document as they are
 	form    []byte    // scratch: a stem or the like
@@ -197,7 +197,7 @@ func (ix *Index) draftField(d *draft, doc *Document, i int, place *uint32) error
 		if c.hasText = true; f.Unnormalized {
 			c.text = append(c.text, v.Texts[0]...)
 		} else {
-			c.text = text.Fold(c.text, v.Texts[0])
+			c.text = analysis.Fold(c.text, v.Texts[0])
 		}
 	}
 	return nil
@@ -294,7 +294,7 @@ func (d *draft) addTags(f *schema.Field, s []byte) {
 
 func (d *draft) addTag(f *schema.Field, tag []byte) {
 	if !f.CaseSensitive {
-		tag = d.keep(text.Lower(d.made[len(d.made):], tag))
+		tag = d.keep(analysis.Lower(d.made[len(d.made):], tag))
 	}
 	d.add(tag, digestOf(tag), 0)
 }

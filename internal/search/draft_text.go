@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"math"
 
+	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/search/text"
 )
 
 const (
@@ -70,7 +70,7 @@ type wording struct {
 
 	// Of words:
 	field    *textField
-	stemmer  *text.Stemmer
+	stemmer  *analysis.Stemmer
 	synonyms *schema.Synonyms
 }
 
@@ -80,10 +80,10 @@ func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, pla
 	if f.NoIndex {
 		return
 	}
-	if language == text.Chinese {
+	if language == analysis.Chinese {
 		ix.hasChinese.Store(true)
 	}
-	how := wording{ofWords, &ix.textFields[i], text.StemmerOf(language), ix.synonyms.Load()}
+	how := wording{ofWords, &ix.textFields[i], analysis.StemmerOf(language), ix.synonyms.Load()}
 	from := len(d.met)
 	d.begin(how)
 	for k, t := range texts {
@@ -134,7 +134,7 @@ func (d *draft) eachForm(w *word, how *wording, f func(form []byte)) {
 		f(d.form)
 	}
 	if len(w.text) >= how.field.leastSpoken {
-		if d.form = text.Sound(append(d.form[:0], '<'), w.text); len(d.form) > 1 {
+		if d.form = analysis.Sound(append(d.form[:0], '<'), w.text); len(d.form) > 1 {
 			f(d.form)
 		}
 	}

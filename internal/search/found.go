@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"vermilion/internal/search/excerpt"
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/highlight"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/search/text"
 )
 
 // Found returns where the words by which a hit was found stand in a text: that of one of its fields, in a language. Of
 // fields whose words the index does not know there are none. The search must have been one for Options.Words.
-func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.Word {
+func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highlight.Word {
 	f := &ix.schema.Fields[field]
 	if ix.schema.NoHighlight || f.Kind != schema.Text || f.NoIndex {
 		return nil
@@ -22,10 +22,10 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.
 	ix.draftText(d, [][]byte{of}, language, field, &place)
 	terms := d.placesOf(h.Words, place)
 	if len(of) == 0 && terms[place] != 0 { // with INDEXEMPTY an empty text is a word, which the cutter does not return
-		return []excerpt.Word{{Place: int(place), Term: terms[place]}}
+		return []highlight.Word{{Place: int(place), Term: terms[place]}}
 	}
-	var found []excerpt.Word
-	var c text.Cutter
+	var found []highlight.Word
+	var c analysis.Cutter
 	c.Start(of, language)
 	place = 0
 	for word := c.Next(); word != nil; word = c.Next() {
@@ -36,8 +36,8 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []excerpt.
 			continue
 		}
 		w := &h.Words[terms[place]-1]
-		at := excerpt.Word{From: c.From, Place: int(place), Term: terms[place], Rarity: float32(w.Rarity)}
-		if language == text.Chinese {
+		at := highlight.Word{From: c.From, Place: int(place), Term: terms[place], Rarity: float32(w.Rarity)}
+		if language == analysis.Chinese {
 			if at.To = c.To; w.Text == string(c.Pair) {
 				at.To = c.From + len(c.Pair)
 			}

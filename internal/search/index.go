@@ -9,7 +9,7 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/vector/hnsw"
 )
 
 // Index is what is known of some documents. All methods may be called at the same time.
@@ -21,7 +21,7 @@ type Index struct {
 	stopWords   map[string]bool
 	mayStop     [16]uint64 // a bit for each of stopWords, where its digest says
 	vectors     []*vectors // by field; nil for others
-	graphs      []*graph.Graph
+	graphs      []*hnsw.Graph
 	operations  *Operations // may be nil
 	synonyms    atomic.Pointer[schema.Synonyms]
 	synonymsSum atomic.Uint64
@@ -163,7 +163,7 @@ func (ix *Index) enter(id uint64, doc *Document, d *draft) {
 }
 
 // Graphs are those of vectors that want to be linked: whoever has put a document sees to it.
-func (ix *Index) Graphs() []*graph.Graph { return ix.graphs }
+func (ix *Index) Graphs() []*hnsw.Graph { return ix.graphs }
 
 // Delete removes the document with a key and says whether there was one.
 func (ix *Index) Delete(key []byte) bool {
@@ -179,7 +179,7 @@ func (ix *Index) unlock() {
 	ix.report()
 	ix.mu.Unlock()
 	for _, r := range unused {
-		ix.contain(func() { ix.vectors[r.field].Delete(graph.Node(r.node)) })
+		ix.contain(func() { ix.vectors[r.field].Delete(hnsw.Node(r.node)) })
 	}
 	if len(unused) > 0 {
 		ix.locked(ix.report)
@@ -197,7 +197,7 @@ func (ix *Index) pendingWork() (unused []retired, pack bool) {
 		ix.vectors[r.field].retired--
 	}
 	unused = slices.DeleteFunc(unused, func(r retired) bool {
-		return ix.vectors[r.field].owners.of(graph.Node(r.node)) != r.owner
+		return ix.vectors[r.field].owners.of(hnsw.Node(r.node)) != r.owner
 	})
 	pack = ix.review && !ix.packing && !ix.closed && len(ix.toPack()) > 0
 	ix.review, ix.packing = false, ix.packing || pack

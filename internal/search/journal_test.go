@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 func putText(t *testing.T, ix *Index, key, text string) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/vector/hnsw"
 )
 
 // Links returns the links of a field's vectors for a file, in parts that are valid until the next one. There are none
@@ -48,13 +48,13 @@ func (ix *Index) TakeLinks() (taken int) {
 }
 
 // owners tells by a checksum of the key to which document a vector belongs.
-func (ix *Index) owners(in *vectors) graph.Owners {
-	return func(first graph.Node, owners []uint64) {
+func (ix *Index) owners(in *vectors) hnsw.Owners {
+	return func(first hnsw.Node, owners []uint64) {
 		ix.mu.Lock()
 		defer ix.mu.Unlock()
 		for i := range owners {
 			owners[i] = 0
-			if s, doc := ix.locate(in.owners.of(first + graph.Node(i))); s != nil && !s.isDead(doc) {
+			if s, doc := ix.locate(in.owners.of(first + hnsw.Node(i))); s != nil && !s.isDead(doc) {
 				owners[i] = max(1, crc.CRC64(crc.CRC64(0, s.prefix), s.rest(doc)))
 			}
 		}

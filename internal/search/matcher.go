@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/base/budget"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/vector/hnsw"
 )
 
 // Matcher says whether single documents match queries, without a look at any other document. It is an index that has
@@ -49,7 +49,7 @@ func (m *Matcher) Load(doc *Document) error {
 	before := ix.segments[0]
 	for i, in := range ix.vectors {
 		for _, n := range before.columns[i].nodes {
-			in.Delete(graph.Node(n))
+			in.Delete(hnsw.Node(n))
 		}
 	}
 	s := newSegment(len(ix.schema.Fields))

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/search/query"
+	"vermilion/internal/testutil/campaign"
 )
 
 // TestMatcherAnswersAsAnIndex: a document matches exactly the queries with which an index of many documents finds it.

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/geohash"
+	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/search/text"
+	"vermilion/internal/testutil/campaign"
 )
 
 // The fields of the model's schema.
@@ -99,7 +99,7 @@ func (d *modelDocument) count() {
 	for _, w := range d.body {
 		add(w, bodyField, 1)
 		d.length++
-		if stem := text.Stem("english", []byte(w)); stem != w && len(w) >= 4 {
+		if stem := analysis.Stem("english", []byte(w)); stem != w && len(w) >= 4 {
 			add("+"+stem, bodyField, 1)
 		}
 	}
@@ -186,7 +186,7 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 		return 2.2 / (1 + 1.2*(0.25+0.75*float64(d.length)/(float64(length)/float64(len(m.docs))))), true
 	case *query.Word:
 		forms := []string{n.Text}
-		if stem := text.Stem("english", []byte(n.Text)); !slices.Equal(n.Fields, []int{titleField}) {
+		if stem := analysis.Stem("english", []byte(n.Text)); !slices.Equal(n.Fields, []int{titleField}) {
 			forms = append(forms, "+"+stem)
 			if stem != n.Text {
 				forms = append(forms, stem)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 func TestNarrowArraysOfAllWidths(t *testing.T) {

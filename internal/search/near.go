@@ -8,7 +8,7 @@ import (
 	"sort"
 
 	"vermilion/internal/search/query"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/vector/hnsw"
 )
 
 // vectorsFor returns the vectors of a field if one of a query has the right size.
@@ -30,7 +30,7 @@ type distances struct {
 }
 
 // measure returns the distances of some documents of a view. Those that are not wanted may be left out.
-func (s *search) measure(v, field int, vector []byte, found set, wanted graph.Wanted) (d distances) {
+func (s *search) measure(v, field int, vector []byte, found set, wanted hnsw.Wanted) (d distances) {
 	c := &s.views[v].columns[field]
 	n := min(found.len(), len(c.docs))
 	if n == 0 || !s.spend(n, s.ix.vectors[field].price()) || !c.single && !s.spend(len(c.docs), perEntry) {
@@ -53,12 +53,12 @@ func (s *search) measure(v, field int, vector []byte, found set, wanted graph.Wa
 }
 
 // vectorsOf returns the vectors of some documents, in order, each with its document. There are about n.
-func (c *column) vectorsOf(found set, n int) (docs []uint16, nodes []graph.Node) {
-	docs, nodes = make([]uint16, 0, n), make([]graph.Node, 0, n)
+func (c *column) vectorsOf(found set, n int) (docs []uint16, nodes []hnsw.Node) {
+	docs, nodes = make([]uint16, 0, n), make([]hnsw.Node, 0, n)
 	if !c.single {
 		for i, doc := range c.docs {
 			if found.has(doc) {
-				docs, nodes = append(docs, doc), append(nodes, graph.Node(c.nodes[i]))
+				docs, nodes = append(docs, doc), append(nodes, hnsw.Node(c.nodes[i]))
 			}
 		}
 		return docs, nodes
@@ -66,7 +66,7 @@ func (c *column) vectorsOf(found set, n int) (docs []uint16, nodes []graph.Node)
 	docs = found.appendTo(docs)
 	for _, doc := range docs {
 		if int(doc) < len(c.nodes) {
-			nodes = append(nodes, graph.Node(c.nodes[doc]))
+			nodes = append(nodes, hnsw.Node(c.nodes[doc]))
 		}
 	}
 	return docs[:len(nodes)], nodes
@@ -113,13 +113,13 @@ func (d *distances) keep(radius float64) {
 // refine gives distances all digits that they have, where the graph has left some out: see graph.Precise.
 func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool) {
 	in, c := s.ix.vectors[field], &s.views[v].columns[field]
-	if in.Options().Code != graph.FP64 {
+	if in.Options().Code != hnsw.FP64 {
 		return false
 	}
 	for i, doc := range d.docs {
 		from, to := c.entries(doc)
 		for k := from; k < to; k++ {
-			if value := in.Precise(graph.Node(c.nodes[k]), vector); k == from || value < d.values[i] {
+			if value := in.Precise(hnsw.Node(c.nodes[k]), vector); k == from || value < d.values[i] {
 				d.values[i] = value
 			}
 		}
@@ -146,7 +146,7 @@ func (s *search) within(n *query.Within) part {
 	walked = walked && s.admit(in, hits, living, m) == len(hits)
 	for v, d := range m.views {
 		if !walked {
-			d = s.measure(v, n.Field, n.Vector, living[v], graph.Wanted{K: math.MaxInt, Radius: float32(n.Radius)})
+			d = s.measure(v, n.Field, n.Vector, living[v], hnsw.Wanted{K: math.MaxInt, Radius: float32(n.Radius)})
 		}
 		d.keep(float64(float32(n.Radius))) // it is rounded as the distances are
 		if s.refine(v, n.Field, n.Vector, &d) {
@@ -182,7 +182,7 @@ func (s *search) nearest(n *query.Nearest) part {
 	effort := min(max(cmp.Or(n.Effort, in.effort), n.K), math.MaxInt32) // the costs that follow must not overflow
 	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
 		m.exhaustive = true
-		wanted := graph.Wanted{K: n.K, Radius: float32(math.Inf(1))}
+		wanted := hnsw.Wanted{K: n.K, Radius: float32(math.Inf(1))}
 		for v := range s.views {
 			s.filter(v, found[v])
 			m.views[v] = s.measure(v, n.Field, n.Vector, found[v], wanted)
@@ -232,7 +232,7 @@ func (s *search) walk(n *query.Nearest, effort int, m *measured, found []set, ma
 	if !s.spend(effort*perEffort*(1+in.Len()/max(1, matching))/2, in.price()) {
 		return true
 	}
-	var accept func(graph.Node) bool
+	var accept func(hnsw.Node) bool
 	if m.part != nil || s.options.Filter != nil {
 		accept = s.belongs(in, found)
 	}
@@ -245,7 +245,7 @@ func (s *search) walk(n *query.Nearest, effort int, m *measured, found []set, ma
 }
 
 // admit notes the distances of those hits of a graph that belong to documents which were found, and says how many do.
-func (s *search) admit(in *vectors, hits []graph.Hit, found []set, m *measured) (admitted int) {
+func (s *search) admit(in *vectors, hits []hnsw.Hit, found []set, m *measured) (admitted int) {
 	ids := make([]uint64, len(hits))
 	s.ix.mu.Lock()
 	for i, h := range hits {
@@ -267,12 +267,12 @@ func (s *search) admit(in *vectors, hits []graph.Hit, found []set, m *measured) 
 
 // belongs returns what says whether a vector may belong to one of the documents that were found. That of a document
 // which was written since the search began may: the version before it may have had the vector, too. See admit.
-func (s *search) belongs(in *vectors, found []set) func(graph.Node) bool {
+func (s *search) belongs(in *vectors, found []set) func(hnsw.Node) bool {
 	s.ix.mu.Lock()
 	owners := in.owners
 	s.ix.mu.Unlock()
 	last := s.lastDocument()
-	return func(n graph.Node) bool {
+	return func(n hnsw.Node) bool {
 		id := owners.of(n)
 		if v, doc := s.locate(id); v >= 0 {
 			return found[v] != nil && found[v].has(doc) && (s.options.Filter == nil || s.admits(v, doc))

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"unsafe"
 
-	"vermilion/internal/search/text"
+	"vermilion/internal/search/analysis"
 )
 
 // digest stands for a word or a tag while documents are added, so that its text need not be read, which would be
@@ -15,7 +15,7 @@ type digest struct {
 }
 
 func digestOf(word []byte) digest {
-	low, high := text.Hash(word)
+	low, high := analysis.Hash(word)
 	return digest{low, uint32(high)}
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 func TestNumbersAreOrdered(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"time"
 	"unsafe"
 
+	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/search/text"
 )
 
 const (
@@ -190,14 +190,14 @@ func (s *search) word(n *query.Word) part {
 		parts = s.add(parts, ofWords, "~"+group, fields, 1)
 	}
 	if n.Phonetic && s.ix.schema.Phonetic(n.Fields) {
-		parts = s.add(parts, ofWords, string(text.Sound([]byte{'<'}, []byte(n.Text))), fields, 1)
+		parts = s.add(parts, ofWords, string(analysis.Sound([]byte{'<'}, []byte(n.Text))), fields, 1)
 	}
 	stemmed := fields
 	if fields != allFields {
 		stemmed = fields.minus(s.ix.noStems)
 	}
 	if !stemmed.empty() {
-		stem := text.Stem(cmp.Or(s.options.Language, s.ix.schema.Language), []byte(n.Text))
+		stem := analysis.Stem(cmp.Or(s.options.Language, s.ix.schema.Language), []byte(n.Text))
 		parts = s.add(parts, ofWords, "+"+stem, stemmed, 1)
 		if stem != n.Text {
 			parts = s.add(parts, ofWords, stem, stemmed, 1)
@@ -221,7 +221,7 @@ func (s *search) folded(field int, tag string) string {
 	if s.ix.schema.Fields[field].CaseSensitive {
 		return tag
 	}
-	return string(text.Lower(nil, []byte(tag)))
+	return string(analysis.Lower(nil, []byte(tag)))
 }
 
 func (s *search) tags(n *query.Tags) part {

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/search/geometry"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/testutil/campaign"
 )
 
 // inSegments calls f with an index of some documents while its segment is open, and again when it is packed.

@@ -2,8 +2,8 @@ package search
 
 import (
 	"vermilion/internal/base/crash"
-	"vermilion/internal/search/text"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/vector/hnsw"
 )
 
 // The segments of a file are of no moment: keys may have changed before they were written, or since. So all their
@@ -95,7 +95,7 @@ func (ix *Index) revive(doc *Document, sum uint64) bool {
 			}
 		}
 	}
-	if ix.languageOf(doc) == text.Chinese {
+	if ix.languageOf(doc) == analysis.Chinese {
 		ix.hasChinese.Store(true)
 	}
 	if ix.reviveWith(doc, sum, d) {
@@ -103,7 +103,7 @@ func (ix *Index) revive(doc *Document, sum uint64) bool {
 	}
 	for i, in := range ix.vectors {
 		for _, n := range d.columns[i].nodes {
-			in.Delete(graph.Node(n))
+			in.Delete(hnsw.Node(n))
 		}
 	}
 	return false

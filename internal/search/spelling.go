@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"vermilion/internal/search/text"
+	"vermilion/internal/search/analysis"
 )
 
 // Correction is a word that may have been meant by one that nobody has written.
@@ -54,7 +54,7 @@ func appendFromDictionaries(found []Correction, near *fuzzy, dictionaries [][]st
 	}
 	for _, d := range dictionaries {
 		for _, w := range d {
-			if near.finds(text.Lower(nil, []byte(w))) && !has[fold(w)] {
+			if near.finds(analysis.Lower(nil, []byte(w))) && !has[fold(w)] {
 				has[fold(w)] = true
 				found = append(found, Correction{w, 0})
 			}

@@ -8,12 +8,12 @@ import (
 
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/vector/hnsw"
 )
 
 // vectors are those of a field. Each is a node of a graph, which a column has for the document.
 type vectors struct {
-	*graph.Graph
+	*hnsw.Graph
 	size    int     // of a vector, in bytes
 	effort  int     // of searches that do not say it
 	margin  float64 // EPSILON of searches that do not say it
@@ -31,30 +31,30 @@ const (
 )
 
 func newVectors(v *schema.Vector) *vectors {
-	o := graph.Options{Dim: v.Dim, Links: v.Links, Effort: v.EffortOfNew, Flat: v.Algorithm == "FLAT", Rough: true}
+	o := hnsw.Options{Dim: v.Dim, Links: v.Links, Effort: v.EffortOfNew, Flat: v.Algorithm == "FLAT", Rough: true}
 	bytes := 4
 	switch v.Type {
 	case "FLOAT64":
-		o.Code, bytes = graph.FP64, 8
+		o.Code, bytes = hnsw.FP64, 8
 	case "FLOAT16":
-		o.Code, bytes = graph.FP16, 2
+		o.Code, bytes = hnsw.FP16, 2
 	case "BFLOAT16":
-		o.Code, bytes = graph.BF16, 2
+		o.Code, bytes = hnsw.BF16, 2
 	case "INT8":
-		o.Code, bytes = graph.INT8, 1
+		o.Code, bytes = hnsw.INT8, 1
 	case "UINT8":
-		o.Code, bytes = graph.UINT8, 1
+		o.Code, bytes = hnsw.UINT8, 1
 	}
 	switch v.Metric {
 	case "L2":
-		o.Metric = graph.L2
+		o.Metric = hnsw.L2
 	case "IP":
-		o.Metric = graph.IP
+		o.Metric = hnsw.IP
 	default:
-		o.Metric = graph.Cosine
+		o.Metric = hnsw.Cosine
 	}
 	return &vectors{
-		Graph: graph.New(o), size: v.Dim * bytes,
+		Graph: hnsw.New(o), size: v.Dim * bytes,
 		effort: cmp.Or(v.EffortOfSearch, usualEffort), margin: cmp.Or(v.Epsilon, usualMargin),
 	}
 }
@@ -65,7 +65,7 @@ func (in *vectors) bytes() int64 { return int64(in.Bytes()) + 8*ownersTogether*i
 // around finds the vectors within a radius by the links of the graph. It asks for more and more of the nearest, until
 // half of them are beyond the radius and its margin. It says no if it is quicker to measure all vectors. It asks spend
 // before each walk, and finds nothing if that says no.
-func (in *vectors) around(n *query.Within, spend func(int, time.Duration) bool) (hits []graph.Hit, walked bool) {
+func (in *vectors) around(n *query.Within, spend func(int, time.Duration) bool) (hits []hnsw.Hit, walked bool) {
 	reach := n.Radius * (1 + cmp.Or(n.Epsilon, in.margin))
 	for k := max(in.effort, leastAround); !in.Options().Flat && !in.LooksAtAll(2*k); k *= 4 {
 		if !spend(k*perEffort, in.price()) {
@@ -82,7 +82,7 @@ func (in *vectors) around(n *query.Within, spend func(int, time.Duration) bool) 
 
 // claim looks whether the last version of a document has the same vector. Its node then belongs to the version that is
 // being put: to link another one would take longer than all else.
-func (ix *Index) claim(key []byte, field int, vector []byte) (n graph.Node, same bool) {
+func (ix *Index) claim(key []byte, field int, vector []byte) (n hnsw.Node, same bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	id, in := ix.keys.find(ix, key), ix.vectors[field]
@@ -92,7 +92,7 @@ func (ix *Index) claim(key []byte, field int, vector []byte) (n graph.Node, same
 	}
 	from, to := s.columns[field].entries(doc)
 	for _, n := range s.columns[field].nodes[from:to] {
-		if node := graph.Node(n); in.owners.of(node) == id && in.Has(node, vector) {
+		if node := hnsw.Node(n); in.owners.of(node) == id && in.Has(node, vector) {
 			in.owners.set(n, 0)
 			return node, true
 		}
@@ -113,7 +113,7 @@ func (o *owners) set(n uint32, id uint64) {
 	(*o)[n/ownersTogether][n%ownersTogether].Store(id)
 }
 
-func (o owners) of(n graph.Node) uint64 {
+func (o owners) of(n hnsw.Node) uint64 {
 	if int(n/ownersTogether) >= len(o) {
 		return 0
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // Addr is where an instance is.

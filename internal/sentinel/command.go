@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/glob"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/num"
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // Call is a command that a client has sent.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"vermilion/internal/base/glob"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/num"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 )
 
 func fold(a, b string) bool { return strings.EqualFold(a, b) }

@@ -3,8 +3,8 @@ package sentinel
 import (
 	"strconv"
 
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/net/resp"
 )
 
 // In a coordinated failover the master is well and takes part: instead of SLAVEOF NO ONE for the replica it gets

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/testutil/campaign"
 )
 
 // ask has a Sentinel run a command.

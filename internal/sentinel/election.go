@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/net/resp"
 )
 
 // checkObjectivelyDown decides whether enough Sentinels see a master as down. They need not have said so at the same

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // failover is the attempt to replace a master.

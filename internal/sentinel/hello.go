@@ -8,9 +8,9 @@ import (
 	"strings"
 	"unicode"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/num"
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // hello is what Sentinels tell each other every two seconds, by a channel of each master and replica, and directly:

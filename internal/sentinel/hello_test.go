@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/net/resp"
 )
 
 const (

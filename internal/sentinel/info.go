@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // report is what this Sentinel needs of an instance's INFO.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // kind is what an instance is here, whatever it says itself.

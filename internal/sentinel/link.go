@@ -3,7 +3,7 @@ package sentinel
 import (
 	"fmt"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // link is how an instance is reached, and when it last was. A Sentinel that watches several masters with this one is an

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // scripts are the runs of operators' scripts that are not over, oldest first.

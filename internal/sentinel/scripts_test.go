@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // runner is an Env that notes what it is asked to do.

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 )
 
 // Env carries out what a Sentinel decides. No call may wait for the network, and none may call the Sentinel.

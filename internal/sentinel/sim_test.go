@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // worlds is the full size of each campaign of simulations.

@@ -3,8 +3,8 @@ package sentinel
 import (
 	"strings"
 
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/net/resp"
 )
 
 // sendPeriodic sends the PING, INFO and hello that are due.

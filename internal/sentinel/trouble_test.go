@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/testutil/campaign"
 )
 
 // dialer is a runner that notes where it is to connect, and knows the names that a test gives it.

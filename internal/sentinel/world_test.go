@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/sim"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/words"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/testutil/sim"
 )
 
 // world is Sentinels that watch a master and its replicas, each on a machine of its own: machine n has the address

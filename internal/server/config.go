@@ -1,8 +1,8 @@
 package server
 
 import (
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 )
 
 // watchConfig registers what has to happen when parameters change. The hooks run with the gate closed.

@@ -12,9 +12,9 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
-	"vermilion/internal/resp"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
 )

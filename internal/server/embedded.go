@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // What a server needs that runs inside another program, such as a test. See also Server.Guest.

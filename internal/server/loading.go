@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
 )

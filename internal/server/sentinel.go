@@ -4,10 +4,10 @@ import (
 	"context"
 	"net"
 
-	"vermilion/internal/channels"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/server/observe"
+	"vermilion/internal/server/channels"
+	"vermilion/internal/server/info"
 )
 
 // Publish sends a message to the subscribers of a channel. It is called in a handler or by Post.
@@ -17,7 +17,7 @@ func (srv *Server) Publish(channel, payload string) {
 
 // Info returns those of the sections of INFO that are wanted; w has closed the gate.
 func (srv *Server) Info(w *keyspace.Worker, want func(title string) bool) []byte {
-	return srv.observer.Info(w, func(s *observe.Section) bool { return want(s.Title) })
+	return srv.observer.Info(w, func(s *info.Section) bool { return want(s.Title) })
 }
 
 // RewrittenConfig is the text that CONFIG REWRITE would put in the place of old, with the lines that more writes. It is

@@ -7,22 +7,22 @@ import (
 	"time"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
-	"vermilion/internal/netpoll"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/server/admin"
+	"vermilion/internal/server/clusternode"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/handover"
-	"vermilion/internal/server/member"
-	"vermilion/internal/server/migration"
-	"vermilion/internal/server/observe"
+	"vermilion/internal/server/ft"
+	"vermilion/internal/server/info"
+	"vermilion/internal/server/keymigration"
+	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
-	"vermilion/internal/server/replicas"
+	"vermilion/internal/server/replica"
 	"vermilion/internal/server/scripting"
-	"vermilion/internal/server/search"
+	"vermilion/internal/server/slotmigration"
 	"vermilion/internal/server/tracking"
-	"vermilion/internal/server/upstream"
 )
 
 // Server is one server: an engine and the parts that stand on it. Its exported fields are set before Start.
@@ -38,16 +38,16 @@ type Server struct {
 
 	broker         *pubsub.Broker
 	tracking       *tracking.Tracking
-	migrateSockets *migration.Sockets
+	migrateSockets *keymigration.Sockets
 	scripts        *scripting.Scripting
-	indexes        *search.Search
+	indexes        *ft.Search
 	persist        *persistence.Persistence
-	replicas       *replicas.Replicas
-	master         *upstream.Upstream
-	membership     *member.Membership
-	handover       *handover.Handover
+	replicas       *master.Replicas
+	master         *replica.Upstream
+	membership     *clusternode.Membership
+	handover       *slotmigration.Handover
 	admin          *admin.Admin
-	observer       *observe.Observer
+	observer       *info.Observer
 	source         source
 	debugCopies    atomic.Int64 // bytes that the sessions of SCRIPT DEBUG YES have reserved
 	ending         ending
@@ -64,18 +64,18 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s := &Server{Engine: e}
 	s.broker = pubsub.New(e)
 	s.tracking = tracking.New(e)
-	s.migrateSockets = migration.New(e)
+	s.migrateSockets = keymigration.New(e)
 	s.scripts = scripting.New(e)
-	s.indexes = search.New(e, s.broker)
+	s.indexes = ft.New(e, s.broker)
 	s.persist = persistence.New(e, s.scripts, s.indexes)
-	s.replicas = replicas.New(e, s.scripts, s.persist)
-	s.master = upstream.New(e, s.scripts, s.persist, s.replicas)
-	s.membership = member.New(e, s.broker, s.scripts, s.persist, s.replicas, s.master)
-	s.handover = handover.New(e, s.membership, s.replicas, s.scripts)
+	s.replicas = master.New(e, s.scripts, s.persist)
+	s.master = replica.New(e, s.scripts, s.persist, s.replicas)
+	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.replicas, s.master)
+	s.handover = slotmigration.New(e, s.membership, s.replicas, s.scripts)
 	s.admin = admin.New(admin.Parts{
 		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
 	})
-	s.observer = observe.New(observe.Subjects{
+	s.observer = info.New(info.Subjects{
 		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
 		Indexes: s.indexes, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
 	})

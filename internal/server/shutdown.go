@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
 	"vermilion/internal/server/engine"
 )
 

@@ -6,9 +6,9 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/replicas"
+	"vermilion/internal/server/master"
 )
 
 // ending is a shutdown that waits for replicas to have everything (shutdown-timeout). Clients may read meanwhile, but
@@ -83,7 +83,7 @@ func (srv *Server) cancelShutdown(w *keyspace.Worker) (ended int) {
 // laggingReplicas counts the replicas that have not told that they have everything; the gate must be closed.
 func (srv *Server) laggingReplicas(log bool) (n int) {
 	end, now := srv.Changes.Stream.State().Offset, time.Now()
-	srv.replicas.Each(func(r *replicas.Replica) {
+	srv.replicas.Each(func(r *master.Replica) {
 		behind := end - max(r.Acked.Load(), 0)
 		if behind == 0 {
 			return
@@ -91,7 +91,7 @@ func (srv *Server) laggingReplicas(log bool) (n int) {
 		n++
 		if log {
 			srv.Log.Noticef("Lagging replica %s reported offset %d behind master, lag=%d, state=%s.",
-				r.Label(), behind, r.LagSec(now), replicas.ReplicaStateNames[r.State])
+				r.Label(), behind, r.LagSec(now), master.ReplicaStateNames[r.State])
 		}
 	})
 	return n

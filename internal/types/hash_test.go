@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
 	"vermilion/internal/storage/table"
+	"vermilion/internal/testutil/campaign"
 )
 
 // hashModel is a hash beside a map that should always be equal to it.

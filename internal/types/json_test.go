@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/json"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/types/json"
 )
 
 // TestFrozenDocument: a snapshot reads a document as it was while parts of it grow, shrink and go.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
 	"vermilion/internal/storage/tree"
+	"vermilion/internal/testutil/campaign"
 )
 
 // listModel is a list beside a slice that should always be equal to it.

@@ -1,17 +1,17 @@
 package types
 
 import (
-	"vermilion/internal/filter"
-	"vermilion/internal/json"
-	"vermilion/internal/search/suggest"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/types/json"
+	"vermilion/internal/types/probabilistic"
+	"vermilion/internal/types/suggest"
 )
 
 // objects are the types whose values are one block that only the type's own package understands.
 var objects = [entry.Types]*object.Type{
-	entry.CountMin:    &filter.CountMinType,
+	entry.CountMin:    &probabilistic.CountMinType,
 	entry.JSON:        &json.Type,
 	entry.Suggestions: &suggest.Type,
 }

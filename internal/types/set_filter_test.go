@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/testutil/campaign"
 )
 
 // someSets are sets of random members from a small range, so that they meet, of both encodings and in several arenas.

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/num"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/intset"
 	"vermilion/internal/storage/listpack"
 	"vermilion/internal/storage/table"
+	"vermilion/internal/testutil/campaign"
 )
 
 // setModel is a set beside a map that should always be equal to it.

@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/base/radix"
-	"vermilion/internal/expr"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/storage/table"
 	"vermilion/internal/storage/tree"
+	"vermilion/internal/vector/filter"
+	"vermilion/internal/vector/hnsw"
 )
 
 // VectorSet is the value of an entry of type VectorSet: elements, each with a name, a vector and perhaps attributes.
@@ -42,8 +42,8 @@ type vectors struct {
 	id         int                             // no two sets have the same
 	added      int                             // nodes that there have been
 	places     int                             // more than the number of any node that has had an element
-	columns    []*expr.Column                  // of fields that searches have asked for, the last used last
-	scratch    expr.Matcher                    // to read fields
+	columns    []*filter.Column                // of fields that searches have asked for, the last used last
+	scratch    filter.Matcher                  // to read fields
 	searches   searches
 
 	attributeBytes int // of all elements together
@@ -60,8 +60,8 @@ func (v *vectors) Link() {
 const nodeSize = 4
 
 // NewVectorSet makes an empty vector set, which no key may have for long, and returns its root. reduction may be nil.
-func NewVectorSet(a *arena.Arena, o graph.Options, reduction *Reduction) arena.Ref {
-	return newVectorRoot(a, &vectors{graph: share(graph.New(o)), reduction: reduction})
+func NewVectorSet(a *arena.Arena, o hnsw.Options, reduction *Reduction) arena.Ref {
+	return newVectorRoot(a, &vectors{graph: share(hnsw.New(o)), reduction: reduction})
 }
 
 var lastVectorSet atomic.Int64
@@ -83,7 +83,7 @@ func VectorSetOf(a *arena.Arena, e entry.Entry) VectorSet {
 }
 
 // Graph is the graph of the vectors. Only the set's own methods may change it.
-func (s VectorSet) Graph() *graph.Graph { return s.graph.Graph }
+func (s VectorSet) Graph() *hnsw.Graph { return s.graph.Graph }
 
 // Reduction is that of the vectors that come from clients, nil if they are not reduced.
 func (s VectorSet) Reduction() *Reduction { return s.reduction }
@@ -111,7 +111,7 @@ func (s VectorSet) findHashed(sum uint64, name []byte) (p table.Probe, ok bool) 
 }
 
 // Node is the node of an element.
-func (s VectorSet) Node(name []byte) (n graph.Node, ok bool) {
+func (s VectorSet) Node(name []byte) (n hnsw.Node, ok bool) {
 	p, ok := s.find(name)
 	if !ok {
 		return 0, false
@@ -119,13 +119,13 @@ func (s VectorSet) Node(name []byte) (n graph.Node, ok bool) {
 	return nodeAt(s.a, p.Ref()), true
 }
 
-func nodeAt(a *arena.Arena, r arena.Ref) graph.Node {
-	return graph.Node(binary.LittleEndian.Uint32(pairAt(a, r).value()))
+func nodeAt(a *arena.Arena, r arena.Ref) hnsw.Node {
+	return hnsw.Node(binary.LittleEndian.Uint32(pairAt(a, r).value()))
 }
 
 // Element is what an element is called and its attributes, which are empty if it has none. Both are views. ok is false
 // if there is no such node.
-func (s VectorSet) Element(n graph.Node) (name, attributes []byte, ok bool) {
+func (s VectorSet) Element(n hnsw.Node) (name, attributes []byte, ok bool) {
 	r := s.element(n)
 	if r == 0 {
 		return nil, nil, false
@@ -135,7 +135,7 @@ func (s VectorSet) Element(n graph.Node) (name, attributes []byte, ok bool) {
 }
 
 // element is the ref of the pair of a node, 0 if there is none.
-func (v *vectors) element(n graph.Node) arena.Ref {
+func (v *vectors) element(n hnsw.Node) arena.Ref {
 	if all := *v.elements.Load(); int(n) < len(all) {
 		return arena.Ref(all[n].Load())
 	}
@@ -143,7 +143,7 @@ func (v *vectors) element(n graph.Node) arena.Ref {
 }
 
 // setElement gives a node another pair, or none.
-func (v *vectors) setElement(a *arena.Arena, n graph.Node, r arena.Ref) {
+func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 	all := *v.elements.Load()
 	if int(n) >= len(all) {
 		more := make([]atomic.Uint32, max(2*len(all), int(n)+1, 8))
@@ -173,7 +173,7 @@ func (v *vectors) setElement(a *arena.Arena, n graph.Node, r arena.Ref) {
 func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort int) (created bool) {
 	p, found := s.find(name)
 	if !found {
-		n := s.graph.AddWith(effort, graph.Floats(vector))
+		n := s.graph.AddWith(effort, hnsw.Floats(vector))
 		s.insert(name, attributes, n)
 		s.changed()
 		return true
@@ -183,7 +183,7 @@ func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort 
 		attributes = pairAt(s.a, p.Ref()).value()[nodeSize:]
 	}
 	s.keep(old)
-	n := s.graph.AddWith(effort, graph.Floats(vector))
+	n := s.graph.AddWith(effort, hnsw.Floats(vector))
 	s.replace(p, name, attributes, n)
 	s.drop(old)
 	s.added++
@@ -192,7 +192,7 @@ func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort 
 }
 
 // insert adds an element with a node that has no element yet.
-func (s VectorSet) insert(name, attributes []byte, n graph.Node) {
+func (s VectorSet) insert(name, attributes []byte, n hnsw.Node) {
 	r, sum := newElement(s.a, name, attributes, n), hashField(name)
 	s.table().Insert(s.a, sum, table.TagOf(sum), r, hashPair)
 	s.insertName(s.a, r)
@@ -205,7 +205,7 @@ func (s VectorSet) insert(name, attributes []byte, n graph.Node) {
 }
 
 // replace gives the element at p other attributes and another node. They may be views of the old ones.
-func (s VectorSet) replace(p table.Probe, name, attributes []byte, n graph.Node) {
+func (s VectorSet) replace(p table.Probe, name, attributes []byte, n hnsw.Node) {
 	old := p.Ref()
 	s.attributeBytes += len(attributes) - len(pairAt(s.a, old).value()[nodeSize:])
 	if len(pairAt(s.a, old).value()) > nodeSize {
@@ -222,7 +222,7 @@ func (s VectorSet) replace(p table.Probe, name, attributes []byte, n graph.Node)
 	s.searches.free(s.a, old)
 }
 
-func newElement(a *arena.Arena, name, attributes []byte, n graph.Node) arena.Ref {
+func newElement(a *arena.Arena, name, attributes []byte, n hnsw.Node) arena.Ref {
 	size := pairSize(len(name), nodeSize+len(attributes))
 	r := a.Alloc(size)
 	b := a.View(r, size)
@@ -257,7 +257,7 @@ func (s VectorSet) Remove(name []byte) bool {
 }
 
 // drop removes a node whose element has gone, or has another one.
-func (s VectorSet) drop(n graph.Node) {
+func (s VectorSet) drop(n hnsw.Node) {
 	s.setElement(s.a, n, 0)
 	s.graph.Delete(n)
 }
@@ -276,7 +276,7 @@ func (s VectorSet) SetAttributes(name, attributes []byte) bool {
 }
 
 // keep must come before a change of an element, for a snapshot that has still to read it.
-func (s VectorSet) keep(n graph.Node) {
+func (s VectorSet) keep(n hnsw.Node) {
 	if !s.e.Frozen() {
 		return
 	}
@@ -308,8 +308,8 @@ func (s VectorSet) TopLevel() (level int) {
 }
 
 // Sample is n elements, at most Len, chosen at random.
-func (s VectorSet) Sample(rng *rand.Rand, n int) []graph.Node {
-	all, few := make([]graph.Node, 0, n), 5*n <= s.Len()
+func (s VectorSet) Sample(rng *rand.Rand, n int) []hnsw.Node {
+	all, few := make([]hnsw.Node, 0, n), 5*n <= s.Len()
 	if few { // it does not take many more draws than elements
 		taken := make(map[arena.Ref]struct{}, n)
 		for len(all) < n {
@@ -324,7 +324,7 @@ func (s VectorSet) Sample(rng *rand.Rand, n int) []graph.Node {
 	elements := *s.vectors.elements.Load()
 	for i := range elements {
 		if elements[i].Load() != 0 {
-			all = append(all, graph.Node(i))
+			all = append(all, hnsw.Node(i))
 		}
 	}
 	for i := range n {
@@ -374,13 +374,13 @@ const mostColumns = 16
 
 // Columns are those of some fields, by node. If there are too many of them, ok is false. They are kept up to date from
 // now on, until others have taken their place.
-func (s VectorSet) Columns(fields [][]byte) (all []*expr.Column, ok bool) {
+func (s VectorSet) Columns(fields [][]byte) (all []*filter.Column, ok bool) {
 	if len(fields) > mostColumns {
 		return nil, false
 	}
 	for _, f := range fields {
-		i := slices.IndexFunc(s.columns, func(c *expr.Column) bool { return string(c.Field()) == string(f) })
-		c := (*expr.Column)(nil)
+		i := slices.IndexFunc(s.columns, func(c *filter.Column) bool { return string(c.Field()) == string(f) })
+		c := (*filter.Column)(nil)
 		switch {
 		case i >= 0:
 			c = s.columns[i]
@@ -389,7 +389,7 @@ func (s VectorSet) Columns(fields [][]byte) (all []*expr.Column, ok bool) {
 			s.columns = slices.Delete(s.columns, 0, 1)
 			fallthrough
 		default:
-			c = expr.NewColumn(f, len(*s.elements.Load()))
+			c = filter.NewColumn(f, len(*s.elements.Load()))
 		}
 		s.columns = append(s.columns, c)
 		all = append(all, c)

@@ -5,8 +5,8 @@ import (
 
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/vector/hnsw"
 )
 
 // VectorSetVersion is that of the form that vector sets have in files:
@@ -33,7 +33,7 @@ const (
 
 // vectorForm is what a vector set is like, apart from its elements.
 type vectorForm struct {
-	graph.Options
+	hnsw.Options
 	reduction  *Reduction
 	elements   int
 	attributes bool // some elements have attributes
@@ -62,7 +62,7 @@ func (f *vectorForm) saveHead(to object.Writer) {
 	}
 }
 
-func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *graph.Saved) {
+func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *hnsw.Saved) {
 	to.Text(name)
 	if f.attributes {
 		to.Text(attributes)
@@ -93,8 +93,8 @@ func visitVectorSet(a *arena.Arena, e entry.Entry, v Visitor) {
 		form, frozen := s.form(), s.graph.Freeze()
 		defer frozen.Close()
 		form.saveHead(to)
-		for n := (graph.Saved{}); frozen.Next(&n); {
-			name, attributes, _ := s.Element(graph.Node(n.ID))
+		for n := (hnsw.Saved{}); frozen.Next(&n); {
+			name, attributes, _ := s.Element(hnsw.Node(n.ID))
 			form.saveElement(to, name, attributes, &n)
 		}
 	})

@@ -13,10 +13,10 @@ import (
 	"vermilion/internal/base/radix"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/storage/object"
 	"vermilion/internal/storage/table"
 	"vermilion/internal/storage/tree"
+	"vermilion/internal/vector/hnsw"
 )
 
 // A large vector set is loaded by two goroutines. Only the caller's touches the file and the arena.
@@ -64,11 +64,11 @@ func loadVectorForm(from object.Reader, b *budget.Budget) (f vectorForm, err err
 		}
 	}
 	f.Dim, f.elements, f.attributes = int(uint32(n[0])), int(n[1]), n[3]&withAttributes != 0
-	f.Code, f.Links = graph.Code(n[2]), int(n[2]>>8&0xFFFF)
+	f.Code, f.Links = hnsw.Code(n[2]), int(n[2]>>8&0xFFFF)
 	if f.Links == 0 {
 		f.Links = 16 // files of the first version of Redis with vector sets
 	}
-	if f.Dim < 1 || f.Dim > mostDimensions || f.Code > graph.BIN || f.Links > mostLinks ||
+	if f.Dim < 1 || f.Dim > mostDimensions || f.Code > hnsw.BIN || f.Links > mostLinks ||
 		f.elements < 1 || n[1] > math.MaxUint32 {
 		return f, errVectorForm
 	}
@@ -113,7 +113,7 @@ type elementLoader struct {
 func (l *elementLoader) load() error {
 	var err error
 	for n := 1; n <= l.elements && err == nil; n++ {
-		if err = l.element(graph.Node(n)); err == nil && len(l.sums) == table.MaxPrefetch {
+		if err = l.element(hnsw.Node(n)); err == nil && len(l.sums) == table.MaxPrefetch {
 			err = l.enter()
 		}
 	}
@@ -134,7 +134,7 @@ func (l *elementLoader) load() error {
 }
 
 // element reads the element that has node n.
-func (l *elementLoader) element(n graph.Node) error {
+func (l *elementLoader) element(n hnsw.Node) error {
 	name, err := l.from.Text()
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (l *elementLoader) enter() (err error) {
 			continue
 		}
 		s.table().Insert(s.a, sum, table.TagOf(sum), r, hashPair)
-		s.setElement(s.a, graph.Node(first+i+1), r)
+		s.setElement(s.a, hnsw.Node(first+i+1), r)
 	}
 	l.sums = l.sums[:0]
 	return err
@@ -221,13 +221,13 @@ type nodeLoader struct {
 	// These are the goroutine's while it runs.
 	links  int
 	budget *budget.Budget
-	into   *graph.Loader
-	node   graph.Saved // scratch: views of a batch
+	into   *hnsw.Loader
+	node   hnsw.Saved // scratch: views of a batch
 	err    error
 }
 
 func newNodeLoader(f *vectorForm) *nodeLoader {
-	return &nodeLoader{batch: &nodeBatch{}, links: f.Links, into: graph.Load(f.Options, f.elements)}
+	return &nodeLoader{batch: &nodeBatch{}, links: f.Links, into: hnsw.Load(f.Options, f.elements)}
 }
 
 // read reads the vector and the numbers of the next node. The error may be that of an earlier node.
@@ -302,7 +302,7 @@ func (l *nodeLoader) stop() {
 }
 
 // graph returns the graph when all nodes were read.
-func (l *nodeLoader) graph() (*graph.Graph, error) {
+func (l *nodeLoader) graph() (*hnsw.Graph, error) {
 	if l.stop(); l.err != nil {
 		return nil, l.err
 	}

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/storage/arena"
-	"vermilion/internal/storage/graph"
+	"vermilion/internal/vector/hnsw"
 )
 
 // VectorSearch is a look at a vector set that needs no lock. It begins under the shard's lock, goes on without it while
@@ -20,9 +20,9 @@ import (
 type VectorSearch struct {
 	a *arena.Arena
 	*vectors
-	graph   *graph.Graph // it may go on in it when the set has lost it
-	changes int          // when it began
-	places  int          // likewise
+	graph   *hnsw.Graph // it may go on in it when the set has lost it
+	changes int         // when it began
+	places  int         // likewise
 	era     int
 }
 
@@ -35,13 +35,13 @@ func (s VectorSet) Search() VectorSearch {
 func (l *VectorSearch) End() { l.searches.end(l.era) }
 
 // Graph is the graph of the vectors, which may be searched.
-func (l *VectorSearch) Graph() *graph.Graph { return l.graph }
+func (l *VectorSearch) Graph() *hnsw.Graph { return l.graph }
 
 // Places is more than the number of any node that has had an element when the search began.
 func (l *VectorSearch) Places() int { return l.places }
 
 // Attributes are those of a node's element, a view until End; empty if it has none, or has gone.
-func (l *VectorSearch) Attributes(n graph.Node) []byte {
+func (l *VectorSearch) Attributes(n hnsw.Node) []byte {
 	r := l.element(n)
 	if r == 0 {
 		return nil
@@ -63,7 +63,7 @@ func (s VectorSet) Query(to []float32, count, effort int) Query {
 
 // Measure is graph.Measure.
 func (q *Query) Measure(pause func()) (found, wanted int) {
-	return q.in.Measure(graph.Floats(q.to), q.count, q.effort, pause)
+	return q.in.Measure(hnsw.Floats(q.to), q.count, q.effort, pause)
 }
 
 // SeenBy says whether s is the set that a search has looked at, and whether nothing has changed since it began.

@@ -7,8 +7,8 @@ import (
 
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/vector/hnsw"
 )
 
 // bytes is the memory that v has outside of its arena.
@@ -116,11 +116,11 @@ func (v *vectors) close() {
 // sharedGraph is a graph with several users: its vector set, and a snapshot, which may still read it when the set has
 // gone. The last one closes it.
 type sharedGraph struct {
-	*graph.Graph
+	*hnsw.Graph
 	users atomic.Int32
 }
 
-func share(g *graph.Graph) *sharedGraph {
+func share(g *hnsw.Graph) *sharedGraph {
 	s := &sharedGraph{Graph: g}
 	s.users.Store(1)
 	return s
@@ -191,7 +191,7 @@ func freezeVectors(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenPa
 	s := VectorSetOf(a, e)
 	s.graph.users.Add(1)
 	return s.Len(), 0, &frozenVectors{
-		vectorForm: s.form(), of: s.graph, graph: s.graph.Freeze(), kept: map[graph.Node]keptElement{},
+		vectorForm: s.form(), of: s.graph, graph: s.graph.Freeze(), kept: map[hnsw.Node]keptElement{},
 	}
 }
 
@@ -200,15 +200,15 @@ func freezeVectors(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenPa
 type frozenVectors struct {
 	vectorForm
 	of    *sharedGraph
-	graph *graph.Frozen
-	kept  map[graph.Node]keptElement
-	node  graph.Saved // scratch
+	graph *hnsw.Frozen
+	kept  map[hnsw.Node]keptElement
+	node  hnsw.Saved // scratch
 }
 
 type keptElement struct{ name, attributes []byte }
 
 // keep keeps the element of a node that is about to change. If it was kept already, the node has another one now.
-func (z *frozenVectors) keep(s VectorSet, n graph.Node) {
+func (z *frozenVectors) keep(s VectorSet, n hnsw.Node) {
 	if _, kept := z.kept[n]; kept || !z.graph.Ahead(n) {
 		return
 	}
@@ -228,7 +228,7 @@ func (z *frozenVectors) read(f *Frozen, max int, v Visitor) (done bool) {
 		if !z.graph.Next(&z.node) {
 			return z.drop(f, 0)
 		}
-		n := graph.Node(z.node.ID)
+		n := hnsw.Node(z.node.ID)
 		e, kept := z.kept[n]
 		if kept {
 			delete(z.kept, n)

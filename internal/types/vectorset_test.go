@@ -14,8 +14,8 @@ import (
 
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
-	"vermilion/internal/storage/graph"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/vector/hnsw"
 )
 
 const vectorDim = 4
@@ -81,7 +81,7 @@ func anyRoom(int) error { return nil }
 
 // newTestVectors makes a vector set in the arena a, with an entry to be freed.
 func newTestVectors(a *arena.Arena, reduction *Reduction) (tempEntry, VectorSet) {
-	root := NewVectorSet(a, graph.Options{Dim: vectorDim, Code: graph.Q8}, reduction)
+	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Code: hnsw.Q8}, reduction)
 	t := newTempEntry(a, entry.VectorSet, entry.Own, root)
 	return t, VectorSetOf(a, t.at)
 }
@@ -221,7 +221,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 			if err == nil {
 				again := &partsVisitor{}
 				Visit(a, loaded.at, again)
-				VectorSetOf(a, loaded.at).Graph().Search(nil, graph.Floats([]float32{1, 2, 3, 4}), 3, 10, nil)
+				VectorSetOf(a, loaded.at).Graph().Search(nil, hnsw.Floats([]float32{1, 2, 3, 4}), 3, 10, nil)
 				loaded.Free()
 			}
 		}
@@ -290,7 +290,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 		if err == nil {
 			s := VectorSetOf(a, loaded.at)
 			dim := s.Graph().Options().Dim
-			s.Graph().Search(nil, graph.Floats(make([]float32, dim)), 3, 10, nil)
+			s.Graph().Search(nil, hnsw.Floats(make([]float32, dim)), 3, 10, nil)
 			s.Add([]byte("new"), make([]float32, dim), nil, 0)
 			s.Link()
 			saved := &partsVisitor{}

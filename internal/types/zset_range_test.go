@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/table"
+	"vermilion/internal/testutil/campaign"
 )
 
 var bothZSetLimits = map[string]ZSetLimits{"listpack": {1000, 64}, "skiplist": {0, 64}}

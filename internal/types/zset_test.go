@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
+	"vermilion/internal/testutil/campaign"
 )
 
 // zsetModel is a sorted set beside a sorted slice that should always be equal to it.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/oracle"
 )
 

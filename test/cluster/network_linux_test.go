@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // network passes the connections between nodes through proxies, so that a test can partition it without privileges.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/test/oracle"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/cli"
+	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/tools/cli"
 	"vermilion/test/oracle"
 )
 

@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/console"
+	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/tools/console"
 	"vermilion/test/oracle"
 )
 

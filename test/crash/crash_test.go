@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/oracle"
 )
 

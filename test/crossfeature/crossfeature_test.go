@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/certtest"
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/storage/streampack"
+	"vermilion/internal/testutil/certtest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

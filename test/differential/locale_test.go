@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // runPrograms is a script that runs programs and returns what each returns, as text.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/oracle"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // Mode says how the replies of a step are compared.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // streamCommands are what TestGeneratedStreams chooses from. A word in capitals that is none of Redis's stands for one

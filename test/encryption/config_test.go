@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/certtest"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/certtest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

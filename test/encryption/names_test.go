@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/certtest"
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/tlsconf"
+	"vermilion/internal/net/tlsconf"
+	"vermilion/internal/testutil/certtest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/certtest"
+	"vermilion/internal/testutil/certtest"
 	"vermilion/test/oracle"
 )
 

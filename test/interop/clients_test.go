@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

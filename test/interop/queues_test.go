@@ -11,7 +11,7 @@ import (
 
 	"github.com/hibiken/asynq"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

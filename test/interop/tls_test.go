@@ -8,9 +8,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"vermilion/internal/base/certtest"
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/tlsconf"
+	"vermilion/internal/net/tlsconf"
+	"vermilion/internal/testutil/certtest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

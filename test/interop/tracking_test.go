@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/push"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/oracle"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/oracle"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // touch is an action on a server that has just been started. It returns whether the process ends by it.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

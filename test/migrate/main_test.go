@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"vermilion/internal/migrate"
+	"vermilion/internal/tools/migrate"
 	"vermilion/test/oracle"
 )
 

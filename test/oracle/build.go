@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 const versionWanted = "v=7.0."

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/oracle"
 )
 

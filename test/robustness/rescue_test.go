@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	check "vermilion/internal/check/rdb"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
+	check "vermilion/internal/tools/check/rdb"
 	"vermilion/test/oracle"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // A part of the full run stands alone. Split a part that takes more than 20 minutes on two cores.

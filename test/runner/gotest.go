@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // module is the first element of all import paths of the project.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // installServers runs test/install-servers against an archive that has this version of Redis.

@@ -20,7 +20,7 @@ import (
 	"syscall"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 func main() {

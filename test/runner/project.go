@@ -49,7 +49,7 @@ func listFiles() ([]string, error) {
 	return files, nil
 }
 
-// A packageSet is a list of packages, each named by its folder, as in "internal/resp".
+// A packageSet is a list of packages, each named by its folder, as in "internal/net/resp".
 type packageSet []string
 
 // testedPackages returns the packages of the main module that have tests.

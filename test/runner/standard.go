@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // Groups of packages, as trees of folders. A package in none of them is a plain unit test, or a black-box suite if it
@@ -12,37 +12,38 @@ import (
 var (
 	// invariantPackages are tested with -tags invariants, which poisons freed memory and checks the order of locks.
 	// Only the full run tests them in the plain build too.
-	invariantPackages = []string{"internal/keyspace", "internal/command", "internal/storage", "internal/types"}
+	invariantPackages = []string{
+		"internal/keyspace", "internal/command", "internal/storage", "internal/types", "internal/vector",
+	}
 
 	// concurrentPackages share memory between goroutines throughout. The standard run repeats their short tests under
 	// the race detector. Those of internal/server start whole servers, so they reach the packages below too.
 	concurrentPackages = []string{
-		"internal/server/engine", "internal/server", "internal/netpoll", "internal/persist/aof", "internal/channels",
-		"internal/sentinelserver", "redistest",
+		"internal/server/engine", "internal/server", "internal/net/netpoll", "internal/persist/aof", "redistest",
 	}
 
 	// slowUnderRace take the longest of the concurrentPackages. They start first, because their phase ends the run.
 	slowUnderRace = []string{
-		"internal/server/search", "internal/server/engine", "internal/server/handover", "internal/server/persistence",
+		"internal/server/ft", "internal/server/engine", "internal/server/slotmigration", "internal/server/persistence",
 	}
 
 	// serialPackages are among the concurrentPackages, but do little concurrently. They run under the race detector
 	// only in the full run.
 	serialPackages = []string{
-		"internal/server/admin", "internal/server/changes", "internal/server/info", "internal/server/member",
-		"internal/server/migration", "internal/server/observe", "internal/server/ports",
+		"internal/server/admin", "internal/server/propagate", "internal/server/clusternode",
+		"internal/server/keymigration", "internal/server/info", "internal/server/listen", "internal/server/node",
 	}
 
 	// sharedStructures are mostly tested by one goroutine. The standard run repeats only their concurrentTests under
 	// the race detector.
-	sharedStructures = []string{"internal/keyspace", "internal/search", "internal/storage/graph", "internal/logfile"}
+	sharedStructures = []string{"internal/keyspace", "internal/search", "internal/vector/hnsw", "internal/base/logfile"}
 
 	// harnessPackages are below test/ but are no black-box suites.
 	harnessPackages = []string{"test/oracle", "test/runner"}
 
 	// waitingSuites spend most of their time waiting for the timeouts of clusters, Sentinels and replicas.
 	waitingSuites = []string{
-		"test/cluster", "test/scenes/sentinel", "test/standstill", "test/clustermanager", "test/replication",
+		"test/cluster", "test/scenes/sentinel", "test/stall", "test/clustermanager", "test/replication",
 		"test/migrate", "test/soak", "test/encryption",
 	}
 

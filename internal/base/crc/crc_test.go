@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 const check = "123456789" // the text by which catalogues of CRCs tell them apart

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/base/fsys/faulty"
+	"vermilion/internal/testutil/faulty"
 )
 
 // Both file systems behave the same as long as nothing fails: TestSame runs one list of steps on each and compares

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 func mustParse(t *testing.T, text string) LongDouble {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 func byKey(a, b Item) int { return cmp.Compare(a.Key, b.Key) }

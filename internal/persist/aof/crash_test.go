@@ -15,12 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/base/fsys/faulty"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 	"vermilion/internal/persist/aof"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/faulty"
 )
 
 var traceFlag = flag.Bool("trace", false, "log every step of TestCrashes")

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // Handler receives what Load reads. All functions are called in the goroutine of Load.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"vermilion/internal/base/fsys/faulty"
+	"vermilion/internal/testutil/faulty"
 )
 
 // fixture is a Set of given files in memory.

@@ -12,8 +12,8 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 )
 
 // Settings are what can change while a Log is open.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/base/fsys/faulty"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
+	"vermilion/internal/testutil/faulty"
 )
 
 // desk is an open Log with its file system and what it has logged.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 var manifests = []string{

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // store is the little of a server that these tests need: it runs the commands that come up in them.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // readAll returns the commands of a file, as words in brackets, and how it ended.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // A new AOF that takes the place of one that was not loaded is written into a directory beside that. The directories

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // Rewrite is a rewrite under way, see the package's description. Commit or Abort ends it.

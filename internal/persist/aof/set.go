@@ -13,7 +13,7 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // Options say where an AOF is.

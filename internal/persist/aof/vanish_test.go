@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 )
 
 // vanishing is the system's file system, from which somebody removes a directory just before a sync of it.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 )
 
 func (l *Log) wakeWriter() { l.work.Signal() }

@@ -12,8 +12,8 @@ package commands
 
 import (
 	"vermilion/internal/base/num"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
-	"vermilion/internal/resp"
 	"vermilion/internal/storage/streampack"
 )
 

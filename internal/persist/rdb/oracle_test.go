@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/storage/listpack"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // fill gives the real server keys of every type and encoding, in two databases.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/storage/object"
+	"vermilion/internal/testutil/campaign"
 )
 
 // pacedSaver is a sink that lets a test change the data between any two steps.

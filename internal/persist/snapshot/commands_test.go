@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"vermilion/internal/config"
-	"vermilion/internal/filter"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
-	"vermilion/internal/resp"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
+	"vermilion/internal/types/probabilistic"
 )
 
 // makeStreams makes a stream in database 4 and an empty one in database 5.
@@ -64,7 +64,7 @@ func TestScript(t *testing.T) {
 	sketch := space.Key([]byte("sketch"))
 	a := space.DB(7).Arena(sketch)
 	e := space.DB(7).Add(w, sketch, entry.CountMin, entry.Own, types.NewObject(a, 28))
-	filter.MakeCountMin(types.Object(a, e), 1, 1)
+	probabilistic.MakeCountMin(types.Object(a, e), 1, 1)
 	s := NewScript(space, w, cfg, nil, nil)
 	if s.Total() != 6 {
 		t.Errorf("Total %d", s.Total())

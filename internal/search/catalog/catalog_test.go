@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 // cluster simulates masters whose definitions are nothing but stamps. The last one has no slots.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 )
 
 // Value is what a property has, or what an expression makes of it. The zero Value is Missing.

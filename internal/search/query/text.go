@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/search/text"
+	"vermilion/internal/search/analysis"
 )
 
 // separators end a word within quotes.
@@ -203,4 +203,4 @@ func withoutBackslashes(s string, escapes func(next byte) bool) string {
 }
 
 // fold returns a text in lower case, as indexes keep words.
-func fold(s string) string { return text.LowerString(s) }
+func fold(s string) string { return analysis.LowerString(s) }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/arguments"
-	"vermilion/internal/search/text"
 )
 
 // Parse understands what stands behind the name of an index in FT.CREATE. Its errors are the texts that clients get.
@@ -131,7 +131,7 @@ func (p *parser) stopWords() ([]string, error) {
 	words, err := p.list("STOPWORDS")
 	words = words[:min(len(words), mostStopWords)]
 	for i, w := range words {
-		words[i] = text.LowerString(w)
+		words[i] = analysis.LowerString(w)
 	}
 	slices.Sort(words)
 	return slices.Compact(words), err

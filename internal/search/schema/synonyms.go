@@ -8,7 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"vermilion/internal/search/text"
+	"vermilion/internal/search/analysis"
 )
 
 // Synonyms maps each word, in lower case, to the names of its synonym groups. The zero value is empty.
@@ -91,7 +91,7 @@ func (s Synonyms) Equal(other Synonyms) bool {
 func (s Synonyms) With(group string, words []string) Synonyms {
 	top := synonymLayer{map[string][]string{}, s.totals()}
 	for _, word := range words {
-		word = text.LowerString(word)
+		word = analysis.LowerString(word)
 		before := s.Groups([]byte(word))
 		if top.groups[word] == nil && !slices.Contains(before, group) {
 			top.add(word, before, group)

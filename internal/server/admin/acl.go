@@ -8,11 +8,11 @@ import (
 	"os"
 
 	"vermilion/internal/acl"
-	"vermilion/internal/channels"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
+	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"vermilion/internal/config"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 )
 

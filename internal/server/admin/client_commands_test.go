@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 func TestClientInfoShowsTheSession(t *testing.T) {

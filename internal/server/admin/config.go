@@ -5,13 +5,13 @@ import (
 
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/server/clusternode"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/member"
+	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
-	"vermilion/internal/server/replicas"
+	"vermilion/internal/server/replica"
 	"vermilion/internal/server/scripting"
-	"vermilion/internal/server/upstream"
 )
 
 // Parts are those parts of the server that the commands of this package look at or change.
@@ -20,9 +20,9 @@ type Parts struct {
 	Broker     *pubsub.Broker
 	Scripts    *scripting.Scripting
 	Persist    *persistence.Persistence
-	Replicas   *replicas.Replicas
-	Master     *upstream.Upstream
-	Membership *member.Membership
+	Replicas   *master.Replicas
+	Master     *replica.Upstream
+	Membership *clusternode.Membership
 }
 
 // Admin has the commands about users, clients, commands and parameters.

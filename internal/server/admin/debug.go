@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/command/debug"
-	"vermilion/internal/netpoll"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/storage/table"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 func TestDebugProtocolRESP3(t *testing.T) {

@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 )
 

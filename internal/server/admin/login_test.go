@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"vermilion/internal/cluster"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 )
 

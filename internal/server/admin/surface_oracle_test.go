@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // surfaceLines are commands whose replies must be those of Redis, byte for byte.

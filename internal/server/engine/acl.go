@@ -5,7 +5,7 @@ import (
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/server/ports"
+	"vermilion/internal/server/listen"
 )
 
 // mustLogIn says whether the session may run only what needs no authentication.
@@ -90,7 +90,7 @@ func (s *Session) NoteDenied(c *command.Ctx, v acl.Verdict, object, user string)
 }
 
 // logInAs logs a client in by its certificate: as the first enabled user that has one of the names.
-func (s *Session) logInAs(names ports.CertifiedNames) {
+func (s *Session) logInAs(names listen.CertifiedNames) {
 	e := s.Loop.Engine
 	for _, name := range names {
 		if u := e.Users.Get(name); u != nil && u.Enabled() {

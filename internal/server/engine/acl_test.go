@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 )
 

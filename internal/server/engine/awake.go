@@ -8,7 +8,7 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/server/changes"
+	"vermilion/internal/server/propagate"
 )
 
 // A process may stand still at any moment and for any time: its machine is suspended or moves to another host, or it
@@ -127,7 +127,7 @@ func (l *Loop) EndWriters(why error) {
 	l.Enter()
 	defer l.Leave()
 	for _, s := range slices.Clone(l.Sessions) {
-		if s.Wrote != (changes.Reach{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
+		if s.Wrote != (propagate.Reach{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
 			s.Kill(why)
 		}
 	}

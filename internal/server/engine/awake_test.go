@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
 )
 
 // The parts are told once of a jump, whichever thread notices it first, and no thread goes on before that.

@@ -5,7 +5,7 @@ import (
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/storage/entry"
 )
 

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/latency"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/observe/latency"
 )
 
 var blockedHandlers = map[string]Handler{"client|unblock": clientUnblock}

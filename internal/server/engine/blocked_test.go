@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // statRows are the commands whose statistics are compared at the end of a scene.

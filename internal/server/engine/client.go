@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/channels"
 	"vermilion/internal/config"
+	"vermilion/internal/server/channels"
 )
 
 // Clients are all sessions in the order in which they were accepted; the gate must be closed.

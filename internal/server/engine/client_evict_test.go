@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // clientLines are the lines of CLIENT LIST.

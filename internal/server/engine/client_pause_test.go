@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 )
 

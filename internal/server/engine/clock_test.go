@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
-	"vermilion/internal/latency"
-	"vermilion/internal/logfile"
-	"vermilion/internal/netpoll"
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/observe/latency"
 )
 
 // A group of commands that share a look at the clock is recorded as what it is.

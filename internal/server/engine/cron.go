@@ -8,7 +8,7 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/latency"
+	"vermilion/internal/observe/latency"
 )
 
 // cron is the work that no client asks for: expiry, statistics, freeing, giving memory back.

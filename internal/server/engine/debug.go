@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/process"
+	"vermilion/internal/base/process"
 )
 
 // debugSettings are what DEBUG changes. Plain fields are written with the gate closed and read inside it.

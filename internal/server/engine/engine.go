@@ -7,17 +7,17 @@ import (
 	"vermilion/internal/acl"
 	"vermilion/internal/base/cores"
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
-	"vermilion/internal/hotkeys"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/latency"
-	"vermilion/internal/logfile"
-	"vermilion/internal/netpoll"
-	"vermilion/internal/server/changes"
-	"vermilion/internal/server/ports"
-	"vermilion/internal/slowlog"
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/observe/hotkeys"
+	"vermilion/internal/observe/latency"
+	"vermilion/internal/observe/slowlog"
+	"vermilion/internal/server/listen"
+	"vermilion/internal/server/propagate"
 )
 
 // Engine runs the commands of clients on event loops. The parts of the server stand on it and add to it what they need;
@@ -67,7 +67,7 @@ type Engine struct {
 	SetBy      time.Duration // by how much the system's clock was set since Started, as of the last Awake
 
 	NextID atomic.Int64
-	Ports  ports.Ports
+	Ports  listen.Ports
 
 	Conditions conditions
 	LoadState  atomic.Pointer[LoadState] // nil: all data is there
@@ -76,7 +76,7 @@ type Engine struct {
 
 	Counters                    counters
 	Payloads                    command.Payloads
-	Changes                     *changes.Log
+	Changes                     *propagate.Log
 	Followers                   atomic.Int32 // replicas that are connected
 	monitors                    monitors
 	Slow                        slowlog.Log
@@ -147,7 +147,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		searchers: cores.NewPool(MostReaders),
 
 		combining: combiningRows(),
-		Changes:   changes.New(space, cfg.ReplBacklogSize),
+		Changes:   propagate.New(space, cfg.ReplBacklogSize),
 
 		Supervisor: func(string) {},
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/keyspace"
-	"vermilion/internal/latency"
+	"vermilion/internal/observe/latency"
 )
 
 // MakeRoom evicts keys while memory is over maxmemory, as far as the policy allows, and says whether it is under it. If

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
-	"vermilion/internal/netpoll"
+	"vermilion/internal/net/netpoll"
 )
 
 // In Sentinel mode a server has the commands of cmdtable.SentinelTable, one loop, and nothing in its keyspace. What

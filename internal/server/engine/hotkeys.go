@@ -2,7 +2,7 @@ package engine
 
 import (
 	"vermilion/internal/cmdtable"
-	"vermilion/internal/hotkeys"
+	"vermilion/internal/observe/hotkeys"
 )
 
 // SeekHotKeys has all loops add the cost of their commands to a search, or to none if it is nil; the gate must be

@@ -6,12 +6,12 @@ import (
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/hotkeys"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/netpoll"
-	"vermilion/internal/resp"
-	"vermilion/internal/server/changes"
-	"vermilion/internal/server/ports"
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/observe/hotkeys"
+	"vermilion/internal/server/listen"
+	"vermilion/internal/server/propagate"
 	"vermilion/internal/storage/entry"
 )
 
@@ -25,12 +25,12 @@ type Loop struct {
 	Limits   resp.Limits
 	refs     []cmdtable.KeyRef
 
-	batch    []Parsed       // see gather
-	keys     []keyspace.Key // of the batch; see prefetch
-	hashedAt int64          // keyspace.Space.Settlements when they were hashed
-	Argv     [][]byte       // arguments of the batch
-	widest   int            // the most that there were in a batch since the last tick
-	Reach    changes.Reach  // of the log of changes before the batch
+	batch    []Parsed        // see gather
+	keys     []keyspace.Key  // of the batch; see prefetch
+	hashedAt int64           // keyspace.Space.Settlements when they were hashed
+	Argv     [][]byte        // arguments of the batch
+	widest   int             // the most that there were in a batch since the last tick
+	Reach    propagate.Reach // of the log of changes before the batch
 	badInput error
 	Slot     int            // of the keys of the command being run, in a cluster, -1: it has none; see Unchecked, too
 	queued   []keyspace.Key // scratch: those of a transaction
@@ -208,7 +208,7 @@ func (e *Engine) Open(c *netpoll.Conn) {
 	switch from := from.(type) {
 	case Newcomer:
 		from.Become(sess)
-	case ports.CertifiedNames:
+	case listen.CertifiedNames:
 		sess.logInAs(from)
 	}
 	l.Leave()

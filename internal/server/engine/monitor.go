@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/base/words"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/slowlog"
+	"vermilion/internal/observe/slowlog"
 )
 
 var monitorHandlers = map[string]Handler{"monitor": monitor}

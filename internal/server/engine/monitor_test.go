@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 var monitorHead = regexp.MustCompile(`^\d+\.\d{6} \[(\d+) unix:[^ ]+\]`)

@@ -1,6 +1,6 @@
 package engine
 
-import "vermilion/internal/netpoll"
+import "vermilion/internal/net/netpoll"
 
 // Move is netpoll.Options.Move: it changes sessions from one loop to others, with the gate closed, so that no other
 // thread sees one on the way.

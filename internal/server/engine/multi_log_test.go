@@ -14,11 +14,11 @@ import (
 	"sync"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // logScript is commands whose traces in the log are compared with those in the AOF of Redis. An expired key is there

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
 )
 
 // TestLoggingDoesNotAllocate: neither single commands nor transactions pay for the log with garbage.

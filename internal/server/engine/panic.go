@@ -12,9 +12,9 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
-	"vermilion/internal/slowlog"
+	"vermilion/internal/observe/slowlog"
 )
 
 // Assertion is what a failed assertion panics with.

@@ -3,8 +3,8 @@ package engine
 import (
 	"testing"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 )
 
 // releaseAtEnd gives an engine's memory back when the test has ended. With the race detector it is a part of Go's heap,

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // TestStatesWithinPipelines sends random pipelines in one piece, in which commands about one key come behind others

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 )
 

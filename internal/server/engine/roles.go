@@ -3,9 +3,9 @@ package engine
 import (
 	"context"
 
-	"vermilion/internal/channels"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/server/channels"
 )
 
 // Scripts runs code for the commands that have some: EVAL, FCALL and those like them. It is asked for nothing else.

@@ -6,14 +6,14 @@ import (
 	"unsafe"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
-	"vermilion/internal/netpoll"
-	"vermilion/internal/resp"
-	"vermilion/internal/server/changes"
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/propagate"
 )
 
 // Session is one client. It belongs to its loop; see the package's rules.
@@ -59,10 +59,10 @@ type Session struct {
 
 	search     *command.Search // that its postponed VSIM has asked for; nil: none
 	Replica    Replica
-	Importer   Importer      // nil: it imports no slots
-	Wrote      changes.Reach // of the log of changes when the last commands had run that changed something; see WAIT
-	Monitoring bool          // shows every command; see monitor
-	Subscriber Subscriber    // nil without subscriptions
+	Importer   Importer        // nil: it imports no slots
+	Wrote      propagate.Reach // of the log of changes when the last commands had run that changed something; see WAIT
+	Monitoring bool            // shows every command; see monitor
+	Subscriber Subscriber      // nil without subscriptions
 
 	Master    Master
 	Multi     *transaction      // what was queued since MULTI; nil outside of a transaction

@@ -7,8 +7,8 @@ import (
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
-	"vermilion/internal/latency"
-	"vermilion/internal/slowlog"
+	"vermilion/internal/observe/latency"
+	"vermilion/internal/observe/slowlog"
 )
 
 // slowLimit is the time in ns from which on a command must be looked at, for the slow log or the latency monitor.

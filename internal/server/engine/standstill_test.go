@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"

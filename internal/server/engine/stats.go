@@ -12,7 +12,7 @@ import (
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/netpoll"
+	"vermilion/internal/net/netpoll"
 )
 
 // RowStats is what one loop knows about one command.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/command"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // raw sends bytes and returns everything that comes back until the server closes the connection.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // watchdogLeast is the shortest watchdog-period that makes sense, in ms: loops show that they are alive every

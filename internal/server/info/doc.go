@@ -1,2 +1,3 @@
-// Package info writes the lines of INFO. Each part of the server writes its own section with it.
+// Package info is what the server tells of itself: INFO, MEMORY, LATENCY, SLOWLOG, and metrics for Prometheus. It
+// reads all other parts and changes none.
 package info

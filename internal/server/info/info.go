@@ -1,76 +1,198 @@
 package info
 
 import (
-	"strconv"
-	"time"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 
-	"vermilion/internal/base/num"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/replication"
+	"vermilion/internal/server/clusternode"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft"
+	"vermilion/internal/server/keymigration"
+	"vermilion/internal/server/master"
+	"vermilion/internal/server/persistence"
+	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/replica"
+	"vermilion/internal/server/scripting"
+	"vermilion/internal/server/tracking"
 )
 
-// Writer builds the text of INFO. The gate is closed.
-type Writer struct {
-	Worker *keyspace.Worker
-	Text   []byte
+// Subjects is what an observer tells about.
+type Subjects struct {
+	*engine.Engine
+	Broker         *pubsub.Broker
+	Tracking       *tracking.Tracking
+	MigrateSockets *keymigration.Sockets
+	Scripts        *scripting.Scripting
+	Indexes        *ft.Search
+	Persist        *persistence.Persistence
+	Replicas       *master.Replicas
+	Master         *replica.Upstream
+	Membership     *clusternode.Membership
 }
 
-// begin returns the text with the beginning of another field.
-func (i *Writer) begin(name string) []byte { return append(append(i.Text, name...), ':') }
-
-// Word writes a field.
-func (i *Writer) Word(name, value string) {
-	i.Text = append(append(i.begin(name), value...), "\r\n"...)
+// Observer tells about the server: INFO, MEMORY, LATENCY, metrics.
+type Observer struct {
+	Subjects
+	runID     string
+	pid       int
+	execPath  string
+	system    string // its name
+	memory    int64  // of the machine, in bytes; 0 if unknown
+	sections  []Section
+	text      []byte // of the last INFO: room for the next one
+	metrics   metricsEndpoint
+	searchCPU cpuTime    // when the search for hot keys began
+	estimates []estimate // by database
+	held      heldMemory
 }
 
-// Num writes a field with a number.
-func (i *Writer) Num(name string, n int64) {
-	i.Text = append(num.AppendInt(i.begin(name), n), "\r\n"...)
+// New makes the part for an engine, and binds its commands.
+func New(about Subjects) *Observer {
+	o := &Observer{
+		Subjects: about, runID: replication.NewID(), estimates: make([]estimate, about.Space.Databases()),
+		pid: os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
+	}
+	o.sections = o.infoSections()
+	o.Parts.Report = o.infoAtCrash
+	about.Cfg.OnChange(func() error {
+		if o.Poll == nil || o.ListenMetrics() == nil {
+			return nil
+		}
+		return config.Refusal("Unable to listen on this port. Check server logs.")
+	}, "metrics-port", "metrics-bind")
+	o.Bind(o.infoHandlers(), o.latencyHandlers(), o.memoryHandlers(), o.hotkeysHandlers(), slowlogHandlers)
+	return o
 }
 
-// Nums writes several fields with the same value.
-func (i *Writer) Nums(n int64, names ...string) {
-	for _, name := range names {
-		i.Num(name, n)
+func (o *Observer) infoHandlers() map[string]engine.Handler {
+	return map[string]engine.Handler{"info": o.infoCommand}
+}
+
+// Section is a section of INFO.
+type Section struct {
+	Title    string // its headline; in lower case the word to ask for
+	standard bool   // shown when no section is asked for
+	write    func(i *infotext.Writer)
+	valkey   bool // Valkey alone has it
+	apart    bool // shown only if INFO names it
+	search   bool // it belongs to Redis's search module
+}
+
+// infoSections are all sections in the order of their output.
+func (o *Observer) infoSections() []Section {
+	var modules infotext.Writer
+	for _, m := range command.BuiltIn {
+		modules.Word("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]",
+			m.Name, m.Version))
+	}
+	sections := []Section{
+		{Title: "Server", standard: true, write: o.infoServer},
+		{Title: "TLS", write: o.infoTLS, valkey: true},
+		{Title: "Clients", standard: true, write: o.infoClients},
+		{Title: "Memory", standard: true, write: o.infoMemory},
+		{Title: "Persistence", standard: true, write: o.Persist.InfoPersistence},
+		{Title: "Threads", standard: true, write: o.infoThreads},
+		{Title: "Stats", standard: true, write: o.infoStats},
+		{Title: "Replication", standard: true, write: o.infoReplication},
+		{Title: "CPU", standard: true, write: o.infoCPU},
+		{Title: "Hotkeys", standard: true, write: o.infoHotKeys},
+		{Title: "Modules", standard: true, write: func(i *infotext.Writer) { i.Text = append(i.Text, modules.Text...) }},
+		{Title: "Commandstats", write: o.infoCommandStats},
+		{Title: "Errorstats", standard: true, write: o.infoErrorStats},
+		{Title: "Latencystats", write: o.infoLatencyStats},
+		{Title: "Cluster", standard: true, write: o.infoCluster},
+		{Title: "Keyspace", standard: true, write: o.infoKeyspace},
+		{Title: "Keysizes", standard: true, write: o.infoKeysizes},
+		{Title: "Streams", write: o.infoStreams},
+		{Title: "Debug", write: o.infoDebug, apart: true},
+	}
+	for _, s := range o.Indexes.Sections() {
+		sections = append(sections, Section{Title: s.Title, write: s.Write, search: true})
+	}
+	return sections
+}
+
+// infoCommand is INFO [section ...]; it runs with the gate closed.
+func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
+	o.text = o.appendInfo(o.text[:0], c.W, wantedSections(c.Args[1:]))
+	c.Verbatim("txt", o.text)
+}
+
+// wantedSections says which sections a list of words asks for.
+func wantedSections(words [][]byte) func(*Section) bool {
+	if len(words) == 0 {
+		return func(s *Section) bool { return s.standard }
+	}
+	all, standard, modules := false, false, false
+	named := map[string]bool{}
+	for _, word := range words {
+		switch name := strings.ToLower(string(word)); name {
+		case "all":
+			all = true
+		case "everything":
+			all, modules = true, true
+		case "modules":
+			named[name], modules = true, true
+		case "default":
+			standard = true
+		case "module_list":
+			named["modules"] = true
+		case "search": // the module, for Redis
+			modules = true
+		default:
+			named[name] = true
+		}
+	}
+	return func(s *Section) bool {
+		if s.search {
+			return modules || named[s.Title]
+		}
+		return all && !s.apart || standard && s.standard || named[strings.ToLower(s.Title)]
 	}
 }
 
-// Row writes a field whose name ends with a number, and that has a value for each label: "db0:keys=7,expires=2".
-func (i *Writer) Row(name string, number int, labels []string, values ...int64) {
-	text, before := num.AppendInt(append(i.Text, name...), int64(number)), byte(':')
-	for n, label := range labels {
-		text = num.AppendInt(append(append(append(text, before), label...), '='), values[n])
-		before = ','
+// Info is the text of the sections that are wanted; w has closed the gate.
+func (o *Observer) Info(w *keyspace.Worker, want func(*Section) bool) []byte {
+	return o.appendInfo(nil, w, want)
+}
+
+func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, want func(*Section) bool) []byte {
+	i := &infotext.Writer{Worker: w, Text: text}
+	for n := range o.sections {
+		s := &o.sections[n]
+		if !want(s) || s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible {
+			continue
+		}
+		if len(i.Text) != 0 {
+			i.Text = append(i.Text, "\r\n"...)
+		}
+		i.Text = append(append(append(i.Text, "# "...), s.Title...), "\r\n"...)
+		s.write(i)
 	}
-	i.Text = append(text, "\r\n"...)
+	return i.Text
 }
 
-// Float writes a number with two decimals and, behind it, a unit.
-func (i *Writer) Float(name string, f float64, unit string) {
-	i.Text = append(append(strconv.AppendFloat(i.begin(name), f, 'f', 2, 64), unit...), "\r\n"...)
+// infoAtCrash is INFO: all of it if w keeps the gate closed, else what needs no loop, for the others are still running.
+func (o *Observer) infoAtCrash(w *keyspace.Worker) string {
+	alone := w != nil && w.GateClosed()
+	return string(o.Info(w, func(s *Section) bool { return alone || needsNoGate(s) }))
 }
 
-// Seconds writes a time with six decimals.
-func (i *Writer) Seconds(name string, d time.Duration) {
-	i.Text = append(strconv.AppendFloat(i.begin(name), d.Seconds(), 'f', 6, 64), "\r\n"...)
+// needsNoGate says whether a section shows nothing that belongs to the loops.
+func needsNoGate(s *Section) bool {
+	return s.Title == "Server" || s.Title == "Replication" || s.Title == "CPU"
 }
 
-// Human writes a number of bytes in a form for people.
-func (i *Writer) Human(name string, bytes int64) {
-	i.Text = append(num.AppendHumanBytes(i.begin(name), uint64(max(bytes, 0))), "\r\n"...)
-}
-
-// Flag is 1 for true, 0 for false.
-func Flag(on bool) int64 {
-	if on {
-		return 1
+func executable() string {
+	if path, err := os.Executable(); err == nil {
+		return path
 	}
-	return 0
-}
-
-// OkOrErr is how INFO tells whether something succeeded.
-func OkOrErr(ok bool) string {
-	if ok {
-		return "ok"
-	}
-	return "err"
+	return filepath.Clean(os.Args[0])
 }

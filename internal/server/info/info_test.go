@@ -1,17 +1,51 @@
 package info
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
-// Exporters and clients cut INFO at line ends and colons, and read the values in Redis's formats.
-func TestWriter(t *testing.T) {
-	var w Writer
-	w.Word("status", OkOrErr(false))
-	w.Nums(Flag(true), "loading", "enabled")
-	w.Float("peak_perc", 99.999, "%")
-	w.Human("used", 1536)
-	w.Human("overhead", -1)
-	const want = "status:err\r\nloading:1\r\nenabled:1\r\npeak_perc:100.00%\r\nused:1.50K\r\noverhead:0B\r\n"
-	if string(w.Text) != want {
-		t.Errorf("got %q, want %q", w.Text, want)
+func TestWantedSections(t *testing.T) {
+	sections := new(Observer).infoSections()
+	names := func(words ...string) (got []string) {
+		var b [][]byte
+		for _, w := range words {
+			b = append(b, []byte(w))
+		}
+		want := wantedSections(b)
+		for i := range sections {
+			if want(&sections[i]) {
+				got = append(got, sections[i].Title)
+			}
+		}
+		return got
+	}
+	standard := names()
+	if len(standard) != len(sections)-18 || slices.Contains(standard, "Commandstats") || slices.Contains(standard, "Latencystats") {
+		t.Errorf("default: %v", standard)
+	}
+	for _, c := range []struct {
+		words []string
+		want  []string
+	}{
+		{[]string{"DEFAULT"}, standard},
+		{[]string{"cpu", "CPU", "Server"}, []string{"Server", "CPU"}},
+		{[]string{"nosuch"}, nil},
+		{[]string{"module_list"}, []string{"Modules"}},
+		{[]string{"commandSTATS"}, []string{"Commandstats"}},
+		{[]string{"search_queries"}, []string{"search_queries"}},
+	} {
+		if got := names(c.words...); !slices.Equal(got, c.want) {
+			t.Errorf("%q: got %v, want %v", c.words, got, c.want)
+		}
+	}
+	if got := names("all"); len(got) != len(sections)-14 { // without Debug and those about searches
+		t.Errorf("all: %v", got)
+	}
+	if got := names("everything"); len(got) != len(sections)-1 {
+		t.Errorf("everything: %v", got)
+	}
+	if got := names("modules"); len(got) != 14 || len(names("search")) != 13 {
+		t.Errorf("modules: %v", got)
 	}
 }

@@ -11,9 +11,9 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/server/engine"
 )

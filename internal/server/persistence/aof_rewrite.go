@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/server/engine"

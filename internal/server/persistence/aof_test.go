@@ -9,11 +9,11 @@ import (
 	"syscall"
 	"testing"
 
-	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/config"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
 )
 
 // TestResetDelayedSyncs holds a sync back until writing goes on without it, which INFO counts until CONFIG RESETSTAT.

@@ -12,12 +12,12 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/aof"
-	"vermilion/internal/resp"
 	"vermilion/internal/server/engine"
 )
 

@@ -10,11 +10,11 @@ import (
 	"syscall"
 	"testing"
 
-	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/base/race"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
 )
 
 // awaitBackup waits until BACKUP STATUS shows a state.

@@ -7,7 +7,7 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // saveError is why a file was not written, as Redis logs it.

@@ -4,19 +4,19 @@ import (
 	"strconv"
 	"time"
 
+	"vermilion/internal/observe/infotext"
 	"vermilion/internal/persist/aof"
-	"vermilion/internal/server/info"
 )
 
 // InfoPersistence writes the section Persistence of INFO.
-func (p *Persistence) InfoPersistence(i *info.Writer) {
+func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	state := p.Load.Load()
-	i.Num("loading", info.Flag(state != nil && !state.Async))
+	i.Num("loading", infotext.Flag(state != nil && !state.Async))
 	processed, total, copied := int64(0), int64(0), int64(0)
 	if p.Saving != nil {
 		processed, total, copied = p.Saving.Written(), p.Saving.Total(), p.Saving.Copied.Load()
 	}
-	i.Num("async_loading", info.Flag(state != nil && state.Async))
+	i.Num("async_loading", infotext.Flag(state != nil && state.Async))
 	i.Num("current_cow_peak", copied)
 	i.Num("current_cow_size", copied)
 	i.Num("current_cow_size_age", 0) // the figure is always new
@@ -28,9 +28,9 @@ func (p *Persistence) InfoPersistence(i *info.Writer) {
 	i.Num("current_save_keys_processed", processed)
 	i.Num("current_save_keys_total", total)
 	i.Num("rdb_changes_since_last_save", p.dirty()-p.savedDirty)
-	i.Num("rdb_bgsave_in_progress", info.Flag(p.Saving != nil))
+	i.Num("rdb_bgsave_in_progress", infotext.Flag(p.Saving != nil))
 	i.Num("rdb_last_save_time", p.lastSave.Load())
-	i.Word("rdb_last_bgsave_status", info.OkOrErr(!p.failed))
+	i.Word("rdb_last_bgsave_status", infotext.OkOrErr(!p.failed))
 	i.Num("rdb_last_bgsave_time_sec", p.LastSecs)
 	i.Num("rdb_current_bgsave_time_sec", p.Saving.seconds())
 	i.Num("rdb_saves", p.saves)
@@ -40,7 +40,7 @@ func (p *Persistence) InfoPersistence(i *info.Writer) {
 	i.Num("rdb_last_load_keys_loaded", p.Loaded.Keys)
 	p.infoLog(i)
 	if p.backup.phase != backupIdle { // Redis 8.8 does not know it
-		i.Num("backup_in_progress", info.Flag(p.backup.active()))
+		i.Num("backup_in_progress", infotext.Flag(p.backup.active()))
 	}
 	i.Nums(0, "aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size")
 	if p.AOF.On() {
@@ -52,25 +52,25 @@ func (p *Persistence) InfoPersistence(i *info.Writer) {
 }
 
 // infoLog are the fields about the append-only file that are always there.
-func (p *Persistence) infoLog(i *info.Writer) {
+func (p *Persistence) infoLog(i *infotext.Writer) {
 	a := &p.AOF
 	seconds := int64(-1)
 	if a.Rewriting != nil {
 		seconds = a.Rewriting.seconds()
 	}
-	i.Num("aof_enabled", info.Flag(a.On()))
-	i.Num("aof_rewrite_in_progress", info.Flag(a.Rewriting != nil))
-	i.Num("aof_rewrite_scheduled", info.Flag(a.scheduled))
+	i.Num("aof_enabled", infotext.Flag(a.On()))
+	i.Num("aof_rewrite_in_progress", infotext.Flag(a.Rewriting != nil))
+	i.Num("aof_rewrite_scheduled", infotext.Flag(a.scheduled))
 	i.Num("aof_last_rewrite_time_sec", a.lastSecs)
 	i.Num("aof_current_rewrite_time_sec", seconds)
-	i.Word("aof_last_bgrewrite_status", info.OkOrErr(!a.Failed))
+	i.Word("aof_last_bgrewrite_status", infotext.OkOrErr(!a.Failed))
 	i.Num("aof_rewrites", a.rewrites)
 	i.Num("aof_rewrites_consecutive_failures", a.failures)
-	i.Word("aof_last_write_status", info.OkOrErr(a.Log == nil || a.Log.WriteError() == nil))
+	i.Word("aof_last_write_status", infotext.OkOrErr(a.Log == nil || a.Log.WriteError() == nil))
 }
 
 // infoLogFiles writes the fields about the append-only file, which INFO has while appendonly is yes.
-func (p *Persistence) infoLogFiles(i *info.Writer) {
+func (p *Persistence) infoLogFiles(i *infotext.Writer) {
 	a := &p.AOF
 	var s aof.Stats
 	if a.Log != nil {
@@ -93,7 +93,7 @@ func (b *BackgroundSave) seconds() int64 {
 }
 
 // infoLoading are the fields that are there while data is loaded.
-func infoLoading(i *info.Writer, state *Loading) {
+func infoLoading(i *infotext.Writer, state *Loading) {
 	elapsed, loaded, total := int64(time.Since(state.Began)/time.Second), state.Loaded.Load(), state.Total.Load()
 	percent, eta := 0.0, int64(1)
 	if total > 0 {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 )
 
 // Data on disk is never replaced by much less than it held, unless a user has asked for it. Without any command two

@@ -13,14 +13,14 @@ import (
 	"syscall"
 	"time"
 
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/script"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/search"
+	"vermilion/internal/server/ft"
 )
 
 // Loading is the state of a server whose data is not all there. Clients are served, but get no data, and what is on
@@ -201,10 +201,10 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 			var definitions []string
 			var err error
 			switch name, version := m.Type(); name {
-			case search.ModuleType:
-				definitions, err = search.ReadModule(m, version)
-			case search.DictionariesType:
-				definitions, err = search.ReadDictionaries(m.Next)
+			case ft.ModuleType:
+				definitions, err = ft.ReadModule(m, version)
+			case ft.DictionariesType:
+				definitions, err = ft.ReadDictionaries(m.Next)
 			}
 			if restore(definitions...); err != nil {
 				p.Log.Warningf("Can't read all definitions of search indexes: %v", err)

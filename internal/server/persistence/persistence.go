@@ -7,17 +7,17 @@ import (
 
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/snapshot"
-	"vermilion/internal/server/changes"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft"
+	"vermilion/internal/server/propagate"
 	"vermilion/internal/server/scripting"
-	"vermilion/internal/server/search"
 )
 
 // Persistence is what the server knows of its files. Fields are read inside the gate and written with the gate closed.
 type Persistence struct {
 	*engine.Engine
 	scripts *scripting.Scripting
-	indexes *search.Search
+	indexes *ft.Search
 
 	lastSave   atomic.Int64    // Unix s
 	savedDirty int64           // what dirty was then
@@ -30,11 +30,11 @@ type Persistence struct {
 	Saving     *BackgroundSave // what becomes an RDB file or goes to replicas; nil: nothing does
 	AOF        appendOnly
 	backup     backup
-	backupFeed changes.Follower // has its log get what changes
-	failures   int64            // snapshots that have failed since the last one that succeeded
-	running    *BackgroundSave  // reads all data, whatever for; nil: none does
-	Snapshots  int64            // begun since the statistics were reset
-	StoppedFor time.Duration    // how long all clients had to wait while the latest one began
+	backupFeed propagate.Follower // has its log get what changes
+	failures   int64              // snapshots that have failed since the last one that succeeded
+	running    *BackgroundSave    // reads all data, whatever for; nil: none does
+	Snapshots  int64              // begun since the statistics were reset
+	StoppedFor time.Duration      // how long all clients had to wait while the latest one began
 
 	Loaded   snapshot.Loaded
 	Load     atomic.Pointer[Loading] // nil: all data is there
@@ -61,9 +61,9 @@ type Persistence struct {
 }
 
 // New makes the part for an engine, and binds its commands.
-func New(e *engine.Engine, scripts *scripting.Scripting, indexes *search.Search) *Persistence {
+func New(e *engine.Engine, scripts *scripting.Scripting, indexes *ft.Search) *Persistence {
 	p := &Persistence{
-		Engine: e, scripts: scripts, indexes: indexes, backupFeed: changes.Follower{Wants: changes.ForFile},
+		Engine: e, scripts: scripts, indexes: indexes, backupFeed: propagate.Follower{Wants: propagate.ForFile},
 	}
 	p.initPersistence()
 	p.watchLogConfig()

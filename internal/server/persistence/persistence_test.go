@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"vermilion/internal/base/fsys"
-	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/config"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
 )
 
 // dataDir is where the files of a server are that has a faulty file system.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/persist/aof"
 )
 

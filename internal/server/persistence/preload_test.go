@@ -8,10 +8,10 @@ import (
 	"syscall"
 	"testing"
 
-	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/config"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
 )
 
 // preloading has a server begin with the file of preload-file.

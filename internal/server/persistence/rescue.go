@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"vermilion/internal/logfile"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
 )

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
-	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/config"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
 )
 
 // stalledDisk is a disk that syncs nothing once it is told so, until the test ends or release is called.

@@ -2,8 +2,8 @@ package pubsub
 
 import (
 	"vermilion/internal/base/glob"
-	"vermilion/internal/channels"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 )
 

@@ -3,9 +3,9 @@ package pubsub
 import (
 	"testing"
 
-	"vermilion/internal/channels"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
+	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 )
 

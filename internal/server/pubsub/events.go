@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/channels"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/server/channels"
 )
 
 // hookEvents makes the keyspace report events exactly while notify-keyspace-events asks for any; with the gate closed.

@@ -7,11 +7,11 @@ import (
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/crc"
-	"vermilion/internal/channels"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 )
 

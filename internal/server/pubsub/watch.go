@@ -1,9 +1,9 @@
 package pubsub
 
 import (
-	"vermilion/internal/channels"
 	"vermilion/internal/config"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 )
 

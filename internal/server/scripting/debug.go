@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"vermilion/internal/command"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/script"
 	"vermilion/internal/server/engine"
 )

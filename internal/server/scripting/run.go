@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/logfile"
 	"vermilion/internal/script"
 	"vermilion/internal/server/engine"
 )

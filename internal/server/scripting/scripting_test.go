@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/fsys/faulty"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
 )
 
 // quickBusy has others see a script after a millisecond.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // Patience is how long tests wait for what must come.

@@ -3,11 +3,11 @@ package servertest
 import (
 	"testing"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/cluster"
 	"vermilion/internal/config"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // StartNode starts a node of a cluster that serves all slots.

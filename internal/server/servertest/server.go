@@ -8,10 +8,10 @@ import (
 	"sync"
 	"testing"
 
-	"vermilion/internal/base/fsys/faulty"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
-	"vermilion/internal/logfile"
 	"vermilion/internal/server"
+	"vermilion/internal/testutil/faulty"
 )
 
 // Server is a server in this process that listens on a unix socket. It ends with its test.

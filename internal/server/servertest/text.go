@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // Words returns the words of a command line; "..." may hold spaces.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/keyspace"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 )
 

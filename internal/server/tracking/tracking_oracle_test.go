@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // trackingScenes are lines "connection: command; command ...", each line one write. $a is the ID of connection a. Every

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"vermilion/internal/base/campaign"
-	"vermilion/internal/resp"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/campaign"
 )
 
 // cachingClient is a client with a cache, which follows the invalidations that come with its replies.

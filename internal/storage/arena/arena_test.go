@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
+	"vermilion/internal/testutil/campaign"
 )
 
 func newArena(t testing.TB) *Arena {

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 const rdbSetIntset = 11

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/num"
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // The types of RDB values that contain listpacks, and how a list says that a node is one.

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/testutil/campaign"
 )
 
 func newArena(t testing.TB) *arena.Arena {

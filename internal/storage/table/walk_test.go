@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/testutil/campaign"
 )
 
 // TestWalkGuarantee: between the steps of a walk the table grows and shrinks by far more than half; what is there all

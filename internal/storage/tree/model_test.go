@@ -9,8 +9,8 @@ import (
 	"testing"
 	"unsafe"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/testutil/campaign"
 )
 
 // key is what the tests' items consist of. Its upper bits are the hint, so hints tie.

@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/storage/arena"
+	"vermilion/internal/testutil/campaign"
 )
 
 // fakes are refs of no block, for trees without keys.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/campaign"
 	"vermilion/internal/base/race"
+	"vermilion/internal/testutil/campaign"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
 )

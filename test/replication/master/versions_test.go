@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

@@ -3,5 +3,5 @@
 //
 //	go test ./test/replication/replica
 //
-// What a master must not do, and the real one does not, stands in the tests of internal/server/upstream.
+// What a master must not do, and the real one does not, stands in the tests of internal/server/replica.
 package replica

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 )
 
 // built is the folder with the packages, made once for all tests.

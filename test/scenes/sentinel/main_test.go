@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/base/oracletest"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 

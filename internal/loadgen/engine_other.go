@@ -1,6 +1,0 @@
-//go:build !linux
-
-package loadgen
-
-// newEngine returns the engine for the load.
-func newEngine(l *load) (engine, error) { return newStreams(l), nil }

@@ -1,0 +1,76 @@
+package infotext
+
+import (
+	"strconv"
+	"time"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/keyspace"
+)
+
+// Writer builds the text of INFO. The gate is closed.
+type Writer struct {
+	Worker *keyspace.Worker
+	Text   []byte
+}
+
+// begin returns the text with the beginning of another field.
+func (i *Writer) begin(name string) []byte { return append(append(i.Text, name...), ':') }
+
+// Word writes a field.
+func (i *Writer) Word(name, value string) {
+	i.Text = append(append(i.begin(name), value...), "\r\n"...)
+}
+
+// Num writes a field with a number.
+func (i *Writer) Num(name string, n int64) {
+	i.Text = append(num.AppendInt(i.begin(name), n), "\r\n"...)
+}
+
+// Nums writes several fields with the same value.
+func (i *Writer) Nums(n int64, names ...string) {
+	for _, name := range names {
+		i.Num(name, n)
+	}
+}
+
+// Row writes a field whose name ends with a number, and that has a value for each label: "db0:keys=7,expires=2".
+func (i *Writer) Row(name string, number int, labels []string, values ...int64) {
+	text, before := num.AppendInt(append(i.Text, name...), int64(number)), byte(':')
+	for n, label := range labels {
+		text = num.AppendInt(append(append(append(text, before), label...), '='), values[n])
+		before = ','
+	}
+	i.Text = append(text, "\r\n"...)
+}
+
+// Float writes a number with two decimals and, behind it, a unit.
+func (i *Writer) Float(name string, f float64, unit string) {
+	i.Text = append(append(strconv.AppendFloat(i.begin(name), f, 'f', 2, 64), unit...), "\r\n"...)
+}
+
+// Seconds writes a time with six decimals.
+func (i *Writer) Seconds(name string, d time.Duration) {
+	i.Text = append(strconv.AppendFloat(i.begin(name), d.Seconds(), 'f', 6, 64), "\r\n"...)
+}
+
+// Human writes a number of bytes in a form for people.
+func (i *Writer) Human(name string, bytes int64) {
+	i.Text = append(num.AppendHumanBytes(i.begin(name), uint64(max(bytes, 0))), "\r\n"...)
+}
+
+// Flag is 1 for true, 0 for false.
+func Flag(on bool) int64 {
+	if on {
+		return 1
+	}
+	return 0
+}
+
+// OkOrErr is how INFO tells whether something succeeded.
+func OkOrErr(ok bool) string {
+	if ok {
+		return "ok"
+	}
+	return "err"
+}

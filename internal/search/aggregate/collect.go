@@ -1,0 +1,234 @@
+package aggregate
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/search/arguments"
+	"vermilion/internal/search/expression"
+)
+
+// Limits of COLLECT, as in Redis.
+const (
+	maxCollectFields = 1025
+	maxCollectKeys   = 8
+)
+
+// collectSpec holds the arguments of REDUCE COLLECT, which all groups share:
+//
+//	FIELDS <* | n field...> [SORTBY n key [ASC|DESC]...] [LIMIT offset count]
+type collectSpec struct {
+	table         *table // of the input rows
+	all           bool   // FIELDS *: every visible column, including those that LOAD * adds while rows are read
+	columns       []int
+	keys          []sortColumn
+	offset, count int
+}
+
+func newCollect(r *reduce, p *Plan) (func() reducer, error) {
+	spec := &collectSpec{table: p.table}
+	a := &arguments.Reader{Args: r.args, Most: math.MaxUint32}
+	if !a.Word("FIELDS") {
+		return nil, badCollect("FIELDS", "Required positional argument missing or out of order")
+	}
+	err := spec.readFields(p, a)
+	for err == nil && a.Left() > 0 {
+		word := string(a.Next())
+		switch name := strings.ToUpper(word); {
+		case name == "SORTBY" && spec.keys == nil:
+			err = spec.readKeys(p, a)
+		case name == "LIMIT" && spec.count == 0:
+			err = spec.readLimit(a)
+		case name == "FIELDS", name == "SORTBY", name == "LIMIT":
+			err = badCollect(name, "Argument specified multiple times")
+		default:
+			err = badCollect(word, "Unknown argument")
+		}
+	}
+	if spec.keys != nil {
+		spec.count = cmp.Or(spec.count, usualLimit)
+	}
+	spec.count = cmp.Or(spec.count, p.steps.Most, maxRows)
+	return func() reducer { return &collector{collectSpec: spec} }, err
+}
+
+func badCollect(option, reason string) error { return arguments.Bad("COLLECT", option+": "+reason) }
+
+func (s *collectSpec) readFields(p *Plan, a *arguments.Reader) error {
+	if a.Left() == 0 {
+		return badCollect("FIELDS", arguments.ReasonNone)
+	}
+	if a.Word("*") {
+		s.all = true
+		return nil
+	}
+	n, ok := num.ParseInt(a.Next())
+	switch {
+	case !ok:
+		return errors.New("SEARCH_PARSE_ARGS Expected number of fields or `*` after FIELDS")
+	case n < 1 || n > maxCollectFields:
+		return fmt.Errorf("SEARCH_LIMIT_OVER FIELDS count must be in [1, %d]", maxCollectFields)
+	case n > int64(a.Left()):
+		return errors.New("SEARCH_PARSE_ARGS Not enough arguments were provided based on argument count for FIELDS")
+	}
+	for range n {
+		column, err := p.reducerInput(string(a.Next()), "FIELDS")
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(s.columns, column) {
+			s.columns = append(s.columns, column)
+		}
+	}
+	return nil
+}
+
+func (s *collectSpec) readKeys(p *Plan, a *arguments.Reader) error {
+	n, err := a.Integer("SORTBY", 0)
+	switch {
+	case err != nil:
+		return badCollect("SORTBY", "Failed to parse the argument count")
+	case n < 1 || n > 2*maxCollectKeys:
+		return badCollect("SORTBY", "Invalid argument count")
+	case n > a.Left():
+		return badCollect("SORTBY", "Not enough arguments were provided based on argument count")
+	}
+	keys := arguments.Reader{Args: a.Args[a.At : a.At+n]}
+	a.At += n
+	for keys.Left() > 0 {
+		name := string(keys.Next())
+		if !strings.HasPrefix(name, "@") {
+			return fmt.Errorf("SEARCH_PARSE_ARGS Missing prefix: name requires '@' prefix (%s)", name)
+		}
+		if len(s.keys) == maxCollectKeys {
+			return fmt.Errorf("SEARCH_LIMIT_OVER SORTBY exceeds maximum of %d fields", maxCollectKeys)
+		}
+		column, err := p.reducerInput(name, "SORTBY")
+		if err != nil {
+			return err
+		}
+		descending := keys.Word("DESC")
+		if !descending {
+			keys.Word("ASC")
+		}
+		s.keys = append(s.keys, sortColumn{column, descending})
+	}
+	return nil
+}
+
+func (s *collectSpec) readLimit(a *arguments.Reader) error {
+	if a.Left() < 2 {
+		return badCollect("LIMIT", "Not enough arguments were provided")
+	}
+	offset, isOffset := num.ParseInt(a.Next())
+	count, isCount := num.ParseInt(a.Next())
+	switch {
+	case !isOffset || offset < 0:
+		return errors.New("SEARCH_PARSE_ARGS LIMIT offset must be a non-negative integer")
+	case !isCount || count < 1:
+		return errors.New("SEARCH_PARSE_ARGS LIMIT count must be a positive integer")
+	case offset > maxRows:
+		return fmt.Errorf("SEARCH_LIMIT_OVER LIMIT offset exceeds maximum of %d", maxRows)
+	case count > maxRows:
+		return fmt.Errorf("SEARCH_LIMIT_OVER LIMIT count exceeds maximum of %d", maxRows)
+	}
+	s.offset, s.count = int(offset), int(count)
+	return nil
+}
+
+// collector is the reducer COLLECT: it returns rows of its group as a list of maps. With sort keys it is a top-k
+// collector that buffers up to 2k rows and then drops the worse half.
+type collector struct {
+	*collectSpec
+	entries []collected
+	trimmed bool // the first offset+count entries are sorted, so the last of them is the one to beat
+	bytes   int  // of the entries
+	charged int  // the largest value that bytes has had
+}
+
+// collected is a row that a collector keeps.
+type collected struct {
+	keys   []expression.Value
+	fields expression.Value
+}
+
+func (e *collected) size() int { return sizeOfAll(e.keys) + sizeOf(e.fields) }
+
+func (c *collector) add(r *row) cost {
+	wanted := c.offset + c.count
+	if c.keys == nil && len(c.entries) == wanted {
+		return cost{}
+	}
+	entry := collected{keys: make([]expression.Value, len(c.keys))}
+	for i, k := range c.keys {
+		entry.keys[i] = r.value(k.column)
+	}
+	if c.trimmed && c.compare(entry, c.entries[wanted-1]) >= 0 {
+		return cost{read: sizeOfAll(entry.keys)}
+	}
+	entry.fields = c.project(r)
+	c.entries = append(c.entries, entry)
+	size := entry.size()
+	c.bytes += size
+	kept := max(c.bytes-c.charged, 0)
+	c.charged += kept
+	if len(c.entries) == 2*wanted {
+		c.trim()
+	}
+	return cost{read: size + len(c.columns), kept: kept}
+}
+
+// project returns the collected fields of a row as a map. Missing fields are left out.
+func (c *collector) project(r *row) expression.Value {
+	fields := expression.Value{Kind: expression.Map}
+	put := func(column int) {
+		if v := r.value(column); v.Kind != expression.Missing {
+			fields.List = append(fields.List, expression.OfText(c.table.columns[column].name), v)
+		}
+	}
+	for _, column := range c.columns {
+		put(column)
+	}
+	if c.all {
+		for column := range r.values {
+			if c.table.columns[column].state != hidden {
+				put(column)
+			}
+		}
+	}
+	return fields
+}
+
+func (c *collector) compare(a, b collected) int {
+	for i, k := range c.keys {
+		if n := k.compare(a.keys[i], b.keys[i]); n != 0 {
+			return n
+		}
+	}
+	return 0
+}
+
+// trim sorts the entries and drops those after the limit. Equal entries stay in the order of their arrival.
+func (c *collector) trim() {
+	slices.SortStableFunc(c.entries, c.compare)
+	keep := min(c.offset+c.count, len(c.entries))
+	for i := keep; i < len(c.entries); i++ {
+		c.bytes -= c.entries[i].size()
+	}
+	clear(c.entries[keep:])
+	c.entries, c.trimmed = c.entries[:keep], true
+}
+
+func (c *collector) result() expression.Value {
+	c.trim()
+	list := expression.Value{Kind: expression.List}
+	for _, entry := range c.entries[min(c.offset, len(c.entries)):] {
+		list.List = append(list.List, entry.fields)
+	}
+	return list
+}

@@ -1,0 +1,154 @@
+package aggregate
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"vermilion/internal/search/expression"
+)
+
+// grouper returns a row for each group.
+type grouper struct {
+	source   operator
+	rows     *Rows
+	columns  []int // of the properties, in the rows of source
+	reducers []func() reducer
+
+	groups []oneGroup
+	index  map[string]int // of groups, by what is in appendKey
+	key    []byte
+	values []expression.Value // of the group that is looked for
+	ready  bool
+	at     int
+	row    row
+}
+
+type oneGroup struct {
+	values   []expression.Value
+	reducers []reducer
+	bytes    int // charged for it
+}
+
+// maxGroups is in how many groups one document can be: it is in one for each part of a list, and for each combination
+// of the parts of several.
+const maxGroups = 10_000
+
+var errGroups = errors.New("SEARCH_LIMIT_OVER A document is in too many groups")
+
+func (g *grouper) next() (*row, error) {
+	for !g.ready {
+		r, err := g.source.next()
+		if err != nil {
+			return nil, err
+		}
+		if r == nil {
+			g.ready, g.index = true, nil
+			g.rows.total = len(g.groups)
+			break
+		}
+		count := 1
+		for _, c := range g.columns {
+			if v := r.value(c); v.Kind == expression.List {
+				count *= max(1, len(v.List))
+			}
+			if count > maxGroups {
+				return nil, errGroups
+			}
+		}
+		g.values = g.values[:0]
+		g.add(r)
+		if err := g.rows.account.Err(); err != nil {
+			return nil, err
+		}
+	}
+	if g.at == len(g.groups) {
+		return nil, nil
+	}
+	found := &g.groups[g.at]
+	g.rows.account.handOver(found.bytes)
+	g.row.number = g.at
+	g.at++
+	g.row.values = append(g.row.values[:0], found.values...)
+	for _, r := range found.reducers {
+		g.row.values = append(g.row.values, r.result())
+	}
+	*found = oneGroup{}
+	return &g.row, nil
+}
+
+// add adds a row to the groups whose properties begin with values.
+func (g *grouper) add(r *row) {
+	n, account := len(g.values), &g.rows.account
+	if !account.Step(1) {
+		return
+	}
+	if n == len(g.columns) {
+		group := g.group()
+		for _, reducer := range group.reducers {
+			cost := reducer.add(r)
+			group.bytes += cost.kept
+			if !account.Alloc(cost.kept) || !account.Scan(cost.read) {
+				return
+			}
+		}
+		return
+	}
+	v := r.value(g.columns[n])
+	if v.Kind == expression.Missing || v.Kind == expression.List && len(v.List) == 0 {
+		v = expression.Value{Kind: expression.Null}
+	}
+	if v.Kind == expression.List {
+		for _, part := range v.List {
+			g.values = append(g.values[:n], part)
+			g.add(r)
+		}
+	} else {
+		g.values = append(g.values, v)
+		g.add(r)
+	}
+	g.values = g.values[:n]
+}
+
+// group returns the one with the present values, which may be new.
+func (g *grouper) group() *oneGroup {
+	if len(g.columns) == 0 && len(g.groups) == 1 {
+		return &g.groups[0]
+	}
+	g.key = g.key[:0]
+	for _, v := range g.values {
+		g.key = appendKey(g.key, v)
+	}
+	g.rows.account.Scan(len(g.key))
+	i, ok := g.index[string(g.key)]
+	if !ok {
+		i = len(g.groups)
+		g.index[string(g.key)] = i
+		made := oneGroup{values: append([]expression.Value(nil), g.values...)}
+		for _, make := range g.reducers {
+			made.reducers = append(made.reducers, make())
+		}
+		made.bytes = groupBytes + entryBytes + len(g.key) + sizeOfAll(g.values) + len(g.reducers)*reducerBytes
+		g.rows.account.Alloc(made.bytes)
+		g.groups = append(g.groups, made)
+	}
+	return &g.groups[i]
+}
+
+// appendKey appends bytes that are the same for equal values only.
+func appendKey(b []byte, v expression.Value) []byte {
+	b = append(b, byte(v.Kind))
+	switch v.Kind {
+	case expression.Number:
+		return binary.LittleEndian.AppendUint64(b, math.Float64bits(v.Number))
+	case expression.Text:
+		b = binary.AppendUvarint(b, uint64(len(v.Text)))
+		return append(b, v.Text...)
+	case expression.List, expression.Map:
+		b = binary.AppendUvarint(b, uint64(len(v.List)))
+		for _, part := range v.List {
+			b = appendKey(b, part)
+		}
+	}
+	return b
+}

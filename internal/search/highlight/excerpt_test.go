@@ -1,0 +1,78 @@
+package highlight
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/testutil/campaign"
+)
+
+// found cuts a text into words, and returns those that are among some.
+func found(of string, words ...string) (all []Word) {
+	var c analysis.Cutter
+	c.Start([]byte(of), "english")
+	for place := 1; ; place++ {
+		word := c.Next()
+		if word == nil {
+			return all
+		}
+		for i, w := range words {
+			if w == string(word) {
+				all = append(all, Word{From: c.From, Place: place, Term: i, Rarity: float32(i + 1)})
+			}
+		}
+	}
+}
+
+func TestStyles(t *testing.T) {
+	const long = "one two three four five six seven eight nine ten eleven twelve thirteen fox  owl, fourteen fifteen"
+	marks := Style{Marks: true, Open: "<b>", Close: "</b>"}
+	pieces := Style{Pieces: true, Most: 3, Words: 20, Separator: "... "}
+	both := Style{Marks: true, Open: "[", Close: "]", Pieces: true, Most: 3, Words: 4, Separator: " | "}
+	one := both
+	one.Most = 1
+	none := Style{Pieces: true, Most: 3, Separator: "|"}
+	for _, c := range []struct {
+		style Style
+		of    string
+		words string
+		want  string
+	}{
+		{marks, "a fox, a foxy FOX", "fox", "a <b>fox</b>, a foxy <b>FOX</b>"},
+		{marks, "nothing here", "fox", "nothing here"},
+		{marks, "", "fox", ""},
+		{pieces, "a fox is here", "fox", "fox is... "},
+		{pieces, "the beginning of a text", "fox", "the beginning of a"},
+		{pieces, "word", "fox", "w"},
+		{pieces, "", "fox", ""},
+		{both, long, "two fox", "[two] three four | thirteen [fox] owl | "},
+		{one, long, "two fox", "thirteen [fox] owl | "},
+		{one, long, "fox two", "[two] three four | "},
+		{none, long, "two", "two|"},
+	} {
+		if got := string(c.style.Append(nil, []byte(c.of), found(c.of, strings.Fields(c.words)...))); got != c.want {
+			t.Errorf("%q with %q by %+v:\n got %q\nwant %q", c.of, c.words, c.style, got, c.want)
+		}
+	}
+}
+
+// TestAnyText checks that marks change nothing else, and that no text is too strange.
+func TestAnyText(t *testing.T) {
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
+	parts := []string{"fox", "owl", " ", "  ", "-", "\\", "\xff", "é", "\n", "\x00", "a", "river"}
+	for range 3000 {
+		of := ""
+		for range r.IntN(60) {
+			of += parts[r.IntN(len(parts))]
+		}
+		words := found(of, "fox", "owl")
+		marked := (&Style{Marks: true, Open: "<", Close: ">"}).Append(nil, []byte(of), words)
+		if got := string(marked); strings.NewReplacer("<", "", ">", "").Replace(got) != of {
+			t.Fatalf("%q became %q", of, got)
+		}
+		s := Style{Marks: r.IntN(2) == 0, Open: "<", Close: ">", Pieces: true, Most: r.IntN(4), Words: r.IntN(12)}
+		s.Append(nil, []byte(of), words)
+	}
+}

@@ -1,0 +1,387 @@
+package clusternode
+
+import (
+	"errors"
+	"fmt"
+
+	"vermilion/internal/base/crc"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/num"
+	"vermilion/internal/cluster"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/storage/entry"
+)
+
+// clusterHandlers are the subcommands of CLUSTER that change the cluster, which run with the gate closed, and those
+// about keys.
+func (ms *Membership) clusterHandlers() map[string]engine.Handler {
+	return map[string]engine.Handler{
+		"cluster|addslots":         ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).AddSlots) }),
+		"cluster|addslotsrange":    ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).AddSlots) }),
+		"cluster|delslots":         ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).DropSlots) }),
+		"cluster|delslotsrange":    ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).DropSlots) }),
+		"cluster|bumpepoch":        ms.ordered((*Node).bumpEpoch),
+		"cluster|countkeysinslot":  ms.inCluster((*Node).countKeysInSlot),
+		"cluster|failover":         ms.ordered((*Node).failover),
+		"cluster|flushslot":        ms.inCluster((*Node).flushSlot),
+		"cluster|flushslots":       ms.ordered((*Node).flushSlots),
+		"cluster|forget":           ms.ordered((*Node).forget),
+		"cluster|getkeysinslot":    ms.inCluster((*Node).getKeysInSlot),
+		"cluster|keyslot":          ms.inCluster(func(_ *Node, c *command.Ctx) { c.Int(int64(crc.Slot(c.Args[2]))) }),
+		"cluster|meet":             ms.ordered((*Node).meet),
+		"cluster|replicate":        ms.ordered((*Node).replicate),
+		"cluster|reset":            ms.ordered((*Node).reset),
+		"cluster|saveconfig":       ms.saveConfig,
+		"cluster|set-config-epoch": ms.ordered((*Node).setConfigEpoch),
+		"cluster|setslot":          ms.setSlot,
+		"clusterscan": ms.inCluster(func(_ *Node, c *command.Ctx) {
+			command.ClusterScan(c, ms.Slots.LastOfOwner)
+		}),
+	}
+}
+
+// inCluster makes a handler of a function that needs a cluster.
+func (ms *Membership) inCluster(run func(m *Node, c *command.Ctx)) engine.Handler {
+	return func(s *engine.Session, c *command.Ctx) {
+		if m := ms.Node; m != nil {
+			run(m, c)
+		} else {
+			c.Error(errNoCluster)
+		}
+	}
+}
+
+// ordered makes a handler of a function that changes the cluster. Like messages to other nodes, its reply waits until
+// all that this node has decided is on disk.
+func (ms *Membership) ordered(run func(m *Node, c *command.Ctx)) engine.Handler {
+	return func(s *engine.Session, c *command.Ctx) {
+		ms.inCluster(run)(s, c)
+		if m := ms.Node; m != nil && m.file.last() != nil {
+			done := s.Loop.HoldReply()
+			m.file.whenKept(func() { done(nil) })
+		}
+	}
+}
+
+// order has the state do what an operator wants, and replies OK, or why that can't be, and ok is false. The gate is
+// closed.
+func (m *Node) order(c *command.Ctx, run func(s *cluster.State) error) (ok bool) {
+	var err error
+	m.Apply(c.W, func(s *cluster.State) { err = run(s) })
+	if replyRefusal(c, err) {
+		return false
+	}
+	c.OK()
+	return true
+}
+
+// replyRefusal replies an error, if there is one.
+func replyRefusal(c *command.Ctx, err error) bool {
+	if err != nil {
+		c.Error("ERR " + err.Error())
+	}
+	return err != nil
+}
+
+const errSlot = "ERR Invalid or out of range slot"
+
+// slotArg is argument i as a slot; if it is none, text is the reply.
+func slotArg(c *command.Ctx, i int, text string) (slot int, ok bool) {
+	n, ok := num.ParseInt(c.Args[i])
+	if !ok || n < 0 || n >= cluster.Slots {
+		c.Error(text)
+		return 0, false
+	}
+	return int(n), true
+}
+
+// slotArgs are arguments that are slots.
+func slotArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
+	for i := 2; i < len(c.Args); i++ {
+		slot, ok := slotArg(c, i, errSlot)
+		if !ok {
+			return nil, false
+		}
+		ranges = append(ranges, cluster.Range{From: slot, To: slot})
+	}
+	return ranges, true
+}
+
+// rangeArgs are pairs of arguments, the first and the last slot of a range.
+func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
+	if len(c.Args)%2 == 1 {
+		c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
+		return nil, false
+	}
+	for i := 2; i < len(c.Args); i += 2 {
+		from, ok := slotArg(c, i, errSlot)
+		if !ok {
+			return nil, false
+		}
+		to, ok := slotArg(c, i+1, errSlot)
+		if !ok {
+			return nil, false
+		}
+		if from > to {
+			c.Error(fmt.Sprintf("ERR start slot number %d is greater than end slot number %d", from, to))
+			return nil, false
+		}
+		ranges = append(ranges, cluster.Range{From: from, To: to})
+	}
+	return ranges, true
+}
+
+func (m *Node) changeSlots(c *command.Ctx, args func(*command.Ctx) ([]cluster.Range, bool), change func(*cluster.State, []cluster.Range) error) {
+	if ranges, ok := args(c); ok {
+		m.order(c, func(s *cluster.State) error { return change(s, ranges) })
+	}
+}
+
+func (m *Node) bumpEpoch(c *command.Ctx) {
+	word, epoch := "STILL", uint64(0)
+	m.Apply(c.W, func(s *cluster.State) {
+		if s.BumpEpoch() {
+			word = "BUMPED"
+		}
+		epoch = s.Self.ConfigEpoch
+	})
+	c.Status(word + " " + string(num.AppendInt(nil, int64(epoch))))
+}
+
+func (m *Node) countKeysInSlot(c *command.Ctx) {
+	slot, ok := c.IntArg(2)
+	if !ok {
+		return
+	}
+	if slot < 0 || slot >= cluster.Slots {
+		c.Error("ERR Invalid slot")
+		return
+	}
+	count := c.DB.ListedIn
+	if c.Cfg.Compatibility == config.ValkeyCompatible && (m.part.IsReplica() || m.part.Migrations.Moving(int(slot))) {
+		count = c.DB.SlotLen // Valkey counts copies that arrive
+	}
+	c.W.LockSlot(int(slot))
+	n := count(int(slot))
+	c.W.Unlock()
+	c.Int(int64(n))
+}
+
+func (m *Node) getKeysInSlot(c *command.Ctx) {
+	slot, ok := c.IntArg(2)
+	if !ok {
+		return
+	}
+	most, ok := c.IntArg(3)
+	if !ok {
+		return
+	}
+	if slot < 0 || slot >= cluster.Slots || most < 0 {
+		c.Error("ERR Invalid slot or number of keys")
+		return
+	}
+	c.W.LockSlot(int(slot))
+	defer c.W.Unlock()
+	n := int(min(most, int64(c.DB.ListedIn(int(slot)))))
+	c.Array(n)
+	c.DB.EachInSlot(c.W, int(slot), n, func(e entry.Entry) { c.Bulk(e.Key()) })
+}
+
+func (m *Node) failover(c *command.Ctx) {
+	mode := cluster.Agreed
+	switch {
+	case len(c.Args) == 2:
+	case len(c.Args) == 3 && c.Is(2, "force"):
+		mode = cluster.Forced
+	case len(c.Args) == 3 && c.Is(2, "takeover"):
+		mode = cluster.Takeover
+	case len(c.Args) == 5 && c.MustObey && c.Is(2, "force") && c.Is(3, "replicaid"):
+		mode = cluster.Ordered
+	case len(c.Args) == 3:
+		c.Error(command.ErrSyntax)
+		return
+	default:
+		c.WrongSubcommandArity()
+		return
+	}
+	m.order(c, func(s *cluster.State) error {
+		if mode == cluster.Ordered && string(c.Args[4]) != s.Self.ID {
+			return nil // another replica is meant
+		}
+		return s.Failover(mode)
+	})
+}
+
+// hasData says that this node has keys; the gate must be closed.
+func (m *Node) hasData(c *command.Ctx) bool {
+	space := c.W.Space()
+	for i := range space.Databases() {
+		if space.DB(i).Len(c.W) != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Node) flushSlots(c *command.Ctx) {
+	if m.hasData(c) {
+		c.Error("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.")
+		return
+	}
+	m.order(c, func(s *cluster.State) error { s.DropMySlots(); return nil })
+}
+
+// flushSlot is CLUSTER FLUSHSLOT slot [ASYNC|SYNC]. Replicas hear of each key, because only Valkey's know the command.
+func (m *Node) flushSlot(c *command.Ctx) {
+	slot, ok := slotArg(c, 2, errSlot)
+	switch {
+	case !ok:
+		return
+	case len(c.Args) > 4:
+		c.WrongSubcommandArity()
+		return
+	case len(c.Args) == 4 && !c.Is(3, "async") && !c.Is(3, "sync"):
+		c.Error(command.ErrSyntax)
+		return
+	}
+	c.W.Space().EmptySlot(c.W, slot, true)
+	c.OK()
+}
+
+func (m *Node) forget(c *command.Ctx) {
+	m.order(c, func(s *cluster.State) error { return s.Forget(string(c.Args[2])) })
+}
+
+func (m *Node) meet(c *command.Ctx) {
+	if len(c.Args) > 5 {
+		c.WrongSubcommandArity()
+		return
+	}
+	port, ok := num.ParseInt(c.Args[3])
+	if !ok {
+		c.Error(fmt.Sprintf("ERR Invalid base port specified: %s", c.Args[3]))
+		return
+	}
+	bus := port + cluster.BusOffset
+	if len(c.Args) == 5 {
+		if bus, ok = num.ParseInt(c.Args[4]); !ok {
+			c.Error(fmt.Sprintf("ERR Invalid bus port specified: %s", c.Args[4]))
+			return
+		}
+	}
+	m.order(c, func(s *cluster.State) error {
+		if !s.Meet(string(c.Args[2]), port, bus) {
+			return errors.New("Invalid node address specified: " + string(c.Args[2]) + ":" + string(c.Args[3]))
+		}
+		return nil
+	})
+}
+
+func (m *Node) replicate(c *command.Ctx) {
+	if len(c.Args) > 3 {
+		if !c.Is(2, "no") { // the row has checked ONE
+			c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
+			return
+		}
+		m.order(c, func(s *cluster.State) error { s.Detach(); return nil })
+		return
+	}
+	hasData := m.hasData(c)
+	m.order(c, func(s *cluster.State) error { return s.Replicate(string(c.Args[2]), hasData) })
+}
+
+func (m *Node) reset(c *command.Ctx) {
+	hard := len(c.Args) == 3 && c.Is(2, "hard")
+	switch {
+	case len(c.Args) > 3:
+		c.WrongSubcommandArity()
+		return
+	case len(c.Args) == 3 && !hard && !c.Is(2, "soft"):
+		c.Error(command.ErrSyntax)
+		return
+	case !m.part.IsReplica() && m.hasData(c):
+		c.Error("ERR CLUSTER RESET can't be called with master nodes containing keys")
+		return
+	}
+	m.order(c, func(s *cluster.State) error { s.Reset(hard); return nil })
+}
+
+// saveConfig is CLUSTER SAVECONFIG, which tells whether the disk has taken the file.
+func (ms *Membership) saveConfig(s *engine.Session, c *command.Ctx) {
+	if m := ms.Node; m != nil {
+		s.Loop.HoldReplyFor(c, m.saveReply)
+	} else {
+		c.Error(errNoCluster)
+	}
+}
+
+func (m *Node) saveReply() []byte {
+	w := resp.Writer{Proto: 2}
+	if err := m.save(); err != nil {
+		w.Error("ERR error saving the cluster node config: " + logfile.Strerror(err))
+	} else {
+		w.OK()
+	}
+	return w.Buf
+}
+
+func (m *Node) setConfigEpoch(c *command.Ctx) {
+	if epoch, ok := c.IntArg(2); ok {
+		m.order(c, func(s *cluster.State) error { return s.SetEpoch(epoch) })
+	}
+}
+
+// DebugClusterLink is DEBUG CLUSTERLINK KILL TO|FROM|ALL id.
+func (ms *Membership) DebugClusterLink(s *engine.Session, c *command.Ctx) {
+	m := ms.Node
+	if m == nil {
+		c.Error("ERR Debug option only available for cluster mode enabled setup!")
+		return
+	}
+	all := c.Is(3, "all")
+	to, from := all || c.Is(3, "to"), all || c.Is(3, "from")
+	if !c.Is(2, "kill") || !to && !from {
+		c.WrongSubcommandArity()
+		return
+	}
+	m.order(c, func(s *cluster.State) error {
+		n, err := s.Lookup(string(c.Args[4]))
+		if err == nil {
+			s.CloseLinks(n, to, from)
+		}
+		return err
+	})
+}
+
+// DebugSecret is DEBUG INTERNAL_SECRET: a checksum by which two nodes can be compared.
+func (ms *Membership) DebugSecret(_ *engine.Session, c *command.Ctx) {
+	m := ms.Node
+	if m == nil {
+		c.Error("ERR Internal secret is missing")
+		return
+	}
+	m.Read(func(s *cluster.State) { c.Int(int64(crc.CRC16([]byte(s.Secret)))) })
+}
+
+// DebugDropPackets is DEBUG DROP-CLUSTER-PACKET-FILTER packet-type.
+func (ms *Membership) DebugDropPackets(s *engine.Session, c *command.Ctx) {
+	t, ok := c.IntArg(2)
+	if !ok {
+		return
+	}
+	if m := ms.Node; m != nil {
+		m.Apply(c.W, func(s *cluster.State) { s.Drop(int(t)) })
+	}
+	c.OK()
+}
+
+// DebugCloseOnDrop is DEBUG CLOSE-CLUSTER-LINK-ON-PACKET-DROP 0|1.
+func (ms *Membership) DebugCloseOnDrop(s *engine.Session, c *command.Ctx) {
+	if m := ms.Node; m != nil {
+		m.Apply(c.W, func(s *cluster.State) { s.CloseOnDrop(c.Is(2, "1")) })
+	}
+	c.OK()
+}

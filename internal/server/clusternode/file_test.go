@@ -1,0 +1,32 @@
+package clusternode
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/cluster"
+)
+
+// What a node hears in a storm of changes gets into its file together, and a single change soon.
+func TestFileFollowsSlowly(t *testing.T) {
+	m := &Node{state: cluster.New(logfile.New(), rand.New(rand.NewPCG(1, 1)))}
+	ticks := func(changes int) (writes int) {
+		for i := range 50 {
+			m.state.Now += 100
+			m.file.stale = m.file.stale || i < changes
+			m.tick(m.state)
+			if m.file.whole {
+				writes++
+				m.file.whole = false
+			}
+		}
+		return writes
+	}
+	if n := ticks(1); n != 1 {
+		t.Errorf("one change is written %d times", n)
+	}
+	if n := ticks(50); n != 5 {
+		t.Errorf("the changes of 5 seconds are written %d times", n)
+	}
+}

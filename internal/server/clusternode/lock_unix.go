@@ -1,0 +1,30 @@
+//go:build unix
+
+package clusternode
+
+import (
+	"errors"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// errLocked says that another process has locked a file.
+var errLocked = errors.New("locked by another process")
+
+// lockFile locks a file until it is closed.
+func lockFile(f *os.File) error {
+	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return errLocked
+	}
+	return err
+}
+
+// replaceFile gives an open file the name of another one, which it closes.
+func replaceFile(f, old *os.File, name, as string) error {
+	if err := os.Rename(name, as); err != nil {
+		return err
+	}
+	return old.Close()
+}

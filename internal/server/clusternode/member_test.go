@@ -1,0 +1,110 @@
+package clusternode
+
+import (
+	"testing"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/cluster"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft"
+	"vermilion/internal/server/master"
+	"vermilion/internal/server/persistence"
+	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/replica"
+	"vermilion/internal/server/scripting"
+	"vermilion/internal/testutil/oracletest"
+)
+
+// A node tells others both of its ports, first that of the kind that the bus is.
+func TestAnnouncedPorts(t *testing.T) {
+	for _, c := range []struct {
+		encrypted               bool
+		announced, announcedTLS int
+		port, other             int // as told
+	}{
+		{false, 0, 0, 1, 2},
+		{false, 11, 12, 11, 12},
+		{true, 0, 0, 2, 1},
+		{true, 11, 12, 12, 11},
+		{true, 0, 12, 12, 1},
+		{true, 11, 0, 2, 11},
+	} {
+		m := &Node{part: &Membership{Engine: &engine.Engine{Cfg: &config.Config{
+			Port: 1, TlsPort: 2, TlsCluster: c.encrypted, ClusterAnnouncePort: c.announced, ClusterAnnounceTlsPort: c.announcedTLS,
+		}}}}
+		if s := m.settings(); s.Port != c.port || s.OtherPort != c.other {
+			t.Errorf("%+v: told %d and %d", c, s.Port, s.OtherPort)
+		}
+	}
+}
+
+// startAlone starts a node with everything that it stands on, but no clients, and returns a worker for an operator's
+// commands.
+func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
+	cfg := config.Defaults()
+	cfg.IoThreads, cfg.ClusterEnabled, cfg.Bind = 1, true, []string{"127.0.0.1"}
+	dir := t.TempDir()
+	cfg.Host.Getwd = func() (string, error) { return dir, nil }
+	var err error
+	if cfg.ClusterPort, err = oracletest.FreePort(); err != nil {
+		t.Fatal(err)
+	}
+	e, err := engine.New(cfg, logfile.New())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		w := e.Space.NewWorker()
+		w.CloseGate()
+		e.Space.Release(w)
+	})
+	scripts := scripting.New(e)
+	broker := pubsub.New(e)
+	persist := persistence.New(e, scripts, ft.New(e, broker))
+	followers := master.New(e, scripts, persist)
+	ms := New(e, broker, scripts, persist, followers, replica.New(e, scripts, persist, followers))
+	ms.Migrations = noMigrations{}
+	if err := ms.OpenCluster(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(ms.Node.Leave)
+	w := e.Space.NewWorker()
+	w.Alone(func() { ms.Node.Join(w) })
+	return ms.Node, w
+}
+
+type noMigrations struct{ Migrations }
+
+func (noMigrations) Aligned(*cluster.State) {}
+
+// What has arrived on the bus happens in its order, also when an operator's commands come between.
+func TestEventsKeepTheirOrder(t *testing.T) {
+	m, operator := startAlone(t)
+	const events = 20_000
+	next, last := 0, make(chan struct{})
+	settle := func(s *cluster.State) { _ = s.SetSlot(cluster.SlotOrder{Action: cluster.Settle, Slot: 1}) }
+	go func() {
+		for i := range events {
+			m.post(func(*cluster.State) {
+				if i != next {
+					t.Errorf("event %d comes as number %d", i, next)
+				}
+				if next++; next == events {
+					close(last)
+				}
+			})
+		}
+	}()
+	for {
+		select {
+		case <-last:
+			return
+		default:
+			operator.Alone(func() {
+				m.Apply(operator, settle)
+			})
+		}
+	}
+}

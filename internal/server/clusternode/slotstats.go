@@ -1,0 +1,165 @@
+package clusternode
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"vermilion/internal/base/invariants"
+	"vermilion/internal/base/num"
+	"vermilion/internal/cluster"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/storage/entry"
+)
+
+// slotMetric is something that CLUSTER SLOT-STATS knows of a slot.
+type slotMetric struct {
+	name  string
+	asked config.SlotStats // of cluster-slot-stats-enabled, without which it is not shown; 0: always
+	value func(m *Node, c *command.Ctx, slot int) int64
+}
+
+var slotMetrics = []slotMetric{
+	{"key-count", 0, func(_ *Node, c *command.Ctx, slot int) int64 { return int64(c.W.Space().SlotLen(slot)) }},
+	{"memory-bytes", config.SlotStatsMem, func(_ *Node, c *command.Ctx, slot int) int64 { return slotMemory(c, slot) }},
+	{"cpu-usec", config.SlotStatsCPU, used(func(use engine.SlotUse) int64 { return use.Us })},
+	{"network-bytes-in", config.SlotStatsNet, used(func(use engine.SlotUse) int64 { return use.In })},
+	{"network-bytes-out", config.SlotStatsNet, used(func(use engine.SlotUse) int64 { return use.Out })},
+}
+
+// used is the value of a metric that the loops count.
+func used(of func(engine.SlotUse) int64) func(m *Node, c *command.Ctx, slot int) int64 {
+	return func(m *Node, _ *command.Ctx, slot int) int64 { return of(m.part.SlotUse(slot)) }
+}
+
+// askedMetrics are the metrics that a configuration asks for.
+func askedMetrics(cfg *config.Config) (list []slotMetric) {
+	asked := cfg.ClusterSlotStatsEnabled
+	if cfg.Compatibility == config.ValkeyCompatible { // which knows only yes and no, and no memory
+		asked &^= config.SlotStatsMem
+	}
+	for _, metric := range slotMetrics {
+		if metric.asked == 0 || asked&metric.asked != 0 {
+			list = append(list, metric)
+		}
+	}
+	return list
+}
+
+// slotMemory is about how much memory the keys of a slot take: a few of them are measured, because all clients wait
+// meanwhile.
+func slotMemory(c *command.Ctx, slot int) (total int64) {
+	if invariants.Enabled { // statistics about all databases are not subject to the ACL, as in INFO
+		defer c.W.SetScope(nil)()
+	}
+	const keys, elements = 16, 5
+	space := c.W.Space()
+	for i := range space.Databases() {
+		db, measured, bytes := space.DB(i), 0, 0
+		db.EachInSlot(c.W, slot, keys, func(e entry.Entry) {
+			n, _ := db.MemoryUsage(space.Key(e.Key()), elements)
+			bytes += n
+			measured++
+		})
+		if measured != 0 {
+			total += int64(bytes) * int64(db.SlotLen(slot)) / int64(measured)
+		}
+	}
+	return total
+}
+
+// slotStats is CLUSTER SLOT-STATS SLOTSRANGE first last, or ORDERBY metric [LIMIT n] [ASC|DESC]. It shows the slots of
+// this node's shard.
+func (m *Node) slotStats(c *command.Ctx) {
+	switch {
+	case len(c.Args) == 5 && c.Is(2, "slotsrange"):
+		from, ok := slotArg(c, 3, errSlot)
+		if !ok {
+			return
+		}
+		to, ok := slotArg(c, 4, errSlot)
+		if !ok {
+			return
+		}
+		if from > to {
+			c.Error(fmt.Sprintf("ERR Start slot number %d is greater than end slot number %d", from, to))
+			return
+		}
+		m.showSlotStats(c, m.slotsOfShard(from, to))
+	case c.Is(2, "orderby"):
+		m.orderSlotStats(c)
+	default:
+		c.WrongSubcommandArity()
+	}
+}
+
+func (m *Node) slotsOfShard(from, to int) (list []int) {
+	for slot := from; slot <= to; slot++ {
+		if m.part.Slots.Ours(slot) {
+			list = append(list, slot)
+		}
+	}
+	return list
+}
+
+// orderSlotStats is the form with ORDERBY.
+func (m *Node) orderSlotStats(c *command.Ctx) {
+	metrics := askedMetrics(c.Cfg)
+	by := slices.IndexFunc(metrics, func(metric slotMetric) bool { return c.Is(3, metric.name) })
+	if by < 0 {
+		c.Error("ERR Unrecognized sort metric for ORDERBY.")
+		return
+	}
+	limit, ascending, limits, orders := int64(cluster.Slots), false, 0, 0
+	for i := 4; i < len(c.Args); i++ {
+		switch {
+		case c.Is(i, "limit") && i+1 < len(c.Args):
+			i++
+			var ok bool
+			if limit, ok = num.ParseInt(c.Args[i]); !ok || limit < 1 || limit > cluster.Slots {
+				c.Error("ERR Limit has to lie in between 1 and 16384 (maximum number of slots).")
+				return
+			}
+			limits++
+		case c.Is(i, "asc"), c.Is(i, "desc"):
+			ascending = c.Is(i, "asc")
+			orders++
+		default:
+			c.Error(command.ErrSyntax)
+			return
+		}
+		if limits > 1 || orders > 1 {
+			c.Error("ERR Multiple filters of the same type are disallowed.")
+			return
+		}
+	}
+	list := m.slotsOfShard(0, cluster.Slots-1)
+	values := map[int]int64{}
+	for _, slot := range list {
+		values[slot] = metrics[by].value(m, c, slot)
+	}
+	slices.SortStableFunc(list, func(a, b int) int {
+		if ascending {
+			a, b = b, a
+		}
+		return cmp.Compare(values[b], values[a])
+	})
+	m.showSlotStats(c, list[:min(int(limit), len(list))])
+}
+
+// showSlotStats replies all that is asked for of some slots.
+func (m *Node) showSlotStats(c *command.Ctx, list []int) {
+	metrics := askedMetrics(c.Cfg)
+	c.Array(len(list))
+	for _, slot := range list {
+		c.Array(2)
+		c.Int(int64(slot))
+		c.Map(len(metrics))
+		for _, metric := range metrics {
+			c.BulkString(metric.name)
+			c.Int(metric.value(m, c, slot))
+		}
+	}
+}

@@ -1,0 +1,395 @@
+package clusternode
+
+import (
+	"fmt"
+	"slices"
+
+	"vermilion/internal/cluster"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/engine"
+)
+
+// clusterViewHandlers are the subcommands of CLUSTER that show what the node knows.
+func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
+	return map[string]engine.Handler{
+		"cluster|count-failure-reports": ms.viewCluster(func(_ *Node, s *cluster.State, c *command.Ctx) {
+			if n, err := s.Lookup(string(c.Args[2])); !replyRefusal(c, err) {
+				c.Int(int64(s.FailureReports(n)))
+			}
+		}),
+		"cluster|info":       ms.viewCluster((*Node).showInfo),
+		"cluster|links":      ms.viewCluster((*Node).showLinks),
+		"cluster|myid":       ms.viewCluster(showWord(func(s *cluster.State) string { return s.Self.ID })),
+		"cluster|myshardid":  ms.viewCluster(showWord(func(s *cluster.State) string { return s.Self.Shard() })),
+		"cluster|nodes":      ms.viewFor(showNodes),
+		"cluster|replicas":   ms.viewFor(showReplicas),
+		"cluster|slaves":     ms.viewFor(showReplicas),
+		"cluster|shards":     ms.viewFor(showShards),
+		"cluster|slot-stats": ms.inCluster((*Node).slotStats),
+		"cluster|slots":      ms.viewFor(showSlots),
+		"cluster|help":       ms.inCluster(clusterHelp),
+	}
+}
+
+// viewCluster makes a handler of a function that reads the state.
+func (ms *Membership) viewCluster(show func(m *Node, s *cluster.State, c *command.Ctx)) engine.Handler {
+	return ms.inCluster(func(m *Node, c *command.Ctx) {
+		m.Read(func(s *cluster.State) { show(m, s, c) })
+	})
+}
+
+// OwnsSlots says whether this is a master of a cluster that slots, and a vote, depend on. It is called in the gate.
+func (ms *Membership) OwnsSlots() (yes bool) {
+	if ms.Node != nil {
+		ms.Node.Read(func(s *cluster.State) { yes = s.Self.Is(cluster.Master) && s.Self.NumSlots != 0 })
+	}
+	return yes
+}
+
+// viewFor is viewCluster for what tells a client where to go.
+func (ms *Membership) viewFor(show func(s *cluster.State, c *command.Ctx, a cluster.Audience)) engine.Handler {
+	return func(s *engine.Session, c *command.Ctx) {
+		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { show(state, c, s.Audience()) })(s, c)
+	}
+}
+
+// showWord makes a handler for viewCluster of a function that finds a word.
+func showWord(find func(s *cluster.State) string) func(m *Node, s *cluster.State, c *command.Ctx) {
+	return func(_ *Node, s *cluster.State, c *command.Ctx) { c.BulkString(find(s)) }
+}
+
+func showNodes(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+	c.Verbatim("txt", s.AppendNodes(nil, a))
+}
+
+func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
+	assigned, ok, pfail, fail := 0, 0, 0, 0
+	for slot := range cluster.Slots {
+		n := s.Owner(slot)
+		if n == nil {
+			continue
+		}
+		assigned++
+		switch {
+		case n.Is(cluster.Fail):
+			fail++
+		case n.Is(cluster.PFail):
+			pfail++
+		default:
+			ok++
+		}
+	}
+	state := "ok"
+	if s.Down() || m.part.Slots.Down { // once it is ok, clients send commands, which the loops must not refuse
+		state = "fail"
+	}
+	i := &infotext.Writer{}
+	i.Word("cluster_state", state)
+	i.Num("cluster_slots_assigned", int64(assigned))
+	i.Num("cluster_slots_ok", int64(ok))
+	i.Num("cluster_slots_pfail", int64(pfail))
+	i.Num("cluster_slots_fail", int64(fail))
+	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
+	if valkey {
+		infoFailing(i, s)
+	}
+	i.Num("cluster_known_nodes", int64(len(s.Nodes())))
+	i.Num("cluster_size", int64(s.Size()))
+	i.Num("cluster_current_epoch", int64(s.CurrentEpoch))
+	i.Num("cluster_my_epoch", int64(s.Self.Epoch()))
+	sent, received := s.Traffic()
+	infoTraffic(i, "sent", sent)
+	infoTraffic(i, "received", received)
+	if valkey {
+		infoBytes(i, sent, received)
+	} else {
+		m.part.Migrations.Inform(i, s)
+	}
+	i.Num("total_cluster_links_buffer_limit_exceeded", m.overfull)
+	c.Verbatim("txt", i.Text)
+}
+
+func infoTraffic(i *infotext.Writer, way string, traffic *cluster.Traffic) {
+	total := int64(0)
+	for t, n := range traffic.Messages {
+		if total += n; n != 0 {
+			i.Num(fmt.Sprintf("cluster_stats_messages_%v_%s", cluster.MessageType(t), way), n)
+		}
+	}
+	i.Num("cluster_stats_messages_"+way, total)
+}
+
+// infoFailing shows how many nodes fail, and how many of them have a vote, as Valkey does.
+func infoFailing(i *infotext.Writer, s *cluster.State) {
+	for _, of := range []struct {
+		name  string
+		flag  cluster.Flags
+		slots int
+	}{
+		{"cluster_nodes_pfail", cluster.PFail, 0}, {"cluster_nodes_fail", cluster.Fail, 0},
+		{"cluster_voting_nodes_pfail", cluster.PFail, 1}, {"cluster_voting_nodes_fail", cluster.Fail, 1},
+	} {
+		n := int64(0)
+		for _, node := range s.Nodes() {
+			if node.Is(of.flag) && node.NumSlots >= of.slots {
+				n++
+			}
+		}
+		i.Num(of.name, n)
+	}
+}
+
+// infoBytes shows the size of what went over the bus, as Valkey does.
+func infoBytes(i *infotext.Writer, sent, received *cluster.Traffic) {
+	all := func(t *cluster.Traffic) (sum int64) {
+		for _, n := range t.Bytes {
+			sum += n
+		}
+		return sum
+	}
+	published := func(t *cluster.Traffic) int64 { return t.Bytes[cluster.Publish] + t.Bytes[cluster.PublishShard] }
+	i.Num("cluster_stats_bytes_sent", all(sent))
+	i.Num("cluster_stats_bytes_received", all(received))
+	i.Num("cluster_stats_pubsub_bytes_sent", published(sent))
+	i.Num("cluster_stats_pubsub_bytes_received", published(received))
+	i.Num("cluster_stats_module_bytes_sent", sent.Bytes[cluster.ModuleMessage])
+	i.Num("cluster_stats_module_bytes_received", received.Bytes[cluster.ModuleMessage])
+}
+
+func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
+	links := s.Links()
+	c.Array(len(links))
+	for _, l := range links {
+		way, events, unsent, room := "to", "", int64(0), int64(0)
+		if l.Inbound {
+			way = "from"
+		}
+		if b := m.links[l]; b != nil && b.conn != nil {
+			events = "r"
+			if unsent, room = b.unsent(); unsent != 0 {
+				events = "rw"
+			}
+		}
+		c.Map(6)
+		c.BulkString("direction")
+		c.BulkString(way)
+		c.BulkString("node")
+		c.BulkString(l.Node.ID)
+		c.BulkString("create-time")
+		c.Int(l.Created)
+		c.BulkString("events")
+		c.BulkString(events)
+		c.BulkString("send-buffer-allocated")
+		c.Int(room)
+		c.BulkString("send-buffer-used")
+		c.Int(unsent)
+	}
+}
+
+func showReplicas(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+	n, err := s.Lookup(string(c.Args[2]))
+	if err == nil && n.Is(cluster.Replica) {
+		err = cluster.Refusal("The specified node is not a master")
+	}
+	if replyRefusal(c, err) {
+		return
+	}
+	c.Array(len(n.Replicas))
+	for _, r := range n.Replicas {
+		c.Bulk(s.AppendNode(nil, r, a))
+	}
+}
+
+// offsetOf is how far a node is in its replication stream; 0: it has no data yet.
+func offsetOf(s *cluster.State, n *cluster.Node) int64 {
+	if n == s.Self {
+		return s.Offset
+	}
+	return n.Offset
+}
+
+// showSlots is CLUSTER SLOTS: for each range the master and those of its replicas that can serve reads.
+func showSlots(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+	ranges, mark := 0, c.Mark()
+	for from := 0; from < cluster.Slots; {
+		n, to := s.Owner(from), from
+		for to+1 < cluster.Slots && s.Owner(to+1) == n {
+			to++
+		}
+		if n != nil {
+			ranges++
+			showRange(s, c, n, from, to, a)
+		}
+		from = to + 1
+	}
+	c.SetArray(mark, ranges)
+}
+
+func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, a cluster.Audience) {
+	nodes := []*cluster.Node{n}
+	for _, r := range n.Replicas {
+		if !r.Is(cluster.Fail) && offsetOf(s, r) != 0 {
+			nodes = append(nodes, r)
+		}
+	}
+	c.Array(2 + len(nodes))
+	c.Int(int64(from))
+	c.Int(int64(to))
+	for _, n := range nodes {
+		showEndpoint(s, c, n, a)
+	}
+}
+
+// showEndpoint replies how to reach a node: first as cluster-preferred-endpoint-type wants it, then in the other ways
+// that there are.
+func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.Audience) {
+	kind := c.Cfg.ClusterPreferredEndpointType
+	c.Array(4)
+	if kind == config.EndpointUnknown {
+		c.Null()
+	} else {
+		c.BulkString(engine.PreferredHost(c.Cfg, n.ClientIP(a), n.Hostname))
+	}
+	c.Int(int64(s.ClientPort(n, a)))
+	c.BulkString(n.ID)
+	var more []string
+	if kind != config.EndpointIP {
+		more = append(more, "ip", n.ClientIP(a))
+	}
+	if kind != config.EndpointHostname && n.Hostname != "" {
+		more = append(more, "hostname", n.Hostname)
+	}
+	if n.Zone != "" {
+		more = append(more, "availability-zone", n.Zone)
+	}
+	c.Map(len(more) / 2)
+	for _, word := range more {
+		c.BulkString(word)
+	}
+}
+
+// showShards is CLUSTER SHARDS: the slots and the nodes of each shard. A master that has failed stays in its shard
+// beside the one that has taken over.
+func showShards(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+	var order []string
+	shards := map[string][]*cluster.Node{}
+	for _, n := range s.Nodes() {
+		id := n.Shard()
+		if shards[id] == nil {
+			order = append(order, id)
+		}
+		shards[id] = append(shards[id], n)
+	}
+	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
+	c.Array(len(order))
+	for _, id := range order {
+		nodes := shards[id]
+		if valkey {
+			c.Map(3)
+		} else {
+			c.Map(2)
+		}
+		c.BulkString("slots")
+		var ranges []cluster.Range
+		if i := slices.IndexFunc(nodes, func(n *cluster.Node) bool { return n.NumSlots != 0 }); i >= 0 {
+			ranges = nodes[i].Slots.Ranges()
+		}
+		c.Array(2 * len(ranges))
+		for _, r := range ranges {
+			c.Int(int64(r.From))
+			c.Int(int64(r.To))
+		}
+		c.BulkString("nodes")
+		c.Array(len(nodes))
+		for _, n := range nodes {
+			showNode(s, c, n, a)
+		}
+		if valkey {
+			c.BulkString("id")
+			c.BulkString(id)
+		}
+	}
+}
+
+func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.Audience) {
+	role, health, offset := "master", "online", offsetOf(s, n)
+	if n.Is(cluster.Replica) {
+		role = "replica"
+		if offset == 0 {
+			health = "loading"
+		}
+	}
+	if n.Is(cluster.Fail) {
+		health = "fail"
+	}
+	fields, mark := 0, c.Mark()
+	word := func(name, value string) {
+		c.BulkString(name)
+		c.BulkString(value)
+		fields++
+	}
+	number := func(name string, value int64) {
+		c.BulkString(name)
+		c.Int(value)
+		fields++
+	}
+	word("id", n.ID)
+	if s.HasPort(n, false) {
+		number("port", int64(s.ClientPort(n, cluster.Audience{})))
+	}
+	if s.HasPort(n, true) {
+		number("tls-port", int64(s.ClientPort(n, cluster.Audience{TLS: true})))
+	}
+	word("ip", n.ClientIP(a))
+	word("endpoint", engine.PreferredHost(c.Cfg, n.ClientIP(a), n.Hostname))
+	if n.Hostname != "" {
+		word("hostname", n.Hostname)
+	}
+	word("role", role)
+	number("replication-offset", offset)
+	word("health", health)
+	if n.Zone != "" {
+		word("availability-zone", n.Zone)
+	}
+	c.SetMap(mark, fields)
+}
+
+func clusterHelp(_ *Node, c *command.Ctx) {
+	c.Help(
+		"ADDSLOTS <slot> [<slot> ...]", "Make this node the owner of slots that have none.",
+		"ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]", "The same for ranges of slots.",
+		"BUMPEPOCH", "Give this node a configuration epoch above all others.",
+		"CANCELSLOTMIGRATIONS", "Give up all migrations of whole slots.",
+		"COUNT-FAILURE-REPORTS <node-id>", "Count the masters that report a node as failing.",
+		"COUNTKEYSINSLOT <slot>", "Count the keys of a slot on this node.",
+		"DELSLOTS <slot> [<slot> ...]", "Make this node forget who owns slots.",
+		"DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]", "The same for ranges of slots.",
+		"FAILOVER [FORCE|TAKEOVER]", "Have this replica take over from its master; without the master's consent, or without anybody's.",
+		"FORGET <node-id>", "Remove a node from this node's view.",
+		"GETKEYSINSLOT <slot> <count>", "List some keys of a slot on this node.",
+		"GETSLOTMIGRATIONS", "List the migrations of whole slots.",
+		"FLUSHSLOTS", "Give up all slots of this node.",
+		"INFO", "Show the state of the cluster.",
+		"KEYSLOT <key>", "Compute the slot of a key.",
+		"MEET <ip> <port> [<bus-port>]", "Join this node's cluster with that of another node.",
+		"MIGRATESLOTS SLOTSRANGE <first> <last> [<first> <last> ...] NODE <node-id> [SLOTSRANGE ...]",
+		"Move whole slots from this node to others.",
+		"MIGRATION IMPORT <first> <last> [<first> <last> ...] | STATUS (ID <id>|ALL) | CANCEL (ID <id>|ALL)",
+		"Move whole slots to this node.",
+		"MYID", "Show the ID of this node.",
+		"MYSHARDID", "Show the ID of this node's shard, which a master has in common with its replicas.",
+		"NODES", "List the nodes: <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
+		"REPLICATE <node-id>", "Make this node a replica of a master.",
+		"RESET [HARD|SOFT]", "Make this node forget the cluster; HARD also gives it a new ID.",
+		"SET-CONFIG-EPOCH <epoch>", "Set the configuration epoch of a new node.",
+		"SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)", "Begin, give up or end the move of a slot.",
+		"REPLICAS <node-id>", "List the replicas of a master.",
+		"SAVECONFIG", "Write the cluster's configuration file now.",
+		"SLOT-STATS SLOTSRANGE <first> <last> | ORDERBY <metric> [LIMIT <n>] [ASC|DESC]",
+		"Show what the slots of this node's shard hold and cost.",
+		"SLOTS", "List the slots with the nodes that serve them.",
+		"SHARDS", "List the masters with their slots and replicas.",
+		"LINKS", "List the connections to and from other nodes.")
+}

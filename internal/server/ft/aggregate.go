@@ -1,0 +1,360 @@
+package ft
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/arguments"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+)
+
+// aggregate is FT.AGGREGATE index query [options and steps].
+func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 3 {
+		wrongArity(c)
+		return
+	}
+	if s.spread(session, c, s.aggregateAll, s.aggregatePart) {
+		return
+	}
+	ix := s.open(c, 1)
+	if ix == nil {
+		return
+	}
+	a, err := s.understandSteps(ix, c.Args[2:])
+	if err == nil {
+		err = a.checkFormat(c.Proto)
+	}
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	s.noted(ix, a.Dialect)
+	if a.steps.Cursor == nil {
+		s.answer(session, c, a.edition, func(v *visitor, to *resp.Writer) {
+			if a.begin(v, to) {
+				a.write(to, config.MostRows)
+			}
+		})
+		return
+	}
+	cursor, err := s.openCursor(ix, a)
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	s.answerCursor(session, c, cursor, func(v *visitor, to *resp.Writer) {
+		if a.begin(v, to) {
+			s.cursors.reply(cursor, to)
+		} else {
+			s.cursors.end(cursor)
+		}
+	})
+}
+
+// aggregation is an FT.AGGREGATE that was understood, and then its rows.
+type aggregation struct {
+	*find
+	steps aggregate.Steps
+	plan  *aggregate.Plan
+	rows  *aggregate.Rows
+	left  int      // rows that may still be replied
+	v     *visitor // that reads documents for the present reply
+	// buffered makes the total of a RESP2 reply that of Redis with worker threads: see write.
+	buffered bool
+	// resumed says that a cursor reads on, so that documents may have changed long after they were found.
+	resumed bool
+	// retained is the bytes that it keeps beside those in its budget: the command and the hits.
+	retained int
+}
+
+// understandSteps is understand for FT.AGGREGATE.
+func (s *Search) understandSteps(ix *index, args [][]byte) (*aggregation, error) {
+	a, err := s.understandStepsBy(ix.answering(), args)
+	if newer := ix.seen(); err != nil && newer != ix.answering() {
+		return s.understandStepsBy(newer, args)
+	}
+	return a, err
+}
+
+func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, error) {
+	a := &aggregation{left: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
+	a.steps.Most = a.left
+	r := newRequest(args[0], e.schema, s.Cfg)
+	for options := (readFrom(args, 1)); options.Left() != 0; {
+		n, err := a.steps.Read(options.Args[options.At:])
+		if options.At += n; n == 0 && err == nil {
+			err = r.optionOfSteps(options)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	a.steps.WithCount = r.countSet && r.counted
+	if a.steps.WithCount && a.steps.Cursor != nil {
+		return nil, query.Error("SEARCH_PARSE_ARGS FT.AGGREGATE does not support using WITHCOUNT and " +
+			"WITHCURSOR together")
+	}
+	err := r.check()
+	if err != nil {
+		return nil, err
+	}
+	if a.find, err = s.newFind(e, r); err != nil {
+		return nil, err
+	}
+	s.budgetSteps(a)
+	a.retained = sizeOfCommand(args) + budget.TreeBytes(len(r.text)) + a.steps.Bytes()
+	a.plan, err = a.steps.Plan(e.schema, a.computed())
+	return a, err
+}
+
+// budgetSteps has the steps of an aggregation charge its budget. Sorting or grouping all documents is ordinary work, so
+// they may take as much more memory as the data has.
+func (s *Search) budgetSteps(a *aggregation) {
+	a.steps.Budget = &a.budget
+	a.budget.AllowMemory(int(min(s.Space.UsedMemory(), math.MaxInt)))
+}
+
+// computed are the names of what the search finds out of each document.
+func (a *aggregation) computed() []string {
+	names := query.Distances(a.root)
+	if a.scores {
+		names = append(names, aggregate.Score)
+	}
+	return names
+}
+
+// optionOfSteps reads an option of FT.AGGREGATE that is no step.
+func (r *request) optionOfSteps(a *arguments.Reader) error {
+	switch word := strings.ToUpper(string(a.Args[a.At])); word {
+	case "RETURN", "SUMMARIZE", "HIGHLIGHT":
+		return query.Error("SEARCH_PARSE_ARGS " + word + " is not supported on FT.AGGREGATE")
+	case "ADDSCORES":
+		a.At++
+		r.scores = true
+		return nil
+	}
+	return r.option(a)
+}
+
+// options returns the options of the search. A cursor has no deadline unless a timeout is an error: a search that was
+// cut short cannot be resumed, so the cursor would lose the rest of its rows.
+func (a *aggregation) options() search.Options {
+	o := a.find.options()
+	if a.steps.Cursor != nil && !a.strict {
+		o.Deadline = time.Time{}
+	}
+	return o
+}
+
+// begin finds the documents. If there is an error, it is the reply, and the result is false.
+func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
+	began := time.Now()
+	o := a.options()
+	o.SortBy, o.Limit, o.Words = search.ByAge, config.MostRows, a.plan.NeedsWords()
+	near, isNear := a.root.(*query.Nearest)
+	if !isNear {
+		o.Limit = a.steps.Enough(config.MostRows)
+	}
+	first := o // what follows may be asked for with keys locked, and must not pause
+	first.Pause, first.Unscored = v.pause, !isNear && a.plan.GroupsFirst()
+	first.Snapshot = a.edition.snapshot(v, o.Keys)
+	defer first.Snapshot.Release()
+	found, err := a.ask(a.root, &first)
+	if err != nil {
+		to.Error(err.Error())
+		return false
+	}
+	if isNear {
+		found.Hits = nearestOf(found.Hits, near)
+	}
+	a.retainOwn(found.Hits)
+	a.stream(v, found.Matches)
+	a.v, a.rows = v, a.plan.Rows(found.Hits, a)
+	if !found.Late { // otherwise the documents found in time are the partial result
+		a.setDeadline(o.Deadline)
+	}
+	a.late, a.cut, a.took = found.Late, found.Cut, time.Since(began)
+	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
+		a.plan.More(func() ([]search.Hit, error) { return a.others(found.Hits, o) })
+	}
+	return true
+}
+
+// setDeadline applies the timeout to the steps.
+func (a *aggregation) setDeadline(deadline time.Time) {
+	if a.strict {
+		a.rows.SetDeadline(deadline, errTimeout)
+	} else {
+		a.rows.SetDeadline(deadline, nil)
+	}
+}
+
+// finishRows is called after the last row of a reply. It completes the total for WITHCOUNT, and notes a timeout.
+func (a *aggregation) finishRows() {
+	if a.steps.WithCount {
+		a.rows.CountAll()
+	}
+	if a.late || !a.rows.Late() {
+		return
+	}
+	a.late = true
+	if a.strict {
+		a.counters.late.Add(1)
+	} else {
+		a.counters.shortened.Add(1)
+	}
+}
+
+// retain notes the memory of hits, if a cursor will keep them.
+func (a *aggregation) retain(hits []search.Hit) {
+	if a.steps.Cursor != nil {
+		a.retained += sizeOfHits(hits)
+	}
+}
+
+// others are the documents that a search finds beside the first ones.
+func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit, error) {
+	seen := make(map[string]bool, len(first))
+	for i := range first {
+		seen[string(first[i].Key)] = true
+	}
+	o.Limit, o.Snapshot = config.MostRows, a.edition.snapshot(a.v, o.Keys)
+	defer o.Snapshot.Release()
+	found, err := a.ask(a.root, &o)
+	a.late = a.late || found.Late
+	a.retainOwn(found.Hits)
+	return slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return seen[string(h.Key)] }), err
+}
+
+// write replies up to most rows, and reports whether there can be more.
+//
+// The total is the number of documents or groups that the reply took and no FILTER rejected. In RESP2 it precedes the
+// rows, and without WITHCOUNT Redis writes it as soon as it has the first row. Its worker threads load the documents of
+// a whole reply before that, so there the total includes them all.
+func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
+	a.rows.Restart()
+	mark, written := to.Mark(), 0
+	most = min(most, a.left)
+	more = most > 0 && a.rows.Next()
+	total := a.rows.Total()
+	if to.Proto == 3 {
+		to.Map(5)
+		to.Status("attributes")
+		to.Array(0)
+		to.Status("format")
+		to.Status(strings.ToUpper(a.format))
+		to.Status("results")
+	}
+	rows := to.Mark()
+	for more {
+		a.writeRow(to)
+		written++
+		if !a.fits(to, mark) {
+			return false
+		}
+		if written == most {
+			break
+		}
+		more = a.rows.Next()
+	}
+	a.finishRows()
+	a.left -= written
+	more = more && a.left > 0
+	switch err := a.rows.Err(); {
+	case err != nil:
+		to.Buf = to.Buf[:mark]
+		to.Error(err.Error())
+	case to.Proto == 3:
+		to.SetArray(rows, written)
+		to.Status("total_results")
+		to.Int(int64(a.rows.Total()))
+		writeWarnings(to, "warning", a.warningOf(a.late, a.cut))
+	default:
+		each := 1
+		if a.noContent {
+			each--
+		}
+		if a.sortKeys {
+			each++
+		}
+		if a.steps.WithCount || a.buffered && a.plan.StreamsDocuments() {
+			total = a.rows.Total()
+		}
+		var head resp.Writer
+		head.Array(1 + each*written)
+		head.Int(int64(total))
+		to.Insert(mark, head.Buf)
+	}
+	return more
+}
+
+func (a *aggregation) writeRow(to *resp.Writer) {
+	row, parts := to.Mark(), 0
+	name := func(text string) {
+		if parts++; to.Proto == 3 {
+			to.Status(text)
+		}
+	}
+	if a.sortKeys {
+		name("sortkey")
+		writeSortKey(to, a.rows.SortKey())
+	}
+	if !a.noContent {
+		name("extra_attributes")
+		a.writeProperties(to)
+	}
+	if to.Proto == 3 {
+		name("values")
+		to.Array(0)
+		to.SetMap(row, parts)
+	}
+}
+
+func (a *aggregation) writeProperties(to *resp.Writer) {
+	mark, n := to.Mark(), 0
+	a.rows.Properties(func(name string, value expression.Value) {
+		to.BulkString(name)
+		if a.expanded() {
+			a.writeExpanded(to, value)
+		} else {
+			value.Reply(to)
+		}
+		n++
+	})
+	to.SetMap(mark, n)
+}
+
+// LoadAll implements pipeline.Documents.
+func (a *aggregation) LoadAll(hit *search.Hit, set func(name string, value []byte)) (there bool) {
+	a.look(hit, func(d *view) {
+		there = d.there()
+		d.all(set)
+	})
+	return there
+}
+
+// look calls a function with the document of a hit, while it is locked. One that does not match any more is as if it
+// were gone.
+func (a *aggregation) look(hit *search.Hit, f func(d *view)) {
+	k := a.v.Space().Key(hit.Key)
+	a.v.read([]keyspace.Key{k}, func() {
+		d := a.edition.reader.open(a.v, k, a.shownIn())
+		d.chargeTo(&a.budget)
+		if a.resumed && d.there() && !a.edition.alive(hit) && !a.stillMatches(a.v, k) {
+			d.isHash, d.doc = false, nil
+		}
+		f(&d)
+	})
+}

@@ -1,0 +1,47 @@
+package ft_test
+
+import (
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"vermilion/internal/server/servertest"
+)
+
+// A document that is written all the time, and matches all the time, is in every reply. One that matches now and then
+// is counted exactly when it is shown, and then with contents that match.
+func TestHitsThatKeepChanging(t *testing.T) {
+	ts := servertest.Start(t, 2)
+	c := ts.Dial()
+	c.Want("ft.create i schema t text n numeric", "OK")
+	for i := range 1100 { // so many that searches run beside the event loops
+		c.Do("HSET", fmt.Sprint("other:", i), "t", "other")
+	}
+	c.Want("hset always t wanted n 0", "2")
+	var over atomic.Bool
+	var writer sync.WaitGroup
+	w := ts.Dial()
+	writer.Go(func() {
+		for i := 0; !over.Load(); {
+			for range 50 {
+				i++
+				w.Send("HSET", "always", "n", strconv.Itoa(i))
+				w.Send("HSET", "sometimes", "t", []string{"wanted", "other"}[i%2])
+			}
+			for range 100 {
+				w.Receive()
+			}
+		}
+	})
+	defer writer.Wait()
+	defer over.Store(true)
+	for range 300 {
+		switch got := c.Line("ft.search i want* scorer DOCSCORE sortby n return 1 t").String(); got {
+		case `[:1 "always" ["t" "wanted"]]`, `[:2 "always" ["t" "wanted"] "sometimes" ["t" "wanted"]]`:
+		default:
+			t.Fatalf("the reply is %s", got)
+		}
+	}
+}

@@ -1,0 +1,230 @@
+package ft
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/search/arguments"
+	"vermilion/internal/server/engine"
+)
+
+// parameter is one that FT.CONFIG knows.
+type parameter struct {
+	name    string // for CONFIG; "": CONFIG does not have it, and nobody can change its value
+	value   string // of a parameter without that name; "": null
+	help    string
+	refusal string // of a number that is out of range, or of a word; "": the usual one
+}
+
+// parameters are told with the words of Redis, mistakes included. The others are named as for CONFIG, in another form.
+var parameters = map[string]parameter{
+	"DEFAULT_DIALECT": {
+		name:    "search-default-dialect",
+		help:    "Set RediSearch default dialect version throught the lifetime of the server.",
+		refusal: "SEARCH_VALUE_BAD Default dialect version cannot be higher than 4",
+	},
+	"TIMEOUT":             {name: "search-timeout", help: "Query (search) timeout"},
+	"ON_TIMEOUT":          {name: "search-on-timeout", refusal: "SEARCH_VALUE_BAD Invalid ON_TIMEOUT value"},
+	"ON_OOM":              {name: "search-on-oom", refusal: "SEARCH_VALUE_BAD Invalid ON_OOM value"},
+	"MINPREFIX":           {name: "search-min-prefix", help: "Set the minimum prefix for expansions (`*`)"},
+	"MAXEXPANSIONS":       {name: "search-max-prefix-expansions", help: helpExpansions},
+	"MAXPREFIXEXPANSIONS": {name: "search-max-prefix-expansions", help: helpExpansions},
+	"MAXSEARCHRESULTS": {
+		name: "search-max-search-results", help: "Maximum number of results from ft.search command",
+	},
+	"_PRINT_PROFILE_CLOCK": {
+		name: "search-_print-profile-clock", help: "Disable print of time for ft.profile. For testing only.",
+	},
+	"MAXAGGREGATERESULTS": {
+		name: "search-max-aggregate-results", help: "Maximum number of results from ft.aggregate command",
+	},
+	"BM25STD_TANH_FACTOR": {
+		name:    "search-bm25std-tanh-factor",
+		refusal: fmt.Sprintf("SEARCH_LIMIT_OVER "+errTanhFactor, mostTanhFactor),
+	},
+	"DEFAULT_SCORER": {name: "search-default-scorer", refusal: "SEARCH_VALUE_BAD Invalid default scorer value"},
+	"BG_INDEX_SLEEP_DURATION_US": {
+		name:    "search-bg-index-sleep-duration-us",
+		refusal: "SEARCH_LIMIT_OVER BG_INDEX_SLEEP_DURATION_US must be between 1 and 999999 (usleep POSIX limit)",
+	},
+	"_NUMERIC_RANGES_PARENTS": {
+		name:    "search-_numeric-ranges-parents",
+		refusal: "SEARCH_PARSE_ARGS Max depth for range cannot be higher than max depth for balance",
+	},
+	"_BG_INDEX_MEM_PCT_THR": {
+		name: "search-_bg-index-mem-pct-thr", refusal: "SEARCH_LIMIT_OVER Memory limit for indexing cannot be " +
+			"greater then 100%",
+	},
+	"MINSTEMLEN": {name: "search-min-stem-len", refusal: "SEARCH_PARSE_ARGS Minimum stem length " +
+		"cannot be lower than 2"},
+	"WORKERS":                  {name: "search-workers", refusal: errThreads},
+	"MIN_OPERATION_WORKERS":    {name: "search-min-operation-workers", refusal: errThreads},
+	"FORKGC_SLEEP_BEFORE_EXIT": {name: "search-fork-gc-sleep-before-exit"},
+	"GCSCANSIZE":               {name: "search-gc-scan-size"},
+	"MAXDOCTABLESIZE":          {name: "search-max-doctablesize"},
+	"NOGC":                     {name: "search-no-gc"},
+	"SEARCH_THREADS":           {name: "search-threads"},
+	"PRIVILEGED_THREADS_NUM":   {name: "search-workers-priority-bias-threshold"},
+
+	// Older clients read these:
+	"EXTLOAD":             {},
+	"FRISOINI":            {},
+	"GC_POLICY":           {value: "fork"},
+	"MT_MODE":             {value: "MT_MODE_OFF"},
+	"OSS_GLOBAL_PASSWORD": {value: "Password: *******"},
+	"UPGRADE_INDEX":       {value: "Upgrade config for upgrading"},
+	"WORKER_THREADS":      {value: "0"},
+
+	"FORK_GC_CLEAN_NUMERIC_EMPTY_NODES":  {value: "true"},
+	"_FORK_GC_CLEAN_NUMERIC_EMPTY_NODES": {value: "true"},
+}
+
+const (
+	helpExpansions = "Maximum prefix expansions to be used in a query"
+	errThreads     = "SEARCH_LIMIT_OVER Number of worker threads cannot exceed 16"
+)
+
+// parameter is the one with a name of FT.CONFIG.
+func (s *Search) parameter(option string) (p parameter, ok bool) {
+	if p, ok = parameters[option]; ok {
+		return p, true
+	}
+	private, rest := "", option
+	if strings.HasPrefix(option, "_") {
+		private, rest = "_", option[1:]
+	}
+	p.name = "search-" + private + strings.ReplaceAll(strings.ToLower(rest), "_", "-")
+	return p, config.Lookup(p.name) != nil
+}
+
+// options are the names of all parameters for FT.CONFIG, in order.
+func options() (all []string) {
+	named := map[string]bool{}
+	for option, p := range parameters {
+		all, named[p.name] = append(all, option), true
+	}
+	for _, p := range config.Params() {
+		if rest, ok := strings.CutPrefix(p.Name, "search-"); ok && !named[p.Name] {
+			all = append(all, strings.ReplaceAll(strings.ToUpper(rest), "-", "_"))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// config is FT.CONFIG GET option, HELP option, or SET option value: an older way to CONFIG. The option * stands for all
+// of them. It runs with the gate closed.
+func (s *Search) config(_ *engine.Session, c *command.Ctx) {
+	if len(c.Args) > 1 && !c.Is(1, "get") && !c.Is(1, "help") && !c.Is(1, "set") {
+		c.Error(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try %s HELP.", c.Args[1], c.Row.FullName()))
+		return
+	}
+	if len(c.Args) < 3 {
+		wrongArity(c)
+		return
+	}
+	option := strings.ToUpper(string(c.Args[2]))
+	p, known := s.parameter(option)
+	switch {
+	case c.Is(1, "get"), c.Is(1, "help"):
+		var shown []string
+		if option == "*" {
+			shown = options()
+		} else if known {
+			shown = []string{option}
+		}
+		if c.Proto == 3 {
+			c.Map(len(shown))
+		} else {
+			c.Array(len(shown))
+		}
+		for _, option := range shown {
+			s.showParameter(c, option, c.Is(1, "help"))
+		}
+	case !known:
+		c.Error("SEARCH_OPTION_INVALID Invalid option")
+	case p.name == "", config.Lookup(p.name).Flags.Has(config.Immutable):
+		c.Error("SEARCH_OPTION_BAD Not modifiable at runtime")
+	case len(c.Args) < 4:
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonNone)
+	case len(c.Args) > 4:
+		c.Status("EXCESSARGS")
+	default:
+		setParameter(c, p)
+	}
+}
+
+func setParameter(c *command.Ctx, p parameter) {
+	value := string(c.Args[3])
+	kind := config.Lookup(p.name).Kind
+	if kind == config.Bool { // whose values have other names there
+		value = map[string]string{"true": "yes", "false": "no"}[strings.ToLower(value)]
+	}
+	n, isNumber := num.ParseInt(c.Args[3])
+	if n < 0 && strings.HasSuffix(p.name, "-results") { // any number
+		value = strconv.Itoa(config.MostRows)
+	}
+	switch err := c.Cfg.Set([]config.Pair{{Name: p.name, Value: value}}, config.SetOptions{}); {
+	case err == nil:
+		c.OK()
+	case isNumber && n == 0 && p.name == "search-bg-index-sleep-duration-us": // its refusal is for large values
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonBounds)
+	case p.refusal != "" && (kind != config.Integer || n >= 0 && isNumber || p.name == "search-default-dialect"):
+		c.Error(p.refusal)
+	case kind == config.Integer && !isNumber:
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonType)
+	default:
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonBounds)
+	}
+}
+
+// showParameter replies the value of a parameter, and what it means if somebody asks for help.
+func (s *Search) showParameter(c *command.Ctx, option string, help bool) {
+	p, _ := s.parameter(option)
+	showValue := func() {
+		if value := s.valueOf(p); value != "" {
+			c.BulkString(value)
+		} else {
+			c.Null()
+		}
+	}
+	switch {
+	case !help:
+		if c.Proto != 3 {
+			c.Array(2)
+		}
+		c.Status(option)
+		showValue()
+		return
+	case c.Proto == 3:
+		c.Status(option)
+		c.Map(2)
+	default:
+		c.Array(5)
+		c.Status(option)
+	}
+	c.Status("Description")
+	c.Status(p.help)
+	c.Status("Value")
+	showValue()
+}
+
+// valueOf is the value of a parameter in the words of FT.CONFIG.
+func (s *Search) valueOf(p parameter) string {
+	if p.name == "" {
+		return p.value
+	}
+	value := s.Cfg.Get(p.name)[0].Value
+	switch {
+	case value == strconv.Itoa(config.MostRows):
+		return "unlimited"
+	case config.Lookup(p.name).Kind == config.Bool:
+		return map[string]string{"yes": "true", "no": "false"}[value]
+	}
+	return value
+}

@@ -1,0 +1,290 @@
+package ft
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+)
+
+// cursors are the results of FT.AGGREGATE and FT.HYBRID WITHCURSOR that were not read to their ends.
+type cursors struct {
+	mu   sync.Mutex
+	byID map[int64]*cursor
+	// bytes is the sum of their sizes. It is written under mu, and counts in used_memory.
+	bytes atomic.Int64
+}
+
+// cursor is one of them. Its fields belong to whoever reads on, the rest to cursors.
+type cursor struct {
+	*aggregation
+	id    int64
+	count int // rows of a reply: what the last command with COUNT has said
+
+	index   *index
+	busy    bool // somebody reads on
+	over    bool // it shall end when that is done
+	maxIdle int  // ms
+	size    int  // bytes that it kept after its last reply
+	lastUse time.Time
+
+	keysLeft func() bool // see watchDepartures; may be nil
+}
+
+const usualRows = 1000 // of a reply
+
+const errCursorMemory = "ERR cursors need too much memory: together they exceed the limit set by maxmemory and " +
+	"proto-max-bulk-len"
+
+// openCursor begins a cursor, which is busy. Inside the gate.
+func (s *Search) openCursor(ix *index, a *aggregation) (*cursor, error) {
+	cs := &s.cursors
+	c := &cursor{aggregation: a, index: ix, count: a.steps.Cursor.Count, busy: true, lastUse: time.Now()}
+	if c.count == 0 {
+		c.count = usualRows
+	}
+	c.keysLeft = s.watchDepartures()
+	c.maxIdle = s.Cfg.SearchCursorMaxIdle
+	if wanted := a.steps.Cursor.MaxIdle; wanted != 0 {
+		c.maxIdle = min(c.maxIdle, wanted)
+	}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.count(ix) >= s.Cfg.SearchIndexCursorLimit {
+		return nil, query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER INDEX_CURSOR_LIMIT of %d has been reached for an index",
+			s.Cfg.SearchIndexCursorLimit))
+	}
+	for c.id == 0 || cs.byID[c.id] != nil {
+		c.id = int64(rand.Int32()) // programs parse it as a signed 32-bit integer
+	}
+	if cs.byID == nil {
+		cs.byID = map[int64]*cursor{}
+	}
+	cs.byID[c.id] = c
+	a.edition.hold()
+	return c, nil
+}
+
+func (cs *cursors) count(ix *index) (n int) {
+	for _, c := range cs.byID {
+		if c.index == ix {
+			n++
+		}
+	}
+	return n
+}
+
+// take returns a cursor for reading on, or nil if there is none for the user, or another client reads on.
+func (cs *cursors) take(id int64, reader *command.Ctx) *cursor {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	c := cs.byID[id]
+	if c == nil || c.busy || !mayUseCursor(reader, c) {
+		return nil
+	}
+	c.busy = true
+	return c
+}
+
+// reply replies some more rows of a cursor that is busy, and its ID, or 0 if these were the last.
+func (cs *cursors) reply(c *cursor, to *resp.Writer) {
+	from := to.Mark()
+	to.Array(2)
+	rows := to.Mark()
+	if !c.write(to, c.count) {
+		cs.end(c)
+		if to.Buf[rows] == '-' { // the error is the whole reply: clients do not look for one in the array
+			to.Buf = append(to.Buf[:from], to.Buf[rows:]...)
+			return
+		}
+		to.Int(0)
+		return
+	}
+	to.Int(c.id)
+	if !cs.park(c) {
+		to.Buf = to.Buf[:from]
+		to.Error(errCursorMemory)
+	}
+}
+
+// park keeps a busy cursor for the next FT.CURSOR READ, and reports whether there is memory for it. If not, it ends.
+// All cursors together have the limit of one aggregation, but one alone always fits: it needs no more than the same
+// command without a cursor.
+func (cs *cursors) park(c *cursor) bool {
+	used, limit := c.budget.Memory()
+	size := used + c.retained
+	c.v = nil
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if c.over {
+		cs.remove(c)
+		return true
+	}
+	others := int(cs.bytes.Load()) - c.size
+	if size > c.size && others > 0 && others+size > limit {
+		cs.remove(c)
+		return false
+	}
+	cs.bytes.Store(int64(others + size))
+	c.size, c.busy, c.lastUse = size, false, time.Now()
+	return true
+}
+
+// endOnPanic calls read, which uses a busy cursor. If that panics the cursor ends, because nothing else would end it
+// while it is busy.
+func (cs *cursors) endOnPanic(c *cursor, read func()) {
+	returned := false
+	defer func() {
+		if !returned {
+			cs.end(c)
+		}
+	}()
+	read()
+	returned = true
+}
+
+// answerCursor is answer for a function that uses a busy cursor.
+func (s *Search) answerCursor(session *engine.Session, c *command.Ctx, of *cursor, reply func(*visitor, *resp.Writer)) {
+	reply = s.framed(of.edition, reply)
+	s.answerFramed(session, c, of.edition, func(v *visitor, to *resp.Writer) {
+		s.cursors.endOnPanic(of, func() { reply(v, to) })
+	})
+}
+
+// end ends a cursor that is busy.
+func (cs *cursors) end(c *cursor) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	cs.remove(c)
+}
+
+// remove removes a cursor, unless that was done; cs.mu must be locked.
+func (cs *cursors) remove(c *cursor) {
+	if cs.byID[c.id] != c {
+		return
+	}
+	delete(cs.byID, c.id)
+	cs.bytes.Add(-int64(c.size))
+	c.edition.release()
+}
+
+// endAll ends the cursors for which a function says so.
+func (cs *cursors) endAll(which func(c *cursor) bool) (n int) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, c := range cs.byID {
+		if !which(c) {
+			continue
+		}
+		n++
+		if c.busy {
+			c.over = true
+		} else {
+			cs.remove(c)
+		}
+	}
+	return n
+}
+
+// endIdle ends the cursors that nobody has read for too long, and returns how many.
+func (cs *cursors) endIdle(now time.Time) int {
+	return cs.endAll(func(c *cursor) bool { return !c.busy && now.Sub(c.lastUse).Milliseconds() > int64(c.maxIdle) })
+}
+
+// inAll returns how many cursors there are, and how many of them nobody reads at the moment.
+func (cs *cursors) inAll() (idle, all int) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, cursor := range cs.byID {
+		if !cursor.busy {
+			idle++
+		}
+	}
+	return idle, len(cs.byID)
+}
+
+// replyStats is what FT.INFO tells of cursors.
+func (cs *cursors) replyStats(c *command.Ctx, ix *index, capacity int) {
+	idle, all := cs.inAll()
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	f := newFields(c)
+	f.int("global_idle", idle)
+	f.int("global_total", all)
+	f.int("index_capacity", capacity)
+	f.int("index_total", cs.count(ix))
+	f.end()
+}
+
+// cursor is FT.CURSOR READ index id [COUNT n], DEL index id, or GC index id, which ignores the id.
+func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 4 {
+		c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
+		return
+	}
+	if s.open(c, 2) == nil {
+		return
+	}
+	id, ok := num.ParseInt(c.Args[3])
+	switch {
+	case !ok:
+		c.Error("Bad cursor ID")
+	case c.Is(1, "read"):
+		s.readCursor(session, c, id)
+	case c.Is(1, "gc"):
+		c.Int(int64(s.cursors.endIdle(time.Now())))
+	case s.cursors.endAll(func(of *cursor) bool { return of.id == id && mayUseCursor(c, of) }) == 0:
+		c.Error("Cursor does not exist")
+	default:
+		c.OK()
+	}
+}
+
+func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
+	count := 0
+	if len(c.Args) > 5 {
+		if !c.Is(4, "count") {
+			c.Error("Unknown argument `" + string(c.Args[4]) + "`")
+			return
+		}
+		n, ok := num.ParseInt(c.Args[5])
+		if !ok || n < 0 {
+			c.Error("Bad value for COUNT: `" + string(c.Args[5]) + "`")
+			return
+		}
+		count = int(min(n, config.MostRows))
+	}
+	of := s.cursors.take(id, c)
+	if of == nil {
+		c.Error("Cursor not found, id: " + string(c.Args[3]))
+		return
+	}
+	if of.keysLeft != nil && of.keysLeft() {
+		s.cursors.end(of)
+		c.Error(errKeysLeft)
+		return
+	}
+	if of.edition.failed() {
+		s.cursors.end(of)
+		c.Error(search.ErrFailed.Error())
+		return
+	}
+	if count != 0 {
+		of.count = count
+	}
+	s.counters.reads.Add(1)
+	s.answerCursor(session, c, of, func(v *visitor, to *resp.Writer) {
+		of.v, of.resumed = v, true
+		of.setDeadline(of.options().Deadline)
+		s.cursors.reply(of, to)
+	})
+}

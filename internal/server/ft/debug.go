@@ -1,0 +1,229 @@
+package ft
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/base/num"
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/server/engine"
+)
+
+// inspection is a subcommand of _FT.DEBUG that shows what an index has in memory. The argument behind the name of the
+// index is what it shall show. It may run outside the gate. Errors are texts for clients.
+type inspection func(e *edition, of []byte, to *resp.Writer) error
+
+// inspections are those subcommands of Redis that have something to show here.
+var inspections = map[string]inspection{
+	"DOCIDTOID": func(e *edition, key []byte, to *resp.Writer) error {
+		to.Int(int64(e.core.ID(key)))
+		return nil
+	},
+	"IDTODOCID":      showKey,
+	"DUMP_GEOMIDX":   showShapes,
+	"DUMP_INVIDX":    showWord,
+	"DUMP_NUMIDX":    showNumbers,
+	"DUMP_TAGIDX":    showTags,
+	"NUMIDX_SUMMARY": summarizeNumbers,
+}
+
+// debug is _FT.DEBUG subcommand index ...: what an index of this node has in memory. Lists have dead documents, too,
+// until somebody collects them.
+func (s *Search) debug(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 2 {
+		wrongArity(c)
+		return
+	}
+	name := strings.ToUpper(string(c.Args[1]))
+	onIndex := map[string]func(*engine.Session, *command.Ctx, *index){
+		"DUMP_TERMS": s.showWords, "TTL": s.showTimeLeft,
+		"GC_FORCEINVOKE": s.collect, "GC_FORCEBGINVOKE": beginToCollect,
+	}
+	words := 3
+	if inspections[name] != nil {
+		words = 4
+	}
+	switch {
+	case name == "HELP":
+		names := slices.AppendSeq(slices.Collect(maps.Keys(inspections)), maps.Keys(onIndex))
+		slices.Sort(names)
+		c.Array(len(names))
+		for _, name := range names {
+			c.BulkString(name)
+		}
+		return
+	case inspections[name] == nil && onIndex[name] == nil:
+		c.Error("ERR unknown subcommand '" + string(c.Args[1]) + "'. Try _FT.DEBUG HELP.")
+		return
+	case len(c.Args) != words:
+		c.Error("ERR wrong number of arguments for '_FT.DEBUG|" + name + "' command")
+		return
+	}
+	ix := s.inspect(c, 2)
+	if ix == nil {
+		return
+	}
+	if f := onIndex[name]; f != nil {
+		f(session, c, ix)
+		return
+	}
+	e, of := ix.answering(), slices.Clone(c.Args[3])
+	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
+		if err := inspections[name](e, of, to); err != nil {
+			to.Error(err.Error())
+		}
+	})
+}
+
+// showTimeLeft replies after how many seconds a temporary index goes if nobody uses it.
+func (s *Search) showTimeLeft(_ *engine.Session, c *command.Ctx, ix *index) {
+	if !ix.isTemporary() {
+		c.Error("Index is not temporary")
+		return
+	}
+	c.Int(int64(s.timeLeft(ix).Seconds()))
+}
+
+// collect has the index give back the memory of documents that are dead.
+func (s *Search) collect(session *engine.Session, c *command.Ctx, ix *index) {
+	e := ix.answering()
+	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
+		e.core.Collect()
+		to.Status("DONE")
+	})
+}
+
+// beginToCollect is collect whose client does not wait.
+func beginToCollect(_ *engine.Session, c *command.Ctx, ix *index) {
+	e := ix.answering()
+	e.hold()
+	go func() {
+		defer crash.GuardIndex(ix.name)
+		defer e.release()
+		e.core.Collect()
+	}()
+	c.OK()
+}
+
+// showWords replies all words of texts, and what else they are found by.
+func (s *Search) showWords(session *engine.Session, c *command.Ctx, ix *index) {
+	e := ix.answering()
+	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
+		words := slices.DeleteFunc(e.core.Entries(-1, nil), func(w search.Entry) bool { return w.Text == "" })
+		to.Array(len(words))
+		for _, w := range words {
+			to.BulkString(w.Text)
+		}
+	})
+}
+
+func showKey(e *edition, id []byte, to *resp.Writer) error {
+	n, ok := num.ParseInt(id)
+	if !ok {
+		return query.Error("bad id given")
+	}
+	key := e.core.Key(uint64(n))
+	if key == nil {
+		return query.Error("document was removed")
+	}
+	to.Bulk(key)
+	return nil
+}
+
+// showWord replies which documents have a word.
+func showWord(e *edition, word []byte, to *resp.Writer) error {
+	found := e.core.Entries(-1, word)
+	if len(found) == 0 {
+		return query.Error("Can not find the inverted index")
+	}
+	writeIDs(to, found[0].IDs)
+	return nil
+}
+
+// showTags replies each tag of a field with the documents that have it.
+func showTags(e *edition, name []byte, to *resp.Writer) error {
+	field, err := e.field(name, schema.Tag)
+	if err != nil {
+		return err
+	}
+	tags := e.core.Entries(field, nil)
+	to.Array(len(tags))
+	for _, tag := range tags {
+		to.Array(2)
+		to.BulkString(tag.Text)
+		writeIDs(to, tag.IDs)
+	}
+	return nil
+}
+
+// showNumbers replies which documents have a number, or a place: a list for each part of the index, and
+// one at least.
+func showNumbers(e *edition, name []byte, to *resp.Writer) error {
+	field, err := e.field(name, schema.Numeric, schema.Geo)
+	if err != nil {
+		return err
+	}
+	parts := e.core.Column(field)
+	if len(parts) == 0 {
+		parts = [][]uint64{nil}
+	}
+	to.Array(len(parts))
+	for _, ids := range parts {
+		writeIDs(to, slices.Compact(ids))
+	}
+	return nil
+}
+
+// summarizeNumbers replies how many numbers a field has, and the last document with one.
+func summarizeNumbers(e *edition, name []byte, to *resp.Writer) error {
+	field, err := e.field(name, schema.Numeric, schema.Geo)
+	if err != nil {
+		return err
+	}
+	ids := slices.Concat(e.core.Column(field)...)
+	last := uint64(0)
+	if len(ids) > 0 {
+		last = ids[len(ids)-1]
+	}
+	to.Array(4)
+	to.BulkString("numEntries")
+	to.Int(int64(len(ids)))
+	to.BulkString("lastDocId")
+	to.Int(int64(last))
+	return nil
+}
+
+// showShapes replies how many documents have a shape.
+func showShapes(e *edition, name []byte, to *resp.Writer) error {
+	field, err := e.field(name, schema.GeoShape)
+	if err != nil {
+		return err
+	}
+	ids := slices.Compact(slices.Concat(e.core.Column(field)...))
+	ids = slices.DeleteFunc(ids, func(id uint64) bool { return !e.core.Alive(id) })
+	to.Array(2)
+	to.BulkString("num_docs")
+	to.Int(int64(len(ids)))
+	return nil
+}
+
+func writeIDs(to *resp.Writer, ids []uint64) {
+	to.Array(len(ids))
+	for _, id := range ids {
+		to.Int(int64(id))
+	}
+}
+
+// field is the number of the field with a name, which must be of one of some kinds.
+func (e *edition) field(name []byte, kinds ...schema.Kind) (int, error) {
+	if i := e.schema.Lookup(string(name)); i >= 0 && slices.Contains(kinds, e.schema.Fields[i].Kind) {
+		return i, nil
+	}
+	return 0, query.Error("Could not find given field in index spec")
+}

@@ -1,0 +1,253 @@
+package ft
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/search"
+	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/types/json"
+)
+
+// Replies take NUMERIC, TAG and SORTABLE fields from the doc values of the search's snapshot, and must spell them
+// exactly as if they had read the key.
+
+// appendSource appends search.Value.Source for what a path has found: all of it as a JSON array, unless it is one
+// string, or one number that appendJSONNumber spells as the document does.
+func appendSource(b []byte, found []json.Match) []byte {
+	if len(found) == 0 {
+		return b
+	}
+	if v := found[0].Value; len(found) == 1 {
+		switch kind := v.Kind(); {
+		case kind == json.String,
+			kind == json.Integer && math.Abs(v.Float()) < 1<<53,
+			kind == json.Number && v.Float() != math.Trunc(v.Float()):
+			return b
+		}
+	}
+	return new(json.Layout).AppendList(b, found, 0)
+}
+
+func appendJSONNumber(b []byte, f float64) []byte {
+	if f == math.Trunc(f) {
+		return strconv.AppendInt(b, int64(f), 10)
+	}
+	return json.AppendFloat(b, f)
+}
+
+// docValueField returns the number of the field with a name if it has doc values, or -1.
+func (r *documentReader) docValueField(name string) int {
+	if i := r.schema.Lookup(name); i >= 0 && r.schema.Fields[i].HasDocValues() {
+		return i
+	}
+	return -1
+}
+
+// openDocValues returns a view of a hit that has only the fields with doc values, and needs no lock.
+func (r *documentReader) openDocValues(h *search.Hit, dialect int) view {
+	return view{reader: r, dialect: dialect, values: &h.Values}
+}
+
+// hashDocValue is hashValue from doc values.
+func (d *view) hashDocValue(field int) (value []byte, ok bool) {
+	switch v := d.values.Get(field); v.Kind {
+	case search.NoValue:
+		return nil, false
+	case search.NumberValue:
+		return expression.AppendNumber(nil, v.Number), true
+	default:
+		return append([]byte{}, v.Text...), true
+	}
+}
+
+// jsonDocValue returns what the path of a field has found when the document was indexed.
+func (d *view) jsonDocValue(field int) (found []json.Match) {
+	var source []byte
+	switch v := d.values.Get(field); v.Kind {
+	case search.NoValue:
+		return nil
+	case search.TextValue:
+		return []json.Match{{Value: json.OfText(v.Text)}}
+	case search.NumberValue:
+		source = append(appendJSONNumber([]byte{'['}, v.Number), ']')
+	default:
+		source = v.Text
+	}
+	list, err := json.Parse(nil, source, json.MaxDepth)
+	if err != nil || list.Kind() != json.Array { // it comes from a damaged file
+		return nil
+	}
+	for it := list.Elements(); it.Next(); {
+		found = append(found, json.Match{Value: it.Value})
+	}
+	return found
+}
+
+// readsKeys reports whether the reply of FT.SEARCH needs more of a document than its doc values.
+func (f *find) readsKeys() bool {
+	if i := f.order.field; i >= 0 && !f.schemaField(i).HasDocValues() {
+		return true
+	}
+	if f.noContent {
+		return false
+	}
+	if !f.returnsSet || f.excerpts.wanted() {
+		return true
+	}
+	near, isNear := f.root.(*query.Nearest)
+	for _, r := range f.returns {
+		computed := r.name == "__key" || isNear && near.As != "" && r.name == near.As
+		if !computed && f.edition.reader.docValueField(r.name) < 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// open returns the document of a hit for the reply of FT.SEARCH. If that reads keys, the hit's key must be locked.
+func (f *find) open(v *visitor, k keyspace.Key, h *search.Hit, dialect int) view {
+	if f.keysNeeded {
+		return f.edition.reader.open(v, k, dialect)
+	}
+	return f.edition.reader.openDocValues(h, dialect)
+}
+
+// owns is counts for a hit whose key is not locked.
+func (v *visitor) owns(h *search.Hit) bool {
+	if v.slots == nil {
+		return true
+	}
+	owned := false
+	v.inside(func() { owned = v.counts(v.Space().Key(h.Key)) })
+	return owned
+}
+
+// Load implements pipeline.Documents. It reads the key only for fields that have no doc values.
+func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
+	load := func(d *view, docValues bool) {
+		for i := range fields {
+			if fields[i].HasDocValues != docValues || fields[i].Name == "__key" {
+				continue
+			}
+			if value, ok := d.value(fields[i].Name); ok {
+				if fields[i].Indexed {
+					value = normalized(value)
+				}
+				set(i, value, a.firstOf(value))
+			}
+		}
+	}
+	there := false
+	if slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues && f.Name != "__key" }) {
+		a.look(hit, func(d *view) {
+			there = d.there()
+			load(d, false)
+		})
+	} else {
+		there = a.v.owns(hit)
+	}
+	if there {
+		d := a.edition.reader.openDocValues(hit, a.shownIn())
+		d.chargeTo(&a.budget)
+		load(&d, true)
+	}
+	return there
+}
+
+// LoadDirect implements pipeline.DirectDocuments.
+func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expression.Value) bool {
+	if a.v.slots != nil && !a.v.owns(hit) {
+		return false
+	}
+	inJSON := a.edition.schema.JSON
+	if !inJSON && a.schemaField(f.Number).Kind == schema.Numeric {
+		if n, ok := hit.Values.Number(f.Number); ok {
+			to.Kind, to.Number, to.Text = expression.Number, asShown(n), ""
+			return true
+		}
+	}
+	switch v := hit.Values.Get(f.Number); {
+	case v.Kind == search.NoValue:
+	case inJSON && a.listsValues(f.Number, v):
+		return false
+	case v.Kind == search.NumberValue && inJSON:
+		*to = expression.OfNumber(v.Number)
+	case v.Kind == search.NumberValue:
+		*to = expression.OfNumber(asShown(v.Number))
+	case f.Indexed:
+		*to = expression.OfText(string(normalized(v.Text)))
+	default:
+		*to = expression.OfText(string(v.Text))
+	}
+	return true
+}
+
+// stream has the steps take their documents from matches, unless that is nil.
+func (a *aggregation) stream(v *visitor, matches *search.Matches) {
+	if matches == nil {
+		return
+	}
+	fields, all := a.plan.Needs()
+	if v.slots == nil && !all && !slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues }) {
+		matches.OmitKeys()
+	}
+	a.plan.Stream(matches)
+}
+
+// listsValues reports whether a doc value of a JSON document may become a list in a row, and not a plain value.
+func (a *aggregation) listsValues(field int, v search.DocValue) bool {
+	if v.Kind == search.SourceValue {
+		return true
+	}
+	return a.shownIn() >= 3 && (v.Kind == search.TextValue || !a.schemaField(field).Sortable)
+}
+
+// asShown rounds a number of a hash as expression.AppendNumber does, because rows have it with the digits that replies
+// and other nodes get.
+func asShown(f float64) float64 {
+	if f == 0 {
+		return 0 // without a sign
+	}
+	size := math.Abs(f)
+	if f == math.Trunc(f) && size < 1<<63 {
+		return f
+	}
+	if size >= 1e-6 && size < 1e12 { // powers of ten up to 1e22 are exact
+		scale := 1.0
+		for size*scale < 1e7 {
+			scale *= 1e4
+		}
+		for size*scale < 1e11 {
+			scale *= 10
+		}
+		// The division rounds as parsing the twelve digits would. Near a tie the product is not exact enough.
+		if digits := math.Round(f * scale); math.Abs(f*scale-digits) < 0.49 {
+			return digits / scale
+		}
+	}
+	shown, _ := num.ParseFloat(expression.AppendNumber(nil, f))
+	return shown
+}
+
+// retainOwn is retain for hits of this node's index. A cursor gets its own copy of the doc values that it needs.
+func (a *aggregation) retainOwn(hits []search.Hit) {
+	if a.steps.Cursor == nil {
+		return
+	}
+	a.retain(hits)
+	needed, _ := a.plan.Needs()
+	var fields []int
+	for _, f := range needed {
+		if f.HasDocValues && !slices.Contains(fields, f.Number) {
+			fields = append(fields, f.Number)
+		}
+	}
+	a.retained += a.edition.core.Detach(hits, fields)
+}

@@ -1,0 +1,149 @@
+package ft
+
+import (
+	"strings"
+
+	"vermilion/internal/command"
+	"vermilion/internal/search"
+	"vermilion/internal/search/arguments"
+	"vermilion/internal/search/highlight"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+)
+
+// excerpts are what SUMMARIZE and HIGHLIGHT do with the texts of a reply.
+type excerpts struct {
+	all    highlight.Style            // of all fields, unless some are named
+	fields map[string]highlight.Style // by name
+}
+
+func (e *excerpts) wanted() bool { return e.all.Marks || e.all.Pieces || len(e.fields) != 0 }
+
+// with returns a style that does what s or all does. Where both say how, s counts.
+func with(s, all highlight.Style) highlight.Style {
+	if !s.Marks && all.Marks {
+		s.Marks, s.Open, s.Close = true, all.Open, all.Close
+	}
+	if !s.Pieces && all.Pieces {
+		s.Pieces, s.Most, s.Words, s.Separator = true, all.Most, all.Words, all.Separator
+	}
+	return s
+}
+
+// readExcerpts reads what stands behind SUMMARIZE or HIGHLIGHT.
+func (r *request) readExcerpts(a *arguments.Reader, option string) error {
+	var names [][]byte
+	if a.Left() != 0 && command.Fold(a.Args[a.At], "fields") {
+		a.At++
+		var err error
+		if names, err = a.List(option); err != nil {
+			return query.Error("SEARCH_PARSE_ARGS Bad arguments for " + option)
+		}
+	}
+	style, read := highlight.Style{Pieces: true, Most: 3, Words: 20, Separator: "... "}, readPieces
+	if option == "HIGHLIGHT" {
+		style, read = highlight.Style{Marks: true, Open: "<b>", Close: "</b>"}, readMarks
+	}
+	for more := true; more && a.Left() != 0; {
+		var err error
+		if more, err = read(a, &style); err != nil {
+			return query.Error("SEARCH_PARSE_ARGS Bad arguments for " + option)
+		}
+	}
+	if len(names) == 0 {
+		r.excerpts.all = with(style, r.excerpts.all)
+		return nil
+	}
+	if r.excerpts.fields == nil {
+		r.excerpts.fields = map[string]highlight.Style{}
+	}
+	for _, name := range names {
+		r.excerpts.fields[string(name)] = with(style, r.excerpts.fields[string(name)])
+	}
+	return nil
+}
+
+// readPieces reads one of: LEN words, FRAGS pieces, SEPARATOR text. It says false if there is something else.
+func readPieces(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
+	switch word := strings.ToUpper(string(a.Next())); word {
+	case "LEN":
+		s.Words, err = a.Integer(word, 0)
+	case "FRAGS":
+		s.Most, err = a.Integer(word, 0)
+	case "SEPARATOR":
+		var text []byte
+		text, err = a.Text(word)
+		s.Separator = string(text)
+	default:
+		a.At--
+		return false, nil
+	}
+	return true, err
+}
+
+// readMarks reads: TAGS open close
+func readMarks(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
+	if !command.Fold(a.Args[a.At], "tags") {
+		return false, nil
+	}
+	a.At++
+	for _, to := range []*string{&s.Open, &s.Close} {
+		var text []byte
+		if text, err = a.Text("TAGS"); err != nil {
+			return false, err
+		}
+		*to = string(text)
+	}
+	return true, nil
+}
+
+// checkExcerpts says whether the index can do what SUMMARIZE and HIGHLIGHT ask for.
+func (r *request) checkExcerpts() error {
+	switch {
+	case !r.excerpts.wanted():
+		return nil
+	case r.Schema.JSON:
+		return query.Error("SEARCH_QUERY_BAD HIGHLIGHT/SUMMARIZE is not supported with JSON indexes")
+	case r.Schema.NoHighlight:
+		return query.Error("SEARCH_QUERY_BAD Cannot use HIGHLIGHT/SUMMARIZE because NOOFSETS was specified at " +
+			"index level")
+	case r.returnsSet || r.noContent:
+		return nil
+	}
+	for name := range r.excerpts.fields {
+		if r.Schema.Lookup(name) < 0 {
+			return query.Error("SEARCH_PROP_NOT_FOUND No such property `" + name + "`")
+		}
+	}
+	return nil
+}
+
+// tokenizedPerStep is how many bytes of a text are searched for words in the time of one step.
+const tokenizedPerStep = 2
+
+// excerpt returns what a reply shows of a field's text.
+func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte {
+	style, named := f.excerpts.fields[name]
+	if named || f.returnsSet || len(f.excerpts.fields) == 0 {
+		style = with(style, f.excerpts.all)
+	}
+	if !style.Marks && !style.Pieces {
+		return value
+	}
+	field := f.Schema.Lookup(name)
+	if field < 0 {
+		return style.Append(nil, value, nil)
+	}
+	if f.schemaField(field).Kind == schema.Numeric {
+		return value
+	}
+	d.allow(len(value))
+	if !f.budget.Step(len(value) / tokenizedPerStep) {
+		return nil
+	}
+	found := f.edition.core.Found(h, field, d.language(), value)
+	if !f.budget.Reply(style.Growth(len(found))) {
+		return nil
+	}
+	return style.Append(nil, value, found)
+}

@@ -1,0 +1,127 @@
+package ft
+
+import (
+	"cmp"
+	"strings"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/query"
+	"vermilion/internal/types/json"
+)
+
+// FORMAT EXPAND has JSON values nested in the reply as arrays and maps. By default they are texts.
+
+func (r *request) expanded() bool { return strings.EqualFold(r.format, "EXPAND") }
+
+// shownIn is the dialect by which values are shown.
+func (r *request) shownIn() int {
+	if r.expanded() {
+		return max(r.Dialect, 3)
+	}
+	return r.Dialect
+}
+
+// firstOf returns the first value of what a path has found in a JSON document, which is a list from dialect 3 on. It
+// returns nil if the value is no list, or one that is empty or begins with null.
+func (r *request) firstOf(value []byte) []byte {
+	if !r.Schema.JSON || r.shownIn() < 3 || len(value) == 0 || value[0] != '[' {
+		return nil
+	}
+	list, err := json.Parse(nil, value, json.MaxDepth)
+	if err != nil {
+		return nil
+	}
+	it := list.Elements()
+	if !it.Next() {
+		return nil
+	}
+	return first([]json.Match{{Value: it.Value}})
+}
+
+// checkFormat says whether a client can have its reply in the format that it asks for.
+func (r *request) checkFormat(proto int) error {
+	switch {
+	case !r.expanded():
+		return nil
+	case r.Dialect < 3 && r.dialectSet:
+		return query.Error("SEARCH_LIMIT_OVER EXPAND format requires dialect 3 or greater")
+	case proto != 3:
+		return query.Error("SEARCH_VALUE_BAD EXPAND format is only supported with RESP3")
+	case !r.Schema.JSON:
+		return query.Error("SEARCH_VALUE_BAD EXPAND format is only supported with JSON")
+	}
+	return nil
+}
+
+// writeValue writes the value of a field in the format of the request. From dialect 3 on what a path has found is the
+// text of an array.
+func (r *request) writeValue(to *resp.Writer, value []byte) {
+	if r.expanded() && len(value) > 0 && value[0] == '[' {
+		if v, err := json.Parse(nil, value, json.MaxDepth); err == nil {
+			writeJSON(to, v)
+			return
+		}
+	}
+	writeText(to, value)
+}
+
+// writeExpanded writes a value of a row for FORMAT EXPAND.
+func (r *request) writeExpanded(to *resp.Writer, v expression.Value) {
+	switch {
+	case v.Kind == expression.Text, v.Source != "":
+		r.writeValue(to, []byte(cmp.Or(v.Source, v.Text)))
+	case v.Kind == expression.Number:
+		writeNumber(to, v.Number)
+	case v.Kind == expression.List:
+		to.Array(len(v.List))
+		for _, part := range v.List {
+			r.writeExpanded(to, part)
+		}
+	case v.Kind == expression.Map:
+		to.Map(len(v.List) / 2)
+		for i := 0; i < len(v.List); i += 2 {
+			to.BulkString(v.List[i].Text)
+			r.writeExpanded(to, v.List[i+1])
+		}
+	default:
+		to.Null()
+	}
+}
+
+// writeNumber writes a number as such, for FORMAT EXPAND.
+func writeNumber(to *resp.Writer, f float64) {
+	if f == float64(int64(f)) {
+		to.Int(int64(f))
+	} else {
+		to.Double(f)
+	}
+}
+
+func writeJSON(to *resp.Writer, v json.Value) {
+	switch v.Kind() {
+	case json.Null:
+		to.Null()
+	case json.Bool:
+		if v.Bool() {
+			to.Int(1)
+		} else {
+			to.Int(0)
+		}
+	case json.Integer, json.Number:
+		writeNumber(to, v.Float())
+	case json.String:
+		to.Bulk(v.Text())
+	case json.Array:
+		to.Array(v.Len())
+		for it := v.Elements(); it.Next(); {
+			writeJSON(to, it.Value)
+		}
+	case json.Object:
+		to.Map(v.Len())
+		for it := v.Elements(); it.Next(); {
+			to.Bulk(it.Key)
+			writeJSON(to, it.Value)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package ft
+
+import (
+	"strings"
+
+	"vermilion/internal/command"
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+)
+
+// explain is FT.EXPLAIN index query [options], and FT.EXPLAINCLI, whose reply has a line for each line.
+func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 3 {
+		wrongArity(c)
+		return
+	}
+	ix := s.open(c, 1)
+	if ix == nil {
+		return
+	}
+	f, err := s.understand(ix, c.Args[2:])
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	tree := query.Explain(f.root, f.Schema, f.related, f.budget.MaxReply())
+	if !f.budget.Reply(len(tree)) {
+		c.Error(f.budget.Err().Error())
+		return
+	}
+	if c.Row.Name == "ft.explain" {
+		c.BulkString(tree)
+		return
+	}
+	lines := strings.Split(tree, "\n")
+	c.Array(len(lines))
+	for _, line := range lines {
+		c.Status(line)
+	}
+}
+
+// related are the words that are looked for beside one: those that mean the same or sound alike, those with the same
+// stem, and the stem itself.
+func (f *find) related(w *query.Word) (all []query.Related) {
+	for _, group := range f.Schema.Synonyms.Groups([]byte(w.Text)) {
+		all = append(all, query.Related{Text: "~" + group})
+	}
+	if w.Phonetic && f.Schema.Phonetic(w.Fields) {
+		all = append(all, query.Related{Text: string(analysis.Sound([]byte{'<'}, []byte(w.Text)))})
+	}
+	stem := analysis.Stem(f.languageOfWords(), []byte(w.Text))
+	all = append(all, query.Related{Text: "+" + stem, Stem: true})
+	if stem != w.Text {
+		all = append(all, query.Related{Text: stem, Stem: true})
+	}
+	return all
+}
+
+// languageOfWords is that of the query: LANGUAGE, or what the index says.
+func (f *find) languageOfWords() string {
+	if f.language != "" {
+		return f.language
+	}
+	return f.Schema.Language
+}

@@ -1,0 +1,183 @@
+package ft
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+)
+
+// Files have the commands that made an index. In RDB files a definition is an aux field, which servers without indexes
+// read over. When the keys are loaded, the index is filled from them in the background.
+//
+// Two things take long then: to cut texts into words, and to find out which vectors are near each other. So RDB files
+// have the lists of words and the links between vectors, too, in aux fields behind the keys:
+//
+//	name of the index, 0, name of the field, 0, a part of the links (see package graph)
+//	name of the index, 0, listsField,        0, a part of the lists (see search.Index.Lists)
+//
+// They are read after the keys were saved, when some may have changed already. That does no harm, as no snapshot of
+// them is needed: what does not fit is indexed or linked anew.
+
+// Definitions are the commands that make all indexes, with their aliases, and all dictionaries: for each of them a
+// text, in which they stand as clients send them. In a cluster their versions follow. The gate must be closed.
+func (s *Search) Definitions() (texts []string) {
+	for _, ix := range s.indexes {
+		commands := ix.commands()
+		for _, alias := range ix.aliases {
+			commands = append(commands, line("FT.ALIASADD", alias, ix.name))
+		}
+		texts = append(texts, commandsText(commands...))
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.dictionaries)) {
+		texts = append(texts, commandsText(s.dictionaries.command(name)))
+	}
+	for _, argv := range s.catalogRecords() {
+		texts = append(texts, commandsText(argv))
+	}
+	return texts
+}
+
+// commands are those that make an index with its synonyms.
+func (ix *index) commands() [][][]byte {
+	return slices.Concat(ix.definition, synonymsOf(ix.name, ix.newest().schema.Synonyms))
+}
+
+// parseCommands is the inverse of commandsText, for commands with two arguments or more. After an error it returns
+// the commands before the damage.
+func parseCommands(text string) (commands [][][]byte, err error) {
+	var p resp.Parser
+	limits := resp.DefaultLimits()
+	defer p.Release()
+	for rest := []byte(text); len(rest) != 0; {
+		argv, n, ok, err := p.Next(nil, rest, &limits, true)
+		if err != nil || !ok || len(argv) < 3 {
+			return commands, fmt.Errorf("search index: damaged definition %.100q", text)
+		}
+		commands, rest = append(commands, keep(string(argv[0]), argv)), rest[n:]
+	}
+	return commands, nil
+}
+
+// Links returns the lists of all indexes and the links of all vectors, as files have them. The gate must be closed for
+// the call, but not for what it returns, which may be used long after. A part is valid until the next one.
+func (s *Search) Links() iter.Seq[[]byte] {
+	type field struct {
+		head  string
+		parts iter.Seq[[]byte]
+	}
+	var fields []field
+	for _, ix := range s.indexes {
+		e := ix.newest()
+		fields = append(fields, field{headOf(ix.name, listsField), e.core.Lists()})
+		for i, f := range e.schema.Fields {
+			fields = append(fields, field{headOf(ix.name, f.Name), e.core.Links(i)})
+		}
+	}
+	return func(yield func([]byte) bool) {
+		var all []byte
+		for _, f := range fields {
+			for part := range f.parts {
+				if all = append(append(all[:0], f.head...), part...); !yield(all) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// headOf is what the parts about a field of an index begin with in files.
+func headOf(index, field string) string { return index + "\x00" + field + "\x00" }
+
+// listsField stands where links have the name of a field.
+const listsField = "\xFFlists"
+
+// ExpectLinks takes a part of Links out of a file for the next Refill; the gate must be closed.
+func (s *Search) ExpectLinks(text string) {
+	index, rest, _ := strings.Cut(text, "\x00")
+	field, part, ok := strings.Cut(rest, "\x00")
+	if !ok {
+		return
+	}
+	if s.saved == nil {
+		s.saved = map[string][][]byte{}
+	}
+	head := headOf(index, field)
+	s.saved[head] = append(s.saved[head], []byte(part))
+}
+
+// savedLists are the lists that a file has for an index which is being filled.
+type savedLists struct {
+	of       *search.Index
+	parts    [][]byte
+	panics   *panicLog
+	failures *failures
+}
+
+// expect gives them to the index, which takes long: outside the gate. If they are unusable the keys are indexed anew.
+func (l *savedLists) expect(s *Search) {
+	err := l.of.ExpectLists(l.parts)
+	l.parts = nil
+	if p, ok := errors.AsType[*crash.Panic](err); ok {
+		l.panics.count.Add(1)
+		l.panics.write("its persisted segments can't be restored, so it is rebuilt from the keys", p)
+		l.failures.noteIndex("The persisted segments were not restored: "+p.Error(), nil)
+	} else if err != nil {
+		s.Log.Warningf("Search: the file's lists of index '%s' are of no use, and are made anew: %v",
+			l.panics.index, err)
+	}
+}
+
+// Restore makes the index or dictionary of a definition out of a file; the gate must be closed. An index that is there
+// remains as it is. A command of the definition that fails does not keep the later ones from running.
+func (s *Search) Restore(text string) error {
+	commands, err := parseCommands(text)
+	errs := []error{err}
+	var ix *index
+	for _, argv := range commands {
+		if !command.Fold(argv[0], "ft.create") {
+			if err := s.redo(ix, argv); err != nil {
+				errs = append(errs, fmt.Errorf("search index: command %.100q of its definition: %w", argv, err))
+			}
+			continue
+		}
+		if s.lookup(argv[1]) != nil {
+			return nil
+		}
+		if err := s.define(s.clampCreate(argv)); err != nil {
+			return fmt.Errorf("search index: command %.100q of its definition: %w", argv, err)
+		}
+		ix = s.lookup(argv[1])
+	}
+	return errors.Join(errs...)
+}
+
+// redo runs a command that follows the FT.CREATE of ix in a definition; ix is nil for a dictionary. The name in the
+// command is ignored: earlier versions have stored the alias that a client used, which may not exist yet, or any more.
+func (s *Search) redo(ix *index, argv [][]byte) error {
+	switch name := strings.ToUpper(string(argv[0])); {
+	case name == "FT.ALTER" && len(argv) >= 5 && ix != nil:
+		return s.extend(ix, argv, true)
+	case name == "FT.SYNUPDATE" && len(argv) >= 5 && ix != nil:
+		s.addSynonyms(ix, string(argv[2]), argv[4:], true)
+	case name == "FT.ALIASADD" && ix != nil:
+		if s.lookup(argv[1]) == nil {
+			s.addAliasTo(ix, string(argv[1]))
+		}
+	case name == "FT.DICTADD":
+		s.addWords(string(argv[1]), argv[2:])
+		s.listen()
+	case name == applyCommand:
+		return s.replay(argv[1:])
+	default:
+		return errors.New("it makes no index")
+	}
+	return nil
+}

@@ -1,0 +1,200 @@
+package ft_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"vermilion/internal/base/race"
+	"vermilion/internal/config"
+	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/faulty"
+	"vermilion/internal/vector/hnsw"
+)
+
+// someVectors is so many that searches follow links.
+var someVectors = map[bool]int{false: 2000, true: 1000}[race.Enabled]
+
+func vectorText(r *rand.Rand) string {
+	v := make([]float32, 8)
+	for i := range v {
+		v[i] = float32(r.NormFloat64())
+	}
+	return string(hnsw.Floats(v))
+}
+
+// putVectors gives the hashes from d:from up to d:to new vectors.
+func putVectors(c *servertest.Client, from, to int) {
+	c.T.Helper()
+	r := rand.New(rand.NewPCG(uint64(from), uint64(to)))
+	for i := from; i < to; i++ {
+		c.Send("HSET", fmt.Sprint("d:", i), "v", vectorText(r))
+	}
+	for range to - from {
+		c.Receive()
+	}
+}
+
+// makeVectors fills an index with vectors, all linked, beside one whose vectors are not linked.
+func makeVectors(c *servertest.Client) {
+	c.T.Helper()
+	others := hnsw.Waiting() // in servers of earlier tests, which have ended
+	const schema = " prefix 1 d: schema v vector "
+	c.Want("ft.create i"+schema+"hnsw 6 type float32 dim 8 distance_metric l2", "OK")
+	c.Want("ft.create flat"+schema+"flat 6 type float32 dim 8 distance_metric l2", "OK")
+	putVectors(c, 0, someVectors)
+	c.Await("all vectors are linked", func() bool { return hnsw.Waiting() <= others })
+}
+
+// nearest are the keys found for some vectors.
+func nearest(c *servertest.Client, index string) (keys []string) {
+	c.T.Helper()
+	found(c, index, "*")
+	r := rand.New(rand.NewPCG(7, 7))
+	for range 50 {
+		got := c.Do("FT.SEARCH", index, "*=>[KNN 5 @v $q]", "PARAMS", "2", "q", vectorText(r), "NOCONTENT", "DIALECT", "2")
+		from := len(keys)
+		for _, e := range got.Elems[1:] {
+			keys = append(keys, e.Str)
+		}
+		slices.Sort(keys[from:]) // the order is that in which they were indexed
+	}
+	return keys
+}
+
+// linkedByFile is how many vectors have taken their links from a file since the server began.
+func linkedByFile(c *servertest.Client) int {
+	c.T.Helper()
+	n, err := strconv.Atoi(c.InfoField("search_vectors_linked_by_file"))
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	return n
+}
+
+// missed is how many of the nearest keys are not among others, query by query.
+func missed(want, got []string) (n int) {
+	for i, k := range want {
+		if !slices.Contains(got[i/5*5:i/5*5+5], k) {
+			n++
+		}
+	}
+	return n
+}
+
+// TestLinksSurviveReload: after a restart an index finds the same, and no neighbour was searched for.
+func TestLinksSurviveReload(t *testing.T) {
+	c := servertest.Start(t, 2).Dial()
+	makeVectors(c)
+	before := nearest(c, "i")
+	for turn := 1; turn <= 2; turn++ {
+		c.Want("debug reload", "OK")
+		if after := nearest(c, "i"); !slices.Equal(after, before) {
+			t.Errorf("reload %d: %d of %d nearest vectors are others", turn, missed(before, after), len(before))
+		}
+		if n := linkedByFile(c); n != turn*someVectors {
+			t.Errorf("reload %d: %d vectors have their links from the file, not %d", turn, n, turn*someVectors)
+		}
+	}
+}
+
+// TestListsSurviveRestart: the words of documents come from the file, but for those that changed behind its beginning.
+func TestListsSurviveRestart(t *testing.T) {
+	disk := faulty.New(1)
+	ts := servertest.StartLogged(t, disk)
+	c := ts.Dial()
+	c.Want("config set search-timeout 0", "OK")
+	c.Want("ft.create i schema t text n numeric", "OK")
+	c.Want("ft.synupdate i 1 same alike", "OK")
+	const put = `redis.call('hset', i, 't', string.rep('same ', 1100) .. 'w' .. i, 'n', i)`
+	c.Want(`eval "for i = 1, 1000 do `+put+` end" 0`, "null")
+	c.Want("del 1000", "1")
+	c.Want("_ft.debug gc_forceinvoke i", "DONE") // packs the documents
+	c.Line("bgrewriteaof")
+	c.AwaitField("aof_rewrite_in_progress", "0")
+	c.Want("hset 1 t other", "0")
+	c.Want("del 2", "1")
+	ts.Stop()
+	c = servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.SearchTimeout = 0 }).Dial()
+	for query, want := range map[string]int{"alike": 997, "other": 1, "w1": 0, "w2": 0, "w3": 1, "@n:[1,10]": 9} {
+		c.Want("ft.search i "+query+" limit 0 0 dialect 2", fmt.Sprintf("*[:%d ]", want))
+	}
+	if n := c.InfoField("search_documents_indexed_by_file"); n != "997" {
+		t.Errorf("%s documents have their words from the file", n)
+	}
+}
+
+// TestLinksOfChangedVectors restarts a server whose append-only file begins with links. While these were written, and
+// afterwards, vectors were replaced and deleted.
+func TestLinksOfChangedVectors(t *testing.T) {
+	disk := faulty.New(1)
+	ts := servertest.StartLogged(t, disk)
+	c := ts.Dial()
+	makeVectors(c)
+	c.Line("bgrewriteaof")
+	third := someVectors / 3
+	putVectors(c, 0, third/2)
+	c.AwaitField("aof_rewrite_in_progress", "0")
+	putVectors(c, third/2, third)
+	const deleted = 100
+	for i := third; i < third+deleted; i++ {
+		c.Want(fmt.Sprint("del d:", i), "1")
+	}
+	before := nearest(c, "flat")
+	ts.Stop()
+	c = servertest.StartLogged(t, disk).Dial()
+	if n := missed(before, nearest(c, "i")); n > len(before)/10 {
+		t.Errorf("%d of %d nearest vectors were not found", n, len(before))
+	}
+	// The rewrite may or may not have seen the links of the vectors that were replaced while it ran. It cannot have
+	// seen those that were replaced or deleted after its end.
+	changedLater := third - third/2 + deleted
+	if n := linkedByFile(c); n < third || n > someVectors-changedLater {
+		t.Errorf("%d of %d vectors have their links from the file", n, someVectors)
+	}
+}
+
+// TestDamagedLinks changes the links in a file that has no checksum. The data is there, and every vector is found.
+func TestDamagedLinks(t *testing.T) {
+	disk := faulty.New(1)
+	c := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.Rdbchecksum, cfg.Rdbcompression = false, false }).Dial()
+	makeVectors(c)
+	c.Want("save", "OK")
+	f, err := disk.OpenFile("/dump.rdb", os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	text, err := io.ReadAll(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	from := bytes.Index(text, []byte("search-links")) + 50
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 30 {
+		text[from+r.IntN(len(text)-from-50)]++
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.Write(text); err != nil {
+		t.Fatal(err)
+	}
+	before := nearest(c, "flat")
+	c.Want("debug reload nosave", "OK")
+	if n := missed(before, nearest(c, "i")); n > len(before)/10 {
+		t.Errorf("%d of %d nearest vectors were not found", n, len(before))
+	}
+	if n := linkedByFile(c); n >= someVectors {
+		t.Errorf("%d vectors have their links from a damaged file", n)
+	}
+	if n := len(strings.Fields(found(c, "i", "*"))); n != someVectors {
+		t.Errorf("%d documents are there", n)
+	}
+}

@@ -1,0 +1,23 @@
+package ft
+
+import (
+	"testing"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/server/engine"
+)
+
+// TestDefectCostsOneAnswer: after a panic in a search the client has an error in place of what was written.
+func TestDefectCostsOneAnswer(t *testing.T) {
+	s, c := &Search{Engine: &engine.Engine{Log: logfile.New()}}, &command.Ctx{Row: &cmdtable.Row{}}
+	c.OK()
+	s.guarded(func(_ *engine.Session, c *command.Ctx) {
+		c.Array(2)
+		panic("a defect")
+	})(nil, c)
+	if got := string(c.Buf); got[:9] != "+OK\r\n-ERR" {
+		t.Errorf("the replies are %q", got)
+	}
+}

@@ -1,0 +1,142 @@
+package ft
+
+import (
+	"slices"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+)
+
+// FT.HYBRID ... WITHCURSOR does not merge its subqueries. As in Redis, it replies one cursor for each of them, whose
+// rows FT.CURSOR READ returns as it does those of FT.AGGREGATE.
+
+// hybridCursors are the cursors of the subqueries.
+type hybridCursors [len(subqueryNames)]*cursor
+
+// subqueryRoot returns the query of a subquery.
+func (h *hybrid) subqueryRoot(which int) query.Node {
+	if which == vectorSubquery {
+		return h.vectors
+	}
+	return h.root
+}
+
+// subquery returns an aggregation for the rows of one subquery. It shares nothing mutable with that of the other one,
+// because two clients may read the cursors at the same time.
+func (h *hybrid) subquery(which int) (a *aggregation, err error) {
+	r, f := *h.request, *h.find
+	f.request, f.root = &r, h.subqueryRoot(which)
+	a = &aggregation{find: &f, steps: h.steps, left: config.MostRows, buffered: true, retained: h.retained}
+	a.steps.Budget = &a.budget
+	a.plan, err = a.steps.Plan(h.edition.schema, h.computed())
+	return a, err
+}
+
+// openHybridCursors opens both cursors, which are busy, or none. Inside the gate.
+func (s *Search) openHybridCursors(ix *index, h *hybrid) (both hybridCursors, err error) {
+	for i := range both {
+		var a *aggregation
+		a, err = h.subquery(i)
+		if err == nil {
+			both[i], err = s.openCursor(ix, a)
+		}
+		if err != nil {
+			for _, opened := range both[:i] {
+				s.cursors.end(opened)
+			}
+			break
+		}
+	}
+	return both, err
+}
+
+// answerHybridCursors is FT.HYBRID ... WITHCURSOR on a single server.
+func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix *index, h *hybrid) {
+	both, err := s.openHybridCursors(ix, h)
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	reply := s.framed(h.edition, func(v *visitor, to *resp.Writer) {
+		texts, vectors, err := h.lists(v)
+		if err != nil {
+			s.cursors.endBoth(both)
+			to.Error(err.Error())
+			return
+		}
+		for i, hits := range h.scored(texts, vectors) {
+			both[i].retainOwn(hits)
+			both[i].rows = both[i].plan.Rows(hits, both[i].aggregation)
+		}
+		s.cursors.replyBoth(both, h, to)
+	})
+	s.answerFramed(session, c, h.edition, func(v *visitor, to *resp.Writer) {
+		s.cursors.endBothOnPanic(both, func() { reply(v, to) })
+	})
+}
+
+// replyCursors is FT.HYBRID ... WITHCURSOR on the coordinator of a cluster.
+func (q *allLists) replyCursors(texts, vectors []search.Hit, docs aggregate.Documents, to *resp.Writer) {
+	var both hybridCursors
+	var err error = query.Error(noIndex(q.ix.name))
+	q.s.inside(func() {
+		if !q.edition.gone {
+			both, err = q.s.openHybridCursors(q.ix, q.hybrid)
+		}
+	})
+	if err != nil {
+		to.Error(err.Error())
+		return
+	}
+	q.s.cursors.endBothOnPanic(both, func() {
+		for i, hits := range q.scored(texts, vectors) {
+			both[i].retain(hits)
+			both[i].rows = both[i].plan.Rows(hits, docs)
+		}
+		q.s.cursors.replyBoth(both, q.hybrid, to)
+	})
+}
+
+// scored returns the hits of both subqueries, with their scores under the names that YIELD_SCORE_AS has given.
+func (h *hybrid) scored(texts, vectors []search.Hit) [2][]search.Hit {
+	for i := range texts {
+		texts[i].Distances = []search.Distance{{As: h.textAs, Value: texts[i].Score}}
+	}
+	vectors = slices.Clone(vectors) // so that a cursor does not keep the hits outside the window
+	for i := range vectors {
+		distance, _ := distanceOf(&vectors[i], distanceName)
+		vectors[i].Distances = []search.Distance{{As: h.vectorAs, Value: similarity(h.metric, distance)}}
+	}
+	return [2][]search.Hit{textSubquery: texts, vectorSubquery: vectors}
+}
+
+// replyBoth parks two busy cursors and replies their IDs.
+func (cs *cursors) replyBoth(both hybridCursors, h *hybrid, to *resp.Writer) {
+	if !cs.park(both[textSubquery]) || !cs.park(both[vectorSubquery]) {
+		cs.endBoth(both)
+		to.Error(errCursorMemory)
+		return
+	}
+	to.Map(len(both) + 1)
+	for i, c := range both {
+		to.Status(subqueryNames[i])
+		to.Int(c.id)
+	}
+	h.writeWarnings(to)
+}
+
+func (cs *cursors) endBoth(both hybridCursors) {
+	for _, c := range both {
+		cs.end(c)
+	}
+}
+
+// endBothOnPanic is endOnPanic for two cursors.
+func (cs *cursors) endBothOnPanic(both hybridCursors, use func()) {
+	cs.endOnPanic(both[textSubquery], func() { cs.endOnPanic(both[vectorSubquery], use) })
+}

@@ -1,0 +1,395 @@
+package ft
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/search/arguments"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+)
+
+const errNoDialect = query.Error("SEARCH_PARSE_ARGS DIALECT is not supported in FT.HYBRID or any of its " +
+	"subqueries. Please check the " +
+	"documentation on search-default-dialect configuration.")
+
+// readWords reads [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name].
+func (h *hybrid) readWords(a *arguments.Reader, r *request) (err error) {
+	if n, ok := num.ParseInt(a.Args[a.At]); ok && n > 0 {
+		a.At++
+		if n != 2 {
+			return query.Error("SEARCH_PARSE_ARGS FT.HYBRID currently supports only two subqueries")
+		}
+		if !a.Word("SEARCH") {
+			return query.Error("SEARCH_SYNTAX SEARCH keyword is required")
+		}
+	} else if !a.Word("SEARCH") {
+		return query.Error("SEARCH_SYNTAX Invalid subqueries count: expected an unsigned integer")
+	}
+	if a.Left() == 0 {
+		return query.Error("SEARCH_PARSE_ARGS No query string provided for SEARCH")
+	}
+	r.text = a.Next()
+	for err == nil && !a.Word("VSIM") {
+		switch {
+		case a.Left() == 0:
+			return query.Error("SEARCH_SYNTAX VSIM argument is required")
+		case a.Word("SCORER"):
+			err = r.readScorer(a)
+		case a.Word("YIELD_SCORE_AS"):
+			h.textAs, err = alias(a)
+		case a.Word("DIALECT"):
+			return errNoDialect
+		default:
+			return unknownIn("SEARCH", a.Next())
+		}
+	}
+	return err
+}
+
+func unknownIn(clause string, word []byte) error {
+	return query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` in %s", word, clause))
+}
+
+func tooFewIn(clause string, n int64, a *arguments.Reader) error {
+	return query.Error(fmt.Sprintf("SEARCH_SYNTAX Not enough arguments in %s, specified %d but provided only %d",
+		clause, n,
+		a.Left()))
+}
+
+// alias reads the name behind YIELD_SCORE_AS.
+func alias(a *arguments.Reader) (string, error) {
+	if a.Left() == 0 {
+		return "", query.Error("SEARCH_PARSE_ARGS Missing argument value for YIELD_SCORE_AS")
+	}
+	return string(a.Next()), nil
+}
+
+// settings reads n arguments, of which every other one is a name.
+func settings(a *arguments.Reader, clause string, n int, names ...string) (map[string][]byte, error) {
+	all := map[string][]byte{}
+	for i := 0; i < n; i += 2 {
+		if a.Left() == 0 {
+			return nil, query.Error(fmt.Sprintf("SEARCH_SYNTAX Expected arguments %d, but %d were provided", n, i))
+		}
+		name := strings.ToUpper(string(a.Next()))
+		switch {
+		case !slices.Contains(names, name):
+			return nil, unknownIn(clause, a.Args[a.At-1])
+		case all[name] != nil:
+			return nil, query.Error("SEARCH_PARAM_DUP Duplicate " + name + " argument")
+		case a.Left() == 0:
+			return nil, query.Error("SEARCH_PARSE_ARGS Missing argument value for " + name)
+		}
+		all[name] = a.Next()
+	}
+	return all, nil
+}
+
+// vectorSearch is what stands behind VSIM.
+type vectorSearch struct {
+	field, vector string // names of the field and of the parameter
+	isRange       bool
+	k             int
+	radius        float64
+	shardRatio    float64
+	settings      []query.Setting
+	filter        []byte
+	as            string
+}
+
+// readVectors reads @field $vector [KNN ...|RANGE ...] [FILTER ...] [YIELD_SCORE_AS name].
+func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
+	v.k = 10
+	if a.Left() == 0 {
+		return v, query.Error("SEARCH_SYNTAX Missing vector field name")
+	}
+	var ok bool
+	if v.field, ok = strings.CutPrefix(string(a.Next()), "@"); !ok {
+		return v, query.Error("SEARCH_SYNTAX Missing @ prefix for vector field name")
+	}
+	if a.Left() == 0 {
+		return v, query.Error("SEARCH_SYNTAX Missing vector argument")
+	}
+	if v.vector, ok = strings.CutPrefix(string(a.Next()), "$"); !ok {
+		return v, query.Error("SEARCH_SYNTAX Invalid vector argument, expected a parameter name starting with $")
+	}
+	if a.Word("KNN") {
+		err = v.readMethod(a, "KNN", "K", "K", "EF_RUNTIME", "SHARD_K_RATIO")
+	} else if a.Word("RANGE") {
+		v.isRange = true
+		err = v.readMethod(a, "RANGE", "RADIUS", "RADIUS", "EPSILON")
+	}
+	if err == nil && a.Word("FILTER") {
+		err = v.readFilter(a)
+	}
+	for err == nil && a.Word("YIELD_SCORE_AS") {
+		if v.as != "" {
+			return v, query.Error("SEARCH_PARAM_DUP Duplicate YIELD_SCORE_AS argument")
+		}
+		v.as, err = alias(a)
+	}
+	return v, err
+}
+
+// readMethod reads the settings of KNN or RANGE, of which one is needed.
+func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, names ...string) error {
+	if a.Left() == 0 {
+		return query.Error("SEARCH_PARSE_ARGS Missing argument count")
+	}
+	n, ok := num.ParseInt(a.Next())
+	switch {
+	case !ok || n < 0:
+		return query.Error("SEARCH_PARSE_ARGS Invalid argument count: expected an unsigned integer")
+	case n == 0 || n%2 != 0 || n > math.MaxInt32:
+		return query.Error(fmt.Sprintf("SEARCH_SYNTAX Invalid argument count: %d (must be a positive even number for "+
+			"key/value pairs)", n))
+	}
+	given, err := settings(a, clause, int(n), names...)
+	if err != nil {
+		return err
+	}
+	if given[needed] == nil {
+		return query.Error("SEARCH_PARSE_ARGS Missing required argument " + needed)
+	}
+	for _, name := range names {
+		text := given[name]
+		if text == nil {
+			continue
+		}
+		if name == "SHARD_K_RATIO" {
+			v.shardRatio, err = query.ParseShardRatio(string(text))
+			if err != nil {
+				return err
+			}
+			continue
+		}
+		x, ok := num.ParseFloat(text)
+		switch whole := x == math.Trunc(x) && x >= 1 && x <= mostNear; {
+		case name == "SHARD_K_RATIO" && !ok:
+			return query.Error("SEARCH_QUERY_BAD Invalid shard k ratio value '" + string(text) + "'")
+		case name == "SHARD_K_RATIO" && !(x > 0 && x <= 1):
+			return query.Error(fmt.Sprintf("SEARCH_QUERY_BAD Invalid shard k ratio value: Shard k ratio must be "+
+				"greater than 0 and at most 1 (got %g)", x))
+		case !ok || name == "RADIUS" && x < 0 || name == "EPSILON" && x <= 0,
+			(name == "K" || name == "EF_RUNTIME") && !whole:
+			return query.Error("SEARCH_SYNTAX Invalid " + name + " value")
+		case name == "K":
+			v.k = int(x)
+		case name == "RADIUS":
+			v.radius = x
+		default:
+			v.settings = append(v.settings, query.Setting{Name: name, Value: string(text)})
+		}
+	}
+	return nil
+}
+
+// readFilter reads [count] query [POLICY ADHOC|BATCHES] [BATCH_SIZE n]. Without the count there is a query only.
+func (v *vectorSearch) readFilter(a *arguments.Reader) error {
+	if a.Left() == 0 {
+		return query.Error("SEARCH_PARSE_ARGS Missing argument count for FILTER")
+	}
+	n, counted := num.ParseInt(a.Args[a.At])
+	if !counted {
+		v.filter = a.Next()
+		return nil
+	}
+	if a.At++; n < 1 || n > int64(a.Left()) {
+		return tooFewIn("FILTER", n, a)
+	}
+	v.filter = a.Next()
+	given, err := settings(a, "FILTER", int(n)-1, "POLICY", "BATCH_SIZE")
+	if err != nil {
+		return err
+	}
+	if given["POLICY"] != nil {
+		policy := strings.ToUpper(string(given["POLICY"]))
+		if policy == "ADHOC" {
+			policy = "ADHOC_BF"
+		} else if policy != "BATCHES" {
+			return query.Error("SEARCH_PARSE_ARGS POLICY: Invalid value for argument")
+		}
+		v.settings = append(v.settings, query.Setting{Name: "HYBRID_POLICY", Value: policy})
+	}
+	if size := given["BATCH_SIZE"]; size != nil {
+		v.settings = append(v.settings, query.Setting{Name: "BATCH_SIZE", Value: string(size)})
+	}
+	return nil
+}
+
+// node is the search as a part of a query.
+func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
+	field := r.Schema.Lookup(v.field)
+	if field < 0 {
+		return nil, query.Error("SEARCH_SYNTAX Unknown field `" + v.field + "`")
+	}
+	if r.Schema.Fields[field].Kind != schema.Vectors {
+		return nil, query.Error("SEARCH_SYNTAX Expected a VECTOR field `" + v.field + "`")
+	}
+	vector, ok := r.Params[v.vector]
+	if !ok {
+		return nil, query.Error("SEARCH_PARAM_NOT_FOUND Parameter not found `" + v.vector + "`")
+	}
+	o := query.Options{Schema: r.Schema, Dialect: r.Dialect, Params: r.Params, Slop: -1}
+	all := plain()
+	var filter query.Node = &query.All{Attributes: all}
+	if v.filter != nil {
+		if !r.budget.Parse(len(v.filter)) {
+			return nil, r.budget.Err()
+		}
+		var err error
+		if filter, err = query.Parse(v.filter, o); err != nil {
+			return nil, err
+		}
+		if query.HasWeight(filter) {
+			return nil, query.Error("SEARCH_WEIGHT_NOT_ALLOWED Weight attributes are not allowed in " +
+				"FT.HYBRID VSIM FILTER")
+		}
+		if query.HasVectors(filter) {
+			return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED Vector expressions are not allowed in " +
+				"FT.HYBRID VSIM FILTER")
+		}
+	}
+	all.As = distanceName
+	how := query.Search{VectorName: v.vector, Settings: v.settings, ShardRatio: v.shardRatio}
+	if !v.isRange {
+		node := &query.Nearest{
+			Attributes: all, Part: filter, Field: field, K: min(v.k, window), Vector: vector, Search: how,
+		}
+		return node, query.Check(node, &o)
+	}
+	node := &query.Within{Attributes: all, Field: field, Radius: v.radius, Vector: vector, Search: how}
+	if err := query.Check(node, &o); err != nil || v.filter == nil {
+		return node, err
+	}
+	return &query.And{Attributes: plain(), Parts: []query.Node{node, filter}}, nil
+}
+
+// readRest reads COMBINE, the steps, and what FT.SEARCH has, too.
+func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
+	sorted := false
+	for a.Left() != 0 {
+		var err error
+		switch word := strings.ToUpper(string(a.Next())); word {
+		case "COMBINE":
+			err = h.readCombine(a)
+		case "NOSORT":
+			h.unsorted = true
+		case "DIALECT":
+			return errNoDialect
+		case "EXPLAINSCORE":
+			return query.Error("SEARCH_PARSE_ARGS EXPLAINSCORE is not yet supported by FT.HYBRID")
+		case "PARAMS", "TIMEOUT", "FORMAT", "BM25STD_TANH_FACTOR":
+			err = r.commonOption(a, word)
+		default:
+			sorted = sorted || word == "SORTBY"
+			err = h.readStep(a)
+		}
+		if err != nil {
+			return err
+		}
+		if sorted && h.unsorted {
+			return query.Error("SEARCH_PARSE_ARGS NOSORT is not allowed with SORTBY")
+		}
+	}
+	return nil
+}
+
+// readStep reads the step whose keyword was the last argument.
+func (h *hybrid) readStep(a *arguments.Reader) error {
+	a.At--
+	n, err := h.steps.Read(a.Args[a.At:])
+	if n == 0 && err == nil {
+		return query.Error("SEARCH_PARSE_ARGS " + string(a.Args[a.At]) + ": Unknown argument")
+	}
+	a.At += n
+	return err
+}
+
+// readCombine reads RRF or LINEAR with its settings, and perhaps YIELD_SCORE_AS behind them.
+func (h *hybrid) readCombine(a *arguments.Reader) error {
+	if a.Left() == 0 {
+		return query.Error("SEARCH_PARSE_ARGS COMBINE: " + arguments.ReasonNone)
+	}
+	method := strings.ToUpper(string(a.Next()))
+	names := []string{"WINDOW", "YIELD_SCORE_AS", "CONSTANT"}
+	switch method {
+	case "RRF":
+	case "LINEAR":
+		h.combine.linear = true
+		names = []string{"WINDOW", "YIELD_SCORE_AS", "ALPHA", "BETA"}
+	default:
+		return query.Error("SEARCH_PARSE_ARGS COMBINE: Invalid value for argument")
+	}
+	if a.Left() == 0 {
+		return query.Error("SEARCH_PARSE_ARGS Missing " + method + " argument count")
+	}
+	n, ok := num.ParseInt(a.Next())
+	switch {
+	case !ok || n < 0:
+		return query.Error("SEARCH_PARSE_ARGS Invalid " + method + " argument count, error: " + arguments.ReasonType)
+	case n == 0:
+		return query.Error("SEARCH_PARSE_ARGS Explicitly specifying " + method + " requires at least one " +
+			"argument, argument count must be positive")
+	case n%2 != 0:
+		return query.Error("SEARCH_PARSE_ARGS " +
+			method + " expects pairs of key value arguments, argument count must be an even number")
+	case n > int64(a.Left()):
+		return tooFewIn(method, n, a)
+	}
+	given, err := settings(a, method, int(n), names...)
+	if err != nil {
+		return err
+	}
+	if err := h.combine.set(given); err != nil {
+		return err
+	}
+	h.as = string(given["YIELD_SCORE_AS"])
+	if a.Word("YIELD_SCORE_AS") {
+		if h.as != "" {
+			return query.Error("SEARCH_PARSE_ARGS YIELD_SCORE_AS specified more than once")
+		}
+		h.as, err = alias(a)
+	}
+	return err
+}
+
+// set sets what was given of its numbers.
+func (c *combination) set(given map[string][]byte) error {
+	if text := given["WINDOW"]; text != nil {
+		n, ok := num.ParseInt(text)
+		if !ok {
+			return query.Error("SEARCH_PARSE_ARGS WINDOW: " + arguments.ReasonType)
+		}
+		if n < 1 {
+			return query.Error("SEARCH_PARSE_ARGS WINDOW: Value below minimum")
+		}
+		c.window = int(min(n, mostNear))
+	}
+	for _, x := range []struct {
+		name string
+		to   *float64
+	}{{"CONSTANT", &c.constant}, {"ALPHA", &c.alpha}, {"BETA", &c.beta}} {
+		text := given[x.name]
+		if text == nil {
+			continue
+		}
+		var ok bool
+		if *x.to, ok = num.ParseFloat(text); !ok || math.IsNaN(*x.to) {
+			return query.Error("SEARCH_PARSE_ARGS " + x.name + ": " + arguments.ReasonType)
+		}
+		if math.IsInf(*x.to, 0) {
+			return query.Error("SEARCH_PARSE_ARGS " + x.name + ": " + arguments.ReasonBounds)
+		}
+	}
+	if alpha, beta := given["ALPHA"] != nil, given["BETA"] != nil; alpha && !beta {
+		return query.Error("SEARCH_SYNTAX Missing value for BETA")
+	} else if beta && !alpha {
+		return query.Error("SEARCH_SYNTAX Missing value for ALPHA")
+	}
+	return nil
+}

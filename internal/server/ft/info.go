@@ -1,0 +1,336 @@
+package ft
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/search"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/server/engine"
+)
+
+// fields writes names with their values: a map, whose size is known at the end.
+type fields struct {
+	c    *command.Ctx
+	mark int
+	n    int
+}
+
+func newFields(c *command.Ctx) *fields { return &fields{c: c, mark: c.Mark()} }
+
+func (f *fields) end() { f.c.SetMap(f.mark, f.n) }
+
+// name begins a field, whose value the caller writes.
+func (f *fields) name(name string) *command.Ctx {
+	f.n++
+	f.c.Status(name)
+	return f.c
+}
+
+func (f *fields) text(name, value string) { f.name(name).Status(oneLine(value)) }
+func (f *fields) int(name string, n int)  { f.name(name).Int(int64(n)) }
+
+func (f *fields) double(name string, x float64) {
+	if math.IsNaN(x) { // 0/0 has the sign bit set on some processors, and RESP3 has no "-nan"
+		x = math.NaN()
+	}
+	f.name(name).HumanDouble(expression.AppendNumber(nil, x))
+}
+
+// oneLine is a text that somebody has chosen, for a reply that ends with its line.
+var oneLine = strings.NewReplacer("\r", `\r`, "\n", `\n`).Replace
+
+// info is FT.INFO index.
+func (s *Search) info(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) != 2 && !session.Colleague { // another node puts words of its own behind the command
+		wrongArity(c)
+		return
+	}
+	if s.spread(session, c, s.infoAll, s.infoPart) {
+		return
+	}
+	if ix := s.open(c, 1); ix != nil {
+		e := ix.newest()
+		s.replyInfo(c, ix, e, ix.figures(e))
+	}
+}
+
+// figures are how much an index has.
+type figures struct {
+	search.Stats
+	uses     int
+	spent    time.Duration // on indexing documents
+	done     float64       // how much of the keys was looked at, from 0 to 1
+	filling  bool          // more is being looked at
+	failures []failure     // all together, then those of each field
+}
+
+func (ix *index) figures(e *edition) figures {
+	ix.reportFailures()
+	f := figures{Stats: e.core.Stats(), uses: int(ix.uses.Load()), done: cmp.Or(e.partly, 1), filling: e.scan != nil}
+	f.Memory, f.spent = ix.memory(), time.Duration(e.spent.Load())
+	if f.filling {
+		f.done = e.scan.progress()
+	}
+	f.failures = append(f.failures, e.failures.get(""))
+	for i := range e.schema.Fields {
+		f.failures = append(f.failures, e.failures.get(e.schema.Fields[i].Name))
+	}
+	return f
+}
+
+// replyInfo writes what there is to say of an index. Inside the gate.
+func (s *Search) replyInfo(c *command.Ctx, ix *index, e *edition, has figures) {
+	b := s.Cfg.NewBudget()
+	defer replyFits(&b, &c.Writer, c.Mark()) // afterwards is early enough: it has little more than the definition
+	f := newFields(c)
+	defer f.end()
+	f.text("index_name", ix.name)
+	f.name("index_options")
+	replyOptions(c, e.schema)
+	f.name("index_definition")
+	replyDefinition(c, e.schema)
+	f.name("attributes")
+	c.Array(len(e.schema.Fields))
+	for i := range e.schema.Fields {
+		replyAttribute(c, &e.schema.Fields[i])
+	}
+	s.replyFigures(f, ix, e, &has)
+	f.name("Index Errors")
+	status := "OK"
+	if e.partly != 0 {
+		status = "OOM failure"
+	}
+	if len(ix.editions) != 0 && ix.failed() { // in a cluster it may have been dropped while the nodes were asked
+		status = "failed"
+	}
+	replyFailures(c, has.failures[0], status)
+	f.name("field statistics")
+	c.Array(len(e.schema.Fields))
+	for i := range e.schema.Fields {
+		replyFieldStatistics(c, &e.schema.Fields[i], has.failures[1+i], has.Vectors)
+	}
+}
+
+func replyOptions(c *command.Ctx, s *schema.Schema) {
+	mark, n := c.Mark(), 0
+	for _, o := range []struct {
+		on   bool
+		name string
+	}{
+		{s.NoFrequencies, "NOFREQS"}, {s.NoFields, "NOFIELDS"}, {s.NoOffsets, "NOOFFSETS"}, {s.NoHighlight, "NOHL"},
+		{s.MaxTextFields, "MAXTEXTFIELDS"},
+	} {
+		if o.on {
+			c.Status(o.name)
+			n++
+		}
+	}
+	c.SetArray(mark, n)
+}
+
+func replyDefinition(c *command.Ctx, s *schema.Schema) {
+	f := newFields(c)
+	defer f.end()
+	kind := "HASH"
+	if s.JSON {
+		kind = "JSON"
+	}
+	f.text("key_type", kind)
+	f.name("prefixes").Array(len(s.Prefixes))
+	for _, p := range s.Prefixes {
+		c.Status(oneLine(p))
+	}
+	optional := func(name, value string) {
+		if value != "" {
+			f.text(name, value)
+		}
+	}
+	optional("filter", s.Filter)
+	if s.Language != schema.DefaultLanguage {
+		f.text("default_language", s.Language)
+	}
+	optional("language_field", s.LanguageField)
+	f.double("default_score", s.Score)
+	optional("score_field", s.ScoreField)
+	optional("payload_field", s.PayloadField)
+	f.text("indexes_all", map[bool]string{false: "false", true: "true"}[s.IndexAll])
+}
+
+var kindNames = map[schema.Kind]string{
+	schema.Text: "TEXT", schema.Tag: "TAG", schema.Numeric: "NUMERIC", schema.Geo: "GEO", schema.GeoShape: "GEOSHAPE",
+	schema.Vectors: "VECTOR",
+}
+
+// replyAttribute describes a field of the schema. What is either so or not is a word behind the names with their
+// values; in RESP3 these words are a list of their own.
+func replyAttribute(c *command.Ctx, a *schema.Field) {
+	f := newFields(c)
+	f.text("identifier", a.Identifier)
+	f.text("attribute", a.Name)
+	f.text("type", kindNames[a.Kind])
+	switch a.Kind {
+	case schema.Text:
+		f.double("WEIGHT", a.Weight)
+	case schema.Tag:
+		separator := ""
+		if a.Separator != 0 {
+			separator = string([]byte{a.Separator})
+		}
+		f.text("SEPARATOR", separator)
+	case schema.GeoShape:
+		f.text("coord_system", map[bool]string{false: "SPHERICAL", true: "FLAT"}[a.Flat])
+	case schema.Vectors:
+		replyVector(f, a.Vector)
+	}
+	var flags []string
+	for _, flag := range []struct {
+		on   bool
+		name string
+	}{
+		{a.CaseSensitive, "CASESENSITIVE"}, {a.Sortable, "SORTABLE"}, {a.Unnormalized, "UNF"}, {a.NoStem, "NOSTEM"},
+		{a.NoIndex, "NOINDEX"}, {a.SuffixTrie, "WITHSUFFIXTRIE"}, {a.IndexEmpty, "INDEXEMPTY"},
+		{a.IndexMissing, "INDEXMISSING"},
+	} {
+		if flag.on {
+			flags = append(flags, flag.name)
+		}
+	}
+	if c.Proto == 3 {
+		f.name("flags").Array(len(flags))
+	}
+	for _, flag := range flags {
+		c.Status(flag)
+	}
+	if c.Proto == 3 {
+		f.end()
+	} else {
+		c.SetArray(f.mark, 2*f.n+len(flags))
+	}
+}
+
+func replyVector(f *fields, v *schema.Vector) {
+	f.text("algorithm", v.Algorithm)
+	f.text("data_type", v.Type)
+	f.int("dim", v.Dim)
+	f.text("distance_metric", v.Metric)
+	switch v.Algorithm {
+	case "HNSW":
+		f.int("M", withDefault(v.Links, 16))
+		f.int("ef_construction", withDefault(v.EffortOfNew, 200))
+	case "SVS-VAMANA":
+		f.int("graph_max_degree", withDefault(v.Links, 32))
+		f.int("construction_window_size", withDefault(v.EffortOfNew, 200))
+		f.text("compression", cmp.Or(v.Compression, "NO_COMPRESSION"))
+		if v.Compression != "" {
+			f.int("training_threshold", withDefault(v.TrainingSize, 10*1024))
+		}
+		if v.ReducedDim != 0 {
+			f.int("reduced_dim", v.ReducedDim)
+		}
+	}
+}
+
+func withDefault(n, usual int) int {
+	if n == 0 {
+		return usual
+	}
+	return n
+}
+
+// replyFigures tells how much the index has. Figures that follow from how Redis keeps its indexes are those of an index
+// that has nothing to tell about it.
+func (s *Search) replyFigures(f *fields, ix *index, e *edition, stats *figures) {
+	const mega = 1 << 20
+	f.int("num_docs", stats.Documents)
+	f.int("max_doc_id", stats.MaxID)
+	f.int("num_terms", stats.Terms)
+	f.int("num_records", stats.Records)
+	f.double("inverted_sz_mb", float64(stats.Lists())/mega)
+	f.double("vector_index_sz_mb", float64(stats.Vectors)/mega)
+	f.int("total_inverted_index_blocks", 0)
+	f.double("offset_vectors_sz_mb", float64(stats.Places)/mega)
+	f.double("doc_table_size_mb", float64(stats.Table)/mega)
+	f.double("sortable_values_size_mb", float64(stats.Sorting)/mega)
+	f.double("key_table_size_mb", float64(stats.Keys)/mega)
+	f.double("tag_overhead_sz_mb", 0)
+	f.double("text_overhead_sz_mb", 0)
+	f.double("total_index_memory_sz_mb", float64(stats.Bytes)/mega)
+	f.double("geoshapes_sz_mb", 0)
+	f.double("records_per_doc_avg", ratio(stats.Records, stats.Documents))
+	f.double("bytes_per_record_avg", ratio(int(stats.Lists()), stats.Records))
+	f.double("offsets_per_term_avg", ratio(0, stats.Records))
+	f.double("offset_bits_per_record_avg", ratio(0, stats.Records))
+	f.int("hash_indexing_failures", stats.failures[0].count)
+	f.double("total_indexing_time", float64(stats.spent.Microseconds())/1000)
+	f.int("indexing", map[bool]int{true: 1}[stats.filling])
+	f.double("percent_indexed", stats.done)
+	if e.replaces {
+		f.int("replacing", 1)
+	}
+	f.int("number_of_uses", stats.uses)
+	f.int("cleaning", 0)
+	if !e.schema.Temporary { // the others are too short-lived for it
+		f.name("gc_stats")
+		garbage := newFields(f.c) // there is none
+		for _, name := range []string{"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",
+			"last_run_time_ms", "gc_numeric_trees_missed", "gc_blocks_denied"} {
+			garbage.double(name, 0)
+		}
+		garbage.end()
+	}
+	f.name("cursor_stats")
+	s.cursors.replyStats(f.c, ix, s.Cfg.SearchIndexCursorLimit)
+	if e.schema.StopWords != nil {
+		f.name("stopwords_list").Array(len(e.schema.StopWords))
+		for _, word := range e.schema.StopWords {
+			f.c.BulkString(word)
+		}
+	}
+	f.name("dialect_stats").Map(latestDialect)
+	for d := 1; d <= latestDialect; d++ {
+		f.c.Status("dialect_" + strconv.Itoa(d))
+		f.c.Int(infotext.Flag(ix.dialects.have(d)))
+	}
+}
+
+// ratio is no number where there is nothing to divide by.
+func ratio(a, b int) float64 { return float64(a) / float64(b) }
+
+// replyFailures tells how often something could not be indexed, and why the last time. status is that of the index, or
+// nothing for a field.
+func replyFailures(c *command.Ctx, of failure, status string) {
+	text, key := "N/A", "N/A"
+	if of.count != 0 {
+		text, key = of.text, of.key
+	}
+	f := newFields(c)
+	defer f.end()
+	f.int("indexing failures", of.count)
+	f.text("last indexing error", text)
+	f.name("last indexing error key").BulkString(key)
+	if status != "" {
+		f.text("background indexing status", status)
+	}
+}
+
+func replyFieldStatistics(c *command.Ctx, a *schema.Field, of failure, vectors int64) {
+	f := newFields(c)
+	defer f.end()
+	f.text("identifier", a.Identifier)
+	f.text("attribute", a.Name)
+	f.name("Index Errors")
+	replyFailures(c, of, "")
+	if a.Kind == schema.Vectors {
+		f.int("memory", int(vectors))
+		f.int("marked_deleted", 0)
+		f.int("direct_hnsw_insertions", 0)
+		f.int("flat_buffer_size", 0)
+	}
+}

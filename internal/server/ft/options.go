@@ -1,0 +1,378 @@
+package ft
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/base/num"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/search/arguments"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+)
+
+// request is what FT.SEARCH asks for: its query, and the options behind it. Only the text is a part of the command
+// line, and of no use when the query is understood: while a search runs beside the event loops, other clients get the
+// memory of its command line.
+type request struct {
+	query.Options
+	text []byte
+	// budget lasts as long as the request: that of a cursor is for all its replies, but for the size of each.
+	budget budget.Budget
+
+	offset, limit int
+	noContent     bool
+	scores        bool
+	payloads      bool
+	sortKeys      bool
+	numbers       bool // those that documents have in the index
+	explain       bool
+
+	sortBy     string // a name without its @; "": by score
+	descending bool
+	returns    []returned // nil: all fields
+	returnsSet bool
+	excerpts   excerpts
+
+	scorer   string
+	payload  []byte
+	language string
+	inKeys   [][]byte
+	inFields []string
+	filters  []filter
+	format   string
+	// dialectSet says that the request names a dialect, and not the configuration.
+	dialectSet bool
+	timeout    int  // ms; 0: none
+	strict     bool // a part of what there is, found in that time, is an error and no reply
+	counted    bool // WITHCOUNT, or WITHOUTCOUNT
+	countSet   bool
+
+	// What the configuration allows:
+	mostHits       int
+	mostExpansions int
+	leastPrefix    int
+	tanhFactor     int
+	isPart         bool // of a cluster: nobody knows the highest score of all nodes
+}
+
+// returned is a field that a reply shall have.
+type returned struct{ name, as string }
+
+// readFrom goes through the options of a query. Positions in errors count from the query.
+func readFrom(args [][]byte, at int) *arguments.Reader {
+	return &arguments.Reader{Args: args, At: at, Most: math.MaxInt32}
+}
+
+// parseRequest understands FT.SEARCH behind the name of the index. Errors are texts for the client.
+func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request, error) {
+	r := newRequest(args[0], s, cfg)
+	a := readFrom(args, 1)
+	for a.Left() != 0 {
+		if err := r.option(a); err != nil {
+			return nil, err
+		}
+	}
+	return r, r.check()
+}
+
+func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
+	r := &request{
+		text: text, limit: 10, format: "STRING", scorer: cfg.SearchDefaultScorer.String(), timeout: timeoutOf(cfg),
+		strict: cfg.SearchOnTimeout == config.OnTimeoutFail, mostHits: cfg.SearchMaxSearchResults,
+		mostExpansions: cfg.SearchMaxPrefixExpansions, leastPrefix: cfg.SearchMinPrefix,
+		tanhFactor: cfg.SearchBm25stdTanhFactor, isPart: cfg.ClusterEnabled,
+	}
+	r.budget = cfg.NewBudget()
+	r.Schema, r.Dialect, r.Slop = s, cfg.SearchDefaultDialect, -1
+	return r
+}
+
+// maxTimeout is the longest timeout of a search in milliseconds, about 25 days. Longer ones are shortened to it,
+// because they could overflow a time.Duration.
+const maxTimeout = math.MaxInt32
+
+// timeoutOf returns the configured timeout of searches in milliseconds, or 0 for none.
+func timeoutOf(cfg *config.Config) int { return min(cfg.SearchTimeout, maxTimeout) }
+
+// expanders are the names of what expands words in Redis when nobody asks for something else.
+var expanders = []string{"DEFAULT", "SBSTEM", "SYNONYM", "PHONETIC"}
+
+// option reads one option.
+func (r *request) option(a *arguments.Reader) (err error) {
+	var n int
+	switch word := strings.ToUpper(string(a.Next())); word {
+	case "NOCONTENT":
+		r.noContent = true
+	case "VERBATIM":
+		r.Verbatim = true
+	case "INORDER":
+		r.InOrder = true
+	case "NOSTOPWORDS":
+		r.StopWords = true
+	case "ADDSCORES":
+		return query.Error("SEARCH_PARSE_ARGS ADDSCORES is not supported on FT.SEARCH")
+	case "WITHCOUNT", "WITHOUTCOUNT":
+		r.counted, r.countSet = word == "WITHCOUNT", true
+	case "WITHSCORES":
+		r.scores = true
+	case "WITHPAYLOADS":
+		r.payloads = true
+	case "WITHRAWIDS":
+		r.numbers = true
+	case "WITHSORTKEYS":
+		r.sortKeys = true
+	case "EXPLAINSCORE":
+		r.explain = true
+	case "SLOP":
+		if n, err = a.Integer(word, math.MinInt32); err == nil {
+			r.Slop = max(n, -1)
+		}
+	case "EXPANDER": // there is one way to expand words, the stemmer, and its name may be another one
+		var name []byte
+		name, err = a.Text(word)
+		r.Verbatim = r.Verbatim || !slices.Contains(expanders, strings.ToUpper(string(name)))
+	case "PAYLOAD":
+		r.payload, err = a.Text(word)
+		r.payload = bytes.Clone(r.payload)
+	case "LANGUAGE":
+		err = r.readLanguage(a)
+	case "SCORER":
+		err = r.readScorer(a)
+	case "INKEYS":
+		var keys [][]byte
+		keys, err = a.List(word)
+		r.inKeys = make([][]byte, len(keys))
+		for i, key := range keys {
+			r.inKeys[i] = bytes.Clone(key)
+		}
+	case "INFIELDS":
+		var names [][]byte
+		names, err = a.List(word)
+		for _, name := range names {
+			r.inFields = append(r.inFields, string(name))
+		}
+	case "RETURN":
+		err = r.readReturn(a)
+	case "SUMMARIZE", "HIGHLIGHT":
+		err = r.readExcerpts(a, word)
+	case "FILTER", "GEOFILTER":
+		err = r.readFilter(a, word == "GEOFILTER")
+	default:
+		return r.commonOption(a, word)
+	}
+	return err
+}
+
+// commonOption reads an option that FT.AGGREGATE has, too.
+func (r *request) commonOption(a *arguments.Reader, word string) error {
+	switch word {
+	case "LIMIT":
+		return r.readLimit(a)
+	case "SORTBY":
+		return r.readSortBy(a)
+	case "PARAMS":
+		return r.readParams(a)
+	case "TIMEOUT":
+		if a.Left() == 0 {
+			return query.Error("SEARCH_PARSE_ARGS Need argument for TIMEOUT")
+		}
+		n, ok := num.ParseInt(a.Next())
+		if !ok || n < 0 {
+			return query.Error("SEARCH_PARSE_ARGS TIMEOUT requires a non negative integer")
+		}
+		r.timeout = int(min(n, maxTimeout))
+	case "BM25STD_TANH_FACTOR":
+		return r.readTanhFactor(a)
+	case "DIALECT":
+		n, err := readDialect(a)
+		r.Dialect, r.dialectSet = n, true
+		return err
+	case "FORMAT":
+		if a.Left() == 0 {
+			return query.Error("SEARCH_VALUE_BAD Need an argument for FORMAT")
+		}
+		if r.format = string(a.Next()); !strings.EqualFold(r.format, "STRING") && !r.expanded() {
+			return query.Error("SEARCH_PARSE_ARGS FORMAT " + r.format + " is not supported")
+		}
+	default:
+		return query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for <main>",
+			a.Args[a.At-1], a.At-1))
+	}
+	return nil
+}
+
+func (r *request) readTanhFactor(a *arguments.Reader) error {
+	if a.Left() == 0 {
+		return query.Error("SEARCH_PARSE_ARGS Need an argument for BM25STD_TANH_FACTOR")
+	}
+	n, ok := num.ParseInt(a.Next())
+	if !ok || n < 1 || n > mostTanhFactor {
+		return query.Error(fmt.Sprintf("SEARCH_PARSE_ARGS "+errTanhFactor, mostTanhFactor))
+	}
+	r.tanhFactor = int(n)
+	return nil
+}
+
+const (
+	mostTanhFactor = 10000
+	errTanhFactor  = "BM25STD_TANH_FACTOR must be between 1 and %d inclusive"
+)
+
+func readDialect(a *arguments.Reader) (int, error) {
+	if a.Left() == 0 {
+		return 0, query.Error("SEARCH_PARSE_ARGS Need an argument for DIALECT")
+	}
+	n, ok := num.ParseInt(a.Next())
+	if !ok || n < 1 || n > 4 {
+		return 0, query.Error("SEARCH_PARSE_ARGS DIALECT requires a non negative integer >=1 and <= 4")
+	}
+	return int(n), nil
+}
+
+func (r *request) readLimit(a *arguments.Reader) error {
+	if a.Left() < 2 {
+		return query.Error("SEARCH_PARSE_ARGS LIMIT requires two arguments")
+	}
+	offset, ok := num.ParseInt(a.Next())
+	count, ok2 := num.ParseInt(a.Next())
+	switch {
+	case !ok || !ok2 || offset < 0 || count < 0:
+		return query.Error("SEARCH_PARSE_ARGS LIMIT needs two numeric arguments")
+	case count == 0 && offset != 0:
+		return query.Error("SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0 when `num` is 0")
+	case count > int64(r.mostHits):
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER LIMIT exceeds maximum of %d", r.mostHits))
+	case offset > int64(r.mostHits):
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER OFFSET exceeds maximum of %d", r.mostHits))
+	}
+	r.offset, r.limit = int(offset), int(count)
+	return nil
+}
+
+func (r *request) readSortBy(a *arguments.Reader) error {
+	switch {
+	case r.sortBy != "":
+		return query.Error("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed")
+	case a.Left() == 0:
+		return query.Error("SEARCH_PARSE_ARGS Bad SORTBY arguments")
+	}
+	r.sortBy = strings.TrimPrefix(string(a.Next()), "@")
+	if a.Left() != 0 && (command.Fold(a.Args[a.At], "asc") || command.Fold(a.Args[a.At], "desc")) {
+		r.descending = command.Fold(a.Next(), "desc")
+	}
+	if a.Word("MAX") {
+		return query.Error("SEARCH_PARSE_ARGS SORTBY MAX is not supported by FT.SEARCH")
+	}
+	return nil
+}
+
+func (r *request) readParams(a *arguments.Reader) error {
+	if r.Params != nil {
+		return query.Error("SEARCH_ADD_ARGS Multiple PARAMS are not allowed. Parameters can be defined only once")
+	}
+	words, err := a.List("PARAMS")
+	if err != nil {
+		return err
+	}
+	if len(words) == 0 || len(words)%2 != 0 {
+		return query.Error("SEARCH_ADD_ARGS Parameters must be specified in PARAM VALUE pairs")
+	}
+	r.Params = make(map[string][]byte, len(words)/2)
+	for i := 0; i < len(words); i += 2 {
+		name := string(words[i])
+		if _, ok := r.Params[name]; ok {
+			return query.Error("SEARCH_ADD_ARGS Duplicate parameter `" + name + "`")
+		}
+		r.Params[name] = append([]byte{}, words[i+1]...)
+	}
+	return nil
+}
+
+func (r *request) readLanguage(a *arguments.Reader) error {
+	name, err := a.Text("LANGUAGE")
+	if err != nil {
+		return err
+	}
+	r.language = string(name)
+	return nil
+}
+
+func (r *request) readScorer(a *arguments.Reader) error {
+	name, err := a.Text("SCORER")
+	if err != nil {
+		return err
+	}
+	r.scorer = string(name)
+	return nil
+}
+
+// readReturn reads: a number of arguments, and names of fields, each perhaps with AS and another name.
+func (r *request) readReturn(a *arguments.Reader) error {
+	words, err := a.List("RETURN")
+	if err != nil {
+		return err
+	}
+	r.returnsSet, r.returns = true, nil
+	taken := map[string]bool{}
+	for i := 0; i < len(words); i++ {
+		f := returned{name: string(words[i]), as: string(words[i])}
+		if i+1 < len(words) && command.Fold(words[i+1], "as") {
+			if i += 2; i == len(words) {
+				return query.Error("SEARCH_PARSE_ARGS RETURN path AS name - must be accompanied with NAME")
+			}
+			if f.as = string(words[i]); strings.EqualFold(f.as, "as") {
+				return query.Error("SEARCH_PARSE_ARGS Alias for RETURN cannot be `AS`")
+			}
+		}
+		if !taken[f.as] { // else the first one has the name
+			taken[f.as] = true
+			r.returns = append(r.returns, f)
+		}
+	}
+	if len(r.returns) > budget.MaxParts {
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER RETURN can have at most %d fields", budget.MaxParts))
+	}
+	return nil
+}
+
+// scorers are the ways to give documents a score.
+var scorers = []string{
+	"TFIDF", "TFIDF.DOCNORM", "BM25", "BM25STD", "BM25STD.TANH", "BM25STD.NORM", "DISMAX", "DOCSCORE", "HAMMING",
+}
+
+// check looks at what can be judged only when all options are known, and completes the request.
+func (r *request) check() error {
+	if r.explain && !r.scores {
+		return query.Error("SEARCH_PARSE_ARGS EXPLAINSCORE must be accompanied with WITHSCORES")
+	}
+	if r.language != "" {
+		language, ok := schema.LookupLanguage([]byte(r.language))
+		if !ok {
+			return query.Error("SEARCH_QUERY_BAD No such language")
+		}
+		r.language = language
+	}
+	if !slices.Contains(scorers, r.scorer) || r.scorer == "BM25STD.NORM" && r.isPart {
+		return query.Error("SEARCH_QUERY_BAD No such scorer " + r.scorer)
+	}
+	r.limit = min(r.limit, r.mostHits-r.offset)
+	r.noContent = r.noContent || r.returnsSet && len(r.returns) == 0
+	if err := r.checkExcerpts(); err != nil {
+		return err
+	}
+	if r.inFields != nil {
+		r.Fields = []int{}
+		for _, name := range r.inFields {
+			if i := r.Schema.Lookup(name); i >= 0 && r.Schema.Fields[i].Kind == schema.Text {
+				r.Fields = append(r.Fields, i)
+			}
+		}
+	}
+	return nil
+}

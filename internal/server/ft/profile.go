@@ -1,0 +1,347 @@
+package ft
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+)
+
+// profile is FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [options]: the reply of the command, and
+// what the parts of the query have found.
+func (s *Search) profile(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 5 {
+		wrongArity(c)
+		return
+	}
+	if s.spread(session, c, s.profileAll, s.profilePart) {
+		return
+	}
+	ix := s.open(c, 1)
+	if ix == nil {
+		return
+	}
+	began := time.Now()
+	p, args, err := s.readProfile(c.Args[2:])
+	if err == nil {
+		err = s.profiled(ix, args, p)
+	}
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	p.strict = false // a part of what there is comes with a warning
+	p.parsed = time.Since(began)
+	s.noted(ix, p.Dialect)
+	s.answer(session, c, p.edition, p.write)
+}
+
+// readProfile reads what stands between the index and the query, and returns what begins with that.
+func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err error) {
+	p = &profile{clock: s.Cfg.SearchPrintProfileClock, isSearch: command.Fold(args[0], "search")}
+	p.isHybrid = command.Fold(args[0], "hybrid")
+	if !p.isSearch && !p.isHybrid && !command.Fold(args[0], "aggregate") {
+		return nil, nil, query.Error("No `SEARCH`, `AGGREGATE`, or `HYBRID` provided")
+	}
+	args = args[1:]
+	if p.limited = command.Fold(args[0], "limited"); p.limited {
+		args = args[1:]
+	}
+	if !command.Fold(args[0], "query") || len(args) < 2 {
+		return nil, nil, query.Error("The QUERY keyword is expected")
+	}
+	return p, args[1:], nil
+}
+
+const errProfileCursor = query.Error("FT.PROFILE does not support cursor")
+
+// profiled understands the command that is profiled.
+func (s *Search) profiled(ix *index, args [][]byte, p *profile) (err error) {
+	if p.isHybrid {
+		return s.profiledHybrid(ix, args, p)
+	}
+	if p.isSearch {
+		if p.find, err = s.understand(ix, args); err == nil {
+			p.run = p.find.reply
+		}
+		return err
+	}
+	a, err := s.understandSteps(ix, args)
+	if err != nil {
+		return err
+	}
+	p.find, p.run = a.find, func(v *visitor, to *resp.Writer) {
+		if a.begin(v, to) {
+			a.write(to, config.MostRows)
+		}
+		p.stages = a.plan.Stages()
+	}
+	return a.watch()
+}
+
+// watch plans the steps again, so that they are measured.
+func (a *aggregation) watch() (err error) {
+	if a.steps.Cursor != nil {
+		return errProfileCursor
+	}
+	a.steps.Watched = true
+	a.plan, err = a.steps.Plan(a.edition.schema, a.computed())
+	return err
+}
+
+// profile is a command that is profiled.
+type profile struct {
+	*find
+	run      func(v *visitor, to *resp.Writer) // replies what the command does
+	isSearch bool
+	isHybrid bool    // if neither is set, the command is FT.AGGREGATE
+	hybrid   *hybrid // the FT.HYBRID
+	limited  bool    // long lists of words are not shown
+	clock    bool    // times are
+	parsed   time.Duration
+	node     string            // the ID of this node, if it is one of several in the reply
+	stages   []aggregate.Stage // of FT.AGGREGATE; nil if this node only sends documents to another one
+}
+
+func (p *profile) write(v *visitor, to *resp.Writer) {
+	began, from := time.Now(), to.Mark()
+	p.run(v, to)
+	took := time.Since(began)
+	if !p.wrapResults(to, from) {
+		return
+	}
+	beginShards(to, 1)
+	p.shard(to, took)
+	to.Status("Coordinator")
+	if p.isHybrid {
+		p.hybridCoordinator(to, took, false)
+	} else {
+		to.Map(0)
+	}
+}
+
+// wrapResults makes the reply of the profiled command, which begins at from, the beginning of that of FT.PROFILE. It
+// returns false if the reply is an error, which stands alone.
+func (p *profile) wrapResults(to *resp.Writer, from int) bool {
+	if to.Buf[from] == '-' {
+		return false
+	}
+	head := resp.Writer{Proto: to.Proto}
+	if p.isHybrid { // the profile is one more entry of the map, which has no name in RESP2
+		head.Map(hybridFields)
+		to.Buf = slices.Delete(to.Buf, from, from+len(head.Buf))
+		head.Buf = head.Buf[:0]
+	}
+	switch {
+	case p.isHybrid && to.Proto == 3:
+		head.Map(hybridFields + 1)
+	case p.isHybrid:
+		head.Array(2*hybridFields + 1)
+	case to.Proto == 3:
+		head.Map(2)
+		head.Status("Results")
+	default:
+		head.Array(2)
+	}
+	to.Insert(from, head.Buf)
+	return true
+}
+
+// beginShards goes on behind the results. Then comes what each of some servers has done, and Coordinator.
+func beginShards(to *resp.Writer, n int) {
+	if to.Proto == 3 {
+		to.Status("Profile")
+	}
+	to.Map(2)
+	to.Status("Shards")
+	to.Array(n)
+}
+
+// shard writes what this server has done.
+func (p *profile) shard(to *resp.Writer, took time.Duration) {
+	if p.isHybrid {
+		p.hybridShard(to)
+		return
+	}
+	o := p.options()
+	root, err := p.edition.core.Profile(p.root, &o)
+	if err != nil {
+		to.Error(err.Error())
+		return
+	}
+	mark, n := to.Mark(), 3
+	n += p.shardID(to)
+	n += p.times(to, took)
+	p.warning(to, p.warningOf(p.late, root.Cut))
+	to.Status("Iterators profile")
+	p.part(to, &root)
+	to.Status("Result processors profile")
+	p.writeStages(to, p.processors(took, root.Found))
+	to.SetMap(mark, n)
+}
+
+// shardID writes the ID of this node in a cluster, and returns how many fields that are.
+func (p *profile) shardID(to *resp.Writer) (fields int) {
+	if p.node == "" {
+		return 0
+	}
+	to.Status("Shard ID")
+	to.Status(p.node)
+	return 1
+}
+
+// times writes how long it took to understand the command and to run it, and returns how many fields that are. The
+// wait for a thread and the planning of the steps are not measured separately.
+func (p *profile) times(to *resp.Writer, took time.Duration) (fields int) {
+	if !p.clock {
+		return 0
+	}
+	p.time(to, "Total profile time", p.parsed+took)
+	p.time(to, "Parsing time", p.parsed)
+	p.time(to, "Workers queue time", 0)
+	p.time(to, "Pipeline creation time", 0)
+	return 4
+}
+
+func (p *profile) warning(to *resp.Writer, text string) {
+	to.Status("Warning")
+	to.Array(1)
+	to.Status(cmp.Or(text, "None"))
+}
+
+// processors returns what documents went through behind the parts of the query, and how many came out of each step.
+func (p *profile) processors(took time.Duration, found int) []aggregate.Stage {
+	all := []aggregate.Stage{{Name: "Index", Rows: found, Took: p.took}}
+	if p.isSearch {
+		all = append(all, p.stagesOfSearch(took, found)...)
+	} else if p.stages != nil {
+		p.stages[0].Took += p.took
+		all = p.stages
+	}
+	return slices.Insert(all, 1, p.scoring(all[0].Rows)...)
+}
+
+func (p *profile) writeStages(to *resp.Writer, all []aggregate.Stage) {
+	to.Array(len(all))
+	for _, stage := range all {
+		mark, n := to.Mark(), 2
+		to.Status("Type")
+		to.Status(stage.Name)
+		if p.clock {
+			n++
+			p.time(to, "Time", stage.Took)
+		}
+		to.Status("Results processed")
+		to.Int(int64(stage.Rows))
+		to.SetMap(mark, n)
+	}
+}
+
+// stagesOfSearch are those of FT.SEARCH behind the index. That sorts while it finds, so that has no time of its own.
+func (p *profile) stagesOfSearch(took time.Duration, found int) (all []aggregate.Stage) {
+	shown := min(found, p.offset+p.limit)
+	switch {
+	case p.limit == 0:
+		return append(all, aggregate.Stage{Name: "Counter", Rows: 1})
+	case !p.unranked:
+		all = append(all, aggregate.Stage{Name: "Sorter", Rows: shown})
+	}
+	if !p.noContent {
+		all = append(all, aggregate.Stage{Name: "Loader", Rows: max(0, shown-p.offset), Took: took - p.took})
+	}
+	return all
+}
+
+// scoring are the steps that give documents distances and scores. The index does that, too.
+func (p *profile) scoring(found int) (all []aggregate.Stage) {
+	if len(query.Distances(p.root)) > 0 {
+		all = append(all, aggregate.Stage{Name: "Metrics Applier", Rows: found})
+	}
+	if p.scores || p.isSearch && p.sortBy == "" && !p.unranked && p.limit > 0 {
+		all = append(all, aggregate.Stage{Name: "Scorer", Rows: found})
+		if p.scorer == "BM25STD.NORM" {
+			all = append(all, aggregate.Stage{Name: "Score Max Normalizer", Rows: found})
+		}
+	}
+	return all
+}
+
+// time writes a duration in milliseconds.
+func (p *profile) time(to *resp.Writer, name string, d time.Duration) {
+	to.Status(name)
+	to.HumanDouble(expression.AppendNumber(nil, float64(d.Microseconds())/1000))
+}
+
+// part writes what a part of the query has done.
+func (p *profile) part(to *resp.Writer, of *search.Profile) {
+	mark, n := to.Mark(), 0
+	field := func(name string) *resp.Writer {
+		to.Status(name)
+		n++
+		return to
+	}
+	field("Type").Status(of.Kind)
+	kind := kindOfUnion(of)
+	if kind != "" {
+		field("Query type").Status(kind)
+	}
+	if of.Term != "" {
+		field("Term").BulkString(of.Term)
+	}
+	missing, isMissing := of.Of.(*query.Missing)
+	if isMissing {
+		field("Field").BulkString(p.schemaField(missing.Field).Name)
+	}
+	if p.clock {
+		n++
+		p.time(to, "Time", of.Took)
+	}
+	field("Number of reading operations").Int(int64(of.Found))
+	if of.Mode != "" {
+		field("Vector search mode").Status(of.Mode)
+	}
+	switch {
+	case of.Term != "":
+		field("Estimated number of matches").Int(int64(of.Size))
+	case isMissing:
+		field("Estimated number of matches").Int(int64(of.Found))
+	case len(of.Parts) == 1 && of.Kind != "UNION":
+		field("Child iterator")
+		p.part(to, &of.Parts[0])
+	case p.limited && kind != "" && kind != "UNION":
+		field("Child iterators").Status("The number of iterators in the union is " + strconv.Itoa(len(of.Parts)))
+	case len(of.Parts) > 0:
+		field("Child iterators").Array(len(of.Parts))
+		for i := range of.Parts {
+			p.part(to, &of.Parts[i])
+		}
+	}
+	to.SetMap(mark, n)
+}
+
+// kindOfUnion says what the words of a union have in common.
+func kindOfUnion(of *search.Profile) string {
+	if of.Kind != "UNION" {
+		return ""
+	}
+	switch n := of.Of.(type) {
+	case *query.Tags:
+		return "TAG"
+	case *query.Affix: // also of *a and *a*, as in Redis
+		return "PREFIX - " + n.Text
+	case *query.Fuzzy:
+		return "FUZZY - " + n.Text
+	case *query.Pattern:
+		return "WILDCARD - " + n.Text
+	}
+	return "UNION"
+}

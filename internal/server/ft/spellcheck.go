@@ -1,0 +1,222 @@
+package ft
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+)
+
+// spelling is what FT.SPELLCHECK asks for.
+type spelling struct {
+	*searchLimits
+	root     query.Node
+	distance int
+	include  [][]string         // dictionaries with words that may have been meant, in order
+	exclude  [][]string         // those with words that are right
+	named    map[[2]string]bool // the kinds and names of these dictionaries: to repeat one changes nothing
+	dialect  int
+
+	// counted says that scores are numbers of documents, and not their shares; then the reply has the number of all,
+	// and also words that documents have.
+	counted   bool
+	documents int
+}
+
+// mostDistance is in how many letters a word and what was meant can differ.
+const mostDistance = 4
+
+// spellcheck is FT.SPELLCHECK index query [DISTANCE n] [TERMS INCLUDE|EXCLUDE dictionary] ... [FULLSCOREINFO]
+// [PARAMS n name value ...] [DIALECT n].
+func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 3 {
+		wrongArity(c)
+		return
+	}
+	if s.spread(session, c, s.spellcheckAll, s.spellcheckPart) {
+		return
+	}
+	ix := s.open(c, 1)
+	if ix == nil {
+		return
+	}
+	e := ix.answering()
+	sp, err := s.understandSpelling(e, c.Args[2:])
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	sp.counted = slices.ContainsFunc(c.Args[3:], func(arg []byte) bool { return command.Fold(arg, "fullscoreinfo") })
+	ix.used(s.Space.Now())
+	ix.dialects.Or(1 << sp.dialect)
+	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
+		sp.documents = e.core.Documents()
+		sp.reply(sp.correct(e.core), to)
+	})
+}
+
+// correction says which words may have been meant by one in some fields, and whether documents have the word itself.
+type correction func(word string, fields []int) (found []search.Correction, known bool)
+
+// correct is the correction by the words of an index.
+func (sp *spelling) correct(core *search.Index) correction {
+	return func(word string, fields []int) ([]search.Correction, bool) {
+		return core.Correct(word, fields, sp.distance, sp.include)
+	}
+}
+
+func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error) {
+	o := query.Options{Schema: e.schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, StopWords: true}
+	sp := &spelling{searchLimits: s.searchLimits(), distance: 1, named: map[[2]string]bool{}}
+	var withParams request
+	for a := readFrom(args, 1); a.Left() > 0; {
+		arg := a.Next()
+		more := args[a.At:]
+		var err error
+		switch {
+		case command.Fold(arg, "params"):
+			err = withParams.readParams(a)
+			o.Params = withParams.Params
+		case command.Fold(arg, "distance"):
+			n, ok := int64(0), false
+			if len(more) > 0 {
+				n, ok = num.ParseInt(more[0])
+			}
+			if !ok || n < 1 || n > mostDistance {
+				return nil, query.Error("bad distance given, distance must be a natural number between 1 to " +
+					strconv.Itoa(mostDistance))
+			}
+			sp.distance = int(n)
+		case command.Fold(arg, "terms"):
+			err = s.readTerms(sp, more)
+		case command.Fold(arg, "dialect"):
+			o.Dialect, err = readDialect(readFrom(more, 0))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	var err error
+	sp.dialect = o.Dialect
+	if !sp.budget.Parse(len(args[0])) {
+		return nil, sp.budget.Err()
+	}
+	sp.root, err = query.Parse(args[0], o)
+	return sp, err
+}
+
+// readTerms reads what stands behind TERMS: INCLUDE or EXCLUDE, and the name of a dictionary.
+func (s *Search) readTerms(sp *spelling, args [][]byte) error {
+	if len(args) < 2 {
+		return query.Error("TERM arg is given but no TERM params comes after")
+	}
+	to, kind := &sp.include, strings.ToUpper(string(args[0]))
+	switch kind {
+	case "INCLUDE":
+	case "EXCLUDE":
+		to = &sp.exclude
+	default:
+		return query.Error("bad format, exclude/include operation was not given")
+	}
+	words := s.dictionaries[string(args[1])]
+	if words == nil {
+		return query.Error("Dict does not exist: " + string(args[1]))
+	}
+	if name := [2]string{kind, string(args[1])}; !sp.named[name] {
+		sp.named[name] = true
+		*to = append(*to, slices.Sorted(maps.Keys(words)))
+	}
+	return nil
+}
+
+// reply replies the words that nobody has written, each with those that may have been meant.
+func (sp *spelling) reply(correct correction, to *resp.Writer) {
+	begin := to.Mark()
+	if to.Proto == 3 {
+		if sp.counted {
+			to.Map(2)
+			to.Status("total_docs")
+			to.Int(int64(sp.documents))
+		} else {
+			to.Map(1)
+		}
+		to.Status("results")
+	}
+	mark, words, late := to.Mark(), 0, false
+	if sp.counted && to.Proto != 3 {
+		to.Int(int64(sp.documents))
+		words++
+	}
+	query.Words(sp.root, func(word string, fields []int) {
+		if late = late || !sp.deadline.IsZero() && time.Now().After(sp.deadline); late {
+			return
+		}
+		if !sp.budget.Reply(len(to.Buf) - begin) {
+			return
+		}
+		for _, d := range sp.exclude {
+			if _, right := slices.BinarySearch(d, word); right {
+				return
+			}
+		}
+		found, known := correct(word, fields)
+		if known && !sp.counted {
+			return
+		}
+		words++
+		sp.replyWord(word, found, known, to)
+	})
+	if !replyFits(&sp.budget, to, begin) {
+		return
+	}
+	if late {
+		to.Buf = to.Buf[:begin]
+		to.Error(errTimeout.Error())
+	} else if to.Proto == 3 {
+		to.SetMap(mark, words)
+	} else {
+		to.SetArray(mark, words)
+	}
+}
+
+// replyWord replies a word, and what may have been meant by it unless documents have it.
+func (sp *spelling) replyWord(word string, found []search.Correction, known bool, to *resp.Writer) {
+	if to.Proto != 3 {
+		to.Array(3)
+		to.Status("TERM")
+	}
+	to.BulkString(word)
+	if known {
+		const text = "term exists in index"
+		if to.Proto == 3 {
+			to.Error(text)
+		} else {
+			to.Status(text)
+		}
+		return
+	}
+	to.Array(len(found))
+	for _, f := range found {
+		if sp.counted {
+			f.Score = math.Round(f.Score * float64(sp.documents))
+		}
+		if to.Proto == 3 {
+			to.Map(1)
+			to.BulkString(f.Text)
+			to.Double(f.Score)
+		} else {
+			to.Array(2)
+			to.Double(f.Score)
+			to.BulkString(f.Text)
+		}
+	}
+}

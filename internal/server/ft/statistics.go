@@ -1,0 +1,304 @@
+package ft
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/search"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/server/engine"
+)
+
+// latestDialect is the newest dialect of queries.
+const latestDialect = 4
+
+// dialects are those in which queries were written: a bit for each.
+type dialects struct{ atomic.Uint32 }
+
+func (d *dialects) have(dialect int) bool { return d.Load()>>dialect&1 != 0 }
+
+// counters count since the server started.
+type counters struct {
+	queries   atomic.Int64
+	reads     atomic.Int64 // of cursors
+	spent     atomic.Int64 // ns until queries and reads had their replies
+	late      atomic.Int64 // searches that ended with an error because their time was over
+	shortened atomic.Int64 // searches that replied a part then
+	refused   atomic.Int64 // searches that ended with an error because memory was short
+	skipped   atomic.Int64 // searches that found nothing because of that
+	truncated atomic.Int64 // searches that reached search-max-prefix-expansions
+	badSyntax atomic.Int64 // queries that could not be parsed
+	badArgs   atomic.Int64 // commands whose other arguments could not
+	revived   atomic.Int64 // documents that took their words from a file
+	relinked  atomic.Int64 // vectors that took their links from a file
+
+	indexing search.Operations
+}
+
+// noted counts a query about an index. Inside the gate.
+func (s *Search) noted(ix *index, dialect int) {
+	ix.used(s.Space.Now())
+	ix.dialects.Or(1 << dialect)
+	s.counters.queries.Add(1)
+}
+
+// noteRefusal counts the error with which a query was refused, by its code.
+func (n *counters) noteRefusal(text string) {
+	switch code, _, _ := strings.Cut(text, " "); code {
+	case "SEARCH_SYNTAX":
+		n.badSyntax.Add(1)
+	case "SEARCH_PARSE_ARGS", "SEARCH_ARG_UNRECOGNIZED":
+		n.badArgs.Add(1)
+	}
+}
+
+// countingRefusals wraps the handler of a query command, and counts the errors that it replies at once.
+func (s *Search) countingRefusals(h engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		from := c.Mark()
+		h(session, c)
+		if len(c.Buf) > from && c.Buf[from] == '-' {
+			s.counters.noteRefusal(string(c.Buf[from+1:]))
+		}
+	}
+}
+
+// Section is a section of INFO.
+type Section struct {
+	Title string
+	Write func(i *infotext.Writer)
+}
+
+// Sections are those that Redis's search module adds to INFO. Monitoring asks for some figures of that module's garbage
+// collector and threads, which are 0 here.
+func (s *Search) Sections() []Section {
+	return []Section{
+		{"search_version", infoVersion},
+		{"search_indexes", s.infoIndexes},
+		{"search_fields_statistics", s.infoFields},
+		{"search_memory", s.infoMemory},
+		{"search_vector_index", s.infoVectors},
+		{"search_cursors", s.infoCursors},
+		{"search_garbage_collector", s.infoGarbage},
+		{"search_queries", s.infoQueries},
+		{"search_warnings_and_errors", s.infoErrors},
+		{"search_coordinator_warnings_and_errors", s.infoCoordinatorErrors},
+		{"search_multi_threading", infoThreads},
+		{"search_dialect_statistics", s.infoDialects},
+		{"search_runtime_configurations", s.infoConfiguration},
+	}
+}
+
+func infoVersion(i *infotext.Writer) {
+	i.Word("search_version", "8.8.0")
+	i.Word("search_redis_version", "8.8.0 - oss")
+}
+
+// infoThreads has the gauges of the module's thread pools, which do not exist here.
+func infoThreads(i *infotext.Writer) {
+	i.Nums(0, "search_uv_threads_running_queries", "search_uv_threads_running_topology_update",
+		"search_active_worker_threads", "search_active_coord_threads", "search_workers_low_priority_pending_jobs",
+		"search_workers_high_priority_pending_jobs", "search_workers_admin_priority_pending_jobs",
+		"search_coord_high_priority_pending_jobs")
+}
+
+func (s *Search) infoIndexes(i *infotext.Writer) {
+	var filled, read, active int64
+	documents := 0
+	for _, ix := range s.indexes {
+		beingFilled, beingRead := ix.newest().scan != nil, ix.running() > 0
+		filled, read = filled+infotext.Flag(beingFilled), read+infotext.Flag(beingRead)
+		active += infotext.Flag(beingFilled || beingRead)
+		documents += ix.answering().core.Documents()
+	}
+	i.Num("search_number_of_indexes", int64(len(s.indexes)))
+	i.Num("search_number_of_active_indexes", active)
+	i.Num("search_number_of_active_indexes_running_queries", read)
+	i.Num("search_number_of_active_indexes_indexing", filled)
+	i.Num("search_total_active_write_threads", min(filled, 1))
+	i.Num("search_total_num_docs_in_indexes", int64(documents))
+	i.Num("search_documents_indexed_by_file", s.counters.revived.Load())
+	i.Num("search_vectors_linked_by_file", s.counters.relinked.Load())
+}
+
+func (s *Search) infoMemory(i *infotext.Writer) {
+	var sum, least, most int64
+	for n, ix := range s.indexes {
+		of := ix.memory()
+		if sum += of.Bytes; n == 0 || of.Bytes < least {
+			least = of.Bytes
+		}
+		most = max(most, of.Bytes)
+	}
+	for _, of := range []struct {
+		name  string
+		bytes int64
+	}{
+		{"search_used_memory_indexes", sum}, {"search_smallest_memory_index", least},
+		{"search_largest_memory_index", most},
+	} {
+		i.Num(of.name, of.bytes)
+		i.Word(of.name+"_human", fmt.Sprint(float64(of.bytes)/(1<<20)))
+	}
+}
+
+func (s *Search) infoVectors(i *infotext.Writer) {
+	var vectors int64
+	for _, ix := range s.indexes {
+		vectors += ix.memory().Vectors
+	}
+	i.Num("search_used_memory_vector_index", vectors)
+	i.Nums(0, "search_hnsw_direct_main_thread_insertions", "search_tiered_index_frontend_buffer_size")
+}
+
+// fieldProperties are the names under which INFO counts fields.
+var fieldProperties = [...]string{
+	"Sortable", "NoIndex", "CaseSensitive", "Flat", "HNSW", "SVS_VAMANA", "SVS_VAMANA_Compressed",
+}
+
+// infoFields tells how many fields of each kind all schemas have, and how indexing them has gone.
+func (s *Search) infoFields(i *infotext.Writer) {
+	for kind := schema.Text; kind <= schema.Vectors; kind++ {
+		var all, failed int
+		var properties [len(fieldProperties)]int
+		for _, ix := range s.indexes {
+			for _, f := range ix.newest().schema.Fields {
+				if f.Kind != kind {
+					continue
+				}
+				all++
+				failed += ix.newest().failures.get(f.Name).count
+				for k, is := range []bool{
+					f.Sortable, f.NoIndex, f.CaseSensitive, f.Vector != nil && f.Vector.Algorithm == "FLAT",
+					f.Vector != nil && f.Vector.Algorithm == "HNSW",
+					f.Vector != nil && f.Vector.Algorithm == "SVS-VAMANA",
+					f.Vector != nil && f.Vector.Compression != "",
+				} {
+					if is {
+						properties[k]++
+					}
+				}
+			}
+		}
+		if all == 0 {
+			continue
+		}
+		name := kindNames[kind]
+		line := fmt.Sprintf("%s%s=%d", name[:1], strings.ToLower(name[1:]), all)
+		for k, n := range properties {
+			if n > 0 {
+				line += fmt.Sprintf(",%s=%d", fieldProperties[k], n)
+			}
+		}
+		i.Word("search_fields_"+strings.ToLower(name), fmt.Sprintf("%s,IndexErrors=%d", line, failed))
+	}
+	for kind := schema.Text; kind <= schema.Vectors; kind++ {
+		name := "search_total_indexing_ops_" + strings.ToLower(kindNames[kind]) + "_fields"
+		i.Num(name, s.counters.indexing[kind].Load())
+	}
+}
+
+func (s *Search) infoCursors(i *infotext.Writer) {
+	idle, all := s.cursors.inAll()
+	i.Num("search_global_idle_user", int64(idle))
+	i.Num("search_global_idle_internal", 0)
+	i.Num("search_global_total_user", int64(all))
+	i.Num("search_global_total_internal", 0)
+}
+
+func (s *Search) infoGarbage(i *infotext.Writer) {
+	dead := 0
+	for _, ix := range s.indexes {
+		dead += ix.newest().core.Stats().Dead
+	}
+	for _, name := range []string{"bytes_collected", "total_cycles", "total_ms_run", "marked_deleted_vectors"} {
+		i.Num("search_gc_"+name, 0)
+	}
+	i.Num("search_gc_total_docs_not_collected", int64(dead))
+}
+
+func (s *Search) infoQueries(i *infotext.Writer) {
+	queries := s.counters.queries.Load()
+	i.Num("search_total_queries_processed", queries)
+	i.Num("search_total_query_commands", queries+s.counters.reads.Load())
+	i.Num("search_total_query_execution_time_ms", s.counters.spent.Load()/int64(time.Millisecond))
+	running := int64(0)
+	for _, ix := range s.indexes {
+		running += ix.running()
+	}
+	i.Num("search_total_active_queries", running)
+}
+
+// running is how many searches of an index run now.
+func (ix *index) running() (n int64) {
+	for _, e := range slices.Concat(ix.former, ix.editions) {
+		n += e.busy.Load()
+	}
+	return n
+}
+
+func (s *Search) infoErrors(i *infotext.Writer) {
+	sum, most, partly := 0, 0, int64(0)
+	for _, ix := range s.indexes {
+		n := ix.newest().failures.get("").count
+		sum, most = sum+n, max(most, n)
+		partly += infotext.Flag(ix.newest().partly != 0)
+	}
+	i.Num("search_errors_indexing_failures", int64(sum))
+	i.Num("search_errors_for_index_with_max_failures", int64(most))
+	i.Num("search_OOM_indexing_failures_indexes_count", partly)
+	ofShard := &s.counters
+	if !s.Cfg.ClusterEnabled {
+		ofShard = new(counters)
+	}
+	infoQueryErrors(i, "search_shard_total_query_", new(counters), ofShard)
+}
+
+// infoCoordinatorErrors has the errors that the node which receives a query finds. Without a cluster these are all.
+func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
+	own := &s.counters
+	if s.Cfg.ClusterEnabled {
+		own = new(counters)
+	}
+	infoQueryErrors(i, "search_coord_total_query_", &s.counters, own)
+}
+
+// infoQueryErrors writes the counters of errors in parsing queries, and of errors and warnings in running them.
+func infoQueryErrors(i *infotext.Writer, prefix string, parsing, running *counters) {
+	i.Num(prefix+"errors_syntax", parsing.badSyntax.Load())
+	i.Num(prefix+"errors_arguments", parsing.badArgs.Load())
+	i.Num(prefix+"errors_timeout", running.late.Load())
+	i.Num(prefix+"warnings_timeout", running.shortened.Load())
+	i.Num(prefix+"errors_oom", running.refused.Load())
+	i.Num(prefix+"errors_unavailable_slots", 0)
+	i.Num(prefix+"warnings_oom", running.skipped.Load())
+	i.Num(prefix+"warnings_max_prefix_expansions", running.truncated.Load())
+	i.Num(prefix+"warnings_asm_inaccurate_results", 0)
+}
+
+// infoDialects tells in which dialects there were queries.
+func (s *Search) infoDialects(i *infotext.Writer) {
+	for d := 1; d <= latestDialect; d++ {
+		met := slices.ContainsFunc(s.indexes, func(ix *index) bool { return ix.dialects.have(d) })
+		i.Num(fmt.Sprintf("search_dialect_%d", d), infotext.Flag(met))
+	}
+}
+
+func (s *Search) infoConfiguration(i *infotext.Writer) {
+	for _, p := range []struct{ name, parameter string }{
+		{"minimal_term_prefix", "min-prefix"}, {"minimal_stem_length", "min-stem-len"},
+		{"maximal_prefix_expansions", "max-prefix-expansions"}, {"query_timeout_ms", "timeout"},
+		{"timeout_policy", "on-timeout"}, {"oom_policy", "on-oom"}, {"cursor_max_idle_time", "cursor-max-idle"},
+		{"max_search_results", "max-search-results"}, {"max_aggregate_results", "max-aggregate-results"},
+		{"min_phonetic_term_length", "min-phonetic-term-len"}, {"bm25std_tanh_factor", "bm25std-tanh-factor"},
+		{"max_doc_table_size", "max-doctablesize"}, {"gc_scan_size", "gc-scan-size"},
+		{"default_scorer", "default-scorer"},
+	} {
+		i.Word("search_"+p.name, s.Cfg.Get("search-" + p.parameter)[0].Value)
+	}
+}

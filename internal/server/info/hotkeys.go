@@ -1,0 +1,302 @@
+package info
+
+import (
+	"math"
+	"slices"
+
+	"vermilion/internal/cluster"
+	"vermilion/internal/command"
+	"vermilion/internal/observe/hotkeys"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/engine"
+)
+
+func (o *Observer) hotkeysHandlers() map[string]engine.Handler {
+	return map[string]engine.Handler{
+		"hotkeys|get":   func(_ *engine.Session, c *command.Ctx) { o.getHotKeys(c) },
+		"hotkeys|help":  hotkeysHelp,
+		"hotkeys|reset": func(_ *engine.Session, c *command.Ctx) { o.resetHotKeys(c) },
+		"hotkeys|start": func(_ *engine.Session, c *command.Ctx) { o.startHotKeys(c) },
+		"hotkeys|stop":  func(_ *engine.Session, c *command.Ctx) { o.stopHotKeys(c) },
+	}
+}
+
+// seeksHotKeys says that a search goes on.
+func (o *Observer) seeksHotKeys(now int64) bool { return o.HotKeys != nil && o.HotKeys.Active(now) }
+
+// startHotKeys is HOTKEYS START METRICS n metric ... [COUNT n] [DURATION seconds] [SAMPLE n] [SLOTS n slot ...].
+func (o *Observer) startHotKeys(c *command.Ctx) {
+	if o.Uses != nil {
+		c.Error("ERR hot keys are tracked all the time: see hotkeys-top-k")
+		return
+	}
+	if o.seeksHotKeys(c.Now()) {
+		c.Error("ERR hotkey tracking session already in progress")
+		return
+	}
+	search := &hotkeys.Search{Options: hotkeys.Options{Count: 10, Sample: 1}, Began: c.Now()}
+	if next, ok := metricArgs(c, &search.Options); ok && o.searchArgs(c, search, next) {
+		o.searchCPU = cpuTimes()[0]
+		o.SeekHotKeys(search)
+		c.OK()
+	}
+}
+
+// metricArgs takes METRICS n metric ..., and says where it ends. If it is wrong, the error is the reply. Metrics that
+// only later versions know are passed over.
+func metricArgs(c *command.Ctx, opt *hotkeys.Options) (next int, ok bool) {
+	if len(c.Args) < 4 || !c.Is(2, "metrics") {
+		c.Error("ERR METRICS parameter is required")
+		return 0, false
+	}
+	n, ok := rangeArg(c, 3, 2, "ERR METRICS count must be > 0 and <= 2")
+	if !ok {
+		return 0, false
+	}
+	next = 4 + n
+	for i := 4; i < min(next, len(c.Args)); i++ {
+		switch {
+		case c.Is(i, "cpu") && opt.CPU:
+			c.Error("ERR METRICS CPU defined more than once!")
+			return 0, false
+		case c.Is(i, "net") && opt.Net:
+			c.Error("ERR METRICS NET defined more than once!")
+			return 0, false
+		case c.Is(i, "cpu"):
+			opt.CPU = true
+		case c.Is(i, "net"):
+			opt.Net = true
+		}
+	}
+	switch {
+	case next > len(c.Args):
+		c.Error("ERR METRICS count does not match number of metric types provided")
+	case !opt.CPU && !opt.Net:
+		c.Error("ERR METRICS no valid metrics passed. Supported: CPU|NET")
+	default:
+		return next, true
+	}
+	return 0, false
+}
+
+// searchArgs takes the options from argument i on. If one is wrong, the error is the reply and ok is false.
+func (o *Observer) searchArgs(c *command.Ctx, search *hotkeys.Search, i int) (ok bool) {
+	for ; i < len(c.Args); i += 2 {
+		n := 0
+		switch more := i+1 < len(c.Args); {
+		case more && c.Is(i, "count"):
+			search.Count, ok = rangeArg(c, i+1, 64, "ERR COUNT must be between 1 and 64")
+		case more && c.Is(i, "duration"):
+			n, ok = rangeArg(c, i+1, 1_000_000, "ERR DURATION must be between 1 and 1000000")
+			search.Ends = search.Began + int64(n)*1000
+		case more && c.Is(i, "sample"):
+			search.Sample, ok = rangeArg(c, i+1, math.MaxInt32, "ERR SAMPLE ratio must be positive")
+		case more && c.Is(i, "slots"):
+			search.Slots, ok = o.searchedSlots(c, i, search.Slots != nil)
+			i += len(search.Slots)
+		default:
+			c.Error(command.ErrSyntax)
+			return false
+		}
+		if !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// searchedSlots takes SLOTS n slot ... from argument i on.
+func (o *Observer) searchedSlots(c *command.Ctx, i int, again bool) (slots []int, ok bool) {
+	switch {
+	case o.Slots == nil:
+		c.Error("ERR SLOTS parameter cannot be used in non-cluster mode")
+		return nil, false
+	case again:
+		c.Error("ERR SLOTS parameter already specified")
+		return nil, false
+	}
+	n, ok := rangeArg(c, i+1, cluster.Slots, "ERR SLOTS count must be between 1 and 16384")
+	if !ok {
+		return nil, false
+	}
+	first := i + 2
+	if first+n > len(c.Args) {
+		c.Error("ERR not enough slot numbers provided")
+		return nil, false
+	}
+	for i := first; i < first+n; i++ {
+		const text = "ERR Invalid or out of range slot"
+		slot, ok := c.IntArgOr(i, text)
+		switch {
+		case !ok:
+			return nil, false
+		case slot < 0 || slot >= cluster.Slots:
+			c.Error(text)
+			return nil, false
+		case o.Slots.Owner[slot] != o.Slots.Self:
+			c.Error("ERR slot " + string(c.Args[i]) + " not handled by this node")
+			return nil, false
+		case slices.Contains(slots, int(slot)):
+			c.Error("ERR duplicate slot number")
+			return nil, false
+		}
+		slots = append(slots, int(slot))
+	}
+	slices.Sort(slots)
+	return slots, true
+}
+
+// rangeArg is argument i, a number from 1 to most; otherwise the error is the reply.
+func rangeArg(c *command.Ctx, i, most int, text string) (n int, ok bool) {
+	v, ok := c.IntArgOr(i, text)
+	if ok && (v < 1 || v > int64(most)) {
+		c.Error(text)
+		return 0, false
+	}
+	return int(v), ok
+}
+
+func (o *Observer) stopHotKeys(c *command.Ctx) {
+	if !o.seeksHotKeys(c.Now()) {
+		c.Null()
+		return
+	}
+	o.HotKeys.Ends = c.Now()
+	o.SeekHotKeys(nil)
+	c.OK()
+}
+
+func (o *Observer) resetHotKeys(c *command.Ctx) {
+	if o.Uses != nil {
+		o.TrackUses(false)
+		c.OK()
+		return
+	}
+	if o.seeksHotKeys(c.Now()) {
+		c.Error("ERR hotkey tracking session in progress, stop tracking first")
+		return
+	}
+	o.SeekHotKeys(nil) // some loops may not have noticed that its time is over
+	o.HotKeys = nil
+	c.OK()
+}
+
+// getHotKeys is HOTKEYS GET: an array, which a proxy can add the results of other nodes to, with a map. With
+// hotkeys-top-k it is as in Valkey, a map for each key.
+func (o *Observer) getHotKeys(c *command.Ctx) {
+	if o.Uses != nil {
+		used := o.Uses.Result(c.Now(), o.Space.Flushes)
+		c.Array(len(used))
+		for _, k := range used {
+			c.Map(3)
+			c.BulkString("key")
+			c.BulkString(k.Name)
+			c.BulkString("db")
+			c.Int(int64(k.DB))
+			c.BulkString("qps")
+			c.Int(k.Times)
+		}
+		return
+	}
+	s := o.HotKeys
+	if s == nil {
+		c.Null()
+		return
+	}
+	active, end := s.Active(c.Now()), s.Ends
+	if active {
+		end = c.Now()
+	}
+	all, selected, sampled := s.Total()
+	c.Array(1)
+	mark, fields := c.Mark(), 0
+	field := func(name string) {
+		c.BulkString(name)
+		fields++
+	}
+	num := func(name string, n int64, shown bool) {
+		if shown {
+			field(name)
+			c.Int(n)
+		}
+	}
+	num("tracking-active", infotext.Flag(active), true)
+	num("sample-ratio", int64(s.Sample), true)
+	field("selected-slots")
+	o.replySlots(c, s.Slots)
+	some, sampling := s.Slots != nil, s.Slots != nil && s.Sample > 1
+	num("sampled-commands-selected-slots-us", sampled.Ns/1000, sampling)
+	num("all-commands-selected-slots-us", selected.Ns/1000, some)
+	num("all-commands-all-slots-us", all.Ns/1000, true)
+	num("net-bytes-sampled-commands-selected-slots", sampled.Bytes, sampling)
+	num("net-bytes-all-commands-selected-slots", selected.Bytes, some)
+	num("net-bytes-all-commands-all-slots", all.Bytes, true)
+	num("collection-start-time-unix-ms", s.Began, true)
+	num("collection-duration-ms", end-s.Began, true)
+	cpu := cpuTimes()[0]
+	num("total-cpu-time-user-ms", (cpu.user - o.searchCPU.user).Milliseconds(), s.CPU)
+	num("total-cpu-time-sys-ms", (cpu.sys - o.searchCPU.sys).Milliseconds(), s.CPU)
+	num("total-net-bytes", sampled.Bytes, s.Net)
+	if s.CPU {
+		field("by-cpu-time-us")
+		replyKeys(c, s.ByTime())
+	}
+	if s.Net {
+		field("by-net-bytes")
+		replyKeys(c, s.ByBytes())
+	}
+	c.SetMap(mark, fields)
+}
+
+// infoHotKeys tells of the search for hot keys, and nothing without one.
+func (o *Observer) infoHotKeys(i *infotext.Writer) {
+	if o.HotKeys != nil {
+		i.Num("hotkeys-tracking-active", infotext.Flag(o.HotKeys.Active(i.Worker.Now)))
+		i.Num("hotkeys-cmd-cpu-time", o.HotKeys.Counting()/1e6)
+	}
+}
+
+func replyKeys(c *command.Ctx, keys []hotkeys.Key) {
+	c.Array(2 * len(keys))
+	for _, k := range keys {
+		c.BulkString(k.Name)
+		c.Int(k.Cost)
+	}
+}
+
+// replySlots replies ranges of ascending slots, those of this node if they are nil: the first and the last slot of
+// each, or the only one.
+func (o *Observer) replySlots(c *command.Ctx, slots []int) {
+	var set cluster.SlotSet
+	for _, slot := range slots {
+		set.Add(slot)
+	}
+	for slot := 0; slots == nil && slot < cluster.Slots; slot++ {
+		if o.Slots == nil || o.Slots.Owner[slot] == o.Slots.Self {
+			set.Add(slot)
+		}
+	}
+	ranges := set.Ranges()
+	c.Array(len(ranges))
+	for _, r := range ranges {
+		if r.From == r.To {
+			c.Array(1)
+			c.Int(int64(r.From))
+			continue
+		}
+		c.Array(2)
+		c.Int(int64(r.From))
+		c.Int(int64(r.To))
+	}
+}
+
+func hotkeysHelp(_ *engine.Session, c *command.Ctx) {
+	c.Help(
+		"START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>] "+
+			"[SLOTS <count> <slot> ...]",
+		"Begin to search for the k keys, 10 if nothing is said, that take most processor time or most bytes of "+
+			"requests and replies. SAMPLE looks at the keys of one in so many commands only.",
+		"STOP", "End the search. GET still shows what it has found.",
+		"GET", "Show what the search has found so far, or, with hotkeys-top-k, the keys used most in the last window.",
+		"RESET", "Forget what the search has found.")
+}

@@ -1,0 +1,89 @@
+package info
+
+import (
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+// While others wait for its slot, a connection gets this long for each step.
+const (
+	httpGrace      = 25 * time.Millisecond // to send its request
+	httpReplyGrace = time.Second           // to read the reply
+)
+
+// httpSlots limits the number of HTTP connections that are served at a time. When all slots are taken, the oldest
+// connection has to finish, so that idle connections cannot keep a health check waiting.
+type httpSlots struct {
+	taken chan struct{} // a semaphore
+
+	mu   sync.Mutex
+	open []httpConn // oldest first; without those that were told to finish
+}
+
+type httpConn struct {
+	conn  net.Conn
+	since time.Time
+}
+
+func newHTTPSlots(n int) *httpSlots { return &httpSlots{taken: make(chan struct{}, n)} }
+
+// acquire waits for a slot for conn.
+func (s *httpSlots) acquire(conn net.Conn) {
+	for patience := s.graceLeft(); !s.take(patience); patience = httpReplyGrace {
+		s.finishOldest()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open = append(s.open, httpConn{conn, time.Now()})
+}
+
+// take takes a slot, and reports whether one became free in time.
+func (s *httpSlots) take(patience time.Duration) bool {
+	select {
+	case s.taken <- struct{}{}:
+		return true
+	default: // a free slot must win over a patience of zero
+	}
+	select {
+	case s.taken <- struct{}{}:
+		return true
+	case <-time.After(patience):
+		return false
+	}
+}
+
+// graceLeft returns how much longer the oldest connection may take to send its request.
+func (s *httpSlots) graceLeft() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.open) == 0 {
+		return 0
+	}
+	return httpGrace - time.Since(s.open[0].since)
+}
+
+// release frees the slot of conn.
+func (s *httpSlots) release(conn net.Conn) {
+	s.mu.Lock()
+	s.open = slices.DeleteFunc(s.open, func(c httpConn) bool { return c.conn == conn })
+	s.mu.Unlock()
+	<-s.taken
+}
+
+// finishOldest stops waiting for the oldest connection. A request that has already arrived is still answered.
+func (s *httpSlots) finishOldest() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.open) == 0 {
+		return
+	}
+	conn := s.open[0].conn
+	s.open = slices.Delete(s.open, 0, 1)
+	// Both calls fail only if the connection has ended.
+	_ = conn.SetWriteDeadline(time.Now().Add(httpReplyGrace))
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.CloseRead()
+	}
+}

@@ -1,0 +1,166 @@
+package info
+
+import (
+	"time"
+
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/master"
+)
+
+// memoryReport is where the memory is. All figures are bytes.
+type memoryReport struct {
+	heldMemory
+	used, peak, startup   int64 // as used_memory counts: data, clients and what the server needed at start
+	clients               int64
+	shared, kept          int64 // what clients are being sent from the keyspace, and what that has for them alone
+	backlog, replicas     int64 // the stream within repl-backlog-size; replicas, and what is kept for slow ones
+	ahead                 int64 // of the master's stream, what waits for the end of a full synchronization
+	overhead, dataset     int64 // what the server needs around the data, and the data
+	notEvictable          int64 // what does not count for maxmemory
+	aofBuffer             int64 // what waits to be written to the append-only file
+	keys                  int
+	dbs                   []dbSize // by index
+	datasetPerc, peakPerc float64
+	bytesPerKey           int64
+}
+
+// memoryNow looks at all of the memory; the gate must be closed.
+func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
+	m.used = o.UsedMemory()
+	m.peak, m.startup = o.PeakMemory(m.used), o.Counters.StartMemory
+	m.overhead = m.startup
+	m.clients, _ = o.ClientMemory()
+	m.shared, m.kept = o.Lent()
+	m.notEvictable = o.NotCountedMemory()
+	if o.Replicas.Count() != 0 {
+		m.replicas = o.ReplicasMemory()
+	}
+	m.backlog = o.Changes.Stream.Memory() - m.replicas
+	o.Replicas.Each(func(r *master.Replica) { // they are clients, too, and counted once
+		m.clients -= r.Memory
+		m.replicas += r.Memory
+	})
+	m.ahead = o.Master.AheadMemory()
+	m.overhead += m.clients + m.backlog + m.replicas + m.ahead
+	if log := o.Persist.AOF.Log; log != nil {
+		m.aofBuffer = int64(log.Stats().BufferLength)
+	}
+	m.dbs = make([]dbSize, 0, o.Space.Databases())
+	for n := range o.Space.Databases() {
+		d := sizeUp(w, o.Space.DB(n))
+		m.keys += d.keys
+		m.overhead += int64(d.keyTables + d.expiryTables)
+		m.dbs = append(m.dbs, d)
+	}
+	m.dataset = max(0, m.used-m.overhead)
+	net := max(1, m.used-m.startup)
+	m.datasetPerc = float64(m.dataset) * 100 / float64(net)
+	m.peakPerc = float64(m.used) * 100 / float64(max(1, m.peak))
+	if m.keys > 0 {
+		m.bytesPerKey = net / int64(m.keys)
+	}
+	if time.Since(o.held.measured) >= heldFor {
+		o.held = measureHeld(o.Space)
+	}
+	m.heldMemory = o.held
+	return m
+}
+
+// heldMemory is what the process has of the system. All figures are bytes.
+type heldMemory struct {
+	measured  time.Time
+	rss       int64 // of the process, as the system sees it
+	resident  int64 // what arenas and heap hold of the system
+	active    int64 // slabs of arenas and spans of the heap
+	allocated int64 // blocks of arenas and objects of the heap
+}
+
+// heldFor is how long a heldMemory is shown again. Many clients ask for INFO whenever they connect. Redis measures
+// these figures as often.
+const heldFor = 100 * time.Millisecond
+
+func measureHeld(space *keyspace.Space) heldMemory {
+	m, h := heldMemory{measured: time.Now()}, engine.ReadHeap()
+	if m.rss, m.resident = residentMemory(); m.rss == 0 {
+		m.resident = space.MappedMemory() + h.Held
+		m.rss = m.resident
+	}
+	// The system gives memory when it is first written to. So there may be less than blocks and objects could take.
+	m.active = min(space.MappedMemory()+h.Spans, m.resident)
+	m.allocated = min(space.UsedMemory()+h.Objects, m.active)
+	return m
+}
+
+// ratio is a/b, 1 if there is no b.
+func ratio(a, b int64) float64 {
+	if b <= 0 {
+		return 1
+	}
+	return float64(a) / float64(b)
+}
+
+func (o *Observer) infoMemory(i *infotext.Writer) {
+	cfg, m := o.Cfg, o.memoryNow(i.Worker)
+	both := func(name string, n int64) {
+		i.Num(name, n)
+		i.Human(name+"_human", n)
+	}
+	both("used_memory", m.used)
+	both("used_memory_rss", m.rss)
+	both("used_memory_peak", m.peak)
+	i.Num("used_memory_peak_time", o.Counters.PeakTime.Load())
+	i.Float("used_memory_peak_perc", m.peakPerc, "%")
+	i.Num("used_memory_overhead", m.overhead)
+	i.Num("used_memory_startup", m.startup)
+	i.Num("used_memory_dataset", m.dataset)
+	i.Float("used_memory_dataset_perc", m.datasetPerc, "%")
+	i.Num("allocator_allocated", m.allocated)
+	i.Num("allocator_active", m.active)
+	i.Num("allocator_resident", m.resident)
+	i.Num("allocator_muzzy", 0) // a state that only jemalloc's pages have
+	both("total_system_memory", o.memory)
+	engine := o.Scripts.Lua
+	code := engine.Memory()
+	i.Nums(code.ScriptsVM, "used_memory_lua", "used_memory_vm_eval")
+	i.Human("used_memory_lua_human", code.ScriptsVM)
+	i.Num("used_memory_scripts_eval", code.Scripts)
+	i.Num("number_of_cached_scripts", int64(engine.Count()))
+	i.Num("number_of_functions", int64(engine.FunctionCount()))
+	i.Num("number_of_libraries", int64(engine.LibraryCount()))
+	i.Num("used_memory_vm_functions", code.FunctionsVM)
+	both("used_memory_vm_total", code.ScriptsVM+code.FunctionsVM)
+	i.Num("used_memory_functions", code.Functions)
+	both("used_memory_scripts", code.Scripts+code.Functions)
+	both("maxmemory", int64(cfg.Maxmemory))
+	i.Word("maxmemory_policy", cfg.MaxmemoryPolicy.String())
+	i.Float("allocator_frag_ratio", ratio(m.active, m.allocated), "")
+	i.Num("allocator_frag_bytes", m.active-m.allocated)
+	i.Float("allocator_rss_ratio", ratio(m.resident, m.active), "")
+	i.Num("allocator_rss_bytes", m.resident-m.active)
+	i.Float("rss_overhead_ratio", ratio(m.rss, m.resident), "")
+	i.Num("rss_overhead_bytes", m.rss-m.resident)
+	i.Float("mem_fragmentation_ratio", ratio(m.rss, m.used), "")
+	i.Num("mem_fragmentation_bytes", m.rss-m.used)
+	i.Num("mem_not_counted_for_evict", m.notEvictable)
+	i.Num("mem_replication_backlog", m.backlog)
+	i.Num("mem_total_replication_buffers", o.Changes.Stream.Memory()+m.ahead)
+	if cfg.Compatibility == config.ValkeyCompatible {
+		i.Num("mem_replicas_repl_buffer", m.ahead)
+	} else {
+		i.Num("mem_replica_full_sync_buffer", m.ahead)
+	}
+	i.Num("mem_clients_slaves", m.replicas)
+	i.Num("mem_clients_normal", m.clients)
+	i.Num("mem_clients_normal_shared", m.shared)
+	i.Num("mem_clients_normal_unshared", m.kept)
+	i.Num("mem_cluster_links", o.Membership.ClusterMemory())
+	i.Num("mem_aof_buffer", m.aofBuffer)
+	i.Word("mem_allocator", config.Allocator)
+	i.Num("mem_overhead_db_hashtable_rehashing", 0) // tables grow by single buckets
+	i.Num("active_defrag_running", 0)
+	i.Num("lazyfree_pending_objects", o.Space.LazyFreePending())
+	i.Num("lazyfreed_objects", o.Space.Totals().LazyFreed)
+}

@@ -1,0 +1,273 @@
+package info
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/textproto"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/observe/latency"
+	"vermilion/internal/observe/metrics"
+	"vermilion/internal/observe/slowlog"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft"
+	"vermilion/internal/server/listen"
+	"vermilion/internal/types"
+	"vermilion/internal/vector/hnsw"
+)
+
+// ListenMetrics opens the port of metrics-port in place of the present one.
+func (o *Observer) ListenMetrics() (err error) {
+	m := &o.metrics
+	m.close()
+	if o.Cfg.MetricsPort == 0 || o.Visitor.Ended {
+		return nil
+	}
+	m.listener, err = net.Listen("tcp", net.JoinHostPort(o.Cfg.MetricsBind, strconv.Itoa(o.Cfg.MetricsPort)))
+	if err != nil {
+		m.listener = nil // an interface that holds a nil pointer is none
+		o.Log.Warningf("Warning: Could not create the listening socket for metrics: %v", err)
+		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (metrics), aborting.", o.Cfg.MetricsPort)}
+	}
+	go o.serveMetrics(m.listener)
+	return nil
+}
+
+func (m *metricsEndpoint) close() {
+	if m.listener != nil {
+		m.listener.Close()
+		m.listener = nil
+	}
+}
+
+// StopMetrics ends the endpoint for good; the caller is outside the gate.
+func (o *Observer) StopMetrics() {
+	_ = o.Look(func(w *keyspace.Worker) { // fails if it has ended before
+		w.CloseGate()
+		defer w.OpenGate()
+		o.metrics.close()
+		o.Visitor.Ended = true
+	})
+}
+
+// serveMetrics answers HTTP requests until the listener is closed. Two paths and a request per connection need no
+// net/http, which would take a megabyte of memory in every server, scraped or not.
+func (o *Observer) serveMetrics(ln net.Listener) {
+	defer crash.Guard()
+	slots := newHTTPSlots(httpMaxConns)
+	for {
+		conn, err := ln.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // no descriptors are left, for now
+			time.Sleep(100 * time.Millisecond)
+			continue
+		}
+		slots.acquire(conn)
+		go func() {
+			defer crash.Guard()
+			o.answerHTTP(conn)
+			slots.release(conn)
+		}()
+	}
+}
+
+func (o *Observer) answerHTTP(conn net.Conn) {
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(httpTimeout))
+	in := textproto.NewReader(bufio.NewReader(io.LimitReader(conn, httpMaxHead)))
+	line, err := in.ReadLine()
+	if err == nil {
+		_, err = in.ReadMIMEHeader()
+	}
+	if err != nil {
+		return
+	}
+	status, body := "405 Method Not Allowed", []byte(nil)
+	if target, ok := strings.CutPrefix(line, "GET "); ok {
+		path, _, _ := strings.Cut(target, " ")
+		path, _, _ = strings.Cut(path, "?")
+		status, body = o.page(path)
+	}
+	conn.SetDeadline(time.Now().Add(httpTimeout))
+	fmt.Fprintf(conn, "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
+		status, len(body), body)
+}
+
+// page is the reply to a request for a path.
+func (o *Observer) page(path string) (status string, body []byte) {
+	const ok, unavailable = "200 OK", "503 Service Unavailable"
+	switch path {
+	case "/metrics":
+		f, err := o.scrape()
+		if err != nil {
+			return unavailable, []byte(err.Error() + "\n")
+		}
+		return ok, f.text()
+	case "/healthz": // it enters the gate, so that a server that is stuck does not answer
+		err := o.Look(func(*keyspace.Worker) {})
+		switch {
+		case err != nil:
+			return unavailable, []byte(err.Error() + "\n")
+		case o.Loading():
+			return unavailable, []byte("loading the dataset in memory\n")
+		}
+		return ok, []byte("ok\n")
+	}
+	return "404 Not Found", []byte("see /metrics and /healthz\n")
+}
+
+// figures are what a scrape takes out of the server while the gate is closed. They become text when it is open again.
+type figures struct {
+	started   time.Time
+	databases int
+	info      infotext.Writer // has written all sections but those about commands, which take longest
+	config    []config.Pair
+	limits    string // client-output-buffer-limit
+	commands  engine.CommandStats
+	tracked   []float64 // percentiles of commands' times to show
+	events    []latency.Event
+	slow      slowlog.Entry // the last one; zero if there is none
+	slowCount int
+	loops     []loopFigures
+	indexes   []ft.Figures
+	vectors   types.VectorTotals
+	found     int64         // hits of searches in vector sets that were repeated,
+	expected  int64         // of so many that there are
+	closed    time.Duration // how long the gate was
+}
+
+// loopFigures show how evenly the event loops are loaded.
+type loopFigures struct{ clients, commands int64 }
+
+// scrape is lookAtFigures, but not so often that commands would feel it.
+func (o *Observer) scrape() (figures, error) {
+	m := &o.metrics
+	m.scraping.Lock()
+	defer m.scraping.Unlock()
+	time.Sleep(time.Until(m.rested))
+	f, err := o.lookAtFigures()
+	m.rested = time.Now().Add(scrapeRest * f.closed)
+	return f, err
+}
+
+func (o *Observer) lookAtFigures() (f figures, err error) {
+	f.started, f.databases = o.Started, o.Space.Databases()
+	err = o.Look(func(w *keyspace.Worker) {
+		w.CloseGate()
+		defer w.OpenGate()
+		began := time.Now()
+		w.Now = o.Space.Now().UnixMilli()
+		f.info.Text = o.Info(w, func(i *Section) bool {
+			return i.Title != "Commandstats" && i.Title != "Latencystats" && i.Title != "Keysizes"
+		})
+		f.commands = o.CommandStats().Clone()
+		if o.Cfg.LatencyTracking {
+			f.tracked = slices.Clone(o.Cfg.LatencyTrackingInfoPercentiles)
+		}
+		f.config = o.Cfg.Get("io-threads", "maxclients", "maxmemory", "repl-backlog-size")
+		f.limits = o.Cfg.Get("client-output-buffer-limit")[0].Value
+		for _, l := range o.Loops {
+			f.loops = append(f.loops, loopFigures{int64(len(l.Sessions)), l.Count.Commands})
+		}
+		f.indexes = o.Indexes.Figures()
+		f.vectors = o.Space.VectorTotals()
+		f.closed = time.Since(began)
+	})
+	f.found, f.expected = o.Space.Recall()
+	f.events = o.Latency.All()
+	f.slowCount = o.Slow.Len()
+	if last := o.Slow.Latest(1); len(last) != 0 {
+		f.slow = last[0]
+	}
+	return f, err
+}
+
+// text is the figures as Prometheus reads them.
+func (f *figures) text() []byte {
+	set := metrics.NewSet()
+	gauge := func(name string, n int64, labels ...string) {
+		set.Add(name, metrics.Gauge, strconv.FormatInt(n, 10), labels...)
+	}
+	seconds := func(name string, d time.Duration, labels ...string) {
+		set.Add(name, metrics.Gauge, strconv.FormatFloat(d.Seconds(), 'g', -1, 64), labels...)
+	}
+	gauge("redis_up", 1)
+	gauge("redis_start_time_seconds", f.started.Unix())
+	infoCommands(&f.info, f.commands, false)
+	infoLatencies(&f.info, f.commands, f.tracked)
+	set.Info(string(f.info.Text), f.databases)
+	for _, p := range f.config {
+		set.Add("redis_config_"+strings.ReplaceAll(p.Name, "-", "_"), metrics.Gauge, p.Value)
+	}
+	for limit := strings.Fields(f.limits); len(limit) >= 4; limit = limit[4:] {
+		set.Add("redis_config_client_output_buffer_limit_bytes", metrics.Gauge, limit[1], "class", limit[0], "limit", "hard")
+		set.Add("redis_config_client_output_buffer_limit_bytes", metrics.Gauge, limit[2], "class", limit[0], "limit", "soft")
+		set.Add("redis_config_client_output_buffer_limit_overcome_seconds", metrics.Gauge, limit[3], "class", limit[0], "limit", "soft")
+	}
+	f.commands.Each(func(row *cmdtable.Row, t *engine.RowStats) {
+		if t.Hist != nil {
+			set.AddHistogram("redis_commands_latencies_usec", distribution(t.Hist), t.Hist.TotalCount(), t.Ns/1000, "cmd", row.FullName())
+		}
+	})
+	for _, e := range f.events {
+		last := e.Samples[len(e.Samples)-1]
+		gauge("redis_latency_spike_last", last.Unix, "event_name", e.Name)
+		seconds("redis_latency_spike_duration_seconds", time.Duration(last.Ms)*time.Millisecond, "event_name", e.Name)
+	}
+	gauge("redis_slowlog_length", int64(f.slowCount))
+	gauge("redis_slowlog_last_id", f.slow.ID)
+	seconds("redis_last_slow_execution_duration_seconds", time.Duration(f.slow.Value)*time.Microsecond)
+	for i, l := range f.loops {
+		gauge("vermilion_event_loop_clients", l.clients, "loop", strconv.Itoa(i))
+		set.Add("vermilion_event_loop_commands_total", metrics.Counter, strconv.FormatInt(l.commands, 10), "loop", strconv.Itoa(i))
+	}
+	for _, ix := range f.indexes {
+		gauge("vermilion_search_documents", int64(ix.Documents), "index", ix.Index)
+		gauge("vermilion_search_index_bytes", ix.Bytes, "index", ix.Index)
+		filled, uses := strconv.FormatFloat(ix.Filled, 'g', 4, 64), strconv.FormatInt(ix.Uses, 10)
+		set.Add("vermilion_search_filled_ratio", metrics.Gauge, filled, "index", ix.Index)
+		set.Add("vermilion_search_uses_total", metrics.Counter, uses, "index", ix.Index)
+		gauge("vermilion_search_documents_not_indexed", int64(ix.NotIndexed), "index", ix.Index)
+		gauge("vermilion_search_index_failed", infotext.Flag(ix.Failed), "index", ix.Index)
+		panics := strconv.FormatInt(ix.Panics, 10)
+		set.Add("vermilion_search_indexing_panics_total", metrics.Counter, panics, "index", ix.Index)
+	}
+	gauge("vermilion_vector_sets", int64(f.vectors.Sets))
+	gauge("vermilion_vector_elements", int64(f.vectors.Elements))
+	gauge("vermilion_vector_graph_bytes", int64(f.vectors.Bytes))
+	gauge("vermilion_vectors_waiting", int64(hnsw.Waiting()))
+	set.Add("vermilion_vector_hits_expected_total", metrics.Counter, strconv.FormatInt(f.expected, 10))
+	set.Add("vermilion_vector_hits_found_total", metrics.Counter, strconv.FormatInt(f.found, 10))
+	seconds("vermilion_scrape_pause_seconds", f.closed)
+	return set.Text()
+}
+
+// metricsEndpoint serves Prometheus by HTTP, on goroutines of its own.
+type metricsEndpoint struct {
+	listener net.Listener // nil: none. Belongs to Start, then to the thread that has closed the gate
+
+	scraping sync.Mutex // held for a scrape; guards
+	rested   time.Time  // when the next one may stop the event loops
+}
+
+// Any program that reaches the port may send requests, so their cost for the server is limited.
+const (
+	httpTimeout  = 10 * time.Second // for the request, and again for the reply
+	httpMaxHead  = 16 << 10         // bytes of a request
+	httpMaxConns = 8                // at a time; see httpSlots. The server's spare descriptors are enough for so many
+	scrapeRest   = 20               // times as long as it has stopped the event loops a scrape leaves them alone
+)

@@ -1,0 +1,210 @@
+package info
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+
+	"vermilion/internal/base/version"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/observe/infotext"
+)
+
+func (o *Observer) infoServer(i *infotext.Writer) {
+	now := time.Now()
+	uptime := int64(now.Sub(o.Started) / time.Second)
+	mode := "redis_mode"
+	if o.Cfg.Compatibility == config.ValkeyCompatible {
+		mode = o.infoValkey(i)
+	} else {
+		i.Word("redis_version", version.Redis)
+	}
+	from := version.Built()
+	i.Word("redis_git_sha1", from.Commit)
+	i.Word("redis_git_dirty", from.Modified)
+	i.Word("redis_build_id", from.Time)
+	i.Word(mode, o.Mode())
+	i.Word("os", o.system)
+	i.Num("arch_bits", strconv.IntSize)
+	i.Word("monotonic_clock", "Go runtime")
+	i.Word("multiplexing_api", multiplexing)
+	i.Word("atomicvar_api", "sync-atomic")
+	i.Word("gcc_version", "0.0.0")
+	i.Num("process_id", int64(o.pid))
+	i.Word("process_supervised", o.supervisor())
+	i.Word("run_id", o.runID)
+	i.Num("tcp_port", int64(o.Cfg.MainPort()))
+	i.Num("server_time_usec", now.UnixMicro())
+	i.Num("uptime_in_seconds", uptime)
+	i.Num("uptime_in_days", uptime/(24*3600))
+	i.Num("hz", int64(o.Cfg.Hz))
+	i.Num("configured_hz", int64(o.Cfg.Hz))
+	i.Num("lru_clock", int64(keyspace.LRUClock(now.UnixMilli())))
+	i.Word("executable", o.execPath)
+	i.Word("config_file", o.Cfg.ConfigFile)
+	i.Num("io_threads_active", infotext.Flag(o.Poll.Sharing()))
+	if o.Cfg.Compatibility == config.ValkeyCompatible {
+		i.Word("availability_zone", o.Cfg.AvailabilityZone)
+	}
+	o.Ports.Listeners(i.Word)
+	if until := o.EndsAt.Load(); until != 0 {
+		i.Num("shutdown_in_milliseconds", until-now.UnixMilli())
+	}
+}
+
+// infoValkey writes which version of Valkey this is, and returns the name of the field that tells the mode.
+func (o *Observer) infoValkey(i *infotext.Writer) (mode string) {
+	i.Word("redis_version", version.ValkeyRedis)
+	i.Word("server_name", "valkey")
+	i.Word("valkey_version", version.Valkey)
+	i.Word("valkey_release_stage", "ga")
+	if o.Cfg.ExtendedRedisCompatibility {
+		return "redis_mode"
+	}
+	return "server_mode"
+}
+
+// infoTLS tells of the certificates in use, above all when they expire.
+func (o *Observer) infoTLS(i *infotext.Writer) {
+	certificates := o.Ports.Certificates()
+	for n, whose := range []string{"server", "client", "ca"} {
+		serial, left := "none", int64(0)
+		if c := certificates[n]; c != nil {
+			serial = fmt.Sprintf("%X", c.SerialNumber.Bytes())
+			left = max(0, int64(time.Until(c.NotAfter)/time.Second))
+		}
+		i.Word("tls_"+whose+"_cert_serial", serial)
+		i.Num("tls_"+whose+"_cert_expires_in_seconds", left)
+	}
+}
+
+// supervisor is the supervisor that the configuration names.
+func (o *Observer) supervisor() string {
+	switch o.Cfg.Supervised {
+	case config.SupervisedSystemd:
+		return "systemd"
+	case config.SupervisedUpstart:
+		return "upstart"
+	case config.SupervisedAuto:
+		if os.Getenv("NOTIFY_SOCKET") != "" {
+			return "systemd"
+		}
+	}
+	return "no"
+}
+
+// infoThreads shows what each event loop has to do.
+func (o *Observer) infoThreads(i *infotext.Writer) {
+	for n, l := range o.Loops {
+		i.Row("io_thread_", n, []string{"clients", "reads", "writes"},
+			int64(len(l.Sessions)), l.Count.Reads, int64(o.Poll.Loops()[n].Stats().Writes))
+	}
+}
+
+// activeTime is for how many milliseconds a client that has sent something counts as active.
+const activeTime = 512
+
+func (o *Observer) infoClients(i *infotext.Writer) {
+	var clients, maxInput, maxOutput, blocked, timed, subscribers, watchers, active, internal int
+	now := time.Now().UnixMilli()
+	for c := range o.AllClients {
+		if c.Internal {
+			internal++
+			continue
+		}
+		clients++
+		maxInput = max(maxInput, c.InputCap)
+		maxOutput = max(maxOutput, c.Backlog)
+		waits := c.Blocked != nil && !c.Blocked.Over // or its reply is on its way
+		if c.Postponed || waits {
+			blocked++
+		}
+		if waits && c.Blocked.Until != 0 {
+			timed++
+		}
+		if c.Subscriber != nil {
+			subscribers++
+		}
+		if c.Watched() != 0 {
+			watchers++
+		}
+		if now-c.LastActive < activeTime {
+			active++
+		}
+	}
+	awaited, awaitedLost, watched := o.Space.Interests()
+	i.Num("connected_clients", int64(clients-o.Replicas.Count()))
+	if o.Cfg.PrioritySubnets != "" {
+		i.Num("connected_priority_clients", o.Ports.Preferred.Load())
+	}
+	i.Num("cluster_connections", o.Membership.ClusterConnections()+int64(internal))
+	i.Num("maxclients", int64(o.Cfg.Maxclients))
+	i.Num("client_recent_max_input_buffer", int64(maxInput))
+	i.Num("client_recent_max_output_buffer", int64(maxOutput))
+	i.Num("blocked_clients", int64(blocked))
+	i.Num("tracking_clients", o.Tracking.Clients.Load())
+	i.Num("pubsub_clients", int64(subscribers))
+	i.Num("watching_clients", int64(watchers))
+	i.Num("clients_in_timeout_table", int64(timed))
+	i.Num("active_clients", int64(active))
+	i.Num("total_watched_keys", int64(watched))
+	i.Num("total_blocking_keys", int64(awaited))
+	i.Num("total_blocking_keys_on_nokey", int64(awaitedLost))
+	if o.Cfg.Compatibility == config.ValkeyCompatible {
+		why, what, ms := o.DescribePause(now)
+		i.Word("paused_reason", why)
+		i.Word("paused_actions", what)
+		i.Num("paused_timeout_milliseconds", ms)
+	}
+}
+
+func (o *Observer) infoReplication(i *infotext.Writer) {
+	if o.IsReplica() {
+		i.Word("role", "slave")
+		o.Master.InfoReplica(i)
+	} else {
+		i.Word("role", "master")
+	}
+	o.Replicas.InfoReplicas(i)
+	o.Replicas.InfoStream(i)
+}
+
+func (o *Observer) infoCPU(i *infotext.Writer) {
+	times := cpuTimes()
+	if main := o.Poll.Loops()[0].Worked(); main != 0 {
+		times = append(times, times[0].share("_main_thread", main))
+	}
+	for _, u := range times {
+		i.Seconds("used_cpu_sys"+u.suffix, u.sys)
+		i.Seconds("used_cpu_user"+u.suffix, u.user)
+	}
+	if o.Cfg.Compatibility != config.ValkeyCompatible {
+		return
+	}
+	for n, l := range o.Poll.Loops() {
+		name := "used_active_time_main_thread"
+		if n != 0 {
+			name = fmt.Sprintf("used_active_time_io_thread_%d", n)
+		}
+		i.Seconds(name, l.Worked())
+	}
+}
+
+// cpuTime is processor time of the process, its children or a thread; suffix is for the names of INFO's fields.
+type cpuTime struct {
+	suffix    string
+	sys, user time.Duration
+}
+
+// share is a part of the processor time, divided as the whole is: what the kernel has done for a thread it tells only
+// that thread.
+func (t cpuTime) share(suffix string, part time.Duration) cpuTime {
+	sys := time.Duration(float64(part) * float64(t.sys) / float64(max(1, t.sys+t.user)))
+	return cpuTime{suffix, sys, part - sys}
+}
+
+func (o *Observer) infoCluster(i *infotext.Writer) {
+	i.Num("cluster_enabled", infotext.Flag(o.Cfg.ClusterEnabled))
+}

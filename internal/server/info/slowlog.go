@@ -1,0 +1,132 @@
+package info
+
+import (
+	"vermilion/internal/command"
+	"vermilion/internal/observe/slowlog"
+	"vermilion/internal/server/engine"
+)
+
+var slowlogHandlers = map[string]engine.Handler{
+	"commandlog|get":   commandlogGet,
+	"commandlog|len":   onLog(func(c *command.Ctx, g *slowlog.Log) { c.Int(int64(g.Len())) }),
+	"commandlog|reset": onLog(emptyLog),
+	"commandlog|help":  commandlogHelp,
+	"slowlog|get":      slowlogGet,
+	"slowlog|len":      func(s *engine.Session, c *command.Ctx) { c.Int(int64(s.Loop.Engine.Slow.Len())) },
+	"slowlog|reset":    func(s *engine.Session, c *command.Ctx) { emptyLog(c, &s.Loop.Engine.Slow) },
+	"slowlog|help":     slowlogHelp,
+}
+
+// logArg is the log that argument i names. If there is none of that name, the error is the reply.
+func logArg(s *engine.Session, c *command.Ctx, i int) *slowlog.Log {
+	e := s.Loop.Engine
+	switch {
+	case c.Is(i, "slow"):
+		return &e.Slow
+	case c.Is(i, "large-request"):
+		return &e.LargeRequests
+	case c.Is(i, "large-reply"):
+		return &e.LargeReplies
+	}
+	c.Error("ERR type should be one of the following: slow, large-request, large-reply")
+	return nil
+}
+
+// onLog makes a handler of a function for the log that the last argument names.
+func onLog(do func(c *command.Ctx, g *slowlog.Log)) engine.Handler {
+	return func(s *engine.Session, c *command.Ctx) {
+		if g := logArg(s, c, 2); g != nil {
+			do(c, g)
+		}
+	}
+}
+
+func emptyLog(c *command.Ctx, g *slowlog.Log) {
+	g.Resize(0)
+	c.OK()
+}
+
+// slowlogGet is SLOWLOG GET [count].
+func slowlogGet(s *engine.Session, c *command.Ctx) {
+	n, ok := int64(10), true
+	switch len(c.Args) {
+	case 2:
+	case 3:
+		n, ok = countArg(c)
+	default:
+		c.WrongSubcommandArity()
+		return
+	}
+	if ok {
+		replyEntries(c, &s.Loop.Engine.Slow, n, s.Loop.Engine.Cfg.OffCpuTracking)
+	}
+}
+
+// commandlogGet is COMMANDLOG GET count type.
+func commandlogGet(s *engine.Session, c *command.Ctx) {
+	n, ok := countArg(c)
+	if !ok {
+		return
+	}
+	if g := logArg(s, c, 3); g != nil {
+		replyEntries(c, g, n, false)
+	}
+}
+
+// countArg is how many entries the third argument asks for, -1 for all. If it is wrong, the error is the reply.
+func countArg(c *command.Ctx) (n int64, ok bool) {
+	const text = "ERR count should be greater than or equal to -1"
+	if n, ok = c.IntArgOr(2, text); ok && n < -1 {
+		c.Error(text)
+		return 0, false
+	}
+	return n, ok
+}
+
+// replyEntries replies the n newest entries of a log, all if n is -1. An entry has 6 fields as in Redis 8.8 or, in
+// full, 8 as in Redis 8.12: clients of before Redis 8.10 lose their place in the reply when an entry has more than 6.
+func replyEntries(c *command.Ctx, g *slowlog.Log, n int64, full bool) {
+	if all := int64(g.Len()); n < 0 || n > all {
+		n = all
+	}
+	fields := 6
+	if full {
+		fields = 8
+	}
+	list := g.Latest(int(n))
+	c.Array(len(list))
+	for i := range list {
+		e := &list[i]
+		c.Array(fields)
+		c.Int(e.ID)
+		c.Int(e.Unix)
+		c.Int(e.Value)
+		c.Array(len(e.Args))
+		for _, a := range e.Args {
+			c.BulkString(a)
+		}
+		c.BulkString(e.Addr)
+		c.BulkString(e.Name)
+		if full {
+			c.Int(int64(e.Argc))
+			c.Int(e.CPU)
+		}
+	}
+}
+
+func slowlogHelp(_ *engine.Session, c *command.Ctx) {
+	c.Help(
+		"GET [<count>]", "Show the newest entries, 10 if no count is given, all with -1. An entry is: number, Unix time, "+
+			"microseconds, command line, the client's address and name; with off-cpu-tracking also the number of "+
+			"arguments and the microseconds in which the command had a CPU, 0 if that is not known.",
+		"LEN", "Count the entries.",
+		"RESET", "Remove all entries.")
+}
+
+func commandlogHelp(_ *engine.Session, c *command.Ctx) {
+	c.Help(
+		"GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)", "Show the newest entries of a log, all with -1. An entry is: "+
+			"number, Unix time, microseconds or bytes, command line, the client's address and name.",
+		"LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)", "Count the entries of a log.",
+		"RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)", "Remove all entries of a log.")
+}

@@ -1,0 +1,292 @@
+package info
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/channels"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/table"
+)
+
+func (o *Observer) infoStats(i *infotext.Writer) {
+	sum, keys := o.Totals(), o.Space.Totals()
+	i.Num("total_connections_received", o.Ports.Received.Load())
+	i.Num("total_commands_processed", sum.Commands)
+	i.Num("instantaneous_ops_per_sec", o.Cron.Rates.Get(engine.RateCommands))
+	replInput, rates := o.Counters.ReplInput.Load(), &o.Cron.Rates
+	i.Num("total_net_input_bytes", sum.NetInput+replInput)
+	i.Num("total_net_output_bytes", sum.NetOutput+sum.ReplOutput)
+	i.Num("total_net_repl_input_bytes", replInput)
+	i.Num("total_net_repl_output_bytes", sum.ReplOutput)
+	i.Float("instantaneous_input_kbps", rates.KBPerSecond(engine.RateInput, engine.RateReplInput), "")
+	i.Float("instantaneous_output_kbps", rates.KBPerSecond(engine.RateOutput, engine.RateReplOutput), "")
+	i.Float("instantaneous_input_repl_kbps", rates.KBPerSecond(engine.RateReplInput), "")
+	i.Float("instantaneous_output_repl_kbps", rates.KBPerSecond(engine.RateReplOutput), "")
+	o.infoRejected(i)
+	i.Num("sync_full", o.Replicas.Full)
+	i.Num("sync_partial_ok", o.Replicas.Partial)
+	i.Num("sync_partial_err", o.Replicas.Refused)
+	if o.Cfg.Compatibility == config.ValkeyCompatible {
+		i.Num("expired_fields", keys.ExpiredElements)
+	} else {
+		i.Num("expired_subkeys", keys.ExpiredElements)
+		i.Num("expired_subkeys_active", keys.ExpiredElementsActive)
+	}
+	i.Num("expired_keys", keys.Expired)
+	i.Num("expired_keys_active", keys.ExpiredActive)
+	i.Float("expired_stale_perc", o.stalePercent(i.Worker), "")
+	i.Num("expired_time_cap_reached_count", keys.ExpireCycleCut)
+	i.Num("expire_cycle_cpu_milliseconds", keys.ActiveExpireNs/1e6)
+	i.Num("evicted_keys", keys.Evicted)
+	i.Num("blessed_keys", int64(o.Space.CountBlessed()))
+	i.Num("evicted_clients", o.Counters.EvictedClients.Load())
+	i.Num("evicted_scripts", o.Scripts.Lua.Evicted())
+	total, current := o.Counters.OverLimit.Times(o.Cfg.Maxmemory > 0 && o.OverMemory() > 0)
+	i.Num("total_eviction_exceeded_time", total.Milliseconds())
+	i.Num("current_eviction_exceeded_time", current.Milliseconds())
+	i.Num("keyspace_hits", keys.Hits)
+	i.Num("keyspace_misses", keys.Misses)
+	i.Num("pubsub_channels", int64(o.Broker.Pubsub.Count(channels.Channel)))
+	i.Num("pubsub_patterns", int64(o.Broker.Pubsub.Count(channels.Pattern)))
+	i.Num("pubsubshard_channels", int64(o.Broker.Pubsub.Count(channels.ShardChannel)))
+	i.Num("latest_fork_usec", o.Persist.StoppedFor.Microseconds()) // the gate was closed while the snapshot began
+	i.Num("total_forks", o.Persist.Snapshots)                      // what Redis would have forked for
+	i.Num("migrate_cached_sockets", o.MigrateSockets.Count())
+	i.Num("slave_expires_tracked_keys", int64(o.Space.OwnExpiries()))
+	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
+		"active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time")
+	i.Num("tracking_total_keys", o.Tracking.Table.Keys.Load())
+	i.Num("tracking_total_items", o.Tracking.Table.Items.Load())
+	i.Num("tracking_total_prefixes", o.Tracking.Prefixes.Count.Load())
+	i.Num("unexpected_error_replies", o.Counters.UnexpectedErrors.Load())
+	i.Num("total_error_replies", sum.Errors)
+	i.Num("dump_payload_sanitizations", o.Payloads.Sanitized.Load())
+	loops := o.PollStats()
+	reads, writes := sum.Reads, int64(loops.Writes)
+	i.Num("total_reads_processed", reads)
+	i.Num("total_writes_processed", writes)
+	if len(o.Loops) == 1 {
+		reads, writes = 0, 0 // there is no other thread
+	}
+	i.Num("io_threaded_reads_processed", reads)
+	i.Num("io_threaded_writes_processed", writes)
+	i.Num("io_threaded_total_prefetch_batches", sum.Prefetches)
+	i.Num("io_threaded_total_prefetch_entries", sum.Prefetched)
+	i.Num("client_query_buffer_limit_disconnections", o.Counters.QueryBufferKills.Load())
+	i.Num("client_output_buffer_limit_disconnections", sum.ObufKills)
+	i.Num("reply_buffer_shrinks", sum.ReplyShrinks)
+	i.Num("reply_buffer_expands", sum.ReplyExpands)
+	o.infoLoops(i, &loops, sum.CommandNs, sum.BusyTurns, sum.Reads)
+	i.Num("avg_pipeline_length_sum", sum.Parsed)
+	i.Num("avg_pipeline_length_cnt", sum.Batches)
+	i.Float("avg_pipeline_length", float64(sum.Parsed)/float64(max(1, sum.Batches)), "")
+	o.infoSlow(i, &sum.Slow)
+	o.infoDenials(i)
+	if o.Conditions.Any(engine.IsChecked) {
+		i.Num("cluster_incompatible_ops", keys.Unclustered)
+	}
+}
+
+func (o *Observer) infoRejected(i *infotext.Writer) {
+	i.Num("rejected_connections", o.Ports.Rejected.Load())
+	if o.Cfg.PrioritySubnets != "" {
+		i.Num("rejected_priority_connections", o.Ports.RejectedPreferred.Load())
+	}
+}
+
+func (o *Observer) infoDenials(i *infotext.Writer) {
+	i.Num("acl_access_denied_auth", o.ACLLog.Denials(acl.DeniedLogin))
+	i.Num("acl_access_denied_cmd", o.ACLLog.Denials(acl.DeniedCommand))
+	i.Num("acl_access_denied_key", o.ACLLog.Denials(acl.DeniedKey))
+	i.Num("acl_access_denied_channel", o.ACLLog.Denials(acl.DeniedChannel))
+	i.Num("acl_access_denied_tls_cert", o.ACLLog.Denials(acl.DeniedCertificate))
+	if o.Cfg.Compatibility == config.ValkeyCompatible {
+		i.Num("acl_access_denied_db", o.ACLLog.Denials(acl.DeniedDatabase))
+	}
+}
+
+// infoSlow tells of the commands that have entered the slow log, which Valkey does not.
+func (o *Observer) infoSlow(i *infotext.Writer, slow *engine.SlowStats) {
+	if o.Cfg.Compatibility == config.ValkeyCompatible {
+		return
+	}
+	i.Num("slowlog_commands_count", slow.Count)
+	i.Float("slowlog_commands_time_ms_max", float64(slow.MaxUs)/1000, "")
+	i.Float("slowlog_commands_time_ms_sum", float64(slow.SumUs)/1000, "")
+}
+
+// infoLoops are the fields about the work of the event loops, all of them together.
+func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs, busyTurns, heard int64) {
+	turns, work := o.Cron.Rates.Get(engine.RateTurns), o.Cron.Rates.Get(engine.RateWork)
+	i.Num("eventloop_cycles", int64(loops.Turns))
+	i.Num("eventloop_duration_sum", loops.Worked.Microseconds())
+	i.Num("eventloop_duration_cmd_sum", commandNs/1000)
+	i.Num("instantaneous_eventloop_cycles_per_sec", turns)
+	i.Num("instantaneous_eventloop_duration_usec", work/max(1, turns))
+	i.Num("eventloop_cycles_with_clients_processing", busyTurns)
+	i.Num("total_client_processing_events", heard)
+}
+
+func (o *Observer) infoDebug(i *infotext.Writer) {
+	sum, lua := o.Totals(), o.Scripts.Lua.Memory()
+	i.Num("eventloop_duration_aof_sum", sum.LogNs/1000)
+	i.Num("eventloop_duration_cron_sum", o.Counters.CronNs.Load()/1000)
+	i.Num("eventloop_duration_max", sum.LongTurn/1000)
+	i.Num("eventloop_cmd_per_cycle_max", sum.FullTurn)
+	for _, name := range []string{"allocator_allocated_lua", "allocator_active_lua", "allocator_resident_lua"} {
+		i.Num(name, lua.ScriptsVM+lua.FunctionsVM) // Go's heap is all one
+	}
+	i.Num("allocator_frag_bytes_lua", 0)
+}
+
+// stalePercent is how many of the keys with an expiry have expired and are still there, estimated from a sample.
+func (o *Observer) stalePercent(w *keyspace.Worker) float64 {
+	if !o.Cron.Stale.Load() {
+		return 0
+	}
+	volatile, stale := 0, 0.0
+	for n := range o.Space.Databases() {
+		d := sizeUp(w, o.Space.DB(n))
+		volatile += d.volatile
+		stale += d.stale
+	}
+	return 100 * stale / float64(max(1, volatile))
+}
+
+func (o *Observer) infoCommandStats(i *infotext.Writer) {
+	infoCommands(i, o.CommandStats(), o.Cfg.Compatibility == config.RedisCompatible)
+}
+
+// infoCommands writes the statistics of each command, with those of the slow log if slow says so.
+func infoCommands(i *infotext.Writer, stats engine.CommandStats, slow bool) {
+	stats.Each(func(row *cmdtable.Row, t *engine.RowStats) {
+		if t.Calls == 0 && t.Failed == 0 && t.Rejected == 0 {
+			return
+		}
+		usec, perCall := t.Ns/1000, 0.0
+		if t.Calls != 0 {
+			perCall = float64(usec) / float64(t.Calls)
+		}
+		text := fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+			t.Calls, usec, perCall, t.Rejected, t.Failed)
+		if s := t.Slow; slow && s.Count != 0 {
+			text += fmt.Sprintf(",slowlog_count=%d,slowlog_time_ms_sum=%.2f,slowlog_time_ms_max=%.2f",
+				s.Count, float64(s.SumUs)/1000, float64(s.MaxUs)/1000)
+		}
+		i.Word("cmdstat_"+row.FullName(), text)
+	})
+}
+
+// safeInfoName takes the characters out of a name that INFO's format needs for itself.
+var safeInfoName = strings.NewReplacer("#", "_", ":", "_", "\n", "_", "\r", "_")
+
+func (o *Observer) infoErrorStats(i *infotext.Writer) {
+	sum := map[string]int64{}
+	for _, l := range o.Loops {
+		for word, n := range l.Errs {
+			sum[word] += n
+		}
+	}
+	for _, word := range slices.Sorted(maps.Keys(sum)) {
+		i.Word("errorstat_"+safeInfoName.Replace(word), fmt.Sprintf("count=%d", sum[word]))
+	}
+}
+
+func (o *Observer) infoLatencyStats(i *infotext.Writer) {
+	if o.Cfg.LatencyTracking {
+		infoLatencies(i, o.CommandStats(), o.Cfg.LatencyTrackingInfoPercentiles)
+	}
+}
+
+func infoLatencies(i *infotext.Writer, stats engine.CommandStats, percentiles []float64) {
+	stats.Each(func(row *cmdtable.Row, t *engine.RowStats) {
+		if t.Hist == nil {
+			return
+		}
+		var list []string
+		for _, p := range percentiles {
+			usec := float64(t.Hist.ValueAtPercentile(p)) / 1000
+			list = append(list, fmt.Sprintf("p%s=%.3f", config.FormatPercentile(p), usec))
+		}
+		i.Word("latency_percentiles_usec_"+row.FullName(), strings.Join(list, ","))
+	})
+}
+
+func (o *Observer) infoKeyspace(i *infotext.Writer) {
+	subexpiry := "subexpiry"
+	if o.Cfg.Compatibility == config.ValkeyCompatible {
+		subexpiry = "keys_with_volatile_items"
+	}
+	for n := range o.Space.Databases() {
+		if d := sizeUp(i.Worker, o.Space.DB(n)); d.keys != 0 {
+			i.Row("db", n, []string{"keys", "expires", "avg_ttl", subexpiry},
+				int64(d.keys), int64(d.volatile), d.averageTTL, int64(o.Space.DB(n).VolatileElements(i.Worker)))
+		}
+	}
+}
+
+// dbSize is what is in a database and what its tables take.
+type dbSize struct {
+	keys, volatile          int
+	keyTables, expiryTables int     // bytes
+	averageTTL              int64   // ms, estimated from a sample of the keys with an expiry if there are many
+	stale                   float64 // keys that have expired, estimated likewise
+}
+
+// ttlSamples is how many keys of each part averageTTL looks at, or at all of a part that has no more.
+const ttlSamples = 8
+
+// sizeUp looks at all tables of a database; the gate must be closed.
+func sizeUp(w *keyspace.Worker, db *keyspace.DB) (d dbSize) {
+	// Parts differ in size, so the samples of each count in proportion.
+	weighted := 0.0
+	db.Tables(func(keys, expires *table.Table, a *arena.Arena) {
+		if keys.Len() == 0 {
+			return
+		}
+		d.keys += keys.Len()
+		d.volatile += expires.Len()
+		d.keyTables += keys.Bytes(a)
+		d.expiryTables += expires.Bytes(a)
+		sum, stale := int64(0), 0
+		add := func(r arena.Ref) {
+			ms, _ := entry.At(a, r).Expiry()
+			sum += max(0, ms-w.Now)
+			if ms < w.Now {
+				stale++
+			}
+		}
+		if expires.Len() > ttlSamples {
+			for range ttlSamples {
+				add(expires.Random(a, w.Rng))
+			}
+			share := float64(expires.Len()) / ttlSamples
+			weighted += float64(sum) * share
+			d.stale += float64(stale) * share
+			return
+		}
+		var refs [ttlSamples]arena.Ref
+		for b := range expires.Buckets() { // few: samples could be the same key again and again
+			for _, r := range expires.Bucket(a, b, refs[:0]) {
+				add(r)
+			}
+		}
+		weighted += float64(sum)
+		d.stale += float64(stale)
+	})
+	if d.volatile > 0 {
+		d.averageTTL = int64(weighted / float64(d.volatile))
+	}
+	return d
+}

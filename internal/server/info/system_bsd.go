@@ -1,0 +1,27 @@
+//go:build darwin || freebsd
+
+package info
+
+import (
+	"runtime"
+
+	"golang.org/x/sys/unix"
+)
+
+const multiplexing = "go-netpoll"
+
+// residentMemory is unknown here.
+func residentMemory() (all, anonymous int64) { return 0, 0 }
+
+// systemMemory is the machine's memory in bytes; 0 if unknown.
+func systemMemory() int64 {
+	name := "hw.physmem"
+	if runtime.GOOS == "darwin" {
+		name = "hw.memsize"
+	}
+	n, err := unix.SysctlUint64(name)
+	if err != nil {
+		return 0
+	}
+	return int64(n)
+}

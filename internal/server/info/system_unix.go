@@ -1,0 +1,30 @@
+//go:build unix
+
+package info
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// systemName is the kernel with its release and the processor.
+func systemName() string {
+	var u unix.Utsname
+	if unix.Uname(&u) != nil {
+		return "unknown"
+	}
+	return unix.ByteSliceToString(u.Sysname[:]) + " " + unix.ByteSliceToString(u.Release[:]) + " " +
+		unix.ByteSliceToString(u.Machine[:])
+}
+
+// cpuTimes are the processor times of this process and of its children that ended.
+func cpuTimes() []cpuTime {
+	return []cpuTime{usage("", unix.RUSAGE_SELF), usage("_children", unix.RUSAGE_CHILDREN)}
+}
+
+func usage(suffix string, who int) cpuTime {
+	var ru unix.Rusage
+	_ = unix.Getrusage(who, &ru) // fails only if who is unknown
+	return cpuTime{suffix, time.Duration(ru.Stime.Nano()), time.Duration(ru.Utime.Nano())}
+}

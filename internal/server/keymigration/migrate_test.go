@@ -1,0 +1,152 @@
+package keymigration_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
+)
+
+// migrateTarget is a server that keys are moved to, and does what a test says.
+type migrateTarget struct {
+	t    testing.TB
+	ln   net.Listener
+	conn *servertest.Client // the last connection
+}
+
+func newMigrateTarget(t testing.TB) *migrateTarget {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	return &migrateTarget{t: t, ln: ln}
+}
+
+// migrate is a command line that moves key k to database db there.
+func (m *migrateTarget) migrate(db int) string {
+	_, port, _ := net.SplitHostPort(m.ln.Addr().String())
+	return fmt.Sprintf("migrate 127.0.0.1 %s k %d 60000 copy", port, db)
+}
+
+func (m *migrateTarget) accept() {
+	m.t.Helper()
+	conn, err := m.ln.Accept()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	m.conn = servertest.NewClient(m.t, conn)
+}
+
+// want reads commands, of which it compares the first two words, and answers each with OK.
+func (m *migrateTarget) want(commands ...string) {
+	m.t.Helper()
+	for _, want := range commands {
+		if v := m.conn.Receive(); v.Elems[0].Str+" "+v.Elems[1].Str != want {
+			m.t.Errorf("got %s, want %s", v, want)
+		}
+		if _, err := io.WriteString(m.conn.Conn, "+OK\r\n"); err != nil {
+			m.t.Error(err)
+		}
+	}
+}
+
+// TestMigrateSocketIsKept: the next command uses it, with SELECT only for another database, and replaces it if it was
+// closed.
+func TestMigrateSocketIsKept(t *testing.T) {
+	ts, target := servertest.Start(t, 2), newMigrateTarget(t)
+	c := ts.Dial()
+	c.Want("set k v", "OK")
+	send := func(db int) { c.Send(servertest.Words(target.migrate(db))...) }
+	done := func() {
+		t.Helper()
+		if v := c.Receive(); v.Str != "OK" {
+			t.Errorf("MIGRATE: %s", v)
+		}
+		if n := c.InfoField("migrate_cached_sockets"); n != "1" {
+			t.Errorf("%s sockets are kept", n)
+		}
+	}
+	send(0)
+	target.accept()
+	target.want("SELECT 0", "RESTORE k")
+	done()
+	send(0)
+	target.want("RESTORE k")
+	done()
+	send(1)
+	target.want("SELECT 1", "RESTORE k")
+	done()
+	target.conn.Conn.Close()
+	send(1)
+	target.accept()
+	target.want("SELECT 1", "RESTORE k")
+	done()
+}
+
+func TestMigrateInClusterMode(t *testing.T) {
+	ts := servertest.StartNode(t, 1)
+	target, c := newMigrateTarget(t), ts.Dial()
+	c.Want("set k v", "OK")
+	c.Send(servertest.Words(target.migrate(0))...)
+	target.accept()
+	target.want("SELECT 0", "RESTORE-ASKING k")
+	if v := c.Receive(); v.Str != "OK" {
+		t.Errorf("MIGRATE: %s", v)
+	}
+}
+
+// TestOthersGoOnDuringMigrate: clients of other loops are served while the target is silent.
+func TestOthersGoOnDuringMigrate(t *testing.T) {
+	ts, target := servertest.Start(t, 2), newMigrateTarget(t)
+	c := ts.Dial()
+	c.Want("set k v", "OK")
+	others := make([]*servertest.Client, 8) // on both loops
+	for i := range others {
+		others[i] = ts.Dial()
+		others[i].Want("ping", "PONG")
+	}
+	c.Send(servertest.Words(target.migrate(0))...)
+	target.accept()
+	served := make(chan error, len(others))
+	for _, o := range others {
+		o.Send("PING")
+		go func() {
+			_, err := o.Reader.Read()
+			served <- err
+		}()
+	}
+	if err := <-served; err != nil {
+		t.Error(err)
+	}
+	target.want("SELECT 0", "RESTORE k")
+	if v := c.Receive(); v.Str != "OK" {
+		t.Errorf("MIGRATE: %s", v)
+	}
+}
+
+// TestMigrateDeletesWhatArrived: a key that the target refuses stays here.
+func TestMigrateDeletesWhatArrived(t *testing.T) {
+	port, err := oracletest.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, target := servertest.Start(t, 1).Dial(), servertest.Start(t, 1).Dial()
+	target.Want(fmt.Sprint("config set bind 127.0.0.1 port ", port), "OK")
+	source.Want("mset a new b new", "OK")
+	target.Want("set b old", "OK")
+	migrate := fmt.Sprintf(`migrate 127.0.0.1 %d "" 0 60000 `, port)
+	source.Want(migrate+"keys a b", "-ERR Target instance replied with error: BUSYKEY Target key name already exists.")
+	source.Want("mget a b", "*[null $new ]")
+	target.Want("mget a b", "*[$new $old ]")
+	source.Want(migrate+"replace keys b", "OK")
+	source.Want("dbsize", "0")
+	target.Want("get b", "new")
+}

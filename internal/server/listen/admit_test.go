@@ -1,0 +1,77 @@
+package listen
+
+import (
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+	"vermilion/internal/net/netpoll"
+)
+
+// TestReservedPlaces has clients connect, p from priority-subnets and n from elsewhere, and leave (-). Capitals are
+// clients that are refused.
+func TestReservedPlaces(t *testing.T) {
+	for _, c := range []struct {
+		subnets  string
+		reserved int
+		clients  string
+		rejected int64 // clients of priority-subnets that are refused
+	}{
+		{"10.0.0.0/8", 2, "nn-nNppPN", 1},
+		{"10.0.0.0/8, ::1", 9, "nNpppPN", 1},
+		{"10.1.2.3 192.0.2.0/24", 2, "ppppPN", 1},
+		{"10.0.0.0/8", 0, "nnnnNP", 1},
+		{"", 2, "nnnnN", 0},
+	} {
+		cfg := &config.Config{Maxclients: 4, MaxclientsReserved: c.reserved, PrioritySubnets: c.subnets}
+		p := &Ports{Cfg: cfg, Log: logfile.New()}
+		p.ApplyLimits(false)
+		var last *netpoll.Info
+		for i, who := range c.clients {
+			from := "192.0.3.1:1"
+			switch who {
+			case '-':
+				p.Left(last)
+				continue
+			case 'p', 'P':
+				from = "[::ffff:10.1.2.3]:1" // as a socket for both kinds of addresses tells it
+			}
+			info := &netpoll.Info{Remote: netip.MustParseAddrPort(from)}
+			if ok, _ := p.Admit(info); ok != (who >= 'a') {
+				t.Fatalf("%+v: client %d was let in: %v", c, i, ok)
+			} else if ok {
+				last = info
+			}
+		}
+		if got := p.RejectedPreferred.Load(); got != c.rejected {
+			t.Errorf("%+v: %d clients of priority-subnets were rejected", c, got)
+		}
+	}
+}
+
+// TestCrowded changes maxclients and maxclients-reserved in either order, until nothing is left for clients outside
+// priority-subnets. One of them gets in nevertheless, and the log tells it once.
+func TestCrowded(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "log")
+	p := &Ports{Cfg: &config.Config{Maxclients: 10, PrioritySubnets: "10.0.0.0/8"}, Log: logfile.New()}
+	p.Log.SetFile(file)
+	for i, c := range []struct{ maxclients, reserved, lines int }{
+		{10, 9, 0}, {10, 10, 1}, {10, 11, 1}, {12, 11, 1}, {11, 11, 2}, {5, 11, 2}, {5, 0, 2}, {1, 0, 2}, {1, 1, 3},
+	} {
+		p.Cfg.Maxclients, p.Cfg.MaxclientsReserved = c.maxclients, c.reserved
+		p.ApplyLimits(false)
+		info := &netpoll.Info{Remote: netip.MustParseAddrPort("192.0.3.1:1")}
+		if ok, _ := p.Admit(info); !ok {
+			t.Errorf("%d: nobody gets in", i)
+		}
+		p.Left(info)
+		text, _ := os.ReadFile(file)
+		if n := strings.Count(string(text), "maxclients-reserved"); n != c.lines {
+			t.Errorf("%d: %d lines in the log, want %d", i, n, c.lines)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package listen
+
+import (
+	"context"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"vermilion/internal/net/resp"
+)
+
+// serve has a function speak with the first client, and returns where that has to connect.
+func serve(t *testing.T, with func(conn net.Conn)) (address string) {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	go func() {
+		conn, err := ln.Accept()
+		if err == nil {
+			defer conn.Close()
+			with(conn)
+		}
+	}()
+	return ln.Addr().String()
+}
+
+var ping = resp.AppendCommand(nil, "PING")
+
+func dialLink(t *testing.T, ctx context.Context, address string, patience time.Duration) *Link {
+	t.Helper()
+	l, err := new(Ports).Dial(ctx, "", address, false, patience)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+// TestLinkGivesUp: a server that does not answer is waited for as long as the link says, and its context lasts.
+func TestLinkGivesUp(t *testing.T) {
+	silent := func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
+	l := dialLink(t, context.Background(), serve(t, silent), time.Minute)
+	l.Patience = time.Millisecond
+	if _, err := l.Ask(ping); !IsTimeout(err) {
+		t.Errorf("after its patience: %v", err)
+	}
+	l = dialLink(t, context.Background(), serve(t, silent), time.Minute)
+	l.Until = time.Now().Add(time.Millisecond)
+	if _, err := l.Ask(ping); !IsTimeout(err) {
+		t.Errorf("when all has to be over: %v", err)
+	}
+	ctx, end := context.WithCancel(context.Background())
+	l = dialLink(t, ctx, serve(t, silent), time.Minute)
+	if err := l.Send(ping); err != nil {
+		t.Fatal(err)
+	}
+	end()
+	if _, err := l.Receive(); err == nil || IsTimeout(err) {
+		t.Errorf("when its context has ended: %v", err)
+	}
+}
+
+// TestLinkWaitsForWhoIsThere: the reply may come much later than a command may take to be sent.
+func TestLinkWaitsForWhoIsThere(t *testing.T) {
+	asked := make(chan struct{})
+	l := dialLink(t, context.Background(), serve(t, func(conn net.Conn) {
+		<-asked
+		_, _ = io.WriteString(conn, "+PONG\r\n")
+		_, _ = io.Copy(io.Discard, conn)
+	}), time.Minute)
+	l.Patience = time.Millisecond
+	there := true
+	l.There = func() bool {
+		if there {
+			close(asked)
+		}
+		was := there
+		there = false
+		return was
+	}
+	if v, err := l.Ask(ping); err != nil || v.Str != "PONG" {
+		t.Errorf("while it is there: %s, %v", v, err)
+	}
+	if _, err := l.Ask(ping); !IsTimeout(err) {
+		t.Errorf("when it is gone: %v", err)
+	}
+}
+
+func TestLinks(t *testing.T) {
+	all := Links{Most: 64}
+	put := func(address string) *Link {
+		conn, _ := net.Pipe()
+		l := &Link{Conn: conn, address: address, release: func() bool { return true }}
+		all.Put(l)
+		return l
+	}
+	closed := func(l *Link) bool { return l.SetDeadline(time.Time{}) != nil }
+
+	first, second := put("a"), put("a")
+	if all.Take("b") != nil || all.Take("a") != second || all.Take("a") != first || all.Take("a") != nil {
+		t.Error("a link is not taken once")
+	}
+	first = put("a")
+	for range all.Most {
+		put("b")
+	}
+	if n := all.Count(); n != int64(all.Most) || !closed(first) {
+		t.Errorf("%d links wait", n)
+	}
+	old := time.Now()
+	for !time.Now().After(old) { // the clock may be coarse
+	}
+	last := put("b")
+	if all.CloseUnused(old); closed(last) || all.Count() != 1 {
+		t.Errorf("%d links are left instead of the last", all.Count())
+	}
+	if all.CloseUnused(time.Now()); !closed(last) || all.Count() != 0 {
+		t.Error("a link outlives its time")
+	}
+}

@@ -1,0 +1,208 @@
+package listen
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/user"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+	"vermilion/internal/net/netpoll"
+)
+
+// Ports is where clients come in: the listeners of port, tls-port and unixsocket, TLS, and the rules for which
+// connections are accepted.
+type Ports struct {
+	Cfg  *config.Config
+	Log  *logfile.Logger
+	poll *netpoll.Poll // nil: nothing listens yet
+
+	Connected atomic.Int64 // clients
+	Preferred atomic.Int64 // those of them that came from priority-subnets
+	Received  atomic.Int64 // connections
+	Rejected  atomic.Int64
+	limits    atomic.Pointer[acceptLimits]
+
+	RejectedPreferred atomic.Int64 // those of Rejected that came from priority-subnets and found no place
+
+	listening sync.Mutex
+	plain     tcpPort // port
+	encrypted tcpPort // tls-port
+	encryption
+}
+
+// ListenError says why the server cannot listen; its text is the last line of the log.
+type ListenError struct{ Text string }
+
+func (e *ListenError) Error() string { return e.Text }
+
+// tcpPort is port or tls-port: a listener for each address of bind.
+type tcpPort struct {
+	number    *int // in the configuration
+	listen    func(network, addr string) (*netpoll.Listener, error)
+	listeners []*netpoll.Listener
+	boundTo   string // bind and port that they stand for, as INFO shows them
+}
+
+// Listen opens the TCP and unix sockets of the configuration.
+func (p *Ports) Listen(poll *netpoll.Poll) error {
+	p.poll = poll
+	if p.configureTLS() != nil {
+		return &ListenError{"Failed to configure TLS. Check logs for more info."}
+	}
+	p.plain = tcpPort{number: &p.Cfg.Port, listen: p.poll.Listen}
+	p.encrypted = tcpPort{number: &p.Cfg.TlsPort, listen: func(network, addr string) (*netpoll.Listener, error) {
+		return p.poll.ListenSecure(network, addr, p.secure)
+	}}
+	if p.bindPort(&p.plain) != nil {
+		return &ListenError{fmt.Sprintf("Failed listening on port %d (TCP), aborting.", p.Cfg.Port)}
+	}
+	if p.bindPort(&p.encrypted) != nil {
+		return &ListenError{fmt.Sprintf("Failed listening on port %d (TLS), aborting.", p.Cfg.TlsPort)}
+	}
+	if path := p.Cfg.Unixsocket; path != "" {
+		_, err := p.poll.ListenUnix(path, os.FileMode(p.Cfg.Unixsocketperm))
+		if err == nil && p.Cfg.Unixsocketgroup != "" {
+			err = giveToGroup(path, p.Cfg.Unixsocketgroup)
+		}
+		if err != nil {
+			return &ListenError{fmt.Sprintf("Failed opening Unix socket: %v", err)}
+		}
+	} else if len(p.plain.listeners)+len(p.encrypted.listeners) == 0 {
+		return &ListenError{"Configured to not listen anywhere, exiting."}
+	}
+	return nil
+}
+
+// giveToGroup makes a group the owner of a file.
+func giveToGroup(path, name string) error {
+	group, err := user.LookupGroup(name)
+	if err != nil {
+		return err
+	}
+	id, err := strconv.Atoi(group.Gid)
+	if err != nil {
+		return fmt.Errorf("group %s: %w", name, err)
+	}
+	return os.Chown(path, -1, id)
+}
+
+// bindPort opens a port's listeners, unless the port is 0.
+func (p *Ports) bindPort(port *tcpPort) (err error) {
+	port.boundTo = p.binding(port)
+	if *port.number != 0 {
+		port.listeners, err = BindAll(p.Log, p.Cfg.Bind, *port.number, port.listen)
+	}
+	return err
+}
+
+// BindAll opens a listener for each address of bind. An address with a leading minus may be one that this host does not
+// have; a family that the system does not know is passed over. On an error nothing stays open.
+func BindAll[L io.Closer](log *logfile.Logger, addrs []string, port int, listen func(network, addr string) (L, error)) (lns []L, err error) {
+	for _, addr := range addrs {
+		host, optional := strings.CutPrefix(addr, "-")
+		network := "tcp4"
+		if strings.Contains(host, ":") {
+			network = "tcp6"
+		}
+		ln, err := listen(network, net.JoinHostPort(host, strconv.Itoa(port)))
+		if err == nil {
+			lns = append(lns, ln)
+			continue
+		}
+		log.Warningf("Warning: Could not create server TCP listening socket %s:%d: %v", host, port, err)
+		if optional && errors.Is(err, syscall.EADDRNOTAVAIL) || unknownFamily(err) {
+			continue
+		}
+		for _, open := range lns {
+			_ = open.Close() // it has accepted no connection
+		}
+		return nil, err
+	}
+	return lns, nil
+}
+
+func (p *tcpPort) close() {
+	for _, ln := range p.listeners {
+		ln.Close()
+	}
+	p.listeners, p.boundTo = nil, ""
+}
+
+// binding is what the listeners of a port depend on.
+func (p *Ports) binding(port *tcpPort) string {
+	var text strings.Builder
+	for _, address := range p.Cfg.Bind {
+		text.WriteString(",bind=" + address)
+	}
+	return fmt.Sprintf("%s,port=%d", &text, *port.number)
+}
+
+// Listeners tells the ways in that are open, as fields of INFO: listener0 and name=tcp,bind=::1,port=6379.
+func (p *Ports) Listeners(field func(name, value string)) {
+	p.listening.Lock()
+	defer p.listening.Unlock()
+	if len(p.plain.listeners) != 0 {
+		field("listener0", "name=tcp"+p.plain.boundTo)
+	}
+	if path := p.Cfg.Unixsocket; path != "" {
+		field("listener1", "name=unix,bind="+path)
+	}
+	if len(p.encrypted.listeners) != 0 {
+		field("listener2", "name=tls"+p.encrypted.boundTo)
+	}
+}
+
+// rebind replaces the listeners whose port or addresses have changed. If it cannot, some are missing, and taking the
+// change back opens the old ones again. All of them have to go first: a new one may need the port of an old one.
+func (p *Ports) rebind(failed string) error {
+	if p.poll == nil {
+		return nil
+	}
+	p.listening.Lock()
+	defer p.listening.Unlock()
+	var changed []*tcpPort
+	for _, port := range []*tcpPort{&p.plain, &p.encrypted} {
+		if port.boundTo != p.binding(port) {
+			port.close()
+			changed = append(changed, port)
+		}
+	}
+	for _, port := range changed {
+		err := p.bindPort(port)
+		if err != nil || len(port.listeners) == 0 && *port.number != 0 && len(p.Cfg.Bind) != 0 {
+			port.boundTo = "" // so that taking the change back opens the old ones
+			return errors.New(failed)
+		}
+	}
+	return nil
+}
+
+// WatchConfig registers what has to happen when parameters change that say where to listen, and how.
+func (p *Ports) WatchConfig() {
+	cfg := p.Cfg
+	cfg.OnChange(func() error { return p.rebind("Failed to bind to specified addresses.") }, "bind")
+	cfg.OnChange(func() error {
+		return p.rebind("Unable to listen on this port. Check server logs.")
+	}, "port")
+	cfg.OnChange(p.configureTLS, "tls-cert-file", "tls-key-file", "tls-key-file-pass",
+		"tls-alt-cert-file", "tls-alt-key-file", "tls-alt-key-file-pass",
+		"tls-client-cert-file", "tls-client-key-file", "tls-client-key-file-pass",
+		"tls-ca-cert-file", "tls-ca-cert-dir", "tls-dh-params-file", "tls-replication", "tls-cluster",
+		"tls-protocols", "tls-ciphers", "tls-ciphersuites", "tls-groups", "tls-prefer-server-ciphers", "tls-session-caching",
+		"tls-session-cache-size", "tls-session-cache-timeout")
+	cfg.OnChange(func() error {
+		if err := p.configureTLS(); err != nil { // the files may have changed while TLS was not in use
+			return err
+		}
+		return p.rebind("Unable to listen on this port. Check server logs.")
+	}, "tls-port")
+}

@@ -1,0 +1,44 @@
+package node
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+
+	"golang.org/x/term"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+)
+
+func itoa(n int) string { return strconv.Itoa(n) }
+
+// logo takes the mode, the port and the process id. Tools look for the "PID: " at its end of line.
+const logo = `
+      ,--------.
+    ,'  ,----.  '.       Vermilion, behaving as Redis %s, 64 bit
+   /   /      \   \
+  |   |   /\   |   |     Running in %s mode
+  |   |   \/   |   |     Port: %d
+   \   \      /   /      PID: %d
+    '.  '----'  ,'
+      '--------'
+
+`
+
+// showLogo prints the logo to a terminal, or always with always-show-logo; else the log gets one line.
+func (n *node) showLogo() {
+	mode := "standalone"
+	switch {
+	case n.startCfg.ClusterEnabled:
+		mode = "cluster"
+	case n.startCfg.Sentinel:
+		mode = "sentinel"
+	}
+	terminal := n.startCfg.Logfile == "" && !n.startCfg.SyslogEnabled && term.IsTerminal(int(os.Stdout.Fd()))
+	if !terminal && !n.startCfg.AlwaysShowLogo {
+		n.log.Noticef("Running mode=%s, port=%d.", mode, n.startCfg.MainPort())
+		return
+	}
+	n.log.Raw(logfile.Notice, fmt.Sprintf(logo, config.RedisVersion, mode, n.startCfg.MainPort(), os.Getpid()))
+}

@@ -1,0 +1,173 @@
+package node
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/process"
+	"vermilion/internal/base/version"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/config"
+	"vermilion/internal/server/sentinelserver"
+)
+
+// Main runs redis-server with a command line, the program's name first, and returns the exit status.
+func Main(args []string) int {
+	if len(args) == 2 {
+		if status, done := answer(args); done {
+			return status
+		}
+	}
+	log := logfile.New()
+	log.SetRole('C')
+	stdin := &recorder{from: os.Stdin}
+	dir, _ := os.Getwd() // only for a daemon, which then starts in the root
+	detached := process.Detached()
+	names := renames{all: cmdtable.ServerTable()}
+	if config.IsSentinel(args) {
+		names.all = cmdtable.SentinelTable()
+	}
+	names.table = names.all
+	var declared []acl.Declaration
+	cfg, err := config.Load(args, config.Host{
+		Stdin:         stdin,
+		RenameCommand: names.add,
+		ACL: func(words []string) (int, error) {
+			d, bad, err := acl.Declare(declared, words)
+			if err == nil {
+				declared = append(declared, d)
+			}
+			return bad, err
+		},
+		Warn: func(c *config.Config, text string) {
+			log.SetFile(c.Logfile)
+			log.Warningf("%s", text)
+		},
+		Umask: fs.FileMode(process.Umask()),
+	})
+	if err != nil {
+		return refused(log, err)
+	}
+	useLog(log, cfg)
+	n := &node{cfg: cfg, log: log, name: filepath.Base(args[0]), commands: names.table, users: declared}
+	if cfg.Sentinel {
+		log.SetRole(cfg.LogRole())
+		if n.sentinel, err = sentinelserver.New(cfg, log); err != nil {
+			return refused(log, err)
+		}
+	}
+	n.supervisor = process.Supervise(supervisors[cfg.Supervised], log)
+	if cfg.Daemonize && n.supervisor == process.NoSupervisor && !detached {
+		if _, err := process.Daemonize(args, dir, stdin.buf.Bytes()); err != nil {
+			log.Warningf("Can't run in the background: %v", err)
+			return 1
+		}
+		return 0
+	}
+	log.CatchStderr()
+	n.announce(len(args) == 1)
+	return n.run()
+}
+
+// renames collects the rename-command lines.
+type renames struct {
+	all   *cmdtable.Table // by their own names
+	pairs [][2]string
+	table *cmdtable.Table
+}
+
+func (r *renames) add(from, to string) error {
+	r.pairs = append(r.pairs, [2]string{from, to})
+	table, err := r.all.Renamed(r.pairs)
+	switch err {
+	case nil:
+		r.table = table
+		return nil
+	case cmdtable.ErrRenameUnknown:
+		return config.ErrNoSuchCommand
+	default:
+		return config.ErrCommandExists
+	}
+}
+
+var supervisors = map[config.Supervised]process.Supervisor{
+	config.SupervisedNo:      process.NoSupervisor,
+	config.SupervisedAuto:    process.AnySupervisor,
+	config.SupervisedSystemd: process.Systemd,
+	config.SupervisedUpstart: process.Upstart,
+}
+
+// answer handles the command lines that start no server.
+func answer(args []string) (status int, done bool) {
+	switch args[1] {
+	case "-v", "--version":
+		from := version.Built()
+		fmt.Printf("Redis server v=%s sha=%s:%s malloc=%s bits=64 build=%s\n",
+			version.Redis, from.Commit, from.Modified, config.Allocator, from.Time)
+		return 0, true
+	case "-h", "--help":
+		fmt.Fprint(os.Stderr, usage)
+		return 1, true
+	case "--test-memory":
+		fmt.Fprint(os.Stderr, "Please specify the amount of memory to test in megabytes.\n"+
+			"Example: ./redis-server --test-memory 4096\n\n")
+		return 1, true
+	case "--check-system":
+		return checkSystem(os.Stdout), true
+	}
+	return 0, false
+}
+
+const usage = `Usage: ./redis-server [/path/to/redis.conf] [options] [-]
+       ./redis-server -              reads the configuration from standard input
+       ./redis-server -v or --version
+       ./redis-server -h or --help
+       ./redis-server --check-system
+
+Every parameter of the configuration file is an option too and overrides the file:
+       ./redis-server --port 7777
+       ./redis-server /etc/redis/6379.conf --loglevel verbose
+       echo 'maxmemory 128mb' | ./redis-server -
+`
+
+// refused reports a configuration that cannot be used.
+func refused(log *logfile.Logger, err error) int {
+	var file *config.FileError
+	if errors.As(err, &file) {
+		fmt.Fprint(os.Stderr, file.Report())
+	} else {
+		log.Warningf("%v", err)
+	}
+	return 1
+}
+
+func useLog(log *logfile.Logger, cfg *config.Config) {
+	log.SetFile(cfg.Logfile)
+	log.SetLevel(logfile.Level(cfg.Loglevel))
+	log.SetFormat(logfile.Format(cfg.LogFormat), logfile.Stamp(cfg.LogTimestampFormat))
+	log.SetValkey(cfg.Compatibility == config.ValkeyCompatible)
+	if cfg.SyslogEnabled {
+		if err := log.SetSyslog(cfg.SyslogIdent, int(cfg.SyslogFacility)); err != nil {
+			log.Warningf("Can't log to syslog: %v", err)
+		}
+	}
+}
+
+// recorder remembers what was read, for a daemon that must read it again.
+type recorder struct {
+	from io.Reader
+	buf  bytes.Buffer
+}
+
+func (r *recorder) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.buf.Write(p[:n])
+	return n, err
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+)
+
+// check is one property of the system that an operator should know of.
+type check struct {
+	name    string
+	warning func(cfg *config.Config) string // "" if all is well
+}
+
+// There is no check of vm.overcommit_memory: nothing here forks, and reserved address space is not counted.
+var checks = []check{
+	{"somaxconn", func(cfg *config.Config) string {
+		limit, ok := readNumber("/proc/sys/net/core/somaxconn")
+		if !ok || limit >= cfg.TcpBacklog {
+			return ""
+		}
+		return fmt.Sprintf("The TCP backlog setting of %d cannot be enforced because /proc/sys/net/core/somaxconn is set to "+
+			"the lower value of %d.", cfg.TcpBacklog, limit)
+	}},
+	{"THP", func(*config.Config) string {
+		b, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
+		if err != nil || !strings.Contains(string(b), "[always]") {
+			return ""
+		}
+		return "Transparent huge pages are enabled for all memory. The data of this server is excluded from them, its " +
+			"other memory may grow by some MiB. To change it: echo madvise > /sys/kernel/mm/transparent_hugepage/enabled"
+	}},
+}
+
+func readNumber(path string) (int, bool) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return 0, false
+	}
+	n, err := strconv.Atoi(strings.TrimSpace(string(b)))
+	return n, err == nil
+}
+
+func warnAboutSystem(log *logfile.Logger, cfg *config.Config) {
+	for _, c := range checks {
+		if text := c.warning(cfg); text != "" {
+			log.Warningf("WARNING: %s", text)
+		}
+	}
+}
+
+// checkSystem is --check-system: 0 if nothing is wrong.
+func checkSystem(out io.Writer) (status int) {
+	cfg := config.Defaults()
+	for _, c := range checks {
+		text := c.warning(cfg)
+		if text == "" {
+			fmt.Fprintf(out, "[%s]...OK\n", c.name)
+			continue
+		}
+		fmt.Fprintf(out, "[%s]...WARNING:\n%s\n", c.name, text)
+		status = 1
+	}
+	return status
+}

@@ -1,0 +1,184 @@
+package propagate
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/aof"
+	"vermilion/internal/testutil/faulty"
+)
+
+// begin makes a log that goes to an append-only file and to replicas. read returns what each has got.
+func begin(t *testing.T) (l *Log, w *keyspace.Worker, read func() (file, stream string)) {
+	t.Helper()
+	space, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 1, Config: config.Defaults()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w = space.NewWorker()
+	t.Cleanup(func() {
+		w.CloseGate()
+		space.Release(w)
+	})
+	disk := faulty.New(1)
+	set := aof.NewSet(aof.Options{FS: disk, DirName: "d", FileName: "a", Logf: func(logfile.Level, string, ...any) {}})
+	file, err := set.Open(aof.LogOptions{Now: time.Now()}, false, func(fsys.File) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	l = New(space, 1<<20)
+	l.Stream.Begin()
+	l.Hook()
+	l.WriteTo(file)
+	reader := l.Stream.FollowEnd()
+	return l, w, func() (string, string) {
+		if err := file.Close(); err != nil {
+			t.Fatal(err)
+		}
+		f, err := disk.OpenFile("d/a.1.incr.aof", os.O_RDONLY, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		return commands(t, f), commands(t, bytes.NewReader(reader.AppendTo(nil, 1<<20)))
+	}
+}
+
+// commands returns what a log has, with a bar between two commands.
+func commands(t *testing.T, log io.Reader) string {
+	t.Helper()
+	var lines []string
+	for r := resp.NewReader(log); ; {
+		v, err := r.Read()
+		if err == io.EOF {
+			return strings.Join(lines, "|")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		var words []string
+		for _, e := range v.Elems {
+			words = append(words, e.Str)
+		}
+		lines = append(lines, strings.Join(words, " "))
+	}
+}
+
+func words(line string) (argv [][]byte) { return bytes.Fields([]byte(line)) }
+
+// TestFollowersGetTheirChanges: the file and the replicas get each change once, in order, in its database, and in one
+// transaction what changes together. Some changes are for one of them only.
+func TestFollowersGetTheirChanges(t *testing.T) {
+	l, w, read := begin(t)
+	log := func(to keyspace.Followers, db int, line string) {
+		w.LogTo = to
+		w.Log(db, words(line)...)
+		w.LogTo = keyspace.Everybody
+	}
+	log(keyspace.Everybody, 0, "SET a 1")
+	log(keyspace.Everybody, 0, "SET a 2")
+	log(keyspace.Everybody, 3, "SET b 1")
+	w.BeginUnit()
+	log(keyspace.Everybody, 2, "SET c 1")
+	log(keyspace.OnlyFile, 2, "SET file 1")
+	log(keyspace.OnlyReplicas, 4, "SET replicas 1")
+	w.EndUnit()
+	log(keyspace.OnlyReplicas, 4, "SET replicas 2")
+	log(keyspace.OnlyFile, 4, "SET file 2")
+	l.Replicate(-1, words("PING")...)
+	log(keyspace.Everybody, 4, "SET d 1")
+
+	if reach := l.Reach(); reach.Stream != l.Stream.State().Offset || reach.File == 0 {
+		t.Errorf("%+v, and the stream has %d bytes", reach, l.Stream.State().Offset)
+	}
+	const begin = "SELECT 0|SET a 1|SET a 2|SELECT 3|SET b 1|MULTI|SELECT 2|SET c 1|"
+	file, stream := read()
+	if want := begin + "SET file 1|EXEC|SELECT 4|SET file 2|SET d 1"; file != want {
+		t.Errorf("the file has\n%s, want\n%s", file, want)
+	}
+	if want := begin + "SELECT 4|SET replicas 1|EXEC|SET replicas 2|PING|SET d 1"; stream != want {
+		t.Errorf("the stream has\n%s, want\n%s", stream, want)
+	}
+}
+
+// TestNewFileSelectsItsDatabase: a file that begins while there are changes names their database first. What changes
+// while there is no file, or while another master makes the stream, is not in it.
+func TestNewFileSelectsItsDatabase(t *testing.T) {
+	l, w, read := begin(t)
+	file := l.File.to.(*aof.Log)
+	w.Log(5, words("SET a 1")...)
+	l.WriteTo(nil)
+	w.Log(5, words("SET b 1")...)
+	l.WriteTo(file)
+	l.FeedOwn(false) // a replica's stream is made of its master's bytes
+	w.Log(5, words("SET c 1")...)
+	got, stream := read()
+	if want := "SELECT 5|SET a 1|SELECT 5|SET c 1"; got != want {
+		t.Errorf("the file has %s, want %s", got, want)
+	}
+	if want := "SELECT 5|SET a 1|SET b 1"; stream != want {
+		t.Errorf("the stream has %s, want %s", stream, want)
+	}
+}
+
+// text is a receiver that keeps all.
+type text struct{ bytes.Buffer }
+
+func (t *text) Append(unit []byte) int64 {
+	t.Write(unit)
+	return int64(t.Len())
+}
+
+// TestFilterBySomeKeys: a follower that wants the changes of some keys gets these alone, each in its database, and no
+// transaction without one. When it has left it gets nothing.
+func TestFilterBySomeKeys(t *testing.T) {
+	l, w, _ := begin(t)
+	var got text
+	f := Follower{Wants: func(_ keyspace.Followers, command []byte) bool {
+		return bytes.Contains(command, []byte("\r\nmine"))
+	}}
+	l.Follow(&f, &got)
+	unit := func(lines ...string) {
+		w.BeginUnit()
+		for db, line := range lines {
+			w.Log(db, words(line)...)
+		}
+		w.EndUnit()
+	}
+	unit("SET mine:1 1")
+	unit("SET other:1 1")
+	unit("SET other:1 2", "SET mine:1 2", "SET mine:2 2", "SET other:2 2")
+	unit("SET other:1 3", "SET other:2 3")
+	unit("SET other:1 4", "SET other:2 4", "SET mine:1 4")
+	if f.End.Load() != int64(got.Len()) {
+		t.Errorf("the follower stands at %d, and has %d bytes", f.End.Load(), got.Len())
+	}
+	l.Follow(&f, nil)
+	unit("SET mine:1 5")
+	const want = "SELECT 0|SET mine:1 1|MULTI|SELECT 1|SET mine:1 2|SELECT 2|SET mine:2 2|EXEC|MULTI|SET mine:1 4|EXEC"
+	if got := commands(t, &got); got != want {
+		t.Errorf("got\n%s, want\n%s", got, want)
+	}
+}
+
+// CLUSTER SLOT-STATS charges a slot for the bytes that replicas get. A SELECT belongs to no slot.
+func TestFedBytesExcludeSelect(t *testing.T) {
+	l, w, _ := begin(t)
+	w.Enter()
+	defer w.Leave()
+	argv := words("SET k v")
+	l.record(w, 0, argv...)
+	l.record(w, 1, argv...)
+	if want := int64(2 * len(resp.AppendCommandArgs(nil, argv))); w.Record.Fed != want {
+		t.Errorf("%d bytes, want %d", w.Record.Fed, want)
+	}
+}

@@ -1,0 +1,195 @@
+package replica
+
+import (
+	"strings"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/master"
+)
+
+// failoverCommand is FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]; it runs with the gate closed.
+func (u *Upstream) failoverCommand(s *engine.Session, c *command.Ctx) {
+	if u.Cfg.ClusterEnabled {
+		c.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
+		return
+	}
+	if len(c.Args) == 2 && c.Is(1, "abort") {
+		if u.replicas.Failover.State == master.NoFailover {
+			c.Error("ERR No failover in progress.")
+			return
+		}
+		u.abortFailover(c.W, "Failover manually aborted")
+		c.OK()
+		return
+	}
+	f, ok := failoverArgs(c)
+	if !ok {
+		return
+	}
+	if text := u.refuseFailover(&f); text != "" {
+		c.Error(text)
+		return
+	}
+	if f.Host != "" {
+		u.Log.Noticef("FAILOVER requested to %s:%d.", f.Host, f.Port)
+	} else {
+		u.Log.Noticef("FAILOVER requested to any replica.")
+	}
+	f.State = master.FailoverWaits
+	u.replicas.Failover = f
+	u.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.UntilEnded)
+	c.OK()
+}
+
+// failoverArgs parses the command line; if that can't be, the error is the reply and ok is false.
+func failoverArgs(c *command.Ctx) (f master.Failover, ok bool) {
+	for i := 1; i < len(c.Args); i++ {
+		left := len(c.Args) - 1 - i
+		switch {
+		case c.Is(i, "timeout") && left >= 1 && f.Until == 0:
+			ms, ok := c.IntArg(i + 1)
+			if !ok {
+				return f, false
+			}
+			if ms <= 0 {
+				c.Error("ERR FAILOVER timeout must be greater than 0")
+				return f, false
+			}
+			f.Until = c.Now() + ms
+			i++
+		case c.Is(i, "to") && left >= 2 && f.Host == "":
+			port, ok := c.IntArg(i + 2)
+			if !ok {
+				return f, false
+			}
+			f.Host, f.Port = string(c.Args[i+1]), int(port)
+			i += 2
+		case c.Is(i, "force") && !f.Force:
+			f.Force = true
+		default:
+			c.Error(command.ErrSyntax)
+			return f, false
+		}
+	}
+	return f, true
+}
+
+// refuseFailover is why a failover can't begin, or "".
+func (u *Upstream) refuseFailover(f *master.Failover) string {
+	switch {
+	case u.replicas.Failover.State != master.NoFailover:
+		return "ERR FAILOVER already in progress."
+	case u.IsReplica():
+		return "ERR FAILOVER is not valid when server is a replica."
+	case u.replicas.Count() == 0:
+		return "ERR FAILOVER requires connected replicas."
+	case f.Force && (f.Until == 0 || f.Host == ""):
+		return "ERR FAILOVER with force option requires both a timeout and target HOST and IP."
+	case f.Host == "":
+		return ""
+	}
+	switch r := u.findReplica(f.Host, f.Port); {
+	case r == nil:
+		return "ERR FAILOVER target HOST and PORT is not a replica."
+	case r.State != master.Online:
+		return "ERR FAILOVER target replica is not online."
+	}
+	return ""
+}
+
+// findReplica returns the replica that listens on a port of a host; the gate must be closed.
+func (u *Upstream) findReplica(host string, port int) (found *master.Replica) {
+	u.replicas.Each(func(r *master.Replica) {
+		if found == nil && r.Port == port && strings.EqualFold(r.Host(), host) {
+			found = r
+		}
+	})
+	return found
+}
+
+// abortFailover lets clients write again, to this server; the gate must be closed by w.
+func (u *Upstream) abortFailover(w *keyspace.Worker, why string) {
+	if f := &u.replicas.Failover; f.Host != "" {
+		u.Log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, why)
+	} else {
+		u.Log.Noticef("FAILOVER to any replica aborted: %s", why)
+	}
+	if u.replicas.Failover.State == master.FailoverHandsOver {
+		u.Promote(w)
+	}
+	u.endFailover(w.Now)
+}
+
+// endFailover is called when a failover has succeeded or failed; the gate must be closed.
+func (u *Upstream) endFailover(now int64) {
+	u.replicas.Failover = master.Failover{}
+	u.EndPause(engine.PausedByFailover, now)
+}
+
+// tickFailover looks whether a replica has everything by now.
+func (u *Upstream) tickFailover(w *keyspace.Worker, _ time.Time) {
+	w.Enter()
+	waits := u.replicas.Failover.State == master.FailoverWaits
+	w.Leave()
+	if !waits {
+		return
+	}
+	w.CloseGate()
+	defer w.OpenAndLeave()
+	w.Now = u.Space.Now().UnixMilli()
+	f := &u.replicas.Failover
+	if f.State != master.FailoverWaits || !u.persist.Settled() {
+		return
+	}
+	if f.Until != 0 && f.Until <= w.Now {
+		if !f.Force {
+			u.abortFailover(w, "Replica never caught up before timeout")
+			return
+		}
+		u.Log.Noticef("FAILOVER to %s:%d time out exceeded, failing over.", f.Host, f.Port)
+		u.handOver(w)
+		return
+	}
+	end := u.Changes.Stream.State().Offset
+	var ready *master.Replica
+	u.replicas.Each(func(r *master.Replica) {
+		wanted := f.Host == "" || r.Port == f.Port && strings.EqualFold(r.Host(), f.Host)
+		if ready == nil && wanted && r.Acked.Load() == end {
+			ready = r
+		}
+	})
+	if ready != nil {
+		f.Host, f.Port = ready.Host(), ready.Port
+		u.Log.Noticef("Failover target %s:%d is synced, failing over.", f.Host, f.Port)
+		u.handOver(w)
+	}
+}
+
+// handOver makes this server a replica of the failover's target, which it asks to be the master; the gate must be
+// closed by w.
+func (u *Upstream) handOver(w *keyspace.Worker) {
+	f := &u.replicas.Failover
+	f.State = master.FailoverHandsOver
+	u.SetMaster(w, config.Master{Host: f.Host, Port: f.Port})
+}
+
+// takeOver makes this replica the master because its master, which is s, asks for that; otherwise the error is the
+// reply.
+func (u *Upstream) takeOver(s *engine.Session, c *command.Ctx) bool {
+	u.Log.Noticef("Failover request received for replid %s.", c.Args[1])
+	switch {
+	case !u.IsReplica():
+		c.Error("ERR PSYNC FAILOVER can't be sent to a master.")
+		return false
+	case !strings.EqualFold(string(c.Args[1]), u.Changes.Stream.State().ID):
+		c.Error("ERR PSYNC FAILOVER replid must match my replid.")
+		return false
+	}
+	u.Promote(c.W)
+	u.Log.Noticef("MASTER MODE enabled (failover request from '%s')", s.LogLine())
+	return true
+}

@@ -1,0 +1,337 @@
+package replica_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server"
+	"vermilion/internal/server/servertest"
+)
+
+// fakeMaster is a master that does what a test says.
+type fakeMaster struct {
+	t  testing.TB
+	ln net.Listener
+}
+
+// masterLinkEnd is the master's end of a link.
+type masterLinkEnd struct {
+	*servertest.Client
+	psync string // what the replica has asked for
+}
+
+func newFakeMaster(t testing.TB) *fakeMaster {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	return &fakeMaster{t, ln}
+}
+
+// follow is the command that has a server replicate m.
+func (m *fakeMaster) follow() string {
+	_, port, _ := net.SplitHostPort(m.ln.Addr().String())
+	return "replicaof 127.0.0.1 " + port
+}
+
+// accept waits for the replica, and answers up to its PSYNC. Attempts that it has given up are passed over.
+func (m *fakeMaster) accept() *masterLinkEnd {
+	m.t.Helper()
+	conn, err := m.ln.Accept()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	l := &masterLinkEnd{Client: servertest.NewClient(m.t, conn)}
+	for {
+		v, err := l.Reader.Read()
+		if err != nil {
+			return m.accept()
+		}
+		reply := "+OK\r\n"
+		switch v.Elems[0].Str {
+		case "PING":
+			reply = "+PONG\r\n"
+		case "PSYNC":
+			l.psync = v.Elems[1].Str + " " + v.Elems[2].Str
+			return l
+		}
+		if _, err := io.WriteString(l.Conn, reply); err != nil {
+			return m.accept()
+		}
+	}
+}
+
+func (l *masterLinkEnd) write(text string) {
+	l.T.Helper()
+	if _, err := io.WriteString(l.Conn, text); err != nil {
+		l.T.Error(err)
+	}
+}
+
+// acked waits until the replica says that it has so many bytes of the stream.
+func (l *masterLinkEnd) acked(offset int) {
+	l.T.Helper()
+	for {
+		v := l.Receive() // nothing but acknowledgements comes
+		if len(v.Elems) != 3 || v.Elems[0].Str != "REPLCONF" || v.Elems[1].Str != "ACK" {
+			l.T.Fatalf("the replica sent %s", servertest.Flat(v))
+		}
+		if v.Elems[2].Str == fmt.Sprint(offset) {
+			return
+		}
+	}
+}
+
+const (
+	testID   = "0123456789abcdef0123456789abcdef01234567"
+	testMark = "89abcdef0123456789abcdef0123456789abcdef"
+)
+
+// snapshotFile is an RDB file with the keys k0 to k99 and new.
+func snapshotFile(t *testing.T) string {
+	t.Helper()
+	ts := servertest.Start(t, 1)
+	c := ts.Dial()
+	for i := range 100 {
+		c.Want(fmt.Sprintf("set k%d %d", i, i), "OK")
+	}
+	c.Want("set new 1", "OK")
+	c.Want("save", "OK")
+	file, err := os.ReadFile(filepath.Join(ts.Cfg.Dir(), ts.Cfg.Dbfilename))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(file)
+}
+
+// TestFailedCopies: after each way for a copy to fail the replica tries again, and never shows a part of the new data.
+func TestFailedCopies(t *testing.T) {
+	good := snapshotFile(t)
+	bad := []byte(good)
+	bad[len(bad)/2] ^= 0x55
+	half := good[:len(good)/2]
+	for _, load := range []string{"disabled", "on-empty-db", "swapdb"} {
+		t.Run(load, func(t *testing.T) {
+			ts := servertest.Start(t, 1)
+			m, c := newFakeMaster(t), ts.Dial()
+			c.Want("config set repl-diskless-load "+load, "OK")
+			if load != "on-empty-db" {
+				c.Want("set old 1", "OK")
+			}
+			for _, payload := range []string{
+				"", "-ERR no\r\n", "nonsense\r\n", "$nonsense\r\n", "$EOF:short\r\n", "\n\n\n", strings.Repeat("x", 2000),
+				fmt.Sprintf("$%d\r\n%s", len(good), half), "$EOF:" + testMark + "\r\n" + half,
+				fmt.Sprintf("$%d\r\n%s", len(bad), bad), "$EOF:" + testMark + "\r\n" + string(bad) + testMark,
+				"$0\r\n", "$EOF:" + testMark + "\r\n" + testMark,
+			} {
+				c.Want(m.follow(), "OK")
+				l := m.accept()
+				_, _ = l.Conn.Write([]byte("+FULLRESYNC " + testID + " 1000\r\n" + payload)) // the replica may give up
+				l.Conn.(*net.TCPConn).CloseWrite()
+				io.Copy(io.Discard, l.Conn) // until the replica has given up
+				switch n := c.Line("dbsize").Int; {
+				case load == "swapdb" && n != 1, n > 1:
+					t.Errorf("%d keys after %.30q", n, payload)
+				}
+				c.Want("replicaof no one", "OK")
+			}
+			c.Want(m.follow(), "OK")
+			l := m.accept()
+			l.write("+FULLRESYNC " + testID + " 1000\r\n$EOF:" + testMark + "\r\n" + half)
+			l.Conn.Close()
+			l = m.accept() // by itself
+			l.write("+FULLRESYNC " + testID + " 1000\r\n\n$EOF:" + testMark + "\r\n" + good + testMark)
+			l.acked(1000)
+			c.Want("dbsize", "101")
+			c.Want("get k42", "42")
+			if left, _ := filepath.Glob(filepath.Join(ts.Cfg.Dir(), "temp-*")); len(left) != 0 {
+				t.Errorf("left behind: %q", left)
+			}
+		})
+	}
+}
+
+// link starts a server with the data of a master, at offset 0 of its stream.
+func link(t *testing.T, loops int) (*servertest.Server, *fakeMaster, *masterLinkEnd) {
+	t.Helper()
+	ts, m := servertest.Start(t, loops), newFakeMaster(t)
+	ts.Dial().Want(m.follow(), "OK")
+	l := m.accept()
+	l.write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\n" + emptyRDB + testMark)
+	l.acked(0)
+	return ts, m, l
+}
+
+// emptyRDB is a file without data, and without a checksum.
+const emptyRDB = "REDIS0010\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+
+// TestStream: what the master sends is run, and counted, as a whole.
+func TestStream(t *testing.T) {
+	ts, m, l := link(t, 1)
+	c, sent := ts.Dial(), 0
+	send := func(text string) {
+		l.write(text)
+		sent += len(text)
+	}
+	frame := func(args ...string) string { return string(resp.AppendCommand(nil, args...)) }
+	send(frame("SELECT", "2") + frame("SET", "a", "1"))
+	before := sent
+	send("\n" + frame("REPLCONF", "GETACK", "*"))
+	l.acked(before)
+	send(frame("MULTI") + frame("INCR", "a"))
+	cut := sent - len(frame("MULTI")+frame("INCR", "a"))
+	l.Conn.Close()
+	l = m.accept()
+	if want := fmt.Sprintf("%s %d", testID, cut+1); l.psync != want {
+		t.Errorf("in a transaction the link was cut: the replica asks for %s, want %s", l.psync, want)
+	}
+	next := strings.ToUpper(testMark)
+	l.write("+CONTINUE " + next + "\r\n")
+	sent = cut
+	send(frame("MULTI") + frame("INCR", "a"))
+	send(frame("INCR", "a") + frame("EXEC"))
+	send(frame("BLPOP", "nothing", "0") + frame("SET", "big", strings.Repeat("x", 1<<20)))
+	l.acked(sent)
+	c.Want("select 2", "OK")
+	c.Want("get a", "3")
+	c.Want("strlen big", fmt.Sprint(1<<20))
+	c.Want("set a 5", "-READONLY You can't write against a read only replica.")
+	for field, want := range map[string]string{
+		"master_replid": next, "master_replid2": testID, "second_repl_offset": fmt.Sprint(cut + 1), "master_repl_offset": fmt.Sprint(sent),
+	} {
+		if got := c.InfoField(field); got != want {
+			t.Errorf("%s is %s, want %s", field, got, want)
+		}
+	}
+	if v := c.Do("ROLE"); len(v.Elems) != 5 || v.Elems[0].Str != "slave" || v.Elems[3].Str != "connected" || v.Elems[4].Int != int64(sent) {
+		t.Errorf("ROLE is %s", v)
+	}
+	c.Want("replicaof no one", "OK")
+	if !l.Closed() {
+		t.Error("the link outlives the role")
+	}
+	c.Want("set a 5", "OK")
+}
+
+// TestRoleEndsWaits: when a master becomes a replica, blocked clients get an error, as they would wait for ever.
+func TestRoleEndsWaits(t *testing.T) {
+	ts, m := servertest.Start(t, 2), newFakeMaster(t)
+	c := ts.Dial()
+	var waiting []*servertest.Client
+	for range 3 {
+		w := ts.Dial()
+		w.Send("BLPOP", "k", "0")
+		waiting = append(waiting, w)
+	}
+	c.AwaitField("blocked_clients", "3")
+	c.Want(m.follow(), "OK")
+	for _, w := range waiting {
+		if got := servertest.Flat(w.Receive()); !strings.HasPrefix(got, "-UNBLOCKED ") || !w.Closed() {
+			t.Errorf("got %s", got)
+		}
+	}
+}
+
+// TestBrokenStream: a master that does not speak the protocol any more has to send all data again.
+func TestBrokenStream(t *testing.T) {
+	for _, text := range []string{"SET inline 1\r\n", "*x\r\n", "*1\r\n$-5\r\n", "*2\r\n!\r\n", strings.Repeat("x", 100_000)} {
+		_, m, l := link(t, 2)
+		l.write(text)
+		if l = m.accept(); l.psync != "? -1" {
+			t.Errorf("after %.20q the replica asks for %s", text, l.psync)
+		}
+	}
+}
+
+// FuzzMaster sends anything in place of what a master would.
+func FuzzMaster(f *testing.F) {
+	ts := servertest.Start(f, 1, func(s *server.Server) { s.Cfg.EnableDebugCommand = 0 })
+	m := newFakeMaster(f)
+	admin := ts.Dial()
+	head := "+PONG\r\n+OK\r\n+OK\r\n+FULLRESYNC " + testID + " 0\r\n"
+	for _, text := range []string{
+		"", "+PONG\r\n", "-NOAUTH\r\n-x\r\n-y\r\n-z\r\n", head, head + "$18\r\n" + emptyRDB, "+PONG\r\n+OK\r\n+OK\r\n+CONTINUE\r\n*1\r\n$4\r\nPING\r\n",
+		head + "$EOF:" + testMark + "\r\n" + emptyRDB + testMark + "*2\r\n$6\r\nSELECT\r\n$1\r\n9\r\n*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n*1\r\n$4\r\nEXEC\r\n",
+		head + "$18\r\n" + emptyRDB + "*1\r\n$5\r\nRESET\r\n*1\r\n$4\r\nQUIT\r\n", head + "$18\r\n" + emptyRDB + "*1\r\n$7\r\nMONITOR\r\n",
+		head + "$18\r\n" + emptyRDB + "*2\r\n$9\r\nSUBSCRIBE\r\n$1\r\na\r\n*3\r\n$7\r\nPUBLISH\r\n$1\r\na\r\n$1\r\nb\r\n",
+		head + "$18\r\n" + emptyRDB + "*3\r\n$9\r\nREPLICAOF\r\n$2\r\nNO\r\n$3\r\nONE\r\n", head + "$18\r\n" + emptyRDB + "*2\r\n$99999999999999\r\n",
+	} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		if bytes.Contains(bytes.ToUpper(text), []byte("SLEEP")) {
+			t.Skip()
+		}
+		admin.T = t
+		admin.Want(m.follow(), "OK")
+		conn, err := m.ln.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.Write(text)
+		conn.(*net.TCPConn).CloseWrite()
+		conn.SetReadDeadline(time.Now().Add(20 * time.Second))
+		io.Copy(io.Discard, conn) // until the replica has closed it
+		conn.Close()
+		admin.Want("replicaof no one", "OK") // not PING: a replica that gave up its data refuses it
+	})
+}
+
+// TestStopInEachState ends a server wherever its link is.
+func TestStopInEachState(t *testing.T) {
+	full := "+FULLRESYNC " + testID + " 0\r\n"
+	for _, text := range []string{
+		"", full, full + "$1000\r\nREDIS0010", full + "$18\r\n" + emptyRDB, full + "$18\r\n" + emptyRDB + "*1\r\n$5\r\nMULTI\r\n",
+	} {
+		for _, load := range []string{"disabled", "on-empty-db", "swapdb"} {
+			ts, m := servertest.Start(t, 2), newFakeMaster(t)
+			c := ts.Dial()
+			c.Want("config set repl-diskless-load "+load, "OK")
+			c.Want(m.follow(), "OK")
+			l := m.accept()
+			l.write(text)
+			if strings.Contains(text, "REDIS") {
+				for c.InfoField("master_sync_read_bytes") == "0" { // or the link is up
+				}
+			}
+			ts.Stop()
+			for !l.Closed() { // acknowledgements may come first
+			}
+		}
+	}
+	ts := servertest.Start(t, 1) // no master at that port
+	ts.Dial().Want("replicaof 127.0.0.1 1", "OK")
+	ts.Stop()
+}
+
+// TestLargeCopyFromMaster: the replica serves others while it copies a large value, then goes on with the stream where
+// it was, and says only then that it has got further.
+func TestLargeCopyFromMaster(t *testing.T) {
+	const members = 100_000
+	ts, _, l := link(t, 2)
+	add := []string{"SADD", "live"}
+	for i := range members {
+		add = append(add, fmt.Sprint(i, " member"))
+	}
+	text := string(resp.AppendCommand(resp.AppendCommand(nil, "SELECT", "0"), add...))
+	copying := string(resp.AppendCommand(resp.AppendCommand(nil, "COPY", "live", "old"), "SADD", "live", "new"))
+	l.write(text)
+	l.acked(len(text))
+	l.write(copying)
+	c := ts.Dial()
+	c.Await("the end of the stream", func() bool { return c.Do("SCARD", "live").Int == members+1 })
+	c.Want("scard old", fmt.Sprint(members))
+	l.acked(len(text) + len(copying))
+}

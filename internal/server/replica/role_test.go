@@ -1,0 +1,92 @@
+package replica_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"testing"
+	"time"
+
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/servertest"
+)
+
+// place returns the server's replication ID and offset.
+func place(c *servertest.Client) (id string, offset int) {
+	c.T.Helper()
+	offset, err := strconv.Atoi(c.InfoField("master_repl_offset"))
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	return c.InfoField("master_replid"), offset
+}
+
+// TestPromotion: replicas of the old master go on with the new one from where both had the same data.
+func TestPromotion(t *testing.T) {
+	ts, _, l := link(t, 2)
+	ping := "*1\r\n$4\r\nPING\r\n"
+	l.write(ping)
+	l.acked(len(ping))
+	c := ts.Dial()
+	c.Want("config set repl-ping-replica-period 3600", "OK")
+	c.Want("replicaof no one", "OK")
+	id, _ := place(c)
+	if id == testID {
+		t.Error("the new master has the history of the old one, which may go on")
+	}
+	sibling := ts.Dial()
+	sibling.Want("replconf capa psync2", "OK")
+	sibling.Want(fmt.Sprintf("psync %s %d", testID, len(ping)+1), "CONTINUE "+id)
+	c.Want("set k v", "OK")
+	for _, want := range []string{"*[$SELECT $0 ]", "*[$set $k $v ]"} {
+		if got := servertest.Flat(sibling.Receive()); got != want {
+			t.Errorf("a replica gets %s, want %s", got, want)
+		}
+	}
+}
+
+// TestFormerMasterGoesOn: a master that becomes a replica asks for what comes behind its own stream.
+func TestFormerMasterGoesOn(t *testing.T) {
+	ts, m := servertest.Start(t, 2), newFakeMaster(t)
+	c, replica := ts.Dial(), ts.Dial()
+	replica.Line("psync ? -1")
+	c.Want("set k v", "OK")
+	replica.Conn.Close()
+	c.AwaitField("connected_slaves", "0")
+	id, offset := place(c)
+	c.Want(m.follow(), "OK")
+	if got, want := m.accept().psync, fmt.Sprintf("%s %d", id, offset+1); got != want || offset == 0 {
+		t.Errorf("it asks for %s, want %s", got, want)
+	}
+}
+
+// TestFailover: the master hands over when the replica has everything, and not before. Writes wait meanwhile, and the
+// new master gets them.
+func TestFailover(t *testing.T) {
+	ts, m := servertest.Start(t, 2), newFakeMaster(t)
+	c, replica, writer := ts.Dial(), ts.Dial(), ts.Dial()
+	_, port, _ := net.SplitHostPort(m.ln.Addr().String())
+	replica.Want("replconf ip-address 127.0.0.1 listening-port "+port, "OK")
+	replica.Line("psync ? -1")
+	go io.Copy(io.Discard, replica.Conn)
+	c.Want("set k v", "OK")
+	c.Want("failover", "OK")
+	writer.Send("SET", "k", "w")
+	id, offset := place(c)
+	replica.Send("REPLCONF", "ACK", strconv.Itoa(offset-1))
+	time.Sleep(3 * engine.CronPeriod) // in which the cron looks whether the replica is ready
+	if state := c.InfoField("master_failover_state"); state != "waiting-for-sync" {
+		t.Errorf("%s although the replica lacks a byte", state)
+	}
+	replica.Send("REPLCONF", "ACK", strconv.Itoa(offset))
+	l := m.accept()
+	if want := fmt.Sprintf("%s %d", id, offset+1); l.psync != want {
+		t.Errorf("it asks for %s, want %s", l.psync, want)
+	}
+	l.write("+CONTINUE " + testID + "\r\n")
+	c.AwaitField("master_failover_state", "no-failover")
+	if v := writer.Receive(); v.Str != "READONLY You can't write against a read only replica." {
+		t.Errorf("the write that waited: %s", v)
+	}
+}

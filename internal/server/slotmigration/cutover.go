@@ -1,0 +1,234 @@
+package slotmigration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"vermilion/internal/cluster"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+)
+
+const (
+	// replicaTimeout is how long either side waits for its replicas before writes are paused.
+	replicaTimeout = 10 * time.Second
+	// askTimeout is how long a source in doubt waits for each node that it asks.
+	askTimeout = time.Second
+)
+
+// apply applies an event to the state of the cluster with the gate closed. It returns the event's error, or why the
+// server ends.
+func (h *Handover) apply(event func(s *cluster.State) error) error {
+	var refused error
+	err := h.alone(func(w *keyspace.Worker) {
+		h.Awake(w)
+		h.member.Node.Apply(w, func(s *cluster.State) { refused = event(s) })
+	})
+	return errors.Join(err, refused)
+}
+
+// awaitKept waits until all that this node has decided is on disk.
+func (h *Handover) awaitKept(ctx context.Context) error {
+	kept := make(chan struct{})
+	h.member.Node.WhenKept(func() { close(kept) })
+	select {
+	case <-kept:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// pauseTimeout is how long writes may be paused. Inside the gate.
+func (h *Handover) pauseTimeout() time.Duration {
+	return time.Duration(min(h.Cfg.ClusterSlotMigrationWritePauseTimeout, h.Cfg.ClusterNodeTimeout)) * time.Millisecond
+}
+
+// cutOver has the target take the slots. It returns when their owner is known.
+func (j *job) cutOver() error {
+	t := j.task
+	err := j.h.apply(func(s *cluster.State) error { return s.PrepareExport(t.id, &t.slots, t.target) })
+	if err != nil {
+		return err
+	}
+	if err = j.awaitPrepared(); err == nil {
+		err = j.catchUp()
+	}
+	if err == nil {
+		err = j.pauseAndOffer()
+	}
+	if err == nil {
+		return nil
+	}
+	j.link.Close()
+	if ended := j.h.apply(func(s *cluster.State) error { s.AbortExport(t.id); return nil }); ended != nil {
+		return ended
+	}
+	return j.resolve(err)
+}
+
+// awaitPrepared waits until the record of the export is on disk and on the replicas that could be elected.
+func (j *job) awaitPrepared() error {
+	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, reason("A replica of the source does not answer"))
+	defer cancel()
+	_, err := j.h.awaitReplicas(ctx, func(_, missing, _ int) bool {
+		electable := 0
+		j.h.member.Node.Read(func(s *cluster.State) { electable = s.ElectableReplicas() })
+		return missing == 0 && j.h.replicas.Count() >= electable
+	})
+	if err != nil {
+		return err
+	}
+	return j.h.awaitKept(j.ctx)
+}
+
+// pauseAndOffer pauses writes to the slots, sends the rest of the stream and tells the target to take the slots.
+func (j *job) pauseAndOffer() error {
+	h, t := j.h, j.task
+	began := time.Now()
+	err := h.apply(func(s *cluster.State) error {
+		limit := h.pauseTimeout()
+		if j.answer == nil { // Valkey has no parameter of its own for that
+			limit = min(limit, time.Duration(h.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
+		}
+		j.link.Until = began.Add(limit)
+		return s.PauseExport(&t.slots)
+	})
+	if err != nil {
+		return err
+	}
+	defer h.update(func() { t.paused = time.Since(began).Milliseconds() })
+	h.enter(t, hands, "")
+	j.stream.addControl("PAUSED", t.id, t.source)
+	if _, err := j.send(); err != nil {
+		return err
+	}
+	if err := j.awaitReplies(0); err != nil {
+		return err
+	}
+	h.enter(t, grants, "")
+	epoch, err := j.offer()
+	if err != nil {
+		return err
+	}
+	reply, err := j.link.ask("CLUSTER", "SYNCSLOTS", "TAKE", t.id, strconv.FormatUint(epoch, 10))
+	outcome := cluster.Outcome{Owner: t.target, Epoch: uint64(reply.Int)}
+	if errors.As(err, new(refusal)) {
+		outcome, err = cluster.Outcome{}, fmt.Errorf("the target does not take over: %w", err)
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(err, h.apply(func(s *cluster.State) error {
+		s.ResolveExport(t.id, t.target, outcome)
+		return nil
+	}))
+}
+
+// offer passes the point after which the migration cannot be cancelled, and returns the result of OfferExport.
+func (j *job) offer() (epoch uint64, err error) {
+	for held := true; held; {
+		if err := j.look(func(*keyspace.Worker) { held = j.h.Debug.SlotsWait }); err != nil {
+			return 0, err
+		}
+		if time.Now().After(j.link.Until) {
+			return 0, reason("Write pause timeout: the target did not get the last changes in time")
+		}
+		if held {
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	err = j.h.apply(func(s *cluster.State) (err error) {
+		if j.ctx.Err() != nil { // it is cancelled with the gate closed
+			return j.ctx.Err()
+		}
+		epoch, err = s.OfferExport(&j.task.slots)
+		j.h.update(func() { j.task.given = err == nil })
+		return err
+	})
+	return epoch, err
+}
+
+// resolve asks other nodes about the job's export for as long as it is in doubt. It returns nil if the slots have
+// moved, and otherwise why not. failure is what went wrong.
+func (j *job) resolve(failure error) error {
+	h, t := j.h, j.task
+	for round := 0; ; round++ {
+		var export *cluster.Export
+		var shard string
+		var others [2]string
+		moved := false
+		err := h.Look(func(*keyspace.Worker) {
+			h.member.Node.Read(func(s *cluster.State) {
+				if e, _ := s.Export(); e != nil && e.ID == t.id && s.Self.Is(cluster.Master) {
+					export, shard, others = e, s.Self.Shard(), [...]string{s.Arbiter(), s.Witness()}
+				}
+				kept := s.Self.Is(cluster.Replica) || s.Self.Slots.Overlaps(&t.slots)
+				moved = !kept || s.Owns(t.target, &t.slots)
+			})
+		})
+		switch {
+		case err != nil:
+			return err
+		case export == nil && moved && t.given:
+			return nil
+		case export == nil:
+			return failure
+		case round == 0:
+			const format = "Slot migration %s: it is not known whether node %s has taken slots %s, which are not " +
+				"served until it is: %v"
+			h.Log.Warningf(format, t.id, t.target, t.text(), failure)
+			h.enter(t, grants, "The outcome is not known yet: "+failure.Error())
+		case h.rest(100*time.Millisecond) != nil:
+			return context.Cause(h.ctx)
+		}
+		for _, id := range others {
+			if h.askOutcome(id, export, shard) {
+				break
+			}
+		}
+	}
+}
+
+// askOutcome asks a node what has become of an export, and reports whether it knew.
+func (h *Handover) askOutcome(id string, export *cluster.Export, shard string) bool {
+	ctx, cancel := context.WithTimeout(h.ctx, askTimeout)
+	defer cancel()
+	l, err := h.dial(ctx, id, "target")
+	if err != nil {
+		return false
+	}
+	defer l.Close()
+	reply, err := l.ask("CLUSTER", "SYNCSLOTS", "ENDED", export.String(), shard)
+	if err != nil || len(reply.Elems) != 2 {
+		return false
+	}
+	outcome := cluster.Outcome{Owner: reply.Elems[0].Str, Epoch: uint64(reply.Elems[1].Int)}
+	return h.apply(func(s *cluster.State) error { s.ResolveExport(export.ID, id, outcome); return nil }) == nil
+}
+
+// replyOutcome writes the reply that askOutcome reads.
+func replyOutcome(to *resp.Writer, o cluster.Outcome) {
+	to.Array(2)
+	to.BulkString(o.Owner)
+	to.Int(int64(o.Epoch))
+}
+
+// resumeExport starts a job for an export that this master has found in its file, or has from its former master.
+func (h *Handover) resumeExport(s *cluster.State) {
+	export, phase := s.Export()
+	if phase != cluster.ExportInDoubt || s.Self.Is(cluster.Replica) {
+		return
+	}
+	h.mu.Lock()
+	t := h.find(export.ID)
+	running := t != nil && !t.over()
+	h.mu.Unlock()
+	if !running {
+		t = &task{id: export.ID, ranges: export.Slots.Ranges(), source: s.Self.ID, target: export.Target}
+		t.leaves, t.given = true, true
+		h.start(h.add(t), nil)
+	}
+}

@@ -1,0 +1,219 @@
+package slotmigration_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/oracletest"
+)
+
+// The keys of these tests have the hash tag {a}, and so the slot 15495.
+const (
+	migrate = "cluster migrateslots slotsrange 15000 15999 node "
+	moved   = "-MOVED 15495 127.0.0.1:"
+)
+
+// node is a master of a cluster, with a connection to it.
+type node struct {
+	*servertest.Client
+	server *servertest.Server
+	id     string
+}
+
+func startNode(t *testing.T, slots string, options ...func(*config.Config)) node {
+	t.Helper()
+	port, err := oracletest.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ts := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
+		cfg.ClusterEnabled, cfg.Port, cfg.Bind = true, port, []string{"127.0.0.1"}
+		// No move may fail because the machine is slow.
+		patience := servertest.Patience.Milliseconds()
+		cfg.ClusterNodeTimeout, cfg.ClusterManualFailoverTimeout = patience, int(patience)
+		cfg.ClusterSlotMigrationWritePauseTimeout = patience
+		for _, option := range options {
+			option(cfg)
+		}
+	})
+	n := node{Client: ts.Dial(), server: ts}
+	n.id = n.Line("cluster myid").Str
+	n.Want("cluster addslotsrange "+slots, "OK")
+	return n
+}
+
+// startCluster returns two masters that know each other. The source serves the slot of {a}.
+func startCluster(t *testing.T, options ...func(*config.Config)) (source, target node) {
+	t.Helper()
+	source, target = startNode(t, "8192 16383", options...), startNode(t, "0 8191", options...)
+	source.Want("cluster set-config-epoch 1", "OK")
+	target.Want("cluster set-config-epoch 2", "OK")
+	source.Want("cluster meet 127.0.0.1 "+target.port(), "OK")
+	for _, n := range []node{source, target} {
+		n.Await("the cluster works", func() bool { return n.informs("cluster_state:ok") })
+	}
+	return source, target
+}
+
+func (n node) port() string { return strconv.Itoa(n.server.Cfg.Port) }
+
+func (n node) informs(line string) bool {
+	return strings.Contains(n.Line("cluster info").Str, line+"\r\n")
+}
+
+// status returns the fields of the migration that the node lists first.
+func (n node) status() map[string]resp.Value {
+	fields := map[string]resp.Value{}
+	if list := n.Line("cluster getslotmigrations").Elems; len(list) != 0 {
+		for i := 0; i < len(list[0].Elems); i += 2 {
+			fields[list[0].Elems[i].Str] = list[0].Elems[i+1]
+		}
+	}
+	return fields
+}
+
+// awaitState waits until the migration that the node lists first is in a state, and returns its message.
+func (n node) awaitState(want string) string {
+	n.T.Helper()
+	var fields map[string]resp.Value
+	n.Await("a migration in the state "+want, func() bool {
+		fields = n.status()
+		if state := fields["state"].Str; state == "failed" && want == "success" {
+			n.T.Fatalf("the migration has failed: %s", fields["message"].Str)
+		}
+		return fields["state"].Str == want
+	})
+	return fields["message"].Str
+}
+
+// awaitEmpty waits until the node has deleted all keys, also those that it hides.
+func (n node) awaitEmpty() {
+	n.T.Helper()
+	n.Await("the keys of foreign slots are deleted", func() bool {
+		return n.InfoField("db0") == "" && n.informs("cluster_slot_migration_active_trim_running:0")
+	})
+}
+
+// The target gets the keys as they are in the end, with what was written while they were on their way. Until then it
+// shows none of them.
+func TestMigrateSlots(t *testing.T) {
+	source, target := startCluster(t)
+	for i := range 500 {
+		source.Want(fmt.Sprintf("set {a}%d value pxat 9000000000000", i), "OK")
+	}
+	source.Want("debug slotmigration prevent-pause 1", "OK")
+	source.Want(migrate+target.id, "OK")
+	source.awaitState("waiting-to-pause")
+	source.Want(migrate+target.id, "-ERR I am already migrating slot 15000.")
+	target.Want("dbsize", "0")
+	target.Want("get {a}0", moved+source.port())
+
+	source.Want("append {a}0 s", "6")
+	source.Want("del {a}1", "1")
+	source.Want("hset {a}new field value", "1")
+	want := source.Digest()
+	source.Want("debug slotmigration prevent-pause 0", "OK")
+	source.awaitState("success")
+	source.Want("get {a}0", moved+target.port())
+	target.Want("pexpiretime {a}2", "9000000000000")
+	if got := target.Digest(); got != want {
+		t.Errorf("the target's digest is %s, the source's was %s", got, want)
+	}
+	source.awaitEmpty()
+}
+
+// During the cutover a write to a migrating slot waits, and is then redirected to the target.
+func TestWriteWhileSlotsChangeHands(t *testing.T) {
+	source, target := startCluster(t)
+	source.Want("set {a} before", "OK")
+	source.Want("debug slotmigration prevent-failover 1", "OK")
+	source.Want(migrate+target.id, "OK")
+	source.awaitState("failover-granted")
+	writer := source.server.Dial()
+	writer.Send("SET", "{a}", "meanwhile")
+	source.AwaitField("blocked_clients", "1")
+	source.Want("get {a}", "before")
+	source.Want("set {d}other value", "OK") // only the migrating slots pause
+	source.Do("EVAL", "return redis.call('set', KEYS[1], 'script')", "1", "{d}other")
+	source.Want("get {d}other", "script")
+	if reply := source.Do("EVAL", "return redis.call('set', '{a}', 'x')", "1", "{d}other"); !reply.IsError() {
+		t.Errorf("a script writes to the paused slot: %s", servertest.Flat(reply))
+	}
+	script := source.server.Dial()
+	script.Send("EVAL", "return redis.call('set', '{a}', 'undeclared')", "0")
+	source.AwaitField("blocked_clients", "2")
+	source.Want("debug slotmigration prevent-failover 0", "OK")
+	if got := servertest.Flat(writer.Receive()); got != moved+target.port() {
+		t.Errorf("the writer hears %s", got)
+	}
+	target.Want("get {a}", "before")
+}
+
+// Moves that the target asks for follow each other, and bring the functions of the source.
+func TestImportSlots(t *testing.T) {
+	source, target := startCluster(t)
+	const library = "#!lua name=library\nredis.register_function('one', function() return 1 end)"
+	source.Do("FUNCTION", "LOAD", library)
+	source.Want("set {a} value", "OK")
+	for slot := 15490; slot < 15500; slot++ {
+		if reply := target.Line(fmt.Sprintf("cluster migration import %d %[1]d", slot)); reply.IsError() {
+			t.Fatal(reply.Str)
+		}
+	}
+	target.Await("all moves are over", func() bool { return target.informs("cluster_slot_migration_active_tasks:0") })
+	if nodes := target.Line("cluster nodes").Str; !strings.Contains(nodes, " 0-8191 15490-15499\n") {
+		t.Errorf("the target has not got all slots:\n%s", nodes)
+	}
+	target.Want("get {a}", "value")
+	target.Want("fcall one 0", "1")
+}
+
+// A move that ends too early leaves the slots with the source, and no copies with the target.
+func TestMoveEndsEarly(t *testing.T) {
+	source, target := startCluster(t)
+	source.Want("debug slotmigration prevent-pause 1", "OK")
+	for _, c := range []struct {
+		by             node
+		line           string
+		state, message string
+	}{
+		{source, "cluster cancelslotmigrations", "cancelled", "Cancelled due to user request"},
+		{source, "flushall", "failed", "Data was flushed"},
+		{target, "flushall", "failed", "Data was flushed"},
+	} {
+		source.Want("set {a} value", "OK")
+		source.Want(migrate+target.id, "OK")
+		target.awaitState("waiting-for-paused")
+		c.by.Want(c.line, "OK")
+		if got := c.by.awaitState(c.state); got != c.message {
+			t.Errorf("after %s: %q, want %q", c.line, got, c.message)
+		}
+		target.awaitEmpty()
+		source.Await("the move is over", func() bool { return source.informs("cluster_slot_migration_active_tasks:0") })
+		target.Want("get {a}", moved+source.port())
+	}
+	source.Want("get {a}", "value")
+}
+
+// While a move has nothing to send, the target hears of the source all the same, once a second at most.
+func TestIdleMovePings(t *testing.T) {
+	source, target := startCluster(t)
+	began := time.Now()
+	source.Want("debug slotmigration prevent-pause 1", "OK")
+	source.Want(migrate+target.id, "OK")
+	source.awaitState("waiting-to-pause")
+	pings := 0
+	target.Await("two PINGs", func() bool {
+		_, _ = fmt.Sscanf(target.InfoField("cmdstat_ping"), "calls=%d", &pings) // there is no field before the first
+		return pings >= 2
+	})
+	if took := time.Since(began); pings > 1+int(took/time.Second) {
+		t.Errorf("%d PINGs in %v", pings, took)
+	}
+}

@@ -1,6 +1,0 @@
-//go:build !amd64 && !arm64
-
-package graph
-
-// supported are the sets of kernels that this processor can run beside the portable one.
-func supported() []kernelSet { return nil }

@@ -1,0 +1,415 @@
+package benchmark
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+)
+
+// Main runs redis-benchmark with the arguments behind the program's name and returns its exit status. Results go
+// to stdout; what is wrong goes to stderr, as one line as a rule.
+func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	o, err := parseOptions(args)
+	if err != nil {
+		fmt.Fprintln(stderr, err)
+		return 1
+	}
+	switch {
+	case o.showHelp:
+		fmt.Fprint(stdout, help)
+		return 0
+	case o.showVersion:
+		fmt.Fprintf(stdout, "redis-benchmark %s\n", config.RedisVersion)
+		return 0
+	}
+	out := &output{w: stdout}
+	b := &bench{opt: o, out: out, err: stderr, data: firstData}
+	if !o.csv && !o.json {
+		b.show = newDisplay(stdout)
+	}
+	if err := errors.Join(b.run(stdin), out.failure); err != nil {
+		fmt.Fprintln(stderr, err)
+		return 1
+	}
+	return 0
+}
+
+// output is where reports go. It remembers that they cannot be written.
+type output struct {
+	w       io.Writer
+	failure error
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	n, err := o.w.Write(p)
+	if err != nil && o.failure == nil {
+		o.failure = sayf("Error writing the report: %s", logfile.Strerror(err))
+	}
+	return n, err
+}
+
+// bench is one invocation.
+type bench struct {
+	opt     *options
+	out     *output
+	err     io.Writer
+	targets []target // one, or with --compare two
+	show    *display // nil: nothing is shown while a load runs
+	data    dataState
+}
+
+// target is what a load goes to: a server, or a cluster's masters.
+type target struct {
+	nodes   []*node
+	cluster *cluster
+}
+
+// job is a test with its source.
+type job struct {
+	title    string
+	dataSize int
+	src      *source
+}
+
+func (b *bench) run(stdin io.Reader) error {
+	o := b.opt
+	for _, w := range o.warnings {
+		fmt.Fprintln(b.err, w)
+	}
+	if o.tls.On {
+		if err := o.tls.prepare(); err != nil {
+			return err
+		}
+	}
+	if o.stdinArg {
+		last, err := io.ReadAll(stdin)
+		if err != nil {
+			return sayf("Reading from standard input: %v", err)
+		}
+		o.command = append(slices.Clip(o.command), string(last))
+	}
+	jobs, err := b.jobs() // before any connection is made, because it finds what is wrong
+	if err != nil {
+		return err
+	}
+	if err := b.checkWrites(jobs); err != nil {
+		return err
+	}
+	if err := b.reachAll(); err != nil {
+		return err
+	}
+	if o.keepAlive == 0 {
+		fmt.Fprintln(b.err, "WARNING: Keepalive disabled. You probably need 'echo 1 > /proc/sys/net/ipv4/tcp_tw_reuse' for Linux and "+
+			"'sudo sysctl -w net.inet.tcp.msl=1000' for Mac OS X in order to use a lot of clients/requests")
+	}
+	if o.idle {
+		return b.idle()
+	}
+	b.header()
+	for {
+		if err := b.once(jobs); err != nil || !o.loop || b.out.failure != nil {
+			return err
+		}
+		if jobs, err = b.jobs(); err != nil {
+			return err
+		}
+	}
+}
+
+func (b *bench) header() {
+	switch {
+	case !b.opt.csv:
+	case b.opt.compare != "":
+		fmt.Fprintln(b.out, strings.Replace(csvHeader, `"test"`, `"test","server"`, 1))
+	default:
+		fmt.Fprintln(b.out, csvHeader)
+	}
+}
+
+// reachAll finds the servers.
+func (b *bench) reachAll() error {
+	o := b.opt
+	if o.cluster {
+		c, err := o.discover(b.err)
+		if err != nil {
+			return err
+		}
+		b.targets = []target{{c.nodes, c}}
+		b.listNodes(c)
+		if o.threads == 0 {
+			o.threads = min(len(c.nodes), maxThreads)
+		}
+		return nil
+	}
+	ends := []endpoint{o.endpoint}
+	if o.compare != "" {
+		second, err := parseEndpoint(o.compare)
+		if err != nil {
+			return sayf("Invalid value \"%s\" of --compare: HOST:PORT or the path of a socket is needed", o.compare)
+		}
+		ends = append(ends, second)
+	}
+	for _, e := range ends {
+		n := &node{endpoint: e}
+		if err := o.reach(n); err != nil {
+			return err
+		}
+		if !n.configured {
+			fmt.Fprintln(b.err, "WARNING: Could not fetch server CONFIG")
+		}
+		b.targets = append(b.targets, target{nodes: []*node{n}})
+	}
+	return nil
+}
+
+func (b *bench) listNodes(c *cluster) {
+	var w io.Writer = b.out
+	if b.opt.json {
+		w = b.err
+	}
+	role := b.opt.roles.String()
+	if b.opt.roles == allRoles {
+		fmt.Fprintf(w, "Cluster has %d nodes:\n\n", len(c.nodes))
+	} else {
+		fmt.Fprintf(w, "Cluster has %d %s nodes:\n\n", len(c.nodes), role)
+	}
+	role = strings.ToUpper(role[:1]) + role[1:]
+	for i, n := range c.nodes {
+		fmt.Fprintf(w, "%s %d: %s %s\n", role, i, n.id, n.endpoint)
+		if !n.configured {
+			fmt.Fprintf(b.err, "WARNING: Could not fetch node CONFIG %s\n", n.endpoint)
+		}
+	}
+	fmt.Fprintln(w)
+}
+
+// idle opens connections and keeps them until the process is ended or the server ends one.
+func (b *bench) idle() error {
+	o, t := b.opt, b.targets[0]
+	fmt.Fprintf(b.out, "Creating %d idle connections and waiting forever (Ctrl+C when done)\n", o.clients)
+	if b.show != nil {
+		b.show.idle = true
+	}
+	src := &source{commands: []command{{args: []string{"PING"}}}, pipeline: o.pipeline}
+	_, err := newLoad(o, src, t.nodes, t.cluster, span{}).run(b.show)
+	return err
+}
+
+// once runs all tests once.
+func (b *bench) once(jobs []job) (err error) {
+	for _, j := range jobs {
+		if b.show != nil {
+			b.show.title = j.title
+		}
+		if b.opt.compare != "" {
+			err = b.compare(&j)
+		} else {
+			var r *result
+			if r, err = b.load(&j, b.targets[0], b.opt.span); err == nil {
+				b.report(r)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	suite := len(b.opt.command) == 0 && len(b.opt.mix) == 0
+	if suite && !b.opt.csv && !b.opt.json {
+		fmt.Fprintln(b.out)
+	}
+	return nil
+}
+
+func (b *bench) load(j *job, t target, s span) (*result, error) {
+	if b.opt.warmup != 0 {
+		if b.show != nil {
+			b.show.title = "Warming up " + j.title
+			defer func() { b.show.title = j.title }()
+		}
+		if _, err := newLoad(b.opt, j.src, t.nodes, t.cluster, span{time: b.opt.warmup}).run(b.show); err != nil {
+			return nil, err
+		}
+	}
+	r, err := newLoad(b.opt, j.src, t.nodes, t.cluster, s).run(b.show)
+	if err != nil {
+		return nil, err
+	}
+	r.title, r.dataSize = j.title, j.dataSize
+	return r, nil
+}
+
+// compare drives both servers in turns, each round in the opposite order, so that what changes on the machine
+// meanwhile touches both alike.
+func (b *bench) compare(j *job) error {
+	rounds := min(int64(b.opt.rounds), b.opt.requests)
+	var sums [2]*result
+	for round := range rounds {
+		share := span{
+			requests: b.opt.requests*(round+1)/rounds - b.opt.requests*round/rounds,
+			time:     b.opt.time / time.Duration(rounds),
+		}
+		for turn := range 2 {
+			which := (turn + int(round)) % 2
+			r, err := b.load(j, b.targets[which], share)
+			if err != nil {
+				return fmt.Errorf("%s: %w", b.targets[which].nodes[0], err)
+			}
+			if sums[which] == nil {
+				sums[which] = r
+			} else {
+				sums[which].merge(r)
+			}
+		}
+	}
+	b.reportCompared(sums[0], sums[1])
+	return nil
+}
+
+// jobs returns what is to be run in one turn of the loop (-l).
+func (b *bench) jobs() ([]job, error) {
+	o := b.opt
+	tag := ""
+	if o.cluster {
+		tag = ":" + slotTag
+	}
+	all := suite(tag, o.random)
+	switch {
+	case len(o.command) > 0:
+		j, err := b.ownCommand()
+		if err != nil {
+			return nil, err
+		}
+		b.checkTags(j.src.commands)
+		return []job{j}, nil
+	case len(o.mix) > 0:
+		var commands []command
+		for _, m := range o.mix {
+			c, err := parseMix(m, all)
+			if err != nil {
+				return nil, err
+			}
+			commands = append(commands, c)
+		}
+		b.checkTags(commands)
+		src := b.source(commands, b.data.fill(o.dataSize))
+		src.mixed = true
+		return []job{{"MIX " + strings.Join(o.mix, " "), o.dataSize, src}}, nil
+	}
+	tests, unknown := selected(all, o.tests)
+	for _, u := range unknown {
+		if len(tests) == 0 {
+			return nil, sayf("There is no test named \"%s\"", u)
+		}
+		b.warnOnce(fmt.Sprintf("There is no test named \"%s\"", u))
+	}
+	if len(tests) == 0 {
+		return nil, message("No test is selected")
+	}
+	value := b.data.fill(o.dataSize)
+	var jobs []job
+	for _, t := range tests {
+		jobs = append(jobs, job{t.title, o.dataSize, b.source([]command{{args: t.args, inline: t.inline}}, value)})
+	}
+	return jobs, nil
+}
+
+// warnOnce prints a warning unless it was printed before: each turn of the loop finds it again.
+func (b *bench) warnOnce(text string) {
+	if text = "WARNING: " + text; !slices.Contains(b.opt.warnings, text) {
+		b.opt.warnings = append(b.opt.warnings, text)
+		fmt.Fprintln(b.err, text)
+	}
+}
+
+// ownCommand is the command of the command line, or the sequence of them, as a test. Its payload is the whole request.
+func (b *bench) ownCommand() (job, error) {
+	o := b.opt
+	title := o.command
+	if o.stdinArg {
+		title = title[:len(title)-1]
+	}
+	j := job{title: strings.Join(title, " ")}
+	own, err := parseSequence(o.command)
+	if err != nil {
+		return j, err
+	}
+	var value []byte // without -d __data__ is what it is in Redis: eight letters
+	if o.sized {
+		value = b.data.fill(o.dataSize)
+	}
+	j.src = b.source([]command{own}, value)
+	for _, line := range own.lines() {
+		j.dataSize += len(resp.AppendCommandArgs(nil, j.src.expand(line, "")))
+	}
+	return j, nil
+}
+
+func (b *bench) source(commands []command, value []byte) *source {
+	o := b.opt
+	s := &source{
+		commands: commands, pipeline: o.pipeline, random: o.random, keys: o.keys,
+		data: value, dataMin: len(value),
+	}
+	if o.sequential {
+		s.counters = new([len(placeholders)]atomic.Uint64)
+	}
+	if o.sizes {
+		s.dataMin = o.dataMin
+		for _, line := range commands[0].lines() {
+			s.mixed = s.mixed || slices.Contains(line, dataArg)
+		}
+	}
+	return s
+}
+
+// checkTags warns of keys that would go to a wrong node.
+func (b *bench) checkTags(commands []command) {
+	if !b.opt.cluster {
+		return
+	}
+	for _, c := range commands {
+		for _, line := range c.lines() {
+			b.checkKeys(line)
+		}
+	}
+}
+
+// checkWrites refuses writes that would go to replicas: these reply with an error that names their master, and the
+// figures would tell about errors.
+func (b *bench) checkWrites(jobs []job) error {
+	if b.opt.roles == mastersOnly || b.opt.idle {
+		return nil
+	}
+	for _, j := range jobs {
+		if name := j.src.firstWrite(); name != "" {
+			return sayf("--rfr sends to replicas, which take no writes such as %s: give a command that reads, "+
+				"or tests that do with -t", name)
+		}
+	}
+	return nil
+}
+
+func (b *bench) checkKeys(line []string) {
+	argv := make([][]byte, len(line))
+	for i, a := range line {
+		argv[i] = []byte(a)
+	}
+	row := cmdtable.Lookup(argv[0])
+	if row == nil || !row.Accepts(argv) {
+		return // the server will say so
+	}
+	for _, k := range row.RoutingKeys(argv, nil) {
+		if key := line[k.Pos]; !strings.Contains(key, slotTag) {
+			b.warnOnce(fmt.Sprintf("The key \"%s\" does not contain %s: most nodes will refuse it.", key, slotTag))
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package benchmark
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"golang.org/x/term"
+)
+
+const displayEvery = 250 * time.Millisecond
+
+// display shows the progress of a load on one line of a terminal.
+type display struct {
+	out   io.Writer
+	title string
+	idle  bool
+	width int        // of what the line shows now
+	room  func() int // columns that a line may take; a longer one would wrap, and stay
+}
+
+// newDisplay returns nil, which shows nothing, unless out is a terminal.
+func newDisplay(out io.Writer) *display {
+	f, ok := out.(*os.File)
+	if !ok {
+		return nil
+	}
+	if st, err := f.Stat(); err != nil || st.Mode()&os.ModeCharDevice == 0 {
+		return nil
+	}
+	return &display{out: out, room: func() int {
+		width, _, err := term.GetSize(int(f.Fd()))
+		if err != nil || width == 0 {
+			width = 80
+		}
+		return width - 1
+	}}
+}
+
+// start shows l from now on until the function it returns is called.
+func (d *display) start(l *load) (ended func()) {
+	if d == nil {
+		return func() {}
+	}
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		tick := time.NewTicker(displayEvery)
+		defer tick.Stop()
+		var last progress
+		for {
+			select {
+			case <-tick.C:
+				now := l.progress()
+				d.show(now, last)
+				last = now
+			case <-stop:
+				d.print("")
+				return
+			}
+		}
+	}()
+	return func() {
+		close(stop)
+		<-stopped
+	}
+}
+
+// progress is how far a load has come.
+type progress struct {
+	at       time.Duration
+	finished int64
+	sumUs    int64
+	live     int64
+}
+
+func (l *load) progress() progress {
+	p := progress{at: time.Duration(l.now() - l.began), live: l.live.Load()}
+	for _, n := range l.lanes {
+		p.finished += n.finished.Load()
+		p.sumUs += n.sumUs.Load()
+	}
+	return p
+}
+
+func (d *display) show(now, last progress) {
+	if d.idle {
+		d.print(fmt.Sprintf("clients: %d", now.live))
+		return
+	}
+	since := progress{at: now.at - last.at, finished: now.finished - last.finished, sumUs: now.sumUs - last.sumUs}
+	figures := fmt.Sprintf(": rps=%.1f (overall: %.1f) avg_msec=%.3f (overall: %.3f)",
+		since.perSecond(), now.perSecond(), since.avgMs(), now.avgMs())
+	room := d.room()
+	d.print(cut(cut(d.title, room-len(figures))+figures, room))
+}
+
+// cut returns the first n characters of s.
+func cut(s string, n int) string {
+	runes := []rune(s)
+	return string(runes[:max(0, min(n, len(runes)))])
+}
+
+func (p progress) perSecond() float64 { return float64(p.finished) / p.at.Seconds() }
+
+func (p progress) avgMs() float64 { return float64(p.sumUs) / float64(max(1, p.finished)) / 1000 }
+
+// print replaces the line.
+func (d *display) print(text string) {
+	fmt.Fprintf(d.out, "%*s\r%s\r", d.width, "", text)
+	d.width = len(text)
+}

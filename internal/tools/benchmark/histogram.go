@@ -1,0 +1,135 @@
+package benchmark
+
+import (
+	"math"
+	"sort"
+
+	hdr "github.com/HdrHistogram/hdrhistogram-go"
+)
+
+// Bounds of latencies in microseconds, redis-benchmark's. The lower one makes the finest bucket 8 us wide. Longer
+// latencies count as the longest; at a fixed rate, where waiting counts, an hour is the longest.
+const (
+	shortestUs    = 10
+	longestUs     = 3_000_000
+	longestRateUs = 3600 * 1_000_000
+)
+
+func newHistogram(o *options) *hdr.Histogram {
+	longest := int64(longestUs)
+	if o.rate > 0 && !o.limited {
+		longest = longestRateUs
+	}
+	return hdr.New(shortestUs, longest, o.precision)
+}
+
+// buckets returns all buckets that h has, the empty ones behind the last value and behind the longest latency too:
+// a power of two ends them.
+func buckets(h *hdr.Histogram) []hdr.Bar {
+	all := hdr.New(h.LowestTrackableValue(), h.HighestTrackableValue(), int(h.SignificantFigures()))
+	for v := int64(1); all.RecordValue(v) == nil; {
+		v = v<<1 | 1
+	}
+	bars := all.Distribution()
+	for i := range bars {
+		bars[i].Count = 0
+	}
+	for i, b := range h.Distribution() {
+		bars[i].Count = b.Count
+	}
+	return bars
+}
+
+// row is one line of a distribution: so many values, and so many percent of them, are at most this long.
+type row struct {
+	Percent float64 `json:"percent"`
+	Msec    float64 `json:"msec"`
+	Count   int64   `json:"count"`
+}
+
+// rows gathers lines and leaves out lines without new requests.
+type rows struct {
+	list     []row
+	previous int64
+	total    int64
+}
+
+func (r *rows) add(percent float64, us, count int64) {
+	if count != r.previous || count == r.total {
+		r.list = append(r.list, row{percent, float64(us) / 1000, count})
+	}
+	r.previous = count
+}
+
+// percentileRows steps towards 100 % by half the rest each time: 0, 50, 75, 87.5 ...
+func percentileRows(bars []hdr.Bar, total int64) []row {
+	r := rows{previous: -1, total: total}
+	count, target := int64(0), 0.0
+	for _, b := range bars {
+		count += b.Count
+		for b.Count > 0 && target <= 100*float64(count)/float64(total) {
+			r.add(target, b.To, count)
+			if count == total {
+				r.add(100, b.To, count)
+				return r.list
+			}
+			halvings := math.Floor(math.Log(100/(100-target))/math.Ln2) + 1
+			target += 100 / math.Exp2(halvings)
+		}
+	}
+	return r.list
+}
+
+// linearRows steps by a tenth of a millisecond, and by whole ones after two. A line stands for the bucket that its
+// step falls into, so its time is that bucket's end.
+func linearRows(bars []hdr.Bar, total int64) []row {
+	const fine, coarse, fineUntil = 100, 1000, 2000
+	r := rows{previous: -1, total: total}
+	count, i := int64(0), -1
+	step, level := int64(fine), int64(fine)
+	for {
+		from := bucketStart(bars, level)
+		if count == total && (i+1 >= len(bars) || bars[i+1].From <= from) {
+			return r.list
+		}
+		for i < 0 || bars[i].From < from {
+			if i++; i == len(bars) {
+				return r.list
+			}
+			count += bars[i].Count
+		}
+		r.add(100*float64(count)/float64(total), bars[i].To, count)
+		level += step
+		if bars[i].To > fineUntil {
+			step = coarse
+		}
+	}
+}
+
+// bucketStart returns the smallest value in the bucket of v.
+func bucketStart(bars []hdr.Bar, v int64) int64 {
+	i := sort.Search(len(bars), func(i int) bool { return bars[i].To >= v })
+	if i == len(bars) {
+		return v
+	}
+	return bars[i].From
+}
+
+// summary is the latencies of a load in milliseconds.
+type summary struct {
+	Avg  float64 `json:"avg"`
+	Min  float64 `json:"min"`
+	P50  float64 `json:"p50"`
+	P95  float64 `json:"p95"`
+	P99  float64 `json:"p99"`
+	P999 float64 `json:"p99.9"`
+	Max  float64 `json:"max"`
+}
+
+func summarize(h *hdr.Histogram) summary {
+	at := func(percent float64) float64 { return float64(h.ValueAtPercentile(percent)) / 1000 }
+	return summary{
+		Avg: h.Mean() / 1000, Min: float64(h.Min()) / 1000, Max: float64(h.Max()) / 1000,
+		P50: at(50), P95: at(95), P99: at(99), P999: at(99.9),
+	}
+}

@@ -1,0 +1,40 @@
+package benchmark
+
+import (
+	"slices"
+	"strconv"
+)
+
+// maxSequence is how many command lines a sequence may have.
+const maxSequence = 100_000
+
+// parseSequence reads the command of the command line: one, or several separated by ";". A number in front of one says
+// how often it is sent.
+func parseSequence(args []string) (command, error) {
+	var lines [][]string
+	for len(args) > 0 {
+		end := slices.Index(args, ";")
+		if end < 0 {
+			end = len(args)
+		}
+		line := args[:end]
+		args = args[min(end+1, len(args)):]
+		if len(line) == 0 {
+			continue
+		}
+		times := 1
+		if count := line[0]; count != "" && count[0] >= '1' && count[0] <= '9' {
+			var err error
+			if times, err = strconv.Atoi(count); err != nil || len(line) == 1 || times > maxSequence-len(lines) {
+				return command{}, sayf("Invalid sequence of commands at \"%s\": a number up to %d says how often "+
+					"the command behind it is sent", count, maxSequence)
+			}
+			line = line[1:]
+		}
+		lines = append(lines, slices.Repeat([][]string{line}, times)...)
+	}
+	if len(lines) == 0 {
+		return command{}, message("Invalid sequence of commands: there is none")
+	}
+	return command{args: lines[0], then: lines[1:]}, nil
+}

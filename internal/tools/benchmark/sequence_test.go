@@ -1,0 +1,151 @@
+package benchmark
+
+import (
+	"bytes"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/testutil/oracletest"
+)
+
+func TestParseSequence(t *testing.T) {
+	for line, want := range map[string]string{
+		"GET a":                     "[GET a]",
+		"SET a b ; GET a":           "[SET a b] [GET a]",
+		"; SET a b ; ; 2 GET a ;":   "[SET a b] [GET a] [GET a]",
+		"2 PING ; ECHO 3":           "[PING] [PING] [ECHO 3]",
+		";":                         "there is none",
+		"5":                         "a number up to",
+		"PING ; 5":                  "a number up to",
+		"5x PING":                   "a number up to",
+		"99999 PING ; 2 PING":       "a number up to",
+		"99999999999999999999 PING": "a number up to",
+		"0 PING":                    "[0 PING]",
+	} {
+		c, err := parseSequence(strings.Fields(line))
+		got := strings.Trim(fmt.Sprint(c.lines()), "[]")
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, strings.Trim(want, "[]")) {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+}
+
+// TestSequencesAgainstValkey compares what reaches a server from both programs.
+func TestSequencesAgainstValkey(t *testing.T) {
+	program := oracletest.Need(t, oracletest.Valkey9, "redis-benchmark")
+	s, socket := watched(t)
+	for _, line := range []string{
+		"-n 6 -c 1 SET a b ; 2 GET a",
+		"-n 20 -c 2 -P 2 -r 1 SET k:__rand_1st__ x ; GET k:__rand_1st__:__rand_int__ ; PING",
+		"-n 6 -c 1 -d 20 MULTI ; SET k __data__ ; EXEC",
+		"-n 4 -c 1 -d 5 SET key {\"text\":\"__data__\"}",
+	} {
+		args := append([]string{"-q", "-s", socket}, strings.Fields(line)...)
+		seen(t, s)
+		if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", line, err, out)
+		}
+		want := seen(t, s)
+		for _, portable := range []bool{false, true} {
+			status, _, bad := invoke(portable, args...)
+			if got := seen(t, s); status != 0 || len(got) < 4 || !slices.Equal(got, want) {
+				t.Errorf("%s (portable %v): %d %s\n%q\nwant\n%q", line, portable, status, bad, got, want)
+			}
+		}
+	}
+}
+
+// TestSequenceIsOne has placeholders that mean the same in all of a sequence, and others in the next one.
+func TestSequenceIsOne(t *testing.T) {
+	for _, mixed := range []bool{false, true} {
+		src := &source{
+			commands: []command{{args: []string{"SET", "__rand_1st__", "__data__"}, then: [][]string{{"GET", "__rand_1st__"}}}},
+			pipeline: 50, random: true, keys: distribution{}.over(1e9), data: []byte("x"), dataMin: 1, mixed: mixed,
+		}
+		lines, before := requests(t, src.feeder("").next(seeded())), ""
+		if len(lines) != src.batch() || len(lines) != 100 {
+			t.Fatalf("%d requests", len(lines))
+		}
+		for i := 0; i < len(lines); i += 2 {
+			if set, get := lines[i], lines[i+1]; set[1] != get[1] || set[1] == before || set[2] != "x" {
+				t.Errorf("mixed %v: %q, then %q", mixed, set, get)
+			}
+			before = lines[i][1]
+		}
+	}
+}
+
+// TestReadFromReplicas has a cluster of two masters, one of which has a replica.
+func TestReadFromReplicas(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	nodes, ports := realCluster(t)
+	port, bus := freePort(t), freePort(t)
+	replica := oracletest.Start(t, "--port", port, "--cluster-enabled", "yes", "--cluster-port", bus,
+		"--slowlog-log-slower-than", "0", "--slowlog-max-len", "100000")
+	nodes[0].Do("CLUSTER", "MEET", "127.0.0.1", port, bus)
+	id := nodes[0].Do("CLUSTER", "MYID").Text
+	known := func() bool {
+		slots := nodes[1].Do("CLUSTER", "SLOTS").Elems
+		return len(slots) == 2 && len(slots[0].Elems) == 4 && strings.Contains(replica.Do("INFO").Text, "master_link_status:up")
+	}
+	following := false
+	for patience := time.Now().Add(time.Minute); !known(); {
+		if time.Now().After(patience) {
+			t.Fatalf("the replica does not join:\n%s", nodes[1].Do("CLUSTER", "NODES").Text)
+		}
+		following = following || replica.Do("CLUSTER", "REPLICATE", id).Text == "OK"
+		nodes[0].Do("WAIT", "9", "20")
+	}
+	gets := func(s *oracletest.Server) (n int) {
+		for _, e := range s.Do("SLOWLOG", "GET", "-1").Elems {
+			if e.Elems[3].Elems[0].Text == "GET" {
+				n++
+			}
+		}
+		s.Do("SLOWLOG", "RESET")
+		return n
+	}
+	for _, c := range []struct {
+		which, report string
+		asked         [3]bool // the masters and the replica
+	}{
+		{"no", "cluster mode: yes (2 masters)", [3]bool{true, true, false}},
+		{"yes", "cluster mode: yes (1 replicas)", [3]bool{false, false, true}},
+		{"all", "cluster mode: yes (3 nodes)", [3]bool{true, true, true}},
+	} {
+		for _, portable := range []bool{false, true} {
+			var status int
+			var out, bad string
+			var asked [3]bool
+			// On a busy machine the clients of some nodes may take all requests before those of another one begin.
+			for try := 0; try < 10 && status == 0 && asked != c.asked; try++ {
+				status, out, bad = invoke(portable, "-p", ports[1], "--cluster", "--rfr", c.which, "-c", "6",
+					"-n", "600", "GET", "k{tag}")
+				for i, node := range []*oracletest.Server{nodes[0], nodes[1], replica} {
+					asked[i] = gets(node) > 0 || asked[i]
+				}
+			}
+			if status != 0 || asked != c.asked || !bytes.Contains([]byte(out), []byte(c.report)) {
+				t.Errorf("--rfr %s (portable %v): %v were asked; %d %s\n%s", c.which, portable, asked, status, bad, out)
+			}
+		}
+	}
+	for line, want := range map[string]string{
+		"--cluster --rfr yes GET a{tag} ; incr b{tag}": "--rfr sends to replicas, which take no writes such as INCR: " +
+			"give a command that reads, or tests that do with -t",
+		"--rfr yes PING": "--rfr needs --cluster", "--cluster --rfr maybe PING": `Invalid value "maybe" of --rfr: no, yes or all is needed`,
+	} {
+		if status, _, bad := invoke(false, strings.Fields(line)...); status != 1 || bad != want {
+			t.Errorf("%s: %d %q", line, status, bad)
+		}
+	}
+}

@@ -1,0 +1,354 @@
+package aof
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"strings"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/tools/progress"
+)
+
+// result is how the check of a file ended, if it did not end the program.
+type result int
+
+const (
+	valid result = iota
+	empty
+	truncated
+	truncatedToTime
+)
+
+// source is the file being checked.
+type source struct {
+	in     *bufio.Reader
+	offset int64
+	eof    bool // a read has met the end, as feof tells
+}
+
+// scan is the check of one file.
+type scan struct {
+	*checker
+	source
+	name  string // as most messages show it
+	path  string // as the other messages show it
+	last  bool   // the only file that may be cut
+	file  *os.File
+	place int64 // offset of what was read last, in messages
+	multi int   // transactions that are open: 0, 1, or -1 after an EXEC too many
+	good  int64 // offset up to which the file is well-formed
+}
+
+func (c *checker) checkFile(name, path string, last, preamble bool) (result, error) {
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return 0, stopf("Cannot open file %s: %s, aborting...\n", path, logfile.Strerror(err))
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return 0, stopf("Cannot stat file: %s, aborting...\n", name)
+	}
+	if info.Size() == 0 {
+		return empty, nil
+	}
+	s := &scan{checker: c, name: name, path: path, last: last, file: f}
+	c.bar.Start(progress.Bytes, info.Size())
+	defer c.bar.End()
+	if preamble {
+		if err := s.preamble(); err != nil {
+			return 0, err
+		}
+	}
+	s.in = bufio.NewReaderSize(f, 1<<20)
+	cut, err := s.records()
+	if err != nil {
+		return 0, err
+	}
+	if cut {
+		return truncatedToTime, nil
+	}
+	return s.conclude(info.Size())
+}
+
+// preamble checks the RDB file that the file begins with and goes behind it.
+func (s *scan) preamble() error {
+	if s.CheckPreamble == nil {
+		return stopf("AOF %s begins with an RDB file, which this program cannot check\n", s.name)
+	}
+	end, err := s.CheckPreamble(s.path, s.file, s.out, s.bar.Set)
+	if err != nil {
+		return stop("RDB preamble of AOF file is not sane, aborting.\n")
+	}
+	s.printf("RDB preamble is OK, proceeding with AOF tail...\n")
+	if _, err := s.file.Seek(end, io.SeekStart); err != nil {
+		return stopf("Failed to fseek in AOF %s: %s", s.name, logfile.Strerror(err))
+	}
+	s.offset = end
+	return nil
+}
+
+// records reads commands and annotations until the end of the file or something bad, which good and failure tell.
+// cut tells that the file was cut at a timestamp.
+func (s *scan) records() (cut bool, err error) {
+	for {
+		if s.multi == 0 {
+			s.good = s.offset
+		}
+		s.bar.Set(s.offset)
+		first, err := s.in.Peek(1)
+		if err == io.EOF {
+			s.eof = true
+			return false, nil
+		}
+		if err != nil {
+			return false, stopf("Failed to read from AOF %s, aborting...\n", s.name)
+		}
+		switch first[0] {
+		case '#':
+			if cut, err := s.annotation(); cut || err != nil {
+				return cut, err
+			}
+		case '*':
+			if !s.command() {
+				return false, nil
+			}
+		default:
+			s.printf("AOF %s format error\n", s.name)
+			return false, nil
+		}
+	}
+}
+
+// annotationLimit is how much of an annotation is read.
+const annotationLimit = 1023
+
+// annotation reads an annotation. A time after the wanted one cuts the file.
+func (s *scan) annotation() (cut bool, err error) {
+	at := s.offset
+	s.place = at
+	line := s.readLine(annotationLimit)
+	if line == nil {
+		return false, stopf("Failed to read annotations from AOF %s, aborting...\n", s.path)
+	}
+	stamp, isTime := strings.CutPrefix(string(line), "#TS:")
+	if s.until == 0 || !isTime {
+		return false, nil
+	}
+	time, rest, inRange := strtol(stamp)
+	if !inRange || !strings.HasPrefix(rest, "\r") {
+		return false, stop("Invalid timestamp annotation\n")
+	}
+	switch {
+	case time <= s.until:
+		return false, nil
+	case at == 0:
+		return false, stopf("AOF %s has nothing before timestamp %d, aborting...\n", s.path, s.until)
+	case !s.last:
+		return false, stopf("Failed to truncate AOF %s to timestamp %d to offset %d because it is not the last file.\n"+
+			"If you insist, please delete all files after this file according to the manifest "+
+			"file and delete the corresponding records in manifest file manually. Then re-run redis-check-aof.\n",
+			s.path, s.until, at)
+	}
+	if s.file.Truncate(at) != nil {
+		return false, stopf("Failed to truncate AOF %s to timestamp %d\n", s.path, s.until)
+	}
+	return true, nil
+}
+
+// conclude prints the verdict and cuts the file if that is wanted.
+func (s *scan) conclude(size int64) (result, error) {
+	if s.eof && s.multi != 0 && s.failure == "" {
+		s.fail("Reached EOF before reading EXEC for MULTI")
+	}
+	if s.failure != "" {
+		s.printf("%s\n", s.failure)
+	}
+	bad := size - s.good
+	if bad == 0 && s.until != 0 {
+		s.printf("Truncate nothing in AOF %s to timestamp %d\n", s.name, s.until)
+		return valid, nil
+	}
+	s.printf("AOF analyzed: filename=%s, size=%d, ok_up_to=%d, ok_up_to_line=%d, diff=%d\n",
+		s.name, size, s.good, s.line, bad)
+	switch {
+	case bad <= 0:
+		return valid, nil
+	case !s.fix:
+		return 0, stopf("AOF %s is not valid. Use the --fix option to try fixing it.\n", s.name)
+	case !s.last:
+		return 0, stopf("Failed to truncate AOF %s because it is not the last file\n", s.name)
+	}
+	s.printf("This will shrink the AOF %s from %d bytes, with %d bytes, to %d bytes\n", s.name, size, bad, s.good)
+	s.printf("Continue? [y/N]: ")
+	var answer [1]byte
+	if _, err := io.ReadFull(s.In, answer[:]); err != nil || answer[0]|0x20 != 'y' {
+		return 0, stop("Aborting...\n")
+	}
+	if s.file.Truncate(s.good) != nil {
+		return 0, stopf("Failed to truncate AOF %s\n", s.name)
+	}
+	return truncated, nil
+}
+
+// maxFailure is how much of a message is kept, as in Redis.
+const maxFailure = 1023
+
+// fail notes what is wrong at the current place. As in Redis the text ends at a zero byte.
+func (c *scan) fail(format string, args ...any) {
+	text, _, _ := strings.Cut(fmt.Sprintf(format, args...), "\x00")
+	c.failure = fmt.Sprintf("0x%16x: %s", c.place, text[:min(len(text), maxFailure)])
+}
+
+// command reads one command and reports whether it is well-formed.
+func (s *scan) command() bool {
+	count, ok := s.number('*')
+	if !ok {
+		return false
+	}
+	for i := range count {
+		head, ok := s.argument()
+		if !ok {
+			return false
+		}
+		if i == 0 && !s.transaction(head) {
+			return false
+		}
+	}
+	return true
+}
+
+// transaction follows MULTI and EXEC, of which head is the name.
+func (s *scan) transaction(head []byte) bool {
+	name, _, _ := bytes.Cut(head, []byte{0})
+	switch {
+	case bytes.EqualFold(name, []byte("multi")):
+		s.multi++
+		if s.multi != 1 {
+			s.fail("Unexpected MULTI in AOF %s", s.path)
+			return false
+		}
+	case bytes.EqualFold(name, []byte("exec")):
+		s.multi--
+		if s.multi != 0 {
+			s.fail("Unexpected EXEC in AOF %s", s.path)
+			return false
+		}
+	}
+	return true
+}
+
+// numberLimit is how much of a number's line is read.
+const numberLimit = 127
+
+// number reads a line of a prefix and a number.
+func (s *scan) number(prefix byte) (n int64, ok bool) {
+	s.place = s.offset
+	line := s.readLine(numberLimit)
+	if line == nil {
+		return 0, false
+	}
+	if line[0] != prefix {
+		s.fail("Expected prefix '%c', got: '%s'", prefix, line[:1])
+		return 0, false
+	}
+	n, rest, _ := strtol(string(line[1:]))
+	return n, s.newline([]byte(rest))
+}
+
+// newline wants b to begin with \r\n.
+func (s *scan) newline(b []byte) bool {
+	if bytes.HasPrefix(b, []byte("\r\n")) {
+		s.line++
+		return true
+	}
+	var got [2]int8
+	for i := range min(2, len(b)) {
+		got[i] = int8(b[i]) // C prints its signed characters as such
+	}
+	s.fail("Expected \\r\\n, got: %02x%02x", uint32(got[0]), uint32(got[1]))
+	return false
+}
+
+// headLength is how much of an argument is kept: enough to know MULTI and EXEC.
+const headLength = 8
+
+// argument reads an argument and returns its beginning.
+func (s *scan) argument() (head []byte, ok bool) {
+	length, ok := s.number('$')
+	if !ok {
+		return nil, false
+	}
+	if length < 0 || length > math.MaxInt64-2 {
+		s.fail("Expected to read string of %d bytes, which is not in the suitable range", length)
+		return nil, false
+	}
+	s.place = s.offset
+	if peeked, _ := s.in.Peek(int(min(headLength, length))); len(peeked) > 0 {
+		head = append(head, peeked...)
+	}
+	got, err := s.in.Discard(int(min(length, math.MaxInt)))
+	tail := make([]byte, 0, 2)
+	for err == nil && len(tail) < 2 {
+		var b byte
+		if b, err = s.in.ReadByte(); err == nil {
+			tail = append(tail, b)
+		}
+	}
+	s.offset += int64(got + len(tail))
+	if err != nil {
+		s.eof = true
+		s.fail("Expected to read %d bytes, got %d bytes", length+2, got+len(tail))
+		return nil, false
+	}
+	return head, s.newline(tail)
+}
+
+// readLine reads a line of at most limit bytes; nil at the end of the file.
+func (s *source) readLine(limit int) []byte {
+	line, err := readLine(s.in, limit)
+	s.offset += int64(len(line))
+	if err != nil {
+		s.eof = true
+		return nil
+	}
+	return line
+}
+
+// strtol reads a number as C's strtol does, up to a zero byte, and returns what follows it.
+func strtol(s string) (n int64, rest string, inRange bool) {
+	s, _, _ = strings.Cut(s, "\x00")
+	digits := strings.TrimLeft(s, " \t\n\v\f\r")
+	negative := strings.HasPrefix(digits, "-")
+	if negative || strings.HasPrefix(digits, "+") {
+		digits = digits[1:]
+	}
+	i := 0
+	inRange = true
+	for ; i < len(digits) && digits[i] >= '0' && digits[i] <= '9'; i++ {
+		d := int64(digits[i] - '0')
+		if n < (math.MinInt64+d)/10 { // counts down, because there is one more negative number
+			inRange = false
+		}
+		n = 10*n - d
+	}
+	if i == 0 {
+		return 0, s, true
+	}
+	if !negative && n == math.MinInt64 {
+		inRange = false
+	}
+	switch {
+	case !inRange && negative:
+		n = math.MinInt64
+	case !inRange:
+		n = math.MaxInt64
+	case !negative:
+		n = -n
+	}
+	return n, digits[i:], inRange
+}

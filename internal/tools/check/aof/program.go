@@ -1,0 +1,264 @@
+package aof
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"vermilion/internal/base/logfile"
+	persist "vermilion/internal/persist/aof"
+	"vermilion/internal/tools/progress"
+)
+
+// Program is one run of redis-check-aof.
+type Program struct {
+	Args []string // with the program's name
+	In   io.Reader
+	Out  io.Writer
+	// CheckPreamble checks the RDB file that r begins with, prints its findings to out as redis-check-rdb does for a
+	// file of this name, and returns where the RDB file ends; progress is told how far it is. Nil: files with a
+	// preamble are refused.
+	CheckPreamble func(name string, r io.Reader, out io.Writer, progress func(int64)) (end int64, err error)
+}
+
+// Run runs the program and returns its exit code.
+func (p *Program) Run() (code int) {
+	c := checker{Program: p, line: 1}
+	c.out = c.bar.Beside(p.Out)
+	if err := c.run(); err != nil {
+		fmt.Fprint(c.out, err.Error())
+		return 1
+	}
+	return 0
+}
+
+// stop is an error that ends the program; its text is printed as it is.
+type stop string
+
+func (s stop) Error() string { return string(s) }
+
+func stopf(format string, args ...any) error { return stop(fmt.Sprintf(format, args...)) }
+
+// checker is the state of a run.
+type checker struct {
+	*Program
+	out     io.Writer
+	fix     bool
+	until   int64  // --truncate-to-timestamp; 0: none
+	line    int64  // lines of commands seen in all files, and one
+	failure string // what is wrong with the file that is being checked
+	bar     progress.Bar
+}
+
+func (c *checker) printf(format string, args ...any) {
+	fmt.Fprintf(c.out, format, args...)
+}
+
+func (c *checker) run() error {
+	name, err := c.arguments()
+	if err != nil {
+		return err
+	}
+	manifest, err := isManifest(name)
+	if err != nil {
+		return err
+	}
+	if manifest {
+		return c.checkMultiPart(name)
+	}
+	preamble, err := isRDB(name)
+	if err != nil {
+		return err
+	}
+	return c.checkOldStyle(name, preamble)
+}
+
+// arguments reads the command line and returns the file's name.
+func (c *checker) arguments() (name string, err error) {
+	switch args := c.Args[1:]; {
+	case len(args) == 1:
+		return args[0], nil
+	case len(args) == 2 && args[0] == "--fix":
+		c.fix = true
+		return args[1], nil
+	case len(args) == 3 && args[0] == "--truncate-to-timestamp":
+		n, rest, inRange := strtol(args[1])
+		if rest != "" || !inRange {
+			return "", stop("Invalid timestamp, aborting...\n")
+		}
+		c.until = n
+		return args[2], nil
+	}
+	return "", stopf("Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n", c.Args[0])
+}
+
+// open opens a file to find out what it is.
+func open(name string) (f *os.File, size int64, err error) {
+	f, err = os.Open(name)
+	if err != nil {
+		return nil, 0, stopf("Cannot open file %s: %s\n", name, logfile.Strerror(err))
+	}
+	info, err := f.Stat()
+	if err != nil {
+		f.Close()
+		return nil, 0, stopf("Cannot stat file: %s\n", name)
+	}
+	return f, info.Size(), nil
+}
+
+// isManifest reports whether the file's first line that is no comment begins like a line of a manifest. Like Redis's it
+// reads lines in pieces of 1024 bytes.
+func isManifest(name string) (bool, error) {
+	f, size, err := open(name)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	if size == 0 {
+		return false, nil
+	}
+	in := bufio.NewReaderSize(f, 1<<16)
+	for {
+		line, err := readLine(in, 1024)
+		switch {
+		case err == io.EOF:
+			return false, nil
+		case err != nil:
+			return false, stopf("Cannot read file: %s\n", name)
+		case line[0] != '#':
+			return bytes.HasPrefix(line, []byte("file")), nil
+		}
+	}
+}
+
+// readLine reads a line with its newline, but at most limit bytes. The error is set only when nothing was read.
+func readLine(in *bufio.Reader, limit int) (line []byte, err error) {
+	for len(line) < limit {
+		b, err := in.ReadByte()
+		if err != nil {
+			if len(line) > 0 {
+				return line, nil
+			}
+			return nil, err
+		}
+		line = append(line, b)
+		if b == '\n' {
+			break
+		}
+	}
+	return line, nil
+}
+
+// isRDB reports whether the file begins as an RDB file.
+func isRDB(name string) (bool, error) {
+	f, _, err := open(name)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	var header [8]byte // a file that is shorter has no room for the header
+	if _, err := io.ReadFull(f, header[:]); err != nil {
+		return false, nil
+	}
+	return persist.BeginsWithRDB(header[:]), nil
+}
+
+func (c *checker) checkOldStyle(name string, preamble bool) error {
+	c.printf("Start checking Old-Style AOF\n")
+	result, err := c.checkFile(name, name, true, preamble)
+	if err != nil {
+		return err
+	}
+	c.report("AOF", name, result)
+	return nil
+}
+
+// report prints how the check of a file ended.
+func (c *checker) report(kind, name string, result result) {
+	switch result {
+	case valid:
+		c.printf("%s %s is valid\n", kind, name)
+	case empty:
+		c.printf("%s %s is empty\n", kind, name)
+	case truncatedToTime:
+		c.printf("Successfully truncated AOF %s to timestamp %d\n", name, c.until)
+	case truncated:
+		c.printf("Successfully truncated AOF %s\n", name)
+	}
+}
+
+// checkMultiPart checks a manifest and the files it names.
+func (c *checker) checkMultiPart(name string) error {
+	c.printf("Start checking Multi Part AOF\n")
+	m, err := loadManifest(name)
+	if err != nil {
+		return err
+	}
+	dir := dirname(name)
+	if m.Base != nil {
+		path := dir + "/" + m.Base.Name
+		preamble, err := isRDB(path)
+		if err != nil {
+			return err
+		}
+		format := "RESP"
+		if preamble {
+			format = "RDB"
+		}
+		c.printf("Start to check BASE AOF (%s format).\n", format)
+		result, err := c.checkFile(m.Base.Name, path, len(m.Incr) == 0, preamble)
+		if err != nil {
+			return err
+		}
+		c.report("BASE AOF", m.Base.Name, result)
+	}
+	if len(m.Incr) > 0 {
+		c.printf("Start to check INCR files.\n")
+	}
+	for i, info := range m.Incr {
+		result, err := c.checkFile(info.Name, dir+"/"+info.Name, i == len(m.Incr)-1, false)
+		if err != nil {
+			return err
+		}
+		c.report("INCR AOF", info.Name, result)
+	}
+	c.printf("All AOF files and manifest are valid\n")
+	return nil
+}
+
+// loadManifest reads the manifest; what is wrong with it looks like lines of a server's log.
+func loadManifest(name string) (persist.Manifest, error) {
+	f, _, err := open(name)
+	if err != nil {
+		return persist.Manifest{}, err
+	}
+	defer f.Close()
+	m, err := persist.ParseManifest(f)
+	var bad *persist.ManifestError
+	if !errors.As(err, &bad) {
+		return m, err
+	}
+	var text strings.Builder
+	for _, line := range bad.LogLines() {
+		fmt.Fprintf(&text, "%d:C %s # %s\n", os.Getpid(), time.Now().Format("02 Jan 2006 15:04:05.000"), line)
+	}
+	return m, stop(text.String())
+}
+
+// dirname is the C library's: the part before the last slash that is not at the end.
+func dirname(name string) string {
+	name = strings.TrimRight(name, "/")
+	slash := strings.LastIndexByte(name, '/')
+	if slash < 0 {
+		return "."
+	}
+	if dir := strings.TrimRight(name[:slash], "/"); dir != "" {
+		return dir
+	}
+	return "/"
+}

@@ -1,0 +1,224 @@
+package cli
+
+import (
+	"fmt"
+	"strconv"
+
+	"vermilion/internal/base/words"
+	"vermilion/internal/net/resp"
+)
+
+// keyType is what --bigkeys, --memkeys and --keystats know about one type of values.
+type keyType struct {
+	name    string
+	command string // tells the size of a value; "" if none does
+	unit    string
+
+	count, total, biggest int64
+	biggestKey            string // quoted
+}
+
+// bigKeys is the state of --bigkeys, or, if memory is set, of --memkeys.
+type bigKeys struct {
+	cli     *CLI
+	memory  bool
+	samples int64 // elements to look at; -1: the server's default
+	types   []*keyType
+	lookups int64 // keys whose type was asked for
+	sampled int64
+	keyLen  int64   // bytes of all keys' names
+	percent float64 // of the keyspace before the current step
+}
+
+func (c *CLI) bigKeysMode() error { return (&bigKeys{cli: c}).run() }
+
+func (c *CLI) memKeysMode() error {
+	return (&bigKeys{cli: c, memory: true, samples: c.opt.MemSamples}).run()
+}
+
+// knownTypes returns the types that every server has, in the order in which they are shown.
+func knownTypes() []*keyType {
+	return []*keyType{
+		{name: "list", command: "LLEN", unit: "items"}, {name: "hash", command: "HLEN", unit: "fields"},
+		{name: "stream", command: "XLEN", unit: "entries"}, {name: "string", command: "STRLEN", unit: "bytes"},
+		{name: "set", command: "SCARD", unit: "members"}, {name: "zset", command: "ZCARD", unit: "members"},
+	}
+}
+
+func (b *bigKeys) run() error {
+	c := b.cli
+	b.types = knownTypes()
+	size, err := c.survey()
+	if err != nil {
+		return err
+	}
+	c.announce("biggest", size)
+	for s := c.newScanner(); ; {
+		b.percent = 100 * float64(b.sampled) / float64(size)
+		keys, err := s.next()
+		if err != nil {
+			return err
+		}
+		if err := b.step(keys); err != nil {
+			return err
+		}
+		if !s.more(100) {
+			break
+		}
+	}
+	b.summary()
+	return nil
+}
+
+// step looks at some keys.
+func (b *bigKeys) step(keys []resp.Value) error {
+	types, sizes, err := b.measure(keys)
+	if err != nil {
+		return err
+	}
+	for i, t := range types {
+		if t == nil {
+			continue // gone since SCAN saw it
+		}
+		b.keyLen += int64(len(keys[i].Str))
+		b.sampled++
+		if t.add(keys[i].Str, sizes[i]) {
+			fmt.Fprintf(b.cli.out, "[%05.2f%%] Biggest %-6s found so far %s with %d %s\n",
+				b.percent, t.name, t.biggestKey, t.biggest, b.unit(t))
+		}
+		if b.sampled%1_000_000 == 0 {
+			fmt.Fprintf(b.cli.out, "[%05.2f%%] Sampled %d keys so far\n", b.percent, b.sampled)
+		}
+	}
+	return b.cli.flush()
+}
+
+// measure returns the types and sizes of keys; the type is nil for keys that are gone.
+func (b *bigKeys) measure(keys []resp.Value) (types []*keyType, sizes []int64, err error) {
+	if types, err = b.typesOf(keys); err == nil {
+		sizes, err = b.sizesOf(keys, types)
+	}
+	return types, sizes, err
+}
+
+// add counts a key, and reports whether it is the biggest of its type so far.
+func (t *keyType) add(key string, size int64) (biggest bool) {
+	t.total += size
+	t.count++
+	if size <= t.biggest {
+		return false
+	}
+	t.biggest, t.biggestKey = size, string(words.AppendQuoted(nil, key))
+	return true
+}
+
+func (b *bigKeys) unit(t *keyType) string {
+	if b.memory {
+		return "bytes"
+	}
+	return t.unit
+}
+
+// typesOf asks for the types of keys, all at once; nil is for keys that are gone.
+func (b *bigKeys) typesOf(keys []resp.Value) ([]*keyType, error) {
+	conn := b.cli.conn
+	for i := range keys {
+		conn.send("TYPE", keys[i].Str)
+	}
+	b.lookups += int64(len(keys))
+	types := make([]*keyType, len(keys))
+	for i := range keys {
+		v, err := conn.reply()
+		switch {
+		case err != nil:
+			return nil, fail("Error getting type for key '%s' (%s)\n", keys[i].Str, err)
+		case v.IsError():
+			return nil, fail("TYPE returned an error: %s\n", v.Str)
+		case v.Type != resp.TypeStatus:
+			return nil, fail("Invalid reply type (%q) for TYPE on key '%s'!\n", byte(v.Type), keys[i].Str)
+		case v.Str != "none":
+			types[i] = b.typeNamed(v.Str)
+		}
+	}
+	return types, nil
+}
+
+// typeNamed returns the type of that name, a new one if not every server has it.
+func (b *bigKeys) typeNamed(name string) *keyType {
+	for _, t := range b.types {
+		if t.name == name {
+			return t
+		}
+	}
+	t := &keyType{name: name, unit: "?"}
+	if name == "array" {
+		t.command, t.unit = "ARCOUNT", "values"
+	}
+	b.types = append(b.types, t)
+	return t
+}
+
+// sizesOf asks for the sizes of values, all at once.
+func (b *bigKeys) sizesOf(keys []resp.Value, types []*keyType) ([]int64, error) {
+	conn := b.cli.conn
+	asked := func(t *keyType) bool { return t != nil && (b.memory || t.command != "") }
+	for i, t := range types {
+		switch {
+		case !asked(t):
+		case !b.memory:
+			conn.send(t.command, keys[i].Str)
+		case b.samples < 0:
+			conn.send("MEMORY", "USAGE", keys[i].Str)
+		default:
+			conn.send("MEMORY", "USAGE", keys[i].Str, "SAMPLES", strconv.FormatInt(b.samples, 10))
+		}
+	}
+	sizes := make([]int64, len(keys))
+	for i, t := range types {
+		if !asked(t) {
+			continue
+		}
+		v, err := conn.reply()
+		switch {
+		case err != nil:
+			return nil, fail("Error getting size for key '%s' (%s)\n", keys[i].Str, err)
+		case v.Type == resp.TypeInt:
+			sizes[i] = v.Int
+		default:
+			command := t.command
+			if b.memory {
+				command = "MEMORY USAGE"
+			}
+			fmt.Fprintf(b.cli.stderr, "Warning:  %s on '%s' failed (may have changed type)\n", command, keys[i].Str)
+		}
+	}
+	return sizes, nil
+}
+
+func (b *bigKeys) summary() {
+	out := b.cli.out
+	fmt.Fprint(out, "\n-------- summary -------\n\n")
+	if b.cli.cancelled.Load() {
+		fmt.Fprintf(out, "[%05.2f%%] ", b.percent)
+	}
+	fmt.Fprintf(out, "Sampled %d keys in the keyspace!\n", b.sampled)
+	fmt.Fprintf(out, "Total key length in bytes is %d (avg len %.2f)\n\n", b.keyLen, ratio(b.keyLen, b.sampled))
+	for _, t := range b.types {
+		if t.biggestKey != "" {
+			fmt.Fprintf(out, "Biggest %6s found %s has %d %s\n", t.name, t.biggestKey, t.biggest, b.unit(t))
+		}
+	}
+	fmt.Fprintln(out)
+	for _, t := range b.types {
+		fmt.Fprintf(out, "%d %ss with %d %s (%05.2f%% of keys, avg size %.2f)\n",
+			t.count, t.name, t.total, b.unit(t), 100*ratio(t.count, b.sampled), ratio(t.total, t.count))
+	}
+}
+
+// ratio is a/b, 0 if b is.
+func ratio(a, b int64) float64 {
+	if b == 0 {
+		return 0
+	}
+	return float64(a) / float64(b)
+}

@@ -1,0 +1,209 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"vermilion/internal/tools/shell"
+)
+
+// issue runs a command repeat times (for ever if negative), connecting where necessary. errLost means that it did not
+// get through and the reason was told.
+func (c *CLI) issue(args []string, repeat int64) error {
+	if !c.ldb.active && (strings.EqualFold(args[0], "help") || args[0] == "?") {
+		c.printHelp(args[1:])
+		return nil
+	}
+	for {
+		if c.reissue || c.conn == nil || c.conn.err != nil {
+			err := c.connect(anew)
+			c.reissue = false
+			if err != nil {
+				return err
+			}
+		}
+		if c.asking {
+			c.asking = false
+			if err := c.setUp("ASKING", "ASKING"); err != nil {
+				return err
+			}
+		}
+		if err := c.send(args, repeat); err != nil {
+			if errors.Is(err, errLost) {
+				c.tellWhyLost()
+				c.disconnect()
+			}
+			return err
+		}
+		if !c.opt.FollowRedirect || !c.reissue {
+			return nil
+		}
+	}
+}
+
+func (c *CLI) tellWhyLost() {
+	if c.conn != nil && c.conn.err != nil {
+		fmt.Fprintf(c.stderr, "Error: %s\n", c.conn.err)
+	}
+}
+
+// send sends a command repeat times and prints the replies.
+func (c *CLI) send(args []string, repeat int64) error {
+	verbatim := shell.IsVerbatim(args)
+	c.document = c.human && shell.IsDocument(args)
+	c.search = nil
+	if c.human && !c.piping && shell.FindsDocuments(args) {
+		c.search = args
+	}
+	name := strings.ToLower(args[0])
+	c.noteDebugging(name, args)
+	for repeat < 0 || repeat > 0 {
+		repeat--
+		switch name {
+		case "monitor":
+			c.conn.send(args...)
+			return c.monitorLoop(verbatim)
+		case "sync", "psync":
+			return c.becomeReplica(args)
+		case "shutdown":
+			c.shutdown = true
+		}
+		if err := c.exchange(name, args, verbatim); err != nil {
+			return err
+		}
+		c.follow(name, args)
+		if c.conn == nil || c.reissue {
+			return nil
+		}
+		if c.opt.IntervalUs > 0 {
+			time.Sleep(time.Duration(c.opt.IntervalUs) * time.Microsecond)
+		}
+	}
+	return nil
+}
+
+// follow keeps up with what a command that was answered did to the connection's state.
+func (c *CLI) follow(name string, args []string) {
+	failed := c.last.IsError()
+	switch {
+	case c.conn == nil:
+		return
+	case name == "select" && len(args) == 2 && !failed:
+		c.db = atoi(args[1])
+		c.wantDB = c.db
+	case name == "auth" && (len(args) == 2 || len(args) == 3):
+		// A database that was asked for at the start could not be selected before.
+		if c.selectDB() != nil {
+			return // it has told
+		}
+	case name == "multi" && len(args) == 1 && !failed:
+		c.inMulti, c.multiDB = true, c.db
+	case name == "exec" && len(args) == 1 && c.inMulti:
+		c.inMulti = false
+		if failed || c.last.Null {
+			c.db, c.wantDB = c.multiDB, c.multiDB
+		}
+	case name == "discard" && len(args) == 1 && !failed:
+		c.inMulti = false
+		c.db, c.wantDB = c.multiDB, c.multiDB
+	case name == "ft.watch" && !failed:
+		c.pubsub, c.conn.push = true, nil
+	case name == "reset" && len(args) == 1 && !failed:
+		c.inMulti, c.db, c.wantDB, c.opt.RESP3 = false, 0, 0, 0
+		c.pubsub = false
+		c.showPushes()
+	default:
+		return
+	}
+	c.refreshPrompt()
+}
+
+// readReply prints the next reply, or, if it sends the command elsewhere and that is wanted, remembers where to.
+func (c *CLI) readReply(verbatim bool) error {
+	v, err := c.conn.reply()
+	if err != nil {
+		return c.replyFailed(err)
+	}
+	c.last = v
+	switch {
+	case c.opt.FollowRedirect && v.IsError() && c.redirected(v.Str):
+		return nil
+	case c.opt.ExitOnError && !c.interactive && v.IsError():
+		return fail("%s\n", v.Str)
+	}
+	c.out.Write(c.format(v, verbatim))
+	return c.flush()
+}
+
+// flush writes out what was printed.
+func (c *CLI) flush() error {
+	if err := c.out.Flush(); err != nil {
+		return fail("Error writing to standard output: %s\n", errText(err))
+	}
+	return nil
+}
+
+// replyFailed decides what follows from a connection that broke while a reply was awaited.
+func (c *CLI) replyFailed(err error) error {
+	if c.aborted.CompareAndSwap(true, false) {
+		c.monitor, c.pubsub = false, false
+		return c.connect(anew)
+	}
+	if c.shutdown {
+		c.disconnect()
+		return nil
+	}
+	var broken *connError
+	if c.interactive && errors.As(err, &broken) && !broken.protocol {
+		return errLost
+	}
+	return fail("Error: %s\n", err)
+}
+
+// redirected reads an error "MOVED slot host:port" or "ASK slot host:port" and reports whether it was one.
+func (c *CLI) redirected(text string) bool {
+	kind, where, _ := strings.Cut(text, " ")
+	if kind != "MOVED" && kind != "ASK" {
+		return false
+	}
+	slot, address, ok := strings.Cut(where, " ")
+	colon := strings.LastIndexByte(address, ':')
+	if !ok || colon < 0 {
+		return false
+	}
+	if host := address[:colon]; host != "" { // else it is the host that sent this
+		c.host = host
+	}
+	c.port = atoi(address[colon+1:])
+	if c.interactive {
+		fmt.Fprintf(c.out, "-> Redirected to slot [%d] located at %s:%d\n", atoi(slot), c.host, c.port)
+	}
+	c.reissue, c.asking = true, kind == "ASK"
+	c.refreshPrompt()
+	return true
+}
+
+// stream lets an interrupt end what run does with the connection.
+func (c *CLI) stream(run func() error) error {
+	c.streaming.Store(c.conn)
+	defer c.streaming.Store(nil)
+	return run()
+}
+
+// monitorLoop prints what the server tells until an interrupt or an error.
+func (c *CLI) monitorLoop(verbatim bool) error {
+	c.monitor = true
+	return c.stream(func() error {
+		for c.monitor {
+			if err := c.readReply(verbatim); err != nil {
+				c.tellWhyLost()
+				return asExit(err)
+			}
+			if c.last.IsError() {
+				c.monitor = false
+			}
+		}
+		return nil
+	})
+}

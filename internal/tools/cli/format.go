@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/base/words"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/shell"
+)
+
+// format returns a reply as it is printed; verbatim asks for the reply's text and nothing around it, as for INFO.
+func (c *CLI) format(v resp.Value, verbatim bool) []byte {
+	raw := rawFormat{delimiter: c.opt.ElementEnd}
+	if c.ldb.active {
+		raw.status = c.debuggerStatus
+	}
+	// A debugger's last reply changes c.output, which is for the replies after it.
+	output := c.output
+	switch {
+	case verbatim:
+		return raw.append(nil, &v)
+	case output == Raw:
+		return append(raw.append(nil, &v), c.opt.ReplyEnd...)
+	case output == CSV:
+		return append(appendCSV(nil, &v), '\n')
+	case output == JSON || output == QuotedJSON:
+		return append(appendJSON(nil, &v, output == QuotedJSON), '\n')
+	}
+	if c.document {
+		if text, ok := shell.AppendDocument(nil, &v); ok {
+			return text
+		}
+	}
+	if c.search != nil {
+		if text, ok := shell.AppendTable(nil, &v, c.search, terminalWidth(os.Stdout)); ok {
+			return text
+		}
+	}
+	return shell.AppendReply(nil, &v)
+}
+
+// rawFormat prints the bytes of replies.
+type rawFormat struct {
+	delimiter string                               // between elements
+	status    func(dst []byte, text string) []byte // appends a status; nil: as it is
+}
+
+func (f *rawFormat) append(dst []byte, v *resp.Value) []byte {
+	switch {
+	case v.Null:
+		return dst
+	case v.IsError():
+		return append(append(dst, v.Str...), '\n')
+	}
+	switch v.Type {
+	case resp.TypeInt:
+		return strconv.AppendInt(dst, v.Int, 10)
+	case resp.TypeBool:
+		return append(strconv.AppendBool(append(dst, '('), v.Int != 0), ')')
+	case resp.TypeArray, resp.TypeSet, resp.TypePush, resp.TypeMap:
+		for i := range v.Elems {
+			switch {
+			case i%2 == 1 && v.Type == resp.TypeMap:
+				dst = append(dst, ' ')
+			case i > 0:
+				dst = append(dst, f.delimiter...)
+			}
+			dst = f.append(dst, &v.Elems[i])
+		}
+		return dst
+	case resp.TypeStatus:
+		if f.status != nil {
+			return f.status(dst, v.Str)
+		}
+	}
+	return append(dst, v.Str...)
+}
+
+// appendCSV appends a reply as one line of values, without its end. Nesting is lost.
+func appendCSV(dst []byte, v *resp.Value) []byte {
+	switch {
+	case v.Null:
+		return append(dst, "NULL"...)
+	case v.IsError():
+		return words.AppendQuoted(append(dst, "ERROR,"...), v.Str)
+	}
+	switch v.Type {
+	case resp.TypeInt:
+		return strconv.AppendInt(dst, v.Int, 10)
+	case resp.TypeBool:
+		return strconv.AppendBool(dst, v.Int != 0)
+	case resp.TypeDouble, resp.TypeBigNumber:
+		return append(dst, v.Str...)
+	case resp.TypeArray, resp.TypeSet, resp.TypePush, resp.TypeMap:
+		for i := range v.Elems {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = appendCSV(dst, &v.Elems[i])
+		}
+		return dst
+	}
+	return words.AppendQuoted(dst, v.Str)
+}
+
+// isInvalidation reports whether a message tells which keys have changed that the client may have cached.
+func isInvalidation(v resp.Value) bool {
+	return v.Type == resp.TypePush && len(v.Elems) == 2 &&
+		v.Elems[0].Type == resp.TypeBulk && strings.HasPrefix(v.Elems[0].Str, "invalidate") &&
+		v.Elems[1].Type == resp.TypeArray && !v.Elems[1].Null
+}
+
+func appendInvalidation(dst []byte, v resp.Value) []byte {
+	dst = append(dst, "-> invalidate: "...)
+	for i, key := range v.Elems[1].Elems {
+		if i > 0 {
+			dst = append(dst, ", "...)
+		}
+		dst = fmt.Appendf(dst, "'%s'", key.Str)
+	}
+	return append(dst, '\n')
+}
+
+// escaped doubles backslashes.
+func escaped(b []byte) []byte { return bytes.ReplaceAll(b, []byte(`\`), []byte(`\\`)) }

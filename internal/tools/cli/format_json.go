@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"vermilion/internal/base/words"
+	"vermilion/internal/net/resp"
+)
+
+// appendJSON appends a reply as JSON. An error is error:"text", which is no JSON, so that it is not taken for a value.
+// Bytes above 127 stay as they are or, if quoted, become \\xHH: text that is the escape of the byte when JSON is
+// undone.
+func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
+	switch {
+	case v.Null:
+		return append(dst, "null"...)
+	case v.IsError():
+		return appendJSONString(append(dst, "error:"...), v.Str, quoted)
+	}
+	switch v.Type {
+	case resp.TypeInt:
+		return strconv.AppendInt(dst, v.Int, 10)
+	case resp.TypeBool:
+		return strconv.AppendBool(dst, v.Int != 0)
+	case resp.TypeDouble, resp.TypeBigNumber:
+		return append(dst, v.Str...)
+	case resp.TypeArray, resp.TypeSet, resp.TypePush:
+		dst = append(dst, '[')
+		for i := range v.Elems {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = appendJSON(dst, &v.Elems[i], quoted)
+		}
+		return append(dst, ']')
+	case resp.TypeMap:
+		dst = append(dst, '{')
+		for i := 0; i < len(v.Elems); i += 2 {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = append(appendJSONKey(dst, &v.Elems[i], quoted), ':')
+			dst = appendJSON(dst, &v.Elems[i+1], quoted)
+		}
+		return append(dst, '}')
+	}
+	return appendJSONString(dst, v.Str, quoted)
+}
+
+// appendJSONKey appends a key of a map; what is no text is put in quotes as it is.
+func appendJSONKey(dst []byte, key *resp.Value, quoted bool) []byte {
+	start := len(dst)
+	dst = appendJSON(dst, key, quoted)
+	if dst[start] == '"' || key.IsError() {
+		return dst
+	}
+	return append(slices.Insert(dst, start, '"'), '"')
+}
+
+func appendJSONString(dst []byte, s string, quoted bool) []byte {
+	if quoted {
+		return append(dst, escaped(words.AppendQuoted(nil, s))...)
+	}
+	dst = append(dst, '"')
+	for i := range len(s) {
+		switch c := s[i]; c {
+		case '\\', '"':
+			dst = append(dst, '\\', c)
+		case '\n':
+			dst = append(dst, '\\', 'n')
+		case '\f':
+			dst = append(dst, '\\', 'f')
+		case '\r':
+			dst = append(dst, '\\', 'r')
+		case '\t':
+			dst = append(dst, '\\', 't')
+		case '\b':
+			dst = append(dst, '\\', 'b')
+		default:
+			if c < ' ' {
+				dst = fmt.Appendf(dst, `\u%04x`, c)
+			} else {
+				dst = append(dst, c)
+			}
+		}
+	}
+	return append(dst, '"')
+}

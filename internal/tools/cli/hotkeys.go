@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"fmt"
+
+	"vermilion/internal/base/words"
+	"vermilion/internal/net/resp"
+)
+
+// hotPool holds the keys used most, the hottest last. A place that is not taken has count 0.
+type hotPool []struct {
+	count int64
+	key   string // quoted
+}
+
+// offer takes a key into the pool if it is hot enough, pushing out the coldest if all places are taken.
+func (p hotPool) offer(key string, count int64) (taken bool) {
+	above := 0
+	for above < len(p) && count > p[above].count {
+		above++
+	}
+	if above == 0 {
+		return false
+	}
+	place := above - 1
+	if p[place].count != 0 {
+		copy(p[:place], p[1:above])
+	}
+	p[place].count, p[place].key = count, key
+	return true
+}
+
+// hotKeysMode finds the keys used most, as far as the server's LFU counters know.
+func (c *CLI) hotKeysMode() error {
+	size, err := c.survey()
+	if err != nil {
+		return err
+	}
+	c.announce("hot", size)
+	pool := make(hotPool, max(0, c.opt.HotShown))
+	var sampled int64
+	percent := 0.0
+	for s := c.newScanner(); ; {
+		percent = 100 * float64(sampled) / float64(size)
+		keys, err := s.next()
+		if err != nil {
+			return err
+		}
+		counts, err := c.frequencies(keys)
+		if err != nil {
+			return err
+		}
+		for i := range keys {
+			if sampled++; sampled%1_000_000 == 0 {
+				fmt.Fprintf(c.out, "[%05.2f%%] Sampled %d keys so far\n", percent, sampled)
+			}
+			key := string(words.AppendQuoted(nil, keys[i].Str))
+			if pool.offer(key, counts[i]) {
+				fmt.Fprintf(c.out, "[%05.2f%%] Hot key %s found so far with counter %d\n", percent, key, counts[i])
+			}
+		}
+		if err := c.flush(); err != nil {
+			return err
+		}
+		if !s.more(100) {
+			break
+		}
+	}
+	fmt.Fprint(c.out, "\n-------- summary -------\n\n")
+	if c.cancelled.Load() {
+		fmt.Fprintf(c.out, "[%05.2f%%] ", percent)
+	}
+	fmt.Fprintf(c.out, "Sampled %d keys in the keyspace!\n", sampled)
+	for i := len(pool) - 1; i >= 0; i-- {
+		if pool[i].count > 0 {
+			fmt.Fprintf(c.out, "hot key found with counter: %d\tkeyname: %s\n", pool[i].count, pool[i].key)
+		}
+	}
+	return nil
+}
+
+// frequencies asks how often keys are used, all at once.
+func (c *CLI) frequencies(keys []resp.Value) ([]int64, error) {
+	for i := range keys {
+		c.conn.send("OBJECT", "FREQ", keys[i].Str)
+	}
+	counts := make([]int64, len(keys))
+	for i := range keys {
+		quoted := words.AppendQuoted(nil, keys[i].Str)
+		v, err := c.conn.reply()
+		switch {
+		case err != nil:
+			return nil, fail("Error getting freq for key '%s' (%s)\n", quoted, err)
+		case v.IsError():
+			return nil, fail("Error: %s\n", v.Str)
+		case v.Type == resp.TypeInt:
+			counts[i] = v.Int
+		default:
+			fmt.Fprintf(c.stderr, "Warning: OBJECT freq on '%s' failed (may have been deleted)\n", quoted)
+		}
+	}
+	return counts, nil
+}

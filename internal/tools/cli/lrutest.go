@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"vermilion/internal/net/resp"
+)
+
+// lruPipeline is how many commands --lru-test sends at once.
+const lruPipeline = 250
+
+// lruTestMode plays a cache: as many writes as reads, of keys of which a fifth is used most, and prints each second how
+// many reads found something.
+func (c *CLI) lruTestMode() error {
+	for {
+		hits, misses := int64(0), int64(0)
+		for start := time.Now(); time.Since(start) < time.Second; {
+			for range lruPipeline {
+				value := make([]byte, 5)
+				for i := range value {
+					value[i] = byte('A' + rand.IntN('z'-'A'))
+				}
+				c.conn.send("SET", c.lruKey(), string(value))
+			}
+			for range lruPipeline {
+				if _, err := c.conn.reply(); err != nil {
+					return fail("I/O error during LRU test\n")
+				}
+			}
+			for range lruPipeline {
+				c.conn.send("GET", c.lruKey())
+			}
+			for range lruPipeline {
+				v, err := c.conn.reply()
+				switch {
+				case err != nil:
+					return fail("I/O error during LRU test\n")
+				case v.Type == resp.TypeError:
+					fmt.Fprintf(c.stderr, "%s\n", v.Str)
+				case v.Null:
+					misses++
+				default:
+					hits++
+				}
+			}
+		}
+		gets := hits + misses
+		fmt.Fprintf(c.out, "%d Gets/sec | Hits: %d (%.2f%%) | Misses: %d (%.2f%%)\n",
+			gets, hits, 100*ratio(hits, gets), misses, 100*ratio(misses, gets))
+		if err := c.flush(); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *CLI) lruKey() string {
+	return fmt.Sprintf("lru:%d", powerLaw(rand.Float64(), 1, c.opt.LRUKeys, 6.2))
+}
+
+// powerLaw maps r, from 0 to 1, to an integer from lo to hi by a power law. With alpha 6.2 a fifth of the numbers gets
+// four fifths of all r.
+func powerLaw(r float64, lo, hi int64, alpha float64) int64 {
+	first, end := math.Pow(float64(lo), alpha+1), math.Pow(float64(hi)+1, alpha+1)
+	x := math.Pow((end-first)*r+first, 1/(alpha+1))
+	return hi - min(int64(x), hi) + lo
+}

@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"vermilion/internal/tools/progress"
+)
+
+// rdbMode fetches a snapshot into a file.
+func (c *CLI) rdbMode() error {
+	if _, err := c.replconf("capa", "eof"); err != nil {
+		return err
+	}
+	if _, err := c.replconf("rdb-only", "1"); err != nil {
+		return err
+	}
+	name := c.opt.RDB
+	if name == "" {
+		name = c.opt.FunctionsRDB
+		ok, err := c.replconf("rdb-filter-only", "functions")
+		if err != nil {
+			return err
+		}
+		if !ok {
+			return fail("Failed requesting functions only RDB from server, aborting\n")
+		}
+	}
+	return c.saveRDB(name)
+}
+
+// saveRDB fetches a snapshot into a file, or to standard output if name is "-".
+func (c *CLI) saveRDB(name string) error {
+	s, err := c.startSync("SYNC")
+	if err != nil {
+		return asExit(err)
+	}
+	if s.mark == nil {
+		fmt.Fprintf(c.stderr, "SYNC sent to master, writing %d bytes to '%s'\n", s.size, name)
+	} else {
+		fmt.Fprintf(c.stderr, "SYNC sent to master, writing bytes of bulk transfer until EOF marker to '%s'\n", name)
+	}
+	if name == "-" {
+		return c.fetch(s, os.Stdout)
+	}
+	file, err := createRDB(name)
+	if err != nil {
+		return fail("Error opening '%s': %s\n", name, errText(err))
+	}
+	if err := c.fetch(s, file); err != nil {
+		file.discard()
+		return err
+	}
+	if err := file.keep(); err != nil {
+		file.discard()
+		return fail("Fail to fsync '%s': %s\n", name, errText(err))
+	}
+	return nil
+}
+
+// fetch writes the snapshot to w and tells how it went.
+func (c *CLI) fetch(s snapshot, w io.Writer) error {
+	c.bar.Start(progress.Bytes, s.size)
+	length, err := s.receive(c.conn.br, w, c.bar.Set)
+	c.bar.End()
+	var failed *snapshotError
+	switch {
+	case errors.As(err, &failed) && failed.reading:
+		return fail("I/O Error reading RDB payload from socket\n")
+	case err != nil:
+		return fail("Error writing data to file: %s\n", errText(failed.err))
+	case s.mark != nil:
+		fmt.Fprintf(c.stderr, "Transfer finished with success after %d bytes\n", length)
+	default:
+		fmt.Fprint(c.stderr, "Transfer finished with success.\n")
+	}
+	return nil
+}
+
+// rdbFile is a file that gets its name when it is complete, so that a part of it is not taken for a snapshot.
+type rdbFile struct {
+	*os.File
+	final string // "": the file has its name already
+}
+
+// createRDB opens a file to write to. What exists and is no regular file, such as a pipe, is written to as it is.
+func createRDB(name string) (*rdbFile, error) {
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		f, err := os.OpenFile(name, os.O_WRONLY, 0)
+		return &rdbFile{f, ""}, err
+	}
+	f, err := os.OpenFile(fmt.Sprintf("%s.%d.part", name, os.Getpid()), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o644)
+	return &rdbFile{f, name}, err
+}
+
+// keep makes sure that the file is on the disk, under its name.
+func (f *rdbFile) keep() error {
+	if f.final == "" {
+		return f.Close()
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	if err := f.Close(); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), f.final)
+}
+
+func (f *rdbFile) discard() {
+	f.Close()
+	if f.final != "" {
+		os.Remove(f.Name())
+	}
+}

@@ -1,0 +1,58 @@
+package clustermanager
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/tools/clustermanager/plan"
+)
+
+// call is the command: it sends a command to all nodes and prints their replies.
+func (m *Manager) call() error {
+	if err := m.load(m.Args[:1]); err != nil {
+		return err
+	}
+	command := m.Args[1:]
+	m.say(plan.Info, ">>> Calling")
+	fmt.Fprintf(m.Out, " %s\n", strings.Join(command, " "))
+	for _, n := range m.nodes {
+		if m.OnlyMasters && n.IsReplica() || m.OnlyReplicas && !n.IsReplica() {
+			continue
+		}
+		m.conns[n].Send(command...)
+		if v, err := m.conns[n].Reply(); err != nil {
+			fmt.Fprintf(m.Out, "%s: Failed!\n", n.Addr())
+		} else {
+			fmt.Fprintf(m.Out, "%s: %s\n", n.Addr(), m.Format(v))
+		}
+	}
+	return nil
+}
+
+// setTimeout is the command set-timeout: it sets cluster-node-timeout in all nodes and their configuration files.
+func (m *Manager) setTimeout() error {
+	const leastMs = 100
+	if ms, _ := strconv.Atoi(m.Args[1]); ms < leastMs {
+		return asidef("Setting a node timeout of less than %d milliseconds is a bad idea.", leastMs)
+	}
+	if err := m.load(m.Args[:1]); err != nil {
+		return err
+	}
+	m.say(plan.Info, ">>> Reconfiguring node timeout in every cluster node...\n")
+	failed := 0
+	for _, n := range m.nodes {
+		_, err := m.do(n, "CONFIG", "SET", "cluster-node-timeout", m.Args[1])
+		if err == nil {
+			_, err = m.do(n, "CONFIG", "REWRITE")
+		}
+		if err != nil {
+			m.say(plan.Error, "ERR setting node-timeout for %s: %s\n", n.Addr(), reason(err))
+			failed++
+			continue
+		}
+		m.say(plan.Warning, "*** New timeout set for %s\n", n.Addr())
+	}
+	m.say(plan.Info, ">>> New node timeout set. %d OK, %d ERR.\n", len(m.nodes)-failed, failed)
+	return nil
+}

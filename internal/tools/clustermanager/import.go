@@ -1,0 +1,86 @@
+package clustermanager
+
+import (
+	"fmt"
+	"strconv"
+
+	"vermilion/internal/base/crc"
+	"vermilion/internal/tools/clustermanager/plan"
+)
+
+// importKeys is the command import: the keys of a server that is no cluster node move into the cluster.
+func (m *Manager) importKeys() error {
+	clusterHost, clusterPort, err := address(m.Args)
+	if err != nil {
+		return err
+	}
+	if m.From == "" {
+		return asidef("[ERR] Option '--cluster-from' is required for subcommand 'import'.")
+	}
+	host, port, err := address([]string{m.From})
+	if err != nil {
+		return asidef("[ERR] Invalid --cluster-from host: it must be host:port, as in 10.0.0.1:6379")
+	}
+	m.say(plan.Info, ">>> Importing data from %s:%d to cluster %s:%d\n", host, port, clusterHost, clusterPort)
+	if err := m.loadFrom(clusterHost, clusterPort); err != nil {
+		return err
+	}
+	if err := m.check(true); err != nil {
+		return err
+	}
+	source, err := m.connect(m.DialSource, host, port, m.FromUser, m.FromPass)
+	if err != nil {
+		return err
+	}
+	enabled, err := m.isClusterNode(source)
+	if err != nil {
+		return err
+	}
+	if enabled {
+		return failf("[ERR] The source node should not be a cluster node.")
+	}
+	keys, err := m.do(source, "DBSIZE")
+	if err != nil {
+		return err
+	}
+	m.say(plan.Warning, "*** Importing %d keys from DB 0\n", keys.Int)
+	return m.importFrom(source)
+}
+
+func (m *Manager) importFrom(source *plan.Node) error {
+	var owners [crc.Slots]*plan.Node
+	for _, n := range m.nodes { // check has found an owner for each slot among them
+		for slot := range n.Slots.All() {
+			owners[slot] = n
+		}
+	}
+	options := m.migrateLogin()
+	if m.Copy {
+		options = append(options, "COPY")
+	}
+	if m.Replace {
+		options = append(options, "REPLACE")
+	}
+	for cursor := "0"; ; {
+		page, err := m.do(source, "SCAN", cursor, "COUNT", "1000")
+		if err != nil {
+			return err
+		}
+		if len(page.Elems) != 2 {
+			return failf("[ERR] Node %s sent no reply to SCAN", source.Addr())
+		}
+		for _, key := range texts(page.Elems[1]) {
+			target := owners[crc.Slot([]byte(key))]
+			fmt.Fprintf(m.Out, "Migrating %s to %s: ", key, target.Addr())
+			args := []string{"MIGRATE", knownAs(target), strconv.Itoa(target.Port), key, "0", strconv.Itoa(m.TimeoutMs)}
+			if _, err := m.do(source, append(args, options...)...); err != nil {
+				return err
+			}
+			m.say(plan.Success, "OK\n")
+		}
+		m.Out.Flush()
+		if cursor = page.Elems[0].Str; cursor == "0" {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package console
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"unicode/utf8"
+
+	"vermilion/internal/net/resp"
+)
+
+// exactMax is the greatest number up to which JavaScript's numbers are exact.
+const exactMax = 1<<53 - 1
+
+// appendReply appends a reply as JSON; the package's documentation has the forms.
+func appendReply(dst []byte, v resp.Value) []byte {
+	if v.Null {
+		return append(dst, "null"...)
+	}
+	switch v.Type {
+	case resp.TypeBulk:
+		if v.Int > 0 {
+			return appendCut(dst, v)
+		}
+		return appendString(dst, v.Str)
+	case resp.TypeInt:
+		if v.Int < -exactMax || v.Int > exactMax {
+			return appendTyped(dst, "integer", strconv.FormatInt(v.Int, 10))
+		}
+		return strconv.AppendInt(dst, v.Int, 10)
+	case resp.TypeBool:
+		return strconv.AppendBool(dst, v.Int == 1)
+	case resp.TypeArray:
+		return appendReplies(dst, v.Elems)
+	case resp.TypeMap:
+		return appendNamed(dst, "map", v.Elems)
+	case resp.TypeSet:
+		return appendNamed(dst, "set", v.Elems)
+	case resp.TypePush:
+		return appendNamed(dst, "push", v.Elems)
+	case resp.TypeError, resp.TypeBulkError:
+		return appendTyped(dst, "error", v.Str)
+	case resp.TypeDouble:
+		return appendTyped(dst, "double", v.Str)
+	case resp.TypeBigNumber:
+		return appendTyped(dst, "number", v.Str)
+	case resp.TypeVerbatim:
+		return appendTyped(dst, "verbatim", v.Str)
+	}
+	return appendTyped(dst, "status", v.Str)
+}
+
+// appendCut appends a string of which only the beginning was kept, without a character that is broken at its end.
+func appendCut(dst []byte, v resp.Value) []byte {
+	begin := v.Str
+	for i := 1; i < utf8.UTFMax && !utf8.ValidString(begin) && i < len(v.Str); i++ {
+		begin = v.Str[:len(v.Str)-i]
+	}
+	if !utf8.ValidString(begin) {
+		begin = v.Str
+	}
+	dst = appendString(append(dst, `{"cut":[`...), begin)
+	return append(strconv.AppendInt(append(dst, ','), v.Int, 10), `]}`...)
+}
+
+func appendReplies(dst []byte, values []resp.Value) []byte {
+	dst = append(dst, '[')
+	for i, v := range values {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendReply(dst, v)
+	}
+	return append(dst, ']')
+}
+
+// appendNamed appends an object with replies under one name.
+func appendNamed(dst []byte, name string, values []resp.Value) []byte {
+	return append(appendReplies(append(dst, `{"`+name+`":`...), values), '}')
+}
+
+func appendTyped(dst []byte, kind, text string) []byte {
+	return append(appendString(append(dst, `{"`+kind+`":`...), text), '}')
+}
+
+func appendString(dst []byte, s string) []byte {
+	var v any = s
+	if !utf8.ValidString(s) {
+		v = argument{Bytes: []byte(s)}
+	}
+	text, _ := json.Marshal(v) // cannot fail for these types
+	return append(dst, text...)
+}
+
+// argument is one that is not UTF-8.
+type argument struct {
+	Bytes []byte `json:"bytes"`
+}
+
+// command is a command with its arguments.
+type command []string
+
+// parseCommand reads one of a request: strings, or arguments that are not UTF-8 in the form of argument.
+func parseCommand(args []any) (c command, err error) {
+	for _, a := range args {
+		text, ok := a.(string)
+		if binary, isObject := a.(map[string]any); isObject {
+			var bytes []byte
+			var encoded string
+			encoded, ok = binary["bytes"].(string)
+			bytes, err = base64.StdEncoding.DecodeString(encoded)
+			text, ok = string(bytes), ok && err == nil
+		}
+		if !ok {
+			return nil, fmt.Errorf("%v is no argument of a command", a)
+		}
+		c = append(c, text)
+	}
+	if len(c) == 0 {
+		return nil, errors.New("a command needs a name")
+	}
+	return c, nil
+}

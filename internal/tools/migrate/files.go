@@ -1,0 +1,135 @@
+package migrate
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"vermilion/internal/persist/aof"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/tools/progress"
+)
+
+// parts returns the files that a site's path stands for, in the order in which they are read: the file itself, or the
+// files that the manifest of an append-only file names.
+func (s *Site) parts() ([]string, error) {
+	manifest := s.Path
+	if info, err := os.Stat(s.Path); err != nil {
+		return nil, err
+	} else if info.IsDir() {
+		found, _ := filepath.Glob(filepath.Join(s.Path, "*.manifest")) // the pattern is well formed
+		if len(found) != 1 {
+			return nil, fmt.Errorf("%s has %d manifests of an append-only file, not one", s.Path, len(found))
+		}
+		manifest = found[0]
+	} else if filepath.Ext(s.Path) != ".manifest" {
+		return []string{s.Path}, nil
+	}
+	text, err := os.ReadFile(manifest)
+	if err != nil {
+		return nil, err
+	}
+	m, err := aof.ParseManifest(bytes.NewReader(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", manifest, err)
+	}
+	files := m.Incr
+	if m.Base != nil {
+		files = append([]aof.Info{*m.Base}, files...)
+	}
+	names := make([]string, len(files))
+	for i, f := range files {
+		names[i] = filepath.Join(filepath.Dir(manifest), f.Name)
+	}
+	return names, nil
+}
+
+// input is files one after the other, as far as they are read.
+type input struct {
+	*bufio.Reader
+	file   *os.File
+	read   *int64 // bytes of all files so far
+	total  int64
+	report *report
+}
+
+func (in input) Read(p []byte) (int, error) {
+	n, err := in.Reader.Read(p)
+	*in.read += int64(n)
+	in.report.advance("reads", progress.Bytes, *in.read, in.total)
+	return n, err
+}
+
+// isRDB says whether an RDB file begins here.
+func isRDB(in *bufio.Reader) bool {
+	magic, _ := in.Peek(6)
+	return aof.BeginsWithRDB(magic)
+}
+
+// files moves what is in files. An interrupted run begins again.
+func (m *migration) files() error {
+	names, err := m.From.parts()
+	if err != nil {
+		return err
+	}
+	if m.DryRun {
+		return m.dryRunFiles(names)
+	}
+	sh := shard{site: m.From}
+	s := &stream{shard: sh, notes: notesOf(sh, m.Scope)}
+	m.streams = []*stream{s}
+	if s.to, err = newClient(m.To, string(s.notes), m.Patience, m.report.say); err != nil {
+		return fmt.Errorf("the target: %w", err)
+	}
+	defer s.close()
+	if err := m.begin(false); err != nil {
+		return err
+	}
+	s.place.Held = true
+	f := m.newFollower(s)
+	s.to.owned = f.owned
+	var read, total int64
+	for _, name := range names {
+		if info, err := os.Stat(name); err == nil {
+			total += info.Size()
+		}
+	}
+	for _, name := range names {
+		file, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		err = m.file(s, f, input{bufio.NewReaderSize(file, 256<<10), file, &read, total, m.report})
+		file.Close()
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	m.report.next()
+	return m.finish()
+}
+
+// file moves what is in one file: a snapshot, commands, or both.
+func (m *migration) file(s *stream, f *follower, in input) error {
+	var rest io.Reader = in
+	if isRDB(in.Reader) {
+		r := rdb.NewReader(in, rdb.ReadOptions{})
+		if err := m.copy(s, r); err != nil {
+			return err
+		}
+		rest = r.Rest()
+	}
+	err := f.run(aof.NewReader(rest, f.place.Offset))
+	if errors.Is(err, aof.ErrTruncated) {
+		m.report.problem("%s ends in the middle of a command: all before it was moved", in.file.Name())
+		return nil
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}

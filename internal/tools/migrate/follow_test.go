@@ -1,0 +1,110 @@
+package migrate
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/base/crc"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/aof"
+)
+
+// waiting is what a follower has gathered of some commands, by slot in a cluster.
+func waiting(t *testing.T, scope *Scope, cluster bool, lines ...string) []string {
+	t.Helper()
+	to := &client{}
+	if cluster {
+		to.slots = make([]string, crc.Slots)
+	}
+	f := (&migration{Options: &Options{Scope: *scope}, report: &report{out: io.Discard}}).newFollower(&stream{to: to, notes: "n"})
+	f.dbs = map[int]bool{0: true, 1: true, 2: true}
+	var text []byte
+	for _, line := range lines {
+		text = resp.AppendCommand(text, strings.Fields(line)...)
+	}
+	in := aof.NewReader(bytes.NewReader(text), 0)
+	for range lines {
+		args, err := in.Next()
+		if err == nil {
+			err = f.take(args, in.Offset())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if f.inTx == (f.place.Offset == int64(len(text))) {
+		t.Errorf("the place is %d", f.place.Offset)
+	}
+	var got []string
+	for slot, l := range f.lanes {
+		for in := aof.NewReader(bytes.NewReader(l.text), 0); ; {
+			args, err := in.Next()
+			if err != nil {
+				break
+			}
+			got = append(got, fmt.Sprintf("%d: %s", slot, bytes.Join(args, []byte(" "))))
+		}
+	}
+	slices.Sort(got)
+	return got
+}
+
+func TestChanges(t *testing.T) {
+	a, b := crc.Slot([]byte("a")), crc.Slot([]byte("b"))
+	at := func(slot int, command string) string { return fmt.Sprintf("%d: %s", slot, command) }
+	for _, c := range []struct {
+		name    string
+		scope   Scope
+		cluster bool
+		in      []string
+		want    []string
+	}{
+		{"as they are", Scope{}, false, []string{"SELECT 1", "MULTI", "INCR a", "RENAME a b", "EXEC", "PING"}, []string{"0: INCR a", "0: RENAME a b"}},
+		{"taken apart", Scope{}, true, []string{"DEL a b", "MSET a 1 b 2"}, []string{at(a, "DEL a"), at(a, "MSET a 1"), at(b, "DEL b"), at(b, "MSET b 2")}},
+		{"copied again", Scope{}, true, []string{"SMOVE a b m", "SADD a x", "SET {b} 1"}, []string{at(a, "SADD n:again{"+crc.SlotTag(a)+"} 0 a"), at(b, "SADD n:again{"+crc.SlotTag(b)+"} 0 b"), at(b, "SET {b} 1")}},
+		{"what reads them, too", Scope{}, true, []string{"LMOVE a b LEFT LEFT", "SUNIONSTORE {a}x {a}y a"}, []string{at(a, "SADD n:again{"+crc.SlotTag(a)+"} 0 a"), at(a, "SADD n:again{"+crc.SlotTag(a)+"} 0 {a}x"), at(b, "SADD n:again{"+crc.SlotTag(b)+"} 0 b")}},
+		{"some databases", Scope{DBs: map[int]int{1: 2}}, false, []string{"SET a 0", "SELECT 1", "SET a 1", "SWAPDB 0 1"}, []string{"0: SET a 1"}},
+		{"some keys", Scope{Match: "a*"}, false, []string{"SET a 0", "SET b 1", "DEL a b", "RENAME b a"}, []string{"0: DEL a", "0: SADD n:again 0 a", "0: SET a 0"}},
+		{"not our notes", Scope{}, false, []string{"SET redis-migrate:x 1", "SET a 1"}, []string{"0: SET a 1"}},
+		{"for servers before 6.2", Scope{}, false, []string{"SET a 1 PXAT 0"}, []string{"0: PEXPIREAT a 0", "0: SET a 1"}},
+		{"idempotent entries", Scope{}, false,
+			[]string{"XADD a MAXLEN = 5 IDMP p 1 1-1 f v", "XADD a IDMP p 1 * f v", "XADD a IDMPAUTO p 2-1 idmp v"},
+			[]string{"0: XADD a MAXLEN = 5 1-1 f v", "0: XADD a 2-1 idmp v"}},
+		{"unknown ones", Scope{}, true, []string{"HSETEX a 1"}, []string{at(a, "HSETEX a 1")}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			slices.Sort(c.want)
+			if got := waiting(t, &c.scope, c.cluster, c.in...); !slices.Equal(got, c.want) {
+				t.Errorf("%q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+// Keys live longer while they are followed, whatever the unit of the time. A relative one has begun when the source
+// sent it.
+func TestProlong(t *testing.T) {
+	ms, s := grace.Milliseconds(), int64(grace.Seconds())
+	for line, want := range map[string]string{
+		"pexpireat k 5":     fmt.Sprint("pexpireat k ", ms+5),
+		"expireat k 5":      fmt.Sprint("expireat k ", s+5),
+		"expire k 5":        fmt.Sprint("expire k ", s+2),
+		"psetex k 5000 v":   fmt.Sprint("psetex k ", ms+2000, " v"),
+		"set k PX PXAT 5":   fmt.Sprint("set k PX PXAT ", ms+5),
+		"set k EX ex 5 get": fmt.Sprint("set k EX ex ", s+2, " get"),
+		"set k px 7":        "set k px 7",
+		"restore k 0 x":     "restore k 0 x",
+		"persist k":         "persist k",
+	} {
+		args := bytes.Fields([]byte(line))
+		prolong(string(args[0]), args, 3*time.Second)
+		if got := string(bytes.Join(args, []byte(" "))); got != want {
+			t.Errorf("%s: %s, want %s", line, got, want)
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package migrate
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/tools/remote"
+)
+
+// A link that is closed while it is cut stays closed, though the master can be reached again.
+func TestLinkClosedWhileCut(t *testing.T) {
+	master, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer master.Close()
+	l := &link{shard: shard{site: &Site{Server: remote.Server{Hosts: []string{master.Addr().String()}}}}, id: "id", patience: time.Minute, say: t.Logf}
+	ended := make(chan struct{})
+	go func() {
+		conn, err := master.Accept()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		for lines := bufio.NewScanner(conn); lines.Scan(); { // a line of each request is its name
+			switch strings.ToUpper(lines.Text()) {
+			case "PING", "REPLCONF":
+				io.WriteString(conn, "+OK\r\n")
+			case "PSYNC":
+				l.close()
+				io.WriteString(conn, "+CONTINUE\r\n")
+			}
+		}
+		close(ended) // the connection was closed
+	}()
+	cut, _ := net.Pipe()
+	l.conn = &conn{Conn: cut}
+	if err := l.reconnect(io.ErrUnexpectedEOF); err != io.EOF {
+		t.Errorf("error %v", err)
+	}
+	<-ended
+}
+
+// The link knows how long each change has waited to be applied.
+func TestLinkWaited(t *testing.T) {
+	l := &link{}
+	l.arrived(100)
+	l.arrivals[0].at = time.Now().Add(-time.Hour)
+	l.arrived(50)
+	if old, late := l.waited(100), l.waited(101); old < time.Hour || late >= time.Hour {
+		t.Errorf("waited %v and %v", old, late)
+	}
+	l.apply(100)
+	if len(l.arrivals) != 1 {
+		t.Errorf("%d arrivals are kept", len(l.arrivals))
+	}
+}

@@ -1,0 +1,71 @@
+package migrate
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"os"
+	"testing"
+
+	"vermilion/internal/testutil/campaign"
+)
+
+// What is written comes out, through more segments than one, and nothing is left of it.
+func TestSpool(t *testing.T) {
+	s := newSpool(t.TempDir())
+	s.segment = 1000
+	var want []byte
+	for i := range 50000 {
+		want = append(want, byte(i*i))
+	}
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
+	go func() {
+		for left := want; len(left) > 0; {
+			n := min(len(left), rng.IntN(2500))
+			if _, err := s.Write(left[:n]); err != nil {
+				t.Error(err)
+			}
+			left = left[n:]
+		}
+		s.end(io.EOF)
+	}()
+	got, err := io.ReadAll(s)
+	if err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%d bytes, %v; want %d", len(got), err, len(want))
+	}
+	s.close()
+	if left, _ := os.ReadDir(s.dir); len(left) > 0 {
+		t.Errorf("%d files are left", len(left))
+	}
+}
+
+// Before it waits, the reader does what it has put off.
+func TestSpoolIdle(t *testing.T) {
+	s := newSpool(t.TempDir())
+	defer s.close()
+	stop := errors.New("stop")
+	calls := 0
+	s.idle = func() error {
+		if calls++; calls == 2 {
+			return stop
+		}
+		_, err := s.Write([]byte("more"))
+		return err
+	}
+	if got, err := io.ReadAll(s); string(got) != "more" || err != stop {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+// Writing fails once the files are gone.
+func TestSpoolClosed(t *testing.T) {
+	s := newSpool(t.TempDir())
+	if _, err := s.Write([]byte("some")); err != nil {
+		t.Fatal(err)
+	}
+	s.close()
+	if _, err := s.Write([]byte("more")); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("error %v", err)
+	}
+}

@@ -1,0 +1,137 @@
+package json
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"vermilion/internal/testutil/campaign"
+)
+
+// check reports what is wrong with the runs of v, which lies in a document.
+func check(v Value) error {
+	if !v.isContainer() {
+		return nil
+	}
+	if v.width() == width32 {
+		return fmt.Errorf("a container of %d bytes has no runs", v.Size())
+	}
+	n := 0
+	for it := v.Elements(); it.Next(); n++ {
+		if it.run != 0 {
+			r := run(v[it.run:])
+			if r.end() > r.size() || r.isLarge(runSize(v.Size())) {
+				return fmt.Errorf("a run has %d elements in %d of %d bytes", r.len(), r.end(), r.size())
+			}
+			if it.object && !r.mayHave(hashOf(it.Key)) {
+				return fmt.Errorf("the key %q is not in the filter of its run", it.Key)
+			}
+		}
+		if err := check(it.Value); err != nil {
+			return err
+		}
+	}
+	if n != v.Len() {
+		return fmt.Errorf("a container says that it has %d elements instead of %d", v.Len(), n)
+	}
+	return nil
+}
+
+// member is one of an object of the model in TestLargeAgainstModel.
+type member struct {
+	key  string
+	list []string // texts of values
+}
+
+// TestLargeAgainstModel: an object of arrays grows to some hundred kilobytes and shrinks again, by all kinds of
+// changes.
+func TestLargeAgainstModel(t *testing.T) {
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 28))
+	m, model := &memory{parse(t, `{"before":{},"in":{},"behind":[1,2]}`)}, []member{}
+	value := func() string {
+		switch rng.IntN(30) {
+		case 0:
+			return `"` + strings.Repeat("long", rng.IntN(10_000)) + `"`
+		case 1:
+			return `{"a":[` + strings.Repeat("1,", rng.IntN(300)) + `2]}`
+		}
+		return fmt.Sprint(rng.IntN(1 << rng.IntN(40)))
+	}
+	for step := range 6000 {
+		grow := step/1500%2 == 0
+		if len(model) == 0 || grow && rng.IntN(4) == 0 {
+			key := fmt.Sprint("key ", step)
+			e := m.edit(t, "$.in")
+			e.Add(0, []byte(key), parse(t, "[]"))
+			e.Done()
+			model = append(model, member{key: key})
+			continue
+		}
+		i := rng.IntN(min(len(model), 1+step%400))
+		in := &model[i]
+		e := m.edit(t, fmt.Sprintf(`$.in["%s"]`, in.key))
+		if len(e.found) != 1 || e.Part(0).Len() != len(in.list) {
+			t.Fatalf("step %d: %s has %d elements instead of %d", step, in.key, e.Part(0).Len(), len(in.list))
+		}
+		switch at := rng.IntN(len(in.list) + 1); {
+		case grow && rng.IntN(3) > 0:
+			var values []byte
+			var texts []string
+			for range rng.IntN(40) {
+				texts = append(texts, value())
+				values = append(values, parse(t, texts[len(texts)-1])...)
+			}
+			e.Insert(0, at, values, len(texts))
+			in.list = slices.Insert(in.list, at, texts...)
+		case at < len(in.list) && rng.IntN(2) == 0:
+			e = m.edit(t, fmt.Sprintf(`$.in["%s"][%d]`, in.key, at))
+			in.list[at] = value()
+			e.Replace(0, parse(t, in.list[at]))
+		case !grow && rng.IntN(4) == 0:
+			e.Remove(0)
+			model = slices.Delete(model, i, i+1)
+		default:
+			e.Cut(0, at, len(in.list))
+			in.list = in.list[:at]
+		}
+		e.Done()
+		if step%50 == 0 || step < 50 {
+			if err := check(m.b); err != nil {
+				t.Fatalf("step %d: %s", step, err)
+			}
+		}
+	}
+	var want strings.Builder
+	for i, in := range model {
+		if i > 0 {
+			want.WriteByte(',')
+		}
+		fmt.Fprintf(&want, `"%s":[%s]`, in.key, strings.Join(in.list, ","))
+	}
+	if m.text() != `{"before":{},"in":{`+want.String()+`},"behind":[1,2]}` {
+		t.Error("another document than in the model")
+	}
+}
+
+// TestMergeLarge: a merge into a large object, in which only some members change, is what it is in a small one.
+func TestMergeLarge(t *testing.T) {
+	var members strings.Builder
+	for i := range 20_000 {
+		fmt.Fprintf(&members, `,"key %d":{"a":%d,"b":[1]}`, i, i)
+	}
+	large := `{"in":{` + members.String()[1:] + `},"behind":1}`
+	patch := parse(t, `{"in":{"new":{"x":null,"y":1},"key 7":{"a":null,"c":"`+strings.Repeat("long", 5000)+`"},
+		"key 19999":null,"key 3":5,"gone":null,"key 19000":{"b":{"d":null}}},"behind":{"e":2},"last":[null]}`)
+	m := &memory{parse(t, large)}
+	e := m.edit(t, "$")
+	e.Merge(0, patch)
+	e.Done()
+	if err := check(m.b); err != nil {
+		t.Error(err)
+	}
+	if m.text() != text(parse(t, large).Merge(nil, patch)) {
+		t.Error("another document than by a merge of the whole")
+	}
+}

@@ -1,0 +1,120 @@
+package probabilistic
+
+import (
+	"encoding/binary"
+	"math"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"vermilion/internal/storage/object"
+)
+
+func newCountMin(t rapid.TB, width, depth uint64) CountMin {
+	t.Helper()
+	size, ok := CountMinSize(width, depth)
+	if !ok {
+		t.Fatalf("no sketch of %d x %d", width, depth)
+	}
+	s := make(CountMin, size+5) // a block may be longer
+	MakeCountMin(s, width, depth)
+	return s
+}
+
+// parts are what a sketch is saved as, for Load to read.
+type parts struct {
+	object.Writer // for numbers of other kinds, of which there are none
+	numbers       []uint64
+	text          []byte
+}
+
+func (p *parts) Uint(n uint64)         { p.numbers = append(p.numbers, n) }
+func (p *parts) Text(b []byte)         { p.text = append([]byte{}, b...) }
+func (p *parts) Load() ([]byte, error) { return CountMinType.Load(&reader{parts: *p}, 0) }
+
+type reader struct {
+	object.Reader // likewise
+	parts
+}
+
+func (r *reader) Uint() (n uint64, err error) {
+	n, r.numbers = r.numbers[0], r.numbers[1:]
+	return n, nil
+}
+func (r *reader) Text() ([]byte, error) { return r.text, nil }
+
+// TestCountMin: an estimate is never less than what was counted, and exact where an item has a cell of its own. What
+// changes is told before. A sketch that was saved and loaded is the same.
+func TestCountMin(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := newCountMin(t, rapid.Uint64Range(1, 50).Draw(t, "width"), rapid.Uint64Range(1, 5).Draw(t, "depth"))
+		counted, total := map[string]uint64{}, uint64(0)
+		for range rapid.IntRange(0, 50).Draw(t, "adds") {
+			item, n := rapid.StringN(0, 9, 9).Draw(t, "item"), rapid.Uint64Range(0, 1000).Draw(t, "n")
+			was, told := append(CountMin{}, s...), map[int]bool{}
+			got := s.Add([]byte(item), n, func(from, to int) {
+				for i := from; i < to; i++ {
+					told[i] = true
+				}
+			})
+			for i := range s {
+				if s[i] != was[i] && !told[i] {
+					t.Fatalf("byte %d changes, and nothing was told", i)
+				}
+			}
+			counted[item] += n
+			total += n
+			if uint64(got) < counted[item] || len(counted) == 1 && uint64(got) != counted[item] {
+				t.Fatalf("%q was counted %d times, not %d", item, counted[item], got)
+			}
+		}
+		var saved parts
+		CountMinType.Save(s, &saved)
+		loaded, err := saved.Load()
+		if err != nil || string(loaded) != string(s[:len(s)-5]) {
+			t.Fatalf("saved and loaded: %v, %x, not %x", err, loaded, s)
+		}
+		for item, n := range counted {
+			if got := CountMin(loaded).Estimate([]byte(item)); uint64(got) < n {
+				t.Errorf("%q: %d, counted %d", item, got, n)
+			}
+		}
+		if s.Count() != total {
+			t.Errorf("%d in all, counted %d", s.Count(), total)
+		}
+	})
+}
+
+// TestCountMinLimits: a cell stays at its greatest number, and a sum that is negative or too large changes nothing.
+func TestCountMinLimits(t *testing.T) {
+	ignore := func(int, int) {}
+	s, other := newCountMin(t, 3, 2), newCountMin(t, 3, 2)
+	other.Add([]byte("a"), 2, ignore)
+	for _, n := range []uint64{math.MaxUint32 - 1, 1, 1, math.MaxInt64} {
+		s.Add([]byte("a"), n, ignore)
+	}
+	if got := s.Estimate([]byte("a")); got != math.MaxUint32 {
+		t.Errorf("%d", got)
+	}
+	before := string(s)
+	for _, weights := range [][]int64{{1, 1}, {-1, 0}, {0, math.MinInt64}, {2, 0}, {0, math.MaxInt64}} {
+		if s.Merge([]CountMin{s, other}, weights, ignore) || string(s) != before {
+			t.Errorf("weights %d are taken", weights)
+		}
+	}
+	if !s.Merge([]CountMin{other, other}, []int64{5, -2}, ignore) || s.Estimate([]byte("a")) != 6 || s.Count() != 6 {
+		t.Errorf("5 x 2 - 2 x 2 are %d, %d in all", s.Estimate([]byte("a")), s.Count())
+	}
+}
+
+// TestCountMinDamaged: a value whose numbers do not fit its cells is refused.
+func TestCountMinDamaged(t *testing.T) {
+	for _, numbers := range [][]uint64{
+		{0, 0, 0}, {1, 0, 0}, {3, 2, 0}, {2, 1, 0}, {1 << 32, 1 << 32, 0}, {1 << 63, 4, 0}, {math.MaxUint64, 1, 0},
+	} {
+		p := parts{numbers: numbers, text: binary.LittleEndian.AppendUint32(nil, 7)}
+		if _, err := p.Load(); err == nil {
+			t.Errorf("%d with one cell are taken", numbers)
+		}
+	}
+}

@@ -1,0 +1,204 @@
+package hnsw
+
+import (
+	"encoding/hex"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+var (
+	codesByName   = map[string]Code{"FP32": FP32, "FP64": FP64, "FP16": FP16}
+	metricsByName = map[string]Metric{"COSINE": Cosine, "L2": L2, "IP": IP}
+)
+
+// TestDistancesOfRedis compares distances with those that Redis's search has replied.
+func TestDistancesOfRedis(t *testing.T) {
+	text, err := os.ReadFile("testdata/distances.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if line[0] == '#' {
+			continue
+		}
+		f := strings.Fields(line)
+		vector, _ := hex.DecodeString(f[2])
+		query, _ := hex.DecodeString(f[3])
+		want, err := strconv.ParseFloat(f[4], 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := Options{Code: codesByName[f[0]], Metric: metricsByName[f[1]], Dim: 1}
+		o.Dim = len(vector) / vectorBytes(o)
+		g := New(o)
+		d := float64(g.Distance(g.Add(vector), query))
+		if math.Abs(d-want) > 1e-6*max(math.Abs(want), 1e-3) {
+			t.Errorf("%v: %v", f, d)
+		}
+		g.Close()
+	}
+}
+
+// convert makes of floats a vector for a graph of a code, and says which numbers it has then.
+func convert(v []float32, c Code) (vector []byte, numbers []float64) {
+	for _, x := range v {
+		switch c {
+		case FP16:
+			h := toFP16(x)
+			vector, x = append(vector, byte(h), byte(h>>8)), fromFP16(h)
+		case BF16:
+			h := toBF16(x)
+			vector, x = append(vector, byte(h), byte(h>>8)), fromBF16(h)
+		case INT8:
+			x = float32(math.Round(float64(min(max(x*30, -128), 127))))
+			vector = append(vector, byte(int8(x)))
+		case UINT8:
+			x = float32(math.Round(float64(min(max(x*30+128, 0), 255))))
+			vector = append(vector, byte(x))
+		case FP64:
+			for b, i := math.Float64bits(float64(x)), 0; i < 64; i += 8 {
+				vector = append(vector, byte(b>>i))
+			}
+		default:
+			vector = append(vector, Floats([]float32{x})...)
+		}
+		numbers = append(numbers, float64(x))
+	}
+	return vector, numbers
+}
+
+// metricsOf are the metrics that a code has.
+func metricsOf(c Code) []Metric {
+	if c == Q8 || c == BIN {
+		return []Metric{Angle}
+	}
+	return []Metric{Angle, Cosine, L2, IP}
+}
+
+// TestDistances compares distances of all codes and metrics with those by the formulas.
+func TestDistances(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 3))
+	for code := FP32; code <= UINT8; code++ {
+		if code == Q8 || code == BIN {
+			continue
+		}
+		for _, metric := range metricsOf(code) {
+			for _, dim := range []int{1, 7, 16, 100, 1000} {
+				a, x := convert(randomVector(r, dim), code)
+				b, y := convert(randomVector(r, dim), code)
+				var products, squares, xx, yy float64
+				for i := range x {
+					products += x[i] * y[i]
+					squares += (x[i] - y[i]) * (x[i] - y[i])
+					xx, yy = xx+x[i]*x[i], yy+y[i]*y[i]
+				}
+				want, rounding := 1-products/math.Sqrt(xx*yy), 1e-6
+				switch {
+				case metric == L2:
+					want, rounding = squares, 4e-6*squares
+				case metric == IP:
+					want, rounding = 1-products, 1e-6*(1+math.Sqrt(xx*yy))
+				case code == FP16:
+					rounding = 1.0 / (1 << 9)
+				case code == BF16:
+					rounding = 1.0 / (1 << 6)
+				}
+				g := New(Options{Dim: dim, Code: code, Metric: metric})
+				n := g.Add(a)
+				m := g.Add(b)
+				name := fmt.Sprintf("code %d, metric %d, %d dimensions", code, metric, dim)
+				if d := float64(g.Distance(n, b)); math.Abs(d-want) > rounding {
+					t.Errorf("%s: %v instead of %v", name, d, want)
+				}
+				if d := float64(g.Between(n, m)); math.Abs(d-want) > rounding {
+					t.Errorf("%s: between nodes %v instead of %v", name, d, want)
+				}
+				g.Close()
+			}
+		}
+	}
+}
+
+// TestHalves: each number of 16 bits stays what it is, and others come to the nearest.
+func TestHalves(t *testing.T) {
+	for i := range 1 << 16 {
+		h := uint16(i)
+		if x := fromFP16(h); x == x && toFP16(x) != h {
+			t.Fatalf("FP16 %#x is %v, and that is %#x", h, x, toFP16(x))
+		}
+		if x := fromBF16(h); x == x && toBF16(x) != h {
+			t.Fatalf("BF16 %#x is %v, and that is %#x", h, x, toBF16(x))
+		}
+	}
+	for _, c := range []struct {
+		x          float64
+		fp16, bf16 uint16
+	}{
+		{1, 0x3C00, 0x3F80}, {-2.5, 0xC100, 0xC020}, {65519, 0x7BFF, 0x4780}, {65520, 0x7C00, 0x4780},
+		{math.Inf(-1), 0xFC00, 0xFF80}, {1e-8, 0, 0x322C}, {3e-8, 1, 0x3301}, {1.0 / 3, 0x3555, 0x3EAB},
+		{1 + 1.0/2048, 0x3C00, 0x3F80}, {1 + 3.0/2048, 0x3C02, 0x3F80}, {1e10, 0x7C00, 0x5015},
+	} {
+		if got := toFP16(float32(c.x)); got != c.fp16 {
+			t.Errorf("%v is %#x in FP16 instead of %#x", c.x, got, c.fp16)
+		}
+		if got := toBF16(float32(c.x)); got != c.bf16 {
+			t.Errorf("%v is %#x in BF16 instead of %#x", c.x, got, c.bf16)
+		}
+	}
+	if x := fromFP16(toFP16(float32(math.NaN()))); x == x {
+		t.Errorf("FP16 has %v for NaN", x)
+	}
+	if x := fromBF16(toBF16(float32(math.NaN()))); x == x {
+		t.Errorf("BF16 has %v for NaN", x)
+	}
+}
+
+// TestMetricsFind compares searches with the truth, for data in other units and with vectors of very different lengths
+// as well.
+func TestMetricsFind(t *testing.T) {
+	const dim = 24
+	for _, c := range []struct {
+		Code
+		Metric
+		unit, growth float64
+	}{
+		{FP32, Cosine, 1, 0}, {FP32, L2, 1, 0}, {FP32, L2, 1e-5, 0}, {FP32, L2, 1e5, 0}, {FP32, IP, 1, 0},
+		{FP32, IP, 1, 3}, {FP16, L2, 1, 0}, {BF16, Cosine, 1, 0}, {FP64, L2, 1e-9, 0}, {INT8, Cosine, 1, 0},
+		{INT8, IP, 1, 0}, {UINT8, L2, 1, 0},
+	} {
+		g := New(Options{Dim: dim, Code: c.Code, Metric: c.Metric})
+		vectorOf := func(v []float32, i int) []byte {
+			for j := range v {
+				v[j] *= float32(c.unit * math.Exp(c.growth*float64(i%100)/100))
+			}
+			vector, _ := convert(v, c.Code)
+			return vector
+		}
+		for i, v := range hardVectors(2400/slowness, dim, 1) {
+			g.Add(vectorOf(v, i))
+		}
+		g.Link(2400)
+		g.check(t)
+		found, wanted := 0, 0
+		for i, v := range hardVectors(50, dim, 2) {
+			q := vectorOf(v, i)
+			hits := g.Search(nil, q, 10, 60, nil)
+			for _, h := range g.Exact(nil, q, 10, nil) {
+				wanted++
+				if slices.Contains(hits, h) {
+					found++
+				}
+			}
+		}
+		if found < wanted*93/100 {
+			t.Errorf("%+v: %d of %d were found", c, found, wanted)
+		}
+		g.Close()
+	}
+}

@@ -1,0 +1,57 @@
+package hnsw
+
+import (
+	"slices"
+	"testing"
+)
+
+// TestIdenticalVectors: many copies of a vector that is near to all others hide no neighbours, and are all found, also
+// after the first of them were deleted.
+func TestIdenticalVectors(t *testing.T) {
+	const dim, size, every = 32, 3000, 10
+	for _, o := range []Options{{Metric: L2}, {Metric: Cosine}} {
+		o.Dim, o.Effort = dim, 40
+		g := New(o)
+		vectors, centre := hardVectors(size, dim, 1), make([]float32, dim)
+		for _, v := range vectors {
+			for i, x := range v {
+				centre[i] += x / size
+			}
+		}
+		var duplicates []Node
+		for i, v := range vectors {
+			if i%every == 0 {
+				duplicates = append(duplicates, g.Add(Floats(centre)))
+			} else {
+				g.Add(Floats(v))
+			}
+			g.Link(1)
+		}
+		for range 2 {
+			g.check(t)
+			missed := 0
+			for _, q := range hardVectors(100, dim, 2) {
+				if g.Search(nil, Floats(q), 10, 32, nil)[0].Distance != g.Exact(nil, Floats(q), 1, nil)[0].Distance {
+					missed++
+				}
+			}
+			if missed > 3 {
+				t.Errorf("%+v: %d of 100 searches miss the nearest vector", o, missed)
+			}
+			hits := g.Search(nil, Floats(centre), 50, 50, nil)
+			if len(hits) != 50 || !slices.Contains(duplicates, hits[49].Node) {
+				t.Errorf("%+v: the search for the copies finds %v", o, hits)
+			}
+			wanted := duplicates[len(duplicates)/2]
+			accept := func(n Node) bool { return n == wanted || !slices.Contains(duplicates, n) }
+			if hits := g.Search(nil, Floats(centre), 1, 32, accept); hits[0].Node != wanted {
+				t.Errorf("%+v: the search for one copy finds %v", o, hits)
+			}
+			for _, n := range duplicates[:len(duplicates)/2] {
+				g.Delete(n)
+			}
+			duplicates = duplicates[len(duplicates)/2:]
+		}
+		g.Close()
+	}
+}

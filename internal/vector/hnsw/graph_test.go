@@ -1,0 +1,191 @@
+package hnsw
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"vermilion/internal/base/race"
+)
+
+func randomVector(r *rand.Rand, dim int) []float32 {
+	v := make([]float32, dim)
+	for i := range v {
+		v[i] = float32(r.NormFloat64())
+	}
+	return v
+}
+
+// slowness is how many times less some tests do under the race detector.
+var slowness = map[bool]int{false: 1, true: 8}[race.Enabled]
+
+// TestStrangeVectors has many vectors that are alike, all zero, or no numbers, among others that must still be found.
+func TestStrangeVectors(t *testing.T) {
+	const dim = 16
+	inf := float32(math.Inf(1))
+	for _, code := range []Code{FP32, Q8, BIN} {
+		r := rand.New(rand.NewPCG(1, 9))
+		g := New(Options{Dim: dim, Code: code, Links: 8})
+		same, zero := randomVector(r, dim), make([]float32, dim)
+		var usual [][]float32
+		for i := range 3000 / slowness {
+			v, before := randomVector(r, dim), len(usual)
+			switch i % 6 {
+			case 0:
+				usual = append(usual, v)
+			case 1:
+				v = zero
+			case 2:
+				v[3] = inf - inf
+			case 3:
+				v[3] = inf
+			default:
+				v = same
+			}
+			n := g.Add(Floats(v))
+			g.Link(1)
+			if i%7 == 3 {
+				g.Delete(n)
+				if len(usual) > before {
+					usual = usual[:len(usual)-1]
+				}
+			}
+		}
+		g.check(t)
+		found := 0
+		for _, v := range usual {
+			if h := g.Search(nil, Floats(v), 1, 40, nil); len(h) == 1 && h[0].Distance < 0.01 {
+				found++
+			}
+		}
+		if found < len(usual)*3/5 {
+			t.Errorf("code %d: %d of %d vectors were found", code, found, len(usual))
+		}
+		g.Close()
+	}
+}
+
+// TestFilter compares filtered searches with the truth, from filters that let half through to those that let one
+// through.
+func TestFilter(t *testing.T) {
+	g := New(Options{Dim: 16})
+	defer g.Close()
+	for _, v := range hardVectors(3000/slowness, 16, 1) {
+		g.Add(Floats(v))
+	}
+	g.Link(2500 / slowness)
+	for _, every := range []Node{1, 2, 10, 100, 1500, 5000} {
+		accept := func(n Node) bool { return n%every == 0 }
+		var accepted []Node
+		for n := range Node(3100) { // some more than there are
+			if accept(n) {
+				accepted = append(accepted, n)
+			}
+		}
+		found, wanted := 0, 0
+		for _, q := range hardVectors(30/slowness, 16, 2) {
+			truth := g.Exact(nil, Floats(q), 10, accept)
+			for _, k := range []int{10, 2 * sortedHits} {
+				all, among := g.Exact(nil, Floats(q), k, accept), g.Among(nil, Floats(q), k, accepted)
+				if !slices.Equal(all, among) {
+					t.Fatalf("one of %d: %d hits among those that match instead of %d", every, len(among), len(all))
+				}
+			}
+			hits := g.Search(nil, Floats(q), 10, 20, accept)
+			if len(hits) != len(truth) || len(truth) != min(10, g.Len()/int(every)) {
+				t.Fatalf("one of %d: %d hits instead of %d", every, len(hits), len(truth))
+			}
+			for _, h := range truth {
+				wanted++
+				if slices.Contains(hits, h) {
+					found++
+				}
+			}
+		}
+		if found < wanted*9/10 {
+			t.Errorf("one of %d: %d of %d were found", every, found, wanted)
+		}
+	}
+}
+
+// TestFilterKeepsTies: a walk that goes on for a filter loses none of the nodes that it has measured before. Vectors of
+// bits have few distances, so many are as far away as the end of its first queue.
+func TestFilterKeepsTies(t *testing.T) {
+	g := New(Options{Dim: 16, Code: BIN, Effort: 20})
+	defer g.Close()
+	for _, v := range hardVectors(1000, 16, 1) {
+		g.Add(Floats(v))
+		g.Link(1)
+	}
+	s := g.enter()
+	defer s.leave()
+	for _, q := range hardVectors(30, 16, 2) {
+		s.encode(Floats(q))
+		if s.descend(g, 0); !s.walkFiltered(g, 8, func(n Node) bool { return n%2 == 0 }) {
+			continue
+		}
+		for _, c := range s.met {
+			if c.distance() < s.queue[len(s.queue)-1].distance() && !slices.Contains(s.queue, c|followed) {
+				t.Fatalf("node %d at a distance of %g is lost", c.node(), c.distance())
+			}
+		}
+	}
+}
+
+// TestSearchAllocatesNothing: a search has no work for the garbage collector, and neither has linking.
+func TestSearchAllocatesNothing(t *testing.T) {
+	if race.Enabled {
+		t.Skip("the race detector allocates")
+	}
+	for _, code := range []Code{FP32, Q8, BIN} {
+		g := New(Options{Dim: 8, Code: code})
+		vectors := hardVectors(3000, 8, 1)
+		for _, v := range vectors {
+			g.Add(Floats(v))
+		}
+		g.Link(2500)
+		var hits []Hit
+		search := func() { hits = g.Search(hits[:0], Floats(vectors[0]), 10, 20, nil) }
+		if n := testing.AllocsPerRun(100, search); n >= 1 {
+			t.Errorf("code %d: %v allocations in a search", code, n)
+		}
+		if n := testing.AllocsPerRun(100, func() { g.Link(1) }); n >= 1 {
+			t.Errorf("code %d: %v allocations to link a vector", code, n)
+		}
+		g.Close()
+	}
+}
+
+// TestCloseFreesMemory closes a graph while a search and a reader of its frozen state are there. The last one frees it.
+func TestCloseFreesMemory(t *testing.T) {
+	used := func() (n int64) {
+		memory.Lock()
+		defer memory.Unlock()
+		for _, a := range memory.arenas {
+			n += a.Used()
+		}
+		return n
+	}
+	before := used()
+	g := New(Options{Dim: 8})
+	for _, v := range hardVectors(500, 8, 1) {
+		g.Add(Floats(v))
+	}
+	all := used()
+	if int(all-before) != g.Bytes() {
+		t.Errorf("%d bytes are in use, the graph says %d", all-before, g.Bytes())
+	}
+	f := g.Freeze()
+	g.Search(nil, Floats(make([]float32, 8)), 1, 1, func(Node) bool {
+		g.Close()
+		f.Close()
+		if used() != all {
+			t.Error("memory was freed under a search")
+		}
+		return true
+	})
+	if n := used(); n != before {
+		t.Errorf("%d bytes were not freed", n-before)
+	}
+}

@@ -1,0 +1,95 @@
+package hnsw
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+	"unsafe"
+)
+
+// TestKernelsAgree judges every set of kernels of this processor by the portable one, at all sizes around those at
+// which they change their step, and with vectors at any address.
+func TestKernelsAgree(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	const most, n = 300, 13
+	room := make([]byte, (n+1)*(most*8+64))
+	for i := range room {
+		room[i] = byte(r.Uint32())
+	}
+	for _, set := range supported() {
+		for size := 1; size <= most; size++ {
+			compareKernels(t, r, set, room, size, 1+size%n)
+		}
+	}
+}
+
+func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, room []byte, size, n int) {
+	t.Helper()
+	var at []unsafe.Pointer
+	for i := range n + 1 {
+		at = append(at, unsafe.Pointer(&room[i*(len(room)/(n+1))+r.IntN(8)*8]))
+	}
+	for m := range measures {
+		for _, p := range at {
+			for i := range size {
+				x := r.NormFloat64()
+				switch m {
+				case productsFP32, squaresFP32:
+					*(*float32)(unsafe.Add(p, i*4)) = float32(x)
+				case productsFP16, squaresFP16:
+					*(*uint16)(unsafe.Add(p, i*2)) = toFP16(float32(x))
+				case productsBF16, squaresBF16:
+					*(*uint16)(unsafe.Add(p, i*2)) = toBF16(float32(x))
+				case productsFP64, squaresFP64:
+					*(*float64)(unsafe.Add(p, i*8)) = x
+				case productsQ8:
+					*(*int8)(unsafe.Add(p, i)) = int8(min(max(100*x, -127), 127))
+				default:
+					*(*byte)(unsafe.Add(p, i)) = byte(r.Uint32())
+				}
+			}
+		}
+		words := size
+		if m == differingBits {
+			words = (size + 7) / 8
+		}
+		want, got := make([]float32, n+1), make([]float32, n+1)
+		portable.kernels[m](&want[0], at[0], &at[1], n, words)
+		set.kernels[m](&got[0], at[0], &at[1], n, words)
+		for i := range want {
+			same := math.Abs(float64(want[i]-got[i])) <= 4e-6*max(float64(size), 20)
+			if m == productsINT8 || m == productsQ8 {
+				same = math.Float32bits(want[i]) == math.Float32bits(got[i])
+			}
+			if !same {
+				t.Fatalf("%s, measure %d, size %d: %v instead of %v", set.name, m, words, got, want)
+			}
+		}
+	}
+}
+
+func BenchmarkKernel(b *testing.B) {
+	const n = 16
+	for _, set := range append(supported(), portable) {
+		for m, k := range set.kernels {
+			for _, size := range []int{128, 768} {
+				words := size
+				if measure(m) == differingBits {
+					words /= 64
+				}
+				var at []unsafe.Pointer
+				for range n + 1 {
+					at = append(at, unsafe.Pointer(&make([]float64, size)[0]))
+				}
+				b.Run(fmt.Sprintf("%s/%d/%d", set.name, m, size), func(b *testing.B) {
+					var out [n]float32
+					for b.Loop() {
+						k(&out[0], at[0], &at[1], n, words)
+					}
+					b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "ns/vector")
+				})
+			}
+		}
+	}
+}

@@ -1,0 +1,41 @@
+package hnsw
+
+import (
+	"math"
+	"testing"
+
+	"vermilion/internal/base/crash"
+)
+
+// TestLinkPanic: a panic while linking reaches the owner, and leaves no lock, no backlog and no search behind.
+func TestLinkPanic(t *testing.T) {
+	g := New(Options{Dim: 1, Metric: L2})
+	defer g.Close()
+	var got *crash.Panic
+	g.OnLinkPanic(func(p *crash.Panic) { got = p })
+	for i := range 2 * mostWaiting {
+		g.Add(Floats([]float32{float32(i)}))
+	}
+	g.Link(10)
+	g.frozen = []*Frozen{nil} // makes the next change of a link panic, with the lock held
+	left := g.Link(math.MaxInt)
+	g.frozen = nil
+	if got == nil || left != 0 || g.Crowded() || g.oldestSearch() != math.MaxUint64 {
+		t.Errorf("panic %v, %d vectors wait, oldest search %d", got, left, g.oldestSearch())
+	}
+}
+
+// TestSearchWithHugeK: the estimate of a walk's cost must not overflow.
+func TestSearchWithHugeK(t *testing.T) {
+	g := New(Options{Dim: 1, Metric: L2})
+	defer g.Close()
+	for i := range 10 {
+		g.Add(Floats([]float32{float32(i)}))
+	}
+	g.Link(math.MaxInt)
+	for _, k := range []int{1 << 34, 1 << 62, math.MaxInt - 1, math.MaxInt} {
+		if hits := g.Search(nil, Floats([]float32{0}), k, k, func(Node) bool { return true }); len(hits) != 10 {
+			t.Errorf("k %d: %d hits", k, len(hits))
+		}
+	}
+}

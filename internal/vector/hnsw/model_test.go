@@ -1,0 +1,235 @@
+package hnsw
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"vermilion/internal/testutil/campaign"
+)
+
+// check walks the graph when nobody changes it and reports what must not be.
+func (g *Graph) check(t *testing.T) {
+	t.Helper()
+	v := g.store.view.Load()
+	waiting := map[Node]bool{}
+	for n := range g.waiting.all() {
+		waiting[n] = true
+	}
+	count := 0
+	for n := Node(1); uint32(n) < v.places; n++ {
+		flags := v.state(n).load()
+		if flags&alive == 0 {
+			continue
+		}
+		count++
+		if waiting[n] == (flags&linked != 0) {
+			t.Fatalf("node %d: waits: %v, flags %b", n, waiting[n], flags)
+		}
+		for level := range g.Level(n) + 1 {
+			near := g.Neighbours(nil, n, level)
+			for i, m := range near {
+				switch {
+				case m == n || slices.Contains(near[:i], m):
+					t.Fatalf("level %d: node %d has neighbours %v", level, n, near)
+				case !v.has(m, level):
+					t.Fatalf("level %d: node %d has neighbour %d, which is not there", level, n, m)
+				case !slices.Contains(g.Neighbours(nil, m, level), n):
+					t.Fatalf("level %d: node %d has neighbour %d, but not the other way", level, n, m)
+				}
+			}
+		}
+	}
+	if count != g.Len() {
+		t.Fatalf("%d nodes are there, %d counted", count, g.Len())
+	}
+	entry, level := g.entry.get()
+	if entry != 0 && (!v.has(entry, level) || g.Level(entry) != level || waiting[entry]) {
+		t.Fatalf("searches begin at node %d on level %d", entry, level)
+	}
+}
+
+// frozenModel is what a Frozen has to show.
+type frozenModel struct {
+	f     *Frozen
+	all   map[Node][]float32
+	links map[Node][][]Node // nil: some are still to be made
+}
+
+func (g *Graph) freezeModel(all map[Node][]float32) *frozenModel {
+	m := &frozenModel{g.Freeze(), maps.Clone(all), nil}
+	if len(m.f.late) != 0 {
+		return m
+	}
+	m.links = map[Node][][]Node{}
+	for n := range all {
+		m.links[n] = g.linksOf(n)
+	}
+	return m
+}
+
+// read reads so many nodes and says whether all were read.
+func (m *frozenModel) read(t *testing.T, most int) bool {
+	t.Helper()
+	for s := new(Saved); most > 0; most-- {
+		if !m.f.Next(s) {
+			if len(m.all) != 0 {
+				t.Fatalf("%d frozen nodes were not read", len(m.all))
+			}
+			m.f.Close()
+			return true
+		}
+		n := Node(s.ID)
+		raw, _ := m.f.g.store.view.Load().encode(nil, Floats(m.all[n]))
+		if m.all[n] == nil || !slices.Equal(raw, s.Vector) {
+			t.Fatalf("frozen node %d has another vector, or was not there", n)
+		}
+		for level, near := range m.links[n] {
+			if len(near) != len(s.Links[level]) {
+				t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], near)
+			}
+			for i, o := range near {
+				if s.Links[level][i] != uint64(o) {
+					t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], near)
+				}
+			}
+		}
+		delete(m.all, n)
+	}
+	return false
+}
+
+// TestModel changes a graph at random, compares it with a map, and reads frozen states piece by piece meanwhile.
+func TestModel(t *testing.T) {
+	for seed := range campaign.Seeds(t, 40) {
+		r := rand.New(rand.NewPCG(seed, 7))
+		const dim = 5
+		g := New(Options{Dim: dim, Links: 4, Effort: 20})
+		all := map[Node][]float32{}
+		var frozen []*frozenModel
+		for step := range 3000 {
+			switch what := r.IntN(100); {
+			case what < 45-step/1000*10:
+				v := randomVector(r, dim)
+				n := g.Add(Floats(v))
+				if n == 0 || all[n] != nil {
+					t.Fatalf("seed %d: node %d was given twice", seed, n)
+				}
+				all[n] = v
+			case what < 75 && len(all) > 0:
+				nodes := slices.Sorted(maps.Keys(all))
+				n := nodes[r.IntN(len(nodes))]
+				g.Delete(n)
+				delete(all, n)
+			case what < 90:
+				g.Link(r.IntN(20))
+			case what < 92 && len(frozen) < 3:
+				frozen = append(frozen, g.freezeModel(all))
+			case what < 96:
+				frozen = slices.DeleteFunc(frozen, func(m *frozenModel) bool { return m.read(t, r.IntN(50)) })
+			default:
+				k := 1 + r.IntN(5) // so few that links are followed
+				hits := g.Search(nil, Floats(randomVector(r, dim)), k, 1, nil)
+				if len(hits) != min(k, len(all)) {
+					t.Fatalf("seed %d: %d hits of %d, %d wanted", seed, len(hits), len(all), k)
+				}
+				for _, h := range hits {
+					if all[h.Node] == nil {
+						t.Fatalf("seed %d: deleted node %d was found", seed, h.Node)
+					}
+				}
+			}
+			if step%50 == 0 {
+				g.check(t)
+			}
+		}
+		for _, m := range frozen {
+			m.f.Close()
+		}
+		g.Close()
+	}
+}
+
+// checkFrozen reads a frozen graph while others change it: all links must be there in both directions.
+func checkFrozen(t *testing.T, f *Frozen) {
+	t.Helper()
+	defer f.Close()
+	type link struct {
+		from, to uint64
+		level    int
+	}
+	links, count, alone := map[link]bool{}, 0, 0
+	for s := new(Saved); f.Next(s); count++ {
+		if len(s.Links[0]) == 0 {
+			alone++
+		}
+		for level, near := range s.Links {
+			for _, to := range near {
+				links[link{s.ID, to, level}] = true
+			}
+		}
+	}
+	for l := range links {
+		if !links[link{l.to, l.from, l.level}] {
+			t.Errorf("a frozen link goes one way only: %v", l)
+		}
+	}
+	if alone > 0 {
+		t.Errorf("%d frozen nodes have no links", alone)
+	}
+	if count != f.Len() {
+		t.Errorf("%d frozen nodes were read instead of %d", count, f.Len())
+	}
+}
+
+// TestConcurrent has searches, a writer and two that link at the same time, and closes the graph under the searches.
+func TestConcurrent(t *testing.T) {
+	const dim, size = 8, 1000
+	g := New(Options{Dim: dim, Links: 6, Effort: 30})
+	r := rand.New(rand.NewPCG(5, 6))
+	var nodes []Node
+	for range size {
+		nodes = append(nodes, g.Add(Floats(randomVector(r, dim))))
+	}
+	var end atomic.Bool
+	var linkers, searches sync.WaitGroup
+	for i := range uint64(2) {
+		linkers.Go(func() {
+			for !end.Load() {
+				g.Link(10)
+			}
+		})
+		searches.Go(func() {
+			r := rand.New(rand.NewPCG(i, 8))
+			for !end.Load() {
+				if hits := g.Search(nil, Floats(randomVector(r, dim)), 10, 20, nil); len(hits) < 9 {
+					t.Errorf("%d hits", len(hits))
+					return
+				}
+			}
+			for g.Search(nil, Floats(randomVector(r, dim)), 10, 20, nil) != nil { // until it is closed
+			}
+		})
+	}
+	for i := range 1500 / slowness {
+		if i%100 == 0 {
+			checkFrozen(t, g.Freeze())
+		}
+		at := r.IntN(size)
+		g.Delete(nodes[at])
+		v := randomVector(r, dim)
+		nodes[at] = g.Add(Floats(v))
+		if hit := g.Search(nil, Floats(v), 1, 20, nil); len(hit) != 1 || hit[0].Distance > 1e-5 {
+			t.Errorf("a new vector was not found: %v", hit)
+		}
+	}
+	end.Store(true)
+	linkers.Wait()
+	g.Link(size)
+	g.check(t)
+	g.Close()
+	searches.Wait()
+}

@@ -1,0 +1,140 @@
+package hnsw
+
+import (
+	"bytes"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"vermilion/internal/testutil/campaign"
+)
+
+// TestMemoryFollowsVectors shrinks a graph to a twentieth and grows it again. The vectors that remain are unchanged,
+// and are found.
+func TestMemoryFollowsVectors(t *testing.T) {
+	for _, o := range []Options{{Flat: true}, {Code: Q8}, {Rough: true}} {
+		o.Dim, o.Effort = 64, 16
+		size := 2000
+		g, r := New(o), rand.New(rand.NewPCG(campaign.Seed(t), 0))
+		all := map[Node][]float32{}
+		fill := func() {
+			for len(all) < size {
+				v := randomVector(r, o.Dim)
+				all[g.Add(Floats(v))] = v
+				g.Link(1)
+			}
+		}
+		verify := func() {
+			if !o.Flat {
+				g.check(t)
+			}
+			for n, v := range all {
+				if !g.Has(n, Floats(v)) {
+					t.Fatalf("%+v: node %d has another vector", o, n)
+				}
+			}
+		}
+		fill()
+		full := g.Bytes()
+		nodes := slices.Sorted(maps.Keys(all))
+		r.Shuffle(size, func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+		for _, n := range nodes[size/20:] {
+			g.Delete(n)
+			delete(all, n)
+		}
+		g.Link(size)
+		verify()
+		if g.Bytes() > full/6 {
+			t.Errorf("%+v: a twentieth of the vectors has %d of %d bytes", o, g.Bytes(), full)
+		}
+		for n, v := range all {
+			if hits := g.Exact(nil, Floats(v), 1, nil); hits[0].Node != n {
+				t.Fatalf("%+v: node %d is not found", o, n)
+			}
+		}
+		fill()
+		verify()
+		if g.Bytes() > full*11/10 {
+			t.Errorf("%+v: %d bytes became %d for as many vectors", o, full, g.Bytes())
+		}
+		g.Close()
+	}
+}
+
+// TestTrim: what a search keeps from being freed counts as reclaimable, stays readable, and is released afterwards.
+func TestTrim(t *testing.T) {
+	const size = 4000
+	g := New(Options{Dim: 64, Flat: true})
+	defer g.Close()
+	for _, v := range hardVectors(size, 64, 1) {
+		g.Add(Floats(v))
+	}
+	full, s := g.Bytes(), g.enter()
+	view := s.view.raw(size)
+	want := slices.Clone(view)
+	for n := range Node(size) {
+		g.Delete(n + 1)
+	}
+	if g.Trim() || g.Bytes() != full || g.Reclaimable() < full*8/10 || !bytes.Equal(view, want) {
+		t.Errorf("under a search: %d of %d bytes, %d reclaimable", g.Bytes(), full, g.Reclaimable())
+	}
+	s.leave()
+	for g.Trim() {
+	}
+	if g.Bytes() > full/50 || g.Reclaimable() != 0 {
+		t.Errorf("afterwards: %d of %d bytes, %d reclaimable", g.Bytes(), full, g.Reclaimable())
+	}
+}
+
+// TestSearchWhileChunksMove: searches and snapshots see the vectors that stay while their chunks are packed and
+// expanded.
+func TestSearchWhileChunksMove(t *testing.T) {
+	const dim, size, every = 8, 600, 10
+	g := New(Options{Dim: dim, Links: 6, Effort: 20})
+	defer g.Close()
+	vectors := hardVectors(size, dim, 1)
+	nodes := make([]Node, size)
+	for i, v := range vectors {
+		nodes[i] = g.Add(Floats(v))
+	}
+	var end atomic.Bool
+	var others sync.WaitGroup
+	others.Go(func() {
+		for i := 0; !end.Load(); i = (i + every) % size {
+			g.Link(10)
+			g.Search(nil, Floats(vectors[i]), 1, 2, nil)
+			if hits := g.Exact(nil, Floats(vectors[i]), 1, nil); hits[0].Node != nodes[i] {
+				t.Errorf("node %d is not found", nodes[i])
+			}
+			if !g.Has(nodes[i], Floats(vectors[i])) {
+				t.Errorf("node %d has another vector", nodes[i])
+			}
+		}
+	})
+	for range 4 {
+		for i, n := range nodes {
+			if i%every != 0 {
+				g.Delete(n)
+			}
+		}
+		frozen := g.Freeze()
+		for i, v := range vectors {
+			if i%every != 0 {
+				nodes[i] = g.Add(Floats(v))
+			}
+		}
+		for s, n := new(Saved), 0; n < frozen.Len(); n++ {
+			if !frozen.Next(s) || (s.ID-1)%every != 0 || !g.Has(Node(s.ID), Floats(vectors[s.ID-1])) {
+				t.Errorf("the snapshot has node %d", s.ID)
+			}
+		}
+		frozen.Close()
+	}
+	end.Store(true)
+	others.Wait()
+	g.Link(size)
+	g.check(t)
+}

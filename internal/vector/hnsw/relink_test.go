@@ -1,0 +1,275 @@
+package hnsw
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+)
+
+// documents are vectors and the nodes that have them, as an index keeps them.
+type documents struct {
+	g       *Graph
+	vectors [][]float32
+	mu      sync.Mutex
+	byNode  map[Node]int
+}
+
+func newDocuments(o Options, vectors [][]float32) *documents {
+	return &documents{g: New(o), vectors: vectors, byNode: map[Node]int{}}
+}
+
+func (d *documents) add(i int) Node {
+	n := d.g.Add(Floats(d.vectors[i]))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.byNode[n] = i
+	return n
+}
+
+func (d *documents) owners(first Node, owners []uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for k := range owners {
+		owners[k] = 0
+		if i, ok := d.byNode[first+Node(k)]; ok {
+			owners[k] = uint64(i) + 1
+		}
+	}
+}
+
+func (d *documents) links() (parts [][]byte) {
+	for part := range d.g.Links(d.owners) {
+		parts = append(parts, slices.Clone(part))
+	}
+	return parts
+}
+
+// neighbours are the documents with which one is linked.
+func (d *documents) neighbours(n Node, level int) (all []int) {
+	for _, m := range d.g.Neighbours(nil, n, level) {
+		all = append(all, d.byNode[m])
+	}
+	slices.Sort(all)
+	return all
+}
+
+// linkedDocuments has a graph with vectors, all linked, and with places of deleted ones.
+func linkedDocuments(t testing.TB, o Options, n int) *documents {
+	d := newDocuments(o, hardVectors(n, o.Dim, 1))
+	for i := range d.vectors {
+		if node := d.add(i); i%10 == 3 {
+			d.g.Delete(node)
+			delete(d.byNode, node)
+		}
+	}
+	if left := d.g.Link(n); left != 0 {
+		t.Fatalf("%d vectors are not linked", left)
+	}
+	return d
+}
+
+// unlinkedDocuments has a graph with vectors that wait for Relink.
+func unlinkedDocuments(o Options, vectors [][]float32) *documents {
+	d := newDocuments(o, vectors)
+	d.g.Postpone()
+	for i := range vectors {
+		d.add(i)
+	}
+	return d
+}
+
+// TestRelinkGivesTheSameGraph adds the vectors in another order.
+func TestRelinkGivesTheSameGraph(t *testing.T) {
+	o := Options{Dim: 16, Links: 8, Metric: L2}
+	before := linkedDocuments(t, o, 5000/slowness)
+	defer before.g.Close()
+	after := newDocuments(o, before.vectors)
+	defer after.g.Close()
+	after.g.Postpone()
+	nodes := map[int]Node{}
+	for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(len(before.vectors)) {
+		if i%10 != 3 {
+			nodes[i] = after.add(i)
+		}
+	}
+	query := Floats(before.vectors[5])
+	if hits := after.g.Search(nil, query, 10, 10, nil); !slices.Equal(hits, after.g.Exact(nil, query, 10, nil)) {
+		t.Error("a search before Relink does not look at all vectors")
+	}
+	if n := after.g.Relink(before.links(), after.owners); n != len(nodes) {
+		t.Errorf("%d of %d vectors have their links", n, len(nodes))
+	}
+	after.g.check(t)
+	if after.g.waiting.left() != 0 {
+		t.Errorf("%d vectors wait", after.g.waiting.left())
+	}
+	for n, i := range before.byNode {
+		for level := range before.g.Level(n) + 1 {
+			a, b := before.neighbours(n, level), after.neighbours(nodes[i], level)
+			if !slices.Equal(a, b) {
+				t.Fatalf("vector %d, level %d: linked with %v instead of %v", i, level, b, a)
+			}
+		}
+	}
+}
+
+// TestRelinkChangedVectors has a third of the vectors changed since the file was written. Searches then find as much as
+// in a graph that was made anew.
+func TestRelinkChangedVectors(t *testing.T) {
+	o := Options{Dim: 16, Links: 8}
+	d := linkedDocuments(t, o, 4500/slowness)
+	parts := d.links()
+	d.g.Close()
+	for i, v := range hardVectors(len(d.vectors), o.Dim, 5) {
+		if i%3 == 0 {
+			d.vectors[i] = v
+		}
+	}
+	recall := func(from [][]byte) int {
+		after := newDocuments(o, d.vectors)
+		defer after.g.Close()
+		if from != nil {
+			after.g.Postpone()
+		}
+		for i := range d.vectors {
+			after.add(i)
+		}
+		if from != nil {
+			n := after.g.Relink(from, after.owners)
+			if least := len(d.vectors) / 3; n < least || n > 2*least {
+				t.Errorf("%d of %d vectors have their links", n, len(d.vectors))
+			}
+			after.g.check(t)
+		}
+		for after.g.Link(1) > 0 {
+		}
+		after.g.check(t)
+		found := 0
+		for _, q := range hardVectors(100, o.Dim, 7) {
+			truth := after.g.Exact(nil, Floats(q), 10, nil)
+			for _, h := range after.g.Search(nil, Floats(q), 10, 20, nil) {
+				if slices.Contains(truth, h) {
+					found++
+				}
+			}
+		}
+		return found
+	}
+	if taken, anew := recall(parts), recall(nil); taken < anew*95/100 {
+		t.Errorf("%d of 1000 nearest vectors were found, and %d in a graph without old links", taken, anew)
+	}
+}
+
+// TestRelinkOtherMetric: what was near by another metric is no neighbour.
+func TestRelinkOtherMetric(t *testing.T) {
+	before := linkedDocuments(t, Options{Dim: 16, Metric: L2}, 500)
+	defer before.g.Close()
+	after := unlinkedDocuments(Options{Dim: 16, Metric: IP}, before.vectors)
+	defer after.g.Close()
+	if n := after.g.Relink(before.links(), after.owners); n != 0 {
+		t.Errorf("%d vectors have links that are not theirs", n)
+	}
+	if left := after.g.waiting.left(); left != len(after.vectors) {
+		t.Errorf("%d of %d vectors wait to be linked", left, len(after.vectors))
+	}
+}
+
+// TestRelinkBesideOthers has vectors added, deleted, searched and saved while links are taken up.
+func TestRelinkBesideOthers(t *testing.T) {
+	o := Options{Dim: 16, Links: 8}
+	before := linkedDocuments(t, o, 6000/slowness)
+	defer before.g.Close()
+	after := newDocuments(o, before.vectors)
+	defer after.g.Close()
+	after.g.Postpone()
+	var nodes []Node
+	for i := range after.vectors {
+		nodes = append(nodes, after.add(i))
+	}
+	done := make(chan struct{})
+	var others sync.WaitGroup
+	others.Go(func() {
+		for i := 0; ; i++ {
+			select {
+			case <-done:
+				return
+			default:
+			}
+			if i < len(nodes)/2 {
+				after.mu.Lock()
+				delete(after.byNode, nodes[2*i])
+				after.mu.Unlock()
+				after.g.Delete(nodes[2*i])
+				after.add(2 * i)
+			}
+			if hits := after.g.Search(nil, Floats(after.vectors[1]), 5, 20, nil); len(hits) != 5 {
+				t.Errorf("%d hits", len(hits))
+			}
+		}
+	})
+	after.g.Relink(before.links(), after.owners)
+	close(done)
+	others.Wait()
+	after.g.check(t)
+	for after.g.Link(1) > 0 {
+	}
+	after.g.check(t)
+}
+
+// FuzzRelink has a graph take up links that are none. It must remain one in which every vector can be found.
+func FuzzRelink(f *testing.F) {
+	o := Options{Dim: 4, Links: 2}
+	before := linkedDocuments(f, o, 200)
+	defer before.g.Close()
+	text := before.links()[0]
+	f.Add(text, 0)
+	f.Add(text, len(text)/2)
+	f.Add(bytes.Replace(text, []byte{0}, []byte{1}, 50), 100)
+	f.Fuzz(func(t *testing.T, text []byte, cut int) {
+		after := unlinkedDocuments(o, before.vectors)
+		defer after.g.Close()
+		cut = min(max(0, cut), len(text))
+		after.g.Relink([][]byte{text[:cut], text[cut:]}, after.owners)
+		after.g.check(t)
+		for after.g.Link(1) > 0 {
+		}
+		after.g.check(t)
+	})
+}
+
+// TestRelinkDamagedFile changes a file everywhere.
+func TestRelinkDamagedFile(t *testing.T) {
+	o := Options{Dim: 4, Links: 2}
+	before := linkedDocuments(t, o, 300)
+	defer before.g.Close()
+	r := rand.New(rand.NewPCG(3, 4))
+	whole := before.links()[0]
+	for range 300 / slowness {
+		text := slices.Clone(whole)
+		for range 1 + r.IntN(20) {
+			text[r.IntN(len(text))] = byte(r.Uint32())
+		}
+		after := unlinkedDocuments(o, before.vectors)
+		after.g.Relink([][]byte{text[:r.IntN(len(text))]}, after.owners)
+		after.g.check(t)
+		after.g.Close()
+	}
+}
+
+// TestRelinkEmptyParts: a file can't have the server take much more memory than the file has itself.
+func TestRelinkEmptyParts(t *testing.T) {
+	g := New(Options{Dim: 1})
+	defer g.Close()
+	g.Postpone()
+	g.Add(Floats([]float32{1}))
+	parts := make([][]byte, 5000)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	g.Relink(parts, func(Node, []uint64) {})
+	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(parts)) {
+		t.Errorf("%d empty parts have taken %d bytes", len(parts), after.TotalAlloc-before.TotalAlloc)
+	}
+}

@@ -1,0 +1,136 @@
+package stall
+
+import (
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
+	"vermilion/test/oracle"
+)
+
+// node is one process of a cluster.
+type node struct {
+	*oracle.Server
+	c       *oracle.Client
+	id      string
+	port    string
+	busPort string
+}
+
+func startNode(t *testing.T, bin oracle.Binary) *node {
+	t.Helper()
+	var ports [2]string
+	for i := range ports {
+		port, err := oracletest.FreePort()
+		if err != nil {
+			t.Fatal(err)
+		}
+		ports[i] = strconv.Itoa(port)
+	}
+	n := &node{port: ports[0], busPort: ports[1]}
+	n.Server = oracle.Start(t, bin, oracle.Options{TCP: true, Args: []string{
+		"--port", n.port, "--cluster-enabled", "yes", "--cluster-port", n.busPort, "--cluster-node-timeout", "1000",
+		"--repl-diskless-sync-delay", "0", "--save", "", "--cluster-allow-replica-migration", "no",
+	}})
+	n.Addr = net.JoinHostPort("127.0.0.1", n.port)
+	n.c = n.Client(t)
+	n.id = string(n.c.Must(t, "CLUSTER", "MYID").Text)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("node %s at port %s:\n%s", n.id, n.port, n.Log.Tail())
+		}
+	})
+	return n
+}
+
+// flags are the node's flags, as it sees itself.
+func (n *node) flags(t *testing.T) string {
+	t.Helper()
+	for line := range strings.Lines(string(n.c.Must(t, "CLUSTER", "NODES").Text)) {
+		if words := strings.Fields(line); words[0] == n.id {
+			return words[2]
+		}
+	}
+	return ""
+}
+
+func (n *node) isMaster(t *testing.T) bool { return strings.Contains(n.flags(t), "master") }
+
+func (n *node) works(t *testing.T) bool {
+	return strings.Contains(string(n.c.Must(t, "CLUSTER", "INFO").Text), "cluster_state:ok")
+}
+
+// Two nodes take turns as the master of a slot, because the present one is paused each time.
+func TestCluster(t *testing.T) {
+	t.Parallel()
+	bin := oracle.Named(t, *ofFlag)
+	var nodes []*node // three masters, and a replica of the first
+	for i := range 4 {
+		n := startNode(t, bin)
+		nodes = append(nodes, n)
+		n.c.Must(t, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1))
+		if i < 3 {
+			n.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(i*5461), strconv.Itoa((i+1)*5461-1+i/2))
+		}
+		n.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", nodes[0].port, nodes[0].busPort)
+	}
+	pair := [2]*node{nodes[0], nodes[3]}
+	oracle.Eventually(t, "the replica knows its master", func() bool {
+		r, err := pair[1].c.Do("CLUSTER", "REPLICATE", pair[0].id)
+		return err == nil && !r.IsError()
+	})
+	settled := func() bool {
+		for _, n := range nodes {
+			if !n.works(t) || strings.Contains(string(n.c.Must(t, "CLUSTER", "NODES").Text), "fail") {
+				return false
+			}
+		}
+		return pair[0].isMaster(t) != pair[1].isMaster(t) &&
+			(pair[0].c.Info(t, "master_link_status") == "up" || pair[1].c.Info(t, "master_link_status") == "up")
+	}
+	oracle.Eventually(t, "a cluster that works", settled)
+
+	var master atomic.Pointer[string]
+	master.Store(&pair[0].Addr)
+	l := &load{t: t, prefix: "{b}", find: func() string { return *master.Load() }, moved: func(to string) { // slot 3300
+		if to != "" {
+			master.Store(&to)
+		}
+	}}
+	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
+	l.begin(rng)
+	defer l.end()
+	var sum losses
+	pauses := campaign.Size(t, fullPauses)
+	for i := range pauses {
+		if pair[1].isMaster(t) {
+			pair[0], pair[1] = pair[1], pair[0]
+		}
+		time.Sleep(upTo(rng, 100*time.Millisecond))
+		paused := pause(t, pair[0].PID(), func() {
+			if i%4 == 3 { // it may just be replaced, or not yet
+				time.Sleep(time.Second + upTo(rng, 1200*time.Millisecond))
+				return
+			}
+			oracle.Eventually(t, "the replica takes over", func() bool { return pair[1].isMaster(t) })
+			time.Sleep(upTo(rng, 200*time.Millisecond))
+		})
+		oracle.Eventually(t, "a cluster that works again", settled)
+		heir := pair[0]
+		if pair[1].isMaster(t) {
+			heir = pair[1]
+		}
+		lost := l.lost(heir.c, paused)
+		sum.add(lost)
+		if lost != (losses{}) {
+			t.Logf("pause %d: %+v", i, lost)
+		}
+	}
+	report(t, pauses, sum)
+}
