@@ -71,7 +71,8 @@ func measureMemory(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 			if err != nil {
 				return err
 			}
-			if skip = !known; skip {
+			skip = !known
+			if skip {
 				break
 			}
 			per[i] = [2]float64{float64(grown.used) / float64(n), float64(grown.rss) / float64(n)}

@@ -188,7 +188,8 @@ func (s *Server) moveClock(ahead time.Duration) {
 func (s *Server) Seed(n uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.seed = &n; s.srv != nil {
+	s.seed = &n
+	if s.srv != nil {
 		s.srv.Seed(n)
 	}
 }

@@ -113,14 +113,16 @@ func (p permissions) Selectors() []Selector {
 
 func (s *selector) describe() (d Selector) {
 	d.Commands, d.Databases = s.describeCommands(), s.databases.String()
-	if d.Keys = "~*"; !s.allKeys {
+	d.Keys = "~*"
+	if !s.allKeys {
 		var words []string
 		for _, k := range s.keys {
 			words = append(words, accessSigns[k.access]+k.pattern)
 		}
 		d.Keys = strings.Join(words, " ")
 	}
-	if d.Channels = "&*"; !s.allChannels {
+	d.Channels = "&*"
+	if !s.allChannels {
 		var words []string
 		for _, c := range s.channels {
 			words = append(words, "&"+c)

@@ -77,7 +77,8 @@ func TestRolesChange(t *testing.T) {
 		{"bob: role=reader", Allowed},
 		{"bob: reset", DeniedCommand},
 	} {
-		if change(t, us, c.line); may(bob, "get k") != c.want {
+		change(t, us, c.line)
+		if may(bob, "get k") != c.want {
 			t.Errorf("after %s: %d, want %d", c.line, may(bob, "get k"), c.want)
 		}
 	}
@@ -87,7 +88,8 @@ func TestRolesChange(t *testing.T) {
 	if may(bob, "get k") != Allowed || us.GetRole("reader") != nil {
 		t.Error("the roles are not those of the file")
 	}
-	if change(t, us, "role other: -get"); may(bob, "get k") != DeniedCommand {
+	change(t, us, "role other: -get")
+	if may(bob, "get k") != DeniedCommand {
 		t.Error("a role of the file is another one than its user's")
 	}
 }
@@ -202,7 +204,8 @@ func TestDigest(t *testing.T) {
 		{"bob: on >bob role=reader", "fae16b1655b7c98804f3c98b6e7521bd425bc42dd7fedd8d2490d593609ece3f"},
 		{"role reader: +set", "6ea056a39eb57b0bc9a85f0c640913946216f6b44563dba043ab489f81c9d47f"},
 	} {
-		if change(t, us, c[0]); c[1] != "" && us.Digest(true) != c[1] {
+		change(t, us, c[0])
+		if c[1] != "" && us.Digest(true) != c[1] {
 			t.Errorf("after %s: %s, want %s", c[0], us.Digest(true), c[1])
 		}
 		us.Delete("alice")

@@ -118,7 +118,8 @@ func TestNoNewEpochDuringFailover(t *testing.T) {
 		}
 		old.must(old.do(func(s *State) error { s.resolveCollision(&Node{ID: "z"}); return nil }))
 		w.Run(10 * time.Second)
-		if w.mustAgree(); heir.s.Self.Is(Replica) || old.s.Self.Is(Master) {
+		w.mustAgree()
+		if heir.s.Self.Is(Replica) || old.s.Self.Is(Master) {
 			t.Errorf("mode %d: the failover was undone", mode)
 		}
 	}

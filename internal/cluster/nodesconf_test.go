@@ -108,7 +108,8 @@ func TestShardOfReplica(t *testing.T) {
 	if r.Shard() != b {
 		t.Errorf("it has %s", r.Shard())
 	}
-	if s.promote(r); r.Shard() != b {
+	s.promote(r)
+	if r.Shard() != b {
 		t.Errorf("as a master it has %s", r.Shard())
 	}
 }

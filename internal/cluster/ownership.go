@@ -70,7 +70,8 @@ func (s *State) giveSlot(n *Node, slot int) {
 	s.slots[slot] = n
 	if !n.Slots.Has(slot) {
 		n.Slots.Add(slot)
-		if n.NumSlots++; n.NumSlots == 1 && s.anyReplicas() {
+		n.NumSlots++
+		if n.NumSlots == 1 && s.anyReplicas() {
 			n.Flags |= MigrateTo // a new master where the others have replicas should get some, too
 		}
 	}

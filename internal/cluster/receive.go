@@ -24,7 +24,8 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		return nil
 	}
 	from := s.sender(l, m)
-	if l.dialect = m.dialect(); from != nil {
+	l.dialect = m.dialect()
+	if from != nil {
 		from.dialect = l.dialect
 	}
 	if from == s.Self && m.Type != Ping && m.Type != Pong && m.Type != Meet {

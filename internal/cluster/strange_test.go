@@ -88,7 +88,8 @@ func (s *State) torn() string {
 		if owner == nil {
 			continue
 		}
-		if owned[owner]++; !owner.Slots.Has(slot) || s.byID[owner.ID] != owner {
+		owned[owner]++
+		if !owner.Slots.Has(slot) || s.byID[owner.ID] != owner {
 			return fmt.Sprintf("the owner of slot %d does not know", slot)
 		}
 	}

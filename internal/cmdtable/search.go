@@ -18,7 +18,8 @@ func (r *Row) keysBySearch(argv [][]byte, dst []KeyRef) []KeyRef {
 		return keysByNumber(argv, 2, 1, r.Keys[0].Flags, dst)
 	case SearchStore:
 		base := len(dst)
-		if dst = keysByNumber(argv, 2, 1, r.Keys[1].Flags, dst); len(dst) > base {
+		dst = keysByNumber(argv, 2, 1, r.Keys[1].Flags, dst)
+		if len(dst) > base {
 			dst = append(dst, KeyRef{1, r.Keys[0].Flags})
 		}
 		return dst

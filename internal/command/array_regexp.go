@@ -266,7 +266,8 @@ func (t *expressionText) hex() error {
 	text, rest := t.left[:digits], t.left[digits:]
 	if bytes.HasPrefix(t.left, []byte("{")) {
 		var closed bool
-		if text, rest, closed = bytes.Cut(t.left[1:], []byte("}")); !closed {
+		text, rest, closed = bytes.Cut(t.left[1:], []byte("}"))
+		if !closed {
 			return invalidExpression("Missing '}'")
 		}
 	}

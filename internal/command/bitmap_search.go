@@ -27,7 +27,8 @@ func bitRange(start, end int64, inBits bool, n int) (from, to int64) {
 	if inBits {
 		return clampRange(start, end, int64(n)*8)
 	}
-	if start, end = clampRange(start, end, int64(n)); start > end {
+	start, end = clampRange(start, end, int64(n))
+	if start > end {
 		return 1, 0 // start may be too large to be counted in bits
 	}
 	return start * 8, end*8 + 7
@@ -190,7 +191,8 @@ func bitrangeintarray(c *Ctx) {
 			}
 			c.Int(pos)
 			from = pos + 1
-			if n++; n == limit && inBits {
+			n++
+			if n == limit && inBits {
 				break
 			} else if n == limit {
 				to = pos | 7

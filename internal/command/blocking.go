@@ -151,7 +151,8 @@ func blmove(c *Ctx) {
 }
 
 func blmoveServe(c *Ctx) {
-	if lmove(c); c.Errors == 0 {
+	lmove(c)
+	if c.Errors == 0 {
 		c.Rewrite(lmoveWord, c.Args[1], c.Args[2], c.Args[3], c.Args[4])
 	}
 }
@@ -160,7 +161,8 @@ func blmoveServe(c *Ctx) {
 func brpoplpush(c *Ctx) { blockingMove(c, 3, brpoplpushServe) }
 
 func brpoplpushServe(c *Ctx) {
-	if rpoplpush(c); c.Errors == 0 {
+	rpoplpush(c)
+	if c.Errors == 0 {
 		c.Rewrite(rpoplpushWord, c.Args[1], c.Args[2])
 	}
 }

@@ -87,7 +87,8 @@ func (c *Ctx) slotCursor(text []byte) (slot int, place uint64, ok bool) {
 		return 0, 0, false
 	}
 	place, ok = num.ParseUint(number)
-	if place >>= 14; string(mark) != c.scanMark() {
+	place >>= 14
+	if string(mark) != c.scanMark() {
 		place = 0
 	}
 	return crc.Slot(tag), place, ok

@@ -201,7 +201,8 @@ func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 	for _, name := range types.Ahead(c.DB.Arena(c.Keys[0]), e, el.names, 1) {
 		c.Int(w.setExpiry(name, ms, only))
 	}
-	if w.finish(); len(w.timed) == 0 || !c.Logging() || from == 0 && unit == 1 && len(w.timed) == len(el.names) {
+	w.finish()
+	if len(w.timed) == 0 || !c.Logging() || from == 0 && unit == 1 && len(w.timed) == len(el.names) {
 		return
 	}
 	argv := append([][]byte{k.expireAt, c.Args[1], intText(ms)}, c.Args[3:el.at+1]...)

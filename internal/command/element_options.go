@@ -53,10 +53,12 @@ func (k *elementKind) options(c *Ctx, each int, barred ttlOption) (o elementOpti
 			c.Error("ERR Only one of EX, PX, EXAT, PXAT or " + last + " arguments can be specified")
 			return o, false
 		default:
-			if o.ttl = ttl; !ttl.timed() {
+			o.ttl = ttl
+			if !ttl.timed() {
 				continue
 			}
-			if i++; i == len(c.Args) {
+			i++
+			if i == len(c.Args) {
 				c.Error("ERR missing expire time")
 				return o, false
 			}

@@ -45,7 +45,8 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 		return false, true
 	}
 	costly := c.DB.Costly(src, dst)
-	if c.WantsGate = costly && c.OffersGate; c.WantsGate {
+	c.WantsGate = costly && c.OffersGate
+	if c.WantsGate {
 		return false, false
 	}
 	was, free := vacate(c, c.DB, dst, replace)
@@ -163,7 +164,8 @@ func copyKey(c *Ctx) {
 			c.Error(errCopyModule) // replicas may be servers that would refuse it
 			return
 		}
-		if c.WantsTime = c.OffersTime && c.DB.SlowToCopy(c.W, src, dst); c.WantsTime {
+		c.WantsTime = c.OffersTime && c.DB.SlowToCopy(c.W, src, dst)
+		if c.WantsTime {
 			return
 		}
 	}

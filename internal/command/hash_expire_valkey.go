@@ -21,7 +21,8 @@ func (c *Ctx) lastFields(i, each int, bad string) (fields [][]byte, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	if fields = c.Args[i+1:]; n < 1 || n > int64(len(fields)) || n*int64(each) != int64(len(fields)) {
+	fields = c.Args[i+1:]
+	if n < 1 || n > int64(len(fields)) || n*int64(each) != int64(len(fields)) {
 		c.Error(bad)
 		return nil, false
 	}
@@ -40,7 +41,8 @@ func (c *Ctx) fieldsAt(i int) int {
 
 // valkeyExpireArgs is expireArgs for Valkey.
 func (k *elementKind) valkeyExpireArgs(c *Ctx) (only expireOptions, el elementArgs, ok bool) {
-	if el.at = c.fieldsAt(3); el.at == 0 {
+	el.at = c.fieldsAt(3)
+	if el.at == 0 {
 		c.Error(errFieldCount)
 		return only, el, false
 	}
@@ -74,7 +76,8 @@ func (c *Ctx) valkeyFieldOptions(each int, barred ttlOption) (o elementOptions, 
 			c.Error(ErrSyntax)
 			return o, false
 		default:
-			if o.ttl = ttl; ttl.timed() {
+			o.ttl = ttl
+			if ttl.timed() {
 				i++
 				o.time = i
 			}

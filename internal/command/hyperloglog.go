@@ -27,7 +27,8 @@ func hllValue(c *Ctx, i int, e entry.Entry) (b []byte, ok bool) {
 	if e.IsNil() {
 		return nil, true
 	}
-	if b = c.stringValue(i, e); !hll.Check(b) {
+	b = c.stringValue(i, e)
+	if !hll.Check(b) {
 		c.Error(errNoHLL)
 		return nil, false
 	}

@@ -195,7 +195,8 @@ func jsonGet(c *Ctx) {
 			paths = append(paths, c.Args[i])
 			continue
 		}
-		if i++; i == len(c.Args) {
+		i++
+		if i == len(c.Args) {
 			c.wrongArity()
 			return
 		}

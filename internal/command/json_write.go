@@ -329,7 +329,8 @@ func jsonDel(c *Ctx) {
 	}
 	order, gone := ed.Outermost(), false
 	for _, at := range order {
-		if gone = ed.IsDocument(at); !gone {
+		gone = ed.IsDocument(at)
+		if !gone {
 			ed.Remove(at)
 		}
 	}

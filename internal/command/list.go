@@ -359,7 +359,8 @@ func (c *Ctx) lposOptions() (o lposOptions, ok bool) {
 			if !ok {
 				return o, false
 			}
-			if o.maxLen = int(min(n, math.MaxInt)); n == 0 {
+			o.maxLen = int(min(n, math.MaxInt))
+			if n == 0 {
 				o.maxLen = math.MaxInt
 			}
 		default:
@@ -394,7 +395,8 @@ func lpos(c *Ctx) {
 	mark, n, seen := c.Mark(), 0, int64(0)
 	if !l.IsNil() {
 		l.Find(o.end, c.Args[2], o.maxLen, func(i int) bool {
-			if seen++; seen < o.rank {
+			seen++
+			if seen < o.rank {
 				return true
 			}
 			c.Int(int64(i))

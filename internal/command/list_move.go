@@ -116,7 +116,8 @@ var lmovemWord = []byte("LMOVEM")
 // runBlocking is run with LMOVEM in the log.
 func (m *listMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
-	if replied = m.run(c); replied && c.Errors == errors && c.Logging() {
+	replied = m.run(c)
+	if replied && c.Errors == errors && c.Logging() {
 		argv := append([][]byte{lmovemWord}, c.Args[1:5]...)
 		c.Rewrite(append(argv, c.Args[6:]...)...)
 	}

@@ -107,7 +107,8 @@ func lmpopOptions(c *Ctx, i int) (end types.ListEnd, count int64, ok bool) {
 			c.Error(ErrSyntax)
 			return 0, 0, false
 		}
-		if count, counted = c.popCount(i + 1); !counted {
+		count, counted = c.popCount(i + 1)
+		if !counted {
 			return 0, 0, false
 		}
 	}

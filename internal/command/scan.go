@@ -61,7 +61,8 @@ func scan(c *Ctx) {
 		cursor = c.DB.Scan(c.W, cursor, count, keys.visit)
 	} else { // no other slot has keys that match
 		next, place := c.DB.ScanSlots(c.W, slot, slot, cursor>>14, count, keys.visit)
-		if cursor = 0; next == slot {
+		cursor = 0
+		if next == slot {
 			cursor = place<<14 | uint64(slot)
 		}
 	}

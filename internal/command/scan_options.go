@@ -33,13 +33,15 @@ func (c *Ctx) scanOptions(i int, withType bool) (o scanOptions, ok bool) {
 	for ; i < len(c.Args); i += 2 {
 		switch last := i+1 == len(c.Args); {
 		case c.Is(i, "novalues"):
-			if o.bare = c.Row.Name == "hscan"; !o.bare {
+			o.bare = c.Row.Name == "hscan"
+			if !o.bare {
 				c.Error("ERR NOVALUES option can only be used in HSCAN")
 				return o, false
 			}
 			i--
 		case c.Is(i, "noscores"):
-			if o.bare = c.Row.Name == "zscan"; !o.bare {
+			o.bare = c.Row.Name == "zscan"
+			if !o.bare {
 				c.Error("ERR NOSCORES option can only be used in ZSCAN")
 				return o, false
 			}
@@ -61,7 +63,8 @@ func (c *Ctx) scanOptions(i int, withType bool) (o scanOptions, ok bool) {
 			o.pattern = c.Args[i+1]
 			o.filter = string(o.pattern) != "*"
 		case withType && c.Is(i, "type"):
-			if o.typeName = c.Args[i+1]; c.likeValkey() && !isTypeName(o.typeName) {
+			o.typeName = c.Args[i+1]
+			if c.likeValkey() && !isTypeName(o.typeName) {
 				c.Error("ERR unknown type name '" + Quoted(o.typeName, len(o.typeName)) + "'")
 				return o, false
 			}

@@ -29,7 +29,8 @@ func (r *runner) scanAll(meanwhile func(), options ...string) map[string]int {
 		for _, key := range reply[1:] {
 			found[key]++
 		}
-		if cursor = reply[0]; cursor == "0" {
+		cursor = reply[0]
+		if cursor == "0" {
 			return found
 		}
 		meanwhile()

@@ -43,7 +43,8 @@ func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	if _, there := c.DB.ExpireElements(c.W, k, e, math.MaxInt); !there {
 		return types.Set{}
 	}
-	if s = s.At(c.W.ElementsAt()); s.Len() == 0 {
+	s = s.At(c.W.ElementsAt())
+	if s.Len() == 0 {
 		return types.Set{}
 	}
 	return s
@@ -127,7 +128,8 @@ func srem(c *Ctx) {
 func (c *Ctx) removeMembers(s types.Set, members [][]byte) (removed int) {
 	for _, member := range s.Ahead(members) {
 		if s.Remove(member) {
-			if removed++; s.Len() == 0 {
+			removed++
+			if s.Len() == 0 {
 				break
 			}
 		}

@@ -119,7 +119,8 @@ func guessUnion(sets []types.Set, limit int) int {
 	for _, s := range sets {
 		for it := s.Members(); it.Next(); {
 			all.Add(it.Bytes())
-			if seen++; seen < next {
+			seen++
+			if seen < next {
 				continue
 			}
 			n := int(all.Count())

@@ -166,7 +166,8 @@ func (c *Ctx) sortSource() (src sortSource, ok bool) {
 		src.list = types.ListOf(a, e)
 		src.n = src.list.Len()
 	case entry.Set:
-		if src.set = c.set(c.Keys[0], e); !src.set.IsNil() {
+		src.set = c.set(c.Keys[0], e)
+		if !src.set.IsNil() {
 			src.n = src.set.Len()
 		}
 	case entry.ZSet:

@@ -109,7 +109,8 @@ func (c *Ctx) checkTrim(o *trimArgs, add bool) bool {
 	default:
 		if !o.limited && o.Approx { // so that one command does not take too long
 			const packs, least, most = 100, 10_000, 1_000_000
-			if o.Limit = packs * min(c.Cfg.StreamNodeMaxEntries, most); o.Limit <= 0 {
+			o.Limit = packs * min(c.Cfg.StreamNodeMaxEntries, most)
+			if o.Limit <= 0 {
 				o.Limit = least
 			}
 			o.Limit = min(o.Limit, most)

@@ -139,7 +139,8 @@ func (c *Ctx) claim(
 // entry is not there, or an acknowledgement if the entry had no consumer. located says that this also logged up to
 // where the group has read.
 func (c *Ctx) forget(g types.Group, p types.Pending) (located bool) {
-	if located = !p.Consumer().IsNil(); located {
+	located = !p.Consumer().IsNil()
+	if located {
 		c.logClaim(0, g, p, g.Last())
 	} else {
 		c.Rewrite(xackWord, c.Keys[0].Name, g.Name(), idText(p.ID()))

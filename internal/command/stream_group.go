@@ -10,7 +10,8 @@ import (
 // consumer is the consumer, by its name, of a group of the stream at c.Keys[i]. It is created if there is none, and
 // made says so.
 func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consumer, made bool) {
-	if consumer = g.Consumer(name); !consumer.IsNil() {
+	consumer = g.Consumer(name)
+	if !consumer.IsNil() {
 		consumer.SetSeen(c.Now())
 		return consumer, false
 	}
@@ -68,7 +69,8 @@ func (c *Ctx) groupToChange() (g types.Group, ok bool) {
 	if !ok {
 		return g, false
 	}
-	if g = s.Group(c.Args[3]); g.IsNil() {
+	g = s.Group(c.Args[3])
+	if g.IsNil() {
 		c.noSuchGroup()
 		return g, false
 	}

@@ -35,7 +35,8 @@ func (o *idempotence) parse(c *Ctx, i int) (last int, ok bool) {
 		c.Error("ERR syntax error, IDMP requires a non-empty idempotent ID")
 		return i, false
 	}
-	if o.producer, o.auto = i+1, auto; auto {
+	o.producer, o.auto = i+1, auto
+	if auto {
 		return i + 1, true
 	}
 	return i + 2, true

@@ -109,7 +109,8 @@ func xpending(c *Ctx) {
 	for int64(n) < count && !c.Full() && it.Next() && !last.Less(it.ID()) {
 		since := int64(-1) // of an entry that was released
 		if !it.Consumer().IsNil() {
-			if since = c.Now() - it.Delivered(); idle != 0 && since < idle {
+			since = c.Now() - it.Delivered()
+			if idle != 0 && since < idle {
 				continue
 			}
 			since = max(since, 0)

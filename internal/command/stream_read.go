@@ -269,7 +269,8 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 		replied = true
 	default:
 		claimed, fresh := o.claimable(c, s, g), s.Info().Length > 0 && g.Last().Less(s.End())
-		if replied = len(claimed) > 0 || fresh; !replied {
+		replied = len(claimed) > 0 || fresh
+		if !replied {
 			break
 		}
 		c.named(i)
@@ -400,7 +401,8 @@ func (o *readArgs) wait(c *Ctx) {
 	if o.grouped {
 		serve = xreadgroupServe
 	}
-	if c.wait(len(c.Keys), entry.Stream, o.until, serve); c.Wait.Serve == nil {
+	c.wait(len(c.Keys), entry.Stream, o.until, serve)
+	if c.Wait.Serve == nil {
 		return
 	}
 	c.Wait.Lost, c.Wait.Again = o.grouped, o.claimableAt(c)

@@ -100,7 +100,8 @@ func TestStreamWaits(t *testing.T) {
 		}
 	}
 	for ms, until := range map[string]int64{"0": 0, "5": r.c.Now() + 5, "9223372036854775807": 0} {
-		if r.blocks("XREAD BLOCK " + ms + " STREAMS a $"); r.c.Wait.Until != until {
+		r.blocks("XREAD BLOCK " + ms + " STREAMS a $")
+		if r.c.Wait.Until != until {
 			t.Errorf("%s ms: until %d", ms, r.c.Wait.Until)
 		}
 	}

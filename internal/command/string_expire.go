@@ -88,7 +88,8 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 			return o, false
 		}
 		if of == optionsOfJSON && Fold(word, "format") {
-			if i++; !Fold(c.Args[i], "json") && !Fold(c.Args[i], "string") {
+			i++
+			if !Fold(c.Args[i], "json") && !Fold(c.Args[i], "string") {
 				c.Error("ERR wrong format")
 				return o, false
 			}
@@ -96,7 +97,8 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 		}
 		if of == optionsOfJSON && Fold(word, "fpha") {
 			i++
-			if o.precision = json.PrecisionOf(c.Args[i]); o.precision == nil {
+			o.precision = json.PrecisionOf(c.Args[i])
+			if o.precision == nil {
 				c.Error("ERR invalid FPHA type")
 				return o, false
 			}

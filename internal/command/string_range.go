@@ -36,7 +36,8 @@ func getrange(c *Ctx) {
 		return
 	}
 	s := c.stringValue(0, e)
-	if start, end = clampRange(start, end, int64(len(s))); start > end {
+	start, end = clampRange(start, end, int64(len(s)))
+	if start > end {
 		c.Bulk(nil)
 		return
 	}

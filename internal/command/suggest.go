@@ -157,7 +157,8 @@ func sugGet(c *Ctx) {
 		case c.Is(i, "max"):
 			i++
 			var problem string
-			if most, problem = c.mostSuggestions(i); problem != "" {
+			most, problem = c.mostSuggestions(i)
+			if problem != "" {
 				c.Error("SEARCH_PARSE_ARGS MAX: " + problem)
 				return
 			}

@@ -414,7 +414,8 @@ func vrange(c *Ctx) {
 	n := int(min(count, int64(max(end-first, 0))))
 	c.Array(n)
 	s.Names(first, func(name []byte) bool {
-		if n--; n < 0 || c.Full() {
+		n--
+		if n < 0 || c.Full() {
 			return false
 		}
 		c.Bulk(name)

@@ -214,7 +214,8 @@ func zrem(c *Ctx) {
 	removed := 0
 	for _, member := range z.Ahead(c.Args[2:], 1) {
 		if z.Remove(member) {
-			if removed++; z.Len() == 0 {
+			removed++
+			if z.Len() == 0 {
 				break
 			}
 		}

@@ -164,7 +164,8 @@ var zmoveWord = []byte("ZMOVE")
 // runBlocking is run with ZMOVE in the log.
 func (m *zsetMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
-	if replied = m.run(c); replied && c.Errors == errors && c.Logging() {
+	replied = m.run(c)
+	if replied && c.Errors == errors && c.Logging() {
 		argv := append([][]byte{zmoveWord}, c.Args[1:4]...)
 		c.Rewrite(append(argv, c.Args[5:]...)...)
 	}

@@ -115,7 +115,8 @@ func TestZmoveRefused(t *testing.T) {
 	}
 	r.want("ZCARD s", ":1|")
 	r.want("EXISTS d", ":0|")
-	if r.blocks("BZMOVE no no MIN 0"); r.c.Wait.Serve != nil {
+	r.blocks("BZMOVE no no MIN 0")
+	if r.c.Wait.Serve != nil {
 		t.Error("BZMOVE waits to move members to where they are")
 	}
 }

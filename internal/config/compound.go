@@ -365,7 +365,8 @@ func (v replicaofValue) set(args []string) (bool, error) {
 		return true, nil
 	}
 	port, rest, _ := strtoll(cstr(args[1]), 10)
-	if port = int64(int32(port)); rest != "" || port < 0 || port > 65535 {
+	port = int64(int32(port))
+	if rest != "" || port < 0 || port > 65535 {
 		if v.c.Compatibility == ValkeyCompatible {
 			return false, reason("Invalid primary port")
 		}

@@ -35,7 +35,8 @@ func TestFields(t *testing.T) {
 			"absolute", "allchannels", "local", "nosave", "lru", "allkeys-lru", "swapdb", "optional", "clients", "hostname", "panic", "K",
 			"CN", "valkey", "json", "iso8601", "relaxed", "best-effort", "C", "512", "11", "1.2.3.4", "::1",
 			"1 2", "1 2 3", "normal 1 2 3", "{title}", "rdb:/x.rdb", "16mb"} {
-			if e.set(e.words(v)); !reflect.DeepEqual(field(c, p.Name), field(untouched, p.Name)) {
+			e.set(e.words(v))
+			if !reflect.DeepEqual(field(c, p.Name), field(untouched, p.Name)) {
 				break
 			}
 		}

@@ -43,8 +43,11 @@ func (e *entry) describe() Description {
 	flags := e.Flags
 	if e.name != e.Name {
 		flags |= isAlias
-	} else if d.Alias = e.Alias; d.Alias == "" {
-		d.Alias = e.Valkey
+	} else {
+		d.Alias = e.Alias
+		if d.Alias == "" {
+			d.Alias = e.Valkey
+		}
 	}
 	for _, f := range flagNames {
 		if flags.Has(f.flag) {

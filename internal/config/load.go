@@ -88,7 +88,8 @@ func Load(args []string, h Host) (*Config, error) {
 // defaultsFor are the defaults of a server or of a Sentinel.
 func defaultsFor(sentinel bool) *Config {
 	c := Defaults()
-	if c.Sentinel = sentinel; sentinel {
+	c.Sentinel = sentinel
+	if sentinel {
 		c.Port = 26379
 		c.ProtectedMode = false
 	}
@@ -320,7 +321,8 @@ func (l *loader) directive(d Directive) error {
 }
 
 func (l *loader) include(path string) error {
-	if l.depth++; l.depth > maxIncludes {
+	l.depth++
+	if l.depth > maxIncludes {
 		return reason("Too many nested includes")
 	}
 	defer func() { l.depth-- }()

@@ -86,7 +86,8 @@ func (w *Rewriter) Line(option, line string, must bool) {
 	switch {
 	case len(old) > 0 && !behind:
 		w.lines[old[0]] = line
-		if w.where[option] = old[1:]; len(old) == 1 {
+		w.where[option] = old[1:]
+		if len(old) == 1 {
 			delete(w.where, option)
 		}
 	case must || w.force || behind:
@@ -213,7 +214,8 @@ func (c *Config) ReplaceFile(path, text string) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
 		var elsewhere error
-		if tmp, elsewhere = c.writeCopy(c.Dir(), path, text); elsewhere != nil {
+		tmp, elsewhere = c.writeCopy(c.Dir(), path, text)
+		if elsewhere != nil {
 			return err
 		}
 	case err != nil:

@@ -71,7 +71,8 @@ func (s *Space) Wait(w *Worker, waiter *Waiter) {
 		if n := len(l.queue); n > 0 && l.queue[n-1] == waiter {
 			continue // the command named the key twice
 		}
-		if l.queue = append(l.queue, waiter); len(l.queue) == 1 {
+		l.queue = append(l.queue, waiter)
+		if len(l.queue) == 1 {
 			l.room = l.queue
 		}
 		if waiter.Lost {

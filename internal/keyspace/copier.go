@@ -80,7 +80,8 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 		return true
 	}
 	if !c.begun {
-		if *tries--; *tries < 0 || !c.begin(w) {
+		*tries--
+		if *tries < 0 || !c.begin(w) {
 			return false
 		}
 	}

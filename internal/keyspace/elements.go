@@ -107,7 +107,8 @@ func (db *DB) ExpireElements(w *Worker, k Key, e entry.Entry, most int) (n int, 
 // elementsGone is what follows the removal of expired elements. It says whether some are left; if not, k is deleted
 // unless it is to be kept.
 func (db *DB) elementsGone(w *Worker, k Key, e entry.Entry, keep bool) (there bool) {
-	if there = types.Parts(db.arena(k), e) > 0; there || keep {
+	there = types.Parts(db.arena(k), e) > 0
+	if there || keep {
 		db.Schedule(w, k)
 	} else {
 		e, p := db.find(k)

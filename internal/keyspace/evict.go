@@ -111,7 +111,8 @@ func (p *part) pool(policy config.EvictionPolicy) *table.Table {
 func (s *Space) inhabited(w *Worker, policy config.EvictionPolicy, anew bool) []*DB {
 	const rounds = 64
 	p := &w.pool
-	if p.rounds--; p.rounds >= 0 && !anew {
+	p.rounds--
+	if p.rounds >= 0 && !anew {
 		return p.dbs
 	}
 	p.dbs, p.rounds = p.dbs[:0], rounds

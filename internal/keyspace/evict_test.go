@@ -152,19 +152,23 @@ func TestLRUClock(t *testing.T) {
 	k := s.Key([]byte("k"))
 	w.Now += 5000
 	on(w, s.DB(0), func() {
-		if s.DB(0).Lookup(w, k, NoTouch); w.IdleSeconds(e) != 5 {
+		s.DB(0).Lookup(w, k, NoTouch)
+		if w.IdleSeconds(e) != 5 {
 			t.Error("a lookup with NoTouch touched")
 		}
-		if s.DB(0).Read(w, k); w.IdleSeconds(e) != 0 {
+		s.DB(0).Read(w, k)
+		if w.IdleSeconds(e) != 0 {
 			t.Error("a read did not touch")
 		}
 		s.cfg.MaxmemoryPolicy = config.AllKeysLRM
 		s.ConfigChanged()
 		w.Now += 5000
-		if s.DB(0).Read(w, k); w.IdleSeconds(e) != 5 {
+		s.DB(0).Read(w, k)
+		if w.IdleSeconds(e) != 5 {
 			t.Error("with allkeys-lrm a read touched")
 		}
-		if s.DB(0).Write(w, k); w.IdleSeconds(e) != 0 {
+		s.DB(0).Write(w, k)
+		if w.IdleSeconds(e) != 0 {
 			t.Error("with allkeys-lrm a write did not touch")
 		}
 	}, k)
@@ -189,7 +193,8 @@ func TestLFUClock(t *testing.T) {
 		}
 	}
 	w.SetFrequency(e, 255)
-	if w.touch(e); w.Frequency(e) != 255 {
+	w.touch(e)
+	if w.Frequency(e) != 255 {
 		t.Errorf("the counter went beyond its end: %d", w.Frequency(e))
 	}
 	start := w.Now

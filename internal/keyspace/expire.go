@@ -127,7 +127,8 @@ func (c *tagCount) add(tag uint8) {
 }
 
 func (c *tagCount) drop(tag uint8) {
-	if c.n[tag]--; c.n[tag] == 0 {
+	c.n[tag]--
+	if c.n[tag] == 0 {
 		c.there.Remove(tag)
 	}
 }
@@ -262,7 +263,8 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 		s.expireNext = (s.expireNext + passed) % indexes
 		todo -= passed
 		done = todo <= 0
-		if worked = pace.Worked(); worked > budget {
+		worked = pace.Worked()
+		if worked > budget {
 			break
 		}
 		pace.Step(budget / turnRests)
@@ -328,7 +330,8 @@ func (db *DB) deadlines(shard, n int) *deadlines {
 
 // next is the entries of the next bucket of a pass that are to be looked at; ok is false if there is none.
 func (d *deadlines) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs []arena.Ref, ok bool) {
-	if d.walk.left = min(d.walk.left, uint32(d.Buckets())); d.walk.left == 0 {
+	d.walk.left = min(d.walk.left, uint32(d.Buckets()))
+	if d.walk.left == 0 {
 		return nil, false
 	}
 	d.walk.left--

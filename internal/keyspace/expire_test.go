@@ -200,11 +200,13 @@ func TestExpireCycleGoesOn(t *testing.T) {
 	total, calls := 0, 0
 	for done := false; total < 600; {
 		var n int
-		if n, _, done = s.ExpireCycle(w, 0); done {
+		n, _, done = s.ExpireCycle(w, 0)
+		if done {
 			t.Fatal("a cycle with no budget got round")
 		}
 		total += n
-		if calls++; calls > 200 {
+		calls++
+		if calls > 200 {
 			t.Fatalf("%d of 600 keys removed in %d cycles", total, calls)
 		}
 	}

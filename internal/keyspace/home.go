@@ -58,7 +58,8 @@ func (s *Space) Settle(w *Worker, to, k Key) Key {
 	s.moveName(w, to, s.partOf(k.Hash))
 	looked := 0
 	for _, at := range s.homes { // in another order each time
-		if looked++; looked > homesLooked {
+		looked++
+		if looked > homesLooked {
 			break
 		}
 		if old := s.Key([]byte(at.name)); at.name != string(to.Name) && !s.hasName(old) && !s.awaited(old) {

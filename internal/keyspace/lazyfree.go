@@ -104,7 +104,8 @@ func (s *Space) freeSome(w *Worker, sh *Shard) (more bool) {
 	sh.trash = sh.trash[:n-1]
 	switch {
 	case t.keys != nil:
-		if s.freeEntries(w, sh, t); t.keys.Len() > 0 {
+		s.freeEntries(w, sh, t)
+		if t.keys.Len() > 0 {
 			sh.trash = append(sh.trash, t)
 		}
 	case !types.FreeStep(sh.a, &t.value, lazyStep):

@@ -63,7 +63,8 @@ func TestLazyFree(t *testing.T) {
 				if freed := used - s.UsedMemory(); freed > lazyStep*100 {
 					t.Errorf("one step freed %d bytes", freed)
 				}
-				if most++; most > 2*(3*fields+3003)/lazyStep+10 {
+				most++
+				if most > 2*(3*fields+3003)/lazyStep+10 {
 					t.Fatal("too many steps")
 				}
 				if most%16 == 0 {
@@ -117,7 +118,8 @@ func TestMuchTrash(t *testing.T) {
 	if n := s.LazyFreePending(); n != maxTrash {
 		t.Errorf("%d values wait, want %d", n, maxTrash)
 	}
-	if s.FreeTrash(w); s.UsedMemory() != 0 {
+	s.FreeTrash(w)
+	if s.UsedMemory() != 0 {
 		t.Errorf("%d bytes are left", s.UsedMemory())
 	}
 }

@@ -473,7 +473,8 @@ func (m *model) expire(d *DB, k Key, want map[string]value) {
 	v := want[name]
 	if m.rng.IntN(3) == 0 {
 		var had bool
-		if e, had = d.Persist(m.w, k, e); had != (v.expiry >= 0) {
+		e, had = d.Persist(m.w, k, e)
+		if had != (v.expiry >= 0) {
 			m.t.Fatalf("Persist says %v, want %v", had, v)
 		}
 		v.expiry = -1

@@ -59,7 +59,8 @@ func (s *Space) ExpireOwn(w *Worker) {
 func (s *Space) expireOwn(w *Worker, sh *Shard) {
 	left := ownChunk
 	for id := range sh.own { // in another order each time
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			return
 		}
 		k := s.Key([]byte(id.name))

@@ -28,7 +28,8 @@ func (db *DB) Prefetch(keys []Key) {
 	var chained [MaxPrefetch]int // keys that are not in their bucket, but may be in its overflow bucket
 	n, overflow := 0, false
 	for i, k := range keys {
-		if lines[i], overflow = table.NextLine(db.arena(k), lines[i], k.Hash); overflow {
+		lines[i], overflow = table.NextLine(db.arena(k), lines[i], k.Hash)
+		if overflow {
 			chained[n] = i
 			n++
 		}

@@ -70,7 +70,8 @@ func (r *replacing) snapshot(others int) {
 	}
 	calm := 4 + len(r.s.dbs[0].parts)/50 // steps between two turns: there is one for each slot of a cluster
 	got.pace = func() bool {
-		if steps++; r.rng.IntN(calm) == 0 {
+		steps++
+		if r.rng.IntN(calm) == 0 {
 			r.turn(others)
 		}
 		return steps != last && !r.t.Failed()

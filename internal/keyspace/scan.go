@@ -22,7 +22,8 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 	i, page := int(cursor&db.s.mask), table.Page{Cursor: cursor >> partBits, Room: count, Reserved: partBits}
 	for {
 		had := i
-		if i = db.lockKeys(w, i); i == len(db.parts) {
+		i = db.lockKeys(w, i)
+		if i == len(db.parts) {
 			return 0
 		}
 		if i != had {
@@ -99,7 +100,8 @@ func (db *DB) lockKeys(w *Worker, i int) int {
 func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 	for i, place := 0, uint64(0); ; {
 		had := i
-		if i = db.lockKeys(w, i); i == len(db.parts) {
+		i = db.lockKeys(w, i)
+		if i == len(db.parts) {
 			return
 		}
 		if i != had {
@@ -157,7 +159,8 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 // randomPart is a part chosen with a chance proportional to its number of keys, and the number of keys of the database,
 // without those of hidden slots.
 func (db *DB) randomPart(w *Worker) (index, keys int) {
-	if keys = db.Listed(w); keys == 0 {
+	keys = db.Listed(w)
+	if keys == 0 {
 		return 0, 0
 	}
 	n := w.Rng.IntN(keys)

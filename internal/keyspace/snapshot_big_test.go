@@ -268,7 +268,8 @@ func TestBigSnapshotIsTheStart(t *testing.T) {
 		want, got := begin(t, s, w)
 		steps, cut := 0, 1+round*7
 		got.pace = func() bool {
-			if steps++; steps%8 == 0 {
+			steps++
+			if steps%8 == 0 {
 				others(int64(round % 3))
 			}
 			return round%4 != 1 || steps < cut
@@ -369,7 +370,8 @@ func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 	want, got := begin(t, s, w)
 	steps, at := 0, 0
 	got.pace = func() bool {
-		if steps++; got.f != nil && at == 0 {
+		steps++
+		if got.f != nil && at == 0 {
 			at = steps
 			disturb(s, w)
 		}
@@ -377,7 +379,8 @@ func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 	}
 	whole := got.snapshot.Walk(w)
 	got.snapshot.End(w)
-	if got.compare(want, whole); whole == (cut != 0) || at == 0 {
+	got.compare(want, whole)
+	if whole == (cut != 0) || at == 0 {
 		t.Errorf("cut after %d of %d steps, Walk says %v", cut, steps, whole)
 	}
 	s.FreeTrash(w)

@@ -323,7 +323,8 @@ func TestFlushPreserves(t *testing.T) {
 			case 20:
 				closed(w, func() {
 					before := len(got.state)
-					if disturb(s, w); len(got.state) != before {
+					disturb(s, w)
+					if len(got.state) != before {
 						t.Errorf("%d keys were copied with the gate closed", len(got.state)-before)
 					}
 				})

@@ -88,7 +88,8 @@ func (h *SnapshotHandshake) Reply(line string) (send [][]string, o Outcome, err 
 	case line == "": // the master is there, and not ready
 		return nil, o, nil
 	}
-	if o = h.origin(line); !o.Done {
+	o = h.origin(line)
+	if !o.Done {
 		h.Logf(logfile.Warning, "Received unexpected psync reply: %s", line)
 		return nil, o, ErrHandshake
 	}

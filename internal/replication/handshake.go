@@ -115,7 +115,8 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 		o, err = h.synced(line)
 		return nil, o, err
 	}
-	if h.step, h.waiting = h.waiting[0], h.waiting[1:]; h.step == stepPsync {
+	h.step, h.waiting = h.waiting[0], h.waiting[1:]
+	if h.step == stepPsync {
 		send = [][]string{h.psync()}
 	}
 	return send, o, nil

@@ -49,7 +49,8 @@ func (r *sizedReader) Read(p []byte) (n int, err error) {
 		return 0, io.EOF
 	}
 	n, err = r.in.Read(p[:min(int64(len(p)), r.left)])
-	if r.left -= int64(n); err == io.EOF && r.left > 0 {
+	r.left -= int64(n)
+	if err == io.EOF && r.left > 0 {
 		err = io.ErrUnexpectedEOF
 	}
 	return n, err

@@ -154,7 +154,8 @@ func (s *Stream) Append(p []byte) int64 {
 
 func (s *Stream) grow() {
 	block := s.spare
-	if s.spare = nil; block == nil {
+	s.spare = nil
+	if block == nil {
 		block = make([]byte, blockSize)
 	}
 	s.setBlocks(append(s.blocks, block))

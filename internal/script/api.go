@@ -73,7 +73,8 @@ func (m *machine) describe(t *lua.Table, server Server) {
 		t.SetField(name, lua.Number(float64(i)))
 	}
 	setVersion(t, "REDIS", server.Redis)
-	if m.valkey = server.Valkey != ""; m.valkey {
+	m.valkey = server.Valkey != ""
+	if m.valkey {
 		t.SetField("SERVER_NAME", lua.String("valkey"))
 		setVersion(t, "VALKEY", server.Valkey)
 	}

@@ -43,7 +43,8 @@ func (c call) text(i int) (text string, ok bool) { return c.Arg(i).ToString() }
 
 // returnScratch returns a text that was written into the machine's scratch, which is not kept if it is large.
 func (c call) returnScratch(out []byte) int {
-	if c.m.scratch = out; cap(out) > keepBytes {
+	c.m.scratch = out
+	if cap(out) > keepBytes {
 		c.m.scratch = nil
 		return c.ReturnBytes(out)
 	}

@@ -31,7 +31,8 @@ var garbage = garbageRoom{live: [1]metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 func (g *garbageRoom) begin() {
 	g.Lock()
 	defer g.Unlock()
-	if g.runs++; g.runs == 1 {
+	g.runs++
+	if g.runs == 1 {
 		g.before = debug.SetGCPercent(100)
 		g.percent = 100
 		g.set()
@@ -61,7 +62,8 @@ func (g *garbageRoom) set() {
 func (g *garbageRoom) end() {
 	g.Lock()
 	defer g.Unlock()
-	if g.runs--; g.runs == 0 {
+	g.runs--
+	if g.runs == 0 {
 		debug.SetGCPercent(g.before)
 	}
 }

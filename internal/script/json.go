@@ -152,7 +152,8 @@ func (e *jsonEncoder) value(v lua.Value, depth int) {
 		e.out = strconv.AppendBool(e.out, v.Truth())
 	case lua.TypeTable:
 		t := v.AsTable()
-		if depth++; depth > e.cfg.encodeDepth || depth > maxResults/3 {
+		depth++
+		if depth > e.cfg.encodeDepth || depth > maxResults/3 {
 			e.c.Fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		if meta := t.Metatable(); meta != nil && meta.Field(isArray).Truth() {

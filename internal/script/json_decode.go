@@ -90,7 +90,8 @@ func decodeJSON(c call, cfg *jsonConfig) lua.Value {
 	}
 	d.next()
 	v := d.read()
-	if d.next(); d.token != endToken {
+	d.next()
+	if d.token != endToken {
 		d.fail("the end")
 	}
 	return v
@@ -121,7 +122,8 @@ func (d *jsonDecoder) read() lua.Value {
 
 // table makes a table. It lies on the stack until it is part of another one, so that its memory is counted.
 func (d *jsonDecoder) table() *lua.Table {
-	if d.depth++; d.depth > d.cfg.decodeDepth || d.depth > maxResults/2 {
+	d.depth++
+	if d.depth > d.cfg.decodeDepth || d.depth > maxResults/2 {
 		d.c.Fail("Found too many nested data structures (%d) at character %d", d.depth, d.at)
 	}
 	t := d.c.m.NewTable(0, 0)
@@ -137,7 +139,8 @@ func (d *jsonDecoder) finish(t *lua.Table) lua.Value {
 
 func (d *jsonDecoder) object() lua.Value {
 	t := d.table()
-	if d.next(); d.token == objectEnd {
+	d.next()
+	if d.token == objectEnd {
 		return d.finish(t)
 	}
 	for {
@@ -145,12 +148,14 @@ func (d *jsonDecoder) object() lua.Value {
 			d.fail("object key string")
 		}
 		k := d.value
-		if d.next(); d.token != colonToken {
+		d.next()
+		if d.token != colonToken {
 			d.fail("colon")
 		}
 		d.next()
 		t.Set(k, d.read())
-		if d.next(); d.token == objectEnd {
+		d.next()
+		if d.token == objectEnd {
 			return d.finish(t)
 		}
 		if d.token != commaToken {
@@ -166,11 +171,13 @@ func (d *jsonDecoder) array() lua.Value {
 		t.SetMetatable(arrayMark)
 	}
 	for n := 1; ; n++ {
-		if d.next(); n == 1 && d.token == arrayEnd {
+		d.next()
+		if n == 1 && d.token == arrayEnd {
 			break
 		}
 		t.SetIndex(n, d.read())
-		if d.next(); d.token == arrayEnd {
+		d.next()
+		if d.token == arrayEnd {
 			break
 		}
 		if d.token != commaToken {
@@ -188,7 +195,8 @@ func (d *jsonDecoder) next() {
 			d.token = endToken
 			return
 		}
-		if d.token = jsonBytes[d.in[d.at]]; d.token != blankToken {
+		d.token = jsonBytes[d.in[d.at]]
+		if d.token != blankToken {
 			break
 		}
 	}
@@ -290,7 +298,8 @@ func (d *jsonDecoder) text() {
 		case '"':
 			part := d.in[from:d.at]
 			d.at++
-			if d.token = textToken; out == nil {
+			d.token = textToken
+			if out == nil {
 				d.value = d.texts.value(d.c.m, part)
 			} else {
 				d.value = d.c.m.Bytes(append(out, part...))
@@ -298,7 +307,8 @@ func (d *jsonDecoder) text() {
 			return
 		case '\\':
 			var wrong string
-			if out, wrong = d.escape(append(out, d.in[from:d.at]...)); wrong != "" {
+			out, wrong = d.escape(append(out, d.in[from:d.at]...))
+			if wrong != "" {
 				d.none(wrong)
 				return
 			}

@@ -295,7 +295,8 @@ func (f *Function) readArguments(c call) (wrong string) {
 	if f.Name, ok = textOf(c.Arg(1)); !ok {
 		return "first argument to redis.register_function must be a string"
 	}
-	if f.fn = c.Arg(2).AsFunction(); f.fn == nil {
+	f.fn = c.Arg(2).AsFunction()
+	if f.fn == nil {
 		return "second argument to redis.register_function must be a function"
 	}
 	return ""
@@ -314,15 +315,18 @@ func (f *Function) readTable(c call) (wrong string) {
 		}
 		switch strings.ToLower(name) {
 		case "function_name":
-			if f.Name, named = textOf(v); !named {
+			f.Name, named = textOf(v)
+			if !named {
 				return "function_name argument given to redis.register_function must be a string"
 			}
 		case "description":
-			if f.Description, f.Described = textOf(v); !f.Described {
+			f.Description, f.Described = textOf(v)
+			if !f.Described {
 				return "description argument given to redis.register_function must be a string"
 			}
 		case "callback":
-			if f.fn = v.AsFunction(); f.fn == nil {
+			f.fn = v.AsFunction()
+			if f.fn == nil {
 				return "callback argument given to redis.register_function must be a function"
 			}
 		case "flags":

@@ -232,7 +232,8 @@ func (u *msgpackReader) text(n int) lua.Value { return u.texts.value(u.c.m, u.ta
 
 // table makes a table. It lies on the stack until it is part of another one, so that its memory is counted.
 func (u *msgpackReader) table() *lua.Table {
-	if u.depth++; u.depth > maxResults/2 {
+	u.depth++
+	if u.depth > maxResults/2 {
 		u.c.Fail("%s", errTooMany)
 	}
 	t := u.c.m.NewTable(0, 0)

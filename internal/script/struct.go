@@ -61,7 +61,8 @@ func (l *layout) next(pos int) (option byte, size, padding int, more bool) {
 func (l *layout) number(otherwise int) int {
 	begin, n := l.at, 0
 	for ; l.at < len(l.format) && l.format[l.at] >= '0' && l.format[l.at] <= '9'; l.at++ {
-		if n = n*10 + int(l.format[l.at]-'0'); n > math.MaxInt32 {
+		n = n*10 + int(l.format[l.at]-'0')
+		if n > math.MaxInt32 {
 			l.c.Fail("integral size overflow")
 		}
 	}

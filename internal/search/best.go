@@ -87,7 +87,8 @@ func (b *best) record(root part, doc uint16) *record {
 
 // goesOn is asked before each document. Now and then it pauses, and looks whether there is time left.
 func (b *best) goesOn() bool {
-	if b.seen++; b.seen%seenAtOnce == 0 {
+	b.seen++
+	if b.seen%seenAtOnce == 0 {
 		b.options.pause()
 		b.late = b.options.isOver()
 	}
@@ -128,7 +129,8 @@ func (b *best) add(c candidate) {
 	if b.found == nil {
 		b.found = make([]candidate, 0, min(most, b.total, 100))
 	}
-	if b.found = append(b.found, c); len(b.found) >= most {
+	b.found = append(b.found, c)
+	if len(b.found) >= most {
 		b.cut()
 	}
 }

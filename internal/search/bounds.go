@@ -180,7 +180,8 @@ func (s *sums) limits(t *term) (most, weak float64) {
 		return t.shareAt(0), 0
 	default:
 		weak = t.shareAt(of.weakness * s.drift)
-		if most = weak; len(of.strong) > 0 {
+		most = weak
+		if len(of.strong) > 0 {
 			most = t.shareAt(of.strong[0].weakness() * s.drift)
 		}
 	}

@@ -39,7 +39,8 @@ func TestBoundsLoseNoHit(t *testing.T) {
 		parts := make([]query.Node, 1+r.IntN(3))
 		for k := range parts {
 			a := query.Attributes{Weight: float64(r.IntN(4)), Slop: -1}
-			if parts[k] = (&query.Word{Attributes: a, Text: word()}); r.IntN(4) == 0 {
+			parts[k] = (&query.Word{Attributes: a, Text: word()})
+			if r.IntN(4) == 0 {
 				parts[k] = &query.Affix{Attributes: a, Text: word()[:2], Begin: true}
 			}
 		}

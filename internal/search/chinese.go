@@ -68,7 +68,8 @@ func (s *search) cutChinese(words []string) (pieces []string) {
 				wasPair = false
 				continue
 			}
-			if covered, wasPair = wasPair && c.Pair == nil, c.Pair != nil; wasPair {
+			covered, wasPair = wasPair && c.Pair == nil, c.Pair != nil
+			if wasPair {
 				piece = c.Pair
 			}
 			pieces = append(pieces, string(piece))

@@ -40,7 +40,8 @@ func TestExpire(t *testing.T) {
 		want := slices.Collect(maps.Keys(loses))
 		want = slices.DeleteFunc(want, func(key string) bool { return !past(key, loses[key]) })
 		slices.Sort(changed)
-		if slices.Sort(want); !slices.Equal(changed, want) {
+		slices.Sort(want)
+		if !slices.Equal(changed, want) {
 			t.Fatalf("at %d: %v have lost fields, want %v", now, changed, want)
 		}
 		if n := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: ByAge}).Total; n != len(ends) {

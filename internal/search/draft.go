@@ -194,7 +194,8 @@ func (ix *Index) draftField(d *draft, doc *Document, i int, place *uint32) error
 	}
 	if f.Sortable && len(v.Texts) > 0 {
 		c := &d.columns[i]
-		if c.hasText = true; f.Unnormalized {
+		c.hasText = true
+		if f.Unnormalized {
 			c.text = append(c.text, v.Texts[0]...)
 		} else {
 			c.text = analysis.Fold(c.text, v.Texts[0])
@@ -286,7 +287,8 @@ func (d *draft) addTags(f *schema.Field, s []byte) {
 	for more := true; more; {
 		var tag []byte
 		tag, s, more = bytes.Cut(s, []byte{f.Separator})
-		if tag = bytes.Trim(tag, " \t\n\v\f\r"); len(tag) > 0 || f.IndexEmpty {
+		tag = bytes.Trim(tag, " \t\n\v\f\r")
+		if len(tag) > 0 || f.IndexEmpty {
 			d.addTag(f, tag[:min(len(tag), longestTag)])
 		}
 	}

@@ -125,7 +125,8 @@ func (ix *Index) cutWords(d *draft, place *uint32) {
 func (d *draft) eachForm(w *word, how *wording, f func(form []byte)) {
 	if len(w.text) >= how.field.leastStemmed {
 		var differs bool
-		if d.form, differs = how.stemmer.AppendStem(append(d.form[:0], '+'), w.text, w.digest.low); differs {
+		d.form, differs = how.stemmer.AppendStem(append(d.form[:0], '+'), w.text, w.digest.low)
+		if differs {
 			f(d.form)
 		}
 	}
@@ -134,7 +135,8 @@ func (d *draft) eachForm(w *word, how *wording, f func(form []byte)) {
 		f(d.form)
 	}
 	if len(w.text) >= how.field.leastSpoken {
-		if d.form = analysis.Sound(append(d.form[:0], '<'), w.text); len(d.form) > 1 {
+		d.form = analysis.Sound(append(d.form[:0], '<'), w.text)
+		if len(d.form) > 1 {
 			f(d.form)
 		}
 	}

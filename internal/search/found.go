@@ -32,13 +32,15 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highligh
 		if ix.stopWords[string(word)] {
 			continue
 		}
-		if place++; terms[place] == 0 {
+		place++
+		if terms[place] == 0 {
 			continue
 		}
 		w := &h.Words[terms[place]-1]
 		at := highlight.Word{From: c.From, Place: int(place), Term: terms[place], Rarity: float32(w.Rarity)}
 		if language == analysis.Chinese {
-			if at.To = c.To; w.Text == string(c.Pair) {
+			at.To = c.To
+			if w.Text == string(c.Pair) {
 				at.To = c.From + len(c.Pair)
 			}
 		}

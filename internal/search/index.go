@@ -119,7 +119,8 @@ func (ix *Index) put(doc *Document) error {
 		return err
 	}
 	defer d.release()
-	if d.sum = sum; d.flaw != nil { // which has to be told each time
+	d.sum = sum
+	if d.flaw != nil { // which has to be told each time
 		d.sum = 0
 	}
 	ix.insert(doc, d)

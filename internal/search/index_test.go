@@ -127,7 +127,8 @@ func TestAVectorThatStaysTheSameKeepsItsNode(t *testing.T) {
 	if n := find(t, ix, near, Options{SortBy: ByScore, Limit: 1}).Total; n != 1 || in.Len() != 1 {
 		t.Errorf("%d documents found, %d vectors, want 1", n, in.Len())
 	}
-	if ix.Delete([]byte("a")); in.Len() != 0 {
+	ix.Delete([]byte("a"))
+	if in.Len() != 0 {
 		t.Errorf("%d vectors without a document", in.Len())
 	}
 }

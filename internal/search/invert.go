@@ -118,7 +118,8 @@ func (p *packer) sortOccurrences(all []occurrence, next []uint32) {
 				next[name]++
 			}
 			to := &targets[n]
-			if put(to.name, to.mark); to.stem != noName {
+			put(to.name, to.mark)
+			if to.stem != noName {
 				put(to.stem, to.stemMark)
 			}
 			if j.others != nil {

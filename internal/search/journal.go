@@ -169,7 +169,8 @@ func (s *segment) useName(spelling uint32, kind int, text []byte, of digest) uin
 	}
 	j.byName.fill(at, of.hash(uint32(kind)), s.names.len())
 	j.lastUses = append(j.lastUses, firstUse|useRef(spelling))
-	if s.names.add(kind, text); kind == ofWords && len(text) > 0 {
+	s.names.add(kind, text)
+	if kind == ofWords && len(text) > 0 {
 		s.words++
 	}
 	return at.number - 1
@@ -197,7 +198,8 @@ func (j *journal) count(freqs *frequencies, words []word, how *wording) {
 	freqs.makeRoom(8 * len(words)) // more than is needed, so that few names meet in a slot
 	for i := range words {
 		times, of, names := words[i].times, &j.spellings[words[i].spelling], 1
-		if freqs.add(of.name, times*own); of.stem != noName {
+		freqs.add(of.name, times*own)
+		if of.stem != noName {
 			freqs.add(of.stem, times*stem)
 			names++
 		}
@@ -218,7 +220,8 @@ func (j *journal) placesByName() []uint32 {
 	places := make([]uint32, len(j.lastUses))
 	for n := range j.spellings {
 		of := &j.spellings[n]
-		if places[of.name] += of.tokens; of.stem != noName {
+		places[of.name] += of.tokens
+		if of.stem != noName {
 			places[of.stem] += of.tokens
 		}
 	}
@@ -325,7 +328,8 @@ func (t *trail) behind(upTo *uint32, n int) []occurrence {
 			all = append(all, occurrence{place: i, mark: end.mark}) // the token stands for its place at first
 		}
 	}
-	if slices.Reverse(all); len(t.newest) > 1 {
+	slices.Reverse(all)
+	if len(t.newest) > 1 {
 		slices.SortFunc(all, func(a, b occurrence) int { return int(a.place) - int(b.place) })
 	}
 	at := 0

@@ -48,7 +48,8 @@ func (p *keyPage) home(slot uint64) int {
 }
 
 func (p *keyPage) next(at int) int {
-	if at++; at == len(p.slots) {
+	at++
+	if at == len(p.slots) {
 		return 0
 	}
 	return at
@@ -93,7 +94,8 @@ func (k *keys) take(ix *Index, key []byte) uint64 {
 		}
 	}
 	p.slots[hole] = 0
-	if p.len--; 4*(p.len+leastKeySlots) < len(p.slots) {
+	p.len--
+	if 4*(p.len+leastKeySlots) < len(p.slots) {
 		k.refill(p, p.slots, p.len)
 	}
 	if p.len < mostKeysHere/4 && p.depth > 0 {

@@ -170,7 +170,8 @@ func okapi(documents, having int, f, length, average float64) float64 {
 
 // search is the score of a document, and whether it matches.
 func (m *model) search(d *modelDocument, n query.Node) (score float64, found bool) {
-	if score, found = m.look(d, n); !found {
+	score, found = m.look(d, n)
+	if !found {
 		return 0, false
 	}
 	return score, true

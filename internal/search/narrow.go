@@ -88,7 +88,8 @@ func (a *narrow) extend(numbers []uint32) {
 	}
 	for _, number := range numbers {
 		pending |= uint64(number-a.base) << (filled % 32)
-		if filled += width; filled >= 32 {
+		filled += width
+		if filled >= 32 {
 			words, pending, filled = append(words, uint32(pending)), pending>>32, filled-32
 		}
 	}

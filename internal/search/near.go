@@ -170,7 +170,8 @@ func (s *search) nearest(n *query.Nearest) part {
 	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.As}}
 	var filters []part
 	if _, all := n.Part.(*query.All); n.Part != nil && !all {
-		if m.part = s.part(n.Part); m.part == nil {
+		m.part = s.part(n.Part)
+		if m.part == nil {
 			return nil
 		}
 		m.scratch, filters = s.scratch(), []part{m.part}
@@ -335,7 +336,8 @@ func nthLeast(all []float64, n int) float64 {
 		if cmp.Less(limit, x) || x == limit && len(kept) >= n {
 			continue
 		}
-		if kept = append(kept, x); len(kept) >= 2*n+8 {
+		kept = append(kept, x)
+		if len(kept) >= 2*n+8 {
 			slices.Sort(kept)
 			kept, limit = kept[:n], kept[n-1]
 		}

@@ -120,7 +120,8 @@ func TestNearestOfSomeByLinks(t *testing.T) {
 		for _, h := range find(t, ix, q, Options{SortBy: ByAge, Limit: 10, Pause: once}).Hits {
 			keys = append(keys, string(h.Key))
 		}
-		if slices.Sort(keys); !slices.Equal(keys, []string{"101", "103", "97", "99"}) {
+		slices.Sort(keys)
+		if !slices.Equal(keys, []string{"101", "103", "97", "99"}) {
 			t.Errorf("the nearest odd ones to 100 are %v", keys)
 		}
 	}

@@ -23,7 +23,8 @@ func TestNumbersAreOrdered(t *testing.T) {
 		if !slices.IsSortedFunc(c.order, func(a, b uint32) int { return cmp.Compare(c.numbers[a], c.numbers[b]) }) {
 			t.Errorf("%d numbers are not in order", n)
 		}
-		if slices.Sort(c.order); len(slices.Compact(c.order)) != n {
+		slices.Sort(c.order)
+		if len(slices.Compact(c.order)) != n {
 			t.Errorf("some of %d numbers are missing", n)
 		}
 	}

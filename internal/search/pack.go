@@ -330,7 +330,8 @@ func (p *packer) beginMarks(n int) {
 // narrowMarks moves the marks that were written into the new segment.
 func (p *packer) narrowMarks() {
 	for some := range slices.Chunk(p.lists.marks, 16*yieldEvery) {
-		if p.to.lists.marks.extend(some); len(some) > yieldEvery {
+		p.to.lists.marks.extend(some)
+		if len(some) > yieldEvery {
 			cores.Yield()
 		}
 	}
@@ -345,7 +346,8 @@ type cursor struct {
 }
 
 func (c *cursor) moveTo(of *names, i int) {
-	if c.i, c.name, c.head = i, nil, math.MaxUint64; i < of.len() {
+	c.i, c.name, c.head = i, nil, math.MaxUint64
+	if i < of.len() {
 		c.name = of.at(i)
 		c.head = radix.Head(c.name)
 	}
@@ -393,7 +395,8 @@ const yieldAfter = 256 // lists
 
 // endList notes the name and the end of the next list, unless all of its documents are dead.
 func (p *packer) endList(name []byte) {
-	if p.seen++; p.seen%yieldAfter == 0 {
+	p.seen++
+	if p.seen%yieldAfter == 0 {
 		cores.Yield()
 	}
 	if len(p.lists.docs) == p.listed {

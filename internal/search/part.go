@@ -282,7 +282,8 @@ func (n *inversion) estimate() float64 { return n.last }
 
 func (n *inversion) find(v int, found set) {
 	here := n.found[:len(found)]
-	if clear(here); n.part != nil {
+	clear(here)
+	if n.part != nil {
 		n.part.find(v, here)
 	}
 	here.invert(n.views[v].n)

@@ -30,7 +30,8 @@ func (s *search) part(n query.Node) part {
 func (s *search) partOf(n query.Node) part {
 	s.width++
 	s.spend(1, perName+time.Duration(s.documents/64)*perSetWord)
-	if s.late = s.late || s.options.isOver(); s.late {
+	s.late = s.late || s.options.isOver()
+	if s.late {
 		return nil
 	}
 	a := n.Common()
@@ -94,7 +95,8 @@ func (s *search) and(parts []part, a *query.Attributes) part {
 	if n.inOrder && n.slop < 0 {
 		n.slop = math.MaxInt32
 	}
-	if n.arrange(); n.slop >= 0 {
+	n.arrange()
+	if n.slop >= 0 {
 		s.spend(int(min(n.estimate(), float64(s.documents))), perRecord)
 	}
 	return n
@@ -341,7 +343,8 @@ func (s *search) spread(kind int, prefix []byte, matches func(text []byte) bool,
 		if !of.inOrder() {
 			slices.SortFunc(here, func(a, b sighting) int { return bytes.Compare(a.name, b.name) })
 		}
-		if names = merged(names, here, min(len(s.views)-v, fewViews)); most >= 0 {
+		names = merged(names, here, min(len(s.views)-v, fewViews))
+		if most >= 0 {
 			names = names[:min(len(names), most+1)]
 		}
 	}
@@ -359,7 +362,8 @@ func merged(names [][]sighting, more []sighting, room int) [][]sighting {
 	for _, at := range more {
 		order := -1
 		for len(names) > 0 && order < 0 {
-			if order = bytes.Compare(names[0][0].name, at.name); order <= 0 {
+			order = bytes.Compare(names[0][0].name, at.name)
+			if order <= 0 {
 				all, names = append(all, names[0]), names[1:]
 			}
 		}

@@ -213,7 +213,8 @@ func (s *search) shape(n *query.Shape) part {
 			c.findShapes(finder, flat, found)
 		} else {
 			for from, to := 0, 0; from < len(c.docs); from = to {
-				if to = c.endOfShape(from); finder.Matches(c.numbers[from:to]) {
+				to = c.endOfShape(from)
+				if finder.Matches(c.numbers[from:to]) {
 					found.add(c.docs[from])
 				}
 			}

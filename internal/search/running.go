@@ -35,7 +35,8 @@ func (r *Running) Within(budget time.Duration, o *Options) (done bool) {
 			r.search = nil
 		}
 	}()
-	if r.plan(budget, o); r.isOverBudget() { // a part of the query is missing
+	r.plan(budget, o)
+	if r.isOverBudget() { // a part of the query is missing
 		return false
 	}
 	done = r.run()
@@ -67,7 +68,8 @@ func (r *Running) plan(budget time.Duration, o *Options) {
 	r.search = r.ix.begin(o)
 	r.budget, r.next = budget, 0
 	r.spend(len(o.Keys), perLookup)
-	if r.root = r.part(r.query); o.Keys != nil {
+	r.root = r.part(r.query)
+	if o.Keys != nil {
 		r.root = r.among(r.root)
 	}
 	if r.err != nil || r.late || r.root == nil {
@@ -84,7 +86,8 @@ func (r *Running) plan(budget time.Duration, o *Options) {
 // run goes through the views that are left, and says whether it has come to an end.
 func (r *Running) run() (done bool) {
 	for ; r.root != nil && r.next < len(r.views); r.next++ {
-		if r.late = r.late || r.options.isOver(); r.late {
+		r.late = r.late || r.options.isOver()
+		if r.late {
 			break
 		}
 		of := &r.views[r.next]

@@ -26,7 +26,8 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 	ix, r := New(modelSchema()), rand.New(rand.NewPCG(1, 1))
 	defer ix.Close()
 	for i := range 400 {
-		if putModel(t, ix, newModelDocument(r, fmt.Sprint("doc:", r.IntN(350)))); i%100 == 50 {
+		putModel(t, ix, newModelDocument(r, fmt.Sprint("doc:", r.IntN(350))))
+		if i%100 == 50 {
 			packApart(ix)
 		}
 	}
@@ -132,7 +133,8 @@ func TestTidy(t *testing.T) {
 	if isPacked(time.Hour) || isPacked(restsAfter/2) || !isPacked(restsAfter/2) {
 		t.Fatal("the segment was not packed when it had rested")
 	}
-	if ix.Collect(); ix.Stats().Bytes > before/2 {
+	ix.Collect()
+	if ix.Stats().Bytes > before/2 {
 		t.Errorf("%d bytes became %d", before, ix.Stats().Bytes)
 	}
 }

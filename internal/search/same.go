@@ -47,7 +47,8 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 
 // appendText appends a text with its length; of a long one the hash, so that it need not be copied.
 func (key sumKey) appendText(b, text []byte) []byte {
-	if b = binary.AppendUvarint(b, uint64(len(text))); len(text) > 256 {
+	b = binary.AppendUvarint(b, uint64(len(text)))
+	if len(text) > 256 {
 		low, high := siphash.Hash128(key.salt, key.synonyms, text)
 		return appendNumbers(b, low, high)
 	}

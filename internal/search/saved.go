@@ -100,7 +100,8 @@ func (ix *Index) readSaved(parts [][]byte) (segments []*segment, salt uint64, er
 	}
 	for range n {
 		s, before := newSegment(len(ix.schema.Fields)), c.left
-		if s.arrays(&c); c.err != nil {
+		s.arrays(&c)
+		if c.err != nil {
 			return nil, 0, fmt.Errorf("segment %d of %d: %w", len(segments)+1, n, c.err)
 		}
 		s.journal, s.size = nil, before-c.left+s.len()*len(s.prefix)
@@ -160,7 +161,8 @@ var errDamaged = errors.New("damaged")
 func (c *codec) head(good []byte, salt uint64, segments int) ([]byte, uint64, uint64) {
 	numbers := []uint64{salt, uint64(segments)}
 	array(c, &good)
-	if array(c, &numbers); len(numbers) != 2 {
+	array(c, &numbers)
+	if len(numbers) != 2 {
 		c.err = errDamaged
 		return nil, 0, 0
 	}
@@ -171,9 +173,11 @@ func (c *codec) head(good []byte, salt uint64, segments int) ([]byte, uint64, ui
 func array[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
 	const chunk = 1 << 14 // elements that are converted at a time
 	n := []uint32{uint32(len(*s))}
-	if c.move(n); c.to == nil && c.err == nil {
+	c.move(n)
+	if c.to == nil && c.err == nil {
 		size := int64(n[0]) * int64(binary.Size(T(0)))
-		if c.left -= 4; size > int64(c.left) {
+		c.left -= 4
+		if size > int64(c.left) {
 			c.err = io.ErrUnexpectedEOF
 			return
 		}
@@ -199,14 +203,16 @@ func (c *codec) move(numbers any) {
 func (c *codec) narrow(a *narrow) {
 	head := []uint32{uint32(a.n), a.base, uint32(a.unused)}
 	array(c, &head)
-	if array(c, &a.words); c.to != nil || c.err != nil {
+	array(c, &a.words)
+	if c.to != nil || c.err != nil {
 		return
 	}
 	if len(head) != 3 || head[0] > math.MaxInt32 || head[2] >= 32 {
 		c.err = errDamaged
 		return
 	}
-	if a.n, a.base, a.unused = int(head[0]), head[1], uint8(head[2]); len(a.words) != a.wordsNeeded() {
+	a.n, a.base, a.unused = int(head[0]), head[1], uint8(head[2])
+	if len(a.words) != a.wordsNeeded() {
 		c.err = errDamaged
 	}
 }
@@ -225,7 +231,8 @@ func (c *codec) marks(known *[]mark) {
 // arrays writes all of a packed segment that can't be derived, or reads it. It writes nothing that ever changes.
 func (s *segment) arrays(c *codec) {
 	records := []uint32{uint32(s.records)}
-	if array(c, &records); c.to == nil && len(records) == 1 {
+	array(c, &records)
+	if c.to == nil && len(records) == 1 {
 		s.records = int(records[0])
 	}
 	array(c, &s.prefix)

@@ -78,7 +78,8 @@ func (m *marks) fit(l *list) bool {
 		left += int64(m.known[n].places)
 	}
 	for _, b := range l.places {
-		if run++; b < 0x80 {
+		run++
+		if b < 0x80 {
 			left, run = left-1, 0
 		} else if run == binary.MaxVarintLen32 {
 			return false

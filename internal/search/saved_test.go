@@ -71,7 +71,8 @@ func TestSavedListsAreTaken(t *testing.T) {
 	for _, d := range docs[1:5] { // what has died once gets another number
 		id := ix.ID([]byte(d.key))
 		ix.Delete([]byte(d.key))
-		if put(d); ix.Alive(id) {
+		put(d)
+		if ix.Alive(id) {
 			t.Errorf("the former %s lives again", d.key)
 		}
 	}

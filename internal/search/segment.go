@@ -338,7 +338,8 @@ func (s *segment) memory() Memory {
 	m.Bytes += l.aids
 	for i := range s.columns {
 		c := &s.columns[i]
-		if m.Bytes += bytesOf(c.numbers) + bytesOf(c.nodes) + bytesOf(c.order); !c.single {
+		m.Bytes += bytesOf(c.numbers) + bytesOf(c.nodes) + bytesOf(c.order)
+		if !c.single {
 			m.Bytes += bytesOf(c.docs)
 		}
 	}

@@ -31,7 +31,8 @@ func TestCorrect(t *testing.T) {
 	if got := fmt.Sprint(found); known || got != want {
 		t.Errorf("%s, %v; want %s", got, known, want)
 	}
-	if _, known = ix.Correct("red", nil, 1, nil); !known {
+	_, known = ix.Correct("red", nil, 1, nil)
+	if !known {
 		t.Error("red is not known")
 	}
 

@@ -73,7 +73,8 @@ func (t *tokens) spellings() []uint32 {
 		yieldAt(token)
 		before := all[token]
 		all[0] = next // where the first token of a spelling looks
-		if all[token] = all[before]; before == 0 {
+		all[token] = all[before]
+		if before == 0 {
 			next++
 		}
 	}

@@ -114,7 +114,8 @@ func set(s *Sentinel, c *Call, m *master) {
 		failure := "Unknown option or number of arguments for SENTINEL SET '" + name + "'"
 		if at >= 0 {
 			args := c.Args[i+1:][:options[at].args]
-			if failure = options[at].apply(s, m, args); failure == bad {
+			failure = options[at].apply(s, m, args)
+			if failure == bad {
 				wrong := args[0]
 				if len(args) == 2 && wrong != "" {
 					wrong = args[1]
@@ -228,7 +229,8 @@ func (s *Sentinel) changeSettings(c *Call, pairs []string) {
 			failure = "Missing argument '" + name + "' value"
 		default:
 			seen[settingsByName[at].name] = true
-			if failure = settingsByName[at].set(&changed, pairs[i+1]); failure == bad {
+			failure = settingsByName[at].set(&changed, pairs[i+1])
+			if failure == bad {
 				failure = "Invalid value '" + pairs[i+1] + "' to SENTINEL CONFIG SET '" + name + "'"
 			}
 		}

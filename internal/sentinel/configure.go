@@ -97,7 +97,8 @@ var directives = []directive{
 		return nil
 	}},
 	{"master-reboot-down-after-period", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
-		if m.rebootDownAfter = int64(atoi(a[0])); m.rebootDownAfter < 0 {
+		m.rebootDownAfter = int64(atoi(a[0]))
+		if m.rebootDownAfter < 0 {
 			return problem("negative time parameter.")
 		}
 		return nil

@@ -39,7 +39,8 @@ func TestCoordinatedFailover(t *testing.T) {
 		w := coordinate(t, seed, func(*world) {})
 		old, began := w.machines[0], w.Elapsed()
 		for w.agreed() == old || w.agreed() == nil {
-			if w.Run(10 * time.Millisecond); w.Elapsed()-began > 2*time.Second {
+			w.Run(10 * time.Millisecond)
+			if w.Elapsed()-began > 2*time.Second {
 				w.fail("seed %d: no failover", seed)
 			}
 		}

@@ -91,7 +91,8 @@ func (s *Sentinel) pledge(m *master) {
 		if m.gone || m.vote != given {
 			return
 		}
-		if m.pledged = false; m.failover.state == waitStart && !s.tilt {
+		m.pledged = false
+		if m.failover.state == waitStart && !s.tilt {
 			s.goOnWithFailover(m)
 			s.askOthers(m, true)
 		}

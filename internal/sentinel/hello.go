@@ -63,7 +63,8 @@ func (s *Sentinel) sendHello(i *instance) {
 		master: m.name, masterHost: s.shown(a), masterPort: a.Port, configEpoch: m.configEpoch,
 	}
 	if h.host == "" {
-		if h.host = s.env.LocalIP(i.link.commands); h.host == "" {
+		h.host = s.env.LocalIP(i.link.commands)
+		if h.host == "" {
 			return
 		}
 	}

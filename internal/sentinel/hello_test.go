@@ -46,7 +46,8 @@ func TestSharedLink(t *testing.T) {
 	if a.link != b.link || a.link.users != 2 {
 		t.Fatalf("two links to one Sentinel, %d users", a.link.users)
 	}
-	if s.removeMaster(s.masters[0]); b.link.users != 1 {
+	s.removeMaster(s.masters[0])
+	if b.link.users != 1 {
 		t.Errorf("%d users after one master went", b.link.users)
 	}
 }
@@ -136,15 +137,18 @@ func TestOldNews(t *testing.T) {
 		t.Error("the first hello of another Sentinel is no news")
 	}
 	hear := func(hello string) { s.hearHello(m.link, array(bulk("message"), bulk(helloChannel), bulk(hello))) }
-	if hear(other); !old(other) || m.sentinels[0].heard != now {
+	hear(other)
+	if !old(other) || m.sentinels[0].heard != now {
 		t.Error("the second hello is news, or no sign of life")
 	}
 	newer := "10.0.0.3,26379," + idA + ",0,one,10.0.0.2,6379,1"
-	if hear(newer); old(newer) || m.addr.IP != "10.0.0.2" {
+	hear(newer)
+	if old(newer) || m.addr.IP != "10.0.0.2" {
 		t.Errorf("the master is %s", m.addr.IP)
 	}
 	hear(newer)
-	if s.forget(m.sentinels...); old(newer) {
+	s.forget(m.sentinels...)
+	if old(newer) {
 		t.Error("the hello of a Sentinel that was forgotten is no news")
 	}
 }

@@ -18,7 +18,8 @@ func TestReport(t *testing.T) {
 		r.priority != 7 || r.replicas != nil {
 		t.Errorf("a replica: %+v", r)
 	}
-	if r = r.read("role:slave\r\nmaster_link_status:up\r\n"); !r.linkUp || r.linkDownMs != 0 {
+	r = r.read("role:slave\r\nmaster_link_status:up\r\n")
+	if !r.linkUp || r.linkDownMs != 0 {
 		t.Errorf("its link came back: %+v", r)
 	}
 }

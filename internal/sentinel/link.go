@@ -51,7 +51,8 @@ func (l *link) waiting() int {
 }
 
 func (s *Sentinel) leaveLink(l *link) {
-	if l.users--; l.users == 0 {
+	l.users--
+	if l.users == 0 {
 		s.hangup(l)
 	}
 }

@@ -57,7 +57,8 @@ func TestScriptIsTriedAgain(t *testing.T) {
 		}
 		s.ScriptEnded(now, r.pid, 0, tryAgain)
 		if try < maxScriptTries {
-			if s.Tick(now+wait-1, 0); len(r.started) != try {
+			s.Tick(now+wait-1, 0)
+			if len(r.started) != try {
 				t.Fatalf("try %d came too early", try+1)
 			}
 			now, wait = now+wait, 2*wait
@@ -74,20 +75,24 @@ func TestEndsOfScripts(t *testing.T) {
 	s.schedule("/bad")
 	s.Tick(beginning, 0)
 	s.ScriptEnded(beginning, 1, 0, 0)
-	if s.ScriptEnded(beginning, 2, 0, 3); r.last() != "-script-error /bad 0 3" || len(s.scripts.queue) != 0 {
+	s.ScriptEnded(beginning, 2, 0, 3)
+	if r.last() != "-script-error /bad 0 3" || len(s.scripts.queue) != 0 {
 		t.Errorf("%q, %d scripts left", r.events, len(s.scripts.queue))
 	}
 	s.schedule("/slow")
 	s.Tick(beginning, 0)
-	if s.Tick(beginning+s.timing[scriptMaxRuntime]+1, 0); len(r.killed) != 1 || r.last() != "-script-timeout /slow 3" {
+	s.Tick(beginning+s.timing[scriptMaxRuntime]+1, 0)
+	if len(r.killed) != 1 || r.last() != "-script-timeout /slow 3" {
 		t.Errorf("killed %v, %s", r.killed, r.last())
 	}
-	if s.ScriptEnded(beginning, 3, 9, 0); len(s.scripts.queue) != 1 {
+	s.ScriptEnded(beginning, 3, 9, 0)
+	if len(s.scripts.queue) != 1 {
 		t.Error("a killed script is not tried again")
 	}
 	r.broken = true
 	s.schedule("/absent")
-	if s.Tick(beginning, 0); r.last() != "-script-error /absent 0 2" {
+	s.Tick(beginning, 0)
+	if r.last() != "-script-error /absent 0 2" {
 		t.Errorf("a script that is not there: %s", r.last())
 	}
 }
@@ -98,7 +103,8 @@ func TestManyScripts(t *testing.T) {
 	for i := range maxScripts + 10 {
 		s.schedule("/s", string(rune('a'+i%26)))
 	}
-	if s.Tick(beginning, 0); len(r.started) != maxRunningScripts || len(s.scripts.queue) != maxScripts || r.started[0] != "/s k" {
+	s.Tick(beginning, 0)
+	if len(r.started) != maxRunningScripts || len(s.scripts.queue) != maxScripts || r.started[0] != "/s k" {
 		t.Errorf("%d of %d run, first %q", len(r.started), len(s.scripts.queue), r.started[0])
 	}
 }

@@ -29,7 +29,8 @@ func TestFailover(t *testing.T) {
 			m.fall()
 		}
 		for w.agreed() == old || w.agreed() == nil {
-			if w.Run(10 * time.Millisecond); w.Elapsed()-began > time.Minute {
+			w.Run(10 * time.Millisecond)
+			if w.Elapsed()-began > time.Minute {
 				w.fail("seed %d: no failover", seed)
 			}
 		}
@@ -92,7 +93,8 @@ func TestChaos(t *testing.T) {
 			}
 			for wrong, until := "?", w.Elapsed()+10*time.Minute; wrong != ""; {
 				w.Run(time.Second)
-				if wrong = w.settled(); wrong != "" && w.Elapsed() > until {
+				wrong = w.settled()
+				if wrong != "" && w.Elapsed() > until {
 					w.fail("%s", wrong)
 				}
 			}

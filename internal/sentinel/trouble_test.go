@@ -38,14 +38,16 @@ func newNamed(t *testing.T) (*Sentinel, *dialer, *master) {
 // A name that stands for nothing is no reason to connect to this machine, nor to forget the name.
 func TestNameWithoutAddress(t *testing.T) {
 	s, d, m := newNamed(t)
-	if s.Tick(beginning+2000, 0); len(d.dialed) != 0 {
+	s.Tick(beginning+2000, 0)
+	if len(d.dialed) != 0 {
 		t.Errorf("connects to %q", d.dialed)
 	}
 	if file := config.RewriteText("", s.Rewrite); !strings.Contains(file, "sentinel monitor one redis-1 6379 1\n") {
 		t.Errorf("the file has\n%s", file)
 	}
 	d.names["redis-1"] = "10.0.0.1"
-	if s.Tick(beginning+4000, 0); len(d.dialed) != 2 || d.dialed[0] != "10.0.0.1" || m.link.broken {
+	s.Tick(beginning+4000, 0)
+	if len(d.dialed) != 2 || d.dialed[0] != "10.0.0.1" || m.link.broken {
 		t.Errorf("connects to %q", d.dialed)
 	}
 }
@@ -56,7 +58,8 @@ func TestNewMasterWithoutAddress(t *testing.T) {
 	news := hello{host: "10.0.0.3", port: 26379, id: idA, master: "one", masterHost: "redis-2", masterPort: 6379, configEpoch: 1}
 	s.heed(news)
 	d.names["redis-2"] = "10.0.0.2"
-	if s.heed(news); m.addr.IP != "10.0.0.2" {
+	s.heed(news)
+	if m.addr.IP != "10.0.0.2" {
 		t.Errorf("the master is %v", m.addr)
 	}
 }
@@ -65,7 +68,8 @@ func TestNewMasterWithoutAddress(t *testing.T) {
 func TestOwnHello(t *testing.T) {
 	s, _ := twoMasters(t)
 	s.ID = idB
-	if s.say(idB, "10.0.0.3"); len(s.masters[0].sentinels) != 0 {
+	s.say(idB, "10.0.0.3")
+	if len(s.masters[0].sentinels) != 0 {
 		t.Errorf("the Sentinel knows itself as %v", s.masters[0].sentinels[0].addr)
 	}
 }
@@ -89,7 +93,8 @@ func TestPromotedDies(t *testing.T) {
 		first.fall()
 		w.stuck = false
 		for began := w.Elapsed(); w.agreed() == first || w.agreed() == nil || w.agreed().follows != ""; {
-			if w.Run(time.Second); w.Elapsed()-began > 5*time.Minute {
+			w.Run(time.Second)
+			if w.Elapsed()-began > 5*time.Minute {
 				w.fail("seed %d: no second failover", seed)
 			}
 		}
@@ -157,11 +162,13 @@ func TestPromises(t *testing.T) {
 	}
 	kept := 0
 	s.WhenSaved(func(ok bool) { kept++ })
-	if s.sendHello(&m.instance); kept != 0 || !strings.Contains(told.last(), ","+idB+",0,one,") {
+	s.sendHello(&m.instance)
+	if kept != 0 || !strings.Contains(told.last(), ","+idB+",0,one,") {
 		t.Errorf("%d kept, says %q", kept, told.last())
 	}
 	s.Saved(beginning, true)
-	if s.sendHello(&m.instance); kept != 1 || !strings.Contains(told.last(), ","+idB+",7,one,") {
+	s.sendHello(&m.instance)
+	if kept != 1 || !strings.Contains(told.last(), ","+idB+",7,one,") {
 		t.Errorf("%d kept, says %q", kept, told.last())
 	}
 	if c := ask(); c.Waits {
@@ -173,10 +180,12 @@ func TestPromises(t *testing.T) {
 	s.startFailover(m)
 	s.goOnWithFailover(m)
 	s.Flush()
-	if s.askOthers(m, true); !strings.HasSuffix(told.last(), " 7 *") {
+	s.askOthers(m, true)
+	if !strings.HasSuffix(told.last(), " 7 *") {
 		t.Errorf("asks %q", told.last())
 	}
-	if s.Saved(beginning, true); !strings.HasSuffix(told.last(), " 8 "+idB) {
+	s.Saved(beginning, true)
+	if !strings.HasSuffix(told.last(), " 8 "+idB) {
 		t.Errorf("asks %q", told.last())
 	}
 }
@@ -199,7 +208,8 @@ func TestStandstill(t *testing.T) {
 	if reply := ask(beginning + 60_000); !strings.HasPrefix(reply, "*3\r\n:0\r\n") {
 		t.Errorf("after: %q", reply)
 	}
-	if s.checkTilt(60_000); !s.tilt || s.tilts != 1 {
+	s.checkTilt(60_000)
+	if !s.tilt || s.tilts != 1 {
 		t.Errorf("TILT %d times", s.tilts)
 	}
 }

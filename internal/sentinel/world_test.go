@@ -351,7 +351,8 @@ func (m *machine) answer(k *wire, argv []string) {
 		}
 		k.reply(ok)
 	case "FAILOVER":
-		if m.heir = nil; argv[1] == "TO" && !m.stubborn && m.follows == "" {
+		m.heir = nil
+		if argv[1] == "TO" && !m.stubborn && m.follows == "" {
 			m.heir = m.w.machineAt(argv[2])
 		}
 		k.reply(ok)

@@ -140,7 +140,8 @@ func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
 		b := arrayRootAt(f.a, f.value.Root)
 		c := b.slices.SeekGE(f.a, w.next, compareSlice(w.next))
 		for ; n < max; b.slices.Next(f.a, &c) {
-			if w.ended = b.slices.AtEnd(f.a, &c); w.ended {
+			w.ended = b.slices.AtEnd(f.a, &c)
+			if w.ended {
 				break
 			}
 			r := b.slices.Ref(f.a, &c)
@@ -174,7 +175,8 @@ func (w *frozenArray) forget(a *arena.Arena, id uint64) {
 func (w *frozenArray) drop(f *Frozen, max int) (done bool) {
 	w.ended = true
 	for id := range w.kept {
-		if max--; max < 0 {
+		max--
+		if max < 0 {
 			return false
 		}
 		w.forget(f.a, id)

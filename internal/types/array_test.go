@@ -132,7 +132,8 @@ func TestArray(t *testing.T) {
 			m.check()
 		}
 		m.checkCopy(a)
-		if temp.Free(); a.Used() != before {
+		temp.Free()
+		if a.Used() != before {
 			t.Fatalf("%d bytes are lost", a.Used()-before)
 		}
 	})

@@ -114,7 +114,8 @@ func (c *Copying) entries(hash table.Hash, copied func(r arena.Ref) (arena.Ref, 
 			if n, sum := copied(r); n != 0 {
 				dst.Insert(c.into, sum, table.TagOf(sum), n, hash)
 			}
-			if c.inBucket++; !c.goesOn() {
+			c.inBucket++
+			if !c.goesOn() {
 				return false
 			}
 		}

@@ -46,7 +46,8 @@ func TestCopying(t *testing.T) {
 				t.Fatalf("the value is %q after it was copied, was %q", got, want)
 			}
 			Free(a, s.e)
-			if a.Free(r); a.Used() != before {
+			a.Free(r)
+			if a.Used() != before {
 				t.Fatalf("%d bytes are lost", a.Used()-before)
 			}
 		}))

@@ -319,7 +319,8 @@ func (g *frozenGroup) readPending(a *arena.Arena, max int, v StreamVisitor) (n i
 	}
 	it := pendingFrom(a, &groupAt(a, g.ref).pending, g.next)
 	for n < max {
-		if g.passed = !it.Next(); g.passed {
+		g.passed = !it.Next()
+		if g.passed {
 			return n
 		}
 		n++

@@ -131,7 +131,8 @@ func (t *frozenTable) read(f *Frozen, max int, v Visitor) (done bool) {
 			size += t.readOne(f, r, v)
 		}
 		n += len(t.refs)
-		if t.pos = uint64(bits.Reverse32(uint32(next))); next == 0 {
+		t.pos = uint64(bits.Reverse32(uint32(next)))
+		if next == 0 {
 			t.pos = allPassed
 		}
 	}

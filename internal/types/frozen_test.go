@@ -236,7 +236,8 @@ func (s *subject) changeList(op, n, many int) {
 		case op == 7:
 			l.DeleteRange(at, min(l.Len()-at, l.Len()-1, many))
 		default:
-			if l.Remove(ListEnd(op%2), pivot, 3); l.Len() == 0 {
+			l.Remove(ListEnd(op%2), pivot, 3)
+			if l.Len() == 0 {
 				l.Push(Head, val, s.fill)
 			}
 		}
@@ -419,7 +420,8 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 	}
 	s.change() // comes upon a flag that means nothing any more
 	Free(s.a, s.e)
-	if a.Free(r); a.Used() != before {
+	a.Free(r)
+	if a.Used() != before {
 		t.Fatalf("%d bytes are lost", a.Used()-before)
 	}
 }

@@ -152,7 +152,8 @@ func (h Hash) setTriple(name, value []byte, ms int64) (created bool) {
 	}
 	var f HashField
 	f.atTriple(b, pos)
-	if created = h.expired(f.expiry); created {
+	created = h.expired(f.expiry)
+	if created {
 		ms = max(ms, 0)
 	}
 	if ms != keepTime && ms != f.expiry {
@@ -202,7 +203,8 @@ func (h Hash) setTimedPair(name, value []byte, ms int64) (created bool) {
 	}
 	r, t := p.Ref(), timedRootAt(h.a, h.e.Root())
 	had := timeAt(h.a, r)
-	if created = h.expired(had); created {
+	created = h.expired(had)
+	if created {
 		ms = max(ms, 0)
 	}
 	if ms == keepTime {

@@ -214,7 +214,8 @@ func TestTimedHash(t *testing.T) {
 		}
 		m.checkCopy()
 		Free(a, e)
-		if a.Free(r); a.Used() != before {
+		a.Free(r)
+		if a.Used() != before {
 			t.Fatalf("%d bytes are lost", a.Used()-before)
 		}
 	})

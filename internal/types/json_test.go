@@ -50,7 +50,8 @@ func TestFrozenDocument(t *testing.T) {
 	if out := string(json.Value(got.text).AppendText(nil, &json.Layout{})); out != want {
 		t.Error("the snapshot has another document")
 	}
-	if temp.Free(); a.Used() != before {
+	temp.Free()
+	if a.Used() != before {
 		t.Errorf("%d bytes are lost", a.Used()-before)
 	}
 }

@@ -242,7 +242,8 @@ type spot struct {
 
 // end is the listpack at one end.
 func (l List) end(end ListEnd) (s spot) {
-	if s.t = l.tree(); s.t == nil {
+	s.t = l.tree()
+	if s.t == nil {
 		return s
 	}
 	s.c = rootOf(l.a, l.e.Root()).place(l.a, end)

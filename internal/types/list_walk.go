@@ -30,7 +30,8 @@ func (l List) at(i int) (s spot, offset int) {
 func (l List) find(val []byte) (s spot, pos int) {
 	for s = l.end(Head); ; {
 		b := l.pack(&s)
-		if pos = listpack.Find(b, listpack.First(b), val, 0); pos != listpack.End || !l.step(&s, Tail) {
+		pos = listpack.Find(b, listpack.First(b), val, 0)
+		if pos != listpack.End || !l.step(&s, Tail) {
 			return s, pos
 		}
 	}

@@ -40,7 +40,8 @@ func TestFrozenObject(t *testing.T) {
 	if !bytes.Equal(got.text, want) {
 		t.Error("the snapshot reads what has changed")
 	}
-	if temp.Free(); a.Used() != before {
+	temp.Free()
+	if a.Used() != before {
 		t.Errorf("%d bytes are lost", a.Used()-before)
 	}
 }

@@ -67,7 +67,8 @@ func TestPairLayout(t *testing.T) {
 		"\xff\x2c\x01\x00\x00\x01" + string(long) + "v": {long, []byte("v")},
 	} {
 		b := make([]byte, pairSize(len(p[0]), len(p[1])))
-		if writePair(b, p[0], p[1]); string(b) != want {
+		writePair(b, p[0], p[1])
+		if string(b) != want {
 			t.Errorf("got %q, want %q", b, want)
 		}
 	}
@@ -100,7 +101,8 @@ func TestFreeEntries(t *testing.T) {
 					t.Fatalf("%d pairs by %d: a step freed %d, %d are left, done %v", n, step, freed, left, done)
 				}
 			}
-			if a.Free(root); a.Used() != 0 {
+			a.Free(root)
+			if a.Used() != 0 {
 				t.Errorf("%d pairs by %d: %d bytes are left", n, step, a.Used())
 			}
 		}

@@ -160,7 +160,8 @@ func (s Set) addInt(n int64, l SetLimits) bool {
 		s.e.SetRoot(r)
 		b = s.a.Bytes(r, len(b))
 	}
-	if b = intset.Insert(b, i, n); !l.ints(intset.Len(b)) {
+	b = intset.Insert(b, i, n)
+	if !l.ints(intset.Len(b)) {
 		s.convert()
 	}
 	return true
@@ -219,7 +220,8 @@ func (s Set) removeInt(n int64) bool {
 	if !found {
 		return false
 	}
-	if b = intset.RemoveAt(b, i); len(b) < cap(b)/2 {
+	b = intset.RemoveAt(b, i)
+	if len(b) < cap(b)/2 {
 		s.e.SetRoot(s.a.Realloc(s.e.Root(), len(b), len(b)))
 	}
 	return true

@@ -27,7 +27,8 @@ func TestTimedSet(t *testing.T) {
 			checkTimedSet(t, SetOf(a, e).At(now), want, now)
 		}
 		Free(a, e)
-		if a.Free(r); a.Used() != before {
+		a.Free(r)
+		if a.Used() != before {
 			t.Fatalf("%d bytes are lost", a.Used()-before)
 		}
 	})

@@ -304,7 +304,8 @@ func (it *StreamIterator) Next() bool {
 			continue
 		}
 		before, after := it.ID.Less(it.first), it.last.Less(it.ID)
-		if it.done = before && it.back || after && !it.back; !it.done && !before && !after && !it.Deleted {
+		it.done = before && it.back || after && !it.back
+		if !it.done && !before && !after && !it.Deleted {
 			return true
 		}
 	}

@@ -380,7 +380,8 @@ func (it *PendingIterator) Next() bool {
 	if it.begun {
 		it.t.Next(it.a, &it.c)
 	}
-	if it.begun = true; it.t.AtEnd(it.a, &it.c) {
+	it.begun = true
+	if it.t.AtEnd(it.a, &it.c) {
 		return false
 	}
 	it.r = it.t.Ref(it.a, &it.c)

@@ -65,7 +65,8 @@ type modelStreamEntry struct {
 
 func (m *streamModel) add() {
 	id := m.info.Last
-	if id.Seq += rapid.Uint64Range(1, 3).Draw(m.t, "seq"); rapid.IntRange(0, 5).Draw(m.t, "next ms") == 0 {
+	id.Seq += rapid.Uint64Range(1, 3).Draw(m.t, "seq")
+	if rapid.IntRange(0, 5).Draw(m.t, "next ms") == 0 {
 		id = StreamID{Ms: id.Ms + 1}
 	}
 	var pairs [][]byte
@@ -127,7 +128,8 @@ func (m *streamModel) trimmed(t StreamTrim, want int) {
 	}
 	t.Approx, t.Limit = false, 0
 	more, _ := m.s.Trim(t)
-	if n += more; int(n) != want {
+	n += more
+	if int(n) != want {
 		m.t.Fatalf("%+v: %d entries are gone, want %d", t, n, want)
 	}
 	m.all = m.all[n:]
@@ -217,7 +219,8 @@ func TestStreamCopies(t *testing.T) {
 		}
 		temp.Free()
 		Free(a, s.e)
-		if a.Free(r); a.Used() != before {
+		a.Free(r)
+		if a.Used() != before {
 			t.Fatalf("%d bytes are lost", a.Used()-before)
 		}
 	})

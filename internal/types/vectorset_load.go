@@ -271,7 +271,8 @@ func (l *nodeLoader) handOver() error {
 	}
 	l.full <- l.batch
 	var running bool
-	if l.batch, running = <-l.empty; !running {
+	l.batch, running = <-l.empty
+	if !running {
 		return l.err
 	}
 	return nil
@@ -303,7 +304,8 @@ func (l *nodeLoader) stop() {
 
 // graph returns the graph when all nodes were read.
 func (l *nodeLoader) graph() (*hnsw.Graph, error) {
-	if l.stop(); l.err != nil {
+	l.stop()
+	if l.err != nil {
 		return nil, l.err
 	}
 	if err := l.add(l.batch); err != nil {

@@ -55,7 +55,8 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 		}
 		full, left := errors.New("full"), i
 		_, err := LoadVectorSet(a, &partsReader{good}, func(int) error {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				return full
 			}
 			return nil

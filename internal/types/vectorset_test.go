@@ -155,13 +155,16 @@ func TestMovedVectorSet(t *testing.T) {
 	want := textOf(s)
 	moved := newTempEntry(into, entry.VectorSet, entry.Own, 0)
 	Copy(into, moved.at, from, temp.at)
-	if temp.Free(); from.Used() != 0 {
+	temp.Free()
+	if from.Used() != 0 {
 		t.Errorf("%d bytes are left", from.Used())
 	}
-	if s = VectorSetOf(into, moved.at); textOf(s) != want {
+	s = VectorSetOf(into, moved.at)
+	if textOf(s) != want {
 		t.Error("the set has changed on its way")
 	}
-	if moved.Free(); into.Used() != 0 {
+	moved.Free()
+	if into.Used() != 0 {
 		t.Errorf("%d bytes are lost", into.Used())
 	}
 }
@@ -324,13 +327,15 @@ func TestReduction(t *testing.T) {
 		}
 		file := r.file()
 		other := &Reduction{From: r.From, To: to}
-		if other.setFile(file); other.matrix != nil {
+		other.setFile(file)
+		if other.matrix != nil {
 			t.Error("the usual matrix is kept")
 		}
 		want := r.Apply(v)
 		changed := bytes.Clone(file)
 		changed[len(changed)-1] ^= 0x80 // the sign of the last number
-		if other.setFile(changed); other.matrix == nil || !bytes.Equal(other.file(), changed) {
+		other.setFile(changed)
+		if other.matrix == nil || !bytes.Equal(other.file(), changed) {
 			t.Fatal("another matrix is lost")
 		}
 		got := other.Apply(v)

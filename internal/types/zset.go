@@ -160,7 +160,8 @@ func (f ZAddFlags) update(old, score float64) (now float64, result ZAddResult) {
 		return old, ZAddNothing
 	}
 	if f&ZAddIncr != 0 {
-		if score += old; math.IsNaN(score) { // infinities of both signs
+		score += old
+		if math.IsNaN(score) { // infinities of both signs
 			return old, ZAddNaN
 		}
 	}

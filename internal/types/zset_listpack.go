@@ -36,7 +36,8 @@ type scoreElement struct {
 }
 
 func newScoreElement(score float64) (s scoreElement) {
-	if s.n, s.isInt = num.FloatInt(score); !s.isInt {
+	s.n, s.isInt = num.FloatInt(score)
+	if !s.isInt {
 		s.size = uint8(len(num.AppendDouble(s.text[:0], score)))
 	}
 	return s

@@ -27,7 +27,8 @@ const (
 func (g Aggregate) Of(x, y float64) float64 {
 	switch {
 	case g == AggregateSum:
-		if x += y; math.IsNaN(x) {
+		x += y
+		if math.IsNaN(x) {
 			return 0
 		}
 		return x
@@ -39,7 +40,8 @@ func (g Aggregate) Of(x, y float64) float64 {
 
 // Weighted is a score times a weight, 0 if that is no number: zero times infinity.
 func Weighted(score, weight float64) float64 {
-	if score *= weight; math.IsNaN(score) {
+	score *= weight
+	if math.IsNaN(score) {
 		return 0
 	}
 	return score

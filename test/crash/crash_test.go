@@ -149,7 +149,8 @@ func (k *killing) round(t *testing.T, rng *rand.Rand, round int) {
 	ackedOne := func() {
 		mu.Lock()
 		defer mu.Unlock()
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			close(enough)
 		}
 	}

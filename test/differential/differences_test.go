@@ -180,7 +180,8 @@ func TestDifferencesAreDocumented(t *testing.T) {
 	tests = slices.DeleteFunc(tests, func(s string) bool { return s == "TestDifferencesAreDocumented" })
 	slices.Sort(tests)
 	slices.Sort(told)
-	if told = slices.Compact(told); !slices.Equal(tests, told) {
+	told = slices.Compact(told)
+	if !slices.Equal(tests, told) {
 		t.Errorf("docs/differences.md names %s; the tests are %s", strings.Join(told, " "), strings.Join(tests, " "))
 	}
 }

@@ -219,7 +219,8 @@ func (p *luaProgram) body() {
 		params = append(params, p.newName())
 	}
 	p.names = append(p.names, params...)
-	if p.varargs = p.IntN(3) == 0; p.varargs {
+	p.varargs = p.IntN(3) == 0
+	if p.varargs {
 		params = append(params, "...")
 	}
 	p.write("(%s) N = N + 1 if N > 60 then return %s end ", strings.Join(params, ", "), p.pick("", "N", "nil, 1"))

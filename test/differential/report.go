@@ -62,7 +62,8 @@ func Report(t testing.TB, found []Difference, replay string) {
 		complain := t.Errorf
 		collected.Lock()
 		if d.Once {
-			if collected.once++; collected.once <= mostOnce {
+			collected.once++
+			if collected.once <= mostOnce {
 				complain = t.Logf
 			}
 		}

@@ -59,7 +59,8 @@ func pageSizes(t *testing.T, c *oracle.Client, command []string, count, width in
 		reply := c.Must(t, append(slices.Clone(command), cursor, "COUNT", fmt.Sprint(count))...)
 		n := len(reply.Elems[1].Elems) / width
 		most = max(most, n)
-		if cursor = string(reply.Elems[0].Text); cursor == "0" {
+		cursor = string(reply.Elems[0].Text)
+		if cursor == "0" {
 			if least == 0 {
 				least = count
 			}

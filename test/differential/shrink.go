@@ -26,7 +26,8 @@ func ShrinkWithin[S any](maxPlays int, maxTime time.Duration, steps []S, keep in
 		for at := 0; at < len(steps)-keep; {
 			end := min(at+size, len(steps)-keep)
 			rest := slices.Concat(steps[:at], steps[end:])
-			if plays++; plays > maxPlays || time.Since(start) > maxTime {
+			plays++
+			if plays > maxPlays || time.Since(start) > maxTime {
 				return steps
 			}
 			if fails(rest) {
@@ -75,7 +76,8 @@ func (w *World) ShrinkReply(d Difference) (Difference, error) {
 		d.Ours, d.Real = last.Ours, last.Real
 		return true
 	}
-	if d.Once = once(d.Steps, fails); !d.Once {
+	d.Once = once(d.Steps, fails)
+	if !d.Once {
 		d.Steps = Shrink(d.Steps, 1, fails)
 	}
 	return d, err
@@ -101,7 +103,8 @@ func (w *World) ShrinkState(d Difference) (Difference, error) {
 		d.Ours, d.Real = a, b
 		return true
 	}
-	if d.Once = once(d.Steps, fails); !d.Once {
+	d.Once = once(d.Steps, fails)
+	if !d.Once {
 		d.Steps = Shrink(d.Steps, 0, fails)
 	}
 	return d, err

@@ -51,7 +51,8 @@ func diffState(a, b State) (left, right string, err error) {
 		if a[k] == b[k] {
 			continue
 		}
-		if shown++; shown > 5 {
+		shown++
+		if shown > 5 {
 			continue
 		}
 		fmt.Fprintf(&l, "%s: %s\n", k, orAbsent(a[k]))

@@ -316,7 +316,8 @@ func withoutProse(r oracle.Reply) string {
 		default:
 			b.WriteString(" " + e.String())
 		}
-		if prose = ""; i%2 == 0 {
+		prose = ""
+		if i%2 == 0 {
 			prose = string(e.Text)
 		}
 	}

@@ -523,7 +523,8 @@ func scanAll(c *oracle.Client, argv []string) (oracle.Reply, error) {
 		for _, e := range elements(r.Elems[1], paired) {
 			seen[e] = true
 		}
-		if argv[at] = string(r.Elems[0].Text); argv[at] == "0" {
+		argv[at] = string(r.Elems[0].Text)
+		if argv[at] == "0" {
 			break
 		}
 	}

@@ -134,7 +134,8 @@ func (s *subject) ended() int {
 func (s *subject) get(c *oracle.Client, argv ...string) (r oracle.Reply) {
 	s.t.Helper()
 	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); time.Sleep(time.Millisecond) {
-		if r = s.ask(c, argv...); !r.IsError() {
+		r = s.ask(c, argv...)
+		if !r.IsError() {
 			return r
 		}
 	}

@@ -71,7 +71,8 @@ func (s *state) do(in step, output string) bool {
 		s.serveReady()
 		return reply == output
 	case in.call.blocks():
-		if c.reply = s.run(in.client, in.call.argv, true); c.reply == waits {
+		c.reply = s.run(in.client, in.call.argv, true)
+		if c.reply == waits {
 			c.waiting, c.since = in.call, s.queued
 			s.queued++
 		}
@@ -105,7 +106,8 @@ type plan [clients][][]call
 // newPlan makes the plan of a seed.
 func newPlan(seed uint64) (p plan) {
 	g := generator{rng: rand.New(rand.NewPCG(seed, 1)), keys: keys}
-	if g.moves = g.rng.IntN(3) == 0; g.moves {
+	g.moves = g.rng.IntN(3) == 0
+	if g.moves {
 		g.keys = 2 + g.rng.IntN(2)
 	}
 	for i := range p {

@@ -98,7 +98,8 @@ func TestHistoriesOfVectorSet(t *testing.T) {
 		_, err := c.Do([]string{"BGSAVE", "BGREWRITEAOF"}[round%2]) // which is refused while another one runs
 		c.Must(t, "DEBUG", "CHANGE-REPL-ID")
 		c.Must(t, "CLIENT", "KILL", "TYPE", "replica")
-		if all.Wait(); err != nil {
+		all.Wait()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -70,7 +70,8 @@ func TestEvictingTarget(t *testing.T) {
 	source[0].Client(t).Must(t, "DEBUG", "POPULATE", "50000", "key", "100")
 	r := start(t, "--once", source.address(), socket)
 	r.says("the target has evicted")
-	if r.cmd.Wait(); r.cmd.ProcessState.Success() {
+	r.cmd.Wait()
+	if r.cmd.ProcessState.Success() {
 		t.Error("exit code 0")
 	}
 }

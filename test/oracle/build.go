@@ -80,7 +80,8 @@ var build struct {
 func BuildOurs() (Binary, error) {
 	build.once.Do(func() {
 		build.bin.Name = "ours"
-		if build.bin.Path = os.Getenv("VERMILION_SERVER"); build.bin.Path != "" {
+		build.bin.Path = os.Getenv("VERMILION_SERVER")
+		if build.bin.Path != "" {
 			return
 		}
 		if build.dir, build.err = os.MkdirTemp("", "vermilion-build"); build.err != nil {

@@ -94,7 +94,8 @@ func TestTroubleIsReported(t *testing.T) {
 	if _, err := c.Do("DEBUG", "PANIC"); err == nil {
 		t.Error("DEBUG PANIC was answered")
 	}
-	if s.Wait(); s.Check() == nil {
+	s.Wait()
+	if s.Check() == nil {
 		t.Error("a bug report in the log was overlooked")
 	}
 	s.removeSocket()

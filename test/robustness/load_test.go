@@ -125,7 +125,8 @@ func mixedClient(s *oracle.Server, seed uint64, specs []differential.Spec, other
 		var out []byte
 		var last []string
 		for range batch {
-			if last = others[rng.IntN(len(others))]; rng.IntN(3) > 0 {
+			last = others[rng.IntN(len(others))]
+			if rng.IntN(3) > 0 {
 				last = gen.Command(specs[rng.IntN(len(specs))])
 			}
 			if rng.IntN(2000) == 0 {

@@ -272,7 +272,8 @@ func TestGreedyCommands(t *testing.T) {
 			refused++
 		}
 	}
-	if c.Must(t, "FLUSHALL"); refused < 100 {
+	c.Must(t, "FLUSHALL")
+	if refused < 100 {
 		t.Errorf("only %d commands were refused: the shards were not full", refused)
 	}
 }

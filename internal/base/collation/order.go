@@ -138,7 +138,8 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 			}
 			first = end + 1
 		}
-		if i = end; i < len(elements) && weigh(i) {
+		i = end
+		if i < len(elements) && weigh(i) {
 			first = i + 1
 		}
 	}

@@ -36,7 +36,8 @@ func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, read
 			if p == len(pattern) {
 				return true, read + p
 			}
-			if stars++; stars > maxStars {
+			stars++
+			if stars > maxStars {
 				return false, read + p
 			}
 			star, from = p, i

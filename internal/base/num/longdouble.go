@@ -158,7 +158,8 @@ func (t *floatText) decimalLongDouble() LongDouble {
 		if c == '.' {
 			continue
 		}
-		if n++; n > 19 {
+		n++
+		if n > 19 {
 			return t.longDecimal()
 		}
 		digits = digits*10 + uint64(c-'0')

@@ -55,7 +55,8 @@ type Sorter struct {
 
 // count notes that n small steps were done.
 func (s *Sorter) count(n int) {
-	if s.steps += n; s.steps >= pauseEvery && s.Pause != nil {
+	s.steps += n
+	if s.steps >= pauseEvery && s.Pause != nil {
 		s.steps = 0
 		s.Pause()
 	}
@@ -144,7 +145,8 @@ func (s *Sorter) EachTie(sorted []Item, f func(tie []Item)) {
 		for to < len(sorted) && sorted[to].Key == sorted[from].Key {
 			to++
 		}
-		if s.count(to - from); to-from > 1 {
+		s.count(to - from)
+		if to-from > 1 {
 			f(sorted[from:to])
 		}
 	}

@@ -103,7 +103,8 @@ func (q *chunks) advance(n int) {
 			q.lent -= gone
 		}
 		n -= gone
-		if q.off += gone; q.off < len(c.b) {
+		q.off += gone
+		if q.off < len(c.b) {
 			return
 		}
 		q.list[q.head] = chunk{}

@@ -393,8 +393,11 @@ func (f *fdConn) send() {
 		}
 	} else if n, ok := f.write(out); !ok {
 		return
-	} else if f.pend.add(out[n:]); f.waits() {
-		f.watch()
+	} else {
+		f.pend.add(out[n:])
+		if f.waits() {
+			f.watch()
+		}
 	}
 	f.finishIfDone()
 }

@@ -43,7 +43,8 @@ func TestSecureEcho(t *testing.T) {
 		_, addr := serveTLS(t, &funcs{data: func(c *Conn, in []byte) int {
 			end := strings.LastIndexByte(string(in), '\n') + 1
 			c.Write(in[:end])
-			if lines++; lines%7 == 0 {
+			lines++
+			if lines%7 == 0 {
 				c.PauseRead()
 				c.Loop().Post(c.ResumeRead)
 			}

@@ -257,13 +257,15 @@ func TestPauseAndResume(t *testing.T) {
 				}
 				conn.ResumeRead()
 			})
-			if got = receive(t, offered); got != want {
+			got = receive(t, offered)
+			if got != want {
 				t.Fatalf("offered %q, want %q", got, want)
 			}
 		}
 		send(t, c, "d")
 		on(t, conn.Loop(), conn.ResumeRead)
-		if got = receive(t, offered); got != "d" {
+		got = receive(t, offered)
+		if got != "d" {
 			t.Fatalf("offered %q, want what came during the pause", got)
 		}
 		send(t, c, "never read")

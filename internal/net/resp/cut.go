@@ -46,7 +46,8 @@ func Cut(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ [][]byt
 			}
 			end := start + int(size)
 			all[i] = buf[start:end:end]
-			if pos = end + 2; i == 0 {
+			pos = end + 2
+			if i == 0 {
 				last.note(buf[from:pos], all[0])
 			}
 		}

@@ -89,7 +89,8 @@ func (r *Reader) value(depth int) (Value, error) {
 	}
 	var attrs []Value
 	for {
-		if r.left--; r.left < 0 {
+		r.left--
+		if r.left < 0 {
 			return Value{}, r.bad("more than %d values", r.Limits.MaxValues)
 		}
 		if r.Limits.MaxBytes > 0 && r.offset-r.start > r.Limits.MaxBytes {

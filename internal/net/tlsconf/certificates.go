@@ -72,7 +72,8 @@ func keyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
 func checkCertificate(file []byte) error {
 	for {
 		var block *pem.Block
-		if block, file = pem.Decode(file); block == nil {
+		block, file = pem.Decode(file)
+		if block == nil {
 			return errors.New("no certificate in PEM")
 		}
 		if block.Type == "CERTIFICATE" {

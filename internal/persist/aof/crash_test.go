@@ -53,7 +53,8 @@ func TestEveryFailure(t *testing.T) {
 				}
 				return nil
 			})
-			if w.randomSettings(); w.openLog() {
+			w.randomSettings()
+			if w.openLog() {
 				w.rewriteOnce()
 				w.note()
 			}

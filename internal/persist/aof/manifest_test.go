@@ -79,7 +79,8 @@ func redisComplaint(t *testing.T, text string) string {
 		} else if strings.Contains(line, "AOF") && !strings.HasPrefix(line, "***") {
 			continue
 		}
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			lines = append(lines, line)
 		}
 	}
@@ -119,7 +120,8 @@ func serverComplaint(t *testing.T, text string) string {
 		if _, text, ok := strings.Cut(line, " # "); ok {
 			line = text
 		}
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			lines = append(lines, line)
 		}
 	}

@@ -75,7 +75,8 @@ func ExampleReader() {
 		h.Write(rec.Name)
 		shard := h.Sum32() % shards
 		// A value that is Streamed would be read here, with r.Value.
-		if pending[shard].Add(rec); pending[shard].Bytes() > 64 {
+		pending[shard].Add(rec)
+		if pending[shard].Bytes() > 64 {
 			batches[shard] <- pending[shard]
 			pending[shard] = &rdb.Batch{}
 		}

@@ -137,7 +137,8 @@ func btoi(b bool) int {
 
 func appendLiteral(dst []byte, c byte, run int) ([]byte, int) {
 	dst = append(dst, c)
-	if run++; run == lzfLiteralsMax {
+	run++
+	if run == lzfLiteralsMax {
 		dst[len(dst)-run-1] = byte(run - 1)
 		return append(dst, 0), 0
 	}
@@ -169,7 +170,8 @@ func matchLength(in []byte, ref, i int) int {
 }
 
 func appendMatch(dst []byte, offset, n int) []byte {
-	if n -= 2; n < 7 {
+	n -= 2
+	if n < 7 {
 		return append(dst, byte(offset>>8+n<<5), byte(offset))
 	}
 	return append(dst, byte(offset>>8+7<<5), byte(n-7), byte(offset))

@@ -477,7 +477,8 @@ func (r *Reader) Value(v Visitor) error {
 func (r *Reader) ModuleAux(read func(m *Module)) error {
 	r.pending = false
 	m := &Module{id: r.rec.Module, d: &r.dec}
-	if read(m); m.ended {
+	read(m)
+	if m.ended {
 		return nil
 	}
 	return r.final(r.moduleError(r.dec.src.skipModule(m.id)))

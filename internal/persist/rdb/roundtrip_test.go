@@ -158,7 +158,8 @@ type fullDisk int
 var errFull = errors.New("no space left")
 
 func (d *fullDisk) Write(b []byte) (int, error) {
-	if *d -= fullDisk(len(b)); *d < 0 {
+	*d -= fullDisk(len(b))
+	if *d < 0 {
 		return 0, errFull
 	}
 	return len(b), nil

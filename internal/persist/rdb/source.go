@@ -101,7 +101,8 @@ func (s *source) fill(n uint64) error {
 		}
 		got, err := s.in.Read(s.buf[len(s.buf):cap(s.buf)])
 		s.buf = s.buf[:len(s.buf)+got]
-		if idle++; got > 0 {
+		idle++
+		if got > 0 {
 			idle = 0
 		}
 		if idle > readsMax {

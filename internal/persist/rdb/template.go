@@ -121,7 +121,8 @@ func (d *Decoder) templateHash(t Type, v Visitor) error {
 			return err
 		}
 	}
-	if texts = texts[1:]; len(texts) != len(names) {
+	texts = texts[1:]
+	if len(texts) != len(names) {
 		return d.src.fail(ReasonHashListpack)
 	}
 	return d.templateFields(names, v, func() (value []byte, err error) {

@@ -104,7 +104,8 @@ func (w *Writer) Flush() error {
 		_, w.err = w.out.Write(w.buf)
 	}
 	w.flushed += int64(len(w.buf))
-	if w.buf = w.buf[:0]; cap(w.buf) > 4*flushSize {
+	w.buf = w.buf[:0]
+	if cap(w.buf) > 4*flushSize {
 		w.buf = nil // after a large string
 	}
 	return w.err
@@ -354,7 +355,8 @@ func (w *Writer) Blob(b []byte) {
 
 func (w *Writer) compressed(b []byte) bool {
 	packed, ok := w.lzf.compress(w.packed[:0], b, len(b)-compressWin)
-	if w.packed = packed; !ok {
+	w.packed = packed
+	if !ok {
 		return false
 	}
 	w.buf = append(w.buf, lenEnc|encLZF)

@@ -139,7 +139,8 @@ func (s *Script) Big(db int, f *types.Frozen) {
 	if ms, ok := f.Expiry(); ok {
 		s.expiry = ms
 	}
-	if s.flat = f.Type(); types.Flat(s.flat) {
+	s.flat = f.Type()
+	if types.Flat(s.flat) {
 		s.text = make([]byte, 0, f.Len())
 	} else if formatOf(f.Type()).kind == rdb.KindModule {
 		s.beginParts(f.Type())

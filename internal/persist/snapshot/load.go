@@ -291,7 +291,8 @@ func (l *loader) cut(fillers []*filler) error {
 
 // report tells how far the file was read.
 func (l *loader) report() {
-	if l.reported = l.in.Offset(); l.Progress != nil {
+	l.reported = l.in.Offset()
+	if l.Progress != nil {
 		l.Progress(l.in.Consumed())
 	}
 }

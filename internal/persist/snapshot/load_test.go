@@ -314,7 +314,8 @@ func TestAges(t *testing.T) {
 		w := newWriter()
 		w.SelectDB(0, 1, 0)
 		k := rdb.NewKey([]byte("a"), rdb.TypeString)
-		if k.Idle, k.Freq = 70, -1; policy == config.AllKeysLFU {
+		k.Idle, k.Freq = 70, -1
+		if policy == config.AllKeysLFU {
 			k.Idle, k.Freq = -1, 33
 		}
 		w.Writer.Key(k)

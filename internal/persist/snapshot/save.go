@@ -213,10 +213,12 @@ func (s *Saver) Big(db int, f *types.Frozen) {
 	}
 	k.Spared = s.isBlessed(db, f.Key())
 	s.main.Key(k)
-	if s.first, _ = f.NextExpiry(); y.tellsFirst() {
+	s.first, _ = f.NextExpiry()
+	if y.tellsFirst() {
 		s.main.TimeMs(s.first)
 	}
-	if s.flat = f.Type(); types.Flat(s.flat) {
+	s.flat = f.Type()
+	if types.Flat(s.flat) {
 		s.text = make([]byte, 0, f.Len())
 	} else if y.as == rdb.TypeModule2 {
 		s.main.BeginModule(f.Type().String(), types.ObjectVersion(f.Type()))
@@ -272,7 +274,8 @@ func all(to stream, space *keyspace.Space, w *keyspace.Worker, write func([]byte
 	buckets := 0
 	err := eachKey(space, w, to, func() error {
 		pace()
-		if buckets++; buckets%drainEvery != 0 {
+		buckets++
+		if buckets%drainEvery != 0 {
 			return nil
 		}
 		select {
@@ -323,7 +326,8 @@ func (s *Saver) End(write func([]byte) error) error {
 	defer s.out.end()
 	if s.links != nil {
 		for part := range s.links {
-			if s.main.Links(part); s.main.Err() != nil {
+			s.main.Links(part)
+			if s.main.Err() != nil {
 				break
 			}
 		}
@@ -378,7 +382,8 @@ func (o *output) begin(write func([]byte) error) error {
 		if err := write(o.kept); err != nil {
 			return err
 		}
-		if o.kept = o.kept[:0]; cap(o.kept) > outputKeep {
+		o.kept = o.kept[:0]
+		if cap(o.kept) > outputKeep {
 			o.kept = nil // after a large string
 		}
 	}

@@ -187,7 +187,8 @@ func (b *builder) StreamPack(master rdb.StreamID, pack []byte) error {
 // StreamInfo implements rdb.Visitor. How many entries there are, and which is the first, was seen in the packs.
 func (b *builder) StreamInfo(i rdb.StreamInfo) error {
 	s := b.streamToBuild()
-	if b.old = i.Old; b.old {
+	b.old = i.Old
+	if b.old {
 		i.Added = s.Info().Length
 	}
 	if i.Length != s.Info().Length {

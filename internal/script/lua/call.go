@@ -95,7 +95,8 @@ func (c Call) FailArg(i int, format string, args ...any) {
 	why := message(format, args)
 	called := c.t.calledAs()
 	if called.kind == "method" {
-		if i--; i == 0 {
+		i--
+		if i == 0 {
 			c.Fail("calling '%s' on bad self (%s)", called.name, why)
 		}
 	}

@@ -158,7 +158,8 @@ func (p *Proto) localName(pc, register int) string {
 			break
 		}
 		if pc < int(l.end) {
-			if register--; register < 0 {
+			register--
+			if register < 0 {
 				return l.name
 			}
 		}

@@ -119,7 +119,8 @@ func (c *compiler) identifier() string {
 }
 
 func (c *compiler) deeper() {
-	if c.levels++; c.levels > maxLevels {
+	c.levels++
+	if c.levels > maxLevels {
 		c.fail("chunk has too many syntax levels", 0)
 	}
 }
@@ -166,7 +167,8 @@ func (c *compiler) statement() (last bool) {
 	case tokenFunction:
 		c.functionStatement(line)
 	case tokenLocal:
-		if c.next(); c.test(tokenFunction) {
+		c.next()
+		if c.test(tokenFunction) {
 			c.localFunction()
 		} else {
 			c.localStatement()
@@ -474,7 +476,8 @@ func (c *compiler) assignment(t *target, n int) {
 	} else {
 		c.take('=')
 		var values int
-		if values, e = c.expressions(); values == n {
+		values, e = c.expressions()
+		if values == n {
 			c.setOneResult(&e)
 			c.store(&t.expression, &e)
 			return

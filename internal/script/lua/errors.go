@@ -48,7 +48,8 @@ func (t *Thread) at(level int) (f *frame, ok bool) {
 		if level == 0 {
 			return &t.frames[i], true
 		}
-		if level -= 1 + int(t.frames[i].lost); level < 0 {
+		level -= 1 + int(t.frames[i].lost)
+		if level < 0 {
 			return nil, true
 		}
 	}

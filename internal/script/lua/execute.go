@@ -140,7 +140,8 @@ frames:
 
 			case OpJump:
 				if i.D() < pc {
-					if t.state.budget--; t.state.budget < 0 {
+					t.state.budget--
+					if t.state.budget < 0 {
 						f = t.frameAt(pc)
 						t.poll()
 						i = fn.proto.Code[f.pc-1]
@@ -195,7 +196,8 @@ frames:
 					r[a].n = math.Float64bits(n)
 					r[a+3].setNumber(n)
 					pc = i.D()
-					if t.state.budget--; t.state.budget < 0 {
+					t.state.budget--
+					if t.state.budget < 0 {
 						f = t.frameAt(pc)
 						t.poll()
 						pc = int(f.pc)
@@ -214,7 +216,8 @@ frames:
 					r[a].n = math.Float64bits(n)
 					r[a+3].setNumber(n)
 					pc = i.D()
-					if t.state.budget--; t.state.budget < 0 {
+					t.state.budget--
+					if t.state.budget < 0 {
 						f = t.frameAt(pc)
 						t.poll()
 						pc = int(f.pc)
@@ -247,7 +250,8 @@ frames:
 				}
 				continue frames
 			}
-			if f = t.frameAt(pc); !t.perform(f, i, r) {
+			f = t.frameAt(pc)
+			if !t.perform(f, i, r) {
 				continue frames
 			}
 			pc = int(f.pc)
@@ -484,7 +488,8 @@ func (t *Thread) perform(f *frame, i Instruction, r *[window]Value) (same bool) 
 
 // callFunction is OpCall.
 func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) outcome {
-	if t.state.budget--; t.state.budget < 0 {
+	t.state.budget--
+	if t.state.budget < 0 {
 		t.poll()
 	}
 	at, results := int(f.base)+int(i.A()), int(i.C())-1
@@ -575,13 +580,15 @@ func (t *Thread) prepareFor(r *[window]Value, a uint8) {
 // forIn asks the function of a loop for the next values, and jumps back if there are any.
 func (t *Thread) forIn(f *frame, i Instruction, r *[window]Value) (same bool) {
 	a := i.A()
-	if t.state.budget--; t.state.budget < 0 {
+	t.state.budget--
+	if t.state.budget < 0 {
 		t.poll()
 	}
 	if fn := r[a].AsFunction(); fn != nil && fn.builtin != nil && fn.steps != nil { // next itself, without a call of it
 		if k, v, ok := fn.steps(r[a+1], r[a+2]); ok {
 			clear(r[a+5 : max(int(a)+3+int(i.C()), int(a)+5)])
-			if r[a+3], r[a+4] = k, v; k.p != nil {
+			r[a+3], r[a+4] = k, v
+			if k.p != nil {
 				r[a+2] = k
 				f.pc = int32(i.D())
 			}

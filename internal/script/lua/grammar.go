@@ -198,8 +198,10 @@ func (c *compiler) call(f *expression) {
 		if line != c.last {
 			c.wrong("ambiguous syntax (function call x new statement)")
 		}
-		if c.next(); c.token != ')' {
-			if _, args = c.expressions(); args.isOpen() {
+		c.next()
+		if c.token != ')' {
+			_, args = c.expressions()
+			if args.isOpen() {
 				c.setResults(&args, allResults)
 			}
 		}

@@ -118,7 +118,8 @@ func TestInterrupt(t *testing.T) {
 	} {
 		s, asked := newState(), 0
 		s.Interrupt = func() error {
-			if asked++; asked > 100 {
+			asked++
+			if asked > 100 {
 				return errors.New("it takes too long")
 			}
 			return nil
@@ -144,7 +145,8 @@ func FuzzProgram(f *testing.F) {
 		s, asked := newState(), 0
 		s.SetLimit(64 << 20)
 		s.Interrupt = func() error {
-			if asked++; asked > 20 {
+			asked++
+			if asked > 20 {
 				return errors.New("it takes too long")
 			}
 			return nil

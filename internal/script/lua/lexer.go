@@ -231,7 +231,8 @@ func (l *lexer) numeral() lexeme {
 		l.at++
 	}
 	if l.char(0)|0x20 == 'e' {
-		if l.at++; l.char(0) == '+' || l.char(0) == '-' {
+		l.at++
+		if l.char(0) == '+' || l.char(0) == '-' {
 			l.at++
 		}
 	}
@@ -262,7 +263,8 @@ func (l *lexer) symbol(c int) lexeme {
 	case "~=":
 		long = tokenNe
 	case "..":
-		if long = tokenConcat; l.char(1) == '.' {
+		long = tokenConcat
+		if l.char(1) == '.' {
 			l.at++
 			long = tokenDots
 		}
@@ -321,7 +323,8 @@ func (l *lexer) long(level, begin int, unfinished string) string {
 			}
 		case '\n', '\r':
 			before := l.at
-			if l.newline(); l.source[before:l.at] != "\n" {
+			l.newline()
+			if l.source[before:l.at] != "\n" {
 				text = append(append(text, l.source[from:before]...), '\n')
 				from = l.at
 			}
@@ -384,7 +387,8 @@ func (l *lexer) escape(text []byte) []byte {
 	case classes[c]&digit != 0:
 		code := 0
 		for range 3 {
-			if c = l.char(0); classes[c]&digit == 0 {
+			c = l.char(0)
+			if classes[c]&digit == 0 {
 				break
 			}
 			code = code*10 + c - '0'

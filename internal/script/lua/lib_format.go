@@ -21,11 +21,13 @@ func format(c Call) int {
 			i += plain - 1
 			continue
 		}
-		if i++; i < len(pattern) && pattern[i] == '%' {
+		i++
+		if i < len(pattern) && pattern[i] == '%' {
 			out = append(out, '%')
 			continue
 		}
-		if arg++; arg > c.n {
+		arg++
+		if arg > c.n {
 			c.FailArg(arg, "no value")
 		}
 		var d directive
@@ -189,7 +191,8 @@ func (d *directive) float(out []byte, f float64) []byte {
 		prefix, f = "-", math.Copysign(f, 1)
 	}
 	if text := notFinite(f); text != "" {
-		if d.zero = false; d.kind < 'a' {
+		d.zero = false
+		if d.kind < 'a' {
 			text = strings.ToUpper(text)
 		}
 		return d.pad(out, prefix, text)

@@ -21,7 +21,8 @@ type matcher struct {
 func (c Call) newMatcher(text, pattern string) *matcher {
 	s := c.t.state
 	m := s.matcher
-	if s.matcher = nil; m == nil { // a function that gsub calls may search, too
+	s.matcher = nil
+	if m == nil { // a function that gsub calls may search, too
 		m = &matcher{}
 	}
 	m.c, m.text, m.pattern, m.depth = c, text, pattern, 0
@@ -65,7 +66,8 @@ func (m *matcher) skip(s int, b start) int {
 	}
 	from, to := s, min(s+blockBytes, len(m.text))
 	if b.literal {
-		if s = strings.IndexByte(m.text[from:to], m.pattern[b.class]); s < 0 {
+		s = strings.IndexByte(m.text[from:to], m.pattern[b.class])
+		if s < 0 {
 			s = to
 		} else {
 			s += from
@@ -110,7 +112,8 @@ func (m *matcher) matchAt(s int) int {
 
 // match matches the pattern from p on. If it does not, the captures are as before.
 func (m *matcher) match(s, p int) int {
-	if m.depth++; m.depth > maxMatchDepth {
+	m.depth++
+	if m.depth > maxMatchDepth {
 		m.c.Fail("pattern too complex")
 	}
 	m.c.Work(1)
@@ -130,7 +133,8 @@ func (m *matcher) items(s, p int) int {
 			if m.level >= maxCaptures {
 				m.c.Fail("too many captures")
 			}
-			if p++; p < len(m.pattern) && m.pattern[p] == ')' {
+			p++
+			if p < len(m.pattern) && m.pattern[p] == ')' {
 				m.captures[m.level] = captured{s, position}
 				p++
 			} else {
@@ -242,7 +246,8 @@ func (m *matcher) balanced(s, p int) int {
 	for s++; s < len(m.text); s++ {
 		switch m.text[s] {
 		case end:
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return s + 1
 			}
 		case begin:
@@ -285,7 +290,8 @@ func (m *matcher) span(s, p, end int) (n int) {
 		}
 	}
 	if end-p == 4 && m.pattern[p:p+2] == "[^" && m.pattern[p+2] != '%' { // [^,] and the like, for lists
-		if n = strings.IndexByte(text, m.pattern[p+2]); n < 0 {
+		n = strings.IndexByte(text, m.pattern[p+2])
+		if n < 0 {
 			n = len(text)
 		}
 		return n
@@ -332,7 +338,8 @@ func (m *matcher) classEnd(p int) int {
 		if b == ']' && p > begin {
 			return p + 1
 		}
-		if p++; b == '%' && p < len(m.pattern) {
+		p++
+		if b == '%' && p < len(m.pattern) {
 			p++
 		}
 	}
@@ -358,14 +365,16 @@ func (m *matcher) single(s, p, end int) bool {
 // inSet says whether b is in the set between the brackets at p and end.
 func (m *matcher) inSet(b byte, p, end int) bool {
 	in := true
-	if p++; m.pattern[p] == '^' {
+	p++
+	if m.pattern[p] == '^' {
 		in = false
 		p++
 	}
 	for ; p < end; p++ {
 		switch {
 		case m.pattern[p] == '%':
-			if p++; InClass(b, m.pattern[p]) {
+			p++
+			if InClass(b, m.pattern[p]) {
 				return in
 			}
 		case m.pattern[p+1] == '-' && p+2 < end:
@@ -501,7 +510,8 @@ func (i *matches) next(c Call) int {
 	for s := i.at; s <= len(m.text); s++ {
 		s = m.skip(s, i.begin)
 		if end := m.matchAt(s); end != noMatch {
-			if i.at = end; end == s {
+			i.at = end
+			if end == s {
 				i.at++
 			}
 			n = m.give(s, end)

@@ -122,7 +122,8 @@ func (c Call) mapLetters(class uint8) int {
 	text := c.Text(1)
 	out := c.t.state.makeBytes(len(text))
 	for i := range out {
-		if out[i] = text[i]; classes[text[i]]&class != 0 {
+		out[i] = text[i]
+		if classes[text[i]]&class != 0 {
 			out[i] ^= 0x20
 		}
 		if i%blockBytes == blockBytes-1 {

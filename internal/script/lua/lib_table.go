@@ -66,7 +66,8 @@ func tableConcat(c Call) int {
 		default:
 			c.Fail("invalid value (%s) at index %d in table for 'concat'", v.Type(), i)
 		}
-		if size += len(between); size > maxText {
+		size += len(between)
+		if size > maxText {
 			c.FailPlain("%s", errNotEnough)
 		}
 		c.Work(1)
@@ -213,7 +214,8 @@ func (s *sorter) partition(low, high int, pivot Value) int {
 		a, b := Value{}, Value{}
 		for {
 			i++
-			if a = s.t.Index(i); !s.less(a, pivot) {
+			a = s.t.Index(i)
+			if !s.less(a, pivot) {
 				break
 			}
 			if i > high {
@@ -222,7 +224,8 @@ func (s *sorter) partition(low, high int, pivot Value) int {
 		}
 		for {
 			j--
-			if b = s.t.Index(j); !s.less(pivot, b) {
+			b = s.t.Index(j)
+			if !s.less(pivot, b) {
 				break
 			}
 			if j < low {

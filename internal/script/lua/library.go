@@ -142,7 +142,8 @@ func nextElement(table, index Value) (k, v Value, ok bool) {
 		return Value{}, Value{}, false
 	}
 	i := int(int32(Integer(index.float()))) + 1
-	if v = t.Index(i); v.p == nil {
+	v = t.Index(i)
+	if v.p == nil {
 		return Value{}, Value{}, true
 	}
 	return Number(float64(i)), v, true
@@ -285,7 +286,8 @@ func load(c Call) int {
 		c.t.push(reader)
 		err := c.t.protect(top, 1)
 		v := c.t.stack[top]
-		if c.t.top = top; err != nil {
+		c.t.top = top
+		if err != nil {
 			return c.Return(Value{}, err.Value)
 		}
 		piece, ok := v.ToString()

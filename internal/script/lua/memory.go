@@ -35,7 +35,8 @@ func (s *State) collect() { s.found, s.made = s.reachable(), 0 }
 
 // charge counts memory that is about to be taken.
 func (s *State) charge(bytes int) {
-	if s.made += bytes; s.made > s.next {
+	s.made += bytes
+	if s.made > s.next {
 		s.survey(bytes)
 	}
 }
@@ -113,7 +114,8 @@ func (w *walk) visit(v Value) {
 		}
 		return
 	}
-	if w.steps++; w.steps%turnsPerInterrupt == 0 && w.state.calls > 0 { // otherwise nothing runs that could be ended
+	w.steps++
+	if w.steps%turnsPerInterrupt == 0 && w.state.calls > 0 { // otherwise nothing runs that could be ended
 		w.state.running.poll()
 	}
 	if *seen != w.epoch {

@@ -50,7 +50,8 @@ func ParseNumber(text string) (f float64, ok bool) {
 // parentheses.
 func parseNaN(text string) (isNaN bool, sign float64) {
 	text, negative := strings.CutPrefix(strings.ToLower(text), "-")
-	if sign = 1; negative {
+	sign = 1
+	if negative {
 		sign = -1
 	} else {
 		text = strings.TrimPrefix(text, "+")

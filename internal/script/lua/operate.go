@@ -16,15 +16,23 @@ func (s *State) field(v, key Value, hash uint32) (value Value, found bool) {
 	for range maxHandlers {
 		t := v.AsTable()
 		if t == nil {
-			if t = s.Texts; t == nil || !v.isString() {
+			t = s.Texts
+			if t == nil || !v.isString() {
 				return Value{}, false
 			}
-		} else if value = t.textAt(key, hash); value.p != nil {
-			return value, true
-		} else if t = t.meta; t == nil {
-			return Value{}, true
+		} else {
+			value = t.textAt(key, hash)
+			if value.p != nil {
+				return value, true
+			} else {
+				t = t.meta
+				if t == nil {
+					return Value{}, true
+				}
+			}
 		}
-		if v = t.handler(eventIndex); v.p == nil {
+		v = t.handler(eventIndex)
+		if v.p == nil {
 			return Value{}, true
 		}
 	}
@@ -40,11 +48,15 @@ func (t *Thread) index(v, key Value, at int) Value {
 			if found.p != nil {
 				return found
 			}
-			if handler = table.meta.handler(eventIndex); handler.p == nil {
+			handler = table.meta.handler(eventIndex)
+			if handler.p == nil {
 				return Value{}
 			}
-		} else if handler = t.state.handler(v, eventIndex); handler.p == nil {
-			t.typeError(v, "index", at)
+		} else {
+			handler = t.state.handler(v, eventIndex)
+			if handler.p == nil {
+				t.typeError(v, "index", at)
+			}
 		}
 		if handler.n == tagFunction {
 			return t.ask(handler, v, key)
@@ -72,8 +84,11 @@ func (t *Thread) setIndex(v, key, to Value, at int) {
 				*slot = to
 				return
 			}
-		} else if handler = t.state.handler(v, eventNewIndex); handler.p == nil {
-			t.typeError(v, "index", at)
+		} else {
+			handler = t.state.handler(v, eventNewIndex)
+			if handler.p == nil {
+				t.typeError(v, "index", at)
+			}
 		}
 		if handler.n == tagFunction {
 			t.ask(handler, v, key, to)

@@ -107,7 +107,8 @@ func (t *Thread) poll() {
 
 // work counts n steps of a function of the library, which may take long.
 func (t *Thread) work(n int) {
-	if t.state.budget -= n; t.state.budget < 0 {
+	t.state.budget -= n
+	if t.state.budget < 0 {
 		t.poll()
 	}
 }

@@ -302,7 +302,8 @@ func arraySize(c *counts, indexes int) (size, within int) {
 	sum := 0
 	for i, power := 0, 1; power/2 < indexes; i, power = i+1, power*2 {
 		if c[i] > 0 {
-			if sum += c[i]; sum > power/2 {
+			sum += c[i]
+			if sum > power/2 {
 				size, within = power, sum
 			}
 		}
@@ -373,7 +374,8 @@ func (t *Table) Len() int {
 	present, absent := n, n+1
 	for t.Index(absent).p != nil {
 		present = absent
-		if absent *= 2; absent > 1<<31-3 { // the table was made so that a binary search fails
+		absent *= 2
+		if absent > 1<<31-3 { // the table was made so that a binary search fails
 			n = 1
 			for t.Index(n).p != nil {
 				n++
@@ -396,8 +398,10 @@ func (t *Table) Len() int {
 func (t *Table) Next(key Value) (k, v Value, ok bool) {
 	i := 0
 	if key.p != nil {
-		if i = arrayIndex(key) + 1; uint(i-1) >= uint(len(t.array)) {
-			if i = t.findNode(key, hashOf(key)); i < 0 {
+		i = arrayIndex(key) + 1
+		if uint(i-1) >= uint(len(t.array)) {
+			i = t.findNode(key, hashOf(key))
+			if i < 0 {
 				return Value{}, Value{}, false
 			}
 			i += len(t.array) + 1

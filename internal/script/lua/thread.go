@@ -213,10 +213,12 @@ func (t *Thread) callHandler(at int) *Function {
 // call calls what lies at a place of the stack, and returns when it has ended. The results lie there then.
 func (t *Thread) call(at, results int) {
 	s := t.state
-	if s.budget--; s.budget < 0 {
+	s.budget--
+	if s.budget < 0 {
 		t.poll()
 	}
-	if s.calls++; s.calls >= maxCalls {
+	s.calls++
+	if s.calls >= maxCalls {
 		if s.calls == maxCalls {
 			t.fail("C stack overflow")
 		}

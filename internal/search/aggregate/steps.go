@@ -223,7 +223,8 @@ func (s *Steps) load(a *arguments.Reader) error {
 		}
 		f := loadField{path, path}
 		if i+1 < len(words) && strings.EqualFold(string(words[i+1]), "AS") {
-			if i += 2; i == len(words) {
+			i += 2
+			if i == len(words) {
 				return fmt.Errorf("SEARCH_PARSE_ARGS LOAD path AS name - must be accompanied with NAME")
 			}
 			f.name = string(words[i])

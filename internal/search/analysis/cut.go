@@ -48,7 +48,8 @@ func (c *Cutter) Next() []byte {
 		if word := c.cutPlain(); len(word) > 0 {
 			return word
 		}
-		if c.cut(); len(c.word) > 0 {
+		c.cut()
+		if len(c.word) > 0 {
 			c.word, c.Changed = Lower(c.word, c.word), true
 			return c.word
 		}

@@ -141,7 +141,8 @@ func withoutIndonesianAffixes(word string) string {
 	for _, prefixes := range indonesianPrefixes {
 		for i := 0; i < len(prefixes); i += 2 {
 			if rest, ok := strings.CutPrefix(word, prefixes[i]); ok && isRoot(rest) {
-				if word = rest; strings.Contains(vowels, rest[:1]) {
+				word = rest
+				if strings.Contains(vowels, rest[:1]) {
 					word = prefixes[i+1] + rest
 				}
 				break

@@ -42,7 +42,8 @@ func (w *spoken) is(ahead int, texts string) bool {
 	rest := w.text[w.at+ahead:]
 	for more := true; more; {
 		var text string
-		if text, texts, more = strings.Cut(texts, "|"); strings.HasPrefix(rest, text) {
+		text, texts, more = strings.Cut(texts, "|")
+		if strings.HasPrefix(rest, text) {
 			return true
 		}
 	}

@@ -133,7 +133,8 @@ func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs b
 		}
 	}
 	stem := s.find(string(word))
-	if l.learn(word, stem, hash); stem == string(word) {
+	l.learn(word, stem, hash)
+	if stem == string(word) {
 		return dst, false
 	}
 	return append(dst, stem...), true

@@ -176,7 +176,8 @@ func split(args []Value) (Value, error) {
 		} else {
 			text = ""
 		}
-		if part = trimBytes(part, space); part != "" {
+		part = trimBytes(part, space)
+		if part != "" {
 			list.List = append(list.List, OfText(part))
 		}
 	}

@@ -86,7 +86,8 @@ func (r *reader) ring() (ring []place, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if r.points++; r.points > mostPoints {
+		r.points++
+		if r.points > mostPoints {
 			return nil, errors.New("invalid geometry: Geometry has too many points")
 		}
 		if len(ring) == 0 || ring[len(ring)-1] != p {

@@ -209,7 +209,8 @@ func (p *parser) tags(f *fieldNames) (Node, error) {
 // tag reads one value of the list: a pattern, an affix, or words.
 func (p *parser) tag() (Node, error) {
 	t := p.token
-	if p.parts++; p.parts > budget.MaxQueryParts {
+	p.parts++
+	if p.parts > budget.MaxQueryParts {
 		return nil, errTooLarge
 	}
 	switch t.kind {

@@ -228,7 +228,8 @@ func (p *parser) afterArrow(left Node, top bool) (Node, error) {
 
 // part reads one part of an expression, which is nil if it is a stop word.
 func (p *parser) part(onlyText bool) (Node, error) {
-	if p.parts++; p.parts > budget.MaxQueryParts {
+	p.parts++
+	if p.parts > budget.MaxQueryParts {
 		return nil, errTooLarge
 	}
 	p.depth++

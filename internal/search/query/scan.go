@@ -177,12 +177,14 @@ func scanStar(text string) (token, int) {
 	switch {
 	case n > 0:
 	case strings.HasPrefix(rest, "$"):
-		if n = wordLen(rest[1:]); n > 0 {
+		n = wordLen(rest[1:])
+		if n > 0 {
 			n++
 			t.text, t.isParam = rest[1:n], true
 		}
 	default:
-		if n = quotedLen(rest); n > 0 {
+		n = quotedLen(rest)
+		if n > 0 {
 			t.text = rest[1 : n-1]
 		}
 	}
@@ -400,7 +402,8 @@ func firstNumberLen(s string) int {
 	}
 	n += d
 	if n < len(s) && s[n] == '.' {
-		if d = digits(s[n+1:]); d > 0 {
+		d = digits(s[n+1:])
+		if d > 0 {
 			n += 1 + d
 		}
 	}

@@ -227,7 +227,8 @@ func (p *parser) optionOfValue(s *Schema) error {
 		}
 		s.Temporary, s.IdleSeconds = true, n
 	case p.Word("INDEXALL"):
-		if s.IndexAll = p.Word("ENABLE"); !s.IndexAll && !p.Word("DISABLE") {
+		s.IndexAll = p.Word("ENABLE")
+		if !s.IndexAll && !p.Word("DISABLE") {
 			return errors.New("SEARCH_ADD_ARGS Invalid argument for `INDEXALL`, use ENABLE/DISABLE")
 		}
 	default:
@@ -290,7 +291,8 @@ func (p *parser) fields(s *Schema) error {
 				"`INDEXMISSING` `%s` '", f.Name)
 		}
 		if f.hasWords() {
-			if texts++; texts > MostTexts {
+			texts++
+			if texts > MostTexts {
 				return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d TEXT fields", MostTexts)
 			}
 		}
@@ -321,7 +323,8 @@ func (p *parser) kind(f *Field, inJSON bool) (err error) {
 		f.IndexMissing = p.Word("INDEXMISSING")
 	case p.Word("GEOSHAPE"):
 		f.Kind = GeoShape
-		if f.Flat = p.Word("FLAT"); !f.Flat {
+		f.Flat = p.Word("FLAT")
+		if !f.Flat {
 			p.Word("SPHERICAL")
 		}
 		f.IndexMissing = p.Word("INDEXMISSING")

@@ -70,7 +70,8 @@ func (p *parser) choice(words ...string) (word, reason string) {
 func (p *parser) vector() (*Vector, error) {
 	v := &Vector{}
 	var reason string
-	if v.Algorithm, reason = p.choice("FLAT", "HNSW", "SVS-VAMANA"); reason != "" {
+	v.Algorithm, reason = p.choice("FLAT", "HNSW", "SVS-VAMANA")
+	if reason != "" {
 		return nil, arguments.Bad("vector similarity algorithm", reason)
 	}
 	n, reason := p.integer(0)
@@ -138,7 +139,8 @@ func (p *parser) vectorOption(v *Vector) error {
 	case name == "EF_RUNTIME" && graph, name == "SEARCH_WINDOW_SIZE" && graph:
 		v.EffortOfSearch, reason = p.integer(1)
 	case name == "EPSILON" && graph:
-		if v.Epsilon, reason = p.number(); reason == "" && v.Epsilon < 0 {
+		v.Epsilon, reason = p.number()
+		if reason == "" && v.Epsilon < 0 {
 			reason = arguments.ReasonBounds
 		}
 		if reason == "" {

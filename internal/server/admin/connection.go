@@ -215,7 +215,8 @@ func hello(s *engine.Session, c *command.Ctx) {
 			user, pass = c.Args[i+1], c.Args[i+2]
 			i += 2
 		case c.Is(i, "setname") && left >= 1:
-			if name = c.Args[i+1]; !validName(c, name) {
+			name = c.Args[i+1]
+			if !validName(c, name) {
 				return
 			}
 			i++

@@ -136,7 +136,8 @@ func (r *Registry) Add(kind Kind, name []byte, loop int, by int32) {
 		}
 		r.counts[kind].Add(1)
 	}
-	if in.add(loop, by, r.loops); in.total == 0 {
+	in.add(loop, by, r.loops)
+	if in.total == 0 {
 		delete(st.topics, string(name))
 		r.counts[kind].Add(-1)
 		return
@@ -156,7 +157,8 @@ func (r *Registry) addPattern(name []byte, loop int, by int32) {
 		r.counts[Pattern].Add(1)
 	}
 	in := ps.list[i]
-	if in.add(loop, by, r.loops); in.total == 0 {
+	in.add(loop, by, r.loops)
+	if in.total == 0 {
 		last := len(ps.list) - 1
 		ps.list[i] = ps.list[last]
 		ps.index[string(ps.list[i].name)] = i

@@ -91,7 +91,8 @@ func TestEventsKeepTheirOrder(t *testing.T) {
 				if i != next {
 					t.Errorf("event %d comes as number %d", i, next)
 				}
-				if next++; next == events {
+				next++
+				if next == events {
 					close(last)
 				}
 			})

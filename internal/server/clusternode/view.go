@@ -114,7 +114,8 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 func infoTraffic(i *infotext.Writer, way string, traffic *cluster.Traffic) {
 	total := int64(0)
 	for t, n := range traffic.Messages {
-		if total += n; n != 0 {
+		total += n
+		if n != 0 {
 			i.Num(fmt.Sprintf("cluster_stats_messages_%v_%s", cluster.MessageType(t), way), n)
 		}
 	}
@@ -168,7 +169,8 @@ func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
 		}
 		if b := m.links[l]; b != nil && b.conn != nil {
 			events = "r"
-			if unsent, room = b.unsent(); unsent != 0 {
+			unsent, room = b.unsent()
+			if unsent != 0 {
 				events = "rw"
 			}
 		}

@@ -49,7 +49,8 @@ func (e *Engine) Awake(w *keyspace.Worker) {
 		e.SetBy += set
 		e.clockWasSet(set)
 	}
-	if still = max(still, set); still >= standstill { // a machine that was suspended has its clock set
+	still = max(still, set)
+	if still >= standstill { // a machine that was suspended has its clock set
 		w.Now = e.Space.Now().UnixMilli()
 		e.AwakeSince = w.Now
 		for _, f := range e.Parts.Woken {

@@ -63,7 +63,8 @@ type Blocked struct {
 // Block makes the session wait for what c.Wait asks for, under the locks of the keys.
 func (s *Session) Block(c *command.Ctx, row *cmdtable.Row) {
 	b := s.spareBlocked
-	if s.spareBlocked = nil; b == nil {
+	s.spareBlocked = nil
+	if b == nil {
 		b = new(Blocked)
 	}
 	*b = Blocked{

@@ -80,7 +80,8 @@ func (l *Loop) countLate(row *cmdtable.Row, text []byte) {
 
 // end is called under mu for each call of done, and when the command has ended.
 func (d *Delay) end() {
-	if d.open--; d.open == 0 {
+	d.open--
+	if d.open == 0 {
 		d.answer()
 	}
 }

@@ -316,7 +316,8 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	if row == vaddRow {
 		c.ReduceAhead()
 	}
-	if c.MayUnlock = row.Flags&cmdtable.ReadOnly != 0 && !runsCode(row); row.Flags&cmdtable.ReadOnly != 0 {
+	c.MayUnlock = row.Flags&cmdtable.ReadOnly != 0 && !runsCode(row)
+	if row.Flags&cmdtable.ReadOnly != 0 {
 		w.Lock(c.DB, c.Keys)
 	} else {
 		w.LockServing(c.DB, c.Keys)

@@ -116,7 +116,8 @@ func (c *cron) evictSome() (more bool) {
 	}
 	c.Worker.Now = e.Space.Now().UnixMilli()
 	fits := e.Space.Evict(c.Worker, func() int64 {
-		if more = time.Since(start) > evictBurst; more {
+		more = time.Since(start) > evictBurst
+		if more {
 			return 0
 		}
 		return e.OverMemory()

@@ -88,7 +88,8 @@ func (c *cron) lookForRoom() {
 	full := e.Conditions.Any(IsNearlyFull)
 	if full && !e.Space.NearlyFull(w) {
 		e.Conditions.Set(IsNearlyFull, false)
-		if full = e.Space.NearlyFull(w); full { // one has become so just before
+		full = e.Space.NearlyFull(w)
+		if full { // one has become so just before
 			e.Conditions.Set(IsNearlyFull, true)
 		}
 	}

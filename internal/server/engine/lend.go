@@ -35,7 +35,8 @@ func (s *Session) giveBack() {
 	w.GiveBack(s.loans[0])
 	s.Loop.borrowed--
 	s.loans[0] = keyspace.Loan{}
-	if s.loans = s.loans[1:]; len(s.loans) == 0 {
+	s.loans = s.loans[1:]
+	if len(s.loans) == 0 {
 		s.loans = nil
 	}
 	w.Leave()

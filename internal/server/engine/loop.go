@@ -178,7 +178,8 @@ func (l *Loop) Post(f func()) bool { return l.Engine.Poll.Loops()[l.Index].Post(
 // Enter enters the gate and looks at the clock. It is the first thing that a loop does when it has waited.
 func (l *Loop) Enter() {
 	l.Worker.Enter()
-	if l.Worker.Now = l.Clock.start(); l.Clock.stale() || l.clockWasSet {
+	l.Worker.Now = l.Clock.start()
+	if l.Clock.stale() || l.clockWasSet {
 		l.clockWasSet = false
 		l.Clock.Sync(time.Now(), l.Engine.Space.Ahead())
 		l.Engine.Awake(l.Worker)

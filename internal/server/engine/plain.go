@@ -37,7 +37,8 @@ func (s *Session) runPlain(c *command.Ctx, p *Parsed) bool {
 		return false
 	}
 	if e.Slots != nil {
-		if l.Slot = l.Worker.Space().SlotOf(l.keyOf(p)); !e.Slots.Served[l.Slot] {
+		l.Slot = l.Worker.Space().SlotOf(l.keyOf(p))
+		if !e.Slots.Served[l.Slot] {
 			return false
 		}
 	}

@@ -275,7 +275,8 @@ func (s *Session) Silence(nowMs int64) int64 {
 // tick is the session's share of its loop's cron.
 func (s *Session) tick() {
 	now := s.Loop.Worker.Now
-	if s.Unsent = s.Conn.Unsent(); (s.Unsent > 0 || s.IsReplica()) && s.overOutputLimit(s.Unsent) {
+	s.Unsent = s.Conn.Unsent()
+	if (s.Unsent > 0 || s.IsReplica()) && s.overOutputLimit(s.Unsent) {
 		return
 	}
 	s.Backlog = s.Unsent - s.Conn.Lent()

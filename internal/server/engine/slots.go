@@ -271,7 +271,8 @@ func (s *Session) redirectFrom(c *command.Ctx, row *cmdtable.Row, keys []keyspac
 		missing, all := 0, len(keys)
 		if !sharded && row != clusterscanRow {
 			var stays bool
-			if missing, all, stays = s.lookForKeys(c, row, keys, locked); !stays {
+			missing, all, stays = s.lookForKeys(c, row, keys, locked)
+			if !stays {
 				return ErrTryAgain
 			}
 		}

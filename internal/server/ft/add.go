@@ -117,7 +117,8 @@ func parseAddition(args [][]byte) (*addition, error) {
 		case "IF":
 			a.condition, err = rest.Text("IF")
 		case "FIELDS":
-			if a.fields = args[rest.At:]; len(a.fields)%2 != 0 {
+			a.fields = args[rest.At:]
+			if len(a.fields)%2 != 0 {
 				err = errors.New("SEARCH_ADD_ARGS Fields must be specified in FIELD VALUE pairs")
 			}
 			return a, err

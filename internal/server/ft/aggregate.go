@@ -94,7 +94,8 @@ func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, err
 	r := newRequest(args[0], e.schema, s.Cfg)
 	for options := (readFrom(args, 1)); options.Left() != 0; {
 		n, err := a.steps.Read(options.Args[options.At:])
-		if options.At += n; n == 0 && err == nil {
+		options.At += n
+		if n == 0 && err == nil {
 			err = r.optionOfSteps(options)
 		}
 		if err != nil {
@@ -303,7 +304,8 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 func (a *aggregation) writeRow(to *resp.Writer) {
 	row, parts := to.Mark(), 0
 	name := func(text string) {
-		if parts++; to.Proto == 3 {
+		parts++
+		if to.Proto == 3 {
 			to.Status(text)
 		}
 	}

@@ -194,7 +194,8 @@ func (r *documentReader) readHash(h types.Hash, d *document) {
 	for i, of := range r.fields {
 		v := &d.Fields[i]
 		v.Texts, v.Numbers, v.Source = v.Texts[:0], v.Numbers[:0], v.Source[:0]
-		if v.Has = d.find(h, of.name, &d.hash[i]); v.Has {
+		v.Has = d.find(h, of.name, &d.hash[i])
+		if v.Has {
 			v.Texts = append(v.Texts, d.hash[i].Value())
 		}
 	}

@@ -85,7 +85,8 @@ func (s *Search) Links() iter.Seq[[]byte] {
 		var all []byte
 		for _, f := range fields {
 			for part := range f.parts {
-				if all = append(append(all[:0], f.head...), part...); !yield(all) {
+				all = append(append(all[:0], f.head...), part...)
+				if !yield(all) {
 					return
 				}
 			}

@@ -223,7 +223,8 @@ func (f *find) resolveOrder() error {
 	if r.sortBy == "" || r.limit == 0 { // who only counts does not sort
 		return nil
 	}
-	if f.order.field = e.schema.Lookup(r.sortBy); f.order.field < 0 {
+	f.order.field = e.schema.Lookup(r.sortBy)
+	if f.order.field < 0 {
 		if !slices.Contains(query.Distances(f.root), r.sortBy) {
 			return query.Error("SEARCH_PROP_NOT_FOUND Property `" + r.sortBy + "` not loaded nor in schema")
 		}
@@ -272,7 +273,8 @@ func (f *find) reply(v *visitor, to *resp.Writer) {
 	var cost time.Duration
 	for range patience - 1 {
 		var done bool
-		if cost, done = f.try(v, to, false); done {
+		cost, done = f.try(v, to, false)
+		if done {
 			return
 		}
 	}
@@ -352,7 +354,8 @@ func (f *find) ask(root query.Node, o *search.Options) (search.Result, error) {
 		return search.Result{}, nil
 	}
 	running := f.begun
-	if f.begun = nil; running == nil {
+	f.begun = nil
+	if running == nil {
 		running = f.edition.core.Begin(root)
 	}
 	found, err := running.Finish(o)

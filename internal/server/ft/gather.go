@@ -159,7 +159,8 @@ func (s *Search) asked(c *command.Ctx) (ix *index, req partRequest) {
 	encodedScope, sum := c.Args[last-2], string(c.Args[last])
 	req.proto, _ = strconv.Atoi(string(c.Args[last-1]))
 	c.Args = c.Args[:last-2]
-	if ix = s.lookup(c.Args[1]); ix == nil || string(ix.checksum()) != sum {
+	ix = s.lookup(c.Args[1])
+	if ix == nil || string(ix.checksum()) != sum {
 		if ix != nil && ix.waiting() != nil { // the other node may have found that all are ready
 			s.turnOverSoon()
 		}

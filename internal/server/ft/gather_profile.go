@@ -58,7 +58,8 @@ func (q *allProfiles) answer(parts []resp.Value, to *resp.Writer) {
 	arrived, documents := time.Now(), 0
 	results := make([]resp.Value, len(parts))
 	for i, part := range parts {
-		if results[i] = part.Elems[0]; results[i].IsError() {
+		results[i] = part.Elems[0]
+		if results[i].IsError() {
 			to.Error(results[i].Str)
 			return
 		}

@@ -198,7 +198,8 @@ func (v *vectorSearch) readFilter(a *arguments.Reader) error {
 		v.filter = a.Next()
 		return nil
 	}
-	if a.At++; n < 1 || n > int64(a.Left()) {
+	a.At++
+	if n < 1 || n > int64(a.Left()) {
 		return tooFewIn("FILTER", n, a)
 	}
 	v.filter = a.Next()

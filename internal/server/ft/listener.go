@@ -67,7 +67,8 @@ func (e *edition) expireAll(v *visitor) {
 		v.inside(func() {
 			// The time does not advance, or there would be no end while keys expire all the time.
 			began = min(began, v.ElementsAt())
-			if more = !e.gone && e.core.Overdue(began); more {
+			more = !e.gone && e.core.Overdue(began)
+			if more {
 				e.expire(v.Worker, v.db)
 			}
 		})

@@ -197,7 +197,8 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 		if a.Left() == 0 {
 			return query.Error("SEARCH_VALUE_BAD Need an argument for FORMAT")
 		}
-		if r.format = string(a.Next()); !strings.EqualFold(r.format, "STRING") && !r.expanded() {
+		r.format = string(a.Next())
+		if !strings.EqualFold(r.format, "STRING") && !r.expanded() {
 			return query.Error("SEARCH_PARSE_ARGS FORMAT " + r.format + " is not supported")
 		}
 	default:
@@ -323,10 +324,12 @@ func (r *request) readReturn(a *arguments.Reader) error {
 	for i := 0; i < len(words); i++ {
 		f := returned{name: string(words[i]), as: string(words[i])}
 		if i+1 < len(words) && command.Fold(words[i+1], "as") {
-			if i += 2; i == len(words) {
+			i += 2
+			if i == len(words) {
 				return query.Error("SEARCH_PARSE_ARGS RETURN path AS name - must be accompanied with NAME")
 			}
-			if f.as = string(words[i]); strings.EqualFold(f.as, "as") {
+			f.as = string(words[i])
+			if strings.EqualFold(f.as, "as") {
 				return query.Error("SEARCH_PARSE_ARGS Alias for RETURN cannot be `AS`")
 			}
 		}

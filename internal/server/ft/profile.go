@@ -53,7 +53,8 @@ func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err erro
 		return nil, nil, query.Error("No `SEARCH`, `AGGREGATE`, or `HYBRID` provided")
 	}
 	args = args[1:]
-	if p.limited = command.Fold(args[0], "limited"); p.limited {
+	p.limited = command.Fold(args[0], "limited")
+	if p.limited {
 		args = args[1:]
 	}
 	if !command.Fold(args[0], "query") || len(args) < 2 {

@@ -170,7 +170,8 @@ func (f *find) hit(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	names := to.Proto == 3
 	mark, n := to.Mark(), 1
 	name := func(text string) {
-		if n++; names {
+		n++
+		if names {
 			to.Status(text)
 		}
 	}

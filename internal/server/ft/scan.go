@@ -50,7 +50,8 @@ func (s *Search) fill(editions map[*edition]*index) {
 		return
 	}
 	saved := s.saved
-	if s.saved = nil; len(editions) == 0 {
+	s.saved = nil
+	if len(editions) == 0 {
 		return
 	}
 	if s.next == nil {
@@ -124,7 +125,8 @@ func (s *Search) run() {
 		if step < scanAtOnce {
 			continue
 		}
-		if cores.Yield(); cores.Wanted() && !sc.awaited {
+		cores.Yield()
+		if cores.Wanted() && !sc.awaited {
 			pace.Step(scanBurst)
 		}
 	}

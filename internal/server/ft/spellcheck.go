@@ -157,7 +157,8 @@ func (sp *spelling) reply(correct correction, to *resp.Writer) {
 		words++
 	}
 	query.Words(sp.root, func(word string, fields []int) {
-		if late = late || !sp.deadline.IsZero() && time.Now().After(sp.deadline); late {
+		late = late || !sp.deadline.IsZero() && time.Now().After(sp.deadline)
+		if late {
 			return
 		}
 		if !sp.budget.Reply(len(to.Buf) - begin) {

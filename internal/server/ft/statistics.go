@@ -130,7 +130,8 @@ func (s *Search) infoMemory(i *infotext.Writer) {
 	var sum, least, most int64
 	for n, ix := range s.indexes {
 		of := ix.memory()
-		if sum += of.Bytes; n == 0 || of.Bytes < least {
+		sum += of.Bytes
+		if n == 0 || of.Bytes < least {
 			least = of.Bytes
 		}
 		most = max(most, of.Bytes)

@@ -84,7 +84,8 @@ const heldFor = 100 * time.Millisecond
 
 func measureHeld(space *keyspace.Space) heldMemory {
 	m, h := heldMemory{measured: time.Now()}, engine.ReadHeap()
-	if m.rss, m.resident = residentMemory(); m.rss == 0 {
+	m.rss, m.resident = residentMemory()
+	if m.rss == 0 {
 		m.resident = space.MappedMemory() + h.Held
 		m.rss = m.resident
 	}

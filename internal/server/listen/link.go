@@ -143,7 +143,8 @@ func (ls *Links) Put(l *Link) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l.used = time.Now()
-	if ls.idle = append(ls.idle, l); ls.Most != 0 && len(ls.idle) > ls.Most {
+	ls.idle = append(ls.idle, l)
+	if ls.Most != 0 && len(ls.idle) > ls.Most {
 		ls.idle[0].Close()
 		ls.idle = slices.Delete(ls.idle, 0, 1)
 	}

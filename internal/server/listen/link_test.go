@@ -115,10 +115,12 @@ func TestLinks(t *testing.T) {
 	for !time.Now().After(old) { // the clock may be coarse
 	}
 	last := put("b")
-	if all.CloseUnused(old); closed(last) || all.Count() != 1 {
+	all.CloseUnused(old)
+	if closed(last) || all.Count() != 1 {
 		t.Errorf("%d links are left instead of the last", all.Count())
 	}
-	if all.CloseUnused(time.Now()); !closed(last) || all.Count() != 0 {
+	all.CloseUnused(time.Now())
+	if !closed(last) || all.Count() != 0 {
 		t.Error("a link outlives its time")
 	}
 }

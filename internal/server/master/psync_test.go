@@ -113,7 +113,8 @@ func TestPSYNC(t *testing.T) {
 		id   string
 		from int
 	}{{strings.Repeat("0", 40), had + 1}, {id, had + 1000}, {id, 0}} {
-		if _, reply = follow(ts, ask.id, ask.from); reply[0] != "FULLRESYNC" {
+		_, reply = follow(ts, ask.id, ask.from)
+		if reply[0] != "FULLRESYNC" {
 			t.Errorf("PSYNC %s %d: %q", ask.id, ask.from, reply)
 		}
 	}
@@ -159,7 +160,8 @@ func TestSlowReplicaIsDropped(t *testing.T) {
 	online(ts, c)
 	value := strings.Repeat("x", 100<<10)
 	for i := 0; c.InfoField("connected_slaves") == "1"; i++ {
-		if c.Do("SET", "k", value); i == 1000 {
+		c.Do("SET", "k", value)
+		if i == 1000 {
 			t.Fatal("it is 100 MB behind and still there")
 		}
 	}

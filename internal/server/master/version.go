@@ -65,7 +65,8 @@ func (r *Replica) noteValkey(version string) bool {
 	major, _ := strconv.Atoi(parts[0])
 	r.slotOrders = major >= 8
 	if r.reads == 0 {
-		if r.reads = 11; major >= 9 {
+		r.reads = 11
+		if major >= 9 {
 			r.reads = rdb.VersionValkey
 		}
 	}

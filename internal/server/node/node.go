@@ -114,7 +114,8 @@ func (n *node) run() int {
 		n.log.Warningf("%v", err)
 		return 1
 	}
-	if n.open = n.srv.Users.Default().Open(); n.sentinel != nil {
+	n.open = n.srv.Users.Default().Open()
+	if n.sentinel != nil {
 		n.sentinel.Serve(n.srv)
 	}
 	n.startCfg = *n.cfg

@@ -99,7 +99,8 @@ func (p *Persistence) findSet() (foreign bool, err error) {
 		}
 		a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
 	}
-	if foreign = !a.Own && (a.Set.Exists() || a.Set.Strays()); foreign {
+	foreign = !a.Own && (a.Set.Exists() || a.Set.Strays())
+	if foreign {
 		a.Set.Stage(p.keptLog())
 	}
 	a.Own = true

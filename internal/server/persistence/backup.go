@@ -101,7 +101,8 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 		}
 		b, refusal := p.makeBackupFiles(files, options)
 		close(made)
-		if b.backupState = before; !waits {
+		b.backupState = before
+		if !waits {
 			b.backupState = backupState{phase: backupFailed, reason: refusal}
 		}
 		p.conclude(answer, func(w *resp.Writer) { p.endStart(w, made, b, refusal) })
@@ -110,7 +111,8 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 
 // makeBackupFiles begins an empty append-only file in the directory of backups, or says why it can't.
 func (p *Persistence) makeBackupFiles(files aof.Options, options aof.LogOptions) (b backup, refusal string) {
-	if refusal = p.prepareBackupDir(files); refusal != "" {
+	refusal = p.prepareBackupDir(files)
+	if refusal != "" {
 		return b, refusal
 	}
 	var err error

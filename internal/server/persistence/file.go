@@ -52,7 +52,8 @@ func (r *File) Write(b []byte) error {
 	if _, err := r.f.Write(b); err != nil {
 		return r.writeError("rdbSaveRio", err)
 	}
-	if r.written += int64(len(b)); r.inPieces && r.written >= syncStep {
+	r.written += int64(len(b))
+	if r.inPieces && r.written >= syncStep {
 		r.written = 0
 		if err := r.f.Sync(); err != nil {
 			return r.writeError("rdbSaveRio", err)

@@ -206,7 +206,8 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 			case ft.DictionariesType:
 				definitions, err = ft.ReadDictionaries(m.Next)
 			}
-			if restore(definitions...); err != nil {
+			restore(definitions...)
+			if err != nil {
 				p.Log.Warningf("Can't read all definitions of search indexes: %v", err)
 			}
 		},

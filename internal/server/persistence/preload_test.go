@@ -189,7 +189,8 @@ func TestPreloadCutShort(t *testing.T) {
 					done = ts.LoadData() == nil && disk.Ops() < before+step
 					end(disk)
 					got := servertest.StartLogged(t, disk).Dial().Line("get a").Str
-					if found[got]++; got != "1" && got != "2" {
+					found[got]++
+					if got != "1" && got != "2" {
 						t.Errorf("a is %s", got)
 					}
 				})

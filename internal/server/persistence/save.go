@@ -127,7 +127,8 @@ func (p *Persistence) FileInfo() rdb.Info {
 	info.Server, info.Version = p.Cfg.Identity()
 	if p.IsReplica() {
 		var at Place
-		if at, info.Repl = p.Place(); info.Repl {
+		at, info.Repl = p.Place()
+		if info.Repl {
 			info.ReplID, info.ReplOffset, info.ReplDB = at.ID, at.Offset, at.DB
 		}
 	} else if p.Changes.On {
@@ -175,7 +176,8 @@ func (p *Persistence) saved(dirty int64, at time.Time) {
 // noteFailure notes whether the last snapshot has failed; the gate must be closed.
 func (p *Persistence) noteFailure(failed bool) {
 	p.failed = failed
-	if p.failures++; !failed {
+	p.failures++
+	if !failed {
 		p.failures = 0
 	}
 	p.Conditions.Set(engine.IsUnsaved, failed)

@@ -151,7 +151,8 @@ func (c *Log) choose(f *Follower, r *keyspace.Record) []byte {
 		}
 		out = append(out, command...)
 	}
-	if c.selected = out; cap(out) > recordKeep {
+	c.selected = out
+	if cap(out) > recordKeep {
 		c.selected = nil
 	}
 	if !some {
@@ -198,7 +199,8 @@ func (c *Log) setHook() {
 
 // Hook has replicas get changes exactly while they can follow; the gate must be closed.
 func (c *Log) Hook() {
-	if c.On = c.Own && c.Stream.State().Active; c.On {
+	c.On = c.Own && c.Stream.State().Active
+	if c.On {
 		c.Follow(&c.Replicas, c.Stream)
 	} else {
 		c.Follow(&c.Replicas, nil)

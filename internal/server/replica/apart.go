@@ -79,7 +79,8 @@ func (u *Upstream) readAhead(first, second *follower, how replication.Apart, fro
 	a := &streamAhead{first: first, second: second, how: how, began: make(chan struct{}), ended: make(chan struct{})}
 	a.Conn = first.conn
 	u.w.Enter()
-	if a.limit = u.Cfg.ReplicaFullSyncBufferLimit; a.limit == 0 {
+	a.limit = u.Cfg.ReplicaFullSyncBufferLimit
+	if a.limit == 0 {
 		a.limit = int64(u.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
 	}
 	u.w.Leave()

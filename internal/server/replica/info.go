@@ -27,7 +27,8 @@ func (r *linkRecord) note(from, to replication.LinkState) {
 		r.attempts++
 		r.all++
 	case replication.LinkConnected:
-		if r.upSince = now; r.downSince != 0 {
+		r.upSince = now
+		if r.downSince != 0 {
 			r.downSecs += now - r.downSince
 			r.downSince = 0
 		}

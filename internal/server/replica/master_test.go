@@ -249,7 +249,8 @@ func TestBrokenStream(t *testing.T) {
 	for _, text := range []string{"SET inline 1\r\n", "*x\r\n", "*1\r\n$-5\r\n", "*2\r\n!\r\n", strings.Repeat("x", 100_000)} {
 		_, m, l := link(t, 2)
 		l.write(text)
-		if l = m.accept(); l.psync != "? -1" {
+		l = m.accept()
+		if l.psync != "? -1" {
 			t.Errorf("after %.20q the replica asks for %s", text, l.psync)
 		}
 	}

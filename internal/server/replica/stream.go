@@ -162,7 +162,8 @@ func (m *masterStream) Applied(in []byte, n int) {
 		return
 	case len(m.block) != 0:
 		changes.AppendStream(m.block)
-		if m.block = m.block[:0]; cap(m.block) > engine.MessageKeep {
+		m.block = m.block[:0]
+		if cap(m.block) > engine.MessageKeep {
 			m.block = nil
 		}
 	}

@@ -61,7 +61,8 @@ func (g *Scripting) Run(s *engine.Session, c *command.Ctx, row *cmdtable.Row) (d
 	a.s, a.row = s, row
 	c.Args = a.copy(c.Args)
 	mark := len(c.Buf)
-	if done, _ = a.next(); done {
+	done, _ = a.next()
+	if done {
 		a.forget()
 		return true
 	}

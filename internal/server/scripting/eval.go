@@ -185,7 +185,8 @@ func (r *scriptRun) eval(s *engine.Session, c *command.Ctx, debugger *script.Deb
 	}
 	var code *script.Script
 	if byHash {
-		if code = r.interpreter.Find(c.Args[1]); code == nil {
+		code = r.interpreter.Find(c.Args[1])
+		if code == nil {
 			c.Error(errNoScript)
 			return
 		}

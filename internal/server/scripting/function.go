@@ -155,7 +155,8 @@ func (g *Scripting) functionList(c *command.Ctx) {
 		case !withCode && c.Is(i, "withcode"):
 			withCode = true
 		case pattern == nil && c.Is(i, "libraryname"):
-			if i++; i == len(c.Args) {
+			i++
+			if i == len(c.Args) {
 				c.Error("ERR library name argument was not given")
 				return
 			}

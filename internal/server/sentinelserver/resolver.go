@@ -54,7 +54,8 @@ func (r *resolver) begin(host string) (l *lookup, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l = r.known[host]
-	if isNew = l == nil; isNew {
+	isNew = l == nil
+	if isNew {
 		l = &lookup{answered: make(chan struct{})}
 		if r.known == nil || len(r.known) == maxNames {
 			r.known = map[string]*lookup{}

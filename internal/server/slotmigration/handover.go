@@ -85,7 +85,8 @@ func (h *Handover) alone(f func(w *keyspace.Worker)) error {
 		err := h.Look(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
-			if done = !h.Conditions.Any(engine.IsBusy); done {
+			done = !h.Conditions.Any(engine.IsBusy)
+			if done {
 				w.Now = h.Space.Now().UnixMilli()
 				f(w)
 			}

@@ -58,7 +58,8 @@ func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error
 		source = cfg.BindSourceAddr
 		encrypted, patience = cfg.TlsReplication, time.Duration(cfg.ReplTimeout)*time.Second
 		if cfg.Masterauth != "" {
-			if login = []string{"AUTH", cfg.Masterauth}; cfg.Masteruser != "" {
+			login = []string{"AUTH", cfg.Masterauth}
+			if cfg.Masteruser != "" {
 				login = []string{"AUTH", cfg.Masteruser, cfg.Masterauth}
 			}
 		}

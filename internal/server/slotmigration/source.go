@@ -65,7 +65,8 @@ func (h *Handover) start(t *task, answer func(reply []byte)) {
 func (h *Handover) next() *job {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.jobs = slices.Delete(h.jobs, 0, 1); len(h.jobs) == 0 {
+	h.jobs = slices.Delete(h.jobs, 0, 1)
+	if len(h.jobs) == 0 {
 		return nil
 	}
 	return h.jobs[0]
@@ -259,7 +260,8 @@ func (j *job) copySlot(slot int) error {
 				j.stream.beginSlot(slot)
 				begun = true
 			}
-			if done = j.snapshot.Step(w, copyStep); done {
+			done = j.snapshot.Step(w, copyStep)
+			if done {
 				j.stream.endSlot()
 			}
 		})
@@ -303,7 +305,8 @@ func (j *job) look(f func(w *keyspace.Worker)) error {
 	}
 	follows := false
 	err := j.h.Look(func(w *keyspace.Worker) {
-		if follows = j.h.IsReplica(); !follows {
+		follows = j.h.IsReplica()
+		if !follows {
 			w.Now = j.h.Space.Now().UnixMilli()
 			f(w)
 		}
@@ -330,7 +333,8 @@ func (j *job) send() (bytes int64, err error) {
 	}
 	text = resp.AppendCommand(text, "PING")
 	j.unanswered++
-	if j.spare = text; cap(text) > maxWrite { // there was a large value
+	j.spare = text
+	if cap(text) > maxWrite { // there was a large value
 		j.spare = nil
 	}
 	for part := range slices.Chunk(text, maxWrite) {

@@ -81,7 +81,8 @@ func (h *Handover) emptySlot(slot int) bool {
 			follows, still := false, false
 			err := h.Look(func(w *keyspace.Worker) {
 				follows, still = h.IsReplica(), h.Pause.Kind != engine.NotPaused
-				if more = !follows && h.Slots.Owner[slot] != h.Slots.Self; more && !still {
+				more = !follows && h.Slots.Owner[slot] != h.Slots.Self
+				if more && !still {
 					w.Now = h.Space.Now().UnixMilli()
 					before := w.Dirty
 					place, more = h.Space.DB(i).EmptySlotStep(w, slot, place, sweepStep)

@@ -140,7 +140,8 @@ func (h *Handover) forgetOld() {
 	defer h.mu.Unlock()
 	for i := len(h.tasks) - 1; i >= 0; i-- {
 		if h.tasks[i].over() {
-			if over++; over > most {
+			over++
+			if over > most {
 				h.tasks = slices.Delete(h.tasks, i, i+1)
 			}
 		}

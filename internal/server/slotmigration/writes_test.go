@@ -162,7 +162,8 @@ func TestEveryWriteMigrates(t *testing.T) {
 			for i, e := range examples {
 				before := source.describe(e.keys)
 				source.must(e.command, words)
-				if want[i] = source.describe(e.keys); want[i] == before {
+				want[i] = source.describe(e.keys)
+				if want[i] == before {
 					t.Errorf("%s changes nothing", e.command)
 				}
 			}

@@ -66,7 +66,8 @@ func (ps *prefixSet) remove(name string, t *tracker) {
 	}
 	delete(ps.byName, name)
 	at, _ := slices.BinarySearchFunc(ps.lengths, len(name), byLength)
-	if ps.lengths[at].prefixes--; ps.lengths[at].prefixes == 0 {
+	ps.lengths[at].prefixes--
+	if ps.lengths[at].prefixes == 0 {
 		ps.lengths = slices.Delete(ps.lengths, at, at+1)
 	}
 	ps.Count.Add(-1)

@@ -541,7 +541,8 @@ func (k *Tracking) writeNote(s *engine.Session, n *note) {
 		return
 	}
 	s.Push(b)
-	if tl.message = b; cap(b) > engine.MessageKeep {
+	tl.message = b
+	if cap(b) > engine.MessageKeep {
 		tl.message = nil
 	}
 }

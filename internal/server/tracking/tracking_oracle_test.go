@@ -148,7 +148,8 @@ func (c *wireClient) play(t *testing.T, lines []string, word string) {
 	}
 	for {
 		line, err := c.in.ReadString('\n')
-		if c.got.WriteString(line); err != nil {
+		c.got.WriteString(line)
+		if err != nil {
 			c.gone = true
 			return
 		}

@@ -154,7 +154,8 @@ func staleCaches(t *testing.T, ts *servertest.Server, modes []string) {
 	}
 	w.Do("FLUSHALL")
 	for i, c := range caches {
-		if c.Do("PING"); len(c.cache) != 0 {
+		c.Do("PING")
+		if len(c.cache) != 0 {
 			t.Errorf("cache %d after FLUSHALL: %q", i, c.cache)
 		}
 	}
@@ -229,7 +230,8 @@ func TestTrackingTableLimit(t *testing.T) {
 		}
 		w.Do("CONFIG", "SET", "tracking-table-max-keys", "7") // more than the effort of one turn: the cron goes on
 		w.AwaitField("tracking_total_keys", "7")
-		if c.Do("PING"); len(c.cache) != 7 {
+		c.Do("PING")
+		if len(c.cache) != 7 {
 			t.Errorf("%d keys in the cache, want 7", len(c.cache))
 		}
 	}

@@ -73,7 +73,8 @@ func (l *Loan) Return() {
 	a := l.a
 	if l.readers.Add(-1) == 0 {
 		delete(a.lent, l.r)
-		if l.count(); l.freed.Load() {
+		l.count()
+		if l.freed.Load() {
 			a.Free(l.r)
 		}
 	}

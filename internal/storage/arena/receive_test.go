@@ -41,7 +41,8 @@ func TestReceive(t *testing.T) {
 	}
 	a.Free(part)
 	a.Free(again)
-	if l.Return(); a.Receives(taken) || a.Used() != int64(a.Size(taken)) {
+	l.Return()
+	if a.Receives(taken) || a.Used() != int64(a.Size(taken)) {
 		t.Errorf("%d bytes are used by a block of %d", a.Used(), a.Size(taken))
 	}
 	a.Free(taken)

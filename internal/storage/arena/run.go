@@ -261,7 +261,8 @@ func (a *Arena) Check() error {
 	if binned != a.binned {
 		return fmt.Errorf("%d units are free, counted are %d", binned, a.binned)
 	}
-	if used += a.asideBytes(); used != a.used {
+	used += a.asideBytes()
+	if used != a.used {
 		return fmt.Errorf("used is %d, the blocks add up to %d", a.used, used)
 	}
 	return nil

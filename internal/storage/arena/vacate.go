@@ -41,7 +41,8 @@ func (a *Arena) Vacate() {
 		}
 		slices.SortFunc(slabs, func(x, y uint32) int { return cmp.Compare(a.units[x].live, a.units[y].live) })
 		for _, ui := range slabs {
-			if room -= blocks; room < 0 { // without its own free blocks, and without the ones that its blocks move to
+			room -= blocks
+			if room < 0 { // without its own free blocks, and without the ones that its blocks move to
 				if u := &a.units[ui]; u.idle() < max(1, blocks/8) {
 					break
 				}

@@ -161,7 +161,8 @@ func runs(b []byte) iter.Seq2[int, run] {
 func eachRun(b []byte, f func(first int, r run)) error {
 	end := 0
 	for first, r := range runs(b) {
-		if end = first + r.n; end > registers {
+		end = first + r.n
+		if end > registers {
 			return ErrCorrupt
 		}
 		f(first, r)

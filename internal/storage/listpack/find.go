@@ -54,7 +54,8 @@ func findShort(b []byte, pos int, val []byte, gap int) int {
 			}
 			next = pos + longEntrySize(b, pos)
 		}
-		if pos = skipMany(b, next, gap); pos == End {
+		pos = skipMany(b, next, gap)
+		if pos == End {
 			return End
 		}
 	}
@@ -66,7 +67,8 @@ func findString(b []byte, pos int, val []byte, gap int) int {
 		if str, _, isInt := Get(b, pos); !isInt && string(str) == string(val) {
 			return pos
 		}
-		if pos = skipMany(b, pos, gap+1); pos == End {
+		pos = skipMany(b, pos, gap+1)
+		if pos == End {
 			return End
 		}
 	}
@@ -96,7 +98,8 @@ func findInt(b []byte, pos int, n int64, val []byte, gap int) int {
 			}
 			next = skip(b, pos)
 		}
-		if pos = skipMany(b, next, gap); pos == End {
+		pos = skipMany(b, next, gap)
+		if pos == End {
 			return End
 		}
 	}

@@ -58,7 +58,8 @@ func read(t *testing.T, b []byte) (vals []string, positions []int) {
 	}
 	i := len(vals)
 	for pos := Last(b); pos != End; pos = Prev(b, pos) {
-		if i--; i < 0 || pos != positions[i] {
+		i--
+		if i < 0 || pos != positions[i] {
 			t.Fatalf("backwards, element %d is at %d; forwards: %v", i, pos, positions)
 		}
 	}

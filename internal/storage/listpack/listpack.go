@@ -79,7 +79,8 @@ func Seek(b []byte, index int) int {
 		if index < 0 || index >= n {
 			return End
 		}
-		if forward = index <= n/2; !forward {
+		forward = index <= n/2
+		if !forward {
 			index -= n
 		}
 	}

@@ -234,7 +234,8 @@ func isHash(b []byte) bool {
 	seen := map[string]bool{}
 	for pos := First(b); pos != End; pos = Next(b, pos) {
 		field := string(GetBytes(b, pos, nil))
-		if pos = Next(b, pos); seen[field] || pos == End {
+		pos = Next(b, pos)
+		if seen[field] || pos == End {
 			return false
 		}
 		seen[field] = true

@@ -100,7 +100,8 @@ func (it *Iterator) Next() bool {
 		it.Fields, it.names = int(n), pos
 		elements = 2 * it.Fields
 	}
-	if it.values = pos; !it.back {
+	it.values = pos
+	if !it.back {
 		it.next = skip(b, pos, elements+1)
 	}
 	return true

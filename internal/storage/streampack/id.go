@@ -28,7 +28,8 @@ func (id ID) Less(other ID) bool { return id.Compare(other) < 0 }
 
 // Next is the ID that follows; ok is false behind MaxID, which the first one follows.
 func (id ID) Next() (next ID, ok bool) {
-	if id.Seq++; id.Seq == 0 {
+	id.Seq++
+	if id.Seq == 0 {
 		id.Ms++
 	}
 	return id, id != ID{}

@@ -63,7 +63,8 @@ func sameFields(b []byte, pairs [][]byte) bool {
 		return false
 	}
 	for i := 0; i < len(pairs); i += 2 {
-		if pos = listpack.Next(b, pos); !listpack.Compare(b, pos, pairs[i]) {
+		pos = listpack.Next(b, pos)
+		if !listpack.Compare(b, pos, pairs[i]) {
 			return false
 		}
 	}
@@ -150,7 +151,8 @@ func Valid(b []byte) bool {
 		r.int()
 		fields, others := head, int64(3)
 		if flags&flagSameFields == 0 {
-			if fields = r.int(); fields < 0 {
+			fields = r.int()
+			if fields < 0 {
 				return false
 			}
 			r.skip(fields)

@@ -60,7 +60,8 @@ func TestPackIsItsEntries(t *testing.T) {
 				if len(model) == 0 {
 					b = New(nil, argv)
 				} else {
-					if id.Seq += rapid.Uint64Range(1, 5).Draw(t, "more"); op == 0 {
+					id.Seq += rapid.Uint64Range(1, 5).Draw(t, "more")
+					if op == 0 {
 						id = ID{id.Ms + rapid.Uint64Range(1, 1<<40).Draw(t, "later"), 0}
 					}
 					b = Append(b, master, id, argv)
@@ -77,7 +78,8 @@ func TestPackIsItsEntries(t *testing.T) {
 				}
 				if !model[i].deleted {
 					room := len(b) + DeleteRoom
-					if b = Delete(b, &it.Entry); len(b) > room {
+					b = Delete(b, &it.Entry)
+					if len(b) > room {
 						t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), room)
 					}
 					model[i].deleted = true
@@ -91,7 +93,8 @@ func TestPackIsItsEntries(t *testing.T) {
 						want++
 					}
 				}
-				if b, n = Trim(b, master, limit, before, nil); n != want {
+				b, n = Trim(b, master, limit, before, nil)
+				if n != want {
 					t.Fatalf("%d entries were trimmed, want %d", n, want)
 				}
 			}
@@ -103,7 +106,8 @@ func TestPackIsItsEntries(t *testing.T) {
 			t.Fatalf("got %v, want %v", got, model)
 		}
 		got := read(b, master, true)
-		if slices.Reverse(got); fmt.Sprint(got) != fmt.Sprint(model) {
+		slices.Reverse(got)
+		if fmt.Sprint(got) != fmt.Sprint(model) {
 			t.Fatalf("backwards: got %v, want %v", got, model)
 		}
 		live, deleted := Counts(b)
@@ -165,7 +169,8 @@ func FuzzValid(f *testing.F) {
 			return
 		}
 		all, back := read(b, ID{}, false), read(b, ID{}, true)
-		if slices.Reverse(back); fmt.Sprint(all) != fmt.Sprint(back) {
+		slices.Reverse(back)
+		if fmt.Sprint(all) != fmt.Sprint(back) {
 			t.Fatalf("%v, backwards %v", all, back)
 		}
 		b, n := Trim(b, ID{}, math.MaxInt64, MaxID, nil)

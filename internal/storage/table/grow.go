@@ -128,7 +128,8 @@ func (t *Table) Cut(a *arena.Arena, dst []arena.Ref) []arena.Ref {
 	for len(dst) < first+cutEntries && t.count > 0 {
 		had := len(dst)
 		dst = appendChain(a, t.bucket(a, t.size-1), dst)
-		if t.count -= uint32(len(dst) - had); t.count > 0 {
+		t.count -= uint32(len(dst) - had)
+		if t.count > 0 {
 			t.dropLast(a)
 		} else {
 			t.Clear(a)

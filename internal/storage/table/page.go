@@ -43,7 +43,8 @@ func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []aren
 	i, mask := t.stretch(p.Cursor)
 	dst = appendChain(a, t.bucket(a, i), dst)
 	if i != uint32(p.Cursor) || len(dst) > p.Room {
-		if dst = p.cut(a, hash, dst); p.Full {
+		dst = p.cut(a, hash, dst)
+		if p.Full {
 			return dst
 		}
 	}

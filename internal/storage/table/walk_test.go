@@ -25,7 +25,8 @@ func TestWalkGuarantee(t *testing.T) {
 		var batch []arena.Ref
 		cursor, steps := uint64(0), 0
 		for first := true; first || cursor != 0; first = false {
-			if steps++; steps > 100_000 {
+			steps++
+			if steps > 100_000 {
 				t.Fatal("the walk does not end")
 			}
 			batch, cursor = m.tab.Walk(m.a, cursor, batch[:0])
@@ -75,7 +76,8 @@ func TestWalkAtRest(t *testing.T) {
 		}
 		cursor = rng.Uint64()
 		for steps := 0; cursor != 0; steps++ {
-			if _, cursor = m.tab.Walk(m.a, cursor, nil); steps > m.tab.Buckets() {
+			_, cursor = m.tab.Walk(m.a, cursor, nil)
+			if steps > m.tab.Buckets() {
 				t.Fatalf("%d entries: a walk from a strange cursor does not end", r)
 			}
 		}
@@ -110,7 +112,8 @@ func TestPageGuarantee(t *testing.T) {
 				}
 				met[r] = true
 			}
-			if more = p.More(); p.Full {
+			more = p.More()
+			if p.Full {
 				more, p.Full, p.Room = true, false, 1+rng.IntN(50)
 			}
 			if rng.IntN(4) > 0 {

@@ -220,7 +220,8 @@ func (t *Tree) cut(a *arena.Arena, r arena.Ref, h, from, to int, hint Hint, drop
 		case hi-lo == int(e.items):
 			t.freeBelow(a, e.child, h-1, drop)
 			weight += e.weight
-			if gone++; gone == 1 {
+			gone++
+			if gone == 1 {
 				first = i
 			}
 		default:

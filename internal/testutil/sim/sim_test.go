@@ -82,7 +82,8 @@ func TestClocksAndTimers(t *testing.T) {
 	n.Crash()
 	ticks := len(at)
 	w.Run(time.Minute)
-	if n.Start(); len(at) != ticks || !n.Up() {
+	n.Start()
+	if len(at) != ticks || !n.Up() {
 		t.Errorf("ticked %d times after its end", len(at)-ticks)
 	}
 }

@@ -324,7 +324,8 @@ func (b *bench) jobs() ([]job, error) {
 
 // warnOnce prints a warning unless it was printed before: each turn of the loop finds it again.
 func (b *bench) warnOnce(text string) {
-	if text = "WARNING: " + text; !slices.Contains(b.opt.warnings, text) {
+	text = "WARNING: " + text
+	if !slices.Contains(b.opt.warnings, text) {
 		b.opt.warnings = append(b.opt.warnings, text)
 		fmt.Fprintln(b.err, text)
 	}

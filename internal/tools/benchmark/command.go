@@ -37,7 +37,8 @@ type number struct {
 func nextNumber(b []byte, from int, met *[len(placeholders)]bool) (n number) {
 	for n.at = from; ; n.at++ {
 		i := bytes.Index(b[n.at:], []byte("__rand_"))
-		if n.at += i; i < 0 || n.at+len(randInt) > len(b) {
+		n.at += i
+		if i < 0 || n.at+len(randInt) > len(b) {
 			return number{at: -1}
 		}
 		if which := slices.Index(placeholders[:], string(b[n.at:n.at+len(randInt)])); which >= 0 {
@@ -254,7 +255,8 @@ func (f *feeder) pick(r *rand.Rand) int {
 	}
 	at := r.IntN(f.total)
 	for k := range f.mix {
-		if at -= f.mix[k].weight; at < 0 {
+		at -= f.mix[k].weight
+		if at < 0 {
 			return k
 		}
 	}

@@ -261,7 +261,8 @@ func TestSpans(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if finished = r.finished; o.rate != 0 && finished > length.Milliseconds() {
+				finished = r.finished
+				if o.rate != 0 && finished > length.Milliseconds() {
 					t.Errorf("%s: %d requests in %v", flags, finished, r.elapsed)
 				}
 			}

@@ -93,7 +93,8 @@ func linearRows(bars []hdr.Bar, total int64) []row {
 			return r.list
 		}
 		for i < 0 || bars[i].From < from {
-			if i++; i == len(bars) {
+			i++
+			if i == len(bars) {
 				return r.list
 			}
 			count += bars[i].Count

@@ -14,7 +14,8 @@ func TestPutKey(t *testing.T) {
 		want string
 	}{{0, "000000000000"}, {42, "000000000042"}, {999999999999, "999999999999"}, {1_000_000_000_007, "000000000007"}} {
 		b := []byte("xxxxxxxxxxxx!")
-		if putKey(b, c.key); string(b) != c.want+"!" {
+		putKey(b, c.key)
+		if string(b) != c.want+"!" {
 			t.Errorf("%d: %s", c.key, b)
 		}
 	}

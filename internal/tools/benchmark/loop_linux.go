@@ -398,7 +398,8 @@ func (c *conn) take(b []byte) error {
 		return errSurplus
 	}
 	c.skip = max(0, c.skip-n)
-	if c.pending -= n; c.pending > 0 || n == 0 {
+	c.pending -= n
+	if c.pending > 0 || n == 0 {
 		return nil
 	}
 	c.loop.record(c.latency, l.now(), c.feeder.kinds)

@@ -28,7 +28,8 @@ func (r *replies) feed(b []byte) (n int, err error) {
 		if r.skip > 0 {
 			k := min(r.skip, int64(len(b)))
 			b = b[k:]
-			if r.skip -= k; r.skip == 0 {
+			r.skip -= k
+			if r.skip == 0 {
 				n += r.value()
 			}
 			continue

@@ -51,7 +51,8 @@ func (c *CLI) hotKeysMode() error {
 			return err
 		}
 		for i := range keys {
-			if sampled++; sampled%1_000_000 == 0 {
+			sampled++
+			if sampled%1_000_000 == 0 {
 				fmt.Fprintf(c.out, "[%05.2f%%] Sampled %d keys so far\n", percent, sampled)
 			}
 			key := string(words.AppendQuoted(nil, keys[i].Str))

@@ -162,7 +162,8 @@ func (e *lineEditor) watch() (typed <-chan struct{}, leave func()) {
 func (e *lineEditor) Read(p []byte) (int, error) {
 	for {
 		var key string
-		if key, e.typed = cutKey(e.typed); key == "" {
+		key, e.typed = cutKey(e.typed)
+		if key == "" {
 			a := e.arriving()
 			<-a.done
 			e.arrival = nil
@@ -177,7 +178,8 @@ func (e *lineEditor) Read(p []byte) (int, error) {
 			}
 			continue
 		}
-		if key = e.translate(key); key != "" {
+		key = e.translate(key)
+		if key != "" {
 			return copy(p, key+string(rune(keySettled))), nil
 		}
 	}
@@ -369,7 +371,8 @@ func (e *lineEditor) Write(p []byte) (int, error) {
 		all = append(all, "\x1b[K"...)
 	}
 	all = append(all, e.plain(spaces.Replace(string(p)))...)
-	if e.hinted = e.hint != ""; e.hinted {
+	e.hinted = e.hint != ""
+	if e.hinted {
 		all = fmt.Appendf(all, "\x1b7%s\x1b8", paint("90", e.hint))
 	}
 	e.hint = ""

@@ -37,7 +37,8 @@ func (c *CLI) withStdin(args []string) ([]string, error) {
 	case c.opt.StdinLast:
 		args = append(args, "")
 	case c.opt.HasTag:
-		if at = slices.Index(args, c.opt.StdinTag); at < 0 {
+		at = slices.Index(args, c.opt.StdinTag)
+		if at < 0 {
 			return nil, fail("Using -X option but stdin tag not match.\n")
 		}
 	default:

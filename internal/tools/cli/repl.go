@@ -62,7 +62,8 @@ func (c *CLI) repl() error {
 		case err != nil:
 			return fail("Reading from standard input: %s\n", errText(err))
 		}
-		if line = c.continued(editor, line); line != "" {
+		line = c.continued(editor, line)
+		if line != "" {
 			if err := c.runLine(editor, line); err != nil && !errors.Is(err, errLost) {
 				return err
 			}

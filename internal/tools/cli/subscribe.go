@@ -36,7 +36,8 @@ func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 				c.pubsub = true
 				c.refreshPrompt()
 			}
-			if confirmations--; confirmations > 0 {
+			confirmations--
+			if confirmations > 0 {
 				continue
 			}
 		case shell.IsMessage(c.last) || c.last.Type == resp.TypePush:

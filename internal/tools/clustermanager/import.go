@@ -79,7 +79,8 @@ func (m *Manager) importFrom(source *plan.Node) error {
 			m.say(plan.Success, "OK\n")
 		}
 		m.Out.Flush()
-		if cursor = page.Elems[0].Str; cursor == "0" {
+		cursor = page.Elems[0].Str
+		if cursor == "0" {
 			return nil
 		}
 	}

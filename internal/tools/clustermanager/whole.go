@@ -95,7 +95,8 @@ func (m *Manager) together(steps []plan.Step) (slots plan.Slots, keys []int, err
 				count = h.Keys
 			}
 		}
-		if sum += count; sum > wholeKeys && len(keys) > 0 {
+		sum += count
+		if sum > wholeKeys && len(keys) > 0 {
 			break
 		}
 		slots.Add(slot)

@@ -36,7 +36,8 @@ func (a *attempts) begin(from netip.Prefix, now time.Time) (wait time.Duration) 
 		free = now
 	}
 	free = free.Add(attemptEvery)
-	if wait = free.Sub(now) - attemptsMax*attemptEvery; wait > 0 {
+	wait = free.Sub(now) - attemptsMax*attemptEvery
+	if wait > 0 {
 		return wait
 	}
 	if !known && len(a.free) >= addressesMax {
@@ -61,7 +62,8 @@ func (a *attempts) forget() {
 	var first netip.Prefix
 	looked := 0
 	for from, free := range a.free {
-		if looked++; looked > samples {
+		looked++
+		if looked > samples {
 			break
 		}
 		if !first.IsValid() || free.Before(a.free[first]) {

@@ -56,7 +56,8 @@ func (v *session) runIfAt(ctx context.Context, at redirection, db int, cond *con
 			return appendTyped(nil, "unsure", now[i].Str), to, nil
 		}
 		if cond.Key != nil {
-			if to = redirected(now[0], cmp.Or(at.host, v.server.Hosts[0])); to.host != "" {
+			to = redirected(now[0], cmp.Or(at.host, v.server.Hosts[0]))
+			if to.host != "" {
 				return nil, to, nil
 			}
 			if now[0].IsError() {

@@ -177,7 +177,8 @@ func (e *exporter) scan(key, command string, write func(key string, piece []stri
 				return err
 			}
 		}
-		if cursor = reply.Elems[0].Str; cursor == "0" {
+		cursor = reply.Elems[0].Str
+		if cursor == "0" {
 			return nil
 		}
 	}

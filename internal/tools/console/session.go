@@ -304,7 +304,8 @@ func (v *session) run(ctx context.Context, host string, db int, commands []comma
 	replies, err := converse(c, commands)
 	c.Limits.KeepBulk = 0
 	alive := stop()
-	if alive = stopEnd() && alive; !alive || err != nil || leavesTraces(commands) {
+	alive = stopEnd() && alive
+	if !alive || err != nil || leavesTraces(commands) {
 		c.Close()
 	} else {
 		v.give(host, c)

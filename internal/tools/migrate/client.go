@@ -389,7 +389,8 @@ func (c *client) run(db int, key string, args ...string) (v resp.Value, err erro
 	if err := c.do(db, u); err != nil {
 		return v, err
 	}
-	if v = u.replies[0]; v.IsError() {
+	v = u.replies[0]
+	if v.IsError() {
 		err = replyError(v.Str)
 	}
 	return v, err
@@ -444,7 +445,8 @@ func (c *client) scan(db int, pattern string, each func(keys []string) error) er
 			if err := each(keys); err != nil {
 				return err
 			}
-			if args[1] = v.Elems[0].Str; args[1] == "0" {
+			args[1] = v.Elems[0].Str
+			if args[1] == "0" {
 				break
 			}
 		}

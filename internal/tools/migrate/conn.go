@@ -89,7 +89,8 @@ func (c *conn) flush() error {
 		return err
 	}
 	_, err := c.Write(c.out)
-	if c.out = c.out[:0]; cap(c.out) > 16<<20 {
+	c.out = c.out[:0]
+	if cap(c.out) > 16<<20 {
 		c.out = nil
 	}
 	return err

@@ -102,7 +102,8 @@ func (c *copier) add(r *rdb.Record, read func(rdb.Visitor) error) error {
 		c.pass()
 		c.current.db = db
 	}
-	if c.current.keys.Add(r); c.current.keys.Bytes() >= parcelBytes || c.current.keys.Len() >= parcelKeys {
+	c.current.keys.Add(r)
+	if c.current.keys.Bytes() >= parcelBytes || c.current.keys.Len() >= parcelKeys {
 		c.pass()
 	}
 	return c.failed()

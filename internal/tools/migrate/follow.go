@@ -160,7 +160,8 @@ func (f *follower) change(row *cmdtable.Row, name string, args [][]byte) error {
 		f.swap(args)
 		return nil
 	case "xadd":
-		if args = withoutIdempotency(args); args == nil {
+		args = withoutIdempotency(args)
+		if args == nil {
 			return nil
 		}
 	}
@@ -308,7 +309,8 @@ func (f *follower) swap(args [][]byte) {
 	for i := range there {
 		from, _ := strconv.Atoi(string(args[i+1])) // the source has executed it
 		db, ok := f.scope.db(from)
-		if there[i] = db; ok {
+		there[i] = db
+		if ok {
 			wanted++
 		}
 	}

@@ -45,7 +45,8 @@ func (r *report) line(format string, args ...any) {
 func (r *report) problem(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.problems++; r.problems <= problemsShown {
+	r.problems++
+	if r.problems <= problemsShown {
 		r.line(format, args...)
 	}
 	if r.problems == problemsShown {
@@ -57,7 +58,8 @@ func (r *report) problem(format string, args ...any) {
 func (r *report) remark(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.remarks++; r.remarks <= problemsShown {
+	r.remarks++
+	if r.remarks <= problemsShown {
 		r.line(format, args...)
 	}
 }

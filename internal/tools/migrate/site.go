@@ -162,7 +162,8 @@ func (s shard) has(key []byte) bool {
 	slot := crc.Slot(key)
 	for text := range strings.SplitSeq(s.slots, " ") {
 		var first, last int
-		if fmt.Sscanf(text, "%d-%d", &first, &last); first <= slot && slot <= last {
+		fmt.Sscanf(text, "%d-%d", &first, &last)
+		if first <= slot && slot <= last {
 			return true
 		}
 	}

@@ -52,7 +52,8 @@ func (s *spool) Write(p []byte) (n int, err error) {
 		f := s.segments[len(s.segments)-1]
 		s.mu.Unlock()
 		part, err := f.WriteAt(p[:min(int64(len(p)), room)], at)
-		if n += part; err != nil {
+		n += part
+		if err != nil {
 			return n, fmt.Errorf("%w: %w", errSpool, err)
 		}
 		p = p[part:]
@@ -106,7 +107,8 @@ func (s *spool) Read(p []byte) (int, error) {
 	s.mu.Unlock()
 	n, err := f.ReadAt(p[:most], at)
 	s.mu.Lock()
-	if s.read += int64(n); n > 0 && s.read%s.segment == 0 {
+	s.read += int64(n)
+	if n > 0 && s.read%s.segment == 0 {
 		s.drop()
 	}
 	if errors.Is(err, io.EOF) && n > 0 {

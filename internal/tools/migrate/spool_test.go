@@ -47,7 +47,8 @@ func TestSpoolIdle(t *testing.T) {
 	stop := errors.New("stop")
 	calls := 0
 	s.idle = func() error {
-		if calls++; calls == 2 {
+		calls++
+		if calls == 2 {
 			return stop
 		}
 		_, err := s.Write([]byte("more"))

@@ -171,7 +171,8 @@ func TestDigest(t *testing.T) {
 			if other, ok := seen[n]; ok && other != i {
 				t.Errorf("%s of group %d is taken for one of group %d", r.Type, i, other)
 			}
-			if seen[n] = i; n != sum(group[0]) {
+			seen[n] = i
+			if n != sum(group[0]) {
 				t.Errorf("%s differs from %s", r.Type, group[0].Type)
 			}
 		}

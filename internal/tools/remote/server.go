@@ -66,7 +66,8 @@ func Parse(text string) (*Server, error) {
 	hosts, name, _ := strings.Cut(rest, "/")
 	switch scheme {
 	case "sentinel":
-		if s.Master = name; name == "" {
+		s.Master = name
+		if name == "" {
 			return nil, fmt.Errorf("%s does not name a master: sentinel://host:port/master", hosts)
 		}
 	case "redis", "rediss", "valkey", "valkeys":

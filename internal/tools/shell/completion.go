@@ -176,7 +176,8 @@ func keysLike(prefix string, ask Ask) (keys []string) {
 			}
 			keys = append(keys, name)
 		}
-		if cursor = v.Elems[0].Str; cursor == "0" || len(keys) >= keysOffered || time.Since(start) > keysPeriod {
+		cursor = v.Elems[0].Str
+		if cursor == "0" || len(keys) >= keysOffered || time.Since(start) > keysPeriod {
 			break
 		}
 	}

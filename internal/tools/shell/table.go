@@ -178,7 +178,8 @@ func shrink(widths []int, most int) bool {
 
 // clip returns as much of a text as has room, and how many places that takes.
 func clip(text string, room int) (shown string, width int) {
-	if width = uniseg.StringWidth(text); width <= room {
+	width = uniseg.StringWidth(text)
+	if width <= room {
 		return text, width
 	}
 	width = 0

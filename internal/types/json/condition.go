@@ -46,7 +46,8 @@ func conditionOf(tokens []token) condition {
 
 func testOf(tokens []token) (t test) {
 	t.terms[0] = termOf(tokens)
-	if tokens = tokens[tokens[0].size:]; len(tokens) == 0 {
+	tokens = tokens[tokens[0].size:]
+	if len(tokens) == 0 {
 		return t
 	}
 	t.operator = tokens[0].part

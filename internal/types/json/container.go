@@ -142,11 +142,13 @@ func (it *Elements) enterRun() {
 func (it *Elements) Skip(n int) {
 	for len(it.runs) > 0 {
 		in := run(it.runs).len()
-		if it.enterRun(); n < in {
+		it.enterRun()
+		if n < in {
 			break
 		}
 		it.next, it.rest = it.next+len(it.rest), nil
-		if n -= in; n == 0 {
+		n -= in
+		if n == 0 {
 			return
 		}
 	}

@@ -130,7 +130,8 @@ func (x *expressions) test() (t test, ok bool) {
 		return test{inner: left.condition}, true
 	}
 	t.terms[0] = left
-	if t.operator = x.comparison(); t.operator != 0 {
+	t.operator = x.comparison()
+	if t.operator != 0 {
 		t.terms[1], ok = x.sum()
 		ok = ok && t.terms[1].condition == nil
 	}
@@ -239,7 +240,8 @@ func (x *expressions) function(next func() (term, bool), arguments ...term) (ter
 			return term{}, false
 		}
 		arguments = append(arguments, t)
-		if more = x.symbol(","); !more && !x.symbol(")") {
+		more = x.symbol(",")
+		if !more && !x.symbol(")") {
 			return term{}, false
 		}
 	}
@@ -309,7 +311,8 @@ func (x *expressions) literal() (Value, bool) {
 			return nil, false
 		}
 		b = append(b, v...)
-		if more = x.symbol(","); !more && !x.symbol(closing) {
+		more = x.symbol(",")
+		if !more && !x.symbol(closing) {
 			return nil, false
 		}
 	}

@@ -173,7 +173,8 @@ func AppendFloat(b []byte, f float64) []byte {
 		}
 		return append(b, digits...)
 	}
-	if b = append(b, digits[0]); len(digits) > 1 {
+	b = append(b, digits[0])
+	if len(digits) > 1 {
 		b = append(append(b, '.'), digits[1:]...)
 	}
 	return strconv.AppendInt(append(b, 'e'), int64(exp), 10)

@@ -209,7 +209,8 @@ func TestSize(t *testing.T) {
 		}
 		v := parse(t, text.String())
 		ratio := float64(len(v)) / float64(text.Len())
-		if t.Logf("%s: %d bytes, %.2f of its text", name, len(v), ratio); ratio > 1.2 {
+		t.Logf("%s: %d bytes, %.2f of its text", name, len(v), ratio)
+		if ratio > 1.2 {
 			t.Errorf("%s is too large", name)
 		}
 	}

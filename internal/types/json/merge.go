@@ -14,7 +14,8 @@ func (v Value) Merge(b []byte, patch Value) []byte {
 	from, n := len(b), 0
 	b = append(b, 0, 0)
 	add := func(key []byte, old, patch Value) {
-		if b = appendText(b, key); patch == nil {
+		b = appendText(b, key)
+		if patch == nil {
 			b = append(b, old[:old.Size()]...)
 		} else {
 			b = old.Merge(b, patch)

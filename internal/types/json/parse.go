@@ -239,7 +239,8 @@ type keySet struct {
 
 // add adds a key, and says whether it was there. members is what the object has so far.
 func (s *keySet) add(key, members []byte) (twice bool) {
-	if s.n++; s.n <= fewMembers {
+	s.n++
+	if s.n <= fewMembers {
 		it := Elements{object: true, rest: members}
 		return it.find(key)
 	}
@@ -289,7 +290,8 @@ func (p *parser) number() error {
 	case !p.digit():
 		return p.failNext(badNumber)
 	case p.text[p.at] == '0':
-		if p.at++; p.digit() {
+		p.at++
+		if p.digit() {
 			return p.failNext(badNumber)
 		}
 	}
@@ -305,7 +307,8 @@ func (p *parser) number() error {
 	}
 	if p.at < len(p.text) && p.text[p.at]|0x20 == 'e' {
 		whole = false
-		if p.at++; p.at < len(p.text) && (p.text[p.at] == '+' || p.text[p.at] == '-') {
+		p.at++
+		if p.at < len(p.text) && (p.text[p.at] == '+' || p.text[p.at] == '-') {
 			p.at++
 		}
 		if err := p.digits(); err != nil {
@@ -386,7 +389,8 @@ var escapes = [256]byte{
 
 // escape reads what a backslash begins, up to the last byte.
 func (p *parser) escape() error {
-	if p.at++; p.at == len(p.text) {
+	p.at++
+	if p.at == len(p.text) {
 		return p.fail(endOfString)
 	}
 	c := p.text[p.at]
@@ -405,7 +409,8 @@ func (p *parser) escape() error {
 		return p.failNext(loneSurrogate)
 	case r >= 0xD800 && r <= 0xDBFF:
 		for _, want := range []byte(`\u`) {
-			if p.at++; p.at == len(p.text) {
+			p.at++
+			if p.at == len(p.text) {
 				return p.fail(endOfString)
 			}
 			if p.text[p.at] != want {

@@ -41,7 +41,8 @@ func ParsePath(text string) (*Path, error) {
 	}
 	p := &Path{Text: text}
 	full := text
-	if p.One = IsOne([]byte(text)); p.One {
+	p.One = IsOne([]byte(text))
+	if p.One {
 		switch {
 		case text == ".":
 			full = "$"
@@ -60,7 +61,8 @@ func ParsePath(text string) (*Path, error) {
 		if !ok {
 			return nil, err
 		}
-		if p.steps = t.steps; t.calculation != nil || !t.fromRoot {
+		p.steps = t.steps
+		if t.calculation != nil || !t.fromRoot {
 			p.One, p.calculation = false, &t
 		}
 		return p, nil
@@ -98,7 +100,8 @@ func stepsOf(tokens []token) (steps []pathStep) {
 		case indexRange:
 			s.indexes = rangeOf(inner[0].part, inner[1:])
 		case filter:
-			if s.condition = t.condition; s.condition == nil {
+			s.condition = t.condition
+			if s.condition == nil {
 				s.condition = conditionOf(inner)
 			}
 		}

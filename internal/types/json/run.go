@@ -138,7 +138,8 @@ func (it *Elements) findInRuns(key []byte) bool {
 			it.rest = nil
 		}
 		for len(it.rest) > 0 {
-			if it.Next(); string(it.Key) == string(key) {
+			it.Next()
+			if string(it.Key) == string(key) {
 				return true
 			}
 		}

@@ -20,7 +20,8 @@ func (e *Editor) move(at, others, n, in int) {
 	}
 	end, by := e.size, n-others
 	if in == 0 {
-		if e.size += by; e.size > len(e.doc) {
+		e.size += by
+		if e.size > len(e.doc) {
 			e.doc = e.Room(e.size)
 		}
 	} else {
@@ -68,7 +69,8 @@ func (e *Editor) takeRoom(from, reach, in, n int) (got int) {
 	for at := from; at < last; {
 		r := run(e.doc[at:])
 		size, end := r.size(), at+r.end()
-		if got = r.room() / 2; got >= n {
+		got = r.room() / 2
+		if got >= n {
 			e.Changing(from, end+got)
 			r.setSize(size - got)
 			copy(e.doc[from+got:end+got], e.doc[from:end])
@@ -112,7 +114,8 @@ func (e *Editor) resizeContainer(in, by, more int) (extra int) {
 	begin, size := v.content()
 	size += by
 	width, n := max(old, widthFor(size)), 0
-	if extra = header[width] - header[old]; extra > 0 {
+	extra = header[width] - header[old]
+	if extra > 0 {
 		e.move(c.at+begin, 0, extra, c.in)
 		e.moved(c.at, extra)
 	}
@@ -264,7 +267,8 @@ func (e *Editor) Done() {
 		return
 	}
 	free := max(v.free()+e.freed, 0)
-	if e.freed = 0; free > e.size/2 {
+	e.freed = 0
+	if free > e.size/2 {
 		e.splice(0, e.size, v.compact(nil), 0, 0)
 		return
 	}

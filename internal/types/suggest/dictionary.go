@@ -178,7 +178,8 @@ func (e *Editor) reach(text []byte) uint32 {
 		link, shared := node+toChild, 0 // link is where it stands which child comes next
 		for ; e.number(link) != 0; link = e.number(link) + toNext {
 			piece := e.piece(e.number(link))
-			if shared = sharedLen(piece, text); shared > 0 || bytes.Compare(piece, text) > 0 {
+			shared = sharedLen(piece, text)
+			if shared > 0 || bytes.Compare(piece, text) > 0 {
 				break
 			}
 		}

@@ -121,7 +121,8 @@ func TestAgainstAllTexts(t *testing.T) {
 			d.Add([]byte(w), scores[w], false, []byte(w))
 		} else {
 			_, has := scores[w]
-			if delete(scores, w); d.Delete([]byte(w)) != has {
+			delete(scores, w)
+			if d.Delete([]byte(w)) != has {
 				t.Fatalf("Delete(%s) is not %v", w, has)
 			}
 		}
@@ -144,7 +145,8 @@ func TestAgainstAllTexts(t *testing.T) {
 		for _, found := range d.Find([]byte(typed), 10, fuzzy) {
 			got = append(got, found.Score)
 		}
-		if want = want[:min(10, len(want))]; !slices.Equal(got, want) {
+		want = want[:min(10, len(want))]
+		if !slices.Equal(got, want) {
 			t.Fatalf("%s, fuzzy %v: scores %v, want %v", typed, fuzzy, got, want)
 		}
 	}

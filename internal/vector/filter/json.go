@@ -98,7 +98,8 @@ func (c *cursor) skipNested(opens, closes byte) bool {
 		case closes:
 			depth--
 		}
-		if c.rest = c.rest[1:]; depth == 0 {
+		c.rest = c.rest[1:]
+		if depth == 0 {
 			return true
 		}
 	}
@@ -173,13 +174,15 @@ func (c *cursor) array() (v value, ok bool) {
 			c.m.lists = append(c.m.lists, e)
 		}
 		if inner {
-			if depth++; c.next() != ']' {
+			depth++
+			if c.next() != ']' {
 				continue
 			}
 		}
 		for c.next() == ']' {
 			c.rest = c.rest[1:]
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return value{kind: list, list: c.m.lists[first:]}, true
 			}
 		}

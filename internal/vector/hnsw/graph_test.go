@@ -122,7 +122,8 @@ func TestFilterKeepsTies(t *testing.T) {
 	defer s.leave()
 	for _, q := range hardVectors(30, 16, 2) {
 		s.encode(Floats(q))
-		if s.descend(g, 0); !s.walkFiltered(g, 8, func(n Node) bool { return n%2 == 0 }) {
+		s.descend(g, 0)
+		if !s.walkFiltered(g, 8, func(n Node) bool { return n%2 == 0 }) {
 			continue
 		}
 		for _, c := range s.met {

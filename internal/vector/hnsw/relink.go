@@ -44,7 +44,8 @@ func (g *Graph) Links(owners Owners) iter.Seq[[]byte] {
 		defer s.leave()
 		var part []byte
 		for n, mark := range s.marked(owners) {
-			if part = s.view.appendLinks(part, n, mark); n%partPlaces == 0 {
+			part = s.view.appendLinks(part, n, mark)
+			if n%partPlaces == 0 {
 				if !yield(part) {
 					return
 				}
@@ -170,7 +171,8 @@ func (r *relinking) read(text []byte) {
 		if !ok {
 			break
 		}
-		if *own, text = append(*own, n), rest; len(r.joins) >= joinedTogether {
+		*own, text = append(*own, n), rest
+		if len(r.joins) >= joinedTogether {
 			r.join()
 		}
 		if len(*own)%together == 0 {
@@ -213,7 +215,8 @@ func (r *relinking) neighbours(text []byte, n Node, levels int) (rest []byte, ok
 		if size <= 0 || before > place || len(r.joins) > most {
 			return nil, false
 		}
-		if text = text[size:]; before == 0 {
+		text = text[size:]
+		if before == 0 {
 			level++
 			continue
 		}

@@ -269,7 +269,8 @@ func TestRelinkEmptyParts(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	g.Relink(parts, func(Node, []uint64) {})
-	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(parts)) {
+	runtime.ReadMemStats(&after)
+	if after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(parts)) {
 		t.Errorf("%d empty parts have taken %d bytes", len(parts), after.TotalAlloc-before.TotalAlloc)
 	}
 }

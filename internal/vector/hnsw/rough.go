@@ -84,7 +84,8 @@ func (s *searcher) walkQuickly(level, effort int) {
 	nodes, distances := s.measureNear()
 	s.queue = s.queue[:0]
 	s.enqueue(nodes, distances, effort)
-	if s.walk(level, effort); !s.endRough(effort, nil) {
+	s.walk(level, effort)
+	if !s.endRough(effort, nil) {
 		s.walk(level, effort)
 	}
 }
@@ -108,7 +109,8 @@ const refinedAtOnce = 16
 // be small beside the differences between the nodes.
 func (s *searcher) endRough(k int, accept func(Node) bool) (good bool) {
 	wasRough := s.isRough
-	if s.isRough = false; !wasRough || len(s.queue) == 0 {
+	s.isRough = false
+	if !wasRough || len(s.queue) == 0 {
 		return true
 	}
 	rest := s.queue

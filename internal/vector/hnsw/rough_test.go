@@ -55,7 +55,8 @@ func TestRoughCopies(t *testing.T) {
 		{"squares", L2, moved(0)}, {"alike", Cosine, moved(30)},
 		{"nearly the same", Cosine, moved(150)}, {"far out", L2, moved(300)},
 		{"some with a huge number", IP, func(i int, v []float32) {
-			if v[0] = 0; i < 1000 && i%5 == 0 {
+			v[0] = 0
+			if i < 1000 && i%5 == 0 {
 				v[0] = 2000
 			}
 		}},

@@ -188,7 +188,8 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 	if walked && !s.endRough(k, accept) {
 		walked = s.walkDown(g, effort, accept)
 	}
-	if s.isRough = false; !walked {
+	s.isRough = false
+	if !walked {
 		return false
 	}
 	s.admit(k, accept)
@@ -198,7 +199,8 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 
 // walkDown fills the queue, beginning at the graph's entry. It says no if it is quicker to look at all vectors.
 func (s *searcher) walkDown(g *Graph, effort int, accept func(Node) bool) bool {
-	if s.descend(g, 0); accept != nil {
+	s.descend(g, 0)
+	if accept != nil {
 		return s.walkFiltered(g, effort, accept)
 	}
 	s.walk(0, effort)
@@ -218,7 +220,8 @@ func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bo
 			accepted++
 		}
 	}
-	if effort = effort * (len(s.queue) + 1) / accepted; g.LooksAtAll(effort) {
+	effort = effort * (len(s.queue) + 1) / accepted
+	if g.LooksAtAll(effort) {
 		return false
 	}
 	s.lengthen(effort)
@@ -233,7 +236,8 @@ func (s *searcher) lengthen(effort int) {
 	}
 	last := s.queue[len(s.queue)-1] >> 32 // its distance, which nodes both in and outside of the queue may have
 	for _, c := range s.met {
-		if c &^= followed; c>>32 > last || c>>32 == last && !slices.Contains(s.queue, c|followed) {
+		c &^= followed
+		if c>>32 > last || c>>32 == last && !slices.Contains(s.queue, c|followed) {
 			s.queue, _ = insert(s.queue, c, effort)
 		}
 	}
@@ -364,7 +368,8 @@ func (s *searcher) consider(n Node, k int, accept func(Node) bool) {
 	if uint32(n) >= s.view.places || !s.mayAnswer(n, accept) {
 		return
 	}
-	if s.collect(n); len(s.near) == together {
+	s.collect(n)
+	if len(s.near) == together {
 		s.keep(k)
 	}
 }
@@ -379,8 +384,11 @@ func (s *searcher) keep(k int) {
 		c := candidateOf(d, nodes[i])
 		if k <= sortedHits {
 			s.hits, _ = insert(s.hits, c, k)
-		} else if s.hits = append(s.hits, c); len(s.hits) >= 2*k {
-			s.cut(k)
+		} else {
+			s.hits = append(s.hits, c)
+			if len(s.hits) >= 2*k {
+				s.cut(k)
+			}
 		}
 	}
 }

@@ -36,7 +36,8 @@ func TestSiftingMissesNothing(t *testing.T) {
 			vectors := hardVectors(1020, leastRough+7, 1)
 			var nodes []Node
 			for i, v := range vectors {
-				if test.change(i, v); i < 1000 {
+				test.change(i, v)
+				if i < 1000 {
 					nodes = append(nodes, g.Add(Floats(v)))
 				}
 			}

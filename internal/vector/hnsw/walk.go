@@ -64,7 +64,8 @@ func (s *searcher) goOn(level, effort int) {
 				s.met = append(s.met, candidateOf(d, nodes[i]))
 			}
 		}
-		if next = min(next, s.enqueue(nodes, distances, effort)); level == 0 {
+		next = min(next, s.enqueue(nodes, distances, effort))
+		if level == 0 {
 			s.expect(s.queue[next:], 2*abreast)
 		}
 	}
@@ -117,7 +118,8 @@ func (s *searcher) measureNear() (nodes []Node, distances []float32) {
 		return s.measure(s.query)
 	}
 	v := s.view
-	if s.vectors = v.addresses(s.vectors, s.near, v.stride, v.rough.stride); v.options.Metric == IP {
+	s.vectors = v.addresses(s.vectors, s.near, v.stride, v.rough.stride)
+	if v.options.Metric == IP {
 		s.noteCoarsest(s.vectors)
 	}
 	return s.measureBy(v.rough, unsafe.Pointer(&s.roughCode[0]))

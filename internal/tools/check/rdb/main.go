@@ -95,7 +95,8 @@ func (o *statsOptions) options(args []string) error {
 		case arg == "--json":
 			o.json = true
 		case arg == "--prefix-separator":
-			if o.separator = value(); o.separator == "" {
+			o.separator = value()
+			if o.separator == "" {
 				return fmt.Errorf("%s needs a separator", arg)
 			}
 		case arg == "--top":
@@ -133,7 +134,8 @@ func statsMain(name string, args []string, out io.Writer, stderr *os.File) int {
 	if err != nil { // what was there up to the damage is worth knowing
 		fmt.Fprintf(stderr, "%s: %s: %v\n", name, o.file, err)
 	}
-	if s.report(out); err != nil {
+	s.report(out)
+	if err != nil {
 		return 1
 	}
 	return 0

@@ -79,7 +79,8 @@ func TestSlotsAsText(t *testing.T) {
 	if got, want := s.JSON(), "[0],[5,7],[63,64],[16383]"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	if s.Remove(6); s.Len() != 6 || slices.Collect(s.All())[2] != 7 {
+	s.Remove(6)
+	if s.Len() != 6 || slices.Collect(s.All())[2] != 7 {
 		t.Error(s.String())
 	}
 }

@@ -175,7 +175,8 @@ func Separate(nodes []*Node) (before, after Crowding) {
 			continue
 		}
 		burden := c.burden
-		if c.exchange(a, b); c.burden > burden {
+		c.exchange(a, b)
+		if c.burden > burden {
 			c.exchange(a, b)
 		}
 		if c.burden < least {

@@ -151,7 +151,8 @@ func (in *input) number(size int) (n uint64) {
 
 // below reads a value within another one.
 func (in *input) below(read func() any) any {
-	if in.depth++; in.depth > depthMax {
+	in.depth++
+	if in.depth > depthMax {
 		return in.fail()
 	}
 	defer func() { in.depth-- }()
