@@ -201,6 +201,13 @@ func (st *stage) step(line string) string {
 		a.Send(servertest.Words(command)...)
 		st.until(line, func() bool { blocked, _ := st.blocked(a); return blocked })
 		return ""
+	case "~":
+		words := servertest.Words(command)
+		a.Send(words...)
+		st.until(line, func() bool {
+			return strings.Contains(st.admin.Do("client", "list", "id", a.id).Str, " cmd="+words[0]+" ")
+		})
+		return ""
 	case "hello3":
 		a.Line("hello 3")
 		return ""
