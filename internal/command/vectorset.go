@@ -233,7 +233,7 @@ func (c *Ctx) ReduceAhead() {
 
 // readVectorOptions reads the options that begin with argument i. If one is wrong, the error is the reply.
 func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
-	o.Code, o.Links = hnsw.Q8, 16
+	o.Type, o.M = hnsw.Q8, 16
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
 		switch {
@@ -245,18 +245,18 @@ func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
 			}
 		case c.Is(i, "m") && more:
 			i++
-			if o.Links, ok = c.vectorNumber(i, leastVectorLink, mostVectorLinks, errVectorM); !ok {
+			if o.M, ok = c.vectorNumber(i, leastVectorLink, mostVectorLinks, errVectorM); !ok {
 				return false
 			}
 		case c.Is(i, "setattr") && more:
 			i++
 			o.attributes = c.Args[i]
 		case c.Is(i, "noquant"):
-			o.Code = hnsw.FP32
+			o.Type = hnsw.FP32
 		case c.Is(i, "bin"):
-			o.Code = hnsw.BIN
+			o.Type = hnsw.BIN
 		case c.Is(i, "q8"):
-			o.Code = hnsw.Q8
+			o.Type = hnsw.Q8
 		default:
 			c.Error(errVectorOption)
 			return false
@@ -291,9 +291,9 @@ func (c *Ctx) newVectorSet(o *vectorOptions, dim int) types.VectorSet {
 func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
 	has, r := s.Graph().Options(), s.Reduction()
 	switch {
-	case has.Code != o.Code:
+	case has.Type != o.Type:
 		c.Error(errVectorCode)
-	case has.Links != o.Links:
+	case has.M != o.M:
 		c.Error(errVectorLinks)
 	case r == nil && has.Dim != dim, r != nil && has.Dim != o.reduce:
 		c.wrongDimension(dim, has.Dim)
@@ -406,7 +406,7 @@ func vemb(c *Ctx) {
 		}
 		return
 	}
-	code := g.Options().Code
+	code := g.Options().Type
 	raw, scale := g.Raw(nil, n)
 	c.Array(3 + int(code&hnsw.Q8))
 	c.Status(codeNames[code])
@@ -420,7 +420,7 @@ func vemb(c *Ctx) {
 // vectorOf is the vector of an element as it was added, as far as the set knows it.
 func vectorOf(g *hnsw.Graph, n hnsw.Node) []float32 {
 	v := g.Vector(nil, n)
-	if g.Options().Code != hnsw.BIN {
+	if g.Options().Type != hnsw.BIN {
 		norm := g.Norm(n)
 		for i := range v {
 			v[i] *= norm
@@ -451,12 +451,12 @@ func vinfo(c *Ctx) {
 		c.Map(11)
 	}
 	c.Status("quant-type")
-	c.Status(codeNames[o.Code])
+	c.Status(codeNames[o.Type])
 	for _, f := range []struct {
 		name  string
 		value int
 	}{
-		{"hnsw-m", o.Links}, {"vector-dim", o.Dim}, {"projection-input-dim", input}, {"size", s.Len()},
+		{"hnsw-m", o.M}, {"vector-dim", o.Dim}, {"projection-input-dim", input}, {"size", s.Len()},
 		{"max-level", s.TopLevel()}, {"attributes-count", s.WithAttributes()}, {"vset-uid", s.ID()},
 		{"hnsw-max-node-uid", s.Added()},
 	} {
@@ -487,7 +487,7 @@ func vlinks(c *Ctx) {
 	var near []hnsw.Node
 	c.Array(g.Level(n) + 1)
 	for level := g.Level(n); level >= 0; level-- {
-		near = g.Neighbours(near[:0], n, level)
+		near = g.Neighbors(near[:0], n, level)
 		if scores {
 			c.Map(len(near))
 		} else {
@@ -497,7 +497,7 @@ func vlinks(c *Ctx) {
 			name, _, _ := s.Element(other)
 			c.Bulk(name)
 			if scores {
-				c.Double(float64(float32(1 - float64(g.Between(n, other))/2)))
+				c.Double(float64(float32(1 - float64(g.DistanceBetween(n, other))/2)))
 			}
 		}
 	}

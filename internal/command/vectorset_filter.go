@@ -19,10 +19,10 @@ const (
 
 // search finds the nearest elements. It needs no lock.
 func (q *similar) search(look *types.VectorSearch) []hnsw.Hit {
-	g, to := look.Graph(), hnsw.Floats(q.to)
+	g, to := look.Graph(), hnsw.Float32Bytes(q.to)
 	if q.filter == nil {
 		if q.exact {
-			return g.Exact(nil, to, q.count, nil)
+			return g.SearchExact(nil, to, q.count, nil)
 		}
 		return g.Search(nil, to, q.count, q.effort, nil)
 	}
@@ -31,13 +31,13 @@ func (q *similar) search(look *types.VectorSearch) []hnsw.Hit {
 	}
 	if m := q.scan(look); m != nil {
 		if q.exact || m.count() <= fewMatches {
-			return g.Among(nil, to, q.count, m.nodes())
+			return g.SearchAmong(nil, to, q.count, m.nodes())
 		}
 		return g.Search(nil, to, q.count, q.effort, m.accept)
 	}
 	accept, few := q.matches(look)
 	if q.exact || few {
-		return g.Exact(nil, to, q.count, accept)
+		return g.SearchExact(nil, to, q.count, accept)
 	}
 	return g.Search(nil, to, q.count, q.effort, accept)
 }

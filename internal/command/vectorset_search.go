@@ -261,7 +261,7 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, h
 	case 1:
 		q.exact = true
 	default:
-		q.effort = s.Graph().EffortFor(q.recall, q.count)
+		q.effort = s.Graph().EFForRecall(q.recall, q.count)
 	}
 	q.effort = min(q.effort, s.Len())
 	if c.Search != nil {
@@ -317,7 +317,7 @@ func (q *similar) searchLocked(s types.VectorSet) []hnsw.Hit {
 // takeColumns has the set keep columns of the fields that the filter compares. One that needs the attributes themselves
 // gets none: each takes memory, and time whenever an element changes.
 func (q *similar) takeColumns(s types.VectorSet) {
-	if q.filter != nil && q.filter.Scans() {
+	if q.filter != nil && q.filter.CanScan() {
 		q.columns, _ = s.Columns(q.filter.Fields())
 	}
 }
@@ -329,7 +329,7 @@ func (q *similar) correct(s types.VectorSet, hits []hnsw.Hit) (now []hnsw.Hit, e
 	for _, h := range hits {
 		_, attributes, there := s.Element(h.Node)
 		if there && (q.filter == nil || q.matcher.Match(attributes)) {
-			now = append(now, hnsw.Hit{Node: h.Node, Distance: s.Graph().Distance(h.Node, hnsw.Floats(q.to))})
+			now = append(now, hnsw.Hit{Node: h.Node, Distance: s.Graph().Distance(h.Node, hnsw.Float32Bytes(q.to))})
 		}
 	}
 	slices.SortFunc(now, func(a, b hnsw.Hit) int { return cmp.Compare(a.Distance, b.Distance) })

@@ -42,10 +42,10 @@ type late struct {
 // LinkSoon has new vectors of a graph linked in the background. If too many wait for that already, the graph is the
 // worker's Crowd.
 func (w *Worker) LinkSoon(g *hnsw.Graph) {
-	if g.Enqueue() {
+	if g.TrySchedule() {
 		w.s.linking.push(g)
 	}
-	if g.Crowded() {
+	if g.Backlogged() {
 		w.Crowd.graph = g
 		w.Crowd.added++
 	}
@@ -85,7 +85,7 @@ func (l *linking) release(g *hnsw.Graph) {
 	if len(l.late) == 0 {
 		return
 	}
-	all, progress := !g.Crowded() || g.Closed(), g.Progress()
+	all, progress := !g.Backlogged() || g.Closed(), g.Progress()
 	l.late = slices.DeleteFunc(l.late, func(one late) bool {
 		over := one.graph == g && (all || int32(progress-one.until) >= 0)
 		if over {

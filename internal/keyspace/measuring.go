@@ -28,7 +28,7 @@ type measuring struct {
 // Repeat hands a search over if one is wanted. The set's shard must be locked.
 func (s *Space) Repeat(set types.VectorSet, to []float32, count, effort int) {
 	m := &s.measuring
-	if m.wanted.Load() && !set.Graph().LooksAtAll(effort) && m.wanted.CompareAndSwap(true, false) {
+	if m.wanted.Load() && !set.Graph().UsesBruteForce(effort) && m.wanted.CompareAndSwap(true, false) {
 		m.queries <- set.Query(to, count, effort) // there is room: the last one was taken before this was wanted
 	}
 }

@@ -20,7 +20,7 @@ func (ix *Index) Links(field int) iter.Seq[[]byte] {
 	if saved := in.saved; saved != nil { // they were not taken up yet
 		return slices.Values(saved)
 	}
-	return ix.containParts(in.Graph.Links(ix.owners(in)))
+	return ix.containParts(in.Graph.EncodeLinks(ix.owners(in)))
 }
 
 // ExpectLinks tells an empty index what a file has of a field's links. The vectors that are put from now on wait for
@@ -28,7 +28,7 @@ func (ix *Index) Links(field int) iter.Seq[[]byte] {
 func (ix *Index) ExpectLinks(field int, parts [][]byte) {
 	if in := ix.vectors[field]; in != nil && !in.Options().Flat && len(parts) > 0 {
 		in.saved = parts
-		in.Postpone()
+		in.DeferLinking()
 	}
 }
 
@@ -39,7 +39,7 @@ func (ix *Index) TakeLinks() (taken int) {
 		if in == nil || in.saved == nil {
 			continue
 		}
-		ix.contain(func() { taken += in.Relink(in.saved, ix.owners(in)) })
+		ix.contain(func() { taken += in.RestoreLinks(in.saved, ix.owners(in)) })
 		ix.mu.Lock()
 		in.saved = nil
 		ix.mu.Unlock()
@@ -48,7 +48,7 @@ func (ix *Index) TakeLinks() (taken int) {
 }
 
 // owners tells by a checksum of the key to which document a vector belongs.
-func (ix *Index) owners(in *vectors) hnsw.Owners {
+func (ix *Index) owners(in *vectors) hnsw.OwnerFunc {
 	return func(first hnsw.Node, owners []uint64) {
 		ix.mu.Lock()
 		defer ix.mu.Unlock()

@@ -30,7 +30,7 @@ type distances struct {
 }
 
 // measure returns the distances of some documents of a view. Those that are not wanted may be left out.
-func (s *search) measure(v, field int, vector []byte, found set, wanted hnsw.Wanted) (d distances) {
+func (s *search) measure(v, field int, vector []byte, found set, wanted hnsw.Bounds) (d distances) {
 	c := &s.views[v].columns[field]
 	n := min(found.len(), len(c.docs))
 	if n == 0 || !s.spend(n, s.ix.vectors[field].price()) || !c.single && !s.spend(len(c.docs), perEntry) {
@@ -113,13 +113,13 @@ func (d *distances) keep(radius float64) {
 // refine gives distances all digits that they have, where the graph has left some out: see graph.Precise.
 func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool) {
 	in, c := s.ix.vectors[field], &s.views[v].columns[field]
-	if in.Options().Code != hnsw.FP64 {
+	if in.Options().Type != hnsw.FP64 {
 		return false
 	}
 	for i, doc := range d.docs {
 		from, to := c.entries(doc)
 		for k := from; k < to; k++ {
-			if value := in.Precise(hnsw.Node(c.nodes[k]), vector); k == from || value < d.values[i] {
+			if value := in.Distance64(hnsw.Node(c.nodes[k]), vector); k == from || value < d.values[i] {
 				d.values[i] = value
 			}
 		}
@@ -146,7 +146,7 @@ func (s *search) within(n *query.Within) part {
 	walked = walked && s.admit(in, hits, living, m) == len(hits)
 	for v, d := range m.views {
 		if !walked {
-			d = s.measure(v, n.Field, n.Vector, living[v], hnsw.Wanted{K: math.MaxInt, Radius: float32(n.Radius)})
+			d = s.measure(v, n.Field, n.Vector, living[v], hnsw.Bounds{K: math.MaxInt, Radius: float32(n.Radius)})
 		}
 		d.keep(float64(float32(n.Radius))) // it is rounded as the distances are
 		if s.refine(v, n.Field, n.Vector, &d) {
@@ -183,7 +183,7 @@ func (s *search) nearest(n *query.Nearest) part {
 	effort := min(max(cmp.Or(n.Effort, in.effort), n.K), math.MaxInt32) // the costs that follow must not overflow
 	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
 		m.exhaustive = true
-		wanted := hnsw.Wanted{K: n.K, Radius: float32(math.Inf(1))}
+		wanted := hnsw.Bounds{K: n.K, Radius: float32(math.Inf(1))}
 		for v := range s.views {
 			s.filter(v, found[v])
 			m.views[v] = s.measure(v, n.Field, n.Vector, found[v], wanted)

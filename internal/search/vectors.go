@@ -31,19 +31,19 @@ const (
 )
 
 func newVectors(v *schema.Vector) *vectors {
-	o := hnsw.Options{Dim: v.Dim, Links: v.Links, Effort: v.EffortOfNew, Flat: v.Algorithm == "FLAT", Rough: true}
+	o := hnsw.Options{Dim: v.Dim, M: v.Links, EFConstruction: v.EffortOfNew, Flat: v.Algorithm == "FLAT", Quantize: true}
 	bytes := 4
 	switch v.Type {
 	case "FLOAT64":
-		o.Code, bytes = hnsw.FP64, 8
+		o.Type, bytes = hnsw.FP64, 8
 	case "FLOAT16":
-		o.Code, bytes = hnsw.FP16, 2
+		o.Type, bytes = hnsw.FP16, 2
 	case "BFLOAT16":
-		o.Code, bytes = hnsw.BF16, 2
+		o.Type, bytes = hnsw.BF16, 2
 	case "INT8":
-		o.Code, bytes = hnsw.INT8, 1
+		o.Type, bytes = hnsw.INT8, 1
 	case "UINT8":
-		o.Code, bytes = hnsw.UINT8, 1
+		o.Type, bytes = hnsw.UINT8, 1
 	}
 	switch v.Metric {
 	case "L2":
@@ -67,7 +67,7 @@ func (in *vectors) bytes() int64 { return int64(in.Bytes()) + 8*ownersTogether*i
 // before each walk, and finds nothing if that says no.
 func (in *vectors) around(n *query.Within, spend func(int, time.Duration) bool) (hits []hnsw.Hit, walked bool) {
 	reach := n.Radius * (1 + cmp.Or(n.Epsilon, in.margin))
-	for k := max(in.effort, leastAround); !in.Options().Flat && !in.LooksAtAll(2*k); k *= 4 {
+	for k := max(in.effort, leastAround); !in.Options().Flat && !in.UsesBruteForce(2*k); k *= 4 {
 		if !spend(k*perEffort, in.price()) {
 			return nil, true
 		}
@@ -92,7 +92,7 @@ func (ix *Index) claim(key []byte, field int, vector []byte) (n hnsw.Node, same 
 	}
 	from, to := s.columns[field].entries(doc)
 	for _, n := range s.columns[field].nodes[from:to] {
-		if node := hnsw.Node(n); in.owners.of(node) == id && in.Has(node, vector) {
+		if node := hnsw.Node(n); in.owners.of(node) == id && in.VectorEquals(node, vector) {
 			in.owners.set(n, 0)
 			return node, true
 		}

@@ -173,7 +173,7 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort int) (created bool) {
 	p, found := s.find(name)
 	if !found {
-		n := s.graph.AddWith(effort, hnsw.Floats(vector))
+		n := s.graph.AddWithEF(effort, hnsw.Float32Bytes(vector))
 		s.insert(name, attributes, n)
 		s.changed()
 		return true
@@ -183,7 +183,7 @@ func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort 
 		attributes = pairAt(s.a, p.Ref()).value()[nodeSize:]
 	}
 	s.keep(old)
-	n := s.graph.AddWith(effort, hnsw.Floats(vector))
+	n := s.graph.AddWithEF(effort, hnsw.Float32Bytes(vector))
 	s.replace(p, name, attributes, n)
 	s.drop(old)
 	s.added++

@@ -47,7 +47,7 @@ func (s VectorSet) form() vectorForm {
 func (f *vectorForm) saveHead(to object.Writer) {
 	to.Uint(uint64(f.Dim))
 	to.Uint(uint64(f.elements))
-	to.Uint(uint64(f.Code) | uint64(f.Links)<<8)
+	to.Uint(uint64(f.Type) | uint64(f.M)<<8)
 	flags := uint64(0)
 	if f.reduction != nil {
 		flags |= withReduction
@@ -62,7 +62,7 @@ func (f *vectorForm) saveHead(to object.Writer) {
 	}
 }
 
-func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *hnsw.Saved) {
+func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *hnsw.SavedNode) {
 	to.Text(name)
 	if f.attributes {
 		to.Text(attributes)
@@ -75,14 +75,14 @@ func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *h
 	to.Uint(uint64(params))
 	to.Uint(n.ID)
 	to.Uint(uint64(len(n.Links) - 1))
-	room := 2 * f.Links
+	room := 2 * f.M
 	for _, links := range n.Links {
 		to.Uint(uint64(len(links)))
 		to.Uint(uint64(max(room, len(links))))
 		for _, id := range links {
 			to.Uint(id)
 		}
-		room = f.Links
+		room = f.M
 	}
 	to.Uint(uint64(math.Float32bits(n.Norm)) | uint64(math.Float32bits(n.Scale))<<32)
 }
@@ -93,7 +93,7 @@ func visitVectorSet(a *arena.Arena, e entry.Entry, v Visitor) {
 		form, frozen := s.form(), s.graph.Freeze()
 		defer frozen.Close()
 		form.saveHead(to)
-		for n := (hnsw.Saved{}); frozen.Next(&n); {
+		for n := (hnsw.SavedNode{}); frozen.Next(&n); {
 			name, attributes, _ := s.Element(hnsw.Node(n.ID))
 			form.saveElement(to, name, attributes, &n)
 		}

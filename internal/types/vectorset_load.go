@@ -64,11 +64,11 @@ func loadVectorForm(from object.Reader, b *budget.Budget) (f vectorForm, err err
 		}
 	}
 	f.Dim, f.elements, f.attributes = int(uint32(n[0])), int(n[1]), n[3]&withAttributes != 0
-	f.Code, f.Links = hnsw.Code(n[2]), int(n[2]>>8&0xFFFF)
-	if f.Links == 0 {
-		f.Links = 16 // files of the first version of Redis with vector sets
+	f.Type, f.M = hnsw.ElementType(n[2]), int(n[2]>>8&0xFFFF)
+	if f.M == 0 {
+		f.M = 16 // files of the first version of Redis with vector sets
 	}
-	if f.Dim < 1 || f.Dim > mostDimensions || f.Code > hnsw.BIN || f.Links > mostLinks ||
+	if f.Dim < 1 || f.Dim > mostDimensions || f.Type > hnsw.BIN || f.M > mostLinks ||
 		f.elements < 1 || n[1] > math.MaxUint32 {
 		return f, errVectorForm
 	}
@@ -222,12 +222,12 @@ type nodeLoader struct {
 	links  int
 	budget *budget.Budget
 	into   *hnsw.Loader
-	node   hnsw.Saved // scratch: views of a batch
+	node   hnsw.SavedNode // scratch: views of a batch
 	err    error
 }
 
 func newNodeLoader(f *vectorForm) *nodeLoader {
-	return &nodeLoader{batch: &nodeBatch{}, links: f.Links, into: hnsw.Load(f.Options, f.elements)}
+	return &nodeLoader{batch: &nodeBatch{}, links: f.M, into: hnsw.NewLoader(f.Options, f.elements)}
 }
 
 // read reads the vector and the numbers of the next node. The error may be that of an earlier node.
@@ -311,7 +311,7 @@ func (l *nodeLoader) graph() (*hnsw.Graph, error) {
 	if err := l.add(l.batch); err != nil {
 		return nil, err
 	}
-	return l.into.Graph()
+	return l.into.Finish()
 }
 
 // close frees all but a graph that was returned.

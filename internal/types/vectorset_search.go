@@ -63,7 +63,7 @@ func (s VectorSet) Query(to []float32, count, effort int) Query {
 
 // Measure is graph.Measure.
 func (q *Query) Measure(pause func()) (found, wanted int) {
-	return q.in.Measure(hnsw.Floats(q.to), q.count, q.effort, pause)
+	return q.in.MeasureRecall(hnsw.Float32Bytes(q.to), q.count, q.effort, pause)
 }
 
 // SeenBy says whether s is the set that a search has looked at, and whether nothing has changed since it began.

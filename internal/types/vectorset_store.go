@@ -202,14 +202,14 @@ type frozenVectors struct {
 	of    *sharedGraph
 	graph *hnsw.Frozen
 	kept  map[hnsw.Node]keptElement
-	node  hnsw.Saved // scratch
+	node  hnsw.SavedNode // scratch
 }
 
 type keptElement struct{ name, attributes []byte }
 
 // keep keeps the element of a node that is about to change. If it was kept already, the node has another one now.
 func (z *frozenVectors) keep(s VectorSet, n hnsw.Node) {
-	if _, kept := z.kept[n]; kept || !z.graph.Ahead(n) {
+	if _, kept := z.kept[n]; kept || !z.graph.IsUnread(n) {
 		return
 	}
 	name, attributes, _ := s.Element(n)
@@ -217,7 +217,7 @@ func (z *frozenVectors) keep(s VectorSet, n hnsw.Node) {
 }
 
 func (z *frozenVectors) read(f *Frozen, max int, v Visitor) (done bool) {
-	if z.graph.Settle() { // one in each step, because others wait for this shard's lock
+	if z.graph.LinkNext() { // one in each step, because others wait for this shard's lock
 		return false
 	}
 	if f.seen == 0 {

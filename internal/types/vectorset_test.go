@@ -81,7 +81,7 @@ func anyRoom(int) error { return nil }
 
 // newTestVectors makes a vector set in the arena a, with an entry to be freed.
 func newTestVectors(a *arena.Arena, reduction *Reduction) (tempEntry, VectorSet) {
-	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Code: hnsw.Q8}, reduction)
+	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Type: hnsw.Q8}, reduction)
 	t := newTempEntry(a, entry.VectorSet, entry.Own, root)
 	return t, VectorSetOf(a, t.at)
 }
@@ -224,7 +224,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 			if err == nil {
 				again := &partsVisitor{}
 				Visit(a, loaded.at, again)
-				VectorSetOf(a, loaded.at).Graph().Search(nil, hnsw.Floats([]float32{1, 2, 3, 4}), 3, 10, nil)
+				VectorSetOf(a, loaded.at).Graph().Search(nil, hnsw.Float32Bytes([]float32{1, 2, 3, 4}), 3, 10, nil)
 				loaded.Free()
 			}
 		}
@@ -293,7 +293,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 		if err == nil {
 			s := VectorSetOf(a, loaded.at)
 			dim := s.Graph().Options().Dim
-			s.Graph().Search(nil, hnsw.Floats(make([]float32, dim)), 3, 10, nil)
+			s.Graph().Search(nil, hnsw.Float32Bytes(make([]float32, dim)), 3, 10, nil)
 			s.Add([]byte("new"), make([]float32, dim), nil, 0)
 			s.Link()
 			saved := &partsVisitor{}

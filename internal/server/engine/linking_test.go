@@ -24,7 +24,7 @@ func TestManyVectorsAtOnce(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			others := hnsw.Waiting() // in servers of earlier tests, which have ended
+			others := hnsw.TotalPending() // in servers of earlier tests, which have ended
 			ts := servertest.Start(t, 2)
 			c, writer := ts.Dial(), ts.Dial()
 			c.Want("ft.create idx schema v vector hnsw 6 type float32 dim 2 distance_metric l2", "OK")
@@ -38,7 +38,7 @@ func TestManyVectorsAtOnce(t *testing.T) {
 			// Linking has a low priority and is slow on a busy machine, so each wait is only for some progress.
 			for want := int64(50); want <= vectors; want += 50 {
 				c.Await("more vectors are there", func() bool {
-					if n := hnsw.Waiting() - others; n > most {
+					if n := hnsw.TotalPending() - others; n > most {
 						t.Fatalf("%d vectors wait to be linked", n)
 					}
 					return c.Do("DBSIZE").Int >= want || c.Do("VCARD", "set").Int >= want

@@ -35,7 +35,7 @@ func cachedVector(r *rand.Rand) string {
 	for i := range v {
 		v[i] = r.Float32()
 	}
-	return string(hnsw.Floats(v))
+	return string(hnsw.Float32Bytes(v))
 }
 
 func infoNumber(c *servertest.Client, name string) int64 {

@@ -26,7 +26,7 @@ func vectorText(r *rand.Rand) string {
 	for i := range v {
 		v[i] = float32(r.NormFloat64())
 	}
-	return string(hnsw.Floats(v))
+	return string(hnsw.Float32Bytes(v))
 }
 
 // putVectors gives the hashes from d:from up to d:to new vectors.
@@ -44,12 +44,12 @@ func putVectors(c *servertest.Client, from, to int) {
 // makeVectors fills an index with vectors, all linked, beside one whose vectors are not linked.
 func makeVectors(c *servertest.Client) {
 	c.T.Helper()
-	others := hnsw.Waiting() // in servers of earlier tests, which have ended
+	others := hnsw.TotalPending() // in servers of earlier tests, which have ended
 	const schema = " prefix 1 d: schema v vector "
 	c.Want("ft.create i"+schema+"hnsw 6 type float32 dim 8 distance_metric l2", "OK")
 	c.Want("ft.create flat"+schema+"flat 6 type float32 dim 8 distance_metric l2", "OK")
 	putVectors(c, 0, someVectors)
-	c.Await("all vectors are linked", func() bool { return hnsw.Waiting() <= others })
+	c.Await("all vectors are linked", func() bool { return hnsw.TotalPending() <= others })
 }
 
 // nearest are the keys found for some vectors.

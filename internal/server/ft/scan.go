@@ -141,7 +141,7 @@ func (s *Search) run() {
 	for _, e := range filled { // one that was dropped meanwhile has no vectors left
 		s.counters.relinked.Add(int64(e.core.TakeLinks()))
 		for _, g := range e.core.Graphs() {
-			for w.LinkSoon(g); g.Crowded(); w.LinkSoon(g) {
+			for w.LinkSoon(g); g.Backlogged(); w.LinkSoon(g) {
 				w.LinkCrowd()
 			}
 		}

@@ -249,7 +249,7 @@ func (f *figures) text() []byte {
 	gauge("vermilion_vector_sets", int64(f.vectors.Sets))
 	gauge("vermilion_vector_elements", int64(f.vectors.Elements))
 	gauge("vermilion_vector_graph_bytes", int64(f.vectors.Bytes))
-	gauge("vermilion_vectors_waiting", int64(hnsw.Waiting()))
+	gauge("vermilion_vectors_waiting", int64(hnsw.TotalPending()))
 	set.Add("vermilion_vector_hits_expected_total", metrics.Counter, strconv.FormatInt(f.expected, 10))
 	set.Add("vermilion_vector_hits_found_total", metrics.Counter, strconv.FormatInt(f.found, 10))
 	seconds("vermilion_scrape_pause_seconds", f.closed)

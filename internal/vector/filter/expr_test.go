@@ -162,7 +162,7 @@ func TestScansNot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p.Scans() {
+		if p.CanScan() {
 			t.Errorf("%s scans", text)
 		}
 	}

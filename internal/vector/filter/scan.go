@@ -68,8 +68,8 @@ func (p *Program) Fields() (fields [][]byte) {
 // maxScanFields bounds the fields of a Scan, whose construction takes quadratic time in their number.
 const maxScanFields = 64
 
-// Scans says whether columns of its fields are of use for a program, as NewScan does once there are some.
-func (p *Program) Scans() bool {
+// CanScan says whether columns of its fields are of use for a program, as NewScan does once there are some.
+func (p *Program) CanScan() bool {
 	var columns []*Column
 	for _, f := range p.Fields() {
 		columns = append(columns, &Column{field: f})

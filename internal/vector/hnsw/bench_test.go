@@ -31,7 +31,7 @@ func recall(g *Graph, queries [][]float32, k, effort int) float64 {
 	found := 0
 	var truth, hits []Hit
 	for _, q := range queries {
-		truth, hits = g.Exact(truth[:0], Floats(q), k, nil), g.Search(hits[:0], Floats(q), k, effort, nil)
+		truth, hits = g.SearchExact(truth[:0], Float32Bytes(q), k, nil), g.Search(hits[:0], Float32Bytes(q), k, effort, nil)
 		known := map[Node]bool{}
 		for _, h := range truth {
 			known[h.Node] = true
@@ -54,10 +54,10 @@ func bothWays(b *testing.B, run func(b *testing.B, rough bool)) {
 }
 
 func benchGraph(b *testing.B, rough bool) *Graph {
-	g := New(Options{Dim: benchDim, Rough: rough})
+	g := New(Options{Dim: benchDim, Quantize: rough})
 	b.Cleanup(g.Close)
 	for _, v := range hardVectors(benchSize, benchDim, 1) {
-		g.Add(Floats(v))
+		g.Add(Float32Bytes(v))
 		g.Link(1)
 	}
 	return g
@@ -83,7 +83,7 @@ func benchmarkSearch(b *testing.B, rough bool) {
 	i := 0
 	var hits []Hit
 	for b.Loop() {
-		hits = g.Search(hits[:0], Floats(queries[i%len(queries)]), 10, 100, nil)
+		hits = g.Search(hits[:0], Float32Bytes(queries[i%len(queries)]), 10, 100, nil)
 		i++
 	}
 	b.ReportMetric(share, "recall")

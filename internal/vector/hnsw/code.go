@@ -5,20 +5,20 @@ import (
 	"unsafe"
 )
 
-// Code is how a graph takes and keeps its vectors.
-type Code uint8
+// ElementType is how a graph takes and keeps its vectors.
+type ElementType uint8
 
 // The codes. Files of vector sets have the numbers of the first three, for which vectors are given as 32-bit floats;
 // for the others they are given as they are kept.
 const (
-	FP32  Code = iota // 4 bytes a dimension
-	Q8                // a byte a dimension: steps of a 127th of the vector's largest absolute value
-	BIN               // a bit a dimension: whether it is above zero
-	FP16              // 2 bytes a dimension, 5 bits of which are the exponent
-	BF16              // the upper 2 bytes of FP32
-	FP64              // 8 bytes a dimension
-	INT8              // a whole number from -128 to 127
-	UINT8             // a whole number from 0 to 255
+	FP32  ElementType = iota // 4 bytes a dimension
+	Q8                       // a byte a dimension: steps of a 127th of the vector's largest absolute value
+	BIN                      // a bit a dimension: whether it is above zero
+	FP16                     // 2 bytes a dimension, 5 bits of which are the exponent
+	BF16                     // the upper 2 bytes of FP32
+	FP64                     // 8 bytes a dimension
+	INT8                     // a whole number from -128 to 127
+	UINT8                    // a whole number from 0 to 255
 )
 
 // Metric says which vectors are near each other.
@@ -35,8 +35,8 @@ const (
 // isAngle says that the lengths of vectors do not matter.
 func (m Metric) isAngle() bool { return m <= Cosine }
 
-// Floats are the bytes of v, as which graphs take vectors. They change with v.
-func Floats(v []float32) []byte {
+// Float32Bytes are the bytes of v, as which graphs take vectors. They change with v.
+func Float32Bytes(v []float32) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), 4*len(v))
 }
 
@@ -51,7 +51,7 @@ func numbers[T any](b []byte) []T {
 
 // vectorBytes is the size of a vector in bytes, as Raw returns it.
 func vectorBytes(o Options) int {
-	switch o.Code {
+	switch o.Type {
 	case Q8, INT8, UINT8:
 		return o.Dim
 	case BIN:
@@ -79,7 +79,7 @@ func sumsOf(v []int8) (s sums) {
 }
 
 // trailerBytes is the size of what follows a vector: the scale of Q8, or sums.
-func trailerBytes(c Code) int {
+func trailerBytes(c ElementType) int {
 	switch c {
 	case Q8:
 		return 4

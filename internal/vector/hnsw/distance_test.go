@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	codesByName   = map[string]Code{"FP32": FP32, "FP64": FP64, "FP16": FP16}
+	codesByName   = map[string]ElementType{"FP32": FP32, "FP64": FP64, "FP16": FP16}
 	metricsByName = map[string]Metric{"COSINE": Cosine, "L2": L2, "IP": IP}
 )
 
@@ -34,7 +34,7 @@ func TestDistancesOfRedis(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := Options{Code: codesByName[f[0]], Metric: metricsByName[f[1]], Dim: 1}
+		o := Options{Type: codesByName[f[0]], Metric: metricsByName[f[1]], Dim: 1}
 		o.Dim = len(vector) / vectorBytes(o)
 		g := New(o)
 		d := float64(g.Distance(g.Add(vector), query))
@@ -46,7 +46,7 @@ func TestDistancesOfRedis(t *testing.T) {
 }
 
 // convert makes of floats a vector for a graph of a code, and says which numbers it has then.
-func convert(v []float32, c Code) (vector []byte, numbers []float64) {
+func convert(v []float32, c ElementType) (vector []byte, numbers []float64) {
 	for _, x := range v {
 		switch c {
 		case FP16:
@@ -66,7 +66,7 @@ func convert(v []float32, c Code) (vector []byte, numbers []float64) {
 				vector = append(vector, byte(b>>i))
 			}
 		default:
-			vector = append(vector, Floats([]float32{x})...)
+			vector = append(vector, Float32Bytes([]float32{x})...)
 		}
 		numbers = append(numbers, float64(x))
 	}
@@ -74,7 +74,7 @@ func convert(v []float32, c Code) (vector []byte, numbers []float64) {
 }
 
 // metricsOf are the metrics that a code has.
-func metricsOf(c Code) []Metric {
+func metricsOf(c ElementType) []Metric {
 	if c == Q8 || c == BIN {
 		return []Metric{Angle}
 	}
@@ -109,14 +109,14 @@ func TestDistances(t *testing.T) {
 				case code == BF16:
 					rounding = 1.0 / (1 << 6)
 				}
-				g := New(Options{Dim: dim, Code: code, Metric: metric})
+				g := New(Options{Dim: dim, Type: code, Metric: metric})
 				n := g.Add(a)
 				m := g.Add(b)
 				name := fmt.Sprintf("code %d, metric %d, %d dimensions", code, metric, dim)
 				if d := float64(g.Distance(n, b)); math.Abs(d-want) > rounding {
 					t.Errorf("%s: %v instead of %v", name, d, want)
 				}
-				if d := float64(g.Between(n, m)); math.Abs(d-want) > rounding {
+				if d := float64(g.DistanceBetween(n, m)); math.Abs(d-want) > rounding {
 					t.Errorf("%s: between nodes %v instead of %v", name, d, want)
 				}
 				g.Close()
@@ -164,7 +164,7 @@ func TestHalves(t *testing.T) {
 func TestMetricsFind(t *testing.T) {
 	const dim = 24
 	for _, c := range []struct {
-		Code
+		ElementType
 		Metric
 		unit, growth float64
 	}{
@@ -172,12 +172,12 @@ func TestMetricsFind(t *testing.T) {
 		{FP32, IP, 1, 3}, {FP16, L2, 1, 0}, {BF16, Cosine, 1, 0}, {FP64, L2, 1e-9, 0}, {INT8, Cosine, 1, 0},
 		{INT8, IP, 1, 0}, {UINT8, L2, 1, 0},
 	} {
-		g := New(Options{Dim: dim, Code: c.Code, Metric: c.Metric})
+		g := New(Options{Dim: dim, Type: c.ElementType, Metric: c.Metric})
 		vectorOf := func(v []float32, i int) []byte {
 			for j := range v {
 				v[j] *= float32(c.unit * math.Exp(c.growth*float64(i%100)/100))
 			}
-			vector, _ := convert(v, c.Code)
+			vector, _ := convert(v, c.ElementType)
 			return vector
 		}
 		for i, v := range hardVectors(2400/slowness, dim, 1) {
@@ -189,7 +189,7 @@ func TestMetricsFind(t *testing.T) {
 		for i, v := range hardVectors(50, dim, 2) {
 			q := vectorOf(v, i)
 			hits := g.Search(nil, q, 10, 60, nil)
-			for _, h := range g.Exact(nil, q, 10, nil) {
+			for _, h := range g.SearchExact(nil, q, 10, nil) {
 				wanted++
 				if slices.Contains(hits, h) {
 					found++

@@ -10,7 +10,7 @@ import (
 func TestIdenticalVectors(t *testing.T) {
 	const dim, size, every = 32, 3000, 10
 	for _, o := range []Options{{Metric: L2}, {Metric: Cosine}} {
-		o.Dim, o.Effort = dim, 40
+		o.Dim, o.EFConstruction = dim, 40
 		g := New(o)
 		vectors, centre := hardVectors(size, dim, 1), make([]float32, dim)
 		for _, v := range vectors {
@@ -21,9 +21,9 @@ func TestIdenticalVectors(t *testing.T) {
 		var duplicates []Node
 		for i, v := range vectors {
 			if i%every == 0 {
-				duplicates = append(duplicates, g.Add(Floats(centre)))
+				duplicates = append(duplicates, g.Add(Float32Bytes(centre)))
 			} else {
-				g.Add(Floats(v))
+				g.Add(Float32Bytes(v))
 			}
 			g.Link(1)
 		}
@@ -31,20 +31,20 @@ func TestIdenticalVectors(t *testing.T) {
 			g.check(t)
 			missed := 0
 			for _, q := range hardVectors(100, dim, 2) {
-				if g.Search(nil, Floats(q), 10, 32, nil)[0].Distance != g.Exact(nil, Floats(q), 1, nil)[0].Distance {
+				if g.Search(nil, Float32Bytes(q), 10, 32, nil)[0].Distance != g.SearchExact(nil, Float32Bytes(q), 1, nil)[0].Distance {
 					missed++
 				}
 			}
 			if missed > 3 {
 				t.Errorf("%+v: %d of 100 searches miss the nearest vector", o, missed)
 			}
-			hits := g.Search(nil, Floats(centre), 50, 50, nil)
+			hits := g.Search(nil, Float32Bytes(centre), 50, 50, nil)
 			if len(hits) != 50 || !slices.Contains(duplicates, hits[49].Node) {
 				t.Errorf("%+v: the search for the copies finds %v", o, hits)
 			}
 			wanted := duplicates[len(duplicates)/2]
 			accept := func(n Node) bool { return n == wanted || !slices.Contains(duplicates, n) }
-			if hits := g.Search(nil, Floats(centre), 1, 32, accept); hits[0].Node != wanted {
+			if hits := g.Search(nil, Float32Bytes(centre), 1, 32, accept); hits[0].Node != wanted {
 				t.Errorf("%+v: the search for one copy finds %v", o, hits)
 			}
 			for _, n := range duplicates[:len(duplicates)/2] {

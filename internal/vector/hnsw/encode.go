@@ -12,7 +12,7 @@ func (l *layout) encode(room, vector []byte) (code []byte, norm float32) {
 	code = slices.Grow(room[:0], int(l.stride))[:l.stride]
 	clear(code)
 	scale, o := float32(0), &l.options
-	switch norm = 1; o.Code {
+	switch norm = 1; o.Type {
 	case FP32, Q8, BIN:
 		norm, scale = encodeFloats(code, numbers[float32](vector), o)
 	case FP16, BF16:
@@ -21,7 +21,7 @@ func (l *layout) encode(room, vector []byte) (code []byte, norm float32) {
 		norm = encodeDoubles(numbers[float64](code), numbers[float64](vector), o)
 	case INT8, UINT8:
 		copy(code, vector)
-		if o.Code == UINT8 {
+		if o.Type == UINT8 {
 			for i := range vector {
 				code[i] ^= 128 // 128 less, as a signed number
 			}
@@ -34,7 +34,7 @@ func (l *layout) encode(room, vector []byte) (code []byte, norm float32) {
 // finish writes what follows a vector.
 func (l *layout) finish(code []byte, scale float32) {
 	p := unsafe.Pointer(unsafe.SliceData(code))
-	switch o := &l.options; o.Code {
+	switch o := &l.options; o.Type {
 	case Q8:
 		*l.scale(p) = scale
 	case INT8, UINT8:
@@ -49,7 +49,7 @@ func encodeFloats(to []byte, v []float32, o *Options) (norm, scale float32) {
 	case Cosine:
 		norm = float32(exactLength(v))
 	}
-	switch o.Code {
+	switch o.Type {
 	case FP32:
 		for i, x := range v {
 			numbers[float32](to)[i] = x / norm
@@ -93,7 +93,7 @@ func encodeHalves(to, v []uint16, o *Options) (norm float32) {
 		return 1
 	}
 	read, write := fromFP16, toFP16
-	if o.Code == BF16 {
+	if o.Type == BF16 {
 		read, write = fromBF16, toBF16
 	}
 	sum := 0.0
@@ -141,7 +141,7 @@ func rootOf(sum float64) float64 {
 // decode appends the vector for which raw and scale stand, in one of the codes that take 32-bit floats.
 func decode(dst []float32, raw []byte, scale float32, o Options) []float32 {
 	for i := range o.Dim {
-		switch o.Code {
+		switch o.Type {
 		case FP32:
 			dst = append(dst, numbers[float32](raw)[i])
 		case Q8:

@@ -15,17 +15,17 @@ type Node uint32
 // Options say what a graph is like.
 type Options struct {
 	Dim    int // of each vector, at least 1
-	Code   Code
+	Type   ElementType
 	Metric Metric
-	Links  int // that a node has on each level, twice as many on level 0; 0 stands for 16. Redis calls it M
-	// Effort is that of the search for a new vector's neighbours. Redis calls it EF and has 200 for it; 0 stands for
-	// 120, with which this graph finds more than Redis's.
-	Effort int
+	M      int // that a node has on each level, twice as many on level 0; 0 stands for 16. Redis calls it M
+	// EFConstruction is that of the search for a new vector's neighbours. Redis calls it EF and has 200 for it; 0
+	// stands for 120, with which this graph finds more than Redis's.
+	EFConstruction int
 	// Flat says that vectors are never linked. Every search looks at all of them then.
 	Flat bool
-	// Rough lets a graph of FP32 take a quarter more memory, where that makes searching and linking quicker: see
+	// Quantize lets a graph of FP32 take a quarter more memory, where that makes searching and linking quicker: see
 	// rough.go. It is not for Load.
-	Rough bool
+	Quantize bool
 }
 
 // Hit is a vector that a search has found.
@@ -49,7 +49,7 @@ type Graph struct {
 	entry   entry
 	waiting waiting
 	queued  atomic.Bool  // see Enqueue
-	efforts map[Node]int // of those that wait and were added by AddWith
+	efforts map[Node]int // of those that wait and were added by AddWithEF
 	frozen  []*Frozen
 	// reclaimable is the result of Reclaimable.
 	reclaimable atomic.Int64
@@ -79,11 +79,11 @@ func (e *entry) raise(n Node, level int) {
 
 // New makes an empty graph, which Close frees.
 func New(o Options) *Graph {
-	if o.Links == 0 {
-		o.Links = 16
+	if o.M == 0 {
+		o.M = 16
 	}
-	if o.Effort == 0 {
-		o.Effort = 120
+	if o.EFConstruction == 0 {
+		o.EFConstruction = 120
 	}
 	g := &Graph{efforts: map[Node]int{}}
 	g.store.open(o)
@@ -92,13 +92,13 @@ func New(o Options) *Graph {
 
 // Add adds a vector, whose numbers are little-endian, as many as Options say and in the form of the Code. Searches find
 // it from now on; Link links it. Whoever adds many sees to it that few wait for that: see Crowded.
-func (g *Graph) Add(vector []byte) Node { return g.AddWith(0, vector) }
+func (g *Graph) Add(vector []byte) Node { return g.AddWithEF(0, vector) }
 
 // mostEffort is from where on the search for a new vector's neighbours finds none that it would choose.
 const mostEffort = 2000
 
-// AddWith is Add with another effort than that of Options for this vector, unless it is 0.
-func (g *Graph) AddWith(effort int, vector []byte) Node {
+// AddWithEF is Add with another effort than that of Options for this vector, unless it is 0.
+func (g *Graph) AddWithEF(effort int, vector []byte) Node {
 	code, norm := g.store.view.Load().encode(nil, vector)
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -128,8 +128,8 @@ func (g *Graph) Distance(n Node, query []byte) float32 {
 	return v.distance(n, unsafe.Pointer(unsafe.SliceData(code)))
 }
 
-// Precise is Distance with all digits, in a graph of FP64, whose searches compare the first seven.
-func (g *Graph) Precise(n Node, query []byte) float64 {
+// Distance64 is Distance with all digits, in a graph of FP64, whose searches compare the first seven.
+func (g *Graph) Distance64(n Node, query []byte) float64 {
 	s := g.pin()
 	defer s.leave()
 	v := s.view
@@ -141,8 +141,8 @@ func (g *Graph) Precise(n Node, query []byte) float64 {
 	return 1 - products(a, b)
 }
 
-// Between is the distance between two vectors of the graph, as in Hit.
-func (g *Graph) Between(a, b Node) float32 {
+// DistanceBetween is the distance between two vectors of the graph, as in Hit.
+func (g *Graph) DistanceBetween(a, b Node) float32 {
 	s := g.pin()
 	defer s.leave()
 	return s.view.distance(a, s.view.vector(b))
@@ -154,8 +154,8 @@ func (v *view) distance(n Node, to unsafe.Pointer) float32 {
 	return out[0]
 }
 
-// Has says whether a node's vector is the same as another one, as far as the graph can tell them apart.
-func (g *Graph) Has(n Node, vector []byte) bool {
+// VectorEquals says whether a node's vector is the same as another one, as far as the graph can tell them apart.
+func (g *Graph) VectorEquals(n Node, vector []byte) bool {
 	s := g.pin()
 	defer s.leave()
 	v := s.view
@@ -189,7 +189,7 @@ func (g *Graph) Raw(dst []byte, n Node) (raw []byte, scale float32) {
 }
 
 func (v *view) scaleOf(n Node) float32 {
-	if v.options.Code != Q8 {
+	if v.options.Type != Q8 {
 		return 0
 	}
 	return *v.scale(v.vector(n))
@@ -213,8 +213,8 @@ func (g *Graph) Levels() [maxLevel + 1]int {
 	return g.store.levels
 }
 
-// Neighbours appends to dst the nodes with which n is linked on a level. A node that waits to be linked has none.
-func (g *Graph) Neighbours(dst []Node, n Node, level int) []Node {
+// Neighbors appends to dst the nodes with which n is linked on a level. A node that waits to be linked has none.
+func (g *Graph) Neighbors(dst []Node, n Node, level int) []Node {
 	s := g.pin()
 	defer s.leave()
 	return s.view.neighbours(dst, n, level)

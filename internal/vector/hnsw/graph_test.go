@@ -24,9 +24,9 @@ var slowness = map[bool]int{false: 1, true: 8}[race.Enabled]
 func TestStrangeVectors(t *testing.T) {
 	const dim = 16
 	inf := float32(math.Inf(1))
-	for _, code := range []Code{FP32, Q8, BIN} {
+	for _, code := range []ElementType{FP32, Q8, BIN} {
 		r := rand.New(rand.NewPCG(1, 9))
-		g := New(Options{Dim: dim, Code: code, Links: 8})
+		g := New(Options{Dim: dim, Type: code, M: 8})
 		same, zero := randomVector(r, dim), make([]float32, dim)
 		var usual [][]float32
 		for i := range 3000 / slowness {
@@ -43,7 +43,7 @@ func TestStrangeVectors(t *testing.T) {
 			default:
 				v = same
 			}
-			n := g.Add(Floats(v))
+			n := g.Add(Float32Bytes(v))
 			g.Link(1)
 			if i%7 == 3 {
 				g.Delete(n)
@@ -55,7 +55,7 @@ func TestStrangeVectors(t *testing.T) {
 		g.check(t)
 		found := 0
 		for _, v := range usual {
-			if h := g.Search(nil, Floats(v), 1, 40, nil); len(h) == 1 && h[0].Distance < 0.01 {
+			if h := g.Search(nil, Float32Bytes(v), 1, 40, nil); len(h) == 1 && h[0].Distance < 0.01 {
 				found++
 			}
 		}
@@ -72,7 +72,7 @@ func TestFilter(t *testing.T) {
 	g := New(Options{Dim: 16})
 	defer g.Close()
 	for _, v := range hardVectors(3000/slowness, 16, 1) {
-		g.Add(Floats(v))
+		g.Add(Float32Bytes(v))
 	}
 	g.Link(2500 / slowness)
 	for _, every := range []Node{1, 2, 10, 100, 1500, 5000} {
@@ -85,14 +85,14 @@ func TestFilter(t *testing.T) {
 		}
 		found, wanted := 0, 0
 		for _, q := range hardVectors(30/slowness, 16, 2) {
-			truth := g.Exact(nil, Floats(q), 10, accept)
+			truth := g.SearchExact(nil, Float32Bytes(q), 10, accept)
 			for _, k := range []int{10, 2 * sortedHits} {
-				all, among := g.Exact(nil, Floats(q), k, accept), g.Among(nil, Floats(q), k, accepted)
+				all, among := g.SearchExact(nil, Float32Bytes(q), k, accept), g.SearchAmong(nil, Float32Bytes(q), k, accepted)
 				if !slices.Equal(all, among) {
 					t.Fatalf("one of %d: %d hits among those that match instead of %d", every, len(among), len(all))
 				}
 			}
-			hits := g.Search(nil, Floats(q), 10, 20, accept)
+			hits := g.Search(nil, Float32Bytes(q), 10, 20, accept)
 			if len(hits) != len(truth) || len(truth) != min(10, g.Len()/int(every)) {
 				t.Fatalf("one of %d: %d hits instead of %d", every, len(hits), len(truth))
 			}
@@ -112,16 +112,16 @@ func TestFilter(t *testing.T) {
 // TestFilterKeepsTies: a walk that goes on for a filter loses none of the nodes that it has measured before. Vectors of
 // bits have few distances, so many are as far away as the end of its first queue.
 func TestFilterKeepsTies(t *testing.T) {
-	g := New(Options{Dim: 16, Code: BIN, Effort: 20})
+	g := New(Options{Dim: 16, Type: BIN, EFConstruction: 20})
 	defer g.Close()
 	for _, v := range hardVectors(1000, 16, 1) {
-		g.Add(Floats(v))
+		g.Add(Float32Bytes(v))
 		g.Link(1)
 	}
 	s := g.enter()
 	defer s.leave()
 	for _, q := range hardVectors(30, 16, 2) {
-		s.encode(Floats(q))
+		s.encode(Float32Bytes(q))
 		s.descend(g, 0)
 		if !s.walkFiltered(g, 8, func(n Node) bool { return n%2 == 0 }) {
 			continue
@@ -139,15 +139,15 @@ func TestSearchAllocatesNothing(t *testing.T) {
 	if race.Enabled {
 		t.Skip("the race detector allocates")
 	}
-	for _, code := range []Code{FP32, Q8, BIN} {
-		g := New(Options{Dim: 8, Code: code})
+	for _, code := range []ElementType{FP32, Q8, BIN} {
+		g := New(Options{Dim: 8, Type: code})
 		vectors := hardVectors(3000, 8, 1)
 		for _, v := range vectors {
-			g.Add(Floats(v))
+			g.Add(Float32Bytes(v))
 		}
 		g.Link(2500)
 		var hits []Hit
-		search := func() { hits = g.Search(hits[:0], Floats(vectors[0]), 10, 20, nil) }
+		search := func() { hits = g.Search(hits[:0], Float32Bytes(vectors[0]), 10, 20, nil) }
 		if n := testing.AllocsPerRun(100, search); n >= 1 {
 			t.Errorf("code %d: %v allocations in a search", code, n)
 		}
@@ -171,14 +171,14 @@ func TestCloseFreesMemory(t *testing.T) {
 	before := used()
 	g := New(Options{Dim: 8})
 	for _, v := range hardVectors(500, 8, 1) {
-		g.Add(Floats(v))
+		g.Add(Float32Bytes(v))
 	}
 	all := used()
 	if int(all-before) != g.Bytes() {
 		t.Errorf("%d bytes are in use, the graph says %d", all-before, g.Bytes())
 	}
 	f := g.Freeze()
-	g.Search(nil, Floats(make([]float32, 8)), 1, 1, func(Node) bool {
+	g.Search(nil, Float32Bytes(make([]float32, 8)), 1, 1, func(Node) bool {
 		g.Close()
 		f.Close()
 		if used() != all {

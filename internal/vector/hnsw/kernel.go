@@ -68,7 +68,7 @@ func (o *Options) kernel() kernel {
 	m := [...]measure{
 		FP32: productsFP32, FP16: productsFP16, BF16: productsBF16, FP64: productsFP64,
 		Q8: productsQ8, INT8: productsINT8, UINT8: productsINT8, BIN: differingBits,
-	}[o.Code]
+	}[o.Type]
 	if o.Metric == L2 && m < productsINT8 {
 		m++
 	}

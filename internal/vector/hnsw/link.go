@@ -65,7 +65,7 @@ func (g *Graph) takeWaiting() (n Node, effort int) {
 	n = g.waiting.take()
 	effort, own := g.efforts[n]
 	if !own {
-		return n, min(g.Options().Effort, mostEffort)
+		return n, min(g.Options().EFConstruction, mostEffort)
 	}
 	delete(g.efforts, n)
 	return n, effort
@@ -82,7 +82,7 @@ func (s *searcher) refresh(g *Graph) {
 // link finds neighbours for a node on each of its levels, without the lock, and then links them.
 func (s *searcher) link(g *Graph, n Node, effort int) {
 	level := int(s.view.state(n).load() & levelBits)
-	s.exhaustive = g.Len() <= s.view.options.Links/2+1
+	s.exhaustive = g.Len() <= s.view.options.M/2+1
 	for done := false; !done; {
 		s.query = s.view.vector(n)
 		top := s.descend(g, level)
@@ -115,7 +115,7 @@ type choice struct {
 // Vectors that are the same as n but for rounding show no direction. They get few links and drive nobody away; else a
 // thousand of them would know each other only, and a search that comes there would not get out again.
 func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
-	most, duplicates := s.view.options.Links, 0
+	most, duplicates := s.view.options.M, 0
 	if level == 0 {
 		most += most / 2
 	}
@@ -138,7 +138,7 @@ func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
 		if !s.exhaustive && s.hasNearer(m, c, chosen[duplicates:]) {
 			continue
 		}
-		if victim, ok := s.makeRoom(m, c, level, s.view.options.Links/2); ok {
+		if victim, ok := s.makeRoom(m, c, level, s.view.options.M/2); ok {
 			chosen = append(chosen, choice{c, victim})
 		}
 		if len(chosen) == most {
@@ -245,7 +245,7 @@ func (g *Graph) connect(s *searcher, n Node, c choice, level int) {
 		return
 	}
 	if degree(links) == len(links) {
-		victim, ok, enough := c.victim, true, s.view.options.Links/2
+		victim, ok, enough := c.victim, true, s.view.options.M/2
 		if !slices.Contains(links, uint32(victim)) || degree(s.view.links(victim, level)) <= enough {
 			if victim, ok = s.makeRoom(m, c.candidate, level, enough); !ok {
 				return

@@ -49,14 +49,14 @@ type surplus struct {
 	level int
 }
 
-// Load begins to make a graph of n saved nodes.
-func Load(o Options, n int) *Loader {
+// NewLoader begins to make a graph of n saved nodes.
+func NewLoader(o Options, n int) *Loader {
 	return &Loader{g: New(o), most: n, high: map[uint64]alias{}, salt: [2]uint64{rand.Uint64(), rand.Uint64()}}
 }
 
 // Add adds a node, which may have links to nodes that come later. It keeps nothing of s. After an error the Loader can
 // only be closed.
-func (l *Loader) Add(s *Saved) (Node, error) {
+func (l *Loader) Add(s *SavedNode) (Node, error) {
 	size := vectorBytes(l.g.Options())
 	switch {
 	case len(s.Vector) != size:
@@ -85,7 +85,7 @@ func (l *Loader) Add(s *Saved) (Node, error) {
 
 // settle has a node live in its place, as yet without links. Nobody else sees the graph, so the Loader needs none of
 // the atomic instructions of store.settle, each of which waits until all that was written before has arrived.
-func (l *Loader) settle(n Node, s *Saved) *view {
+func (l *Loader) settle(n Node, s *SavedNode) *view {
 	level := len(s.Links) - 1
 	x := state{norm: s.Norm, flags: uint32(level) | alive}
 	if len(s.Links[0]) > 0 {
@@ -99,7 +99,7 @@ func (l *Loader) settle(n Node, s *Saved) *view {
 	*v.state(n) = x
 	code := unsafe.Slice((*byte)(v.vector(n)), v.stride)
 	clear(code[copy(code, s.Vector):])
-	if v.options.Code == Q8 && bytes.IndexByte(code, 0x80) >= 0 { // no server writes -128; see productsQ8
+	if v.options.Type == Q8 && bytes.IndexByte(code, 0x80) >= 0 { // no server writes -128; see productsQ8
 		copy(code, bytes.ReplaceAll(code, []byte{0x80}, []byte{0x81}))
 	}
 	v.finish(code, s.Scale)
@@ -212,8 +212,8 @@ func (g *Graph) begin(v *view, n Node) {
 	g.entry.raise(n, int(x.load()&levelBits))
 }
 
-// Graph returns the graph when all nodes were added. Vectors without links wait to be linked.
-func (l *Loader) Graph() (*Graph, error) {
+// Finish returns the graph when all nodes were added. Vectors without links wait to be linked.
+func (l *Loader) Finish() (*Graph, error) {
 	switch {
 	case len(l.aliases) != l.most:
 		return nil, fmt.Errorf("%d vectors instead of %d", len(l.aliases), l.most)

@@ -7,38 +7,38 @@ import (
 	"testing"
 )
 
-func savedGraph(t testing.TB, o Options, n int) (all []Saved) {
+func savedGraph(t testing.TB, o Options, n int) (all []SavedNode) {
 	r := rand.New(rand.NewPCG(1, 2))
 	g := New(o)
 	defer g.Close()
 	for range n {
-		g.Add(Floats(randomVector(r, o.Dim)))
+		g.Add(Float32Bytes(randomVector(r, o.Dim)))
 	}
 	if left := g.Link(n); left != 0 {
 		t.Fatalf("%d vectors are not linked", left)
 	}
 	f := g.Freeze()
 	defer f.Close()
-	for s := new(Saved); f.Next(s); s = new(Saved) {
+	for s := new(SavedNode); f.Next(s); s = new(SavedNode) {
 		all = append(all, *s)
 	}
 	return all
 }
 
-func load(o Options, all []Saved) (*Graph, error) {
-	l := Load(o, len(all))
+func load(o Options, all []SavedNode) (*Graph, error) {
+	l := NewLoader(o, len(all))
 	defer l.Close()
 	for i := range all {
 		if _, err := l.Add(&all[i]); err != nil {
 			return nil, err
 		}
 	}
-	return l.Graph()
+	return l.Finish()
 }
 
 func TestSavedGraphIsTheSame(t *testing.T) {
-	for _, code := range []Code{FP32, Q8, BIN} {
-		o := Options{Dim: 70, Code: code}
+	for _, code := range []ElementType{FP32, Q8, BIN} {
+		o := Options{Dim: 70, Type: code}
 		all := savedGraph(t, o, 150)
 		g, err := load(o, all)
 		if err != nil {
@@ -58,7 +58,7 @@ func TestSavedGraphIsTheSame(t *testing.T) {
 
 // TestLoadAnyIDs: the links lead to the same nodes, whatever IDs these have in the file.
 func TestLoadAnyIDs(t *testing.T) {
-	o := Options{Dim: 5, Links: 4}
+	o := Options{Dim: 5, M: 4}
 	for name, idOf := range map[string]func(uint64) uint64{
 		"those of the nodes": func(n uint64) uint64 { return n },
 		"falling to 0":       func(n uint64) uint64 { return 100 - n },
@@ -81,7 +81,7 @@ func TestLoadAnyIDs(t *testing.T) {
 		}
 		for i, s := range want {
 			for level, ids := range s.Links {
-				got := g.Neighbours(nil, Node(i+1), level)
+				got := g.Neighbors(nil, Node(i+1), level)
 				if !slices.EqualFunc(got, ids, func(n Node, id uint64) bool { return uint64(n) == id }) {
 					t.Errorf("%s: node %d has the links %v on level %d, want %v", name, i+1, got, level, ids)
 				}
@@ -95,20 +95,20 @@ func TestLoadAnyIDs(t *testing.T) {
 // file may end early, and new nodes find clean places behind the last one.
 func TestLoadLargeGraph(t *testing.T) {
 	const n = 5 * aheadFrom
-	o, all := Options{Dim: 200, Links: 4}, make([]Saved, n)
+	o, all := Options{Dim: 200, M: 4}, make([]SavedNode, n)
 	for i := range all {
 		vector := make([]float32, o.Dim)
 		vector[i%o.Dim] = 1
 		ring := []uint64{uint64(i+1)%n + 1, uint64(i+n-1)%n + 1}
-		all[i] = Saved{ID: uint64(i + 1), Vector: Floats(vector), Norm: 1, Links: [][]uint64{ring}}
+		all[i] = SavedNode{ID: uint64(i + 1), Vector: Float32Bytes(vector), Norm: 1, Links: [][]uint64{ring}}
 	}
-	l := Load(o, n)
+	l := NewLoader(o, n)
 	for i := range n / 2 {
 		if _, err := l.Add(&all[i]); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := l.Graph(); err == nil {
+	if _, err := l.Finish(); err == nil {
 		t.Error("half of the nodes are a graph")
 	}
 	l.Close()
@@ -118,19 +118,19 @@ func TestLoadLargeGraph(t *testing.T) {
 	}
 	defer g.Close()
 	for i, s := range all {
-		if raw, _ := g.Raw(nil, Node(i+1)); !bytes.Equal(raw, s.Vector) || len(g.Neighbours(nil, Node(i+1), 0)) != 2 {
+		if raw, _ := g.Raw(nil, Node(i+1)); !bytes.Equal(raw, s.Vector) || len(g.Neighbors(nil, Node(i+1), 0)) != 2 {
 			t.Fatalf("node %d is not what was saved", i+1)
 		}
 	}
-	if links := g.Neighbours(nil, g.Add(all[0].Vector), 0); len(links) != 0 {
+	if links := g.Neighbors(nil, g.Add(all[0].Vector), 0); len(links) != 0 {
 		t.Errorf("a new node has the links %v", links)
 	}
 }
 
 // TestLoadMoreLinks: nodes with more links than there is room for lose some, and their neighbours as well.
 func TestLoadMoreLinks(t *testing.T) {
-	all := savedGraph(t, Options{Dim: 5, Links: 16}, 200)
-	g, err := load(Options{Dim: 5, Links: 4}, all)
+	all := savedGraph(t, Options{Dim: 5, M: 16}, 200)
+	g, err := load(Options{Dim: 5, M: 4}, all)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,25 +140,25 @@ func TestLoadMoreLinks(t *testing.T) {
 
 // TestLoadBadGraphs changes a saved graph in one place.
 func TestLoadBadGraphs(t *testing.T) {
-	o := Options{Dim: 5, Links: 4}
-	for name, spoil := range map[string]func(all []Saved) []Saved{
-		"no vector":    func(all []Saved) []Saved { all[7].Vector = nil; return all },
-		"twice":        func(all []Saved) []Saved { return append(all, all[7]) },
-		"missing":      func(all []Saved) []Saved { return all[1:] },
-		"no level":     func(all []Saved) []Saved { all[7].Links = nil; return all },
-		"many levels":  func(all []Saved) []Saved { all[7].Links = make([][]uint64, 18); return all },
-		"link to none": func(all []Saved) []Saved { all[7].Links[0][0] = 1 << 40; return all },
-		"link to self": func(all []Saved) []Saved { all[7].Links[0][0] = all[7].ID; return all },
-		"link twice":   func(all []Saved) []Saved { all[7].Links[0][0] = all[7].Links[0][1]; return all },
-		"one way":      func(all []Saved) []Saved { all[7].Links[0] = all[7].Links[0][1:]; return all },
-		"same ID": func(all []Saved) []Saved {
-			return append(all, Saved{ID: 7, Vector: all[7].Vector, Links: [][]uint64{nil}})
+	o := Options{Dim: 5, M: 4}
+	for name, spoil := range map[string]func(all []SavedNode) []SavedNode{
+		"no vector":    func(all []SavedNode) []SavedNode { all[7].Vector = nil; return all },
+		"twice":        func(all []SavedNode) []SavedNode { return append(all, all[7]) },
+		"missing":      func(all []SavedNode) []SavedNode { return all[1:] },
+		"no level":     func(all []SavedNode) []SavedNode { all[7].Links = nil; return all },
+		"many levels":  func(all []SavedNode) []SavedNode { all[7].Links = make([][]uint64, 18); return all },
+		"link to none": func(all []SavedNode) []SavedNode { all[7].Links[0][0] = 1 << 40; return all },
+		"link to self": func(all []SavedNode) []SavedNode { all[7].Links[0][0] = all[7].ID; return all },
+		"link twice":   func(all []SavedNode) []SavedNode { all[7].Links[0][0] = all[7].Links[0][1]; return all },
+		"one way":      func(all []SavedNode) []SavedNode { all[7].Links[0] = all[7].Links[0][1:]; return all },
+		"same ID": func(all []SavedNode) []SavedNode {
+			return append(all, SavedNode{ID: 7, Vector: all[7].Vector, Links: [][]uint64{nil}})
 		},
-		"other level": func(all []Saved) []Saved {
+		"other level": func(all []SavedNode) []SavedNode {
 			all[7].Links = append(all[7].Links, []uint64{all[8].ID})
 			return all
 		},
-		"other partner": func(all []Saved) []Saved {
+		"other partner": func(all []SavedNode) []SavedNode {
 			all[7].Links[0], all[8].Links[0] = all[8].Links[0], all[7].Links[0]
 			return all
 		},
@@ -172,13 +172,13 @@ func TestLoadBadGraphs(t *testing.T) {
 
 // TestLoadAnnouncedNodes: nodes that are only named by others take no memory.
 func TestLoadAnnouncedNodes(t *testing.T) {
-	o := Options{Dim: 1, Links: 4096}
-	l := Load(o, 1<<20)
+	o := Options{Dim: 1, M: 4096}
+	l := NewLoader(o, 1<<20)
 	defer l.Close()
-	s := Saved{Vector: make([]byte, 4), Links: make([][]uint64, maxLevel+1)}
+	s := SavedNode{Vector: make([]byte, 4), Links: make([][]uint64, maxLevel+1)}
 	for level := range s.Links {
-		for range 4 * o.Links {
-			s.Links[level] = append(s.Links[level], uint64(len(s.Links[level])+level*4*o.Links+1))
+		for range 4 * o.M {
+			s.Links[level] = append(s.Links[level], uint64(len(s.Links[level])+level*4*o.M+1))
 		}
 	}
 	if _, err := l.Add(&s); err != nil {

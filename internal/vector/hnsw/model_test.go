@@ -30,14 +30,14 @@ func (g *Graph) check(t *testing.T) {
 			t.Fatalf("node %d: waits: %v, flags %b", n, waiting[n], flags)
 		}
 		for level := range g.Level(n) + 1 {
-			near := g.Neighbours(nil, n, level)
+			near := g.Neighbors(nil, n, level)
 			for i, m := range near {
 				switch {
 				case m == n || slices.Contains(near[:i], m):
 					t.Fatalf("level %d: node %d has neighbours %v", level, n, near)
 				case !v.has(m, level):
 					t.Fatalf("level %d: node %d has neighbour %d, which is not there", level, n, m)
-				case !slices.Contains(g.Neighbours(nil, m, level), n):
+				case !slices.Contains(g.Neighbors(nil, m, level), n):
 					t.Fatalf("level %d: node %d has neighbour %d, but not the other way", level, n, m)
 				}
 			}
@@ -74,7 +74,7 @@ func (g *Graph) freezeModel(all map[Node][]float32) *frozenModel {
 // read reads so many nodes and says whether all were read.
 func (m *frozenModel) read(t *testing.T, most int) bool {
 	t.Helper()
-	for s := new(Saved); most > 0; most-- {
+	for s := new(SavedNode); most > 0; most-- {
 		if !m.f.Next(s) {
 			if len(m.all) != 0 {
 				t.Fatalf("%d frozen nodes were not read", len(m.all))
@@ -83,7 +83,7 @@ func (m *frozenModel) read(t *testing.T, most int) bool {
 			return true
 		}
 		n := Node(s.ID)
-		raw, _ := m.f.g.store.view.Load().encode(nil, Floats(m.all[n]))
+		raw, _ := m.f.g.store.view.Load().encode(nil, Float32Bytes(m.all[n]))
 		if m.all[n] == nil || !slices.Equal(raw, s.Vector) {
 			t.Fatalf("frozen node %d has another vector, or was not there", n)
 		}
@@ -107,14 +107,14 @@ func TestModel(t *testing.T) {
 	for seed := range campaign.Seeds(t, 40) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		const dim = 5
-		g := New(Options{Dim: dim, Links: 4, Effort: 20})
+		g := New(Options{Dim: dim, M: 4, EFConstruction: 20})
 		all := map[Node][]float32{}
 		var frozen []*frozenModel
 		for step := range 3000 {
 			switch what := r.IntN(100); {
 			case what < 45-step/1000*10:
 				v := randomVector(r, dim)
-				n := g.Add(Floats(v))
+				n := g.Add(Float32Bytes(v))
 				if n == 0 || all[n] != nil {
 					t.Fatalf("seed %d: node %d was given twice", seed, n)
 				}
@@ -132,7 +132,7 @@ func TestModel(t *testing.T) {
 				frozen = slices.DeleteFunc(frozen, func(m *frozenModel) bool { return m.read(t, r.IntN(50)) })
 			default:
 				k := 1 + r.IntN(5) // so few that links are followed
-				hits := g.Search(nil, Floats(randomVector(r, dim)), k, 1, nil)
+				hits := g.Search(nil, Float32Bytes(randomVector(r, dim)), k, 1, nil)
 				if len(hits) != min(k, len(all)) {
 					t.Fatalf("seed %d: %d hits of %d, %d wanted", seed, len(hits), len(all), k)
 				}
@@ -162,7 +162,7 @@ func checkFrozen(t *testing.T, f *Frozen) {
 		level    int
 	}
 	links, count, alone := map[link]bool{}, 0, 0
-	for s := new(Saved); f.Next(s); count++ {
+	for s := new(SavedNode); f.Next(s); count++ {
 		if len(s.Links[0]) == 0 {
 			alone++
 		}
@@ -188,11 +188,11 @@ func checkFrozen(t *testing.T, f *Frozen) {
 // TestConcurrent has searches, a writer and two that link at the same time, and closes the graph under the searches.
 func TestConcurrent(t *testing.T) {
 	const dim, size = 8, 1000
-	g := New(Options{Dim: dim, Links: 6, Effort: 30})
+	g := New(Options{Dim: dim, M: 6, EFConstruction: 30})
 	r := rand.New(rand.NewPCG(5, 6))
 	var nodes []Node
 	for range size {
-		nodes = append(nodes, g.Add(Floats(randomVector(r, dim))))
+		nodes = append(nodes, g.Add(Float32Bytes(randomVector(r, dim))))
 	}
 	var end atomic.Bool
 	var linkers, searches sync.WaitGroup
@@ -205,12 +205,12 @@ func TestConcurrent(t *testing.T) {
 		searches.Go(func() {
 			r := rand.New(rand.NewPCG(i, 8))
 			for !end.Load() {
-				if hits := g.Search(nil, Floats(randomVector(r, dim)), 10, 20, nil); len(hits) < 9 {
+				if hits := g.Search(nil, Float32Bytes(randomVector(r, dim)), 10, 20, nil); len(hits) < 9 {
 					t.Errorf("%d hits", len(hits))
 					return
 				}
 			}
-			for g.Search(nil, Floats(randomVector(r, dim)), 10, 20, nil) != nil { // until it is closed
+			for g.Search(nil, Float32Bytes(randomVector(r, dim)), 10, 20, nil) != nil { // until it is closed
 			}
 		})
 	}
@@ -221,8 +221,8 @@ func TestConcurrent(t *testing.T) {
 		at := r.IntN(size)
 		g.Delete(nodes[at])
 		v := randomVector(r, dim)
-		nodes[at] = g.Add(Floats(v))
-		if hit := g.Search(nil, Floats(v), 1, 20, nil); len(hit) != 1 || hit[0].Distance > 1e-5 {
+		nodes[at] = g.Add(Float32Bytes(v))
+		if hit := g.Search(nil, Float32Bytes(v), 1, 20, nil); len(hit) != 1 || hit[0].Distance > 1e-5 {
 			t.Errorf("a new vector was not found: %v", hit)
 		}
 	}

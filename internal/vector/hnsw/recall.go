@@ -3,7 +3,7 @@ package hnsw
 import "math"
 
 // Which effort a search needs depends on the data. So a graph learns it: Measure repeats a query with one effort after
-// the other, compares with what is true, and EffortFor asks that experience.
+// the other, compares with what is true, and EFForRecall asks that experience.
 
 const (
 	leastEffort  = 16
@@ -24,10 +24,10 @@ type experience struct {
 	found   [len(depths)][efforts]float64
 }
 
-// Measure repeats a search for the k nearest that a client has made, finds out what it has missed, and learns from it.
-// That takes some times as long as to look at every vector. pause is called several times in each millisecond. found is
-// how many of wanted true hits the search had; wanted is 0 if there was nothing to learn.
-func (g *Graph) Measure(query []byte, k, effort int, pause func()) (found, wanted int) {
+// MeasureRecall repeats a search for the k nearest that a client has made, finds out what it has missed, and learns
+// from it. That takes some times as long as to look at every vector. pause is called several times in each millisecond.
+// found is how many of wanted true hits the search had; wanted is 0 if there was nothing to learn.
+func (g *Graph) MeasureRecall(query []byte, k, effort int, pause func()) (found, wanted int) {
 	k = min(k, mostRepeated)
 	effort = max(effort, k)
 	s := g.enter()
@@ -35,7 +35,7 @@ func (g *Graph) Measure(query []byte, k, effort int, pause func()) (found, wante
 		return 0, 0
 	}
 	defer s.leave()
-	if g.LooksAtAll(effort) {
+	if g.UsesBruteForce(effort) {
 		return 0, 0
 	}
 	s.pause = pause
@@ -48,7 +48,7 @@ func (g *Graph) Measure(query []byte, k, effort int, pause func()) (found, wante
 	}
 	next.queries++
 	for i := range efforts {
-		complete := g.LooksAtAll(leastEffort << i)
+		complete := g.UsesBruteForce(leastEffort << i)
 		if !complete {
 			s.repeat(g, depths[len(depths)-1], leastEffort<<i)
 		}
@@ -98,9 +98,9 @@ func (x *experience) learn(average *float64, value float64) {
 	*average += (value - *average) / float64(min(x.queries, recent))
 }
 
-// EffortFor is the effort with which a search finds a share of the k nearest, on average. The share is below 1. Without
-// experience it is a guess that is enough for most data.
-func (g *Graph) EffortFor(share float64, k int) int {
+// EFForRecall is the effort with which a search finds a share of the k nearest, on average. The share is below 1.
+// Without experience it is a guess that is enough for most data.
+func (g *Graph) EFForRecall(share float64, k int) int {
 	x := g.recall.Load()
 	if x == nil || x.queries < leastQueries {
 		return max(k, int(guess/(1-share)))
@@ -113,7 +113,7 @@ func (g *Graph) EffortFor(share float64, k int) int {
 	for i, found := range x.found[at] {
 		effort := float64(int(leastEffort) << i)
 		if found >= share {
-			if i > 0 && !g.LooksAtAll(int(effort)) { // somewhere between this and the one before
+			if i > 0 && !g.UsesBruteForce(int(effort)) { // somewhere between this and the one before
 				effort *= math.Exp2((share-before)/(found-before) - 1)
 			}
 			return max(k, int(math.Ceil(effort*max(scale, 1))))

@@ -11,15 +11,15 @@ func TestEffortForRecall(t *testing.T) {
 	g := New(Options{Dim: dim})
 	defer g.Close()
 	for _, v := range hardVectors(12000/slowness, dim, 1) {
-		g.Add(Floats(v))
+		g.Add(Float32Bytes(v))
 	}
 	g.Link(12000)
-	if e := g.EffortFor(0.9, k); e != 100 {
+	if e := g.EFForRecall(0.9, k); e != 100 {
 		t.Errorf("without experience the effort is %d", e)
 	}
 	pauses, found, wanted := 0, 0, 0
 	for _, q := range hardVectors(200/slowness, dim, 2) {
-		f, w := g.Measure(Floats(q), k, 40, func() { pauses++ })
+		f, w := g.MeasureRecall(Float32Bytes(q), k, 40, func() { pauses++ })
 		found, wanted = found+f, wanted+w
 	}
 	others := hardVectors(200/slowness, dim, 3)
@@ -35,7 +35,7 @@ func TestEffortForRecall(t *testing.T) {
 	}
 	var all []int
 	for _, want := range []float64{0.85, 0.9, 0.95, 0.98, 0.99} {
-		effort := g.EffortFor(want, k)
+		effort := g.EFForRecall(want, k)
 		all = append(all, effort)
 		if is := recall(g, others, k, effort); is < want-0.015 || is > want+0.05 {
 			t.Errorf("effort %d for recall %v finds %v", effort, want, is)
@@ -44,7 +44,7 @@ func TestEffortForRecall(t *testing.T) {
 	if !slices.IsSorted(all) || all[0] == all[len(all)-1] {
 		t.Errorf("efforts %v", all)
 	}
-	if a, b := g.EffortFor(0.9, 100), g.EffortFor(0.9, 1000); a < 100 || b < 5*a {
+	if a, b := g.EFForRecall(0.9, 100), g.EFForRecall(0.9, 1000); a < 100 || b < 5*a {
 		t.Errorf("efforts %d for 100 hits, %d for 1000", a, b)
 	}
 }
@@ -54,11 +54,11 @@ func TestMeasureClosed(t *testing.T) {
 	g := New(Options{Dim: 4})
 	vectors := hardVectors(4000, 4, 1)
 	for _, v := range vectors {
-		g.Add(Floats(v))
+		g.Add(Float32Bytes(v))
 	}
 	g.Link(4000)
-	_, wanted := g.Measure(Floats(vectors[0]), 1, 10, g.Close)
-	if _, again := g.Measure(Floats(vectors[0]), 1, 10, nil); wanted+again != 0 || g.Bytes() != 0 {
+	_, wanted := g.MeasureRecall(Float32Bytes(vectors[0]), 1, 10, g.Close)
+	if _, again := g.MeasureRecall(Float32Bytes(vectors[0]), 1, 10, nil); wanted+again != 0 || g.Bytes() != 0 {
 		t.Errorf("%d and %d hits were wanted; %d bytes are left", wanted, again, g.Bytes())
 	}
 }

@@ -15,15 +15,15 @@ import (
 // TestMemoryFollowsVectors shrinks a graph to a twentieth and grows it again. The vectors that remain are unchanged,
 // and are found.
 func TestMemoryFollowsVectors(t *testing.T) {
-	for _, o := range []Options{{Flat: true}, {Code: Q8}, {Rough: true}} {
-		o.Dim, o.Effort = 64, 16
+	for _, o := range []Options{{Flat: true}, {Type: Q8}, {Quantize: true}} {
+		o.Dim, o.EFConstruction = 64, 16
 		size := 2000
 		g, r := New(o), rand.New(rand.NewPCG(campaign.Seed(t), 0))
 		all := map[Node][]float32{}
 		fill := func() {
 			for len(all) < size {
 				v := randomVector(r, o.Dim)
-				all[g.Add(Floats(v))] = v
+				all[g.Add(Float32Bytes(v))] = v
 				g.Link(1)
 			}
 		}
@@ -32,7 +32,7 @@ func TestMemoryFollowsVectors(t *testing.T) {
 				g.check(t)
 			}
 			for n, v := range all {
-				if !g.Has(n, Floats(v)) {
+				if !g.VectorEquals(n, Float32Bytes(v)) {
 					t.Fatalf("%+v: node %d has another vector", o, n)
 				}
 			}
@@ -51,7 +51,7 @@ func TestMemoryFollowsVectors(t *testing.T) {
 			t.Errorf("%+v: a twentieth of the vectors has %d of %d bytes", o, g.Bytes(), full)
 		}
 		for n, v := range all {
-			if hits := g.Exact(nil, Floats(v), 1, nil); hits[0].Node != n {
+			if hits := g.SearchExact(nil, Float32Bytes(v), 1, nil); hits[0].Node != n {
 				t.Fatalf("%+v: node %d is not found", o, n)
 			}
 		}
@@ -70,7 +70,7 @@ func TestTrim(t *testing.T) {
 	g := New(Options{Dim: 64, Flat: true})
 	defer g.Close()
 	for _, v := range hardVectors(size, 64, 1) {
-		g.Add(Floats(v))
+		g.Add(Float32Bytes(v))
 	}
 	full, s := g.Bytes(), g.enter()
 	view := s.view.raw(size)
@@ -93,23 +93,23 @@ func TestTrim(t *testing.T) {
 // expanded.
 func TestSearchWhileChunksMove(t *testing.T) {
 	const dim, size, every = 8, 600, 10
-	g := New(Options{Dim: dim, Links: 6, Effort: 20})
+	g := New(Options{Dim: dim, M: 6, EFConstruction: 20})
 	defer g.Close()
 	vectors := hardVectors(size, dim, 1)
 	nodes := make([]Node, size)
 	for i, v := range vectors {
-		nodes[i] = g.Add(Floats(v))
+		nodes[i] = g.Add(Float32Bytes(v))
 	}
 	var end atomic.Bool
 	var others sync.WaitGroup
 	others.Go(func() {
 		for i := 0; !end.Load(); i = (i + every) % size {
 			g.Link(10)
-			g.Search(nil, Floats(vectors[i]), 1, 2, nil)
-			if hits := g.Exact(nil, Floats(vectors[i]), 1, nil); hits[0].Node != nodes[i] {
+			g.Search(nil, Float32Bytes(vectors[i]), 1, 2, nil)
+			if hits := g.SearchExact(nil, Float32Bytes(vectors[i]), 1, nil); hits[0].Node != nodes[i] {
 				t.Errorf("node %d is not found", nodes[i])
 			}
-			if !g.Has(nodes[i], Floats(vectors[i])) {
+			if !g.VectorEquals(nodes[i], Float32Bytes(vectors[i])) {
 				t.Errorf("node %d has another vector", nodes[i])
 			}
 		}
@@ -123,11 +123,11 @@ func TestSearchWhileChunksMove(t *testing.T) {
 		frozen := g.Freeze()
 		for i, v := range vectors {
 			if i%every != 0 {
-				nodes[i] = g.Add(Floats(v))
+				nodes[i] = g.Add(Float32Bytes(v))
 			}
 		}
-		for s, n := new(Saved), 0; n < frozen.Len(); n++ {
-			if !frozen.Next(s) || (s.ID-1)%every != 0 || !g.Has(Node(s.ID), Floats(vectors[s.ID-1])) {
+		for s, n := new(SavedNode), 0; n < frozen.Len(); n++ {
+			if !frozen.Next(s) || (s.ID-1)%every != 0 || !g.VectorEquals(Node(s.ID), Float32Bytes(vectors[s.ID-1])) {
 				t.Errorf("the snapshot has node %d", s.ID)
 			}
 		}

@@ -29,13 +29,13 @@ import (
 
 const partPlaces = 1 << 12
 
-// Owners tells whose vectors the nodes from first on are. It fills in numbers that will be the same in another process,
-// and 0 for nodes that belong to nobody.
-type Owners func(first Node, owners []uint64)
+// OwnerFunc tells whose vectors the nodes from first on are. It fills in numbers that will be the same in another
+// process, and 0 for nodes that belong to nobody.
+type OwnerFunc func(first Node, owners []uint64)
 
-// Links returns the present links for a file. Changes meanwhile do no harm, but the places of vectors that are deleted
-// are not used again before the last part was taken. A part is valid until the next one.
-func (g *Graph) Links(owners Owners) iter.Seq[[]byte] {
+// EncodeLinks returns the present links for a file. Changes meanwhile do no harm, but the places of vectors that are
+// deleted are not used again before the last part was taken. A part is valid until the next one.
+func (g *Graph) EncodeLinks(owners OwnerFunc) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		s := g.enter()
 		if s == nil {
@@ -59,7 +59,7 @@ func (g *Graph) Links(owners Owners) iter.Seq[[]byte] {
 }
 
 // marked are all nodes with their marks. That of a node without a vector is 0. They end early if the graph is closed.
-func (s *searcher) marked(owners Owners) iter.Seq2[Node, uint64] {
+func (s *searcher) marked(owners OwnerFunc) iter.Seq2[Node, uint64] {
 	return func(yield func(Node, uint64) bool) {
 		var marks [together]uint64
 		for first := Node(1); uint32(first) < s.view.places && !s.interrupted(); first += together {
@@ -80,7 +80,7 @@ func (v *view) mark(n Node, owner uint64) uint64 {
 	if owner == 0 || v.state(n).load()&alive == 0 {
 		return 0
 	}
-	sum := crc.CRC64(owner, []byte{byte(v.options.Code), byte(v.options.Metric)})
+	sum := crc.CRC64(owner, []byte{byte(v.options.Type), byte(v.options.Metric)})
 	return max(1, crc.CRC64(sum, v.raw(n)))
 }
 
@@ -104,9 +104,9 @@ func (v *view) appendLinks(dst []byte, n Node, mark uint64) []byte {
 	return dst
 }
 
-// Postpone has the vectors that are added from now on wait for Relink. Until then every search looks at all of them.
-// The graph must be empty.
-func (g *Graph) Postpone() { g.postponed.Store(1) }
+// DeferLinking has the vectors that are added from now on wait for Relink. Until then every search looks at all of
+// them. The graph must be empty.
+func (g *Graph) DeferLinking() { g.postponed.Store(1) }
 
 // isPostponed says that Relink has yet to decide whether a node gets links from a file or waits to be linked.
 func (g *Graph) isPostponed(n Node) bool {
@@ -114,9 +114,9 @@ func (g *Graph) isPostponed(n Node) bool {
 	return from != 0 && uint32(n) >= from
 }
 
-// Relink gives vectors the links that they have in a file, and returns how many need no others. The rest wait to be
-// linked. Nothing of the file is trusted: links go both ways, and to vectors that are there.
-func (g *Graph) Relink(parts [][]byte, owners Owners) (complete int) {
+// RestoreLinks gives vectors the links that they have in a file, and returns how many need no others. The rest wait to
+// be linked. Nothing of the file is trusted: links go both ways, and to vectors that are there.
+func (g *Graph) RestoreLinks(parts [][]byte, owners OwnerFunc) (complete int) {
 	s := g.enter() // so no place gets another vector
 	if s == nil {
 		return 0
@@ -209,7 +209,7 @@ func (r *relinking) node(text []byte) (n Node, rest []byte, ok bool) {
 // neighbours reads those of the node in the next place.
 func (r *relinking) neighbours(text []byte, n Node, levels int) (rest []byte, ok bool) {
 	place := uint64(len(r.places)-1)*partPlaces + uint64(len(r.places[len(r.places)-1]))
-	most := len(r.joins) + 2*(levels+1)*r.g.Options().Links // twice as many as there is room for
+	most := len(r.joins) + 2*(levels+1)*r.g.Options().M // twice as many as there is room for
 	for level := 0; level < levels; {
 		before, size := binary.Uvarint(text)
 		if size <= 0 || before > place || len(r.joins) > most {

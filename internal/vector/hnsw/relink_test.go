@@ -22,7 +22,7 @@ func newDocuments(o Options, vectors [][]float32) *documents {
 }
 
 func (d *documents) add(i int) Node {
-	n := d.g.Add(Floats(d.vectors[i]))
+	n := d.g.Add(Float32Bytes(d.vectors[i]))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.byNode[n] = i
@@ -41,7 +41,7 @@ func (d *documents) owners(first Node, owners []uint64) {
 }
 
 func (d *documents) links() (parts [][]byte) {
-	for part := range d.g.Links(d.owners) {
+	for part := range d.g.EncodeLinks(d.owners) {
 		parts = append(parts, slices.Clone(part))
 	}
 	return parts
@@ -49,7 +49,7 @@ func (d *documents) links() (parts [][]byte) {
 
 // neighbours are the documents with which one is linked.
 func (d *documents) neighbours(n Node, level int) (all []int) {
-	for _, m := range d.g.Neighbours(nil, n, level) {
+	for _, m := range d.g.Neighbors(nil, n, level) {
 		all = append(all, d.byNode[m])
 	}
 	slices.Sort(all)
@@ -74,7 +74,7 @@ func linkedDocuments(t testing.TB, o Options, n int) *documents {
 // unlinkedDocuments has a graph with vectors that wait for Relink.
 func unlinkedDocuments(o Options, vectors [][]float32) *documents {
 	d := newDocuments(o, vectors)
-	d.g.Postpone()
+	d.g.DeferLinking()
 	for i := range vectors {
 		d.add(i)
 	}
@@ -83,23 +83,23 @@ func unlinkedDocuments(o Options, vectors [][]float32) *documents {
 
 // TestRelinkGivesTheSameGraph adds the vectors in another order.
 func TestRelinkGivesTheSameGraph(t *testing.T) {
-	o := Options{Dim: 16, Links: 8, Metric: L2}
+	o := Options{Dim: 16, M: 8, Metric: L2}
 	before := linkedDocuments(t, o, 5000/slowness)
 	defer before.g.Close()
 	after := newDocuments(o, before.vectors)
 	defer after.g.Close()
-	after.g.Postpone()
+	after.g.DeferLinking()
 	nodes := map[int]Node{}
 	for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(len(before.vectors)) {
 		if i%10 != 3 {
 			nodes[i] = after.add(i)
 		}
 	}
-	query := Floats(before.vectors[5])
-	if hits := after.g.Search(nil, query, 10, 10, nil); !slices.Equal(hits, after.g.Exact(nil, query, 10, nil)) {
+	query := Float32Bytes(before.vectors[5])
+	if hits := after.g.Search(nil, query, 10, 10, nil); !slices.Equal(hits, after.g.SearchExact(nil, query, 10, nil)) {
 		t.Error("a search before Relink does not look at all vectors")
 	}
-	if n := after.g.Relink(before.links(), after.owners); n != len(nodes) {
+	if n := after.g.RestoreLinks(before.links(), after.owners); n != len(nodes) {
 		t.Errorf("%d of %d vectors have their links", n, len(nodes))
 	}
 	after.g.check(t)
@@ -119,7 +119,7 @@ func TestRelinkGivesTheSameGraph(t *testing.T) {
 // TestRelinkChangedVectors has a third of the vectors changed since the file was written. Searches then find as much as
 // in a graph that was made anew.
 func TestRelinkChangedVectors(t *testing.T) {
-	o := Options{Dim: 16, Links: 8}
+	o := Options{Dim: 16, M: 8}
 	d := linkedDocuments(t, o, 4500/slowness)
 	parts := d.links()
 	d.g.Close()
@@ -132,13 +132,13 @@ func TestRelinkChangedVectors(t *testing.T) {
 		after := newDocuments(o, d.vectors)
 		defer after.g.Close()
 		if from != nil {
-			after.g.Postpone()
+			after.g.DeferLinking()
 		}
 		for i := range d.vectors {
 			after.add(i)
 		}
 		if from != nil {
-			n := after.g.Relink(from, after.owners)
+			n := after.g.RestoreLinks(from, after.owners)
 			if least := len(d.vectors) / 3; n < least || n > 2*least {
 				t.Errorf("%d of %d vectors have their links", n, len(d.vectors))
 			}
@@ -149,8 +149,8 @@ func TestRelinkChangedVectors(t *testing.T) {
 		after.g.check(t)
 		found := 0
 		for _, q := range hardVectors(100, o.Dim, 7) {
-			truth := after.g.Exact(nil, Floats(q), 10, nil)
-			for _, h := range after.g.Search(nil, Floats(q), 10, 20, nil) {
+			truth := after.g.SearchExact(nil, Float32Bytes(q), 10, nil)
+			for _, h := range after.g.Search(nil, Float32Bytes(q), 10, 20, nil) {
 				if slices.Contains(truth, h) {
 					found++
 				}
@@ -169,7 +169,7 @@ func TestRelinkOtherMetric(t *testing.T) {
 	defer before.g.Close()
 	after := unlinkedDocuments(Options{Dim: 16, Metric: IP}, before.vectors)
 	defer after.g.Close()
-	if n := after.g.Relink(before.links(), after.owners); n != 0 {
+	if n := after.g.RestoreLinks(before.links(), after.owners); n != 0 {
 		t.Errorf("%d vectors have links that are not theirs", n)
 	}
 	if left := after.g.waiting.left(); left != len(after.vectors) {
@@ -179,12 +179,12 @@ func TestRelinkOtherMetric(t *testing.T) {
 
 // TestRelinkBesideOthers has vectors added, deleted, searched and saved while links are taken up.
 func TestRelinkBesideOthers(t *testing.T) {
-	o := Options{Dim: 16, Links: 8}
+	o := Options{Dim: 16, M: 8}
 	before := linkedDocuments(t, o, 6000/slowness)
 	defer before.g.Close()
 	after := newDocuments(o, before.vectors)
 	defer after.g.Close()
-	after.g.Postpone()
+	after.g.DeferLinking()
 	var nodes []Node
 	for i := range after.vectors {
 		nodes = append(nodes, after.add(i))
@@ -205,12 +205,12 @@ func TestRelinkBesideOthers(t *testing.T) {
 				after.g.Delete(nodes[2*i])
 				after.add(2 * i)
 			}
-			if hits := after.g.Search(nil, Floats(after.vectors[1]), 5, 20, nil); len(hits) != 5 {
+			if hits := after.g.Search(nil, Float32Bytes(after.vectors[1]), 5, 20, nil); len(hits) != 5 {
 				t.Errorf("%d hits", len(hits))
 			}
 		}
 	})
-	after.g.Relink(before.links(), after.owners)
+	after.g.RestoreLinks(before.links(), after.owners)
 	close(done)
 	others.Wait()
 	after.g.check(t)
@@ -221,7 +221,7 @@ func TestRelinkBesideOthers(t *testing.T) {
 
 // FuzzRelink has a graph take up links that are none. It must remain one in which every vector can be found.
 func FuzzRelink(f *testing.F) {
-	o := Options{Dim: 4, Links: 2}
+	o := Options{Dim: 4, M: 2}
 	before := linkedDocuments(f, o, 200)
 	defer before.g.Close()
 	text := before.links()[0]
@@ -232,7 +232,7 @@ func FuzzRelink(f *testing.F) {
 		after := unlinkedDocuments(o, before.vectors)
 		defer after.g.Close()
 		cut = min(max(0, cut), len(text))
-		after.g.Relink([][]byte{text[:cut], text[cut:]}, after.owners)
+		after.g.RestoreLinks([][]byte{text[:cut], text[cut:]}, after.owners)
 		after.g.check(t)
 		for after.g.Link(1) > 0 {
 		}
@@ -242,7 +242,7 @@ func FuzzRelink(f *testing.F) {
 
 // TestRelinkDamagedFile changes a file everywhere.
 func TestRelinkDamagedFile(t *testing.T) {
-	o := Options{Dim: 4, Links: 2}
+	o := Options{Dim: 4, M: 2}
 	before := linkedDocuments(t, o, 300)
 	defer before.g.Close()
 	r := rand.New(rand.NewPCG(3, 4))
@@ -253,7 +253,7 @@ func TestRelinkDamagedFile(t *testing.T) {
 			text[r.IntN(len(text))] = byte(r.Uint32())
 		}
 		after := unlinkedDocuments(o, before.vectors)
-		after.g.Relink([][]byte{text[:r.IntN(len(text))]}, after.owners)
+		after.g.RestoreLinks([][]byte{text[:r.IntN(len(text))]}, after.owners)
 		after.g.check(t)
 		after.g.Close()
 	}
@@ -263,12 +263,12 @@ func TestRelinkDamagedFile(t *testing.T) {
 func TestRelinkEmptyParts(t *testing.T) {
 	g := New(Options{Dim: 1})
 	defer g.Close()
-	g.Postpone()
-	g.Add(Floats([]float32{1}))
+	g.DeferLinking()
+	g.Add(Float32Bytes([]float32{1}))
 	parts := make([][]byte, 5000)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	g.Relink(parts, func(Node, []uint64) {})
+	g.RestoreLinks(parts, func(Node, []uint64) {})
 	runtime.ReadMemStats(&after)
 	if after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(parts)) {
 		t.Errorf("%d empty parts have taken %d bytes", len(parts), after.TotalAlloc-before.TotalAlloc)

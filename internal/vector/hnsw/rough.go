@@ -20,10 +20,10 @@ const leastRough = 64
 
 // roughLayout is the layout of the rough copies; nil if a graph has none.
 func roughLayout(o Options) *layout {
-	if !o.Rough || o.Flat || o.Code != FP32 || o.Dim < leastRough {
+	if !o.Quantize || o.Flat || o.Type != FP32 || o.Dim < leastRough {
 		return nil
 	}
-	l := newLayout(Options{Dim: o.Dim, Code: Q8, Metric: o.Metric, Links: o.Links, Rough: true})
+	l := newLayout(Options{Dim: o.Dim, Type: Q8, Metric: o.Metric, M: o.M, Quantize: true})
 	if o.Metric == L2 {
 		l.stride += 4 // see squares
 	}

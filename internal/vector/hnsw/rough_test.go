@@ -12,10 +12,10 @@ import (
 // roughAndExact returns two graphs of the same vectors, the first one with rough copies.
 func roughAndExact(t *testing.T, metric Metric, vectors [][]float32) (both [2]*Graph) {
 	for i := range both {
-		g := New(Options{Dim: len(vectors[0]), Metric: metric, Effort: 30, Rough: i == 0})
+		g := New(Options{Dim: len(vectors[0]), Metric: metric, EFConstruction: 30, Quantize: i == 0})
 		t.Cleanup(g.Close)
 		for _, v := range vectors {
-			g.Add(Floats(v))
+			g.Add(Float32Bytes(v))
 			g.Link(1)
 		}
 		both[i] = g
@@ -71,8 +71,8 @@ func TestRoughCopies(t *testing.T) {
 				t.Errorf("%.3f of the nearest are found by rough copies, and %.3f without", rough, exact)
 			}
 			for _, accept := range []func(Node) bool{nil, func(n Node) bool { return n%4 != 0 }} {
-				for _, h := range both[0].Search(nil, Floats(queries[0]), 10, 15, accept) {
-					if want := both[1].Distance(h.Node, Floats(queries[0])); h.Distance != want {
+				for _, h := range both[0].Search(nil, Float32Bytes(queries[0]), 10, 15, accept) {
+					if want := both[1].Distance(h.Node, Float32Bytes(queries[0])); h.Distance != want {
 						t.Errorf("node %d has a distance of %g instead of %g", h.Node, h.Distance, want)
 					}
 				}
@@ -90,7 +90,7 @@ func TestRoughCopiesOfStrangeVectors(t *testing.T) {
 	}
 	g := roughAndExact(t, Cosine, vectors)[0]
 	for i, v := range vectors {
-		if hits := g.Search(nil, Floats(v), 1, 20, nil); len(hits) != 1 || i%50 != 0 && hits[0].Node != Node(i+1) {
+		if hits := g.Search(nil, Float32Bytes(v), 1, 20, nil); len(hits) != 1 || i%50 != 0 && hits[0].Node != Node(i+1) {
 			t.Errorf("vector %d finds %v", i+1, hits)
 		}
 	}
@@ -105,8 +105,8 @@ func TestLinkingByRoughCopies(t *testing.T) {
 	}
 	g, found := roughAndExact(t, L2, vectors[:2000])[0], 0
 	for _, q := range vectors[2000:] {
-		nearest, s := g.Exact(nil, Floats(q), 10, nil), g.enter()
-		s.encode(Floats(q))
+		nearest, s := g.SearchExact(nil, Float32Bytes(q), 10, nil), g.enter()
+		s.encode(Float32Bytes(q))
 		s.descend(g, 1)
 		s.walk(1, 100)
 		s.walkQuickly(0, 100)

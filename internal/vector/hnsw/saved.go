@@ -4,8 +4,8 @@ import (
 	"slices"
 )
 
-// Saved is all that a file keeps of a node.
-type Saved struct {
+// SavedNode is all that a file keeps of a node.
+type SavedNode struct {
 	ID     uint64     // a number of its own; in a Frozen it is that of the Node
 	Vector []byte     // as Raw returns it
 	Scale  float32    // as Raw returns it
@@ -49,9 +49,9 @@ func (g *Graph) Freeze() *Frozen {
 // transaction has added them.
 const mostLate = 10 * mostWaiting
 
-// Settle links one of the vectors that waited, which takes about as long as a search. It says no if there was none. A
+// LinkNext links one of the vectors that waited, which takes about as long as a search. It says no if there was none. A
 // reader who has to be quick may call it before Next, which else links all that are left.
-func (f *Frozen) Settle() (more bool) {
+func (f *Frozen) LinkNext() (more bool) {
 	if f.settled == len(f.late) {
 		return false
 	}
@@ -72,7 +72,7 @@ func (f *Frozen) link(s *searcher, n Node) {
 	o := &s.view.options
 	s.query = s.view.vector(n)
 	s.descend(f.g, 0)
-	s.walk(0, o.Effort)
+	s.walk(0, o.EFConstruction)
 	f.g.mu.Lock()
 	s.queue = slices.DeleteFunc(s.queue, func(c candidate) bool {
 		return !f.ahead(c.node()) || slices.Contains(f.late, c.node())
@@ -82,10 +82,10 @@ func (f *Frozen) link(s *searcher, n Node) {
 		s.collect(m)
 	}
 	nodes, distances := s.measure(s.query)
-	s.enqueue(nodes, distances, o.Effort)
+	s.enqueue(nodes, distances, o.EFConstruction)
 	chosen := s.chosen[0][:0]
 	for _, c := range s.queue {
-		if len(chosen) < o.Links && !s.hasNearer(c.node(), c, chosen) {
+		if len(chosen) < o.M && !s.hasNearer(c.node(), c, chosen) {
 			chosen = append(chosen, choice{candidate: c &^ followed})
 		}
 	}
@@ -95,13 +95,13 @@ func (f *Frozen) link(s *searcher, n Node) {
 	defer f.g.mu.Unlock()
 	own := f.keep(n)
 	for _, c := range chosen {
-		if theirs := f.keep(c.node()); len(theirs[0]) < 2*o.Links {
+		if theirs := f.keep(c.node()); len(theirs[0]) < 2*o.M {
 			f.join(own, theirs, n, c.node())
 		}
 	}
 	// A link more than there is room for is better than none. Redis accepts files with half as many more.
 	for _, c := range chosen {
-		if theirs := f.keep(c.node()); len(own[0]) == 0 && len(theirs[0]) < 3*o.Links {
+		if theirs := f.keep(c.node()); len(own[0]) == 0 && len(theirs[0]) < 3*o.M {
 			f.join(own, theirs, n, c.node())
 		}
 	}
@@ -114,7 +114,7 @@ func (f *Frozen) chain(v *view, n Node) bool {
 			f.g.mu.Lock()
 			defer f.g.mu.Unlock()
 			own, theirs := f.keep(n), f.keep(m)
-			if len(theirs[0]) >= 2*v.options.Links || slices.Contains(own[0], m) {
+			if len(theirs[0]) >= 2*v.options.M || slices.Contains(own[0], m) {
 				return false
 			}
 			f.join(own, theirs, n, m)
@@ -184,8 +184,8 @@ func (f *Frozen) Len() int { return f.len }
 
 // Next fills s with the next node, in the order of their numbers, and says whether there was one. What s had is used
 // again, so the caller may keep nothing of it beyond the next call.
-func (f *Frozen) Next(s *Saved) bool {
-	for f.Settle() {
+func (f *Frozen) Next(s *SavedNode) bool {
+	for f.LinkNext() {
 	}
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
@@ -215,8 +215,8 @@ func (f *Frozen) Next(s *Saved) bool {
 	return false
 }
 
-// Ahead says that Next will still return node n: if it is deleted now, what the caller knows of it has to be kept.
-func (f *Frozen) Ahead(n Node) bool {
+// IsUnread says that Next will still return node n: if it is deleted now, what the caller knows of it has to be kept.
+func (f *Frozen) IsUnread(n Node) bool {
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
 	return f.ahead(n)

@@ -103,7 +103,7 @@ func (s *searcher) measureBy(l *layout, to unsafe.Pointer) (nodes []Node, distan
 func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Pointer) {
 	l.kernel(&out[0], to, &vectors[0], len(vectors), l.size)
 	o := &l.options
-	switch o.Code {
+	switch o.Type {
 	case FP32, FP16, BF16:
 		if o.Metric == L2 {
 			return
@@ -130,7 +130,7 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 
 // scaleProducts makes distances of what the kernel of Q8 has found. step is that of the query's numbers.
 func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Pointer) {
-	body, isAnswered := l.body, !l.options.Rough // rough distances keep their errors, so that endRough sees these
+	body, isAnswered := l.body, !l.options.Quantize // rough distances keep their errors, so that endRough sees these
 	for i, p := range vectors[:len(out)] {
 		products := float32(int32(math.Float32bits(out[i])))
 		d := 1 - products*(step*(*(*float32)(unsafe.Add(p, body))/127))
@@ -147,7 +147,7 @@ func (o *Options) wholeDistance(products int32, a, b sums) float32 {
 	if o.Metric == L2 { // the numbers of UINT8 are kept 128 less, which makes no difference
 		return float32(x + y - 2*p)
 	}
-	if o.Code == UINT8 {
+	if o.Type == UINT8 {
 		all := 128 * 128 * int64(o.Dim)
 		p += 128*(int64(a.plain)+int64(b.plain)) + all
 		x += 256*int64(a.plain) + all
@@ -179,7 +179,7 @@ func (g *Graph) Search(dst []Hit, query []byte, k, effort int, accept func(Node)
 
 // search finds hits by the links. It says no if it has not found enough, or if it is quicker to look at all vectors.
 func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enough bool) {
-	if g.LooksAtAll(effort) {
+	if g.UsesBruteForce(effort) {
 		return false
 	}
 	s.lookAtWaiting(g, k, accept)
@@ -221,7 +221,7 @@ func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bo
 		}
 	}
 	effort = effort * (len(s.queue) + 1) / accepted
-	if g.LooksAtAll(effort) {
+	if g.UsesBruteForce(effort) {
 		return false
 	}
 	s.lengthen(effort)
@@ -243,9 +243,9 @@ func (s *searcher) lengthen(effort int) {
 	}
 }
 
-// LooksAtAll says that a search of some effort looks at every vector and misses none, because that is quicker or there
-// are no links yet.
-func (g *Graph) LooksAtAll(effort int) bool {
+// UsesBruteForce says that a search of some effort looks at every vector and misses none, because that is quicker or
+// there are no links yet.
+func (g *Graph) UsesBruteForce(effort int) bool {
 	return g.postponed.Load() != 0 || walkCost(effort) > g.Len()
 }
 
@@ -278,8 +278,8 @@ func (s *searcher) answer(dst []Hit) []Hit {
 	return dst
 }
 
-// Exact is Search that looks at every vector and misses none.
-func (g *Graph) Exact(dst []Hit, query []byte, k int, accept func(Node) bool) []Hit {
+// SearchExact is Search that looks at every vector and misses none.
+func (g *Graph) SearchExact(dst []Hit, query []byte, k int, accept func(Node) bool) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst
@@ -290,8 +290,8 @@ func (g *Graph) Exact(dst []Hit, query []byte, k int, accept func(Node) bool) []
 	return s.answer(dst)
 }
 
-// Among is Exact that looks at some nodes only, and passes over those that were deleted.
-func (g *Graph) Among(dst []Hit, query []byte, k int, nodes []Node) []Hit {
+// SearchAmong is Exact that looks at some nodes only, and passes over those that were deleted.
+func (g *Graph) SearchAmong(dst []Hit, query []byte, k int, nodes []Node) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst
@@ -309,15 +309,15 @@ func (g *Graph) Among(dst []Hit, query []byte, k int, nodes []Node) []Hit {
 	return s.answer(dst)
 }
 
-// Wanted says which of some nodes matter: the nearest K, and of these only those within Radius.
-type Wanted struct {
+// Bounds says which of some nodes matter: the nearest K, and of these only those within Radius.
+type Bounds struct {
 	K      int
 	Radius float32
 }
 
 // Distances appends to dst some nodes with their distances, in the order in which they are given; none of them may have
 // been deleted. It may leave out nodes that are certainly not wanted, and has none if the graph is closed.
-func (g *Graph) Distances(dst []Hit, query []byte, nodes []Node, wanted Wanted) []Hit {
+func (g *Graph) Distances(dst []Hit, query []byte, nodes []Node, wanted Bounds) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst

@@ -17,13 +17,13 @@ import (
 const leastSifted = 16
 
 // sifts says whether sift can be used for so many nodes, and pays.
-func (s *searcher) sifts(nodes int, wanted Wanted) bool {
+func (s *searcher) sifts(nodes int, wanted Bounds) bool {
 	isFew := wanted.K <= min(nodes/leastSifted, sortedHits) || wanted.Radius < 1
 	return s.view.rough != nil && s.view.options.Metric.isAngle() && wanted.K > 0 && nodes > together && isFew
 }
 
 // sift returns those of some nodes that may be wanted.
-func (s *searcher) sift(nodes []Node, wanted Wanted) (left []Node) {
+func (s *searcher) sift(nodes []Node, wanted Bounds) (left []Node) {
 	least, limit := s.leastDistances(nodes), wanted.Radius
 	if wanted.K <= min(len(nodes), sortedHits) {
 		limit = min(limit, s.reachOf(nodes, least, wanted.K))

@@ -31,19 +31,19 @@ func TestSiftingMissesNothing(t *testing.T) {
 		}, 300},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := New(Options{Dim: leastRough + 7, Metric: Cosine, Rough: true})
+			g := New(Options{Dim: leastRough + 7, Metric: Cosine, Quantize: true})
 			defer g.Close()
 			vectors := hardVectors(1020, leastRough+7, 1)
 			var nodes []Node
 			for i, v := range vectors {
 				test.change(i, v)
 				if i < 1000 {
-					nodes = append(nodes, g.Add(Floats(v)))
+					nodes = append(nodes, g.Add(Float32Bytes(v)))
 				}
 			}
 			for _, q := range vectors[1000:] {
-				checkSifting(t, g, Floats(q), nodes, 1, test.most)
-				checkSifting(t, g, Floats(q), nodes, 10, test.most)
+				checkSifting(t, g, Float32Bytes(q), nodes, 1, test.most)
+				checkSifting(t, g, Float32Bytes(q), nodes, 10, test.most)
 			}
 		})
 	}
@@ -59,14 +59,14 @@ func roundedOneWay(i int, v []float32) {
 
 func checkSifting(t *testing.T, g *Graph, query []byte, nodes []Node, k, most int) {
 	t.Helper()
-	all := g.Distances(nil, query, nodes, Wanted{K: len(nodes), Radius: 2})
+	all := g.Distances(nil, query, nodes, Bounds{K: len(nodes), Radius: 2})
 	if len(all) != len(nodes) {
 		t.Fatalf("%d of %d nodes were measured", len(all), len(nodes))
 	}
 	all = slices.DeleteFunc(all, func(h Hit) bool { return h.Distance != h.Distance })
 	slices.SortFunc(all, func(a, b Hit) int { return cmp.Compare(a.Distance, b.Distance) })
 	reach := all[k-1].Distance
-	for _, wanted := range []Wanted{{K: k, Radius: 2}, {K: math.MaxInt, Radius: reach}} {
+	for _, wanted := range []Bounds{{K: k, Radius: 2}, {K: math.MaxInt, Radius: reach}} {
 		left := g.Distances(nil, query, nodes, wanted)
 		if len(left) > most {
 			t.Errorf("%+v: %d nodes are left", wanted, len(left))

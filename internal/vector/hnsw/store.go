@@ -60,12 +60,12 @@ type layout struct {
 }
 
 func newLayout(o Options) *layout {
-	l := &layout{options: o, kernel: o.kernel(), size: o.Dim, linkBytes: uintptr(o.Links) * 8}
-	if o.Code == BIN {
+	l := &layout{options: o, kernel: o.kernel(), size: o.Dim, linkBytes: uintptr(o.M) * 8}
+	if o.Type == BIN {
 		l.size = (o.Dim + 63) / 64
 	}
 	l.body = (uintptr(vectorBytes(o)) + 3) &^ 3
-	l.stride = l.body + uintptr(trailerBytes(o.Code))
+	l.stride = l.body + uintptr(trailerBytes(o.Type))
 	l.rough = roughLayout(o)
 	l.nodeShape = newShape(l.stride+l.roughStride(), [...]uintptr{l.stride, l.roughStride(), l.linkBytes, stateBytes})
 	l.runShape = newShape(0, [4]uintptr{l.linkBytes/2 + 4})
@@ -112,7 +112,7 @@ func (v *view) level(n Node) int { return int(v.state(n).load() & levelBits) }
 // instructions. There are none if the node is younger than the view.
 func (v *view) links(n Node, level int) []uint32 {
 	if level == 0 {
-		return unsafe.Slice((*uint32)(v.column(n, v.nodeShape.dirty, v.linkBytes)), 2*v.options.Links)
+		return unsafe.Slice((*uint32)(v.column(n, v.nodeShape.dirty, v.linkBytes)), 2*v.options.M)
 	}
 	for i := atomic.LoadUint32(&v.state(n).upper); i != 0 && i < v.runs; level-- {
 		links, next := v.run(i)
@@ -126,7 +126,7 @@ func (v *view) links(n Node, level int) []uint32 {
 
 // run returns the links of a run, and where it has the index of the next one.
 func (v *view) run(i uint32) (links []uint32, next *uint32) {
-	m := v.options.Links
+	m := v.options.M
 	record := unsafe.Slice((*uint32)(v.runShape.address(v.upper, i, 0, v.runShape.width)), m+1)
 	return record[:m:m], &record[m]
 }

@@ -24,8 +24,8 @@ const mostWaiting = 200
 // allWaiting are the vectors of all graphs that wait.
 var allWaiting atomic.Int64
 
-// Waiting is how many vectors wait to be linked in all graphs of the process.
-func Waiting() int { return int(allWaiting.Load()) }
+// TotalPending is how many vectors wait to be linked in all graphs of the process.
+func TotalPending() int { return int(allWaiting.Load()) }
 
 // add adds a node.
 func (w *waiting) add(n Node) {
@@ -47,18 +47,20 @@ func (w *waiting) add(n Node) {
 	allWaiting.Add(1)
 }
 
-// Enqueue says that vectors wait to be linked, and that nobody has been told so since the last LinkNext: the caller has
-// to see to it that LinkNext is called.
-func (g *Graph) Enqueue() bool { return g.waiting.left() > 0 && g.queued.CompareAndSwap(false, true) }
+// TrySchedule says that vectors wait to be linked, and that nobody has been told so since the last LinkNext: the caller
+// has to see to it that LinkNext is called.
+func (g *Graph) TrySchedule() bool {
+	return g.waiting.left() > 0 && g.queued.CompareAndSwap(false, true)
+}
 
 // LinkNext links a vector. If more are left it says yes, and the caller is to see to these as after Enqueue.
 func (g *Graph) LinkNext() (more bool) {
 	g.queued.Store(false) // first, or vectors that are added meanwhile would be forgotten
-	return g.Link(1) > 0 && g.Enqueue()
+	return g.Link(1) > 0 && g.TrySchedule()
 }
 
-// Crowded says that too many vectors wait to be linked. Whoever adds others has to wait until as many are.
-func (g *Graph) Crowded() bool { return g.waiting.left() > mostWaiting }
+// Backlogged says that too many vectors wait to be linked. Whoever adds others has to wait until as many are.
+func (g *Graph) Backlogged() bool { return g.waiting.left() > mostWaiting }
 
 // Progress grows by one, modulo 2^32, with each vector that ceases to wait. The oldest ones count.
 func (g *Graph) Progress() uint32 { return g.waiting.from.Load() }
