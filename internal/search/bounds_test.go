@@ -39,13 +39,13 @@ func TestBoundsLoseNoHit(t *testing.T) {
 		parts := make([]query.Node, 1+r.IntN(3))
 		for k := range parts {
 			a := query.Attributes{Weight: float64(r.IntN(4)), Slop: -1}
-			parts[k] = (&query.Word{Attributes: a, Text: word()})
+			parts[k] = (&query.Term{Attributes: a, Text: word()})
 			if r.IntN(4) == 0 {
-				parts[k] = &query.Affix{Attributes: a, Text: word()[:2], Begin: true}
+				parts[k] = &query.Affix{Attributes: a, Text: word()[:2], Prefix: true}
 			}
 		}
 		a := query.Attributes{Weight: float64(1 + r.IntN(2)), Slop: -1}
-		q := []query.Node{&query.And{Attributes: a, Parts: parts}, &query.Or{Attributes: a, Parts: parts}}[r.IntN(2)]
+		q := []query.Node{&query.And{Attributes: a, Children: parts}, &query.Or{Attributes: a, Children: parts}}[r.IntN(2)]
 		o := Options{SortBy: ByScore, Limit: 1 + r.IntN(30)}
 		got := find(t, ix, q, o)
 		o.Explain = true
@@ -78,10 +78,10 @@ func TestBetterDocumentsAreKept(t *testing.T) {
 	for i := range 30 {
 		parts := make([]query.Node, 2+r.IntN(2))
 		for k := range parts {
-			parts[k] = &query.Word{Attributes: query.Attributes{Weight: 1 + r.Float64(), Slop: -1}, Text: word()}
+			parts[k] = &query.Term{Attributes: query.Attributes{Weight: 1 + r.Float64(), Slop: -1}, Text: word()}
 		}
 		a := plain()
-		q := []query.Node{&query.And{Attributes: a, Parts: parts}, &query.Or{Attributes: a, Parts: parts}}[i%2]
+		q := []query.Node{&query.And{Attributes: a, Children: parts}, &query.Or{Attributes: a, Children: parts}}[i%2]
 		hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 50, Words: true}).Hits
 		s := ix.begin(&Options{})
 		root, of := s.part(q), &s.views[0]

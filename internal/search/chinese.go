@@ -26,7 +26,7 @@ func (s *search) orChinese(written part, words []string, a *query.Attributes) pa
 
 // orChineseSynonyms returns what finds the documents of a part, and those in Chinese with a synonym of a word. The
 // index does not know that these have one if it is longer than a pair of characters.
-func (s *search) orChineseSynonyms(written part, n *query.Word) part {
+func (s *search) orChineseSynonyms(written part, n *query.Term) part {
 	synonyms := *s.ix.synonyms.Load()
 	groups := synonyms.Groups([]byte(n.Text))
 	if n.Verbatim || len(groups) == 0 || !s.ix.hasChinese.Load() || !s.spend(synonyms.Len(), perName) {
@@ -55,22 +55,22 @@ func (s *search) orChineseSynonyms(written part, n *query.Word) part {
 
 // cutChinese returns what a document in Chinese has in each place where some words stand.
 func (s *search) cutChinese(words []string) (pieces []string) {
-	var c analysis.Cutter
+	var c analysis.Tokenizer
 	wasPair, covered := false, false // covered: the last piece is the end of the pair before it
 	for _, word := range words {
 		if !analysis.HasHan(word) { // it may have characters that were escaped
 			pieces, wasPair, covered = append(pieces, word), false, false
 			continue
 		}
-		c.Start([]byte(word), analysis.Chinese)
+		c.Reset([]byte(word), analysis.Chinese)
 		for piece := c.Next(); piece != nil; piece = c.Next() {
 			if s.ix.stopWords[string(piece)] {
 				wasPair = false
 				continue
 			}
-			covered, wasPair = wasPair && c.Pair == nil, c.Pair != nil
+			covered, wasPair = wasPair && c.Bigram == nil, c.Bigram != nil
 			if wasPair {
-				piece = c.Pair
+				piece = c.Bigram
 			}
 			pieces = append(pieces, string(piece))
 		}

@@ -29,7 +29,7 @@ type draft struct {
 	records int         // entries of lists and columns, but for those of words; the tags of a field are one
 	freqs   frequencies // which the journal counts
 
-	cutter  analysis.Cutter
+	cutter  analysis.Tokenizer
 	repeats numbering // of the words behind the first fewWords
 	made    []byte    // the texts of words that do not stand in the document as they are
 	form    []byte    // scratch: a stem or the like
@@ -343,7 +343,7 @@ func (d *draft) addShape(f *schema.Field, field int, v *Value) {
 	}
 	var err error
 	c := &d.columns[field]
-	if c.numbers, err = geometry.Numbers(c.numbers, string(v.Texts[0]), f.Flat); err != nil {
+	if c.numbers, err = geometry.AppendEncoded(c.numbers, string(v.Texts[0]), f.Flat); err != nil {
 		d.flaw = &FieldError{Field: field, Text: "SEARCH_VALUE_BAD Error indexing geoshape: " + err.Error()}
 	}
 }

@@ -56,10 +56,10 @@ func (ix *Index) addTextField(i, before int, singles *marks) {
 	if f.NoStem {
 		ix.noStems = ix.noStems.or(t.set)
 	} else {
-		t.leastStemmed = cmp.Or(s.LeastStemmed, usualStemmed)
+		t.leastStemmed = cmp.Or(s.MinStemLen, usualStemmed)
 	}
 	if f.Phonetic != "" {
-		t.leastSpoken = cmp.Or(s.LeastSpoken, usualSpoken)
+		t.leastSpoken = cmp.Or(s.MinPhoneticLen, usualSpoken)
 	}
 	ix.textFields[i] = t
 }
@@ -83,19 +83,19 @@ func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, pla
 	if language == analysis.Chinese {
 		ix.hasChinese.Store(true)
 	}
-	how := wording{ofWords, &ix.textFields[i], analysis.StemmerOf(language), ix.synonyms.Load()}
+	how := wording{ofWords, &ix.textFields[i], analysis.StemmerFor(language), ix.synonyms.Load()}
 	from := len(d.met)
 	d.begin(how)
 	for k, t := range texts {
 		if k > 0 {
-			*place += uint32(cmp.Or(ix.schema.Gap, usualGap) - 1)
+			*place += uint32(cmp.Or(ix.schema.MultiTextSlop, usualGap) - 1)
 		}
 		if len(t) == 0 && f.IndexEmpty {
 			*place++
 			d.add(nil, digestOf(nil), *place)
 			continue
 		}
-		d.cutter.Start(t, language)
+		d.cutter.Reset(t, language)
 		ix.cutWords(d, place)
 	}
 	d.length += uint32(len(d.met)-from) * how.field.own.weight
@@ -109,13 +109,13 @@ func (ix *Index) cutWords(d *draft, place *uint32) {
 		if set(ix.mayStop[:]).has(ix.stopBit(of)) && ix.stopWords[string(next)] {
 			continue
 		}
-		if c.Changed {
+		if c.Copied {
 			next = d.keep(next)
 		}
 		*place++
 		d.add(next, of, *place)
-		if c.Pair != nil {
-			d.add(c.Pair, digestOf(c.Pair), *place)
+		if c.Bigram != nil {
+			d.add(c.Bigram, digestOf(c.Bigram), *place)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (d *draft) eachForm(w *word, how *wording, f func(form []byte)) {
 		f(d.form)
 	}
 	if len(w.text) >= how.field.leastSpoken {
-		d.form = analysis.Sound(append(d.form[:0], '<'), w.text)
+		d.form = analysis.AppendPhonetic(append(d.form[:0], '<'), w.text)
 		if len(d.form) > 1 {
 			f(d.form)
 		}

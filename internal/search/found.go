@@ -11,7 +11,7 @@ import (
 
 // Found returns where the words by which a hit was found stand in a text: that of one of its fields, in a language. Of
 // fields whose words the index does not know there are none. The search must have been one for Options.Words.
-func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highlight.Word {
+func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highlight.Match {
 	f := &ix.schema.Fields[field]
 	if ix.schema.NoHighlight || f.Kind != schema.Text || f.NoIndex {
 		return nil
@@ -22,11 +22,11 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highligh
 	ix.draftText(d, [][]byte{of}, language, field, &place)
 	terms := d.placesOf(h.Words, place)
 	if len(of) == 0 && terms[place] != 0 { // with INDEXEMPTY an empty text is a word, which the cutter does not return
-		return []highlight.Word{{Place: int(place), Term: terms[place]}}
+		return []highlight.Match{{Position: int(place), Term: terms[place]}}
 	}
-	var found []highlight.Word
-	var c analysis.Cutter
-	c.Start(of, language)
+	var found []highlight.Match
+	var c analysis.Tokenizer
+	c.Reset(of, language)
 	place = 0
 	for word := c.Next(); word != nil; word = c.Next() {
 		if ix.stopWords[string(word)] {
@@ -37,11 +37,11 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highligh
 			continue
 		}
 		w := &h.Words[terms[place]-1]
-		at := highlight.Word{From: c.From, Place: int(place), Term: terms[place], Rarity: float32(w.Rarity)}
+		at := highlight.Match{From: c.From, Position: int(place), Term: terms[place], IDF: float32(w.Rarity)}
 		if language == analysis.Chinese {
 			at.To = c.To
-			if w.Text == string(c.Pair) {
-				at.To = c.From + len(c.Pair)
+			if w.Text == string(c.Bigram) {
+				at.To = c.From + len(c.Bigram)
 			}
 		}
 		found = append(found, at)

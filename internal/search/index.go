@@ -89,7 +89,7 @@ func (ix *Index) stopBit(d digest) uint16 { return uint16(d.high % uint32(64*len
 // SetSynonyms says which words mean the same. Documents that the index has are found by that when they are put again.
 func (ix *Index) SetSynonyms(s schema.Synonyms) {
 	ix.synonyms.Store(&s)
-	ix.synonymsSum.Store(s.Sum())
+	ix.synonymsSum.Store(s.Fingerprint())
 }
 
 // Put adds a document, or replaces the one with its key. After an error, a *FieldError for a value such as a vector of

@@ -66,7 +66,7 @@ func TestSearchesSeeOneMomentWhileDocumentsChange(t *testing.T) {
 					t.Errorf("%s: %d hits of %d", describe(q), len(found.Hits), found.Total)
 				}
 				to := bytesOfVector([]float32{1, 2, 3})
-				near := &query.Nearest{Attributes: plain(), Field: vectorField, K: 5, Vector: to}
+				near := &query.KNN{Attributes: plain(), Field: vectorField, K: 5, Vector: to}
 				if n := find(t, ix, near, Options{SortBy: -1, Limit: 10}).Total; n != 5 {
 					t.Errorf("%d nearest, want 5", n)
 				}
@@ -123,7 +123,7 @@ func TestAVectorThatStaysTheSameKeepsItsNode(t *testing.T) {
 		t.Errorf("%d vectors after a change of other fields, want 1", n)
 	}
 	other.end()
-	near := &query.Nearest{Attributes: plain(), Field: vectorField, Vector: bytesOfVector(first.vector), K: 1}
+	near := &query.KNN{Attributes: plain(), Field: vectorField, Vector: bytesOfVector(first.vector), K: 1}
 	if n := find(t, ix, near, Options{SortBy: ByScore, Limit: 1}).Total; n != 1 || in.Len() != 1 {
 		t.Errorf("%d documents found, %d vectors, want 1", n, in.Len())
 	}
@@ -207,14 +207,14 @@ func BenchmarkPut(b *testing.B) {
 func BenchmarkSearch(b *testing.B) {
 	for _, documents := range []int{20_000, 1_000_000} {
 		ix := fill(b, documents)
-		word := func(i int) query.Node { return &query.Word{Attributes: plain(), Text: fmt.Sprint("wa", i)} }
-		tag := &query.Word{Attributes: plain(), Text: "tag7"}
+		word := func(i int) query.Node { return &query.Term{Attributes: plain(), Text: fmt.Sprint("wa", i)} }
+		tag := &query.Term{Attributes: plain(), Text: "tag7"}
 		for name, q := range map[string]query.Node{
-			"twoCommonWords": &query.And{Attributes: plain(), Parts: []query.Node{word(4), word(12)}},
-			"twoUsualWords":  &query.And{Attributes: plain(), Parts: []query.Node{word(52), word(72)}},
-			"prefix":         &query.Affix{Attributes: plain(), Text: "wa12", Begin: true},
+			"twoCommonWords": &query.And{Attributes: plain(), Children: []query.Node{word(4), word(12)}},
+			"twoUsualWords":  &query.And{Attributes: plain(), Children: []query.Node{word(52), word(72)}},
+			"prefix":         &query.Affix{Attributes: plain(), Text: "wa12", Prefix: true},
 			"tag":            &query.Tags{Attributes: plain(), Field: 1, Values: []query.Node{tag}},
-			"range":          &query.Numbers{Attributes: plain(), Field: 2, Min: 100, Max: 200},
+			"range":          &query.NumericRange{Attributes: plain(), Field: 2, Min: 100, Max: 200},
 		} {
 			b.Run(fmt.Sprintf("%s/%d", name, documents), func(b *testing.B) {
 				b.ReportAllocs()
@@ -231,7 +231,7 @@ func BenchmarkSearch(b *testing.B) {
 func TestSegmentsWithoutWords(t *testing.T) {
 	ix := New(benchmarkSchema)
 	defer ix.Close()
-	without := &query.Not{Attributes: plain(), Part: &query.Word{Attributes: plain(), Text: "word"}}
+	without := &query.Not{Attributes: plain(), Child: &query.Term{Attributes: plain(), Text: "word"}}
 	find(t, ix, without, Options{}) // else the first segment would take them all
 	for i := range openDocuments + 1 {
 		d := Document{Key: fmt.Append(nil, i), Fields: []Value{{}, {}, {Has: true, Numbers: []float64{1}}}}

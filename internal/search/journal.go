@@ -117,7 +117,7 @@ func (s *segment) findSpellings(d *draft, words []word, how uint32) {
 		}
 		wanted = append(wanted, j.byName.address(w.digest.hash(uint32(wording.kind))))
 		if wording.kind == ofWords {
-			wording.stemmer.Expect(w.digest.low)
+			wording.stemmer.Prefetch(w.digest.low)
 		}
 	}
 	prefetch.Lines(wanted)

@@ -15,7 +15,7 @@ func TestKeyFilter(t *testing.T) {
 	const documents = 2000
 	point := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
 	for _, algorithm := range []string{"FLAT", "HNSW"} {
-		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: 1, Metric: "L2", Links: 4, EffortOfNew: 8}
+		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: 1, Metric: "L2", M: 4, EFConstruction: 8}
 		ix := New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: of}}})
 		for i := range documents {
 			doc := &Document{Key: fmt.Append(nil, i), Fields: []Value{{Has: true, Texts: [][]byte{point(i)}}}}
@@ -28,7 +28,7 @@ func TestKeyFilter(t *testing.T) {
 			o := Options{Limit: 10, SortBy: ByAge, Filter: &KeyFilter{Admits: endsWith7, Selective: selective}}
 			for want, q := range map[int]query.Node{
 				documents / 10: &query.All{Attributes: plain()},
-				3:              &query.Nearest{Attributes: plain(), K: 3, Vector: point(0)},
+				3:              &query.KNN{Attributes: plain(), K: 3, Vector: point(0)},
 			} {
 				found := find(t, ix, q, o)
 				if found.Total != want {

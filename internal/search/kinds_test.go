@@ -49,13 +49,13 @@ func keysOf(t *testing.T, ix *Index, n query.Node) string {
 }
 
 func spoken(text string) query.Node {
-	n := &query.Word{Attributes: plain(), Text: text}
+	n := &query.Term{Attributes: plain(), Text: text}
 	n.Phonetic = true
 	return n
 }
 
 func shaped(relation, text string) query.Node {
-	return &query.Shape{Attributes: plain(), Field: shapeField, Relation: relation, Text: text}
+	return &query.GeoShape{Attributes: plain(), Field: shapeField, Relation: relation, Text: text}
 }
 
 func TestKindsOfQueries(t *testing.T) {
@@ -79,16 +79,16 @@ func TestKindsOfQueries(t *testing.T) {
 	}{
 		{spoken("tomas"), "a b"},
 		{spoken("kathryn"), "c"},
-		{&query.Word{Attributes: plain(), Text: "tomas"}, "b"},
-		{&query.Word{Attributes: plain(), Text: "big"}, "a b"},
-		{&query.Word{Attributes: plain(), Text: "large", Verbatim: true}, "b"},
-		{&query.Word{Attributes: plain(), Text: ""}, "d"},
+		{&query.Term{Attributes: plain(), Text: "tomas"}, "b"},
+		{&query.Term{Attributes: plain(), Text: "big"}, "a b"},
+		{&query.Term{Attributes: plain(), Text: "large", Verbatim: true}, "b"},
+		{&query.Term{Attributes: plain(), Text: ""}, "d"},
 		{&query.Fuzzy{Attributes: plain(), Text: "smal", Distance: 1}, "c"},
 		{shaped("WITHIN", around), "a b"},
 		{shaped("CONTAINS", "POINT(1 1)"), "b"},
 		{shaped("INTERSECTS", "POINT(5 5)"), "c d"},
 		{shaped("DISJOINT", around), "c d"},
-		{&query.Not{Attributes: plain(), Part: shaped("WITHIN", around)}, "c d"},
+		{&query.Not{Attributes: plain(), Child: shaped("WITHIN", around)}, "c d"},
 	} {
 		for range 2 {
 			if got := keysOf(t, ix, c.query); got != c.want {
@@ -109,14 +109,14 @@ func TestFoundWords(t *testing.T) {
 	if err := put(ix, "a", text, "POINT(1 1)", ""); err != nil {
 		t.Fatal(err)
 	}
-	q := &query.Or{Attributes: plain(), Parts: []query.Node{spoken("run"), spoken("smyth")}}
+	q := &query.Or{Attributes: plain(), Children: []query.Node{spoken("run"), spoken("smyth")}}
 	hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 1, Words: true}).Hits
 	if len(hits) != 1 {
 		t.Fatal("nothing was found")
 	}
 	got := ""
 	for _, w := range ix.Found(&hits[0], nameField, "english", []byte(text)) {
-		got += text[w.From:w.From+4] + fmt.Sprint(w.Place) + " "
+		got += text[w.From:w.From+4] + fmt.Sprint(w.Position) + " "
 	}
 	if got != "runn3 Smit4 runs5 " {
 		t.Errorf("found %s", got)
@@ -149,7 +149,7 @@ func TestDocumentsWithStrangeValues(t *testing.T) {
 	if n := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: nameField, Limit: 10}).Total; n != 6 {
 		t.Errorf("%d documents, want 6", n)
 	}
-	one := &query.Numbers{Attributes: plain(), Field: numbersField, Min: 1, Max: 1}
+	one := &query.NumericRange{Attributes: plain(), Field: numbersField, Min: 1, Max: 1}
 	if got := keysOf(t, ix, one); got != "0 1 2 3 4 5" {
 		t.Errorf("number 1 is in %s", got)
 	}
@@ -198,8 +198,8 @@ func TestSearchesOfAllKindsWhileDocumentsChange(t *testing.T) {
 	queries := []query.Node{
 		spoken("smith"), spoken("large"), shaped("WITHIN", "POLYGON((-1 -1, -1 200, 200 200, 200 -1))"),
 		&query.Tags{Attributes: plain(), Field: tagsField,
-			Values: []query.Node{&query.Word{Attributes: plain(), Text: "all"}}},
-		&query.Numbers{Attributes: plain(), Field: numbersField, Min: 1000, Max: 1000},
+			Values: []query.Node{&query.Term{Attributes: plain(), Text: "all"}}},
+		&query.NumericRange{Attributes: plain(), Field: numbersField, Min: 1000, Max: 1000},
 	}
 	var writers, searchers sync.WaitGroup
 	done := make(chan struct{})

@@ -15,11 +15,11 @@ import (
 )
 
 func phraseOf(word string, times int) *query.Phrase {
-	return &query.Phrase{Attributes: plain(), Words: slices.Repeat([]string{word}, times)}
+	return &query.Phrase{Attributes: plain(), Terms: slices.Repeat([]string{word}, times)}
 }
 
 func anyOf(n query.Node, times int) *query.Or {
-	return &query.Or{Attributes: plain(), Parts: slices.Repeat([]query.Node{n}, times)}
+	return &query.Or{Attributes: plain(), Children: slices.Repeat([]query.Node{n}, times)}
 }
 
 func textDocument(text string) *Document {
@@ -96,8 +96,8 @@ func TestPatternGivesUp(t *testing.T) {
 
 func TestPlacesAreLimited(t *testing.T) {
 	ix := indexOf(t, strings.Repeat("fox ", 10_000))
-	fox := &query.Word{Attributes: plain(), Text: "fox"}
-	near := &query.And{Attributes: query.Attributes{Weight: 1, Slop: 1}, Parts: []query.Node{fox, anyOf(fox, 500)}}
+	fox := &query.Term{Attributes: plain(), Text: "fox"}
+	near := &query.And{Attributes: query.Attributes{Weight: 1, Slop: 1}, Children: []query.Node{fox, anyOf(fox, 500)}}
 	for name, test := range map[string]struct {
 		q    query.Node
 		o    Options
@@ -145,7 +145,7 @@ func TestWithinStopsAtLongDocument(t *testing.T) {
 
 func TestSearchMemoryIsCharged(t *testing.T) {
 	ix := indexOf(t, slices.Repeat([]string{"fox"}, 200)...)
-	fox := &query.Word{Attributes: plain(), Text: "fox"}
+	fox := &query.Term{Attributes: plain(), Text: "fox"}
 	b := smallBudget(1 << 20)
 	for range 5 { // what is dropped is free again, and so is all at the end
 		find(t, ix, anyOf(fox, 100), Options{Limit: 1, SortBy: ByScore, Explain: true, Budget: b})
@@ -183,7 +183,7 @@ func TestMatcherLimits(t *testing.T) {
 		fmt.Fprint(&text, "w", i, " ")
 	}
 	absent := &query.Fuzzy{Attributes: plain(), Text: "absent", Distance: 1}
-	cheap := &query.Word{Attributes: plain(), Text: "w7"}
+	cheap := &query.Term{Attributes: plain(), Text: "w7"}
 	for range 2 { // each document has limits of its own
 		if err := m.Load(textDocument(text.String())); err != nil {
 			t.Fatal(err)

@@ -23,7 +23,7 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	asked := []query.Node{&query.Within{
+	asked := []query.Node{&query.VectorRange{
 		Attributes: plain(), Field: vectorField, Vector: bytesOfVector([]float32{3, 3, 3}), Radius: 9,
 	}}
 	for range queries {

@@ -185,7 +185,7 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 			length += other.length
 		}
 		return 2.2 / (1 + 1.2*(0.25+0.75*float64(d.length)/(float64(length)/float64(len(m.docs))))), true
-	case *query.Word:
+	case *query.Term:
 		forms := []string{n.Text}
 		if stem := analysis.Stem("english", []byte(n.Text)); !slices.Equal(n.Fields, []int{titleField}) {
 			forms = append(forms, "+"+stem)
@@ -203,7 +203,7 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 		}
 		return score, found
 	case *query.And:
-		for _, p := range n.Parts {
+		for _, p := range n.Children {
 			s, ok := m.search(d, p)
 			if !ok {
 				return 0, false
@@ -212,23 +212,23 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 		}
 		return score * n.Weight, true
 	case *query.Or:
-		for _, p := range n.Parts {
+		for _, p := range n.Children {
 			s, ok := m.search(d, p)
 			score, found = score+s, found || ok
 		}
 		return score, found
 	case *query.Not:
-		_, ok := m.search(d, n.Part)
+		_, ok := m.search(d, n.Child)
 		return 0, !ok
 	case *query.Optional:
-		score, _ = m.search(d, n.Part)
+		score, _ = m.search(d, n.Child)
 		return score, true
 	case *query.Phrase:
 		words := slices.Concat(d.title, d.body)
 		for i := range words {
-			found = found || i+len(n.Words) <= len(words) && slices.Equal(words[i:i+len(n.Words)], n.Words)
+			found = found || i+len(n.Terms) <= len(words) && slices.Equal(words[i:i+len(n.Terms)], n.Terms)
 		}
-		for _, w := range n.Words {
+		for _, w := range n.Terms {
 			s, _ := m.word(d, w, nil)
 			score += s
 		}
@@ -236,7 +236,7 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 	case *query.Tags:
 		for _, v := range n.Values {
 			switch v := v.(type) {
-			case *query.Word:
+			case *query.Term:
 				found = found || slices.Contains(d.tags, strings.ToLower(v.Text))
 			case *query.Affix:
 				begins := func(tag string) bool { return strings.HasPrefix(tag, v.Text) }
@@ -247,16 +247,16 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 		found = d.tags == nil
 	case *query.Affix:
 		found = m.any(d, func(w string) bool { return strings.HasPrefix(w, n.Text) })
-	case *query.Pattern:
+	case *query.Wildcard:
 		found = m.any(d, func(w string) bool {
 			return matches([]rune(n.Text), []byte(w), func(int) bool { return true })
 		})
-	case *query.Numbers:
+	case *query.NumericRange:
 		found = !d.hasNoNumber && d.number >= n.Min && d.number <= n.Max && !(n.MinOpen && d.number == n.Min)
-	case *query.Near:
+	case *query.GeoRadius:
 		place := geohash.Decode(geohash.Encode(d.place))
-		found = geohash.Distance(geohash.Point{Lon: n.Lon, Lat: n.Lat}, place) <= n.InMeters
-	case *query.Within:
+		found = geohash.Distance(geohash.Point{Lon: n.Lon, Lat: n.Lat}, place) <= n.RadiusMeters
+	case *query.VectorRange:
 		found = m.distance(d, n.Vector) <= n.Radius
 	}
 	return 0, found
@@ -283,12 +283,12 @@ func (m *model) distance(d *modelDocument, to []byte) (sum float64) {
 func scored(n query.Node) bool {
 	switch n := n.(type) {
 	case *query.And:
-		return !slices.ContainsFunc(n.Parts, func(p query.Node) bool { return !scored(p) })
+		return !slices.ContainsFunc(n.Children, func(p query.Node) bool { return !scored(p) })
 	case *query.Or:
-		return !slices.ContainsFunc(n.Parts, func(p query.Node) bool { return !scored(p) })
+		return !slices.ContainsFunc(n.Children, func(p query.Node) bool { return !scored(p) })
 	case *query.Optional:
-		return scored(n.Part)
-	case *query.Tags, *query.Affix, *query.Pattern:
+		return scored(n.Child)
+	case *query.Tags, *query.Affix, *query.Wildcard:
 		return false
 	}
 	return true
@@ -298,11 +298,11 @@ func forgetWeights(n query.Node) {
 	n.Common().Weight = 1
 	switch n := n.(type) {
 	case *query.And:
-		for _, p := range n.Parts {
+		for _, p := range n.Children {
 			forgetWeights(p)
 		}
 	case *query.Or:
-		for _, p := range n.Parts {
+		for _, p := range n.Children {
 			forgetWeights(p)
 		}
 	}
@@ -319,48 +319,48 @@ func randomQuery(r *rand.Rand, depth int) query.Node {
 		switch r.IntN(7) {
 		case 0, 1:
 			a.Weight = float64(1 + r.IntN(3))
-			return &query.And{Attributes: a, Parts: parts()}
+			return &query.And{Attributes: a, Children: parts()}
 		case 2, 3:
-			return &query.Or{Attributes: a, Parts: parts()}
+			return &query.Or{Attributes: a, Children: parts()}
 		case 4:
-			return &query.Not{Attributes: a, Part: randomQuery(r, depth-1)}
+			return &query.Not{Attributes: a, Child: randomQuery(r, depth-1)}
 		case 5:
 			part := randomQuery(r, depth-1)
 			if _, ok := part.(*query.Optional); ok { // twice optional counts as *, where it does not match
 				return part
 			}
 			forgetWeights(part) // that of an optional part takes the place of others
-			return &query.Optional{Attributes: a, Part: part}
+			return &query.Optional{Attributes: a, Child: part}
 		}
 	}
 	switch r.IntN(12) {
 	case 0:
 		return &query.All{Attributes: a}
 	case 1:
-		values := []query.Node{&query.Word{Attributes: a, Text: "New York"}, &query.Word{Attributes: a, Text: "red"},
-			&query.Affix{Attributes: a, Text: "red", Begin: true}}
+		values := []query.Node{&query.Term{Attributes: a, Text: "New York"}, &query.Term{Attributes: a, Text: "red"},
+			&query.Affix{Attributes: a, Text: "red", Prefix: true}}
 		return &query.Tags{Attributes: a, Field: tagField, Values: values[r.IntN(3):]}
 	case 2:
-		return &query.Numbers{Attributes: a, Field: numberField, Min: float64(r.IntN(10)), Max: float64(r.IntN(12)),
+		return &query.NumericRange{Attributes: a, Field: numberField, Min: float64(r.IntN(10)), Max: float64(r.IntN(12)),
 			MinOpen: r.IntN(2) == 0}
 	case 3:
-		return &query.Near{Attributes: a, Field: placeField, Lon: 1, Lat: 1, InMeters: float64(r.IntN(900_000))}
+		return &query.GeoRadius{Attributes: a, Field: placeField, Lon: 1, Lat: 1, RadiusMeters: float64(r.IntN(900_000))}
 	case 4:
 		return &query.Missing{Attributes: a, Field: tagField}
 	case 5:
 		from := r.IntN(len(modelWords) - 1) // two different words: one that follows itself counts once in RediSearch
-		return &query.Phrase{Attributes: a, Words: modelWords[from : from+2]}
+		return &query.Phrase{Attributes: a, Terms: modelWords[from : from+2]}
 	case 6:
-		return &query.Affix{Attributes: a, Text: []string{"ru", "wa", "st", "+r"}[r.IntN(4)], Begin: true}
+		return &query.Affix{Attributes: a, Text: []string{"ru", "wa", "st", "+r"}[r.IntN(4)], Prefix: true}
 	case 7:
-		return &query.Pattern{Attributes: a, Text: []string{"r?n*", "*s", "fox", "?"}[r.IntN(4)]}
+		return &query.Wildcard{Attributes: a, Text: []string{"r?n*", "*s", "fox", "?"}[r.IntN(4)]}
 	case 8:
-		return &query.Within{Attributes: a, Field: vectorField, Radius: float64(r.IntN(40)),
+		return &query.VectorRange{Attributes: a, Field: vectorField, Radius: float64(r.IntN(40)),
 			Vector: bytesOfVector([]float32{3, 3, 3})}
 	case 9:
 		a.Fields = []int{r.IntN(2)}
 	}
-	return &query.Word{Attributes: a, Text: word()}
+	return &query.Term{Attributes: a, Text: word()}
 }
 
 // expected is what a search must find.
@@ -439,13 +439,13 @@ func describe(n query.Node) string {
 	}
 	switch n := n.(type) {
 	case *query.And:
-		return "(and" + parts(n.Parts) + ")"
+		return "(and" + parts(n.Children) + ")"
 	case *query.Or:
-		return "(or" + parts(n.Parts) + ")"
+		return "(or" + parts(n.Children) + ")"
 	case *query.Not:
-		return "(not " + describe(n.Part) + ")"
+		return "(not " + describe(n.Child) + ")"
 	case *query.Optional:
-		return "(optional " + describe(n.Part) + ")"
+		return "(optional " + describe(n.Child) + ")"
 	}
 	return fmt.Sprintf("%T%+v", n, n)[len("*query."):]
 }

@@ -128,12 +128,12 @@ func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool
 }
 
 // within finds documents with a vector that is no farther away than a radius.
-func (s *search) within(n *query.Within) part {
+func (s *search) within(n *query.VectorRange) part {
 	in := s.vectorsFor(n.Field, n.Vector)
 	if in == nil {
 		return nil
 	}
-	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.As}}
+	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.DistanceField}}
 	living := make([]set, len(s.views))
 	for v := range s.views {
 		if len(s.views[v].columns[n.Field].docs) > 0 {
@@ -162,15 +162,15 @@ func (s *search) within(n *query.Within) part {
 }
 
 // nearest finds the documents nearest to a vector, of those that match a part.
-func (s *search) nearest(n *query.Nearest) part {
+func (s *search) nearest(n *query.KNN) part {
 	in := s.vectorsFor(n.Field, n.Vector)
 	if in == nil || n.K == 0 {
 		return nil
 	}
-	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.As}}
+	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.DistanceField}}
 	var filters []part
-	if _, all := n.Part.(*query.All); n.Part != nil && !all {
-		m.part = s.part(n.Part)
+	if _, all := n.Child.(*query.All); n.Child != nil && !all {
+		m.part = s.part(n.Child)
 		if m.part == nil {
 			return nil
 		}
@@ -180,7 +180,7 @@ func (s *search) nearest(n *query.Nearest) part {
 		}
 	}
 	found, matching := s.candidates(n.Field, filters)
-	effort := min(max(cmp.Or(n.Effort, in.effort), n.K), math.MaxInt32) // the costs that follow must not overflow
+	effort := min(max(cmp.Or(n.EFRuntime, in.effort), n.K), math.MaxInt32) // the costs that follow must not overflow
 	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
 		m.exhaustive = true
 		wanted := hnsw.Bounds{K: n.K, Radius: float32(math.Inf(1))}
@@ -228,7 +228,7 @@ func lookAtEach(matching, all, effort int) bool {
 }
 
 // walk finds the nearest by the links of the graph. It says no if there are fewer than there should be.
-func (s *search) walk(n *query.Nearest, effort int, m *measured, found []set, matching int) bool {
+func (s *search) walk(n *query.KNN, effort int, m *measured, found []set, matching int) bool {
 	in := s.ix.vectors[n.Field]
 	if !s.spend(effort*perEffort*(1+in.Len()/max(1, matching))/2, in.price()) {
 		return true

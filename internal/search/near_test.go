@@ -38,12 +38,12 @@ func TestDistanceToTheLastDigit(t *testing.T) {
 			t.Fatal(err)
 		}
 		named := plain()
-		named.As = "d"
-		near := find(t, ix, &query.Nearest{Attributes: named, K: 1, Vector: c.bytes(0)}, Options{Limit: 1, SortBy: -1})
+		named.DistanceField = "d"
+		near := find(t, ix, &query.KNN{Attributes: named, K: 1, Vector: c.bytes(0)}, Options{Limit: 1, SortBy: -1})
 		if got := near.Hits[0].Distances[0].Value; got != c.distance {
 			t.Errorf("%s: the distance is %v, not %v", c.kind, got, c.distance)
 		}
-		within := &query.Within{Attributes: plain(), Vector: c.bytes(0), Radius: c.radius}
+		within := &query.VectorRange{Attributes: plain(), Vector: c.bytes(0), Radius: c.radius}
 		if n := find(t, ix, within, Options{SortBy: -1}).Total; n != c.found {
 			t.Errorf("%s: %d vectors are within %v", c.kind, n, c.radius)
 		}
@@ -57,7 +57,7 @@ func TestWithinRadiusByLinks(t *testing.T) {
 	const documents, dim = 8000, 4
 	var fields []schema.Field
 	for _, algorithm := range []string{"FLAT", "HNSW"} {
-		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: dim, Metric: "L2", Links: 8, EffortOfNew: 16}
+		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: dim, Metric: "L2", M: 8, EFConstruction: 16}
 		fields = append(fields, schema.Field{Name: algorithm, Kind: schema.Vectors, Vector: of})
 	}
 	ix := New(&schema.Schema{Fields: fields})
@@ -77,7 +77,7 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		ix.vectors[1].Link(1)
 	}
 	for radius, walks := range map[float64]bool{0: true, 0.02: true, 0.5: false} {
-		within := &query.Within{Attributes: plain(), Vector: vector(), Radius: radius}
+		within := &query.VectorRange{Attributes: plain(), Vector: vector(), Radius: radius}
 		all := Options{SortBy: ByAge, Limit: documents}
 		want := map[uint64]bool{}
 		for _, h := range find(t, ix, within, all).Hits {
@@ -97,7 +97,7 @@ func TestWithinRadiusByLinks(t *testing.T) {
 // A walk finds the nearest of the documents that pass a filter, also if one of them has been written since the search
 // began and has kept its vector.
 func TestNearestOfSomeByLinks(t *testing.T) {
-	of := &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 1, Metric: "L2", Links: 8, EffortOfNew: 16}
+	of := &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 1, Metric: "L2", M: 8, EFConstruction: 16}
 	ix := New(&schema.Schema{Fields: []schema.Field{{Kind: schema.Vectors, Vector: of}, {Kind: schema.Numeric}}})
 	defer ix.Close()
 	vector := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
@@ -112,8 +112,8 @@ func TestNearestOfSomeByLinks(t *testing.T) {
 		put(i, float64(i%2))
 	}
 	packNow(ix)
-	odd := &query.Numbers{Attributes: plain(), Field: 1, Min: 1, Max: 1}
-	q := &query.Nearest{Attributes: plain(), Part: odd, Vector: vector(100), K: 4}
+	odd := &query.NumericRange{Attributes: plain(), Field: 1, Min: 1, Max: 1}
+	q := &query.KNN{Attributes: plain(), Child: odd, Vector: vector(100), K: 4}
 	for _, meanwhile := range []func(){func() {}, func() { put(101, 2) }} {
 		var keys []string
 		once := sync.OnceFunc(meanwhile)

@@ -39,22 +39,22 @@ func (s *search) partOf(n query.Node) part {
 	case *query.All:
 		return &everything{s.views, s.documents, record{kind: ofNothing, freq: 1, weight: 1}}
 	case *query.And:
-		return s.and(s.parts(n.Parts), a)
+		return s.and(s.parts(n.Children), a)
 	case *query.Or:
-		return s.or(s.parts(n.Parts), a.Weight)
+		return s.or(s.parts(n.Children), a.Weight)
 	case *query.Not:
-		return &inversion{part: s.part(n.Part), views: s.views, last: s.lastDocument(), found: s.scratch(),
+		return &inversion{part: s.part(n.Child), views: s.views, last: s.lastDocument(), found: s.scratch(),
 			own: record{kind: ofNothing, weight: a.Weight}}
 	case *query.Optional:
-		return &option{part: s.part(n.Part), weight: a.Weight, views: s.views, last: s.lastDocument(),
+		return &option{part: s.part(n.Child), weight: a.Weight, views: s.views, last: s.lastDocument(),
 			own: record{kind: ofNothing, freq: 1}}
-	case *query.Word:
+	case *query.Term:
 		return s.orChineseSynonyms(s.orChinese(s.word(n), []string{n.Text}, a), n)
 	case *query.Phrase:
-		return s.orChinese(s.phrase(n.Words, a), n.Words, a)
+		return s.orChinese(s.phrase(n.Terms, a), n.Terms, a)
 	case *query.Affix:
 		return s.orChinese(s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true), []string{n.Text}, a)
-	case *query.Pattern:
+	case *query.Wildcard:
 		return s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true)
 	case *query.Fuzzy:
 		return s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true)
@@ -62,15 +62,15 @@ func (s *search) partOf(n query.Node) part {
 		return s.tags(n)
 	case *query.Missing:
 		return s.missing(n)
-	case *query.Numbers:
+	case *query.NumericRange:
 		return s.numbers(n)
-	case *query.Near:
+	case *query.GeoRadius:
 		return s.near(n)
-	case *query.Nearest:
+	case *query.KNN:
 		return s.nearest(n)
-	case *query.Within:
+	case *query.VectorRange:
 		return s.within(n)
-	case *query.Shape:
+	case *query.GeoShape:
 		return s.shape(n)
 	}
 	return nil
@@ -179,7 +179,7 @@ func (s *search) add(parts []part, kind int, text string, fields fieldSet, weigh
 	return parts
 }
 
-func (s *search) word(n *query.Word) part {
+func (s *search) word(n *query.Term) part {
 	fields := s.fieldsOf(&n.Attributes)
 	parts := s.add(nil, ofWords, n.Text, fields, n.Weight)
 	if n.Verbatim || n.Text == "" {
@@ -191,8 +191,8 @@ func (s *search) word(n *query.Word) part {
 		}
 		parts = s.add(parts, ofWords, "~"+group, fields, 1)
 	}
-	if n.Phonetic && s.ix.schema.Phonetic(n.Fields) {
-		parts = s.add(parts, ofWords, string(analysis.Sound([]byte{'<'}, []byte(n.Text))), fields, 1)
+	if n.Phonetic && s.ix.schema.HasPhonetic(n.Fields) {
+		parts = s.add(parts, ofWords, string(analysis.AppendPhonetic([]byte{'<'}, []byte(n.Text))), fields, 1)
 	}
 	stemmed := fields
 	if fields != allFields {
@@ -234,13 +234,13 @@ func (s *search) tags(n *query.Tags) part {
 	var parts []part
 	for _, value := range n.Values {
 		switch value := value.(type) {
-		case *query.Word:
+		case *query.Term:
 			parts = s.add(parts, kind, s.folded(n.Field, value.Text), allFields, weight)
 		case *query.Affix:
 			folded := *value
 			folded.Text = s.folded(n.Field, value.Text)
 			parts = append(parts, s.expand(kind, &folded, allFields, 1, weight, false))
-		case *query.Pattern:
+		case *query.Wildcard:
 			folded := *value
 			folded.Text = s.folded(n.Field, value.Text)
 			parts = append(parts, s.expand(kind, &folded, allFields, 1, weight, false))
@@ -257,7 +257,7 @@ func (s *search) expand(kind int, n query.Node, fields fieldSet, each, weight fl
 	switch n := n.(type) {
 	case *query.Affix:
 		names = s.affix(kind, n, most)
-	case *query.Pattern:
+	case *query.Wildcard:
 		pattern := []rune(n.Text)
 		s.spend(len(pattern), perEntry)
 		goOn := func(letters int) bool { return s.spend(letters, perEntry) }
@@ -290,10 +290,10 @@ func (s *search) affix(kind int, n *query.Affix, most int) [][]sighting {
 	switch {
 	case len(affix) < cmp.Or(s.options.LeastPrefix, usualPrefix):
 		return nil
-	case n.Begin && n.End:
+	case n.Prefix && n.Suffix:
 		has := func(word []byte) bool { return bytes.Contains(word, affix) }
 		return s.spread(kind, nil, s.asWritten(kind, has), most)
-	case n.End:
+	case n.Suffix:
 		has := func(word []byte) bool { return bytes.HasSuffix(word, affix) }
 		return s.spread(kind, nil, s.asWritten(kind, has), most)
 	}

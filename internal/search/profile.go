@@ -87,7 +87,7 @@ func (s *search) profile(of part) Profile {
 
 // kindOfVectorSearch returns the names that Redis has for a vector iterator and for the way in which it searches.
 func kindOfVectorSearch(n query.Node, m *measured) (kind, mode string) {
-	switch _, isRange := n.(*query.Within); {
+	switch _, isRange := n.(*query.VectorRange); {
 	case isRange:
 		return "METRIC SORTED BY ID - VECTOR DISTANCE", "RANGE_QUERY"
 	case m.part == nil:
@@ -101,11 +101,11 @@ func kindOfVectorSearch(n query.Node, m *measured) (kind, mode string) {
 // kindOfField names what a part looks at that is no text.
 func kindOfField(n query.Node) string {
 	switch n.(type) {
-	case *query.Numbers:
+	case *query.NumericRange:
 		return "NUMERIC"
-	case *query.Near:
+	case *query.GeoRadius:
 		return "GEO"
-	case *query.Shape:
+	case *query.GeoShape:
 		return "GEO-SHAPE"
 	case *query.Missing:
 		return "MISSING"

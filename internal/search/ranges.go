@@ -31,7 +31,7 @@ func after(x float64) float64 {
 	return math.Nextafter(x, math.Inf(1))
 }
 
-func spanOf(n *query.Numbers) span {
+func spanOf(n *query.NumericRange) span {
 	of := span{n.Min, n.Max}
 	if n.MinOpen {
 		of.min = after(n.Min)
@@ -112,7 +112,7 @@ func (s *search) inColumn(
 	return m
 }
 
-func (s *search) numbers(n *query.Numbers) part {
+func (s *search) numbers(n *query.NumericRange) part {
 	if s.ix.schema.Fields[n.Field].NoIndex { // it is there for sorting
 		return nil
 	}
@@ -125,8 +125,8 @@ func (s *search) numbers(n *query.Numbers) part {
 const allAround = 21_000_000
 
 // near finds documents with a place in a circle.
-func (s *search) near(n *query.Near) part {
-	area := geohash.Area{Center: geohash.Point{Lon: n.Lon, Lat: n.Lat}, Radius: n.InMeters}
+func (s *search) near(n *query.GeoRadius) part {
+	area := geohash.Area{Center: geohash.Point{Lon: n.Lon, Lat: n.Lat}, Radius: n.RadiusMeters}
 	if !area.Center.Valid() || !(area.Radius >= 0) {
 		return nil
 	}
@@ -190,13 +190,13 @@ func (c *column) endOfShape(from int) int {
 }
 
 // shape finds documents with a shape that is in some relation to another one.
-func (s *search) shape(n *query.Shape) part {
+func (s *search) shape(n *query.GeoShape) part {
 	edges := min(1+len(n.Text)/8, 1<<12) // about; each may be held against each other one
 	if !s.spend(edges*edges, perScore) {
 		return nil
 	}
 	flat := s.ix.schema.Fields[n.Field].Flat
-	finder, err := geometry.NewFinder(n.Relation, n.Text, flat)
+	finder, err := geometry.NewMatcher(n.Relation, n.Text, flat)
 	if err != nil {
 		s.err = fmt.Errorf("SEARCH_VALUE_BAD Error querying geoshape index: %w", err)
 		return nil
@@ -226,8 +226,8 @@ func (s *search) shape(n *query.Shape) part {
 }
 
 // findShapes adds the documents whose shapes match, by the order.
-func (c *column) findShapes(finder *geometry.Finder, flat bool, found set) {
-	if finder.MatchesFar() {
+func (c *column) findShapes(finder *geometry.Matcher, flat bool, found set) {
+	if finder.MatchesDisjoint() {
 		for _, doc := range c.docs {
 			found.add(doc)
 		}
@@ -237,12 +237,12 @@ func (c *column) findShapes(finder *geometry.Finder, flat bool, found set) {
 		return geometry.KeyOf(c.numbers[from:c.endOfShape(from)], flat)
 	}
 	for at, end := 0, 0; at < len(c.order); at = end { // shapes of one size after the other
-		size := key(at).Size
-		end = at + sort.Search(len(c.order)-at, func(i int) bool { return key(at+i).Size > size })
-		at += sort.Search(end-at, func(i int) bool { return finder.Beside(key(at+i)) >= 0 })
-		for ; at < end && finder.Beside(key(at)) == 0; at++ {
+		size := key(at).SizeClass
+		end = at + sort.Search(len(c.order)-at, func(i int) bool { return key(at+i).SizeClass > size })
+		at += sort.Search(end-at, func(i int) bool { return finder.CompareKey(key(at+i)) >= 0 })
+		for ; at < end && finder.CompareKey(key(at)) == 0; at++ {
 			from := int(c.order[at])
-			if finder.Matches(c.numbers[from:c.endOfShape(from)]) != finder.MatchesFar() {
+			if finder.Matches(c.numbers[from:c.endOfShape(from)]) != finder.MatchesDisjoint() {
 				doc := c.docs[from]
 				found[doc>>6] ^= 1 << (doc & 63)
 			}

@@ -43,7 +43,7 @@ func TestRangesOfNumbers(t *testing.T) {
 	}
 	inSegments(t, &schema.Schema{Fields: []schema.Field{{Kind: schema.Numeric}}}, documents, func(ix *Index) {
 		for k := range len(limits) * len(limits) * 4 {
-			n := &query.Numbers{Attributes: plain(), Min: limits[k/4%len(limits)], Max: limits[k/4/len(limits)],
+			n := &query.NumericRange{Attributes: plain(), Min: limits[k/4%len(limits)], Max: limits[k/4/len(limits)],
 				MinOpen: k&1 != 0, MaxOpen: k&2 != 0}
 			var want []string
 			for i, d := range documents {
@@ -87,7 +87,7 @@ func TestShapesAreFoundByTheirOrder(t *testing.T) {
 		for i := range documents {
 			text := randomShape(r)
 			var err error
-			if shapes[i], err = geometry.Numbers(nil, text, flat); err != nil {
+			if shapes[i], err = geometry.AppendEncoded(nil, text, flat); err != nil {
 				t.Fatal(err)
 			}
 			documents[i] = &Document{Key: fmt.Appendf(nil, "%03d", i), Score: 1, Fields: []Value{
@@ -98,11 +98,11 @@ func TestShapesAreFoundByTheirOrder(t *testing.T) {
 		inSegments(t, s, documents, func(ix *Index) {
 			for k := range 200 {
 				relation := strings.Fields("WITHIN CONTAINS INTERSECTS DISJOINT")[k%4]
-				n := &query.Shape{Attributes: plain(), Relation: relation, Text: randomShape(r)}
+				n := &query.GeoShape{Attributes: plain(), Relation: relation, Text: randomShape(r)}
 				if k%3 == 0 { // one that documents have
 					n.Text = string(documents[k].Fields[0].Texts[0])
 				}
-				finder, err := geometry.NewFinder(relation, n.Text, flat)
+				finder, err := geometry.NewMatcher(relation, n.Text, flat)
 				if err != nil {
 					t.Fatal(err)
 				}

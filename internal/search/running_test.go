@@ -99,7 +99,7 @@ func TestBudgetTellsLongQueries(t *testing.T) {
 		corners += fmt.Sprintf(", %d %d", i+1, 10+i%2)
 	}
 	for _, q := range []query.Node{
-		&query.Pattern{Attributes: plain(), Text: strings.Repeat("*", 100_000) + "y"},
+		&query.Wildcard{Attributes: plain(), Text: strings.Repeat("*", 100_000) + "y"},
 		shaped("WITHIN", "POLYGON(("+corners+", 501 0, 0 0))"),
 	} {
 		running, o := ix.Begin(q), Options{SortBy: ByScore, Limit: 10}
@@ -149,7 +149,7 @@ func TestDeadlineWithinSegment(t *testing.T) {
 	for _, scorer := range []string{"BM25STD", "TFIDF"} {
 		o := Options{SortBy: ByScore, Limit: 2 * seenAtOnce, Scorer: scorer}
 		o.Pause = func() { o.Deadline = time.Now().Add(-time.Second) }
-		found, err := ix.Search(&query.Word{Attributes: plain(), Text: "word"}, &o)
+		found, err := ix.Search(&query.Term{Attributes: plain(), Text: "word"}, &o)
 		if err != nil || !found.Late || len(found.Hits) > seenAtOnce {
 			t.Errorf("%s: %d hits, late %v: %v", scorer, len(found.Hits), found.Late, err)
 		}

@@ -98,7 +98,7 @@ func TestSavedListsOfOthersAreNotTaken(t *testing.T) {
 	for what, change := range map[string]func(s *schema.Schema){
 		"":          func(*schema.Schema) {},
 		"weight":    func(s *schema.Schema) { s.Fields[titleField].Weight++ },
-		"stemming":  func(s *schema.Schema) { s.LeastStemmed = 7 },
+		"stemming":  func(s *schema.Schema) { s.MinStemLen = 7 },
 		"synonyms":  func(s *schema.Schema) { s.Synonyms = s.Synonyms.With("1", []string{"fox"}) },
 		"stopwords": func(s *schema.Schema) { s.StopWords = []string{} },
 	} {

@@ -36,7 +36,7 @@ func TestCorrect(t *testing.T) {
 		t.Error("red is not known")
 	}
 
-	no := &query.Not{Attributes: plain(), Part: &query.Fuzzy{Attributes: plain(), Text: "wind", Distance: 1}}
+	no := &query.Not{Attributes: plain(), Child: &query.Fuzzy{Attributes: plain(), Text: "wind", Distance: 1}}
 	if r := find(t, ix, no, Options{Limit: 9, Deadline: time.Unix(1, 0)}); !r.Late || r.Total != 0 {
 		t.Errorf("behind its deadline a search finds %v", r)
 	}

@@ -31,7 +31,7 @@ const (
 )
 
 func newVectors(v *schema.Vector) *vectors {
-	o := hnsw.Options{Dim: v.Dim, M: v.Links, EFConstruction: v.EffortOfNew, Flat: v.Algorithm == "FLAT", Quantize: true}
+	o := hnsw.Options{Dim: v.Dim, M: v.M, EFConstruction: v.EFConstruction, Flat: v.Algorithm == "FLAT", Quantize: true}
 	bytes := 4
 	switch v.Type {
 	case "FLOAT64":
@@ -55,7 +55,7 @@ func newVectors(v *schema.Vector) *vectors {
 	}
 	return &vectors{
 		Graph: hnsw.New(o), size: v.Dim * bytes,
-		effort: cmp.Or(v.EffortOfSearch, usualEffort), margin: cmp.Or(v.Epsilon, usualMargin),
+		effort: cmp.Or(v.EFRuntime, usualEffort), margin: cmp.Or(v.Epsilon, usualMargin),
 	}
 }
 
@@ -65,7 +65,7 @@ func (in *vectors) bytes() int64 { return int64(in.Bytes()) + 8*ownersTogether*i
 // around finds the vectors within a radius by the links of the graph. It asks for more and more of the nearest, until
 // half of them are beyond the radius and its margin. It says no if it is quicker to measure all vectors. It asks spend
 // before each walk, and finds nothing if that says no.
-func (in *vectors) around(n *query.Within, spend func(int, time.Duration) bool) (hits []hnsw.Hit, walked bool) {
+func (in *vectors) around(n *query.VectorRange, spend func(int, time.Duration) bool) (hits []hnsw.Hit, walked bool) {
 	reach := n.Radius * (1 + cmp.Or(n.Epsilon, in.margin))
 	for k := max(in.effort, leastAround); !in.Options().Flat && !in.UsesBruteForce(2*k); k *= 4 {
 		if !spend(k*perEffort, in.price()) {

@@ -32,12 +32,12 @@ type collectSpec struct {
 
 func newCollect(r *reduce, p *Plan) (func() reducer, error) {
 	spec := &collectSpec{table: p.table}
-	a := &arguments.Reader{Args: r.args, Most: math.MaxUint32}
-	if !a.Word("FIELDS") {
+	a := &arguments.Reader{Args: r.args, MaxInt: math.MaxUint32}
+	if !a.Accept("FIELDS") {
 		return nil, badCollect("FIELDS", "Required positional argument missing or out of order")
 	}
 	err := spec.readFields(p, a)
-	for err == nil && a.Left() > 0 {
+	for err == nil && a.Remaining() > 0 {
 		word := string(a.Next())
 		switch name := strings.ToUpper(word); {
 		case name == "SORTBY" && spec.keys == nil:
@@ -53,17 +53,17 @@ func newCollect(r *reduce, p *Plan) (func() reducer, error) {
 	if spec.keys != nil {
 		spec.count = cmp.Or(spec.count, usualLimit)
 	}
-	spec.count = cmp.Or(spec.count, p.steps.Most, maxRows)
+	spec.count = cmp.Or(spec.count, p.steps.MaxLimit, maxRows)
 	return func() reducer { return &collector{collectSpec: spec} }, err
 }
 
-func badCollect(option, reason string) error { return arguments.Bad("COLLECT", option+": "+reason) }
+func badCollect(option, reason string) error { return arguments.BadArgs("COLLECT", option+": "+reason) }
 
 func (s *collectSpec) readFields(p *Plan, a *arguments.Reader) error {
-	if a.Left() == 0 {
-		return badCollect("FIELDS", arguments.ReasonNone)
+	if a.Remaining() == 0 {
+		return badCollect("FIELDS", arguments.ReasonMissing)
 	}
-	if a.Word("*") {
+	if a.Accept("*") {
 		s.all = true
 		return nil
 	}
@@ -73,7 +73,7 @@ func (s *collectSpec) readFields(p *Plan, a *arguments.Reader) error {
 		return errors.New("SEARCH_PARSE_ARGS Expected number of fields or `*` after FIELDS")
 	case n < 1 || n > maxCollectFields:
 		return fmt.Errorf("SEARCH_LIMIT_OVER FIELDS count must be in [1, %d]", maxCollectFields)
-	case n > int64(a.Left()):
+	case n > int64(a.Remaining()):
 		return errors.New("SEARCH_PARSE_ARGS Not enough arguments were provided based on argument count for FIELDS")
 	}
 	for range n {
@@ -95,12 +95,12 @@ func (s *collectSpec) readKeys(p *Plan, a *arguments.Reader) error {
 		return badCollect("SORTBY", "Failed to parse the argument count")
 	case n < 1 || n > 2*maxCollectKeys:
 		return badCollect("SORTBY", "Invalid argument count")
-	case n > a.Left():
+	case n > a.Remaining():
 		return badCollect("SORTBY", "Not enough arguments were provided based on argument count")
 	}
-	keys := arguments.Reader{Args: a.Args[a.At : a.At+n]}
-	a.At += n
-	for keys.Left() > 0 {
+	keys := arguments.Reader{Args: a.Args[a.Pos : a.Pos+n]}
+	a.Pos += n
+	for keys.Remaining() > 0 {
 		name := string(keys.Next())
 		if !strings.HasPrefix(name, "@") {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Missing prefix: name requires '@' prefix (%s)", name)
@@ -112,9 +112,9 @@ func (s *collectSpec) readKeys(p *Plan, a *arguments.Reader) error {
 		if err != nil {
 			return err
 		}
-		descending := keys.Word("DESC")
+		descending := keys.Accept("DESC")
 		if !descending {
-			keys.Word("ASC")
+			keys.Accept("ASC")
 		}
 		s.keys = append(s.keys, sortColumn{column, descending})
 	}
@@ -122,7 +122,7 @@ func (s *collectSpec) readKeys(p *Plan, a *arguments.Reader) error {
 }
 
 func (s *collectSpec) readLimit(a *arguments.Reader) error {
-	if a.Left() < 2 {
+	if a.Remaining() < 2 {
 		return badCollect("LIMIT", "Not enough arguments were provided")
 	}
 	offset, isOffset := num.ParseInt(a.Next())
@@ -188,7 +188,7 @@ func (c *collector) project(r *row) expression.Value {
 	fields := expression.Value{Kind: expression.Map}
 	put := func(column int) {
 		if v := r.value(column); v.Kind != expression.Missing {
-			fields.List = append(fields.List, expression.OfText(c.table.columns[column].name), v)
+			fields.List = append(fields.List, expression.TextValue(c.table.columns[column].name), v)
 		}
 	}
 	for _, column := range c.columns {

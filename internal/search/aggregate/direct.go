@@ -39,7 +39,7 @@ func (l *loader) loadDirect(r *row) bool {
 // GroupsFirst reports whether Stream can be used: the steps need no score of any document, and keep no hit because
 // they begin by grouping.
 func (p *Plan) GroupsFirst() bool {
-	if len(p.source.numbers) > 0 || p.NeedsWords() {
+	if len(p.source.numbers) > 0 || p.NeedsTerms() {
 		return false
 	}
 	first := slices.IndexFunc(p.steps.list, func(s step) bool {

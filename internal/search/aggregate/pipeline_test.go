@@ -43,7 +43,7 @@ func (m memory) Load(hit *search.Hit, fields []Field, set func(_ int, value, fir
 	d := m.fields(hit)
 	for i, f := range fields {
 		if v, ok := d[f.Name]; ok {
-			if f.Indexed {
+			if f.Normalized {
 				v = strings.ToLower(v)
 			}
 			set(i, []byte(v), nil)
@@ -75,7 +75,7 @@ func stepsOf(args string) (steps Steps, failure string) {
 		words = append(words, []byte(strings.ReplaceAll(w, "~", " ")))
 	}
 	for len(words) > 0 {
-		n, err := steps.Read(words)
+		n, err := steps.ParseStep(words)
 		if err != nil {
 			return steps, "-" + err.Error()
 		}
@@ -277,12 +277,12 @@ func TestAhead(t *testing.T) {
 		}
 		all, together := plan(steps), []search.Hit(nil)
 		for part := range slices.Chunk(docs.hits(), 200) {
-			ahead := plan(steps.Ahead()).Rows(part, docs)
+			ahead := plan(steps.Pushdown()).Rows(part, docs)
 			hits := ahead.Hits()
 			if err := ahead.Err(); err != nil || len(hits) > test.most {
 				t.Errorf("%s: a part has %d documents, %v", test.args, len(hits), err)
 			}
-			all.Skip(ahead.Total() - len(hits))
+			all.AddSkipped(ahead.Total() - len(hits))
 			together = append(together, hits...)
 		}
 		rows := all.Rows(together, docs)
@@ -304,8 +304,8 @@ func TestDeadline(t *testing.T) {
 		plan, _ := steps.Plan(testSchema, nil)
 		rows := plan.Rows(docs.hits(), docs)
 		rows.SetDeadline(time.Unix(1, 0), timeout)
-		if got := linesOf(rows); got != want || !rows.Late() {
-			t.Errorf("got %s, late %v; want %s", got, rows.Late(), want)
+		if got := linesOf(rows); got != want || !rows.TimedOut() {
+			t.Errorf("got %s, late %v; want %s", got, rows.TimedOut(), want)
 		}
 	}
 }

@@ -25,14 +25,14 @@ type Plan struct {
 // add adds an operator that takes its rows from the last one. name is how FT.PROFILE calls it.
 func (p *Plan) add(name string, o operator) {
 	p.last = o
-	if p.steps.Watched {
+	if p.steps.Profile {
 		m := &meter{operator: o, name: name}
 		p.last, p.meters = m, append(p.meters, m)
 	}
 }
 
-// NeedsWords says whether hits must have their Words.
-func (p *Plan) NeedsWords() bool { return p.source.words >= 0 }
+// NeedsTerms says whether hits must have their Words.
+func (p *Plan) NeedsTerms() bool { return p.source.words >= 0 }
 
 // operator makes rows, mostly of those that another one returns.
 type operator interface {
@@ -148,7 +148,7 @@ func (p *Plan) column(name string, anyField bool) int {
 		if p.steps.Hybrid {
 			t.columns[i].state = hidden
 		}
-		p.loadField(i, Field{Name: name, Indexed: !field.Unnormalized, kind: field.Kind})
+		p.loadField(i, Field{Name: name, Normalized: !field.Unnormalized, kind: field.Kind})
 		return i
 	case t.all || anyField:
 		i := t.add(name, loaded)
@@ -171,7 +171,7 @@ func (p *Plan) loader() *loader {
 func (p *Plan) loadField(column int, f Field) {
 	l := p.loader()
 	if n := p.table.schema.Lookup(f.Name); n >= 0 && p.table.schema.Fields[n].HasDocValues() && f.Name != "__key" {
-		f.HasDocValues, f.Number = true, n
+		f.HasDocValues, f.SchemaIndex = true, n
 	}
 	l.readsKeys = l.readsKeys || !f.HasDocValues
 	l.fields = append(l.fields, f)
@@ -236,7 +236,7 @@ func (a *apply) compile(p *Plan) error {
 		p.load = nil // what is loaded from here on must not be loaded before
 	}
 	p.table.columns[i].state = computed
-	p.add("Projector - "+c.Outermost(), &applier{p.last, c, i})
+	p.add("Projector - "+c.RootLabel(), &applier{p.last, c, i})
 	return nil
 }
 
@@ -245,7 +245,7 @@ func (f *filter) compile(p *Plan) error {
 	if err != nil {
 		return err
 	}
-	p.add("Filter - "+c.Outermost(), &filterer{p.last, c, p.rows})
+	p.add("Filter - "+c.RootLabel(), &filterer{p.last, c, p.rows})
 	p.rows.counting = append(p.rows.counting, p.last)
 	p.load = nil
 	return nil

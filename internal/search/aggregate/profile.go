@@ -4,9 +4,9 @@ import "time"
 
 // Stage is an operator of a plan, as FT.PROFILE shows it.
 type Stage struct {
-	Name string
-	Rows int           // that it has returned
-	Took time.Duration // without the operators before it
+	Name     string
+	Rows     int           // that it has returned
+	Duration time.Duration // without the operators before it
 }
 
 // meter is an operator that is watched.

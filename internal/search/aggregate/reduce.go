@@ -42,7 +42,7 @@ func (r *reduce) compile(p *Plan) (func() reducer, error) {
 	if make == nil && special == nil {
 		return nil, errors.New("SEARCH_REDUCER_NOT_FOUND No such reducer: " + r.name)
 	}
-	a := &arguments.Reader{Args: r.args, Most: math.MaxUint32}
+	a := &arguments.Reader{Args: r.args, MaxInt: math.MaxUint32}
 	column, err := r.property(p, a)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (r *reduce) compile(p *Plan) (func() reducer, error) {
 
 // property returns the column that the next argument names.
 func (r *reduce) property(p *Plan, a *arguments.Reader) (int, error) {
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return 0, errors.New("SEARCH_PARSE_ARGS Missing arguments for " + r.name)
 	}
 	return p.reducerInput(string(a.Next()), r.name)
@@ -76,10 +76,10 @@ func (p *Plan) reducerInput(arg, clause string) (int, error) {
 
 // end returns an error if there are more arguments.
 func (r *reduce) end(a *arguments.Reader) error {
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return nil
 	}
-	return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for %s", a.Args[a.At], a.At, r.name)
+	return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for %s", a.Args[a.Pos], a.Pos, r.name)
 }
 
 // simpleReducers need nothing but a column.
@@ -101,7 +101,7 @@ func (c *count) add(*row) cost {
 	return cost{}
 }
 
-func (c *count) result() expression.Value { return expression.OfNumber(float64(c.n)) }
+func (c *count) result() expression.Value { return expression.NumberValue(float64(c.n)) }
 
 // sum adds numbers up, or calculates their mean. Without any number the result is none.
 type sum struct {
@@ -128,11 +128,11 @@ func (s *sum) add(r *row) cost {
 func (s *sum) result() expression.Value {
 	switch {
 	case s.n == 0:
-		return expression.OfNumber(math.NaN())
+		return expression.NumberValue(math.NaN())
 	case s.mean:
-		return expression.OfNumber(s.total / float64(s.n))
+		return expression.NumberValue(s.total / float64(s.n))
 	}
-	return expression.OfNumber(s.total)
+	return expression.NumberValue(s.total)
 }
 
 // extreme finds the smallest number, or the largest one if sign is 1.
@@ -150,7 +150,7 @@ func (e *extreme) add(r *row) cost {
 	return reading(v)
 }
 
-func (e *extreme) result() expression.Value { return expression.OfNumber(e.value) }
+func (e *extreme) result() expression.Value { return expression.NumberValue(e.value) }
 
 // deviation calculates the standard deviation of a sample, by Welford's method.
 type deviation struct {
@@ -174,9 +174,9 @@ func (d *deviation) add(r *row) cost {
 
 func (d *deviation) result() expression.Value {
 	if d.n < 2 {
-		return expression.OfNumber(0)
+		return expression.NumberValue(0)
 	}
-	return expression.OfNumber(math.Sqrt(d.squares / (d.n - 1)))
+	return expression.NumberValue(math.Sqrt(d.squares / (d.n - 1)))
 }
 
 // toList collects the different values.
@@ -238,7 +238,7 @@ func (d *distinct) add(r *row) cost {
 	return c
 }
 
-func (d *distinct) result() expression.Value { return expression.OfNumber(float64(len(d.seen))) }
+func (d *distinct) result() expression.Value { return expression.NumberValue(float64(len(d.seen))) }
 
 // distinctish estimates the number of different values in 256 bytes: HyperLogLog with the registers and the hash of
 // Redis, so that it is wrong by as much.
@@ -299,7 +299,7 @@ func (d *distinctish) result() expression.Value {
 	case estimate > 1<<32/30.0:
 		estimate = -(1 << 32) * math.Log(1-estimate/(1<<32))
 	}
-	return expression.OfNumber(math.Floor(estimate))
+	return expression.NumberValue(math.Floor(estimate))
 }
 
 // specialReducers have more arguments than a column.
@@ -354,14 +354,14 @@ func newQuantile(r *reduce, _ *Plan, a *arguments.Reader, column int) (func() re
 	if err != nil {
 		return nil, err
 	}
-	share, ok := expression.OfText(string(text)).ToNumber()
+	share, ok := expression.TextValue(string(text)).ToNumber()
 	if !ok {
-		return nil, arguments.Bad(r.name, arguments.ReasonType)
+		return nil, arguments.BadArgs(r.name, arguments.ReasonType)
 	}
 	if !(share >= 0 && share <= 1) {
 		return nil, errors.New("SEARCH_PARSE_ARGS Percentage must be between 0.0 and 1.0")
 	}
-	if a.Left() > 0 { // how exact Redis shall be; here the result is exact
+	if a.Remaining() > 0 { // how exact Redis shall be; here the result is exact
 		if n, err := a.Integer("<resolution>", 0); err != nil {
 			return nil, err
 		} else if n < 1 || n > maxSample {
@@ -395,23 +395,23 @@ func (q *quantile) add(r *row) cost {
 
 func (q *quantile) result() expression.Value {
 	if len(q.numbers) == 0 {
-		return expression.OfNumber(math.NaN())
+		return expression.NumberValue(math.NaN())
 	}
 	slices.Sort(q.numbers)
 	i := int(math.Ceil(q.share*float64(len(q.numbers)))) - 1
-	return expression.OfNumber(q.numbers[max(0, i)])
+	return expression.NumberValue(q.numbers[max(0, i)])
 }
 
 func newFirst(r *reduce, p *Plan, a *arguments.Reader, column int) (func() reducer, error) {
 	f := first{column: column, by: -1}
-	if a.Word("BY") {
+	if a.Accept("BY") {
 		var err error
 		if f.by, err = r.property(p, a); err != nil {
 			return nil, err
 		}
-		f.descending = a.Word("DESC")
+		f.descending = a.Accept("DESC")
 		if !f.descending {
-			a.Word("ASC")
+			a.Accept("ASC")
 		}
 	}
 	return func() reducer { made := f; return &made }, r.end(a)

@@ -23,11 +23,11 @@ type Documents interface {
 
 // Field is a field of documents.
 type Field struct {
-	Name    string // in the schema, or else in documents
-	Indexed bool   // the value is needed as the index has it to sort by: without capitals and accents
+	Name       string // in the schema, or else in documents
+	Normalized bool   // the value is needed as the index has it to sort by: without capitals and accents
 
 	HasDocValues bool // hits have its value, so the document need not be read
-	Number       int  // in the schema, if it has doc values
+	SchemaIndex  int  // in the schema, if it has doc values
 
 	kind schema.Kind
 }
@@ -78,11 +78,11 @@ func (p *Plan) Rows(hits []search.Hit, docs Documents) *Rows {
 	return p.rows
 }
 
-// More has the rows go on, behind those of the hits, with those of the hits that a function returns.
-func (p *Plan) More(more func() ([]search.Hit, error)) { p.source.more = more }
+// SetFetchMore has the rows go on, behind those of the hits, with those of the hits that a function returns.
+func (p *Plan) SetFetchMore(more func() ([]search.Hit, error)) { p.source.more = more }
 
-// Skip counts some documents that were left out before: see Steps.Ahead.
-func (p *Plan) Skip(documents int) { p.source.skipped += documents }
+// AddSkipped counts some documents that were left out before: see Steps.Ahead.
+func (p *Plan) AddSkipped(documents int) { p.source.skipped += documents }
 
 // Hits takes all rows and returns the hits from which they are, in the order that these had. There must be no GROUPBY.
 func (r *Rows) Hits() (hits []search.Hit) {
@@ -127,8 +127,8 @@ func (r *Rows) CountAll() {
 // documents read so far, and Late reports true.
 func (r *Rows) SetDeadline(deadline time.Time, err error) { r.deadline, r.errTimeout = deadline, err }
 
-// Late reports whether documents were left out because of the deadline.
-func (r *Rows) Late() bool { return r.late }
+// TimedOut reports whether documents were left out because of the deadline.
+func (r *Rows) TimedOut() bool { return r.late }
 
 // documentsPerClock is how many documents are read between two looks at the clock.
 const documentsPerClock = 128
@@ -141,8 +141,8 @@ func (r *Rows) timedOut(n int) bool {
 	return r.late
 }
 
-// Restart begins another reply from the same rows, for a cursor.
-func (r *Rows) Restart() { r.total = 0 }
+// ResetTotal begins another reply from the same rows, for a cursor.
+func (r *Rows) ResetTotal() { r.total = 0 }
 
 // Properties calls add with each property of the present row.
 func (r *Rows) Properties(add func(name string, value expression.Value)) {
@@ -183,12 +183,12 @@ type number struct {
 	column int // -1: nobody needs it
 }
 
-// Score is the name of a document's score.
-const Score = "__score"
+// ScoreProperty is the name of a document's score.
+const ScoreProperty = "__score"
 
 // of returns the number for a hit.
 func (n *number) of(hit *search.Hit) (value float64, ok bool) {
-	if n.name == Score {
+	if n.name == ScoreProperty {
 		return hit.Score, true
 	}
 	for _, d := range hit.Distances {
@@ -231,13 +231,13 @@ func (s *source) next() (*row, error) {
 	for i := range s.numbers {
 		n := &s.numbers[i]
 		if value, ok := n.of(hit); ok && n.column >= 0 {
-			s.row.set(n.column, expression.OfNumber(value))
+			s.row.set(n.column, expression.NumberValue(value))
 		}
 	}
 	if s.words >= 0 {
 		terms := expression.Value{Kind: expression.List}
 		for _, w := range hit.Words {
-			terms.List = append(terms.List, expression.OfText(w.Text))
+			terms.List = append(terms.List, expression.TextValue(w.Text))
 		}
 		s.row.set(s.words, terms)
 	}
@@ -286,7 +286,7 @@ func (l *loader) load(r *row) (there bool) {
 	l.run.rows.account.Step(len(l.fields))
 	for i, f := range l.fields {
 		if f.Name == "__key" {
-			l.set(r, l.columns[i], expression.OfText(string(r.hit.Key)))
+			l.set(r, l.columns[i], expression.TextValue(string(r.hit.Key)))
 		}
 	}
 	return l.run.docs.Load(r.hit, l.fields, func(i int, value, first []byte) {
@@ -325,10 +325,10 @@ func valueOf(text []byte, kind schema.Kind) expression.Value {
 	if text == nil {
 		return expression.Value{Kind: expression.Null}
 	}
-	v := expression.OfText(string(text))
+	v := expression.TextValue(string(text))
 	if kind == schema.Numeric {
 		if f, ok := v.ToNumber(); ok {
-			return expression.OfNumber(f)
+			return expression.NumberValue(f)
 		}
 	}
 	return v
@@ -382,7 +382,7 @@ func (f *filterer) next() (*row, error) {
 		if r == nil || err != nil {
 			return nil, err
 		}
-		if v, err := f.of(r); err != nil || v.True() {
+		if v, err := f.of(r); err != nil || v.IsTrue() {
 			return r, err
 		}
 		f.rows.total--

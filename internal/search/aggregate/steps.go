@@ -28,16 +28,16 @@ import (
 
 // Steps are those of FT.AGGREGATE in the order of its arguments. The zero Steps has none.
 type Steps struct {
-	Cursor *Cursor // WITHCURSOR, or nil
-	Most   int     // the largest number of rows that LIMIT takes; 0: maxRows
+	Cursor   *Cursor // WITHCURSOR, or nil
+	MaxLimit int     // the largest number of rows that LIMIT takes; 0: maxRows
 	// Hybrid selects the rules of FT.HYBRID: the names of properties need their prefix, rows have only the scores that
 	// a LOAD names, and sortable fields are shown only if they are loaded. Set it before Read, and call Complete after
 	// it.
 	Hybrid bool
 	// WithCount says that the caller will ask for Rows.CountAll, so that a LIMIT must not end the search early.
 	WithCount bool
-	// Watched says that plans shall be able to tell their Stages, which takes time.
-	Watched bool
+	// Profile says that plans shall be able to tell their Stages, which takes time.
+	Profile bool
 	// Budget is charged for planning the steps and for making their rows; nil: there are no limits.
 	Budget *budget.Budget
 
@@ -46,9 +46,9 @@ type Steps struct {
 	onlyCount bool
 }
 
-// Complete adds what FT.HYBRID does without being asked. It loads some properties unless there is a LOAD, and others in
-// any case. LOAD comes first wherever it stands. If limited is set, there are 10 rows without a LIMIT.
-func (s *Steps) Complete(unless, always []string, limited bool) {
+// AddHybridDefaults adds what FT.HYBRID does without being asked. It loads some properties unless there is a LOAD, and
+// others in any case. LOAD comes first wherever it stands. If limited is set, there are 10 rows without a LIMIT.
+func (s *Steps) AddHybridDefaults(unless, always []string, limited bool) {
 	names := always
 	if !slices.ContainsFunc(s.list, isLoad) {
 		names = slices.Concat(unless, always)
@@ -84,8 +84,9 @@ func (s *Steps) KeepLoads() {
 	s.onlyCount = false
 }
 
-// Enough returns how many of the first documents make all rows, if none of them is gone; all if only the rows can tell.
-func (s *Steps) Enough(all int) int {
+// DocumentsNeeded returns how many of the first documents make all rows, if none of them is gone; all if only the rows
+// can tell.
+func (s *Steps) DocumentsNeeded(all int) int {
 	if s.WithCount {
 		return all
 	}
@@ -103,10 +104,10 @@ func (s *Steps) Enough(all int) int {
 	return all
 }
 
-// Ahead returns the steps that tell which documents can't be in the result, whatever others are beside them: those up
-// to the first SORTBY, LIMIT or GROUPBY. There are none if all count.
-func (s *Steps) Ahead() Steps {
-	ahead := Steps{Most: s.Most, WithCount: s.WithCount, Budget: s.Budget}
+// Pushdown returns the steps that tell which documents can't be in the result, whatever others are beside them: those
+// up to the first SORTBY, LIMIT or GROUPBY. There are none if all count.
+func (s *Steps) Pushdown() Steps {
+	ahead := Steps{MaxLimit: s.MaxLimit, WithCount: s.WithCount, Budget: s.Budget}
 	for i, step := range s.list {
 		switch step := step.(type) {
 		case *group:
@@ -172,10 +173,10 @@ const (
 	maxKeys   = 64        // SORTBY
 )
 
-// Read reads the step that args begin with, and returns how many arguments that are: 0 if they begin with none. The
-// error is a text for the client.
-func (s *Steps) Read(args [][]byte) (n int, err error) {
-	a := &arguments.Reader{Args: args, Most: math.MaxUint32}
+// ParseStep reads the step that args begin with, and returns how many arguments that are: 0 if they begin with none.
+// The error is a text for the client.
+func (s *Steps) ParseStep(args [][]byte) (n int, err error) {
+	a := &arguments.Reader{Args: args, MaxInt: math.MaxUint32}
 	switch strings.ToUpper(string(a.Next())) {
 	case "LOAD":
 		err = s.load(a)
@@ -199,12 +200,12 @@ func (s *Steps) Read(args [][]byte) (n int, err error) {
 	if err == nil && len(s.list) > budget.MaxParts { // at once, because SORTBY and LIMIT look through the list
 		err = errTooManyParts
 	}
-	return a.At, err
+	return a.Pos, err
 }
 
 func (s *Steps) load(a *arguments.Reader) error {
-	if a.Left() > 0 && string(a.Args[a.At]) == "*" {
-		a.At++
+	if a.Remaining() > 0 && string(a.Args[a.Pos]) == "*" {
+		a.Pos++
 		s.list = append(s.list, &load{all: true})
 		return nil
 	}
@@ -262,8 +263,8 @@ func (s *Steps) group(a *arguments.Reader) error {
 		}
 		g.properties = append(g.properties, name)
 	}
-	for a.Word("REDUCE") {
-		if a.Left() == 0 {
+	for a.Accept("REDUCE") {
+		if a.Remaining() == 0 {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for REDUCE: SUCCESS")
 		}
 		r := reduce{name: string(a.Next())}
@@ -271,7 +272,7 @@ func (s *Steps) group(a *arguments.Reader) error {
 			return err
 		}
 		r.alias = r.defaultAlias()
-		if a.Word("AS") {
+		if a.Accept("AS") {
 			alias, err := a.Text("AS")
 			if err != nil {
 				return err
@@ -298,8 +299,8 @@ func (s *Steps) apply(a *arguments.Reader) error {
 		return err
 	}
 	as := source
-	if a.Word("AS") {
-		if a.Left() == 0 {
+	if a.Accept("AS") {
+		if a.Remaining() == 0 {
 			return fmt.Errorf("SEARCH_PARSE_ARGS AS needs argument")
 		}
 		as = a.Next()
@@ -332,11 +333,11 @@ func (s *Steps) sort(a *arguments.Reader) error {
 	if err != nil {
 		return err
 	}
-	limit, hasMax := 0, a.Word("MAX")
+	limit, hasMax := 0, a.Accept("MAX")
 	if hasMax {
 		limit, err = a.Integer("MAX", 0)
 		if err != nil {
-			return arguments.Bad("MAX", arguments.ReasonType)
+			return arguments.BadArgs("MAX", arguments.ReasonType)
 		}
 	}
 	if keys == nil && limit == 0 { // SORTBY 0 does nothing
@@ -379,12 +380,12 @@ func (s *Steps) sortKeys(words [][]byte) (keys []sortKey, err error) {
 }
 
 func (s *Steps) limit(a *arguments.Reader) error {
-	if a.Left() < 2 {
+	if a.Remaining() < 2 {
 		return fmt.Errorf("SEARCH_PARSE_ARGS LIMIT requires two arguments")
 	}
 	offset, ok := num.ParseInt(a.Next())
 	limit, ok2 := num.ParseInt(a.Next())
-	most := cmp.Or(s.Most, maxRows)
+	most := cmp.Or(s.MaxLimit, maxRows)
 	switch {
 	case !ok || !ok2 || offset < 0 || limit < 0:
 		return fmt.Errorf("SEARCH_PARSE_ARGS LIMIT needs two numeric arguments")
@@ -405,9 +406,9 @@ func (s *Steps) cursor(a *arguments.Reader) (err error) {
 	s.Cursor = new(Cursor)
 	for err == nil {
 		switch {
-		case a.Word("COUNT"):
+		case a.Accept("COUNT"):
 			s.Cursor.Count, err = a.Integer("COUNT", 1)
-		case a.Word("MAXIDLE"):
+		case a.Accept("MAXIDLE"):
 			s.Cursor.MaxIdle, err = a.Integer("MAXIDLE", 1)
 		default:
 			return nil

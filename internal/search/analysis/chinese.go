@@ -15,7 +15,7 @@ import (
 const Chinese = "chinese"
 
 // cutChinese looks at the character at byte i, and says whether the word ends with that character or in front of it.
-func (c *Cutter) cutChinese(i int) (ends bool) {
+func (c *Tokenizer) cutChinese(i int) (ends bool) {
 	r, size := utf8.DecodeRune(c.text[i:])
 	switch isHan := unicode.Is(unicode.Han, r); {
 	case isHan && len(c.word) > 0:
@@ -24,7 +24,7 @@ func (c *Cutter) cutChinese(i int) (ends bool) {
 		c.word = append(c.word, c.text[i:i+size]...)
 		c.To, c.next = i+size, i+size
 		if second, more := utf8.DecodeRune(c.text[c.next:]); unicode.Is(unicode.Han, second) {
-			c.Pair = c.text[i : c.next+more]
+			c.Bigram = c.text[i : c.next+more]
 		}
 	case unicode.IsPunct(r) || unicode.IsSpace(r):
 		c.To, c.next = i, i+size

@@ -17,14 +17,14 @@ var separators = func() (is [256]bool) {
 // IsSeparator says whether a word ends in front of a byte.
 func IsSeparator(b byte) bool { return separators[b] }
 
-// Cutter cuts a text into words, one after the other.
-type Cutter struct {
+// Tokenizer cuts a text into words, one after the other.
+type Tokenizer struct {
 	// From and To are where the last word stands in the text, with all that was taken out of it.
 	From, To int
-	// Pair is the last word with the character behind it, if both are Chinese characters; else nil. See Chinese.
-	Pair []byte
-	// Changed says that the last word is no part of the text.
-	Changed bool
+	// Bigram is the last word with the character behind it, if both are Chinese characters; else nil. See Chinese.
+	Bigram []byte
+	// Copied says that the last word is no part of the text.
+	Copied bool
 
 	chinese bool
 	text    []byte
@@ -32,8 +32,8 @@ type Cutter struct {
 	word    []byte // scratch
 }
 
-// Start begins with another text, of which nothing is changed. As in RediSearch it ends at a zero byte.
-func (c *Cutter) Start(text []byte, language string) {
+// Reset begins with another text, of which nothing is changed. As in RediSearch it ends at a zero byte.
+func (c *Tokenizer) Reset(text []byte, language string) {
 	if end := bytes.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
 	}
@@ -42,15 +42,15 @@ func (c *Cutter) Start(text []byte, language string) {
 
 // Next returns the next word in lower case, or nil at the end. It must not be changed, and if Changed is set it is
 // valid only until the next call.
-func (c *Cutter) Next() []byte {
+func (c *Tokenizer) Next() []byte {
 	for c.next < len(c.text) {
-		c.From, c.word, c.Pair, c.Changed = c.next, c.word[:0], nil, false
+		c.From, c.word, c.Bigram, c.Copied = c.next, c.word[:0], nil, false
 		if word := c.cutPlain(); len(word) > 0 {
 			return word
 		}
 		c.cut()
 		if len(c.word) > 0 {
-			c.word, c.Changed = Lower(c.word, c.word), true
+			c.word, c.Copied = Lower(c.word, c.word), true
 			return c.word
 		}
 	}
@@ -66,7 +66,7 @@ var plain = func() (is [256]bool) {
 }()
 
 // cutPlain returns the next word as it lies in the text, if all of its bytes are plain. Else nothing has happened.
-func (c *Cutter) cutPlain() []byte {
+func (c *Tokenizer) cutPlain() []byte {
 	text, end := c.text, c.next
 	for end < len(text) && plain[text[end]] {
 		end++
@@ -80,7 +80,7 @@ func (c *Cutter) cutPlain() []byte {
 
 // cut copies what stands in front of the next separator. Control characters are left out, and the backslashes that make
 // other characters a part of the word.
-func (c *Cutter) cut() {
+func (c *Tokenizer) cut() {
 	escaped := false
 	for i := c.next; i < len(c.text); i++ {
 		b := c.text[i]

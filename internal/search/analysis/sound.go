@@ -2,9 +2,10 @@ package analysis
 
 import "strings"
 
-// Sound appends how a word sounds in English, as up to four letters that stand for sounds: "smith" and "smyth" are both
-// SM0. It is the first of the two codes of an algorithm named Double Metaphone, which Lawrence Philips has published.
-func Sound(dst, word []byte) []byte {
+// AppendPhonetic appends how a word sounds in English, as up to four letters that stand for sounds: "smith" and "smyth"
+// are both SM0. It is the first of the two codes of an algorithm named Double Metaphone, which Lawrence Philips has
+// published.
+func AppendPhonetic(dst, word []byte) []byte {
 	w := spoken{text: strings.ToUpper(string(word))}
 	from := len(dst)
 	switch {

@@ -68,8 +68,8 @@ var (
 	seed = rand.Uint64()
 )
 
-// StemmerOf returns the stemmer of a language.
-func StemmerOf(language string) *Stemmer {
+// StemmerFor returns the stemmer of a language.
+func StemmerFor(language string) *Stemmer {
 	if s, ok := made.Load(language); ok {
 		return s.(*Stemmer)
 	}
@@ -105,8 +105,8 @@ func Hash(text []byte) (low, high uint64) {
 	return h.Lo, h.Hi
 }
 
-// Expect says that AppendStem will soon be called with a hash.
-func (s *Stemmer) Expect(hash uint64) {
+// Prefetch says that AppendStem will soon be called with a hash.
+func (s *Stemmer) Prefetch(hash uint64) {
 	if s.find != nil {
 		prefetch.Line(unsafe.Pointer(&s.known[hash%knownLines]))
 	}
@@ -166,7 +166,7 @@ func (l *line) learn(word []byte, stem string, hash uint64) {
 // Stem returns the stem of a word of a language. Words of a language without stemmer are their own stems.
 func Stem(language string, word []byte) string {
 	hash, _ := Hash(word)
-	if stem, differs := StemmerOf(language).AppendStem(nil, word, hash); differs {
+	if stem, differs := StemmerFor(language).AppendStem(nil, word, hash); differs {
 		return string(stem)
 	}
 	return string(word)

@@ -14,8 +14,8 @@ func TestCutter(t *testing.T) {
 		"İ ÀB \xffx":                 "i\u0307 àb \xffx",
 	} {
 		var words []string
-		var c Cutter
-		c.Start([]byte(text), "english")
+		var c Tokenizer
+		c.Reset([]byte(text), "english")
 		for word := c.Next(); word != nil; word = c.Next() {
 			words = append(words, string(word))
 			if c.From < 0 || c.To < c.From || c.To > len(text) {
@@ -36,7 +36,7 @@ func TestSound(t *testing.T) {
 		"ALNT": "island", "": "h é 42",
 	} {
 		for word := range strings.FieldsSeq(words) {
-			if got := string(Sound([]byte("x"), []byte(word))); got != "x"+want {
+			if got := string(AppendPhonetic([]byte("x"), []byte(word))); got != "x"+want {
 				t.Errorf("%s sounds like %s, want %s", word, got[1:], want)
 			}
 		}
@@ -102,7 +102,7 @@ func FuzzSound(f *testing.F) {
 	f.Add("schwarzenegger")
 	f.Add("accident")
 	f.Fuzz(func(t *testing.T, word string) {
-		if got := Sound(nil, []byte(word)); len(got) > 4 {
+		if got := AppendPhonetic(nil, []byte(word)); len(got) > 4 {
 			t.Errorf("%q sounds like %s", word, got)
 		}
 	})

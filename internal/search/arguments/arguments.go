@@ -11,45 +11,45 @@ import (
 
 // Reader goes through arguments.
 type Reader struct {
-	Args [][]byte
-	At   int   // the next one
-	Most int64 // the largest number that Integer takes
+	Args   [][]byte
+	Pos    int   // the next one
+	MaxInt int64 // the largest number that Integer takes
 }
 
-// Left is how many arguments there are from the next one on.
-func (r *Reader) Left() int { return len(r.Args) - r.At }
+// Remaining is how many arguments there are from the next one on.
+func (r *Reader) Remaining() int { return len(r.Args) - r.Pos }
 
 // Next returns the next argument, of which there must be one.
 func (r *Reader) Next() []byte {
-	r.At++
-	return r.Args[r.At-1]
+	r.Pos++
+	return r.Args[r.Pos-1]
 }
 
-// Word passes over the next argument if it is a word, in any case, and says whether it was.
-func (r *Reader) Word(word string) bool {
-	if r.Left() == 0 || len(r.Args[r.At]) != len(word) || !strings.EqualFold(string(r.Args[r.At]), word) {
+// Accept passes over the next argument if it is a word, in any case, and says whether it was.
+func (r *Reader) Accept(word string) bool {
+	if r.Remaining() == 0 || len(r.Args[r.Pos]) != len(word) || !strings.EqualFold(string(r.Args[r.Pos]), word) {
 		return false
 	}
-	r.At++
+	r.Pos++
 	return true
 }
 
 // Why an argument is of no use.
 const (
-	ReasonNone   = "Expected an argument, but none provided"
-	ReasonType   = "Could not convert argument to expected type"
-	ReasonBounds = "Value is outside acceptable bounds"
+	ReasonMissing = "Expected an argument, but none provided"
+	ReasonType    = "Could not convert argument to expected type"
+	ReasonBounds  = "Value is outside acceptable bounds"
 )
 
-// Bad is the error for the arguments of an option.
-func Bad(option, reason string) error {
+// BadArgs is the error for the arguments of an option.
+func BadArgs(option, reason string) error {
 	return errors.New("SEARCH_PARSE_ARGS Bad arguments for " + option + ": " + reason)
 }
 
 // Text returns the next argument, which belongs to an option.
 func (r *Reader) Text(option string) ([]byte, error) {
-	if r.Left() == 0 {
-		return nil, Bad(option, ReasonNone)
+	if r.Remaining() == 0 {
+		return nil, BadArgs(option, ReasonMissing)
 	}
 	return r.Next(), nil
 }
@@ -63,9 +63,9 @@ func (r *Reader) Integer(option string, least int) (int, error) {
 	n, ok := num.ParseInt(text)
 	switch {
 	case !ok:
-		return 0, Bad(option, ReasonType)
-	case n < int64(least) || n > r.Most:
-		return 0, Bad(option, ReasonBounds)
+		return 0, BadArgs(option, ReasonType)
+	case n < int64(least) || n > r.MaxInt:
+		return 0, BadArgs(option, ReasonBounds)
 	}
 	return int(n), nil
 }
@@ -76,9 +76,9 @@ func (r *Reader) List(option string) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if n > r.Left() {
-		return nil, Bad(option, ReasonNone)
+	if n > r.Remaining() {
+		return nil, BadArgs(option, ReasonMissing)
 	}
-	r.At += n
-	return r.Args[r.At-n : r.At], nil
+	r.Pos += n
+	return r.Args[r.Pos-n : r.Pos], nil
 }

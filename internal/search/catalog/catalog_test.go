@@ -222,13 +222,13 @@ func TestRandomRestarts(t *testing.T) {
 
 func TestEntryWords(t *testing.T) {
 	entries := []Entry{
-		{Key: Key{Name: "i"}, Stamp: Stamp{Version: 1}, Text: "text", Filling: true, Replacing: true},
+		{Key: Key{Name: "i"}, Stamp: Stamp{Version: 1}, Text: "text", Backfilling: true, Replacing: true},
 		{Key: Key{Name: "a"}, Stamp: Stamp{Version: 2}, Alias: true, Target: "i"},
 		{Key: Key{"d", true}, Stamp: Stamp{3, true}},
 	}
 	var words [][]byte
 	for _, e := range entries {
-		words = e.AppendWords(words)
+		words = e.AppendArgs(words)
 	}
 	got, err := ParseEntries(words)
 	if err != nil || !reflect.DeepEqual(got, entries) {

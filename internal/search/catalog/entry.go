@@ -12,14 +12,14 @@ type Entry struct {
 	Target string // the name of the index, if Alias is set
 	Text   string // the commands that make an index or a dictionary
 
-	Alias     bool
-	Filling   bool // the index does not have all documents yet
-	Replacing bool // an older definition answers until it has
+	Alias       bool
+	Backfilling bool // the index does not have all documents yet
+	Replacing   bool // an older definition answers until it has
 }
 
 // flagFields returns the fields that are encoded as bits, from the lowest on. Files have these bits: only append.
 func (e *Entry) flagFields() [5]*bool {
-	return [...]*bool{&e.Dictionary, &e.Dropped, &e.Alias, &e.Filling, &e.Replacing}
+	return [...]*bool{&e.Dictionary, &e.Dropped, &e.Alias, &e.Backfilling, &e.Replacing}
 }
 
 func flagsOf(e *Entry) (flags uint64) {
@@ -34,8 +34,8 @@ func flagsOf(e *Entry) (flags uint64) {
 // entryWords is the number of words of an encoded entry: name, version, flags, and target or text.
 const entryWords = 4
 
-// AppendWords appends the entry as arguments of a command.
-func (e *Entry) AppendWords(argv [][]byte) [][]byte {
+// AppendArgs appends the entry as arguments of a command.
+func (e *Entry) AppendArgs(argv [][]byte) [][]byte {
 	content := e.Text
 	if e.Alias {
 		content = e.Target
@@ -55,7 +55,7 @@ func ParseVersion(word []byte) (Version, error) {
 	return Version(v), nil
 }
 
-// ParseEntries is the inverse of AppendWords, for any number of entries.
+// ParseEntries is the inverse of AppendArgs, for any number of entries.
 func ParseEntries(words [][]byte) ([]Entry, error) {
 	if len(words)%entryWords != 0 {
 		return nil, errDamaged

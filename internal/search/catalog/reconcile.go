@@ -78,7 +78,7 @@ func merge(sources []Node, flushed Version) map[Key]Entry {
 		for k, e := range n.Entries {
 			best := merged[k]
 			if e.Stamp == best.Stamp {
-				e.Filling, e.Replacing = e.Filling || best.Filling, e.Replacing || best.Replacing
+				e.Backfilling, e.Replacing = e.Backfilling || best.Backfilling, e.Replacing || best.Replacing
 			}
 			if !best.supersedes(e.Stamp) {
 				merged[k] = e

@@ -21,7 +21,7 @@ func (e *Expression) Evaluate(values []Value) (Value, error) {
 func (e *Expression) Matches(values []Value) (bool, error) {
 	b := budgetFor(values)
 	v, err := e.evaluate(&scope{values: values, budget: &b, missingIsFalse: true})
-	return err == nil && v.True(), b.Err()
+	return err == nil && v.IsTrue(), b.Err()
 }
 
 // budgetFor returns the budget of one evaluation outside a command.
@@ -82,8 +82,8 @@ func (in *scope) charge(function string, args []Value) bool {
 	return in.budget.Alloc(size)
 }
 
-// Outermost names the part that is evaluated last, as FT.PROFILE does: "Function upper", "Predicate <".
-func (e *Expression) Outermost() string {
+// RootLabel names the part that is evaluated last, as FT.PROFILE does: "Function upper", "Predicate <".
+func (e *Expression) RootLabel() string {
 	switch n := e.root.(type) {
 	case constant:
 		if n.Kind == Number {
@@ -159,7 +159,7 @@ func (f field) evaluate(in *scope) (Value, error) { return in.values[f.at], nil 
 
 func (n negation) evaluate(in *scope) (Value, error) {
 	v, err := needed(n.inner, in)
-	return ofBool(!v.True()), err
+	return ofBool(!v.IsTrue()), err
 }
 
 func (l *logical) evaluate(in *scope) (Value, error) {
@@ -177,7 +177,7 @@ func truth(n node, in *scope) (bool, error) {
 		return false, nil
 	}
 	v, err := needed(n, in)
-	return v.True(), err
+	return v.IsTrue(), err
 }
 
 func (c *comparison) evaluate(in *scope) (Value, error) {
@@ -237,7 +237,7 @@ func (a *arithmetic) evaluate(in *scope) (Value, error) {
 	case power:
 		result = math.Pow(x, y)
 	}
-	return OfNumber(undefined(result, x, y)), nil
+	return NumberValue(undefined(result, x, y)), nil
 }
 
 // undefined returns a result with the sign that it has in Redis if it is not a number: a minus, unless an operand had
@@ -313,7 +313,7 @@ func choose(args []node, in *scope) (Value, error) {
 	switch {
 	case err != nil:
 		return Value{}, err
-	case condition.True():
+	case condition.IsTrue():
 		return needed(args[1], in)
 	}
 	return needed(args[2], in)
@@ -352,9 +352,9 @@ func ofNumber(f func(float64) float64) func([]Value) (Value, error) {
 	return func(args []Value) (Value, error) {
 		x, ok := args[0].ToNumber()
 		if !ok {
-			return OfNumber(math.NaN()), nil
+			return NumberValue(math.NaN()), nil
 		}
-		return OfNumber(undefined(f(x), x)), nil
+		return NumberValue(undefined(f(x), x)), nil
 	}
 }
 

@@ -9,15 +9,15 @@ import (
 func valueOf(name string) Value {
 	switch name {
 	case "price":
-		return OfNumber(37.5)
+		return NumberValue(37.5)
 	case "title":
-		return OfText("Green morning")
+		return TextValue("Green morning")
 	case "loc":
-		return OfText("2.1734,41.3851")
+		return TextValue("2.1734,41.3851")
 	case "n":
-		return OfNumber(1453012611)
+		return NumberValue(1453012611)
 	case "list":
-		return Value{Kind: List, List: []Value{OfText("a"), OfText("b")}}
+		return Value{Kind: List, List: []Value{TextValue("a"), TextValue("b")}}
 	}
 	return Value{}
 }

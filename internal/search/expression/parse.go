@@ -138,9 +138,9 @@ func (p *parser) operand() (node, error) {
 	p.advance()
 	switch t.kind {
 	case number:
-		return constant(OfNumber(t.value)), nil
+		return constant(NumberValue(t.value)), nil
 	case text:
-		return constant(OfText(unquote(t.text))), nil
+		return constant(TextValue(unquote(t.text))), nil
 	case property:
 		return p.property(t.text), nil
 	case symbol:

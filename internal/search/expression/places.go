@@ -21,7 +21,7 @@ func distance(args []Value) (Value, error) {
 			lon, ok := args[0].ToNumber()
 			lat, ok2 := args[1].ToNumber()
 			if !ok || !ok2 {
-				return OfNumber(math.NaN()), nil
+				return NumberValue(math.NaN()), nil
 			}
 			places[i], args = geohash.Point{Lon: lon, Lat: lat}, args[2:]
 			continue
@@ -32,7 +32,7 @@ func distance(args []Value) (Value, error) {
 		}
 		args = args[1:]
 	}
-	return OfNumber(math.Round(geohash.Distance(places[0], places[1])*100) / 100), nil
+	return NumberValue(math.Round(geohash.Distance(places[0], places[1])*100) / 100), nil
 }
 
 // place reads a place such as "13.4,52.5".

@@ -45,14 +45,14 @@ func mapBytes(v Value, first byte) Value {
 			b[i] = c ^ 0x20
 		}
 	}
-	return OfText(string(b))
+	return TextValue(string(b))
 }
 
 func length(args []Value) (Value, error) {
 	if err := texts(args, "strlen"); err != nil {
 		return Value{}, err
 	}
-	return OfNumber(float64(len(args[0].Text))), nil
+	return NumberValue(float64(len(args[0].Text))), nil
 }
 
 func startsWith(args []Value) (Value, error) {
@@ -69,13 +69,13 @@ func contains(args []Value) (Value, error) {
 	}
 	text, part := args[0].Text, args[1].Text
 	if part == "" {
-		return OfNumber(float64(len(text) + 1)), nil
+		return NumberValue(float64(len(text) + 1)), nil
 	}
 	n := 0
 	for {
 		i := strings.Index(text, part)
 		if i < 0 {
-			return OfNumber(float64(n)), nil
+			return NumberValue(float64(n)), nil
 		}
 		n++
 		text = text[i+1:]
@@ -102,7 +102,7 @@ func substring(args []Value) (Value, error) {
 	if n < 0 {
 		n = max(0, left+n)
 	}
-	return OfText(text[from : from+min(n, left)]), nil
+	return TextValue(text[from : from+min(n, left)]), nil
 }
 
 // toInt returns a number without its fraction, and one that is too large for 32 bits as the limit.
@@ -113,14 +113,14 @@ func toNumber(args []Value) (Value, error) {
 	if !ok {
 		return Value{}, Error("SEARCH_PARSE_ARGS to_number: cannot convert string '" + args[0].shown() + "'")
 	}
-	return OfNumber(f), nil
+	return NumberValue(f), nil
 }
 
 func toText(args []Value) (Value, error) {
 	if args[0].Kind == Number {
-		return OfText(args[0].shown()), nil
+		return TextValue(args[0].shown()), nil
 	}
-	return OfText(args[0].Text), nil
+	return TextValue(args[0].Text), nil
 }
 
 // format replaces each %s in a text by the next argument.
@@ -135,7 +135,7 @@ func format(args []Value) (Value, error) {
 		b.WriteString(before)
 		switch {
 		case !found:
-			return OfText(b.String()), nil
+			return TextValue(b.String()), nil
 		case after == "":
 			return Value{}, Error("SEARCH_PARSE_ARGS Bad format string!")
 		case after[0] == '%':
@@ -178,7 +178,7 @@ func split(args []Value) (Value, error) {
 		}
 		part = trimBytes(part, space)
 		if part != "" {
-			list.List = append(list.List, OfText(part))
+			list.List = append(list.List, TextValue(part))
 		}
 	}
 	return list, nil

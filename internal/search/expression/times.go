@@ -16,7 +16,7 @@ func ofTime(f func(time.Time) int64) func([]Value) (Value, error) {
 		if !ok || t.Unix() < 0 {
 			return null, nil
 		}
-		return OfNumber(float64(f(t))), nil
+		return NumberValue(float64(f(t))), nil
 	}
 }
 
@@ -69,7 +69,7 @@ func formatTime(args []Value) (Value, error) {
 	if len(b) == 0 || len(b) > maxTimeText {
 		return null, nil
 	}
-	return OfText(string(b)), nil
+	return TextValue(string(b)), nil
 }
 
 // layouts are the parts of a time that package time writes as C does.
@@ -146,7 +146,7 @@ func parseTime(args []Value) (Value, error) {
 		hour = hour%12 + 12*btoi(r.afternoon)
 	}
 	t := time.Date(r.year, time.Month(r.month+1), r.day, hour, r.minute, r.second, 0, time.UTC)
-	return OfNumber(float64(t.Unix() - int64(r.offset))), nil
+	return NumberValue(float64(t.Unix() - int64(r.offset))), nil
 }
 
 // timeReader reads the parts of a time.

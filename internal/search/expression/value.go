@@ -33,17 +33,17 @@ const (
 	Map // List holds names and values in turn
 )
 
-// OfNumber returns a number as a value.
-func OfNumber(f float64) Value { return Value{Kind: Number, Number: f} }
+// NumberValue returns a number as a value.
+func NumberValue(f float64) Value { return Value{Kind: Number, Number: f} }
 
-// OfText returns a text as a value.
-func OfText(s string) Value { return Value{Kind: Text, Text: s} }
+// TextValue returns a text as a value.
+func TextValue(s string) Value { return Value{Kind: Text, Text: s} }
 
 func ofBool(b bool) Value {
 	if b {
-		return OfNumber(1)
+		return NumberValue(1)
 	}
-	return OfNumber(0)
+	return NumberValue(0)
 }
 
 // null is what functions return whose arguments are of no use.
@@ -94,8 +94,8 @@ func AppendNumber(b []byte, f float64) []byte {
 	return strconv.AppendFloat(b, f, 'g', 12, 64)
 }
 
-// True says whether a value counts as true: numbers but 0, and texts and lists that are not empty.
-func (v Value) True() bool { return v.Number != 0 || v.Text != "" || len(v.List) > 0 }
+// IsTrue says whether a value counts as true: numbers but 0, and texts and lists that are not empty.
+func (v Value) IsTrue() bool { return v.Number != 0 || v.Text != "" || len(v.List) > 0 }
 
 // ToNumber returns the number that a value is, or that a text consists of.
 func (v Value) ToNumber() (f float64, ok bool) {

@@ -5,13 +5,14 @@ import (
 	"math"
 )
 
-// Numbers reads a shape, "POINT(2.3 48.8)" or "POLYGON((0 0, 0 9, 9 9, 0 0))", and appends it as an index keeps it:
+// AppendEncoded reads a shape, "POINT(2.3 48.8)" or "POLYGON((0 0, 0 9, 9 9, 0 0))", and appends it as an index keeps
+// it:
 //
 //	point    x y
 //	polygon  a circle around it: its center, 3 numbers, and its radius; then x y ... of each ring, with NaN behind it
 //
 // flat says whether it lies in a plane, or else on a sphere.
-func Numbers(dst []float64, text string, flat bool) ([]float64, error) {
+func AppendEncoded(dst []float64, text string, flat bool) ([]float64, error) {
 	rings, s, err := read(text, flat)
 	switch {
 	case err != nil:
@@ -42,24 +43,24 @@ func read(text string, flat bool) ([][]place, *shape, error) {
 	return rings, s, checkHoles(rings, flat)
 }
 
-// Finder finds shapes that are in some relation to another one.
-type Finder struct {
+// Matcher finds shapes that are in some relation to another one.
+type Matcher struct {
 	relation string
 	to       *shape
 	other    shape // scratch
 	rings    [][]place
 }
 
-// NewFinder reads the other shape. The relation is WITHIN, CONTAINS, INTERSECTS or DISJOINT.
-func NewFinder(relation, text string, flat bool) (*Finder, error) {
+// NewMatcher reads the other shape. The relation is WITHIN, CONTAINS, INTERSECTS or DISJOINT.
+func NewMatcher(relation, text string, flat bool) (*Matcher, error) {
 	_, s, err := read(text, flat)
-	return &Finder{relation: relation, to: s}, err
+	return &Matcher{relation: relation, to: s}, err
 }
 
 // Matches says whether a shape, as Numbers has made it, is in the relation: WITHIN means that it lies in the other one.
-func (f *Finder) Matches(numbers []float64) bool {
+func (f *Matcher) Matches(numbers []float64) bool {
 	if f.far(numbers) {
-		return f.MatchesFar()
+		return f.MatchesDisjoint()
 	}
 	f.unpack(numbers)
 	switch f.relation {
@@ -74,7 +75,7 @@ func (f *Finder) Matches(numbers []float64) bool {
 }
 
 // far says whether the circles around two shapes show that these have nothing in common.
-func (f *Finder) far(numbers []float64) bool {
+func (f *Matcher) far(numbers []float64) bool {
 	center, radius := circle(numbers, f.to.flat)
 	return center.minus(f.to.center).length() > f.to.radius+radius+1e-9
 }
@@ -87,14 +88,14 @@ func circle(numbers []float64, flat bool) (center vector, radius float64) {
 	return vector{numbers[0], numbers[1], numbers[2]}, numbers[3]
 }
 
-// MatchesFar says whether shapes match that have nothing in common with the other one.
-func (f *Finder) MatchesFar() bool { return f.relation == "DISJOINT" }
+// MatchesDisjoint says whether shapes match that have nothing in common with the other one.
+func (f *Matcher) MatchesDisjoint() bool { return f.relation == "DISJOINT" }
 
 // Key orders shapes: by how large they are, up to a factor of two, then from left to right. So those of one size that
 // may have something in common with another shape follow each other.
 type Key struct {
-	Size int
-	x    float64
+	SizeClass int
+	x         float64
 }
 
 // KeyOf is the key of a shape, as Numbers has made it.
@@ -105,13 +106,13 @@ func KeyOf(numbers []float64, flat bool) Key {
 
 // Compare orders two keys.
 func (k Key) Compare(other Key) int {
-	return cmp.Or(cmp.Compare(k.Size, other.Size), cmp.Compare(k.x, other.x))
+	return cmp.Or(cmp.Compare(k.SizeClass, other.SizeClass), cmp.Compare(k.x, other.x))
 }
 
-// Beside is negative if a shape with that key lies too far left to have anything in common with the other one, positive
-// if it lies too far right, and otherwise 0.
-func (f *Finder) Beside(k Key) int {
-	reach := f.to.radius + math.Ldexp(1, k.Size+1) + 1e-9
+// CompareKey is negative if a shape with that key lies too far left to have anything in common with the other one,
+// positive if it lies too far right, and otherwise 0.
+func (f *Matcher) CompareKey(k Key) int {
+	reach := f.to.radius + math.Ldexp(1, k.SizeClass+1) + 1e-9
 	switch d := k.x - f.to.center.x; {
 	case d < -reach:
 		return -1
@@ -122,7 +123,7 @@ func (f *Finder) Beside(k Key) int {
 }
 
 // unpack makes f.other of its numbers.
-func (f *Finder) unpack(numbers []float64) {
+func (f *Matcher) unpack(numbers []float64) {
 	f.rings = f.rings[:0]
 	if len(numbers) == 2 {
 		f.other.set(append(f.rings, []place{place(numbers)}), f.to.flat)

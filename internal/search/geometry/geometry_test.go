@@ -63,11 +63,11 @@ func TestRelations(t *testing.T) {
 
 func matches(t *testing.T, relation, of, to string, flat bool) bool {
 	t.Helper()
-	numbers, err := Numbers(nil, of, flat)
+	numbers, err := AppendEncoded(nil, of, flat)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := NewFinder(relation, to, flat)
+	f, err := NewMatcher(relation, to, flat)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,17 +151,17 @@ func TestErrors(t *testing.T) {
 		"POLYGON((" + strings.Repeat("1 2, 3 4, ", mostPoints) + "1 2))": "invalid geometry: " +
 			"Geometry has too many points",
 	} {
-		if _, err := Numbers(nil, text, true); err == nil || err.Error() != want {
+		if _, err := AppendEncoded(nil, text, true); err == nil || err.Error() != want {
 			t.Errorf("%.40q: %v", text, err)
 		}
 	}
-	if _, err := Numbers(nil, "POLYGON((0 0, 0 9, 9 9, 9 0, 0 0) (1 1, 1 2, 2 2, 2 1, 1 1))", true); err != nil {
+	if _, err := AppendEncoded(nil, "POLYGON((0 0, 0 9, 9 9, 9 0, 0 0) (1 1, 1 2, 2 2, 2 1, 1 1))", true); err != nil {
 		t.Errorf("a hole without a comma: %v", err)
 	}
-	if _, err := Numbers(nil, "POLYGON((0 0 0 9, 9 9 9 0, 0 0))", true); err != nil {
+	if _, err := AppendEncoded(nil, "POLYGON((0 0 0 9, 9 9 9 0, 0 0))", true); err != nil {
 		t.Errorf("points without a comma: %v", err)
 	}
-	if _, err := Numbers(nil, "POLYGON((1 1, 1 9, 1 5, 9 1, 1 1))", false); err == nil {
+	if _, err := AppendEncoded(nil, "POLYGON((1 1, 1 9, 1 5, 9 1, 1 1))", false); err == nil {
 		t.Error("a spike on a sphere is taken")
 	}
 	for _, good := range []string{
@@ -169,11 +169,11 @@ func TestErrors(t *testing.T) {
 		"POLYGON((170 10, -180 10, 180 10, -170 10, -170 20, 170 20, 170 10))",
 		"POLYGON((0 80, 0 90, 90 90, 90 80, 0 80))",
 	} {
-		if _, err := Numbers(nil, good, false); err != nil {
+		if _, err := AppendEncoded(nil, good, false); err != nil {
 			t.Errorf("%s: %v", good, err)
 		}
 	}
-	if n, err := Numbers(nil, "POINT(1)", true); err != nil || len(n) != 2 || n[1] != 0 {
+	if n, err := AppendEncoded(nil, "POINT(1)", true); err != nil || len(n) != 2 || n[1] != 0 {
 		t.Errorf("POINT(1) is %v, %v", n, err)
 	}
 }
@@ -183,11 +183,11 @@ func FuzzShapes(f *testing.F) {
 	f.Add("POINT(1 2)", horseshoe)
 	f.Fuzz(func(t *testing.T, a, b string) {
 		for _, flat := range []bool{true, false} {
-			numbers, err := Numbers(nil, a, flat)
+			numbers, err := AppendEncoded(nil, a, flat)
 			if err != nil {
 				continue
 			}
-			if finder, err := NewFinder("WITHIN", b, flat); err == nil {
+			if finder, err := NewMatcher("WITHIN", b, flat); err == nil {
 				finder.Matches(numbers)
 			}
 		}
@@ -223,7 +223,7 @@ func TestHolesMustLieInside(t *testing.T) {
 		"(9 9, 11 9, 11 11, 9 9), " + hole:      "nested interior rings",
 	} {
 		for _, flat := range []bool{true, false} {
-			_, err := Numbers(nil, border+holes+")", flat)
+			_, err := AppendEncoded(nil, border+holes+")", flat)
 			if (err == nil) != (want == "") || err != nil && !strings.HasSuffix(err.Error(), want) {
 				t.Errorf("%s, flat %v: %v, want %q", holes, flat, err, want)
 			}
@@ -241,7 +241,7 @@ func BenchmarkStar(b *testing.B) {
 	}
 	star := "POLYGON((" + strings.Join(corners, ", ") + "))"
 	for b.Loop() {
-		if _, err := Numbers(nil, star, true); err != nil {
+		if _, err := AppendEncoded(nil, star, true); err != nil {
 			b.Fatal(err)
 		}
 	}

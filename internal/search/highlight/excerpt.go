@@ -21,22 +21,22 @@ import (
 
 // Style is how texts are shown.
 type Style struct {
-	Marks       bool // Open and Close stand around the words that were found
+	Highlight   bool // Open and Close stand around the words that were found
 	Open, Close string
 
-	Pieces    bool   // only pieces are shown:
-	Most      int    // at most so many,
-	Words     int    // each with about so many words that were not found,
-	Separator string // and this behind it
+	Summarize    bool   // only pieces are shown:
+	MaxFragments int    // at most so many,
+	FragmentLen  int    // each with about so many words that were not found,
+	Separator    string // and this behind it
 }
 
-// Word is a word that was found.
-type Word struct {
-	From   int     // where it begins in the text
-	To     int     // where it ends, in a text without separators between words; else 0
-	Place  int     // how many words are in front of it
-	Term   int     // the same number stands for the same word of the query
-	Rarity float32 // of this one: pieces with rare words are shown first
+// Match is a word that was found.
+type Match struct {
+	From     int     // where it begins in the text
+	To       int     // where it ends, in a text without separators between words; else 0
+	Position int     // how many words are in front of it
+	Term     int     // the same number stands for the same word of the query
+	IDF      float32 // of this one: pieces with rare words are shown first
 }
 
 const (
@@ -44,27 +44,27 @@ const (
 	usualWord   = 6 // bytes
 )
 
-// Growth returns how many bytes of marks and separators Append may add to a text in which n words were found.
-func (s *Style) Growth(n int) int {
+// MaxGrowth returns how many bytes of marks and separators Append may add to a text in which n words were found.
+func (s *Style) MaxGrowth(n int) int {
 	each := 0
-	if s.Marks {
+	if s.Highlight {
 		each += len(s.Open) + len(s.Close)
 	}
-	if s.Pieces {
+	if s.Summarize {
 		each += len(s.Separator)
 	}
 	return budget.Product(n, each)
 }
 
 // Append appends a text to dst, as it is shown. found are the words that were found, in order.
-func (s *Style) Append(dst, of []byte, found []Word) []byte {
+func (s *Style) Append(dst, of []byte, found []Match) []byte {
 	all := cut(of, found)
 	switch {
-	case len(all) == 0 && s.Pieces && !s.Marks:
+	case len(all) == 0 && s.Summarize && !s.Highlight:
 		return s.appendBeginning(dst, of)
 	case len(all) == 0:
 		return append(dst, of...)
-	case !s.Pieces:
+	case !s.Summarize:
 		at := 0
 		for _, p := range all {
 			dst = s.appendMarked(dst, of[:p.to], at, p.words)
@@ -81,7 +81,7 @@ func (s *Style) Append(dst, of []byte, found []Word) []byte {
 		if i+1 < len(best) {
 			most = best[i+1].from
 		}
-		from, to := p.widen(of, least, most, s.Words)
+		from, to := p.widen(of, least, most, s.FragmentLen)
 		start := len(dst)
 		dst = append(s.appendMarked(dst, of[:p.to], from, p.words), of[p.to:to]...)
 		dst = append(dst[:start+squeeze(dst[start:])], s.Separator...)
@@ -103,7 +103,7 @@ type piece struct {
 type span struct{ from, to, term int }
 
 // cut divides the words that were found into pieces.
-func cut(of []byte, found []Word) (all []piece) {
+func cut(of []byte, found []Match) (all []piece) {
 	for _, w := range found {
 		n := len(all) - 1
 		if n >= 0 && w.From < all[n].to { // words that overlap are marked as one
@@ -116,28 +116,28 @@ func cut(of []byte, found []Word) (all []piece) {
 		for w.To == 0 && to < len(of) && !analysis.IsSeparator(of[to]) {
 			to++
 		}
-		if n < 0 || w.Place-all[n].last > mostBetween {
-			all = append(all, piece{from: w.From, last: w.Place - 1, unspaced: w.To != 0})
+		if n < 0 || w.Position-all[n].last > mostBetween {
+			all = append(all, piece{from: w.From, last: w.Position - 1, unspaced: w.To != 0})
 			n++
 		}
 		p := &all[n]
 		if !slices.ContainsFunc(p.words, func(s span) bool { return s.term == w.Term }) {
-			p.score += w.Rarity
+			p.score += w.IDF
 		}
 		p.words = append(p.words, span{w.From, to, w.Term})
-		p.between += w.Place - p.last - 1
-		p.to, p.last = to, w.Place
+		p.between += w.Position - p.last - 1
+		p.to, p.last = to, w.Position
 	}
 	return all
 }
 
 // choose returns the pieces with the highest scores, in the order of the text.
 func (s *Style) choose(all []piece) []piece {
-	if len(all) <= s.Most {
+	if len(all) <= s.MaxFragments {
 		return all
 	}
 	slices.SortStableFunc(all, func(a, b piece) int { return cmp.Compare(b.score, a.score) })
-	best := all[:s.Most]
+	best := all[:s.MaxFragments]
 	slices.SortFunc(best, func(a, b piece) int { return a.from - b.from })
 	return best
 }
@@ -175,7 +175,7 @@ func characterAt(of []byte, at int) int {
 
 // appendMarked appends a text from a byte on, with marks around the words.
 func (s *Style) appendMarked(dst, of []byte, at int, words []span) []byte {
-	if !s.Marks {
+	if !s.Highlight {
 		return append(dst, of[at:]...)
 	}
 	for _, w := range words {
@@ -189,7 +189,7 @@ func (s *Style) appendMarked(dst, of []byte, at int, words []span) []byte {
 // appendBeginning appends the beginning of a text in which nothing was found.
 func (s *Style) appendBeginning(dst, of []byte) []byte {
 	start := len(dst)
-	if words := min(s.Words, len(of)) * min(s.Most, len(of)); words < len(of) {
+	if words := min(s.FragmentLen, len(of)) * min(s.MaxFragments, len(of)); words < len(of) {
 		of = of[:min((words+1)*usualWord, len(of))]
 	}
 	dst = append(dst, of...)

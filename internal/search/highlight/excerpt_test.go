@@ -10,9 +10,9 @@ import (
 )
 
 // found cuts a text into words, and returns those that are among some.
-func found(of string, words ...string) (all []Word) {
-	var c analysis.Cutter
-	c.Start([]byte(of), "english")
+func found(of string, words ...string) (all []Match) {
+	var c analysis.Tokenizer
+	c.Reset([]byte(of), "english")
 	for place := 1; ; place++ {
 		word := c.Next()
 		if word == nil {
@@ -20,7 +20,7 @@ func found(of string, words ...string) (all []Word) {
 		}
 		for i, w := range words {
 			if w == string(word) {
-				all = append(all, Word{From: c.From, Place: place, Term: i, Rarity: float32(i + 1)})
+				all = append(all, Match{From: c.From, Position: place, Term: i, IDF: float32(i + 1)})
 			}
 		}
 	}
@@ -28,12 +28,12 @@ func found(of string, words ...string) (all []Word) {
 
 func TestStyles(t *testing.T) {
 	const long = "one two three four five six seven eight nine ten eleven twelve thirteen fox  owl, fourteen fifteen"
-	marks := Style{Marks: true, Open: "<b>", Close: "</b>"}
-	pieces := Style{Pieces: true, Most: 3, Words: 20, Separator: "... "}
-	both := Style{Marks: true, Open: "[", Close: "]", Pieces: true, Most: 3, Words: 4, Separator: " | "}
+	marks := Style{Highlight: true, Open: "<b>", Close: "</b>"}
+	pieces := Style{Summarize: true, MaxFragments: 3, FragmentLen: 20, Separator: "... "}
+	both := Style{Highlight: true, Open: "[", Close: "]", Summarize: true, MaxFragments: 3, FragmentLen: 4, Separator: " | "}
 	one := both
-	one.Most = 1
-	none := Style{Pieces: true, Most: 3, Separator: "|"}
+	one.MaxFragments = 1
+	none := Style{Summarize: true, MaxFragments: 3, Separator: "|"}
 	for _, c := range []struct {
 		style Style
 		of    string
@@ -68,11 +68,11 @@ func TestAnyText(t *testing.T) {
 			of += parts[r.IntN(len(parts))]
 		}
 		words := found(of, "fox", "owl")
-		marked := (&Style{Marks: true, Open: "<", Close: ">"}).Append(nil, []byte(of), words)
+		marked := (&Style{Highlight: true, Open: "<", Close: ">"}).Append(nil, []byte(of), words)
 		if got := string(marked); strings.NewReplacer("<", "", ">", "").Replace(got) != of {
 			t.Fatalf("%q became %q", of, got)
 		}
-		s := Style{Marks: r.IntN(2) == 0, Open: "<", Close: ">", Pieces: true, Most: r.IntN(4), Words: r.IntN(12)}
+		s := Style{Highlight: r.IntN(2) == 0, Open: "<", Close: ">", Summarize: true, MaxFragments: r.IntN(4), FragmentLen: r.IntN(12)}
 		s.Append(nil, []byte(of), words)
 	}
 }

@@ -12,7 +12,7 @@ func (p *parser) attributes(n Node) error {
 	if err := p.expect(openBrace); err != nil {
 		return err
 	}
-	var settings []Setting
+	var settings []Attribute
 	for p.token.kind == parameter {
 		name := p.token.text
 		p.advance()
@@ -31,7 +31,7 @@ func (p *parser) attributes(n Node) error {
 			}
 			text = string(content)
 		}
-		settings = append(settings, Setting{name, text})
+		settings = append(settings, Attribute{name, text})
 		if !p.take(semicolon) {
 			break
 		}
@@ -54,18 +54,18 @@ func (p *parser) attributes(n Node) error {
 }
 
 // apply sets an attribute of a part.
-func apply(n Node, s Setting) error {
+func apply(n Node, s Attribute) error {
 	a := n.Common()
 	invalid := Error(fmt.Sprintf("SEARCH_SYNTAX Invalid value (%s) for `%s`", s.Value, s.Name))
 	if s.Value == "" {
 		return invalid
 	}
-	var search *Search
+	var search *VectorParams
 	switch n := n.(type) {
-	case *Nearest:
-		search = &n.Search
-	case *Within:
-		search = &n.Search
+	case *KNN:
+		search = &n.VectorParams
+	case *VectorRange:
+		search = &n.VectorParams
 	}
 	switch strings.ToLower(s.Name) {
 	case "slop":
@@ -96,7 +96,7 @@ func apply(n Node, s Setting) error {
 		if search == nil {
 			return Error("SEARCH_OPTION_INVALID Invalid attribute " + s.Name)
 		}
-		a.As = s.Value
+		a.DistanceField = s.Value
 	case "shard_k_ratio":
 		if search == nil {
 			return Error("SEARCH_OPTION_INVALID Invalid attribute " + s.Name)

@@ -96,7 +96,7 @@ func (p *parser) numbers(f *fieldNames, bounds []bound) (Node, error) {
 	if !p.is(f, schema.Numeric) {
 		return nil, nil
 	}
-	n := &Numbers{Attributes: plain(), Field: f.numbers[0]}
+	n := &NumericRange{Attributes: plain(), Field: f.numbers[0]}
 	if len(bounds) == 1 {
 		n.Min = p.number(bounds[0].token)
 		n.Max = n.Min
@@ -107,8 +107,8 @@ func (p *parser) numbers(f *fieldNames, bounds []bound) (Node, error) {
 	return n, nil
 }
 
-// Meters are the units of distances, in lower case, with their lengths.
-var Meters = map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}
+// MetersPerUnit are the units of distances, in lower case, with their lengths.
+var MetersPerUnit = map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}
 
 // circle makes a Near.
 func (p *parser) circle(f *fieldNames, bounds []bound, unit token) (Node, error) {
@@ -118,13 +118,13 @@ func (p *parser) circle(f *fieldNames, bounds []bound, unit token) (Node, error)
 	if !p.is(f, schema.Geo) {
 		return nil, nil
 	}
-	n := &Near{Attributes: plain(), Field: f.numbers[0]}
+	n := &GeoRadius{Attributes: plain(), Field: f.numbers[0]}
 	n.Lon, n.Lat, n.Radius = p.number(bounds[0].token), p.number(bounds[1].token), p.number(bounds[2].token)
 	n.Unit = strings.ToLower(unit.text)
 	if unit.kind == parameter {
 		n.Unit = strings.ToLower(string(p.param(unit.text)))
 	}
-	n.InMeters = n.Radius * Meters[n.Unit]
+	n.RadiusMeters = n.Radius * MetersPerUnit[n.Unit]
 	return n, nil
 }
 
@@ -151,9 +151,9 @@ func (p *parser) command(f *fieldNames) (Node, error) {
 	if err := p.must(f, schema.Vectors, "VECTOR"); err != nil {
 		return nil, err
 	}
-	return &Within{
+	return &VectorRange{
 		Attributes: plain(), Field: f.numbers[0], Radius: p.number(first), Vector: p.param(vector.text),
-		Search: Search{VectorName: vector.text},
+		VectorParams: VectorParams{VectorName: vector.text},
 	}, nil
 }
 
@@ -171,5 +171,5 @@ func (p *parser) shape(f *fieldNames, relation, text token) (Node, error) {
 	if err := p.must(f, schema.GeoShape, "GEOSHAPE"); err != nil {
 		return nil, err
 	}
-	return &Shape{plain(), f.numbers[0], name, string(p.param(text.text))}, nil
+	return &GeoShape{plain(), f.numbers[0], name, string(p.param(text.text))}, nil
 }

@@ -48,7 +48,7 @@ func refusesEmpty(f schema.Field) bool {
 // checkValue finds ranges that end before they begin, and empty words that nobody has indexed.
 func (c *checker) checkValue(n Node) error {
 	switch n := n.(type) {
-	case *Numbers:
+	case *NumericRange:
 		if n.Min > n.Max {
 			return Error(fmt.Sprintf("SEARCH_SYNTAX Invalid numeric range (min > max): @%s:[%s %s]",
 				c.Schema.Fields[n.Field].Name,
@@ -57,7 +57,7 @@ func (c *checker) checkValue(n Node) error {
 	case *Tags:
 		c.inTags = true
 		c.empty = c.empty || c.Schema.Fields[n.Field].IndexEmpty
-	case *Word:
+	case *Term:
 		if n.Text == "" && !c.indexesEmpty(n) {
 			return Error("SEARCH_SYNTAX Use `INDEXEMPTY` in field creation in order to index and query for empty " +
 				"strings")
@@ -66,7 +66,7 @@ func (c *checker) checkValue(n Node) error {
 	return nil
 }
 
-func (c *checker) indexesEmpty(n *Word) bool {
+func (c *checker) indexesEmpty(n *Term) bool {
 	if c.inTags {
 		return c.empty
 	}
@@ -76,9 +76,9 @@ func (c *checker) indexesEmpty(n *Word) bool {
 
 // checkSound finds words for which $phonetic was set although no field knows how words sound.
 func (c *checker) checkSound(n Node) error {
-	w, ok := n.(*Word)
+	w, ok := n.(*Term)
 	if !ok || !w.phoneticSet || w.Verbatim || c.Verbatim || !stemmed(c.Schema, w.Fields) ||
-		c.Schema.Phonetic(w.Fields) {
+		c.Schema.HasPhonetic(w.Fields) {
 		return nil
 	}
 	return Error("SEARCH_QUERY_BAD field does not support phonetics")
@@ -87,29 +87,29 @@ func (c *checker) checkSound(n Node) error {
 // checkSearch finds circles that are not on Earth, and searches for vectors that can't be done.
 func (c *checker) checkSearch(n Node) error {
 	switch n := n.(type) {
-	case *Near:
+	case *GeoRadius:
 		return n.Check()
-	case *Nearest:
+	case *KNN:
 		if n.K < 0 || n.K > maxK {
 			return Error(fmt.Sprintf("SEARCH_QUERY_BAD Error parsing vector similarity query: query KNN K "+
 				"parameter is too large, "+
 				"must not exceed %d", maxK))
 		}
-		return c.checkVector(&n.Attributes, &n.Search, n.Field, n.Vector, false, n.Part)
-	case *Within:
+		return c.checkVector(&n.Attributes, &n.VectorParams, n.Field, n.Vector, false, n.Child)
+	case *VectorRange:
 		if n.Radius < 0 {
 			return Error("SEARCH_QUERY_BAD Error parsing vector similarity query: negative radius (" +
 				general(n.Radius) +
 				") given in a range query")
 		}
-		return c.checkVector(&n.Attributes, &n.Search, n.Field, n.Vector, true, nil)
+		return c.checkVector(&n.Attributes, &n.VectorParams, n.Field, n.Vector, true, nil)
 	}
 	return nil
 }
 
 // Check says what is wrong with the circle, in the words that clients get.
-func (n *Near) Check() error {
-	switch _, known := Meters[n.Unit]; {
+func (n *GeoRadius) Check() error {
+	switch _, known := MetersPerUnit[n.Unit]; {
 	case !known:
 		return Error("SEARCH_SYNTAX Invalid GeoFilter unit")
 	case n.Lat > 90 || n.Lat < -90 || n.Lon > 180 || n.Lon < -180:
@@ -120,18 +120,18 @@ func (n *Near) Check() error {
 	return nil
 }
 
-func (c *checker) checkVector(a *Attributes, s *Search, field int, vector []byte, isRange bool, part Node) error {
+func (c *checker) checkVector(a *Attributes, s *VectorParams, field int, vector []byte, isRange bool, part Node) error {
 	_, all := part.(*All)
 	if err := s.resolve(c.Schema.Fields[field].Vector, vector, isRange, part != nil && !all); err != nil {
 		return err
 	}
-	if a.As != "" && c.Schema.Lookup(a.As) >= 0 {
-		return Error("SEARCH_INDEX_EXISTS Property `" + a.As + "` already exists in schema")
+	if a.DistanceField != "" && c.Schema.Lookup(a.DistanceField) >= 0 {
+		return Error("SEARCH_INDEX_EXISTS Property `" + a.DistanceField + "` already exists in schema")
 	}
-	if a.As != "" && slices.Contains(c.named, a.As) {
-		return Error("SEARCH_FIELD_DUP Property `" + a.As + "` specified more than once")
+	if a.DistanceField != "" && slices.Contains(c.named, a.DistanceField) {
+		return Error("SEARCH_FIELD_DUP Property `" + a.DistanceField + "` specified more than once")
 	}
-	c.named = append(c.named, a.As)
+	c.named = append(c.named, a.DistanceField)
 	return nil
 }
 
@@ -149,7 +149,7 @@ func (o *Options) apply(root Node) {
 				a.Slop = o.Slop
 			}
 			a.InOrder = a.InOrder || o.InOrder
-		case *Word:
+		case *Term:
 			n.Verbatim = n.Verbatim || o.Verbatim
 		}
 	})

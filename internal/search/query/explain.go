@@ -9,15 +9,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Related is a word that is looked for together with another one.
-type Related struct {
+// Expansion is a word that is looked for together with another one.
+type Expansion struct {
 	Text string // in the way of the index, as "+run" for a stem
 	Stem bool   // only fields that know stems have it
 }
 
 // Explain returns the text of FT.EXPLAIN. related returns what is looked for beside a word. A text of more than
 // limit bytes is cut short somewhere behind that.
-func Explain(root Node, s *schema.Schema, related func(*Word) []Related, limit int) string {
+func Explain(root Node, s *schema.Schema, related func(*Term) []Expansion, limit int) string {
 	e := explainer{schema: s, related: related, limit: limit}
 	e.node(root, 0)
 	return e.String()
@@ -27,7 +27,7 @@ func Explain(root Node, s *schema.Schema, related func(*Word) []Related, limit i
 type explainer struct {
 	strings.Builder
 	schema  *schema.Schema
-	related func(*Word) []Related
+	related func(*Term) []Expansion
 	limit   int
 }
 
@@ -78,10 +78,10 @@ func (e *explainer) node(n Node, depth int) {
 	}
 	a := n.Common()
 	switch n := n.(type) {
-	case *Word:
+	case *Term:
 		e.word(n, depth)
 		return
-	case *Numbers, *Near:
+	case *NumericRange, *GeoRadius:
 		e.indent(depth, nil)
 	default:
 		e.indent(depth, a.Fields)
@@ -92,20 +92,20 @@ func (e *explainer) node(n Node, depth int) {
 	case *None:
 		e.WriteString("<empty>")
 	case *And:
-		e.parts(depth, "INTERSECT {", n.Parts...)
+		e.parts(depth, "INTERSECT {", n.Children...)
 	case *Or:
-		e.parts(depth, "UNION {", n.Parts...)
+		e.parts(depth, "UNION {", n.Children...)
 	case *Not:
-		e.parts(depth, "NOT{", n.Part)
+		e.parts(depth, "NOT{", n.Child)
 	case *Optional:
-		e.parts(depth, "OPTIONAL{", n.Part)
+		e.parts(depth, "OPTIONAL{", n.Child)
 	case *Phrase:
 		e.phrase(n, depth)
 	case *Affix:
 		e.affix(n)
 	case *Fuzzy:
 		e.write("FUZZY{", n.Text, "}")
-	case *Pattern:
+	case *Wildcard:
 		e.write("WILDCARD{", n.Text, "}")
 	case *Tags:
 		e.parts(depth, "TAG:@"+e.name(n.Field)+" {", n.Values...)
@@ -120,30 +120,30 @@ func (e *explainer) node(n Node, depth int) {
 // place writes what is looked for by numbers.
 func (e *explainer) place(n Node, depth int) {
 	switch n := n.(type) {
-	case *Numbers:
+	case *NumericRange:
 		e.write("NUMERIC {", fixed(n.Min), sign(n.MinOpen), "@", e.name(n.Field), sign(n.MaxOpen), fixed(n.Max), "}")
-	case *Near:
+	case *GeoRadius:
 		e.write("GEO ", e.name(n.Field), ":{", fixed(n.Lon), ",", fixed(n.Lat), " --> ", fixed(n.Radius), " ", n.Unit,
 			"}")
-	case *Shape:
+	case *GeoShape:
 		e.write("GEOSHAPE{", strconv.Itoa(1+slices.Index(relations, n.Relation)), " ", n.Text, "}")
-	case *Nearest:
+	case *KNN:
 		e.WriteString("VECTOR {")
-		if _, all := n.Part.(*All); n.Part != nil && !all {
+		if _, all := n.Child.(*All); n.Child != nil && !all {
 			e.WriteByte('\n')
-			e.node(n.Part, depth+1)
+			e.node(n.Child, depth+1)
 			e.indent(depth, nil)
 			e.WriteString("} => {")
 		}
 		e.write("K=", strconv.Itoa(n.K), " nearest vectors to `$", n.VectorName, "` ")
-		e.vector(n.Field, &n.Search, n.As)
-	case *Within:
+		e.vector(n.Field, &n.VectorParams, n.DistanceField)
+	case *VectorRange:
 		e.write("VECTOR {Vectors that are within ", general(n.Radius), " distance radius from `$", n.VectorName, "` ")
-		e.vector(n.Field, &n.Search, n.As)
+		e.vector(n.Field, &n.VectorParams, n.DistanceField)
 	}
 }
 
-func (e *explainer) vector(field int, s *Search, as string) {
+func (e *explainer) vector(field int, s *VectorParams, as string) {
 	e.write("in vector index associated with field @", e.name(field))
 	for _, setting := range s.Settings {
 		e.write(", ", setting.Name, " = ", setting.Value)
@@ -155,11 +155,11 @@ func (e *explainer) vector(field int, s *Search, as string) {
 }
 
 // word writes a word, or a union of it and what is looked for beside it.
-func (e *explainer) word(w *Word, depth int) {
-	if len(w.Written) > 1 {
+func (e *explainer) word(w *Term, depth int) {
+	if len(w.Original) > 1 {
 		e.indent(depth, w.Fields)
 		e.WriteString("INTERSECT {\n")
-		for _, text := range w.Written {
+		for _, text := range w.Original {
 			if text == "" {
 				text = `""`
 			}
@@ -170,8 +170,8 @@ func (e *explainer) word(w *Word, depth int) {
 		return
 	}
 	text := w.Text
-	if len(w.Written) == 1 {
-		text = w.Written[0]
+	if len(w.Original) == 1 {
+		text = w.Original[0]
 	}
 	if text == "" {
 		text = `""`
@@ -179,7 +179,7 @@ func (e *explainer) word(w *Word, depth int) {
 	if w.Weight != 1 {
 		text += " => {$weight: " + general(w.Weight) + ";}"
 	}
-	var related []Related
+	var related []Expansion
 	if !w.Verbatim && w.Text != "" && stemmed(e.schema, w.Fields) {
 		related = e.related(w)
 	}
@@ -220,7 +220,7 @@ func (e *explainer) line(depth int, fields []int, text string) {
 
 func (e *explainer) phrase(n *Phrase, depth int) {
 	e.WriteString("EXACT {\n")
-	for _, w := range n.Words {
+	for _, w := range n.Terms {
 		e.line(depth+1, n.Fields, w)
 	}
 	e.indent(depth, nil)
@@ -229,9 +229,9 @@ func (e *explainer) phrase(n *Phrase, depth int) {
 
 func (e *explainer) affix(n *Affix) {
 	switch {
-	case n.Begin && n.End:
+	case n.Prefix && n.Suffix:
 		e.write("INFIX{*", n.Text, "*}")
-	case n.Begin:
+	case n.Prefix:
 		e.write("PREFIX{", n.Text, "*}")
 	default:
 		e.write("SUFFIX{*", n.Text, "}")

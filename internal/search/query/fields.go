@@ -157,7 +157,7 @@ func (p *parser) comparison(f *fieldNames) (Node, error) {
 	if err := p.must(f, schema.Numeric, "NUMERIC"); err != nil {
 		return nil, err
 	}
-	n := &Numbers{Attributes: plain(), Field: f.numbers[0], Min: math.Inf(-1), Max: math.Inf(1)}
+	n := &NumericRange{Attributes: plain(), Field: f.numbers[0], Min: math.Inf(-1), Max: math.Inf(1)}
 	limit := p.number(value)
 	switch operator {
 	case ">", ">=":
@@ -222,7 +222,7 @@ func (p *parser) tag() (Node, error) {
 		return p.pattern(t, true), nil
 	case stopWord:
 		p.advance()
-		return &Word{Attributes: plain(), Text: unescape(t.text), Written: []string{t.text}, Verbatim: true}, nil
+		return &Term{Attributes: plain(), Text: unescape(t.text), Original: []string{t.text}, Verbatim: true}, nil
 	}
 	var words []token
 	for {
@@ -247,14 +247,14 @@ func (p *parser) tag() (Node, error) {
 		if words[0].kind == parameter {
 			written = string(p.param(written))
 		}
-		return &Word{Attributes: plain(), Text: unescape(written), Written: []string{written}, Verbatim: true}, nil
+		return &Term{Attributes: plain(), Text: unescape(written), Original: []string{written}, Verbatim: true}, nil
 	}
-	w := &Word{Attributes: plain(), Verbatim: true}
+	w := &Term{Attributes: plain(), Verbatim: true}
 	for _, t := range words {
 		text, _ := p.normalized(t)
-		w.Written = append(w.Written, text)
+		w.Original = append(w.Original, text)
 	}
-	w.Text = strings.Join(w.Written, " ")
+	w.Text = strings.Join(w.Original, " ")
 	return w, nil
 }
 
@@ -263,24 +263,24 @@ func walk(n Node, do func(Node)) {
 	do(n)
 	switch n := n.(type) {
 	case *And:
-		for _, part := range n.Parts {
+		for _, part := range n.Children {
 			walk(part, do)
 		}
 	case *Or:
-		for _, part := range n.Parts {
+		for _, part := range n.Children {
 			walk(part, do)
 		}
 	case *Not:
-		walk(n.Part, do)
+		walk(n.Child, do)
 	case *Optional:
-		walk(n.Part, do)
+		walk(n.Child, do)
 	case *Tags:
 		for _, value := range n.Values {
 			walk(value, do)
 		}
-	case *Nearest:
-		if n.Part != nil {
-			walk(n.Part, do)
+	case *KNN:
+		if n.Child != nil {
+			walk(n.Child, do)
 		}
 	}
 }

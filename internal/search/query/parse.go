@@ -25,7 +25,7 @@ type Options struct {
 	Slop     int   // SLOP, or -1
 	InOrder  bool
 
-	StopWords bool // are words like others
+	KeepStopWords bool // are words like others
 }
 
 const errTooLarge = Error("SEARCH_LIMIT_OVER The query has too many parts")
@@ -115,7 +115,7 @@ func (p *parser) advance() {
 }
 
 func (p *parser) isStopWord(text string) bool {
-	if p.StopWords {
+	if p.KeepStopWords {
 		return false
 	}
 	words := p.Schema.StopWords
@@ -300,11 +300,11 @@ func (p *parser) intersection(left, right Node) Node {
 		return either(left, right)
 	}
 	if and, ok := left.(*And); ok && and.Fields == nil {
-		and.Parts = append(and.Parts, right)
+		and.Children = append(and.Children, right)
 		return and
 	}
 	if and, ok := right.(*And); ok && and.Fields == nil && p.dialect > 1 {
-		and.Parts = append(and.Parts, left)
+		and.Children = append(and.Children, left)
 		return and
 	}
 	return &And{plain(), []Node{left, right}}
@@ -316,11 +316,11 @@ func (p *parser) union(left, right Node) Node {
 		return either(left, right)
 	}
 	if either, ok := left.(*Or); ok && either.Fields == nil {
-		either.Parts = append(either.Parts, right)
+		either.Children = append(either.Children, right)
 		return either
 	}
 	if either, ok := right.(*Or); ok && either.Fields == nil && p.dialect > 1 {
-		either.Parts = append(either.Parts, left)
+		either.Children = append(either.Children, left)
 		return either
 	}
 	return &Or{plain(), []Node{left, right}}

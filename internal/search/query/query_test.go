@@ -32,12 +32,12 @@ var stems = map[string]string{
 	"walked": "walk", "dogs": "dog",
 }
 
-func relatedForTest(w *Word) []Related {
+func relatedForTest(w *Term) []Expansion {
 	text := w.Text
 	if stem, ok := stems[text]; ok {
-		return []Related{{Text: "+" + stem, Stem: true}, {Text: stem}}
+		return []Expansion{{Text: "+" + stem, Stem: true}, {Text: stem}}
 	}
-	return []Related{{Text: "+" + text, Stem: true}}
+	return []Expansion{{Text: "+" + text, Stem: true}}
 }
 
 // explain returns the answer of FT.EXPLAIN, or the error behind a minus.

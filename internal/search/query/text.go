@@ -27,7 +27,7 @@ func (p *parser) text() (Node, error) {
 		}
 	}
 	text, isNumber := p.normalized(t)
-	return &Word{Attributes: plain(), Text: text, Verbatim: isNumber}, nil
+	return &Term{Attributes: plain(), Text: text, Verbatim: isNumber}, nil
 }
 
 // normalized returns the text of a word, a number or a parameter as texts are indexed, and whether it is a number.
@@ -56,11 +56,11 @@ func (p *parser) phrase(text string) Node {
 		}
 		n = min(n, len(text))
 		if n > 0 {
-			phrase.Words = append(phrase.Words, fold(unescape(text[:n])))
+			phrase.Terms = append(phrase.Terms, fold(unescape(text[:n])))
 		}
 		text = text[min(n+1, len(text)):]
 	}
-	p.parts += len(phrase.Words)
+	p.parts += len(phrase.Terms)
 	return phrase
 }
 
@@ -88,7 +88,7 @@ func (p *parser) words(quoted bool) []Node {
 	for {
 		switch {
 		case p.token.kind == word, p.token.kind == number && (len(words) < 2 || quoted):
-			words = append(words, &Word{Attributes: plain(), Text: fold(unescape(p.token.text))})
+			words = append(words, &Term{Attributes: plain(), Text: fold(unescape(p.token.text))})
 		case p.token.kind == stopWord && len(words) >= 2 && quoted:
 		default:
 			p.parts += len(words)
@@ -108,12 +108,12 @@ func (p *parser) firstPhrase() (Node, error) {
 		return nil, err
 	}
 	if len(words) == 1 {
-		words[0].(*Word).Verbatim = true
+		words[0].(*Term).Verbatim = true
 		return words[0], nil
 	}
 	phrase := &Phrase{Attributes: plain()}
 	for _, w := range words {
-		phrase.Words = append(phrase.Words, w.(*Word).Text)
+		phrase.Terms = append(phrase.Terms, w.(*Term).Text)
 	}
 	return phrase, nil
 }
@@ -127,7 +127,7 @@ func (p *parser) affix(t token, tag bool) Node {
 	if !tag {
 		text = fold(text)
 	}
-	return &Affix{Attributes: plain(), Text: text, Begin: t.begin, End: t.end}
+	return &Affix{Attributes: plain(), Text: text, Prefix: t.begin, Suffix: t.end}
 }
 
 // pattern makes a Pattern. Only tags keep capitals.
@@ -139,7 +139,7 @@ func (p *parser) pattern(t token, tag bool) Node {
 	if !tag {
 		text = fold(text)
 	}
-	return &Pattern{plain(), withoutBackslashes(text, func(byte) bool { return true })}
+	return &Wildcard{plain(), withoutBackslashes(text, func(byte) bool { return true })}
 }
 
 // fuzzy reads %word%, %%word%% or %%%word%%%.

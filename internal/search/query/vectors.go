@@ -42,23 +42,23 @@ func (p *parser) nearest(part Node) (Node, error) {
 	if !strings.EqualFold(command.text, "KNN") {
 		return nil, at("Syntax error: Expecting Vector Similarity command", command)
 	}
-	n := &Nearest{Attributes: plain(), Part: part, Field: f.numbers[0], Vector: p.param(vector.text)}
+	n := &KNN{Attributes: plain(), Child: part, Field: f.numbers[0], Vector: p.param(vector.text)}
 	n.K, n.VectorName = p.count(k), vector.text // Redis tells of the vector first if both are wrong
-	n.As = "__" + f.names[0].text + "_score"
+	n.DistanceField = "__" + f.names[0].text + "_score"
 	if err := p.settings(n); err != nil {
 		return nil, err
 	}
 	if p.take(arrow) {
-		usual := n.As
-		n.As = ""
+		usual := n.DistanceField
+		n.DistanceField = ""
 		if err := p.attributes(n); err != nil {
 			return nil, err
 		}
-		if n.As == "" {
-			n.As = usual
+		if n.DistanceField == "" {
+			n.DistanceField = usual
 		} else if !strings.EqualFold(usual, "__"+f.names[0].text+"_score") {
 			return nil, Error("SEARCH_FIELD_DUP Distance field was specified twice for vector query: " +
-				usual + " and " + n.As)
+				usual + " and " + n.DistanceField)
 		}
 	}
 	return n, nil
@@ -89,7 +89,7 @@ func (p *parser) name() (token, error) {
 }
 
 // settings reads the options in the brackets, and the bracket that ends them.
-func (p *parser) settings(n *Nearest) error {
+func (p *parser) settings(n *KNN) error {
 	for p.token.kind != as && p.token.kind != closeBracket {
 		name, err := p.name()
 		if err != nil {
@@ -103,23 +103,23 @@ func (p *parser) settings(n *Nearest) error {
 		if value.kind == parameter {
 			text = string(p.param(value.text))
 		}
-		n.Settings = append(n.Settings, Setting{name.text, text})
+		n.Settings = append(n.Settings, Attribute{name.text, text})
 	}
 	if p.take(as) {
 		name, err := p.term()
 		if err != nil {
 			return err
 		}
-		n.As = name.text
+		n.DistanceField = name.text
 		if name.kind == parameter {
-			n.As = string(p.param(name.text))
+			n.DistanceField = string(p.param(name.text))
 		}
 	}
 	return p.expect(closeBracket)
 }
 
 // resolve checks the vector and the settings of a search, and puts the latter into their fields.
-func (s *Search) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool) error {
+func (s *VectorParams) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool) error {
 	if size := v.Dim * elementSizes[v.Type]; size != len(vector) {
 		return Error(fmt.Sprintf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size "+
 			"(%d) does not match "+
@@ -130,10 +130,10 @@ func (s *Search) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool
 			return Error(problem + inSettings)
 		}
 	}
-	if s.Policy == "ADHOC_BF" && s.Batch > 0 {
+	if s.Policy == "ADHOC_BF" && s.BatchSize > 0 {
 		return Error(needlessBatch + inSettings)
 	}
-	if s.Policy == "ADHOC_BF" && s.Effort > 0 {
+	if s.Policy == "ADHOC_BF" && s.EFRuntime > 0 {
 		return Error(needlessEffort + inSettings)
 	}
 	return nil
@@ -156,14 +156,14 @@ const (
 )
 
 // set puts one setting into its field, and returns what is wrong with it, or nothing.
-func (s *Search) set(v *schema.Vector, setting Setting, isRange, isHybrid bool) string {
+func (s *VectorParams) set(v *schema.Vector, setting Attribute, isRange, isHybrid bool) string {
 	graph := v.Algorithm != "FLAT"
 	switch strings.ToUpper(setting.Name) {
 	case "EF_RUNTIME":
 		if !graph || isRange {
 			return invalidOption
 		}
-		return setCount(&s.Effort, setting.Value)
+		return setCount(&s.EFRuntime, setting.Value)
 	case "EPSILON":
 		if !isRange {
 			return notRange
@@ -183,7 +183,7 @@ func (s *Search) set(v *schema.Vector, setting Setting, isRange, isHybrid bool) 
 		if !isHybrid {
 			return notHybrid
 		}
-		return setCount(&s.Batch, setting.Value)
+		return setCount(&s.BatchSize, setting.Value)
 	case "HYBRID_POLICY":
 		policy := strings.ToUpper(setting.Value)
 		switch {

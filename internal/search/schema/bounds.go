@@ -50,8 +50,8 @@ func (p *parser) bound(option string, value, limit float64) (reason string) {
 		return arguments.ReasonBounds
 	}
 	text := strconv.FormatFloat(math.Copysign(limit, value), 'f', -1, 64)
-	p.clamped = append(p.clamped, fmt.Sprintf("%s %.40s is out of range, using %s", option, p.Args[p.At-1], text))
-	p.Args[p.At-1] = []byte(text)
+	p.clamped = append(p.clamped, fmt.Sprintf("%s %.40s is out of range, using %s", option, p.Args[p.Pos-1], text))
+	p.Args[p.Pos-1] = []byte(text)
 	return ""
 }
 

@@ -17,11 +17,11 @@ func Parse(args [][]byte) (*Schema, error) {
 	return p.schema()
 }
 
-// FilterOf returns the FILTER among the options in args that precede the first error, or "".
-func FilterOf(args [][]byte) string {
+// ParseFilter returns the FILTER among the options in args that precede the first error, or "".
+func ParseFilter(args [][]byte) string {
 	p := parser{Reader: arguments.Reader{Args: args}}
 	var s Schema
-	for p.Left() != 0 && !p.Word("SCHEMA") {
+	for p.Remaining() != 0 && !p.Accept("SCHEMA") {
 		if err := p.option(&s); err != nil {
 			break
 		}
@@ -32,15 +32,15 @@ func FilterOf(args [][]byte) string {
 // schema reads the options of an index and its fields.
 func (p *parser) schema() (*Schema, error) {
 	s := &Schema{Prefixes: []string{""}, Language: DefaultLanguage, Score: 1}
-	for !p.Word("SCHEMA") {
-		if p.Left() == 0 {
+	for !p.Accept("SCHEMA") {
+		if p.Remaining() == 0 {
 			return nil, errors.New("SEARCH_PARSE_ARGS No schema found")
 		}
 		if err := p.option(s); err != nil {
 			return nil, err
 		}
 	}
-	if p.Left() == 0 {
+	if p.Remaining() == 0 {
 		return nil, errors.New("SEARCH_PARSE_ARGS Fields arguments are missing")
 	}
 	if err := p.checkFieldFlags(s); err != nil {
@@ -101,27 +101,27 @@ const reasonUnknown = "Unknown argument"
 
 // text is the next argument.
 func (p *parser) text(option string) (string, error) {
-	if p.Left() == 0 {
-		return "", arguments.Bad(option, arguments.ReasonNone)
+	if p.Remaining() == 0 {
+		return "", arguments.BadArgs(option, arguments.ReasonMissing)
 	}
-	p.At++
-	return string(p.Args[p.At-1]), nil
+	p.Pos++
+	return string(p.Args[p.Pos-1]), nil
 }
 
 // list is a number and as many arguments.
 func (p *parser) list(option string) (all []string, err error) {
 	n, reason := p.integer(0)
 	if reason != "" {
-		return nil, arguments.Bad(option, reason)
+		return nil, arguments.BadArgs(option, reason)
 	}
-	if n > p.Left() {
-		return nil, arguments.Bad(option, arguments.ReasonNone)
+	if n > p.Remaining() {
+		return nil, arguments.BadArgs(option, arguments.ReasonMissing)
 	}
 	all = make([]string, 0, n)
-	for _, a := range p.Args[p.At : p.At+n] {
+	for _, a := range p.Args[p.Pos : p.Pos+n] {
 		all = append(all, string(a))
 	}
-	p.At += n
+	p.Pos += n
 	return all, nil
 }
 
@@ -140,43 +140,43 @@ func (p *parser) stopWords() ([]string, error) {
 // option reads one of the options that stand in front of SCHEMA.
 func (p *parser) option(s *Schema) (err error) {
 	switch {
-	case p.Word("NOOFFSETS"):
+	case p.Accept("NOOFFSETS"):
 		s.NoOffsets, s.NoHighlight = true, true
-	case p.Word("NOHL"):
+	case p.Accept("NOHL"):
 		s.NoHighlight = true
-	case p.Word("NOFIELDS"):
+	case p.Accept("NOFIELDS"):
 		s.NoFields = true
-	case p.Word("NOFREQS"):
+	case p.Accept("NOFREQS"):
 		s.NoFrequencies = true
-	case p.Word("MAXTEXTFIELDS"):
+	case p.Accept("MAXTEXTFIELDS"):
 		s.MaxTextFields = true
-		p.maxTextFieldsAt = append(p.maxTextFieldsAt, p.At-1)
-	case p.Word("ASYNC"): // as every index is filled
-	case p.Word("NOSCOREIDX"): // of an old version
-	case p.Word("SKIPINITIALSCAN"):
+		p.maxTextFieldsAt = append(p.maxTextFieldsAt, p.Pos-1)
+	case p.Accept("ASYNC"): // as every index is filled
+	case p.Accept("NOSCOREIDX"): // of an old version
+	case p.Accept("SKIPINITIALSCAN"):
 		s.SkipInitialScan = true
-	case p.Word("ON"):
+	case p.Accept("ON"):
 		err = p.on(s)
-	case p.Word("PREFIX"):
+	case p.Accept("PREFIX"):
 		if s.Prefixes, err = p.list("PREFIX"); len(s.Prefixes) == 0 {
 			s.Prefixes = []string{""}
 		}
-	case p.Word("STOPWORDS"):
+	case p.Accept("STOPWORDS"):
 		s.StopWords, err = p.stopWords()
-	case p.Word("FILTER"):
+	case p.Accept("FILTER"):
 		s.Filter, err = p.text("FILTER")
-	case p.Word("PAYLOAD_FIELD"):
+	case p.Accept("PAYLOAD_FIELD"):
 		err = p.fieldName("PAYLOAD_FIELD", &s.PayloadField)
-	case p.Word("LANGUAGE_FIELD"):
+	case p.Accept("LANGUAGE_FIELD"):
 		err = p.fieldName("LANGUAGE_FIELD", &s.LanguageField)
-	case p.Word("SCORE_FIELD"):
+	case p.Accept("SCORE_FIELD"):
 		err = p.fieldName("SCORE_FIELD", &s.ScoreField)
-	case p.Word("MINSTEMLEN"):
-		s.LeastStemmed, err = p.atLeast("MINSTEMLEN", 2)
-	case p.Word("MIN_PHONETIC_TERM_LEN"):
-		s.LeastSpoken, err = p.atLeast("MIN_PHONETIC_TERM_LEN", 1)
-	case p.Word("MULTI_TEXT_SLOP"):
-		s.Gap, err = p.atLeast("MULTI_TEXT_SLOP", 1)
+	case p.Accept("MINSTEMLEN"):
+		s.MinStemLen, err = p.atLeast("MINSTEMLEN", 2)
+	case p.Accept("MIN_PHONETIC_TERM_LEN"):
+		s.MinPhoneticLen, err = p.atLeast("MIN_PHONETIC_TERM_LEN", 1)
+	case p.Accept("MULTI_TEXT_SLOP"):
+		s.MultiTextSlop, err = p.atLeast("MULTI_TEXT_SLOP", 1)
 	default:
 		return p.optionOfValue(s)
 	}
@@ -197,7 +197,7 @@ func (p *parser) fieldName(option string, name *string) error {
 func (p *parser) atLeast(option string, least int) (int, error) {
 	n, reason := p.integer(least)
 	if reason != "" {
-		return 0, arguments.Bad(option, reason)
+		return 0, arguments.BadArgs(option, reason)
 	}
 	return n, nil
 }
@@ -205,7 +205,7 @@ func (p *parser) atLeast(option string, least int) (int, error) {
 // optionOfValue reads those options whose value can be wrong.
 func (p *parser) optionOfValue(s *Schema) error {
 	switch {
-	case p.Word("LANGUAGE"):
+	case p.Accept("LANGUAGE"):
 		text, err := p.text("LANGUAGE")
 		if err != nil {
 			return err
@@ -214,25 +214,25 @@ func (p *parser) optionOfValue(s *Schema) error {
 		if s.Language, ok = LookupLanguage([]byte(text)); !ok {
 			return errors.New("SEARCH_ADD_ARGS Invalid language")
 		}
-	case p.Word("SCORE"):
+	case p.Accept("SCORE"):
 		score, reason := p.number()
 		if reason != "" || score < 0 || score > 1 {
 			return errors.New("SEARCH_ADD_ARGS Invalid score")
 		}
 		s.Score = score
-	case p.Word("TEMPORARY"):
+	case p.Accept("TEMPORARY"):
 		n, reason := p.integer(0)
 		if reason != "" {
-			return arguments.Bad("TEMPORARY", reason)
+			return arguments.BadArgs("TEMPORARY", reason)
 		}
 		s.Temporary, s.IdleSeconds = true, n
-	case p.Word("INDEXALL"):
-		s.IndexAll = p.Word("ENABLE")
-		if !s.IndexAll && !p.Word("DISABLE") {
+	case p.Accept("INDEXALL"):
+		s.IndexAll = p.Accept("ENABLE")
+		if !s.IndexAll && !p.Accept("DISABLE") {
 			return errors.New("SEARCH_ADD_ARGS Invalid argument for `INDEXALL`, use ENABLE/DISABLE")
 		}
 	default:
-		return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s`", p.Args[p.At])
+		return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s`", p.Args[p.Pos])
 	}
 	return nil
 }
@@ -256,31 +256,31 @@ func (p *parser) on(s *Schema) error {
 
 const (
 	mostFields = 1024
-	// MostTexts is how many fields with words a schema can have.
-	MostTexts = 128
+	// MaxIndexedTextFields is how many fields with words a schema can have.
+	MaxIndexedTextFields = 128
 )
 
 // fields reads fields up to the last argument.
 func (p *parser) fields(s *Schema) error {
 	texts := s.textFields()
-	for p.Left() != 0 {
+	for p.Remaining() != 0 {
 		if len(s.Fields) == mostFields {
 			return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d fields", mostFields)
 		}
-		f := Field{Identifier: string(p.Args[p.At]), Weight: 1}
-		p.At++
+		f := Field{Identifier: string(p.Args[p.Pos]), Weight: 1}
+		p.Pos++
 		f.Name = f.Identifier
-		if p.Word("AS") {
-			if p.Left() == 0 {
+		if p.Accept("AS") {
+			if p.Remaining() == 0 {
 				return errors.New("SEARCH_PARSE_ARGS AS requires an argument")
 			}
-			f.Name = string(p.Args[p.At])
-			p.At++
+			f.Name = string(p.Args[p.Pos])
+			p.Pos++
 		}
 		if s.Lookup(f.Name) >= 0 {
 			return fmt.Errorf("SEARCH_QUERY_BAD Duplicate field in schema - %s", f.Name)
 		}
-		if p.Left() == 0 {
+		if p.Remaining() == 0 {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Field `%s` does not have a type", f.Name)
 		}
 		if err := p.kind(&f, s.JSON); err != nil {
@@ -292,8 +292,8 @@ func (p *parser) fields(s *Schema) error {
 		}
 		if f.hasWords() {
 			texts++
-			if texts > MostTexts {
-				return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d TEXT fields", MostTexts)
+			if texts > MaxIndexedTextFields {
+				return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d TEXT fields", MaxIndexedTextFields)
 			}
 		}
 		s.Fields = append(s.Fields, f)
@@ -306,32 +306,32 @@ func (f *Field) hasWords() bool { return f.Kind == Text && !f.NoIndex }
 // kind reads what an index does with a field, and how.
 func (p *parser) kind(f *Field, inJSON bool) (err error) {
 	switch {
-	case p.Word("TEXT"):
+	case p.Accept("TEXT"):
 		f.Kind = Text
 		err = p.textOptions(f)
-	case p.Word("TAG"):
+	case p.Accept("TAG"):
 		f.Kind = Tag
 		if !inJSON {
 			f.Separator = ','
 		}
 		err = p.tagOptions(f)
-	case p.Word("NUMERIC"):
+	case p.Accept("NUMERIC"):
 		f.Kind = Numeric
-		f.IndexMissing = p.Word("INDEXMISSING")
-	case p.Word("GEO"):
+		f.IndexMissing = p.Accept("INDEXMISSING")
+	case p.Accept("GEO"):
 		f.Kind = Geo
-		f.IndexMissing = p.Word("INDEXMISSING")
-	case p.Word("GEOSHAPE"):
+		f.IndexMissing = p.Accept("INDEXMISSING")
+	case p.Accept("GEOSHAPE"):
 		f.Kind = GeoShape
-		f.Flat = p.Word("FLAT")
+		f.Flat = p.Accept("FLAT")
 		if !f.Flat {
-			p.Word("SPHERICAL")
+			p.Accept("SPHERICAL")
 		}
-		f.IndexMissing = p.Word("INDEXMISSING")
-	case p.Word("VECTOR"):
+		f.IndexMissing = p.Accept("INDEXMISSING")
+	case p.Accept("VECTOR"):
 		f.Kind = Vectors
 		if f.Vector, err = p.vector(); err == nil {
-			f.IndexMissing = p.Word("INDEXMISSING")
+			f.IndexMissing = p.Accept("INDEXMISSING")
 		}
 		return err // which can be neither sorted by nor left out
 	default:
@@ -339,10 +339,10 @@ func (p *parser) kind(f *Field, inJSON bool) (err error) {
 	}
 	for err == nil {
 		switch {
-		case p.Word("SORTABLE"):
+		case p.Accept("SORTABLE"):
 			f.Sortable = true
-			f.Unnormalized = p.Word("UNF") || inJSON || f.Kind == Numeric || f.CaseSensitive
-		case p.Word("NOINDEX"):
+			f.Unnormalized = p.Accept("UNF") || inJSON || f.Kind == Numeric || f.CaseSensitive
+		case p.Accept("NOINDEX"):
 			f.NoIndex = true
 		default:
 			return nil
@@ -354,29 +354,29 @@ func (p *parser) kind(f *Field, inJSON bool) (err error) {
 func (p *parser) textOptions(f *Field) error {
 	for {
 		switch {
-		case p.Word("NOSTEM"):
+		case p.Accept("NOSTEM"):
 			f.NoStem = true
-		case p.Word("WITHSUFFIXTRIE"):
+		case p.Accept("WITHSUFFIXTRIE"):
 			f.SuffixTrie = true
-		case p.Word("INDEXEMPTY"):
+		case p.Accept("INDEXEMPTY"):
 			f.IndexEmpty = true
-		case p.Word("INDEXMISSING"):
+		case p.Accept("INDEXMISSING"):
 			f.IndexMissing = true
-		case p.Word("WEIGHT"):
+		case p.Accept("WEIGHT"):
 			weight, reason := p.number()
 			if reason == "" {
 				reason = p.bound("WEIGHT", weight, maxWeight)
 			}
 			if reason != "" {
-				return arguments.Bad("weight", reason)
+				return arguments.BadArgs("weight", reason)
 			}
 			f.Weight = weight
-		case p.Word("PHONETIC"):
-			if p.Left() == 0 {
+		case p.Accept("PHONETIC"):
+			if p.Remaining() == 0 {
 				return errors.New("SEARCH_PARSE_ARGS PHONETIC requires an argument")
 			}
-			f.Phonetic = string(p.Args[p.At])
-			p.At++
+			f.Phonetic = string(p.Args[p.Pos])
+			p.Pos++
 			if !slices.Contains([]string{"dm:en", "dm:fr", "dm:pt", "dm:es"}, f.Phonetic) {
 				return errors.New("SEARCH_QUERY_BAD Matcher Format: <2 chars algorithm>:<2 chars language>. " +
 					"Support algorithms: " +
@@ -392,20 +392,20 @@ func (p *parser) textOptions(f *Field) error {
 func (p *parser) tagOptions(f *Field) error {
 	for {
 		switch {
-		case p.Word("CASESENSITIVE"):
+		case p.Accept("CASESENSITIVE"):
 			f.CaseSensitive = true
-		case p.Word("WITHSUFFIXTRIE"):
+		case p.Accept("WITHSUFFIXTRIE"):
 			f.SuffixTrie = true
-		case p.Word("INDEXEMPTY"):
+		case p.Accept("INDEXEMPTY"):
 			f.IndexEmpty = true
-		case p.Word("INDEXMISSING"):
+		case p.Accept("INDEXMISSING"):
 			f.IndexMissing = true
-		case p.Word("SEPARATOR"):
-			if p.Left() == 0 {
+		case p.Accept("SEPARATOR"):
+			if p.Remaining() == 0 {
 				return errors.New("SEARCH_PARSE_ARGS SEPARATOR requires an argument")
 			}
-			text := p.Args[p.At]
-			p.At++
+			text := p.Args[p.Pos]
+			p.Pos++
 			if len(text) != 1 {
 				return fmt.Errorf("SEARCH_PARSE_ARGS Tag separator must be a single character. Got `%s`",
 					bytes.TrimRight(text, "\x00"))

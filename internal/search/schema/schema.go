@@ -32,9 +32,9 @@ type Schema struct {
 	IdleSeconds     int
 
 	// 0 stands for what is usual:
-	LeastStemmed int // bytes: shorter words are their own stems
-	LeastSpoken  int // likewise: of shorter ones it does not matter how they sound
-	Gap          int // words by which texts of one field lie apart, so that no phrase reaches from one into the other
+	MinStemLen     int // bytes: shorter words are their own stems
+	MinPhoneticLen int // likewise: of shorter ones it does not matter how they sound
+	MultiTextSlop  int // words by which texts of one field lie apart, so that no phrase reaches from one into the other
 
 	Fields []Field
 }
@@ -91,19 +91,19 @@ type Vector struct {
 	Metric    string // L2, IP or COSINE
 
 	// 0 stands for what is usual:
-	Links          int // M
-	EffortOfNew    int // EF_CONSTRUCTION
-	EffortOfSearch int // EF_RUNTIME
+	M              int // M
+	EFConstruction int // EF_CONSTRUCTION
+	EFRuntime      int // EF_RUNTIME
 	Epsilon        float64
 
 	// Of SVS-VAMANA. The index keeps vectors as they are, and FT.INFO tells what was asked for.
-	Compression  string // LVQ8 ...; "": none
-	TrainingSize int    // TRAINING_THRESHOLD
-	ReducedDim   int    // REDUCE
+	Compression       string // LVQ8 ...; "": none
+	TrainingThreshold int    // TRAINING_THRESHOLD
+	ReducedDim        int    // REDUCE
 }
 
-// Phonetic says whether one of some fields knows how words sound; nil stands for all fields.
-func (s *Schema) Phonetic(fields []int) bool {
+// HasPhonetic says whether one of some fields knows how words sound; nil stands for all fields.
+func (s *Schema) HasPhonetic(fields []int) bool {
 	for i := range s.Fields {
 		if s.Fields[i].Phonetic != "" && (fields == nil || slices.Contains(fields, i)) {
 			return true

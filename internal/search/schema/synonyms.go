@@ -47,8 +47,9 @@ func (s Synonyms) Len() int { return s.totals().words }
 // Bytes returns an estimate of the memory in use.
 func (s Synonyms) Bytes() int { return s.totals().bytes }
 
-// Sum returns a hash that does not depend on the order in which the words were added. Files depend on its value.
-func (s Synonyms) Sum() uint64 { return s.totals().sum }
+// Fingerprint returns a hash that does not depend on the order in which the words were added. Files depend on its
+// value.
+func (s Synonyms) Fingerprint() uint64 { return s.totals().sum }
 
 // Groups returns the groups of a word, in the order in which it joined them. The caller must not change them.
 func (s Synonyms) Groups(word []byte) []string {

@@ -31,8 +31,8 @@ func TestSynonymsAgreeWithAMap(t *testing.T) {
 		}
 		sum += hash
 	}
-	if !reflect.DeepEqual(maps.Collect(all.All()), model) || all.Len() != len(model) || all.Sum() != sum {
-		t.Errorf("%d words with sum %x differ from the model's %d with %x", all.Len(), all.Sum(), len(model), sum)
+	if !reflect.DeepEqual(maps.Collect(all.All()), model) || all.Len() != len(model) || all.Fingerprint() != sum {
+		t.Errorf("%d words with sum %x differ from the model's %d with %x", all.Len(), all.Fingerprint(), len(model), sum)
 	}
 	if !early.Equal(Synonyms{}.With("0", []string{"w0"})) || early.Equal(all) {
 		t.Error("an earlier version has changed")

@@ -13,25 +13,25 @@ import (
 
 // integer is the next argument, a number that is not less than least. If it is none, reason says why.
 func (p *parser) integer(least int) (n int, reason string) {
-	if p.Left() == 0 {
-		return 0, arguments.ReasonNone
+	if p.Remaining() == 0 {
+		return 0, arguments.ReasonMissing
 	}
-	i, ok := num.ParseInt(p.Args[p.At])
+	i, ok := num.ParseInt(p.Args[p.Pos])
 	switch {
 	case !ok:
 		return 0, arguments.ReasonType
 	case i < int64(least) || i > math.MaxInt32:
 		return 0, arguments.ReasonBounds
 	}
-	p.At++
+	p.Pos++
 	return int(i), ""
 }
 
 // ignoredSize passes over a number that is not less than least, and has no effect however large it is.
 func (p *parser) ignoredSize(least int) (reason string) {
-	if p.Left() != 0 {
-		if n, ok := num.ParseInt(p.Args[p.At]); ok && n > math.MaxInt32 {
-			p.At++
+	if p.Remaining() != 0 {
+		if n, ok := num.ParseInt(p.Args[p.Pos]); ok && n > math.MaxInt32 {
+			p.Pos++
 			return ""
 		}
 	}
@@ -41,28 +41,28 @@ func (p *parser) ignoredSize(least int) (reason string) {
 
 // number is the next argument.
 func (p *parser) number() (f float64, reason string) {
-	if p.Left() == 0 {
-		return 0, arguments.ReasonNone
+	if p.Remaining() == 0 {
+		return 0, arguments.ReasonMissing
 	}
-	f, ok := num.ParseFloat(p.Args[p.At])
+	f, ok := num.ParseFloat(p.Args[p.Pos])
 	if !ok || f != f {
 		return 0, arguments.ReasonType
 	}
-	p.At++
+	p.Pos++
 	return f, ""
 }
 
 // choice is the next argument, which must be one of some words, in any case.
 func (p *parser) choice(words ...string) (word, reason string) {
-	if p.Left() == 0 {
-		return "", arguments.ReasonNone
+	if p.Remaining() == 0 {
+		return "", arguments.ReasonMissing
 	}
-	given := string(p.Args[p.At])
+	given := string(p.Args[p.Pos])
 	i := slices.IndexFunc(words, func(word string) bool { return strings.EqualFold(word, given) })
 	if i < 0 {
 		return "", reasonUnknown
 	}
-	p.At++
+	p.Pos++
 	return words[i], ""
 }
 
@@ -72,13 +72,13 @@ func (p *parser) vector() (*Vector, error) {
 	var reason string
 	v.Algorithm, reason = p.choice("FLAT", "HNSW", "SVS-VAMANA")
 	if reason != "" {
-		return nil, arguments.Bad("vector similarity algorithm", reason)
+		return nil, arguments.BadArgs("vector similarity algorithm", reason)
 	}
 	n, reason := p.integer(0)
 	switch {
 	case reason != "":
-		return nil, arguments.Bad("vector similarity number of parameters", reason)
-	case v.Algorithm == "HNSW" && n > p.Left():
+		return nil, arguments.BadArgs("vector similarity number of parameters", reason)
+	case v.Algorithm == "HNSW" && n > p.Remaining():
 		return nil, errors.New("SEARCH_PARSE_ARGS Bad arguments for vector similarity: not enough arguments")
 	case n%2 != 0:
 		return nil, fmt.Errorf("SEARCH_PARSE_ARGS Bad number of arguments for vector similarity index: got %d but "+
@@ -86,7 +86,7 @@ func (p *parser) vector() (*Vector, error) {
 			"as algorithm parameters (should be submitted as named arguments)", n)
 	}
 	for read := 0; read < n; read += 2 {
-		if p.Left() == 0 {
+		if p.Remaining() == 0 {
 			return nil, fmt.Errorf("SEARCH_PARSE_ARGS Expected %d parameters but got %d", n, read)
 		}
 		if err := p.vectorOption(v); err != nil {
@@ -115,9 +115,9 @@ func (p *parser) vector() (*Vector, error) {
 
 // vectorOption reads one name with its value.
 func (p *parser) vectorOption(v *Vector) error {
-	name, reason := strings.ToUpper(string(p.Args[p.At])), ""
+	name, reason := strings.ToUpper(string(p.Args[p.Pos])), ""
 	graph, compressed := v.Algorithm != "FLAT", v.Algorithm == "SVS-VAMANA"
-	p.At++
+	p.Pos++
 	switch {
 	case name == "TYPE":
 		v.Type, reason = p.choice("FLOAT32", "FLOAT64", "FLOAT16", "BFLOAT16", "INT8", "UINT8")
@@ -130,14 +130,14 @@ func (p *parser) vectorOption(v *Vector) error {
 	case name == "BLOCK_SIZE" && !graph:
 		reason = p.ignoredSize(1)
 	case name == "M" && graph, name == "GRAPH_MAX_DEGREE" && graph:
-		v.Links, reason = p.integer(1)
+		v.M, reason = p.integer(1)
 		if reason == "" {
-			reason = p.bound(name, float64(v.Links), maxLinks)
+			reason = p.bound(name, float64(v.M), maxLinks)
 		}
 	case name == "EF_CONSTRUCTION" && graph, name == "CONSTRUCTION_WINDOW_SIZE" && graph:
-		v.EffortOfNew, reason = p.integer(1)
+		v.EFConstruction, reason = p.integer(1)
 	case name == "EF_RUNTIME" && graph, name == "SEARCH_WINDOW_SIZE" && graph:
-		v.EffortOfSearch, reason = p.integer(1)
+		v.EFRuntime, reason = p.integer(1)
 	case name == "EPSILON" && graph:
 		v.Epsilon, reason = p.number()
 		if reason == "" && v.Epsilon < 0 {
@@ -151,11 +151,11 @@ func (p *parser) vectorOption(v *Vector) error {
 	case name == "COMPRESSION" && compressed:
 		v.Compression, reason = p.choice("LVQ8", "LVQ4", "LVQ4x4", "LVQ4x8", "LeanVec4x8", "LeanVec8x8")
 	case name == "TRAINING_THRESHOLD" && compressed:
-		v.TrainingSize, reason = p.integer(1)
+		v.TrainingThreshold, reason = p.integer(1)
 	case name == "REDUCE" && compressed:
 		v.ReducedDim, reason = p.integer(1)
 	default:
-		return arguments.Bad("algorithm "+v.Algorithm, name)
+		return arguments.BadArgs("algorithm "+v.Algorithm, name)
 	}
 	if reason != "" {
 		return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for vector similarity %s index `%s`: %s",
@@ -170,10 +170,10 @@ const leastTraining = 1024
 // checkCompression refuses what contradicts itself.
 func (v *Vector) checkCompression() error {
 	switch {
-	case v.TrainingSize != 0 && v.TrainingSize < leastTraining:
+	case v.TrainingThreshold != 0 && v.TrainingThreshold < leastTraining:
 		return fmt.Errorf("SEARCH_PARSE_ARGS Invalid TRAINING_THRESHOLD: cannot be lower than DEFAULT_BLOCK_SIZE (%d)",
 			leastTraining)
-	case v.TrainingSize != 0 && v.Compression == "":
+	case v.TrainingThreshold != 0 && v.Compression == "":
 		return errors.New("SEARCH_PARSE_ARGS TRAINING_THRESHOLD is irrelevant when compression was not requested")
 	case v.ReducedDim != 0 && !strings.HasPrefix(v.Compression, "LeanVec"):
 		return errors.New("SEARCH_PARSE_ARGS REDUCE is irrelevant when compression is not of type LeanVec")

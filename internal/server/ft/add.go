@@ -97,7 +97,7 @@ func parseAddition(args [][]byte) (*addition, error) {
 	case score < 0 || score > 1:
 		return nil, errors.New("SEARCH_ADD_ARGS Score must be between 0 and 1")
 	}
-	for rest := (readFrom(args, 1)); rest.Left() > 0; {
+	for rest := (readFrom(args, 1)); rest.Remaining() > 0; {
 		var err error
 		switch word := rest.Next(); strings.ToUpper(string(word)) {
 		case "REPLACE":
@@ -117,7 +117,7 @@ func parseAddition(args [][]byte) (*addition, error) {
 		case "IF":
 			a.condition, err = rest.Text("IF")
 		case "FIELDS":
-			a.fields = args[rest.At:]
+			a.fields = args[rest.Pos:]
 			if len(a.fields)%2 != 0 {
 				err = errors.New("SEARCH_ADD_ARGS Fields must be specified in FIELD VALUE pairs")
 			}
@@ -164,7 +164,7 @@ func (s *Search) mayAdd(c *command.Ctx, ix *index, a *addition) error {
 		return err
 	}
 	met, err := condition.Evaluate(values)
-	if expression.IsMissing(err) || err == nil && !met.True() {
+	if expression.IsMissing(err) || err == nil && !met.IsTrue() {
 		return errNotAdded
 	}
 	return err

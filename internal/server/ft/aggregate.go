@@ -90,11 +90,11 @@ func (s *Search) understandSteps(ix *index, args [][]byte) (*aggregation, error)
 
 func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, error) {
 	a := &aggregation{left: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
-	a.steps.Most = a.left
+	a.steps.MaxLimit = a.left
 	r := newRequest(args[0], e.schema, s.Cfg)
-	for options := (readFrom(args, 1)); options.Left() != 0; {
-		n, err := a.steps.Read(options.Args[options.At:])
-		options.At += n
+	for options := (readFrom(args, 1)); options.Remaining() != 0; {
+		n, err := a.steps.ParseStep(options.Args[options.Pos:])
+		options.Pos += n
 		if n == 0 && err == nil {
 			err = r.optionOfSteps(options)
 		}
@@ -129,20 +129,20 @@ func (s *Search) budgetSteps(a *aggregation) {
 
 // computed are the names of what the search finds out of each document.
 func (a *aggregation) computed() []string {
-	names := query.Distances(a.root)
+	names := query.DistanceFields(a.root)
 	if a.scores {
-		names = append(names, aggregate.Score)
+		names = append(names, aggregate.ScoreProperty)
 	}
 	return names
 }
 
 // optionOfSteps reads an option of FT.AGGREGATE that is no step.
 func (r *request) optionOfSteps(a *arguments.Reader) error {
-	switch word := strings.ToUpper(string(a.Args[a.At])); word {
+	switch word := strings.ToUpper(string(a.Args[a.Pos])); word {
 	case "RETURN", "SUMMARIZE", "HIGHLIGHT":
 		return query.Error("SEARCH_PARSE_ARGS " + word + " is not supported on FT.AGGREGATE")
 	case "ADDSCORES":
-		a.At++
+		a.Pos++
 		r.scores = true
 		return nil
 	}
@@ -163,10 +163,10 @@ func (a *aggregation) options() search.Options {
 func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
-	o.SortBy, o.Limit, o.Words = search.ByAge, config.MostRows, a.plan.NeedsWords()
-	near, isNear := a.root.(*query.Nearest)
+	o.SortBy, o.Limit, o.Words = search.ByAge, config.MostRows, a.plan.NeedsTerms()
+	near, isNear := a.root.(*query.KNN)
 	if !isNear {
-		o.Limit = a.steps.Enough(config.MostRows)
+		o.Limit = a.steps.DocumentsNeeded(config.MostRows)
 	}
 	first := o // what follows may be asked for with keys locked, and must not pause
 	first.Pause, first.Unscored = v.pause, !isNear && a.plan.GroupsFirst()
@@ -188,7 +188,7 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	}
 	a.late, a.cut, a.took = found.Late, found.Cut, time.Since(began)
 	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
-		a.plan.More(func() ([]search.Hit, error) { return a.others(found.Hits, o) })
+		a.plan.SetFetchMore(func() ([]search.Hit, error) { return a.others(found.Hits, o) })
 	}
 	return true
 }
@@ -207,7 +207,7 @@ func (a *aggregation) finishRows() {
 	if a.steps.WithCount {
 		a.rows.CountAll()
 	}
-	if a.late || !a.rows.Late() {
+	if a.late || !a.rows.TimedOut() {
 		return
 	}
 	a.late = true
@@ -245,7 +245,7 @@ func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit
 // rows, and without WITHCOUNT Redis writes it as soon as it has the first row. Its worker threads load the documents of
 // a whole reply before that, so there the total includes them all.
 func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
-	a.rows.Restart()
+	a.rows.ResetTotal()
 	mark, written := to.Mark(), 0
 	most = min(most, a.left)
 	more = most > 0 && a.rows.Next()

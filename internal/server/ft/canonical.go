@@ -32,9 +32,9 @@ func parseSchema(args [][]byte) (*schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	sch.LeastStemmed = cmp.Or(sch.LeastStemmed, defaultMinStemLen)
-	sch.LeastSpoken = cmp.Or(sch.LeastSpoken, defaultMinPhoneticLen)
-	sch.Gap = cmp.Or(sch.Gap, defaultMultiTextSlop)
+	sch.MinStemLen = cmp.Or(sch.MinStemLen, defaultMinStemLen)
+	sch.MinPhoneticLen = cmp.Or(sch.MinPhoneticLen, defaultMinPhoneticLen)
+	sch.MultiTextSlop = cmp.Or(sch.MultiTextSlop, defaultMultiTextSlop)
 	return sch, nil
 }
 

@@ -55,7 +55,7 @@ func (s *Search) entryWords(names [][]byte) (words [][]byte) {
 	add := func(k catalog.Key, stamp catalog.Stamp) {
 		if _, unversioned := s.touched[k]; stamp.Version != 0 && !unversioned {
 			e := s.entry(k, stamp)
-			words = e.AppendWords(words)
+			words = e.AppendArgs(words)
 		}
 	}
 	for _, name := range names {
@@ -257,7 +257,7 @@ func (s *Search) merge(c *command.Ctx, words [][]byte) error {
 			err = failure
 			continue
 		}
-		record = e.AppendWords(record)
+		record = e.AppendArgs(record)
 		installed++
 	}
 	if installed != 0 {

@@ -151,7 +151,7 @@ func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	case p.name == "", config.Lookup(p.name).Flags.Has(config.Immutable):
 		c.Error("SEARCH_OPTION_BAD Not modifiable at runtime")
 	case len(c.Args) < 4:
-		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonNone)
+		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonMissing)
 	case len(c.Args) > 4:
 		c.Status("EXCESSARGS")
 	default:

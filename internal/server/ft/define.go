@@ -140,7 +140,7 @@ func (s *Search) define(argv [][]byte) error {
 
 // checkFilter returns the error in the FILTER of a definition, if any. Redis reports it before errors that follow it.
 func checkFilter(name string, args [][]byte) error {
-	filter := schema.FilterOf(args)
+	filter := schema.ParseFilter(args)
 	if filter == "" {
 		return nil
 	}

@@ -157,7 +157,7 @@ func (r *documentReader) properties(
 	values := make([]expression.Value, len(of.Properties()))
 	for i, name := range of.Properties() {
 		if name == "__key" {
-			values[i] = expression.OfText(string(k.Name))
+			values[i] = expression.TextValue(string(k.Name))
 			continue
 		}
 		b.AllowSteps(budget.StepsPerItem)
@@ -172,7 +172,7 @@ func (r *documentReader) properties(
 		if err := q.take(1, len(value)); err != nil {
 			return nil, err
 		}
-		values[i] = expression.OfText(string(value))
+		values[i] = expression.TextValue(string(value))
 	}
 	return values, b.Err()
 }

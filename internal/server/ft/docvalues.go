@@ -101,9 +101,9 @@ func (f *find) readsKeys() bool {
 	if !f.returnsSet || f.excerpts.wanted() {
 		return true
 	}
-	near, isNear := f.root.(*query.Nearest)
+	near, isNear := f.root.(*query.KNN)
 	for _, r := range f.returns {
-		computed := r.name == "__key" || isNear && near.As != "" && r.name == near.As
+		computed := r.name == "__key" || isNear && near.DistanceField != "" && r.name == near.DistanceField
 		if !computed && f.edition.reader.docValueField(r.name) < 0 {
 			return true
 		}
@@ -137,7 +137,7 @@ func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i
 				continue
 			}
 			if value, ok := d.value(fields[i].Name); ok {
-				if fields[i].Indexed {
+				if fields[i].Normalized {
 					value = normalized(value)
 				}
 				set(i, value, a.firstOf(value))
@@ -167,24 +167,24 @@ func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expres
 		return false
 	}
 	inJSON := a.edition.schema.JSON
-	if !inJSON && a.schemaField(f.Number).Kind == schema.Numeric {
-		if n, ok := hit.Values.Number(f.Number); ok {
+	if !inJSON && a.schemaField(f.SchemaIndex).Kind == schema.Numeric {
+		if n, ok := hit.Values.Number(f.SchemaIndex); ok {
 			to.Kind, to.Number, to.Text = expression.Number, asShown(n), ""
 			return true
 		}
 	}
-	switch v := hit.Values.Get(f.Number); {
+	switch v := hit.Values.Get(f.SchemaIndex); {
 	case v.Kind == search.NoValue:
-	case inJSON && a.listsValues(f.Number, v):
+	case inJSON && a.listsValues(f.SchemaIndex, v):
 		return false
 	case v.Kind == search.NumberValue && inJSON:
-		*to = expression.OfNumber(v.Number)
+		*to = expression.NumberValue(v.Number)
 	case v.Kind == search.NumberValue:
-		*to = expression.OfNumber(asShown(v.Number))
-	case f.Indexed:
-		*to = expression.OfText(string(normalized(v.Text)))
+		*to = expression.NumberValue(asShown(v.Number))
+	case f.Normalized:
+		*to = expression.TextValue(string(normalized(v.Text)))
 	default:
-		*to = expression.OfText(string(v.Text))
+		*to = expression.TextValue(string(v.Text))
 	}
 	return true
 }
@@ -194,7 +194,7 @@ func (a *aggregation) stream(v *visitor, matches *search.Matches) {
 	if matches == nil {
 		return
 	}
-	fields, all := a.plan.Needs()
+	fields, all := a.plan.RequiredFields()
 	if v.slots == nil && !all && !slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues }) {
 		matches.OmitKeys()
 	}
@@ -242,11 +242,11 @@ func (a *aggregation) retainOwn(hits []search.Hit) {
 		return
 	}
 	a.retain(hits)
-	needed, _ := a.plan.Needs()
+	needed, _ := a.plan.RequiredFields()
 	var fields []int
 	for _, f := range needed {
-		if f.HasDocValues && !slices.Contains(fields, f.Number) {
-			fields = append(fields, f.Number)
+		if f.HasDocValues && !slices.Contains(fields, f.SchemaIndex) {
+			fields = append(fields, f.SchemaIndex)
 		}
 	}
 	a.retained += a.edition.core.Detach(hits, fields)

@@ -17,15 +17,15 @@ type excerpts struct {
 	fields map[string]highlight.Style // by name
 }
 
-func (e *excerpts) wanted() bool { return e.all.Marks || e.all.Pieces || len(e.fields) != 0 }
+func (e *excerpts) wanted() bool { return e.all.Highlight || e.all.Summarize || len(e.fields) != 0 }
 
 // with returns a style that does what s or all does. Where both say how, s counts.
 func with(s, all highlight.Style) highlight.Style {
-	if !s.Marks && all.Marks {
-		s.Marks, s.Open, s.Close = true, all.Open, all.Close
+	if !s.Highlight && all.Highlight {
+		s.Highlight, s.Open, s.Close = true, all.Open, all.Close
 	}
-	if !s.Pieces && all.Pieces {
-		s.Pieces, s.Most, s.Words, s.Separator = true, all.Most, all.Words, all.Separator
+	if !s.Summarize && all.Summarize {
+		s.Summarize, s.MaxFragments, s.FragmentLen, s.Separator = true, all.MaxFragments, all.FragmentLen, all.Separator
 	}
 	return s
 }
@@ -33,18 +33,18 @@ func with(s, all highlight.Style) highlight.Style {
 // readExcerpts reads what stands behind SUMMARIZE or HIGHLIGHT.
 func (r *request) readExcerpts(a *arguments.Reader, option string) error {
 	var names [][]byte
-	if a.Left() != 0 && command.Fold(a.Args[a.At], "fields") {
-		a.At++
+	if a.Remaining() != 0 && command.Fold(a.Args[a.Pos], "fields") {
+		a.Pos++
 		var err error
 		if names, err = a.List(option); err != nil {
 			return query.Error("SEARCH_PARSE_ARGS Bad arguments for " + option)
 		}
 	}
-	style, read := highlight.Style{Pieces: true, Most: 3, Words: 20, Separator: "... "}, readPieces
+	style, read := highlight.Style{Summarize: true, MaxFragments: 3, FragmentLen: 20, Separator: "... "}, readPieces
 	if option == "HIGHLIGHT" {
-		style, read = highlight.Style{Marks: true, Open: "<b>", Close: "</b>"}, readMarks
+		style, read = highlight.Style{Highlight: true, Open: "<b>", Close: "</b>"}, readMarks
 	}
-	for more := true; more && a.Left() != 0; {
+	for more := true; more && a.Remaining() != 0; {
 		var err error
 		if more, err = read(a, &style); err != nil {
 			return query.Error("SEARCH_PARSE_ARGS Bad arguments for " + option)
@@ -67,15 +67,15 @@ func (r *request) readExcerpts(a *arguments.Reader, option string) error {
 func readPieces(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	switch word := strings.ToUpper(string(a.Next())); word {
 	case "LEN":
-		s.Words, err = a.Integer(word, 0)
+		s.FragmentLen, err = a.Integer(word, 0)
 	case "FRAGS":
-		s.Most, err = a.Integer(word, 0)
+		s.MaxFragments, err = a.Integer(word, 0)
 	case "SEPARATOR":
 		var text []byte
 		text, err = a.Text(word)
 		s.Separator = string(text)
 	default:
-		a.At--
+		a.Pos--
 		return false, nil
 	}
 	return true, err
@@ -83,10 +83,10 @@ func readPieces(a *arguments.Reader, s *highlight.Style) (more bool, err error) 
 
 // readMarks reads: TAGS open close
 func readMarks(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
-	if !command.Fold(a.Args[a.At], "tags") {
+	if !command.Fold(a.Args[a.Pos], "tags") {
 		return false, nil
 	}
-	a.At++
+	a.Pos++
 	for _, to := range []*string{&s.Open, &s.Close} {
 		var text []byte
 		if text, err = a.Text("TAGS"); err != nil {
@@ -127,7 +127,7 @@ func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte
 	if named || f.returnsSet || len(f.excerpts.fields) == 0 {
 		style = with(style, f.excerpts.all)
 	}
-	if !style.Marks && !style.Pieces {
+	if !style.Highlight && !style.Summarize {
 		return value
 	}
 	field := f.Schema.Lookup(name)
@@ -142,7 +142,7 @@ func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte
 		return nil
 	}
 	found := f.edition.core.Found(h, field, d.language(), value)
-	if !f.budget.Reply(style.Growth(len(found))) {
+	if !f.budget.Reply(style.MaxGrowth(len(found))) {
 		return nil
 	}
 	return style.Append(nil, value, found)

@@ -42,17 +42,17 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 
 // related are the words that are looked for beside one: those that mean the same or sound alike, those with the same
 // stem, and the stem itself.
-func (f *find) related(w *query.Word) (all []query.Related) {
+func (f *find) related(w *query.Term) (all []query.Expansion) {
 	for _, group := range f.Schema.Synonyms.Groups([]byte(w.Text)) {
-		all = append(all, query.Related{Text: "~" + group})
+		all = append(all, query.Expansion{Text: "~" + group})
 	}
-	if w.Phonetic && f.Schema.Phonetic(w.Fields) {
-		all = append(all, query.Related{Text: string(analysis.Sound([]byte{'<'}, []byte(w.Text)))})
+	if w.Phonetic && f.Schema.HasPhonetic(w.Fields) {
+		all = append(all, query.Expansion{Text: string(analysis.AppendPhonetic([]byte{'<'}, []byte(w.Text)))})
 	}
 	stem := analysis.Stem(f.languageOfWords(), []byte(w.Text))
-	all = append(all, query.Related{Text: "+" + stem, Stem: true})
+	all = append(all, query.Expansion{Text: "+" + stem, Stem: true})
 	if stem != w.Text {
-		all = append(all, query.Related{Text: stem, Stem: true})
+		all = append(all, query.Expansion{Text: stem, Stem: true})
 	}
 	return all
 }

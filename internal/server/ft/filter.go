@@ -23,20 +23,20 @@ func (r *request) readFilter(a *arguments.Reader, geo bool) error {
 	if geo {
 		return r.readGeoFilter(a)
 	}
-	if a.Left() < 3 {
+	if a.Remaining() < 3 {
 		return query.Error("SEARCH_PARSE_ARGS FILTER requires 3 arguments")
 	}
 	f := filter{field: string(a.Next()), kind: schema.Numeric}
 	low, lowOpen, ok := limit(f.number(a))
 	if !ok {
-		return query.Error("SEARCH_PARSE_ARGS Bad lower range: " + string(a.Args[a.At-1]))
+		return query.Error("SEARCH_PARSE_ARGS Bad lower range: " + string(a.Args[a.Pos-1]))
 	}
 	high, highOpen, ok := limit(f.number(a))
 	if !ok {
-		return query.Error("SEARCH_PARSE_ARGS Bad upper range: " + string(a.Args[a.At-1]))
+		return query.Error("SEARCH_PARSE_ARGS Bad upper range: " + string(a.Args[a.Pos-1]))
 	}
 	f.node = func(field int) query.Node {
-		return &query.Numbers{
+		return &query.NumericRange{
 			Attributes: plain(), Field: field, Min: low, Max: high, MinOpen: lowOpen, MaxOpen: highOpen,
 		}
 	}
@@ -65,10 +65,10 @@ func limit(text []byte) (f float64, open, ok bool) {
 }
 
 func (r *request) readGeoFilter(a *arguments.Reader) error {
-	if a.Left() < 5 {
+	if a.Remaining() < 5 {
 		return query.Error("SEARCH_PARSE_ARGS GEOFILTER requires 5 arguments")
 	}
-	near := query.Near{Attributes: plain()}
+	near := query.GeoRadius{Attributes: plain()}
 	f := filter{field: string(a.Next()), kind: schema.Geo}
 	for _, part := range []struct {
 		to   *float64
@@ -76,18 +76,18 @@ func (r *request) readGeoFilter(a *arguments.Reader) error {
 	}{{&near.Lon, "lon"}, {&near.Lat, "lat"}, {&near.Radius, "radius"}} {
 		var ok bool
 		if *part.to, ok = num.ParseFloat(f.number(a)); !ok {
-			return arguments.Bad("<"+part.name+">", arguments.ReasonType)
+			return arguments.BadArgs("<"+part.name+">", arguments.ReasonType)
 		}
 	}
 	near.Unit = strings.ToLower(string(a.Next()))
-	unit, ok := query.Meters[near.Unit]
+	unit, ok := query.MetersPerUnit[near.Unit]
 	if !ok {
-		return query.Error("SEARCH_PARSE_ARGS Unknown distance unit " + string(a.Args[a.At-1]))
+		return query.Error("SEARCH_PARSE_ARGS Unknown distance unit " + string(a.Args[a.Pos-1]))
 	}
 	if err := near.Check(); err != nil {
 		return err
 	}
-	near.InMeters = near.Radius * unit
+	near.RadiusMeters = near.Radius * unit
 	f.node = func(field int) query.Node {
 		node := near
 		node.Field = field
@@ -122,14 +122,14 @@ func (r *request) filtered(root query.Node) (query.Node, error) {
 			return nil, query.Error("SEARCH_QUERY_BAD Field is not a numeric field, field: " + f.field)
 		}
 	}
-	if near, ok := root.(*query.Nearest); ok { // which is looked for among those that match
+	if near, ok := root.(*query.KNN); ok { // which is looked for among those that match
 		node := *near
-		parts[0] = near.Part
-		if near.Part == nil { // the query has only stop words in front of KNN, which restrict nothing
+		parts[0] = near.Child
+		if near.Child == nil { // the query has only stop words in front of KNN, which restrict nothing
 			parts[0] = &query.All{Attributes: plain()}
 		}
-		node.Part = &query.And{Attributes: plain(), Parts: parts}
+		node.Child = &query.And{Attributes: plain(), Children: parts}
 		return &node, nil
 	}
-	return &query.And{Attributes: plain(), Parts: parts}, nil
+	return &query.And{Attributes: plain(), Children: parts}, nil
 }

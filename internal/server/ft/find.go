@@ -225,7 +225,7 @@ func (f *find) resolveOrder() error {
 	}
 	f.order.field = e.schema.Lookup(r.sortBy)
 	if f.order.field < 0 {
-		if !slices.Contains(query.Distances(f.root), r.sortBy) {
+		if !slices.Contains(query.DistanceFields(f.root), r.sortBy) {
 			return query.Error("SEARCH_PROP_NOT_FOUND Property `" + r.sortBy + "` not loaded nor in schema")
 		}
 		f.order.distance = r.sortBy
@@ -248,7 +248,7 @@ func (s *Search) newFind(e *edition, r *request) (f *find, err error) {
 	if !r.countSet {
 		r.counted = r.Dialect < 4
 	}
-	f.unranked = !r.counted && r.sortBy == "" && !query.HasWords(f.root) && len(query.Distances(f.root)) == 0
+	f.unranked = !r.counted && r.sortBy == "" && !query.HasTextTerms(f.root) && len(query.DistanceFields(f.root)) == 0
 	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.OverMemory() >= 0 {
 		f.onOOM = s.Cfg.SearchOnOom
 		if r.isPart { // the node that was asked would not hear that something is missing
@@ -314,8 +314,8 @@ func (f *find) try(v *visitor, to *resp.Writer, last bool) (cost time.Duration, 
 // locked. For the nearest of some documents all others would have to be asked: it only has to pass their filter.
 func (f *find) stillMatches(v *visitor, k keyspace.Key) (matches bool) {
 	root := f.root
-	if near, ok := root.(*query.Nearest); ok {
-		root = near.Part
+	if near, ok := root.(*query.KNN); ok {
+		root = near.Child
 	}
 	f.edition.compare(v.Worker, v.db, k, func(m *search.Matcher) {
 		o := f.options()

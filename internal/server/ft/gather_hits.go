@@ -45,8 +45,9 @@ func (s *Search) readSearchPart(ix *index, args [][]byte) (*find, func(*visitor,
 	f.whole = &whole
 	if f.limit != 0 {
 		f.offset, f.limit = 0, f.offset+f.limit
-		near, ok := f.root.(*query.Nearest)
-		if ok && (f.descending || f.order.distance != near.As) { // only all nodes together know which are the nearest
+		near, ok := f.root.(*query.KNN)
+		// only all nodes together know which are the nearest
+		if ok && (f.descending || f.order.distance != near.DistanceField) {
 			f.limit = min(near.K, config.MostRows)
 		}
 	}
@@ -95,8 +96,8 @@ func (f *find) hitOfPart(v *visitor, k keyspace.Key, to *resp.Writer, h *search.
 	to.Bulk(h.Key)
 	to.Int(int64(math.Float64bits(h.Score)))
 	distance := 0.0
-	if near, ok := f.root.(*query.Nearest); ok {
-		distance, _ = distanceOf(h, near.As)
+	if near, ok := f.root.(*query.KNN); ok {
+		distance, _ = distanceOf(h, near.DistanceField)
 	}
 	to.Int(int64(math.Float64bits(distance)))
 	switch key := f.sortKeyOf(v, k, h); {
@@ -148,7 +149,7 @@ func (f *find) answer(parts []resp.Value, to *resp.Writer) {
 			hits = append(hits, readHit(of))
 		}
 	}
-	if near, ok := f.root.(*query.Nearest); ok {
+	if near, ok := f.root.(*query.KNN); ok {
 		found.Total = min(found.Total, near.K)
 		slices.SortStableFunc(hits, func(a, b gathered) int { return cmp.Compare(a.distance, b.distance) })
 		hits = hits[:min(len(hits), near.K)]

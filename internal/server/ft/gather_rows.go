@@ -47,11 +47,11 @@ func (q *allRows) answer(parts []resp.Value, to *resp.Writer) {
 	var rows []resp.Value
 	for _, part := range parts {
 		short |= part.Elems[0].Int
-		q.plan.Skip(int(part.Elems[1].Int))
+		q.plan.AddSkipped(int(part.Elems[1].Int))
 		rows = append(rows, part.Elems[2:]...)
 	}
 	hits := docs.take(rows)
-	if near, ok := q.root.(*query.Nearest); ok {
+	if near, ok := q.root.(*query.KNN); ok {
 		hits = nearestOf(hits, near)
 	}
 	q.rows, q.late, q.cut = q.plan.Rows(hits, docs), short&partLate != 0, short&partCut != 0
@@ -76,8 +76,8 @@ func (q *allRows) answer(parts []resp.Value, to *resp.Writer) {
 }
 
 // nearestOf leaves the nearest of some documents, the nearest first.
-func nearestOf(hits []search.Hit, near *query.Nearest) []search.Hit {
-	sortByDistance(hits, near.As)
+func nearestOf(hits []search.Hit, near *query.KNN) []search.Hit {
+	sortByDistance(hits, near.DistanceField)
 	return hits[:min(near.K, len(hits))]
 }
 
@@ -102,8 +102,8 @@ func (s *Search) readStepsPart(ix *index, args [][]byte) (*find, func(*visitor, 
 	}
 	s.applyShardRatio(a.root)
 	ahead := &aggregation{find: a.find}
-	if _, near := a.root.(*query.Nearest); !near { // which of these count only all nodes together know
-		ahead.steps = a.steps.Ahead()
+	if _, near := a.root.(*query.KNN); !near { // which of these count only all nodes together know
+		ahead.steps = a.steps.Pushdown()
 	}
 	ahead.steps.Budget = a.steps.Budget
 	ahead.plan, err = ahead.steps.Plan(a.edition.schema, a.computed())
@@ -134,7 +134,7 @@ func (a *aggregation) part(ahead *aggregation, v *visitor, to *resp.Writer) {
 // null for one that the document has not, and 0 for one that is null. Behind these is all that the document has, with
 // names, if the plan needs that.
 func (a *aggregation) send(to *resp.Writer, hits []search.Hit) (sent int) {
-	fields, all := a.plan.Needs()
+	fields, all := a.plan.RequiredFields()
 	values := make([]*[]byte, len(fields))
 	start := to.Mark()
 	for i := 0; i < len(hits) && a.budget.Reply(len(to.Buf)-start); i++ {
@@ -198,7 +198,7 @@ type fetched struct {
 }
 
 func newFetched(p *aggregate.Plan, of *request) *fetched {
-	fields, _ := p.Needs()
+	fields, _ := p.RequiredFields()
 	d := &fetched{fields: map[aggregate.Field]int{}, places: map[string]uint64{}, of: of}
 	for i, f := range fields {
 		d.fields[f] = i
@@ -290,7 +290,7 @@ func (q *allLists) answer(parts []resp.Value, to *resp.Writer) {
 	slices.SortStableFunc(words, func(a, b search.Hit) int { return cmp.Compare(b.Score, a.Score) })
 	sortByDistance(near, distanceName)
 	most := q.combine.window
-	if of, ok := q.vectors.(*query.Nearest); ok {
+	if of, ok := q.vectors.(*query.KNN); ok {
 		most = min(most, of.K)
 	}
 	q.outcomes[textSubquery].hits, q.outcomes[vectorSubquery].hits = len(words), len(near)

@@ -232,7 +232,7 @@ func similarity(metric string, distance float64) float64 {
 // understandHybrid understands FT.HYBRID behind the name of the index. Errors are texts for clients.
 func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 	h := &hybrid{combine: combination{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
-	h.steps.Hybrid, h.steps.Most = true, s.Cfg.SearchMaxSearchResults
+	h.steps.Hybrid, h.steps.MaxLimit = true, s.Cfg.SearchMaxSearchResults
 	a := readFrom(args, 0)
 	r := newRequest(nil, e.schema, s.Cfg)
 	r.Dialect = max(r.Dialect, 2)
@@ -273,7 +273,7 @@ func (h *hybrid) completeSteps() {
 		h.as = ""
 		h.steps.KeepLoads()
 	}
-	h.steps.Complete([]string{"__key", aggregate.Score}, h.yielded(), !h.unsorted && h.steps.Cursor == nil)
+	h.steps.AddHybridDefaults([]string{"__key", aggregate.ScoreProperty}, h.yielded(), !h.unsorted && h.steps.Cursor == nil)
 }
 
 // yielded returns the names that YIELD_SCORE_AS has given to scores.
@@ -286,5 +286,5 @@ func (h *hybrid) computed() []string {
 	if h.steps.Cursor != nil || h.as != "" { // there is no combined score, or it has another name
 		return h.yielded()
 	}
-	return append(h.yielded(), aggregate.Score)
+	return append(h.yielded(), aggregate.ScoreProperty)
 }

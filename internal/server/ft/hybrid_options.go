@@ -18,30 +18,30 @@ const errNoDialect = query.Error("SEARCH_PARSE_ARGS DIALECT is not supported in 
 
 // readWords reads [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name].
 func (h *hybrid) readWords(a *arguments.Reader, r *request) (err error) {
-	if n, ok := num.ParseInt(a.Args[a.At]); ok && n > 0 {
-		a.At++
+	if n, ok := num.ParseInt(a.Args[a.Pos]); ok && n > 0 {
+		a.Pos++
 		if n != 2 {
 			return query.Error("SEARCH_PARSE_ARGS FT.HYBRID currently supports only two subqueries")
 		}
-		if !a.Word("SEARCH") {
+		if !a.Accept("SEARCH") {
 			return query.Error("SEARCH_SYNTAX SEARCH keyword is required")
 		}
-	} else if !a.Word("SEARCH") {
+	} else if !a.Accept("SEARCH") {
 		return query.Error("SEARCH_SYNTAX Invalid subqueries count: expected an unsigned integer")
 	}
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS No query string provided for SEARCH")
 	}
 	r.text = a.Next()
-	for err == nil && !a.Word("VSIM") {
+	for err == nil && !a.Accept("VSIM") {
 		switch {
-		case a.Left() == 0:
+		case a.Remaining() == 0:
 			return query.Error("SEARCH_SYNTAX VSIM argument is required")
-		case a.Word("SCORER"):
+		case a.Accept("SCORER"):
 			err = r.readScorer(a)
-		case a.Word("YIELD_SCORE_AS"):
+		case a.Accept("YIELD_SCORE_AS"):
 			h.textAs, err = alias(a)
-		case a.Word("DIALECT"):
+		case a.Accept("DIALECT"):
 			return errNoDialect
 		default:
 			return unknownIn("SEARCH", a.Next())
@@ -57,12 +57,12 @@ func unknownIn(clause string, word []byte) error {
 func tooFewIn(clause string, n int64, a *arguments.Reader) error {
 	return query.Error(fmt.Sprintf("SEARCH_SYNTAX Not enough arguments in %s, specified %d but provided only %d",
 		clause, n,
-		a.Left()))
+		a.Remaining()))
 }
 
 // alias reads the name behind YIELD_SCORE_AS.
 func alias(a *arguments.Reader) (string, error) {
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return "", query.Error("SEARCH_PARSE_ARGS Missing argument value for YIELD_SCORE_AS")
 	}
 	return string(a.Next()), nil
@@ -72,16 +72,16 @@ func alias(a *arguments.Reader) (string, error) {
 func settings(a *arguments.Reader, clause string, n int, names ...string) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	for i := 0; i < n; i += 2 {
-		if a.Left() == 0 {
+		if a.Remaining() == 0 {
 			return nil, query.Error(fmt.Sprintf("SEARCH_SYNTAX Expected arguments %d, but %d were provided", n, i))
 		}
 		name := strings.ToUpper(string(a.Next()))
 		switch {
 		case !slices.Contains(names, name):
-			return nil, unknownIn(clause, a.Args[a.At-1])
+			return nil, unknownIn(clause, a.Args[a.Pos-1])
 		case all[name] != nil:
 			return nil, query.Error("SEARCH_PARAM_DUP Duplicate " + name + " argument")
-		case a.Left() == 0:
+		case a.Remaining() == 0:
 			return nil, query.Error("SEARCH_PARSE_ARGS Missing argument value for " + name)
 		}
 		all[name] = a.Next()
@@ -96,7 +96,7 @@ type vectorSearch struct {
 	k             int
 	radius        float64
 	shardRatio    float64
-	settings      []query.Setting
+	settings      []query.Attribute
 	filter        []byte
 	as            string
 }
@@ -104,29 +104,29 @@ type vectorSearch struct {
 // readVectors reads @field $vector [KNN ...|RANGE ...] [FILTER ...] [YIELD_SCORE_AS name].
 func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
 	v.k = 10
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return v, query.Error("SEARCH_SYNTAX Missing vector field name")
 	}
 	var ok bool
 	if v.field, ok = strings.CutPrefix(string(a.Next()), "@"); !ok {
 		return v, query.Error("SEARCH_SYNTAX Missing @ prefix for vector field name")
 	}
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return v, query.Error("SEARCH_SYNTAX Missing vector argument")
 	}
 	if v.vector, ok = strings.CutPrefix(string(a.Next()), "$"); !ok {
 		return v, query.Error("SEARCH_SYNTAX Invalid vector argument, expected a parameter name starting with $")
 	}
-	if a.Word("KNN") {
+	if a.Accept("KNN") {
 		err = v.readMethod(a, "KNN", "K", "K", "EF_RUNTIME", "SHARD_K_RATIO")
-	} else if a.Word("RANGE") {
+	} else if a.Accept("RANGE") {
 		v.isRange = true
 		err = v.readMethod(a, "RANGE", "RADIUS", "RADIUS", "EPSILON")
 	}
-	if err == nil && a.Word("FILTER") {
+	if err == nil && a.Accept("FILTER") {
 		err = v.readFilter(a)
 	}
-	for err == nil && a.Word("YIELD_SCORE_AS") {
+	for err == nil && a.Accept("YIELD_SCORE_AS") {
 		if v.as != "" {
 			return v, query.Error("SEARCH_PARAM_DUP Duplicate YIELD_SCORE_AS argument")
 		}
@@ -137,7 +137,7 @@ func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
 
 // readMethod reads the settings of KNN or RANGE, of which one is needed.
 func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, names ...string) error {
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing argument count")
 	}
 	n, ok := num.ParseInt(a.Next())
@@ -182,7 +182,7 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 		case name == "RADIUS":
 			v.radius = x
 		default:
-			v.settings = append(v.settings, query.Setting{Name: name, Value: string(text)})
+			v.settings = append(v.settings, query.Attribute{Name: name, Value: string(text)})
 		}
 	}
 	return nil
@@ -190,16 +190,16 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 
 // readFilter reads [count] query [POLICY ADHOC|BATCHES] [BATCH_SIZE n]. Without the count there is a query only.
 func (v *vectorSearch) readFilter(a *arguments.Reader) error {
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing argument count for FILTER")
 	}
-	n, counted := num.ParseInt(a.Args[a.At])
+	n, counted := num.ParseInt(a.Args[a.Pos])
 	if !counted {
 		v.filter = a.Next()
 		return nil
 	}
-	a.At++
-	if n < 1 || n > int64(a.Left()) {
+	a.Pos++
+	if n < 1 || n > int64(a.Remaining()) {
 		return tooFewIn("FILTER", n, a)
 	}
 	v.filter = a.Next()
@@ -214,10 +214,10 @@ func (v *vectorSearch) readFilter(a *arguments.Reader) error {
 		} else if policy != "BATCHES" {
 			return query.Error("SEARCH_PARSE_ARGS POLICY: Invalid value for argument")
 		}
-		v.settings = append(v.settings, query.Setting{Name: "HYBRID_POLICY", Value: policy})
+		v.settings = append(v.settings, query.Attribute{Name: "HYBRID_POLICY", Value: policy})
 	}
 	if size := given["BATCH_SIZE"]; size != nil {
-		v.settings = append(v.settings, query.Setting{Name: "BATCH_SIZE", Value: string(size)})
+		v.settings = append(v.settings, query.Attribute{Name: "BATCH_SIZE", Value: string(size)})
 	}
 	return nil
 }
@@ -255,25 +255,25 @@ func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 				"FT.HYBRID VSIM FILTER")
 		}
 	}
-	all.As = distanceName
-	how := query.Search{VectorName: v.vector, Settings: v.settings, ShardRatio: v.shardRatio}
+	all.DistanceField = distanceName
+	how := query.VectorParams{VectorName: v.vector, Settings: v.settings, ShardRatio: v.shardRatio}
 	if !v.isRange {
-		node := &query.Nearest{
-			Attributes: all, Part: filter, Field: field, K: min(v.k, window), Vector: vector, Search: how,
+		node := &query.KNN{
+			Attributes: all, Child: filter, Field: field, K: min(v.k, window), Vector: vector, VectorParams: how,
 		}
 		return node, query.Check(node, &o)
 	}
-	node := &query.Within{Attributes: all, Field: field, Radius: v.radius, Vector: vector, Search: how}
+	node := &query.VectorRange{Attributes: all, Field: field, Radius: v.radius, Vector: vector, VectorParams: how}
 	if err := query.Check(node, &o); err != nil || v.filter == nil {
 		return node, err
 	}
-	return &query.And{Attributes: plain(), Parts: []query.Node{node, filter}}, nil
+	return &query.And{Attributes: plain(), Children: []query.Node{node, filter}}, nil
 }
 
 // readRest reads COMBINE, the steps, and what FT.SEARCH has, too.
 func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
 	sorted := false
-	for a.Left() != 0 {
+	for a.Remaining() != 0 {
 		var err error
 		switch word := strings.ToUpper(string(a.Next())); word {
 		case "COMBINE":
@@ -302,19 +302,19 @@ func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
 
 // readStep reads the step whose keyword was the last argument.
 func (h *hybrid) readStep(a *arguments.Reader) error {
-	a.At--
-	n, err := h.steps.Read(a.Args[a.At:])
+	a.Pos--
+	n, err := h.steps.ParseStep(a.Args[a.Pos:])
 	if n == 0 && err == nil {
-		return query.Error("SEARCH_PARSE_ARGS " + string(a.Args[a.At]) + ": Unknown argument")
+		return query.Error("SEARCH_PARSE_ARGS " + string(a.Args[a.Pos]) + ": Unknown argument")
 	}
-	a.At += n
+	a.Pos += n
 	return err
 }
 
 // readCombine reads RRF or LINEAR with its settings, and perhaps YIELD_SCORE_AS behind them.
 func (h *hybrid) readCombine(a *arguments.Reader) error {
-	if a.Left() == 0 {
-		return query.Error("SEARCH_PARSE_ARGS COMBINE: " + arguments.ReasonNone)
+	if a.Remaining() == 0 {
+		return query.Error("SEARCH_PARSE_ARGS COMBINE: " + arguments.ReasonMissing)
 	}
 	method := strings.ToUpper(string(a.Next()))
 	names := []string{"WINDOW", "YIELD_SCORE_AS", "CONSTANT"}
@@ -326,7 +326,7 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 	default:
 		return query.Error("SEARCH_PARSE_ARGS COMBINE: Invalid value for argument")
 	}
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing " + method + " argument count")
 	}
 	n, ok := num.ParseInt(a.Next())
@@ -339,7 +339,7 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 	case n%2 != 0:
 		return query.Error("SEARCH_PARSE_ARGS " +
 			method + " expects pairs of key value arguments, argument count must be an even number")
-	case n > int64(a.Left()):
+	case n > int64(a.Remaining()):
 		return tooFewIn(method, n, a)
 	}
 	given, err := settings(a, method, int(n), names...)
@@ -350,7 +350,7 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 		return err
 	}
 	h.as = string(given["YIELD_SCORE_AS"])
-	if a.Word("YIELD_SCORE_AS") {
+	if a.Accept("YIELD_SCORE_AS") {
 		if h.as != "" {
 			return query.Error("SEARCH_PARSE_ARGS YIELD_SCORE_AS specified more than once")
 		}

@@ -17,7 +17,7 @@ func (s *Search) profiledHybrid(ix *index, args [][]byte, p *profile) error {
 	if h.steps.Cursor != nil {
 		return errProfileCursor
 	}
-	h.steps.Watched = true
+	h.steps.Profile = true
 	h.plan, err = h.steps.Plan(h.edition.schema, h.computed())
 	p.find, p.run, p.hybrid = h.find, h.reply, h
 	return err
@@ -44,7 +44,7 @@ func (p *profile) subquery(to *resp.Writer, which int) {
 		to.Error(err.Error())
 		return
 	}
-	if _, isRange := node.(*query.Within); isRange && root.Mode != "" {
+	if _, isRange := node.(*query.VectorRange); isRange && root.Mode != "" {
 		root.Kind = "METRIC SORTED BY SCORE - VECTOR DISTANCE"
 	}
 	scoring, ranking := "Scorer", "Sorter"
@@ -58,7 +58,7 @@ func (p *profile) subquery(to *resp.Writer, which int) {
 	p.part(to, &root)
 	to.Status("Result processors profile")
 	p.writeStages(to, []aggregate.Stage{
-		{Name: "Index", Rows: root.Found, Took: outcome.took},
+		{Name: "Index", Rows: root.Found, Duration: outcome.took},
 		{Name: scoring, Rows: root.Found},
 		{Name: ranking, Rows: outcome.hits},
 		{Name: "Loader", Rows: outcome.hits},

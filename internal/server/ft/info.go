@@ -222,14 +222,14 @@ func replyVector(f *fields, v *schema.Vector) {
 	f.text("distance_metric", v.Metric)
 	switch v.Algorithm {
 	case "HNSW":
-		f.int("M", withDefault(v.Links, 16))
-		f.int("ef_construction", withDefault(v.EffortOfNew, 200))
+		f.int("M", withDefault(v.M, 16))
+		f.int("ef_construction", withDefault(v.EFConstruction, 200))
 	case "SVS-VAMANA":
-		f.int("graph_max_degree", withDefault(v.Links, 32))
-		f.int("construction_window_size", withDefault(v.EffortOfNew, 200))
+		f.int("graph_max_degree", withDefault(v.M, 32))
+		f.int("construction_window_size", withDefault(v.EFConstruction, 200))
 		f.text("compression", cmp.Or(v.Compression, "NO_COMPRESSION"))
 		if v.Compression != "" {
-			f.int("training_threshold", withDefault(v.TrainingSize, 10*1024))
+			f.int("training_threshold", withDefault(v.TrainingThreshold, 10*1024))
 		}
 		if v.ReducedDim != 0 {
 			f.int("reduced_dim", v.ReducedDim)

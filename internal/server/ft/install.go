@@ -108,7 +108,7 @@ func (s *Search) installIndex(e *catalog.Entry) error {
 		}
 	}
 	// Clients know the index complete, and would take a part of this node's documents for all of them.
-	if ix != old && !e.Filling && ix.answering().scan != nil {
+	if ix != old && !e.Backfilling && ix.answering().scan != nil {
 		s.refill([]*index{ix})
 	}
 	return nil

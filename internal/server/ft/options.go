@@ -66,14 +66,14 @@ type returned struct{ name, as string }
 
 // readFrom goes through the options of a query. Positions in errors count from the query.
 func readFrom(args [][]byte, at int) *arguments.Reader {
-	return &arguments.Reader{Args: args, At: at, Most: math.MaxInt32}
+	return &arguments.Reader{Args: args, Pos: at, MaxInt: math.MaxInt32}
 }
 
 // parseRequest understands FT.SEARCH behind the name of the index. Errors are texts for the client.
 func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request, error) {
 	r := newRequest(args[0], s, cfg)
 	a := readFrom(args, 1)
-	for a.Left() != 0 {
+	for a.Remaining() != 0 {
 		if err := r.option(a); err != nil {
 			return nil, err
 		}
@@ -114,7 +114,7 @@ func (r *request) option(a *arguments.Reader) (err error) {
 	case "INORDER":
 		r.InOrder = true
 	case "NOSTOPWORDS":
-		r.StopWords = true
+		r.KeepStopWords = true
 	case "ADDSCORES":
 		return query.Error("SEARCH_PARSE_ARGS ADDSCORES is not supported on FT.SEARCH")
 	case "WITHCOUNT", "WITHOUTCOUNT":
@@ -179,7 +179,7 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 	case "PARAMS":
 		return r.readParams(a)
 	case "TIMEOUT":
-		if a.Left() == 0 {
+		if a.Remaining() == 0 {
 			return query.Error("SEARCH_PARSE_ARGS Need argument for TIMEOUT")
 		}
 		n, ok := num.ParseInt(a.Next())
@@ -194,7 +194,7 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 		r.Dialect, r.dialectSet = n, true
 		return err
 	case "FORMAT":
-		if a.Left() == 0 {
+		if a.Remaining() == 0 {
 			return query.Error("SEARCH_VALUE_BAD Need an argument for FORMAT")
 		}
 		r.format = string(a.Next())
@@ -203,13 +203,13 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 		}
 	default:
 		return query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for <main>",
-			a.Args[a.At-1], a.At-1))
+			a.Args[a.Pos-1], a.Pos-1))
 	}
 	return nil
 }
 
 func (r *request) readTanhFactor(a *arguments.Reader) error {
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Need an argument for BM25STD_TANH_FACTOR")
 	}
 	n, ok := num.ParseInt(a.Next())
@@ -226,7 +226,7 @@ const (
 )
 
 func readDialect(a *arguments.Reader) (int, error) {
-	if a.Left() == 0 {
+	if a.Remaining() == 0 {
 		return 0, query.Error("SEARCH_PARSE_ARGS Need an argument for DIALECT")
 	}
 	n, ok := num.ParseInt(a.Next())
@@ -237,7 +237,7 @@ func readDialect(a *arguments.Reader) (int, error) {
 }
 
 func (r *request) readLimit(a *arguments.Reader) error {
-	if a.Left() < 2 {
+	if a.Remaining() < 2 {
 		return query.Error("SEARCH_PARSE_ARGS LIMIT requires two arguments")
 	}
 	offset, ok := num.ParseInt(a.Next())
@@ -260,14 +260,14 @@ func (r *request) readSortBy(a *arguments.Reader) error {
 	switch {
 	case r.sortBy != "":
 		return query.Error("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed")
-	case a.Left() == 0:
+	case a.Remaining() == 0:
 		return query.Error("SEARCH_PARSE_ARGS Bad SORTBY arguments")
 	}
 	r.sortBy = strings.TrimPrefix(string(a.Next()), "@")
-	if a.Left() != 0 && (command.Fold(a.Args[a.At], "asc") || command.Fold(a.Args[a.At], "desc")) {
+	if a.Remaining() != 0 && (command.Fold(a.Args[a.Pos], "asc") || command.Fold(a.Args[a.Pos], "desc")) {
 		r.descending = command.Fold(a.Next(), "desc")
 	}
-	if a.Word("MAX") {
+	if a.Accept("MAX") {
 		return query.Error("SEARCH_PARSE_ARGS SORTBY MAX is not supported by FT.SEARCH")
 	}
 	return nil

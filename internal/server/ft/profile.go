@@ -94,7 +94,7 @@ func (a *aggregation) watch() (err error) {
 	if a.steps.Cursor != nil {
 		return errProfileCursor
 	}
-	a.steps.Watched = true
+	a.steps.Profile = true
 	a.plan, err = a.steps.Plan(a.edition.schema, a.computed())
 	return err
 }
@@ -221,11 +221,11 @@ func (p *profile) warning(to *resp.Writer, text string) {
 
 // processors returns what documents went through behind the parts of the query, and how many came out of each step.
 func (p *profile) processors(took time.Duration, found int) []aggregate.Stage {
-	all := []aggregate.Stage{{Name: "Index", Rows: found, Took: p.took}}
+	all := []aggregate.Stage{{Name: "Index", Rows: found, Duration: p.took}}
 	if p.isSearch {
 		all = append(all, p.stagesOfSearch(took, found)...)
 	} else if p.stages != nil {
-		p.stages[0].Took += p.took
+		p.stages[0].Duration += p.took
 		all = p.stages
 	}
 	return slices.Insert(all, 1, p.scoring(all[0].Rows)...)
@@ -239,7 +239,7 @@ func (p *profile) writeStages(to *resp.Writer, all []aggregate.Stage) {
 		to.Status(stage.Name)
 		if p.clock {
 			n++
-			p.time(to, "Time", stage.Took)
+			p.time(to, "Time", stage.Duration)
 		}
 		to.Status("Results processed")
 		to.Int(int64(stage.Rows))
@@ -257,14 +257,14 @@ func (p *profile) stagesOfSearch(took time.Duration, found int) (all []aggregate
 		all = append(all, aggregate.Stage{Name: "Sorter", Rows: shown})
 	}
 	if !p.noContent {
-		all = append(all, aggregate.Stage{Name: "Loader", Rows: max(0, shown-p.offset), Took: took - p.took})
+		all = append(all, aggregate.Stage{Name: "Loader", Rows: max(0, shown-p.offset), Duration: took - p.took})
 	}
 	return all
 }
 
 // scoring are the steps that give documents distances and scores. The index does that, too.
 func (p *profile) scoring(found int) (all []aggregate.Stage) {
-	if len(query.Distances(p.root)) > 0 {
+	if len(query.DistanceFields(p.root)) > 0 {
 		all = append(all, aggregate.Stage{Name: "Metrics Applier", Rows: found})
 	}
 	if p.scores || p.isSearch && p.sortBy == "" && !p.unranked && p.limit > 0 {
@@ -341,7 +341,7 @@ func kindOfUnion(of *search.Profile) string {
 		return "PREFIX - " + n.Text
 	case *query.Fuzzy:
 		return "FUZZY - " + n.Text
-	case *query.Pattern:
+	case *query.Wildcard:
 		return "WILDCARD - " + n.Text
 	}
 	return "UNION"

@@ -78,7 +78,7 @@ func (s *Search) sendRepair(m *master, r *catalog.Repair) error {
 	if len(r.Entries) != 0 {
 		argv := line(applyCommand, "MERGE")
 		for _, e := range r.Entries {
-			argv = e.AppendWords(argv)
+			argv = e.AppendArgs(argv)
 		}
 		requests = append(requests, argv)
 	}

@@ -135,7 +135,7 @@ func (s *Search) turnOver() error {
 		for ix, e := range waiting {
 			k := catalog.Key{Name: ix.name}
 			ready := !slices.ContainsFunc(nodes, func(n catalog.Node) bool {
-				return n.Entries[k].Filling || n.Entries[k].Stamp != s.catalog.Get(k)
+				return n.Entries[k].Backfilling || n.Entries[k].Stamp != s.catalog.Get(k)
 			})
 			if ready {
 				s.takeOver(ix, e)

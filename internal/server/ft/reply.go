@@ -245,9 +245,9 @@ func (f *find) sortValueOf(v *visitor, k keyspace.Key, h *search.Hit) expression
 	case !key.has:
 		return expression.Value{}
 	case f.order.field >= 0 && f.schemaField(f.order.field).Kind != schema.Numeric:
-		return expression.OfText(string(key.text))
+		return expression.TextValue(string(key.text))
 	}
-	return expression.OfNumber(key.number)
+	return expression.NumberValue(key.number)
 }
 
 // writeSortKey writes what a hit or a row was sorted by: numbers begin with #, texts with $.

@@ -327,7 +327,7 @@ func (s *Search) watchDepartures() (keysLeft func() bool) {
 // applyShardRatio lowers the K of a KNN query to this node's share, if SHARD_K_RATIO asks for that. All masters
 // together still return at least K documents if each has enough. Inside the gate.
 func (s *Search) applyShardRatio(root query.Node) {
-	near, ok := root.(*query.Nearest)
+	near, ok := root.(*query.KNN)
 	if !ok || near.ShardRatio == 0 {
 		return
 	}

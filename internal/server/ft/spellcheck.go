@@ -75,12 +75,12 @@ func (sp *spelling) correct(core *search.Index) correction {
 }
 
 func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error) {
-	o := query.Options{Schema: e.schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, StopWords: true}
+	o := query.Options{Schema: e.schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, KeepStopWords: true}
 	sp := &spelling{searchLimits: s.searchLimits(), distance: 1, named: map[[2]string]bool{}}
 	var withParams request
-	for a := readFrom(args, 1); a.Left() > 0; {
+	for a := readFrom(args, 1); a.Remaining() > 0; {
 		arg := a.Next()
-		more := args[a.At:]
+		more := args[a.Pos:]
 		var err error
 		switch {
 		case command.Fold(arg, "params"):
@@ -156,7 +156,7 @@ func (sp *spelling) reply(correct correction, to *resp.Writer) {
 		to.Int(int64(sp.documents))
 		words++
 	}
-	query.Words(sp.root, func(word string, fields []int) {
+	query.VisitTerms(sp.root, func(word string, fields []int) {
 		late = late || !sp.deadline.IsZero() && time.Now().After(sp.deadline)
 		if late {
 			return

@@ -81,7 +81,7 @@ func (s *Search) commit(version catalog.Version) (records [][][]byte) {
 	for k := range s.touched {
 		e := catalog.Entry{Key: k, Stamp: catalog.Stamp{Version: version, Dropped: !s.isDefined(k)}}
 		s.catalog.Set(k, e.Stamp)
-		stamps = e.AppendWords(stamps)
+		stamps = e.AppendArgs(stamps)
 	}
 	clear(s.touched)
 	records = append(records, stamps)
@@ -123,7 +123,7 @@ func (s *Search) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 	default:
 		newest := ix.newest()
 		e.Text = commandsText(ix.commands()...)
-		e.Filling, e.Replacing = newest.scan != nil || newest.stopped || newest.failed(), ix.before != nil
+		e.Backfilling, e.Replacing = newest.scan != nil || newest.stopped || newest.failed(), ix.before != nil
 	}
 	return e
 }
@@ -170,7 +170,7 @@ func (s *Search) catalogRecords() (records [][][]byte) {
 	for chunk := range slices.Chunk(entries, stampsPerRecord) {
 		argv := line(applyCommand, "STAMP")
 		for _, e := range chunk {
-			argv = e.AppendWords(argv)
+			argv = e.AppendArgs(argv)
 		}
 		records = append(records, argv)
 	}

@@ -170,7 +170,7 @@ func (s *Search) understandWatch(e *edition, argv [][]byte) (*watch, error) {
 		args[i] = bytes.Clone(a)
 	}
 	r := newRequest(args[0], e.schema, s.Cfg)
-	for options := readFrom(args, 1); options.Left() != 0; {
+	for options := readFrom(args, 1); options.Remaining() != 0; {
 		var err error
 		switch word := options.Next(); strings.ToUpper(string(word)) {
 		case "PARAMS":
@@ -189,7 +189,7 @@ func (s *Search) understandWatch(e *edition, argv [][]byte) (*watch, error) {
 	if err != nil {
 		return nil, err
 	}
-	if query.HasNearest(f.root) {
+	if query.HasKNN(f.root) {
 		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED KNN can't be watched: any document may change who is " +
 			"nearest. Use VECTOR_RANGE")
 	}
