@@ -77,13 +77,13 @@ func (a *Account) Bytes() int64 { return a.bytes.Load() }
 // by a merge that is due, or when the searches have ended that may still read it.
 func (a *Account) Reclaimable() int64 { return a.reclaimable.Load() }
 
-// Unpacked returns how much of Bytes is in write buffers that are about to be packed, which makes them smaller.
-func (a *Account) Unpacked() int64 { return a.unpacked.Load() }
+// Unflushed returns how much of Bytes is in write buffers that are about to be packed, which makes them smaller.
+func (a *Account) Unflushed() int64 { return a.unpacked.Load() }
 
 // isBehind reports whether writers should wait for merges.
 func (a *Account) isBehind() bool {
 	limit := a.limit.Load()
-	return limit != 0 && a.merging.Load() > 0 && a.Reclaimable()+a.Unpacked() > limit/backlogShare
+	return limit != 0 && a.merging.Load() > 0 && a.Reclaimable()+a.Unflushed() > limit/backlogShare
 }
 
 // await calls resume, on any goroutine, when the merges have caught up.

@@ -38,8 +38,8 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 		}
 		for i := range documents {
 			text := fmt.Appendf(nil, "%x %x %x", r.Uint64(), r.Uint64(), r.Uint64())
-			values := []Value{{Has: true, Texts: [][]byte{text}}, {Has: true, Texts: [][]byte{make([]byte, 4*dim)}}}
-			if err := ix.Put(&Document{Key: fmt.Append(nil, i), Fields: values, Ends: 1 << 50}); err != nil {
+			values := []Value{{Present: true, Texts: [][]byte{text}}, {Present: true, Texts: [][]byte{make([]byte, 4*dim)}}}
+			if err := ix.Put(&Document{Key: fmt.Append(nil, i), Fields: values, ExpiresAt: 1 << 50}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -52,8 +52,8 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 			t.Errorf("limit %d: only %d bytes are reclaimable during a search", limit, account.Reclaimable())
 		}
 		running.end()
-		ix.Tidy(time.Unix(1, 0))
-		ix.Tidy(time.Unix(2, 0))
+		ix.Maintain(time.Unix(1, 0))
+		ix.Maintain(time.Unix(2, 0))
 		if left := measure(); left > full/20 || account.Reclaimable() != 0 {
 			t.Errorf("limit %d: %d of %d bytes are left, %d reclaimable", limit, left, full, account.Reclaimable())
 		}
@@ -73,7 +73,7 @@ func TestLargeDocumentsAreReleased(t *testing.T) {
 			if i%10 == 0 {
 				tag = bytes.Repeat(fmt.Appendf(nil, "%04d", i), 15000)
 			}
-			values := []Value{{Has: true, Texts: [][]byte{tag}}}
+			values := []Value{{Present: true, Texts: [][]byte{tag}}}
 			if err := ix.Put(&Document{Key: fmt.Append(nil, i), Fields: values}); err != nil {
 				t.Fatal(err)
 			}
@@ -88,14 +88,14 @@ func TestLargeDocumentsAreReleased(t *testing.T) {
 	built.unlock()
 	settle(built)
 	var parts [][]byte
-	for part := range built.Lists() {
+	for part := range built.SaveSegments() {
 		parts = append(parts, bytes.Clone(part))
 	}
-	if err := loaded.ExpectLists(parts); err != nil {
+	if err := loaded.BeginRestore(parts); err != nil {
 		t.Fatal(err)
 	}
 	fill(loaded)
-	if taken := loaded.TakeLists(); taken != 200 {
+	if taken := loaded.FinishRestore(); taken != 200 {
 		t.Fatalf("%d documents come from the file", taken)
 	}
 	for name, ix := range map[string]*Index{"built": built, "loaded": loaded} {
@@ -135,7 +135,7 @@ func TestWriteBuffersShareLimit(t *testing.T) {
 		t.Errorf("the write buffers have %d bytes", got)
 	}
 	for _, ix := range indexes {
-		ix.Tidy(time.Unix(1, 0))
+		ix.Maintain(time.Unix(1, 0))
 	}
 	if got := buffers(); got > limit/tidyBuffersShare+small {
 		t.Errorf("after Tidy the write buffers have %d bytes", got)

@@ -39,7 +39,7 @@ type candidate struct {
 type details struct {
 	why       *Explanation
 	distances []Distance
-	words     []Word
+	words     []MatchedTerm
 }
 
 // take considers documents of a view that a search has found.
@@ -48,7 +48,7 @@ func (b *best) take(of *view, docs set, root part) {
 		return
 	}
 	for doc := range docs.all {
-		if b.options.SortBy == ByAge && b.worst != nil || !b.goesOn() { // all others came later
+		if b.options.SortBy == ByDocID && b.worst != nil || !b.goesOn() { // all others came later
 			return
 		}
 		c := candidate{of: of, doc: doc}
@@ -102,7 +102,7 @@ func (b *best) details(r *record, of *view, doc uint16) *details {
 	if b.options.Explain {
 		d.why = b.scorer.explain(r, of, doc)
 	}
-	if b.options.Words {
+	if b.options.WithTerms {
 		d.words = r.words(nil)
 	}
 	if d.distances == nil && d.why == nil && d.words == nil {
@@ -238,7 +238,7 @@ func (b *best) compare(x, y *candidate) int {
 	if x.of != y.of { // the numbers of the documents themselves would have to come from memory
 		order = cmp.Compare(x.of.firstID, y.of.firstID)
 	}
-	if b.options.SortBy == ByAge {
+	if b.options.SortBy == ByDocID {
 		return order
 	}
 	if b.options.SortBy < 0 {
@@ -286,7 +286,7 @@ func (b *best) result() Result {
 		r.Hits[i] = Hit{ID: c.of.id(c.doc), Key: slices.Clip(keys[from:]), Score: c.score, Payload: c.of.payload(c.doc)}
 		r.Hits[i].Values = DocValues{c.of.segment, c.doc}
 		if c.more != nil {
-			r.Hits[i].Why, r.Hits[i].Distances, r.Hits[i].Words = c.more.why, c.more.distances, c.more.words
+			r.Hits[i].Explanation, r.Hits[i].Distances, r.Hits[i].Terms = c.more.why, c.more.distances, c.more.words
 		}
 	}
 	return r

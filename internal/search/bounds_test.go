@@ -28,7 +28,7 @@ func TestBoundsLoseNoHit(t *testing.T) {
 			if r.IntN(50) == 0 {
 				d.Score = []float64{0, 0.5, 1 + float64(part%2)}[r.IntN(3)]
 			}
-			d.Fields[0] = Value{Has: true, Texts: [][]byte{[]byte(strings.Join(words, " "))}}
+			d.Fields[0] = Value{Present: true, Texts: [][]byte{[]byte(strings.Join(words, " "))}}
 			if err := ix.Put(&d); err != nil {
 				t.Fatal(err)
 			}
@@ -82,7 +82,7 @@ func TestBetterDocumentsAreKept(t *testing.T) {
 		}
 		a := plain()
 		q := []query.Node{&query.And{Attributes: a, Children: parts}, &query.Or{Attributes: a, Children: parts}}[i%2]
-		hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 50, Words: true}).Hits
+		hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 50, WithTerms: true}).Hits
 		s := ix.begin(&Options{})
 		root, of := s.part(q), &s.views[0]
 		for k, h := range hits {

@@ -46,7 +46,7 @@ func (in *vectors) price() time.Duration { return perDistance + time.Duration(in
 // price is that of a document which was found in a view.
 func (b *best) price(of *view, summing bool) time.Duration {
 	switch o := b.options; {
-	case o.Offset+o.Limit == 0 || o.SortBy == ByAge:
+	case o.Offset+o.Limit == 0 || o.SortBy == ByDocID:
 		return 0
 	case o.Offset+o.Limit > fewHits: // few are left out, and all others are sorted
 		return 3 * perRecord

@@ -96,14 +96,14 @@ func (d *deadlines) Pop() any {
 // expireTogether is how many documents one call of Expire removes at most, so that writers do not wait for the lock.
 const expireTogether = 250
 
-// Overdue says whether the index has a document or a field whose time was over before now, in Unix ms.
-func (ix *Index) Overdue(now int64) bool { return ix.due.Load() < now }
+// HasExpired says whether the index has a document or a field whose time was over before now, in Unix ms.
+func (ix *Index) HasExpired(now int64) bool { return ix.due.Load() < now }
 
 // Expire removes some of the documents whose time was over before now, in Unix ms; Overdue says whether more are left.
 // It returns the keys of some that have lost fields: until these are put again the index has the fields, and Expire
 // returns the keys.
 func (ix *Index) Expire(now int64) (changed [][]byte) {
-	if !ix.Overdue(now) {
+	if !ix.HasExpired(now) {
 		return nil
 	}
 	ix.mu.Lock()
@@ -132,8 +132,8 @@ func (ix *Index) Expire(now int64) (changed [][]byte) {
 
 // schedule notes when a document expires, and when it loses a field.
 func (ix *Index) schedule(id uint64, doc *Document) {
-	ix.ends.set(id, doc.Ends)
-	ix.losses.set(id, doc.Loses)
+	ix.ends.set(id, doc.ExpiresAt)
+	ix.losses.set(id, doc.FieldExpiresAt)
 	ix.noteDue()
 }
 

@@ -20,16 +20,16 @@ func TestExpire(t *testing.T) {
 	for now := int64(1); now < 5000; now++ {
 		key := fmt.Sprint(r.IntN(50))
 		doc := Document{
-			Key: []byte(key), Fields: []Value{{Has: true, Numbers: []float64{float64(r.IntN(3))}}},
-			Ends: now + r.Int64N(100), Loses: now + r.Int64N(100),
+			Key: []byte(key), Fields: []Value{{Present: true, Numbers: []float64{float64(r.IntN(3))}}},
+			ExpiresAt: now + r.Int64N(100), FieldExpiresAt: now + r.Int64N(100),
 		}
 		if r.IntN(4) == 0 {
-			doc.Ends, doc.Loses = 0, 0
+			doc.ExpiresAt, doc.FieldExpiresAt = 0, 0
 		}
 		if err := ix.Put(&doc); err != nil {
 			t.Fatal(err)
 		}
-		ends[key], loses[key] = doc.Ends, doc.Loses
+		ends[key], loses[key] = doc.ExpiresAt, doc.FieldExpiresAt
 		var changed []string
 		for _, key := range ix.Expire(now) {
 			changed = append(changed, string(key))
@@ -44,7 +44,7 @@ func TestExpire(t *testing.T) {
 		if !slices.Equal(changed, want) {
 			t.Fatalf("at %d: %v have lost fields, want %v", now, changed, want)
 		}
-		if n := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: ByAge}).Total; n != len(ends) {
+		if n := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: ByDocID}).Total; n != len(ends) {
 			t.Fatalf("at %d: %d documents, want %d", now, n, len(ends))
 		}
 	}

@@ -96,7 +96,7 @@ func (c *draftColumn) store(f *schema.Field, v *Value) {
 	case !f.HasDocValues():
 	case len(v.Source) > 0:
 		c.stored = append(append(c.stored, byte(SourceValue)), v.Source...)
-	case !v.Has || f.Kind == schema.Numeric || len(v.Texts) == 0:
+	case !v.Present || f.Kind == schema.Numeric || len(v.Texts) == 0:
 	case !c.hasText || !bytes.Equal(c.text, v.Texts[0]):
 		c.stored = append(append(c.stored, byte(TextValue)), v.Texts[0]...)
 	}

@@ -160,11 +160,11 @@ func (ix *Index) analyze(d *draft, doc *Document) error {
 
 func (ix *Index) draftField(d *draft, doc *Document, i int, place *uint32) error {
 	f, v := &ix.schema.Fields[i], &doc.Fields[i]
-	if f.IndexMissing && !v.Has {
+	if f.IndexMissing && !v.Present {
 		d.begin(wording{kind: ofMissing + i})
 		d.add(nil, digestOf(nil), 0)
 	}
-	if !v.Has {
+	if !v.Present {
 		return nil
 	}
 	switch f.Kind {

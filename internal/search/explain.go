@@ -41,9 +41,9 @@ func (s *scorer) explain(r *record, of *view, doc uint16) *Explanation {
 
 // size is about the memory that an explanation refers to.
 func (e *Explanation) size() int {
-	size := len(e.Text) + int(bytesOf(e.Parts))
-	for i := range e.Parts {
-		size += e.Parts[i].size()
+	size := len(e.Text) + int(bytesOf(e.Children))
+	for i := range e.Children {
+		size += e.Children[i].size()
 	}
 	return size
 }
@@ -52,7 +52,7 @@ func (e *Explanation) size() int {
 func because(part *Explanation, format string, values ...any) *Explanation {
 	e := &Explanation{Text: fmt.Sprintf(format, values...)}
 	if part != nil {
-		e.Parts = []Explanation{*part}
+		e.Children = []Explanation{*part}
 	}
 	return e
 }
@@ -66,7 +66,7 @@ func explainWords(r *record, sumOf string, score func(*record) float64, leaf fun
 	e := &Explanation{}
 	for _, p := range r.parts {
 		sum += score(p)
-		e.Parts = append(e.Parts, *explainWords(p, sumOf, score, leaf))
+		e.Children = append(e.Children, *explainWords(p, sumOf, score, leaf))
 	}
 	e.Text = fmt.Sprintf("(Weight %.2f * %s %.2f)", r.weight, sumOf, sum)
 	return e
@@ -127,7 +127,7 @@ func explainDismax(r *record) *Explanation {
 	plain.weight = 1
 	e.Text = fmt.Sprintf("%.2f = Weight %.2f * children DISMAX %.2f", dismax(r), r.weight, dismax(&plain))
 	for _, p := range r.parts {
-		e.Parts = append(e.Parts, *explainDismax(p))
+		e.Children = append(e.Children, *explainDismax(p))
 	}
 	return e
 }

@@ -18,8 +18,8 @@ func TestPanicInAnalysisCostsOneDocument(t *testing.T) {
 	defer ix.Close()
 	putModel(t, ix, newModelDocument(r, "a"), newModelDocument(r, "b"))
 	err := ix.Put(&Document{Key: []byte("a")}) // it lacks the values of the fields
-	if _, ok := errors.AsType[*crash.Panic](err); !ok || ix.Failure() != nil || ix.Documents() != 1 {
-		t.Errorf("error %v, failure %v, %d documents", err, ix.Failure(), ix.Documents())
+	if _, ok := errors.AsType[*crash.Panic](err); !ok || ix.Failure() != nil || ix.NumDocs() != 1 {
+		t.Errorf("error %v, failure %v, %d documents", err, ix.Failure(), ix.NumDocs())
 	}
 }
 
@@ -43,17 +43,17 @@ func TestPanicFailsIndex(t *testing.T) {
 		"merge": func(ix *Index) {
 			ix.Delete([]byte("a"))
 			ix.segments[0].sums = nil
-			ix.Collect()
+			ix.ExpungeDeletes()
 		},
 		"save": func(ix *Index) {
 			ix.segments = append(ix.segments, nil)
-			for range ix.Lists() {
+			for range ix.SaveSegments() {
 			}
 		},
 		"relink": func(ix *Index) {
 			ix.vectors[5].saved = [][]byte{{0}}
 			ix.segments = []*segment{nil}
-			ix.TakeLinks()
+			ix.FinishGraphRestore()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -67,15 +67,15 @@ func TestPanicFailsIndex(t *testing.T) {
 			if err := ix.Put(newModelDocument(r, "d").document()); err != ErrFailed {
 				t.Errorf("Put: %v", err)
 			}
-			if _, err := ix.Search(&query.All{Attributes: plain()}, &Options{SortBy: ByAge}); err != ErrFailed {
+			if _, err := ix.Search(&query.All{Attributes: plain()}, &Options{SortBy: ByDocID}); err != ErrFailed {
 				t.Errorf("Search: %v", err)
 			}
-			ix.Tidy(time.Now())
-			ix.Collect()
-			if ix.Delete([]byte("b")) || ix.Stats().Documents != 0 || ix.Overdue(math.MaxInt64) {
+			ix.Maintain(time.Now())
+			ix.ExpungeDeletes()
+			if ix.Delete([]byte("b")) || ix.Stats().Documents != 0 || ix.HasExpired(math.MaxInt64) {
 				t.Error("the failed index still has documents")
 			}
-			for range ix.Links(5) {
+			for range ix.SaveGraph(5) {
 				t.Error("the failed index has links for a file")
 			}
 		})

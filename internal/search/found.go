@@ -9,9 +9,10 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Found returns where the words by which a hit was found stand in a text: that of one of its fields, in a language. Of
-// fields whose words the index does not know there are none. The search must have been one for Options.Words.
-func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highlight.Match {
+// Highlights returns where the words by which a hit was found stand in a text: that of one of its fields, in a
+// language. Of fields whose words the index does not know there are none. The search must have been one for
+// Options.Words.
+func (ix *Index) Highlights(h *Hit, field int, language string, of []byte) []highlight.Match {
 	f := &ix.schema.Fields[field]
 	if ix.schema.NoHighlight || f.Kind != schema.Text || f.NoIndex {
 		return nil
@@ -20,7 +21,7 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highligh
 	defer d.release()
 	place := uint32(0)
 	ix.draftText(d, [][]byte{of}, language, field, &place)
-	terms := d.placesOf(h.Words, place)
+	terms := d.placesOf(h.Terms, place)
 	if len(of) == 0 && terms[place] != 0 { // with INDEXEMPTY an empty text is a word, which the cutter does not return
 		return []highlight.Match{{Position: int(place), Term: terms[place]}}
 	}
@@ -36,8 +37,8 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highligh
 		if terms[place] == 0 {
 			continue
 		}
-		w := &h.Words[terms[place]-1]
-		at := highlight.Match{From: c.From, Position: int(place), Term: terms[place], IDF: float32(w.Rarity)}
+		w := &h.Terms[terms[place]-1]
+		at := highlight.Match{From: c.From, Position: int(place), Term: terms[place], IDF: float32(w.IDF)}
 		if language == analysis.Chinese {
 			at.To = c.To
 			if w.Text == string(c.Bigram) {
@@ -51,7 +52,7 @@ func (ix *Index) Found(h *Hit, field int, language string, of []byte) []highligh
 
 // placesOf returns for each place of a draft with one passage, up to the last one, the number of the first of some
 // words that stands there, from 1 on; or 0.
-func (d *draft) placesOf(words []Word, last uint32) []int {
+func (d *draft) placesOf(words []MatchedTerm, last uint32) []int {
 	numbers := make(map[string]int, len(words))
 	for i, w := range slices.Backward(words) {
 		numbers[w.Text] = i + 1

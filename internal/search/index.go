@@ -22,7 +22,7 @@ type Index struct {
 	mayStop     [16]uint64 // a bit for each of stopWords, where its digest says
 	vectors     []*vectors // by field; nil for others
 	graphs      []*hnsw.Graph
-	operations  *Operations // may be nil
+	operations  *OperationCounts // may be nil
 	synonyms    atomic.Pointer[schema.Synonyms]
 	synonymsSum atomic.Uint64
 	salt        atomic.Uint64 // of sums
@@ -249,9 +249,9 @@ func (ix *Index) locate(id uint64) (*segment, uint16) {
 	return nil, 0
 }
 
-// Alive says whether what a hit has found is still so: the document was neither changed in an indexed field nor
+// IsLive says whether what a hit has found is still so: the document was neither changed in an indexed field nor
 // deleted.
-func (ix *Index) Alive(id uint64) bool {
+func (ix *Index) IsLive(id uint64) bool {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	s, doc := ix.locate(id)
@@ -275,8 +275,8 @@ func (sn *Snapshot) Tags(field int) [][]byte {
 	return tags
 }
 
-// Documents is how many the index has.
-func (ix *Index) Documents() (n int) {
+// NumDocs is how many the index has.
+func (ix *Index) NumDocs() (n int) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	for _, s := range ix.segments {
@@ -291,10 +291,10 @@ func (ix *Index) Stats() Stats {
 	defer ix.mu.Unlock()
 	defer ix.failOnPanic()
 	keys, deadlines := ix.keys.bytes(), ix.ends.bytes()+ix.losses.bytes()
-	stats := Stats{MaxID: int(ix.nextID) - 1, Memory: Memory{Bytes: keys + deadlines, Keys: keys, Table: deadlines}}
+	stats := Stats{MaxID: int(ix.nextID) - 1, Memory: Memory{Bytes: keys + deadlines, Keys: keys, DocTable: deadlines}}
 	for _, s := range ix.segments {
 		stats.Documents += s.living
-		stats.Dead += s.len() - s.living
+		stats.Deleted += s.len() - s.living
 		stats.Add(s.memory())
 		stats.Records += s.records
 		stats.Terms = max(stats.Terms, s.words)
@@ -320,10 +320,10 @@ const (
 	manyOpen     = 1 << 11 // documents
 )
 
-// Tidy has a large open segment packed if no document has come for a while, so that it takes less memory and is
+// Maintain has a large open segment packed if no document has come for a while, so that it takes less memory and is
 // searched more quickly. It also releases memory of deleted documents that no further change would release. It is to
 // be called a few times a second.
-func (ix *Index) Tidy(now time.Time) {
+func (ix *Index) Maintain(now time.Time) {
 	for _, in := range ix.vectors {
 		if in != nil && ix.Failure() == nil {
 			ix.contain(func() { in.Trim() })

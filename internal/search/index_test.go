@@ -95,7 +95,7 @@ func TestAHitIsAliveUntilItsDocumentChanges(t *testing.T) {
 	ix.Delete([]byte("b"))
 	for range 2 {
 		for _, h := range hits {
-			if alive := ix.Alive(h.ID); alive != (string(h.Key) == "c") {
+			if alive := ix.IsLive(h.ID); alive != (string(h.Key) == "c") {
 				t.Errorf("%s is alive: %v", h.Key, alive)
 			}
 		}
@@ -179,7 +179,7 @@ func fill(b *testing.B, n int) *Index {
 	ix, texts := New(benchmarkSchema), benchmarkTexts(n)
 	d := Document{Score: 1, Fields: make([]Value, 3)}
 	for i := range d.Fields {
-		d.Fields[i] = Value{Has: true, Texts: make([][]byte, 1)}
+		d.Fields[i] = Value{Present: true, Texts: make([][]byte, 1)}
 	}
 	text, tag, number := &d.Fields[0].Texts[0], &d.Fields[1].Texts[0], &d.Fields[2].Texts[0]
 	b.ResetTimer()
@@ -234,7 +234,7 @@ func TestSegmentsWithoutWords(t *testing.T) {
 	without := &query.Not{Attributes: plain(), Child: &query.Term{Attributes: plain(), Text: "word"}}
 	find(t, ix, without, Options{}) // else the first segment would take them all
 	for i := range openDocuments + 1 {
-		d := Document{Key: fmt.Append(nil, i), Fields: []Value{{}, {}, {Has: true, Numbers: []float64{1}}}}
+		d := Document{Key: fmt.Append(nil, i), Fields: []Value{{}, {}, {Present: true, Numbers: []float64{1}}}}
 		if err := ix.Put(&d); err != nil {
 			t.Fatal(err)
 		}

@@ -2,20 +2,20 @@ package search
 
 import "math"
 
-// Share is what an index with a part of all documents says of a word: the results of Correct.
-type Share struct {
-	Documents int // that the index has
-	Found     []Correction
-	Known     bool
+// ShardCorrections is what an index with a part of all documents says of a word: the results of Correct.
+type ShardCorrections struct {
+	Documents   int // that the index has
+	Corrections []Correction
+	Known       bool
 }
 
-// Join returns what Correct would say if one index had the documents of all.
-func Join(shares []Share) (found []Correction, known bool) {
+// MergeCorrections returns what Correct would say if one index had the documents of all.
+func MergeCorrections(shares []ShardCorrections) (found []Correction, known bool) {
 	all, with, at := 0, []float64(nil), map[string]int{}
 	for _, share := range shares {
 		known = known || share.Known
 		all += share.Documents
-		for _, c := range share.Found {
+		for _, c := range share.Corrections {
 			i, ok := at[c.Text]
 			if !ok {
 				i = len(found)

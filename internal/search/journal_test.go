@@ -12,7 +12,7 @@ import (
 
 func putText(t *testing.T, ix *Index, key, text string) {
 	t.Helper()
-	d := Document{Key: []byte(key), Score: 1, Fields: []Value{{Has: true, Texts: [][]byte{[]byte(text)}}, {}, {}}}
+	d := Document{Key: []byte(key), Score: 1, Fields: []Value{{Present: true, Texts: [][]byte{[]byte(text)}}, {}, {}}}
 	if err := ix.Put(&d); err != nil {
 		t.Fatal(err)
 	}

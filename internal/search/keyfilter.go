@@ -3,9 +3,9 @@ package search
 // KeyFilter restricts a search to the documents with some keys, such as those of some hash slots. The others are
 // neither returned nor counted, but still weigh in the statistics from which scores are computed.
 type KeyFilter struct {
-	// Admits reports whether a document may be found. It is called at least once for each one that is counted, and
+	// Allows reports whether a document may be found. It is called at least once for each one that is counted, and
 	// must not keep key.
-	Admits func(key []byte) bool
+	Allows func(key []byte) bool
 	// Selective means that most documents are not admitted. Then a KNN query tests all keys first, which is cheaper
 	// than to walk the graph until it has met enough admitted ones.
 	Selective bool
@@ -14,7 +14,7 @@ type KeyFilter struct {
 // admits reports whether Options.Filter, which must not be nil, admits a document.
 func (s *search) admits(v int, doc uint16) bool {
 	s.name = s.views[v].appendKey(s.name[:0], doc)
-	return s.options.Filter.Admits(s.name)
+	return s.options.Filter.Allows(s.name)
 }
 
 // filter removes the documents of a view that Options.Filter does not admit.

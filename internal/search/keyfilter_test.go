@@ -18,14 +18,14 @@ func TestKeyFilter(t *testing.T) {
 		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: 1, Metric: "L2", M: 4, EFConstruction: 8}
 		ix := New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: of}}})
 		for i := range documents {
-			doc := &Document{Key: fmt.Append(nil, i), Fields: []Value{{Has: true, Texts: [][]byte{point(i)}}}}
+			doc := &Document{Key: fmt.Append(nil, i), Fields: []Value{{Present: true, Texts: [][]byte{point(i)}}}}
 			if err := ix.Put(doc); err != nil {
 				t.Fatal(err)
 			}
 		}
 		endsWith7 := func(key []byte) bool { return key[len(key)-1] == '7' }
 		for _, selective := range []bool{false, true} {
-			o := Options{Limit: 10, SortBy: ByAge, Filter: &KeyFilter{Admits: endsWith7, Selective: selective}}
+			o := Options{Limit: 10, SortBy: ByDocID, Filter: &KeyFilter{Allows: endsWith7, Selective: selective}}
 			for want, q := range map[int]query.Node{
 				documents / 10: &query.All{Attributes: plain()},
 				3:              &query.KNN{Attributes: plain(), K: 3, Vector: point(0)},

@@ -32,8 +32,8 @@ func kindsSchema() *schema.Schema {
 // put puts a document; tags are divided by commas.
 func put(ix *Index, key, name, shape, tags string, numbers ...float64) error {
 	d := &Document{Key: []byte(key), Score: 1, Fields: []Value{
-		{Has: true, Texts: [][]byte{[]byte(name)}}, {Has: true, Texts: [][]byte{[]byte(shape)}},
-		{Has: true, Texts: bytes.Split([]byte(tags), []byte{','})}, {Has: true, Numbers: numbers},
+		{Present: true, Texts: [][]byte{[]byte(name)}}, {Present: true, Texts: [][]byte{[]byte(shape)}},
+		{Present: true, Texts: bytes.Split([]byte(tags), []byte{','})}, {Present: true, Numbers: numbers},
 	}}
 	return ix.Put(d)
 }
@@ -42,7 +42,7 @@ func put(ix *Index, key, name, shape, tags string, numbers ...float64) error {
 func keysOf(t *testing.T, ix *Index, n query.Node) string {
 	t.Helper()
 	var keys []string
-	for _, h := range find(t, ix, n, Options{SortBy: ByAge, Limit: 100}).Hits {
+	for _, h := range find(t, ix, n, Options{SortBy: ByDocID, Limit: 100}).Hits {
 		keys = append(keys, string(h.Key))
 	}
 	return strings.Join(keys, " ")
@@ -110,18 +110,18 @@ func TestFoundWords(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := &query.Or{Attributes: plain(), Children: []query.Node{spoken("run"), spoken("smyth")}}
-	hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 1, Words: true}).Hits
+	hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 1, WithTerms: true}).Hits
 	if len(hits) != 1 {
 		t.Fatal("nothing was found")
 	}
 	got := ""
-	for _, w := range ix.Found(&hits[0], nameField, "english", []byte(text)) {
+	for _, w := range ix.Highlights(&hits[0], nameField, "english", []byte(text)) {
 		got += text[w.From:w.From+4] + fmt.Sprint(w.Position) + " "
 	}
 	if got != "runn3 Smit4 runs5 " {
 		t.Errorf("found %s", got)
 	}
-	if words := ix.Found(&hits[0], tagsField, "english", []byte(text)); words != nil {
+	if words := ix.Highlights(&hits[0], tagsField, "english", []byte(text)); words != nil {
 		t.Errorf("found %v in tags", words)
 	}
 }
@@ -219,11 +219,11 @@ func TestSearchesOfAllKindsWhileDocumentsChange(t *testing.T) {
 				default:
 				}
 				q := queries[i%len(queries)]
-				found := find(t, ix, q, Options{SortBy: nameField, Limit: keys, Words: true})
+				found := find(t, ix, q, Options{SortBy: nameField, Limit: keys, WithTerms: true})
 				if found.Total != keys || len(found.Hits) != keys {
 					t.Errorf("%s: %d documents, want %d", describe(q), found.Total, keys)
 				}
-				ix.Found(&found.Hits[0], nameField, "english", []byte("smith is big"))
+				ix.Highlights(&found.Hits[0], nameField, "english", []byte("smith is big"))
 			}
 		})
 	}

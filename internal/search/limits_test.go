@@ -23,7 +23,7 @@ func anyOf(n query.Node, times int) *query.Or {
 }
 
 func textDocument(text string) *Document {
-	return &Document{Key: []byte("k"), Score: 1, Fields: []Value{{Has: true, Texts: [][]byte{[]byte(text)}}}}
+	return &Document{Key: []byte("k"), Score: 1, Fields: []Value{{Present: true, Texts: [][]byte{[]byte(text)}}}}
 }
 
 // smallBudget has so many bytes of memory left.
@@ -82,7 +82,7 @@ func TestFuzzyLongWord(t *testing.T) {
 	if n := find(t, ix, fuzzy, Options{}).Total; n != 1 {
 		t.Errorf("%d documents", n)
 	}
-	if found, _ := ix.Correct(long+"c", nil, 4, nil); len(found) != 1 {
+	if found, _ := ix.Spellcheck(long+"c", nil, 4, nil); len(found) != 1 {
 		t.Errorf("%d corrections", len(found))
 	}
 }
@@ -135,10 +135,10 @@ func TestWithinStopsAtLongDocument(t *testing.T) {
 	o := Options{Limit: 9, SortBy: ByScore}
 	find(t, ix, phraseOf("fox", 2), o) // the journal has the list from now on
 	r := ix.Begin(phraseOf("fox", 2))
-	if r.Within(100*time.Microsecond, &o) {
+	if r.RunWithin(100*time.Microsecond, &o) {
 		t.Error("it is done within its budget")
 	}
-	if found, err := r.Finish(&o); err != nil || found.Late || found.Total != 2 || len(found.Hits) != 2 {
+	if found, err := r.Finish(&o); err != nil || found.TimedOut || found.Total != 2 || len(found.Hits) != 2 {
 		t.Errorf("%+v, %v", found, err)
 	}
 }

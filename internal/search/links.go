@@ -8,9 +8,9 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// Links returns the links of a field's vectors for a file, in parts that are valid until the next one. There are none
-// for a field whose vectors are not linked. The index may change meanwhile.
-func (ix *Index) Links(field int) iter.Seq[[]byte] {
+// SaveGraph returns the links of a field's vectors for a file, in parts that are valid until the next one. There are
+// none for a field whose vectors are not linked. The index may change meanwhile.
+func (ix *Index) SaveGraph(field int) iter.Seq[[]byte] {
 	in := ix.vectors[field]
 	if in == nil || in.Options().Flat || ix.Failure() != nil {
 		return func(func([]byte) bool) {}
@@ -23,18 +23,18 @@ func (ix *Index) Links(field int) iter.Seq[[]byte] {
 	return ix.containParts(in.Graph.EncodeLinks(ix.owners(in)))
 }
 
-// ExpectLinks tells an empty index what a file has of a field's links. The vectors that are put from now on wait for
-// TakeLinks.
-func (ix *Index) ExpectLinks(field int, parts [][]byte) {
+// BeginGraphRestore tells an empty index what a file has of a field's links. The vectors that are put from now on wait
+// for FinishGraphRestore.
+func (ix *Index) BeginGraphRestore(field int, parts [][]byte) {
 	if in := ix.vectors[field]; in != nil && !in.Options().Flat && len(parts) > 0 {
 		in.saved = parts
 		in.DeferLinking()
 	}
 }
 
-// TakeLinks has all vectors that are there take their links from the file of which ExpectLinks has told, and returns
-// how many have done so. The others wait to be linked: see Graphs. Whoever calls it holds no lock.
-func (ix *Index) TakeLinks() (taken int) {
+// FinishGraphRestore has all vectors that are there take their links from the file of which BeginGraphRestore has told,
+// and returns how many have done so. The others wait to be linked: see Graphs. Whoever calls it holds no lock.
+func (ix *Index) FinishGraphRestore() (taken int) {
 	for _, in := range ix.vectors {
 		if in == nil || in.saved == nil {
 			continue

@@ -6,26 +6,27 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Entry is a word of texts or a tag, with the numbers of the documents that have it.
-type Entry struct {
+// TermPostings is a word of texts or a tag, with the numbers of the documents that have it.
+type TermPostings struct {
 	Text string
 	IDs  []uint64
 }
 
-// Entries returns the inverted lists of a TAG field, ordered by their tags, or those of all words if field is negative:
-// then a + stands before stems, a ~ before groups of synonyms, and a < before how a word sounds. If only is not nil, it
-// is the one text that is wanted. The lists are as they lie in memory, with documents that are dead: see Collect.
-func (ix *Index) Entries(field int, only []byte) []Entry {
+// DumpPostings returns the inverted lists of a TAG field, ordered by their tags, or those of all words if field is
+// negative: then a + stands before stems, a ~ before groups of synonyms, and a < before how a word sounds. If only is
+// not nil, it is the one text that is wanted. The lists are as they lie in memory, with documents that are dead: see
+// Collect.
+func (ix *Index) DumpPostings(field int, only []byte) []TermPostings {
 	kind := ofWords
 	if field >= 0 {
 		kind = ofTags + field
 	}
 	s := ix.begin(&Options{})
 	defer s.end()
-	var entries []Entry
+	var entries []TermPostings
 	wanted := func(text []byte) bool { return only == nil || len(text) == len(only) }
 	for _, name := range s.spread(kind, only, wanted, -1) {
-		e := Entry{Text: string(name[0].name[kindBytes:])}
+		e := TermPostings{Text: string(name[0].name[kindBytes:])}
 		for _, at := range name {
 			for _, doc := range s.listAt(at.v, at.i).docs {
 				e.IDs = append(e.IDs, s.views[at.v].id(doc))
@@ -37,9 +38,9 @@ func (ix *Index) Entries(field int, only []byte) []Entry {
 	return entries
 }
 
-// Column returns the documents that have values in a field that is neither TEXT nor TAG, one for each value: those of
-// each part of the index, as they lie in memory, with documents that are dead.
-func (ix *Index) Column(field int) (parts [][]uint64) {
+// DumpColumn returns the documents that have values in a field that is neither TEXT nor TAG, one for each value: those
+// of each part of the index, as they lie in memory, with documents that are dead.
+func (ix *Index) DumpColumn(field int) (parts [][]uint64) {
 	s := ix.begin(&Options{})
 	defer s.end()
 	for v := range s.views {
@@ -72,9 +73,9 @@ func (ix *Index) Key(id uint64) []byte {
 	return nil
 }
 
-// Collect gives the memory of all dead documents back, and returns when that is done. Without it this happens by and
-// by.
-func (ix *Index) Collect() {
+// ExpungeDeletes gives the memory of all dead documents back, and returns when that is done. Without it this happens by
+// and by.
+func (ix *Index) ExpungeDeletes() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	if last := ix.segments[len(ix.segments)-1]; last.living < last.len() {

@@ -32,7 +32,7 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 	found := make([]map[string]bool, len(asked))
 	for i, q := range asked {
 		found[i] = map[string]bool{}
-		for _, h := range find(t, ix, q, Options{SortBy: ByAge, Limit: documents}).Hits {
+		for _, h := range find(t, ix, q, Options{SortBy: ByDocID, Limit: documents}).Hits {
 			found[i][string(h.Key)] = true
 		}
 	}
@@ -49,7 +49,7 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 			}
 		}
 	}
-	docs[0].Fields[numberField].Texts, docs[0].Fields[numberField].Has = [][]byte{[]byte("x")}, true
+	docs[0].Fields[numberField].Texts, docs[0].Fields[numberField].Present = [][]byte{[]byte("x")}, true
 	if err := m.Load(docs[0]); err == nil || m.Matches(&query.All{Attributes: plain()}, &Options{}) {
 		t.Error("a document that no index takes matches")
 	}

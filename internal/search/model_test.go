@@ -107,7 +107,7 @@ func (d *modelDocument) count() {
 }
 
 func (d *modelDocument) document() *Document {
-	value := func(s string) Value { return Value{Has: true, Texts: [][]byte{[]byte(s)}} }
+	value := func(s string) Value { return Value{Present: true, Texts: [][]byte{[]byte(s)}} }
 	fields := []Value{value("The " + strings.Join(d.title, " ")), value(strings.Join(d.body, "-")), {}, {}, {}, {}}
 	fields[titleField] = value(strings.Join(d.title, " "))
 	if d.tags != nil {
@@ -117,7 +117,7 @@ func (d *modelDocument) document() *Document {
 		fields[numberField] = value(strconv.FormatFloat(d.number, 'g', -1, 64))
 	}
 	fields[placeField] = value(fmt.Sprintf("%v,%v", d.place.Lon, d.place.Lat))
-	fields[vectorField] = Value{Has: true, Texts: [][]byte{bytesOfVector(d.vector)}}
+	fields[vectorField] = Value{Present: true, Texts: [][]byte{bytesOfVector(d.vector)}}
 	return &Document{Key: []byte(d.key), Score: d.score, Fields: fields}
 }
 

@@ -45,7 +45,7 @@ func TestNumbersOfDocumentsInOldIndex(t *testing.T) {
 	}
 	for range 2 {
 		for key, id := range ids {
-			if ix.ID([]byte(key)) != id || string(ix.Key(id)) != key || ix.Alive(id+2) && key != "b" {
+			if ix.ID([]byte(key)) != id || string(ix.Key(id)) != key || ix.IsLive(id+2) && key != "b" {
 				t.Errorf("%s has the number %d, want %d", key, ix.ID([]byte(key)), id)
 			}
 		}

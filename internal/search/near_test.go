@@ -33,7 +33,7 @@ func TestDistanceToTheLastDigit(t *testing.T) {
 	} {
 		of := &schema.Vector{Algorithm: "HNSW", Type: c.kind, Dim: 1, Metric: "L2"}
 		ix := New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: of}}})
-		doc := &Document{Key: []byte("a"), Fields: []Value{{Has: true, Texts: [][]byte{c.bytes(c.x)}}}}
+		doc := &Document{Key: []byte("a"), Fields: []Value{{Present: true, Texts: [][]byte{c.bytes(c.x)}}}}
 		if err := ix.Put(doc); err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		return b
 	}
 	for i := range documents + 100 { // the first ones are replaced
-		v := Value{Has: true, Texts: [][]byte{vector()}}
+		v := Value{Present: true, Texts: [][]byte{vector()}}
 		if err := ix.Put(&Document{Key: fmt.Append(nil, i%documents), Fields: []Value{v, v}}); err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestWithinRadiusByLinks(t *testing.T) {
 	}
 	for radius, walks := range map[float64]bool{0: true, 0.02: true, 0.5: false} {
 		within := &query.VectorRange{Attributes: plain(), Vector: vector(), Radius: radius}
-		all := Options{SortBy: ByAge, Limit: documents}
+		all := Options{SortBy: ByDocID, Limit: documents}
 		want := map[uint64]bool{}
 		for _, h := range find(t, ix, within, all).Hits {
 			want[h.ID] = true
@@ -102,7 +102,7 @@ func TestNearestOfSomeByLinks(t *testing.T) {
 	defer ix.Close()
 	vector := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
 	put := func(i int, number float64) {
-		fields := []Value{{Has: true, Texts: [][]byte{vector(i)}}, {Has: true, Numbers: []float64{number}}}
+		fields := []Value{{Present: true, Texts: [][]byte{vector(i)}}, {Present: true, Numbers: []float64{number}}}
 		if err := ix.Put(&Document{Key: fmt.Append(nil, i), Fields: fields}); err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +117,7 @@ func TestNearestOfSomeByLinks(t *testing.T) {
 	for _, meanwhile := range []func(){func() {}, func() { put(101, 2) }} {
 		var keys []string
 		once := sync.OnceFunc(meanwhile)
-		for _, h := range find(t, ix, q, Options{SortBy: ByAge, Limit: 10, Pause: once}).Hits {
+		for _, h := range find(t, ix, q, Options{SortBy: ByDocID, Limit: 10, Pause: once}).Hits {
 			keys = append(keys, string(h.Key))
 		}
 		slices.Sort(keys)

@@ -6,12 +6,12 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Operations counts the indexing work of any number of indexes, by the kind of field. For TEXT it counts the terms that
-// were new to their segment, and for other kinds each field of a document once, however many values it has.
-type Operations [schema.Vectors + 1]atomic.Int64
+// OperationCounts counts the indexing work of any number of indexes, by the kind of field. For TEXT it counts the terms
+// that were new to their segment, and for other kinds each field of a document once, however many values it has.
+type OperationCounts [schema.Vectors + 1]atomic.Int64
 
-// CountIn has the index add its work to ops. It must be called before the first Put.
-func (ix *Index) CountIn(ops *Operations) { ix.operations = ops }
+// SetOperationCounts has the index add its work to ops. It must be called before the first Put.
+func (ix *Index) SetOperationCounts(ops *OperationCounts) { ix.operations = ops }
 
 // countOperations counts a document that was inserted, and has added newTerms to its segment.
 func (ix *Index) countOperations(doc *Document, d *draft, newTerms int) {

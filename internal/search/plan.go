@@ -228,7 +228,7 @@ func (s *search) folded(field int, tag string) string {
 
 func (s *search) tags(n *query.Tags) part {
 	kind, weight := ofTags+n.Field, n.Weight
-	if s.options.TagsOnlyFind {
+	if s.options.UnscoredTags {
 		weight = 0
 	}
 	var parts []part
@@ -253,7 +253,7 @@ func (s *search) tags(n *query.Tags) part {
 // an expansion nevertheless.
 func (s *search) expand(kind int, n query.Node, fields fieldSet, each, weight float64, always bool) part {
 	var names [][]sighting
-	most := cmp.Or(s.options.MostExpansions, usualExpansions)
+	most := cmp.Or(s.options.MaxExpansions, usualExpansions)
 	switch n := n.(type) {
 	case *query.Affix:
 		names = s.affix(kind, n, most)
@@ -288,7 +288,7 @@ func (s *search) affix(kind int, n *query.Affix, most int) [][]sighting {
 	affix := []byte(n.Text)
 	s.spend(len(affix)/64, perEntry)
 	switch {
-	case len(affix) < cmp.Or(s.options.LeastPrefix, usualPrefix):
+	case len(affix) < cmp.Or(s.options.MinPrefix, usualPrefix):
 		return nil
 	case n.Prefix && n.Suffix:
 		has := func(word []byte) bool { return bytes.Contains(word, affix) }

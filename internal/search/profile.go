@@ -8,15 +8,15 @@ import (
 
 // Profile is what a part of a query has found, and how long that took.
 type Profile struct {
-	Kind  string     // TEXT, TAG, UNION, INTERSECT, NOT ...
-	Of    query.Node // of the query; nil for a word that the index has added, and if nothing is found
-	Term  string     // of TEXT and TAG
-	Mode  string     // of a vector search: STANDARD_KNN, RANGE_QUERY ...
-	Found int        // documents
-	Size  int        // documents that have the term
-	Took  time.Duration
-	Parts []Profile
-	Cut   bool // of the whole query: see Result
+	Kind      string     // TEXT, TAG, UNION, INTERSECT, NOT ...
+	Node      query.Node // of the query; nil for a word that the index has added, and if nothing is found
+	Term      string     // of TEXT and TAG
+	Mode      string     // of a vector search: STANDARD_KNN, RANGE_QUERY ...
+	Matches   int        // documents
+	DocFreq   int        // documents that have the term
+	Duration  time.Duration
+	Children  []Profile
+	Truncated bool // of the whole query: see Result
 }
 
 // Profile runs a query part by part. The error is the text that clients get.
@@ -29,7 +29,7 @@ func (ix *Index) Profile(q query.Node, o *Options) (Profile, error) {
 		root = s.among(root)
 	}
 	p := s.profile(root)
-	p.Cut = s.cut
+	p.Truncated = s.cut
 	return p, s.err
 }
 
@@ -37,19 +37,19 @@ func (s *search) profile(of part) Profile {
 	if of == nil {
 		return Profile{Kind: "EMPTY"}
 	}
-	p := Profile{Of: s.origins[of]}
+	p := Profile{Node: s.origins[of]}
 	began := time.Now()
 	for v := range s.views {
 		found := newSet(s.views[v].n)
 		of.find(v, found)
 		found.without(s.views[v].dead)
-		p.Found += found.len()
+		p.Matches += found.len()
 	}
-	p.Took = time.Since(began)
+	p.Duration = time.Since(began)
 	var parts []part
 	switch of := of.(type) {
 	case *term:
-		p.Kind, p.Term, p.Size = "TEXT", of.text, of.documents
+		p.Kind, p.Term, p.DocFreq = "TEXT", of.text, of.documents
 		if of.isTag {
 			p.Kind = "TAG"
 		}
@@ -72,15 +72,15 @@ func (s *search) profile(of part) Profile {
 	case *everything:
 		p.Kind = "WILDCARD"
 	case *measured:
-		p.Kind, p.Mode = kindOfVectorSearch(p.Of, of)
+		p.Kind, p.Mode = kindOfVectorSearch(p.Node, of)
 		if of.part != nil {
 			parts = []part{of.part}
 		}
 	case *matching:
-		p.Kind = kindOfField(p.Of)
+		p.Kind = kindOfField(p.Node)
 	}
 	for _, inner := range parts {
-		p.Parts = append(p.Parts, s.profile(inner))
+		p.Children = append(p.Children, s.profile(inner))
 	}
 	return p
 }

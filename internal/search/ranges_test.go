@@ -38,7 +38,7 @@ func TestRangesOfNumbers(t *testing.T) {
 			numbers[i] = append(numbers[i], limits[r.IntN(len(limits))])
 		}
 		documents[i] = &Document{Key: fmt.Appendf(nil, "%03d", i), Score: 1, Fields: []Value{
-			{Has: true, Numbers: numbers[i]},
+			{Present: true, Numbers: numbers[i]},
 		}}
 	}
 	inSegments(t, &schema.Schema{Fields: []schema.Field{{Kind: schema.Numeric}}}, documents, func(ix *Index) {
@@ -61,7 +61,7 @@ func TestRangesOfNumbers(t *testing.T) {
 func expectKeys(t *testing.T, ix *Index, n query.Node, want []string) {
 	t.Helper()
 	var got []string
-	for _, h := range find(t, ix, n, Options{SortBy: ByAge, Limit: 1000}).Hits {
+	for _, h := range find(t, ix, n, Options{SortBy: ByDocID, Limit: 1000}).Hits {
 		got = append(got, string(h.Key))
 	}
 	if !slices.Equal(got, want) {
@@ -91,7 +91,7 @@ func TestShapesAreFoundByTheirOrder(t *testing.T) {
 				t.Fatal(err)
 			}
 			documents[i] = &Document{Key: fmt.Appendf(nil, "%03d", i), Score: 1, Fields: []Value{
-				{Has: true, Texts: [][]byte{[]byte(text)}},
+				{Present: true, Texts: [][]byte{[]byte(text)}},
 			}}
 		}
 		s := &schema.Schema{Fields: []schema.Field{{Kind: schema.GeoShape, Flat: flat}}}

@@ -57,9 +57,9 @@ func (r *record) distances(dst []Distance) []Distance {
 }
 
 // words appends the words of texts by which the document was found.
-func (r *record) words(dst []Word) []Word {
+func (r *record) words(dst []MatchedTerm) []MatchedTerm {
 	if r.kind == ofTerm && len(r.term.places) > 0 {
-		dst = append(dst, Word{r.term.text, r.term.idf})
+		dst = append(dst, MatchedTerm{r.term.text, r.term.idf})
 	}
 	for _, p := range r.parts {
 		dst = p.words(dst)

@@ -10,13 +10,13 @@ import (
 // documents are dead at first. One comes to life when it is put again and has the same sum; else it is indexed as any
 // other. What is still dead at the end is packed away.
 //
-//	ExpectLists ──> Put, Put, Put ... ──> TakeLists
+//	BeginRestore ──> Put, Put, Put ... ──> FinishRestore
 //	all are dead    most come to life     the others stay dead
 
-// ExpectLists gives an index the parts of Lists from a file. It takes about as long as to read them from a disk. After
+// BeginRestore gives an index the parts of Lists from a file. It takes about as long as to read them from a disk. After
 // an error, and if they are for another schema or version, the index is as it was. A panic while they are decoded is
 // such an error, and wraps a *crash.Panic.
-func (ix *Index) ExpectLists(parts [][]byte) (err error) {
+func (ix *Index) BeginRestore(parts [][]byte) (err error) {
 	if p := crash.Catch(func() { err = ix.expectLists(parts) }); p != nil {
 		return p
 	}
@@ -67,8 +67,8 @@ type savedDocuments struct {
 	revived int
 }
 
-// TakeLists says that all documents were put, and returns how many of them the file of ExpectLists has had.
-func (ix *Index) TakeLists() (taken int) {
+// FinishRestore says that all documents were put, and returns how many of them the file of BeginRestore has had.
+func (ix *Index) FinishRestore() (taken int) {
 	ix.mu.Lock()
 	defer ix.unlock()
 	defer ix.failOnPanic()

@@ -9,8 +9,8 @@ import (
 // Search finds documents as they are at one moment. The error is the text that clients get.
 func (ix *Index) Search(q query.Node, o *Options) (Result, error) { return ix.Begin(q).Finish(o) }
 
-// Running is a search that one goroutine may begin and another one finish.
-type Running struct {
+// Execution is a search that one goroutine may begin and another one finish.
+type Execution struct {
 	ix    *Index
 	query query.Node
 
@@ -24,10 +24,10 @@ type Running struct {
 }
 
 // Begin returns a search for a query. Finish must be called in any case.
-func (ix *Index) Begin(q query.Node) *Running { return &Running{ix: ix, query: q} }
+func (ix *Index) Begin(q query.Node) *Execution { return &Execution{ix: ix, query: q} }
 
-// Within searches as long as that takes about a budget of time, and says whether all is done. It may be called once.
-func (r *Running) Within(budget time.Duration, o *Options) (done bool) {
+// RunWithin searches as long as that takes about a budget of time, and says whether all is done. It may be called once.
+func (r *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 	keep := false
 	defer func() {
 		if !keep { // also after a panic
@@ -45,7 +45,7 @@ func (r *Running) Within(budget time.Duration, o *Options) (done bool) {
 }
 
 // Finish returns what the search finds. The options are those that Within has had, but for Pause.
-func (r *Running) Finish(o *Options) (Result, error) {
+func (r *Execution) Finish(o *Options) (Result, error) {
 	defer func() { r.end() }()
 	if r.search == nil {
 		r.plan(0, o)
@@ -56,15 +56,15 @@ func (r *Running) Finish(o *Options) (Result, error) {
 		return Result{}, ErrFailed
 	}
 	if r.root == nil || r.err != nil {
-		return Result{Late: r.late, Cut: r.cut}, r.err
+		return Result{TimedOut: r.late, Truncated: r.cut}, r.err
 	}
 	result := r.best.result()
-	result.Late, result.Cut, result.Matches, result.Cost = r.late, r.cut, r.matches, r.spent
+	result.TimedOut, result.Truncated, result.Matches, result.Cost = r.late, r.cut, r.matches, r.spent
 	return result, nil
 }
 
 // plan makes the parts of the query.
-func (r *Running) plan(budget time.Duration, o *Options) {
+func (r *Execution) plan(budget time.Duration, o *Options) {
 	r.search = r.ix.begin(o)
 	r.budget, r.next = budget, 0
 	r.spend(len(o.Keys), perLookup)
@@ -84,7 +84,7 @@ func (r *Running) plan(budget time.Duration, o *Options) {
 }
 
 // run goes through the views that are left, and says whether it has come to an end.
-func (r *Running) run() (done bool) {
+func (r *Execution) run() (done bool) {
 	for ; r.root != nil && r.next < len(r.views); r.next++ {
 		r.late = r.late || r.options.isOver()
 		if r.late {

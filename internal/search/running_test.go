@@ -33,11 +33,11 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 	}
 	var done, resumed, anew int
 	for range 120 {
-		q, o := randomQuery(r, r.IntN(3)), Options{SortBy: []int{ByScore, ByAge, numberField}[r.IntN(3)], Limit: 5}
+		q, o := randomQuery(r, r.IntN(3)), Options{SortBy: []int{ByScore, ByDocID, numberField}[r.IntN(3)], Limit: 5}
 		want, wantErr := ix.Search(q, &o)
 		for budget, over := time.Duration(1), false; !over; budget *= 2 {
 			running := ix.Begin(q)
-			switch over = running.Within(budget, &o); {
+			switch over = running.RunWithin(budget, &o); {
 			case over:
 				done++
 			case running.search != nil:
@@ -78,7 +78,7 @@ func TestBudgetTellsLongSearches(t *testing.T) {
 			t.Fatal(err)
 		}
 		running, o := ix.Begin(q), Options{SortBy: ByScore, Offset: c.offset, Limit: 10}
-		if done := running.Within(40*time.Microsecond, &o); done != want {
+		if done := running.RunWithin(40*time.Microsecond, &o); done != want {
 			t.Errorf("%s is done within its budget: %v", text, done)
 		}
 		if found, _ := running.Finish(&o); found.Total == 0 {
@@ -103,7 +103,7 @@ func TestBudgetTellsLongQueries(t *testing.T) {
 		shaped("WITHIN", "POLYGON(("+corners+", 501 0, 0 0))"),
 	} {
 		running, o := ix.Begin(q), Options{SortBy: ByScore, Limit: 10}
-		if running.Within(time.Millisecond, &o) {
+		if running.RunWithin(time.Millisecond, &o) {
 			t.Errorf("a long %T is within its budget", q)
 		}
 		if _, err := running.Finish(&o); err != nil {
@@ -118,7 +118,7 @@ func TestTidy(t *testing.T) {
 	defer ix.Close()
 	isPacked := func(after time.Duration) bool {
 		now = now.Add(after)
-		ix.Tidy(now)
+		ix.Maintain(now)
 		ix.mu.Lock()
 		defer ix.mu.Unlock()
 		return len(ix.segments) > 1
@@ -133,7 +133,7 @@ func TestTidy(t *testing.T) {
 	if isPacked(time.Hour) || isPacked(restsAfter/2) || !isPacked(restsAfter/2) {
 		t.Fatal("the segment was not packed when it had rested")
 	}
-	ix.Collect()
+	ix.ExpungeDeletes()
 	if ix.Stats().Bytes > before/2 {
 		t.Errorf("%d bytes became %d", before, ix.Stats().Bytes)
 	}
@@ -150,8 +150,8 @@ func TestDeadlineWithinSegment(t *testing.T) {
 		o := Options{SortBy: ByScore, Limit: 2 * seenAtOnce, Scorer: scorer}
 		o.Pause = func() { o.Deadline = time.Now().Add(-time.Second) }
 		found, err := ix.Search(&query.Term{Attributes: plain(), Text: "word"}, &o)
-		if err != nil || !found.Late || len(found.Hits) > seenAtOnce {
-			t.Errorf("%s: %d hits, late %v: %v", scorer, len(found.Hits), found.Late, err)
+		if err != nil || !found.TimedOut || len(found.Hits) > seenAtOnce {
+			t.Errorf("%s: %d hits, late %v: %v", scorer, len(found.Hits), found.TimedOut, err)
 		}
 	}
 }

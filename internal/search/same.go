@@ -19,7 +19,7 @@ func (ix *Index) sum(doc *Document) uint64 {
 	b := appendNumbers(room[:0], math.Float64bits(doc.Score))
 	b = key.appendText(key.appendText(key.appendText(b, doc.Key), doc.Payload), []byte(doc.Language))
 	for i := range doc.Fields {
-		if v := &doc.Fields[i]; v.Has || len(v.Source) > 0 {
+		if v := &doc.Fields[i]; v.Present || len(v.Source) > 0 {
 			for _, n := range [...]int{i, len(v.Texts), len(v.Numbers)} {
 				b = binary.AppendUvarint(b, uint64(n))
 			}

@@ -16,7 +16,7 @@ func TestSameDocument(t *testing.T) {
 	defer ix.Close()
 	one := func() *Document {
 		return &Document{Key: []byte("k"), Score: 1, Payload: []byte("p"), Fields: []Value{
-			{Has: true, Texts: [][]byte{[]byte("ab"), []byte("c")}}, {Has: true, Numbers: []float64{1}},
+			{Present: true, Texts: [][]byte{[]byte("ab"), []byte("c")}}, {Present: true, Numbers: []float64{1}},
 		}}
 	}
 	put := func(what string, doc *Document, isNew bool) {
@@ -37,7 +37,7 @@ func TestSameDocument(t *testing.T) {
 		"payload":  func(d *Document) { d.Payload = nil },
 		"texts":    func(d *Document) { d.Fields[0].Texts = [][]byte{[]byte("a"), []byte("bc")} },
 		"number":   func(d *Document) { d.Fields[1].Numbers[0] = 2 },
-		"no field": func(d *Document) { d.Fields[1].Has = false },
+		"no field": func(d *Document) { d.Fields[1].Present = false },
 	} {
 		doc := one()
 		change(doc)
@@ -58,7 +58,7 @@ func BenchmarkPutSame(b *testing.B) {
 	ix := New(s)
 	defer ix.Close()
 	doc := &Document{Key: []byte("k"), Score: 1, Fields: []Value{
-		{Has: true, Texts: [][]byte{make([]byte, 200)}}, {Has: true, Texts: [][]byte{[]byte("17")}},
+		{Present: true, Texts: [][]byte{make([]byte, 200)}}, {Present: true, Texts: [][]byte{[]byte("17")}},
 	}}
 	b.ReportAllocs()
 	for b.Loop() {

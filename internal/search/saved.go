@@ -48,9 +48,9 @@ func savedFor(s *schema.Schema) []byte {
 	return fmt.Appendf(nil, "%d %s %#v", savedVersion, unicode.Version, of)
 }
 
-// Lists returns the packed segments for a file, in parts that are valid until the next one. The index may change
+// SaveSegments returns the packed segments for a file, in parts that are valid until the next one. The index may change
 // meanwhile. An index of shapes has none: their numbers could not be trusted when they come back.
-func (ix *Index) Lists() iter.Seq[[]byte] {
+func (ix *Index) SaveSegments() iter.Seq[[]byte] {
 	return ix.containParts(func(yield func([]byte) bool) {
 		var segments []*segment
 		ix.locked(func() {

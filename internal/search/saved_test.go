@@ -19,7 +19,7 @@ func savedOf(ix *Index) (parts [][]byte) {
 	for _, s := range ix.segments {
 		s.size = max(s.size, leastSaved)
 	}
-	for part := range ix.Lists() {
+	for part := range ix.SaveSegments() {
 		parts = append(parts, bytes.Clone(part))
 	}
 	return parts
@@ -55,8 +55,8 @@ func TestSavedListsAreTaken(t *testing.T) {
 	defer ix.Close()
 	put := func(d *modelDocument) { m.put(d); putModel(t, ix, d) }
 	put(newModelDocument(r, "doc:0"))
-	if err := ix.ExpectLists(parts); err != nil || ix.Documents() != 1 {
-		t.Fatalf("%d documents: %v", ix.Documents(), err)
+	if err := ix.BeginRestore(parts); err != nil || ix.NumDocs() != 1 {
+		t.Fatalf("%d documents: %v", ix.NumDocs(), err)
 	}
 	var searches sync.WaitGroup
 	searches.Go(func() {
@@ -72,13 +72,13 @@ func TestSavedListsAreTaken(t *testing.T) {
 		id := ix.ID([]byte(d.key))
 		ix.Delete([]byte(d.key))
 		put(d)
-		if ix.Alive(id) {
+		if ix.IsLive(id) {
 			t.Errorf("the former %s lives again", d.key)
 		}
 	}
 	put(newModelDocument(r, "doc:80"))
-	ix.Collect()
-	if taken := ix.TakeLists(); taken != 79 {
+	ix.ExpungeDeletes()
+	if taken := ix.FinishRestore(); taken != 79 {
 		t.Errorf("%d documents were taken from the file", taken)
 	}
 	put(docs[81])
@@ -86,9 +86,9 @@ func TestSavedListsAreTaken(t *testing.T) {
 		for range 200 {
 			m.compare(t, ix, randomQuery(r, r.IntN(3)), []int{-1, numberField, titleField}[r.IntN(3)], r.IntN(2) == 0)
 		}
-		ix.Collect()
+		ix.ExpungeDeletes()
 	}
-	if stats, vectors := ix.Stats(), ix.vectors[vectorField].Len(); stats.Dead != 0 || vectors > stats.Documents {
+	if stats, vectors := ix.Stats(), ix.vectors[vectorField].Len(); stats.Deleted != 0 || vectors > stats.Documents {
 		t.Errorf("%d vectors, %+v", vectors, stats)
 	}
 }
@@ -105,9 +105,9 @@ func TestSavedListsOfOthersAreNotTaken(t *testing.T) {
 		s := modelSchema()
 		change(s)
 		ix := New(s)
-		err := ix.ExpectLists(parts)
+		err := ix.BeginRestore(parts)
 		putModel(t, ix, docs...)
-		if taken := ix.TakeLists(); err != nil || (taken == len(docs)) != (what == "") || ix.Documents() != len(docs) {
+		if taken := ix.FinishRestore(); err != nil || (taken == len(docs)) != (what == "") || ix.NumDocs() != len(docs) {
 			t.Errorf("with other %s, %d documents were taken: %v", what, taken, err)
 		}
 		ix.Close()
@@ -122,7 +122,7 @@ func TestSavedVersion(t *testing.T) {
 	const text = "The Running foxes\\-dogs, İstanbul's häuser βιβλία knygomis книгами membaca किताबहरू 主从同步 3.14"
 	for language := range strings.FieldsSeq("english german greek lithuanian serbian indonesian nepali chinese") {
 		d := Document{Key: []byte(language), Language: language, Fields: []Value{
-			{Has: true, Texts: [][]byte{[]byte(text)}}, {Has: true, Texts: [][]byte{[]byte(" Red,New York ")}}, {},
+			{Present: true, Texts: [][]byte{[]byte(text)}}, {Present: true, Texts: [][]byte{[]byte(" Red,New York ")}}, {},
 		}}
 		if err := ix.Put(&d); err != nil {
 			t.Fatal(err)
@@ -149,9 +149,9 @@ func FuzzSavedLists(f *testing.F) {
 		segments[int(second)%len(segments)] ^= bits
 		ix, r := New(modelSchema()), rand.New(rand.NewPCG(1, 1))
 		defer ix.Close()
-		_ = ix.ExpectLists([][]byte{damaged})
+		_ = ix.BeginRestore([][]byte{damaged})
 		putModel(t, ix, docs...)
-		ix.TakeLists()
+		ix.FinishRestore()
 		for _, d := range docs[:2] {
 			for range 20 {
 				o := Options{SortBy: []int{-1, numberField, titleField}[r.IntN(3)], Limit: 5, Scorer: "TFIDF"}
@@ -160,7 +160,7 @@ func FuzzSavedLists(f *testing.F) {
 			if !ix.Delete([]byte(d.key)) {
 				t.Errorf("%s is missing", d.key)
 			}
-			ix.Collect()
+			ix.ExpungeDeletes()
 		}
 	})
 }

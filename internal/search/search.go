@@ -46,13 +46,13 @@ type Document struct {
 	Fields   []Value // one for each field of the schema, in its order
 
 	// In Unix ms; 0: never.
-	Ends  int64 // after that there is no such document any more
-	Loses int64 // after that it lacks a field
+	ExpiresAt      int64 // after that there is no such document any more
+	FieldExpiresAt int64 // after that it lacks a field
 }
 
 // Value is a field of a document. All of them may be changed after the call.
 type Value struct {
-	Has bool // the document has the field
+	Present bool // the document has the field
 	// Texts are what the field has: one text of a hash, of whatever kind the field is; of JSON documents as many as the
 	// path finds. Vectors are in the bytes of their type.
 	Texts [][]byte
@@ -66,15 +66,15 @@ type Value struct {
 // Options are what a search wants beside its query.
 type Options struct {
 	Offset, Limit int // of the hits that are returned; all are counted
-	SortBy        int // the number of a sortable field, ByScore or ByAge
+	SortBy        int // the number of a sortable field, ByScore or ByDocID
 	Descending    bool
 	Scorer        string   // "" stands for the usual one
 	Language      string   // of the query's words, in lower case; "" stands for that of the schema
 	Payload       []byte   // what HAMMING compares with those of documents
 	Explain       bool     // hits say how they got their scores
-	Words         bool     // hits say by which words they were found
+	WithTerms     bool     // hits say by which words they were found
 	Keys          [][]byte // only these may be found, unless it is nil
-	TagsOnlyFind  bool     // tags add nothing to scores
+	UnscoredTags  bool     // tags add nothing to scores
 
 	// Snapshot is what is searched; it must have been taken for Keys. nil: the index as it is when the search begins.
 	Snapshot *Snapshot
@@ -84,9 +84,9 @@ type Options struct {
 	Filter *KeyFilter // nil: all documents may be found
 
 	// 0 stands for what is usual:
-	LeastPrefix    int     // bytes of the shortest prefix, or the like, that stands for words
-	MostExpansions int     // words for which one stands
-	TanhFactor     float64 // by which BM25STD.TANH divides
+	MinPrefix     int     // bytes of the shortest prefix, or the like, that stands for words
+	MaxExpansions int     // words for which one stands
+	TanhFactor    float64 // by which BM25STD.TANH divides
 
 	Deadline time.Time // after which the search ends with what it has; zero: none
 	// Budget is charged the memory that the search takes while it runs. It may be nil.
@@ -106,45 +106,45 @@ func (o *Options) isOver() bool { return !o.Deadline.IsZero() && time.Now().Afte
 // Other orders than by a field: the highest score first, or the document that came first.
 const (
 	ByScore = -1
-	ByAge   = -2
+	ByDocID = -2
 )
 
 // Hit is a document that was found. It must not be changed.
 type Hit struct {
-	ID        uint64 // names this version of the document; see Alive
-	Key       []byte
-	Score     float64
-	Why       *Explanation
-	Payload   []byte
-	Distances []Distance
-	Words     []Word
-	Values    DocValues
+	ID          uint64 // names this version of the document; see Alive
+	Key         []byte
+	Score       float64
+	Explanation *Explanation
+	Payload     []byte
+	Distances   []Distance
+	Terms       []MatchedTerm
+	Values      DocValues
 }
 
-// Word is a word of texts by which a document was found, in the way of the index: a stem has a + in front.
-type Word struct {
-	Text   string
-	Rarity float64
+// MatchedTerm is a word of texts by which a document was found, in the way of the index: a stem has a + in front.
+type MatchedTerm struct {
+	Text string
+	IDF  float64
 }
 
 // Distance is that between a vector of the query and one of the document.
 type Distance struct {
-	As    string
+	Name  string
 	Value float64
 }
 
 // Explanation is how a score came about, and the scores of which it consists.
 type Explanation struct {
-	Text  string
-	Parts []Explanation
+	Text     string
+	Children []Explanation
 }
 
 // Result is what a search has found.
 type Result struct {
-	Total int
-	Hits  []Hit
-	Late  bool // the deadline came before all was looked at
-	Cut   bool // a prefix or the like stands for more words than Options.MostExpansions, and some were left out
+	Total     int
+	Hits      []Hit
+	TimedOut  bool // the deadline came before all was looked at
+	Truncated bool // a prefix or the like stands for more words than Options.MaxExpansions, and some were left out
 
 	Matches *Matches      // if Options.Unscored is set; nil if there are none
 	Cost    time.Duration // an estimate of the work, which does not depend on the clock
@@ -153,7 +153,7 @@ type Result struct {
 // Stats are an index's figures: what it has, and bytes of memory.
 type Stats struct {
 	Documents int
-	Dead      int // documents whose memory was not given back yet
+	Deleted   int // documents whose memory was not given back yet
 	MaxID     int // numbers that were ever given to documents
 	Terms     int // different words of all texts; of a large index about as many
 	Records   int // entries in inverted lists
@@ -162,26 +162,28 @@ type Stats struct {
 
 // Memory is how many bytes an index takes.
 type Memory struct {
-	Bytes   int64 // all, with what follows
-	Table   int64 // of documents: their numbers, scores, lengths and stored values
-	Keys    int64 // names of the documents
-	Sorting int64 // texts that documents are sorted by
-	Places  int64 // of words in texts
-	Vectors int64
+	Bytes     int64 // all, with what follows
+	DocTable  int64 // of documents: their numbers, scores, lengths and stored values
+	Keys      int64 // names of the documents
+	SortKeys  int64 // texts that documents are sorted by
+	Positions int64 // of words in texts
+	Vectors   int64
 }
 
 // Add adds the memory of something else.
 func (m *Memory) Add(other Memory) {
 	m.Bytes += other.Bytes
-	m.Table += other.Table
+	m.DocTable += other.DocTable
 	m.Keys += other.Keys
-	m.Sorting += other.Sorting
-	m.Places += other.Places
+	m.SortKeys += other.SortKeys
+	m.Positions += other.Positions
 	m.Vectors += other.Vectors
 }
 
-// Lists is how many bytes remain for inverted lists and numbers.
-func (m *Memory) Lists() int64 { return m.Bytes - m.Table - m.Keys - m.Sorting - m.Places - m.Vectors }
+// Postings is how many bytes remain for inverted lists and numbers.
+func (m *Memory) Postings() int64 {
+	return m.Bytes - m.DocTable - m.Keys - m.SortKeys - m.Positions - m.Vectors
+}
 
 // FieldError is why Put has refused a document.
 type FieldError struct {

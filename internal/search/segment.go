@@ -318,21 +318,21 @@ func (s *segment) isDead(doc uint16) bool { return int(doc>>6) < len(s.dead) && 
 func (s *segment) memory() Memory {
 	l := &s.lists
 	m := Memory{
-		Table: s.gaps[0].bytes() + s.gaps[1].bytes() + s.scores.bytes() + s.lengths.bytes() + s.most.bytes() +
+		DocTable: s.gaps[0].bytes() + s.gaps[1].bytes() + s.scores.bytes() + s.lengths.bytes() + s.most.bytes() +
 			s.weights.bytes() + bytesOf(s.sums) + bytesOf(s.dead),
-		Keys: bytesOf(s.prefix) + bytesOf(s.keys) + s.ends.bytes(), Places: bytesOf(l.places),
+		Keys: bytesOf(s.prefix) + bytesOf(s.keys) + s.ends.bytes(), Positions: bytesOf(l.places),
 	}
 	if j := s.journal; j != nil {
-		m.Bytes, m.Places = j.bytes(), j.tokens.bytes()
+		m.Bytes, m.Positions = j.bytes(), j.tokens.bytes()
 	}
 	for i := range s.texts {
 		t := &s.texts[i]
-		m.Sorting += bytesOf(t.docs) + bytesOf(t.all) + bytesOf(t.ends)
+		m.SortKeys += bytesOf(t.docs) + bytesOf(t.all) + bytesOf(t.ends)
 	}
 	for i := range s.stored {
-		m.Table += s.stored[i].bytes()
+		m.DocTable += s.stored[i].bytes()
 	}
-	m.Bytes += m.Table + m.Keys + m.Places + m.Sorting
+	m.Bytes += m.DocTable + m.Keys + m.Positions + m.SortKeys
 	m.Bytes += bytesOf(s.names.text) + s.names.ends.bytes() + bytesOf(s.names.starts) + bytesOf(s.names.posts)
 	m.Bytes += bytesOf(l.docs) + l.marks.bytes() + l.docEnds.bytes() + l.placeEnds.bytes() + 2*bytesOf(s.marks.known)
 	m.Bytes += l.aids

@@ -14,10 +14,10 @@ type Correction struct {
 	Score float64 // the share of the documents that have it
 }
 
-// Correct returns words that differ from another one in up to distance letters, the likeliest first: those that
+// Spellcheck returns words that differ from another one in up to distance letters, the likeliest first: those that
 // documents have in some fields, or in any if fields is nil, and those of dictionaries. known says that documents have
 // the word itself, in any field, and then there are none.
-func (ix *Index) Correct(word string, fields []int, distance int, dictionaries [][]string) (
+func (ix *Index) Spellcheck(word string, fields []int, distance int, dictionaries [][]string) (
 	found []Correction, known bool) {
 
 	s := ix.begin(&Options{})

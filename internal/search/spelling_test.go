@@ -15,7 +15,7 @@ func indexOf(t *testing.T, texts ...string) *Index {
 	ix := New(&schema.Schema{Language: "english", Fields: []schema.Field{{Name: "t", Kind: schema.Text, Weight: 1}}})
 	t.Cleanup(ix.Close)
 	for i, text := range texts {
-		doc := Document{Key: fmt.Append(nil, i), Score: 1, Fields: []Value{{Has: true, Texts: [][]byte{[]byte(text)}}}}
+		doc := Document{Key: fmt.Append(nil, i), Score: 1, Fields: []Value{{Present: true, Texts: [][]byte{[]byte(text)}}}}
 		if err := ix.Put(&doc); err != nil {
 			t.Fatal(err)
 		}
@@ -26,18 +26,18 @@ func indexOf(t *testing.T, texts ...string) *Index {
 // The order is that of RediSearch 8.0: among equals, words come first that begin as better ones do.
 func TestCorrect(t *testing.T) {
 	ix := indexOf(t, "wind water", "wind walk", "red")
-	found, known := ix.Correct("wnd", nil, 3, [][]string{{"Wind", "wand"}})
+	found, known := ix.Spellcheck("wnd", nil, 3, [][]string{{"Wind", "wand"}})
 	const want = "[{wind 0.6666666666666666} {walk 0.3333333333333333} {red 0.3333333333333333} {wand 0}]"
 	if got := fmt.Sprint(found); known || got != want {
 		t.Errorf("%s, %v; want %s", got, known, want)
 	}
-	_, known = ix.Correct("red", nil, 1, nil)
+	_, known = ix.Spellcheck("red", nil, 1, nil)
 	if !known {
 		t.Error("red is not known")
 	}
 
 	no := &query.Not{Attributes: plain(), Child: &query.Fuzzy{Attributes: plain(), Text: "wind", Distance: 1}}
-	if r := find(t, ix, no, Options{Limit: 9, Deadline: time.Unix(1, 0)}); !r.Late || r.Total != 0 {
+	if r := find(t, ix, no, Options{Limit: 9, Deadline: time.Unix(1, 0)}); !r.TimedOut || r.Total != 0 {
 		t.Errorf("behind its deadline a search finds %v", r)
 	}
 }
@@ -47,13 +47,13 @@ func TestJoin(t *testing.T) {
 	texts := []string{"wind water", "wind walk", "red", "wine wind", "walk"}
 	one, parts := indexOf(t, texts...), []*Index{indexOf(t, texts[:1]...), indexOf(t, texts[1:]...), indexOf(t)}
 	for _, word := range []string{"wnd", "wind", "walt", "red", "blue"} {
-		var shares []Share
+		var shares []ShardCorrections
 		for _, ix := range parts {
-			found, known := ix.Correct(word, nil, 2, [][]string{{"wand"}})
-			shares = append(shares, Share{Documents: ix.Documents(), Found: found, Known: known})
+			found, known := ix.Spellcheck(word, nil, 2, [][]string{{"wand"}})
+			shares = append(shares, ShardCorrections{Documents: ix.NumDocs(), Corrections: found, Known: known})
 		}
-		found, known := Join(shares)
-		want, wantKnown := one.Correct(word, nil, 2, [][]string{{"wand"}})
+		found, known := MergeCorrections(shares)
+		want, wantKnown := one.Spellcheck(word, nil, 2, [][]string{{"wand"}})
 		if fmt.Sprint(found, known) != fmt.Sprint(want, wantKnown) {
 			t.Errorf("%s: %v, %v; want %v, %v", word, found, known, want, wantKnown)
 		}
@@ -66,7 +66,7 @@ func TestCorrectInPackedSegment(t *testing.T) {
 	defer ix.Close()
 	putText(t, ix, "a", "ant fox")
 	packNow(ix)
-	if found, _ := ix.Correct("fix", nil, 1, nil); len(found) != 1 || found[0].Text != "fox" {
+	if found, _ := ix.Spellcheck("fix", nil, 1, nil); len(found) != 1 || found[0].Text != "fox" {
 		t.Errorf("fix may be %v", found)
 	}
 }

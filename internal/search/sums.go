@@ -78,7 +78,7 @@ func (s *sums) share(at int, worth, f float64) float64 {
 // canSum says whether the scores of a search are made of such sums.
 func canSum(root part, o *Options) bool {
 	p, ok := root.(summed)
-	return ok && (o.Scorer == "" || o.Scorer == "BM25STD") && o.SortBy == ByScore && !o.Explain && !o.Words &&
+	return ok && (o.Scorer == "" || o.Scorer == "BM25STD") && o.SortBy == ByScore && !o.Explain && !o.WithTerms &&
 		p.canSum(false)
 }
 

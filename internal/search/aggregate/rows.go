@@ -192,7 +192,7 @@ func (n *number) of(hit *search.Hit) (value float64, ok bool) {
 		return hit.Score, true
 	}
 	for _, d := range hit.Distances {
-		if d.As == n.name {
+		if d.Name == n.name {
 			return d.Value, true
 		}
 	}
@@ -236,7 +236,7 @@ func (s *source) next() (*row, error) {
 	}
 	if s.words >= 0 {
 		terms := expression.Value{Kind: expression.List}
-		for _, w := range hit.Words {
+		for _, w := range hit.Terms {
 			terms.List = append(terms.List, expression.TextValue(w.Text))
 		}
 		s.row.set(s.words, terms)

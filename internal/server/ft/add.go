@@ -268,7 +268,7 @@ func (s *Search) getMany(_ *engine.Session, c *command.Ctx) {
 func (ix *index) replyDocument(c *command.Ctx, k keyspace.Key) {
 	e := ix.answering()
 	all := &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}}
-	found, err := e.core.Search(all, &search.Options{SortBy: search.ByAge, Keys: [][]byte{k.Name}})
+	found, err := e.core.Search(all, &search.Options{SortBy: search.ByDocID, Keys: [][]byte{k.Name}})
 	if err != nil || found.Total == 0 {
 		c.NullArray()
 		return

@@ -163,7 +163,7 @@ func (a *aggregation) options() search.Options {
 func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
-	o.SortBy, o.Limit, o.Words = search.ByAge, config.MostRows, a.plan.NeedsTerms()
+	o.SortBy, o.Limit, o.WithTerms = search.ByDocID, config.MostRows, a.plan.NeedsTerms()
 	near, isNear := a.root.(*query.KNN)
 	if !isNear {
 		o.Limit = a.steps.DocumentsNeeded(config.MostRows)
@@ -183,10 +183,10 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 	a.retainOwn(found.Hits)
 	a.stream(v, found.Matches)
 	a.v, a.rows = v, a.plan.Rows(found.Hits, a)
-	if !found.Late { // otherwise the documents found in time are the partial result
+	if !found.TimedOut { // otherwise the documents found in time are the partial result
 		a.setDeadline(o.Deadline)
 	}
-	a.late, a.cut, a.took = found.Late, found.Cut, time.Since(began)
+	a.late, a.cut, a.took = found.TimedOut, found.Truncated, time.Since(began)
 	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
 		a.plan.SetFetchMore(func() ([]search.Hit, error) { return a.others(found.Hits, o) })
 	}
@@ -234,7 +234,7 @@ func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit
 	o.Limit, o.Snapshot = config.MostRows, a.edition.snapshot(a.v, o.Keys)
 	defer o.Snapshot.Release()
 	found, err := a.ask(a.root, &o)
-	a.late = a.late || found.Late
+	a.late = a.late || found.TimedOut
 	a.retainOwn(found.Hits)
 	return slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return seen[string(h.Key)] }), err
 }

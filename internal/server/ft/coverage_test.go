@@ -29,7 +29,7 @@ func (n *modelNode) answer(t *testing.T, asked *scope) partialResult {
 	r := partialResult{node: n.id, report: *n.cover(sc)}
 	filter := r.keyFilter(&n.ownership, sc)
 	for key := range n.keys {
-		if filter.Admits([]byte(key)) {
+		if filter.Allows([]byte(key)) {
 			r.payload.Elems = append(r.payload.Elems, resp.Value{Str: key})
 		}
 	}

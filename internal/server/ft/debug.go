@@ -94,7 +94,7 @@ func (s *Search) showTimeLeft(_ *engine.Session, c *command.Ctx, ix *index) {
 func (s *Search) collect(session *engine.Session, c *command.Ctx, ix *index) {
 	e := ix.answering()
 	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		e.core.Collect()
+		e.core.ExpungeDeletes()
 		to.Status("DONE")
 	})
 }
@@ -106,7 +106,7 @@ func beginToCollect(_ *engine.Session, c *command.Ctx, ix *index) {
 	go func() {
 		defer crash.GuardIndex(ix.name)
 		defer e.release()
-		e.core.Collect()
+		e.core.ExpungeDeletes()
 	}()
 	c.OK()
 }
@@ -115,7 +115,7 @@ func beginToCollect(_ *engine.Session, c *command.Ctx, ix *index) {
 func (s *Search) showWords(session *engine.Session, c *command.Ctx, ix *index) {
 	e := ix.answering()
 	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		words := slices.DeleteFunc(e.core.Entries(-1, nil), func(w search.Entry) bool { return w.Text == "" })
+		words := slices.DeleteFunc(e.core.DumpPostings(-1, nil), func(w search.TermPostings) bool { return w.Text == "" })
 		to.Array(len(words))
 		for _, w := range words {
 			to.BulkString(w.Text)
@@ -138,7 +138,7 @@ func showKey(e *edition, id []byte, to *resp.Writer) error {
 
 // showWord replies which documents have a word.
 func showWord(e *edition, word []byte, to *resp.Writer) error {
-	found := e.core.Entries(-1, word)
+	found := e.core.DumpPostings(-1, word)
 	if len(found) == 0 {
 		return query.Error("Can not find the inverted index")
 	}
@@ -152,7 +152,7 @@ func showTags(e *edition, name []byte, to *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	tags := e.core.Entries(field, nil)
+	tags := e.core.DumpPostings(field, nil)
 	to.Array(len(tags))
 	for _, tag := range tags {
 		to.Array(2)
@@ -169,7 +169,7 @@ func showNumbers(e *edition, name []byte, to *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	parts := e.core.Column(field)
+	parts := e.core.DumpColumn(field)
 	if len(parts) == 0 {
 		parts = [][]uint64{nil}
 	}
@@ -186,7 +186,7 @@ func summarizeNumbers(e *edition, name []byte, to *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	ids := slices.Concat(e.core.Column(field)...)
+	ids := slices.Concat(e.core.DumpColumn(field)...)
 	last := uint64(0)
 	if len(ids) > 0 {
 		last = ids[len(ids)-1]
@@ -205,8 +205,8 @@ func showShapes(e *edition, name []byte, to *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	ids := slices.Compact(slices.Concat(e.core.Column(field)...))
-	ids = slices.DeleteFunc(ids, func(id uint64) bool { return !e.core.Alive(id) })
+	ids := slices.Compact(slices.Concat(e.core.DumpColumn(field)...))
+	ids = slices.DeleteFunc(ids, func(id uint64) bool { return !e.core.IsLive(id) })
 	to.Array(2)
 	to.BulkString("num_docs")
 	to.Int(int64(len(ids)))

@@ -114,9 +114,9 @@ func (r *documentReader) read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Ke
 		return false, err
 	}
 	d.Key, d.Score, d.Language, d.Payload = k.Name, r.schema.Score, r.schema.Language, nil
-	d.Ends, d.Loses = 0, 0
+	d.ExpiresAt, d.FieldExpiresAt = 0, 0
 	if e.HasExpiry() {
-		d.Ends, _ = e.Expiry()
+		d.ExpiresAt, _ = e.Expiry()
 	}
 	if cap(d.Fields) < len(r.fields) {
 		d.Fields = make([]search.Value, len(r.fields))
@@ -194,8 +194,8 @@ func (r *documentReader) readHash(h types.Hash, d *document) {
 	for i, of := range r.fields {
 		v := &d.Fields[i]
 		v.Texts, v.Numbers, v.Source = v.Texts[:0], v.Numbers[:0], v.Source[:0]
-		v.Has = d.find(h, of.name, &d.hash[i])
-		if v.Has {
+		v.Present = d.find(h, of.name, &d.hash[i])
+		if v.Present {
 			v.Texts = append(v.Texts, d.hash[i].Value())
 		}
 	}
@@ -219,13 +219,13 @@ func (r *documentReader) readHash(h types.Hash, d *document) {
 func (r *documentReader) checkHashQuota(d *document) error {
 	var q quota
 	for i := range d.Fields {
-		if v := &d.Fields[i]; v.Has && !r.fields[i].repeated {
+		if v := &d.Fields[i]; v.Present && !r.fields[i].repeated {
 			q.allow(v.Texts[0])
 		}
 	}
 	for i := range d.Fields {
 		v := &d.Fields[i]
-		if !v.Has {
+		if !v.Present {
 			continue
 		}
 		if err := q.take(1, len(v.Texts[0])); err != nil {
@@ -238,8 +238,8 @@ func (r *documentReader) checkHashQuota(d *document) error {
 // find finds a field, and notes when the document will lose it.
 func (d *document) find(h types.Hash, name []byte, f *types.HashField) (ok bool) {
 	if *f, ok = h.Find(name); ok {
-		if at := f.Expiry(); at != 0 && (d.Loses == 0 || at < d.Loses) {
-			d.Loses = at
+		if at := f.Expiry(); at != 0 && (d.FieldExpiresAt == 0 || at < d.FieldExpiresAt) {
+			d.FieldExpiresAt = at
 		}
 	}
 	return ok
@@ -258,7 +258,7 @@ func (r *documentReader) readJSON(doc json.Value, d *document) error {
 	d.budget.AllowInput(doc.Size())
 	for i, of := range r.fields {
 		v := &d.Fields[i]
-		v.Has, v.Texts, v.Numbers, v.Source = false, v.Texts[:0], v.Numbers[:0], v.Source[:0]
+		v.Present, v.Texts, v.Numbers, v.Source = false, v.Texts[:0], v.Numbers[:0], v.Source[:0]
 		found := d.selectIn(doc, of.path)
 		err := d.budget.Err()
 		if err == nil {
@@ -355,7 +355,7 @@ func (d *document) addSingle(v *search.Value, f *schema.Field, value json.Value)
 		if value.Bool() {
 			text = []byte("true")
 		}
-		v.Texts, v.Has = append(v.Texts, text), true
+		v.Texts, v.Present = append(v.Texts, text), true
 		return nil
 	case json.Integer, json.Number:
 		if f.Kind != schema.Numeric {
@@ -385,7 +385,7 @@ func (d *document) addPart(v *search.Value, f *schema.Field, part json.Value) er
 	default:
 		v.Texts = append(v.Texts, part.Text())
 	}
-	v.Has = true
+	v.Present = true
 	return nil
 }
 
@@ -464,7 +464,7 @@ func (d *document) addNumbers(v *search.Value, kind *schema.Vector, numbers []fl
 		return errors.New("SEARCH_GENERIC Invalid vector: a number is too large for type " + kind.Type)
 	}
 	d.text = text
-	v.Texts, v.Has = append(v.Texts, text[from:len(text):len(text)]), true
+	v.Texts, v.Present = append(v.Texts, text[from:len(text):len(text)]), true
 	return nil
 }
 

@@ -141,7 +141,7 @@ func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte
 	if !f.budget.Step(len(value) / tokenizedPerStep) {
 		return nil
 	}
-	found := f.edition.core.Found(h, field, d.language(), value)
+	found := f.edition.core.Highlights(h, field, d.language(), value)
 	if !f.budget.Reply(style.MaxGrowth(len(found))) {
 		return nil
 	}

@@ -76,9 +76,9 @@ func (s *Search) Links() iter.Seq[[]byte] {
 	var fields []field
 	for _, ix := range s.indexes {
 		e := ix.newest()
-		fields = append(fields, field{headOf(ix.name, listsField), e.core.Lists()})
+		fields = append(fields, field{headOf(ix.name, listsField), e.core.SaveSegments()})
 		for i, f := range e.schema.Fields {
-			fields = append(fields, field{headOf(ix.name, f.Name), e.core.Links(i)})
+			fields = append(fields, field{headOf(ix.name, f.Name), e.core.SaveGraph(i)})
 		}
 	}
 	return func(yield func([]byte) bool) {
@@ -124,7 +124,7 @@ type savedLists struct {
 
 // expect gives them to the index, which takes long: outside the gate. If they are unusable the keys are indexed anew.
 func (l *savedLists) expect(s *Search) {
-	err := l.of.ExpectLists(l.parts)
+	err := l.of.BeginRestore(l.parts)
 	l.parts = nil
 	if p, ok := errors.AsType[*crash.Panic](err); ok {
 		l.panics.count.Add(1)

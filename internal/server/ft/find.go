@@ -75,11 +75,11 @@ func isQuick(args [][]byte) bool {
 // beginHere begins the search on the event loop, and says whether no more than the reply is left to be done.
 func (f *find) beginHere(session *engine.Session, c *command.Ctx, v *visitor) (done bool) {
 	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.excerpts.wanted() ||
-		f.onOOM != config.OnOOMIgnore || f.edition.core.Overdue(c.W.ElementsAt()) {
+		f.onOOM != config.OnOOMIgnore || f.edition.core.HasExpired(c.W.ElementsAt()) {
 		return false
 	}
 	budget, began, o := whileAlone, time.Now(), f.wanted()
-	if session.OthersWait() && f.edition.core.Documents() > quick {
+	if session.OthersWait() && f.edition.core.NumDocs() > quick {
 		budget = besideOthers
 	}
 	o.Snapshot = f.edition.snapshot(v, o.Keys)
@@ -89,7 +89,7 @@ func (f *find) beginHere(session *engine.Session, c *command.Ctx, v *visitor) (d
 		}
 	}()
 	running := f.edition.core.Begin(f.root)
-	done = running.Within(budget, &o)
+	done = running.RunWithin(budget, &o)
 	f.begun, f.begunOn = running, o.Snapshot
 	f.counters.spent.Add(int64(time.Since(began)))
 	return done
@@ -103,7 +103,7 @@ func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, rep
 
 // answerFramed is answer for a reply that is framed.
 func (s *Search) answerFramed(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
-	if !canLeaveLoop(c) || e.core.Documents() <= quick && isQuick(c.Args) {
+	if !canLeaveLoop(c) || e.core.NumDocs() <= quick && isQuick(c.Args) {
 		reply(s.visitorOf(c.W), &c.Writer)
 		return
 	}
@@ -173,8 +173,8 @@ type find struct {
 	// incomplete reports that the index lacks documents, because its backfill ran out of memory.
 	incomplete bool
 
-	begun   *search.Running  // on the event loop, for the first call of ask; or nil
-	begunOn *search.Snapshot // what begun searches
+	begun   *search.Execution // on the event loop, for the first call of ask; or nil
+	begunOn *search.Snapshot  // what begun searches
 
 	keysNeeded bool // see readsKeys
 
@@ -296,7 +296,7 @@ func (f *find) try(v *visitor, to *resp.Writer, last bool) (cost time.Duration, 
 		to.Error(err.Error())
 		return 0, true
 	}
-	f.late, f.cut, f.took = found.Late, found.Cut, time.Since(began)
+	f.late, f.cut, f.took = found.TimedOut, found.Truncated, time.Since(began)
 	from := to.Mark()
 	if f.write(v, to, &found, last) {
 		return 0, true
@@ -328,8 +328,8 @@ func (f *find) stillMatches(v *visitor, k keyspace.Key) (matches bool) {
 func (f *find) options() search.Options {
 	o := search.Options{
 		SortBy: search.ByScore, Descending: f.descending, Scorer: f.scorer, Language: f.language, Payload: f.payload,
-		Explain: f.explain, Words: f.excerpts.wanted(), Keys: f.inKeys, LeastPrefix: f.leastPrefix,
-		MostExpansions: f.mostExpansions, TanhFactor: float64(f.tanhFactor), Budget: &f.budget,
+		Explain: f.explain, WithTerms: f.excerpts.wanted(), Keys: f.inKeys, MinPrefix: f.leastPrefix,
+		MaxExpansions: f.mostExpansions, TanhFactor: float64(f.tanhFactor), Budget: &f.budget,
 	}
 	o.Filter = f.keyFilter
 	if f.timeout != 0 {
@@ -359,11 +359,11 @@ func (f *find) ask(root query.Node, o *search.Options) (search.Result, error) {
 		running = f.edition.core.Begin(root)
 	}
 	found, err := running.Finish(o)
-	if found.Cut {
+	if found.Truncated {
 		f.counters.truncated.Add(1)
 	}
 	switch {
-	case err != nil || !found.Late:
+	case err != nil || !found.TimedOut:
 		return found, err
 	case f.strict:
 		f.counters.late.Add(1)
@@ -385,7 +385,7 @@ func (f *find) wanted() search.Options {
 	o.Offset, o.Limit = f.offset, f.limit
 	switch {
 	case f.unranked:
-		o.SortBy = search.ByAge
+		o.SortBy = search.ByDocID
 	case f.sortsItself():
 		o.Offset, o.Limit, o.Descending = 0, math.MaxInt32, false
 	case f.sortBy != "" && f.limit != 0:
@@ -445,7 +445,7 @@ func (f *find) sort(v *visitor, hits []search.Hit) {
 
 func distanceOf(h *search.Hit, as string) (float64, bool) {
 	for _, d := range h.Distances {
-		if d.As == as {
+		if d.Name == as {
 			return d.Value, true
 		}
 	}

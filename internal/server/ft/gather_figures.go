@@ -88,7 +88,7 @@ func (s *Search) infoPart(_ *engine.Session, c *command.Ctx) {
 	numbers := []int64{
 		int64(f.Documents), int64(f.MaxID), int64(f.Terms), int64(f.Records), int64(f.uses),
 		map[bool]int64{true: 1}[f.filling], int64(math.Float64bits(f.done)),
-		f.Bytes, f.Table, f.Keys, f.Sorting, f.Places, f.Vectors, int64(f.spent),
+		f.Bytes, f.DocTable, f.Keys, f.SortKeys, f.Positions, f.Vectors, int64(f.spent),
 	}
 	c.Array(len(numbers) + len(f.failures))
 	for _, n := range numbers {
@@ -109,7 +109,7 @@ func readFigures(part resp.Value) figures {
 		Stats: search.Stats{
 			Documents: number(0), MaxID: number(1), Terms: number(2), Records: number(3),
 			Memory: search.Memory{
-				Bytes: size(7), Table: size(8), Keys: size(9), Sorting: size(10), Places: size(11), Vectors: size(12),
+				Bytes: size(7), DocTable: size(8), Keys: size(9), SortKeys: size(10), Positions: size(11), Vectors: size(12),
 			},
 		},
 		uses: number(4), filling: number(5) != 0, done: readFloat(part.Elems[6]), spent: time.Duration(size(13)),
@@ -145,27 +145,27 @@ func (s *Search) spellcheckAll(session *engine.Session, c *command.Ctx) {
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			next := 0
 			sp.reply(func(string, []int) ([]search.Correction, bool) {
-				var shares []search.Share
+				var shares []search.ShardCorrections
 				for _, part := range parts {
 					shares = append(shares, readShare(part, next))
 				}
 				next++
-				return search.Join(shares)
+				return search.MergeCorrections(shares)
 			}, to)
 		}), err
 	})
 }
 
 // readShare reads what a node has said of a word, by its place among the words that are looked up.
-func readShare(part resp.Value, word int) search.Share {
-	share := search.Share{Documents: int(part.Elems[0].Int)}
+func readShare(part resp.Value, word int) search.ShardCorrections {
+	share := search.ShardCorrections{Documents: int(part.Elems[0].Int)}
 	if 1+word >= len(part.Elems) { // its time was over
 		return share
 	}
 	of := part.Elems[1+word].Elems
 	share.Known = of[0].Int != 0
 	for i := 1; i < len(of); i += 2 {
-		share.Found = append(share.Found, search.Correction{Text: of[i].Str, Score: readFloat(of[i+1])})
+		share.Corrections = append(share.Corrections, search.Correction{Text: of[i].Str, Score: readFloat(of[i+1])})
 	}
 	return share
 }
@@ -202,7 +202,7 @@ func (s *Search) spellcheckPart(session *engine.Session, c *command.Ctx) {
 			return
 		}
 		to.Array(1 + words)
-		to.Int(int64(e.core.Documents()))
+		to.Int(int64(e.core.NumDocs()))
 		to.Buf = append(to.Buf, part.Buf...)
 	})
 }

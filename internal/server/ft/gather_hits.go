@@ -70,7 +70,7 @@ func (r *request) more() [][]byte {
 func beginHits(to *resp.Writer, found *search.Result) (mark int) {
 	mark = to.Mark()
 	to.Int(int64(found.Total))
-	to.Int(shortfall(found.Late, found.Cut))
+	to.Int(shortfall(found.TimedOut, found.Truncated))
 	return mark
 }
 
@@ -143,8 +143,8 @@ func (f *find) answer(parts []resp.Value, to *resp.Writer) {
 	var hits []gathered
 	for _, part := range parts {
 		found.Total += int(part.Elems[0].Int)
-		found.Late = found.Late || part.Elems[1].Int&partLate != 0
-		found.Cut = found.Cut || part.Elems[1].Int&partCut != 0
+		found.TimedOut = found.TimedOut || part.Elems[1].Int&partLate != 0
+		found.Truncated = found.Truncated || part.Elems[1].Int&partCut != 0
 		for _, of := range part.Elems[2:] {
 			hits = append(hits, readHit(of))
 		}

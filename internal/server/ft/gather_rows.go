@@ -144,7 +144,7 @@ func (a *aggregation) send(to *resp.Writer, hits []search.Hit) (sent int) {
 		to.Int(int64(math.Float64bits(hit.Score)))
 		to.Array(2 * len(hit.Distances))
 		for _, d := range hit.Distances {
-			to.BulkString(d.As)
+			to.BulkString(d.Name)
 			to.Int(int64(math.Float64bits(d.Value)))
 		}
 		clear(values)
@@ -218,7 +218,7 @@ func (d *fetched) take(rows []resp.Value) (hits []search.Hit) {
 		}
 		hit := search.Hit{ID: id, Key: []byte(key), Score: readFloat(of[1])}
 		for i := 0; i < len(of[2].Elems); i += 2 {
-			distance := search.Distance{As: of[2].Elems[i].Str, Value: readFloat(of[2].Elems[i+1])}
+			distance := search.Distance{Name: of[2].Elems[i].Str, Value: readFloat(of[2].Elems[i+1])}
 			hit.Distances = append(hit.Distances, distance)
 		}
 		hits = append(hits, hit)

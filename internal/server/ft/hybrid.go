@@ -165,7 +165,7 @@ func (h *hybrid) writeWarnings(to *resp.Writer) {
 // lists returns what either search has found, the best first.
 func (h *hybrid) lists(v *visitor) (words, near []search.Hit, err error) {
 	o := h.options()
-	o.Limit, o.TagsOnlyFind, o.Pause = h.combine.window, true, v.pause
+	o.Limit, o.UnscoredTags, o.Pause = h.combine.window, true, v.pause
 	began := time.Now()
 	o.Snapshot = h.edition.snapshot(v, o.Keys)
 	defer o.Snapshot.Release()
@@ -173,16 +173,16 @@ func (h *hybrid) lists(v *visitor) (words, near []search.Hit, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	h.outcomes[textSubquery] = outcome{texts.Late, texts.Cut, len(texts.Hits), time.Since(began)}
+	h.outcomes[textSubquery] = outcome{texts.TimedOut, texts.Truncated, len(texts.Hits), time.Since(began)}
 	began = time.Now()
-	o.SortBy, o.Limit = search.ByAge, mostNear
+	o.SortBy, o.Limit = search.ByDocID, mostNear
 	vectors, err := h.ask(h.vectors, &o)
 	if err != nil {
 		return nil, nil, err
 	}
 	sortByDistance(vectors.Hits, distanceName)
 	near = vectors.Hits[:min(h.combine.window, len(vectors.Hits))]
-	h.outcomes[vectorSubquery] = outcome{vectors.Late, vectors.Cut, len(near), time.Since(began)}
+	h.outcomes[vectorSubquery] = outcome{vectors.TimedOut, vectors.Truncated, len(near), time.Since(began)}
 	return texts.Hits, near, nil
 }
 
@@ -201,7 +201,7 @@ func (h *hybrid) combined(texts, vectors []search.Hit) []search.Hit {
 		} else {
 			all[i].Score += 1 / (h.combine.constant + float64(rank))
 		}
-		all[i].Distances = append(all[i].Distances, search.Distance{As: as, Value: score})
+		all[i].Distances = append(all[i].Distances, search.Distance{Name: as, Value: score})
 	}
 	for i, hit := range texts {
 		add(hit, hit.Score, h.combine.alpha, i+1, h.textAs)
@@ -215,7 +215,7 @@ func (h *hybrid) combined(texts, vectors []search.Hit) []search.Hit {
 	})
 	if h.as != "" {
 		for i := range all {
-			all[i].Distances = append(all[i].Distances, search.Distance{As: h.as, Value: all[i].Score})
+			all[i].Distances = append(all[i].Distances, search.Distance{Name: h.as, Value: all[i].Score})
 		}
 	}
 	return all

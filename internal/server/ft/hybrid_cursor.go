@@ -105,12 +105,12 @@ func (q *allLists) replyCursors(texts, vectors []search.Hit, docs aggregate.Docu
 // scored returns the hits of both subqueries, with their scores under the names that YIELD_SCORE_AS has given.
 func (h *hybrid) scored(texts, vectors []search.Hit) [2][]search.Hit {
 	for i := range texts {
-		texts[i].Distances = []search.Distance{{As: h.textAs, Value: texts[i].Score}}
+		texts[i].Distances = []search.Distance{{Name: h.textAs, Value: texts[i].Score}}
 	}
 	vectors = slices.Clone(vectors) // so that a cursor does not keep the hits outside the window
 	for i := range vectors {
 		distance, _ := distanceOf(&vectors[i], distanceName)
-		vectors[i].Distances = []search.Distance{{As: h.vectorAs, Value: similarity(h.metric, distance)}}
+		vectors[i].Distances = []search.Distance{{Name: h.vectorAs, Value: similarity(h.metric, distance)}}
 	}
 	return [2][]search.Hit{textSubquery: texts, vectorSubquery: vectors}
 }

@@ -58,8 +58,8 @@ func (p *profile) subquery(to *resp.Writer, which int) {
 	p.part(to, &root)
 	to.Status("Result processors profile")
 	p.writeStages(to, []aggregate.Stage{
-		{Name: "Index", Rows: root.Found, Duration: outcome.took},
-		{Name: scoring, Rows: root.Found},
+		{Name: "Index", Rows: root.Matches, Duration: outcome.took},
+		{Name: scoring, Rows: root.Matches},
 		{Name: ranking, Rows: outcome.hits},
 		{Name: "Loader", Rows: outcome.hits},
 		{Name: "Depleter", Rows: outcome.hits},

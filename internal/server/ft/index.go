@@ -34,8 +34,8 @@ type index struct {
 	dialects   dialects     // of queries about it
 	lastUse    atomic.Int64 // Unix ms, of an index that goes when nobody uses it
 	panics     panicLog
-	account    *search.Account    // that its editions report their memory to
-	operations *search.Operations // that they count their work in
+	account    *search.Account         // that its editions report their memory to
+	operations *search.OperationCounts // that they count their work in
 
 	// skipsKeys says that it was created with SKIPINITIALSCAN, and hasSkipped that a later scan may have added the keys
 	// that it had left out. They are written with the gate closed.
@@ -90,7 +90,7 @@ func (ix *index) newEdition(s *schema.Schema) (*edition, error) {
 	}
 	e.panics = &ix.panics
 	e.core.SetAccount(ix.account)
-	e.core.CountIn(ix.operations)
+	e.core.SetOperationCounts(ix.operations)
 	return e, nil
 }
 
@@ -105,7 +105,7 @@ func (e *edition) release() {
 }
 
 // alive says whether a hit is still what the index has found; its key must be locked.
-func (e *edition) alive(h *search.Hit) bool { return !e.gone && e.core.Alive(h.ID) }
+func (e *edition) alive(h *search.Hit) bool { return !e.gone && e.core.IsLive(h.ID) }
 
 // answering is the edition that answers queries.
 func (ix *index) answering() *edition { return ix.editions[0] }

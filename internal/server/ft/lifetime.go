@@ -19,7 +19,7 @@ func (s *Search) tick(w *keyspace.Worker, turn time.Time) {
 	due := s.active.turn(s.indexes)
 	for _, ix := range due {
 		for _, e := range ix.editions {
-			e.core.Tidy(turn)
+			e.core.Maintain(turn)
 		}
 		ix.reportFailures()
 	}
@@ -124,7 +124,7 @@ func (s *Search) Figures() []Figures {
 		ix.reportFailures()
 		f.Failed, f.Panics = ix.failed(), ix.panics.count.Load()
 		f.NotIndexed = ix.newest().failures.get("").count
-		f.Documents = ix.answering().core.Documents()
+		f.Documents = ix.answering().core.NumDocs()
 		if sc := ix.newest().scan; sc != nil {
 			f.Filled = sc.progress()
 		}

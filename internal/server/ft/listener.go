@@ -63,11 +63,11 @@ func (e *edition) expire(w *keyspace.Worker, db *keyspace.DB) {
 // expireAll has an edition forget all that has expired by now. Beside the event loops the gate is left between steps.
 func (e *edition) expireAll(v *visitor) {
 	began := int64(math.MaxInt64)
-	for more := e.core.Overdue(v.Space().Now().UnixMilli()); more; {
+	for more := e.core.HasExpired(v.Space().Now().UnixMilli()); more; {
 		v.inside(func() {
 			// The time does not advance, or there would be no end while keys expire all the time.
 			began = min(began, v.ElementsAt())
-			more = !e.gone && e.core.Overdue(began)
+			more = !e.gone && e.core.HasExpired(began)
 			if more {
 				e.expire(v.Worker, v.db)
 			}

@@ -182,11 +182,11 @@ func (p *profile) shard(to *resp.Writer, took time.Duration) {
 	mark, n := to.Mark(), 3
 	n += p.shardID(to)
 	n += p.times(to, took)
-	p.warning(to, p.warningOf(p.late, root.Cut))
+	p.warning(to, p.warningOf(p.late, root.Truncated))
 	to.Status("Iterators profile")
 	p.part(to, &root)
 	to.Status("Result processors profile")
-	p.writeStages(to, p.processors(took, root.Found))
+	p.writeStages(to, p.processors(took, root.Matches))
 	to.SetMap(mark, n)
 }
 
@@ -298,32 +298,32 @@ func (p *profile) part(to *resp.Writer, of *search.Profile) {
 	if of.Term != "" {
 		field("Term").BulkString(of.Term)
 	}
-	missing, isMissing := of.Of.(*query.Missing)
+	missing, isMissing := of.Node.(*query.Missing)
 	if isMissing {
 		field("Field").BulkString(p.schemaField(missing.Field).Name)
 	}
 	if p.clock {
 		n++
-		p.time(to, "Time", of.Took)
+		p.time(to, "Time", of.Duration)
 	}
-	field("Number of reading operations").Int(int64(of.Found))
+	field("Number of reading operations").Int(int64(of.Matches))
 	if of.Mode != "" {
 		field("Vector search mode").Status(of.Mode)
 	}
 	switch {
 	case of.Term != "":
-		field("Estimated number of matches").Int(int64(of.Size))
+		field("Estimated number of matches").Int(int64(of.DocFreq))
 	case isMissing:
-		field("Estimated number of matches").Int(int64(of.Found))
-	case len(of.Parts) == 1 && of.Kind != "UNION":
+		field("Estimated number of matches").Int(int64(of.Matches))
+	case len(of.Children) == 1 && of.Kind != "UNION":
 		field("Child iterator")
-		p.part(to, &of.Parts[0])
+		p.part(to, &of.Children[0])
 	case p.limited && kind != "" && kind != "UNION":
-		field("Child iterators").Status("The number of iterators in the union is " + strconv.Itoa(len(of.Parts)))
-	case len(of.Parts) > 0:
-		field("Child iterators").Array(len(of.Parts))
-		for i := range of.Parts {
-			p.part(to, &of.Parts[i])
+		field("Child iterators").Status("The number of iterators in the union is " + strconv.Itoa(len(of.Children)))
+	case len(of.Children) > 0:
+		field("Child iterators").Array(len(of.Children))
+		for i := range of.Children {
+			p.part(to, &of.Children[i])
 		}
 	}
 	to.SetMap(mark, n)
@@ -334,7 +334,7 @@ func kindOfUnion(of *search.Profile) string {
 	if of.Kind != "UNION" {
 		return ""
 	}
-	switch n := of.Of.(type) {
+	switch n := of.Node.(type) {
 	case *query.Tags:
 		return "TAG"
 	case *query.Affix: // also of *a and *a*, as in Redis

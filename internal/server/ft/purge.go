@@ -49,7 +49,7 @@ func (s *Search) deleteDocuments(w *keyspace.Worker, ix *index) {
 func (s *Search) documentsOf(w *keyspace.Worker, e *edition) (names [][]byte) {
 	if e.scan == nil && e.partly == 0 && !s.Conditions.Any(engine.IsLoading) {
 		found, err := e.core.Search(&query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
-			&search.Options{SortBy: -1, Limit: e.core.Documents()})
+			&search.Options{SortBy: -1, Limit: e.core.NumDocs()})
 		if err == nil {
 			for _, h := range found.Hits {
 				names = append(names, h.Key)

@@ -130,7 +130,7 @@ func (f *find) end(to *resp.Writer, found *search.Result, mark, written int) {
 	to.SetArray(mark, written)
 	to.Status("total_results")
 	to.Int(int64(found.Total))
-	writeWarnings(to, "warning", f.warningOf(found.Late, found.Cut))
+	writeWarnings(to, "warning", f.warningOf(found.TimedOut, found.Truncated))
 }
 
 // timeoutWarning is the warning of a partial result. Unlike errors, warnings have no code.
@@ -181,12 +181,12 @@ func (f *find) hit(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	to.Bulk(h.Key)
 	if f.scores {
 		name("score")
-		if f.explain && h.Why != nil {
+		if f.explain && h.Explanation != nil {
 			to.Array(2)
 		}
 		to.Double(h.Score)
-		if f.explain && h.Why != nil {
-			writeExplanation(to, h.Why)
+		if f.explain && h.Explanation != nil {
+			writeExplanation(to, h.Explanation)
 		}
 	}
 	if f.numbers {
@@ -214,15 +214,15 @@ func (f *find) hit(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 
 // writeExplanation writes how a score came about.
 func writeExplanation(to *resp.Writer, of *search.Explanation) {
-	if len(of.Parts) == 0 {
+	if len(of.Children) == 0 {
 		to.Status(of.Text)
 		return
 	}
 	to.Array(2)
 	to.Status(of.Text)
-	to.Array(len(of.Parts))
-	for i := range of.Parts {
-		writeExplanation(to, &of.Parts[i])
+	to.Array(len(of.Children))
+	for i := range of.Children {
+		writeExplanation(to, &of.Children[i])
 	}
 }
 
@@ -292,13 +292,13 @@ func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit
 	}
 	if !f.returnsSet {
 		for _, distance := range h.Distances {
-			addDistance(distance.As, distance.Value)
+			addDistance(distance.Name, distance.Value)
 		}
 		f.all(&d, add)
 	}
 	for _, distance := range h.Distances { // they come first, as in Redis, wherever RETURN names them
 		for _, r := range f.returns {
-			if r.name == distance.As {
+			if r.name == distance.Name {
 				addDistance(r.as, distance.Value)
 			}
 		}

@@ -68,7 +68,7 @@ func (s *Search) fill(editions map[*edition]*index) {
 		}
 		s.next.awaited = s.next.awaited || !e.refilled.IsZero()
 		for i, f := range e.schema.Fields {
-			e.core.ExpectLinks(i, saved[headOf(ix.name, f.Name)])
+			e.core.BeginGraphRestore(i, saved[headOf(ix.name, f.Name)])
 		}
 	}
 }
@@ -131,7 +131,7 @@ func (s *Search) run() {
 		}
 	}
 	for _, l := range sc.lists {
-		s.counters.revived.Add(int64(l.of.TakeLists()))
+		s.counters.revived.Add(int64(l.of.FinishRestore()))
 	}
 	var filled []*edition
 	w.Alone(func() {
@@ -139,7 +139,7 @@ func (s *Search) run() {
 		s.ResumePostponed()
 	})
 	for _, e := range filled { // one that was dropped meanwhile has no vectors left
-		s.counters.relinked.Add(int64(e.core.TakeLinks()))
+		s.counters.relinked.Add(int64(e.core.FinishGraphRestore()))
 		for _, g := range e.core.Graphs() {
 			for w.LinkSoon(g); g.Backlogged(); w.LinkSoon(g) {
 				w.LinkCrowd()
@@ -176,7 +176,7 @@ func (s *Search) isFull() bool {
 		return false
 	}
 	limit := int64(s.Cfg.Maxmemory)
-	return limit != 0 && s.OverMemory()-s.account.Unpacked() > limit/20
+	return limit != 0 && s.OverMemory()-s.account.Unflushed() > limit/20
 }
 
 // isFullAfterEviction evicts keys and then asks isFull again: a cache is always full, and still needs its indexes after

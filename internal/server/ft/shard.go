@@ -267,7 +267,7 @@ func (r *report) keyFilter(o *ownership, sc *scope) *search.KeyFilter {
 		return true
 	}
 	held := o.owned.Len() + o.importing.Len() + o.hidden.Len()
-	return &search.KeyFilter{Admits: admits, Selective: 2*r.covered.Len() < held}
+	return &search.KeyFilter{Allows: admits, Selective: 2*r.covered.Len() < held}
 }
 
 // writePartialResult writes a report, and what reply writes of the documents that it covers. f is the search that

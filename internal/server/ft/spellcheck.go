@@ -59,7 +59,7 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	ix.used(s.Space.Now())
 	ix.dialects.Or(1 << sp.dialect)
 	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		sp.documents = e.core.Documents()
+		sp.documents = e.core.NumDocs()
 		sp.reply(sp.correct(e.core), to)
 	})
 }
@@ -70,7 +70,7 @@ type correction func(word string, fields []int) (found []search.Correction, know
 // correct is the correction by the words of an index.
 func (sp *spelling) correct(core *search.Index) correction {
 	return func(word string, fields []int) ([]search.Correction, bool) {
-		return core.Correct(word, fields, sp.distance, sp.include)
+		return core.Spellcheck(word, fields, sp.distance, sp.include)
 	}
 }
 

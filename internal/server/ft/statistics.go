@@ -37,7 +37,7 @@ type counters struct {
 	revived   atomic.Int64 // documents that took their words from a file
 	relinked  atomic.Int64 // vectors that took their links from a file
 
-	indexing search.Operations
+	indexing search.OperationCounts
 }
 
 // noted counts a query about an index. Inside the gate.
@@ -114,7 +114,7 @@ func (s *Search) infoIndexes(i *infotext.Writer) {
 		beingFilled, beingRead := ix.newest().scan != nil, ix.running() > 0
 		filled, read = filled+infotext.Flag(beingFilled), read+infotext.Flag(beingRead)
 		active += infotext.Flag(beingFilled || beingRead)
-		documents += ix.answering().core.Documents()
+		documents += ix.answering().core.NumDocs()
 	}
 	i.Num("search_number_of_indexes", int64(len(s.indexes)))
 	i.Num("search_number_of_active_indexes", active)
@@ -215,7 +215,7 @@ func (s *Search) infoCursors(i *infotext.Writer) {
 func (s *Search) infoGarbage(i *infotext.Writer) {
 	dead := 0
 	for _, ix := range s.indexes {
-		dead += ix.newest().core.Stats().Dead
+		dead += ix.newest().core.Stats().Deleted
 	}
 	for _, name := range []string{"bytes_collected", "total_cycles", "total_ms_run", "marked_deleted_vectors"} {
 		i.Num("search_gc_"+name, 0)

@@ -23,7 +23,7 @@ func TestTimeIsOver(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 	f.strict = false
-	if found, err := f.ask(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.Late {
+	if found, err := f.ask(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.TimedOut {
 		t.Errorf("found %v, error %v", found, err)
 	}
 	if f.counters.late.Load() != 1 || f.counters.shortened.Load() != 1 {

@@ -125,7 +125,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 	switch {
 	case q.relay != nil:
 		find = q.relay.begin
-	case !c.MayBlock || e.core.Documents() <= quick && isQuick(c.Args):
+	case !c.MayBlock || e.core.NumDocs() <= quick && isQuick(c.Args):
 		s.begin(session, ix, q, find(), &c.Writer)
 		return
 	}
@@ -195,7 +195,7 @@ func (s *Search) understandWatch(e *edition, argv [][]byte) (*watch, error) {
 	}
 	return &watch{
 		args: args, dialect: r.Dialect, root: f.root, touched: map[string]bool{},
-		options: search.Options{SortBy: search.ByAge, LeastPrefix: r.leastPrefix, MostExpansions: r.mostExpansions},
+		options: search.Options{SortBy: search.ByDocID, MinPrefix: r.leastPrefix, MaxExpansions: r.mostExpansions},
 	}, nil
 }
 
@@ -254,7 +254,7 @@ func (w *watch) find(core *search.Index, limits *searchLimits) error {
 	o := w.options
 	o.Limit, o.Deadline, o.Budget = config.MostRows, limits.deadline, &limits.budget
 	found, err := core.Search(w.root, &o)
-	if err == nil && found.Late {
+	if err == nil && found.TimedOut {
 		return errTimeout
 	}
 	for i := range found.Hits {
