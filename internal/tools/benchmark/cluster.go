@@ -1,7 +1,6 @@
 package benchmark
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
 )
 
 // roles says which nodes of a cluster get the load.
@@ -26,7 +26,7 @@ const (
 func (r roles) String() string { return [...]string{"master", "replica", "node"}[r] }
 
 // choose picks the nodes of an entry of CLUSTER SLOTS, whose first one is the master.
-func (r roles) choose(nodes []resp.Value) []resp.Value {
+func (r roles) choose(nodes []remote.SlotNode) []remote.SlotNode {
 	switch r {
 	case mastersOnly:
 		return nodes[:1]
@@ -81,30 +81,19 @@ func (o *options) fetchSlots(from endpoint) ([]slotRange, error) {
 	return ranges, nil
 }
 
-// readSlots understands a reply of CLUSTER SLOTS. A node that does not know its own address leaves it empty: then
-// it is the one that was asked.
+// readSlots parses a reply to CLUSTER SLOTS and returns one slotRange for each range and each node with a selected role.
 func readSlots(v resp.Value, from endpoint, which roles) (ranges []slotRange, err error) {
-	bad := errors.New("the reply to CLUSTER SLOTS cannot be understood")
-	if v.Type != resp.TypeArray {
-		return nil, bad
+	entries, err := remote.ParseSlots(v, from.host)
+	if err != nil {
+		return nil, err
 	}
-	for _, e := range v.Elems {
-		if len(e.Elems) < 3 {
-			return nil, bad
-		}
-		first, last := int(e.Elems[0].Int), int(e.Elems[1].Int)
-		if first < 0 || last < first || last >= crc.Slots {
-			return nil, bad
-		}
-		for _, n := range which.choose(e.Elems[2:]) {
-			if len(n.Elems) < 3 {
-				return nil, bad
+	for _, e := range entries {
+		for _, n := range which.choose(e.Nodes) {
+			if n.ID == "" {
+				return nil, remote.ErrMalformedSlots
 			}
-			at := endpoint{host: n.Elems[0].Str, port: int(n.Elems[1].Int)}
-			if at.host == "" {
-				at.host = from.host
-			}
-			ranges = append(ranges, slotRange{first: first, last: last, id: n.Elems[2].Str, at: at})
+			at := endpoint{host: n.Host, port: n.Port}
+			ranges = append(ranges, slotRange{first: e.First, last: e.Last, id: n.ID, at: at})
 		}
 	}
 	return ranges, nil

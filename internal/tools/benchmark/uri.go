@@ -4,36 +4,36 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"vermilion/internal/tools/remote"
 )
 
-// parseURI reads redis://[[user:]password@][host][:port][/db], or rediss:// for TLS. It is as lenient as
-// redis-benchmark: what is missing keeps its value, and user and password may have bytes as %XX.
-func (o *options) parseURI(uri string) error {
-	rest, ok := cutFold(uri, "rediss://")
-	if ok {
+// parseURI sets the connection options from redis://[[user:]password@][host][:port][/db], or rediss:// for TLS. As in
+// redis-benchmark, a missing user, password, host or port leaves the option unchanged.
+func (o *options) parseURI(text string) error {
+	uri, err := remote.ParseURI(text, remote.FirstAt)
+	if err != nil {
+		return message(err.Error())
+	}
+	switch strings.ToLower(uri.Scheme) {
+	case "redis":
+	case "rediss":
 		o.tls.On = true
-	} else if rest, ok = cutFold(uri, "redis://"); !ok {
-		return message("Invalid URI scheme")
+	default:
+		return message(remote.ErrScheme.Error())
 	}
 	o.db = 0
-	if info, after, found := strings.Cut(rest, "@"); found {
-		rest = after
-		user, password, both := strings.Cut(info, ":")
-		if !both {
-			user, password = "", info
-		}
-		var err error
-		if both {
-			if o.user, err = unescape(user); err != nil {
-				return err
-			}
-		}
-		if o.password, err = unescape(password); err != nil {
-			return err
-		}
-		o.auth = true
+	user, password, err := uri.Credentials()
+	if err != nil {
+		return message(err.Error())
 	}
-	address, db, _ := strings.Cut(rest, "/")
+	if uri.HasUser {
+		o.user = user
+	}
+	if uri.HasPassword {
+		o.password, o.auth = password, true
+	}
+	address, db := uri.Address, uri.Path
 	if address != "" {
 		host, port, given := strings.Cut(address, ":")
 		o.host = host
@@ -53,35 +53,4 @@ func (o *options) parseURI(uri string) error {
 		o.db = n
 	}
 	return nil
-}
-
-func cutFold(s, prefix string) (rest string, ok bool) {
-	if len(s) < len(prefix) || !strings.EqualFold(s[:len(prefix)], prefix) {
-		return s, false
-	}
-	return s[len(prefix):], true
-}
-
-// unescape resolves %XX.
-func unescape(s string) (string, error) {
-	if !strings.Contains(s, "%") {
-		return s, nil
-	}
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] != '%' {
-			b.WriteByte(s[i])
-			continue
-		}
-		if len(s)-i < 3 {
-			return "", message("Incomplete URI encoding")
-		}
-		c, err := strconv.ParseUint(s[i+1:i+3], 16, 8)
-		if err != nil {
-			return "", message("Illegal character in URI encoding")
-		}
-		b.WriteByte(byte(c))
-		i += 2
-	}
-	return b.String(), nil
 }

@@ -81,7 +81,7 @@ var errLost = errors.New("connection lost")
 // Main runs redis-cli with the arguments args, of which the first is the program's name, and returns its exit status.
 func Main(args []string) int {
 	c := &CLI{stdin: os.Stdin, in: bufio.NewReader(os.Stdin), hints: true}
-	c.out, c.stderr = bufio.NewWriter(c.bar.Beside(os.Stdout)), c.bar.Beside(os.Stderr)
+	c.out, c.stderr = bufio.NewWriter(c.bar.Wrap(os.Stdout)), c.bar.Wrap(os.Stderr)
 	tty := term.IsTerminal(int(os.Stdout.Fd()))
 	c.human = tty && term.IsTerminal(int(os.Stdin.Fd()))
 	err := c.run(args, tty || os.Getenv("FAKETTY") != "")

@@ -233,7 +233,7 @@ func TestSensitiveCommands(t *testing.T) {
 
 // TestHelpWithoutServer: our own table stands in, in the same form.
 func TestHelpWithoutServer(t *testing.T) {
-	c := &CLI{out: bufio.NewWriter(io.Discard), help: shell.OwnHelp(), hints: true}
+	c := &CLI{out: bufio.NewWriter(io.Discard), help: shell.BuiltinHelp(), hints: true}
 	for line, want := range map[string]string{
 		"get":        " key",
 		"get ":       "key",

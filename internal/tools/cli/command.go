@@ -53,7 +53,7 @@ func (c *CLI) send(args []string, repeat int64) error {
 	verbatim := shell.IsVerbatim(args)
 	c.document = c.human && shell.IsDocument(args)
 	c.search = nil
-	if c.human && !c.piping && shell.FindsDocuments(args) {
+	if c.human && !c.piping && shell.IsSearch(args) {
 		c.search = args
 	}
 	name := strings.ToLower(args[0])

@@ -43,7 +43,7 @@ func (c *CLI) helpTable() shell.Help {
 		}
 	}
 	if c.help == nil {
-		c.help = shell.OwnHelp()
+		c.help = shell.BuiltinHelp()
 	}
 	return c.help
 }

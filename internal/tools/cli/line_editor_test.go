@@ -94,7 +94,7 @@ func (s *screen) text() string {
 	return strings.TrimRight(strings.Join(rows, "\n"), "\n")
 }
 
-var ownHelp = sync.OnceValue(shell.OwnHelp)
+var ownHelp = sync.OnceValue(shell.BuiltinHelp)
 
 // edits types keys on a screen of some width. Without an Enter among them the line stays as it is, and the error is
 // io.EOF.

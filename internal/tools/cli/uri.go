@@ -1,38 +1,41 @@
 package cli
 
-import "strings"
+import (
+	"strings"
 
-// parseURI takes where to connect from a URI:
+	"vermilion/internal/tools/remote"
+)
+
+// parseURI sets the connection options from the argument of -u:
 //
-//	redis://[[user:]password@][host[:port]][/db]      rediss:// for TLS; valkey:// and valkeys:// mean the same
+//	redis://[[user:]password@][host[:port]][/db]      rediss:// for TLS; valkey:// and valkeys:// are synonyms
 //
-// User and password are percent-decoded. One that is empty is none, whatever an option said before. An IPv6 address is
-// in brackets.
-func (o *Options) parseURI(uri string) (err error) {
-	scheme, rest, found := strings.Cut(uri, "://")
-	scheme = strings.ToLower(scheme)
-	switch {
-	case found && (scheme == "rediss" || scheme == "valkeys"):
+// An empty user or password clears the value of an earlier option. An IPv6 address is written in brackets.
+func (o *Options) parseURI(text string) error {
+	uri, err := remote.ParseURI(text, remote.FirstAt)
+	if err != nil {
+		return fail("%v\n", err)
+	}
+	switch strings.ToLower(uri.Scheme) {
+	case "redis", "valkey":
+	case "rediss", "valkeys":
 		o.TLS.On = true
-	case !found || scheme != "redis" && scheme != "valkey":
-		return fail("Invalid URI scheme\n")
+	default:
+		return fail("%v\n", remote.ErrScheme)
 	}
-	if login, behind, found := strings.Cut(rest, "@"); found {
-		if user, pass, both := strings.Cut(login, ":"); both {
-			if o.User, err = percentDecode(user); err != nil {
-				return err
-			}
-			o.HasUser, login = user != "", pass
-		}
-		if o.Pass, err = percentDecode(login); err != nil {
-			return err
-		}
-		o.HasPass, rest = login != "", behind
+	user, password, err := uri.Credentials()
+	if err != nil {
+		return fail("%v\n", err)
 	}
-	address, db, hasDB := strings.Cut(rest, "/")
-	if address != "" {
-		host, port, hasPort := strings.Cut(address, ":")
-		if inside, found := strings.CutPrefix(address, "["); found {
+	if uri.HasUser {
+		o.User, o.HasUser = user, user != ""
+	}
+	if uri.HasPassword {
+		o.Pass, o.HasPass = password, password != ""
+	}
+	if uri.Address != "" {
+		host, port, hasPort := strings.Cut(uri.Address, ":")
+		if inside, found := strings.CutPrefix(uri.Address, "["); found {
 			host, port, _ = strings.Cut(inside, "]")
 			port, hasPort = strings.CutPrefix(port, ":")
 		}
@@ -41,41 +44,8 @@ func (o *Options) parseURI(uri string) (err error) {
 			o.Port = atoi(port)
 		}
 	}
-	if hasDB && db != "" {
-		o.DB = atoi(db)
+	if uri.Path != "" {
+		o.DB = atoi(uri.Path)
 	}
 	return nil
-}
-
-func percentDecode(s string) (string, error) {
-	var decoded strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] != '%' {
-			decoded.WriteByte(s[i])
-			continue
-		}
-		if len(s)-i < 3 {
-			return "", fail("Incomplete URI encoding\n")
-		}
-		high, low := hexDigit(s[i+1]), hexDigit(s[i+2])
-		if high < 0 || low < 0 {
-			return "", fail("Illegal character in URI encoding\n")
-		}
-		decoded.WriteByte(byte(high<<4 | low))
-		i += 2
-	}
-	return decoded.String(), nil
-}
-
-// hexDigit returns the value of a hexadecimal digit, -1 if c is none.
-func hexDigit(c byte) int {
-	switch {
-	case c >= '0' && c <= '9':
-		return int(c - '0')
-	case c >= 'a' && c <= 'f':
-		return int(c-'a') + 10
-	case c >= 'A' && c <= 'F':
-		return int(c-'A') + 10
-	}
-	return -1
 }

@@ -81,7 +81,7 @@ func (v *session) knowledge() shell.Help {
 		defer cancel()
 		docs, err := v.run(ctx, "", 0, []command{{"COMMAND", "DOCS"}})
 		if err != nil || docs[0].IsError() {
-			v.lines.help = shell.OwnHelp()
+			v.lines.help = shell.BuiltinHelp()
 			return
 		}
 		v.lines.help = shell.NewHelp(docs[0])

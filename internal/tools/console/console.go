@@ -119,7 +119,7 @@ func parse(args []string, stderr io.Writer) (*options, error) {
 	}
 	for _, t := range o.targets {
 		if t.server.TLS {
-			if t.server.Encryption, err = encryption.Config(); err != nil {
+			if t.server.TLSConfig, err = encryption.Config(); err != nil {
 				return nil, err
 			}
 		}

@@ -219,7 +219,7 @@ func (v *session) take(ctx context.Context, host string, db int) (c *remote.Conn
 func (v *session) dial(host string) (c *remote.Conn, err error) {
 	switch {
 	case host == "":
-		if host, err = v.server.Find(); err == nil {
+		if host, err = v.server.Resolve(); err == nil {
 			c, err = v.server.Dial(host)
 		}
 	case v.server.Master != "" && slices.Contains(v.server.Hosts, host):

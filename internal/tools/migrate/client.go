@@ -78,7 +78,7 @@ func (c *client) locate() error {
 		return err
 	}
 	if ranges == nil {
-		c.host, err = c.site.Find()
+		c.host, err = c.site.Resolve()
 		return err
 	}
 	c.slots = make([]string, crc.Slots)

@@ -142,7 +142,7 @@ func parse(args []string, stderr io.Writer) (*Options, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.From.Encryption, o.To.Encryption = config, config
+		o.From.TLSConfig, o.To.TLSConfig = config, config
 	}
 	o.Verify, o.Compare = *verify/100, *compare > 0
 	if o.Compare {

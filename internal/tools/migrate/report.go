@@ -38,7 +38,7 @@ func (r *report) say(format string, args ...any) {
 }
 
 func (r *report) line(format string, args ...any) {
-	fmt.Fprintf(r.bar.Beside(r.out), "%s %s\n", time.Now().Format(time.DateTime), fmt.Sprintf(format, args...))
+	fmt.Fprintf(r.bar.Wrap(r.out), "%s %s\n", time.Now().Format(time.DateTime), fmt.Sprintf(format, args...))
 }
 
 // problem tells what is not as in the source.

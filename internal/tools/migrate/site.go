@@ -75,21 +75,20 @@ func (s *Site) layout() (ranges []slotRange, err error) {
 	return nil, err
 }
 
+// readSlots parses the reply to CLUSTER SLOTS of the node at the address asked, and returns the masters' ranges in
+// slot order.
 func readSlots(v resp.Value, asked string) (ranges []slotRange, err error) {
-	for _, e := range v.Elems {
-		if len(e.Elems) < 3 || len(e.Elems[2].Elems) < 2 {
-			return nil, errors.New("the reply to CLUSTER SLOTS cannot be understood")
+	askedHost, _, _ := net.SplitHostPort(asked)
+	entries, err := remote.ParseSlots(v, askedHost)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		master := e.Nodes[0]
+		if master.Host == "?" {
+			master.Host = askedHost
 		}
-		at := e.Elems[2].Elems
-		host := at[0].Str
-		if host == "" || host == "?" { // a node that does not know its address
-			host, _, _ = net.SplitHostPort(asked)
-		}
-		r := slotRange{int(e.Elems[0].Int), int(e.Elems[1].Int), net.JoinHostPort(host, fmt.Sprint(at[1].Int))}
-		if r.first < 0 || r.last < r.first || r.last >= crc.Slots {
-			return nil, errors.New("the reply to CLUSTER SLOTS cannot be understood")
-		}
-		ranges = append(ranges, r)
+		ranges = append(ranges, slotRange{e.First, e.Last, net.JoinHostPort(master.Host, fmt.Sprint(master.Port))})
 	}
 	if ranges == nil {
 		return nil, fmt.Errorf("%s: the cluster has no slots", asked)
@@ -133,7 +132,7 @@ var errMoved = errors.New("slots of the source have moved to other masters: end 
 // find returns the address of the shard's master now.
 func (s shard) find() (string, error) {
 	if s.slots == "" {
-		return s.site.Find()
+		return s.site.Resolve()
 	}
 	ranges, err := s.site.layout()
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package progress shows at a terminal how far long work has come: a bar on the last line of the terminal, which makes
-// room for output and is gone when the work has ended. Scripts never see it.
+// Package progress draws a progress bar on the last line of a terminal. The bar is erased before other output is
+// written and when the work ends. Nothing is drawn unless standard error is a terminal.
 package progress
 
 import (
@@ -12,31 +12,31 @@ import (
 	"golang.org/x/term"
 )
 
-// every is the time between two looks of the bar, and before the first: short work needs no progress.
-const every = 200 * time.Millisecond
+// redrawInterval is the time between redraws. It also delays the first draw, so short jobs show no bar.
+const redrawInterval = 200 * time.Millisecond
 
-// Bytes is the unit that is shown with prefixes and a speed.
+// Bytes is the unit for byte counts, which are shown with size prefixes (kB, MB) and a transfer rate.
 const Bytes = "bytes"
 
-// Bar is a progress bar. It shows nothing until it is started, and belongs to one goroutine.
+// Bar is a progress bar. The zero value draws nothing until Start is called. A Bar is not safe for concurrent use.
 type Bar struct {
-	bar  *progressbar.ProgressBar // nil: shows nothing
-	last int64                    // more than this is never done
-	step int64                    // less progress than this is not worth a look at the clock
-	next int64
+	bar   *progressbar.ProgressBar // nil if the bar is hidden
+	limit int64                    // upper bound of the displayed value
+	step  int64                    // minimum progress between updates, to avoid reading the clock too often
+	next  int64
 }
 
-// roomMin is how many columns a bar with its figures takes; a line that wraps could not be taken away.
-const roomMin = 60
+// minWidth is the number of columns that the bar and its figures need. A wrapped line could not be erased.
+const minWidth = 60
 
-// Visible reports whether bars are shown: standard error is a terminal, with room for them.
+// Visible reports whether standard error is a terminal that is wide enough for a bar.
 func Visible() bool {
 	width, _, err := term.GetSize(int(os.Stderr.Fd()))
-	return err == nil && width >= roomMin && os.Getenv("TERM") != "dumb"
+	return err == nil && width >= minWidth && os.Getenv("TERM") != "dumb"
 }
 
-// Start shows on standard error from now on how much of total units of work is done, if bars are Visible; total < 1 if
-// that is not known.
+// Start shows the bar on standard error if [Visible] reports true. total is the amount of work in the given unit, or
+// less than 1 if the amount is unknown.
 func (b *Bar) Start(unit string, total int64) {
 	if Visible() {
 		b.start(os.Stderr, unit, total)
@@ -44,9 +44,9 @@ func (b *Bar) Start(unit string, total int64) {
 }
 
 func (b *Bar) start(to io.Writer, unit string, total int64) {
-	*b = Bar{last: total - 1, step: total / 1000}
+	*b = Bar{limit: total - 1, step: total / 1000}
 	if total < 1 {
-		total, b.last = -1, math.MaxInt64
+		total, b.limit = -1, math.MaxInt64
 	}
 	b.bar = progressbar.NewOptions64(total,
 		progressbar.OptionSetWriter(to),
@@ -55,26 +55,26 @@ func (b *Bar) start(to io.Writer, unit string, total int64) {
 		progressbar.OptionShowTotalBytes(total > 0),
 		progressbar.OptionShowBytes(unit == Bytes),
 		progressbar.OptionSetItsString(unit),
-		progressbar.OptionThrottle(every),
-		progressbar.OptionSetSpinnerChangeInterval(0), // else it draws in a goroutine of its own
+		progressbar.OptionThrottle(redrawInterval),
+		progressbar.OptionSetSpinnerChangeInterval(0), // disables the library's drawing goroutine
 		progressbar.OptionUseANSICodes(true),
 	)
 	if unit != Bytes {
 		progressbar.OptionShowIts()(b.bar)
 	}
-	b.bar.Reset() // starts the clock: else the bar would be drawn at once
+	b.bar.Reset() // starts the clock, which delays the first draw
 }
 
-// Set tells how much is done.
+// Set records the amount of work completed so far.
 func (b *Bar) Set(done int64) {
 	if b.bar == nil || done < b.next {
 		return
 	}
 	b.next = done + b.step
-	b.bar.Set64(min(done, b.last)) // a bar that is full is at its end, but there may be more work than was thought
+	b.bar.Set64(min(done, b.limit)) // the library ends a full bar, but total may be an underestimate
 }
 
-// End takes the bar away.
+// End erases the bar.
 func (b *Bar) End() {
 	b.clear()
 	b.bar = nil
@@ -86,15 +86,15 @@ func (b *Bar) clear() {
 	}
 }
 
-// Beside returns a writer to w that makes room first, for output to the same terminal.
-func (b *Bar) Beside(w io.Writer) io.Writer { return beside{b, w} }
+// Wrap returns a writer that erases the bar before each write to w. Use it for output to the same terminal.
+func (b *Bar) Wrap(w io.Writer) io.Writer { return erasingWriter{b, w} }
 
-type beside struct {
+type erasingWriter struct {
 	bar *Bar
 	w   io.Writer
 }
 
-func (b beside) Write(p []byte) (int, error) {
+func (b erasingWriter) Write(p []byte) (int, error) {
 	b.bar.clear()
 	return b.w.Write(p)
 }

@@ -8,26 +8,26 @@ import (
 	"time"
 )
 
-// TestBar: short work shows nothing; a bar grows, makes room for output and is gone at the end.
+// TestBar checks that a short job shows no bar, and that a bar grows and is erased before other output and at the end.
 func TestBar(t *testing.T) {
 	for _, c := range []struct {
 		unit  string
 		total int64
-		want  string // what the bar shows
+		want  string // expected text of the bar
 	}{
 		{"keys", 1000, " 30% [============                            ] (300/1000, "},
 		{Bytes, 1000, " 30% [============                            ] (300 B/1.0 kB, "},
 		{"keys", 0, "(300, "},
-		{"keys", 200, " 99% "}, // there are more than was thought
+		{"keys", 200, " 99% "}, // the total was an underestimate
 	} {
 		t.Run(fmt.Sprint(c.unit, c.total), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var screen strings.Builder
 				var b Bar
-				out := b.Beside(&screen)
+				out := b.Wrap(&screen)
 				b.start(&screen, c.unit, c.total)
 				step := func(done int64) string {
-					time.Sleep(every / 2)
+					time.Sleep(redrawInterval / 2)
 					screen.Reset()
 					b.Set(done)
 					return screen.String()

@@ -11,39 +11,40 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Conn is a connection to a server, logged in. It serves one goroutine; only Close may come from others.
+// Conn is an authenticated connection to a server. It is not safe for concurrent use, except for Close.
 type Conn struct {
-	Limits *resp.ReadLimits // of replies
-	DB     int              // selected, as far as Select did it
+	Limits *resp.ReadLimits // limits on the size of replies
+	DB     int              // database last chosen with Select
 
 	raw     net.Conn
 	replies *resp.Reader
 	out     []byte
 }
 
-// ReplyError is an error that a server replied.
+// ReplyError is an error reply from a server.
 type ReplyError string
 
 func (e ReplyError) Error() string { return string(e) }
 
-// Code is the error's first word.
+// Code returns the first word of the error, such as WRONGTYPE.
 func (e ReplyError) Code() string {
 	code, _, _ := strings.Cut(string(e), " ")
 	return code
 }
 
-const readSize = 32 << 10 // bytes that are read at a time: some replies have many megabytes
+const readBufferSize = 32 << 10 // in bytes; large because some replies are many megabytes long
 
 func newConn(raw net.Conn) *Conn {
-	replies := resp.NewReader(bufio.NewReaderSize(raw, readSize))
+	replies := resp.NewReader(bufio.NewReaderSize(raw, readBufferSize))
 	return &Conn{Limits: &replies.Limits, raw: raw, replies: replies}
 }
 
-// refusals are the codes of errors that mean a failed login. Other errors, such as BUSY while a script runs and MISCONF
-// while nothing can be saved, are about the server, and then the tools must still connect.
-var refusals = []string{"NOAUTH", "WRONGPASS", "DENIED", "ERR"}
+// loginErrorCodes are the error codes that indicate a failed login. Other errors, such as BUSY while a script runs or
+// MISCONF while saving fails, describe the state of the server and must not keep a tool from connecting.
+var loginErrorCodes = []string{"NOAUTH", "WRONGPASS", "DENIED", "ERR"}
 
-// login also asks for RESP3; servers before Redis 6 do not know it.
+// login authenticates and switches to RESP3. Servers older than Redis 6 reject HELLO, and the connection stays in
+// RESP2.
 func (c *Conn) login(user, password string) (err error) {
 	switch {
 	case user != "":
@@ -54,8 +55,8 @@ func (c *Conn) login(user, password string) (err error) {
 		_, err = c.Do("PING")
 	}
 	var refused ReplyError
-	if errors.As(err, &refused) && !slices.Contains(refusals, refused.Code()) {
-		err = nil // logged in, but this is no time for a PING, or no user for it
+	if errors.As(err, &refused) && !slices.Contains(loginErrorCodes, refused.Code()) {
+		err = nil // logged in, but the server is busy or the user may not run PING
 	}
 	if err != nil {
 		return err
@@ -66,7 +67,7 @@ func (c *Conn) login(user, password string) (err error) {
 	return err
 }
 
-// Select chooses the database.
+// Select switches to database db unless it is already selected.
 func (c *Conn) Select(db int) error {
 	if db == c.DB {
 		return nil
@@ -78,10 +79,10 @@ func (c *Conn) Select(db int) error {
 	return err
 }
 
-// Send buffers a command, which goes out with the next Flush or Reply.
+// Send buffers a command. The next Flush or Reply writes it.
 func (c *Conn) Send(args ...string) { c.out = resp.AppendCommand(c.out, args...) }
 
-// Flush sends the commands that were added.
+// Flush writes the buffered commands.
 func (c *Conn) Flush() error {
 	if len(c.out) == 0 {
 		return nil
@@ -91,7 +92,7 @@ func (c *Conn) Flush() error {
 	return err
 }
 
-// Reply sends what was added and returns the next reply, or a message that the server sent by itself (resp.TypePush).
+// Reply flushes the buffered commands and returns the next reply or push message (resp.TypePush).
 func (c *Conn) Reply() (resp.Value, error) {
 	if err := c.Flush(); err != nil {
 		return resp.Value{}, err
@@ -99,7 +100,7 @@ func (c *Conn) Reply() (resp.Value, error) {
 	return c.replies.Read()
 }
 
-// Do runs a command. An error reply is a ReplyError.
+// Do sends a command and waits for its reply. It returns an error reply as a ReplyError.
 func (c *Conn) Do(args ...string) (resp.Value, error) {
 	c.Send(args...)
 	v, err := c.Reply()
@@ -109,5 +110,5 @@ func (c *Conn) Do(args ...string) (resp.Value, error) {
 	return v, err
 }
 
-// Close ends the connection, also while another goroutine waits for a reply.
+// Close closes the connection. It may be called while another goroutine waits for a reply.
 func (c *Conn) Close() error { return c.raw.Close() }

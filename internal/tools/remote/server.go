@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -19,66 +18,61 @@ import (
 
 const defaultPort = "6379"
 
-const dialMax = 10 * time.Second // to connect, and to log in
+const dialTimeout = 10 * time.Second // applies to connecting and to logging in
 
-// Server says where a server is, and how to log in.
+// Server holds the address of a server and the credentials for logging in.
 type Server struct {
-	Hosts          []string // host:port or unix socket of the server; host:port of each Sentinel
+	Hosts          []string // host:port or Unix socket of the server, or host:port of each Sentinel
 	Master         string   // the master's name, if Hosts are Sentinels
 	User, Password string
 	DB             int
 	TLS            bool
-	Encryption     *tls.Config // for TLS
+	TLSConfig      *tls.Config // used if TLS is set
 }
 
-// Parse reads where a server is:
+// Parse parses a server address in one of these forms:
 //
-//	host[:port]  /path/of/redis.sock  redis://[[user:]password@]host[:port][/db]  rediss://... with TLS
+//	host[:port]
+//	/path/of/redis.sock
+//	redis://[[user:]password@]host[:port][/db]      rediss:// for TLS
 //	sentinel://[[user:]password@]host:port[,host:port...]/master
 //
-// valkey:// and valkeys:// mean the same as redis:// and rediss://.
+// valkey:// and valkeys:// are synonyms of redis:// and rediss://.
 func Parse(text string) (*Server, error) {
-	scheme, rest, found := strings.Cut(text, "://")
-	if !found {
+	if !strings.Contains(text, "://") {
 		info, err := os.Stat(text)
 		switch {
 		case err == nil && info.Mode()&os.ModeSocket != 0:
 			return &Server{Hosts: []string{text}}, nil
 		case strings.HasPrefix(text, "/"):
-			return nil, cmp.Or(err, fmt.Errorf("%s is no socket", text))
+			return nil, cmp.Or(err, fmt.Errorf("%s is not a socket", text))
 		}
-		scheme, rest = "redis", text
+		text = "redis://" + text
 	}
-	s := &Server{TLS: scheme == "rediss" || scheme == "valkeys"}
-	if at := strings.LastIndex(rest, "@"); at >= 0 { // the last one: a password may contain it
-		user, password, both := strings.Cut(rest[:at], ":")
-		if !both {
-			user, password = "", user
-		}
-		var err, errPassword error
-		s.User, err = url.PathUnescape(user)
-		s.Password, errPassword = url.PathUnescape(password)
-		if err = errors.Join(err, errPassword); err != nil {
-			return nil, err
-		}
-		rest = rest[at+1:]
+	uri, err := ParseURI(text, LastAt)
+	if err != nil {
+		return nil, err
 	}
-	hosts, name, _ := strings.Cut(rest, "/")
-	switch scheme {
+	s := &Server{TLS: uri.Scheme == "rediss" || uri.Scheme == "valkeys"}
+	s.User, s.Password, err = uri.Credentials()
+	if err != nil {
+		return nil, err
+	}
+	switch uri.Scheme {
 	case "sentinel":
-		s.Master = name
-		if name == "" {
-			return nil, fmt.Errorf("%s does not name a master: sentinel://host:port/master", hosts)
+		s.Master = uri.Path
+		if s.Master == "" {
+			return nil, fmt.Errorf("%s does not name a master: use sentinel://host:port/master", uri.Address)
 		}
 	case "redis", "rediss", "valkey", "valkeys":
-		var err error
-		if s.DB, err = strconv.Atoi(name); name != "" && (err != nil || s.DB < 0) {
-			return nil, fmt.Errorf("%q is no number of a database", name)
+		s.DB, err = strconv.Atoi(cmp.Or(uri.Path, "0"))
+		if err != nil || s.DB < 0 {
+			return nil, fmt.Errorf("invalid database number %q", uri.Path)
 		}
 	default:
-		return nil, fmt.Errorf("%s:// is not known: redis://, rediss:// or sentinel://", scheme)
+		return nil, fmt.Errorf("unknown scheme %s://: use redis://, rediss:// or sentinel://", uri.Scheme)
 	}
-	for host := range strings.SplitSeq(hosts, ",") {
+	for host := range strings.SplitSeq(uri.Address, ",") {
 		if _, _, err := net.SplitHostPort(host); err != nil {
 			host = net.JoinHostPort(strings.Trim(host, "[]"), defaultPort)
 		}
@@ -87,7 +81,7 @@ func Parse(text string) (*Server, error) {
 	return s, nil
 }
 
-// String names the server without its password.
+// String returns the server's address without credentials.
 func (s *Server) String() string {
 	if s.Master != "" {
 		return s.Master + "@" + s.Hosts[0]
@@ -95,8 +89,8 @@ func (s *Server) String() string {
 	return s.Hosts[0]
 }
 
-// Find returns the address of the server, which is the master's now if Sentinels watch it.
-func (s *Server) Find() (host string, err error) {
+// Resolve returns the address to connect to. If Hosts are Sentinels, it queries them in turn for the current master.
+func (s *Server) Resolve() (host string, err error) {
 	if s.Master == "" {
 		return s.Hosts[0], nil
 	}
@@ -112,53 +106,55 @@ func (s *Server) Find() (host string, err error) {
 			return net.JoinHostPort(v.Elems[0].Str, v.Elems[1].Str), nil
 		}
 		if err == nil {
-			err = fmt.Errorf("%s does not know the master %s", sentinel, s.Master)
+			err = fmt.Errorf("the Sentinel %s does not monitor the master %s", sentinel, s.Master)
 		}
 	}
 	return "", err
 }
 
-// Connect opens a connection to a host, which Find has returned or the server has named.
+// Connect opens a TCP, TLS or Unix socket connection without logging in. host is a result of Resolve, or the address of
+// another node that the server reported.
 func (s *Server) Connect(host string) (net.Conn, error) {
 	network := "tcp"
 	if strings.ContainsAny(host, `/\`) {
 		network = "unix"
 	}
-	raw, err := net.DialTimeout(network, host, dialMax)
+	raw, err := net.DialTimeout(network, host, dialTimeout)
 	if err != nil || !s.TLS {
 		return raw, err
 	}
-	name, _, _ := net.SplitHostPort(host) // it was dialled, so it is well formed
-	config := s.Encryption.Clone()
+	name, _, _ := net.SplitHostPort(host) // cannot fail after a successful dial
+	config := s.TLSConfig.Clone()
 	config.ServerName = name
 	return tls.Client(raw, config), nil
 }
 
-// DialSentinel connects to one of the Sentinels, which often have no password where their servers have one.
+// DialSentinel connects to a Sentinel. It first tries without credentials, because Sentinels often have no password
+// even when the monitored servers do.
 func (s *Server) DialSentinel(host string) (*Conn, error) {
-	c, err := (&Server{TLS: s.TLS, Encryption: s.Encryption}).Dial(host)
+	c, err := (&Server{TLS: s.TLS, TLSConfig: s.TLSConfig}).Dial(host)
 	if err != nil {
 		c, err = s.Dial(host)
 	}
 	return c, err
 }
 
-// Dial connects to a host and logs in. A refusal is a ReplyError.
+// Dial connects to host and logs in. If the server rejects the login, the error wraps a ReplyError.
 func (s *Server) Dial(host string) (*Conn, error) {
 	raw, err := s.Connect(host)
 	if err != nil {
 		return nil, err
 	}
 	c := newConn(raw)
-	raw.SetDeadline(time.Now().Add(dialMax))
+	raw.SetDeadline(time.Now().Add(dialTimeout))
 	if err := c.login(s.User, s.Password); err != nil {
 		c.Close()
 		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		switch {
 		case closed && !s.TLS:
-			err = fmt.Errorf("%w; if it wants TLS, say rediss://", err)
+			err = fmt.Errorf("%w; if the server requires TLS, use rediss://", err)
 		case errors.Is(err, os.ErrDeadlineExceeded) && s.TLS:
-			err = fmt.Errorf("%w; if it has no TLS, say redis://", err)
+			err = fmt.Errorf("%w; if the server does not use TLS, use redis://", err)
 		}
 		return nil, fmt.Errorf("%s: %w", host, err)
 	}

@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-func TestParseRefuses(t *testing.T) {
+func TestParseErrors(t *testing.T) {
 	file := t.TempDir()
 	for text, want := range map[string]string{
-		"/nowhere/redis.sock": "no such file", // and not a host without a name
-		file:                  "is no socket",
-		"redis://host/first":  "no number of a database",
+		"/nowhere/redis.sock": "no such file", // not parsed as an empty host name
+		file:                  "is not a socket",
+		"redis://host/first":  "invalid database number",
 		"sentinel://host":     "does not name a master",
-		"http://host":         "not known",
+		"http://host":         "unknown scheme",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)
@@ -21,7 +21,7 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// A server that wants TLS closes a connection without it, and says nothing.
+// A server that requires TLS closes a plaintext connection without sending an error.
 func TestDialWithoutTLS(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -11,8 +11,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Command returns the entry of the command that words begin with, of a subcommand if they name one, nil if there is
-// none.
+// Command returns the entry of the command or subcommand at the start of words, or nil if none matches.
 func (h Help) Command(words []string) *Entry {
 	var best *Entry
 	for i := range h {
@@ -26,13 +25,14 @@ func (h Help) Command(words []string) *Entry {
 	return best
 }
 
-// Hint returns what may follow a line, which consists of words, "" if that is not known.
+// Hint returns the syntax of the arguments that may follow line, or "" for an unknown command. words is line split into
+// arguments.
 func (h Help) Hint(line string, words []string) string {
 	e := h.Command(words)
 	if e == nil {
 		return ""
 	}
-	// Arguments that were typed are taken off the front, up to the first that may be left out.
+	// Skip the arguments that are already typed, stopping at the first optional argument.
 	hint := e.Params
 	for typed := len(words) - len(e.Words); typed > 0 && hint != "" && hint[0] != '['; hint = hint[1:] {
 		if hint[0] == ' ' {
@@ -45,12 +45,13 @@ func (h Help) Hint(line string, words []string) string {
 	return hint
 }
 
-// Ask runs a command for completion. Its error, or an error reply, means that nothing is offered.
-type Ask func(args ...string) (resp.Value, error)
+// QueryFunc runs a command on the server to look up completions. An error or an error reply yields no completions.
+type QueryFunc func(args ...string) (resp.Value, error)
 
-// Completions returns lines that begin with line, which consists of words, or of none if it ends within quotes: with
-// the command, the option, or what ask finds completed: a parameter, a key, a path, a search index or its field.
-func (h Help) Completions(line string, words []string, ask Ask) (lines []string) {
+// Completions returns the possible completions of line as whole lines. words is line split into arguments, or empty if
+// line ends inside quotes. Command names and options come from h. Configuration parameters, keys, JSON paths, search
+// indexes and index fields are looked up with query.
+func (h Help) Completions(line string, words []string, query QueryFunc) (lines []string) {
 	topic, isHelp := strings.CutPrefix(strings.ToLower(line), "help ")
 	start := line[:len(line)-len(topic)]
 	if !isHelp {
@@ -66,14 +67,14 @@ func (h Help) Completions(line string, words []string, ask Ask) (lines []string)
 		return lines
 	}
 	if len(words) == 0 {
-		return h.queriesLike(line, ask)
+		return h.completeQuotedQuery(line, query)
 	}
 	last := ""
 	if !strings.HasSuffix(line, " ") {
 		last, words = words[len(words)-1], words[:len(words)-1]
 	}
 	if !strings.HasSuffix(line, last) {
-		return nil // in quotes
+		return nil // the last word is quoted
 	}
 	start = line[:len(line)-len(last)]
 	if e := h.Command(words); e != nil {
@@ -89,15 +90,15 @@ func (h Help) Completions(line string, words []string, ask Ask) (lines []string)
 	var names []string
 	switch {
 	case isParameterPosition(words):
-		names = parametersLike(last, ask)
+		names = completeParameters(last, query)
 	case isKeyPosition(words):
-		names = keysLike(last, ask)
+		names = completeKeys(last, query)
 	case isPathPosition(words):
-		names = pathsLike(words[1], last, ask)
+		names = completePaths(words[1], last, query)
 	case h.isIndexPosition(words):
-		names = indexesLike(last, ask)
+		names = completeIndexes(last, query)
 	case h.isFieldPosition(words, last):
-		names = fieldsLike(words[1], last, ask)
+		names = completeFields(words[1], last, query)
 	}
 	for _, name := range names {
 		lines = append(lines, start+name)
@@ -109,7 +110,7 @@ func hasPrefixFold(s, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
 }
 
-// isKeyPosition reports whether the argument behind words is a key.
+// isKeyPosition reports whether the argument after words is a key.
 func isKeyPosition(words []string) bool {
 	if len(words) == 0 {
 		return false
@@ -128,15 +129,15 @@ func isKeyPosition(words []string) bool {
 	return first > 0 && at >= first && (last < 0 || at <= last) && (at-first)%step == 0
 }
 
-// isParameterPosition reports whether the argument behind words is the name of a configuration parameter.
+// isParameterPosition reports whether the argument after words is the name of a configuration parameter.
 func isParameterPosition(words []string) bool {
 	return len(words) > 1 && strings.EqualFold(words[0], "config") &&
 		(strings.EqualFold(words[1], "get") || strings.EqualFold(words[1], "set") && len(words)%2 == 0)
 }
 
-// parametersLike asks the server for configuration parameters that begin with prefix.
-func parametersLike(prefix string, ask Ask) (names []string) {
-	v, err := ask("CONFIG", "GET", escapeGlob(prefix)+"*")
+// completeParameters returns the server's configuration parameters that begin with prefix.
+func completeParameters(prefix string, query QueryFunc) (names []string) {
+	v, err := query("CONFIG", "GET", escapeGlob(prefix)+"*")
 	if err != nil {
 		return nil
 	}
@@ -147,24 +148,24 @@ func parametersLike(prefix string, ask Ask) (names []string) {
 	return names
 }
 
-// escapeGlob returns the pattern that matches s alone.
+// escapeGlob returns a glob pattern that matches only s.
 func escapeGlob(s string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(s)
 }
 
-// Looking for keys ends when so many are found, or before the user notices the wait. A step must not keep the server
-// busy for long.
+// Key completion stops scanning after maxKeyCompletions keys or after keyScanTimeout, before the delay is noticeable.
+// keyScanCount keeps each SCAN short.
 const (
-	keysOffered = 50
-	keysPerStep = 1000
-	keysPeriod  = 300 * time.Millisecond
+	maxKeyCompletions = 50
+	keyScanCount      = 1000
+	keyScanTimeout    = 300 * time.Millisecond
 )
 
-// keysLike asks the server for keys that begin with prefix, spelled so that they can be typed.
-func keysLike(prefix string, ask Ask) (keys []string) {
+// completeKeys returns keys that begin with prefix, quoted where the command line requires it.
+func completeKeys(prefix string, query QueryFunc) (keys []string) {
 	pattern, cursor := escapeGlob(prefix)+"*", "0"
 	for start := time.Now(); ; {
-		v, err := ask("SCAN", cursor, "MATCH", pattern, "COUNT", strconv.Itoa(keysPerStep))
+		v, err := query("SCAN", cursor, "MATCH", pattern, "COUNT", strconv.Itoa(keyScanCount))
 		if err != nil || v.Type != resp.TypeArray || len(v.Elems) != 2 {
 			return nil
 		}
@@ -177,11 +178,11 @@ func keysLike(prefix string, ask Ask) (keys []string) {
 			keys = append(keys, name)
 		}
 		cursor = v.Elems[0].Str
-		if cursor == "0" || len(keys) >= keysOffered || time.Since(start) > keysPeriod {
+		if cursor == "0" || len(keys) >= maxKeyCompletions || time.Since(start) > keyScanTimeout {
 			break
 		}
 	}
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
-	return keys[:min(keysOffered, len(keys))]
+	return keys[:min(maxKeyCompletions, len(keys))]
 }

@@ -1,6 +1,6 @@
-// Package shell is what interactive command lines know, on a terminal and in a browser: which commands there are, how a
-// line may go on, and how a reply is shown.
+// Package shell provides command help, argument hints, tab completion and reply formatting for the interactive command
+// lines of redis-cli and redis-console.
 //
-//	COMMAND DOCS ──NewHelp──▶ Help ──Hint, Completions──▶ what may follow a line
-//	  or our own ──OwnHelp──┘
+//	COMMAND DOCS reply ─────NewHelp─────▶ Help ──▶ Hint, Completions, Topic
+//	built-in command table ─BuiltinHelp─┘
 package shell

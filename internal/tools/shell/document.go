@@ -9,20 +9,20 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// IsDocument reports whether a command's reply is a JSON document.
+// IsDocument reports whether the reply to the command args is a JSON document.
 func IsDocument(args []string) bool { return strings.EqualFold(args[0], "json.get") }
 
-// oneLine is how many bytes of a document are shown in one line.
-const oneLine = 100
+// maxUnindented is the length in bytes of the longest document that is printed on one line.
+const maxUnindented = 100
 
-// AppendDocument appends a JSON document as people read it: in one line, or indented if it is long. ok is false if v is
-// none, or could do something to a terminal.
+// AppendDocument appends the JSON document v to dst, indented if it is long. ok is false if v is not a JSON document or
+// contains control characters that could affect a terminal.
 func AppendDocument(dst []byte, v *resp.Value) (_ []byte, ok bool) {
 	isControl := func(r rune) bool { return unicode.IsControl(r) && r != '\n' }
 	if v.Null || v.Type != resp.TypeBulk || strings.ContainsFunc(v.Str, isControl) || !json.Valid([]byte(v.Str)) {
 		return dst, false
 	}
-	if len(v.Str) <= oneLine || strings.Contains(v.Str, "\n") {
+	if len(v.Str) <= maxUnindented || strings.Contains(v.Str, "\n") {
 		return append(append(dst, v.Str...), '\n'), true
 	}
 	text := bytes.NewBuffer(dst)
@@ -30,14 +30,14 @@ func AppendDocument(dst []byte, v *resp.Value) (_ []byte, ok bool) {
 	return append(text.Bytes(), '\n'), err == nil
 }
 
-// isPathPosition reports whether the argument behind words is a path in the document at the key in front of it.
+// isPathPosition reports whether the argument after words is a JSONPath into the key that words name.
 func isPathPosition(words []string) bool {
 	return len(words) == 2 && hasPrefixFold(words[0], "json.") || len(words) > 2 && IsDocument(words)
 }
 
-// pathsLike asks the server for paths to members of a document that begin with prefix. Names that would need brackets
-// are left out.
-func pathsLike(key, prefix string, ask Ask) (paths []string) {
+// completePaths returns the JSONPaths of the document's members that begin with prefix. It omits names that require
+// bracket notation.
+func completePaths(key, prefix string, query QueryFunc) (paths []string) {
 	at := strings.LastIndexByte(prefix, '.')
 	if at < 0 {
 		at = len(prefix)
@@ -46,7 +46,7 @@ func pathsLike(key, prefix string, ask Ask) (paths []string) {
 	if parent == "" {
 		parent = "$"
 	}
-	v, err := ask("JSON.OBJKEYS", key, parent)
+	v, err := query("JSON.OBJKEYS", key, parent)
 	if err != nil || v.IsError() || parent[0] != '$' {
 		return nil
 	}

@@ -9,21 +9,21 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Help is what is known about commands, sorted by name.
+// Help is the documentation of a server's commands, sorted by name.
 type Help []Entry
 
-// Entry is what is known about one command, subcommand or group of commands.
+// Entry documents one command, subcommand or command group.
 type Entry struct {
 	Name    string   // "GET", "CONFIG SET", "@string"
-	Words   []string // of Name
-	Params  string   // what may follow Name
+	Words   []string // Name split into words
+	Params  string   // syntax of the arguments
 	Summary string
 	Since   string
-	Group   string   // without the "@"; "" if the entry is a group itself
-	tokens  []string // the literal words among what may follow
+	Group   string   // without the "@"; empty if the entry describes a group
+	tokens  []string // literal keywords in the syntax, such as NX
 }
 
-// Topic returns the commands whose names begin with words, or the commands of a group, "@name".
+// Topic returns the commands whose names begin with words, or the commands of a group if words[0] is "@group".
 func (h Help) Topic(words []string) (found []*Entry) {
 	group, byGroup := strings.CutPrefix(words[0], "@")
 	for i := range h {
@@ -35,13 +35,13 @@ func (h Help) Topic(words []string) (found []*Entry) {
 	return found
 }
 
-// startsWith reports whether the entry's name is words, or goes on behind them.
+// startsWith reports whether words is a prefix of the entry's name.
 func (e *Entry) startsWith(words []string) bool {
 	return len(words) <= len(e.Words) && slices.EqualFunc(words, e.Words[:len(words)], strings.EqualFold)
 }
 
-// ownDocs returns what our server would reply to COMMAND DOCS.
-func ownDocs() resp.Value {
+// builtinDocs returns Vermilion's reply to COMMAND DOCS, generated from the command table.
+func builtinDocs() resp.Value {
 	w := resp.Writer{Proto: 3}
 	rows := cmdtable.All()
 	w.Map(len(rows))
@@ -51,15 +51,15 @@ func ownDocs() resp.Value {
 	}
 	v, err := resp.NewReader(bytes.NewReader(w.Buf)).Read()
 	if err != nil {
-		panic("BUG: the writer's reply cannot be read: " + err.Error())
+		panic("BUG: cannot parse the generated COMMAND DOCS reply: " + err.Error())
 	}
 	return v
 }
 
-// OwnHelp is what is known without a server: the commands of ours.
-func OwnHelp() Help { return NewHelp(ownDocs()) }
+// BuiltinHelp returns the help for Vermilion's commands. It needs no connection to a server.
+func BuiltinHelp() Help { return NewHelp(builtinDocs()) }
 
-// NewHelp reads a reply to COMMAND DOCS, in either protocol. What it does not understand it leaves out.
+// NewHelp parses a RESP2 or RESP3 reply to COMMAND DOCS. It ignores unknown fields.
 func NewHelp(docs resp.Value) Help {
 	var help Help
 	groups := map[string]bool{}
@@ -96,7 +96,7 @@ func NewHelp(docs resp.Value) Help {
 	return help
 }
 
-// pairs goes over a map's entries, which in RESP2 is an array of keys and values in turn.
+// pairs iterates over the entries of a map. In RESP2, a map is an array of alternating keys and values.
 func pairs(v resp.Value) func(yield func(string, resp.Value) bool) {
 	return func(yield func(string, resp.Value) bool) {
 		for i := 0; i+1 < len(v.Elems); i += 2 {
@@ -107,21 +107,21 @@ func pairs(v resp.Value) func(yield func(string, resp.Value) bool) {
 	}
 }
 
-// argument is a node of a command's syntax.
+// argument is a node in the syntax tree of a command.
 type argument struct {
-	name, kind string
-	token      string
-	hasToken   bool
-	optional   bool
-	multiple   bool
-	tokenAgain bool // the token is repeated with the value
-	inner      []resp.Value
+	name, kind  string
+	token       string
+	hasToken    bool
+	optional    bool
+	multiple    bool
+	repeatToken bool // the token is repeated before each value
+	inner       []resp.Value
 }
 
 func newArgument(v resp.Value) (a argument) {
 	for key, v := range pairs(v) {
 		switch key {
-		case "name", "display_text": // the second, if there is one, is the better name
+		case "name", "display_text": // display_text comes later and overrides name
 			a.name = v.Str
 		case "type":
 			a.kind = v.Str
@@ -133,22 +133,22 @@ func newArgument(v resp.Value) (a argument) {
 			for _, flag := range v.Elems {
 				a.optional = a.optional || flag.Str == "optional"
 				a.multiple = a.multiple || flag.Str == "multiple"
-				a.tokenAgain = a.tokenAgain || flag.Str == "multiple_token"
+				a.repeatToken = a.repeatToken || flag.Str == "multiple_token"
 			}
 		}
 	}
 	return a
 }
 
-// orEmpty spells the empty string as a user would type it.
-func orEmpty(s string) string {
+// quoteIfEmpty returns s, or a pair of quotes if s is empty.
+func quoteIfEmpty(s string) string {
 	if s == "" {
 		return `""`
 	}
 	return s
 }
 
-// appendParams appends the syntax of arguments: [EX seconds|PX milliseconds] key [key ...].
+// appendParams appends the syntax of args, such as "[EX seconds|PX milliseconds] key [key ...]".
 func appendParams(dst []byte, args []resp.Value, separator string) []byte {
 	for i, v := range args {
 		if i > 0 {
@@ -162,7 +162,7 @@ func appendParams(dst []byte, args []resp.Value, separator string) []byte {
 func (a argument) append(dst []byte) []byte {
 	token := ""
 	if a.hasToken {
-		token = orEmpty(a.token)
+		token = quoteIfEmpty(a.token)
 	}
 	var value []byte
 	switch a.kind {
@@ -172,7 +172,7 @@ func (a argument) append(dst []byte) []byte {
 		value = appendParams(nil, a.inner, " ")
 	case "pure-token":
 	default:
-		value = []byte(orEmpty(a.name))
+		value = []byte(quoteIfEmpty(a.name))
 	}
 	if token != "" && a.kind != "pure-token" {
 		token += " "
@@ -183,7 +183,7 @@ func (a argument) append(dst []byte) []byte {
 	dst = append(append(dst, token...), value...)
 	if a.multiple {
 		dst = append(dst, " ["...)
-		if a.tokenAgain {
+		if a.repeatToken {
 			dst = append(dst, token...)
 		}
 		dst = append(append(dst, value...), " ...]"...)
@@ -194,7 +194,7 @@ func (a argument) append(dst []byte) []byte {
 	return dst
 }
 
-// appendTokens appends the literal words in a command's syntax.
+// appendTokens appends the literal keywords in the syntax of args, without duplicates.
 func appendTokens(dst []string, args []resp.Value) []string {
 	for _, v := range args {
 		a := newArgument(v)

@@ -6,31 +6,31 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// isIndexPosition says whether the argument behind words is a search index.
+// isIndexPosition reports whether the argument after words is the name of an existing search index.
 func (h Help) isIndexPosition(words []string) bool {
 	e := h.Command(words)
 	return e != nil && len(words) == 1 && strings.HasPrefix(strings.ToLower(words[0]), "ft.") &&
 		strings.HasPrefix(e.Params+" ", "index ") && !strings.EqualFold(words[0], "ft.create")
 }
 
-// isFieldPosition says whether what has begun with last, behind words, may be a field of a search index: behind an @,
-// and in searches also behind the query, where SORTBY and RETURN want it.
+// isFieldPosition reports whether the partial argument last, which follows words, may name a field of a search index.
+// Fields appear after an "@" and, in search commands, after the query as arguments of SORTBY and RETURN.
 func (h Help) isFieldPosition(words []string, last string) bool {
 	return len(words) > 1 && h.isIndexPosition(words[:1]) &&
-		(strings.Contains(last, "@") || len(words) > 3 && last != "" && FindsDocuments(words))
+		(strings.Contains(last, "@") || len(words) > 3 && last != "" && IsSearch(words))
 }
 
-// queriesLike returns lines that begin with line and go on with a field, if line ends within the quotes of a query.
-func (h Help) queriesLike(line string, ask Ask) (lines []string) {
+// completeQuotedQuery completes a field name if line ends inside a quoted search query. It returns whole lines.
+func (h Help) completeQuotedQuery(line string, query QueryFunc) (lines []string) {
 	for _, quote := range []string{"'", `"`} {
 		args, ok := words.Strings(line + quote)
 		if !ok || len(args) < 3 {
 			continue
 		}
-		query := args[len(args)-1]
-		start, isPlain := strings.CutSuffix(line, query)
-		if isPlain && strings.Contains(query, "@") && h.isFieldPosition(args[:len(args)-1], query) {
-			for _, text := range fieldsLike(args[1], query, ask) {
+		partial := args[len(args)-1]
+		start, isPlain := strings.CutSuffix(line, partial)
+		if isPlain && strings.Contains(partial, "@") && h.isFieldPosition(args[:len(args)-1], partial) {
+			for _, text := range completeFields(args[1], partial, query) {
 				lines = append(lines, start+text)
 			}
 			return lines
@@ -39,9 +39,9 @@ func (h Help) queriesLike(line string, ask Ask) (lines []string) {
 	return nil
 }
 
-// indexesLike asks the server for search indexes that begin with prefix.
-func indexesLike(prefix string, ask Ask) (names []string) {
-	v, err := ask("FT._LIST")
+// completeIndexes returns the server's search indexes that begin with prefix.
+func completeIndexes(prefix string, query QueryFunc) (names []string) {
+	v, err := query("FT._LIST")
 	if err != nil || v.IsError() {
 		return nil
 	}
@@ -53,11 +53,11 @@ func indexesLike(prefix string, ask Ask) (names []string) {
 	return names
 }
 
-// fieldsLike asks the server for the fields of an index with which a text can go on, behind its last @ if it has one,
-// and returns the text with each of them.
-func fieldsLike(index, text string, ask Ask) (texts []string) {
+// completeFields completes text with the field names of an index. If text contains an "@", the field name starts after
+// the last "@".
+func completeFields(index, text string, query QueryFunc) (texts []string) {
 	at := strings.LastIndexByte(text, '@') + 1
-	v, err := ask("FT.INFO", index)
+	v, err := query("FT.INFO", index)
 	if err != nil || v.IsError() {
 		return nil
 	}

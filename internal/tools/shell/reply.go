@@ -10,15 +10,15 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// AppendReply appends a reply as redis-cli shows it at a terminal, with the line's end:
+// AppendReply appends a reply in the terminal format of redis-cli, including the final newline:
 //
 //	array          1) "a"
-//	array in it    2) 1) (integer) 1      its first element goes on in the line
-//	                  2) (nil)            its others are indented
-//	map            3# "k" => "v"          for a set it is 3~
+//	nested array   2) 1) (integer) 1      the first element continues the line,
+//	                  2) (nil)            and the others are indented
+//	map            3# "k" => "v"          a set uses 3~
 func AppendReply(dst []byte, v *resp.Value) []byte { return appendIndented(dst, v, "") }
 
-// appendIndented does so behind an indentation of what starts a line of its own.
+// appendIndented is like AppendReply, but starts every line after the first with prefix.
 func appendIndented(dst []byte, v *resp.Value, prefix string) []byte {
 	switch {
 	case v.Null:
@@ -44,7 +44,7 @@ func appendIndented(dst []byte, v *resp.Value, prefix string) []byte {
 		dst = words.AppendQuoted(dst, v.Str)
 	case resp.TypeArray, resp.TypeSet, resp.TypePush, resp.TypeMap:
 		return appendAggregate(dst, v, prefix)
-	default: // statuses and verbatim texts
+	default: // simple strings and verbatim strings
 		dst = append(dst, v.Str...)
 	}
 	return append(dst, '\n')
@@ -77,7 +77,7 @@ func appendAggregate(dst []byte, v *resp.Value, prefix string) []byte {
 		dst = appendIndented(dst, &v.Elems[2*i], inner)
 		dst = append(dst[:len(dst)-1], " => "...)
 		value := &v.Elems[2*i+1]
-		if hasLines(value) {
+		if isMultiline(value) {
 			dst = append(append(dst, '\n'), inner...)
 		}
 		dst = appendIndented(dst, value, inner)
@@ -85,18 +85,19 @@ func appendAggregate(dst []byte, v *resp.Value, prefix string) []byte {
 	return dst
 }
 
-// hasLines reports whether a value takes more than one line.
-func hasLines(v *resp.Value) bool {
+// isMultiline reports whether v is printed on more than one line.
+func isMultiline(v *resp.Value) bool {
 	switch v.Type {
 	case resp.TypeArray, resp.TypeSet, resp.TypePush:
-		return len(v.Elems) > 1 || len(v.Elems) == 1 && hasLines(&v.Elems[0])
+		return len(v.Elems) > 1 || len(v.Elems) == 1 && isMultiline(&v.Elems[0])
 	case resp.TypeMap:
-		return len(v.Elems) > 2 || len(v.Elems) == 2 && hasLines(&v.Elems[1])
+		return len(v.Elems) > 2 || len(v.Elems) == 2 && isMultiline(&v.Elems[1])
 	}
 	return false
 }
 
-// IsVerbatim reports whether a command's reply is text made to be read as it is, however replies are printed.
+// IsVerbatim reports whether the reply to the command args is preformatted text, which is printed unquoted in every
+// output mode.
 func IsVerbatim(args []string) bool {
 	is := func(i int, names ...string) bool {
 		if i >= len(args) {
@@ -128,7 +129,7 @@ func IsVerbatim(args []string) bool {
 	return false
 }
 
-// IsMessage reports whether v is what subscribers get: a message, the confirmation of a channel, or what a watch tells.
+// IsMessage reports whether v is a Pub/Sub message, a subscription confirmation or an FT.WATCH event.
 func IsMessage(v resp.Value) bool {
 	if v.Type != resp.TypePush && v.Type != resp.TypeArray || len(v.Elems) < 3 {
 		return false

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// TestReplyIsAligned: each line of an array's elements begins with its number or is indented below it, and the
-// numbers end in one column.
+// TestReplyIsAligned checks that each element of an array starts with its right-aligned index, and that continuation
+// lines are indented.
 func TestReplyIsAligned(t *testing.T) {
 	v := resp.Value{Type: resp.TypeArray}
 	for i := range 12 {
@@ -28,7 +28,8 @@ func TestReplyIsAligned(t *testing.T) {
 	}
 }
 
-// TestDocument: short documents take a line, and long ones are indented. What could steer a terminal is no document.
+// TestDocument checks that short documents are printed on one line, long documents are indented, and text with terminal
+// control characters is rejected.
 func TestDocument(t *testing.T) {
 	long := strings.Repeat("long", 30)
 	for in, want := range map[string]string{
@@ -45,7 +46,7 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// TestPathCompletions: a path goes on with the members of the objects that it means so far.
+// TestPathCompletions checks that a JSONPath is completed with the members of the objects that it selects.
 func TestPathCompletions(t *testing.T) {
 	ask := func(args ...string) (resp.Value, error) {
 		if strings.Join(args, " ") != "JSON.OBJKEYS doc $.a" {
@@ -57,13 +58,13 @@ func TestPathCompletions(t *testing.T) {
 		}
 		return resp.Value{Type: resp.TypeArray, Elems: []resp.Value{names}}, nil
 	}
-	got := OwnHelp().Completions("json.get doc $.a.n", []string{"json.get", "doc", "$.a.n"}, ask)
+	got := BuiltinHelp().Completions("json.get doc $.a.n", []string{"json.get", "doc", "$.a.n"}, ask)
 	if !slices.Equal(got, []string{"json.get doc $.a.name", "json.get doc $.a.number"}) {
 		t.Errorf("%q", got)
 	}
 }
 
-// TestIndexCompletions: commands on search indexes go on with these, and queries with fields, also within quotes.
+// TestIndexCompletions checks the completion of index names, and of field names in quoted and unquoted queries.
 func TestIndexCompletions(t *testing.T) {
 	list := func(texts ...string) (v resp.Value) {
 		v.Type = resp.TypeArray
@@ -92,7 +93,7 @@ func TestIndexCompletions(t *testing.T) {
 		"ft.info products na":            "",
 	} {
 		args, _ := words.Strings(line)
-		if got := strings.Join(OwnHelp().Completions(line, args, ask), "|"); got != want {
+		if got := strings.Join(BuiltinHelp().Completions(line, args, ask), "|"); got != want {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}

@@ -14,43 +14,43 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// FindsDocuments reports whether a command's reply consists of documents or rows, as AppendTable shows them.
-func FindsDocuments(args []string) bool {
+// IsSearch reports whether args is a search command whose reply AppendTable can format.
+func IsSearch(args []string) bool {
 	return strings.EqualFold(args[0], "ft.search") || strings.EqualFold(args[0], "ft.aggregate")
 }
 
 const (
-	cellMax   = 1000 // bytes of a value that a table looks at
-	columnMin = 6    // places that each column of a table needs
-	gap       = "  "
-	cut       = "…" // stands for the rest of a value
+	maxCellBytes   = 1000 // bytes of a value that are considered for a cell
+	minColumnWidth = 6    // narrowest width to which a column is shrunk
+	gap            = "  "
+	ellipsis       = "…" // marks a truncated value
 )
 
-// table is what a search has found.
+// table holds the results of a search as rows and columns.
 type table struct {
 	titles []string
-	fixed  int        // titles in front of those of fields: the key, its score
+	fixed  int        // number of columns before the fields: key, score, payload, sort key
 	rows   [][]string // a row may be shorter than titles
-	total  int64      // documents that match
+	total  int64      // number of matching documents
 }
 
-// AppendTable appends what the search args has found as a table for a terminal that is so many places wide. ok is false
-// if v is no such reply in RESP2, has no rows, or does not fit.
+// AppendTable appends v, the reply to the search command args, as a table for a terminal of the given width. ok is
+// false if v is not a RESP2 search reply, has no rows, or does not fit.
 func AppendTable(dst []byte, v *resp.Value, args []string, width int) (_ []byte, ok bool) {
 	t := newTable(args)
-	if !t.read(v) || len(t.rows) == 0 {
+	if !t.parse(v) || len(t.rows) == 0 {
 		return dst, false
 	}
 	widths := t.widths()
 	if !shrink(widths, width) {
 		return dst, false
 	}
-	isCut := false
+	truncated := false
 	line := func(cells []string) {
 		start := len(dst)
 		for i, cell := range cells {
-			text, used := clip(cell, widths[i])
-			isCut = isCut || text != cell
+			text, used := truncate(cell, widths[i])
+			truncated = truncated || text != cell
 			dst = append(append(dst, text...), strings.Repeat(" ", widths[i]-used)+gap...)
 		}
 		dst = append(dst[:start+len(bytes.TrimRight(dst[start:], " "))], '\n')
@@ -65,19 +65,19 @@ func AppendTable(dst []byte, v *resp.Value, args []string, width int) (_ []byte,
 		line(row)
 	}
 	dst = fmt.Appendf(dst, "(%d of %d", len(t.rows), max(t.total, int64(len(t.rows))))
-	if isCut {
-		dst = append(dst, `; " | less" behind the command shows whole values`...)
+	if truncated {
+		dst = append(dst, `; append " | less" to see full values`...)
 	}
 	return append(dst, ")\n"...), true
 }
 
-// newTable begins with the titles of what each document has in front of its fields.
+// newTable returns a table with the fixed columns that the command args requests.
 func newTable(args []string) (t table) {
 	if !strings.EqualFold(args[0], "ft.search") {
 		return t
 	}
 	t.titles = []string{"key"}
-	for _, name := range []string{"score", "payload", "sortkey"} { // in the order of replies
+	for _, name := range []string{"score", "payload", "sortkey"} { // in reply order
 		isOption := func(arg string) bool { return strings.EqualFold(arg, "with"+name+"s") }
 		if slices.ContainsFunc(args[min(3, len(args)):], isOption) {
 			t.titles = append(t.titles, name)
@@ -87,8 +87,9 @@ func newTable(args []string) (t table) {
 	return t
 }
 
-// read reads a reply: the number of documents, and of each what the fixed titles say and a list of its fields.
-func (t *table) read(v *resp.Value) bool {
+// parse fills the table from a reply and reports whether the reply has the expected shape: the total count, then for
+// each document the fixed columns and an array of fields.
+func (t *table) parse(v *resp.Value) bool {
 	step := t.fixed + 1
 	if v.Type != resp.TypeArray || len(v.Elems) == 0 || v.Elems[0].Type != resp.TypeInt || (len(v.Elems)-1)%step != 0 {
 		return false
@@ -100,7 +101,7 @@ func (t *table) read(v *resp.Value) bool {
 			if document[i].Type == resp.TypeArray {
 				return false
 			}
-			row = append(row, cellOf(&document[i]))
+			row = append(row, formatCell(&document[i]))
 		}
 		fields := document[t.fixed]
 		if fields.Type != resp.TypeArray || fields.Null {
@@ -115,25 +116,26 @@ func (t *table) read(v *resp.Value) bool {
 			for len(row) <= at {
 				row = append(row, "")
 			}
-			row[at] = cellOf(&value)
+			row[at] = formatCell(&value)
 		}
 		t.rows = append(t.rows, row)
 	}
 	return true
 }
 
-// cellOf returns a value as a table has it: nothing in it steers the terminal. Vectors and the like are only counted.
-func cellOf(v *resp.Value) string {
+// formatCell returns the text of a cell, with control characters escaped. Binary values such as vectors are shown as a
+// byte count.
+func formatCell(v *resp.Value) string {
 	if v.Type != resp.TypeBulk || v.Null {
 		return strings.TrimSuffix(string(AppendReply(nil, v)), "\n")
 	}
 	text := v.Str
-	if len(text) > cellMax {
-		end := cellMax
-		for end > cellMax-utf8.UTFMax && !utf8.RuneStart(text[end]) {
+	if len(text) > maxCellBytes {
+		end := maxCellBytes
+		for end > maxCellBytes-utf8.UTFMax && !utf8.RuneStart(text[end]) {
 			end--
 		}
-		text = text[:end] + cut
+		text = text[:end] + ellipsis
 	}
 	switch {
 	case !utf8.ValidString(text):
@@ -144,7 +146,7 @@ func cellOf(v *resp.Value) string {
 	return text
 }
 
-// widths returns how many places each column would like to have.
+// widths returns the display width of the widest cell in each column.
 func (t *table) widths() []int {
 	widths := make([]int, len(t.titles))
 	for _, row := range append([][]string{t.titles}, t.rows...) {
@@ -155,20 +157,20 @@ func (t *table) widths() []int {
 	return widths
 }
 
-// shrink takes from the widest columns until all fit beside each other, and reports whether they do.
-func shrink(widths []int, most int) bool {
+// shrink narrows the widest columns until the table fits in limit, and reports whether it succeeded.
+func shrink(widths []int, limit int) bool {
 	sum := len(gap) * (len(widths) - 1)
 	for _, width := range widths {
 		sum += width
 	}
-	for ; sum > most; sum-- {
+	for ; sum > limit; sum-- {
 		widest := 0
 		for i, width := range widths {
 			if width > widths[widest] {
 				widest = i
 			}
 		}
-		if widths[widest] <= columnMin {
+		if widths[widest] <= minColumnWidth {
 			return false
 		}
 		widths[widest]--
@@ -176,20 +178,20 @@ func shrink(widths []int, most int) bool {
 	return true
 }
 
-// clip returns as much of a text as has room, and how many places that takes.
-func clip(text string, room int) (shown string, width int) {
+// truncate shortens text to at most limit terminal columns, and returns the result and its display width.
+func truncate(text string, limit int) (shown string, width int) {
 	width = uniseg.StringWidth(text)
-	if width <= room {
+	if width <= limit {
 		return text, width
 	}
 	width = 0
 	for rest := text; rest != ""; {
-		character, behind, places, _ := uniseg.FirstGraphemeClusterInString(rest, -1)
-		if width+places > room-1 {
+		character, remainder, clusterWidth, _ := uniseg.FirstGraphemeClusterInString(rest, -1)
+		if width+clusterWidth > limit-1 {
 			break
 		}
-		width, rest = width+places, behind
+		width, rest = width+clusterWidth, remainder
 		shown += character
 	}
-	return shown + cut, width + 1
+	return shown + ellipsis, width + 1
 }

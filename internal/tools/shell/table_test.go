@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// reply is one of RESP2: a list for []any, an integer for int, else a string.
+// reply builds a RESP2 reply: an array for []any, an integer for int, and a bulk string otherwise.
 func reply(v any) resp.Value {
 	switch v := v.(type) {
 	case []any:
@@ -22,8 +22,8 @@ func reply(v any) resp.Value {
 	return resp.Value{Type: resp.TypeBulk, Str: v.(string)}
 }
 
-// TestTable: what a search finds is a table that fits the terminal, in which no value can steer that. Replies of
-// another form are none.
+// TestTable checks that search results fit the terminal width, that control characters are escaped, and that replies of
+// other shapes are rejected.
 func TestTable(t *testing.T) {
 	search := "FT.SEARCH products *"
 	one := []any{"name", "Trail shoes", "price", "89"}
@@ -45,7 +45,7 @@ product:2  "\x1b[2J"    120    (4 bytes)
 key   score  name        price
 ----  -----  ----------  -----
 靴:1  0.5    Trail sho…  89
-(1 of 1; " | less" behind the command shows whole values)
+(1 of 1; append " | less" to see full values)
 `},
 		{"FT.AGGREGATE products *", []any{1, []any{"kind", "shoes", "n", "2"}, []any{"kind", "gear"}}, 80, `
 kind   n

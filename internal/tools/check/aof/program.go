@@ -29,7 +29,7 @@ type Program struct {
 // Run runs the program and returns its exit code.
 func (p *Program) Run() (code int) {
 	c := checker{Program: p, line: 1}
-	c.out = c.bar.Beside(p.Out)
+	c.out = c.bar.Wrap(p.Out)
 	if err := c.run(); err != nil {
 		fmt.Fprint(c.out, err.Error())
 		return 1

@@ -39,7 +39,7 @@ func Main(name string, args []string, stdout, stderr *os.File) int {
 	}
 	var bar progress.Bar
 	defer bar.End()
-	c := checker{out: bar.Beside(out), progress: bar.Set, visitor: newDuplicates()}
+	c := checker{out: bar.Wrap(out), progress: bar.Set, visitor: newDuplicates()}
 	c.info("Checking RDB file " + args[0])
 	f, size, err := open(args[0])
 	if err != nil {

@@ -1,0 +1,90 @@
+package remote
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+)
+
+// Errors of ParseURI and URI.Credentials. Their texts are those of redis-cli and redis-benchmark.
+var (
+	ErrScheme           = errors.New("Invalid URI scheme")
+	ErrIncompleteEscape = errors.New("Incomplete URI encoding")
+	ErrIllegalEscape    = errors.New("Illegal character in URI encoding")
+)
+
+// URI holds the components of scheme://[[user:]password@][address][/path]. The components are not validated, because
+// the tools differ in the schemes, ports and database numbers that they accept.
+type URI struct {
+	Scheme      string // as written, in any case
+	Address     string // host[:port]; a comma-separated list in a sentinel:// URI
+	Path        string // database number or master name, without the leading slash
+	HasUser     bool   // the URI has a user name, which may be empty
+	HasPassword bool   // the URI has a password, which may be empty
+
+	user, password string // percent-encoded
+}
+
+// AtSign selects the "@" that ends the credentials of a URI that contains several.
+type AtSign int
+
+const (
+	FirstAt AtSign = iota // as in redis-cli and redis-benchmark
+	LastAt                // allows an unescaped "@" in the password
+)
+
+// ParseURI splits a URI into its components. It returns ErrScheme if text contains no "://". Unlike net/url, it follows
+// parseRedisUri in Redis's cli_common.c: a single word before the "@" is the password, and "/", "?" and "#" need no
+// escaping in the credentials.
+func ParseURI(text string, at AtSign) (URI, error) {
+	scheme, rest, found := strings.Cut(text, "://")
+	if !found {
+		return URI{}, ErrScheme
+	}
+	u := URI{Scheme: scheme}
+	end := strings.IndexByte(rest, '@')
+	if at == LastAt {
+		end = strings.LastIndexByte(rest, '@')
+	}
+	if end >= 0 {
+		u.HasPassword = true
+		u.user, u.password, u.HasUser = strings.Cut(rest[:end], ":")
+		if !u.HasUser {
+			u.user, u.password = "", u.user
+		}
+		rest = rest[end+1:]
+	}
+	u.Address, u.Path, _ = strings.Cut(rest, "/")
+	return u, nil
+}
+
+// Credentials returns the percent-decoded user name and password. The error is ErrIncompleteEscape or ErrIllegalEscape.
+func (u URI) Credentials() (user, password string, err error) {
+	user, err = percentDecode(u.user)
+	if err != nil {
+		return "", "", err
+	}
+	password, err = percentDecode(u.password)
+	return user, password, err
+}
+
+// percentDecode replaces each %XX in s with the byte that it encodes.
+func percentDecode(s string) (string, error) {
+	var decoded strings.Builder
+	for i := 0; i < len(s); i++ {
+		if s[i] != '%' {
+			decoded.WriteByte(s[i])
+			continue
+		}
+		if len(s)-i < 3 {
+			return "", ErrIncompleteEscape
+		}
+		c, err := strconv.ParseUint(s[i+1:i+3], 16, 8)
+		if err != nil {
+			return "", ErrIllegalEscape
+		}
+		decoded.WriteByte(byte(c))
+		i += 2
+	}
+	return decoded.String(), nil
+}
