@@ -31,11 +31,27 @@ import (
 // lists; docs/differences.md tells users.
 
 // wantedInfo are fields of INFO that only one side has.
-var wantedInfo = map[string]bool{}
+var wantedInfo = map[string]bool{
+	"vermilion_version": true, // TestDiffVermilionVersion
+}
 
 // wantedParameters are parameters whose defaults differ.
 var wantedParameters = map[string]bool{
 	"io-threads": true, // TestDiffIOThreads
+}
+
+// INFO server has the extra field vermilion_version, because redis_version must name the compatible Redis release.
+func TestDiffVermilionVersion(t *testing.T) {
+	pair, err := NewWorld(t, 2).conn("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range pair {
+		info := c.Must(t, "INFO", "server")
+		if slices.Contains(names(info), "vermilion_version") != (i == ours) {
+			t.Errorf("%s: INFO server is %s", sideNames[i], info)
+		}
+	}
 }
 
 // io-threads is the number of event loops, all of which run commands; its

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/version"
 	"vermilion/internal/config"
 	"vermilion/internal/server/servertest"
 )
@@ -30,7 +31,8 @@ func TestInfoValues(t *testing.T) {
 		"keyspace_hits": "1", "keyspace_misses": "1", "connected_clients": "1", "total_error_replies": "4",
 		"errorstat_ERR": "count=3", "errorstat_WRONGTYPE": "count=1", "rdb_changes_since_last_save": "3", "maxclients": "10000",
 		"mem_allocator": config.Allocator, "io_threads_active": "1", "redis_version": config.RedisVersion,
-		"tcp_port": "0", "role": "master",
+		"vermilion_version": version.Vermilion,
+		"tcp_port":          "0", "role": "master",
 	} {
 		if got := c.InfoField(name); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)

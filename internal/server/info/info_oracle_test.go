@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// notCompared are fields that Redis has got since the version that is asked here, or that depend on what is built in.
+// notCompared lists fields that are newer than the reference server, depend on its build, or exist only in Vermilion.
 var notCompared = strings.Fields(`
-	module io_thread_1
+	module io_thread_1 vermilion_version
 	mem_replica_full_sync_buffer expired_subkeys expired_subkeys_active
 	expired_keys_active
 	mem_clients_normal_shared mem_clients_normal_unshared used_memory_peak_time

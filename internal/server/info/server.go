@@ -21,6 +21,7 @@ func (o *Observer) infoServer(i *infotext.Writer) {
 	} else {
 		i.Word("redis_version", version.Redis)
 	}
+	i.Word("vermilion_version", version.Vermilion)
 	from := version.Built()
 	i.Word("redis_git_sha1", from.Commit)
 	i.Word("redis_git_dirty", from.Modified)
