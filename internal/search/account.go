@@ -17,28 +17,28 @@ import (
 
 // Divisors of the memory limit: 32 means 1/32 of it.
 const (
-	writeBufferShare = 32 // the write buffer of an index
-	garbageShare     = 64 // deleted documents in it
-	segmentShare     = 4  // the result of a merge
-	backlogShare     = 8  // memory of all indexes that waits for merges
-	buffersShare     = 8  // the write buffers of all indexes, for writers
-	// tidyBuffersShare is the same for Tidy. It flushes first, so that idle indexes leave room for the busy ones.
-	tidyBuffersShare = 16
+	writeBufferDivisor = 32 // the write buffer of an index
+	garbageDivisor     = 64 // deleted documents in it
+	segmentDivisor     = 4  // the result of a merge
+	backlogDivisor     = 8  // memory of all indexes that waits for merges
+	allBuffersDivisor  = 8  // the write buffers of all indexes, for writers
+	// idleBuffersDivisor is the same for Tidy. It flushes first, so that idle indexes leave room for the busy ones.
+	idleBuffersDivisor = 16
 )
 
-// minBuffer is the size up to which a write buffer is not flushed to make room for those of other indexes.
-const minBuffer = 4 << 10
+// minBufferBytes is the size up to which a write buffer is not flushed to make room for those of other indexes.
+const minBufferBytes = 4 << 10
 
 // Bytes of deleted documents in a write buffer for which Tidy flushes it.
 const (
-	minGarbageAtRest    = 64 << 10
+	minGarbageWhenIdle  = 64 << 10
 	minGarbageNearLimit = 4 << 10
 )
 
 // Account sums up the memory of the indexes that share a limit. The zero value has no limit. All methods may be called
 // concurrently.
 type Account struct {
-	bytes, reclaimable, unpacked, buffered, merging atomic.Int64 // see usage
+	bytes, reclaimable, unflushed, buffered, merging atomic.Int64 // see usage
 
 	limit     atomic.Int64
 	nearLimit atomic.Bool
@@ -51,15 +51,15 @@ type Account struct {
 type usage struct {
 	bytes       int64
 	reclaimable int64 // of bytes: what is about to be released
-	unpacked    int64 // of bytes: living documents in write buffers that wait to be packed
-	buffered    int64 // of bytes: open write buffers that are larger than minBuffer
+	unflushed   int64 // of bytes: living documents in write buffers that wait to be packed
+	buffered    int64 // of bytes: open write buffers that are larger than minBufferBytes
 	merging     int64 // 1 for an index that is merging segments
 }
 
 func (u *usage) add(v usage, sign int64) {
 	u.bytes += sign * v.bytes
 	u.reclaimable += sign * v.reclaimable
-	u.unpacked += sign * v.unpacked
+	u.unflushed += sign * v.unflushed
 	u.buffered += sign * v.buffered
 	u.merging += sign * v.merging
 }
@@ -78,12 +78,12 @@ func (a *Account) Bytes() int64 { return a.bytes.Load() }
 func (a *Account) Reclaimable() int64 { return a.reclaimable.Load() }
 
 // Unflushed returns how much of Bytes is in write buffers that are about to be packed, which makes them smaller.
-func (a *Account) Unflushed() int64 { return a.unpacked.Load() }
+func (a *Account) Unflushed() int64 { return a.unflushed.Load() }
 
-// isBehind reports whether writers should wait for merges.
-func (a *Account) isBehind() bool {
+// isBacklogged reports whether writers should wait for merges.
+func (a *Account) isBacklogged() bool {
 	limit := a.limit.Load()
-	return limit != 0 && a.merging.Load() > 0 && a.Reclaimable()+a.Unflushed() > limit/backlogShare
+	return limit != 0 && a.merging.Load() > 0 && a.Reclaimable()+a.Unflushed() > limit/backlogDivisor
 }
 
 // await calls resume, on any goroutine, when the merges have caught up.
@@ -97,7 +97,7 @@ func (a *Account) await(resume func()) {
 func (a *Account) resumeWaiters() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.isBehind() {
+	if a.isBacklogged() {
 		return
 	}
 	for _, resume := range a.waiters {
@@ -106,8 +106,8 @@ func (a *Account) resumeWaiters() {
 	a.waiters = nil
 }
 
-// change replaces what an index has reported.
-func (a *Account) change(from, to usage) {
+// update replaces what an index has reported.
+func (a *Account) update(from, to usage) {
 	if from == to {
 		return
 	}
@@ -120,9 +120,9 @@ func (a *Account) change(from, to usage) {
 		return
 	}
 	a.reclaimable.Add(to.reclaimable)
-	a.unpacked.Add(to.unpacked)
+	a.unflushed.Add(to.unflushed)
 	a.merging.Add(to.merging)
-	if to.reclaimable+to.unpacked < 0 || to.merging < 0 {
+	if to.reclaimable+to.unflushed < 0 || to.merging < 0 {
 		a.resumeWaiters()
 	}
 }
@@ -143,7 +143,7 @@ func (ix *Index) SetAccount(a *Account) {
 
 func (ix *Index) setAccount(a *Account) {
 	if old := ix.accounting.account.Swap(a); old != nil {
-		old.change(ix.accounting.reported, usage{})
+		old.update(ix.accounting.reported, usage{})
 	}
 	ix.accounting.reported = usage{}
 	ix.report()
@@ -152,7 +152,7 @@ func (ix *Index) setAccount(a *Account) {
 // Backpressure returns nil unless a writer should pause because merges are behind. The function that it returns then
 // calls resume, on any goroutine, when the writer may go on. resume must not block or use an index.
 func (ix *Index) Backpressure() (await func(resume func())) {
-	if a := ix.accounting.account.Load(); a != nil && a.isBehind() {
+	if a := ix.accounting.account.Load(); a != nil && a.isBacklogged() {
 		return a.await
 	}
 	return nil
@@ -173,104 +173,104 @@ func (ix *Index) report() {
 		return
 	}
 	now := ix.accounting.segments
-	now.bytes += ix.keys.bytes() + ix.ends.bytes() + ix.losses.bytes()
-	for _, in := range ix.vectors {
-		if in != nil {
-			now.bytes += in.bytes()
-			now.reclaimable += int64(in.Reclaimable()) + int64(in.retired)*int64(in.size)
+	now.bytes += ix.keys.bytes() + ix.keyExpiry.bytes() + ix.fieldExpiry.bytes()
+	for _, vf := range ix.vectors {
+		if vf != nil {
+			now.bytes += vf.bytes()
+			now.reclaimable += int64(vf.Reclaimable()) + int64(vf.retired)*int64(vf.VectorBytes)
 		}
 	}
-	if ix.packing {
+	if ix.merging {
 		now.merging = 1
 	}
-	a.change(ix.accounting.reported, now)
+	a.update(ix.accounting.reported, now)
 	ix.accounting.reported = now
 }
 
-// recount measures a segment that has changed, and asks for a merge if one is due. It needs the lock.
-func (ix *Index) recount(s *segment) {
-	now := usage{bytes: s.memory().Bytes}
-	garbage := int64(float64(now.bytes) * s.deadShare())
+// updateUsage measures a segment that has changed, and asks for a merge if one is due. It needs the lock.
+func (ix *Index) updateUsage(s *Segment) {
+	now := usage{bytes: s.Memory().Bytes}
+	garbage := int64(float64(now.bytes) * s.DeletedFraction())
 	switch {
 	case s == ix.openSegment():
-		if now.bytes > minBuffer && s.len() > 0 {
+		if now.bytes > minBufferBytes && s.Len() > 0 {
 			now.buffered = now.bytes
 		}
-	case s.journal != nil:
-		now.reclaimable, now.unpacked = garbage, now.bytes-garbage
+	case s.buffer != nil:
+		now.reclaimable, now.unflushed = garbage, now.bytes-garbage
 	case ix.isWorthMerging(s):
 		now.reclaimable = garbage
-		ix.review = true
+		ix.mergeCheckDue = true
 	}
 	ix.accounting.segments.add(s.usage, -1)
 	ix.accounting.segments.add(now, 1)
 	s.usage = now
 }
 
-// recountAll must be called when segments were replaced. It needs the lock.
-func (ix *Index) recountAll() {
+// updateAllUsage must be called when segments were replaced. It needs the lock.
+func (ix *Index) updateAllUsage() {
 	ix.accounting.segments = usage{}
 	for _, s := range ix.segments {
 		s.usage = usage{}
-		ix.recount(s)
+		ix.updateUsage(s)
 	}
 }
 
-// deadShare estimates the share of the segment's memory that deleted documents have, from their number and their
+// DeletedFraction estimates the share of the segment's memory that deleted documents have, from their number and their
 // sizes.
-func (s *segment) deadShare() float64 {
-	if s.living == s.len() {
+func (s *Segment) DeletedFraction() float64 {
+	if s.LiveDocs == s.Len() {
 		return 0
 	}
-	byNumber := float64(s.len()-s.living) / float64(s.len())
-	return max(byNumber, float64(s.deadWeight)/float64(max(s.weight, 1)))
+	byCount := float64(s.Len()-s.LiveDocs) / float64(s.Len())
+	return max(byCount, float64(s.deletedDocSize)/float64(max(s.totalDocSize, 1)))
 }
 
 // isWorthMerging reports whether so much of a segment is deleted that it is worth a merge.
-func (ix *Index) isWorthMerging(s *segment) bool {
+func (ix *Index) isWorthMerging(s *Segment) bool {
 	if ix.memoryLimit() != 0 {
-		return s.deadShare() > 0.25
+		return s.DeletedFraction() > 0.25
 	}
-	return s.deadShare() > 0.5
+	return s.DeletedFraction() > 0.5
 }
 
 // hasGarbage reports whether a segment is worth a merge that would release more than the given bytes.
-func (ix *Index) hasGarbage(s *segment, bytes int64) bool {
-	return ix.isWorthMerging(s) && float64(s.usage.bytes)*s.deadShare() > float64(bytes)
+func (ix *Index) hasGarbage(s *Segment, bytes int64) bool {
+	return ix.isWorthMerging(s) && float64(s.usage.bytes)*s.DeletedFraction() > float64(bytes)
 }
 
 // openSegment returns the segment that new documents go into.
-func (ix *Index) openSegment() *segment { return ix.segments[len(ix.segments)-1] }
+func (ix *Index) openSegment() *Segment { return ix.segments[len(ix.segments)-1] }
 
 // seal has the open segment packed in the background, and makes next the open one. It needs the lock.
-func (ix *Index) seal(next *segment) {
+func (ix *Index) seal(next *Segment) {
 	full := ix.openSegment()
-	ix.segments, ix.review = append(ix.segments, next), true
-	ix.recount(full)
+	ix.segments, ix.mergeCheckDue = append(ix.segments, next), true
+	ix.updateUsage(full)
 }
 
-// changed must follow the insertion or deletion of a document in a segment. It needs the lock.
-func (ix *Index) changed(s *segment) {
-	ix.recount(s)
+// segmentChanged must follow the insertion or deletion of a document in a segment. It needs the lock.
+func (ix *Index) segmentChanged(s *Segment) {
+	ix.updateUsage(s)
 	limit := ix.memoryLimit()
 	if limit == 0 || s != ix.openSegment() {
 		return
 	}
-	full := s.usage.bytes > limit/writeBufferShare
-	if full || ix.hasGarbage(s, limit/garbageShare) || ix.buffersExceed(buffersShare) {
-		ix.seal(newSegment(len(ix.schema.Fields)))
+	full := s.usage.bytes > limit/writeBufferDivisor
+	if full || ix.hasGarbage(s, limit/garbageDivisor) || ix.buffersExceed(allBuffersDivisor) {
+		ix.seal(NewSegment(len(ix.schema.Fields)))
 	}
 }
 
 // buffersExceed reports whether the write buffer should be flushed because those of all indexes together exceed one
 // part in share of the memory limit. It needs the lock.
-func (ix *Index) buffersExceed(share int64) bool {
+func (ix *Index) buffersExceed(divisor int64) bool {
 	a := ix.accounting.account.Load()
 	if a == nil || ix.openSegment().usage.buffered == 0 {
 		return false
 	}
 	limit := a.limit.Load()
-	return limit != 0 && a.buffered.Load() > limit/share
+	return limit != 0 && a.buffered.Load() > limit/divisor
 }
 
 // isNearLimit reports whether the server is short of memory.

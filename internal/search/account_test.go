@@ -10,12 +10,12 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// settle waits for the merges that are due.
-func settle(ix *Index) {
+// waitForMerges waits for the merges that are due.
+func waitForMerges(ix *Index) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	for ix.packing {
-		ix.packed.Wait()
+	for ix.merging {
+		ix.mergesDone.Wait()
 	}
 }
 
@@ -30,7 +30,7 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 		account.SetLimit(limit, false)
 		ix.SetAccount(&account)
 		measure := func() int64 {
-			settle(ix)
+			waitForMerges(ix)
 			if got, want := account.Bytes(), ix.Stats().Bytes; got != want {
 				t.Errorf("limit %d: the account has %d bytes, the index %d", limit, got, want)
 			}
@@ -51,7 +51,7 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 		if account.Reclaimable() < documents*4*dim*9/10 {
 			t.Errorf("limit %d: only %d bytes are reclaimable during a search", limit, account.Reclaimable())
 		}
-		running.end()
+		running.close()
 		ix.Maintain(time.Unix(1, 0))
 		ix.Maintain(time.Unix(2, 0))
 		if left := measure(); left > full/20 || account.Reclaimable() != 0 {
@@ -66,7 +66,7 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 
 // A few large documents among many small ones release their memory, also in segments that come from a file.
 func TestLargeDocumentsAreReleased(t *testing.T) {
-	of := &schema.Schema{Language: "english", Fields: []schema.Field{{Kind: schema.Tag, Separator: ','}}}
+	view := &schema.Schema{Language: "english", Fields: []schema.Field{{Kind: schema.Tag, Separator: ','}}}
 	fill := func(ix *Index) {
 		for i := range 200 {
 			tag := []byte("a")
@@ -79,14 +79,14 @@ func TestLargeDocumentsAreReleased(t *testing.T) {
 			}
 		}
 	}
-	built, loaded := New(of), New(of)
+	built, loaded := New(view), New(view)
 	defer built.Close()
 	defer loaded.Close()
 	fill(built)
 	built.mu.Lock()
-	built.seal(newSegment(1))
+	built.seal(NewSegment(1))
 	built.unlock()
-	settle(built)
+	waitForMerges(built)
 	var parts [][]byte
 	for part := range built.SaveSegments() {
 		parts = append(parts, bytes.Clone(part))
@@ -95,17 +95,17 @@ func TestLargeDocumentsAreReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	fill(loaded)
-	if taken := loaded.FinishRestore(); taken != 200 {
-		t.Fatalf("%d documents come from the file", taken)
+	if restored := loaded.FinishRestore(); restored != 200 {
+		t.Fatalf("%d documents come from the file", restored)
 	}
-	for name, ix := range map[string]*Index{"built": built, "loaded": loaded} {
+	for term, ix := range map[string]*Index{"built": built, "loaded": loaded} {
 		full := ix.Stats().Bytes
 		for i := 0; i < 200; i += 10 {
 			ix.Delete(fmt.Append(nil, i))
-			settle(ix)
+			waitForMerges(ix)
 		}
 		if left := ix.Stats().Bytes; left > full/10 {
-			t.Errorf("%s: %d of %d bytes are left", name, left, full)
+			t.Errorf("%s: %d of %d bytes are left", term, left, full)
 		}
 	}
 }
@@ -122,22 +122,22 @@ func TestWriteBuffersShareLimit(t *testing.T) {
 	}
 	buffers := func() (bytes int64) {
 		for _, ix := range indexes {
-			settle(ix)
-			bytes += ix.openSegment().memory().Bytes
+			waitForMerges(ix)
+			bytes += ix.openSegment().Memory().Bytes
 		}
 		return bytes
 	}
 	for i := range 8000 {
 		putText(t, indexes[i%len(indexes)], fmt.Sprint(i), fmt.Sprint("a", i, " b", i, " c", i, " d", i))
 	}
-	small := int64(len(indexes)) * minBuffer
-	if got := buffers(); got > limit/buffersShare+limit/writeBufferShare+small {
+	small := int64(len(indexes)) * minBufferBytes
+	if got := buffers(); got > limit/allBuffersDivisor+limit/writeBufferDivisor+small {
 		t.Errorf("the write buffers have %d bytes", got)
 	}
 	for _, ix := range indexes {
 		ix.Maintain(time.Unix(1, 0))
 	}
-	if got := buffers(); got > limit/tidyBuffersShare+small {
+	if got := buffers(); got > limit/idleBuffersDivisor+small {
 		t.Errorf("after Tidy the write buffers have %d bytes", got)
 	}
 	for _, ix := range indexes {
@@ -155,7 +155,7 @@ func TestBackpressure(t *testing.T) {
 	var account Account
 	account.SetLimit(1<<20, true)
 	ix.SetAccount(&account)
-	ix.packing = true // as if a merge took long
+	ix.merging = true // as if a merge took long
 	for i := 0; ix.Backpressure() == nil; i++ {
 		if account.Bytes() > 1<<18 {
 			t.Fatalf("no backpressure at %d bytes", account.Bytes())
@@ -167,7 +167,7 @@ func TestBackpressure(t *testing.T) {
 	if resumed != 0 {
 		t.Error("the writer does not wait")
 	}
-	ix.pack()
+	ix.runMerges()
 	if resumed != 1 || ix.Backpressure() != nil {
 		t.Errorf("the writer was resumed %d times", resumed)
 	}

@@ -9,234 +9,236 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// best is the hits that a search will return, as far as they are known.
-type best struct {
-	search  *search
-	schema  *schema.Schema
-	options *Options
-	scorer  *scorer
-	total   int
-	found   []candidate // more than are needed, in no order
-	worst   *candidate  // of those that were needed when found was cut last
-	highest float64     // score
-	seen    int         // documents
-	late    bool        // the deadline came in the middle of a view
+// collector is the hits that a search will return, as far as they are known.
+type collector struct {
+	searcher   *searcher
+	schema     *schema.Schema
+	options    *Options
+	scorer     *scorer
+	total      int
+	candidates []candidate // more than are needed, in no order
+	worst      *candidate  // of those that were needed when found was cut last
+	maxScore   float64     // score
+	docsSeen   int         // documents
+	timedOut   bool        // the deadline came in the middle of a view
 }
 
 // candidate is a document that may be among the hits.
 type candidate struct {
-	of    *view
-	doc   uint16
-	score float64
-	more  *details // nil: there is nothing more to say
+	view    *View
+	doc     uint16
+	score   float64
+	details *hitDetails // nil: there is nothing more to say
 
-	hasKey bool // what it is sorted by: one of these
-	number float64
-	text   []byte
+	hasSortKey bool // what it is sorted by: one of these
+	number     float64
+	text       []byte
 }
 
-// details is what a hit has besides its score.
-type details struct {
-	why       *Explanation
-	distances []Distance
-	words     []MatchedTerm
+// hitDetails is what a hit has besides its score.
+type hitDetails struct {
+	explanation *Explanation
+	distances   []Distance
+	terms       []MatchedTerm
 }
 
-// take considers documents of a view that a search has found.
-func (b *best) take(of *view, docs set, root part) {
+// collect considers documents of a view that a search has found.
+func (b *collector) collect(view *View, docs Bitset, root operator) {
 	if b.options.Offset+b.options.Limit == 0 {
 		return
 	}
-	for doc := range docs.all {
-		if b.options.SortBy == ByDocID && b.worst != nil || !b.goesOn() { // all others came later
+	for doc := range docs.All {
+		if b.options.SortBy == ByDocID && b.worst != nil || !b.shouldContinue() { // all others came later
 			return
 		}
-		c := candidate{of: of, doc: doc}
+		c := candidate{view: view, doc: doc}
 		if b.options.SortBy >= 0 {
-			b.readKey(&c)
-			if b.worst != nil && !b.scorer.relative && b.compare(&c, b.worst) > 0 {
+			b.readSortKey(&c)
+			if b.worst != nil && !b.scorer.normalize && b.compare(&c, b.worst) > 0 {
 				continue
 			}
 		}
-		r := b.record(root, doc)
-		if r == nil {
+		m := b.matchDoc(root, doc)
+		if m == nil {
 			return
 		}
-		c.score = b.scorer.score(r, of, doc)
-		b.highest = max(b.highest, c.score)
+		c.score = b.scorer.score(m, view, doc)
+		b.maxScore = max(b.maxScore, c.score)
 		if b.worst != nil && b.compare(&c, b.worst) > 0 {
 			continue
 		}
-		c.more = b.details(r, of, doc)
+		c.details = b.buildDetails(m, view, doc)
 		b.add(c)
 	}
 }
 
-// record returns the record of a document that was found, or nil if the search stops before it can be scored.
-func (b *best) record(root part, doc uint16) *record {
-	s := b.search
-	if s.width > cheapWork && !s.work(s.width, perScore) {
+// matchDoc returns the record of a document that was found, or nil if the search stops before it can be scored.
+func (b *collector) matchDoc(root operator, doc uint16) *match {
+	s := b.searcher
+	if s.planSize > matchCostCovers && !s.spendOrStop(s.planSize, costScore) {
 		return nil
 	}
-	r := root.record(doc)
-	if s.stopped || b.scorer.readsPlaces() && len(r.parts) > 1 && !s.mayReadPlaces(r) {
+	m := root.match(doc)
+	if s.stopped || b.scorer.usesPositions() && len(m.children) > 1 && !s.reservePositions(m) {
 		return nil
 	}
-	return r
+	return m
 }
 
-// goesOn is asked before each document. Now and then it pauses, and looks whether there is time left.
-func (b *best) goesOn() bool {
-	b.seen++
-	if b.seen%seenAtOnce == 0 {
+// shouldContinue is asked before each document. Now and then it pauses, and looks whether there is time left.
+func (b *collector) shouldContinue() bool {
+	b.docsSeen++
+	if b.docsSeen%deadlineCheckDocs == 0 {
 		b.options.pause()
-		b.late = b.options.isOver()
+		b.timedOut = b.options.isPastDeadline()
 	}
-	return !b.late
+	return !b.timedOut
 }
 
-const seenAtOnce = 4096 // documents
+const deadlineCheckDocs = 4096 // documents
 
-func (b *best) details(r *record, of *view, doc uint16) *details {
-	d := details{distances: r.distances(nil)}
+func (b *collector) buildDetails(m *match, view *View, doc uint16) *hitDetails {
+	d := hitDetails{distances: m.appendDistances(nil)}
 	if b.options.Explain {
-		d.why = b.scorer.explain(r, of, doc)
+		d.explanation = b.scorer.explain(m, view, doc)
 	}
 	if b.options.WithTerms {
-		d.words = r.words(nil)
+		d.terms = m.appendTerms(nil)
 	}
-	if d.distances == nil && d.why == nil && d.words == nil {
+	if d.distances == nil && d.explanation == nil && d.terms == nil {
 		return nil
 	}
-	b.search.alloc(d.size()) // if that fails, the search stops before the next document
+	b.searcher.alloc(d.size()) // if that fails, the search stops before the next document
 	return &d
 }
 
 // size is about the memory of those details that grow with the query. d may be nil.
-func (d *details) size() int {
+func (d *hitDetails) size() int {
 	if d == nil {
 		return 0
 	}
-	size := int(bytesOf(d.words))
-	if d.why != nil {
-		size += d.why.size()
+	size := int(BytesOf(d.terms))
+	if d.explanation != nil {
+		size += d.explanation.size()
 	}
 	return size
 }
 
-func (b *best) add(c candidate) {
-	most := 2*(b.options.Offset+b.options.Limit) + 20
-	if b.found == nil {
-		b.found = make([]candidate, 0, min(most, b.total, 100))
+func (b *collector) add(c candidate) {
+	limit := 2*(b.options.Offset+b.options.Limit) + 20
+	if b.candidates == nil {
+		b.candidates = make([]candidate, 0, min(limit, b.total, 100))
 	}
-	b.found = append(b.found, c)
-	if len(b.found) >= most {
-		b.cut()
+	b.candidates = append(b.candidates, c)
+	if len(b.candidates) >= limit {
+		b.prune()
 	}
 }
 
-// takeSummed is take for parts whose scores can be added up. It returns for how many documents that was done.
-func (b *best) takeSummed(of *view, docs set, root summed) (scored int) {
+// collectBulk is take for parts whose scores can be added up. It returns for how many documents that was done.
+func (b *collector) collectBulk(view *View, docs Bitset, root bulkScorer) (scored int) {
 	if b.options.Offset+b.options.Limit == 0 {
 		return 0
 	}
-	if b.scorer.average == 0 || isWorthless(root.(part)) { // there are no texts, or no words: the first are the best
-		for doc := range docs.all {
-			if b.worst != nil || !b.goesOn() {
+	// there are no texts, or no words: the first are the best
+	if b.scorer.avgLength == 0 || scoresZero(root.(operator)) {
+		for doc := range docs.All {
+			if b.worst != nil || !b.shouldContinue() {
 				break
 			}
-			b.add(candidate{of: of, doc: doc})
+			b.add(candidate{view: view, doc: doc})
 		}
 		return 0
 	}
-	s := allSums.Get().(*sums)
-	if b.worst == nil && docs.len() > manyFound { // the hits of each piece spare most of the next one their scores
+	acc := accumulatorPool.Get().(*accumulator)
+	// the hits of each piece spare most of the next one their scores
+	if b.worst == nil && docs.Count() > chunkedScoringDocs {
 		for end := len(docs) / 16; end > 0 && end < len(docs); end *= 4 {
-			s.piece = append(append(s.piece[:0], docs[:end]...), make(set, len(docs)-end)...)
+			acc.chunk = append(append(acc.chunk[:0], docs[:end]...), make(Bitset, len(docs)-end)...)
 			clear(docs[:end])
-			b.takeSums(s, of, s.piece, root)
-			scored += len(s.docs)
+			b.scoreChunk(acc, view, acc.chunk, root)
+			scored += len(acc.docs)
 		}
 	}
-	b.takeSums(s, of, docs, root)
-	scored += len(s.docs)
-	s.found.set = nil
-	clear(s.bounds[:cap(s.bounds)])
-	allSums.Put(s)
+	b.scoreChunk(acc, view, docs, root)
+	scored += len(acc.docs)
+	acc.found.Bitset = nil
+	clear(acc.bounds[:cap(acc.bounds)])
+	accumulatorPool.Put(acc)
 	return scored
 }
 
-// manyFound is from how many documents on the first view is taken in pieces.
-const manyFound = 512
+// chunkedScoringDocs is from how many documents on the first view is taken in pieces.
+const chunkedScoringDocs = 512
 
-// fewHits is up to how many hits it pays to sort them again for each view, in order to know the worst one.
-const fewHits = 100
+// smallTopK is up to how many hits it pays to sort them again for each view, in order to know the worst one.
+const smallTopK = 100
 
-// takeSums scores those of some documents that can be among the hits.
-func (b *best) takeSums(s *sums, of *view, docs set, root summed) {
-	if b.worst != nil && of.average != 0 {
-		s.docs = s.keepStrong(s.docs[:0], of, docs, root, b.scorer.average, b.worst.score)
+// scoreChunk scores those of some documents that can be among the hits.
+func (b *collector) scoreChunk(acc *accumulator, view *View, docs Bitset, root bulkScorer) {
+	if b.worst != nil && view.AvgLength != 0 {
+		acc.docs = acc.keepCompetitive(acc.docs[:0], view, docs, root, b.scorer.avgLength, b.worst.score)
 	} else {
-		s.docs = docs.appendTo(s.docs[:0])
+		acc.docs = docs.AppendTo(acc.docs[:0])
 	}
-	if len(s.docs) == 0 {
+	if len(acc.docs) == 0 {
 		return
 	}
-	s.begin(of, docs, b.scorer.average)
-	scores := s.take()
-	root.sum(s, scores)
-	for at, doc := range s.docs {
-		if b.worst != nil && scores[at] >= 0 && float64(of.topScore)*scores[at] <= b.worst.score {
+	acc.begin(view, docs, b.scorer.avgLength)
+	scores := acc.getScores()
+	root.addScores(acc, scores)
+	for rank, doc := range acc.docs {
+		if b.worst != nil && scores[rank] >= 0 && float64(view.MaxDocScore)*scores[rank] <= b.worst.score {
 			continue // whatever the document's own score is, which would have to come from memory
 		}
-		if !b.goesOn() {
+		if !b.shouldContinue() {
 			break
 		}
-		score := float64(of.score(doc)) * scores[at]
+		score := float64(view.Score(doc)) * scores[rank]
 		if b.worst == nil || score > b.worst.score { // of documents with the same one the first are wanted
-			b.add(candidate{of: of, doc: doc, score: score})
+			b.add(candidate{view: view, doc: doc, score: score})
 		}
 	}
-	s.give(scores)
-	if most := b.options.Offset + b.options.Limit; len(b.found) > most && most <= fewHits {
-		b.cut()
+	acc.putScores(scores)
+	if limit := b.options.Offset + b.options.Limit; len(b.candidates) > limit && limit <= smallTopK {
+		b.prune()
 	}
 }
 
-// cut leaves only as many candidates as are needed, in order.
-func (b *best) cut() {
-	slices.SortFunc(b.found, func(x, y candidate) int { return b.compare(&x, &y) })
-	if most := b.options.Offset + b.options.Limit; most > 0 && len(b.found) >= most {
-		for i := most; i < len(b.found); i++ {
-			b.search.free(b.found[i].more.size())
+// prune leaves only as many candidates as are needed, in order.
+func (b *collector) prune() {
+	slices.SortFunc(b.candidates, func(x, y candidate) int { return b.compare(&x, &y) })
+	if limit := b.options.Offset + b.options.Limit; limit > 0 && len(b.candidates) >= limit {
+		for i := limit; i < len(b.candidates); i++ {
+			b.searcher.free(b.candidates[i].details.size())
 		}
-		clear(b.found[most:])
-		b.found = b.found[:most]
-		worst := b.found[most-1]
+		clear(b.candidates[limit:])
+		b.candidates = b.candidates[:limit]
+		worst := b.candidates[limit-1]
 		b.worst = &worst
 	}
 }
 
-func (b *best) readKey(c *candidate) {
+func (b *collector) readSortKey(c *candidate) {
 	field := b.options.SortBy
 	if b.schema.Fields[field].Kind != schema.Numeric {
-		c.text, c.hasKey = c.of.texts[field].of(c.doc)
+		c.text, c.hasSortKey = c.view.sortKeys[field].get(c.doc)
 		return
 	}
-	column := &c.of.columns[field]
-	if from, to := column.entries(c.doc); from < to {
-		c.number, c.hasKey = column.numbers[from], true
+	column := &c.view.Columns[field]
+	if from, to := column.Entries(c.doc); from < to {
+		c.number, c.hasSortKey = column.Numbers[from], true
 	}
 }
 
 // compare is negative if x comes before y.
-func (b *best) compare(x, y *candidate) int {
+func (b *collector) compare(x, y *candidate) int {
 	if b.options.SortBy == ByScore && x.score > y.score { // mostly it is as simple as that
 		return -1
 	}
 	order := cmp.Compare(x.doc, y.doc)
-	if x.of != y.of { // the numbers of the documents themselves would have to come from memory
-		order = cmp.Compare(x.of.firstID, y.of.firstID)
+	if x.view != y.view { // the numbers of the documents themselves would have to come from memory
+		order = cmp.Compare(x.view.FirstID, y.view.FirstID)
 	}
 	if b.options.SortBy == ByDocID {
 		return order
@@ -244,8 +246,8 @@ func (b *best) compare(x, y *candidate) int {
 	if b.options.SortBy < 0 {
 		return cmp.Or(cmp.Compare(y.score, x.score), order)
 	}
-	if x.hasKey != y.hasKey { // those without a value come last, however the others are sorted
-		if x.hasKey {
+	if x.hasSortKey != y.hasSortKey { // those without a value come last, however the others are sorted
+		if x.hasSortKey {
 			return -1
 		}
 		return 1
@@ -257,37 +259,37 @@ func (b *best) compare(x, y *candidate) int {
 	return order
 }
 
-// relate divides the score by the highest one.
-func (c *candidate) relate(highest float64) {
-	score := c.score / highest
-	if c.more != nil && c.more.why != nil {
-		c.more.why.Text = fmt.Sprintf("Final BM25STD.NORM: %.2f = Original Score: %.2f / Max Score: %.2f", score,
-			c.score, highest)
+// normalize divides the score by the highest one.
+func (c *candidate) normalize(maxScore float64) {
+	score := c.score / maxScore
+	if c.details != nil && c.details.explanation != nil {
+		c.details.explanation.Text = fmt.Sprintf("Final BM25STD.NORM: %.2f = Original Score: %.2f / Max Score: %.2f", score,
+			c.score, maxScore)
 	}
 	c.score = score
 }
 
-func (b *best) result() Result {
-	b.cut()
-	r := Result{Total: b.total}
-	if b.options.Offset >= len(b.found) {
-		return r
+func (b *collector) result() Result {
+	b.prune()
+	result := Result{Total: b.total}
+	if b.options.Offset >= len(b.candidates) {
+		return result
 	}
-	found := b.found[b.options.Offset:]
-	r.Hits = make([]Hit, len(found))
+	found := b.candidates[b.options.Offset:]
+	result.Hits = make([]Hit, len(found))
 	keys := make([]byte, 0, 32*len(found))
 	for i := range found {
 		c := &found[i]
-		if b.scorer.relative && b.highest > 0 {
-			c.relate(b.highest)
+		if b.scorer.normalize && b.maxScore > 0 {
+			c.normalize(b.maxScore)
 		}
 		from := len(keys)
-		keys = c.of.appendKey(keys, c.doc)
-		r.Hits[i] = Hit{ID: c.of.id(c.doc), Key: slices.Clip(keys[from:]), Score: c.score, Payload: c.of.payload(c.doc)}
-		r.Hits[i].Values = DocValues{c.of.segment, c.doc}
-		if c.more != nil {
-			r.Hits[i].Explanation, r.Hits[i].Distances, r.Hits[i].Terms = c.more.why, c.more.distances, c.more.words
+		keys = c.view.AppendKey(keys, c.doc)
+		result.Hits[i] = Hit{ID: c.view.ID(c.doc), Key: slices.Clip(keys[from:]), Score: c.score, Payload: c.view.Payload(c.doc)}
+		result.Hits[i].Values = DocValues{c.view.Segment, c.doc}
+		if c.details != nil {
+			result.Hits[i].Explanation, result.Hits[i].Distances, result.Hits[i].Terms = c.details.explanation, c.details.distances, c.details.terms
 		}
 	}
-	return r
+	return result
 }

@@ -24,201 +24,210 @@ import (
 // In a short list all documents count as strong. If a document that is weak in all other words could beat the worst
 // hit, longer lists count as short, too.
 
-// strength is what a long list knows of its documents.
-type strength struct {
-	strong   []strongDoc
-	weakness float64 // of the other documents, at least
+// Impacts is what a long list knows of its documents.
+type Impacts struct {
+	Top    []Impact
+	Cutoff float64 // of the other documents, at least
 }
 
 const (
-	shortList     = 128 // documents
-	strengthBytes = 60  // of one without strong documents, with its place in the map
+	ShortListDocs   = 128 // documents
+	impactsOverhead = 60  // of one without strong documents, with its place in the map
 )
 
-// strongOf is the share of a list's documents, one of so many, that are strong at most, about. Of a list that is
+// topDivisor is the share of a list's documents, one of so many, that are strong at most, about. Of a list that is
 // not dense it is half as many, to save memory.
-const strongOf = 8
+const topDivisor = 8
 
-// weakness says how little a word counts that a document has f times. Its share of the score is worth * (k1+1) /
+// normPerFreq says how little a word counts that a document has f times. Its share of the score is worth * (k1+1) /
 // (1 + k1*weakness).
-func weakness(f float64, length uint32, average float64) float64 {
-	return (0.25 + 0.75*float64(length)/average) / f
+func normPerFreq(f float64, length uint32, avgLength float64) float64 {
+	return (0.25 + 0.75*float64(length)/avgLength) / f
 }
 
-// strongDoc is a strong document of a list, in the lower 16 bits. The upper ones are those of its weakness as a
+// Impact is a strong document of a list, in the lower 16 bits. The upper ones are those of its weakness as a
 // float32, so that the strongest are the least.
-type strongDoc uint32
+type Impact uint32
 
-// weakness is a little less than the true one.
-func (d strongDoc) weakness() float64 { return float64(math.Float32frombits(uint32(d) &^ 0xFFFF)) }
+// NormPerFreq is a little less than the true one.
+func (d Impact) NormPerFreq() float64 { return float64(math.Float32frombits(uint32(d) &^ 0xFFFF)) }
 
-func strongDocOf(doc uint16, weakness float64) strongDoc {
-	return strongDoc((math.Float32bits(float32(weakness))-1)&^0xFFFF | uint32(doc)) // -1: float32 may have rounded up
+func newImpact(doc uint16, ratio float64) Impact {
+	return Impact((math.Float32bits(float32(ratio))-1)&^0xFFFF | uint32(doc)) // -1: float32 may have rounded up
 }
 
-// findStrong finds the strong documents of all long lists of a segment that was just packed.
-func (s *segment) findStrong() {
-	if s.length == 0 {
+// buildImpacts finds the strong documents of all long lists of a segment that was just packed.
+func (s *Segment) buildImpacts() {
+	if s.LiveLength == 0 {
 		return
 	}
-	s.average = float64(s.length) / float64(s.living)
-	s.lists.strengths = map[int]*strength{}
-	lengths := make([]float64, s.len()) // weaknesses of a word that is there once
-	for doc := range lengths {
-		lengths[doc] = weakness(1, s.lengths.at(doc), s.average)
+	s.AvgLength = float64(s.LiveLength) / float64(s.LiveDocs)
+	s.postings.impacts = map[int]*Impacts{}
+	norms := make([]float64, s.Len()) // weaknesses of a word that is there once
+	for doc := range norms {
+		norms[doc] = normPerFreq(1, s.lengths.At(doc), s.AvgLength)
 	}
-	var strong []strongDoc
-	for n := range s.names.len() {
-		if from, to := s.lists.docEnds.span(n); to-from > shortList {
-			r := reader{list: s.lists.at(n), known: s.marks.known}
-			weak := r.weakFrom(lengths)
-			strong = strong[:0]
-			for i, doc := range r.docs {
-				if f := r.freq(i); lengths[doc] < weak*f {
-					strong = append(strong, strongDocOf(doc, lengths[doc]/f))
+	var top []Impact
+	for n := range s.Terms.Len() {
+		if from, to := s.postings.docEnds.span(n); to-from > ShortListDocs {
+			r := PostingsReader{PostingList: s.postings.at(n), infos: s.infoTable.Infos}
+			cutoff := r.impactCutoff(norms)
+			top = top[:0]
+			for i, doc := range r.Docs {
+				if f := r.FreqAt(i); norms[doc] < cutoff*f {
+					top = append(top, newImpact(doc, norms[doc]/f))
 				}
 			}
-			slices.Sort(strong)
-			s.lists.strengths[n] = &strength{slices.Clone(strong), weak}
-			s.lists.aids += strengthBytes + bytesOf(s.lists.strengths[n].strong)
-			if len(s.lists.strengths)%16 == 0 || r.dense != nil {
+			slices.Sort(top)
+			s.postings.impacts[n] = &Impacts{slices.Clone(top), cutoff}
+			s.postings.auxBytes += impactsOverhead + BytesOf(s.postings.impacts[n].Top)
+			if len(s.postings.impacts)%16 == 0 || r.Dense != nil {
 				cores.Yield()
 			}
 		}
 	}
 }
 
-// weakFrom returns the weakness below which about one of strongOf documents of a list is.
-func (r *reader) weakFrom(lengths []float64) float64 {
-	var room [128]float64
-	sample := room[:0]
-	for i := 0; i < len(r.docs); i += max(4, 1+len(r.docs)/len(room)) {
-		sample = append(sample, lengths[r.docs[i]]/r.freq(i))
+// impactCutoff returns the weakness below which about one of topDivisor documents of a list is.
+func (r *PostingsReader) impactCutoff(norms []float64) float64 {
+	var buf [128]float64
+	sample := buf[:0]
+	for i := 0; i < len(r.Docs); i += max(4, 1+len(r.Docs)/len(buf)) {
+		sample = append(sample, norms[r.Docs[i]]/r.FreqAt(i))
 	}
 	slices.Sort(sample)
-	if r.dense == nil {
-		return sample[len(sample)/strongOf/2]
+	if r.Dense == nil {
+		return sample[len(sample)/topDivisor/2]
 	}
-	return sample[len(sample)/strongOf]
+	return sample[len(sample)/topDivisor]
 }
 
-// bound is how much a word, or a prefix or the like, adds to scores in a view.
-type bound struct {
-	terms  []*term // a document has the share of one of them, or none
-	weight float64 // by which their shares are multiplied
-	most   float64 // that is added to any document
-	weak   float64 // that is added to one which is strong in none of the terms
+// scoreBound is how much a word, or a prefix or the like, adds to scores in a view.
+type scoreBound struct {
+	terms     []*termOp // a document has the share of one of them, or none
+	weight    float64   // by which their shares are multiplied
+	maxScore  float64   // that is added to any document
+	tailScore float64   // that is added to one which is strong in none of the terms
 }
 
-// keepStrong appends those documents of found to docs that may have a higher score than worst. If there are any, found
-// has no others afterwards.
-func (s *sums) keepStrong(docs []uint16, of *view, found set, root summed, average, worst float64) []uint16 {
+// keepCompetitive appends those documents of found to docs that may have a higher score than worst. If there are any,
+// found has no others afterwards.
+func (acc *accumulator) keepCompetitive(docs []uint16, view *View, found Bitset, root bulkScorer, avgLength, minScore float64) []uint16 {
 	// Texts of the index may be longer by now than those of the segment, which makes all its documents stronger.
-	s.drift = min(1, of.average/average)
+	acc.drift = min(1, view.AvgLength/avgLength)
 	const rounding = 1 + 1e-9
-	need := worst / (float64(of.topScore) * rounding)
-	for s.short = shortList; s.short <= max(shortList, of.n/8); s.short *= 4 {
-		s.bounds = s.bounds[:0]
-		root.bound(s, 1)
-		most, weak := 0.0, 0.0
-		for _, b := range s.bounds {
-			most, weak = most+b.most, weak+b.weak
+	threshold := minScore / (float64(view.MaxDocScore) * rounding)
+	for acc.shortListDocs = ShortListDocs; acc.shortListDocs <= max(ShortListDocs, view.MaxDoc/8); acc.shortListDocs *= 4 {
+		acc.bounds = acc.bounds[:0]
+		root.addBounds(acc, 1)
+		maxScore, tailScore := 0.0, 0.0
+		for _, b := range acc.bounds {
+			maxScore, tailScore = maxScore+b.maxScore, tailScore+b.tailScore
 		}
-		if most <= need {
+		if maxScore <= threshold {
 			return docs
 		}
-		if weak <= need {
-			return s.keepAbove(docs, found, (need-weak)/(most-weak))
+		if tailScore <= threshold {
+			return acc.keepAbove(docs, found, (threshold-tailScore)/(maxScore-tailScore))
 		}
 	}
-	return found.appendTo(docs)
+	return found.AppendTo(docs)
 }
 
-// keepAbove is keepStrong for documents that need a share, from 0 to 1, of what the strongest have more than weak ones.
-func (s *sums) keepAbove(docs []uint16, found set, share float64) []uint16 {
-	s.strong = append(s.strong[:0], make(set, len(found))...)
-	for _, b := range s.bounds {
+// keepAbove is keepCompetitive for documents that need a share, from 0 to 1, of what the strongest have more than weak
+// ones.
+func (acc *accumulator) keepAbove(docs []uint16, found Bitset, fraction float64) []uint16 {
+	acc.competitive = append(acc.competitive[:0], make(Bitset, len(found))...)
+	for _, b := range acc.bounds {
 		for _, t := range b.terms {
-			s.addAbove(t, b.weight, b.weak+(b.most-b.weak)*share)
+			acc.addAbove(t, b.weight, b.tailScore+(b.maxScore-b.tailScore)*fraction)
 		}
 	}
-	found.and(s.strong)
-	return found.appendTo(docs)
+	found.And(acc.competitive)
+	return found.AppendTo(docs)
 }
 
-func (s *sums) isShort(t *term) bool { return t.strength == nil || len(t.docs) <= s.short }
+func (acc *accumulator) isShortList(t *termOp) bool {
+	return t.Impacts == nil || len(t.Docs) <= acc.shortListDocs
+}
 
 // addAbove adds the documents to s.strong in which a word's share times a weight may exceed a part. That is no less
 // than in a weak document.
-func (s *sums) addAbove(t *term, weight, part float64) {
-	if most, _ := s.limits(t); weight*most <= part {
+func (acc *accumulator) addAbove(t *termOp, weight, threshold float64) {
+	if maxScore, _ := acc.termBounds(t); weight*maxScore <= threshold {
 		return
 	}
-	if s.isShort(t) {
-		s.strong.addAll(t.docs)
+	if acc.isShortList(t) {
+		acc.competitive.AddAll(t.Docs)
 		return
 	}
-	strong, to := t.strength.strong, s.strong
-	isBelow := func(i int) bool { return weight*t.shareAt(strong[i].weakness()*s.drift) <= part }
-	for _, d := range strong[:sort.Search(len(strong), isBelow)] {
-		to.add(uint16(d))
+	top, to := t.Impacts.Top, acc.competitive
+	isBelow := func(i int) bool { return weight*t.scoreAt(top[i].NormPerFreq()*acc.drift) <= threshold }
+	for _, d := range top[:sort.Search(len(top), isBelow)] {
+		to.Add(uint16(d))
 	}
 }
 
-// shareAt is what the word adds to the score of a document with a weakness.
-func (t *term) shareAt(weakness float64) float64 {
-	return t.own.weight * t.idfStd * (k1 + 1) / (1 + k1*weakness)
+// scoreAt is what the word adds to the score of a document with a weakness.
+func (t *termOp) scoreAt(normPerFreq float64) float64 {
+	return t.result.weight * t.idfStd * (k1 + 1) / (1 + k1*normPerFreq)
 }
 
-// limits are the highest share that a word has in any document of the view, and in a weak one. The weakness of a
+// termBounds are the highest share that a word has in any document of the view, and in a weak one. The weakness of a
 // document may be as little as drift times what it was when the segment was packed.
-func (s *sums) limits(t *term) (most, weak float64) {
-	switch of := t.strength; {
-	case len(t.docs) == 0:
+func (acc *accumulator) termBounds(t *termOp) (maxScore, tailScore float64) {
+	switch impacts := t.Impacts; {
+	case len(t.Docs) == 0:
 		return 0, 0
-	case of == nil:
-		return t.shareAt(0), 0
+	case impacts == nil:
+		return t.scoreAt(0), 0
 	default:
-		weak = t.shareAt(of.weakness * s.drift)
-		most = weak
-		if len(of.strong) > 0 {
-			most = t.shareAt(of.strong[0].weakness() * s.drift)
+		tailScore = t.scoreAt(impacts.Cutoff * acc.drift)
+		maxScore = tailScore
+		if len(impacts.Top) > 0 {
+			maxScore = t.scoreAt(impacts.Top[0].NormPerFreq() * acc.drift)
 		}
 	}
-	if s.isShort(t) {
-		return most, 0
+	if acc.isShortList(t) {
+		return maxScore, 0
 	}
-	return most, weak
+	return maxScore, tailScore
 }
 
-// addBound adds the bound of some terms, of which one counts in a document.
-func (s *sums) addBound(weight float64, terms []*term) {
-	b := bound{terms: terms, weight: weight}
+// addTermsBound adds the bound of some terms, of which one counts in a document.
+func (acc *accumulator) addTermsBound(weight float64, terms []*termOp) {
+	b := scoreBound{terms: terms, weight: weight}
 	for _, t := range terms {
-		most, weak := s.limits(t)
-		b.most, b.weak = max(b.most, weight*most), max(b.weak, weight*weak)
+		maxScore, tailScore := acc.termBounds(t)
+		b.maxScore, b.tailScore = max(b.maxScore, weight*maxScore), max(b.tailScore, weight*tailScore)
 	}
-	s.bounds = append(s.bounds, b)
+	acc.bounds = append(acc.bounds, b)
 }
 
-func (t *term) bound(s *sums, weight float64) {
-	t.alone[0] = t
-	s.addBound(weight, t.alone[:])
+func (t *termOp) addBounds(acc *accumulator, weight float64) {
+	t.self[0] = t
+	acc.addTermsBound(weight, t.self[:])
 }
 
-func (e *expansion) bound(s *sums, weight float64)    { s.addBound(weight*e.weight, e.terms) }
-func (u *union) bound(s *sums, weight float64)        { s.boundAll(u.parts, weight*u.weight) }
-func (n *intersection) bound(s *sums, weight float64) { s.boundAll(n.parts, weight*n.weight) }
+func (e *expansionOp) addBounds(acc *accumulator, weight float64) {
+	acc.addTermsBound(weight*e.weight, e.terms)
+}
+func (u *unionOp) addBounds(acc *accumulator, weight float64) {
+	acc.addAllBounds(u.children, weight*u.weight)
+}
+func (n *intersectOp) addBounds(acc *accumulator, weight float64) {
+	acc.addAllBounds(n.children, weight*n.weight)
+}
 
-func (s *sums) boundAll(parts []part, weight float64) {
-	for _, p := range parts {
-		p.(summed).bound(s, weight)
+func (acc *accumulator) addAllBounds(ops []operator, weight float64) {
+	for _, op := range ops {
+		op.(bulkScorer).addBounds(acc, weight)
 	}
 }
 
-func (e *everything) bound(s *sums, weight float64) {
-	s.bounds = append(s.bounds, bound{most: weight * (k1 + 1), weak: weight * (k1 + 1)})
+func (e *matchAllOp) addBounds(acc *accumulator, weight float64) {
+	acc.bounds = append(acc.bounds, scoreBound{maxScore: weight * (k1 + 1), tailScore: weight * (k1 + 1)})
 }
 
-func (m *matching) bound(*sums, float64)  {}
-func (n *inversion) bound(*sums, float64) {}
+func (m *filterOp) addBounds(*accumulator, float64) {}
+func (n *notOp) addBounds(*accumulator, float64)    {}

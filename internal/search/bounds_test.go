@@ -33,7 +33,7 @@ func TestBoundsLoseNoHit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		packApart(ix)
+		flushUnmerged(ix)
 	}
 	for range 400 {
 		parts := make([]query.Node, 1+r.IntN(3))
@@ -74,37 +74,37 @@ func TestBetterDocumentsAreKept(t *testing.T) {
 		}
 		putText(t, ix, fmt.Sprint(i), strings.Join(words, " "))
 	}
-	packApart(ix)
+	flushUnmerged(ix)
 	for i := range 30 {
 		parts := make([]query.Node, 2+r.IntN(2))
 		for k := range parts {
 			parts[k] = &query.Term{Attributes: query.Attributes{Weight: 1 + r.Float64(), Slop: -1}, Text: word()}
 		}
-		a := plain()
+		a := defaultAttrs()
 		q := []query.Node{&query.And{Attributes: a, Children: parts}, &query.Or{Attributes: a, Children: parts}}[i%2]
 		hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 50, WithTerms: true}).Hits
 		s := ix.begin(&Options{})
-		root, of := s.part(q), &s.views[0]
+		root, view := s.plan(q), &s.Views[0]
 		for k, h := range hits {
-			found := newSet(of.n)
-			root.find(0, found)
-			kept := new(sums).keepStrong(nil, of, found, root.(summed), s.average, h.Score*(1-1e-6))
+			found := NewBitset(view.MaxDoc)
+			root.findDocs(0, found)
+			kept := new(accumulator).keepCompetitive(nil, view, found, root.(bulkScorer), s.AvgLength, h.Score*(1-1e-6))
 			for _, better := range hits[:k+1] {
 				if _, doc := s.locate(better.ID); !slices.Contains(kept, doc) {
 					t.Fatalf("%s with %v is passed over for %v", better.Key, better.Score, h.Score)
 				}
 			}
 		}
-		s.end()
+		s.close()
 	}
 }
 
-// packApart packs the open segment and joins it with no other one.
-func packApart(ix *Index) {
+// flushUnmerged packs the open segment and joins it with no other one.
+func flushUnmerged(ix *Index) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	last := len(ix.segments) - 1
-	s := ix.packOf([]view{ix.segments[last].view()})
-	s.size = 4 * openBytes
-	ix.segments = append(ix.segments[:last], s, newSegment(len(ix.schema.Fields)))
+	s := ix.packOf([]View{ix.segments[last].View()})
+	s.Size = 4 * maxBufferBytes
+	ix.segments = append(ix.segments[:last], s, NewSegment(len(ix.schema.Fields)))
 }

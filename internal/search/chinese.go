@@ -8,75 +8,75 @@ import (
 )
 
 // mayBeChinese says whether a word of a query may stand in documents that were cut as Chinese is: see text.Chinese.
-func (s *search) mayBeChinese(word string) bool {
-	return s.ix.hasChinese.Load() && analysis.HasHan(word)
+func (s *searcher) mayBeChinese(word string) bool {
+	return s.Index.hasChinese.Load() && analysis.HasHan(word)
 }
 
 // orChinese returns what finds the documents of a part, and those in Chinese that have some words behind each other.
-func (s *search) orChinese(written part, words []string, a *query.Attributes) part {
+func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) operator {
 	if !slices.ContainsFunc(words, s.mayBeChinese) {
-		return written
+		return op
 	}
-	pieces := s.cutChinese(words)
-	if slices.Equal(pieces, words) {
-		return written
+	tokens := s.tokenizeChinese(words)
+	if slices.Equal(tokens, words) {
+		return op
 	}
-	return s.or([]part{written, s.phrase(pieces, a)}, 1)
+	return s.newUnion([]operator{op, s.planPhrase(tokens, a)}, 1)
 }
 
 // orChineseSynonyms returns what finds the documents of a part, and those in Chinese with a synonym of a word. The
 // index does not know that these have one if it is longer than a pair of characters.
-func (s *search) orChineseSynonyms(written part, n *query.Term) part {
-	synonyms := *s.ix.synonyms.Load()
+func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
+	synonyms := *s.Index.synonyms.Load()
 	groups := synonyms.Groups([]byte(n.Text))
-	if n.Verbatim || len(groups) == 0 || !s.ix.hasChinese.Load() || !s.spend(synonyms.Len(), perName) {
-		return written
+	if n.Verbatim || len(groups) == 0 || !s.Index.hasChinese.Load() || !s.spend(synonyms.Len(), costTerm) {
+		return op
 	}
-	var others []string
+	var related []string
 	own := make(map[string]bool, len(groups))
 	for _, group := range groups {
 		own[group] = true
 	}
 	shared := func(group string) bool { return own[group] }
-	for other, of := range synonyms.All() {
-		if !s.spend(len(of), perScore) {
-			return written
+	for other, otherGroups := range synonyms.All() {
+		if !s.spend(len(otherGroups), costScore) {
+			return op
 		}
-		if other != n.Text && slices.ContainsFunc(of, shared) {
-			others = append(others, other)
+		if other != n.Text && slices.ContainsFunc(otherGroups, shared) {
+			related = append(related, other)
 		}
 	}
-	slices.Sort(others) // scores are added up in the same order each time
-	for _, other := range others {
-		written = s.orChinese(written, []string{other}, &n.Attributes)
+	slices.Sort(related) // scores are added up in the same order each time
+	for _, other := range related {
+		op = s.orChinese(op, []string{other}, &n.Attributes)
 	}
-	return written
+	return op
 }
 
-// cutChinese returns what a document in Chinese has in each place where some words stand.
-func (s *search) cutChinese(words []string) (pieces []string) {
+// tokenizeChinese returns what a document in Chinese has in each place where some words stand.
+func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 	var c analysis.Tokenizer
 	wasPair, covered := false, false // covered: the last piece is the end of the pair before it
 	for _, word := range words {
 		if !analysis.HasHan(word) { // it may have characters that were escaped
-			pieces, wasPair, covered = append(pieces, word), false, false
+			tokens, wasPair, covered = append(tokens, word), false, false
 			continue
 		}
 		c.Reset([]byte(word), analysis.Chinese)
-		for piece := c.Next(); piece != nil; piece = c.Next() {
-			if s.ix.stopWords[string(piece)] {
+		for tok := c.Next(); tok != nil; tok = c.Next() {
+			if s.Index.stopWords[string(tok)] {
 				wasPair = false
 				continue
 			}
 			covered, wasPair = wasPair && c.Bigram == nil, c.Bigram != nil
 			if wasPair {
-				piece = c.Bigram
+				tok = c.Bigram
 			}
-			pieces = append(pieces, string(piece))
+			tokens = append(tokens, string(tok))
 		}
 	}
 	if covered {
-		return pieces[:len(pieces)-1]
+		return tokens[:len(tokens)-1]
 	}
-	return pieces
+	return tokens
 }

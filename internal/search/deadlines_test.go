@@ -36,7 +36,7 @@ func TestExpire(t *testing.T) {
 		}
 		past := func(_ string, at int64) bool { return at != 0 && at < now }
 		maps.DeleteFunc(ends, past)
-		maps.DeleteFunc(loses, func(key string, _ int64) bool { _, there := ends[key]; return !there })
+		maps.DeleteFunc(loses, func(key string, _ int64) bool { _, found := ends[key]; return !found })
 		want := slices.Collect(maps.Keys(loses))
 		want = slices.DeleteFunc(want, func(key string) bool { return !past(key, loses[key]) })
 		slices.Sort(changed)
@@ -44,11 +44,11 @@ func TestExpire(t *testing.T) {
 		if !slices.Equal(changed, want) {
 			t.Fatalf("at %d: %v have lost fields, want %v", now, changed, want)
 		}
-		if n := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: ByDocID}).Total; n != len(ends) {
+		if n := find(t, ix, &query.All{Attributes: defaultAttrs()}, Options{SortBy: ByDocID}).Total; n != len(ends) {
 			t.Fatalf("at %d: %d documents, want %d", now, n, len(ends))
 		}
 	}
-	if n := len(ix.ends.all) + len(ix.losses.all); n > 2*50 || n != len(ix.ends.places)+len(ix.losses.places) {
+	if n := len(ix.keyExpiry.entries) + len(ix.fieldExpiry.entries); n > 2*50 || n != len(ix.keyExpiry.indexOf)+len(ix.fieldExpiry.indexOf) {
 		t.Errorf("there are %d deadlines of 50 documents", n)
 	}
 }

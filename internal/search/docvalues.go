@@ -14,8 +14,8 @@ import (
 
 // DocValues gives access to the doc values of one document. It keeps the document's segment in memory: see Detach.
 type DocValues struct {
-	segment *segment
-	doc     uint16
+	seg *Segment
+	doc uint16
 }
 
 // DocValue is a field of a document as it was put.
@@ -38,16 +38,16 @@ const (
 
 // Get returns the value of a field for which schema.Field.HasDocValues is true.
 func (d DocValues) Get(field int) DocValue {
-	s := d.segment
-	if entry := s.stored[field].of(d.doc); len(entry) > 0 {
+	s := d.seg
+	if entry := s.stored[field].get(d.doc); len(entry) > 0 {
 		return DocValue{Kind: DocValueKind(entry[0]), Text: entry[1:]}
 	}
-	if text, ok := s.texts[field].of(d.doc); ok {
+	if text, ok := s.sortKeys[field].get(d.doc); ok {
 		return DocValue{Kind: TextValue, Text: text}
 	}
-	c := &s.columns[field]
-	if i := firstEntry(c.docs, d.doc); i < len(c.docs) && c.docs[i] == d.doc {
-		return DocValue{Kind: NumberValue, Number: c.numbers[i]}
+	c := &s.Columns[field]
+	if i := firstEntry(c.Docs, d.doc); i < len(c.Docs) && c.Docs[i] == d.doc {
+		return DocValue{Kind: NumberValue, Number: c.Numbers[i]}
 	}
 	return DocValue{}
 }
@@ -55,18 +55,18 @@ func (d DocValues) Get(field int) DocValue {
 // Number is a shortcut for Get of a NUMERIC field in which every document has one number, as is usual. If ok is
 // false, Get has to be asked.
 func (d DocValues) Number(field int) (f float64, ok bool) {
-	c := &d.segment.columns[field]
-	if !c.single || int(d.doc) >= len(c.numbers) || len(d.segment.stored[field].docs) > 0 {
+	c := &d.seg.Columns[field]
+	if !c.OnePerDoc || int(d.doc) >= len(c.Numbers) || len(d.seg.stored[field].docs) > 0 {
 		return 0, false
 	}
-	return c.numbers[d.doc], true
+	return c.Numbers[d.doc], true
 }
 
 // Detach copies the doc values of some fields of hits, so that hits which are kept for long do not keep merged
 // segments in memory. Other fields can't be read afterwards. It returns the size of the copy.
 func (ix *Index) Detach(hits []Hit, fields []int) (size int) {
-	for chunk := range slices.Chunk(hits, mostDocuments) {
-		to := newSegment(len(ix.vectors))
+	for chunk := range slices.Chunk(hits, MaxDocs) {
+		to := NewSegment(len(ix.vectors))
 		for _, field := range fields {
 			for doc := range chunk {
 				to.addDocValue(field, uint16(doc), chunk[doc].Values.Get(field))
@@ -75,29 +75,29 @@ func (ix *Index) Detach(hits []Hit, fields []int) (size int) {
 		for doc := range chunk {
 			chunk[doc].Values = DocValues{to, uint16(doc)}
 		}
-		size += int(to.memory().Bytes)
+		size += int(to.Memory().Bytes)
 	}
 	return size
 }
 
-func (s *segment) addDocValue(field int, doc uint16, v DocValue) {
+func (s *Segment) addDocValue(field int, doc uint16, v DocValue) {
 	switch v.Kind {
 	case NoValue:
 	case NumberValue:
-		s.columns[field].add(doc, []float64{v.Number}, nil)
+		s.Columns[field].add(doc, []float64{v.Number}, nil)
 	default:
 		s.stored[field].add(doc, append([]byte{byte(v.Kind)}, v.Text...))
 	}
 }
 
-// store sets c.stored if the number or sort key that c has by now does not reproduce the value.
-func (c *draftColumn) store(f *schema.Field, v *Value) {
+// Store sets c.stored if the number or sort key that c has by now does not reproduce the value.
+func (c *FieldValues) Store(f *schema.Field, v *Value) {
 	switch {
 	case !f.HasDocValues():
 	case len(v.Source) > 0:
 		c.stored = append(append(c.stored, byte(SourceValue)), v.Source...)
 	case !v.Present || f.Kind == schema.Numeric || len(v.Texts) == 0:
-	case !c.hasText || !bytes.Equal(c.text, v.Texts[0]):
+	case !c.HasSortKey || !bytes.Equal(c.SortKey, v.Texts[0]):
 		c.stored = append(append(c.stored, byte(TextValue)), v.Texts[0]...)
 	}
 }
@@ -105,15 +105,15 @@ func (c *draftColumn) store(f *schema.Field, v *Value) {
 // storedValues has an entry for some documents of a segment: a DocValueKind, then the text. In a packed segment equal
 // entries are stored once, so a field with few different values takes a few bits a document.
 type storedValues struct {
-	docs     []uint16 // ascending
-	ordinals narrow   // of the entry of each of docs
-	entries  []byte
-	ends     narrow // of each entry
-	dense    bool   // docs is shared: see eachDocument
+	docs       []uint16   // ascending
+	ordinals   PackedInts // of the entry of each of docs
+	entries    []byte
+	ends       PackedInts // of each entry
+	sharesDocs bool       // docs is shared: see identityDocs
 }
 
-// of returns the entry of a document, or nil.
-func (s *storedValues) of(doc uint16) []byte {
+// get returns the entry of a document, or nil.
+func (s *storedValues) get(doc uint16) []byte {
 	if len(s.docs) == 0 {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (s *storedValues) of(doc uint16) []byte {
 
 // at returns the entry of docs[i].
 func (s *storedValues) at(i int) []byte {
-	from, to := s.ends.span(int(s.ordinals.at(i)))
+	from, to := s.ends.span(int(s.ordinals.At(i)))
 	return s.entries[from:to:to]
 }
 
@@ -147,26 +147,26 @@ func (s *storedValues) addOrdinal(doc uint16, ordinal uint32) {
 // shareDocs frees docs if every document has an entry.
 func (s *storedValues) shareDocs() {
 	n := len(s.docs)
-	if slices.Equal(s.docs, eachDocument()[:n]) {
-		s.docs, s.dense = eachDocument()[:n:n], true
+	if slices.Equal(s.docs, identityDocs()[:n]) {
+		s.docs, s.sharesDocs = identityDocs()[:n:n], true
 	}
 }
 
 func (s *storedValues) bytes() int64 {
-	size := s.ordinals.bytes() + bytesOf(s.entries) + s.ends.bytes()
-	if !s.dense {
-		size += bytesOf(s.docs)
+	size := s.ordinals.Bytes() + BytesOf(s.entries) + s.ends.Bytes()
+	if !s.sharesDocs {
+		size += BytesOf(s.docs)
 	}
 	return size
 }
 
 // valid reports whether the arrays that a file has are consistent, in a segment of n documents.
 func (s *storedValues) valid(n int) bool {
-	if len(s.docs) != s.ordinals.n || !ascend(s.docs, n) || !areEnds(s.ends, len(s.entries)) {
+	if len(s.docs) != s.ordinals.n || !isAscending(s.docs, n) || !validEnds(s.ends, len(s.entries)) {
 		return false
 	}
 	for i := range s.ordinals.n {
-		if int64(s.ordinals.at(i)) >= int64(s.ends.n) {
+		if int64(s.ordinals.At(i)) >= int64(s.ends.n) {
 			return false
 		}
 	}
@@ -174,25 +174,25 @@ func (s *storedValues) valid(n int) bool {
 }
 
 // addStored gives the new segment the stored values of the live documents, each different entry once.
-func (p *packer) addStored() {
+func (p *merger) addStored() {
 	for field := range p.to.stored {
 		to, ordinals := &p.to.stored[field], map[string]uint32{}
 		for v := range p.from {
 			from := &p.from[v].stored[field]
 			for i, doc := range from.docs {
-				yieldAt(i)
-				moved, entry := p.moved[v][doc], from.at(i)
-				if moved < 0 {
+				YieldAt(i)
+				newDoc, entry := p.docMaps[v][doc], from.at(i)
+				if newDoc < 0 {
 					continue
 				}
 				if ordinal, ok := ordinals[string(entry)]; ok {
-					to.addOrdinal(uint16(moved), ordinal)
+					to.addOrdinal(uint16(newDoc), ordinal)
 				} else {
-					ordinals[string(entry)] = to.add(uint16(moved), entry)
+					ordinals[string(entry)] = to.add(uint16(newDoc), entry)
 				}
 			}
 		}
 		to.docs, to.entries = trimmed(to.docs), trimmed(to.entries)
-		to.ordinals, to.ends = to.ordinals.narrowed(), to.ends.narrowed()
+		to.ordinals, to.ends = to.ordinals.compact(), to.ends.compact()
 	}
 }

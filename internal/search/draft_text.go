@@ -9,63 +9,63 @@ import (
 )
 
 const (
-	usualStemmed = 4
-	usualSpoken  = 3
-	usualGap     = 100
-	stemWeight   = 0.2 // of a stem beside its word
+	defaultMinStemLen     = 4
+	defaultMinPhoneticLen = 3
+	defaultMultiTextSlop  = 100
+	stemWeight            = 0.2 // of a stem beside its word
 )
 
 // textField is what follows from the declaration of a TEXT field.
 type textField struct {
-	set                       fieldSet // its place among those of texts
-	own, stem                 form     // of a word; its synonyms and its sound are like the word itself
-	leastStemmed, leastSpoken int      // bytes of a word
+	mask                       FieldMask // its place among those of texts
+	exact, stem                term      // of a word; its synonyms and its sound are like the word itself
+	minStemLen, minPhoneticLen int       // bytes of a word
 }
 
-// form is how a word counts each time that it stands in a field, or its stem does.
-type form struct {
+// term is how a word counts each time that it stands in a field, or its stem does.
+type term struct {
 	weight uint32
-	mark   uint16 // of a document that has it once: a number of marking.singles
+	infoID uint16 // of a document that has it once: a number of marking.singles
 }
 
-// marking is how the marks of an index come about.
-type marking struct {
-	singles       []mark // of documents that have a word once
-	noFrequencies bool
+// PostingFormat is how the marks of an index come about.
+type PostingFormat struct {
+	Singles       []PostingInfo // of documents that have a word once
+	NoFrequencies bool
 }
 
 // addTextField declares field i, which has so many TEXT fields in front of it.
-func (ix *Index) addTextField(i, before int, singles *marks) {
+func (ix *Index) addTextField(i, textIndex int, singles *InfoTable) {
 	s, f := ix.schema, &ix.schema.Fields[i]
-	t := textField{set: fieldAt(before % mostTextFields), leastStemmed: math.MaxInt, leastSpoken: math.MaxInt}
-	formOf := func(weight float64) form {
-		weighed := max(1, uint32(weight))
-		m := mark{freq: weighed, places: 1, fields: t.set}
+	t := textField{mask: FieldBit(textIndex % MaxTextFields), minStemLen: math.MaxInt, minPhoneticLen: math.MaxInt}
+	weightOf := func(weight float64) term {
+		freq := max(1, uint32(weight))
+		m := PostingInfo{Freq: freq, NumPositions: 1, Fields: t.mask}
 		if s.NoFrequencies {
-			m.freq = 1
+			m.Freq = 1
 		}
 		if s.NoOffsets {
-			m.places = 0
+			m.NumPositions = 0
 		}
 		if s.NoFields {
-			m.fields = allFields
+			m.Fields = AllFields
 		}
-		return form{weighed, uint16(singles.number(&m))}
+		return term{freq, uint16(singles.Intern(&m))}
 	}
-	t.own, t.stem = formOf(f.Weight), formOf(f.Weight*stemWeight)
+	t.exact, t.stem = weightOf(f.Weight), weightOf(f.Weight*stemWeight)
 	if f.NoStem {
-		ix.noStems = ix.noStems.or(t.set)
+		ix.noStemFields = ix.noStemFields.Or(t.mask)
 	} else {
-		t.leastStemmed = cmp.Or(s.MinStemLen, usualStemmed)
+		t.minStemLen = cmp.Or(s.MinStemLen, defaultMinStemLen)
 	}
 	if f.Phonetic != "" {
-		t.leastSpoken = cmp.Or(s.MinPhoneticLen, usualSpoken)
+		t.minPhoneticLen = cmp.Or(s.MinPhoneticLen, defaultMinPhoneticLen)
 	}
 	ix.textFields[i] = t
 }
 
-// wording says which names a word or a tag of a passage stands for.
-type wording struct {
+// analyzerSettings says which names a word or a tag of a passage stands for.
+type analyzerSettings struct {
 	kind int // of the names
 
 	// Of words:
@@ -74,8 +74,8 @@ type wording struct {
 	synonyms *schema.Synonyms
 }
 
-// draftText adds the words of the texts of field i, which stand behind a place, and moves that to the last one.
-func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, place *uint32) {
+// analyzeText adds the words of the texts of field i, which stand behind a place, and moves that to the last one.
+func (ix *Index) analyzeText(d *analyzedDoc, texts [][]byte, language string, i int, position *uint32) {
 	f := &ix.schema.Fields[i]
 	if f.NoIndex {
 		return
@@ -83,76 +83,76 @@ func (ix *Index) draftText(d *draft, texts [][]byte, language string, i int, pla
 	if language == analysis.Chinese {
 		ix.hasChinese.Store(true)
 	}
-	how := wording{ofWords, &ix.textFields[i], analysis.StemmerFor(language), ix.synonyms.Load()}
-	from := len(d.met)
-	d.begin(how)
+	settings := analyzerSettings{KindText, &ix.textFields[i], analysis.StemmerFor(language), ix.synonyms.Load()}
+	from := len(d.positions)
+	d.beginField(settings)
 	for k, t := range texts {
 		if k > 0 {
-			*place += uint32(cmp.Or(ix.schema.MultiTextSlop, usualGap) - 1)
+			*position += uint32(cmp.Or(ix.schema.MultiTextSlop, defaultMultiTextSlop) - 1)
 		}
 		if len(t) == 0 && f.IndexEmpty {
-			*place++
-			d.add(nil, digestOf(nil), *place)
+			*position++
+			d.addToken(nil, hashToken(nil), *position)
 			continue
 		}
-		d.cutter.Reset(t, language)
-		ix.cutWords(d, place)
+		d.tokenizer.Reset(t, language)
+		ix.tokenize(d, position)
 	}
-	d.length += uint32(len(d.met)-from) * how.field.own.weight
+	d.Length += uint32(len(d.positions)-from) * settings.field.exact.weight
 }
 
-// cutWords adds the words of the cutter's text.
-func (ix *Index) cutWords(d *draft, place *uint32) {
-	c := &d.cutter
+// tokenize adds the words of the cutter's text.
+func (ix *Index) tokenize(d *analyzedDoc, position *uint32) {
+	c := &d.tokenizer
 	for next := c.Next(); next != nil; next = c.Next() {
-		of := digestOf(next)
-		if set(ix.mayStop[:]).has(ix.stopBit(of)) && ix.stopWords[string(next)] {
+		hash := hashToken(next)
+		if Bitset(ix.stopFilter[:]).Has(ix.stopBit(hash)) && ix.stopWords[string(next)] {
 			continue
 		}
 		if c.Copied {
-			next = d.keep(next)
+			next = d.copyText(next)
 		}
-		*place++
-		d.add(next, of, *place)
+		*position++
+		d.addToken(next, hash, *position)
 		if c.Bigram != nil {
-			d.add(c.Bigram, digestOf(c.Bigram), *place)
+			d.addToken(c.Bigram, hashToken(c.Bigram), *position)
 		}
 	}
 }
 
-// eachForm calls f with all else by which a word is found: its stem, the groups of its synonyms and its sound, each
-// with its sign in front. A form is valid during the call.
-func (d *draft) eachForm(w *word, how *wording, f func(form []byte)) {
-	if len(w.text) >= how.field.leastStemmed {
+// eachDerivedTerm calls f with all else by which a word is found: its stem, the groups of its synonyms and its sound,
+// each with its sign in front. A form is valid during the call.
+func (d *analyzedDoc) eachDerivedTerm(w *token, settings *analyzerSettings, f func(term []byte)) {
+	if len(w.text) >= settings.field.minStemLen {
 		var differs bool
-		d.form, differs = how.stemmer.AppendStem(append(d.form[:0], '+'), w.text, w.digest.low)
+		d.termBuf, differs = settings.stemmer.AppendStem(append(d.termBuf[:0], '+'), w.text, w.hash.low)
 		if differs {
-			f(d.form)
+			f(d.termBuf)
 		}
 	}
-	for _, group := range how.synonyms.Groups(w.text) {
-		d.form = append(append(d.form[:0], '~'), group...)
-		f(d.form)
+	for _, group := range settings.synonyms.Groups(w.text) {
+		d.termBuf = append(append(d.termBuf[:0], '~'), group...)
+		f(d.termBuf)
 	}
-	if len(w.text) >= how.field.leastSpoken {
-		d.form = analysis.AppendPhonetic(append(d.form[:0], '<'), w.text)
-		if len(d.form) > 1 {
-			f(d.form)
+	if len(w.text) >= settings.field.minPhoneticLen {
+		d.termBuf = analysis.AppendPhonetic(append(d.termBuf[:0], '<'), w.text)
+		if len(d.termBuf) > 1 {
+			f(d.termBuf)
 		}
 	}
 }
 
-// learnStems has the stemmers meet the words of a long document before the index is locked. They remember words, and
+// warmStemCache has the stemmers meet the words of a long document before the index is locked. They remember words, and
 // take microseconds for one that they do not know.
-func (d *draft) learnStems() {
-	if len(d.words) <= fewWords {
+func (d *analyzedDoc) warmStemCache() {
+	if len(d.tokens) <= dedupThreshold {
 		return
 	}
-	for i := range d.passages {
-		p := &d.passages[i]
-		for _, w := range d.wordsOf(i) {
-			if p.kind == ofWords && len(w.text) >= p.field.leastStemmed {
-				d.form, _ = p.stemmer.AppendStem(d.form[:0], w.text, w.digest.low)
+	for i := range d.fields {
+		p := &d.fields[i]
+		for _, w := range d.tokensOf(i) {
+			if p.kind == KindText && len(w.text) >= p.field.minStemLen {
+				d.termBuf, _ = p.stemmer.AppendStem(d.termBuf[:0], w.text, w.hash.low)
 			}
 		}
 	}

@@ -6,128 +6,128 @@ import (
 )
 
 // explain says how a score came about, in RediSearch's words.
-func (s *scorer) explain(r *record, of *view, doc uint16) *Explanation {
-	score, length := float64(of.score(doc)), of.lengthOf(doc)
+func (s *scorer) explain(m *match, view *View, doc uint16) *Explanation {
+	score, length := float64(view.Score(doc)), view.Length(doc)
 	switch s.name {
 	case "TFIDF":
-		return explainTFIDF(r, score, of.mostOf(doc), "max frequency")
+		return explainTFIDF(m, score, view.MaxFreq(doc), "max frequency")
 	case "TFIDF.DOCNORM":
-		return explainTFIDF(r, score, length, "length")
+		return explainTFIDF(m, score, length, "length")
 	case "BM25":
-		return because(explainWords(r, "children BM25", s.bm25, s.explainBM25),
-			"Final BM25 : words BM25 %.2f * document score %.2f / slop %d", s.bm25(r), score, r.slop())
+		return newExplanation(explainSum(m, "children BM25", s.legacyBM25, s.explainLegacyBM25),
+			"Final BM25 : words BM25 %.2f * document score %.2f / slop %d", s.legacyBM25(m), score, m.slop())
 	case "DISMAX":
-		return explainDismax(r)
+		return explainDismax(m)
 	case "DOCSCORE":
-		return because(nil, "Document's score is %.2f", score)
+		return newExplanation(nil, "Document's score is %.2f", score)
 	case "HAMMING":
-		differ := s.bitsThatDiffer(of, doc)
+		differ := s.hammingDistance(view, doc)
 		if math.IsInf(differ, 1) {
-			return because(nil, "Payloads provided to scorer vary in length")
+			return newExplanation(nil, "Payloads provided to scorer vary in length")
 		}
-		return because(nil, "String length is %d. Bit count is %.0f. Result is (1 / count + 1) = %.2f", len(s.payload),
+		return newExplanation(nil, "String length is %d. Bit count is %.0f. Result is (1 / count + 1) = %.2f", len(s.payload),
 			differ, 1/(differ+1))
 	}
-	words := s.bm25Std(r, length)
-	std := func(r *record) float64 { return s.bm25Std(r, length) }
-	why := explainWords(r, "children BM25", std, func(r *record) *Explanation { return s.explainStd(r, length) })
-	why = because(why, "Final BM25 : words BM25 %.2f * document score %.2f", words, score)
+	termSum := s.bm25Std(m, length)
+	std := func(m *match) float64 { return s.bm25Std(m, length) }
+	e := explainSum(m, "children BM25", std, func(m *match) *Explanation { return s.explainBM25Std(m, length) })
+	e = newExplanation(e, "Final BM25 : words BM25 %.2f * document score %.2f", termSum, score)
 	if s.name == "BM25STD.TANH" {
-		why = because(why, "Final Normalized BM25 : tanh(stretch factor 1/%d * Final BM25 %.2f)", int(s.factor),
-			score*words)
+		e = newExplanation(e, "Final Normalized BM25 : tanh(stretch factor 1/%d * Final BM25 %.2f)", int(s.tanhFactor),
+			score*termSum)
 	}
-	return why
+	return e
 }
 
 // size is about the memory that an explanation refers to.
 func (e *Explanation) size() int {
-	size := len(e.Text) + int(bytesOf(e.Children))
+	size := len(e.Text) + int(BytesOf(e.Children))
 	for i := range e.Children {
 		size += e.Children[i].size()
 	}
 	return size
 }
 
-// because returns an explanation with a part, if there is one.
-func because(part *Explanation, format string, values ...any) *Explanation {
+// newExplanation returns an explanation with a part, if there is one.
+func newExplanation(child *Explanation, format string, values ...any) *Explanation {
 	e := &Explanation{Text: fmt.Sprintf(format, values...)}
-	if part != nil {
-		e.Children = []Explanation{*part}
+	if child != nil {
+		e.Children = []Explanation{*child}
 	}
 	return e
 }
 
-// explainWords explains the parts of a record, and their sum.
-func explainWords(r *record, sumOf string, score func(*record) float64, leaf func(*record) *Explanation) *Explanation {
-	if r.kind&ofParts == 0 {
-		return leaf(r)
+// explainSum explains the parts of a record, and their sum.
+func explainSum(m *match, sumOf string, score func(*match) float64, leaf func(*match) *Explanation) *Explanation {
+	if m.kind&matchAggregate == 0 {
+		return leaf(m)
 	}
 	sum := 0.0
 	e := &Explanation{}
-	for _, p := range r.parts {
-		sum += score(p)
-		e.Children = append(e.Children, *explainWords(p, sumOf, score, leaf))
+	for _, child := range m.children {
+		sum += score(child)
+		e.Children = append(e.Children, *explainSum(child, sumOf, score, leaf))
 	}
-	e.Text = fmt.Sprintf("(Weight %.2f * %s %.2f)", r.weight, sumOf, sum)
+	e.Text = fmt.Sprintf("(Weight %.2f * %s %.2f)", m.weight, sumOf, sum)
 	return e
 }
 
-func explainTFIDF(r *record, score float64, norm uint32, ofWhat string) *Explanation {
+func explainTFIDF(m *match, score float64, norm uint32, normName string) *Explanation {
 	if score == 0 {
-		return because(nil, "Document score is 0")
+		return newExplanation(nil, "Document score is 0")
 	}
 	if norm == 0 {
-		return because(nil, "Document %s is 0", ofWhat)
+		return newExplanation(nil, "Document %s is 0", normName)
 	}
-	words := explainWords(r, "total children TFIDF", tfidfWords, func(r *record) *Explanation {
-		result := tfidfWords(r)
-		if r.kind != ofTerm {
-			return because(nil, "(TFIDF %.2f = Weight %.2f * Frequency %d)", result, r.weight, r.freq)
+	termSum := explainSum(m, "total children TFIDF", tfidfSum, func(m *match) *Explanation {
+		result := tfidfSum(m)
+		if m.kind != matchTerm {
+			return newExplanation(nil, "(TFIDF %.2f = Weight %.2f * Frequency %d)", result, m.weight, m.freq)
 		}
-		return because(nil, "(TFIDF %.2f = Weight %.2f * TF %d * IDF %.2f)", result, r.weight, r.freq, r.term.idf)
+		return newExplanation(nil, "(TFIDF %.2f = Weight %.2f * TF %d * IDF %.2f)", result, m.weight, m.freq, m.term.idf)
 	})
-	return because(words, "Final TFIDF : words TFIDF %.2f * document score %.2f / norm %d / slop %d", tfidfWords(r),
-		score, norm, r.slop())
+	return newExplanation(termSum, "Final TFIDF : words TFIDF %.2f * document score %.2f / norm %d / slop %d", tfidfSum(m),
+		score, norm, m.slop())
 }
 
-func (s *scorer) explainBM25(r *record) *Explanation {
-	if r.freq == 0 {
-		return because(nil, "Frequency 0 -> value 0")
+func (s *scorer) explainLegacyBM25(m *match) *Explanation {
+	if m.freq == 0 {
+		return newExplanation(nil, "Frequency 0 -> value 0")
 	}
 	idf := ""
-	if r.kind == ofTerm {
-		idf = fmt.Sprintf(" * IDF %.2f", r.term.idf)
+	if m.kind == matchTerm {
+		idf = fmt.Sprintf(" * IDF %.2f", m.term.idf)
 	}
-	return because(nil, "(%.2f = Weight %.2f%s * F %d / (F %d + k1 1.2 * (1 - b 0.5 + b 0.5 * Average Len %.2f)))",
-		s.bm25(r), r.weight, idf, r.freq, r.freq, s.average)
+	return newExplanation(nil, "(%.2f = Weight %.2f%s * F %d / (F %d + k1 1.2 * (1 - b 0.5 + b 0.5 * Average Len %.2f)))",
+		s.legacyBM25(m), m.weight, idf, m.freq, m.freq, s.avgLength)
 }
 
-func (s *scorer) explainStd(r *record, length uint32) *Explanation {
+func (s *scorer) explainBM25Std(m *match, length uint32) *Explanation {
 	text, idf, f := "*", 1.0, 1.0
 	switch {
-	case r.kind == ofTerm:
-		text, idf, f = r.term.text, r.term.idfStd, float64(r.freq)
-	case r.kind != ofNothing || r.freq == 0 || r.weight == 0:
-		return because(nil, "Irrelevant token -> score is 0")
+	case m.kind == matchTerm:
+		text, idf, f = m.term.text, m.term.idfStd, float64(m.freq)
+	case m.kind != matchVirtual || m.freq == 0 || m.weight == 0:
+		return newExplanation(nil, "Irrelevant token -> score is 0")
 	}
-	return because(nil, "%s: (%.2f = Weight %.2f * IDF %.2f * (F %.2f * (k1 1.2 + 1)) / (F %.2f + k1 1.2 * "+
-		"(1 - b 0.75 + b 0.75 * Doc Len %d / Average Doc Len %.2f)))", text, s.bm25Std(r, length), r.weight, idf, f, f,
-		length, s.average)
+	return newExplanation(nil, "%s: (%.2f = Weight %.2f * IDF %.2f * (F %.2f * (k1 1.2 + 1)) / (F %.2f + k1 1.2 * "+
+		"(1 - b 0.75 + b 0.75 * Doc Len %d / Average Doc Len %.2f)))", text, s.bm25Std(m, length), m.weight, idf, f, f,
+		length, s.avgLength)
 }
 
-func explainDismax(r *record) *Explanation {
-	if r.kind == ofHybrid {
-		return explainDismax(r.parts[1])
+func explainDismax(m *match) *Explanation {
+	if m.kind == matchHybrid {
+		return explainDismax(m.children[1])
 	}
-	if r.kind&ofParts == 0 {
-		return because(nil, "DISMAX %.2f = Weight %.2f * Frequency %d", dismax(r), r.weight, r.freq)
+	if m.kind&matchAggregate == 0 {
+		return newExplanation(nil, "DISMAX %.2f = Weight %.2f * Frequency %d", dismax(m), m.weight, m.freq)
 	}
 	e := &Explanation{}
-	plain := *r
-	plain.weight = 1
-	e.Text = fmt.Sprintf("%.2f = Weight %.2f * children DISMAX %.2f", dismax(r), r.weight, dismax(&plain))
-	for _, p := range r.parts {
-		e.Children = append(e.Children, *explainDismax(p))
+	unweighted := *m
+	unweighted.weight = 1
+	e.Text = fmt.Sprintf("%.2f = Weight %.2f * children DISMAX %.2f", dismax(m), m.weight, dismax(&unweighted))
+	for _, child := range m.children {
+		e.Children = append(e.Children, *explainDismax(child))
 	}
 	return e
 }

@@ -28,15 +28,15 @@ func (ix *Index) locked(f func()) {
 	f()
 }
 
-// contain calls f and fails the index if f panics. The caller must not hold the lock.
-func (ix *Index) contain(f func()) {
+// guard calls f and fails the index if f panics. The caller must not hold the lock.
+func (ix *Index) guard(f func()) {
 	if p := crash.Catch(f); p != nil {
 		ix.fail(p)
 	}
 }
 
-// containParts is contain for an iterator, which ends early after a panic. A panic of the loop's body is passed on.
-func (ix *Index) containParts(parts iter.Seq[[]byte]) iter.Seq[[]byte] {
+// guardChunks is contain for an iterator, which ends early after a panic. A panic of the loop's body is passed on.
+func (ix *Index) guardChunks(chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		inBody := false
 		defer func() {
@@ -47,9 +47,9 @@ func (ix *Index) containParts(parts iter.Seq[[]byte]) iter.Seq[[]byte] {
 				ix.fail(crash.Recovered(reason))
 			}
 		}()
-		parts(func(part []byte) bool {
+		chunks(func(chunk []byte) bool {
 			inBody = true
-			more := yield(part)
+			more := yield(chunk)
 			inBody = false
 			return more
 		})
@@ -71,15 +71,15 @@ func (ix *Index) fail(p *crash.Panic) { ix.locked(func() { ix.failLocked(p) }) }
 // remain safe to call. The vectors stay allocated until Close, because other goroutines may be using them.
 func (ix *Index) failLocked(p *crash.Panic) {
 	ix.failure.CompareAndSwap(nil, p)
-	ix.segments = []*segment{newSegment(len(ix.vectors))}
-	ix.keys, ix.saved = keys{}, savedDocuments{}
-	ix.ends, ix.losses = deadlines{}, deadlines{}
-	ix.searches.retired = nil
-	for _, in := range ix.vectors {
-		if in != nil {
-			in.retired = 0
+	ix.segments = []*Segment{NewSegment(len(ix.vectors))}
+	ix.keys, ix.restore = keyTable{}, restoreState{}
+	ix.keyExpiry, ix.fieldExpiry = expiryHeap{}, expiryHeap{}
+	ix.snapshots.retired = nil
+	for _, vf := range ix.vectors {
+		if vf != nil {
+			vf.retired = 0
 		}
 	}
 	ix.accounting.segments = usage{}
-	ix.noteDue()
+	ix.updateNextExpiry()
 }

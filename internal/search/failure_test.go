@@ -26,23 +26,23 @@ func TestPanicInAnalysisCostsOneDocument(t *testing.T) {
 // TestPanicFailsIndex damages an index so that one kind of maintenance panics. Afterwards every method must return.
 func TestPanicFailsIndex(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	for name, provoke := range map[string]func(ix *Index){
+	for term, provoke := range map[string]func(ix *Index){
 		"put": func(ix *Index) {
-			ix.segments[0].journal = nil
+			ix.segments[0].buffer = nil
 			_ = ix.Put(newModelDocument(r, "c").document())
 		},
 		"delete": func(ix *Index) {
-			ix.segments[0].columns = nil
+			ix.segments[0].Columns = nil
 			ix.Delete([]byte("a"))
 		},
 		"expire": func(ix *Index) {
-			ix.ends.set(99, 1)
-			ix.noteDue()
+			ix.keyExpiry.set(99, 1)
+			ix.updateNextExpiry()
 			ix.Expire(2)
 		},
 		"merge": func(ix *Index) {
 			ix.Delete([]byte("a"))
-			ix.segments[0].sums = nil
+			ix.segments[0].fingerprints = nil
 			ix.ExpungeDeletes()
 		},
 		"save": func(ix *Index) {
@@ -51,12 +51,12 @@ func TestPanicFailsIndex(t *testing.T) {
 			}
 		},
 		"relink": func(ix *Index) {
-			ix.vectors[5].saved = [][]byte{{0}}
-			ix.segments = []*segment{nil}
+			ix.vectors[5].savedGraph = [][]byte{{0}}
+			ix.segments = []*Segment{nil}
 			ix.FinishGraphRestore()
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(term, func(t *testing.T) {
 			ix := New(modelSchema())
 			defer ix.Close()
 			putModel(t, ix, newModelDocument(r, "a"), newModelDocument(r, "b"))
@@ -67,7 +67,7 @@ func TestPanicFailsIndex(t *testing.T) {
 			if err := ix.Put(newModelDocument(r, "d").document()); err != ErrFailed {
 				t.Errorf("Put: %v", err)
 			}
-			if _, err := ix.Search(&query.All{Attributes: plain()}, &Options{SortBy: ByDocID}); err != ErrFailed {
+			if _, err := ix.Search(&query.All{Attributes: defaultAttrs()}, &Options{SortBy: ByDocID}); err != ErrFailed {
 				t.Errorf("Search: %v", err)
 			}
 			ix.Maintain(time.Now())
@@ -84,7 +84,7 @@ func TestPanicFailsIndex(t *testing.T) {
 
 // TestPanicWhileRestoring: persisted segments that cause a panic are left out, and the index can be filled anew.
 func TestPanicWhileRestoring(t *testing.T) {
-	docs, parts := someSaved(t, rand.New(rand.NewPCG(1, 1)), 10)
+	docs, parts := savedModelIndex(t, rand.New(rand.NewPCG(1, 1)), 10)
 	ix := New(modelSchema())
 	defer ix.Close()
 	segments, _, err := ix.readSaved(parts)
@@ -103,7 +103,7 @@ func TestPanicOfFileWriterIsPassedOn(t *testing.T) {
 	ix := New(modelSchema())
 	defer ix.Close()
 	p := crash.Catch(func() {
-		for range ix.containParts(func(yield func([]byte) bool) { yield(nil) }) {
+		for range ix.guardChunks(func(yield func([]byte) bool) { yield(nil) }) {
 			panic("the writer")
 		}
 	})

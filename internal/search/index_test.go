@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-func plain() query.Attributes { return query.Attributes{Weight: 1, Slop: -1} }
+func defaultAttrs() query.Attributes { return query.Attributes{Weight: 1, Slop: -1} }
 
 func find(t testing.TB, ix *Index, n query.Node, o Options) Result {
 	t.Helper()
@@ -58,7 +58,7 @@ func TestSearchesSeeOneMomentWhileDocumentsChange(t *testing.T) {
 					return
 				default:
 				}
-				if n := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: -1}).Total; n != keys {
+				if n := find(t, ix, &query.All{Attributes: defaultAttrs()}, Options{SortBy: -1}).Total; n != keys {
 					t.Errorf("%d documents, want %d", n, keys)
 				}
 				q := randomQuery(r, 2)
@@ -66,14 +66,14 @@ func TestSearchesSeeOneMomentWhileDocumentsChange(t *testing.T) {
 					t.Errorf("%s: %d hits of %d", describe(q), len(found.Hits), found.Total)
 				}
 				to := bytesOfVector([]float32{1, 2, 3})
-				near := &query.KNN{Attributes: plain(), Field: vectorField, K: 5, Vector: to}
+				near := &query.KNN{Attributes: defaultAttrs(), Field: vectorField, K: 5, Vector: to}
 				if n := find(t, ix, near, Options{SortBy: -1, Limit: 10}).Total; n != 5 {
 					t.Errorf("%d nearest, want 5", n)
 				}
 			}
 		})
 	}
-	packNow(ix)
+	flushNow(ix)
 	writers.Wait()
 	close(done)
 	searchers.Wait()
@@ -88,7 +88,7 @@ func TestAHitIsAliveUntilItsDocumentChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	hits := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: numberField, Limit: 10}).Hits
+	hits := find(t, ix, &query.All{Attributes: defaultAttrs()}, Options{SortBy: numberField, Limit: 10}).Hits
 	if err := ix.Put(newModelDocument(r, "a").document()); err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestAHitIsAliveUntilItsDocumentChanges(t *testing.T) {
 				t.Errorf("%s is alive: %v", h.Key, alive)
 			}
 		}
-		packNow(ix)
+		flushNow(ix)
 	}
 }
 
@@ -118,18 +118,18 @@ func TestAVectorThatStaysTheSameKeepsItsNode(t *testing.T) {
 	put(first)
 	other := ix.begin(&Options{}) // a search that sees the first version
 	put(second)
-	in := ix.vectors[vectorField]
-	if n := in.Len(); n != 1 {
+	vf := ix.vectors[vectorField]
+	if n := vf.Len(); n != 1 {
 		t.Errorf("%d vectors after a change of other fields, want 1", n)
 	}
-	other.end()
-	near := &query.KNN{Attributes: plain(), Field: vectorField, Vector: bytesOfVector(first.vector), K: 1}
-	if n := find(t, ix, near, Options{SortBy: ByScore, Limit: 1}).Total; n != 1 || in.Len() != 1 {
-		t.Errorf("%d documents found, %d vectors, want 1", n, in.Len())
+	other.close()
+	near := &query.KNN{Attributes: defaultAttrs(), Field: vectorField, Vector: bytesOfVector(first.vector), K: 1}
+	if n := find(t, ix, near, Options{SortBy: ByScore, Limit: 1}).Total; n != 1 || vf.Len() != 1 {
+		t.Errorf("%d documents found, %d vectors, want 1", n, vf.Len())
 	}
 	ix.Delete([]byte("a"))
-	if in.Len() != 0 {
-		t.Errorf("%d vectors without a document", in.Len())
+	if vf.Len() != 0 {
+		t.Errorf("%d vectors without a document", vf.Len())
 	}
 }
 
@@ -141,12 +141,12 @@ func TestMemoryDoesNotGrowWhileDocumentsAreReplaced(t *testing.T) {
 	defer ix.Close()
 	r := rand.New(rand.NewPCG(1, 1))
 	after := func() Stats {
-		for range openDocuments + 1000 {
+		for range maxSearchedBufferDocs + 1000 {
 			if err := ix.Put(newModelDocument(r, fmt.Sprint(r.IntN(500))).document()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		packNow(ix)
+		flushNow(ix)
 		return ix.Stats()
 	}
 	first, second := after(), after()
@@ -198,7 +198,7 @@ func BenchmarkPut(b *testing.B) {
 	b.ReportAllocs()
 	ix := fill(b, b.N)
 	b.StopTimer()
-	packNow(ix)
+	flushNow(ix)
 	stats := ix.Stats()
 	b.ReportMetric(float64(stats.Bytes)/float64(stats.Documents), "B/document")
 	ix.Close()
@@ -207,16 +207,16 @@ func BenchmarkPut(b *testing.B) {
 func BenchmarkSearch(b *testing.B) {
 	for _, documents := range []int{20_000, 1_000_000} {
 		ix := fill(b, documents)
-		word := func(i int) query.Node { return &query.Term{Attributes: plain(), Text: fmt.Sprint("wa", i)} }
-		tag := &query.Term{Attributes: plain(), Text: "tag7"}
-		for name, q := range map[string]query.Node{
-			"twoCommonWords": &query.And{Attributes: plain(), Children: []query.Node{word(4), word(12)}},
-			"twoUsualWords":  &query.And{Attributes: plain(), Children: []query.Node{word(52), word(72)}},
-			"prefix":         &query.Affix{Attributes: plain(), Text: "wa12", Prefix: true},
-			"tag":            &query.Tags{Attributes: plain(), Field: 1, Values: []query.Node{tag}},
-			"range":          &query.NumericRange{Attributes: plain(), Field: 2, Min: 100, Max: 200},
+		word := func(i int) query.Node { return &query.Term{Attributes: defaultAttrs(), Text: fmt.Sprint("wa", i)} }
+		tag := &query.Term{Attributes: defaultAttrs(), Text: "tag7"}
+		for term, q := range map[string]query.Node{
+			"twoCommonWords": &query.And{Attributes: defaultAttrs(), Children: []query.Node{word(4), word(12)}},
+			"twoUsualWords":  &query.And{Attributes: defaultAttrs(), Children: []query.Node{word(52), word(72)}},
+			"prefix":         &query.Affix{Attributes: defaultAttrs(), Text: "wa12", Prefix: true},
+			"tag":            &query.Tags{Attributes: defaultAttrs(), Field: 1, Values: []query.Node{tag}},
+			"range":          &query.NumericRange{Attributes: defaultAttrs(), Field: 2, Min: 100, Max: 200},
 		} {
-			b.Run(fmt.Sprintf("%s/%d", name, documents), func(b *testing.B) {
+			b.Run(fmt.Sprintf("%s/%d", term, documents), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					find(b, ix, q, Options{SortBy: -1, Limit: 10})
@@ -231,15 +231,15 @@ func BenchmarkSearch(b *testing.B) {
 func TestSegmentsWithoutWords(t *testing.T) {
 	ix := New(benchmarkSchema)
 	defer ix.Close()
-	without := &query.Not{Attributes: plain(), Child: &query.Term{Attributes: plain(), Text: "word"}}
+	without := &query.Not{Attributes: defaultAttrs(), Child: &query.Term{Attributes: defaultAttrs(), Text: "word"}}
 	find(t, ix, without, Options{}) // else the first segment would take them all
-	for i := range openDocuments + 1 {
+	for i := range maxSearchedBufferDocs + 1 {
 		d := Document{Key: fmt.Append(nil, i), Fields: []Value{{}, {}, {Present: true, Numbers: []float64{1}}}}
 		if err := ix.Put(&d); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if r := find(t, ix, without, Options{SortBy: ByScore}); r.Total != openDocuments+1 {
+	if r := find(t, ix, without, Options{SortBy: ByScore}); r.Total != maxSearchedBufferDocs+1 {
 		t.Errorf("%d documents lack the word", r.Total)
 	}
 }

@@ -10,29 +10,29 @@ type ShardCorrections struct {
 }
 
 // MergeCorrections returns what Correct would say if one index had the documents of all.
-func MergeCorrections(shares []ShardCorrections) (found []Correction, known bool) {
-	all, with, at := 0, []float64(nil), map[string]int{}
-	for _, share := range shares {
-		known = known || share.Known
-		all += share.Documents
-		for _, c := range share.Corrections {
+func MergeCorrections(shards []ShardCorrections) (found []Correction, known bool) {
+	documents, docFreqs, at := 0, []float64(nil), map[string]int{}
+	for _, shard := range shards {
+		known = known || shard.Known
+		documents += shard.Documents
+		for _, c := range shard.Corrections {
 			i, ok := at[c.Text]
 			if !ok {
 				i = len(found)
 				at[c.Text] = i
-				found, with = append(found, Correction{Text: c.Text}), append(with, 0)
+				found, docFreqs = append(found, Correction{Text: c.Text}), append(docFreqs, 0)
 			}
-			with[i] += math.Round(c.Score * float64(share.Documents))
+			docFreqs[i] += math.Round(c.Score * float64(shard.Documents))
 		}
 	}
 	if known {
 		return nil, true
 	}
 	for i := range found {
-		if all != 0 {
-			found[i].Score = with[i] / float64(all)
+		if documents != 0 {
+			found[i].Score = docFreqs[i] / float64(documents)
 		}
 	}
-	rank(found)
+	sortCorrections(found)
 	return found, false
 }

@@ -22,338 +22,340 @@ import (
 // the links for the names that it wants, and leaves the lists for the next search, which adds only what is new. Packing
 // makes all lists at once (invert.go).
 
-// journal is what the documents of a segment have, in the order in which they came.
-type journal struct {
+// writeBuffer is what the documents of a segment have, in the order in which they came.
+type writeBuffer struct {
 	// These are guarded by the index's lock, until the segment is full.
-	tokens    tokens
-	wordings  []wording
-	byWording map[wording]uint32
-	spellings []spelling
-	byDigest  numbering           // of spellings
-	others    map[uint32][]uint32 // by spelling: the names of its synonyms and of its sound
-	lastUses  []useRef            // by name
-	byName    numbering
-	uses      []use
-	places    int // of all names together
+	tokens      tokenLog
+	settings    []analyzerSettings
+	settingsIDs map[analyzerSettings]uint32
+	forms       []surfaceForm
+	formTable   hashTable           // of spellings
+	extraTerms  map[uint32][]uint32 // by spelling: the names of its synonyms and of its sound
+	lastUses    []termUseRef        // by name
+	termTable   hashTable
+	uses        []termUse
+	positions   int // of all names together
 
-	mu        sync.Mutex           // of what follows; searches take it, without the index's lock
-	read      map[uint32]*readList // by name
-	marks     marks                // of these lists
-	readBytes atomic.Int64
+	mu         sync.Mutex                 // of what follows; searches take it, without the index's lock
+	cache      map[uint32]*cachedPostings // by name
+	infoTable  InfoTable                  // of these lists
+	cacheBytes atomic.Int64
 }
 
-// spelling is a word or a tag as documents have it, with a wording.
-type spelling struct {
-	digest     [2]uint32 // the lower part, in halves that need no padding; byDigest has the upper one
-	wording    uint32
-	newest     uint32 // the number of its last token
-	tokens     uint32 // how many it has
-	name, stem uint32 // of the segment; stem may be noName
+// surfaceForm is a word or a tag as documents have it, with a wording.
+type surfaceForm struct {
+	hashLow    [2]uint32 // the lower part, in halves that need no padding; formTable has the upper one
+	settingsID uint32
+	lastToken  uint32 // the number of its last token
+	count      uint32 // how many it has
+	term, stem uint32 // of the segment; stem may be noTerm
 }
 
-const noName = ^uint32(0)
+const noTerm = ^uint32(0)
 
-func halvesOf(n uint64) [2]uint32 { return [2]uint32{uint32(n), uint32(n >> 32)} }
+func splitUint64(n uint64) [2]uint32 { return [2]uint32{uint32(n), uint32(n >> 32)} }
 
-// use says that a spelling has a name which others had before.
-type use struct {
-	spelling uint32
-	before   useRef
+// termUse says that a spelling has a name which others had before.
+type termUse struct {
+	form uint32
+	prev termUseRef
 }
 
-// useRef is the number of a use; or with firstUse that of the first spelling with a name, which is mostly the only one.
-type useRef uint32
+// termUseRef is the number of a use; or with firstUse that of the first spelling with a name, which is mostly the only
+// one.
+type termUseRef uint32
 
-const firstUse useRef = 1 << 31
+const firstUse termUseRef = 1 << 31
 
-const mostPrefetched = 64 // cache lines at a time
+const prefetchBatch = 64 // cache lines at a time
 
-// addPassage writes a passage of a draft into the journal, and notes in the draft how often its names are there.
-func (s *segment) addPassage(doc uint16, d *draft, passage int) {
-	j, p := s.journal, &d.passages[passage]
-	how := j.numberOf(p.wording)
-	for words := range slices.Chunk(d.wordsOf(passage), mostPrefetched) {
-		s.findSpellings(d, words, how)
-		j.count(&d.freqs, words, &p.wording)
+// addField writes a passage of a draft into the journal, and notes in the draft how often its names are there.
+func (s *Segment) addField(doc uint16, d *analyzedDoc, field int) {
+	b, p := s.buffer, &d.fields[field]
+	settingsID := b.internSettings(p.analyzerSettings)
+	for tokens := range slices.Chunk(d.tokensOf(field), prefetchBatch) {
+		s.resolveForms(d, tokens, settingsID)
+		b.countTerms(&d.freqs, tokens, &p.analyzerSettings)
 	}
-	for _, m := range d.metOf(passage) {
-		of := &j.spellings[d.words[m.word].spelling]
-		of.newest = j.tokens.add(of.newest, doc, m.place)
-		of.tokens++
+	for _, at := range d.positionsOf(field) {
+		form := &b.forms[d.tokens[at.token].form]
+		form.lastToken = b.tokens.add(form.lastToken, doc, at.position)
+		form.count++
 	}
 }
 
-// numberOf returns the number of a wording, which may be new.
-func (j *journal) numberOf(w wording) uint32 {
-	n, ok := j.byWording[w]
+// internSettings returns the number of a wording, which may be new.
+func (b *writeBuffer) internSettings(w analyzerSettings) uint32 {
+	n, ok := b.settingsIDs[w]
 	if !ok {
-		if j.byWording == nil {
-			j.byWording = map[wording]uint32{}
+		if b.settingsIDs == nil {
+			b.settingsIDs = map[analyzerSettings]uint32{}
 		}
-		n, j.wordings = uint32(len(j.wordings)), append(j.wordings, w)
-		j.byWording[w] = n
+		n, b.settings = uint32(len(b.settings)), append(b.settings, w)
+		b.settingsIDs[w] = n
 	}
 	return n
 }
 
-// findSpellings gives words of a draft their spellings, which may be new. Each step is taken for all words before the
+// resolveForms gives words of a draft their spellings, which may be new. Each step is taken for all words before the
 // next one, so that their waits for memory overlap.
-func (s *segment) findSpellings(d *draft, words []word, how uint32) {
-	j := s.journal
-	j.byDigest.makeRoom(len(words))
-	j.byName.makeRoom(1)
-	var room [2 * mostPrefetched]unsafe.Pointer
-	wanted, wording := room[:0], &j.wordings[how]
-	for i := range words {
-		wanted = append(wanted, j.byDigest.address(words[i].digest.hash(how)))
+func (s *Segment) resolveForms(d *analyzedDoc, tokens []token, settingsID uint32) {
+	b := s.buffer
+	b.formTable.reserve(len(tokens))
+	b.termTable.reserve(1)
+	var buf [2 * prefetchBatch]unsafe.Pointer
+	lines, settings := buf[:0], &b.settings[settingsID]
+	for i := range tokens {
+		lines = append(lines, b.formTable.address(tokens[i].hash.tableHash(settingsID)))
 	}
-	prefetch.Lines(wanted)
-	wanted = wanted[:0]
-	for i := range words {
-		w := &words[i]
-		if at := j.byDigest.slot(w.digest.hash(how), func(uint32) bool { return true }); at.number != 0 {
-			wanted = append(wanted, unsafe.Pointer(&j.spellings[at.number-1]))
+	prefetch.Lines(lines)
+	lines = lines[:0]
+	for i := range tokens {
+		w := &tokens[i]
+		if slot := b.formTable.lookup(w.hash.tableHash(settingsID), func(uint32) bool { return true }); slot.id != 0 {
+			lines = append(lines, unsafe.Pointer(&b.forms[slot.id-1]))
 			continue
 		}
-		wanted = append(wanted, j.byName.address(w.digest.hash(uint32(wording.kind))))
-		if wording.kind == ofWords {
-			wording.stemmer.Prefetch(w.digest.low)
+		lines = append(lines, b.termTable.address(w.hash.tableHash(uint32(settings.kind))))
+		if settings.kind == KindText {
+			settings.stemmer.Prefetch(w.hash.low)
 		}
 	}
-	prefetch.Lines(wanted)
-	for i := range words {
-		w := &words[i]
-		at := j.byDigest.slot(w.digest.hash(how), func(n uint32) bool {
-			return j.spellings[n].digest == halvesOf(w.digest.low) && j.spellings[n].wording == how
+	prefetch.Lines(lines)
+	for i := range tokens {
+		w := &tokens[i]
+		slot := b.formTable.lookup(w.hash.tableHash(settingsID), func(n uint32) bool {
+			return b.forms[n].hashLow == splitUint64(w.hash.low) && b.forms[n].settingsID == settingsID
 		})
-		if at.number == 0 {
-			j.byDigest.fill(at, w.digest.hash(how), len(j.spellings))
-			s.addSpelling(d, w, how)
+		if slot.id == 0 {
+			b.formTable.insert(slot, w.hash.tableHash(settingsID), len(b.forms))
+			s.addForm(d, w, settingsID)
 		}
-		w.spelling = at.number - 1
+		w.form = slot.id - 1
 	}
 }
 
-// addSpelling adds a new spelling, with all names by which it is found.
-func (s *segment) addSpelling(d *draft, w *word, how uint32) {
-	j := s.journal
-	n, wording := uint32(len(j.spellings)), &j.wordings[how]
-	name := s.useName(n, wording.kind, w.text, w.digest)
-	j.spellings = append(j.spellings, spelling{digest: halvesOf(w.digest.low), wording: how, name: name, stem: noName})
-	if wording.kind != ofWords {
+// addForm adds a new spelling, with all names by which it is found.
+func (s *Segment) addForm(d *analyzedDoc, w *token, settingsID uint32) {
+	b := s.buffer
+	n, settings := uint32(len(b.forms)), &b.settings[settingsID]
+	term := s.linkTerm(n, settings.kind, w.text, w.hash)
+	b.forms = append(b.forms, surfaceForm{hashLow: splitUint64(w.hash.low), settingsID: settingsID, term: term, stem: noTerm})
+	if settings.kind != KindText {
 		return
 	}
-	d.eachForm(w, wording, func(form []byte) {
-		name := s.useName(n, ofWords, form, digestOf(form))
-		if form[0] == '+' {
-			j.spellings[n].stem = name
+	d.eachDerivedTerm(w, settings, func(derived []byte) {
+		term := s.linkTerm(n, KindText, derived, hashToken(derived))
+		if derived[0] == '+' {
+			b.forms[n].stem = term
 			return
 		}
-		if j.others == nil {
-			j.others = map[uint32][]uint32{}
+		if b.extraTerms == nil {
+			b.extraTerms = map[uint32][]uint32{}
 		}
-		j.others[n] = append(j.others[n], name)
+		b.extraTerms[n] = append(b.extraTerms[n], term)
 	})
 }
 
-// useName notes that a spelling has a name, which may be new, and returns the name's number.
-func (s *segment) useName(spelling uint32, kind int, text []byte, of digest) uint32 {
-	j := s.journal
-	j.byName.makeRoom(1)
-	at := j.byName.slot(of.hash(uint32(kind)), func(n uint32) bool { return s.names.is(int(n), kind, text) })
-	if at.number != 0 {
-		last := &j.lastUses[at.number-1]
-		j.uses = append(j.uses, use{spelling, *last})
-		*last = useRef(len(j.uses) - 1)
-		return at.number - 1
+// linkTerm notes that a spelling has a name, which may be new, and returns the name's number.
+func (s *Segment) linkTerm(form uint32, kind int, text []byte, hash tokenHash) uint32 {
+	b := s.buffer
+	b.termTable.reserve(1)
+	slot := b.termTable.lookup(hash.tableHash(uint32(kind)), func(n uint32) bool { return s.Terms.Equal(int(n), kind, text) })
+	if slot.id != 0 {
+		last := &b.lastUses[slot.id-1]
+		b.uses = append(b.uses, termUse{form, *last})
+		*last = termUseRef(len(b.uses) - 1)
+		return slot.id - 1
 	}
-	j.byName.fill(at, of.hash(uint32(kind)), s.names.len())
-	j.lastUses = append(j.lastUses, firstUse|useRef(spelling))
-	s.names.add(kind, text)
-	if kind == ofWords && len(text) > 0 {
-		s.words++
+	b.termTable.insert(slot, hash.tableHash(uint32(kind)), s.Terms.Len())
+	b.lastUses = append(b.lastUses, firstUse|termUseRef(form))
+	s.Terms.Add(kind, text)
+	if kind == KindText && len(text) > 0 {
+		s.TextTerms++
 	}
-	return at.number - 1
+	return slot.id - 1
 }
 
-// find returns the number of a name among those that a view of the segment has, or -1. It needs the index's lock.
-func (j *journal) find(seen *names, name []byte) int {
-	if j.byName.len == 0 {
+// findTerm returns the number of a name among those that a view of the segment has, or -1. It needs the index's lock.
+func (b *writeBuffer) findTerm(dict *TermDict, term []byte) int {
+	if b.termTable.len == 0 {
 		return -1
 	}
-	kind, text := kindOf(name), name[kindBytes:]
-	is := func(n uint32) bool { return int(n) < seen.len() && seen.is(int(n), kind, text) }
-	return int(j.byName.slot(digestOf(text).hash(uint32(kind)), is).number) - 1
+	kind, text := TermKind(term), term[KindLen:]
+	equal := func(n uint32) bool { return int(n) < dict.Len() && dict.Equal(int(n), kind, text) }
+	return int(b.termTable.lookup(hashToken(text).tableHash(uint32(kind)), equal).id) - 1
 }
 
-// count counts the places of the names of some words. Those of texts are added to a document's frequencies.
-func (j *journal) count(freqs *frequencies, words []word, how *wording) {
-	if how.kind != ofWords {
-		for i := range words {
-			j.places += int(words[i].times)
+// countTerms counts the places of the names of some words. Those of texts are added to a document's frequencies.
+func (b *writeBuffer) countTerms(freqs *termFreqs, tokens []token, settings *analyzerSettings) {
+	if settings.kind != KindText {
+		for i := range tokens {
+			b.positions += int(tokens[i].count)
 		}
 		return
 	}
-	own, stem := how.field.own.weight, how.field.stem.weight
-	freqs.makeRoom(8 * len(words)) // more than is needed, so that few names meet in a slot
-	for i := range words {
-		times, of, names := words[i].times, &j.spellings[words[i].spelling], 1
-		freqs.add(of.name, times*own)
-		if of.stem != noName {
-			freqs.add(of.stem, times*stem)
-			names++
+	exact, stem := settings.field.exact.weight, settings.field.stem.weight
+	freqs.reserve(8 * len(tokens)) // more than is needed, so that few names meet in a slot
+	for i := range tokens {
+		count, form, terms := tokens[i].count, &b.forms[tokens[i].form], 1
+		freqs.add(form.term, count*exact)
+		if form.stem != noTerm {
+			freqs.add(form.stem, count*stem)
+			terms++
 		}
-		if j.others != nil {
-			others := j.others[words[i].spelling]
-			freqs.makeRoom(len(others) + 2*len(words))
-			for _, name := range others {
-				freqs.add(name, times*own)
+		if b.extraTerms != nil {
+			extra := b.extraTerms[tokens[i].form]
+			freqs.reserve(len(extra) + 2*len(tokens))
+			for _, term := range extra {
+				freqs.add(term, count*exact)
 			}
-			names += len(others)
+			terms += len(extra)
 		}
-		j.places += names * int(times)
+		b.positions += terms * int(count)
 	}
 }
 
-// placesByName returns how many places each name has in all documents.
-func (j *journal) placesByName() []uint32 {
-	places := make([]uint32, len(j.lastUses))
-	for n := range j.spellings {
-		of := &j.spellings[n]
-		places[of.name] += of.tokens
-		if of.stem != noName {
-			places[of.stem] += of.tokens
+// positionsByTerm returns how many places each name has in all documents.
+func (b *writeBuffer) positionsByTerm() []uint32 {
+	positions := make([]uint32, len(b.lastUses))
+	for n := range b.forms {
+		form := &b.forms[n]
+		positions[form.term] += form.count
+		if form.stem != noTerm {
+			positions[form.stem] += form.count
 		}
 	}
-	for n, names := range j.others {
-		for _, name := range names {
-			places[name] += j.spellings[n].tokens
+	for n, terms := range b.extraTerms {
+		for _, term := range terms {
+			positions[term] += b.forms[n].count
 		}
 	}
-	return places
+	return positions
 }
 
-// markOf is that of a document which has a name once, by a spelling.
-func (j *journal) markOf(of *spelling, name uint32) uint16 {
-	switch field := j.wordings[of.wording].field; {
+// infoIDOf is that of a document which has a name once, by a spelling.
+func (b *writeBuffer) infoIDOf(form *surfaceForm, term uint32) uint16 {
+	switch field := b.settings[form.settingsID].field; {
 	case field == nil:
 		return 0
-	case name == of.stem:
-		return field.stem.mark
+	case term == form.stem:
+		return field.stem.infoID
 	default:
-		return field.own.mark
+		return field.exact.infoID
 	}
 }
 
-// readList is a list that was made of the journal.
-type readList struct {
-	listWriter
-	upTo uint32 // the number of its last token
-	had  int    // occurrences
+// cachedPostings is a list that was made of the journal.
+type cachedPostings struct {
+	PostingsWriter
+	lastToken   uint32 // the number of its last token
+	occurrences int    // occurrences
 }
 
-// trail is where the tokens of a name are at one moment.
-type trail struct {
-	tokens
-	name   uint32
-	places int
-	newest []trailEnd // of each spelling with that name
+// termChains is where the tokens of a name are at one moment.
+type termChains struct {
+	tokenLog
+	term      uint32
+	positions int
+	heads     []chainHead // of each spelling with that name
 }
 
-type trailEnd struct {
-	token uint32
-	mark  uint16
+type chainHead struct {
+	token  uint32
+	infoID uint16
 }
 
-// trail needs the index's lock. It keeps the memory that t has.
-func (j *journal) trail(t *trail, name int) {
-	t.tokens, t.name, t.places, t.newest = j.tokens, uint32(name), 0, t.newest[:0]
-	add := func(spelling uint32) {
-		of := &j.spellings[spelling]
-		t.newest, t.places = append(t.newest, trailEnd{of.newest, j.markOf(of, t.name)}), t.places+int(of.tokens)
+// loadChains needs the index's lock. It keeps the memory that t has.
+func (b *writeBuffer) loadChains(t *termChains, term int) {
+	t.tokenLog, t.term, t.positions, t.heads = b.tokens, uint32(term), 0, t.heads[:0]
+	add := func(form uint32) {
+		f := &b.forms[form]
+		t.heads, t.positions = append(t.heads, chainHead{f.lastToken, b.infoIDOf(f, t.term)}), t.positions+int(f.count)
 	}
-	u := j.lastUses[name]
-	for ; u&firstUse == 0; u = j.uses[u].before {
-		add(j.uses[u].spelling)
+	u := b.lastUses[term]
+	for ; u&firstUse == 0; u = b.uses[u].prev {
+		add(b.uses[u].form)
 	}
 	add(uint32(u &^ firstUse))
 }
 
 // unread is how many tokens list will have to read, or to wait for.
-func (j *journal) unread(t *trail) int {
-	if !j.mu.TryLock() {
+func (b *writeBuffer) unread(t *termChains) int {
+	if !b.mu.TryLock() {
 		return t.len()
 	}
-	defer j.mu.Unlock()
-	if l := j.read[t.name]; l != nil {
-		return max(0, t.places-l.had)
+	defer b.mu.Unlock()
+	if l := b.cache[t.term]; l != nil {
+		return max(0, t.positions-l.occurrences)
 	}
-	return t.places
+	return t.positions
 }
 
-// list returns the list of a trail, and the marks that it may have. It may have documents that came later. hasMarks:
-// the name is that of a word.
-func (j *journal) list(t *trail, how *marking, hasMarks bool) (list, []mark) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.read == nil {
-		j.read, j.marks.known = map[uint32]*readList{}, how.singles
+// postings returns the list of a trail, and the marks that it may have. It may have documents that came later.
+// hasMarks: the name is that of a word.
+func (b *writeBuffer) postings(t *termChains, format *PostingFormat, hasInfos bool) (PostingList, []PostingInfo) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.cache == nil {
+		b.cache, b.infoTable.Infos = map[uint32]*cachedPostings{}, format.Singles
 	}
-	l := j.read[t.name]
+	l := b.cache[t.term]
 	if l == nil {
-		l = &readList{}
-		j.read[t.name] = l
-		j.readBytes.Add(readListBytes)
+		l = &cachedPostings{}
+		b.cache[t.term] = l
+		b.cacheBytes.Add(cachedPostingsOverhead)
 	}
-	if t.places > l.had {
-		before := l.bytes()
-		l.add(t.behind(&l.upTo, t.places-l.had), hasMarks, how, &j.marks)
-		l.had = t.places
-		j.readBytes.Add(l.bytes() - before)
+	if t.positions > l.occurrences {
+		before := l.Bytes()
+		l.Add(t.occurrencesAfter(&l.lastToken, t.positions-l.occurrences), hasInfos, format, &b.infoTable)
+		l.occurrences = t.positions
+		b.cacheBytes.Add(l.Bytes() - before)
 	}
-	one := list{docs: l.docs, places: l.places}
-	if hasMarks {
-		one.marks = new(wide(l.marks))
+	list := PostingList{Docs: l.docs, positions: l.positions}
+	if hasInfos {
+		list.infoIDs = new(fullWidth(l.infoIDs))
 	}
-	return one, j.marks.known
+	return list, b.infoTable.Infos
 }
 
-const readListBytes = 120 // of an empty one, with its place in the map
+const cachedPostingsOverhead = 120 // of an empty one, with its place in the map
 
-// behind returns the n occurrences that the trail has behind a token, in order, and moves upTo to the last one.
-func (t *trail) behind(upTo *uint32, n int) []occurrence {
-	all := make([]occurrence, 0, n)
-	for _, end := range t.newest {
-		for i := end.token; i > *upTo; i = t.before(i) {
-			all = append(all, occurrence{place: i, mark: end.mark}) // the token stands for its place at first
+// occurrencesAfter returns the n occurrences that the trail has behind a token, in order, and moves lastToken to the
+// last one.
+func (t *termChains) occurrencesAfter(lastToken *uint32, n int) []Occurrence {
+	all := make([]Occurrence, 0, n)
+	for _, head := range t.heads {
+		for i := head.token; i > *lastToken; i = t.prev(i) {
+			all = append(all, Occurrence{Position: i, InfoID: head.infoID}) // the token stands for its place at first
 		}
 	}
 	slices.Reverse(all)
-	if len(t.newest) > 1 {
-		slices.SortFunc(all, func(a, b occurrence) int { return int(a.place) - int(b.place) })
+	if len(t.heads) > 1 {
+		slices.SortFunc(all, func(a, b Occurrence) int { return int(a.Position) - int(b.Position) })
 	}
-	at := 0
+	run := 0
 	for i := range all {
 		o := &all[i]
-		*upTo, at = o.place, t.runOf(o.place, at)
-		o.doc, o.place = t.runs[at].doc, t.runs[at].placeOf(o.place)
+		*lastToken, run = o.Position, t.runOf(o.Position, run)
+		o.Doc, o.Position = t.runs[run].doc, t.runs[run].positionOf(o.Position)
 	}
 	return all
 }
 
-// makeRoom gives an empty journal room for a little more than another one has.
-func (j *journal) makeRoom(as *journal) {
-	j.spellings = make([]spelling, 0, ample(len(as.spellings)))
-	j.lastUses = make([]useRef, 0, ample(len(as.lastUses)))
-	j.uses, j.tokens.runs = make([]use, 0, ample(len(as.uses))), make([]run, 0, ample(len(as.tokens.runs)))
-	j.byDigest.makeRoom(cap(j.spellings))
-	j.byName.makeRoom(cap(j.lastUses))
+// reserveLike gives an empty journal room for a little more than another one has.
+func (b *writeBuffer) reserveLike(other *writeBuffer) {
+	b.forms = make([]surfaceForm, 0, withHeadroom(len(other.forms)))
+	b.lastUses = make([]termUseRef, 0, withHeadroom(len(other.lastUses)))
+	b.uses, b.tokens.runs = make([]termUse, 0, withHeadroom(len(other.uses))), make([]tokenRun, 0, withHeadroom(len(other.tokens.runs)))
+	b.formTable.reserve(cap(b.forms))
+	b.termTable.reserve(cap(b.lastUses))
 }
 
-func ample(n int) int { return n + n/16 }
+func withHeadroom(n int) int { return n + n/16 }
 
 // bytes is the journal's memory without that of its tokens.
-func (j *journal) bytes() int64 {
-	return bytesOf(j.spellings) + bytesOf(j.byDigest.slots) + bytesOf(j.lastUses) + bytesOf(j.byName.slots) +
-		bytesOf(j.uses) + j.readBytes.Load()
+func (b *writeBuffer) bytes() int64 {
+	return BytesOf(b.forms) + BytesOf(b.formTable.slots) + BytesOf(b.lastUses) + BytesOf(b.termTable.slots) +
+		BytesOf(b.uses) + b.cacheBytes.Load()
 }

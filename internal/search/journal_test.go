@@ -18,11 +18,11 @@ func putText(t *testing.T, ix *Index, key, text string) {
 	}
 }
 
-// placesOf returns where a word stands in each document of the first segment that a search sees.
-func placesOf(s *search, word string) (all []string) {
-	r := reader{list: s.list(0, appendName(nil, ofWords, []byte(word))), known: s.views[0].marks.known}
-	for r.i = range r.docs {
-		all = append(all, fmt.Sprint(string(s.views[0].key(r.docs[r.i])), r.appendPlaces(nil)))
+// positionsOf returns where a word stands in each document of the first segment that a search sees.
+func positionsOf(s *searcher, word string) (all []string) {
+	r := PostingsReader{PostingList: s.postings(0, AppendTerm(nil, KindText, []byte(word))), infos: s.Views[0].infoTable.Infos}
+	for r.Entry = range r.Docs {
+		all = append(all, fmt.Sprint(string(s.Views[0].Key(r.Docs[r.Entry])), r.AppendPositions(nil)))
 	}
 	return all
 }
@@ -33,18 +33,18 @@ func TestJournalIsReadAsItWas(t *testing.T) {
 	defer ix.Close()
 	putText(t, ix, "a", "red fox red")
 	early := ix.begin(&Options{})
-	defer early.end()
+	defer early.close()
 	putText(t, ix, "b", "old red dog")
 	late := ix.begin(&Options{})
-	defer late.end()
+	defer late.close()
 	for _, c := range []struct {
-		by         *search
+		by         *searcher
 		word, want string
 	}{
 		{late, "red", "a[1 3] b[2]"}, {early, "red", "a[1 3]"}, {early, "dog", ""}, {late, "dog", "b[3]"},
 		{late, "cat", ""},
 	} {
-		if got := strings.Join(placesOf(c.by, c.word), " "); got != c.want {
+		if got := strings.Join(positionsOf(c.by, c.word), " "); got != c.want {
 			t.Errorf("%s is in %q, want %q", c.word, got, c.want)
 		}
 	}
@@ -59,31 +59,31 @@ func TestJournalAndPackedListsAgree(t *testing.T) {
 	check := func(word string) {
 		t.Helper()
 		s := ix.begin(&Options{})
-		defer s.end()
-		if got := placesOf(s, word); !slices.Equal(got, want[word]) {
+		defer s.close()
+		if got := positionsOf(s, word); !slices.Equal(got, want[word]) {
 			t.Fatalf("%s is in\n%v, want\n%v", word, got, want[word])
 		}
 	}
-	for doc := 0; ix.segments[0].journal.tokens.len() < 3*blockTokens; doc++ {
-		text, places := make([]string, r.IntN(400)), map[string][]int{}
+	for doc := 0; ix.segments[0].buffer.tokens.len() < 3*blockTokens; doc++ {
+		text, positions := make([]string, r.IntN(400)), map[string][]int{}
 		for i := range text {
 			text[i] = fmt.Sprint("w", r.IntN(words))
-			places[text[i]] = append(places[text[i]], i+1)
+			positions[text[i]] = append(positions[text[i]], i+1)
 		}
-		for word, at := range places {
+		for word, at := range positions {
 			want[word] = append(want[word], fmt.Sprintf("k%d%v", doc, at))
 		}
 		putText(t, ix, fmt.Sprint("k", doc), strings.Join(text, " "))
 		check(fmt.Sprint("w", r.IntN(10)))
 	}
-	packNow(ix)
+	flushNow(ix)
 	for word := range want {
 		check(word)
 	}
 }
 
 func TestSegmentsWaitToBeJoined(t *testing.T) {
-	const full, quarter = mostDocuments, openDocuments
+	const full, quarter = MaxDocs, maxSearchedBufferDocs
 	for _, c := range []struct {
 		living []int
 		want   int
@@ -95,11 +95,11 @@ func TestSegmentsWaitToBeJoined(t *testing.T) {
 		{[]int{10, 10}, 2},
 		{[]int{20_000, 3000, 3000, 3000}, 0}, // the large one would be copied for little
 	} {
-		var row []*segment
+		var row []*Segment
 		for _, n := range c.living {
-			row = append(row, &segment{living: n, size: 300 * n})
+			row = append(row, &Segment{LiveDocs: n, Size: 300 * n})
 		}
-		if got := toJoin(row, 4*openBytes); got != c.want {
+		if got := mergeCount(row, 4*maxBufferBytes); got != c.want {
 			t.Errorf("of %v, %d are joined, want %d", c.living, got, c.want)
 		}
 	}
@@ -109,22 +109,22 @@ func TestSegmentsWaitToBeJoined(t *testing.T) {
 func TestLongTextCountsAsShortOnes(t *testing.T) {
 	ix := New(benchmarkSchema)
 	defer ix.Close()
-	const times = 2 * fewWords
-	putText(t, ix, "a", strings.Repeat("walks walked walk ", times))
+	const count = 2 * dedupThreshold
+	putText(t, ix, "a", strings.Repeat("walks walked walk ", count))
 	for range 2 {
 		s := ix.begin(&Options{})
-		of := &s.views[0]
-		if of.lengthOf(0) != 3*times || of.mostOf(0) != 2*times || of.records != 4 {
-			t.Errorf("%d words, one of them %d times; %d records", of.lengthOf(0), of.mostOf(0), of.records)
+		view := &s.Views[0]
+		if view.Length(0) != 3*count || view.MaxFreq(0) != 2*count || view.Records != 4 {
+			t.Errorf("%d words, one of them %d times; %d records", view.Length(0), view.MaxFreq(0), view.Records)
 		}
 		var want []int
-		for i := range times {
+		for i := range count {
 			want = append(want, 3*i+1, 3*i+2)
 		}
-		if got := placesOf(s, "+walk"); len(got) != 1 || got[0] != fmt.Sprintf("a%v", want) {
+		if got := positionsOf(s, "+walk"); len(got) != 1 || got[0] != fmt.Sprintf("a%v", want) {
 			t.Errorf("the stem is in %v", got)
 		}
-		s.end()
-		packNow(ix)
+		s.close()
+		flushNow(ix)
 	}
 }

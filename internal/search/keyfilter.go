@@ -11,20 +11,20 @@ type KeyFilter struct {
 	Selective bool
 }
 
-// admits reports whether Options.Filter, which must not be nil, admits a document.
-func (s *search) admits(v int, doc uint16) bool {
-	s.name = s.views[v].appendKey(s.name[:0], doc)
-	return s.options.Filter.Allows(s.name)
+// allows reports whether Options.Filter, which must not be nil, admits a document.
+func (s *searcher) allows(v int, doc uint16) bool {
+	s.termBuf = s.Views[v].AppendKey(s.termBuf[:0], doc)
+	return s.options.Filter.Allows(s.termBuf)
 }
 
-// filter removes the documents of a view that Options.Filter does not admit.
-func (s *search) filter(v int, docs set) {
+// applyKeyFilter removes the documents of a view that Options.Filter does not admit.
+func (s *searcher) applyKeyFilter(v int, docs Bitset) {
 	if s.options.Filter == nil {
 		return
 	}
-	for doc := range docs.all {
-		if !s.admits(v, doc) {
-			docs.remove(doc)
+	for doc := range docs.All {
+		if !s.allows(v, doc) {
+			docs.Remove(doc)
 		}
 	}
 }

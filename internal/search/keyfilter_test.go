@@ -15,8 +15,8 @@ func TestKeyFilter(t *testing.T) {
 	const documents = 2000
 	point := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
 	for _, algorithm := range []string{"FLAT", "HNSW"} {
-		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: 1, Metric: "L2", M: 4, EFConstruction: 8}
-		ix := New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: of}}})
+		view := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: 1, Metric: "L2", M: 4, EFConstruction: 8}
+		ix := New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: view}}})
 		for i := range documents {
 			doc := &Document{Key: fmt.Append(nil, i), Fields: []Value{{Present: true, Texts: [][]byte{point(i)}}}}
 			if err := ix.Put(doc); err != nil {
@@ -27,8 +27,8 @@ func TestKeyFilter(t *testing.T) {
 		for _, selective := range []bool{false, true} {
 			o := Options{Limit: 10, SortBy: ByDocID, Filter: &KeyFilter{Allows: endsWith7, Selective: selective}}
 			for want, q := range map[int]query.Node{
-				documents / 10: &query.All{Attributes: plain()},
-				3:              &query.KNN{Attributes: plain(), K: 3, Vector: point(0)},
+				documents / 10: &query.All{Attributes: defaultAttrs()},
+				3:              &query.KNN{Attributes: defaultAttrs(), K: 3, Vector: point(0)},
 			} {
 				found := find(t, ix, q, o)
 				if found.Total != want {

@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/base/prefetch"
 )
 
-// keys are the numbers of the living documents, by their keys, which lie in the segments. It is a hash table of about
-// 11 bytes a document that grows one small page at a time, so that nobody waits for it:
+// keyTable are the numbers of the living documents, by their keys, which lie in the segments. It is a hash table of
+// about 11 bytes a document that grows one small page at a time, so that nobody waits for it:
 //
 //	first bits of the hash   00   01   10   11
 //	pages                    [ a     ] [ b ] [ c ]      a is split when it is full
 //
 // A slot has the last 16 bits of the hash, the tag, and 48 bits of a number: enough for 100,000 writes a second during
 // 89 years. The tag says where in a page the search for a key begins.
-type keys struct {
+type keyTable struct {
 	pages []*keyPage // 1<<depth of them
 	depth uint8
 	slots int // of all pages
@@ -30,8 +30,8 @@ type keyPage struct {
 }
 
 const (
-	idBits       = 48
-	mostKeysHere = 512 // of a page; to split it they have to be read
+	idBits      = 48
+	maxPageKeys = 512 // of a page; to split it they have to be read
 )
 
 var keySeed = maphash.MakeSeed()
@@ -40,7 +40,7 @@ func hashOfKey(key []byte) uint64 { return maphash.Bytes(keySeed, key) }
 
 func idOf(slot uint64) uint64 { return slot & (1<<idBits - 1) }
 
-func (k *keys) page(hash uint64) *keyPage { return k.pages[hash>>(64-k.depth)] }
+func (k *keyTable) page(hash uint64) *keyPage { return k.pages[hash>>(64-k.depth)] }
 
 // home is where the search for what a slot has begins.
 func (p *keyPage) home(slot uint64) int {
@@ -55,8 +55,8 @@ func (p *keyPage) next(at int) int {
 	return at
 }
 
-// place returns where a key is, or a nil page.
-func (k *keys) place(ix *Index, key []byte) (p *keyPage, at int) {
+// lookup returns where a key is, or a nil page.
+func (k *keyTable) lookup(ix *Index, key []byte) (p *keyPage, at int) {
 	if k.pages == nil {
 		return nil, 0
 	}
@@ -64,7 +64,7 @@ func (k *keys) place(ix *Index, key []byte) (p *keyPage, at int) {
 	p, tag := k.page(hash), hash<<idBits
 	for at = p.home(tag); p.slots[at] != 0; at = p.next(at) {
 		if id := p.slots[at] ^ tag; id == idOf(id) {
-			if s, doc := ix.locate(id); s.hasKey(doc, key) {
+			if s, doc := ix.locate(id); s.HasKey(doc, key) {
 				return p, at
 			}
 		}
@@ -73,48 +73,48 @@ func (k *keys) place(ix *Index, key []byte) (p *keyPage, at int) {
 }
 
 // find returns the document with a key, or 0.
-func (k *keys) find(ix *Index, key []byte) uint64 {
-	if p, at := k.place(ix, key); p != nil {
+func (k *keyTable) find(ix *Index, key []byte) uint64 {
+	if p, at := k.lookup(ix, key); p != nil {
 		return idOf(p.slots[at])
 	}
 	return 0
 }
 
-// take is find that removes the key.
-func (k *keys) take(ix *Index, key []byte) uint64 {
-	p, hole := k.place(ix, key)
+// remove is find that removes the key.
+func (k *keyTable) remove(ix *Index, key []byte) uint64 {
+	p, hole := k.lookup(ix, key)
 	if p == nil {
 		return 0
 	}
 	id := idOf(p.slots[hole])
-	behind := func(at, from int) int { return (at - from + len(p.slots)) % len(p.slots) }
+	distance := func(at, from int) int { return (at - from + len(p.slots)) % len(p.slots) }
 	for at := p.next(hole); p.slots[at] != 0; at = p.next(at) { // no empty slot may lie between a key and its home
-		if behind(at, p.home(p.slots[at])) >= behind(at, hole) {
+		if distance(at, p.home(p.slots[at])) >= distance(at, hole) {
 			p.slots[hole], hole = p.slots[at], at
 		}
 	}
 	p.slots[hole] = 0
 	p.len--
-	if 4*(p.len+leastKeySlots) < len(p.slots) {
-		k.refill(p, p.slots, p.len)
+	if 4*(p.len+minPageSlots) < len(p.slots) {
+		k.rehash(p, p.slots, p.len)
 	}
-	if p.len < mostKeysHere/4 && p.depth > 0 {
+	if p.len < maxPageKeys/4 && p.depth > 0 {
 		k.merge(p, hashOfKey(key))
 	}
 	return id
 }
 
 // merge reverses split for the page of a hash, as long as it and its other half have few keys together.
-func (k *keys) merge(p *keyPage, hash uint64) {
+func (k *keyTable) merge(p *keyPage, hash uint64) {
 	for p.depth > 0 {
 		n := uint64(1) << (k.depth - p.depth)
 		first := (hash>>(64-p.depth) ^ 1) * n
 		other := k.pages[first]
-		if other.depth != p.depth || p.len+other.len >= mostKeysHere/4 {
+		if other.depth != p.depth || p.len+other.len >= maxPageKeys/4 {
 			return
 		}
 		k.slots -= len(other.slots)
-		k.refill(p, slices.Concat(p.slots, other.slots), p.len+other.len)
+		k.rehash(p, slices.Concat(p.slots, other.slots), p.len+other.len)
 		p.depth--
 		for i := range n {
 			k.pages[first+i] = p
@@ -126,7 +126,7 @@ func (k *keys) merge(p *keyPage, hash uint64) {
 }
 
 // halve makes the directory half as long if no page needs all of its bits.
-func (k *keys) halve() {
+func (k *keyTable) halve() {
 	if slices.ContainsFunc(k.pages, func(p *keyPage) bool { return p.depth == k.depth }) {
 		return
 	}
@@ -137,20 +137,20 @@ func (k *keys) halve() {
 	k.pages, k.depth = halved, k.depth-1
 }
 
-const leastKeySlots = 8
+const minPageSlots = 8
 
 // put adds a key that is not there. Its document must be in a segment.
-func (k *keys) put(ix *Index, key []byte, id uint64) {
+func (k *keyTable) put(ix *Index, key []byte, id uint64) {
 	if k.pages == nil {
 		k.pages = []*keyPage{{}}
 	}
 	hash := hashOfKey(key)
-	if p := k.page(hash); p.len >= mostKeysHere {
+	if p := k.page(hash); p.len >= maxPageKeys {
 		k.split(ix, p, hash)
 	}
 	p := k.page(hash)
 	if 5*(p.len+1) > 4*len(p.slots) {
-		k.refill(p, p.slots, p.len)
+		k.rehash(p, p.slots, p.len)
 	}
 	p.put(hash<<idBits | id)
 }
@@ -164,9 +164,9 @@ func (p *keyPage) put(slot uint64) {
 	p.len++
 }
 
-// refill gives a page new memory, of which a third stays empty, with those n of some slots that are not empty.
-func (k *keys) refill(p *keyPage, slots []uint64, n int) {
-	fresh := slices.Grow([]uint64(nil), leastKeySlots+n+n/2)
+// rehash gives a page new memory, of which a third stays empty, with those n of some slots that are not empty.
+func (k *keyTable) rehash(p *keyPage, slots []uint64, n int) {
+	fresh := slices.Grow([]uint64(nil), minPageSlots+n+n/2)
 	k.slots += cap(fresh) - len(p.slots)
 	p.slots, p.len = fresh[:cap(fresh)], 0
 	for _, slot := range slots {
@@ -177,7 +177,7 @@ func (k *keys) refill(p *keyPage, slots []uint64, n int) {
 }
 
 // split divides the page of a hash by the next bit of the hashes.
-func (k *keys) split(ix *Index, p *keyPage, hash uint64) {
+func (k *keyTable) split(ix *Index, p *keyPage, hash uint64) {
 	if p.depth == k.depth {
 		doubled := make([]*keyPage, 2*len(k.pages))
 		for i := range doubled {
@@ -186,39 +186,39 @@ func (k *keys) split(ix *Index, p *keyPage, hash uint64) {
 		k.pages, k.depth = doubled, k.depth+1
 	}
 	p.depth++
-	halves := p.halves(ix)
+	halves := p.partition(ix)
 	upper := &keyPage{depth: p.depth}
-	k.refill(p, halves[0], len(halves[0]))
-	k.refill(upper, halves[1], len(halves[1]))
+	k.rehash(p, halves[0], len(halves[0]))
+	k.rehash(upper, halves[1], len(halves[1]))
 	n := uint64(1) << (k.depth - p.depth)
 	for i := range n {
 		k.pages[(hash>>(64-p.depth)|1)*n+i] = upper
 	}
 }
 
-// halves returns the slots of a page by the last of the depth bits of their hashes.
-func (p *keyPage) halves(ix *Index) (halves [2][]uint64) {
-	type place struct {
+// partition returns the slots of a page by the last of the depth bits of their hashes.
+func (p *keyPage) partition(ix *Index) (halves [2][]uint64) {
+	type entry struct {
 		slot         uint64
 		prefix, rest []byte
 	}
-	places := make([]place, 0, mostKeysHere)
+	entries := make([]entry, 0, maxPageKeys)
 	for _, slot := range p.slots {
 		if slot != 0 {
 			s, doc := ix.locate(idOf(slot))
-			rest := s.rest(doc)
-			prefetch.Line(unsafe.Pointer(unsafe.SliceData(rest)))
-			places = append(places, place{slot, s.prefix, rest})
+			suffix := s.keySuffix(doc)
+			prefetch.Line(unsafe.Pointer(unsafe.SliceData(suffix)))
+			entries = append(entries, entry{slot, s.keyPrefix, suffix})
 		}
 	}
-	halves[0], halves[1] = make([]uint64, 0, len(places)), make([]uint64, 0, len(places))
+	halves[0], halves[1] = make([]uint64, 0, len(entries)), make([]uint64, 0, len(entries))
 	var key []byte
-	for _, at := range places {
-		key = append(append(key[:0], at.prefix...), at.rest...)
+	for _, e := range entries {
+		key = append(append(key[:0], e.prefix...), e.rest...)
 		half := hashOfKey(key) >> (64 - p.depth) & 1
-		halves[half] = append(halves[half], at.slot)
+		halves[half] = append(halves[half], e.slot)
 	}
 	return halves
 }
 
-func (k *keys) bytes() int64 { return 8*int64(k.slots) + bytesOf(k.pages) }
+func (k *keyTable) bytes() int64 { return 8*int64(k.slots) + BytesOf(k.pages) }

@@ -10,7 +10,7 @@ import (
 func TestKeysAreFound(t *testing.T) {
 	ix, r := New(benchmarkSchema), rand.New(rand.NewPCG(1, 1))
 	defer ix.Close()
-	const names = 10 * mostKeysHere
+	const names = 10 * maxPageKeys
 	want := map[string]uint64{}
 	for i := range 4 * names {
 		key := fmt.Sprint(r.IntN(names))

@@ -20,7 +20,7 @@ const (
 	numbersField
 )
 
-func kindsSchema() *schema.Schema {
+func mixedSchema() *schema.Schema {
 	return &schema.Schema{Language: "english", Score: 1, Fields: []schema.Field{
 		{Name: "name", Kind: schema.Text, Weight: 1, Phonetic: "dm:en", IndexEmpty: true, Sortable: true},
 		{Name: "shape", Kind: schema.GeoShape, Flat: true},
@@ -30,9 +30,9 @@ func kindsSchema() *schema.Schema {
 }
 
 // put puts a document; tags are divided by commas.
-func put(ix *Index, key, name, shape, tags string, numbers ...float64) error {
+func put(ix *Index, key, term, shape, tags string, numbers ...float64) error {
 	d := &Document{Key: []byte(key), Score: 1, Fields: []Value{
-		{Present: true, Texts: [][]byte{[]byte(name)}}, {Present: true, Texts: [][]byte{[]byte(shape)}},
+		{Present: true, Texts: [][]byte{[]byte(term)}}, {Present: true, Texts: [][]byte{[]byte(shape)}},
 		{Present: true, Texts: bytes.Split([]byte(tags), []byte{','})}, {Present: true, Numbers: numbers},
 	}}
 	return ix.Put(d)
@@ -48,18 +48,18 @@ func keysOf(t *testing.T, ix *Index, n query.Node) string {
 	return strings.Join(keys, " ")
 }
 
-func spoken(text string) query.Node {
-	n := &query.Term{Attributes: plain(), Text: text}
+func phoneticWord(text string) query.Node {
+	n := &query.Term{Attributes: defaultAttrs(), Text: text}
 	n.Phonetic = true
 	return n
 }
 
-func shaped(relation, text string) query.Node {
-	return &query.GeoShape{Attributes: plain(), Field: shapeField, Relation: relation, Text: text}
+func shapeQuery(relation, text string) query.Node {
+	return &query.GeoShape{Attributes: defaultAttrs(), Field: shapeField, Relation: relation, Text: text}
 }
 
 func TestKindsOfQueries(t *testing.T) {
-	ix := New(kindsSchema())
+	ix := New(mixedSchema())
 	defer ix.Close()
 	ix.SetSynonyms(schema.Synonyms{}.With("size", []string{"Big", "large"}).With("other", []string{"large"}))
 	for _, d := range [][4]string{
@@ -77,39 +77,39 @@ func TestKindsOfQueries(t *testing.T) {
 		query query.Node
 		want  string
 	}{
-		{spoken("tomas"), "a b"},
-		{spoken("kathryn"), "c"},
-		{&query.Term{Attributes: plain(), Text: "tomas"}, "b"},
-		{&query.Term{Attributes: plain(), Text: "big"}, "a b"},
-		{&query.Term{Attributes: plain(), Text: "large", Verbatim: true}, "b"},
-		{&query.Term{Attributes: plain(), Text: ""}, "d"},
-		{&query.Fuzzy{Attributes: plain(), Text: "smal", Distance: 1}, "c"},
-		{shaped("WITHIN", around), "a b"},
-		{shaped("CONTAINS", "POINT(1 1)"), "b"},
-		{shaped("INTERSECTS", "POINT(5 5)"), "c d"},
-		{shaped("DISJOINT", around), "c d"},
-		{&query.Not{Attributes: plain(), Child: shaped("WITHIN", around)}, "c d"},
+		{phoneticWord("tomas"), "a b"},
+		{phoneticWord("kathryn"), "c"},
+		{&query.Term{Attributes: defaultAttrs(), Text: "tomas"}, "b"},
+		{&query.Term{Attributes: defaultAttrs(), Text: "big"}, "a b"},
+		{&query.Term{Attributes: defaultAttrs(), Text: "large", Verbatim: true}, "b"},
+		{&query.Term{Attributes: defaultAttrs(), Text: ""}, "d"},
+		{&query.Fuzzy{Attributes: defaultAttrs(), Text: "smal", Distance: 1}, "c"},
+		{shapeQuery("WITHIN", around), "a b"},
+		{shapeQuery("CONTAINS", "POINT(1 1)"), "b"},
+		{shapeQuery("INTERSECTS", "POINT(5 5)"), "c d"},
+		{shapeQuery("DISJOINT", around), "c d"},
+		{&query.Not{Attributes: defaultAttrs(), Child: shapeQuery("WITHIN", around)}, "c d"},
 	} {
 		for range 2 {
 			if got := keysOf(t, ix, c.query); got != c.want {
 				t.Errorf("%s: %q, want %q", describe(c.query), got, c.want)
 			}
-			packNow(ix)
+			flushNow(ix)
 		}
 	}
-	if _, err := ix.Search(shaped("WITHIN", "none"), &Options{}); err == nil {
+	if _, err := ix.Search(shapeQuery("WITHIN", "none"), &Options{}); err == nil {
 		t.Error("a query with a shape that is none has no error")
 	}
 }
 
 func TestFoundWords(t *testing.T) {
-	ix := New(kindsSchema())
+	ix := New(mixedSchema())
 	defer ix.Close()
 	const text = "The runners were running. Smith runs!"
 	if err := put(ix, "a", text, "POINT(1 1)", ""); err != nil {
 		t.Fatal(err)
 	}
-	q := &query.Or{Attributes: plain(), Children: []query.Node{spoken("run"), spoken("smyth")}}
+	q := &query.Or{Attributes: defaultAttrs(), Children: []query.Node{phoneticWord("run"), phoneticWord("smyth")}}
 	hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 1, WithTerms: true}).Hits
 	if len(hits) != 1 {
 		t.Fatal("nothing was found")
@@ -128,7 +128,7 @@ func TestFoundWords(t *testing.T) {
 
 // A shape that is none does not keep the rest of the document from being found.
 func TestDocumentsWithStrangeValues(t *testing.T) {
-	ix := New(kindsSchema())
+	ix := New(mixedSchema())
 	defer ix.Close()
 	nan := 0.0
 	nan /= nan
@@ -145,22 +145,22 @@ func TestDocumentsWithStrangeValues(t *testing.T) {
 			_ = put(ix, fmt.Sprint(i), d[0], d[1], d[2], nan, 1, nan) // which may say what is wrong with the shape
 		}
 	}
-	packNow(ix)
-	if n := find(t, ix, &query.All{Attributes: plain()}, Options{SortBy: nameField, Limit: 10}).Total; n != 6 {
+	flushNow(ix)
+	if n := find(t, ix, &query.All{Attributes: defaultAttrs()}, Options{SortBy: nameField, Limit: 10}).Total; n != 6 {
 		t.Errorf("%d documents, want 6", n)
 	}
-	one := &query.NumericRange{Attributes: plain(), Field: numbersField, Min: 1, Max: 1}
-	if got := keysOf(t, ix, one); got != "0 1 2 3 4 5" {
+	list := &query.NumericRange{Attributes: defaultAttrs(), Field: numbersField, Min: 1, Max: 1}
+	if got := keysOf(t, ix, list); got != "0 1 2 3 4 5" {
 		t.Errorf("number 1 is in %s", got)
 	}
-	if got := keysOf(t, ix, shaped("INTERSECTS", "POLYGON((0 0, 0 9, 9 9, 9 0))")); got != "3" {
+	if got := keysOf(t, ix, shapeQuery("INTERSECTS", "POLYGON((0 0, 0 9, 9 9, 9 0))")); got != "3" {
 		t.Errorf("there are shapes in %s", got)
 	}
 }
 
 // Large documents that are replaced again and again do not pile up in the segment that is still open.
 func TestLargeDocumentsDoNotPileUp(t *testing.T) {
-	ix := New(kindsSchema())
+	ix := New(mixedSchema())
 	defer ix.Close()
 	var text []byte
 	for i := range 10_000 {
@@ -181,13 +181,13 @@ func TestLargeDocumentsDoNotPileUp(t *testing.T) {
 // Each search sees all documents once, whatever writers do meanwhile, by all kinds of fields.
 func TestSearchesOfAllKindsWhileDocumentsChange(t *testing.T) {
 	const keys, changes = 50, 400
-	ix := New(kindsSchema())
+	ix := New(mixedSchema())
 	defer ix.Close()
 	change := func(r *rand.Rand, key int) {
 		n := r.IntN(100)
-		name := []string{"smith is big", "smyth is large"}[n%2]
+		term := []string{"smith is big", "smyth is large"}[n%2]
 		shape := fmt.Sprintf("POLYGON((%d %d, %d %d, %d %d))", n, n, n, n+2, n+2, n)
-		if err := put(ix, fmt.Sprint(key), name, shape, fmt.Sprintf("all,t%d", n), float64(n), 1000); err != nil {
+		if err := put(ix, fmt.Sprint(key), term, shape, fmt.Sprintf("all,t%d", n), float64(n), 1000); err != nil {
 			t.Error(err)
 		}
 	}
@@ -196,10 +196,10 @@ func TestSearchesOfAllKindsWhileDocumentsChange(t *testing.T) {
 		change(rand.New(rand.NewPCG(1, 1)), key)
 	}
 	queries := []query.Node{
-		spoken("smith"), spoken("large"), shaped("WITHIN", "POLYGON((-1 -1, -1 200, 200 200, 200 -1))"),
-		&query.Tags{Attributes: plain(), Field: tagsField,
-			Values: []query.Node{&query.Term{Attributes: plain(), Text: "all"}}},
-		&query.NumericRange{Attributes: plain(), Field: numbersField, Min: 1000, Max: 1000},
+		phoneticWord("smith"), phoneticWord("large"), shapeQuery("WITHIN", "POLYGON((-1 -1, -1 200, 200 200, 200 -1))"),
+		&query.Tags{Attributes: defaultAttrs(), Field: tagsField,
+			Values: []query.Node{&query.Term{Attributes: defaultAttrs(), Text: "all"}}},
+		&query.NumericRange{Attributes: defaultAttrs(), Field: numbersField, Min: 1000, Max: 1000},
 	}
 	var writers, searchers sync.WaitGroup
 	done := make(chan struct{})
@@ -227,7 +227,7 @@ func TestSearchesOfAllKindsWhileDocumentsChange(t *testing.T) {
 			}
 		})
 	}
-	packNow(ix)
+	flushNow(ix)
 	writers.Wait()
 	close(done)
 	searchers.Wait()

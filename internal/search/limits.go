@@ -13,46 +13,46 @@ import (
 
 const (
 	checkInterval = 200 * time.Microsecond // of estimated work between two looks at the clock
-	perStep       = perScore               // a step of package budget
+	costStep      = costScore              // a step of package budget
 
-	// cheapWork is how many places or parts the price perRecord covers. Usual documents and queries have fewer.
-	cheapWork = 256
+	// matchCostCovers is how many places or parts the price costMatch covers. Usual documents and queries have fewer.
+	matchCostCovers = 256
 
-	// A query may read basePlaces positions in one document, and placesPerOccurrence more for each occurrence of the
-	// most frequent of its words. They are read and sorted without a look at the deadline.
-	basePlaces          = 1 << 22
-	placesPerOccurrence = 16
+	// A query may read basePositions positions in one document, and positionsPerOccurrence more for each occurrence of
+	// the most frequent of its words. They are read and sorted without a look at the deadline.
+	basePositions          = 1 << 22
+	positionsPerOccurrence = 16
 )
 
-// check stops the search if it has done too much work or its deadline has passed.
-func (s *search) check() {
+// checkLimits stops the search if it has done too much work or its deadline has passed.
+func (s *searcher) checkLimits() {
 	s.checkAt = s.spent + checkInterval
 	switch {
 	case s.maxWork != 0 && s.spent > s.maxWork:
 		s.stop(budget.ErrSteps)
-	case s.options.isOver():
+	case s.options.isPastDeadline():
 		s.stop(nil)
 	}
 }
 
 // stop ends the search in the middle of a step, with an error or just as late.
-func (s *search) stop(err error) {
-	s.stopped, s.late = true, true
+func (s *searcher) stop(err error) {
+	s.stopped, s.timedOut = true, true
 	if s.err == nil {
 		s.err = err
 	}
 }
 
-// work is spend in the middle of a step, which can't be resumed: a search that may not go on stops.
-func (s *search) work(things int, price time.Duration) bool {
-	if !s.spend(things, price) {
+// spendOrStop is spend in the middle of a step, which can't be resumed: a search that may not go on stops.
+func (s *searcher) spendOrStop(n int, cost time.Duration) bool {
+	if !s.spend(n, cost) {
 		s.stop(nil)
 	}
 	return !s.stopped
 }
 
 // alloc charges n bytes until the search ends, and says whether it may go on.
-func (s *search) alloc(n int) bool {
+func (s *searcher) alloc(n int) bool {
 	s.allocated += n
 	if b := s.options.Budget; !b.Alloc(n) {
 		s.stop(b.Err())
@@ -61,27 +61,27 @@ func (s *search) alloc(n int) bool {
 }
 
 // free gives back n bytes that alloc has charged.
-func (s *search) free(n int) {
+func (s *searcher) free(n int) {
 	s.allocated -= n
 	s.options.Budget.Free(n)
 }
 
-// mayReadPlaces charges the places of the words of a record, and says whether the search may read them. Then s.places
-// has room for all of them.
-func (s *search) mayReadPlaces(r *record) bool {
-	all, most := r.countPlaces()
-	if all > basePlaces+placesPerOccurrence*most {
+// reservePositions charges the places of the words of a record, and says whether the search may read them. Then
+// s.places has room for all of them.
+func (s *searcher) reservePositions(m *match) bool {
+	all, perTerm := m.countPositions()
+	if all > basePositions+positionsPerOccurrence*perTerm {
 		s.stop(budget.ErrSteps)
 		return false
 	}
-	if all > cheapWork && !s.work(all, perScore) {
+	if all > matchCostCovers && !s.spendOrStop(all, costScore) {
 		return false
 	}
-	if more := all - cap(s.places); more > 0 {
+	if more := all - cap(s.positions); more > 0 {
 		if !s.alloc(4 * more) {
 			return false
 		}
-		s.places = slices.Grow(s.places[:0], all)
+		s.positions = slices.Grow(s.positions[:0], all)
 	}
 	return !s.stopped
 }

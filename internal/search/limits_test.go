@@ -14,12 +14,12 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-func phraseOf(word string, times int) *query.Phrase {
-	return &query.Phrase{Attributes: plain(), Terms: slices.Repeat([]string{word}, times)}
+func phraseOf(word string, count int) *query.Phrase {
+	return &query.Phrase{Attributes: defaultAttrs(), Terms: slices.Repeat([]string{word}, count)}
 }
 
-func anyOf(n query.Node, times int) *query.Or {
-	return &query.Or{Attributes: plain(), Children: slices.Repeat([]query.Node{n}, times)}
+func anyOf(n query.Node, count int) *query.Or {
+	return &query.Or{Attributes: defaultAttrs(), Children: slices.Repeat([]query.Node{n}, count)}
 }
 
 func textDocument(text string) *Document {
@@ -33,8 +33,8 @@ func smallBudget(bytes int) *budget.Budget {
 	return &b
 }
 
-// findsByFullTable is fuzzy.finds by its definition.
-func findsByFullTable(text, word []rune, distance int) bool {
+// matchesByFullTable is fuzzy.finds by its definition.
+func matchesByFullTable(text, word []rune, distance int) bool {
 	row := make([]int, len(text)+1)
 	for i := range row {
 		row[i] = i
@@ -56,18 +56,18 @@ func findsByFullTable(text, word []rune, distance int) bool {
 
 func TestFuzzyBand(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	word := func() (letters []rune) {
+	word := func() (runes []rune) {
 		for range r.IntN(12) {
-			letters = append(letters, []rune("aabé")[r.IntN(4)])
+			runes = append(runes, []rune("aabé")[r.IntN(4)])
 		}
-		return letters
+		return runes
 	}
 	for range 2000 {
 		text, distance := word(), 1+r.IntN(4)
-		f := newFuzzy(string(text), distance)
+		f := newFuzzyMatcher(string(text), distance)
 		for range 10 {
 			w := word()
-			if got := f.finds([]byte(string(w))); got != findsByFullTable(text, w, distance) {
+			if got := f.matches([]byte(string(w))); got != matchesByFullTable(text, w, distance) {
 				t.Fatalf("%q within %d of %q: %v", string(w), distance, string(text), got)
 			}
 		}
@@ -77,8 +77,8 @@ func TestFuzzyBand(t *testing.T) {
 // With quadratic time this takes an hour.
 func TestFuzzyLongWord(t *testing.T) {
 	long := strings.Repeat("a", 1<<20)
-	ix := indexOf(t, long+"b")
-	fuzzy := &query.Fuzzy{Attributes: plain(), Text: long + "c", Distance: 3}
+	ix := newTextIndex(t, long+"b")
+	fuzzy := &query.Fuzzy{Attributes: defaultAttrs(), Text: long + "c", Distance: 3}
 	if n := find(t, ix, fuzzy, Options{}).Total; n != 1 {
 		t.Errorf("%d documents", n)
 	}
@@ -89,16 +89,16 @@ func TestFuzzyLongWord(t *testing.T) {
 
 func TestPatternGivesUp(t *testing.T) {
 	long := strings.Repeat("a", 1<<20)
-	if matches([]rune("*"+long[:1<<19]+"b"), []byte(long+"b"), func(int) bool { return false }) {
+	if matchWildcard([]rune("*"+long[:1<<19]+"b"), []byte(long+"b"), func(int) bool { return false }) {
 		t.Error("it went on to the end")
 	}
 }
 
 func TestPlacesAreLimited(t *testing.T) {
-	ix := indexOf(t, strings.Repeat("fox ", 10_000))
-	fox := &query.Term{Attributes: plain(), Text: "fox"}
+	ix := newTextIndex(t, strings.Repeat("fox ", 10_000))
+	fox := &query.Term{Attributes: defaultAttrs(), Text: "fox"}
 	near := &query.And{Attributes: query.Attributes{Weight: 1, Slop: 1}, Children: []query.Node{fox, anyOf(fox, 500)}}
-	for name, test := range map[string]struct {
+	for term, test := range map[string]struct {
 		q    query.Node
 		o    Options
 		want error
@@ -110,28 +110,28 @@ func TestPlacesAreLimited(t *testing.T) {
 		"few repeat": {phraseOf("fox", 5), Options{Budget: smallBudget(1 << 20)}, nil},
 	} {
 		if _, err := ix.Search(test.q, &test.o); err != test.want {
-			t.Errorf("%s: %v, want %v", name, err, test.want)
+			t.Errorf("%s: %v, want %v", term, err, test.want)
 		}
 	}
 }
 
 // A search notices its deadline while it compares the places of one document.
 func TestDeadlineWithinDocument(t *testing.T) {
-	ix := indexOf(t, strings.Repeat("fox ", 10_000))
+	ix := newTextIndex(t, strings.Repeat("fox ", 10_000))
 	o := Options{}
 	s := ix.begin(&o)
-	defer s.end()
-	root, found := s.part(phraseOf("fox", 5)), newSet(1)
+	defer s.close()
+	root, found := s.plan(phraseOf("fox", 5)), NewBitset(1)
 	o.Deadline = time.Unix(1, 0)
-	root.find(0, found)
-	if found.has(0) || !s.late {
-		t.Errorf("found: %v, late: %v", found.has(0), s.late)
+	root.findDocs(0, found)
+	if found.Has(0) || !s.timedOut {
+		t.Errorf("found: %v, late: %v", found.Has(0), s.timedOut)
 	}
 }
 
 // A search that meets a long document leaves the event loop, and finds it nevertheless.
 func TestWithinStopsAtLongDocument(t *testing.T) {
-	ix := indexOf(t, strings.Repeat("fox ", 10_000), "fox fox")
+	ix := newTextIndex(t, strings.Repeat("fox ", 10_000), "fox fox")
 	o := Options{Limit: 9, SortBy: ByScore}
 	find(t, ix, phraseOf("fox", 2), o) // the journal has the list from now on
 	r := ix.Begin(phraseOf("fox", 2))
@@ -144,8 +144,8 @@ func TestWithinStopsAtLongDocument(t *testing.T) {
 }
 
 func TestSearchMemoryIsCharged(t *testing.T) {
-	ix := indexOf(t, slices.Repeat([]string{"fox"}, 200)...)
-	fox := &query.Term{Attributes: plain(), Text: "fox"}
+	ix := newTextIndex(t, slices.Repeat([]string{"fox"}, 200)...)
+	fox := &query.Term{Attributes: defaultAttrs(), Text: "fox"}
 	b := smallBudget(1 << 20)
 	for range 5 { // what is dropped is free again, and so is all at the end
 		find(t, ix, anyOf(fox, 100), Options{Limit: 1, SortBy: ByScore, Explain: true, Budget: b})
@@ -160,7 +160,7 @@ func TestSearchMemoryIsCharged(t *testing.T) {
 }
 
 func TestSynonymsOfADocumentAreLimited(t *testing.T) {
-	ix := indexOf(t)
+	ix := newTextIndex(t)
 	all := schema.Synonyms{}
 	for i := range 1000 {
 		all = all.With(fmt.Sprint(i), []string{"fox"})
@@ -170,20 +170,20 @@ func TestSynonymsOfADocumentAreLimited(t *testing.T) {
 		t.Error(err)
 	}
 	err := ix.Put(textDocument(strings.Repeat("fox ", 2000)))
-	if refused := new(FieldError); !errors.As(err, &refused) || refused.Text != errTooManySynonyms {
+	if rejected := new(FieldError); !errors.As(err, &rejected) || rejected.Text != errTooManySynonyms {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestMatcherLimits(t *testing.T) {
-	m := NewMatcher(indexOf(t).schema)
+	m := NewMatcher(newTextIndex(t).schema)
 	defer m.Close()
 	var text strings.Builder
 	for i := range 1000 {
 		fmt.Fprint(&text, "w", i, " ")
 	}
-	absent := &query.Fuzzy{Attributes: plain(), Text: "absent", Distance: 1}
-	cheap := &query.Term{Attributes: plain(), Text: "w7"}
+	absent := &query.Fuzzy{Attributes: defaultAttrs(), Text: "absent", Distance: 1}
+	cheap := &query.Term{Attributes: defaultAttrs(), Text: "w7"}
 	for range 2 { // each document has limits of its own
 		if err := m.Load(textDocument(text.String())); err != nil {
 			t.Fatal(err)

@@ -11,51 +11,51 @@ import (
 // SaveGraph returns the links of a field's vectors for a file, in parts that are valid until the next one. There are
 // none for a field whose vectors are not linked. The index may change meanwhile.
 func (ix *Index) SaveGraph(field int) iter.Seq[[]byte] {
-	in := ix.vectors[field]
-	if in == nil || in.Options().Flat || ix.Failure() != nil {
+	vf := ix.vectors[field]
+	if vf == nil || vf.Options().Flat || ix.Failure() != nil {
 		return func(func([]byte) bool) {}
 	}
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	if saved := in.saved; saved != nil { // they were not taken up yet
+	if saved := vf.savedGraph; saved != nil { // they were not taken up yet
 		return slices.Values(saved)
 	}
-	return ix.containParts(in.Graph.EncodeLinks(ix.owners(in)))
+	return ix.guardChunks(vf.Graph.EncodeLinks(ix.nodeOwners(vf)))
 }
 
 // BeginGraphRestore tells an empty index what a file has of a field's links. The vectors that are put from now on wait
 // for FinishGraphRestore.
-func (ix *Index) BeginGraphRestore(field int, parts [][]byte) {
-	if in := ix.vectors[field]; in != nil && !in.Options().Flat && len(parts) > 0 {
-		in.saved = parts
-		in.DeferLinking()
+func (ix *Index) BeginGraphRestore(field int, chunks [][]byte) {
+	if vf := ix.vectors[field]; vf != nil && !vf.Options().Flat && len(chunks) > 0 {
+		vf.savedGraph = chunks
+		vf.DeferLinking()
 	}
 }
 
 // FinishGraphRestore has all vectors that are there take their links from the file of which BeginGraphRestore has told,
 // and returns how many have done so. The others wait to be linked: see Graphs. Whoever calls it holds no lock.
-func (ix *Index) FinishGraphRestore() (taken int) {
-	for _, in := range ix.vectors {
-		if in == nil || in.saved == nil {
+func (ix *Index) FinishGraphRestore() (restored int) {
+	for _, vf := range ix.vectors {
+		if vf == nil || vf.savedGraph == nil {
 			continue
 		}
-		ix.contain(func() { taken += in.RestoreLinks(in.saved, ix.owners(in)) })
+		ix.guard(func() { restored += vf.RestoreLinks(vf.savedGraph, ix.nodeOwners(vf)) })
 		ix.mu.Lock()
-		in.saved = nil
+		vf.savedGraph = nil
 		ix.mu.Unlock()
 	}
-	return taken
+	return restored
 }
 
-// owners tells by a checksum of the key to which document a vector belongs.
-func (ix *Index) owners(in *vectors) hnsw.OwnerFunc {
+// nodeOwners tells by a checksum of the key to which document a vector belongs.
+func (ix *Index) nodeOwners(vf *VectorField) hnsw.OwnerFunc {
 	return func(first hnsw.Node, owners []uint64) {
 		ix.mu.Lock()
 		defer ix.mu.Unlock()
 		for i := range owners {
 			owners[i] = 0
-			if s, doc := ix.locate(in.owners.of(first + hnsw.Node(i))); s != nil && !s.isDead(doc) {
-				owners[i] = max(1, crc.CRC64(crc.CRC64(0, s.prefix), s.rest(doc)))
+			if s, doc := ix.locate(vf.owners.Get(first + hnsw.Node(i))); s != nil && !s.IsDeleted(doc) {
+				owners[i] = max(1, crc.CRC64(crc.CRC64(0, s.keyPrefix), s.keySuffix(doc)))
 			}
 		}
 	}

@@ -5,138 +5,140 @@ import (
 	"sort"
 )
 
-// list is where a word is found in a segment, or which documents have a tag. The slices only grow while documents are
-// added, so whoever has a copy sees what was there when it was made.
-type list struct {
-	docs     []uint16  // ascending
-	places   []byte    // of the word in each document, as varints: the first place, then the distance to each next one
-	dense    *dense    // the documents once more, if there are many
-	strength *strength // of a long list in a packed segment with words
-	marks    *narrow   // from first on, of each document: see marks; nil for tags
-	first    int
+// PostingList is where a word is found in a segment, or which documents have a tag. The slices only grow while
+// documents are added, so whoever has a copy sees what was there when it was made.
+type PostingList struct {
+	Docs []uint16 // ascending
+	// of the word in each document, as varints: the first place, then the distance to each next one
+	positions []byte
+	Dense     *RankedBitset // the documents once more, if there are many
+	Impacts   *Impacts      // of a long list in a packed segment with words
+	infoIDs   *PackedInts   // from first on, of each document: see marks; nil for tags
+	firstInfo int
 }
 
-// markAt is the number of the mark of entry i.
-func (l *list) markAt(i int) uint32 { return l.marks.at(l.first + i) }
+// infoIDAt is the number of the mark of entry i.
+func (l *PostingList) infoIDAt(i int) uint32 { return l.infoIDs.At(l.firstInfo + i) }
 
-// before returns the list as it was when the segment had n documents.
-func (l list) before(n int) list {
-	k := len(l.docs)
-	if k == 0 || int(l.docs[k-1]) < n {
+// Truncate returns the list as it was when the segment had n documents.
+func (l PostingList) Truncate(n int) PostingList {
+	k := len(l.Docs)
+	if k == 0 || int(l.Docs[k-1]) < n {
 		return l
 	}
-	l.docs = l.docs[:sort.Search(k, func(i int) bool { return int(l.docs[i]) >= n })]
+	l.Docs = l.Docs[:sort.Search(k, func(i int) bool { return int(l.Docs[i]) >= n })]
 	return l
 }
 
-// lists are those of a packed segment, by number of the name.
-type lists struct {
-	docs               []uint16
-	marks              narrow
-	places             []byte
-	docEnds, placeEnds narrow         // where each list ends in docs and marks, and in places
-	dense              map[int]*dense // of those with more documents than many
-	many               int
-	aids               int64             // bytes of dense and strengths
-	strengths          map[int]*strength // of those with more documents than shortList
+// postingLists are those of a packed segment, by number of the name.
+type postingLists struct {
+	docs                  []uint16
+	infoIDs               PackedInts
+	positions             []byte
+	docEnds, positionEnds PackedInts            // where each list ends in docs and marks, and in places
+	bitsets               map[int]*RankedBitset // of those with more documents than many
+	denseThreshold        int
+	auxBytes              int64            // bytes of dense and strengths
+	impacts               map[int]*Impacts // of those with more documents than ShortListDocs
 }
 
-func (l *lists) at(i int) list {
+func (l *postingLists) at(i int) PostingList {
 	from, to := l.docEnds.span(i)
-	one := list{docs: l.docs[from:to], first: int(from)}
-	if len(one.docs) > l.many {
-		one.dense = l.dense[i]
+	list := PostingList{Docs: l.docs[from:to], firstInfo: int(from)}
+	if len(list.Docs) > l.denseThreshold {
+		list.Dense = l.bitsets[i]
 	}
-	if len(one.docs) > shortList {
-		one.strength = l.strengths[i]
+	if len(list.Docs) > ShortListDocs {
+		list.Impacts = l.impacts[i]
 	}
-	if int(to) <= l.marks.n { // lists of words come first, and only they have marks
-		from, to = l.placeEnds.span(i)
-		one.marks, one.places = &l.marks, l.places[from:to]
+	if int(to) <= l.infoIDs.n { // lists of words come first, and only they have marks
+		from, to = l.positionEnds.span(i)
+		list.infoIDs, list.positions = &l.infoIDs, l.positions[from:to]
 	}
-	return one
+	return list
 }
 
-// mark is what a list of a word says of a document.
-type mark struct {
-	freq   uint32   // how often the word is there, weighed by fields
-	places uint32   // how many are in places
-	fields fieldSet // in which it is
+// PostingInfo is what a list of a word says of a document.
+type PostingInfo struct {
+	Freq         uint32    // how often the word is there, weighed by fields
+	NumPositions uint32    // how many are in places
+	Fields       FieldMask // in which it is
 }
 
-// marks are the different marks of a segment, by number. There are few.
-type marks struct {
-	known   []mark
-	numbers map[mark]uint32
-	recent  [16]uint32 // numbers that were asked for, each where its mark says: few marks are usual
+// InfoTable are the different marks of a segment, by number. There are few.
+type InfoTable struct {
+	Infos  []PostingInfo
+	ids    map[PostingInfo]uint32
+	recent [16]uint32 // numbers that were asked for, each where its mark says: few marks are usual
 }
 
-// number returns the number of a mark, which may be new.
-func (m *marks) number(k *mark) uint32 {
-	recent := &m.recent[(uint64(k.freq)+4*k.fields[0])%uint64(len(m.recent))]
-	if int(*recent) >= len(m.known) || m.known[*recent] != *k {
-		*recent = m.lookUp(*k)
+// Intern returns the number of a mark, which may be new.
+func (m *InfoTable) Intern(k *PostingInfo) uint32 {
+	recent := &m.recent[(uint64(k.Freq)+4*k.Fields[0])%uint64(len(m.recent))]
+	if int(*recent) >= len(m.Infos) || m.Infos[*recent] != *k {
+		*recent = m.internSlow(*k)
 	}
 	return *recent
 }
 
-func (m *marks) lookUp(k mark) uint32 {
-	if n, ok := m.numbers[k]; ok {
+func (m *InfoTable) internSlow(k PostingInfo) uint32 {
+	if n, ok := m.ids[k]; ok {
 		return n
 	}
-	if m.numbers == nil {
-		m.numbers = map[mark]uint32{}
+	if m.ids == nil {
+		m.ids = map[PostingInfo]uint32{}
 	}
-	n := uint32(len(m.known))
-	m.known = append(m.known, k)
-	m.numbers[k] = n
+	n := uint32(len(m.Infos))
+	m.Infos = append(m.Infos, k)
+	m.ids[k] = n
 	return n
 }
 
-// fieldSet is a set of TEXT fields, counted among these.
-type fieldSet [2]uint64
+// FieldMask is a set of TEXT fields, counted among these.
+type FieldMask [2]uint64
 
-const mostTextFields = 128
+const MaxTextFields = 128
 
-var allFields = fieldSet{^uint64(0), ^uint64(0)}
+var AllFields = FieldMask{^uint64(0), ^uint64(0)}
 
-func fieldAt(i int) (f fieldSet) {
+func FieldBit(i int) (f FieldMask) {
 	f[i/64] = 1 << (i % 64)
 	return f
 }
 
-func (f fieldSet) or(g fieldSet) fieldSet    { return fieldSet{f[0] | g[0], f[1] | g[1]} }
-func (f fieldSet) and(g fieldSet) fieldSet   { return fieldSet{f[0] & g[0], f[1] & g[1]} }
-func (f fieldSet) minus(g fieldSet) fieldSet { return fieldSet{f[0] &^ g[0], f[1] &^ g[1]} }
-func (f fieldSet) empty() bool               { return f == fieldSet{} }
+func (f FieldMask) Or(g FieldMask) FieldMask     { return FieldMask{f[0] | g[0], f[1] | g[1]} }
+func (f FieldMask) And(g FieldMask) FieldMask    { return FieldMask{f[0] & g[0], f[1] & g[1]} }
+func (f FieldMask) AndNot(g FieldMask) FieldMask { return FieldMask{f[0] &^ g[0], f[1] &^ g[1]} }
+func (f FieldMask) IsEmpty() bool                { return f == FieldMask{} }
 
-// reader goes through a list from document to document.
-type reader struct {
-	list
-	known []mark
-	i     int // the entry at which it is
-	from  int // an entry up to which places were read
-	at    int // where that one's places begin
+// PostingsReader goes through a list from document to document.
+type PostingsReader struct {
+	PostingList
+	infos     []PostingInfo
+	Entry     int // the entry at which it is
+	posEntry  int // an entry up to which places were read
+	posOffset int // where that one's places begin
 }
 
-// seek goes to a document and says whether the list has it. It is quick if the document is not far behind the last one.
-func (r *reader) seek(doc uint16) bool {
-	docs := r.docs
-	if r.dense != nil {
-		if r.dense.has(doc) {
-			if i := r.dense.entry(doc); i >= r.i {
-				r.i = i
+// SeekDoc goes to a document and says whether the list has it. It is quick if the document is not far behind the last
+// one.
+func (r *PostingsReader) SeekDoc(doc uint16) bool {
+	docs := r.Docs
+	if r.Dense != nil {
+		if r.Dense.Has(doc) {
+			if i := r.Dense.Rank(doc); i >= r.Entry {
+				r.Entry = i
 			} else {
-				r.i, r.from, r.at = i, 0, 0
+				r.Entry, r.posEntry, r.posOffset = i, 0, 0
 			}
 			return true
 		}
 		return false
 	}
-	if r.i > 0 && docs[r.i-1] >= doc {
-		r.i, r.from, r.at = 0, 0, 0
+	if r.Entry > 0 && docs[r.Entry-1] >= doc {
+		r.Entry, r.posEntry, r.posOffset = 0, 0, 0
 	}
-	low, step := r.i, 1
+	low, step := r.Entry, 1
 	for low+step <= len(docs) && docs[low+step-1] < doc {
 		low += step
 		step *= 2
@@ -148,43 +150,43 @@ func (r *reader) seek(doc uint16) bool {
 			high = middle
 		}
 	}
-	r.i = low
+	r.Entry = low
 	return low < len(docs) && docs[low] == doc
 }
 
-// mark is that of the document at which the reader is.
-func (r *reader) mark() *mark { return &r.known[r.markAt(r.i)] }
+// Info is that of the document at which the reader is.
+func (r *PostingsReader) Info() *PostingInfo { return &r.infos[r.infoIDAt(r.Entry)] }
 
-// freq is how often the word is in the document of entry i.
-func (r *reader) freq(i int) float64 {
-	if r.marks == nil {
+// FreqAt is how often the word is in the document of entry i.
+func (r *PostingsReader) FreqAt(i int) float64 {
+	if r.infoIDs == nil {
 		return 1
 	}
-	return float64(r.known[r.markAt(i)].freq)
+	return float64(r.infos[r.infoIDAt(i)].Freq)
 }
 
-// appendPlaces appends the places of the word in the document at which the reader is.
-func (r *reader) appendPlaces(dst []uint32) []uint32 {
-	if len(r.places) == 0 {
+// AppendPositions appends the places of the word in the document at which the reader is.
+func (r *PostingsReader) AppendPositions(dst []uint32) []uint32 {
+	if len(r.positions) == 0 {
 		return dst
 	}
-	for ; r.from < r.i; r.from++ {
-		r.at += placesSize(r.places[r.at:], r.known[r.markAt(r.from)].places)
+	for ; r.posEntry < r.Entry; r.posEntry++ {
+		r.posOffset += positionsSize(r.positions[r.posOffset:], r.infos[r.infoIDAt(r.posEntry)].NumPositions)
 	}
-	at, place := r.at, uint32(0)
-	for range r.mark().places {
-		d, size := binary.Uvarint(r.places[at:])
+	at, position := r.posOffset, uint32(0)
+	for range r.Info().NumPositions {
+		d, size := binary.Uvarint(r.positions[at:])
 		at += size
-		place += uint32(d)
-		dst = append(dst, place)
+		position += uint32(d)
+		dst = append(dst, position)
 	}
 	return dst
 }
 
-// placesSize is how many bytes n places take.
-func placesSize(places []byte, n uint32) (size int) {
+// positionsSize is how many bytes n places take.
+func positionsSize(positions []byte, n uint32) (size int) {
 	for ; n > 0; size++ {
-		if places[size] < 0x80 { // the last byte of a varint
+		if positions[size] < 0x80 { // the last byte of a varint
 			n--
 		}
 	}

@@ -17,19 +17,19 @@ type TermPostings struct {
 // not nil, it is the one text that is wanted. The lists are as they lie in memory, with documents that are dead: see
 // Collect.
 func (ix *Index) DumpPostings(field int, only []byte) []TermPostings {
-	kind := ofWords
+	kind := KindText
 	if field >= 0 {
-		kind = ofTags + field
+		kind = KindTag + field
 	}
 	s := ix.begin(&Options{})
-	defer s.end()
+	defer s.close()
 	var entries []TermPostings
 	wanted := func(text []byte) bool { return only == nil || len(text) == len(only) }
-	for _, name := range s.spread(kind, only, wanted, -1) {
-		e := TermPostings{Text: string(name[0].name[kindBytes:])}
-		for _, at := range name {
-			for _, doc := range s.listAt(at.v, at.i).docs {
-				e.IDs = append(e.IDs, s.views[at.v].id(doc))
+	for _, refs := range s.scanTerms(kind, only, wanted, -1) {
+		e := TermPostings{Text: string(refs[0].term[KindLen:])}
+		for _, ref := range refs {
+			for _, doc := range s.postingsAt(ref.v, ref.ord).Docs {
+				e.IDs = append(e.IDs, s.Views[ref.v].ID(doc))
 			}
 		}
 		slices.Sort(e.IDs)
@@ -42,13 +42,13 @@ func (ix *Index) DumpPostings(field int, only []byte) []TermPostings {
 // of each part of the index, as they lie in memory, with documents that are dead.
 func (ix *Index) DumpColumn(field int) (parts [][]uint64) {
 	s := ix.begin(&Options{})
-	defer s.end()
-	for v := range s.views {
-		of := &s.views[v]
-		if docs := of.columns[field].docs; len(docs) > 0 {
+	defer s.close()
+	for v := range s.Views {
+		view := &s.Views[v]
+		if docs := view.Columns[field].Docs; len(docs) > 0 {
 			ids := make([]uint64, len(docs))
 			for i, doc := range docs {
-				ids[i] = of.id(doc)
+				ids[i] = view.ID(doc)
 			}
 			parts = append(parts, ids)
 		}
@@ -67,8 +67,8 @@ func (ix *Index) ID(key []byte) uint64 {
 func (ix *Index) Key(id uint64) []byte {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	if s, doc := ix.locate(id); s != nil && !s.isDead(doc) {
-		return s.key(doc)
+	if s, doc := ix.locate(id); s != nil && !s.IsDeleted(doc) {
+		return s.Key(doc)
 	}
 	return nil
 }
@@ -78,17 +78,17 @@ func (ix *Index) Key(id uint64) []byte {
 func (ix *Index) ExpungeDeletes() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	if last := ix.segments[len(ix.segments)-1]; last.living < last.len() {
-		ix.seal(newSegment(len(ix.schema.Fields)))
+	if last := ix.segments[len(ix.segments)-1]; last.LiveDocs < last.Len() {
+		ix.seal(NewSegment(len(ix.schema.Fields)))
 	}
 	for _, s := range ix.segments {
-		s.stale = s.living < s.len()
+		s.expunge = s.LiveDocs < s.Len()
 	}
-	if !ix.packing && !ix.closed {
-		ix.packing = true
-		go crash.Guarded(ix.pack)()
+	if !ix.merging && !ix.closed {
+		ix.merging = true
+		go crash.Guarded(ix.runMerges)()
 	}
-	for ix.packing {
-		ix.packed.Wait()
+	for ix.merging {
+		ix.mergesDone.Wait()
 	}
 }

@@ -2,11 +2,11 @@ package search
 
 import "unicode/utf8"
 
-// matches says whether a word matches a pattern, in which ? stands for any letter and * for any number of them. That
-// may take as long as the product of their lengths, so it tells goOn now and then how many letters it has compared in
-// vain, and gives up if that returns false.
-func matches(pattern []rune, word []byte, goOn func(letters int) bool) bool {
-	const reportedAtOnce = 1 << 14
+// matchWildcard says whether a word matches a pattern, in which ? stands for any letter and * for any number of them.
+// That may take as long as the product of their lengths, so it tells goOn now and then how many letters it has compared
+// in vain, and gives up if that returns false.
+func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bool {
+	const reportInterval = 1 << 14
 	wasted := 0
 	star, from := -1, 0 // the last star, and up to where it reaches
 	p := 0
@@ -25,8 +25,8 @@ func matches(pattern []rune, word []byte, goOn func(letters int) bool) bool {
 			return false
 		}
 		wasted += p - star
-		if wasted >= reportedAtOnce {
-			if !goOn(wasted) {
+		if wasted >= reportInterval {
+			if !proceed(wasted) {
 				return false
 			}
 			wasted = 0
@@ -41,25 +41,25 @@ func matches(pattern []rune, word []byte, goOn func(letters int) bool) bool {
 	return p == len(pattern)
 }
 
-// fuzzy finds words that differ from another one in few letters: each is changed, missing or new.
-type fuzzy struct {
+// fuzzyMatcher finds words that differ from another one in few letters: each is changed, missing or new.
+type fuzzyMatcher struct {
 	text     []rune
 	distance int
 	row      []int // the distance of each beginning of text from that part of a word that was read
 }
 
-func newFuzzy(text string, distance int) *fuzzy {
-	f := &fuzzy{text: []rune(text), distance: distance}
+func newFuzzyMatcher(text string, distance int) *fuzzyMatcher {
+	f := &fuzzyMatcher{text: []rune(text), distance: distance}
 	f.row = make([]int, len(f.text)+1)
 	return f
 }
 
-// finds is what counts in queries. As in RediSearch the last letter of a word may be one too many, if some beginning of
-// the other word is near enough to all of it.
+// matches is what counts in queries. As in RediSearch the last letter of a word may be one too many, if some beginning
+// of the other word is near enough to all of it.
 //
 // Two texts whose lengths differ by more than the distance are too far apart. So only a band of the row is computed for
 // each letter, and the time is linear in the length of the word.
-func (f *fuzzy) finds(word []byte) bool {
+func (f *fuzzyMatcher) matches(word []byte) bool {
 	row, n, far := f.row, len(f.text), f.distance+1
 	if len(word) > utf8.UTFMax*(n+far) { // its letters need not be counted
 		return false
@@ -79,17 +79,17 @@ func (f *fuzzy) finds(word []byte) bool {
 		if to == read+f.distance { // it enters the band
 			row[to] = far
 		}
-		diagonal, least := row[from], min(read, far)
-		row[from] = least
+		diagonal, rowMin := row[from], min(read, far)
+		row[from] = rowMin
 		for i := from; i < to; i++ {
 			cost := diagonal
 			if r != f.text[i] {
 				cost = 1 + min(diagonal, row[i], row[i+1])
 			}
 			diagonal, row[i+1] = row[i+1], cost
-			least = min(least, cost)
+			rowMin = min(rowMin, cost)
 		}
-		if least > f.distance {
+		if rowMin > f.distance {
 			return false
 		}
 		if to == n {
@@ -100,4 +100,4 @@ func (f *fuzzy) finds(word []byte) bool {
 }
 
 // band is with how many letters of the text a letter of a word is compared at most.
-func (f *fuzzy) band() int { return min(len(f.text), 2*f.distance+1) }
+func (f *fuzzyMatcher) band() int { return min(len(f.text), 2*f.distance+1) }

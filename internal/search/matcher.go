@@ -16,30 +16,30 @@ type Matcher struct {
 	ix *Index
 
 	// Of MatchesWithinLimits:
-	allowance time.Duration // work that one query may do for the document
-	shared    time.Duration // work that is left for all expensive queries together
-	options   Options
-	memory    budget.Budget
+	allowance  time.Duration // work that one query may do for the document
+	sharedLeft time.Duration // work that is left for all expensive queries together
+	options    Options
+	memory     budget.Budget
 }
 
 // The limits of MatchesWithinLimits.
 const (
 	matcherSteps     = 1 << 20 // of the allowance, beside budget.StepsPerByte for each byte of the document
 	sharedAllowances = 4       // how many allowances all expensive queries have together
-	cheapShare       = 64      // a query is expensive if it takes more than one in so many parts of its allowance
+	cheapDivisor     = 64      // a query is expensive if it takes more than one in so many parts of its allowance
 )
 
 // NewMatcher makes one for a schema, which Close frees.
 func NewMatcher(s *schema.Schema) *Matcher {
-	of := *s
-	of.Fields = slices.Clone(s.Fields)
-	for i := range of.Fields {
-		if v := of.Fields[i].Vector; v != nil { // one vector needs no links
+	def := *s
+	def.Fields = slices.Clone(s.Fields)
+	for i := range def.Fields {
+		if v := def.Fields[i].Vector; v != nil { // one vector needs no links
 			flat := *v
-			flat.Algorithm, of.Fields[i].Vector = "FLAT", &flat
+			flat.Algorithm, def.Fields[i].Vector = "FLAT", &flat
 		}
 	}
-	return &Matcher{ix: New(&of)}
+	return &Matcher{ix: New(&def)}
 }
 
 // Load takes the document that Matches is about from now on, in place of the one before. After an error, which is that
@@ -47,16 +47,16 @@ func NewMatcher(s *schema.Schema) *Matcher {
 func (m *Matcher) Load(doc *Document) error {
 	ix := m.ix
 	before := ix.segments[0]
-	for i, in := range ix.vectors {
-		for _, n := range before.columns[i].nodes {
-			in.Delete(hnsw.Node(n))
+	for i, vf := range ix.vectors {
+		for _, n := range before.Columns[i].Nodes {
+			vf.Delete(hnsw.Node(n))
 		}
 	}
-	s := newSegment(len(ix.schema.Fields))
+	s := NewSegment(len(ix.schema.Fields))
 	ix.segments[0] = s
-	m.allowance = time.Duration(matcherSteps+doc.size()*budget.StepsPerByte) * perStep
-	m.shared = sharedAllowances * m.allowance
-	d, err := ix.draft(doc)
+	m.allowance = time.Duration(matcherSteps+doc.Size()*budget.StepsPerByte) * costStep
+	m.sharedLeft = sharedAllowances * m.allowance
+	d, err := ix.prepare(doc)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (m *Matcher) Load(doc *Document) error {
 // Matches says whether the document matches a query. Of the options those count that say how words are meant.
 func (m *Matcher) Matches(q query.Node, o *Options) bool {
 	s := m.ix.begin(o)
-	defer s.end()
+	defer s.close()
 	return s.matchesFirst(q)
 }
 
@@ -79,12 +79,12 @@ func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	m.options, m.memory = *o, budget.Fixed()
 	m.options.Budget = &m.memory
 	s := m.ix.begin(&m.options)
-	defer s.end()
-	cheap := m.allowance / cheapShare
-	s.maxWork = max(cheap, min(m.allowance, m.shared))
+	defer s.close()
+	cheap := m.allowance / cheapDivisor
+	s.maxWork = max(cheap, min(m.allowance, m.sharedLeft))
 	matches := s.matchesFirst(q)
 	if s.spent > cheap {
-		m.shared -= min(s.spent, s.maxWork)
+		m.sharedLeft -= min(s.spent, s.maxWork)
 	}
 	if s.stopped {
 		return false, s.err
@@ -92,8 +92,8 @@ func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	return matches, nil
 }
 
-// size is the number of bytes of the document's values.
-func (doc *Document) size() (size int) {
+// Size is the number of bytes of the document's values.
+func (doc *Document) Size() (size int) {
 	for i := range doc.Fields {
 		size += 8 * len(doc.Fields[i].Numbers)
 		for _, text := range doc.Fields[i].Texts {
@@ -104,14 +104,14 @@ func (doc *Document) size() (size int) {
 }
 
 // matchesFirst says whether the first document of the index matches a query.
-func (s *search) matchesFirst(q query.Node) bool {
-	root := s.part(q)
-	if root == nil || s.err != nil || s.stopped || s.documents == 0 {
+func (s *searcher) matchesFirst(q query.Node) bool {
+	root := s.plan(q)
+	if root == nil || s.err != nil || s.stopped || s.LiveDocs == 0 {
 		return false
 	}
-	found := newSet(1)
-	root.find(0, found)
-	return found.has(0) && !s.stopped
+	found := NewBitset(1)
+	root.findDocs(0, found)
+	return found.Has(0) && !s.stopped
 }
 
 // Close frees the matcher's memory.

@@ -24,7 +24,7 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 		}
 	}
 	asked := []query.Node{&query.VectorRange{
-		Attributes: plain(), Field: vectorField, Vector: bytesOfVector([]float32{3, 3, 3}), Radius: 9,
+		Attributes: defaultAttrs(), Field: vectorField, Vector: bytesOfVector([]float32{3, 3, 3}), Radius: 9,
 	}}
 	for range queries {
 		asked = append(asked, randomQuery(r, 2))
@@ -50,7 +50,7 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 		}
 	}
 	docs[0].Fields[numberField].Texts, docs[0].Fields[numberField].Present = [][]byte{[]byte("x")}, true
-	if err := m.Load(docs[0]); err == nil || m.Matches(&query.All{Attributes: plain()}, &Options{}) {
+	if err := m.Load(docs[0]); err == nil || m.Matches(&query.All{Attributes: defaultAttrs()}, &Options{}) {
 		t.Error("a document that no index takes matches")
 	}
 }

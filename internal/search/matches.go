@@ -15,12 +15,12 @@ type Matches struct {
 }
 
 type segmentMatches struct {
-	segment *segment
-	docs    set
+	seg  *Segment
+	docs Bitset
 }
 
-func (m *Matches) add(of *view, docs set) {
-	m.segments = append(m.segments, segmentMatches{of.segment, slices.Clone(docs)})
+func (m *Matches) add(view *View, docs Bitset) {
+	m.segments = append(m.segments, segmentMatches{view.Segment, slices.Clone(docs)})
 }
 
 // OmitKeys saves the time to put the ID and the key into each hit.
@@ -30,7 +30,7 @@ func (m *Matches) OmitKeys() { m.noKeys = true }
 // next call.
 func (m *Matches) Next() *Hit {
 	for len(m.segments) > 0 {
-		s, docs := m.segments[0].segment, m.segments[0].docs
+		s, docs := m.segments[0].seg, m.segments[0].docs
 		for ; m.word < len(docs); m.word++ {
 			w := docs[m.word]
 			if w == 0 {
@@ -40,7 +40,7 @@ func (m *Matches) Next() *Hit {
 			doc := uint16(m.word<<6 + bits.TrailingZeros64(w))
 			m.hit.Values = DocValues{s, doc}
 			if !m.noKeys {
-				m.hit.ID, m.hit.Key = s.id(doc), s.appendKey(m.hit.Key[:0], doc)
+				m.hit.ID, m.hit.Key = s.ID(doc), s.AppendKey(m.hit.Key[:0], doc)
 			}
 			return &m.hit
 		}

@@ -26,7 +26,7 @@ const (
 	bodyField
 	tagField
 	numberField
-	placeField
+	geoField
 	vectorField
 )
 
@@ -52,7 +52,7 @@ type modelDocument struct {
 	title, body   []string // words
 	tags          []string // nil if the document has no such field
 	number        float64
-	place         geohash.Point
+	point         geohash.Point
 	vector        []float32
 	freq          map[string]int
 	length        int
@@ -66,7 +66,7 @@ var modelWords = strings.Fields(`fox foxes run running runs runner red green sto
 
 func newModelDocument(r *rand.Rand, key string) *modelDocument {
 	d := &modelDocument{key: key, score: float64(1+r.IntN(3)) / 4, number: float64(r.IntN(20)) / 2,
-		hasNoNumber: r.IntN(5) == 0, place: geohash.Point{Lon: r.Float64()*10 - 5, Lat: r.Float64()*10 - 5}}
+		hasNoNumber: r.IntN(5) == 0, point: geohash.Point{Lon: r.Float64()*10 - 5, Lat: r.Float64()*10 - 5}}
 	words := func(n int) (w []string) {
 		for range r.IntN(n) {
 			w = append(w, modelWords[min(r.IntN(len(modelWords)), r.IntN(len(modelWords)))])
@@ -88,9 +88,9 @@ func (d *modelDocument) count() {
 	d.freq, d.fields = map[string]int{}, map[string][2]bool{}
 	add := func(w string, field, weight int) {
 		d.freq[w] += weight
-		in := d.fields[w]
-		in[field] = true
-		d.fields[w] = in
+		vf := d.fields[w]
+		vf[field] = true
+		d.fields[w] = vf
 	}
 	for _, w := range d.title {
 		add(w, titleField, 2)
@@ -116,7 +116,7 @@ func (d *modelDocument) document() *Document {
 	if !d.hasNoNumber {
 		fields[numberField] = value(strconv.FormatFloat(d.number, 'g', -1, 64))
 	}
-	fields[placeField] = value(fmt.Sprintf("%v,%v", d.place.Lon, d.place.Lat))
+	fields[geoField] = value(fmt.Sprintf("%v,%v", d.point.Lon, d.point.Lat))
 	fields[vectorField] = Value{Present: true, Texts: [][]byte{bytesOfVector(d.vector)}}
 	return &Document{Key: []byte(d.key), Score: d.score, Fields: fields}
 }
@@ -149,35 +149,35 @@ func (m *model) delete(key string) {
 
 // word is the score of a document for a word as it stands in the index, and whether the document has it.
 func (m *model) word(d *modelDocument, w string, fields []int) (float64, bool) {
-	in := d.fields[w]
-	if d.freq[w] == 0 || fields != nil && !slices.ContainsFunc(fields, func(f int) bool { return in[f] }) {
+	vf := d.fields[w]
+	if d.freq[w] == 0 || fields != nil && !slices.ContainsFunc(fields, func(f int) bool { return vf[f] }) {
 		return 0, false
 	}
-	having, length := 0, 0
+	docFreq, length := 0, 0
 	for _, other := range m.docs {
 		length += other.length
 		if other.freq[w] > 0 {
-			having++
+			docFreq++
 		}
 	}
-	return okapi(len(m.docs), having, float64(d.freq[w]), float64(d.length), float64(length)/float64(len(m.docs))), true
+	return modelBM25(len(m.docs), docFreq, float64(d.freq[w]), float64(d.length), float64(length)/float64(len(m.docs))), true
 }
 
-func okapi(documents, having int, f, length, average float64) float64 {
-	idf := math.Log(1 + (float64(documents-having)+0.5)/(float64(having)+0.5))
-	return idf * f * 2.2 / (f + 1.2*(0.25+0.75*length/average))
+func modelBM25(documents, docFreq int, f, length, avgLength float64) float64 {
+	idf := math.Log(1 + (float64(documents-docFreq)+0.5)/(float64(docFreq)+0.5))
+	return idf * f * 2.2 / (f + 1.2*(0.25+0.75*length/avgLength))
 }
 
 // search is the score of a document, and whether it matches.
 func (m *model) search(d *modelDocument, n query.Node) (score float64, found bool) {
-	score, found = m.look(d, n)
+	score, found = m.evaluate(d, n)
 	if !found {
 		return 0, false
 	}
 	return score, true
 }
 
-func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool) {
+func (m *model) evaluate(d *modelDocument, n query.Node) (score float64, found bool) {
 	switch n := n.(type) {
 	case *query.All:
 		length := 0
@@ -249,13 +249,13 @@ func (m *model) look(d *modelDocument, n query.Node) (score float64, found bool)
 		found = m.any(d, func(w string) bool { return strings.HasPrefix(w, n.Text) })
 	case *query.Wildcard:
 		found = m.any(d, func(w string) bool {
-			return matches([]rune(n.Text), []byte(w), func(int) bool { return true })
+			return matchWildcard([]rune(n.Text), []byte(w), func(int) bool { return true })
 		})
 	case *query.NumericRange:
 		found = !d.hasNoNumber && d.number >= n.Min && d.number <= n.Max && !(n.MinOpen && d.number == n.Min)
 	case *query.GeoRadius:
-		place := geohash.Decode(geohash.Encode(d.place))
-		found = geohash.Distance(geohash.Point{Lon: n.Lon, Lat: n.Lat}, place) <= n.RadiusMeters
+		position := geohash.Decode(geohash.Encode(d.point))
+		found = geohash.Distance(geohash.Point{Lon: n.Lon, Lat: n.Lat}, position) <= n.RadiusMeters
 	case *query.VectorRange:
 		found = m.distance(d, n.Vector) <= n.Radius
 	}
@@ -279,31 +279,31 @@ func (m *model) distance(d *modelDocument, to []byte) (sum float64) {
 	return sum
 }
 
-// scored says whether the model knows the scores of a query.
-func scored(n query.Node) bool {
+// hasModelScore says whether the model knows the scores of a query.
+func hasModelScore(n query.Node) bool {
 	switch n := n.(type) {
 	case *query.And:
-		return !slices.ContainsFunc(n.Children, func(p query.Node) bool { return !scored(p) })
+		return !slices.ContainsFunc(n.Children, func(p query.Node) bool { return !hasModelScore(p) })
 	case *query.Or:
-		return !slices.ContainsFunc(n.Children, func(p query.Node) bool { return !scored(p) })
+		return !slices.ContainsFunc(n.Children, func(p query.Node) bool { return !hasModelScore(p) })
 	case *query.Optional:
-		return scored(n.Child)
+		return hasModelScore(n.Child)
 	case *query.Tags, *query.Affix, *query.Wildcard:
 		return false
 	}
 	return true
 }
 
-func forgetWeights(n query.Node) {
+func resetWeights(n query.Node) {
 	n.Common().Weight = 1
 	switch n := n.(type) {
 	case *query.And:
 		for _, p := range n.Children {
-			forgetWeights(p)
+			resetWeights(p)
 		}
 	case *query.Or:
 		for _, p := range n.Children {
-			forgetWeights(p)
+			resetWeights(p)
 		}
 	}
 }
@@ -329,7 +329,7 @@ func randomQuery(r *rand.Rand, depth int) query.Node {
 			if _, ok := part.(*query.Optional); ok { // twice optional counts as *, where it does not match
 				return part
 			}
-			forgetWeights(part) // that of an optional part takes the place of others
+			resetWeights(part) // that of an optional part takes the place of others
 			return &query.Optional{Attributes: a, Child: part}
 		}
 	}
@@ -344,7 +344,7 @@ func randomQuery(r *rand.Rand, depth int) query.Node {
 		return &query.NumericRange{Attributes: a, Field: numberField, Min: float64(r.IntN(10)), Max: float64(r.IntN(12)),
 			MinOpen: r.IntN(2) == 0}
 	case 3:
-		return &query.GeoRadius{Attributes: a, Field: placeField, Lon: 1, Lat: 1, RadiusMeters: float64(r.IntN(900_000))}
+		return &query.GeoRadius{Attributes: a, Field: geoField, Lon: 1, Lat: 1, RadiusMeters: float64(r.IntN(900_000))}
 	case 4:
 		return &query.Missing{Attributes: a, Field: tagField}
 	case 5:
@@ -412,7 +412,7 @@ func (m *model) compare(t *testing.T, ix *Index, n query.Node, sortBy int, desce
 		if !known || sortBy >= 0 && string(h.Key) != found[i].key {
 			t.Fatalf("%s: hit %d is %s, want %s", describe(n), i, h.Key, found[i].key)
 		}
-		if scored(n) && math.Abs(h.Score-want) > 1e-6 {
+		if hasModelScore(n) && math.Abs(h.Score-want) > 1e-6 {
 			t.Fatalf("%s: %s has score %v, want %v", describe(n), h.Key, h.Score, want)
 		}
 		if sortBy < 0 && i > 0 && h.Score > r.Hits[i-1].Score {
@@ -471,7 +471,7 @@ func TestSearchFindsWhatMatches(t *testing.T) {
 				}
 			}
 			if step == 250 {
-				packNow(ix)
+				flushNow(ix)
 			}
 			if step%10 == 9 {
 				for range 4 {
@@ -484,16 +484,16 @@ func TestSearchFindsWhatMatches(t *testing.T) {
 	}
 }
 
-// packNow begins a new segment and packs all others.
-func packNow(ix *Index) {
+// flushNow begins a new segment and packs all others.
+func flushNow(ix *Index) {
 	ix.mu.Lock()
-	for ix.packing { // in the background
+	for ix.merging { // in the background
 		ix.mu.Unlock()
 		time.Sleep(time.Millisecond)
 		ix.mu.Lock()
 	}
-	ix.segments = append(ix.segments, newSegment(len(ix.schema.Fields)))
-	ix.packing = true
+	ix.segments = append(ix.segments, NewSegment(len(ix.schema.Fields)))
+	ix.merging = true
 	ix.mu.Unlock()
-	ix.pack()
+	ix.runMerges()
 }

@@ -14,17 +14,17 @@ func TestNarrowArraysOfAllWidths(t *testing.T) {
 		for _, n := range []int{0, 1, 31, 32, 33, 1000} {
 			span := uint64(1) << width
 			base := uint32(r.Uint64N(1<<32 - span + 1))
-			var all narrow
+			var all PackedInts
 			for range n {
 				all.add(base + uint32(r.Uint64N(span)))
 			}
-			few, inPieces := all.narrowed(), narrowFor(n, base, base+uint32(span-1))
-			for piece := range slices.Chunk(all.words, 1+r.IntN(7)) {
-				inPieces.extend(piece)
+			few, inPieces := all.compact(), NewPackedInts(n, base, base+uint32(span-1))
+			for tok := range slices.Chunk(all.words, 1+r.IntN(7)) {
+				inPieces.Extend(tok)
 			}
 			for i, want := range all.words {
-				if few.at(i) != want || inPieces.at(i) != want || all.at(i) != want {
-					t.Fatalf("%d bits: number %d of %d is %d, want %d", width, i, n, few.at(i), want)
+				if few.At(i) != want || inPieces.At(i) != want || all.At(i) != want {
+					t.Fatalf("%d bits: number %d of %d is %d, want %d", width, i, n, few.At(i), want)
 				}
 			}
 			if most := (n*max(1, width) + 31) / 32; few.n != n || len(few.words) > most {
@@ -49,6 +49,6 @@ func TestNumbersOfDocumentsInOldIndex(t *testing.T) {
 				t.Errorf("%s has the number %d, want %d", key, ix.ID([]byte(key)), id)
 			}
 		}
-		packNow(ix)
+		flushNow(ix)
 	}
 }

@@ -12,68 +12,68 @@ import (
 )
 
 // vectorsFor returns the vectors of a field if one of a query has the right size.
-func (s *search) vectorsFor(field int, vector []byte) *vectors {
-	in := s.ix.vectors[field]
-	if len(vector) != in.size {
+func (s *searcher) vectorsFor(field int, vector []byte) *VectorField {
+	vf := s.Index.vectors[field]
+	if len(vector) != vf.VectorBytes {
 		s.err = fmt.Errorf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size (%d) "+
 			"does not match index's "+
-			"expected size (%d).", len(vector), in.size)
+			"expected size (%d).", len(vector), vf.VectorBytes)
 		return nil
 	}
-	return in
+	return vf
 }
 
-// distances are those of some documents of a segment.
-type distances struct {
+// docDistances are those of some documents of a segment.
+type docDistances struct {
 	docs   []uint16 // ascending
 	values []float64
 }
 
-// measure returns the distances of some documents of a view. Those that are not wanted may be left out.
-func (s *search) measure(v, field int, vector []byte, found set, wanted hnsw.Bounds) (d distances) {
-	c := &s.views[v].columns[field]
-	n := min(found.len(), len(c.docs))
-	if n == 0 || !s.spend(n, s.ix.vectors[field].price()) || !c.single && !s.spend(len(c.docs), perEntry) {
+// computeDistances returns the distances of some documents of a view. Those that are not wanted may be left out.
+func (s *searcher) computeDistances(v, field int, vector []byte, found Bitset, wanted hnsw.Bounds) (d docDistances) {
+	c := &s.Views[v].Columns[field]
+	n := min(found.Count(), len(c.Docs))
+	if n == 0 || !s.spend(n, s.Index.vectors[field].price()) || !c.OnePerDoc && !s.spend(len(c.Docs), costEntry) {
 		return d
 	}
 	docs, nodes := c.vectorsOf(found, n)
-	if !c.single && !ascend(docs, mostDocuments) { // the nearest K vectors may belong to fewer documents
+	if !c.OnePerDoc && !isAscending(docs, MaxDocs) { // the nearest K vectors may belong to fewer documents
 		wanted.K = math.MaxInt
 	}
-	hits, i := s.ix.vectors[field].Distances(nil, vector, nodes, wanted), 0
+	hits, i := s.Index.vectors[field].Distances(nil, vector, nodes, wanted), 0
 	d.docs, d.values = docs[:0], make([]float64, 0, len(hits))
 	for _, h := range hits {
 		i += slices.Index(nodes[i:], h.Node)
 		d.add(docs[i], float64(h.Distance))
 		i++
 	}
-	d.unite()
+	d.dedupe()
 	s.options.pause()
 	return d
 }
 
 // vectorsOf returns the vectors of some documents, in order, each with its document. There are about n.
-func (c *column) vectorsOf(found set, n int) (docs []uint16, nodes []hnsw.Node) {
+func (c *Column) vectorsOf(found Bitset, n int) (docs []uint16, nodes []hnsw.Node) {
 	docs, nodes = make([]uint16, 0, n), make([]hnsw.Node, 0, n)
-	if !c.single {
-		for i, doc := range c.docs {
-			if found.has(doc) {
-				docs, nodes = append(docs, doc), append(nodes, hnsw.Node(c.nodes[i]))
+	if !c.OnePerDoc {
+		for i, doc := range c.Docs {
+			if found.Has(doc) {
+				docs, nodes = append(docs, doc), append(nodes, hnsw.Node(c.Nodes[i]))
 			}
 		}
 		return docs, nodes
 	}
-	docs = found.appendTo(docs)
+	docs = found.AppendTo(docs)
 	for _, doc := range docs {
-		if int(doc) < len(c.nodes) {
-			nodes = append(nodes, hnsw.Node(c.nodes[doc]))
+		if int(doc) < len(c.Nodes) {
+			nodes = append(nodes, hnsw.Node(c.Nodes[doc]))
 		}
 	}
 	return docs[:len(nodes)], nodes
 }
 
-// unite leaves the nearest of several vectors of a document.
-func (d *distances) unite() {
+// dedupe leaves the nearest of several vectors of a document.
+func (d *docDistances) dedupe() {
 	n := 0
 	for i, doc := range d.docs {
 		if n > 0 && d.docs[n-1] == doc {
@@ -87,19 +87,19 @@ func (d *distances) unite() {
 }
 
 // Len, Less and Swap implement sort.Interface: by document.
-func (d *distances) Len() int           { return len(d.docs) }
-func (d *distances) Less(i, j int) bool { return d.docs[i] < d.docs[j] }
-func (d *distances) Swap(i, j int) {
-	d.docs[i], d.docs[j] = d.docs[j], d.docs[i]
-	d.values[i], d.values[j] = d.values[j], d.values[i]
+func (d *docDistances) Len() int           { return len(d.docs) }
+func (d *docDistances) Less(i, b int) bool { return d.docs[i] < d.docs[b] }
+func (d *docDistances) Swap(i, b int) {
+	d.docs[i], d.docs[b] = d.docs[b], d.docs[i]
+	d.values[i], d.values[b] = d.values[b], d.values[i]
 }
 
-func (d *distances) add(doc uint16, value float64) {
+func (d *docDistances) add(doc uint16, value float64) {
 	d.docs, d.values = append(d.docs, doc), append(d.values, value)
 }
 
-// keep leaves the documents that are no farther away than a radius.
-func (d *distances) keep(radius float64) {
+// keepWithin leaves the documents that are no farther away than a radius.
+func (d *docDistances) keepWithin(radius float64) {
 	n := 0
 	for i, value := range d.values {
 		if value <= radius {
@@ -110,16 +110,16 @@ func (d *distances) keep(radius float64) {
 	d.docs, d.values = d.docs[:n], d.values[:n]
 }
 
-// refine gives distances all digits that they have, where the graph has left some out: see graph.Precise.
-func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool) {
-	in, c := s.ix.vectors[field], &s.views[v].columns[field]
-	if in.Options().Type != hnsw.FP64 {
+// rerank gives distances all digits that they have, where the graph has left some out: see graph.Precise.
+func (s *searcher) rerank(v, field int, vector []byte, d *docDistances) (refined bool) {
+	vf, c := s.Index.vectors[field], &s.Views[v].Columns[field]
+	if vf.Options().Type != hnsw.FP64 {
 		return false
 	}
 	for i, doc := range d.docs {
-		from, to := c.entries(doc)
+		from, to := c.Entries(doc)
 		for k := from; k < to; k++ {
-			if value := in.Distance64(hnsw.Node(c.nodes[k]), vector); k == from || value < d.values[i] {
+			if value := vf.Distance64(hnsw.Node(c.Nodes[k]), vector); k == from || value < d.values[i] {
 				d.values[i] = value
 			}
 		}
@@ -127,156 +127,157 @@ func (s *search) refine(v, field int, vector []byte, d *distances) (refined bool
 	return true
 }
 
-// within finds documents with a vector that is no farther away than a radius.
-func (s *search) within(n *query.VectorRange) part {
-	in := s.vectorsFor(n.Field, n.Vector)
-	if in == nil {
+// planVectorRange finds documents with a vector that is no farther away than a radius.
+func (s *searcher) planVectorRange(n *query.VectorRange) operator {
+	vf := s.vectorsFor(n.Field, n.Vector)
+	if vf == nil {
 		return nil
 	}
-	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.DistanceField}}
-	living := make([]set, len(s.views))
-	for v := range s.views {
-		if len(s.views[v].columns[n.Field].docs) > 0 {
-			living[v] = s.living(v)
+	op := &vectorOp{views: make([]docDistances, len(s.Views)), distanceMatch: match{kind: matchDistance, weight: 1, distanceName: n.DistanceField}}
+	live := make([]Bitset, len(s.Views))
+	for v := range s.Views {
+		if len(s.Views[v].Columns[n.Field].Docs) > 0 {
+			live[v] = s.liveDocs(v)
 		}
 	}
-	hits, walked := in.around(n, s.spend)
+	hits, usedGraph := vf.around(n, s.spend)
 	// A document that was written since the search began may have kept its vector. Its hit then belongs to a version
 	// that the search does not see, and only a look at all vectors finds the version that it sees.
-	walked = walked && s.admit(in, hits, living, m) == len(hits)
-	for v, d := range m.views {
-		if !walked {
-			d = s.measure(v, n.Field, n.Vector, living[v], hnsw.Bounds{K: math.MaxInt, Radius: float32(n.Radius)})
+	usedGraph = usedGraph && s.recordHits(vf, hits, live, op) == len(hits)
+	for v, d := range op.views {
+		if !usedGraph {
+			d = s.computeDistances(v, n.Field, n.Vector, live[v], hnsw.Bounds{K: math.MaxInt, Radius: float32(n.Radius)})
 		}
-		d.keep(float64(float32(n.Radius))) // it is rounded as the distances are
-		if s.refine(v, n.Field, n.Vector, &d) {
-			d.keep(n.Radius)
+		d.keepWithin(float64(float32(n.Radius))) // it is rounded as the distances are
+		if s.rerank(v, n.Field, n.Vector, &d) {
+			d.keepWithin(n.Radius)
 		}
-		m.views[v] = d
-		m.number += float64(len(d.docs))
+		op.views[v] = d
+		op.estimated += float64(len(d.docs))
 	}
-	if m.number == 0 {
+	if op.estimated == 0 {
 		return nil
 	}
-	return m
+	return op
 }
 
-// nearest finds the documents nearest to a vector, of those that match a part.
-func (s *search) nearest(n *query.KNN) part {
-	in := s.vectorsFor(n.Field, n.Vector)
-	if in == nil || n.K == 0 {
+// planKNN finds the documents nearest to a vector, of those that match a part.
+func (s *searcher) planKNN(n *query.KNN) operator {
+	vf := s.vectorsFor(n.Field, n.Vector)
+	if vf == nil || n.K == 0 {
 		return nil
 	}
-	m := &measured{views: make([]distances, len(s.views)), far: record{kind: ofDistance, weight: 1, as: n.DistanceField}}
-	var filters []part
+	op := &vectorOp{views: make([]docDistances, len(s.Views)), distanceMatch: match{kind: matchDistance, weight: 1, distanceName: n.DistanceField}}
+	var filters []operator
 	if _, all := n.Child.(*query.All); n.Child != nil && !all {
-		m.part = s.part(n.Child)
-		if m.part == nil {
+		op.child = s.plan(n.Child)
+		if op.child == nil {
 			return nil
 		}
-		m.scratch, filters = s.scratch(), []part{m.part}
+		op.scratch, filters = s.scratchBitset(), []operator{op.child}
 		if s.options.Keys != nil { // without a filter RediSearch looks at the keys afterwards
-			filters = append(filters, s.named())
+			filters = append(filters, s.planKeys())
 		}
 	}
-	found, matching := s.candidates(n.Field, filters)
-	effort := min(max(cmp.Or(n.EFRuntime, in.effort), n.K), math.MaxInt32) // the costs that follow must not overflow
-	if in.Options().Flat || lookAtEach(matching, in.Len(), effort) || !s.walk(n, effort, m, found, matching) {
-		m.exhaustive = true
+	found, matching := s.knnCandidates(n.Field, filters)
+	ef := min(max(cmp.Or(n.EFRuntime, vf.EFRuntime), n.K), math.MaxInt32) // the costs that follow must not overflow
+	if vf.Options().Flat || preferBruteForce(matching, vf.Len(), ef) || !s.searchGraph(n, ef, op, found, matching) {
+		op.exhaustive = true
 		wanted := hnsw.Bounds{K: n.K, Radius: float32(math.Inf(1))}
-		for v := range s.views {
-			s.filter(v, found[v])
-			m.views[v] = s.measure(v, n.Field, n.Vector, found[v], wanted)
+		for v := range s.Views {
+			s.applyKeyFilter(v, found[v])
+			op.views[v] = s.computeDistances(v, n.Field, n.Vector, found[v], wanted)
 		}
 	}
-	m.number = float64(keepNearest(m.views, n.K, m.part != nil))
-	for v := range m.views {
-		s.refine(v, n.Field, n.Vector, &m.views[v])
+	op.estimated = float64(keepNearest(op.views, n.K, op.child != nil))
+	for v := range op.views {
+		s.rerank(v, n.Field, n.Vector, &op.views[v])
 	}
-	return m
+	return op
 }
 
-// candidates returns the living documents that match some parts, and about how many of them have a vector in a field.
-// Views without any vector have none.
-func (s *search) candidates(field int, filters []part) (found []set, n int) {
-	found = make([]set, len(s.views))
-	scratch := s.scratch()
-	for v := range s.views {
-		of, vectors := &s.views[v], len(s.views[v].columns[field].docs)
+// knnCandidates returns the living documents that match some parts, and about how many of them have a vector in a
+// field. Views without any vector have none.
+func (s *searcher) knnCandidates(field int, filters []operator) (found []Bitset, n int) {
+	found = make([]Bitset, len(s.Views))
+	scratch := s.scratchBitset()
+	for v := range s.Views {
+		view, vectors := &s.Views[v], len(s.Views[v].Columns[field].Docs)
 		if vectors == 0 {
 			continue
 		}
-		found[v] = s.living(v)
+		found[v] = s.liveDocs(v)
 		for _, p := range filters {
 			clear(scratch)
-			p.find(v, scratch.first(of.n))
-			found[v].and(scratch)
+			p.findDocs(v, scratch.Prefix(view.MaxDoc))
+			found[v].And(scratch)
 		}
 		if f := s.options.Filter; f != nil && f.Selective {
-			s.filter(v, found[v])
+			s.applyKeyFilter(v, found[v])
 		}
-		n += (found[v].len()*min(vectors, of.n) + of.n - 1) / of.n
+		n += (found[v].Count()*min(vectors, view.MaxDoc) + view.MaxDoc - 1) / view.MaxDoc
 		s.options.pause()
 	}
 	return found, n
 }
 
-// lookAtEach says whether it is quicker to measure all documents that match than to walk over the links of the graph. A
-// walk takes as long as so many measurements, and must be the longer the fewer documents match.
-func lookAtEach(matching, all, effort int) bool {
-	return float64(matching)*float64(matching) <= 25*float64(effort)*float64(all)
+// preferBruteForce says whether it is quicker to measure all documents that match than to walk over the links of the
+// graph. A walk takes as long as so many measurements, and must be the longer the fewer documents match.
+func preferBruteForce(matching, all, ef int) bool {
+	return float64(matching)*float64(matching) <= 25*float64(ef)*float64(all)
 }
 
-// walk finds the nearest by the links of the graph. It says no if there are fewer than there should be.
-func (s *search) walk(n *query.KNN, effort int, m *measured, found []set, matching int) bool {
-	in := s.ix.vectors[n.Field]
-	if !s.spend(effort*perEffort*(1+in.Len()/max(1, matching))/2, in.price()) {
+// searchGraph finds the nearest by the links of the graph. It says no if there are fewer than there should be.
+func (s *searcher) searchGraph(n *query.KNN, ef int, op *vectorOp, found []Bitset, matching int) bool {
+	vf := s.Index.vectors[n.Field]
+	if !s.spend(ef*distancesPerEF*(1+vf.Len()/max(1, matching))/2, vf.price()) {
 		return true
 	}
 	var accept func(hnsw.Node) bool
-	if m.part != nil || s.options.Filter != nil {
-		accept = s.belongs(in, found)
+	if op.child != nil || s.options.Filter != nil {
+		accept = s.nodeFilter(vf, found)
 	}
-	s.admit(in, in.Search(nil, n.Vector, n.K, effort, accept), found, m)
+	s.recordHits(vf, vf.Search(nil, n.Vector, n.K, ef, accept), found, op)
 	kept := 0
-	for _, d := range m.views {
+	for _, d := range op.views {
 		kept += len(d.docs)
 	}
 	return kept >= min(n.K, matching)
 }
 
-// admit notes the distances of those hits of a graph that belong to documents which were found, and says how many do.
-func (s *search) admit(in *vectors, hits []hnsw.Hit, found []set, m *measured) (admitted int) {
+// recordHits notes the distances of those hits of a graph that belong to documents which were found, and says how many
+// do.
+func (s *searcher) recordHits(vf *VectorField, hits []hnsw.Hit, found []Bitset, op *vectorOp) (recorded int) {
 	ids := make([]uint64, len(hits))
-	s.ix.mu.Lock()
+	s.Index.mu.Lock()
 	for i, h := range hits {
-		ids[i] = in.owners.of(h.Node)
+		ids[i] = vf.owners.Get(h.Node)
 	}
-	s.ix.mu.Unlock()
+	s.Index.mu.Unlock()
 	for i, id := range ids {
-		if v, doc := s.locate(id); v >= 0 && found[v] != nil && found[v].has(doc) {
-			m.views[v].add(doc, float64(hits[i].Distance))
-			admitted++
+		if v, doc := s.locate(id); v >= 0 && found[v] != nil && found[v].Has(doc) {
+			op.views[v].add(doc, float64(hits[i].Distance))
+			recorded++
 		}
 	}
-	for v := range m.views {
-		sort.Sort(&m.views[v])
-		m.views[v].unite()
+	for v := range op.views {
+		sort.Sort(&op.views[v])
+		op.views[v].dedupe()
 	}
-	return admitted
+	return recorded
 }
 
-// belongs returns what says whether a vector may belong to one of the documents that were found. That of a document
+// nodeFilter returns what says whether a vector may belong to one of the documents that were found. That of a document
 // which was written since the search began may: the version before it may have had the vector, too. See admit.
-func (s *search) belongs(in *vectors, found []set) func(hnsw.Node) bool {
-	s.ix.mu.Lock()
-	owners := in.owners
-	s.ix.mu.Unlock()
-	last := s.lastDocument()
+func (s *searcher) nodeFilter(vf *VectorField, found []Bitset) func(hnsw.Node) bool {
+	s.Index.mu.Lock()
+	owners := vf.owners
+	s.Index.mu.Unlock()
+	last := s.lastDocID()
 	return func(n hnsw.Node) bool {
-		id := owners.of(n)
+		id := owners.Get(n)
 		if v, doc := s.locate(id); v >= 0 {
-			return found[v] != nil && found[v].has(doc) && (s.options.Filter == nil || s.admits(v, doc))
+			return found[v] != nil && found[v].Has(doc) && (s.options.Filter == nil || s.allows(v, doc))
 		}
 		return id == 0 || float64(id) > last
 	}
@@ -284,7 +285,7 @@ func (s *search) belongs(in *vectors, found []set) func(hnsw.Node) bool {
 
 // keepNearest leaves the k documents with the smallest distances. Of several with the same one those stay that came
 // first, or last, as in RediSearch if there is a filter.
-func keepNearest(views []distances, k int, last bool) (kept int) {
+func keepNearest(views []docDistances, k int, preferLast bool) (kept int) {
 	var all []float64
 	for _, d := range views {
 		all = append(all, d.values...)
@@ -292,45 +293,45 @@ func keepNearest(views []distances, k int, last bool) (kept int) {
 	if len(all) <= k {
 		return len(all)
 	}
-	limit := nthLeast(all, k)
-	same, skip := k, -k // of those at the limit: how many stay, and after how many others
+	limit := nthSmallest(all, k)
+	ties, skip := k, -k // of those at the limit: how many stay, and after how many others
 	for _, d := range views {
 		for _, value := range d.values {
 			if cmp.Less(value, limit) {
-				same--
+				ties--
 			}
 			if !cmp.Less(limit, value) {
 				skip++
 			}
 		}
 	}
-	if !last {
+	if !preferLast {
 		skip = 0
 	}
 	for v, d := range views {
 		n := 0
 		for i, value := range d.values {
-			stays := value < limit
+			keep := value < limit
 			if value == limit {
-				stays = skip <= 0 && same > 0
+				keep = skip <= 0 && ties > 0
 				skip--
-				if stays {
-					same--
+				if keep {
+					ties--
 				}
 			}
-			if stays {
+			if keep {
 				d.docs[n], d.values[n] = d.docs[i], value
 				n++
 			}
 		}
-		views[v] = distances{d.docs[:n], d.values[:n]}
+		views[v] = docDistances{d.docs[:n], d.values[:n]}
 	}
 	return k
 }
 
-// nthLeast returns the number that would be the nth if all were sorted, which they are not: it goes on only with those
-// that are less than the nth of all so far. The numbers are lost.
-func nthLeast(all []float64, n int) float64 {
+// nthSmallest returns the number that would be the nth if all were sorted, which they are not: it goes on only with
+// those that are less than the nth of all so far. The numbers are lost.
+func nthSmallest(all []float64, n int) float64 {
 	kept, limit := all[:0], math.Inf(1)
 	for _, x := range all {
 		if cmp.Less(limit, x) || x == limit && len(kept) >= n {

@@ -31,19 +31,19 @@ func TestDistanceToTheLastDigit(t *testing.T) {
 		{"FLOAT32", single, third, float64(float32(0.1)), 0.0999, 0},
 		{"FLOAT64", double, tenth, tenth * tenth, 0.01, 0}, {"FLOAT64", double, tenth, tenth * tenth, tenth * tenth, 1},
 	} {
-		of := &schema.Vector{Algorithm: "HNSW", Type: c.kind, Dim: 1, Metric: "L2"}
-		ix := New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: of}}})
+		view := &schema.Vector{Algorithm: "HNSW", Type: c.kind, Dim: 1, Metric: "L2"}
+		ix := New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: view}}})
 		doc := &Document{Key: []byte("a"), Fields: []Value{{Present: true, Texts: [][]byte{c.bytes(c.x)}}}}
 		if err := ix.Put(doc); err != nil {
 			t.Fatal(err)
 		}
-		named := plain()
+		named := defaultAttrs()
 		named.DistanceField = "d"
 		near := find(t, ix, &query.KNN{Attributes: named, K: 1, Vector: c.bytes(0)}, Options{Limit: 1, SortBy: -1})
 		if got := near.Hits[0].Distances[0].Value; got != c.distance {
 			t.Errorf("%s: the distance is %v, not %v", c.kind, got, c.distance)
 		}
-		within := &query.VectorRange{Attributes: plain(), Vector: c.bytes(0), Radius: c.radius}
+		within := &query.VectorRange{Attributes: defaultAttrs(), Vector: c.bytes(0), Radius: c.radius}
 		if n := find(t, ix, within, Options{SortBy: -1}).Total; n != c.found {
 			t.Errorf("%s: %d vectors are within %v", c.kind, n, c.radius)
 		}
@@ -57,8 +57,8 @@ func TestWithinRadiusByLinks(t *testing.T) {
 	const documents, dim = 8000, 4
 	var fields []schema.Field
 	for _, algorithm := range []string{"FLAT", "HNSW"} {
-		of := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: dim, Metric: "L2", M: 8, EFConstruction: 16}
-		fields = append(fields, schema.Field{Name: algorithm, Kind: schema.Vectors, Vector: of})
+		view := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: dim, Metric: "L2", M: 8, EFConstruction: 16}
+		fields = append(fields, schema.Field{Name: algorithm, Kind: schema.Vectors, Vector: view})
 	}
 	ix := New(&schema.Schema{Fields: fields})
 	defer ix.Close()
@@ -77,7 +77,7 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		ix.vectors[1].Link(1)
 	}
 	for radius, walks := range map[float64]bool{0: true, 0.02: true, 0.5: false} {
-		within := &query.VectorRange{Attributes: plain(), Vector: vector(), Radius: radius}
+		within := &query.VectorRange{Attributes: defaultAttrs(), Vector: vector(), Radius: radius}
 		all := Options{SortBy: ByDocID, Limit: documents}
 		want := map[uint64]bool{}
 		for _, h := range find(t, ix, within, all).Hits {
@@ -88,8 +88,8 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		if len(got) < len(want)*98/100 || slices.ContainsFunc(got, func(h Hit) bool { return !want[h.ID] }) {
 			t.Errorf("within %v: %d documents, of %d or others", radius, len(got), len(want))
 		}
-		if _, walked := ix.vectors[1].around(within, (&search{options: &Options{}}).spend); walked != walks {
-			t.Errorf("within %v, with %d documents: by the links: %v", radius, len(want), walked)
+		if _, usedGraph := ix.vectors[1].around(within, (&searcher{options: &Options{}}).spend); usedGraph != walks {
+			t.Errorf("within %v, with %d documents: by the links: %v", radius, len(want), usedGraph)
 		}
 	}
 }
@@ -97,8 +97,8 @@ func TestWithinRadiusByLinks(t *testing.T) {
 // A walk finds the nearest of the documents that pass a filter, also if one of them has been written since the search
 // began and has kept its vector.
 func TestNearestOfSomeByLinks(t *testing.T) {
-	of := &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 1, Metric: "L2", M: 8, EFConstruction: 16}
-	ix := New(&schema.Schema{Fields: []schema.Field{{Kind: schema.Vectors, Vector: of}, {Kind: schema.Numeric}}})
+	view := &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 1, Metric: "L2", M: 8, EFConstruction: 16}
+	ix := New(&schema.Schema{Fields: []schema.Field{{Kind: schema.Vectors, Vector: view}, {Kind: schema.Numeric}}})
 	defer ix.Close()
 	vector := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
 	put := func(i int, number float64) {
@@ -111,9 +111,9 @@ func TestNearestOfSomeByLinks(t *testing.T) {
 	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(6000) {
 		put(i, float64(i%2))
 	}
-	packNow(ix)
-	odd := &query.NumericRange{Attributes: plain(), Field: 1, Min: 1, Max: 1}
-	q := &query.KNN{Attributes: plain(), Child: odd, Vector: vector(100), K: 4}
+	flushNow(ix)
+	odd := &query.NumericRange{Attributes: defaultAttrs(), Field: 1, Min: 1, Max: 1}
+	q := &query.KNN{Attributes: defaultAttrs(), Child: odd, Vector: vector(100), K: 4}
 	for _, meanwhile := range []func(){func() {}, func() { put(101, 2) }} {
 		var keys []string
 		once := sync.OnceFunc(meanwhile)

@@ -14,7 +14,7 @@ type OperationCounts [schema.Vectors + 1]atomic.Int64
 func (ix *Index) SetOperationCounts(ops *OperationCounts) { ix.operations = ops }
 
 // countOperations counts a document that was inserted, and has added newTerms to its segment.
-func (ix *Index) countOperations(doc *Document, d *draft, newTerms int) {
+func (ix *Index) countOperations(doc *Document, d *analyzedDoc, newTerms int) {
 	if ix.operations == nil {
 		return
 	}
@@ -22,8 +22,8 @@ func (ix *Index) countOperations(doc *Document, d *draft, newTerms int) {
 	counts[schema.Text] = int64(newTerms)
 	for i := range ix.schema.Fields {
 		f, v := &ix.schema.Fields[i], &doc.Fields[i]
-		refused := d.flaw != nil && d.flaw.Field == i
-		if f.Kind != schema.Text && !f.NoIndex && !refused && len(v.Texts)+len(v.Numbers) > 0 {
+		rejected := d.shapeErr != nil && d.shapeErr.Field == i
+		if f.Kind != schema.Text && !f.NoIndex && !rejected && len(v.Texts)+len(v.Numbers) > 0 {
 			counts[f.Kind]++
 		}
 	}

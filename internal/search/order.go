@@ -11,8 +11,8 @@ import (
 
 const yieldEvery = 4096 // documents, comparisons or other small steps
 
-// yieldAt is called with the number of each small step of a loop, and yields at one of yieldEvery.
-func yieldAt(step int) {
+// YieldAt is called with the number of each small step of a loop, and yields at one of yieldEvery.
+func YieldAt(step int) {
 	if step%yieldEvery == yieldEvery-1 {
 		cores.Yield()
 	}
@@ -22,14 +22,14 @@ func yieldAt(step int) {
 func sortYielding[T any](s []T, compare func(a, b T) int) {
 	n := 0
 	slices.SortFunc(s, func(a, b T) int {
-		yieldAt(n)
+		YieldAt(n)
 		n++
 		return compare(a, b)
 	})
 }
 
-// numbersOf returns the numbers without their keys.
-func numbersOf(sorted []radix.Item) []uint32 {
+// indexesOf returns the numbers without their keys.
+func indexesOf(sorted []radix.Item) []uint32 {
 	numbers := make([]uint32, len(sorted))
 	for i, k := range sorted {
 		numbers[i] = uint32(k.N)

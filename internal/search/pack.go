@@ -11,21 +11,21 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// toPack returns the first segments that should become one: a single one that was open or has many dead documents, or
-// neighbours that fit into one. It needs the index's lock.
-func (ix *Index) toPack() []*segment {
+// nextMerge returns the first segments that should become one: a single one that was open or has many dead documents,
+// or neighbours that fit into one. It needs the index's lock.
+func (ix *Index) nextMerge() []*Segment {
 	full := ix.segments[:len(ix.segments)-1]
-	if i := slices.IndexFunc(full, func(s *segment) bool { return s.journal != nil }); i >= 0 {
+	if i := slices.IndexFunc(full, func(s *Segment) bool { return s.buffer != nil }); i >= 0 {
 		return full[i : i+1]
 	}
-	if ix.saved.bySum != nil { // dead documents may still come to life
+	if ix.restore.byFingerprint != nil { // dead documents may still come to life
 		return nil
 	}
 	for i, s := range full {
-		if n := toJoin(full[i:], ix.maxJoinedBytes()); n > 1 {
+		if n := mergeCount(full[i:], ix.maxMergedBytes()); n > 1 {
 			return full[i : i+n]
 		}
-		if s.stale || ix.isWorthMerging(s) {
+		if s.expunge || ix.isWorthMerging(s) {
 			return full[i : i+1]
 		}
 	}
@@ -33,108 +33,108 @@ func (ix *Index) toPack() []*segment {
 }
 
 const (
-	joinedAtOnce = 4       // segments
-	smallBytes   = 1 << 21 // of a segment that is made in no time
-	mostMarks    = 1 << 16 // of one that is made of several: it keeps those of dead documents, too
+	mergeFactor       = 4       // segments
+	smallSegmentBytes = 1 << 21 // of a segment that is made in no time
+	maxMergedInfos    = 1 << 16 // of one that is made of several: it keeps those of dead documents, too
 )
 
-// maxJoinedBytes is the size up to which segments are joined.
-func (ix *Index) maxJoinedBytes() int {
+// maxMergedBytes is the size up to which segments are joined.
+func (ix *Index) maxMergedBytes() int {
 	if limit := ix.memoryLimit(); limit != 0 {
-		return int(min(limit/segmentShare, 4*openBytes))
+		return int(min(limit/segmentDivisor, 4*maxBufferBytes))
 	}
-	return 4 * openBytes
+	return 4 * maxBufferBytes
 }
 
-// toJoin returns how many segments at the beginning of a row should become one. Those at the end wait for more to come,
-// so that a document is not copied again for each new segment.
-func toJoin(row []*segment, maxBytes int) int {
-	var living, size, marks int
-	for n, s := range row {
-		living, size, marks = living+s.living, size+s.size, marks+len(s.marks.known)
-		if living > mostDocuments || size > maxBytes || marks > mostMarks {
+// mergeCount returns how many segments at the beginning of a row should become one. Those at the end wait for more to
+// come, so that a document is not copied again for each new segment.
+func mergeCount(segments []*Segment, maxBytes int) int {
+	var live, size, infoMaps int
+	for n, s := range segments {
+		live, size, infoMaps = live+s.LiveDocs, size+s.Size, infoMaps+len(s.infoTable.Infos)
+		if live > MaxDocs || size > maxBytes || infoMaps > maxMergedInfos {
 			return n
 		}
 	}
-	if size <= smallBytes || len(row) >= joinedAtOnce && row[0].size <= size/2 {
-		return len(row)
+	if size <= smallSegmentBytes || len(segments) >= mergeFactor && segments[0].Size <= size/2 {
+		return len(segments)
 	}
 	return 0
 }
 
-// pack packs segments until there is nothing to do. It runs in a goroutine of its own, one at a time.
-func (ix *Index) pack() {
+// runMerges packs segments until there is nothing to do. It runs in a goroutine of its own, one at a time.
+func (ix *Index) runMerges() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	for !ix.closed && ix.packNext() {
+	for !ix.closed && ix.mergeNext() {
 	}
-	ix.packing = false
+	ix.merging = false
 	ix.report()
-	ix.packed.Broadcast()
+	ix.mergesDone.Broadcast()
 }
 
-// packNext merges the next segments that need it, and reports whether it has done so. It needs the lock, which it
+// mergeNext merges the next segments that need it, and reports whether it has done so. It needs the lock, which it
 // releases during the merge.
-func (ix *Index) packNext() (packed bool) {
+func (ix *Index) mergeNext() (merged bool) {
 	defer ix.failOnPanic()
-	from := slices.Clone(ix.toPack())
+	from := slices.Clone(ix.nextMerge())
 	if len(from) == 0 {
 		return false
 	}
-	views := make([]view, len(from))
+	views := make([]View, len(from))
 	for i, s := range from {
-		views[i] = s.view()
+		views[i] = s.View()
 	}
-	var to *segment
+	var to *Segment
 	ix.mu.Unlock()
-	ix.contain(func() { to = ix.packOf(views) })
+	ix.guard(func() { to = ix.packOf(views) })
 	ix.mu.Lock()
 	if ix.Failure() != nil {
 		return false
 	}
 	for i, s := range from { // who has died meanwhile
-		deaths := slices.Clone(s.dead)
-		deaths.without(views[i].dead)
-		deaths.all(func(doc uint16) bool {
-			n, _ := to.find(s.id(doc))
-			to.kill(n)
+		newlyDeleted := slices.Clone(s.deleted)
+		newlyDeleted.AndNot(views[i].Deleted)
+		newlyDeleted.All(func(doc uint16) bool {
+			n, _ := to.Find(s.ID(doc))
+			to.Delete(n)
 			return true
 		})
 	}
 	at := slices.Index(ix.segments, from[0])
 	ix.segments = slices.Replace(ix.segments, at, at+len(from), to)
-	if to.len() == 0 {
+	if to.Len() == 0 {
 		ix.segments = slices.Delete(ix.segments, at, at+1)
 	}
-	ix.recountAll()
+	ix.updateAllUsage()
 	ix.report()
 	return true
 }
 
-// packer makes one segment of several.
-type packer struct {
-	from   []view
-	moved  [][]int32 // by view and document: its number in to, or -1 if it is dead
-	to     *segment
-	seen   int        // names
-	listed int        // entries of the lists that have ended
-	lists  listWriter // of to; marks that are not narrow yet
+// merger makes one segment of several.
+type merger struct {
+	from        []View
+	docMaps     [][]int32 // by view and document: its number in to, or -1 if it is dead
+	to          *Segment
+	termsSeen   int            // names
+	entriesDone int            // entries of the lists that have ended
+	postings    PostingsWriter // of to; marks that are not narrow yet
 }
 
 // packOf returns a segment with the living documents of others, whose lists lie behind each other, ordered by name.
 // A segment with a journal must be the only one.
-func (ix *Index) packOf(from []view) *segment {
-	p := packer{from: from, to: newSegment(len(ix.schema.Fields))}
-	p.to.journal = nil
-	p.makeRoom()
+func (ix *Index) packOf(from []View) *Segment {
+	p := merger{from: from, to: NewSegment(len(ix.schema.Fields))}
+	p.to.buffer = nil
+	p.reserve()
 	for v := range from {
 		p.addDocuments(&from[v])
 	}
 	p.addStored()
-	if from[0].journal != nil {
-		p.invert(&ix.marking)
+	if from[0].buffer != nil {
+		p.invert(&ix.format)
 	} else {
-		p.addLists()
+		p.mergePostings()
 	}
 	p.trim()
 	p.to.finish(ix.schema)
@@ -142,133 +142,133 @@ func (ix *Index) packOf(from []view) *segment {
 }
 
 // finish makes all that follows from the arrays of a packed segment, and speeds searches up.
-func (s *segment) finish(of *schema.Schema) {
-	for i, f := range of.Fields {
-		if c := &s.columns[i]; len(c.docs) <= mostDocuments && slices.Equal(c.docs, eachDocument()[:len(c.docs)]) {
-			c.docs, c.single = eachDocument()[:len(c.docs):len(c.docs)], true
+func (s *Segment) finish(def *schema.Schema) {
+	for i, f := range def.Fields {
+		if c := &s.Columns[i]; len(c.Docs) <= MaxDocs && slices.Equal(c.Docs, identityDocs()[:len(c.Docs)]) {
+			c.Docs, c.OnePerDoc = identityDocs()[:len(c.Docs):len(c.Docs)], true
 		}
 		s.stored[i].shareDocs()
 		if f.Kind == schema.GeoShape {
-			s.columns[i].orderShapes(f.Flat)
+			s.Columns[i].sortShapes(f.Flat)
 		} else {
-			s.columns[i].orderNumbers()
+			s.Columns[i].sortNumbers()
 		}
 	}
-	s.names.setPosts()
-	s.lists.makeDense(s.len())
-	s.findStrong()
-	s.marks.numbers = nil // nothing is added any more
+	s.Terms.buildSparseIndex()
+	s.postings.buildBitsets(s.Len())
+	s.buildImpacts()
+	s.infoTable.ids = nil // nothing is added any more
 }
 
-// eachDocument returns the numbers of all documents that a segment can have. Most columns need no others.
-var eachDocument = sync.OnceValue(func() []uint16 {
-	docs := make([]uint16, mostDocuments)
+// identityDocs returns the numbers of all documents that a segment can have. Most columns need no others.
+var identityDocs = sync.OnceValue(func() []uint16 {
+	docs := make([]uint16, MaxDocs)
 	for i := range docs {
 		docs[i] = uint16(i)
 	}
 	return docs
 })
 
-func (p *packer) addDocuments(from *view) {
-	moved, key := make([]int32, from.n), []byte(nil)
-	weightBefore := p.to.weight
-	for doc := range moved {
-		yieldAt(doc)
-		moved[doc] = -1
-		if d := uint16(doc); !from.isDead(d) {
-			moved[doc] = int32(p.to.len())
-			key = from.appendKey(key[:0], d)
-			p.to.addDocument(from.id(d), key, from.score(d), from.lengthOf(d), from.mostOf(d))
-			p.to.addWeight(from.weightOf(d))
-			p.to.sums = append(p.to.sums, from.sums[doc])
+func (p *merger) addDocuments(from *View) {
+	docMap, key := make([]int32, from.MaxDoc), []byte(nil)
+	sizeBefore := p.to.totalDocSize
+	for doc := range docMap {
+		YieldAt(doc)
+		docMap[doc] = -1
+		if d := uint16(doc); !from.IsDeleted(d) {
+			docMap[doc] = int32(p.to.Len())
+			key = from.AppendKey(key[:0], d)
+			p.to.addDocument(from.ID(d), key, from.Score(d), from.Length(d), from.MaxFreq(d))
+			p.to.addDocSize(from.docSize(d))
+			p.to.fingerprints = append(p.to.fingerprints, from.fingerprints[doc])
 		}
 	}
-	for i := range from.columns {
-		c := &from.columns[i]
-		for k, doc := range c.docs {
-			yieldAt(k)
-			if to := moved[doc]; to >= 0 && c.nodes != nil {
-				p.to.columns[i].add(uint16(to), nil, c.nodes[k:k+1])
+	for i := range from.Columns {
+		c := &from.Columns[i]
+		for k, doc := range c.Docs {
+			YieldAt(k)
+			if to := docMap[doc]; to >= 0 && c.Nodes != nil {
+				p.to.Columns[i].add(uint16(to), nil, c.Nodes[k:k+1])
 			} else if to >= 0 {
-				p.to.columns[i].add(uint16(to), c.numbers[k:k+1], nil)
+				p.to.Columns[i].add(uint16(to), c.Numbers[k:k+1], nil)
 			}
 		}
 	}
-	for i := range from.texts {
-		t := &from.texts[i]
+	for i := range from.sortKeys {
+		t := &from.sortKeys[i]
 		for k, doc := range t.docs {
-			if to := moved[doc]; to >= 0 {
-				p.to.texts[i].add(uint16(to), t.at(k))
+			if to := docMap[doc]; to >= 0 {
+				p.to.sortKeys[i].add(uint16(to), t.at(k))
 			}
 		}
 	}
-	p.moved = append(p.moved, moved)
-	living := from.n - from.dead.len()
-	p.to.records += from.records * living / max(1, from.n)
-	livingShare := float64(p.to.weight-weightBefore) / float64(max(1, from.weight))
-	p.to.size += int(float64(from.size) * livingShare)
+	p.docMaps = append(p.docMaps, docMap)
+	live := from.MaxDoc - from.Deleted.Count()
+	p.to.Records += from.Records * live / max(1, from.MaxDoc)
+	liveFraction := float64(p.to.totalDocSize-sizeBefore) / float64(max(1, from.totalDocSize))
+	p.to.Size += int(float64(from.Size) * liveFraction)
 }
 
-// makeRoom makes the arrays of the new segment as large as those of all old ones together.
-func (p *packer) makeRoom() {
-	var living, keys, names, text int
+// reserve makes the arrays of the new segment as large as those of all old ones together.
+func (p *merger) reserve() {
+	var live, keys, terms, text int
 	for v := range p.from {
 		from := &p.from[v]
-		n := from.n - from.dead.len()
-		living, keys = living+n, keys+len(from.keys)+n*len(from.prefix)
-		names, text = names+from.names.len(), text+len(from.names.text)
+		n := from.MaxDoc - from.Deleted.Count()
+		live, keys = live+n, keys+len(from.keySuffixes)+n*len(from.keyPrefix)
+		terms, text = terms+from.Terms.Len(), text+len(from.Terms.text)
 	}
-	p.to.makeRoom(living, keys)
-	columns := make([]*column, len(p.from))
-	for i := range p.to.columns {
+	p.to.reserve(live, keys)
+	columns := make([]*Column, len(p.from))
+	for i := range p.to.Columns {
 		for v := range p.from {
-			columns[v] = &p.from[v].columns[i]
+			columns[v] = &p.from[v].Columns[i]
 		}
-		p.to.columns[i].makeRoom(columns...)
+		p.to.Columns[i].reserve(columns...)
 	}
-	p.to.lists.docEnds.makeRoom(names)
-	p.to.lists.placeEnds.makeRoom(names)
-	p.to.names.makeRoom(names, text)
+	p.to.postings.docEnds.reserve(terms)
+	p.to.postings.positionEnds.reserve(terms)
+	p.to.Terms.reserve(terms, text)
 }
 
 // trim gives the new segment its lists, and all its arrays as little memory as they need.
-func (p *packer) trim() {
-	p.to.cutPrefix()
-	l, n := &p.to.lists, &p.to.names
-	l.docs, l.places, l.marks.words = trimmed(p.lists.docs), trimmed(p.lists.places), trimmed(l.marks.words)
-	arrays := append(p.to.figures(), &p.to.weights, &p.to.gaps[0], &p.to.gaps[1], &l.docEnds, &l.placeEnds, &n.ends)
+func (p *merger) trim() {
+	p.to.factorKeyPrefix()
+	l, dict := &p.to.postings, &p.to.Terms
+	l.docs, l.positions, l.infoIDs.words = trimmed(p.postings.docs), trimmed(p.postings.positions), trimmed(l.infoIDs.words)
+	arrays := append(p.to.persistedDocArrays(), &p.to.docSizes, &p.to.idGaps[0], &p.to.idGaps[1], &l.docEnds, &l.positionEnds, &dict.ends)
 	for _, a := range arrays {
 		cores.Yield()
-		*a = a.narrowed()
+		*a = a.compact()
 	}
-	n.text = trimmed(n.text)
-	for i := range p.to.columns {
-		c := &p.to.columns[i]
-		c.docs, c.numbers, c.nodes = trimmed(c.docs), trimmed(c.numbers), trimmed(c.nodes)
+	dict.text = trimmed(dict.text)
+	for i := range p.to.Columns {
+		c := &p.to.Columns[i]
+		c.Docs, c.Numbers, c.Nodes = trimmed(c.Docs), trimmed(c.Numbers), trimmed(c.Nodes)
 	}
 }
 
-// cutPrefix takes what all keys begin with out of them. Their ends must still have the full width.
-func (s *segment) cutPrefix() {
-	if s.len() == 0 {
+// factorKeyPrefix takes what all keys begin with out of them. Their ends must still have the full width.
+func (s *Segment) factorKeyPrefix() {
+	if s.Len() == 0 {
 		return
 	}
-	prefix := s.rest(0)
-	for doc := range s.len() {
-		key, n := s.rest(uint16(doc)), 0
+	prefix := s.keySuffix(0)
+	for doc := range s.Len() {
+		key, n := s.keySuffix(uint16(doc)), 0
 		for n < min(len(key), len(prefix)) && key[n] == prefix[n] {
 			n++
 		}
 		prefix = prefix[:n]
 	}
-	keys := make([]byte, 0, len(s.keys)-s.len()*len(prefix))
-	ends := make([]uint32, s.len())
+	keys := make([]byte, 0, len(s.keySuffixes)-s.Len()*len(prefix))
+	ends := make([]uint32, s.Len())
 	for doc := range ends {
-		yieldAt(doc)
-		keys = append(keys, s.rest(uint16(doc))[len(prefix):]...)
+		YieldAt(doc)
+		keys = append(keys, s.keySuffix(uint16(doc))[len(prefix):]...)
 		ends[doc] = uint32(len(keys))
 	}
-	s.prefix, s.keys, s.ends = bytes.Clone(prefix), keys, wide(ends)
+	s.keyPrefix, s.keySuffixes, s.keyEnds = bytes.Clone(prefix), keys, fullWidth(ends)
 }
 
 func trimmed[T any](s []T) []T {
@@ -278,136 +278,136 @@ func trimmed[T any](s []T) []T {
 	return s
 }
 
-// addLists goes through the names of all views in order.
-func (p *packer) addLists() {
-	cursors := make([]cursor, len(p.from))
+// mergePostings goes through the names of all views in order.
+func (p *merger) mergePostings() {
+	cursors := make([]termCursor, len(p.from))
 	for v := range cursors {
-		cursors[v].moveTo(&p.from[v].names, 0)
+		cursors[v].moveTo(&p.from[v].Terms, 0)
 	}
-	marks := p.beginLists()
+	infoMaps := p.beginPostings()
 	for {
-		least := cursors[0]
+		smallest := cursors[0]
 		for v := 1; v < len(cursors); v++ {
-			if cursors[v].before(&least) {
-				least = cursors[v]
+			if cursors[v].less(&smallest) {
+				smallest = cursors[v]
 			}
 		}
-		if least.name == nil {
+		if smallest.term == nil {
 			return
 		}
 		for v := range cursors {
-			if c := &cursors[v]; c.head == least.head && bytes.Equal(c.name, least.name) {
-				p.addList(v, p.from[v].lists.at(c.i), marks[v])
-				c.moveTo(&p.from[v].names, c.i+1)
+			if c := &cursors[v]; c.head == smallest.head && bytes.Equal(c.term, smallest.term) {
+				p.appendPostings(v, p.from[v].postings.at(c.ord), infoMaps[v])
+				c.moveTo(&p.from[v].Terms, c.ord+1)
 			}
 		}
-		p.narrowMarks()
-		p.endList(least.name)
+		p.packInfoIDs()
+		p.endTerm(smallest.term)
 	}
 }
 
-// beginLists makes room for the lists of all views, and returns by view and mark its number in the new segment.
-func (p *packer) beginLists() (marks [][]uint32) {
-	var docs, marked, places int
-	marks = make([][]uint32, len(p.from))
+// beginPostings makes room for the lists of all views, and returns by view and mark its number in the new segment.
+func (p *merger) beginPostings() (infoMaps [][]uint32) {
+	var docs, numInfoIDs, positions int
+	infoMaps = make([][]uint32, len(p.from))
 	for v := range p.from {
-		l := &p.from[v].lists
-		docs, marked, places = docs+len(l.docs), marked+l.marks.n, places+len(l.places)
-		for _, m := range p.from[v].marks.known {
-			marks[v] = append(marks[v], p.to.marks.lookUp(m))
+		l := &p.from[v].postings
+		docs, numInfoIDs, positions = docs+len(l.docs), numInfoIDs+l.infoIDs.n, positions+len(l.positions)
+		for _, m := range p.from[v].infoTable.Infos {
+			infoMaps[v] = append(infoMaps[v], p.to.infoTable.internSlow(m))
 		}
 	}
-	p.lists.docs, p.lists.places = make([]uint16, 0, docs), make([]byte, 0, places)
-	p.beginMarks(marked)
-	return marks
+	p.postings.docs, p.postings.positions = make([]uint16, 0, docs), make([]byte, 0, positions)
+	p.beginInfoIDs(numInfoIDs)
+	return infoMaps
 }
 
-// beginMarks makes room for so many marks in the new segment, when it is known which ones there are.
-func (p *packer) beginMarks(n int) {
-	p.to.lists.marks = narrowFor(n, 0, uint32(max(1, len(p.to.marks.known))-1))
+// beginInfoIDs makes room for so many marks in the new segment, when it is known which ones there are.
+func (p *merger) beginInfoIDs(n int) {
+	p.to.postings.infoIDs = NewPackedInts(n, 0, uint32(max(1, len(p.to.infoTable.Infos))-1))
 }
 
-// narrowMarks moves the marks that were written into the new segment.
-func (p *packer) narrowMarks() {
-	for some := range slices.Chunk(p.lists.marks, 16*yieldEvery) {
-		p.to.lists.marks.extend(some)
-		if len(some) > yieldEvery {
+// packInfoIDs moves the marks that were written into the new segment.
+func (p *merger) packInfoIDs() {
+	for chunk := range slices.Chunk(p.postings.infoIDs, 16*yieldEvery) {
+		p.to.postings.infoIDs.Extend(chunk)
+		if len(chunk) > yieldEvery {
 			cores.Yield()
 		}
 	}
-	p.lists.marks = p.lists.marks[:0]
+	p.postings.infoIDs = p.postings.infoIDs[:0]
 }
 
-// cursor is at one of the names of a segment.
-type cursor struct {
-	i    int
-	name []byte // nil: behind the last one
+// termCursor is at one of the names of a segment.
+type termCursor struct {
+	ord  int
+	term []byte // nil: behind the last one
 	head uint64
 }
 
-func (c *cursor) moveTo(of *names, i int) {
-	c.i, c.name, c.head = i, nil, math.MaxUint64
-	if i < of.len() {
-		c.name = of.at(i)
-		c.head = radix.Head(c.name)
+func (c *termCursor) moveTo(dict *TermDict, i int) {
+	c.ord, c.term, c.head = i, nil, math.MaxUint64
+	if i < dict.Len() {
+		c.term = dict.At(i)
+		c.head = radix.Head(c.term)
 	}
 }
 
-func (c *cursor) before(other *cursor) bool {
+func (c *termCursor) less(other *termCursor) bool {
 	if c.head != other.head {
 		return c.head < other.head
 	}
-	return bytes.Compare(c.name, other.name) < 0
+	return bytes.Compare(c.term, other.term) < 0
 }
 
-// addList adds the living documents of a list of view number v, whose marks get other numbers.
-func (p *packer) addList(v int, from list, marks []uint32) {
-	to, moved := &p.lists, p.moved[v]
-	if p.from[v].dead == nil {
-		docs, numbers := to.docs, to.marks
-		for _, doc := range from.docs {
-			docs = append(docs, uint16(moved[doc]))
+// appendPostings adds the living documents of a list of view number v, whose marks get other numbers.
+func (p *merger) appendPostings(v int, from PostingList, infoMap []uint32) {
+	to, docMap := &p.postings, p.docMaps[v]
+	if p.from[v].Deleted == nil {
+		docs, ids := to.docs, to.infoIDs
+		for _, doc := range from.Docs {
+			docs = append(docs, uint16(docMap[doc]))
 		}
-		for i := 0; i < len(from.docs) && from.marks != nil; i++ {
-			numbers = append(numbers, marks[from.markAt(i)])
+		for i := 0; i < len(from.Docs) && from.infoIDs != nil; i++ {
+			ids = append(ids, infoMap[from.infoIDAt(i)])
 		}
-		to.docs, to.marks, to.places = docs, numbers, append(to.places, from.places...)
+		to.docs, to.infoIDs, to.positions = docs, ids, append(to.positions, from.positions...)
 		return
 	}
-	places := from.places
-	for i, doc := range from.docs {
-		if moved[doc] >= 0 {
-			to.docs = append(to.docs, uint16(moved[doc]))
+	positions := from.positions
+	for i, doc := range from.Docs {
+		if docMap[doc] >= 0 {
+			to.docs = append(to.docs, uint16(docMap[doc]))
 		}
-		if from.marks == nil {
+		if from.infoIDs == nil {
 			continue
 		}
-		mark := from.markAt(i)
-		size := placesSize(places, p.from[v].marks.known[mark].places)
-		if moved[doc] >= 0 {
-			to.marks, to.places = append(to.marks, marks[mark]), append(to.places, places[:size]...)
+		id := from.infoIDAt(i)
+		size := positionsSize(positions, p.from[v].infoTable.Infos[id].NumPositions)
+		if docMap[doc] >= 0 {
+			to.infoIDs, to.positions = append(to.infoIDs, infoMap[id]), append(to.positions, positions[:size]...)
 		}
-		places = places[size:]
+		positions = positions[size:]
 	}
 }
 
-const yieldAfter = 256 // lists
+const yieldEveryTerms = 256 // lists
 
-// endList notes the name and the end of the next list, unless all of its documents are dead.
-func (p *packer) endList(name []byte) {
-	p.seen++
-	if p.seen%yieldAfter == 0 {
+// endTerm notes the name and the end of the next list, unless all of its documents are dead.
+func (p *merger) endTerm(term []byte) {
+	p.termsSeen++
+	if p.termsSeen%yieldEveryTerms == 0 {
 		cores.Yield()
 	}
-	if len(p.lists.docs) == p.listed {
+	if len(p.postings.docs) == p.entriesDone {
 		return
 	}
-	p.listed = len(p.lists.docs)
-	p.to.lists.docEnds.add(uint32(len(p.lists.docs)))
-	p.to.lists.placeEnds.add(uint32(len(p.lists.places)))
-	p.to.names.text = append(p.to.names.text, name...)
-	p.to.names.ends.add(uint32(len(p.to.names.text)))
-	if isWord(name) {
-		p.to.words++
+	p.entriesDone = len(p.postings.docs)
+	p.to.postings.docEnds.add(uint32(len(p.postings.docs)))
+	p.to.postings.positionEnds.add(uint32(len(p.postings.positions)))
+	p.to.Terms.text = append(p.to.Terms.text, term...)
+	p.to.Terms.ends.add(uint32(len(p.to.Terms.text)))
+	if isTextTerm(term) {
+		p.to.TextTerms++
 	}
 }

@@ -5,72 +5,74 @@ import (
 	"slices"
 )
 
-// part is a part of a query that is being carried out. That happens in one segment after the other: find says which
+// operator is a part of a query that is being carried out. That happens in one segment after the other: find says which
 // documents match there, then record says more of some of these. The order in which documents are asked for does not
 // matter, but ascending is quick.
-type part interface {
+type operator interface {
 	// estimate is about how many documents match. RediSearch's figures are taken, because the order of the parts of an
 	// intersection follows from them, and with it how far apart words are.
 	estimate() float64
-	// find adds those documents of view number v to found that match.
-	find(v int, found set)
-	// record returns that of a document, or nil if it does not match. It is valid until the next call.
-	record(doc uint16) *record
+	// findDocs adds those documents of view number v to found that match.
+	findDocs(v int, found Bitset)
+	// match returns that of a document, or nil if it does not match. It is valid until the next call.
+	match(doc uint16) *match
 }
 
-// term is a word, a stem or a tag.
-type term struct {
-	reader
-	text      string // a stem has a + in front
-	isTag     bool
-	views     []view
-	lists     []list // by view
-	fields    fieldSet
-	documents int     // in which it is
-	idf       float64 // how rare it is, for TFIDF and BM25
-	idfStd    float64 // for BM25STD
-	own       record
-	alone     [1]*term // memory for its bound
+// termOp is a word, a stem or a tag.
+type termOp struct {
+	PostingsReader
+	text    string // a stem has a + in front
+	isTag   bool
+	views   []View
+	lists   []PostingList // by view
+	fields  FieldMask
+	docFreq int     // in which it is
+	idf     float64 // how rare it is, for TFIDF and BM25
+	idfStd  float64 // for BM25STD
+	result  match
+	self    [1]*termOp // memory for its bound
 }
 
-func (t *term) estimate() float64 { return float64(t.documents) }
+func (t *termOp) estimate() float64 { return float64(t.docFreq) }
 
 // open has the term read its list of view number v.
-func (t *term) open(v int) { t.reader = reader{list: t.lists[v], known: t.views[v].marks.known} }
+func (t *termOp) open(v int) {
+	t.PostingsReader = PostingsReader{PostingList: t.lists[v], infos: t.views[v].infoTable.Infos}
+}
 
-func (t *term) find(v int, found set) {
+func (t *termOp) findDocs(v int, found Bitset) {
 	t.open(v)
 	switch {
 	case !t.anyField():
-		for i, doc := range t.docs {
-			if t.counts(i) {
-				found.add(doc)
+		for i, doc := range t.Docs {
+			if t.entryMatches(i) {
+				found.Add(doc)
 			}
 		}
-	case t.dense != nil:
-		found.or(t.dense.set)
+	case t.Dense != nil:
+		found.Or(t.Dense.Bitset)
 	default:
-		found.addAll(t.docs)
+		found.AddAll(t.Docs)
 	}
 }
 
 // anyField says whether all entries count.
-func (t *term) anyField() bool { return t.fields == allFields || t.marks == nil }
+func (t *termOp) anyField() bool { return t.fields == AllFields || t.infoIDs == nil }
 
-// counts says whether an entry is about one of the fields that are asked for.
-func (t *term) counts(i int) bool {
-	return t.anyField() || !t.known[t.markAt(i)].fields.and(t.fields).empty()
+// entryMatches says whether an entry is about one of the fields that are asked for.
+func (t *termOp) entryMatches(i int) bool {
+	return t.anyField() || !t.infos[t.infoIDAt(i)].Fields.And(t.fields).IsEmpty()
 }
 
-// exists says whether any document matches.
-func (t *term) exists() bool {
-	if t.fields == allFields {
-		return t.documents > 0
+// hasMatches says whether any document matches.
+func (t *termOp) hasMatches() bool {
+	if t.fields == AllFields {
+		return t.docFreq > 0
 	}
 	for v := range t.views {
 		t.open(v)
-		for i := range t.docs {
-			if t.counts(i) {
+		for i := range t.Docs {
+			if t.entryMatches(i) {
 				return true
 			}
 		}
@@ -78,326 +80,326 @@ func (t *term) exists() bool {
 	return false
 }
 
-func (t *term) record(doc uint16) *record {
-	if !t.seek(doc) || !t.counts(t.i) {
+func (t *termOp) match(doc uint16) *match {
+	if !t.SeekDoc(doc) || !t.entryMatches(t.Entry) {
 		return nil
 	}
-	t.own.freq = 1
-	if t.marks != nil {
-		t.own.freq = t.mark().freq
+	t.result.freq = 1
+	if t.infoIDs != nil {
+		t.result.freq = t.Info().Freq
 	}
-	return &t.own
+	return &t.result
 }
 
-// union is the documents that match one of some parts.
-type union struct {
-	parts  []part
-	weight float64
-	own    record
+// unionOp is the documents that match one of some parts.
+type unionOp struct {
+	children []operator
+	weight   float64
+	result   match
 }
 
-func (u *union) estimate() (sum float64) {
-	for _, p := range u.parts {
-		sum += p.estimate()
+func (u *unionOp) estimate() (sum float64) {
+	for _, child := range u.children {
+		sum += child.estimate()
 	}
 	return sum
 }
 
-func (u *union) find(v int, found set) {
-	for _, p := range u.parts {
-		p.find(v, found)
+func (u *unionOp) findDocs(v int, found Bitset) {
+	for _, child := range u.children {
+		child.findDocs(v, found)
 	}
 }
 
-func (u *union) record(doc uint16) *record {
-	u.own.sum(ofUnion, u.weight)
-	for _, p := range u.parts {
-		if r := p.record(doc); r != nil {
-			u.own.add(r)
+func (u *unionOp) match(doc uint16) *match {
+	u.result.reset(matchUnion, u.weight)
+	for _, child := range u.children {
+		if m := child.match(doc); m != nil {
+			u.result.add(m)
 		}
 	}
-	if len(u.own.parts) == 0 {
+	if len(u.result.children) == 0 {
 		return nil
 	}
-	return &u.own
+	return &u.result
 }
 
-// expansion is the documents that have one of the words, or tags, for which something such as a prefix stands. Of
+// expansionOp is the documents that have one of the words, or tags, for which something such as a prefix stands. Of
 // several words in a document only the first counts.
-type expansion struct {
-	search *search
-	terms  []*term
-	weight float64
-	by     []uint16 // by document: the number of the term that it has, from 1 on; empty until a record is wanted
-	places int      // that by needs for the view
-	own    record
+type expansionOp struct {
+	searcher  *searcher
+	terms     []*termOp
+	weight    float64
+	termOfDoc []uint16 // by document: the number of the term that it has, from 1 on; empty until a record is wanted
+	maxDoc    int      // that by needs for the view
+	result    match
 }
 
-func (e *expansion) estimate() (sum float64) {
+func (e *expansionOp) estimate() (sum float64) {
 	for _, t := range e.terms {
 		sum += t.estimate()
 	}
 	return sum
 }
 
-func (e *expansion) find(v int, found set) {
-	e.by, e.places = e.by[:0], len(found)*64
+func (e *expansionOp) findDocs(v int, found Bitset) {
+	e.termOfDoc, e.maxDoc = e.termOfDoc[:0], len(found)*64
 	for _, t := range e.terms {
-		t.find(v, found)
+		t.findDocs(v, found)
 	}
 }
 
-func (e *expansion) record(doc uint16) *record {
-	if len(e.by) == 0 {
-		if cap(e.by) < e.places && !e.search.alloc(2*(e.places-cap(e.by))) {
+func (e *expansionOp) match(doc uint16) *match {
+	if len(e.termOfDoc) == 0 {
+		if cap(e.termOfDoc) < e.maxDoc && !e.searcher.alloc(2*(e.maxDoc-cap(e.termOfDoc))) {
 			return nil
 		}
-		e.by = append(e.by, make([]uint16, e.places)...)
+		e.termOfDoc = append(e.termOfDoc, make([]uint16, e.maxDoc)...)
 		for k, t := range slices.Backward(e.terms) {
-			for i, doc := range t.docs {
-				if t.counts(i) {
-					e.by[doc] = uint16(k + 1)
+			for i, doc := range t.Docs {
+				if t.entryMatches(i) {
+					e.termOfDoc[doc] = uint16(k + 1)
 				}
 			}
 		}
 	}
-	k := e.by[doc]
+	k := e.termOfDoc[doc]
 	if k == 0 {
 		return nil
 	}
-	e.own.sum(ofUnion, e.weight, e.terms[k-1].record(doc))
-	return &e.own
+	e.result.reset(matchUnion, e.weight, e.terms[k-1].match(doc))
+	return &e.result
 }
 
-// intersection is the documents that match all parts.
-type intersection struct {
-	parts   []part
-	weight  float64
-	slop    int // -1: it does not matter how far words are apart
-	inOrder bool
-	own     record
-	search  *search
-	scratch [2]set
+// intersectOp is the documents that match all parts.
+type intersectOp struct {
+	children []operator
+	weight   float64
+	slop     int // -1: it does not matter how far words are apart
+	inOrder  bool
+	result   match
+	searcher *searcher
+	scratch  [2]Bitset
 }
 
-// arrange puts the parts in the order in which RediSearch has them.
-func (n *intersection) arrange() {
+// sortChildren puts the parts in the order in which RediSearch has them.
+func (n *intersectOp) sortChildren() {
 	if n.inOrder {
 		return
 	}
-	factored := func(p part) float64 {
-		if _, ok := p.(*intersection); ok {
+	sortKey := func(child operator) float64 {
+		if _, ok := child.(*intersectOp); ok {
 			return 0
 		}
-		return p.estimate()
+		return child.estimate()
 	}
-	slices.SortStableFunc(n.parts, func(a, b part) int { return int(factored(a) - factored(b)) })
+	slices.SortStableFunc(n.children, func(a, b operator) int { return int(sortKey(a) - sortKey(b)) })
 }
 
-func (n *intersection) estimate() float64 {
-	least := math.MaxFloat64
-	for _, p := range n.parts {
-		least = min(least, p.estimate())
+func (n *intersectOp) estimate() float64 {
+	smallest := math.MaxFloat64
+	for _, child := range n.children {
+		smallest = min(smallest, child.estimate())
 	}
-	return least
+	return smallest
 }
 
-// setOf returns the documents of a view that match a part, if the view has them as a set; else nil.
-func setOf(p part, v int) set {
-	t, ok := p.(*term)
-	if !ok || t.lists[v].dense == nil || t.fields != allFields {
+// denseBitset returns the documents of a view that match a part, if the view has them as a set; else nil.
+func denseBitset(child operator, v int) Bitset {
+	t, ok := child.(*termOp)
+	if !ok || t.lists[v].Dense == nil || t.fields != AllFields {
 		return nil
 	}
 	t.open(v)
-	return t.dense.set
+	return t.Dense.Bitset
 }
 
-func (n *intersection) find(v int, found set) {
-	if n.search.stopped {
+func (n *intersectOp) findDocs(v int, found Bitset) {
+	if n.searcher.stopped {
 		return
 	}
-	if len(n.parts) == 2 && n.slop < 0 {
-		if a, b := setOf(n.parts[0], v), setOf(n.parts[1], v); a != nil && b != nil {
-			found.orBoth(a, b)
+	if len(n.children) == 2 && n.slop < 0 {
+		if a, b := denseBitset(n.children[0], v), denseBitset(n.children[1], v); a != nil && b != nil {
+			found.OrAnd(a, b)
 			return
 		}
 	}
 	if n.scratch[0] == nil {
-		n.scratch = [2]set{n.search.scratch(), n.search.scratch()}
+		n.scratch = [2]Bitset{n.searcher.scratchBitset(), n.searcher.scratchBitset()}
 	}
 	all, more := n.scratch[0][:len(found)], n.scratch[1][:len(found)]
 	clear(all)
-	n.parts[0].find(v, all)
-	for _, p := range n.parts[1:] {
-		if its := setOf(p, v); its != nil {
-			all.and(its)
+	n.children[0].findDocs(v, all)
+	for _, child := range n.children[1:] {
+		if dense := denseBitset(child, v); dense != nil {
+			all.And(dense)
 			continue
 		}
 		clear(more)
-		p.find(v, more)
-		all.and(more)
+		child.findDocs(v, more)
+		all.And(more)
 	}
 	if n.slop < 0 {
-		found.or(all)
+		found.Or(all)
 		return
 	}
-	for doc := range all.all {
-		if n.search.stopped {
+	for doc := range all.All {
+		if n.searcher.stopped {
 			return
 		}
-		if n.record(doc) != nil {
-			found.add(doc)
+		if n.match(doc) != nil {
+			found.Add(doc)
 		}
 	}
 }
 
-func (n *intersection) record(doc uint16) *record {
-	if n.search.stopped { // its parts may not have been asked to find
+func (n *intersectOp) match(doc uint16) *match {
+	if n.searcher.stopped { // its parts may not have been asked to find
 		return nil
 	}
-	n.own.sum(ofIntersection, n.weight)
-	for _, p := range n.parts {
-		r := p.record(doc)
-		if r == nil {
+	n.result.reset(matchIntersection, n.weight)
+	for _, child := range n.children {
+		m := child.match(doc)
+		if m == nil {
 			return nil
 		}
-		n.own.add(r)
+		n.result.add(m)
 	}
-	if n.slop >= 0 && !n.search.wordsAreNear(&n.own, n.slop, n.inOrder) {
+	if n.slop >= 0 && !n.searcher.withinSlop(&n.result, n.slop, n.inOrder) {
 		return nil
 	}
-	return &n.own
+	return &n.result
 }
 
-// inversion is the documents that do not match a part; nil matches none.
-type inversion struct {
-	part  part
-	views []view
-	last  float64 // number of a document
-	own   record
-	found set // memory for those of any view
+// notOp is the documents that do not match a part; nil matches none.
+type notOp struct {
+	child  operator
+	views  []View
+	lastID float64 // number of a document
+	result match
+	found  Bitset // memory for those of any view
 }
 
-func (n *inversion) estimate() float64 { return n.last }
+func (n *notOp) estimate() float64 { return n.lastID }
 
-func (n *inversion) find(v int, found set) {
-	here := n.found[:len(found)]
-	clear(here)
-	if n.part != nil {
-		n.part.find(v, here)
+func (n *notOp) findDocs(v int, found Bitset) {
+	docs := n.found[:len(found)]
+	clear(docs)
+	if n.child != nil {
+		n.child.findDocs(v, docs)
 	}
-	here.invert(n.views[v].n)
-	found.or(here)
+	docs.Invert(n.views[v].MaxDoc)
+	found.Or(docs)
 }
 
-func (n *inversion) record(doc uint16) *record {
-	if !n.found.has(doc) {
+func (n *notOp) match(doc uint16) *match {
+	if !n.found.Has(doc) {
 		return nil
 	}
-	return &n.own
+	return &n.result
 }
 
-// option is all documents, with another record for those that match a part.
-type option struct {
-	part   part // nil matches none
+// optionalOp is all documents, with another record for those that match a part.
+type optionalOp struct {
+	child  operator // nil matches none
 	weight float64
-	views  []view
-	last   float64 // number of a document
-	own    record
+	views  []View
+	lastID float64 // number of a document
+	result match
 }
 
-func (o *option) estimate() float64 { return o.last }
+func (o *optionalOp) estimate() float64 { return o.lastID }
 
-func (o *option) find(v int, found set) {
-	if o.part != nil {
-		o.part.find(v, found)
+func (o *optionalOp) findDocs(v int, found Bitset) {
+	if o.child != nil {
+		o.child.findDocs(v, found)
 	}
-	found.fill(o.views[v].n)
+	found.Fill(o.views[v].MaxDoc)
 }
 
-func (o *option) record(doc uint16) *record {
-	if o.part != nil {
-		if r := o.part.record(doc); r != nil {
-			r.weight = o.weight
-			return r
+func (o *optionalOp) match(doc uint16) *match {
+	if o.child != nil {
+		if m := o.child.match(doc); m != nil {
+			m.weight = o.weight
+			return m
 		}
 	}
-	return &o.own
+	return &o.result
 }
 
-// everything is all documents.
-type everything struct {
-	views     []view
-	documents int
-	own       record
+// matchAllOp is all documents.
+type matchAllOp struct {
+	views    []View
+	liveDocs int
+	result   match
 }
 
-func (e *everything) estimate() float64         { return float64(e.documents + 1) }
-func (e *everything) find(v int, found set)     { found.fill(e.views[v].n) }
-func (e *everything) record(doc uint16) *record { return &e.own }
+func (e *matchAllOp) estimate() float64            { return float64(e.liveDocs + 1) }
+func (e *matchAllOp) findDocs(v int, found Bitset) { found.Fill(e.views[v].MaxDoc) }
+func (e *matchAllOp) match(doc uint16) *match      { return &e.result }
 
-// matching is documents that need no list: those with numbers in a range, or with some keys.
-type matching struct {
-	add    func(v int, to set) // adds those of a view
-	number float64
-	own    record
-	found  set // memory for those of any view
+// filterOp is documents that need no list: those with numbers in a range, or with some keys.
+type filterOp struct {
+	add       func(v int, to Bitset) // adds those of a view
+	estimated float64
+	result    match
+	found     Bitset // memory for those of any view
 }
 
-func (m *matching) estimate() float64 { return m.number }
+func (m *filterOp) estimate() float64 { return m.estimated }
 
-func (m *matching) find(v int, found set) {
-	here := m.found[:len(found)]
-	clear(here)
-	m.add(v, here)
-	found.or(here)
+func (m *filterOp) findDocs(v int, found Bitset) {
+	docs := m.found[:len(found)]
+	clear(docs)
+	m.add(v, docs)
+	found.Or(docs)
 }
 
-func (m *matching) record(doc uint16) *record {
-	if !m.found.has(doc) {
+func (m *filterOp) match(doc uint16) *match {
+	if !m.found.Has(doc) {
 		return nil
 	}
-	return &m.own
+	return &m.result
 }
 
-// measured is documents whose vectors are near to another one.
-type measured struct {
-	part    part // what else matches, or nil
-	views   []distances
-	number  float64
-	own     record
-	far     record
-	found   distances
-	scratch set
+// vectorOp is documents whose vectors are near to another one.
+type vectorOp struct {
+	child         operator // what else matches, or nil
+	views         []docDistances
+	estimated     float64
+	result        match
+	distanceMatch match
+	found         docDistances
+	scratch       Bitset
 	// exhaustive says that a KNN search has measured every candidate instead of walking the graph.
 	exhaustive bool
 }
 
-func (m *measured) estimate() float64 { return m.number }
+func (m *vectorOp) estimate() float64 { return m.estimated }
 
-func (m *measured) find(v int, found set) {
+func (m *vectorOp) findDocs(v int, found Bitset) {
 	m.found = m.views[v]
-	if m.part != nil && len(m.found.docs) > 0 {
-		m.part.find(v, m.scratch[:len(found)]) // for its records
+	if m.child != nil && len(m.found.docs) > 0 {
+		m.child.findDocs(v, m.scratch[:len(found)]) // for its records
 	}
 	for _, doc := range m.found.docs {
-		found.add(doc)
+		found.Add(doc)
 	}
 }
 
-func (m *measured) record(doc uint16) *record {
+func (m *vectorOp) match(doc uint16) *match {
 	i, found := slices.BinarySearch(m.found.docs, doc)
 	if !found {
 		return nil
 	}
-	m.far.distance = m.found.values[i]
-	if m.part == nil {
-		return &m.far
+	m.distanceMatch.distance = m.found.values[i]
+	if m.child == nil {
+		return &m.distanceMatch
 	}
-	r := m.part.record(doc)
-	if r == nil {
+	inner := m.child.match(doc)
+	if inner == nil {
 		return nil
 	}
-	m.own.sum(ofHybrid, 1, &m.far, r)
-	return &m.own
+	m.result.reset(matchHybrid, 1, &m.distanceMatch, inner)
+	return &m.result
 }

@@ -14,296 +14,296 @@ import (
 )
 
 const (
-	usualExpansions = 200 // words for which a prefix or the like stands
-	usualPrefix     = 2   // bytes: shorter ones stand for nothing
+	defaultMaxExpansions = 200 // words for which a prefix or the like stands
+	defaultMinPrefix     = 2   // bytes: shorter ones stand for nothing
 )
 
-// part returns what carries out a node of a query, or nil if no document matches.
-func (s *search) part(n query.Node) part {
-	p := s.partOf(n)
-	if s.origins != nil && p != nil && s.origins[p] == nil { // an Or with one part is that part
-		s.origins[p] = n
+// plan returns what carries out a node of a query, or nil if no document matches.
+func (s *searcher) plan(n query.Node) operator {
+	op := s.planNode(n)
+	if s.origins != nil && op != nil && s.origins[op] == nil { // an Or with one part is that part
+		s.origins[op] = n
 	}
-	return p
+	return op
 }
 
-func (s *search) partOf(n query.Node) part {
-	s.width++
-	s.spend(1, perName+time.Duration(s.documents/64)*perSetWord)
-	s.late = s.late || s.options.isOver()
-	if s.late {
+func (s *searcher) planNode(n query.Node) operator {
+	s.planSize++
+	s.spend(1, costTerm+time.Duration(s.LiveDocs/64)*costBitsetWord)
+	s.timedOut = s.timedOut || s.options.isPastDeadline()
+	if s.timedOut {
 		return nil
 	}
 	a := n.Common()
 	switch n := n.(type) {
 	case *query.All:
-		return &everything{s.views, s.documents, record{kind: ofNothing, freq: 1, weight: 1}}
+		return &matchAllOp{s.Views, s.LiveDocs, match{kind: matchVirtual, freq: 1, weight: 1}}
 	case *query.And:
-		return s.and(s.parts(n.Children), a)
+		return s.newIntersection(s.ops(n.Children), a)
 	case *query.Or:
-		return s.or(s.parts(n.Children), a.Weight)
+		return s.newUnion(s.ops(n.Children), a.Weight)
 	case *query.Not:
-		return &inversion{part: s.part(n.Child), views: s.views, last: s.lastDocument(), found: s.scratch(),
-			own: record{kind: ofNothing, weight: a.Weight}}
+		return &notOp{child: s.plan(n.Child), views: s.Views, lastID: s.lastDocID(), found: s.scratchBitset(),
+			result: match{kind: matchVirtual, weight: a.Weight}}
 	case *query.Optional:
-		return &option{part: s.part(n.Child), weight: a.Weight, views: s.views, last: s.lastDocument(),
-			own: record{kind: ofNothing, freq: 1}}
+		return &optionalOp{child: s.plan(n.Child), weight: a.Weight, views: s.Views, lastID: s.lastDocID(),
+			result: match{kind: matchVirtual, freq: 1}}
 	case *query.Term:
-		return s.orChineseSynonyms(s.orChinese(s.word(n), []string{n.Text}, a), n)
+		return s.orChineseSynonyms(s.orChinese(s.planWord(n), []string{n.Text}, a), n)
 	case *query.Phrase:
-		return s.orChinese(s.phrase(n.Terms, a), n.Terms, a)
+		return s.orChinese(s.planPhrase(n.Terms, a), n.Terms, a)
 	case *query.Affix:
-		return s.orChinese(s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true), []string{n.Text}, a)
+		return s.orChinese(s.planExpansion(KindText, n, s.fieldMask(a), 1, a.Weight, true), []string{n.Text}, a)
 	case *query.Wildcard:
-		return s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true)
+		return s.planExpansion(KindText, n, s.fieldMask(a), 1, a.Weight, true)
 	case *query.Fuzzy:
-		return s.expand(ofWords, n, s.fieldsOf(a), 1, a.Weight, true)
+		return s.planExpansion(KindText, n, s.fieldMask(a), 1, a.Weight, true)
 	case *query.Tags:
-		return s.tags(n)
+		return s.planTags(n)
 	case *query.Missing:
-		return s.missing(n)
+		return s.planMissing(n)
 	case *query.NumericRange:
-		return s.numbers(n)
+		return s.planNumericRange(n)
 	case *query.GeoRadius:
-		return s.near(n)
+		return s.planGeoRadius(n)
 	case *query.KNN:
-		return s.nearest(n)
+		return s.planKNN(n)
 	case *query.VectorRange:
-		return s.within(n)
+		return s.planVectorRange(n)
 	case *query.GeoShape:
-		return s.shape(n)
+		return s.planShape(n)
 	}
 	return nil
 }
 
-func (s *search) parts(nodes []query.Node) []part {
-	parts := make([]part, len(nodes))
+func (s *searcher) ops(nodes []query.Node) []operator {
+	ops := make([]operator, len(nodes))
 	for i, n := range nodes {
-		parts[i] = s.part(n)
+		ops[i] = s.plan(n)
 	}
-	return parts
+	return ops
 }
 
-func (s *search) and(parts []part, a *query.Attributes) part {
-	if slices.Contains(parts, nil) || len(parts) == 0 {
+func (s *searcher) newIntersection(ops []operator, a *query.Attributes) operator {
+	if slices.Contains(ops, nil) || len(ops) == 0 {
 		return nil
 	}
-	if len(parts) == 1 {
-		return parts[0]
+	if len(ops) == 1 {
+		return ops[0]
 	}
-	n := &intersection{parts: parts, weight: a.Weight, slop: a.Slop, inOrder: a.InOrder, search: s}
+	n := &intersectOp{children: ops, weight: a.Weight, slop: a.Slop, inOrder: a.InOrder, searcher: s}
 	if n.inOrder && n.slop < 0 {
 		n.slop = math.MaxInt32
 	}
-	n.arrange()
+	n.sortChildren()
 	if n.slop >= 0 {
-		s.spend(int(min(n.estimate(), float64(s.documents))), perRecord)
+		s.spend(int(min(n.estimate(), float64(s.LiveDocs))), costMatch)
 	}
 	return n
 }
 
-// or is the documents that match one part. Those that are nil match none.
-func (s *search) or(parts []part, weight float64) part {
-	parts = slices.DeleteFunc(parts, func(p part) bool { return p == nil })
-	switch len(parts) {
+// newUnion is the documents that match one part. Those that are nil match none.
+func (s *searcher) newUnion(ops []operator, weight float64) operator {
+	ops = slices.DeleteFunc(ops, func(op operator) bool { return op == nil })
+	switch len(ops) {
 	case 0:
 		return nil
 	case 1:
-		return parts[0]
+		return ops[0]
 	}
-	return &union{parts: parts, weight: weight}
+	return &unionOp{children: ops, weight: weight}
 }
 
-func (s *search) fieldsOf(a *query.Attributes) fieldSet {
-	if a.Fields == nil || s.ix.schema.NoFields && len(a.Fields) > 0 {
-		return allFields
+func (s *searcher) fieldMask(a *query.Attributes) FieldMask {
+	if a.Fields == nil || s.Index.schema.NoFields && len(a.Fields) > 0 {
+		return AllFields
 	}
-	fields := fieldSet{}
+	fields := FieldMask{}
 	for _, f := range a.Fields {
-		fields = fields.or(s.ix.textFields[f].set)
+		fields = fields.Or(s.Index.textFields[f].mask)
 	}
 	return fields
 }
 
-// term returns what finds a word or a tag, or nil if no document has it.
-func (s *search) term(kind int, text string, fields fieldSet, weight float64) *term {
-	s.width++
-	if !s.spend(len(s.views), perLookup+time.Duration(len(text))) {
+// planTerm returns what finds a word or a tag, or nil if no document has it.
+func (s *searcher) planTerm(kind int, text string, fields FieldMask, weight float64) *termOp {
+	s.planSize++
+	if !s.spend(len(s.Views), costLookup+time.Duration(len(text))) {
 		return nil
 	}
-	s.name = appendName(s.name[:0], kind, []byte(text))
-	lists := make([]list, len(s.views))
-	for v := range s.views {
-		lists[v] = s.list(v, s.name)
+	s.termBuf = AppendTerm(s.termBuf[:0], kind, []byte(text))
+	lists := make([]PostingList, len(s.Views))
+	for v := range s.Views {
+		lists[v] = s.postings(v, s.termBuf)
 	}
-	return s.termOf(kind, text, lists, fields, weight)
+	return s.newTermOp(kind, text, lists, fields, weight)
 }
 
-// seen is term for a name that was found before.
-func (s *search) seen(kind int, name []sighting, fields fieldSet, weight float64) *term {
-	if !s.spend(len(s.views), perName) {
+// planExpandedTerm is term for a name that was found before.
+func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields FieldMask, weight float64) *termOp {
+	if !s.spend(len(s.Views), costTerm) {
 		return nil
 	}
-	lists := make([]list, len(s.views))
-	for _, at := range name {
-		lists[at.v] = s.listAt(at.v, at.i)
+	lists := make([]PostingList, len(s.Views))
+	for _, ref := range refs {
+		lists[ref.v] = s.postingsAt(ref.v, ref.ord)
 	}
-	return s.termOf(kind, string(name[0].name[kindBytes:]), lists, fields, weight)
+	return s.newTermOp(kind, string(refs[0].term[KindLen:]), lists, fields, weight)
 }
 
-func (s *search) termOf(kind int, text string, lists []list, fields fieldSet, weight float64) *term {
-	t := &term{text: text, isTag: kind != ofWords, views: s.views, lists: lists, fields: fields}
-	for v := range s.views {
-		l, steps := &lists[v], len(lists[v].docs)
-		if l.dense != nil && fields == allFields {
-			steps = len(l.dense.set)
+func (s *searcher) newTermOp(kind int, text string, lists []PostingList, fields FieldMask, weight float64) *termOp {
+	t := &termOp{text: text, isTag: kind != KindText, views: s.Views, lists: lists, fields: fields}
+	for v := range s.Views {
+		l, steps := &lists[v], len(lists[v].Docs)
+		if l.Dense != nil && fields == AllFields {
+			steps = len(l.Dense.Bitset)
 		}
-		if !s.spend(steps, perEntry) {
+		if !s.spend(steps, costEntry) {
 			return nil
 		}
-		t.documents += s.views[v].livingOf(l)
+		t.docFreq += s.Views[v].CountLive(l)
 	}
-	if !t.exists() || !s.alloc(int(unsafe.Sizeof(*t))+int(bytesOf(lists))+len(text)) {
+	if !t.hasMatches() || !s.alloc(int(unsafe.Sizeof(*t))+int(BytesOf(lists))+len(text)) {
 		return nil
 	}
-	t.idf, t.idfStd = rarity(s.documents, t.documents)
-	t.own = record{kind: ofTerm, weight: weight, term: t}
+	t.idf, t.idfStd = computeIDF(s.LiveDocs, t.docFreq)
+	t.result = match{kind: matchTerm, weight: weight, term: t}
 	return t
 }
 
-// add appends what finds a word or a tag, unless no document has it.
-func (s *search) add(parts []part, kind int, text string, fields fieldSet, weight float64) []part {
-	if t := s.term(kind, text, fields, weight); t != nil {
-		parts = append(parts, t)
+// appendTermOp appends what finds a word or a tag, unless no document has it.
+func (s *searcher) appendTermOp(ops []operator, kind int, text string, fields FieldMask, weight float64) []operator {
+	if t := s.planTerm(kind, text, fields, weight); t != nil {
+		ops = append(ops, t)
 	}
-	return parts
+	return ops
 }
 
-func (s *search) word(n *query.Term) part {
-	fields := s.fieldsOf(&n.Attributes)
-	parts := s.add(nil, ofWords, n.Text, fields, n.Weight)
+func (s *searcher) planWord(n *query.Term) operator {
+	fields := s.fieldMask(&n.Attributes)
+	ops := s.appendTermOp(nil, KindText, n.Text, fields, n.Weight)
 	if n.Verbatim || n.Text == "" {
-		return s.or(parts, 1)
+		return s.newUnion(ops, 1)
 	}
-	for _, group := range s.ix.synonyms.Load().Groups([]byte(n.Text)) {
-		if s.late {
+	for _, group := range s.Index.synonyms.Load().Groups([]byte(n.Text)) {
+		if s.timedOut {
 			return nil
 		}
-		parts = s.add(parts, ofWords, "~"+group, fields, 1)
+		ops = s.appendTermOp(ops, KindText, "~"+group, fields, 1)
 	}
-	if n.Phonetic && s.ix.schema.HasPhonetic(n.Fields) {
-		parts = s.add(parts, ofWords, string(analysis.AppendPhonetic([]byte{'<'}, []byte(n.Text))), fields, 1)
+	if n.Phonetic && s.Index.schema.HasPhonetic(n.Fields) {
+		ops = s.appendTermOp(ops, KindText, string(analysis.AppendPhonetic([]byte{'<'}, []byte(n.Text))), fields, 1)
 	}
 	stemmed := fields
-	if fields != allFields {
-		stemmed = fields.minus(s.ix.noStems)
+	if fields != AllFields {
+		stemmed = fields.AndNot(s.Index.noStemFields)
 	}
-	if !stemmed.empty() {
-		stem := analysis.Stem(cmp.Or(s.options.Language, s.ix.schema.Language), []byte(n.Text))
-		parts = s.add(parts, ofWords, "+"+stem, stemmed, 1)
+	if !stemmed.IsEmpty() {
+		stem := analysis.Stem(cmp.Or(s.options.Language, s.Index.schema.Language), []byte(n.Text))
+		ops = s.appendTermOp(ops, KindText, "+"+stem, stemmed, 1)
 		if stem != n.Text {
-			parts = s.add(parts, ofWords, stem, stemmed, 1)
+			ops = s.appendTermOp(ops, KindText, stem, stemmed, 1)
 		}
 	}
-	return s.or(parts, 1)
+	return s.newUnion(ops, 1)
 }
 
-func (s *search) phrase(words []string, a *query.Attributes) part {
-	parts := make([]part, len(words))
+func (s *searcher) planPhrase(words []string, a *query.Attributes) operator {
+	ops := make([]operator, len(words))
 	for i, w := range words {
-		if t := s.term(ofWords, w, s.fieldsOf(a), 1); t != nil {
-			parts[i] = t
+		if t := s.planTerm(KindText, w, s.fieldMask(a), 1); t != nil {
+			ops[i] = t
 		}
 	}
-	return s.and(parts, &query.Attributes{Weight: a.Weight, InOrder: true})
+	return s.newIntersection(ops, &query.Attributes{Weight: a.Weight, InOrder: true})
 }
 
-// folded is a text as the tags of a field are kept.
-func (s *search) folded(field int, tag string) string {
-	if s.ix.schema.Fields[field].CaseSensitive {
+// normalizeTag is a text as the tags of a field are kept.
+func (s *searcher) normalizeTag(field int, tag string) string {
+	if s.Index.schema.Fields[field].CaseSensitive {
 		return tag
 	}
 	return string(analysis.Lower(nil, []byte(tag)))
 }
 
-func (s *search) tags(n *query.Tags) part {
-	kind, weight := ofTags+n.Field, n.Weight
+func (s *searcher) planTags(n *query.Tags) operator {
+	kind, weight := KindTag+n.Field, n.Weight
 	if s.options.UnscoredTags {
 		weight = 0
 	}
-	var parts []part
+	var ops []operator
 	for _, value := range n.Values {
 		switch value := value.(type) {
 		case *query.Term:
-			parts = s.add(parts, kind, s.folded(n.Field, value.Text), allFields, weight)
+			ops = s.appendTermOp(ops, kind, s.normalizeTag(n.Field, value.Text), AllFields, weight)
 		case *query.Affix:
 			folded := *value
-			folded.Text = s.folded(n.Field, value.Text)
-			parts = append(parts, s.expand(kind, &folded, allFields, 1, weight, false))
+			folded.Text = s.normalizeTag(n.Field, value.Text)
+			ops = append(ops, s.planExpansion(kind, &folded, AllFields, 1, weight, false))
 		case *query.Wildcard:
 			folded := *value
-			folded.Text = s.folded(n.Field, value.Text)
-			parts = append(parts, s.expand(kind, &folded, allFields, 1, weight, false))
+			folded.Text = s.normalizeTag(n.Field, value.Text)
+			ops = append(ops, s.planExpansion(kind, &folded, AllFields, 1, weight, false))
 		}
 	}
-	return s.or(parts, weight)
+	return s.newUnion(ops, weight)
 }
 
-// expand returns what finds the words or tags for which a node stands. If there is only one, always says whether it is
-// an expansion nevertheless.
-func (s *search) expand(kind int, n query.Node, fields fieldSet, each, weight float64, always bool) part {
-	var names [][]sighting
-	most := cmp.Or(s.options.MaxExpansions, usualExpansions)
+// planExpansion returns what finds the words or tags for which a node stands. If there is only one, always says whether
+// it is an expansion nevertheless.
+func (s *searcher) planExpansion(kind int, n query.Node, fields FieldMask, termWeight, weight float64, keepSingle bool) operator {
+	var terms [][]termRef
+	limit := cmp.Or(s.options.MaxExpansions, defaultMaxExpansions)
 	switch n := n.(type) {
 	case *query.Affix:
-		names = s.affix(kind, n, most)
+		terms = s.affixTerms(kind, n, limit)
 	case *query.Wildcard:
 		pattern := []rune(n.Text)
-		s.spend(len(pattern), perEntry)
-		goOn := func(letters int) bool { return s.spend(letters, perEntry) }
-		fits := s.priced(len(pattern), func(word []byte) bool { return matches(pattern, word, goOn) })
-		names = s.spread(kind, nil, s.asWritten(kind, fits), most)
+		s.spend(len(pattern), costEntry)
+		proceed := func(runes int) bool { return s.spend(runes, costEntry) }
+		fits := s.metered(len(pattern), func(word []byte) bool { return matchWildcard(pattern, word, proceed) })
+		terms = s.scanTerms(kind, nil, s.excludeDerived(kind, fits), limit)
 	case *query.Fuzzy:
-		f := newFuzzy(n.Text, n.Distance)
-		s.spend(len(n.Text), perEntry)
-		finds := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.finds(word) }
-		names = s.spread(kind, nil, s.priced(f.band(), finds), most)
+		f := newFuzzyMatcher(n.Text, n.Distance)
+		s.spend(len(n.Text), costEntry)
+		finds := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.matches(word) }
+		terms = s.scanTerms(kind, nil, s.metered(f.band(), finds), limit)
 	}
-	e := &expansion{search: s, weight: weight}
-	for _, name := range names {
-		if t := s.seen(kind, name, fields, each); t != nil {
+	e := &expansionOp{searcher: s, weight: weight}
+	for _, refs := range terms {
+		if t := s.planExpandedTerm(kind, refs, fields, termWeight); t != nil {
 			e.terms = append(e.terms, t)
 		}
 	}
 	switch {
 	case len(e.terms) == 0:
 		return nil
-	case len(e.terms) == 1 && !always:
+	case len(e.terms) == 1 && !keepSingle:
 		return e.terms[0]
 	}
 	return e
 }
 
-func (s *search) affix(kind int, n *query.Affix, most int) [][]sighting {
+func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 	affix := []byte(n.Text)
-	s.spend(len(affix)/64, perEntry)
+	s.spend(len(affix)/64, costEntry)
 	switch {
-	case len(affix) < cmp.Or(s.options.MinPrefix, usualPrefix):
+	case len(affix) < cmp.Or(s.options.MinPrefix, defaultMinPrefix):
 		return nil
 	case n.Prefix && n.Suffix:
 		has := func(word []byte) bool { return bytes.Contains(word, affix) }
-		return s.spread(kind, nil, s.asWritten(kind, has), most)
+		return s.scanTerms(kind, nil, s.excludeDerived(kind, has), limit)
 	case n.Suffix:
 		has := func(word []byte) bool { return bytes.HasSuffix(word, affix) }
-		return s.spread(kind, nil, s.asWritten(kind, has), most)
+		return s.scanTerms(kind, nil, s.excludeDerived(kind, has), limit)
 	}
-	return s.spread(kind, affix, func([]byte) bool { return true }, most)
+	return s.scanTerms(kind, affix, func([]byte) bool { return true }, limit)
 }
 
-// asWritten returns what matches words, or tags, only as somebody has written them if the index has WITHSUFFIXTRIE.
-// Without that their stems match as well, as in Redis.
-func (s *search) asWritten(kind int, matches func(word []byte) bool) func(word []byte) bool {
-	if kind != ofWords || !slices.ContainsFunc(s.ix.schema.Fields, func(f schema.Field) bool {
+// excludeDerived returns what matches words, or tags, only as somebody has written them if the index has
+// WITHSUFFIXTRIE. Without that their stems match as well, as in Redis.
+func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func(word []byte) bool {
+	if kind != KindText || !slices.ContainsFunc(s.Index.schema.Fields, func(f schema.Field) bool {
 		return f.Kind == schema.Text && f.SuffixTrie
 	}) {
 		return matches
@@ -313,72 +313,72 @@ func (s *search) asWritten(kind int, matches func(word []byte) bool) func(word [
 	}
 }
 
-// sighting is a name that a view has.
-type sighting struct {
-	name []byte
-	v, i int // the view, and the name's number there
+// termRef is a name that a view has.
+type termRef struct {
+	term   []byte
+	v, ord int // the view, and the name's number there
 }
 
-// spread returns the first names of a kind that begin with a prefix and match, in order; all if most is negative. For
-// each name there are its sightings.
-func (s *search) spread(kind int, prefix []byte, matches func(text []byte) bool, most int) (names [][]sighting) {
-	begin := appendName(nil, kind, prefix)
-	var here []sighting
-	for v := range s.views {
-		of := &s.views[v].names
-		if !s.spend(len(of.starts), perEntry) { // of a journal all are looked at
+// scanTerms returns the first names of a kind that begin with a prefix and match, in order; all if most is negative.
+// For each name there are its sightings.
+func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) bool, limit int) (terms [][]termRef) {
+	begin := AppendTerm(nil, kind, prefix)
+	var refs []termRef
+	for v := range s.Views {
+		dict := &s.Views[v].Terms
+		if !s.spend(len(dict.prefixes), costEntry) { // of a journal all are looked at
 			return nil
 		}
-		here = here[:0]
-		of.beginning(begin, func(i int, name []byte) bool {
-			if most >= 0 && len(names) > most && bytes.Compare(name, names[most][0].name) > 0 {
-				return !of.inOrder()
+		refs = refs[:0]
+		dict.ScanPrefix(begin, func(i int, term []byte) bool {
+			if limit >= 0 && len(terms) > limit && bytes.Compare(term, terms[limit][0].term) > 0 {
+				return !dict.IsSorted()
 			}
-			if matches(name[kindBytes:]) {
-				here = append(here, sighting{name, v, i})
+			if matches(term[KindLen:]) {
+				refs = append(refs, termRef{term, v, i})
 			}
-			enough := most >= 0 && len(here) > most && of.inOrder() // those in no order are all needed
-			return s.spend(1+len(name)/64, perName) && !enough
+			enough := limit >= 0 && len(refs) > limit && dict.IsSorted() // those in no order are all needed
+			return s.spend(1+len(term)/64, costTerm) && !enough
 		})
-		if !of.inOrder() {
-			slices.SortFunc(here, func(a, b sighting) int { return bytes.Compare(a.name, b.name) })
+		if !dict.IsSorted() {
+			slices.SortFunc(refs, func(a, b termRef) int { return bytes.Compare(a.term, b.term) })
 		}
-		names = merged(names, here, min(len(s.views)-v, fewViews))
-		if most >= 0 {
-			names = names[:min(len(names), most+1)]
+		terms = mergeTermRefs(terms, refs, min(len(s.Views)-v, termRefsCapacity))
+		if limit >= 0 {
+			terms = terms[:min(len(terms), limit+1)]
 		}
 	}
-	if most >= 0 && len(names) > most {
-		names, s.cut = names[:most], true
+	if limit >= 0 && len(terms) > limit {
+		terms, s.truncated = terms[:limit], true
 	}
-	return names
+	return terms
 }
 
-const fewViews = 4
+const termRefsCapacity = 4
 
-// merged returns names with the sightings of another view. Both are in order. A new name gets room for so many.
-func merged(names [][]sighting, more []sighting, room int) [][]sighting {
-	all := make([][]sighting, 0, len(names)+len(more)/2)
-	for _, at := range more {
+// mergeTermRefs returns names with the sightings of another view. Both are in order. A new name gets room for so many.
+func mergeTermRefs(terms [][]termRef, more []termRef, capacity int) [][]termRef {
+	all := make([][]termRef, 0, len(terms)+len(more)/2)
+	for _, ref := range more {
 		order := -1
-		for len(names) > 0 && order < 0 {
-			order = bytes.Compare(names[0][0].name, at.name)
+		for len(terms) > 0 && order < 0 {
+			order = bytes.Compare(terms[0][0].term, ref.term)
 			if order <= 0 {
-				all, names = append(all, names[0]), names[1:]
+				all, terms = append(all, terms[0]), terms[1:]
 			}
 		}
 		if order != 0 {
-			all = append(all, make([]sighting, 0, room))
+			all = append(all, make([]termRef, 0, capacity))
 		}
-		all[len(all)-1] = append(all[len(all)-1], at)
+		all[len(all)-1] = append(all[len(all)-1], ref)
 	}
-	return append(all, names...)
+	return append(all, terms...)
 }
 
-func (s *search) missing(n *query.Missing) part {
-	t := s.term(ofMissing+n.Field, "", allFields, 0)
+func (s *searcher) planMissing(n *query.Missing) operator {
+	t := s.planTerm(KindMissing+n.Field, "", AllFields, 0)
 	if t == nil {
 		return nil
 	}
-	return &matching{add: t.find, number: t.estimate(), own: record{kind: ofNothing}, found: s.scratch()}
+	return &filterOp{add: t.findDocs, estimated: t.estimate(), result: match{kind: matchVirtual}, found: s.scratchBitset()}
 }

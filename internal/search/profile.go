@@ -22,84 +22,84 @@ type Profile struct {
 // Profile runs a query part by part. The error is the text that clients get.
 func (ix *Index) Profile(q query.Node, o *Options) (Profile, error) {
 	s := ix.begin(o)
-	defer s.end()
-	s.origins = map[part]query.Node{}
-	root := s.part(q)
+	defer s.close()
+	s.origins = map[operator]query.Node{}
+	root := s.plan(q)
 	if o.Keys != nil {
-		root = s.among(root)
+		root = s.restrictToKeys(root)
 	}
 	p := s.profile(root)
-	p.Truncated = s.cut
+	p.Truncated = s.truncated
 	return p, s.err
 }
 
-func (s *search) profile(of part) Profile {
-	if of == nil {
+func (s *searcher) profile(op operator) Profile {
+	if op == nil {
 		return Profile{Kind: "EMPTY"}
 	}
-	p := Profile{Node: s.origins[of]}
+	p := Profile{Node: s.origins[op]}
 	began := time.Now()
-	for v := range s.views {
-		found := newSet(s.views[v].n)
-		of.find(v, found)
-		found.without(s.views[v].dead)
-		p.Matches += found.len()
+	for v := range s.Views {
+		found := NewBitset(s.Views[v].MaxDoc)
+		op.findDocs(v, found)
+		found.AndNot(s.Views[v].Deleted)
+		p.Matches += found.Count()
 	}
 	p.Duration = time.Since(began)
-	var parts []part
-	switch of := of.(type) {
-	case *term:
-		p.Kind, p.Term, p.DocFreq = "TEXT", of.text, of.documents
-		if of.isTag {
+	var children []operator
+	switch op := op.(type) {
+	case *termOp:
+		p.Kind, p.Term, p.DocFreq = "TEXT", op.text, op.docFreq
+		if op.isTag {
 			p.Kind = "TAG"
 		}
-	case *union:
-		p.Kind, parts = "UNION", of.parts
-	case *expansion:
-		if len(of.terms) == 1 {
-			return s.profile(of.terms[0])
+	case *unionOp:
+		p.Kind, children = "UNION", op.children
+	case *expansionOp:
+		if len(op.terms) == 1 {
+			return s.profile(op.terms[0])
 		}
 		p.Kind = "UNION"
-		for _, t := range of.terms {
-			parts = append(parts, t)
+		for _, t := range op.terms {
+			children = append(children, t)
 		}
-	case *intersection:
-		p.Kind, parts = "INTERSECT", of.parts
-	case *inversion:
-		p.Kind, parts = "NOT", []part{of.part}
-	case *option:
-		p.Kind, parts = "OPTIONAL", []part{of.part}
-	case *everything:
+	case *intersectOp:
+		p.Kind, children = "INTERSECT", op.children
+	case *notOp:
+		p.Kind, children = "NOT", []operator{op.child}
+	case *optionalOp:
+		p.Kind, children = "OPTIONAL", []operator{op.child}
+	case *matchAllOp:
 		p.Kind = "WILDCARD"
-	case *measured:
-		p.Kind, p.Mode = kindOfVectorSearch(p.Node, of)
-		if of.part != nil {
-			parts = []part{of.part}
+	case *vectorOp:
+		p.Kind, p.Mode = vectorIteratorType(p.Node, op)
+		if op.child != nil {
+			children = []operator{op.child}
 		}
-	case *matching:
-		p.Kind = kindOfField(p.Node)
+	case *filterOp:
+		p.Kind = filterIteratorType(p.Node)
 	}
-	for _, inner := range parts {
+	for _, inner := range children {
 		p.Children = append(p.Children, s.profile(inner))
 	}
 	return p
 }
 
-// kindOfVectorSearch returns the names that Redis has for a vector iterator and for the way in which it searches.
-func kindOfVectorSearch(n query.Node, m *measured) (kind, mode string) {
+// vectorIteratorType returns the names that Redis has for a vector iterator and for the way in which it searches.
+func vectorIteratorType(n query.Node, op *vectorOp) (kind, mode string) {
 	switch _, isRange := n.(*query.VectorRange); {
 	case isRange:
 		return "METRIC SORTED BY ID - VECTOR DISTANCE", "RANGE_QUERY"
-	case m.part == nil:
+	case op.child == nil:
 		return "VECTOR", "STANDARD_KNN"
-	case m.exhaustive:
+	case op.exhaustive:
 		return "VECTOR", "HYBRID_ADHOC_BF"
 	}
 	return "VECTOR", "HYBRID_BATCHES"
 }
 
-// kindOfField names what a part looks at that is no text.
-func kindOfField(n query.Node) string {
+// filterIteratorType names what a part looks at that is no text.
+func filterIteratorType(n query.Node) string {
 	switch n.(type) {
 	case *query.NumericRange:
 		return "NUMERIC"

@@ -20,158 +20,158 @@ import (
 //	numbers  7   3   9   5
 //	order    1   3   0   2        entries 1 and 3
 
-// span is the numbers from min to max, with both of them.
-type span struct{ min, max float64 }
+// Range is the numbers from min to max, with both of them.
+type Range struct{ Min, Max float64 }
 
-// after is the next larger number. NaN, which no number reaches, comes after infinity.
-func after(x float64) float64 {
+// nextAbove is the next larger number. NaN, which no number reaches, comes after infinity.
+func nextAbove(x float64) float64 {
 	if math.IsInf(x, 1) {
 		return math.NaN()
 	}
 	return math.Nextafter(x, math.Inf(1))
 }
 
-func spanOf(n *query.NumericRange) span {
-	of := span{n.Min, n.Max}
+func rangeOf(n *query.NumericRange) Range {
+	r := Range{n.Min, n.Max}
 	if n.MinOpen {
-		of.min = after(n.Min)
+		r.Min = nextAbove(n.Min)
 	}
 	if n.MaxOpen {
-		of.max = -after(-n.Max)
+		r.Max = -nextAbove(-n.Max)
 	}
-	return of
+	return r
 }
 
-// orderNumbers makes the order of numbers.
-func (c *column) orderNumbers() {
-	all := make([]radix.Item, len(c.numbers))
-	for i, x := range c.numbers {
+// sortNumbers makes the order of numbers.
+func (c *Column) sortNumbers() {
+	all := make([]radix.Item, len(c.Numbers))
+	for i, x := range c.Numbers {
 		all[i] = radix.Item{Key: radix.Number(x), N: i}
 	}
 	sorter := radix.Sorter{Pause: cores.Yield}
 	sorter.Sort(all)
-	c.order = numbersOf(all)
+	c.order = indexesOf(all)
 }
 
-// within returns the part of the order with the numbers of a span.
-func (c *column) within(of span) []uint32 {
-	from := sort.Search(len(c.order), func(i int) bool { return c.numbers[c.order[i]] >= of.min })
-	rest := c.order[from:]
-	return rest[:sort.Search(len(rest), func(i int) bool { return !(c.numbers[rest[i]] <= of.max) })]
+// SortedRange returns the part of the order with the numbers of a span.
+func (c *Column) SortedRange(r Range) []uint32 {
+	from := sort.Search(len(c.order), func(i int) bool { return c.Numbers[c.order[i]] >= r.Min })
+	tail := c.order[from:]
+	return tail[:sort.Search(len(tail), func(i int) bool { return !(c.Numbers[tail[i]] <= r.Max) })]
 }
 
-// toRead is how many entries find reads.
-func (c *column) toRead(of span) int {
+// RangeCost is how many entries find reads.
+func (c *Column) RangeCost(r Range) int {
 	if c.order == nil {
-		return len(c.numbers)
+		return len(c.Numbers)
 	}
-	return len(c.within(of))
+	return len(c.SortedRange(r))
 }
 
-// find adds the documents that have a number in a span.
-func (c *column) find(of span, found set) {
-	if c.single {
-		for _, i := range c.within(of) {
-			found.add(uint16(i))
+// FindRange adds the documents that have a number in a span.
+func (c *Column) FindRange(r Range, found Bitset) {
+	if c.OnePerDoc {
+		for _, i := range c.SortedRange(r) {
+			found.Add(uint16(i))
 		}
 		return
 	}
 	if c.order != nil {
-		for _, i := range c.within(of) {
-			found.add(c.docs[i])
+		for _, i := range c.SortedRange(r) {
+			found.Add(c.Docs[i])
 		}
 		return
 	}
-	for i, x := range c.numbers { // without a branch, which would often be guessed wrongly
+	for i, x := range c.Numbers { // without a branch, which would often be guessed wrongly
 		above, below := uint64(0), uint64(0)
-		if x >= of.min {
+		if x >= r.Min {
 			above = 1
 		}
-		if x <= of.max {
+		if x <= r.Max {
 			below = 1
 		}
-		doc := c.docs[i]
+		doc := c.Docs[i]
 		found[doc>>6] |= above & below << (doc & 63)
 	}
 }
 
-// inColumn returns the documents that a function finds in the column of a field. It reads so many entries of a column,
-// with a price each.
-func (s *search) inColumn(
-	field int, find func(c *column, found set), reads func(c *column) int, price time.Duration,
-) *matching {
-	m := &matching{own: record{kind: ofNumber, freq: 1, weight: 1}, found: s.scratch()}
-	m.add = func(v int, to set) { find(&s.views[v].columns[field], to) }
-	for v := range s.views {
-		c := &s.views[v].columns[field]
-		m.number += float64(len(c.docs))
-		if s.isMetered() && s.spend(1, 2*perLookup) {
-			s.spend(reads(c), price)
+// planColumn returns the documents that a function finds in the column of a field. It reads so many entries of a
+// column, with a price each.
+func (s *searcher) planColumn(
+	field int, find func(c *Column, found Bitset), reads func(c *Column) int, cost time.Duration,
+) *filterOp {
+	op := &filterOp{result: match{kind: matchNumeric, freq: 1, weight: 1}, found: s.scratchBitset()}
+	op.add = func(v int, to Bitset) { find(&s.Views[v].Columns[field], to) }
+	for v := range s.Views {
+		c := &s.Views[v].Columns[field]
+		op.estimated += float64(len(c.Docs))
+		if s.isMetered() && s.spend(1, 2*costLookup) {
+			s.spend(reads(c), cost)
 		}
 	}
-	return m
+	return op
 }
 
-func (s *search) numbers(n *query.NumericRange) part {
-	if s.ix.schema.Fields[n.Field].NoIndex { // it is there for sorting
+func (s *searcher) planNumericRange(n *query.NumericRange) operator {
+	if s.Index.schema.Fields[n.Field].NoIndex { // it is there for sorting
 		return nil
 	}
-	of := spanOf(n)
-	find := func(c *column, found set) { c.find(of, found) }
-	return s.inColumn(n.Field, find, func(c *column) int { return c.toRead(of) }, perEntry)
+	r := rangeOf(n)
+	find := func(c *Column, found Bitset) { c.FindRange(r, found) }
+	return s.planColumn(n.Field, find, func(c *Column) int { return c.RangeCost(r) }, costEntry)
 }
 
-// allAround is a radius, in meters, of a circle with the whole earth in it.
-const allAround = 21_000_000
+// wholeEarthRadius is a radius, in meters, of a circle with the whole earth in it.
+const wholeEarthRadius = 21_000_000
 
-// near finds documents with a place in a circle.
-func (s *search) near(n *query.GeoRadius) part {
+// planGeoRadius finds documents with a place in a circle.
+func (s *searcher) planGeoRadius(n *query.GeoRadius) operator {
 	area := geohash.Area{Center: geohash.Point{Lon: n.Lon, Lat: n.Lat}, Radius: n.RadiusMeters}
 	if !area.Center.Valid() || !(area.Radius >= 0) {
 		return nil
 	}
-	area.Radius = min(area.Radius, allAround)
-	var spans []span
+	area.Radius = min(area.Radius, wholeEarthRadius)
+	var ranges []Range
 	for _, r := range area.Ranges(nil) {
-		spans = append(spans, span{float64(r.Min), float64(r.Max - 1)})
+		ranges = append(ranges, Range{float64(r.Min), float64(r.Max - 1)})
 	}
 	finder := area.Finder()
-	find := func(c *column, found set) {
-		look := func(entry int) {
-			if _, inside := finder.Find(c.numbers[entry]); inside {
-				found.add(c.docs[entry])
+	find := func(c *Column, found Bitset) {
+		test := func(entry int) {
+			if _, inside := finder.Find(c.Numbers[entry]); inside {
+				found.Add(c.Docs[entry])
 			}
 		}
-		for _, of := range spans {
-			for _, i := range c.within(of) {
-				look(int(i))
+		for _, r := range ranges {
+			for _, i := range c.SortedRange(r) {
+				test(int(i))
 			}
-			for i := 0; c.order == nil && i < len(c.numbers); i++ {
-				if of.min <= c.numbers[i] && c.numbers[i] <= of.max {
-					look(i)
+			for i := 0; c.order == nil && i < len(c.Numbers); i++ {
+				if r.Min <= c.Numbers[i] && c.Numbers[i] <= r.Max {
+					test(i)
 				}
 			}
 		}
 	}
-	reads := func(c *column) (n int) {
-		for _, of := range spans {
-			n += c.toRead(of)
+	reads := func(c *Column) (n int) {
+		for _, r := range ranges {
+			n += c.RangeCost(r)
 		}
 		return n
 	}
-	return s.inColumn(n.Field, find, reads, perScore)
+	return s.planColumn(n.Field, find, reads, costScore)
 }
 
-// orderShapes makes the order of shapes, which has the first entry of each.
-func (c *column) orderShapes(flat bool) {
+// sortShapes makes the order of shapes, which has the first entry of each.
+func (c *Column) sortShapes(flat bool) {
 	type shape struct {
 		at  uint32
 		key geometry.Key
 	}
 	var shapes []shape
-	for from, to := 0, 0; from < len(c.docs); from = to {
+	for from, to := 0, 0; from < len(c.Docs); from = to {
 		to = c.endOfShape(from)
-		shapes = append(shapes, shape{uint32(from), geometry.KeyOf(c.numbers[from:to], flat)})
+		shapes = append(shapes, shape{uint32(from), geometry.KeyOf(c.Numbers[from:to], flat)})
 	}
 	sortYielding(shapes, func(a, b shape) int { return a.key.Compare(b.key) })
 	c.order = make([]uint32, len(shapes))
@@ -181,60 +181,60 @@ func (c *column) orderShapes(flat bool) {
 }
 
 // endOfShape is the entry behind a shape.
-func (c *column) endOfShape(from int) int {
+func (c *Column) endOfShape(from int) int {
 	to := from + 1
-	for to < len(c.docs) && c.docs[to] == c.docs[from] {
+	for to < len(c.Docs) && c.Docs[to] == c.Docs[from] {
 		to++
 	}
 	return to
 }
 
-// shape finds documents with a shape that is in some relation to another one.
-func (s *search) shape(n *query.GeoShape) part {
+// planShape finds documents with a shape that is in some relation to another one.
+func (s *searcher) planShape(n *query.GeoShape) operator {
 	edges := min(1+len(n.Text)/8, 1<<12) // about; each may be held against each other one
-	if !s.spend(edges*edges, perScore) {
+	if !s.spend(edges*edges, costScore) {
 		return nil
 	}
-	flat := s.ix.schema.Fields[n.Field].Flat
+	flat := s.Index.schema.Fields[n.Field].Flat
 	finder, err := geometry.NewMatcher(n.Relation, n.Text, flat)
 	if err != nil {
 		s.err = fmt.Errorf("SEARCH_VALUE_BAD Error querying geoshape index: %w", err)
 		return nil
 	}
-	views := make([]set, len(s.views))
-	m := &matching{add: func(v int, to set) { to.or(views[v]) }, own: record{kind: ofNothing}, found: s.scratch()}
-	for v := range s.views {
-		found := s.newSet(s.views[v].n)
-		c := &s.views[v].columns[n.Field]
-		if !s.spend(len(c.numbers), time.Duration(edges)*perScore) {
+	views := make([]Bitset, len(s.Views))
+	op := &filterOp{add: func(v int, to Bitset) { to.Or(views[v]) }, result: match{kind: matchVirtual}, found: s.scratchBitset()}
+	for v := range s.Views {
+		found := s.newBitset(s.Views[v].MaxDoc)
+		c := &s.Views[v].Columns[n.Field]
+		if !s.spend(len(c.Numbers), time.Duration(edges)*costScore) {
 			return nil
 		}
 		if c.order != nil {
-			c.findShapes(finder, flat, found)
+			c.findSortedShapes(finder, flat, found)
 		} else {
-			for from, to := 0, 0; from < len(c.docs); from = to {
+			for from, to := 0, 0; from < len(c.Docs); from = to {
 				to = c.endOfShape(from)
-				if finder.Matches(c.numbers[from:to]) {
-					found.add(c.docs[from])
+				if finder.Matches(c.Numbers[from:to]) {
+					found.Add(c.Docs[from])
 				}
 			}
 		}
 		views[v] = found
-		m.number += float64(found.len())
+		op.estimated += float64(found.Count())
 	}
-	return m
+	return op
 }
 
-// findShapes adds the documents whose shapes match, by the order.
-func (c *column) findShapes(finder *geometry.Matcher, flat bool, found set) {
+// findSortedShapes adds the documents whose shapes match, by the order.
+func (c *Column) findSortedShapes(finder *geometry.Matcher, flat bool, found Bitset) {
 	if finder.MatchesDisjoint() {
-		for _, doc := range c.docs {
-			found.add(doc)
+		for _, doc := range c.Docs {
+			found.Add(doc)
 		}
 	}
 	key := func(i int) geometry.Key {
 		from := int(c.order[i])
-		return geometry.KeyOf(c.numbers[from:c.endOfShape(from)], flat)
+		return geometry.KeyOf(c.Numbers[from:c.endOfShape(from)], flat)
 	}
 	for at, end := 0, 0; at < len(c.order); at = end { // shapes of one size after the other
 		size := key(at).SizeClass
@@ -242,8 +242,8 @@ func (c *column) findShapes(finder *geometry.Matcher, flat bool, found set) {
 		at += sort.Search(end-at, func(i int) bool { return finder.CompareKey(key(at+i)) >= 0 })
 		for ; at < end && finder.CompareKey(key(at)) == 0; at++ {
 			from := int(c.order[at])
-			if finder.Matches(c.numbers[from:c.endOfShape(from)]) != finder.MatchesDisjoint() {
-				doc := c.docs[from]
+			if finder.Matches(c.Numbers[from:c.endOfShape(from)]) != finder.MatchesDisjoint() {
+				doc := c.Docs[from]
 				found[doc>>6] ^= 1 << (doc & 63)
 			}
 		}

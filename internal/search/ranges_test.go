@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// inSegments calls f with an index of some documents while its segment is open, and again when it is packed.
-func inSegments(t *testing.T, s *schema.Schema, documents []*Document, f func(ix *Index)) {
+// beforeAndAfterFlush calls f with an index of some documents while its segment is open, and again when it is packed.
+func beforeAndAfterFlush(t *testing.T, s *schema.Schema, documents []*Document, f func(ix *Index)) {
 	t.Helper()
 	ix := New(s)
 	defer ix.Close()
@@ -25,7 +25,7 @@ func inSegments(t *testing.T, s *schema.Schema, documents []*Document, f func(ix
 		}
 	}
 	f(ix)
-	packNow(ix)
+	flushNow(ix)
 	f(ix)
 }
 
@@ -41,9 +41,9 @@ func TestRangesOfNumbers(t *testing.T) {
 			{Present: true, Numbers: numbers[i]},
 		}}
 	}
-	inSegments(t, &schema.Schema{Fields: []schema.Field{{Kind: schema.Numeric}}}, documents, func(ix *Index) {
+	beforeAndAfterFlush(t, &schema.Schema{Fields: []schema.Field{{Kind: schema.Numeric}}}, documents, func(ix *Index) {
 		for k := range len(limits) * len(limits) * 4 {
-			n := &query.NumericRange{Attributes: plain(), Min: limits[k/4%len(limits)], Max: limits[k/4/len(limits)],
+			n := &query.NumericRange{Attributes: defaultAttrs(), Min: limits[k/4%len(limits)], Max: limits[k/4/len(limits)],
 				MinOpen: k&1 != 0, MaxOpen: k&2 != 0}
 			var want []string
 			for i, d := range documents {
@@ -95,10 +95,10 @@ func TestShapesAreFoundByTheirOrder(t *testing.T) {
 			}}
 		}
 		s := &schema.Schema{Fields: []schema.Field{{Kind: schema.GeoShape, Flat: flat}}}
-		inSegments(t, s, documents, func(ix *Index) {
+		beforeAndAfterFlush(t, s, documents, func(ix *Index) {
 			for k := range 200 {
 				relation := strings.Fields("WITHIN CONTAINS INTERSECTS DISJOINT")[k%4]
-				n := &query.GeoShape{Attributes: plain(), Relation: relation, Text: randomShape(r)}
+				n := &query.GeoShape{Attributes: defaultAttrs(), Relation: relation, Text: randomShape(r)}
 				if k%3 == 0 { // one that documents have
 					n.Text = string(documents[k].Fields[0].Texts[0])
 				}

@@ -16,130 +16,130 @@ import (
 // BeginRestore gives an index the parts of Lists from a file. It takes about as long as to read them from a disk. After
 // an error, and if they are for another schema or version, the index is as it was. A panic while they are decoded is
 // such an error, and wraps a *crash.Panic.
-func (ix *Index) BeginRestore(parts [][]byte) (err error) {
-	if p := crash.Catch(func() { err = ix.expectLists(parts) }); p != nil {
+func (ix *Index) BeginRestore(chunks [][]byte) (err error) {
+	if p := crash.Catch(func() { err = ix.beginRestore(chunks) }); p != nil {
 		return p
 	}
 	return err
 }
 
-func (ix *Index) expectLists(parts [][]byte) error {
-	segments, salt, err := ix.readSaved(parts)
+func (ix *Index) beginRestore(chunks [][]byte) error {
+	segments, salt, err := ix.readSaved(chunks)
 	if len(segments) == 0 {
 		return err
 	}
 	documents := 0
 	for _, s := range segments {
-		documents += s.len()
-		s.dead, s.living, s.length, s.expected = newSet(s.len()), 0, 0, true
-		s.dead.fill(s.len())
-		s.deadWeight = s.weight
+		documents += s.Len()
+		s.deleted, s.LiveDocs, s.LiveLength, s.restoring = NewBitset(s.Len()), 0, 0, true
+		s.deleted.Fill(s.Len())
+		s.deletedDocSize = s.totalDocSize
 	}
-	expected, id := make(map[uint64]uint64, documents), uint64(0)
+	byFingerprint, id := make(map[uint64]uint64, documents), uint64(0)
 	for _, s := range segments {
-		for doc, sum := range s.sums {
-			yieldAt(doc)
-			expected[sum], id = id, id+1
+		for doc, fingerprint := range s.fingerprints {
+			YieldAt(doc)
+			byFingerprint[fingerprint], id = id, id+1
 		}
 	}
 	ix.mu.Lock()
 	defer ix.unlock()
 	defer ix.failOnPanic()
 	ix.salt.Store(salt)
-	ix.saved = savedDocuments{bySum: expected, firstID: ix.nextID}
+	ix.restore = restoreState{byFingerprint: byFingerprint, firstID: ix.nextID}
 	for _, s := range segments {
-		s.firstID = ix.nextID
-		ix.nextID += uint64(s.len())
+		s.FirstID = ix.nextID
+		ix.nextID += uint64(s.Len())
 	}
-	if last := len(ix.segments) - 1; ix.segments[last].len() == 0 {
+	if last := len(ix.segments) - 1; ix.segments[last].Len() == 0 {
 		ix.segments = ix.segments[:last]
 	}
-	ix.segments = append(append(ix.segments, segments...), newSegment(len(ix.schema.Fields)))
-	ix.review = true
-	ix.recountAll()
+	ix.segments = append(append(ix.segments, segments...), NewSegment(len(ix.schema.Fields)))
+	ix.mergeCheckDue = true
+	ix.updateAllUsage()
 	return nil
 }
 
-// savedDocuments are those of a file that may still come to life.
-type savedDocuments struct {
-	bySum   map[uint64]uint64 // their numbers, counted from firstID; nil: there is no file
-	firstID uint64
-	revived int
+// restoreState are those of a file that may still come to life.
+type restoreState struct {
+	byFingerprint map[uint64]uint64 // their numbers, counted from FirstID; nil: there is no file
+	firstID       uint64
+	restored      int
 }
 
 // FinishRestore says that all documents were put, and returns how many of them the file of BeginRestore has had.
-func (ix *Index) FinishRestore() (taken int) {
+func (ix *Index) FinishRestore() (restored int) {
 	ix.mu.Lock()
 	defer ix.unlock()
 	defer ix.failOnPanic()
 	for _, s := range ix.segments {
-		s.expected = false
+		s.restoring = false
 	}
-	taken, ix.saved, ix.review = ix.saved.revived, savedDocuments{}, true
-	return taken
+	restored, ix.restore, ix.mergeCheckDue = ix.restore.restored, restoreState{}, true
+	return restored
 }
 
-// revive has the document of the file with a sum come to life, and says whether it is the one that is being put.
-func (ix *Index) revive(doc *Document, sum uint64) bool {
-	d := newDraft(len(ix.schema.Fields))
+// restoreDoc has the document of the file with a sum come to life, and says whether it is the one that is being put.
+func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
+	d := newAnalyzedDoc(len(ix.schema.Fields))
 	defer d.release()
-	for i, in := range ix.vectors {
-		if in != nil && checkVectors(in, &doc.Fields[i]) != nil {
+	for i, vf := range ix.vectors {
+		if vf != nil && checkVectors(vf, &doc.Fields[i]) != nil {
 			return false
 		}
 	}
-	for i, in := range ix.vectors { // none is claimed, as draft would: they may have to be deleted again
-		if in != nil {
+	for i, vf := range ix.vectors { // none is claimed, as draft would: they may have to be deleted again
+		if vf != nil {
 			for _, t := range doc.Fields[i].Texts {
-				d.columns[i].nodes = append(d.columns[i].nodes, uint32(in.Add(t)))
+				d.Values[i].Nodes = append(d.Values[i].Nodes, uint32(vf.Add(t)))
 			}
 		}
 	}
 	if ix.languageOf(doc) == analysis.Chinese {
 		ix.hasChinese.Store(true)
 	}
-	if ix.reviveWith(doc, sum, d) {
+	if ix.undelete(doc, fingerprint, d) {
 		return true
 	}
-	for i, in := range ix.vectors {
-		for _, n := range d.columns[i].nodes {
-			in.Delete(hnsw.Node(n))
+	for i, vf := range ix.vectors {
+		for _, n := range d.Values[i].Nodes {
+			vf.Delete(hnsw.Node(n))
 		}
 	}
 	return false
 }
 
-// reviveWith is revive for a document whose vectors are in a draft.
-func (ix *Index) reviveWith(doc *Document, sum uint64, d *draft) bool {
+// undelete is revive for a document whose vectors are in a draft.
+func (ix *Index) undelete(doc *Document, fingerprint uint64, d *analyzedDoc) bool {
 	ix.mu.Lock()
 	defer ix.unlock()
 	defer ix.failOnPanic()
-	id, ok := ix.saved.bySum[sum]
+	id, ok := ix.restore.byFingerprint[fingerprint]
 	if !ok {
 		return false
 	}
-	delete(ix.saved.bySum, sum) // a document that has died must stay dead
-	id += ix.saved.firstID
+	delete(ix.restore.byFingerprint, fingerprint) // a document that has died must stay dead
+	id += ix.restore.firstID
 	s, n := ix.locate(id)
-	if !s.hasKey(n, doc.Key) {
+	if !s.HasKey(n, doc.Key) {
 		return false
 	}
-	for i, in := range ix.vectors {
-		if in != nil {
-			from, to := s.columns[i].entries(n)
-			if to-from != len(d.columns[i].nodes) {
+	for i, vf := range ix.vectors {
+		if vf != nil {
+			from, to := s.Columns[i].Entries(n)
+			if to-from != len(d.Values[i].Nodes) {
 				return false
 			}
-			copy(s.columns[i].nodes[from:], d.columns[i].nodes)
+			copy(s.Columns[i].Nodes[from:], d.Values[i].Nodes)
 		}
 	}
-	ix.forget(doc.Key)
-	s.ownDead().remove(n)
-	s.living++
-	s.deadWeight -= s.weightOf(n)
-	s.length += int(s.lengthOf(n))
-	ix.saved.revived++
-	ix.recount(s)
-	ix.enter(id, doc, d)
+	ix.deleteLocked(doc.Key)
+	s.mutableDeleted().Remove(n)
+	s.LiveDocs++
+	s.deletedDocSize -= s.docSize(n)
+	s.LiveLength += int(s.Length(n))
+	ix.restore.restored++
+	ix.updateUsage(s)
+	ix.register(id, doc, d)
 	return true
 }

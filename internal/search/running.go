@@ -14,13 +14,13 @@ type Execution struct {
 	ix    *Index
 	query query.Node
 
-	*search // nil: nothing was done yet
-	root    part
-	best    best
-	found   set
-	summing bool
-	matches *Matches
-	next    int // view
+	*searcher   // nil: nothing was done yet
+	root        operator
+	collector   collector
+	found       Bitset
+	bulkScoring bool
+	matches     *Matches
+	nextView    int // view
 }
 
 // Begin returns a search for a query. Finish must be called in any case.
@@ -31,11 +31,11 @@ func (r *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 	keep := false
 	defer func() {
 		if !keep { // also after a panic
-			r.end()
-			r.search = nil
+			r.close()
+			r.searcher = nil
 		}
 	}()
-	r.plan(budget, o)
+	r.start(budget, o)
 	if r.isOverBudget() { // a part of the query is missing
 		return false
 	}
@@ -46,38 +46,38 @@ func (r *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 
 // Finish returns what the search finds. The options are those that Within has had, but for Pause.
 func (r *Execution) Finish(o *Options) (Result, error) {
-	defer func() { r.end() }()
-	if r.search == nil {
-		r.plan(0, o)
+	defer func() { r.close() }()
+	if r.searcher == nil {
+		r.start(0, o)
 	}
-	r.options, r.best.options, r.budget = o, o, 0
+	r.options, r.collector.options, r.budget = o, o, 0
 	r.run()
 	if r.ix.Failure() != nil {
 		return Result{}, ErrFailed
 	}
 	if r.root == nil || r.err != nil {
-		return Result{TimedOut: r.late, Truncated: r.cut}, r.err
+		return Result{TimedOut: r.timedOut, Truncated: r.truncated}, r.err
 	}
-	result := r.best.result()
-	result.TimedOut, result.Truncated, result.Matches, result.Cost = r.late, r.cut, r.matches, r.spent
+	result := r.collector.result()
+	result.TimedOut, result.Truncated, result.Matches, result.Cost = r.timedOut, r.truncated, r.matches, r.spent
 	return result, nil
 }
 
-// plan makes the parts of the query.
-func (r *Execution) plan(budget time.Duration, o *Options) {
-	r.search = r.ix.begin(o)
-	r.budget, r.next = budget, 0
-	r.spend(len(o.Keys), perLookup)
-	r.root = r.part(r.query)
+// start makes the parts of the query.
+func (r *Execution) start(budget time.Duration, o *Options) {
+	r.searcher = r.ix.begin(o)
+	r.budget, r.nextView = budget, 0
+	r.spend(len(o.Keys), costLookup)
+	r.root = r.plan(r.query)
 	if o.Keys != nil {
-		r.root = r.among(r.root)
+		r.root = r.restrictToKeys(r.root)
 	}
-	if r.err != nil || r.late || r.root == nil {
+	if r.err != nil || r.timedOut || r.root == nil {
 		r.root = nil
 		return
 	}
-	r.best = best{search: r.search, schema: r.ix.schema, options: o, scorer: r.scorer()}
-	r.found, r.summing = r.scratch(), canSum(r.root, o)
+	r.collector = collector{searcher: r.searcher, schema: r.ix.schema, options: o, scorer: r.newScorer()}
+	r.found, r.bulkScoring = r.scratchBitset(), canBulkScore(r.root, o)
 	if o.Unscored {
 		r.matches = new(Matches)
 	}
@@ -85,37 +85,37 @@ func (r *Execution) plan(budget time.Duration, o *Options) {
 
 // run goes through the views that are left, and says whether it has come to an end.
 func (r *Execution) run() (done bool) {
-	for ; r.root != nil && r.next < len(r.views); r.next++ {
-		r.late = r.late || r.options.isOver()
-		if r.late {
+	for ; r.root != nil && r.nextView < len(r.Views); r.nextView++ {
+		r.timedOut = r.timedOut || r.options.isPastDeadline()
+		if r.timedOut {
 			break
 		}
-		of := &r.views[r.next]
-		docs := r.found.first(of.n)
+		view := &r.Views[r.nextView]
+		docs := r.found.Prefix(view.MaxDoc)
 		clear(docs)
-		r.root.find(r.next, docs)
-		docs.without(of.dead)
-		r.filter(r.next, docs)
-		n := docs.len()
-		affordable := r.spend(n, r.best.price(of, r.summing))
+		r.root.findDocs(r.nextView, docs)
+		docs.AndNot(view.Deleted)
+		r.applyKeyFilter(r.nextView, docs)
+		n := docs.Count()
+		affordable := r.spend(n, r.collector.docCost(view, r.bulkScoring))
 		if r.stopped {
 			break
 		}
 		if !affordable {
-			r.late = false // it will go on
+			r.timedOut = false // it will go on
 			return false
 		}
-		r.best.total += n
+		r.collector.total += n
 		switch {
 		case n == 0:
 		case r.matches != nil:
-			r.matches.add(of, docs)
-		case r.summing:
-			r.spent += time.Duration(r.best.takeSummed(of, docs, r.root.(summed))) * perScore
+			r.matches.add(view, docs)
+		case r.bulkScoring:
+			r.spent += time.Duration(r.collector.collectBulk(view, docs, r.root.(bulkScorer))) * costScore
 		default:
-			r.best.take(of, docs, r.root)
+			r.collector.collect(view, docs, r.root)
 		}
-		r.late = r.best.late || r.stopped
+		r.timedOut = r.collector.timedOut || r.stopped
 		r.options.pause()
 	}
 	return true

@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// comparablePart clears what two searches with the same result need not share: the estimate of their work, and the
+// comparableResult clears what two searches with the same result need not share: the estimate of their work, and the
 // places of the documents, which a merge in the background changes.
-func comparablePart(r Result) Result {
+func comparableResult(r Result) Result {
 	r.Cost = 0
 	for i := range r.Hits {
 		r.Hits[i].Values = DocValues{}
@@ -28,7 +28,7 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 	for i := range 400 {
 		putModel(t, ix, newModelDocument(r, fmt.Sprint("doc:", r.IntN(350))))
 		if i%100 == 50 {
-			packApart(ix)
+			flushUnmerged(ix)
 		}
 	}
 	var done, resumed, anew int
@@ -40,19 +40,19 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 			switch over = running.RunWithin(budget, &o); {
 			case over:
 				done++
-			case running.search != nil:
+			case running.searcher != nil:
 				resumed++
 			default:
 				anew++
 			}
 			got, err := running.Finish(&o)
-			if !reflect.DeepEqual(comparablePart(got), comparablePart(want)) || (err == nil) != (wantErr == nil) {
+			if !reflect.DeepEqual(comparableResult(got), comparableResult(want)) || (err == nil) != (wantErr == nil) {
 				t.Fatalf("with %v for %#v:\n%+v, %v; want\n%+v, %v", budget, q, got, err, want, wantErr)
 			}
 		}
 	}
-	if done == 0 || resumed == 0 || anew == 0 || len(ix.searches.began) != 0 {
-		t.Errorf("%d were done, %d resumed, %d begun anew; %d still run", done, resumed, anew, len(ix.searches.began))
+	if done == 0 || resumed == 0 || anew == 0 || len(ix.snapshots.active) != 0 {
+		t.Errorf("%d were done, %d resumed, %d begun anew; %d still run", done, resumed, anew, len(ix.snapshots.active))
 	}
 }
 
@@ -63,7 +63,7 @@ func TestBudgetTellsLongSearches(t *testing.T) {
 	for i := range 5000 {
 		putText(t, ix, fmt.Sprint(i), fmt.Sprint("red fox w", i))
 	}
-	packNow(ix)
+	flushNow(ix)
 	for _, c := range []struct {
 		text   string
 		offset int
@@ -89,7 +89,7 @@ func TestBudgetTellsLongSearches(t *testing.T) {
 
 // A query may take long in the smallest index.
 func TestBudgetTellsLongQueries(t *testing.T) {
-	ix := New(kindsSchema())
+	ix := New(mixedSchema())
 	defer ix.Close()
 	if err := put(ix, "a", strings.Repeat("x", 100), "POINT(1 1)", ""); err != nil {
 		t.Fatal(err)
@@ -99,8 +99,8 @@ func TestBudgetTellsLongQueries(t *testing.T) {
 		corners += fmt.Sprintf(", %d %d", i+1, 10+i%2)
 	}
 	for _, q := range []query.Node{
-		&query.Wildcard{Attributes: plain(), Text: strings.Repeat("*", 100_000) + "y"},
-		shaped("WITHIN", "POLYGON(("+corners+", 501 0, 0 0))"),
+		&query.Wildcard{Attributes: defaultAttrs(), Text: strings.Repeat("*", 100_000) + "y"},
+		shapeQuery("WITHIN", "POLYGON(("+corners+", 501 0, 0 0))"),
 	} {
 		running, o := ix.Begin(q), Options{SortBy: ByScore, Limit: 10}
 		if running.RunWithin(time.Millisecond, &o) {
@@ -123,14 +123,14 @@ func TestTidy(t *testing.T) {
 		defer ix.mu.Unlock()
 		return len(ix.segments) > 1
 	}
-	for i := range manyOpen {
+	for i := range largeBufferDocs {
 		if i == 10 && (isPacked(0) || isPacked(time.Hour)) {
 			t.Fatal("ten documents were packed")
 		}
 		putText(t, ix, fmt.Sprint(i), strings.Repeat(fmt.Sprint(" w", i%50), 20))
 	}
 	before := ix.Stats().Bytes
-	if isPacked(time.Hour) || isPacked(restsAfter/2) || !isPacked(restsAfter/2) {
+	if isPacked(time.Hour) || isPacked(idleDelay/2) || !isPacked(idleDelay/2) {
 		t.Fatal("the segment was not packed when it had rested")
 	}
 	ix.ExpungeDeletes()
@@ -143,14 +143,14 @@ func TestTidy(t *testing.T) {
 func TestDeadlineWithinSegment(t *testing.T) {
 	ix := New(benchmarkSchema)
 	defer ix.Close()
-	for i := range 2 * seenAtOnce {
+	for i := range 2 * deadlineCheckDocs {
 		putText(t, ix, fmt.Sprint(i), "word")
 	}
 	for _, scorer := range []string{"BM25STD", "TFIDF"} {
-		o := Options{SortBy: ByScore, Limit: 2 * seenAtOnce, Scorer: scorer}
+		o := Options{SortBy: ByScore, Limit: 2 * deadlineCheckDocs, Scorer: scorer}
 		o.Pause = func() { o.Deadline = time.Now().Add(-time.Second) }
-		found, err := ix.Search(&query.Term{Attributes: plain(), Text: "word"}, &o)
-		if err != nil || !found.TimedOut || len(found.Hits) > seenAtOnce {
+		found, err := ix.Search(&query.Term{Attributes: defaultAttrs(), Text: "word"}, &o)
+		if err != nil || !found.TimedOut || len(found.Hits) > deadlineCheckDocs {
 			t.Errorf("%s: %d hits, late %v: %v", scorer, len(found.Hits), found.TimedOut, err)
 		}
 	}

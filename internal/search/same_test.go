@@ -14,7 +14,7 @@ func TestSameDocument(t *testing.T) {
 	}
 	ix := New(s)
 	defer ix.Close()
-	one := func() *Document {
+	list := func() *Document {
 		return &Document{Key: []byte("k"), Score: 1, Payload: []byte("p"), Fields: []Value{
 			{Present: true, Texts: [][]byte{[]byte("ab"), []byte("c")}}, {Present: true, Numbers: []float64{1}},
 		}}
@@ -29,8 +29,8 @@ func TestSameDocument(t *testing.T) {
 			t.Errorf("%s: a new document: %v", what, got)
 		}
 	}
-	put("first", one(), true)
-	put("the same", one(), false)
+	put("first", list(), true)
+	put("the same", list(), false)
 	for what, change := range map[string]func(d *Document){
 		"score":    func(d *Document) { d.Score = 0.5 },
 		"language": func(d *Document) { d.Language = "german" },
@@ -39,15 +39,15 @@ func TestSameDocument(t *testing.T) {
 		"number":   func(d *Document) { d.Fields[1].Numbers[0] = 2 },
 		"no field": func(d *Document) { d.Fields[1].Present = false },
 	} {
-		doc := one()
+		doc := list()
 		change(doc)
 		put(what, doc, true)
-		put("back from "+what, one(), true)
+		put("back from "+what, list(), true)
 	}
 	ix.SetSynonyms(schema.Synonyms{}.With("group", []string{"ab"}))
-	put("synonyms", one(), true)
+	put("synonyms", list(), true)
 	ix.Delete([]byte("k"))
-	put("deleted", one(), true)
+	put("deleted", list(), true)
 }
 
 func BenchmarkPutSame(b *testing.B) {

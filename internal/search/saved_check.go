@@ -10,74 +10,74 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// check says what is wrong with the arrays of a segment that come from a file. Searching and packing rely on all that
-// it looks at.
-func (s *segment) check(of *schema.Schema) error {
-	n := s.len()
-	if n == 0 || n > mostDocuments || !areEnds(s.ends, len(s.keys)) ||
-		len(s.sums) != n || s.scores.n != n || s.lengths.n != n || s.most.n != n {
+// validate says what is wrong with the arrays of a segment that come from a file. Searching and packing rely on all
+// that it looks at.
+func (s *Segment) validate(def *schema.Schema) error {
+	n := s.Len()
+	if n == 0 || n > MaxDocs || !validEnds(s.keyEnds, len(s.keySuffixes)) ||
+		len(s.fingerprints) != n || s.scores.n != n || s.lengths.n != n || s.maxFreqs.n != n {
 		return errors.New("its documents are damaged")
 	}
-	for i, f := range of.Fields {
-		c, numbers := &s.columns[i], 0
+	for i, f := range def.Fields {
+		c, numbers := &s.Columns[i], 0
 		if f.Kind == schema.Numeric || f.Kind == schema.Geo {
-			numbers = len(c.docs)
+			numbers = len(c.Docs)
 		}
-		if len(c.numbers) != numbers || len(c.docs) != numbers && f.Kind != schema.Vectors ||
-			!slices.IsSorted(c.docs) || len(c.docs) > 0 && int(c.docs[len(c.docs)-1]) >= n || !s.stored[i].valid(n) {
+		if len(c.Numbers) != numbers || len(c.Docs) != numbers && f.Kind != schema.Vectors ||
+			!slices.IsSorted(c.Docs) || len(c.Docs) > 0 && int(c.Docs[len(c.Docs)-1]) >= n || !s.stored[i].valid(n) {
 			return fmt.Errorf("the values of field %s are damaged", f.Name)
 		}
 	}
-	for i := range s.texts {
-		if t := &s.texts[i]; len(t.docs) != len(t.ends) || !areEnds(wide(t.ends), len(t.all)) || !ascend(t.docs, n) {
+	for i := range s.sortKeys {
+		if t := &s.sortKeys[i]; len(t.docs) != len(t.ends) || !validEnds(fullWidth(t.ends), len(t.data)) || !isAscending(t.docs, n) {
 			return errors.New("its texts are damaged")
 		}
 	}
-	if !areEnds(s.names.ends, len(s.names.text)) {
+	if !validEnds(s.Terms.ends, len(s.Terms.text)) {
 		return errors.New("its names are damaged")
 	}
-	return s.checkLists()
+	return s.validatePostings()
 }
 
-func (s *segment) checkLists() error {
-	l := &s.lists
-	if l.docEnds.n != s.names.len() || l.placeEnds.n != s.names.len() ||
-		!areEnds(l.docEnds, len(l.docs)) || !areEnds(l.placeEnds, len(l.places)) {
+func (s *Segment) validatePostings() error {
+	l := &s.postings
+	if l.docEnds.n != s.Terms.Len() || l.positionEnds.n != s.Terms.Len() ||
+		!validEnds(l.docEnds, len(l.docs)) || !validEnds(l.positionEnds, len(l.positions)) {
 		return errors.New("the ends of its lists are damaged")
 	}
-	var before []byte
-	marked := 0
-	for i := range s.names.len() {
-		yieldAt(i)
-		name, one := s.names.at(i), l.at(i)
-		ok := len(name) >= kindBytes && bytes.Compare(before, name) < 0 && len(one.docs) > 0 &&
-			ascend(one.docs, s.len())
-		if ok && kindOf(name) == ofWords {
-			marked += len(one.docs)
-			ok = one.marks != nil && s.marks.fit(&one)
+	var previous []byte
+	numInfoIDs := 0
+	for i := range s.Terms.Len() {
+		YieldAt(i)
+		term, list := s.Terms.At(i), l.at(i)
+		ok := len(term) >= KindLen && bytes.Compare(previous, term) < 0 && len(list.Docs) > 0 &&
+			isAscending(list.Docs, s.Len())
+		if ok && TermKind(term) == KindText {
+			numInfoIDs += len(list.Docs)
+			ok = list.infoIDs != nil && s.infoTable.validate(&list)
 		}
 		if !ok {
 			return fmt.Errorf("list %d is damaged", i)
 		}
-		before = name
+		previous = term
 	}
-	if l.marks.n != marked {
+	if l.infoIDs.n != numInfoIDs {
 		return errors.New("its marks are damaged")
 	}
 	return nil
 }
 
-// fit says whether the marks of a list are known, and have exactly its places.
-func (m *marks) fit(l *list) bool {
+// validate says whether the marks of a list are known, and have exactly its places.
+func (m *InfoTable) validate(l *PostingList) bool {
 	left, run := int64(0), 0
-	for i := range l.docs {
-		n := l.markAt(i)
-		if int64(n) >= int64(len(m.known)) {
+	for i := range l.Docs {
+		n := l.infoIDAt(i)
+		if int64(n) >= int64(len(m.Infos)) {
 			return false
 		}
-		left += int64(m.known[n].places)
+		left += int64(m.Infos[n].NumPositions)
 	}
-	for _, b := range l.places {
+	for _, b := range l.positions {
 		run++
 		if b < 0x80 {
 			left, run = left-1, 0
@@ -88,20 +88,20 @@ func (m *marks) fit(l *list) bool {
 	return left == 0 && run == 0
 }
 
-// areEnds says whether numbers are the ends of texts that lie behind each other and have so many bytes.
-func areEnds(ends narrow, size int) bool {
+// validEnds says whether numbers are the ends of texts that lie behind each other and have so many bytes.
+func validEnds(ends PackedInts, size int) bool {
 	last := uint32(0)
 	for i := range ends.n {
-		if ends.at(i) < last {
+		if ends.At(i) < last {
 			return false
 		}
-		last = ends.at(i)
+		last = ends.At(i)
 	}
 	return int64(last) == int64(size)
 }
 
-// ascend says whether each document comes behind the one before, in a segment of n.
-func ascend(docs []uint16, n int) bool {
+// isAscending says whether each document comes behind the one before, in a segment of n.
+func isAscending(docs []uint16, n int) bool {
 	last := -1
 	for _, doc := range docs {
 		if int(doc) <= last {

@@ -13,11 +13,11 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// savedOf packs an index and returns its lists, however small they are.
-func savedOf(ix *Index) (parts [][]byte) {
-	packNow(ix)
+// saveAll packs an index and returns its lists, however small they are.
+func saveAll(ix *Index) (parts [][]byte) {
+	flushNow(ix)
 	for _, s := range ix.segments {
-		s.size = max(s.size, leastSaved)
+		s.Size = max(s.Size, minPersistedBytes)
 	}
 	for part := range ix.SaveSegments() {
 		parts = append(parts, bytes.Clone(part))
@@ -34,8 +34,8 @@ func putModel(t testing.TB, ix *Index, docs ...*modelDocument) {
 	}
 }
 
-// someSaved returns documents, and the lists of an index that has them.
-func someSaved(t testing.TB, r *rand.Rand, n int) (docs []*modelDocument, parts [][]byte) {
+// savedModelIndex returns documents, and the lists of an index that has them.
+func savedModelIndex(t testing.TB, r *rand.Rand, n int) (docs []*modelDocument, parts [][]byte) {
 	ix := New(modelSchema())
 	defer ix.Close()
 	ix.salt.Store(1)
@@ -43,14 +43,14 @@ func someSaved(t testing.TB, r *rand.Rand, n int) (docs []*modelDocument, parts 
 		docs = append(docs, newModelDocument(r, fmt.Sprint("doc:", i)))
 	}
 	putModel(t, ix, docs...)
-	return docs, savedOf(ix)
+	return docs, saveAll(ix)
 }
 
 // Keys change before the lists of a file are read, and while documents come to life. Searches run meanwhile. In the end
 // the index is one that never had a file.
 func TestSavedListsAreTaken(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	docs, parts := someSaved(t, r, 100)
+	docs, parts := savedModelIndex(t, r, 100)
 	ix, m := New(modelSchema()), &model{}
 	defer ix.Close()
 	put := func(d *modelDocument) { m.put(d); putModel(t, ix, d) }
@@ -78,8 +78,8 @@ func TestSavedListsAreTaken(t *testing.T) {
 	}
 	put(newModelDocument(r, "doc:80"))
 	ix.ExpungeDeletes()
-	if taken := ix.FinishRestore(); taken != 79 {
-		t.Errorf("%d documents were taken from the file", taken)
+	if restored := ix.FinishRestore(); restored != 79 {
+		t.Errorf("%d documents were taken from the file", restored)
 	}
 	put(docs[81])
 	for range 2 {
@@ -94,7 +94,7 @@ func TestSavedListsAreTaken(t *testing.T) {
 }
 
 func TestSavedListsOfOthersAreNotTaken(t *testing.T) {
-	docs, parts := someSaved(t, rand.New(rand.NewPCG(1, 1)), 10)
+	docs, parts := savedModelIndex(t, rand.New(rand.NewPCG(1, 1)), 10)
 	for what, change := range map[string]func(s *schema.Schema){
 		"":          func(*schema.Schema) {},
 		"weight":    func(s *schema.Schema) { s.Fields[titleField].Weight++ },
@@ -107,14 +107,14 @@ func TestSavedListsOfOthersAreNotTaken(t *testing.T) {
 		ix := New(s)
 		err := ix.BeginRestore(parts)
 		putModel(t, ix, docs...)
-		if taken := ix.FinishRestore(); err != nil || (taken == len(docs)) != (what == "") || ix.NumDocs() != len(docs) {
-			t.Errorf("with other %s, %d documents were taken: %v", what, taken, err)
+		if restored := ix.FinishRestore(); err != nil || (restored == len(docs)) != (what == "") || ix.NumDocs() != len(docs) {
+			t.Errorf("with other %s, %d documents were taken: %v", what, restored, err)
 		}
 		ix.Close()
 	}
 }
 
-// If this fails, files of the last release have other lists than documents get now: raise savedVersion.
+// If this fails, files of the last release have other lists than documents get now: raise formatVersion.
 func TestSavedVersion(t *testing.T) {
 	ix := New(benchmarkSchema)
 	defer ix.Close()
@@ -128,24 +128,24 @@ func TestSavedVersion(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, segments, _ := bytes.Cut(slices.Concat(savedOf(ix)...), savedFor(ix.schema))
-	if got, want := fmt.Sprintf("%d %.6x", savedVersion, sha256.Sum256(segments)), "3 cf6cad173e92"; got != want {
+	_, segments, _ := bytes.Cut(slices.Concat(saveAll(ix)...), schemaSignature(ix.schema))
+	if got, want := fmt.Sprintf("%d %.6x", formatVersion, sha256.Sum256(segments)), "3 cf6cad173e92"; got != want {
 		t.Errorf("version and lists are %s, and were %s", got, want)
 	}
 }
 
 // Whatever a file has, the index stays usable and finds each document by its key.
 func FuzzSavedLists(f *testing.F) {
-	docs, parts := someSaved(f, rand.New(rand.NewPCG(1, 1)), 6)
+	docs, parts := savedModelIndex(f, rand.New(rand.NewPCG(1, 1)), 6)
 	whole := slices.Concat(parts...)
-	start := 4 + len(savedFor(modelSchema()))
+	start := 4 + len(schemaSignature(modelSchema()))
 	for at := 0; at < len(whole)-start; at += 7 {
 		f.Add(uint16(at), []byte{byte(at)}, uint16(0), byte(0))
 	}
-	f.Fuzz(func(t *testing.T, at uint16, others []byte, second uint16, bits byte) {
+	f.Fuzz(func(t *testing.T, at uint16, extra []byte, second uint16, bits byte) {
 		damaged := bytes.Clone(whole)
 		segments := damaged[start:]
-		copy(segments[int(at)%len(segments):], others)
+		copy(segments[int(at)%len(segments):], extra)
 		segments[int(second)%len(segments)] ^= bits
 		ix, r := New(modelSchema()), rand.New(rand.NewPCG(1, 1))
 		defer ix.Close()

@@ -101,7 +101,7 @@ func (o *Options) pause() {
 	}
 }
 
-func (o *Options) isOver() bool { return !o.Deadline.IsZero() && time.Now().After(o.Deadline) }
+func (o *Options) isPastDeadline() bool { return !o.Deadline.IsZero() && time.Now().After(o.Deadline) }
 
 // Other orders than by a field: the highest score first, or the document that came first.
 const (

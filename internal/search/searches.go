@@ -9,16 +9,16 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// search is a search that is being carried out.
-type search struct {
+// searcher is a search that is being carried out.
+type searcher struct {
 	Snapshot
 	options      *Options
 	ownsSnapshot bool
-	name         []byte // scratch
-	trail        trail  // likewise
+	termBuf      []byte     // scratch
+	trail        termChains // likewise
 	err          error
-	late         bool // the deadline came before all parts of the query were ready
-	cut          bool // see Result
+	timedOut     bool // the deadline came before all parts of the query were ready
+	truncated    bool // see Result
 
 	budget, spent time.Duration // see cost.go; a budget of 0 is none
 
@@ -27,196 +27,196 @@ type search struct {
 	checkAt   time.Duration // of spent, at which the deadline and maxWork are checked next
 	stopped   bool          // in the middle of a step: parts and records are incomplete from now on
 	allocated int           // bytes that Options.Budget was charged
-	width     int           // nodes and words of the query: at most so many are asked for the record of a document
+	planSize  int           // nodes and words of the query: at most so many are asked for the record of a document
 
-	places   []uint32   // scratch of wordsAreNear
-	placesOf [][]uint32 // likewise
+	positions     []uint32   // scratch of withinSlop
+	positionLists [][]uint32 // likewise
 
-	sets    []*[mostDocuments / 64]uint64 // see newSet
-	origins map[part]query.Node           // for what parts stand; nil: nobody wants to know
+	pooledSets []*[MaxDocs / 64]uint64 // see newBitset
+	origins    map[operator]query.Node // for what parts stand; nil: nobody wants to know
 }
 
 // begin begins a search, which must end.
-func (ix *Index) begin(o *Options) *search {
-	s := &search{options: o, checkAt: checkInterval, ownsSnapshot: o.Snapshot == nil}
+func (ix *Index) begin(o *Options) *searcher {
+	s := &searcher{options: o, checkAt: checkInterval, ownsSnapshot: o.Snapshot == nil}
 	if s.ownsSnapshot {
-		s.Snapshot.take(ix, o.Keys)
+		s.Snapshot.Acquire(ix, o.Keys)
 	} else {
 		s.Snapshot = *o.Snapshot
 	}
 	return s
 }
 
-// largeSets are memory for the sets of searches. To get it anew for each takes longer than many searches do.
-var largeSets = sync.Pool{New: func() any { return new([mostDocuments / 64]uint64) }}
+// bitsetPool are memory for the sets of searches. To get it anew for each takes longer than many searches do.
+var bitsetPool = sync.Pool{New: func() any { return new([MaxDocs / 64]uint64) }}
 
-// newSet returns an empty set for so many documents, which is valid until the search ends.
-func (s *search) newSet(documents int) set {
+// newBitset returns an empty set for so many documents, which is valid until the search ends.
+func (s *searcher) newBitset(documents int) Bitset {
 	s.alloc(documents / 8) // if that fails, the search stops before it makes many more
-	if documents < mostDocuments/8 {
-		return newSet(documents)
+	if documents < MaxDocs/8 {
+		return NewBitset(documents)
 	}
-	memory := largeSets.Get().(*[mostDocuments / 64]uint64)
-	s.sets = append(s.sets, memory)
-	empty := set(memory[:]).first(documents)
+	memory := bitsetPool.Get().(*[MaxDocs / 64]uint64)
+	s.pooledSets = append(s.pooledSets, memory)
+	empty := Bitset(memory[:]).Prefix(documents)
 	clear(empty)
 	return empty
 }
 
-// scratch is newSet for any one view.
-func (s *search) scratch() set {
-	most := 0
-	for v := range s.views {
-		most = max(most, s.views[v].n)
+// scratchBitset is newBitset for any one view.
+func (s *searcher) scratchBitset() Bitset {
+	maxDoc := 0
+	for v := range s.Views {
+		maxDoc = max(maxDoc, s.Views[v].MaxDoc)
 	}
-	return s.newSet(most)
+	return s.newBitset(maxDoc)
 }
 
-// living returns the documents of a view that live.
-func (s *search) living(v int) set {
-	living := s.newSet(s.views[v].n)
-	living.fill(s.views[v].n)
-	living.without(s.views[v].dead)
-	return living
+// liveDocs returns the documents of a view that live.
+func (s *searcher) liveDocs(v int) Bitset {
+	live := s.newBitset(s.Views[v].MaxDoc)
+	live.Fill(s.Views[v].MaxDoc)
+	live.AndNot(s.Views[v].Deleted)
+	return live
 }
 
-func (s *search) end() {
+func (s *searcher) close() {
 	s.free(s.allocated)
-	for _, memory := range s.sets {
-		largeSets.Put(memory)
+	for _, memory := range s.pooledSets {
+		bitsetPool.Put(memory)
 	}
 	if s.ownsSnapshot {
 		s.Release()
 	}
 }
 
-// list returns the list of a name in a view.
-func (s *search) list(v int, name []byte) list {
-	of, i := &s.views[v], 0
-	if of.journal == nil {
-		i = of.names.find(name)
+// postings returns the list of a name in a view.
+func (s *searcher) postings(v int, term []byte) PostingList {
+	view, i := &s.Views[v], 0
+	if view.buffer == nil {
+		i = view.Terms.Find(term)
 	} else {
-		s.ix.locked(func() { i = of.journal.find(&of.names, name) })
+		s.Index.locked(func() { i = view.buffer.findTerm(&view.Terms, term) })
 	}
 	if i < 0 {
-		return list{}
+		return PostingList{}
 	}
-	return s.listAt(v, i)
+	return s.postingsAt(v, i)
 }
 
-// listAt returns the list of the name with a number.
-func (s *search) listAt(v, i int) list {
-	of := &s.views[v]
-	if of.journal == nil {
-		return of.lists.at(i)
+// postingsAt returns the list of the name with a number.
+func (s *searcher) postingsAt(v, i int) PostingList {
+	view := &s.Views[v]
+	if view.buffer == nil {
+		return view.postings.at(i)
 	}
-	s.ix.locked(func() { of.journal.trail(&s.trail, i) })
-	if s.budget != 0 && !s.spend(of.journal.unread(&s.trail), perScore) {
-		return list{}
+	s.Index.locked(func() { view.buffer.loadChains(&s.trail, i) })
+	if s.budget != 0 && !s.spend(view.buffer.unread(&s.trail), costScore) {
+		return PostingList{}
 	}
-	l, known := of.journal.list(&s.trail, &s.ix.marking, kindOf(of.names.at(i)) == ofWords)
-	of.marks.known = known // the view has a copy of such a segment
-	return l.before(of.n)
+	l, known := view.buffer.postings(&s.trail, &s.Index.format, TermKind(view.Terms.At(i)) == KindText)
+	view.infoTable.Infos = known // the view has a copy of such a segment
+	return l.Truncate(view.MaxDoc)
 }
 
 // locate returns where the search sees a document, or a negative view.
-func (s *search) locate(id uint64) (v int, doc uint16) {
-	v = sort.Search(len(s.views), func(v int) bool { return s.views[v].n == 0 || s.views[v].firstID > id }) - 1
+func (s *searcher) locate(id uint64) (v int, doc uint16) {
+	v = sort.Search(len(s.Views), func(v int) bool { return s.Views[v].MaxDoc == 0 || s.Views[v].FirstID > id }) - 1
 	if v >= 0 {
-		if doc, found := s.views[v].find(id); found {
+		if doc, found := s.Views[v].Find(id); found {
 			return v, doc
 		}
 	}
 	return -1, 0
 }
 
-// lastDocument is the number of the last document, which is what RediSearch expects Not and Optional to match.
-func (s *search) lastDocument() float64 {
-	for _, v := range slices.Backward(s.views) {
-		if v.n > 0 {
-			return float64(v.id(uint16(v.n - 1)))
+// lastDocID is the number of the last document, which is what RediSearch expects Not and Optional to match.
+func (s *searcher) lastDocID() float64 {
+	for _, v := range slices.Backward(s.Views) {
+		if v.MaxDoc > 0 {
+			return float64(v.ID(uint16(v.MaxDoc - 1)))
 		}
 	}
 	return 0
 }
 
-// named are the documents of Options.Keys.
-func (s *search) named() *matching {
-	docs := make([][]uint16, len(s.views))
-	m := &matching{own: record{kind: ofNothing, weight: 1}, found: s.scratch()}
-	m.add = func(v int, to set) { to.addAll(docs[v]) }
-	for _, id := range s.keyIDs {
+// planKeys are the documents of Options.Keys.
+func (s *searcher) planKeys() *filterOp {
+	docs := make([][]uint16, len(s.Views))
+	op := &filterOp{result: match{kind: matchVirtual, weight: 1}, found: s.scratchBitset()}
+	op.add = func(v int, to Bitset) { to.AddAll(docs[v]) }
+	for _, id := range s.KeyIDs {
 		if v, doc := s.locate(id); v >= 0 {
 			docs[v] = append(docs[v], doc)
-			m.number++
+			op.estimated++
 		}
 	}
-	return m
+	return op
 }
 
-// among restricts a search to Options.Keys.
-func (s *search) among(root part) part {
+// restrictToKeys restricts a search to Options.Keys.
+func (s *searcher) restrictToKeys(root operator) operator {
 	if root == nil {
 		return nil
 	}
-	m := s.named()
-	if in, ok := root.(*intersection); ok {
-		in.parts = append([]part{m}, in.parts...)
-		in.arrange()
-		return in
+	op := s.planKeys()
+	if and, ok := root.(*intersectOp); ok {
+		and.children = append([]operator{op}, and.children...)
+		and.sortChildren()
+		return and
 	}
-	return s.and([]part{m, root}, &query.Attributes{Weight: 1, Slop: -1})
+	return s.newIntersection([]operator{op, root}, &query.Attributes{Weight: 1, Slop: -1})
 }
 
-// searches are those that run. A vector of a dead document is removed when all of them have ended that began while the
-// document lived.
-type searches struct {
+// snapshotTracker are those that run. A vector of a dead document is removed when all of them have ended that began
+// while the document lived.
+type snapshotTracker struct {
 	clock   uint64   // counts deaths
-	began   []uint64 // when each search did
-	retired []retired
+	active  []uint64 // when each search did
+	retired []retiredVector
 }
 
-// retired is a vector of a document that is dead. A newer version of the document may have it now.
-type retired struct {
-	field int
-	node  uint32
-	owner uint64
-	at    uint64
+// retiredVector is a vector of a document that is dead. A newer version of the document may have it now.
+type retiredVector struct {
+	field     int
+	node      uint32
+	owner     uint64
+	retiredAt uint64
 }
 
-func (s *searches) begin() uint64 {
-	s.began = append(s.began, s.clock)
+func (s *snapshotTracker) acquire() uint64 {
+	s.active = append(s.active, s.clock)
 	return s.clock
 }
 
-func (s *searches) end(began uint64) {
-	i := slices.Index(s.began, began)
-	s.began = slices.Delete(s.began, i, i+1)
+func (s *snapshotTracker) release(epoch uint64) {
+	i := slices.Index(s.active, epoch)
+	s.active = slices.Delete(s.active, i, i+1)
 }
 
-func (s *searches) retire(field int, nodes []uint32, owner uint64) {
+func (s *snapshotTracker) retire(field int, nodes []uint32, owner uint64) {
 	s.clock++
 	for _, n := range nodes {
-		s.retired = append(s.retired, retired{field, n, owner, s.clock})
+		s.retired = append(s.retired, retiredVector{field, n, owner, s.clock})
 	}
 }
 
-// unused returns the vectors that no search looks at any more, and forgets them.
-func (s *searches) unused() []retired {
+// takeUnreferenced returns the vectors that no search looks at any more, and forgets them.
+func (s *snapshotTracker) takeUnreferenced() []retiredVector {
 	if len(s.retired) == 0 {
 		return nil
 	}
 	oldest := s.clock
-	for _, b := range s.began {
+	for _, b := range s.active {
 		oldest = min(oldest, b)
 	}
 	n := 0
-	for n < len(s.retired) && s.retired[n].at <= oldest {
+	for n < len(s.retired) && s.retired[n].retiredAt <= oldest {
 		n++
 	}
 	unused := slices.Clone(s.retired[:n])
 	s.retired = s.retired[n:]
-	if len(s.retired) == 0 && n > reviewEvery {
+	if len(s.retired) == 0 && n > mergeCheckInterval {
 		s.retired = nil // the array has grown during a long search
 	}
 	return unused

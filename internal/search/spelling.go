@@ -21,32 +21,32 @@ func (ix *Index) Spellcheck(word string, fields []int, distance int, dictionarie
 	found []Correction, known bool) {
 
 	s := ix.begin(&Options{})
-	defer s.end()
-	if s.term(ofWords, word, allFields, 1) != nil {
+	defer s.close()
+	if s.planTerm(KindText, word, AllFields, 1) != nil {
 		return nil, true
 	}
-	in := allFields
+	mask := AllFields
 	if fields != nil && !ix.schema.NoFields {
-		in = fieldSet{}
+		mask = FieldMask{}
 		for _, f := range fields {
-			in = in.or(ix.textFields[f].set)
+			mask = mask.Or(ix.textFields[f].mask)
 		}
 	}
-	near := newFuzzy(word, distance)
-	for _, name := range s.spread(ofWords, nil, near.finds, -1) {
-		if t := s.seen(ofWords, name, in, 1); t != nil {
-			found = append(found, Correction{t.text, float64(t.documents) / float64(s.documents)})
+	fuzzy := newFuzzyMatcher(word, distance)
+	for _, refs := range s.scanTerms(KindText, nil, fuzzy.matches, -1) {
+		if t := s.planExpandedTerm(KindText, refs, mask, 1); t != nil {
+			found = append(found, Correction{t.text, float64(t.docFreq) / float64(s.LiveDocs)})
 		}
 	}
 	if len(dictionaries) > 0 {
-		found = appendFromDictionaries(found, near, dictionaries)
+		found = appendFromDictionaries(found, fuzzy, dictionaries)
 	}
-	rank(found)
+	sortCorrections(found)
 	return found, false
 }
 
 // appendFromDictionaries appends the words that are near enough, unless found has them in any letter case.
-func appendFromDictionaries(found []Correction, near *fuzzy, dictionaries [][]string) []Correction {
+func appendFromDictionaries(found []Correction, fuzzy *fuzzyMatcher, dictionaries [][]string) []Correction {
 	fold := func(word string) string { return strings.ToLower(strings.ToUpper(word)) }
 	has := make(map[string]bool, len(found))
 	for _, c := range found {
@@ -54,7 +54,7 @@ func appendFromDictionaries(found []Correction, near *fuzzy, dictionaries [][]st
 	}
 	for _, d := range dictionaries {
 		for _, w := range d {
-			if near.finds(analysis.Lower(nil, []byte(w))) && !has[fold(w)] {
+			if fuzzy.matches(analysis.Lower(nil, []byte(w))) && !has[fold(w)] {
 				has[fold(w)] = true
 				found = append(found, Correction{w, 0})
 			}
@@ -67,9 +67,9 @@ func appendFromDictionaries(found []Correction, near *fuzzy, dictionaries [][]st
 // take time that grows with the square of the word's length.
 const rankedPrefix = 64
 
-// rank sorts by scores. Of words with the same one those come first whose beginnings are those of better words, as in
-// Redis.
-func rank(found []Correction) {
+// sortCorrections sorts by scores. Of words with the same one those come first whose beginnings are those of better
+// words, as in Redis.
+func sortCorrections(found []Correction) {
 	best := map[string]float64{} // of all words that begin with a text
 	for _, c := range found {
 		for i := range min(len(c.Text), rankedPrefix) + 1 {

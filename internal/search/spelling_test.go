@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// indexOf returns an index of texts.
-func indexOf(t *testing.T, texts ...string) *Index {
+// newTextIndex returns an index of texts.
+func newTextIndex(t *testing.T, texts ...string) *Index {
 	t.Helper()
 	ix := New(&schema.Schema{Language: "english", Fields: []schema.Field{{Name: "t", Kind: schema.Text, Weight: 1}}})
 	t.Cleanup(ix.Close)
@@ -25,7 +25,7 @@ func indexOf(t *testing.T, texts ...string) *Index {
 
 // The order is that of RediSearch 8.0: among equals, words come first that begin as better ones do.
 func TestCorrect(t *testing.T) {
-	ix := indexOf(t, "wind water", "wind walk", "red")
+	ix := newTextIndex(t, "wind water", "wind walk", "red")
 	found, known := ix.Spellcheck("wnd", nil, 3, [][]string{{"Wind", "wand"}})
 	const want = "[{wind 0.6666666666666666} {walk 0.3333333333333333} {red 0.3333333333333333} {wand 0}]"
 	if got := fmt.Sprint(found); known || got != want {
@@ -36,7 +36,7 @@ func TestCorrect(t *testing.T) {
 		t.Error("red is not known")
 	}
 
-	no := &query.Not{Attributes: plain(), Child: &query.Fuzzy{Attributes: plain(), Text: "wind", Distance: 1}}
+	no := &query.Not{Attributes: defaultAttrs(), Child: &query.Fuzzy{Attributes: defaultAttrs(), Text: "wind", Distance: 1}}
 	if r := find(t, ix, no, Options{Limit: 9, Deadline: time.Unix(1, 0)}); !r.TimedOut || r.Total != 0 {
 		t.Errorf("behind its deadline a search finds %v", r)
 	}
@@ -45,7 +45,7 @@ func TestCorrect(t *testing.T) {
 // TestJoin: indexes of parts of the documents know together what one with all of them does.
 func TestJoin(t *testing.T) {
 	texts := []string{"wind water", "wind walk", "red", "wine wind", "walk"}
-	one, parts := indexOf(t, texts...), []*Index{indexOf(t, texts[:1]...), indexOf(t, texts[1:]...), indexOf(t)}
+	list, parts := newTextIndex(t, texts...), []*Index{newTextIndex(t, texts[:1]...), newTextIndex(t, texts[1:]...), newTextIndex(t)}
 	for _, word := range []string{"wnd", "wind", "walt", "red", "blue"} {
 		var shares []ShardCorrections
 		for _, ix := range parts {
@@ -53,7 +53,7 @@ func TestJoin(t *testing.T) {
 			shares = append(shares, ShardCorrections{Documents: ix.NumDocs(), Corrections: found, Known: known})
 		}
 		found, known := MergeCorrections(shares)
-		want, wantKnown := one.Spellcheck(word, nil, 2, [][]string{{"wand"}})
+		want, wantKnown := list.Spellcheck(word, nil, 2, [][]string{{"wand"}})
 		if fmt.Sprint(found, known) != fmt.Sprint(want, wantKnown) {
 			t.Errorf("%s: %v, %v; want %v, %v", word, found, known, want, wantKnown)
 		}
@@ -65,7 +65,7 @@ func TestCorrectInPackedSegment(t *testing.T) {
 	ix := New(benchmarkSchema)
 	defer ix.Close()
 	putText(t, ix, "a", "ant fox")
-	packNow(ix)
+	flushNow(ix)
 	if found, _ := ix.Spellcheck("fix", nil, 1, nil); len(found) != 1 || found[0].Text != "fox" {
 		t.Errorf("fix may be %v", found)
 	}

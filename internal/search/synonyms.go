@@ -12,27 +12,27 @@ const (
 const errTooManySynonyms = "SEARCH_LIMIT_OVER The words of the document belong to too many synonym groups"
 
 // checkSynonyms returns a *FieldError if the synonyms of a draft's words exceed these limits.
-func (ix *Index) checkSynonyms(d *draft) error {
-	left := baseSynonymEntries + synonymEntriesPerWord*len(d.met)
-	for i := range d.passages {
-		p := &d.passages[i]
-		if p.kind != ofWords || p.synonyms.Len() == 0 {
+func (ix *Index) checkSynonyms(d *analyzedDoc) error {
+	left := baseSynonymEntries + synonymEntriesPerWord*len(d.positions)
+	for i := range d.fields {
+		p := &d.fields[i]
+		if p.kind != KindText || p.synonyms.Len() == 0 {
 			continue
 		}
-		for _, w := range d.wordsOf(i) {
+		for _, w := range d.tokensOf(i) {
 			for _, group := range p.synonyms.Groups(w.text) {
-				left -= int(w.times) + len(group)/groupBytesPerEntry
+				left -= int(w.count) + len(group)/groupBytesPerEntry
 			}
 			if left < 0 {
-				return &FieldError{Field: ix.numberOfField(p.field), Text: errTooManySynonyms}
+				return &FieldError{Field: ix.fieldNumber(p.field), Text: errTooManySynonyms}
 			}
 		}
 	}
 	return nil
 }
 
-// numberOfField returns the position of a TEXT field in the schema.
-func (ix *Index) numberOfField(f *textField) int {
+// fieldNumber returns the position of a TEXT field in the schema.
+func (ix *Index) fieldNumber(f *textField) int {
 	i := 0
 	for &ix.textFields[i] != f {
 		i++
