@@ -3,7 +3,11 @@
 // scripts and in search scores. The functions here calculate in double-double arithmetic.
 package elementary
 
-import "math"
+import (
+	"math"
+
+	dd "vermilion/internal/base/doubledouble"
+)
 
 // Pow is a ^ b.
 func Pow(a, b float64) float64 {
@@ -22,8 +26,8 @@ func Pow(a, b float64) float64 {
 			return f
 		}
 	}
-	exponent := logarithm(math.Abs(a)).times(pair{b, 0})
-	if math.Abs(exponent.high) > 700 || math.IsNaN(exponent.low) {
+	exponent := logarithm(math.Abs(a)).Mul(dd.Of(b))
+	if math.Abs(exponent.Hi) > 700 || math.IsNaN(exponent.Lo) {
 		return math.Pow(a, b)
 	}
 	f := exponential(exponent)
@@ -35,70 +39,44 @@ func Pow(a, b float64) float64 {
 
 // wholePower is a ^ n with the precision of two float64.
 func wholePower(a float64, n int) float64 {
-	result, square := pair{1, 0}, pair{a, 0}
+	result, square := dd.Of(1), dd.Of(a)
 	for m := max(n, -n); m > 0; m >>= 1 {
 		if m&1 != 0 {
-			result = result.times(square)
+			result = result.Mul(square)
 		}
-		square = square.times(square)
+		square = square.Mul(square)
 	}
 	if n >= 0 {
-		return result.high
+		return result.Hi
 	}
-	inverse := 1 / result.high
-	return inverse + inverse*(math.FMA(-inverse, result.high, 1)-inverse*result.low)
+	inverse := 1 / result.Hi
+	return inverse + inverse*(math.FMA(-inverse, result.Hi, 1)-inverse*result.Lo)
 }
 
-// pair is the sum of two numbers, the second of which is at most half a unit of the last place of the first.
-type pair struct{ high, low float64 }
-
-func (p pair) times(q pair) pair {
-	high := p.high * q.high
-	return sumOf(high, math.FMA(p.high, q.high, -high)+(p.high*q.low+p.low*q.high))
-}
-
-func (p pair) plus(q pair) pair {
-	high := p.high + q.high
-	part := high - p.high
-	return sumOf(high, (p.high-(high-part))+(q.high-part)+(p.low+q.low))
-}
-
-func (p pair) over(q pair) pair {
-	first := p.high / q.high
-	rest := p.plus(q.times(pair{-first, 0}))
-	return sumOf(first, rest.high/q.high)
-}
-
-// sumOf is the sum of two numbers, the second of which is small.
-func sumOf(high, low float64) pair {
-	sum := high + low
-	return pair{sum, low - (sum - high)}
-}
-
-var log2 = pair{math.Ln2, 2.3190468138462996e-17}
+var log2 = dd.Float{Hi: math.Ln2, Lo: 2.3190468138462996e-17}
 
 // inverses are 1/n.
-var inverses = func() (list [32]pair) {
+var inverses = func() (list [32]dd.Float) {
 	for n := 1; n < len(list); n++ {
-		list[n] = pair{1, 0}.over(pair{float64(n), 0})
+		list[n] = dd.Of(1).Div(dd.Of(float64(n)))
 	}
 	return list
 }()
 
 // logarithm is the natural logarithm of a positive number: that of f * 2^e, with f near 1, is 2 (s + s³/3 + s⁵/5 + ...)
 // + e log 2 for s = (f-1) / (f+1).
-func logarithm(a float64) pair {
+func logarithm(a float64) dd.Float {
 	f, e := math.Frexp(a)
 	if f < math.Sqrt2/2 {
 		f, e = 2*f, e-1
 	}
-	s := pair{f - 1, 0}.over(pair{f, 0}.plus(pair{1, 0}))
-	square := s.times(s)
+	s := dd.Of(f - 1).Div(dd.Of(f).Add(dd.Of(1)))
+	square := s.Mul(s)
 	sum := inverses[31]
 	for n := 29; n > 0; n -= 2 {
-		sum = sum.times(square).plus(inverses[n])
+		sum = sum.Mul(square).Add(inverses[n])
 	}
-	return sum.times(s).times(pair{2, 0}).plus(log2.times(pair{float64(e), 0}))
+	return sum.Mul(s).Mul(dd.Of(2)).Add(log2.Mul(dd.Of(float64(e))))
 }
 
 // Exp is e ^ x.
@@ -106,7 +84,7 @@ func Exp(x float64) float64 {
 	if !(math.Abs(x) < 700) {
 		return math.Exp(x)
 	}
-	return exponential(pair{x, 0})
+	return exponential(dd.Of(x))
 }
 
 // Log is the natural logarithm.
@@ -114,7 +92,7 @@ func Log(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log(x)
 	}
-	return logarithm(x).high
+	return logarithm(x).Hi
 }
 
 // Log10 is rounded in the steps of C's library: those of the exponent and of the rest.
@@ -133,38 +111,36 @@ func Log10(x float64) float64 {
 }
 
 // exponential is e ^ p, by the series 1 + r (1 + r/2 (1 + r/3 (...))) for a small r = (p - k log 2) / 16.
-func exponential(p pair) float64 {
-	k := math.Round(p.high / math.Ln2)
-	r := p.plus(log2.times(pair{-k, 0})).times(pair{1.0 / 16, 0})
-	sum := pair{1, 0}
+func exponential(p dd.Float) float64 {
+	k := math.Round(p.Hi / math.Ln2)
+	r := p.Add(log2.Mul(dd.Of(-k))).Mul(dd.Of(1.0 / 16))
+	sum := dd.Of(1)
 	for n := 12; n > 0; n-- {
-		sum = sum.times(r).times(inverses[n]).plus(pair{1, 0})
+		sum = sum.Mul(r).Mul(inverses[n]).Add(dd.Of(1))
 	}
 	for range 4 {
-		sum = sum.times(sum)
+		sum = sum.Mul(sum)
 	}
-	return math.Ldexp(sum.high, int(k))
+	return math.Ldexp(sum.Hi, int(k))
 }
-
-var quarterTurn = pair{math.Pi / 2, 6.123233995736766e-17}
 
 // sineAndCosine returns the sine and the cosine of x, by their series for the rest of x behind k quarters of a turn; ok
 // is false if x is too large for that.
-func sineAndCosine(x float64) (sine, cosine pair, ok bool) {
+func sineAndCosine(x float64) (sine, cosine dd.Float, ok bool) {
 	if !(math.Abs(x) < 1e6) {
-		return pair{}, pair{}, false
+		return dd.Float{}, dd.Float{}, false
 	}
 	k := math.Round(x / (math.Pi / 2))
-	r := pair{x, 0}.plus(quarterTurn.times(pair{-k, 0}))
-	square := r.times(r).times(pair{-1, 0})
-	sine, cosine = pair{1, 0}, pair{1, 0}
+	r := dd.Of(x).Add(dd.HalfPi.Mul(dd.Of(-k)))
+	square := r.Mul(r).Mul(dd.Of(-1))
+	sine, cosine = dd.Of(1), dd.Of(1)
 	for n := 26; n > 0; n -= 2 {
-		cosine = cosine.times(square).times(inverses[n]).times(inverses[n-1]).plus(pair{1, 0})
-		sine = sine.times(square).times(inverses[n]).times(inverses[n+1]).plus(pair{1, 0})
+		cosine = cosine.Mul(square).Mul(inverses[n]).Mul(inverses[n-1]).Add(dd.Of(1))
+		sine = sine.Mul(square).Mul(inverses[n]).Mul(inverses[n+1]).Add(dd.Of(1))
 	}
-	sine = sine.times(r)
+	sine = sine.Mul(r)
 	for range (int(k)%4 + 4) % 4 {
-		sine, cosine = cosine, sine.times(pair{-1, 0})
+		sine, cosine = cosine, sine.Mul(dd.Of(-1))
 	}
 	return sine, cosine, true
 }
@@ -172,7 +148,7 @@ func sineAndCosine(x float64) (sine, cosine pair, ok bool) {
 // Sin returns the sine of x.
 func Sin(x float64) float64 {
 	if s, _, ok := sineAndCosine(x); ok && x != 0 {
-		return s.high
+		return s.Hi
 	}
 	return math.Sin(x)
 }
@@ -180,7 +156,7 @@ func Sin(x float64) float64 {
 // Cos returns the cosine of x.
 func Cos(x float64) float64 {
 	if _, c, ok := sineAndCosine(x); ok {
-		return c.high
+		return c.Hi
 	}
 	return math.Cos(x)
 }
@@ -188,7 +164,7 @@ func Cos(x float64) float64 {
 // Tan returns the tangent of x.
 func Tan(x float64) float64 {
 	if s, c, ok := sineAndCosine(x); ok && x != 0 {
-		return s.over(c).high
+		return s.Div(c).Hi
 	}
 	return math.Tan(x)
 }
@@ -200,7 +176,7 @@ func Tan(x float64) float64 {
 func Atan2(y, x float64) float64 {
 	angle := math.Atan2(y, x)
 	s, c, _ := sineAndCosine(angle)
-	missing := c.times(pair{y, 0}).plus(s.times(pair{-x, 0})).high / (x*c.high + y*s.high)
+	missing := c.Mul(dd.Of(y)).Add(s.Mul(dd.Of(-x))).Hi / (x*c.Hi + y*s.Hi)
 	if math.Abs(missing) < 1e-10 { // or it is none: there are infinite arguments, and zeros
 		return angle + missing
 	}
@@ -213,8 +189,8 @@ func Atan(x float64) float64 { return Atan2(x, 1) }
 // Asin returns the arc sine of x.
 func Asin(x float64) float64 {
 	angle := math.Asin(x)
-	if s, c, _ := sineAndCosine(angle); c.high > 1e-3 {
-		return angle + pair{x, 0}.plus(s.times(pair{-1, 0})).high/c.high
+	if s, c, _ := sineAndCosine(angle); c.Hi > 1e-3 {
+		return angle + dd.Of(x).Add(s.Mul(dd.Of(-1))).Hi/c.Hi
 	}
 	return angle
 }
@@ -222,8 +198,8 @@ func Asin(x float64) float64 {
 // Acos returns the arc cosine of x.
 func Acos(x float64) float64 {
 	angle := math.Acos(x)
-	if s, c, _ := sineAndCosine(angle); s.high > 1e-3 {
-		return angle + c.plus(pair{-x, 0}).high/s.high
+	if s, c, _ := sineAndCosine(angle); s.Hi > 1e-3 {
+		return angle + c.Add(dd.Of(-x)).Hi/s.Hi
 	}
 	return angle
 }

@@ -107,7 +107,11 @@ func (c *compressor) compress(dst, in []byte, room int) (_ []byte, ok bool) {
 			i++
 			continue
 		}
-		if noRun := btoi(run == 0); len(dst)-noRun+4 >= limit {
+		end := len(dst)
+		if run == 0 {
+			end-- // endRun drops the control byte of an empty literal run
+		}
+		if end+4 >= limit {
 			return dst[:start], false
 		}
 		n := matchLength(in, ref, i)
@@ -126,13 +130,6 @@ func (c *compressor) compress(dst, in []byte, room int) (_ []byte, ok bool) {
 		dst, run = appendLiteral(dst, in[i], run)
 	}
 	return endRun(dst, run), true
-}
-
-func btoi(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func appendLiteral(dst []byte, c byte, run int) ([]byte, int) {

@@ -143,7 +143,10 @@ func parseTime(args []Value) (Value, error) {
 	}
 	hour := r.hour
 	if r.halves {
-		hour = hour%12 + 12*btoi(r.afternoon)
+		hour %= 12
+		if r.afternoon {
+			hour += 12
+		}
 	}
 	t := time.Date(r.year, time.Month(r.month+1), r.day, hour, r.minute, r.second, 0, time.UTC)
 	return NumberValue(float64(t.Unix() - int64(r.offset))), nil

@@ -1,7 +1,6 @@
 package expression
 
 import (
-	"cmp"
 	"math"
 	"strconv"
 	"strings"
@@ -137,8 +136,12 @@ func Compare(a, b Value) int {
 // compare is Compare for expressions, where a text that is no number can't be compared with one. problem is that text.
 func compare(a, b Value) (n int, problem string) {
 	switch {
-	case a.isNull() || b.isNull():
-		return cmp.Compare(btoi(!a.isNull()), btoi(!b.isNull())), ""
+	case a.isNull() && b.isNull():
+		return 0, ""
+	case a.isNull():
+		return -1, ""
+	case b.isNull():
+		return 1, ""
 	case a.Kind != Number && b.Kind != Number:
 		return strings.Compare(a.Text, b.Text), ""
 	}
@@ -157,13 +160,6 @@ func compare(a, b Value) (n int, problem string) {
 		return 1, ""
 	}
 	return 0, "" // also if one is not a number at all
-}
-
-func btoi(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // plain returns the text by which values are compared that can't be compared otherwise.

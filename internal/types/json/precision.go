@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"vermilion/internal/base/float16"
 )
 
 // Precision is in how many bits the numbers of an array are kept. Embeddings need few.
@@ -71,13 +73,13 @@ func (p *Precision) AppendBits(b []byte, f float64) (_ []byte, ok bool) {
 	if math.Abs(f) > p.max {
 		return nil, false
 	}
-	switch bits := math.Float32bits(float32(f)); p.tag {
+	switch p.tag {
 	case tagHalf:
-		return binary.LittleEndian.AppendUint16(b, halfBits(f)), true
+		return binary.LittleEndian.AppendUint16(b, float16.Encode(float32(f))), true
 	case tagBrain:
-		return binary.LittleEndian.AppendUint16(b, uint16(bits>>16)), true
+		return binary.LittleEndian.AppendUint16(b, float16.EncodeBFloat(float32(f))), true
 	case tagSingle:
-		return binary.LittleEndian.AppendUint32(b, bits), true
+		return binary.LittleEndian.AppendUint32(b, math.Float32bits(float32(f))), true
 	}
 	return binary.LittleEndian.AppendUint64(b, math.Float64bits(f)), true
 }
@@ -90,32 +92,6 @@ func (p *Precision) round(f float64) float64 {
 	_, exp := math.Frexp(f) // f is a half to one times 2 to the power of exp
 	unit := math.Ldexp(1, max(exp-1, p.least)-p.mantissa)
 	return math.RoundToEven(f/unit) * unit
-}
-
-// halfBits is f, which fits, as IEEE 754 has it in 16 bits: a sign, five of the exponent and ten of the fraction.
-func halfBits(f float64) uint16 {
-	sign := uint16(0)
-	if math.Signbit(f) {
-		sign = 1 << 15
-	}
-	f = math.Abs(f)
-	if f < 0x1p-14 {
-		return sign | uint16(f*0x1p24)
-	}
-	fraction, exp := math.Frexp(f)
-	return sign | uint16(exp+14)<<10 | uint16(fraction*0x1p11)&(1<<10-1)
-}
-
-func halfOf(bits uint16) float64 {
-	exp, fraction := int(bits>>10&31), float64(bits&(1<<10-1))
-	f := fraction * 0x1p-24
-	if exp > 0 {
-		f = math.Ldexp(1+fraction*0x1p-10, exp-15)
-	}
-	if bits>>15 != 0 {
-		return -f
-	}
-	return f
 }
 
 // short is the number with the fewest digits that p keeps as f: what was written as 0.1 is read as 0.1.

@@ -3,6 +3,8 @@ package json
 import (
 	"math"
 	"testing"
+
+	"vermilion/internal/base/float16"
 )
 
 // TestPrecision: numbers read as they were written, and take fewer bytes.
@@ -29,8 +31,8 @@ func TestHalf(t *testing.T) {
 		if bits>>10&31 == 31 {
 			continue // no number
 		}
-		f := halfOf(uint16(bits))
-		if got := halfBits(half.round(f)); got != uint16(bits) {
+		f := float64(float16.Decode(uint16(bits)))
+		if got := float16.Encode(float32(half.round(f))); got != uint16(bits) {
 			t.Fatalf("%#x is %v, which is %#x", bits, f, got)
 		}
 		if short := half.short(f); half.round(short) != f || math.Signbit(short) != math.Signbit(f) {

@@ -3,6 +3,8 @@ package json
 import (
 	"encoding/binary"
 	"math"
+
+	"vermilion/internal/base/float16"
 )
 
 // Value is a value in memory. What is behind it belongs to others.
@@ -125,9 +127,9 @@ func (v Value) Float() float64 {
 	case tagUint64:
 		return float64(v.uint())
 	case tagHalf:
-		return half.short(halfOf(binary.LittleEndian.Uint16(v[1:])))
+		return half.short(float64(float16.Decode(binary.LittleEndian.Uint16(v[1:]))))
 	case tagBrain:
-		return brain.short(float64(math.Float32frombits(uint32(binary.LittleEndian.Uint16(v[1:])) << 16)))
+		return brain.short(float64(float16.DecodeBFloat(binary.LittleEndian.Uint16(v[1:]))))
 	case tagSingle:
 		return single.short(float64(math.Float32frombits(binary.LittleEndian.Uint32(v[1:]))))
 	}

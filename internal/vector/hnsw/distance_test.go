@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/float16"
 )
 
 var (
@@ -50,11 +52,11 @@ func convert(v []float32, c ElementType) (vector []byte, numbers []float64) {
 	for _, x := range v {
 		switch c {
 		case FP16:
-			h := toFP16(x)
-			vector, x = append(vector, byte(h), byte(h>>8)), fromFP16(h)
+			h := float16.Encode(x)
+			vector, x = append(vector, byte(h), byte(h>>8)), float16.Decode(h)
 		case BF16:
-			h := toBF16(x)
-			vector, x = append(vector, byte(h), byte(h>>8)), fromBF16(h)
+			h := float16.EncodeBFloat(x)
+			vector, x = append(vector, byte(h), byte(h>>8)), float16.DecodeBFloat(h)
 		case INT8:
 			x = float32(math.Round(float64(min(max(x*30, -128), 127))))
 			vector = append(vector, byte(int8(x)))
@@ -122,40 +124,6 @@ func TestDistances(t *testing.T) {
 				g.Close()
 			}
 		}
-	}
-}
-
-// TestHalves: each number of 16 bits stays what it is, and others come to the nearest.
-func TestHalves(t *testing.T) {
-	for i := range 1 << 16 {
-		h := uint16(i)
-		if x := fromFP16(h); x == x && toFP16(x) != h {
-			t.Fatalf("FP16 %#x is %v, and that is %#x", h, x, toFP16(x))
-		}
-		if x := fromBF16(h); x == x && toBF16(x) != h {
-			t.Fatalf("BF16 %#x is %v, and that is %#x", h, x, toBF16(x))
-		}
-	}
-	for _, c := range []struct {
-		x          float64
-		fp16, bf16 uint16
-	}{
-		{1, 0x3C00, 0x3F80}, {-2.5, 0xC100, 0xC020}, {65519, 0x7BFF, 0x4780}, {65520, 0x7C00, 0x4780},
-		{math.Inf(-1), 0xFC00, 0xFF80}, {1e-8, 0, 0x322C}, {3e-8, 1, 0x3301}, {1.0 / 3, 0x3555, 0x3EAB},
-		{1 + 1.0/2048, 0x3C00, 0x3F80}, {1 + 3.0/2048, 0x3C02, 0x3F80}, {1e10, 0x7C00, 0x5015},
-	} {
-		if got := toFP16(float32(c.x)); got != c.fp16 {
-			t.Errorf("%v is %#x in FP16 instead of %#x", c.x, got, c.fp16)
-		}
-		if got := toBF16(float32(c.x)); got != c.bf16 {
-			t.Errorf("%v is %#x in BF16 instead of %#x", c.x, got, c.bf16)
-		}
-	}
-	if x := fromFP16(toFP16(float32(math.NaN()))); x == x {
-		t.Errorf("FP16 has %v for NaN", x)
-	}
-	if x := fromBF16(toBF16(float32(math.NaN()))); x == x {
-		t.Errorf("BF16 has %v for NaN", x)
 	}
 }
 

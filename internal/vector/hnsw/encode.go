@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"unsafe"
+
+	"vermilion/internal/base/float16"
 )
 
 // encode makes of a vector from outside what a graph keeps: brought to length 1 if the metric is an angle, rounded, and
@@ -92,9 +94,9 @@ func encodeHalves(to, v []uint16, o *Options) (norm float32) {
 		copy(to, v)
 		return 1
 	}
-	read, write := fromFP16, toFP16
+	read, write := float16.Decode, float16.Encode
 	if o.Type == BF16 {
-		read, write = fromBF16, toBF16
+		read, write = float16.DecodeBFloat, float16.EncodeBFloat
 	}
 	sum := 0.0
 	for _, x := range v {
@@ -151,40 +153,4 @@ func decode(dst []float32, raw []byte, scale float32, o Options) []float32 {
 		}
 	}
 	return dst
-}
-
-func fromBF16(x uint16) float32 { return math.Float32frombits(uint32(x) << 16) }
-
-// toBF16 rounds to the nearest, halves to the even one.
-func toBF16(x float32) uint16 {
-	b := math.Float32bits(x)
-	if x != x {
-		return uint16(b>>16) | 1<<6 // rounded, it could become infinite
-	}
-	return uint16((b + 0x7FFF + b>>16&1) >> 16)
-}
-
-const smallestFP16 = 1.0 / (1 << 24) // above 0
-
-func fromFP16(x uint16) float32 {
-	sign, rest := uint32(x>>15)<<31, uint32(x&0x7FFF)
-	switch {
-	case rest < 1<<10:
-		return math.Float32frombits(math.Float32bits(float32(rest)*smallestFP16) | sign)
-	case rest >= 31<<10: // infinite, or no number
-		rest += (255 - 31 - 112) << 10
-	}
-	return math.Float32frombits((rest+112<<10)<<13 | sign)
-}
-
-// toFP16 rounds to the nearest, halves to the even one.
-func toFP16(x float32) uint16 {
-	sign, b := uint16(math.Float32bits(x)>>16&0x8000), math.Float32bits(x)&^(1<<31)
-	switch {
-	case b > 0x7F800000:
-		return sign | 0x7E00
-	case b < 113<<23: // 2^-14: from here on down the steps are equal
-		return sign | uint16(math.RoundToEven(float64(math.Float32frombits(b))/smallestFP16))
-	}
-	return sign | uint16(min((b+0xFFF+b>>13&1)>>13-112<<10, 31<<10))
 }

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"unsafe"
 
+	"vermilion/internal/base/float16"
 	"vermilion/internal/base/race"
 )
 
@@ -42,10 +43,10 @@ type kernelSet struct {
 var portable = kernelSet{"Go", [measures]kernel{
 	productsFP32: each(products[float32]),
 	squaresFP32:  each(squares[float32]),
-	productsFP16: each(func(q, v []uint16) float32 { return halfProducts(q, v, fromFP16) }),
-	squaresFP16:  each(func(q, v []uint16) float32 { return halfSquares(q, v, fromFP16) }),
-	productsBF16: each(func(q, v []uint16) float32 { return halfProducts(q, v, fromBF16) }),
-	squaresBF16:  each(func(q, v []uint16) float32 { return halfSquares(q, v, fromBF16) }),
+	productsFP16: each(func(q, v []uint16) float32 { return halfProducts(q, v, float16.Decode) }),
+	squaresFP16:  each(func(q, v []uint16) float32 { return halfSquares(q, v, float16.Decode) }),
+	productsBF16: each(func(q, v []uint16) float32 { return halfProducts(q, v, float16.DecodeBFloat) }),
+	squaresBF16:  each(func(q, v []uint16) float32 { return halfSquares(q, v, float16.DecodeBFloat) }),
 	productsFP64: each(func(q, v []float64) float32 { return float32(1 - products(q, v)) }),
 	squaresFP64:  each(func(q, v []float64) float32 { return float32(squares(q, v)) }),
 	productsINT8: each(byteProducts), productsQ8: each(byteProducts), differingBits: each(differing),

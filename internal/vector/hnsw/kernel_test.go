@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"unsafe"
+
+	"vermilion/internal/base/float16"
 )
 
 // TestKernelsAgree judges every set of kernels of this processor by the portable one, at all sizes around those at
@@ -38,9 +40,9 @@ func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, room []byte, size
 				case productsFP32, squaresFP32:
 					*(*float32)(unsafe.Add(p, i*4)) = float32(x)
 				case productsFP16, squaresFP16:
-					*(*uint16)(unsafe.Add(p, i*2)) = toFP16(float32(x))
+					*(*uint16)(unsafe.Add(p, i*2)) = float16.Encode(float32(x))
 				case productsBF16, squaresBF16:
-					*(*uint16)(unsafe.Add(p, i*2)) = toBF16(float32(x))
+					*(*uint16)(unsafe.Add(p, i*2)) = float16.EncodeBFloat(float32(x))
 				case productsFP64, squaresFP64:
 					*(*float64)(unsafe.Add(p, i*8)) = x
 				case productsQ8:
