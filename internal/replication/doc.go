@@ -1,19 +1,19 @@
-// Package replication is what master and replica agree on: the stream of changes, its name, and how far a replica has
-// got in it.
+// Package replication implements the parts of the Redis replication protocol that need no I/O: replication IDs and
+// offsets, the backlog, the replica's handshake (PSYNC2 and dual-channel replication), and the framing of snapshots.
 //
-// A master turns every change into commands and appends them to its Stream. A replica that has all data as of one
-// position follows from there on, and has an equal copy of the stream to serve replicas of its own with. The stream's
-// bytes are counted from the first one ever; the end of it is kept (the backlog), so that a replica whose link was cut
-// can go on where it was:
+// A master encodes every write as commands and appends them to its Stream. A replica that has the dataset as of some
+// offset applies the stream from that offset on, and keeps an identical copy of the stream for its own replicas. The
+// tail of the stream, called the backlog, stays in memory, so that a disconnected replica can resume with a partial
+// resynchronization:
 //
 //	          first                              offset
 //	──────────────┬───────────────────────────────────┐
-//	 forgotten    │ backlog          ^ a Reader       │ <- Append
+//	 discarded    │ backlog          ^ a Reader       │ <- Append
 //	──────────────┴───────────────────────────────────┘
 //
-// Offsets here are numbers of bytes that came before. The protocol (PSYNC) and INFO speak of the first byte that is
-// wanted or kept, counted from one, which is one more.
+// In this package, an offset is the number of preceding bytes. PSYNC and INFO instead use the 1-based number of the
+// first requested or retained byte, which is greater by one.
 //
-// The package has no sockets and no clocks. See
+// The package uses no sockets and no clocks. See replication.c in Redis and
 // https://redis.io/docs/latest/operate/oss_and_stack/management/replication.
 package replication

@@ -8,41 +8,41 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// Handshake is a replica's side of the conversation with which a link begins. It decides and logs; its owner carries
-// lines:
+// Handshake is a state machine for the replica's side of the replication handshake. It chooses the commands and writes
+// log messages; the caller performs the network I/O.
 //
-//	PING                              +PONG, or an error that asks for a password
+//	PING                              +PONG, or an authentication error
 //	AUTH [user] password              +OK
-//	REPLCONF listening-port port      +OK; an error is no obstacle, here and in the next two
+//	REPLCONF listening-port port      +OK; errors are ignored for this and the next two commands
 //	REPLCONF ip-address ip            +OK
 //	REPLCONF capa eof capa psync2 ... +OK
-//	REPLCONF version 9.1.0            +OK from Valkey, an error from Redis, which need not be told
-//	REPLCONF set-cluster-node-id id   the same
-//	PSYNC id offset [FAILOVER]        +CONTINUE [id]; +FULLRESYNC id offset, and a snapshot follows;
+//	REPLCONF version 9.1.0            +OK from Valkey; an error from Redis, which is not logged
+//	REPLCONF set-cluster-node-id id   likewise
+//	PSYNC id offset [FAILOVER]        +CONTINUE [id]; +FULLRESYNC id offset, followed by a snapshot;
 //	                                  +RDBCHANNELSYNC client or +DUALCHANNELSYNC: see SnapshotHandshake
-//	SYNC                              a snapshot follows; for masters that do not know PSYNC
+//	SYNC                              a snapshot; for masters that do not support PSYNC
 //
-// AUTH, ip-address and the node's ID are left out where there is nothing to say. What stands between PING and PSYNC is
-// sent at once.
+// AUTH, ip-address and set-cluster-node-id are omitted if their values are empty. The commands between PING and PSYNC
+// are pipelined.
 type Handshake struct {
 	User, Password string // masteruser, masterauth
-	Port           int    // where this server listens
-	Reads          int    // the newest version of the RDB format of Redis that this server reads and writes
+	Port           int    // this server's listening port
+	RDBVersion     int    // the newest Redis RDB version that this server supports
 	IP             string // replica-announce-ip
-	Node           string // ID of this server in its cluster, by which its master can order it to take over; or ""
-	Redis, Valkey  bool   // the snapshot may come apart, as that of a Redis, or of a Valkey
+	Node           string // this server's cluster node ID, which the master needs to request a failover; or ""
+	Redis, Valkey  bool   // offer the Redis or Valkey variant of dual-channel replication
 
-	// Known says that this server has the first Offset bytes of the stream ID.
-	Known  bool
-	ID     string
-	Offset int64
+	// CanResume is true if this server has the first Offset bytes of the stream with the replication ID ID.
+	CanResume bool
+	ID        string
+	Offset    int64
 
-	Failover bool // this server was the master: the other one, its replica, is asked to take that over
+	Failover bool // this server was the master and asks its former replica to take over (FAILOVER)
 
 	Logf func(level logfile.Level, format string, args ...any)
 
 	step    step
-	waiting []step // whose replies are still to come
+	waiting []step // steps whose replies are outstanding
 }
 
 // step is a command of the handshake.
@@ -59,25 +59,25 @@ const (
 	stepPsync
 )
 
-// valkeyVersion is the version of the Valkey whose snapshots this server reads. Without it a master that is a Valkey
-// writes what old replicas read, which not all data fit into.
+// valkeyVersion is the Valkey version whose snapshots this server can read. Unless a replica announces a version, a
+// Valkey master sends an old RDB format that cannot represent all data.
 const valkeyVersion = "9.1.0"
 
-// Outcome is what a handshake has come to.
+// Outcome is the result of a handshake.
 type Outcome struct {
 	Done     bool
-	Partial  bool   // the stream goes on behind Handshake.Offset; else a snapshot follows
-	ID       string // the stream's name from here on; "": as before, or unknown
-	Offset   int64  // of the snapshot; -1: the master does not say
-	SendSync bool   // the snapshot has to be asked for by SYNC
+	Partial  bool   // the stream resumes at Handshake.Offset; if false, a snapshot follows
+	ID       string // the new replication ID; "" if unchanged or unknown
+	Offset   int64  // replication offset of the snapshot; -1 if the master did not report it
+	SendSync bool   // the snapshot must be requested with SYNC
 
-	// Apart says that the snapshot comes over a connection of its own. Client is the ID of this one on a master that is
-	// a Redis.
-	Apart  Apart
-	Client int64
+	// DualChannel is the variant to use if the snapshot comes over a second connection. With a Redis master, Client is
+	// the client ID of this connection.
+	DualChannel DualChannel
+	Client      int64
 }
 
-// ErrHandshake ends a handshake that has told the log why.
+// ErrHandshake is returned for a failed handshake. The cause has already been logged.
 var ErrHandshake = errors.New("the handshake with the master failed")
 
 // Begin returns the first command.
@@ -86,18 +86,18 @@ func (h *Handshake) Begin() [][]string {
 	return [][]string{{"PING"}}
 }
 
-// Reply takes a line of the master, without its end, and returns what to send next. An empty line keeps the link alive
-// and means nothing. After an error the link is of no use.
+// Reply processes a line from the master, without its line terminator, and returns the commands to send next. An empty
+// line before the reply to PSYNC is a keepalive. After an error, the caller must close the connection.
 func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 	failed := strings.HasPrefix(line, "-")
 	switch h.step {
 	case stepPing:
-		if !strings.HasPrefix(line, "+") && !wantsPassword(line) {
+		if !strings.HasPrefix(line, "+") && !isAuthError(line) {
 			h.Logf(logfile.Warning, "Error reply to PING from master: '%s'", line)
 			return nil, o, ErrHandshake
 		}
 		h.Logf(logfile.Notice, "Master replied to PING, replication can continue...")
-		return h.introduce(), o, nil
+		return h.setupCommands(), o, nil
 	case stepAuth:
 		if failed {
 			h.Logf(logfile.Warning, "Unable to AUTH to MASTER: %s", line)
@@ -112,7 +112,7 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 		if line == "" {
 			return nil, o, nil
 		}
-		o, err = h.synced(line)
+		o, err = h.handlePSYNCReply(line)
 		return nil, o, err
 	}
 	h.step, h.waiting = h.waiting[0], h.waiting[1:]
@@ -122,43 +122,43 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 	return send, o, nil
 }
 
-// wantsPassword says whether the reply to PING is that of a master which wants a login first.
-func wantsPassword(line string) bool {
+// isAuthError reports whether a reply to PING indicates that the master requires authentication.
+func isAuthError(line string) bool {
 	return strings.HasPrefix(line, "-NOAUTH") || strings.HasPrefix(line, "-NOPERM") ||
 		strings.HasPrefix(line, "-ERR operation not permitted")
 }
 
-// introduce is what the master is told of this server.
-func (h *Handshake) introduce() (send [][]string) {
+// setupCommands returns the AUTH and REPLCONF commands that describe this server to the master.
+func (h *Handshake) setupCommands() (send [][]string) {
 	h.waiting = nil
-	say := func(s step, words ...string) {
+	add := func(s step, words ...string) {
 		send, h.waiting = append(send, words), append(h.waiting, s)
 	}
-	if words := h.login(); words != nil {
-		say(stepAuth, words...)
+	if words := h.authCommand(); words != nil {
+		add(stepAuth, words...)
 	}
-	say(stepPort, "REPLCONF", "listening-port", strconv.Itoa(h.Port))
+	add(stepPort, "REPLCONF", "listening-port", strconv.Itoa(h.Port))
 	if h.IP != "" {
-		say(stepIP, "REPLCONF", "ip-address", h.IP)
+		add(stepIP, "REPLCONF", "ip-address", h.IP)
 	}
-	capa := []string{"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "rdb-" + strconv.Itoa(h.Reads)}
+	capa := []string{"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "rdb-" + strconv.Itoa(h.RDBVersion)}
 	if h.Redis {
 		capa = append(capa, "capa", CapaRedis)
 	}
 	if h.Valkey {
 		capa = append(capa, "capa", CapaValkey)
 	}
-	say(stepCapa, capa...)
-	say(stepVersion, "REPLCONF", "version", valkeyVersion)
+	add(stepCapa, capa...)
+	add(stepVersion, "REPLCONF", "version", valkeyVersion)
 	if h.Node != "" {
-		say(stepNode, "REPLCONF", "set-cluster-node-id", h.Node)
+		add(stepNode, "REPLCONF", "set-cluster-node-id", h.Node)
 	}
 	h.step, h.waiting = h.waiting[0], append(h.waiting[1:], stepPsync)
 	return send
 }
 
-// login is the command that logs in, or nil.
-func (h *Handshake) login() []string {
+// authCommand returns the AUTH command, or nil if no password is set.
+func (h *Handshake) authCommand() []string {
 	switch {
 	case h.Password == "":
 		return nil
@@ -169,7 +169,7 @@ func (h *Handshake) login() []string {
 }
 
 func (h *Handshake) psync() []string {
-	if !h.Known {
+	if !h.CanResume {
 		h.Logf(logfile.Notice, "Partial resynchronization not possible (no cached master)")
 		return []string{"PSYNC", "?", "-1"}
 	}
@@ -181,11 +181,11 @@ func (h *Handshake) psync() []string {
 	return []string{"PSYNC", h.ID, next}
 }
 
-// Asked says that PSYNC was sent.
-func (h *Handshake) Asked() bool { return h.step == stepPsync }
+// SentPSYNC reports whether the handshake has reached the PSYNC command.
+func (h *Handshake) SentPSYNC() bool { return h.step == stepPsync }
 
-// synced takes the reply to PSYNC.
-func (h *Handshake) synced(line string) (Outcome, error) {
+// handlePSYNCReply processes the reply to PSYNC.
+func (h *Handshake) handlePSYNCReply(line string) (Outcome, error) {
 	words := strings.Fields(line)
 	switch {
 	case strings.HasPrefix(line, "+FULLRESYNC"):
@@ -199,7 +199,7 @@ func (h *Handshake) synced(line string) (Outcome, error) {
 		}
 		h.Logf(logfile.Warning, "Master replied with wrong +FULLRESYNC syntax.")
 		return o, nil
-	case strings.HasPrefix(line, "+CONTINUE") && h.Known:
+	case strings.HasPrefix(line, "+CONTINUE") && h.CanResume:
 		h.Logf(logfile.Notice, "Successful partial resynchronization with master.")
 		o := Outcome{Done: true, Partial: true, Offset: h.Offset}
 		if len(words) == 2 && len(words[1]) == IDLen && words[1] != h.ID {
@@ -211,14 +211,14 @@ func (h *Handshake) synced(line string) (Outcome, error) {
 		if len(words) == 2 {
 			if client, err := strconv.ParseInt(words[1], 10, 64); err == nil {
 				h.Logf(logfile.Notice, "PSYNC is not possible, initialize RDB channel.")
-				return Outcome{Done: true, Offset: -1, Apart: ApartRedis, Client: client}, nil
+				return Outcome{Done: true, Offset: -1, DualChannel: DualChannelRedis, Client: client}, nil
 			}
 		}
 		h.Logf(logfile.Warning, "Master replied with wrong +RDBCHANNELSYNC syntax: %s", line)
 		return Outcome{}, ErrHandshake
 	case line == "+DUALCHANNELSYNC":
 		h.Logf(logfile.Notice, "Dual channel replication: PSYNC is not possible, initialize RDB channel.")
-		return Outcome{Done: true, Offset: -1, Apart: ApartValkey}, nil
+		return Outcome{Done: true, Offset: -1, DualChannel: DualChannelValkey}, nil
 	case strings.HasPrefix(line, "-NOMASTERLINK"), strings.HasPrefix(line, "-LOADING"):
 		h.Logf(logfile.Notice, "Master is currently unable to PSYNC but should be in the future: %s", line)
 		return Outcome{}, ErrHandshake

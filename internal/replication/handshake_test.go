@@ -22,8 +22,8 @@ func TestHandshake(t *testing.T) {
 		play string
 	}{
 		"no master known": {Handshake{Port: 7}, hello + "< -ERR what?\n> PSYNC ? -1\n< \n< +FULLRESYNC " + id + " 9\n= all of " + id + " at 9"},
-		"goes on":         {Handshake{Port: 7, Known: true, ID: id, Offset: 5}, hello + "< +OK\n> PSYNC " + id + " 6\n< +CONTINUE\n= the rest"},
-		"new name": {Handshake{Port: 7, Known: true, ID: id, Offset: 5},
+		"goes on":         {Handshake{Port: 7, CanResume: true, ID: id, Offset: 5}, hello + "< +OK\n> PSYNC " + id + " 6\n< +CONTINUE\n= the rest"},
+		"new name": {Handshake{Port: 7, CanResume: true, ID: id, Offset: 5},
 			hello + "< +OK\n> PSYNC " + id + " 6\n< +CONTINUE " + next + "\n= the rest as " + next},
 		"everything to say": {Handshake{User: "u", Password: "p", Port: 7, IP: "::1"},
 			"> PING\n< -NOAUTH\n> AUTH u p, REPLCONF listening-port 7, REPLCONF ip-address ::1, " + capa + "\n" +
@@ -56,18 +56,18 @@ func TestSnapshotHandshake(t *testing.T) {
 	const toValkey = "< +OK\n> " + capa + " listening-port 7 version " + valkeyVersion + " ip-address ::1\n"
 	const toRedis = "< +OK\n> " + capa + " main-ch-client-id 5" + end
 	for _, c := range []struct {
-		apart Apart
+		apart DualChannel
 		play  string
 	}{
-		{ApartRedis, toRedis + "< +OK\n> PSYNC ? -1\n< \n< +FULLRESYNC " + id + " 9\n= all of " + id + " at 9"},
-		{ApartRedis, toRedis + "< -ERR Unrecognized RDB client id: 5\n= error"},
-		{ApartRedis, toRedis + "< +OK\n> PSYNC ? -1\n< +FULLRESYNC x 9\n= error"},
-		{ApartValkey, toValkey + "< +OK\n> SYNC\n< $ENDOFF:9 " + id + " 0 8\n= all of " + id + " at 9"},
-		{ApartValkey, toValkey + "< +OK\n> SYNC\n< $123\n= error"},
-		{ApartValkey, "< -WRONGPASS\n= error"},
+		{DualChannelRedis, toRedis + "< +OK\n> PSYNC ? -1\n< \n< +FULLRESYNC " + id + " 9\n= all of " + id + " at 9"},
+		{DualChannelRedis, toRedis + "< -ERR Unrecognized RDB client id: 5\n= error"},
+		{DualChannelRedis, toRedis + "< +OK\n> PSYNC ? -1\n< +FULLRESYNC x 9\n= error"},
+		{DualChannelValkey, toValkey + "< +OK\n> SYNC\n< $ENDOFF:9 " + id + " 0 8\n= all of " + id + " at 9"},
+		{DualChannelValkey, toValkey + "< +OK\n> SYNC\n< $123\n= error"},
+		{DualChannelValkey, "< -WRONGPASS\n= error"},
 	} {
 		play := "> AUTH u p\n" + c.play
-		if got := converse(&SnapshotHandshake{Handshake: first, Apart: c.apart, Client: 5}, play); got != play {
+		if got := converse(&SnapshotHandshake{Handshake: first, DualChannel: c.apart, Client: 5}, play); got != play {
 			t.Errorf("%s\nwant\n%s", got, play)
 		}
 	}
@@ -86,7 +86,7 @@ type conversation interface {
 // converse gives the master's lines of a play to h and returns the play as it went.
 func converse(h conversation, play string) string {
 	text := ""
-	say := func(send [][]string) {
+	add := func(send [][]string) {
 		var commands []string
 		for _, words := range send {
 			commands = append(commands, strings.Join(words, " "))
@@ -95,7 +95,7 @@ func converse(h conversation, play string) string {
 			text += "> " + strings.Join(commands, ", ") + "\n"
 		}
 	}
-	say(h.Begin())
+	add(h.Begin())
 	for line := range strings.SplitSeq(play, "\n") {
 		reply, ok := strings.CutPrefix(line, "< ")
 		if !ok {
@@ -103,11 +103,11 @@ func converse(h conversation, play string) string {
 		}
 		text += line + "\n"
 		send, o, err := h.Reply(reply)
-		say(send)
+		add(send)
 		switch {
 		case err != nil:
 			return text + "= error"
-		case o.Apart != NotApart:
+		case o.DualChannel != SingleChannel:
 			return text + fmt.Sprintf("= apart, client %d", o.Client)
 		case o.SendSync:
 			return text + "= all by SYNC"

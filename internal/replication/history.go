@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// IDLen is the length of a replication ID: lower-case hexadecimal digits.
+// IDLen is the number of lowercase hexadecimal digits in a replication ID.
 const IDLen = 40
 
-// NoID is shown where there is no replication ID.
+// NoID is the placeholder that INFO shows for an absent replication ID.
 var NoID = strings.Repeat("0", IDLen)
 
-// NewID returns a random ID for a new history.
+// NewID returns a random replication ID.
 func NewID() string {
 	const digits = "0123456789abcdef"
 	var id [IDLen]byte
@@ -21,23 +21,23 @@ func NewID() string {
 	return string(id[:])
 }
 
-// History names a stream. Two servers whose histories have an ID in common had the same data at every offset that both
-// reached under it.
+// History identifies a replication stream. Two servers that share a replication ID had the same data at every offset
+// that both reached under that ID.
 type History struct {
-	ID        string // master_replid
-	Former    string // master_replid2: the name before this server was promoted or its master was; NoID: there is none
-	FormerEnd int64  // bytes of the stream that Former names as well; -1: none
+	ID      string // master_replid
+	PrevID  string // master_replid2: the ID before this server or its master was promoted, or NoID
+	PrevEnd int64  // the last offset for which PrevID is valid, or -1
 }
 
-// NewHistory returns a history that begins here.
-func NewHistory() History { return History{ID: NewID(), Former: NoID, FormerEnd: -1} }
+// NewHistory returns a history with a new ID and no previous ID.
+func NewHistory() History { return History{ID: NewID(), PrevID: NoID, PrevEnd: -1} }
 
-// Renamed is the history after the stream goes on under another ID from offset on.
-func (h History) Renamed(id string, offset int64) History {
-	return History{ID: id, Former: h.ID, FormerEnd: offset}
+// WithID returns the history of the stream after it switches to the replication ID id at offset.
+func (h History) WithID(id string, offset int64) History {
+	return History{ID: id, PrevID: h.ID, PrevEnd: offset}
 }
 
-// Has says whether the first offset bytes of the stream id are the first ones of this stream, too.
-func (h History) Has(id string, offset int64) bool {
-	return strings.EqualFold(id, h.ID) || strings.EqualFold(id, h.Former) && offset <= h.FormerEnd
+// HasPrefix reports whether the first offset bytes of the stream id are also a prefix of this stream.
+func (h History) HasPrefix(id string, offset int64) bool {
+	return strings.EqualFold(id, h.ID) || strings.EqualFold(id, h.PrevID) && offset <= h.PrevEnd
 }

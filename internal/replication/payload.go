@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// Payload is the snapshot that a master sends, as its first line announces it:
+// Payload describes the framing of the snapshot that a master sends. The header line has one of two forms:
 //
-//	$<length>         a file of that many bytes
-//	$EOF:<mark>       one whose length is not known yet, with 40 bytes behind it that tell its end
+//	$<length>         a snapshot of that many bytes
+//	$EOF:<mark>       a snapshot of unknown length, terminated by the 40-byte mark
 type Payload struct {
-	Size int64  // in bytes; of no meaning with a mark
-	Mark string // "": the size is known
+	Size int64  // in bytes; unused if Mark is set
+	Mark string // the end marker; "" if the size is known
 }
 
-// ParsePayload reads the first line, without its end.
+// ParsePayload parses the header line, without its line terminator.
 func ParsePayload(line string) (p Payload, ok bool) {
 	rest, ok := strings.CutPrefix(line, "$")
 	if !ok {
@@ -29,8 +29,8 @@ func ParsePayload(line string) (p Payload, ok bool) {
 	return Payload{Size: size}, err == nil && size >= 0
 }
 
-// Reader returns a reader of the snapshot, which in carries. It reads nothing from in that comes behind the snapshot:
-// the master sends nothing behind a mark until it hears that the replica is ready.
+// Reader returns a reader for the snapshot that in carries. It never reads past the end of the snapshot. With an end
+// marker, this holds because the master sends nothing after the marker until the replica acknowledges the snapshot.
 func (p Payload) Reader(in io.Reader) io.Reader {
 	if p.Mark == "" {
 		return &sizedReader{in: in, left: p.Size}
@@ -38,7 +38,7 @@ func (p Payload) Reader(in io.Reader) io.Reader {
 	return &markedReader{in: in, mark: []byte(p.Mark)}
 }
 
-// sizedReader reads so many bytes; an earlier end is an error.
+// sizedReader reads exactly left bytes. A premature EOF is an error.
 type sizedReader struct {
 	in   io.Reader
 	left int64
@@ -56,12 +56,13 @@ func (r *sizedReader) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// markedReader reads up to a mark. What may be the beginning of the mark it keeps until more has arrived.
+// markedReader reads up to an end marker. It holds back the bytes that could be the start of the marker until more data
+// arrives.
 type markedReader struct {
 	in    io.Reader
 	mark  []byte
 	buf   [64 << 10]byte
-	start int // buf[start:end] was read from in and not passed on
+	start int // buf[start:end] has been read from in but not yet returned
 	end   int
 	done  bool
 	err   error

@@ -6,80 +6,82 @@ import (
 	"sync/atomic"
 )
 
-// blockSize is the length of the pieces that the backlog is kept in.
+// blockSize is the size in bytes of the blocks that store the backlog.
 const blockSize = 16 << 10
 
-// Stream is the log of changes that replicas follow, with the end of it in memory. Any goroutine may use it; its lock
-// is a leaf.
+// Stream is the replication stream. It keeps its tail, the backlog, in memory. A Stream is safe for concurrent use, and
+// its mutex is a leaf lock.
 type Stream struct {
-	mu      sync.Mutex
-	history History
-	offset  int64 // bytes so far, and commands that were skipped: master_repl_offset
-	keep    int64 // bytes of backlog that are wanted: repl-backlog-size
-	active  bool  // there is a backlog
-	first   int64 // offset of the oldest byte that is kept
-	base    int64 // offset of the first byte of blocks[0]
-	blocks  [][]byte
-	spare   []byte // a block to use again, or nil
-	memory  atomic.Int64
-	readers []*Reader
+	mu          sync.Mutex
+	history     History
+	offset      int64 // master_repl_offset: bytes appended so far, plus commands counted by Skip
+	backlogSize int64 // repl-backlog-size, in bytes
+	active      bool  // a backlog exists
+	first       int64 // offset of the oldest retained byte
+	base        int64 // offset of the first byte of blocks[0]
+	blocks      [][]byte
+	spare       []byte // a block to reuse, or nil
+	memory      atomic.Int64
+	readers     []*Reader
 }
 
-// A Reader is a place in the stream from which on everything is kept until it is closed.
+// A Reader is a cursor in the stream. The stream retains all data after the cursor until the Reader is closed.
 type Reader struct {
 	s   *Stream
-	pos int64 // under s.mu
+	pos int64 // guarded by s.mu
 }
 
-// NewStream returns an empty stream that keeps no backlog yet.
-func NewStream(keep int64) *Stream { return &Stream{history: NewHistory(), keep: keep} }
+// NewStream returns an empty stream that has no backlog until CreateBacklog is called.
+func NewStream(backlogSize int64) *Stream {
+	return &Stream{history: NewHistory(), backlogSize: backlogSize}
+}
 
-// State is what is known of a stream at one moment.
+// State is a point-in-time view of a Stream.
 type State struct {
 	History
-	Offset int64 // how far it has got
-	Active bool  // there is a backlog
+	Offset int64 // the current replication offset
+	Active bool  // a backlog exists
 	First  int64 // offset of the oldest byte in the backlog
-	Memory int64 // bytes that the backlog takes
+	Memory int64 // memory used by the backlog, in bytes
 }
 
-// State returns the present state.
+// State returns the current state.
 func (s *Stream) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return State{s.history, s.offset, s.active, s.first, s.Memory()}
 }
 
-// Memory is how many bytes the backlog takes, what it keeps for readers included. It takes no lock.
+// Memory returns the size of the backlog in bytes, including data retained only for readers. It acquires no lock.
 func (s *Stream) Memory() int64 { return s.memory.Load() }
 
-// setBlocks replaces the blocks.
+// setBlocks replaces the blocks and updates the memory usage.
 func (s *Stream) setBlocks(blocks [][]byte) {
 	s.blocks = blocks
 	s.memory.Store(int64(len(blocks)) * blockSize)
 }
 
-// Begin starts to keep a backlog, if there is none.
-func (s *Stream) Begin() {
+// CreateBacklog starts retaining a backlog, if there is none yet.
+func (s *Stream) CreateBacklog() {
 	s.mu.Lock()
-	s.begin()
+	s.createBacklog()
 	s.mu.Unlock()
 }
 
-func (s *Stream) begin() {
+func (s *Stream) createBacklog() {
 	if !s.active {
 		s.active, s.first, s.base = true, s.offset, s.offset
 	}
 }
 
-// Forget drops the backlog. There must be no reader.
-func (s *Stream) Forget() {
+// FreeBacklog discards the backlog. It panics if a Reader is open.
+func (s *Stream) FreeBacklog() {
 	s.mu.Lock()
-	s.forget()
+	s.freeBacklog()
 	s.mu.Unlock()
 }
 
-func (s *Stream) forget() {
+func (s *Stream) freeBacklog() {
 	if len(s.readers) != 0 {
 		panic("BUG: replication: the backlog goes while somebody reads it")
 	}
@@ -87,42 +89,44 @@ func (s *Stream) forget() {
 	s.setBlocks(nil)
 }
 
-// Resize changes how many bytes of backlog are kept.
-func (s *Stream) Resize(keep int64) {
+// Resize sets the backlog size, in bytes.
+func (s *Stream) Resize(backlogSize int64) {
 	s.mu.Lock()
-	s.keep = keep
+	s.backlogSize = backlogSize
 	s.trim()
 	s.mu.Unlock()
 }
 
-// Rename has the stream go on under another ID: this server, or its master, was promoted.
-func (s *Stream) Rename(id string) {
+// ShiftID switches the stream to a new replication ID and keeps the old one as the previous ID. It is called when this
+// server or its master has been promoted.
+func (s *Stream) ShiftID(id string) {
 	s.mu.Lock()
-	s.history = s.history.Renamed(id, s.offset)
+	s.history = s.history.WithID(id, s.offset)
 	s.mu.Unlock()
 }
 
-// Renew gives the stream a history of its own, so that no replica that was disconnected can go on where it was.
-func (s *Stream) Renew() {
+// ResetHistory gives the stream a new history, so that no disconnected replica can resynchronize partially.
+func (s *Stream) ResetHistory() {
 	s.mu.Lock()
 	s.history = NewHistory()
 	s.mu.Unlock()
 }
 
-// Restart makes this the stream of history at offset, of which nothing is in the backlog. There must be no reader.
+// Restart resets the stream to history and offset, with an empty backlog. It panics if a Reader is open.
 func (s *Stream) Restart(history History, offset int64) {
 	s.mu.Lock()
 	active := s.active
-	s.forget()
+	s.freeBacklog()
 	s.history, s.offset = history, offset
 	if active {
-		s.begin()
+		s.createBacklog()
 	}
 	s.mu.Unlock()
 }
 
-// Skip counts commands while there is no backlog, so that no replica can follow, and returns the new offset. So the
-// offset tells which of two moments of the data was later, also after a restart: the append-only file notes it.
+// Skip advances the offset by a number of commands while there is no backlog, and returns the new offset. This keeps
+// the offset increasing with every write even without replicas. The append-only file records the offset, so two states
+// of the dataset can be ordered across restarts.
 func (s *Stream) Skip(commands int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +136,7 @@ func (s *Stream) Skip(commands int64) int64 {
 	return s.offset
 }
 
-// Append adds p to the stream and returns its new offset. Without a backlog nothing is added: see Skip.
+// Append appends p to the stream and returns the new offset. Without a backlog it does nothing; see Skip.
 func (s *Stream) Append(p []byte) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,12 +165,12 @@ func (s *Stream) grow() {
 	s.setBlocks(append(s.blocks, block))
 }
 
-// trim drops what is neither wanted as backlog nor by a reader. Blocks go as a whole.
+// trim frees the blocks that neither the backlog nor any reader needs.
 func (s *Stream) trim() {
-	if !s.active || s.offset-s.first <= s.keep {
+	if !s.active || s.offset-s.first <= s.backlogSize {
 		return
 	}
-	need := s.offset - s.keep
+	need := s.offset - s.backlogSize
 	for _, r := range s.readers {
 		need = min(need, r.pos)
 	}
@@ -180,46 +184,46 @@ func (s *Stream) trim() {
 	s.base += int64(drop) * blockSize
 }
 
-// Follow returns a reader for a replica that has the first offset bytes of the stream id. ok is false if they are not
-// the first ones of this stream, or if what comes next is kept no more.
-func (s *Stream) Follow(id string, offset int64) (r *Reader, ok bool) {
+// ReaderAt returns a reader for a replica that has the first offset bytes of the stream id. ok is false if those bytes
+// are not a prefix of this stream, or if the following bytes are no longer in the backlog.
+func (s *Stream) ReaderAt(id string, offset int64) (r *Reader, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.active || !s.history.Has(id, offset) || offset < s.first || offset > s.offset {
+	if !s.active || !s.history.HasPrefix(id, offset) || offset < s.first || offset > s.offset {
 		return nil, false
 	}
-	return s.follow(offset), true
+	return s.newReader(offset), true
 }
 
-// FollowEnd returns a reader for what comes from now on, and begins the backlog for it.
-func (s *Stream) FollowEnd() *Reader {
+// ReaderAtEnd returns a reader positioned at the end of the stream. It creates the backlog if necessary.
+func (s *Stream) ReaderAtEnd() *Reader {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.begin()
-	return s.follow(s.offset)
+	s.createBacklog()
+	return s.newReader(s.offset)
 }
 
-func (s *Stream) follow(offset int64) *Reader {
+func (s *Stream) newReader(offset int64) *Reader {
 	r := &Reader{s, offset}
 	s.readers = append(s.readers, r)
 	return r
 }
 
-// Offset is how many bytes of the stream the reader has passed.
+// Offset returns the reader's replication offset.
 func (r *Reader) Offset() int64 {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
 	return r.pos
 }
 
-// Behind is how many bytes of the stream the reader has not read.
-func (r *Reader) Behind() int64 {
+// Unread returns the number of bytes that the reader has yet to read.
+func (r *Reader) Unread() int64 {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
 	return r.s.offset - r.pos
 }
 
-// AppendTo reads: it appends the next bytes of the stream, at most limit, to dst.
+// AppendTo reads up to limit bytes of the stream and appends them to dst.
 func (r *Reader) AppendTo(dst []byte, limit int) []byte {
 	s := r.s
 	s.mu.Lock()
@@ -235,7 +239,7 @@ func (r *Reader) AppendTo(dst []byte, limit int) []byte {
 	return dst
 }
 
-// Close ends the reader; a second time is harmless.
+// Close releases the data retained for the reader. It may be called more than once.
 func (r *Reader) Close() {
 	s := r.s
 	s.mu.Lock()

@@ -11,9 +11,9 @@ import (
 // TestStream compares a stream with one that keeps everything.
 func TestStream(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		keep := int64(rapid.IntRange(0, 5*blockSize).Draw(t, "keep"))
-		s := NewStream(keep)
-		s.Begin()
+		backlogSize := int64(rapid.IntRange(0, 5*blockSize).Draw(t, "keep"))
+		s := NewStream(backlogSize)
+		s.CreateBacklog()
 		var all []byte
 		readers := map[*Reader]int{} // where they must be
 		t.Repeat(map[string]func(*rapid.T){
@@ -26,7 +26,7 @@ func TestStream(t *testing.T) {
 			},
 			"follow": func(t *rapid.T) {
 				at := rapid.IntRange(0, len(all)+1).Draw(t, "offset")
-				r, ok := s.Follow(s.State().ID, int64(at))
+				r, ok := s.ReaderAt(s.State().ID, int64(at))
 				if want := at <= len(all) && int64(at) >= s.State().First; ok != want {
 					t.Fatalf("following from %d of %d: %v, want %v", at, len(all), ok, want)
 				}
@@ -52,11 +52,11 @@ func TestStream(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
-				st, need := s.State(), int64(len(all))-keep
+				st, need := s.State(), int64(len(all))-backlogSize
 				for r, at := range readers {
 					need = min(need, int64(at))
-					if r.Offset() != int64(at) || r.Behind() != int64(len(all)-at) {
-						t.Fatalf("a reader at %d says %d, %d behind", at, r.Offset(), r.Behind())
+					if r.Offset() != int64(at) || r.Unread() != int64(len(all)-at) {
+						t.Fatalf("a reader at %d says %d, %d behind", at, r.Offset(), r.Unread())
 					}
 				}
 				if st.First > max(0, need) || st.Memory > int64(len(all))-st.First+2*blockSize {
@@ -70,12 +70,12 @@ func TestStream(t *testing.T) {
 func TestHistory(t *testing.T) {
 	s := NewStream(1 << 20)
 	old := s.State().ID
-	if _, ok := s.Follow(old, 0); ok {
+	if _, ok := s.ReaderAt(old, 0); ok {
 		t.Error("followed a stream without a backlog")
 	}
-	s.Begin()
+	s.CreateBacklog()
 	s.Append([]byte("12345"))
-	s.Rename(NewID())
+	s.ShiftID(NewID())
 	s.Append([]byte("678"))
 	for _, c := range []struct {
 		id     string
@@ -85,7 +85,7 @@ func TestHistory(t *testing.T) {
 		{old, 5, true}, {old, 0, true}, {old, 6, false}, {strings.ToUpper(old), 5, true}, {s.State().ID, 8, true},
 		{s.State().ID, 9, false}, {NewID(), 0, false}, {NoID, 0, false}, {"", 0, false},
 	} {
-		if _, ok := s.Follow(c.id, c.offset); ok != c.want {
+		if _, ok := s.ReaderAt(c.id, c.offset); ok != c.want {
 			t.Errorf("follow %s from %d: %v", c.id, c.offset, ok)
 		}
 	}
@@ -93,21 +93,21 @@ func TestHistory(t *testing.T) {
 
 func TestRenew(t *testing.T) {
 	s := NewStream(1 << 20)
-	s.Begin()
+	s.CreateBacklog()
 	s.Append([]byte("123"))
 	old := s.State()
-	s.Renew()
-	if st := s.State(); st.ID == old.ID || st.Former != NoID || st.Offset != 3 {
+	s.ResetHistory()
+	if st := s.State(); st.ID == old.ID || st.PrevID != NoID || st.Offset != 3 {
 		t.Errorf("after %+v came %+v", old, st)
 	}
-	if _, ok := s.Follow(old.ID, 3); ok {
+	if _, ok := s.ReaderAt(old.ID, 3); ok {
 		t.Error("somebody went on under the old ID")
 	}
 }
 
 func TestRestart(t *testing.T) {
 	s := NewStream(1 << 20)
-	r := s.FollowEnd()
+	r := s.ReaderAtEnd()
 	s.Append([]byte("123"))
 	if got := string(r.AppendTo(nil, 2)); got != "12" {
 		t.Errorf("read %q", got)
@@ -120,7 +120,7 @@ func TestRestart(t *testing.T) {
 	if st := s.State(); st.Offset != 1003 || st.First != 1000 || st.ID != h.ID {
 		t.Errorf("after a restart at 1000: %+v", st)
 	}
-	again, ok := s.Follow(h.ID, 1001)
+	again, ok := s.ReaderAt(h.ID, 1001)
 	if !ok || string(again.AppendTo(nil, 100)) != "bc" {
 		t.Error("the restarted stream can't be followed")
 	}

@@ -207,7 +207,7 @@ func (d *copyDebugger) begin() (b *persistence.BackgroundSave, cfg *config.Confi
 		err = srv.Look(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
-			if srv.persist.SnapshotRunning() || !srv.persist.Settled() {
+			if srv.persist.SnapshotRunning() || !srv.persist.Quiescent() {
 				return
 			}
 			w.Now = srv.Space.Now().UnixMilli()
@@ -219,7 +219,7 @@ func (d *copyDebugger) begin() (b *persistence.BackgroundSave, cfg *config.Confi
 	if err == nil {
 		context.AfterFunc(d.ctx, func() {
 			defer crash.Guard()
-			b.Cut()
+			b.Cancel()
 		})
 		cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
 		cfg.Databases = srv.Space.Databases() // a cluster has a parameter of its own for them

@@ -64,7 +64,7 @@ func (srv *Server) Shutdown(save bool) bool {
 		w.CloseGate()
 		defer w.OpenGate()
 		w.Now = srv.Space.Now().UnixMilli()
-		if srv.persist.Settled() {
+		if srv.persist.Quiescent() {
 			srv.finishShutdown(w, flags)
 		}
 	})
@@ -102,8 +102,8 @@ func (srv *Server) release() {
 	srv.persist.Starting.Lock()
 	defer srv.persist.Starting.Unlock()
 	w := srv.Space.NewWorker()
-	w.Alone(srv.persist.EndBackup)
+	w.Alone(srv.persist.ShutdownBackup)
 	srv.persist.CloseGateAfterSnapshots(w, context.Background())
-	srv.persist.CloseLog()
+	srv.persist.CloseAOF()
 	srv.Space.Release(w)
 }

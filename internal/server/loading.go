@@ -41,15 +41,15 @@ func (srv *Server) LoadData() error {
 	case preload:
 		err = srv.persist.LoadPreloadFile(state)
 	case logged && srv.persist.AOF.Set.Exists():
-		err = srv.persist.LoadLogAtStart(state)
+		err = srv.persist.LoadAOFAtStart(state)
 	default:
 		if err = srv.persist.LoadRDBAtStart(state, path); srv.persist.Loaded.Keys != 0 && logged {
 			srv.Log.Warningf("There is no append-only file yet. It begins with the data of the RDB file.")
 		}
 	}
-	srv.persist.AOF.Own = logged
+	srv.persist.AOF.Owned = logged
 	if err == nil && logged {
-		if err = srv.persist.StartLog(); srv.Exiting.Load() { // which may have cut it short
+		if err = srv.persist.StartAOF(); srv.Exiting.Load() { // which may have cut it short
 			err = nil
 		} else if err != nil {
 			srv.Log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
@@ -76,8 +76,8 @@ func (srv *Server) followAtStart() {
 	srv.ApplyExpiryMode()
 	srv.TellReady() // before there is something to tell about the master
 	if srv.IsReplica() {
-		srv.Changes.FeedOwn(false)
-		srv.master.Follow()
+		srv.Changes.SetIsMaster(false)
+		srv.master.StartReplicating()
 	}
 }
 

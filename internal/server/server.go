@@ -38,14 +38,14 @@ type Server struct {
 
 	broker         *pubsub.Broker
 	tracking       *tracking.Tracking
-	migrateSockets *keymigration.Sockets
+	migrateSockets *keymigration.Migrator
 	scripts        *scripting.Scripting
 	indexes        *ft.Search
 	persist        *persistence.Persistence
-	replicas       *master.Replicas
-	master         *replica.Upstream
+	replicas       *master.Master
+	master         *replica.Replicator
 	membership     *clusternode.Membership
-	handover       *slotmigration.Handover
+	handover       *slotmigration.Manager
 	admin          *admin.Admin
 	observer       *info.Observer
 	source         source
@@ -159,7 +159,7 @@ func (srv *Server) Stop() {
 	if srv.membership.Node != nil {
 		srv.membership.Node.Leave()
 	}
-	srv.master.StopFollowing(srv.Cron.Worker)
+	srv.master.StopReplicating(srv.Cron.Worker)
 	srv.Cron.Worker.CloseGate()
 	srv.StopWatchdog() // loops that have ended look stuck
 	if r := srv.scripts.Running; r != nil {

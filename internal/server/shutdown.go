@@ -87,17 +87,17 @@ func (srv *Server) ScheduleShutdown(interrupt bool) {
 	if interrupt {
 		by = askedByInt
 	}
-	srv.persist.Asked.Store(by)
+	srv.persist.ShutdownSignal.Store(by)
 	srv.Cron.Poke()
 }
 
 // Interrupted says that the shutdown that is under way was last asked for by SIGINT.
-func (srv *Server) Interrupted() bool { return srv.persist.Asked.Load() == askedByInt }
+func (srv *Server) Interrupted() bool { return srv.persist.ShutdownSignal.Load() == askedByInt }
 
 // ShutdownScheduled says that ScheduleShutdown was called, or that a shutdown waits for replicas, and that neither was
 // refused nor aborted.
 func (srv *Server) ShutdownScheduled() bool {
-	return srv.persist.Asked.Load() != 0 || srv.EndsAt.Load() != 0
+	return srv.persist.ShutdownSignal.Load() != 0 || srv.EndsAt.Load() != 0
 }
 
 // endIfAsked does what ScheduleShutdown asks for. If something could not be saved the server goes on.
@@ -116,7 +116,7 @@ func (srv *Server) endIfAsked(w *keyspace.Worker, _ time.Time) {
 		return
 	}
 	flags := srv.Cfg.ShutdownOnSigterm
-	switch srv.persist.Asked.Load() {
+	switch srv.persist.ShutdownSignal.Load() {
 	case 0: // aborted
 		return
 	case askedByInt:
@@ -126,7 +126,7 @@ func (srv *Server) endIfAsked(w *keyspace.Worker, _ time.Time) {
 		return
 	}
 	if !srv.prepareShutdown(w, flags) && srv.EndsAt.Load() == 0 {
-		srv.persist.Asked.Store(0)
+		srv.persist.ShutdownSignal.Store(0)
 		srv.ending.announced = false
 	}
 }
@@ -136,7 +136,7 @@ func (srv *Server) endIfAsked(w *keyspace.Worker, _ time.Time) {
 // last RDB file can't be written.
 func (srv *Server) awaitsFirstLog(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
-	if !a.Beginning() || f&config.ShutdownForce != 0 {
+	if !a.Initializing() || f&config.ShutdownForce != 0 {
 		return false
 	}
 	if !srv.ending.announced {
@@ -173,8 +173,8 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 		return false
 	}
 	srv.Exiting.Store(true)
-	srv.persist.EndBackup()
-	srv.persist.CloseLog()
+	srv.persist.ShutdownBackup()
+	srv.persist.CloseAOF()
 	handedOver := func() {}
 	if f&config.ShutdownFailover != 0 {
 		handedOver = srv.membership.HandOver()
@@ -204,7 +204,7 @@ func (srv *Server) mayBeMissed(f config.ShutdownFlags) bool {
 func (srv *Server) endLog(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
 	force := f&config.ShutdownForce != 0
-	if a.Beginning() {
+	if a.Initializing() {
 		if !force {
 			srv.Log.Warningf("Writing initial AOF, can't exit.")
 			return false
@@ -213,8 +213,8 @@ func (srv *Server) endLog(f config.ShutdownFlags) bool {
 	}
 	if a.Rewriting != nil {
 		srv.Log.Warningf("There is a child rewriting the AOF. Killing it!")
-		srv.persist.CutRewrite()
-		srv.persist.RemoveRewrite()
+		srv.persist.CancelRewrite()
+		srv.persist.RemoveRewriteFile()
 	}
 	if a.Log == nil {
 		return true
@@ -230,7 +230,7 @@ func (srv *Server) endLog(f config.ShutdownFlags) bool {
 func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags) bool {
 	if srv.persist.Saving != nil {
 		srv.Log.Warningf("There is a child saving an .rdb. Killing it!")
-		srv.persist.DropSnapshot()
+		srv.persist.CancelSaveAndRemove()
 	}
 	if !srv.endLog(f) {
 		return false

@@ -52,7 +52,7 @@ func (srv *Server) endWait(w *keyspace.Worker) {
 	if w.Now < srv.EndsAt.Load() && srv.laggingReplicas(false) != 0 {
 		return
 	}
-	if srv.persist.Asked.Load() != 0 && srv.awaitsFirstLog(srv.ending.flags) {
+	if srv.persist.ShutdownSignal.Load() != 0 && srv.awaitsFirstLog(srv.ending.flags) {
 		return
 	}
 	if !srv.finishShutdown(w, srv.ending.flags) {
@@ -63,7 +63,7 @@ func (srv *Server) endWait(w *keyspace.Worker) {
 // cancelShutdown lets the server go on, and says how many clients waited for the shutdown and got an error; the gate
 // must be closed by w.
 func (srv *Server) cancelShutdown(w *keyspace.Worker) (ended int) {
-	srv.persist.Asked.Store(0)
+	srv.persist.ShutdownSignal.Store(0)
 	srv.EndsAt.Store(0)
 	failed := resp.Writer{Proto: 2}
 	failed.Error(shutdownFailed)

@@ -20,8 +20,8 @@ type Parts struct {
 	Broker     *pubsub.Broker
 	Scripts    *scripting.Scripting
 	Persist    *persistence.Persistence
-	Replicas   *master.Replicas
-	Master     *replica.Upstream
+	Replicas   *master.Master
+	Master     *replica.Replicator
 	Membership *clusternode.Membership
 }
 
@@ -115,7 +115,8 @@ func (a *Admin) configSet(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	c.OK()
-	for _, end := range a.Persist.LogEnds() { // after appendonly no its files are complete, and BGSAVE may come at once
+	// after appendonly no its files are complete, and BGSAVE may come at once
+	for _, end := range a.Persist.PendingAOFCloses() {
 		s.Loop.HoldReplyUntil(end)
 	}
 }

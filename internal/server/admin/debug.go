@@ -206,7 +206,7 @@ func (a *Admin) debugReload(s *engine.Session, c *command.Ctx) {
 }
 
 func (a *Admin) debugLoadAOF(s *engine.Session, c *command.Ctx) {
-	if a.Persist.ReloadLog(c.W) != nil {
+	if a.Persist.ReloadAOF(c.W) != nil {
 		c.Error("ERR Error trying to load the AOF files, check server logs")
 		return
 	}
@@ -251,7 +251,7 @@ func debugLog(s *engine.Session, c *command.Ctx) {
 
 func debugChangeReplID(s *engine.Session, c *command.Ctx) {
 	s.Loop.Engine.Log.Noticef("Changing replication IDs after receiving change-repl-id")
-	s.Loop.Engine.Changes.Stream.Renew()
+	s.Loop.Engine.Changes.Stream.ResetHistory()
 	c.OK()
 }
 

@@ -32,8 +32,8 @@ type Membership struct {
 	broker   *pubsub.Broker
 	scripts  *scripting.Scripting
 	persist  *persistence.Persistence
-	replicas *master.Replicas
-	master   *replica.Upstream
+	replicas *master.Master
+	master   *replica.Replicator
 	Node     *Node // nil: it is in none
 
 	Migrations Migrations // set before the server starts
@@ -51,8 +51,8 @@ type Migrations interface {
 
 // New makes the part for an engine, and binds its commands.
 func New(
-	e *engine.Engine, broker *pubsub.Broker, scripts *scripting.Scripting, persist *persistence.Persistence, replicas *master.Replicas,
-	master *replica.Upstream,
+	e *engine.Engine, broker *pubsub.Broker, scripts *scripting.Scripting, persist *persistence.Persistence, replicas *master.Master,
+	master *replica.Replicator,
 ) *Membership {
 	ms := &Membership{Engine: e, broker: broker, scripts: scripts, persist: persist, replicas: replicas, master: master}
 	e.Bind(ms.clusterHandlers(), ms.clusterViewHandlers(), ms.clusterClientHandlers())
@@ -360,14 +360,14 @@ func (m *Node) refreshOwnFacts() {
 	defer link.Mu.Unlock()
 	switch {
 	case link.Session != nil:
-		s.DataAge = now.UnixMilli() - link.Heard.Load()
+		s.DataAge = now.UnixMilli() - link.LastReceived.Load()
 		return
 	case link.DownSince != 0:
 		s.DataAge = (now.Unix() - link.DownSince) * 1000
 	default:
 		s.DataAge = s.Now // it has never had any data of this master
 	}
-	if !link.Known {
+	if !link.CanResume {
 		s.Offset = 0
 	}
 }
@@ -440,7 +440,7 @@ func (m *Node) align(w *keyspace.Worker) {
 		m.takeRole(w, n)
 	}
 	if flush {
-		ms.persist.CutSnapshot()
+		ms.persist.CancelSave()
 		ms.Space.FlushAll(w, false)
 		w.Log(0, []byte("FLUSHALL"))
 	}

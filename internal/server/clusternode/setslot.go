@@ -37,7 +37,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 			"CLUSTER MIGRATION CANCEL ends it", o.Slot))
 		return
 	}
-	if until < 0 || !c.MayBlock || !ms.replicas.TakeSlotOrders() {
+	if until < 0 || !c.MayBlock || !ms.replicas.AllAcceptSetSlot() {
 		ms.ordered(func(m *Node, c *command.Ctx) {
 			if m.order(c, func(state *cluster.State) error { return state.SetSlot(o) }) {
 				m.tellReplicas(c)
@@ -98,7 +98,7 @@ func slotOrder(c *command.Ctx) (o cluster.SlotOrder, until int64, ok bool) {
 
 // tellReplicas passes the command on to the replicas; the gate is closed.
 func (m *Node) tellReplicas(c *command.Ctx) {
-	if m.part.IsReplica() || !m.part.replicas.TakeSlotOrders() {
+	if m.part.IsReplica() || !m.part.replicas.AllAcceptSetSlot() {
 		return
 	}
 	c.W.LogTo = keyspace.OnlyReplicas

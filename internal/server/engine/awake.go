@@ -128,7 +128,7 @@ func (l *Loop) EndWriters(why error) {
 	l.Enter()
 	defer l.Leave()
 	for _, s := range slices.Clone(l.Sessions) {
-		if s.Wrote != (propagate.Reach{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
+		if s.Wrote != (propagate.Offsets{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
 			s.Kill(why)
 		}
 	}

@@ -25,12 +25,12 @@ type Loop struct {
 	Limits   resp.Limits
 	refs     []cmdtable.KeyRef
 
-	batch    []Parsed        // see gather
-	keys     []keyspace.Key  // of the batch; see prefetch
-	hashedAt int64           // keyspace.Space.Settlements when they were hashed
-	Argv     [][]byte        // arguments of the batch
-	widest   int             // the most that there were in a batch since the last tick
-	Reach    propagate.Reach // of the log of changes before the batch
+	batch    []Parsed          // see gather
+	keys     []keyspace.Key    // of the batch; see prefetch
+	hashedAt int64             // keyspace.Space.Settlements when they were hashed
+	Argv     [][]byte          // arguments of the batch
+	widest   int               // the most that there were in a batch since the last tick
+	Reach    propagate.Offsets // of the log of changes before the batch
 	badInput error
 	Slot     int            // of the keys of the command being run, in a cluster, -1: it has none; see Unchecked, too
 	queued   []keyspace.Key // scratch: those of a transaction
@@ -371,7 +371,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 			l.Count.Batches++
 		}
 		l.prefetch()
-		l.Reach = l.Engine.Changes.Reach()
+		l.Reach = l.Engine.Changes.Offsets()
 		end, loggedOut := l.runBatch(s, in, consumed)
 		switch {
 		case s.halted():
@@ -389,7 +389,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 			l.Worker.Backpressure = nil
 			await(s.awaitWork())
 		}
-		if now := l.Engine.Changes.Reach(); now != l.Reach { // by others, maybe: then it would wait a little longer
+		if now := l.Engine.Changes.Offsets(); now != l.Reach { // by others, maybe: then it would wait a little longer
 			s.Wrote = now
 		}
 		if s.Conn.Borrows() { // what follows has to lie elsewhere

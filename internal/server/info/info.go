@@ -28,12 +28,12 @@ type Subjects struct {
 	*engine.Engine
 	Broker         *pubsub.Broker
 	Tracking       *tracking.Tracking
-	MigrateSockets *keymigration.Sockets
+	MigrateSockets *keymigration.Migrator
 	Scripts        *scripting.Scripting
 	Indexes        *ft.Search
 	Persist        *persistence.Persistence
-	Replicas       *master.Replicas
-	Master         *replica.Upstream
+	Replicas       *master.Master
+	Master         *replica.Replicator
 	Membership     *clusternode.Membership
 }
 

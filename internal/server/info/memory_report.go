@@ -43,7 +43,7 @@ func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
 		m.clients -= r.Memory
 		m.replicas += r.Memory
 	})
-	m.ahead = o.Master.AheadMemory()
+	m.ahead = o.Master.BufferedBytes()
 	m.overhead += m.clients + m.backlog + m.replicas + m.ahead
 	if log := o.Persist.AOF.Log; log != nil {
 		m.aofBuffer = int64(log.Stats().BufferLength)

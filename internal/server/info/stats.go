@@ -34,9 +34,9 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Float("instantaneous_input_repl_kbps", rates.KBPerSecond(engine.RateReplInput), "")
 	i.Float("instantaneous_output_repl_kbps", rates.KBPerSecond(engine.RateReplOutput), "")
 	o.infoRejected(i)
-	i.Num("sync_full", o.Replicas.Full)
-	i.Num("sync_partial_ok", o.Replicas.Partial)
-	i.Num("sync_partial_err", o.Replicas.Refused)
+	i.Num("sync_full", o.Replicas.FullSyncs)
+	i.Num("sync_partial_ok", o.Replicas.PartialSyncs)
+	i.Num("sync_partial_err", o.Replicas.RejectedPartialSyncs)
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
 		i.Num("expired_fields", keys.ExpiredElements)
 	} else {
@@ -60,7 +60,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("pubsub_channels", int64(o.Broker.Pubsub.Count(channels.Channel)))
 	i.Num("pubsub_patterns", int64(o.Broker.Pubsub.Count(channels.Pattern)))
 	i.Num("pubsubshard_channels", int64(o.Broker.Pubsub.Count(channels.ShardChannel)))
-	i.Num("latest_fork_usec", o.Persist.StoppedFor.Microseconds()) // the gate was closed while the snapshot began
+	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // the gate was closed while the snapshot began
 	i.Num("total_forks", o.Persist.Snapshots)                      // what Redis would have forked for
 	i.Num("migrate_cached_sockets", o.MigrateSockets.Count())
 	i.Num("slave_expires_tracked_keys", int64(o.Space.OwnExpiries()))

@@ -1,6 +1,6 @@
-// Package keymigration is MIGRATE.
+// Package keymigration implements MIGRATE, which moves keys to another server with RESTORE commands.
 //
-// MIGRATE is the only command that waits for another server under the locks of its keys. Each of its waits has a
-// time-out, so that two servers which move keys to each other, or one that does so to itself, get an error and go on.
-// Sockets are kept for the next command to the same address for ten seconds.
+// MIGRATE is the only command that waits for another server while holding the locks of its keys. Every wait has a
+// timeout, so two servers that migrate keys to each other, or a server that migrates to itself, get an error instead of
+// deadlocking. As in Redis, connections are cached for ten seconds.
 package keymigration

@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-func (p *Sockets) migrateHandlers() map[string]engine.Handler {
+func (p *Migrator) migrateHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{"migrate": p.migrate}
 }
 
@@ -29,26 +29,25 @@ const (
 	errMigrateTarget  = "ERR Target instance replied with error: "
 )
 
-// migration is one MIGRATE. From the dump of its keys to their deletion it keeps their shards locked and its loop
-// waiting, so that no change of a key here is lost. Two servers that wait for each other's keys, or one that waits for
-// its own, go on after the timeout: there is no wait without one.
+// migration is the state of one MIGRATE command. The command holds the shard locks and blocks its event loop from
+// serializing the keys until deleting them, so that no concurrent write is lost.
 type migration struct {
 	host, port string
-	db         int64         // there
-	timeout    time.Duration // of each step: connecting, a part of the request, a reply
+	db         int64         // database on the target
+	timeout    time.Duration // applies to each step: connecting, writing a chunk, reading a reply
 	copy       bool
 	replace    bool
-	login      []string // AUTH with its arguments; nil: none
+	auth       []string // the AUTH command with its arguments, or nil
 
-	keys     []keyspace.Key // the keys that exist in this server
-	accepted []keyspace.Key // the keys that the target has taken
-	refusal  string         // the first error reply
+	keys        []keyspace.Key // the requested keys that exist on this server
+	accepted    []keyspace.Key // the keys that the target has restored
+	targetError string         // the target's first error reply
 }
 
-// migrate is MIGRATE host port key|"" destination-db timeout [COPY] [REPLACE] [AUTH password] [AUTH2 username password]
-// [KEYS key ...].
-func (p *Sockets) migrate(s *engine.Session, c *command.Ctx) {
-	m, ok := migrateArgs(c)
+// migrate implements MIGRATE host port key|"" destination-db timeout [COPY] [REPLACE] [AUTH password] [AUTH2 username
+// password] [KEYS key ...].
+func (p *Migrator) migrate(s *engine.Session, c *command.Ctx) {
+	m, ok := parseMigrateArgs(c)
 	if !ok {
 		return
 	}
@@ -66,8 +65,8 @@ func (p *Sockets) migrate(s *engine.Session, c *command.Ctx) {
 		s.Loop.Engine.Departures.Record(func() { m.deleteAccepted(c) })
 	}
 	switch {
-	case m.refusal != "":
-		c.Error(errMigrateTarget + m.refusal)
+	case m.targetError != "":
+		c.Error(errMigrateTarget + m.targetError)
 	case failure != "":
 		c.Error(failure)
 	default:
@@ -75,8 +74,8 @@ func (p *Sockets) migrate(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// migrateArgs parses the command line; on an error, that is the reply and ok is false.
-func migrateArgs(c *command.Ctx) (m *migration, ok bool) {
+// parseMigrateArgs parses the arguments of MIGRATE. On failure it replies with an error, and ok is false.
+func parseMigrateArgs(c *command.Ctx) (m *migration, ok bool) {
 	m = &migration{host: string(c.Args[1]), port: string(c.Args[2])}
 options:
 	for i := 6; i < len(c.Args); i++ {
@@ -87,10 +86,10 @@ options:
 		case c.Is(i, "replace"):
 			m.replace = true
 		case c.Is(i, "auth") && more >= 1:
-			m.login = []string{"AUTH", string(c.Args[i+1])}
+			m.auth = []string{"AUTH", string(c.Args[i+1])}
 			i++
 		case c.Is(i, "auth2") && more >= 2:
-			m.login = []string{"AUTH", string(c.Args[i+1]), string(c.Args[i+2])}
+			m.auth = []string{"AUTH", string(c.Args[i+1]), string(c.Args[i+2])}
 			i += 2
 		case c.Is(i, "keys"):
 			if len(c.Args[3]) != 0 {
@@ -115,48 +114,49 @@ options:
 	return m, ok
 }
 
-// run has the target restore the keys; failure is the error reply if the connection failed. That is tried once more if
-// nothing has come back: a socket that was kept may have been closed by the target.
-func (m *migration) run(c *command.Ctx, kept *Sockets) (failure string) {
-	for again := true; ; again = false {
+// run restores the keys on the target. It returns the error reply for a connection failure, or "". If the connection
+// fails before any key was accepted or refused, run retries once, because the target may have closed a cached
+// connection.
+func (m *migration) run(c *command.Ctx, conns *Migrator) (failure string) {
+	for firstTry := true; ; firstTry = false {
 		var t *listen.Link
-		if again { // or else that one may have been closed as well
-			t = kept.Take(addressOf(m.host, m.port))
+		if firstTry { // the retry uses a new connection, because other cached ones may be closed too
+			t = conns.Take(addressOf(m.host, m.port))
 		}
 		if t != nil {
 			t.Patience = m.timeout
 		} else {
 			var err error
-			if t, err = kept.dialMigrate(m.host, m.port, m.timeout); err != nil {
+			if t, err = conns.dialMigrate(m.host, m.port, m.timeout); err != nil {
 				if listen.IsTimeout(err) || errors.Is(err, syscall.ECONNREFUSED) {
-					return errMigrateWrite // where Redis notices it
+					return errMigrateWrite // Redis detects these failures only when it writes
 				}
 				return errMigrateConnect
 			}
 		}
 		failure, err := m.exchange(c, t)
 		if err == nil {
-			kept.Put(t)
+			conns.Put(t)
 			return ""
 		}
 		t.Close()
-		if !again || listen.IsTimeout(err) || m.refusal != "" || len(m.accepted) != 0 {
+		if !firstTry || listen.IsTimeout(err) || m.targetError != "" || len(m.accepted) != 0 {
 			return failure
 		}
 	}
 }
 
-// exchange sends everything and reads the replies. If the connection fails, failure is the error reply.
+// exchange sends the request and reads all replies. If the connection fails, failure is the error reply.
 func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, err error) {
 	var setup [][]string
-	if m.login != nil {
-		setup = append(setup, m.login)
+	if m.auth != nil {
+		setup = append(setup, m.auth)
 	}
 	if t.DB != m.db {
 		setup = append(setup, []string{"SELECT", strconv.FormatInt(m.db, 10)})
 	}
-	for part := range slices.Chunk(m.request(c, setup), 64<<10) {
-		if err := t.Send(part); err != nil {
+	for chunk := range slices.Chunk(m.request(c, setup), 64<<10) {
+		if err := t.Send(chunk); err != nil {
 			return errMigrateWrite, err
 		}
 	}
@@ -166,7 +166,7 @@ func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, er
 			return errMigrateRead, err
 		}
 	}
-	ready := m.refusal == "" // or else the keys went to the wrong database, or nowhere
+	ready := m.targetError == "" // if AUTH or SELECT failed, the keys went to the wrong database or were rejected
 	for _, k := range m.keys {
 		ok, err := m.receive(t)
 		if err != nil {
@@ -179,7 +179,7 @@ func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, er
 	return "", nil
 }
 
-// request is the setup and a RESTORE for each key.
+// request encodes the setup commands, followed by a RESTORE for each key.
 func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 	for _, argv := range setup {
 		out = resp.AppendCommand(out, argv...)
@@ -191,7 +191,7 @@ func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 	for _, k := range m.keys {
 		e, left := c.DB.Peek(k), int64(0)
 		if expiry, ok := e.Expiry(); ok {
-			left = max(expiry-time.Now().UnixMilli(), 1) // 0 means none
+			left = max(expiry-time.Now().UnixMilli(), 1) // 0 would mean no expiry
 		}
 		argv := [][]byte{[]byte(restore), k.Name, num.AppendInt(nil, left), c.Payload(k, e)}
 		if m.replace {
@@ -202,20 +202,20 @@ func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 	return out
 }
 
-// receive reads a reply and says whether it is no error.
+// receive reads a reply. ok is false for an error reply.
 func (m *migration) receive(t *listen.Link) (ok bool, err error) {
 	reply, err := t.Receive()
 	if err != nil || !reply.IsError() {
 		return err == nil, err
 	}
 	t.DB = -1
-	if m.refusal == "" {
-		m.refusal = reply.Str
+	if m.targetError == "" {
+		m.targetError = reply.Str
 	}
 	return false, nil
 }
 
-// deleteAccepted removes what has been moved. A key that was named twice counts twice, as the target has accepted it
+// deleteAccepted deletes the migrated keys. A key that was named twice counts twice, because the target accepted it
 // twice.
 func (m *migration) deleteAccepted(c *command.Ctx) {
 	argv := [][]byte{[]byte("DEL")}

@@ -11,8 +11,8 @@ import (
 
 // progressSignal wakes goroutines that wait for replicas or for the append-only file.
 type progressSignal struct {
-	mu sync.Mutex    // a leaf
-	ch chan struct{} // nil: nobody waits
+	mu sync.Mutex    // leaf lock
+	ch chan struct{} // nil if no goroutine is waiting
 }
 
 // next returns a channel that the next broadcast closes.
@@ -34,20 +34,22 @@ func (p *progressSignal) broadcast() {
 	}
 }
 
-// Await is WAIT for a goroutine outside the gate. It asks the replicas for their offsets, and calls reached inside the
-// gate, with the offsets of all changes before the call, whenever there may be progress. It returns nil as soon as that
-// reports true, and otherwise the cause of ctx.
-func (a *Replicas) Await(ctx context.Context, reached func(to propagate.Reach) bool) error {
-	const recheck = 100 * time.Millisecond // for what else reached depends on
-	to := a.Changes.Reach()
+// Await is the equivalent of WAIT for a goroutine outside the gate. It requests acknowledgments from the replicas, and
+// calls reached inside the gate whenever there may have been progress. The argument of reached holds the offsets that
+// cover all writes before the call to Await.
+//
+// Await returns nil as soon as reached returns true, or the cause of ctx if ctx is done first.
+func (a *Master) Await(ctx context.Context, reached func(to propagate.Offsets) bool) error {
+	const recheck = 100 * time.Millisecond // reached may also depend on state that does not signal progress
+	to := a.Changes.Offsets()
 	for asked := false; ; asked = true {
 		progress, done := a.progressed.next(), false
 		if err := a.Look(func(*keyspace.Worker) { done = reached(to) }); err != nil || done {
 			return err
 		}
 		if !asked {
-			a.askAcks.Store(true)
-			a.Loops[0].Post(func() {}) // the end of its turn sends the request
+			a.needAcks.Store(true)
+			a.Loops[0].Post(func() {}) // wake a loop, which sends the request at the end of its iteration
 		}
 		select {
 		case <-ctx.Done():
@@ -58,7 +60,8 @@ func (a *Replicas) Await(ctx context.Context, reached func(to propagate.Reach) b
 	}
 }
 
-// OnDisk reports whether the append-only file is synced up to an offset, or is off. Inside the gate.
-func (a *Replicas) OnDisk(to propagate.Reach) bool {
-	return !a.persist.AOF.On() || a.persist.Synced(to.File)
+// OnDisk reports whether the append-only file is either synced up to to.File or disabled. The caller must be inside the
+// gate.
+func (a *Master) OnDisk(to propagate.Offsets) bool {
+	return !a.persist.AOF.Enabled() || a.persist.Synced(to.File)
 }

@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// tickReplicas is the cron's share in replication.
-func (a *Replicas) tickReplicas(w *keyspace.Worker, now time.Time) {
+// tickReplicas runs the periodic work of the master side of replication.
+func (a *Master) tickReplicas(w *keyspace.Worker, now time.Time) {
 	if !a.Changes.Stream.State().Active {
 		return
 	}
 	w.CloseGate()
 	w.Now = a.Space.Now().UnixMilli()
-	if a.persist.Settled() {
-		a.stopUnwantedSnapshot()
+	if a.persist.Quiescent() {
+		a.cancelUnneededSnapshot()
 		if a.syncIsDue(w.Now) {
 			a.startSync(w)
 		}
@@ -26,21 +26,21 @@ func (a *Replicas) tickReplicas(w *keyspace.Worker, now time.Time) {
 		}
 	}
 	w.OpenAndLeave()
-	a.callReplicas(nil)
+	a.notifyLoops(nil)
 }
 
-// eachSecond looks after the replicas; the gate is closed by w.
-func (a *Replicas) eachSecond(w *keyspace.Worker, now time.Time) {
+// eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate exclusively.
+func (a *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	all, cfg, age := a, a.Cfg, now.Unix()-a.Started.Unix()
-	a.dropKept(w)
-	if all.Count() == 0 && len(a.halves) == 0 {
-		a.dropBacklog(now)
+	a.expireRetainedReaders(w)
+	if all.Count() == 0 && len(a.unpaired) == 0 {
+		a.expireBacklog(now)
 	} else if age != 0 && age%int64(cfg.ReplPingReplicaPeriod) == 0 && a.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
 		a.Changes.Replicate(-1, []byte("ping"))
 	}
-	toSockets, late := a.sockets != nil, now.Unix()-int64(cfg.ReplTimeout)
+	toSockets, late := a.diskless != nil, now.Unix()-int64(cfg.ReplTimeout)
 	all.Each(func(r *Replica) {
-		if r.State == Online && !r.old { // one that loads its snapshot sends empty lines
+		if r.State == Online && !r.legacySync { // a replica sends empty lines as keepalives while it loads its snapshot
 			r.ackedAt.Store(max(r.ackedAt.Load(), r.LastActive/1000))
 		}
 		switch {
@@ -49,9 +49,9 @@ func (a *Replicas) eachSecond(w *keyspace.Worker, now time.Time) {
 				a.Log.Warningf("Disconnecting timedout replica (full sync): %s", r.Label())
 				r.KillFromOutside(w, netpoll.ErrTimeout)
 			}
-		case r.State == awaitsSnapshot || r.State == snapshotRunning:
-			r.Write("\n") // it is no part of any reply, and shows that this server is alive
-		case r.State == Online && !r.old && max(r.ackedAt.Load(), a.AwakeSince/1000) < late:
+		case r.State == waitSnapshot || r.State == snapshotRunning:
+			r.Write("\n") // keepalive; not part of any reply
+		case r.State == Online && !r.legacySync && max(r.ackedAt.Load(), a.AwakeSince/1000) < late:
 			a.Log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
 			r.KillFromOutside(w, netpoll.ErrTimeout)
 		}
@@ -60,22 +60,22 @@ func (a *Replicas) eachSecond(w *keyspace.Worker, now time.Time) {
 	a.removeSyncFile()
 }
 
-// stopUnwantedSnapshot ends a snapshot that was begun for replicas of which none is left, unless save rules want the
-// file, too; the gate must be closed.
-func (a *Replicas) stopUnwantedSnapshot() {
+// cancelUnneededSnapshot cancels a snapshot that was started for replicas once none of them is left, unless save rules
+// are configured and the file is useful anyway. The gate must be held exclusively.
+func (a *Master) cancelUnneededSnapshot() {
 	b := a.persist.Saving
-	if b == nil || b != a.wanted || len(a.Cfg.Save) != 0 {
+	if b == nil || b != a.syncSnapshot || len(a.Cfg.Save) != 0 {
 		return
 	}
 	wanted := false
 	a.Each(func(r *Replica) { wanted = wanted || r.State == snapshotRunning })
 	if !wanted {
-		b.Cut()
+		b.Cancel()
 	}
 }
 
-// stuck says that the replica has taken nothing of what waits for it for more than so many seconds. unsent is how much
-// waits.
+// stuck reports whether the replica's pending output, which is now unsent bytes, has not changed for more than the
+// given number of seconds.
 func (r *Replica) stuck(unsent int, now int64, seconds int) bool {
 	if unsent == 0 || unsent != r.stuckAt {
 		r.stuckAt, r.stuckSince = unsent, now
@@ -83,37 +83,37 @@ func (r *Replica) stuck(unsent int, now int64, seconds int) bool {
 	return now-r.stuckSince > int64(seconds)*1000
 }
 
-// dropBacklog gives the backlog's memory back when there was no replica for repl-backlog-ttl; the gate must be closed.
-// Changes from now on are not counted in the stream, so it gets a new replication ID.
-func (a *Replicas) dropBacklog(now time.Time) {
+// expireBacklog frees the backlog after repl-backlog-ttl seconds without replicas. Later writes are not appended to the
+// stream, so the stream gets a new replication ID. The gate must be held exclusively.
+func (a *Master) expireBacklog(now time.Time) {
 	ttl := int64(a.Cfg.ReplBacklogTtl)
-	if ttl == 0 || !a.Changes.Own || now.Unix()-a.NoneSince.Load() <= ttl {
+	if ttl == 0 || !a.Changes.IsMaster || now.Unix()-a.NoReplicasSince.Load() <= ttl {
 		return
 	}
-	a.Changes.Stream.Forget()
-	a.Changes.Stream.Renew()
-	a.Changes.Hook()
+	a.Changes.Stream.FreeBacklog()
+	a.Changes.Stream.ResetHistory()
+	a.Changes.UpdateReplicaSink()
 	a.Log.Noticef("Replication backlog freed after %d seconds without connected replicas.", ttl)
 }
 
-// CountGoodReplicas counts the replicas that have lately reported how far they are. Any thread inside the gate may call
-// it.
-func (a *Replicas) CountGoodReplicas() {
+// CountGoodReplicas recounts the replicas that have sent an acknowledgment within min-replicas-max-lag. Any goroutine
+// inside the gate may call it.
+func (a *Master) CountGoodReplicas() {
 	all, lag, good := a, int64(a.Cfg.MinReplicasMaxLag), int32(0)
 	now := time.Now().Unix()
 	all.mu.Lock()
 	for _, r := range all.list {
-		if at := r.ackedAt.Load(); at != 0 && now-at <= lag && r.proved() {
+		if at := r.ackedAt.Load(); at != 0 && now-at <= lag && r.confirmed() {
 			good++
 		}
 	}
 	all.good.Store(good)
-	a.Conditions.Set(engine.LacksReplicas, a.tooFewReplicas() && a.doubtUntil.Load() == 0)
+	a.Conditions.Set(engine.LacksReplicas, a.tooFewReplicas() && a.stallCheckDeadline.Load() == 0)
 	all.mu.Unlock()
 }
 
-// tooFewReplicas says that min-replicas-to-write forbids to change data.
-func (a *Replicas) tooFewReplicas() bool {
+// tooFewReplicas reports whether min-replicas-to-write forbids writes.
+func (a *Master) tooFewReplicas() bool {
 	cfg := a.Cfg
-	return cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 && a.Changes.Own && int(a.good.Load()) < cfg.MinReplicasToWrite
+	return cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 && a.Changes.IsMaster && int(a.good.Load()) < cfg.MinReplicasToWrite
 }

@@ -1,12 +1,15 @@
-// Package master serves the servers that follow this one: PSYNC, snapshots for them, the stream of changes, and WAIT.
+// Package master implements the master side of replication: SYNC and PSYNC, disk-based and diskless full
+// synchronization, dual-channel replication, sending the replication stream, WAIT and WAITAOF. It corresponds to the
+// master half of Redis's replication.c.
 //
-// A [Replica] is the role of a session; its place in the stream is a replication.Reader, so nothing is kept for each
-// replica. At the end of a turn in which the stream has grown, each loop with replicas is called once. A replica is
-// given the next part when the last one has left its socket's queue.
+//	PSYNC ── is the requested offset in the backlog? ── yes: partial resynchronization from that offset
+//	                                                 └─ no: a snapshot, then the stream from the snapshot's offset
 //
-//	PSYNC ── the backlog has what it lacks? ── yes: it goes on from there
-//	                                        └─ no: a snapshot, then the stream from where the snapshot was taken
+// A [Replica] holds the replication state of a client session. All replicas share the backlog, and each has only a
+// cursor in it (a replication.Reader). After an event loop iteration that extended the stream, every loop with replicas
+// is woken once. A replica is sent the next chunk only when its connection has no pending output.
 //
-// A snapshot for replicas begins with the gate closed, and so does their place in the stream. Their list has a mutex, a
-// leaf. How far a replica is can be read by any thread; the rest of it belongs to its loop, like a session.
+// A snapshot for replicas and their stream readers are created in the same exclusive hold of the gate. The list of
+// replicas is guarded by a leaf mutex. Any goroutine may read a replica's acknowledged offsets; its other state belongs
+// to its event loop, as the session does.
 package master

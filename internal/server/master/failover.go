@@ -1,21 +1,21 @@
 package master
 
-// Failover is the hand-over of the master's role that FAILOVER asks for: writes wait until a replica has everything,
-// and then that replica becomes the master and this server its replica. It is written with the gate closed.
+// Failover is the state of the FAILOVER command. Writes are paused until a replica has caught up; that replica then
+// becomes the master, and this server becomes its replica. Fields are written with the gate held exclusively.
 type Failover struct {
 	State failoverState
-	Host  string // of the replica; "": the first one that has everything
+	Host  string // the target replica; "" selects the first replica that catches up
 	Port  int
-	Until int64 // Unix ms at which it is given up, or with force done nevertheless; 0: never
+	Until int64 // deadline in Unix ms at which the failover is aborted, or forced if Force is set; 0 for none
 	Force bool
 }
 
 type failoverState uint8
 
 const (
-	NoFailover        failoverState = iota
-	FailoverWaits                   // for a replica to have everything
-	FailoverHandsOver               // the replica is asked to be the master
+	NoFailover             failoverState = iota
+	FailoverWaitingForSync               // waiting for a replica to catch up
+	FailoverInProgress                   // the replica has been asked to become the master
 )
 
 func (f failoverState) String() string {

@@ -8,13 +8,13 @@ import (
 	"vermilion/internal/observe/infotext"
 )
 
-// ReplicaStateNames are what INFO shows; "": nothing.
+// ReplicaStateNames maps replica states to their names in INFO. Replicas whose state has no name are omitted.
 var ReplicaStateNames = [...]string{
-	awaitsSnapshot: "wait_bgsave", snapshotRunning: "wait_bgsave", receivesFile: "send_bulk", Online: "online", hasAll: "",
-	awaitsSecond: "wait_bgsave", besideSnapshot: "send_bulk_and_stream",
+	waitSnapshot: "wait_bgsave", snapshotRunning: "wait_bgsave", sendingFile: "send_bulk", Online: "online", snapshotDelivered: "",
+	waitRDBChannel: "wait_bgsave", streamingDuringSnapshot: "send_bulk_and_stream",
 }
 
-// LagSec is how long ago the replica has told how far it is, in seconds.
+// LagSec returns the number of seconds since the replica's last acknowledgment, or 0 if it is not online.
 func (r *Replica) LagSec(now time.Time) int64 {
 	if r.State != Online {
 		return 0
@@ -22,12 +22,12 @@ func (r *Replica) LagSec(now time.Time) int64 {
 	return now.Unix() - r.ackedAt.Load()
 }
 
-// InfoReplicas are the fields about replicas of this server.
-func (a *Replicas) InfoReplicas(i *infotext.Writer) {
+// InfoReplicas writes the INFO fields that describe this server's replicas.
+func (a *Master) InfoReplicas(i *infotext.Writer) {
 	cfg, valkey := a.Cfg, a.Cfg.Compatibility == config.ValkeyCompatible
 	var list []*Replica
 	a.Each(func(r *Replica) {
-		if valkey || r.other == nil || !r.channel { // of two connections Redis shows the first
+		if valkey || r.peer == nil || !r.rdbChannel { // Redis shows only the main channel of a dual-channel replica
 			list = append(list, r)
 		}
 	})
@@ -42,7 +42,7 @@ func (a *Replicas) InfoReplicas(i *infotext.Writer) {
 			continue
 		}
 		if valkey {
-			state, last = r.describe(state)
+			state, last = r.valkeyStateAndType(state)
 		}
 		i.Word(fmt.Sprintf("slave%d", n), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d,%s",
 			r.Host(), r.Port, state, max(r.Acked.Load(), 0), r.LagSec(now), last))
@@ -50,30 +50,31 @@ func (a *Replicas) InfoReplicas(i *infotext.Writer) {
 	}
 	if valkey {
 		a.mu.Lock()
-		i.Num("replicas_waiting_psync", int64(len(a.halves)))
+		i.Num("replicas_waiting_psync", int64(len(a.unpaired)))
 		a.mu.Unlock()
 	}
 }
 
-// describe is what Valkey's INFO shows of a replica: its state, whose name in Redis is given, and its type.
-func (r *Replica) describe(state string) (string, string) {
+// valkeyStateAndType returns the state and type fields of a replica in Valkey's INFO. state is the state's name in
+// Redis.
+func (r *Replica) valkeyStateAndType(state string) (string, string) {
 	switch {
-	case r.channel:
+	case r.rdbChannel:
 		return state, "type=rdb-channel"
-	case r.State == besideSnapshot:
+	case r.State == streamingDuringSnapshot:
 		return "bg_transfer", "type=main-channel"
 	}
 	return state, "type=replica"
 }
 
-// InfoStream are the fields about the stream that replicas follow.
-func (a *Replicas) InfoStream(i *infotext.Writer) {
+// InfoStream writes the INFO fields that describe the replication stream and its backlog.
+func (a *Master) InfoStream(i *infotext.Writer) {
 	st := a.Changes.Stream.State()
 	i.Word("master_failover_state", a.Failover.State.String())
 	i.Word("master_replid", st.ID)
-	i.Word("master_replid2", st.Former)
+	i.Word("master_replid2", st.PrevID)
 	i.Num("master_repl_offset", st.Offset)
-	second := st.FormerEnd
+	second := st.PrevEnd
 	if second >= 0 {
 		second++
 	}

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-func (a *Replicas) replicaHandlers() map[string]engine.Handler {
+func (a *Master) replicaHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"psync":    a.syncCommand,
 		"replconf": a.replconf,
@@ -21,12 +21,12 @@ func (a *Replicas) replicaHandlers() map[string]engine.Handler {
 	}
 }
 
-// addressMax is how long the address may be that a replica tells.
-const addressMax = 255
+// maxAddressLen is the maximum length in bytes of the value of REPLCONF ip-address.
+const maxAddressLen = 255
 
-// replconf is REPLCONF option value [option value ...]: what a replica tells before it asks for its data, and how far
-// it is (ACK offset [FACK offset]).
-func (a *Replicas) replconf(s *engine.Session, c *command.Ctx) {
+// replconf implements REPLCONF option value [option value ...]. A replica uses the command to describe itself before
+// PSYNC, and later to acknowledge offsets (ACK offset [FACK offset]).
+func (a *Master) replconf(s *engine.Session, c *command.Ctx) {
 	if len(c.Args)%2 == 0 {
 		c.Error(command.ErrSyntax)
 		return
@@ -40,9 +40,9 @@ func (a *Replicas) replconf(s *engine.Session, c *command.Ctx) {
 				r.noteSynced(c.Args[i+3])
 			}
 			r.acknowledge(value)
-			return // without a reply
+			return // ACK has no reply
 		case c.Is(i, "getack"):
-			return // for replicas
+			return // only replicas act on GETACK
 		case c.Is(i, "listening-port"):
 			port, ok := c.IntArg(i + 1)
 			if !ok {
@@ -50,7 +50,7 @@ func (a *Replicas) replconf(s *engine.Session, c *command.Ctx) {
 			}
 			r.Port = int(port)
 		case c.Is(i, "ip-address"):
-			if len(value) > addressMax {
+			if len(value) > maxAddressLen {
 				c.Error("ERR REPLCONF ip-address provided by replica instance is too long: " + strconv.Itoa(len(value)) + " bytes")
 				return
 			}
@@ -58,7 +58,7 @@ func (a *Replicas) replconf(s *engine.Session, c *command.Ctx) {
 		case c.Is(i, "capa"):
 			r.noteCapability(string(value))
 		case c.Is(i, "version"):
-			if !r.noteValkey(string(value)) {
+			if !r.noteValkeyVersion(string(value)) {
 				c.Error("ERR Unrecognized version format: " + string(value))
 				return
 			}
@@ -71,15 +71,15 @@ func (a *Replicas) replconf(s *engine.Session, c *command.Ctx) {
 		case c.Is(i, "rdb-only"):
 			r.rdbOnly, ok = flagArg(c, i+1, r.rdbOnly)
 		case c.Is(i, "rdb-channel"):
-			r.channel, ok = flagArg(c, i+1, r.channel)
+			r.rdbChannel, ok = flagArg(c, i+1, r.rdbChannel)
 		case c.Is(i, "rdb-no-compress"):
-			r.plain, ok = flagArg(c, i+1, r.plain)
+			r.noCompress, ok = flagArg(c, i+1, r.noCompress)
 		case c.Is(i, "rdb-no-checksum"):
-			r.unchecked, ok = flagArg(c, i+1, r.unchecked)
+			r.noChecksum, ok = flagArg(c, i+1, r.noChecksum)
 		case c.Is(i, "main-ch-client-id"):
-			r.firstID, ok = r.couple(c, i+1, "ERR Unrecognized RDB client id: ")
+			r.mainChannelID, ok = r.parsePeerID(c, i+1, "ERR Unrecognized RDB client id: ")
 		case c.Is(i, "set-rdb-client-id"):
-			r.secondID, ok = r.couple(c, i+1, "ERR Unrecognized RDB client id ")
+			r.rdbChannelID, ok = r.parsePeerID(c, i+1, "ERR Unrecognized RDB client id ")
 		case c.Is(i, "rdb-filter-only"):
 			ok = r.setFilter(c, value)
 		default:
@@ -93,7 +93,7 @@ func (a *Replicas) replconf(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// flagArg is argument i, 0 or 1. After an error the flag is as it was.
+// flagArg parses argument i as 0 or 1. On failure it replies with an error and returns was.
 func flagArg(c *command.Ctx, i int, was bool) (on, ok bool) {
 	n, ok := c.IntArg(i)
 	switch {
@@ -106,7 +106,8 @@ func flagArg(c *command.Ctx, i int, was bool) (on, ok bool) {
 	return n == 1, true
 }
 
-// setFilter is REPLCONF rdb-filter-only: the parts of a snapshot that the replica wants, of which there is one.
+// setFilter implements REPLCONF rdb-filter-only, which lists the content to include in the snapshot. The only supported
+// value is "functions".
 func (r *Replica) setFilter(c *command.Ctx, value []byte) bool {
 	parts, ok := words.Strings(string(value))
 	if !ok {
@@ -119,19 +120,19 @@ func (r *Replica) setFilter(c *command.Ctx, value []byte) bool {
 			c.Error("ERR Unsupported rdb-filter-only option: " + part)
 			return false
 		}
-		r.code = true
+		r.functions = true
 	}
 	return true
 }
 
-// noteSynced takes note of how much of the stream is on the replica's disk.
+// noteSynced records the offset up to which the replica has fsynced its append-only file.
 func (r *Replica) noteSynced(value []byte) {
 	if offset, ok := num.ParseInt(value); ok && r.Following() {
 		r.synced.Store(max(r.synced.Load(), offset))
 	}
 }
 
-// acknowledge takes note of how much of the stream the replica has processed.
+// acknowledge records the offset up to which the replica has processed the stream.
 func (r *Replica) acknowledge(value []byte) {
 	offset, ok := num.ParseInt(value)
 	if !ok || !r.Following() {
@@ -141,15 +142,15 @@ func (r *Replica) acknowledge(value []byte) {
 	if r.State == Online {
 		r.ackedAt.Store(time.Now().Unix())
 	}
-	if r.all.doubtUntil.Load() != 0 && r.proved() {
-		r.all.Cron.Poke()
+	if r.master.stallCheckDeadline.Load() != 0 && r.confirmed() {
+		r.master.Cron.Poke()
 	}
-	if r.State == besideSnapshot {
-		r.synchronized()
+	if r.State == streamingDuringSnapshot {
+		r.finishFullSync()
 	}
-	if r.held && r.State == Online {
-		r.held = false
+	if r.waitFirstAck && r.State == Online {
+		r.waitFirstAck = false
 		r.Conn.WhenSent(r.next)
 	}
-	r.all.callWaiting()
+	r.master.wakeWaiters()
 }

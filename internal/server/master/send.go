@@ -11,70 +11,73 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// sendPart is how many bytes a replica is given at a time. The rest stays where it is, in the backlog or in a file.
-const sendPart = 128 << 10
+// sendChunkSize is the maximum number of bytes queued on a replica's connection at a time. The rest stays in the
+// backlog or the RDB file.
+const sendChunkSize = 128 << 10
 
-// goOn sends the replica the next part of what it needs, when the last one is gone. On its loop inside the gate.
-func (r *Replica) goOn() {
+// sendNext sends the next chunk of the RDB file or the stream, once the previous chunk has been written to the socket.
+// It runs inside the gate on the replica's event loop.
+func (r *Replica) sendNext() {
 	if r.Gone {
 		return
 	}
-	streams := (r.State == Online && !r.held || r.State == besideSnapshot) && r.reader != nil
+	streams := (r.State == Online && !r.waitFirstAck || r.State == streamingDuringSnapshot) && r.reader != nil
 	switch {
-	case r.State != receivesFile && !streams:
+	case r.State != sendingFile && !streams:
 	case r.Conn.Unsent() != 0:
 		if !r.TooSlow() {
 			r.Conn.WhenSent(r.next)
 		}
-	case r.State == receivesFile:
+	case r.State == sendingFile:
 		r.sendFile()
-	case r.reader.Behind() != 0:
-		r.send(r.reader.AppendTo(r.Conn.Begin(), sendPart))
-		if r.reader.Behind() != 0 {
+	case r.reader.Unread() != 0:
+		r.send(r.reader.AppendTo(r.Conn.Begin(), sendChunkSize))
+		if r.reader.Unread() != 0 {
 			r.Conn.WhenSent(r.next)
 		}
 	}
 }
 
-// send ends what conn.Begin began.
+// send queues buf, which must have been obtained from Conn.Begin, and updates the traffic counters.
 func (r *Replica) send(buf []byte) {
 	r.Loop.Count.ReplOutput += int64(len(buf))
 	r.Traffic.Output += int64(len(buf))
 	r.Conn.End(buf)
 }
 
-// sendFile sends the next part of the snapshot, and behind its end has the replica go on with the stream.
+// sendFile sends the next chunk of the RDB file. At the end of the file it switches the replica to the stream.
 func (r *Replica) sendFile() {
 	buf := append(r.Conn.Begin(), r.preamble...)
 	r.preamble = ""
-	n, err := r.file.Read(buf[len(buf):min(cap(buf), sendPart)])
+	n, err := r.file.Read(buf[len(buf):min(cap(buf), sendChunkSize)])
 	r.send(buf[:len(buf)+n])
 	switch {
 	case err == nil:
 		r.Conn.WhenSent(r.next)
 	case err == io.EOF:
 		r.closeFile()
-		r.synchronized()
+		r.finishFullSync()
 	default:
-		r.all.Log.Warningf("Read error sending DB to replica: %s", logfile.Strerror(err))
+		r.master.Log.Warningf("Read error sending DB to replica: %s", logfile.Strerror(err))
 		r.Kill(err)
 	}
 }
 
-// synchronized is called when the replica has its snapshot. On its loop inside the gate, or with the gate closed.
-func (r *Replica) synchronized() {
-	rs := r.all
+// finishFullSync is called once the replica has been sent its whole snapshot. It runs either inside the gate on the
+// replica's event loop, or with the gate held exclusively.
+func (r *Replica) finishFullSync() {
+	rs := r.master
 	if r.rdbOnly {
-		r.State = hasAll
+		r.State = snapshotDelivered
 		rs.Log.Noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.Label())
-		r.complete()
+		r.notifyMainChannel()
 		r.Closing = true
 		r.Post(r.Conn.CloseAfterReply)
 		return
 	}
 	r.State = Online
 	r.ackedAt.Store(time.Now().Unix())
-	if !r.held {
+	if !r.waitFirstAck {
 		r.Acked.CompareAndSwap(-1, 0)
 	}
 	rs.CountGoodReplicas()
@@ -82,32 +85,32 @@ func (r *Replica) synchronized() {
 	r.Post(r.next)
 }
 
-// TooSlow implements Replica: it drops a replica that is further behind than client-output-buffer-limit allows, and
-// says whether it did. The stream is kept that far back for it.
+// TooSlow disconnects the replica if its unread part of the stream exceeds client-output-buffer-limit, and reports
+// whether it did. Up to that limit, the stream retains data for the replica.
 func (r *Replica) TooSlow() bool {
 	if r.reader == nil {
 		return false
 	}
-	cfg := r.all.Cfg
+	cfg := r.master.Cfg
 	lim := cfg.ClientOutputBufferLimit[config.ClientReplica]
-	if lim.Hard > 0 { // it would come back and get the backlog at once
+	if lim.Hard > 0 { // below the backlog size, a disconnected replica would just reconnect and resume from the backlog
 		lim.Hard = max(lim.Hard, uint64(cfg.ReplBacklogSize))
 	}
-	behind := r.reader.Behind()
-	if !r.Exceeds(&lim, behind) {
+	unread := r.reader.Unread()
+	if !r.Exceeds(&lim, unread) {
 		return false
 	}
-	r.all.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.LogLine())
+	r.master.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.LogLine())
 	r.Loop.Count.ObufKills++
-	r.all.dropHalf(r)
+	r.master.removeUnpaired(r)
 	r.Kill(engine.ErrOutputBuffer)
 	return true
 }
 
-// Talked implements Replica: it ends the session of a replica whose command has caused a reply: nothing but the stream
-// may go there.
+// Talked disconnects a replica whose command has produced a reply, because its connection may carry only the
+// replication stream.
 func (r *Replica) Talked(c *command.Ctx) {
-	rs := r.all
+	rs := r.master
 	if c.Errors != 0 {
 		rs.UnexpectedError("master", "replica", c, r.LastRow, false)
 	}
@@ -116,13 +119,13 @@ func (r *Replica) Talked(c *command.Ctx) {
 	r.Kill(engine.ErrKilled)
 }
 
-// fullResync tells a replica where the stream begins that follows its snapshot.
+// fullResync sends a replica the replication ID and offset of its snapshot.
 func (r *Replica) fullResync(id string, offset int64) {
 	r.State, r.start = snapshotRunning, offset
 	switch {
-	case !r.old:
+	case !r.legacySync:
 		r.Write(fmt.Sprintf("+FULLRESYNC %s %d\r\n", id, offset))
-	case r.channel: // the stream begins with a SELECT, whatever database is named here
+	case r.rdbChannel: // the database number does not matter, because the stream starts with a SELECT
 		r.Write(fmt.Sprintf("$ENDOFF:%d %s 0 %d\r\n", offset, id, r.ID))
 	}
 }

@@ -21,81 +21,82 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// snapshotSockets gives one snapshot to several replicas, without a file. The walk writes a part when all have taken
-// the last one:
+// disklessTransfer streams one snapshot directly to the sockets of several replicas. The walking goroutine sends a
+// chunk only after all replicas have taken the previous one:
 //
-//	walker: write(part) ──> wait for the last ──> post to the loop of each replica ──> next part
-//	loops:                                        conn.Write(part) ... sent ──> took
-type snapshotSockets struct {
-	mu    sync.Mutex // a leaf but for what a connection needs to take a part
-	moved sync.Cond
-	b     *persistence.BackgroundSave
-	list  []*snapshotSocket // of replicas that are still there
-	part  []byte            // changed only when all replicas have taken it
-	apart bool              // the replicas get it over connections of its own
+//	walker: write(chunk) ──> wait for the previous chunk ──> post to each replica's loop ──> next chunk
+//	loops:                                                   queue the chunk ... sent ──> signal the walker
+type disklessTransfer struct {
+	mu          sync.Mutex // only the locks needed to queue output on a connection are acquired under it
+	progress    sync.Cond
+	b           *persistence.BackgroundSave
+	list        []*disklessTarget // replicas that are still connected
+	chunk       []byte            // overwritten only after all replicas have taken it
+	dualChannel bool              // the replicas receive the snapshot over RDB channels
 }
 
-type snapshotSocket struct {
+type disklessTarget struct {
 	r    *Replica
-	busy bool // it has not taken the whole part
+	busy bool // the current chunk has not been fully sent
 }
 
-// startSocketSave begins a snapshot that goes straight to the replicas in list; the gate must be closed by w and no
-// snapshot be running.
-func (a *Replicas) startSocketSave(w *keyspace.Worker, list []*Replica, kind snapshotKind) {
+// startDisklessTransfer starts a snapshot that is streamed directly to the replicas in list. w must hold the gate
+// exclusively, and no snapshot may be running.
+func (a *Master) startDisklessTransfer(w *keyspace.Worker, list []*Replica, kind snapshotKind) {
 	o := snapshot.Options(a.Cfg, cmp.Or(kind.version, rdb.Version))
-	o.Compress, o.NoChecksum = o.Compress && !kind.plain, o.NoChecksum || kind.unchecked
+	o.Compress, o.NoChecksum = o.Compress && !kind.noCompress, o.NoChecksum || kind.noChecksum
 	b := a.persist.BeginSnapshot(snapshot.NewSaver(a.Space, w, a.Cfg, a.persist.FileInfo(), o))
-	k := &snapshotSockets{b: b, apart: kind.apart}
-	k.moved.L = &k.mu
+	k := &disklessTransfer{b: b, dualChannel: kind.dualChannel}
+	k.progress.L = &k.mu
 	for _, r := range list {
-		k.list = append(k.list, &snapshotSocket{r: r})
+		k.list = append(k.list, &disklessTarget{r: r})
 	}
-	b.OnCut = k.look
-	a.persist.Saving, a.sockets, a.wanted = b, k, b
+	b.OnCancel = k.wake
+	a.persist.Saving, a.diskless, a.syncSnapshot = b, k, b
 	to := "parent process pipe"
-	if kind.apart {
+	if kind.dualChannel {
 		to = "replica socket"
 	}
 	a.Log.Noticef("Background RDB transfer started by pid %d to %s", os.Getpid(), to)
-	go a.runSocketSave(b, k)
+	go a.runDisklessTransfer(b, k)
 }
 
-// write gives a part to all replicas. It waits until they have taken the one before.
-func (k *snapshotSockets) write(p []byte) error {
+// write sends a chunk to all replicas, after waiting until they have taken the previous chunk.
+func (k *disklessTransfer) write(p []byte) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if err := k.wait(); err != nil {
 		return err
 	}
-	k.part = append(k.part[:0], p...)
+	k.chunk = append(k.chunk[:0], p...)
 	for _, to := range k.list {
 		to.busy = true
-		to.r.Post(func() { k.pass(to) })
+		to.r.Post(func() { k.sendChunk(to) })
 	}
 	return nil
 }
 
-// wait waits until all replicas have what was written, with mu held.
-func (k *snapshotSockets) wait() error {
-	for !k.b.IsCut() && slices.ContainsFunc(k.list, func(to *snapshotSocket) bool { return to.busy }) {
-		k.moved.Wait()
+// wait waits until the current chunk has been sent to all replicas or the snapshot is canceled. The caller must hold
+// mu.
+func (k *disklessTransfer) wait() error {
+	for !k.b.IsCanceled() && slices.ContainsFunc(k.list, func(to *disklessTarget) bool { return to.busy }) {
+		k.progress.Wait()
 	}
-	if k.b.IsCut() {
-		return persistence.ErrCutShort
+	if k.b.IsCanceled() {
+		return persistence.ErrCanceled
 	}
 	return nil
 }
 
-// look has the goroutine in wait check its condition again.
-func (k *snapshotSockets) look() {
+// wake makes the goroutine in wait check its condition again.
+func (k *disklessTransfer) wake() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.moved.Signal()
+	k.progress.Signal()
 }
 
-// pass writes the part to a replica, on its loop.
-func (k *snapshotSockets) pass(to *snapshotSocket) {
+// sendChunk queues the current chunk on a replica's connection. It runs on the replica's event loop.
+func (k *disklessTransfer) sendChunk(to *disklessTarget) {
 	to.r.Loop.Enter()
 	defer to.r.Loop.Leave()
 	k.mu.Lock()
@@ -103,34 +104,34 @@ func (k *snapshotSockets) pass(to *snapshotSocket) {
 	if !slices.Contains(k.list, to) {
 		return
 	}
-	to.r.send(append(to.r.Conn.Begin(), k.part...))
+	to.r.send(append(to.r.Conn.Begin(), k.chunk...))
 	to.r.Conn.WhenSent(func() {
 		k.mu.Lock()
 		to.busy = false
 		k.mu.Unlock()
-		k.moved.Signal()
+		k.progress.Signal()
 	})
 }
 
-// leave takes a replica off that has gone. When the last one leaves, the snapshot ends.
-func (k *snapshotSockets) leave(r *Replica) {
+// remove removes a disconnected replica from the transfer. Removing the last replica cancels the snapshot.
+func (k *disklessTransfer) remove(r *Replica) {
 	k.mu.Lock()
 	before := len(k.list)
-	k.list = slices.DeleteFunc(k.list, func(to *snapshotSocket) bool { return to.r == r })
+	k.list = slices.DeleteFunc(k.list, func(to *disklessTarget) bool { return to.r == r })
 	last := before != 0 && len(k.list) == 0
 	k.mu.Unlock()
-	k.moved.Signal()
-	if last && k.b.Cut() && !k.apart {
-		r.all.Log.Warningf("Diskless rdb transfer, last replica dropped, killing fork child.")
+	k.progress.Signal()
+	if last && k.b.Cancel() && !k.dualChannel {
+		r.master.Log.Warningf("Diskless rdb transfer, last replica dropped, killing fork child.")
 	}
 }
 
-// runSocketSave writes the snapshot, on a goroutine of its own. Its length is not known before, so that it stands
-// between two marks.
-func (a *Replicas) runSocketSave(b *persistence.BackgroundSave, k *snapshotSockets) {
+// runDisklessTransfer writes the snapshot. It runs on its own goroutine. The length is not known in advance, so the
+// snapshot is framed by a random marker.
+func (a *Master) runDisklessTransfer(b *persistence.BackgroundSave, k *disklessTransfer) {
 	defer crash.Guard()
 	mark := replication.NewID()
-	err := a.persist.WriteSnapshot(b, k.opened("$EOF:"+mark+"\r\n"))
+	err := a.persist.WriteSnapshot(b, k.writerWithHeader("$EOF:"+mark+"\r\n"))
 	if err == nil {
 		err = k.write([]byte(mark))
 	}
@@ -142,28 +143,28 @@ func (a *Replicas) runSocketSave(b *persistence.BackgroundSave, k *snapshotSocke
 	p := a.persist
 	p.Walker.CloseGate()
 	p.Walker.Now = a.Space.Now().UnixMilli()
-	p.Ended(b)
-	a.sockets = nil
-	a.noteRefused(err)
-	p.LastSecs, p.LastCopied = int64(time.Since(b.Began)/time.Second), b.Copied.Load()
+	p.MarkEnded(b)
+	a.diskless = nil
+	a.noteVersionError(err)
+	p.LastSaveSecs, p.LastCopied = int64(time.Since(b.Began)/time.Second), b.Copied.Load()
 	switch {
 	case err == nil:
 		a.Log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(k.list))
 		a.Log.Noticef("Background RDB transfer terminated with success")
-	case errors.Is(err, persistence.ErrCutShort) && !k.apart:
+	case errors.Is(err, persistence.ErrCanceled) && !k.dualChannel:
 		a.Log.Warningf("Background transfer terminated by signal %d", 10)
 	default:
 		a.Log.Warningf("Background transfer error")
 	}
 	for _, to := range slices.Clone(k.list) {
-		a.endSocketSync(p.Walker, to.r, err)
+		a.finishDisklessSync(p.Walker, to.r, err)
 	}
 	p.Walker.OpenAndLeave()
 	close(b.Done)
 }
 
-// opened is write with a text before the first part.
-func (k *snapshotSockets) opened(text string) func([]byte) error {
+// writerWithHeader returns a function like write that prepends text to the first chunk.
+func (k *disklessTransfer) writerWithHeader(text string) func([]byte) error {
 	return func(p []byte) error {
 		if text != "" {
 			p, text = append([]byte(text), p...), ""
@@ -172,30 +173,31 @@ func (k *snapshotSockets) opened(text string) func([]byte) error {
 	}
 }
 
-// endSocketSync is called for a replica whose snapshot has ended; the gate is closed by w. The stream begins only when
-// the replica has said that it has loaded the snapshot: so it may look for the mark at the end of what it has read.
-func (a *Replicas) endSocketSync(w *keyspace.Worker, r *Replica, err error) {
+// finishDisklessSync is called for each replica when its diskless transfer ends. The stream is withheld until the
+// replica acknowledges the snapshot, so that the replica can detect the marker at the end of the data it has read. w
+// holds the gate exclusively.
+func (a *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 	if err != nil {
 		a.failSync(w, r)
 		return
 	}
 	a.Log.Noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from slave to enable streaming",
 		r.Label())
-	r.held = r.Acked.Load() < 0
-	r.synchronized()
+	r.waitFirstAck = r.Acked.Load() < 0
+	r.finishFullSync()
 }
 
-// failSync drops a replica that will not get its snapshot; the gate is closed by w.
-func (a *Replicas) failSync(w *keyspace.Worker, r *Replica) {
+// failSync disconnects a replica whose snapshot has failed. w holds the gate exclusively.
+func (a *Master) failSync(w *keyspace.Worker, r *Replica) {
 	a.Log.Warningf("SYNC failed. BGSAVE child returned an error")
 	r.KillFromOutside(w, errSync)
 }
 
 var errSync = errors.New("the snapshot for this replica failed")
 
-// sendFiles has all replicas get the file that was written for them, or drops them if there is none; the gate is closed
-// by w.
-func (a *Replicas) sendFiles(w *keyspace.Worker, err error, path string) {
+// sendFiles starts sending the saved RDB file to all replicas that wait for it, or disconnects them if the save failed.
+// w holds the gate exclusively.
+func (a *Master) sendFiles(w *keyspace.Worker, err error, path string) {
 	a.Each(func(r *Replica) {
 		switch {
 		case r.State != snapshotRunning:
@@ -212,8 +214,8 @@ func (a *Replicas) sendFiles(w *keyspace.Worker, err error, path string) {
 	})
 }
 
-// openFor opens the file for a replica.
-func (a *Replicas) openFor(r *Replica, path string) (err error) {
+// openFor opens the RDB file at path for sending to r.
+func (a *Master) openFor(r *Replica, path string) (err error) {
 	if r.file, err = a.FS.OpenFile(path, os.O_RDONLY, 0); err != nil {
 		return err
 	}
@@ -222,37 +224,37 @@ func (a *Replicas) openFor(r *Replica, path string) (err error) {
 		r.closeFile()
 		return err
 	}
-	r.State, r.preamble = receivesFile, fmt.Sprintf("$%d\r\n", info.Size())
+	r.State, r.preamble = sendingFile, fmt.Sprintf("$%d\r\n", info.Size())
 	return nil
 }
 
-// sendFunctions gives a replica that asked for no data (REPLCONF rdb-filter-only) a snapshot without any, with
-// functions or without.
-func (a *Replicas) sendFunctions(r *Replica) {
+// sendFunctions sends a snapshot without keys to a replica that used REPLCONF rdb-filter-only. The snapshot includes
+// function libraries if the replica requested them.
+func (a *Master) sendFunctions(r *Replica) {
 	mark := replication.NewID()
 	text := bytes.NewBufferString("$EOF:" + mark + "\r\n")
-	file := rdb.NewWriter(text, rdb.WriteOptions{Version: r.format(), NoChecksum: !a.Cfg.Rdbchecksum})
+	file := rdb.NewWriter(text, rdb.WriteOptions{Version: r.rdbVersion(), NoChecksum: !a.Cfg.Rdbchecksum})
 	info := a.persist.FileInfo()
-	info.Indexes = nil // which are of no use without keys
-	if !r.code {
+	info.Indexes = nil // indexes are useless without keys
+	if !r.functions {
 		info.Functions = nil
 	}
 	file.Header(info)
-	_ = file.End() // into memory
+	_ = file.End() // writing to memory cannot fail
 	text.WriteString(mark)
 	r.Write(text.String())
-	r.held = true
-	r.synchronized()
+	r.waitFirstAck = true
+	r.finishFullSync()
 }
 
-// removeSyncFile removes the RDB file if it was written for replicas alone, and none needs it any more; the gate must
-// be closed.
-func (a *Replicas) removeSyncFile() {
+// removeSyncFile implements rdb-del-sync-files. It removes the RDB file if the file was written only for replicas and
+// no replica still needs it. The gate must be held exclusively.
+func (a *Master) removeSyncFile() {
 	all, cfg := a, a.Cfg
 	if !cfg.RdbDelSyncFiles {
-		all.fileIsOurs = false
+		all.fileIsForSync = false
 	}
-	if !all.fileIsOurs || len(cfg.Save) != 0 || cfg.Appendonly {
+	if !all.fileIsForSync || len(cfg.Save) != 0 || cfg.Appendonly {
 		return
 	}
 	needed := false
@@ -260,10 +262,10 @@ func (a *Replicas) removeSyncFile() {
 	if needed {
 		return
 	}
-	all.fileIsOurs = false
+	all.fileIsForSync = false
 	a.Log.Noticef("Removing the RDB file used to feed replicas in a persistence-less instance")
 	path := filepath.Join(cfg.Dir(), cfg.Dbfilename)
 	release := fsys.Hold(a.FS, path)
-	_ = a.FS.Remove(path) // it may be gone already
+	_ = a.FS.Remove(path) // the file may already be gone
 	go crash.Guarded(release)()
 }

@@ -4,56 +4,56 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// The way of the stream to the replicas:
-//
-//	changes.Log ──> stream.Append ──> end                   on any loop, when something changes
-//	end of that loop's turn ── end is not announced ──>     each loop with replicas sends them what is new, once
+// Any event loop may append writes to the replication stream. At the end of each loop iteration, notifyLoops compares
+// the stream's offset with the last announced offset. If the stream has grown, each loop that has replicas is woken
+// once and sends them the new data.
 
-// callReplicas has all loops send their replicas what is new in the stream. Called outside the gate, at the end of each
-// turn of a loop, which is own, and by the cron.
-func (a *Replicas) callReplicas(own *engine.Loop) {
+// notifyLoops makes all event loops send new stream data to their replicas. It is called outside the gate, by the cron
+// and at the end of each loop iteration. own is the calling loop, or nil.
+func (a *Master) notifyLoops(own *engine.Loop) {
 	end := a.Changes.Replicas.End.Load()
 	if a.announced.Load() == end {
 		return
 	}
-	a.announced.Store(end) // a smaller one than another loop's has them called once too often
+	a.announced.Store(end) // overwriting a larger offset from another loop only causes a redundant wakeup
 	for _, other := range a.loops {
 		switch {
-		case other.following.Load() == 0:
+		case other.numReplicas.Load() == 0:
 		case other.Loop == own:
 			other.sendStream()
-		case !other.called.Swap(true):
+		case !other.notified.Swap(true):
 			other.Post(other.sendStream)
 		}
 	}
 }
 
-// askReplicas asks all replicas how far they are, if a command waits for that.
-func (a *Replicas) askReplicas(l *engine.Loop) {
-	if wanted := &a.askAcks; wanted.Load() && wanted.Swap(false) {
+// sendPendingGetAck requests acknowledgments from all replicas if a blocked command needs them.
+func (a *Master) sendPendingGetAck(l *engine.Loop) {
+	if wanted := &a.needAcks; wanted.Load() && wanted.Swap(false) {
 		l.Worker.Enter()
 		if a.Pause.Kind == engine.NotPaused {
 			a.RequestAcks()
 		} else {
-			wanted.Store(true) // the stream stands still
+			wanted.Store(true) // the stream must not advance during a client pause, so retry later
 		}
 		l.Worker.Leave()
 	}
 }
 
-// RequestAcks has all replicas tell at once how far they are, which otherwise they do every second.
-func (a *Replicas) RequestAcks() {
+// RequestAcks makes all replicas acknowledge their offsets immediately. Otherwise they do so once a second.
+func (a *Master) RequestAcks() {
 	a.Changes.Replicate(-1, []byte("REPLCONF"), []byte("GETACK"), []byte("*"))
 }
 
-// sendStream sends the loop's replicas what they have not got. Outside the gate. It leaves before the replies of
-// clients: should the process stand still or end in between, replicas know more than clients, not less.
+// sendStream sends new stream data to the loop's replicas. It is called outside the gate. The data is written before
+// the replies to clients, so that if the process stalls or exits in between, replicas have seen more than clients, not
+// less.
 func (l *replicaLoop) sendStream() {
-	l.called.Store(false)
+	l.notified.Store(false)
 	l.Enter()
-	for i := len(l.replicas) - 1; i >= 0; i-- { // one that is too far behind leaves
+	for i := len(l.replicas) - 1; i >= 0; i-- { // iterate backward, because a replica that lags too far is removed
 		r := l.replicas[i]
-		r.goOn()
+		r.sendNext()
 		r.Conn.Hurry()
 	}
 	l.Leave()

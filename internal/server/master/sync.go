@@ -13,17 +13,17 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// SYNC and PSYNC. A replica that was here before goes on where its link was cut, if the backlog still has what came
-// since. Any other gets a snapshot, and then everything that the stream has got since the snapshot began:
+// This file implements SYNC and PSYNC. A reconnecting replica resumes at its offset if the backlog still covers that
+// offset. Any other replica receives a snapshot, followed by the stream from the snapshot's offset:
 //
-//	PSYNC ──> follow ──> awaitsSnapshot ──> snapshotRunning ──> receivesFile ──> online  by way of a file
-//	               │                               └──────────────────────────────^      straight into the connections
-//	               └── +CONTINUE ─────────────────────────────────────────────────^      what was missed
+//	PSYNC ──> register ──> waitSnapshot ──> snapshotRunning ──> sendingFile ──> Online  disk-based
+//	               │                               └────────────────────────────^       diskless
+//	               └── +CONTINUE ───────────────────────────────────────────────^       partial resynchronization
 
-// syncCommand is SYNC, or PSYNC replicationid offset [FAILOVER]; it runs with the gate closed.
-func (a *Replicas) syncCommand(s *engine.Session, c *command.Ctx) {
+// syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate held exclusively.
+func (a *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	if s.IsReplica() || s.Monitoring {
-		return // without a reply, as in Redis
+		return // no reply, as in Redis
 	}
 	if len(c.Args) > 3 && c.Is(3, "failover") && !a.TakeOver(s, c) {
 		return
@@ -44,11 +44,11 @@ func (a *Replicas) syncCommand(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	a.Log.Noticef("Replica %s asks for synchronization", r.Label())
-	if r.channel {
-		r.learn()
+	if r.rdbChannel {
+		r.inheritOptions()
 	}
 	if len(c.Args) == 1 {
-		r.old = true
+		r.legacySync = true
 	} else {
 		wanted, ok := num.ParseInt(c.Args[2])
 		if !ok {
@@ -56,37 +56,37 @@ func (a *Replicas) syncCommand(s *engine.Session, c *command.Ctx) {
 			a.Log.Warningf("Replica %s asks for synchronization but with a wrong offset", r.Label())
 			return
 		}
-		if a.continueReplica(r, c, string(c.Args[1]), wanted) {
-			a.Partial++
+		if a.tryPartialResync(r, c, string(c.Args[1]), wanted) {
+			a.PartialSyncs++
 			return
 		}
 		if !bytes.HasPrefix(c.Args[1], []byte("?")) {
-			a.Refused++
+			a.RejectedPartialSyncs++
 		}
-		if r.apart != replication.NotApart && !r.channel {
-			a.announceApart(r, c)
+		if r.dualChannel != replication.SingleChannel && !r.rdbChannel {
+			a.replyDualChannel(r, c)
 			return
 		}
 	}
-	a.Full++
-	a.copyToReplica(r, c.W)
+	a.FullSyncs++
+	a.requestFullSync(r, c.W)
 }
 
-// continueReplica lets a replica go on that has had everything of the stream id up to the byte wanted, if that is
-// possible.
-func (a *Replicas) continueReplica(r *Replica, c *command.Ctx, id string, wanted int64) bool {
+// tryPartialResync attempts a partial resynchronization and reports whether it succeeded. id and wanted are the
+// arguments of PSYNC, so wanted is the 1-based number of the first missing byte.
+func (a *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted int64) bool {
 	st := a.Changes.Stream.State()
-	reader, ok := a.Changes.Stream.Follow(id, wanted-1)
+	reader, ok := a.Changes.Stream.ReaderAt(id, wanted-1)
 	if !ok {
-		a.logRefusedReplica(r, &st, id, wanted)
+		a.logPartialResyncFailure(r, &st, id, wanted)
 		return false
 	}
 	r.reader = reader
-	if second := a.half(r.secondID); second != nil && second.reader != nil {
-		r.follow(besideSnapshot)
+	if second := a.findUnpaired(r.rdbChannelID); second != nil && second.reader != nil {
+		r.register(streamingDuringSnapshot)
 		r.joinSnapshot(second)
 	} else {
-		r.follow(Online)
+		r.register(Online)
 		r.Acked.CompareAndSwap(-1, 0)
 		r.ackedAt.Store(time.Now().Unix())
 	}
@@ -96,24 +96,24 @@ func (a *Replicas) continueReplica(r *Replica, c *command.Ctx, id string, wanted
 		c.Status("CONTINUE")
 	}
 	a.Log.Noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from offset %d.",
-		r.Label(), reader.Behind(), wanted)
+		r.Label(), reader.Unread(), wanted)
 	a.CountGoodReplicas()
 	r.Conn.WhenSent(r.next)
 	return true
 }
 
-// logRefusedReplica tells why a replica can't go on where it was.
-func (a *Replicas) logRefusedReplica(r *Replica, st *replication.State, id string, wanted int64) {
+// logPartialResyncFailure logs why a partial resynchronization is not possible.
+func (a *Master) logPartialResyncFailure(r *Replica, st *replication.State, id string, wanted int64) {
 	name := r.Label()
 	switch {
 	case strings.HasPrefix(id, "?"):
 		a.Log.Noticef("Full resync requested by replica %s", name)
-	case !strings.EqualFold(id, st.ID) && !strings.EqualFold(id, st.Former):
+	case !strings.EqualFold(id, st.ID) && !strings.EqualFold(id, st.PrevID):
 		a.Log.Noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my replication IDs are "+
-			"'%s' and '%s')", id, st.ID, st.Former)
-	case !st.Has(id, wanted-1):
+			"'%s' and '%s')", id, st.ID, st.PrevID)
+	case !st.HasPrefix(id, wanted-1):
 		a.Log.Noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can reply up to %d",
-			wanted, st.FormerEnd+1)
+			wanted, st.PrevEnd+1)
 	default:
 		a.Log.Noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).", name, wanted)
 		if wanted > st.Offset {
@@ -122,33 +122,34 @@ func (a *Replicas) logRefusedReplica(r *Replica, st *replication.State, id strin
 	}
 }
 
-// copyToReplica has a replica get a snapshot: the one that is being written for another, a new one, or a later one. The
-// gate is closed by w.
-func (a *Replicas) copyToReplica(r *Replica, w *keyspace.Worker) {
+// requestFullSync arranges a full synchronization. The replica joins the running snapshot, starts a new one, or waits
+// for a later one. w holds the gate exclusively.
+func (a *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 	cfg, saving := a.Cfg, a.persist.Saving
 	r.since = w.Now
 	if cfg.ReplDisableTcpNodelay {
 		r.Conn.SetNoDelay(false)
 	}
-	r.follow(awaitsSnapshot)
-	a.beginStream()
+	r.register(waitSnapshot)
+	a.createBacklog()
 	switch {
 	case r.filter:
 		if !r.rdbOnly {
-			r.reader = a.Changes.Stream.FollowEnd()
+			r.reader = a.Changes.Stream.ReaderAtEnd()
 		}
 		st := a.Changes.Stream.State()
 		r.fullResync(st.ID, st.Offset)
 		a.sendFunctions(r)
-	case a.sockets != nil:
+	case a.diskless != nil:
 		a.Log.Noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
 	case saving != nil:
-		if first := a.firstOfSnapshot(r); first == nil {
+		if first := a.findJoinableReplica(r); first == nil {
 			a.Log.Noticef("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC")
 		} else {
 			st := a.Changes.Stream.State()
 			if !r.rdbOnly {
-				r.reader, _ = a.Changes.Stream.Follow(st.ID, first.start) // the other's reader keeps what follows
+				// the other replica's reader has retained the stream from this offset
+				r.reader, _ = a.Changes.Stream.ReaderAt(st.ID, first.start)
 			}
 			r.fullResync(st.ID, first.start)
 			a.Log.Noticef("Waiting for end of BGSAVE for SYNC")
@@ -162,58 +163,57 @@ func (a *Replicas) copyToReplica(r *Replica, w *keyspace.Worker) {
 	}
 }
 
-// firstOfSnapshot is a replica for which the running snapshot is written and whose place in the stream another one can
-// take as well.
-func (a *Replicas) firstOfSnapshot(r *Replica) (first *Replica) {
+// findJoinableReplica returns a replica whose running snapshot and stream offset r can share, or nil.
+func (a *Master) findJoinableReplica(r *Replica) (first *Replica) {
 	a.Each(func(o *Replica) {
 		if first == nil && o.State == snapshotRunning && (!o.rdbOnly || r.rdbOnly) {
 			first = o
 		}
 	})
-	if r.channel || first == nil || first.eof && !r.eof || first.psync2 && !r.psync2 || r.format() != a.Cfg.RdbVersion {
+	if r.rdbChannel || first == nil || first.eof && !r.eof || first.psync2 && !r.psync2 || r.rdbVersion() != a.Cfg.RdbVersion {
 		return nil
 	}
 	return first
 }
 
-// beginStream begins to keep a backlog, if there is none; the gate must be closed. Changes without a backlog were not
-// counted, so the stream gets a new replication ID.
-func (a *Replicas) beginStream() {
+// createBacklog creates the backlog if there is none. Writes made without a backlog are missing from the stream, so the
+// stream gets a new replication ID. The gate must be held exclusively.
+func (a *Master) createBacklog() {
 	if a.Changes.Stream.State().Active {
 		return
 	}
-	a.Changes.Stream.Renew()
-	a.Changes.Stream.Begin()
-	a.Changes.Hook()
+	a.Changes.Stream.ResetHistory()
+	a.Changes.Stream.CreateBacklog()
+	a.Changes.UpdateReplicaSink()
 	st := a.Changes.Stream.State()
-	a.Log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.Former)
+	a.Log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.PrevID)
 }
 
-// syncIsDue says whether it is time to begin the snapshot that replicas wait for, the gate being closed. One that goes
-// straight to them waits for a while, so that others can have it too.
-func (a *Replicas) syncIsDue(now int64) bool {
+// syncIsDue reports whether to start the snapshot that replicas are waiting for. A diskless transfer is delayed by
+// repl-diskless-sync-delay, so that more replicas can share it. The gate must be held exclusively.
+func (a *Master) syncIsDue(now int64) bool {
 	cfg, waiting, longest := a.Cfg, 0, int64(0)
 	a.Each(func(r *Replica) {
-		if r.State == awaitsSnapshot {
+		if r.State == waitSnapshot {
 			waiting++
 			longest = max(longest, now-r.since)
 		}
 	})
-	most := cfg.ReplDisklessSyncMaxReplicas
+	maxReplicas := cfg.ReplDisklessSyncMaxReplicas
 	return waiting != 0 && !a.persist.SnapshotRunning() &&
-		(!cfg.ReplDisklessSync || most > 0 && waiting >= most || longest >= int64(cfg.ReplDisklessSyncDelay)*1000)
+		(!cfg.ReplDisklessSync || maxReplicas > 0 && waiting >= maxReplicas || longest >= int64(cfg.ReplDisklessSyncDelay)*1000)
 }
 
-// startSync begins a snapshot for all replicas that wait for one and read the same version of the format as the first
-// of them; the gate must be closed by w and no snapshot be running.
-func (a *Replicas) startSync(w *keyspace.Worker) {
+// startSync starts a snapshot for all waiting replicas that need the same snapshotKind as the first one. w must hold
+// the gate exclusively, and no snapshot may be running.
+func (a *Master) startSync(w *keyspace.Worker) {
 	var list []*Replica
 	eof, want := true, snapshotKind{}
 	a.Each(func(r *Replica) {
-		if r.State != awaitsSnapshot {
+		if r.State != waitSnapshot {
 			return
 		}
-		kind := r.wants()
+		kind := r.requiredKind()
 		if len(list) == 0 {
 			want = kind
 		}
@@ -222,19 +222,19 @@ func (a *Replicas) startSync(w *keyspace.Worker) {
 			eof = eof && r.eof
 		}
 	})
-	// The file of this server's own data is written in its own version.
+	// The RDB file on disk always uses the configured version, so any other version requires a diskless transfer.
 	sockets := eof && (a.Cfg.ReplDisklessSync || want.version != a.Cfg.RdbVersion)
 	target := "disk"
 	if sockets {
 		target = "replicas sockets"
 	}
-	if want.apart {
+	if want.dualChannel {
 		target += " (rdb-channel)"
 	}
 	a.Log.Noticef("Starting BGSAVE for SYNC with target: %s", target)
 	st := a.Changes.Stream.State()
 	list = slices.DeleteFunc(list, func(r *Replica) bool {
-		if !a.place(r) {
+		if !a.attachReader(r) {
 			r.KillFromOutside(w, errSync)
 			return true
 		}
@@ -244,13 +244,13 @@ func (a *Replicas) startSync(w *keyspace.Worker) {
 	if len(list) == 0 {
 		return
 	}
-	a.Changes.Replicas.DB = -1 // what follows the snapshot begins with a SELECT
+	a.Changes.Replicas.DB = -1 // the stream after the snapshot must start with a SELECT
 	if sockets {
-		a.startSocketSave(w, list, want)
+		a.startDisklessTransfer(w, list, want)
 	} else {
 		a.persist.StartSave(w)
-		a.wanted = a.persist.Saving
-		a.fileIsOurs = a.Cfg.RdbDelSyncFiles
+		a.syncSnapshot = a.persist.Saving
+		a.fileIsForSync = a.Cfg.RdbDelSyncFiles
 	}
 	if b := a.persist.Saving; b != nil {
 		a.SnapshotBegins(w.Now, b.Done)

@@ -10,19 +10,19 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// acksWait is what WAIT and WAITAOF wait for: that some servers have the session's last change.
+// acksWait is a blocked WAIT or WAITAOF command, which waits until enough servers have the session's last write.
 type acksWait struct {
 	*engine.Blocked
 	goal
-	then func(answer func(reply []byte)) // see WhenAcknowledged; nil: the reply is how far the goal is
+	then func(answer func(reply []byte)) // see WhenAcknowledged; if nil, the reply is the number of acknowledgments
 }
 
-// goal is how many servers are to have what, and where.
+// goal is the condition that an acksWait waits for: a number of replicas that have reached given offsets.
 type goal struct {
-	to       propagate.Reach
+	to       propagate.Offsets
 	replicas int64
-	synced   bool // WAITAOF: in their append-only files, on the disk,
-	here     bool // and in this server's own
+	synced   bool // WAITAOF: count only writes that are fsynced to the AOF
+	local    bool // WAITAOF: also require a local fsync
 }
 
 const (
@@ -35,8 +35,8 @@ const (
 	errFlagRange = "ERR value is out of range, value must between 0 and 1"
 )
 
-// wait is WAIT numreplicas timeout.
-func (a *Replicas) wait(s *engine.Session, c *command.Ctx) {
+// wait implements WAIT numreplicas timeout.
+func (a *Master) wait(s *engine.Session, c *command.Ctx) {
 	if a.IsReplica() {
 		c.Error(errWaitReplica)
 		return
@@ -46,12 +46,12 @@ func (a *Replicas) wait(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if until, ok := c.BlockArg(2); ok {
-		a.await(s, c, until, goal{to: lastChange(s, c), replicas: wanted})
+		a.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted})
 	}
 }
 
-// waitAOF is WAITAOF numlocal numreplicas timeout.
-func (a *Replicas) waitAOF(s *engine.Session, c *command.Ctx) {
+// waitAOF implements WAITAOF numlocal numreplicas timeout.
+func (a *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 	local, ok := c.IntArg(1)
 	if !ok {
 		return
@@ -73,26 +73,26 @@ func (a *Replicas) waitAOF(s *engine.Session, c *command.Ctx) {
 	case !ok:
 	case a.IsReplica():
 		c.Error(errWaitAOFReplica)
-	case local != 0 && !a.persist.AOF.On():
+	case local != 0 && !a.persist.AOF.Enabled():
 		c.Error(errWaitNoAOF)
 	default:
-		a.await(s, c, until, goal{to: lastChange(s, c), replicas: wanted, synced: true, here: local != 0})
+		a.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted, synced: true, local: local != 0})
 	}
 }
 
-// lastChange is how far the logs of changes were when the session had last changed something.
-func lastChange(s *engine.Session, c *command.Ctx) propagate.Reach {
-	now := s.Loop.Engine.Changes.Reach()
-	if now == s.Loop.Reach || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] { // the first of its group
+// lastWriteOffsets returns the AOF and replication offsets as of the session's last write.
+func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
+	now := s.Loop.Engine.Changes.Offsets()
+	// nothing has been written since the current batch began, or this is the batch's first command
+	if now == s.Loop.Reach || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] {
 		return s.Wrote
 	}
 	return now
 }
 
-// await replies when the goal is reached, or with how far it is when the time is over. A command that waits belongs to
-// its session's loop alone. When replicas or the disk make progress, the loops that have such commands check them
-// again.
-func (a *Replicas) await(s *engine.Session, c *command.Ctx, until int64, g goal) {
+// await replies with the number of acknowledgments when the goal is reached or the deadline until passes. A blocked
+// command belongs to its session's event loop, which rechecks the goal whenever a replica or the AOF makes progress.
+func (a *Master) await(s *engine.Session, c *command.Ctx, until int64, g goal) {
 	reply, reached := a.progress(g)
 	if reached || !c.MayBlock {
 		c.Buf = append(c.Buf, reply...)
@@ -106,31 +106,32 @@ func (a *Replicas) await(s *engine.Session, c *command.Ctx, until int64, g goal)
 	})
 }
 
-// addWait has the blocked session's loop look at a wait whenever there is progress. late is the reply if the time is
-// over before.
-func (a *Replicas) addWait(s *engine.Session, w *acksWait, late func() []byte) {
-	here := a.of(s.Loop)
+// addWait registers w with the blocked session's event loop, which rechecks it on progress. late returns the reply in
+// case of a timeout.
+func (a *Master) addWait(s *engine.Session, w *acksWait, late func() []byte) {
+	l := a.loopState(s.Loop)
 	w.Late = late
 	w.Ended = func() {
-		i := slices.Index(here.awaiting, w)
-		here.awaiting = slices.Delete(here.awaiting, i, i+1)
-		here.waiting.Add(-1)
+		i := slices.Index(l.awaiting, w)
+		l.awaiting = slices.Delete(l.awaiting, i, i+1)
+		l.numAwaiting.Add(-1)
 	}
-	here.awaiting = append(here.awaiting, w)
-	here.waiting.Add(1)
-	a.askAcks.Store(true)
+	l.awaiting = append(l.awaiting, w)
+	l.numAwaiting.Add(1)
+	a.needAcks.Store(true)
 }
 
-// WhenAcknowledged has the session wait until all replicas have the command that it has just put into the log, or until
-// a time, Unix ms, when it gets an error. Then do, on a goroutine of its own, finds its reply.
-func (a *Replicas) WhenAcknowledged(
+// WhenAcknowledged blocks the session until all online replicas have acknowledged the command that it has just
+// propagated. It then calls do on a new goroutine to produce the reply. If the deadline until (Unix ms) passes first,
+// the session gets an error.
+func (a *Master) WhenAcknowledged(
 	s *engine.Session, c *command.Ctx, until int64, do func(answer func(reply []byte)),
 ) {
-	to := a.Changes.Reach()
-	to.Stream += int64(engine.RequestSize(c.Args)) // it gets there when this unit ends
+	to := a.Changes.Offsets()
+	to.Stream += int64(engine.RequestSize(c.Args)) // the command is appended to the stream only when its unit ends
 	c.Wait = command.Wait{Until: until}
 	s.Block(c, c.Row)
-	online := a.acknowledged(goal{}) // others get it with their snapshot, or behind that
+	online := a.countAcknowledged(goal{}) // the other replicas receive the command with or after their snapshot
 	w := &acksWait{Blocked: s.Blocked, goal: goal{to: to, replicas: online}, then: do}
 	a.addWait(s, w, func() []byte {
 		s.Loop.CountError(engine.ErrTooFewReplicas, 1)
@@ -138,36 +139,38 @@ func (a *Replicas) WhenAcknowledged(
 	})
 }
 
-// TakeSlotOrders says whether there are replicas, and all of them take CLUSTER SETSLOT from their master.
-func (a *Replicas) TakeSlotOrders() bool {
+// AllAcceptSetSlot reports whether there is at least one replica and all replicas accept CLUSTER SETSLOT from their
+// master.
+func (a *Master) AllAcceptSetSlot() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.list) != 0 && !slices.ContainsFunc(a.list, func(r *Replica) bool { return !r.slotOrders })
+	return len(a.list) != 0 && !slices.ContainsFunc(a.list, func(r *Replica) bool { return !r.acceptsSetSlot })
 }
 
-// AllKin says that there are replicas, and that all of them are Vermilions.
-func (a *Replicas) AllKin() bool {
+// AllVermilion reports whether there is at least one replica and all replicas are Vermilion servers.
+func (a *Master) AllVermilion() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.list) != 0 && !slices.ContainsFunc(a.list, func(r *Replica) bool { return !r.kin })
+	return len(a.list) != 0 && !slices.ContainsFunc(a.list, func(r *Replica) bool { return !r.isVermilion })
 }
 
-// progress is the reply that tells how far a goal is, and whether it is reached. On a loop inside the gate.
-func (a *Replicas) progress(g goal) (reply []byte, reached bool) {
-	n := a.acknowledged(g)
+// progress returns the WAIT or WAITAOF reply for the current state, and whether g has been reached. It runs inside the
+// gate on an event loop.
+func (a *Master) progress(g goal) (reply []byte, reached bool) {
+	n := a.countAcknowledged(g)
 	if !g.synced {
 		return resp.AppendInt(nil, n), n >= g.replicas
 	}
-	here := int64(0)
+	local := int64(0)
 	if a.persist.Synced(g.to.File) {
-		here = 1
+		local = 1
 	}
-	reply = resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), here), n)
-	return reply, n >= g.replicas && (here == 1 || !g.here)
+	reply = resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), local), n)
+	return reply, n >= g.replicas && (local == 1 || !g.local)
 }
 
-// acknowledged is how many replicas have what a goal wants them to have.
-func (a *Replicas) acknowledged(g goal) (n int64) {
+// countAcknowledged returns the number of replicas that have reached the offset of g.
+func (a *Master) countAcknowledged(g goal) (n int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, r := range a.list {
@@ -182,25 +185,26 @@ func (a *Replicas) acknowledged(g goal) (n int64) {
 	return n
 }
 
-// callWaiting has all loops look at their commands that wait for replicas or for the disk. Any goroutine may call it.
-func (a *Replicas) callWaiting() {
+// wakeWaiters makes all event loops recheck their commands that wait for replicas or for the AOF. Any goroutine may
+// call it.
+func (a *Master) wakeWaiters() {
 	a.progressed.broadcast()
-	for _, here := range a.loops {
-		if here.waiting.Load() != 0 {
-			here.Post(here.serveAcked)
+	for _, l := range a.loops {
+		if l.numAwaiting.Load() != 0 {
+			l.Post(l.serveAcked)
 		}
 	}
 }
 
-// serveAcked answers the loop's commands for which enough servers have come far enough.
+// serveAcked replies to the loop's blocked commands whose goals have been reached.
 func (l *replicaLoop) serveAcked() {
 	l.Enter()
 	for _, w := range slices.Clone(l.awaiting) {
 		if w.Over {
 			continue
 		}
-		reply, reached := l.all.progress(w.goal)
-		if w.here && !l.all.persist.AOF.On() {
+		reply, reached := l.master.progress(w.goal)
+		if w.local && !l.master.persist.AOF.Enabled() {
 			reply, reached = []byte("-"+errWaitNoAOF+"\r\n"), true
 			l.CountError(errWaitNoAOF, 1)
 		}

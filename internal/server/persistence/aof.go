@@ -18,55 +18,57 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// appendOnly is the append-only file: what commands change goes there, as canonical commands, in the order of the
-// changes.
+// aofState is the state of the append-only file (AOF). Writes are appended to the AOF as canonical commands, in
+// execution order:
 //
-//	handler ── keyspace unit ── Hooks.Log ── changes ──> aof.Log         under the locks that made the change
-//	end of a loop's turn ────────────────── Flush ───> file              before replies leave
-//	                                        await ───> disk              appendfsync always
+//	handler ── keyspace.Hooks.Log ── propagate.Log ──> aof.Log   under the locks that protect the write
+//	end of an event loop iteration ── Flush ─────────> file      before replies are sent
+//	                                  wait ──────────> disk      with appendfsync always
 //
-// Fields without a lock are read inside the gate and written with the gate closed.
-type appendOnly struct {
-	Set  *aof.Set
-	Own  bool                    // the server has loaded or written its files
-	Log  *aof.Log                // nil: off, or waiting for a snapshot to begin with
-	live atomic.Pointer[aof.Log] // the same, for loops outside the gate; a stopped one until its files are complete
+// Unless noted otherwise, fields are read inside the gate and written with the gate held exclusively.
+type aofState struct {
+	Set   *aof.Set
+	Owned bool     // this server loaded or wrote the files of Set
+	Log   *aof.Log // nil while the AOF is off or waits for its initial rewrite to start
+	// live is a copy of Log for event loops outside the gate. After StopAOF it keeps the stopped log until the log's
+	// files are complete.
+	live atomic.Pointer[aof.Log]
 
-	flushed atomic.Int64 // position up to which Flush was called
-	acked   sync.Cond    // the log has got further
-	lost    atomic.Bool  // at the end of the process the log lacks changes whose replies have to wait for it
+	flushed atomic.Int64 // log offset up to which Flush has been called
+	acked   sync.Cond    // signaled when the log makes progress or fails
+	lost    atomic.Bool  // at shutdown, the log lacks writes whose replies were waiting for it
 
-	closed <-chan struct{} // closed when the files of the log that was stopped last are complete; nil: none was stopped
+	closed <-chan struct{} // closed when the files of the last stopped log are complete; nil if no log was stopped
 
-	waiting   bool // appendonly yes: the log begins with the next rewrite
+	waiting   bool // appendonly is yes, and the log starts with the next rewrite
 	Rewriting *rewrite
 	scheduled bool
-	Failed    bool // the last rewrite
+	Failed    bool // the last rewrite failed
 	lastSecs  int64
 	rewrites  int64
-	failures  int64 // in a row
+	failures  int64 // consecutive failed rewrites
 	Limiter   aof.Limiter
 }
 
-func (a *appendOnly) init() {
+func (a *aofState) init() {
 	a.acked.L = new(sync.Mutex)
 	a.lastSecs = -1
 }
 
-// On says that changes are logged, or will be when the first rewrite begins (aof_enabled).
-func (a *appendOnly) On() bool { return a.Log != nil || a.waiting }
+// Enabled reports whether writes are logged, or will be once the initial rewrite starts (aof_enabled in INFO).
+func (a *aofState) Enabled() bool { return a.Log != nil || a.waiting }
 
-// Beginning says that there will be an append-only file and that its first part is not on disk yet: it would be the
-// only place of the data.
-func (a *appendOnly) Beginning() bool { return a.waiting || a.Rewriting != nil && a.Rewriting.first }
+// Initializing reports whether the AOF is enabled but its first base file is not on disk yet. Until then, the AOF alone
+// cannot restore the data.
+func (a *aofState) Initializing() bool { return a.waiting || a.Rewriting != nil && a.Rewriting.initial }
 
-// openSet finds the files of the append-only file in its directory.
+// openSet opens the AOF file set in the configured directory.
 func (p *Persistence) openSet() (*aof.Set, error) {
-	return aof.OpenSet(p.logFiles())
+	return aof.OpenSet(p.aofLocation())
 }
 
-// logFiles says where the append-only file is.
-func (p *Persistence) logFiles() aof.Options {
+// aofLocation returns the configured directory and file names of the AOF.
+func (p *Persistence) aofLocation() aof.Options {
 	return aof.Options{
 		FS: p.FS, Dir: p.Cfg.Dir(), DirName: p.Cfg.Appenddirname, FileName: p.Cfg.Appendfilename,
 		Logf: func(level logfile.Level, format string, args ...any) { p.Log.Logf(level, format, args...) },
@@ -75,7 +77,7 @@ func (p *Persistence) logFiles() aof.Options {
 
 func (p *Persistence) logOptions() aof.LogOptions {
 	return aof.LogOptions{
-		Settings: p.logSettings(), Now: time.Now(), Start: p.Changes.Replicas.End.Load(), Notify: p.logAdvanced,
+		Settings: p.logSettings(), Now: time.Now(), Start: p.Changes.Replicas.End.Load(), Notify: p.notifyLogProgress,
 		Failing: func(failing bool) { p.Conditions.Set(engine.IsUnlogged, failing) },
 	}
 }
@@ -86,83 +88,83 @@ func (p *Persistence) logSettings() aof.Settings {
 	}
 }
 
-// logAdvanced is told that more of the log is safe, or that it failed.
-func (p *Persistence) logAdvanced() {
+// notifyLogProgress wakes all waiters after more of the log has been written or synced, or after the log has failed.
+func (p *Persistence) notifyLogProgress() {
 	a := &p.AOF
 	a.acked.L.Lock()
 	a.acked.Broadcast()
 	a.acked.L.Unlock()
-	for _, hear := range p.OnLogged {
-		hear()
+	for _, notify := range p.OnLogged {
+		notify()
 	}
 }
 
-// Synced says whether everything that was logged up to a position is on the disk. The caller is inside the gate. What
-// was logged before the present log began is in the file that it continues.
+// Synced reports whether the log has been fsynced up to the offset to. Writes that precede the current log are in the
+// files that the log continues. The caller must be inside the gate.
 func (p *Persistence) Synced(to int64) bool {
 	a := &p.AOF
-	return a.Log != nil && !a.Beginning() && a.Log.Synced() >= min(to, p.Changes.File.End.Load())
+	return a.Log != nil && !a.Initializing() && a.Log.Synced() >= min(to, p.Changes.File.End.Load())
 }
 
-// StartLog begins to append behind what was loaded. No command changes data yet. Files that were not loaded are kept
-// under another name when the new ones are complete.
-func (p *Persistence) StartLog() error {
+// StartAOF opens the AOF for appending after the data has been loaded at startup. No command may be modifying data yet.
+// Existing files that were not loaded are preserved under another name once the new files are complete.
+func (p *Persistence) StartAOF() error {
 	a := &p.AOF
 	w := p.Loaders[0]
 	if a.Set.Strays() {
-		a.Set.Stage(p.keptLog())
+		a.Set.Stage(p.preservedAOFName())
 	}
 	a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
 	log, err := a.Set.Open(p.logOptions(), p.Cfg.AofUseRdbPreamble, func(f fsys.File) error { return p.writeBase(w, f) })
 	if err != nil {
 		return err
 	}
-	if err = p.noteOrigin(); err == nil {
+	if err = p.recordOrigin(); err == nil {
 		err = a.Set.TakePlace()
 	}
 	if err != nil {
-		_ = log.Close() // there is nothing in it
+		_ = log.Close() // the log is empty
 		return err
 	}
-	p.useLog(w, log)
-	w.Alone(p.ownsData)
+	p.attachLog(w, log)
+	w.Alone(p.clearPreloadFile)
 	return nil
 }
 
-// noteOrigin notes beside the append-only file that the data has come from preload-file.
-func (p *Persistence) noteOrigin() error {
+// recordOrigin records, next to the AOF, that the data came from preload-file.
+func (p *Persistence) recordOrigin() error {
 	if p.preloadFile == "" {
 		return nil
 	}
 	return p.AOF.Set.NoteOrigin(p.preloadFile)
 }
 
-// useLog has changes logged from now on.
-func (p *Persistence) useLog(w *keyspace.Worker, log *aof.Log) {
+// attachLog makes log the destination of all subsequent writes.
+func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 	if !w.GateClosed() {
 		w.CloseGate()
 		defer w.OpenAndLeave()
 	}
 	a := &p.AOF
 	a.Log = log
-	p.Changes.WriteTo(log) // before live: see flushLog
+	p.Changes.SetAOF(log) // must precede the store to live; see awaitLoggedWrites
 	a.flushed.Store(0)
 	a.live.Store(log)
 }
 
-// writeBase writes all data as the first file of a new AOF. Meanwhile clients hear that the server is loading, and it
-// can be told to end.
+// writeBase writes the whole dataset as the base file of a new AOF. Meanwhile, clients get LOADING errors and the
+// server can be shut down.
 func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	var b *BackgroundSave
 	w.Alone(func() {
-		b = p.BeginSnapshot(p.newBase(w))
-		p.Snapshots-- // Redis forks for none at its start
+		b = p.BeginSnapshot(p.newBaseEncoder(w))
+		p.Snapshots-- // Redis does not fork for this snapshot, so INFO does not count it
 	})
-	err := p.WriteSnapshot(b, func(part []byte) error {
+	err := p.WriteSnapshot(b, func(chunk []byte) error {
 		if p.Exiting.Load() {
-			return ErrCutShort
+			return ErrCanceled
 		}
-		_, err := f.Write(part)
+		_, err := f.Write(chunk)
 		return err
 	})
 	p.EndSnapshot(b)
@@ -172,24 +174,26 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	return err
 }
 
-// flushLog is called before the replies of the turn leave. Outside the gate.
-func (p *Persistence) flushLog(l *engine.Loop) {
-	p.awaitChanges(l)
+// flushBeforeReplies flushes the AOF before the replies of an event loop iteration are sent. It runs outside the gate.
+func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
+	p.awaitLoggedWrites(l)
 	if p.AOF.lost.Load() {
 		l.EndWriters(errNotLogged)
 	}
 }
 
-// errNotLogged ends connections after SHUTDOWN FORCE, which has the process end though the disk is full.
+// errNotLogged closes connections after SHUTDOWN FORCE, which exits even though the disk is full.
 var errNotLogged = errors.New("the process ends without what this client has written")
 
-// awaitChanges hands what this and other loops have logged to the system. With appendfsync always it waits until that
-// is on the disk, and else until much at once was written.
-func (p *Persistence) awaitChanges(l *engine.Loop) {
+// awaitLoggedWrites passes the writes that all event loops have logged to the operating system. With appendfsync always
+// it waits for the fsync. Otherwise it waits only if a large amount of data has yet to be written.
+func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	a := &p.AOF
-	log := a.live.Load() // first: so the position is none of an earlier log, which this one might never reach
+	// Load the log before the offset. Otherwise the offset could belong to an earlier log, and this log might never
+	// reach it.
+	log := a.live.Load()
 	to := p.Changes.File.End.Load()
-	if log == nil || to == 0 { // most often: there is no log
+	if log == nil || to == 0 { // common case: the AOF is off
 		return
 	}
 	began := l.Clock.Now()
@@ -198,16 +202,17 @@ func (p *Persistence) awaitChanges(l *engine.Loop) {
 		if a.Log == log {
 			time.Sleep(time.Duration(p.Debug.LogFlushSleep) * time.Microsecond)
 			log.Flush()
-			a.flushed.Store(to) // not before: another loop that sees it lets its replies leave
+			a.flushed.Store(to) // only after Flush, because other loops send their replies once they see this offset
 		}
 		l.Worker.Leave()
 	}
-	p.awaitLog(log, to)
+	p.awaitAck(log, to)
 	l.NoteLogging(l.Clock.Now() - began)
 }
 
-// awaitLog waits until the log is safe up to a position, or ends.
-func (p *Persistence) awaitLog(log *aof.Log, to int64) {
+// awaitAck waits until log has acknowledged the offset to, or until log is stopped. It exits the process if the log has
+// a fatal error.
+func (p *Persistence) awaitAck(log *aof.Log, to int64) {
 	a := &p.AOF
 	if log.Acked() >= to {
 		return
@@ -219,25 +224,25 @@ func (p *Persistence) awaitLog(log *aof.Log, to int64) {
 	a.acked.L.Unlock()
 	if fatal := log.Fatal(); fatal != nil {
 		p.Log.Warningf("%s", fatal.Text)
-		os.Exit(1) // replies were promised; see aof.FatalError
+		os.Exit(1) // the durability of pending replies cannot be guaranteed; see aof.FatalError
 	}
 }
 
-// StopLog has changes logged no more; the gate must be closed. What was logged is written and made durable meanwhile,
-// and only clients wait whose replies depend on that: see logClosing.
-func (p *Persistence) StopLog() {
+// StopAOF stops logging writes. Buffered data is written and synced in the background, and only clients whose replies
+// depend on that data wait; see logClosing. The gate must be held exclusively.
+func (p *Persistence) StopAOF() {
 	a := &p.AOF
 	if a.Rewriting != nil {
 		p.Log.Noticef("Killing running AOF rewrite child: %d", os.Getpid())
-		p.CutRewrite()
+		p.CancelRewrite()
 	}
 	a.waiting, a.scheduled = false, false
 	if a.Log == nil {
 		return
 	}
-	log, set, complete, end := a.Log, a.Set, !a.Beginning(), p.Changes.Replicas.End.Load()
+	log, set, complete, end := a.Log, a.Set, !a.Initializing(), p.Changes.Replicas.End.Load()
 	a.Log = nil
-	p.Changes.WriteTo(nil)
+	p.Changes.SetAOF(nil)
 	closed := make(chan struct{})
 	a.closed = closed
 	go func() {
@@ -248,12 +253,12 @@ func (p *Persistence) StopLog() {
 		} else if complete {
 			set.NoteEnd(end)
 		}
-		p.forgetLive()
+		p.clearLiveLog()
 	}()
 }
 
-// logClosing says that files of a log that was stopped are still being written. Inside the gate.
-func (a *appendOnly) logClosing() bool {
+// logClosing reports whether the files of a stopped log are still being written. The caller must be inside the gate.
+func (a *aofState) logClosing() bool {
 	select {
 	case <-a.closed:
 		return false
@@ -262,11 +267,11 @@ func (a *appendOnly) logClosing() bool {
 	}
 }
 
-// LogEnds are channels that are closed when a rewrite that was cut, and a log that was stopped, are done with their
-// files. Inside the gate.
-func (p *Persistence) LogEnds() (list []<-chan struct{}) {
+// PendingAOFCloses returns channels that are closed when a canceled rewrite and a stopped log have finished with their
+// files. The caller must be inside the gate.
+func (p *Persistence) PendingAOFCloses() (list []<-chan struct{}) {
 	a := &p.AOF
-	if a.Rewriting != nil && a.Rewriting.IsCut() {
+	if a.Rewriting != nil && a.Rewriting.IsCanceled() {
 		list = append(list, a.Rewriting.Done)
 	}
 	if a.logClosing() {
@@ -275,9 +280,8 @@ func (p *Persistence) LogEnds() (list []<-chan struct{}) {
 	return list
 }
 
-// CloseLog makes the log complete and durable and closes it, if there is one, at the end of the process; the gate must
-// be closed.
-func (p *Persistence) CloseLog() {
+// CloseAOF flushes, syncs and closes the log, if any, at shutdown. The gate must be held exclusively.
+func (p *Persistence) CloseAOF() {
 	a := &p.AOF
 	if a.logClosing() {
 		<-a.closed
@@ -285,39 +289,39 @@ func (p *Persistence) CloseLog() {
 	if a.Log == nil {
 		return
 	}
-	switch err := a.Log.Close(); { // the log has told what is wrong
+	switch err := a.Log.Close(); { // the log has already reported any error
 	case err != nil:
 		a.lost.Store(a.Log.Acked() < p.Changes.File.End.Load())
-	case !a.Beginning():
+	case !a.Initializing():
 		a.Set.NoteEnd(p.Changes.Replicas.End.Load())
 	}
-	p.forgetLog()
+	p.detachLog()
 }
 
-// forgetLog has changes logged no more; the gate must be closed.
-func (p *Persistence) forgetLog() {
+// detachLog stops passing writes to the log. The gate must be held exclusively.
+func (p *Persistence) detachLog() {
 	p.AOF.Log = nil
-	p.Changes.WriteTo(nil)
-	p.forgetLive()
+	p.Changes.SetAOF(nil)
+	p.clearLiveLog()
 }
 
-// forgetLive ends all waits for a log that has ended.
-func (p *Persistence) forgetLive() {
+// clearLiveLog releases all goroutines that wait for a log that has ended.
+func (p *Persistence) clearLiveLog() {
 	p.AOF.live.Store(nil)
 	p.Conditions.Set(engine.IsUnlogged, false)
-	p.logAdvanced()
+	p.notifyLogProgress()
 }
 
-// SetAppendOnly is CONFIG SET appendonly; the gate is closed. While data is being loaded, the change has to wait for
-// the end of loading: see ChangeLoading.
+// SetAppendOnly implements CONFIG SET appendonly. While data is loading, the change is deferred until loading ends; see
+// ChangeLoading. The gate must be held exclusively.
 func (p *Persistence) SetAppendOnly(on bool) error {
 	a := &p.AOF
-	if on == a.On() || p.Incomplete() {
+	if on == a.Enabled() || p.Incomplete() {
 		return nil
 	}
 	p.Space.Closer().SplitUnit()
 	if !on {
-		p.StopLog()
+		p.StopAOF()
 		return nil
 	}
 	a.waiting, a.scheduled = true, true
@@ -331,14 +335,14 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 		return nil
 	}
 	if p.startRewrite(p.Space.Closer()) != nil {
-		a.scheduled = true // the cron tries again, but for CONFIG SET, which takes the parameter back
+		a.scheduled = true // the cron retries, unless CONFIG SET rolls the parameter back
 		return config.Refusal("Unable to turn on AOF. Check server logs.")
 	}
 	return nil
 }
 
-// tickLog is the log's share of the cron.
-func (p *Persistence) tickLog(w *keyspace.Worker, now time.Time) {
+// tickAOF runs the periodic work of the AOF.
+func (p *Persistence) tickAOF(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	log := p.AOF.Log
 	background := p.SnapshotRunning()
@@ -349,8 +353,8 @@ func (p *Persistence) tickLog(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// refuseUnlogged is the error for a command that changes data while the log can't be written, or "".
-func (p *Persistence) refuseUnlogged() string {
+// aofWriteError returns the error reply for write commands while the AOF cannot be written, or "".
+func (p *Persistence) aofWriteError() string {
 	log := p.AOF.Log
 	if log == nil {
 		return ""
@@ -361,8 +365,8 @@ func (p *Persistence) refuseUnlogged() string {
 	return ""
 }
 
-// growth is by how many percent the files have grown since the last rewrite.
-func growth(s *aof.Stats) int64 {
+// growthPercent returns the growth of the AOF since the last rewrite, in percent.
+func growthPercent(s *aof.Stats) int64 {
 	base := max(s.RewriteBase, 1)
 	if s.CurrentSize > math.MaxInt64/100 {
 		return math.MaxInt64
@@ -370,8 +374,8 @@ func growth(s *aof.Stats) int64 {
 	return s.CurrentSize*100/base - 100
 }
 
-// watchLogConfig has the log follow the configuration.
-func (p *Persistence) watchLogConfig() {
+// watchAOFConfig registers the callbacks that apply configuration changes to the AOF.
+func (p *Persistence) watchAOFConfig() {
 	cfg := p.Cfg
 	cfg.OnChange(func() error { return p.SetAppendOnly(cfg.Appendonly) }, "appendonly")
 	cfg.OnChange(func() error {
@@ -388,9 +392,9 @@ func (p *Persistence) watchLogConfig() {
 		return nil
 	}, "appendfsync", "no-appendfsync-on-rewrite", "aof-timestamp-enabled")
 	cfg.OnChange(func() error {
-		if set := p.AOF.Set; set != nil && p.AOF.Own {
+		if set := p.AOF.Set; set != nil && p.AOF.Owned {
 			set.KeepHistory(cfg.AofDisableAutoGc)
-			go crash.Guarded(set.RemoveHistory)() // if it may
+			go crash.Guarded(set.RemoveHistory)() // does nothing if history files are to be kept
 		}
 		return nil
 	}, "aof-disable-auto-gc")

@@ -16,14 +16,14 @@ import (
 	"vermilion/internal/server/scripting"
 )
 
-// replayer runs the commands of an append-only file. Nothing else changes data meanwhile.
+// replayer executes the commands of an append-only file. Nothing else modifies data during the replay.
 type replayer struct {
 	persist   *Persistence
 	w         *keyspace.Worker
-	exclusive bool // w has closed the gate for the whole load
+	exclusive bool // w holds the gate exclusively for the whole load
 	ctx       command.Ctx
 	multi     bool
-	queue     [][][]byte // copies, since MULTI
+	queue     [][][]byte // copies of the commands since MULTI
 	refs      []cmdtable.KeyRef
 }
 
@@ -34,7 +34,7 @@ func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
 	return r
 }
 
-// run takes the next command; those of a transaction run when its EXEC comes.
+// run executes the next command. Commands inside a transaction are queued until EXEC.
 func (r *replayer) run(args [][]byte) error {
 	row := r.lookup(args)
 	switch {
@@ -46,7 +46,7 @@ func (r *replayer) run(args [][]byte) error {
 	case row == engine.ExecRow:
 		r.multi = false
 		for _, q := range r.queue {
-			if err := r.command(r.lookup(q), q); err != nil {
+			if err := r.execute(r.lookup(q), q); err != nil {
 				return err
 			}
 		}
@@ -60,10 +60,10 @@ func (r *replayer) run(args [][]byte) error {
 		r.queue = append(r.queue, q)
 		return nil
 	}
-	return r.command(row, args)
+	return r.execute(row, args)
 }
 
-// lookup returns the row of a command or subcommand, nil if there is none.
+// lookup returns the row of a command or subcommand, or nil if it is unknown.
 func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
 	row := r.persist.Commands.Lookup(args[0])
 	if row == nil {
@@ -75,9 +75,9 @@ func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
 	return row
 }
 
-// command runs one command. What it replies is of no interest; an error may end the process, as
-// propagation-error-behavior says.
-func (r *replayer) command(row *cmdtable.Row, args [][]byte) error {
+// execute runs one command and discards its reply. An error reply may terminate the process, depending on
+// propagation-error-behavior.
+func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	c := &r.ctx
 	c.Reset()
 	c.Buf, c.Args, c.Row = c.Buf[:0], args, row
@@ -101,7 +101,7 @@ func (r *replayer) command(row *cmdtable.Row, args [][]byte) error {
 	if c.Errors != 0 {
 		r.persist.UnexpectedError("server", "AOF-loading-client", c, row, r.persist.Cfg.PropagationErrorBehavior == config.PropagationPanic)
 	}
-	clear(r.w.Ready) // no client waits for keys yet
+	clear(r.w.Ready) // no client is blocked on keys yet
 	r.w.Ready = r.w.Ready[:0]
 	r.leave(row.LockFor(args))
 	r.w.LinkCrowd()
@@ -111,7 +111,7 @@ func (r *replayer) command(row *cmdtable.Row, args [][]byte) error {
 	return nil
 }
 
-// enter locks what a command needs, unless the gate is closed for the whole load.
+// enter acquires the locks that a command needs, unless the gate is held exclusively for the whole load.
 func (r *replayer) enter(lock cmdtable.LockClass) {
 	r.w.Now = r.persist.Space.Now().UnixMilli()
 	if r.exclusive {
@@ -142,8 +142,8 @@ func (r *replayer) selectDB(args [][]byte) (err error) {
 	return err
 }
 
-// loadLog loads an append-only file, whose log lines aof.Set writes.
-func (p *Persistence) loadLog(set *aof.Set, workers []*keyspace.Worker, state *Loading) aof.Outcome {
+// loadAOF loads an append-only file. aof.Set logs progress and errors.
+func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *Loading) aof.Outcome {
 	w := workers[0]
 	w.Quiet = true
 	mode := p.Space.ExpiryMode()
@@ -162,7 +162,7 @@ func (p *Persistence) loadLog(set *aof.Set, workers []*keyspace.Worker, state *L
 	return set.Load(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {
-			p.NextID.Add(1) // in Redis a client runs the commands of a file
+			p.NextID.Add(1) // Redis creates a client for each file, which consumes a client ID
 			r.ctx.DB, r.multi, r.queue = p.Space.DB(0), false, r.queue[:0]
 		},
 		Preamble: func(_ string, in io.Reader) (int64, error) { return p.loadPreamble(in, workers, state) },
@@ -179,9 +179,9 @@ func (p *Persistence) loadLog(set *aof.Set, workers []*keyspace.Worker, state *L
 	}, p.Cfg.AofLoadTruncated)
 }
 
-// replayAmongKeys returns what runs the commands that stand among the keys of an RDB file, and what is to be called
-// when the file was read. As with the append-only file nothing expires meanwhile.
-func (p *Persistence) replayAmongKeys(w *keyspace.Worker) (run func(db int, args [][]byte) error, end func()) {
+// embeddedCommandRunner returns a function that executes the commands embedded between the keys of an RDB file, and a
+// function to call after the file has been read. As in an AOF replay, keys do not expire in the meantime.
+func (p *Persistence) embeddedCommandRunner(w *keyspace.Worker) (run func(db int, args [][]byte) error, end func()) {
 	var r *replayer
 	mode := p.Space.ExpiryMode()
 	run = func(db int, args [][]byte) error {
@@ -202,18 +202,19 @@ func (p *Persistence) replayAmongKeys(w *keyspace.Worker) (run func(db int, args
 	}
 }
 
-// setExpiryMode sets what becomes of expired keys, on a worker that has closed the gate or is outside of it.
+// setExpiryMode sets how expired keys are handled. w must hold the gate exclusively or be outside the gate.
 func (p *Persistence) setExpiryMode(w *keyspace.Worker, m keyspace.ExpiryMode) {
-	alone(w, func() { p.Space.SetExpiryMode(m) })
+	exclusively(w, func() { p.Space.SetExpiryMode(m) })
 }
 
-// noteLoaded tells INFO what has been loaded, on such a worker.
-func (p *Persistence) noteLoaded(w *keyspace.Worker, done snapshot.Loaded) {
-	alone(w, func() { p.Loaded = done })
+// setLoadStats stores the statistics of a load for INFO. w must hold the gate exclusively or be outside the gate.
+func (p *Persistence) setLoadStats(w *keyspace.Worker, done snapshot.Loaded) {
+	exclusively(w, func() { p.Loaded = done })
 }
 
-// alone runs f with the gate closed by w, which has closed it already or is outside of it.
-func alone(w *keyspace.Worker, f func()) {
+// exclusively runs f with the gate held exclusively by w. w must either hold it that way already or be outside the
+// gate.
+func exclusively(w *keyspace.Worker, f func()) {
 	if w.GateClosed() {
 		f()
 	} else {
@@ -221,20 +222,20 @@ func alone(w *keyspace.Worker, f func()) {
 	}
 }
 
-// loadPreamble loads the RDB file with which a file begins, and returns its length.
+// loadPreamble loads the RDB preamble of an AOF file and returns its length in bytes.
 func (p *Persistence) loadPreamble(in io.Reader, workers []*keyspace.Worker, state *Loading) (int64, error) {
 	done, err := p.LoadFrom(in, state, workers, loadPreamble)
 	if err != nil {
 		return 0, err
 	}
-	p.noteLoaded(workers[0], done)
+	p.setLoadStats(workers[0], done)
 	return done.Size, nil
 }
 
-var errLoadLog = errors.New("the append only file can't be loaded")
+var errLoadAOF = errors.New("the append only file can't be loaded")
 
-// ReloadLog is DEBUG LOADAOF, while the gate is closed by w.
-func (p *Persistence) ReloadLog(w *keyspace.Worker) error {
+// ReloadAOF implements DEBUG LOADAOF. w must hold the gate exclusively.
+func (p *Persistence) ReloadAOF(w *keyspace.Worker) error {
 	a := &p.AOF
 	if a.logClosing() {
 		<-a.closed
@@ -244,24 +245,24 @@ func (p *Persistence) ReloadLog(w *keyspace.Worker) error {
 			return err
 		}
 	}
-	if a.Set == nil || !a.Set.Exists() { // the data must not go for nothing
-		return errLoadLog
+	if a.Set == nil || !a.Set.Exists() { // do not flush the data if there is nothing to load
+		return errLoadAOF
 	}
-	p.CutBackup("debug loadaof executed")
+	p.CancelBackup("debug loadaof executed")
 	p.Space.FlushAll(w, false)
 	p.ForgetDefinitions()
 	p.scripts.Lua.Clear()
 	hook := p.Space.Hooks.Log
 	p.Space.Hooks.Log = nil
 	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}, Functions: p.scripts.Lua.Libraries}
-	p.SetLoading(state) // for clients that are served while a slow script of the file is left in the middle
+	p.SetLoading(state) // for clients that are served while a slow script in the file is suspended
 	defer func() {
 		p.Space.Hooks.Log = hook
 		p.SetLoading(nil)
 	}()
-	switch p.loadLog(a.Set, []*keyspace.Worker{w}, state) {
+	switch p.loadAOF(a.Set, []*keyspace.Worker{w}, state) {
 	case aof.Failed, aof.OpenError:
-		return errLoadLog
+		return errLoadAOF
 	}
 	p.Log.Noticef("Append Only File loaded by DEBUG LOADAOF")
 	return nil

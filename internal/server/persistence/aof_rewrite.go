@@ -20,19 +20,19 @@ func (p *Persistence) rewriteHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{"bgrewriteaof": p.bgrewriteaof}
 }
 
-// rewrite is a new base of the AOF being written.
+// rewrite is a running AOF rewrite, that is, a snapshot being written as a new base file.
 type rewrite struct {
 	*BackgroundSave
-	step  *aof.Rewrite // of the log; nil without a log
-	first bool         // the log begins with it
-	rdb   bool         // aof-use-rdb-preamble
+	logRewrite  *aof.Rewrite // the log's side of the rewrite; nil if there is no log
+	initial     bool         // this is the initial rewrite of a newly enabled AOF
+	rdbPreamble bool         // aof-use-rdb-preamble
 
-	foreign bool // it takes the place of files that this server has neither loaded nor written
+	foreign bool // the rewrite replaces files that this server neither loaded nor wrote
 
-	inPieces bool // aof-rewrite-incremental-fsync
+	incrementalSync bool // aof-rewrite-incremental-fsync
 }
 
-// bgrewriteaof is BGREWRITEAOF; it runs with the gate closed.
+// bgrewriteaof implements BGREWRITEAOF. It runs with the gate held exclusively.
 func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 	a := &p.AOF
 	switch {
@@ -40,7 +40,7 @@ func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Background append only file rewriting already in progress")
 	case p.SnapshotRunning() || s.Multi != nil:
 		a.scheduled = true
-		a.Limiter.Reset() // a user asks for it
+		a.Limiter.Reset() // an explicit request bypasses the backoff
 		c.Status("Background append only file rewriting scheduled")
 	default:
 		a.Limiter.Reset()
@@ -52,11 +52,11 @@ func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// startRewrite begins a rewrite; the gate must be closed by w and no snapshot be running.
+// startRewrite starts an AOF rewrite. w must hold the gate exclusively, and no snapshot may be running.
 func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	a := &p.AOF
 	a.scheduled = false
-	r := &rewrite{rdb: p.Cfg.AofUseRdbPreamble, inPieces: p.Cfg.AofRewriteIncrementalFsync}
+	r := &rewrite{rdbPreamble: p.Cfg.AofUseRdbPreamble, incrementalSync: p.Cfg.AofRewriteIncrementalFsync}
 	if a.Log == nil {
 		if r.foreign, err = p.findSet(); err != nil {
 			a.Failed = true
@@ -66,52 +66,57 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	switch {
 	case a.waiting:
 		var log *aof.Log
-		r.first = true
-		if log, r.step, err = a.Set.Enable(p.logOptions()); err == nil {
-			p.useLog(w, log)
+		r.initial = true
+		if log, r.logRewrite, err = a.Set.Enable(p.logOptions()); err == nil {
+			p.attachLog(w, log)
 		}
 	case a.Log != nil:
-		if r.step, err = a.Log.BeginRewrite(p.Changes.Replicas.End.Load()); err == nil {
-			p.Changes.File.DB = -1 // the new file begins with a SELECT
+		if r.logRewrite, err = a.Log.BeginRewrite(p.Changes.Replicas.End.Load()); err == nil {
+			p.Changes.File.DB = -1 // the new incremental file must start with a SELECT
 		}
 	}
 	if err != nil {
-		a.Failed, a.Own = true, a.Own && !r.foreign
+		a.Failed, a.Owned = true, a.Owned && !r.foreign
 		p.Log.Warningf("Can't rewrite the append only file: %v", err)
 		return err
 	}
 	a.waiting = false
-	r.BackgroundSave = p.BeginSnapshot(p.newBase(w))
+	r.BackgroundSave = p.BeginSnapshot(p.newBaseEncoder(w))
 	a.Rewriting = r
 	p.Log.Noticef("Background append only file rewriting started by pid %d", os.Getpid())
 	go p.runRewrite(r, p.Cfg.Dir())
 	return nil
 }
 
-// findSet opens the files of the AOF where the configuration has them now, while there is no log. Foreign ones, which
-// this server has neither loaded nor written, may hold more than it has: they are kept under another name.
+// findSet opens the AOF file set at the currently configured location. It is called while there is no log. Foreign
+// files, which this server neither loaded nor wrote, may hold more data than the server does, so they are preserved
+// under another name.
 func (p *Persistence) findSet() (foreign bool, err error) {
 	a := &p.AOF
-	if !a.Own || a.Set == nil || a.Set.Dir != p.Cfg.Dir() {
-		a.Own = false
+	if !a.Owned || a.Set == nil || a.Set.Dir != p.Cfg.Dir() {
+		a.Owned = false
 		if a.Set, err = p.openSet(); err != nil {
 			return false, err
 		}
 		a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
 	}
-	foreign = !a.Own && (a.Set.Exists() || a.Set.Strays())
+	foreign = !a.Owned && (a.Set.Exists() || a.Set.Strays())
 	if foreign {
-		a.Set.Stage(p.keptLog())
+		a.Set.Stage(p.preservedAOFName())
 	}
-	a.Own = true
+	a.Owned = true
 	return foreign, nil
 }
 
-// keptLog is a name for the files of an AOF that is about to be replaced and was not loaded.
-func (p *Persistence) keptLog() string { return p.KeptName(p.AOF.Set.Dir, p.Cfg.Appenddirname) }
+// preservedAOFName returns the name under which to preserve an AOF directory that was never loaded and is about to be
+// replaced.
+func (p *Persistence) preservedAOFName() string {
+	return p.PreservedName(p.AOF.Set.Dir, p.Cfg.Appenddirname)
+}
 
-// newBase begins a base of the AOF in the form that aof-use-rdb-preamble asks for; the gate must be closed by w.
-func (p *Persistence) newBase(w *keyspace.Worker) snapshotWriter {
+// newBaseEncoder returns an encoder for an AOF base file in the format that aof-use-rdb-preamble selects. w must hold
+// the gate exclusively.
+func (p *Persistence) newBaseEncoder(w *keyspace.Worker) snapshotEncoder {
 	if !p.Cfg.AofUseRdbPreamble {
 		return snapshot.NewScript(p.Space, w, p.Cfg, p.scripts.LibraryCodes(), p.indexes.Definitions())
 	}
@@ -122,12 +127,12 @@ func (p *Persistence) newBase(w *keyspace.Worker) snapshotWriter {
 
 func tempRewrite() string { return fmt.Sprintf("temp-rewriteaof-bg-%d.aof", os.Getpid()) }
 
-// runRewrite writes the new base, on a goroutine of its own.
+// runRewrite writes the new base file. It runs on its own goroutine.
 func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	defer crash.Guard()
 	err := p.writeRewrite(r, dir)
-	if err == nil && r.first {
-		if err := p.noteOrigin(); err != nil {
+	if err == nil && r.initial {
+		if err := p.recordOrigin(); err != nil {
 			p.Log.Warningf("Can't note where the append-only file has come from: %s", logfile.Strerror(err))
 		}
 	}
@@ -137,24 +142,25 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 		p.Walker.OpenAndLeave()
 		close(r.Done)
 	}()
-	p.Ended(r.BackgroundSave)
+	p.MarkEnded(r.BackgroundSave)
 	a.Rewriting = nil
 	a.lastSecs = int64(time.Since(r.Began) / time.Second)
 	if err == nil {
-		p.ownsData()
+		p.clearPreloadFile()
 		a.rewrites++
 		a.failures, a.Failed = 0, false
 		a.Limiter.Reset()
 		p.Log.Noticef("Background AOF rewrite terminated with success")
 		return
 	}
-	a.Own = a.Own && !r.foreign
-	if r.first { // the log is closed; the cron tries again
-		p.forgetLog()
-		a.waiting = p.Cfg.Appendonly && !p.Incomplete() // or it begins when the data is there: see ChangeLoading
+	a.Owned = a.Owned && !r.foreign
+	if r.initial { // the log has been closed; the cron retries
+		p.detachLog()
+		// if the data is incomplete, ChangeLoading restarts the AOF later
+		a.waiting = p.Cfg.Appendonly && !p.Incomplete()
 		a.scheduled = a.waiting
 	}
-	if errors.Is(err, ErrCutShort) {
+	if errors.Is(err, ErrCanceled) {
 		p.Log.Warningf("Background AOF rewrite terminated by signal %d", 10)
 		return
 	}
@@ -165,31 +171,32 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	p.Log.Warningf("Background AOF rewrite terminated with error")
 }
 
-// writeRewrite writes the file and makes it the base. It ends the snapshot and the log's rewrite in any case.
+// writeRewrite writes the snapshot to a file and installs that file as the base. It always ends both the snapshot and
+// the log's rewrite.
 func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 	file, err := p.createRewrite(r, dir)
-	if err == nil && r.step != nil {
-		err = r.step.Ready()
+	if err == nil && r.logRewrite != nil {
+		err = r.logRewrite.Ready()
 	}
 	if err != nil {
-		r.Cut()
+		r.Cancel()
 	}
-	var write func([]byte) error // none is needed when it stops at once
+	var write func([]byte) error // may stay nil: a canceled snapshot writes nothing
 	if file != nil {
 		write = file.Write
 	}
-	if walked := p.WriteSnapshot(r.BackgroundSave, write); err == nil {
-		err = walked
+	if walkErr := p.WriteSnapshot(r.BackgroundSave, write); err == nil {
+		err = walkErr
 	}
 	if err == nil {
-		err = file.End(r)
+		err = file.Finish(r)
 	}
 	if err == nil {
 		err = p.commitRewrite(r)
 	}
 	if err != nil {
-		if r.step != nil {
-			r.step.Abort()
+		if r.logRewrite != nil {
+			r.logRewrite.Abort()
 		}
 		if file != nil {
 			file.Remove()
@@ -199,42 +206,42 @@ func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 }
 
 func (p *Persistence) createRewrite(r *rewrite, dir string) (*File, error) {
-	file := &File{fs: p.FS, dir: dir, temp: tempRewrite(), inPieces: r.inPieces, base: true}
+	file := &File{fs: p.FS, dir: dir, temp: tempRewrite(), incrementalSync: r.incrementalSync, base: true}
 	if err := file.create(); err != nil {
 		return nil, saveErrorf("Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s", logfile.Strerror(err))
 	}
 	return file, nil
 }
 
-// commitRewrite makes the file the AOF's base, unless the rewrite was cut short.
+// commitRewrite installs the temporary file as the AOF base, unless the rewrite was canceled.
 func (p *Persistence) commitRewrite(r *rewrite) error {
-	if r.IsCut() {
-		return ErrCutShort
+	if r.IsCanceled() {
+		return ErrCanceled
 	}
-	if r.step == nil {
-		return p.AOF.Set.ReplaceBase(tempRewrite(), r.rdb)
+	if r.logRewrite == nil {
+		return p.AOF.Set.ReplaceBase(tempRewrite(), r.rdbPreamble)
 	}
-	return r.step.Commit(tempRewrite(), r.rdb)
+	return r.logRewrite.Commit(tempRewrite(), r.rdbPreamble)
 }
 
-// CutRewrite cuts a rewrite that runs; the gate must be closed.
-func (p *Persistence) CutRewrite() {
+// CancelRewrite cancels the running rewrite, if any. The gate must be held exclusively.
+func (p *Persistence) CancelRewrite() {
 	if r := p.AOF.Rewriting; r != nil {
-		r.Cut()
+		r.Cancel()
 	}
 }
 
-// rewriteByRule starts a rewrite that is due; the gate must be closed by w and no snapshot be running. It says whether
-// it did.
-func (p *Persistence) rewriteByRule(w *keyspace.Worker, now time.Time) bool {
+// maybeStartRewrite starts a scheduled or automatic rewrite if one is due, and reports whether it tried to. w must hold
+// the gate exclusively, and no snapshot may be running.
+func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool {
 	a, cfg := &p.AOF, p.Cfg
 	if a.scheduled {
 		if limited, minutes := a.Limiter.Limited(now.Unix()); limited {
-			p.noteLimit(minutes)
+			p.logRewriteBackoff(minutes)
 			return false
 		}
 		if p.startRewrite(w) != nil {
-			a.scheduled = a.waiting // or it would be tried ten times a second
+			a.scheduled = a.waiting // avoid retrying ten times a second
 			a.Limiter.Failed()
 		}
 		return true
@@ -251,27 +258,27 @@ func (p *Persistence) rewriteByRule(w *keyspace.Worker, now time.Time) bool {
 		return false
 	}
 	stats := a.Log.Stats()
-	grown := growth(&stats)
+	grown := growthPercent(&stats)
 	if stats.CurrentSize <= int64(cfg.AutoAofRewriteMinSize) || grown < int64(cfg.AutoAofRewritePercentage) {
 		return false
 	}
 	if limited, minutes := a.Limiter.Limited(now.Unix()); limited {
-		p.noteLimit(minutes)
+		p.logRewriteBackoff(minutes)
 		return false
 	}
 	p.Log.Noticef("Starting automatic rewriting of AOF on %d%% growth", grown)
-	_ = p.startRewrite(w) // logged
+	_ = p.startRewrite(w) // the error has been logged
 	return true
 }
 
-func (p *Persistence) noteLimit(minutes int) {
+func (p *Persistence) logRewriteBackoff(minutes int) {
 	if minutes != 0 {
 		p.Log.Warningf("Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes", minutes)
 	}
 }
 
-// RemoveRewrite removes the file of a rewrite that was cut short; the process may end before the goroutine that wrote
-// the file removes it.
-func (p *Persistence) RemoveRewrite() {
-	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempRewrite())) // it may be gone
+// RemoveRewriteFile removes the temporary file of a canceled rewrite. The process may exit before the rewrite's
+// goroutine removes the file itself.
+func (p *Persistence) RemoveRewriteFile() {
+	_ = p.FS.Remove(filepath.Join(p.Cfg.Dir(), tempRewrite())) // the file may already be gone
 }

@@ -21,33 +21,36 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// backup is what BACKUP makes: an append-only file in a directory of its own, which is complete when it is sealed. It
-// shares nothing with the server's: that is rewritten, switched on and off meanwhile, and clients do not wait for a
-// disk that the backup can't be written to. Fields are read inside the gate and written with the gate closed.
+// backup is the state of the BACKUP command. A backup is an append-only file in its own directory, and is complete once
+// it is sealed.
+//
+// A backup is independent of the server's own AOF, which may be rewritten, enabled or disabled in the meantime. Clients
+// never wait for the backup's disk. Fields are read inside the gate and written with the gate held exclusively.
 type backup struct {
 	backupState
-	set  *aof.Set
-	log  *aof.Log     // gets what changes once the snapshot has begun; nil before its file is there, and after the end
-	step *aof.Rewrite // of the log, which base completes
-	base *rewrite     // being written
+	set *aof.Set
+	// receives writes once the snapshot has started; nil before its file exists and after the end
+	log        *aof.Log
+	logRewrite *aof.Rewrite // the log's rewrite, which completes when base is written
+	base       *rewrite     // the base file being written, or nil
 
-	made   chan struct{} // closed when START has made the files, or can't
-	closed chan struct{} // closed when SEAL is done with the files; nil before SEAL
+	created chan struct{} // closed when START has created the files or failed to
+	closed  chan struct{} // closed when SEAL has finished with the files; nil before SEAL
 }
 
-// A backup fails when more than so many bytes wait to be written and do not become fewer for so long, or when far too
-// many wait: the disk is too slow.
+// A backup fails because the disk is too slow if its unwritten data exceeds backupSoftLimit bytes and does not shrink
+// for backupStallTimeout, or if that data exceeds backupHardLimit bytes.
 const (
-	maxBackupDelay    = 64 << 20
-	maxBackupPatience = 30 * time.Second
-	maxBackupWaiting  = 1 << 30
+	backupSoftLimit    = 64 << 20
+	backupStallTimeout = 30 * time.Second
+	backupHardLimit    = 1 << 30
 )
 
-// backlog is what waits to be written for a backup while that is much.
-type backlog struct {
-	log   *aof.Log
-	since time.Time // when it was last found to be less than before; zero: it is not much
-	least int       // bytes, then
+// backupBacklog tracks the unwritten data of a backup while it exceeds backupSoftLimit.
+type backupBacklog struct {
+	log     *aof.Log
+	since   time.Time // when the backlog last shrank; zero while it is within the limit
+	minSize int       // size of the backlog at that time, in bytes
 }
 
 func (p *Persistence) backupHandlers() map[string]engine.Handler {
@@ -62,21 +65,23 @@ func (p *Persistence) backupHandlers() map[string]engine.Handler {
 	}
 }
 
-// backupFiles says where backups are.
-func (p *Persistence) backupFiles() aof.Options {
+// backupLocation returns the configured directory and file names of backups.
+func (p *Persistence) backupLocation() aof.Options {
 	return aof.Options{
 		FS: p.FS, Dir: p.Cfg.Dir(), DirName: p.Cfg.Backupdirname, FileName: p.Cfg.Appendfilename,
 		Logf: func(level logfile.Level, format string, args ...any) {
-			if level == logfile.Warning { // the rest sounds as if it were about the server's own files
+			if level == logfile.Warning { // other messages would appear to describe the server's own AOF
 				p.Log.Warningf("Backup: "+format, args...)
 			}
 		},
 	}
 }
 
-// startBackup is BACKUP START; it runs with the gate closed. The files are made outside of it, while clients go on.
-// Then the backup begins, or waits for the end of another snapshot, and its client hears so. In a transaction, and
-// while the files of the last backup are being removed, BACKUP STATUS tells what has become of it.
+// startBackup implements BACKUP START. It runs with the gate held exclusively, but creates the files in the background.
+// The client gets its reply once the backup has started or is queued after another snapshot.
+//
+// Inside a transaction, or while the files of the previous backup are being removed, the reply is an immediate OK and
+// BACKUP STATUS reports the result.
 func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 	if p.refuseBackup(c, "start") {
 		return
@@ -88,36 +93,36 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 	} else {
 		c.OK()
 	}
-	p.backup = backup{backupState: backupState{phase: backupPending}, made: make(chan struct{})}
-	files, made := p.backupFiles(), p.backup.made
+	p.backup = backup{backupState: backupState{phase: backupPending}, created: make(chan struct{})}
+	files, created := p.backupLocation(), p.backup.created
 	options := aof.LogOptions{
 		Settings: aof.Settings{Fsync: config.FsyncEverysec, Timestamps: p.Cfg.AofTimestampEnabled},
-		Now:      time.Now(), MaxBuffer: math.MaxInt, // clients never wait for it: see tickBackup
+		Now:      time.Now(), MaxBuffer: math.MaxInt, // no backpressure on clients; see tickBackup
 	}
 	go func() {
 		defer crash.Guard()
 		if removed != nil {
 			<-removed
 		}
-		b, refusal := p.makeBackupFiles(files, options)
-		close(made)
+		b, refusal := p.createBackupFiles(files, options)
+		close(created)
 		b.backupState = before
 		if !waits {
 			b.backupState = backupState{phase: backupFailed, reason: refusal}
 		}
-		p.conclude(answer, func(w *resp.Writer) { p.endStart(w, made, b, refusal) })
+		p.finishOnCron(answer, func(w *resp.Writer) { p.finishStart(w, created, b, refusal) })
 	}()
 }
 
-// makeBackupFiles begins an empty append-only file in the directory of backups, or says why it can't.
-func (p *Persistence) makeBackupFiles(files aof.Options, options aof.LogOptions) (b backup, refusal string) {
+// createBackupFiles creates an empty append-only file in the backup directory. On failure, refusal is the reason.
+func (p *Persistence) createBackupFiles(files aof.Options, options aof.LogOptions) (b backup, refusal string) {
 	refusal = p.prepareBackupDir(files)
 	if refusal != "" {
 		return b, refusal
 	}
 	var err error
 	if b.set, err = aof.OpenSet(files); err == nil {
-		b.log, b.step, err = b.set.Enable(options)
+		b.log, b.logRewrite, err = b.set.Enable(options)
 	}
 	if err != nil {
 		refusal = "Can't start the backup: " + logfile.Strerror(err)
@@ -125,33 +130,34 @@ func (p *Persistence) makeBackupFiles(files aof.Options, options aof.LogOptions)
 	return b, refusal
 }
 
-// endStart begins a backup whose files have been made, unless another snapshot runs, and replies to START; the gate
-// must be closed. A backup that was refused leaves what is in its directory alone, and BACKUP STATUS shows
-// the state of b.
-func (p *Persistence) endStart(w *resp.Writer, made chan struct{}, b backup, refusal string) {
-	now := &p.backup
+// finishStart completes BACKUP START after the files have been created. It starts the snapshot, unless another one is
+// running, and writes the reply. If the backup was refused, the directory is left untouched and BACKUP STATUS shows the
+// state of b. The gate must be held exclusively.
+func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backup, refusal string) {
+	current := &p.backup
 	switch {
-	case now.made != made || now.phase != backupPending: // it has been given up, and its files are removed
+	// the backup was aborted, and its files are being removed
+	case current.created != created || current.phase != backupPending:
 		if b.log != nil {
 			go discardLog(b.log)
 		}
-		w.Error("ERR Can't start the backup: " + cmp.Or(now.reason, "it was given up"))
+		w.Error("ERR Can't start the backup: " + cmp.Or(current.reason, "it was given up"))
 	case refusal != "":
 		w.Error("ERR " + refusal)
 		p.Log.Warningf("Backup failed: %s", refusal)
-		*now = backup{backupState: b.backupState}
+		*current = backup{backupState: b.backupState}
 	default:
-		now.set, now.log, now.step = b.set, b.log, b.step
-		if !p.SnapshotRunning() && !p.Incomplete() && p.Settled() {
+		current.set, current.log, current.logRewrite = b.set, b.log, b.logRewrite
+		if !p.SnapshotRunning() && !p.Incomplete() && p.Quiescent() {
 			p.beginBackup(p.Cron.Worker)
 		}
 		w.OK()
 	}
 }
 
-// conclude has the cron do, with the gate closed, what ends a subcommand that has waited for the disk, and sends the
-// reply.
-func (p *Persistence) conclude(answer func(reply []byte), do func(w *resp.Writer)) {
+// finishOnCron completes a subcommand that waited for the disk. It runs do on the cron goroutine with the gate held
+// exclusively, and passes the resulting reply to answer.
+func (p *Persistence) finishOnCron(answer func(reply []byte), do func(w *resp.Writer)) {
 	select {
 	case <-p.Cron.Quit:
 	case p.Cron.Calls <- func() {
@@ -162,10 +168,10 @@ func (p *Persistence) conclude(answer func(reply []byte), do func(w *resp.Writer
 	}
 }
 
-// refuseBackup replies the error for a subcommand that makes no sense now, and says whether there is one.
+// refuseBackup replies with an error if the subcommand is invalid in the current state, and reports whether it did.
 func (p *Persistence) refuseBackup(c *command.Ctx, subcommand string) bool {
 	refusal := p.backup.refusal(subcommand)
-	if refusal == "" && subcommand == "cleanup" && p.backupDirIsLive(p.backupFiles()) {
+	if refusal == "" && subcommand == "cleanup" && p.backupDirIsLive(p.backupLocation()) {
 		refusal = "ERR " + liveBackupDir
 	}
 	if refusal != "" {
@@ -174,14 +180,14 @@ func (p *Persistence) refuseBackup(c *command.Ctx, subcommand string) bool {
 	return refusal != ""
 }
 
-// backupDirIsLive says that backups would be in the directory of the server's own AOF, under whatever name: CLEANUP
-// would remove that.
+// backupDirIsLive reports whether the backup directory is the server's own AOF directory, possibly under another name.
+// BACKUP CLEANUP would then delete the AOF.
 func (p *Persistence) backupDirIsLive(files aof.Options) bool {
 	if files.DirName == p.Cfg.Appenddirname {
 		return true
 	}
 	backups, err := p.FS.Stat(filepath.Join(files.Dir, files.DirName))
-	if err != nil { // there is none
+	if err != nil { // the directory does not exist
 		return false
 	}
 	live, err := p.FS.Stat(filepath.Join(files.Dir, p.Cfg.Appenddirname))
@@ -190,7 +196,7 @@ func (p *Persistence) backupDirIsLive(files aof.Options) bool {
 
 const liveBackupDir = "backupdirname is the directory of the append-only file"
 
-// prepareBackupDir makes the directory of backups, and says why it can't be used.
+// prepareBackupDir creates the backup directory. It returns the reason why the directory is unusable, or "".
 func (p *Persistence) prepareBackupDir(files aof.Options) (refusal string) {
 	if p.backupDirIsLive(files) {
 		return liveBackupDir
@@ -211,21 +217,21 @@ func (p *Persistence) prepareBackupDir(files aof.Options) (refusal string) {
 	return ""
 }
 
-// beginBackup begins the snapshot of a pending backup, whose files are there; the gate must be closed by w and no
-// snapshot be running.
+// beginBackup starts the snapshot of a pending backup whose files exist. w must hold the gate exclusively, and no
+// snapshot may be running.
 func (p *Persistence) beginBackup(w *keyspace.Worker) {
 	b := &p.backup
 	w.Now = p.Space.Now().UnixMilli()
-	b.step.StartAt(p.Changes.Replicas.End.Load())
-	p.Changes.Follow(&p.backupFeed, b.log)
-	r := &rewrite{step: b.step, rdb: p.Cfg.AofUseRdbPreamble, inPieces: p.Cfg.AofRewriteIncrementalFsync}
-	r.BackgroundSave = p.BeginSnapshot(p.newBase(w))
+	b.logRewrite.StartAt(p.Changes.Replicas.End.Load())
+	p.Changes.Attach(&p.backupSink, b.log)
+	r := &rewrite{logRewrite: b.logRewrite, rdbPreamble: p.Cfg.AofUseRdbPreamble, incrementalSync: p.Cfg.AofRewriteIncrementalFsync}
+	r.BackgroundSave = p.BeginSnapshot(p.newBaseEncoder(w))
 	b.base, b.phase, b.start = r, backupSnapshotting, time.Now().Unix()
 	p.Log.Noticef("Backup started in %s", p.Cfg.Backupdirname)
 	go p.writeBackupBase(r, b.set.Dir)
 }
 
-// writeBackupBase writes the base, on a goroutine of its own.
+// writeBackupBase writes the backup's base file. It runs on its own goroutine.
 func (p *Persistence) writeBackupBase(r *rewrite, dir string) {
 	defer crash.Guard()
 	err := p.writeRewrite(r, dir)
@@ -234,58 +240,59 @@ func (p *Persistence) writeBackupBase(r *rewrite, dir string) {
 		p.Walker.OpenAndLeave()
 		close(r.Done)
 	}()
-	p.Ended(r.BackgroundSave)
+	p.MarkEnded(r.BackgroundSave)
 	b := &p.backup
 	switch {
-	case b.base != r: // the backup has been given up meanwhile
+	case b.base != r: // the backup was aborted in the meantime
 	case err != nil:
-		p.CutBackup(logfile.Strerror(err))
+		p.CancelBackup(logfile.Strerror(err))
 	default:
 		b.base, b.phase = nil, backupIncrementing
 	}
 }
 
-// CutBackup gives up a backup that is being made, and has its files removed; the gate must be closed. It waits for no
-// disk: that may be what has failed.
-func (p *Persistence) CutBackup(reason string) {
+// CancelBackup aborts the backup in progress, if any, and removes its files in the background. It never waits for the
+// disk, because the disk may be what failed. The gate must be held exclusively.
+func (p *Persistence) CancelBackup(reason string) {
 	b := &p.backup
 	if !b.active() {
 		return
 	}
 	b.phase, b.reason = backupFailed, reason
 	p.Log.Warningf("Backup failed: %s", reason)
-	p.Changes.Follow(&p.backupFeed, nil)
+	p.Changes.Attach(&p.backupSink, nil)
 	if b.base != nil {
-		b.base.Cut()
+		b.base.Cancel()
 	}
 	if b.log != nil {
-		go discardLog(b.log) // the end of the file is not needed
+		go discardLog(b.log) // the buffered data is not needed
 	}
 	p.removeBackup()
 	b.log, b.base = nil, nil
 }
 
-// EndBackup gives up a backup at the end of the process, and waits a moment for the end of its files; the gate must be
-// closed.
-func (p *Persistence) EndBackup() {
+// ShutdownBackup aborts a backup at shutdown and waits up to a second for its files to be removed. The gate must be
+// held exclusively.
+func (p *Persistence) ShutdownBackup() {
 	if base := p.backup.base; base != nil {
-		base.Cut()
-		_ = p.FS.Remove(filepath.Join(p.backup.set.Dir, tempRewrite())) // the process may end before its writer does it
+		base.Cancel()
+		// the process may exit before the writer removes the file
+		_ = p.FS.Remove(filepath.Join(p.backup.set.Dir, tempRewrite()))
 	}
-	p.CutBackup("the server has ended")
+	p.CancelBackup("the server has ended")
 	if p.removingBackup() {
 		select {
 		case <-p.backupRemoved:
-		case <-time.After(time.Second): // BACKUP CLEANUP will remove them
+		case <-time.After(time.Second): // a later BACKUP CLEANUP can remove the files
 		}
 	}
 }
 
-// removeBackup removes the files of a backup, also of one by an earlier process, on a goroutine of its own. The gate
-// must be closed. When the files are gone, backupRemoved is closed.
+// removeBackup removes the backup files in the background, including those of an earlier process, and then closes
+// backupRemoved. The gate must be held exclusively.
 func (p *Persistence) removeBackup() {
-	b, files := p.backup, p.backupFiles()
-	if b.set != nil { // dir may have changed since
+	b, files := p.backup, p.backupLocation()
+	if b.set != nil { // the dir parameter may have changed since the backup started
 		files = b.set.Options
 	}
 	before, removed := p.backupRemoved, make(chan struct{})
@@ -296,13 +303,13 @@ func (p *Persistence) removeBackup() {
 		if before != nil {
 			<-before
 		}
-		if b.made != nil {
-			<-b.made
+		if b.created != nil {
+			<-b.created
 		}
 		if b.base != nil {
-			<-b.base.Done // or its writer would remove a file of the next backup
+			<-b.base.Done // otherwise its writer could remove a file of the next backup
 		}
-		if b.closed != nil { // or SEAL would write the manifest anew
+		if b.closed != nil { // otherwise SEAL could recreate the manifest
 			<-b.closed
 		}
 		if err := aof.Remove(files); err != nil {
@@ -311,7 +318,8 @@ func (p *Persistence) removeBackup() {
 	}()
 }
 
-// removingBackup says that the files of the last backup are still being removed. Inside the gate.
+// removingBackup reports whether the files of the last backup are still being removed. The caller must be inside the
+// gate.
 func (p *Persistence) removingBackup() bool {
 	select {
 	case <-p.backupRemoved:
@@ -321,7 +329,8 @@ func (p *Persistence) removingBackup() bool {
 	}
 }
 
-// replyWhenRemoved replies OK when the files of the last backup are gone, or in a transaction at once.
+// replyWhenRemoved replies OK once the files of the last backup have been removed. Inside a transaction it replies
+// immediately.
 func (p *Persistence) replyWhenRemoved(s *engine.Session, c *command.Ctx) {
 	if !c.MayBlock {
 		c.OK()
@@ -336,14 +345,15 @@ func (p *Persistence) replyWhenRemoved(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// sealBackup is BACKUP SEAL: the backup has all that has changed until now, and nothing of what comes. It runs with the
-// gate closed. Its client alone waits until the files are on the disk; in a transaction BACKUP STATUS tells that.
+// sealBackup implements BACKUP SEAL: the backup contains all writes so far and no later ones. It runs with the gate
+// held exclusively. Only the calling client waits for the files to be synced. Inside a transaction the reply is
+// immediate, and BACKUP STATUS reports completion.
 func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	b := &p.backup
 	if p.refuseBackup(c, "seal") {
 		return
 	}
-	p.Changes.Follow(&p.backupFeed, nil)
+	p.Changes.Attach(&p.backupSink, nil)
 	b.phase, b.closed = backupSealing, make(chan struct{})
 	answer := func([]byte) {}
 	if c.MayBlock {
@@ -354,7 +364,7 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), answer)
 }
 
-// closeBackup completes the files of a backup that ends at a replication offset, on a goroutine of its own.
+// closeBackup completes the files of a backup that ends at the replication offset end. It runs on its own goroutine.
 func (p *Persistence) closeBackup(b backup, end int64, answer func(reply []byte)) {
 	defer crash.Guard()
 	err := b.log.Close()
@@ -362,16 +372,16 @@ func (p *Persistence) closeBackup(b backup, end int64, answer func(reply []byte)
 		b.set.NoteEnd(end)
 	}
 	close(b.closed)
-	p.conclude(answer, func(w *resp.Writer) { p.endSeal(w, b.log, err) })
+	p.finishOnCron(answer, func(w *resp.Writer) { p.finishSeal(w, b.log, err) })
 }
 
-// endSeal notes and replies what has become of SEAL; the gate must be closed.
-func (p *Persistence) endSeal(w *resp.Writer, log *aof.Log, err error) {
+// finishSeal records the result of BACKUP SEAL and writes the reply. The gate must be held exclusively.
+func (p *Persistence) finishSeal(w *resp.Writer, log *aof.Log, err error) {
 	b := &p.backup
 	if b.log == log && err != nil {
-		p.CutBackup(logfile.Strerror(err))
+		p.CancelBackup(logfile.Strerror(err))
 	}
-	if b.log != log { // it has been given up
+	if b.log != log { // the backup was aborted
 		w.Error("ERR Can't seal the backup: " + cmp.Or(b.reason, "it was given up"))
 		return
 	}
@@ -384,7 +394,7 @@ func (p *Persistence) abortBackup(s *engine.Session, c *command.Ctx) {
 	if p.refuseBackup(c, "abort") {
 		return
 	}
-	p.CutBackup("aborted by user")
+	p.CancelBackup("aborted by user")
 	p.replyWhenRemoved(s, c)
 }
 
@@ -410,7 +420,7 @@ func (p *Persistence) backupStatus(c *command.Ctx) {
 	c.Int(b.end)
 }
 
-// listBackup is BACKUP LIST: the paths of the files that will not change any more.
+// listBackup implements BACKUP LIST. It replies with the paths of the files that will no longer change.
 func (p *Persistence) listBackup(c *command.Ctx) {
 	var paths []string
 	switch b := &p.backup; b.phase {
@@ -425,7 +435,7 @@ func (p *Persistence) listBackup(c *command.Ctx) {
 	}
 }
 
-// tickBackup is the backup's share of the cron.
+// tickBackup runs the periodic work for backups: syncing, failure detection and backup-sealed-ttl.
 func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	log, expired := p.backup.log, p.backup.expired(now.Unix(), int64(p.Cfg.BackupSealedTtl))
@@ -439,7 +449,7 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 		if err != nil {
 			w.Alone(func() {
 				if p.backup.log == log {
-					p.CutBackup(logfile.Strerror(err))
+					p.CancelBackup(logfile.Strerror(err))
 				}
 			})
 		}
@@ -455,16 +465,16 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// backupIsSlow says that the disk does not keep up with what changes: what waits to be written is much, and does not
-// become less. A single large value is no sign of that.
+// backupIsSlow reports whether the disk fails to keep up with writes, that is, whether the backlog is large and not
+// shrinking. A single large value does not trigger this condition.
 func (p *Persistence) backupIsSlow(log *aof.Log, now time.Time) bool {
 	b, waiting := &p.backlog, log.Stats().BufferLength
-	if waiting <= maxBackupDelay || b.log != log {
-		*b = backlog{log: log}
-	} else if b.since.IsZero() || waiting < b.least {
-		b.since, b.least = now, waiting
+	if waiting <= backupSoftLimit || b.log != log {
+		*b = backupBacklog{log: log}
+	} else if b.since.IsZero() || waiting < b.minSize {
+		b.since, b.minSize = now, waiting
 	}
-	return waiting > maxBackupWaiting || !b.since.IsZero() && now.Sub(b.since) >= maxBackupPatience
+	return waiting > backupHardLimit || !b.since.IsZero() && now.Sub(b.since) >= backupStallTimeout
 }
 
 var errSlowBackup = errors.New("the disk is too slow for what changes")
@@ -482,5 +492,5 @@ func backupHelp(_ *engine.Session, c *command.Ctx) {
 // discardLog closes the log of a backup that was abandoned. It runs on its own goroutine.
 func discardLog(log *aof.Log) {
 	defer crash.Guard()
-	_ = log.Close() // nobody will read the file
+	_ = log.Close() // the file will never be read
 }

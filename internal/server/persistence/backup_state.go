@@ -1,14 +1,14 @@
 package persistence
 
-// backupPhase is how far a backup is.
+// backupPhase is the state of a backup.
 type backupPhase uint8
 
 const (
 	backupIdle         backupPhase = iota
-	backupPending                  // waits for the end of another snapshot
-	backupSnapshotting             // its base is being written
-	backupIncrementing             // it gets what changes, until BACKUP SEAL
-	backupSealing                  // has got all that it will get, which is being written and synced
+	backupPending                  // waiting for another snapshot to end
+	backupSnapshotting             // writing the base file
+	backupIncrementing             // appending writes until BACKUP SEAL
+	backupSealing                  // no more writes are accepted; the buffered ones are being written and synced
 	backupSealed
 	backupFailed
 )
@@ -17,22 +17,22 @@ var backupPhaseNames = [...]string{
 	"idle", "pending", "snapshotting", "incrementing", "incrementing", "sealed", "failed",
 }
 
-// backupState is what BACKUP STATUS shows, and what decides which subcommands are possible.
+// backupState is the state that BACKUP STATUS reports. It determines which subcommands are valid.
 //
 //	idle ──START──> pending ──> snapshotting ──> incrementing ──SEAL──> sealed ──CLEANUP, backup-sealed-ttl──> idle
-//	                   └─────────────┴───ABORT, trouble──┴──> failed ──START, CLEANUP──>
+//	                   └─────────────┴───ABORT, failure──┴──> failed ──START, CLEANUP──>
 //
-// While SEAL waits for the disk, STATUS still shows incrementing: Redis knows no state in between.
+// While SEAL waits for the disk, STATUS still reports incrementing, because Redis has no intermediate state.
 type backupState struct {
 	phase      backupPhase
-	reason     string // why it failed
-	start, end int64  // Unix s, of the snapshot's begin and of SEAL; 0: not yet
+	reason     string // why the backup failed
+	start, end int64  // Unix times in seconds of the snapshot's start and of SEAL; 0 if not reached yet
 }
 
-// active says that a backup is being made.
+// active reports whether a backup is in progress.
 func (s *backupState) active() bool { return s.phase >= backupPending && s.phase <= backupSealing }
 
-// refusal is the error for a subcommand that makes no sense now, or "".
+// refusal returns the error reply for a subcommand that is invalid in the current state, or "".
 func (s *backupState) refusal(subcommand string) string {
 	switch {
 	case subcommand == "start" && s.active():
@@ -51,7 +51,7 @@ func (s *backupState) refusal(subcommand string) string {
 	return ""
 }
 
-// expired says that a sealed backup has stayed for as many seconds as it should; 0 stands for ever.
+// expired reports whether the backup was sealed at least ttl seconds before now. A ttl of 0 means no expiry.
 func (s *backupState) expired(now, ttl int64) bool {
 	return s.phase == backupSealed && ttl != 0 && now-s.end >= ttl
 }

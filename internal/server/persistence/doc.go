@@ -1,17 +1,30 @@
-// Package persistence keeps the data on disk: SAVE and BGSAVE, the append-only file, and loading at the start.
+// Package persistence implements RDB snapshots (SAVE, BGSAVE), the append-only file (AOF), BACKUP, and loading at
+// startup. It corresponds to the server-side logic of rdb.c and aof.c in Redis; the file formats are implemented in the
+// packages below internal/persist.
 //
-//	BGSAVE         the gate is closed for a moment to mark the present state; then a goroutine walks the data
-//	append-only    changes.Log ── at the end of each turn, before replies leave ── aof.Log ── sync
+// # Snapshots
 //
-// A file has a temporary name until all of it is synced. What cuts a snapshot short (FLUSHALL, DEBUG RELOAD, a master's
-// data) does not wait for that: the snapshot ends by itself (running.go). A file that gets its name at that very moment
-// keeps it, and what is written next replaces it. Data on disk is not replaced by much less without a command that asks
-// for it: such a file is kept under another name first (keep.go).
+// The server does not fork. BGSAVE holds the gate exclusively for a moment to start a copy-on-write snapshot of the
+// keyspace, and a background goroutine then walks the data. The file keeps a temporary name until it is fully synced.
 //
-// SAVE, DEBUG and the end of the process wait for the disk with the gate closed. What FLUSHALL and appendonly no leave
-// to be written is written while others go on, and their client alone waits for it.
+// Operations that cancel a snapshot (FLUSHALL, DEBUG RELOAD, a full synchronization from a master) do not wait for it
+// to end; see cancel.go. If the snapshot's file is renamed at the moment of the cancellation, it keeps its name until
+// the next save replaces it.
 //
-// With appendfsync always a reply waits until the log's writer has synced what the command changed; one sync does for
-// whatever has come together. Beginning, ending and rewriting the log happen with the gate closed: at that moment the
-// log turns to its next file, and a snapshot begins that becomes the file before it.
+// The server never replaces a file with a much smaller one unless a command asks for that. It first preserves the old
+// file under another name; see preserve.go.
+//
+// # Append-only file
+//
+// Writes flow from the propagation log to an aof.Log, which is flushed at the end of each event loop iteration, before
+// replies are sent. With appendfsync always, a reply waits until the write has been synced, and one fsync covers all
+// pending writes (group commit).
+//
+// The AOF is started, stopped and rewritten with the gate held exclusively. When a rewrite starts, the log switches to
+// a new incremental file, and a snapshot starts that becomes the new base file.
+//
+// # Blocking
+//
+// SAVE, DEBUG and shutdown wait for the disk with the gate held exclusively. The disk writes caused by FLUSHALL and by
+// CONFIG SET appendonly no run in the background, and only the calling client waits for them.
 package persistence

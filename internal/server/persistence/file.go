@@ -10,30 +10,30 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// saveError is why a file was not written, as Redis logs it.
+// saveError describes a failure to write a file, in the wording of Redis's log.
 type saveError string
 
 func (e saveError) Error() string { return string(e) }
 
 func saveErrorf(format string, args ...any) error { return saveError(fmt.Sprintf(format, args...)) }
 
-// File is an RDB file being written: under another name, until all of it is on disk.
+// File is an RDB file or AOF base file being written. It has a temporary name until all of its content is on disk.
 type File struct {
-	fs       fsys.FS
-	dir      string
-	temp     string
-	f        fsys.File
-	written  int64 // since the last Sync
-	inPieces bool  // rdb-save-incremental-fsync
-	base     bool  // it is the new base of an AOF, not the RDB file
+	fs              fsys.FS
+	dir             string
+	temp            string
+	f               fsys.File
+	written         int64 // bytes written since the last fsync
+	incrementalSync bool  // rdb-save-incremental-fsync
+	base            bool  // the file is a new AOF base, not the RDB file
 }
 
-// syncStep is how many bytes are written between two syncs, so that the last one is short.
+// syncStep is the number of bytes between incremental fsyncs, which keep the final fsync short.
 const syncStep = 4 << 20
 
-// CreateRDB begins a file in a directory. Any goroutine may call it.
-func (p *Persistence) CreateRDB(dir, temp string, inPieces bool) (*File, error) {
-	r := &File{fs: p.FS, dir: dir, temp: temp, inPieces: inPieces}
+// CreateRDB creates the temporary file temp in dir. Any goroutine may call it.
+func (p *Persistence) CreateRDB(dir, temp string, incrementalSync bool) (*File, error) {
+	r := &File{fs: p.FS, dir: dir, temp: temp, incrementalSync: incrementalSync}
 	if err := r.create(); err != nil {
 		return nil, saveErrorf("Failed opening the temp RDB file %s (in server root dir %s) for saving: %s", temp, dir, logfile.Strerror(err))
 	}
@@ -47,13 +47,13 @@ func (r *File) create() (err error) {
 	return err
 }
 
-// Write appends to the file.
+// Write appends b to the file.
 func (r *File) Write(b []byte) error {
 	if _, err := r.f.Write(b); err != nil {
 		return r.writeError("rdbSaveRio", err)
 	}
 	r.written += int64(len(b))
-	if r.inPieces && r.written >= syncStep {
+	if r.incrementalSync && r.written >= syncStep {
 		r.written = 0
 		if err := r.f.Sync(); err != nil {
 			return r.writeError("rdbSaveRio", err)
@@ -62,15 +62,15 @@ func (r *File) Write(b []byte) error {
 	return nil
 }
 
-// End is Sync for a file that has all of a snapshot.
-func (r *File) End(of snapshotWriter) error {
-	if err := of.SetVersion(r.f); err != nil {
+// Finish stores the final format version of the completed snapshot in the file and then calls Sync.
+func (r *File) Finish(encoder snapshotEncoder) error {
+	if err := encoder.SetVersion(r.f); err != nil {
 		return r.writeError("rdbSaveRio", err)
 	}
 	return r.Sync()
 }
 
-// Sync ends writing and makes the content durable.
+// Sync fsyncs and closes the file.
 func (r *File) Sync() error {
 	if err := r.f.Sync(); err != nil {
 		return r.writeError("fsync", err)
@@ -83,8 +83,8 @@ func (r *File) Sync() error {
 	return nil
 }
 
-// Name gives the file its name, after Sync.
-func (r *File) Name(name string) error {
+// Rename gives the file its final name and syncs the directory. It must be called after Sync.
+func (r *File) Rename(name string) error {
 	release := fsys.Hold(r.fs, filepath.Join(r.dir, name))
 	defer func() { go crash.Guarded(release)() }()
 	if err := r.fs.Rename(filepath.Join(r.dir, r.temp), filepath.Join(r.dir, name)); err != nil {
@@ -97,15 +97,15 @@ func (r *File) Name(name string) error {
 	return nil
 }
 
-// Remove drops what was written, if the file has not got its name.
+// Remove deletes the temporary file. It has no effect after Rename.
 func (r *File) Remove() {
 	if r.f != nil {
 		_ = r.f.Close()
 	}
-	_ = r.fs.Remove(filepath.Join(r.dir, r.temp)) // it may be gone
+	_ = r.fs.Remove(filepath.Join(r.dir, r.temp)) // the file may already be gone
 }
 
-// writeError names the step that failed as Redis names its own.
+// writeError returns the error for a failed step, which is named after the corresponding step in Redis.
 func (r *File) writeError(step string, err error) error {
 	if r.base {
 		return saveErrorf("Write error writing append only file on disk: %s", logfile.Strerror(err))
@@ -113,11 +113,10 @@ func (r *File) writeError(step string, err error) error {
 	return saveErrorf("Write error saving DB on disk(%s): %s", step, logfile.Strerror(err))
 }
 
-// RemoveTemp removes the temporary files of snapshots, for a process that ends without waiting for anything. Any
-// goroutine may call it.
+// RemoveTemp removes the temporary snapshot files before an immediate exit. Any goroutine may call it.
 func (p *Persistence) RemoveTemp() {
 	if dir := p.tempDir.Load(); dir != nil {
-		_ = p.FS.Remove(filepath.Join(*dir, tempRDB())) // most likely one of them is not there
+		_ = p.FS.Remove(filepath.Join(*dir, tempRDB())) // usually at least one of the two files does not exist
 		_ = p.FS.Remove(filepath.Join(*dir, tempBackgroundRDB()))
 	}
 }

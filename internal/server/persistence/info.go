@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// InfoPersistence writes the section Persistence of INFO.
+// InfoPersistence writes the Persistence section of INFO.
 func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	state := p.Load.Load()
 	i.Num("loading", infotext.Flag(state != nil && !state.Async))
@@ -19,7 +19,7 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	i.Num("async_loading", infotext.Flag(state != nil && state.Async))
 	i.Num("current_cow_peak", copied)
 	i.Num("current_cow_size", copied)
-	i.Num("current_cow_size_age", 0) // the figure is always new
+	i.Num("current_cow_size_age", 0) // the value is always current
 	percent := 0.0
 	if total != 0 {
 		percent = 100 * float64(processed) / float64(total)
@@ -31,34 +31,34 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	i.Num("rdb_bgsave_in_progress", infotext.Flag(p.Saving != nil))
 	i.Num("rdb_last_save_time", p.lastSave.Load())
 	i.Word("rdb_last_bgsave_status", infotext.OkOrErr(!p.failed))
-	i.Num("rdb_last_bgsave_time_sec", p.LastSecs)
+	i.Num("rdb_last_bgsave_time_sec", p.LastSaveSecs)
 	i.Num("rdb_current_bgsave_time_sec", p.Saving.seconds())
 	i.Num("rdb_saves", p.saves)
 	i.Num("rdb_saves_consecutive_failures", p.failures)
 	i.Num("rdb_last_cow_size", p.LastCopied)
 	i.Num("rdb_last_load_keys_expired", p.Loaded.Expired)
 	i.Num("rdb_last_load_keys_loaded", p.Loaded.Keys)
-	p.infoLog(i)
-	if p.backup.phase != backupIdle { // Redis 8.8 does not know it
+	p.infoAOF(i)
+	if p.backup.phase != backupIdle { // Redis 8.8 does not have this field
 		i.Num("backup_in_progress", infotext.Flag(p.backup.active()))
 	}
 	i.Nums(0, "aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size")
-	if p.AOF.On() {
-		p.infoLogFiles(i)
+	if p.AOF.Enabled() {
+		p.infoAOFFiles(i)
 	}
 	if state != nil {
 		infoLoading(i, state)
 	}
 }
 
-// infoLog are the fields about the append-only file that are always there.
-func (p *Persistence) infoLog(i *infotext.Writer) {
+// infoAOF writes the AOF fields that are always present.
+func (p *Persistence) infoAOF(i *infotext.Writer) {
 	a := &p.AOF
 	seconds := int64(-1)
 	if a.Rewriting != nil {
 		seconds = a.Rewriting.seconds()
 	}
-	i.Num("aof_enabled", infotext.Flag(a.On()))
+	i.Num("aof_enabled", infotext.Flag(a.Enabled()))
 	i.Num("aof_rewrite_in_progress", infotext.Flag(a.Rewriting != nil))
 	i.Num("aof_rewrite_scheduled", infotext.Flag(a.scheduled))
 	i.Num("aof_last_rewrite_time_sec", a.lastSecs)
@@ -69,8 +69,8 @@ func (p *Persistence) infoLog(i *infotext.Writer) {
 	i.Word("aof_last_write_status", infotext.OkOrErr(a.Log == nil || a.Log.WriteError() == nil))
 }
 
-// infoLogFiles writes the fields about the append-only file, which INFO has while appendonly is yes.
-func (p *Persistence) infoLogFiles(i *infotext.Writer) {
+// infoAOFFiles writes the AOF fields that are present only while appendonly is yes.
+func (p *Persistence) infoAOFFiles(i *infotext.Writer) {
 	a := &p.AOF
 	var s aof.Stats
 	if a.Log != nil {
@@ -84,7 +84,7 @@ func (p *Persistence) infoLogFiles(i *infotext.Writer) {
 	i.Num("aof_delayed_fsync", s.DelayedSyncs)
 }
 
-// seconds is how long a snapshot has been running, -1 if none is.
+// seconds returns how long the snapshot has been running, or -1 if b is nil.
 func (b *BackgroundSave) seconds() int64 {
 	if b == nil {
 		return -1
@@ -92,7 +92,7 @@ func (b *BackgroundSave) seconds() int64 {
 	return int64(time.Since(b.Began) / time.Second)
 }
 
-// infoLoading are the fields that are there while data is loaded.
+// infoLoading writes the fields that are present only during loading.
 func infoLoading(i *infotext.Writer, state *Loading) {
 	elapsed, loaded, total := int64(time.Since(state.Began)/time.Second), state.Loaded.Load(), state.Total.Load()
 	percent, eta := 0.0, int64(1)

@@ -23,22 +23,22 @@ import (
 	"vermilion/internal/server/ft"
 )
 
-// Loading is the state of a server whose data is not all there. Clients are served, but get no data, and what is on
-// disk stays as it is.
+// Loading is the state of a server that is loading its dataset. Clients are served but cannot access data, and files on
+// disk are not modified.
 //
-// A server is in this state from New until LoadData has put its data in force, and a replica while it takes over the
-// data of its master. Code that answers from data, saves it or removes some checks [engine.Engine.Loading] first.
+// A server is in this state from New until the initial load has finished. A replica is also in this state while it
+// loads its master's snapshot. Code that reads, saves or removes data checks [engine.Engine.Loading] first.
 type Loading struct {
 	engine.LoadState
-	expired func(db int, name []byte) // is told of keys that are left out, in place of Stream; or nil
-	used    atomic.Int64              // rdb_used_mem: what the data took when it was saved
+	expired func(db int, name []byte) // if not nil, receives the skipped expired keys instead of Stream
+	used    atomic.Int64              // rdb_used_mem: memory usage in bytes when the file was saved
 	Stream  savedStream
 
-	Functions *script.Libraries // where those of the file go
-	Indexes   []string          // the definitions of search indexes, if they have to wait for the end
+	Functions *script.Libraries // receives the function libraries of the file
+	Indexes   []string          // search index definitions that are restored only when the load ends
 }
 
-// noteExpired is called for each key that is not loaded because it has expired.
+// noteExpired is called for each key that is skipped because it has expired.
 func (l *Loading) noteExpired(db int, name []byte) {
 	if l.expired != nil {
 		l.expired(db, name)
@@ -47,14 +47,14 @@ func (l *Loading) noteExpired(db int, name []byte) {
 	}
 }
 
-// ChangeLoading begins or, without a state, ends loading; the gate must be closed. What CONFIG SET has made of the
-// append-only file while the data was loaded happens at the end.
+// ChangeLoading starts loading, or ends loading if state is nil. At the end it applies any change to appendonly that
+// was made in the meantime. The gate must be held exclusively.
 func (p *Persistence) ChangeLoading(state *Loading) {
 	p.SetLoading(state)
 	p.savedDirty = p.dirty()
 	if state == nil {
 		p.Conditions.Set(engine.IsHollow, false)
-		_ = p.SetAppendOnly(p.Cfg.Appendonly) // logged
+		_ = p.SetAppendOnly(p.Cfg.Appendonly) // the error has been logged
 		p.ResumePostponed()
 	}
 }
@@ -75,25 +75,25 @@ func (p *Persistence) SetLoading(state *Loading) {
 
 // LoadRDBAtStart loads the RDB file, if there is one.
 func (p *Persistence) LoadRDBAtStart(state *Loading, path string) error {
-	p.Known.note(p.FS, path)
+	p.KnownFile.record(p.FS, path)
 	return p.startFromRDB(state, path)
 }
 
 func (p *Persistence) startFromRDB(state *Loading, path string) error {
-	how := loadData
+	mode := loadData
 	if p.IsReplica() {
-		how = LoadReplica
+		mode = LoadReplica
 	}
-	done, found, err := p.loadRDB(path, p.Loaders, how)
-	p.noteLoaded(p.Loaders[0], done)
+	done, found, err := p.loadRDB(path, p.Loaders, mode)
+	p.setLoadStats(p.Loaders[0], done)
 	if err != nil {
-		p.logRefusal(err)
+		p.logFatalLoadError(err)
 		return err
 	}
 	if found {
 		p.Log.Noticef("DB loaded from disk: %.3f seconds", time.Since(state.Began).Seconds())
 		if p.IsReplica() {
-			p.Resume(state.Stream.Place)
+			p.RestorePosition(state.Stream.ReplPosition)
 		} else {
 			p.continueStream(p.Loaders[0], &state.Stream)
 		}
@@ -101,13 +101,13 @@ func (p *Persistence) startFromRDB(state *Loading, path string) error {
 	return nil
 }
 
-// LoadLogAtStart loads the append-only file.
-func (p *Persistence) LoadLogAtStart(state *Loading) error { return p.startFromLog(state, p.AOF.Set) }
+// LoadAOFAtStart loads the append-only file.
+func (p *Persistence) LoadAOFAtStart(state *Loading) error { return p.startFromAOF(state, p.AOF.Set) }
 
-func (p *Persistence) startFromLog(state *Loading, set *aof.Set) error {
-	switch p.loadLog(set, p.Loaders, state) {
+func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
+	switch p.loadAOF(set, p.Loaders, state) {
 	case aof.Failed, aof.OpenError:
-		return errLoadLog
+		return errLoadAOF
 	case aof.Loaded, aof.Truncated:
 		p.Log.Noticef("DB loaded from append only file: %.3f seconds", time.Since(state.Began).Seconds())
 	}
@@ -116,8 +116,8 @@ func (p *Persistence) startFromLog(state *Loading, set *aof.Set) error {
 	return nil
 }
 
-// loadRDB loads a file, if it is there, and logs what there is to say of it.
-func (p *Persistence) loadRDB(path string, workers []*keyspace.Worker, how loadMode) (done snapshot.Loaded, found bool, err error) {
+// loadRDB loads the RDB file at path, if it exists, and logs the result.
+func (p *Persistence) loadRDB(path string, workers []*keyspace.Worker, mode loadMode) (done snapshot.Loaded, found bool, err error) {
 	f, err := p.FS.OpenFile(path, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return done, false, nil
@@ -130,41 +130,41 @@ func (p *Persistence) loadRDB(path string, workers []*keyspace.Worker, how loadM
 	state := p.Load.Load()
 	if state == nil { // DEBUG RELOAD
 		state = &Loading{Functions: p.scripts.Lua.Libraries}
-		// Replicas and the append-only file still have the keys that are left out. There is one worker.
+		// Replicas and the AOF still have the skipped keys, so propagate their deletion. DEBUG RELOAD uses one worker.
 		state.expired = func(db int, name []byte) { workers[0].Log(db, []byte("DEL"), name) }
 	}
 	if info, err := f.Stat(); err == nil {
 		state.Total.Store(info.Size())
 	}
-	done, err = p.LoadFrom(f, state, workers, how)
+	done, err = p.LoadFrom(f, state, workers, mode)
 	return done, true, err
 }
 
-// loadMode says what a file is loaded for.
+// loadMode is the purpose of a load.
 type loadMode uint8
 
 const (
 	loadData     loadMode = iota
-	loadMerge             // keys of the file replace others: DEBUG RELOAD MERGE
-	loadPreamble          // of an AOF, whose commands decide about what has expired
-	LoadReplica           // on a replica, whose master decides about that
+	loadMerge             // keys in the file replace existing keys (DEBUG RELOAD MERGE)
+	loadPreamble          // AOF preamble; expired keys are kept because the AOF has their deletions
+	LoadReplica           // on a replica; expired keys are kept until the master deletes them
 )
 
-// LoadFrom loads an RDB stream.
-func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace.Worker, how loadMode) (done snapshot.Loaded, err error) {
+// LoadFrom loads an RDB stream into the keyspace that the workers belong to.
+func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace.Worker, mode loadMode) (done snapshot.Loaded, err error) {
 	for _, w := range workers {
 		w.Quiet = true
 		defer func() { w.Quiet = false }()
 	}
 	var guards []*keyspace.Worker
-	server := workers[0]               // the worker that can close the server's gate
-	if workers[0].Space() != p.Space { // the master's data is loaded beside the old
+	server := workers[0]               // a worker that can acquire the server's own gate
+	if workers[0].Space() != p.Space { // the master's data is being loaded into a staging keyspace
 		guards = p.Loaders
 		server = guards[0]
 	}
 	var command func(db int, args [][]byte) error
 	if guards == nil {
-		run, end := p.replayAmongKeys(workers[0])
+		run, end := p.embeddedCommandRunner(workers[0])
 		defer end()
 		command = run
 	}
@@ -172,29 +172,31 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 		if len(definitions) == 0 {
 			return
 		}
-		if guards != nil { // until all is there the old data has its own
+		if guards != nil { // the old data keeps its own indexes until the load completes
 			state.Indexes = append(state.Indexes, definitions...)
 		} else {
-			alone(server, func() { p.RestoreIndexes(definitions...) })
+			exclusively(server, func() { p.RestoreIndexes(definitions...) })
 		}
 	}
 	var empty atomic.Int64
 	space := workers[0].Space()
 	skipper := invalidKeys{log: p.Log}
 	done, err = snapshot.Load(space, in, snapshot.LoadOptions{
-		Invalid: skipper.handler(p.Cfg.RdbSkipInvalidKeys && how != LoadReplica),
-		Cfg:     p.Cfg, Workers: workers, Guards: guards, Merge: how == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
-		DropExpired: how != loadPreamble && how != LoadReplica,
+		Invalid: skipper.handler(p.Cfg.RdbSkipInvalidKeys && mode != LoadReplica),
+		Cfg:     p.Cfg, Workers: workers, Guards: guards, Merge: mode == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
+		DropExpired: mode != loadPreamble && mode != LoadReplica,
 		Progress:    state.Loaded.Store,
-		Function:    func(code string) error { return p.scripts.LoadLibrary(server, state.Functions, code, how == loadMerge) },
+		Function: func(code string) error {
+			return p.scripts.LoadLibrary(server, state.Functions, code, mode == loadMerge)
+		},
 		Aux: func(name, value string) {
 			switch name {
 			case rdb.AuxIndex:
 				restore(value)
 			case rdb.AuxLinks:
-				alone(server, func() { p.indexes.ExpectLinks(value) })
+				exclusively(server, func() { p.indexes.ExpectLinks(value) })
 			default:
-				p.noteAux(state, name, value)
+				p.handleAux(state, name, value)
 			}
 		},
 		ModuleAux: func(m *rdb.Module) {
@@ -214,14 +216,14 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 		Expired: state.noteExpired,
 		Command: command,
 		Empty: func(key string) {
-			if empty.Add(1) <= emptyKeysNamed {
+			if empty.Add(1) <= maxEmptyKeysLogged {
 				p.Log.Noticef("rdbLoadObject skipping empty key: %s", key)
 			}
 		},
 	})
-	alone(workers[0], func() { space.Loaded(workers[0]) })
+	exclusively(workers[0], func() { space.Loaded(workers[0]) })
 	if err != nil {
-		p.logDamage(err)
+		p.logCorruption(err)
 		return done, err
 	}
 	skipper.finish(state)
@@ -233,8 +235,8 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 	return done, nil
 }
 
-// RestoreIndexes makes search indexes as files define them; the gate must be closed. A definition that is of no use is
-// logged: the keys are worth more than it.
+// RestoreIndexes creates search indexes from their persisted definitions. An invalid definition is only logged, so that
+// it does not prevent the keys from loading. The gate must be held exclusively.
 func (p *Persistence) RestoreIndexes(definitions ...string) {
 	for _, text := range definitions {
 		if err := p.indexes.Restore(text); err != nil {
@@ -243,16 +245,16 @@ func (p *Persistence) RestoreIndexes(definitions ...string) {
 	}
 }
 
-// ForgetDefinitions removes all search indexes and dictionaries with their versions, for data that takes the place of
-// all; the gate must be closed.
+// ForgetDefinitions removes all search indexes and dictionaries, including their versions, before the whole dataset is
+// replaced. The gate must be held exclusively.
 func (p *Persistence) ForgetDefinitions() { p.indexes.ForgetDefinitions() }
 
-// emptyKeysNamed is how many keys without elements are named in the log.
-const emptyKeysNamed = 10
+// maxEmptyKeysLogged limits how many empty keys are named in the log.
+const maxEmptyKeysLogged = 10
 
-// noteAux logs what a file says of itself.
-func (p *Persistence) noteAux(state *Loading, name, value string) {
-	n, _ := strconv.ParseInt(value, 10, 64) // Redis takes what is no number for 0
+// handleAux logs or records an auxiliary field of an RDB file.
+func (p *Persistence) handleAux(state *Loading, name, value string) {
+	n, _ := strconv.ParseInt(value, 10, 64) // as in Redis, a value that is not a number counts as 0
 	switch name {
 	case "redis-ver":
 		p.Log.Noticef("Loading RDB produced by version %s", value)
@@ -287,57 +289,58 @@ func (p *Persistence) noteAux(state *Loading, name, value string) {
 	}
 }
 
-// logRefusal says that the server ends because it can't load its file.
-func (p *Persistence) logRefusal(err error) {
-	var damage *rdb.Error
+// logFatalLoadError logs that the server is exiting because it cannot load its file.
+func (p *Persistence) logFatalLoadError(err error) {
+	var corrupt *rdb.Error
 	switch {
 	case errors.Is(err, rdb.ReasonSignature), errors.Is(err, rdb.ReasonVersion):
 		err = syscall.EINVAL
-	case errors.As(err, &damage), errors.Is(err, snapshot.ErrUnsupported), isInvalidKey(err):
+	case errors.As(err, &corrupt), errors.Is(err, snapshot.ErrUnsupported), isInvalidKey(err):
 		p.Log.Warningf("Terminating server after rdb file reading failure.")
 		return
 	}
 	p.Log.Warningf("Fatal error loading the DB: %s. Exiting.", logfile.Strerror(err))
 }
 
-// logDamage tells what is wrong with a file: in Redis's words, then at which offset and key.
-func (p *Persistence) logDamage(err error) {
+// logCorruption logs a load error, first in Redis's wording and then with the offset and key.
+func (p *Persistence) logCorruption(err error) {
 	if isInvalidKey(err) {
 		defer p.Log.Warningf("%s", rescueHint)
 	}
-	var damage *rdb.Error
-	if !errors.As(err, &damage) {
+	var corrupt *rdb.Error
+	if !errors.As(err, &corrupt) {
 		p.Log.Warningf("%v", err)
 		return
 	}
-	switch damage.Reason {
+	switch corrupt.Reason {
 	case rdb.ReasonSignature, rdb.ReasonVersion:
-		p.Log.Warningf("%s", damage.Text())
+		p.Log.Warningf("%s", corrupt.Text())
 		return
 	case rdb.ReasonEOF:
 		p.Log.Warningf("Short read or OOM loading DB. Unrecoverable error, aborting now.")
 	}
-	p.Log.Warningf("%s", DamageLine(err))
-	p.Log.Warningf("%v", damage)
+	p.Log.Warningf("%s", CorruptionMessage(err))
+	p.Log.Warningf("%v", corrupt)
 }
 
-// DamageLine is the line of the log for a file or a payload that is damaged.
-func DamageLine(err error) string {
-	var damage *rdb.Error
-	if !errors.As(err, &damage) {
+// CorruptionMessage returns the log line for a corrupt file or DUMP payload.
+func CorruptionMessage(err error) string {
+	var corrupt *rdb.Error
+	if !errors.As(err, &corrupt) {
 		return "Internal error in RDB reading -> " + err.Error()
 	}
-	line := fmt.Sprintf("Internal error in RDB reading offset %d -> %s", damage.Offset, damage.Text())
-	if damage.Err != nil && damage.Err != io.EOF {
-		line += ": " + damage.Err.Error()
+	line := fmt.Sprintf("Internal error in RDB reading offset %d -> %s", corrupt.Offset, corrupt.Text())
+	if corrupt.Err != nil && corrupt.Err != io.EOF {
+		line += ": " + corrupt.Err.Error()
 	}
 	return line
 }
 
-// Reload is DEBUG RELOAD: the data goes through the file and back, while the gate is closed by w.
+// Reload implements DEBUG RELOAD: it saves the dataset to the RDB file and loads it again. w must hold the gate
+// exclusively.
 func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error {
-	p.CutBackup("debug reload executed")
-	p.CutSnapshot()
+	p.CancelBackup("debug reload executed")
+	p.CancelSave()
 	if save {
 		if err := p.SaveNow(w); err != nil {
 			return errors.New("ERR")
@@ -348,11 +351,11 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 		p.ForgetDefinitions()
 		p.scripts.Lua.Clear()
 	}
-	how := loadData
+	mode := loadData
 	if merge {
-		how = loadMerge
+		mode = loadMerge
 	}
-	done, found, err := p.loadRDB(filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename), []*keyspace.Worker{w}, how)
+	done, found, err := p.loadRDB(filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename), []*keyspace.Worker{w}, mode)
 	p.Loaded = done
 	if err != nil || !found {
 		return errors.New("ERR Error trying to load the RDB dump, check server logs")

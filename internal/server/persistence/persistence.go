@@ -13,67 +13,72 @@ import (
 	"vermilion/internal/server/scripting"
 )
 
-// Persistence is what the server knows of its files. Fields are read inside the gate and written with the gate closed.
+// Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, fields are
+// read inside the gate and written with the gate held exclusively.
 type Persistence struct {
 	*engine.Engine
 	scripts *scripting.Scripting
 	indexes *ft.Search
 
-	lastSave   atomic.Int64    // Unix s
-	savedDirty int64           // what dirty was then
-	failed     bool            // the last BGSAVE
-	lastTry    int64           // Unix s of the last BGSAVE's start
-	LastSecs   int64           // that it took; -1: there was none
-	saves      int64           // SAVE and BGSAVE, however they ended
-	LastCopied int64           // of the last BGSAVE, see BackgroundSave
-	scheduled  bool            // BGSAVE shall start when the running snapshot has ended
-	Saving     *BackgroundSave // what becomes an RDB file or goes to replicas; nil: nothing does
-	AOF        appendOnly
-	backup     backup
-	backupFeed propagate.Follower // has its log get what changes
-	failures   int64              // snapshots that have failed since the last one that succeeded
-	running    *BackgroundSave    // reads all data, whatever for; nil: none does
-	Snapshots  int64              // begun since the statistics were reset
-	StoppedFor time.Duration      // how long all clients had to wait while the latest one began
+	lastSave     atomic.Int64    // Unix time in seconds of the last successful save
+	savedDirty   int64           // result of dirty as of that save
+	failed       bool            // the last BGSAVE failed
+	lastTry      int64           // Unix time in seconds at which the last BGSAVE started
+	LastSaveSecs int64           // duration of the last BGSAVE; -1 if there was none
+	saves        int64           // number of SAVE and BGSAVE attempts
+	LastCopied   int64           // BackgroundSave.Copied of the last BGSAVE
+	scheduled    bool            // start BGSAVE when the running snapshot ends
+	Saving       *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
+	AOF          aofState
+	backup       backup
+	backupSink   propagate.Sink  // feeds writes to the backup's log
+	failures     int64           // consecutive failed snapshots
+	running      *BackgroundSave // the running snapshot of any kind, or nil
+	Snapshots    int64           // snapshots started since the statistics were reset
+	StartPause   time.Duration   // how long starting the latest snapshot blocked all clients
 
 	Loaded   snapshot.Loaded
-	Load     atomic.Pointer[Loading] // nil: all data is there
-	Starting sync.Mutex              // held by LoadData
+	Load     atomic.Pointer[Loading] // nil unless data is being loaded
+	Starting sync.Mutex              // held during the initial load
 
-	naming  sync.Mutex             // held while a snapshot's file is created or gets its name, which may take long
-	Known   FileVersion            // of the RDB file; changes under naming, or with the gate closed and no snapshot
-	unread  bool                   // preload-file has had the server pass over the RDB file; changes as Known
-	tempDir atomic.Pointer[string] // where the last temporary file was created; nil: there was none
-	// What the parts above add.
-	OnLogged []func()                                         // called when more of the log may be on disk, or it ended
-	OnSaved  func(w *keyspace.Worker, err error, path string) // called when BGSAVE has ended; the gate is closed by w
-	Place    func() (p Place, ok bool)                        // a replica's place in its master's stream; gate closed
-	Resume   func(at Place)                                   // called when a replica has loaded a file with that place
+	renameMu sync.Mutex // held while a snapshot file is created or renamed, which may be slow
+	// identity of the RDB file; changed under renameMu, or with the gate held exclusively while no snapshot runs
+	KnownFile  FileIdentity
+	skippedRDB bool                   // the RDB file was not loaded because of preload-file; guarded like KnownFile
+	tempDir    atomic.Pointer[string] // directory of the last temporary file, or nil
+	// Hooks set by higher-level subsystems.
+	// called when the AOF may have synced more data, or has been stopped
+	OnLogged []func()
+	OnSaved  func(w *keyspace.Worker, err error, path string) // called after BGSAVE ends; w holds the gate exclusively
+	// returns a replica's position in its master's stream; called with the gate held exclusively
+	ReplicaPosition func() (p ReplPosition, ok bool)
+	// called after a replica has loaded a file saved at that position
+	RestorePosition func(at ReplPosition)
 
-	Walker  *keyspace.Worker   // of the snapshot
-	flusher *keyspace.Worker   // of the goroutine that writes the file of FLUSHALL
-	Loaders []*keyspace.Worker // of a load
-	Asked   atomic.Int32       // a signal that asks for a shutdown; see ScheduleShutdown
+	Walker         *keyspace.Worker   // walks the keyspace for snapshots
+	flusher        *keyspace.Worker   // used by the goroutine that writes the RDB file after FLUSHALL
+	Loaders        []*keyspace.Worker // used for loading
+	ShutdownSignal atomic.Int32       // number of a pending shutdown signal, or 0
 
-	preloadFile   string        // as of the start; the configuration forgets it, see ownsData
-	backupRemoved chan struct{} // closed when the files of the last backup are gone; nil: none was removed
-	backlog       backlog       // the cron's
+	preloadFile   string        // preload-file at startup; the parameter itself is reset by clearPreloadFile
+	backupRemoved chan struct{} // closed when the files of the last backup have been removed; nil if none was removed
+	backlog       backupBacklog // used only by the cron
 }
 
-// New makes the part for an engine, and binds its commands.
+// New creates the persistence subsystem and registers its commands with e.
 func New(e *engine.Engine, scripts *scripting.Scripting, indexes *ft.Search) *Persistence {
 	p := &Persistence{
-		Engine: e, scripts: scripts, indexes: indexes, backupFeed: propagate.Follower{Wants: propagate.ForFile},
+		Engine: e, scripts: scripts, indexes: indexes, backupSink: propagate.Sink{Accepts: propagate.ForFile},
 	}
 	p.initPersistence()
-	p.watchLogConfig()
+	p.watchAOFConfig()
 	for _, l := range e.Loops {
 		l.Ctx.FlushAll = func(w *keyspace.Worker, lazy bool) { p.flushAll(l, w, lazy) }
 	}
-	e.Parts.Turns = append(e.Parts.Turns, p.flushLog)
-	e.Parts.Periodic = append(e.Parts.Periodic, p.saveByRule, p.tickLog, p.tickBackup)
+	e.Parts.Turns = append(e.Parts.Turns, p.flushBeforeReplies)
+	e.Parts.Periodic = append(e.Parts.Periodic, p.maybeStartSnapshot, p.tickAOF, p.tickBackup)
 	e.Parts.Resets = append(e.Parts.Resets, p.resetPersistenceStats)
-	e.Parts.Unsafe = p.RefuseUnsafe
+	e.Parts.Unsafe = p.DiskErrorReply
 	e.Parts.ClockSet = append(e.Parts.ClockSet, func(by time.Duration) {
 		sec := int64(by.Seconds())
 		engine.ShiftAtomic(&p.lastSave, sec)
@@ -83,32 +88,32 @@ func New(e *engine.Engine, scripts *scripting.Scripting, indexes *ft.Search) *Pe
 	return p
 }
 
-// retryDelay is how many seconds after a BGSAVE that failed a save rule may start the next.
+// retryDelay is the number of seconds after a failed BGSAVE before a save rule may start another.
 const retryDelay = 5
 
 func (p *Persistence) initPersistence() {
 	p.lastSave.Store(p.Started.Unix())
-	p.LastSecs = -1
+	p.LastSaveSecs = -1
 	p.AOF.init()
 	p.Walker, p.flusher = p.Space.NewWorker(), p.Space.NewWorker()
-	if !p.Cfg.Sentinel { // which has none
+	if !p.Cfg.Sentinel { // a Sentinel has no data to load
 		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.Started}, Functions: p.scripts.Lua.Libraries})
 	}
-	p.Payloads.Damaged = func(err error) { p.Log.Verbosef("%s", DamageLine(err)) }
+	p.Payloads.Damaged = func(err error) { p.Log.Verbosef("%s", CorruptionMessage(err)) }
 	for range len(p.Loops) + 1 {
 		p.Loaders = append(p.Loaders, p.Space.NewWorker())
 	}
 }
 
 func (p *Persistence) resetPersistenceStats() {
-	p.saves, p.Snapshots, p.StoppedFor = 0, 0, 0
+	p.saves, p.Snapshots, p.StartPause = 0, 0, 0
 	p.AOF.rewrites, p.AOF.failures = 0, 0
 	if p.AOF.Log != nil {
 		p.AOF.Log.ResetDelayedSyncs()
 	}
 }
 
-// dirty counts the changes of the data since the start; the gate must be closed.
+// dirty returns the number of changes to the dataset since startup. The gate must be held exclusively.
 func (p *Persistence) dirty() (n int64) {
 	for _, l := range p.Loops {
 		n += l.Worker.Dirty
@@ -116,14 +121,15 @@ func (p *Persistence) dirty() (n int64) {
 	return n
 }
 
-// saveByRule starts BGSAVE if a save rule (save) or BGSAVE SCHEDULE asks for it. Called by the cron outside the gate.
-func (p *Persistence) saveByRule(w *keyspace.Worker, now time.Time) {
+// maybeStartSnapshot starts a pending backup, a due AOF rewrite, or a BGSAVE that a save rule or BGSAVE SCHEDULE calls
+// for. The cron calls it outside the gate.
+func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 	if p.Loading() {
 		return
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	if p.SnapshotRunning() || p.Conditions.Any(engine.IsHollow) || !p.Settled() {
+	if p.SnapshotRunning() || p.Conditions.Any(engine.IsHollow) || !p.Quiescent() {
 		return
 	}
 	w.Now = p.Space.Now().UnixMilli()
@@ -133,7 +139,7 @@ func (p *Persistence) saveByRule(w *keyspace.Worker, now time.Time) {
 		p.beginBackup(w)
 		return
 	}
-	if p.rewriteByRule(w, now) {
+	if p.maybeStartRewrite(w, now) {
 		return
 	}
 	for _, rule := range p.Cfg.Save {
@@ -148,20 +154,20 @@ func (p *Persistence) saveByRule(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// Incomplete says that the keyspace has only a part of the data, or nothing of it: nothing may be saved. Inside the
-// gate.
+// Incomplete reports whether the keyspace holds only part of the dataset, or none of it, and so must not be saved. The
+// caller must be inside the gate.
 func (p *Persistence) Incomplete() bool { return p.Conditions.Any(engine.IsLoading | engine.IsHollow) }
 
-// Settled says that the data is complete, that no script has been left in the middle of changing it, and that the
-// server is not ending; the gate must be closed.
-func (p *Persistence) Settled() bool {
+// Quiescent reports whether the dataset is fully loaded, no script is suspended partway through its writes, and the
+// server is not shutting down. The gate must be held exclusively.
+func (p *Persistence) Quiescent() bool {
 	return !p.Exiting.Load() && p.scripts.Running == nil && !p.Loading()
 }
 
-// RefuseUnsafe is the error for a change of data while the disk does not take it, or "".
-func (p *Persistence) RefuseUnsafe() string {
+// DiskErrorReply returns the MISCONF error reply for write commands while persistence is failing, or "".
+func (p *Persistence) DiskErrorReply() string {
 	if !p.failed || !p.Cfg.StopWritesOnBgsaveError || len(p.Cfg.Save) == 0 {
-		return p.refuseUnlogged()
+		return p.aofWriteError()
 	}
 	return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that " +
 		"may modify the data set are disabled, because this instance is configured to report errors during writes if RDB " +

@@ -314,7 +314,7 @@ func TestBgsaveIsTheStart(t *testing.T) {
 }
 
 func TestShutdownEndsBgsave(t *testing.T) {
-	for _, how := range []string{"shutdown nosave", "shutdown save"} {
+	for _, mode := range []string{"shutdown nosave", "shutdown save"} {
 		files, data := onFaulty(t)
 		asked := make(chan struct{})
 		ts := servertest.Start(t, 2, data, func(s *server.Server) { s.Exit = func() { close(asked) } })
@@ -331,12 +331,12 @@ func TestShutdownEndsBgsave(t *testing.T) {
 		c.Want("bgsave", "Background saving started")
 		<-writes
 		files.SetHook(nil)
-		c.Send(servertest.Words(how)...)
+		c.Send(servertest.Words(mode)...)
 		<-asked
 		close(release)
-		want := map[string]string{"shutdown nosave": "[]", "shutdown save": "[dump.rdb]"}[how]
+		want := map[string]string{"shutdown nosave": "[]", "shutdown save": "[dump.rdb]"}[mode]
 		if got := names(t, files); fmt.Sprint(got) != want {
-			t.Errorf("%s: files %v, want %s", how, got, want)
+			t.Errorf("%s: files %v, want %s", mode, got, want)
 		}
 		ts.Stop()
 	}

@@ -10,18 +10,19 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// OpenAtStart finds the append-only file of a server that starts, and says whether the server shall load the file of
-// preload-file instead. Then the append-only file is not even read: it may be the very thing that a backup has to
-// replace. StartLog keeps it under another name. The gate must be closed.
+// OpenAtStart opens the AOF file set at startup and reports whether the server should load preload-file instead. In
+// that case the AOF is not read at all, because it may be the damaged data that the backup is meant to replace;
+// StartAOF preserves it under another name. logged is the value of appendonly at startup. The gate must be held
+// exclusively.
 //
-// A supervisor starts a server that has crashed with the same parameters. So an append-only file that has begun with
-// the same preload-file goes on, until a start without the parameter: it has what was acknowledged since. logged says
-// that the server has begun with appendonly yes.
+// A supervisor restarts a crashed server with the same parameters. An AOF that was created from the same preload-file
+// holds the writes acknowledged since then, so it takes precedence over preload-file until the server starts once
+// without that parameter.
 func (p *Persistence) OpenAtStart(logged bool) (preload bool, err error) {
-	if err = aof.FinishReplacing(p.logFiles()); err != nil {
+	if err = aof.FinishReplacing(p.aofLocation()); err != nil {
 		return false, err
 	}
-	own := aof.NewSet(p.logFiles())
+	own := aof.NewSet(p.aofLocation())
 	p.preloadFile = p.Cfg.PreloadFile
 	switch file := p.preloadFile; {
 	case file == "":
@@ -29,7 +30,7 @@ func (p *Persistence) OpenAtStart(logged bool) (preload bool, err error) {
 	case logged && own.Origin() == file:
 		p.Log.Warningf("The append-only file has begun with %s, and goes on: preload-file is passed over. To begin "+
 			"with the backup again, move %s away.", file, p.Cfg.Appenddirname)
-	case logged && p.isSameFile(strings.TrimPrefix(file, "aof:"), aof.ManifestPath(p.logFiles())):
+	case logged && p.isSameFile(strings.TrimPrefix(file, "aof:"), aof.ManifestPath(p.aofLocation())):
 	default:
 		p.AOF.Set = own
 		return true, nil
@@ -38,7 +39,7 @@ func (p *Persistence) OpenAtStart(logged bool) (preload bool, err error) {
 	return false, err
 }
 
-// isSameFile says that two paths lead to one file, which is there.
+// isSameFile reports whether both paths refer to the same existing file.
 func (p *Persistence) isSameFile(a, b string) bool {
 	first, err := p.FS.Stat(a)
 	if err != nil {
@@ -48,7 +49,7 @@ func (p *Persistence) isSameFile(a, b string) bool {
 	return err == nil && (filepath.Clean(a) == filepath.Clean(b) || os.SameFile(first, second))
 }
 
-// LoadPreloadFile loads the file of preload-file, which must be there. The file stays as it is.
+// LoadPreloadFile loads the file named by preload-file, which must exist. The file is not modified.
 func (p *Persistence) LoadPreloadFile(state *Loading) error {
 	kind, file, _ := strings.Cut(p.Cfg.PreloadFile, ":")
 	if err := p.loadBackup(state, kind, file); err != nil {
@@ -56,18 +57,18 @@ func (p *Persistence) LoadPreloadFile(state *Loading) error {
 		return err
 	}
 	if own := filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, own) {
-		p.Known.note(p.FS, own)
+		p.KnownFile.record(p.FS, own)
 	} else {
-		p.unread = true
+		p.skippedRDB = true
 	}
 	p.Log.Warningf("The data comes from %s, as preload-file asks for, and not from the files in %s. Take the "+
 		"parameter away for the next start.", file, p.Cfg.Dir())
 	return nil
 }
 
-// ownsData notes that the server's own files have the data of preload-file: from now on CONFIG REWRITE takes the
-// parameter away. The gate must be closed.
-func (p *Persistence) ownsData() { p.Cfg.PreloadFile = "" }
+// clearPreloadFile resets preload-file once the server's own files hold the data, so that CONFIG REWRITE removes the
+// parameter. The gate must be held exclusively.
+func (p *Persistence) clearPreloadFile() { p.Cfg.PreloadFile = "" }
 
 func (p *Persistence) loadBackup(state *Loading, kind, file string) error {
 	if _, err := p.FS.Stat(file); err != nil {
@@ -76,13 +77,13 @@ func (p *Persistence) loadBackup(state *Loading, kind, file string) error {
 	if kind == "rdb" {
 		return p.startFromRDB(state, file)
 	}
-	files := p.logFiles()
+	files := p.aofLocation()
 	files.Dir, files.DirName, files.FileName = filepath.Dir(file), "", filepath.Base(file)
 	set, err := aof.OpenBackup(files)
 	if err != nil {
 		return err
 	}
-	if err = p.startFromLog(state, set); err == nil && state.Loaded.Load() == 0 {
+	if err = p.startFromAOF(state, set); err == nil && state.Loaded.Load() == 0 {
 		return errEmptyBackup
 	}
 	return err

@@ -30,46 +30,50 @@ func (p *Persistence) saveHandlers() map[string]engine.Handler {
 	}
 }
 
-// BackgroundSave is a snapshot that is being written while the server works: BGSAVE, or the base of an AOF.
+// BackgroundSave is a snapshot that is written while the server keeps serving clients, for example for BGSAVE or an AOF
+// base.
 type BackgroundSave struct {
-	snapshotWriter
-	data  *keyspace.Snapshot
-	cfg   *config.Config
-	Began time.Time
-	dirty int64            // changes of the data when it began
-	cut   atomic.Bool      // it shall end early
-	walk  *keyspace.Worker // meets the keys that do not change meanwhile
-	Done  chan struct{}
+	snapshotEncoder
+	data     *keyspace.Snapshot
+	cfg      *config.Config
+	Began    time.Time
+	dirty    int64            // change count when the snapshot started
+	canceled atomic.Bool      // set by Cancel
+	walk     *keyspace.Worker // the worker that walks the keys not modified during the snapshot
+	Done     chan struct{}
 
-	OnCut func() // called when it is cut short; may be nil
+	OnCancel func() // called on cancellation; may be nil
 
-	Copied atomic.Int64 // bytes of keys that were handed over because they were about to change
+	Copied atomic.Int64 // bytes of keys that were encoded early because they were about to be modified (copy-on-write)
 
-	// The walker's.
-	write   func([]byte) error
-	err     error
-	pace    pacer
-	clients *engine.Rates // what they ask for
-	slice   time.Time     // since when it works; see giveWay
-	rest    time.Duration
+	// Used only by the walking goroutine.
+	write      func([]byte) error
+	err        error
+	pace       pacer
+	rates      *engine.Rates // client request rates
+	sliceStart time.Time     // start of the current time slice; see throttle
+	pause      time.Duration
 }
 
-// snapshotWriter is what a snapshot becomes: an RDB stream (snapshot.Saver) or commands (snapshot.Script).
-type snapshotWriter interface {
+// snapshotEncoder encodes a snapshot, either in RDB format or as commands.
+type snapshotEncoder interface {
 	Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry)
 	Big(db int, f *types.Frozen)
 	types.Visitor
 	BigDone()
 	Drain(write func([]byte) error) error
 	End(write func([]byte) error) error
-	All(w *keyspace.Worker, write func([]byte) error, pace func()) error // everything at once; w has closed the gate
-	SetVersion(f rdb.WrittenFile) error                                  // after End, in the file that has all of it
-	Total() int64                                                        // keys
-	Written() int64                                                      // keys so far
-	Waiting() int                                                        // bytes that Drain would write, about
+	// encodes the whole dataset at once; w holds the gate exclusively
+	All(w *keyspace.Worker, write func([]byte) error, pace func()) error
+	// stores the format version in the complete file, after End
+	SetVersion(f rdb.WrittenFile) error
+	Total() int64   // number of keys in the snapshot
+	Written() int64 // number of keys encoded so far
+	// approximate number of bytes that Drain would write
+	Waiting() int
 }
 
-// save is SAVE; it runs with the gate closed.
+// save implements SAVE. It runs with the gate held exclusively.
 func (p *Persistence) save(s *engine.Session, c *command.Ctx) {
 	if p.Saving != nil {
 		c.Error("ERR Background save already in progress")
@@ -83,12 +87,12 @@ func (p *Persistence) save(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// bgsave is BGSAVE [SCHEDULE|CANCEL]; it runs with the gate closed.
+// bgsave implements BGSAVE [SCHEDULE|CANCEL]. It runs with the gate held exclusively.
 func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 	schedule := len(c.Args) == 2 && c.Is(1, "schedule")
 	switch {
 	case len(c.Args) == 2 && c.Is(1, "cancel"):
-		p.cancelSave(c)
+		p.bgsaveCancel(c)
 	case len(c.Args) > 1 && !schedule:
 		c.Error(command.ErrSyntax)
 	case p.Saving != nil:
@@ -105,11 +109,11 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-func (p *Persistence) cancelSave(c *command.Ctx) {
+func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 	switch {
-	case p.Saving != nil && p.Saving == p.running: // and not the file of FLUSHALL
+	case p.Saving != nil && p.Saving == p.running: // excludes the save that follows FLUSHALL
 		p.Log.Noticef("Background saving will be aborted due to user request")
-		p.CutSnapshot()
+		p.CancelSave()
 		c.Status("Background saving cancelled")
 	case p.scheduled:
 		p.Log.Noticef("Scheduled background saving will be cancelled due to user request")
@@ -120,25 +124,25 @@ func (p *Persistence) cancelSave(c *command.Ctx) {
 	}
 }
 
-// FileInfo is what a file says of the server that writes it.
+// FileInfo returns the server metadata to store in an RDB file.
 func (p *Persistence) FileInfo() rdb.Info {
 	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.UsedMemory(), Functions: p.scripts.LibraryCodes(),
 		Indexes: p.indexes.Definitions(), Links: p.indexes.Links()}
 	info.Server, info.Version = p.Cfg.Identity()
 	if p.IsReplica() {
-		var at Place
-		at, info.Repl = p.Place()
+		var at ReplPosition
+		at, info.Repl = p.ReplicaPosition()
 		if info.Repl {
 			info.ReplID, info.ReplOffset, info.ReplDB = at.ID, at.Offset, at.DB
 		}
-	} else if p.Changes.On {
+	} else if p.Changes.Replicating {
 		st := p.Changes.Stream.State()
 		info.Repl, info.ReplDB, info.ReplID, info.ReplOffset = true, max(p.Changes.Replicas.DB, 0), st.ID, st.Offset
 	}
 	return info
 }
 
-// SaveNow writes the data into the configured file while the gate is closed by w. What goes wrong is logged.
+// SaveNow writes the dataset to the configured RDB file and logs any error. w must hold the gate exclusively.
 func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 	file, err := p.CreateRDB(p.Cfg.Dir(), tempRDB(), p.Cfg.RdbSaveIncrementalFsync)
 	if err == nil {
@@ -147,10 +151,10 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 		setting := func() int { return p.Cfg.RdbKeySaveDelay }
 		err = saver.All(w, file.Write, func() { pace.delay(setting, saver, func() bool { return false }) })
 		if err == nil {
-			err = file.End(saver)
+			err = file.Finish(saver)
 		}
 		if err == nil {
-			err = p.NameRDB(file, p.Cfg.Dbfilename)
+			err = p.InstallRDB(file, p.Cfg.Dbfilename)
 		}
 		if err != nil {
 			file.Remove()
@@ -161,20 +165,20 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 		return err
 	}
 	p.Log.Noticef("DB saved on disk")
-	p.saved(p.dirty(), time.Now())
+	p.recordSave(p.dirty(), time.Now())
 	return nil
 }
 
-// saved notes that a file has all changes of the data up to a count.
-func (p *Persistence) saved(dirty int64, at time.Time) {
-	p.ownsData()
+// recordSave records a successful save that covers the first dirty changes.
+func (p *Persistence) recordSave(dirty int64, at time.Time) {
+	p.clearPreloadFile()
 	p.savedDirty = dirty
 	p.lastSave.Store(at.Unix())
-	p.noteFailure(false)
+	p.setSaveFailed(false)
 }
 
-// noteFailure notes whether the last snapshot has failed; the gate must be closed.
-func (p *Persistence) noteFailure(failed bool) {
+// setSaveFailed records whether the last snapshot failed. The gate must be held exclusively.
+func (p *Persistence) setSaveFailed(failed bool) {
 	p.failed = failed
 	p.failures++
 	if !failed {
@@ -185,10 +189,11 @@ func (p *Persistence) noteFailure(failed bool) {
 
 func tempRDB() string { return fmt.Sprintf("temp-%d.rdb", os.Getpid()) }
 
-// tempBackgroundRDB is not tempRDB: SAVE may come while a background save that was cut short still cleans up.
+// tempBackgroundRDB returns the temporary file name for BGSAVE. It differs from tempRDB because SAVE may run while a
+// canceled background save is still cleaning up.
 func tempBackgroundRDB() string { return fmt.Sprintf("temp-bg-%d.rdb", os.Getpid()) }
 
-// StartSave begins BGSAVE; the gate must be closed by w and no snapshot be running.
+// StartSave starts BGSAVE. w must hold the gate exclusively, and no snapshot may be running.
 func (p *Persistence) StartSave(w *keyspace.Worker) {
 	p.scheduled = false
 	p.lastTry = time.Now().Unix()
@@ -199,95 +204,97 @@ func (p *Persistence) StartSave(w *keyspace.Worker) {
 	go p.runSave(b, p.Cfg.Dir(), p.Cfg.Dbfilename, p.Cfg.RdbSaveIncrementalFsync)
 }
 
-// BeginSnapshot starts a snapshot of the data as it is now; the gate must be closed. WriteSnapshot must follow.
-func (p *Persistence) BeginSnapshot(into snapshotWriter) *BackgroundSave {
+// BeginSnapshot starts a point-in-time snapshot of the dataset. The gate must be held exclusively, and the caller must
+// call WriteSnapshot afterward.
+func (p *Persistence) BeginSnapshot(into snapshotEncoder) *BackgroundSave {
 	b := &BackgroundSave{
-		snapshotWriter: into, cfg: p.Cfg,
-		Began: time.Now(), dirty: p.dirty(), walk: p.Walker, Done: make(chan struct{}), clients: &p.Cron.Rates, rest: p.sliceRest(),
+		snapshotEncoder: into, cfg: p.Cfg,
+		Began: time.Now(), dirty: p.dirty(), walk: p.Walker, Done: make(chan struct{}), rates: &p.Cron.Rates, pause: p.slicePause(),
 		pace: pacer{on: p.Cfg.RdbKeySaveDelay != 0},
 	}
 	p.running = b
 	p.Snapshots++
 	began := time.Now()
 	b.data = p.Space.BeginSnapshot(b)
-	p.StoppedFor = time.Since(began)
+	p.StartPause = time.Since(began)
 	return b
 }
 
 // Key implements keyspace.SnapshotSink.
 func (b *BackgroundSave) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
-	if b.IsCut() {
+	if b.IsCanceled() {
 		return
 	}
 	if w != b.walk {
 		b.Copied.Add(int64(snapshot.Bytes(a, e)))
 	}
-	b.snapshotWriter.Key(w, db, a, e)
+	b.snapshotEncoder.Key(w, db, a, e)
 }
 
-// Pace implements keyspace.SnapshotSink: it writes what has come together to the file.
+// Pace implements keyspace.SnapshotSink. It writes the encoded data so far and throttles the walk.
 func (b *BackgroundSave) Pace() bool {
-	if b.IsCut() {
-		b.err = ErrCutShort
+	if b.IsCanceled() {
+		b.err = ErrCanceled
 		return false
 	}
 	if b.err = b.Drain(b.write); b.err != nil {
 		return false
 	}
-	b.pace.delay(b.keyDelay, b, b.IsCut)
-	b.giveWay()
+	b.pace.delay(b.keyDelay, b, b.IsCanceled)
+	b.throttle()
 	return true
 }
 
-// keyDelay is rdb-key-save-delay as it is now.
+// keyDelay returns the current value of rdb-key-save-delay.
 func (b *BackgroundSave) keyDelay() int {
 	b.walk.Enter()
 	defer b.walk.Leave()
 	return b.cfg.RdbKeySaveDelay
 }
 
-// The walk works for sliceWork at a time. Then it lets others have its core (keyspace.Yield), or it rests while clients
-// keep the server busy.
+// The walk runs in time slices of timeSlice. After each slice it yields the CPU, or sleeps if clients keep the server
+// busy.
 const (
-	sliceWork = 250 * time.Microsecond
-	busy      = 10_000 // commands per second
+	timeSlice = 250 * time.Microsecond
+	busyRate  = 10_000 // commands per second at which the server counts as busy
 
-	maxWaiting = 16 << 20 // bytes that were handed over and are not written yet
+	maxUnwritten = 16 << 20 // bytes of encoded but unwritten data at which the walk stops sleeping
 )
 
-// sliceRest is how long it rests. Where every core has an event loop, all that the walk takes is taken from clients.
-func (p *Persistence) sliceRest() time.Duration {
+// slicePause returns how long the walk sleeps between time slices. The pause is longer if every core runs an event
+// loop, because all CPU time of the walk is then taken from clients.
+func (p *Persistence) slicePause() time.Duration {
 	if len(p.Loops) >= runtime.NumCPU() {
-		return 5 * sliceWork
+		return 5 * timeSlice
 	}
-	return sliceWork * 3 / 2
+	return timeSlice * 3 / 2
 }
 
-// giveWay rests if it is time to: the shorter, the more waits to be written, so that the walk never has to catch up in
-// one go.
-func (b *BackgroundSave) giveWay() {
-	if time.Since(b.slice) < sliceWork {
+// throttle yields or sleeps at the end of a time slice. The sleep shrinks as unwritten data accumulates, so that the
+// walk never has to catch up in one burst.
+func (b *BackgroundSave) throttle() {
+	if time.Since(b.sliceStart) < timeSlice {
 		return
 	}
-	if room := maxWaiting - b.Waiting(); room > 0 && b.clients.Get(engine.RateCommands) >= busy {
-		time.Sleep(b.rest * time.Duration(room) / maxWaiting)
+	if headroom := maxUnwritten - b.Waiting(); headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
+		time.Sleep(b.pause * time.Duration(headroom) / maxUnwritten)
 		cores.Rest()
 	} else {
 		cores.Yield()
 	}
-	b.slice = time.Now()
+	b.sliceStart = time.Now()
 }
 
-// WriteSnapshot walks the data and passes the file's bytes to write. It ends the snapshot in any case.
+// WriteSnapshot walks the dataset and passes the encoded bytes to write. It always ends the keyspace snapshot.
 func (p *Persistence) WriteSnapshot(b *BackgroundSave, write func([]byte) error) error {
-	b.write = func(part []byte) error {
-		err := write(part)
-		b.giveWay()
+	b.write = func(chunk []byte) error {
+		err := write(chunk)
+		b.throttle()
 		return err
 	}
 	b.data.Walk(p.Walker)
 	if b.err != nil {
-		b.Cut()
+		b.Cancel()
 	}
 	b.data.End(p.Walker)
 	if b.err != nil {
@@ -296,22 +303,23 @@ func (p *Persistence) WriteSnapshot(b *BackgroundSave, write func([]byte) error)
 	return b.End(b.write)
 }
 
-// EndSnapshot lets the next snapshot begin, after WriteSnapshot. BGSAVE and rewrites do so themselves, together with
-// what they note.
+// EndSnapshot allows the next snapshot to start. It is called after WriteSnapshot. BGSAVE and rewrites call MarkEnded
+// instead, in the critical section that records their result.
 func (p *Persistence) EndSnapshot(b *BackgroundSave) {
-	p.Walker.Alone(func() { p.Ended(b) })
+	p.Walker.Alone(func() { p.MarkEnded(b) })
 	close(b.Done)
 }
 
-// pacer slows a snapshot down as rdb-key-save-delay asks for.
+// pacer slows a snapshot down according to rdb-key-save-delay.
 type pacer struct {
-	on   bool  // the delay held already when keys were written last, or at the start
-	keys int64 // written when it slept last
+	on   bool  // the delay was already set at the previous call or at the start
+	keys int64 // number of keys written as of the last sleep
 }
 
-// delay sleeps so many microseconds for each key that into has got since the last time, or one for so many keys if the
-// setting is negative. It ends early when the setting becomes 0, or by stop.
-func (p *pacer) delay(now func() int, into snapshotWriter, stop func() bool) {
+// delay sleeps for the keys written to into since the last sleep. now returns the current setting n: a positive n means
+// n microseconds per key, and a negative n means one microsecond per -n keys. The sleep ends early if the setting
+// becomes 0 or stop returns true.
+func (p *pacer) delay(now func() int, into snapshotEncoder, stop func() bool) {
 	setting := now()
 	if setting == 0 {
 		p.on = false
@@ -333,17 +341,17 @@ func (p *pacer) delay(now func() int, into snapshotWriter, stop func() bool) {
 	}
 }
 
-// WriteRDB writes a snapshot into a file, which gets its name from a function when it is complete. It ends the snapshot
-// in any case.
-func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, inPieces bool, name func(*File) error) error {
-	file, err := p.createUncut(b, dir, inPieces)
+// WriteRDB writes a snapshot to a temporary file in dir and calls name to rename the complete file. It always ends the
+// keyspace snapshot.
+func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, incrementalSync bool, name func(*File) error) error {
+	file, err := p.createUnlessCanceled(b, dir, incrementalSync)
 	if err != nil {
-		b.Cut()
+		b.Cancel()
 		_ = p.WriteSnapshot(b, nil)
 		return err
 	}
 	if err = p.WriteSnapshot(b, file.Write); err == nil {
-		if err = file.End(b); err == nil {
+		if err = file.Finish(b); err == nil {
 			err = name(file)
 		}
 	}
@@ -353,25 +361,27 @@ func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, inPieces bool, nam
 	return err
 }
 
-// runSave writes the file of BGSAVE, on a goroutine of its own.
-func (p *Persistence) runSave(b *BackgroundSave, dir, name string, inPieces bool) {
+// runSave writes the file for BGSAVE. It runs on its own goroutine.
+func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSync bool) {
 	defer crash.Guard()
-	err := p.WriteRDB(b, dir, inPieces, func(file *File) error { return p.nameUncut(b, file, name) })
+	err := p.WriteRDB(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
 	p.Walker.CloseGate()
-	if err == nil && b.IsCut() { // the file may be a newer one by now, which a replica must not take for this one
-		err = ErrCutShort
+	// a newer file may have replaced this one, and must not be sent to a replica in its place
+	if err == nil && b.IsCanceled() {
+		err = ErrCanceled
 	}
-	p.Ended(b)
-	p.LastSecs, p.LastCopied = int64(time.Since(b.Began)/time.Second), b.Copied.Load()
+	p.MarkEnded(b)
+	p.LastSaveSecs, p.LastCopied = int64(time.Since(b.Began)/time.Second), b.Copied.Load()
 	switch {
 	case err == nil:
-		p.saved(b.dirty, time.Now())
+		p.recordSave(b.dirty, time.Now())
 		p.Log.Noticef("DB saved on disk")
 		p.Log.Noticef("Background saving terminated with success")
-	case errors.Is(err, ErrCutShort):
-		p.Log.Warningf("Background saving terminated by signal %d", 10) // what Redis ends its child with
+	case errors.Is(err, ErrCanceled):
+		// the signal with which Redis kills its child process
+		p.Log.Warningf("Background saving terminated by signal %d", 10)
 	default:
-		p.noteFailure(true)
+		p.setSaveFailed(true)
 		p.Log.Warningf("%v", err)
 		p.Log.Warningf("Background saving error")
 	}

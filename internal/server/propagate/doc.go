@@ -1,3 +1,3 @@
-// Package propagate is the log of what commands change, in the order of the changes. The append-only file and the stream
-// for replicas are both made of it.
+// Package propagate implements the propagation log, which passes writes, in execution order, to the append-only file,
+// to backups and to the replication stream. It corresponds to propagateNow in Redis's server.c.
 package propagate

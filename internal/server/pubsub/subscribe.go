@@ -135,7 +135,7 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 	if b.Spread != nil {
 		b.Spread(kind, c.Args[1], c.Args[2])
 	}
-	if b.Changes.On && !c.Cfg.ClusterEnabled {
+	if b.Changes.Replicating && !c.Cfg.ClusterEnabled {
 		c.W.LogTo = keyspace.OnlyReplicas
 		c.W.Log(c.DB.Index, c.Args...)
 		c.W.LogTo = keyspace.Everybody

@@ -1,10 +1,11 @@
-// Package replica follows another server: REPLICAOF, the copy of the master's data, the stream behind it, and
-// FAILOVER, which hands the role over.
+// Package replica implements the replica side of replication: REPLICAOF, the handshake, full synchronization, applying
+// the replication stream, and FAILOVER. It corresponds to the replica half of Redis's replication.c.
 //
-// One goroutine, the follower, connects, shakes hands and copies the data. Then the socket becomes a session of a loop:
-// its commands run as those of clients do, and its bytes are appended to this server's own stream as they have run, in
-// the same stay inside the gate. So the offset belongs to the data whenever the gate is closed.
+// One goroutine, the connector, connects to the master, performs the handshake and loads the snapshot. It then hands
+// the socket to an event loop, where the master's commands run like those of any client session. The bytes of each
+// applied command are appended to this server's own replication stream before the loop leaves the gate. The replication
+// offset therefore matches the data whenever the gate is held exclusively.
 //
-// The role changes only with the gate closed. The follower closes it for each step that touches data, and checks first
-// that this server still follows its master.
+// The server's role changes only with the gate held exclusively. The connector holds the gate exclusively for each step
+// that replaces data or replication state, and first checks that the server still replicates from the same master.
 package replica

@@ -11,8 +11,9 @@ import (
 	"vermilion/internal/server/master"
 )
 
-// failoverCommand is FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]; it runs with the gate closed.
-func (u *Upstream) failoverCommand(s *engine.Session, c *command.Ctx) {
+// failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate held
+// exclusively.
+func (u *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
 	if u.Cfg.ClusterEnabled {
 		c.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
 		return
@@ -26,11 +27,11 @@ func (u *Upstream) failoverCommand(s *engine.Session, c *command.Ctx) {
 		c.OK()
 		return
 	}
-	f, ok := failoverArgs(c)
+	f, ok := parseFailoverArgs(c)
 	if !ok {
 		return
 	}
-	if text := u.refuseFailover(&f); text != "" {
+	if text := u.checkFailover(&f); text != "" {
 		c.Error(text)
 		return
 	}
@@ -39,14 +40,14 @@ func (u *Upstream) failoverCommand(s *engine.Session, c *command.Ctx) {
 	} else {
 		u.Log.Noticef("FAILOVER requested to any replica.")
 	}
-	f.State = master.FailoverWaits
+	f.State = master.FailoverWaitingForSync
 	u.replicas.Failover = f
 	u.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.UntilEnded)
 	c.OK()
 }
 
-// failoverArgs parses the command line; if that can't be, the error is the reply and ok is false.
-func failoverArgs(c *command.Ctx) (f master.Failover, ok bool) {
+// parseFailoverArgs parses the arguments of FAILOVER. On failure it replies with an error, and ok is false.
+func parseFailoverArgs(c *command.Ctx) (f master.Failover, ok bool) {
 	for i := 1; i < len(c.Args); i++ {
 		left := len(c.Args) - 1 - i
 		switch {
@@ -78,8 +79,8 @@ func failoverArgs(c *command.Ctx) (f master.Failover, ok bool) {
 	return f, true
 }
 
-// refuseFailover is why a failover can't begin, or "".
-func (u *Upstream) refuseFailover(f *master.Failover) string {
+// checkFailover returns the error reply if the failover cannot start, or "".
+func (u *Replicator) checkFailover(f *master.Failover) string {
 	switch {
 	case u.replicas.Failover.State != master.NoFailover:
 		return "ERR FAILOVER already in progress."
@@ -101,8 +102,8 @@ func (u *Upstream) refuseFailover(f *master.Failover) string {
 	return ""
 }
 
-// findReplica returns the replica that listens on a port of a host; the gate must be closed.
-func (u *Upstream) findReplica(host string, port int) (found *master.Replica) {
+// findReplica returns the replica that listens on host and port, or nil. The gate must be held exclusively.
+func (u *Replicator) findReplica(host string, port int) (found *master.Replica) {
 	u.replicas.Each(func(r *master.Replica) {
 		if found == nil && r.Port == port && strings.EqualFold(r.Host(), host) {
 			found = r
@@ -111,29 +112,30 @@ func (u *Upstream) findReplica(host string, port int) (found *master.Replica) {
 	return found
 }
 
-// abortFailover lets clients write again, to this server; the gate must be closed by w.
-func (u *Upstream) abortFailover(w *keyspace.Worker, why string) {
+// abortFailover keeps or restores this server's master role and resumes writes. w must hold the gate exclusively.
+func (u *Replicator) abortFailover(w *keyspace.Worker, why string) {
 	if f := &u.replicas.Failover; f.Host != "" {
 		u.Log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, why)
 	} else {
 		u.Log.Noticef("FAILOVER to any replica aborted: %s", why)
 	}
-	if u.replicas.Failover.State == master.FailoverHandsOver {
+	if u.replicas.Failover.State == master.FailoverInProgress {
 		u.Promote(w)
 	}
 	u.endFailover(w.Now)
 }
 
-// endFailover is called when a failover has succeeded or failed; the gate must be closed.
-func (u *Upstream) endFailover(now int64) {
+// endFailover clears the failover state and resumes writes, after success or failure. The gate must be held
+// exclusively.
+func (u *Replicator) endFailover(now int64) {
 	u.replicas.Failover = master.Failover{}
 	u.EndPause(engine.PausedByFailover, now)
 }
 
-// tickFailover looks whether a replica has everything by now.
-func (u *Upstream) tickFailover(w *keyspace.Worker, _ time.Time) {
+// tickFailover advances a waiting failover once a replica has caught up or the deadline has passed.
+func (u *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	w.Enter()
-	waits := u.replicas.Failover.State == master.FailoverWaits
+	waits := u.replicas.Failover.State == master.FailoverWaitingForSync
 	w.Leave()
 	if !waits {
 		return
@@ -142,7 +144,7 @@ func (u *Upstream) tickFailover(w *keyspace.Worker, _ time.Time) {
 	defer w.OpenAndLeave()
 	w.Now = u.Space.Now().UnixMilli()
 	f := &u.replicas.Failover
-	if f.State != master.FailoverWaits || !u.persist.Settled() {
+	if f.State != master.FailoverWaitingForSync || !u.persist.Quiescent() {
 		return
 	}
 	if f.Until != 0 && f.Until <= w.Now {
@@ -151,7 +153,7 @@ func (u *Upstream) tickFailover(w *keyspace.Worker, _ time.Time) {
 			return
 		}
 		u.Log.Noticef("FAILOVER to %s:%d time out exceeded, failing over.", f.Host, f.Port)
-		u.handOver(w)
+		u.demoteToTarget(w)
 		return
 	}
 	end := u.Changes.Stream.State().Offset
@@ -165,21 +167,21 @@ func (u *Upstream) tickFailover(w *keyspace.Worker, _ time.Time) {
 	if ready != nil {
 		f.Host, f.Port = ready.Host(), ready.Port
 		u.Log.Noticef("Failover target %s:%d is synced, failing over.", f.Host, f.Port)
-		u.handOver(w)
+		u.demoteToTarget(w)
 	}
 }
 
-// handOver makes this server a replica of the failover's target, which it asks to be the master; the gate must be
-// closed by w.
-func (u *Upstream) handOver(w *keyspace.Worker) {
+// demoteToTarget makes this server a replica of the failover target. The handshake then asks the target to become the
+// master. w must hold the gate exclusively.
+func (u *Replicator) demoteToTarget(w *keyspace.Worker) {
 	f := &u.replicas.Failover
-	f.State = master.FailoverHandsOver
+	f.State = master.FailoverInProgress
 	u.SetMaster(w, config.Master{Host: f.Host, Port: f.Port})
 }
 
-// takeOver makes this replica the master because its master, which is s, asks for that; otherwise the error is the
-// reply.
-func (u *Upstream) takeOver(s *engine.Session, c *command.Ctx) bool {
+// takeOver promotes this replica at the request of its master, whose session is s. If the request is invalid, takeOver
+// replies with an error and returns false.
+func (u *Replicator) takeOver(s *engine.Session, c *command.Ctx) bool {
 	u.Log.Noticef("Failover request received for replid %s.", c.Args[1])
 	switch {
 	case !u.IsReplica():

@@ -8,24 +8,24 @@ import (
 	"vermilion/internal/replication"
 )
 
-// linkRecord is what INFO tells of the attempts to have a link, and of the time without one.
-type linkRecord struct {
-	attempts  int64 // since the link was up last
-	all       int64 // attempts since this master is followed
-	upSince   int64 // Unix s; 0: the link is down
-	downSince int64 // Unix s; 0: the link is up, or was not yet lost
-	downSecs  int64 // time without a link before downSince
+// linkStats holds the statistics that INFO reports about connection attempts and downtime.
+type linkStats struct {
+	attempts      int64 // attempts since the link was last up
+	totalAttempts int64 // attempts since this master was configured
+	upSince       int64 // Unix time in seconds; 0 while the link is down
+	downSince     int64 // Unix time in seconds; 0 if the link is up or has not been lost yet
+	downSecs      int64 // total downtime before downSince
 }
 
-// note takes note of a change of the link's state.
-func (r *linkRecord) note(from, to replication.LinkState) {
+// recordTransition updates the statistics for a change of the link state.
+func (r *linkStats) recordTransition(from, to replication.LinkState) {
 	now := time.Now().Unix()
 	switch to {
 	case replication.LinkNone:
-		r.attempts, r.all, r.upSince = 0, 0, 0
+		r.attempts, r.totalAttempts, r.upSince = 0, 0, 0
 	case replication.LinkConnecting:
 		r.attempts++
-		r.all++
+		r.totalAttempts++
 	case replication.LinkConnected:
 		r.upSince = now
 		if r.downSince != 0 {
@@ -42,8 +42,8 @@ func (r *linkRecord) note(from, to replication.LinkState) {
 	}
 }
 
-// inform tells of the link, whose session is nil if there is none.
-func (r *linkRecord) inform(i *infotext.Writer, now int64, s *masterStream) {
+// writeInfo writes the link's INFO fields. s is the master's session, or nil.
+func (r *linkStats) writeInfo(i *infotext.Writer, now int64, s *masterStream) {
 	if r.upSince != 0 {
 		i.Num("master_link_up_since_seconds", now-r.upSince)
 		if s != nil {
@@ -57,19 +57,19 @@ func (r *linkRecord) inform(i *infotext.Writer, now int64, s *masterStream) {
 	i.Num("total_disconnect_time_sec", down)
 }
 
-// InfoReplica are the fields of INFO that only a replica has; the gate is closed.
-func (u *Upstream) InfoReplica(i *infotext.Writer) {
+// InfoReplica writes the INFO fields that only a replica has. The gate must be held exclusively.
+func (u *Replicator) InfoReplica(i *infotext.Writer) {
 	m, cfg, now := u, u.Cfg, time.Now().Unix()
 	m.Mu.Lock()
 	defer m.Mu.Unlock()
 	applied, read, silence := int64(1), int64(1), int64(-1)
-	if m.Session != nil || m.Known {
+	if m.Session != nil || m.CanResume {
 		applied = u.Changes.Stream.State().Offset
 		read = applied
 	}
 	if s := m.Session; s != nil {
-		read += int64(s.Unread + len(s.block))
-		read += m.AheadMemory()
+		read += int64(s.Unread + len(s.transaction))
+		read += m.BufferedBytes()
 		silence = max(now-s.LastActive/1000, 0)
 	}
 	status := "down"
@@ -84,7 +84,7 @@ func (u *Upstream) InfoReplica(i *infotext.Writer) {
 	i.Num("master_sync_in_progress", infotext.Flag(syncing))
 	i.Num("slave_read_repl_offset", read)
 	i.Num("slave_repl_offset", applied)
-	m.infoAhead(i)
+	m.infoStreamBuffer(i)
 	if syncing {
 		percent := 0.0
 		if m.total > 0 {
@@ -104,29 +104,29 @@ func (u *Upstream) InfoReplica(i *infotext.Writer) {
 		i.Num("master_link_down_since_seconds", down)
 	}
 	if cfg.Compatibility == config.RedisCompatible {
-		m.links.inform(i, now, m.Session)
+		m.stats.writeInfo(i, now, m.Session)
 	}
 	i.Num("slave_priority", int64(cfg.ReplicaPriority))
 	i.Num("slave_read_only", infotext.Flag(cfg.ReplicaReadOnly))
 	i.Num("replica_announced", infotext.Flag(cfg.ReplicaAnnounced))
 }
 
-// infoAhead tells of what waits of the stream for the end of a full synchronization.
-func (u *Upstream) infoAhead(i *infotext.Writer) {
+// infoStreamBuffer writes the INFO fields about the stream data buffered during dual-channel replication.
+func (u *Replicator) infoStreamBuffer(i *infotext.Writer) {
 	if u.Cfg.Compatibility == config.ValkeyCompatible {
-		i.Num("replicas_repl_buffer_size", u.AheadMemory())
-		i.Num("replicas_repl_buffer_peak", u.aheadPeak.Load())
+		i.Num("replicas_repl_buffer_size", u.BufferedBytes())
+		i.Num("replicas_repl_buffer_peak", u.bufferedPeak.Load())
 		return
 	}
-	i.Num("replica_full_sync_buffer_size", u.AheadMemory())
-	i.Num("replica_full_sync_buffer_peak", u.aheadPeak.Load())
-	i.Num("master_current_sync_attempts", u.links.attempts)
-	i.Num("master_total_sync_attempts", u.links.all)
+	i.Num("replica_full_sync_buffer_size", u.BufferedBytes())
+	i.Num("replica_full_sync_buffer_peak", u.bufferedPeak.Load())
+	i.Num("master_current_sync_attempts", u.stats.attempts)
+	i.Num("master_total_sync_attempts", u.stats.totalAttempts)
 }
 
-// AheadMemory is how many bytes of the master's stream wait here for the end of a full synchronization.
-func (u *Upstream) AheadMemory() int64 {
-	if a := u.ahead.Load(); a != nil {
+// BufferedBytes returns the size of the stream data buffered during dual-channel replication.
+func (u *Replicator) BufferedBytes() int64 {
+	if a := u.buffered.Load(); a != nil {
 		return a.Len()
 	}
 	return 0

@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-func (u *Upstream) replicaofHandlers() map[string]engine.Handler {
+func (u *Replicator) replicaofHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"failover":  u.failoverCommand,
 		"role":      u.role,
@@ -21,8 +21,8 @@ func (u *Upstream) replicaofHandlers() map[string]engine.Handler {
 	}
 }
 
-// replicaof is REPLICAOF host port | NO ONE; it runs with the gate closed.
-func (u *Upstream) replicaof(s *engine.Session, c *command.Ctx) {
+// replicaof implements REPLICAOF host port | NO ONE. It runs with the gate held exclusively.
+func (u *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	now := u.Cfg.Replicaof
 	if u.Cfg.ClusterEnabled {
 		c.Error("ERR REPLICAOF not allowed in cluster mode.")
@@ -60,8 +60,9 @@ func (u *Upstream) replicaof(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// resumeReplica lets a replica that has loaded its RDB file go on in the stream where the file was written.
-func (u *Upstream) resumeReplica(at persistence.Place) {
+// restorePosition adopts the replication position saved in the RDB file that a replica has loaded, which allows a
+// partial resynchronization.
+func (u *Replicator) restorePosition(at persistence.ReplPosition) {
 	if len(at.ID) != replication.IDLen || at.Offset < 0 || at.DB < 0 {
 		return
 	}
@@ -71,21 +72,21 @@ func (u *Upstream) resumeReplica(at persistence.Place) {
 	u.resumeFromOwnStream(at.DB)
 }
 
-// place is where in its master's stream a replica's data belongs; ok is false if that is not known. The gate must be
-// closed.
-func (u *Upstream) place() (p persistence.Place, ok bool) {
+// position returns the position in the master's stream that corresponds to the replica's data. ok is false if the
+// position is unknown. The gate must be held exclusively.
+func (u *Replicator) position() (p persistence.ReplPosition, ok bool) {
 	m, st := u, u.Changes.Stream.State()
 	m.Mu.Lock()
 	defer m.Mu.Unlock()
-	p = persistence.Place{ID: st.ID, Offset: st.Offset, DB: m.db}
+	p = persistence.ReplPosition{ID: st.ID, Offset: st.Offset, DB: m.db}
 	if m.Session != nil {
 		p.DB = m.Session.DB.Index
 	}
-	return p, m.Session != nil || m.Known
+	return p, m.Session != nil || m.CanResume
 }
 
-// replicaRole replies ROLE on a replica.
-func (u *Upstream) replicaRole(c *command.Ctx) {
+// replicaRole writes the reply to ROLE on a replica.
+func (u *Replicator) replicaRole(c *command.Ctx) {
 	u.Mu.Lock()
 	defer u.Mu.Unlock()
 	offset := int64(-1)
@@ -100,8 +101,8 @@ func (u *Upstream) replicaRole(c *command.Ctx) {
 	c.Int(offset)
 }
 
-// role is ROLE; it runs with the gate closed.
-func (u *Upstream) role(s *engine.Session, c *command.Ctx) {
+// role implements ROLE. It runs with the gate held exclusively.
+func (u *Replicator) role(s *engine.Session, c *command.Ctx) {
 	if u.IsReplica() {
 		u.replicaRole(c)
 		return

@@ -17,77 +17,78 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// masterStream makes a session the master's. Its commands run as those of others do, but nothing refuses them and
-// nothing is replied. The bytes of what has run become a part of this server's own stream, so that both count alike,
-// and others can follow from here.
+// masterStream is the state of the session that receives the master's replication stream. The master's commands run
+// like those of other clients, but bypass most checks and get no replies. The bytes of applied commands are appended to
+// this server's own stream, so that its offset matches the master's and it can serve replicas of its own.
 type masterStream struct {
-	up              *Upstream
-	*engine.Session                 // nil until the loop has it
-	link            context.Context // done when the server follows this master no more
-	from            int             // database that its first command is for
-	acks            bool            // it wants to hear how far this server is
+	replicator      *Replicator
+	*engine.Session                 // nil until an event loop has adopted the connection
+	link            context.Context // canceled when the server stops replicating from this master
+	initialDB       int             // the database selected at the start of the session
+	acks            bool            // the master expects REPLCONF ACK
 	ended           chan struct{}   // closed when the session has ended
 
-	ahead  *netpoll.Ahead // what has waited for the snapshot comes first; nil: nothing has, or it is used up
-	waited int64          // its length at the beginning
+	// stream data buffered during the full synchronization, which is applied first; nil if none is left
+	buffered     *netpoll.Ahead
+	bufferedSize int64 // initial size of that buffer, in bytes
 
-	fed     int    // bytes of the present read that the stream has taken over already
-	block   []byte // the beginning of a transaction: the stream gets all of it or nothing
-	broken  bool   // it does not speak the protocol: this server's place in the stream is unknown
-	lastAck int64  // Unix ms
+	appended    int    // bytes of the current read that have already been appended to the stream
+	transaction []byte // the bytes of an open transaction, which are appended to the stream only as a whole
+	broken      bool   // a protocol error occurred, so the replication offset is no longer reliable
+	lastAck     int64  // Unix ms
 
-	// How much of the stream is on the disk, which WAITAOF on the master asks for. Of what was logged at a time both
-	// places were noted; when the file's is on the disk, the stream's is, too.
-	noted  propagate.Reach
-	synced int64
-	owed   atomic.Int64 // the master has asked, and hears when so much is on the disk; 0: it knows
+	// These fields track the fsynced replication offset for WAITAOF on the master. checkpoint is a pair of offsets
+	// sampled together. Once the AOF is synced up to checkpoint.File, synced advances to checkpoint.Stream.
+	checkpoint propagate.Offsets
+	synced     int64
+	pendingAck atomic.Int64 // send another acknowledgment once this offset is synced; 0 if none is pending
 }
 
-// onDisk is how much of the stream is on the disk, or -1 without an append-only file.
-func (m *masterStream) onDisk() int64 {
-	p := m.up.persist
-	if !p.AOF.On() {
-		m.noted, m.synced = propagate.Reach{}, 0
+// syncedOffset returns the replication offset up to which the AOF is synced, or -1 if the AOF is off.
+func (m *masterStream) syncedOffset() int64 {
+	p := m.replicator.persist
+	if !p.AOF.Enabled() {
+		m.checkpoint, m.synced = propagate.Offsets{}, 0
 		return -1
 	}
 	for range 2 {
-		if !p.Synced(m.noted.File) {
+		if !p.Synced(m.checkpoint.File) {
 			break
 		}
-		m.synced = max(m.synced, m.noted.Stream)
-		// The stream first: all of it was logged before.
-		m.noted.Stream = m.up.Changes.Replicas.End.Load()
-		m.noted.File = m.up.Changes.File.End.Load()
+		m.synced = max(m.synced, m.checkpoint.Stream)
+		// Read the replication offset first, so that the AOF offset covers everything before it.
+		m.checkpoint.Stream = m.replicator.Changes.Replicas.End.Load()
+		m.checkpoint.File = m.replicator.Changes.File.End.Load()
 	}
 	return m.synced
 }
 
-// logged is called by any goroutine when more of the append-only file may be on the disk.
-func (u *Upstream) logged() {
+// onAOFProgress sends a pending acknowledgment once the AOF has synced far enough. Any goroutine may call it.
+func (u *Replicator) onAOFProgress() {
 	u.Mu.Lock()
 	m := u.Session
 	u.Mu.Unlock()
-	if m == nil || m.owed.Load() == 0 {
+	if m == nil || m.pendingAck.Load() == 0 {
 		return
 	}
 	m.Post(func() {
 		m.Loop.Enter()
-		if owed := m.owed.Load(); !m.Gone && owed != 0 && m.onDisk() >= owed {
-			m.owed.Store(0)
-			m.tellPlace()
+		if owed := m.pendingAck.Load(); !m.Gone && owed != 0 && m.syncedOffset() >= owed {
+			m.pendingAck.Store(0)
+			m.sendAck()
 		}
 		m.Loop.Leave()
 	})
 }
 
-// Become implements Newcomer: it makes a new session that of the master.
+// Become initializes s as the master's session when an event loop adopts the connection.
 func (m *masterStream) Become(s *engine.Session) {
-	u := m.up
+	u := m.replicator
 	u.Ports.Connected.Add(1)
 	m.Session = s
 	s.Master, s.User, s.Authenticated = m, acl.Superuser, true
-	if m.from >= 0 && m.from < u.Space.Databases() {
-		s.DB = u.Space.DB(m.from)
+	if m.initialDB >= 0 && m.initialDB < u.Space.Databases() {
+		s.DB = u.Space.DB(m.initialDB)
 	}
 	if m.link.Err() != nil {
 		s.Kill(engine.ErrKilled)
@@ -96,18 +97,18 @@ func (m *masterStream) Become(s *engine.Session) {
 	u.Mu.Lock()
 	u.Session = m
 	u.Mu.Unlock()
-	u.Heard.Store(s.Loop.Worker.Now)
+	u.LastReceived.Store(s.Loop.Worker.Now)
 	m.Acknowledge()
 }
 
-// Leave implements Master.
+// Leave records the loss of the link when the master's session ends.
 func (m *masterStream) Leave() {
 	defer close(m.ended)
-	u, link := m.up, m.up
-	if m.ahead != nil && m.ahead.Len() != 0 {
+	u, link := m.replicator, m.replicator
+	if m.buffered != nil && m.buffered.Len() != 0 {
 		u.Log.Warningf("Master client was freed while streaming accumulated replication data to db.")
 	}
-	u.ahead.CompareAndSwap(m.ahead, nil)
+	u.buffered.CompareAndSwap(m.buffered, nil)
 	link.Mu.Lock()
 	defer link.Mu.Unlock()
 	if link.Session != m {
@@ -117,73 +118,74 @@ func (m *masterStream) Leave() {
 	if !m.broken {
 		u.Log.Noticef("Caching the disconnected master state.")
 	}
-	link.change(replication.LinkConnect)
-	link.Session, link.Known, link.db, link.DownSince = nil, !m.broken, m.DB.Index, time.Now().Unix()
+	link.setStateLocked(replication.LinkConnect)
+	link.Session, link.CanResume, link.db, link.DownSince = nil, !m.broken, m.DB.Index, time.Now().Unix()
 }
 
-// Arrived implements Master.
+// Arrived records that data was received from the master.
 func (m *masterStream) Arrived(bytes int) {
-	u := m.up
+	u := m.replicator
 	u.Counters.ReplInput.Add(int64(bytes))
-	u.Heard.Store(m.Loop.Worker.Now)
+	u.LastReceived.Store(m.Loop.Worker.Now)
 }
 
-// Begin implements Master.
+// Begin is called before the commands of each read are executed.
 func (m *masterStream) Begin() {
-	m.fed = 0
-	if m.ahead != nil {
-		m.goOnAhead()
+	m.appended = 0
+	if m.buffered != nil {
+		m.checkBufferDrained()
 	}
 }
 
-// goOnAhead looks whether what has waited for the snapshot is used up.
-func (m *masterStream) goOnAhead() {
-	u := m.up
-	if m.ahead.Len() != 0 {
+// checkBufferDrained releases the dual-channel stream buffer once all of its data has been consumed.
+func (m *masterStream) checkBufferDrained() {
+	u := m.replicator
+	if m.buffered.Len() != 0 {
 		u.Debug.Reached(engine.StreamsAhead)
 		return
 	}
 	u.Log.Noticef("MASTER <-> REPLICA sync: Successfully streamed replication buffer into the db (%d bytes in total)",
-		m.waited)
-	u.ahead.CompareAndSwap(m.ahead, nil)
-	m.ahead = nil
+		m.bufferedSize)
+	u.buffered.CompareAndSwap(m.buffered, nil)
+	m.buffered = nil
 }
 
-// Applied implements Master: it takes over what the commands up to position n of the read in have changed.
+// Applied appends the bytes of the executed commands, up to in[:n], to this server's replication stream.
 func (m *masterStream) Applied(in []byte, n int) {
-	changes := m.up.Changes
-	raw := in[m.fed:n]
-	m.fed = n
+	changes := m.replicator.Changes
+	raw := in[m.appended:n]
+	m.appended = n
 	switch {
 	case m.Gone:
 		return
 	case m.Multi != nil:
-		m.block = append(m.block, raw...)
+		m.transaction = append(m.transaction, raw...)
 		return
-	case len(m.block) != 0:
-		changes.AppendStream(m.block)
-		m.block = m.block[:0]
-		if cap(m.block) > engine.MessageKeep {
-			m.block = nil
+	case len(m.transaction) != 0:
+		changes.AppendStream(m.transaction)
+		m.transaction = m.transaction[:0]
+		if cap(m.transaction) > engine.MessageKeep {
+			m.transaction = nil
 		}
 	}
 	changes.AppendStream(raw)
 }
 
-// Acknowledge implements Master.
+// Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK follows when it
+// is.
 func (m *masterStream) Acknowledge() {
-	if onDisk, offset := m.tellPlace(); onDisk >= 0 && onDisk < offset {
-		m.owed.Store(offset)
+	if onDisk, offset := m.sendAck(); onDisk >= 0 && onDisk < offset {
+		m.pendingAck.Store(offset)
 	}
 }
 
-// tellPlace tells the master how far this server is, and how much of that is on its disk; see onDisk.
-func (m *masterStream) tellPlace() (onDisk, offset int64) {
+// sendAck sends the master the processed offset and the fsynced offset (see syncedOffset), and returns both.
+func (m *masterStream) sendAck() (onDisk, offset int64) {
 	if !m.acks {
 		return -1, 0
 	}
 	m.lastAck = m.Loop.Worker.Now
-	onDisk, offset = m.onDisk(), m.up.Changes.Replicas.End.Load()
+	onDisk, offset = m.syncedOffset(), m.replicator.Changes.Replicas.End.Load()
 	words := [][]byte{[]byte("REPLCONF"), []byte("ACK"), num.AppendInt(nil, offset)}
 	if onDisk >= 0 {
 		words = append(words, []byte("FACK"), num.AppendInt(nil, onDisk))
@@ -192,13 +194,13 @@ func (m *masterStream) tellPlace() (onDisk, offset int64) {
 	return onDisk, offset
 }
 
-// Tick implements Master.
+// Tick enforces repl-timeout and sends an acknowledgment once a second.
 func (m *masterStream) Tick(nowMs int64) {
-	u := m.up
-	m.InputCap = m.Conn.InputCap() // the last command may have been large, and it may take long until the next comes
+	u := m.replicator
+	m.InputCap = m.Conn.InputCap() // the last command may have been large, and the next one may not arrive soon
 	m.CountMemory()
-	if m.ahead != nil && m.ahead.Len() == 0 {
-		m.goOnAhead()
+	if m.buffered != nil && m.buffered.Len() == 0 {
+		m.checkBufferDrained()
 	}
 	if m.Silence(nowMs) > int64(u.Cfg.ReplTimeout)*1000 && !m.Postponed {
 		u.Log.Warningf("MASTER timeout: no data nor PING received...")
@@ -206,37 +208,38 @@ func (m *masterStream) Tick(nowMs int64) {
 		return
 	}
 	if nowMs-m.lastAck >= 1000 {
-		m.tellPlace()
+		m.sendAck()
 	}
 }
 
-// Refuse implements Master.
+// Refuse returns the error for a command from the master that must not run, or "".
 func (m *masterStream) Refuse(row *cmdtable.Row) string {
-	u := m.up
+	u := m.replicator
 	switch {
 	case row == engine.ResetRow:
 		return "ERR can only reset normal client connections"
-	case row.Flags&(cmdtable.Admin|cmdtable.Write) == cmdtable.Admin && !aboutCluster(row): // no master sends them
+	case row.Flags&(cmdtable.Admin|cmdtable.Write) == cmdtable.Admin && !isClusterControl(row):
+		// masters never replicate administrative commands
 		return "ERR a master can't administer its replicas"
 	case m.Multi != nil && row.Flags&cmdtable.NoMulti != 0:
 		return "ERR Command not allowed inside a transaction"
 	case u.Cfg.Maxmemory > 0 && !m.Loop.MakeRoom() && m.DeniedOOM(row):
 		return command.ErrOOM
 	}
-	if m.Writes(row) && u.persist.RefuseUnsafe() != "" {
+	if m.Writes(row) && u.persist.DiskErrorReply() != "" {
 		if !u.Cfg.ReplicaIgnoreDiskWriteErrors {
 			panic("Replica was unable to write command to disk.")
 		}
-		if now := m.Loop.Worker.Now; now > u.unsafeLogged+10_000 {
-			u.unsafeLogged = now
+		if now := m.Loop.Worker.Now; now > u.diskErrorLoggedAt+10_000 {
+			u.diskErrorLoggedAt = now
 			u.Log.Warningf("Replica is applying a command even though it is unable to write to disk.")
 		}
 	}
 	return ""
 }
 
-// aboutCluster says whether a command is one of those by which a master tells its replicas of the cluster.
-func aboutCluster(row *cmdtable.Row) bool {
+// isClusterControl reports whether row is one of the CLUSTER subcommands that a master sends to its replicas.
+func isClusterControl(row *cmdtable.Row) bool {
 	return row == setSlotRow || row == failoverRow || row == syncSlotsRow
 }
 
@@ -246,15 +249,15 @@ var (
 	failoverRow  = cmdtable.ServerTable().LookupFullName([]byte("cluster|failover"))
 )
 
-// Failed implements Master: this server's data is no longer the master's.
+// Failed handles an error reply to a command from the master, which means that the data has diverged.
 func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
-	u := m.up
+	u := m.replicator
 	fatal := u.Cfg.ReplicaReadOnly && u.Cfg.PropagationErrorBehavior != config.PropagationIgnore
 	u.UnexpectedError("replica", "master", c, row, fatal)
 }
 
-// Broken implements Master.
+// Broken records a protocol error in the replication stream.
 func (m *masterStream) Broken() { m.broken = true }
 
-// Link implements Master.
+// Link returns a context that is canceled when the server stops replicating from this master.
 func (m *masterStream) Link() context.Context { return m.link }

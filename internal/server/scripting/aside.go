@@ -223,7 +223,7 @@ func (l *scriptLoop) resumeAside() {
 // endAside gives the session its reply and lets it go on with its next command.
 func (l *scriptLoop) endAside(s *engine.Session, mark int) {
 	l.ReplyMark = mark
-	s.Wrote = l.scripts.Changes.Reach()
+	s.Wrote = l.scripts.Changes.Offsets()
 	s.AfterCommand(&l.Ctx)
 	reply := l.Ctx.Buf[min(mark, len(l.Ctx.Buf)):]
 	l.Ctx.Buf, l.Running, s.Scripting = nil, nil, false

@@ -10,17 +10,17 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-func (h *Handover) handlers() map[string]engine.Handler {
+func (h *Manager) handlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"cluster|migration":            h.inCluster(h.migration),
 		"cluster|migrateslots":         h.inCluster(h.migrateSlots),
 		"cluster|cancelslotmigrations": h.inCluster(h.cancelAll),
-		"cluster|getslotmigrations":    h.inCluster(h.showJobs),
+		"cluster|getslotmigrations":    h.inCluster(h.getSlotMigrations),
 		"cluster|syncslots":            h.inCluster(h.syncSlots),
 	}
 }
 
-func (h *Handover) inCluster(run engine.Handler) engine.Handler {
+func (h *Manager) inCluster(run engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if h.member.Node == nil {
 			c.Error("ERR This instance has cluster support disabled")
@@ -30,8 +30,8 @@ func (h *Handover) inCluster(run engine.Handler) engine.Handler {
 	}
 }
 
-// slotFrom is argument i as a slot; if it is none, that is the reply.
-func slotFrom(c *command.Ctx, i int) (slot int, ok bool) {
+// parseSlot parses argument i as a slot number. On failure it replies with an error.
+func parseSlot(c *command.Ctx, i int) (slot int, ok bool) {
 	n, ok := num.ParseInt(c.Args[i])
 	if !ok || !validSlot(n) {
 		c.Error("ERR Invalid or out of range slot")
@@ -40,20 +40,19 @@ func slotFrom(c *command.Ctx, i int) (slot int, ok bool) {
 	return int(n), true
 }
 
-// rangesFrom are the arguments from i on: the first and the last slot of each range. If they are none, that is the
-// reply.
-func rangesFrom(c *command.Ctx, i int) (ranges []cluster.Range, ok bool) {
+// parseRanges parses the arguments from i on as pairs of first and last slot. On failure it replies with an error.
+func parseRanges(c *command.Ctx, i int) (ranges []cluster.Range, ok bool) {
 	if i >= len(c.Args) || (len(c.Args)-i)%2 != 0 {
 		c.WrongSubcommandArity()
 		return nil, false
 	}
 	var seen cluster.SlotSet
 	for ; i < len(c.Args); i += 2 {
-		from, ok := slotFrom(c, i)
+		from, ok := parseSlot(c, i)
 		if !ok {
 			return nil, false
 		}
-		to, ok := slotFrom(c, i+1)
+		to, ok := parseSlot(c, i+1)
 		if !ok {
 			return nil, false
 		}
@@ -75,8 +74,8 @@ func rangesFrom(c *command.Ctx, i int) (ranges []cluster.Range, ok bool) {
 
 const errUnknownArgument = "ERR unknown argument"
 
-// migration is CLUSTER MIGRATION IMPORT start end ... | CANCEL ID id|ALL | STATUS ID id|ALL.
-func (h *Handover) migration(_ *engine.Session, c *command.Ctx) {
+// migration implements CLUSTER MIGRATION IMPORT start end ... | CANCEL ID id|ALL | STATUS ID id|ALL.
+func (h *Manager) migration(_ *engine.Session, c *command.Ctx) {
 	byID := len(c.Args) == 5 && c.Is(3, "id")
 	known := byID || len(c.Args) == 4 && c.Is(3, "all")
 	chosen := func(t *task) bool { return !byID || t.id == string(c.Args[4]) }
@@ -92,27 +91,27 @@ func (h *Handover) migration(_ *engine.Session, c *command.Ctx) {
 	case c.Is(2, "cancel"):
 		c.Int(int64(h.cancel(c.W, chosen)))
 	default:
-		h.showTasks(c, chosen)
+		h.replyTasks(c, chosen)
 	}
 }
 
-// showTasks replies the chosen tasks.
-func (h *Handover) showTasks(c *command.Ctx, chosen func(t *task) bool) {
+// replyTasks replies with the status of the tasks for which chosen returns true.
+func (h *Manager) replyTasks(c *command.Ctx, chosen func(t *task) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n, mark := 0, c.Mark()
-	for _, t := range h.listed() {
+	for _, t := range h.tasksInDisplayOrder() {
 		if chosen(t) {
-			t.show(c)
+			t.replyRedis(c)
 			n++
 		}
 	}
 	c.SetArray(mark, n)
 }
 
-// importSlots is CLUSTER MIGRATION IMPORT.
-func (h *Handover) importSlots(c *command.Ctx) {
-	ranges, ok := rangesFrom(c, 3)
+// importSlots implements CLUSTER MIGRATION IMPORT.
+func (h *Manager) importSlots(c *command.Ctx) {
+	ranges, ok := parseRanges(c, 3)
 	if !ok {
 		return
 	}
@@ -125,7 +124,7 @@ func (h *Handover) importSlots(c *command.Ctx) {
 			}
 		}
 	}
-	t := &task{ranges: slots.Ranges(), wanted: true, asks: true}
+	t := &task{ranges: slots.Ranges(), retryOnFailure: true, requestPending: true}
 	var err error
 	h.member.Node.Read(func(s *cluster.State) {
 		t.target = s.Self.ID
@@ -136,20 +135,21 @@ func (h *Handover) importSlots(c *command.Ctx) {
 		return
 	}
 	h.add(t)
-	h.run(func() { h.want(t) })
+	h.spawn(func() { h.requestSlots(t) })
 	c.BulkString(t.id)
 }
 
-// migrateSlots is CLUSTER MIGRATESLOTS SLOTSRANGE start end ... NODE id SLOTSRANGE ...: a task for each group.
-func (h *Handover) migrateSlots(_ *engine.Session, c *command.Ctx) {
+// migrateSlots implements CLUSTER MIGRATESLOTS SLOTSRANGE start end ... NODE id SLOTSRANGE ... It creates one task for
+// each group of ranges.
+func (h *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 	var tasks []*task
-	var before cluster.SlotSet // of the groups that were read
+	var before cluster.SlotSet // slots of the groups parsed so far
 	var err error
 	h.member.Node.Read(func(s *cluster.State) {
 		err = s.MaySend()
 		for i := 2; err == nil && i < len(c.Args); {
-			t := &task{source: s.Self.ID, leaves: true}
-			if i, err = h.readGroup(c, i, s, t, &before); err == nil {
+			t := &task{source: s.Self.ID, isExport: true}
+			if i, err = h.parseGroup(c, i, s, t, &before); err == nil {
 				tasks = append(tasks, t)
 			}
 		}
@@ -159,37 +159,38 @@ func (h *Handover) migrateSlots(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	for _, t := range tasks {
-		h.start(h.add(t), nil)
+		h.startExport(h.add(t), nil)
 	}
 	c.OK()
 }
 
-const errSyntax = reason("syntax error")
+const errSyntax = failureReason("syntax error")
 
-// readGroup reads SLOTSRANGE start end ... NODE id from argument i on into a task, and returns where the next group
-// begins. Its slots may not be among those before, to which it adds them. What is wrong is found in Valkey's order.
-func (h *Handover) readGroup(c *command.Ctx, i int, s *cluster.State, t *task, before *cluster.SlotSet) (int, error) {
+// parseGroup parses SLOTSRANGE start end ... NODE id, starting at argument i, into t. It returns the index of the next
+// group. The group's slots must not overlap before, and are added to it. Errors are checked in the same order as in
+// Valkey.
+func (h *Manager) parseGroup(c *command.Ctx, i int, s *cluster.State, t *task, before *cluster.SlotSet) (int, error) {
 	if !c.Is(i, "slotsrange") {
 		return 0, errSyntax
 	}
-	i, err := readRanges(c, i+1, s, t)
+	i, err := parseGroupRanges(c, i+1, s, t)
 	if err != nil {
 		return 0, err
 	}
 	slots := cluster.SetOf(t.ranges)
 	if !s.Owns(t.source, &slots) {
-		return 0, reason("Slots are not served by this node.")
+		return 0, failureReason("Slots are not served by this node.")
 	}
 	if other := h.overlapping(&slots, nil); other != nil {
 		slot := 0
 		for !slots.Has(slot) || !other.slots.Has(slot) {
 			slot++
 		}
-		return 0, reason(fmt.Sprintf("I am already migrating slot %d.", slot))
+		return 0, failureReason(fmt.Sprintf("I am already migrating slot %d.", slot))
 	}
 	switch {
 	case before.Overlaps(&slots):
-		return 0, reason("Slot ranges in migrations overlap")
+		return 0, failureReason("Slot ranges in migrations overlap")
 	case i+1 >= len(c.Args) || !c.Is(i, "node"):
 		return 0, errSyntax
 	}
@@ -198,9 +199,9 @@ func (h *Handover) readGroup(c *command.Ctx, i int, s *cluster.State, t *task, b
 	return i + 2, s.MayLeave(&slots, t.target)
 }
 
-// readRanges reads the first and the last slot of ranges of a task from argument i on, and returns where they end. One
-// node must serve them all.
-func readRanges(c *command.Ctx, i int, s *cluster.State, t *task) (int, error) {
+// parseGroupRanges parses slot ranges, starting at argument i, into t. It returns the index of the first argument after
+// the ranges. All slots must be served by the same node.
+func parseGroupRanges(c *command.Ctx, i int, s *cluster.State, t *task) (int, error) {
 	var owner *cluster.Node
 	for ; i < len(c.Args); i += 2 {
 		from, isNumber := num.ParseInt(c.Args[i])
@@ -208,14 +209,14 @@ func readRanges(c *command.Ctx, i int, s *cluster.State, t *task) (int, error) {
 			break
 		}
 		if i+1 == len(c.Args) && validSlot(from) {
-			return 0, reason("No end slot for final slot range")
+			return 0, failureReason("No end slot for final slot range")
 		}
 		to, isNumber := num.ParseInt(c.Args[min(i+1, len(c.Args)-1)])
 		switch {
 		case !validSlot(from), !isNumber, !validSlot(to):
-			return 0, reason("Invalid or out of range slot")
+			return 0, failureReason("Invalid or out of range slot")
 		case from > to:
-			return 0, reason(fmt.Sprintf("Start slot number %d is greater than end slot number %d.", from, to))
+			return 0, failureReason(fmt.Sprintf("Start slot number %d is greater than end slot number %d.", from, to))
 		}
 		r := cluster.Range{From: int(from), To: int(to)}
 		var err error
@@ -225,89 +226,89 @@ func readRanges(c *command.Ctx, i int, s *cluster.State, t *task) (int, error) {
 		for _, b := range t.ranges {
 			if r.From <= b.To && b.From <= r.To {
 				const format = "Slot range %d-%d overlaps with previous range %d-%d."
-				return 0, reason(fmt.Sprintf(format, r.From, r.To, b.From, b.To))
+				return 0, failureReason(fmt.Sprintf(format, r.From, r.To, b.From, b.To))
 			}
 		}
 		t.ranges = append(t.ranges, r)
 	}
 	if len(t.ranges) == 0 {
-		return 0, reason("No slot ranges specified")
+		return 0, failureReason("No slot ranges specified")
 	}
 	return i, nil
 }
 
 func validSlot(n int64) bool { return 0 <= n && n < cluster.Slots }
 
-// cancelAll is CLUSTER CANCELSLOTMIGRATIONS: what leaves this node stays.
-func (h *Handover) cancelAll(_ *engine.Session, c *command.Ctx) {
-	if h.cancel(c.W, func(t *task) bool { return t.leaves }) == 0 {
+// cancelAll implements CLUSTER CANCELSLOTMIGRATIONS, which cancels all exports from this node.
+func (h *Manager) cancelAll(_ *engine.Session, c *command.Ctx) {
+	if h.cancel(c.W, func(t *task) bool { return t.isExport }) == 0 {
 		c.Error("ERR No migrations ongoing")
 		return
 	}
 	c.OK()
 }
 
-// showJobs is CLUSTER GETSLOTMIGRATIONS.
-func (h *Handover) showJobs(_ *engine.Session, c *command.Ctx) {
+// getSlotMigrations implements CLUSTER GETSLOTMIGRATIONS.
+func (h *Manager) getSlotMigrations(_ *engine.Session, c *command.Ctx) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	list := h.listed()
+	list := h.tasksInDisplayOrder()
 	c.Array(len(list))
 	for _, t := range list {
-		t.showAsJob(c)
+		t.replyValkey(c)
 	}
 }
 
-// syncSlots is CLUSTER SYNCSLOTS, by which the nodes speak to each other.
-func (h *Handover) syncSlots(s *engine.Session, c *command.Ctx) {
+// syncSlots implements CLUSTER SYNCSLOTS, the internal protocol between nodes.
+func (h *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 	switch word := strings.ToLower(string(c.Args[2])); {
 	case c.MustObey:
 		h.receiveFromMaster(c)
 	case !c.MayBlock || len(c.Args) < 5:
-		c.Error(errForeign)
+		c.Error(errForeignPeer)
 	case word == "send":
-		h.send(s, c)
+		h.handleSend(s, c)
 	case word == "bring":
-		h.bring(s, c)
+		h.handleBring(s, c)
 	case word == "copied":
-		h.copied(s, c)
+		h.handleCopied(s, c)
 	case word == "progress":
-		h.noteProgress(s, c)
+		h.handleProgress(s, c)
 	case word == "secure":
-		h.secure(s, c)
+		h.handleSecure(s, c)
 	case word == "paused":
-		h.notePause(s, c)
+		h.handlePaused(s, c)
 	case word == "take":
-		h.take(s, c)
+		h.handleTake(s, c)
 	case word == "ended":
-		h.outcomeOf(s, c)
+		h.handleEnded(s, c)
 	default:
-		c.Error(errForeign)
+		c.Error(errForeignPeer)
 	}
 }
 
-const errForeign = "ERR Slots move whole between Vermilion nodes only; redis-cli --cluster reshard moves them to others"
+const errForeignPeer = "ERR Slots move whole between Vermilion nodes only; redis-cli --cluster reshard moves them to others"
 
-// send is CLUSTER SYNCSLOTS SEND task target range...: an operator wants the slots at the target, which is the client.
-// The reply comes when they are there, or will not come.
-func (h *Handover) send(s *engine.Session, c *command.Ctx) {
-	ranges, ok := rangesFrom(c, 5)
+// handleSend implements CLUSTER SYNCSLOTS SEND task target range... The client is the target, which has received
+// CLUSTER MIGRATION IMPORT. The reply is sent when the migration has succeeded or failed.
+func (h *Manager) handleSend(s *engine.Session, c *command.Ctx) {
+	ranges, ok := parseRanges(c, 5)
 	if !ok {
 		return
 	}
 	slots := cluster.SetOf(ranges)
-	t := &task{id: string(c.Args[3]), target: string(c.Args[4]), ranges: ranges, leaves: true}
+	t := &task{id: string(c.Args[3]), target: string(c.Args[4]), ranges: ranges, isExport: true}
 	var err error
 	h.member.Node.Read(func(state *cluster.State) {
 		t.source = state.Self.ID
 		err = state.MayLeave(&slots, t.target)
 	})
 	if err == nil && h.overlapping(&slots, nil) != nil {
-		err = reason("Slot export in progress.")
+		err = failureReason("Slot export in progress.")
 	}
 	if err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	h.start(h.add(t), s.Loop.HoldReply())
+	h.startExport(h.add(t), s.Loop.HoldReply())
 }

@@ -15,23 +15,23 @@ import (
 const (
 	// replicaTimeout is how long either side waits for its replicas before writes are paused.
 	replicaTimeout = 10 * time.Second
-	// askTimeout is how long a source in doubt waits for each node that it asks.
-	askTimeout = time.Second
+	// queryTimeout is how long a source with an unresolved export waits for each node that it queries.
+	queryTimeout = time.Second
 )
 
-// apply applies an event to the state of the cluster with the gate closed. It returns the event's error, or why the
-// server ends.
-func (h *Handover) apply(event func(s *cluster.State) error) error {
+// apply applies an event to the cluster state with the gate held exclusively. It returns the event's error, or an error
+// if the server is shutting down.
+func (h *Manager) apply(event func(s *cluster.State) error) error {
 	var refused error
-	err := h.alone(func(w *keyspace.Worker) {
+	err := h.exclusively(func(w *keyspace.Worker) {
 		h.Awake(w)
 		h.member.Node.Apply(w, func(s *cluster.State) { refused = event(s) })
 	})
 	return errors.Join(err, refused)
 }
 
-// awaitKept waits until all that this node has decided is on disk.
-func (h *Handover) awaitKept(ctx context.Context) error {
+// awaitPersisted waits until all changes to the cluster state so far are on disk.
+func (h *Manager) awaitPersisted(ctx context.Context) error {
 	kept := make(chan struct{})
 	h.member.Node.WhenKept(func() { close(kept) })
 	select {
@@ -42,13 +42,13 @@ func (h *Handover) awaitKept(ctx context.Context) error {
 	}
 }
 
-// pauseTimeout is how long writes may be paused. Inside the gate.
-func (h *Handover) pauseTimeout() time.Duration {
+// pauseTimeout returns the maximum duration of the write pause. The caller must be inside the gate.
+func (h *Manager) pauseTimeout() time.Duration {
 	return time.Duration(min(h.Cfg.ClusterSlotMigrationWritePauseTimeout, h.Cfg.ClusterNodeTimeout)) * time.Millisecond
 }
 
-// cutOver has the target take the slots. It returns when their owner is known.
-func (j *job) cutOver() error {
+// cutOver transfers ownership of the slots to the target. It returns only when the owner is known, or on shutdown.
+func (j *exportJob) cutOver() error {
 	t := j.task
 	err := j.h.apply(func(s *cluster.State) error { return s.PrepareExport(t.id, &t.slots, t.target) })
 	if err != nil {
@@ -70,9 +70,9 @@ func (j *job) cutOver() error {
 	return j.resolve(err)
 }
 
-// awaitPrepared waits until the record of the export is on disk and on the replicas that could be elected.
-func (j *job) awaitPrepared() error {
-	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, reason("A replica of the source does not answer"))
+// awaitPrepared waits until the export record is on disk and on all replicas that could be elected master.
+func (j *exportJob) awaitPrepared() error {
+	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, failureReason("A replica of the source does not answer"))
 	defer cancel()
 	_, err := j.h.awaitReplicas(ctx, func(_, missing, _ int) bool {
 		electable := 0
@@ -82,16 +82,16 @@ func (j *job) awaitPrepared() error {
 	if err != nil {
 		return err
 	}
-	return j.h.awaitKept(j.ctx)
+	return j.h.awaitPersisted(j.ctx)
 }
 
-// pauseAndOffer pauses writes to the slots, sends the rest of the stream and tells the target to take the slots.
-func (j *job) pauseAndOffer() error {
+// pauseAndOffer pauses writes to the slots, sends the rest of the stream, and sends TAKE to the target.
+func (j *exportJob) pauseAndOffer() error {
 	h, t := j.h, j.task
 	began := time.Now()
 	err := h.apply(func(s *cluster.State) error {
 		limit := h.pauseTimeout()
-		if j.answer == nil { // Valkey has no parameter of its own for that
+		if j.answer == nil { // Valkey uses the manual failover timeout for this limit
 			limit = min(limit, time.Duration(h.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
 		}
 		j.link.Until = began.Add(limit)
@@ -100,8 +100,8 @@ func (j *job) pauseAndOffer() error {
 	if err != nil {
 		return err
 	}
-	defer h.update(func() { t.paused = time.Since(began).Milliseconds() })
-	h.enter(t, hands, "")
+	defer h.update(func() { t.pauseMs = time.Since(began).Milliseconds() })
+	h.setPhase(t, phasePaused, "")
 	j.stream.addControl("PAUSED", t.id, t.source)
 	if _, err := j.send(); err != nil {
 		return err
@@ -109,14 +109,14 @@ func (j *job) pauseAndOffer() error {
 	if err := j.awaitReplies(0); err != nil {
 		return err
 	}
-	h.enter(t, grants, "")
+	h.setPhase(t, phaseOffered, "")
 	epoch, err := j.offer()
 	if err != nil {
 		return err
 	}
-	reply, err := j.link.ask("CLUSTER", "SYNCSLOTS", "TAKE", t.id, strconv.FormatUint(epoch, 10))
+	reply, err := j.link.call("CLUSTER", "SYNCSLOTS", "TAKE", t.id, strconv.FormatUint(epoch, 10))
 	outcome := cluster.Outcome{Owner: t.target, Epoch: uint64(reply.Int)}
-	if errors.As(err, new(refusal)) {
+	if errors.As(err, new(peerError)) {
 		outcome, err = cluster.Outcome{}, fmt.Errorf("the target does not take over: %w", err)
 	} else if err != nil {
 		return err
@@ -127,33 +127,34 @@ func (j *job) pauseAndOffer() error {
 	}))
 }
 
-// offer passes the point after which the migration cannot be cancelled, and returns the result of OfferExport.
-func (j *job) offer() (epoch uint64, err error) {
+// offer passes the point after which the migration cannot be canceled. It returns the result of
+// cluster.State.OfferExport.
+func (j *exportJob) offer() (epoch uint64, err error) {
 	for held := true; held; {
-		if err := j.look(func(*keyspace.Worker) { held = j.h.Debug.SlotsWait }); err != nil {
+		if err := j.withGate(func(*keyspace.Worker) { held = j.h.Debug.SlotsWait }); err != nil {
 			return 0, err
 		}
 		if time.Now().After(j.link.Until) {
-			return 0, reason("Write pause timeout: the target did not get the last changes in time")
+			return 0, failureReason("Write pause timeout: the target did not get the last changes in time")
 		}
 		if held {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
 	err = j.h.apply(func(s *cluster.State) (err error) {
-		if j.ctx.Err() != nil { // it is cancelled with the gate closed
+		if j.ctx.Err() != nil { // cancellation also holds the gate exclusively, so this check cannot race with it
 			return j.ctx.Err()
 		}
 		epoch, err = s.OfferExport(&j.task.slots)
-		j.h.update(func() { j.task.given = err == nil })
+		j.h.update(func() { j.task.committed = err == nil })
 		return err
 	})
 	return epoch, err
 }
 
-// resolve asks other nodes about the job's export for as long as it is in doubt. It returns nil if the slots have
-// moved, and otherwise why not. failure is what went wrong.
-func (j *job) resolve(failure error) error {
+// resolve queries other nodes until the outcome of the job's export is known. failure is the error that interrupted the
+// cutover. resolve returns nil if the slots have moved, and otherwise failure or a shutdown error.
+func (j *exportJob) resolve(failure error) error {
 	h, t := j.h, j.task
 	for round := 0; ; round++ {
 		var export *cluster.Export
@@ -172,36 +173,36 @@ func (j *job) resolve(failure error) error {
 		switch {
 		case err != nil:
 			return err
-		case export == nil && moved && t.given:
+		case export == nil && moved && t.committed:
 			return nil
 		case export == nil:
 			return failure
 		case round == 0:
 			const format = "Slot migration %s: it is not known whether node %s has taken slots %s, which are not " +
 				"served until it is: %v"
-			h.Log.Warningf(format, t.id, t.target, t.text(), failure)
-			h.enter(t, grants, "The outcome is not known yet: "+failure.Error())
-		case h.rest(100*time.Millisecond) != nil:
+			h.Log.Warningf(format, t.id, t.target, t.rangesText(), failure)
+			h.setPhase(t, phaseOffered, "The outcome is not known yet: "+failure.Error())
+		case h.sleep(100*time.Millisecond) != nil:
 			return context.Cause(h.ctx)
 		}
 		for _, id := range others {
-			if h.askOutcome(id, export, shard) {
+			if h.queryOutcome(id, export, shard) {
 				break
 			}
 		}
 	}
 }
 
-// askOutcome asks a node what has become of an export, and reports whether it knew.
-func (h *Handover) askOutcome(id string, export *cluster.Export, shard string) bool {
-	ctx, cancel := context.WithTimeout(h.ctx, askTimeout)
+// queryOutcome asks the node id for the outcome of an export, and reports whether it got an answer.
+func (h *Manager) queryOutcome(id string, export *cluster.Export, shard string) bool {
+	ctx, cancel := context.WithTimeout(h.ctx, queryTimeout)
 	defer cancel()
 	l, err := h.dial(ctx, id, "target")
 	if err != nil {
 		return false
 	}
 	defer l.Close()
-	reply, err := l.ask("CLUSTER", "SYNCSLOTS", "ENDED", export.String(), shard)
+	reply, err := l.call("CLUSTER", "SYNCSLOTS", "ENDED", export.String(), shard)
 	if err != nil || len(reply.Elems) != 2 {
 		return false
 	}
@@ -209,26 +210,27 @@ func (h *Handover) askOutcome(id string, export *cluster.Export, shard string) b
 	return h.apply(func(s *cluster.State) error { s.ResolveExport(export.ID, id, outcome); return nil }) == nil
 }
 
-// replyOutcome writes the reply that askOutcome reads.
+// replyOutcome writes the reply that queryOutcome reads.
 func replyOutcome(to *resp.Writer, o cluster.Outcome) {
 	to.Array(2)
 	to.BulkString(o.Owner)
 	to.Int(int64(o.Epoch))
 }
 
-// resumeExport starts a job for an export that this master has found in its file, or has from its former master.
-func (h *Handover) resumeExport(s *cluster.State) {
+// resumeExport starts a job to resolve an in-doubt export that this master has loaded from its cluster configuration
+// file or inherited from its former master.
+func (h *Manager) resumeExport(s *cluster.State) {
 	export, phase := s.Export()
 	if phase != cluster.ExportInDoubt || s.Self.Is(cluster.Replica) {
 		return
 	}
 	h.mu.Lock()
 	t := h.find(export.ID)
-	running := t != nil && !t.over()
+	running := t != nil && !t.finished()
 	h.mu.Unlock()
 	if !running {
 		t = &task{id: export.ID, ranges: export.Slots.Ranges(), source: s.Self.ID, target: export.Target}
-		t.leaves, t.given = true, true
-		h.start(h.add(t), nil)
+		t.isExport, t.committed = true, true
+		h.startExport(h.add(t), nil)
 	}
 }

@@ -1,24 +1,25 @@
-// Package slotmigration implements atomic slot migration: the source serves the slots alone until the target has all their
-// keys, and then they change their owner at one moment. It has the commands of Redis (CLUSTER MIGRATION), which go to
-// the target, and those of Valkey (CLUSTER MIGRATESLOTS), which go to the source.
+// Package slotmigration implements atomic slot migration. The source keeps serving the slots until the target has all
+// their keys, and ownership then changes in a single step. The package supports both Redis's commands (CLUSTER
+// MIGRATION), which are sent to the target, and Valkey's (CLUSTER MIGRATESLOTS), which are sent to the source.
 //
-// The source connects to the target's client port, logs in as a replica would, and sends subcommands of CLUSTER
-// SYNCSLOTS, and between them the data as ordinary commands:
+// The source connects to the target's client port and authenticates as a replica would. It then sends CLUSTER SYNCSLOTS
+// subcommands, interleaved with the data as ordinary commands:
 //
 //	source (source.go, cutover.go)                 target (target.go)
-//	BRING ───────────────────────────────────────> hides the keys of the slots
-//	a snapshot of each slot, and from then on ───> applies it as a replica would, and passes it on to its own
+//	BRING ───────────────────────────────────────> starts an import session and hides the slots' keys
+//	a snapshot of each slot, followed by ────────> applies the commands, and propagates them to its own
 //	  that slot's replication stream (stream.go)     replicas and append-only file
-//	PROGRESS, COPIED ────────────────────────────> shows them in its status
-//	SECURE ──────────────────────────────────────> replies when its replicas and its disk have the keys
+//	PROGRESS, COPIED ────────────────────────────> updates its task status
+//	SECURE ──────────────────────────────────────> replies once its replicas and its disk have the keys
 //	pauses writes to the slots, sends the rest
-//	PAUSED ──────────────────────────────────────> accepts TAKE for the node timeout from now on
-//	TAKE ────────────────────────────────────────> takes the slots, and replies the new epoch
-//	trims the keys in the background (sweep.go)
+//	PAUSED ──────────────────────────────────────> accepts TAKE until the node timeout has elapsed
+//	TAKE ────────────────────────────────────────> claims the slots and replies with the new epoch
+//	trims the keys in the background (trim.go)
 //
-// The target replies to data only with errors. The source sends PING for backpressure. A target that is asked by
-// CLUSTER MIGRATION IMPORT has the source begin by SEND. A source that has no reply to TAKE asks by ENDED.
+// The target replies to data commands only if they fail, so the source uses PING for backpressure. A target that
+// receives CLUSTER MIGRATION IMPORT starts the migration by sending SEND to the source. A source that gets no reply to
+// TAKE queries the outcome with ENDED.
 //
-// Who owns the slots is decided by package cluster; see its cutover.go. A master tells its replicas what they need to
-// know about migrations in the replication stream (replicate.go).
+// Package cluster decides which node owns the slots. A master informs its replicas about migrations through the
+// replication stream (replicate.go).
 package slotmigration

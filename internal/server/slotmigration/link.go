@@ -16,19 +16,20 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// link is a connection to another node.
+// link is a peer connection to another node.
 type link struct {
 	*listen.Link
-	to string // which side of a move that is: target or source
+	to string // the peer's role in the migration: "target" or "source"
 }
 
-// refusal is an error that the other node has replied.
-type refusal string
+// peerError is an error reply from the other node.
+type peerError string
 
-func (r refusal) Error() string { return string(r) }
+func (r peerError) Error() string { return string(r) }
 
-// explained adds to a refusal what it means if the other node is a Redis or a Valkey, which have other words.
-func explained(err error) error {
+// withCompatibilityHint adds a hint to err if it looks like the reply of a Redis or Valkey node, which use a different
+// migration protocol.
+func withCompatibilityHint(err error) error {
 	for _, foreign := range []string{"ERR syntax error", "nknown subcommand", "only allowed for internal clients"} {
 		if strings.Contains(err.Error(), foreign) {
 			return fmt.Errorf("%w (slots move whole between Vermilion nodes only)", err)
@@ -37,16 +38,16 @@ func explained(err error) error {
 	return err
 }
 
-const errSilent = reason("Timed out after too long with no interaction")
+const errIdleTimeout = failureReason("Timed out after too long with no interaction")
 
 var errNoNode = errors.New("the node is not known any more")
 
-// dial connects to a node, which is one side of a move, and logs in as a replica would.
-func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error) {
+// dial connects to the node id and authenticates as a replica would. side is that node's role, "target" or "source".
+func (h *Manager) dial(ctx context.Context, id, side string) (l link, err error) {
 	l.to = side
 	var at config.Master
 	var login []string
-	var patience time.Duration
+	var timeout time.Duration
 	encrypted, source := false, ""
 	err = h.Look(func(*keyspace.Worker) {
 		h.member.Node.Read(func(s *cluster.State) {
@@ -56,7 +57,7 @@ func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error
 		})
 		cfg := h.Cfg
 		source = cfg.BindSourceAddr
-		encrypted, patience = cfg.TlsReplication, time.Duration(cfg.ReplTimeout)*time.Second
+		encrypted, timeout = cfg.TlsReplication, time.Duration(cfg.ReplTimeout)*time.Second
 		if cfg.Masterauth != "" {
 			login = []string{"AUTH", cfg.Masterauth}
 			if cfg.Masteruser != "" {
@@ -70,12 +71,12 @@ func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error
 	if err != nil {
 		return l, err
 	}
-	l.Link, err = h.Ports.Dial(ctx, source, net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), encrypted, patience)
+	l.Link, err = h.Ports.Dial(ctx, source, net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), encrypted, timeout)
 	if err != nil {
 		return l, fmt.Errorf("connect to node %s: %w", id, err)
 	}
 	if login != nil {
-		if _, err := l.ask(login...); err != nil {
+		if _, err := l.call(login...); err != nil {
 			l.Close()
 			return l, fmt.Errorf("log in to node %s (masteruser, masterauth): %w", id, err)
 		}
@@ -83,44 +84,45 @@ func (h *Handover) dial(ctx context.Context, id, side string) (l link, err error
 	return l, nil
 }
 
-// receive reads a reply. An error that it is comes as a refusal.
+// receive reads a reply. An error reply is returned as a peerError.
 func (l link) receive() (resp.Value, error) {
 	v, err := l.Receive()
 	if err == nil && v.IsError() {
-		return v, refusal(v.Str)
+		return v, peerError(v.Str)
 	}
-	return v, l.explained(err)
+	return v, l.connError(err)
 }
 
-// explained tells what an error of the connection means for a move.
-func (l link) explained(err error) error {
+// connError converts a connection error into the failure reason for a migration.
+func (l link) connError(err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case listen.IsTimeout(err):
-		return errSilent
+		return errIdleTimeout
 	}
-	return reason(fmt.Sprintf("Connection lost to %s: %v", l.to, err))
+	return failureReason(fmt.Sprintf("Connection lost to %s: %v", l.to, err))
 }
 
-// ask sends a command and waits for the reply.
-func (l link) ask(words ...string) (resp.Value, error) {
+// call sends a command and waits for its reply.
+func (l link) call(words ...string) (resp.Value, error) {
 	if err := l.Send(resp.AppendCommand(nil, words...)); err != nil {
-		return resp.Value{}, l.explained(err)
+		return resp.Value{}, l.connError(err)
 	}
 	return l.receive()
 }
 
-// offer is ask for what the other node may refuse: then no is why.
-func (l link) offer(words ...string) (no refusal, err error) {
-	if _, err = l.ask(words...); errors.As(err, &no) {
+// tryCall is like call for an optional command. It returns an error reply as rejected instead of err.
+func (l link) tryCall(words ...string) (rejected peerError, err error) {
+	if _, err = l.call(words...); errors.As(err, &rejected) {
 		err = nil
 	}
-	return no, err
+	return rejected, err
 }
 
-// order is CLUSTER SYNCSLOTS with some words, and the first and the last slot of ranges.
-func order(ranges []cluster.Range, words ...string) []string {
+// syncSlotsCommand returns a CLUSTER SYNCSLOTS command that consists of words, followed by the first and last slot of
+// each range.
+func syncSlotsCommand(ranges []cluster.Range, words ...string) []string {
 	words = append([]string{"CLUSTER", "SYNCSLOTS"}, words...)
 	for _, r := range ranges {
 		words = append(words, strconv.Itoa(r.From), strconv.Itoa(r.To))

@@ -11,43 +11,47 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// A master tells its replicas about migrations with subcommands of CLUSTER SYNCSLOTS, if they are all Vermilion:
+// If all its replicas are Vermilion servers, a master informs them about migrations with these CLUSTER SYNCSLOTS
+// subcommands:
 //
-//	STALE range...             these slots have keys that do not count
-//	EXPORT [record]            the cutover that this master is the source of, or none
-//	GIVEN node epoch range...  that node has taken these slots of this master
-//	FROM node range...         this master imports these slots from that node
+//	STALE range...             the keys in these slots must be hidden
+//	EXPORT [record]            the cutover of which this master is the source, or none
+//	GIVEN node epoch range...  that node has taken these slots from this master
+//	FROM node range...         this master is importing these slots from that node
 //	TAKEN range...             this master has accepted these slots
 
-// told is what the replicas were told last. It is written with the gate closed.
-type told struct {
+// announcedState is the migration state that was last sent to the replicas. It is written with the gate held
+// exclusively.
+type announcedState struct {
 	stale  cluster.SlotSet
 	export *cluster.Export
-	syncs  int64 // how many synchronizations there had been
+	syncs  int64 // result of syncs at that time
 }
 
-// Aligned implements member.Migrations.
-func (h *Handover) Aligned(s *cluster.State) {
+// Aligned is called after the server has applied a change of the cluster state. It updates the replicas and resumes any
+// in-doubt export.
+func (h *Manager) Aligned(s *cluster.State) {
 	h.notifyReplicas(s)
 	h.resumeExport(s)
 }
 
-// syncs counts the synchronizations of replicas. Inside the gate.
-func (h *Handover) syncs() int64 { return h.replicas.Full + h.replicas.Partial }
+// syncs returns the number of full and partial replica synchronizations so far. The caller must be inside the gate.
+func (h *Manager) syncs() int64 { return h.replicas.FullSyncs + h.replicas.PartialSyncs }
 
-// notifyReplicas replicates what has changed, and everything if a replica has come. The gate must be closed.
-func (h *Handover) notifyReplicas(s *cluster.State) {
-	if s.HoldUntil() != 0 { // a manual failover needs the stream to stand still
+// notifyReplicas replicates changes to the migration state, or the whole state if a replica has synchronized since the
+// last call. The gate must be held exclusively.
+func (h *Manager) notifyReplicas(s *cluster.State) {
+	if s.HoldUntil() != 0 { // the replication offset must not advance during a manual failover
 		return
 	}
-	before := h.told
+	before := h.announced
 	export, _ := s.Export()
-	h.told = told{stale: s.Stale(), export: export, syncs: h.syncs()}
+	h.announced = announcedState{stale: s.Stale(), export: export, syncs: h.syncs()}
 	if h.IsReplica() {
-		h.told.syncs = -1 // after a promotion all replicas are new
+		h.announced.syncs = -1 // forces the whole state to be sent after a promotion
 		return
 	}
-	all := before.syncs != h.told.syncs
+	all := before.syncs != h.announced.syncs
 	if before.export != nil && export != before.export {
 		for _, o := range s.NewOwners(&before.export.Slots) {
 			h.replicate(o.Slots.Ranges(), "GIVEN", o.Owner.ID, strconv.FormatUint(o.Owner.ConfigEpoch, 10))
@@ -60,32 +64,33 @@ func (h *Handover) notifyReplicas(s *cluster.State) {
 	default:
 		h.replicate(nil, "EXPORT", export.String())
 	}
-	if h.told.stale != before.stale || all {
-		h.replicate(h.told.stale.Ranges(), "STALE")
+	if h.announced.stale != before.stale || all {
+		h.replicate(h.announced.stale.Ranges(), "STALE")
 	}
 }
 
-// replicate sends CLUSTER SYNCSLOTS with some words and ranges to the replicas. Inside the gate.
-func (h *Handover) replicate(ranges []cluster.Range, words ...string) {
-	if !h.replicas.AllKin() {
+// replicate sends a CLUSTER SYNCSLOTS subcommand to the replicas. The caller must be inside the gate.
+func (h *Manager) replicate(ranges []cluster.Range, words ...string) {
+	if !h.replicas.AllVermilion() {
 		return
 	}
 	var argv [][]byte
-	for _, word := range order(ranges, words...) {
+	for _, word := range syncSlotsCommand(ranges, words...) {
 		argv = append(argv, []byte(word))
 	}
 	h.Changes.Replicate(-1, argv...)
 }
 
-// awaitReplicas waits until enough replicas have all that was replicated before, and returns how many have. enough gets
-// the number of online replicas that have it, that lack it, and that lack it but are marked as failed.
-func (h *Handover) awaitReplicas(ctx context.Context, enough func(acked, missing, failed int) bool) (int, error) {
+// awaitReplicas waits until enough returns true, and returns the final value of acked. The arguments of enough count
+// the online replicas: acked have acknowledged all writes before the call, failed have not and are marked FAIL, and
+// missing are the rest.
+func (h *Manager) awaitReplicas(ctx context.Context, enough func(acked, missing, failed int) bool) (int, error) {
 	var acked, missing, failed int
-	err := h.replicas.Await(ctx, func(to propagate.Reach) bool {
+	err := h.replicas.Await(ctx, func(to propagate.Offsets) bool {
 		acked, missing, failed = 0, 0, 0
 		h.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {
-			case offset < 0: // not online
+			case offset < 0: // the replica is not online
 			case offset >= to.Stream:
 				acked++
 			case h.hasFailed(r.Node):
@@ -99,8 +104,8 @@ func (h *Handover) awaitReplicas(ctx context.Context, enough func(acked, missing
 	return acked, err
 }
 
-// hasFailed reports whether most masters say that a node has failed. Inside the gate.
-func (h *Handover) hasFailed(id string) (failed bool) {
+// hasFailed reports whether the node id is marked FAIL. The caller must be inside the gate.
+func (h *Manager) hasFailed(id string) (failed bool) {
 	h.member.Node.Read(func(s *cluster.State) {
 		n := s.Node(id)
 		failed = n != nil && n.Is(cluster.Fail)
@@ -108,33 +113,33 @@ func (h *Handover) hasFailed(id string) (failed bool) {
 	return failed
 }
 
-// receiveFromMaster is CLUSTER SYNCSLOTS from this replica's master. It ignores what it does not know.
-func (h *Handover) receiveFromMaster(c *command.Ctx) {
+// receiveFromMaster handles CLUSTER SYNCSLOTS from this replica's master. Unknown subcommands are ignored.
+func (h *Manager) receiveFromMaster(c *command.Ctx) {
 	var event func(s *cluster.State)
 	ok := true
 	switch strings.ToLower(string(c.Args[2])) {
 	case "stale":
 		var slots cluster.SlotSet
 		if len(c.Args) > 3 {
-			slots, ok = slotsFrom(c, 3)
+			slots, ok = parseSlotSet(c, 3)
 		}
 		event = func(s *cluster.State) { s.SetStale(slots) }
 	case "taken":
 		var slots cluster.SlotSet
-		slots, ok = slotsFrom(c, 3)
+		slots, ok = parseSlotSet(c, 3)
 		event = func(s *cluster.State) { s.FollowImport(&slots) }
 	case "from":
 		var slots cluster.SlotSet
-		slots, ok = slotsFrom(c, 4)
+		slots, ok = parseSlotSet(c, 4)
 		event = func(s *cluster.State) { s.FollowExpect(&slots, string(c.Args[3])) }
 	case "given":
-		event, ok = readGiven(c)
+		event, ok = parseGiven(c)
 	case "export":
-		event, ok = readExport(c)
+		event, ok = parseExport(c)
 	case "establish":
-		event, ok = readValkeyImport(c)
+		event, ok = parseValkeyImport(c)
 	case "conf":
-		event = readRedisTask(c)
+		event = parseRedisTask(c)
 	}
 	if !ok {
 		return
@@ -145,14 +150,14 @@ func (h *Handover) receiveFromMaster(c *command.Ctx) {
 	c.OK()
 }
 
-// slotsFrom is rangesFrom for a set.
-func slotsFrom(c *command.Ctx, i int) (slots cluster.SlotSet, ok bool) {
-	ranges, ok := rangesFrom(c, i)
+// parseSlotSet is like parseRanges but returns a set.
+func parseSlotSet(c *command.Ctx, i int) (slots cluster.SlotSet, ok bool) {
+	ranges, ok := parseRanges(c, i)
 	return cluster.SetOf(ranges), ok
 }
 
-func readGiven(c *command.Ctx) (event func(*cluster.State), ok bool) {
-	slots, ok := slotsFrom(c, 5)
+func parseGiven(c *command.Ctx) (event func(*cluster.State), ok bool) {
+	slots, ok := parseSlotSet(c, 5)
 	if !ok {
 		return nil, false
 	}
@@ -160,7 +165,7 @@ func readGiven(c *command.Ctx) (event func(*cluster.State), ok bool) {
 	return func(s *cluster.State) { s.FollowHandOver(&slots, string(c.Args[3]), uint64(epoch)) }, ok
 }
 
-func readExport(c *command.Ctx) (event func(*cluster.State), ok bool) {
+func parseExport(c *command.Ctx) (event func(*cluster.State), ok bool) {
 	var export *cluster.Export
 	if len(c.Args) > 3 {
 		var err error
@@ -172,7 +177,7 @@ func readExport(c *command.Ctx) (event func(*cluster.State), ok bool) {
 	return func(s *cluster.State) { s.FollowExport(export) }, true
 }
 
-// hide returns the event by which a replica learns that its master imports slots.
+// hide returns the event that hides slots on a replica while its master imports them.
 func hide(slots cluster.SlotSet) func(*cluster.State) {
 	return func(s *cluster.State) {
 		stale := s.Stale()
@@ -181,19 +186,19 @@ func hide(slots cluster.SlotSet) func(*cluster.State) {
 	}
 }
 
-// readValkeyImport reads what a Valkey master sends: ESTABLISH SOURCE node NAME job SLOTSRANGE range...
-func readValkeyImport(c *command.Ctx) (event func(*cluster.State), ok bool) {
+// parseValkeyImport parses a Valkey master's ESTABLISH SOURCE node NAME job SLOTSRANGE range...
+func parseValkeyImport(c *command.Ctx) (event func(*cluster.State), ok bool) {
 	from := 3
 	for from < len(c.Args) && !c.Is(from, "slotsrange") {
 		from += 2
 	}
-	slots, ok := slotsFrom(c, from+1)
+	slots, ok := parseSlotSet(c, from+1)
 	return hide(slots), ok
 }
 
-// readRedisTask reads what a Redis master sends: CONF ASM-TASK id:source:target:operation:state:ranges. It returns nil
-// for everything but an import.
-func readRedisTask(c *command.Ctx) func(*cluster.State) {
+// parseRedisTask parses a Redis master's CONF ASM-TASK id:source:target:operation:state:ranges. It returns nil unless
+// the operation is an import.
+func parseRedisTask(c *command.Ctx) func(*cluster.State) {
 	if len(c.Args) != 5 || !c.Is(3, "asm-task") {
 		return nil
 	}

@@ -16,53 +16,53 @@ import (
 )
 
 const (
-	copyStep       = 64          // keys that are read under one lock
-	chunkBytes     = 64 << 10    // that are collected before they are sent
-	maxWrite       = 1 << 20     // bytes that have to be written within the link's timeout
-	maxUnanswered  = 64          // PINGs, one after each chunk, that are sent before a reply is read
-	patience       = time.Minute // for the target to delete what it has of the slots from before
-	progressPeriod = 200 * time.Millisecond
+	copyStep        = 64          // keys read per lock acquisition
+	chunkBytes      = 64 << 10    // bytes buffered before they are sent
+	maxWrite        = 1 << 20     // bytes that must be written within the link's timeout
+	maxUnanswered   = 64          // outstanding PINGs, one per chunk, before the source waits for a reply
+	trimWaitTimeout = time.Minute // how long to wait for the target to trim leftover keys of the slots
+	progressPeriod  = 200 * time.Millisecond
 )
 
-// job is a task at its source. It is a keyspace.Listener that hears when the data is replaced.
-type job struct {
-	h      *Handover
+// exportJob runs a task on its source. It is a keyspace.Listener, so that it is canceled when the dataset is replaced.
+type exportJob struct {
+	h      *Manager
 	task   *task
 	ctx    context.Context
-	quit   context.CancelCauseFunc
-	answer func(reply []byte) // to the target, if an operator has asked that; or nil
+	cancel context.CancelCauseFunc
+	answer func(reply []byte) // sends the reply to SEND if the target requested the migration; otherwise nil
 
-	// The goroutine's.
+	// Used only by the job's goroutine.
 	link       link
 	stream     slotStream
 	snapshot   *keyspace.SlotSnapshot
-	spare      []byte    // the buffer that was sent last
-	unanswered int       // PINGs
-	began      time.Time // the snapshot
-	spoke      time.Time // when something was sent last
-	reported   time.Time // when the progress was
+	spare      []byte    // the last buffer sent, for reuse
+	unanswered int       // PINGs without a reply
+	began      time.Time // when the snapshot started
+	lastSent   time.Time // when data was last sent
+	reported   time.Time // when PROGRESS was last sent
 }
 
-// start has the slots of a task leave when the jobs before it are done. answer, if not nil, gets the reply then.
-func (h *Handover) start(t *task, answer func(reply []byte)) {
-	j := &job{h: h, task: t, answer: answer}
-	j.ctx, j.quit = context.WithCancelCause(h.ctx)
+// startExport queues an export job for t. If answer is not nil, it receives the reply when the job ends.
+func (h *Manager) startExport(t *task, answer func(reply []byte)) {
+	j := &exportJob{h: h, task: t, answer: answer}
+	j.ctx, j.cancel = context.WithCancelCause(h.ctx)
 	h.mu.Lock()
 	h.jobs = append(h.jobs, j)
 	first := len(h.jobs) == 1
 	h.mu.Unlock()
 	if first {
-		h.run(func() {
-			for ; j != nil; j = h.next() {
+		h.spawn(func() {
+			for ; j != nil; j = h.nextJob() {
 				j.finish(j.run())
 			}
 		})
 	}
 }
 
-// next takes the first job off the list and returns the one behind it, or nil. That is one step under the lock: start
-// begins a new goroutine as soon as it finds the list empty.
-func (h *Handover) next() *job {
+// nextJob removes the first job from the queue and returns its successor, or nil. Both steps happen in one critical
+// section, because startExport starts a new goroutine whenever it finds the queue empty.
+func (h *Manager) nextJob() *exportJob {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.jobs = slices.Delete(h.jobs, 0, 1)
@@ -72,34 +72,34 @@ func (h *Handover) next() *job {
 	return h.jobs[0]
 }
 
-// finish notes how a job has ended, and tells the target if that has asked for the slots.
-func (j *job) finish(err error) {
-	if cause := context.Cause(j.ctx); err != nil && cause != nil && !j.task.given {
+// finish records the result of the job, and replies to the target if the target requested the migration.
+func (j *exportJob) finish(err error) {
+	if cause := context.Cause(j.ctx); err != nil && cause != nil && !j.task.committed {
 		err = cause
 	}
 	reply := resp.Writer{Proto: 2}
 	if err != nil {
-		j.h.end(j.task, err)
+		j.h.endTask(j.task, err)
 		reply.Error("ERR " + err.Error())
 	} else {
-		j.h.enter(j.task, succeeded, "")
+		j.h.setPhase(j.task, phaseSucceeded, "")
 		reply.OK()
 	}
 	if j.answer != nil {
 		j.answer(reply.Buf)
 	}
-	j.quit(nil)
+	j.cancel(nil)
 }
 
-// run moves the slots.
-func (j *job) run() error {
-	if j.task.given { // see resumeExport
-		return j.resolve(reason("The source has restarted or was replaced"))
+// run performs the migration.
+func (j *exportJob) run() error {
+	if j.task.committed { // see resumeExport
+		return j.resolve(failureReason("The source has restarted or was replaced"))
 	}
 	if j.ctx.Err() != nil {
 		return j.ctx.Err()
 	}
-	j.h.enter(j.task, connects, "")
+	j.h.setPhase(j.task, phaseConnecting, "")
 	var err error
 	if j.link, err = j.h.dial(j.ctx, j.task.target, "target"); err != nil {
 		return err
@@ -108,11 +108,11 @@ func (j *job) run() error {
 	if err := j.announce(); err != nil {
 		return err
 	}
-	if err := j.h.alone(j.attach); err != nil {
+	if err := j.h.exclusively(j.attach); err != nil {
 		return err
 	}
-	defer j.h.alone(j.detach)
-	j.h.enter(j.task, copies, "")
+	defer j.h.exclusively(j.detach)
+	j.h.setPhase(j.task, phaseSnapshot, "")
 	if j.answer != nil {
 		if err := j.sendLibraries(); err != nil {
 			return err
@@ -121,29 +121,29 @@ func (j *job) run() error {
 	if err := j.copy(); err != nil {
 		return err
 	}
-	j.h.enter(j.task, follows, "")
-	if _, err := j.link.ask("CLUSTER", "SYNCSLOTS", "COPIED", j.task.id, j.task.source); err != nil {
+	j.h.setPhase(j.task, phaseStreaming, "")
+	if _, err := j.link.call("CLUSTER", "SYNCSLOTS", "COPIED", j.task.id, j.task.source); err != nil {
 		return err
 	}
 	if err := j.catchUp(); err != nil {
 		return err
 	}
-	if _, err := j.link.ask("CLUSTER", "SYNCSLOTS", "SECURE", j.task.id, j.task.source); err != nil {
+	if _, err := j.link.call("CLUSTER", "SYNCSLOTS", "SECURE", j.task.id, j.task.source); err != nil {
 		return fmt.Errorf("the target can't secure the keys: %w", err)
 	}
 	return j.cutOver()
 }
 
-// announce tells the target what will come. It may have to delete something first.
-func (j *job) announce() error {
+// announce sends BRING to the target. It retries while the target is trimming leftover keys.
+func (j *exportJob) announce() error {
 	for began := time.Now(); ; {
-		_, err := j.link.ask(order(j.task.ranges, "BRING", j.task.id, j.task.source)...)
+		_, err := j.link.call(syncSlotsCommand(j.task.ranges, "BRING", j.task.id, j.task.source)...)
 		switch {
 		case err == nil:
 			return nil
-		case strings.HasPrefix(err.Error(), "TRYAGAIN") && time.Since(began) < patience:
+		case strings.HasPrefix(err.Error(), "TRYAGAIN") && time.Since(began) < trimWaitTimeout:
 		default:
-			return fmt.Errorf("the target refuses the slots: %w", explained(err))
+			return fmt.Errorf("the target refuses the slots: %w", withCompatibilityHint(err))
 		}
 		select {
 		case <-j.ctx.Done():
@@ -153,11 +153,11 @@ func (j *job) announce() error {
 	}
 }
 
-// sendLibraries has the target know the functions of this node. It may be a new one that has none, and the clients who
-// follow the slots call them. Redis does so, Valkey does not.
-func (j *job) sendLibraries() error {
+// sendLibraries copies this node's function libraries to the target. The target may be a new node without them, and
+// clients that follow the slots still call them. Redis does this too; Valkey does not.
+func (j *exportJob) sendLibraries() error {
 	var payload []byte
-	err := j.look(func(*keyspace.Worker) {
+	err := j.withGate(func(*keyspace.Worker) {
 		if codes := j.h.scripts.LibraryCodes(); len(codes) != 0 {
 			payload = rdb.FunctionPayload(codes, rdb.WriteOptions{Compress: j.h.Cfg.Rdbcompression})
 		}
@@ -165,17 +165,17 @@ func (j *job) sendLibraries() error {
 	if err != nil || payload == nil {
 		return err
 	}
-	no, err := j.link.offer("FUNCTION", "RESTORE", string(payload), "REPLACE")
-	if no != "" {
-		j.h.Log.Warningf("Slot migration %s: the target does not take this node's functions: %v", j.task.id, no)
+	rejected, err := j.link.tryCall("FUNCTION", "RESTORE", string(payload), "REPLACE")
+	if rejected != "" {
+		j.h.Log.Warningf("Slot migration %s: the target does not take this node's functions: %v", j.task.id, rejected)
 	}
 	return err
 }
 
-// attach connects the job to the data and to the log of changes. The gate is closed.
-func (j *job) attach(*keyspace.Worker) {
+// attach connects the job to the keyspace and the propagation log. The gate is held exclusively.
+func (j *exportJob) attach(*keyspace.Worker) {
 	h := j.h
-	j.stream = slotStream{cfg: h.Cfg, commands: h.Commands, copying: -1, overflow: func() { j.quit(errOverflow) }}
+	j.stream = slotStream{cfg: h.Cfg, commands: h.Commands, copying: -1, overflow: func() { j.cancel(errOverflow) }}
 	j.snapshot = h.Space.NewSlotSnapshot(j.stream.addKey)
 	h.Changes.SetTap(j.stream.addCommand)
 	h.Space.Listen(j, true)
@@ -187,50 +187,51 @@ func (j *job) attach(*keyspace.Worker) {
 	h.update(func() { j.task.progress.keysTotal = int64(keys) })
 }
 
-// detach undoes attach. The gate is closed.
-func (j *job) detach(*keyspace.Worker) {
+// detach undoes attach. The gate is held exclusively.
+func (j *exportJob) detach(*keyspace.Worker) {
 	j.snapshot.Close()
 	j.h.Changes.SetTap(nil)
 	j.h.Space.Listen(j, false)
 }
 
-const errOverflow = reason("The changes that wait for the target exceed client-output-buffer-limit for replicas")
+const errOverflow = failureReason("The changes that wait for the target exceed client-output-buffer-limit for replicas")
 
-// quitVain ends the jobs whose slots will not get to their target any more. Inside the gate.
-func (h *Handover) quitVain() {
+// cancelInvalidExports cancels the jobs that the current cluster state makes impossible. The caller must be inside the
+// gate.
+func (h *Manager) cancelInvalidExports() {
 	h.member.Node.Read(func(s *cluster.State) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		for _, j := range h.jobs {
 			t := j.task
-			if err := s.Hinders(&t.slots, t.source, t.target); err != nil && !t.given {
-				j.quit(decision("Cancelled due to " + err.Error()))
+			if err := s.Hinders(&t.slots, t.source, t.target); err != nil && !t.committed {
+				j.cancel(cancelReason("Cancelled due to " + err.Error()))
 			}
 		}
 	})
 }
 
 // Changed implements keyspace.Listener.
-func (j *job) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
+func (j *exportJob) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
 
-// The data was replaced. As Valkey and Redis do, the migration ends.
+// As in Valkey and Redis, replacing the dataset cancels a migration.
 const (
-	errFlushed = decision("Data was flushed")
-	errSwapped = decision("Databases were swapped")
-	errLoaded  = decision("Data was loaded")
+	errFlushed = cancelReason("Data was flushed")
+	errSwapped = cancelReason("Databases were swapped")
+	errLoaded  = cancelReason("Data was loaded")
 )
 
 // Emptied implements keyspace.Listener.
-func (j *job) Emptied(*keyspace.Worker, []*keyspace.DB) { j.quit(errFlushed) }
+func (j *exportJob) Emptied(*keyspace.Worker, []*keyspace.DB) { j.cancel(errFlushed) }
 
 // Swapped implements keyspace.Listener.
-func (j *job) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) { j.quit(errSwapped) }
+func (j *exportJob) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) { j.cancel(errSwapped) }
 
 // Loaded implements keyspace.Listener.
-func (j *job) Loaded(*keyspace.Worker) { j.quit(errLoaded) }
+func (j *exportJob) Loaded(*keyspace.Worker) { j.cancel(errLoaded) }
 
 // copy sends the snapshots of all slots.
-func (j *job) copy() error {
+func (j *exportJob) copy() error {
 	for slot := range j.task.slots.All() {
 		if err := j.copySlot(slot); err != nil {
 			return err
@@ -243,14 +244,15 @@ func (j *job) copy() error {
 	return j.awaitReplies(0)
 }
 
-// copySlot takes the snapshot of a slot, and sends what has been collected whenever that is enough.
-func (j *job) copySlot(slot int) error {
+// copySlot takes the snapshot of one slot and sends it in chunks of about chunkBytes.
+func (j *exportJob) copySlot(slot int) error {
 	for begun, done := false, false; !done; {
 		_, before := j.stream.size()
 		delay := 0
-		err := j.look(func(w *keyspace.Worker) {
+		err := j.withGate(func(w *keyspace.Worker) {
 			delay = j.h.Cfg.RdbKeySaveDelay
-			if !begun && j.h.Conditions.Any(engine.IsBusy) { // a script has changed keys and not yet logged that
+			// a suspended script has modified keys but not yet propagated the writes
+			if !begun && j.h.Conditions.Any(engine.IsBusy) {
 				return
 			}
 			w.LockSlot(slot)
@@ -266,14 +268,14 @@ func (j *job) copySlot(slot int) error {
 			}
 		})
 		if err == nil && !begun {
-			err = j.h.rest(time.Millisecond)
+			err = j.h.sleep(time.Millisecond)
 		}
 		bytes, keys := j.stream.size()
 		if err == nil && (bytes >= chunkBytes || !begun) {
 			_, err = j.send()
 		}
 		if err == nil && delay > 0 {
-			err = j.dawdle(int(keys - before))
+			err = j.applyKeyDelay(int(keys - before))
 		}
 		if err != nil {
 			return err
@@ -282,12 +284,12 @@ func (j *job) copySlot(slot int) error {
 	return nil
 }
 
-// dawdle takes as long for some keys as rdb-key-save-delay wants, by which tests see a snapshot, or this, half done.
-func (j *job) dawdle(keys int) error {
-	const step = 10_000 // µs
+// applyKeyDelay sleeps for rdb-key-save-delay per key, so that tests can observe a migration in progress.
+func (j *exportJob) applyKeyDelay(keys int) error {
+	const step = 10_000 // microseconds
 	for slept := 0; ; slept += step {
 		left := 0
-		err := j.look(func(*keyspace.Worker) { left = keys*j.h.Cfg.RdbKeySaveDelay - slept })
+		err := j.withGate(func(*keyspace.Worker) { left = keys*j.h.Cfg.RdbKeySaveDelay - slept })
 		if err == nil && left > 0 {
 			_, err = j.send()
 		}
@@ -298,55 +300,57 @@ func (j *job) dawdle(keys int) error {
 	}
 }
 
-// look calls f inside the gate, while this node is the master of the slots.
-func (j *job) look(f func(w *keyspace.Worker)) error {
+// withGate calls f inside the gate. It returns an error instead if the job was canceled or this node has become a
+// replica.
+func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
 	if j.ctx.Err() != nil {
 		return j.ctx.Err()
 	}
-	follows := false
+	isReplica := false
 	err := j.h.Look(func(w *keyspace.Worker) {
-		follows = j.h.IsReplica()
-		if !follows {
+		isReplica = j.h.IsReplica()
+		if !isReplica {
 			w.Now = j.h.Space.Now().UnixMilli()
 			f(w)
 		}
 	})
-	if err == nil && follows {
+	if err == nil && isReplica {
 		err = errDemoted
 	}
 	return err
 }
 
-// send sends what has been collected, and returns its size. If there was nothing for a second it sends a PING, by which
-// both sides know that the other one is still there.
-func (j *job) send() (bytes int64, err error) {
+// send sends the buffered commands, followed by a PING, and returns their size. If there is nothing to send, it still
+// sends a PING once a second as a keepalive.
+func (j *exportJob) send() (bytes int64, err error) {
 	text, keys := j.stream.take(j.spare)
 	j.spare, bytes = text, int64(len(text))
-	if bytes == 0 && time.Since(j.spoke) < time.Second && !j.reported.IsZero() {
+	if bytes == 0 && time.Since(j.lastSent) < time.Second && !j.reported.IsZero() {
 		return 0, nil
 	}
-	j.spoke = time.Now()
+	j.lastSent = time.Now()
 	p := j.noteProgress(keys, bytes)
-	if j.spoke.Sub(j.reported) >= progressPeriod && j.link.Until.IsZero() {
-		j.reported = j.spoke
+	if j.lastSent.Sub(j.reported) >= progressPeriod && j.link.Until.IsZero() {
+		j.reported = j.lastSent
 		text = resp.AppendCommand(text, p.command()...)
 	}
 	text = resp.AppendCommand(text, "PING")
 	j.unanswered++
 	j.spare = text
-	if cap(text) > maxWrite { // there was a large value
+	if cap(text) > maxWrite { // do not retain the buffer of a large value
 		j.spare = nil
 	}
-	for part := range slices.Chunk(text, maxWrite) {
-		if err := j.link.Send(part); err != nil {
-			return 0, j.link.explained(err)
+	for chunk := range slices.Chunk(text, maxWrite) {
+		if err := j.link.Send(chunk); err != nil {
+			return 0, j.link.connError(err)
 		}
 	}
 	return bytes, j.awaitReplies(maxUnanswered)
 }
 
-// noteProgress updates and returns the progress of the task. keys were copied in all, and bytes more are being sent.
-func (j *job) noteProgress(keys, bytes int64) progress {
+// handleProgress updates and returns the task's progress. keys is the total number of keys copied, and bytes is the
+// size of the current chunk.
+func (j *exportJob) noteProgress(keys, bytes int64) progress {
 	j.h.mu.Lock()
 	defer j.h.mu.Unlock()
 	p := &j.task.progress
@@ -359,25 +363,25 @@ func (j *job) noteProgress(keys, bytes int64) progress {
 	return *p
 }
 
-// awaitReplies waits until the target has applied all chunks but the last ones.
-func (j *job) awaitReplies(but int) error {
-	for j.unanswered > but {
+// awaitReplies waits until at most maxPending chunks have not yet been applied by the target.
+func (j *exportJob) awaitReplies(maxPending int) error {
+	for j.unanswered > maxPending {
 		reply, err := j.link.receive()
-		if errors.As(err, new(refusal)) {
+		if errors.As(err, new(peerError)) {
 			return fmt.Errorf("the target can't take a key: %w", err)
 		} else if err != nil {
 			return err
 		}
 		if reply.Str == "PONG" {
 			j.unanswered--
-			j.h.update(func() { j.task.heard = time.Now().UnixMilli() })
+			j.h.update(func() { j.task.lastAck = time.Now().UnixMilli() })
 		}
 	}
 	return nil
 }
 
-// catchUp sends the stream until the target is close enough for writes to be paused.
-func (j *job) catchUp() error {
+// catchUp sends the stream until the target's lag is small enough to pause writes.
+func (j *exportJob) catchUp() error {
 	for began := time.Now(); ; {
 		if _, err := j.send(); err != nil {
 			return err
@@ -386,9 +390,9 @@ func (j *job) catchUp() error {
 			return err
 		}
 		lag, _ := j.stream.size()
-		j.h.update(func() { j.task.waiting = int64(lag) })
+		j.h.update(func() { j.task.unsentBytes = int64(lag) })
 		var held, near, late bool
-		err := j.look(func(*keyspace.Worker) {
+		err := j.withGate(func(*keyspace.Worker) {
 			cfg := j.h.Cfg
 			held, near = j.h.Debug.SlotsFollow, int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
 			late = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
@@ -402,7 +406,7 @@ func (j *job) catchUp() error {
 		case near:
 			return nil
 		case late:
-			return reason("Sync buffer drain timeout: keys change faster than they can be sent")
+			return failureReason("Sync buffer drain timeout: keys change faster than they can be sent")
 		}
 	}
 }

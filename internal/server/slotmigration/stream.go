@@ -17,27 +17,29 @@ import (
 	"vermilion/internal/types"
 )
 
-// slotStream collects what the source sends: for one slot after the other a snapshot, followed by every command that
-// has been replicated for that slot since the snapshot began. Slots are independent, because the keys of a replicated
-// command are in one slot. Transactions need no framing, because no client sees the keys on the target before the end.
+// slotStream buffers the data that the source sends. For each slot in turn, that is a snapshot, followed by every
+// command propagated for the slot since its snapshot started.
+//
+// Slots are independent, because all keys of a propagated command are in the same slot. Transactions need no
+// MULTI/EXEC, because clients cannot see the keys on the target until the migration ends.
 type slotStream struct {
 	cfg      *config.Config
 	commands *cmdtable.Table
-	overflow func() // is called when the commands exceed the output buffer limit of replicas
+	overflow func() // called when the buffered commands exceed the output buffer limit for replicas
 
-	mu      sync.Mutex      // a leaf
-	copied  cluster.SlotSet // whose snapshots are complete
-	copying int             // the slot whose snapshot is running; -1: none
-	ready   commandBuffer   // can be sent
-	held    commandBuffer   // commands of the slot that is being copied
-	backlog int             // bytes of replicated commands in ready
-	keys    int64           // of the snapshots so far
+	mu      sync.Mutex      // leaf lock
+	copied  cluster.SlotSet // slots whose snapshots are complete
+	copying int             // the slot whose snapshot is running, or -1
+	ready   commandBuffer   // commands that are ready to be sent
+	held    commandBuffer   // commands for the slot being copied, held back until its snapshot ends
+	backlog int             // bytes of propagated commands in ready
+	keys    int64           // number of keys copied so far
 }
 
-// commandBuffer is a sequence of commands in RESP.
+// commandBuffer is a sequence of RESP-encoded commands.
 type commandBuffer struct {
 	text []byte
-	db   int // that is selected at its end; -1: unknown
+	db   int // the database selected at the end of text; -1 if unknown
 }
 
 func (b *commandBuffer) selectDB(db int) {
@@ -49,7 +51,7 @@ func (b *commandBuffer) selectDB(db int) {
 
 func (b *commandBuffer) append(argv ...[]byte) { b.text = resp.AppendCommandArgs(b.text, argv) }
 
-// beginSlot and endSlot frame the snapshot of a slot, which is locked.
+// beginSlot marks the start of a slot's snapshot, and endSlot marks its end. The slot must be locked for both calls.
 func (st *slotStream) beginSlot(slot int) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -66,7 +68,7 @@ func (st *slotStream) endSlot() {
 	st.copying, st.held = -1, commandBuffer{}
 }
 
-// take returns what can be sent and the number of keys copied so far. It keeps spare as the next buffer.
+// take returns the data that is ready to be sent and the number of keys copied so far. spare becomes the next buffer.
 func (st *slotStream) take(spare []byte) (text []byte, keys int64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -85,10 +87,10 @@ func (st *slotStream) size() (bytes int, keys int64) {
 func (st *slotStream) addControl(words ...string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.ready.text = resp.AppendCommand(st.ready.text, order(nil, words...)...)
+	st.ready.text = resp.AppendCommand(st.ready.text, syncSlotsCommand(nil, words...)...)
 }
 
-// addCommand is a changes.Tap: it keeps the commands that write to a slot whose snapshot has begun.
+// addCommand is a propagate.Tap. It buffers the commands that write to a slot whose snapshot has started.
 func (st *slotStream) addCommand(db int, argv [][]byte) {
 	slot := st.writtenSlot(argv)
 	if slot < 0 {
@@ -114,11 +116,11 @@ func (st *slotStream) addCommand(db int, argv [][]byte) {
 	}
 }
 
-// writtenSlot returns the slot to which a replicated command writes, or -1. Commands that write without naming keys
-// either replicate as commands that do, or end the migration (see job.Emptied).
+// writtenSlot returns the slot to which a propagated command writes, or -1. A write command without key arguments
+// either is propagated as commands with keys, or cancels the migration (see exportJob.Emptied).
 func (st *slotStream) writtenSlot(argv [][]byte) int {
 	row := st.commands.Lookup(argv[0])
-	if row == nil { // the log has the original name of a renamed command
+	if row == nil { // renamed commands are propagated under their original names
 		row = cmdtable.Lookup(argv[0])
 	}
 	if row != nil && row.Sub != nil && len(argv) > 1 {
@@ -127,15 +129,15 @@ func (st *slotStream) writtenSlot(argv [][]byte) int {
 	if row == nil || row.Flags&cmdtable.Write == 0 {
 		return -1
 	}
-	var room [8]cmdtable.KeyRef
-	keys := row.RoutingKeys(argv, room[:0])
+	var buf [8]cmdtable.KeyRef
+	keys := row.RoutingKeys(argv, buf[:0])
 	if len(keys) == 0 {
 		return -1
 	}
 	return crc.Slot(argv[keys[0].Pos])
 }
 
-// addKey is the sink of a keyspace.SlotSnapshot.
+// addKey receives the keys of a keyspace.SlotSnapshot and buffers the commands that recreate them.
 func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, e entry.Entry) {
 	a := db.Arena(k)
 	var restore [][]byte
@@ -158,8 +160,8 @@ func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 	}
 }
 
-// fitsOneArgument reports whether a value is sent with RESTORE. A stream is if at all possible, because commands cannot
-// make a pending entry whose message has been deleted.
+// fitsOneArgument reports whether a value is small enough to be sent with RESTORE. Streams use RESTORE whenever
+// possible, because commands cannot recreate a pending entry whose message has been deleted.
 func (st *slotStream) fitsOneArgument(a *arena.Arena, e entry.Entry) bool {
 	const samples = 16
 	size := types.MemoryUsage(a, e, samples)
@@ -171,11 +173,11 @@ var (
 	absttlWord  = []byte("ABSTTL")
 )
 
-// restoreCommand returns the RESTORE that makes a key, with its expiry and what eviction knows of it.
+// restoreCommand returns the RESTORE command that recreates a key, including its expiry and its LRU or LFU data.
 func (st *slotStream) restoreCommand(w *keyspace.Worker, a *arena.Arena, e entry.Entry) [][]byte {
 	until := int64(0)
 	if ms, ok := e.Expiry(); ok {
-		until = max(ms, 1) // 0 is none
+		until = max(ms, 1) // 0 would mean no expiry
 	}
 	payload := snapshot.Dump(a, e, rdb.WriteOptions{Compress: st.cfg.Rdbcompression})
 	argv := append(make([][]byte, 0, 7), restoreWord, e.Key(), num.AppendInt(nil, until), payload, absttlWord)
@@ -188,7 +190,8 @@ func (st *slotStream) restoreCommand(w *keyspace.Worker, a *arena.Arena, e entry
 	return argv
 }
 
-// buildCommands returns commands that make a key element by element, for a value that is too large for one argument.
+// buildCommands returns commands that recreate a key element by element, for a value that is too large for one
+// argument.
 func (st *slotStream) buildCommands(a *arena.Arena, e entry.Entry) []byte {
 	b := commandBuffer{text: snapshot.AppendCommands(nil, st.cfg, a, e)}
 	if ms, ok := e.Expiry(); ok {

@@ -14,19 +14,21 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// arrival is a task at its target: the engine.Importer of the session that brings the keys. It is a keyspace.Listener
-// that hears when they are lost. All of it is used with the gate closed, or on the session's loop inside the gate.
-type arrival struct {
-	h       *Handover
+// importSession runs a task on its target. It is the engine.Importer of the client session over which the source sends
+// the keys. It is also a keyspace.Listener, in order to detect changes to the imported keys by other clients.
+//
+// It is used either with the gate held exclusively, or inside the gate on the session's event loop.
+type importSession struct {
+	h       *Manager
 	task    *task
 	session *engine.Session
-	broken  atomic.Bool // the keys here differ from the source's; any worker may set it
-	paused  int64       // when the source said that it had paused writes, by cluster.State.Now; 0: it has not
+	broken  atomic.Bool // the imported keys differ from the source's; any worker may set it
+	paused  int64       // cluster.State.Now when PAUSED was received, or 0
 }
 
-// arriving is what brings the keys of a slot, or nil; the gate must be closed.
-func (h *Handover) arriving(slot int) *arrival {
-	for _, a := range h.arrivals {
+// importOf returns the import session for slot, or nil. The gate must be held exclusively.
+func (h *Manager) importOf(slot int) *importSession {
+	for _, a := range h.imports {
 		if a.task.slots.Has(slot) {
 			return a
 		}
@@ -35,28 +37,29 @@ func (h *Handover) arriving(slot int) *arrival {
 }
 
 // Imports implements engine.Importer.
-func (a *arrival) Imports(slot int) bool { return a.task.slots.Has(slot) && !a.task.given }
+func (a *importSession) Imports(slot int) bool { return a.task.slots.Has(slot) && !a.task.committed }
 
 // Failed implements engine.Importer.
-func (a *arrival) Failed() { a.broken.Store(true) }
+func (a *importSession) Failed() { a.broken.Store(true) }
 
 // Leave implements engine.Importer.
-func (a *arrival) Leave() {
-	if a.task.given { // the slots have been accepted, and claim ends the arrival
+func (a *importSession) Leave() {
+	if a.task.committed { // the slots have been accepted, so claim ends the import
 		return
 	}
 	a.h.mu.Lock()
-	known := a.task.phase >= succeeded // why it has ended
+	known := a.task.phase >= phaseSucceeded // the task already has a result
 	a.h.mu.Unlock()
 	if !known {
-		a.h.enter(a.task, failed, "Connection lost to source. Its CLUSTER GETSLOTMIGRATIONS may say more.")
+		a.h.setPhase(a.task, phaseFailed, "Connection lost to source. Its CLUSTER GETSLOTMIGRATIONS may say more.")
 	}
-	a.h.run(func() { _ = a.h.alone(func(*keyspace.Worker) { a.h.forget(a) }) }) // it fails if the server ends
+	a.h.spawn(func() { _ = a.h.exclusively(func(*keyspace.Worker) { a.h.removeImport(a) }) }) // fails only at shutdown
 }
 
-// bring is CLUSTER SYNCSLOTS BRING task source range...: the client is the source, and sends the keys from now on.
-func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
-	ranges, ok := rangesFrom(c, 5)
+// handleBring implements CLUSTER SYNCSLOTS BRING task source range... The client is the source, and its session becomes
+// an import session.
+func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
+	ranges, ok := parseRanges(c, 5)
 	if !ok {
 		return
 	}
@@ -64,7 +67,7 @@ func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
 	h.mu.Lock()
 	t := h.find(id)
 	h.mu.Unlock()
-	if s.Importer != nil || t != nil && (t.over() || t.slots != slots || t.leaves) {
+	if s.Importer != nil || t != nil && (t.finished() || t.slots != slots || t.isExport) {
 		c.Error(errNoJob)
 		return
 	}
@@ -74,7 +77,7 @@ func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
 	}
 	empty := true
 	for slot := range slots.All() {
-		if h.swept.Has(slot) || h.Space.SlotLen(slot) != 0 || h.arriving(slot) != nil {
+		if h.trimmingSlots.Has(slot) || h.Space.SlotLen(slot) != 0 || h.importOf(slot) != nil {
 			empty = false
 		}
 	}
@@ -87,40 +90,40 @@ func (h *Handover) bring(s *engine.Session, c *command.Ctx) {
 	case err != nil:
 		c.Error("ERR " + err.Error())
 		return
-	case !empty: // of a migration that has failed; sweep deletes them
+	case !empty: // leftover keys of a failed migration, which trimStaleSlots deletes
 		c.Error("TRYAGAIN Keys from before are being deleted")
 		return
 	}
 	if t == nil {
 		t = h.add(&task{id: id, ranges: ranges, source: source, target: me})
 	}
-	h.enter(t, copies, "")
-	a := &arrival{h: h, task: t, session: s}
-	h.arrivals = append(h.arrivals, a)
+	h.setPhase(t, phaseSnapshot, "")
+	a := &importSession{h: h, task: t, session: s}
+	h.imports = append(h.imports, a)
 	h.Space.Listen(a, true)
 	s.Importer = a
 	h.replicate(ranges, "FROM", source)
-	h.replyWhenKept(s)
+	h.replyWhenPersisted(s)
 	c.OK()
 }
 
-// replyWhenKept has the client wait until all that this node has decided is on disk.
-func (h *Handover) replyWhenKept(s *engine.Session) {
+// replyWhenPersisted delays the reply to s until all changes to the cluster state so far are on disk.
+func (h *Manager) replyWhenPersisted(s *engine.Session) {
 	done := s.Loop.HoldReply()
 	h.member.Node.WhenKept(func() { done(nil) })
 }
 
-// copied is CLUSTER SYNCSLOTS COPIED task source: what follows are changes.
-func (h *Handover) copied(s *engine.Session, c *command.Ctx) {
-	if a, ok := s.Importer.(*arrival); ok {
-		h.enter(a.task, follows, "")
+// handleCopied implements CLUSTER SYNCSLOTS COPIED task source, which marks the end of the snapshots.
+func (h *Manager) handleCopied(s *engine.Session, c *command.Ctx) {
+	if a, ok := s.Importer.(*importSession); ok {
+		h.setPhase(a.task, phaseStreaming, "")
 	}
 	c.OK()
 }
 
-// noteProgress is CLUSTER SYNCSLOTS PROGRESS keys-total keys-sent bytes-sent time-left.
-func (h *Handover) noteProgress(s *engine.Session, c *command.Ctx) {
-	a, ok := s.Importer.(*arrival)
+// handleProgress implements CLUSTER SYNCSLOTS PROGRESS keys-total keys-sent bytes-sent time-left.
+func (h *Manager) handleProgress(s *engine.Session, c *command.Ctx) {
+	a, ok := s.Importer.(*importSession)
 	if !ok || len(c.Args) != 7 {
 		c.Error(errNoJob)
 		return
@@ -136,17 +139,17 @@ func (h *Handover) noteProgress(s *engine.Session, c *command.Ctx) {
 }
 
 const (
-	errNoJob         = "ERR No such slot migration job"
-	errBroken        = reason("A command of the migration has failed, or a client has changed its keys on the target")
-	errReplicaBehind = reason("A replica of the target does not have the keys")
+	errNoJob          = "ERR No such slot migration job"
+	errBroken         = failureReason("A command of the migration has failed, or a client has changed its keys on the target")
+	errReplicaLagging = failureReason("A replica of the target does not have the keys")
 )
 
-// arrivalOf returns the intact arrival of a session for the task that argument 3 names. If there is none, that is the
-// reply.
-func arrivalOf(s *engine.Session, c *command.Ctx) *arrival {
-	a, ok := s.Importer.(*arrival)
+// checkedImport returns the import session of s if it is intact and belongs to the task named by argument 3. Otherwise
+// it replies with an error and returns nil.
+func checkedImport(s *engine.Session, c *command.Ctx) *importSession {
+	a, ok := s.Importer.(*importSession)
 	switch {
-	case !ok || len(c.Args) != 5 || a.task.id != string(c.Args[3]) || a.task.given:
+	case !ok || len(c.Args) != 5 || a.task.id != string(c.Args[3]) || a.task.committed:
 		c.Error(errNoJob)
 	case a.broken.Load():
 		c.Buf = append(c.Buf, a.refuse(errBroken)...)
@@ -156,20 +159,21 @@ func arrivalOf(s *engine.Session, c *command.Ctx) *arrival {
 	return nil
 }
 
-// awaitKeysOnReplicas waits until all online replicas have the keys, but for those that have failed; and at least one.
-// It returns how many have them.
-func (h *Handover) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
-	ctx, cancel := context.WithTimeoutCause(h.ctx, timeout, errReplicaBehind)
+// awaitKeysOnReplicas waits until all online replicas that are not marked FAIL have the imported keys. If there are
+// online replicas, at least one must have the keys. It returns the number of replicas that have them.
+func (h *Manager) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
+	ctx, cancel := context.WithTimeoutCause(h.ctx, timeout, errReplicaLagging)
 	defer cancel()
 	return h.awaitReplicas(ctx, func(acked, missing, failed int) bool {
 		return missing == 0 && (acked != 0 || failed == 0)
 	})
 }
 
-// secure is CLUSTER SYNCSLOTS SECURE task source. It replies when the keys that have come are on the replicas, and on
-// the disk if the append-only file is synced in time. The source will delete them.
-func (h *Handover) secure(s *engine.Session, c *command.Ctx) {
-	a := arrivalOf(s, c)
+// handleSecure implements CLUSTER SYNCSLOTS SECURE task source. Because the source is about to delete its copy, the
+// reply waits until the replicas have the imported keys. It also waits, up to a timeout, for the append-only file to be
+// synced.
+func (h *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
+	a := checkedImport(s, c)
 	if a == nil {
 		return
 	}
@@ -181,32 +185,33 @@ func (h *Handover) secure(s *engine.Session, c *command.Ctx) {
 		if syncs {
 			ctx, cancel := context.WithTimeout(h.ctx, replicaTimeout)
 			defer cancel()
-			_ = h.replicas.Await(ctx, h.replicas.OnDisk) // as with any write, a slow disk stops nothing
+			_ = h.replicas.Await(ctx, h.replicas.OnDisk) // as with other writes, a slow disk does not cause a failure
 		}
 		return []byte("+OK\r\n")
 	})
 }
 
-// refuse notes why an import has failed, and returns that as a reply.
-func (a *arrival) refuse(why error) []byte {
-	a.h.end(a.task, why)
+// refuse records why the import has failed and returns the error reply.
+func (a *importSession) refuse(why error) []byte {
+	a.h.endTask(a.task, why)
 	reply := resp.Writer{Proto: 2}
 	reply.Error("ERR " + why.Error())
 	return reply.Buf
 }
 
-// notePause is CLUSTER SYNCSLOTS PAUSED task source.
-func (h *Handover) notePause(s *engine.Session, c *command.Ctx) {
-	if a := arrivalOf(s, c); a != nil {
+// handlePaused implements CLUSTER SYNCSLOTS PAUSED task source.
+func (h *Manager) handlePaused(s *engine.Session, c *command.Ctx) {
+	if a := checkedImport(s, c); a != nil {
 		h.member.Node.Read(func(state *cluster.State) { a.paused = state.Now })
 		c.OK()
 	}
 }
 
-// take is CLUSTER SYNCSLOTS TAKE task epoch: all keys are here, and the source has paused writes. The reply is the
-// epoch under which this node owns the slots, or an error if it never will.
-func (h *Handover) take(s *engine.Session, c *command.Ctx) {
-	a := arrivalOf(s, c)
+// handleTake implements CLUSTER SYNCSLOTS TAKE task epoch, which the source sends after it has paused writes and sent
+// all keys. The reply is the epoch under which this node owns the slots. An error reply guarantees that this node will
+// not take the slots.
+func (h *Manager) handleTake(s *engine.Session, c *command.Ctx) {
+	a := checkedImport(s, c)
 	if a == nil {
 		return
 	}
@@ -214,7 +219,7 @@ func (h *Handover) take(s *engine.Session, c *command.Ctx) {
 	if !ok {
 		return
 	}
-	timeout := h.pauseTimeout() / 2 // so that a refusal reaches the source while that waits for it
+	timeout := h.pauseTimeout() / 2 // so that a refusal reaches the source before the source times out
 	s.Loop.HoldReplyFor(c, func() []byte {
 		replicas, err := h.awaitKeysOnReplicas(timeout)
 		if err == nil {
@@ -227,11 +232,11 @@ func (h *Handover) take(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// accept decides that this node takes the slots, and tells the replicas. The gate is closed.
-func (a *arrival) accept(state *cluster.State, epoch uint64) error {
+// accept commits this node to taking the slots and informs its replicas. The gate is held exclusively.
+func (a *importSession) accept(state *cluster.State, epoch uint64) error {
 	h, t := a.h, a.task
-	if a.session.Gone { // the source may have been told that the slots are still its own
-		return reason("Connection lost to source")
+	if a.session.Gone { // the source may already have learned that it still owns the slots
+		return failureReason("Connection lost to source")
 	}
 	if a.broken.Load() {
 		return errBroken
@@ -239,13 +244,14 @@ func (a *arrival) accept(state *cluster.State, epoch uint64) error {
 	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch, a.paused); err != nil {
 		return err
 	}
-	h.update(func() { t.given = true })
+	h.update(func() { t.committed = true })
 	h.replicate(t.ranges, "TAKEN")
 	return nil
 }
 
-// claim makes this node the owner of accepted slots once that many replicas know, and returns the reply to TAKE.
-func (a *arrival) claim(replicas int) []byte {
+// claim makes this node the owner of the accepted slots, once the given number of replicas have acknowledged the
+// decision. It returns the reply to TAKE.
+func (a *importSession) claim(replicas int) []byte {
 	h, t := a.h, a.task
 	var epoch uint64
 	var err error
@@ -258,63 +264,67 @@ func (a *arrival) claim(replicas int) []byte {
 			return err
 		})
 		if epoch == 0 && err == nil {
-			err = h.rest(10 * time.Millisecond)
+			err = h.sleep(10 * time.Millisecond)
 		}
 	}
 	if err == nil {
-		err = h.awaitKept(h.ctx)
+		err = h.awaitPersisted(h.ctx)
 	}
-	_ = h.alone(func(w *keyspace.Worker) { // it fails if the server ends
+	_ = h.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
 		h.member.Node.Apply(w, func(s *cluster.State) { s.FinishImport(t.id) })
-		h.forget(a)
-		if err != nil { // a refusal would be a promise that this node's successor does not take the slots
-			h.end(t, errDemoted)
+		h.removeImport(a)
+		// Disconnect instead of replying. An error reply would wrongly guarantee that this node's successor will not
+		// take the slots.
+		if err != nil {
+			h.endTask(t, errDemoted)
 			a.session.KillFromOutside(w, err)
 		}
 	})
 	if err != nil {
 		return nil
 	}
-	h.enter(t, succeeded, "")
+	h.setPhase(t, phaseSucceeded, "")
 	return resp.AppendInt(nil, int64(epoch))
 }
 
-// forget takes an arrival off the list; the gate must be closed.
-func (h *Handover) forget(a *arrival) {
-	if i := slices.Index(h.arrivals, a); i >= 0 {
-		h.arrivals = slices.Delete(h.arrivals, i, i+1)
+// removeImport unregisters an import session. The gate must be held exclusively.
+func (h *Manager) removeImport(a *importSession) {
+	if i := slices.Index(h.imports, a); i >= 0 {
+		h.imports = slices.Delete(h.imports, i, i+1)
 		h.Space.Listen(a, false)
 	}
 }
 
-// drop ends the arrival of a task, if there is one whose slots have not been accepted; the gate must be closed by w.
-func (h *Handover) drop(w *keyspace.Worker, id string, why error) {
-	for _, a := range slices.Clone(h.arrivals) {
-		if a.task.id == id && !a.task.given {
-			h.end(a.task, why)
+// abortImport ends the import session of the task id, unless its slots have already been accepted. w must hold the gate
+// exclusively.
+func (h *Manager) abortImport(w *keyspace.Worker, id string, why error) {
+	for _, a := range slices.Clone(h.imports) {
+		if a.task.id == id && !a.task.committed {
+			h.endTask(a.task, why)
 			a.session.KillFromOutside(w, why)
 		}
 	}
 }
 
-// woken is called when the process was paused. Its clock may not have counted that time, so it cannot tell whether an
-// offer is too late. The gate is closed by w.
-func (h *Handover) woken(w *keyspace.Worker, _ time.Duration) {
-	for _, a := range slices.Clone(h.arrivals) {
+// afterStall aborts imports that were in their cutover during a process stall. The clock may have missed the stall, so
+// the target cannot determine whether TAKE arrives too late. w holds the gate exclusively.
+func (h *Manager) afterStall(w *keyspace.Worker, _ time.Duration) {
+	for _, a := range slices.Clone(h.imports) {
 		if a.paused != 0 {
-			h.drop(w, a.task.id, reason("The target's process was paused during the cutover"))
+			h.abortImport(w, a.task.id, failureReason("The target's process was paused during the cutover"))
 		}
 	}
 }
 
-// outcomeOf is CLUSTER SYNCSLOTS ENDED export shard: a source is in doubt. The reply is a cluster.Outcome.
-func (h *Handover) outcomeOf(s *engine.Session, c *command.Ctx) {
+// handleEnded implements CLUSTER SYNCSLOTS ENDED export shard, with which a source queries the outcome of an in-doubt
+// export. The reply is a cluster.Outcome.
+func (h *Manager) handleEnded(s *engine.Session, c *command.Ctx) {
 	export, err := cluster.ParseExport(string(c.Args[3]))
 	if err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	h.drop(c.W, export.ID, reason("The source has given up"))
+	h.abortImport(c.W, export.ID, failureReason("The source has given up"))
 	var outcome cluster.Outcome
 	known := false
 	h.member.Node.Apply(c.W, func(state *cluster.State) {
@@ -325,75 +335,79 @@ func (h *Handover) outcomeOf(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	replyOutcome(&c.Writer, outcome)
-	h.replyWhenKept(s)
+	h.replyWhenPersisted(s)
 }
 
-// Changed implements keyspace.Listener. Only the source may change the keys, but commands like CLUSTER FLUSHSLOT reach
-// them too.
-func (a *arrival) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
+// Changed implements keyspace.Listener. Only the source may modify the imported keys, but commands such as CLUSTER
+// FLUSHSLOT can also reach them. Such a change invalidates the import.
+func (a *importSession) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
 	if !w.Obeys && a.task.slots.Has(w.Space().SlotOf(k)) {
 		a.broken.Store(true)
 	}
 }
 
 // Emptied implements keyspace.Listener.
-func (a *arrival) Emptied(w *keyspace.Worker, _ []*keyspace.DB) { a.h.drop(w, a.task.id, errFlushed) }
+func (a *importSession) Emptied(w *keyspace.Worker, _ []*keyspace.DB) {
+	a.h.abortImport(w, a.task.id, errFlushed)
+}
 
 // Swapped implements keyspace.Listener.
-func (a *arrival) Swapped(w *keyspace.Worker, _, _ *keyspace.DB) { a.h.drop(w, a.task.id, errSwapped) }
+func (a *importSession) Swapped(w *keyspace.Worker, _, _ *keyspace.DB) {
+	a.h.abortImport(w, a.task.id, errSwapped)
+}
 
 // Loaded implements keyspace.Listener.
-func (a *arrival) Loaded(w *keyspace.Worker) { a.h.drop(w, a.task.id, errLoaded) }
+func (a *importSession) Loaded(w *keyspace.Worker) { a.h.abortImport(w, a.task.id, errLoaded) }
 
-// dropVain ends the arrivals of slots that will not get here any more, and of sources that say nothing. The gate is
-// closed by w.
-func (h *Handover) dropVain(w *keyspace.Worker) {
-	for _, a := range slices.Clone(h.arrivals) {
+// abortInvalidImports ends the import sessions that can no longer succeed or whose source has timed out. w holds the
+// gate exclusively.
+func (h *Manager) abortInvalidImports(w *keyspace.Worker) {
+	for _, a := range slices.Clone(h.imports) {
 		t, idle := a.task, a.session.Idle(w.Now)
 		var err error
 		h.member.Node.Read(func(s *cluster.State) { err = s.Hinders(&t.slots, t.source, t.target) })
 		switch {
 		case err != nil && h.IsReplica():
-			h.drop(w, t.id, errDemoted)
+			h.abortImport(w, t.id, errDemoted)
 		case err != nil:
-			h.drop(w, t.id, reason("The source can't give the slots any more: "+err.Error()))
+			h.abortImport(w, t.id, failureReason("The source can't give the slots any more: "+err.Error()))
 		case a.broken.Load():
-			h.drop(w, t.id, errBroken)
-		case a.session.Postponed || a.session.Blocked != nil: // it waits for this node
+			h.abortImport(w, t.id, errBroken)
+		case a.session.Postponed || a.session.Blocked != nil: // the source is waiting for this node, so it is not idle
 		case idle > int64(h.Cfg.ReplTimeout):
-			h.drop(w, t.id, errSilent)
+			h.abortImport(w, t.id, errIdleTimeout)
 		default:
 			h.mu.Lock()
-			t.heard = w.Now - idle*1000
+			t.lastAck = w.Now - idle*1000
 			h.mu.Unlock()
 		}
 	}
 }
 
-// want has the source of a task send its slots, and waits until it has, or can't.
-func (h *Handover) want(t *task) {
-	h.enter(t, connects, "")
+// requestSlots sends SEND to the source of t and waits until the migration has succeeded or failed.
+func (h *Manager) requestSlots(t *task) {
+	h.setPhase(t, phaseConnecting, "")
 	l, err := h.dial(h.ctx, t.source, "source")
 	if err == nil {
 		defer l.Close()
-		l.There = func() bool { return h.mayCome(t) }
-		_, err = l.ask(order(t.ranges, "SEND", t.id, t.target)...)
+		l.There = func() bool { return h.sourceAvailable(t) }
+		_, err = l.call(syncSlotsCommand(t.ranges, "SEND", t.id, t.target)...)
 	}
 	if cause := context.Cause(h.ctx); cause != nil {
 		err = cause
 	}
 	h.mu.Lock()
-	t.asks = false
-	accepted := t.given // then claim ends the task
+	t.requestPending = false
+	accepted := t.committed // if so, claim ends the task
 	h.mu.Unlock()
 	if err != nil && !accepted {
-		h.end(t, explained(err))
+		h.endTask(t, withCompatibilityHint(err))
 	}
 }
 
-// mayCome says whether the source of a task can still send its slots.
-func (h *Handover) mayCome(t *task) (yes bool) {
-	_ = h.Look(func(*keyspace.Worker) { // it fails if the server ends
+// sourceAvailable reports whether the source of t can still send its slots.
+func (h *Manager) sourceAvailable(t *task) (yes bool) {
+	_ = h.Look(func(*keyspace.Worker) { // fails only at shutdown
 		h.member.Node.Read(func(s *cluster.State) {
 			yes = s.Hinders(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
 		})
@@ -401,10 +415,10 @@ func (h *Handover) mayCome(t *task) (yes bool) {
 	return yes
 }
 
-// newSource finds out who serves the slots of a task by now, as a replica may have replaced its source, or why they
-// can't come any more.
-func (h *Handover) newSource(t *task) (why error) {
-	_ = h.Look(func(*keyspace.Worker) { // it fails if the server ends
+// refreshSource sets the source of t to the current owner of its slots, which may have changed in a failover. It
+// returns an error if the slots can no longer be imported.
+func (h *Manager) refreshSource(t *task) (why error) {
+	_ = h.Look(func(*keyspace.Worker) { // fails only at shutdown
 		h.member.Node.Read(func(s *cluster.State) {
 			source, err := s.SourceOf(&t.slots)
 			switch {
@@ -415,20 +429,20 @@ func (h *Handover) newSource(t *task) (why error) {
 				t.source = source
 				h.mu.Unlock()
 			case !s.Down():
-				why = decision("Cancelled due to slots configuration updated: " + err.Error())
+				why = cancelReason("Cancelled due to slots configuration updated: " + err.Error())
 			}
 		})
 	})
 	return why
 }
 
-// retry has wanted tasks that have failed begin anew, a second later.
-func (h *Handover) retry(now time.Time) {
+// retry restarts the tasks of CLUSTER MIGRATION IMPORT that failed at least a second ago.
+func (h *Manager) retry(now time.Time) {
 	h.mu.Lock()
 	var list []*task
 	for _, t := range h.tasks {
-		if !t.over() && !t.asks && t.phase == failed && now.UnixMilli()-t.changed >= 1000 {
-			t.asks = true
+		if !t.finished() && !t.requestPending && t.phase == phaseFailed && now.UnixMilli()-t.changed >= 1000 {
+			t.requestPending = true
 			t.retries++
 			t.changed, t.progress = now.UnixMilli(), progress{timeLeft: -1}
 			list = append(list, t)
@@ -436,12 +450,12 @@ func (h *Handover) retry(now time.Time) {
 	}
 	h.mu.Unlock()
 	for _, t := range list {
-		h.run(func() {
-			if why := h.newSource(t); why != nil {
-				h.end(t, why)
+		h.spawn(func() {
+			if why := h.refreshSource(t); why != nil {
+				h.endTask(t, why)
 				return
 			}
-			h.want(t)
+			h.requestSlots(t)
 		})
 	}
 }

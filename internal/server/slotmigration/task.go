@@ -13,143 +13,148 @@ import (
 	"vermilion/internal/observe/infotext"
 )
 
-// phase is how far a task is.
+// phase is the state of a task.
 type phase uint8
 
 const (
-	waits phase = iota
-	connects
-	copies
-	follows
-	hands
-	grants
-	succeeded
-	failed
-	cancelled
+	phaseQueued phase = iota
+	phaseConnecting
+	phaseSnapshot
+	phaseStreaming
+	phasePaused
+	phaseOffered
+	phaseSucceeded
+	phaseFailed
+	phaseCanceled
 )
 
-// phaseNames are the names that Redis and Valkey have for the phases; of the source, where both ends have their own.
+// phaseNames holds the names of the phases in Redis and Valkey. Where source and target use different names, these are
+// the source's; see task.state.
 var phaseNames = [...]struct{ redis, valkey string }{
-	waits: {"none", "connecting"}, connects: {"connecting", "connecting"},
-	copies: {"send-bulk-and-stream", "snapshotting"}, follows: {"send-stream", "waiting-to-pause"},
-	hands: {"handoff", "failover-paused"}, grants: {"stream-eof", "failover-granted"},
-	succeeded: {"completed", "success"}, failed: {"failed", "failed"}, cancelled: {"canceled", "cancelled"},
+	phaseQueued: {"none", "connecting"}, phaseConnecting: {"connecting", "connecting"},
+	phaseSnapshot: {"send-bulk-and-stream", "snapshotting"}, phaseStreaming: {"send-stream", "waiting-to-pause"},
+	phasePaused: {"handoff", "failover-paused"}, phaseOffered: {"stream-eof", "failover-granted"},
+	phaseSucceeded: {"completed", "success"}, phaseFailed: {"failed", "failed"}, phaseCanceled: {"canceled", "cancelled"},
 }
 
-// state is the name of the phase. To Valkey only its user can cancel a task.
+// state returns the names of the task's phase in Redis and Valkey. Valkey reports a task as canceled only if a user
+// canceled it, and as failed otherwise.
 func (t *task) state() (redis, valkey string) {
 	switch {
-	case t.phase == copies && !t.leaves:
+	case t.phase == phaseSnapshot && !t.isExport:
 		return "accumulate-buffer", "receiving-snapshot"
-	case t.phase == follows && !t.leaves:
+	case t.phase == phaseStreaming && !t.isExport:
 		return "wait-stream-eof", "waiting-for-paused"
-	case t.phase == cancelled && t.problem != errCancelled.Error():
-		return phaseNames[cancelled].redis, phaseNames[failed].valkey
+	case t.phase == phaseCanceled && t.lastError != errCanceled.Error():
+		return phaseNames[phaseCanceled].redis, phaseNames[phaseFailed].valkey
 	}
 	return phaseNames[t.phase].redis, phaseNames[t.phase].valkey
 }
 
-// task is a set of slots on its way, as this node knows it. The first fields never change, the others are guarded by
-// Handover.mu. given changes only with the gate closed, too.
+// task is this node's record of one migration, as source or as target. The identifying fields at the top are set at
+// creation, and Manager.mu guards the rest. committed is changed only while the gate is also held exclusively.
 type task struct {
 	id             string
 	ranges         []cluster.Range
 	slots          cluster.SlotSet
 	source, target string // node IDs
-	leaves         bool   // this node is the source
-	wanted         bool   // an operator wants it here: it begins anew after a failure
+	isExport       bool   // this node is the source
+	retryOnFailure bool   // created by CLUSTER MIGRATION IMPORT on this node, and therefore retried after a failure
 
-	phase                            phase
-	given                            bool   // it cannot be cancelled: the slots were offered or accepted
-	asks                             bool   // the source was asked for the slots and has not replied
-	problem                          string // why it has failed
+	phase phase
+	// the slots have been offered or accepted, so the task can no longer simply be canceled
+	committed                        bool
+	requestPending                   bool   // SEND has been sent to the source, and its reply is outstanding
+	lastError                        string // the reason for the last failure
 	retries                          int
-	created, started, changed, ended int64 // Unix ms; 0: not yet
-	heard                            int64 // when the other side has said something, Unix ms
-	paused                           int64 // for how many ms clients of the source could not write
-	waiting                          int64 // bytes of the stream that the source has not sent yet
+	created, started, changed, ended int64 // Unix ms; 0 if not reached yet
+	lastAck                          int64 // Unix ms of the last message from the peer
+	pauseMs                          int64 // duration of the write pause on the source, in ms
+	unsentBytes                      int64 // bytes of the stream that the source has not sent yet
 	progress                         progress
 }
 
-// progress is how much of a migration is done.
+// progress describes how much of a migration is done.
 type progress struct {
-	keysTotal, keysSent int64 // of the snapshots
-	bytesSent           int64 // of the snapshots and the stream
-	timeLeft            int64 // an estimate in ms; -1: unknown
+	keysTotal, keysSent int64 // keys in the slot snapshots
+	bytesSent           int64 // includes the snapshots and the stream
+	timeLeft            int64 // estimate in ms; -1 if unknown
 }
 
-// command returns the command by which the source tells the target.
+// command returns the PROGRESS command that reports p to the target.
 func (p progress) command() []string {
-	words := order(nil, "PROGRESS")
-	for _, n := range p.numbers() {
+	words := syncSlotsCommand(nil, "PROGRESS")
+	for _, n := range p.fields() {
 		words = append(words, strconv.FormatInt(n.value, 10))
 	}
 	return words
 }
 
-func (p progress) numbers() []number {
-	return []number{
+func (p progress) fields() []intField {
+	return []intField{
 		{"keys_total", p.keysTotal}, {"keys_sent", p.keysSent}, {"bytes_sent", p.bytesSent},
 		{"time_left_ms", p.timeLeft},
 	}
 }
 
-// update calls f, which changes a task, under the lock.
-func (h *Handover) update(f func()) {
+// update calls f, which modifies a task, with mu held.
+func (h *Manager) update(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f()
 }
 
-func (t *task) over() bool { return t.phase >= succeeded && !(t.wanted && t.phase == failed) }
+func (t *task) finished() bool {
+	return t.phase >= phaseSucceeded && !(t.retryOnFailure && t.phase == phaseFailed)
+}
 
-// enter notes that a task has got further. What is over remains so.
-func (h *Handover) enter(t *task, p phase, problem string) {
+// setPhase moves t to phase p. A finished task keeps its phase, except that a failed task can still become canceled.
+func (h *Manager) setPhase(t *task, p phase, problem string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if t.over() && !(t.phase == failed && p == cancelled) {
+	if t.finished() && !(t.phase == phaseFailed && p == phaseCanceled) {
 		return
 	}
 	now := time.Now().UnixMilli()
 	t.phase, t.changed = p, now
-	if t.started == 0 && p > waits {
+	if t.started == 0 && p > phaseQueued {
 		t.started = now
 	}
 	if problem != "" {
-		t.problem = problem
+		t.lastError = problem
 	}
 	switch p {
-	case succeeded:
-		t.problem = ""
-		h.Log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.id, t.text(), t.target)
-	case failed, cancelled:
-		h.Log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s", t.id, t.text(), t.source, problem)
+	case phaseSucceeded:
+		t.lastError = ""
+		h.Log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.id, t.rangesText(), t.target)
+	case phaseFailed, phaseCanceled:
+		h.Log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s", t.id, t.rangesText(), t.source, problem)
 	}
-	if p >= succeeded {
+	if p >= phaseSucceeded {
 		t.ended, t.progress.timeLeft = now, 0
 	}
 }
 
-// forgetOld drops the oldest tasks that are over. Inside the gate.
-func (h *Handover) forgetOld() {
-	most, over := h.Cfg.ClusterSlotMigrationMaxArchivedTasks, 0
+// pruneTasks removes the oldest finished tasks beyond the configured limit. The caller must be inside the gate.
+func (h *Manager) pruneTasks() {
+	limit, over := h.Cfg.ClusterSlotMigrationMaxArchivedTasks, 0
 	if h.Cfg.Compatibility == config.ValkeyCompatible {
-		most = h.Cfg.ClusterSlotMigrationLogMaxLen
+		limit = h.Cfg.ClusterSlotMigrationLogMaxLen
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i := len(h.tasks) - 1; i >= 0; i-- {
-		if h.tasks[i].over() {
+		if h.tasks[i].finished() {
 			over++
-			if over > most {
+			if over > limit {
 				h.tasks = slices.Delete(h.tasks, i, i+1)
 			}
 		}
 	}
 }
 
-// text are the ranges of slots as both kinds of servers show them.
-func (t *task) text() string {
+// rangesText formats the task's slot ranges as Redis and Valkey do.
+func (t *task) rangesText() string {
 	words := make([]string, len(t.ranges))
 	for i, r := range t.ranges {
 		words[i] = fmt.Sprintf("%d-%d", r.From, r.To)
@@ -157,23 +162,23 @@ func (t *task) text() string {
 	return strings.Join(words, " ")
 }
 
-// find is the task of an ID, or nil; under the lock.
-func (h *Handover) find(id string) *task {
+// find returns the task with the given ID, or nil. The caller must hold mu.
+func (h *Manager) find(id string) *task {
 	if i := slices.IndexFunc(h.tasks, func(t *task) bool { return t.id == id }); i >= 0 {
 		return h.tasks[i]
 	}
 	return nil
 }
 
-// listed are the tasks in the order in which they are shown: those that go on, then the others, the newest first.
-func (h *Handover) listed() (list []*task) {
+// tasksInDisplayOrder returns the active tasks, oldest first, followed by the finished tasks, newest first.
+func (h *Manager) tasksInDisplayOrder() (list []*task) {
 	for _, over := range []bool{false, true} {
 		for i := range h.tasks {
 			t := h.tasks[i]
 			if over {
 				t = h.tasks[len(h.tasks)-1-i]
 			}
-			if t.over() == over {
+			if t.finished() == over {
 				list = append(list, t)
 			}
 		}
@@ -181,61 +186,60 @@ func (h *Handover) listed() (list []*task) {
 	return list
 }
 
-// Inform implements member.Migrations: as Redis does, it tells whether slots are on their way, and whether keys are
-// being deleted that don't count any more.
-func (h *Handover) Inform(i *infotext.Writer, s *cluster.State) {
+// Inform writes Redis's slot migration fields of CLUSTER INFO: the number of active tasks and the state of trimming.
+func (h *Manager) Inform(i *infotext.Writer, s *cluster.State) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	active, stale := 0, s.Hidden()
 	for _, t := range h.tasks {
-		if !t.over() {
+		if !t.finished() {
 			active++
 			stale.RemoveAll(&t.slots)
 		}
 	}
 	i.Num("cluster_slot_migration_active_tasks", int64(active))
 	i.Num("cluster_slot_migration_active_trim_running", infotext.Flag(stale != cluster.SlotSet{}))
-	h.sweeps.inform(i)
+	h.trims.writeInfo(i)
 }
 
-// show replies a task as Redis does.
-func (t *task) show(c *command.Ctx) {
+// replyRedis writes the task's status in the format of Redis's CLUSTER MIGRATION STATUS.
+func (t *task) replyRedis(c *command.Ctx) {
 	operation := "import"
-	if t.leaves {
+	if t.isExport {
 		operation = "migrate"
 	}
 	state, _ := t.state()
 	c.Map(16)
 	for _, pair := range [][2]string{
-		{"id", t.id}, {"slots", t.text()}, {"source", t.source}, {"dest", t.target}, {"operation", operation},
-		{"state", state}, {"last_error", t.problem},
+		{"id", t.id}, {"slots", t.rangesText()}, {"source", t.source}, {"dest", t.target}, {"operation", operation},
+		{"state", state}, {"last_error", t.lastError},
 	} {
 		c.BulkString(pair[0])
 		c.BulkString(pair[1])
 	}
-	showNumbers(c, []number{
+	replyIntFields(c, []intField{
 		{"retries", int64(t.retries)}, {"create_time", t.created}, {"start_time", t.started}, {"end_time", t.ended},
-		{"write_pause_ms", t.paused},
+		{"write_pause_ms", t.pauseMs},
 	})
-	showNumbers(c, t.progress.numbers())
+	replyIntFields(c, t.progress.fields())
 }
 
-type number struct {
+type intField struct {
 	name  string
 	value int64
 }
 
-func showNumbers(c *command.Ctx, list []number) {
+func replyIntFields(c *command.Ctx, list []intField) {
 	for _, n := range list {
 		c.BulkString(n.name)
 		c.Int(n.value)
 	}
 }
 
-// showAsJob replies a task as Valkey does.
-func (t *task) showAsJob(c *command.Ctx) {
+// replyValkey writes the task's status in the format of Valkey's CLUSTER GETSLOTMIGRATIONS.
+func (t *task) replyValkey(c *command.Ctx) {
 	operation := "IMPORT"
-	if t.leaves {
+	if t.isExport {
 		operation = "EXPORT"
 	}
 	c.Map(16)
@@ -244,13 +248,13 @@ func (t *task) showAsJob(c *command.Ctx) {
 			c.BulkString(word)
 		}
 	}
-	words("name", t.id, "operation", operation, "slot_ranges", t.text(), "target_node", t.target,
+	words("name", t.id, "operation", operation, "slot_ranges", t.rangesText(), "target_node", t.target,
 		"source_node", t.source)
-	showNumbers(c, []number{
-		{"create_time", t.created / 1000}, {"last_update_time", t.changed / 1000}, {"last_ack_time", t.heard / 1000},
+	replyIntFields(c, []intField{
+		{"create_time", t.created / 1000}, {"last_update_time", t.changed / 1000}, {"last_ack_time", t.lastAck / 1000},
 	})
 	_, state := t.state()
-	words("state", state, "message", t.problem)
-	showNumbers(c, []number{{"cow_size", 0}, {"remaining_repl_size", t.waiting}})
-	showNumbers(c, t.progress.numbers())
+	words("state", state, "message", t.lastError)
+	replyIntFields(c, []intField{{"cow_size", 0}, {"remaining_repl_size", t.unsentBytes}})
+	replyIntFields(c, t.progress.fields())
 }

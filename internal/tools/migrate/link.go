@@ -83,9 +83,9 @@ func (l *link) connect() (o replication.Outcome, err error) {
 	}
 	var said string
 	h := replication.Handshake{
-		User: l.shard.site.User, Password: l.shard.site.Password, Known: l.id != "", ID: l.id, Offset: l.received,
-		Reads: rdb.Version,
-		Logf:  func(_ logfile.Level, format string, args ...any) { said = fmt.Sprintf(format, args...) },
+		User: l.shard.site.User, Password: l.shard.site.Password, CanResume: l.id != "", ID: l.id, Offset: l.received,
+		RDBVersion: rdb.Version,
+		Logf:       func(_ logfile.Level, format string, args ...any) { said = fmt.Sprintf(format, args...) },
 	}
 	for send := h.Begin(); !o.Done; {
 		for _, words := range send {
@@ -98,7 +98,7 @@ func (l *link) connect() (o replication.Outcome, err error) {
 		if line, err = c.in.ReadString('\n'); err != nil {
 			break
 		}
-		if h.Asked() && strings.HasPrefix(line, "-") && !replyError(line[1:]).is("NOMASTERLINK", "LOADING") {
+		if h.SentPSYNC() && strings.HasPrefix(line, "-") && !replyError(line[1:]).is("NOMASTERLINK", "LOADING") {
 			err = errNoPSYNC(strings.TrimSpace(line[1:]))
 			break
 		}

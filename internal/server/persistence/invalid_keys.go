@@ -21,7 +21,7 @@ func isInvalidKey(err error) bool {
 	return errors.As(err, &invalid) && !errors.Is(err, snapshot.ErrFull) && !errors.Is(err, rdb.ReasonEOF)
 }
 
-// invalidKeys logs and counts the keys that rdb-skip-invalid-keys leaves out of one file.
+// invalidKeys logs and counts the keys of one file that are skipped because of rdb-skip-invalid-keys.
 type invalidKeys struct {
 	log   *logfile.Logger
 	count atomic.Int64

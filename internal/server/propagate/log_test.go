@@ -36,10 +36,10 @@ func begin(t *testing.T) (l *Log, w *keyspace.Worker, read func() (file, stream 
 		t.Fatal(err)
 	}
 	l = New(space, 1<<20)
-	l.Stream.Begin()
-	l.Hook()
-	l.WriteTo(file)
-	reader := l.Stream.FollowEnd()
+	l.Stream.CreateBacklog()
+	l.UpdateReplicaSink()
+	l.SetAOF(file)
+	reader := l.Stream.ReaderAtEnd()
 	return l, w, func() (string, string) {
 		if err := file.Close(); err != nil {
 			t.Fatal(err)
@@ -97,7 +97,7 @@ func TestFollowersGetTheirChanges(t *testing.T) {
 	l.Replicate(-1, words("PING")...)
 	log(keyspace.Everybody, 4, "SET d 1")
 
-	if reach := l.Reach(); reach.Stream != l.Stream.State().Offset || reach.File == 0 {
+	if reach := l.Offsets(); reach.Stream != l.Stream.State().Offset || reach.File == 0 {
 		t.Errorf("%+v, and the stream has %d bytes", reach, l.Stream.State().Offset)
 	}
 	const begin = "SELECT 0|SET a 1|SET a 2|SELECT 3|SET b 1|MULTI|SELECT 2|SET c 1|"
@@ -116,10 +116,10 @@ func TestNewFileSelectsItsDatabase(t *testing.T) {
 	l, w, read := begin(t)
 	file := l.File.to.(*aof.Log)
 	w.Log(5, words("SET a 1")...)
-	l.WriteTo(nil)
+	l.SetAOF(nil)
 	w.Log(5, words("SET b 1")...)
-	l.WriteTo(file)
-	l.FeedOwn(false) // a replica's stream is made of its master's bytes
+	l.SetAOF(file)
+	l.SetIsMaster(false) // a replica's stream is made of its master's bytes
 	w.Log(5, words("SET c 1")...)
 	got, stream := read()
 	if want := "SELECT 5|SET a 1|SELECT 5|SET c 1"; got != want {
@@ -143,10 +143,10 @@ func (t *text) Append(unit []byte) int64 {
 func TestFilterBySomeKeys(t *testing.T) {
 	l, w, _ := begin(t)
 	var got text
-	f := Follower{Wants: func(_ keyspace.Followers, command []byte) bool {
+	f := Sink{Accepts: func(_ keyspace.Followers, command []byte) bool {
 		return bytes.Contains(command, []byte("\r\nmine"))
 	}}
-	l.Follow(&f, &got)
+	l.Attach(&f, &got)
 	unit := func(lines ...string) {
 		w.BeginUnit()
 		for db, line := range lines {
@@ -162,7 +162,7 @@ func TestFilterBySomeKeys(t *testing.T) {
 	if f.End.Load() != int64(got.Len()) {
 		t.Errorf("the follower stands at %d, and has %d bytes", f.End.Load(), got.Len())
 	}
-	l.Follow(&f, nil)
+	l.Attach(&f, nil)
 	unit("SET mine:1 5")
 	const want = "SELECT 0|SET mine:1 1|MULTI|SELECT 1|SET mine:1 2|SELECT 2|SET mine:2 2|EXEC|MULTI|SET mine:1 4|EXEC"
 	if got := commands(t, &got); got != want {

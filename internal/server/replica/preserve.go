@@ -9,33 +9,34 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// keepBefore is keepOwn for the master's data in a file.
-func (c *dataCopy) keepBefore(path string) error {
-	w := c.up.w
+// preserveBeforeFileLoad calls preserveDataset with the number of keys in the master's RDB file at path.
+func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
+	w := c.replicator.w
 	w.Enter()
-	own := c.up.Keys(w)
+	own := c.replicator.Keys(w)
 	w.Leave()
-	coming, err := countKeys(c.up.FS, path, own/persistence.MuchLess+1)
+	coming, err := countKeys(c.replicator.FS, path, own/persistence.ShrinkFactor+1)
 	if err != nil {
-		return nil // loading the file will tell what is wrong with it
+		return nil // loading the file will report the error
 	}
-	return c.keepOwn(coming)
+	return c.preserveDataset(coming)
 }
 
-// keepOwn saves the data of a replica before that of its master takes its place, if the master has much less and the
-// server has persistence. The master has coming keys. After an error the data that is here has to stay.
-func (c *dataCopy) keepOwn(coming int64) error {
-	defer c.stayAlive()()
-	u, w := c.up, c.up.w
+// preserveDataset saves the replica's dataset to a separate file before the master's data replaces it. It does so only
+// if persistence is enabled and the master has far fewer keys; coming is the master's key count. If it returns an
+// error, the caller must keep the current data.
+func (c *snapshotLoad) preserveDataset(coming int64) error {
+	defer c.startKeepalive()()
+	u, w := c.replicator, c.replicator.w
 	w.Enter()
 	own := u.Keys(w)
-	needed := own != 0 && own >= persistence.MuchLess*coming && u.persist.SavesItself()
+	needed := own != 0 && own >= persistence.ShrinkFactor*coming && u.persist.PersistenceEnabled()
 	dir, dbfilename := u.Cfg.Dir(), u.Cfg.Dbfilename
 	w.Leave()
 	if !needed {
 		return nil
 	}
-	name := u.persist.KeptName(dir, dbfilename)
+	name := u.persist.PreservedName(dir, dbfilename)
 	u.persist.CloseGateAfterSnapshots(w, c.ctx)
 	if c.ctx.Err() != nil {
 		w.OpenAndLeave()
@@ -45,7 +46,7 @@ func (c *dataCopy) keepOwn(coming int64) error {
 	o := snapshot.Options(u.Cfg, rdb.Version)
 	b := u.persist.BeginSnapshot(snapshot.NewSaver(u.Space, w, u.Cfg, u.persist.FileInfo(), o))
 	w.OpenAndLeave()
-	err := u.persist.WriteRDB(b, dir, true, func(file *persistence.File) error { return file.Name(name) })
+	err := u.persist.WriteRDB(b, dir, true, func(file *persistence.File) error { return file.Rename(name) })
 	u.persist.EndSnapshot(b)
 	if err != nil {
 		u.Log.Warningf("The master has %d keys and this replica %d, which can't be saved before they are replaced: %v", coming, own, err)
@@ -55,7 +56,7 @@ func (c *dataCopy) keepOwn(coming int64) error {
 	return nil
 }
 
-// countKeys is the number of keys in an RDB file, or some number from limit on if there are so many.
+// countKeys returns the number of keys in an RDB file. It stops counting at limit.
 func countKeys(files fsys.FS, path string, limit int64) (n int64, err error) {
 	f, err := files.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {
@@ -70,7 +71,7 @@ func countKeys(files fsys.FS, path string, limit int64) (n int64, err error) {
 			return 0, err
 		case record.Kind == rdb.RecordEnd:
 			return n, nil
-		case record.Streamed: // a file with a large value is no empty one
+		case record.Streamed: // a file with a large value does not count as nearly empty
 			return limit, nil
 		case record.Kind == rdb.RecordKey:
 			n++

@@ -11,15 +11,15 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// Sockets keeps connections for the next MIGRATE to the same server.
-type Sockets struct {
+// Migrator implements MIGRATE and caches its connections by target address.
+type Migrator struct {
 	*engine.Engine
 	listen.Links
 }
 
-// New makes the part for an engine, and binds its commands.
-func New(e *engine.Engine) *Sockets {
-	p := &Sockets{Engine: e, Links: listen.Links{Most: 64}}
+// New creates the subsystem and registers MIGRATE with e.
+func New(e *engine.Engine) *Migrator {
+	p := &Migrator{Engine: e, Links: listen.Links{Most: 64}}
 	e.Parts.Urgent = append(e.Parts.Urgent, func(_ *keyspace.Worker, now time.Time) {
 		p.CloseUnused(now.Add(-listen.IdleLink))
 	})
@@ -27,15 +27,16 @@ func New(e *engine.Engine) *Sockets {
 	return p
 }
 
-// addressOf is that of a server. What is no number counts as port 0, where a connection is always refused.
+// addressOf returns the address of a target. A port that is not a number becomes port 0, which always refuses
+// connections.
 func addressOf(host, port string) string {
 	n, _ := strconv.Atoi(port)
 	return net.JoinHostPort(host, strconv.Itoa(n))
 }
 
-// dialMigrate connects to a server, by TLS if tls-cluster says so.
-func (p *Sockets) dialMigrate(host, port string, timeout time.Duration) (*listen.Link, error) {
-	if host == "" { // to net it means this machine
+// dialMigrate connects to a target, using TLS if tls-cluster is set.
+func (p *Migrator) dialMigrate(host, port string, timeout time.Duration) (*listen.Link, error) {
+	if host == "" { // package net would treat an empty host as the local machine
 		return nil, &net.AddrError{Err: "missing host"}
 	}
 	l, err := p.Ports.Dial(context.Background(), p.Cfg.BindSourceAddr, addressOf(host, port), p.Cfg.TlsCluster, timeout)

@@ -7,10 +7,11 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// Apart says whether a snapshot comes over a connection of its own. Then the first connection brings what has changed
-// since, and the replica keeps that until it has loaded the snapshot. Redis and Valkey go different ways:
+// DualChannel identifies a variant of dual-channel replication. In dual-channel replication, the snapshot is
+// transferred over a second connection, the RDB channel. Meanwhile the main channel carries the replication stream,
+// which the replica buffers until it has loaded the snapshot. Redis and Valkey use different protocols:
 //
-//	            first connection                                second connection
+//	            main channel                                    RDB channel
 //	Redis       PSYNC id offset                                 REPLCONF ... main-ch-client-id client
 //	            +RDBCHANNELSYNC client                          PSYNC ? -1
 //	            the stream                                      +FULLRESYNC id offset, the snapshot
@@ -18,46 +19,46 @@ import (
 //	            +DUALCHANNELSYNC                                SYNC
 //	            REPLCONF set-rdb-client-id client, PSYNC ...    $ENDOFF:offset id db client, the snapshot
 //	            +CONTINUE, the stream
-type Apart uint8
+type DualChannel uint8
 
-// The ways.
+// The dual-channel variants.
 const (
-	NotApart Apart = iota
-	ApartRedis
-	ApartValkey
+	SingleChannel DualChannel = iota
+	DualChannelRedis
+	DualChannelValkey
 )
 
-// What a replica tells by REPLCONF capa that can go these ways.
+// The REPLCONF capa values with which a replica announces support for each variant.
 const (
 	CapaRedis  = "rdb-channel-repl"
 	CapaValkey = "dual-channel"
 )
 
-// SnapshotHandshake is a replica's side of the conversation on the second connection; see Handshake.
+// SnapshotHandshake is the replica's side of the handshake on the RDB channel; see Handshake.
 type SnapshotHandshake struct {
-	*Handshake       // of the first connection
-	Apart      Apart // not NotApart
-	Client     int64 // ID of the first connection on a master that is a Redis
+	*Handshake              // the handshake of the main channel
+	DualChannel DualChannel // never SingleChannel
+	Client      int64       // client ID of the main channel on a Redis master
 }
 
 // Begin returns the first command.
 func (h *SnapshotHandshake) Begin() [][]string {
-	if send := h.login(); send != nil {
+	if send := h.authCommand(); send != nil {
 		h.step = stepAuth
 		return [][]string{send}
 	}
-	return h.introduce()
+	return h.setupCommands()
 }
 
-func (h *SnapshotHandshake) introduce() [][]string {
+func (h *SnapshotHandshake) setupCommands() [][]string {
 	h.step = stepCapa
-	words := []string{"REPLCONF", "capa", "eof", "capa", "rdb-" + strconv.Itoa(h.Reads)}
+	words := []string{"REPLCONF", "capa", "eof", "capa", "rdb-" + strconv.Itoa(h.RDBVersion)}
 	words = append(words, "rdb-only", "1", "rdb-channel", "1")
-	if h.Apart == ApartRedis {
+	if h.DualChannel == DualChannelRedis {
 		words = append(words, "main-ch-client-id", strconv.FormatInt(h.Client, 10))
 	}
 	words = append(words, "listening-port", strconv.Itoa(h.Port))
-	if h.Apart == ApartValkey {
+	if h.DualChannel == DualChannelValkey {
 		words = append(words, "version", valkeyVersion)
 	}
 	if h.IP != "" {
@@ -66,8 +67,9 @@ func (h *SnapshotHandshake) introduce() [][]string {
 	return [][]string{words}
 }
 
-// Reply takes a line of the master, without its end, and returns what to send next. The outcome is where the stream
-// begins that follows the snapshot. Its Client is the ID of this connection on a master that is a Valkey.
+// Reply processes a line from the master, without its line terminator, and returns the commands to send next. The final
+// Outcome holds the stream position that corresponds to the snapshot. With a Valkey master, Outcome.Client is the
+// client ID of the RDB channel.
 func (h *SnapshotHandshake) Reply(line string) (send [][]string, o Outcome, err error) {
 	failed := strings.HasPrefix(line, "-")
 	switch {
@@ -75,20 +77,20 @@ func (h *SnapshotHandshake) Reply(line string) (send [][]string, o Outcome, err 
 		h.Logf(logfile.Warning, "Unable to AUTH to master: %s", line)
 		return nil, o, ErrHandshake
 	case h.step == stepAuth:
-		return h.introduce(), o, nil
+		return h.setupCommands(), o, nil
 	case h.step == stepCapa && failed:
 		h.Logf(logfile.Warning, "Master replied error to replconf: %s", line)
 		return nil, o, ErrHandshake
 	case h.step == stepCapa:
 		h.step = stepPsync
-		if h.Apart == ApartValkey {
+		if h.DualChannel == DualChannelValkey {
 			return [][]string{{"SYNC"}}, o, nil
 		}
 		return [][]string{{"PSYNC", "?", "-1"}}, o, nil
-	case line == "": // the master is there, and not ready
+	case line == "": // keepalive: the master is not ready yet
 		return nil, o, nil
 	}
-	o = h.origin(line)
+	o = h.parseSnapshotStart(line)
 	if !o.Done {
 		h.Logf(logfile.Warning, "Received unexpected psync reply: %s", line)
 		return nil, o, ErrHandshake
@@ -96,27 +98,27 @@ func (h *SnapshotHandshake) Reply(line string) (send [][]string, o Outcome, err 
 	return nil, o, nil
 }
 
-// origin takes the line with which the master announces the snapshot.
-func (h *SnapshotHandshake) origin(line string) (o Outcome) {
+// parseSnapshotStart parses the line with which the master announces the snapshot.
+func (h *SnapshotHandshake) parseSnapshotStart(line string) (o Outcome) {
 	words := strings.Fields(line)
 	var offset, client string
 	switch {
-	case h.Apart == ApartRedis && len(words) == 3 && words[0] == "+FULLRESYNC":
+	case h.DualChannel == DualChannelRedis && len(words) == 3 && words[0] == "+FULLRESYNC":
 		o.ID, offset, client = words[1], words[2], "0"
-	case h.Apart == ApartValkey && len(words) == 4 && strings.HasPrefix(words[0], "$ENDOFF:"):
+	case h.DualChannel == DualChannelValkey && len(words) == 4 && strings.HasPrefix(words[0], "$ENDOFF:"):
 		o.ID, offset, client = words[1], words[0][len("$ENDOFF:"):], words[3]
 	}
-	n, wrong := strconv.ParseInt(offset, 10, 64)
-	id, wrongClient := strconv.ParseInt(client, 10, 64)
-	if wrong != nil || wrongClient != nil || n < 0 || len(o.ID) != IDLen {
+	n, offsetErr := strconv.ParseInt(offset, 10, 64)
+	id, clientErr := strconv.ParseInt(client, 10, 64)
+	if offsetErr != nil || clientErr != nil || n < 0 || len(o.ID) != IDLen {
 		return Outcome{}
 	}
 	o.Done, o.Offset, o.Client = true, n, id
 	return o
 }
 
-// StreamRequest is what the first connection says to a master that is a Valkey, when the second one has got the outcome
-// o. The replies are a line that is no error and +CONTINUE.
+// StreamRequest returns the commands to send to a Valkey master on the main channel after the RDB channel's handshake
+// has produced o. The expected replies are any non-error line, followed by +CONTINUE.
 func (o *Outcome) StreamRequest() [][]string {
 	return [][]string{
 		{"REPLCONF", "set-rdb-client-id", strconv.FormatInt(o.Client, 10)},

@@ -1,0 +1,117 @@
+package master
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/config"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/persist/snapshot"
+	"vermilion/internal/replication"
+)
+
+// The master infers which RDB version a replica can read. Redis replicas send no version, but Redis 8.0 and later
+// announce a capability that older versions lack. Valkey replicas send their version, from Valkey 8.1 on.
+const (
+	capaVersion      = "rdb-" // followed by the newest supported RDB version; sent by Vermilion replicas
+	redis8RDBVersion = 12     // the RDB version of Redis 8.0
+)
+
+// noteCapability records a value of REPLCONF capa.
+func (r *Replica) noteCapability(capa string) {
+	capa = strings.ToLower(capa)
+	switch {
+	case capa == "eof":
+		r.eof = true
+	case capa == "psync2":
+		r.psync2 = true
+	case capa == replication.CapaRedis:
+		r.maxRDBVersion = max(r.maxRDBVersion, redis8RDBVersion)
+		if cfg := r.master.Cfg; cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && cfg.ReplDisklessSync {
+			r.dualChannel = replication.DualChannelRedis
+		}
+	case capa == replication.CapaValkey:
+		r.noteDualChannel()
+	case strings.HasPrefix(capa, capaVersion):
+		if n, err := strconv.Atoi(capa[len(capaVersion):]); err == nil {
+			r.maxRDBVersion, r.isVermilion = max(r.maxRDBVersion, n), true
+		}
+	}
+}
+
+// noteDualChannel records that the replica supports Valkey's dual-channel replication.
+func (r *Replica) noteDualChannel() {
+	switch cfg := r.master.Cfg; {
+	case !cfg.DualChannelReplicationEnabled || r.dualChannel != replication.SingleChannel:
+	case cfg.ReplDisklessSync:
+		r.dualChannel = replication.DualChannelValkey
+	default:
+		r.master.Log.Noticef("Dual channel capability ignored: repl-diskless-sync disabled")
+	}
+}
+
+// noteValkeyVersion records the version of a Valkey replica. It returns false if version is malformed.
+func (r *Replica) noteValkeyVersion(version string) bool {
+	parts := strings.Split(version, ".")
+	if len(parts) != 3 {
+		return false
+	}
+	for _, part := range parts {
+		if n, err := strconv.Atoi(part); err != nil || n < 0 || n > 255 {
+			return false
+		}
+	}
+	major, _ := strconv.Atoi(parts[0])
+	r.acceptsSetSlot = major >= 8
+	if r.maxRDBVersion == 0 {
+		r.maxRDBVersion = 11
+		if major >= 9 {
+			r.maxRDBVersion = rdb.VersionValkey
+		}
+	}
+	return true
+}
+
+// rdbVersion returns the RDB version for the replica's snapshot. This is the value of rdb-version (0 means auto), or an
+// older version if the replica needs one.
+//
+// A replica that announces no version gets the oldest one. If that version cannot represent the data, the snapshot
+// fails, and the next attempt uses the version that the data requires, in case the replica is newer than assumed.
+func (r *Replica) rdbVersion() int {
+	own := r.master.Cfg.RdbVersion
+	switch {
+	case r.legacySync && !r.rdbChannel || !r.eof:
+		return own // the replica receives this server's own RDB file
+	case r.maxRDBVersion == rdb.VersionValkey || own == rdb.VersionValkey && r.maxRDBVersion > own:
+		return r.maxRDBVersion
+	case own == 0 && r.maxRDBVersion >= rdb.Version:
+		return own
+	case own == rdb.VersionValkey || own == 0:
+		own = rdb.Version
+	}
+	return min(own, max(r.maxRDBVersion, r.master.requiredVersion, rdb.VersionMin))
+}
+
+// snapshotKind holds the options that replicas must agree on to share a snapshot.
+type snapshotKind struct {
+	version                int
+	dualChannel            bool // sent over an RDB channel
+	noCompress, noChecksum bool // see replicaOptions
+}
+
+// requiredKind returns the kind of snapshot that the replica needs.
+func (r *Replica) requiredKind() snapshotKind {
+	return snapshotKind{r.rdbVersion(), r.rdbChannel, r.noCompress, r.noChecksum}
+}
+
+// noteVersionError records the RDB version that the data requires, if a snapshot failed because its version was too
+// old.
+func (a *Master) noteVersionError(err error) {
+	a.requiredVersion = 0
+	var refused *snapshot.VersionError
+	if errors.As(err, &refused) {
+		a.requiredVersion = refused.Needs
+		a.Log.Warningf("%v", err)
+	}
+}

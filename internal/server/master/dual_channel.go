@@ -1,0 +1,221 @@
+package master
+
+import (
+	"strconv"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/replication"
+	"vermilion/internal/server/engine"
+)
+
+// In dual-channel replication, a replica receives its snapshot over a second connection, the RDB channel, while the
+// stream already flows over the main channel. The master therefore does not have to buffer the stream until the
+// snapshot ends. See replication.DualChannel for the protocol. Each connection is a separate session:
+//
+//	main channel    waitRDBChannel ──> streamingDuringSnapshot ──> Online
+//	RDB channel     waitSnapshot ────> snapshotRunning ──────────> snapshotDelivered
+//
+// With a Redis replica, the main channel waits for the RDB channel. With a Valkey replica, the RDB channel waits for
+// the main channel, which requests the stream only after the snapshot has started or even ended. The RDB channel then
+// holds a stream reader, which is retained for a grace period after that connection closes.
+
+// graceSec is that grace period in seconds. DEBUG DELAY-RDB-CLIENT-FREE-SECONDS overrides it.
+const graceSec = 60
+
+// replyDualChannel sends the reply to PSYNC that directs a replica to request its snapshot over an RDB channel.
+func (a *Master) replyDualChannel(r *Replica, c *command.Ctx) {
+	if r.dualChannel == replication.DualChannelValkey {
+		a.Log.Noticef("Dual channel replication: Replica %s is capable of dual channel synchronization, and partial "+
+			"sync isn't possible. Full sync will continue with dedicated RDB channel.", r.Label())
+		c.Status("DUALCHANNELSYNC")
+		return
+	}
+	r.register(waitRDBChannel)
+	a.createBacklog()
+	a.addUnpaired(r)
+	a.Log.Noticef("Replica %s is capable of rdb channel synchronization, and partial sync isn't possible. Full sync "+
+		"will continue with dedicated rdb channel.", r.Label())
+	c.Status("RDBCHANNELSYNC " + strconv.FormatInt(r.ID, 10))
+}
+
+// addUnpaired records that r is waiting for the replica's other connection.
+func (a *Master) addUnpaired(r *Replica) {
+	a.mu.Lock()
+	a.unpaired[r.ID] = r
+	a.mu.Unlock()
+}
+
+// findUnpaired returns the unpaired connection with the given client ID, or nil.
+func (a *Master) findUnpaired(id int64) *Replica {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unpaired[id]
+}
+
+// removeUnpaired removes r from the unpaired connections and reports whether it was among them.
+func (a *Master) removeUnpaired(r *Replica) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	_, ok := a.unpaired[r.ID]
+	delete(a.unpaired, r.ID)
+	return ok
+}
+
+// parsePeerID parses argument i as the client ID of the replica's other connection. If no unpaired connection has that
+// ID, it replies with the error text unknown, followed by the ID.
+func (r *Replica) parsePeerID(c *command.Ctx, i int, unknown string) (id int64, ok bool) {
+	id, ok = c.IntArg(i)
+	if ok && r.master.findUnpaired(id) == nil {
+		c.Error(unknown + strconv.FormatInt(id, 10))
+		return 0, false
+	}
+	return id, ok
+}
+
+// inheritOptions copies the snapshot options of the main channel to the RDB channel r. The gate must be held
+// exclusively.
+func (r *Replica) inheritOptions() {
+	if mainChannel := r.master.findUnpaired(r.mainChannelID); mainChannel != nil {
+		r.maxRDBVersion, r.noCompress, r.noChecksum = mainChannel.maxRDBVersion, mainChannel.noCompress, mainChannel.noChecksum
+		return
+	}
+	for _, s := range r.master.Clients() { // a Valkey replica does not identify its main channel, so match by address
+		mainChannel, ok := s.Replica.(*Replica)
+		if ok && mainChannel != r && mainChannel.dualChannel == replication.DualChannelValkey && mainChannel.Label() == r.Label() {
+			r.maxRDBVersion = max(r.maxRDBVersion, mainChannel.maxRDBVersion)
+		}
+	}
+}
+
+// attachReader gives a replica a stream reader at the offset of the snapshot that is starting. ok is false if the
+// replica's main channel has closed. The gate must be held exclusively.
+func (a *Master) attachReader(r *Replica) (ok bool) {
+	switch {
+	case r.rdbChannel && r.mainChannelID != 0:
+		mainChannel := a.findUnpaired(r.mainChannelID)
+		if mainChannel == nil {
+			a.Log.Warningf("Replica %s has closed the connection for the stream, and gets no snapshot", r.Label())
+			return false
+		}
+		a.removeUnpaired(mainChannel)
+		mainChannel.reader = a.Changes.Stream.ReaderAtEnd()
+		mainChannel.State = streamingDuringSnapshot
+		mainChannel.peer, r.peer = r, mainChannel
+		a.Log.Noticef("Starting to deliver RDB and replication stream to replica: %s", mainChannel.Label())
+		mainChannel.Post(mainChannel.next)
+	case r.rdbChannel:
+		r.reader = a.Changes.Stream.ReaderAtEnd()
+		a.addUnpaired(r)
+	case !r.rdbOnly:
+		r.reader = a.Changes.Stream.ReaderAtEnd()
+	}
+	return true
+}
+
+// joinSnapshot pairs r, the main channel of a Valkey replica, with its RDB channel second, whose snapshot has already
+// started. r must already have its own stream reader. The gate must be held exclusively.
+func (r *Replica) joinSnapshot(second *Replica) {
+	r.master.removeUnpaired(second)
+	second.reader.Close()
+	second.reader = nil
+	if !second.Gone && second.State != snapshotDelivered {
+		r.peer, second.peer = second, r
+	}
+}
+
+// notifyMainChannel notifies the main channel that the RDB channel r has delivered the snapshot.
+func (r *Replica) notifyMainChannel() {
+	if mainChannel := r.peer; mainChannel != nil {
+		mainChannel.runOnLoop(func() {
+			if mainChannel.State == streamingDuringSnapshot {
+				mainChannel.finishFullSync()
+			}
+		})
+	}
+}
+
+// AppendFlags appends the CLIENT LIST flag C if the session is an RDB channel.
+func (r *Replica) AppendFlags(dst []byte) []byte {
+	if r.rdbChannel {
+		dst = append(dst, 'C')
+	}
+	return dst
+}
+
+// unpair is called when a replica connection closes; was is its last state. Unless the snapshot is complete, unpair
+// also closes the replica's other connection. It reports whether the stream reader must be retained for the grace
+// period.
+func (r *Replica) unpair(was replicaState) (keep bool) {
+	if r.rdbChannel && was == snapshotDelivered && r.master.findUnpaired(r.ID) != nil {
+		r.closedAt = r.Loop.Worker.Now
+		return true
+	}
+	r.master.removeUnpaired(r)
+	if other := r.peer; other != nil && was != snapshotDelivered && was != Online {
+		other.runOnLoop(func() {
+			if other.State != snapshotDelivered && other.State != Online {
+				other.Kill(errSync)
+			}
+		})
+	}
+	return false
+}
+
+// runOnLoop runs f inside the gate on the replica's event loop, unless the connection has closed by then.
+func (r *Replica) runOnLoop(f func()) {
+	r.Post(func() {
+		r.Loop.Enter()
+		if !r.Gone {
+			f()
+		}
+		r.Loop.Leave()
+	})
+}
+
+// expireRetainedReaders closes the retained stream readers that have outlived the grace period or exceed the output
+// buffer limit. w must hold the gate exclusively.
+func (a *Master) expireRetainedReaders(w *keyspace.Worker) {
+	grace := int64(graceSec)
+	if a.Debug.GraceSec != 0 {
+		grace = a.Debug.GraceSec
+	}
+	limit := int64(a.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
+	for _, r := range a.retained() {
+		waited, unread := (w.Now-r.closedAt)/1000, r.reader.Unread()
+		switch {
+		case limit > 0 && unread > limit:
+			a.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.LogLine())
+		case waited <= grace:
+			continue
+		default:
+			a.Log.Noticef("Dual channel replication: Replica main channel failed to establish PSYNC within the grace "+
+				"period (%d seconds). Freeing RDB client %d.", waited, r.ID)
+		}
+		a.removeUnpaired(r)
+		r.reader.Close()
+	}
+}
+
+// retained returns the closed RDB channels whose stream readers are still retained.
+func (a *Master) retained() (list []*Replica) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, r := range a.unpaired {
+		if r.Gone {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// DisconnectAll closes all replica connections, which forces the replicas to resynchronize. Afterward the stream has no
+// readers. w must hold the gate exclusively.
+func (a *Master) DisconnectAll(w *keyspace.Worker) {
+	a.Each(func(r *Replica) { r.KillFromOutside(w, engine.ErrKilled) })
+	for _, r := range a.retained() {
+		a.removeUnpaired(r)
+		r.reader.Close()
+	}
+}

@@ -1,0 +1,277 @@
+package master
+
+import (
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/replication"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/persistence"
+	"vermilion/internal/server/scripting"
+)
+
+// Master is the subsystem that serves this server's replicas. Unless noted otherwise, fields are read inside the gate
+// and written with the gate held exclusively.
+type Master struct {
+	*engine.Engine
+	scripts *scripting.Scripting
+	persist *persistence.Persistence
+
+	Failover Failover
+
+	loops []*replicaLoop
+
+	mu   sync.Mutex // leaf lock; guards list and unpaired
+	list []*Replica // in order of connection
+
+	unpaired map[int64]*Replica // dual-channel connections that wait for their counterpart, by client ID
+
+	good            atomic.Int32 // number of replicas within min-replicas-max-lag
+	NoReplicasSince atomic.Int64 // Unix time in seconds since which there have been no replicas
+
+	// deadline of the write pause after a process stall, in ns since Started, or 0; see afterStall
+	stallCheckDeadline atomic.Int64
+
+	announced atomic.Int64 // replication offset when the replicas' loops were last woken
+	needAcks  atomic.Bool  // a blocked command needs a REPLCONF GETACK to be sent at the end of the loop iteration
+
+	progressed progressSignal
+
+	// Counts of full synchronizations, accepted partial resynchronizations and rejected partial resynchronizations.
+	FullSyncs, PartialSyncs, RejectedPartialSyncs int64
+
+	syncSnapshot *persistence.BackgroundSave // the last snapshot that was started only for replicas
+	diskless     *disklessTransfer           // the running diskless transfer, or nil
+	// TakeOver promotes this replica at the request of its master (PSYNC ... FAILOVER), and reports whether it did.
+	TakeOver        func(s *engine.Session, c *command.Ctx) bool
+	requiredVersion int   // the RDB version that the data requires, if the last snapshot failed for that reason
+	fileIsForSync   bool  // the RDB file was written only for replicas; see rdb-del-sync-files
+	lastCron        int64 // Unix time in seconds of the last call to eachSecond
+}
+
+// New creates the master subsystem and registers its commands with e.
+func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Persistence) *Master {
+	a := &Master{Engine: e, scripts: scripts, persist: persist, unpaired: map[int64]*Replica{}}
+	for _, l := range e.Loops {
+		a.loops = append(a.loops, &replicaLoop{Loop: l, master: a})
+	}
+	a.NoReplicasSince.Store(e.Started.Unix())
+	a.CountGoodReplicas()
+	persist.OnSaved = a.sendFiles
+	persist.OnLogged = append(persist.OnLogged, a.wakeWaiters)
+	e.Parts.Turns = append(e.Parts.Turns, a.sendPendingGetAck, a.notifyLoops)
+	e.Parts.Periodic = append(e.Parts.Periodic, a.tickReplicas)
+	e.Parts.Woken = append(e.Parts.Woken, a.afterStall)
+	e.Parts.ClockSet = append(e.Parts.ClockSet, a.adjustTimestamps)
+	e.Parts.Urgent = append(e.Parts.Urgent, a.finishStallCheck)
+	e.Parts.Resets = append(e.Parts.Resets, func() { a.FullSyncs, a.PartialSyncs, a.RejectedPartialSyncs = 0, 0, 0 })
+	e.Cfg.OnChange(func() error {
+		a.CountGoodReplicas()
+		return nil
+	}, "min-replicas-to-write", "min-replicas-max-lag")
+	e.Bind(a.replicaHandlers())
+	return a
+}
+
+// replicaLoop is the replication state of one event loop. It belongs to that loop.
+type replicaLoop struct {
+	*engine.Loop
+	master      *Master
+	replicas    []*Replica   // replicas whose sessions run on this loop
+	numReplicas atomic.Int32 // len(replicas), for other goroutines
+	notified    atomic.Bool  // a call to sendStream has been posted to the loop
+	awaiting    []*acksWait  // commands blocked on acknowledgments
+	numAwaiting atomic.Int32 // len(awaiting), for other goroutines
+}
+
+func (a *Master) loopState(l *engine.Loop) *replicaLoop { return a.loops[l.Index] }
+
+// replicaState is the synchronization state of a replica.
+type replicaState uint8
+
+const (
+	notSyncing      replicaState = iota // REPLCONF has been received, but no PSYNC yet
+	waitSnapshot                        // waiting for its snapshot to start
+	snapshotRunning                     // its snapshot is being written to a file or to its socket
+	sendingFile
+	Online
+	snapshotDelivered // an rdb-only replica or RDB channel has received its snapshot
+
+	waitRDBChannel          // a main channel that waits for its RDB channel
+	streamingDuringSnapshot // a main channel that receives the stream while the RDB channel receives the snapshot
+)
+
+// Replica is the replication state of a client session. Like the session, it belongs to the session's event loop.
+type Replica struct {
+	*engine.Session
+	master *Master
+	replicaOptions
+	State      replicaState
+	legacySync bool // the replica used SYNC and sends no acknowledgments
+	// cursor in the stream; nil if not assigned yet or if only a snapshot was requested
+	reader       *replication.Reader
+	start        int64     // replication offset of its snapshot
+	waitFirstAck bool      // online, but the stream is withheld until the first REPLCONF ACK
+	since        int64     // Unix ms at which it started to wait for a snapshot
+	file         fsys.File // the RDB file being sent
+	preamble     string    // the header line to send before the file
+	// the other connection of a dual-channel replica, or nil; written with the gate held exclusively
+	peer     *Replica
+	closedAt int64  // Unix ms at which the connection closed, if its reader is retained
+	next     func() // calls sendNext from outside the gate
+
+	Acked         atomic.Int64 // acknowledged replication offset; -1 if there is none and the replica is not online
+	synced        atomic.Int64 // offset up to which the replica has fsynced its append-only file
+	confirmOffset atomic.Int64 // offset that the replica must acknowledge after a process stall, or 0; see afterStall
+	ackedAt       atomic.Int64 // Unix time in seconds of the last acknowledgment or of coming online; 0 if not online
+
+	stuckAt    int   // pending output at the last tick, in bytes
+	stuckSince int64 // Unix ms since which stuckAt has not changed; see stuck
+}
+
+// replicaOptions holds the settings that a replica has sent with REPLCONF.
+type replicaOptions struct {
+	Port           int    // listening port; 0 if unknown
+	address        string // announced IP address; if "", the connection's address is used
+	Node           string // cluster node ID; "" if unknown
+	eof            bool   // supports snapshots that end with a marker instead of having a length
+	psync2         bool   // accepts a new replication ID in +CONTINUE
+	rdbOnly        bool   // requested a snapshot but no stream
+	filter         bool   // requested a snapshot without keys (rdb-filter-only)
+	functions      bool   // the filtered snapshot includes functions
+	acceptsSetSlot bool   // accepts CLUSTER SETSLOT from its master
+	isVermilion    bool   // its capabilities identify it as a Vermilion server
+	maxRDBVersion  int    // the newest RDB version that it is known to read; 0 if unknown
+
+	dualChannel replication.DualChannel // the dual-channel variant that it supports
+	rdbChannel  bool                    // this connection is an RDB channel
+	// client ID of the main channel, if this is the RDB channel of a Redis replica
+	mainChannelID int64
+	// client ID of the RDB channel, if this is the main channel of a Valkey replica
+	rdbChannelID int64
+	noCompress   bool // requested a snapshot without string compression
+	noChecksum   bool // requested a snapshot without a checksum
+}
+
+// asReplica returns the replication state of s, creating it if necessary.
+func (a *Master) asReplica(s *engine.Session) *Replica {
+	if r, ok := s.Replica.(*Replica); ok {
+		return r
+	}
+	r := &Replica{Session: s, master: a}
+	r.Acked.Store(-1)
+	r.next = func() {
+		r.Loop.Enter()
+		r.sendNext()
+		r.Loop.Leave()
+	}
+	s.Replica = r
+	return r
+}
+
+// Following reports whether the session has started to synchronize with SYNC or PSYNC.
+func (r *Replica) Following() bool { return r.State != notSyncing }
+
+// register adds the session to the list of replicas, in the given state. The gate must be held exclusively.
+func (r *Replica) register(state replicaState) {
+	all := r.master
+	l := all.loopState(r.Loop)
+	r.State = state
+	r.Class = config.ClientReplica
+	l.replicas = append(l.replicas, r)
+	l.numReplicas.Add(1)
+	all.mu.Lock()
+	all.list = append(all.list, r)
+	all.Followers.Store(int32(len(all.list)))
+	all.mu.Unlock()
+}
+
+// Leave unregisters the replica when its session ends.
+func (r *Replica) Leave() {
+	if r.State == notSyncing {
+		return
+	}
+	all, was := r.master, r.State
+	l := all.loopState(r.Loop)
+	kind := ""
+	if r.rdbChannel {
+		kind = " (rdbchannel)"
+	}
+	all.Log.Noticef("Connection with replica%s %s lost.", kind, r.Label())
+	r.State = notSyncing
+	if keep := r.unpair(was); r.reader != nil && !keep {
+		r.reader.Close()
+	}
+	r.closeFile()
+	i := slices.Index(l.replicas, r)
+	l.replicas = slices.Delete(l.replicas, i, i+1)
+	l.numReplicas.Add(-1)
+	all.mu.Lock()
+	i = slices.Index(all.list, r)
+	all.list = slices.Delete(all.list, i, i+1)
+	all.Followers.Store(int32(len(all.list)))
+	if len(all.list) == 0 {
+		all.NoReplicasSince.Store(time.Now().Unix())
+	}
+	all.mu.Unlock()
+	if k := all.diskless; k != nil {
+		k.remove(r)
+	}
+	all.CountGoodReplicas()
+	if all.stallCheckDeadline.Load() != 0 {
+		all.Cron.Poke()
+	}
+}
+
+func (r *Replica) closeFile() {
+	if r.file != nil {
+		_ = r.file.Close() // the file was opened read-only
+		r.file = nil
+	}
+}
+
+// Each calls visit for each replica, oldest first. visit may access only atomic fields, unless the gate is held
+// exclusively.
+func (a *Master) Each(visit func(r *Replica)) {
+	a.mu.Lock()
+	list := slices.Clone(a.list)
+	a.mu.Unlock()
+	for _, r := range list {
+		visit(r)
+	}
+}
+
+// Count returns the number of replicas.
+func (a *Master) Count() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.list)
+}
+
+// Host returns the address that the replica announced, or else the remote address of its connection.
+func (r *Replica) Host() string {
+	switch {
+	case r.address != "":
+		return r.address
+	case r.Conn.Kind == netpoll.Unix:
+		return "/unixsocket"
+	}
+	return r.Conn.Remote.Addr().Unmap().String()
+}
+
+// Label returns the replica's host and listening port, for log messages.
+func (r *Replica) Label() string {
+	host := r.Host()
+	if r.Port == 0 {
+		return host + ":<unknown-replica-port>"
+	}
+	return net.JoinHostPort(host, strconv.Itoa(r.Port))
+}

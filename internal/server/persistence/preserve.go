@@ -1,0 +1,99 @@
+package persistence
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
+)
+
+// The server never replaces data on disk with much less data unless a user asks for it. That could otherwise happen in
+// two cases:
+//
+//   - A save would overwrite an RDB file that was put in place while the server was running, or that belongs to another
+//     server.
+//   - A master has restarted without its data, and its replicas would copy the empty dataset.
+//
+// In both cases the old data is first preserved in a file named by PreservedName, and the name is logged.
+// docs/reliability.md describes this for operators.
+
+// ShrinkFactor is the factor by which new data must be smaller than the data it replaces for the old data to be
+// preserved.
+const ShrinkFactor = 10
+
+// PreservedName returns an unused file name in dir of the form name.kept-<Unix time>.
+func (p *Persistence) PreservedName(dir, name string) string {
+	for at := time.Now().Unix(); ; at++ {
+		kept := fmt.Sprintf("%s.kept-%d", name, at)
+		// an error other than "not found" will recur when the name is used
+		if _, err := p.FS.Stat(filepath.Join(dir, kept)); err != nil {
+			return kept
+		}
+	}
+}
+
+// FileIdentity identifies the RDB file that this server last loaded or wrote, by size and modification time. Only one
+// goroutine at a time may use it; see Persistence.renameMu.
+type FileIdentity struct {
+	size    int64
+	modTime time.Time
+}
+
+// record stores the identity of the file that is currently at path.
+func (v *FileIdentity) record(files fsys.FS, path string) {
+	*v = FileIdentity{}
+	if info, err := files.Stat(path); err == nil {
+		*v = FileIdentity{info.Size(), info.ModTime()}
+	}
+}
+
+// InstallRDB renames a complete file to name, making it the server's RDB file. If a snapshot that was canceled too late
+// is renaming its own file, InstallRDB waits for that rename.
+func (p *Persistence) InstallRDB(file *File, name string) error {
+	p.renameMu.Lock()
+	defer p.renameMu.Unlock()
+	return p.installRDB(file, name)
+}
+
+// installRDB is InstallRDB for callers that hold renameMu.
+func (p *Persistence) installRDB(file *File, name string) error {
+	if err := p.preserveForeignFile(file, name); err != nil {
+		return err
+	}
+	if err := file.Rename(name); err != nil {
+		return err
+	}
+	p.KnownFile.record(p.FS, filepath.Join(file.dir, name))
+	p.skippedRDB = false
+	return nil
+}
+
+// preserveForeignFile renames the file that is about to be replaced if this server neither loaded nor wrote it, and
+// either it is much larger than its replacement or the server started from preload-file.
+func (p *Persistence) preserveForeignFile(file *File, name string) error {
+	path := filepath.Join(file.dir, name)
+	old, err := p.FS.Stat(path)
+	if err != nil || !old.Mode().IsRegular() || p.KnownFile == (FileIdentity{old.Size(), old.ModTime()}) {
+		return nil
+	}
+	now, err := p.FS.Stat(filepath.Join(file.dir, file.temp))
+	if err != nil || old.Size() < ShrinkFactor*now.Size() && !p.skippedRDB {
+		return nil // if Stat failed, the rename will report the problem
+	}
+	kept := p.PreservedName(file.dir, name)
+	if err := p.FS.Rename(path, filepath.Join(file.dir, kept)); err != nil {
+		return saveErrorf("The file %s holds data that this server has never loaded, and can't be kept as %s: %s", name, kept, logfile.Strerror(err))
+	}
+	has := "much less data"
+	if p.skippedRDB {
+		has = "begun with a backup"
+	}
+	p.Log.Warningf("The file %s (%d bytes) was not written by this server, which has %s (%d bytes). It is kept as %s",
+		name, old.Size(), has, now.Size(), kept)
+	return nil
+}
+
+// PersistenceEnabled reports whether save rules or the AOF are configured. The caller must be inside the gate.
+func (p *Persistence) PersistenceEnabled() bool { return len(p.Cfg.Save) != 0 || p.Cfg.Appendonly }

@@ -1,0 +1,55 @@
+package persistence
+
+import (
+	"sync"
+
+	"vermilion/internal/keyspace"
+	"vermilion/internal/replication"
+)
+
+// ReplPosition is a position in a replication stream.
+type ReplPosition struct {
+	ID     string // replication ID; "" if unknown
+	Offset int64
+	DB     int // database selected at this position
+}
+
+// savedStream is the replication state found in the RDB file that a master loads at startup. It allows replicas of the
+// server that wrote the file to resynchronize partially, provided that they are not ahead of the file.
+type savedStream struct {
+	ReplPosition
+
+	mu      sync.Mutex
+	expired []expiredKey // expired keys that were not loaded but still exist on replicas
+}
+
+type expiredKey struct {
+	db   int
+	name string
+}
+
+// expire records an expired key that was not loaded. It is safe for concurrent use.
+func (m *savedStream) expire(db int, name []byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ID != "" {
+		m.expired = append(m.expired, expiredKey{db, string(name)})
+	}
+}
+
+// continueStream resumes the replication stream at the saved offset under a new replication ID, and replicates the
+// deletion of the expired keys.
+func (p *Persistence) continueStream(w *keyspace.Worker, m *savedStream) {
+	if len(m.ID) != replication.IDLen || m.Offset < 0 {
+		return
+	}
+	w.CloseGate()
+	defer w.OpenAndLeave()
+	p.Changes.Restart(replication.History{ID: replication.NewID(), PrevID: m.ID, PrevEnd: m.Offset}, m.Offset)
+	p.Changes.Stream.CreateBacklog()
+	p.Changes.UpdateReplicaSink()
+	for _, k := range m.expired {
+		p.Changes.Replicate(k.db, []byte("DEL"), []byte(k.name))
+	}
+	m.expired = nil
+}

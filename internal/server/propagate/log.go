@@ -1,0 +1,255 @@
+package propagate
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/aof"
+	"vermilion/internal/replication"
+)
+
+// Log is the propagation log: the sequence of all writes as canonical commands, in execution order. A unit, which holds
+// the writes of one command or transaction, is encoded once and passed to every sink. Each sink filters the commands
+// that it needs.
+//
+//	handler ── keyspace.Hooks.Log ── Worker.Record ──┬──> aof.Log              the append-only file
+//	                                                 ├──> aof.Log              a backup in progress
+//	                                                 └──> replication.Stream   replicas
+//
+// Unless noted otherwise, fields are read inside the gate and written with the gate held exclusively.
+type Log struct {
+	space    *keyspace.Space
+	mu       sync.Mutex // orders units from different shards; only the sinks' locks are acquired under it
+	sinks    []*Sink    // the attached sinks
+	filtered []byte     // scratch buffer for a filtered unit; guarded by mu
+
+	tap Tap // see SetTap
+
+	File     Sink // the append-only file
+	Replicas Sink // the replicas, through Stream
+
+	Stream *replication.Stream
+	// IsMaster is true if the replication stream consists of this server's own writes. On a replica the stream consists
+	// of the master's bytes, which are passed to AppendStream unchanged.
+	IsMaster    bool
+	Replicating bool // IsMaster is true and a backlog exists, so writes are appended to Stream
+}
+
+// Sink is a destination of the propagation log, together with its current offset.
+type Sink struct {
+	// Accepts reports whether the sink receives a RESP-encoded command that was logged for the destinations to.
+	Accepts func(to keyspace.Followers, command []byte) bool
+	DB      int          // the sink's selected database, or -1; guarded by Log.mu
+	End     atomic.Int64 // offset of the end of the last unit
+
+	to          appender
+	selectBytes int64 // total size of the SELECT commands inserted for this sink; guarded by Log.mu
+}
+
+// appender stores a unit and returns the offset of its end.
+type appender interface{ Append(unit []byte) (end int64) }
+
+// ForFile is the Sink.Accepts filter for the append-only file and for backups.
+func ForFile(to keyspace.Followers, _ []byte) bool { return to != keyspace.OnlyReplicas }
+
+func forReplicas(to keyspace.Followers, _ []byte) bool { return to != keyspace.OnlyFile }
+
+// Offsets holds an AOF offset (File) and a replication offset (Stream).
+type Offsets struct{ File, Stream int64 }
+
+// Offsets returns the current offsets, which cover all earlier writes. Any goroutine may call it.
+func (c *Log) Offsets() Offsets { return Offsets{c.File.End.Load(), c.Replicas.End.Load()} }
+
+// New returns the propagation log for a keyspace. backlog is repl-backlog-size, in bytes.
+func New(space *keyspace.Space, backlog int64) *Log {
+	return &Log{
+		space: space, Stream: replication.NewStream(backlog), IsMaster: true,
+		File: Sink{Accepts: ForFile, DB: -1}, Replicas: Sink{Accepts: forReplicas, DB: -1},
+	}
+}
+
+// record implements keyspace.Hooks.Log. It adds a command to the worker's unit and dispatches the unit once it is
+// complete.
+func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
+	if c.tap != nil {
+		c.tap(db, argv)
+		if len(c.sinks) == 0 {
+			return
+		}
+	}
+	r := &w.Record
+	if !r.Open {
+		r.Text, r.Commands = r.Text[:0], r.Commands[:0]
+	}
+	if len(argv) == 1 {
+		r.Open = string(argv[0]) == "MULTI" || r.Open && string(argv[0]) != "EXEC"
+	}
+	r.Text = resp.AppendCommandArgs(r.Text, argv)
+	r.Commands = append(r.Commands, keyspace.Logged{End: len(r.Text), DB: db, To: w.LogTo})
+	if r.Open {
+		return
+	}
+	c.dispatch(r)
+	if cap(r.Text) > maxRetainedBuffer {
+		r.Text, r.Commands = nil, nil
+	}
+}
+
+// maxRetainedBuffer is the capacity in bytes above which a buffer is released instead of being reused for the next
+// unit.
+const maxRetainedBuffer = 64 << 10
+
+// dispatch passes a unit to all sinks.
+func (c *Log) dispatch(r *keyspace.Record) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.Replicas.End.Load() - c.Replicas.selectBytes
+	for _, f := range c.sinks {
+		c.deliver(f, r)
+	}
+	if c.Replicating {
+		r.Fed += c.Replicas.End.Load() - c.Replicas.selectBytes - before
+	} else if c.IsMaster {
+		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
+	}
+}
+
+// deliver appends the accepted commands of a unit to a sink. The caller must hold mu.
+func (c *Log) deliver(f *Sink, r *keyspace.Record) {
+	unit, from := r.Text, 0
+	for _, l := range r.Commands {
+		if l.DB != f.DB || !f.Accepts(l.To, r.Text[from:l.End]) {
+			unit = c.filterUnit(f, r)
+			break
+		}
+		from = l.End
+	}
+	if len(unit) != 0 {
+		f.End.Store(f.to.Append(unit))
+	}
+}
+
+// filterUnit returns the commands of a unit that f accepts, with SELECT commands inserted as needed. As in Redis, the
+// SELECT for a transaction comes after MULTI. The result is valid until the next call.
+func (c *Log) filterUnit(f *Sink, r *keyspace.Record) []byte {
+	out, from, accepted := c.filtered[:0], 0, false
+	for i, l := range r.Commands {
+		command := r.Text[from:l.End]
+		from = l.End
+		if frame := len(r.Commands) > 1 && (i == 0 || i == len(r.Commands)-1); !frame {
+			if !f.Accepts(l.To, command) {
+				continue
+			}
+			if l.DB != f.DB {
+				f.DB = l.DB
+				start := len(out)
+				out = appendSelect(out, l.DB)
+				f.selectBytes += int64(len(out) - start)
+			}
+			accepted = true
+		}
+		out = append(out, command...)
+	}
+	c.filtered = out
+	if cap(out) > maxRetainedBuffer {
+		c.filtered = nil
+	}
+	if !accepted {
+		return nil
+	}
+	return out
+}
+
+// appendSelect appends a SELECT command for db to dst.
+func appendSelect(dst []byte, db int) []byte {
+	var digits [20]byte
+	dst = resp.AppendArray(dst, 2)
+	dst = resp.AppendBulkString(dst, "SELECT")
+	return resp.AppendBulk(dst, num.AppendInt(digits[:0], int64(db)))
+}
+
+// Attach connects f to the destination to, or detaches f if to is nil. The first command that f receives is preceded by
+// a SELECT. The gate must be held exclusively.
+func (c *Log) Attach(f *Sink, to appender) {
+	f.to, f.DB = to, -1
+	c.sinks = slices.DeleteFunc(c.sinks, func(other *Sink) bool { return other == f })
+	if to != nil {
+		c.sinks = append(c.sinks, f)
+	}
+	c.updateHook()
+}
+
+// A Tap is called for each propagated command, under the locks of the command's keys. It must not block or retain argv.
+type Tap func(db int, argv [][]byte)
+
+// SetTap sets the tap, or removes it if tap is nil. The gate must be held exclusively.
+func (c *Log) SetTap(tap Tap) {
+	c.tap = tap
+	c.updateHook()
+}
+
+// updateHook installs the keyspace hook only while there is a sink or a tap.
+func (c *Log) updateHook() {
+	c.space.Hooks.Log = nil
+	if len(c.sinks) != 0 || c.tap != nil {
+		c.space.Hooks.Log = c.record
+	}
+}
+
+// UpdateReplicaSink attaches the replication stream if this server is a master with a backlog, and detaches the stream
+// otherwise. The gate must be held exclusively.
+func (c *Log) UpdateReplicaSink() {
+	c.Replicating = c.IsMaster && c.Stream.State().Active
+	if c.Replicating {
+		c.Attach(&c.Replicas, c.Stream)
+	} else {
+		c.Attach(&c.Replicas, nil)
+	}
+}
+
+// SetAOF attaches file as the append-only file, or detaches the current one if file is nil. The gate must be held
+// exclusively.
+func (c *Log) SetAOF(file *aof.Log) {
+	c.File.End.Store(0)
+	if file == nil {
+		c.Attach(&c.File, nil)
+	} else {
+		c.Attach(&c.File, file)
+	}
+}
+
+// AppendStream appends raw bytes to the replication stream. It must not be called concurrently.
+func (c *Log) AppendStream(p []byte) { c.Replicas.End.Store(c.Stream.Append(p)) }
+
+// Restart resets the replication stream to the given history and offset. The gate must be held exclusively, and no
+// replica may be attached.
+func (c *Log) Restart(h replication.History, offset int64) {
+	c.Stream.Restart(h, offset)
+	c.Replicas.End.Store(offset)
+}
+
+// SetIsMaster sets whether the replication stream consists of this server's own writes from now on. If so, the first
+// write is preceded by a SELECT. The gate must be held exclusively.
+func (c *Log) SetIsMaster(isMaster bool) {
+	c.IsMaster = isMaster
+	c.UpdateReplicaSink()
+}
+
+// Replicate sends a command to the replicas but not to the append-only file. A db of -1 means that the command does not
+// depend on the selected database. The caller must be inside the gate.
+func (c *Log) Replicate(db int, argv ...[]byte) {
+	if !c.Replicating {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if db < 0 {
+		db = c.Replicas.DB
+	}
+	text := resp.AppendCommandArgs(nil, argv)
+	c.deliver(&c.Replicas, &keyspace.Record{Text: text, Commands: []keyspace.Logged{{End: len(text), DB: db}}})
+}

@@ -1,0 +1,357 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/replication"
+	"vermilion/internal/server/listen"
+	"vermilion/internal/server/master"
+)
+
+// connector is the state of the goroutine that connects and reconnects to a master. It logs failures in Redis's
+// wording.
+type connector struct {
+	replicator *Replicator
+	ctx        context.Context // canceled when the server stops replicating from this master
+	master     config.Master
+	conn       net.Conn
+	main       *connector // the main channel's connector, if this one is for the RDB channel; see dualChannelSync
+
+	timeout       time.Duration // repl-timeout at the start of the current attempt
+	singleChannel bool          // the RDB channel failed, so the next attempt uses a single connection
+	received      atomic.Bool   // the whole snapshot has been stored in a file
+}
+
+// retryDelay is the pause after a failed connection attempt.
+const retryDelay = time.Second
+
+var (
+	// errNoLink reports a failed attempt, which is retried after retryDelay.
+	errNoLink = errors.New("no link to the master")
+	// errTransfer reports a failure during the snapshot transfer, which is retried immediately.
+	errTransfer = errors.New("the transfer from the master failed")
+)
+
+// run connects and reconnects until the server stops replicating from this master.
+func (f *connector) run() {
+	format := "Connecting to MASTER %s:%d"
+	for f.ctx.Err() == nil {
+		f.replicator.Log.Noticef(format, f.master.Host, f.master.Port)
+		switch f.attempt() {
+		case nil:
+			format = "Reconnecting to MASTER %s:%d"
+		case errTransfer:
+			format = "Reconnecting to MASTER %s:%d after failure"
+		default:
+			format = "Connecting to MASTER %s:%d"
+			select {
+			case <-f.ctx.Done():
+			case <-time.After(retryDelay):
+			}
+		}
+	}
+}
+
+// attempt connects, synchronizes, and then waits until the connection is lost. It returns an error only if the link was
+// never established.
+func (f *connector) attempt() error {
+	h := f.newHandshake()
+	if err := f.dial(); err != nil {
+		return err
+	}
+	conn := f.conn
+	release := context.AfterFunc(f.ctx, func() {
+		defer crash.Guard()
+		conn.Close()
+	})
+	s, err := f.synchronize(h)
+	if err != nil {
+		release()
+		conn.Close()
+		f.markDisconnected()
+		return err
+	}
+	taken := conn
+	if s.buffered != nil {
+		taken = s.buffered
+	}
+	if !release() || f.replicator.Poll.Adopt(taken, s) != nil {
+		return errNoLink // replication was stopped, or the server is shutting down
+	}
+	select {
+	case <-s.ended:
+	case <-f.ctx.Done():
+	}
+	return nil
+}
+
+// markDisconnected records that the link is down, unless the connector has been stopped.
+func (f *connector) markDisconnected() {
+	m := f.replicator
+	m.w.Enter()
+	if f.ctx.Err() == nil {
+		m.setState(replication.LinkConnect)
+	}
+	m.w.Leave()
+}
+
+// advance sets the link state and reports whether the server still replicates from this master.
+func (f *connector) advance(state replication.LinkState) bool {
+	m := f.replicator
+	m.w.Enter()
+	defer m.w.Leave()
+	if f.ctx.Err() != nil {
+		return false
+	}
+	m.Mu.Lock()
+	m.setStateLocked(state)
+	m.lastIO = time.Now().Unix()
+	m.total, m.read = -1, 0
+	m.Mu.Unlock()
+	return true
+}
+
+// newHandshake returns a handshake built from the current configuration and replication state.
+func (f *connector) newHandshake() *replication.Handshake {
+	m, cfg := f.replicator, f.replicator.Cfg
+	m.w.Enter()
+	defer m.w.Leave()
+	f.timeout = time.Duration(cfg.ReplTimeout) * time.Second
+	h := &replication.Handshake{
+		User: cfg.Masteruser, Password: cfg.Masterauth, RDBVersion: rdb.Version,
+		Port: cfg.ReplicaAnnouncePort, IP: cfg.ReplicaAnnounceIp,
+		Redis:    cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && !f.singleChannel,
+		Valkey:   cfg.DualChannelReplicationEnabled && !f.singleChannel,
+		Failover: f.replicator.replicas.Failover.State == master.FailoverInProgress, Logf: f.replicator.Log.Logf,
+	}
+	f.singleChannel = false
+	if f.replicator.NodeID != nil {
+		h.Node = f.replicator.NodeID()
+	}
+	if h.Port == 0 {
+		h.Port = cfg.PeerPort()
+	}
+	st := f.replicator.Changes.Stream.State()
+	m.Mu.Lock()
+	h.CanResume, h.ID, h.Offset = m.CanResume, st.ID, st.Offset
+	m.Mu.Unlock()
+	return h
+}
+
+// dial connects to the master, updating the link state and logging the result.
+func (f *connector) dial() (err error) {
+	if !f.advance(replication.LinkConnecting) {
+		return errNoLink
+	}
+	log := f.replicator.Log
+	log.Noticef("MASTER <-> REPLICA sync started")
+	err = f.connect()
+	var unknown *net.DNSError
+	switch {
+	case err == nil:
+		log.Noticef("Non blocking connect for SYNC fired the event.")
+		return nil
+	case f.ctx.Err() != nil:
+		return errNoLink
+	case errors.As(err, &unknown):
+		log.Warningf("Unable to connect to MASTER: %v", err)
+	case listen.IsTimeout(err):
+		log.Warningf("Timeout connecting to the MASTER...")
+	default:
+		log.Warningf("Error condition on socket for SYNC: %s", logfile.Strerror(err))
+	}
+	f.markDisconnected()
+	return errNoLink
+}
+
+// connect opens a TCP or TLS connection to the master.
+func (f *connector) connect() (err error) {
+	d, encrypt := f.dialer()
+	ctx, cancel := context.WithTimeout(f.ctx, f.timeout)
+	defer cancel()
+	f.conn, err = d.DialContext(ctx, "tcp", net.JoinHostPort(f.master.Host, strconv.Itoa(f.master.Port)))
+	if err == nil && encrypt {
+		f.conn, err = f.replicator.Ports.Connect(ctx, f.conn)
+	}
+	return err
+}
+
+// dialer returns a dialer that binds to bind-source-addr, if that is a valid address. encrypt is the value of
+// tls-replication.
+func (f *connector) dialer() (d *net.Dialer, encrypt bool) {
+	m, cfg := f.replicator, f.replicator.Cfg
+	m.w.Enter()
+	from, keepAlive, encrypt, multipath := cfg.BindSourceAddr, cfg.TcpKeepalive, cfg.TlsReplication, cfg.ReplMptcp
+	m.w.Leave()
+	d = &net.Dialer{KeepAlive: time.Duration(keepAlive) * time.Second}
+	if keepAlive == 0 {
+		d.KeepAlive = -1
+	}
+	if ip := net.ParseIP(from); ip != nil {
+		d.LocalAddr = &net.TCPAddr{IP: ip}
+	}
+	d.SetMultipathTCP(multipath)
+	return d, encrypt
+}
+
+// synchronize performs the handshake and then a partial or full synchronization. It returns the state for the master's
+// session.
+func (f *connector) synchronize(h *replication.Handshake) (*masterStream, error) {
+	o, err := f.handshake(h)
+	if h.Failover && h.SentPSYNC() {
+		f.completeFailover(err == nil && !o.SendSync)
+	}
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case o.Partial:
+		return f.resume(o)
+	case o.DualChannel != replication.SingleChannel:
+		return f.dualChannelSync(h, o)
+	}
+	return f.fullSync(o)
+}
+
+// completeFailover ends a FAILOVER after the handshake. If ok is true, the former replica is now the master. Otherwise
+// this server becomes the master again.
+func (f *connector) completeFailover(ok bool) {
+	u, w := f.replicator, f.replicator.w
+	w.CloseGate()
+	defer w.OpenAndLeave()
+	w.Now = u.Space.Now().UnixMilli()
+	switch {
+	case u.replicas.Failover.State != master.FailoverInProgress: // FAILOVER ABORT came first
+	case ok:
+		u.endFailover(w.Now)
+	default:
+		u.abortFailover(w, "Failover target rejected psync request")
+	}
+}
+
+// handshake performs the replication handshake on the main channel.
+func (f *connector) handshake(h *replication.Handshake) (o replication.Outcome, err error) {
+	if !f.advance(replication.LinkHandshake) {
+		return o, errNoLink
+	}
+	return f.runHandshake(h)
+}
+
+// handshaker is implemented by replication.Handshake and replication.SnapshotHandshake.
+type handshaker interface {
+	Begin() [][]string
+	Reply(line string) (send [][]string, o replication.Outcome, err error)
+}
+
+// runHandshake performs the network I/O for h until the handshake ends.
+func (f *connector) runHandshake(h handshaker) (o replication.Outcome, err error) {
+	for send := h.Begin(); !o.Done; {
+		if err := f.send(send); err != nil {
+			f.replicator.Log.Warningf("Sending command to master in replication handshake: -Writing to master: %s", logfile.Strerror(err))
+			return o, errNoLink
+		}
+		line, err := f.readLine()
+		switch {
+		case err != nil && listen.IsTimeout(err):
+			f.replicator.Log.Warningf("Timeout connecting to the MASTER...")
+			return o, errNoLink
+		case err != nil:
+			f.replicator.Log.Warningf("Failed to read response from the server: %s", logfile.Strerror(err))
+			f.replicator.Log.Warningf("Master did not respond to command during SYNC handshake")
+			return o, errNoLink
+		}
+		if send, o, err = h.Reply(line); err != nil {
+			return o, errNoLink
+		}
+	}
+	return o, nil
+}
+
+// send writes commands to the master.
+func (f *connector) send(commands [][]string) error {
+	var out []byte
+	for _, words := range commands {
+		out = resp.AppendCommand(out, words...)
+	}
+	if len(out) == 0 {
+		return nil
+	}
+	return f.write(out)
+}
+
+func (f *connector) write(p []byte) error {
+	f.conn.SetWriteDeadline(time.Now().Add(f.timeout))
+	_, err := f.conn.Write(p)
+	return err
+}
+
+// Read implements io.Reader for the connection to the master. It fails after repl-timeout without data. The timeout is
+// counted in one-second waits instead of wall-clock time, so that a process stall does not cause a false timeout.
+func (f *connector) Read(p []byte) (n int, err error) {
+	for waited := int64(0); ; waited++ {
+		f.conn.SetReadDeadline(time.Now().Add(time.Second))
+		n, err = f.conn.Read(p)
+		// repl-timeout may change during the wait
+		if n != 0 || !listen.IsTimeout(err) || waited >= f.replicator.timeoutSecs.Load() {
+			break
+		}
+	}
+	f.replicator.recordRead(n)
+	f.replicator.Counters.ReplInput.Add(int64(n))
+	return n, err
+}
+
+// maxLine is the maximum length in bytes of a line that precedes the snapshot or the stream.
+const maxLine = 1024
+
+var errLongLine = errors.New("the line is too long")
+
+// readLine reads one line. It reads byte by byte, because the data after the line belongs to other readers.
+func (f *connector) readLine() (string, error) {
+	var line []byte
+	for b := []byte{0}; len(line) < maxLine; {
+		if _, err := io.ReadFull(f, b); err != nil {
+			return "", err
+		}
+		if b[0] == '\n' {
+			return strings.TrimSuffix(string(line), "\r"), nil
+		}
+		line = append(line, b[0])
+	}
+	return "", errLongLine
+}
+
+// resume completes a partial resynchronization.
+func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
+	u, m := f.replicator, f.replicator
+	m.w.CloseGate()
+	defer m.w.OpenAndLeave()
+	if f.ctx.Err() != nil {
+		return nil, errNoLink
+	}
+	if o.ID != "" {
+		u.Changes.Stream.ShiftID(o.ID)
+		u.replicas.DisconnectAll(m.w)
+	}
+	u.Changes.Stream.CreateBacklog()
+	m.Mu.Lock()
+	m.setStateLocked(replication.LinkConnected)
+	m.DownSince = 0
+	db := m.db
+	m.Mu.Unlock()
+	u.Log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
+	u.Supervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. Ready to accept connections in read-write mode.")
+	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: db, acks: true, ended: make(chan struct{})}, nil
+}

@@ -1,0 +1,57 @@
+package slotmigration
+
+import (
+	"fmt"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/cluster"
+	"vermilion/internal/command"
+)
+
+// trimSlots implements TRIMSLOTS RANGES count start end ..., which deletes the keys of slots that have moved to another
+// node.
+//
+// A Redis master propagates this command to its append-only file and replicas. In that case the keys are deleted
+// synchronously, because new keys for the same slots may follow. For ordinary clients, trimStaleSlots deletes the keys
+// in the background.
+func (h *Manager) trimSlots(c *command.Ctx) {
+	if !c.Cfg.ClusterEnabled {
+		c.Error("ERR This instance has cluster support disabled")
+		return
+	}
+	if !c.Is(1, "ranges") {
+		c.Error("ERR missing ranges argument")
+		return
+	}
+	n, ok := num.ParseInt(c.Args[2])
+	switch {
+	case !ok:
+		c.Error(command.ErrNotInteger)
+		return
+	case n < 1 || n > cluster.Slots || len(c.Args) != int(3+2*n):
+		c.Error("ERR invalid number of ranges")
+		return
+	}
+	ranges, ok := parseRanges(c, 3)
+	if !ok {
+		return
+	}
+	slots := cluster.SetOf(ranges)
+	if c.MustObey {
+		for slot := range cluster.Slots {
+			if slots.Has(slot) {
+				h.Space.EmptySlot(c.W, slot, false)
+			}
+		}
+		c.Unlogged = true // the individual deletions have already been propagated
+		c.OK()
+		return
+	}
+	var err error
+	h.member.Node.Apply(c.W, func(s *cluster.State) { err = s.Discard(&slots) })
+	if err != nil {
+		c.Error(fmt.Sprintf("ERR %v", err))
+		return
+	}
+	c.OK()
+}
