@@ -31,6 +31,11 @@ const (
 	OnlySentinel                       // exists in Sentinel mode only
 	Protected                          // off by default: enable-debug-command, enable-module-command
 	TouchesArbitrary                   // may touch, hence expire, keys that are not arguments
+	AllowSubscribed                    // allowed on a RESP2 connection that has subscriptions
+	Prepares                           // has work that can be done before its keys are locked
+	RunsTask                           // may suspend itself while a task runs without locks
+	MayPostpone                        // a subsystem may postpone it until the data that it needs is ready (computed)
+	Broadcast                          // in a cluster, the node that receives it runs it on all masters (computed)
 )
 
 var flagNames = []string{

@@ -129,7 +129,7 @@ func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, 
 
 // watchRow is a command by which a client hears of changes. Redis has none of these.
 func watchRow(name, syntax, summary, complexity string) *Row {
-	r := searchRow(name, syntax, ReadOnly|NoScript, CatRead|CatPubSub, summary, complexity)
+	r := searchRow(name, syntax, ReadOnly|NoScript|AllowSubscribed, CatRead|CatPubSub, summary, complexity)
 	r.Since = "8.12.0"
 	return r
 }

@@ -216,6 +216,12 @@ func (r *Row) complete(id int) int {
 	r.ID = id
 	id++
 	r.Cats = implied(r.Flags, r.Cats)
+	if r.Cats&CatSearch != 0 {
+		r.Flags |= MayPostpone
+	}
+	if r.DefinesIndexes() {
+		r.Flags |= Broadcast
+	}
 	if r.DeprecatedSince != "" {
 		r.DocFlags |= Deprecated
 	}

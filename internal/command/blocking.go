@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )
@@ -22,22 +21,6 @@ var blockingHandlers = Handlers{
 	"bzmpop":     bzmpop,
 	"bzpopmax":   bzpopmax,
 	"bzpopmin":   bzpopmin,
-}
-
-// Wait is what a command asks for that has to wait.
-type Wait struct {
-	Type  entry.Type
-	Keys  []keyspace.Key // what it waits for
-	Also  []keyspace.Key // what serving it changes besides
-	Until int64          // Unix ms; 0: without end
-	Lost  bool           // also for one of Keys to lose its value, or to get one of another type
-	// Again is a time, Unix ms, after which Serve runs also if no key has changed, or 0. Serve may set the next one.
-	Again int64
-
-	// Serve runs when one of Keys has a value of Type, with the command line as it was and c.Keys = Keys and Also: the
-	// command gets what it would get if it came now, from the first of Keys that has something. If it replies nothing,
-	// there is nothing for it yet, and it goes on waiting. nil if the command does not wait.
-	Serve Handler
 }
 
 // timeoutArg is argument i, seconds, as the end of a wait. If it is none, the error is the reply and ok is false.
@@ -75,11 +58,9 @@ func (c *Ctx) timeout(ms int64) (until int64, ok bool) {
 // wait asks for a wait for the first n of c.Keys. Where none is possible the reply is that of a command whose time is
 // up.
 func (c *Ctx) wait(n int, t entry.Type, until int64, serve Handler) {
-	if !c.MayBlock {
+	if !c.Suspend(Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], Also: c.Keys[n:], Until: until, Serve: serve}) {
 		c.NullArray()
-		return
 	}
-	c.Wait = Wait{Type: t, Keys: c.Keys[:n], Also: c.Keys[n:], Until: until, Serve: serve}
 }
 
 func blpop(c *Ctx) { blockingPop(c, types.Head, blpopServe) }
@@ -180,7 +161,7 @@ func blockingMove(c *Ctx, i int, serve Handler) {
 	case !ok:
 	case !src.IsNil():
 		serve(c)
-	case !c.MayBlock:
+	case !c.MayBlock():
 		c.Null()
 	default:
 		c.wait(1, entry.List, until, serve)

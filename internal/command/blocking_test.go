@@ -10,8 +10,8 @@ import (
 
 // blocks runs a command that may wait, and returns its reply.
 func (r *runner) blocks(line string) string {
-	r.c.MayBlock = true
-	defer func() { r.c.MayBlock = false }()
+	r.c.SetMayBlock(true)
+	defer r.c.SetMayBlock(false)
 	return strings.ReplaceAll(r.do(strings.Fields(line)...), "\r\n", "|")
 }
 
@@ -38,7 +38,7 @@ func TestBlockingCommandsTakeWhatIsThere(t *testing.T) {
 		r := newRunner(t).logged()
 		r.do(strings.Fields(test.setup)...)
 		r.log = nil
-		if got := r.blocks(test.line); got != test.want || r.c.Wait.Serve != nil {
+		if got := r.blocks(test.line); got != test.want || r.c.Suspension.For == ForKeys {
 			t.Errorf("%s: got %s, want %s", test.line, got, test.want)
 		}
 		if log := strings.Join(r.log, "; "); log != test.log {
@@ -67,11 +67,11 @@ func TestBlockingCommandsAskForAWait(t *testing.T) {
 	} {
 		r := newRunner(t)
 		r.want(test.line, test.null)
-		if r.c.Wait.Serve != nil {
+		if r.c.Suspension.For == ForKeys {
 			t.Errorf("%s waits where it must not", test.line)
 		}
 		got := r.blocks(test.line)
-		w := r.c.Wait
+		w := r.c.Suspension
 		if got != "" || w.Serve == nil || w.Type != test.t || w.Until != 0 || names(w.Keys) != test.keys || names(w.Also) != test.also {
 			t.Errorf("%s: reply %q, waits for %q (and %q) of type %d until %d", test.line, got, names(w.Keys), names(w.Also), w.Type, w.Until)
 		}
@@ -103,7 +103,7 @@ func TestBlockingTimeouts(t *testing.T) {
 		if want != 0 {
 			want += r.c.Now()
 		}
-		if until := r.c.Wait.Until; until != want {
+		if until := r.c.Suspension.Until; until != want {
 			t.Errorf("%s: until %d, want %d", test.timeout, until, want)
 		}
 	}
@@ -113,7 +113,7 @@ func TestBlockingTimeouts(t *testing.T) {
 		"nan": "timeout is not a float or out of range", "1s": "timeout is not a float or out of range", "x": "timeout is not a float or out of range",
 	} {
 		for _, line := range []string{"blpop k ", "blmove k l left right ", "brpoplpush k l ", "bzpopmax k "} {
-			if got := r.blocks(line + timeout); got != "-ERR "+text+"|" || r.c.Wait.Serve != nil {
+			if got := r.blocks(line + timeout); got != "-ERR "+text+"|" || r.c.Suspension.For == ForKeys {
 				t.Errorf("%s%s: %s", line, timeout, got)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
+	"vermilion/internal/vector/background"
 )
 
 // Handler runs one command.
@@ -33,7 +34,7 @@ type Ctx struct {
 	W           *keyspace.Worker // holds the locks of the keys
 	Cfg         *config.Config   // read-only
 	User        *acl.User        // of the client; nil: the server runs the command itself, and everything is allowed
-	Payloads    *Payloads        // of RESTORE
+	*Shared                      // state that all commands of the server share
 	Fieldsets   *Fieldsets       // of the session, or of the script; nil: there is none that could send HIMPORT
 	// FlushAll empties all databases and counts what that removes in w.Dirty; nil: the keyspace does that itself. Set
 	// by an owner that has files to look after.
@@ -55,32 +56,17 @@ type Ctx struct {
 	Unlogged  bool
 	Forced    bool
 
-	// MayBlock says that the command may wait for its keys: not inside EXEC. Set by the owner. After the handler has
-	// returned, the owner finds in Wait what the command waits for.
-	MayBlock bool
-	Wait     Wait
-
-	// A command that holds the locks of its keys may ask to be run once more with the gate closed, if the owner offers
-	// that, and has changed nothing then.
-	OffersGate, WantsGate bool
-	// Likewise, one that would take long may ask to be run once more when that is prepared: see keyspace.Copier.
-	OffersTime, WantsTime bool
-	// VSIM sets WantsTime and Search if the owner offers another thread. The owner runs the search there, and gives it
-	// back in Search when the command runs once more.
-	OffersThread Offer
-	Search       *Search
-
-	// MayUnlock says that the command holds the locks of its keys alone, and only reads: it may let go of them and
-	// leave the gate for a while, see leaveKeys. The owner finds in HasLeft that it has done so, and asks once more
-	// whether the command may run: if not, the reply is of no use.
-	MayUnlock, HasLeft bool
+	// The state of suspending and resuming the command; see suspend.go.
+	MaySuspend Condition  // the conditions that the executor can wait for
+	Suspension Suspension // set by Suspend
+	Resumed    Task       // the finished task, when the command is resumed after ForTask; otherwise nil
 
 	// Large strings are not copied into the reply if the owner sets Lends. The owner gets them here, one for each of
 	// Holes, and has to give them back when they are sent.
 	Lends bool
 	Loans []keyspace.Loan
 
-	reduced []float32 // see ReduceAhead
+	reduced []float32 // see reduceAhead
 
 	// For handlers that are budgeted:
 	budget    *budget.Budget  // nil, or ownBudget
@@ -96,13 +82,32 @@ type Ctx struct {
 	}
 }
 
+// Shared is the state of handlers that exists once per server.
+type Shared struct {
+	Payloads Payloads            // settings and statistics of RESTORE
+	Vectors  *background.Workers // background work on HNSW graphs
+}
+
+// NewShared returns the shared state for a new server. The server must run the goroutines of Shared.Background.
+func NewShared() *Shared { return &Shared{Vectors: background.New()} }
+
+// Background returns the functions that the server must run, each on its own goroutine, until it closes stop.
+func (s *Shared) Background() []func(stop <-chan struct{}) { return s.Vectors.Loops() }
+
+// preparers holds the functions that Prepare calls, by command name.
+var preparers = Handlers{"vadd": (*Ctx).reduceAhead}
+
+// Prepare does the part of a command's work that needs no keys. The executor may call it before it locks the keys of a
+// command whose row has the flag cmdtable.Prepares. It never replies; the handler reports any error.
+func (c *Ctx) Prepare() { preparers[c.Row.Name](c) }
+
 // Reset readies c for the next command.
 func (c *Ctx) Reset() {
 	c.Errors = 0
 	c.Rewritten = c.Rewritten[:0]
 	c.Unlogged, c.Forced = false, false
 	c.reduced = nil
-	c.Wait.Serve, c.Wait.Again = nil, 0
+	c.Suspension.For, c.Suspension.Again = 0, 0
 }
 
 // Now is the Unix time in milliseconds, the same during the whole command.

@@ -42,7 +42,7 @@ func flush(c *Ctx, empty func(w *keyspace.Worker, lazy bool)) {
 	}
 	before := c.W.Dirty
 	empty(c.W, lazy)
-	if !lazy && c.MayBlock { // as Redis counts it, whose client waits for what happens in the background
+	if !lazy && c.MayBlock() { // as Redis counts it, whose client waits for what happens in the background
 		c.W.Stats.LazyFreed += c.W.Dirty - before
 	}
 	c.forceLog()

@@ -45,8 +45,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 		return false, true
 	}
 	costly := c.DB.Costly(src, dst)
-	c.WantsGate = costly && c.OffersGate
-	if c.WantsGate {
+	if costly && c.Suspend(Suspension{For: ForGate}) {
 		return false, false
 	}
 	was, free := vacate(c, c.DB, dst, replace)
@@ -164,8 +163,8 @@ func copyKey(c *Ctx) {
 			c.Error(errCopyModule) // replicas may be servers that would refuse it
 			return
 		}
-		c.WantsTime = c.OffersTime && c.DB.SlowToCopy(c.W, src, dst)
-		if c.WantsTime {
+		if c.CanSuspend(ForCopy) && c.DB.SlowToCopy(c.W, src, dst) {
+			c.Suspend(Suspension{For: ForCopy})
 			return
 		}
 	}

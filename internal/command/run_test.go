@@ -34,7 +34,7 @@ func newRunner(t testing.TB) *runner {
 		w.CloseGate()
 		s.Release(w)
 	})
-	r.c = Ctx{DB: s.DB(0), W: w, Cfg: cfg, Payloads: &Payloads{}}
+	r.c = Ctx{DB: s.DB(0), W: w, Cfg: cfg, Shared: NewShared()}
 	r.c.Proto = 2
 	s.Hooks.Notify = func(_ *keyspace.Worker, class config.NotifyFlags, event string, _ int, key []byte) {
 		if class&(config.NotifyNew|config.NotifyOverwritten|config.NotifyTypeChanged) != 0 {

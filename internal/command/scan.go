@@ -97,7 +97,7 @@ func (k *keyScan) visit(e entry.Entry) {
 
 // expire removes the keys that were found to have expired.
 func (k *keyScan) expire() {
-	if nested := !k.c.MayBlock; nested && !k.c.Cfg.LazyexpireNestedArbitraryKeys {
+	if nested := !k.c.MayBlock(); nested && !k.c.Cfg.LazyexpireNestedArbitraryKeys {
 		return
 	}
 	flags := keyspace.NoTouch

@@ -216,7 +216,7 @@ func readStreams(c *Ctx, o readArgs, waited bool) {
 	case replied > 0:
 		c.SetArray(mark, replied)
 	case waited:
-		c.Wait.Again = o.claimableAt(c)
+		c.Suspension.Again = o.claimableAt(c)
 	case o.waits:
 		o.wait(c)
 	default:
@@ -402,10 +402,10 @@ func (o *readArgs) wait(c *Ctx) {
 		serve = xreadgroupServe
 	}
 	c.wait(len(c.Keys), entry.Stream, o.until, serve)
-	if c.Wait.Serve == nil {
+	if c.Suspension.For != ForKeys {
 		return
 	}
-	c.Wait.Lost, c.Wait.Again = o.grouped, o.claimableAt(c)
+	c.Suspension.Lost, c.Suspension.Again = o.grouped, o.claimableAt(c)
 	for i, id := range o.after {
 		if at := o.idAt(c, i); string(c.Args[at]) == "$" {
 			c.Args[at] = idText(id)

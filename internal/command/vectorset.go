@@ -198,7 +198,7 @@ func vadd(c *Ctx) {
 	if s.Len() <= linkedInline {
 		s.Graph().Link(1)
 	}
-	c.W.LinkSoon(s.Graph())
+	c.Vectors.Link(s.Graph(), &c.W.Debt)
 	c.vectorChanged()
 	c.Bool(created)
 }
@@ -220,9 +220,9 @@ func (c *Ctx) vectorToAdd() (v []float32, reduce, next int, ok bool) {
 
 func (c *Ctx) hasReduce() bool { return len(c.Args) > 4 && c.Is(2, "reduce") }
 
-// ReduceAhead multiplies the vector of VADD ... REDUCE, which takes long and needs no key, before the keys are locked.
+// reduceAhead multiplies the vector of VADD ... REDUCE, which takes long and needs no key, before the keys are locked.
 // If something is wrong, the command finds that out.
-func (c *Ctx) ReduceAhead() {
+func (c *Ctx) reduceAhead() {
 	if !c.hasReduce() {
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
@@ -40,6 +39,7 @@ type similar struct {
 	scores     bool
 	attributes bool
 	exact      bool
+	noThread   bool             // NOTHREAD
 	filter     *filter.Program  // nil: all elements will do
 	matcher    *filter.Matcher  // of filter
 	columns    []*filter.Column // of its fields; nil: there are too many, or they are of no use
@@ -48,8 +48,9 @@ type similar struct {
 // vsim is VSIM key ELE element|FP32 blob|VALUES n x ... [options].
 func vsim(c *Ctx) {
 	flags := keyspace.LookupFlags(0)
-	if c.Search != nil { // the key was counted when the search began
-		flags = keyspace.NoStats
+	done, resumed := c.Resumed.(*vectorSearch)
+	if resumed { // the access was counted before the command was suspended
+		flags = keyspace.NoStats | keyspace.NoTouch
 	}
 	s, there, ok := c.vectorSetIn(c.typed(c.DB.Lookup(c.W, c.Keys[0], flags), entry.VectorSet))
 	if !ok {
@@ -60,15 +61,16 @@ func vsim(c *Ctx) {
 		return
 	}
 	q := similar{count: 10, epsilon: 2}
-	next, ok := c.likeWhat(s, &q)
-	if !ok || !c.readSimilarOptions(&q, next) {
+	if resumed && done.isCurrent(s) {
+		q = done.query // parsing the arguments again would give the same query
+	} else if next, ok := c.likeWhat(s, &q); !ok || !c.readSimilarOptions(&q, next) {
 		return
 	}
 	if !c.chargeFilter(q.filter, s) {
 		return
 	}
 	q.effort = max(q.effort, q.count)
-	s, hits, ok := c.findSimilar(s, &q)
+	hits, ok := c.findSimilar(s, &q, done)
 	if !ok {
 		return
 	}
@@ -143,7 +145,7 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 		case c.Is(i, "truth"):
 			q.exact = true
 		case c.Is(i, "nothread"):
-			c.OffersThread = ForNoSearch
+			q.noThread = true
 		case c.Is(i, "count") && more:
 			i++
 			if q.count, ok = c.vectorNumber(i, 1, math.MaxInt64, errSimCount); !ok {
@@ -195,50 +197,23 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 // quickSearch is up to how many elements a search is so quick that it keeps the lock.
 const quickSearch = 256
 
-// leaveKeys lets go of the locks and leaves the gate, so that nobody waits for work that takes long and needs neither.
-// The command must be able to do without what it has of the keyspace: even the databases may be emptied.
-func (c *Ctx) leaveKeys() {
-	c.W.Unlock()
-	c.W.Leave()
-}
-
-// returnToKeys enters the gate again. The caller locks the keys.
-func (c *Ctx) returnToKeys() {
-	c.W.Enter()
-	c.HasLeft = true
-	for i := range c.Keys {
-		c.Keys[i] = c.W.Space().Key(c.Keys[i].Name) // it may belong to another shard now
-	}
-}
-
-// mayLeave says that the command may call leaveKeys.
-func (c *Ctx) mayLeave() bool { return c.MayUnlock && !c.W.GateClosed() }
-
-// An Offer says which searches the owner of a Ctx would run on another thread.
-type Offer uint8
-
-// The offers.
-const (
-	ForNoSearch   Offer = iota
-	ForLongSearch       // those that take a millisecond or more
-	ForAnySearch
-)
-
-// A Search is that of a VSIM while it has no lock.
-type Search struct {
-	Took time.Duration // by Run
-
+// vectorSearch is the Task of a VSIM that searches without the lock of its key.
+type vectorSearch struct {
 	query similar
 	look  types.VectorSearch
 	hits  []hnsw.Hit
 }
 
-// Run searches. It must be called once, by any goroutine, and soon: the set can't be freed before.
-func (s *Search) Run() {
-	began := time.Now()
+// Run implements Task. The set cannot be freed until it returns.
+func (s *vectorSearch) Run() {
 	s.hits = s.query.search(&s.look)
 	s.look.End()
-	s.Took = time.Since(began)
+}
+
+// isCurrent reports whether set is the set that was searched and has not changed since.
+func (s *vectorSearch) isCurrent(set types.VectorSet) bool {
+	_, unchanged := set.SeenBy(&s.look)
+	return unchanged
 }
 
 // A search is long from this effort on, or if it may have to look at so many elements.
@@ -247,14 +222,21 @@ const (
 	longScan   = 50_000
 )
 
-func (q *similar) isLong(s types.VectorSet) bool {
-	return q.effort >= longEffort || (q.exact || q.filter != nil) && s.Len() >= longScan
+// offload returns the policy for running the search on a background thread.
+func (q *similar) offload(s types.VectorSet) Offload {
+	switch {
+	case q.noThread:
+		return OffloadNever
+	case q.effort >= longEffort, (q.exact || q.filter != nil) && s.Len() >= longScan:
+		return OffloadAlways
+	}
+	return OffloadIfBusy
 }
 
-// findSimilar searches without the lock if it may take a while, so that others can use the key, and the shard, at the
-// same time. It returns the set in which the hits are now; ok is false if there is nothing to be replied: the error
-// that the key has got another type was the reply, or VSIM is to run once more.
-func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, hits []hnsw.Hit, ok bool) {
+// findSimilar returns the hits of a query. If the search may take a while, findSimilar suspends the command instead and
+// returns false, so that other clients can use the shard meanwhile. done is the finished search of a resumed command,
+// or nil.
+func (c *Ctx) findSimilar(s types.VectorSet, q *similar, done *vectorSearch) (hits []hnsw.Hit, ok bool) {
 	q.count = min(q.count, s.Len())
 	switch q.recall {
 	case 0:
@@ -264,36 +246,23 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similar) (now types.VectorSet, h
 		q.effort = s.Graph().EFForRecall(q.recall, q.count)
 	}
 	q.effort = min(q.effort, s.Len())
-	if c.Search != nil {
-		return s, q.hitsNow(s, c.Search), true
+	if done != nil {
+		return q.hitsNow(s, done), true
 	}
-	if !c.mayLeave() || s.Len() <= quickSearch {
-		return s, q.searchLocked(s), true
+	if !c.CanSuspend(ForTask) || s.Len() <= quickSearch {
+		return q.searchLocked(s), true
 	}
 	if q.filter == nil && !q.exact {
-		c.W.Space().Repeat(s, q.to, q.count, q.effort)
+		c.Vectors.SampleRecall(s.Graph(), q.to, q.count, q.effort)
 	}
 	q.takeColumns(s)
-	search := &Search{query: *q, look: s.Search()}
-	if c.OffersThread == ForAnySearch || c.OffersThread == ForLongSearch && q.isLong(s) {
-		c.Search, c.WantsTime = search, true
-		return s, nil, false
-	}
-	c.leaveKeys()
-	search.Run()
-	c.returnToKeys()
-	c.W.Lock(c.DB, c.Keys)
-	now, there, ok := c.vectorSetIn(c.typed(c.DB.Peek(c.Keys[0]), entry.VectorSet))
-	if !there {
-		c.WantsGate = ok && c.OffersGate // perhaps the key has gone to another node: then VSIM is sent there
-		return now, nil, ok && !c.WantsGate
-	}
-	return now, q.hitsNow(now, search), true
+	c.Suspend(Suspension{For: ForTask, Task: &vectorSearch{query: *q, look: s.Search()}, Offload: q.offload(s)})
+	return nil, false
 }
 
 // hitsNow are the hits of a search that had no lock, corrected by what has changed meanwhile. If that leaves too few
 // elements, or if the key or the element of ELE has another value, it searches once more under the lock.
-func (q *similar) hitsNow(s types.VectorSet, done *Search) []hnsw.Hit {
+func (q *similar) hitsNow(s types.VectorSet, done *vectorSearch) []hnsw.Hit {
 	switch same, unchanged := s.SeenBy(&done.look); {
 	case unchanged:
 		return done.hits

@@ -6,40 +6,34 @@ import (
 	"testing"
 )
 
-// TestSimilarOfLostKey: a key may go, or get a value of another type, while VSIM searches without its lock. There is
-// one reply all the same, or none if VSIM runs once more.
+// TestSimilarOfLostKey checks that a resumed VSIM replies exactly once if its key was deleted, or changed its type, while
+// the command was suspended.
 func TestSimilarOfLostKey(t *testing.T) {
 	r := newRunner(t)
-	r.c.W.Space().Hooks.Notify = nil // the runner would wonder about the other goroutine
-	for round := range 20 {
+	vsim := []string{"VSIM", "k", "VALUES", "2", "1", "1", "COUNT", "1", "FILTER", ".a * 2 == 4"}
+	for change, want := range map[string]string{"DEL k": "*0\r\n", "SET k 1": "-" + ErrWrongType + "\r\n"} {
 		for i := range 2 * quickSearch {
 			r.do("VADD", "k", "VALUES", "2", fmt.Sprint(i), "1", fmt.Sprint("e", i))
 		}
-		space := r.c.W.Space()
-		other, k, done := space.NewWorker(), space.Key([]byte("k")), make(chan struct{})
+		r.c.MaySuspend = ForTask
+		if got := r.do(vsim...); got != "" || r.c.Suspension.For != ForTask {
+			t.Fatalf("VSIM replied %q instead of suspending itself", got)
+		}
+		task, done := r.c.Suspension.Task, make(chan struct{})
 		go func() {
 			defer close(done)
-			other.Enter()
-			defer other.Leave()
-			other.LockShard(space.ShardOf(k))
-			defer other.Unlock()
-			r.c.DB.Delete(other, k, false)
-			if round%2 == 0 {
-				r.c.DB.SetInteger(other, k, 1, -1)
-			}
+			task.Run()
 		}()
-		r.c.MayUnlock, r.c.OffersGate = true, true
-		got := r.do("VSIM", "k", "VALUES", "2", "1", "1", "COUNT", "1", "FILTER", ".a * 2 == 4")
-		again := r.c.WantsGate
-		r.c.MayUnlock, r.c.OffersGate, r.c.WantsGate = false, false, false
+		r.c.MaySuspend = 0
+		r.do(strings.Fields(change)...)
 		<-done
-		r.do("DEL", "k")
-		switch {
-		case again && got == "", !again && got == "*0\r\n":
-		case !again && got[0] == '-' && strings.Count(got, "\r\n") == 1:
-		default:
-			t.Fatalf("VSIM replied %q; it runs again: %v", got, again)
+		r.c.Resumed = task
+		got := r.do(vsim...)
+		r.c.Resumed = nil
+		if got != want {
+			t.Errorf("after %s, VSIM replied %q, want %q", change, got, want)
 		}
+		r.do("DEL", "k")
 	}
 }
 
@@ -65,7 +59,7 @@ func TestReduceAhead(t *testing.T) {
 		c.Args = append(c.Args, []byte(word))
 	}
 	c.Keys = append(c.Keys[:0], k)
-	c.ReduceAhead()
+	c.reduceAhead()
 	copy(c.Args[6], "9")
 	c.W.Lock(c.DB, c.Keys)
 	vadd(c)

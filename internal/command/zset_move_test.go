@@ -116,7 +116,7 @@ func TestZmoveRefused(t *testing.T) {
 	r.want("ZCARD s", ":1|")
 	r.want("EXISTS d", ":0|")
 	r.blocks("BZMOVE no no MIN 0")
-	if r.c.Wait.Serve != nil {
+	if r.c.Suspension.For == ForKeys {
 		t.Error("BZMOVE waits to move members to where they are")
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
-	"vermilion/internal/types"
 )
 
 const (
@@ -56,8 +55,6 @@ type Space struct {
 	bit          bool          // that all entries have, unless a snapshot runs that has not met them
 	copier       *Copier       // nil: none is at work. Written with the gate closed
 	lazy         lazyFreer
-	linking      *linking
-	measuring    measuring
 	compaction   compaction // of the caller of Compact
 	lfu          bool
 	lrm          bool       // reading leaves access clocks alone
@@ -166,8 +163,6 @@ func open(o Options) (*Space, error) {
 		s.dbs = append(s.dbs, &DB{Index: i, s: s, parts: make([]part, s.parts), elements: make([]deadlines, o.Shards)})
 	}
 	s.lazy.wake = make(chan struct{}, 1)
-	s.linking = &linking{wake: make(chan struct{}, 1)}
-	s.measuring.queries = make(chan types.Query, 1)
 	s.hash = func(a *arena.Arena, r arena.Ref) uint64 { return s.Key(entry.At(a, r).Key()).Hash }
 	s.ConfigChanged()
 	return s, nil
@@ -270,6 +265,13 @@ func (s *Space) MappedMemory() int64 {
 		n += sh.a.Mapped()
 	}
 	return n
+}
+
+// EachArena calls f with the arena of each shard. The gate must be held exclusively.
+func (s *Space) EachArena(f func(a *arena.Arena)) {
+	for _, sh := range s.shards {
+		f(sh.a)
+	}
 }
 
 // Totals adds up the statistics of all workers; the gate must be closed.

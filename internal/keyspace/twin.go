@@ -16,7 +16,7 @@ func (s *Space) Twin() (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.seed, t.homes, t.linking = s.seed, maps.Clone(s.homes), s.linking
+	t.seed, t.homes = s.seed, maps.Clone(s.homes)
 	return t, nil
 }
 

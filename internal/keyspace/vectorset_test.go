@@ -7,20 +7,22 @@ import (
 
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
+	"vermilion/internal/vector/background"
 	"vermilion/internal/vector/hnsw"
 )
 
 // addVectors makes a vector set with n elements, whose vectors wait to be linked, the value of k.
-func addVectors(w *Worker, db *DB, k Key, n int) {
+func addVectors(w *Worker, db *DB, k Key, n int) (g *hnsw.Graph) {
 	on(w, db, func() {
 		a := db.Arena(k)
 		root := types.NewVectorSet(a, hnsw.Options{Dim: 2}, nil)
 		set := types.VectorSetOf(a, db.Add(w, k, entry.VectorSet, entry.Own, root))
 		for i := range n {
 			set.Add([]byte(strconv.Itoa(i)), []float32{float32(i), 1}, nil, 0)
-			w.LinkSoon(set.Graph())
 		}
+		g = set.Graph()
 	}, k)
+	return g
 }
 
 // TestLinkMoved: vectors are linked although their set has got another name, and has gone to another shard and another
@@ -28,14 +30,17 @@ func addVectors(w *Worker, db *DB, k Key, n int) {
 func TestLinkMoved(t *testing.T) {
 	s, w := newSpace(t, 16, 2)
 	from, db := s.DB(0), s.DB(1)
+	workers := background.New()
 	for i := range 8 {
 		k, to := s.Key([]byte(strconv.Itoa(i))), s.Key([]byte("new"+strconv.Itoa(i)))
-		addVectors(w, from, k, 100)
+		workers.Link(addVectors(w, from, k, 100), &w.Debt)
 		closed(w, func() { from.Transfer(w, k, db, to) })
 	}
 	stop := make(chan struct{})
 	defer close(stop)
-	go s.LinkInBackground(stop)
+	for _, loop := range workers.Loops() {
+		go loop(stop)
+	}
 	for i := range 8 {
 		k, left := s.Key([]byte("new"+strconv.Itoa(i))), 1
 		for ; left != 0; time.Sleep(time.Millisecond) {
@@ -53,8 +58,7 @@ func (*cutSink) Pace() bool { return false }
 func TestFrozenVectorsOfOldData(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	k := s.Key([]byte("k"))
-	addVectors(w, s.DB(0), k, 2000)
-	g := types.VectorSetOf(s.DB(0).Arena(k), s.DB(0).Peek(k)).Graph()
+	g := addVectors(w, s.DB(0), k, 2000)
 	var sn *Snapshot
 	closed(w, func() { sn = s.BeginSnapshot(&cutSink{}) })
 	sn.Walk(w)
@@ -89,28 +93,4 @@ func TestCopierMeetsVectors(t *testing.T) {
 			t.Errorf("the set has %d vectors", n)
 		}
 	}, k)
-}
-
-// TestAwaitLinks: where many vectors wait, whoever adds some waits for as many to be linked, and not for all; two who
-// wait do not count the same ones.
-func TestAwaitLinks(t *testing.T) {
-	s, w := newSpace(t, 1, 1)
-	k := s.Key([]byte("k"))
-	addVectors(w, s.DB(0), k, 1000)
-	g := types.VectorSetOf(s.DB(0).Arena(k), s.DB(0).Peek(k)).Graph()
-	w.Crowd = Crowd{}
-	var over []string
-	for _, name := range []string{"first", "second"} {
-		for range 3 {
-			w.LinkSoon(g)
-		}
-		w.AwaitLinks(func() { over = append(over, name) })
-	}
-	for i, want := range []int{0, 0, 1, 1, 1, 2} {
-		g.LinkNext()
-		s.linking.release(g)
-		if len(over) != want {
-			t.Errorf("%d vectors are linked, and %d of 2 may go on: %v", i+1, len(over), over)
-		}
-	}
 }

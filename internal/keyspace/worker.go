@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"sync"
 
+	"vermilion/internal/base/backpressure"
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/arena"
 )
@@ -17,14 +18,14 @@ type Worker struct {
 	Dirty   int64 // changes made since the owner last reset it (rdb_changes_since_last_save)
 	Stats   Stats
 	Rng     *rand.Rand
-	Quiet   bool       // what it does is no event: it loads data
-	Obeys   bool       // it runs a master's commands, to which a key is there until the master deletes it
-	NoTouch bool       // the access clocks of what it finds stay as they are
-	Imports bool       // it runs commands of an import (CLIENT IMPORT-SOURCE), which sees expired keys
-	Record  Record     // Hooks.Log's own
-	LogTo   Followers  // the receivers of what is logged
-	Ready   []ReadyKey // keys with waiters that the command being run has changed
-	Crowd   Crowd      // where it has added vectors faster than they are linked; see LinkSoon
+	Quiet   bool              // what it does is no event: it loads data
+	Obeys   bool              // it runs a master's commands, to which a key is there until the master deletes it
+	NoTouch bool              // the access clocks of what it finds stay as they are
+	Imports bool              // it runs commands of an import (CLIENT IMPORT-SOURCE), which sees expired keys
+	Record  Record            // Hooks.Log's own
+	LogTo   Followers         // the receivers of what is logged
+	Ready   []ReadyKey        // keys with waiters that the command being run has changed
+	Debt    backpressure.Debt // work that it has added to overloaded background queues
 
 	// Backpressure is set by a listener whose background work can't keep up with the worker's writes. The worker's
 	// owner should take it and pause the writer until it calls resume.

@@ -45,7 +45,7 @@ type debugOrigin struct {
 // debugInCopy runs a command with a script in a copy of the server. From now on the connection is the debugger's, and
 // ends with it.
 func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
-	if !c.MayBlock {
+	if !c.MayBlock() {
 		c.Error("ERR Scripts of a transaction can only be debugged with SCRIPT DEBUG SYNC")
 		return
 	}

@@ -40,8 +40,7 @@ func (srv *Server) awaitReplicas(w *keyspace.Worker, f config.ShutdownFlags) boo
 
 // blockForShutdown has the session wait for what becomes of the shutdown. If it succeeds there will be no reply.
 func (srv *Server) blockForShutdown(s *engine.Session, c *command.Ctx) {
-	c.Wait = command.Wait{}
-	s.Block(c, c.Row)
+	s.Block(c, 0)
 	s.Blocked.Firm = true
 	srv.ending.clients = append(srv.ending.clients, s.Blocked)
 }

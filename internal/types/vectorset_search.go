@@ -49,23 +49,6 @@ func (l *VectorSearch) Attributes(n hnsw.Node) []byte {
 	return pairAt(l.a, r).value()[nodeSize:]
 }
 
-// Query is a search that can be repeated to learn from it. It needs no lock. When the set has gone nothing is learned.
-type Query struct {
-	in            *sharedGraph
-	to            []float32
-	count, effort int
-}
-
-// Query is a search in s for the nearest count elements, whose vector must not change any more.
-func (s VectorSet) Query(to []float32, count, effort int) Query {
-	return Query{s.vectors.graph, to, count, effort}
-}
-
-// Measure is graph.Measure.
-func (q *Query) Measure(pause func()) (found, wanted int) {
-	return q.in.MeasureRecall(hnsw.Float32Bytes(q.to), q.count, q.effort, pause)
-}
-
 // SeenBy says whether s is the set that a search has looked at, and whether nothing has changed since it began.
 func (s VectorSet) SeenBy(l *VectorSearch) (same, unchanged bool) {
 	same = s.vectors == l.vectors

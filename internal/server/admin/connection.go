@@ -104,7 +104,7 @@ func reset(s *engine.Session, c *command.Ctx) {
 // timeNow is TIME. In a script or transaction time stands still.
 func timeNow(s *engine.Session, c *command.Ctx) {
 	now := c.W.Space().Now()
-	if !c.MayBlock {
+	if !c.MayBlock() {
 		now = s.Loop.Clock.BeganAt()
 	}
 	c.Array(2)

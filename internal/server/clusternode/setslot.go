@@ -37,7 +37,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 			"CLUSTER MIGRATION CANCEL ends it", o.Slot))
 		return
 	}
-	if until < 0 || !c.MayBlock || !ms.replicas.AllAcceptSetSlot() {
+	if until < 0 || !c.MayBlock() || !ms.replicas.AllAcceptSetSlot() {
 		ms.ordered(func(m *Node, c *command.Ctx) {
 			if m.order(c, func(state *cluster.State) error { return state.SetSlot(o) }) {
 				m.tellReplicas(c)

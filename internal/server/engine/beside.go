@@ -4,27 +4,28 @@ import (
 	"runtime"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 )
 
-// A search in a vector set takes a tenth of a millisecond or more, and the other clients of its loop would wait for
-// that. So it may run beside the loop, while its own client is postponed:
+// This file is the engine's side of suspending and resuming commands; package command documents the protocol. Commands
+// that wait for keys are in blocked.go, and those that wait for a copy in copying.go.
 //
-//	loop     VSIM sets Ctx.Search      GET  SET  GET ...      VSIM once more: takes the hits and replies
-//	              │                                           ▲
-//	searcher      └──> Search.Run, without lock or gate ──────┘
+// A task takes 0.1 ms or more, during which the event loop could not serve its other clients. So the task may be
+// offloaded to a background thread while its session is postponed:
 //
-// The command that runs once more is judged like any other, so it meets a slot that has moved, or an ACL that has
-// changed. The way there and back wakes two threads: it is only taken for long searches, or where somebody would wait.
+//	event loop   command suspends      GET  SET  GET ...      command runs again and replies
+//	                  │                                       ▲
+//	thread pool       └──> Task.Run, without locks or gate ───┘
+//
+// The second run is checked like a new command, so it notices a slot that has moved or an ACL that has changed.
 
 // MostReaders is how many searches of one kind run at the same time beside the event loops, which keep the other half
 // of the cores. With fewer than four, a few long searches would hold up all others.
 var MostReaders = max(runtime.NumCPU()/2, 4)
-
-var vsimRow = cmdtable.Lookup([]byte("vsim"))
 
 // quickClients are the last two clients of a loop whose commands were over at once.
 type quickClients struct {
@@ -58,30 +59,91 @@ func (s *Session) OthersWait() bool {
 	})
 }
 
-// callSearch is callOnKeys for VSIM.
-func (l *Loop) callSearch(s *Session, c *command.Ctx, row *cmdtable.Row) {
-	switch {
-	case s.search != nil:
-		c.Search = s.search
-		l.Clock.Began -= int64(s.search.Took) // for the statistics and the slow log
-	case !c.MayBlock || l.Worker.GateClosed():
-	case s.OthersWait():
-		c.OffersThread = command.ForAnySearch
+// callSuspendable is callOnKeys for a command that may suspend itself in order to run again. It reports whether the
+// command is done; if not, the session has been postponed or closed.
+func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
+	switch t := s.offloaded; {
+	case t != nil:
+		c.Resumed = t.task
+		l.Clock.Began -= int64(t.took) // for the statistics and the slow log
+	case l.Worker.GateClosed():
+	case s.ownCopying() != nil:
+		c.MaySuspend |= command.ForRerun &^ command.ForCopy
 	default:
-		c.OffersThread = command.ForLongSearch
+		c.MaySuspend |= command.ForRerun
 	}
 	l.callOnKeys(s, c, row)
-	search, wanted := c.Search, c.WantsTime
-	c.OffersThread, c.Search, c.WantsTime = command.ForNoSearch, nil, false
-	if !wanted {
-		return
+	c.MaySuspend &^= command.ForRerun
+	c.Resumed = nil
+	if c.Suspension.For&command.ForRerun == 0 {
+		return true
 	}
-	s.search = search
+	request := c.Suspension
+	c.Suspension = command.Suspension{}
+	switch {
+	case request.For == command.ForCopy:
+		l.copyBeside(s, c)
+		return false
+	case request.For == command.ForGate:
+		l.callAlone(s, c, row)
+	case c.MayBlock() && s.shouldOffload(request.Offload):
+		l.offloadTask(s, c, request.Task)
+		return false
+	default:
+		l.runTaskInline(s, c, row, request.Task)
+	}
+	return true
+}
+
+// shouldOffload reports whether a task of the session should run on a background thread under the given policy.
+func (s *Session) shouldOffload(policy command.Offload) bool {
+	return policy == command.OffloadAlways || policy == command.OffloadIfBusy && s.OthersWait()
+}
+
+// offloadedTask is a task that runs, or has run, on a background thread.
+type offloadedTask struct {
+	task command.Task
+	took time.Duration // set before the session is resumed
+}
+
+// offloadTask runs a task on a background thread and postpones the session until the task has finished.
+func (l *Loop) offloadTask(s *Session, c *command.Ctx, task command.Task) {
+	t := &offloadedTask{task: task}
+	s.offloaded = t
 	done := s.awaitWork()
-	key := slices.Clone(c.Args[1]) // the loop reuses the buffer of the arguments
-	l.Engine.searchers.Go(func() {
+	key := slices.Clone(c.Keys[0].Name) // the loop reuses the buffer of the arguments
+	l.Engine.taskPool.Go(func() {
 		defer crash.GuardKey(key)
-		search.Run()
+		began := time.Now()
+		task.Run()
+		t.took = time.Since(began)
 		done()
 	})
+}
+
+// runTaskInline runs a task on the event loop and then resumes its command. The task runs outside the gate, so that it
+// does not delay other event loops.
+func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task command.Task) {
+	w := l.Worker
+	w.Leave()
+	task.Run()
+	w.Enter()
+	for i := range c.Keys {
+		c.Keys[i] = w.Space().Key(c.Keys[i].Name) // the key may belong to another shard now
+	}
+	w.Lock(c.DB, c.Keys)
+	text := s.refuseLate(c, row)
+	if text == "" {
+		text = s.refuseLoading(row)
+	}
+	switch {
+	case s.Gone:
+	case text != "":
+		s.reject(c, row, text)
+	default:
+		c.Resumed = task
+		l.runLogged(s, c, row)
+		c.Resumed = nil
+	}
+	w.Unlock()
 }

@@ -38,7 +38,7 @@ type Blocked struct {
 	proto   int
 	muted   bool          // CLIENT REPLY drops the reply
 	Until   int64         // Unix ms; 0: without end
-	again   int64         // see command.Wait; the session's loop's
+	again   int64         // see command.Suspension; the session's loop's
 	Late    func() []byte // the reply when its time is up; nil: null
 	Ended   func()        // called on the session's loop when it waits no more; may be nil
 	Firm    bool          // CLIENT UNBLOCK does not end it
@@ -60,28 +60,35 @@ type Blocked struct {
 	}
 }
 
-// Block makes the session wait for what c.Wait asks for, under the locks of the keys.
-func (s *Session) Block(c *command.Ctx, row *cmdtable.Row) {
+// Block blocks the session without waiting for any key. The caller ends the wait through Session.Blocked, unless the
+// timeout until (Unix ms; 0 for none) passes first.
+func (s *Session) Block(c *command.Ctx, until int64) {
+	c.Suspension = command.Suspension{Until: until}
+	s.block(c, c.Row)
+}
+
+// block blocks the session as c.Suspension requests. The keys must be locked.
+func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	b := s.spareBlocked
 	s.spareBlocked = nil
 	if b == nil {
 		b = new(Blocked)
 	}
 	*b = Blocked{
-		Session: s, Reader: s.Reader, user: s.User, row: row, serve: c.Wait.Serve, proto: c.Proto,
-		muted: s.Muted(), Until: c.Wait.Until, again: c.Wait.Again, at: -1,
+		Session: s, Reader: s.Reader, user: s.User, row: row, serve: c.Suspension.Serve, proto: c.Proto,
+		muted: s.Muted(), Until: c.Suspension.Until, again: c.Suspension.Again, at: -1,
 	}
 	b.text, b.args = b.room.text[:0], b.room.args[:0]
 	for _, a := range c.Args {
 		b.args = append(b.args, b.keep(a))
 	}
-	keys, n := b.room.keys[:0], len(c.Wait.Keys)
-	for _, list := range [...][]keyspace.Key{c.Wait.Keys, c.Wait.Also} {
+	keys, n := b.room.keys[:0], len(c.Suspension.Keys)
+	for _, list := range [...][]keyspace.Key{c.Suspension.Keys, c.Suspension.Also} {
 		for _, k := range list {
 			keys = append(keys, keyspace.Key{Name: b.keep(k.Name), Hash: k.Hash})
 		}
 	}
-	b.Waiter = keyspace.Waiter{Keys: keys[:n:n], Also: keys[n:], DB: c.DB, Type: c.Wait.Type, Lost: c.Wait.Lost, Serve: serveWaiter}
+	b.Waiter = keyspace.Waiter{Keys: keys[:n:n], Also: keys[n:], DB: c.DB, Type: c.Suspension.Type, Lost: c.Suspension.Lost, Serve: serveWaiter}
 	b.Owner = b
 	s.Loop.Worker.Space().Wait(s.Loop.Worker, &b.Waiter)
 	s.Blocked = b
@@ -333,8 +340,7 @@ func (s *Session) AwaitReply(c *command.Ctx) (answer func(reply []byte)) {
 // AwaitAnswer is AwaitReply for a reply that is made on the session's loop, inside the gate, at the moment when the
 // session gets it; never, if it waits no more.
 func (s *Session) AwaitAnswer(c *command.Ctx) (answer func(reply func() []byte)) {
-	c.Wait = command.Wait{}
-	s.Block(c, c.Row)
+	s.Block(c, 0)
 	l, b := s.Loop, s.Blocked
 	b.text = nil // so the session will not use it for its next wait, should this one be ended before
 	return func(reply func() []byte) {

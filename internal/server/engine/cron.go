@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,16 +43,9 @@ func (c *cron) Start() {
 		defer crash.Guard()
 		c.engine.Space.FreeInBackground(c.Quit)
 	})
-	for range max(runtime.NumCPU()/2, 1) { // the system lets them delay event loops, though they give way
-		c.done.Go(func() {
-			defer crash.Guard()
-			c.engine.Space.LinkInBackground(c.Quit)
-		})
+	for _, loop := range c.engine.Shared.Background() {
+		c.done.Go(crash.Guarded(func() { loop(c.Quit) }))
 	}
-	c.done.Go(func() {
-		defer crash.Guard()
-		c.engine.Space.MeasureInBackground(c.Quit)
-	})
 	c.done.Go(crash.Guarded(c.run))
 }
 

@@ -103,7 +103,7 @@ func (d *Delay) whole(reply []byte, from int) []byte {
 func (l *Loop) delayReply(s *Session, c *command.Ctx, row *cmdtable.Row, from int) {
 	d := l.Delay
 	l.Delay = nil
-	if d == nil || !c.MayBlock || s.Blocked != nil {
+	if d == nil || !c.MayBlock() || s.Blocked != nil {
 		return
 	}
 	took := max(l.Clock.Now()-l.Clock.Began, 0)

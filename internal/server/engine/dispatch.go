@@ -49,7 +49,7 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 		} else if s.Gone { // evicted, to make room
 			return
 		} else if l.Engine.Conditions.Any(isPaused|pausesSlots|IsBusy) && s.mustWait(as) ||
-			row.Cats&cmdtable.CatSearch != 0 && l.Engine.Parts.AwaitsIndex(row, c.Args) {
+			row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Parts.AwaitsIndex(row, c.Args) {
 			s.postpone()
 			return
 		} else if s.Multi != nil && inTransaction(row) {
@@ -123,7 +123,7 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 	if l.Engine.Conditions.Any(IsCopying) {
 		s.endCopying()
 	}
-	s.search = nil
+	s.offloaded = nil
 	if s.Asking && s.Multi == nil && s.LastRow != askingRow {
 		s.Asking = false
 	}
@@ -230,7 +230,6 @@ func (s *Session) rejectMalformed(c *command.Ctx, row *cmdtable.Row, text string
 
 // Call runs the handler under the locks its row asks for, then the effects, and accounts for it.
 func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
-	w := l.Worker
 	if l.slots != nil {
 		l.beginSlotUse(s, c)
 	}
@@ -251,25 +250,8 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
 	}
 	switch lock {
 	case cmdtable.LockKeys:
-		c.OffersGate = !w.GateClosed()
-		c.OffersTime = c.OffersGate && row == copyRow && s.ownCopying() == nil
-		if row == vsimRow {
-			l.callSearch(s, c, row)
-		} else {
-			l.callOnKeys(s, c, row)
-		}
-		c.OffersGate, c.OffersTime = false, false
-		if s.awaitsWork {
+		if !l.callSuspendable(s, c, row) {
 			return
-		}
-		if c.WantsTime {
-			c.WantsTime = false
-			l.copyBeside(s, c)
-			return
-		}
-		if c.WantsGate {
-			c.WantsGate = false
-			l.callAlone(s, c, row)
 		}
 	case cmdtable.LockWorld:
 		l.callAlone(s, c, row)
@@ -313,10 +295,9 @@ func (l *Loop) callAlone(s *Session, c *command.Ctx, row *cmdtable.Row) {
 // callOnKeys is Call for a command that needs the locks of c.Keys.
 func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w := l.Worker
-	if row == vaddRow {
-		c.ReduceAhead()
+	if row.Flags&cmdtable.Prepares != 0 {
+		c.Prepare()
 	}
-	c.MayUnlock = row.Flags&cmdtable.ReadOnly != 0 && !runsCode(row)
 	if row.Flags&cmdtable.ReadOnly != 0 {
 		w.Lock(c.DB, c.Keys)
 	} else {
@@ -332,35 +313,15 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	if text != "" {
 		s.reject(c, row, text)
 	} else {
-		from := c.Mark()
 		l.runLogged(s, c, row)
-		if c.HasLeft {
-			l.judgeAgain(s, c, row, from)
-		}
 	}
-	if c.Wait.Serve != nil {
-		s.Block(c, row)
+	if c.Suspension.For == command.ForKeys {
+		s.block(c, row)
 	}
 	if len(w.Ready) != 0 && row.Flags&cmdtable.ReadOnly == 0 {
 		l.serveReady()
 	}
 	w.Unlock()
-}
-
-// judgeAgain finds out whether a command that has left the gate for a while may still reply, which begins at from.
-func (l *Loop) judgeAgain(s *Session, c *command.Ctx, row *cmdtable.Row, from int) {
-	c.HasLeft = false
-	text := s.refuseLate(c, row)
-	if text == "" {
-		text = s.refuseLoading(row)
-	}
-	if text == "" && !s.Gone || c.WantsGate {
-		return
-	}
-	s.takeBack(c, from)
-	if !s.Gone {
-		s.reject(c, row, text)
-	}
 }
 
 // account is what Call does when a command of size bytes has run and nothing is locked any more. failed is how many
@@ -463,7 +424,7 @@ func (l *Loop) Handle(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	} else {
 		l.Engine.Session[row.ID](s, c)
 	}
-	if c.WantsGate || c.WantsTime { // it will run once more
+	if c.Suspension.For&command.ForRerun != 0 { // it will run once more
 		return
 	}
 	if s.Reader != nil && row.Flags&cmdtable.ReadOnly != 0 && !runsCode(row) { // a script reads what its commands read

@@ -58,8 +58,8 @@ type Engine struct {
 	cheap    []bool // see cheapRows
 	routed   []bool // see routedRows
 
-	// searchers run VSIM beside the loops. They must never wait for the gate: FLUSHALL closes it and waits for them.
-	searchers *cores.Pool
+	// taskPool run VSIM beside the loops. They must never wait for the gate: FLUSHALL closes it and waits for them.
+	taskPool *cores.Pool
 
 	Started    time.Time
 	looked     atomic.Int64  // the last call of Awake, ns since Started
@@ -74,8 +74,8 @@ type Engine struct {
 	EndsAt     atomic.Int64              // Unix ms until which a shutdown waits for replicas; 0: none does
 	Exiting    atomic.Bool
 
-	Counters                    counters
-	Payloads                    command.Payloads
+	Counters counters
+	*command.Shared
 	Changes                     *propagate.Log
 	Followers                   atomic.Int32 // replicas that are connected
 	monitors                    monitors
@@ -144,11 +144,12 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		cheap:    cheapRows(),
 		routed:   routedRows(),
 
-		searchers: cores.NewPool(MostReaders),
+		taskPool: cores.NewPool(MostReaders),
 
 		combining: combiningRows(),
 		Changes:   propagate.New(space, cfg.ReplBacklogSize),
 
+		Shared:     command.NewShared(),
 		Supervisor: func(string) {},
 	}
 	e.Ports.Cfg, e.Ports.Log = cfg, log

@@ -73,7 +73,7 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 	}
 	l := s.Loop
 	keys, args, row := c.Keys, c.Args, c.Row
-	c.MayBlock = false
+	c.MaySuspend = 0
 	if !s.Muted() {
 		c.Array(len(t.commands))
 	}
@@ -103,7 +103,8 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		began = now
 	}
 	c.Reset()
-	c.Keys, c.Args, c.Row, c.MayBlock = keys, args, row, s.Master == nil
+	c.Keys, c.Args, c.Row = keys, args, row
+	c.SetMayBlock(s.Master == nil)
 	l.ReplyMark = len(c.Buf) // what CLIENT REPLY drops is dropped already
 }
 

@@ -4,7 +4,7 @@ package engine
 func (e *Engine) HoldSearches() (release func()) {
 	over := make(chan struct{})
 	for range MostReaders {
-		e.searchers.Go(func() { <-over })
+		e.taskPool.Go(func() { <-over })
 	}
 	return func() { close(over) }
 }

@@ -156,9 +156,9 @@ func newLoop(s *Engine) *Loop {
 	}
 	l.Clock = newClock()
 	l.visitMailbox = l.mailCall
-	l.Ctx.W, l.Ctx.Cfg, l.Ctx.MayBlock = l.Worker, s.Cfg, true
+	l.Ctx.W, l.Ctx.Cfg, l.Ctx.MaySuspend = l.Worker, s.Cfg, command.ForKeys
 	l.serving.W, l.serving.Cfg = l.Worker, s.Cfg
-	l.Ctx.Payloads, l.serving.Payloads = &s.Payloads, &s.Payloads
+	l.Ctx.Shared, l.serving.Shared = s.Shared, s.Shared
 	l.takeConfig()
 	l.slots = newSlotCounter(s.Cfg)
 	return l
@@ -382,8 +382,8 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		default:
 			consumed += ahead
 		}
-		if l.Worker.Crowd != (keyspace.Crowd{}) && !s.halted() {
-			s.awaitLinks()
+		if l.Worker.Debt.Owed() && !s.halted() {
+			l.Worker.Debt.Await(s.awaitWork())
 		}
 		if await := l.Worker.Backpressure; await != nil && !s.halted() {
 			l.Worker.Backpressure = nil
@@ -464,7 +464,10 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 
 // obey switches the loop to the rules for the master's commands (they are never refused and never block), or back to
 // those for clients.
-func (l *Loop) obey(on bool) { l.Worker.Obeys, l.Ctx.MustObey, l.Ctx.MayBlock = on, on, !on }
+func (l *Loop) obey(on bool) {
+	l.Worker.Obeys, l.Ctx.MustObey = on, on
+	l.Ctx.SetMayBlock(!on)
+}
 
 // halted says that the session runs no further command for now: it is about to end, or has to wait.
 func (s *Session) halted() bool {

@@ -214,10 +214,6 @@ func (s *Session) goOn() {
 	s.Conn.ResumeRead()
 }
 
-// awaitLinks has what the client sends next wait until vectors are linked: the client, or another one on this loop, has
-// added some so fast that searches become slow.
-func (s *Session) awaitLinks() { s.Loop.Worker.AwaitLinks(s.awaitWork()) }
-
 // awaitWork postpones the session until done is called, by any goroutine.
 func (s *Session) awaitWork() (done func()) {
 	l := s.Loop

@@ -12,12 +12,11 @@ import (
 
 // plainRows says by row ID which commands can be plain.
 func (e *Engine) plainRows() []bool {
-	const special = cmdtable.Blocking | cmdtable.Protected | cmdtable.ScriptRunner
+	const special = cmdtable.Blocking | cmdtable.Protected | cmdtable.ScriptRunner | cmdtable.RunsTask
 	plain := make([]bool, cmdtable.Count())
 	for _, row := range cmdtable.All() {
 		plain[row.ID] = e.oneKey[row.ID] > 0 && e.Handlers[row.ID] != nil && row.Sub == nil && row.Flags&special == 0
 	}
-	plain[vsimRow.ID] = false // it may be postponed
 	return plain
 }
 

@@ -41,7 +41,7 @@ func (l *Loop) sendHeldFirst() {
 
 // BeforeReply has what send sends to the running session come before the reply of its command, unless that runs others.
 func (l *Loop) BeforeReply(send func()) {
-	if l.Running == nil || l.Evicting || !l.Ctx.MayBlock || runsCode(l.Ctx.Row) {
+	if l.Running == nil || l.Evicting || !l.Ctx.MayBlock() || runsCode(l.Ctx.Row) {
 		send()
 		return
 	}

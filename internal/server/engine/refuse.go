@@ -223,7 +223,7 @@ func (s *Session) RefuseWrite(row *cmdtable.Row) string {
 // to see to it that they do, whatever its own role is.
 func (s *Session) definesEverywhere(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
-	return e.Slots != nil && row.DefinesIndexes() && e.Slots.Shared && !s.Colleague && s.Master == nil && !e.Loading()
+	return row.Flags&cmdtable.Broadcast != 0 && e.Slots != nil && e.Slots.Shared && !s.Colleague && s.Master == nil && !e.Loading()
 }
 
 // RefuseStale is the error for a command that would look at data which may be old, or "".
@@ -289,12 +289,7 @@ var pingRow = cmdtable.Lookup([]byte("ping"))
 // refuseSubscribed is the error for a command that a subscriber may not send in RESP2, where its reply could not be
 // told from messages; or "".
 func (s *Session) refuseSubscribed(row *cmdtable.Row) string {
-	if s.Proto != 2 {
-		return ""
-	}
-	switch row.Name {
-	case "ping", "subscribe", "ssubscribe", "unsubscribe", "sunsubscribe", "psubscribe", "punsubscribe", "quit", "reset",
-		"ft.watch", "ft.unwatch":
+	if s.Proto != 2 || row.Flags&cmdtable.AllowSubscribed != 0 {
 		return ""
 	}
 	return "ERR Can't execute '" + row.FullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed " +

@@ -57,9 +57,9 @@ type Session struct {
 	Blocked       *Blocked  // the command that waits for its keys; nil: none
 	spareBlocked  *Blocked  // for the next one
 
-	search   *command.Search // that its postponed VSIM has asked for; nil: none
-	Replica  Replica
-	Importer Importer // nil: it imports no slots
+	offloaded *offloadedTask // the task of its suspended command, or nil
+	Replica   Replica
+	Importer  Importer // nil: it imports no slots
 	// of the log of changes when the last commands had run that changed something; see WAIT
 	Wrote      propagate.Offsets
 	Monitoring bool       // shows every command; see monitor

@@ -461,7 +461,6 @@ func isRedirection(text string) bool {
 var (
 	moveRow         = cmdtable.Lookup([]byte("move"))
 	copyRow         = cmdtable.Lookup([]byte("copy"))
-	vaddRow         = cmdtable.Lookup([]byte("vadd"))
 	migrateRow      = cmdtable.Lookup([]byte("migrate"))
 	ssubscribeRow   = cmdtable.Lookup([]byte("ssubscribe"))
 	sunsubscribeRow = cmdtable.Lookup([]byte("sunsubscribe"))

@@ -99,7 +99,7 @@ func (l *Loop) tryAgain(b *Blocked) {
 		w.Space().Unwait(w, &b.Waiter)
 		return
 	}
-	b.again = l.serving.Wait.Again
+	b.again = l.serving.Suspension.Again
 	l.awaitTimeout(b)
 }
 

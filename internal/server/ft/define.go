@@ -115,7 +115,7 @@ func (s *Search) define(argv [][]byte) error {
 		return s.replace(old, keep("FT.CREATE", argv), sch)
 	}
 	ix := &index{
-		name: name, account: &s.account, operations: &s.counters.indexing,
+		name: name, account: &s.account, vectors: s.Vectors, operations: &s.counters.indexing,
 		panics: panicLog{engine: s.Engine, index: name},
 	}
 	e, err := ix.newEdition(sch)

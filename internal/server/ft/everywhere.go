@@ -78,7 +78,7 @@ func (s *Search) writeOrder(to *resp.Writer, o change) {
 
 // mayWait says whether a client can wait for other nodes. If not, that is the reply.
 func mayWait(c *command.Ctx) bool {
-	if c.MayBlock && !c.InScript {
+	if c.MayBlock() && !c.InScript {
 		return true
 	}
 	c.Error("Cannot perform `" + string(c.Args[0]) + "`: Cannot block")

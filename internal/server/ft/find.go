@@ -110,7 +110,7 @@ func (s *Search) answerFramed(session *engine.Session, c *command.Ctx, e *editio
 	s.answerBeside(session, c, e, reply)
 }
 
-func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock && !c.InScript && !c.W.GateClosed() }
+func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock() && !c.InScript && !c.W.GateClosed() }
 
 // answerBeside is answer on another thread, for a reply that is framed.
 func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {

@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/search"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/vector/background"
 )
 
 const tagField = schema.Tag
@@ -34,7 +35,8 @@ type index struct {
 	dialects   dialects     // of queries about it
 	lastUse    atomic.Int64 // Unix ms, of an index that goes when nobody uses it
 	panics     panicLog
-	account    *search.Account         // that its editions report their memory to
+	account    *search.Account // that its editions report their memory to
+	vectors    *background.Workers
 	operations *search.OperationCounts // that they count their work in
 
 	// skipsKeys says that it was created with SKIPINITIALSCAN, and hasSkipped that a later scan may have added the keys
@@ -51,6 +53,7 @@ type edition struct {
 	core     *search.Index
 	reader   *documentReader
 	failures *failures
+	vectors  *background.Workers
 	matchers matchers
 	writes   keyspace.SeqLock // see snapshot.go
 	replaces bool             // FT.CREATE ... REPLACE began it: until it is complete it is for no query
@@ -88,7 +91,7 @@ func (ix *index) newEdition(s *schema.Schema) (*edition, error) {
 	if err != nil {
 		return nil, errors.New(withIndex(err, ix.name))
 	}
-	e.panics = &ix.panics
+	e.panics, e.vectors = &ix.panics, ix.vectors
 	e.core.SetAccount(ix.account)
 	e.core.SetOperationCounts(ix.operations)
 	return e, nil
@@ -171,7 +174,7 @@ func (e *edition) put(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (err 
 	}
 	err = e.core.Put(&d.Document)
 	for _, g := range e.core.Graphs() {
-		w.LinkSoon(g)
+		e.vectors.Link(g, &w.Debt)
 	}
 	if await := e.core.Backpressure(); await != nil {
 		w.Backpressure = await

@@ -120,7 +120,7 @@ func (s *Search) run() {
 		}
 		more = cursor != 0 && len(sc.editions) != 0 && !full
 		w.Leave()
-		w.LinkCrowd()
+		w.Debt.WorkOff()
 		awaitMerges(w)
 		if step < scanAtOnce {
 			continue
@@ -141,8 +141,8 @@ func (s *Search) run() {
 	for _, e := range filled { // one that was dropped meanwhile has no vectors left
 		s.counters.relinked.Add(int64(e.core.FinishGraphRestore()))
 		for _, g := range e.core.Graphs() {
-			for w.LinkSoon(g); g.Backlogged(); w.LinkSoon(g) {
-				w.LinkCrowd()
+			for s.Vectors.Link(g, &w.Debt); g.Backlogged(); s.Vectors.Link(g, &w.Debt) {
+				w.Debt.WorkOff()
 			}
 		}
 	}

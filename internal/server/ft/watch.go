@@ -125,7 +125,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 	switch {
 	case q.relay != nil:
 		find = q.relay.begin
-	case !c.MayBlock || e.core.NumDocs() <= quick && isQuick(c.Args):
+	case !c.MayBlock() || e.core.NumDocs() <= quick && isQuick(c.Args):
 		s.begin(session, ix, q, find(), &c.Writer)
 		return
 	}

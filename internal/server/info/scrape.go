@@ -24,6 +24,7 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft"
 	"vermilion/internal/server/listen"
+	"vermilion/internal/storage/arena"
 	"vermilion/internal/types"
 	"vermilion/internal/vector/hnsw"
 )
@@ -184,10 +185,10 @@ func (o *Observer) lookAtFigures() (f figures, err error) {
 			f.loops = append(f.loops, loopFigures{int64(len(l.Sessions)), l.Count.Commands})
 		}
 		f.indexes = o.Indexes.Figures()
-		f.vectors = o.Space.VectorTotals()
+		o.Space.EachArena(func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
 		f.closed = time.Since(began)
 	})
-	f.found, f.expected = o.Space.Recall()
+	f.found, f.expected = o.Vectors.Recall()
 	f.events = o.Latency.All()
 	f.slowCount = o.Slow.Len()
 	if last := o.Slow.Latest(1); len(last) != 0 {

@@ -94,12 +94,11 @@ func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
 // command belongs to its session's event loop, which rechecks the goal whenever a replica or the AOF makes progress.
 func (a *Master) await(s *engine.Session, c *command.Ctx, until int64, g goal) {
 	reply, reached := a.progress(g)
-	if reached || !c.MayBlock {
+	if reached || !c.MayBlock() {
 		c.Buf = append(c.Buf, reply...)
 		return
 	}
-	c.Wait = command.Wait{Until: until}
-	s.Block(c, c.Row)
+	s.Block(c, until)
 	a.addWait(s, &acksWait{Blocked: s.Blocked, goal: g}, func() []byte {
 		reply, _ := a.progress(g)
 		return reply
@@ -129,8 +128,7 @@ func (a *Master) WhenAcknowledged(
 ) {
 	to := a.Changes.Offsets()
 	to.Stream += int64(engine.RequestSize(c.Args)) // the command is appended to the stream only when its unit ends
-	c.Wait = command.Wait{Until: until}
-	s.Block(c, c.Row)
+	s.Block(c, until)
 	online := a.countAcknowledged(goal{}) // the other replicas receive the command with or after their snapshot
 	w := &acksWait{Blocked: s.Blocked, goal: goal{to: to, replicas: online}, then: do}
 	a.addWait(s, w, func() []byte {

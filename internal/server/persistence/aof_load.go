@@ -30,7 +30,7 @@ type replayer struct {
 func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
 	r := &replayer{persist: p, w: w, exclusive: w.GateClosed()}
 	r.ctx.W, r.ctx.Cfg, r.ctx.DB = w, p.Cfg, p.Space.DB(0)
-	r.ctx.Payloads, r.ctx.MustObey, r.ctx.Proto = &p.Payloads, true, 2
+	r.ctx.Shared, r.ctx.MustObey, r.ctx.Proto = p.Shared, true, 2
 	return r
 }
 
@@ -104,7 +104,7 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	clear(r.w.Ready) // no client is blocked on keys yet
 	r.w.Ready = r.w.Ready[:0]
 	r.leave(row.LockFor(args))
-	r.w.LinkCrowd()
+	r.w.Debt.WorkOff()
 	if cap(c.Buf) > engine.MessageKeep {
 		c.Buf = nil
 	}

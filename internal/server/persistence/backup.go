@@ -87,7 +87,7 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	before, removed := p.backup.backupState, p.backupRemoved
-	answer, waits := func([]byte) {}, c.MayBlock && !p.removingBackup()
+	answer, waits := func([]byte) {}, c.MayBlock() && !p.removingBackup()
 	if waits {
 		answer = s.AwaitReply(c)
 	} else {
@@ -332,7 +332,7 @@ func (p *Persistence) removingBackup() bool {
 // replyWhenRemoved replies OK once the files of the last backup have been removed. Inside a transaction it replies
 // immediately.
 func (p *Persistence) replyWhenRemoved(s *engine.Session, c *command.Ctx) {
-	if !c.MayBlock {
+	if !c.MayBlock() {
 		c.OK()
 		return
 	}
@@ -356,7 +356,7 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	p.Changes.Attach(&p.backupSink, nil)
 	b.phase, b.closed = backupSealing, make(chan struct{})
 	answer := func([]byte) {}
-	if c.MayBlock {
+	if c.MayBlock() {
 		answer = s.AwaitReply(c)
 	} else {
 		c.OK()

@@ -157,7 +157,7 @@ func (s *subscriber) shownCount(kind channels.Kind) int64 {
 }
 
 func (b *Broker) subscribeAll(s *engine.Session, c *command.Ctx, kind channels.Kind) {
-	if kind == channels.ShardChannel && !c.MayBlock { // as in a transaction, where the older kinds are allowed
+	if kind == channels.ShardChannel && !c.MayBlock() { // as in a transaction, where the older kinds are allowed
 		c.Error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
 		return
 	}

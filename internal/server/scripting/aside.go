@@ -177,7 +177,7 @@ func (l *scriptLoop) leaveAside() {
 	f.ctx = l.Ctx
 	f.ctx.Buf = slices.Clone(l.Ctx.Buf)
 	l.Ctx.Buf = l.Ctx.Buf[:min(f.mark, len(l.Ctx.Buf))]
-	l.Ctx.Keys, l.Ctx.Args, l.Ctx.Rewritten, l.Ctx.MayBlock = nil, nil, nil, true
+	l.Ctx.Keys, l.Ctx.Args, l.Ctx.Rewritten, l.Ctx.MaySuspend = nil, nil, nil, command.ForKeys
 	l.Clock.Restart()
 	f.work = l.Worker.PutAside()
 	f.expiry = space.ExpiryMode()

@@ -69,7 +69,7 @@ func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags 
 	r.wrote, r.slow, r.repl = false, false, script.ReplAll
 	r.Killed.Store(false)
 	r.began = time.Time{}
-	r.c.W, r.c.Cfg, r.c.DB, r.c.User, r.c.Payloads, r.c.FlushAll = c.W, c.Cfg, c.DB, c.User, c.Payloads, c.FlushAll
+	r.c.W, r.c.Cfg, r.c.DB, r.c.User, r.c.Shared, r.c.FlushAll = c.W, c.Cfg, c.DB, c.User, c.Shared, c.FlushAll
 	r.c.MustObey, r.c.InScript = c.MustObey, true
 	r.fieldsets = command.Fieldsets{}
 	r.c.Fieldsets = &r.fieldsets

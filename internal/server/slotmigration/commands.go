@@ -264,7 +264,7 @@ func (h *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 	switch word := strings.ToLower(string(c.Args[2])); {
 	case c.MustObey:
 		h.receiveFromMaster(c)
-	case !c.MayBlock || len(c.Args) < 5:
+	case !c.MayBlock() || len(c.Args) < 5:
 		c.Error(errForeignPeer)
 	case word == "send":
 		h.handleSend(s, c)

@@ -1,0 +1,106 @@
+package command
+
+import (
+	"vermilion/internal/keyspace"
+	"vermilion/internal/storage/entry"
+)
+
+// Suspending and resuming a command
+//
+// A handler never waits, because it runs on an event loop and holds the locks of its keys. A handler that cannot finish
+// yet suspends its command, and the executor (the code that calls the handler, normally the engine) resumes it later:
+//
+//  1. The executor sets Ctx.MaySuspend to the conditions that it can wait for.
+//  2. The handler calls Ctx.Suspend. If that returns true, the handler returns without a reply and without a change.
+//     Otherwise it has to finish now: BLPOP replies null, and COPY copies the value under the lock.
+//  3. The executor finds the request in Ctx.Suspension, releases the locks, and waits for the condition.
+//  4. The executor checks that the command may still run, locks the keys, and calls a handler with the same arguments.
+//
+// The conditions are:
+//
+//	condition  used by      waits until                         resumes with
+//	ForKeys    BLPOP, ...   a key has data, or the timeout      Suspension.Serve, until it replies
+//	ForGate    RENAME       the gate is held exclusively        the command's handler
+//	ForCopy    COPY         a keyspace.Copier has the copy      the command's handler
+//	ForTask    VSIM         Suspension.Task has run, unlocked   the command's handler, with the task in Ctx.Resumed
+//
+// Only ForKeys can suspend a command repeatedly. Any key may have changed while a command was suspended.
+
+// Condition is a set of conditions for which a command can be suspended.
+type Condition uint8
+
+const (
+	// ForKeys blocks the client until one of Suspension.Keys has a value of Suspension.Type.
+	ForKeys Condition = 1 << iota
+	// ForGate waits until the gate is held exclusively.
+	ForGate
+	// ForCopy waits until the value of Ctx.Keys[0] has been copied in the background for the key Ctx.Keys[1].
+	ForCopy
+	// ForTask waits until Suspension.Task has run. The command's row must have the flag cmdtable.RunsTask.
+	ForTask
+
+	// ForRerun is the set of conditions after which the command runs again from the start.
+	ForRerun = ForGate | ForCopy | ForTask
+)
+
+// Suspension is a handler's request to suspend its command.
+type Suspension struct {
+	For Condition // exactly one condition; 0 if the command is not suspended
+
+	// For ForKeys:
+	Type  entry.Type     // the type of value to wait for
+	Lost  bool           // also resume when one of Keys is deleted or changes its type
+	Keys  []keyspace.Key // the keys to wait for
+	Also  []keyspace.Key // further keys that Serve changes
+	Until int64          // timeout, in Unix ms; 0 for none
+	// Again is a time, in Unix ms, at which Serve runs even if no key has changed, or 0. Serve may set the next one.
+	Again int64
+	// Serve resumes the command, with Ctx.Keys set to Keys followed by Also. It replies what the command would reply if
+	// it arrived now. If it replies nothing, the command stays suspended.
+	Serve Handler
+
+	// For ForTask:
+	Task    Task
+	Offload Offload
+}
+
+// Task is slow, read-only work that needs neither the locks of keys nor the gate.
+type Task interface {
+	// Run is called exactly once and without delay, on any goroutine. It must not wait for the gate.
+	Run()
+}
+
+// Offload is the policy for moving a Task from the event loop to a background thread, which costs two thread wakeups.
+type Offload uint8
+
+// The policies. A task always runs on the event loop if its client cannot be blocked.
+const (
+	OffloadNever  Offload = iota
+	OffloadIfBusy         // only if the task is likely to delay other clients
+	OffloadAlways
+)
+
+// CanSuspend reports whether the executor can wait for the condition.
+func (c *Ctx) CanSuspend(condition Condition) bool { return c.MaySuspend&condition != 0 }
+
+// Suspend suspends the command if the executor can wait for s.For, and reports whether it did. If so, the handler must
+// return without replying or changing data.
+func (c *Ctx) Suspend(s Suspension) bool {
+	if !c.CanSuspend(s.For) {
+		return false
+	}
+	c.Suspension = s
+	return true
+}
+
+// MayBlock reports whether the client can be made to wait. It cannot in a transaction, in a script, or if the command
+// comes from a master or the AOF.
+func (c *Ctx) MayBlock() bool { return c.CanSuspend(ForKeys) }
+
+// SetMayBlock sets what MayBlock reports.
+func (c *Ctx) SetMayBlock(may bool) {
+	c.MaySuspend &^= ForKeys
+	if may {
+		c.MaySuspend |= ForKeys
+	}
+}

@@ -1,0 +1,31 @@
+// Package background runs the background work on the HNSW graphs of vector sets and search indexes.
+//
+// It has two jobs. Linking connects newly inserted vectors to their neighbors, which is the expensive part of an HNSW
+// insert, and applies backpressure to writers when the backlog grows (link.go). Recall sampling repeats a few queries
+// exactly, to measure recall and to calibrate efSearch (recall.go). Neither job needs the gate or the lock of a key.
+package background
+
+import "runtime"
+
+// Workers holds the work queues of one server. It is safe for concurrent use.
+type Workers struct {
+	linker  linker
+	sampler sampler
+}
+
+// New returns empty queues. Nothing is processed until the functions returned by Loops run.
+func New() *Workers {
+	return &Workers{
+		linker:  linker{wake: make(chan struct{}, 1)},
+		sampler: sampler{queries: make(chan query, 1)},
+	}
+}
+
+// Loops returns the functions that process the queues until stop is closed. Each needs its own goroutine.
+func (w *Workers) Loops() (loops []func(stop <-chan struct{})) {
+	// Only half of the cores link vectors: despite its low priority, such a thread can delay an event loop.
+	for range max(runtime.NumCPU()/2, 1) {
+		loops = append(loops, w.linker.run)
+	}
+	return append(loops, w.sampler.run)
+}
