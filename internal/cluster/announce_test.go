@@ -13,7 +13,7 @@ func TestFailoverAndBack(t *testing.T) {
 		w.setTimeout(largeTimeout)
 		master, replica := w.nodes[0], w.nodes[3]
 		for range 4 {
-			replica.must(replica.do(func(s *State) error { return s.Failover(Agreed) }))
+			replica.must(replica.do(func(s *State) error { return s.Failover(FailoverCoordinated) }))
 			w.until(2*time.Second, func() bool { return master.s.Self.Is(Replica) })
 			w.Run(500 * time.Millisecond)
 			master, replica = replica, master
@@ -38,12 +38,12 @@ func TestNewMasterOfReplicaIsAnnounced(t *testing.T) {
 func TestDemotionArrivesBeforePromotion(t *testing.T) {
 	w := newWorld(t, 1, 3, 2)
 	w.setTimeout(largeTimeout)
-	heir := w.nodes[3]
+	successor := w.nodes[3]
 	observers := []*machine{w.nodes[4], w.nodes[6]} // replicas of another master and of the same one
 	for _, m := range observers {
-		w.Cut(m.Node, heir.Node)
+		w.Cut(m.Node, successor.Node)
 	}
-	heir.must(heir.do(func(s *State) error { return s.Failover(Agreed) }))
+	successor.must(successor.do(func(s *State) error { return s.Failover(FailoverCoordinated) }))
 	for range 2000 {
 		w.Run(time.Millisecond)
 		for _, m := range observers {
@@ -53,11 +53,11 @@ func TestDemotionArrivesBeforePromotion(t *testing.T) {
 		}
 	}
 	for _, m := range observers {
-		if m.s.Owner(0).ID != heir.s.Self.ID {
+		if m.s.Owner(0).ID != successor.s.Self.ID {
 			t.Errorf("node %d does not know the new master", m.ID)
 		}
 	}
-	if w.nodes[6].source != heir {
+	if w.nodes[6].source != successor {
 		t.Error("the other replica does not follow the new master")
 	}
 }

@@ -6,8 +6,8 @@ import (
 )
 
 // The cutover ends an atomic slot migration: the slots change their owner once the target has all their keys. It is a
-// two-phase commit in which the target decides. Each side replicates its part before it acts on it, so that a replica
-// that is elected in the middle continues correctly.
+// two-phase commit in which the target makes the decision. Each side replicates its state before it acts on it, so that
+// a replica that is elected in the middle continues correctly.
 //
 //	source                                          target
 //	PrepareExport: record the export on disk and
@@ -15,29 +15,30 @@ import (
 //	PauseExport: pause writes to the slots
 //	  ── the rest of the stream ──────────────────>
 //	OfferExport ── take the slots ────────────────> wait until the replicas have the keys, or refuse
-//	                                                AcceptImport: tell the replicas (FollowImport)
+//	                                                AcceptImport: notify the replicas (ReplicateImport)
 //	                                                ClaimImport: own the slots under a new epoch
-//	                                                FinishImport: that is on disk; serve them
+//	                                                FinishImport: the claim is on disk; serve the slots
 //	ResolveExport <──────────────────── the epoch ──
 //
-// The source stops claiming the slots because a node has one epoch for all its slots. If it went on claiming them, any
-// rise of its epoch, by an import of its own or by a failover, would take them back from the target.
+// The source stops claiming the slots because a node has one epoch for all its slots. If it kept claiming them, any
+// increase of its epoch, by an import of its own or by a failover, would take them back from the target.
 //
-// Until the offer the source may abort. After it, a source without an answer is in doubt. So is one that finds the
-// record after a restart or a promotion. It refuses commands on the slots until another node claims them on the bus, or
-// until the Arbiter or a Witness answers (ImportOutcome). No timeout ends the doubt, because the target may be serving
-// the slots, but an operator can (ForceExport).
+// The source may abort until it makes the offer. After the offer, an export without an answer is unresolved, like an
+// in-doubt transaction in two-phase commit. So is an export whose record the source finds after a restart or a
+// promotion. The source then refuses commands on the slots until another node claims them on the bus, or until the
+// Arbiter or a Witness answers (ImportOutcome). No timeout resolves the export, because the target may be serving the
+// slots, but an operator can resolve it (ForceExport).
 
 // Export is the source's record of a cutover.
 type Export struct {
 	ID     string // of the migration
 	Target string // node ID
 	Shard  string // the target's shard ID, to find the replica that replaces it
-	Epoch  uint64 // the source's CurrentEpoch at the start. A claim under a greater one ends the export
+	Epoch  uint64 // the source's CurrentEpoch at the start; a claim with a higher epoch ends the export
 	Slots  SlotSet
 }
 
-// ExportPhase is how far the source's side of a cutover is.
+// ExportPhase is the progress of the source's side of a cutover.
 type ExportPhase uint8
 
 // The phases of an export, in order.
@@ -46,7 +47,7 @@ const (
 	ExportPrepared
 	ExportPaused
 	ExportOffered
-	ExportInDoubt // also the phase of a record on a replica
+	ExportUnresolved // also the phase of a record on a replica
 )
 
 // pendingImport is the target's side of a cutover, from AcceptImport to FinishImport.
@@ -60,16 +61,16 @@ type pendingImport struct {
 
 const errFailover = Refusal("a failover is under way")
 
-// Export returns the record of the cutover in progress, which the caller must not change, and its phase. The record is
-// nil if there is none. It is replaced whenever it changes.
+// Export returns the record and the phase of the cutover in progress, or nil if there is none. The caller must not
+// modify the record. Every change allocates a new record, so pointers can be compared.
 func (s *State) Export() (*Export, ExportPhase) { return s.export, s.exportPhase }
 
-// PausedSlots returns the slots whose writes have to wait for a moment, and those that this node cannot serve at all
-// because it is in doubt about their owner.
+// PausedSlots returns the slots whose writes are briefly paused, and the slots that this node cannot serve at all
+// because their export is unresolved.
 func (s *State) PausedSlots() (paused, uncertain SlotSet) {
 	switch {
 	case s.Self.Is(Replica):
-	case s.exportPhase == ExportInDoubt:
+	case s.exportPhase == ExportUnresolved:
 		uncertain = s.export.Slots
 	case s.exportPhase >= ExportPaused:
 		paused = s.export.Slots
@@ -82,9 +83,9 @@ func (s *State) PausedSlots() (paused, uncertain SlotSet) {
 	return paused, uncertain
 }
 
-// inCutover reports whether a manual failover has to wait.
+// inCutover reports whether a cutover is in progress. A manual failover has to wait for its end.
 func (s *State) inCutover() bool {
-	return len(s.imports) != 0 || s.exportPhase != NoExport && s.exportPhase != ExportInDoubt
+	return len(s.imports) != 0 || s.exportPhase != NoExport && s.exportPhase != ExportUnresolved
 }
 
 // cutoverChanged ends an event that has changed an export or an import.
@@ -93,7 +94,7 @@ func (s *State) cutoverChanged() {
 	s.finish()
 }
 
-// resumeManualFailover begins a manual failover that has waited for a cutover.
+// resumeManualFailover starts a manual failover that was postponed by a cutover.
 func (s *State) resumeManualFailover() {
 	by := s.postponed
 	if by == nil || s.inCutover() {
@@ -101,14 +102,14 @@ func (s *State) resumeManualFailover() {
 	}
 	s.postponed = nil
 	if by.Master == s.Self {
-		s.holdFor(by)
+		s.pauseWritesFor(by)
 	}
 }
 
-// mayCutOver returns why this master must not give or take slots now, or nil.
-func (s *State) mayCutOver() error {
+// checkCutover returns an error if this master must not export or import slots now.
+func (s *State) checkCutover() error {
 	switch {
-	case s.Self.Is(Replica), s.InDoubt(), s.mayBeReplaced():
+	case s.Self.Is(Replica), s.AwaitingQuorum(), s.mayBeReplaced():
 		return errFailover
 	case s.down:
 		return refuse("the cluster is down")
@@ -116,13 +117,13 @@ func (s *State) mayCutOver() error {
 	return nil
 }
 
-// PrepareExport begins a cutover. Before PauseExport the caller waits until the record is on disk and on the replicas,
-// all of which must be connected unless they cannot be elected.
+// PrepareExport begins a cutover. Before it calls PauseExport, the caller must wait until the record is on disk and on
+// all replicas that can be elected.
 func (s *State) PrepareExport(id string, slots *SlotSet, target string) error {
 	if s.export != nil {
 		return refuse("the outcome of slot migration %s is not known yet", s.export.ID)
 	}
-	if err := s.mayExport(slots, target); err != nil {
+	if err := s.checkExport(slots, target); err != nil {
 		return err
 	}
 	s.export = &Export{ID: id, Target: target, Shard: s.byID[target].Shard(), Epoch: s.CurrentEpoch, Slots: *slots}
@@ -132,17 +133,17 @@ func (s *State) PrepareExport(id string, slots *SlotSet, target string) error {
 	return nil
 }
 
-func (s *State) mayExport(slots *SlotSet, target string) error {
-	if err := s.Hinders(slots, s.Self.ID, target); err != nil {
+func (s *State) checkExport(slots *SlotSet, target string) error {
+	if err := s.CheckMigration(slots, s.Self.ID, target); err != nil {
 		return err
 	}
 	if s.byID[target].Is(Replica | Fail) {
 		return refuse("the target has failed or is a replica")
 	}
-	return s.mayCutOver()
+	return s.checkCutover()
 }
 
-// ElectableReplicas counts this node's replicas that are not known to have failed, and that may be elected.
+// ElectableReplicas returns the number of this node's replicas that may be elected and are not marked FAIL.
 func (s *State) ElectableReplicas() int { return s.Self.workingReplicas(Fail | NoFailover) }
 
 // PauseExport pauses writes to the slots of a prepared export.
@@ -154,8 +155,8 @@ func (s *State) PauseExport(slots *SlotSet) error {
 	return nil
 }
 
-// OfferExport is called right before the target is told to take the slots. From here on the export cannot be aborted.
-// The target must claim them under an epoch greater than the result.
+// OfferExport must be called right before the target is told to take the slots. After this call the export cannot be
+// aborted. The target must claim the slots under an epoch greater than the returned one.
 func (s *State) OfferExport(slots *SlotSet) (epoch uint64, err error) {
 	return s.CurrentEpoch, s.advanceExport(slots, ExportOffered)
 }
@@ -164,29 +165,29 @@ func (s *State) advanceExport(slots *SlotSet, to ExportPhase) error {
 	if s.exportPhase != to-1 || s.export.Slots != *slots {
 		return refuse("slots configuration updated")
 	}
-	if err := s.mayExport(slots, s.export.Target); err != nil {
+	if err := s.checkExport(slots, s.export.Target); err != nil {
 		return err
 	}
 	s.exportPhase = to
 	return nil
 }
 
-// AbortExport is called when the migration of an ID fails without an answer from the target. Before the offer this node
-// keeps the slots; after it, it is in doubt.
+// AbortExport handles a migration that failed without an answer from the target. Before the offer, this node keeps the
+// slots. After the offer, the export becomes unresolved.
 func (s *State) AbortExport(id string) {
-	if !s.exports(id) {
+	if !s.isExporting(id) {
 		return
 	}
 	if s.exportPhase < ExportOffered {
 		s.keepExport()
 	} else {
-		s.exportPhase, s.exportSince = ExportInDoubt, s.Now
+		s.exportPhase, s.exportSince = ExportUnresolved, s.Now
 	}
 	s.cutoverChanged()
 }
 
-// exports reports whether this node is a master with a cutover for the migration of an ID.
-func (s *State) exports(id string) bool {
+// isExporting reports whether this node is a master that is in the cutover of the migration with this ID.
+func (s *State) isExporting(id string) bool {
 	return s.Self.Is(Master) && s.export != nil && s.export.ID == id
 }
 
@@ -211,13 +212,13 @@ func (s *State) Arbiter() string {
 	return arbiter.ID
 }
 
-// Witness returns the ID of a reachable master other than the arbiter, chosen at random, or "". It may know that the
-// target has taken the slots.
+// Witness returns the ID of a random reachable master other than the arbiter, or "" if there is none. The witness may
+// know that the target has taken the slots.
 func (s *State) Witness() string {
 	arbiter := s.Arbiter()
 	var ids []string
 	for _, n := range s.nodes {
-		if s.votes(n) && n.ID != arbiter && !n.Is(PFail|Fail) {
+		if s.isVoter(n) && n.ID != arbiter && !n.Is(PFail|Fail) {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -227,16 +228,18 @@ func (s *State) Witness() string {
 	return ids[s.rand.IntN(len(ids))]
 }
 
-// ResolveExport takes the answer of the node by. The export may remain in doubt, and then the caller asks again later.
+// ResolveExport applies the outcome that the node with the ID by has reported. If the export remains unresolved, the
+// caller asks again later.
 func (s *State) ResolveExport(id, by string, o Outcome) {
-	if !s.exports(id) {
+	if !s.isExporting(id) {
 		return
 	}
 	switch {
 	case o.Owner != "":
-		s.handOver(s.export.Slots, o.Owner, o.Epoch)
+		s.recordTransfer(s.export.Slots, o.Owner, o.Epoch)
 	case by != s.Arbiter():
-	case s.exportPhase == ExportInDoubt && s.mayBeReplaced(): // then the slots are not this node's to keep
+	case s.exportPhase == ExportUnresolved && s.mayBeReplaced():
+		// a successor may own the slots, so this node must not keep them
 	case by == s.export.Target:
 		s.keepExport()
 	default:
@@ -245,10 +248,10 @@ func (s *State) ResolveExport(id, by string, o Outcome) {
 	s.cutoverChanged()
 }
 
-// ForceExport lets an operator end a doubt that has lasted for the node timeout: this node keeps the slots. Writes that
-// the target has accepted for them are lost. It reports whether there was such an export.
+// ForceExport lets an operator end an export that has been unresolved for the node timeout. This node keeps the slots,
+// and any writes that the target has accepted for them are lost. It reports whether there was such an export.
 func (s *State) ForceExport(id string) bool {
-	if !s.exports(id) || s.exportPhase != ExportInDoubt || s.Now-s.exportSince < s.NodeTimeout {
+	if !s.isExporting(id) || s.exportPhase != ExportUnresolved || s.Now-s.exportSince < s.NodeTimeout {
 		return false
 	}
 	s.overrideExport()
@@ -262,11 +265,11 @@ func (s *State) overrideExport() {
 	s.keepExport()
 }
 
-// keepExport ends an export whose slots stay here.
+// keepExport ends an export and keeps its slots on this node.
 func (s *State) keepExport() {
 	s.endExport()
 	s.todo |= sync
-	s.tellAll(false)
+	s.broadcastPong(false)
 }
 
 func (s *State) endExport() {
@@ -275,14 +278,14 @@ func (s *State) endExport() {
 	s.todo |= save
 }
 
-// releaseExported takes the slots out of the export that this shard does not own any more.
+// releaseExported removes from the export the slots that this shard no longer owns.
 func (s *State) releaseExported() {
 	primary := s.Self.primary()
 	if s.export == nil || primary == nil {
 		return
 	}
 	left := *s.export
-	left.Slots.keepAll(&primary.Slots)
+	left.Slots.intersect(&primary.Slots)
 	switch left.Slots {
 	case s.export.Slots:
 	case SlotSet{}:
@@ -293,7 +296,7 @@ func (s *State) releaseExported() {
 	}
 }
 
-// claims returns the slots that this node announces for a master.
+// claims returns the slots that this node announces as owned by the master n.
 func (s *State) claims(n *Node) SlotSet {
 	slots := n.Slots
 	if s.export != nil {
@@ -302,34 +305,34 @@ func (s *State) claims(n *Node) SlotSet {
 	return slots
 }
 
-// yields reports whether a slot that has an owner goes to a node that claims it under an epoch.
-func (s *State) yields(slot int, epoch uint64) bool {
+// claimWins reports whether a claim with the given epoch takes an owned slot from its current owner.
+func (s *State) claimWins(slot int, epoch uint64) bool {
 	exported := s.export != nil && s.export.Slots.Has(slot) && epoch > s.export.Epoch
 	return exported || s.slots[slot].ConfigEpoch < epoch
 }
 
-// succeeds reports whether n has been elected in place of this node, or of its master.
-func (s *State) succeeds(n *Node) bool {
+// isSuccessor reports whether n has been elected to replace this node or its master.
+func (s *State) isSuccessor(n *Node) bool {
 	primary := s.Self.primary()
 	return primary != nil && n.Is(Master) && n.ShardID == primary.ShardID && n.ConfigEpoch > primary.ConfigEpoch
 }
 
-// successor returns a node with slots for which succeeds is true, or nil.
+// successor returns a node that owns slots and satisfies isSuccessor, or nil.
 func (s *State) successor() *Node {
 	for _, n := range s.nodes {
-		if n.NumSlots > 0 && s.succeeds(n) {
+		if n.NumSlots > 0 && s.isSuccessor(n) {
 			return n
 		}
 	}
 	return nil
 }
 
-// followSuccessor makes this node a replica of a node that has been elected in its shard. The usual signal is that the
-// former master loses its last slot to it, but that does not happen to slots that were being exported or have migrated
-// since.
+// followSuccessor makes this node a replica of n if n has been elected master of this shard. Usually a node notices a
+// failover because the former master loses its last slot to the new one. That does not happen if the slots were being
+// exported or have migrated since.
 func (s *State) followSuccessor(n *Node) {
 	primary := s.Self.primary()
-	if !s.succeeds(n) || primary.NumSlots+n.NumSlots == 0 {
+	if !s.isSuccessor(n) || primary.NumSlots+n.NumSlots == 0 {
 		return
 	}
 	claimed := s.claims(primary)
@@ -346,18 +349,18 @@ func (s *State) followSuccessor(n *Node) {
 // assignUnclaimed makes n the owner of slots that it does not announce yet.
 func (s *State) assignUnclaimed(n *Node, slots *SlotSet) {
 	for slot := range slots.All() {
-		s.dropSlot(slot)
-		s.giveSlot(n, slot)
+		s.unassignSlot(slot)
+		s.assignSlot(n, slot)
 		s.unclaimed.Add(slot)
 	}
 	s.todo |= save | evaluate
 }
 
-// handOver notes that a node has taken slots of this shard under an epoch.
-func (s *State) handOver(slots SlotSet, to string, epoch uint64) {
+// recordTransfer records that the node with the ID to has taken slots of this shard under the given epoch.
+func (s *State) recordTransfer(slots SlotSet, to string, epoch uint64) {
 	n := s.byID[to]
 	switch {
-	case n == nil: // it has just been forgotten, but it owns the slots, so this node must not serve them
+	case n == nil: // the node was just forgotten, but it owns the slots, so this node must not serve them
 		s.abandon(&slots)
 		return
 	case n == s.Self:
@@ -365,48 +368,48 @@ func (s *State) handOver(slots SlotSet, to string, epoch uint64) {
 	case epoch > n.ConfigEpoch:
 		s.promote(n)
 		n.ConfigEpoch = epoch
-	case !n.Is(Master): // it has been replaced since, and its successor will claim the slots
+	case !n.Is(Master): // the node has been replaced since, and its successor will claim the slots
 		return
 	}
 	if primary := s.Self.primary(); primary != nil && primary != n {
-		slots.keepAll(&primary.Slots)
-		s.unclaimed.AddAll(&slots) // whatever the epochs are
+		slots.intersect(&primary.Slots)
+		s.unclaimed.AddAll(&slots) // so that the claim wins regardless of the epochs
 	}
 	announced := n.Slots
 	announced.RemoveAll(&s.unclaimed)
 	slots.AddAll(&announced)
 	s.CurrentEpoch = max(s.CurrentEpoch, epoch)
-	s.claim(n, n.ConfigEpoch, &slots)
+	s.applyClaim(n, n.ConfigEpoch, &slots)
 	s.todo |= save
 }
 
-// abandon gives up some slots of this node, whose keys are stale from now on.
+// abandon gives up slots of this node and marks their keys as stale.
 func (s *State) abandon(slots *SlotSet) {
 	for slot := range slots.All() {
 		if s.slots[slot] == s.Self {
-			s.dropSlot(slot)
+			s.unassignSlot(slot)
 			s.stale.Add(slot)
 		}
 	}
 	s.todo |= save | sync | evaluate
 }
 
-// FollowExport gives a replica the record of its master's cutover, or nil when that has ended.
-func (s *State) FollowExport(e *Export) {
+// ReplicateExport gives a replica the record of its master's cutover. e is nil when the cutover has ended.
+func (s *State) ReplicateExport(e *Export) {
 	if s.Self.Is(Master) || e == nil && s.export == nil {
 		return
 	}
 	s.endExport()
 	if e != nil {
-		s.export, s.exportPhase = e, ExportInDoubt
+		s.export, s.exportPhase = e, ExportUnresolved
 		s.todo |= sync
 		s.adoptExported()
 	}
 	s.finish()
 }
 
-// adoptExported assigns exported slots to this replica's master if it has not heard yet that they are the master's. It
-// would not learn it later, because the master does not claim them.
+// adoptExported assigns the exported slots to this replica's master, in case the replica does not know yet that the
+// master owns them. It would not learn that later, because the master no longer claims them.
 func (s *State) adoptExported() {
 	master := s.Self.Master
 	if master == nil {
@@ -414,44 +417,44 @@ func (s *State) adoptExported() {
 	}
 	var missing SlotSet
 	for slot := range s.export.Slots.All() {
-		if owner := s.slots[slot]; owner != master && (s.free(slot) || owner.ConfigEpoch <= s.export.Epoch) {
+		if owner := s.slots[slot]; owner != master && (s.isUnclaimed(slot) || owner.ConfigEpoch <= s.export.Epoch) {
 			missing.Add(slot)
 		}
 	}
 	s.assignUnclaimed(master, &missing)
 }
 
-// Ownership is some slots of one node.
+// Ownership is a set of slots and the node that owns them.
 type Ownership struct {
 	Owner *Node
 	Slots SlotSet
 }
 
-// NewOwners returns the other nodes that own some of the slots. A master tells them to its replicas (FollowHandOver)
-// before it tells them that the export has ended.
+// NewOwners returns the other nodes that own some of the given slots. A master sends them to its replicas
+// (ReplicateTransfer) before it announces the end of the export.
 func (s *State) NewOwners(slots *SlotSet) []Ownership {
 	var list []Ownership
 	for _, n := range s.nodes {
 		if n != s.Self && n.NumSlots != 0 && n.Slots.Overlaps(slots) {
 			o := Ownership{Owner: n, Slots: n.Slots}
-			o.Slots.keepAll(slots)
+			o.Slots.intersect(slots)
 			list = append(list, o)
 		}
 	}
 	return list
 }
 
-// FollowHandOver tells a replica that another node has taken slots of its master under an epoch.
-func (s *State) FollowHandOver(slots *SlotSet, to string, epoch uint64) {
+// ReplicateTransfer informs a replica that another node has taken slots of its master under the given epoch.
+func (s *State) ReplicateTransfer(slots *SlotSet, to string, epoch uint64) {
 	if s.Self.Is(Replica) {
-		s.handOver(*slots, to, epoch)
+		s.recordTransfer(*slots, to, epoch)
 		s.finish()
 	}
 }
 
-// FollowExpect tells a replica from which node its master imports slots. The replica may not have heard that they are
-// that node's, and needs to know it for ImportOutcome.
-func (s *State) FollowExpect(slots *SlotSet, source string) {
+// ReplicateImportSource informs a replica of the node from which its master imports slots. The replica may not know yet
+// that this node owns them, and ImportOutcome depends on that.
+func (s *State) ReplicateImportSource(slots *SlotSet, source string) {
 	n := s.byID[source]
 	if n == nil || !n.Is(Master) || s.Self.Is(Master) {
 		return
@@ -462,17 +465,17 @@ func (s *State) FollowExpect(slots *SlotSet, source string) {
 	s.finish()
 }
 
-// AcceptImport decides that this node takes slots whose keys it has, as have its replicas. epoch is the result of the
-// source's OfferExport. paused is when this node heard that the source had paused writes, in Unix ms. The caller then
-// tells the replicas, and calls ClaimImport until that has a result.
+// AcceptImport commits this node to taking slots whose keys it and its replicas have received. epoch is the result of
+// the source's OfferExport. paused is the time at which this node learned that the source had paused writes, in Unix
+// ms. The caller then notifies the replicas, and calls ClaimImport until it returns an epoch or an error.
 func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uint64, paused int64) error {
 	if s.Now-paused >= s.NodeTimeout { // an operator may have used ForceExport since
 		return refuse("the offer has come too late")
 	}
-	if err := s.checkMove(slots, source); err != nil {
+	if err := s.checkImport(slots, source); err != nil {
 		return err
 	}
-	if err := s.mayCutOver(); err != nil {
+	if err := s.checkCutover(); err != nil {
 		return err
 	}
 	if epoch > math.MaxInt64/2 {
@@ -483,8 +486,8 @@ func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uin
 	return nil
 }
 
-// FollowImport tells a replica that its master has accepted slots. If the replica is elected, it claims them.
-func (s *State) FollowImport(slots *SlotSet) {
+// ReplicateImport informs a replica that its master has accepted slots. If the replica is elected, it claims them.
+func (s *State) ReplicateImport(slots *SlotSet) {
 	master := s.Self.Master
 	if master == nil {
 		return
@@ -503,23 +506,23 @@ func (s *State) pendingImport(id string) *pendingImport {
 	return s.imports[i]
 }
 
-// ClaimImport makes this node the owner of accepted slots, and returns the new epoch. replicated is whether the
-// replicas have acknowledged FollowImport. The result is 0 if the caller has to try again later, and an error if this
-// node has lost its role, so that the decision has passed to its successor.
+// ClaimImport makes this node the owner of accepted slots and returns the new epoch. replicated reports whether the
+// replicas have acknowledged ReplicateImport. The epoch is 0 if the caller has to try again later. An error means that
+// this node is no longer a master, so the decision has passed to its successor.
 //
-// A silent replica may have been elected. This node waits until it would have heard of that, or found itself in a
-// minority.
+// A replica that does not acknowledge may have been elected. In that case this node waits long enough to learn of the
+// election, or to find itself in a minority.
 func (s *State) ClaimImport(id string, replicated bool) (epoch uint64, err error) {
 	in := s.pendingImport(id)
 	if in == nil {
 		return 0, errFailover
 	}
-	if s.InDoubt() || s.mayBeReplaced() || !replicated && (s.down || s.Now-in.since < 2*s.NodeTimeout) {
+	if s.AwaitingQuorum() || s.mayBeReplaced() || !replicated && (s.down || s.Now-in.since < 2*s.NodeTimeout) {
 		return 0, nil
 	}
 	for slot := range in.slots.All() {
-		s.dropSlot(slot)
-		s.giveSlot(s.Self, slot)
+		s.unassignSlot(slot)
+		s.assignSlot(s.Self, slot)
 	}
 	s.stale.RemoveAll(&in.slots)
 	if source := s.byID[in.source]; source != nil {
@@ -527,7 +530,7 @@ func (s *State) ClaimImport(id string, replicated bool) (epoch uint64, err error
 	}
 	in.claimed = true
 	s.newEpoch()
-	s.tellAll(false)
+	s.broadcastPong(false)
 	s.todo |= evaluate
 	s.cutoverChanged()
 	return s.Self.ConfigEpoch, nil
@@ -539,17 +542,17 @@ func (s *State) FinishImport(id string) {
 	s.cutoverChanged()
 }
 
-// Outcome is an answer to a source.
+// Outcome is the result of a cutover, as reported to the source.
 type Outcome struct {
-	Owner string // ID of the node that has taken the slots; "" if the node that answers never will
-	Epoch uint64 // of the owner
+	Owner string // ID of the node that has taken the slots; "" if the responding node will never take them
+	Epoch uint64 // the owner's epoch
 }
 
-// ImportOutcome answers a source that is in doubt about an export. known is false if the source has to ask again. The
-// caller has made sure that AcceptImport will not follow.
+// ImportOutcome answers a source whose export is unresolved. known is false if the source has to ask again. The caller
+// must ensure that AcceptImport is not called for this migration afterwards.
 func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, known bool) {
 	pending := slices.ContainsFunc(s.imports, func(in *pendingImport) bool { return in.slots.Overlaps(&e.Slots) })
-	if pending || s.Self.Is(Replica) || s.InDoubt() {
+	if pending || s.Self.Is(Replica) || s.AwaitingQuorum() {
 		return o, false
 	}
 	var owner *Node
@@ -563,16 +566,16 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, known b
 	}
 	claimed := owner.Slots
 	claimed.RemoveAll(&s.unclaimed)
-	claimed.keepAll(&e.Slots)
+	claimed.intersect(&e.Slots)
 	current := true
 	if owner == s.Self {
-		// If this node is in doubt about an earlier export of the slots, the node that asks has taken them since.
+		// If this node has an earlier unresolved export of the same slots, the asking node has taken them since.
 		current = s.export == nil || s.export.Epoch > e.Epoch || !s.export.Slots.Overlaps(&e.Slots)
 	}
 	return Outcome{Owner: owner.ID, Epoch: owner.ConfigEpoch}, current && claimed == e.Slots
 }
 
-// newEpoch gives this node an epoch above all that it knows.
+// newEpoch gives this node a configuration epoch above all known epochs.
 func (s *State) newEpoch() {
 	s.CurrentEpoch++
 	s.Self.ConfigEpoch = s.CurrentEpoch
@@ -590,12 +593,13 @@ func (s *State) noteImported(shard string, slots *SlotSet) {
 	s.imported[shard] = all
 }
 
-// withoutImported removes from what a third node says about n the slots that this node has imported from n's shard and
-// still claims. That node may know a newer epoch of the shard without knowing that it gave the slots away.
+// withoutImported filters the slots that a third node attributes to n. It removes the slots that this node has imported
+// from n's shard and still claims. The third node may know a newer epoch of that shard without knowing that the shard
+// gave the slots away.
 func (s *State) withoutImported(n *Node, slots SlotSet) *SlotSet {
 	if imported, ok := s.imported[n.Shard()]; ok {
 		mine := s.claims(s.Self)
-		mine.keepAll(&imported)
+		mine.intersect(&imported)
 		slots.RemoveAll(&mine)
 	}
 	return &slots

@@ -54,7 +54,7 @@ func (mw *migrationWorld) fail(sv *server) {
 		mw.Split(sv.Node, other.Node)
 	case 5:
 		if other.Up() {
-			other.After(0, func() { _ = other.do(func(s *State) error { return s.Failover(Agreed) }) })
+			other.After(0, func() { _ = other.do(func(s *State) error { return s.Failover(FailoverCoordinated) }) })
 		}
 	}
 }
@@ -109,17 +109,17 @@ func TestBothSidesInDoubt(t *testing.T) {
 // Concurrent imports give masters the same epoch. A master that is being replaced must not resolve that by taking an
 // epoch above its successor's.
 func TestNoNewEpochDuringFailover(t *testing.T) {
-	for _, mode := range []FailoverMode{Agreed, Forced} {
+	for _, mode := range []FailoverMode{FailoverCoordinated, FailoverForce} {
 		w := newWorld(t, 1, 3, 1)
-		old, heir := w.nodes[0], w.nodes[3]
-		heir.must(heir.do(func(s *State) error { return s.Failover(mode) }))
+		old, successor := w.nodes[0], w.nodes[3]
+		successor.must(successor.do(func(s *State) error { return s.Failover(mode) }))
 		for began := w.Elapsed(); old.s.CurrentEpoch == old.s.lastEpoch && w.Elapsed()-began < time.Second; {
 			w.Run(100 * time.Microsecond) // until the request for votes arrives
 		}
 		old.must(old.do(func(s *State) error { s.resolveCollision(&Node{ID: "z"}); return nil }))
 		w.Run(10 * time.Second)
 		w.mustAgree()
-		if heir.s.Self.Is(Replica) || old.s.Self.Is(Master) {
+		if successor.s.Self.Is(Replica) || old.s.Self.Is(Master) {
 			t.Errorf("mode %d: the failover was undone", mode)
 		}
 	}
@@ -129,15 +129,15 @@ func TestNoNewEpochDuringFailover(t *testing.T) {
 func TestFollowSuccessorAfterMigrations(t *testing.T) {
 	for _, allowMigration := range []bool{false, true} {
 		mw := newMigrationWorld(newWorld(t, 1, 3, 1))
-		old, other, heir := mw.servers[0], mw.servers[1], mw.servers[3]
+		old, other, successor := mw.servers[0], mw.servers[1], mw.servers[3]
 		old.settings.AllowMigration = allowMigration
 		old.crash()
 		mw.Run(10 * time.Second)
-		heir.export(mw.groups[0], other)
-		other.export(mw.groups[2], heir)
+		successor.export(mw.groups[0], other)
+		other.export(mw.groups[2], successor)
 		mw.Run(time.Second)
 		old.restart()
-		mw.until(5*time.Second, func() bool { return old.source == heir.machine })
+		mw.until(5*time.Second, func() bool { return old.source == successor.machine })
 		if mw.claimed != 2 {
 			t.Errorf("%d migrations were completed", mw.claimed)
 		}
@@ -152,7 +152,7 @@ func TestManualFailoverDuringMigrations(t *testing.T) {
 		for range 60 {
 			mw.migrateAtRandom()
 			if sv := mw.servers[mw.Rand.IntN(len(mw.servers))]; mw.Rand.IntN(3) == 0 {
-				_ = sv.do(func(s *State) error { return s.Failover(Agreed) }) // a master refuses
+				_ = sv.do(func(s *State) error { return s.Failover(FailoverCoordinated) }) // a master refuses
 			}
 			mw.Run(time.Duration(mw.Rand.IntN(100)) * time.Millisecond)
 		}
@@ -265,17 +265,17 @@ func TestCutoverWaitsForReplica(t *testing.T) {
 // A manual failover of the source does not begin during a cutover, but right after it.
 func TestCutoverBeforeFailover(t *testing.T) {
 	mw := newMigrationWorld(newWorld(t, 1, 3, 1))
-	source, target, heir, g := mw.servers[0], mw.servers[1], mw.servers[3], mw.groups[0]
+	source, target, successor, g := mw.servers[0], mw.servers[1], mw.servers[3], mw.groups[0]
 	mw.at("accept", func() {
-		heir.must(heir.do(func(s *State) error { return s.Failover(Agreed) }))
+		successor.must(successor.do(func(s *State) error { return s.Failover(FailoverCoordinated) }))
 		target.Freeze(600 * time.Millisecond)
 	})
 	source.export(g, target)
 	mw.Run(500 * time.Millisecond)
-	if source.s.HoldUntil() != 0 || heir.s.Self.Is(Master) {
+	if source.s.WritesPausedUntil() != 0 || successor.s.Self.Is(Master) {
 		t.Error("the failover goes on")
 	}
-	mw.until(5*time.Second, func() bool { return heir.s.Self.Is(Master) })
+	mw.until(5*time.Second, func() bool { return successor.s.Self.Is(Master) })
 	mw.settle()
 	if mw.owner(g) != target {
 		t.Error("the target does not serve the slots")
@@ -300,7 +300,7 @@ func TestStaleSlots(t *testing.T) {
 	if target.s.Stale() != (SlotSet{}) || replica.s.Hidden() != (SlotSet{}) || source.s.Stale() != g.slots {
 		t.Fatal("the wrong keys are stale")
 	}
-	source.s.Cleared([]int{g.first})
+	source.s.MarkTrimmed([]int{g.first})
 	if stale := source.s.Stale(); stale.Has(g.first) || !stale.Has(g.first+1) {
 		t.Errorf("when one slot is cleared, stale are %v", stale.Ranges())
 	}
@@ -313,7 +313,7 @@ func TestCutoverToForgotten(t *testing.T) {
 	id := target.s.Self.ID
 	mw.at("claim", func() {
 		source.must(source.do(func(s *State) error { return s.Forget(id) }))
-		if err := source.s.Hinders(&g.slots, source.s.Self.ID, id); err == nil || err.Error() != "node deleted" {
+		if err := source.s.CheckMigration(&g.slots, source.s.Self.ID, id); err == nil || err.Error() != "node deleted" {
 			t.Errorf("without the target: %v", err)
 		}
 	})

@@ -80,7 +80,7 @@ func (sv *server) begin() {
 		sv.awake()
 		sv.connectReplicas()
 		sv.checkOwnership()
-		sv.resolveDoubt()
+		sv.advanceQuorumCheck()
 	})
 }
 
@@ -151,7 +151,7 @@ func (sv *server) setReplica(r *server, follows bool) {
 		sv.streams = slices.Delete(sv.streams, i, i+1)
 	case i < 0 && follows && sv.source == nil:
 		export := sv.told
-		sv.streams = append(sv.streams, &stream{to: r, records: []func(*State){func(s *State) { s.FollowExport(export) }}})
+		sv.streams = append(sv.streams, &stream{to: r, records: []func(*State){func(s *State) { s.ReplicateExport(export) }}})
 	}
 }
 
@@ -203,10 +203,10 @@ func (sv *server) tellReplicas() {
 	if before != nil {
 		for _, gone := range sv.s.NewOwners(&before.Slots) {
 			id, epoch := gone.Owner.ID, gone.Owner.ConfigEpoch
-			sv.record(func(s *State) { s.FollowHandOver(&gone.Slots, id, epoch) })
+			sv.record(func(s *State) { s.ReplicateTransfer(&gone.Slots, id, epoch) })
 		}
 	}
-	sv.record(func(s *State) { s.FollowExport(export) })
+	sv.record(func(s *State) { s.ReplicateExport(export) })
 }
 
 // await calls then when a condition holds, or the time is over.
@@ -232,14 +232,14 @@ func (sv *server) step(name string, next func()) {
 // export moves a group of slots to another server, if it can.
 func (sv *server) export(g *slotGroup, to *server) {
 	source := sv.s.Self.ID
-	if sv.busy || !to.Up() || sv.s.MayLeave(&g.slots, to.s.Self.ID) != nil ||
-		to.do(func(s *State) error { return s.Expect(&g.slots, source) }) != nil {
+	if sv.busy || !to.Up() || sv.s.CheckExportTo(&g.slots, to.s.Self.ID) != nil ||
+		to.do(func(s *State) error { return s.BeginImport(&g.slots, source) }) != nil {
 		return
 	}
 	sv.mw.started++
 	id := fmt.Sprint("migration ", sv.mw.started)
 	to.imports[id] = true
-	copied := to.record(func(s *State) { s.FollowExpect(&g.slots, source) })
+	copied := to.record(func(s *State) { s.ReplicateImportSource(&g.slots, source) })
 	if sv.do(func(s *State) error { return s.PrepareExport(id, &g.slots, to.s.Self.ID) }) != nil {
 		return
 	}
@@ -314,7 +314,7 @@ func (sv *server) take(id string, g *slotGroup, source string, epoch uint64, pau
 				return
 			}
 			g.accepted = sv.s.Self.Shard()
-			count := sv.record(func(s *State) { s.FollowImport(&g.slots) })
+			count := sv.record(func(s *State) { s.ReplicateImport(&g.slots) })
 			sv.step("claim", func() {
 				sv.claim(id, g, reply, func() bool {
 					acked, _ := count()
@@ -356,10 +356,10 @@ func (sv *server) noteImport(g *slotGroup) {
 	}
 }
 
-// resolveDoubt asks other nodes about an export that is in doubt.
-func (sv *server) resolveDoubt() {
+// advanceQuorumCheck asks other nodes about an export that is in doubt.
+func (sv *server) advanceQuorumCheck() {
 	export, phase := sv.s.Export()
-	if phase != ExportInDoubt || sv.s.Self.Is(Replica) {
+	if phase != ExportUnresolved || sv.s.Self.Is(Replica) {
 		return
 	}
 	for _, id := range []string{sv.s.Arbiter(), sv.s.Witness()} {

@@ -1,45 +1,48 @@
-// Package cluster is Redis Cluster as one of its nodes sees it: which nodes there are, which of them fail, which slots
-// each serves, and what to tell the others.
+// Package cluster implements the Redis Cluster protocol for one node: membership by gossip, failure detection, slot
+// ownership, failover elections and the cutover of an atomic slot migration. It follows the cluster specification
+// (https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec) and is wire compatible with Redis and
+// Valkey.
 //
-// The keys are spread over 16384 slots. A master serves some of them, its replicas follow it, and all nodes talk to
-// each other over the bus:
+// Keys are distributed over 16384 hash slots. Each master serves some of the slots and may have replicas. All nodes
+// exchange messages over the cluster bus:
 //
-//	node ──── Ping, with gossip about others ────> node         every node hears of each other one within half
-//	     <─── Pong, the same ─────────────────────              the timeout, and what it serves, under which epoch
+//	node ──── Ping, with gossip about other nodes ────> node
+//	     <─── Pong, with the same content ─────────────
 //
-// [State] is all that a node knows, without sockets, files or clocks. Its owner tells it what happens and does what
-// follows:
+// In this way every node learns the slots and the epoch of every other node within half of the node timeout.
 //
-//	Tick, Receive, Connected, Disconnected ──┐               ┌── Changed: bring the server in line, then
-//	what an operator orders (operator.go) ───┴──> State ─────┴── Take: save the configuration, connect, send
+// [State] is a deterministic state machine without sockets, files or clocks. The caller (package clusternode) feeds it
+// events and performs the I/O that it requests:
 //
-// # Which node owns a slot
+//	Tick, Receive, Connected, Disconnected ──┐               ┌── Changed: apply the change to the server, then
+//	CLUSTER commands (operator.go) ──────────┴──> State ─────┴── TakeWork: save nodes.conf, dial, send
 //
-// There is no leader. Epochs decide which master serves a slot: a master claims its slots under one, and of two claims
-// the one with the greater epoch wins, on every node, whenever it arrives. A replica that takes over needs an epoch
-// that no other node has, so it asks the masters: each has one vote per epoch, and a majority makes the new master. An
-// operator who moves a slot, or lets a replica take over without a vote, makes a new epoch without asking; should two
-// nodes then have the same one, that with the smaller ID takes another.
+// # Slot ownership
 //
-// # Which nodes fail
+// There is no leader. A master claims its slots under a configuration epoch, and on every node the claim with the
+// higher epoch wins, in whatever order the claims arrive. A replica that takes over needs an epoch that no other node
+// has, so it holds an election: each master has one vote per epoch, and a majority elects the new master. Slot
+// migrations and CLUSTER FAILOVER TAKEOVER create a new epoch without an election. If two masters then have the same
+// epoch, the one with the smaller ID takes a new one.
 //
-//	no answer for the timeout ──> PFail: one node's suspicion
-//	most masters say the same ──> Fail: told to all, and a replica may take over
+// # Failure detection
 //
-// A master that begins to suspect a node reports that at once to a few collectors, which are about the same for all
-// masters (gossip.go). Redis leaves it to the next pings, which is slower; nodes of both kinds understand the report.
+//	no answer within the node timeout ──> PFail: one node suspects the node
+//	a majority of masters reports it  ──> Fail: broadcast to all nodes; a replica may take over
 //
-// # What must not be forgotten
+// A master that begins to suspect a node reports that at once to a few collector nodes, which all masters choose in the
+// same way (gossip.go). Redis waits for its next pings instead, which is slower. Redis and Valkey nodes accept these
+// reports too.
 //
-// A node may forget what it has heard: after a crash it is one that hears it late, and others tell it again. It must
-// not forget what it has decided - a vote, an epoch, what an operator has ordered - once another node or a client knows
-// of it, or it could decide otherwise. So [Work].Sync wants what was decided to be on disk before any message leaves
-// that was made with it or after it. All messages tell this node's epoch, so all wait; nothing else does. Should the
-// disk take longer than the timeout, the others see the node as failed. Redis also waits for the disk with what it has
-// heard, and with everything it does.
+// # Durability
 //
-// The simulated world of the tests looks for schedules of lost messages, partitions, slow disks and crashes that break
+// A node may lose in a crash what it has learned from other nodes, because gossip repeats that information. It must not
+// lose its own decisions (a vote, a new epoch, an operator's command) once another node or a client knows of them,
+// because it could then decide differently. [Work].Sync therefore requires a decision to be on disk before any later
+// message is sent. Every message carries this node's epoch, so all messages wait for the disk, but commands do not. If
+// the disk takes longer than the node timeout, the other nodes mark this node as failed. Redis, by contrast, also syncs
+// what it has learned, and blocks the whole server while it does.
+//
+// The tests run State in a deterministic simulation with message loss, partitions, slow disks and crashes, and check
 // these rules.
-//
-// See https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec.
 package cluster

@@ -46,15 +46,15 @@ func TestStandstillAlone(t *testing.T) {
 	m.Freeze(testTimeout * time.Millisecond)
 	w.Run(testTimeout * time.Millisecond)
 	w.Split(m.Node)
-	w.until(time.Second, func() bool { return m.s.InDoubt() })
+	w.until(time.Second, func() bool { return m.s.AwaitingQuorum() })
 	if m.s.Down() {
 		t.Error("it is down at once")
 	}
-	w.until(holdTime*time.Millisecond+time.Second, func() bool { return m.s.Down() && !m.s.InDoubt() })
+	w.until(quorumCheckTimeout*time.Millisecond+time.Second, func() bool { return m.s.Down() && !m.s.AwaitingQuorum() })
 	w.Run(time.Minute)
 	if !m.s.Down() {
 		t.Error("it serves clients again")
 	}
 	w.Heal()
-	w.until(time.Minute, func() bool { return w.agreed() == "" && !m.s.InDoubt() })
+	w.until(time.Minute, func() bool { return w.agreed() == "" && !m.s.AwaitingQuorum() })
 }

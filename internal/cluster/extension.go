@@ -7,36 +7,36 @@ import (
 	"strings"
 )
 
-// Profile is what a node tells of itself beside the fixed fields of its messages. "" and 0 stand for what it does not
-// tell.
+// Profile holds the optional attributes that a node announces in ping extensions. A zero value means that the attribute
+// is not announced.
 type Profile struct {
 	Hostname string
 	Nodename string // a readable name, for logs
-	ShardID  string // of the master and its replicas; see Node.Shard
+	ShardID  string // shared by a master and its replicas; see Node.Shard
 
-	// Where clients find the node, if that is another place than for nodes. Only Valkey knows these.
+	// The addresses for clients, if they differ from the address for other nodes. Only Valkey defines these.
 	ClientIPv4, ClientIPv6    string
 	ClientPort, ClientTLSPort int
-	Zone                      string // of availability, as clouds call it
+	Zone                      string // availability zone
 
-	ReplicaPriority int // the higher, the later it stands for election; see State.rank
+	ReplicaPriority int // a replica with a higher value starts its election later; see State.rank
 }
 
 // Forgotten is a node that an operator has removed from the cluster.
 type Forgotten struct {
 	ID  string
-	For uint64 // seconds for which it must not be taken up again
+	For uint64 // seconds during which gossip must not add the node again
 }
 
-// Dialect is which extensions a node understands behind the gossip of a ping. Redis and Valkey have given different
-// meanings to the same type, so a node is sent only the extensions that it understands.
+// Dialect is the set of ping extensions that a node supports. Redis and Valkey use the same extension type for
+// different purposes, so each node is sent only the extensions that it supports.
 type Dialect uint8
 
-// The parts of a dialect. Redis before 7.2 has none of them.
+// The flags of a Dialect. Redis before 7.2 has none of them.
 const (
-	SpeaksExtensions Dialect = 1 << iota // hostname, readable name, forgotten nodes, shard ID
-	SpeaksSecret                         // as Redis 8: the cluster's secret
-	SpeaksClients                        // as Valkey 9: where clients find the node
+	SupportsExtensions      Dialect = 1 << iota // hostname, readable name, forgotten nodes, shard ID
+	SupportsSecret                              // the cluster's internal secret, as in Redis 8
+	SupportsClientAddresses                     // addresses for clients, as in Valkey 9
 )
 
 // The types of extensions.
@@ -45,7 +45,7 @@ const (
 	extNodename
 	extForgotten // ID, seconds
 	extShardID
-	extClientIPv4 // a text of up to 15 bytes; in Redis the secret, which has secretLen
+	extClientIPv4 // a string of up to 15 bytes; Redis uses this type for the secret, which has secretLen bytes
 	extClientIPv6
 	extClientPort
 	extClientTLSPort
@@ -60,29 +60,30 @@ const (
 	forgottenLen = idLen + 8
 	secretLen    = 40
 
-	// valkeyFlag is one of the flags that Valkey's nodes have and Redis's don't: they take short messages on channels.
+	// valkeyFlag is a node flag that Valkey sets and Redis does not. It announces support for the light pub/sub header.
 	valkeyFlag Flags = 1 << 11
 
-	// ownMark stands at atOwnMark, where others leave zeros, in messages of nodes that understand both dialects.
-	ownMark = 'V'
+	// bothDialectsMark is the byte at offBothDialects in messages from nodes that support both dialects. Redis and
+	// Valkey leave that byte zero.
+	bothDialectsMark = 'V'
 )
 
-// dialect is what the sender of a message understands.
+// dialect returns the extensions that the sender of the message supports.
 func (m *Message) dialect() Dialect {
 	switch {
-	case m.Marks&markExtension == 0:
+	case m.MessageFlags&flagExtensions == 0:
 		return 0
-	case m.Both:
-		return SpeaksExtensions | SpeaksSecret | SpeaksClients
+	case m.BothDialects:
+		return SupportsExtensions | SupportsSecret | SupportsClientAddresses
 	case m.Flags&valkeyFlag != 0:
-		return SpeaksExtensions | SpeaksClients
+		return SupportsExtensions | SupportsClientAddresses
 	}
-	return SpeaksExtensions | SpeaksSecret
+	return SupportsExtensions | SupportsSecret
 }
 
-// appendExtensions appends what the receiver understands of the message's extensions.
+// appendExtensions appends those extensions of the message that the receiver supports.
 func (m *Message) appendExtensions(b []byte) []byte {
-	if m.To&SpeaksExtensions == 0 {
+	if m.To&SupportsExtensions == 0 {
 		return b
 	}
 	be, count := binary.BigEndian, 0
@@ -106,7 +107,7 @@ func (m *Message) appendExtensions(b []byte) []byte {
 	}
 	word(extHostname, m.Hostname)
 	word(extNodename, m.Nodename)
-	if m.To&SpeaksClients != 0 {
+	if m.To&SupportsClientAddresses != 0 {
 		word(extClientIPv4, m.ClientIPv4)
 		word(extClientIPv6, m.ClientIPv6)
 		port(extClientPort, m.ClientPort)
@@ -120,14 +121,14 @@ func (m *Message) appendExtensions(b []byte) []byte {
 		extension(extForgotten, be.AppendUint64([]byte(f.ID), f.For)...)
 	}
 	extension(extShardID, []byte(m.ShardID)...)
-	if m.To&SpeaksSecret != 0 && m.Secret != "" {
+	if m.To&SupportsSecret != 0 && m.Secret != "" {
 		extension(extSecret, []byte(m.Secret)...)
 	}
-	be.PutUint16(b[atExtensions:], uint16(count))
+	be.PutUint16(b[offExtensions:], uint16(count))
 	return b
 }
 
-// decodeExtensions reads extensions, and skips those of types that are not known.
+// decodeExtensions decodes count extensions and skips those of unknown types.
 func (m *Message) decodeExtensions(b []byte, count int) (rest []byte, err error) {
 	m.Extended = count > 0
 	for range count {
@@ -152,7 +153,7 @@ func (m *Message) decodeExtension(t uint16, b []byte) error {
 		if len(b) == 0 || b[len(b)-1] != 0 {
 			return errors.New("missing null terminator")
 		}
-		*to = text(b)
+		*to = cString(b)
 		return nil
 	}
 	port := func(to *int) error {
@@ -198,11 +199,11 @@ func (m *Message) decodeExtension(t uint16, b []byte) error {
 	return nil
 }
 
-// speakable reports whether all of the profile can be written into the configuration file, and read from there.
-func (p *Profile) speakable() bool {
-	named := func(s string) bool { // in any script
+// storable reports whether the profile can be written to nodes.conf and parsed again.
+func (p *Profile) storable() bool {
+	named := func(s string) bool { // non-ASCII letters are allowed
 		return !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == 0x7f || r == ',' || r == '=' })
 	}
-	return speakable(p.Hostname) && speakable(p.ClientIPv4) && speakable(p.ClientIPv6) &&
+	return storable(p.Hostname) && storable(p.ClientIPv4) && storable(p.ClientIPv6) &&
 		named(p.Nodename) && named(p.Zone)
 }

@@ -2,24 +2,24 @@ package cluster
 
 // election is a replica's attempt to take over from its master.
 //
-//	master fails ── delay ──> ask all masters for a vote ── a majority ──> new epoch, the master's slots, tell all
+//	master fails ── delay ──> request votes from all masters ── majority ──> new epoch, take the slots, broadcast
 //	                 │ longer for replicas with older data
 //
-// A master has one vote per epoch, so elections of different shards at the same time split the vote. Shards therefore
-// take turns (awaitsTurn), and an election that has collided all the same is repeated early (lostToRival).
+// A master has one vote per epoch, so concurrent elections in different shards split the vote. Shards therefore take
+// turns (awaitsTurn), and an election that collides anyway is retried early (lostToRival).
 type election struct {
-	at     int64  // when the votes are asked for
-	asked  bool   // whether they were asked for
-	votes  int    // how many masters have given one
-	rank   int    // how many other replicas are better
+	at     int64  // when votes are requested, in Unix ms
+	asked  bool   // whether votes have been requested
+	votes  int    // number of votes received
+	rank   int    // number of replicas that are better candidates
 	epoch  uint64 // the epoch of the election
-	reason string // why it does not go on, as logged last
-	logged int64  // when
+	reason string // the last logged reason why the election cannot proceed
+	logged int64  // when reason was logged
 
-	ahead     int   // failed shards whose turn comes first
-	queuedAt  int64 // when ahead changed last; 0: it was always 0
-	contested bool  // a replica of another shard has asked for votes in this epoch or a later one
-	retries   int   // early repetitions in a row
+	ahead     int   // number of failed shards whose turn comes first
+	queuedAt  int64 // when ahead last changed; 0 if it has always been 0
+	contested bool  // a replica of another shard has requested votes in this epoch or a later one
+	retries   int   // number of consecutive early retries
 }
 
 const (
@@ -29,12 +29,12 @@ const (
 	reasonVotes   = "Waiting for votes, but majority still not reached."
 )
 
-// stuck logs why a replica does not take over, if that is news and the master is down for longer than a failover should
-// need.
-func (s *State) stuck(reason string) {
+// logCannotFailover logs why this replica cannot take over. It suppresses repeats, and logs nothing until the master
+// has been down for longer than a failover should take.
+func (s *State) logCannotFailover(reason string) {
 	e := &s.election
-	const again = 300_000
-	if reason == e.reason && s.Now-e.logged < again {
+	const repeatInterval = 300_000
+	if reason == e.reason && s.Now-e.logged < repeatInterval {
 		return
 	}
 	e.reason = reason
@@ -45,35 +45,35 @@ func (s *State) stuck(reason string) {
 	s.log.Noticef("Currently unable to failover: %s", reason)
 }
 
-// advanceElection does the next step of an election, if there is reason for one.
+// advanceElection performs the next step of an election if this replica should replace its master.
 func (s *State) advanceElection() {
 	e, me, master := &s.election, s.Self, s.Self.Master
-	byHand := s.manual.ready && s.Now <= s.manual.until // later its master lets clients write again
-	if me.Is(Master) || master == nil || master.NumSlots == 0 || s.NoData || !byHand && (!master.Is(Fail) || s.NoFailover) {
+	manual := s.manual.ready && s.Now <= s.manual.deadline // after the deadline, the master accepts writes again
+	if me.Is(Master) || master == nil || master.NumSlots == 0 || s.NoData || !manual && (!master.Is(Fail) || s.NoFailover) {
 		e.reason = ""
 		return
 	}
 	age := s.DataAge
 	if age > s.NodeTimeout {
-		age -= s.NodeTimeout // for which the master had to be silent to count as failed
+		age -= s.NodeTimeout // the master had to be silent for this long to count as failed
 	}
-	if !byHand && s.ValidityFactor != 0 && age > s.ReplicaPingPeriod+s.NodeTimeout*int64(s.ValidityFactor) {
-		s.stuck(reasonDataAge)
+	if !manual && s.ValidityFactor != 0 && age > s.ReplicaPingPeriod+s.NodeTimeout*int64(s.ValidityFactor) {
+		s.logCannotFailover(reasonDataAge)
 		return
 	}
 	timeout := max(2*s.NodeTimeout, 2000)
 	since := s.Now - e.at
 	if since > 2*timeout {
 		e.retries = 0
-		s.schedule()
+		s.scheduleElection()
 		return
 	}
 	if s.lostToRival() {
 		e.retries++
-		s.schedule()
+		s.scheduleElection()
 		return
 	}
-	if !e.asked && s.manual.until == 0 {
+	if !e.asked && s.manual.deadline == 0 {
 		if rank := s.rank(); rank > e.rank {
 			more := int64(rank-e.rank) * rankDelay
 			e.at += more
@@ -83,17 +83,17 @@ func (s *State) advanceElection() {
 	}
 	switch {
 	case s.Now < e.at:
-		s.stuck(reasonDelay)
+		s.logCannotFailover(reasonDelay)
 	case since > timeout:
-		s.stuck(reasonExpired)
+		s.logCannotFailover(reasonExpired)
 	case !e.asked:
 		s.updateQueue()
 		if s.awaitsTurn() {
-			e.at = s.Now // the election does not expire before it has begun
-			s.stuck(reasonDelay)
+			e.at = s.Now // waiting for its turn does not count towards the election's timeout
+			s.logCannotFailover(reasonDelay)
 			return
 		}
-		s.askForVotes()
+		s.requestVotes()
 	case e.votes >= s.quorum():
 		s.log.Noticef("Failover election won: I'm the new master.")
 		if me.ConfigEpoch < e.epoch {
@@ -102,31 +102,31 @@ func (s *State) advanceElection() {
 		}
 		s.takeOver()
 	default:
-		s.stuck(reasonVotes)
+		s.logCannotFailover(reasonVotes)
 	}
 }
 
-// rankDelay is how many ms a replica waits for each other one that is better.
+// rankDelay is how long a replica waits for each better candidate, in ms.
 const rankDelay = 1000
 
-// schedule sets the time of the next election: late enough for all to know that the master has failed, and not the same
-// for all replicas.
-func (s *State) schedule() {
+// scheduleElection sets the start time of the next election. The delay lets the FAIL message reach all masters, and its
+// random part keeps replicas from starting together.
+func (s *State) scheduleElection() {
 	rank := s.rank()
 	delay := 500 + s.rand.Int64N(500) + int64(rank)*rankDelay
-	if s.manual.until != 0 {
+	if s.manual.deadline != 0 {
 		rank, delay = 0, 0
-		s.todo |= lookElection
+		s.todo |= checkElection
 	}
 	e := &s.election
 	e.at, e.asked, e.votes, e.rank = s.Now+delay, false, 0, rank
 	e.ahead, e.queuedAt, e.contested = 0, 0, false
 	s.log.Noticef("Start of election delayed for %d milliseconds (rank #%d, offset %d).", delay, rank, s.Offset)
-	s.tellAll(true) // so that the others know this replica's offset
+	s.broadcastPong(true) // so that the other replicas learn this replica's offset
 }
 
-// rank counts the replicas of the same master that are better than this one: with newer data, or with the same and a
-// lower ReplicaPriority.
+// rank returns the number of replicas of the same master that are better candidates than this one. A replica is better
+// if it has a higher offset, or the same offset and a lower ReplicaPriority.
 func (s *State) rank() (n int) {
 	for _, r := range s.Self.Master.Replicas {
 		preferred := r.Offset == s.Offset && r.ReplicaPriority < s.Self.ReplicaPriority
@@ -137,11 +137,10 @@ func (s *State) rank() (n int) {
 	return n
 }
 
-// turnTime is how many ms an election is given before the next one may start.
+// turnTime is how long an election may take before the next one may start, in ms.
 const turnTime = 500
 
-// updateQueue counts the failed shards whose turn comes before this one's. The order is that of the shard IDs, as in
-// Valkey.
+// updateQueue counts the failed shards whose turn comes before this shard's. Shards are ordered by ID, as in Valkey.
 func (s *State) updateQueue() {
 	ahead := 0
 	for _, n := range s.nodes {
@@ -155,14 +154,15 @@ func (s *State) updateQueue() {
 	}
 }
 
-// awaitsTurn reports whether this replica lets other elections go first. Normally the queue empties as fast as those
-// are won. If it stands still, each replica ahead gets turnTime.
+// awaitsTurn reports whether this replica must let other elections go first. Normally the queue shrinks as those
+// elections are won. If it makes no progress, each replica ahead of this one gets turnTime.
 func (s *State) awaitsTurn() bool {
 	e, me := &s.election, s.Self
-	if e.queuedAt == 0 || s.manual.until != 0 {
+	if e.queuedAt == 0 || s.manual.deadline != 0 {
 		return false
 	}
-	// The replicas of a shard reach the front together, which undoes the delays that had put them in order.
+	// The replicas of a shard reach the front of the queue together, which cancels their rank delays. Order them again
+	// here.
 	position := e.ahead + s.rank()
 	for _, r := range me.Master.Replicas {
 		tied := r.Offset == s.Offset && r.ReplicaPriority == me.ReplicaPriority
@@ -173,34 +173,34 @@ func (s *State) awaitsTurn() bool {
 	return s.Now-e.queuedAt < int64(position)*turnTime
 }
 
-// noteRival notes another replica's request for votes.
+// noteRival records a vote request from a replica of another shard.
 func (s *State) noteRival(from *Node, m *Message) {
 	if e := &s.election; e.asked && m.CurrentEpoch >= e.epoch && from.Master != s.Self.Master {
 		e.contested = true
 	}
 }
 
-// lostToRival reports whether the missing votes have probably gone to another shard. The time for which they are
-// awaited doubles with each repetition, in case they are merely slow.
+// lostToRival reports whether the missing votes have probably gone to another shard. The wait for votes doubles with
+// each retry, in case the votes are merely slow.
 func (s *State) lostToRival() bool {
 	e := &s.election
-	return e.contested && s.manual.until == 0 && e.votes < s.quorum() && s.Now-e.at > turnTime<<e.retries
+	return e.contested && s.manual.deadline == 0 && e.votes < s.quorum() && s.Now-e.at > turnTime<<e.retries
 }
 
-func (s *State) askForVotes() {
+func (s *State) requestVotes() {
 	e := &s.election
 	s.CurrentEpoch++
 	e.epoch, e.asked = s.CurrentEpoch, true
 	s.log.Noticef("Starting a failover election for epoch %d.", e.epoch)
 	m := s.header(AuthRequest)
-	if s.manual.until != 0 {
-		m.Marks |= markForceAck
+	if s.manual.deadline != 0 {
+		m.MessageFlags |= flagForceAck
 	}
 	s.broadcast(m)
 	s.todo |= save | sync | evaluate
 }
 
-// vote answers a replica that asks for this master's vote, if it gets it. There is one vote per epoch.
+// vote grants this master's vote to the requesting replica, or logs why it is denied. There is one vote per epoch.
 func (s *State) vote(from *Node, m *Message) {
 	if s.Self.Is(Replica) || s.Self.NumSlots == 0 {
 		return
@@ -212,31 +212,31 @@ func (s *State) vote(from *Node, m *Message) {
 	switch {
 	case m.CurrentEpoch < s.CurrentEpoch:
 		deny("reqEpoch (%d) < curEpoch(%d)", m.CurrentEpoch, s.CurrentEpoch)
-	case s.voted == s.CurrentEpoch:
+	case s.lastVoteEpoch == s.CurrentEpoch:
 		deny("already voted for epoch %d", s.CurrentEpoch)
 	case from.Is(Master):
 		deny("it is a master node")
 	case master == nil:
 		deny("I don't know its master")
-	case !master.Is(Fail) && m.Marks&markForceAck == 0:
+	case !master.Is(Fail) && m.MessageFlags&flagForceAck == 0:
 		deny("its master is up")
 	case s.Now-master.votedAt < 2*s.NodeTimeout && master.votedFor != from: // the same replica may try again
 		deny("can't vote about this master before %d milliseconds", 2*s.NodeTimeout-(s.Now-master.votedAt))
 	default:
 		for slot := range Slots {
-			if owner := s.slots[slot]; m.Slots.Has(slot) && !s.free(slot) && owner.ConfigEpoch > m.ConfigEpoch {
+			if owner := s.slots[slot]; m.Slots.Has(slot) && !s.isUnclaimed(slot) && owner.ConfigEpoch > m.ConfigEpoch {
 				deny("slot %d epoch (%d) > reqEpoch (%d)", slot, owner.ConfigEpoch, m.ConfigEpoch)
 				return
 			}
 		}
-		s.voted, master.votedAt, master.votedFor = s.CurrentEpoch, s.Now, from
+		s.lastVoteEpoch, master.votedAt, master.votedFor = s.CurrentEpoch, s.Now, from
 		s.todo |= save | sync
 		s.send(s.header(AuthAck), from.link)
 		s.log.Noticef("Failover auth granted to %s for epoch %d", from, s.CurrentEpoch)
 	}
 }
 
-// takeOver makes this replica the master of its master's slots. Its epoch must be a new one.
+// takeOver promotes this replica and gives it its master's slots. The caller must have given it a new epoch.
 func (s *State) takeOver() {
 	me, old := s.Self, s.Self.Master
 	if me.Is(Master) || old == nil {
@@ -246,29 +246,30 @@ func (s *State) takeOver() {
 	s.exportSince = s.Now
 	for slot, owner := range s.slots {
 		if owner == old {
-			s.dropSlot(slot)
-			s.giveSlot(me, slot)
+			s.unassignSlot(slot)
+			s.assignSlot(me, slot)
 		}
 	}
 	s.evaluate()
 	s.todo |= save | sync
-	s.tellAll(false)
+	s.broadcastPong(false)
 	s.endManualFailover()
 }
 
 // mayBeReplaced reports whether a replica of this master may have been elected, or may be about to be, without this
-// node knowing. It must not take a new epoch then, which would win the slots back and lose the successor's writes.
+// node's knowledge. The master must not take a new epoch in that state, because it would win the slots back and lose
+// the successor's writes.
 func (s *State) mayBeReplaced() bool {
 	if s.challengedAt != 0 && s.Now-s.challengedAt < 2*s.NodeTimeout {
 		return true
 	}
 	starting := s.down && s.Now-s.evaluated < writableDelay
-	cutOff := s.InDoubt() || s.Now-s.minorityAt < s.rejoinDelay()
-	return len(s.Self.Replicas) != 0 && (starting || cutOff || s.manual.until != 0)
+	cutOff := s.AwaitingQuorum() || s.Now-s.minorityAt < s.rejoinDelay()
+	return len(s.Self.Replicas) != 0 && (starting || cutOff || s.manual.deadline != 0)
 }
 
-// bumpEpoch gives this node an epoch above all others without asking for votes, unless it has that already. Should two
-// nodes do so at once, resolveCollision sorts it out.
+// bumpEpoch gives this node the highest epoch without an election, and reports whether the epoch had to change. If two
+// nodes do this at the same time, resolveCollision separates their epochs.
 func (s *State) bumpEpoch() bool {
 	me := s.Self
 	highest := s.CurrentEpoch
@@ -285,14 +286,14 @@ func (s *State) bumpEpoch() bool {
 	return true
 }
 
-// migrate makes this replica that of a master which has lost its own, if there is one for longer than a failover takes,
-// and this node is the one to go: of the masters with most replicas, the replica with the smallest ID.
-func (s *State) migrate() {
+// migrateToOrphan implements replica migration. If a master has had no working replica for longer than a failover
+// takes, one replica moves to it: the one with the smallest ID among the replicas of the masters that have the most.
+func (s *State) migrateToOrphan() {
 	me, master := s.Self, s.Self.Master
 	if s.down || master == nil || master.workingReplicas(Fail|PFail) <= s.MigrationBarrier {
 		return
 	}
-	most := master.workingReplicas(Fail)
+	maxReplicas := master.workingReplicas(Fail)
 	candidate, target := me, (*Node)(nil)
 	for _, n := range s.nodes {
 		working := 0
@@ -309,7 +310,7 @@ func (s *State) migrate() {
 				n.orphanedAt = s.Now
 			}
 		}
-		if working == most {
+		if working == maxReplicas {
 			for _, r := range n.Replicas {
 				if r.ID < candidate.ID {
 					candidate = r
@@ -317,8 +318,8 @@ func (s *State) migrate() {
 			}
 		}
 	}
-	const patience = 5000
-	if target != nil && candidate == me && s.Now-target.orphanedAt > patience {
+	const migrationDelay = 5000
+	if target != nil && candidate == me && s.Now-target.orphanedAt > migrationDelay {
 		s.log.Noticef("Migrating to orphaned master %s", target)
 		s.follow(target)
 	}

@@ -6,16 +6,17 @@ import (
 	"slices"
 )
 
-// Tick is called ten times per second, or twice if the cluster is calm.
+// Tick runs the periodic work: reconnects, pings, failure detection and elections. Call it ten times per second, or
+// twice per second while Idle is true.
 func (s *State) Tick() {
 	s.lastEpoch = s.CurrentEpoch
 	s.reconnect()
-	if since := s.Now - s.pinged; since >= 1000 || since < 0 { // a clock may be set back
+	if since := s.Now - s.pinged; since >= 1000 || since < 0 { // the clock may have been set back
 		s.pinged = s.Now
 		s.pingOldest()
 	}
 	orphans := s.checkNodes()
-	if s.manual.until != 0 && s.manual.until < s.Now {
+	if s.manual.deadline != 0 && s.manual.deadline < s.Now {
 		s.log.Warningf("Manual failover timed out.")
 		s.endManualFailover()
 	}
@@ -23,7 +24,7 @@ func (s *State) Tick() {
 		s.advanceManualFailover()
 		s.advanceElection()
 		if orphans && s.AllowMigration {
-			s.migrate()
+			s.migrateToOrphan()
 		}
 	}
 	if s.down {
@@ -32,11 +33,11 @@ func (s *State) Tick() {
 	s.finish()
 }
 
-// Calm says that all nodes are connected, answer, and have nothing to decide, and that the timeout is so long that half
-// a second more or less until the next Tick does not matter. A ping that is not answered by then ends the calm.
-// A node that is only dialed now and then does not end it: see awaitsRedial.
-func (s *State) Calm() bool {
-	if s.down || s.doubt.since != 0 || s.manual.until != 0 ||
+// Idle reports whether Tick may be called less often. That is the case if all nodes are connected and responsive, no
+// decision is pending, and the node timeout is long enough that half a second does not matter. A ping that stays
+// unanswered for half a second ends the idle state. A node in a long reconnect backoff does not; see awaitsRedial.
+func (s *State) Idle() bool {
+	if s.down || s.quorumCheck.since != 0 || s.manual.deadline != 0 ||
 		min(s.NodeTimeout, cmp.Or(s.PingInterval, s.NodeTimeout)) < 5000 {
 		return false
 	}
@@ -51,7 +52,7 @@ func (s *State) Calm() bool {
 	})
 }
 
-// pingOldest pings, of a few nodes by chance, the one that was heard of least recently.
+// pingOldest samples a few nodes at random and pings the one with the oldest pong.
 func (s *State) pingOldest() {
 	var oldest *Node
 	for range 5 {
@@ -68,10 +69,10 @@ func (s *State) pingOldest() {
 	}
 }
 
-// checkNodes pings each node that has not answered for half the timeout, and marks nodes that do not answer as
-// suspects. It reports whether a master has lost its replicas and this node could be the one to move there.
+// checkNodes pings each node that has not answered for half the timeout, and marks unresponsive nodes PFAIL. It reports
+// whether a master has lost its replicas and this node is a candidate to migrate to it.
 func (s *State) checkNodes() (orphans bool) {
-	me, most, mine := s.Self, 0, 0
+	me, maxReplicas, ownReplicas := s.Self, 0, 0
 	var suspects, newSuspects []*Node
 	for _, n := range s.nodes {
 		if n.Is(Myself | NoAddr | Handshake) {
@@ -80,9 +81,9 @@ func (s *State) checkNodes() (orphans bool) {
 		if me.Is(Replica) && n.Is(Master) && !n.Is(Fail) {
 			ok := n.workingReplicas(Fail)
 			orphans = orphans || ok == 0 && n.NumSlots > 0 && n.Is(MigrateTo)
-			most = max(most, ok)
+			maxReplicas = max(maxReplicas, ok)
 			if me.Master == n {
-				mine = ok
+				ownReplicas = ok
 			}
 		}
 		suspected := n.Is(PFail)
@@ -97,7 +98,7 @@ func (s *State) checkNodes() (orphans bool) {
 	}
 	s.suspects = suspects
 	s.reportSuspects(newSuspects)
-	return orphans && most >= 2 && mine == most
+	return orphans && maxReplicas >= 2 && ownReplicas == maxReplicas
 }
 
 func (s *State) checkNode(n *Node) {
@@ -105,46 +106,47 @@ func (s *State) checkNode(n *Node) {
 	if l := n.link; l != nil {
 		unanswered := n.PingSent != 0 && s.Now-n.PingSent > s.NodeTimeout/2
 		if unanswered && silence > s.NodeTimeout/2 && s.Now-l.Created > s.NodeTimeout {
-			s.closeLink(l) // it may be the connection, not the node
+			s.closeLink(l) // the connection may be at fault rather than the node
 		}
 	}
 	if l := n.link; l != nil {
 		due := n.PingSent == 0 && s.Now-n.PongReceived > cmp.Or(s.PingInterval, s.NodeTimeout/2)
-		asked := s.Self.Is(Master) && s.manual.until != 0 && s.manual.by == n // it waits for this master's offset
+		// n is waiting for this master's offset
+		asked := s.Self.Is(Master) && s.manual.deadline != 0 && s.manual.replica == n
 		switch {
 		case l.up && (due || asked):
 			s.sendPing(l, Ping)
 			return
 		case due:
-			n.PingSent = s.Now // the connection may never stand
+			n.PingSent = s.Now // start the timeout, because the connection may never be established
 			return
 		}
 	}
-	// Other data counts as an answer, too: pongs may stand behind much of it.
+	// Any data counts as an answer, because a pong may be queued behind many other messages.
 	if n.PingSent != 0 && min(s.Now-n.PingSent, silence) > s.NodeTimeout && !n.Is(PFail|Fail) {
 		s.log.Debugf("*** NODE %s possibly failing", n)
 		n.Flags |= PFail
 		s.todo |= evaluate
-		s.judge(n) // a single master decides alone
+		s.markFailIfQuorum(n) // in a cluster with a single master, this node alone is the quorum
 	}
 }
 
-// noteAnswer notes a pong, and ends the suspicion against its sender.
-func (s *State) noteAnswer(n *Node) {
+// notePong records a pong from n and clears the suspicion against it.
+func (s *State) notePong(n *Node) {
 	n.PongReceived, n.PingSent = s.Now, 0
-	n.owed = max(n.owed-1, 0)
-	n.reports = nil // they are about an outage that is over, and must not count towards the quorum in the next one
+	n.pendingPongs = max(n.pendingPongs-1, 0)
+	n.reports = nil // the reports concern an outage that is over, and must not count towards the quorum in the next one
 	if n.Is(PFail) {
 		n.Flags &^= PFail
 		s.healthChanged(n)
 	} else if n.Is(Fail) {
-		s.forgive(n)
+		s.clearFail(n)
 	}
 }
 
-// forgive takes the verdict of failure back from a node that answers again. A master with slots has to wait: a replica
-// may be about to take over.
-func (s *State) forgive(n *Node) {
+// clearFail clears the FAIL flag of a node that answers again. For a master with slots it waits twice the node timeout,
+// because a replica may be about to take over.
+func (s *State) clearFail(n *Node) {
 	switch {
 	case n.Is(Replica):
 		s.log.Noticef("Clear FAIL state for node %s: replica is reachable again.", n)
@@ -159,8 +161,8 @@ func (s *State) forgive(n *Node) {
 	s.healthChanged(n)
 }
 
-// healthChanged is called when a node's PFail or Fail flag has changed. Evaluating the cluster looks at all nodes, and
-// only those with slots matter to it.
+// healthChanged must be called when a node's PFail or Fail flag has changed. Evaluating the cluster state visits all
+// nodes, so it is done only if the node owns slots.
 func (s *State) healthChanged(n *Node) {
 	s.todo |= save
 	if n.NumSlots > 0 {
@@ -168,7 +170,7 @@ func (s *State) healthChanged(n *Node) {
 	}
 }
 
-// noteReport notes what a master says of a node.
+// noteReport adds or removes the failure report of the master by about the node n.
 func (s *State) noteReport(n, by *Node, fails bool) {
 	if !fails {
 		if s.dropReport(n, by) {
@@ -183,7 +185,7 @@ func (s *State) noteReport(n, by *Node, fails bool) {
 		n.reports = map[*Node]int64{}
 	}
 	n.reports[by], n.reportedAt = s.Now, s.Now
-	s.judge(n)
+	s.markFailIfQuorum(n)
 }
 
 func (s *State) dropReport(n, by *Node) bool {
@@ -192,13 +194,13 @@ func (s *State) dropReport(n, by *Node) bool {
 	return known
 }
 
-// FailureReports counts the masters that say that a node fails, this one left out.
+// FailureReports returns the number of other masters that currently report n as failing.
 func (s *State) FailureReports(n *Node) int {
 	maps.DeleteFunc(n.reports, func(_ *Node, at int64) bool { return s.reportExpired(at) })
 	return len(n.reports)
 }
 
-// isReported reports in constant time whether a master has recently said that a node fails.
+// isReported reports, in constant time, whether any master has recently reported n as failing.
 func (s *State) isReported(n *Node) bool {
 	if n.reports != nil && (len(n.reports) == 0 || s.reportExpired(n.reportedAt)) {
 		n.reports = nil
@@ -208,12 +210,12 @@ func (s *State) isReported(n *Node) bool {
 
 func (s *State) reportExpired(at int64) bool { return s.Now-at > 2*s.NodeTimeout }
 
-// judge declares a node as failed if this one can't reach it and most masters say the same.
-func (s *State) judge(n *Node) {
+// markFailIfQuorum marks n as FAIL and broadcasts that, if this node cannot reach n and a majority of masters agrees.
+func (s *State) markFailIfQuorum(n *Node) {
 	if !n.Is(PFail) || n.Is(Fail) {
 		return
 	}
-	if len(n.reports)+1 < s.quorum() { // too few even with the expired ones, so there is no need to look at each
+	if len(n.reports)+1 < s.quorum() { // too few reports even with the expired ones, so skip the exact count
 		return
 	}
 	votes := s.FailureReports(n)
@@ -224,13 +226,13 @@ func (s *State) judge(n *Node) {
 		return
 	}
 	s.log.Noticef("Marking node %s as failing (quorum reached).", n)
-	s.condemn(n)
+	s.markFail(n)
 	m := s.header(FailMessage)
 	m.About = n.ID
 	s.broadcast(m)
 }
 
-func (s *State) condemn(n *Node) {
+func (s *State) markFail(n *Node) {
 	n.Flags = n.Flags&^PFail | Fail
 	n.failedAt = s.Now
 	s.healthChanged(n)
@@ -243,9 +245,9 @@ func (s *State) receiveFail(from *Node, m *Message) {
 	}
 	n := s.byID[m.About]
 	if n == s.Self {
-		s.noteCondemned()
+		s.noteMarkedFail()
 	} else if n != nil && !n.Is(Fail) {
 		s.log.Noticef("FAIL message received from %s about %s", m.Sender, m.About)
-		s.condemn(n)
+		s.markFail(n)
 	}
 }

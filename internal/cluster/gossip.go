@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	// collectorsPerSuspect is how many masters are told at once of a new suspicion. One is enough to reach a verdict;
-	// the others stand in for collectors that fail together with the suspect.
+	// collectorsPerSuspect is the number of masters that are notified at once of a new suspicion. One is enough to
+	// reach the quorum; the others cover for collectors that fail together with the suspect.
 	collectorsPerSuspect = 5
 	// minSuspectsPerPing is how many suspects a ping may name even if its random sample is smaller.
 	minSuspectsPerPing = 50
 )
 
-// sampleGossip returns the nodes that a ping describes: a random sample, and the suspects, so that reports about those
-// spread within the time in which they count.
+// sampleGossip returns the nodes that a ping describes: a random sample plus the suspects. Including the suspects lets
+// failure reports spread before they expire.
 func (s *State) sampleGossip() []*Node {
 	fresh := len(s.nodes) - 2 // neither this node nor the receiver
 	wanted := min(max(len(s.nodes)*s.GossipPercent/100, 3), fresh)
@@ -26,7 +26,8 @@ func (s *State) sampleGossip() []*Node {
 			continue
 		}
 		fresh--
-		// Failed nodes have no link, but a node that has missed the verdict needs the reports.
+		// Failed nodes have no link, but they are included because a node that missed the FAIL message needs the
+		// reports.
 		if n.Is(Handshake|NoAddr) || n.link == nil && n.NumSlots == 0 && !n.Is(Fail) {
 			continue
 		}
@@ -36,8 +37,8 @@ func (s *State) sampleGossip() []*Node {
 	return s.appendSuspects(sample, max(wanted, minSuspectsPerPing))
 }
 
-// appendSuspects appends up to limit nodes with PFail. The minority side of a partition suspects most of the cluster,
-// so without a limit its pings would grow several times over. Successive calls take turns through the suspects.
+// appendSuspects appends up to limit nodes that are marked PFAIL. The minority side of a partition suspects most of the
+// cluster, so without a limit its pings would grow several times larger. Successive calls rotate through the suspects.
 func (s *State) appendSuspects(list []*Node, limit int) []*Node {
 	for range min(limit, len(s.suspects)) {
 		s.nextSuspect = (s.nextSuspect + 1) % len(s.suspects)
@@ -50,16 +51,16 @@ func (s *State) appendSuspects(list []*Node, limit int) []*Node {
 }
 
 // reportSuspects sends new suspicions to the few nodes that collect the reports about each suspect: its replicas, and
-// the masters that follow it in the order of IDs. All masters choose about the same collectors, so these reach the
-// quorum without waiting for gossip and broadcast FAIL. Telling every node would take a number of messages that is
-// quadratic in the size of the cluster, and as many again for FAIL.
+// the masters that follow it in ID order. All masters choose nearly the same collectors, so the collectors reach the
+// quorum without waiting for gossip, and broadcast FAIL. Notifying every node would take a number of messages that is
+// quadratic in the size of the cluster.
 func (s *State) reportSuspects(suspects []*Node) {
 	if len(suspects) == 0 || !s.Self.Is(Master) { // the reports of replicas don't count
 		return
 	}
 	var ring []*Node
 	for _, n := range s.nodes {
-		if n == s.Self || s.votes(n) && !n.Is(PFail|Fail) && n.link != nil && n.link.up {
+		if n == s.Self || s.isVoter(n) && !n.Is(PFail|Fail) && n.link != nil && n.link.up {
 			ring = append(ring, n)
 		}
 	}
@@ -67,7 +68,7 @@ func (s *State) reportSuspects(suspects []*Node) {
 
 	reports := map[*Node][]*Node{} // by receiver
 	for _, suspect := range suspects {
-		receivers := append([]*Node{suspect}, suspect.Replicas...) // it may only be paused: see noteSuspected
+		receivers := append([]*Node{suspect}, suspect.Replicas...) // the suspect may only be stalled; see noteSuspected
 		first, _ := slices.BinarySearchFunc(ring, suspect, compareIDs)
 		for i := range min(collectorsPerSuspect, len(ring)) {
 			receivers = append(receivers, ring[(first+i)%len(ring)])
@@ -76,7 +77,7 @@ func (s *State) reportSuspects(suspects []*Node) {
 			reports[n] = append(reports[n], suspect)
 		}
 	}
-	for _, n := range s.nodes { // not in the order of the map, so that a simulation can be repeated
+	for _, n := range s.nodes { // avoid map order, so that simulations are reproducible
 		if about := reports[n]; about != nil && n.link != nil {
 			s.sendGossip(n.link, Pong, about)
 		}

@@ -127,7 +127,7 @@ func (h *host) shareStrings() {
 
 // tick calls Tick as often as a server does.
 func (h *host) tick(s *State) {
-	if s.Now-h.ticked >= 500 || !s.Calm() {
+	if s.Now-h.ticked >= 500 || !s.Idle() {
 		h.ticked = s.Now
 		s.Tick()
 	}
@@ -157,10 +157,10 @@ func (h *host) do(event func(s *State)) {
 	s.Now, s.Offset = h.Now().UnixMilli(), 1
 	event(s)
 	s.TakeChange()
-	if s.Waiting() {
-		s.Hurry()
+	if s.NeedsPoll() {
+		s.Poll()
 	}
-	work := s.Take()
+	work := s.TakeWork()
 	for _, l := range work.Close {
 		if remote, ok := l.Conn.(*remoteEnd); ok {
 			h.Send(remote.host.Node, remote.reset)
@@ -171,7 +171,7 @@ func (h *host) do(event func(s *State)) {
 	}
 	for _, p := range work.Send {
 		h.w.bytes += int64(len(p.Data))
-		h.w.messages[p.Data[atType+1]]++
+		h.w.messages[p.Data[offType+1]]++
 		remote := p.Link.Conn.(*remoteEnd)
 		h.Send(remote.host.Node, func() {
 			remote.do(func(s *State) { s.Receive(remote.link, p.Data) })
@@ -328,9 +328,9 @@ func (w *largeWorld) third() []*host {
 func (w *largeWorld) restartGracefully(h *host) {
 	w.t.Helper()
 	if h.s.Self.Is(Master) {
-		heir := w.hostOf(h.s.Self.Replicas[0])
-		heir.do(func(s *State) {
-			if err := s.Failover(Agreed); err != nil {
+		successor := w.hostOf(h.s.Self.Replicas[0])
+		successor.do(func(s *State) {
+			if err := s.Failover(FailoverCoordinated); err != nil {
 				w.t.Fatal(err)
 			}
 		})

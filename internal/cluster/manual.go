@@ -1,75 +1,78 @@
 package cluster
 
-// manualFailover is a hand-over that an operator asks a replica for. Nothing is lost:
+// manualFailover is the state of a CLUSTER FAILOVER, which replaces a working master without losing writes:
 //
-//	replica ── MFStart ──> master: holds its clients, tells its offset
-//	replica: waits until it has everything up to there ── election, in which masters vote although the master works
+//  1. The replica sends MFStart to its master.
+//  2. The master pauses client writes and announces its replication offset.
+//  3. The replica waits until it has reached that offset.
+//  4. The replica holds an election, in which masters vote even though its master has not failed.
 type manualFailover struct {
-	until  int64 // Unix ms at which it is given up; 0: there is none
-	by     *Node // on the master: the replica
-	held   bool  // on the master: no client writes any more
-	offset int64 // of the master since then; -1: the replica does not know it yet
-	ready  bool  // on the replica: the election may begin
+	deadline     int64 // deadline in Unix ms; 0 if no manual failover is in progress
+	replica      *Node // on the master: the replica that requested it
+	writesPaused bool  // on the master: client writes are paused
+	offset       int64 // the master's offset after the pause; -1 if not known yet
+	ready        bool  // on the replica: the election may begin
 }
 
-// holdTimes is how many times longer than ManualTimeout a master holds its clients, unless it hears of the end before.
-const holdTimes = 2
+// pauseFactor is the maximum duration of the master's write pause, as a multiple of ManualTimeout.
+const pauseFactor = 2
 
-// endManualFailover forgets a manual failover, whether it has succeeded or not.
+// endManualFailover clears the state of a manual failover, whether or not it has succeeded.
 func (s *State) endManualFailover() {
-	if s.manual.by != nil {
+	if s.manual.replica != nil {
 		s.changed = true
 	}
 	s.manual = manualFailover{offset: -1}
 }
 
-// HoldUntil is the time until which clients may not write, because a replica is about to take over; 0: they may.
-func (s *State) HoldUntil() int64 {
-	if s.manual.by == nil {
+// WritesPausedUntil returns the time in Unix ms until which clients must not write because a replica is about to take
+// over. It returns 0 if clients may write.
+func (s *State) WritesPausedUntil() int64 {
+	if s.manual.replica == nil {
 		return 0
 	}
-	return s.manual.until + (holdTimes-1)*s.ManualTimeout
+	return s.manual.deadline + (pauseFactor-1)*s.ManualTimeout
 }
 
-// holdFor makes this master hold its clients for a replica. That happens when the server is brought in line: until then
-// they write, and the offset grows.
-func (s *State) holdFor(replica *Node) {
+// pauseWritesFor starts a manual failover on the master. The pause takes effect when the caller applies the change to
+// the server; until then clients still write and the offset grows.
+func (s *State) pauseWritesFor(replica *Node) {
 	s.endManualFailover()
-	s.manual.until, s.manual.by = s.Now+s.ManualTimeout, replica
+	s.manual.deadline, s.manual.replica = s.Now+s.ManualTimeout, replica
 	s.changed = true
 	s.log.Noticef("Manual failover requested by replica %s.", replica)
 }
 
-// Waiting reports that a manual failover waits for something that no event tells: Hurry wants to be called soon. A
-// master has to tell its offset, now that it holds its clients; a replica has to get that far.
-func (s *State) Waiting() bool {
+// NeedsPoll reports whether a manual failover is waiting for a condition that causes no event, so that Poll should be
+// called soon. A master has to announce its offset once writes are paused, and a replica has to reach that offset.
+func (s *State) NeedsPoll() bool {
 	f := &s.manual
-	if f.by != nil {
-		return f.held && f.offset == -1
+	if f.replica != nil {
+		return f.writesPaused && f.offset == -1
 	}
-	return f.until != 0 && f.offset != -1 && !f.ready
+	return f.deadline != 0 && f.offset != -1 && !f.ready
 }
 
-// Hurry lets a manual failover go on; see Waiting.
-func (s *State) Hurry() {
-	if f := &s.manual; f.by == nil {
-		s.todo |= lookManual
-	} else if s.Waiting() {
+// Poll advances a manual failover; see NeedsPoll.
+func (s *State) Poll() {
+	if f := &s.manual; f.replica == nil {
+		s.todo |= checkManualFailover
+	} else if s.NeedsPoll() {
 		f.offset = s.Offset
-		if f.by.inbound != nil { // or the next tick does it
-			s.sendPing(f.by.inbound, Ping)
+		if f.replica.inbound != nil { // otherwise the next tick sends the ping
+			s.sendPing(f.replica.inbound, Ping)
 		}
 	}
 	s.finish()
 }
 
-// advanceManualFailover looks whether this replica has everything that its master had.
+// advanceManualFailover starts the election once this replica has reached its master's offset.
 func (s *State) advanceManualFailover() {
 	f := &s.manual
-	if !s.Waiting() || f.offset != s.Offset {
+	if !s.NeedsPoll() || f.offset != s.Offset {
 		return
 	}
 	f.ready = true
 	s.log.Noticef("All master replication stream processed, manual failover can start.")
-	s.todo |= lookElection
+	s.todo |= checkElection
 }

@@ -10,11 +10,11 @@ import (
 	"strings"
 )
 
-// MessageType says what a message of the bus is for.
+// MessageType is the type of a cluster bus message.
 type MessageType uint16
 
-// The types of version 1 of the bus. Ping, Pong and Meet have the same content; Meet also asks the receiver to take up
-// the sender, which it does not know.
+// The message types of version 1 of the bus protocol. Ping, Pong and Meet have the same content. Meet also asks the
+// receiver to add the sender to its cluster.
 const (
 	Ping MessageType = iota
 	Pong
@@ -23,8 +23,8 @@ const (
 	Publish
 	AuthRequest // a replica asks for a vote
 	AuthAck     // a master votes for the replica
-	Update      // about the slots of a node, to one whose view of them is old
-	MFStart     // a replica asks its master to hold clients for a manual failover
+	Update      // announces a node's slots to a node whose view of them is outdated
+	MFStart     // a replica asks its master to pause writes for a manual failover
 	ModuleMessage
 	PublishShard
 	messageTypes
@@ -39,52 +39,53 @@ func (t MessageType) String() string {
 	return "unknown"
 }
 
-// The bits of Message.Marks.
+// The bits of Message.MessageFlags.
 const (
-	markPaused    = 1 << iota // by a master that holds its clients for a manual failover
-	markForceAck              // a vote is asked for although the master works
-	markExtension             // by a node that understands extensions; there may be some behind the gossip
+	flagPaused     = 1 << iota // the sender is a master that has paused writes for a manual failover
+	flagForceAck               // the sender requests a vote even though its master has not failed
+	flagExtensions             // the sender supports extensions, which may follow the gossip
 )
 
-// Message is one message of the bus. Everything but its type, its sender and what goes with the type describes the
-// sender: a replica tells the slots and the epoch of its master.
+// Message is a cluster bus message. The header describes the sender; a replica announces the slots and the epoch of its
+// master. The body depends on the type. The wire format is that of clusterMsg in Redis:
 //
-//	"RCmb" length version port type count | epochs offset | sender | slots | master | ip ... | state marks: 2256 bytes
+//	header             "RCmb" length version port type count epochs offset sender slots master ip ...: 2256 bytes
 //	ping, pong, meet   count times { id ping pong ip port bus-port flags plain-port }: 104 bytes each; extensions
-//	fail               id                                update    epoch id slots
+//	fail               id
+//	update             epoch id slots
 //	publish            two lengths, channel, payload
 type Message struct {
 	Type         MessageType
-	Sender       string // ID
-	Master       string // ID; "" of a master
-	IP           string // that it announces; "": the receiver sees it
-	Port         int    // for clients with TLS if the bus has it, else for those without
-	OtherPort    int    // for the other ones; 0: none, or not told
+	Sender       string // node ID
+	Master       string // ID of the sender's master; "" if the sender is a master
+	IP           string // announced IP; if "", the receiver uses the connection's address
+	Port         int    // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
+	OtherPort    int    // the other one of the two client ports; 0 if there is none or it is not announced
 	BusPort      int
 	Flags        Flags
 	CurrentEpoch uint64
 	ConfigEpoch  uint64
-	Offset       int64 // in the replication stream
+	Offset       int64 // replication offset
 	Slots        SlotSet
-	Down         bool // its view of the cluster's state
-	Marks        uint8
-	Both         bool // the sender understands the extensions of both dialects
+	Down         bool // whether the sender considers the cluster down
+	MessageFlags uint8
+	BothDialects bool // the sender supports the extensions of both Redis and Valkey
 
-	Gossip    []Gossip // of ping, pong and meet, as is all up to To
-	Extended  bool     // there are extensions
-	Profile            // the zero value without extensions
+	Gossip    []Gossip // this and the fields up to To belong to Ping, Pong and Meet
+	Extended  bool     // whether the message has extensions
+	Profile            // zero if there are no extensions
 	Forgotten []Forgotten
-	Secret    string  // see State.Secret; "": not told
-	To        Dialect // what the receiver understands: the rest is not sent
-	About     string  // ID, of fail and update
-	Epoch     uint64  // of update
+	Secret    string  // see State.Secret; "" if not sent
+	To        Dialect // the extensions that the receiver supports; others are not encoded
+	About     string  // for FailMessage and Update: the ID of the node concerned
+	Epoch     uint64  // for Update
 	Claims    *SlotSet
-	Channel   []byte // of publish and publishshard
+	Channel   []byte // for Publish and PublishShard
 	Payload   []byte
 }
 
-// Gossip is what a message tells about another node. Times are Unix seconds. The strings of a decoded message's
-// entries share one allocation, so clone those that are kept.
+// Gossip is a message's entry about a third node. Times are in Unix seconds. The strings of all entries of a decoded
+// message share one allocation, so clone any string that is kept.
 type Gossip struct {
 	ID           string
 	PingSent     uint32
@@ -106,56 +107,56 @@ const (
 	updateLen = 8 + idLen + slotBytes
 )
 
-// Where the fields of the header are.
+// Byte offsets of the header fields.
 const (
-	atLength, atVersion, atPort, atType, atCount    = 4, 8, 10, 12, 14
-	atCurrentEpoch, atConfigEpoch, atOffset         = 16, 24, 32
-	atSender, atSlots, atMaster, atIP, atExtensions = 40, 80, 2128, 2168, 2214
-	atOwnMark                                       = 2216
-	atOtherPort, atBusPort, atFlags, atState        = 2246, 2248, 2250, 2252
-	atMarks                                         = 2253
+	offLength, offVersion, offPort, offType, offCount    = 4, 8, 10, 12, 14
+	offCurrentEpoch, offConfigEpoch, offOffset           = 16, 24, 32
+	offSender, offSlots, offMaster, offIP, offExtensions = 40, 80, 2128, 2168, 2214
+	offBothDialects                                      = 2216
+	offOtherPort, offBusPort, offFlags, offState         = 2246, 2248, 2250, 2252
+	offMessageFlags                                      = 2253
 )
 
-// PrefixLen is how many bytes of a message are needed to know its length.
+// PrefixLen is the number of bytes needed to determine the length of a message.
 const PrefixLen = 8
 
-// ErrNoMessage says that what arrives is no message of the bus.
+// ErrNoMessage is returned for input that is not a cluster bus message.
 var ErrNoMessage = errors.New("bad length or signature")
 
-// MessageLen returns the length of a message that begins with prefix, of at least PrefixLen bytes.
+// MessageLen returns the total length of the message that begins with prefix, which must have at least PrefixLen bytes.
 func MessageLen(prefix []byte) (int, error) {
-	n := binary.BigEndian.Uint32(prefix[atLength:])
+	n := binary.BigEndian.Uint32(prefix[offLength:])
 	if string(prefix[:4]) != signature || n < headerLen {
 		return 0, ErrNoMessage
 	}
 	return int(n), nil
 }
 
-// Encode returns the message as it is sent.
+// Encode returns the message in its wire format.
 func (m *Message) Encode() []byte {
 	be := binary.BigEndian
 	const usualExtensions = 128 // bytes; a shard ID and a secret
 	b := make([]byte, headerLen, headerLen+gossipLen*len(m.Gossip)+usualExtensions)
 	copy(b, signature)
-	be.PutUint16(b[atVersion:], version)
-	be.PutUint16(b[atPort:], uint16(m.Port))
-	be.PutUint16(b[atType:], uint16(m.Type))
-	be.PutUint64(b[atCurrentEpoch:], m.CurrentEpoch)
-	be.PutUint64(b[atConfigEpoch:], m.ConfigEpoch)
-	be.PutUint64(b[atOffset:], uint64(m.Offset))
-	copy(b[atSender:], m.Sender)
-	copy(b[atSlots:], m.Slots[:])
-	copy(b[atMaster:atIP], m.Master)
-	copy(b[atIP:atIP+ipLen-1], m.IP)
-	be.PutUint16(b[atOtherPort:], uint16(m.OtherPort))
-	be.PutUint16(b[atBusPort:], uint16(m.BusPort))
-	be.PutUint16(b[atFlags:], uint16(m.Flags))
+	be.PutUint16(b[offVersion:], version)
+	be.PutUint16(b[offPort:], uint16(m.Port))
+	be.PutUint16(b[offType:], uint16(m.Type))
+	be.PutUint64(b[offCurrentEpoch:], m.CurrentEpoch)
+	be.PutUint64(b[offConfigEpoch:], m.ConfigEpoch)
+	be.PutUint64(b[offOffset:], uint64(m.Offset))
+	copy(b[offSender:], m.Sender)
+	copy(b[offSlots:], m.Slots[:])
+	copy(b[offMaster:offIP], m.Master)
+	copy(b[offIP:offIP+ipLen-1], m.IP)
+	be.PutUint16(b[offOtherPort:], uint16(m.OtherPort))
+	be.PutUint16(b[offBusPort:], uint16(m.BusPort))
+	be.PutUint16(b[offFlags:], uint16(m.Flags))
 	if m.Down {
-		b[atState] = 1
+		b[offState] = 1
 	}
-	b[atMarks] = m.Marks
-	if m.Both {
-		b[atOwnMark] = ownMark
+	b[offMessageFlags] = m.MessageFlags
+	if m.BothDialects {
+		b[offBothDialects] = bothDialectsMark
 	}
 	switch m.Type {
 	case Ping, Pong, Meet:
@@ -170,13 +171,13 @@ func (m *Message) Encode() []byte {
 		b = be.AppendUint32(b, uint32(len(m.Payload)))
 		b = append(append(b, m.Channel...), m.Payload...)
 	}
-	be.PutUint32(b[atLength:], uint32(len(b)))
+	be.PutUint32(b[offLength:], uint32(len(b)))
 	return b
 }
 
 func (m *Message) appendGossip(b []byte) []byte {
 	be := binary.BigEndian
-	be.PutUint16(b[atCount:], uint16(len(m.Gossip)))
+	be.PutUint16(b[offCount:], uint16(len(m.Gossip)))
 	for i := range m.Gossip {
 		g := &m.Gossip[i]
 		b = append(b, g.ID...)
@@ -197,44 +198,44 @@ var (
 	errOverflow = errors.New("overflow in length fields")
 )
 
-// Decode reads a message of which all bytes are there. Channel and Payload are slices of b. A message of a type that is
-// not known has only its header.
+// Decode parses one complete message. Channel and Payload alias b. For a message of an unknown type, it decodes only
+// the header.
 func Decode(b []byte) (*Message, error) {
 	if len(b) < headerLen {
 		return nil, errShort
 	}
 	be := binary.BigEndian
-	if v := be.Uint16(b[atVersion:]); v != version {
-		return nil, fmt.Errorf("version %d of the bus", v)
+	if v := be.Uint16(b[offVersion:]); v != version {
+		return nil, fmt.Errorf("unsupported bus protocol version %d", v)
 	}
 	m := &Message{
-		Type:         MessageType(be.Uint16(b[atType:])),
-		Sender:       string(b[atSender:atSlots]),
-		IP:           text(b[atIP : atIP+ipLen]),
-		Port:         int(be.Uint16(b[atPort:])),
-		OtherPort:    int(be.Uint16(b[atOtherPort:])),
-		BusPort:      int(be.Uint16(b[atBusPort:])),
-		Flags:        Flags(be.Uint16(b[atFlags:])),
-		CurrentEpoch: be.Uint64(b[atCurrentEpoch:]),
-		ConfigEpoch:  be.Uint64(b[atConfigEpoch:]),
-		Offset:       int64(be.Uint64(b[atOffset:])),
-		Slots:        SlotSet(b[atSlots:atMaster]),
-		Down:         b[atState] != 0,
-		Marks:        b[atMarks],
-		Both:         b[atOwnMark] == ownMark,
+		Type:         MessageType(be.Uint16(b[offType:])),
+		Sender:       string(b[offSender:offSlots]),
+		IP:           cString(b[offIP : offIP+ipLen]),
+		Port:         int(be.Uint16(b[offPort:])),
+		OtherPort:    int(be.Uint16(b[offOtherPort:])),
+		BusPort:      int(be.Uint16(b[offBusPort:])),
+		Flags:        Flags(be.Uint16(b[offFlags:])),
+		CurrentEpoch: be.Uint64(b[offCurrentEpoch:]),
+		ConfigEpoch:  be.Uint64(b[offConfigEpoch:]),
+		Offset:       int64(be.Uint64(b[offOffset:])),
+		Slots:        SlotSet(b[offSlots:offMaster]),
+		Down:         b[offState] != 0,
+		MessageFlags: b[offMessageFlags],
+		BothDialects: b[offBothDialects] == bothDialectsMark,
 	}
-	if master := b[atMaster:atIP]; !bytes.Equal(master, make([]byte, idLen)) {
+	if master := b[offMaster:offIP]; !bytes.Equal(master, make([]byte, idLen)) {
 		m.Master = string(master)
 	}
 	if !validID(m.Sender) || m.Master != "" && !validID(m.Master) {
 		return nil, errors.New("invalid node ID")
 	}
-	rest, err := m.decodeContent(b[headerLen:], int(be.Uint16(b[atCount:])), int(be.Uint16(b[atExtensions:])))
+	rest, err := m.decodeContent(b[headerLen:], int(be.Uint16(b[offCount:])), int(be.Uint16(b[offExtensions:])))
 	if err == nil && len(rest) != 0 {
 		err = fmt.Errorf("%d bytes too long", len(rest))
 	}
-	if err == nil && !m.speakable() {
-		err = errors.New("an address with letters that none has")
+	if err == nil && !m.storable() {
+		err = errors.New("invalid characters in an address")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("invalid %s packet of length %d: %w", m.Type, len(b), err)
@@ -242,13 +243,13 @@ func Decode(b []byte) (*Message, error) {
 	return m, nil
 }
 
-// speakable reports whether all addresses can be written into the configuration file, and read from there.
-func (m *Message) speakable() bool {
-	return speakable(m.IP) && m.Profile.speakable() &&
-		!slices.ContainsFunc(m.Gossip, func(g Gossip) bool { return !speakable(g.IP) })
+// storable reports whether all addresses in the message can be written to nodes.conf and parsed again.
+func (m *Message) storable() bool {
+	return storable(m.IP) && m.Profile.storable() &&
+		!slices.ContainsFunc(m.Gossip, func(g Gossip) bool { return !storable(g.IP) })
 }
 
-func speakable(address string) bool {
+func storable(address string) bool {
 	for i := range len(address) {
 		if c := address[i]; c <= ' ' || c >= 0x7f || c == ',' {
 			return false
@@ -257,7 +258,7 @@ func speakable(address string) bool {
 	return true
 }
 
-// decodeContent reads what follows the header and returns what is left.
+// decodeContent decodes the body of the message and returns the remaining bytes.
 func (m *Message) decodeContent(b []byte, count, extensions int) (rest []byte, err error) {
 	be := binary.BigEndian
 	switch m.Type {
@@ -318,14 +319,14 @@ func (m *Message) decodeGossip(b []byte, count, extensions int) (rest []byte, er
 		}
 		b = b[gossipLen:]
 	}
-	if m.Marks&markExtension == 0 {
+	if m.MessageFlags&flagExtensions == 0 {
 		return b, nil
 	}
 	return m.decodeExtensions(b, extensions)
 }
 
-// text is what comes before the first zero byte.
-func text(b []byte) string {
+// cString returns the bytes of b before the first zero byte.
+func cString(b []byte) string {
 	s, _, _ := bytes.Cut(b, []byte{0})
 	return string(s)
 }

@@ -22,7 +22,7 @@ func someMessages() []*Message {
 		m := &Message{
 			Type: t, Sender: id("a"), Master: id("b"), Flags: Replica | NoFailover,
 			IP: "10.0.0.1", Port: 7000, OtherPort: 7001, BusPort: 17000,
-			CurrentEpoch: 1 << 40, ConfigEpoch: 3, Offset: 4, Slots: slots, Down: true, Marks: markPaused,
+			CurrentEpoch: 1 << 40, ConfigEpoch: 3, Offset: 4, Slots: slots, Down: true, MessageFlags: flagPaused,
 		}
 		switch t {
 		case Ping, Pong, Meet:
@@ -30,8 +30,8 @@ func someMessages() []*Message {
 				{ID: id("c"), PingSent: 1, PongReceived: 2, IP: "::1", Port: 1, BusPort: 2, OtherPort: 3, Flags: PFail},
 				{ID: id("d")},
 			}
-			m.To, m.Extended = SpeaksExtensions|SpeaksSecret|SpeaksClients, true
-			m.Marks, m.Both = m.Marks|markExtension, true
+			m.To, m.Extended = SupportsExtensions|SupportsSecret|SupportsClientAddresses, true
+			m.MessageFlags, m.BothDialects = m.MessageFlags|flagExtensions, true
 			m.Profile = Profile{
 				Hostname: "node-1.example", Nodename: "Knoten-ä", ShardID: id("9"),
 				ClientIPv4: "111.111.111.111", ClientIPv6: "cafe::1", ClientPort: 6400, ClientTLSPort: 6401,
@@ -102,7 +102,7 @@ func FuzzReceive(f *testing.F) {
 		for _, l := range []*Link{in, out} {
 			s.Receive(l, data)
 			s.Tick()
-			for _, p := range s.Take().Send {
+			for _, p := range s.TakeWork().Send {
 				if _, err := Decode(p.Data); err != nil {
 					t.Fatalf("sends what nobody understands: %v", err)
 				}
@@ -129,7 +129,7 @@ func TestMadeUpNodes(t *testing.T) {
 		s.Receive(l, m.Encode())
 		s.Receive(s.NewLink("10.0.0.4", "10.0.0.1"), (&Message{Type: Meet, Sender: strings.Repeat("c", idLen)}).Encode())
 	}
-	if n := len(s.Nodes()); n != mostNodes {
+	if n := len(s.Nodes()); n != maxNodes {
 		t.Errorf("%d nodes", n)
 	}
 }

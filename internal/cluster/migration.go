@@ -2,20 +2,20 @@ package cluster
 
 import "slices"
 
-// During an atomic slot migration the source serves the slots alone while the target receives their keys. This file has
-// the conditions for starting one; cutover.go has its end.
+// During an atomic slot migration, only the source serves the slots while the target receives their keys. This file
+// checks the preconditions for starting a migration; cutover.go implements its end.
 //
-// Keys of slots that this node does not serve are stale: those that are still being imported, those of an import that
-// has failed, and those left behind on the source. The owner of the state hides them, deletes them and then calls
-// Cleared. The configuration file records which slots have stale keys.
+// Keys in slots that this node does not serve are stale: keys that are still being imported, keys of a failed import,
+// and keys left behind on the source. The caller hides them, deletes them and then calls MarkTrimmed. nodes.conf
+// records which slots have stale keys.
 
-const stillStale = "Slot %d has keys from before that are still being deleted"
+const stillStale = "Slot %d has stale keys that are still being deleted"
 
-// Stale are the slots whose keys on this node don't count, because another node serves them.
+// Stale returns the slots whose keys on this node are invalid because another node serves them.
 func (s *State) Stale() SlotSet { return s.stale }
 
-// Hidden are the stale slots but those that this node's shard serves. A replica may learn from other nodes
-// what its master has taken over, before the master tells it, or instead of that.
+// Hidden returns the stale slots, except those that this node's shard serves. The exception is needed because a replica
+// may learn from gossip that its master has taken over slots before the master reports it, if the master ever does.
 func (s *State) Hidden() SlotSet {
 	hidden := s.stale
 	if primary := s.Self.primary(); primary != nil {
@@ -24,7 +24,7 @@ func (s *State) Hidden() SlotSet {
 	return hidden
 }
 
-// SetStale is for a replica, whose master tells which slots are stale.
+// SetStale sets a replica's stale slots to the set that its master has sent.
 func (s *State) SetStale(slots SlotSet) {
 	if s.Self.Is(Replica) && s.stale != slots {
 		s.stale = slots
@@ -34,19 +34,20 @@ func (s *State) SetStale(slots SlotSet) {
 	}
 }
 
-// Expect notes that copies of all keys of some slots are about to come from their owner.
-func (s *State) Expect(slots *SlotSet, from string) error {
-	if err := s.mayBegin(slots, from); err != nil {
+// BeginImport marks slots as stale because their keys are about to arrive from their owner, the node with the ID from.
+func (s *State) BeginImport(slots *SlotSet, from string) error {
+	if err := s.checkImportStart(slots, from); err != nil {
 		return err
 	}
 	s.stale.AddAll(slots)
 	s.changed = true
-	s.todo |= save | sync // or after a crash the copies would count as keys of an import
+	s.todo |= save | sync // otherwise, after a crash, the partial copies would look like valid keys
 	s.finish()
 	return nil
 }
 
-// SourceOf is the ID of the node that serves all of some slots, if this one can get them.
+// SourceOf returns the ID of the node that serves all of the given slots. It returns an error if this node cannot
+// import them.
 func (s *State) SourceOf(slots *SlotSet) (id string, err error) {
 	var source *Node
 	for slot := range Slots {
@@ -62,7 +63,7 @@ func (s *State) SourceOf(slots *SlotSet) (id string, err error) {
 			source = owner
 		}
 	}
-	if err := s.mayBegin(slots, source.ID); err != nil {
+	if err := s.checkImportStart(slots, source.ID); err != nil {
 		return "", err
 	}
 	if source == s.Self {
@@ -71,7 +72,7 @@ func (s *State) SourceOf(slots *SlotSet) (id string, err error) {
 	return source.ID, nil
 }
 
-// ServedBy is the node that serves all slots of a range. It must be the owner of those before, if that is not nil.
+// ServedBy returns the node that serves all slots of the range. If owner is not nil, that node must be owner.
 func (s *State) ServedBy(r Range, owner *Node) (*Node, error) {
 	for slot := r.From; slot <= r.To; slot++ {
 		switch n := s.slots[slot]; {
@@ -86,8 +87,8 @@ func (s *State) ServedBy(r Range, owner *Node) (*Node, error) {
 	return owner, nil
 }
 
-// MaySend returns why no slot at all can leave this node whole now, or nil.
-func (s *State) MaySend() error {
+// CheckCanExport returns an error if this node cannot start any atomic slot migration now.
+func (s *State) CheckCanExport() error {
 	switch {
 	case s.Self.Is(Replica):
 		return refuse("Slot migration can only be used on primary nodes.")
@@ -99,9 +100,9 @@ func (s *State) MaySend() error {
 	return nil
 }
 
-// MayLeave returns why some slots can't go from this node to another one, or nil.
-func (s *State) MayLeave(slots *SlotSet, target string) error {
-	if err := s.MaySend(); err != nil {
+// CheckExportTo returns an error if this node cannot migrate the slots to the node with the ID target.
+func (s *State) CheckExportTo(slots *SlotSet, target string) error {
+	if err := s.CheckCanExport(); err != nil {
 		return err
 	}
 	n := s.byID[target]
@@ -120,18 +121,18 @@ func (s *State) MayLeave(slots *SlotSet, target string) error {
 	return nil
 }
 
-// mayBegin is checkMove for the start of a move. One that has got as far as its end does not fail because of what has
-// been begun with other slots meanwhile.
-func (s *State) mayBegin(slots *SlotSet, from string) error {
-	err := s.checkMove(slots, from)
+// checkImportStart is checkImport plus the conditions that apply only at the start. A migration that has reached its
+// cutover must not fail because a migration of other slots has begun in the meantime.
+func (s *State) checkImportStart(slots *SlotSet, from string) error {
+	err := s.checkImport(slots, from)
 	if err == nil && len(s.migrating)+len(s.importing) != 0 {
 		err = refuse("all slot states must be STABLE to start a slot migration task.")
 	}
 	return err
 }
 
-// checkMove returns why this node can't get some slots of a master now, or nil.
-func (s *State) checkMove(slots *SlotSet, from string) error {
+// checkImport returns an error if this node cannot import the slots from the master with the ID from.
+func (s *State) checkImport(slots *SlotSet, from string) error {
 	switch {
 	case s.Self.Is(Replica):
 		return refuse("slot migration not allowed on replica.")
@@ -146,9 +147,9 @@ func (s *State) checkMove(slots *SlotSet, from string) error {
 	return nil
 }
 
-// Hinders returns why slots that are on their way from one master to another will not get there, or nil. One of both is
-// this node.
-func (s *State) Hinders(slots *SlotSet, source, target string) error {
+// CheckMigration returns an error if a running migration of the slots can no longer succeed. This node is either the
+// source or the target.
+func (s *State) CheckMigration(slots *SlotSet, source, target string) error {
 	switch {
 	case s.Self.Is(Replica):
 		return refuse("failover")
@@ -160,7 +161,7 @@ func (s *State) Hinders(slots *SlotSet, source, target string) error {
 	return nil
 }
 
-// Discard has the keys that this node has of some slots not count any more, unless it serves them.
+// Discard marks the keys of the given slots as stale. It fails if this node serves or imports one of the slots.
 func (s *State) Discard(slots *SlotSet) error {
 	for slot := range Slots {
 		if slots.Has(slot) && (s.slots[slot] == s.Self || s.importing[slot] != nil) {
@@ -174,8 +175,8 @@ func (s *State) Discard(slots *SlotSet) error {
 	return nil
 }
 
-// DiscardForeign marks the keys of slots as stale that this master neither serves nor imports. slots are the slots that
-// have keys. A replica has such keys if its master failed before it had deleted them.
+// DiscardForeign takes the slots that have keys, and marks as stale those that this master neither serves nor imports.
+// A promoted replica has such keys if its master failed before deleting them.
 func (s *State) DiscardForeign(slots []int) {
 	for _, slot := range slots {
 		if s.slots[slot] != s.Self && s.importing[slot] == nil {
@@ -187,8 +188,8 @@ func (s *State) DiscardForeign(slots []int) {
 	s.finish()
 }
 
-// Cleared notes that this node has no keys any more of some slots.
-func (s *State) Cleared(slots []int) {
+// MarkTrimmed records that all keys of the given slots have been deleted from this node.
+func (s *State) MarkTrimmed(slots []int) {
 	if slices.ContainsFunc(slots, s.stale.Has) {
 		for _, slot := range slots {
 			s.stale.Remove(slot)
@@ -199,7 +200,7 @@ func (s *State) Cleared(slots []int) {
 	}
 }
 
-// SetOf is the set of the slots in some ranges.
+// SetOf returns the set of all slots in the ranges.
 func SetOf(ranges []Range) (set SlotSet) {
 	for _, r := range ranges {
 		for slot := r.From; slot <= r.To; slot++ {
@@ -209,7 +210,7 @@ func SetOf(ranges []Range) (set SlotSet) {
 	return set
 }
 
-// Owns says whether a node serves all slots of a set, as far as this one knows.
+// Owns reports whether the node with this ID serves all of the slots, according to this node's view.
 func (s *State) Owns(id string, slots *SlotSet) bool {
 	for slot := range Slots {
 		if owner := s.slots[slot]; slots.Has(slot) && (owner == nil || owner.ID != id) {

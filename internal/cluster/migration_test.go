@@ -15,12 +15,12 @@ func TestMigrationRefused(t *testing.T) {
 		"already the owner":     source(first, low),
 		"different source":      source(first, both),
 		"on replica":            source(replica, low),
-		"Target node can not":   first.MayLeave(&low, first.Self.ID),
-		"Invalid node name: x":  first.MayLeave(&low, "x"),
-		"Unknown node name":     first.MayLeave(&low, strings.Repeat("0", idLen)),
-		"not served by this":    second.MayLeave(&low, first.Self.ID),
-		"only be used on prim":  replica.MayLeave(&low, first.Self.ID),
-		"Target node is not a ": second.MayLeave(&low, replica.Self.ID),
+		"Target node can not":   first.CheckExportTo(&low, first.Self.ID),
+		"Invalid node name: x":  first.CheckExportTo(&low, "x"),
+		"Unknown node name":     first.CheckExportTo(&low, strings.Repeat("0", idLen)),
+		"not served by this":    second.CheckExportTo(&low, first.Self.ID),
+		"only be used on prim":  replica.CheckExportTo(&low, first.Self.ID),
+		"Target node is not a ": second.CheckExportTo(&low, replica.Self.ID),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)

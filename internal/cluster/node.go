@@ -5,20 +5,20 @@ import (
 	"strings"
 )
 
-// Flags are what a node is, as messages carry it.
+// Flags describe a node's role and health. The values are those of the wire format.
 type Flags uint16
 
 // The flags of a node.
 const (
 	Master Flags = 1 << iota
 	Replica
-	PFail     // it does not answer this node
-	Fail      // most masters say that it does not answer
-	Myself    // the node whose state this is
-	Handshake // its ID is not known yet; the one it has is made up
+	PFail     // possibly failing: it does not answer this node
+	Fail      // a majority of masters reports it as failing
+	Myself    // the local node
+	Handshake // its ID is not known yet, so it has a temporary random one
 	NoAddr    // its address is not known
-	MeetIt    // the first message to it is to be a Meet
-	MigrateTo // it should have replicas: others' may move to it
+	NeedsMeet // the first message to it must be a Meet
+	MigrateTo // it is a valid target for replica migration
 	NoFailover
 )
 
@@ -43,52 +43,52 @@ func (f Flags) String() string {
 	return strings.Join(words, ",")
 }
 
-// Node is what is known of one node. Times are Unix milliseconds, 0 being never.
+// Node is the local view of one cluster node. Times are Unix milliseconds, and 0 means never.
 //
-// The fields that every tick reads for every node come first, to share a cache line. Slots comes last, where the
-// garbage collector need not scan it.
+// The fields that every tick reads for every node come first, so that they share a cache line. Slots comes last, so
+// that the garbage collector need not scan it.
 type Node struct {
-	Flags        Flags // flags without a name here are kept and passed on
+	Flags        Flags // unknown flags are preserved and passed on
 	NumSlots     int
-	PingSent     int64 // the ping that waits for its pong; 0: none
+	PingSent     int64 // when the oldest unanswered ping was sent; 0 if there is none
 	PongReceived int64
 	dataReceived int64
-	link         *Link           // to it
-	reports      map[*Node]int64 // masters that say that it fails, and when each said so last
-	lastSample   uint64          // the last gossip sample that it was in; see State.samples
+	link         *Link           // outbound link
+	reports      map[*Node]int64 // the masters that report it as failing, with the time of each one's last report
+	lastSample   uint64          // the last gossip sample that included it; see State.samples
 
 	ID          string
 	IP          string
-	Port        int // for clients with TLS if the bus has it, else for those without
-	OtherPort   int // for the other ones; 0: none, or not told
+	Port        int // client port: the TLS port if the bus uses TLS, otherwise the plaintext port
+	OtherPort   int // the other one of the two client ports; 0 if there is none or it is not announced
 	BusPort     int
-	Profile            // as it said last
-	ConfigEpoch uint64 // of the slots it serves
-	Master      *Node  // of a replica; nil: not known
+	Profile            // as last announced
+	ConfigEpoch uint64 // the epoch under which it claims its slots
+	Master      *Node  // a replica's master; nil if unknown
 	Replicas    []*Node
-	Offset      int64 // in the replication stream, as it said last
+	Offset      int64 // replication offset, as last announced
 
-	inbound   *Link // from it
+	inbound   *Link // inbound link
 	dialect   Dialect
 	dialedAt  int64
 	dialDelay int64 // ms from dialedAt until the next attempt
 
-	created    int64
-	metAt      int64 // when an operator had it meet this node; 0: it was told of by others, or before a restart
-	failedAt   int64
-	reportedAt int64 // of the newest failure report
-	votedAt    int64 // this node's last vote for one of its replicas
-	votedFor   *Node // that replica
-	orphanedAt int64 // since when it has no working replica
-	owed       int   // answers until the one that this node waits for in its doubt
+	created      int64
+	metAt        int64 // when its CLUSTER MEET handshake completed; 0 if it is known from gossip or nodes.conf
+	failedAt     int64
+	reportedAt   int64 // time of the newest failure report
+	votedAt      int64 // when this node last voted for one of its replicas
+	votedFor     *Node // the replica that received that vote
+	orphanedAt   int64 // when it lost its last working replica
+	pendingPongs int   // number of pongs still needed for the quorum check
 
 	Slots SlotSet
 }
 
-// String is how logs name the node.
+// String returns the node's name for log messages.
 func (n *Node) String() string { return n.ID + " (" + n.Nodename + ")" }
 
-// HasPort reports whether a node has told a port with TLS, or one without.
+// HasPort reports whether n has announced a TLS port (if tls is true) or a plaintext port (if it is false).
 func (s *State) HasPort(n *Node, tls bool) bool {
 	if tls == s.TLS {
 		return n.Port != 0
@@ -96,8 +96,8 @@ func (s *State) HasPort(n *Node, tls bool) bool {
 	return n.OtherPort != 0
 }
 
-// ReplicationPort is where replicas go: to the port with TLS, or to that without, unless the node has only the other
-// one.
+// ReplicationPort returns the port to which replicas of n connect: its TLS or plaintext port as requested, or the other
+// one if n has only one.
 func (s *State) ReplicationPort(n *Node, tls bool) int {
 	if tls != s.TLS && n.OtherPort != 0 {
 		return n.OtherPort
@@ -105,11 +105,11 @@ func (s *State) ReplicationPort(n *Node, tls bool) int {
 	return n.Port
 }
 
-// Audience is how a client is connected, which decides where it finds other nodes.
-type Audience struct{ TLS, IPv6 bool }
+// ClientTransport describes how a client is connected, which determines the node addresses that it is given.
+type ClientTransport struct{ TLS, IPv6 bool }
 
-// ClientIP is where clients find a node.
-func (n *Node) ClientIP(a Audience) string {
+// ClientIP returns the IP address at which such a client reaches the node.
+func (n *Node) ClientIP(a ClientTransport) string {
 	switch {
 	case a.IPv6 && n.ClientIPv6 != "":
 		return n.ClientIPv6
@@ -119,8 +119,8 @@ func (n *Node) ClientIP(a Audience) string {
 	return n.IP
 }
 
-// ClientPort is the port at which clients find a node.
-func (s *State) ClientPort(n *Node, a Audience) int {
+// ClientPort returns the port at which such a client reaches n.
+func (s *State) ClientPort(n *Node, a ClientTransport) int {
 	switch {
 	case a.TLS && n.ClientTLSPort != 0:
 		return n.ClientTLSPort
@@ -130,8 +130,8 @@ func (s *State) ClientPort(n *Node, a Audience) int {
 	return s.ReplicationPort(n, a.TLS)
 }
 
-// Shard is the ID of the node's shard: of a master and its replicas. It outlives failovers, in which a replica takes
-// it over from its master.
+// Shard returns the ID that a master shares with its replicas. It survives failovers, because a promoted replica
+// inherits it.
 func (n *Node) Shard() string {
 	if n.Master != nil {
 		return n.Master.ShardID
@@ -139,13 +139,13 @@ func (n *Node) Shard() string {
 	return n.ShardID
 }
 
-// Is reports whether the node has one of the flags.
+// Is reports whether the node has at least one of the flags.
 func (n *Node) Is(f Flags) bool { return n.Flags&f != 0 }
 
 // Connected reports whether there is a link to the node.
 func (n *Node) Connected() bool { return n.link != nil || n.Is(Myself) }
 
-// primary is the node that serves its slots: itself, or its master.
+// primary returns the master of the node's shard: the node itself, or its master.
 func (n *Node) primary() *Node {
 	if n.Is(Master) {
 		return n
@@ -153,7 +153,7 @@ func (n *Node) primary() *Node {
 	return n.Master
 }
 
-// Epoch is the configuration epoch that its shard's slots have.
+// Epoch returns the configuration epoch of the node's shard.
 func (n *Node) Epoch() uint64 {
 	if n.Is(Replica) && n.Master != nil {
 		return n.Master.ConfigEpoch
@@ -161,11 +161,11 @@ func (n *Node) Epoch() uint64 {
 	return n.ConfigEpoch
 }
 
-// mostNodes is how many nodes are taken up without an operator's order: far more than a cluster can have, and few
-// enough that gossip about invented nodes can't fill the memory.
-const mostNodes = 10_000
+// maxNodes limits the nodes that messages from the bus can add. It is far more than a real cluster has, and small
+// enough that gossip about invented nodes cannot exhaust memory.
+const maxNodes = 10_000
 
-// validID reports whether a text may be the ID of a node.
+// validID reports whether id is a well-formed node ID.
 func validID(id string) bool {
 	if len(id) != idLen {
 		return false
@@ -178,7 +178,7 @@ func validID(id string) bool {
 	return true
 }
 
-// addReplica keeps replicas in the order of their IDs, so that all nodes show the same.
+// addReplica adds r to n's replicas. They are sorted by ID, so that all nodes list them in the same order.
 func (n *Node) addReplica(r *Node) {
 	if !slices.Contains(n.Replicas, r) {
 		at, _ := slices.BinarySearchFunc(n.Replicas, r, compareIDs)
@@ -196,7 +196,7 @@ func (n *Node) removeReplica(r *Node) {
 	}
 }
 
-// workingReplicas counts the replicas without any of the flags.
+// workingReplicas returns the number of n's replicas that have none of the given flags.
 func (n *Node) workingReplicas(not Flags) (count int) {
 	for _, r := range n.Replicas {
 		if !r.Is(not) {
@@ -206,18 +206,18 @@ func (n *Node) workingReplicas(not Flags) (count int) {
 	return count
 }
 
-// Link is a connection of the bus. The one to a node is made by this node and carries its own messages with their
-// answers; the node's own come over one that it has made.
+// Link is one connection of the cluster bus. Each pair of nodes has two: a node sends its messages and receives their
+// answers over the link that it has dialed.
 type Link struct {
-	Node     *Node // at the other end; nil: not known yet
+	Node     *Node // the remote node; nil if not known yet
 	Inbound  bool
 	Created  int64  // Unix ms
-	RemoteIP string // of the other end; set by the owner when the connection stands
-	LocalIP  string // of this end; likewise
-	Conn     any    // the owner's
+	RemoteIP string // set by the caller once the connection is established
+	LocalIP  string // set by the caller once the connection is established
+	Conn     any    // for the caller's use
 
-	up         bool // the connection stands
+	up         bool // the connection is established
 	closed     bool
-	unanswered int     // messages that the node is to answer by a Pong
-	dialect    Dialect // of the other end, as it said last
+	unanswered int     // number of sent messages that still await a Pong
+	dialect    Dialect // the remote node's dialect, as last announced
 }

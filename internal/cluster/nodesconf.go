@@ -9,30 +9,31 @@ import (
 	"strings"
 )
 
-// The configuration file and CLUSTER NODES have one line per node:
+// The configuration file (nodes.conf) and CLUSTER NODES have one line per node:
 //
 //	id ip:port@bus-port[,hostname] flags master|- ping-sent pong-received epoch connected|disconnected slots...
 //
-// In the file there is always a comma for the hostname, and more facts follow it, each as ,name=value.
+// In the file, the comma before the hostname is always present, and auxiliary fields of the form ,name=value follow the
+// hostname.
 //
-// Behind the slots of this node stand those on the move: [slot->-id] to there, [slot-<-id] from there. The file ends
-// with
+// The line of the local node ends with its migrating slots, as [slot->-id], and its importing slots, as [slot-<-id].
+// The file ends with
 //
 //	vars currentEpoch n lastVoteEpoch n [staleSlots slot,slot-slot...] [export id/target/shard/epoch/slots]
 //
 // Redis and Valkey skip variables that they don't know.
 
-// AppendNode appends the line of a node for a client, without its end.
-func (s *State) AppendNode(b []byte, n *Node, a Audience) []byte {
+// AppendNode appends the CLUSTER NODES line of n, without a newline.
+func (s *State) AppendNode(b []byte, n *Node, a ClientTransport) []byte {
 	b = fmt.Appendf(b, "%s %s:%d@%d", n.ID, n.ClientIP(a), s.ClientPort(n, a), n.BusPort)
 	if n.Hostname != "" {
 		b = append(append(b, ','), n.Hostname...)
 	}
-	return s.appendView(b, n)
+	return s.appendStatus(b, n)
 }
 
-// appendView appends to the line of a node what follows its address.
-func (s *State) appendView(b []byte, n *Node) []byte {
+// appendStatus appends the part of a node's line that follows its address.
+func (s *State) appendStatus(b []byte, n *Node) []byte {
 	master, link := "-", "disconnected"
 	if n.Master != nil {
 		master = n.Master.ID
@@ -47,7 +48,7 @@ func (s *State) appendView(b []byte, n *Node) []byte {
 		}
 	}
 	if n == s.Self {
-		for _, slot := range s.Moving() {
+		for _, slot := range s.OpenSlots() {
 			if to := s.migrating[slot]; to != nil {
 				b = fmt.Appendf(b, " [%d->-%s]", slot, to.ID)
 			} else if from := s.importing[slot]; from != nil {
@@ -58,15 +59,15 @@ func (s *State) appendView(b []byte, n *Node) []byte {
 	return b
 }
 
-// AppendNodes appends the lines of all nodes for a client.
-func (s *State) AppendNodes(b []byte, a Audience) []byte {
+// AppendNodes appends the reply to CLUSTER NODES.
+func (s *State) AppendNodes(b []byte, a ClientTransport) []byte {
 	for _, n := range s.nodes {
 		b = append(s.AppendNode(b, n, a), '\n')
 	}
 	return b
 }
 
-// File is the content of the configuration file.
+// File returns the content of nodes.conf.
 func (s *State) File() []byte {
 	var b []byte
 	for _, n := range s.nodes {
@@ -74,14 +75,14 @@ func (s *State) File() []byte {
 			continue
 		}
 		b = fmt.Appendf(b, "%s %s:%d@%d,%s", n.ID, n.IP, n.Port, n.BusPort, n.Hostname)
-		for _, f := range s.facts(n) {
+		for _, f := range s.auxFields(n) {
 			if value := f.value(); value != "" {
 				b = fmt.Appendf(b, ",%s=%s", f.name, value)
 			}
 		}
-		b = append(s.appendView(b, n), '\n')
+		b = append(s.appendStatus(b, n), '\n')
 	}
-	b = fmt.Appendf(b, "vars currentEpoch %d lastVoteEpoch %d", s.CurrentEpoch, s.voted)
+	b = fmt.Appendf(b, "vars currentEpoch %d lastVoteEpoch %d", s.CurrentEpoch, s.lastVoteEpoch)
 	if s.stale != (SlotSet{}) {
 		b = appendSlots(append(b, " staleSlots "...), &s.stale)
 	}
@@ -102,7 +103,7 @@ func appendSlots(b []byte, slots *SlotSet) []byte {
 	return b
 }
 
-// String returns the export as one word, which ParseExport reads.
+// String encodes the export without spaces, in the format that ParseExport reads.
 func (e *Export) String() string {
 	return fmt.Sprintf("%s/%s/%s/%d/%s", url.QueryEscape(e.ID), e.Target, e.Shard, e.Epoch, appendSlots(nil, &e.Slots))
 }
@@ -111,7 +112,7 @@ func (e *Export) String() string {
 func ParseExport(word string) (*Export, error) {
 	fields := strings.Split(word, "/")
 	if len(fields) != 5 || !validID(fields[1]) || !validID(fields[2]) {
-		return nil, fmt.Errorf("%.200q is no export of slots", word)
+		return nil, fmt.Errorf("invalid slot export %.200q", word)
 	}
 	id, idErr := url.QueryUnescape(fields[0])
 	epoch, epochErr := strconv.ParseUint(fields[3], 10, 64)
@@ -122,16 +123,17 @@ func ParseExport(word string) (*Export, error) {
 	return &Export{ID: id, Target: fields[1], Shard: fields[2], Epoch: epoch, Slots: slots}, nil
 }
 
-// fact is what the file says of a node behind its hostname: a word or a number.
-type fact struct {
+// auxField is a name=value field that follows a node's hostname in nodes.conf. Its value is either a string or a
+// number.
+type auxField struct {
 	name   string
 	word   *string
 	number *int
 }
 
-// facts are the facts of a node that are written as name=value. Redis and Valkey write them, too, but Redis can't read
-// a file with one of the last six.
-func (s *State) facts(n *Node) []fact {
+// auxFields returns the auxiliary fields of n. The last six are Valkey's; Redis cannot read a file that has one of
+// them.
+func (s *State) auxFields(n *Node) []auxField {
 	other := "tls-port"
 	if s.TLS {
 		other = "tcp-port"
@@ -140,7 +142,7 @@ func (s *State) facts(n *Node) []fact {
 	if n.Master != nil {
 		shard = &n.Master.ShardID
 	}
-	return []fact{
+	return []auxField{
 		{name: other, number: &n.OtherPort}, {name: "nodename", word: &n.Nodename}, {name: "shard-id", word: shard},
 		{name: "client-ipv4", word: &n.ClientIPv4}, {name: "client-ipv6", word: &n.ClientIPv6},
 		{name: "client-tcp-port", number: &n.ClientPort}, {name: "client-tls-port", number: &n.ClientTLSPort},
@@ -148,8 +150,8 @@ func (s *State) facts(n *Node) []fact {
 	}
 }
 
-// value is the fact as the file has it; "" if there is none.
-func (f *fact) value() string {
+// value returns the field's value as it is written to the file, or "" if the field is not set.
+func (f *auxField) value() string {
 	switch {
 	case f.word != nil:
 		return *f.word
@@ -159,7 +161,7 @@ func (f *fact) value() string {
 	return strconv.Itoa(*f.number)
 }
 
-// Load takes up the content of a configuration file. Now must be set, and nothing have happened yet.
+// Load replaces the state with the content of nodes.conf. It must be called before the first event, with Now set.
 func (s *State) Load(content string) error {
 	s.nodes, s.Self = nil, nil
 	clear(s.byID)
@@ -197,11 +199,11 @@ func (s *State) loadVars(words []string) error {
 			s.stale, err = ParseSlots(words[i+1])
 		case words[i] == "export":
 			s.export, err = ParseExport(words[i+1])
-			s.exportPhase, s.exportSince = ExportInDoubt, s.Now
+			s.exportPhase, s.exportSince = ExportUnresolved, s.Now
 		case strings.EqualFold(words[i], "currentEpoch"):
 			s.CurrentEpoch = n
 		case strings.EqualFold(words[i], "lastVoteEpoch"):
-			s.voted = n
+			s.lastVoteEpoch = n
 		default:
 			s.log.Noticef("Skipping unknown cluster config variable '%s'", words[i])
 			continue
@@ -213,13 +215,14 @@ func (s *State) loadVars(words []string) error {
 	return nil
 }
 
-// named is the node of an ID, which may come before its own line.
-func (s *State) named(id string) (*Node, error) {
+// nodeOrPlaceholder returns the node with this ID and adds it if necessary, because a line may refer to a node whose
+// own line comes later.
+func (s *State) nodeOrPlaceholder(id string) (*Node, error) {
 	if n := s.byID[id]; n != nil {
 		return n, nil
 	}
 	if !validID(id) {
-		return nil, fmt.Errorf("%q is no node ID", id)
+		return nil, fmt.Errorf("invalid node ID %q", id)
 	}
 	return s.addNode(id, 0), nil
 }
@@ -228,7 +231,7 @@ func (s *State) loadNode(words []string) error {
 	if len(words) < 8 {
 		return errors.New("too few fields")
 	}
-	n, err := s.named(words[0])
+	n, err := s.nodeOrPlaceholder(words[0])
 	if err != nil {
 		return err
 	}
@@ -239,20 +242,20 @@ func (s *State) loadNode(words []string) error {
 		return err
 	}
 	if words[3] != "-" {
-		master, err := s.named(words[3])
+		master, err := s.nodeOrPlaceholder(words[3])
 		if err != nil {
 			return err
 		}
 		n.Master = master
 		master.addReplica(n)
 	}
-	if leadingDigits(words[4]) != 0 {
+	if leadingNumber(words[4]) != 0 {
 		n.PingSent = s.Now
 	}
-	if leadingDigits(words[5]) != 0 {
+	if leadingNumber(words[5]) != 0 {
 		n.PongReceived = s.Now
 	}
-	if n.Master == nil || !n.Is(Replica) { // a replica's line shows its master's
+	if n.Master == nil || !n.Is(Replica) { // a replica's line shows its master's epoch
 		if n.ConfigEpoch, err = strconv.ParseUint(words[6], 10, 64); err != nil {
 			return err
 		}
@@ -270,33 +273,33 @@ func (s *State) loadAddress(n *Node, word string) error {
 	address, more, _ := strings.Cut(word, ",")
 	colon := strings.LastIndexByte(address, ':')
 	if colon < 0 {
-		return fmt.Errorf("%q is no address", word)
+		return fmt.Errorf("invalid address %q", word)
 	}
 	port, bus, ok := strings.Cut(address[colon+1:], "@")
 	n.IP = address[:colon]
-	n.Port = leadingDigits(port)
+	n.Port = leadingNumber(port)
 	n.BusPort = n.Port + BusOffset
 	if ok {
-		n.BusPort = leadingDigits(bus)
+		n.BusPort = leadingNumber(bus)
 	}
 	n.Hostname, more, ok = strings.Cut(more, ",")
 	for ok {
 		var pair string
 		pair, more, ok = strings.Cut(more, ",")
-		if name, value, found := strings.Cut(pair, "="); !found || !s.loadFact(n, name, value) {
-			return fmt.Errorf("%q is nothing that is known of nodes", pair)
+		if name, value, found := strings.Cut(pair, "="); !found || !s.loadAuxField(n, name, value) {
+			return fmt.Errorf("invalid auxiliary field %q", pair)
 		}
 	}
 	return nil
 }
 
-// loadFact reads one fact of a node, of those that facts has.
-func (s *State) loadFact(n *Node, name, value string) (ok bool) {
+// loadAuxField sets one auxiliary field of n. It reports whether the name and the value are valid.
+func (s *State) loadAuxField(n *Node, name, value string) (ok bool) {
 	if name == "shard-id" {
-		n.ShardID = value // also of a replica, whose master may come later or be gone
+		n.ShardID = value // also for a replica, whose master may come later in the file or be missing
 		return validID(value)
 	}
-	for _, f := range s.facts(n) {
+	for _, f := range s.auxFields(n) {
 		switch {
 		case f.name != name:
 			continue
@@ -304,26 +307,26 @@ func (s *State) loadFact(n *Node, name, value string) (ok bool) {
 			*f.word = value
 			return true
 		}
-		*f.number = leadingDigits(value)
+		*f.number = leadingNumber(value)
 		return true
 	}
-	if name == "tcp-port" || name == "tls-port" { // the bus had TLS when the file was written, or it has now
-		n.Port, n.OtherPort = leadingDigits(value), n.Port
+	if name == "tcp-port" || name == "tls-port" { // tls-cluster has changed since the file was written
+		n.Port, n.OtherPort = leadingNumber(value), n.Port
 		return true
 	}
 	return false
 }
 
-// BusOffset is how far the port of the bus is above that for clients, unless it is set.
+// BusOffset is the default distance from the client port to the cluster bus port.
 const BusOffset = 10000
 
-// leadingDigits is the number that a word begins with, 0 if none.
-func leadingDigits(word string) int {
+// leadingNumber returns the decimal number at the start of word, or 0 if there is none.
+func leadingNumber(word string) int {
 	n := 0
 	for n < len(word) && word[n] >= '0' && word[n] <= '9' {
 		n++
 	}
-	i, _ := strconv.Atoi(word[:n]) // none is 0
+	i, _ := strconv.Atoi(word[:n]) // an empty string yields 0
 	return i
 }
 
@@ -353,15 +356,15 @@ next:
 	return nil
 }
 
-// loadSlots reads a slot, a range of them, or one on the move.
+// loadSlots parses a slot, a range of slots, or a migrating or importing slot.
 func (s *State) loadSlots(n *Node, word string) error {
 	if move, ok := strings.CutPrefix(word, "["); ok {
 		number, other, _ := strings.Cut(strings.TrimSuffix(move, "]"), "-")
 		slot, err := strconv.Atoi(number)
 		if err != nil || slot < 0 || slot >= Slots || len(other) < 2 {
-			return fmt.Errorf("%q is no move of a slot", word)
+			return fmt.Errorf("invalid slot migration state %q", word)
 		}
-		peer, err := s.named(other[2:])
+		peer, err := s.nodeOrPlaceholder(other[2:])
 		if err != nil {
 			return err
 		}
@@ -375,13 +378,13 @@ func (s *State) loadSlots(n *Node, word string) error {
 	r, err := loadRange(word)
 	for slot := r.From; err == nil && slot <= r.To; slot++ {
 		if s.slots[slot] == nil {
-			s.giveSlot(n, slot)
+			s.assignSlot(n, slot)
 		}
 	}
 	return err
 }
 
-// loadRange reads a slot or a range of them.
+// loadRange parses a slot or a range of slots.
 func loadRange(word string) (Range, error) {
 	first, last, isRange := strings.Cut(word, "-")
 	if !isRange {
@@ -390,12 +393,12 @@ func loadRange(word string) (Range, error) {
 	from, err := strconv.Atoi(first)
 	to, err2 := strconv.Atoi(last)
 	if err != nil || err2 != nil || from < 0 || from >= Slots || to < 0 || to >= Slots {
-		return Range{}, fmt.Errorf("%q is no slot", word)
+		return Range{}, fmt.Errorf("invalid slot %q", word)
 	}
 	return Range{from, to}, nil
 }
 
-// ParseSlots reads slots and ranges of slots that are separated by commas.
+// ParseSlots parses a comma-separated list of slots and ranges of slots.
 func ParseSlots(list string) (SlotSet, error) {
 	var ranges []Range
 	for word := range strings.SplitSeq(list, ",") {

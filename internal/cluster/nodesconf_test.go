@@ -31,7 +31,7 @@ func TestLoad(t *testing.T) {
 	if got := string(s.File()); got != redisFile {
 		t.Errorf("written as\n%s\nwant\n%s", got, redisFile)
 	}
-	if s.Self.Port != 7000 || s.Owner(102).BusPort != 17001 || s.CurrentEpoch != 7 || s.voted != 6 {
+	if s.Self.Port != 7000 || s.Owner(102).BusPort != 17001 || s.CurrentEpoch != 7 || s.lastVoteEpoch != 6 {
 		t.Errorf("loaded %+v", s.Self)
 	}
 	old := strings.Replace(redisFile, "@17001", "", 1) // as before version 4
@@ -90,7 +90,7 @@ func TestPortsInFile(t *testing.T) {
 			if err := s.Load(s.Self.ID + " " + file + " myself,master - 0 0 1 connected"); err != nil {
 				t.Fatal(err)
 			}
-			if s.ClientPort(s.Self, Audience{}) != 1 || s.ClientPort(s.Self, Audience{TLS: true}) != 2 {
+			if s.ClientPort(s.Self, ClientTransport{}) != 1 || s.ClientPort(s.Self, ClientTransport{TLS: true}) != 2 {
 				t.Errorf("%s, TLS on the bus: %v: %+v", file, bus, s.Self)
 			}
 		}

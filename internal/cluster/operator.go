@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// Refusal is why an operator's command can't be done, in Redis's words.
+// Refusal is the error for a CLUSTER command that cannot be executed. Its text is Redis's error message.
 type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
 func refuse(format string, args ...any) error { return Refusal(fmt.Sprintf(format, args...)) }
 
-// Meet makes this node and another one know each other, and with them all that they know. ok is false if that is no
-// address.
+// Meet implements CLUSTER MEET: it starts a handshake with the node at the given address. It reports whether the
+// address is valid.
 func (s *State) Meet(ip string, port, bus int64) (ok bool) {
 	addr, err := netip.ParseAddr(ip)
 	if err != nil || addr.Zone() != "" || port <= 0 || port > 65535 || bus <= 0 || bus > 65535 {
@@ -26,12 +26,12 @@ func (s *State) Meet(ip string, port, bus int64) (ok bool) {
 			return true
 		}
 	}
-	n := s.addNode(s.newID(), Handshake|MeetIt)
+	n := s.addNode(s.newID(), Handshake|NeedsMeet)
 	n.IP, n.Port, n.BusPort = ip, int(port), int(bus)
 	return true
 }
 
-// lookup is the node of an ID; unknown is the error if there is none.
+// lookup returns the node with this ID. unknown is the format of the error if there is no such node.
 func (s *State) lookup(id, unknown string) (*Node, error) {
 	if n := s.byID[id]; n != nil {
 		return n, nil
@@ -41,15 +41,16 @@ func (s *State) lookup(id, unknown string) (*Node, error) {
 
 const unknownNode = "Unknown node %s"
 
-// Lookup returns the node of an ID that an operator has given.
+// Lookup returns the node with an ID that an operator has given, or Redis's error for an unknown node.
 func (s *State) Lookup(id string) (*Node, error) { return s.lookup(id, unknownNode) }
 
-// Forget removes a node here and, as this one's pings tell of it, everywhere. It is not taken up again for a while.
+// Forget implements CLUSTER FORGET. It removes the node and bans it for ForgetTime. This node's pings carry the ban to
+// the other nodes.
 func (s *State) Forget(id string) error {
 	n, err := s.Lookup(id)
 	switch {
 	case err != nil && s.isForgotten(id):
-		return nil // others may have told of it before the operator could
+		return nil // gossip has delivered the ban before the operator's command
 	case err != nil:
 		return err
 	case n == s.Self:
@@ -58,7 +59,7 @@ func (s *State) Forget(id string) error {
 		return refuse("Can't forget my master!")
 	}
 	s.forgotten[n.ID] = s.Now + s.ForgetTime
-	for _, met := range slices.Clone(s.nodes) { // it would come back under the ID that it tells
+	for _, met := range slices.Clone(s.nodes) { // a pending handshake would add the node again
 		if met != n && met.Is(Handshake) && met.sameAddress(n.IP, n.Port, n.BusPort) {
 			s.dropNode(met)
 		}
@@ -69,7 +70,8 @@ func (s *State) Forget(id string) error {
 	return nil
 }
 
-// Replicate makes this node a replica. hasKeys says that there is data here, which a master may not lose so.
+// Replicate implements CLUSTER REPLICATE. hasKeys reports whether this node has data; a master with data cannot become
+// a replica.
 func (s *State) Replicate(id string, hasKeys bool) error {
 	n, err := s.Lookup(id)
 	switch {
@@ -88,7 +90,7 @@ func (s *State) Replicate(id string, hasKeys bool) error {
 	return nil
 }
 
-// Detach makes this replica a master without slots and data, in a shard of its own.
+// Detach turns this replica into a master without slots or data, in a new shard.
 func (s *State) Detach() {
 	if s.Self.Is(Master) {
 		return
@@ -96,23 +98,23 @@ func (s *State) Detach() {
 	s.detach()
 	s.closeSlots()
 	s.endManualFailover()
-	s.tellAll(false)
+	s.broadcastPong(false)
 	s.todo |= evaluate | save | sync
 	s.finish()
 }
 
-// detach makes this replica a master that has nothing in common with its former one.
+// detach promotes this replica, gives it a new shard ID and requests a flush of its data.
 func (s *State) detach() {
 	s.promote(s.Self)
 	s.Self.ShardID = s.newID()
 	s.flush = true
 }
 
-// AddSlots makes this node the owner of slots that have none. All or none of them are changed.
+// AddSlots implements CLUSTER ADDSLOTS: it assigns unassigned slots to this node. On error, no slot is changed.
 func (s *State) AddSlots(ranges []Range) error { return s.changeSlots(ranges, true) }
 
-// DropSlots makes this node forget which nodes serve some slots.
-func (s *State) DropSlots(ranges []Range) error { return s.changeSlots(ranges, false) }
+// DeleteSlots implements CLUSTER DELSLOTS: it makes this node forget the owners of the slots.
+func (s *State) DeleteSlots(ranges []Range) error { return s.changeSlots(ranges, false) }
 
 func (s *State) changeSlots(ranges []Range, add bool) error {
 	var seen SlotSet
@@ -135,9 +137,9 @@ func (s *State) changeSlots(ranges []Range, add bool) error {
 		for slot := r.From; slot <= r.To; slot++ {
 			s.setImporting(slot, nil)
 			if add {
-				s.giveSlot(s.Self, slot)
+				s.assignSlot(s.Self, slot)
 			} else {
-				s.dropSlot(slot)
+				s.unassignSlot(slot)
 			}
 		}
 	}
@@ -146,21 +148,22 @@ func (s *State) changeSlots(ranges []Range, add bool) error {
 	return nil
 }
 
-// DropMySlots gives up all slots of this node.
-func (s *State) DropMySlots() {
-	s.dropSlotsOf(s.Self)
+// FlushSlots implements CLUSTER FLUSHSLOTS: it gives up all slots of this node.
+func (s *State) FlushSlots() {
+	s.unassignSlotsOf(s.Self)
 	s.todo |= evaluate | save | sync
 	s.finish()
 }
 
-// BumpEpoch gives this node an epoch above all others, unless it has that already.
+// BumpEpoch implements CLUSTER BUMPEPOCH: it gives this node the highest epoch, and reports whether the epoch had to
+// change.
 func (s *State) BumpEpoch() (bumped bool) {
 	bumped = s.bumpEpoch()
 	s.finish()
 	return bumped
 }
 
-// SetEpoch sets the epoch of a node that is new, so that the masters of a new cluster have different ones from the
+// SetEpoch implements CLUSTER SET-CONFIG-EPOCH, which gives the masters of a new cluster distinct epochs from the
 // start.
 func (s *State) SetEpoch(epoch int64) error {
 	switch {
@@ -179,19 +182,19 @@ func (s *State) SetEpoch(epoch int64) error {
 	return nil
 }
 
-// FailoverMode is how a replica takes over by hand.
+// FailoverMode is the variant of a CLUSTER FAILOVER.
 type FailoverMode uint8
 
-// The modes: the master is asked to hold its clients first; only the other masters are asked, for votes; no node is
-// asked.
+// The modes of a manual failover. FailoverCoordinated first has the master pause its writes. FailoverForce skips that
+// step and only holds the election. FailoverTakeover skips the election too.
 const (
-	Agreed FailoverMode = iota
-	Forced
-	Takeover
-	Ordered // as Forced, by the master, which is about to end
+	FailoverCoordinated FailoverMode = iota
+	FailoverForce
+	FailoverTakeover
+	FailoverOnShutdown // like FailoverForce, but requested by the master because it is shutting down
 )
 
-// Failover makes this replica take over from its master.
+// Failover implements CLUSTER FAILOVER: it makes this replica take over from its master.
 func (s *State) Failover(mode FailoverMode) error {
 	master := s.Self.Master
 	switch {
@@ -199,24 +202,24 @@ func (s *State) Failover(mode FailoverMode) error {
 		return refuse("You should send CLUSTER FAILOVER to a replica")
 	case master == nil:
 		return refuse("I'm a replica but my master is unknown to me")
-	case mode == Agreed && (master.Is(Fail) || master.link == nil):
+	case mode == FailoverCoordinated && (master.Is(Fail) || master.link == nil):
 		return refuse("Master is down or failed, please use CLUSTER FAILOVER FORCE")
 	}
 	s.endManualFailover()
-	s.manual.until = s.Now + s.ManualTimeout
+	s.manual.deadline = s.Now + s.ManualTimeout
 	switch mode {
-	case Takeover:
+	case FailoverTakeover:
 		s.log.Noticef("Taking over the master (user request).")
 		s.bumpEpoch()
 		s.takeOver()
-	case Forced, Ordered:
+	case FailoverForce, FailoverOnShutdown:
 		by := "user"
-		if mode == Ordered {
+		if mode == FailoverOnShutdown {
 			by = "primary"
 		}
 		s.log.Noticef("Forced failover %s request accepted.", by)
 		s.manual.ready = true
-		s.todo |= lookElection
+		s.todo |= checkElection
 	default:
 		s.log.Noticef("Manual failover user request accepted.")
 		s.send(s.header(MFStart), master.link)
@@ -225,7 +228,8 @@ func (s *State) Failover(mode FailoverMode) error {
 	return nil
 }
 
-// Reset makes this node forget the cluster, and, if it is a hard one, its own ID and epochs. A replica loses its data.
+// Reset implements CLUSTER RESET: this node forgets all other nodes and all slots. A hard reset also replaces its ID
+// and clears its epochs. A replica loses its data.
 func (s *State) Reset(hard bool) {
 	if s.Self.Is(Replica) {
 		s.detach()
@@ -236,7 +240,7 @@ func (s *State) Reset(hard bool) {
 	s.export, s.exportPhase, s.imports = nil, NoExport, nil
 	s.endManualFailover()
 	for slot := range s.slots {
-		s.dropSlot(slot)
+		s.unassignSlot(slot)
 	}
 	for _, n := range slices.Clone(s.nodes) {
 		if n != s.Self {
@@ -244,7 +248,7 @@ func (s *State) Reset(hard bool) {
 		}
 	}
 	if hard {
-		s.CurrentEpoch, s.voted, s.Self.ConfigEpoch = 0, 0, 0
+		s.CurrentEpoch, s.lastVoteEpoch, s.Self.ConfigEpoch = 0, 0, 0
 		s.log.Noticef("configEpoch set to 0 via CLUSTER RESET HARD")
 		s.rename(s.Self, s.newID())
 		s.Self.ShardID = s.newID()
@@ -254,10 +258,10 @@ func (s *State) Reset(hard bool) {
 	s.finish()
 }
 
-// Adopt brings the slots in line with the keys that were found at the start; slots are the slots that have keys. This
-// node becomes the owner of a slot without one. The keys of another node's slot are stale.
-func (s *State) Adopt(slots []int) {
-	s.evaluated = 0 // loading has taken its time, in which nothing was heard of others
+// ReconcileWithKeys takes the slots that have keys after the data has been loaded at startup. This node takes ownership
+// of the unassigned ones, and marks those of other nodes as stale.
+func (s *State) ReconcileWithKeys(slots []int) {
+	s.evaluated = 0 // restart writableDelay, because no messages were received while loading
 	if s.Self.Is(Replica) {
 		return
 	}
@@ -267,7 +271,7 @@ func (s *State) Adopt(slots []int) {
 			continue
 		case owner == nil:
 			s.log.Noticef("I have keys for unassigned slot %d. Taking responsibility for it.", slot)
-			s.giveSlot(s.Self, slot)
+			s.assignSlot(s.Self, slot)
 		default:
 			s.log.Noticef("I have keys for slot %d, but the slot is assigned to another node. Deleting keys in the slot.", slot)
 			s.stale.Add(slot)

@@ -12,8 +12,8 @@ func TestAdopt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.dropSlot(300)
-	s.Adopt([]int{7, 150, 300})
+	s.unassignSlot(300)
+	s.ReconcileWithKeys([]int{7, 150, 300})
 	stale := s.Stale()
 	if s.Owner(7) != s.Self || s.Owner(300) != s.Self || s.Owner(150) != s.Owner(400) || s.Importing(150) != nil ||
 		!stale.Has(150) || stale.Has(7) {
@@ -30,7 +30,7 @@ func TestMasterWaitsAfterLoading(t *testing.T) {
 	}
 	s.Configure(Settings{NodeTimeout: 15_000, RequireFullCoverage: true})
 	s.Now += 60_000
-	s.Adopt(nil)
+	s.ReconcileWithKeys(nil)
 	s.Tick()
 	if !s.Down() {
 		t.Error("it serves clients at once")
@@ -114,21 +114,21 @@ func TestForgottenNodeReturns(t *testing.T) {
 // What an operator was told to be done is done after a crash, too.
 func TestOrdersAreKept(t *testing.T) {
 	for name, order := range map[string]func(s *State, other string) error{
-		"ADDSLOTS":   func(s *State, _ string) error { s.dropSlot(400); return s.AddSlots([]Range{{400, 400}}) },
-		"DELSLOTS":   func(s *State, _ string) error { return s.DropSlots([]Range{{401, 401}}) },
-		"FLUSHSLOTS": func(s *State, _ string) error { s.DropMySlots(); return nil },
+		"ADDSLOTS":   func(s *State, _ string) error { s.unassignSlot(400); return s.AddSlots([]Range{{400, 400}}) },
+		"DELSLOTS":   func(s *State, _ string) error { return s.DeleteSlots([]Range{{401, 401}}) },
+		"FLUSHSLOTS": func(s *State, _ string) error { s.FlushSlots(); return nil },
 		"FORGET":     func(s *State, other string) error { return s.Forget(other) },
 		"SETSLOT MIGRATING": func(s *State, other string) error {
-			return s.SetSlot(SlotOrder{Action: Migrate, Slot: 50, Node: other})
+			return s.SetSlot(SetSlotRequest{Action: SlotMigrating, Slot: 50, Node: other})
 		},
 		"SETSLOT NODE": func(s *State, _ string) error {
 			s.BumpEpoch()
-			s.Take() // so that the end of the import needs no new epoch
-			return s.SetSlot(SlotOrder{Action: Assign, Slot: 200, Node: s.Self.ID, HasKeys: true})
+			s.TakeWork() // so that the end of the import needs no new epoch
+			return s.SetSlot(SetSlotRequest{Action: SlotNode, Slot: 200, Node: s.Self.ID, HasKeys: true})
 		},
 		"REPLICATE": func(s *State, other string) error {
-			s.DropMySlots()
-			s.Take()
+			s.FlushSlots()
+			s.TakeWork()
 			return s.Replicate(other, false)
 		},
 	} {
@@ -139,7 +139,7 @@ func TestOrdersAreKept(t *testing.T) {
 		if err := order(s, s.Owner(402).ID); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if w := s.Take(); !w.Save || !w.Sync {
+		if w := s.TakeWork(); !w.Save || !w.Sync {
 			t.Errorf("%s: its reply does not wait for the disk", name)
 		}
 	}
@@ -152,14 +152,14 @@ func TestMoveFollowsFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	old := s.Migrating(5)
-	heir := old.Replicas[0]
-	s.updateRole(heir, &Message{Profile: Profile{ShardID: strings.Repeat("d", idLen)}})
+	successor := old.Replicas[0]
+	s.updateRole(successor, &Message{Profile: Profile{ShardID: strings.Repeat("d", idLen)}})
 	if s.Migrating(5) != old {
 		t.Error("it moves to a replica that has left the shard")
 	}
-	heir.Master = old
-	s.updateRole(heir, &Message{Profile: Profile{ShardID: old.ShardID}})
-	if s.Migrating(5) != heir || s.Importing(200) != heir {
+	successor.Master = old
+	s.updateRole(successor, &Message{Profile: Profile{ShardID: old.ShardID}})
+	if s.Migrating(5) != successor || s.Importing(200) != successor {
 		t.Errorf("after the failover:\n%s", s.File())
 	}
 }
@@ -170,7 +170,7 @@ func TestReplicaTakesSlotOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	order := SlotOrder{Action: Migrate, Slot: 50}
+	order := SetSlotRequest{Action: SlotMigrating, Slot: 50}
 	for _, n := range s.nodes {
 		if n.Is(Replica) {
 			order.Node = n.ID
@@ -179,7 +179,7 @@ func TestReplicaTakesSlotOrder(t *testing.T) {
 	if err := s.SetSlot(order); err == nil {
 		t.Error("a master moves a slot to a replica")
 	}
-	s.DropMySlots()
+	s.FlushSlots()
 	if err := s.Replicate(s.Owner(400).ID, false); err != nil {
 		t.Fatal(err)
 	}

@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// Owner is the node that serves a slot, or nil.
+// Owner returns the node that serves a slot, or nil.
 func (s *State) Owner(slot int) *Node { return s.slots[slot] }
 
-// Migrating is the node that a slot of this one moves to, or nil.
+// Migrating returns the node to which a slot is migrating from this node, or nil.
 func (s *State) Migrating(slot int) *Node { return s.migrating[slot] }
 
-// Importing is the node from which a slot moves here, or nil.
+// Importing returns the node from which this node is importing a slot, or nil.
 func (s *State) Importing(slot int) *Node { return s.importing[slot] }
 
-// Moving are the slots that move to or from this node, in order.
-func (s *State) Moving() (list []int) {
+// OpenSlots returns the slots that are migrating or importing, in ascending order.
+func (s *State) OpenSlots() (list []int) {
 	for slot := range s.migrating {
 		list = append(list, slot)
 	}
@@ -43,36 +43,37 @@ func (s *State) setMoving(moving map[int]*Node, slot int, n *Node) {
 	s.changed = true
 }
 
-// redirectMoves has slots that move to or from the master of a replica, which takes over now, move to or from that one.
-func (s *State) redirectMoves(heir *Node) {
-	if heir.Master == nil {
+// redirectOpenSlots handles the promotion of the replica successor. Slots that are migrating to or importing from its
+// former master now refer to successor.
+func (s *State) redirectOpenSlots(successor *Node) {
+	if successor.Master == nil {
 		return
 	}
 	for _, moving := range []map[int]*Node{s.migrating, s.importing} {
 		for slot, n := range moving {
-			if n == heir.Master {
-				s.setMoving(moving, slot, heir)
+			if n == successor.Master {
+				s.setMoving(moving, slot, successor)
 				s.todo |= save
 			}
 		}
 	}
 }
 
-// closeSlots forgets what was on the move.
+// closeSlots clears the migrating and importing state of all slots.
 func (s *State) closeSlots() {
 	clear(s.migrating)
 	clear(s.importing)
 	s.changed = true
 }
 
-// giveSlot makes n the owner of a slot that has none.
-func (s *State) giveSlot(n *Node, slot int) {
+// assignSlot makes n the owner of an unassigned slot.
+func (s *State) assignSlot(n *Node, slot int) {
 	s.slots[slot] = n
 	if !n.Slots.Has(slot) {
 		n.Slots.Add(slot)
 		n.NumSlots++
 		if n.NumSlots == 1 && s.anyReplicas() {
-			n.Flags |= MigrateTo // a new master where the others have replicas should get some, too
+			n.Flags |= MigrateTo // if other masters have replicas, a new master should get one too
 		}
 	}
 	s.changed = true
@@ -87,8 +88,8 @@ func (s *State) anyReplicas() bool {
 	return false
 }
 
-// dropSlot takes a slot away from its owner, if it has one.
-func (s *State) dropSlot(slot int) {
+// unassignSlot takes a slot away from its owner, if it has one.
+func (s *State) unassignSlot(slot int) {
 	n := s.slots[slot]
 	if n == nil {
 		return
@@ -102,36 +103,36 @@ func (s *State) dropSlot(slot int) {
 	s.changed = true
 }
 
-func (s *State) dropSlotsOf(n *Node) {
+func (s *State) unassignSlotsOf(n *Node) {
 	if n.NumSlots == 0 {
 		return
 	}
 	for slot, owner := range s.slots {
 		if owner == n {
-			s.dropSlot(slot)
+			s.unassignSlot(slot)
 		}
 	}
 }
 
-// free reports that no node claims a slot.
-func (s *State) free(slot int) bool { return s.slots[slot] == nil || s.unclaimed.Has(slot) }
+// isUnclaimed reports whether no node claims the slot.
+func (s *State) isUnclaimed(slot int) bool { return s.slots[slot] == nil || s.unclaimed.Has(slot) }
 
-// claim takes over what a master says of its slots, under the epoch that it has for them: the newer epoch wins.
+// applyClaim processes a master's claim to a set of slots. For each slot, the higher epoch wins.
 //
-// If that leaves this node's shard without slots, it has been failed over, or all its slots have moved: this node
-// follows the new owner. If it only loses some, their keys go.
-func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
+// If this node's shard loses all its slots, it has been failed over or fully migrated, and this node becomes a replica
+// of the new owner. If this node loses only some slots, their keys are deleted.
+func (s *State) applyClaim(by *Node, epoch uint64, slots *SlotSet) {
 	me := s.Self
 	primary := me.primary()
 	var lost []int
-	claimed, taken := 0, 0       // slots that it claims, and those that were this shard's
-	if epoch >= by.ConfigEpoch { // an older message may have overtaken one that gave slots up
+	claimed, taken := 0, 0       // slots that by claims, and how many of them belonged to this shard
+	if epoch >= by.ConfigEpoch { // ignore an older message that arrives after one that gave up slots
 		for i, b := range slots {
 			s.unclaimed[i] &^= b & by.Slots[i]
 		}
 	}
 	for slot := 0; slot < Slots; slot++ {
-		if i := slot / 8; slot%8 == 0 && slots[i] == by.Slots[i] { // nothing new about these eight, as of most
+		if i := slot / 8; slot%8 == 0 && slots[i] == by.Slots[i] { // fast path: these eight slots are unchanged
 			claimed += bits.OnesCount8(slots[i])
 			slot += 7
 			continue
@@ -140,7 +141,7 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 		switch {
 		case !slots.Has(slot):
 			if owner == by {
-				s.unclaimed.Add(slot) // it remains the owner, unannounced, until another node claims the slot
+				s.unclaimed.Add(slot) // by remains the owner until another node claims the slot
 			}
 			continue
 		case owner == by:
@@ -149,7 +150,7 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 		}
 		claimed++
 		// While this node imports a slot, only CLUSTER SETSLOT changes its owner.
-		if s.importing[slot] != nil || !s.free(slot) && !s.yields(slot, epoch) {
+		if s.importing[slot] != nil || !s.isUnclaimed(slot) && !s.claimWins(slot, epoch) {
 			continue
 		}
 		if owner == me {
@@ -158,8 +159,8 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 		if owner != nil && owner == primary {
 			taken++
 		}
-		s.dropSlot(slot)
-		s.giveSlot(by, slot)
+		s.unassignSlot(slot)
+		s.assignSlot(by, slot)
 		s.todo |= save | evaluate
 	}
 	grandmaster := (*Node)(nil)
@@ -171,7 +172,8 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 		successor = s.successor()
 	}
 	if successor != nil {
-		s.challengedAt = s.Now // it may have given the remaining slots to nodes that this one has not heard yet
+		// the successor may have migrated the remaining slots to nodes whose claims have not arrived yet
+		s.challengedAt = s.Now
 	}
 	switch {
 	case successor != nil && primary.NumSlots == 0:
@@ -182,7 +184,8 @@ func (s *State) claim(by *Node, epoch uint64, slots *SlotSet) {
 		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", by)
 		s.follow(by)
 		s.todo |= save | evaluate
-	case grandmaster != nil && grandmaster != me: // of a TAKEOVER two nodes may think that they follow each other
+	case grandmaster != nil && grandmaster != me:
+		// after a TAKEOVER, two nodes may briefly appear to replicate each other
 		s.log.Noticef("I'm a sub-replica! Reconfiguring myself as a replica of grandmaster %s", grandmaster)
 		s.follow(grandmaster)
 		s.todo |= save | evaluate

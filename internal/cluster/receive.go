@@ -2,21 +2,21 @@ package cluster
 
 import "strings"
 
-// Receive takes up a message that has arrived over a link. A message on a channel is returned: its subscribers are the
-// owner's matter.
+// Receive processes one message that has arrived on a link. If it is a pub/sub message, Receive returns it so that the
+// caller can deliver it to subscribers.
 func (s *State) Receive(l *Link, data []byte) (published *Message) {
 	if l.closed {
 		return nil
 	}
 	m, err := Decode(data)
 	if err != nil {
-		s.log.Warningf("Received a message that can't be understood: %v", err)
+		s.log.Warningf("Received an invalid cluster bus message: %v", err)
 		return nil
 	}
 	if m.Type < messageTypes {
 		s.received.add(m.Type, len(data))
 	}
-	if int(m.Type) == s.dropped || s.dropped == -2 {
+	if int(m.Type) == s.dropFilter || s.dropFilter == -2 {
 		s.log.Warningf("Dropping packet that matches debug drop filter")
 		if s.closeOnDrop {
 			s.closeLink(l)
@@ -58,7 +58,7 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 	case AuthAck:
 		if from != nil && from.Is(Master) && from.NumSlots > 0 && s.election.asked && m.CurrentEpoch >= s.election.epoch {
 			s.election.votes++
-			s.todo |= lookElection
+			s.todo |= checkElection
 		}
 	case MFStart:
 		if from == nil || from.Master != s.Self {
@@ -67,7 +67,7 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		if s.inCutover() {
 			s.postponed = from
 		} else {
-			s.holdFor(from)
+			s.pauseWritesFor(from)
 		}
 	case Update:
 		if from != nil {
@@ -81,14 +81,15 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 	return published
 }
 
-// sender is the node that a message is from, or nil if it is not known.
+// sender returns the node that sent the message, or nil if it is unknown. It associates a new inbound link with that
+// node.
 func (s *State) sender(l *Link, m *Message) *Node {
 	if l.Node != nil && !l.Node.Is(Handshake) {
 		return l.Node
 	}
 	n := s.byID[m.Sender]
 	if n != nil && l.Node == nil {
-		if n.inbound != nil { // most likely the other end has given it up
+		if n.inbound != nil { // the node has most likely abandoned its previous connection
 			s.closeLink(n.inbound)
 		}
 		n.inbound, l.Node = l, n
@@ -97,7 +98,7 @@ func (s *State) sender(l *Link, m *Message) *Node {
 	return n
 }
 
-// noteProgress takes over what every message says of its sender.
+// noteProgress records the epochs and the replication offset from a message's header.
 func (s *State) noteProgress(from *Node, m *Message) {
 	s.CurrentEpoch = max(s.CurrentEpoch, m.CurrentEpoch)
 	// An epoch is only valid together with its slots, and only these messages are used to update them.
@@ -107,27 +108,27 @@ func (s *State) noteProgress(from *Node, m *Message) {
 	}
 	from.Offset = m.Offset
 	f := &s.manual
-	if f.until != 0 && s.Self.Is(Replica) && s.Self.Master == from && m.Marks&markPaused != 0 && f.offset == -1 {
+	if f.deadline != 0 && s.Self.Is(Replica) && s.Self.Master == from && m.MessageFlags&flagPaused != 0 && f.offset == -1 {
 		f.offset = m.Offset
-		s.todo |= lookManual
+		s.todo |= checkManualFailover
 		s.log.Noticef("Received replication offset for paused master manual failover: %d", f.offset)
 	}
 }
 
-// receivePing is for Ping, Pong and Meet.
+// receivePing processes a Ping, Pong or Meet.
 func (s *State) receivePing(l *Link, from *Node, m *Message) {
 	if m.Type != Pong {
-		s.findMyAddress(l, m.Type)
-		if from == nil && m.Type == Meet && len(s.nodes) < mostNodes {
+		s.learnOwnAddress(l, m.Type)
+		if from == nil && m.Type == Meet && len(s.nodes) < maxNodes {
 			stranger := s.addNode(s.newID(), Handshake)
-			stranger.IP = m.addressOver(l)
+			stranger.IP = m.senderIP(l)
 			stranger.Port, stranger.OtherPort, stranger.BusPort = m.Port, m.OtherPort, m.BusPort
 			s.todo |= save
 		}
 		s.sendPing(l, Pong)
 	}
 	// from is this node if an operator made it meet itself, or copied its nodes.conf to another node.
-	if !l.Inbound && !s.recognize(l, from, m) || from == s.Self {
+	if !l.Inbound && !s.identifyPeer(l, from, m) || from == s.Self {
 		return
 	}
 	if from != nil {
@@ -138,7 +139,7 @@ func (s *State) receivePing(l *Link, from *Node, m *Message) {
 	}
 	if !l.Inbound && m.Type == Pong {
 		l.unanswered = max(l.unanswered-1, 0)
-		s.noteAnswer(l.Node)
+		s.notePong(l.Node)
 	}
 	if from == nil {
 		return
@@ -146,15 +147,16 @@ func (s *State) receivePing(l *Link, from *Node, m *Message) {
 	wasOwnReplica := from.Master == s.Self
 	s.updateRole(from, m)
 	if wasOwnReplica && from.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch && m.Slots.Overlaps(&s.Self.Slots) {
-		// This node took its epoch for an import and failed before others heard of it. The elected replica wins.
-		s.claim(from, m.ConfigEpoch+1, &m.Slots)
+		// This node took a new epoch for an import and failed before announcing it. The elected replica wins the tie.
+		s.applyClaim(from, m.ConfigEpoch+1, &m.Slots)
 	}
 	s.compareSlots(from, m)
 	if s.Self.Is(Master) && from.Is(Master) && m.ConfigEpoch == s.Self.ConfigEpoch {
 		s.resolveCollision(from)
 	}
 	s.receiveGossip(from, m)
-	if m.Extended || m.Marks&markExtension == 0 { // else it does not know yet that this node understands more
+	// otherwise the sender does not know yet that this node supports extensions
+	if m.Extended || m.MessageFlags&flagExtensions == 0 {
 		s.noteProfile(from, m.Profile)
 	}
 	s.followSuccessor(from)
@@ -162,8 +164,8 @@ func (s *State) receivePing(l *Link, from *Node, m *Message) {
 	s.receiveForgotten(m.Forgotten)
 }
 
-// receiveSecret adopts a node's secret if it is the smaller one. If it is the larger one, the node is sent this one's
-// at once, because the reply to its Ping has gone over an inbound link and so without the secret.
+// receiveSecret adopts the sender's secret if it is smaller than this node's. If it is larger, this node sends its own
+// secret at once, because replies on inbound links do not carry the secret.
 func (s *State) receiveSecret(from *Node, secret string) {
 	switch {
 	case secret == "":
@@ -174,9 +176,9 @@ func (s *State) receiveSecret(from *Node, secret string) {
 	}
 }
 
-// noteProfile takes over what a node tells of itself.
+// noteProfile records the attributes that a node has announced.
 func (s *State) noteProfile(n *Node, p Profile) {
-	if p.ShardID == "" || n.Master != nil { // it is an old version, or has the ID of its master, which may be one
+	if p.ShardID == "" || n.Master != nil { // old versions send no shard ID, and a replica uses its master's
 		p.ShardID = n.ShardID
 	}
 	if n.Profile != p {
@@ -185,17 +187,17 @@ func (s *State) noteProfile(n *Node, p Profile) {
 	}
 }
 
-// receiveForgotten removes nodes that an operator has removed elsewhere. The sender may be among them. Others tell of
-// that for a while, also after an operator has brought the node back.
+// receiveForgotten removes nodes that an operator has removed with CLUSTER FORGET on another node. The sender may be
+// one of them. Gossip repeats a ban for a while, so a ban is ignored if an operator has added the node again since.
 func (s *State) receiveForgotten(list []Forgotten) {
-	const most = 24 * 60 * 60
+	const maxBanSeconds = 24 * 60 * 60
 	for _, f := range list {
 		n := s.byID[f.ID]
 		if n == nil || n == s.Self || n == s.Self.Master {
 			continue
 		}
-		until := s.Now + int64(min(f.For, most))*1000
-		if removed := until - s.ForgetTime + 1000; n.metAt > removed { // For has lost up to a second
+		until := s.Now + int64(min(f.For, maxBanSeconds))*1000
+		if removed := until - s.ForgetTime + 1000; n.metAt > removed { // For was rounded down by up to a second
 			continue
 		}
 		s.forgotten[f.ID] = until
@@ -204,8 +206,8 @@ func (s *State) receiveForgotten(list []Forgotten) {
 	}
 }
 
-// findMyAddress learns this node's own address: others reach it where this connection has arrived.
-func (s *State) findMyAddress(l *Link, t MessageType) {
+// learnOwnAddress sets this node's IP to the local address of a connection that another node has dialed.
+func (s *State) learnOwnAddress(l *Link, t MessageType) {
 	me := s.Self
 	if s.AnnounceIP == "" && (t == Meet || me.IP == "") && l.LocalIP != "" && l.LocalIP != me.IP {
 		me.IP = l.LocalIP
@@ -214,17 +216,17 @@ func (s *State) findMyAddress(l *Link, t MessageType) {
 	}
 }
 
-// addressOver is the IP of a message's sender.
-func (m *Message) addressOver(l *Link) string {
+// senderIP returns the IP that the sender announces, or else the remote address of the link.
+func (m *Message) senderIP(l *Link) string {
 	if m.IP != "" {
 		return m.IP
 	}
 	return l.RemoteIP
 }
 
-// recognize finds out which node has answered over a link. It is false if the link is closed, because that is not the
-// node that was expected.
-func (s *State) recognize(l *Link, from *Node, m *Message) bool {
+// identifyPeer checks which node has answered on an outbound link, and completes a pending handshake. If it is not the
+// expected node, identifyPeer closes the link and returns false.
+func (s *State) identifyPeer(l *Link, from *Node, m *Message) bool {
 	n := l.Node
 	switch {
 	case n.Is(Handshake) && from != nil:
@@ -235,9 +237,9 @@ func (s *State) recognize(l *Link, from *Node, m *Message) bool {
 	case n.Is(Handshake):
 		s.rename(n, m.Sender)
 		n.metAt = s.Now
-		delete(s.forgotten, n.ID) // an operator wants it back
+		delete(s.forgotten, n.ID) // an operator has added it again
 		s.log.Debugf("Handshake with node %s completed.", n.ID)
-		n.Flags = n.Flags&^(Handshake|MeetIt) | m.Flags&(Master|Replica)
+		n.Flags = n.Flags&^(Handshake|NeedsMeet) | m.Flags&(Master|Replica)
 		s.todo |= save
 	case n.ID != m.Sender:
 		s.log.Debugf("PONG contains mismatching sender ID. About node %s added %d ms ago, having flags %d", n.ID, s.Now-n.created, n.Flags)
@@ -250,10 +252,10 @@ func (s *State) recognize(l *Link, from *Node, m *Message) bool {
 	return true
 }
 
-// updateAddress takes over the address that a node has told over another link than the one to it, which is made anew if
-// that was wrong.
+// updateAddress records the address that n has announced on a link other than the outbound link to n. If the address
+// has changed, the outbound link is closed so that it is dialed again.
 func (s *State) updateAddress(n *Node, l *Link, m *Message) {
-	ip := m.addressOver(l)
+	ip := m.senderIP(l)
 	same := n.IP == ip && n.Port == m.Port && n.BusPort == m.BusPort && n.OtherPort == m.OtherPort
 	if l == n.link || ip == "" || same {
 		return
@@ -263,21 +265,21 @@ func (s *State) updateAddress(n *Node, l *Link, m *Message) {
 	s.closeLink(n.link)
 	s.log.Noticef("Address updated for node %s, now %s:%d", n, n.IP, n.Port)
 	s.todo |= save | evaluate
-	s.changed = true // it may be the master
+	s.changed = true // n may be this node's master
 }
 
-// updateRole notes whether a node is a master, and whose replica it is.
+// updateRole records whether n is a master or a replica, and of which master.
 func (s *State) updateRole(n *Node, m *Message) {
 	if m.Master == "" {
-		if m.ShardID == "" || m.ShardID == n.Shard() { // else it has left its master
-			s.redirectMoves(n)
+		if m.ShardID == "" || m.ShardID == n.Shard() { // otherwise n has left its shard rather than replaced its master
+			s.redirectOpenSlots(n)
 		}
 		s.promote(n)
 		return
 	}
 	hadSlots := n.NumSlots > 0
 	if n.Is(Master) {
-		s.dropSlotsOf(n)
+		s.unassignSlotsOf(n)
 		n.Flags = n.Flags&^(Master|MigrateTo) | Replica
 		s.todo |= save | evaluate
 	}
@@ -291,15 +293,15 @@ func (s *State) updateRole(n *Node, m *Message) {
 	master.addReplica(n)
 	n.Master = master
 	s.todo |= save
-	// A former master may announce that it follows its replica before that one's own message arrives. Its header has
-	// the successor's epoch and slots, which would otherwise be without an owner until then.
+	// A former master may announce that it follows its former replica before that node's own message arrives. The
+	// header carries the successor's epoch and slots, which would otherwise have no owner until then.
 	if hadSlots && master.Master == n && m.ConfigEpoch >= n.ConfigEpoch {
 		s.receiveUpdate(&Message{About: master.ID, Epoch: m.ConfigEpoch, Claims: &m.Slots})
 	}
 }
 
-// compareSlots compares the slots that a node claims, or its master, with what is known, and tells it if it is the one
-// that is behind.
+// compareSlots compares the slots in a message with this node's view. It applies a newer claim, and sends an Update to
+// a sender whose view is outdated.
 func (s *State) compareSlots(from *Node, m *Message) {
 	primary := from.primary()
 	if primary == nil {
@@ -310,7 +312,7 @@ func (s *State) compareSlots(from *Node, m *Message) {
 		return
 	}
 	if from.Is(Master) {
-		s.claim(from, m.ConfigEpoch, &m.Slots)
+		s.applyClaim(from, m.ConfigEpoch, &m.Slots)
 	}
 	for slot := 0; slot < Slots; slot++ {
 		if slot%8 == 0 && m.Slots[slot/8]&^from.Slots[slot/8] == 0 {
@@ -318,16 +320,16 @@ func (s *State) compareSlots(from *Node, m *Message) {
 			continue
 		}
 		owner := s.slots[slot]
-		if m.Slots.Has(slot) && owner != from && !s.free(slot) && owner.ConfigEpoch > m.ConfigEpoch {
+		if m.Slots.Has(slot) && owner != from && !s.isUnclaimed(slot) && owner.ConfigEpoch > m.ConfigEpoch {
 			s.log.Verbosef("Node %s has old slots configuration, sending an UPDATE message about %s", from, owner)
 			s.sendUpdate(from.link, owner)
-			return // the next one follows with its next message
+			return // any further Update follows the sender's next message
 		}
 	}
 }
 
-// resolveCollision gives one of two masters with the same epoch a new one: that with the smaller ID, so that there is
-// always one that stays.
+// resolveCollision handles two masters with the same epoch. Only the one with the smaller ID takes a new epoch, so the
+// other one keeps its epoch.
 func (s *State) resolveCollision(other *Node) {
 	if other.ID <= s.Self.ID || s.Self.NumSlots > 0 && s.mayBeReplaced() {
 		return
@@ -338,29 +340,30 @@ func (s *State) resolveCollision(other *Node) {
 	s.log.Verbosef("WARNING: configEpoch collision with node %s. configEpoch set to %d", other, s.Self.ConfigEpoch)
 }
 
-// receiveGossip takes up what a node tells about other nodes, and adds the ones that are not known yet.
+// receiveGossip processes the gossip entries of a message: it adds unknown nodes, and updates failure reports, pong
+// times and addresses.
 func (s *State) receiveGossip(from *Node, m *Message) {
 	for i := range m.Gossip {
 		g := &m.Gossip[i]
 		fails := g.Flags&(Fail|PFail) != 0
 		n := s.byID[g.ID]
 		if n == nil {
-			if g.Flags&NoAddr == 0 && validID(g.ID) && !s.isForgotten(g.ID) && len(s.nodes) < mostNodes {
+			if g.Flags&NoAddr == 0 && validID(g.ID) && !s.isForgotten(g.ID) && len(s.nodes) < maxNodes {
 				n = s.addNode(strings.Clone(g.ID), g.Flags&^(Myself|Handshake))
 				n.IP, n.Port, n.OtherPort, n.BusPort = strings.Clone(g.IP), g.Port, g.OtherPort, g.BusPort
 			}
 			continue
 		}
 		if n == s.Self && g.Flags&Fail != 0 {
-			s.noteCondemned()
-		} else if n == s.Self && fails && s.votes(from) {
+			s.noteMarkedFail()
+		} else if n == s.Self && fails && s.isVoter(from) {
 			s.noteSuspected()
 		} else if from.Is(Master) && n != s.Self {
 			s.noteReport(n, from, fails)
 		}
-		// Only a pong clears Fail, so the ping of a node with that flag is not put off.
+		// Only a direct pong clears FAIL, so gossip must not postpone the ping of a node with that flag.
 		if !fails && n.PingSent == 0 && !n.Is(Fail) && !s.isReported(n) {
-			// Not by a clock that is ahead.
+			// Ignore a time from a clock that is ahead.
 			if pong := int64(g.PongReceived) * 1000; pong > n.PongReceived && pong <= s.Now+500 {
 				n.PongReceived = pong
 			}
@@ -380,10 +383,10 @@ func (s *State) receiveUpdate(m *Message) {
 	if n == nil || n == s.Self || n.ConfigEpoch >= m.Epoch {
 		return
 	}
-	s.redirectMoves(n)
+	s.redirectOpenSlots(n)
 	s.promote(n)
 	n.ConfigEpoch = m.Epoch
 	s.todo |= save
-	s.claim(n, m.Epoch, s.withoutImported(n, *m.Claims))
+	s.applyClaim(n, m.Epoch, s.withoutImported(n, *m.Claims))
 	s.followSuccessor(n)
 }

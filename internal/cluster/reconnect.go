@@ -6,13 +6,14 @@ package cluster
 const (
 	// minDialDelay is the delay in ms after the first attempt: one tick.
 	minDialDelay = 100
-	// dialsPerTimeout is how often a node is dialed within the node timeout once the backoff is at its limit.
+	// dialsPerTimeout is the number of attempts per node timeout once the backoff has reached its limit.
 	dialsPerTimeout = 8
 	// synRetryTime is the time in ms after which TCP repeats a lost SYN for the first time.
 	synRetryTime = 1000
 )
 
-// reconnect dials the links that are missing and due, and forgets nodes that were to be met and never answered.
+// reconnect dials the nodes whose link is missing and whose backoff has expired. It also removes nodes whose handshake
+// has timed out.
 func (s *State) reconnect() {
 	var expired []*Node
 	for _, n := range s.nodes {
@@ -37,43 +38,43 @@ func (s *State) dialIsDue(n *Node) bool {
 		delay = min(delay, n.PingSent+s.NodeTimeout-s.Now)
 	}
 	since := s.Now - n.dialedAt
-	return since >= delay || since < 0 // a clock may be set back
+	return since >= delay || since < 0 // the clock may have been set back
 }
 
 func (s *State) dial(n *Node) {
 	n.link = &Link{Node: n, Created: s.Now}
 	s.work.Dial = append(s.work.Dial, n.link)
 	n.dialedAt = s.Now
-	if !n.Is(Handshake) { // an operator waits for it, and it is soon given up
+	if !n.Is(Handshake) { // no backoff for a handshake: an operator is waiting, and it times out soon
 		n.dialDelay = min(max(2*n.dialDelay, minDialDelay), s.NodeTimeout/dialsPerTimeout)
 	}
 }
 
-// awaitsRedial reports whether a node is in a long backoff, and nothing else about it needs frequent ticks: neither its
-// timeout, nor an election to replace it.
+// awaitsRedial reports whether n is in a long backoff and needs no frequent ticks, because neither its timeout nor an
+// election to replace it is near.
 func (s *State) awaitsRedial(n *Node) bool {
-	const calmTick = 500 // ms
+	const idleTick = 500 // ms
 	switch {
-	case n.dialDelay < calmTick || n.Is(PFail):
+	case n.dialDelay < idleTick || n.Is(PFail):
 		return false
 	case n.Is(Fail):
 		return n != s.Self.Master
 	}
-	return n.PingSent != 0 && s.Now-n.PingSent < s.NodeTimeout-2*calmTick
+	return n.PingSent != 0 && s.Now-n.PingSent < s.NodeTimeout-2*idleTick
 }
 
 // resetBackoff makes the next tick dial a node that has no link.
 func (n *Node) resetBackoff() { n.dialDelay = 0 }
 
-// abandonStalledDial is called when a node has connected to this one. A dial in the other direction that has lost its
-// first SYN would wait for TCP's own backoff, which takes seconds, so it makes way for a new one.
+// abandonStalledDial is called when n has connected to this node, which shows that n is reachable. An outbound dial
+// that has lost its first SYN would wait seconds for TCP's own backoff, so it is closed and started again.
 func (s *State) abandonStalledDial(n *Node) {
 	if l := n.link; l != nil && !l.up && s.Now-l.Created > synRetryTime {
 		s.closeLink(l)
 	}
 }
 
-// Unreachable tells that a connection could not even be tried, which counts like a ping without an answer.
+// Unreachable reports to the state that a dial could not even be started. That counts as an unanswered ping.
 func (s *State) Unreachable(l *Link) {
 	if n := l.Node; !l.closed && n.PingSent == 0 {
 		n.PingSent = s.Now

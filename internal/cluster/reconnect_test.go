@@ -35,7 +35,7 @@ func TestDeadNodeIsDialedWithBackoff(t *testing.T) {
 	dead.crash()
 
 	dials := m.dialsTo(view, 5*time.Second)
-	if !m.s.Calm() {
+	if !m.s.Idle() {
 		t.Error("it ticks at the full rate long before the timeout")
 	}
 	dials = append(dials, m.dialsTo(view, (largeTimeout-5000+300)*time.Millisecond)...)
@@ -58,7 +58,7 @@ func TestDeadNodeIsDialedWithBackoff(t *testing.T) {
 	if n := len(m.dialsTo(view, time.Minute)); n < 10 || n > 40 {
 		t.Errorf("%d dials in a minute", n)
 	}
-	if !m.s.Calm() {
+	if !m.s.Idle() {
 		t.Error("a dead replica keeps the others ticking at the full rate")
 	}
 }

@@ -40,7 +40,7 @@ func TestSplitVoteIsRetried(t *testing.T) {
 		for _, h := range heirs {
 			h.do(func(s *State) {
 				s.election.at = s.Now
-				s.askForVotes()
+				s.requestVotes()
 			})
 		}
 		if took := w.converge(victims); took > 5*time.Second {
@@ -82,7 +82,7 @@ func TestFailIsClearedDespiteGossip(t *testing.T) {
 	h.do(func(s *State) {
 		for _, n := range s.nodes {
 			if n.Is(Replica) {
-				s.condemn(n)
+				s.markFail(n)
 			}
 		}
 	})

@@ -12,11 +12,11 @@ import (
 // sendsSecret reports whether one of the messages that s is about to send contains its secret.
 func sendsSecret(t *testing.T, s *State) bool {
 	t.Helper()
-	parcels := s.Take().Send
+	parcels := s.TakeWork().Send
 	if len(parcels) == 0 {
 		t.Fatal("nothing was sent")
 	}
-	return slices.ContainsFunc(parcels, func(p Parcel) bool { return bytes.Contains(p.Data, []byte(s.Secret)) })
+	return slices.ContainsFunc(parcels, func(p Packet) bool { return bytes.Contains(p.Data, []byte(s.Secret)) })
 }
 
 func TestSecretGoesOnlyToKnownNodes(t *testing.T) {
@@ -24,18 +24,18 @@ func TestSecretGoesOnlyToKnownNodes(t *testing.T) {
 	s.Now = 1_000_000
 	s.Configure(Settings{NodeTimeout: 1000, Port: 1, Bus: 1})
 	from := func(id string, t MessageType) []byte {
-		m := &Message{Type: t, Sender: id, Port: 2, BusPort: 2, Flags: Master, Marks: markExtension}
+		m := &Message{Type: t, Sender: id, Port: 2, BusPort: 2, Flags: Master, MessageFlags: flagExtensions}
 		return m.Encode()
 	}
 	known, stranger := strings.Repeat("a", idLen), strings.Repeat("b", idLen)
 
 	s.Meet("10.0.0.2", 2, 2)
 	s.Tick()
-	dialed := s.Take().Dial[0]
+	dialed := s.TakeWork().Dial[0]
 	s.Connected(dialed)
-	s.Take()
+	s.TakeWork()
 	s.Receive(dialed, from(known, Pong))
-	s.Take()
+	s.TakeWork()
 	s.sendPing(dialed, Ping)
 	if !sendsSecret(t, s) {
 		t.Error("a node that has completed the handshake does not get the secret")
@@ -52,9 +52,9 @@ func TestSecretGoesOnlyToKnownNodes(t *testing.T) {
 
 	s.Now += 100
 	s.Tick() // dials the stranger, because of its Meet
-	dials := s.Take().Dial
+	dials := s.TakeWork().Dial
 	handshake := dials[slices.IndexFunc(dials, func(l *Link) bool { return l.Node.Is(Handshake) })]
-	handshake.dialect = SpeaksExtensions | SpeaksSecret
+	handshake.dialect = SupportsExtensions | SupportsSecret
 	s.Connected(handshake)
 	if sendsSecret(t, s) {
 		t.Error("the secret is sent during a handshake")

@@ -2,13 +2,13 @@ package cluster
 
 import "slices"
 
-// NewLink makes the link of a connection that another node has made.
+// NewLink returns the link for an inbound connection.
 func (s *State) NewLink(remoteIP, localIP string) *Link {
 	return &Link{Inbound: true, Created: s.Now, RemoteIP: remoteIP, LocalIP: localIP, up: true}
 }
 
-// Connected tells that a connection which was asked for stands. Its first message goes out at once, or a node that
-// works might look as if it did not.
+// Connected handles an outbound connection that has been established. It sends the first ping at once, so that a
+// healthy node is not suspected.
 func (s *State) Connected(l *Link) {
 	n := l.Node
 	if l.closed || n == nil {
@@ -17,20 +17,20 @@ func (s *State) Connected(l *Link) {
 	l.up = true
 	waiting := n.PingSent
 	switch {
-	case n.Is(MeetIt):
-		s.sendPing(l, Meet) // and again over the next connection, should this one break before the answer
+	case n.Is(NeedsMeet):
+		s.sendPing(l, Meet) // repeated on the next connection if this one breaks before the answer
 	case n.PongReceived == 0:
 		s.sendPing(l, Ping)
-	default: // after a restart or a partition all links come up together
+	default: // send no gossip, because all links come up together after a restart or a partition
 		s.sendGossip(l, Ping, nil)
 	}
 	if waiting != 0 {
-		n.PingSent = waiting // of the former connection
+		n.PingSent = waiting // keep the time of the ping that the previous connection left unanswered
 	}
 	s.finish()
 }
 
-// Disconnected tells that a connection is gone, or could not be made.
+// Disconnected handles a connection that was closed or could not be established.
 func (s *State) Disconnected(l *Link) {
 	if l.closed {
 		return
@@ -38,7 +38,7 @@ func (s *State) Disconnected(l *Link) {
 	s.unlink(l)
 }
 
-// closeLink has the owner close a connection; nil is none.
+// closeLink asks the caller to close a link. It does nothing if l is nil.
 func (s *State) closeLink(l *Link) {
 	if l == nil || l.closed {
 		return
@@ -47,7 +47,7 @@ func (s *State) closeLink(l *Link) {
 	s.work.Close = append(s.work.Close, l)
 }
 
-// CloseLinks closes the connections to a node, those from it, or both.
+// CloseLinks closes the outbound link to n, the inbound link from n, or both.
 func (s *State) CloseLinks(n *Node, to, from bool) {
 	if to {
 		s.closeLink(n.link)
@@ -57,7 +57,7 @@ func (s *State) CloseLinks(n *Node, to, from bool) {
 	}
 }
 
-// Links are all connections with nodes that are known.
+// Links returns all links with known nodes.
 func (s *State) Links() (list []*Link) {
 	for _, n := range s.nodes {
 		for _, l := range [...]*Link{n.link, n.inbound} {
@@ -73,19 +73,19 @@ func (s *State) unlink(l *Link) {
 	l.closed = true
 	if n := l.Node; n != nil && n.link == l {
 		n.link = nil
-		n.owed = min(n.owed, 1) // the next connection begins with a new question
+		n.pendingPongs = min(n.pendingPongs, 1) // the next connection starts with a new ping, whose pong is enough
 	} else if n != nil && n.inbound == l {
 		n.inbound = nil
 	}
 }
 
-// header is a message of a type with all that it says of this node.
+// header returns a message of the given type whose header describes this node.
 func (s *State) header(t MessageType) *Message {
 	me := s.Self
 	m := &Message{
 		Type: t, Sender: me.ID, IP: s.AnnounceIP, Port: s.Port, OtherPort: s.OtherPort, BusPort: s.Bus, Flags: me.Flags,
 		CurrentEpoch: s.CurrentEpoch, ConfigEpoch: me.Epoch(), Offset: s.Offset, Slots: s.claims(me), Down: s.down,
-		Marks: markExtension, Both: true,
+		MessageFlags: flagExtensions, BothDialects: true,
 	}
 	if me.Master != nil {
 		m.Master, m.Slots = me.Master.ID, s.claims(me.Master)
@@ -93,18 +93,18 @@ func (s *State) header(t MessageType) *Message {
 			m.Slots.RemoveAll(&s.unclaimed)
 		}
 	}
-	if me.Is(Master) && s.manual.held {
-		m.Marks |= markPaused
+	if me.Is(Master) && s.manual.writesPaused {
+		m.MessageFlags |= flagPaused
 	}
 	return m
 }
 
-// send sends a message over links; links without a connection are left out.
+// send queues a message on each of the links that is connected.
 func (s *State) send(m *Message, links ...*Link) {
 	data := m.Encode()
 	for _, l := range links {
 		if l != nil && l.up && !l.closed {
-			s.work.Send = append(s.work.Send, Parcel{l, data})
+			s.work.Send = append(s.work.Send, Packet{l, data})
 			s.sent.add(m.Type, len(data))
 		}
 	}
@@ -147,7 +147,8 @@ func (s *State) sendGossip(l *Link, t MessageType, about []*Node) {
 	if !l.Inbound && t == Ping {
 		l.Node.PingSent = s.Now
 	}
-	if n := l.Node; n != nil && n.Is(Fail) && !slices.Contains(about, n) { // one that stood still has to know: see doubt
+	// a node that was stalled must learn that it is marked FAIL; see quorumCheck
+	if n := l.Node; n != nil && n.Is(Fail) && !slices.Contains(about, n) {
 		about = append(about, n)
 	}
 	m.Gossip = make([]Gossip, 0, len(about))
@@ -160,13 +161,13 @@ func (s *State) sendGossip(l *Link, t MessageType, about []*Node) {
 	s.send(m, l)
 }
 
-// reachesKnownNode reports whether this node has dialed the link to a node that has completed its handshake. An inbound
-// link does not qualify even if it has a node: anybody can connect and claim an ID, and every Pong reveals some.
+// reachesKnownNode reports whether l is an outbound link to a node that has completed its handshake. An inbound link
+// never qualifies, because any peer can connect and claim a node ID, and every Pong reveals some IDs.
 func (l *Link) reachesKnownNode() bool { return !l.Inbound && !l.Node.Is(Handshake) }
 
-// tellAll sends a Pong without gossip to all nodes, which makes them learn at once what has changed here; onlyShard
-// leaves out nodes of other shards.
-func (s *State) tellAll(onlyShard bool) {
+// broadcastPong sends a Pong without gossip to all nodes, so that they learn of a local change at once. If onlyShard is
+// true, it is sent only to the replicas of this shard.
+func (s *State) broadcastPong(onlyShard bool) {
 	me := s.Self
 	for _, n := range s.nodes {
 		if n.link == nil || n == me || n.Is(Handshake) {
@@ -179,8 +180,7 @@ func (s *State) tellAll(onlyShard bool) {
 	}
 }
 
-// Publish sends a message on a channel to the subscribers of other nodes: of all, or, if the channel is a sharded one,
-// of the nodes of this shard.
+// Publish forwards a pub/sub message to all other nodes, or only to the nodes of this shard if the channel is sharded.
 func (s *State) Publish(channel, payload []byte, sharded bool) {
 	if !sharded {
 		m := s.header(Publish)
@@ -203,7 +203,7 @@ func (s *State) Publish(channel, payload []byte, sharded bool) {
 	s.send(m, links...)
 }
 
-// sendUpdate tells a node which other one serves slots that it still takes for its own.
+// sendUpdate sends the slots and the epoch of the node about to a node whose view of them is outdated.
 func (s *State) sendUpdate(l *Link, about *Node) {
 	m := s.header(Update)
 	claims := s.claims(about)
@@ -212,13 +212,14 @@ func (s *State) sendUpdate(l *Link, about *Node) {
 	s.send(m, l)
 }
 
-// Drop makes the node ignore messages of a type, as if they had been lost; -1 is none, -2 all.
-func (s *State) Drop(t int) { s.dropped = t }
+// SetDropFilter makes the node ignore all messages of type t, for DEBUG DROP-CLUSTER-PACKET-FILTER. -1 drops no
+// messages and -2 drops all.
+func (s *State) SetDropFilter(t int) { s.dropFilter = t }
 
-// CloseOnDrop says whether the connection of such a message is closed.
+// CloseOnDrop sets whether dropping a message also closes its link.
 func (s *State) CloseOnDrop(on bool) { s.closeOnDrop = on }
 
-// Traffic is what went over the bus in one direction.
+// Traffic counts the bus messages in one direction.
 type Traffic struct {
 	Messages [messageTypes]int64 // by type
 	Bytes    [messageTypes]int64
@@ -229,8 +230,8 @@ func (t *Traffic) add(m MessageType, bytes int) {
 	t.Bytes[m] += int64(bytes)
 }
 
-// Traffic is what was sent and received since the start, or the last ResetTraffic.
+// Traffic returns the counters since the start or the last ResetTraffic.
 func (s *State) Traffic() (sent, received *Traffic) { return &s.sent, &s.received }
 
-// ResetTraffic begins to count anew.
+// ResetTraffic sets the counters to zero.
 func (s *State) ResetTraffic() { s.sent, s.received = Traffic{}, Traffic{} }

@@ -1,74 +1,74 @@
 package cluster
 
-// SlotAction is what an operator does with a slot.
+// SlotAction is a subcommand of CLUSTER SETSLOT.
 type SlotAction uint8
 
-// The actions: the slot begins to move from here to another node, or from there to here; a node becomes its owner,
-// which ends a move; the move is given up.
+// The actions correspond to MIGRATING, IMPORTING, NODE and STABLE.
 const (
-	Migrate SlotAction = iota
-	Import
-	Assign
-	Settle
+	SlotMigrating SlotAction = iota
+	SlotImporting
+	SlotNode
+	SlotStable
 )
 
-// SlotOrder is CLUSTER SETSLOT. Masters may pass it on to their replicas, so that a move outlives a failover.
-type SlotOrder struct {
+// SetSlotRequest is a CLUSTER SETSLOT command. A master may replicate it, so that a migration survives a failover.
+type SetSlotRequest struct {
 	Action  SlotAction
 	Slot    int
-	Node    string // ID; not of Settle
-	HasKeys bool   // there are keys of the slot here
+	Node    string // node ID; unused for SlotStable
+	HasKeys bool   // whether this node has keys in the slot
 }
 
-// CheckSlot returns why an order can't be done, or nil.
-func (s *State) CheckSlot(o SlotOrder) error {
-	_, err := s.otherEnd(o)
+// CheckSlot returns the error that SetSlot would return, without changing anything.
+func (s *State) CheckSlot(o SetSlotRequest) error {
+	_, err := s.validateSetSlot(o)
 	return err
 }
 
-// otherEnd is the node that an order names.
-func (s *State) otherEnd(o SlotOrder) (*Node, error) {
+// validateSetSlot checks a request and returns the node that it names.
+func (s *State) validateSetSlot(o SetSlotRequest) (*Node, error) {
 	unknown, mine := unknownNode, s.slots[o.Slot] == s.Self
 	switch {
-	case o.Action == Settle:
+	case o.Action == SlotStable:
 		return nil, nil
-	case o.Action == Migrate && !mine && s.Self.Is(Master):
+	case o.Action == SlotMigrating && !mine && s.Self.Is(Master):
 		return nil, refuse("I'm not the owner of hash slot %d", o.Slot)
-	case o.Action == Import && mine:
+	case o.Action == SlotImporting && mine:
 		return nil, refuse("I'm already the owner of hash slot %d", o.Slot)
-	case o.Action != Assign:
+	case o.Action != SlotNode:
 		unknown = "I don't know about node %s"
 	}
 	n, err := s.lookup(o.Node, unknown)
 	switch {
 	case err != nil:
 		return nil, err
-	case (o.Action == Import || n == s.Self) && s.Self.Is(Master) && s.stale.Has(o.Slot):
+	case (o.Action == SlotImporting || n == s.Self) && s.Self.Is(Master) && s.stale.Has(o.Slot):
 		return nil, refuse(stillStale, o.Slot)
-	case n.Is(Replica) && (s.Self.Is(Master) || o.Action == Assign): // the own master knows it before gossip tells it
+	case n.Is(Replica) && (s.Self.Is(Master) || o.Action == SlotNode):
+		// a replica trusts its master, which may learn of a promotion first
 		return nil, refuse("Target node is not a master")
-	case o.Action == Assign && mine && n != s.Self && o.HasKeys:
+	case o.Action == SlotNode && mine && n != s.Self && o.HasKeys:
 		return nil, refuse("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.",
 			o.Slot)
 	}
 	return n, nil
 }
 
-// SetSlot does an order of an operator, or of this replica's master.
-func (s *State) SetSlot(o SlotOrder) error {
-	n, err := s.otherEnd(o)
+// SetSlot executes a request from an operator or from this replica's master.
+func (s *State) SetSlot(o SetSlotRequest) error {
+	n, err := s.validateSetSlot(o)
 	if err != nil {
 		return err
 	}
 	switch o.Action {
-	case Migrate:
+	case SlotMigrating:
 		s.setMigrating(o.Slot, n)
-		s.todo |= sync // or after a crash clients would hear that keys are missing which have moved
-	case Import:
+		s.todo |= sync // otherwise, after a crash, migrated keys would be reported as missing
+	case SlotImporting:
 		s.setImporting(o.Slot, n)
-		s.todo |= sync // or after a crash the keys that have arrived would be stale
-	case Assign:
-		s.assign(o.Slot, n, o.HasKeys)
+		s.todo |= sync // otherwise, after a crash, the imported keys would be stale
+	case SlotNode:
+		s.setSlotOwner(o.Slot, n, o.HasKeys)
 	default:
 		s.setMigrating(o.Slot, nil)
 		s.setImporting(o.Slot, nil)
@@ -78,15 +78,15 @@ func (s *State) SetSlot(o SlotOrder) error {
 	return nil
 }
 
-// assign makes a node the owner of a slot.
-func (s *State) assign(slot int, n *Node, hasKeys bool) {
+// setSlotOwner implements CLUSTER SETSLOT NODE.
+func (s *State) setSlotOwner(slot int, n *Node, hasKeys bool) {
 	me, primary := s.Self, s.Self.primary()
 	if !hasKeys {
 		s.setMigrating(slot, nil)
 	}
 	wasOurs := s.slots[slot] == primary && primary != nil
-	s.dropSlot(slot)
-	s.giveSlot(n, slot)
+	s.unassignSlot(slot)
+	s.assignSlot(n, slot)
 	if wasOurs && n != primary && primary.NumSlots == 0 && s.AllowMigration {
 		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", n)
 		s.follow(n)
@@ -96,11 +96,11 @@ func (s *State) assign(slot int, n *Node, hasKeys bool) {
 		return
 	}
 	s.setImporting(slot, nil)
-	if n == me { // replicas leave it to their master to tell others
-		if s.bumpEpoch() { // or others would go on believing the former owner
+	if n == me { // a replica leaves the announcement to its master
+		if s.bumpEpoch() { // otherwise the former owner's claim would still win
 			s.log.Noticef("configEpoch updated after importing slot %d", slot)
 		}
-		s.tellAll(false)
-		s.todo |= sync // the slot's former owner will not take it back
+		s.broadcastPong(false)
+		s.todo |= sync // the former owner will not take the slot back
 	}
 }

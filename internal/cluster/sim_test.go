@@ -31,13 +31,13 @@ func testFailoverTime(t *testing.T, timeout int64, worlds int) {
 			m.s.Configure(m.settings)
 		}
 		w.Run(10 * time.Second)
-		if calm := w.nodes[0].s.Calm(); calm != (timeout >= 5000) {
+		if calm := w.nodes[0].s.Idle(); calm != (timeout >= 5000) {
 			t.Errorf("seed %d: calm: %v", seed, calm)
 		}
 		victim := w.nodes[w.Rand.IntN(3)]
 		victim.crash()
-		heir := w.nodes[victim.ID+3]
-		took := w.until(time.Minute, func() bool { return heir.s.Self.Is(Master) && w.agreed() == "" })
+		successor := w.nodes[victim.ID+3]
+		took := w.until(time.Minute, func() bool { return successor.s.Self.Is(Master) && w.agreed() == "" })
 		sum, worst, n = sum+took, max(worst, took), n+1
 		victim.Start()
 		victim.boot()
@@ -56,18 +56,18 @@ func testFailoverTime(t *testing.T, timeout int64, worlds int) {
 // A replica that has not loaded its master's data is no heir, not even where the age of data does not matter.
 func TestNoFailoverWithoutData(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
-	victim, heir := w.nodes[0], w.nodes[3]
-	heir.must(heir.do(func(s *State) error {
+	victim, successor := w.nodes[0], w.nodes[3]
+	successor.must(successor.do(func(s *State) error {
 		s.ValidityFactor, s.NoData = 0, true
 		return nil
 	}))
 	victim.crash()
 	w.Run(time.Minute)
-	if heir.s.Self.Is(Master) {
+	if successor.s.Self.Is(Master) {
 		t.Fatal("it has taken over without data")
 	}
-	heir.s.NoData = false
-	w.until(time.Minute, func() bool { return heir.s.Self.Is(Master) })
+	successor.s.NoData = false
+	w.until(time.Minute, func() bool { return successor.s.Self.Is(Master) })
 }
 
 // Whatever happens to machines, disks and network, no two nodes own slots in the same epoch (see align), and once all
@@ -121,25 +121,25 @@ func TestManualFailover(t *testing.T) {
 	seeds(t, 100, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		w.gentle = true
-		old, heir := w.nodes[0], w.nodes[3]
-		heir.must(heir.do(func(s *State) error { return s.Failover(Agreed) }))
+		old, successor := w.nodes[0], w.nodes[3]
+		successor.must(successor.do(func(s *State) error { return s.Failover(FailoverCoordinated) }))
 		took := w.until(4*time.Second, func() bool {
-			return heir.s.Self.Is(Master) && old.s.Self.Is(Replica) && w.agreed() == ""
+			return successor.s.Self.Is(Master) && old.s.Self.Is(Replica) && w.agreed() == ""
 		})
 		if old.held != 0 || took > 2*time.Second {
 			t.Errorf("seed %d: held until %d, took %v", seed, old.held, took)
 		}
 	})
-	for _, mode := range []FailoverMode{Forced, Ordered, Takeover} {
+	for _, mode := range []FailoverMode{FailoverForce, FailoverOnShutdown, FailoverTakeover} {
 		w := newWorld(t, 1, 3, 1)
 		w.nodes[0].crash()
-		if mode == Takeover { // there is no majority
+		if mode == FailoverTakeover { // there is no majority
 			w.nodes[1].crash()
 			w.nodes[2].crash()
 		}
-		heir := w.nodes[3]
-		heir.must(heir.do(func(s *State) error { return s.Failover(mode) }))
-		w.until(time.Second, func() bool { return heir.s.Self.Is(Master) && heir.s.Self.NumSlots > 0 })
+		successor := w.nodes[3]
+		successor.must(successor.do(func(s *State) error { return s.Failover(mode) }))
+		w.until(time.Second, func() bool { return successor.s.Self.Is(Master) && successor.s.Self.NumSlots > 0 })
 	}
 }
 
@@ -151,13 +151,13 @@ func TestManualFailoversToAndFro(t *testing.T) {
 		w.gentle = true
 		changes := 0
 		for range 8 {
-			heir := w.nodes[0]
-			if heir.s.Self.Is(Master) {
-				heir = w.nodes[3]
+			successor := w.nodes[0]
+			if successor.s.Self.Is(Master) {
+				successor = w.nodes[3]
 			}
-			heir.must(heir.do(func(s *State) error { return s.Failover(Agreed) }))
+			successor.must(successor.do(func(s *State) error { return s.Failover(FailoverCoordinated) }))
 			w.Run(time.Duration(500+w.Rand.IntN(1500)) * time.Millisecond)
-			if heir.s.Self.Is(Master) {
+			if successor.s.Self.Is(Master) {
 				changes++
 			}
 		}
@@ -173,17 +173,17 @@ func TestManualFailoversToAndFro(t *testing.T) {
 // master has let its clients go on.
 func TestManualFailoverTooLate(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
-	heir := w.nodes[3]
-	heir.must(heir.do(func(s *State) error { return s.Failover(Agreed) }))
-	w.until(time.Second, func() bool { return heir.s.manual.ready })
-	_ = heir.do(func(s *State) error {
-		s.Now = s.manual.until + 1
+	successor := w.nodes[3]
+	successor.must(successor.do(func(s *State) error { return s.Failover(FailoverCoordinated) }))
+	w.until(time.Second, func() bool { return successor.s.manual.ready })
+	_ = successor.do(func(s *State) error {
+		s.Now = s.manual.deadline + 1
 		s.election = election{at: s.Now - 1, asked: true, votes: 3, epoch: s.CurrentEpoch}
-		s.todo |= lookElection
+		s.todo |= checkElection
 		s.finish()
 		return nil
 	})
-	if heir.s.Self.Is(Master) {
+	if successor.s.Self.Is(Master) {
 		t.Error("it has taken over")
 	}
 }
@@ -231,11 +231,11 @@ func TestElectionsAtOnce(t *testing.T) {
 // A master that was replaced hears of it from others, even if it can't reach its successor.
 func TestOldMasterIsTold(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
-	old, heir := w.nodes[0], w.nodes[3]
+	old, successor := w.nodes[0], w.nodes[3]
 	w.Split(old.Node)
-	w.until(time.Minute, func() bool { return heir.s.Self.Is(Master) })
+	w.until(time.Minute, func() bool { return successor.s.Self.Is(Master) })
 	w.Heal()
-	w.Cut(old.Node, heir.Node)
+	w.Cut(old.Node, successor.Node)
 	w.until(time.Minute, func() bool { return old.s.Self.Is(Replica) })
 }
 

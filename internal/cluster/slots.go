@@ -8,12 +8,12 @@ import (
 	"vermilion/internal/base/crc"
 )
 
-// Slots is how many slots the keys are spread over.
+// Slots is the number of hash slots.
 const Slots = crc.Slots
 
 const slotBytes = Slots / 8
 
-// SlotSet is a set of slots, as messages carry it.
+// SlotSet is a bitmap of slots, in the wire format of the cluster bus.
 type SlotSet [slotBytes]byte
 
 // Has reports whether a slot is in the set.
@@ -36,8 +36,8 @@ func (s *SlotSet) RemoveAll(other *SlotSet) {
 	}
 }
 
-// keepAll reduces the set to its intersection with another one.
-func (s *SlotSet) keepAll(other *SlotSet) {
+// intersect reduces the set to its intersection with another set.
+func (s *SlotSet) intersect(other *SlotSet) {
 	for i, b := range other {
 		s[i] &= b
 	}
@@ -69,7 +69,7 @@ func (s *SlotSet) All() iter.Seq[int] {
 // Remove takes a slot out of the set.
 func (s *SlotSet) Remove(slot int) { s[slot/8] &^= 1 << (slot % 8) }
 
-// Len is the number of slots in the set.
+// Len returns the number of slots in the set.
 func (s *SlotSet) Len() (n int) {
 	for _, b := range s {
 		n += bits.OnesCount8(b)
@@ -77,7 +77,7 @@ func (s *SlotSet) Len() (n int) {
 	return n
 }
 
-// Range is slots From to To, both included.
+// Range is an inclusive range of slots.
 type Range struct{ From, To int }
 
 // Ranges returns the slots of the set as ranges, in order.
@@ -85,7 +85,7 @@ func (s *SlotSet) Ranges() (list []Range) {
 	from := -1
 	for slot := 0; slot <= Slots; slot++ {
 		if slot%8 == 0 && slot < Slots && (from < 0 && s[slot/8] == 0 || from >= 0 && s[slot/8] == 0xff) {
-			slot += 7 // nothing begins or ends among eight slots that are all in the set or all not
+			slot += 7 // no range begins or ends in a byte whose bits are all equal to the previous bit
 			continue
 		}
 		in := slot < Slots && s.Has(slot)
@@ -100,7 +100,7 @@ func (s *SlotSet) Ranges() (list []Range) {
 	return list
 }
 
-// String is the form of nodes.conf: one number, or two with a minus between them.
+// String formats the range as in nodes.conf: "5" or "5-10".
 func (r Range) String() string {
 	if r.From == r.To {
 		return strconv.Itoa(r.From)

@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// Settings are what the configuration says. Times are milliseconds.
+// Settings are the configuration parameters that the protocol uses. Times are in milliseconds.
 type Settings struct {
 	NodeTimeout          int64
-	ReplicaPingPeriod    int64 // of masters
+	ReplicaPingPeriod    int64 // repl-ping-replica-period
 	ValidityFactor       int
 	MigrationBarrier     int
 	AllowMigration       bool
 	NoFailover           bool
 	RequireFullCoverage  bool
-	PingInterval         int64  // after which a node is asked whether it is there; 0: half the timeout
-	ManualTimeout        int64  // after which a manual failover is given up
-	GossipPercent        int    // of the nodes, that a ping tells of; three at least
-	ForgetTime           int64  // for which a node that was removed stays away
-	AnnounceIP           string // "": others find it out
-	Port, OtherPort, Bus int    // as told to others; see Node
-	TLS                  bool   // on the bus
-	Profile                     // likewise; its shard ID is no setting
+	PingInterval         int64  // time after which a silent node is pinged; 0 means half of NodeTimeout
+	ManualTimeout        int64  // time after which a manual failover is aborted
+	GossipPercent        int    // percentage of the nodes that a ping describes; at least three are included
+	ForgetTime           int64  // duration of the ban after CLUSTER FORGET
+	AnnounceIP           string // if "", other nodes use the address of the connection
+	Port, OtherPort, Bus int    // the announced ports; see Node
+	TLS                  bool   // whether the bus uses TLS
+	Profile                     // the announced attributes; ShardID is ignored
 }
 
-// Logger takes what an operator may want to know.
+// Logger receives the log messages of a State.
 type Logger interface {
 	Debugf(format string, args ...any)
 	Verbosef(format string, args ...any)
@@ -33,120 +33,120 @@ type Logger interface {
 	Warningf(format string, args ...any)
 }
 
-// State is the cluster as one node, Self, sees it. It is used by one goroutine at a time. The owner sets the fields up
-// to Settings before each event, calls the method of the event, and then does what Changed and Take say.
+// State is the view of the cluster from one node, Self. It is not safe for concurrent use. For each event, the caller
+// sets the fields from Now to NoData, calls the event's method, and then acts on Changed and TakeWork.
 type State struct {
 	Now     int64 // Unix ms
-	Offset  int64 // of this node in its replication stream; 0: it has no data yet
-	DataAge int64 // of a replica: ms since it heard of its master
-	NoData  bool  // of a replica: it has given up its data for that of its master, not all of which has come
+	Offset  int64 // this node's replication offset; 0 if it has no data yet
+	DataAge int64 // on a replica: ms since the last contact with its master
+	NoData  bool  // on a replica: a full synchronization has discarded the old data and is not complete
 	Settings
 
 	Self         *Node
 	CurrentEpoch uint64
-	Secret       string // by which nodes can know each other as clients: all take the smallest one that they hear of
+	Secret       string // authenticates peer connections; all nodes converge on the smallest secret
 
 	log       Logger
 	rand      *rand.Rand
-	nodes     []*Node // in the order in which they were met
+	nodes     []*Node // in the order in which they were added
 	byID      map[string]*Node
-	forgotten map[string]int64 // ID to the time until which the node is not taken up again
+	forgotten map[string]int64 // the end of each node's ban, by ID
 	slots     [Slots]*Node
-	migrating map[int]*Node // slots that leave this node, with the node that gets each
-	importing map[int]*Node // slots that this node gets, with the node that has each
+	migrating map[int]*Node // the target of each migrating slot
+	importing map[int]*Node // the source of each importing slot
 	unclaimed SlotSet       // slots whose owner has stopped claiming them and which no other node has claimed yet
 	stale     SlotSet       // see Stale
 
 	export      *Export // see cutover.go
 	exportPhase ExportPhase
-	exportSince int64 // since when this master is in doubt about it
+	exportSince int64 // when the export became unresolved
 	imports     []*pendingImport
-	imported    map[string]SlotSet // since the start, by the ID of the shard that they came from
+	imported    map[string]SlotSet // slots imported since startup, by the ID of their source shard
 
 	down       bool
-	downFor    string // the reason, as logged last
-	size       int    // masters with slots
-	evaluated  int64  // when the state was looked at first
-	minorityAt int64  // when this node was last with a minority of the masters
+	downReason string // the last logged reason why the cluster is down
+	size       int    // number of masters with slots
+	evaluated  int64  // time of the first evaluation
+	minorityAt int64  // when this node was last in a minority partition
 	lastEpoch  uint64 // CurrentEpoch at the last tick
-	pinged     int64  // when one of the nodes was last pinged by chance
+	pinged     int64  // time of the last call of pingOldest
 
 	suspects    []*Node // nodes with PFail, as of the last tick
-	nextSuspect int     // index of the one that gossip has named last
-	samples     uint64  // how many gossip samples were drawn
+	nextSuspect int     // index of the suspect that was last included in gossip
+	samples     uint64  // number of gossip samples drawn
 
-	election     election
-	manual       manualFailover
-	challengedAt int64 // when a replica of this master last asked for votes or took slots; 0: never
-	postponed    *Node // the replica whose manual failover waits for the end of a cutover
-	woke         int64 // when it went on after it stood still; 0: it never did
-	doubt        doubt
-	voted        uint64 // epoch of the last vote
+	election      election
+	manual        manualFailover
+	challengedAt  int64 // when a replica of this master last requested votes or took slots; 0 if never
+	postponed     *Node // the replica whose manual failover waits for the end of a cutover
+	resumedAt     int64 // when the process last resumed from a stall; 0 if never
+	quorumCheck   quorumCheck
+	lastVoteEpoch uint64 // epoch of the last vote
 
 	todo todo
 	work Work
 
 	changed bool  // see Changed
-	flush   bool  // all data goes
-	lost    []int // the keys of these slots go: another node serves them
+	flush   bool  // all keys must be deleted
+	lost    []int // slots lost to another node, whose keys must be deleted
 
 	sent, received Traffic
-	dropped        int // see Drop
+	dropFilter     int // see SetDropFilter
 	closeOnDrop    bool
 }
 
-// Work is what an event makes the owner do, in the order of the fields. What several events ask for may be done at
-// once.
+// Work is the I/O that the caller must perform, in the order of the fields. The work of several events may be combined.
 type Work struct {
-	Save  bool // the configuration has to be saved
-	Sync  bool // the configuration has to be on disk before anything is sent, now or later
+	Save  bool // nodes.conf must be saved
+	Sync  bool // nodes.conf must be synced to disk before this or any later message is sent
 	Close []*Link
-	Dial  []*Link // to their node's IP and bus port
-	Send  []Parcel
+	Dial  []*Link // links to connect to their node's IP and bus port
+	Send  []Packet
 }
 
-// Parcel is a message to be sent. Several may share their bytes.
-type Parcel struct {
+// Packet is an encoded message to send on a link. Several packets may share their Data.
+type Packet struct {
 	Link *Link
 	Data []byte
 }
 
-// Changed reports that the owners of slots, the state of the cluster, this node's role or its pause may have changed
-// since TakeChange. The owner has to bring its server in line before it does any Work.
+// Changed reports whether slot ownership, the cluster state, this node's role or its write pause may have changed since
+// TakeChange. The caller must apply the change to the server before it performs any Work.
 func (s *State) Changed() bool { return s.changed }
 
-// TakeChange returns what data has to go, and regards the server as in line.
+// TakeChange resets Changed. It returns whether all keys must be deleted, and the slots whose keys must be deleted.
 func (s *State) TakeChange() (flush bool, lost []int) {
 	flush, lost = s.flush, s.lost
 	s.changed, s.flush, s.lost = false, false, nil
-	s.manual.held = s.manual.by != nil
+	s.manual.writesPaused = s.manual.replica != nil
 	return flush, lost
 }
 
-// Take returns what there is to do and forgets it.
-func (s *State) Take() Work {
+// TakeWork returns the pending work and clears it.
+func (s *State) TakeWork() Work {
 	w := s.work
 	s.work = Work{}
 	return w
 }
 
-// todo is what the end of an event does, once.
+// todo is a set of actions that finish performs once at the end of an event.
 type todo uint8
 
 const (
-	evaluate     todo = 1 << iota // the state of the cluster
-	save                          // the configuration
-	sync                          // a decision of this node: it has to be on disk before any message tells of it
-	lookElection                  // whether this replica takes over
-	lookManual                    // whether a manual failover goes on
-	announce                      // this node's new role, to all nodes
+	evaluate todo = 1 << iota // recompute the cluster state
+	save                      // save nodes.conf
+	// sync nodes.conf, because a decision must be on disk before a message reveals it
+	sync
+	checkElection       // advance the election
+	checkManualFailover // advance the manual failover
+	announce            // broadcast this node's new role
 )
 
-// New makes the state of a node that knows no other one yet. It is down for a moment.
+// New returns the state of a master that knows no other node. The cluster state is down at first.
 func New(log Logger, random *rand.Rand) *State {
 	s := &State{
 		log: log, rand: random, byID: map[string]*Node{}, forgotten: map[string]int64{},
-		migrating: map[int]*Node{}, importing: map[int]*Node{}, down: true, size: 1, dropped: -1,
+		migrating: map[int]*Node{}, importing: map[int]*Node{}, down: true, size: 1, dropFilter: -1,
 	}
 	s.manual.offset = -1
 	s.Secret = s.newID()
@@ -154,29 +154,30 @@ func New(log Logger, random *rand.Rand) *State {
 	return s
 }
 
-// finish ends an event.
+// finish performs the deferred actions at the end of an event.
 func (s *State) finish() {
-	s.resolveDoubt()
+	s.advanceQuorumCheck()
 	s.releaseExported()
 	s.resumeManualFailover()
 	for again := true; again; {
 		do := s.todo
 		s.todo = 0
-		if do&lookManual != 0 && s.Self.Is(Replica) {
+		if do&checkManualFailover != 0 && s.Self.Is(Replica) {
 			s.advanceManualFailover()
 			s.advanceElection()
-		} else if do&lookElection != 0 || do&evaluate != 0 && s.election.ahead > 0 { // its turn may have come
+		} else if do&checkElection != 0 || do&evaluate != 0 && s.election.ahead > 0 {
+			// this replica's turn may have come
 			s.advanceElection()
 		}
 		if do&evaluate != 0 {
 			s.evaluate()
 		}
 		if do&announce != 0 {
-			s.tellAll(false)
+			s.broadcastPong(false)
 		}
 		s.work.Save = s.work.Save || do&save != 0
 		s.work.Sync = s.work.Sync || do&sync != 0
-		again = s.todo&^lookManual != 0 // that waits for the replication stream: see Waiting
+		again = s.todo&^checkManualFailover != 0 // a manual failover waits for the replication stream; see NeedsPoll
 	}
 }
 
@@ -191,21 +192,21 @@ func (s *State) newID() string {
 
 func (s *State) addNode(id string, flags Flags) *Node {
 	n := &Node{ID: id, Flags: flags, created: s.Now}
-	n.ShardID = s.newID() // until it tells its own, which old versions don't
+	n.ShardID = s.newID() // a placeholder until the node announces its shard ID, which old versions never do
 	s.nodes = append(s.nodes, n)
 	s.byID[id] = n
 	return n
 }
 
-// Node returns the node of an ID, or nil.
+// Node returns the node with this ID, or nil.
 func (s *State) Node(id string) *Node { return s.byID[id] }
 
-// Nodes are all nodes, including this one and the ones in handshake. The result is valid until the next event.
+// Nodes returns all nodes, including this one and those in handshake. The slice is valid until the next event.
 func (s *State) Nodes() []*Node { return s.nodes }
 
-// dropNode forgets a node with everything that refers to it.
+// dropNode removes a node and all references to it.
 func (s *State) dropNode(n *Node) {
-	s.dropSlotsOf(n)
+	s.unassignSlotsOf(n)
 	for slot, to := range s.migrating {
 		if to == n {
 			s.setMigrating(slot, nil)
@@ -225,7 +226,7 @@ func (s *State) dropNode(n *Node) {
 	if n.Master != nil {
 		n.Master.removeReplica(n)
 	}
-	if s.manual.by == n {
+	if s.manual.replica == n {
 		s.endManualFailover()
 	}
 	s.closeLink(n.link)
@@ -235,7 +236,7 @@ func (s *State) dropNode(n *Node) {
 	delete(s.byID, n.ID)
 }
 
-// rename gives a node the ID that it has told.
+// rename changes the ID of a node.
 func (s *State) rename(n *Node, id string) {
 	delete(s.byID, n.ID)
 	n.ID = id
@@ -252,14 +253,14 @@ func (s *State) isForgotten(id string) bool {
 	return ok
 }
 
-// Configure takes over settings that may have changed.
+// Configure applies new settings.
 func (s *State) Configure(to Settings) {
-	if !speakable(to.AnnounceIP) { // Redis takes it, and can't read its file afterwards
-		s.log.Warningf("cluster-announce-ip '%s' is no address, so others find out this node's", to.AnnounceIP)
+	if !storable(to.AnnounceIP) { // Redis accepts such a value and then cannot read its own nodes.conf
+		s.log.Warningf("cluster-announce-ip '%s' is not a valid address and is ignored", to.AnnounceIP)
 		to.AnnounceIP = ""
 	}
-	if !to.Profile.speakable() { // such as an availability-zone with a space in it
-		s.log.Warningf("What this node announces can't be written into its file, so nobody is told: %+v", to.Profile)
+	if !to.Profile.storable() { // for example, an availability-zone that contains a space
+		s.log.Warningf("Not announcing node attributes that cannot be stored in nodes.conf: %+v", to.Profile)
 		to.Profile = Profile{}
 	}
 	before := s.Settings
@@ -271,7 +272,7 @@ func (s *State) Configure(to Settings) {
 	s.changed = true
 	s.todo |= save
 	if to.AnnounceIP != before.AnnounceIP {
-		me.IP = to.AnnounceIP // "": found out anew
+		me.IP = to.AnnounceIP // if "", the IP is learned again from a connection
 	}
 	flags := me.Flags &^ NoFailover
 	if to.NoFailover {
@@ -287,8 +288,8 @@ func (s *State) Configure(to Settings) {
 	s.finish()
 }
 
-// Source is the node that this one has to replicate; known is false of a replica that does not know its master, and
-// keeps the one it has.
+// Source returns the master that this node must replicate, or nil if this node is a master. known is false for a
+// replica that does not know its master's address; it should keep its current replication link.
 func (s *State) Source() (n *Node, known bool) {
 	if s.Self.Is(Master) {
 		return nil, true
@@ -297,7 +298,7 @@ func (s *State) Source() (n *Node, known bool) {
 	return n, n != nil && !n.Is(NoAddr)
 }
 
-// follow makes this node a replica, or one of another master.
+// follow makes this node a replica of master.
 func (s *State) follow(master *Node) {
 	me := s.Self
 	if me.Is(Master) {
@@ -305,19 +306,19 @@ func (s *State) follow(master *Node) {
 	} else if me.Master != nil {
 		me.Master.removeReplica(me)
 	}
-	s.closeSlots()      // the new master may end moves without telling its replicas
-	s.stale = SlotSet{} // it tells of its own
+	s.closeSlots()      // the new master may end migrations without notifying its replicas
+	s.stale = SlotSet{} // the new master sends its own stale slots
 	s.export, s.exportPhase, s.imports = nil, NoExport, nil
 	s.challengedAt = 0
 	me.Master = master
 	master.addReplica(me)
-	s.election = election{}   // votes about another master are worth nothing
+	s.election = election{}   // votes to replace the previous master no longer count
 	s.todo |= save | announce // masters vote only for a node that they know as a replica
 	s.endManualFailover()
 	s.changed = true
 }
 
-// promote notes that a node is a master.
+// promote records that n is a master.
 func (s *State) promote(n *Node) {
 	if n.Is(Master) {
 		return
@@ -335,13 +336,14 @@ func (s *State) promote(n *Node) {
 	s.todo |= save | evaluate
 }
 
-// writableDelay is how many ms a master that has just started waits to hear what has happened.
+// writableDelay is how long a master waits after startup before it serves clients, in ms. It may learn in that time
+// that it has been replaced.
 const writableDelay = 2000
 
-// rejoinDelay is the same for a master that was in a minority.
+// rejoinDelay returns the equivalent of writableDelay for a master that has been in a minority partition.
 func (s *State) rejoinDelay() int64 { return min(max(s.NodeTimeout, 500), 5000) }
 
-// evaluate finds out whether the cluster works.
+// evaluate recomputes whether the cluster is up or down.
 func (s *State) evaluate() {
 	if s.evaluated == 0 {
 		s.evaluated = s.Now
@@ -371,15 +373,15 @@ func (s *State) evaluate() {
 		s.minorityAt = s.Now
 	}
 	down := why != ""
-	// A master that was cut off has to hear first which node serves its slots now.
+	// A master that was partitioned must first have time to learn whether it still owns its slots.
 	if !down && s.Self.Is(Master) && s.Now-s.minorityAt < s.rejoinDelay() {
 		return
 	}
 	s.setDown(down)
-	if down && why != s.downFor {
+	if down && why != s.downReason {
 		s.log.Warningf("Cluster is currently down: %s", why)
 	}
-	s.downFor = why
+	s.downReason = why
 }
 
 func (s *State) setDown(down bool) {
@@ -397,13 +399,13 @@ func (s *State) setDown(down bool) {
 
 func (s *State) quorum() int { return s.size/2 + 1 }
 
-// Down reports whether the cluster does not work, as far as this node can see.
+// Down reports whether the cluster is down from this node's point of view.
 func (s *State) Down() bool { return s.down }
 
-// Size is the number of masters with slots.
+// Size returns the number of masters with slots.
 func (s *State) Size() int { return s.size }
 
-// sameAddress compares what was told of a node with what is known.
+// sameAddress reports whether the node has the given IP and ports.
 func (n *Node) sameAddress(ip string, port, bus int) bool {
 	return strings.EqualFold(n.IP, ip) && n.Port == port && n.BusPort == bus
 }

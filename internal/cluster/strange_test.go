@@ -26,7 +26,7 @@ func TestStrangeMessages(t *testing.T) {
 		for range 400 {
 			s.Now += random.Int64N(300)
 			s.Tick()
-			w := s.Take()
+			w := s.TakeWork()
 			for _, l := range w.Dial {
 				s.Connected(l)
 				links = append(links, l)
@@ -37,7 +37,7 @@ func TestStrangeMessages(t *testing.T) {
 			m := &Message{
 				Type: MessageType(random.IntN(int(messageTypes))), Sender: ids[2+random.IntN(4)], Master: id(), IP: "10.0.0.1", Port: random.IntN(3), BusPort: 9,
 				Flags: Flags(random.IntN(1 << 11)), CurrentEpoch: random.Uint64N(9), ConfigEpoch: random.Uint64N(9), Offset: random.Int64N(9),
-				Marks: uint8(random.IntN(4)), About: ids[2+random.IntN(4)], Epoch: random.Uint64N(9), Claims: new(SlotSet),
+				MessageFlags: uint8(random.IntN(4)), About: ids[2+random.IntN(4)], Epoch: random.Uint64N(9), Claims: new(SlotSet),
 			}
 			if random.IntN(5) == 0 {
 				m.Sender = s.Self.ID
@@ -63,9 +63,9 @@ func TestStrangeMessages(t *testing.T) {
 			case 3:
 				_ = s.AddSlots([]Range{{1, 1}})
 			case 4:
-				_ = s.SetSlot(SlotOrder{Action: SlotAction(random.IntN(4)), Slot: 2, Node: ids[2+random.IntN(4)]})
+				_ = s.SetSlot(SetSlotRequest{Action: SlotAction(random.IntN(4)), Slot: 2, Node: ids[2+random.IntN(4)]})
 			case 5:
-				_ = s.SetSlot(SlotOrder{Action: Assign, Slot: 3, Node: ids[2+random.IntN(4)]})
+				_ = s.SetSlot(SetSlotRequest{Action: SlotNode, Slot: 3, Node: ids[2+random.IntN(4)]})
 			}
 			s.TakeChange()
 			if s.Self.Is(Replica) == s.Self.Is(Master) || s.Self.Is(Master) && s.Self.Master != nil || s.Self.Master == s.Self {

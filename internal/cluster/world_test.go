@@ -126,7 +126,7 @@ func (m *machine) boot() {
 			m.save()
 		}
 		_ = m.do(func(s *State) error {
-			if !s.Calm() || s.Now-m.ticked >= 500 {
+			if !s.Idle() || s.Now-m.ticked >= 500 {
 				m.ticked = s.Now
 				s.Tick()
 			}
@@ -172,8 +172,8 @@ func (m *machine) awake() {
 	m.happened += still
 	if still > standstill {
 		m.waits = true // no other thread does anything meanwhile
-		_ = m.do(func(s *State) error { s.Wake(still); return nil })
-		m.waits = m.s.InDoubt()
+		_ = m.do(func(s *State) error { s.Resume(still); return nil })
+		m.waits = m.s.AwaitingQuorum()
 	}
 }
 
@@ -191,7 +191,7 @@ func (m *machine) do(event func(s *State) error) error {
 			m.aligned()
 		}
 	}
-	work := s.Take()
+	work := s.TakeWork()
 	m.stale = m.stale || work.Save
 	if work.Sync {
 		m.save()
@@ -214,7 +214,7 @@ func (m *machine) do(event func(s *State) error) error {
 	return err
 }
 
-func (m *machine) send(list []Parcel) {
+func (m *machine) send(list []Packet) {
 	for _, p := range list {
 		if e := m.ends[p.Link]; e != nil {
 			m.Send(e.peer.at.Node, func() { e.peer.arrive(p.Data) })
@@ -258,7 +258,7 @@ func (m *machine) align() {
 			m.source = m.w.nodes[n.BusPort-BusOffset-firstPort]
 		}
 	}
-	m.held, m.waits = m.s.HoldUntil(), m.s.InDoubt()
+	m.held, m.waits = m.s.WritesPausedUntil(), m.s.AwaitingQuorum()
 	if !m.booting { // the file may be older than the last change of role
 		m.checkChange(before)
 	}

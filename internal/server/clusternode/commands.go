@@ -21,8 +21,8 @@ func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"cluster|addslots":         ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).AddSlots) }),
 		"cluster|addslotsrange":    ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).AddSlots) }),
-		"cluster|delslots":         ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).DropSlots) }),
-		"cluster|delslotsrange":    ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).DropSlots) }),
+		"cluster|delslots":         ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).DeleteSlots) }),
+		"cluster|delslotsrange":    ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).DeleteSlots) }),
 		"cluster|bumpepoch":        ms.ordered((*Node).bumpEpoch),
 		"cluster|countkeysinslot":  ms.inCluster((*Node).countKeysInSlot),
 		"cluster|failover":         ms.ordered((*Node).failover),
@@ -191,15 +191,15 @@ func (m *Node) getKeysInSlot(c *command.Ctx) {
 }
 
 func (m *Node) failover(c *command.Ctx) {
-	mode := cluster.Agreed
+	mode := cluster.FailoverCoordinated
 	switch {
 	case len(c.Args) == 2:
 	case len(c.Args) == 3 && c.Is(2, "force"):
-		mode = cluster.Forced
+		mode = cluster.FailoverForce
 	case len(c.Args) == 3 && c.Is(2, "takeover"):
-		mode = cluster.Takeover
+		mode = cluster.FailoverTakeover
 	case len(c.Args) == 5 && c.MustObey && c.Is(2, "force") && c.Is(3, "replicaid"):
-		mode = cluster.Ordered
+		mode = cluster.FailoverOnShutdown
 	case len(c.Args) == 3:
 		c.Error(command.ErrSyntax)
 		return
@@ -208,7 +208,7 @@ func (m *Node) failover(c *command.Ctx) {
 		return
 	}
 	m.order(c, func(s *cluster.State) error {
-		if mode == cluster.Ordered && string(c.Args[4]) != s.Self.ID {
+		if mode == cluster.FailoverOnShutdown && string(c.Args[4]) != s.Self.ID {
 			return nil // another replica is meant
 		}
 		return s.Failover(mode)
@@ -231,7 +231,7 @@ func (m *Node) flushSlots(c *command.Ctx) {
 		c.Error("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.")
 		return
 	}
-	m.order(c, func(s *cluster.State) error { s.DropMySlots(); return nil })
+	m.order(c, func(s *cluster.State) error { s.FlushSlots(); return nil })
 }
 
 // flushSlot is CLUSTER FLUSHSLOT slot [ASYNC|SYNC]. Replicas hear of each key, because only Valkey's know the command.
@@ -373,7 +373,7 @@ func (ms *Membership) DebugDropPackets(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if m := ms.Node; m != nil {
-		m.Apply(c.W, func(s *cluster.State) { s.Drop(int(t)) })
+		m.Apply(c.W, func(s *cluster.State) { s.SetDropFilter(int(t)) })
 	}
 	c.OK()
 }

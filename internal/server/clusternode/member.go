@@ -137,7 +137,7 @@ func (ms *Membership) OpenCluster() error {
 	if err := m.save(); err != nil {
 		return err
 	}
-	m.state.Take()
+	m.state.TakeWork()
 	slots := &engine.SlotMap{}
 	slots.Take(m.state)
 	if n, known := m.state.Source(); known && n != nil {
@@ -155,7 +155,7 @@ func (ms *Membership) OpenCluster() error {
 // Join lets the server take part, when its data is loaded; the gate must be closed by w.
 func (m *Node) Join(w *keyspace.Worker) {
 	m.joined = true
-	m.Apply(w, func(s *cluster.State) { s.Adopt(m.part.populatedSlots()) })
+	m.Apply(w, func(s *cluster.State) { s.ReconcileWithKeys(m.part.populatedSlots()) })
 	m.done.Go(crash.Guarded(m.run))
 	m.done.Go(crash.Guarded(m.writeFile))
 	for _, ln := range m.listeners {
@@ -216,7 +216,7 @@ func (m *Node) run() {
 			isTick = true
 			m.applyOnBus(m.tick)
 		case <-hurry:
-			m.applyOnBus((*cluster.State).Hurry)
+			m.applyOnBus((*cluster.State).Poll)
 		}
 		if !isTick && period == engine.CronPeriod { // many events must not put the tick off for ever
 			continue
@@ -232,7 +232,7 @@ func (m *Node) run() {
 func (m *Node) tickPeriod() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.state.Calm() {
+	if m.state.Idle() {
 		return engine.CronPeriodAtRest
 	}
 	return engine.CronPeriod
@@ -264,7 +264,7 @@ func (m *Node) wake() {
 func (m *Node) waits() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.state.Waiting()
+	return m.state.NeedsPoll()
 }
 
 func (m *Node) tick(s *cluster.State) {
@@ -315,7 +315,7 @@ func (m *Node) Apply(w *keyspace.Worker, event func(*cluster.State)) {
 // woken tells the node that the process stood still; the gate is closed by w.
 func (ms *Membership) woken(w *keyspace.Worker, still time.Duration) {
 	if m := ms.Node; m != nil && m.joined {
-		m.Apply(w, func(s *cluster.State) { s.Wake(still.Milliseconds()) })
+		m.Apply(w, func(s *cluster.State) { s.Resume(still.Milliseconds()) })
 	}
 }
 
@@ -445,12 +445,12 @@ func (m *Node) align(w *keyspace.Worker) {
 		w.Log(0, []byte("FLUSHALL"))
 	}
 	m.emptyLost(w, lost)
-	if until := m.state.HoldUntil(); until != 0 {
+	if until := m.state.WritesPausedUntil(); until != 0 {
 		ms.PauseClients(engine.PausedByFailover, engine.PauseWrite, w.Now, w.Now+until-m.state.Now)
 	} else if ms.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
 		ms.EndPause(engine.PausedByFailover, w.Now)
 	}
-	if m.state.InDoubt() {
+	if m.state.AwaitingQuorum() {
 		ms.PauseClients(engine.PausedByCluster, engine.PauseAll, w.Now, engine.UntilEnded)
 	} else if ms.Pause.By[engine.PausedByCluster].Kind != engine.NotPaused {
 		ms.EndPause(engine.PausedByCluster, w.Now)
@@ -507,7 +507,7 @@ func (m *Node) emptyLost(w *keyspace.Worker, lost []int) {
 		}
 		done = append(done, slot)
 	}
-	m.state.Cleared(done)
+	m.state.MarkTrimmed(done)
 }
 
 // takeRole makes the server a replica of a node, or a master if that is nil.
@@ -528,7 +528,7 @@ func (m *Node) Address(n *cluster.Node) config.Master {
 
 // passOnWork does what the state of the cluster asks for: it has the file written, and closes, opens and uses links.
 func (m *Node) passOnWork() {
-	work := m.state.Take()
+	work := m.state.TakeWork()
 	m.file.stale = m.file.stale || work.Save
 	if work.Sync {
 		m.file.order(m.state.File(), true)

@@ -84,7 +84,7 @@ func TestEventsKeepTheirOrder(t *testing.T) {
 	m, operator := startAlone(t)
 	const events = 20_000
 	next, last := 0, make(chan struct{})
-	settle := func(s *cluster.State) { _ = s.SetSlot(cluster.SlotOrder{Action: cluster.Settle, Slot: 1}) }
+	settle := func(s *cluster.State) { _ = s.SetSlot(cluster.SetSlotRequest{Action: cluster.SlotStable, Slot: 1}) }
 	go func() {
 		for i := range events {
 			m.post(func(*cluster.State) {

@@ -59,20 +59,20 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 
 // slotOrder reads the arguments of CLUSTER SETSLOT. until is when the time of its replicas is over, Unix ms: 0 never,
 // -1 they are not waited for.
-func slotOrder(c *command.Ctx) (o cluster.SlotOrder, until int64, ok bool) {
+func slotOrder(c *command.Ctx) (o cluster.SetSlotRequest, until int64, ok bool) {
 	if o.Slot, ok = slotArg(c, 2, errSlot); !ok {
 		return o, 0, false
 	}
 	options := 5
 	switch {
 	case c.Is(3, "migrating"):
-		o.Action = cluster.Migrate
+		o.Action = cluster.SlotMigrating
 	case c.Is(3, "importing"):
-		o.Action = cluster.Import
+		o.Action = cluster.SlotImporting
 	case c.Is(3, "node"):
-		o.Action, o.HasKeys = cluster.Assign, c.W.Space().SlotLen(o.Slot) != 0
+		o.Action, o.HasKeys = cluster.SlotNode, c.W.Space().SlotLen(o.Slot) != 0
 	case c.Is(3, "stable"):
-		o.Action, options = cluster.Settle, 4
+		o.Action, options = cluster.SlotStable, 4
 	default:
 		options = len(c.Args) + 1
 	}
@@ -90,7 +90,7 @@ func slotOrder(c *command.Ctx) (o cluster.SlotOrder, until int64, ok bool) {
 		c.Error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP")
 		return o, 0, false
 	}
-	if o.Action != cluster.Settle {
+	if o.Action != cluster.SlotStable {
 		o.Node = string(c.Args[4])
 	}
 	return o, until, true
@@ -107,7 +107,7 @@ func (m *Node) tellReplicas(c *command.Ctx) {
 }
 
 // setSlotLater does an order that replicas have, and returns the reply. On a goroutine of its own.
-func (m *Node) setSlotLater(o cluster.SlotOrder) []byte {
+func (m *Node) setSlotLater(o cluster.SetSlotRequest) []byte {
 	ms, err, done := m.part, error(nil), false
 	for !done && err == nil {
 		ended := ms.Look(func(w *keyspace.Worker) {

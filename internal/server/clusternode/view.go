@@ -49,7 +49,7 @@ func (ms *Membership) OwnsSlots() (yes bool) {
 }
 
 // viewFor is viewCluster for what tells a client where to go.
-func (ms *Membership) viewFor(show func(s *cluster.State, c *command.Ctx, a cluster.Audience)) engine.Handler {
+func (ms *Membership) viewFor(show func(s *cluster.State, c *command.Ctx, a cluster.ClientTransport)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { show(state, c, s.Audience()) })(s, c)
 	}
@@ -60,7 +60,7 @@ func showWord(find func(s *cluster.State) string) func(m *Node, s *cluster.State
 	return func(_ *Node, s *cluster.State, c *command.Ctx) { c.BulkString(find(s)) }
 }
 
-func showNodes(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+func showNodes(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	c.Verbatim("txt", s.AppendNodes(nil, a))
 }
 
@@ -190,7 +190,7 @@ func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
 	}
 }
 
-func showReplicas(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+func showReplicas(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	n, err := s.Lookup(string(c.Args[2]))
 	if err == nil && n.Is(cluster.Replica) {
 		err = cluster.Refusal("The specified node is not a master")
@@ -213,7 +213,7 @@ func offsetOf(s *cluster.State, n *cluster.Node) int64 {
 }
 
 // showSlots is CLUSTER SLOTS: for each range the master and those of its replicas that can serve reads.
-func showSlots(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+func showSlots(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	ranges, mark := 0, c.Mark()
 	for from := 0; from < cluster.Slots; {
 		n, to := s.Owner(from), from
@@ -229,7 +229,7 @@ func showSlots(s *cluster.State, c *command.Ctx, a cluster.Audience) {
 	c.SetArray(mark, ranges)
 }
 
-func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, a cluster.Audience) {
+func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, a cluster.ClientTransport) {
 	nodes := []*cluster.Node{n}
 	for _, r := range n.Replicas {
 		if !r.Is(cluster.Fail) && offsetOf(s, r) != 0 {
@@ -246,7 +246,7 @@ func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, 
 
 // showEndpoint replies how to reach a node: first as cluster-preferred-endpoint-type wants it, then in the other ways
 // that there are.
-func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.Audience) {
+func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.ClientTransport) {
 	kind := c.Cfg.ClusterPreferredEndpointType
 	c.Array(4)
 	if kind == config.EndpointUnknown {
@@ -274,7 +274,7 @@ func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.A
 
 // showShards is CLUSTER SHARDS: the slots and the nodes of each shard. A master that has failed stays in its shard
 // beside the one that has taken over.
-func showShards(s *cluster.State, c *command.Ctx, a cluster.Audience) {
+func showShards(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	var order []string
 	shards := map[string][]*cluster.Node{}
 	for _, n := range s.Nodes() {
@@ -315,7 +315,7 @@ func showShards(s *cluster.State, c *command.Ctx, a cluster.Audience) {
 	}
 }
 
-func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.Audience) {
+func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.ClientTransport) {
 	role, health, offset := "master", "online", offsetOf(s, n)
 	if n.Is(cluster.Replica) {
 		role = "replica"
@@ -339,10 +339,10 @@ func showNode(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.Audie
 	}
 	word("id", n.ID)
 	if s.HasPort(n, false) {
-		number("port", int64(s.ClientPort(n, cluster.Audience{})))
+		number("port", int64(s.ClientPort(n, cluster.ClientTransport{})))
 	}
 	if s.HasPort(n, true) {
-		number("tls-port", int64(s.ClientPort(n, cluster.Audience{TLS: true})))
+		number("tls-port", int64(s.ClientPort(n, cluster.ClientTransport{TLS: true})))
 	}
 	word("ip", n.ClientIP(a))
 	word("endpoint", engine.PreferredHost(c.Cfg, n.ClientIP(a), n.Hostname))

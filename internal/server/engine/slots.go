@@ -50,8 +50,8 @@ type Endpoint struct {
 }
 
 // Audience is how the session's client is connected.
-func (s *Session) Audience() cluster.Audience {
-	return cluster.Audience{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
+func (s *Session) Audience() cluster.ClientTransport {
+	return cluster.ClientTransport{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
 }
 
 // Take takes over the state of the cluster.
@@ -61,8 +61,8 @@ func (m *SlotMap) Take(s *cluster.State) {
 	for _, n := range s.Nodes() {
 		end := Endpoint{
 			ID: n.ID,
-			IP: n.ClientIP(cluster.Audience{}), IPv6: n.ClientIP(cluster.Audience{IPv6: true}), Hostname: n.Hostname,
-			Port: s.ClientPort(n, cluster.Audience{}), TLSPort: s.ClientPort(n, cluster.Audience{TLS: true}),
+			IP: n.ClientIP(cluster.ClientTransport{}), IPv6: n.ClientIP(cluster.ClientTransport{IPv6: true}), Hostname: n.Hostname,
+			Port: s.ClientPort(n, cluster.ClientTransport{}), TLSPort: s.ClientPort(n, cluster.ClientTransport{TLS: true}),
 		}
 		kept := former[n]
 		if kept == nil || *kept != end {
@@ -88,7 +88,7 @@ func (m *SlotMap) Take(s *cluster.State) {
 	m.Shared = slices.ContainsFunc(m.Owner[:], func(owner *Endpoint) bool {
 		return owner != nil && owner != m.Self && owner != m.Master
 	})
-	for _, slot := range s.Moving() {
+	for _, slot := range s.OpenSlots() {
 		if m.Moves == nil {
 			m.Moves = map[int]Move{}
 		}

@@ -146,7 +146,7 @@ func (h *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 	var before cluster.SlotSet // slots of the groups parsed so far
 	var err error
 	h.member.Node.Read(func(s *cluster.State) {
-		err = s.MaySend()
+		err = s.CheckCanExport()
 		for i := 2; err == nil && i < len(c.Args); {
 			t := &task{source: s.Self.ID, isExport: true}
 			if i, err = h.parseGroup(c, i, s, t, &before); err == nil {
@@ -196,7 +196,7 @@ func (h *Manager) parseGroup(c *command.Ctx, i int, s *cluster.State, t *task, b
 	}
 	before.AddAll(&slots)
 	t.target = string(c.Args[i+1])
-	return i + 2, s.MayLeave(&slots, t.target)
+	return i + 2, s.CheckExportTo(&slots, t.target)
 }
 
 // parseGroupRanges parses slot ranges, starting at argument i, into t. It returns the index of the first argument after
@@ -301,7 +301,7 @@ func (h *Manager) handleSend(s *engine.Session, c *command.Ctx) {
 	var err error
 	h.member.Node.Read(func(state *cluster.State) {
 		t.source = state.Self.ID
-		err = state.MayLeave(&slots, t.target)
+		err = state.CheckExportTo(&slots, t.target)
 	})
 	if err == nil && h.overlapping(&slots, nil) != nil {
 		err = failureReason("Slot export in progress.")

@@ -221,7 +221,7 @@ func replyOutcome(to *resp.Writer, o cluster.Outcome) {
 // file or inherited from its former master.
 func (h *Manager) resumeExport(s *cluster.State) {
 	export, phase := s.Export()
-	if phase != cluster.ExportInDoubt || s.Self.Is(cluster.Replica) {
+	if phase != cluster.ExportUnresolved || s.Self.Is(cluster.Replica) {
 		return
 	}
 	h.mu.Lock()

@@ -41,7 +41,7 @@ func (h *Manager) syncs() int64 { return h.replicas.FullSyncs + h.replicas.Parti
 // notifyReplicas replicates changes to the migration state, or the whole state if a replica has synchronized since the
 // last call. The gate must be held exclusively.
 func (h *Manager) notifyReplicas(s *cluster.State) {
-	if s.HoldUntil() != 0 { // the replication offset must not advance during a manual failover
+	if s.WritesPausedUntil() != 0 { // the replication offset must not advance during a manual failover
 		return
 	}
 	before := h.announced
@@ -127,11 +127,11 @@ func (h *Manager) receiveFromMaster(c *command.Ctx) {
 	case "taken":
 		var slots cluster.SlotSet
 		slots, ok = parseSlotSet(c, 3)
-		event = func(s *cluster.State) { s.FollowImport(&slots) }
+		event = func(s *cluster.State) { s.ReplicateImport(&slots) }
 	case "from":
 		var slots cluster.SlotSet
 		slots, ok = parseSlotSet(c, 4)
-		event = func(s *cluster.State) { s.FollowExpect(&slots, string(c.Args[3])) }
+		event = func(s *cluster.State) { s.ReplicateImportSource(&slots, string(c.Args[3])) }
 	case "given":
 		event, ok = parseGiven(c)
 	case "export":
@@ -162,7 +162,7 @@ func parseGiven(c *command.Ctx) (event func(*cluster.State), ok bool) {
 		return nil, false
 	}
 	epoch, ok := c.IntArg(4)
-	return func(s *cluster.State) { s.FollowHandOver(&slots, string(c.Args[3]), uint64(epoch)) }, ok
+	return func(s *cluster.State) { s.ReplicateTransfer(&slots, string(c.Args[3]), uint64(epoch)) }, ok
 }
 
 func parseExport(c *command.Ctx) (event func(*cluster.State), ok bool) {
@@ -174,7 +174,7 @@ func parseExport(c *command.Ctx) (event func(*cluster.State), ok bool) {
 			return nil, false
 		}
 	}
-	return func(s *cluster.State) { s.FollowExport(export) }, true
+	return func(s *cluster.State) { s.ReplicateExport(export) }, true
 }
 
 // hide returns the event that hides slots on a replica while its master imports them.

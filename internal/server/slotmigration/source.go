@@ -204,7 +204,7 @@ func (h *Manager) cancelInvalidExports() {
 		defer h.mu.Unlock()
 		for _, j := range h.jobs {
 			t := j.task
-			if err := s.Hinders(&t.slots, t.source, t.target); err != nil && !t.committed {
+			if err := s.CheckMigration(&t.slots, t.source, t.target); err != nil && !t.committed {
 				j.cancel(cancelReason("Cancelled due to " + err.Error()))
 			}
 		}

@@ -84,7 +84,7 @@ func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	var err error
 	me := ""
 	h.member.Node.Apply(c.W, func(state *cluster.State) {
-		me, err = state.Self.ID, state.Expect(&slots, source)
+		me, err = state.Self.ID, state.BeginImport(&slots, source)
 	})
 	switch {
 	case err != nil:
@@ -365,7 +365,7 @@ func (h *Manager) abortInvalidImports(w *keyspace.Worker) {
 	for _, a := range slices.Clone(h.imports) {
 		t, idle := a.task, a.session.Idle(w.Now)
 		var err error
-		h.member.Node.Read(func(s *cluster.State) { err = s.Hinders(&t.slots, t.source, t.target) })
+		h.member.Node.Read(func(s *cluster.State) { err = s.CheckMigration(&t.slots, t.source, t.target) })
 		switch {
 		case err != nil && h.IsReplica():
 			h.abortImport(w, t.id, errDemoted)
@@ -409,7 +409,7 @@ func (h *Manager) requestSlots(t *task) {
 func (h *Manager) sourceAvailable(t *task) (yes bool) {
 	_ = h.Look(func(*keyspace.Worker) { // fails only at shutdown
 		h.member.Node.Read(func(s *cluster.State) {
-			yes = s.Hinders(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
+			yes = s.CheckMigration(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
 		})
 	})
 	return yes

@@ -69,7 +69,7 @@ func (h *Manager) trimStaleSlots() {
 	_ = h.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
 		h.trimmingSlots = cluster.SlotSet{}
 		if !h.IsReplica() {
-			h.member.Node.Apply(w, func(s *cluster.State) { s.Cleared(list[:n]) })
+			h.member.Node.Apply(w, func(s *cluster.State) { s.MarkTrimmed(list[:n]) })
 		}
 	})
 }
