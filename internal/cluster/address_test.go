@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// A cluster that starts again as a whole may find its nodes at each other's addresses. All find each other there, also
-// two that reach themselves where they look for the other one.
-func TestAddressesChangeHands(t *testing.T) {
+// After a restart of the whole cluster, nodes may have each other's former addresses. They must all reconnect, even two
+// nodes that reach themselves at the address that they know for the other.
+func TestNodesSwapAddresses(t *testing.T) {
 	seeds(t, 100, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		for _, m := range w.nodes {
@@ -20,11 +20,11 @@ func TestAddressesChangeHands(t *testing.T) {
 			m.Start()
 			m.boot()
 		}
-		w.until(20*time.Second, func() bool { return w.agreed() == "" && w.connected() })
+		w.until(20*time.Second, func() bool { return w.disagreement() == "" && w.connected() })
 	})
 }
 
-// connected says whether each node has a connection to each other one.
+// connected reports whether every node has a connection to every other node.
 func (w *world) connected() bool {
 	for _, m := range w.nodes {
 		for _, n := range m.s.Nodes() {

@@ -9,7 +9,7 @@ import (
 func TestFailoverAndBack(t *testing.T) {
 	seeds(t, 20, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
-		w.gentle = true
+		w.lossless = true
 		w.setTimeout(largeTimeout)
 		master, replica := w.nodes[0], w.nodes[3]
 		for range 4 {

@@ -35,7 +35,7 @@ func TestConcurrentCutovers(t *testing.T) {
 	})
 }
 
-// fail makes something go wrong with a server or another one.
+// fail injects a random fault into sv or another server.
 func (mw *migrationWorld) fail(sv *server) {
 	other := mw.servers[mw.Rand.IntN(len(mw.servers))]
 	if mw.Rand.IntN(2) == 0 {
@@ -92,7 +92,7 @@ func TestCutoverChaos(t *testing.T) {
 }
 
 // The source restarts with the record of an export that was completed, and the target is returning the slots.
-func TestBothSidesInDoubt(t *testing.T) {
+func TestBothExportsUnresolved(t *testing.T) {
 	mw := newMigrationWorld(newWorld(t, 1, 3, 0))
 	first, second, g := mw.servers[0], mw.servers[1], mw.groups[0]
 	var file string
@@ -125,7 +125,7 @@ func TestNoNewEpochDuringFailover(t *testing.T) {
 	}
 }
 
-// A master that comes back follows its successor, although that has exported and imported slots meanwhile.
+// A restarted master follows its successor, even if the successor has exported and imported slots in the meantime.
 func TestFollowSuccessorAfterMigrations(t *testing.T) {
 	for _, allowMigration := range []bool{false, true} {
 		mw := newMigrationWorld(newWorld(t, 1, 3, 1))
@@ -148,7 +148,7 @@ func TestFollowSuccessorAfterMigrations(t *testing.T) {
 func TestManualFailoverDuringMigrations(t *testing.T) {
 	seeds(t, 25, func(seed uint64) {
 		mw := newMigrationWorld(newWorld(t, seed, 3, 1))
-		mw.gentle = true
+		mw.lossless = true
 		for range 60 {
 			mw.migrateAtRandom()
 			if sv := mw.servers[mw.Rand.IntN(len(mw.servers))]; mw.Rand.IntN(3) == 0 {
@@ -160,9 +160,9 @@ func TestManualFailoverDuringMigrations(t *testing.T) {
 	})
 }
 
-// Seeds with which a source stayed in doubt.
-func TestStaleOwnerAtTarget(t *testing.T)   { campaign.Replay(t, 1107, TestCutoverChaos) }
-func TestTwoSuccessorsInDoubt(t *testing.T) { campaign.Replay(t, 1196, TestCutoverChaos) }
+// With these seeds, an export stayed unresolved forever.
+func TestStaleOwnerAtTarget(t *testing.T)      { campaign.Replay(t, 1107, TestCutoverChaos) }
+func TestTwoSuccessorsUnresolved(t *testing.T) { campaign.Replay(t, 1196, TestCutoverChaos) }
 
 // at calls do before a step of a cutover on any server.
 func (mw *migrationWorld) at(step string, do func()) {
@@ -175,7 +175,7 @@ func (mw *migrationWorld) at(step string, do func()) {
 	}
 }
 
-// A master dies for good at each step. Its replica finishes the cutover, one way or the other.
+// A master fails permanently at each step. Its replica must complete or abort the cutover.
 func TestCutoverSurvivesFailover(t *testing.T) {
 	for _, step := range []string{"offer", "accept", "claim", "finish", "reply"} {
 		for victim := range 2 {
@@ -195,7 +195,7 @@ func TestCutoverSurvivesFailover(t *testing.T) {
 
 // A source that cannot reach the target refuses only the slots in question, learns the outcome from other nodes if the
 // target has taken them, and otherwise needs an operator.
-func TestSourceInDoubt(t *testing.T) {
+func TestUnresolvedExport(t *testing.T) {
 	for _, step := range []string{"offer", "reply"} {
 		mw := newMigrationWorld(newWorld(t, 1, 3, 0))
 		source, target, g := mw.servers[0], mw.servers[1], mw.groups[0]
@@ -223,7 +223,7 @@ func TestSourceInDoubt(t *testing.T) {
 	}
 }
 
-// An offer that was delayed for so long that an operator could have ended the source's doubt is refused.
+// The target refuses an offer that was delayed for so long that an operator could have forced the export.
 func TestLateOffer(t *testing.T) {
 	mw := newMigrationWorld(newWorld(t, 1, 3, 0))
 	source, target, g := mw.servers[0], mw.servers[1], mw.groups[0]
@@ -282,8 +282,8 @@ func TestCutoverBeforeFailover(t *testing.T) {
 	}
 }
 
-// Which keys are stale is known on both sides and after a restart. A replica shows the keys of slots that its master
-// has taken.
+// Both sides know which keys are stale, also after a restart. A replica exposes the keys of slots that its master has
+// taken.
 func TestStaleSlots(t *testing.T) {
 	mw := newMigrationWorld(newWorld(t, 1, 3, 1))
 	source, target, replica, g := mw.servers[0], mw.servers[1], mw.servers[4], mw.groups[0]
@@ -306,7 +306,7 @@ func TestStaleSlots(t *testing.T) {
 	}
 }
 
-// If the target has taken the slots and was forgotten here meanwhile, the source does not serve them.
+// If the target has taken the slots and the source has forgotten the target since, the source does not serve them.
 func TestCutoverToForgotten(t *testing.T) {
 	mw := newMigrationWorld(newWorld(t, 1, 3, 0))
 	source, target, g := mw.servers[0], mw.servers[1], mw.groups[0]
@@ -327,7 +327,7 @@ func TestCutoverToForgotten(t *testing.T) {
 	}
 }
 
-// A third node that knows a new epoch of the source, and takes it for the owner, cannot undo an import.
+// A third node that knows a new epoch of the source, and still considers it the owner, cannot undo an import.
 func TestUpdateDoesNotUndoImport(t *testing.T) {
 	mw := newMigrationWorld(newWorld(t, 1, 3, 0))
 	source, target, g := mw.servers[0], mw.servers[1], mw.groups[0]

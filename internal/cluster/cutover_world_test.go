@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// migrationWorld adds to a world what servers do during cutovers, and checks that no two shards serve a slot.
+// migrationWorld extends world with the server's side of cutovers, and checks that no two shards serve a slot.
 type migrationWorld struct {
 	*world
 	servers []*server
 	groups  []*slotGroup
-	started int // migrations
+	started int // number of migrations started
 	claimed int
 }
 
@@ -19,7 +19,7 @@ type migrationWorld struct {
 type slotGroup struct {
 	slots SlotSet
 	first int
-	shard string // that has the current data
+	shard string // the shard that has the current data
 	// accepted is the shard that has accepted the slots, unless the source has written to them since. It may serve them
 	// without FinishImport, if a replica is elected or the target restarts.
 	accepted string
@@ -28,12 +28,12 @@ type slotGroup struct {
 // server is the part of a machine that migrates slots. A crash resets it.
 type server struct {
 	*machine
-	mw      *migrationWorld
-	streams []*stream // to its online replicas
-	told    *Export   // what they were told last
-	busy    bool      // it runs an export or resolves one
-	imports map[string]bool
-	onStep  func(step string) // is called before each step of a cutover
+	mw         *migrationWorld
+	streams    []*stream // to its online replicas
+	replicated *Export   // the export that was last sent to the replicas
+	busy       bool      // it runs an export or resolves one
+	imports    map[string]bool
+	onStep     func(step string) // is called before each step of a cutover
 }
 
 // stream is a replication link. Its records arrive in order, however long that takes.
@@ -71,21 +71,21 @@ func newMigrationWorld(w *world) *migrationWorld {
 
 // begin starts the server's timers, after the machine's.
 func (sv *server) begin() {
-	sv.streams, sv.told, sv.busy, sv.imports = nil, nil, false, map[string]bool{}
-	sv.aligned = func() {
-		sv.tellReplicas()
+	sv.streams, sv.replicated, sv.busy, sv.imports = nil, nil, false, map[string]bool{}
+	sv.onChange = func() {
+		sv.replicateExport()
 		sv.checkOwnership()
 	}
 	sv.Every(100*time.Millisecond, func() {
-		sv.awake()
+		sv.checkStall()
 		sv.connectReplicas()
 		sv.checkOwnership()
-		sv.advanceQuorumCheck()
+		sv.resolveExport()
 	})
 }
 
 func (sv *server) restart() {
-	sv.aligned = nil
+	sv.onChange = nil
 	sv.Start()
 	sv.boot()
 	sv.begin()
@@ -150,7 +150,7 @@ func (sv *server) setReplica(r *server, follows bool) {
 	case i >= 0 && !follows:
 		sv.streams = slices.Delete(sv.streams, i, i+1)
 	case i < 0 && follows && sv.source == nil:
-		export := sv.told
+		export := sv.replicated
 		sv.streams = append(sv.streams, &stream{to: r, records: []func(*State){func(s *State) { s.ReplicateExport(export) }}})
 	}
 }
@@ -192,11 +192,11 @@ func (sv *server) record(r func(*State)) (count func() (acked, missing int)) {
 	}
 }
 
-// tellReplicas replicates a change of the export, and before it the owners of the slots that have left.
-func (sv *server) tellReplicas() {
+// replicateExport replicates a change of the export, preceded by the new owners of the slots that have left.
+func (sv *server) replicateExport() {
 	export, _ := sv.s.Export()
-	before := sv.told
-	sv.told = export
+	before := sv.replicated
+	sv.replicated = export
 	if export == before || sv.s.Self.Is(Replica) {
 		return
 	}
@@ -209,7 +209,7 @@ func (sv *server) tellReplicas() {
 	sv.record(func(s *State) { s.ReplicateExport(export) })
 }
 
-// await calls then when a condition holds, or the time is over.
+// await calls then once the condition holds or the time limit has passed.
 func (sv *server) await(limit time.Duration, holds func() bool, then func(ok bool)) {
 	ok := holds()
 	if ok || limit <= 0 {
@@ -356,8 +356,8 @@ func (sv *server) noteImport(g *slotGroup) {
 	}
 }
 
-// advanceQuorumCheck asks other nodes about an export that is in doubt.
-func (sv *server) advanceQuorumCheck() {
+// resolveExport asks other nodes for the outcome of an unresolved export.
+func (sv *server) resolveExport() {
 	export, phase := sv.s.Export()
 	if phase != ExportUnresolved || sv.s.Self.Is(Replica) {
 		return
@@ -396,7 +396,7 @@ func (mw *migrationWorld) server(id string) *server {
 	return nil
 }
 
-// settle heals the world, waits until all nodes agree and every group of slots is served, and checks by whom.
+// settle heals the world, waits until all nodes agree and every group of slots is served, and checks the owners.
 func (mw *migrationWorld) settle() {
 	mw.t.Helper()
 	mw.Heal()
@@ -410,7 +410,7 @@ func (mw *migrationWorld) settle() {
 	mw.Run(10 * time.Second)
 	mw.until(2*time.Minute, func() bool {
 		unserved := slices.ContainsFunc(mw.groups, func(g *slotGroup) bool { return mw.owner(g) == nil })
-		return !unserved && mw.agreed() == ""
+		return !unserved && mw.disagreement() == ""
 	})
 	mw.Run(5 * time.Second)
 	mw.mustAgree()

@@ -116,8 +116,8 @@ func (h *host) boot(conf string) {
 	})
 }
 
-// shareStrings makes the state use the same copy of each ID and address as all others. A real node has its own in the
-// processor's cache, which a thousand copies would not fit.
+// shareStrings makes all states share one copy of each ID and address. A real node has its copy in the CPU cache; a
+// thousand copies would not fit there and would distort the measurements.
 func (h *host) shareStrings() {
 	for _, n := range h.s.nodes {
 		h.s.rename(n, h.w.hostOf(n).id)
@@ -253,7 +253,7 @@ func (h *host) reachable() bool { return h.Up() && !h.isolated }
 func (w *largeWorld) converge(affected []*host) time.Duration {
 	w.t.Helper()
 	began := w.Elapsed()
-	// The check goes round until all hosts pass at the same moment, and waits at the first one that does not.
+	// The check cycles through the hosts until all pass at the same moment, and waits at the first one that fails.
 	for i, passed := 0, 0; passed < len(w.hosts); {
 		h := w.hosts[i]
 		if !h.reachable() || h.upToDate(affected) {

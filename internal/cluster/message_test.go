@@ -72,7 +72,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// The places of the header's fields are the protocol's.
+// The offsets of the header fields are those of Redis's protocol.
 func TestHeader(t *testing.T) {
 	data := someMessages()[3].Encode()
 	for at, want := range map[int]string{
@@ -85,7 +85,7 @@ func TestHeader(t *testing.T) {
 	}
 }
 
-// FuzzReceive gives a node arbitrary bytes, as anything that can connect may send them to its bus.
+// FuzzReceive gives a node arbitrary bytes, since any peer that can connect may send them to its bus port.
 func FuzzReceive(f *testing.F) {
 	for _, m := range someMessages() {
 		f.Add(m.Encode())
@@ -116,7 +116,7 @@ func FuzzReceive(f *testing.F) {
 }
 
 // Gossip about nodes that do not exist can't fill the memory.
-func TestMadeUpNodes(t *testing.T) {
+func TestGossipAboutFakeNodes(t *testing.T) {
 	s := New(silent{}, rand.New(rand.NewPCG(1, 1)))
 	s.Now = 1e12
 	known := s.addNode(strings.Repeat("a", idLen), Master)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What an operator can't have is refused.
+// Invalid migration requests are refused.
 func TestMigrationRefused(t *testing.T) {
 	w := newWorld(t, 1, 2, 1)
 	first, second, replica := w.nodes[0].s, w.nodes[1].s, w.nodes[2].s

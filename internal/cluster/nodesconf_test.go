@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A file that Redis has written comes out as it was, but for the times of pings.
+// A file that Redis has written is reproduced exactly, except for the ping times.
 const redisFile = `1b1a5b0e0d0e4e5f60718293a4b5c6d7e8f90a1b 127.0.0.1:7000@17000,host-0,tls-port=7100,nodename=first,shard-id=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa myself,master - 0 0 3 connected 0-99 101 [5->-2b1a5b0e0d0e4e5f60718293a4b5c6d7e8f90a1b] [200-<-2b1a5b0e0d0e4e5f60718293a4b5c6d7e8f90a1b]
 2b1a5b0e0d0e4e5f60718293a4b5c6d7e8f90a1b 127.0.0.1:7001@17001,,shard-id=bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb master,fail? - 0 0 2 disconnected 100 102-16383
 3b1a5b0e0d0e4e5f60718293a4b5c6d7e8f90a1b 127.0.0.1:7002@17002,,shard-id=bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb slave,nofailover 2b1a5b0e0d0e4e5f60718293a4b5c6d7e8f90a1b 0 0 2 disconnected
@@ -56,7 +56,7 @@ func TestLoadDamaged(t *testing.T) {
 	}
 }
 
-// Whatever an operator announces, the node can read its file at the next start.
+// Whatever address an operator announces, the node can read its file at the next start.
 func TestAnnouncedAddressInFile(t *testing.T) {
 	for announced, want := range map[string]string{"203.0.113.5": "203.0.113.5", "fe80::1%eth0": "fe80::1%eth0", "a b": "", "a,b": "", "a\nb": "", "ä": ""} {
 		s := New(silent{}, rand.New(rand.NewPCG(1, 1)))
@@ -81,7 +81,8 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// The port that stands first in the file is that of the bus's kind of clients, and may have been another one.
+// The first port in the file is the TLS port if the bus uses TLS. That setting may have changed since the file was
+// written.
 func TestPortsInFile(t *testing.T) {
 	for _, bus := range []bool{false, true} {
 		for _, file := range []string{"127.0.0.1:1@9,,tls-port=2", "127.0.0.1:2@9,,tcp-port=1"} {
@@ -97,7 +98,7 @@ func TestPortsInFile(t *testing.T) {
 	}
 }
 
-// A replica has the shard ID of its master, whatever the file says, and keeps it as a master.
+// A replica has its master's shard ID regardless of the file, and keeps it when it is promoted.
 func TestShardOfReplica(t *testing.T) {
 	b, c := strings.Repeat("b", idLen), strings.Repeat("c", idLen)
 	s, err := load(strings.Replace(redisFile, "17002,,shard-id="+b, "17002,,shard-id="+c, 1))
@@ -114,7 +115,7 @@ func TestShardOfReplica(t *testing.T) {
 	}
 }
 
-// TestRank asks how many replicas of a master stand for election before this one.
+// TestRank checks how many replicas of a master start their election before this one.
 func TestRank(t *testing.T) {
 	master := strings.Repeat("0", idLen)
 	file := master + " 10.0.0.1:7000@17000, master - 0 0 1 connected 0-16383\n"

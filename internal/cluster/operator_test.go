@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Keys that are found at the start decide about their slots.
-func TestAdopt(t *testing.T) {
+// Keys that are found at startup determine what happens to their slots.
+func TestReconcileWithKeys(t *testing.T) {
 	s, err := load(redisFile)
 	if err != nil {
 		t.Fatal(err)
@@ -21,8 +21,8 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// A master that comes back may have been replaced: it has to hear of that before it lets clients write, however long
-// its data took to load.
+// A restarted master may have been replaced. It must have time to learn that before it accepts writes, however long its
+// data took to load.
 func TestMasterWaitsAfterLoading(t *testing.T) {
 	s, err := load(strings.Replace(redisFile, ",fail?", "", 1))
 	if err != nil {
@@ -42,7 +42,7 @@ func TestMasterWaitsAfterLoading(t *testing.T) {
 	}
 }
 
-// A node that was removed from one is removed from all, and does not come back.
+// A node that one node forgets is removed from all nodes and does not come back.
 func TestForget(t *testing.T) {
 	w := newWorld(t, 1, 4, 0)
 	victim := w.nodes[3]
@@ -60,8 +60,8 @@ func TestForget(t *testing.T) {
 	}
 }
 
-// A node that was to be met again just before it was removed does not come back, nor does it hear of the others.
-func TestForgetEndsMeeting(t *testing.T) {
+// A node with a pending handshake does not come back after it is forgotten, and does not learn of the other nodes.
+func TestForgetEndsHandshake(t *testing.T) {
 	w := newWorld(t, 1, 4, 0)
 	gone := w.nodes[3]
 	id := gone.s.Self.ID
@@ -82,8 +82,8 @@ func TestForgetEndsMeeting(t *testing.T) {
 	}
 }
 
-// A node that was removed may be brought back at once: a node that got CLUSTER MEET for it keeps it, though others
-// still tell that it is to be forgotten.
+// A forgotten node can be added again at once: the node that received CLUSTER MEET keeps it, although others still
+// gossip the ban.
 func TestForgottenNodeReturns(t *testing.T) {
 	w := newWorld(t, 1, 4, 0)
 	back := w.nodes[3]
@@ -111,8 +111,8 @@ func TestForgottenNodeReturns(t *testing.T) {
 	}
 }
 
-// What an operator was told to be done is done after a crash, too.
-func TestOrdersAreKept(t *testing.T) {
+// An acknowledged operator command survives a crash.
+func TestOperatorCommandsAreDurable(t *testing.T) {
 	for name, order := range map[string]func(s *State, other string) error{
 		"ADDSLOTS":   func(s *State, _ string) error { s.unassignSlot(400); return s.AddSlots([]Range{{400, 400}}) },
 		"DELSLOTS":   func(s *State, _ string) error { return s.DeleteSlots([]Range{{401, 401}}) },
@@ -145,7 +145,7 @@ func TestOrdersAreKept(t *testing.T) {
 	}
 }
 
-// A slot that moves to a master moves to the replica that takes over from it.
+// A slot that is migrating to a master continues to migrate to that master's successor.
 func TestMoveFollowsFailover(t *testing.T) {
 	s, err := load(strings.Replace(redisFile, ",fail?", "", 1))
 	if err != nil {
@@ -164,8 +164,8 @@ func TestMoveFollowsFailover(t *testing.T) {
 	}
 }
 
-// A replica takes its master's order, although it has not heard yet that the node which the order names is a master.
-func TestReplicaTakesSlotOrder(t *testing.T) {
+// A replica accepts its master's SETSLOT even if it does not know yet that the named node is a master.
+func TestReplicaAcceptsSetSlot(t *testing.T) {
 	s, err := load(redisFile)
 	if err != nil {
 		t.Fatal(err)

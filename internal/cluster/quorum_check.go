@@ -104,7 +104,7 @@ func (s *State) quorumAnswered() bool {
 	return answers >= s.quorum()
 }
 
-// advanceQuorumCheck ends the quorum check once this node's role is certain.
+// resolveExport ends the quorum check once this node's role is certain.
 func (s *State) advanceQuorumCheck() {
 	d := &s.quorumCheck
 	switch {

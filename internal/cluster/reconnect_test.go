@@ -45,7 +45,7 @@ func TestDeadNodeIsDialedWithBackoff(t *testing.T) {
 	if len(dials) > 20 {
 		t.Errorf("%d dials within the timeout", len(dials))
 	}
-	// An outage that is shorter than the timeout must not count as a failure just because nobody has tried again.
+	// An outage shorter than the timeout must not count as a failure just because the backoff delayed the next dial.
 	deadline := view.PingSent + largeTimeout
 	triedLate := false
 	for _, at := range dials {
@@ -63,7 +63,7 @@ func TestDeadNodeIsDialedWithBackoff(t *testing.T) {
 	}
 }
 
-func TestReconnectWhenNodeIsHeardFrom(t *testing.T) {
+func TestMessageEndsBackoff(t *testing.T) {
 	seeds(t, 10, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
 		w.setTimeout(largeTimeout)
@@ -81,7 +81,7 @@ func TestReconnectWhenNodeIsHeardFrom(t *testing.T) {
 	})
 }
 
-// A dial that hangs since a partition is replaced as soon as the other node gets through.
+// A dial that has been hanging since a partition is replaced as soon as the other node connects.
 func TestHangingDialIsReplaced(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
 	w.setTimeout(largeTimeout)

@@ -63,14 +63,14 @@ func TestSecretGoesOnlyToKnownNodes(t *testing.T) {
 
 func TestNodesAgreeOnSecret(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
-	agreed := func() bool {
+	disagreement := func() bool {
 		return !slices.ContainsFunc(w.nodes, func(m *machine) bool { return m.s.Secret != w.nodes[0].s.Secret })
 	}
-	if !agreed() {
+	if !disagreement() {
 		t.Fatal("the nodes of a new cluster have different secrets")
 	}
 	for _, digit := range []string{"f", "0"} { // as after a restart
 		w.nodes[1].s.Secret = strings.Repeat(digit, secretLen)
-		w.until(testTimeout*time.Millisecond, agreed)
+		w.until(testTimeout*time.Millisecond, disagreement)
 	}
 }

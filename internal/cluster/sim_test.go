@@ -15,12 +15,12 @@ func seeds(t *testing.T, worlds int, test func(seed uint64)) {
 	}
 }
 
-// A master that crashes is replaced within the timeout and about a second: half a second for the news to spread, up to
-// another half by chance.
+// A crashed master is replaced within the timeout plus about a second: half a second for the FAIL message to spread,
+// and a random delay of up to another half.
 func TestFailoverTime(t *testing.T) { testFailoverTime(t, testTimeout, 200) }
 
-// Nor does it take longer where the nodes were calm until then.
-func TestFailoverTimeAfterCalm(t *testing.T) { testFailoverTime(t, 6000, 40) }
+// The same holds if the nodes were idle until then.
+func TestFailoverTimeAfterIdle(t *testing.T) { testFailoverTime(t, 6000, 40) }
 
 func testFailoverTime(t *testing.T, timeout int64, worlds int) {
 	sum, worst, n := time.Duration(0), time.Duration(0), 0
@@ -37,7 +37,7 @@ func testFailoverTime(t *testing.T, timeout int64, worlds int) {
 		victim := w.nodes[w.Rand.IntN(3)]
 		victim.crash()
 		successor := w.nodes[victim.ID+3]
-		took := w.until(time.Minute, func() bool { return successor.s.Self.Is(Master) && w.agreed() == "" })
+		took := w.until(time.Minute, func() bool { return successor.s.Self.Is(Master) && w.disagreement() == "" })
 		sum, worst, n = sum+took, max(worst, took), n+1
 		victim.Start()
 		victim.boot()
@@ -53,7 +53,7 @@ func testFailoverTime(t *testing.T, timeout int64, worlds int) {
 	}
 }
 
-// A replica that has not loaded its master's data is no heir, not even where the age of data does not matter.
+// A replica that has not loaded its master's data is not elected, even if the age of its data is not checked.
 func TestNoFailoverWithoutData(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
 	victim, successor := w.nodes[0], w.nodes[3]
@@ -70,8 +70,8 @@ func TestNoFailoverWithoutData(t *testing.T) {
 	w.until(time.Minute, func() bool { return successor.s.Self.Is(Master) })
 }
 
-// Whatever happens to machines, disks and network, no two nodes own slots in the same epoch (see align), and once all
-// is well again all nodes agree.
+// Whatever happens to machines, disks and the network, no two nodes own slots in the same epoch (see applyChange). Once
+// the faults end, all nodes agree.
 func TestChaos(t *testing.T) {
 	seeds(t, 125, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1+int(seed%2))
@@ -107,7 +107,7 @@ func TestChaos(t *testing.T) {
 				m.boot()
 			}
 		}
-		w.until(2*time.Minute, func() bool { return w.agreed() == "" })
+		w.until(2*time.Minute, func() bool { return w.disagreement() == "" })
 		w.Run(10 * time.Second)
 		w.mustAgree()
 	})
@@ -116,15 +116,15 @@ func TestChaos(t *testing.T) {
 // With this seed a master was demoted, and crashed before its file said so.
 func TestRestartBeforeDemotionIsSaved(t *testing.T) { campaign.Replay(t, 260982451, TestChaos) }
 
-// A manual failover is quick, holds the clients of the old master, and ends with the replica as the master.
+// A manual failover is quick, pauses the clients of the old master, and promotes the replica.
 func TestManualFailover(t *testing.T) {
 	seeds(t, 100, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
-		w.gentle = true
+		w.lossless = true
 		old, successor := w.nodes[0], w.nodes[3]
 		successor.must(successor.do(func(s *State) error { return s.Failover(FailoverCoordinated) }))
 		took := w.until(4*time.Second, func() bool {
-			return successor.s.Self.Is(Master) && old.s.Self.Is(Replica) && w.agreed() == ""
+			return successor.s.Self.Is(Master) && old.s.Self.Is(Replica) && w.disagreement() == ""
 		})
 		if old.held != 0 || took > 2*time.Second {
 			t.Errorf("seed %d: held until %d, took %v", seed, old.held, took)
@@ -143,12 +143,12 @@ func TestManualFailover(t *testing.T) {
 	}
 }
 
-// The same two nodes may change their roles as often and as soon as an operator likes. An attempt may come to nothing,
-// since masters vote about each one only now and then, but no write is lost.
-func TestManualFailoversToAndFro(t *testing.T) {
+// Two nodes can swap their roles as often and as quickly as an operator likes. An attempt may fail, because masters
+// limit how often they vote, but no write is lost.
+func TestRepeatedManualFailovers(t *testing.T) {
 	seeds(t, 40, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
-		w.gentle = true
+		w.lossless = true
 		changes := 0
 		for range 8 {
 			successor := w.nodes[0]
@@ -169,8 +169,8 @@ func TestManualFailoversToAndFro(t *testing.T) {
 	})
 }
 
-// A replica that stood still during a manual failover must not take over with votes that it finds afterwards: its
-// master has let its clients go on.
+// A replica that stalled during a manual failover must not take over with votes that it reads afterwards, because its
+// master has resumed writes.
 func TestManualFailoverTooLate(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
 	successor := w.nodes[3]
@@ -188,7 +188,7 @@ func TestManualFailoverTooLate(t *testing.T) {
 	}
 }
 
-// A replica moves to a master that has lost its own.
+// A replica migrates to a master that has lost all its replicas.
 func TestReplicaMigration(t *testing.T) {
 	seeds(t, 40, func(seed uint64) {
 		w := newWorld(t, seed, 3, 2)
@@ -196,13 +196,12 @@ func TestReplicaMigration(t *testing.T) {
 		w.nodes[6].crash()
 		w.until(time.Minute, func() bool {
 			self := w.nodes[0].s.Self
-			return self.workingReplicas(Fail) == 1 && w.agreed() == ""
+			return self.workingReplicas(Fail) == 1 && w.disagreement() == ""
 		})
 	})
 }
 
-// Where several masters fail at once and messages are slow, replicas ask for votes in the same epoch: only one of them
-// may win it.
+// If several masters fail at once and messages are slow, replicas request votes in the same epoch. Only one may win it.
 func TestElectionsAtOnce(t *testing.T) {
 	seeds(t, 60, func(seed uint64) {
 		w := newWorld(t, seed, 5, 2)
@@ -223,13 +222,13 @@ func TestElectionsAtOnce(t *testing.T) {
 				m.Start()
 				m.boot()
 			}
-			w.until(time.Minute, func() bool { return w.agreed() == "" })
+			w.until(time.Minute, func() bool { return w.disagreement() == "" })
 		}
 	})
 }
 
-// A master that was replaced hears of it from others, even if it can't reach its successor.
-func TestOldMasterIsTold(t *testing.T) {
+// A replaced master learns of that from other nodes, even if it cannot reach its successor.
+func TestOldMasterLearnsOfSuccessor(t *testing.T) {
 	w := newWorld(t, 1, 3, 1)
 	old, successor := w.nodes[0], w.nodes[3]
 	w.Split(old.Node)
@@ -251,7 +250,7 @@ func TestCollidingEpochs(t *testing.T) {
 		for _, m := range w.nodes[1:] {
 			_ = m.do(func(s *State) error { s.Meet("10.0.0.1", firstPort, firstPort+BusOffset); return nil })
 		}
-		w.until(time.Minute, func() bool { return w.agreed() == "" })
+		w.until(time.Minute, func() bool { return w.disagreement() == "" })
 		w.Run(10 * time.Second)
 		w.mustAgree()
 		epochs := map[uint64]bool{}

@@ -15,35 +15,35 @@ type world struct {
 	seed  uint64
 	nodes []*machine
 
-	owners  map[uint64]string // of slots, by epoch
-	collide bool              // an operator has given nodes the same epoch
-	gentle  bool              // masters only change by agreement, so that no write may be lost
-	stall   time.Duration     // that a disk takes at most
+	owners   map[uint64]string // the node that owns slots under each epoch
+	collide  bool              // an operator has given nodes the same epoch
+	lossless bool              // all failovers are manual, so no write may be lost
+	stall    time.Duration     // maximum latency of a disk write
 }
 
-// machine is a node with what a server would have: a disk, connections and a place in the replication stream.
+// machine is a node together with a simulated disk, connections and a replication offset.
 type machine struct {
 	*sim.Node
-	w        *world
-	s        *State
-	settings Settings
-	ends     map[*Link]*end
-	disk     string    // the file; a crash undoes what is not there yet
-	stale    bool      // it is to be written
-	kept     time.Time // when the disk has all that was written until now
-	promised time.Time // when the disk has all that must be there before a message tells of it
-	booting  bool      // it is reading the file
-	offset   int64
-	source   *machine // whose data is copied
-	heard    time.Time
-	ticked   int64 // Unix ms
-	happened int64 // likewise, of the last event
-	held     int64 // Unix ms until which it holds its clients for a replica
-	waits    bool  // for others to say whether it is still a master; so do its clients
-	took     int64 // the offset at which it became a master
-	left     int64 // the offset at which it ceased to be one
+	w         *world
+	s         *State
+	settings  Settings
+	ends      map[*Link]*end
+	disk      string    // nodes.conf as it would be found after a crash
+	stale     bool      // nodes.conf needs to be written
+	kept      time.Time // when all writes so far are on disk
+	promised  time.Time // when all writes that messages must wait for are on disk
+	booting   bool      // it is reading the file
+	offset    int64
+	source    *machine // the master that it replicates
+	heard     time.Time
+	ticked    int64 // Unix ms
+	lastEvent int64 // time of the last event, in Unix ms
+	held      int64 // Unix ms until which writes are paused for a manual failover
+	waits     bool  // clients are paused for the quorum check
+	took      int64 // its offset when it became a master
+	left      int64 // its offset when it stopped being a master
 
-	aligned func() // is called after align; may be nil
+	onChange func() // called after applyChange; may be nil
 }
 
 // end is one end of a connection.
@@ -54,9 +54,9 @@ type end struct {
 }
 
 const (
-	testTimeout = 2000 // ms
-	standstill  = 1000 // ms without an event after which a machine has stood still
-	firstPort   = 7000
+	testTimeout    = 2000 // ms
+	stallThreshold = 1000 // ms without an event that count as a process stall
+	firstPort      = 7000
 )
 
 // silent is a log that drops its messages.
@@ -110,7 +110,7 @@ func (m *machine) boot() {
 	m.s = New(silent{}, m.w.Rand)
 	m.ends = map[*Link]*end{}
 	m.stale, m.kept, m.promised = false, time.Time{}, time.Time{}
-	m.heard, m.happened = m.Now(), m.Now().UnixMilli()
+	m.heard, m.lastEvent = m.Now(), m.Now().UnixMilli()
 	m.booting = true
 	_ = m.do(func(s *State) error {
 		if m.disk != "" {
@@ -135,7 +135,7 @@ func (m *machine) boot() {
 	})
 }
 
-// save writes the file, which takes the disk some time.
+// save writes nodes.conf, with a simulated disk latency.
 func (m *machine) save() {
 	m.stale = false
 	content, took := string(m.s.File()), time.Duration(0)
@@ -148,7 +148,7 @@ func (m *machine) save() {
 	m.After(m.kept.Sub(m.Now()), func() { m.disk = content })
 }
 
-// crash ends the process. Those connected to it notice.
+// crash ends the process. Its peers see their connections close.
 func (m *machine) crash() {
 	for _, e := range m.ends {
 		e.peer.hangUp()
@@ -156,7 +156,7 @@ func (m *machine) crash() {
 	m.Crash()
 }
 
-// hangUp tells an end that the other one is closed.
+// hangUp notifies this end that the other end is closed.
 func (e *end) hangUp() {
 	e.at.After(time.Millisecond, func() {
 		if e.at.ends[e.link] == e {
@@ -166,29 +166,29 @@ func (e *end) hangUp() {
 	})
 }
 
-// awake tells the state if the machine stood still. It comes before anything else.
-func (m *machine) awake() {
-	still := m.Now().UnixMilli() - m.happened
-	m.happened += still
-	if still > standstill {
+// checkStall notifies the state if the machine was stalled. It runs before any other event.
+func (m *machine) checkStall() {
+	still := m.Now().UnixMilli() - m.lastEvent
+	m.lastEvent += still
+	if still > stallThreshold {
 		m.waits = true // no other thread does anything meanwhile
 		_ = m.do(func(s *State) error { s.Resume(still); return nil })
 		m.waits = m.s.AwaitingQuorum()
 	}
 }
 
-// do has something happen to the node's state, and does what follows.
+// do applies an event to the node's state and performs the resulting work.
 func (m *machine) do(event func(s *State) error) error {
-	m.awake()
+	m.checkStall()
 	s := m.s
 	s.Now, s.Offset, s.DataAge = m.Now().UnixMilli(), m.offset, m.Now().Sub(m.heard).Milliseconds()
 	err := event(s)
 	if s.Changed() {
 		m.write() // on other threads, while this one waits for them
 		s.TakeChange()
-		m.align()
-		if m.aligned != nil {
-			m.aligned()
+		m.applyChange()
+		if m.onChange != nil {
+			m.onChange()
 		}
 	}
 	work := s.TakeWork()
@@ -228,7 +228,7 @@ func (e *end) arrive(data []byte) {
 	}
 }
 
-// dial connects; a machine that is down refuses, one behind a cut says nothing.
+// dial connects. A machine that is down refuses the connection; one behind a partition does not answer.
 func (m *machine) dial(l *Link) {
 	to := m.w.nodes[l.Node.BusPort-BusOffset-firstPort]
 	if !to.Up() {
@@ -249,8 +249,8 @@ func (m *machine) dial(l *Link) {
 
 func (m *machine) ip() string { return fmt.Sprintf("10.0.0.%d", m.ID+1) }
 
-// align does what a server has to when its role or its slots may have changed, and looks whether that keeps the rules.
-func (m *machine) align() {
+// applyChange does what a server does when its role or its slots may have changed, and checks the safety invariants.
+func (m *machine) applyChange() {
 	before := m.source
 	if n, known := m.s.Source(); known {
 		m.source = nil
@@ -266,7 +266,7 @@ func (m *machine) align() {
 	if !me.Is(Master) || me.NumSlots == 0 {
 		return
 	}
-	// Without an operator's help a node gets its epoch by an election, and there is one winner in each.
+	// Unless an operator intervenes, a node gets its epoch by an election, and each election has one winner.
 	if owner := m.w.owners[me.ConfigEpoch]; owner != "" && owner != me.ID && !m.w.collide {
 		m.w.t.Fatalf("seed %d: both %s and %s own slots in epoch %d", m.w.seed, owner, me.ID, me.ConfigEpoch)
 	}
@@ -287,7 +287,7 @@ func (m *machine) checkChange(before *machine) {
 		if me.NumSlots > 0 && !newer {
 			m.w.t.Fatalf("seed %d: %s takes over in epoch %d from %s, which has %d", m.w.seed, me.ID, me.ConfigEpoch, old.ID, old.ConfigEpoch)
 		}
-	case before == nil && m.source != nil && m.w.gentle && m.offset > m.source.took:
+	case before == nil && m.source != nil && m.w.lossless && m.offset > m.source.took:
 		m.w.t.Fatalf("seed %d: %s has written up to %d, its successor began at %d", m.w.seed, me.ID, m.offset, m.source.took)
 	}
 }
@@ -309,16 +309,17 @@ func (m *machine) replicate() {
 	}
 }
 
-// write is what clients do to a master that lets them.
+// write simulates a client write, if the master accepts writes.
 func (m *machine) write() {
-	m.awake()
+	m.checkStall()
 	if m.source == nil && !m.s.Down() && !m.waits && m.held < m.Now().UnixMilli() {
 		m.offset += 10
 	}
 }
 
-// agreed is "" if all nodes that are up see the same cluster, and one that works.
-func (w *world) agreed() string {
+// disagreement returns "" if all running nodes have the same view of a working cluster, and otherwise a description of
+// the difference.
+func (w *world) disagreement() string {
 	var first *machine
 	for _, m := range w.nodes {
 		if !m.Up() {
@@ -342,18 +343,18 @@ func (w *world) agreed() string {
 
 func (w *world) mustAgree() {
 	w.t.Helper()
-	if why := w.agreed(); why != "" {
+	if why := w.disagreement(); why != "" {
 		w.t.Fatalf("seed %d after %v: %s", w.seed, w.Elapsed(), why)
 	}
 }
 
 // until runs the world until a condition holds, and returns how long that took.
-func (w *world) until(most time.Duration, ok func() bool) time.Duration {
+func (w *world) until(limit time.Duration, ok func() bool) time.Duration {
 	w.t.Helper()
 	began := w.Elapsed()
 	for !ok() {
-		if w.Elapsed()-began > most {
-			w.t.Fatalf("seed %d: not within %v (%s)", w.seed, most, w.agreed())
+		if w.Elapsed()-began > limit {
+			w.t.Fatalf("seed %d: not within %v (%s)", w.seed, limit, w.disagreement())
 		}
 		w.Run(10 * time.Millisecond)
 	}

@@ -7,9 +7,9 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// A master that stood still takes no write that its successor does not get, whether the successor is there already, is
-// about to be elected, or never comes.
-func TestStandstill(t *testing.T) {
+// A master that resumes after a stall accepts no write that is lost, whether its successor has already been elected, is
+// about to be elected, or never appears.
+func TestProcessStall(t *testing.T) {
 	replaced, stayed := 0, 0
 	seeds(t, 300, func(seed uint64) {
 		w := newWorld(t, seed, 3, 1)
@@ -36,11 +36,11 @@ func TestStandstill(t *testing.T) {
 	t.Logf("%d were replaced, %d were not", replaced, stayed)
 }
 
-// In this world a master answers the ping of the node that has woken up, and marks it FAIL a moment later.
-func TestFailAfterPong(t *testing.T) { campaign.Replay(t, 251867333, TestStandstill) }
+// With this seed, a master answers the ping of the resumed node and marks it FAIL a moment later.
+func TestFailAfterPong(t *testing.T) { campaign.Replay(t, 251867333, TestProcessStall) }
 
-// Clients don't wait for ever: where a master in doubt reaches no majority, they hear that the cluster is down.
-func TestStandstillAlone(t *testing.T) {
+// If a resumed master reaches no majority, its clients get an error instead of waiting forever.
+func TestProcessStallWithoutQuorum(t *testing.T) {
 	w := newWorld(t, 1, 3, 0)
 	m := w.nodes[0]
 	m.Freeze(testTimeout * time.Millisecond)
@@ -56,5 +56,5 @@ func TestStandstillAlone(t *testing.T) {
 		t.Error("it serves clients again")
 	}
 	w.Heal()
-	w.until(time.Minute, func() bool { return w.agreed() == "" && !m.s.AwaitingQuorum() })
+	w.until(time.Minute, func() bool { return w.disagreement() == "" && !m.s.AwaitingQuorum() })
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Whatever nodes tell, of themselves and of each other, this one goes on, and can read its own file.
-func TestStrangeMessages(t *testing.T) {
+// A node survives arbitrary well-formed messages, and can still read its own nodes.conf afterwards.
+func TestRandomMessages(t *testing.T) {
 	seeds(t, 1000, func(seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		s := New(silent{}, random)
@@ -71,7 +71,7 @@ func TestStrangeMessages(t *testing.T) {
 			if s.Self.Is(Replica) == s.Self.Is(Master) || s.Self.Is(Master) && s.Self.Master != nil || s.Self.Master == s.Self {
 				t.Fatalf("seed %d: this node is\n%s", seed, s.File())
 			}
-			if why := s.torn(); why != "" {
+			if why := s.inconsistency(); why != "" {
 				t.Fatalf("seed %d: %s\n%s", seed, why, s.File())
 			}
 		}
@@ -81,8 +81,8 @@ func TestStrangeMessages(t *testing.T) {
 	})
 }
 
-// torn says what in the state contradicts itself, or "".
-func (s *State) torn() string {
+// inconsistency describes a contradiction in the state, or returns "" if there is none.
+func (s *State) inconsistency() string {
 	owned := map[*Node]int{}
 	for slot, owner := range s.slots {
 		if owner == nil {
