@@ -107,7 +107,9 @@ func names(r oracle.Reply) []string {
 			continue
 		}
 		if name, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(name, "=") {
-			list = append(list, name)
+			if name != "vermilion_version" { // see TestDiffVermilionVersion
+				list = append(list, name)
+			}
 			continue
 		}
 		for field := range strings.FieldsSeq(line) {

@@ -31,9 +31,7 @@ import (
 // lists; docs/differences.md tells users.
 
 // wantedInfo are fields of INFO that only one side has.
-var wantedInfo = map[string]bool{
-	"vermilion_version": true, // TestDiffVermilionVersion
-}
+var wantedInfo = map[string]bool{}
 
 // wantedParameters are parameters whose defaults differ.
 var wantedParameters = map[string]bool{
@@ -48,7 +46,7 @@ func TestDiffVermilionVersion(t *testing.T) {
 	}
 	for i, c := range pair {
 		info := c.Must(t, "INFO", "server")
-		if slices.Contains(names(info), "vermilion_version") != (i == ours) {
+		if strings.Contains(string(info.Text), "\r\nvermilion_version:") != (i == ours) {
 			t.Errorf("%s: INFO server is %s", sideNames[i], info)
 		}
 	}
