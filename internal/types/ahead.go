@@ -8,11 +8,12 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// aheadFrom is the number of elements from which on a table is too large for the processor's caches near the core.
+// prefetchThreshold is the number of elements at which a table no longer fits in the per-core CPU caches.
 const aheadFrom = 4096
 
-// Ahead goes through every step-th of args, names of elements of e's value, with their places. In a large table the
-// next ones are on their way into the processor's cache. e may be nil.
+// Prefetched returns an iterator over every step-th argument and its index. The arguments are names of elements of e's
+// value. If the value is a large hash table, the iterator prefetches the upcoming elements into the CPU cache. e may be
+// nil.
 func Ahead(a *arena.Arena, e entry.Entry, args [][]byte, step int) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		for i := 0; i < len(args); i += step {
@@ -42,15 +43,15 @@ func prefetchNames(t *table.Table, a *arena.Arena, args [][]byte, step int) {
 	t.Prefetch(a, sums)
 }
 
-// Ahead goes through members that a command looks for, as the function of the same name does.
+// Prefetched iterates over members and prefetches them from s. See the function Prefetched.
 func (s Set) Ahead(members [][]byte) iter.Seq2[int, []byte] { return Ahead(s.a, s.e, members, 1) }
 
-// Ahead is the same for a sorted set and every step-th of args.
+// Prefetched iterates over every step-th argument and prefetches those members from z.
 func (z ZSet) Ahead(args [][]byte, step int) iter.Seq2[int, []byte] {
 	return Ahead(z.a, z.e, args, step)
 }
 
-// Ahead is the same for a hash and every step-th of args.
+// Prefetched iterates over every step-th argument and prefetches those fields from h.
 func (h Hash) Ahead(args [][]byte, step int) iter.Seq2[int, []byte] {
 	return Ahead(h.a, h.e, args, step)
 }

@@ -9,31 +9,33 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// NoIndex is no index of an array: those go from 0 to the one before it.
+// NoIndex marks the absence of an array index. Valid indexes range from 0 to NoIndex-1.
 const NoIndex = math.MaxUint64
 
-// ArrayLimits are the parameters that say how an array is stored.
+// ArrayLimits holds the configuration parameters that control how an array is stored.
 type ArrayLimits struct {
-	Slice  int // indexes of a slice, a power of two; an array keeps the number that it was made with
-	Sparse int // values of a slice from which on it is dense
-	Dense  int // values of a slice up to which it becomes sparse again
+	Slice  int // indexes per slice, a power of two; fixed when an array is created
+	Sparse int // a sparse slice becomes dense when it exceeds this many values
+	Dense  int // a dense slice may become sparse again at or below this many values
 }
 
-// Array is a view of an array. Its methods need the shard's lock.
+// Array is a handle to a sparse array, stored as a B+tree of slices that each cover a fixed range of indexes. Its
+// methods require the shard lock.
 type Array struct {
 	a *arena.Arena
 	e entry.Entry
 }
 
-// arrayRoot is an array's first block.
+// arrayRoot is the root block of an array.
 type arrayRoot struct {
-	slices tree.Tree // weighted by their values
-	texts  uint64    // bytes of the blocks of texts
-	last   uint64    // index that an insertion has written last; NoIndex: none
-	bits   uint8     // of an index within its slice
+	slices tree.Tree // ordered by slice ID and weighted by number of values
+	texts  uint64    // total size of the out-of-line string blocks, in bytes
+	last   uint64    // index of the most recent insertion, or NoIndex
+	bits   uint8     // log2 of the number of indexes per slice
 }
 
-// NewArray makes an array without values, which no key may have for long, and returns its root.
+// NewArray allocates an empty array and returns its root. The caller must add a value, because keys never hold empty
+// arrays.
 func NewArray(a *arena.Arena, l ArrayLimits) arena.Ref {
 	r := a.Alloc(int(unsafe.Sizeof(arrayRoot{})))
 	*arrayRootAt(a, r) = arrayRoot{slices: tree.New(tree.Weighted), last: NoIndex, bits: sliceBits(l.Slice)}
@@ -47,17 +49,17 @@ func sliceBits(size int) (bits uint8) {
 	return bits
 }
 
-// ArrayOf is the array in e, an entry of the arena a.
+// ArrayOf returns a handle to the array stored in e, an entry in arena a.
 func ArrayOf(a *arena.Arena, e entry.Entry) Array { return Array{a, e} }
 
 func arrayRootAt(a *arena.Arena, r arena.Ref) *arrayRoot { return (*arrayRoot)(a.Ptr(r)) }
 
 func (x Array) root() *arrayRoot { return arrayRootAt(x.a, x.e.Root()) }
 
-// Count is the number of values.
+// Count returns the number of values.
 func (x Array) Count() int { return int(x.root().slices.Weight()) }
 
-// Len is the highest index with a value, plus one.
+// Len returns the highest occupied index plus one.
 func (x Array) Len() uint64 {
 	b := x.root()
 	if b.slices.Len() == 0 {
@@ -75,15 +77,15 @@ func (x Array) Len() uint64 {
 	return s.id<<b.bits + uint64(s.offset(i)) + 1
 }
 
-// Last is the index that an insertion has written last, or NoIndex.
+// Last returns the index of the most recent insertion, or NoIndex.
 func (x Array) Last() uint64 { return x.root().last }
 
-// SetLast makes an insertion go on behind index i, or begin at 0 if that is NoIndex.
+// SetLast makes the next insertion write to index i+1, or to index 0 if i is NoIndex.
 func (x Array) SetLast(i uint64) {
 	x.root().last = i
 }
 
-// Get is the value at index i; IsNil says that there is none.
+// Get returns the value at index i. The result is nil (see IsNil) if the index is empty.
 func (x Array) Get(i uint64) ArrayValue {
 	b := x.root()
 	c, ok := b.find(x.a, i>>b.bits)
@@ -99,7 +101,7 @@ func (x Array) Get(i uint64) ArrayValue {
 
 func (b *arrayRoot) within(i uint64) uint32 { return uint32(i & (1<<b.bits - 1)) }
 
-// find looks for a slice. Where there is none, the cursor is good for InsertBefore.
+// find looks up the slice with the given ID. If the slice does not exist, the cursor is valid for InsertBefore.
 func (b *arrayRoot) find(a *arena.Arena, id uint64) (c tree.Cursor, ok bool) {
 	return b.slices.Find(a, id, compareSlice(id))
 }
@@ -118,7 +120,7 @@ func compareSlice(id uint64) tree.Compare {
 
 func sliceHint(a *arena.Arena, r arena.Ref) uint64 { return sliceAt(a, r).id }
 
-// Set puts a value at index i and says whether there was none.
+// Set stores a copy of value at index i and reports whether the index was empty.
 func (x Array) Set(i uint64, value []byte, l ArrayLimits) (isNew bool) {
 	b := x.root()
 	id, off := i>>b.bits, b.within(i)
@@ -151,7 +153,7 @@ func (x Array) Set(i uint64, value []byte, l ArrayLimits) (isNew bool) {
 	return true
 }
 
-// DeleteRange removes the values at the indexes from..to and returns how many these were.
+// DeleteRange removes the values at the indexes from..to, inclusive, and returns the number removed.
 func (x Array) DeleteRange(from, to uint64, l ArrayLimits) (n int) {
 	b := x.root()
 	first, last := from>>b.bits, to>>b.bits
@@ -214,7 +216,7 @@ func (x Array) Each(from, to uint64, visit func(i uint64, v ArrayValue) bool) {
 	}
 }
 
-// eachOf is Each for one slice. It says whether to go on.
+// eachInSlice implements Each for one slice. It reports whether the iteration should continue.
 func (x Array) eachOf(s *slice, low, high uint64, down bool, visit func(i uint64, v ArrayValue) bool) bool {
 	b := x.root()
 	base := s.id << b.bits
@@ -239,16 +241,16 @@ func (x Array) eachOf(s *slice, low, high uint64, down bool, visit func(i uint64
 	return true
 }
 
-// ArrayStats are what an array consists of.
+// ArrayStats describes the memory layout of an array.
 type ArrayStats struct {
-	Slices, Nodes       int // Nodes is the size of the tree of slices, in bytes
+	Slices, Nodes       int // number of slices; size of the tree nodes in bytes
 	SliceSize           int
-	Dense, Sparse       int // slices
-	DenseRoom, DenseUse int // slots of dense slices, and those with values
+	Dense, Sparse       int // number of slices of each kind
+	DenseRoom, DenseUse int // allocated and occupied slots in dense slices
 	SparseRoom          int
 }
 
-// Stats counts slices; only what is named up to SliceSize unless all is asked for.
+// Stats returns the array's statistics. The fields after SliceSize require a full scan and are set only if all is true.
 func (x Array) Stats(all bool) ArrayStats {
 	b := x.root()
 	st := ArrayStats{Slices: b.slices.Len(), Nodes: b.slices.Bytes(), SliceSize: 1 << b.bits}

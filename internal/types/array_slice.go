@@ -8,23 +8,23 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// slice is the block that has the values of an array at neighbouring indexes. These indexes differ in their last bits
-// only, which are the offsets in the slice.
+// slice is the header of a block that holds the values of a range of consecutive array indexes. The high bits of an
+// index are the slice ID, and the low bits are the offset in the slice.
 //
-//	dense     [ slice ][ slot slot slot ... ]                   for each offset from base on; 0: there is no value
-//	sparse    [ slice ][ slot slot ... ][ offset offset ... ]   for few values, in order
+//	dense     [ slice ][ slot slot slot ... ]                   one slot per offset, starting at base; 0 means empty
+//	sparse    [ slice ][ slot slot ... ][ offset offset ... ]   one slot per value, sorted by offset
 type slice struct {
 	id    uint64
 	base  uint32 // offset of the first slot of a dense slice
-	room  uint32 // slots in the block
-	count uint32 // values
+	room  uint32 // number of slots in the block
+	count uint32 // number of values
 	dense bool
 }
 
 const (
 	sliceHeader = int(unsafe.Sizeof(slice{}))
 	slotSize    = int(unsafe.Sizeof(slot(0)))
-	leastRoom   = 8 // slots of a dense slice
+	leastRoom   = 8 // minimum number of slots in a dense slice
 )
 
 func sliceAt(a *arena.Arena, r arena.Ref) *slice { return (*slice)(a.Ptr(r)) }
@@ -33,7 +33,7 @@ func (s *slice) slots() []slot {
 	return unsafe.Slice((*slot)(unsafe.Add(unsafe.Pointer(s), sliceHeader)), s.room)
 }
 
-// offsets are the offsets of the values of a sparse slice.
+// offsets returns the offset array of a sparse slice.
 func (s *slice) offsets() []uint16 {
 	return unsafe.Slice((*uint16)(unsafe.Add(unsafe.Pointer(s), sliceHeader+int(s.room)*slotSize)), s.room)
 }
@@ -46,7 +46,7 @@ func (s *slice) size() int {
 	return n
 }
 
-// allocSlice makes a slice without values.
+// allocSlice allocates an empty slice with the given header.
 func allocSlice(a *arena.Arena, like slice) (arena.Ref, *slice) {
 	like.count = 0
 	r := a.Alloc(like.size())
@@ -56,7 +56,7 @@ func allocSlice(a *arena.Arena, like slice) (arena.Ref, *slice) {
 	return r, s
 }
 
-// newSlice makes a slice of so many indexes for a value at an offset.
+// newSlice allocates an empty slice that covers size indexes and has capacity for a value at offset off.
 func newSlice(a *arena.Arena, id uint64, off uint32, l ArrayLimits, size uint32) arena.Ref {
 	like := slice{id: id, room: uint32(min(l.Sparse, 4))}
 	if l.Sparse == 0 {
@@ -66,7 +66,7 @@ func newSlice(a *arena.Arena, id uint64, off uint32, l ArrayLimits, size uint32)
 	return r
 }
 
-// offset is the offset of the value in slot i.
+// offset returns the offset of the value in slot i.
 func (s *slice) offset(i int) uint32 {
 	if s.dense {
 		return s.base + uint32(i)
@@ -74,7 +74,8 @@ func (s *slice) offset(i int) uint32 {
 	return uint32(s.offsets()[i])
 }
 
-// find is the slot that has the value at an offset. If there is no such value, the slot is where it belongs.
+// find returns the slot that holds the value at offset off. If there is no such value, it returns the slot at which to
+// insert one.
 func (s *slice) find(off uint32) (i int, ok bool) {
 	if s.dense {
 		i = int(off) - int(s.base)
@@ -83,7 +84,7 @@ func (s *slice) find(off uint32) (i int, ok bool) {
 	return slices.BinarySearch(s.offsets()[:s.count], uint16(off))
 }
 
-// span is the range of slots with the values at the offsets from..to.
+// span returns the slot range [i, end) for the offsets from..to, inclusive.
 func (s *slice) span(from, to uint32) (i, end int) {
 	if s.dense {
 		i = min(max(int(from)-int(s.base), 0), int(s.room))
@@ -97,7 +98,7 @@ func (s *slice) span(from, to uint32) (i, end int) {
 	return i, end
 }
 
-// put adds a value in slot i, where find has said that it belongs. There is room.
+// put inserts a value at slot i, as returned by find. The slice must have capacity for the value.
 func (s *slice) put(i int, off uint32, v slot) {
 	if !s.dense {
 		offsets, slots := s.offsets(), s.slots()
@@ -109,7 +110,7 @@ func (s *slice) put(i int, off uint32, v slot) {
 	s.count++
 }
 
-// remove takes the values out of slots from..end-1 and calls free with each.
+// remove removes the values in slots [from, end) and calls free for each.
 func (s *slice) remove(from, end int, free func(v slot)) {
 	slots, n := s.slots(), 0
 	for _, v := range slots[from:end] {
@@ -129,8 +130,8 @@ func (s *slice) remove(from, end int, free func(v slot)) {
 	s.count -= uint32(n)
 }
 
-// roomFor is the slice itself, in block r, if it has room for one more value at an offset, or else a larger copy. size
-// is the number of indexes in a slice.
+// reserve ensures capacity for one more value at offset off. It returns r, the block of s, if s has the capacity, and
+// otherwise a larger copy. size is the number of indexes per slice.
 func (s *slice) roomFor(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, size uint32) arena.Ref {
 	like := *s
 	if !s.dense {
@@ -147,9 +148,9 @@ func (s *slice) roomFor(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, 
 	if s.dense && end-low == s.room {
 		return r
 	}
-	// A power of two, so that filling a slice from one end to the other copies each value once on average.
+	// Round up to a power of two, so that filling a slice sequentially copies each value once on average.
 	like.room = min(max(uint32(1)<<bits.Len32(end-low-1), leastRoom), size)
-	if off < like.base { // it grows downwards: the spare slots are below
+	if off < like.base { // growing downwards, so put the spare slots below
 		like.base = max(end, like.room) - like.room
 	} else {
 		like.base = min(low, size-like.room)
@@ -157,7 +158,7 @@ func (s *slice) roomFor(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, 
 	return s.copied(a, like)
 }
 
-// shrunk is a sparse copy of a dense slice that has only few values left, or 0 if that is not worth while.
+// toSparse returns a sparse copy of a dense slice that has few values left, or 0 if converting is not worthwhile.
 func (s *slice) shrunk(a *arena.Arena, l ArrayLimits) arena.Ref {
 	few := min(l.Dense, l.Sparse)
 	if !s.dense || int(s.count) > few || int(s.room) < 4*few || s.room <= leastRoom {
@@ -168,7 +169,7 @@ func (s *slice) shrunk(a *arena.Arena, l ArrayLimits) arena.Ref {
 	return s.copied(a, like)
 }
 
-// copied makes a slice like the given one with the slots of s.
+// copyAs allocates a slice with the given header and copies the slots of s into it.
 func (s *slice) copied(a *arena.Arena, like slice) arena.Ref {
 	r, to := allocSlice(a, like)
 	for i, v := range s.slots() {

@@ -9,13 +9,13 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// freeArray frees about n slices of the array with that root, but not the root block, and says whether that was all.
+// freeArray frees about n slices of an array and reports whether all slices are freed. It does not free the root block.
 func freeArray(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	b := arrayRootAt(a, root)
 	return b.slices.FreeStep(a, n, func(it tree.Item) { b.freeSlice(a, it.Ref) })
 }
 
-// arrayEffort is the number of blocks of an array, if all of its texts have one.
+// arrayFreeEffort returns an upper bound on the number of blocks in an array.
 func arrayEffort(a *arena.Arena, root arena.Ref) int {
 	b := arrayRootAt(a, root)
 	return 1 + b.slices.Len() + int(min(b.slices.Weight(), b.texts/8))
@@ -34,7 +34,7 @@ func copyArray(c *Copying) (done bool) {
 	})
 }
 
-// copySlice copies a slice of another array, or of this one, with its texts.
+// copySlice copies a slice and its out-of-line strings. The slice may belong to this array or to another array.
 func (b *arrayRoot) copySlice(into, from *arena.Arena, old arena.Ref) arena.Ref {
 	size := sliceAt(from, old).size()
 	r := into.Alloc(size)
@@ -68,9 +68,9 @@ func arrayWeight(a *arena.Arena, root arena.Ref) int {
 	return 1 + arrayUsage(a, root, math.MaxInt)
 }
 
-// ArrayVisitor receives an array: what ArrayLast says, then its values, in no order.
+// ArrayVisitor receives an array: one call to ArrayLast, followed by the values in unspecified order.
 type ArrayVisitor interface {
-	ArrayLast(i uint64) // where an insertion has written last, or NoIndex
+	ArrayLast(i uint64) // index of the most recent insertion, or NoIndex
 	ArrayValue(i uint64, v ArrayValue)
 }
 
@@ -83,16 +83,16 @@ func visitArray(a *arena.Arena, e entry.Entry, v Visitor) {
 	})
 }
 
-// frozenArray is the walk over a frozen array: its slices in order, then copies of the slices that were changed before
-// the walk came to them. Each copy is from before the first change.
+// frozenArray reads a frozen array. It visits the unmodified slices in order, and then the copies of the slices that
+// were modified before the reader reached them. Each copy is made before the slice's first modification.
 type frozenArray struct {
 	last  uint64
-	told  bool   // of last
-	next  uint64 // slice that the walk comes to next
-	ended bool   // there is none
+	told  bool   // ArrayLast has been called
+	next  uint64 // ID of the next slice to read
+	ended bool   // the scan of the live tree is complete
 	bits  uint8
-	kept  map[uint64]arena.Ref // 0: it was not there
-	texts arrayRoot            // counts the texts of the copies
+	kept  map[uint64]arena.Ref // copies by slice ID; 0 if the slice did not exist at the freeze
+	texts arrayRoot            // accounts for the string blocks of the copies
 }
 
 func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenParts) {
@@ -100,7 +100,8 @@ func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenPart
 	return x.Count(), 0, &frozenArray{last: x.Last(), bits: x.root().bits, kept: map[uint64]arena.Ref{}}
 }
 
-// keepSlice must come before a slice is changed, made or deleted.
+// preserveSlice saves a slice for a running snapshot. It must be called before the slice is modified, created or
+// deleted.
 func (x Array) keepSlice(id uint64) {
 	if !x.e.Frozen() {
 		return
@@ -164,7 +165,7 @@ func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
 	return w.ended
 }
 
-// forget frees the copy of a slice.
+// freeCopy frees the preserved copy of a slice.
 func (w *frozenArray) forget(a *arena.Arena, id uint64) {
 	if r := w.kept[id]; r != 0 {
 		w.texts.freeSlice(a, r)
@@ -184,13 +185,13 @@ func (w *frozenArray) drop(f *Frozen, max int) (done bool) {
 	return true
 }
 
-// TempArray is an array under construction, which no key has yet. It ends with Take or Free.
+// TempArray is an array under construction that no key owns yet. The caller must call Take or Free.
 type TempArray struct {
 	Array
 	tempEntry
 }
 
-// NewTempArray makes an empty array in the arena a.
+// NewTempArray returns an empty array in arena a.
 func NewTempArray(a *arena.Arena, l ArrayLimits) TempArray {
 	t := newTempEntry(a, entry.Array, entry.Own, NewArray(a, l))
 	return TempArray{ArrayOf(a, t.at), t}

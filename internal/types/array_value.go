@@ -9,13 +9,13 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// slot is a value of an array: a text of any length, in 8 bytes if it is short or a number. 0 is no value. The two
-// lowest bits say what the others are:
+// slot is a tagged 8-byte representation of an array value. Numbers and short strings are stored inline. The zero slot
+// is empty. The two low bits are the tag:
 //
-//	0  the ref of a block with the text's length (4 bytes) and the text
-//	1  an integer of 62 bits
-//	2  a float64, whose last two bits are 0
-//	3  up to seven bytes, from the second one on, and their number
+//	0  ref of a block that holds a 4-byte length and the string
+//	1  62-bit integer
+//	2  float64 whose two low bits are 0
+//	3  string of up to seven bytes; the length is in the low byte and the data follows
 type slot uint64
 
 const (
@@ -29,16 +29,16 @@ const (
 	slotShortMax = 7
 )
 
-// ArrayValue is a value of an array. It is valid until that is changed.
+// ArrayValue is a view of an array value. It is valid until the array is modified.
 type ArrayValue struct {
 	a *arena.Arena
 	s slot
 }
 
-// IsNil says that there is no value.
+// IsNil reports whether the value is absent.
 func (v ArrayValue) IsNil() bool { return v.s == 0 }
 
-// Text is the value, or what it is written as, in room if it has no block of its own.
+// Text returns the value as a string. Inline values are formatted into buf.
 func (v ArrayValue) Text(room *[32]byte) []byte {
 	switch v.s & slotKind {
 	case slotText:
@@ -53,16 +53,16 @@ func (v ArrayValue) Text(room *[32]byte) []byte {
 	}
 }
 
-// Integer is the value, if it is stored as an integer.
+// Integer returns the value if it is stored as an integer.
 func (v ArrayValue) Integer() (n int64, ok bool) { return v.integer(), v.s&slotKind == slotInteger }
 
-// Float is the value, if it is stored as a number with a decimal point.
+// Float returns the value if it is stored as a float.
 func (v ArrayValue) Float() (f float64, ok bool) { return v.float(), v.s&slotKind == slotFloat }
 
 func (v ArrayValue) integer() int64 { return int64(v.s) >> 2 }
 func (v ArrayValue) float() float64 { return math.Float64frombits(uint64(v.s &^ slotKind)) }
 
-// makeSlot stores a value, in a block if it does not fit the slot.
+// makeSlot encodes a value as a slot, allocating a block if the value does not fit inline.
 func (b *arrayRoot) makeSlot(a *arena.Arena, value []byte) slot {
 	if n, ok := num.ParseInt(value); ok && n >= -slotIntMax-1 && n <= slotIntMax {
 		return slot(n)<<2 | slotInteger
@@ -83,9 +83,10 @@ func (b *arrayRoot) makeSlot(a *arena.Arena, value []byte) slot {
 	return slot(r) << 2
 }
 
-// exactFloat reads a number with a decimal point that a slot gives back as the same text.
+// exactFloat parses a number with a decimal point. It succeeds only if the number fits in a slot and formats back to
+// the same text.
 func exactFloat(text []byte) (f float64, ok bool) {
-	const longest = 24 // of a text that a float64 is written as
+	const longest = 24 // maximum length of a formatted float64
 	if len(text) > longest || bytes.IndexByte(text, '.') < 0 {
 		return 0, false
 	}
@@ -98,18 +99,18 @@ func exactFloat(text []byte) (f float64, ok bool) {
 	if !ok || math.Float64bits(f)&slotKind != 0 {
 		return 0, false
 	}
-	var room [400]byte // without an exponent it may have that many digits
+	var room [400]byte // large enough for any float64 without an exponent
 	return f, bytes.Equal(num.AppendDecimal(room[:0], f), text)
 }
 
-// slotBlock is the text in a slot's block.
+// slotBlock returns the string in a slot's out-of-line block.
 func slotBlock(a *arena.Arena, s slot) []byte {
 	r := arena.Ref(s >> 2)
 	n := int(binary.LittleEndian.Uint32(a.View(r, 4)))
 	return a.View(r, 4+n)[4:]
 }
 
-// freeSlot frees the block of a value that has one.
+// freeSlot frees a slot's out-of-line block, if it has one.
 func (b *arrayRoot) freeSlot(a *arena.Arena, s slot) {
 	if s != 0 && s&slotKind == slotText {
 		r := arena.Ref(s >> 2)

@@ -7,22 +7,23 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// Copying is a copy of a value under construction. It is made in steps, between which the value may be read but must
-// not change. It ends with Give or Free. All methods need the locks of both arenas, but Free that of the copy's only.
+// IncrementalCopy copies a value in bounded steps. Between steps the source may be read but must not be modified. The
+// caller must either call Attach or free the result of Partial. Copying requires the locks of both arenas; freeing the
+// partial copy requires only the lock of the destination arena.
 type Copying struct {
 	into, from *arena.Arena
 	src, dst   Detached
-	size       int // of a string, in bytes
-	at         int // the bytes of a string, or the buckets of a table, that were copied
-	inBucket   int // the entries of the next bucket that were copied
+	size       int // size of a single-block value, in bytes
+	at         int // bytes of a single-block value, or buckets of a table, copied so far
+	inBucket   int // entries of the current bucket copied so far
 
-	// How much the present step may still do.
-	whole bool  // it copies everything
-	left  int   // elements or blocks
-	used  int64 // bytes that the copy's arena may have in use
+	// Limits of the current step.
+	whole bool  // no limits
+	left  int   // remaining elements or blocks
+	used  int64 // the step ends when the destination arena uses this many bytes
 }
 
-// BeginCopy begins a copy of e's value, which lies outside of e in the arena from, in the arena into.
+// BeginCopy starts copying e's value from arena from to arena into. The value must not be an inline string.
 func BeginCopy(into, from *arena.Arena, e entry.Entry) Copying {
 	c := Copying{into: into, from: from, src: Detach(e), dst: Detach(e)}
 	switch {
@@ -38,18 +39,20 @@ func BeginCopy(into, from *arena.Arena, e entry.Entry) Copying {
 	return c
 }
 
-// Into is the arena of the copy.
+// DestArena returns the arena that holds the copy.
 func (c *Copying) Into() *arena.Arena { return c.into }
 
-// Beyond is how many bytes a step may need beyond those that it is given: an element is copied as a whole.
+// MaxOvershoot returns the number of bytes by which a step may exceed its byte limit, because elements are copied
+// whole.
 func (c *Copying) Beyond() int {
-	if !inBlocks(c.src.Type, c.src.Encoding) { // the copy has its block already
+	if !inBlocks(c.src.Type, c.src.Encoding) { // BeginCopy already allocated the only block
 		return 0
 	}
 	return c.from.Largest()
 }
 
-// Step copies about n elements, or blocks, but not much more than so many bytes, and says whether nothing is left.
+// Step copies about n elements or blocks, stopping early after about the given number of bytes. It reports whether the
+// copy is complete.
 func (c *Copying) Step(n, bytes int) (done bool) {
 	if inBlocks(c.src.Type, c.src.Encoding) {
 		c.left, c.used = n, c.into.Used()+int64(bytes)
@@ -58,7 +61,7 @@ func (c *Copying) Step(n, bytes int) (done bool) {
 	return c.copyBytes(bytes)
 }
 
-// copyBytes is Step for a value that is one block.
+// copyBytes implements Step for a single-block value.
 func (c *Copying) copyBytes(n int) (done bool) {
 	n = min(n, c.size-c.at)
 	copy(c.into.View(c.dst.Root, c.size)[c.at:], c.from.View(c.src.Root, c.size)[c.at:c.at+n])
@@ -66,7 +69,7 @@ func (c *Copying) copyBytes(n int) (done bool) {
 	return c.at == c.size
 }
 
-// Give makes the copy, which must be complete, the value of e: an entry of the same shape as the value's.
+// Attach makes the completed copy the value of e. e must have the same shape as the source entry.
 func (c *Copying) Give(e entry.Entry) {
 	e.SetRoot(c.dst.Root)
 	if c.src.Type == entry.String {
@@ -74,10 +77,10 @@ func (c *Copying) Give(e entry.Entry) {
 	}
 }
 
-// Rest is what there is of the copy, to be freed.
+// Partial returns the unfinished copy so that the caller can free it.
 func (c *Copying) Rest() Detached { return c.dst }
 
-// Copy gives dst, an entry of the same shape in the arena into, a copy of src's value, which lives in the arena from.
+// Copy copies the value of src, an entry in arena from, to dst, an entry of the same shape in arena into.
 func Copy(into *arena.Arena, dst entry.Entry, from *arena.Arena, src entry.Entry) {
 	if src.Type() == entry.String && !src.Outline() {
 		dst.CopyPayload(src)
@@ -85,7 +88,7 @@ func Copy(into *arena.Arena, dst entry.Entry, from *arena.Arena, src entry.Entry
 	}
 	c := BeginCopy(into, from, src)
 	if inBlocks(src.Type(), src.Encoding()) {
-		inSteps := c // on Go's heap; others need not be there
+		inSteps := c // escapes to the heap; c stays on the stack for single-block values
 		inSteps.whole = true
 		kindOf(src.Type(), src.Encoding()).copy(&inSteps)
 	} else {
@@ -94,18 +97,19 @@ func Copy(into *arena.Arena, dst entry.Entry, from *arena.Arena, src entry.Entry
 	c.Give(dst)
 }
 
-// emptyRoot is kind.copyRoot for values that are nothing but their elements.
+// emptyRoot returns a typeOps.copyRoot function for types whose root holds no state apart from the elements.
 func emptyRoot(make func(a *arena.Arena) arena.Ref) func(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	return func(into, _ *arena.Arena, _ arena.Ref) arena.Ref { return make(into) }
 }
 
-// goesOn says whether there is time for one more element or block, and counts that.
+// takeBudget counts one element or block against the step's limits and reports whether the step may continue.
 func (c *Copying) goesOn() bool {
 	c.left--
 	return c.whole || c.left >= 0 && c.into.Used() < c.used
 }
 
-// entries copies entries of the table in a root block. copied makes a copy of one and returns that with its hash.
+// copyEntries continues copying the hash table in the root block. The callback copies one entry and returns the copy
+// and its hash, or 0 to skip the entry.
 func (c *Copying) entries(hash table.Hash, copied func(r arena.Ref) (arena.Ref, uint64)) (done bool) {
 	src, dst := rootTable(c.from, c.src.Root), rootTable(c.into, c.dst.Root)
 	var refs [64]arena.Ref
@@ -123,7 +127,8 @@ func (c *Copying) entries(hash table.Hash, copied func(r arena.Ref) (arena.Ref, 
 	return c.at == src.Buckets()
 }
 
-// items copies items of a tree to the end of another one, which has those before. A step for all of them is faster.
+// copyItems appends copies of the items of src that dst does not have yet. An unlimited step bulk-loads dst, which is
+// faster.
 func (c *Copying) items(src, dst *tree.Tree, hint tree.Hint, copied func(r arena.Ref) arena.Ref) (done bool) {
 	at := src.AtIndex(c.from, dst.Len())
 	next := func() tree.Item {

@@ -10,72 +10,73 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// Frozen is a large value as it was when a snapshot met it. The snapshot reads it in steps while commands change the
-// value. Before a command changes a part that was not read yet, that part is kept for the snapshot.
+// Frozen is a copy-on-write view of a large value at the time when a snapshot reached it. The snapshot reads the view
+// in steps while commands modify the value. Before a command modifies unread data, it preserves that data for the
+// snapshot.
 //
-//	entry --------> root <-------- Frozen      read in steps; changes note here what the reader must still see
-//	                root <-------- Frozen      the key is gone or has another value: the reader frees the root
+//	entry --------> root <-------- Frozen      the key and the snapshot share the value
+//	                root <-------- Frozen      the key was deleted or overwritten; the snapshot frees the value
 //
-// Its entry carries a flag (entry.Frozen), so that changing any other value costs no more than a look at it. Changes
-// find the Frozen by the arena and the root; the flag may remain when the reader is through, and is taken away by the
-// next change.
+// The entry of a frozen value has its frozen flag set, so writes to all other values pay only for a flag check. Writers
+// look up the Frozen by arena and root. The flag may stay set after the snapshot has finished; the next write clears
+// it.
 //
-// How the parts are told apart is told at frozenTable, frozenBlocks, frozenGroup and frozenText. All methods but those
-// that tell what was frozen need the lock of the arena.
+// See frozenTable, frozenBlocks, frozenGroup and frozenBytes for how each structure tracks unread data. All methods
+// except the accessors for the frozen metadata require the arena's lock.
 type Frozen struct {
 	a     *arena.Arena
-	value Detached // the root is 0 when the value has gone without leaving it
+	value Detached // Root is 0 once the snapshot no longer refers to the value
 	enc   entry.Encoding
-	first int64 // time of the element that expires first, 0 if none does
-	owned bool  // the root belongs to the reader
+	first int64 // earliest element expiry in Unix ms, or 0
+	owned bool  // the snapshot owns the value and must free it
 
 	key    []byte
-	expiry int64 // -1: none
+	expiry int64 // key expiry in Unix ms, or -1
 	clock  uint32
 	extras Extras
 	len    int
-	blocks int // of a list or a stream
-	seen   int // elements that were read; of a string, bytes
+	blocks int // number of blocks of a list or stream
+	seen   int // elements read so far; bytes for a string
 
-	parts frozenParts // nil when all was read
+	parts frozenParts // nil after everything has been read
 }
 
-// frozenParts is what the walk over a frozen value depends on its type for.
+// frozenReader is the type-specific part of a Frozen.
 type frozenParts interface {
-	// read hands up to about max elements to v, and says whether these were the last ones.
+	// read passes about max elements to v and reports whether the whole value has been read.
 	read(f *Frozen, max int, v Visitor) (done bool)
-	// drop frees up to about max blocks that belong to the reader besides the root, and says whether these were the
-	// last ones.
+	// drop frees about max blocks that the snapshot owns, excluding the root, and reports whether all of them are
+	// freed.
 	drop(f *Frozen, max int) (done bool)
 }
 
-// Visitor receives a frozen value. What it is called with is valid during the call.
+// Visitor receives the contents of a value. Arguments are valid only during the call.
 type Visitor interface {
-	// Element is called with a member of a set, and Field with a field of a hash, in no order. It expires at a Unix
-	// time in ms, or never if that is 0.
+	// Element receives a set member and Field receives a hash field, in unspecified order. expiry is in Unix ms, or 0
+	// for no expiry.
 	Element(member []byte, expiry int64)
 	Field(name, value []byte, expiry int64)
-	Member(member []byte, score float64) // a member of a sorted set, in no order
-	Block(pack []byte)                   // some elements of a list, in order: a listpack
-	Text(chunk []byte)                   // the next bytes of a string, or of a large object
-	// Object is called with a value that ObjectType knows, which save writes.
+	Member(member []byte, score float64) // a sorted set member, in unspecified order
+	Block(pack []byte)                   // the next elements of a list, as a listpack
+	Text(chunk []byte)                   // the next bytes of a string or of a large single-block object
+	// Object receives a whole object (see ObjectType). save serializes the object.
 	Object(t entry.Type, save func(to object.Writer))
-	// ObjectPart is called with the next parts of a large object that is not read as bytes.
+	// ObjectPart receives the next piece of a frozen multi-block object.
 	ObjectPart(save func(to object.Writer))
 	StreamVisitor
 	ArrayVisitor
 }
 
 const (
-	wholeBytes    = 64 << 10 // weight of a value that is read at once: a fraction of a millisecond
-	wholeElements = 1 << 10  // elements of a value that is weighed
-	elementWeight = 64       // what an element weighs beside its bytes
-	stepBytes     = 32 << 10 // bytes that one step reads, about
-	heavy         = 1 << 30  // weight of what is not weighed
+	wholeBytes    = 64 << 10 // highest cost of a value that is read in one step; takes under a millisecond
+	wholeElements = 1 << 10  // values with more elements are assumed to be large without being measured
+	elementWeight = 64       // fixed cost per element, in addition to its size
+	stepBytes     = 32 << 10 // approximate number of bytes that one step reads
+	heavy         = 1 << 30  // cost of a value that is too large to measure
 )
 
-// Weight is about how much work it is to read e's value at once, in bytes of a long string. large says that it is too
-// much, and that the value consists of parts: then it must be frozen.
+// ReadCost estimates the work of reading e's value in one step, as the length in bytes of an equally expensive string.
+// large reports that the value is too expensive for one step and must be frozen instead. Packed values are never large.
 func Weight(a *arena.Arena, e entry.Entry) (weight int, large bool) {
 	switch {
 	case e.Type() == entry.String && !e.Outline():
@@ -93,11 +94,12 @@ func Weight(a *arena.Arena, e entry.Entry) (weight int, large bool) {
 	return weight, weight > wholeBytes
 }
 
-// outside is what the values of an arena have outside of it, by their roots. It is attached to the arena.
+// arenaState holds the state of an arena's values that lives on the Go heap, indexed by root. It is attached to the
+// arena.
 type outside struct {
-	frozen  map[arena.Ref]*Frozen // what is frozen and still has its entry
+	frozen  map[arena.Ref]*Frozen // frozen values that still belong to their entries
 	vectors map[arena.Ref]*vectors
-	totals  VectorTotals // of vectors
+	totals  VectorTotals // totals over all vector sets
 
 	untrimmed map[*vectors]struct{} // see TrimVectorSets
 }
@@ -112,9 +114,9 @@ func outsideOf(a *arena.Arena) *outside {
 	return o
 }
 
-// Freeze remembers e's value, which is large (Weight), as it is now. It costs the same for any hash, set and sorted
-// set, and some nanoseconds for each listpack of a list or a stream and some more for each consumer. The caller calls
-// Step until it is through, or Drop.
+// Freeze returns a copy-on-write view of e's value, which must be large (see ReadCost). Freezing a hash, set or sorted
+// set takes constant time. Freezing a list or stream takes a few nanoseconds per listpack and slightly more per
+// consumer. The caller must call Step or Cancel until it reports completion.
 func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	f := &Frozen{a: a, value: Detach(e), enc: e.Encoding(), key: bytes.Clone(e.Key()), expiry: -1, clock: e.Clock()}
 	f.first, _ = NextExpiry(a, e)
@@ -128,7 +130,8 @@ func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	return f
 }
 
-// frozenOf returns the Frozen that reads e's value, whose flag is set; nil if there is none any more.
+// frozenOf returns the Frozen for e, whose frozen flag is set. If the snapshot has finished, frozenOf clears the flag
+// and returns nil.
 func frozenOf(a *arena.Arena, e entry.Entry) *Frozen {
 	f := outsideOf(a).frozen[e.Root()]
 	if f == nil {
@@ -137,8 +140,9 @@ func frozenOf(a *arena.Arena, e entry.Entry) *Frozen {
 	return f
 }
 
-// HandOver gives the value of e, whose flag is set, to its reader, because e is about to lose it; it must not be
-// changed or freed any more. It says false if there is no reader.
+// TransferToSnapshot passes ownership of e's value to the snapshot that is reading it. It is called when e, whose
+// frozen flag is set, is about to lose its value. It reports whether there is such a snapshot. If so, the caller must
+// no longer modify or free the value.
 func HandOver(a *arena.Arena, e entry.Entry) bool {
 	f := frozenOf(a, e)
 	if f == nil {
@@ -146,12 +150,13 @@ func HandOver(a *arena.Arena, e entry.Entry) bool {
 	}
 	f.forget()
 	f.owned = true
-	f.value.Encoding, f.value.Root = e.Encoding(), e.Root() // not the type, which is read without the lock
+	f.value.Encoding, f.value.Root = e.Encoding(), e.Root() // Type is read without the lock, so do not write it
 	e.SetFrozen(false)
 	return true
 }
 
-// forget makes f unknown to changes of the value, which is the entry's alone then.
+// unregister removes f from the arena's registry, after which writers no longer preserve data for f. It does nothing if
+// f owns the value.
 func (f *Frozen) forget() {
 	if !f.owned && f.value.Root != 0 {
 		delete(outsideOf(f.a).frozen, f.value.Root)
@@ -159,8 +164,8 @@ func (f *Frozen) forget() {
 	}
 }
 
-// Step reads up to about max elements, which v receives; when all were read, it frees about as many blocks of a value
-// that is the reader's. It says whether nothing remains to be done.
+// Step passes about max elements to v. After the last element, if the snapshot owns the value, each call frees about
+// max blocks. Step reports whether all work is done.
 func (f *Frozen) Step(max int, v Visitor) (done bool) {
 	defer crash.GuardKey(f.key)
 	if f.parts != nil {
@@ -176,8 +181,7 @@ func (f *Frozen) Step(max int, v Visitor) (done bool) {
 	return FreeStep(f.a, &f.value, max)
 }
 
-// Drop ends the reading before its time. It frees about max blocks of what is the reader's and says whether nothing
-// remains to be done.
+// Cancel stops reading early. It frees about max blocks that the snapshot owns and reports whether all work is done.
 func (f *Frozen) Drop(max int) (done bool) {
 	if f.parts != nil {
 		f.forget()
@@ -189,7 +193,7 @@ func (f *Frozen) Drop(max int) (done bool) {
 	return FreeStep(f.a, &f.value, max)
 }
 
-// Abandon ends the reading of a value whose arena is about to be released with all that is in it. It takes no time.
+// Abandon stops reading a value whose arena is about to be released. It frees no blocks and returns immediately.
 func (f *Frozen) Abandon() {
 	if z, ok := f.parts.(*frozenVectors); ok {
 		z.drop(f, 0)
@@ -197,25 +201,25 @@ func (f *Frozen) Abandon() {
 	f.parts = nil
 }
 
-// Key is the name that the key had.
+// Key returns the name of the key at the time of the freeze.
 func (f *Frozen) Key() []byte { return f.key }
 
-// Type is the type of the value.
+// Type returns the type of the value.
 func (f *Frozen) Type() entry.Type { return f.value.Type }
 
-// Encoding is the encoding that the value had.
+// Encoding returns the encoding of the value at the time of the freeze.
 func (f *Frozen) Encoding() entry.Encoding { return f.enc }
 
-// NextExpiry is what the function NextExpiry was of the value.
+// NextExpiry returns the earliest element expiry at the time of the freeze. See the function NextExpiry.
 func (f *Frozen) NextExpiry() (ms int64, ok bool) { return f.first, f.first != 0 }
 
-// Len is the number of elements, fields, members or entries; of a string, bytes.
+// Len returns the number of elements, fields, members or entries. For a string it returns the length in bytes.
 func (f *Frozen) Len() int { return f.len }
 
-// Expiry is the Unix time in milliseconds at which the key was to expire, and whether there was one.
+// Expiry returns the key's expiry in Unix ms at the time of the freeze, and whether the key had one.
 func (f *Frozen) Expiry() (ms int64, ok bool) { return max(f.expiry, 0), f.expiry >= 0 }
 
-// Parts is what the function Parts was of the value.
+// NumItems returns the result of the function NumItems at the time of the freeze.
 func (f *Frozen) Parts() int {
 	if f.blocks != 0 {
 		return f.blocks
@@ -223,13 +227,13 @@ func (f *Frozen) Parts() int {
 	return f.len
 }
 
-// Extras is what the value has of them.
+// Features returns the optional features that the value used at the time of the freeze.
 func (f *Frozen) Extras() Extras { return f.extras }
 
-// Clock is the access clock that the key had (entry.Entry.Clock).
+// Clock returns the key's LRU or LFU access clock at the time of the freeze.
 func (f *Frozen) Clock() uint32 { return f.clock }
 
-// FrozenValues is the number of values in a that are frozen and still have their entries.
+// FrozenValues returns the number of frozen values in a that still belong to their entries.
 func FrozenValues(a *arena.Arena) int {
 	return len(outsideOf(a).frozen)
 }

@@ -8,25 +8,25 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// frozenBlocks is the walk over the blocks in a tree, those with the elements of a list or a stream. They are noted in
-// order when the value is frozen; then each of them is one of
+// frozenBlocks reads the listpack blocks of a frozen list or stream. Freezing records the refs of all blocks in order.
+// From then on, each recorded block is in one of four states:
 //
-//	read
-//	unchanged    the value has it still, as it was
-//	kept         a copy was made before it was changed for the first time
-//	taken        the value has dropped it as a whole, and it is the reader's
+//	read         the snapshot has read the block
+//	unchanged    the value still holds the block, unmodified
+//	preserved    the block was copied before its first modification
+//	taken        the value dropped the whole block, and the snapshot owns it
 //
-// Blocks that the value has got since are of no interest, also if they lie where one of them was.
+// Blocks added after the freeze are ignored, even if they reuse the ref of a recorded block.
 type frozenBlocks struct {
-	used  func(a *arena.Arena, r arena.Ref) []byte // the part of a block that is in use
+	used  func(a *arena.Arena, r arena.Ref) []byte // returns the used prefix of a block
 	refs  []arena.Ref
-	next  int            // those before were read
-	kept  map[int][]byte // by number in refs
-	taken []uint64       // a bit for each of refs
-	// slots find a ref's number in refs, plus one: a hash table with linear probing, half full at most. A Go map takes
-	// five times as long to fill, while all clients wait.
+	next  int            // index in refs of the next block to read
+	kept  map[int][]byte // copies, by index in refs
+	taken []uint64       // bitset over the indexes of refs
+	// slots maps a ref to its index in refs plus one. It is a linear-probing hash table that is at most half full. A Go
+	// map would take five times as long to fill, and all clients wait during that time.
 	slots []uint32
-	shift uint8 // of a hash, to get a slot
+	shift uint8 // right shift that turns a hash into a slot index
 }
 
 func newFrozenBlocks(a *arena.Arena, t *tree.Tree, used func(a *arena.Arena, r arena.Ref) []byte) frozenBlocks {
@@ -47,7 +47,7 @@ func newFrozenBlocks(a *arena.Arena, t *tree.Tree, used func(a *arena.Arena, r a
 	return l
 }
 
-// slot is the slot of r, or the empty one in which it belongs.
+// slot returns the slot that holds r, or the empty slot in which to insert r.
 func (l *frozenBlocks) slot(r arena.Ref) *uint32 {
 	for i := uint64(uint32(r)*0x9E3779B1) >> l.shift; ; i = (i + 1) & uint64(len(l.slots)-1) {
 		if n := l.slots[i]; n == 0 || l.refs[n-1] == r {
@@ -58,7 +58,7 @@ func (l *frozenBlocks) slot(r arena.Ref) *uint32 {
 
 func (l *frozenBlocks) isTaken(i int) bool { return l.taken[i/64]>>(i%64)&1 != 0 }
 
-// unchanged is the number of block r, if it is unchanged.
+// unchanged returns the index of block r if the block is in the unchanged state.
 func (l *frozenBlocks) unchanged(r arena.Ref) (i int, ok bool) {
 	i = int(*l.slot(r)) - 1
 	if i < l.next || l.isTaken(i) {
@@ -68,14 +68,15 @@ func (l *frozenBlocks) unchanged(r arena.Ref) (i int, ok bool) {
 	return i, !changed
 }
 
-// keep must come before block r is changed, moved or freed.
+// preserve copies block r if necessary. It must be called before the block is modified, moved or freed.
 func (l *frozenBlocks) keep(a *arena.Arena, r arena.Ref) {
 	if i, ok := l.unchanged(r); ok {
 		l.kept[i] = bytes.Clone(l.used(a, r))
 	}
 }
 
-// take must be asked before block r, which the value has no more, is freed: if it says true, the reader will do so.
+// take offers the snapshot a block that the value has dropped. It must be called before the block is freed. If take
+// returns true, the snapshot frees the block and the caller must not.
 func (l *frozenBlocks) take(r arena.Ref) bool {
 	i, ok := l.unchanged(r)
 	if ok {
@@ -84,8 +85,8 @@ func (l *frozenBlocks) take(r arena.Ref) bool {
 	return ok
 }
 
-// readBlocks hands the next blocks to visit, which returns how many elements each has, until these are about max, and
-// says whether these were the last ones.
+// readBlocks passes blocks to visit until about max elements have been read, and reports whether all blocks have been
+// read. visit returns the number of elements in the block.
 func (l *frozenBlocks) readBlocks(f *Frozen, max int, visit func(b []byte) int) (done bool) {
 	for n, size := 0, 0; n < max && size < stepBytes && l.next < len(l.refs); l.next++ {
 		b, kept := l.kept[l.next]

@@ -6,13 +6,13 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// frozenList is the walk over the listpacks of a frozen list.
+// frozenList reads the listpacks of a frozen list.
 type frozenList struct{ frozenBlocks }
 
 func newFrozenList(a *arena.Arena, root arena.Ref) *frozenList {
 	t := settledTree(a, root)
 	if t == nil {
-		panic("BUG: types: a list of one listpack is frozen")
+		panic("BUG: types: cannot freeze a list with a single listpack")
 	}
 	return &frozenList{newFrozenBlocks(a, t, listBlock)}
 }
@@ -24,7 +24,7 @@ func (l *frozenList) read(f *Frozen, max int, v Visitor) (done bool) {
 	})
 }
 
-// listWeight is Weight for a list; 0 if that is one listpack.
+// listReadCost implements ReadCost for a list. It returns 0 for a list with a single listpack.
 func listWeight(a *arena.Arena, root arena.Ref) (sum int) {
 	t := settledTree(a, root)
 	if t == nil {
@@ -40,7 +40,7 @@ func listWeight(a *arena.Arena, root arena.Ref) (sum int) {
 	return sum
 }
 
-// frozenOf returns the walk over the frozen list; nil if no snapshot reads it any more.
+// frozenOf returns the reader of the frozen list, or nil if no snapshot is reading the list.
 func (l List) frozenOf() *frozenList {
 	if f := frozenOf(l.a, l.e); f != nil {
 		return f.parts.(*frozenList)
@@ -48,21 +48,21 @@ func (l List) frozenOf() *frozenList {
 	return nil
 }
 
-// keepBlock must come before the listpack at s is changed, moved or freed.
+// preserveBlock must be called before the listpack at s is modified, moved or freed.
 func (l List) keepBlock(s *spot) {
 	if l.e.Frozen() {
 		l.keepRef(l.ref(s))
 	}
 }
 
-// keepEnd is keepBlock for the listpack at one end, if the flag of the entry is set.
+// preserveEnd preserves the listpack at one end of the list. The entry's frozen flag must be set.
 func (l List) keepEnd(end ListEnd) {
 	if f := l.frozenOf(); f != nil {
 		f.keep(l.a, rootOf(l.a, l.e.Root()).block(l.a, end))
 	}
 }
 
-// keepMatches is keepBlock if the listpack b at s has elements equal to val.
+// preserveIfContains preserves the listpack b at s if b contains val.
 func (l List) keepMatches(s *spot, b, val []byte) {
 	if l.e.Frozen() && listpack.Find(b, listpack.First(b), val, 0) != listpack.End {
 		l.keepRef(l.ref(s))
@@ -75,7 +75,7 @@ func (l List) keepRef(r arena.Ref) {
 	}
 }
 
-// dropBlock frees block r, which the tree has no more, or leaves it to a snapshot that has still to read it.
+// dropBlock frees block r, which has been removed from the tree, or passes it to a snapshot that has not read it yet.
 func (l List) dropBlock(r arena.Ref) {
 	if l.e.Frozen() {
 		if f := l.frozenOf(); f != nil {
@@ -87,7 +87,7 @@ func (l List) dropBlock(r arena.Ref) {
 	l.a.Free(r)
 }
 
-// unplant must come before the tree is freed, when at most the listpack in block r is left of it.
+// preserveLastBlock must be called before the tree is freed. r is the only remaining listpack.
 func (l List) unplant(r arena.Ref) {
 	if !l.e.Frozen() {
 		return

@@ -11,85 +11,85 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// StreamVisitor receives a stream, in the order of an RDB file:
+// StreamVisitor receives a stream in the order of the RDB format:
 //
 //	StreamPack ... StreamInfo
 //	{StreamGroup StreamPending ... StreamConsumers {StreamConsumer StreamOwned ...} ... StreamReleased} ...
 //	StreamIdempotency
 //
-// What it is called with is valid during the call.
+// Arguments are valid only during the call.
 type StreamVisitor interface {
 	StreamPack(master StreamID, pack []byte)
 	StreamInfo(info StreamInfo, groups int)
 	StreamGroup(g GroupInfo)
-	StreamPending(p Delivery) // of the group, in no order
+	StreamPending(p Delivery) // an entry of the group's PEL, in unspecified order
 	StreamConsumers(n int)
 	StreamConsumer(c ConsumerInfo)
-	StreamOwned(p Delivery) // of the consumer, in no order
-	// StreamReleased gets the pending entries of the group that belong to no consumer, in the order of the queue.
+	StreamOwned(p Delivery) // an entry of the consumer's PEL, in unspecified order
+	// StreamReleased receives the group's pending entries that have no consumer, in claim order.
 	StreamReleased(all []Delivery)
 	StreamIdempotency(i Idempotency)
 }
 
-// GroupInfo is what a group was when a stream was frozen.
+// GroupInfo is the state of a consumer group at the time of the freeze.
 type GroupInfo struct {
 	Name    []byte
 	Last    StreamID
 	Read    int64
-	Pending int // entries
+	Pending int // number of pending entries
 }
 
-// ConsumerInfo is what a consumer was when a stream was frozen.
+// ConsumerInfo is the state of a consumer at the time of the freeze.
 type ConsumerInfo struct {
 	Name     []byte
 	SeenMs   int64
-	ActiveMs int64 // -1: never
-	Pending  int   // entries
+	ActiveMs int64 // -1 if never active
+	Pending  int   // number of pending entries
 }
 
-// Delivery is an entry that was delivered and not acknowledged.
+// Delivery describes a pending entry: an entry that was delivered but not acknowledged.
 type Delivery struct {
 	ID          StreamID
 	DeliveredMs int64
 	Count       uint64
 }
 
-// frozenStream is the walk over a frozen stream: first its packs, then its groups.
+// frozenStream reads a frozen stream: first the packs, then the consumer groups.
 type frozenStream struct {
 	frozenBlocks
 	info   StreamInfo
-	told   bool           // of info
-	groups []*frozenGroup // groups that were not read yet, in order
+	told   bool           // StreamInfo has been called
+	groups []*frozenGroup // unread groups, in order
 
-	idempotency *Idempotency // as it was, if that has changed since
-	ended       bool         // StreamIdempotency was called
+	idempotency *Idempotency // copy made before the first modification, or nil
+	ended       bool         // StreamIdempotency has been called
 }
 
-// frozenGroup is the walk over a group. What it has pending is read by ID; so an ID says whether the walk has passed
-// it. An entry that was not met is kept, as it is, before it is changed for the first time or removed, and one that is
-// added before the walk is settled at once, as those of a frozenTable are.
+// frozenGroup reads a consumer group of a frozen stream. It scans the PEL in ID order, so an entry's ID shows whether
+// the scan has passed the entry. As in frozenTable, an unread entry is copied before it is first modified or removed,
+// and an entry added ahead of the scan is excluded.
 type frozenGroup struct {
 	ref       arena.Ref
-	taken     bool // the stream has dropped it, and it is the reader's
+	taken     bool // the stream dropped the group, and the snapshot owns it
 	info      GroupInfo
 	consumers []frozenConsumer
-	numbers   map[arena.Ref]int // of consumers
+	numbers   map[arena.Ref]int // index in consumers, by ref
 
-	begun    bool     // StreamGroup was called
-	next     StreamID // entries with lower IDs were passed
-	passed   bool     // all were
+	begun    bool     // StreamGroup has been called
+	next     StreamID // the scan has passed all lower IDs
+	passed   bool     // the scan of the PEL is complete
 	settled  map[StreamID]struct{}
 	kept     []pendingBlock
-	listed   bool           // StreamConsumers was called
-	consumer int            // the next one
-	released []pendingBlock // pending entries without a consumer that the walk has met
-	ended    bool           // StreamReleased was called
+	listed   bool           // StreamConsumers has been called
+	consumer int            // index of the next consumer to report
+	released []pendingBlock // scanned pending entries that have no consumer
+	ended    bool           // StreamReleased has been called
 }
 
 type frozenConsumer struct {
 	info  ConsumerInfo
 	told  bool
-	owned []Delivery // what the walk has met of it and not handed over
+	owned []Delivery // the consumer's pending entries that were scanned but not yet reported
 }
 
 func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
@@ -97,7 +97,8 @@ func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 	s := &frozenStream{frozenBlocks: newFrozenBlocks(a, &b.packs, packBlock), info: b.StreamInfo}
 	b.groups.Walk(a, func(it tree.Item) bool {
 		g := newFrozenGroup(a, it.Ref)
-		g.info.Read = min(g.info.Read, int64(b.Added)) // XSETID may have lowered that, and Redis refuses such files
+		// XSETID may have lowered Added; Redis rejects files with Read > Added
+		g.info.Read = min(g.info.Read, int64(b.Added))
 		s.groups = append(s.groups, g)
 		return true
 	})
@@ -118,14 +119,14 @@ func newFrozenGroup(a *arena.Arena, r arena.Ref) *frozenGroup {
 	return g
 }
 
-// Visit hands the whole stream to v.
+// Visit passes the whole stream to v.
 func (s Stream) Visit(v StreamVisitor) {
 	f := Frozen{a: s.a, value: Detach(s.e)}
 	for walk := newFrozenStream(s.a, s.e.Root()); !walk.readStream(&f, 1<<30, v); {
 	}
 }
 
-// streamWeight is Weight for a stream.
+// streamReadCost implements ReadCost for a stream.
 func streamWeight(a *arena.Arena, root arena.Ref) (sum int) {
 	b := streamRootAt(a, root)
 	if b.packs.Len() > wholeElements {
@@ -143,7 +144,7 @@ func streamWeight(a *arena.Arena, root arena.Ref) (sum int) {
 	return sum
 }
 
-// frozenOf returns the walk over the frozen stream; nil if no snapshot reads it any more.
+// frozenOf returns the reader of the frozen stream, or nil if no snapshot is reading the stream.
 func (s Stream) frozenOf() *frozenStream {
 	if f := frozenOf(s.a, s.e); f != nil {
 		return f.parts.(*frozenStream)
@@ -151,7 +152,7 @@ func (s Stream) frozenOf() *frozenStream {
 	return nil
 }
 
-// keepPack must come before the pack in block r is changed or moved.
+// preservePack must be called before the pack in block r is modified or moved.
 func (s Stream) keepPack(r arena.Ref) {
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil {
@@ -160,7 +161,7 @@ func (s Stream) keepPack(r arena.Ref) {
 	}
 }
 
-// dropPack frees block r, which the tree has no more, or leaves it to a snapshot that has still to read it.
+// dropPack frees block r, which has been removed from the tree, or passes it to a snapshot that has not read it yet.
 func (s Stream) dropPack(r arena.Ref) {
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil && f.take(r) {
@@ -170,7 +171,7 @@ func (s Stream) dropPack(r arena.Ref) {
 	s.a.Free(r)
 }
 
-// frozenGroup is the walk over a group, if it is not over.
+// frozenGroup returns the reader of the group in block r, or nil if no snapshot needs the group.
 func (s Stream) frozenGroup(r arena.Ref) *frozenGroup {
 	if f := s.frozenOf(); f != nil {
 		for _, g := range f.groups {
@@ -182,7 +183,8 @@ func (s Stream) frozenGroup(r arena.Ref) *frozenGroup {
 	return nil
 }
 
-// handOverGroup gives a group that the stream has no more to a snapshot that has still to read it, if there is one.
+// transferGroup passes a deleted group to a snapshot that has not read it yet. It reports whether there is such a
+// snapshot.
 func (s Stream) handOverGroup(r arena.Ref) bool {
 	g := s.frozenGroup(r)
 	if g == nil {
@@ -192,7 +194,8 @@ func (s Stream) handOverGroup(r arena.Ref) bool {
 	return true
 }
 
-// keepPending must come before what is in block r is changed or removed, if the stream's flag is set.
+// preservePending must be called before the pending entry in block r is modified or removed, if the stream's frozen
+// flag is set.
 func (g Group) keepPending(r arena.Ref) {
 	f, p := g.s.frozenGroup(g.r), pendingAt(g.s.a, r)
 	if f != nil && f.settle(p.id) {
@@ -200,14 +203,14 @@ func (g Group) keepPending(r arena.Ref) {
 	}
 }
 
-// settlePending must be called for an entry that is added, if the stream's flag is set.
+// excludePending must be called when a pending entry is added, if the stream's frozen flag is set.
 func (g Group) settlePending(id StreamID) {
 	if f := g.s.frozenGroup(g.r); f != nil {
 		f.settle(id)
 	}
 }
 
-// settle has the walk pass over an ID, and says whether it would have met it otherwise.
+// exclude makes the scan skip id. It reports whether the scan would otherwise have visited id.
 func (g *frozenGroup) settle(id StreamID) bool {
 	if _, ok := g.settled[id]; ok || g.passed || id.Less(g.next) {
 		return false
@@ -246,7 +249,8 @@ func (s *frozenStream) readStream(f *Frozen, max int, v StreamVisitor) (done boo
 	return true
 }
 
-// keepProducers must come before anything about idempotency is changed in the stream with that root.
+// preserveProducers copies the idempotency state of the stream with the given root, unless it was already copied or
+// read.
 func (s *frozenStream) keepProducers(a *arena.Arena, root *streamRoot) {
 	if s.idempotency == nil && !s.ended {
 		i := idempotencyOf(a, root)
@@ -254,7 +258,7 @@ func (s *frozenStream) keepProducers(a *arena.Arena, root *streamRoot) {
 	}
 }
 
-// keepProducers must come before anything about idempotency is changed.
+// preserveProducers must be called before the idempotency settings or records are modified.
 func (s Stream) keepProducers() {
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil {
@@ -263,7 +267,7 @@ func (s Stream) keepProducers() {
 	}
 }
 
-// visitPack hands over the used part of a pack's block.
+// visitPack passes the pack in b, the used prefix of a block, to v. It returns the number of live entries.
 func visitPack(b []byte, v StreamVisitor) int {
 	pack := listAt(b, masterSize)
 	v.StreamPack(StreamID{Ms: binary.NativeEndian.Uint64(b), Seq: binary.NativeEndian.Uint64(b[8:])}, pack)
@@ -271,7 +275,8 @@ func visitPack(b []byte, v StreamVisitor) int {
 	return int(live)
 }
 
-// read hands over about max things, and when all were, frees a group that is the reader's but for its block.
+// read passes about max items to v and reports whether the group is finished. If the snapshot owns the group, read
+// finally frees everything except the group's own block.
 func (g *frozenGroup) read(a *arena.Arena, max int, v StreamVisitor) (done bool) {
 	if !g.begun {
 		v.StreamGroup(g.info)
@@ -307,7 +312,7 @@ func (g *frozenGroup) read(a *arena.Arena, max int, v StreamVisitor) (done bool)
 	return !g.taken || freeGroup(a, g.ref, max+1)
 }
 
-// readPending hands over up to max pending entries, and returns how many these were.
+// readPending passes up to max pending entries to v and returns the number processed.
 func (g *frozenGroup) readPending(a *arena.Arena, max int, v StreamVisitor) (n int) {
 	for ; n < max && len(g.kept) > 0; n++ {
 		last := len(g.kept) - 1
@@ -340,7 +345,7 @@ func (g *frozenGroup) readPending(a *arena.Arena, max int, v StreamVisitor) (n i
 	return n
 }
 
-// meet hands over a pending entry and notes whose it is.
+// visitPending passes a pending entry to v and records the entry under its consumer.
 func (g *frozenGroup) meet(p *pendingBlock, v StreamVisitor) {
 	if p.consumer == 0 {
 		g.released = append(g.released, *p)
@@ -353,7 +358,7 @@ func (g *frozenGroup) meet(p *pendingBlock, v StreamVisitor) {
 	c.owned = append(c.owned, d)
 }
 
-// inTurn is what was released, in the order of the queue.
+// releasedInOrder returns the released entries in claim order.
 func (g *frozenGroup) inTurn() []Delivery {
 	slices.SortFunc(g.released, func(x, y pendingBlock) int { return cmp.Compare(x.deliveredMs, y.deliveredMs) })
 	all := make([]Delivery, len(g.released))

@@ -9,34 +9,34 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// frozenTable is the walk over the table of a frozen hash, set or sorted set.
+// frozenTable reads the hash table of a frozen hash, set or sorted set.
 //
-// It goes through the hashes in the order of their reversed bits, as table.Walk does. Whatever becomes of the table
-// meanwhile, a hash says whether the walk has passed it:
+// It scans the table in bit-reversed hash order, like table.Walk and Redis's SCAN. An element's hash therefore shows
+// whether the scan has passed the element, even if the table is resized:
 //
 //	reversed hashes  0 |#############################|.........................| 2^32
-//	                       passed: anything may change pos   not met yet
+//	                      passed: free to change    pos        unread
 //
-// An element that was not met is kept, as it is, before it is changed for the first time or removed; it is read before
-// the walk goes on. From then on its name is settled: the walk passes over it, and further changes are of no interest.
-// The name of an element that is added before the walk is settled at once. So the elements that were there when the
-// value was frozen are read once each, and no others.
+// An unread element is copied before it is first modified or removed, and the copy is read before the scan continues.
+// The element's name is then excluded: the scan skips the name, and further writes to it need no copy. The name of an
+// element that is added ahead of the scan is excluded immediately. As a result, the reader sees exactly the elements
+// that existed at the freeze, once each.
 type frozenTable struct {
 	kind    *tableKind
-	pos     uint64              // reversed hashes below were passed
-	settled map[string]struct{} // names, not met yet, which the walk passes over
-	kept    [][]byte            // elements as they were, one after the other: see keep
-	refs    []arena.Ref         // scratch
+	pos     uint64              // the scan has passed all lower reversed hashes
+	settled map[string]struct{} // names ahead of the scan that it must skip
+	kept    [][]byte            // serialized copies of elements; see preserve
+	refs    []arena.Ref         // scratch buffer
 }
 
 const (
 	allPassed = 1 << 32
-	keptChunk = 64 << 10 // bytes; elements are kept in chunks so that nothing large is ever copied
+	keptChunk = 64 << 10 // copies are stored in chunks of this many bytes, so no large buffer is ever reallocated
 
-	keptHeader = 8 + 4 + 4 // bytes before the name of an element that is kept
+	keptHeader = 8 + 4 + 4 // size of the header of a preserved element
 )
 
-// tableWeight is Weight for a value whose root begins with a table.
+// tableReadCost implements ReadCost for a value whose root block starts with a hash table.
 func tableWeight(a *arena.Arena, root arena.Ref) (sum int) {
 	t := rootTable(a, root)
 	if t.Len() > wholeElements {
@@ -53,8 +53,8 @@ func tableWeight(a *arena.Arena, root arena.Ref) (sum int) {
 
 func (t *frozenTable) passed(sum uint64) bool { return uint64(bits.Reverse32(uint32(sum))) < t.pos }
 
-// keepElement must come before the element in block r, whose name has the hash sum, is changed or removed, if e's flag
-// is set.
+// preserveElement must be called before the element in block r is modified or removed, if e's frozen flag is set. sum
+// is the hash of the element's name.
 func keepElement(a *arena.Arena, e entry.Entry, sum uint64, r arena.Ref) {
 	f := frozenOf(a, e)
 	if f == nil {
@@ -71,7 +71,7 @@ func keepElement(a *arena.Arena, e entry.Entry, sum uint64, r arena.Ref) {
 	}
 }
 
-// settleElement must be called for an element that is added, if e's flag is set.
+// excludeElement must be called when an element is added, if e's frozen flag is set.
 func settleElement(a *arena.Arena, e entry.Entry, sum uint64, name []byte) {
 	f := frozenOf(a, e)
 	if f == nil {
@@ -82,9 +82,9 @@ func settleElement(a *arena.Arena, e entry.Entry, sum uint64, name []byte) {
 	}
 }
 
-// keep appends an element to what is kept:
+// preserve appends a copy of an element to t.preserved in this format:
 //
-//	[expiry: 8][length of the name: 4][length of the value: 4][name][value]
+//	[expiry: 8][name length: 4][value length: 4][name][value]
 func (t *frozenTable) keep(name, value []byte, expiry int64) {
 	size := keptHeader + len(name) + len(value)
 	last := len(t.kept) - 1
@@ -99,7 +99,7 @@ func (t *frozenTable) keep(name, value []byte, expiry int64) {
 	t.kept[last] = append(b, value...)
 }
 
-// readKept hands over what is kept, max elements at most, and returns how many these were.
+// readPreserved passes up to max preserved elements to v and returns the amount of work done.
 func (t *frozenTable) readKept(f *Frozen, max int, v Visitor) (n int) {
 	for ; n < max && len(t.kept) > 0; n++ {
 		b := t.kept[0]
@@ -139,10 +139,11 @@ func (t *frozenTable) read(f *Frozen, max int, v Visitor) (done bool) {
 	return t.pos == allPassed && len(t.kept) == 0
 }
 
-// readOne hands over the element in block r, if that is the walk's to do, and returns its size.
+// readOne passes the element in block r to v, unless the element is excluded or was already read. It returns the number
+// of bytes passed.
 func (t *frozenTable) readOne(f *Frozen, r arena.Ref, v Visitor) int {
 	name := t.kind.name(f.a, r)
-	if t.passed(hashField(name)) { // it was divided from what comes now when the walk was there
+	if t.passed(hashField(name)) { // already read; the element was in a separate bucket before the table shrank
 		return 0
 	}
 	if _, ok := t.settled[string(name)]; ok {

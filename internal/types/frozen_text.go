@@ -7,17 +7,17 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// frozenText is the walk over a frozen string. It is read in chunks of textChunk bytes; a chunk that changes before it
-// was read is copied first. Bytes that were appended since are of no interest.
+// frozenBytes reads a frozen string or single-block object in chunks of chunkSize bytes. An unread chunk is copied
+// before it is modified. Bytes appended after the freeze are ignored.
 type frozenText struct {
-	next int            // chunks before were read
-	kept map[int][]byte // by number
+	next int            // index of the next chunk to read
+	kept map[int][]byte // copies, by chunk index
 }
 
 const textChunk = stepBytes
 
-// KeepText must come before bytes from to to-1 of the string in e, as far as it has them, are changed in place, if its
-// flag is set.
+// PreserveBytes must be called before bytes [from, to) of the string in e are modified in place, if e's frozen flag is
+// set. The range may extend past the end of the string.
 func KeepText(a *arena.Arena, e entry.Entry, from, to int) {
 	f := frozenOf(a, e)
 	if f == nil {
@@ -31,8 +31,9 @@ func KeepText(a *arena.Arena, e entry.Entry, from, to int) {
 	}
 }
 
-// MoveRoot gives the value in e another root block in place of its own: a string that is outside of e, or a table. The
-// new one begins with the same bytes; the old one may be free already.
+// MoveRoot replaces the root block of e's value with r and updates any snapshot that is reading the value. The value
+// must be an out-of-line string, a single-block object or a hash table. The new block must start with the contents of
+// the old block, which may already be freed.
 func MoveRoot(a *arena.Arena, e entry.Entry, r arena.Ref) {
 	if e.Frozen() {
 		if f := frozenOf(a, e); f != nil {
@@ -45,12 +46,12 @@ func MoveRoot(a *arena.Arena, e entry.Entry, r arena.Ref) {
 	e.SetRoot(r)
 }
 
-// chunk is chunk i of a frozen string as its block has it.
+// chunk returns the current contents of chunk i of a frozen string.
 func (f *Frozen) chunk(i int) []byte {
 	return f.a.View(f.value.Root, f.len)[i*textChunk : min((i+1)*textChunk, f.len)]
 }
 
-// read hands over one chunk.
+// read passes one chunk to v.
 func (t *frozenText) read(f *Frozen, _ int, v Visitor) (done bool) {
 	b, kept := t.kept[t.next]
 	if !kept {

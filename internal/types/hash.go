@@ -7,21 +7,21 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// HashLimits says up to which size a hash is a listpack; what goes beyond makes it a hashtable, which it remains.
+// HashLimits holds the size limits of the listpack encoding. A hash that exceeds a limit is permanently converted to a
+// hashtable.
 type HashLimits struct {
-	Entries int // fields (hash-max-listpack-entries)
-	Value   int // bytes of a field or of a value (hash-max-listpack-value)
+	Entries int // maximum number of fields (hash-max-listpack-entries)
+	Value   int // maximum field or value length in bytes (hash-max-listpack-value)
 }
 
-// Hash is the value of an entry of type Hash. Fields may have expiries of their own; what is said about them stands
-// with the methods in hash_timed.go.
+// Hash is a handle to a hash value. Fields may expire individually; see hash_expiry.go.
 type Hash struct {
 	a   *arena.Arena
 	e   entry.Entry
-	now int64 // fields with an expiry before are not there
+	now int64 // fields that expire before this Unix time in ms are hidden
 }
 
-// NewHash makes the root of an empty hash, whose encoding is listpack.
+// NewHash allocates an empty listpack-encoded hash and returns its root.
 func NewHash(a *arena.Arena) arena.Ref { return newListpack(a) }
 
 func newListpack(a *arena.Arena) arena.Ref {
@@ -30,20 +30,20 @@ func newListpack(a *arena.Arena) arena.Ref {
 	return r
 }
 
-// HashOf is the hash in e, an entry of the arena a, with all its fields, expired or not.
+// HashOf returns a handle to the hash stored in e, an entry in arena a. Expired fields are visible; see AsOf.
 func HashOf(a *arena.Arena, e entry.Entry) Hash { return Hash{a: a, e: e} }
 
 func (h Hash) isListpack() bool { return h.e.Encoding() == entry.Listpack }
 
 func (h Hash) table() *table.Table { return rootTable(h.a, h.e.Root()) }
 
-// pack is the listpack, for reading.
+// pack returns the listpack for reading.
 func (h Hash) pack() []byte {
 	r := h.e.Root()
 	return h.a.View(r, listpack.Bytes(h.a.View(r, listpack.EmptySize)))
 }
 
-// packRoom is the listpack with the rest of its block as capacity, for changing.
+// mutablePack returns the listpack for writing. The capacity of the result extends to the end of the block.
 func (h Hash) packRoom() []byte {
 	if r := h.e.Root(); h.a.Lent(r) {
 		h.e.SetRoot(h.a.Own(r))
@@ -52,8 +52,8 @@ func (h Hash) packRoom() []byte {
 	return b[:listpack.Bytes(b)]
 }
 
-// grow gives the listpack b a block of at least size bytes. Blocks grow from size class to size class, an eighth at a
-// time, so a listpack that grows field by field is copied a few times only and wastes little.
+// grow ensures that the listpack b has a block of at least size bytes. Size classes are about an eighth apart, so a
+// listpack that grows one field at a time is rarely copied and wastes little space.
 func (h Hash) grow(b []byte, size int) []byte {
 	if size <= cap(b) {
 		return b
@@ -63,14 +63,14 @@ func (h Hash) grow(b []byte, size int) []byte {
 	return h.a.Bytes(r, len(b))
 }
 
-// shrink gives back the room of a listpack that needs less than half of it.
+// shrink moves the listpack b to a smaller block if it uses less than half of its block.
 func (h Hash) shrink(b []byte) {
 	if len(b) < cap(b)/2 {
 		h.e.SetRoot(h.a.Realloc(h.e.Root(), len(b), len(b)))
 	}
 }
 
-// Len is the number of fields, including expired ones that were not removed yet.
+// Len returns the number of fields, including expired fields that have not been removed yet.
 func (h Hash) Len() int {
 	switch h.e.Encoding() {
 	case entry.Listpack:
@@ -81,17 +81,17 @@ func (h Hash) Len() int {
 	return h.table().Len()
 }
 
-// HashField is one field with its value. It is valid until the hash changes.
+// HashField is a view of a field and its value. It is valid until the hash is modified.
 type HashField struct {
-	lp     []byte // the listpack, nil in a hashtable
-	field  int    // positions in lp
+	lp     []byte // the listpack, or nil for a hashtable
+	field  int    // positions of the field and the value in lp
 	val    int
 	pair   pair
-	expiry int64       // of a field of a listpack
-	digits [2][20]byte // of a field and a value that are integers in lp
+	expiry int64       // used only for a listpack
+	digits [2][20]byte // buffers for formatting a field and a value that lp stores as integers
 }
 
-// Field is the field's name: a view, or the digits of an integer, which f keeps.
+// Field returns the field's name. The result points into the arena, or into f if the name is stored as an integer.
 func (f *HashField) Field() []byte {
 	if f.lp == nil {
 		return f.pair.field()
@@ -99,7 +99,7 @@ func (f *HashField) Field() []byte {
 	return listpack.GetBytes(f.lp, f.field, f.digits[0][:])
 }
 
-// Value is the field's value, as Field is its name.
+// Value returns the field's value. The result points into the arena, or into f if the value is stored as an integer.
 func (f *HashField) Value() []byte {
 	if f.lp == nil {
 		return f.pair.value()
@@ -107,7 +107,7 @@ func (f *HashField) Value() []byte {
 	return listpack.GetBytes(f.lp, f.val, f.digits[1][:])
 }
 
-// ValueLen is the length of the value.
+// ValueLen returns the length of the value in bytes.
 func (f *HashField) ValueLen() int {
 	if f.lp == nil {
 		_, n, _ := f.pair.lengths()
@@ -116,7 +116,7 @@ func (f *HashField) ValueLen() int {
 	return listpack.Len(f.lp, f.val)
 }
 
-// Expiry is the Unix time in milliseconds at which the field expires; 0: never.
+// Expiry returns the field's expiry in Unix ms, or 0 if the field does not expire.
 func (f *HashField) Expiry() int64 {
 	if f.lp == nil {
 		return f.pair.time()
@@ -124,12 +124,12 @@ func (f *HashField) Expiry() int64 {
 	return f.expiry
 }
 
-// at sets f to the field at a position of the listpack.
+// at points f to the field at position pos of the listpack lp.
 func (f *HashField) at(lp []byte, pos int) {
 	f.lp, f.field, f.val = lp, pos, listpack.Next(lp, pos)
 }
 
-// Find is the field called name.
+// Find looks up a field by name.
 func (h Hash) Find(name []byte) (f HashField, ok bool) {
 	if h.isListpack() {
 		lp := h.pack()
@@ -164,9 +164,9 @@ func (h Hash) findPair(sum uint64, name []byte) (table.Probe, bool) {
 	return p, false
 }
 
-// Prepare must come before Set when fields and values come from a command. It makes the hash a hashtable if there are
-// more than a listpack may have, be they new or not, if one of them is too long for it, or if all together could make
-// it larger than 1 GiB. To an empty hash it gives the room for all of them at once.
+// Prepare must be called with a command's field-value pairs before they are passed to Set. It converts the hash to a
+// hashtable if the number of pairs, new or not, exceeds the listpack limit, if an argument is too long, or if the
+// listpack could grow beyond 1 GiB. For an empty listpack, it reserves capacity for all pairs.
 func (h Hash) Prepare(args [][]byte, l HashLimits) {
 	if !h.e.Encoding().Packed() {
 		return
@@ -196,8 +196,8 @@ func (h Hash) Prepare(args [][]byte, l HashLimits) {
 	}
 }
 
-// Set gives the field called name a copy of value, and no expiry, and says whether the field is new. Neither may be a
-// view of the hash.
+// Set stores a copy of value in the named field, clears the field's expiry, and reports whether the field is new. name
+// and value must not point into the hash.
 func (h Hash) Set(name, value []byte, l HashLimits) (created bool) {
 	if h.e.Encoding().Expiring() {
 		return h.setTimed(name, value, 0, l)
@@ -255,8 +255,8 @@ func (h Hash) insertPair(sum uint64, name, value []byte) {
 	h.table().Insert(h.a, sum, table.TagOf(sum), newPair(h.a, name, value), hashPair)
 }
 
-// Delete removes the field called name and says whether it was there, expired or not. The caller deletes a hash that is
-// empty then.
+// Delete removes the named field, even if it has expired, and reports whether the field existed. The caller must delete
+// the key if the hash becomes empty.
 func (h Hash) Delete(name []byte) bool {
 	if h.e.Encoding() == entry.ListpackEx {
 		return h.deleteTriple(name)
@@ -288,7 +288,7 @@ func (h Hash) Delete(name []byte) bool {
 	return true
 }
 
-// convert makes a listpack a hashtable.
+// convert converts a listpack to a hashtable.
 func (h Hash) convert() {
 	if h.e.Encoding() == entry.ListpackEx {
 		h.convertTimed()

@@ -7,25 +7,26 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// Fields that expire: see timed.go. A field of a listpackex is called a triple here.
+// This file implements hash field expiration; see expiry.go for the encodings. A triple is the field, value and expiry
+// of one field in a listpackex.
 
-// keepTime stands for the expiry that a field has.
+// keepExpiry is an expiry argument that leaves the field's current expiry unchanged.
 const keepTime = -1
 
-// At is the hash as it is to be seen at a Unix time in ms: without the fields that have expired before. They remain
+// AsOf returns a handle that hides the fields that expired before now, a Unix time in ms. The fields remain stored
 // until Expire removes them.
 func (h Hash) At(now int64) Hash {
 	h.now = now
 	return h
 }
 
-// expired says whether a field with that time is not there any more.
+// expired reports whether a field with expiry ms is hidden.
 func (h Hash) expired(ms int64) bool { return ms != 0 && ms < h.now }
 
-// Expiring says that fields of the hash may expire.
+// Expiring reports whether the hash has an encoding that supports field expiration.
 func (h Hash) Expiring() bool { return h.e.Encoding().Expiring() }
 
-// AllowExpiry gives the hash an encoding in which fields may expire.
+// AllowExpiry converts the hash to an encoding that supports field expiration.
 func (h Hash) AllowExpiry() {
 	switch h.e.Encoding() {
 	case entry.Listpack:
@@ -35,7 +36,7 @@ func (h Hash) AllowExpiry() {
 	}
 }
 
-// makeTriples makes a listpack a listpackex.
+// convertToTriples converts a listpack to a listpackex.
 func (h Hash) makeTriples() {
 	old, size := h.e.Root(), len(h.pack())+h.Len()*listpack.EncodedSizeInt(0)
 	it := h.Fields()
@@ -49,10 +50,10 @@ func (h Hash) makeTriples() {
 	h.a.Free(old)
 }
 
-// Live is the number of fields that have not expired.
+// LiveLen returns the number of fields that have not expired.
 func (h Hash) Live() int { return h.Len() - h.hidden() }
 
-// hidden is the number of expired fields that were not removed yet.
+// numExpired returns the number of expired fields that have not been removed yet.
 func (h Hash) hidden() (n int) {
 	switch {
 	case h.now == 0:
@@ -64,8 +65,8 @@ func (h Hash) hidden() (n int) {
 	return n
 }
 
-// expiredTriples counts up to most triples at the front of a listpack whose time is before now. next is the position of
-// the one that follows.
+// expiredTriples counts the leading triples of lp that expire before now, up to limit. next is the position of the
+// first triple that was not counted.
 func expiredTriples(lp []byte, now int64, most int) (next, n int) {
 	next = listpack.First(lp)
 	for next != listpack.End && n < most {
@@ -79,7 +80,7 @@ func expiredTriples(lp []byte, now int64, most int) (next, n int) {
 	return next, n
 }
 
-// atTriple is at for a triple. It returns the position of the one that follows.
+// atTriple points f to the triple at pos and returns the position of the next triple.
 func (f *HashField) atTriple(lp []byte, pos int) (next int) {
 	f.at(lp, pos)
 	t := listpack.Next(lp, f.val)
@@ -109,7 +110,7 @@ func (h Hash) findTimed(name []byte) (f HashField, ok bool) {
 	return f, !h.expired(f.Expiry())
 }
 
-// Update is Set, but a field that is there keeps its expiry.
+// SetKeepTTL is like Set, but an existing field keeps its expiry.
 func (h Hash) Update(name, value []byte, l HashLimits) (created bool) {
 	if !h.e.Encoding().Expiring() {
 		return h.Set(name, value, l)
@@ -117,7 +118,8 @@ func (h Hash) Update(name, value []byte, l HashLimits) (created bool) {
 	return h.setTimed(name, value, keepTime, l)
 }
 
-// SetUntil is Set for a field that expires at a Unix time in ms, 0 for never.
+// SetWithExpiry is like Set, but gives the field an expiry in Unix ms. An expiry of 0 means that the field does not
+// expire.
 func (h Hash) SetUntil(name, value []byte, ms int64, l HashLimits) (created bool) {
 	if ms != 0 {
 		h.AllowExpiry()
@@ -128,7 +130,7 @@ func (h Hash) SetUntil(name, value []byte, ms int64, l HashLimits) (created bool
 	return h.setTimed(name, value, ms, l)
 }
 
-// setTimed is Set with a time, 0 for none or keepTime, for a hash whose fields may expire.
+// setExpiring implements Set for the encodings that support expiration. ms is a Unix time in ms, 0 or keepExpiry.
 func (h Hash) setTimed(name, value []byte, ms int64, l HashLimits) (created bool) {
 	if h.e.Encoding() == entry.ListpackEx && max(len(name), len(value)) > l.Value {
 		h.convert()
@@ -166,7 +168,7 @@ func (h Hash) setTriple(name, value []byte, ms int64) (created bool) {
 	return created
 }
 
-// insertTriple adds a new field in front of the fields that expire at the same time or later.
+// insertTriple inserts a new field before the fields that expire at the same time or later.
 func (h Hash) insertTriple(name, value []byte, ms int64) {
 	b := h.packRoom()
 	b = h.grow(b, len(b)+listpack.EncodedSize(name)+listpack.EncodedSize(value)+listpack.EncodedSizeInt(ms))
@@ -214,7 +216,7 @@ func (h Hash) setTimedPair(name, value []byte, ms int64) (created bool) {
 		keepElement(h.a, h.e, sum, r)
 	}
 	if n := timedPairSize(name, value, ms); ms == had && h.a.Fits(r, n) {
-		writeTimedPair(h.a.View(r, n), name, value, ms) // such as a counter
+		writeTimedPair(h.a.View(r, n), name, value, ms) // in-place update, common for counters
 		return created
 	}
 	if had != 0 {
@@ -248,7 +250,7 @@ func timedPairSize(field, value []byte, ms int64) int {
 	return n
 }
 
-// writeTimedPair is writePair with a time, which may be 0.
+// writeExpiringPair is like writePair, but also stores the expiry ms unless it is 0.
 func writeTimedPair(b, field, value []byte, ms int64) {
 	if ms == 0 {
 		writePair(b, field, value)
@@ -267,8 +269,8 @@ func newTimedPair(a *arena.Arena, field, value []byte, ms int64) arena.Ref {
 	return r
 }
 
-// SetExpiry gives the field called name, which must be there, an expiry in Unix ms, 0 for none. AllowExpiry must have
-// come before.
+// SetExpiry sets the expiry of an existing field, in Unix ms. An expiry of 0 makes the field persistent. AllowExpiry
+// must have been called.
 func (h Hash) SetExpiry(name []byte, ms int64) {
 	if h.e.Encoding() == entry.HashTableEx {
 		sum := hashField(name)
@@ -284,7 +286,7 @@ func (h Hash) SetExpiry(name []byte, ms int64) {
 	h.insertTriple(name, value, ms)
 }
 
-// convertTimed makes a listpackex a hashtable.
+// convertExpiring converts a listpackex to a hashtable.
 func (h Hash) convertTimed() {
 	old, it := h.e.Root(), h.At(0).Fields()
 	h.e.SetRoot(newTimedRoot(h.a, table.Table{}))
@@ -295,7 +297,7 @@ func (h Hash) convertTimed() {
 	h.a.Free(old)
 }
 
-// expireTriples is what Expire does to a listpackex.
+// expireTriples implements Expire for a listpackex.
 func (h Hash) expireTriples(now int64, most int, gone func(name []byte)) (n int) {
 	b := h.packRoom()
 	_, n = expiredTriples(b, now, most)

@@ -10,30 +10,31 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// chainRoom is the number of fields of one bucket that an iterator has room for. A chain seldom holds more than 30.
+// bucketBufSize is the number of entries of one bucket that an iterator can hold without allocating. Buckets rarely
+// hold more than 30.
 const chainRoom = 48
 
-// HashIterator visits fields of a hash that does not change meanwhile:
+// HashIterator iterates over the fields of a hash. The hash must not be modified during the iteration.
 //
 //	for it := h.Fields(); it.Next(); {
 //		... it.Field() ... it.Value() ...
 //	}
 //
-// It lives on the caller's stack.
+// The iterator is designed to stay on the caller's stack.
 type HashIterator struct {
 	HashField
 	h       Hash
 	triples bool // the listpack is a listpackex
 	next    int  // position in the listpack, or index in the batch
-	buckets int  // number of buckets that are still to be loaded
-	bucket  int  // the first of them
-	batch   int  // length of the batch: the fields of one bucket
+	buckets int  // total number of buckets to load
+	bucket  int  // index of the next bucket to load
+	batch   int  // length of the current batch, which holds the fields of one bucket
 	refs    [chainRoom]arena.Ref
-	rest    []arena.Ref // what refs has no room for
+	rest    []arena.Ref // overflow of refs
 }
 
-// Fields visits all fields: in the order of their creation in a listpack, or of their expiries if there are any, and in
-// no order in a hashtable.
+// Fields returns an iterator over all fields. The order is insertion order for a listpack, expiry order for a
+// listpackex, and unspecified for a hashtable.
 func (h Hash) Fields() (it HashIterator) {
 	it.h = h
 	switch h.e.Encoding() {
@@ -49,9 +50,9 @@ func (h Hash) Fields() (it HashIterator) {
 	return it
 }
 
-// Page visits some of the fields that belong to the page, and moves it on. A listpack is visited at once, a hashtable
-// one bucket at a time. Between two calls the hash may change: every field that is there from the first to the last is
-// visited.
+// ScanPage returns an iterator over the next fields of an HSCAN page and advances the page's cursor. It covers a whole
+// listpack, or one bucket of a hashtable. The hash may be modified between calls; every field that exists for the
+// entire scan is visited.
 func (h Hash) Page(p *table.Page) (it HashIterator) {
 	if h.e.Encoding().Packed() {
 		p.Cursor = 0
@@ -64,13 +65,13 @@ func (h Hash) Page(p *table.Page) (it HashIterator) {
 
 func (it *HashIterator) load(batch []arena.Ref) {
 	it.next, it.batch = 0, len(batch)
-	copy(it.refs[:], batch) // which lies elsewhere if there was no room for the bucket
+	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
 	if len(batch) > chainRoom {
 		it.rest = append(it.rest[:0], batch[chainRoom:]...)
 	}
 }
 
-// Next moves to the next field and says whether there is one.
+// Next advances to the next field and reports whether there is one.
 func (it *HashIterator) Next() bool {
 	if it.lp != nil {
 		if it.next == listpack.End {
@@ -107,7 +108,7 @@ func (it *HashIterator) ref(i int) arena.Ref {
 	return it.rest[i-chainRoom]
 }
 
-// Random is a field of a hash that is not empty, each with the same chance.
+// Random returns a uniformly random field. The hash must not be empty.
 func (h Hash) Random(rng *rand.Rand) (f HashField) {
 	if h.e.Encoding().Expiring() {
 		h.drawLive(rng, 1, func(drawn *HashField) { f = *drawn })
@@ -122,8 +123,8 @@ func (h Hash) Random(rng *rand.Rand) (f HashField) {
 	return f
 }
 
-// Draw visits n random fields of a hash that is not empty, one after the other with the same chance for each, so that a
-// field may come several times.
+// SampleWithReplacement visits n independently chosen, uniformly random fields, so a field may be visited more than
+// once. The hash must not be empty.
 func (h Hash) Draw(rng *rand.Rand, n int, visit func(f *HashField)) {
 	if h.e.Encoding().Expiring() {
 		h.drawLive(rng, n, visit)
@@ -137,7 +138,7 @@ func (h Hash) Draw(rng *rand.Rand, n int, visit func(f *HashField)) {
 		}
 		return
 	}
-	// To seek in a listpack costs a walk, so all positions are looked up in one.
+	// Seeking in a listpack takes linear time, so collect all positions in one pass.
 	lp := h.pack()
 	positions := make([]uint32, 0, h.Len())
 	for pos := listpack.First(lp); pos != listpack.End; pos = listpack.Next(lp, listpack.Next(lp, pos)) {
@@ -149,7 +150,7 @@ func (h Hash) Draw(rng *rand.Rand, n int, visit func(f *HashField)) {
 	}
 }
 
-// drawLive is Draw for a hash whose fields may expire.
+// sampleLive implements SampleWithReplacement for the encodings that support expiration.
 func (h Hash) drawLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 	var f HashField
 	if h.hidden() == 0 && h.e.Encoding() == entry.HashTableEx {
@@ -159,7 +160,7 @@ func (h Hash) drawLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 		}
 		return
 	}
-	// Some fields are not there any more, which lasts until they are removed, so the others are looked up in one walk.
+	// Collect the live fields in one pass. A hashtable needs this only until its expired fields are removed.
 	live := make([]uint32, 0, h.Live())
 	for it := h.Fields(); it.Next(); {
 		if it.lp != nil {
@@ -178,16 +179,16 @@ func (h Hash) drawLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 	}
 }
 
-// Sample visits n different random fields, 0 <= n <= Live; every set of n fields has the same chance. The order is not
-// random.
+// Sample visits n distinct random fields, where 0 <= n <= LiveLen. Every subset of size n is equally likely, but the
+// order is not random.
 func (h Hash) Sample(rng *rand.Rand, n int, visit func(f *HashField)) {
 	left := h.Live()
 	if !h.e.Encoding().Packed() && n <= left/4 && left == h.Len() {
 		h.samplePairs(rng, n, visit)
 		return
 	}
-	// Selection in one pass (Knuth, The Art of Computer Programming 2, 3.4.2, algorithm S): a field is taken with the
-	// chance that n out of the left ones have.
+	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each field with
+	// probability n/left.
 	for it := h.Fields(); n > 0 && it.Next(); left-- {
 		if rng.IntN(left) < n {
 			visit(&it.HashField)
@@ -196,7 +197,7 @@ func (h Hash) Sample(rng *rand.Rand, n int, visit func(f *HashField)) {
 	}
 }
 
-// samplePairs draws random pairs and passes over pairs that it has drawn before, at most a quarter of all.
+// samplePairs implements Sample by rejection sampling. n must be at most a quarter of the number of fields.
 func (h Hash) samplePairs(rng *rand.Rand, n int, visit func(f *HashField)) {
 	var f HashField
 	seen := make(map[arena.Ref]struct{}, n)

@@ -11,27 +11,29 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// kind is a data type in memory: what the server does to a value without knowing what it is. Each type is one row of
-// kinds. How its values are written to disk is another row, that of package snapshot.
+// typeOps is the dispatch table for the generic operations on one data type: visiting, freezing, freeing, measuring and
+// copying. Each built-in type has a row in builtinOps, and a row in package snapshot that describes its RDB format.
+// Objects share rows that dispatch through their object.Type.
 //
-// A small value is one block, such as a listpack, which is freed and copied as a whole: see entry.Encoding.Packed.
-// Tables whose elements may expire are kinds of their own.
+// Packed values (see entry.Encoding.Packed) are freed and copied as one block, without this table. Hash tables with
+// expiring elements have their own rows in expiringOps.
 type kind struct {
-	// visit hands all elements to v, and parts is how many elements or blocks these are.
+	// visit passes all elements to v. numItems returns the number of elements or blocks that visit passes.
 	visit func(a *arena.Arena, e entry.Entry, v Visitor)
 	parts func(a *arena.Arena, e entry.Entry) int
-	// extras is what a value has that not every value of the type has; nil: nothing.
+	// features returns the optional features that a value uses. It is nil if the type has none.
 	extras func(a *arena.Arena, e entry.Entry) Extras
 
-	// freeze begins to read a large value while others change it: n elements, in so many blocks if they lie in blocks.
+	// freeze starts a copy-on-write read of a large value. It returns the number of elements and, for lists and
+	// streams, the number of blocks.
 	freeze func(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenParts)
 
-	// For values of several blocks, by the first of them. Strings have none.
-	free   func(a *arena.Arena, root arena.Ref, n int) (done bool) // frees about n of the other blocks
-	effort func(a *arena.Arena, root arena.Ref) int                // how many blocks there are to free
-	usage  func(a *arena.Arena, root arena.Ref, samples int) int   // bytes of other blocks; measures about samples
-	weight func(a *arena.Arena, root arena.Ref) int                // see Weight; 0 if it is only one block
-	// copyRoot begins a copy of a value, and copy goes on with it; see Copying.
+	// The remaining functions apply to multi-block values and take the root block. They are nil for single-block types.
+	free   func(a *arena.Arena, root arena.Ref, n int) (done bool) // frees about n non-root blocks
+	effort func(a *arena.Arena, root arena.Ref) int                // see FreeEffort
+	usage  func(a *arena.Arena, root arena.Ref, samples int) int   // bytes in non-root blocks; see MemoryUsage
+	weight func(a *arena.Arena, root arena.Ref) int                // see ReadCost; 0 for a single block
+	// copyRoot allocates the root of a copy, and copy performs one step. See IncrementalCopy.
 	copyRoot func(into, from *arena.Arena, root arena.Ref) arena.Ref
 	copy     func(c *Copying) (done bool)
 }
@@ -88,7 +90,7 @@ var kinds = [entry.Types]kind{
 	},
 }
 
-// timedKinds are the kinds of values whose encoding is entry.HashTableEx.
+// expiringOps holds the rows for values with the encoding entry.HashTableEx.
 var timedKinds = [entry.Types]kind{
 	entry.Set: {
 		visit: visitTimedSet, parts: kinds[entry.Set].parts, freeze: freezeTable(&inSet),
@@ -102,7 +104,7 @@ var timedKinds = [entry.Types]kind{
 	},
 }
 
-// timedElements are the elements of such values.
+// expiringElementOps holds the element accessors of the types whose elements can expire.
 var timedElements = [entry.Types]*tableKind{entry.Set: &inSet, entry.Hash: &inHash}
 
 func kindOf(t entry.Type, enc entry.Encoding) *kind {
@@ -115,16 +117,16 @@ func kindOf(t entry.Type, enc entry.Encoding) *kind {
 	return &kinds[t]
 }
 
-// tableKind is what an element of a hash, set or sorted set is, once that has become a table: a block with a name and a
-// value.
+// elementOps provides access to the elements of a hash, set or sorted set that is stored in a hash table. Each element
+// is a block with a name and a value.
 type tableKind struct {
 	name  func(a *arena.Arena, r arena.Ref) []byte
 	value func(a *arena.Arena, r arena.Ref) []byte
 	visit func(v Visitor, name, value []byte, expiry int64)
 
-	// Where elements may expire:
+	// These functions are set only for types whose elements can expire.
 	hash  table.Hash
-	build func(a *arena.Arena, name, value []byte, expiry int64) arena.Ref // makes an element
+	build func(a *arena.Arena, name, value []byte, expiry int64) arena.Ref // allocates an element
 }
 
 var (
@@ -151,7 +153,7 @@ var (
 	}
 )
 
-// expiry is the time of the element in block r, 0 if it does not expire.
+// expiry returns the expiry of the element in block r, or 0 if the element does not expire.
 func (k *tableKind) expiry(a *arena.Arena, r arena.Ref) int64 {
 	if k.build == nil {
 		return 0
@@ -159,17 +161,17 @@ func (k *tableKind) expiry(a *arena.Arena, r arena.Ref) int64 {
 	return timeAt(a, r)
 }
 
-// Visit hands all elements of e's value to v.
+// Visit passes all elements of e's value to v.
 func Visit(a *arena.Arena, e entry.Entry, v Visitor) { kindOf(e.Type(), e.Encoding()).visit(a, e, v) }
 
-// Extras are what some values of a type have and others don't, one bit each. Old versions of the RDB format, made
-// before there was such a thing, can't hold values that have it.
+// Features is a bit set of the optional features that a value uses. The meaning of the bits depends on the type. RDB
+// versions that predate a feature cannot store values that use it.
 type Extras uint8
 
-// TimedElements says that elements of the value expire.
+// ExpiringElements is the feature of a hash or set that has at least one element with an expiry.
 const TimedElements Extras = 1 << iota
 
-// ExtrasOf returns the extras that e's value has.
+// FeaturesOf returns the optional features that e's value uses.
 func ExtrasOf(a *arena.Arena, e entry.Entry) Extras {
 	if extras := kinds[e.Type()].extras; extras != nil {
 		return extras(a, e)
@@ -177,8 +179,8 @@ func ExtrasOf(a *arena.Arena, e entry.Entry) Extras {
 	return 0
 }
 
-// Parts is how many elements e's value has; of a list or stream it is the number of blocks, each of which is one call
-// of Visitor.Block or StreamPack.
+// NumItems returns the number of elements in e's value. For a list or stream it returns the number of blocks, which is
+// the number of calls to Visitor.Block or Visitor.StreamPack.
 func Parts(a *arena.Arena, e entry.Entry) int { return kindOf(e.Type(), e.Encoding()).parts(a, e) }
 
 func visitString(a *arena.Arena, e entry.Entry, v Visitor) {
@@ -193,8 +195,8 @@ func visitString(a *arena.Arena, e entry.Entry, v Visitor) {
 	}
 }
 
-// visitZSet begins with the greatest score, as Redis does in files: a server that loads them adds each member in front
-// of all others.
+// visitZSet visits members in descending order, as Redis does when it saves. Redis can then load the file by inserting
+// each member at the head of its skiplist.
 func visitZSet(a *arena.Arena, e entry.Entry, v Visitor) {
 	z := ZSetOf(a, e)
 	for it := z.Range(0, z.Len(), true); it.Next(); {

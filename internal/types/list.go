@@ -9,18 +9,18 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// ListFill says how much goes into one listpack of a list, as list-max-listpack-size does: a number of elements, which
-// take at most 8 KiB together, or from -1 to -5 for 4, 8, 16, 32 and 64 KiB. An element for which no listpack has room
-// gets one of its own.
+// ListFill is the size limit for each listpack of a list, as set by list-max-listpack-size. A positive value is a
+// number of elements, with an additional limit of 8 KiB. The values -1 to -5 stand for 4, 8, 16, 32 and 64 KiB. An
+// element that exceeds the limit gets its own listpack.
 type ListFill int
 
 const (
-	entryOverhead = 8       // what an element takes beside its text, at most, by Redis's estimate
-	countedMax    = 8 << 10 // bytes of a listpack that is limited by its number of elements
-	aloneMin      = 1 << 30 // an element of so many bytes shares its listpack with no other
+	entryOverhead = 8       // Redis's estimate of the maximum overhead per element, in bytes
+	countedMax    = 8 << 10 // byte limit of a listpack that is limited by element count
+	aloneMin      = 1 << 30 // an element of at least this many bytes always gets its own listpack
 )
 
-// fits says whether a listpack may have that many bytes and elements.
+// fits reports whether a listpack of size bytes and count elements is within the limit.
 func (f ListFill) fits(size, count int) bool {
 	if f < 0 {
 		return size <= f.bytes()
@@ -28,7 +28,7 @@ func (f ListFill) fits(size, count int) bool {
 	return size <= countedMax && count <= int(f)
 }
 
-// bytes is the size up to which a listpack of several elements grows.
+// bytes returns the maximum size of a listpack with several elements.
 func (f ListFill) bytes() int {
 	if f == oneListpack {
 		return aloneMin
@@ -39,71 +39,71 @@ func (f ListFill) bytes() int {
 	return countedMax
 }
 
-// allows says whether an element of n bytes may be added to the listpack b.
+// allows reports whether an element of n bytes may be added to the listpack b.
 func (f ListFill) allows(b []byte, n int) bool {
 	return n < aloneMin && f.fits(len(b)+n+entryOverhead, listpack.NumElements(b)+1)
 }
 
-// allowsMerge says whether x and y may become one listpack.
+// allowsMerge reports whether the listpacks x and y may be merged.
 func (f ListFill) allowsMerge(x, y []byte) bool {
-	const header = 11 // what Redis takes the header and the end of a listpack for; it makes no difference to a reader
+	const header = 11 // listpack header and terminator size as assumed by Redis; affects only the merge decision
 	return f.fits(len(x)+len(y)-header, listpack.NumElements(x)+listpack.NumElements(y))
 }
 
 // ListEnd is one of the two ends of a list.
 type ListEnd uint8
 
-// The ends of lists.
+// The two ends of a list.
 const (
 	Head ListEnd = iota
 	Tail
 )
 
-// List is the value of an entry of type List. What its root block is, a listpack or the tree of several, does not
-// depend on its encoding and can't be seen from outside this package. Every listpack has an element, but for that of an
-// empty list.
+// List is a handle to a list value. The root block is either a single listpack or a B+tree of listpacks. That choice is
+// internal to this package and independent of the reported encoding. Only an empty list has an empty listpack.
 type List struct {
 	a *arena.Arena
 	e entry.Entry
 }
 
-// listTree is the root block of a list of more than one listpack.
+// listTree is the root block of a list that is stored as a tree of listpacks. It has two optimizations for push and
+// pop.
 //
-// Pushing and popping would go down the tree each time, only to count an element more or less there. So the blocks at
-// the ends are remembered here, and while they are, the tree may say wrong numbers of elements for these two.
+// First, it caches the refs of the first and last blocks, so that push and pop do not descend the tree to update
+// element counts. While a block is cached, its weight in the tree may be stale.
 //
-// Pushing and popping at the head would also move what is in the first block each time. So while its place is
-// remembered, the first listpack may begin anywhere in its block:
+// Second, while the first block is cached, its listpack may start at any offset, so that push and pop at the head do
+// not move the other elements:
 //
-//	|<- gap ->| size count  e1 e2 e3 ...  end | room |
+//	|<- gap ->| size count  e1 e2 e3 ...  end | unused |
 //
-// All other operations get the tree from settledTree, which corrects both first.
+// All other operations get the tree from syncedTree, which updates the weights and closes the gap.
 type listTree struct {
-	mark  uint32       // treeMark; a listpack begins with its size instead
-	extra int32        // elements that the tree does not know of, less those that it still counts
-	ends  [2]arena.Ref // the first and the last block; 0 if not remembered
-	gap   uint32       // bytes before the listpack in ends[Head]; 0 if that is not remembered
-	tree  tree.Tree    // of blocks, each a listpack, which weigh as much as they have elements
+	mark  uint32       // always treeMark; a listpack stores its size here
+	extra int32        // actual element count minus the tree's total weight
+	ends  [2]arena.Ref // cached first and last blocks; 0 if not cached
+	gap   uint32       // offset of the listpack in ends[Head]; 0 if that block is not cached
+	tree  tree.Tree    // listpack blocks, weighted by element count
 }
 
-const treeMark = 0 // is smaller than any listpack
+const treeMark = 0 // smaller than the size of any listpack
 
-// NewList makes the root of an empty list.
+// NewList allocates an empty list and returns its root.
 func NewList(a *arena.Arena) arena.Ref {
 	r := a.Alloc(listpack.EmptySize)
 	listpack.New(a.View(r, listpack.EmptySize))
 	return r
 }
 
-// ListOf is the list in e, an entry of the arena a.
+// ListOf returns a handle to the list stored in e, an entry in arena a.
 func ListOf(a *arena.Arena, e entry.Entry) List { return List{a, e} }
 
-// IsNil says that there is no list.
+// IsNil reports whether the list does not exist.
 func (l List) IsNil() bool { return l.e.IsNil() }
 
 func (l List) tree() *tree.Tree { return settledTree(l.a, l.e.Root()) }
 
-// rootOf is a root block, nil if that is a listpack.
+// rootOf returns the root block as a listTree, or nil if the root block is a listpack.
 func rootOf(a *arena.Arena, root arena.Ref) *listTree {
 	p := a.Ptr(root)
 	if *(*uint32)(p) != treeMark {
@@ -112,8 +112,8 @@ func rootOf(a *arena.Arena, root arena.Ref) *listTree {
 	return (*listTree)(p)
 }
 
-// settledTree is the tree in a root block, nil if that is a listpack. It is correct until something is pushed or
-// popped.
+// syncedTree flushes the cached state of a listTree and returns its tree, which stays accurate until the next push or
+// pop. It returns nil if the root block is a listpack.
 func settledTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 	p := rootOf(a, root)
 	if p == nil {
@@ -134,7 +134,7 @@ func settledTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 	return &p.tree
 }
 
-// place is on the first or the last block.
+// cursor returns a cursor at the first or last block.
 func (p *listTree) place(a *arena.Arena, end ListEnd) tree.Cursor {
 	if end == Head {
 		return p.tree.First(a)
@@ -142,7 +142,7 @@ func (p *listTree) place(a *arena.Arena, end ListEnd) tree.Cursor {
 	return p.tree.Last(a)
 }
 
-// block is the first or the last block.
+// block returns the first or last block and caches its ref.
 func (p *listTree) block(a *arena.Arena, end ListEnd) arena.Ref {
 	if p.ends[end] == 0 {
 		c := p.place(a, end)
@@ -151,7 +151,7 @@ func (p *listTree) block(a *arena.Arena, end ListEnd) arena.Ref {
 	return p.ends[end]
 }
 
-// pack is the listpack at one end with the rest of its block as capacity.
+// pack returns the listpack at one end. The capacity of the result extends to the end of the block.
 func (p *listTree) pack(a *arena.Arena, end ListEnd) []byte {
 	r := p.block(a, end)
 	if r == p.ends[Head] {
@@ -160,9 +160,9 @@ func (p *listTree) pack(a *arena.Arena, end ListEnd) []byte {
 	return listBlock(a, r)
 }
 
-// push adds val to the listpack at one end and says whether its block has room for it.
+// push adds val to the listpack at one end if val fits in the existing block, and reports whether it did.
 func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) bool {
-	const most = 10 // bytes that an element takes beside its text
+	const most = 10 // maximum encoding overhead of an element, in bytes
 	need := len(val) + most
 	b := p.pack(a, end)
 	switch {
@@ -179,7 +179,7 @@ func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) boo
 			if len(b)+need > len(buf) {
 				return false
 			}
-			// All room goes before the listpack, so that it is moved once for all that fit in there.
+			// Move the listpack to the end of the block, so that further pushes at the head need no move.
 			p.gap = uint32(len(buf) - len(b))
 			copy(buf[p.gap:], b)
 		}
@@ -189,8 +189,8 @@ func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) boo
 	return true
 }
 
-// drop removes the element at one end, unless it is the last one of its listpack. Afterwards at least half of the block
-// is in use, or else roomy is true.
+// drop removes the element at one end, unless it is the only element of its listpack. underused reports that the block
+// is now less than half full and should be trimmed.
 func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, roomy bool) {
 	b := p.pack(a, end)
 	if listpack.NumElements(b) == 1 {
@@ -215,18 +215,18 @@ func newListTree(a *arena.Arena) (arena.Ref, *tree.Tree) {
 	return r, &p.tree
 }
 
-// listBlock is the listpack in block r with the rest of the block as capacity.
+// listBlock returns the listpack in block r. The capacity of the result extends to the end of the block.
 func listBlock(a *arena.Arena, r arena.Ref) []byte { return listAt(wholeBlock(a, r), 0) }
 
 func wholeBlock(a *arena.Arena, r arena.Ref) []byte { return a.View(r, a.Size(r)) }
 
-// listAt is the listpack that begins at start of buf with the rest of buf as capacity.
+// listAt returns the listpack at offset start of buf. The capacity of the result extends to the end of buf.
 func listAt(buf []byte, start int) []byte {
 	b := buf[start:]
 	return b[:listpack.Bytes(b)]
 }
 
-// Len is the number of elements.
+// Len returns the number of elements.
 func (l List) Len() int {
 	if p := rootOf(l.a, l.e.Root()); p != nil {
 		return int(p.tree.Weight()) + int(p.extra)
@@ -234,13 +234,13 @@ func (l List) Len() int {
 	return listpack.NumElements(listBlock(l.a, l.e.Root()))
 }
 
-// spot is one listpack of a list: the root block, or an item of the tree.
+// listCursor identifies one listpack of a list: either the root block or an item of the tree.
 type spot struct {
-	t *tree.Tree // nil if it is the root block
+	t *tree.Tree // nil if the listpack is the root block
 	c tree.Cursor
 }
 
-// end is the listpack at one end.
+// end returns a cursor at the first or last listpack.
 func (l List) end(end ListEnd) (s spot) {
 	s.t = l.tree()
 	if s.t == nil {
@@ -250,7 +250,7 @@ func (l List) end(end ListEnd) (s spot) {
 	return s
 }
 
-// step moves to the neighbour on the side of an end and says whether there is one; if not, s may be anywhere.
+// step moves s one listpack toward end and reports whether that listpack exists. If not, s is left undefined.
 func (l List) step(s *spot, end ListEnd) bool {
 	if s.t == nil {
 		return false
@@ -268,10 +268,10 @@ func (l List) ref(s *spot) arena.Ref {
 	return s.t.Ref(l.a, &s.c)
 }
 
-// pack is the listpack at s with the rest of its block as capacity.
+// pack returns the listpack at s. The capacity of the result extends to the end of the block.
 func (l List) pack(s *spot) []byte { return listBlock(l.a, l.ref(s)) }
 
-// relocate records that the listpack at s is in block r now.
+// relocate records that the listpack at s has moved to block r.
 func (l List) relocate(s *spot, r arena.Ref) {
 	if s.t == nil {
 		l.e.SetRoot(r)
@@ -280,15 +280,15 @@ func (l List) relocate(s *spot, r arena.Ref) {
 	}
 }
 
-// count records how many elements the listpack b at s has.
+// updateCount stores the element count of b, the listpack at s, in the tree.
 func (l List) count(s *spot, b []byte) {
 	if s.t != nil {
 		s.t.SetWeight(l.a, &s.c, uint32(listpack.NumElements(b)))
 	}
 }
 
-// grow gives the listpack b at s a block of at least size bytes. It grows by an eighth or more at a time up to what f
-// lets it become, so that it is copied a few times only; a short one gets what it needs.
+// grow ensures that b, the listpack at s, has a block of at least size bytes. To limit copying, the block grows by at
+// least an eighth, up to the limit f. A short single listpack gets only the size that it needs.
 func (l List) grow(s *spot, b []byte, size int, f ListFill) []byte {
 	if size <= cap(b) {
 		return b
@@ -305,7 +305,7 @@ func (l List) grow(s *spot, b []byte, size int, f ListFill) []byte {
 	return l.a.Bytes(r, len(b))
 }
 
-// trim gives back all the room that the listpack b at s does not need.
+// trim moves b, the listpack at s, to the smallest block that fits.
 func (l List) trim(s *spot, b []byte) []byte {
 	if arena.RoundUp(len(b)) >= cap(b) {
 		return b
@@ -318,22 +318,22 @@ func (l List) trim(s *spot, b []byte) []byte {
 	return l.a.Bytes(r, len(b))
 }
 
-// shrink is trim if a quarter or more of the block is unused: less than what grow may add, so that a list that grows
-// and shrinks by turns is not copied each time.
+// shrink calls trim if more than a quarter of the block is unused. The threshold exceeds the slack that grow adds, so a
+// list that alternately grows and shrinks is not copied each time.
 func (l List) shrink(s *spot, b []byte) {
 	if 4*len(b) < 3*cap(b) {
 		l.trim(s, b)
 	}
 }
 
-// add makes val the first or last element of the listpack b at s.
+// add prepends or appends val to b, the listpack at s.
 func (l List) add(s *spot, b []byte, end ListEnd, val []byte, f ListFill) {
 	l.keepBlock(s)
 	b = l.grow(s, b, listpack.InsertSize(b, val), f)
 	l.count(s, addTo(b, end, val))
 }
 
-// addTo makes val the first or last element of b.
+// addTo prepends or appends val to the listpack b.
 func addTo(b []byte, end ListEnd, val []byte) []byte {
 	if end == Head {
 		return listpack.Prepend(b, val)
@@ -341,7 +341,7 @@ func addTo(b []byte, end ListEnd, val []byte) []byte {
 	return listpack.Append(b, val)
 }
 
-// newBlock makes a listpack of val alone in a block of at least room bytes.
+// newBlock allocates a block of at least capacity bytes with a listpack that contains only val.
 func (l List) newBlock(val []byte, room int) tree.Item {
 	size := max(room, listpack.EmptySize+listpack.EncodedSize(val))
 	r := l.a.Alloc(size)
@@ -349,7 +349,7 @@ func (l List) newBlock(val []byte, room int) tree.Item {
 	return tree.Item{Ref: r, Weight: 1}
 }
 
-// plant makes a tree of the one listpack that the list is.
+// convertToTree converts a single-listpack list to a tree. It does nothing if the list is already a tree.
 func (l List) plant(s *spot) {
 	if s.t != nil {
 		return
@@ -362,9 +362,10 @@ func (l List) plant(s *spot) {
 	*s = spot{t: t, c: t.First(l.a)}
 }
 
-// tidy ends every change that takes elements away: a tree that has become small or empty makes place for a listpack.
+// collapseTree replaces the tree by a single listpack if the tree is empty or holds one small listpack. It must be
+// called after elements are removed.
 func (l List) tidy() {
-	const small = 1 << 10 // bytes of a listpack beside which a tree is worth noticing
+	const small = 1 << 10 // up to this listpack size in bytes, the overhead of the tree is significant
 	t := l.tree()
 	if t == nil || t.Len() > 1 {
 		return
@@ -385,7 +386,7 @@ func (l List) tidy() {
 	l.e.SetRoot(r)
 }
 
-// Push puts a copy of val, which may not be a view of the list, at one end.
+// Push adds a copy of val at one end of the list. val must not point into the list.
 func (l List) Push(end ListEnd, val []byte, f ListFill) {
 	if l.e.Frozen() {
 		l.keepEnd(end)
@@ -402,7 +403,7 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 		l.add(&s, b, end, val, f)
 		return
 	}
-	l.trim(&s, b) // nothing will be added to it any more
+	l.trim(&s, b) // the listpack is full
 	l.plant(&s)
 	room := 0
 	switch {
@@ -419,14 +420,14 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 	}
 }
 
-// At the ends of a tree blocks get room for the elements that will follow.
+// The blocks at the ends of a tree reserve capacity for future elements.
 const (
-	newBlockRoom = 512     // size of a new block, where the blocks have a size in bytes
-	maxEndRoom   = 4 << 10 // added to a block of three times that size, less to smaller ones
-	manyBlocks   = 16      // where there are so many of that kind, a new one has room for all that may come
+	newBlockRoom = 512     // initial size of a block if the fill limit is in bytes
+	maxEndRoom   = 4 << 10 // a full block grows by a third, but by at most this many bytes
+	manyBlocks   = 16      // from this many blocks on, new blocks are allocated at their full size
 )
 
-// Drop removes the element at one end of a list that is not empty. The caller deletes a list that is empty then.
+// Drop removes the element at one end of a non-empty list. The caller must delete the key if the list becomes empty.
 func (l List) Drop(end ListEnd) {
 	if l.e.Frozen() {
 		l.keepEnd(end)
@@ -449,7 +450,7 @@ func (l List) Drop(end ListEnd) {
 	}
 }
 
-// endOf is the position of the first or the last element of b.
+// endOf returns the position of the first or last element of b.
 func endOf(b []byte, end ListEnd) int {
 	if end == Head {
 		return listpack.First(b)
@@ -457,8 +458,8 @@ func endOf(b []byte, end ListEnd) int {
 	return listpack.Last(b)
 }
 
-// settle ends a removal from the listpack b at s. If nothing is left of it, it is taken out of the tree, and s moves to
-// the one that follows or behind the last; it says whether that was so.
+// afterRemove updates the list after elements were removed from b, the listpack at s. If b is now empty, afterRemove
+// deletes b from the tree, moves s to the next listpack or past the end, and returns true.
 func (l List) settle(s *spot, b []byte) (gone bool) {
 	if s.t != nil && listpack.IsEmpty(b) {
 		l.a.Free(l.ref(s))

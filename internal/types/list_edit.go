@@ -5,7 +5,7 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// Set puts a copy of val in the place of element i, 0 <= i < Len.
+// Set replaces element i with a copy of val. It requires 0 <= i < Len.
 func (l List) Set(i int, val []byte, f ListFill) {
 	s, offset := l.at(i)
 	l.keepBlock(&s)
@@ -14,7 +14,7 @@ func (l List) Set(i int, val []byte, f ListFill) {
 	}
 	b := l.pack(&s)
 	pos := listpack.Seek(b, offset)
-	// Redis replaces in place however full the listpack gets, so f decides about the block only.
+	// Redis replaces in place even if the listpack exceeds the fill limit, so f affects only the block size.
 	if size := listpack.ReplaceSize(b, pos, val); size < aloneMin || listpack.NumElements(b) == 1 {
 		b = l.grow(&s, b, size, f)
 		l.shrink(&s, listpack.Replace(b, pos, val))
@@ -24,8 +24,8 @@ func (l List) Set(i int, val []byte, f ListFill) {
 	l.DeleteRange(i, 1)
 }
 
-// Insert puts a copy of val next to the first element equal to pivot, on the side of an end, and says whether there is
-// such an element.
+// Insert inserts a copy of val before (Head) or after (Tail) the first element equal to pivot. It reports whether pivot
+// was found.
 func (l List) Insert(pivot, val []byte, side ListEnd, f ListFill) bool {
 	s, pos := l.find(pivot)
 	if pos == listpack.End {
@@ -36,8 +36,8 @@ func (l List) Insert(pivot, val []byte, side ListEnd, f ListFill) bool {
 	return true
 }
 
-// insert puts val next to the element at pos of the listpack at s. It makes the same listpacks as Redis, which DUMP
-// shows.
+// insert inserts val next to the element at pos in the listpack at s. It produces the same listpacks as Redis, because
+// DUMP exposes them.
 func (l List) insert(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
 	l.keepBlock(s)
 	b := l.pack(s)
@@ -63,11 +63,11 @@ func (l List) insert(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
 			return
 		}
 	}
-	l.trim(s, b) // as an end it may have had room for more
+	l.trim(s, b) // an end block may have spare capacity
 	l.insertBlock(s, l.newBlock(val, 0), side)
 }
 
-// insertBlock puts a listpack next to the one at s and moves s to it.
+// insertBlock inserts a listpack next to the listpack at s and moves s to the new listpack.
 func (l List) insertBlock(s *spot, it tree.Item, side ListEnd) {
 	if side == Tail {
 		s.t.InsertAfter(l.a, &s.c, it, nil)
@@ -76,14 +76,14 @@ func (l List) insertBlock(s *spot, it tree.Item, side ListEnd) {
 	}
 }
 
-// split divides the listpack at s behind or before the element at pos, adds val to the part which that element is not
-// in, and joins what is small then with its neighbours.
+// split splits the listpack at s before or after the element at pos and adds val to the half that does not contain that
+// element. It then merges small listpacks with their neighbors.
 func (l List) split(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
 	b := l.pack(s)
 	if side == Tail {
 		pos = listpack.Next(b, pos)
 	}
-	before := 0 // elements
+	before := 0 // number of elements before pos
 	for at := listpack.First(b); at != pos; at = listpack.Next(b, at) {
 		before++
 	}
@@ -126,7 +126,7 @@ func (l List) split(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
 	}
 }
 
-// mergeAround joins the listpack that is item i with its neighbours, and those with theirs, as far as f allows it.
+// mergeAround merges the listpacks within two positions of item i, as far as f allows.
 func (l List) mergeAround(t *tree.Tree, i int, f ListFill) {
 	if l.merge(t, i-2, f) {
 		i--
@@ -138,7 +138,7 @@ func (l List) mergeAround(t *tree.Tree, i int, f ListFill) {
 	l.merge(t, i, f)
 }
 
-// merge joins item i with the one behind it, if both exist and f allows it.
+// merge merges item i+1 into item i if both exist and f allows it, and reports whether it did.
 func (l List) merge(t *tree.Tree, i int, f ListFill) bool {
 	if i < 0 || i+1 >= t.Len() {
 		return false
@@ -161,19 +161,19 @@ func (l List) merge(t *tree.Tree, i int, f ListFill) bool {
 	return true
 }
 
-// Remove removes the elements equal to val that are nearest to an end, at most count, and returns how many they were.
-// The caller deletes a list that is empty then.
+// Remove removes up to count elements equal to val, starting from end, and returns the number removed. The caller must
+// delete the key if the list becomes empty.
 func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	for s := l.end(end); removed < count; {
 		b := l.pack(&s)
 		l.keepMatches(&s, b, val)
-		spare := 0 // matches to pass over
+		spare := 0 // number of matches to skip
 		if end == Tail {
 			spare = max(0, matches(b, val)-(count-removed))
 		}
 		b, n := removeMatches(b, val, spare, count-removed)
 		removed += n
-		// A listpack that is gone has its successor in its place.
+		// If the listpack is deleted, s moves to the next listpack.
 		gone := n > 0 && l.settle(&s, b)
 		if gone && end == Head {
 			if s.t.AtEnd(l.a, &s.c) {
@@ -187,7 +187,7 @@ func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	return removed
 }
 
-// matches counts the elements of b that are equal to val.
+// countMatches returns the number of elements of b that equal val.
 func matches(b, val []byte) (n int) {
 	for pos := listpack.Find(b, listpack.First(b), val, 0); pos != listpack.End; n++ {
 		pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
@@ -195,14 +195,14 @@ func matches(b, val []byte) (n int) {
 	return n
 }
 
-// removeMatches removes elements of b that are equal to val, at most limit, from the first one on after spare others.
+// removeMatches skips the first skip elements of b that equal val, and then removes up to limit such elements.
 func removeMatches(b, val []byte, spare, limit int) (_ []byte, removed int) {
 	pos := listpack.Find(b, listpack.First(b), val, 0)
 	for ; spare > 0; spare-- {
 		pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
 	}
 	for pos != listpack.End && removed < limit {
-		n := 1 // matches in a row
+		n := 1 // length of this run of matches
 		for at := listpack.Next(b, pos); removed+n < limit && listpack.Compare(b, at, val); n++ {
 			at = listpack.Next(b, at)
 		}
@@ -213,8 +213,8 @@ func removeMatches(b, val []byte, spare, limit int) (_ []byte, removed int) {
 	return b, removed
 }
 
-// DeleteRange removes count elements from element from on, all of which must be there. The caller deletes a list that
-// is empty then. It costs O(log n) and a step per listpack that goes.
+// DeleteRange removes count elements starting at index from. The range must be within the list. The caller must delete
+// the key if the list becomes empty. The cost is O(log n) plus one step per deleted listpack.
 func (l List) DeleteRange(from, count int) {
 	if count == 0 {
 		return

@@ -8,14 +8,15 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// A short list has the encoding that Redis calls listpack, others are quicklists. Here both are built in the same way,
-// so the encoding only says what Redis would have: that depends not on the elements alone but also on whether the list
-// has grown or shrunk to them.
+// Redis encodes short lists as "listpack" and other lists as "quicklist". This package stores both in the same way and
+// tracks the encoding only to report what Redis would. The encoding depends on the list's history, because Redis uses
+// different thresholds for growing and shrinking.
 
-// oneListpack is the fill of a short list, whose elements are together whatever list-max-listpack-size says.
+// oneListpack is the fill limit for a short list. It keeps all elements in one listpack regardless of
+// list-max-listpack-size.
 const oneListpack ListFill = math.MinInt32
 
-// exceeds says whether a listpack of that many bytes and elements is too large for a short list.
+// exceeds reports whether a listpack of size bytes and count elements is too large for a short list.
 func (f ListFill) exceeds(size, count int) bool {
 	if f < 0 {
 		return size > f.bytes()
@@ -23,7 +24,7 @@ func (f ListFill) exceeds(size, count int) bool {
 	return size > countedMax || count > max(int(f), 1)
 }
 
-// onlyPack is the listpack of a list that has one, or else nil.
+// onlyPack returns the list's listpack if it has exactly one, and otherwise nil.
 func onlyPack(a *arena.Arena, root arena.Ref) []byte {
 	p := rootOf(a, root)
 	switch {
@@ -35,7 +36,8 @@ func onlyPack(a *arena.Arena, root arena.Ref) []byte {
 	return p.pack(a, Head)
 }
 
-// Grow must come before Push, Insert and Set, with all elements that a command adds. It returns the fill for them.
+// BeforeGrow updates the encoding for the elements that a command is about to add. It must be called before Push,
+// Insert and Set, and returns the fill limit to pass to them.
 func (l List) Grow(f ListFill, elements ...[]byte) ListFill {
 	if l.e.Encoding() != entry.ShortList {
 		return f
@@ -52,22 +54,22 @@ func (l List) Grow(f ListFill, elements ...[]byte) ListFill {
 	return oneListpack
 }
 
-// Shrunk must come after elements have left the list, unless it is empty then. A quicklist becomes a short list at half
-// of the size at which that became a quicklist, so that it does not change with every element.
+// AfterShrink updates the encoding after elements were removed from a list that is still non-empty. A quicklist becomes
+// a short list at half the size limit, so that the encoding does not flip with every element.
 func (l List) Shrunk(f ListFill) { l.shorten(f, 2) }
 
-// Built says that a new list is complete.
+// AfterBuild sets the encoding of a newly constructed list.
 func (l List) Built(f ListFill) { l.shorten(f, 1) }
 
-// shorten makes the list a short one if it has at most one part of the size that these may have.
+// shorten switches to the short encoding if the list is within 1/divisor of the size limit.
 func (l List) shorten(f ListFill, part int) {
 	if l.e.Encoding() != entry.ShortList && f.short(onlyPack(l.a, l.e.Root()), part) {
 		l.e.SetEncoding(entry.ShortList)
 	}
 }
 
-// short says whether a list whose only listpack is b, nil if it has several, has at most one part of the size that
-// short lists may have.
+// isShort reports whether a list is within 1/divisor of the size limit for short lists. b is the list's only listpack,
+// or nil if the list has several.
 func (f ListFill) short(b []byte, part int) bool {
 	if b == nil || f < 0 {
 		return b != nil && len(b) <= f.bytes()/part
@@ -76,7 +78,7 @@ func (f ListFill) short(b []byte, part int) bool {
 	return n <= max(int(f), 1)/part && (n > 1 || len(b) <= countedMax)
 }
 
-// ListEncoding is the encoding of a list that was built from a file.
+// ListEncoding returns the encoding for a list that was loaded from an RDB file.
 func ListEncoding(a *arena.Arena, root arena.Ref, f ListFill) entry.Encoding {
 	if f.short(onlyPack(a, root), 1) {
 		return entry.ShortList

@@ -6,13 +6,14 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// freeList frees about n listpacks of the list with that root, but not the root block, and says whether that was all.
+// freeList frees about n listpacks of a list and reports whether all listpacks are freed. It does not free the root
+// block.
 func freeList(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	t := settledTree(a, root)
 	return t == nil || t.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) })
 }
 
-// listEffort is the number of blocks of a list.
+// listFreeEffort returns the number of listpacks in a list.
 func listEffort(a *arena.Arena, root arena.Ref) int {
 	if t := settledTree(a, root); t != nil {
 		return t.Len()
@@ -42,13 +43,13 @@ func copyList(c *Copying) (done bool) {
 	})
 }
 
-// TempList is a list under construction, which no key has yet. It ends with Take or Free.
+// TempList is a list under construction that no key owns yet. The caller must call Take or Free.
 type TempList struct {
 	List
 	tempEntry
 }
 
-// NewTempList makes an empty list in the arena a.
+// NewTempList returns an empty list in arena a.
 func NewTempList(a *arena.Arena) TempList {
 	t := newTempEntry(a, entry.List, entry.QuickList, NewList(a))
 	return TempList{ListOf(a, t.at), t}

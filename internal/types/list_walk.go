@@ -5,17 +5,17 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// ListElement is one element of a list. It is valid until the list changes.
+// ListElement is a view of a list element. It is valid until the list is modified.
 type ListElement struct {
 	lp     []byte
 	pos    int
-	digits [20]byte // of an integer
+	digits [20]byte // buffer for formatting an integer
 }
 
-// Bytes is the element: a view, or the digits of an integer, which e keeps.
+// Bytes returns the element. The result points into the arena, or into e if the element is stored as an integer.
 func (e *ListElement) Bytes() []byte { return listpack.GetBytes(e.lp, e.pos, e.digits[:]) }
 
-// at is the listpack of element i, 0 <= i < Len, and the element's number in it.
+// at returns the listpack that holds element i, and the element's index in that listpack. It requires 0 <= i < Len.
 func (l List) at(i int) (s spot, offset int) {
 	s.t = l.tree()
 	if s.t == nil {
@@ -26,7 +26,7 @@ func (l List) at(i int) (s spot, offset int) {
 	return s, int(skip)
 }
 
-// find is the place of the first element equal to val; pos is listpack.End if there is none.
+// find locates the first element equal to val. pos is listpack.End if there is no such element.
 func (l List) find(val []byte) (s spot, pos int) {
 	for s = l.end(Head); ; {
 		b := l.pack(&s)
@@ -37,7 +37,7 @@ func (l List) find(val []byte) (s spot, pos int) {
 	}
 }
 
-// Index is element i, 0 <= i < Len.
+// Index returns element i. It requires 0 <= i < Len.
 func (l List) Index(i int) (e ListElement) {
 	s, offset := l.at(i)
 	e.lp = l.pack(&s)
@@ -45,7 +45,7 @@ func (l List) Index(i int) (e ListElement) {
 	return e
 }
 
-// End is the element at one end of a list that is not empty.
+// End returns the first or last element of a non-empty list.
 func (l List) End(end ListEnd) (e ListElement) {
 	if p := rootOf(l.a, l.e.Root()); p != nil {
 		e.lp = p.pack(l.a, end)
@@ -56,20 +56,20 @@ func (l List) End(end ListEnd) (e ListElement) {
 	return e
 }
 
-// ElementSize is about how many bytes an element of a list that is not empty takes, going by those at the head.
+// ElementSize estimates the average element size in bytes from the first listpack. The list must not be empty.
 func (l List) ElementSize() int {
 	s := l.end(Head)
 	b := l.pack(&s)
 	return len(b)/listpack.NumElements(b) + 1
 }
 
-// ListIterator visits elements of a list that does not change meanwhile:
+// ListIterator iterates over the elements of a list. The list must not be modified during the iteration.
 //
 //	for it := l.From(0, types.Tail); it.Next(); {
 //		... it.Bytes() ...
 //	}
 //
-// It lives on the caller's stack.
+// The iterator is designed to stay on the caller's stack.
 type ListIterator struct {
 	ListElement
 	l      List
@@ -78,7 +78,8 @@ type ListIterator struct {
 	next   int // position in lp
 }
 
-// From visits element i, if there is one, and all others from there to an end.
+// From returns an iterator that starts at element i and moves toward one end. The iterator is empty if i is out of
+// range.
 func (l List) From(i int, toward ListEnd) (it ListIterator) {
 	it.l, it.toward, it.next = l, toward, listpack.End
 	if i < 0 || i >= l.Len() {
@@ -90,7 +91,7 @@ func (l List) From(i int, toward ListEnd) (it ListIterator) {
 	return it
 }
 
-// Next moves to the next element and says whether there is one.
+// Next advances to the next element and reports whether there is one.
 func (it *ListIterator) Next() bool {
 	if it.next == listpack.End && !it.turn() {
 		return false
@@ -104,7 +105,7 @@ func (it *ListIterator) Next() bool {
 	return true
 }
 
-// turn goes on to the next listpack.
+// nextPack advances to the next listpack and reports whether there is one.
 func (it *ListIterator) turn() bool {
 	if !it.l.step(&it.s, it.toward) {
 		return false
@@ -114,7 +115,7 @@ func (it *ListIterator) turn() bool {
 	return true
 }
 
-// Blocks calls visit for each listpack of the list in order: what an RDB file holds of it.
+// Blocks calls visit for each listpack of the list, in order. RDB files store these listpacks verbatim.
 func (l List) Blocks(visit func(pack []byte)) {
 	for s := l.end(Head); ; {
 		visit(l.pack(&s))
@@ -124,8 +125,8 @@ func (l List) Blocks(visit func(pack []byte)) {
 	}
 }
 
-// Find calls visit with the index of each element equal to val, beginning at an end, until visit returns false. It
-// looks at limit elements at most.
+// Find calls visit with the index of each element equal to val, starting from end, until visit returns false. It
+// examines at most limit elements.
 func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 	want, isInt := num.ParseInt(val)
 	equal := func(b []byte, pos int) bool {
@@ -135,10 +136,10 @@ func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 		}
 		return string(str) == string(val)
 	}
-	base := 0 // elements in the listpacks before
+	base := 0 // number of elements in the preceding listpacks
 	for s := l.end(end); base < limit; {
 		b := l.pack(&s)
-		// Most listpacks have no match: one fast look passes over them.
+		// Most listpacks have no match, so rule them out with a fast search first.
 		if listpack.Find(b, listpack.First(b), val, 0) != listpack.End && !l.findIn(b, end, base, limit, equal, visit) {
 			return
 		}
@@ -149,7 +150,8 @@ func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 	}
 }
 
-// findIn is Find in one listpack, base elements after the end; it says whether to go on.
+// findIn implements Find for one listpack that starts base elements from end. It reports whether the search should
+// continue.
 func (l List) findIn(b []byte, end ListEnd, base, limit int, equal func([]byte, int) bool, visit func(int) bool) bool {
 	if end == Head {
 		for pos, i := listpack.First(b), base; pos != listpack.End && i < limit; pos, i = listpack.Next(b, pos), i+1 {

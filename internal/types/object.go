@@ -9,17 +9,17 @@ import (
 	"vermilion/internal/types/suggest"
 )
 
-// objects are the types whose values are one block that only the type's own package understands.
+// objects registers the object types: the types that are modules in Redis and are implemented through an object.Type.
 var objects = [entry.Types]*object.Type{
 	entry.CountMin:    &probabilistic.CountMinType,
 	entry.JSON:        &json.Type,
 	entry.Suggestions: &suggest.Type,
 }
 
-// ObjectType is what an object's type says of itself, nil for types that are none.
+// ObjectType returns the description of an object type, or nil if t is a built-in type.
 func ObjectType(t entry.Type) *object.Type { return objects[t] }
 
-// ObjectVersion is that of the form in which files have the values of a type that was a module of Redis.
+// ObjectVersion returns the encoding version with which values of an object type are saved.
 func ObjectVersion(t entry.Type) int {
 	if t == entry.VectorSet {
 		return VectorSetVersion
@@ -27,7 +27,8 @@ func ObjectVersion(t entry.Type) int {
 	return objects[t].Version
 }
 
-// ObjectNamed is the type of objects with a name, as files and TYPE have it; typ is nil if there is none.
+// ObjectNamed looks up an object type by its module type name, as used by TYPE and in RDB files. typ is nil if the name
+// is unknown.
 func ObjectNamed(name string) (t entry.Type, typ *object.Type) {
 	for t, typ := range objects {
 		if typ != nil && entry.Type(t).String() == name {
@@ -37,10 +38,11 @@ func ObjectNamed(name string) (t entry.Type, typ *object.Type) {
 	return 0, nil
 }
 
-// Flat says that a large value of a type is frozen as bytes, which come as parts of a text.
+// IsFlat reports whether values of type t are one block of bytes. A frozen flat value is passed to Visitor.Text in
+// chunks.
 func Flat(t entry.Type) bool { return t == entry.String || objects[t] != nil }
 
-// VisitFlat hands a value to v that was put together from such parts.
+// VisitFlat passes a flat value to v. The caller has reassembled the value from its chunks.
 func VisitFlat(t entry.Type, value []byte, v Visitor) {
 	if t == entry.String {
 		v.Text(value)
@@ -49,25 +51,26 @@ func VisitFlat(t entry.Type, value []byte, v Visitor) {
 	}
 }
 
-// Object is the value of an object. Before its bytes are changed, Changing must be told.
+// Object returns the bytes of a single-block object. Call BeforeObjectWrite before modifying them.
 func Object(a *arena.Arena, e entry.Entry) []byte { return a.View(e.Root(), a.Size(e.Root())) }
 
-// Changing says that bytes from to to-1 of the object in e are about to be changed.
+// BeforeObjectWrite must be called before bytes [from, to) of the single-block object in e are modified. It preserves
+// them for a running snapshot.
 func Changing(a *arena.Arena, e entry.Entry, from, to int) {
 	if e.Frozen() {
 		KeepText(a, e, from, to)
 	}
 }
 
-// NewObject makes an object of size zero bytes and returns its root.
+// NewObject allocates a zeroed single-block object of at least size bytes and returns its root.
 func NewObject(a *arena.Arena, size int) arena.Ref {
 	r := a.Alloc(size)
 	clear(a.View(r, a.Size(r)))
 	return r
 }
 
-// ResizeObject gives the object in e a block for size bytes, which begins with the same bytes, and returns that. A
-// snapshot must not be reading the object if the block becomes smaller.
+// ResizeObject reallocates the single-block object in e to hold size bytes, keeping its contents, and returns the new
+// block. An object must not be shrunk while a snapshot is reading it.
 func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
 	r := a.Realloc(e.Root(), a.Size(e.Root()), size)
 	if r != e.Root() {
@@ -76,7 +79,7 @@ func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
 	return Object(a, e)
 }
 
-// ofObject is the row of all objects. A large one is frozen as a long string is.
+// singleBlockOps is the row for all single-block objects. Large ones are frozen in the same way as long strings.
 var ofObject = kind{
 	visit: func(a *arena.Arena, e entry.Entry, v Visitor) { VisitFlat(e.Type(), Object(a, e), v) },
 	parts: func(*arena.Arena, entry.Entry) int { return 1 },

@@ -8,10 +8,10 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// What RDB files and payloads of DUMP hold of values, and how such a value is built again.
+// This file has the accessors and builders that are used to save and load RDB files and DUMP payloads.
 
-// Packed is the whole value of a hash, set or sorted set with encoding listpack, or of a set with encoding intset: the
-// bytes that a file has of it. It is a view.
+// Packed returns a view of the listpack or intset that holds a packed hash, set or sorted set. RDB files store these
+// bytes verbatim.
 func Packed(a *arena.Arena, e entry.Entry) []byte {
 	if e.Encoding() == entry.IntSet {
 		return SetOf(a, e).ints()
@@ -19,27 +19,28 @@ func Packed(a *arena.Arena, e entry.Entry) []byte {
 	return HashOf(a, e).pack()
 }
 
-// NewPacked makes the root of such a value of a copy of b, which must be well formed.
+// NewPacked allocates a block with a copy of b and returns it as the root of a single-block value. b must be well
+// formed.
 func NewPacked(a *arena.Arena, b []byte) arena.Ref {
 	r := a.Alloc(len(b))
 	copy(a.View(r, len(b)), b)
 	return r
 }
 
-// TempHash is a hash under construction, which no key has yet. It ends with Take or Free.
+// TempHash is a hash under construction that no key owns yet. The caller must call Take or Free.
 type TempHash struct {
 	Hash
 	tempEntry
 }
 
-// NewTempHash makes an empty hash in the arena a. Its encoding is listpack at first.
+// NewTempHash returns an empty listpack-encoded hash in arena a.
 func NewTempHash(a *arena.Arena) TempHash {
 	t := newTempEntry(a, entry.Hash, entry.Listpack, NewHash(a))
 	return TempHash{HashOf(a, t.at), t}
 }
 
-// AppendNew adds a copy of a member and says whether it was not there before; if it was, nothing is added. It may not
-// be mixed with Append and Merge.
+// AppendNew adds a copy of member unless it is a duplicate, and reports whether it was added. It must not be mixed with
+// Append or Merge.
 func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 	sum := hashField(member)
 	for p := t.members.Find(t.a, sum); p.Next(t.a); {
@@ -51,18 +52,18 @@ func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 	return true
 }
 
-// TempPacks is a list under construction out of listpacks and single elements. It ends with Take or Free.
+// ListBuilder builds a list from whole listpacks and individual elements. The caller must call Take or Free.
 type TempPacks struct {
 	a     *arena.Arena
 	fill  ListFill
 	packs []tree.Item
-	open  []byte // listpack of the elements since the last pack; nil if there are none
+	open  []byte // listpack that collects individually appended elements, or nil
 }
 
-// NewTempPacks makes an empty list in the arena a.
+// NewListBuilder returns a builder for a list in arena a.
 func NewTempPacks(a *arena.Arena, f ListFill) TempPacks { return TempPacks{a: a, fill: f} }
 
-// Len is the number of elements.
+// Len returns the number of elements.
 func (t *TempPacks) Len() (n int) {
 	for _, it := range t.packs {
 		n += int(it.Weight)
@@ -73,13 +74,13 @@ func (t *TempPacks) Len() (n int) {
 	return n
 }
 
-// AppendPack adds a copy of a listpack with elements, whatever its size is.
+// AppendPack appends a copy of a non-empty listpack, regardless of the fill limit.
 func (t *TempPacks) AppendPack(pack []byte) {
 	t.closePack()
 	t.packs = append(t.packs, tree.Item{Ref: NewPacked(t.a, pack), Weight: uint32(listpack.NumElements(pack))})
 }
 
-// Append adds a copy of an element.
+// Append appends a copy of an element.
 func (t *TempPacks) Append(val []byte) {
 	if t.open != nil && !t.fill.allows(t.open, len(val)) {
 		t.closePack()
@@ -97,7 +98,8 @@ func (t *TempPacks) closePack() {
 	}
 }
 
-// Take is the root of the list, which may not be empty, for a key's entry in the same arena. t is dead afterwards.
+// Take returns the root of the list, for use in an entry of the same arena. The list must not be empty. t must not be
+// used afterwards.
 func (t *TempPacks) Take() arena.Ref {
 	t.closePack()
 	if len(t.packs) == 1 {
@@ -112,7 +114,7 @@ func (t *TempPacks) Take() arena.Ref {
 	return r
 }
 
-// Free frees the list. t is dead afterwards.
+// Free frees the list. t must not be used afterwards.
 func (t *TempPacks) Free() {
 	for _, it := range t.packs {
 		t.a.Free(it.Ref)

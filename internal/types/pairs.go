@@ -9,19 +9,19 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// A pair is one field of a hash with encoding hashtable: a block that starts with both lengths.
+// A pair is the block that stores one field of a hashtable-encoded hash:
 //
 //	[field length: 1 or 5 bytes][value length: 1 or 5 bytes][field][value]
 //
-// A length below 0xFE takes one byte; else 0xFF is followed by four. A field that expires begins with 0xFE, the length
-// in four bytes and the time in eight (Unix ms), and so does a member of a set.
+// A length below 0xFE takes one byte. Longer lengths are 0xFF followed by four bytes. An expiring field or set member
+// starts with 0xFE, a 4-byte length and an 8-byte expiry in Unix ms.
 type pair struct{ p unsafe.Pointer }
 
 const (
-	timedLength = 0xFE // lengths below take one byte
+	timedLength = 0xFE // marks an expiring element; smaller lengths take one byte
 	longLength  = 0xFF
 
-	timedSize = 1 + 4 + 8 // bytes of a length with a time
+	timedSize = 1 + 4 + 8 // size of the marker, the length and the expiry
 )
 
 var fieldSeed = maphash.MakeSeed()
@@ -49,7 +49,7 @@ func putLength(b []byte, n int) int {
 	return 5
 }
 
-// length is the length at off and the offset behind it, and behind the time if there is one.
+// length decodes the length at offset off. next is the offset after the length and the optional expiry.
 func (p pair) length(off int) (n, next int) {
 	b := *(*byte)(unsafe.Add(p.p, off))
 	if b < timedLength {
@@ -77,7 +77,7 @@ func (p pair) value() []byte {
 
 func pairSize(field, value int) int { return lengthSize(field) + lengthSize(value) + field + value }
 
-// writePair fills a block of pairSize bytes. field and value may not overlap it.
+// writePair encodes a pair into b, which has pairSize bytes. field and value must not overlap b.
 func writePair(b, field, value []byte) {
 	n := putLength(b, len(field))
 	n += putLength(b[n:], len(value))
@@ -92,7 +92,7 @@ func newPair(a *arena.Arena, field, value []byte) arena.Ref {
 	return r
 }
 
-// rootTable is the table in a root block.
+// rootTable returns the hash table at the start of a root block.
 func rootTable(a *arena.Arena, root arena.Ref) *table.Table { return (*table.Table)(a.Ptr(root)) }
 
 func newRootTable(a *arena.Arena) arena.Ref {
@@ -101,7 +101,7 @@ func newRootTable(a *arena.Arena) arena.Ref {
 	return r
 }
 
-// freeEntries frees about n entries of a table, pairs or members, and says whether none are left.
+// freeEntries frees about n entries of a hash table and reports whether the table is empty.
 func freeEntries(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	t := rootTable(a, root)
 	for n > 0 && t.Len() > 0 {

@@ -7,12 +7,12 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// relocateMax is the most blocks of a value that are moved at once.
+// maxRelocateBlocks is the number of blocks in the largest value that Relocate moves.
 const relocateMax = 1024
 
-// Relocate moves what e's value consists of, outside e's own block, if the arena wants its blocks to leave, and returns
-// about how many bytes that were. A value of several blocks is moved as a whole; of a very large one, nothing moves. No
-// snapshot may be running.
+// Relocate defragments e's value: it moves the value's out-of-line blocks if they may be in memory that the arena is
+// evacuating. It returns the approximate number of bytes moved. A multi-block value is moved as a whole, and very large
+// values are skipped. No snapshot may be running.
 func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 	if e.Type() == entry.String && !e.Outline() {
 		return 0
@@ -29,7 +29,8 @@ func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 	return bytes
 }
 
-// stays says that no element of a value should leave. Of lists, streams and arrays it does not know that.
+// canStay reports whether the value is known to have no element in memory that is being evacuated. It returns false for
+// multi-block types other than hashes, sets and sorted sets, whose blocks it does not inspect.
 func stays(a *arena.Arena, d Detached) bool {
 	switch {
 	case a.Leaving(d.Root):

@@ -11,29 +11,29 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// SetLimits says up to which size a set is an intset, if all members are integers, or else a listpack. What goes beyond
-// makes it a hashtable, which it remains.
+// SetLimits holds the size limits of the intset and listpack encodings. A set that exceeds them is permanently
+// converted to a hashtable.
 type SetLimits struct {
-	Ints    int // members of an intset (set-max-intset-entries)
-	Entries int // members of a listpack (set-max-listpack-entries)
-	Value   int // bytes of a member of a listpack (set-max-listpack-value)
+	Ints    int // maximum members of an intset (set-max-intset-entries)
+	Entries int // maximum members of a listpack (set-max-listpack-entries)
+	Value   int // maximum member length in a listpack, in bytes (set-max-listpack-value)
 }
 
-// maxIntset is the largest number of members of an intset, whatever the configuration allows.
+// maxIntset is the maximum number of members of an intset, regardless of the configuration.
 const maxIntset = 1 << 30
 
-// ints is whether an intset may have n members.
+// fitsIntset reports whether an intset may have n members.
 func (l *SetLimits) ints(n int) bool { return n <= min(l.Ints, maxIntset) }
 
-// Set is the value of an entry of type Set. Its zero value stands for a set that is not there.
+// Set is a handle to a set value. The zero Set represents a missing key.
 type Set struct {
 	a   *arena.Arena
 	e   entry.Entry
-	now int64 // members with an expiry before are there and hidden; 0: there are none
+	now int64 // members that expire before this Unix time in ms are hidden; 0 if none are hidden
 }
 
-// NewSet makes the root of an empty set with the encoding that suits its first member and the number of members that
-// are about to be added.
+// NewSet allocates an empty set and returns its encoding and root. The encoding is chosen from the first member and
+// from n, the number of members about to be added.
 func NewSet(a *arena.Arena, first []byte, n int, l SetLimits) (entry.Encoding, arena.Ref) {
 	if _, ok := num.ParseInt(first); ok && l.ints(n) {
 		return entry.IntSet, newIntset(a)
@@ -50,34 +50,33 @@ func newIntset(a *arena.Arena) arena.Ref {
 	return r
 }
 
-// SetOf is the set in e, an entry of the arena a, with all its members, expired or not.
+// SetOf returns a handle to the set stored in e, an entry in arena a. Expired members are visible; see AsOf.
 func SetOf(a *arena.Arena, e entry.Entry) Set { return Set{a: a, e: e} }
 
-// IsNil says that there is no set.
+// IsNil reports whether the set does not exist.
 func (s Set) IsNil() bool { return s.e.IsNil() }
 
-// IsIntset says whether the encoding is intset, so that the members come in ascending order.
+// IsIntset reports whether the encoding is intset, in which case members are iterated in ascending order.
 func (s Set) IsIntset() bool { return s.e.Encoding() == entry.IntSet }
 
-// IsHashtable says whether the encoding is hashtable, so that looking up a member takes the same time whatever the
-// number of members.
+// IsHashtable reports whether the encoding is hashtable, in which case lookups take constant time.
 func (s Set) IsHashtable() bool { return !s.e.Encoding().Packed() }
 
 func (s Set) table() *table.Table { return rootTable(s.a, s.e.Root()) }
 
-// ints is the intset, for reading.
+// ints returns the intset for reading.
 func (s Set) ints() []byte {
 	r := s.e.Root()
 	return s.a.View(r, intset.Bytes(s.a.View(r, intset.EmptySize)))
 }
 
-// intsRoom is the intset with the rest of its block as capacity, for changing.
+// mutableInts returns the intset for writing. The capacity of the result extends to the end of the block.
 func (s Set) intsRoom() []byte {
 	b := s.a.Bytes(s.e.Root(), intset.EmptySize)
 	return b[:intset.Bytes(b)]
 }
 
-// A listpack lies in its block in the same way whichever type it belongs to.
+// Listpack blocks have the same layout for all types, so Set reuses the methods of Hash.
 
 func (s Set) pack() []byte                   { return HashOf(s.a, s.e).pack() }
 func (s Set) packRoom() []byte               { return HashOf(s.a, s.e).packRoom() }
@@ -86,7 +85,7 @@ func (s Set) shrink(b []byte)                { HashOf(s.a, s.e).shrink(b) }
 
 func findPacked(lp, member []byte) (pos int) { return listpack.Find(lp, listpack.First(lp), member, 0) }
 
-// Len is the number of members.
+// Len returns the number of members, excluding hidden expired members.
 func (s Set) Len() int {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -100,7 +99,7 @@ func (s Set) Len() int {
 	return s.table().Len()
 }
 
-// Has says whether member is in the set.
+// Has reports whether member is in the set.
 func (s Set) Has(member []byte) bool {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -117,15 +116,15 @@ func (s Set) has(sum uint64, member []byte) bool {
 	return ok && (s.now == 0 || !s.hides(p.Ref()))
 }
 
-// Prepare must come before Add when a command adds n members to a set that is there. It makes the set a hashtable if
-// that could be too many for its encoding.
+// Prepare must be called before a command adds n members to an existing set. It converts the set to a hashtable if n
+// exceeds the limit of the current encoding.
 func (s Set) Prepare(n int, l SetLimits) {
 	if s.IsIntset() && !l.ints(n) || s.e.Encoding() == entry.Listpack && n > l.Entries {
 		s.convert()
 	}
 }
 
-// Add adds a copy of member, which may not be a view of the set, and says whether it is new.
+// Add adds a copy of member and reports whether the member is new. member must not point into the set.
 func (s Set) Add(member []byte, l SetLimits) bool {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -154,7 +153,7 @@ func (s Set) addInt(n int64, l SetLimits) bool {
 	if found {
 		return false
 	}
-	// Blocks grow from size class to size class, an eighth at a time, so an intset is copied a few times only.
+	// Size classes are about an eighth apart, so a growing intset is rarely copied.
 	if size := intset.InsertSize(b, n); size > cap(b) {
 		r := s.a.Realloc(s.e.Root(), len(b), size)
 		s.e.SetRoot(r)
@@ -181,7 +180,7 @@ func (s Set) addPacked(member []byte, l SetLimits) bool {
 	return true
 }
 
-// Remove removes member and says whether it was there. The caller deletes a set that is empty then.
+// Remove removes member and reports whether it existed. The caller must delete the key if the set becomes empty.
 func (s Set) Remove(member []byte) bool {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -227,7 +226,7 @@ func (s Set) removeInt(n int64) bool {
 	return true
 }
 
-// intsFitPack says whether the members of an intset may be in a listpack together with one more.
+// intsFitPack reports whether the members of an intset, plus one more, fit in a listpack.
 func (s Set) intsFitPack(l SetLimits) bool {
 	b := s.ints()
 	n := intset.Len(b)
@@ -238,7 +237,7 @@ func (s Set) intsFitPack(l SetLimits) bool {
 	return n < l.Entries && longest <= l.Value
 }
 
-// convertToPack makes an intset a listpack.
+// convertToPack converts an intset to a listpack.
 func (s Set) convertToPack() {
 	old, ints := s.e.Root(), s.ints()
 	size := listpack.EmptySize
@@ -255,7 +254,7 @@ func (s Set) convertToPack() {
 	s.a.Free(old)
 }
 
-// convert makes an intset or a listpack a hashtable.
+// convert converts an intset or a listpack to a hashtable.
 func (s Set) convert() {
 	old := s.e.Root()
 	it := s.Members()
@@ -267,7 +266,7 @@ func (s Set) convert() {
 	s.a.Free(old)
 }
 
-// A member of a set with encoding hashtable is a block of its length, as in a pair, and its bytes.
+// In a hashtable-encoded set, each member is a block that holds a length, encoded as in a pair, and the member's bytes.
 
 func hashMember(member []byte) uint64 { return hashField(member) }
 
@@ -299,7 +298,7 @@ func (s Set) find(sum uint64, member []byte) (table.Probe, bool) {
 	return p, false
 }
 
-// insert adds a member that is not there.
+// insert adds a new member to the hashtable.
 func (s Set) insert(sum uint64, member []byte) {
 	if s.e.Frozen() {
 		settleElement(s.a, s.e, sum, member)
@@ -314,13 +313,13 @@ func copyMembers(c *Copying) (done bool) {
 	})
 }
 
-// TempSet is a set under construction, which no key has yet. It ends with Take or Free.
+// TempSet is a set under construction that no key owns yet. The caller must call Take or Free.
 type TempSet struct {
 	Set
 	tempEntry
 }
 
-// NewTempSet makes an empty set in the arena a, with the encoding that it has at first.
+// NewTempSet returns an empty set in arena a with the initial encoding enc.
 func NewTempSet(a *arena.Arena, enc entry.Encoding) TempSet {
 	var root arena.Ref
 	switch enc {
@@ -335,7 +334,7 @@ func NewTempSet(a *arena.Arena, enc entry.Encoding) TempSet {
 	return TempSet{SetOf(a, t.at), t}
 }
 
-// PreferInts makes the set an intset if all its members are integers and not too many for that.
+// PreferInts converts the set to an intset if all members are integers and their number is within the limit.
 func (t TempSet) PreferInts(l SetLimits) {
 	if t.IsIntset() || !l.ints(t.Len()) {
 		return
@@ -353,8 +352,8 @@ func (t TempSet) PreferInts(l SetLimits) {
 	t.Replace(ints)
 }
 
-// Replace gives s, which must live in the same arena as t, the members and the encoding of t in place of its own. t is
-// dead afterwards.
+// Replace replaces the members and encoding of s with those of t. Both sets must be in the same arena. t must not be
+// used afterwards.
 func (s Set) Replace(t TempSet) {
 	Free(s.a, s.e)
 	enc, root := t.Take()

@@ -12,54 +12,55 @@ import (
 )
 
 const (
-	filterRoom = table.MaxPrefetch // members that a filter looks up together
-	othersRoom = 15                // sets that it looks them up in without allocating
+	filterRoom = table.MaxPrefetch // number of members looked up per batch
+	othersRoom = 15                // number of other sets that a filter holds without allocating
 
-	// cachedMembers have room in the processor's cache, where most of them are after some lookups.
+	// A set with at most maxCachedMembers members fits in the CPU cache and needs no prefetching.
 	cachedMembers = 4096
 )
 
-// SetFilter visits the members of one set that all of some other sets have, or that none of them has. No set may change
-// meanwhile. It lives on the caller's stack:
+// SetFilter iterates over the intersection or difference of sets: the members of one set that are in all of the other
+// sets, or in none of them. No set may be modified during the iteration. The filter is designed to stay on the caller's
+// stack:
 //
 //	for f := Intersection(sets); f.Next(); {
 //		... f.Bytes() ...
 //	}
 //
-// A lookup in a large set misses the cache twice, so members are looked up some at a time and the misses of one batch
-// overlap: all members are hashed, then their buckets fetched, then the entries there, then they are compared.
+// A lookup in a large set causes two cache misses. To overlap the misses, the filter works in batches: it hashes all
+// members, prefetches their buckets, prefetches the entries, and then compares.
 type SetFilter struct {
 	from   SetIterator
-	others int             // number of the other sets
-	near   [othersRoom]Set // the first of the other sets
-	far    []Set           // the other sets that near has no room for
-	all    bool            // visit what all others have; otherwise what none has
-	hashed bool            // some of the others is a hashtable
-	n      int             // members in batch
-	next   int             // the first member in batch that was not visited
+	others int             // number of other sets
+	near   [othersRoom]Set // the first of the other sets, stored inline
+	far    []Set           // overflow of inline
+	all    bool            // true for intersection, false for difference
+	hashed bool            // at least one other set is a hashtable
+	n      int             // number of members in batch
+	next   int             // index of the next member of batch to return
 	batch  [filterRoom]candidate
 }
 
 type candidate struct {
 	SetMember
-	sum uint64 // hash, if the filter is hashed
+	sum uint64 // hash of the member; set only if SetFilter.hashed is true
 }
 
-// Intersection visits the members that all sets have, of which there is at least one. It puts sets in order of their
-// size.
+// Intersection returns an iterator over the members that are in all sets. sets must not be empty and is sorted by size
+// as a side effect.
 func Intersection(sets []Set) (f SetFilter) {
 	slices.SortFunc(sets, func(x, y Set) int { return cmp.Compare(x.Len(), y.Len()) })
 	f.init(sets[0], sets[1:], true)
 	return f
 }
 
-// Difference visits the members of s that none of the others has.
+// Difference returns an iterator over the members of s that are in none of the other sets.
 func (s Set) Difference(others []Set) (f SetFilter) {
 	f.init(s, others, false)
 	return f
 }
 
-// init copies others: to keep the caller's slice would move it to the heap.
+// init copies others, because retaining the caller's slice would make it escape to the heap.
 func (f *SetFilter) init(s Set, others []Set, all bool) {
 	f.from, f.others, f.all = s.Members(), len(others), all
 	if n := copy(f.near[:], others); n < len(others) {
@@ -75,10 +76,10 @@ func (f *SetFilter) other(i int) Set {
 	return f.far[i-othersRoom]
 }
 
-// Bytes is the member that Next has moved to: a view, or digits that are valid until Next is called again.
+// Bytes returns the current member. The result is valid until the next call to Next.
 func (f *SetFilter) Bytes() []byte { return f.batch[f.next-1].Bytes() }
 
-// Next moves to the next member and says whether there is one.
+// Next advances to the next member and reports whether there is one.
 func (f *SetFilter) Next() bool {
 	for f.next == f.n {
 		if !f.load() {
@@ -92,7 +93,7 @@ func (f *SetFilter) Next() bool {
 	return true
 }
 
-// load fills the batch and says whether it is not empty.
+// load reads the next batch and reports whether the batch has any members.
 func (f *SetFilter) load() bool {
 	f.n, f.next = 0, 0
 	for f.n < filterRoom && f.from.Next() {
@@ -106,7 +107,7 @@ func (f *SetFilter) load() bool {
 	return f.n > 0
 }
 
-// keep reduces the batch to what the set o has, or has not.
+// filterBatch keeps the members of the batch that are in o (intersection) or not in o (difference).
 func (f *SetFilter) keep(o Set) {
 	if arena.CanPeek && o.IsHashtable() && o.Len() > cachedMembers {
 		var sums [filterRoom]uint64

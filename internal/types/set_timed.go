@@ -5,9 +5,10 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Members that expire: see timed.go. A set with such members is always a hashtable.
+// This file implements set member expiration; see expiry.go for the encoding. A set with expiring members is always a
+// hashtable.
 
-// At is the set as it is to be seen at a Unix time in ms: without the members that have expired before. They remain
+// AsOf returns a handle that hides the members that expired before now, a Unix time in ms. The members remain stored
 // until Expire removes them.
 func (s Set) At(now int64) Set {
 	if first, ok := NextExpiry(s.a, s.e); ok && first < now {
@@ -16,16 +17,17 @@ func (s Set) At(now int64) Set {
 	return s
 }
 
-// Expiring says that members of the set may expire.
+// Expiring reports whether the set has an encoding that supports member expiration.
 func (s Set) Expiring() bool { return s.e.Encoding().Expiring() }
 
-// hides says that the member in block r is there and has expired. Only a set that hides some is ever asked.
+// isHidden reports whether the member in block r has expired. It is called only if s.now is not 0.
 func (s Set) hides(r arena.Ref) bool {
 	ms := timeAt(s.a, r)
 	return ms != 0 && ms < s.now
 }
 
-// drawLive is draw for a set that hides members. It takes a walk, but not for long: until they are removed.
+// nthLive returns the n-th visible member. It takes linear time, but is needed only until the expired members are
+// removed.
 func (s Set) drawLive(n int) arena.Ref {
 	it := s.Members()
 	for ; n >= 0; n-- {
@@ -43,14 +45,15 @@ func (s Set) allowExpiry() {
 	}
 }
 
-// setExpiry gives member, which must be there, another time, 0 for none.
+// setExpiry sets the expiry of an existing member, in Unix ms. An expiry of 0 makes the member persistent.
 func (s Set) setExpiry(member []byte, ms int64) {
 	sum := hashMember(member)
 	p, _ := s.find(sum, member)
 	inSet.setTime(s.a, s.e, sum, p, ms)
 }
 
-// AddUntil is Add for a member that expires at a Unix time in ms, 0 for never, also if it is there already.
+// AddWithExpiry is like Add, but also sets the expiry of the member, whether new or not. ms is a Unix time in ms, or 0
+// for no expiry.
 func (s Set) AddUntil(member []byte, ms int64, l SetLimits) (created bool) {
 	created = s.Add(member, l)
 	if ms != 0 {
@@ -62,7 +65,7 @@ func (s Set) AddUntil(member []byte, ms int64, l SetLimits) (created bool) {
 	return created
 }
 
-// expiry is when member expires, 0 for never; ok is false if it is not there.
+// expiry returns the expiry of member, or 0 if it does not expire. ok is false if the member does not exist.
 func (s Set) expiry(member []byte) (ms int64, ok bool) {
 	if !s.e.Encoding().Expiring() {
 		return 0, s.Has(member)
@@ -74,7 +77,7 @@ func (s Set) expiry(member []byte) (ms int64, ok bool) {
 	return timeAt(s.a, p.Ref()), true
 }
 
-// newTimedMember makes a member that expires at a Unix time in ms, 0 for never.
+// newExpiringMember allocates a member with an expiry in Unix ms, or without an expiry if ms is 0.
 func newTimedMember(a *arena.Arena, member, _ []byte, ms int64) arena.Ref {
 	if ms == 0 {
 		return newMember(a, member)

@@ -12,15 +12,15 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// SetMember is one member of a set. It is valid until the set changes.
+// SetMember is a view of a set member. It is valid until the set is modified.
 type SetMember struct {
-	view   []byte // nil if the member is kept as an integer
-	n      int64  // the member, if it is kept as an integer
-	size   uint8  // the number of digits of n, 0 before they were asked for
+	view   []byte // nil if the member is stored as an integer
+	n      int64  // the member, if it is stored as an integer
+	size   uint8  // length of n in digits; 0 until Bytes formats n
 	digits [20]byte
 }
 
-// Bytes is the member: a view, or the digits of an integer, which m keeps.
+// Bytes returns the member. The result points into the arena, or into m if the member is stored as an integer.
 func (m *SetMember) Bytes() []byte {
 	if m.view != nil {
 		return m.view
@@ -31,7 +31,7 @@ func (m *SetMember) Bytes() []byte {
 	return m.digits[:m.size]
 }
 
-// integer is the member as an integer, if it is one.
+// integer returns the member as an integer and reports whether it is one.
 func (m *SetMember) integer() (n int64, ok bool) {
 	if m.view != nil {
 		return num.ParseInt(m.view)
@@ -41,34 +41,34 @@ func (m *SetMember) integer() (n int64, ok bool) {
 
 func (m *SetMember) setInt(n int64) { m.view, m.n, m.size = nil, n, 0 }
 
-// setPacked sets m to the element at a position of a listpack.
+// setPacked points m to the element at position pos of the listpack lp.
 func (m *SetMember) setPacked(lp []byte, pos int) {
 	m.view, m.n, _ = listpack.Get(lp, pos)
 	m.size = 0
 }
 
-// SetIterator visits members of a set that does not change meanwhile:
+// SetIterator iterates over the members of a set. The set must not be modified during the iteration.
 //
 //	for it := s.Members(); it.Next(); {
 //		... it.Bytes() ...
 //	}
 //
-// It lives on the caller's stack.
+// The iterator is designed to stay on the caller's stack.
 type SetIterator struct {
 	SetMember
 	s       Set
 	ints    []byte // the intset, or nil
 	pack    []byte // the listpack, or nil
 	next    int    // index in the intset or in the batch, or position in the listpack
-	buckets int    // number of buckets that are still to be loaded
-	bucket  int    // the first of them
-	batch   int    // length of the batch: the members of one bucket
+	buckets int    // total number of buckets to load
+	bucket  int    // index of the next bucket to load
+	batch   int    // length of the current batch, which holds the members of one bucket
 	refs    [chainRoom]arena.Ref
-	rest    []arena.Ref // what refs has no room for
+	rest    []arena.Ref // overflow of refs
 }
 
-// Members visits all members: in ascending order in an intset, in the order in which they were added in a listpack, in
-// no order in a hashtable.
+// Members returns an iterator over all members. The order is ascending for an intset, insertion order for a listpack,
+// and unspecified for a hashtable.
 func (s Set) Members() (it SetIterator) {
 	it.s = s
 	switch s.e.Encoding() {
@@ -83,9 +83,9 @@ func (s Set) Members() (it SetIterator) {
 	return it
 }
 
-// Page visits some of the members that belong to the page, and moves it on. A hashtable is visited one bucket at a
-// time, other sets at once. Between two calls the set may change: every member that is there from the first to the last
-// is visited.
+// ScanPage returns an iterator over the next members of an SSCAN page and advances the page's cursor. It covers one
+// bucket of a hashtable, or the whole set for other encodings. The set may be modified between calls; every member that
+// exists for the entire scan is visited.
 func (s Set) Page(p *table.Page) (it SetIterator) {
 	if !s.IsHashtable() {
 		p.Cursor = 0
@@ -96,18 +96,18 @@ func (s Set) Page(p *table.Page) (it SetIterator) {
 	return it
 }
 
-// Each calls visit for each member, which is valid during the call.
+// Each calls visit for each member. The member is valid only during the call.
 func (s Set) Each(visit func(member []byte)) {
 	for it := s.Members(); it.Next(); {
 		visit(it.Bytes())
 	}
 }
 
-// load takes over a batch. Members of a large set are anywhere in memory, so all of the batch are fetched at once
-// instead of waiting for one after the other.
+// load makes batch the current batch. The members of a large set are scattered in memory, so load prefetches the whole
+// batch to overlap the cache misses.
 func (it *SetIterator) load(batch []arena.Ref) {
 	it.next, it.batch = 0, len(batch)
-	copy(it.refs[:], batch) // which lies elsewhere if there was no room for the bucket
+	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
 	if len(batch) > chainRoom {
 		it.rest = append(it.rest[:0], batch[chainRoom:]...)
 	}
@@ -116,7 +116,7 @@ func (it *SetIterator) load(batch []arena.Ref) {
 	}
 }
 
-// Next moves to the next member and says whether there is one.
+// Next advances to the next member and reports whether there is one.
 func (it *SetIterator) Next() bool {
 	if it.ints != nil {
 		if it.next == intset.Len(it.ints) {
@@ -158,13 +158,14 @@ func (it *SetIterator) ref(i int) arena.Ref {
 	return it.rest[i-chainRoom]
 }
 
-// Random is a member of a set that is not empty, each with the same chance.
+// Random returns a uniformly random member. The set must not be empty.
 func (s Set) Random(rng *rand.Rand) (m SetMember) {
 	s.member(&m, s.draw(rng))
 	return m
 }
 
-// draw is a random member as its index in an intset, its position in a listpack, or its ref.
+// randomPosition returns the location of a random member: an intset index, a listpack position or a block ref,
+// depending on the encoding.
 func (s Set) draw(rng *rand.Rand) uint32 {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -178,7 +179,7 @@ func (s Set) draw(rng *rand.Rand) uint32 {
 	return uint32(s.table().Random(s.a, rng))
 }
 
-// member sets m to what draw returned.
+// member points m to the member at a location returned by randomPosition.
 func (s Set) member(m *SetMember, drawn uint32) {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -190,8 +191,8 @@ func (s Set) member(m *SetMember, drawn uint32) {
 	}
 }
 
-// Draw visits n random members of a set that is not empty, one after the other with the same chance for each, so that a
-// member may come several times.
+// SampleWithReplacement visits n independently chosen, uniformly random members, so a member may be visited more than
+// once. The set must not be empty.
 func (s Set) Draw(rng *rand.Rand, n int, visit func(member []byte)) {
 	var m SetMember
 	if s.e.Encoding() != entry.Listpack || n == 1 {
@@ -201,7 +202,7 @@ func (s Set) Draw(rng *rand.Rand, n int, visit func(member []byte)) {
 		}
 		return
 	}
-	// To seek in a listpack costs a walk, so all positions are looked up in one.
+	// Seeking in a listpack takes linear time, so collect all positions in one pass.
 	lp := s.pack()
 	positions := make([]uint32, 0, s.Len())
 	for pos := listpack.First(lp); pos != listpack.End; pos = listpack.Next(lp, pos) {
@@ -213,16 +214,16 @@ func (s Set) Draw(rng *rand.Rand, n int, visit func(member []byte)) {
 	}
 }
 
-// Sample visits n different random members, 0 <= n <= Len; every set of n members has the same chance. The order is not
-// random.
+// Sample visits n distinct random members, where 0 <= n <= Len. Every subset of size n is equally likely, but the order
+// is not random.
 func (s Set) Sample(rng *rand.Rand, n int, visit func(member []byte)) {
 	left := s.Len()
-	if n <= left/4 && s.e.Encoding() != entry.Listpack { // where each draw is a walk
+	if n <= left/4 && s.e.Encoding() != entry.Listpack { // each draw from a listpack would take linear time
 		s.sampleFew(rng, n, visit)
 		return
 	}
-	// Selection in one pass (Knuth, The Art of Computer Programming 2, 3.4.2, algorithm S): a member is taken with the
-	// chance that n out of the left ones have.
+	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each member with
+	// probability n/left.
 	for it := s.Members(); n > 0 && it.Next(); left-- {
 		if rng.IntN(left) < n {
 			visit(it.Bytes())
@@ -231,7 +232,7 @@ func (s Set) Sample(rng *rand.Rand, n int, visit func(member []byte)) {
 	}
 }
 
-// sampleFew draws random members and passes over members that it has drawn before, at most a quarter of all.
+// sampleFew implements Sample by rejection sampling. n must be at most a quarter of the number of members.
 func (s Set) sampleFew(rng *rand.Rand, n int, visit func(member []byte)) {
 	var m SetMember
 	for seen := make(map[uint32]struct{}, n); len(seen) < n; {

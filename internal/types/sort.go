@@ -1,6 +1,7 @@
 package types
 
-// Unpack makes a listpack a skiplist. SORT leaves every sorted set so in Redis, which OBJECT ENCODING shows.
+// Unpack converts a listpack-encoded sorted set to the skiplist encoding. SORT does this in Redis, and OBJECT ENCODING
+// exposes the result.
 func (z ZSet) Unpack() {
 	if z.isListpack() {
 		z.convert()

@@ -9,16 +9,16 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// StreamID is the ID of an entry of a stream.
+// StreamID is the ID of a stream entry.
 type StreamID = streampack.ID
 
-// StreamLimits says how much goes into one pack of a stream; 0 is no limit.
+// StreamLimits holds the size limits of one pack, the listpack that Redis calls a stream node. 0 means no limit.
 type StreamLimits struct {
 	Bytes   int   // stream-node-max-bytes
 	Entries int64 // stream-node-max-entries
 }
 
-// full says whether a pack gets no further entry with so many bytes of text.
+// full reports whether the pack b is too full for another entry whose fields and values total text bytes.
 func (l StreamLimits) full(b []byte, text int) bool {
 	most := l.Bytes
 	if most == 0 || most > streampack.MaxSize {
@@ -28,66 +28,67 @@ func (l StreamLimits) full(b []byte, text int) bool {
 	return len(b)+text >= most || l.Entries != 0 && live+deleted >= l.Entries
 }
 
-// Stream is the value of an entry of type Stream: packs of entries in a tree, and groups of consumers. Its zero value
-// stands for a stream that is not there. One without entries is there all the same.
+// Stream is a handle to a stream value: a B+tree of packs that hold the entries, plus the consumer groups. The zero
+// Stream represents a missing key. Unlike other types, a stream may exist while it is empty.
 type Stream struct {
 	a *arena.Arena
 	e entry.Entry
 }
 
-// StreamInfo is what a stream knows of its entries.
+// StreamInfo is the metadata of a stream.
 type StreamInfo struct {
 	Length     uint64
-	Last       StreamID // the last that was given out, or set
-	First      StreamID // that of the first entry; 0-0 if there is none
-	MaxDeleted StreamID // the greatest one whose entry was deleted, but for trimming
-	Added      uint64   // entries ever added
+	Last       StreamID // last generated ID, or the ID set by XSETID
+	First      StreamID // ID of the first entry, or 0-0 if the stream is empty
+	MaxDeleted StreamID // greatest ID of a deleted entry, not counting trimmed entries
+	Added      uint64   // number of entries ever added
 }
 
-// streamRoot is the root block.
+// streamRoot is the root block of a stream.
 type streamRoot struct {
-	packs  tree.Tree // by master ID; each is a block of its own: [master ID: 16 bytes][pack]
-	groups tree.Tree // by name
+	packs  tree.Tree // ordered by master ID; each item is a block of [master ID: 16 bytes][pack]
+	groups tree.Tree // ordered by name
 	StreamInfo
 
-	// What Idempotency tells.
+	// Idempotency settings and state.
 	seconds   uint32
 	records   uint32
-	producers arena.Ref // a producersBlock; 0: there was none yet
+	producers arena.Ref // a producersBlock, or 0 if no producer has been recorded
 }
 
 const masterSize = int(unsafe.Sizeof(StreamID{}))
 
-// NewStream makes the root of an empty stream.
+// NewStream allocates an empty stream and returns its root.
 func NewStream(a *arena.Arena) arena.Ref {
 	r := a.Alloc(int(unsafe.Sizeof(streamRoot{})))
 	*streamRootAt(a, r) = streamRoot{}
 	return r
 }
 
-// StreamOf is the stream in e, an entry of the arena a.
+// StreamOf returns a handle to the stream stored in e, an entry in arena a.
 func StreamOf(a *arena.Arena, e entry.Entry) Stream { return Stream{a, e} }
 
-// IsNil says that there is no stream.
+// IsNil reports whether the stream does not exist.
 func (s Stream) IsNil() bool { return s.e.IsNil() }
 
 func streamRootAt(a *arena.Arena, r arena.Ref) *streamRoot { return (*streamRoot)(a.Ptr(r)) }
 
 func (s Stream) root() *streamRoot { return streamRootAt(s.a, s.e.Root()) }
 
-// Info is what the stream knows of its entries.
+// Info returns the stream's metadata.
 func (s Stream) Info() StreamInfo { return s.root().StreamInfo }
 
-// SetLast sets what XSETID does: the last ID, and the greatest deleted one and the number of entries ever added.
+// SetLast sets the metadata that XSETID controls: the last ID, the greatest deleted ID and the number of entries ever
+// added.
 func (s Stream) SetLast(last, maxDeleted StreamID, added uint64) {
 	root := s.root()
 	root.Last, root.MaxDeleted, root.Added = last, maxDeleted, added
 }
 
-// Packs is the number of packs.
+// Packs returns the number of packs.
 func (s Stream) Packs() int { return s.root().packs.Len() }
 
-// Masters calls visit with the master IDs of the packs in order until it returns false.
+// Masters calls visit with the master ID of each pack, in order, until visit returns false.
 func (s Stream) Masters(visit func(id StreamID) bool) {
 	s.root().packs.Walk(s.a, func(it tree.Item) bool { return visit(*masterAt(s.a, it.Ref)) })
 }
@@ -96,15 +97,15 @@ func masterAt(a *arena.Arena, r arena.Ref) *StreamID { return (*StreamID)(a.Ptr(
 
 func masterHint(a *arena.Arena, r arena.Ref) uint64 { return masterAt(a, r).Ms }
 
-// packAt is the pack in block r with the rest of the block as capacity.
+// packAt returns the pack in block r. The capacity of the result extends to the end of the block.
 func packAt(a *arena.Arena, r arena.Ref) []byte { return listAt(wholeBlock(a, r), masterSize) }
 
-// packBlock is the used part of block r.
+// packBlock returns the used prefix of block r: the master ID and the pack.
 func packBlock(a *arena.Arena, r arena.Ref) []byte {
 	return a.View(r, masterSize+len(packAt(a, r)))
 }
 
-// packFor is on the pack in which an entry with the ID would be; ok is false if it would come before all packs.
+// packFor returns a cursor at the pack whose range covers id. ok is false if id precedes all packs.
 func (s Stream) packFor(id StreamID) (c tree.Cursor, ok bool) {
 	return packFor(s.a, &s.root().packs, id)
 }
@@ -115,7 +116,7 @@ func packFor(a *arena.Arena, packs *tree.Tree, id StreamID) (c tree.Cursor, ok b
 	return c, ok
 }
 
-// Append adds an entry with copies of names and values. Its ID must be greater than the last one.
+// Append adds an entry with copies of the field-value pairs. id must be greater than the stream's last ID.
 func (s Stream) Append(id StreamID, pairs [][]byte, l StreamLimits) {
 	if !s.extend(id, pairs, l) {
 		s.begin(id, pairs)
@@ -129,7 +130,7 @@ func (s Stream) Append(id StreamID, pairs [][]byte, l StreamLimits) {
 	}
 }
 
-// extend adds an entry to the last pack, if there is one that is not full.
+// appendToLastPack adds an entry to the last pack. It returns false if there is no pack or the last pack is full.
 func (s Stream) extend(id StreamID, pairs [][]byte, l StreamLimits) bool {
 	packs := &s.root().packs
 	if packs.Len() == 0 {
@@ -140,7 +141,7 @@ func (s Stream) extend(id StreamID, pairs [][]byte, l StreamLimits) bool {
 	b := packAt(s.a, r)
 	s.keepPack(r)
 	if l.full(b, streampack.TextSize(pairs)) {
-		s.resize(&c, b, len(b)) // nothing will be added to it any more
+		s.resize(&c, b, len(b)) // release the spare capacity of the full pack
 		return false
 	}
 	if size := len(b) + streampack.Size(pairs); size > cap(b) {
@@ -150,11 +151,11 @@ func (s Stream) extend(id StreamID, pairs [][]byte, l StreamLimits) bool {
 	return true
 }
 
-// begin adds an entry as the first one of a new pack.
+// appendNewPack adds a new pack that contains one entry.
 func (s Stream) begin(id StreamID, pairs [][]byte) {
 	packs := &s.root().packs
 	size := masterSize + streampack.Size(pairs)
-	if packs.Len() >= manyBlocks { // it will become as large as the last one
+	if packs.Len() >= manyBlocks { // expect the new pack to grow as large as the previous pack
 		c := packs.Last(s.a)
 		size = max(size, s.a.Size(packs.Ref(s.a, &c)))
 	}
@@ -162,13 +163,14 @@ func (s Stream) begin(id StreamID, pairs [][]byte) {
 	*masterAt(s.a, r) = id
 	b := streampack.New(s.a.Bytes(r, size)[masterSize:], pairs)
 	packs.Append(s.a, tree.Item{Ref: r}, masterHint)
-	if packs.Len() <= manyBlocks { // perhaps it remains as it is
+	if packs.Len() <= manyBlocks { // a small stream may never grow, so reserve nothing
 		c := packs.Last(s.a)
 		s.resize(&c, b, len(b))
 	}
 }
 
-// resize moves the pack b at c into a block with room for size bytes, unless its own is just as large.
+// resize moves b, the pack at c, to a block with capacity for size bytes. It does nothing if the current block already
+// has that size class.
 func (s Stream) resize(c *tree.Cursor, b []byte, size int) []byte {
 	packs := &s.root().packs
 	old := packs.Ref(s.a, c)
@@ -182,7 +184,8 @@ func (s Stream) resize(c *tree.Cursor, b []byte, size int) []byte {
 	return packAt(s.a, r)
 }
 
-// roomy is the pack at c, in a larger block if its own has no room for what deleting entries may take.
+// reserveForDelete returns the pack at c, first moving it to a larger block if necessary. Deleting entries can make a
+// pack grow slightly.
 func (s Stream) roomy(c *tree.Cursor) []byte {
 	b := packAt(s.a, s.root().packs.Ref(s.a, c))
 	if len(b)+streampack.DeleteRoom > cap(b) {
@@ -191,7 +194,7 @@ func (s Stream) roomy(c *tree.Cursor) []byte {
 	return b
 }
 
-// Has says whether there is an entry with the ID.
+// Has reports whether an entry with the given ID exists.
 func (s Stream) Has(id StreamID) bool { return hasEntry(s.a, s.root(), id) }
 
 func hasEntry(a *arena.Arena, root *streamRoot, id StreamID) bool {
@@ -206,7 +209,7 @@ func hasEntry(a *arena.Arena, root *streamRoot, id StreamID) bool {
 	return it.ID == id && !it.Deleted
 }
 
-// Delete deletes the entry with an ID and says whether there was one.
+// Delete deletes the entry with the given ID and reports whether it existed.
 func (s Stream) Delete(id StreamID) bool {
 	if !s.Has(id) {
 		return false
@@ -235,7 +238,7 @@ func (s Stream) Delete(id StreamID) bool {
 	return true
 }
 
-// findFirst looks for the first entry again.
+// updateFirst recomputes the ID of the first entry.
 func (s Stream) findFirst() {
 	first := StreamID{}
 	if it := s.Range(StreamID{}, streampack.MaxID, false); it.Next() {
@@ -244,22 +247,23 @@ func (s Stream) findFirst() {
 	s.root().First = first
 }
 
-// StreamIterator visits entries of a stream that does not change meanwhile:
+// StreamIterator iterates over the entries of a stream. The stream must not be modified during the iteration.
 //
 //	for it := s.Range(first, last, false); it.Next(); {
 //		... it.ID, it.Pairs() ...
 //	}
 //
-// It lives on the caller's stack.
+// The iterator is designed to stay on the caller's stack.
 type StreamIterator struct {
 	streampack.Iterator
 	s           Stream
-	c           tree.Cursor // the pack being visited
+	c           tree.Cursor // the current pack
 	first, last StreamID
 	back, done  bool
 }
 
-// Range visits the entries with IDs from first to last, those included, or from last to first if back is set.
+// Range returns an iterator over the entries with IDs from first to last, inclusive. If back is true, the order is
+// descending.
 func (s Stream) Range(first, last StreamID, back bool) (it StreamIterator) {
 	it.s, it.first, it.last, it.back = s, first, last, back
 	from := first
@@ -276,7 +280,7 @@ func (s Stream) Range(first, last StreamID, back bool) (it StreamIterator) {
 	return it
 }
 
-// open begins with the pack at it.c, if there is one.
+// open starts iterating over the pack at it.c, unless the iteration is done.
 func (it *StreamIterator) open() {
 	if it.done {
 		return
@@ -290,7 +294,7 @@ func (it *StreamIterator) open() {
 	}
 }
 
-// Next moves to the next entry and says whether there is one.
+// Next advances to the next entry and reports whether there is one.
 func (it *StreamIterator) Next() bool {
 	for !it.done {
 		if !it.Iterator.Next() {
@@ -312,8 +316,8 @@ func (it *StreamIterator) Next() bool {
 	return false
 }
 
-// Start is the ID of the first entry, also one that was deleted and has its place still: trimming up to there removes
-// nothing that is there. Without entries it is the greatest of all.
+// Start returns the master ID of the first pack, which may belong to a deleted entry. Trimming up to this ID removes no
+// entries. For an empty stream, Start returns the maximum ID.
 func (s Stream) Start() StreamID {
 	packs := &s.root().packs
 	if packs.Len() == 0 {
@@ -323,7 +327,7 @@ func (s Stream) Start() StreamID {
 	return *masterAt(s.a, packs.Ref(s.a, &c))
 }
 
-// End is the ID of the last entry; 0-0 if there is none.
+// End returns the ID of the last entry, or 0-0 if the stream is empty.
 func (s Stream) End() StreamID {
 	if it := s.Range(StreamID{}, streampack.MaxID, true); it.Next() {
 		return it.ID

@@ -9,31 +9,32 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// A group of consumers and each of its consumers are a block with their names behind it. What was delivered and not
-// acknowledged is a block for each entry, to which two trees refer: that of the group and that of the consumer.
+// groupBlock is the header of a consumer group's block. The group's name follows the header, as a consumer's name
+// follows its consumerBlock. Each pending entry is a separate block that is referenced by two pending entries lists
+// (PELs): the group's and the consumer's.
 
 type groupBlock struct {
-	pending   tree.Tree // pendingBlocks by ID
-	consumers tree.Tree // by name
-	queue     tree.Tree // pendingBlocks, if queued is set; see Queue
+	pending   tree.Tree // the group's PEL: pendingBlocks ordered by ID
+	consumers tree.Tree // ordered by name
+	queue     tree.Tree // pendingBlocks in claim order; valid only if queued is true
 	last      StreamID
 	read      int64
-	turn      int64 // of the last entry that was released
+	turn      int64 // sequence number of the most recently released entry
 	queued    bool
 }
 
 type consumerBlock struct {
-	pending  tree.Tree // the group's pending entries that belong to the consumer, by ID
+	pending  tree.Tree // the consumer's PEL: pendingBlocks ordered by ID
 	seenMs   int64
-	activeMs int64 // -1: never
+	activeMs int64 // -1 if never active
 }
 
-// pendingBlock is an entry that was delivered.
+// pendingBlock is an entry that was delivered but not acknowledged.
 type pendingBlock struct {
 	id          StreamID
-	deliveredMs int64 // without a consumer: its turn among those
+	deliveredMs int64 // for a released entry, holds the release sequence number instead
 	count       uint64
-	consumer    arena.Ref // 0: it was released
+	consumer    arena.Ref // 0 if the entry was released (XNACK)
 }
 
 const (
@@ -41,7 +42,7 @@ const (
 	consumerNameAt = int(unsafe.Sizeof(consumerBlock{}))
 )
 
-// nameAt is the name that is at off of block r.
+// nameAt returns the length-prefixed name at offset off of block r.
 func nameAt(a *arena.Arena, r arena.Ref, off int) []byte {
 	p := a.Ptr(r)
 	n, at := pair{p}.length(off)
@@ -54,17 +55,17 @@ func consumerHint(a *arena.Arena, r arena.Ref) uint64 {
 	return radix.Head(nameAt(a, r, consumerNameAt))
 }
 
-// findName looks for the block with a name at off.
+// findName searches t for the block whose name, stored at offset off, equals name.
 func findName(a *arena.Arena, t *tree.Tree, off int, name []byte) (c tree.Cursor, ok bool) {
 	return t.Find(a, radix.Head(name), compareName(off, name))
 }
 
-// compareName compares a name with that at off of a block.
+// compareName returns a function that compares name with the name at offset off of a block.
 func compareName(off int, name []byte) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int { return bytes.Compare(name, nameAt(a, r, off)) }
 }
 
-// newNamed is a block of off bytes and a name behind them.
+// newNamed allocates a block with a header of off bytes followed by name.
 func newNamed(a *arena.Arena, off int, name []byte) arena.Ref {
 	size := off + lengthSize(len(name)) + len(name)
 	r := a.Alloc(size)
@@ -77,12 +78,12 @@ func pendingAt(a *arena.Arena, r arena.Ref) *pendingBlock { return (*pendingBloc
 
 func pendingHint(a *arena.Arena, r arena.Ref) uint64 { return pendingAt(a, r).id.Ms }
 
-// comparePending compares id with that of a pendingBlock.
+// comparePending returns a function that compares id with the ID of a pendingBlock.
 func comparePending(id StreamID) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int { return id.Compare(pendingAt(a, r).id) }
 }
 
-// insertPending puts a pendingBlock into a tree. Most often it is the last one.
+// insertPending inserts a pendingBlock into a PEL. Usually the block sorts last.
 func insertPending(a *arena.Arena, t *tree.Tree, r arena.Ref) {
 	t.Insert(a, tree.Item{Ref: r}, comparePending(pendingAt(a, r).id), pendingHint)
 }
@@ -90,19 +91,19 @@ func insertPending(a *arena.Arena, t *tree.Tree, r arena.Ref) {
 func deletePending(a *arena.Arena, t *tree.Tree, id StreamID) {
 	c, ok := t.Find(a, id.Ms, comparePending(id))
 	if !ok {
-		panic("BUG: types: what a group and its consumers have pending differs")
+		panic("BUG: types: the PELs of a group and its consumers are inconsistent")
 	}
 	t.Delete(a, &c, pendingHint)
 }
 
-// Group is a group of consumers of a stream. Its zero value stands for one that is not there. Changes of a group change
-// neither entries nor what the stream knows of them.
+// Group is a handle to a consumer group. The zero Group represents a missing group. Modifying a group does not affect
+// the stream's entries or metadata.
 type Group struct {
 	s Stream
 	r arena.Ref
 }
 
-// Groups is the number of groups.
+// Groups returns the number of consumer groups.
 func (s Stream) Groups() int { return s.root().groups.Len() }
 
 // EachGroup calls visit for each group, ordered by name.
@@ -113,7 +114,7 @@ func (s Stream) EachGroup(visit func(g Group)) {
 	})
 }
 
-// Group is the group of that name, nil if there is none.
+// Group returns the named group. The result is nil (see IsNil) if the group does not exist.
 func (s Stream) Group(name []byte) Group {
 	groups := &s.root().groups
 	c, ok := findName(s.a, groups, groupNameAt, name)
@@ -123,8 +124,8 @@ func (s Stream) Group(name []byte) Group {
 	return Group{s, groups.Ref(s.a, &c)}
 }
 
-// NewGroup creates a group. The stream must not have one of that name yet. It goes on behind the entry last, up to
-// which read entries were read, -1 if that is not known.
+// NewGroup creates a group. The name must not be in use. last is the group's last delivered ID, and read is its
+// entries-read counter, or -1 if unknown.
 func (s Stream) NewGroup(name []byte, last StreamID, read int64) Group {
 	r := newNamed(s.a, groupNameAt, name)
 	g := Group{s, r}
@@ -136,7 +137,7 @@ func (s Stream) NewGroup(name []byte, last StreamID, read int64) Group {
 	return g
 }
 
-// DropGroup removes a group with all that it has pending.
+// DropGroup deletes a group with its consumers and pending entries.
 func (s Stream) DropGroup(g Group) {
 	groups := &s.root().groups
 	c, _ := findName(s.a, groups, groupNameAt, g.Name())
@@ -149,32 +150,32 @@ func (s Stream) DropGroup(g Group) {
 	s.a.Free(g.r)
 }
 
-// IsNil says that there is no group.
+// IsNil reports whether the group does not exist.
 func (g Group) IsNil() bool { return g.r == 0 }
 
 func groupAt(a *arena.Arena, r arena.Ref) *groupBlock { return (*groupBlock)(a.Ptr(r)) }
 
 func (g Group) block() *groupBlock { return groupAt(g.s.a, g.r) }
 
-// Name is the name of the group.
+// Name returns the name of the group.
 func (g Group) Name() []byte { return nameAt(g.s.a, g.r, groupNameAt) }
 
-// Last is the ID of the last entry that was delivered as a new one.
+// Last returns the group's last delivered ID.
 func (g Group) Last() StreamID { return g.block().last }
 
-// Read is the number of entries up to Last that the stream has ever had, -1 if that is not known.
+// EntriesRead returns the number of entries ever added to the stream up to Last, or -1 if the number is unknown.
 func (g Group) Read() int64 { return g.block().read }
 
-// SetLast sets what Last and Read return.
+// SetLast sets the last delivered ID and the entries-read counter.
 func (g Group) SetLast(last StreamID, read int64) {
 	b := g.block()
 	b.last, b.read = last, read
 }
 
-// Len is the number of pending entries.
+// Len returns the number of pending entries.
 func (g Group) Len() int { return g.block().pending.Len() }
 
-// Consumers is the number of consumers.
+// Consumers returns the number of consumers.
 func (g Group) Consumers() int { return g.block().consumers.Len() }
 
 // EachConsumer calls visit for each consumer, ordered by name.
@@ -185,13 +186,13 @@ func (g Group) EachConsumer(visit func(c Consumer)) {
 	})
 }
 
-// Consumer is a consumer of a group. Its zero value stands for one that is not there.
+// Consumer is a handle to a consumer in a group. The zero Consumer represents a missing consumer.
 type Consumer struct {
 	a *arena.Arena
 	r arena.Ref
 }
 
-// Consumer is the consumer of that name, nil if there is none.
+// Consumer returns the named consumer. The result is nil (see IsNil) if the consumer does not exist.
 func (g Group) Consumer(name []byte) Consumer {
 	consumers := &g.block().consumers
 	c, ok := findName(g.s.a, consumers, consumerNameAt, name)
@@ -201,7 +202,7 @@ func (g Group) Consumer(name []byte) Consumer {
 	return Consumer{g.s.a, consumers.Ref(g.s.a, &c)}
 }
 
-// NewConsumer creates a consumer without pending entries. The group must not have one of that name yet.
+// NewConsumer creates a consumer with no pending entries. The name must not be in use in the group.
 func (g Group) NewConsumer(name []byte, seenMs int64) Consumer {
 	c := Consumer{g.s.a, newNamed(g.s.a, consumerNameAt, name)}
 	*c.block() = consumerBlock{seenMs: seenMs, activeMs: -1}
@@ -211,7 +212,7 @@ func (g Group) NewConsumer(name []byte, seenMs int64) Consumer {
 	return c
 }
 
-// DropConsumer removes a consumer with all that it has pending.
+// DropConsumer deletes a consumer and its pending entries.
 func (g Group) DropConsumer(c Consumer) {
 	for it := c.PendingFrom(StreamID{}); it.Next(); {
 		if g.s.e.Frozen() {
@@ -228,44 +229,45 @@ func (g Group) DropConsumer(c Consumer) {
 	g.s.a.Free(c.r)
 }
 
-// IsNil says that there is no consumer.
+// IsNil reports whether the consumer does not exist.
 func (c Consumer) IsNil() bool { return c.r == 0 }
 
 func consumerAt(a *arena.Arena, r arena.Ref) *consumerBlock { return (*consumerBlock)(a.Ptr(r)) }
 
 func (c Consumer) block() *consumerBlock { return consumerAt(c.a, c.r) }
 
-// Name is the name of the consumer.
+// Name returns the name of the consumer.
 func (c Consumer) Name() []byte { return nameAt(c.a, c.r, consumerNameAt) }
 
-// Seen is the Unix time in milliseconds at which the consumer last tried to get something.
+// Seen returns the Unix time in ms of the consumer's last attempt to read or claim.
 func (c Consumer) Seen() int64 { return c.block().seenMs }
 
-// SetSeen sets what Seen returns.
+// SetSeen sets the time that Seen returns.
 func (c Consumer) SetSeen(ms int64) { c.block().seenMs = ms }
 
-// Active is the Unix time in milliseconds at which the consumer last got something, -1 if it never has.
+// Active returns the Unix time in ms of the consumer's last successful read or claim, or -1 if there was none.
 func (c Consumer) Active() int64 { return c.block().activeMs }
 
-// SetActive sets what Active returns.
+// SetActive sets the time that Active returns.
 func (c Consumer) SetActive(ms int64) { c.block().activeMs = ms }
 
-// Len is the number of pending entries that are the consumer's.
+// Len returns the number of pending entries that the consumer owns.
 func (c Consumer) Len() int { return c.block().pending.Len() }
 
-// Pending is an entry that was delivered to a consumer and not acknowledged. The stream may have lost the entry itself.
+// Pending is a handle to a PEL entry: an entry that was delivered but not acknowledged. The stream entry itself may
+// have been deleted.
 type Pending struct {
 	a *arena.Arena
 	r arena.Ref
 }
 
-// IsNil says that there is no such entry.
+// IsNil reports whether the pending entry does not exist.
 func (p Pending) IsNil() bool { return p.r == 0 }
 
-// ID is the ID of the entry.
+// ID returns the ID of the entry.
 func (p Pending) ID() StreamID { return pendingAt(p.a, p.r).id }
 
-// Delivered is the Unix time in milliseconds of the last delivery, 0 if the entry was released since.
+// Delivered returns the Unix time in ms of the last delivery, or 0 if the entry has been released.
 func (p Pending) Delivered() int64 {
 	if b := pendingAt(p.a, p.r); b.consumer != 0 {
 		return b.deliveredMs
@@ -273,13 +275,13 @@ func (p Pending) Delivered() int64 {
 	return 0
 }
 
-// Count is the number of deliveries.
+// Count returns the delivery count.
 func (p Pending) Count() uint64 { return pendingAt(p.a, p.r).count }
 
-// Consumer is the one that the entry was delivered to, nil if it was released since.
+// Consumer returns the consumer that owns the entry. The result is nil if the entry has been released.
 func (p Pending) Consumer() Consumer { return Consumer{p.a, pendingAt(p.a, p.r).consumer} }
 
-// Owner is the name of the consumer, empty if there is none.
+// Owner returns the name of the owning consumer, or nil if the entry has been released.
 func (p Pending) Owner() []byte {
 	if c := p.Consumer(); !c.IsNil() {
 		return c.Name()
@@ -287,7 +289,7 @@ func (p Pending) Owner() []byte {
 	return nil
 }
 
-// Pending is the pending entry with an ID, nil if there is none.
+// Pending returns the pending entry with the given ID. The result is nil (see IsNil) if the entry is not pending.
 func (g Group) Pending(id StreamID) Pending {
 	pending := &g.block().pending
 	c, ok := pending.Find(g.s.a, id.Ms, comparePending(id))
@@ -297,7 +299,7 @@ func (g Group) Pending(id StreamID) Pending {
 	return Pending{g.s.a, pending.Ref(g.s.a, &c)}
 }
 
-// Deliver notes a delivery of the entry id to a consumer, whether it was pending before or not.
+// Deliver records a delivery of entry id to a consumer. It creates the pending entry or updates the existing one.
 func (g Group) Deliver(id StreamID, to Consumer, ms int64, count uint64) Pending {
 	p := g.Pending(id)
 	if p.IsNil() {
@@ -320,7 +322,7 @@ func (g Group) Deliver(id StreamID, to Consumer, ms int64, count uint64) Pending
 	return p
 }
 
-// addPending adds a pending entry that is not there yet.
+// addPending adds a new pending entry.
 func (g Group) addPending(b pendingBlock) Pending {
 	if g.s.e.Frozen() {
 		g.settlePending(b.id)
@@ -349,7 +351,8 @@ func (g Group) Acknowledge(p Pending) {
 	p.a.Free(p.r)
 }
 
-// PendingIterator visits pending entries of a group or a consumer, none of which is added or removed meanwhile:
+// PendingIterator iterates over the PEL of a group or consumer. Entries must not be added or removed during the
+// iteration.
 //
 //	for it := g.PendingFrom(id); it.Next(); {
 //		... it.ID() ...
@@ -361,12 +364,12 @@ type PendingIterator struct {
 	begun bool
 }
 
-// PendingFrom visits the entries with IDs from id on.
+// PendingFrom returns an iterator over the group's pending entries with IDs of at least id.
 func (g Group) PendingFrom(id StreamID) PendingIterator {
 	return pendingFrom(g.s.a, &g.block().pending, id)
 }
 
-// PendingFrom visits the entries with IDs from id on.
+// PendingFrom returns an iterator over the consumer's pending entries with IDs of at least id.
 func (c Consumer) PendingFrom(id StreamID) PendingIterator {
 	return pendingFrom(c.a, &c.block().pending, id)
 }
@@ -375,7 +378,7 @@ func pendingFrom(a *arena.Arena, t *tree.Tree, id StreamID) PendingIterator {
 	return PendingIterator{Pending: Pending{a: a}, t: t, c: t.SeekGE(a, id.Ms, comparePending(id))}
 }
 
-// Next moves to the next entry and says whether there is one.
+// Next advances to the next entry and reports whether there is one.
 func (it *PendingIterator) Next() bool {
 	if it.begun {
 		it.t.Next(it.a, &it.c)
@@ -388,7 +391,7 @@ func (it *PendingIterator) Next() bool {
 	return true
 }
 
-// LastPending is the last pending entry of a group that has one.
+// LastPending returns the pending entry with the greatest ID. The PEL must not be empty.
 func (g Group) LastPending() Pending {
 	pending := &g.block().pending
 	c := pending.Last(g.s.a)

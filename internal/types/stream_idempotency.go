@@ -9,51 +9,52 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// A producer that does not know whether its entry has arrived sends it again with the same idempotent ID, and the
-// stream answers with the entry that it has. For that it remembers, for each producer, the last IDs and their entries,
-// for some time. A stream that no producer has used so has no more than the settings.
+// Idempotent producers tag each entry with an idempotent ID (IID) and retry with the same IID if they get no reply. The
+// stream then returns the ID of the existing entry instead of adding a duplicate. To detect duplicates, the stream
+// records the most recent IIDs of each producer for a limited time. A stream without idempotent producers stores only
+// the settings.
 
-// IdempotencySettings say what a stream remembers.
+// IdempotencySettings limits the IID records that a stream retains.
 type IdempotencySettings struct {
-	Seconds int // for how long
-	Entries int // of each producer
+	Seconds int // retention time
+	Entries int // maximum number of records per producer
 }
 
-// Idempotency is the settings, what is remembered, and what has been.
+// Idempotency is a copy of a stream's idempotency settings, counters and records.
 type Idempotency struct {
 	IdempotencySettings
-	Added      uint64 // entries ever added with an idempotent ID
-	Duplicates uint64 // that were answered with an entry
+	Added      uint64 // number of entries ever added with an IID
+	Duplicates uint64 // number of duplicates ever detected
 	Producers  []Producer
 }
 
-// Producer is what a stream remembers of a producer, the oldest record first.
+// Producer holds the IID records of one producer, oldest first.
 type Producer struct {
 	Name    []byte
 	Records []ProducerRecord
 }
 
-// ProducerRecord is an entry that a producer has added.
+// ProducerRecord maps an IID to the entry that was added with it.
 type ProducerRecord struct {
 	IID  []byte // the idempotent ID
 	ID   StreamID
-	Lost bool // the stream has the entry no more
+	Lost bool // the entry is no longer in the stream
 }
 
-// producersBlock is what a stream has of all producers.
+// producersBlock is the root of a stream's idempotency state.
 type producersBlock struct {
-	producers  tree.Tree // producerBlocks by name
+	producers  tree.Tree // producerBlocks ordered by name
 	added      uint64
 	duplicates uint64
 }
 
-// producerBlock is a producer. Its records are in two trees.
+// producerBlock is the header of a producer's block. Its two trees index the same records.
 type producerBlock struct {
 	byIID tree.Tree
-	byAge tree.Tree // as they came
+	byAge tree.Tree // in insertion order
 }
 
-// recordBlock is a record, with the idempotent ID behind it.
+// recordBlock is the header of a record's block. The IID follows the header.
 type recordBlock struct{ id StreamID }
 
 const (
@@ -70,18 +71,18 @@ func producerHint(a *arena.Arena, r arena.Ref) uint64 {
 }
 func recordHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(nameAt(a, r, recordIIDAt)) }
 
-// insertNamed puts block r, whose name is at off, into a tree by name.
+// insertNamed inserts block r, whose name is at offset off, into a tree that is ordered by name.
 func insertNamed(a *arena.Arena, t *tree.Tree, off int, r arena.Ref, hint tree.Hint) {
 	t.Insert(a, tree.Item{Ref: r}, compareName(off, nameAt(a, r, off)), hint)
 }
 
-// IdempotencySettings is what the stream was told to remember.
+// IdempotencySettings returns the stream's idempotency settings.
 func (s Stream) IdempotencySettings() IdempotencySettings {
 	root := s.root()
 	return IdempotencySettings{int(root.seconds), int(root.records)}
 }
 
-// SetIdempotency changes the settings, after which nothing is remembered.
+// SetIdempotency changes the settings and discards all IID records.
 func (s Stream) SetIdempotency(i IdempotencySettings) {
 	s.keepProducers()
 	root := s.root()
@@ -92,12 +93,13 @@ func (s Stream) SetIdempotency(i IdempotencySettings) {
 	}
 }
 
-// forgotten says whether an entry is too old to be remembered at a Unix time in milliseconds.
+// recordExpired reports whether the record for entry id is past the retention time at now, a Unix time in ms.
 func (s Stream) forgotten(id StreamID, now int64) bool {
 	return id.Ms <= uint64(max(now-int64(s.root().seconds)*1000, 0))
 }
 
-// Recorded is the entry that a producer has added with an idempotent ID, if the stream remembers it at the time now.
+// LookupIID returns the ID of the entry that producer added with iid. ok is false if there is no record or if the
+// record has expired at now, a Unix time in ms.
 func (s Stream) Recorded(producer, iid []byte, now int64) (id StreamID, ok bool) {
 	_, r := s.record(producer, iid)
 	if r == 0 || s.forgotten(recordAt(s.a, r).id, now) {
@@ -106,7 +108,7 @@ func (s Stream) Recorded(producer, iid []byte, now int64) (id StreamID, ok bool)
 	return recordAt(s.a, r).id, true
 }
 
-// record looks for a producer and its record; each is 0 if it is not there.
+// findRecord returns the blocks of a producer and of its record for iid. A missing block is returned as 0.
 func (s Stream) record(producer, iid []byte) (p, r arena.Ref) {
 	root := s.root()
 	if root.producers == 0 {
@@ -125,13 +127,13 @@ func (s Stream) record(producer, iid []byte) (p, r arena.Ref) {
 	return p, r
 }
 
-// Repeated counts an entry that was not added because it was Recorded.
+// CountDuplicate increments the counter of entries that were rejected because LookupIID found them.
 func (s Stream) Repeated() {
 	s.keepProducers()
 	s.producers().duplicates++
 }
 
-// producers is what the stream has of producers, which begins when it is asked for.
+// producers returns the stream's idempotency state, allocating it on first use.
 func (s Stream) producers() *producersBlock {
 	root := s.root()
 	if root.producers == 0 {
@@ -142,8 +144,8 @@ func (s Stream) producers() *producersBlock {
 	return producersAt(s.a, root.producers)
 }
 
-// Record remembers that a producer has added an entry with an idempotent ID, and forgets what is too old at the time
-// now, or too much.
+// RecordIID records that producer added entry id with iid. It also evicts records that exceed the limits at now, a Unix
+// time in ms.
 func (s Stream) Record(producer, iid []byte, id StreamID, now int64) {
 	s.keepProducers()
 	all := s.producers()
@@ -152,7 +154,7 @@ func (s Stream) Record(producer, iid []byte, id StreamID, now int64) {
 	s.forget(all, producer, now)
 }
 
-// remember adds a record, or changes the entry of one that is there.
+// putRecord adds a record, or updates the entry ID of an existing record.
 func (s Stream) remember(all *producersBlock, producer, iid []byte, id StreamID) {
 	p, r := s.record(producer, iid)
 	if r != 0 {
@@ -170,8 +172,8 @@ func (s Stream) remember(all *producersBlock, producer, iid []byte, id StreamID)
 	producerAt(s.a, p).byAge.Append(s.a, tree.Item{Ref: r}, nil)
 }
 
-// forget forgets what is too old, or too much, of a producer and of some that follow it: so none stays for ever while
-// others go on.
+// evictRecords removes the expired and excess records of producer and of the next few producers. Visiting other
+// producers ensures that records of inactive producers are eventually removed too.
 func (s Stream) forget(all *producersBlock, producer []byte, now int64) {
 	const some = 3
 	c, _ := findName(s.a, &all.producers, producerNameAt, producer)
@@ -214,7 +216,7 @@ func dropOldest(a *arena.Arena, p *producerBlock) {
 	a.Free(r)
 }
 
-// IdempotencyCounts is how much a stream remembers at the time now, and what has been.
+// IdempotencyCounts returns the numbers of producers and records that are unexpired at now, and the lifetime counters.
 func (s Stream) IdempotencyCounts(now int64) (producers, records int, added, duplicates uint64) {
 	if s.root().producers == 0 {
 		return 0, 0, 0, 0
@@ -222,7 +224,7 @@ func (s Stream) IdempotencyCounts(now int64) (producers, records int, added, dup
 	all := producersAt(s.a, s.root().producers)
 	all.producers.Walk(s.a, func(it tree.Item) bool {
 		p, n := producerAt(s.a, it.Ref), 0
-		p.byAge.Walk(s.a, func(it tree.Item) bool { // most often the first one is young enough
+		p.byAge.Walk(s.a, func(it tree.Item) bool { // usually stops at the first record
 			if !s.forgotten(recordAt(s.a, it.Ref).id, now) {
 				return false
 			}
@@ -238,7 +240,7 @@ func (s Stream) IdempotencyCounts(now int64) (producers, records int, added, dup
 	return producers, records, all.added, all.duplicates
 }
 
-// idempotencyOf returns all that a stream remembers of its producers.
+// idempotencyOf returns a copy of a stream's idempotency state.
 func idempotencyOf(a *arena.Arena, root *streamRoot) Idempotency {
 	i := Idempotency{IdempotencySettings: IdempotencySettings{int(root.seconds), int(root.records)}}
 	if root.producers == 0 {
@@ -259,8 +261,8 @@ func idempotencyOf(a *arena.Arena, root *streamRoot) Idempotency {
 	return i
 }
 
-// freeProducers frees about n blocks of what a stream has of producers, but not the block r, and says whether that was
-// all.
+// freeProducers frees about n blocks of the idempotency state in block r and reports whether all are freed. It does not
+// free r.
 func freeProducers(a *arena.Arena, r arena.Ref, n int) (done bool) {
 	all := producersAt(a, r)
 	for all.producers.Len() > 0 {
@@ -276,7 +278,7 @@ func freeProducers(a *arena.Arena, r arena.Ref, n int) (done bool) {
 	return true
 }
 
-// producersUsage is the size of what a stream has of producers.
+// producersUsage returns the size of a stream's idempotency state in bytes.
 func producersUsage(a *arena.Arena, r arena.Ref, samples int) int {
 	if r == 0 {
 		return 0

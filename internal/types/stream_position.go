@@ -1,10 +1,11 @@
 package types
 
-// A group counts the entries that it has read, so that it can tell how many are still to come: its lag. Deleting an
-// entry in the middle makes such numbers wrong, which the greatest deleted ID tells: then they are not known until the
-// group meets a place whose number is.
+// A consumer group counts the entries that it has read, in order to compute its lag: the number of entries still to be
+// delivered. Deleting an entry from the middle of the stream invalidates the counter, which is detected by comparing
+// with the greatest deleted ID. The counter then stays unknown until the group reaches an ID whose position can be
+// computed.
 
-// Position is the number of entries, up to the one with the ID, that the stream has ever had; -1 if that can't be told.
+// Position returns the number of entries ever added up to and including id, or -1 if the number cannot be determined.
 func (s Stream) Position(id StreamID) int64 {
 	i, none := s.root(), StreamID{}
 	switch {
@@ -26,13 +27,14 @@ func (s Stream) Position(id StreamID) int64 {
 	return -1
 }
 
-// hasGap says whether an entry was deleted from the ID on.
+// hasTombstones reports whether an entry with an ID of at least from was deleted.
 func (s Stream) hasGap(from StreamID) bool {
 	i, none := s.root(), StreamID{}
 	return i.Length != 0 && i.MaxDeleted != none && !i.MaxDeleted.Less(from)
 }
 
-// Advance notes that the group was given the entry with the ID as a new one.
+// Advance updates the last delivered ID and the entries-read counter after entry id was delivered to the group for the
+// first time.
 func (g Group) Advance(id StreamID) {
 	b, root := g.block(), g.s.root()
 	if b.read >= 0 && !b.last.Less(root.First) && !g.s.hasGap(b.last) {
@@ -43,8 +45,8 @@ func (g Group) Advance(id StreamID) {
 	b.last = id
 }
 
-// Lag is the number of entries that the group has still to read; ok is false if that can't be told. With trimmed those
-// count that were trimmed before the group has read them, as in Valkey.
+// Lag returns the number of entries that the group has not read yet. ok is false if the number cannot be determined. If
+// trimmed is true, the result includes entries that were trimmed before the group read them, as in Valkey.
 func (g Group) Lag(trimmed bool) (n int64, ok bool) {
 	b, i := g.block(), g.s.root()
 	switch {

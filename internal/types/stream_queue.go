@@ -8,11 +8,11 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// The queue of a group is what it has pending in the order in which it can be claimed: what was released first, each in
-// its turn, then what was delivered longest ago, by ID where the time is the same. It is a third tree of the same
-// blocks. A group gets it when a consumer first claims in this order.
+// The claim queue of a group orders its pending entries for claiming. Released entries come first, in the order of
+// their release. The other entries follow, ordered by delivery time and then by ID. The queue is a third tree over the
+// pendingBlocks, and is built when a consumer first claims in this order.
 
-// queueHint is a place in the queue but for the ID.
+// queueHint returns the primary sort key of block r in the claim queue. The ID breaks ties.
 func queueHint(a *arena.Arena, r arena.Ref) uint64 {
 	const delivered = 1 << 63
 	p := pendingAt(a, r)
@@ -22,7 +22,7 @@ func queueHint(a *arena.Arena, r arena.Ref) uint64 {
 	return delivered | uint64(p.deliveredMs)
 }
 
-// placeOf is the place of block r in a queue.
+// queueKey returns the hint and the comparison function that locate block r in the claim queue.
 func placeOf(a *arena.Arena, r arena.Ref) (hint uint64, compare tree.Compare) {
 	hint, id := queueHint(a, r), pendingAt(a, r).id
 	return hint, func(a *arena.Arena, r arena.Ref) int {
@@ -30,7 +30,7 @@ func placeOf(a *arena.Arena, r arena.Ref) (hint uint64, compare tree.Compare) {
 	}
 }
 
-// enqueue must follow a change of block r, or that it was added.
+// enqueue must be called after the pending entry in block r is added or modified.
 func (g Group) enqueue(r arena.Ref) {
 	if b := g.block(); b.queued {
 		_, compare := placeOf(g.s.a, r)
@@ -38,7 +38,7 @@ func (g Group) enqueue(r arena.Ref) {
 	}
 }
 
-// dequeue must come before block r is changed or removed.
+// dequeue must be called before the pending entry in block r is modified or removed.
 func (g Group) dequeue(r arena.Ref) {
 	if b := g.block(); b.queued {
 		hint, compare := placeOf(g.s.a, r)
@@ -50,7 +50,7 @@ func (g Group) dequeue(r arena.Ref) {
 	}
 }
 
-// Queue visits the pending entries in the order in which they can be claimed.
+// ClaimQueue returns an iterator over the pending entries in claim order. It builds the queue on first use.
 func (g Group) Queue() PendingIterator {
 	b, a := g.block(), g.s.a
 	if !b.queued {
@@ -72,8 +72,8 @@ func (g Group) Queue() PendingIterator {
 	return PendingIterator{Pending: Pending{a: a}, t: &b.queue, c: b.queue.First(a)}
 }
 
-// Release takes a pending entry away from its consumer, if it has one, and sets the number of deliveries. Any consumer
-// can claim it at once.
+// Release detaches a pending entry from its consumer, if any, and sets its delivery count, as XNACK does. Any consumer
+// can then claim the entry immediately.
 func (g Group) Release(p Pending, count uint64) {
 	if g.s.e.Frozen() {
 		g.keepPending(p.r)
@@ -87,7 +87,7 @@ func (g Group) Release(p Pending, count uint64) {
 	g.enqueue(p.r)
 }
 
-// AddReleased adds an entry, which is not pending, as one that was released.
+// AddReleased adds a pending entry in the released state. The entry must not be pending already.
 func (g Group) AddReleased(id StreamID, count uint64) {
 	g.addPending(pendingBlock{id: id, deliveredMs: g.nextTurn(), count: count})
 }
@@ -98,7 +98,7 @@ func (g Group) nextTurn() int64 {
 	return b.turn
 }
 
-// Released is the number of pending entries that were released.
+// Released returns the number of pending entries that have no consumer.
 func (g Group) Released() int {
 	n := g.Len()
 	g.EachConsumer(func(c Consumer) { n -= c.Len() })

@@ -5,22 +5,23 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// A group refers to an entry as long as it has it pending. XDELEX, XACKDEL and trimming can be told to look for these
-// references, and to remove them. There is no index of them, which every delivery and every acknowledgement would have
-// to maintain, mostly in vain: what a group has pending is a tree by ID, so asking each group costs a search, a
-// fraction of a microsecond with a million pending entries.
+// A consumer group refers to an entry while the entry is in the group's PEL. XDELEX, XACKDEL and trimming have options
+// to check or remove these references. There is no reverse index, because every delivery and acknowledgment would have
+// to maintain it. Instead, each group's PEL is searched, which takes under a microsecond even with a million pending
+// entries.
 
-// Refs says what deleting an entry means for groups that refer to it.
+// RefPolicy specifies how deleting an entry treats the consumer groups that refer to it.
 type Refs uint8
 
-// What may become of references.
+// The reference policies.
 const (
-	KeepRefs  Refs = iota // the entry remains pending, though it is no more
-	DropRefs              // it is pending no longer
-	NeedAcked             // it is only deleted when every group has got and acknowledged it
+	KeepRefs  Refs = iota // KEEPREF: the deleted entry stays in the PELs
+	DropRefs              // DELREF: the entry is removed from all PELs
+	NeedAcked             // ACKED: the entry is deleted only if every group has read and acknowledged it
 )
 
-// ReadyToDelete says whether an entry may be deleted, and readies it for that. There need not be such an entry.
+// PrepareDelete reports whether the policy allows deleting entry id. With DropRefs, it also removes the entry from all
+// PELs. The entry does not have to exist.
 func (s Stream) ReadyToDelete(id StreamID, refs Refs) bool {
 	if refs == KeepRefs {
 		return true
@@ -38,7 +39,7 @@ func (s Stream) ReadyToDelete(id StreamID, refs Refs) bool {
 	})
 }
 
-// readByAll is the ID up to which every group has got the entries.
+// readByAll returns the lowest last delivered ID of all groups.
 func (s Stream) readByAll() StreamID {
 	last := streampack.MaxID
 	s.root().groups.Walk(s.a, func(it tree.Item) bool {

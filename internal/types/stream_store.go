@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// freeStream frees about n blocks of the stream with that root, but not the root block, and says whether that was all.
+// freeStream frees about n blocks of a stream and reports whether all are freed. It does not free the root block.
 func freeStream(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	b := streamRootAt(a, root)
 	if !b.packs.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) }) {
@@ -34,7 +34,7 @@ func freeStream(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	return true
 }
 
-// freeGroup frees about n blocks of what a group has, but not its own, and says whether that was all.
+// freeGroup frees about n blocks of the group in block r and reports whether all are freed. It does not free r.
 func freeGroup(a *arena.Arena, r arena.Ref, n int) (done bool) {
 	g := groupAt(a, r)
 	return g.queue.FreeStep(a, n, nil) && g.consumers.FreeStep(a, n, func(it tree.Item) {
@@ -43,7 +43,7 @@ func freeGroup(a *arena.Arena, r arena.Ref, n int) (done bool) {
 	}) && g.pending.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) })
 }
 
-// streamEffort is the number of blocks of a stream, about.
+// streamFreeEffort returns the approximate number of blocks in a stream.
 func streamEffort(a *arena.Arena, root arena.Ref) int {
 	b := streamRootAt(a, root)
 	n := 1 + b.packs.Len()
@@ -63,7 +63,7 @@ func newStreamCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	return r
 }
 
-// copyStream copies the entries first. A group is copied at once, with all of its pending entries.
+// copyStream copies the entries and then the groups. Each group is copied in one step, including its PEL.
 func copyStream(c *Copying) (done bool) {
 	src, dst := streamRootAt(c.from, c.src.Root), streamRootAt(c.into, c.dst.Root)
 	return c.items(&src.packs, &dst.packs, masterHint, func(r arena.Ref) arena.Ref {
@@ -118,7 +118,7 @@ func copyGroup(into, from *arena.Arena, r arena.Ref) arena.Ref {
 	dst.pending = tree.Build(into, tree.Plain, src.pending.Len(), func() tree.Item {
 		p := *pendingAt(from, src.pending.Ref(from, &c))
 		src.pending.Next(from, &c)
-		p.consumer = copies[p.consumer] // 0 for 0
+		p.consumer = copies[p.consumer] // a released entry maps to 0
 		r := into.Alloc(int(unsafe.Sizeof(p)))
 		*pendingAt(into, r) = p
 		if p.consumer != 0 {
@@ -129,7 +129,7 @@ func copyGroup(into, from *arena.Arena, r arena.Ref) arena.Ref {
 	return n
 }
 
-// streamUsage is the size of what a stream has outside its root block; about samples packs are measured.
+// streamUsage estimates the size of a stream's non-root blocks in bytes, measuring about samples packs.
 func streamUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	b := streamRootAt(a, root)
 	n := treeUsage(a, &b.packs, samples) + b.groups.Bytes() + producersUsage(a, b.producers, samples)
@@ -145,24 +145,24 @@ func streamUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	return n
 }
 
-// TempStream is a stream under construction out of what an RDB file has of it, which no key has yet. It ends with Take
-// or Free.
+// TempStream is a stream that is being loaded from an RDB file and that no key owns yet. The caller must call Take or
+// Free.
 type TempStream struct {
 	Stream
 	tempEntry
-	last     StreamID // of the entries so far
+	last     StreamID // ID of the last entry loaded so far
 	group    Group
 	consumer Consumer
 }
 
-// NewTempStream makes an empty stream in the arena a.
+// NewTempStream returns an empty stream in arena a.
 func NewTempStream(a *arena.Arena) TempStream {
 	t := newTempEntry(a, entry.Stream, entry.Own, NewStream(a))
 	return TempStream{Stream: StreamOf(a, t.at), tempEntry: t}
 }
 
-// AppendPack adds a copy of a pack, whose elements are valid (streampack.Valid), unless all its entries are deleted. It
-// says false if its IDs do not ascend, also from those of the packs before, or if its counts are wrong.
+// AppendPack appends a copy of a pack that has passed streampack.Valid. A pack with only deleted entries is skipped.
+// AppendPack returns false if the IDs are not ascending across all packs, or if the pack's entry counts are wrong.
 func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	if !t.last.Less(master) {
 		return false
@@ -185,7 +185,7 @@ func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	if live != 0 || deleted != 0 {
 		return false
 	}
-	if root.Length == before { // Redis can leave such packs, and refuses to read them
+	if root.Length == before { // Redis can write such packs but refuses to load them
 		return true
 	}
 	r := t.a.Alloc(masterSize + len(pack))
@@ -195,8 +195,8 @@ func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	return true
 }
 
-// Finish sets what is known of the entries when all packs are there. It says false if the last ID is lower than that of
-// an entry.
+// Finish sets the stream's metadata after the last pack has been appended. It returns false if last is lower than the
+// ID of an entry.
 func (t *TempStream) Finish(last, maxDeleted StreamID, added uint64) bool {
 	if last.Less(t.last) {
 		return false
@@ -206,12 +206,12 @@ func (t *TempStream) Finish(last, maxDeleted StreamID, added uint64) bool {
 	return true
 }
 
-// AddRecord remembers that a producer has added an entry with an idempotent ID.
+// AddRecord adds the IID record of an idempotent producer.
 func (t *TempStream) AddRecord(producer, iid []byte, id StreamID) {
 	t.remember(t.Stream.producers(), producer, iid, id)
 }
 
-// CountIdempotent sets how many entries were ever added with an idempotent ID, and how many duplicates there were.
+// SetIdempotencyCounts sets the lifetime counters of entries added with an IID and of detected duplicates.
 func (t *TempStream) CountIdempotent(added, duplicates uint64) {
 	if added != 0 || duplicates != 0 {
 		all := t.Stream.producers()
@@ -219,42 +219,42 @@ func (t *TempStream) CountIdempotent(added, duplicates uint64) {
 	}
 }
 
-// AddGroup adds a group. What follows is about it.
+// AddGroup adds a consumer group and makes it the current group for the following calls.
 func (t *TempStream) AddGroup(name []byte, last StreamID, read int64) {
 	t.group = t.NewGroup(name, last, read)
 }
 
-// AddPending adds an entry that was delivered and belongs to no consumer yet. It counts as released until Own.
+// AddPending adds an entry to the current group's PEL. The entry counts as released until Own assigns it to a consumer.
 func (t *TempStream) AddPending(d Delivery) {
 	t.group.addPending(pendingBlock{id: d.ID, deliveredMs: d.DeliveredMs, count: d.Count})
 }
 
-// AddConsumer adds a consumer. What follows is about it.
+// AddConsumer adds a consumer to the current group and makes it the current consumer for Own.
 func (t *TempStream) AddConsumer(name []byte, seenMs, activeMs int64) {
 	t.consumer = t.group.NewConsumer(name, seenMs)
 	t.consumer.SetActive(activeMs)
 }
 
-// Own gives a pending entry to the consumer. The entry must exist and belong to no consumer.
+// Own assigns a pending entry to the current consumer. The entry must exist and must have no consumer.
 func (t *TempStream) Own(id StreamID) {
 	p := t.group.Pending(id)
 	pendingAt(t.a, p.r).consumer = t.consumer.r
 	insertPending(t.a, &t.consumer.block().pending, p.r)
 }
 
-// Release notes that a pending entry was released, after those of earlier calls. The entry must exist and belong to no
-// consumer.
+// Release marks a pending entry as released. The order of the calls is the claim order. The entry must exist and must
+// have no consumer.
 func (t *TempStream) Release(id StreamID) {
 	p := t.group.Pending(id)
 	pendingAt(t.a, p.r).deliveredMs = t.group.nextTurn()
 }
 
-// Extras of streams.
+// Optional features of streams.
 const (
-	StreamProducers Extras = 1 << iota // it remembers what producers have added, or has
-	StreamReleased                     // there are pending entries without a consumer
-	StreamConsumers                    // there are consumers
-	StreamSettings                     // it was told what to remember of producers
+	StreamProducers Extras = 1 << iota // an idempotent producer has been recorded at some time
+	StreamReleased                     // some pending entries have no consumer
+	StreamConsumers                    // some group has a consumer
+	StreamSettings                     // the idempotency settings differ from the defaults
 )
 
 func streamExtras(a *arena.Arena, e entry.Entry) (x Extras) {
@@ -262,7 +262,7 @@ func streamExtras(a *arena.Arena, e entry.Entry) (x Extras) {
 	if s.root().producers != 0 {
 		x |= StreamProducers
 	}
-	if s.IdempotencySettings() != (IdempotencySettings{Seconds: 100, Entries: 100}) { // the defaults of Redis
+	if s.IdempotencySettings() != (IdempotencySettings{Seconds: 100, Entries: 100}) { // Redis's defaults
 		x |= StreamSettings
 	}
 	s.EachGroup(func(g Group) {

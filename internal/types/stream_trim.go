@@ -7,17 +7,18 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// StreamTrim says which entries go, from the oldest on.
+// StreamTrim holds the options of XTRIM. Trimming removes entries starting with the oldest.
 type StreamTrim struct {
 	ByID   bool
-	MinID  StreamID // ByID: entries with lower IDs
-	MaxLen uint64   // otherwise: until so many are left
-	Approx bool     // only whole packs; without a meaning unless Refs is KeepRefs
-	Limit  int64    // of the number of entries that go; 0: none
+	MinID  StreamID // if ByID is true, remove the entries with lower IDs
+	MaxLen uint64   // if ByID is false, remove entries until this many remain
+	Approx bool     // remove only whole packs; ignored unless Refs is KeepRefs
+	Limit  int64    // maximum number of entries to remove; 0 means no limit
 	Refs   Refs
 }
 
-// Trim removes entries and returns how many. Unless t.Refs is KeepRefs, it returns the last of them, too.
+// Trim removes entries and returns the number removed. Unless t.Refs is KeepRefs, it also returns the ID of the last
+// removed entry.
 func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 	root := s.root()
 	read := streampack.MaxID
@@ -42,7 +43,7 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 		}
 		removed += gone
 		root.Length -= uint64(gone)
-		if gone == live { // what is left are deleted entries: Redis refuses files with such packs
+		if gone == live { // only deleted entries remain, and Redis refuses to load such packs
 			r = root.packs.Ref(s.a, &c)
 			root.packs.Delete(s.a, &c, masterHint)
 			s.dropPack(r)
@@ -59,7 +60,7 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 	return removed, last
 }
 
-// covers says whether all of a pack is to go.
+// covers reports whether the trim threshold covers every entry of the pack b.
 func (t *StreamTrim) covers(root *streamRoot, master StreamID, b []byte) bool {
 	if t.ByID {
 		last := streampack.EntriesBack(b, master)
@@ -69,8 +70,8 @@ func (t *StreamTrim) covers(root *streamRoot, master StreamID, b []byte) bool {
 	return root.Length-uint64(live) >= t.MaxLen
 }
 
-// trimPack marks entries from the beginning of the pack at c as deleted. The stream still counts them. Unless t.Refs is
-// KeepRefs, it sets last to the last of them.
+// trimPack marks the leading entries of the pack at c as deleted. It does not update the stream's length. Unless t.Refs
+// is KeepRefs, it sets last to the ID of the last deleted entry.
 func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, last *StreamID) (removed int64) {
 	root := s.root()
 	limit, before := int64(math.MaxInt64), t.MinID

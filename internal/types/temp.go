@@ -5,8 +5,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// tempEntry is the entry, without a key, of a value under construction, in place of that of the key which will get the
-// value.
+// tempEntry is a keyless entry that holds a value under construction until a key takes the value over.
 type tempEntry struct {
 	in  *arena.Arena
 	ref arena.Ref
@@ -21,14 +20,15 @@ func newTempEntry(a *arena.Arena, t entry.Type, enc entry.Encoding, root arena.R
 	return tempEntry{a, r, e}
 }
 
-// Take is the encoding and the root of the value for a key's entry in the same arena. t is dead afterwards.
+// Take returns the encoding and root of the value, for use in an entry of the same arena. t must not be used
+// afterwards.
 func (t tempEntry) Take() (entry.Encoding, arena.Ref) {
 	enc, root := t.at.Encoding(), t.at.Root()
 	t.in.Free(t.ref)
 	return enc, root
 }
 
-// Free frees the value. t is dead afterwards.
+// Free frees the value. t must not be used afterwards.
 func (t tempEntry) Free() {
 	Free(t.in, t.at)
 	t.in.Free(t.ref)

@@ -13,18 +13,18 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// Elements of hashes and sets may expire by themselves. A value gets another encoding when that is asked for first, so
-// that others neither pay for it nor look for it:
+// Hash fields and set members can expire individually. A value switches to a separate encoding when its first element
+// gets an expiry, so other values pay nothing for the feature:
 //
-//	listpack     listpackex     field, value, time ... in the order of time; 0 means never, and is last
-//	hashtable    hashtable      behind the table of all elements the root has a tree of those with a time, in order
+//	listpack   -> listpackex   triples of field, value, expiry, sorted by expiry; 0 means no expiry and sorts last
+//	hashtable  -> hashtable    the root holds the table of all elements and a B+tree of the expiring elements
 //
-// So the elements that are due next are always at hand. The keyspace, which knows the time, asks for it (NextExpiry)
-// and has them removed (Expire).
+// Both encodings give direct access to the elements that expire first. Package keyspace, which owns the clock, calls
+// NextExpiry to schedule the expiration and Expire to perform it.
 
-// timedRoot is the root block of a table with elements that may expire.
+// expiringRoot is the root block of a hashtable whose elements can expire.
 type timedRoot struct {
-	elements table.Table // first, so that this is also a root for what works on the root of a table
+	elements table.Table // must be the first field, so that rootTable works on this block
 	order    tree.Tree
 }
 
@@ -38,7 +38,7 @@ func newTimedRoot(a *arena.Arena, elements table.Table) arena.Ref {
 	return r
 }
 
-// timeAt is the time, in Unix ms, of the element in block r; 0: it does not expire.
+// expiryAt returns the expiry of the element in block r in Unix ms, or 0 if the element does not expire.
 func timeAt(a *arena.Arena, r arena.Ref) int64 { return pairAt(a, r).time() }
 
 func (p pair) time() int64 {
@@ -52,7 +52,8 @@ func (p pair) setTime(ms int64) {
 	binary.LittleEndian.PutUint64(unsafe.Slice((*byte)(unsafe.Add(p.p, 5)), 8), uint64(ms))
 }
 
-// putTimedLength begins an element that expires.
+// putExpiryHeader writes the marker, name length and expiry that start an expiring element. It returns the number of
+// bytes written.
 func putTimedLength(b []byte, n int, ms int64) int {
 	b[0] = timedLength
 	binary.LittleEndian.PutUint32(b[1:], uint32(n))
@@ -62,8 +63,8 @@ func putTimedLength(b []byte, n int, ms int64) int {
 
 func timeHint(a *arena.Arena, r arena.Ref) uint64 { return uint64(timeAt(a, r)) }
 
-// place is where the element in block r, which has a time, is in the order of t, or belongs. Those of the same time are
-// in the order of their names.
+// findInOrder returns the position of the expiring element in block r in the expiry tree, or the position at which to
+// insert the element. Elements with equal expiries are ordered by name.
 func (k *tableKind) place(a *arena.Arena, t *timedRoot, r arena.Ref) (tree.Cursor, bool) {
 	ms, name := timeAt(a, r), k.name(a, r)
 	return t.order.Find(a, uint64(ms), func(a *arena.Arena, other arena.Ref) int {
@@ -74,28 +75,29 @@ func (k *tableKind) place(a *arena.Arena, t *timedRoot, r arena.Ref) (tree.Curso
 	})
 }
 
-// schedule puts the element in block r, which has a time, into the order.
+// schedule inserts the expiring element in block r into the expiry tree.
 func (k *tableKind) schedule(a *arena.Arena, t *timedRoot, r arena.Ref) {
 	c, _ := k.place(a, t, r)
 	t.order.InsertBefore(a, &c, tree.Item{Ref: r}, timeHint)
 }
 
-// unschedule takes it out; it must still have its time.
+// unschedule removes the element in block r from the expiry tree. The element must still have the expiry with which it
+// was inserted.
 func (k *tableKind) unschedule(a *arena.Arena, t *timedRoot, r arena.Ref) {
 	c, ok := k.place(a, t, r)
 	if !ok {
-		panic("BUG: types: an element that expires is not in the order of time")
+		panic("BUG: types: an expiring element is missing from the expiry tree")
 	}
 	t.order.Delete(a, &c, timeHint)
 }
 
-// due is how many elements have a time before now.
+// numExpired returns the number of elements that expire before now.
 func (t *timedRoot) due(a *arena.Arena, now int64) int {
 	c := t.order.SeekGE(a, uint64(now), func(a *arena.Arena, r arena.Ref) int { return cmp.Compare(now, timeAt(a, r)) })
 	return t.order.Index(a, &c)
 }
 
-// allowTimes makes e's table one whose elements may expire.
+// convertToExpiring converts e's hashtable to the encoding that supports expiring elements.
 func allowTimes(a *arena.Arena, e entry.Entry) {
 	old := e.Root()
 	MoveRoot(a, e, newTimedRoot(a, *rootTable(a, old)))
@@ -103,7 +105,8 @@ func allowTimes(a *arena.Arena, e entry.Entry) {
 	a.Free(old)
 }
 
-// setTime gives the element at p, in the table of e, another time, 0 for none. sum is the hash of its name.
+// setExpiry sets the expiry of the element at p in e's table. An expiry of 0 makes the element persistent. sum is the
+// hash of the element's name.
 func (k *tableKind) setTime(a *arena.Arena, e entry.Entry, sum uint64, p table.Probe, ms int64) {
 	r, t := p.Ref(), timedRootAt(a, e.Root())
 	if e.Frozen() {
@@ -126,8 +129,7 @@ func (k *tableKind) setTime(a *arena.Arena, e entry.Entry, sum uint64, p table.P
 	}
 }
 
-// expire removes up to most elements of e's table whose time is before now, the earliest first, and calls gone with the
-// name of each before. It returns how many these were.
+// expire implements Expire for a hashtable.
 func (k *tableKind) expire(a *arena.Arena, e entry.Entry, now int64, most int, gone func(name []byte)) (n int) {
 	t := timedRootAt(a, e.Root())
 	for n < most {
@@ -153,7 +155,7 @@ func (k *tableKind) expire(a *arena.Arena, e entry.Entry, now int64, most int, g
 	return n
 }
 
-// drop removes the element in block r, which is not in the order, from e's table.
+// drop removes the element in block r from e's table and frees it. The element must not be in the expiry tree.
 func (k *tableKind) drop(a *arena.Arena, e entry.Entry, r arena.Ref) {
 	sum, t := k.hash(a, r), rootTable(a, e.Root())
 	if e.Frozen() {
@@ -164,7 +166,7 @@ func (k *tableKind) drop(a *arena.Arena, e entry.Entry, r arena.Ref) {
 	a.Free(r)
 }
 
-// copyTimed copies the elements with a time first, in their order.
+// copyExpiring copies the expiring elements in expiry order, and then the other elements.
 func (k *tableKind) copyTimed(c *Copying) (done bool) {
 	src, dst := timedRootAt(c.from, c.src.Root), timedRootAt(c.into, c.dst.Root)
 	copied := func(r arena.Ref) (arena.Ref, uint64) {
@@ -183,7 +185,7 @@ func (k *tableKind) copyTimed(c *Copying) (done bool) {
 	})
 }
 
-// NextExpiry is when the element of e's value that expires first does so, in Unix ms; ok is false if none does.
+// NextExpiry returns the earliest expiry of any element of e's value, in Unix ms. ok is false if no element expires.
 func NextExpiry(a *arena.Arena, e entry.Entry) (ms int64, ok bool) {
 	switch e.Encoding() {
 	case entry.ListpackEx:
@@ -208,8 +210,9 @@ func timedExtras(a *arena.Arena, e entry.Entry) Extras {
 	return 0
 }
 
-// Expire removes up to most elements of e's value whose expiry is before now, the earliest first. It calls gone with
-// the name of each before, and returns how many these were. The caller deletes a value that is empty then.
+// Expire removes up to limit elements of e's value that expire before now, earliest first, and returns the number
+// removed. It calls onExpire with each name before removing the element. The caller must delete the key if the value
+// becomes empty.
 func Expire(a *arena.Arena, e entry.Entry, now int64, most int, gone func(name []byte)) (n int) {
 	if e.Encoding() == entry.ListpackEx {
 		return HashOf(a, e).expireTriples(now, most, gone)
@@ -217,7 +220,7 @@ func Expire(a *arena.Arena, e entry.Entry, now int64, most int, gone func(name [
 	return timedElements[e.Type()].expire(a, e, now, most, gone)
 }
 
-// AllowExpiry gives e's value, a hash or a set, an encoding in which elements may expire.
+// AllowExpiry converts the hash or set in e to an encoding that supports expiring elements.
 func AllowExpiry(a *arena.Arena, e entry.Entry) {
 	if e.Type() == entry.Set {
 		SetOf(a, e).allowExpiry()
@@ -226,8 +229,8 @@ func AllowExpiry(a *arena.Arena, e entry.Entry) {
 	}
 }
 
-// ElementExpiry is when the element called name expires, in Unix ms, 0 for never. ok is false if there is none, or if
-// it has expired before now.
+// ElementExpiry returns the expiry of the named element in Unix ms, or 0 if the element does not expire. ok is false if
+// the element does not exist or expired before now.
 func ElementExpiry(a *arena.Arena, e entry.Entry, name []byte, now int64) (ms int64, ok bool) {
 	if e.Type() == entry.Set {
 		ms, ok = SetOf(a, e).expiry(name)
@@ -240,8 +243,8 @@ func ElementExpiry(a *arena.Arena, e entry.Entry, name []byte, now int64) (ms in
 	return ms, ok && (ms == 0 || ms >= now)
 }
 
-// SetElementExpiry gives the element called name, which must be there, an expiry in Unix ms, 0 for none. AllowExpiry
-// must have come before.
+// SetElementExpiry sets the expiry of an existing element, in Unix ms. An expiry of 0 makes the element persistent.
+// AllowExpiry must have been called.
 func SetElementExpiry(a *arena.Arena, e entry.Entry, name []byte, ms int64) {
 	if e.Type() == entry.Set {
 		SetOf(a, e).setExpiry(name, ms)
@@ -250,7 +253,7 @@ func SetElementExpiry(a *arena.Arena, e entry.Entry, name []byte, ms int64) {
 	}
 }
 
-// RemoveElement removes the element called name and says whether it was there.
+// RemoveElement removes the named element from a hash or set and reports whether it existed.
 func RemoveElement(a *arena.Arena, e entry.Entry, name []byte) bool {
 	if e.Type() == entry.Set {
 		return SetOf(a, e).Remove(name)

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// MemoryUsage is the number of bytes that e's value takes outside e's own block. Of a value with many blocks about
-// samples elements (at least 1) are measured, and the others taken to be like them.
+// MemoryUsage returns the number of bytes that e's value occupies outside the entry's own block. For a multi-block
+// value it measures about samples elements (at least 1) and extrapolates.
 func MemoryUsage(a *arena.Arena, e entry.Entry, samples int) int {
 	if e.Type() == entry.String && !e.Outline() {
 		return 0
@@ -19,7 +19,7 @@ func MemoryUsage(a *arena.Arena, e entry.Entry, samples int) int {
 	return n
 }
 
-// entriesUsage is the size of all entries of a table: pairs or members.
+// entriesUsage estimates the total size of the entries of a hash table from about samples entries.
 func entriesUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	t := rootTable(a, root)
 	seen, sum := 0, 0
@@ -36,7 +36,7 @@ func entriesUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	return int(float64(sum) / float64(seen) * float64(t.Len()))
 }
 
-// treeUsage is the size of a tree and its items' blocks; about samples of them are measured.
+// treeUsage estimates the size of a tree and of its items' blocks from about samples items.
 func treeUsage(a *arena.Arena, t *tree.Tree, samples int) int {
 	seen, sum := 0, 0
 	t.Walk(a, func(it tree.Item) bool {

@@ -5,19 +5,19 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Detached is a value that was taken off its entry, to be freed piece by piece.
+// Detached is a value that has been separated from its entry so that it can be freed incrementally.
 type Detached struct {
 	Type     entry.Type
 	Encoding entry.Encoding
 	Root     arena.Ref
 }
 
-// inBlocks says that values of a type and encoding may have more blocks than the root.
+// isMultiBlock reports whether values with the given type and encoding may own blocks other than the root.
 func inBlocks(t entry.Type, enc entry.Encoding) bool {
 	return t != entry.String && !enc.Packed() && objects[t] == nil
 }
 
-// Detach is the value of e without its entry.
+// Detach returns e's value as a Detached. It does not modify e.
 func Detach(e entry.Entry) Detached {
 	d := Detached{Type: e.Type(), Encoding: e.Encoding()}
 	if e.Type() != entry.String || e.Outline() {
@@ -26,7 +26,8 @@ func Detach(e entry.Entry) Detached {
 	return d
 }
 
-// Free frees everything that e's value has outside e's own block, or leaves it to a snapshot that has still to read it.
+// Free frees all blocks of e's value except the entry's own block. If a snapshot is still reading the value, the
+// snapshot takes ownership instead.
 func Free(a *arena.Arena, e entry.Entry) {
 	if e.Type() == entry.String && !e.Outline() {
 		return
@@ -39,7 +40,7 @@ func Free(a *arena.Arena, e entry.Entry) {
 	}
 }
 
-// FreeStep frees about n blocks of a detached value and says whether that was all.
+// FreeStep frees about n blocks of a detached value and reports whether the value is completely freed.
 func FreeStep(a *arena.Arena, d *Detached, n int) (done bool) {
 	if d.Root == 0 {
 		return true
@@ -52,7 +53,8 @@ func FreeStep(a *arena.Arena, d *Detached, n int) (done bool) {
 	return true
 }
 
-// Effort is the number of blocks that freeing e's value takes.
+// FreeEffort returns the approximate number of blocks that freeing e's value releases. Callers use it to decide on lazy
+// freeing.
 func Effort(a *arena.Arena, e entry.Entry) int {
 	if !inBlocks(e.Type(), e.Encoding()) {
 		return 1

@@ -18,48 +18,50 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// VectorSet is the value of an entry of type VectorSet: elements, each with a name, a vector and perhaps attributes.
+// VectorSet is a handle to a vector set value. Each element has a name, a vector and optional JSON attributes. The
+// value has two components:
 //
-//	root     table of the elements by name; each is a pair [name][node in 4 bytes, attributes]
-//	vectors  what lies outside of the arena: the graph, by node the ref of the element, and the names in order
+//	root     hash table of the elements by name; each is a pair of [name][4-byte HNSW node, attributes]
+//	vectors  state on the Go heap: the HNSW graph, the node-to-element map and the sorted name index
 //
-// Searches may go on without the shard's lock: see VectorSearch. Other methods need it.
+// Searches may run without the shard lock; see VectorSearch. All other methods require the lock.
 type VectorSet struct {
 	a *arena.Arena
 	e entry.Entry
 	*vectors
 }
 
-// vectors is what a vector set has outside of its arena, where it is found by the root of the value.
+// vectors is the part of a vector set that lives outside the arena. arenaState maps the value's root to it.
 type vectors struct {
-	graph      *sharedGraph                    // nil while a file is read, and when another value has taken it over
-	names      tree.Tree                       // of the elements, by name; its nodes are in the arena
-	elements   atomic.Pointer[[]atomic.Uint32] // by node, the ref of its pair, 0 for none
-	reduction  *Reduction                      // of vectors that come from clients; nil: there is none
-	attributes int                             // elements that have some
-	changes    int                             // how often something was changed
-	counted    VectorTotals                    // what of it is in the totals of the arena
-	id         int                             // no two sets have the same
-	added      int                             // nodes that there have been
-	places     int                             // more than the number of any node that has had an element
-	columns    []*filter.Column                // of fields that searches have asked for, the last used last
-	scratch    filter.Matcher                  // to read fields
+	graph      *sharedGraph                    // nil while loading, and after the graph has been moved to another value
+	names      tree.Tree                       // elements ordered by name; the tree's nodes are in the arena
+	elements   atomic.Pointer[[]atomic.Uint32] // maps a node to the ref of its pair, or to 0
+	reduction  *Reduction                      // applied to vectors from clients; nil if REDUCE was not used
+	attributes int                             // number of elements that have attributes
+	changes    int                             // incremented by every modification
+	counted    VectorTotals                    // this set's current contribution to the arena's totals
+	id         int                             // unique within the process
+	added      int                             // number of nodes ever added
+	places     int                             // exclusive upper bound on the nodes that have ever had an element
+	columns    []*filter.Column                // cached attribute fields for filters, least recently used first
+	scratch    filter.Matcher                  // scratch state for extracting attribute fields
 	searches   searches
 
-	attributeBytes int // of all elements together
+	attributeBytes int // total size of all attributes
 }
 
-// Link links all vectors that wait for that.
+// Link inserts all queued vectors into the HNSW graph and returns when none are left.
 func (v *vectors) Link() {
 	for v.graph.Link(math.MaxInt) != 0 {
-		runtime.Gosched() // others are about to link the last ones
+		runtime.Gosched() // other goroutines are inserting the last vectors
 	}
 }
 
-// nodeSize is how many bytes the node of an element takes in front of its attributes.
+// nodeSize is the size of the node number that precedes an element's attributes.
 const nodeSize = 4
 
-// NewVectorSet makes an empty vector set, which no key may have for long, and returns its root. reduction may be nil.
+// NewVectorSet allocates an empty vector set and returns its root. The caller must add an element, because keys never
+// hold empty vector sets. projection may be nil.
 func NewVectorSet(a *arena.Arena, o hnsw.Options, reduction *Reduction) arena.Ref {
 	return newVectorRoot(a, &vectors{graph: share(hnsw.New(o)), reduction: reduction})
 }
@@ -77,24 +79,24 @@ func newVectorRoot(a *arena.Arena, v *vectors) arena.Ref {
 	return r
 }
 
-// VectorSetOf is the vector set in e, an entry of the arena a.
+// VectorSetOf returns a handle to the vector set stored in e, an entry in arena a.
 func VectorSetOf(a *arena.Arena, e entry.Entry) VectorSet {
 	return VectorSet{a, e, outsideOf(a).vectors[e.Root()]}
 }
 
-// Graph is the graph of the vectors. Only the set's own methods may change it.
+// Graph returns the HNSW graph. Only the methods of the set may modify the graph.
 func (s VectorSet) Graph() *hnsw.Graph { return s.graph.Graph }
 
-// Reduction is that of the vectors that come from clients, nil if they are not reduced.
+// Projection returns the dimensionality reduction that applies to vectors from clients, or nil if there is none.
 func (s VectorSet) Reduction() *Reduction { return s.reduction }
 
-// Len is the number of elements.
+// Len returns the number of elements.
 func (s VectorSet) Len() int { return s.table().Len() }
 
-// WithAttributes is how many elements have attributes.
+// WithAttributes returns the number of elements that have attributes.
 func (s VectorSet) WithAttributes() int { return s.attributes }
 
-// AttributeBytes is the size of the attributes of all elements.
+// AttributeBytes returns the total size of all attributes.
 func (s VectorSet) AttributeBytes() int { return s.attributeBytes }
 
 func (s VectorSet) table() *table.Table { return rootTable(s.a, s.e.Root()) }
@@ -110,7 +112,7 @@ func (s VectorSet) findHashed(sum uint64, name []byte) (p table.Probe, ok bool) 
 	return p, false
 }
 
-// Node is the node of an element.
+// Node returns the graph node of the named element.
 func (s VectorSet) Node(name []byte) (n hnsw.Node, ok bool) {
 	p, ok := s.find(name)
 	if !ok {
@@ -123,8 +125,8 @@ func nodeAt(a *arena.Arena, r arena.Ref) hnsw.Node {
 	return hnsw.Node(binary.LittleEndian.Uint32(pairAt(a, r).value()))
 }
 
-// Element is what an element is called and its attributes, which are empty if it has none. Both are views. ok is false
-// if there is no such node.
+// Element returns views of the name and attributes of the element at node n. attributes is empty if the element has
+// none. ok is false if the node has no element.
 func (s VectorSet) Element(n hnsw.Node) (name, attributes []byte, ok bool) {
 	r := s.element(n)
 	if r == 0 {
@@ -134,7 +136,7 @@ func (s VectorSet) Element(n hnsw.Node) (name, attributes []byte, ok bool) {
 	return p.field(), p.value()[nodeSize:], true
 }
 
-// element is the ref of the pair of a node, 0 if there is none.
+// element returns the ref of the pair for node n, or 0 if the node has no element.
 func (v *vectors) element(n hnsw.Node) arena.Ref {
 	if all := *v.elements.Load(); int(n) < len(all) {
 		return arena.Ref(all[n].Load())
@@ -142,7 +144,7 @@ func (v *vectors) element(n hnsw.Node) arena.Ref {
 	return 0
 }
 
-// setElement gives a node another pair, or none.
+// setElement maps node n to the pair r, or to no element if r is 0, and updates the filter columns.
 func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 	all := *v.elements.Load()
 	if int(n) >= len(all) {
@@ -150,7 +152,8 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 		for i := range all {
 			more[i].Store(all[i].Load())
 		}
-		v.elements.Store(&more) // searches may go on with the old one: what it names is freed after them
+		// running searches may keep using the old slice; its pairs are freed only after they end
+		v.elements.Store(&more)
 		all = more
 		for _, c := range v.columns {
 			c.Grow(len(all))
@@ -167,9 +170,9 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 	}
 }
 
-// Add adds an element, or gives one that is there another vector, and says whether it is new. attributes are those that
-// it gets; nil: an old element keeps its own. The vector has been reduced if it had to be. effort is that of
-// graph.AddWith.
+// Add adds an element or replaces the vector of an existing element, and reports whether the element is new. If
+// attributes is nil, an existing element keeps its attributes. The caller must already have applied the projection to
+// vector. efConstruction is the HNSW candidate list size for the insertion.
 func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort int) (created bool) {
 	p, found := s.find(name)
 	if !found {
@@ -191,7 +194,7 @@ func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort 
 	return false
 }
 
-// insert adds an element with a node that has no element yet.
+// insert adds an element for node n, which must not have an element yet.
 func (s VectorSet) insert(name, attributes []byte, n hnsw.Node) {
 	r, sum := newElement(s.a, name, attributes, n), hashField(name)
 	s.table().Insert(s.a, sum, table.TagOf(sum), r, hashPair)
@@ -204,7 +207,7 @@ func (s VectorSet) insert(name, attributes []byte, n hnsw.Node) {
 	}
 }
 
-// replace gives the element at p other attributes and another node. They may be views of the old ones.
+// replace replaces the attributes and node of the element at p. name and attributes may point into the old element.
 func (s VectorSet) replace(p table.Probe, name, attributes []byte, n hnsw.Node) {
 	old := p.Ref()
 	s.attributeBytes += len(attributes) - len(pairAt(s.a, old).value()[nodeSize:])
@@ -234,7 +237,7 @@ func newElement(a *arena.Arena, name, attributes []byte, n hnsw.Node) arena.Ref 
 	return r
 }
 
-// Remove removes an element and says whether it was there. The caller deletes a set that is empty then.
+// Remove removes an element and reports whether it existed. The caller must delete the key if the set becomes empty.
 func (s VectorSet) Remove(name []byte) bool {
 	p, ok := s.find(name)
 	if !ok {
@@ -256,13 +259,14 @@ func (s VectorSet) Remove(name []byte) bool {
 	return true
 }
 
-// drop removes a node whose element has gone, or has another one.
+// drop deletes node n after its element has been removed or assigned to a new node.
 func (s VectorSet) drop(n hnsw.Node) {
 	s.setElement(s.a, n, 0)
 	s.graph.Delete(n)
 }
 
-// SetAttributes gives an element other attributes, or none if they are empty, and says whether it is there.
+// SetAttributes replaces the attributes of an element and reports whether the element exists. Empty attributes remove
+// the existing attributes.
 func (s VectorSet) SetAttributes(name, attributes []byte) bool {
 	p, ok := s.find(name)
 	if !ok {
@@ -275,7 +279,7 @@ func (s VectorSet) SetAttributes(name, attributes []byte) bool {
 	return true
 }
 
-// keep must come before a change of an element, for a snapshot that has still to read it.
+// preserve saves the element at node n for a running snapshot. It must be called before the element is modified.
 func (s VectorSet) keep(n hnsw.Node) {
 	if !s.e.Frozen() {
 		return
@@ -285,19 +289,19 @@ func (s VectorSet) keep(n hnsw.Node) {
 	}
 }
 
-// changed must follow every change.
+// afterChange must be called after every modification.
 func (s VectorSet) changed() {
 	s.changes++
 	s.charge(s.a)
 }
 
-// ID is a number that no other vector set has.
+// ID returns a number that is unique among the vector sets of this process.
 func (s VectorSet) ID() int { return s.id }
 
-// Added is how many vectors the set has been given.
+// Added returns the number of vectors ever added to the set.
 func (s VectorSet) Added() int { return s.added }
 
-// TopLevel is the highest level of the graph on which an element is.
+// TopLevel returns the highest non-empty level of the HNSW graph.
 func (s VectorSet) TopLevel() (level int) {
 	for i, n := range s.graph.Levels() {
 		if n != 0 {
@@ -307,10 +311,10 @@ func (s VectorSet) TopLevel() (level int) {
 	return level
 }
 
-// Sample is n elements, at most Len, chosen at random.
+// Sample returns the nodes of n distinct random elements. It requires n <= Len.
 func (s VectorSet) Sample(rng *rand.Rand, n int) []hnsw.Node {
 	all, few := make([]hnsw.Node, 0, n), 5*n <= s.Len()
-	if few { // it does not take many more draws than elements
+	if few { // rejection sampling needs few extra draws
 		taken := make(map[arena.Ref]struct{}, n)
 		for len(all) < n {
 			r := s.table().Random(s.a, rng)
@@ -334,12 +338,12 @@ func (s VectorSet) Sample(rng *rand.Rand, n int) []hnsw.Node {
 	return all[:n]
 }
 
-// Random is the name of an element, a view.
+// Random returns a view of the name of a random element.
 func (s VectorSet) Random(rng *rand.Rand) []byte {
 	return pairAt(s.a, s.table().Random(s.a, rng)).field()
 }
 
-// Names calls visit with names in alphabetical order, from number i on, until that returns false.
+// Names calls visit for each name in lexicographic order, starting at rank i, until visit returns false.
 func (s VectorSet) Names(i int, visit func(name []byte) bool) {
 	for at := s.names.AtIndex(s.a, i); !s.names.AtEnd(s.a, &at); s.names.Next(s.a, &at) {
 		if !visit(pairAt(s.a, s.names.Ref(s.a, &at)).field()) {
@@ -348,7 +352,8 @@ func (s VectorSet) Names(i int, visit func(name []byte) bool) {
 	}
 }
 
-// NamesBefore is how many names come before one, which need not be there, and counts that one, too, if itself is set.
+// Rank returns the number of names that sort before name, which does not have to exist. If inclusive is true, a name
+// equal to name is counted too.
 func (s VectorSet) NamesBefore(name []byte, itself bool) int {
 	seek := s.names.SeekGE
 	if itself {
@@ -358,7 +363,7 @@ func (s VectorSet) NamesBefore(name []byte, itself bool) int {
 	return s.names.Index(s.a, &at)
 }
 
-// insertName puts the name of a new element where it belongs.
+// insertName adds the element in block r to the name index.
 func (v *vectors) insertName(a *arena.Arena, r arena.Ref) {
 	v.names.Insert(a, tree.Item{Ref: r}, comparesName(pairAt(a, r).field()), elementHint)
 }
@@ -369,11 +374,11 @@ func comparesName(name []byte) tree.Compare {
 
 func elementHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(pairAt(a, r).field()) }
 
-// mostColumns is how many fields have a column.
+// maxColumns is the maximum number of cached filter columns per set.
 const mostColumns = 16
 
-// Columns are those of some fields, by node. If there are too many of them, ok is false. They are kept up to date from
-// now on, until others have taken their place.
+// Columns returns the filter columns for the given attribute fields, indexed by node. ok is false if there are more
+// than maxColumns fields. The set keeps the columns up to date until it evicts them in LRU order.
 func (s VectorSet) Columns(fields [][]byte) (all []*filter.Column, ok bool) {
 	if len(fields) > mostColumns {
 		return nil, false

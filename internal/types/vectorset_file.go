@@ -9,41 +9,41 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// VectorSetVersion is that of the form that vector sets have in files:
+// VectorSetVersion is the encoding version of vector sets in RDB files. The format is that of Redis's vector-sets
+// module:
 //
-//	dimensions | elements | code, links << 8 | flags | [From, matrix of the reduction]
-//	name | [attributes] | vector | how many numbers follow | ID | level, version << 24 |
-//	    for each level, from 0 on: links | room for links | IDs of the neighbours | [the farthest of them] |
-//	    norm, scale << 32
-//	name ...
+//	header:   dimensions | element count | quantization, M << 8 | flags | [input dimensions, projection matrix]
+//	element:  name | [attributes] | vector | parameter count | ID | level, element version << 24 |
+//	          for each level, from 0 up: link count | link capacity | neighbor IDs | [farthest neighbor] |
+//	          norm, scale << 32
 //
-// The farthest neighbours are there in version 1 of an element only. This server writes version 0: Redis finds them out
-// then when it loads the file.
+// Only element version 1 stores the farthest neighbor. This server writes element version 0, for which Redis recomputes
+// the farthest neighbors when it loads the file.
 const VectorSetVersion = 0
 
 const (
-	withReduction  = 1 << 0 // flags
+	withReduction  = 1 << 0 // header flags
 	withAttributes = 1 << 1
 
 	mostDimensions = 1 << 16
 	mostLinks      = 4096
 	mostLevels     = 17
-	mostNumbers    = 2 + mostLevels*(3+4*mostLinks) + 1 // of an element
+	mostNumbers    = 2 + mostLevels*(3+4*mostLinks) + 1 // maximum parameter count of an element
 )
 
-// vectorForm is what a vector set is like, apart from its elements.
+// vectorHeader holds the properties of a vector set that precede its elements in an RDB file.
 type vectorForm struct {
 	hnsw.Options
 	reduction  *Reduction
 	elements   int
-	attributes bool // some elements have attributes
+	attributes bool // at least one element has attributes
 }
 
 func (s VectorSet) form() vectorForm {
 	return vectorForm{s.graph.Options(), s.reduction, s.Len(), s.attributes != 0}
 }
 
-// saveHead writes what comes before the elements.
+// saveHeader writes the header.
 func (f *vectorForm) saveHead(to object.Writer) {
 	to.Uint(uint64(f.Dim))
 	to.Uint(uint64(f.elements))

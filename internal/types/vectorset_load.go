@@ -19,26 +19,26 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// A large vector set is loaded by two goroutines. Only the caller's touches the file and the arena.
+// A large vector set is loaded by a pipeline of two goroutines. Only the calling goroutine accesses the file and the
+// arena.
 //
-//	file ──> elementLoader ──> names and attributes into the arena ──> at last the names are sorted
-//	              └── batches of vectors and numbers ──> nodeLoader ──> graph
+//	file ──> elementLoader ──> names and attributes into the arena ──> sort the names
+//	              └── batches of vectors and parameters ──> nodeLoader ──> graph
 
-// TempVectorSet is a vector set that is read from a file.
+// TempVectorSet is a vector set that is being loaded from a file.
 type TempVectorSet struct{ tempEntry }
 
-// VectorSetReader is what a vector set is read from.
+// VectorSetReader is the input from which a vector set is loaded.
 type VectorSetReader interface {
 	object.Reader
-	// Uints is Uint for each of some numbers. An element has some thirty.
+	// Uints fills into with the next unsigned integers.
 	Uints(into []uint64) error
 }
 
 var errVectorForm = errors.New("a vector set with parameters out of range")
 
-// LoadVectorSet reads a vector set, of which it trusts nothing, into the arena a. room is called before size more bytes
-// are needed there. b is charged for what may be much larger in memory than in the file. The value is to be taken or
-// freed.
+// LoadVectorSet loads a vector set from untrusted input into arena a. It calls reserve before it allocates size more
+// bytes in the arena. It charges b for structures that can be much larger in memory than in the file.
 func LoadVectorSet(
 	a *arena.Arena, from VectorSetReader, room func(size int) error, b *budget.Budget,
 ) (t TempVectorSet, err error) {
@@ -66,7 +66,7 @@ func loadVectorForm(from object.Reader, b *budget.Budget) (f vectorForm, err err
 	f.Dim, f.elements, f.attributes = int(uint32(n[0])), int(n[1]), n[3]&withAttributes != 0
 	f.Type, f.M = hnsw.ElementType(n[2]), int(n[2]>>8&0xFFFF)
 	if f.M == 0 {
-		f.M = 16 // files of the first version of Redis with vector sets
+		f.M = 16 // written by the first Redis version with vector sets
 	}
 	if f.Dim < 1 || f.Dim > mostDimensions || f.Type > hnsw.BIN || f.M > mostLinks ||
 		f.elements < 1 || n[1] > math.MaxUint32 {
@@ -105,9 +105,9 @@ type elementLoader struct {
 	room  func(size int) error
 	nodes *nodeLoader
 
-	name  []byte       // of the last element; the next one uses its memory again
-	order []radix.Item // the heads of the names and the refs of all elements that were read
-	sums  []uint64     // the hashes of the last ones of them, which are not in the table yet
+	name  []byte       // buffer for the current element's name
+	order []radix.Item // name prefix and ref of every element read so far
+	sums  []uint64     // hashes of the most recent elements, which are not in the table yet
 }
 
 func (l *elementLoader) load() error {
@@ -117,7 +117,8 @@ func (l *elementLoader) load() error {
 			err = l.enter()
 		}
 	}
-	if err := cmp.Or(err, l.enter()); err != nil { // also after an error: what the table has is freed
+	// flush even after an error, so that freeing the table frees all elements
+	if err := cmp.Or(err, l.enter()); err != nil {
 		return err
 	}
 	if err := l.sortNames(); err != nil {
@@ -133,7 +134,7 @@ func (l *elementLoader) load() error {
 	return nil
 }
 
-// element reads the element that has node n.
+// readElement reads the element for node n.
 func (l *elementLoader) element(n hnsw.Node) error {
 	name, err := l.from.Text()
 	if err != nil {
@@ -141,7 +142,7 @@ func (l *elementLoader) element(n hnsw.Node) error {
 	}
 	var attributes []byte
 	if l.attributes {
-		l.name = append(l.name[:0], name...) // it would not outlast the next text
+		l.name = append(l.name[:0], name...) // the next call to Text invalidates name
 		name = l.name
 		if attributes, err = l.from.Text(); err != nil {
 			return err
@@ -153,7 +154,7 @@ func (l *elementLoader) element(n hnsw.Node) error {
 	s := l.into
 	r, sum := newElement(s.a, name, attributes, n), hashField(name)
 	l.order, l.sums = append(l.order, radix.Item{Key: radix.Head(name), N: int(r)}), append(l.sums, sum)
-	if arena.CanPeek { // the name's bucket arrives before enter needs it
+	if arena.CanPeek { // prefetch the name's bucket for flush
 		prefetch.Line(s.table().BucketLine(s.a, sum))
 	}
 	s.attributeBytes += len(attributes)
@@ -163,7 +164,8 @@ func (l *elementLoader) element(n hnsw.Node) error {
 	return l.nodes.read(l.from)
 }
 
-// enter puts the last elements into the table. Those whose name is there already are freed, and an error.
+// flush inserts the most recently read elements into the hash table. It frees elements with duplicate names and reports
+// them as an error.
 func (l *elementLoader) enter() (err error) {
 	s, first := l.into, len(l.order)-len(l.sums)
 	for i, sum := range l.sums {
@@ -181,7 +183,7 @@ func (l *elementLoader) enter() (err error) {
 	return err
 }
 
-// sortNames makes the order of the names at once, which is quicker than to search for the place of each.
+// sortNames builds the name index by sorting, which is faster than inserting each name separately.
 func (l *elementLoader) sortNames() error {
 	const together, bytesEach = 1024, 16
 	s := l.into
@@ -197,32 +199,32 @@ func (l *elementLoader) sortNames() error {
 	return nil
 }
 
-// nodeBatch is some nodes as a file has them.
+// nodeBatch holds a batch of graph nodes in their file representation.
 type nodeBatch struct {
 	vectors []byte
 	numbers []uint64
 	ends    []nodeEnd
 }
 
-// nodeEnd is where a node ends in the arrays of a batch.
+// nodeEnd holds the end offsets of one node in the slices of a nodeBatch.
 type nodeEnd struct{ vector, numbers int }
 
 const (
-	batchBytes = 256 << 10 // from which on a batch is full
-	batches    = 4         // that a large set uses in turns
+	batchBytes = 256 << 10 // size at which a batch is full
+	batches    = 4         // number of batches that circulate between the goroutines
 )
 
-// nodeLoader makes the graph of a vector set. It begins its goroutine when the first batch is full.
+// nodeLoader builds the HNSW graph of a vector set. It starts its goroutine when the first batch is full.
 type nodeLoader struct {
-	batch *nodeBatch      // that is being filled
-	full  chan *nodeBatch // to the goroutine; nil: there is none
-	empty chan *nodeBatch // back from it; closed when it ends, which it does early after an error
+	batch *nodeBatch      // the batch being filled
+	full  chan *nodeBatch // full batches for the goroutine; nil if the goroutine is not running
+	empty chan *nodeBatch // recycled batches; closed when the goroutine exits, which it does early on an error
 
-	// These are the goroutine's while it runs.
+	// The goroutine owns the following fields while it runs.
 	links  int
 	budget *budget.Budget
 	into   *hnsw.Loader
-	node   hnsw.SavedNode // scratch: views of a batch
+	node   hnsw.SavedNode // scratch value that points into a batch
 	err    error
 }
 
@@ -230,13 +232,13 @@ func newNodeLoader(f *vectorForm) *nodeLoader {
 	return &nodeLoader{batch: &nodeBatch{}, links: f.M, into: hnsw.NewLoader(f.Options, f.elements)}
 }
 
-// read reads the vector and the numbers of the next node. The error may be that of an earlier node.
+// read reads the vector and parameters of the next node. The returned error may belong to an earlier node.
 func (l *nodeLoader) read(from VectorSetReader) error {
 	vector, err := from.Text()
 	if err != nil {
 		return err
 	}
-	if len(vector) > 4*mostDimensions { // the graph checks it, but later
+	if len(vector) > 4*mostDimensions { // the graph checks the exact length later
 		return errVectorForm
 	}
 	b := l.batch
@@ -260,7 +262,7 @@ func (l *nodeLoader) read(from VectorSetReader) error {
 	return l.handOver()
 }
 
-// handOver gives the batch to the goroutine, and waits for an empty one.
+// submit sends the current batch to the goroutine and waits for an empty batch.
 func (l *nodeLoader) handOver() error {
 	if l.full == nil {
 		l.full, l.empty = make(chan *nodeBatch, batches), make(chan *nodeBatch, batches)
@@ -278,7 +280,7 @@ func (l *nodeLoader) handOver() error {
 	return nil
 }
 
-// run is the goroutine.
+// run adds the submitted batches to the graph. It runs on its own goroutine.
 func (l *nodeLoader) run(full <-chan *nodeBatch) {
 	defer crash.Guard()
 	defer close(l.empty)
@@ -291,7 +293,7 @@ func (l *nodeLoader) run(full <-chan *nodeBatch) {
 	}
 }
 
-// stop ends the goroutine, if there is one, when it has added all that it was given.
+// stop waits for the goroutine, if any, to process the submitted batches and exit.
 func (l *nodeLoader) stop() {
 	if l.full == nil {
 		return
@@ -302,7 +304,7 @@ func (l *nodeLoader) stop() {
 	l.full = nil
 }
 
-// graph returns the graph when all nodes were read.
+// graph finishes and returns the graph. All nodes must have been read.
 func (l *nodeLoader) graph() (*hnsw.Graph, error) {
 	l.stop()
 	if l.err != nil {
@@ -314,13 +316,13 @@ func (l *nodeLoader) graph() (*hnsw.Graph, error) {
 	return l.into.Finish()
 }
 
-// close frees all but a graph that was returned.
+// close releases the loader's resources. It does not close a graph that has been returned to the caller.
 func (l *nodeLoader) close() {
 	l.stop()
 	l.into.Close()
 }
 
-// add puts the nodes of a batch into the graph.
+// add adds the nodes of a batch to the graph.
 func (l *nodeLoader) add(b *nodeBatch) error {
 	var from nodeEnd
 	for _, to := range b.ends {
@@ -328,7 +330,7 @@ func (l *nodeLoader) add(b *nodeBatch) error {
 		if err := l.parseNode(b.numbers[from.numbers:to.numbers]); err != nil {
 			return err
 		}
-		// The graph reserves room for all links that a node may get: twice as many on level 0 as on the others.
+		// The graph reserves capacity for the maximum number of links: 2*M on level 0 and M on the other levels.
 		if !l.budget.Alloc(nodeSize * l.links * (len(l.node.Links) + 1)) {
 			return l.budget.Err()
 		}
@@ -342,7 +344,7 @@ func (l *nodeLoader) add(b *nodeBatch) error {
 
 var errFewNumbers = errors.New("an element of a vector set with too few parameters")
 
-// parseNode fills in what the numbers say of the node. It passes over those behind the ones that it knows.
+// parseNode decodes the parameters of a node into l.node. It ignores unknown trailing parameters.
 func (l *nodeLoader) parseNode(numbers []uint64) error {
 	if len(numbers) < 2 {
 		return errFewNumbers
@@ -354,7 +356,7 @@ func (l *nodeLoader) parseNode(numbers []uint64) error {
 		return fmt.Errorf("an element of a vector set in version %d", version)
 	}
 	numbers = numbers[2:]
-	room := 3 * l.links // Redis lets a node have some more links than others
+	room := 3 * l.links // Redis allows some nodes to exceed the usual number of links
 	for range levels {
 		if len(numbers) < 2 {
 			return errFewNumbers
@@ -363,7 +365,7 @@ func (l *nodeLoader) parseNode(numbers []uint64) error {
 		if count > most || most > uint64(room) {
 			return errVectorForm
 		}
-		end := 2 + count + version // version 1 has the farthest neighbour
+		end := 2 + count + version // version 1 also stores the farthest neighbor
 		if uint64(len(numbers)) < end {
 			return errFewNumbers
 		}

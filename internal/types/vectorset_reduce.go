@@ -6,31 +6,31 @@ import (
 	"math/bits"
 )
 
-// Reduction brings vectors to fewer dimensions: each new one is a sum of all old ones, some of them negated. Which ones
-// is the same everywhere, so that servers and files agree:
+// Projection reduces the dimensionality of vectors, for VADD REDUCE. By default it multiplies by a scaled Hadamard
+// matrix, which is deterministic, so all servers and files agree on the result:
 //
-//	new[i] = sum of ±old[j] / sqrt(From), minus where i AND j has an odd number of bits
+//	out[i] = sum over j of ±in[j] / sqrt(From), negative where i AND j has an odd number of set bits
 type Reduction struct {
 	From, To int
-	matrix   []float32 // row by row, if a file has brought another one
+	matrix   []float32 // row-major matrix loaded from a file; nil for the default matrix
 }
 
-// MostReduced is the largest product of From and To. Files have that many numbers for it.
+// MaxProjectionSize is the maximum product of From and To. RDB files store a matrix with that many values.
 const MostReduced = 1 << 26
 
-// ReductionBytes returns the size of the matrix that reduces from dimensions to fewer. The usual matrix is not kept in
-// memory, but SAVE and DUMP have to make it, so it counts as memory of its set, as it does in Redis.
+// ProjectionBytes returns the size in bytes of a projection matrix. The default matrix is not kept in memory, but SAVE
+// and DUMP must generate it, so it counts toward the set's memory, as it does in Redis.
 func ReductionBytes(from, to int) int { return 4 * from * to }
 
-// IsUsual says that the matrix is the one that all servers have, and not another one from a file.
+// IsDefault reports whether the projection uses the default matrix instead of a different matrix loaded from a file.
 func (r *Reduction) IsUsual() bool { return r.matrix == nil }
 
 func (r *Reduction) scale() float32 { return float32(1 / math.Sqrt(float64(r.From))) }
 
-// negates says whether an old dimension is subtracted in a new one.
+// signBit returns 1 if input dimension j is subtracted in output dimension i, and otherwise 0.
 func negates(i, j int) uint32 { return uint32(bits.OnesCount32(uint32(i&j))) & 1 }
 
-// Apply is the vector v in fewer dimensions. Sums are made in the order in which Redis makes them, for the same digits.
+// Apply returns the projection of v. It adds the terms in the same order as Redis, so that rounding is identical.
 func (r *Reduction) Apply(v []float32) []float32 {
 	out := make([]float32, r.To)
 	if r.matrix != nil {
@@ -46,10 +46,10 @@ func (r *Reduction) Apply(v []float32) []float32 {
 		old[j] = math.Float32bits(x * scale)
 	}
 	at := 0
-	for ; at+4 <= r.To; at += 4 { // four sums side by side do not wait for each other
+	for ; at+4 <= r.To; at += 4 { // four independent sums can execute in parallel
 		var a, b, c, d float32
 		for j, x := range old {
-			sign := negates(at, j) // i&j of the others differs in the lowest two bits
+			sign := negates(at, j) // the next three rows differ only in the two low bits of i&j
 			one, two := uint32(j)&1, uint32(j)>>1&1
 			a += math.Float32frombits(x ^ sign<<31)
 			b += math.Float32frombits(x ^ (sign^one)<<31)
@@ -66,7 +66,7 @@ func (r *Reduction) Apply(v []float32) []float32 {
 	return out
 }
 
-// file is the matrix as files have it.
+// marshalMatrix returns the matrix in RDB format: little-endian float32 values in row-major order.
 func (r *Reduction) file() []byte {
 	b, scale := make([]byte, 0, 4*r.From*r.To), math.Float32bits(r.scale())
 	for i := range r.To {
@@ -81,7 +81,7 @@ func (r *Reduction) file() []byte {
 	return b
 }
 
-// isUsualFile reports whether the matrix of a file is the usual one.
+// isDefaultMatrix reports whether b, a matrix in RDB format, equals the default matrix.
 func (r *Reduction) isUsualFile(b []byte) bool {
 	scale := math.Float32bits(r.scale())
 	for i := range r.To {
@@ -94,7 +94,7 @@ func (r *Reduction) isUsualFile(b []byte) bool {
 	return true
 }
 
-// setFile takes the matrix of a file, which has the right size.
+// unmarshalMatrix sets the matrix from b, which is in RDB format and must have the correct size.
 func (r *Reduction) setFile(b []byte) {
 	if r.isUsualFile(b) {
 		return

@@ -7,26 +7,26 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// VectorSearch is a look at a vector set that needs no lock. It begins under the shard's lock, goes on without it while
-// others change the set, and ends before the lock is taken again:
+// VectorSearch is a lock-free read of a vector set. It begins under the shard lock, runs without the lock while other
+// clients modify the set, and must end before the lock is taken again:
 //
-//	look := set.Search()
+//	search := set.Search()
 //	unlock
-//	hits := look.Graph().Search(..., look.Attributes ...)
-//	look.End()
-//	lock; the set may have changed, or be gone: see VectorSet.SeenBy
+//	hits := search.Graph().Search(..., search.Attributes ...)
+//	search.End()
+//	lock; the set may have been modified or deleted; see VectorSet.ValidateSearch
 //
-// What it may still read is not freed before its end.
+// Blocks that the search might read are not freed until it ends.
 type VectorSearch struct {
 	a *arena.Arena
 	*vectors
-	graph   *hnsw.Graph // it may go on in it when the set has lost it
-	changes int         // when it began
-	places  int         // likewise
+	graph   *hnsw.Graph // stays usable even if the set gives up the graph
+	changes int         // modification counter when the search began
+	places  int         // node limit when the search began
 	era     int
 }
 
-// Search begins a search.
+// Search begins a lock-free search.
 func (s VectorSet) Search() VectorSearch {
 	return VectorSearch{s.a, s.vectors, s.Graph(), s.changes, s.places, s.searches.begin()}
 }
@@ -34,13 +34,14 @@ func (s VectorSet) Search() VectorSearch {
 // End ends the search.
 func (l *VectorSearch) End() { l.searches.end(l.era) }
 
-// Graph is the graph of the vectors, which may be searched.
+// Graph returns the HNSW graph to search.
 func (l *VectorSearch) Graph() *hnsw.Graph { return l.graph }
 
-// Places is more than the number of any node that has had an element when the search began.
+// NodeLimit returns an exclusive upper bound on the nodes that had an element when the search began.
 func (l *VectorSearch) Places() int { return l.places }
 
-// Attributes are those of a node's element, a view until End; empty if it has none, or has gone.
+// Attributes returns a view of the attributes of the element at node n, valid until End. The result is empty if the
+// element has no attributes or has been removed.
 func (l *VectorSearch) Attributes(n hnsw.Node) []byte {
 	r := l.element(n)
 	if r == 0 {
@@ -49,22 +50,24 @@ func (l *VectorSearch) Attributes(n hnsw.Node) []byte {
 	return pairAt(l.a, r).value()[nodeSize:]
 }
 
-// SeenBy says whether s is the set that a search has looked at, and whether nothing has changed since it began.
+// ValidateSearch reports whether s is the set that the search l read, and whether the set is also unmodified since the
+// search began.
 func (s VectorSet) SeenBy(l *VectorSearch) (same, unchanged bool) {
 	same = s.vectors == l.vectors
 	return same, same && s.changes == l.changes
 }
 
-// searches are those that go on without a lock. They are divided into two eras. A block that the set drops is freed
-// when all searches have ended that were there before: those of the present era and of the one before it.
+// searchEpochs implements epoch-based reclamation for lock-free searches, with two alternating epochs. A block that the
+// set drops is freed after all searches that began before the drop have ended. Those searches belong to the current
+// epoch or to the previous epoch.
 //
-//	era 0   |begin ... end|  |begin .......... end|
-//	era 1                         |begin ... end|
-//	              drop block             ^ era 0 has no search left: what it has dropped can go when era 1 has none
+//	epoch 0   |begin ... end|  |begin .......... end|
+//	epoch 1                         |begin ... end|
+//	                drop block                      ^ the block can be freed from here on
 type searches struct {
 	active  [2]atomic.Int64
-	era     int            // of those that begin now; under the shard's lock, as dropped is
-	dropped [2][]arena.Ref // by era
+	era     int            // epoch of new searches; protected by the shard lock, like dropped
+	dropped [2][]arena.Ref // blocks waiting to be freed, by epoch
 }
 
 func (s *searches) begin() (era int) {
@@ -74,10 +77,10 @@ func (s *searches) begin() (era int) {
 
 func (s *searches) end(era int) { s.active[era].Add(-1) }
 
-// busy says that there are searches.
+// busy reports whether any search is running.
 func (s *searches) busy() bool { return s.active[0].Load() != 0 || s.active[1].Load() != 0 }
 
-// free frees a block as soon as no search can read it.
+// free frees block r now if no search is running, and otherwise defers freeing until no search can read the block.
 func (s *searches) free(a *arena.Arena, r arena.Ref) {
 	if !s.busy() {
 		s.freeDropped(a, 0)

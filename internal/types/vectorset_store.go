@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// bytes is the memory that v has outside of its arena.
+// bytes returns the memory that v uses outside the arena.
 func (v *vectors) bytes() int {
 	n := int(unsafe.Sizeof(*v)) + 4*len(*v.elements.Load())
 	if v.reduction != nil {
@@ -26,10 +26,10 @@ func (v *vectors) bytes() int {
 	return n
 }
 
-// VectorTotals are figures of all vector sets of an arena, or of several arenas.
+// VectorTotals holds statistics over all vector sets of one or more arenas.
 type VectorTotals struct {
 	Sets, Elements int
-	Bytes          int // outside of the arena, most of them in graphs
+	Bytes          int // memory outside the arena, mostly HNSW graphs
 }
 
 // Add adds o to t.
@@ -39,10 +39,10 @@ func (t *VectorTotals) Add(o VectorTotals) {
 	t.Bytes += o.Bytes
 }
 
-// VectorTotalsOf are those of an arena. Sets that are being freed are among them.
+// VectorTotalsOf returns the totals of arena a, including sets that are being freed.
 func VectorTotalsOf(a *arena.Arena) VectorTotals { return outsideOf(a).totals }
 
-// charge tells the arena how much memory v has now, and brings its totals up to date.
+// charge updates the arena's memory accounting and totals with the current size of v.
 func (v *vectors) charge(a *arena.Arena) {
 	now := VectorTotals{Sets: 1, Bytes: v.bytes()}
 	if v.graph != nil {
@@ -54,12 +54,12 @@ func (v *vectors) charge(a *arena.Arena) {
 	v.count(a, now)
 }
 
-// TrimVectorSets releases the memory of removed elements that searches or snapshots have held on to, for a few vector
-// sets of an arena. It reports whether another call may release more right away.
+// TrimVectorSets releases the memory of removed elements that searches or snapshots were still using. It processes a
+// few vector sets of arena a and reports whether another call could release more immediately.
 func TrimVectorSets(a *arena.Arena) (more bool) {
 	const maxSets = 16
 	untrimmed, seen := outsideOf(a).untrimmed, 0
-	for v := range untrimmed { // in random order, so each set has its turn
+	for v := range untrimmed { // map order is random, so no set is starved
 		if v.graph != nil {
 			more = v.graph.Trim()
 			v.charge(a)
@@ -87,7 +87,8 @@ func (v *vectors) count(a *arena.Arena, now VectorTotals) {
 
 func vectorsAt(a *arena.Arena, root arena.Ref) *vectors { return outsideOf(a).vectors[root] }
 
-// freeVectors closes the graph, which ends searches soon, waits for them, and frees about n elements.
+// freeVectors closes the graph, which makes running searches end soon. After they have ended, each call frees about n
+// elements.
 func freeVectors(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	v := vectorsAt(a, root)
 	v.close()
@@ -113,8 +114,8 @@ func (v *vectors) close() {
 	}
 }
 
-// sharedGraph is a graph with several users: its vector set, and a snapshot, which may still read it when the set has
-// gone. The last one closes it.
+// sharedGraph is a reference-counted HNSW graph. A snapshot may still hold a reference after the vector set has been
+// deleted. Releasing the last reference closes the graph.
 type sharedGraph struct {
 	*hnsw.Graph
 	users atomic.Int32
@@ -132,8 +133,9 @@ func (s *sharedGraph) leave() {
 	}
 }
 
-// Release frees what the values of an arena have outside of it. It says no as long as searches read the arena, which
-// they will not do for long. Then it is to be called again; at last the arena itself must be released.
+// Release frees the resources that the values of arena a hold outside the arena. It returns false while searches are
+// still reading the arena; they end soon, and the caller must then call Release again. Afterwards the caller must
+// release the arena itself.
 func Release(a *arena.Arena) (done bool) {
 	done = true
 	for _, v := range outsideOf(a).vectors {
@@ -143,7 +145,8 @@ func Release(a *arena.Arena) (done bool) {
 	return done
 }
 
-// vectorsEffort is very high while there are searches: they should not be waited for under a lock.
+// vectorsFreeEffort reports a very high effort while searches are running. That forces lazy freeing, so no command
+// waits for the searches while it holds a lock.
 func vectorsEffort(a *arena.Arena, root arena.Ref) int {
 	if vectorsAt(a, root).searches.busy() {
 		return heavy
@@ -161,10 +164,10 @@ func vectorsWeight(a *arena.Arena, root arena.Ref) int {
 	return tableWeight(a, root) + v.names.Bytes() + v.bytes()
 }
 
-// moveVectors is kind.copyRoot. A vector set is only copied to be moved: the command COPY refuses it, as in Redis. So
-// the copy takes over the graph, and what is left of the old value can only be freed.
+// moveVectors starts a copy that takes over the graph, after which the source can only be freed. This is safe because
+// vector sets are copied only in order to move them: COPY rejects them, as in Redis.
 func moveVectors(into, from *arena.Arena, root arena.Ref) arena.Ref {
-	old := vectorsAt(from, root) // which is freed when no search reads it any more
+	old := vectorsAt(from, root) // freed later, when no search is reading it
 	v := &vectors{
 		graph: old.graph, reduction: old.reduction, attributes: old.attributes, added: old.added,
 		attributeBytes: old.attributeBytes,
@@ -195,19 +198,20 @@ func freezeVectors(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenPa
 	}
 }
 
-// frozenVectors is the walk over a frozen vector set, in the order of the nodes. The graph keeps itself as it was; of
-// an element that is changed or removed before the walk has come to its node, name and attributes are kept.
+// frozenVectors reads a frozen vector set in node order. The graph does its own copy-on-write. frozenVectors preserves
+// the name and attributes of each element that is modified or removed before the reader reaches its node.
 type frozenVectors struct {
 	vectorForm
 	of    *sharedGraph
 	graph *hnsw.Frozen
 	kept  map[hnsw.Node]keptElement
-	node  hnsw.SavedNode // scratch
+	node  hnsw.SavedNode // scratch value
 }
 
 type keptElement struct{ name, attributes []byte }
 
-// keep keeps the element of a node that is about to change. If it was kept already, the node has another one now.
+// preserve copies the element at node n before it is modified. If the node has a copy already, the current element was
+// added after the freeze and is ignored.
 func (z *frozenVectors) keep(s VectorSet, n hnsw.Node) {
 	if _, kept := z.kept[n]; kept || !z.graph.IsUnread(n) {
 		return
@@ -217,7 +221,7 @@ func (z *frozenVectors) keep(s VectorSet, n hnsw.Node) {
 }
 
 func (z *frozenVectors) read(f *Frozen, max int, v Visitor) (done bool) {
-	if z.graph.LinkNext() { // one in each step, because others wait for this shard's lock
+	if z.graph.LinkNext() { // finish one pending insertion per step, because other clients are waiting for the shard lock
 		return false
 	}
 	if f.seen == 0 {

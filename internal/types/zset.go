@@ -9,22 +9,22 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// ZSetLimits says up to which size a sorted set is a listpack; what goes beyond makes it a skiplist, which it remains.
+// ZSetLimits holds the size limits of the listpack encoding. A sorted set that exceeds a limit is permanently converted
+// to the skiplist encoding.
 type ZSetLimits struct {
-	Entries int // members (zset-max-listpack-entries)
-	Value   int // bytes of a member (zset-max-listpack-value)
+	Entries int // maximum number of members (zset-max-listpack-entries)
+	Value   int // maximum member length in bytes (zset-max-listpack-value)
 }
 
-// ZSet is the value of an entry of type ZSet: members in the order of their scores, and among equal scores in the order
-// of their bytes. Its zero value stands for a sorted set that is not there.
-//
-// A rank is the number of members before one.
+// ZSet is a handle to a sorted set value. Members are ordered by score, and bytewise among equal scores. The rank of a
+// member is the number of members before it. The zero ZSet represents a missing key.
 type ZSet struct {
 	a *arena.Arena
 	e entry.Entry
 }
 
-// NewZSet makes the root of an empty sorted set with the encoding that suits its first member.
+// NewZSet allocates an empty sorted set and returns its encoding and root. The encoding is chosen from the first
+// member.
 func NewZSet(a *arena.Arena, first []byte, l ZSetLimits) (entry.Encoding, arena.Ref) {
 	if l.Entries == 0 || len(first) > l.Value {
 		return entry.SkipList, newZSetRoot(a)
@@ -32,15 +32,15 @@ func NewZSet(a *arena.Arena, first []byte, l ZSetLimits) (entry.Encoding, arena.
 	return entry.Listpack, newListpack(a)
 }
 
-// ZSetOf is the sorted set in e, an entry of the arena a.
+// ZSetOf returns a handle to the sorted set stored in e, an entry in arena a.
 func ZSetOf(a *arena.Arena, e entry.Entry) ZSet { return ZSet{a, e} }
 
-// IsNil says that there is no sorted set.
+// IsNil reports whether the sorted set does not exist.
 func (z ZSet) IsNil() bool { return z.e.IsNil() }
 
 func (z ZSet) isListpack() bool { return z.e.Encoding() == entry.Listpack }
 
-// Len is the number of members.
+// Len returns the number of members.
 func (z ZSet) Len() int {
 	if z.isListpack() {
 		return listpack.NumElements(z.pack()) / 2
@@ -48,7 +48,7 @@ func (z ZSet) Len() int {
 	return z.root().members.Len()
 }
 
-// Score is the score of member, if it is there.
+// Score returns the score of member and reports whether the member exists.
 func (z ZSet) Score(member []byte) (score float64, ok bool) {
 	if z.isListpack() {
 		lp := z.pack()
@@ -65,7 +65,7 @@ func (z ZSet) Score(member []byte) (score float64, ok bool) {
 	return *zmemberAt(z.a, p.Ref()).score(), true
 }
 
-// Rank is the rank of member, if it is there.
+// Rank returns the rank of member and reports whether the member exists.
 func (z ZSet) Rank(member []byte) (rank int, ok bool) {
 	if z.isListpack() {
 		return packedRank(z.pack(), member)
@@ -79,32 +79,32 @@ func (z ZSet) Rank(member []byte) (rank int, ok bool) {
 	return root.order.Index(z.a, &c), true
 }
 
-// ZAddFlags are conditions under which Add changes something, and how.
+// ZAddFlags holds the ZADD options that control Add.
 type ZAddFlags uint8
 
-// Flags of Add.
+// Flags for Add.
 const (
-	ZAddNX   ZAddFlags = 1 << iota // only if the member is not there
-	ZAddXX                         // only if it is there
-	ZAddGT                         // if it is there, only to a greater score
-	ZAddLT                         // if it is there, only to a smaller score
-	ZAddIncr                       // if it is there, add the score to its own
+	ZAddNX   ZAddFlags = 1 << iota // only add new members
+	ZAddXX                         // only update existing members
+	ZAddGT                         // update only if the new score is greater
+	ZAddLT                         // update only if the new score is smaller
+	ZAddIncr                       // add the score to an existing member's score
 )
 
-// ZAddResult is what Add did.
+// ZAddResult is the outcome of Add.
 type ZAddResult uint8
 
-// Results of Add.
+// Outcomes of Add.
 const (
-	ZAddNothing ZAddResult = iota // because of the flags
-	ZAddSame                      // the member has this score already
-	ZAddAdded                     // the member is new
-	ZAddUpdated                   // the member has another score now
-	ZAddNaN                       // nothing, because the score would not be a number
+	ZAddNothing ZAddResult = iota // the flags prevented the change
+	ZAddSame                      // the member already had this score
+	ZAddAdded                     // the member was added
+	ZAddUpdated                   // the member's score was changed
+	ZAddNaN                       // nothing was changed, because the score would be NaN
 )
 
-// Add adds a copy of member with a score, or changes the score that it has, as flags say. now is the score after that,
-// and is meaningful unless the result is ZAddNothing or ZAddNaN. member may not be a view of the sorted set.
+// Add adds a copy of member or updates its score, subject to flags. newScore is the resulting score; it is meaningless
+// if the result is ZAddNothing or ZAddNaN. member must not point into the sorted set.
 func (z ZSet) Add(member []byte, score float64, flags ZAddFlags, l ZSetLimits) (now float64, result ZAddResult) {
 	if math.IsNaN(score) {
 		return 0, ZAddNaN
@@ -154,14 +154,14 @@ func (z ZSet) addToTree(member []byte, score float64, flags ZAddFlags) (now floa
 	return now, result
 }
 
-// update says what becomes of the score old of a member that is there.
+// update applies the flags to an existing member with the score old. It returns the new score and the outcome.
 func (f ZAddFlags) update(old, score float64) (now float64, result ZAddResult) {
 	if f&ZAddNX != 0 {
 		return old, ZAddNothing
 	}
 	if f&ZAddIncr != 0 {
 		score += old
-		if math.IsNaN(score) { // infinities of both signs
+		if math.IsNaN(score) { // +Inf plus -Inf
 			return old, ZAddNaN
 		}
 	}
@@ -174,7 +174,7 @@ func (f ZAddFlags) update(old, score float64) (now float64, result ZAddResult) {
 	return score, ZAddUpdated
 }
 
-// Remove removes member and says whether it was there. The caller deletes a sorted set that is empty then.
+// Remove removes member and reports whether it existed. The caller must delete the key if the sorted set becomes empty.
 func (z ZSet) Remove(member []byte) bool {
 	if z.isListpack() {
 		b := z.packRoom()
@@ -203,8 +203,8 @@ func (z ZSet) Remove(member []byte) bool {
 	return true
 }
 
-// RemoveRange removes the members whose ranks are from to to-1, 0 <= from <= to <= Len. The caller deletes a sorted set
-// that is empty then.
+// RemoveRange removes the members with ranks in [from, to), where 0 <= from <= to <= Len. The caller must delete the
+// key if the sorted set becomes empty.
 func (z ZSet) RemoveRange(from, to int) {
 	if z.isListpack() {
 		z.shrink(listpack.DeleteRange(z.packRoom(), 2*from, 2*(to-from)))

@@ -7,31 +7,31 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// A sorted set with encoding listpack is member, score, member, score ... in order. A score is an integer if it is a
-// whole number that fits, else text.
+// A listpack-encoded sorted set stores member, score, member, score ... in sorted order. A score is stored as an
+// integer if it is a whole number that fits, and otherwise as text.
 
-// A listpack lies in its block in the same way whichever type it belongs to.
+// Listpack blocks have the same layout for all types, so ZSet reuses the methods of Hash.
 
 func (z ZSet) pack() []byte                   { return HashOf(z.a, z.e).pack() }
 func (z ZSet) packRoom() []byte               { return HashOf(z.a, z.e).packRoom() }
 func (z ZSet) grow(b []byte, size int) []byte { return HashOf(z.a, z.e).grow(b, size) }
 func (z ZSet) shrink(b []byte)                { HashOf(z.a, z.e).shrink(b) }
 
-// packedScore is the score at a position of a listpack.
+// packedScore returns the score at position pos of the listpack lp.
 func packedScore(lp []byte, pos int) float64 {
 	text, n, isInt := listpack.Get(lp, pos)
 	if isInt {
 		return float64(n)
 	}
-	score, _ := num.ParseFloat(text) // we wrote it, or it was checked when it came in
+	score, _ := num.ParseFloat(text) // the text was written by this package or validated on load
 	return score
 }
 
-// scoreElement is a score on its way into a listpack.
+// scoreElement is a score that has been encoded for insertion into a listpack.
 type scoreElement struct {
 	n     int64
 	isInt bool
-	size  uint8 // of the text
+	size  uint8 // length of text
 	text  [32]byte
 }
 
@@ -50,7 +50,7 @@ func (s *scoreElement) encodedSize() int {
 	return listpack.EncodedSize(s.text[:s.size])
 }
 
-// putAfter inserts the score behind the member at pos.
+// putAfter inserts the score after the member at pos.
 func (s *scoreElement) putAfter(b []byte, pos int) []byte {
 	if s.isInt {
 		return listpack.InsertAfterInt(b, pos, s.n)
@@ -65,7 +65,7 @@ func (s *scoreElement) appendTo(b []byte) []byte {
 	return listpack.Append(b, s.text[:s.size])
 }
 
-// insertPacked puts a member that is not there into the listpack b, in a larger block if that is necessary.
+// insertPacked inserts a new member into the listpack b, growing the block if necessary.
 func (z ZSet) insertPacked(b, member []byte, score float64) {
 	pos := packedPlace(b, member, score)
 	s := newScoreElement(score)
@@ -75,10 +75,10 @@ func (z ZSet) insertPacked(b, member []byte, score float64) {
 	} else {
 		b = s.putAfter(listpack.Insert(b, pos, member), pos)
 	}
-	z.shrink(b) // it may have lost a longer score just before
+	z.shrink(b) // the caller may have just removed a longer score
 }
 
-// packedPlace is the position before which a member with this score belongs, End if it comes last.
+// packedInsertPos returns the position before which to insert a member with the given score, or listpack.End to append.
 func packedPlace(lp, member []byte, score float64) int {
 	for pos := listpack.First(lp); pos != listpack.End; {
 		at := listpack.Next(lp, pos)
@@ -90,7 +90,7 @@ func packedPlace(lp, member []byte, score float64) int {
 	return listpack.End
 }
 
-// comparePacked compares the member at pos with another one.
+// comparePacked compares the listpack element at pos with member.
 func comparePacked(lp []byte, pos int, member []byte) int {
 	var digits [20]byte
 	return bytes.Compare(listpack.GetBytes(lp, pos, digits[:]), member)

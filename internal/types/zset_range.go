@@ -13,7 +13,7 @@ import (
 // ScoreRange is an interval of scores.
 type ScoreRange struct {
 	Min, Max     float64
-	MinEx, MaxEx bool // the bound itself is outside
+	MinEx, MaxEx bool // the bound is exclusive
 }
 
 func (r *ScoreRange) isEmpty() bool {
@@ -23,7 +23,7 @@ func (r *ScoreRange) isEmpty() bool {
 func (r *ScoreRange) belowMin(score float64) bool { return score < r.Min || r.MinEx && score == r.Min }
 func (r *ScoreRange) aboveMax(score float64) bool { return score > r.Max || r.MaxEx && score == r.Max }
 
-// ByScore finds the members whose scores are in r: those whose ranks are from to to-1.
+// ByScore returns the rank range [from, to) of the members whose scores are in r.
 func (z ZSet) ByScore(r ScoreRange) (from, to int) {
 	if r.isEmpty() {
 		return 0, 0
@@ -41,14 +41,16 @@ func (z ZSet) ByScore(r ScoreRange) (from, to int) {
 	return from, to
 }
 
-// rankOfScore is the number of members with smaller scores, and if pass says so with an equal one.
+// rankOfScore returns the number of members with a smaller score. If inclusive is true, it also counts members with an
+// equal score.
 func (z ZSet) rankOfScore(score float64, pass bool) int {
 	return z.rankOf(hintOf(score), pass, func(a *arena.Arena, r arena.Ref) int {
 		return cmp.Compare(score, *zmemberAt(a, r).score())
 	})
 }
 
-// rankOf is the number of members before the key that order compares with, and if pass says so of those equal to it.
+// rankOf returns the number of members that sort before the key described by hint and compare. If inclusive is true, it
+// also counts members equal to the key.
 func (z ZSet) rankOf(hint uint64, pass bool, compare tree.Compare) int {
 	order := &z.root().order
 	var c tree.Cursor
@@ -79,11 +81,11 @@ func packedByScore(lp []byte, r *ScoreRange) (from, to int) {
 	return from, to
 }
 
-// LexBound is a bound of an interval of members.
+// LexBound is one bound of a lexicographic range.
 type LexBound struct {
 	Member    []byte
-	Unbounded int8 // below 0: less than every member, above 0: greater than every member; else Member counts
-	Ex        bool // the bound itself is outside
+	Unbounded int8 // negative for "-", positive for "+", and 0 if Member is the bound
+	Ex        bool // the bound is exclusive
 }
 
 func (b *LexBound) compare(member []byte) int {
@@ -93,7 +95,7 @@ func (b *LexBound) compare(member []byte) int {
 	return bytes.Compare(b.Member, member)
 }
 
-// LexRange is an interval of members, for sorted sets whose members all have the same score.
+// LexRange is a lexicographic range of members. It is meaningful only if all members have the same score.
 type LexRange struct{ Min, Max LexBound }
 
 func (r *LexRange) isEmpty() bool {
@@ -114,8 +116,8 @@ func (r *LexRange) aboveMax(member []byte) bool {
 	return order < 0 || order == 0 && r.Max.Ex
 }
 
-// ByLex finds the members in r: those whose ranks are from to to-1. If scores differ, the result is of little use; in a
-// listpack it is what Redis finds, which searches from the other end if reverse is set.
+// ByLex returns the rank range [from, to) of the members in r. If the scores differ, the result is unspecified. For a
+// listpack it still matches Redis, which searches from the end if reverse is true.
 func (z ZSet) ByLex(r LexRange, reverse bool) (from, to int) {
 	if r.isEmpty() {
 		return 0, 0
@@ -133,8 +135,8 @@ func (z ZSet) ByLex(r LexRange, reverse bool) (from, to int) {
 	return from, max(from, to)
 }
 
-// rankOfMember is the number of members that come before member in a sorted set whose scores are all the same, and if
-// pass says so member itself.
+// rankOfMember returns the number of members that sort before member, assuming that all scores are equal. If inclusive
+// is true, it also counts member itself.
 func (z ZSet) rankOfMember(member []byte, pass bool) int {
 	order := &z.root().order
 	first := order.First(z.a)
@@ -152,7 +154,7 @@ func packedByLex(lp []byte, r *LexRange, reverse bool) (from, to int) {
 	if reverse {
 		to = listpack.NumElements(lp) / 2
 		pos := listpack.Seek(lp, -2)
-		for ; r.aboveMax(at(pos)); to-- { // not so for the first one
+		for ; r.aboveMax(at(pos)); to-- { // stops at the first member at the latest
 			pos = listpack.Prev(lp, listpack.Prev(lp, pos))
 		}
 		for from = to; from > 0 && !r.belowMin(at(pos)); from-- {
@@ -163,7 +165,7 @@ func packedByLex(lp []byte, r *LexRange, reverse bool) (from, to int) {
 		return from, to
 	}
 	pos := listpack.First(lp)
-	for ; r.belowMin(at(pos)); from++ { // not so for the last one
+	for ; r.belowMin(at(pos)); from++ { // stops at the last member at the latest
 		pos = listpack.Next(lp, listpack.Next(lp, pos))
 	}
 	for to = from; pos != listpack.End && !r.aboveMax(at(pos)); to++ {

@@ -11,14 +11,14 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// A sorted set whose encoding is called skiplist is a table of its members and a tree in which they are in order. Both
-// refer to the same blocks, one for each member:
+// The encoding that is reported as "skiplist" is implemented as a hash table for lookups and a B+tree for ordering.
+// Both refer to the same blocks, one per member:
 //
 //	[score: 8 bytes][length: 1 or 5 bytes][member]
 
-// zsetRoot is the root block.
+// zsetRoot is the root block of a skiplist-encoded sorted set.
 type zsetRoot struct {
-	members table.Table // first, so that this is also a root for what works on the root of a table
+	members table.Table // must be the first field, so that rootTable works on this block
 	order   tree.Tree
 }
 
@@ -32,7 +32,7 @@ func newZSetRoot(a *arena.Arena) arena.Ref {
 
 func (z ZSet) root() *zsetRoot { return zsetRootAt(z.a, z.e.Root()) }
 
-// zmember is the block of a member.
+// zmember points to the block of a member.
 type zmember struct{ p unsafe.Pointer }
 
 const scoreSize = 8
@@ -59,7 +59,7 @@ func newZMember(a *arena.Arena, member []byte, score float64) arena.Ref {
 
 func hashZMember(a *arena.Arena, r arena.Ref) uint64 { return hashField(zmemberAt(a, r).bytes()) }
 
-// hintOf turns the bits of a score so that they sort as integers as scores do. Minus zero equals zero.
+// hintOf maps a score to an integer with the same sort order. Negative zero maps to the same integer as zero.
 func hintOf(score float64) uint64 {
 	b := math.Float64bits(score + 0)
 	if b>>63 != 0 {
@@ -70,7 +70,7 @@ func hintOf(score float64) uint64 {
 
 func scoreHint(a *arena.Arena, r arena.Ref) uint64 { return hintOf(*zmemberAt(a, r).score()) }
 
-// compareMember compares a member with that of block r, in the order of the sorted set.
+// compareMember compares the given score and member with the member in block r, in sorted set order.
 func compareMember(a *arena.Arena, r arena.Ref, score float64, member []byte) int {
 	m := zmemberAt(a, r)
 	switch s := *m.score(); {
@@ -92,19 +92,19 @@ func (z ZSet) findMember(sum uint64, member []byte) (table.Probe, bool) {
 	return p, false
 }
 
-// locate is where the tree has a member that is there.
+// locate returns the tree position of an existing member.
 func (z ZSet) locate(m zmember) tree.Cursor {
 	score, member := *m.score(), m.bytes()
 	c, ok := z.root().order.Find(z.a, hintOf(score), func(a *arena.Arena, r arena.Ref) int {
 		return compareMember(a, r, score, member)
 	})
 	if !ok {
-		panic("BUG: types: a sorted set whose table and tree differ")
+		panic("BUG: types: the hash table and the tree of a sorted set are inconsistent")
 	}
 	return c
 }
 
-// insertMember adds a member that is not there.
+// insertMember adds a new member.
 func (z ZSet) insertMember(sum uint64, member []byte, score float64) {
 	if z.e.Frozen() {
 		settleElement(z.a, z.e, sum, member)
@@ -114,7 +114,7 @@ func (z ZSet) insertMember(sum uint64, member []byte, score float64) {
 	z.root().members.Insert(z.a, sum, table.TagOf(sum), r, hashZMember)
 }
 
-// insertInOrder puts a member's block into the tree.
+// insertInOrder inserts the member in block r into the tree.
 func (z ZSet) insertInOrder(r arena.Ref) {
 	m := zmemberAt(z.a, r)
 	score, member := *m.score(), m.bytes()
@@ -138,8 +138,8 @@ func (z ZSet) setScore(r arena.Ref, score float64) {
 	z.insertInOrder(r)
 }
 
-// remains says whether the member at c keeps its rank with another score. Only the neighbour is looked at towards which
-// it moves.
+// keepsRank reports whether the member at c keeps its rank with the new score. It checks only the neighbor in the
+// direction of the change.
 func (z ZSet) remains(c tree.Cursor, m zmember, score float64) bool {
 	order := &z.root().order
 	if score > *m.score() {
@@ -148,7 +148,8 @@ func (z ZSet) remains(c tree.Cursor, m zmember, score float64) bool {
 	return !order.Prev(z.a, &c) || compareMember(z.a, order.Ref(z.a, &c), score, m.bytes()) > 0
 }
 
-// drop takes a member that is no longer in the tree out of the table and frees its block.
+// drop removes a member from the hash table and frees its block. The member must already have been removed from the
+// tree.
 func (z ZSet) drop(r arena.Ref) {
 	members := &z.root().members
 	sum := hashZMember(z.a, r)
@@ -160,7 +161,7 @@ func (z ZSet) drop(r arena.Ref) {
 	z.a.Free(r)
 }
 
-// convert makes a listpack a skiplist.
+// convert converts a listpack to the skiplist encoding.
 func (z ZSet) convert() {
 	old, n := z.e.Root(), z.Len()
 	it := z.Members()
@@ -174,7 +175,7 @@ func (z ZSet) convert() {
 	z.a.Free(old)
 }
 
-// fillZSet puts n members, which next returns in order, into an empty root.
+// fillZSet bulk-loads n members into an empty root. next must return the members in sorted order.
 func fillZSet(a *arena.Arena, root arena.Ref, n int, next func() (member []byte, score float64)) {
 	z := zsetRootAt(a, root)
 	z.order = tree.Build(a, tree.Plain, n, func() tree.Item {
@@ -195,7 +196,7 @@ func copyZSet(c *Copying) (done bool) {
 	})
 }
 
-// freeZSet frees about n blocks of what a root has and says whether nothing is left.
+// freeZSet frees about n blocks of a sorted set and reports whether all are freed. It does not free the root block.
 func freeZSet(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	return zsetRootAt(a, root).order.FreeStep(a, n, nil) && freeEntries(a, root, n)
 }

@@ -6,28 +6,27 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// ZSource is an operand of ZUNION and its relatives: a sorted set, or a set, whose members have a score of 1. Its zero
-// value stands for one that is not there.
+// ZSource is an operand of ZUNION, ZINTER or ZDIFF: either a sorted set, or a set whose members have the score 1. The
+// zero ZSource represents a missing key.
 type ZSource struct {
 	set  Set
 	zset ZSet
-	ones bool // members of a sorted set count as having a score of 1, too
+	ones bool // treat all scores of a sorted set as 1
 }
 
-// ZSourceOfSet is a set as an operand.
+// ZSourceOfSet returns a set as an operand.
 func ZSourceOfSet(s Set) ZSource { return ZSource{set: s} }
 
-// ZSourceOf is a sorted set as an operand.
+// ZSourceOf returns a sorted set as an operand.
 func ZSourceOf(z ZSet) ZSource { return ZSource{zset: z} }
 
-// Counting is s with a score of 1 for all members, so that the sum of scores is the number of operands that have a
-// member.
+// Counting returns s with all scores treated as 1, so that a sum of scores counts the operands that contain a member.
 func (s ZSource) Counting() ZSource {
 	s.ones = true
 	return s
 }
 
-// Len is the number of members.
+// Len returns the number of members.
 func (s ZSource) Len() int {
 	switch {
 	case !s.zset.IsNil():
@@ -38,16 +37,16 @@ func (s ZSource) Len() int {
 	return 0
 }
 
-// ZItem is a member of an operand, which is to be looked up in others.
+// ZItem is a member of one operand, prepared for lookups in the other operands.
 type ZItem struct {
-	Member []byte // a view, or digits that the item keeps
+	Member []byte // points into the arena or into digits
 	Score  float64
-	sum    uint64 // hash
+	sum    uint64 // hash of Member
 	digits [20]byte
 }
 
-// Each calls visit for all members, some at a time, until it returns false. Members come together so that looking them
-// up waits for memory once and not for each of them: see Prefetch. They are valid during the call.
+// Each calls visit with batches of members until visit returns false. Batching lets the caller overlap the cache misses
+// of its lookups; see Prefetch. The items are valid only during the call.
 func (s ZSource) Each(visit func(items []ZItem) bool) {
 	if s.Len() == 0 {
 		return
@@ -103,7 +102,7 @@ func (i *ZItem) takeFrom(it *SetIterator) {
 	}
 }
 
-// Prefetch brings what Score will read for items into the cache.
+// Prefetch loads the memory that Score will read for items into the CPU cache.
 func (s ZSource) Prefetch(items []ZItem) {
 	switch {
 	case !s.zset.IsNil() && !s.zset.isListpack():
@@ -125,7 +124,7 @@ func prefetchItems(a *arena.Arena, t *table.Table, items []ZItem) {
 	t.Prefetch(a, sums)
 }
 
-// Score is the score of an item's member in s, if it is there.
+// Score returns the score of the item's member in s and reports whether s contains the member.
 func (s ZSource) Score(item *ZItem) (score float64, ok bool) {
 	switch {
 	case s.zset.IsNil() && s.set.IsNil():

@@ -13,17 +13,17 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// Aggregate says how scores of the same member in several sources become one.
+// Aggregate specifies how the scores of a member in several operands are combined.
 type Aggregate uint8
 
-// The ways to aggregate.
+// The values of the AGGREGATE option.
 const (
 	AggregateSum Aggregate = iota
 	AggregateMin
 	AggregateMax
 )
 
-// Of is the aggregate of two scores. Infinities of both signs add up to 0.
+// Of combines two scores. The sum of +Inf and -Inf is 0.
 func (g Aggregate) Of(x, y float64) float64 {
 	switch {
 	case g == AggregateSum:
@@ -38,7 +38,7 @@ func (g Aggregate) Of(x, y float64) float64 {
 	return x
 }
 
-// Weighted is a score times a weight, 0 if that is no number: zero times infinity.
+// Weighted returns score times weight. Zero times infinity is 0 instead of NaN.
 func Weighted(score, weight float64) float64 {
 	score *= weight
 	if math.IsNaN(score) {
@@ -47,33 +47,33 @@ func Weighted(score, weight float64) float64 {
 	return score
 }
 
-// TempZSet is a sorted set under construction, which no key has yet. Members come in any order, are sorted once and put
-// into a tree without searching. It ends with Take or Free.
+// TempZSet is a sorted set under construction that no key owns yet. Members are added in any order, sorted once and
+// then bulk-loaded into a tree. The caller must call Take or Free.
 type TempZSet struct {
 	a       *arena.Arena
-	members table.Table // filled by Merge only
+	members table.Table // used only by Merge and AppendNew
 	items   []tempItem
 	sorted  bool
-	longest int // member
-	bytes   int // of all members
+	longest int // length of the longest member
+	bytes   int // total length of all members
 }
 
-// tempItem is a member that has a block like those of a skiplist.
+// tempItem refers to a member block in the format of the skiplist encoding.
 type tempItem struct {
-	hint uint64 // of the score; set by sort
+	hint uint64 // sort key of the score; set by sort
 	ref  arena.Ref
 }
 
-// NewTempZSet makes an empty sorted set in the arena a.
+// NewTempZSet returns an empty sorted set in arena a.
 func NewTempZSet(a *arena.Arena) TempZSet { return TempZSet{a: a} }
 
-// Arena is the arena of the sorted set.
+// Arena returns the arena that holds the sorted set.
 func (t *TempZSet) Arena() *arena.Arena { return t.a }
 
-// Len is the number of members.
+// Len returns the number of members.
 func (t *TempZSet) Len() int { return len(t.items) }
 
-// Append adds a copy of a member that is not there.
+// Append adds a copy of member, which must not be a duplicate.
 func (t *TempZSet) Append(member []byte, score float64) { t.add(member, score) }
 
 func (t *TempZSet) add(member []byte, score float64) arena.Ref {
@@ -85,8 +85,8 @@ func (t *TempZSet) add(member []byte, score float64) arena.Ref {
 	return r
 }
 
-// Merge adds copies of members with their scores times weight, or aggregates these with the scores that the members
-// have. It may not be mixed with Append.
+// Merge adds copies of the items with their scores multiplied by weight. For existing members it combines the scores
+// with g. It must not be mixed with Append.
 func (t *TempZSet) Merge(items []ZItem, weight float64, g Aggregate) {
 	prefetchItems(t.a, &t.members, items)
 	for i := range items {
@@ -105,7 +105,7 @@ func (t *TempZSet) merge(item *ZItem, score float64, g Aggregate) {
 	t.members.Insert(t.a, item.sum, table.TagOf(item.sum), t.add(item.Member, score), hashZMember)
 }
 
-// sort puts the items in order.
+// sort sorts the items by score and member.
 func (t *TempZSet) sort() {
 	if t.sorted {
 		return
@@ -131,8 +131,8 @@ func (t *TempZSet) Each(visit func(member []byte, score float64)) {
 	}
 }
 
-// Take is the encoding and the root of the sorted set, which may not be empty, for a key's entry in the same arena. t
-// is dead afterwards.
+// Take returns the encoding and root of the sorted set, for use in an entry of the same arena. The sorted set must not
+// be empty. t must not be used afterwards.
 func (t *TempZSet) Take(l ZSetLimits) (entry.Encoding, arena.Ref) {
 	t.sort()
 	if len(t.items) <= l.Entries && t.longest <= l.Value && listpack.SafeToAdd(nil, t.bytes) {
@@ -156,7 +156,7 @@ func (t *TempZSet) Take(l ZSetLimits) (entry.Encoding, arena.Ref) {
 	return entry.SkipList, root
 }
 
-// listpack is a block with the members as a listpack.
+// listpack allocates a listpack block that contains all members.
 func (t *TempZSet) listpack() arena.Ref {
 	size := listpack.EmptySize
 	t.Each(func(member []byte, score float64) {
@@ -172,7 +172,7 @@ func (t *TempZSet) listpack() arena.Ref {
 	return r
 }
 
-// Free frees the sorted set. t is dead afterwards.
+// Free frees the sorted set. t must not be used afterwards.
 func (t *TempZSet) Free() {
 	for i := range t.items {
 		t.a.Free(t.items[i].ref)

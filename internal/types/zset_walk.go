@@ -13,16 +13,16 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// ZSetMember is one member of a sorted set with its score. It is valid until the sorted set changes.
+// ZSetMember is a view of a member and its score. It is valid until the sorted set is modified.
 type ZSetMember struct {
-	lp     []byte // the listpack, nil in a skiplist
-	pos    int    // positions in lp
+	lp     []byte // the listpack, or nil for the skiplist encoding
+	pos    int    // positions of the member and the score in lp
 	at     int
 	block  zmember
-	digits [20]byte // of a member that is an integer in lp
+	digits [20]byte // buffer for formatting a member that lp stores as an integer
 }
 
-// Member is the member: a view, or the digits of an integer, which m keeps.
+// Member returns the member. The result points into the arena, or into m if the member is stored as an integer.
 func (m *ZSetMember) Member() []byte {
 	if m.lp == nil {
 		return m.block.bytes()
@@ -30,7 +30,7 @@ func (m *ZSetMember) Member() []byte {
 	return listpack.GetBytes(m.lp, m.pos, m.digits[:])
 }
 
-// Score is the member's score.
+// Score returns the member's score.
 func (m *ZSetMember) Score() float64 {
 	if m.lp == nil {
 		return *m.block.score()
@@ -38,8 +38,8 @@ func (m *ZSetMember) Score() float64 {
 	return packedScore(m.lp, m.at)
 }
 
-// AppendStoredScore appends the score as ZSCAN replies it: in a listpack as it is stored there, otherwise with up to 17
-// digits.
+// AppendStoredScore appends the score in the format of ZSCAN replies: the stored text for a listpack, and otherwise up
+// to 17 significant digits.
 func (m *ZSetMember) AppendStoredScore(dst []byte) []byte {
 	if m.lp == nil {
 		if score := *m.block.score(); !math.IsInf(score, 0) {
@@ -51,37 +51,38 @@ func (m *ZSetMember) AppendStoredScore(dst []byte) []byte {
 	return append(dst, listpack.GetBytes(m.lp, m.at, digits[:])...)
 }
 
-// set makes m the member at a position of the listpack.
+// set points m to the member at position pos of the listpack lp.
 func (m *ZSetMember) set(lp []byte, pos int) { m.lp, m.pos, m.at = lp, pos, listpack.Next(lp, pos) }
 
-// zsetBatch is the number of members that an iterator fetches together. In a large sorted set they are anywhere in
-// memory, and the time goes into waiting for them.
+// zsetBatch is the number of members that an iterator prefetches together. The members of a large sorted set are
+// scattered in memory, so cache misses dominate the cost of iterating.
 const zsetBatch = table.MaxPrefetch
 
-// ZSetIterator visits members of a sorted set that does not change meanwhile:
+// ZSetIterator iterates over the members of a sorted set. The sorted set must not be modified during the iteration.
 //
 //	for it := z.Range(0, 10, false); it.Next(); {
 //		... it.Member() ... it.Score() ...
 //	}
 //
-// It lives on the caller's stack.
+// The iterator is designed to stay on the caller's stack.
 type ZSetIterator struct {
 	ZSetMember
 	z       ZSet
-	left    int // members to visit yet
+	left    int // number of remaining members
 	reverse bool
-	started bool        // in a listpack: pos is that of a member that was visited
-	c       tree.Cursor // in a skiplist: on what comes after the batch
+	started bool        // listpack only: the member at pos has been returned
+	c       tree.Cursor // skiplist only: the first member after the current batch
 	next    int
 	batch   int // length of the batch
 	refs    [zsetBatch]arena.Ref
-	rest    []arena.Ref // of a bucket of the table: what refs has no room for
+	rest    []arena.Ref // overflow of refs when scanning a hash bucket
 }
 
-// Members visits all members in order.
+// Members returns an iterator over all members in ascending order.
 func (z ZSet) Members() ZSetIterator { return z.Range(0, z.Len(), false) }
 
-// Range visits the members whose ranks are from to to-1, 0 <= from <= to <= Len, in order or in reverse.
+// Range returns an iterator over the members with ranks in [from, to), where 0 <= from <= to <= Len. If reverse is
+// true, the order is descending.
 func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
 	it.z, it.left, it.reverse = z, to-from, reverse
 	if from == to {
@@ -99,9 +100,9 @@ func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
 	return it
 }
 
-// Page visits some of the members that belong to the page, in no order, and moves it on. A listpack is visited at once,
-// a skiplist one bucket of its table at a time. Between two calls the sorted set may change: every member that is there
-// from the first to the last is visited.
+// ScanPage returns an iterator over the next members of a ZSCAN page and advances the page's cursor. It covers a whole
+// listpack, or one bucket of the hash table. The sorted set may be modified between calls; every member that exists for
+// the entire scan is visited.
 func (z ZSet) Page(p *table.Page) (it ZSetIterator) {
 	if z.isListpack() {
 		p.Cursor = 0
@@ -110,14 +111,14 @@ func (z ZSet) Page(p *table.Page) (it ZSetIterator) {
 	it.z = z
 	batch := z.root().members.Page(z.a, p, hashZMember, it.refs[:0])
 	it.left, it.batch = len(batch), len(batch)
-	copy(it.refs[:], batch) // which lies elsewhere if there was no room for the bucket
+	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
 	if len(batch) > zsetBatch {
 		it.rest = append(it.rest, batch[zsetBatch:]...)
 	}
 	return it
 }
 
-// Next moves to the next member and says whether there is one.
+// Next advances to the next member and reports whether there is one.
 func (it *ZSetIterator) Next() bool {
 	if it.left == 0 {
 		return false
@@ -139,7 +140,7 @@ func (it *ZSetIterator) Next() bool {
 	return true
 }
 
-// advance is the position of the next member in the listpack.
+// advance returns the position of the next member in the listpack.
 func (it *ZSetIterator) advance() int {
 	switch {
 	case !it.started:
@@ -151,7 +152,7 @@ func (it *ZSetIterator) advance() int {
 	return listpack.Next(it.lp, it.at)
 }
 
-// load fetches the next members of the tree, of which there is at least one.
+// load reads and prefetches the next batch from the tree. At least one member must remain.
 func (it *ZSetIterator) load() {
 	a, order := it.z.a, &it.z.root().order
 	it.next, it.batch = 0, min(it.left+1, zsetBatch)
@@ -167,7 +168,7 @@ func (it *ZSetIterator) load() {
 	}
 }
 
-// Random is a member of a sorted set that is not empty, each with the same chance.
+// Random returns a uniformly random member. The sorted set must not be empty.
 func (z ZSet) Random(rng *rand.Rand) (m ZSetMember) {
 	if z.isListpack() {
 		lp := z.pack()
@@ -178,8 +179,8 @@ func (z ZSet) Random(rng *rand.Rand) (m ZSetMember) {
 	return m
 }
 
-// Draw visits n random members of a sorted set that is not empty, one after the other with the same chance for each, so
-// that a member may come several times.
+// SampleWithReplacement visits n independently chosen, uniformly random members, so a member may be visited more than
+// once. The sorted set must not be empty.
 func (z ZSet) Draw(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 	var m ZSetMember
 	if !z.isListpack() || n == 1 {
@@ -189,7 +190,7 @@ func (z ZSet) Draw(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 		}
 		return
 	}
-	// To seek in a listpack costs a walk, so all positions are looked up in one.
+	// Seeking in a listpack takes linear time, so collect all positions in one pass.
 	lp := z.pack()
 	positions := make([]uint32, 0, z.Len())
 	for pos := listpack.First(lp); pos != listpack.End; pos = listpack.Next(lp, listpack.Next(lp, pos)) {
@@ -201,16 +202,16 @@ func (z ZSet) Draw(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 	}
 }
 
-// Sample visits n different random members, 0 <= n <= Len; every set of n members has the same chance. The order is not
-// random: it is descending if all are visited.
+// Sample visits n distinct random members, where 0 <= n <= Len. Every subset of size n is equally likely, but the order
+// is not random. If n equals Len, the order is descending.
 func (z ZSet) Sample(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 	left := z.Len()
 	if !z.isListpack() && n <= left/4 {
 		z.sampleFew(rng, n, visit)
 		return
 	}
-	// Selection in one pass (Knuth, The Art of Computer Programming 2, 3.4.2, algorithm S): a member is taken with the
-	// chance that n out of the left ones have.
+	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each member with
+	// probability n/left.
 	for it := z.Range(0, left, true); n > 0 && it.Next(); left-- {
 		if rng.IntN(left) < n {
 			visit(&it.ZSetMember)
@@ -219,7 +220,7 @@ func (z ZSet) Sample(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 	}
 }
 
-// sampleFew draws random members and passes over members that it has drawn before, at most a quarter of all.
+// sampleFew implements Sample by rejection sampling. n must be at most a quarter of the number of members.
 func (z ZSet) sampleFew(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 	var m ZSetMember
 	members := &z.root().members
