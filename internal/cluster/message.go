@@ -47,7 +47,7 @@ const (
 )
 
 // Message is a cluster bus message. The header describes the sender; a replica announces the slots and the epoch of its
-// master. The body depends on the type. The wire format is that of clusterMsg in Redis:
+// master. The body depends on the type. The wire format matches clusterMsg in Redis:
 //
 //	header             "RCmb" length version port type count epochs offset sender slots master ip ...: 2256 bytes
 //	ping, pong, meet   count times { id ping pong ip port bus-port flags plain-port }: 104 bytes each; extensions

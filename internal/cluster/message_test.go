@@ -72,7 +72,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// The offsets of the header fields are those of Redis's protocol.
+// The offsets of the header fields match Redis's protocol.
 func TestHeader(t *testing.T) {
 	data := someMessages()[3].Encode()
 	for at, want := range map[int]string{

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Flags describe a node's role and health. The values are those of the wire format.
+// Flags describe a node's role and health. The values match the wire format.
 type Flags uint16
 
 // The flags of a node.

@@ -177,7 +177,7 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 	srv.persist.CloseAOF()
 	handedOver := func() {}
 	if f&config.ShutdownFailover != 0 {
-		handedOver = srv.membership.HandOver()
+		handedOver = srv.membership.FailoverOnShutdown()
 	}
 	if srv.Exit != nil {
 		go func() {

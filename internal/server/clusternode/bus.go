@@ -20,21 +20,21 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// busLink is a connection of the bus. One goroutine reads it, and one writes what waits for it.
+// busLink is the connection of a cluster.Link. One goroutine reads from it, and another one writes its send buffer.
 type busLink struct {
 	m    *Node
 	link *cluster.Link
-	conn net.Conn // nil: it is being made
+	conn net.Conn // nil while the link is being dialed
 
-	mu      sync.Mutex // a leaf
-	wake    *sync.Cond // something waits, or the link is closed
-	waiting []byte
-	after   *promise // that must be kept before they leave; nil: none
-	writing int      // bytes that the writer has taken
+	mu      sync.Mutex // guards the fields below; no other lock is taken while it is held
+	wake    *sync.Cond // signaled when sendBuf has data or the link is closed
+	sendBuf []byte
+	after   *pendingSync // sendBuf must not be sent before this is durable; may be nil
+	writing int          // bytes that the writer goroutine has taken from sendBuf
 	closed  bool
 }
 
-// linkMemory is what a link takes without what waits for it: the buffers of its reader and writer.
+// linkMemory is the size in bytes of a link's fixed read and write buffers.
 const linkMemory = 4096 + 1024
 
 func (m *Node) newLink(l *cluster.Link) *busLink {
@@ -44,9 +44,9 @@ func (m *Node) newLink(l *cluster.Link) *busLink {
 	return b
 }
 
-// listen takes the port of the bus.
+// listen binds the cluster bus port.
 func (m *Node) listen() error {
-	cfg := m.part.Cfg
+	cfg := m.membership.Cfg
 	m.port = busPort(cfg)
 	if m.port > 65535 {
 		return &listen.ListenError{Text: "Redis port number too high. Cluster communication port is 10,000 port numbers higher than your Redis port. " +
@@ -56,7 +56,7 @@ func (m *Node) listen() error {
 		return &listen.ListenError{Text: "No bind address is configured, but it is required for the Cluster bus."}
 	}
 	var err error
-	m.listeners, err = listen.BindAll(m.part.Log, cfg.Bind, m.port, func(network, addr string) (net.Listener, error) {
+	m.listeners, err = listen.BindAll(m.membership.Log, cfg.Bind, m.port, func(network, addr string) (net.Listener, error) {
 		return net.Listen(network, strings.Replace(addr, "*", "", 1))
 	})
 	if err != nil {
@@ -65,7 +65,7 @@ func (m *Node) listen() error {
 	return nil
 }
 
-// accept takes connections of other nodes.
+// accept accepts connections from other nodes until the listener is closed.
 func (m *Node) accept(ln net.Listener) {
 	for {
 		conn, err := ln.Accept()
@@ -73,26 +73,26 @@ func (m *Node) accept(ln net.Listener) {
 			return
 		}
 		if err != nil {
-			m.part.Log.Verbosef("Error accepting cluster node: %v", err)
+			m.membership.Log.Verbosef("Error accepting cluster node: %v", err)
 			time.Sleep(acceptPause)
 			continue
 		}
-		m.part.Log.Verbosef("Accepting cluster node connection from %s", conn.RemoteAddr())
+		m.membership.Log.Verbosef("Accepting cluster node connection from %s", conn.RemoteAddr())
 		m.done.Go(func() {
 			defer crash.Guard()
-			m.welcome(conn)
+			m.addInbound(conn)
 		})
 	}
 }
 
-// welcome makes a link of an accepted connection, after the handshake of TLS if the bus is encrypted.
-func (m *Node) welcome(conn net.Conn) {
+// addInbound creates the link for an accepted connection. If the bus uses TLS, it performs the handshake first.
+func (m *Node) addInbound(conn net.Conn) {
 	if m.encrypted.Load() {
 		ctx, cancel := context.WithTimeout(m.ctx, listen.HandshakeTimeout)
 		defer cancel()
 		var err error
-		if conn, err = m.part.Ports.Accept(ctx, conn, tls.RequireAndVerifyClientCert); err != nil {
-			m.part.Log.Verbosef("Error accepting cluster node connection: %v", err)
+		if conn, err = m.membership.Ports.Accept(ctx, conn, tls.RequireAndVerifyClientCert); err != nil {
+			m.membership.Log.Verbosef("Error accepting cluster node connection: %v", err)
 			return
 		}
 	}
@@ -101,11 +101,11 @@ func (m *Node) welcome(conn net.Conn) {
 		m.newLink(l).open(conn)
 	})
 	if !ok {
-		hangUp(conn)
+		closeNow(conn)
 	}
 }
 
-// acceptPause is the time after a failure to accept, which may last, such as too many open files.
+// acceptPause is the delay after a failed accept. The cause, such as too many open files, may persist for a while.
 const acceptPause = 100 * time.Millisecond
 
 func hostOf(a net.Addr) string {
@@ -113,7 +113,7 @@ func hostOf(a net.Addr) string {
 	return host
 }
 
-// post gives an event to the goroutine that serves the bus, and says whether there is one.
+// post queues an event for the bus goroutine. It returns false if the node has shut down.
 func (m *Node) post(event func(*cluster.State)) bool {
 	select {
 	case m.events <- event:
@@ -124,7 +124,7 @@ func (m *Node) post(event func(*cluster.State)) bool {
 	}
 }
 
-// dial connects to a node. Under mu.
+// dial connects an outbound link in the background. The caller must hold m.mu.
 func (m *Node) dial(l *cluster.Link) {
 	if m.left {
 		return
@@ -141,16 +141,16 @@ func (m *Node) dial(l *cluster.Link) {
 		defer cancel()
 		conn, err := d.DialContext(ctx, "tcp", address)
 		if err == nil && m.encrypted.Load() {
-			conn, err = m.part.Ports.Connect(ctx, conn)
+			conn, err = m.membership.Ports.Connect(ctx, conn)
 		}
 		ok := m.post(func(s *cluster.State) {
 			switch {
 			case err != nil:
-				m.part.Log.Debugf("Unable to connect to Cluster Node [%s] -> %v", address, err)
+				m.membership.Log.Debugf("Unable to connect to Cluster Node [%s] -> %v", address, err)
 				m.drop(l)
 				s.Unreachable(l)
-			case m.links[l] == nil: // it is not wanted any more
-				hangUp(conn)
+			case m.links[l] == nil: // the link was closed in the meantime
+				closeNow(conn)
 			default:
 				l.RemoteIP, l.LocalIP = hostOf(conn.RemoteAddr()), hostOf(conn.LocalAddr())
 				b.open(conn)
@@ -158,20 +158,21 @@ func (m *Node) dial(l *cluster.Link) {
 			}
 		})
 		if !ok && err == nil {
-			hangUp(conn)
+			closeNow(conn)
 		}
 	})
 }
 
-// hangUp closes a connection of the bus at once: TLS would say goodbye first, and wait for a node that does not read.
-func hangUp(conn net.Conn) {
+// closeNow closes a bus connection without blocking. Closing a TLS connection normally sends an alert first, which
+// blocks if the peer does not read.
+func closeNow(conn net.Conn) {
 	if secured, ok := conn.(*tls.Conn); ok {
 		conn = secured.NetConn()
 	}
 	conn.Close()
 }
 
-// drop closes a link. Under mu.
+// drop closes a link. The caller must hold m.mu.
 func (m *Node) drop(l *cluster.Link) {
 	if b := m.links[l]; b != nil {
 		delete(m.links, l)
@@ -179,10 +180,10 @@ func (m *Node) drop(l *cluster.Link) {
 	}
 }
 
-// open begins to use a connection.
+// open starts the reader and writer goroutines on an established connection.
 func (b *busLink) open(conn net.Conn) {
-	if b.m.left { // the node has left: the connection would never be closed
-		hangUp(conn)
+	if b.m.left { // the node has shut down, so nothing else would close the connection
+		closeNow(conn)
 		return
 	}
 	b.conn = conn
@@ -193,7 +194,7 @@ func (b *busLink) open(conn net.Conn) {
 func (b *busLink) close() {
 	b.stopWriter()
 	if b.conn != nil {
-		hangUp(b.conn)
+		closeNow(b.conn)
 	}
 }
 
@@ -204,11 +205,11 @@ func (b *busLink) stopWriter() {
 	b.wake.Signal()
 }
 
-// read hands over what arrives, one message at a time, until the connection ends.
+// read posts each incoming message to the bus goroutine until the connection ends.
 func (b *busLink) read() {
 	m, in := b.m, bufio.NewReader(b.conn)
-	if b.link.Inbound && isInternal(in) {
-		b.acceptInternal(in)
+	if b.link.Inbound && isPeerConnection(in) {
+		b.acceptPeer(in)
 		return
 	}
 	var err error
@@ -219,11 +220,11 @@ func (b *busLink) read() {
 		}
 	}
 	if err == cluster.ErrNoMessage {
-		m.part.Log.Warningf("Bad message length or signature received from Cluster bus.")
+		m.membership.Log.Warningf("Bad message length or signature received from Cluster bus.")
 	}
 	m.post(func(s *cluster.State) {
 		if m.links[b.link] == b {
-			m.part.Log.Debugf("I/O error reading from node link: %v", err)
+			m.membership.Log.Debugf("I/O error reading from node link: %v", err)
 			m.drop(b.link)
 			s.Disconnected(b.link)
 		}
@@ -239,7 +240,7 @@ func readMessage(in *bufio.Reader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Memory is taken as the bytes arrive: otherwise a stranger's header alone could claim gigabytes.
+	// Grow the buffer as the bytes arrive. Otherwise an unauthenticated header alone could allocate gigabytes.
 	data := make([]byte, 0, min(n, 64<<10))
 	for len(data) < n {
 		from, more := len(data), min(n-len(data), max(len(data), 64<<10))
@@ -256,14 +257,14 @@ func (m *Node) receive(s *cluster.State, l *cluster.Link, data []byte) {
 		return
 	}
 	if p := s.Receive(l, data); p != nil {
-		m.hearFromBus(p)
+		m.deliverPublished(p)
 	}
 }
 
-// send puts a message behind what waits for the link. It leaves after a promise is kept, if there is one.
-func (b *busLink) send(data []byte, after *promise) {
+// send appends a message to the send buffer. If after is not nil, the message is sent only once that is durable.
+func (b *busLink) send(data []byte, after *pendingSync) {
 	b.mu.Lock()
-	b.waiting = append(b.waiting, data...)
+	b.sendBuf = append(b.sendBuf, data...)
 	if after != nil {
 		b.after = after
 	}
@@ -271,22 +272,22 @@ func (b *busLink) send(data []byte, after *promise) {
 	b.mu.Unlock()
 }
 
-// write sends what waits.
+// write sends the content of the send buffer until the link is closed.
 func (b *busLink) write() {
 	var out []byte
 	for {
 		b.mu.Lock()
 		b.writing = 0
-		for len(b.waiting) == 0 && !b.closed {
+		for len(b.sendBuf) == 0 && !b.closed {
 			b.wake.Wait()
 		}
 		if b.closed {
 			b.mu.Unlock()
 			return
 		}
-		out, b.waiting = b.waiting, out[:0]
-		if cap(b.waiting) > engine.MessageKeep {
-			b.waiting = nil
+		out, b.sendBuf = b.sendBuf, out[:0]
+		if cap(b.sendBuf) > engine.MessageKeep {
+			b.sendBuf = nil
 		}
 		b.writing = len(out)
 		after := b.after
@@ -300,47 +301,48 @@ func (b *busLink) write() {
 			}
 		}
 		if _, err := b.conn.Write(out); err != nil {
-			hangUp(b.conn) // the reader tells
+			closeNow(b.conn) // the reader goroutine reports the disconnection
 			return
 		}
 	}
 }
 
-// unsent is how many bytes wait for the link, and room how much memory is there for them.
-func (b *busLink) unsent() (bytes, room int64) {
+// unsent returns the number of unsent bytes and the size of the buffers that hold them.
+func (b *busLink) unsent() (bytes, allocated int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return int64(len(b.waiting) + b.writing), int64(cap(b.waiting) + b.writing)
+	return int64(len(b.sendBuf) + b.writing), int64(cap(b.sendBuf) + b.writing)
 }
 
-// strangerRoom is how many bytes may wait for a peer that is not a known node, such as pongs that it does not read.
-const strangerRoom = 1 << 20
+// unknownPeerBufferLimit is the send buffer limit, in bytes, for a peer that is not a known node. Such a peer could
+// send pings and never read the pongs.
+const unknownPeerBufferLimit = 1 << 20
 
 // checkLinks closes the links whose send buffers are larger than cluster-link-sendbuf-limit allows.
 func (m *Node) checkLinks(s *cluster.State) {
 	for l, b := range m.links {
-		limit, id := int64(m.part.Cfg.ClusterLinkSendbufLimit), "unknown"
+		limit, id := int64(m.membership.Cfg.ClusterLinkSendbufLimit), "unknown"
 		if l.Node != nil {
 			id = l.Node.ID
 		} else {
-			limit = strangerRoom
+			limit = unknownPeerBufferLimit
 		}
-		_, room := b.unsent()
-		if limit == 0 || room <= limit {
+		_, allocated := b.unsent()
+		if limit == 0 || allocated <= limit {
 			continue
 		}
 		way := "to"
 		if l.Inbound {
 			way = "from"
 		}
-		m.part.Log.Warningf("Freeing cluster link(%s node %s, used memory: %d) due to exceeding send buffer memory limit.", way, id, room)
-		m.overfull++
+		m.membership.Log.Warningf("Freeing cluster link(%s node %s, used memory: %d) due to exceeding send buffer memory limit.", way, id, allocated)
+		m.bufferLimitCloses++
 		m.drop(l)
 		s.Disconnected(l)
 	}
 }
 
-// ClusterMemory is what the links of the bus take, and what waits for them.
+// ClusterMemory returns the bytes used by the bus links, including their unsent messages.
 func (ms *Membership) ClusterMemory() (bytes int64) {
 	m := ms.Node
 	if m == nil {
@@ -355,7 +357,7 @@ func (ms *Membership) ClusterMemory() (bytes int64) {
 	return bytes
 }
 
-// ClusterConnections is how many sockets the bus needs: one to each other node, and one from it.
+// ClusterConnections returns the number of sockets that the bus needs: two for each other node.
 func (ms *Membership) ClusterConnections() int64 {
 	m := ms.Node
 	if m == nil {

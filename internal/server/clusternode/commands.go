@@ -15,27 +15,27 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// clusterHandlers are the subcommands of CLUSTER that change the cluster, which run with the gate closed, and those
-// about keys.
+// clusterHandlers returns the CLUSTER subcommands that operate on keys or change the cluster state. The latter hold the
+// gate exclusively.
 func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"cluster|addslots":         ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).AddSlots) }),
-		"cluster|addslotsrange":    ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).AddSlots) }),
-		"cluster|delslots":         ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).DeleteSlots) }),
-		"cluster|delslotsrange":    ms.ordered(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).DeleteSlots) }),
-		"cluster|bumpepoch":        ms.ordered((*Node).bumpEpoch),
+		"cluster|addslots":         ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).AddSlots) }),
+		"cluster|addslotsrange":    ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).AddSlots) }),
+		"cluster|delslots":         ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).DeleteSlots) }),
+		"cluster|delslotsrange":    ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).DeleteSlots) }),
+		"cluster|bumpepoch":        ms.durable((*Node).bumpEpoch),
 		"cluster|countkeysinslot":  ms.inCluster((*Node).countKeysInSlot),
-		"cluster|failover":         ms.ordered((*Node).failover),
+		"cluster|failover":         ms.durable((*Node).failover),
 		"cluster|flushslot":        ms.inCluster((*Node).flushSlot),
-		"cluster|flushslots":       ms.ordered((*Node).flushSlots),
-		"cluster|forget":           ms.ordered((*Node).forget),
+		"cluster|flushslots":       ms.durable((*Node).flushSlots),
+		"cluster|forget":           ms.durable((*Node).forget),
 		"cluster|getkeysinslot":    ms.inCluster((*Node).getKeysInSlot),
 		"cluster|keyslot":          ms.inCluster(func(_ *Node, c *command.Ctx) { c.Int(int64(crc.Slot(c.Args[2]))) }),
-		"cluster|meet":             ms.ordered((*Node).meet),
-		"cluster|replicate":        ms.ordered((*Node).replicate),
-		"cluster|reset":            ms.ordered((*Node).reset),
+		"cluster|meet":             ms.durable((*Node).meet),
+		"cluster|replicate":        ms.durable((*Node).replicate),
+		"cluster|reset":            ms.durable((*Node).reset),
 		"cluster|saveconfig":       ms.saveConfig,
-		"cluster|set-config-epoch": ms.ordered((*Node).setConfigEpoch),
+		"cluster|set-config-epoch": ms.durable((*Node).setConfigEpoch),
 		"cluster|setslot":          ms.setSlot,
 		"clusterscan": ms.inCluster(func(_ *Node, c *command.Ctx) {
 			command.ClusterScan(c, ms.Slots.LastOfOwner)
@@ -43,7 +43,7 @@ func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 	}
 }
 
-// inCluster makes a handler of a function that needs a cluster.
+// inCluster wraps run in a handler that replies with an error outside cluster mode.
 func (ms *Membership) inCluster(run func(m *Node, c *command.Ctx)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if m := ms.Node; m != nil {
@@ -54,21 +54,21 @@ func (ms *Membership) inCluster(run func(m *Node, c *command.Ctx)) engine.Handle
 	}
 }
 
-// ordered makes a handler of a function that changes the cluster. Like messages to other nodes, its reply waits until
-// all that this node has decided is on disk.
-func (ms *Membership) ordered(run func(m *Node, c *command.Ctx)) engine.Handler {
+// durable is like inCluster for a command that changes the cluster state. Like messages to other nodes, its reply is
+// held until all of this node's decisions are on disk.
+func (ms *Membership) durable(run func(m *Node, c *command.Ctx)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		ms.inCluster(run)(s, c)
 		if m := ms.Node; m != nil && m.file.last() != nil {
 			done := s.Loop.HoldReply()
-			m.file.whenKept(func() { done(nil) })
+			m.file.whenDurable(func() { done(nil) })
 		}
 	}
 }
 
-// order has the state do what an operator wants, and replies OK, or why that can't be, and ok is false. The gate is
-// closed.
-func (m *Node) order(c *command.Ctx, run func(s *cluster.State) error) (ok bool) {
+// execute applies run to the cluster state, replies with OK or with run's error, and reports whether run succeeded. The
+// caller must hold the gate exclusively.
+func (m *Node) execute(c *command.Ctx, run func(s *cluster.State) error) (ok bool) {
 	var err error
 	m.Apply(c.W, func(s *cluster.State) { err = run(s) })
 	if replyRefusal(c, err) {
@@ -78,7 +78,7 @@ func (m *Node) order(c *command.Ctx, run func(s *cluster.State) error) (ok bool)
 	return true
 }
 
-// replyRefusal replies an error, if there is one.
+// replyRefusal replies with err if it is not nil, and reports whether it did.
 func replyRefusal(c *command.Ctx, err error) bool {
 	if err != nil {
 		c.Error("ERR " + err.Error())
@@ -88,7 +88,7 @@ func replyRefusal(c *command.Ctx, err error) bool {
 
 const errSlot = "ERR Invalid or out of range slot"
 
-// slotArg is argument i as a slot; if it is none, text is the reply.
+// slotArg parses argument i as a slot number. If the argument is invalid, it replies with the error text.
 func slotArg(c *command.Ctx, i int, text string) (slot int, ok bool) {
 	n, ok := num.ParseInt(c.Args[i])
 	if !ok || n < 0 || n >= cluster.Slots {
@@ -98,7 +98,7 @@ func slotArg(c *command.Ctx, i int, text string) (slot int, ok bool) {
 	return int(n), true
 }
 
-// slotArgs are arguments that are slots.
+// slotArgs parses the arguments as single slots.
 func slotArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 	for i := 2; i < len(c.Args); i++ {
 		slot, ok := slotArg(c, i, errSlot)
@@ -110,7 +110,7 @@ func slotArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 	return ranges, true
 }
 
-// rangeArgs are pairs of arguments, the first and the last slot of a range.
+// rangeArgs parses the arguments as pairs of a first and a last slot.
 func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 	if len(c.Args)%2 == 1 {
 		c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
@@ -136,7 +136,7 @@ func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 
 func (m *Node) changeSlots(c *command.Ctx, args func(*command.Ctx) ([]cluster.Range, bool), change func(*cluster.State, []cluster.Range) error) {
 	if ranges, ok := args(c); ok {
-		m.order(c, func(s *cluster.State) error { return change(s, ranges) })
+		m.execute(c, func(s *cluster.State) error { return change(s, ranges) })
 	}
 }
 
@@ -161,8 +161,8 @@ func (m *Node) countKeysInSlot(c *command.Ctx) {
 		return
 	}
 	count := c.DB.ListedIn
-	if c.Cfg.Compatibility == config.ValkeyCompatible && (m.part.IsReplica() || m.part.Migrations.Moving(int(slot))) {
-		count = c.DB.SlotLen // Valkey counts copies that arrive
+	if c.Cfg.Compatibility == config.ValkeyCompatible && (m.membership.IsReplica() || m.membership.Migrations.IsMigrating(int(slot))) {
+		count = c.DB.SlotLen // Valkey also counts keys that are being imported
 	}
 	c.W.LockSlot(int(slot))
 	n := count(int(slot))
@@ -175,17 +175,17 @@ func (m *Node) getKeysInSlot(c *command.Ctx) {
 	if !ok {
 		return
 	}
-	most, ok := c.IntArg(3)
+	limit, ok := c.IntArg(3)
 	if !ok {
 		return
 	}
-	if slot < 0 || slot >= cluster.Slots || most < 0 {
+	if slot < 0 || slot >= cluster.Slots || limit < 0 {
 		c.Error("ERR Invalid slot or number of keys")
 		return
 	}
 	c.W.LockSlot(int(slot))
 	defer c.W.Unlock()
-	n := int(min(most, int64(c.DB.ListedIn(int(slot)))))
+	n := int(min(limit, int64(c.DB.ListedIn(int(slot)))))
 	c.Array(n)
 	c.DB.EachInSlot(c.W, int(slot), n, func(e entry.Entry) { c.Bulk(e.Key()) })
 }
@@ -207,15 +207,15 @@ func (m *Node) failover(c *command.Ctx) {
 		c.WrongSubcommandArity()
 		return
 	}
-	m.order(c, func(s *cluster.State) error {
+	m.execute(c, func(s *cluster.State) error {
 		if mode == cluster.FailoverOnShutdown && string(c.Args[4]) != s.Self.ID {
-			return nil // another replica is meant
+			return nil // the command is addressed to another replica
 		}
 		return s.Failover(mode)
 	})
 }
 
-// hasData says that this node has keys; the gate must be closed.
+// hasData reports whether this node has any keys. The caller must hold the gate exclusively.
 func (m *Node) hasData(c *command.Ctx) bool {
 	space := c.W.Space()
 	for i := range space.Databases() {
@@ -231,10 +231,11 @@ func (m *Node) flushSlots(c *command.Ctx) {
 		c.Error("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.")
 		return
 	}
-	m.order(c, func(s *cluster.State) error { s.FlushSlots(); return nil })
+	m.execute(c, func(s *cluster.State) error { s.FlushSlots(); return nil })
 }
 
-// flushSlot is CLUSTER FLUSHSLOT slot [ASYNC|SYNC]. Replicas hear of each key, because only Valkey's know the command.
+// flushSlot implements CLUSTER FLUSHSLOT slot [ASYNC|SYNC]. It propagates a deletion for each key, because Redis
+// replicas do not know the command.
 func (m *Node) flushSlot(c *command.Ctx) {
 	slot, ok := slotArg(c, 2, errSlot)
 	switch {
@@ -252,7 +253,7 @@ func (m *Node) flushSlot(c *command.Ctx) {
 }
 
 func (m *Node) forget(c *command.Ctx) {
-	m.order(c, func(s *cluster.State) error { return s.Forget(string(c.Args[2])) })
+	m.execute(c, func(s *cluster.State) error { return s.Forget(string(c.Args[2])) })
 }
 
 func (m *Node) meet(c *command.Ctx) {
@@ -272,7 +273,7 @@ func (m *Node) meet(c *command.Ctx) {
 			return
 		}
 	}
-	m.order(c, func(s *cluster.State) error {
+	m.execute(c, func(s *cluster.State) error {
 		if !s.Meet(string(c.Args[2]), port, bus) {
 			return errors.New("Invalid node address specified: " + string(c.Args[2]) + ":" + string(c.Args[3]))
 		}
@@ -282,15 +283,15 @@ func (m *Node) meet(c *command.Ctx) {
 
 func (m *Node) replicate(c *command.Ctx) {
 	if len(c.Args) > 3 {
-		if !c.Is(2, "no") { // the row has checked ONE
+		if !c.Is(2, "no") { // the command table has already checked for ONE
 			c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 			return
 		}
-		m.order(c, func(s *cluster.State) error { s.Detach(); return nil })
+		m.execute(c, func(s *cluster.State) error { s.Detach(); return nil })
 		return
 	}
 	hasData := m.hasData(c)
-	m.order(c, func(s *cluster.State) error { return s.Replicate(string(c.Args[2]), hasData) })
+	m.execute(c, func(s *cluster.State) error { return s.Replicate(string(c.Args[2]), hasData) })
 }
 
 func (m *Node) reset(c *command.Ctx) {
@@ -302,14 +303,14 @@ func (m *Node) reset(c *command.Ctx) {
 	case len(c.Args) == 3 && !hard && !c.Is(2, "soft"):
 		c.Error(command.ErrSyntax)
 		return
-	case !m.part.IsReplica() && m.hasData(c):
+	case !m.membership.IsReplica() && m.hasData(c):
 		c.Error("ERR CLUSTER RESET can't be called with master nodes containing keys")
 		return
 	}
-	m.order(c, func(s *cluster.State) error { s.Reset(hard); return nil })
+	m.execute(c, func(s *cluster.State) error { s.Reset(hard); return nil })
 }
 
-// saveConfig is CLUSTER SAVECONFIG, which tells whether the disk has taken the file.
+// saveConfig implements CLUSTER SAVECONFIG. It replies after the write has succeeded or failed.
 func (ms *Membership) saveConfig(s *engine.Session, c *command.Ctx) {
 	if m := ms.Node; m != nil {
 		s.Loop.HoldReplyFor(c, m.saveReply)
@@ -330,11 +331,11 @@ func (m *Node) saveReply() []byte {
 
 func (m *Node) setConfigEpoch(c *command.Ctx) {
 	if epoch, ok := c.IntArg(2); ok {
-		m.order(c, func(s *cluster.State) error { return s.SetEpoch(epoch) })
+		m.execute(c, func(s *cluster.State) error { return s.SetEpoch(epoch) })
 	}
 }
 
-// DebugClusterLink is DEBUG CLUSTERLINK KILL TO|FROM|ALL id.
+// DebugClusterLink implements DEBUG CLUSTERLINK KILL TO|FROM|ALL id.
 func (ms *Membership) DebugClusterLink(s *engine.Session, c *command.Ctx) {
 	m := ms.Node
 	if m == nil {
@@ -347,7 +348,7 @@ func (ms *Membership) DebugClusterLink(s *engine.Session, c *command.Ctx) {
 		c.WrongSubcommandArity()
 		return
 	}
-	m.order(c, func(s *cluster.State) error {
+	m.execute(c, func(s *cluster.State) error {
 		n, err := s.Lookup(string(c.Args[4]))
 		if err == nil {
 			s.CloseLinks(n, to, from)
@@ -356,7 +357,7 @@ func (ms *Membership) DebugClusterLink(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// DebugSecret is DEBUG INTERNAL_SECRET: a checksum by which two nodes can be compared.
+// DebugSecret implements DEBUG INTERNAL_SECRET. It replies with a checksum of the secret, for comparing nodes.
 func (ms *Membership) DebugSecret(_ *engine.Session, c *command.Ctx) {
 	m := ms.Node
 	if m == nil {
@@ -366,7 +367,7 @@ func (ms *Membership) DebugSecret(_ *engine.Session, c *command.Ctx) {
 	m.Read(func(s *cluster.State) { c.Int(int64(crc.CRC16([]byte(s.Secret)))) })
 }
 
-// DebugDropPackets is DEBUG DROP-CLUSTER-PACKET-FILTER packet-type.
+// DebugDropPackets implements DEBUG DROP-CLUSTER-PACKET-FILTER packet-type.
 func (ms *Membership) DebugDropPackets(s *engine.Session, c *command.Ctx) {
 	t, ok := c.IntArg(2)
 	if !ok {
@@ -378,7 +379,7 @@ func (ms *Membership) DebugDropPackets(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// DebugCloseOnDrop is DEBUG CLOSE-CLUSTER-LINK-ON-PACKET-DROP 0|1.
+// DebugCloseOnDrop implements DEBUG CLOSE-CLUSTER-LINK-ON-PACKET-DROP 0|1.
 func (ms *Membership) DebugCloseOnDrop(s *engine.Session, c *command.Ctx) {
 	if m := ms.Node; m != nil {
 		m.Apply(c.W, func(s *cluster.State) { s.CloseOnDrop(c.Is(2, "1")) })

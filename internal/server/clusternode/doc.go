@@ -1,16 +1,16 @@
-// Package clusternode is this server as a node of a cluster: the bus, nodes.conf, CLUSTER, and what becomes of clients and
-// data when slots or roles change.
+// Package clusternode runs the server as a node of a Redis Cluster. It implements the cluster bus connections,
+// nodes.conf and the CLUSTER command, and it applies changes of slots and roles to clients and data.
 //
-// What the cluster is, and what has to happen, is decided by cluster.State, which does no I/O. A [Node] feeds it and
-// does what it says.
+// All protocol decisions are made by cluster.State, which does no I/O. A [Node] feeds events to it and performs the
+// resulting work:
 //
-//	bus: packets, connections ──┐                      ┌─ with the gate closed: slots, role, pause, keys that go
-//	clock: ten times a second   ├──> cluster.State ──> ├─ nodes.conf, by a goroutine of its own
-//	CLUSTER commands, on loops ─┘      under mu        └─ bus: packets, connections
+//	bus: packets, connections ──┐                      ┌─ gate held exclusively: slots, role, pauses, key deletion
+//	clock: ten ticks per second ├──> cluster.State ──> ├─ nodes.conf, written by its own goroutine
+//	CLUSTER commands ───────────┘      under mu        └─ bus: packets, connections
 //
-// Loops see the cluster as it was when the server was last brought in line with it (Node.align): they read
-// [engine.SlotMap] without a lock. Messages that tell of a change leave after that.
+// The event loops do not access cluster.State for ordinary commands. They read an [engine.SlotMap] without a lock, and
+// Node.applyChange updates that map. Messages that announce a change are sent only after the update.
 //
-// What a node has decided and could decide otherwise after a crash, such as a vote, is a promise: messages and replies
-// that come after it wait until it is on disk, and nothing else does (file.go).
+// Some decisions, such as a vote, must survive a crash. Messages and replies that follow such a decision wait until it
+// is on disk, while all other work continues (file.go).
 package clusternode

@@ -14,11 +14,11 @@ func TestFileFollowsSlowly(t *testing.T) {
 	ticks := func(changes int) (writes int) {
 		for i := range 50 {
 			m.state.Now += 100
-			m.file.stale = m.file.stale || i < changes
+			m.file.dirty = m.file.dirty || i < changes
 			m.tick(m.state)
-			if m.file.whole {
+			if m.file.replaceConf {
 				writes++
-				m.file.whole = false
+				m.file.replaceConf = false
 			}
 		}
 		return writes

@@ -13,31 +13,33 @@ import (
 	"vermilion/internal/base/fsys"
 )
 
-// latestFile keeps the newest state of a node beside nodes.conf, in nodes.conf.latest. Writing over a part of a file
-// takes a disk a tenth of the time that a new file with its name does, which matters when thousands of slots are moved:
-// each move waits for the disk twice.
+// latestFile stores the node's newest state in nodes.conf.latest. Overwriting part of an existing file is about ten
+// times faster than replacing a file. That matters when thousands of slots are migrated, because each migration waits
+// for the disk twice.
 //
-//	| place 0: state 6 | place 1: state 7 |      state 8 will be written over state 6
+// The file has two pages that are overwritten alternately:
 //
-// A write that a crash cuts short spoils its own place only. The state with the greatest number counts if it belongs
-// to nodes.conf, which then has either the same text, or the text that it had when the state was written. Otherwise
-// nodes.conf was replaced from outside, and that file counts. So each state has to be written here before it gets into
-// nodes.conf.
+//	| page 0: state 6 | page 1: state 7 |      state 8 will overwrite state 6
 //
-// All of it is guarded by nodesFile.disk.
+// A write that is torn by a crash damages only its own page. At startup, the state with the highest sequence number is
+// used if it matches nodes.conf: either nodes.conf has the same text, or it is unchanged since the state was written.
+// Otherwise an operator has replaced nodes.conf, and that file is used. For this to work, each state must be written
+// here before it is written to nodes.conf.
+//
+// All fields are guarded by nodesFile.disk.
 type latestFile struct {
-	fs     fsys.FS
-	path   string
-	file   fsys.File // nil: none that could be written to
-	room   int       // bytes of a place
-	number uint64    // of the newest state
+	fs       fsys.FS
+	path     string
+	file     fsys.File // nil if there is no writable file
+	pageSize int       // in bytes
+	number   uint64    // sequence number of the newest state
 }
 
-// A place has four numbers of 8 bytes before the text: the CRC of all that follows, the state's number, the CRC of
-// the nodes.conf that it was written beside, and the length of the text.
+// latestHeader is the size of a page's header. It has four 8-byte fields: the CRC of the rest of the page, the sequence
+// number, the CRC of nodes.conf at the time of the write, and the length of the text.
 const latestHeader = 32
 
-// open returns the newest state: nodes, the text of nodes.conf, or a newer one.
+// open takes the content of nodes.conf and returns the newest state: either that content or a newer one.
 func (l *latestFile) open(nodes []byte) ([]byte, error) {
 	file, err := l.fs.OpenFile(l.path, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -51,52 +53,54 @@ func (l *latestFile) open(nodes []byte) ([]byte, error) {
 		file.Close()
 		return nil, err
 	}
-	l.file, l.room = file, len(content)/2
-	newest, belongs := nodes, crc.CRC64(0, nodes)
-	for _, place := range [][]byte{content[:l.room], content[l.room:]} {
-		number, beside, text := readLatest(place)
+	l.file, l.pageSize = file, len(content)/2
+	newest, currentCRC := nodes, crc.CRC64(0, nodes)
+	for _, page := range [][]byte{content[:l.pageSize], content[l.pageSize:]} {
+		number, confCRC, text := decodePage(page)
 		if number <= l.number {
 			continue
 		}
 		l.number, newest = number, nodes
-		if len(nodes) != 0 && (beside == belongs || crc.CRC64(0, text) == belongs) { // no nodes.conf: a new node
+		// an empty nodes.conf means a new node
+		if len(nodes) != 0 && (confCRC == currentCRC || crc.CRC64(0, text) == currentCRC) {
 			newest = text
 		}
 	}
 	return newest, nil
 }
 
-// readLatest returns what a place contains; its number is 0 if that is nothing whole.
-func readLatest(place []byte) (number, beside uint64, text []byte) {
-	if len(place) < latestHeader {
+// decodePage decodes a page. The sequence number is 0 if the page is incomplete or damaged.
+func decodePage(page []byte) (number, confCRC uint64, text []byte) {
+	if len(page) < latestHeader {
 		return 0, 0, nil
 	}
-	length := binary.LittleEndian.Uint64(place[24:])
-	if length > uint64(len(place)-latestHeader) {
+	length := binary.LittleEndian.Uint64(page[24:])
+	if length > uint64(len(page)-latestHeader) {
 		return 0, 0, nil
 	}
-	place = place[:latestHeader+length]
-	if crc.CRC64(0, place[8:]) != binary.LittleEndian.Uint64(place) {
+	page = page[:latestHeader+length]
+	if crc.CRC64(0, page[8:]) != binary.LittleEndian.Uint64(page) {
 		return 0, 0, nil
 	}
-	return binary.LittleEndian.Uint64(place[8:]), binary.LittleEndian.Uint64(place[16:]), place[latestHeader:]
+	return binary.LittleEndian.Uint64(page[8:]), binary.LittleEndian.Uint64(page[16:]), page[latestHeader:]
 }
 
-// write brings a state to disk. beside is the CRC of nodes.conf. After an error the next write makes a new file.
-func (l *latestFile) write(text []byte, beside uint64) error {
+// write writes a state and syncs it. confCRC is the CRC of nodes.conf. After an error, the next write creates a new
+// file.
+func (l *latestFile) write(text []byte, confCRC uint64) error {
 	l.number++
-	place := make([]byte, 8, latestHeader+len(text))
-	for _, n := range []uint64{l.number, beside, uint64(len(text))} {
-		place = binary.LittleEndian.AppendUint64(place, n)
+	page := make([]byte, 8, latestHeader+len(text))
+	for _, n := range []uint64{l.number, confCRC, uint64(len(text))} {
+		page = binary.LittleEndian.AppendUint64(page, n)
 	}
-	place = append(place, text...)
-	binary.LittleEndian.PutUint64(place, crc.CRC64(0, place[8:]))
-	if l.file == nil || len(place) > l.room {
-		return l.renew(place)
+	page = append(page, text...)
+	binary.LittleEndian.PutUint64(page, crc.CRC64(0, page[8:]))
+	if l.file == nil || len(page) > l.pageSize {
+		return l.recreate(page)
 	}
-	_, err := l.file.Seek(l.at(), io.SeekStart)
+	_, err := l.file.Seek(l.pageOffset(), io.SeekStart)
 	if err == nil {
-		_, err = l.file.Write(place)
+		_, err = l.file.Write(page)
 	}
 	if err == nil {
 		err = l.file.Sync()
@@ -107,16 +111,16 @@ func (l *latestFile) write(text []byte, beside uint64) error {
 	return err
 }
 
-// at is where the place of the newest state begins.
-func (l *latestFile) at() int64 { return int64(l.number%2) * int64(l.room) }
+// pageOffset returns the file offset of the page for the newest state.
+func (l *latestFile) pageOffset() int64 { return int64(l.number%2) * int64(l.pageSize) }
 
-// renew makes a file with more room, which has only the newest state.
-func (l *latestFile) renew(place []byte) error {
-	const least = 16 << 10
+// recreate replaces the file with one whose pages are large enough, and which contains only the newest state.
+func (l *latestFile) recreate(page []byte) error {
+	const minPageSize = 16 << 10
 	l.close()
-	l.room = max(least, 1<<bits.Len(uint(2*len(place))))
-	content := make([]byte, 2*l.room)
-	copy(content[l.at():], place)
+	l.pageSize = max(minPageSize, 1<<bits.Len(uint(2*len(page))))
+	content := make([]byte, 2*l.pageSize)
+	copy(content[l.pageOffset():], page)
 	temp := l.path + ".new"
 	file, err := l.fs.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errLocked says that another process has locked a file.
+// errLocked is returned if another process has locked the file.
 var errLocked = errors.New("locked by another process")
 
 // lockFile locks a file until it is closed.
@@ -21,7 +21,7 @@ func lockFile(f *os.File) error {
 	return err
 }
 
-// replaceFile gives an open file the name of another one, which it closes.
+// replaceFile renames the open file f from name to as, and closes old, the file that it replaces.
 func replaceFile(f, old *os.File, name, as string) error {
 	if err := os.Rename(name, as); err != nil {
 		return err

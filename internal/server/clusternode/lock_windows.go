@@ -7,11 +7,11 @@ import (
 
 var errLocked = errors.New("locked by another process")
 
-// lockFile does nothing: here an open file can't be renamed.
+// lockFile does nothing, because Windows cannot rename an open file.
 func lockFile(*os.File) error { return nil }
 
 func replaceFile(f, old *os.File, name, as string) error {
-	_ = old.Close() // it was closed when it got its name
+	_ = old.Close() // it may already have been closed by the previous replacement
 	if err := f.Close(); err != nil {
 		return err
 	}

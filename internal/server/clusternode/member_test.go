@@ -31,7 +31,7 @@ func TestAnnouncedPorts(t *testing.T) {
 		{true, 0, 12, 12, 1},
 		{true, 11, 0, 2, 11},
 	} {
-		m := &Node{part: &Membership{Engine: &engine.Engine{Cfg: &config.Config{
+		m := &Node{membership: &Membership{Engine: &engine.Engine{Cfg: &config.Config{
 			Port: 1, TlsPort: 2, TlsCluster: c.encrypted, ClusterAnnouncePort: c.announced, ClusterAnnounceTlsPort: c.announcedTLS,
 		}}}}
 		if s := m.settings(); s.Port != c.port || s.OtherPort != c.other {
@@ -77,7 +77,7 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 
 type noMigrations struct{ Migrations }
 
-func (noMigrations) Aligned(*cluster.State) {}
+func (noMigrations) OnClusterChange(*cluster.State) {}
 
 // What has arrived on the bus happens in its order, also when an operator's commands come between.
 func TestEventsKeepTheirOrder(t *testing.T) {

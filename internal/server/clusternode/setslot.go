@@ -13,11 +13,11 @@ import (
 
 const errSlotOfReplica = cluster.Refusal("Please use SETSLOT only with masters.")
 
-// setSlot is CLUSTER SETSLOT slot IMPORTING|MIGRATING|NODE id, or STABLE, and then TIMEOUT ms.
+// setSlot implements CLUSTER SETSLOT slot IMPORTING id|MIGRATING id|NODE id|STABLE [TIMEOUT ms].
 //
-// A master passes the order on to its replicas, if all of them are of a kind that takes it: so a move outlives a
-// failover. With TIMEOUT it waits until they have it, and only then does what it is told, or nothing if the time is
-// over. Then no node ever hears of an owner that the owner's own replicas don't know.
+// A master replicates the command if all its replicas support it, so that a migration survives a failover. With
+// TIMEOUT, the master applies the command only after the replicas have acknowledged it, and not at all if they time
+// out. No node then learns of a new owner before the owner's own replicas do.
 func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	m := ms.Node
 	switch {
@@ -28,19 +28,19 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 		replyRefusal(c, errSlotOfReplica)
 		return
 	}
-	o, until, ok := slotOrder(c)
+	o, until, ok := parseSetSlot(c)
 	if !ok {
 		return
 	}
-	if s.Master == nil && ms.Migrations.Moving(o.Slot) {
+	if s.Master == nil && ms.Migrations.IsMigrating(o.Slot) {
 		c.Error(fmt.Sprintf("ERR Slot %d is currently in an active atomic slot migration. "+
 			"CLUSTER MIGRATION CANCEL ends it", o.Slot))
 		return
 	}
 	if until < 0 || !c.MayBlock() || !ms.replicas.AllAcceptSetSlot() {
-		ms.ordered(func(m *Node, c *command.Ctx) {
-			if m.order(c, func(state *cluster.State) error { return state.SetSlot(o) }) {
-				m.tellReplicas(c)
+		ms.durable(func(m *Node, c *command.Ctx) {
+			if m.execute(c, func(state *cluster.State) error { return state.SetSlot(o) }) {
+				m.replicateSetSlot(c)
 			}
 		})(s, c)
 		return
@@ -50,16 +50,16 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	if replyRefusal(c, err) {
 		return
 	}
-	m.tellReplicas(c)
+	m.replicateSetSlot(c)
 	ms.replicas.WhenAcknowledged(s, c, until, func(answer func(reply []byte)) {
 		reply := m.setSlotLater(o)
-		m.file.whenKept(func() { answer(reply) })
+		m.file.whenDurable(func() { answer(reply) })
 	})
 }
 
-// slotOrder reads the arguments of CLUSTER SETSLOT. until is when the time of its replicas is over, Unix ms: 0 never,
-// -1 they are not waited for.
-func slotOrder(c *command.Ctx) (o cluster.SetSlotRequest, until int64, ok bool) {
+// parseSetSlot parses the arguments of CLUSTER SETSLOT. until is the deadline for the replicas in Unix ms. It is 0 for
+// no deadline, and -1 if the command does not wait for the replicas.
+func parseSetSlot(c *command.Ctx) (o cluster.SetSlotRequest, until int64, ok bool) {
 	if o.Slot, ok = slotArg(c, 2, errSlot); !ok {
 		return o, 0, false
 	}
@@ -96,9 +96,9 @@ func slotOrder(c *command.Ctx) (o cluster.SetSlotRequest, until int64, ok bool) 
 	return o, until, true
 }
 
-// tellReplicas passes the command on to the replicas; the gate is closed.
-func (m *Node) tellReplicas(c *command.Ctx) {
-	if m.part.IsReplica() || !m.part.replicas.AllAcceptSetSlot() {
+// replicateSetSlot propagates the command to the replicas. The caller must hold the gate exclusively.
+func (m *Node) replicateSetSlot(c *command.Ctx) {
+	if m.membership.IsReplica() || !m.membership.replicas.AllAcceptSetSlot() {
 		return
 	}
 	c.W.LogTo = keyspace.OnlyReplicas
@@ -106,17 +106,18 @@ func (m *Node) tellReplicas(c *command.Ctx) {
 	c.W.LogTo = keyspace.Everybody
 }
 
-// setSlotLater does an order that replicas have, and returns the reply. On a goroutine of its own.
+// setSlotLater applies a request that the replicas have acknowledged, and returns the reply. It runs on a background
+// goroutine.
 func (m *Node) setSlotLater(o cluster.SetSlotRequest) []byte {
-	ms, err, done := m.part, error(nil), false
+	ms, err, done := m.membership, error(nil), false
 	for !done && err == nil {
 		ended := ms.Look(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
 			switch {
-			case ms.scripts.Running != nil: // the data has to stand still until it ends
+			case ms.scripts.Running != nil: // the data must not change until the script ends
 				return
-			case ms.IsReplica(): // since a moment ago
+			case ms.IsReplica(): // this node was demoted while it waited
 				err = errSlotOfReplica
 			default:
 				o.HasKeys = ms.Space.SlotLen(o.Slot) != 0

@@ -14,42 +14,41 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// slotMetric is something that CLUSTER SLOT-STATS knows of a slot.
+// slotMetric is a metric of CLUSTER SLOT-STATS.
 type slotMetric struct {
-	name  string
-	asked config.SlotStats // of cluster-slot-stats-enabled, without which it is not shown; 0: always
-	value func(m *Node, c *command.Ctx, slot int) int64
+	name    string
+	enabled config.SlotStats // the flag of cluster-slot-stats-enabled that enables it; 0 if it is always enabled
+	value   func(m *Node, c *command.Ctx, slot int) int64
 }
 
 var slotMetrics = []slotMetric{
 	{"key-count", 0, func(_ *Node, c *command.Ctx, slot int) int64 { return int64(c.W.Space().SlotLen(slot)) }},
 	{"memory-bytes", config.SlotStatsMem, func(_ *Node, c *command.Ctx, slot int) int64 { return slotMemory(c, slot) }},
-	{"cpu-usec", config.SlotStatsCPU, used(func(use engine.SlotUse) int64 { return use.Us })},
-	{"network-bytes-in", config.SlotStatsNet, used(func(use engine.SlotUse) int64 { return use.In })},
-	{"network-bytes-out", config.SlotStatsNet, used(func(use engine.SlotUse) int64 { return use.Out })},
+	{"cpu-usec", config.SlotStatsCPU, usageMetric(func(use engine.SlotUse) int64 { return use.Us })},
+	{"network-bytes-in", config.SlotStatsNet, usageMetric(func(use engine.SlotUse) int64 { return use.In })},
+	{"network-bytes-out", config.SlotStatsNet, usageMetric(func(use engine.SlotUse) int64 { return use.Out })},
 }
 
-// used is the value of a metric that the loops count.
-func used(of func(engine.SlotUse) int64) func(m *Node, c *command.Ctx, slot int) int64 {
-	return func(m *Node, _ *command.Ctx, slot int) int64 { return of(m.part.SlotUse(slot)) }
+// usageMetric returns the value function for a metric that the event loops count.
+func usageMetric(of func(engine.SlotUse) int64) func(m *Node, c *command.Ctx, slot int) int64 {
+	return func(m *Node, _ *command.Ctx, slot int) int64 { return of(m.membership.SlotUse(slot)) }
 }
 
-// askedMetrics are the metrics that a configuration asks for.
-func askedMetrics(cfg *config.Config) (list []slotMetric) {
-	asked := cfg.ClusterSlotStatsEnabled
-	if cfg.Compatibility == config.ValkeyCompatible { // which knows only yes and no, and no memory
-		asked &^= config.SlotStatsMem
+// enabledMetrics returns the metrics that the configuration enables.
+func enabledMetrics(cfg *config.Config) (list []slotMetric) {
+	enabled := cfg.ClusterSlotStatsEnabled
+	if cfg.Compatibility == config.ValkeyCompatible { // Valkey has no memory metric
+		enabled &^= config.SlotStatsMem
 	}
 	for _, metric := range slotMetrics {
-		if metric.asked == 0 || asked&metric.asked != 0 {
+		if metric.enabled == 0 || enabled&metric.enabled != 0 {
 			list = append(list, metric)
 		}
 	}
 	return list
 }
 
-// slotMemory is about how much memory the keys of a slot take: a few of them are measured, because all clients wait
-// meanwhile.
+// slotMemory estimates the bytes used by a slot's keys. It measures only a sample, because all clients wait meanwhile.
 func slotMemory(c *command.Ctx, slot int) (total int64) {
 	if invariants.Enabled { // statistics about all databases are not subject to the ACL, as in INFO
 		defer c.W.SetScope(nil)()
@@ -70,8 +69,8 @@ func slotMemory(c *command.Ctx, slot int) (total int64) {
 	return total
 }
 
-// slotStats is CLUSTER SLOT-STATS SLOTSRANGE first last, or ORDERBY metric [LIMIT n] [ASC|DESC]. It shows the slots of
-// this node's shard.
+// slotStats implements CLUSTER SLOT-STATS SLOTSRANGE first last and CLUSTER SLOT-STATS ORDERBY metric [LIMIT n]
+// [ASC|DESC]. Both report only the slots of this node's shard.
 func (m *Node) slotStats(c *command.Ctx) {
 	switch {
 	case len(c.Args) == 5 && c.Is(2, "slotsrange"):
@@ -87,7 +86,7 @@ func (m *Node) slotStats(c *command.Ctx) {
 			c.Error(fmt.Sprintf("ERR Start slot number %d is greater than end slot number %d", from, to))
 			return
 		}
-		m.showSlotStats(c, m.slotsOfShard(from, to))
+		m.replySlotStats(c, m.slotsOfShard(from, to))
 	case c.Is(2, "orderby"):
 		m.orderSlotStats(c)
 	default:
@@ -97,16 +96,16 @@ func (m *Node) slotStats(c *command.Ctx) {
 
 func (m *Node) slotsOfShard(from, to int) (list []int) {
 	for slot := from; slot <= to; slot++ {
-		if m.part.Slots.Ours(slot) {
+		if m.membership.Slots.Ours(slot) {
 			list = append(list, slot)
 		}
 	}
 	return list
 }
 
-// orderSlotStats is the form with ORDERBY.
+// orderSlotStats implements the ORDERBY form.
 func (m *Node) orderSlotStats(c *command.Ctx) {
-	metrics := askedMetrics(c.Cfg)
+	metrics := enabledMetrics(c.Cfg)
 	by := slices.IndexFunc(metrics, func(metric slotMetric) bool { return c.Is(3, metric.name) })
 	if by < 0 {
 		c.Error("ERR Unrecognized sort metric for ORDERBY.")
@@ -146,12 +145,12 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 		}
 		return cmp.Compare(values[b], values[a])
 	})
-	m.showSlotStats(c, list[:min(int(limit), len(list))])
+	m.replySlotStats(c, list[:min(int(limit), len(list))])
 }
 
-// showSlotStats replies all that is asked for of some slots.
-func (m *Node) showSlotStats(c *command.Ctx, list []int) {
-	metrics := askedMetrics(c.Cfg)
+// replySlotStats replies with the enabled metrics of the given slots.
+func (m *Node) replySlotStats(c *command.Ctx, list []int) {
+	metrics := enabledMetrics(c.Cfg)
 	c.Array(len(list))
 	for _, slot := range list {
 		c.Array(2)

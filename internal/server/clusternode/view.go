@@ -82,7 +82,7 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 		}
 	}
 	state := "ok"
-	if s.Down() || m.part.Slots.Down { // once it is ok, clients send commands, which the loops must not refuse
+	if s.Down() || m.membership.Slots.Down { // once it is ok, clients send commands, which the loops must not refuse
 		state = "fail"
 	}
 	i := &infotext.Writer{}
@@ -105,9 +105,9 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 	if valkey {
 		infoBytes(i, sent, received)
 	} else {
-		m.part.Migrations.Inform(i, s)
+		m.membership.Migrations.WriteInfo(i, s)
 	}
-	i.Num("total_cluster_links_buffer_limit_exceeded", m.overfull)
+	i.Num("total_cluster_links_buffer_limit_exceeded", m.bufferLimitCloses)
 	c.Verbatim("txt", i.Text)
 }
 

@@ -33,7 +33,7 @@ func (h *Manager) apply(event func(s *cluster.State) error) error {
 // awaitPersisted waits until all changes to the cluster state so far are on disk.
 func (h *Manager) awaitPersisted(ctx context.Context) error {
 	kept := make(chan struct{})
-	h.member.Node.WhenKept(func() { close(kept) })
+	h.member.Node.WhenDurable(func() { close(kept) })
 	select {
 	case <-kept:
 		return nil

@@ -145,8 +145,8 @@ func (h *Manager) overlapping(slots *cluster.SlotSet, except *task) *task {
 	return h.tasks[i]
 }
 
-// Moving reports whether slot is part of an active migration.
-func (h *Manager) Moving(slot int) bool {
+// IsMigrating reports whether slot is part of an active migration.
+func (h *Manager) IsMigrating(slot int) bool {
 	one := cluster.SetOf([]cluster.Range{{From: slot, To: slot}})
 	return h.overlapping(&one, nil) != nil
 }

@@ -28,9 +28,9 @@ type announcedState struct {
 	syncs  int64 // result of syncs at that time
 }
 
-// Aligned is called after the server has applied a change of the cluster state. It updates the replicas and resumes any
-// in-doubt export.
-func (h *Manager) Aligned(s *cluster.State) {
+// OnClusterChange is called after the server has applied a change of the cluster state. It updates the replicas and
+// resumes any in-doubt export.
+func (h *Manager) OnClusterChange(s *cluster.State) {
 	h.notifyReplicas(s)
 	h.resumeExport(s)
 }

@@ -110,7 +110,7 @@ func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 // replyWhenPersisted delays the reply to s until all changes to the cluster state so far are on disk.
 func (h *Manager) replyWhenPersisted(s *engine.Session) {
 	done := s.Loop.HoldReply()
-	h.member.Node.WhenKept(func() { done(nil) })
+	h.member.Node.WhenDurable(func() { done(nil) })
 }
 
 // handleCopied implements CLUSTER SYNCSLOTS COPIED task source, which marks the end of the snapshots.

@@ -186,8 +186,8 @@ func (h *Manager) tasksInDisplayOrder() (list []*task) {
 	return list
 }
 
-// Inform writes Redis's slot migration fields of CLUSTER INFO: the number of active tasks and the state of trimming.
-func (h *Manager) Inform(i *infotext.Writer, s *cluster.State) {
+// WriteInfo writes Redis's slot migration fields of CLUSTER INFO: the number of active tasks and the state of trimming.
+func (h *Manager) WriteInfo(i *infotext.Writer, s *cluster.State) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	active, stale := 0, s.Hidden()

@@ -26,7 +26,8 @@ import (
 	"vermilion/internal/server/scripting"
 )
 
-// Membership is what a server has to do with clusters.
+// Membership is the server's cluster subsystem. It exists in every server, so that cluster commands can reply with an
+// error outside cluster mode.
 type Membership struct {
 	*engine.Engine
 	broker   *pubsub.Broker
@@ -34,22 +35,23 @@ type Membership struct {
 	persist  *persistence.Persistence
 	replicas *master.Master
 	master   *replica.Replicator
-	Node     *Node // nil: it is in none
+	Node     *Node // nil outside cluster mode
 
 	Migrations Migrations // set before the server starts
 }
 
-// Migrations is the part of the server that moves slots whole. Its methods are called inside the gate.
+// Migrations is the subsystem for atomic slot migration. Its methods are called with the gate held.
 type Migrations interface {
-	// Moving says whether a slot is on its way from or to this node.
-	Moving(slot int) bool
-	// Inform adds to CLUSTER INFO.
-	Inform(i *infotext.Writer, s *cluster.State)
-	// Aligned is called with the gate closed when the server has followed a change of the state.
-	Aligned(s *cluster.State)
+	// IsMigrating reports whether a slot is being exported from or imported into this node.
+	IsMigrating(slot int) bool
+	// WriteInfo adds the subsystem's fields to CLUSTER INFO.
+	WriteInfo(i *infotext.Writer, s *cluster.State)
+	// OnClusterChange is called, with the gate held exclusively, after a change of the cluster state has been applied
+	// to the server.
+	OnClusterChange(s *cluster.State)
 }
 
-// New makes the part for an engine, and binds its commands.
+// New creates the cluster subsystem and registers its commands with the engine.
 func New(
 	e *engine.Engine, broker *pubsub.Broker, scripts *scripting.Scripting, persist *persistence.Persistence, replicas *master.Master,
 	master *replica.Replicator,
@@ -58,7 +60,7 @@ func New(
 	e.Bind(ms.clusterHandlers(), ms.clusterViewHandlers(), ms.clusterClientHandlers())
 	cfg := e.Cfg
 	e.Parts.Resets = append(e.Parts.Resets, ms.resetStats)
-	e.Parts.Woken = append(e.Parts.Woken, ms.woken)
+	e.Parts.Woken = append(e.Parts.Woken, ms.onResume)
 	cfg.OnChange(func() error {
 		if m := ms.Node; m != nil {
 			m.Apply(ms.Space.Closer(), func(*cluster.State) { m.configure() })
@@ -76,56 +78,57 @@ func New(
 	return ms
 }
 
-// resetStats is CONFIG RESETSTAT: Valkey counts the traffic of the bus anew, Redis does not.
+// resetStats handles CONFIG RESETSTAT. Valkey resets the bus counters; Redis does not.
 func (ms *Membership) resetStats() {
 	if m := ms.Node; m != nil && ms.Cfg.Compatibility == config.ValkeyCompatible {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.state.ResetTraffic()
-		m.overfull = 0
+		m.bufferLimitCloses = 0
 	}
 }
 
-// Node is this server's part in a cluster: it feeds the state of the cluster with events, and does what the state says.
+// Node connects a cluster.State to the server: it feeds events to the state and performs the I/O that the state
+// requests.
 type Node struct {
-	part *Membership
-	w    *keyspace.Worker // of the goroutine that serves the bus
+	membership *Membership
+	w          *keyspace.Worker // the worker of the bus goroutine
 
-	mu    sync.Mutex // its holder never waits for the gate or the disk; leaves may be locked
+	mu    sync.Mutex // guards state; never wait for the gate or the disk while holding it
 	state *cluster.State
 	file  nodesFile
 	links map[*cluster.Link]*busLink
 
-	source   string // address that connections are made from; "": any
-	overfull int64  // links closed because too much waited for them; under mu
+	source            string // local address of outbound connections; "" for any
+	bufferLimitCloses int64  // number of links closed for exceeding the send buffer limit; guarded by mu
 
-	encrypted atomic.Bool // new connections are; see tls-cluster
-	port      int         // of the bus, since the start
+	encrypted atomic.Bool // whether new connections use TLS; see tls-cluster
+	port      int         // the bus port; fixed at startup
 
 	listeners []net.Listener
-	events    chan func(*cluster.State) // taken under mu, or a later one could overtake the first: see applyArrived
-	arrived   chan struct{}             // there are some
-	ctx       context.Context           // done when the node leaves
+	events    chan func(*cluster.State) // received only with mu held, which keeps events in order; see applyArrived
+	arrived   chan struct{}             // signals that events is not empty
+	ctx       context.Context           // canceled by Leave
 	quit      context.CancelFunc
-	joined    bool           // it takes part; written with the gate closed
-	left      bool           // no more connections; under mu
+	joined    bool           // Join has been called; written with the gate held exclusively
+	left      bool           // Leave has been called; guarded by mu
 	done      sync.WaitGroup // all goroutines of the bus
 }
 
-// OpenCluster makes the server a node of its cluster, as far as that is possible before the data is loaded: the file is
-// locked and read, and the port of the bus taken.
+// OpenCluster performs the steps of cluster startup that precede loading the data: it locks and reads nodes.conf and
+// binds the bus port.
 func (ms *Membership) OpenCluster() error {
 	m := &Node{
-		part: ms, w: ms.Space.NewWorker(), links: map[*cluster.Link]*busLink{},
+		membership: ms, w: ms.Space.NewWorker(), links: map[*cluster.Link]*busLink{},
 		events: make(chan func(*cluster.State), 64), arrived: make(chan struct{}, 1),
 	}
 	var err error
-	if m.file.calls, m.file.bell, err = os.Pipe(); err != nil {
+	if m.file.wakeups, m.file.wakeWriter, err = os.Pipe(); err != nil {
 		return fmt.Errorf("make a pipe to the writer of %s: %w", ms.Cfg.ClusterConfigFile, err)
 	}
 	m.ctx, m.quit = context.WithCancel(context.Background())
 	m.state = cluster.New(ms.Log, newSecureRand())
-	m.state.Now, m.state.TLS = ms.steady(time.Now()), ms.Cfg.TlsCluster
+	m.state.Now, m.state.TLS = ms.monotonicMillis(time.Now()), ms.Cfg.TlsCluster
 	if err = m.openFile(); err == nil {
 		err = m.listen()
 	}
@@ -141,21 +144,21 @@ func (ms *Membership) OpenCluster() error {
 	slots := &engine.SlotMap{}
 	slots.Take(m.state)
 	if n, known := m.state.Source(); known && n != nil {
-		ms.Cfg.Replicaof = m.Address(n) // followed when the data is loaded
+		ms.Cfg.Replicaof = m.Address(n) // replication starts once the data is loaded
 		ms.Conditions.Set(engine.IsFollowing|engine.IsCutOff, true)
 		ms.Log.SetRole(ms.Cfg.LogRole())
 	}
 	ms.Node, ms.Slots, ms.broker.Spread = m, slots, ms.publishToCluster
-	ms.Parts.Cluster = m.look
+	ms.Parts.Cluster = m.readWithoutGate
 	ms.master.NodeID = m.id
 	ms.Conditions.Set(engine.IsClustered, true)
 	return nil
 }
 
-// Join lets the server take part, when its data is loaded; the gate must be closed by w.
+// Join starts the cluster bus after the data has been loaded. w must hold the gate exclusively.
 func (m *Node) Join(w *keyspace.Worker) {
 	m.joined = true
-	m.Apply(w, func(s *cluster.State) { s.ReconcileWithKeys(m.part.populatedSlots()) })
+	m.Apply(w, func(s *cluster.State) { s.ReconcileWithKeys(m.membership.populatedSlots()) })
 	m.done.Go(crash.Guarded(m.run))
 	m.done.Go(crash.Guarded(m.writeFile))
 	for _, ln := range m.listeners {
@@ -166,7 +169,7 @@ func (m *Node) Join(w *keyspace.Worker) {
 	}
 }
 
-// populatedSlots are the slots with keys; the gate must be closed.
+// populatedSlots returns the slots that have keys. The caller must hold the gate exclusively.
 func (ms *Membership) populatedSlots() (list []int) {
 	for slot := range cluster.Slots {
 		if ms.Space.SlotLen(slot) != 0 {
@@ -176,7 +179,7 @@ func (ms *Membership) populatedSlots() (list []int) {
 	return list
 }
 
-// Leave ends the bus.
+// Leave shuts down the cluster bus and saves nodes.conf.
 func (m *Node) Leave() {
 	m.quit()
 	for _, ln := range m.listeners {
@@ -187,24 +190,24 @@ func (m *Node) Leave() {
 	for _, l := range m.links {
 		l.close()
 	}
-	m.file.bell.Close()
+	m.file.wakeWriter.Close()
 	m.mu.Unlock()
 	m.done.Wait()
 	if err := m.save(); err != nil {
-		m.part.Log.Warningf("Can't save the cluster config file: %v", err)
+		m.membership.Log.Warningf("Can't save the cluster config file: %v", err)
 	}
 	m.file.close()
 }
 
-// run serves the bus.
+// run is the main loop of the bus goroutine.
 func (m *Node) run() {
 	period := engine.CronPeriod
 	tick := time.NewTicker(period)
 	defer tick.Stop()
 	for {
-		hurry := (<-chan time.Time)(nil)
-		if m.waits() {
-			hurry = time.After(time.Millisecond)
+		poll := (<-chan time.Time)(nil)
+		if m.needsPoll() {
+			poll = time.After(time.Millisecond)
 		}
 		isTick := false
 		select {
@@ -215,10 +218,11 @@ func (m *Node) run() {
 		case <-tick.C:
 			isTick = true
 			m.applyOnBus(m.tick)
-		case <-hurry:
+		case <-poll:
 			m.applyOnBus((*cluster.State).Poll)
 		}
-		if !isTick && period == engine.CronPeriod { // many events must not put the tick off for ever
+		// resetting the ticker on every event could postpone the tick forever
+		if !isTick && period == engine.CronPeriod {
 			continue
 		}
 		if p := m.tickPeriod(); p != period {
@@ -228,7 +232,8 @@ func (m *Node) run() {
 	}
 }
 
-// tickPeriod is how often the state of the cluster has to look at the time: each tick wakes the whole process.
+// tickPeriod returns the interval until the next tick. An idle cluster ticks less often, because each tick wakes the
+// process.
 func (m *Node) tickPeriod() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -238,8 +243,8 @@ func (m *Node) tickPeriod() time.Duration {
 	return engine.CronPeriod
 }
 
-// applyArrived applies the events that have arrived on the bus. Events that arrive meanwhile are left for the next
-// call. Under mu.
+// applyArrived applies a bounded batch of queued bus events, and leaves any others for the next call. The caller must
+// hold m.mu.
 func (m *Node) applyArrived(s *cluster.State) {
 	for range cap(m.events) {
 		select {
@@ -252,105 +257,106 @@ func (m *Node) applyArrived(s *cluster.State) {
 	m.wake()
 }
 
-// wake makes the goroutine of the bus look for events.
+// wake signals the bus goroutine that events are queued.
 func (m *Node) wake() {
 	select {
 	case m.arrived <- struct{}{}:
-	default: // it is about to
+	default: // a signal is already pending
 	}
 }
 
-// waits says that a manual failover waits; see [cluster.State.Waiting].
-func (m *Node) waits() bool {
+// needsPoll reports whether a manual failover needs polling; see [cluster.State.NeedsPoll].
+func (m *Node) needsPoll() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.state.NeedsPoll()
 }
 
 func (m *Node) tick(s *cluster.State) {
-	if m.file.stale && s.Now >= m.file.again {
-		m.orderFile()
-		m.file.again = s.Now + filePause
+	if m.file.dirty && s.Now >= m.file.nextSave {
+		m.enqueueSave()
+		m.file.nextSave = s.Now + minSaveInterval
 	}
 	m.checkLinks(s)
 	s.Tick()
 }
 
-// applyOnBus applies an event to the state of the cluster. Only the goroutine of the bus calls it.
+// applyOnBus applies an event to the cluster state. Only the bus goroutine calls it.
 func (m *Node) applyOnBus(event func(*cluster.State)) {
 	m.w.Enter()
-	m.part.Awake(m.w)
+	m.membership.Awake(m.w)
 	m.w.Now = time.Now().UnixMilli()
 	m.mu.Lock()
-	m.refreshOwnFacts()
+	m.refreshInputs()
 	event(m.state)
 	if m.state.Changed() {
 		m.mu.Unlock()
 		m.w.CloseGate()
 		m.mu.Lock()
-		m.align(m.w)
+		m.applyChange(m.w)
 		m.w.OpenGate()
 	}
 	m.w.Leave()
-	m.passOnWork()
+	m.performWork()
 	m.mu.Unlock()
 }
 
-// WhenKept calls a function as soon as all that this node has decided until now is on disk.
-func (m *Node) WhenKept(do func()) { m.file.whenKept(do) }
+// WhenDurable calls do as soon as all of this node's decisions so far are on disk.
+func (m *Node) WhenDurable(do func()) { m.file.whenDurable(do) }
 
-// Apply applies an event to the state of the cluster for callers that have closed the gate with w. Events that
-// have arrived on the bus come first: an operator's next command may build on what the last one has made another node
-// tell, such as the epoch under which a slot has moved.
+// Apply applies an event to the cluster state. w must hold the gate exclusively. Queued bus events are applied first,
+// because an operator's command may depend on a message that the previous command has caused another node to send, such
+// as the new epoch of a migrated slot.
 func (m *Node) Apply(w *keyspace.Worker, event func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.refreshOwnFacts()
+	m.refreshInputs()
 	m.applyArrived(m.state)
 	event(m.state)
-	m.align(w)
-	m.passOnWork()
+	m.applyChange(w)
+	m.performWork()
 }
 
-// woken tells the node that the process stood still; the gate is closed by w.
-func (ms *Membership) woken(w *keyspace.Worker, still time.Duration) {
+// onResume notifies the cluster state of a process stall. w must hold the gate exclusively.
+func (ms *Membership) onResume(w *keyspace.Worker, stalled time.Duration) {
 	if m := ms.Node; m != nil && m.joined {
-		m.Apply(w, func(s *cluster.State) { s.Resume(still.Milliseconds()) })
+		m.Apply(w, func(s *cluster.State) { s.Resume(stalled.Milliseconds()) })
 	}
 }
 
-// Read calls read with the state of the cluster. The caller is inside the gate.
+// Read calls read with the cluster state. The caller must hold the gate.
 func (m *Node) Read(read func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.refreshOwnFacts()
+	m.refreshInputs()
 	read(m.state)
 }
 
-// look is readState for callers outside the gate, who don't ask for the time or for this server's data.
-func (m *Node) look(read func(*cluster.State)) {
+// readWithoutGate is like Read for callers that do not hold the gate. It does not refresh the state's clock and
+// replication offset.
+func (m *Node) readWithoutGate(read func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	read(m.state)
 }
 
-// id is this node's. The caller is inside the gate.
+// id returns this node's ID. The caller must hold the gate.
 func (m *Node) id() (id string) {
 	m.Read(func(s *cluster.State) { id = s.Self.ID })
 	return id
 }
 
-// steady is a time in Unix ms that does not jump when the system's clock is set. The state of the cluster uses it.
-func (ms *Membership) steady(now time.Time) int64 {
+// monotonicMillis converts now to Unix ms in a way that does not jump when the system clock is set. The cluster state
+// uses this clock.
+func (ms *Membership) monotonicMillis(now time.Time) int64 {
 	return ms.Started.UnixMilli() + now.Sub(ms.Started).Milliseconds()
 }
 
-// refreshOwnFacts tells the state of the cluster the time, and how much data this server has. Inside the gate and under
-// mu.
-func (m *Node) refreshOwnFacts() {
-	s, ms := m.state, m.part
+// refreshInputs updates the cluster state's clock and replication status. The caller must hold the gate and m.mu.
+func (m *Node) refreshInputs() {
+	s, ms := m.state, m.membership
 	now := time.Now()
-	s.Now, s.Offset, s.DataAge = ms.steady(now), ms.Changes.Stream.State().Offset, 0
+	s.Now, s.Offset, s.DataAge = ms.monotonicMillis(now), ms.Changes.Stream.State().Offset, 0
 	s.NoData = ms.persist.Incomplete()
 	if !ms.IsReplica() {
 		return
@@ -365,24 +371,25 @@ func (m *Node) refreshOwnFacts() {
 	case link.DownSince != 0:
 		s.DataAge = (now.Unix() - link.DownSince) * 1000
 	default:
-		s.DataAge = s.Now // it has never had any data of this master
+		s.DataAge = s.Now // this replica has never had data from its master
 	}
 	if !link.CanResume {
 		s.Offset = 0
 	}
 }
 
-// configure takes over the configuration. With the gate closed, or before the node is in use.
+// configure applies the server's configuration. The caller must hold the gate exclusively, unless the node has not
+// started yet.
 func (m *Node) configure() {
-	m.source = m.part.Cfg.BindSourceAddr
-	m.encrypted.Store(m.part.Cfg.TlsCluster)
-	m.file.mayFail.Store(m.part.Cfg.ClusterConfigSaveBehavior == config.ClusterConfigSaveBestEffort)
+	m.source = m.membership.Cfg.BindSourceAddr
+	m.encrypted.Store(m.membership.Cfg.TlsCluster)
+	m.file.mayFail.Store(m.membership.Cfg.ClusterConfigSaveBehavior == config.ClusterConfigSaveBestEffort)
 	m.state.Configure(m.settings())
 }
 
-// settings is what the configuration says of the cluster.
+// settings returns the cluster settings from the server's configuration.
 func (m *Node) settings() cluster.Settings {
-	cfg := m.part.Cfg
+	cfg := m.membership.Cfg
 	s := cluster.Settings{
 		NodeTimeout: int64(cfg.ClusterNodeTimeout), ReplicaPingPeriod: int64(cfg.ReplPingReplicaPeriod) * 1000,
 		ValidityFactor: cfg.ClusterReplicaValidityFactor, MigrationBarrier: cfg.ClusterMigrationBarrier,
@@ -409,7 +416,7 @@ func (m *Node) settings() cluster.Settings {
 	return s
 }
 
-// busPort is the port that the configuration gives to the bus.
+// busPort returns the configured port of the cluster bus.
 func busPort(cfg *config.Config) int {
 	switch {
 	case cfg.ClusterPort != 0:
@@ -420,12 +427,13 @@ func busPort(cfg *config.Config) int {
 	return cfg.Port + cluster.BusOffset
 }
 
-// align brings this server in line with the cluster: its role, what it serves, and what it holds. While a script is
-// left in the middle the data has to stand still, and that is the next event's task. A server that is about to end
-// stays as it is: otherwise the client of SHUTDOWN FAILOVER would get an error because this is a replica now. The gate
-// must be closed by w.
-func (m *Node) align(w *keyspace.Worker) {
-	ms := m.part
+// applyChange applies a changed cluster state to the server: its role, its slots and its client pauses. w must hold the
+// gate exclusively.
+//
+// While a script is suspended the data must not change, so the work is left to a later event. During shutdown nothing
+// is changed, because the client of SHUTDOWN FAILOVER would otherwise get an error when this node becomes a replica.
+func (m *Node) applyChange(w *keyspace.Worker) {
+	ms := m.membership
 	if !m.state.Changed() || ms.Exiting.Load() || ms.scripts.Running != nil {
 		return
 	}
@@ -437,14 +445,14 @@ func (m *Node) align(w *keyspace.Worker) {
 	}
 	flush, lost := m.state.TakeChange()
 	if n, known := m.state.Source(); known {
-		m.takeRole(w, n)
+		m.setRole(w, n)
 	}
 	if flush {
 		ms.persist.CancelSave()
 		ms.Space.FlushAll(w, false)
 		w.Log(0, []byte("FLUSHALL"))
 	}
-	m.emptyLost(w, lost)
+	m.trimLostSlots(w, lost)
 	if until := m.state.WritesPausedUntil(); until != 0 {
 		ms.PauseClients(engine.PausedByFailover, engine.PauseWrite, w.Now, w.Now+until-m.state.Now)
 	} else if ms.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
@@ -456,15 +464,15 @@ func (m *Node) align(w *keyspace.Worker) {
 		ms.EndPause(engine.PausedByCluster, w.Now)
 	}
 	ms.ChangeSlots(w, func(loops *engine.SlotMap) { loops.Take(m.state) })
-	m.alignKeyspace()
+	m.updateKeyspace()
 	if m.joined {
-		ms.Migrations.Aligned(m.state)
+		ms.Migrations.OnClusterChange(m.state)
 	}
 }
 
-// alignKeyspace tells the keyspace which slots are hidden, and in which it must not delete expired keys.
-func (m *Node) alignKeyspace() {
-	ms := m.part
+// updateKeyspace tells the keyspace which slots are hidden, and in which slots it must not delete expired keys.
+func (m *Node) updateKeyspace() {
+	ms := m.membership
 	ms.Space.Hidden, ms.Space.Migrating = nil, nil
 	hidden := ms.Slots.Hidden
 	if hidden != (cluster.SlotSet{}) {
@@ -486,22 +494,23 @@ func newSecureRand() *rand.Rand {
 	return rand.New(rand.NewChaCha8(seed))
 }
 
-// emptyAtOnce is how many keys are deleted while all clients wait, because their slots have gone to another node.
-const emptyAtOnce = 1000
+// maxInlineTrim is the number of keys of lost slots that may be deleted while all clients wait.
+const maxInlineTrim = 1000
 
-// emptyLost deletes the keys of slots that this master has lost. If there are many, package handover does it beside the
-// clients. The gate must be closed by w.
-func (m *Node) emptyLost(w *keyspace.Worker, lost []int) {
-	ms, room := m.part, emptyAtOnce
+// trimLostSlots deletes the keys of slots that this master has lost. Package slotmigration deletes those beyond
+// maxInlineTrim in the background. w must hold the gate exclusively.
+func (m *Node) trimLostSlots(w *keyspace.Worker, lost []int) {
+	ms, budget := m.membership, maxInlineTrim
 	if ms.IsReplica() {
 		return
 	}
 	var done []int
 	for _, slot := range lost {
-		back := m.state.Owner(slot) == m.state.Self || m.state.Importing(slot) != nil // since then
-		if n := ms.Space.SlotLen(slot); !back && n <= room {
+		// the slot has returned in the meantime
+		back := m.state.Owner(slot) == m.state.Self || m.state.Importing(slot) != nil
+		if n := ms.Space.SlotLen(slot); !back && n <= budget {
 			ms.Space.EmptySlot(w, slot, false)
-			room -= n
+			budget -= n
 		} else if !back {
 			continue
 		}
@@ -510,9 +519,9 @@ func (m *Node) emptyLost(w *keyspace.Worker, lost []int) {
 	m.state.MarkTrimmed(done)
 }
 
-// takeRole makes the server a replica of a node, or a master if that is nil.
-func (m *Node) takeRole(w *keyspace.Worker, n *cluster.Node) {
-	ms := m.part
+// setRole makes the server a replica of n, or a master if n is nil.
+func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
+	ms := m.membership
 	switch {
 	case n == nil && ms.IsReplica():
 		ms.master.Promote(w)
@@ -521,17 +530,19 @@ func (m *Node) takeRole(w *keyspace.Worker, n *cluster.Node) {
 	}
 }
 
-// Address is where a node has to be asked for its data: at the port that speaks as tls-replication says. Under mu.
+// Address returns the address for replicating from n, with the TLS or plaintext port as tls-replication requires. The
+// caller must hold m.mu.
 func (m *Node) Address(n *cluster.Node) config.Master {
-	return config.Master{Host: n.IP, Port: m.state.ReplicationPort(n, m.part.Cfg.TlsReplication)}
+	return config.Master{Host: n.IP, Port: m.state.ReplicationPort(n, m.membership.Cfg.TlsReplication)}
 }
 
-// passOnWork does what the state of the cluster asks for: it has the file written, and closes, opens and uses links.
-func (m *Node) passOnWork() {
+// performWork performs the I/O that the cluster state has requested: it queues writes of nodes.conf, closes and dials
+// links, and sends messages.
+func (m *Node) performWork() {
 	work := m.state.TakeWork()
-	m.file.stale = m.file.stale || work.Save
+	m.file.dirty = m.file.dirty || work.Save
 	if work.Sync {
-		m.file.order(m.state.File(), true)
+		m.file.enqueue(m.state.File(), true)
 	}
 	for _, l := range work.Close {
 		m.drop(l)

@@ -1,0 +1,78 @@
+package clusternode
+
+import (
+	"bufio"
+	"crypto/subtle"
+	"io"
+	"net"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/cluster"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/listen"
+)
+
+// Nodes send each other commands, such as those of a distributed search, over peer connections. These connect to the
+// bus port, where maxclients does not apply, so a node that is full of clients still answers its peers. A connection
+// gets a session only after it has presented the cluster's secret; see listen.InternalGreeting for the handshake.
+
+// isPeerConnection reports whether an accepted connection begins with the greeting of a peer connection.
+func isPeerConnection(in *bufio.Reader) bool {
+	prefix, err := in.Peek(len(listen.InternalGreeting))
+	return err == nil && string(prefix) == listen.InternalGreeting
+}
+
+// acceptPeer performs the handshake of a peer connection. It then passes the connection to the event loops, or closes
+// it if the handshake failed.
+func (b *busLink) acceptPeer(in *bufio.Reader) {
+	m := b.m
+	reply := b.checkSecret(in)
+	_, err := io.WriteString(b.conn, reply)
+	accepted := err == nil && reply == peerAccepted
+	m.post(func(s *cluster.State) {
+		if m.links[b.link] != b || m.left { // the link has been closed
+			return
+		}
+		s.Disconnected(b.link)
+		if !accepted {
+			m.drop(b.link)
+			return
+		}
+		delete(m.links, b.link)
+		b.stopWriter()
+		_ = m.membership.Poll.Adopt(b.conn, peerConn{}) // fails only during shutdown
+	})
+}
+
+// peerConn is the UserData of a peer connection until it has a session.
+type peerConn struct{}
+
+// Become implements engine.Newcomer. The session is authenticated as a cluster node and is not counted as a client.
+func (peerConn) Become(s *engine.Session) {
+	s.User, s.Authenticated, s.Colleague, s.Internal = acl.ClusterNode, true, true, true
+	s.Spare(true)
+}
+
+// The replies of the handshake.
+const (
+	peerAccepted  = "+OK\r\n"
+	peerWrongPass = "-WRONGPASS invalid secret of the cluster\r\n"
+	peerProtected = "-DENIED The node is running in protected mode\r\n"
+)
+
+// checkSecret reads the greeting and the secret, and returns the reply.
+func (b *busLink) checkSecret(in *bufio.Reader) string {
+	remote, ok := b.conn.RemoteAddr().(*net.TCPAddr)
+	if !ok || b.m.membership.Ports.Protects(remote.AddrPort().Addr()) {
+		return peerProtected
+	}
+	var want []byte
+	b.m.readWithoutGate(func(s *cluster.State) { want = []byte(listen.InternalGreeting + s.Secret) })
+	got := make([]byte, len(want))
+	_, err := io.ReadFull(in, got)
+	// The peer must wait for the reply before it sends commands, because the session would not see bytes buffered here.
+	if err != nil || subtle.ConstantTimeCompare(got, want) != 1 || in.Buffered() != 0 {
+		return peerWrongPass
+	}
+	return peerAccepted
+}

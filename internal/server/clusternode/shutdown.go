@@ -1,0 +1,57 @@
+package clusternode
+
+import (
+	"time"
+
+	"vermilion/internal/cluster"
+	"vermilion/internal/server/master"
+)
+
+// shutdownFailoverTimeout is how long a master that is shutting down waits for a replica to take over.
+const shutdownFailoverTimeout = time.Second
+
+// FailoverOnShutdown tells a fully synchronized replica to take over from this master, which is shutting down. The
+// caller must hold the gate exclusively. The returned function waits for the takeover and must be called without the
+// gate. Outside cluster mode, where shutdown-on-sigterm may also request a failover, both do nothing.
+func (ms *Membership) FailoverOnShutdown() (await func()) {
+	await = func() {}
+	if ms.Node == nil {
+		return await
+	}
+	isMaster := false
+	ms.Node.Read(func(s *cluster.State) { isMaster = s.Self.Is(cluster.Master) })
+	if !isMaster {
+		return await
+	}
+	var successor *master.Replica
+	old, end := false, ms.Changes.Stream.State().Offset
+	ms.replicas.Each(func(r *master.Replica) {
+		old = old || r.Node == ""
+		if r.State == master.Online && r.Acked.Load() == end {
+			successor = r
+		}
+	})
+	switch {
+	case old: // the command goes to all replicas, and an old one would not understand it
+		ms.Log.Noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
+		return await
+	case successor == nil:
+		ms.Log.Noticef("Unable to find a replica to perform the auto failover on shutdown.")
+		return await
+	}
+	ms.Changes.Replicate(-1, []byte("CLUSTER"), []byte("FAILOVER"), []byte("FORCE"),
+		[]byte("REPLICAID"), []byte(successor.Node))
+	ms.Log.Noticef("Perform auto failover to replica %s on shutdown.", successor.Node)
+	return func() {
+		until := time.Now().Add(shutdownFailoverTimeout)
+		for time.Now().Before(until) && ms.isConnected(successor) {
+			time.Sleep(5 * time.Millisecond)
+		}
+	}
+}
+
+// isConnected reports whether a replica is still connected. A replica disconnects when it takes over.
+func (ms *Membership) isConnected(successor *master.Replica) (yes bool) {
+	ms.replicas.Each(func(r *master.Replica) { yes = yes || r == successor })
+	return yes
+}
