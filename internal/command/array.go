@@ -371,9 +371,9 @@ func arinfo(c *Ctx) {
 	if full {
 		c.infoNumber("dense-slices", uint64(st.Dense))
 		c.infoNumber("sparse-slices", uint64(st.Sparse))
-		c.infoRatio("avg-dense-size", st.DenseRoom, st.Dense)
-		c.infoRatio("avg-dense-fill", st.DenseUse, st.DenseRoom)
-		c.infoRatio("avg-sparse-size", st.SparseRoom, st.Sparse)
+		c.infoRatio("avg-dense-size", st.DenseCapacity, st.Dense)
+		c.infoRatio("avg-dense-fill", st.DenseUsed, st.DenseCapacity)
+		c.infoRatio("avg-sparse-size", st.SparseCapacity, st.Sparse)
 	}
 }
 

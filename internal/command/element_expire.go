@@ -198,7 +198,7 @@ func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 		return
 	}
 	w := k.change(c, e)
-	for _, name := range types.Ahead(c.DB.Arena(c.Keys[0]), e, el.names, 1) {
+	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, el.names, 1) {
 		c.Int(w.setExpiry(name, ms, only))
 	}
 	w.finish()
@@ -284,7 +284,7 @@ func (w *elementChange) finish() {
 		return
 	}
 	c.W.Dirty += int64(n)
-	empty := types.Parts(c.DB.Arena(k), w.e) == 0
+	empty := types.NumItems(c.DB.Arena(k), w.e) == 0
 	if empty {
 		c.DB.Delete(c.W, k, false)
 	} else if n > len(w.persisted) || w.valkey(c) { // Redis still counts the key among those with such elements
@@ -353,7 +353,7 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 		begun = unit / 2
 	}
 	c.Array(len(names))
-	for _, name := range types.Ahead(c.DB.Arena(c.Keys[0]), e, names, 1) {
+	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
 		reply := int64(elementMissing)
 		if !e.IsNil() {
 			ms, ok := types.ElementExpiry(c.DB.Arena(c.Keys[0]), e, name, c.W.ElementsAt())
@@ -384,7 +384,7 @@ func (k *elementKind) removeExpiry(c *Ctx) {
 		return
 	}
 	w := elementChange{elementKind: k, c: c, e: e}
-	for _, name := range types.Ahead(c.DB.Arena(c.Keys[0]), e, names, 1) {
+	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
 		c.Int(w.removeExpiry(name))
 	}
 	w.finish()

@@ -134,7 +134,7 @@ func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
 func (c *Ctx) writeCMS() (s probabilistic.CountMin, changing func(from, to int), ok bool) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	s, ok = c.cms(0, e)
-	return s, func(from, to int) { types.Changing(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
+	return s, func(from, to int) { types.BeforeObjectWrite(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
 }
 
 // freeCMSDepth is the depth up to which a sketch can take any number of items at once. CMS.INITBYPROB stays below it.

@@ -47,7 +47,7 @@ func (c *Ctx) hash(e entry.Entry) types.Hash { return c.hashAt(c.Keys[0], e) }
 func (c *Ctx) hashAt(k keyspace.Key, e entry.Entry) types.Hash {
 	h := types.HashOf(c.DB.Arena(k), e)
 	if e.Encoding().Expiring() {
-		return h.At(c.W.ElementsAt())
+		return h.AsOf(c.W.ElementsAt())
 	}
 	return h
 }
@@ -141,7 +141,7 @@ func setFields(c *Ctx) (created int, ok bool) {
 	limits := c.hashLimits()
 	fields := c.Args[2:]
 	h.Prepare(fields, limits)
-	for i, field := range h.Ahead(fields, 2) {
+	for i, field := range h.Prefetched(fields, 2) {
 		if h.Set(field, fields[i+1], limits) {
 			created++
 		}
@@ -193,7 +193,7 @@ func hmget(c *Ctx) {
 		return
 	}
 	c.Array(len(c.Args) - 2)
-	for _, field := range h.Ahead(c.Args[2:], 1) {
+	for _, field := range h.Prefetched(c.Args[2:], 1) {
 		if found {
 			replyValue(c, h, field)
 		} else {
@@ -211,7 +211,7 @@ func hgetall(c *Ctx) {
 		c.Map(0)
 		return
 	}
-	c.Map(h.Live())
+	c.Map(h.LiveLen())
 	for it := h.Fields(); it.Next(); {
 		c.Bulk(it.Field())
 		c.Bulk(it.Value())
@@ -227,7 +227,7 @@ func hkeys(c *Ctx) {
 		c.Array(0)
 		return
 	}
-	c.Array(h.Live())
+	c.Array(h.LiveLen())
 	for it := h.Fields(); it.Next(); {
 		c.Bulk(it.Field())
 	}
@@ -242,7 +242,7 @@ func hvals(c *Ctx) {
 		c.Array(0)
 		return
 	}
-	c.Array(h.Live())
+	c.Array(h.LiveLen())
 	for it := h.Fields(); it.Next(); {
 		c.Bulk(it.Value())
 	}
@@ -304,7 +304,7 @@ func hdel(c *Ctx) {
 // before that is deleted. It returns how many were there.
 func (c *Ctx) deleteFields(h types.Hash, fields [][]byte, before func(c *Ctx, h types.Hash, field []byte)) (n int) {
 	var names [][]byte
-	for _, field := range h.Ahead(fields, 1) {
+	for _, field := range h.Prefetched(fields, 1) {
 		if before != nil {
 			before(c, h, field)
 		}
@@ -358,7 +358,7 @@ func hincrby(c *Ctx) {
 		return
 	}
 	var digits [20]byte
-	h.Update(c.Args[2], num.AppendInt(digits[:0], sum), c.hashLimits())
+	h.SetKeepTTL(c.Args[2], num.AppendInt(digits[:0], sum), c.hashLimits())
 	c.fieldsChanged("hincrby", 1, c.Args[2:3])
 	c.Int(sum)
 }
@@ -392,7 +392,7 @@ func hincrbyfloat(c *Ctx) {
 	}
 	var room [64]byte
 	text := sum.AppendHuman(room[:0])
-	h.Update(c.Args[2], text, c.hashLimits())
+	h.SetKeepTTL(c.Args[2], text, c.hashLimits())
 	c.fieldsChanged("hincrbyfloat", 1, c.Args[2:3])
 	if c.Logging() { // the result itself, because a replica might calculate or print it differently
 		text := bytes.Clone(text)

@@ -126,9 +126,9 @@ func hsetex(c *Ctx) {
 	h.Prepare(o.elements, limits)
 	for i := 0; i < len(o.elements); i += 2 {
 		if o.ttl == ttlKeep {
-			h.Update(o.elements[i], o.elements[i+1], limits)
+			h.SetKeepTTL(o.elements[i], o.elements[i+1], limits)
 		} else {
-			h.SetUntil(o.elements[i], o.elements[i+1], o.ms, limits)
+			h.SetWithExpiry(o.elements[i], o.elements[i+1], o.ms, limits)
 		}
 	}
 	if o.ttl.timed() {

@@ -13,7 +13,7 @@ func hscan(c *Ctx) {
 		h, found, ok = c.hashToRead(nil)
 		return found, ok
 	}, func() (replied int) {
-		for it := h.Page(&c.scanned.page); it.Next(); {
+		for it := h.ScanPage(&c.scanned.page); it.Next(); {
 			if name := it.Field(); c.scanned.matches(name) {
 				c.Bulk(name)
 				replied++
@@ -39,7 +39,7 @@ func (c *Ctx) hashToDraw() (h types.Hash, found, ok bool) {
 		}
 	}
 	h = c.hash(e)
-	return h, h.Live() > 0, true // a replica removes none, nor does Valkey
+	return h, h.LiveLen() > 0, true // a replica removes none, nor does Valkey
 }
 
 func hrandfield(c *Ctx) {
@@ -82,7 +82,7 @@ func hrandfieldCount(c *Ctx) {
 			c.Bulk(f.Value())
 		}
 	}
-	size := int64(h.Live())
+	size := int64(h.LiveLen())
 	different := count >= 0
 	if different {
 		count = min(count, size)
@@ -97,6 +97,6 @@ func hrandfieldCount(c *Ctx) {
 	if different {
 		h.Sample(c.W.Rng, int(count), reply)
 	} else {
-		c.inPieces(int(count), func(n int) { h.Draw(c.W.Rng, n, reply) })
+		c.inPieces(int(count), func(n int) { h.SampleWithReplacement(c.W.Rng, n, reply) })
 	}
 }

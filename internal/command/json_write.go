@@ -68,7 +68,7 @@ func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, more int) (ed *json.E
 	a := c.DB.Arena(c.Keys[i])
 	memory := types.Object(a, e)
 	grow := func(n int) []byte { return types.ResizeObject(a, e, n+n/8) } // the next changes find room
-	ed = p.Edit(memory, c.budget, grow, func(from, to int) { types.Changing(a, e, from, to) })
+	ed = p.Edit(memory, c.budget, grow, func(from, to int) { types.BeforeObjectWrite(a, e, from, to) })
 	return c.allowGrowth(i, memory, ed, more)
 }
 

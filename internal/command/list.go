@@ -96,7 +96,7 @@ func push(c *Ctx, end types.ListEnd, create bool) {
 		l = c.newList(0)
 	}
 	elements := c.Args[2:]
-	fill := l.Grow(c.listFill(), elements...)
+	fill := l.BeforeGrow(c.listFill(), elements...)
 	for _, element := range elements {
 		l.Push(end, element, fill)
 	}
@@ -157,12 +157,12 @@ func lset(c *Ctx) {
 	if i < 0 {
 		i += l.Len()
 	}
-	switch fill := l.Grow(c.listFill(), c.Args[3]); {
+	switch fill := l.BeforeGrow(c.listFill(), c.Args[3]); {
 	case i < 0 || i >= l.Len():
 		c.Error(ErrOutOfRange)
 	default:
 		l.Set(i, c.Args[3], fill)
-		l.Shrunk(c.listFill())
+		l.AfterShrink(c.listFill())
 		c.OK()
 		c.Changed(0, config.NotifyList, "lset", 1)
 	}
@@ -266,7 +266,7 @@ func (c *Ctx) shortened(i int, l types.List, event string, n int) {
 	if empty {
 		c.DB.Delete(c.W, c.Keys[i], false)
 	} else {
-		l.Shrunk(c.listFill())
+		l.AfterShrink(c.listFill())
 	}
 	c.Changed(i, config.NotifyList, event, n)
 	if empty {
@@ -317,7 +317,7 @@ func linsert(c *Ctx) {
 	switch {
 	case l.IsNil():
 		c.Int(0)
-	case l.Insert(c.Args[3], c.Args[4], side, l.Grow(c.listFill(), c.Args[4])):
+	case l.Insert(c.Args[3], c.Args[4], side, l.BeforeGrow(c.listFill(), c.Args[4])):
 		c.Int(int64(l.Len()))
 		c.Changed(0, config.NotifyList, "linsert", 1)
 	default:

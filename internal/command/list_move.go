@@ -87,7 +87,7 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 			i = n - 1 - i
 		}
 		element := bulkText(c.Buf[starts[i]:starts[i+1]])
-		dst.Push(m.to, element, dst.Grow(c.listFill(), element))
+		dst.Push(m.to, element, dst.BeforeGrow(c.listFill(), element))
 	}
 	c.Changed(1, config.NotifyList, pushEvents[m.to], 0)
 	c.shortened(0, src, popEvents[m.from], n)

@@ -182,7 +182,7 @@ func moveElement(c *Ctx, from, to types.ListEnd) {
 	if dst.IsNil() {
 		dst = c.newList(1)
 	}
-	dst.Push(to, element, dst.Grow(c.listFill(), element))
+	dst.Push(to, element, dst.BeforeGrow(c.listFill(), element))
 	c.Changed(1, config.NotifyList, pushEvents[to], 0)
 	c.shortened(0, src, popEvents[from], 1)
 }

@@ -43,7 +43,7 @@ func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	if _, there := c.DB.ExpireElements(c.W, k, e, math.MaxInt); !there {
 		return types.Set{}
 	}
-	s = s.At(c.W.ElementsAt())
+	s = s.AsOf(c.W.ElementsAt())
 	if s.Len() == 0 {
 		return types.Set{}
 	}
@@ -101,7 +101,7 @@ func sadd(c *Ctx) {
 		s.Prepare(len(members), limits)
 	}
 	added := 0
-	for _, member := range s.Ahead(members) {
+	for _, member := range s.Prefetched(members) {
 		if s.Add(member, limits) {
 			added++
 		}
@@ -126,7 +126,7 @@ func srem(c *Ctx) {
 
 // removeMembers removes members from s, the set at c.Keys[0], and says how many of them it had.
 func (c *Ctx) removeMembers(s types.Set, members [][]byte) (removed int) {
-	for _, member := range s.Ahead(members) {
+	for _, member := range s.Prefetched(members) {
 		if s.Remove(member) {
 			removed++
 			if s.Len() == 0 {
@@ -220,7 +220,7 @@ func smismember(c *Ctx) {
 		return
 	}
 	c.Array(len(c.Args) - 2)
-	for _, member := range s.Ahead(c.Args[2:]) {
+	for _, member := range s.Prefetched(c.Args[2:]) {
 		replyHas(c, s, member)
 	}
 }
@@ -267,7 +267,7 @@ func sscan(c *Ctx) {
 		s, ok = c.setToRead()
 		return !s.IsNil(), ok
 	}, func() (replied int) {
-		for it := s.Page(&c.scanned.page); it.Next(); {
+		for it := s.ScanPage(&c.scanned.page); it.Next(); {
 			if member := it.Bytes(); c.scanned.matches(member) {
 				c.Bulk(member)
 				replied++

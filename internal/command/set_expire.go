@@ -44,7 +44,7 @@ func saddex(c *Ctx) {
 		if past || o.ttl == ttlKeep {
 			s.Add(member, limits)
 		} else {
-			s.AddUntil(member, o.ms, limits)
+			s.AddWithExpiry(member, o.ms, limits)
 		}
 	}
 	if o.ttl.timed() && !past {

@@ -161,7 +161,7 @@ func srandmemberCount(c *Ctx) {
 	}
 	if count < 0 {
 		c.Array(int(-count))
-		c.inPieces(int(-count), func(n int) { s.Draw(c.W.Rng, n, func(member []byte) { c.Bulk(member) }) })
+		c.inPieces(int(-count), func(n int) { s.SampleWithReplacement(c.W.Rng, n, func(member []byte) { c.Bulk(member) }) })
 		return
 	}
 	n := int(min(count, int64(s.Len())))

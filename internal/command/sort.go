@@ -253,7 +253,7 @@ func storeSorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 			result.Push(types.Tail, v.Bytes(), fill)
 		}
 	}
-	result.Built(fill)
+	result.AfterBuild(fill)
 	n := result.Len()
 	enc, root := result.Take()
 	c.overwriting(1, entry.List)

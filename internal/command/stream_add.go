@@ -199,7 +199,7 @@ func xadd(c *Ctx) {
 	}
 	s.Append(id, pairs, types.StreamLimits{Bytes: c.Cfg.StreamNodeMaxBytes, Entries: c.Cfg.StreamNodeMaxEntries})
 	if iid != nil {
-		s.Record(c.Args[o.producer], iid, id, c.Now())
+		s.RecordIID(c.Args[o.producer], iid, id, c.Now())
 	}
 	c.id(id)
 	c.Changed(0, config.NotifyStream, "xadd", 1)

@@ -81,7 +81,7 @@ func xclaim(c *Ctx) {
 	to, made := c.consumer(0, g, c.Args[3])
 	moved := g.Last().Less(o.last)
 	if moved {
-		g.SetLast(o.last, g.Read())
+		g.SetLast(o.last, g.EntriesRead())
 	}
 	mark, n := c.Mark(), 0
 	for _, id := range ids {

@@ -32,14 +32,14 @@ func xdel(c *Ctx) {
 }
 
 // refsArg reads KEEPREF, DELREF or ACKED, and says whether argument i is one of them.
-func (c *Ctx) refsArg(i int, refs *types.Refs) bool {
+func (c *Ctx) refsArg(i int, refs *types.RefPolicy) bool {
 	switch {
 	case c.Is(i, "keepref"):
 		*refs = types.KeepRefs
 	case c.Is(i, "delref"):
 		*refs = types.DropRefs
 	case c.Is(i, "acked"):
-		*refs = types.NeedAcked
+		*refs = types.RequireAcked
 	default:
 		return false
 	}
@@ -48,7 +48,7 @@ func (c *Ctx) refsArg(i int, refs *types.Refs) bool {
 
 // deletion is the options of XDELEX and XACKDEL.
 type deletion struct {
-	refs types.Refs
+	refs types.RefPolicy
 	ids  [][]byte
 }
 
@@ -133,7 +133,7 @@ func xdelex(c *Ctx) {
 	c.Array(len(d.ids))
 	for _, text := range d.ids {
 		switch id, _ := plainID(text); {
-		case !s.ReadyToDelete(id, d.refs):
+		case !s.PrepareDelete(id, d.refs):
 			c.Int(entryKept)
 		case s.Delete(id):
 			c.Int(entryDeleted)
@@ -178,7 +178,7 @@ func xackdel(c *Ctx) {
 		}
 		g.Acknowledge(p)
 		acknowledged++
-		if !s.ReadyToDelete(id, d.refs) {
+		if !s.PrepareDelete(id, d.refs) {
 			c.Int(entryKept)
 			continue
 		}

@@ -80,11 +80,11 @@ func (c *Ctx) repeated(s types.Stream, o *idempotence, iid []byte, given bool) b
 	if s.IsNil() || c.MustObey && given {
 		return false
 	}
-	id, ok := s.Recorded(c.Args[o.producer], iid, c.Now())
+	id, ok := s.LookupIID(c.Args[o.producer], iid, c.Now())
 	if !ok && !c.MustObey {
 		return false
 	}
-	s.Repeated()
+	s.CountDuplicate()
 	c.id(id)
 	c.W.Dirty++
 	return true
@@ -114,9 +114,9 @@ func xidmprecord(c *Ctx) {
 		c.Error("ERR No such message in stream")
 		return
 	}
-	switch there, known := s.Recorded(c.Args[2], c.Args[3], c.Now()); {
+	switch there, known := s.LookupIID(c.Args[2], c.Args[3], c.Now()); {
 	case !known:
-		s.Record(c.Args[2], c.Args[3], id, c.Now())
+		s.RecordIID(c.Args[2], c.Args[3], id, c.Now())
 		c.W.Dirty++
 	case there != id:
 		c.Error("ERR IID already exists for this producer with a different stream ID")

@@ -169,7 +169,7 @@ func (c *Ctx) progress(g types.Group) {
 	c.BulkString("last-delivered-id")
 	c.id(g.Last())
 	c.BulkString("entries-read")
-	c.known(g.Read(), g.Read() >= 0)
+	c.known(g.EntriesRead(), g.EntriesRead() >= 0)
 	c.BulkString("lag")
 	c.known(g.Lag(c.likeValkey()))
 }

@@ -319,7 +319,7 @@ func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types
 	if !o.claims {
 		return nil
 	}
-	for it := g.Queue(); o.room(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent) && it.Next(); {
+	for it := g.ClaimQueue(); o.room(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent) && it.Next(); {
 		idle := uint64(c.Now() - it.Delivered()) // of one that the clock says is to come: for ever
 		switch enough := idle >= uint64(o.idle); {
 		case enough && s.Has(it.ID()):
@@ -450,6 +450,6 @@ func (c *Ctx) logConsumer(i int, g types.Group, consumer types.Consumer) {
 // logLast logs where a group has got to.
 func (c *Ctx) logLast(i int, g types.Group) {
 	if c.Logging() {
-		c.Rewrite(xgroupWord, setidWord, c.Keys[i].Name, g.Name(), idText(g.Last()), entriesreadWord, intText(g.Read()))
+		c.Rewrite(xgroupWord, setidWord, c.Keys[i].Name, g.Name(), idText(g.Last()), entriesreadWord, intText(g.EntriesRead()))
 	}
 }

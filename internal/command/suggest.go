@@ -24,7 +24,7 @@ func (c *Ctx) editSuggestions(e entry.Entry) *suggest.Editor {
 	return &suggest.Editor{
 		Dictionary: types.Object(a, e),
 		Resize:     func(size int) []byte { return types.ResizeObject(a, e, size) },
-		Changing:   func(from, to int) { types.Changing(a, e, from, to) },
+		Changing:   func(from, to int) { types.BeforeObjectWrite(a, e, from, to) },
 	}
 }
 

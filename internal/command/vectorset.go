@@ -182,14 +182,14 @@ func vadd(c *Ctx) {
 		return
 	}
 	if !there {
-		if !c.budget.Alloc(types.ReductionBytes(len(v), o.reduce)) {
+		if !c.budget.Alloc(types.ProjectionBytes(len(v), o.reduce)) {
 			return
 		}
 		s = c.newVectorSet(&o, len(v))
 	}
-	switch r := s.Reduction(); {
+	switch r := s.Projection(); {
 	case r == nil:
-	case c.reduced != nil && r.IsUsual():
+	case c.reduced != nil && r.IsDefault():
 		v = c.reduced
 	default:
 		v = r.Apply(v)
@@ -215,7 +215,7 @@ func (c *Ctx) vectorToAdd() (v []float32, reduce, next int, ok bool) {
 		reduce, next = int(n), 4
 	}
 	v, next, ok = c.vector(next)
-	return v, reduce, next, ok && (reduce <= len(v) || c.MustObey) && reduce*len(v) <= types.MostReduced
+	return v, reduce, next, ok && (reduce <= len(v) || c.MustObey) && reduce*len(v) <= types.MaxProjectionSize
 }
 
 func (c *Ctx) hasReduce() bool { return len(c.Args) > 4 && c.Is(2, "reduce") }
@@ -227,7 +227,7 @@ func (c *Ctx) reduceAhead() {
 		return
 	}
 	if v, to, _, ok := c.vectorToAdd(); ok {
-		c.reduced = (&types.Reduction{From: len(v), To: to}).Apply(v)
+		c.reduced = (&types.Projection{From: len(v), To: to}).Apply(v)
 	}
 }
 
@@ -277,9 +277,9 @@ func (c *Ctx) vectorNumber(i int, least, most int64, text string) (n int, ok boo
 
 func (c *Ctx) newVectorSet(o *vectorOptions, dim int) types.VectorSet {
 	o.Dim = dim
-	var r *types.Reduction
+	var r *types.Projection
 	if o.reduce != 0 {
-		o.Dim, r = o.reduce, &types.Reduction{From: dim, To: o.reduce}
+		o.Dim, r = o.reduce, &types.Projection{From: dim, To: o.reduce}
 	}
 	a := c.DB.Arena(c.Keys[0])
 	root := types.NewVectorSet(a, o.Options, r)
@@ -289,7 +289,7 @@ func (c *Ctx) newVectorSet(o *vectorOptions, dim int) types.VectorSet {
 // vectorFits says whether a vector of so many dimensions can be added to s with these options. If not, the error is the
 // reply.
 func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
-	has, r := s.Graph().Options(), s.Reduction()
+	has, r := s.Graph().Options(), s.Projection()
 	switch {
 	case has.Type != o.Type:
 		c.Error(errVectorCode)
@@ -441,7 +441,7 @@ func vinfo(c *Ctx) {
 	}
 	g := s.Graph()
 	o, input := g.Options(), 0
-	if r := s.Reduction(); r != nil {
+	if r := s.Projection(); r != nil {
 		input = r.From
 	}
 	recall, repeated := g.Recall()

@@ -60,7 +60,7 @@ func (q *similar) scan(look *types.VectorSearch) *scanned {
 	}
 	attributes := func(row int) []byte { return look.Attributes(hnsw.Node(row)) }
 	s, _ := filter.NewScan(q.matcher, q.columns, attributes) // there are columns only if it can
-	words := look.Places()/64 + 1
+	words := look.NodeLimit()/64 + 1
 	return &scanned{Scan: s, of: look.Graph(), words: make([]uint64, words), known: make([]bool, words)}
 }
 
@@ -70,8 +70,8 @@ func (q *similar) matches(look *types.VectorSearch) (accept func(n hnsw.Node) bo
 		a := look.Attributes(n)
 		return len(a) != 0 && q.matcher.Match(a)
 	}
-	found, step := 0, max(look.Places()/sampledNodes, 1)
-	for n := 0; n < look.Places(); n += step {
+	found, step := 0, max(look.NodeLimit()/sampledNodes, 1)
+	for n := 0; n < look.NodeLimit(); n += step {
 		if accept(hnsw.Node(n)) {
 			found++
 		}

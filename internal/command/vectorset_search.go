@@ -98,7 +98,7 @@ func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 // likeWhat sets the vector that elements should be like, and returns the argument behind it. If there is a mistake in
 // it, the error is the reply.
 func (c *Ctx) likeWhat(s types.VectorSet, q *similar) (next int, ok bool) {
-	g, r := s.Graph(), s.Reduction()
+	g, r := s.Graph(), s.Projection()
 	has := g.Options().Dim
 	if c.Is(2, "ele") {
 		n, there := s.Node(c.Args[3])
@@ -212,7 +212,7 @@ func (s *vectorSearch) Run() {
 
 // isCurrent reports whether set is the set that was searched and has not changed since.
 func (s *vectorSearch) isCurrent(set types.VectorSet) bool {
-	_, unchanged := set.SeenBy(&s.look)
+	_, unchanged := set.ValidateSearch(&s.look)
 	return unchanged
 }
 
@@ -263,7 +263,7 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similar, done *vectorSearch) (hi
 // hitsNow are the hits of a search that had no lock, corrected by what has changed meanwhile. If that leaves too few
 // elements, or if the key or the element of ELE has another value, it searches once more under the lock.
 func (q *similar) hitsNow(s types.VectorSet, done *vectorSearch) []hnsw.Hit {
-	switch same, unchanged := s.SeenBy(&done.look); {
+	switch same, unchanged := s.ValidateSearch(&done.look); {
 	case unchanged:
 		return done.hits
 	case same && slices.Equal(q.to, done.query.to):
@@ -375,10 +375,10 @@ func vrange(c *Ctx) {
 	}
 	first, end := 0, s.Len()
 	if from != nil {
-		first = s.NamesBefore(from, after)
+		first = s.Rank(from, after)
 	}
 	if to != nil {
-		end = s.NamesBefore(to, !before)
+		end = s.Rank(to, !before)
 	}
 	n := int(min(count, int64(max(end-first, 0))))
 	c.Array(n)

@@ -126,7 +126,7 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 	var now float64
 	var result types.ZAddResult
 	added, updated, limits := 0, 0, c.zsetLimits()
-	for i, member := range z.Ahead(pairs[1:], 2) {
+	for i, member := range z.Prefetched(pairs[1:], 2) {
 		now, result = z.Add(member, scores[i/2], flags, limits)
 		switch result {
 		case types.ZAddNaN:
@@ -212,7 +212,7 @@ func zrem(c *Ctx) {
 		return
 	}
 	removed := 0
-	for _, member := range z.Ahead(c.Args[2:], 1) {
+	for _, member := range z.Prefetched(c.Args[2:], 1) {
 		if z.Remove(member) {
 			removed++
 			if z.Len() == 0 {
@@ -263,7 +263,7 @@ func zmscore(c *Ctx) {
 		return
 	}
 	c.Array(len(c.Args) - 2)
-	for _, member := range z.Ahead(c.Args[2:], 1) {
+	for _, member := range z.Prefetched(c.Args[2:], 1) {
 		replyScore(c, z, member)
 	}
 }

@@ -39,13 +39,13 @@ func zrandmemberCount(c *Ctx) {
 	reply := func(m *types.ZSetMember) { c.scoredMember(m, withScores) }
 	if count < 0 {
 		c.scoredArray(int(-count), withScores)
-		c.inPieces(int(-count), func(n int) { z.Draw(c.W.Rng, n, reply) })
+		c.inPieces(int(-count), func(n int) { z.SampleWithReplacement(c.W.Rng, n, reply) })
 		return
 	}
 	n := int(min(count, int64(z.Len())))
 	c.scoredArray(n, withScores)
 	if count == 1 {
-		z.Draw(c.W.Rng, 1, reply)
+		z.SampleWithReplacement(c.W.Rng, 1, reply)
 	} else {
 		z.Sample(c.W.Rng, n, reply)
 	}
@@ -58,7 +58,7 @@ func zscan(c *Ctx) {
 		z, ok = c.zsetToRead(0)
 		return !z.IsNil(), ok
 	}, func() (replied int) {
-		for it := z.Page(&c.scanned.page); it.Next(); {
+		for it := z.ScanPage(&c.scanned.page); it.Next(); {
 			if member := it.Member(); c.scanned.matches(member) {
 				c.Bulk(member)
 				replied++

@@ -22,7 +22,7 @@ type Copier struct {
 
 	// Under the locks of both shards:
 	watch Watcher // of from; marked when that changes
-	value types.Copying
+	value types.IncrementalCopy
 	begun bool // there is a copy, or a part of it
 	whole bool
 }
@@ -43,7 +43,7 @@ func (db *DB) SlowToCopy(w *Worker, k, to Key) bool {
 		return false
 	}
 	a := db.arena(k)
-	return types.Effort(a, e) > copySlow || types.MemoryUsage(a, e, 16) > copyMuch
+	return types.FreeEffort(a, e) > copySlow || types.MemoryUsage(a, e, 16) > copyMuch
 }
 
 // HasRoomToCopy says whether there is room for a copy of k's value as that of the key to.
@@ -85,7 +85,7 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 			return false
 		}
 	}
-	if !c.value.Into().HasRest(2*copyBytes + c.value.Beyond()) { // the command will find that out
+	if !c.value.DestArena().HasRest(2*copyBytes + c.value.MaxOvershoot()) { // the command will find that out
 		c.drop(w)
 		return false
 	}
@@ -121,7 +121,7 @@ func (c *Copier) drop(w *Worker) {
 	}
 	c.watch.Unwatch(w)
 	sh := c.db.s.shards[c.shards[1]]
-	if rest := c.value.Rest(); rest.Root != 0 && sh.a == c.value.Into() { // else all data was replaced
+	if rest := c.value.Partial(); rest.Root != 0 && sh.a == c.value.DestArena() { // else all data was replaced
 		sh.discard(c.db.s, trash{value: rest, unasked: true})
 	}
 	c.begun, c.whole = false, false
@@ -132,12 +132,12 @@ func (c *Copier) has(w *Worker, db *DB, k Key, into *arena.Arena) bool {
 	if c == nil || c.db != db || string(c.from) != string(k.Name) || !w.holds(db.s.shards[c.shards[1]]) {
 		return false
 	}
-	return c.whole && c.value.Into() == into && !c.watch.Changed()
+	return c.whole && c.value.DestArena() == into && !c.watch.Changed()
 }
 
 // give makes the copy the value of e.
 func (c *Copier) give(w *Worker, e entry.Entry) {
-	c.value.Give(e)
+	c.value.Attach(e)
 	c.begun, c.whole = false, false
 	c.watch.Unwatch(w)
 }

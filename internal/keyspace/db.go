@@ -201,13 +201,13 @@ func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 // long.
 func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	a, most := db.arena(k), longEffort
-	if e.Frozen() && types.HandOver(a, e) {
+	if e.Frozen() && types.TransferToSnapshot(a, e) {
 		return
 	}
 	if lazy {
 		most = lazyEffort
 	}
-	if sh := db.shardOf(k); types.Effort(a, e) > most && len(sh.trash) < maxTrash {
+	if sh := db.shardOf(k); types.FreeEffort(a, e) > most && len(sh.trash) < maxTrash {
 		sh.discard(w.s, trash{value: types.Detach(e), unasked: !lazy})
 		return
 	}

@@ -107,7 +107,7 @@ func (db *DB) ExpireElements(w *Worker, k Key, e entry.Entry, most int) (n int, 
 // elementsGone is what follows the removal of expired elements. It says whether some are left; if not, k is deleted
 // unless it is to be kept.
 func (db *DB) elementsGone(w *Worker, k Key, e entry.Entry, keep bool) (there bool) {
-	there = types.Parts(db.arena(k), e) > 0
+	there = types.NumItems(db.arena(k), e) > 0
 	if there || keep {
 		db.Schedule(w, k)
 	} else {
@@ -131,7 +131,7 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keep 
 	db.preserve(w, k, e)
 	a, how, n := db.arena(k), &expiringElements[e.Type()], 0
 	var gone [][]byte
-	left := types.Parts(a, e)
+	left := types.NumItems(a, e)
 	for i := 0; i < len(names) && left > 0; i++ {
 		if ms, ok := types.ElementExpiry(a, e, names[i], 0); !ok || ms == 0 || ms >= w.Now {
 			continue

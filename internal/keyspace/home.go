@@ -45,7 +45,7 @@ func (db *DB) Costly(k, to Key) bool {
 	if e.IsNil() || db.arena(k) == db.arena(to) {
 		return false
 	}
-	_, large := types.Weight(db.arena(k), e)
+	_, large := types.ReadCost(db.arena(k), e)
 	return large
 }
 

@@ -136,8 +136,8 @@ func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 			if sn != nil && e.SnapshotBit() != sn.bit {
 				blocks += sn.meet(w, sh.index, t.db, e) * lazyStep / snapshotBytes
 			}
-			effort := types.Effort(sh.a, e)
-			if e.Frozen() && types.HandOver(sh.a, e) {
+			effort := types.FreeEffort(sh.a, e)
+			if e.Frozen() && types.TransferToSnapshot(sh.a, e) {
 				s.freed(w)
 				blocks++
 			} else if effort > lazyStep {

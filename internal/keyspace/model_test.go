@@ -457,7 +457,7 @@ func (m *model) hset(d *DB, k Key, want map[string]value) {
 		if m.rng.IntN(20) == 0 {
 			ms = m.expiry()
 		}
-		h.SetUntil([]byte(field), []byte(val), ms, limits)
+		h.SetWithExpiry([]byte(field), []byte(val), ms, limits)
 		want[name].elements[field] = until(val, ms)
 	}
 	d.Schedule(m.w, k)

@@ -38,7 +38,7 @@ func (db *DB) Together(keys []Key) (size int) {
 	for _, k := range keys {
 		if e := db.Peek(k); !e.IsNil() {
 			a := db.arena(k)
-			size += types.MemoryUsage(a, e, math.MaxInt) + elementRoom*types.Parts(a, e)
+			size += types.MemoryUsage(a, e, math.MaxInt) + elementRoom*types.NumItems(a, e)
 		}
 	}
 	return size

@@ -207,7 +207,7 @@ func (sn *Snapshot) letGo(w *Worker) {
 		return
 	}
 	for k, ok := sn.nextFrozen(); ok && matters(); k, ok = sn.nextFrozen() {
-		for !k.step(w, func() bool { return k.Drop(lazyStep) }) {
+		for !k.step(w, func() bool { return k.Cancel(lazyStep) }) {
 		}
 		sn.dropFirstFrozen()
 	}
@@ -234,7 +234,7 @@ func (sn *Snapshot) meet(w *Worker, shard, db int, e entry.Entry) (weight int) {
 		return 0
 	}
 	a := sn.arenas[shard]
-	weight, large := types.Weight(a, e)
+	weight, large := types.ReadCost(a, e)
 	if !large {
 		sn.sink.Key(w, db, a, e)
 		return weight

@@ -151,7 +151,7 @@ func (db *DB) Changing(k Key, e entry.Entry, from, to int) {
 		return
 	}
 	if e.Frozen() {
-		types.KeepText(db.arena(k), e, from, to)
+		types.PreserveBytes(db.arena(k), e, from, to)
 	}
 	if e.Outline() && from < e.StringLen() {
 		ownBlock(db.arena(k), e)
@@ -245,7 +245,7 @@ func (db *DB) resizeOutline(a *arena.Arena, e entry.Entry, have, n int) []byte {
 		types.MoveRoot(a, e, r)
 	}
 	if n < have && e.Frozen() {
-		types.KeepText(a, e, n, have)
+		types.PreserveBytes(a, e, n, have)
 	}
 	if n < have || a.Receives(r) {
 		ownBlock(a, e)

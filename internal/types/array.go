@@ -28,10 +28,10 @@ type Array struct {
 
 // arrayRoot is the root block of an array.
 type arrayRoot struct {
-	slices tree.Tree // ordered by slice ID and weighted by number of values
-	texts  uint64    // total size of the out-of-line string blocks, in bytes
-	last   uint64    // index of the most recent insertion, or NoIndex
-	bits   uint8     // log2 of the number of indexes per slice
+	slices      tree.Tree // ordered by slice ID and weighted by number of values
+	stringBytes uint64    // total size of the out-of-line string blocks, in bytes
+	last        uint64    // index of the most recent insertion, or NoIndex
+	bits        uint8     // log2 of the number of indexes per slice
 }
 
 // NewArray allocates an empty array and returns its root. The caller must add a value, because keys never hold empty
@@ -67,7 +67,7 @@ func (x Array) Len() uint64 {
 	}
 	c := b.slices.Last(x.a)
 	s := sliceAt(x.a, b.slices.Ref(x.a, &c))
-	i := int(s.room) - 1
+	i := int(s.capacity) - 1
 	if !s.dense {
 		i = int(s.count) - 1
 	}
@@ -93,13 +93,13 @@ func (x Array) Get(i uint64) ArrayValue {
 		return ArrayValue{}
 	}
 	s := sliceAt(x.a, b.slices.Ref(x.a, &c))
-	if at, ok := s.find(b.within(i)); ok {
+	if at, ok := s.find(b.offsetOf(i)); ok {
 		return ArrayValue{x.a, s.slots()[at]}
 	}
 	return ArrayValue{}
 }
 
-func (b *arrayRoot) within(i uint64) uint32 { return uint32(i & (1<<b.bits - 1)) }
+func (b *arrayRoot) offsetOf(i uint64) uint32 { return uint32(i & (1<<b.bits - 1)) }
 
 // find looks up the slice with the given ID. If the slice does not exist, the cursor is valid for InsertBefore.
 func (b *arrayRoot) find(a *arena.Arena, id uint64) (c tree.Cursor, ok bool) {
@@ -123,8 +123,8 @@ func sliceHint(a *arena.Arena, r arena.Ref) uint64 { return sliceAt(a, r).id }
 // Set stores a copy of value at index i and reports whether the index was empty.
 func (x Array) Set(i uint64, value []byte, l ArrayLimits) (isNew bool) {
 	b := x.root()
-	id, off := i>>b.bits, b.within(i)
-	x.keepSlice(id)
+	id, off := i>>b.bits, b.offsetOf(i)
+	x.preserveSlice(id)
 	v := b.makeSlot(x.a, value)
 	c, ok := b.find(x.a, id)
 	if !ok {
@@ -142,10 +142,10 @@ func (x Array) Set(i uint64, value []byte, l ArrayLimits) (isNew bool) {
 		s.slots()[at] = v
 		return false
 	}
-	if roomy := s.roomFor(x.a, r, off, l, 1<<b.bits); roomy != r {
-		b.slices.Replace(x.a, &c, roomy, sliceHint)
+	if grown := s.reserve(x.a, r, off, l, 1<<b.bits); grown != r {
+		b.slices.Replace(x.a, &c, grown, sliceHint)
 		x.a.Free(r)
-		s = sliceAt(x.a, roomy)
+		s = sliceAt(x.a, grown)
 	}
 	at, _ := s.find(off)
 	s.put(at, off, v)
@@ -166,14 +166,14 @@ func (x Array) DeleteRange(from, to uint64, l ArrayLimits) (n int) {
 		}
 		low, high := uint32(0), uint32(1<<b.bits-1)
 		if s.id == first {
-			low = b.within(from)
+			low = b.offsetOf(from)
 		}
 		if s.id == last {
-			high = b.within(to)
+			high = b.offsetOf(to)
 		}
 		had := s.count
 		if i, j := s.span(low, high); i < j {
-			x.keepSlice(s.id)
+			x.preserveSlice(s.id)
 			s.remove(i, j, func(v slot) { b.freeSlot(x.a, v) })
 		}
 		n += int(had - s.count)
@@ -184,7 +184,7 @@ func (x Array) DeleteRange(from, to uint64, l ArrayLimits) (n int) {
 		}
 		if had != s.count {
 			b.slices.SetWeight(x.a, &c, s.count)
-			if smaller := s.shrunk(x.a, l); smaller != 0 {
+			if smaller := s.toSparse(x.a, l); smaller != 0 {
 				b.slices.Replace(x.a, &c, smaller, sliceHint)
 				x.a.Free(r)
 			}
@@ -202,7 +202,7 @@ func (x Array) Each(from, to uint64, visit func(i uint64, v ArrayValue) bool) {
 	if from <= to {
 		c := b.slices.SeekGE(x.a, first, compareSlice(first))
 		for ; !b.slices.AtEnd(x.a, &c); b.slices.Next(x.a, &c) {
-			if s := sliceAt(x.a, b.slices.Ref(x.a, &c)); s.id > last || !x.eachOf(s, low, high, false, visit) {
+			if s := sliceAt(x.a, b.slices.Ref(x.a, &c)); s.id > last || !x.eachInSlice(s, low, high, false, visit) {
 				return
 			}
 		}
@@ -210,22 +210,22 @@ func (x Array) Each(from, to uint64, visit func(i uint64, v ArrayValue) bool) {
 	}
 	c := b.slices.SeekGT(x.a, last, compareSlice(last))
 	for b.slices.Prev(x.a, &c) {
-		if s := sliceAt(x.a, b.slices.Ref(x.a, &c)); s.id < first || !x.eachOf(s, low, high, true, visit) {
+		if s := sliceAt(x.a, b.slices.Ref(x.a, &c)); s.id < first || !x.eachInSlice(s, low, high, true, visit) {
 			return
 		}
 	}
 }
 
 // eachInSlice implements Each for one slice. It reports whether the iteration should continue.
-func (x Array) eachOf(s *slice, low, high uint64, down bool, visit func(i uint64, v ArrayValue) bool) bool {
+func (x Array) eachInSlice(s *slice, low, high uint64, down bool, visit func(i uint64, v ArrayValue) bool) bool {
 	b := x.root()
 	base := s.id << b.bits
 	from, to := uint32(0), uint32(1<<b.bits-1)
 	if base < low {
-		from = b.within(low)
+		from = b.offsetOf(low)
 	}
 	if high>>b.bits == s.id {
-		to = b.within(high)
+		to = b.offsetOf(high)
 	}
 	i, end := s.span(from, to)
 	slots := s.slots()[i:end]
@@ -243,11 +243,11 @@ func (x Array) eachOf(s *slice, low, high uint64, down bool, visit func(i uint64
 
 // ArrayStats describes the memory layout of an array.
 type ArrayStats struct {
-	Slices, Nodes       int // number of slices; size of the tree nodes in bytes
-	SliceSize           int
-	Dense, Sparse       int // number of slices of each kind
-	DenseRoom, DenseUse int // allocated and occupied slots in dense slices
-	SparseRoom          int
+	Slices, Nodes            int // number of slices; size of the tree nodes in bytes
+	SliceSize                int
+	Dense, Sparse            int // number of slices of each kind
+	DenseCapacity, DenseUsed int // allocated and occupied slots in dense slices
+	SparseCapacity           int
 }
 
 // Stats returns the array's statistics. The fields after SliceSize require a full scan and are set only if all is true.
@@ -258,11 +258,11 @@ func (x Array) Stats(all bool) ArrayStats {
 		b.slices.Walk(x.a, func(it tree.Item) bool {
 			if s := sliceAt(x.a, it.Ref); s.dense {
 				st.Dense++
-				st.DenseRoom += int(s.room)
-				st.DenseUse += int(s.count)
+				st.DenseCapacity += int(s.capacity)
+				st.DenseUsed += int(s.count)
 			} else {
 				st.Sparse++
-				st.SparseRoom += int(s.room)
+				st.SparseCapacity += int(s.capacity)
 			}
 			return true
 		})

@@ -14,55 +14,55 @@ import (
 //	dense     [ slice ][ slot slot slot ... ]                   one slot per offset, starting at base; 0 means empty
 //	sparse    [ slice ][ slot slot ... ][ offset offset ... ]   one slot per value, sorted by offset
 type slice struct {
-	id    uint64
-	base  uint32 // offset of the first slot of a dense slice
-	room  uint32 // number of slots in the block
-	count uint32 // number of values
-	dense bool
+	id       uint64
+	base     uint32 // offset of the first slot of a dense slice
+	capacity uint32 // number of slots in the block
+	count    uint32 // number of values
+	dense    bool
 }
 
 const (
-	sliceHeader = int(unsafe.Sizeof(slice{}))
-	slotSize    = int(unsafe.Sizeof(slot(0)))
-	leastRoom   = 8 // minimum number of slots in a dense slice
+	sliceHeader   = int(unsafe.Sizeof(slice{}))
+	slotSize      = int(unsafe.Sizeof(slot(0)))
+	minDenseSlots = 8 // minimum number of slots in a dense slice
 )
 
 func sliceAt(a *arena.Arena, r arena.Ref) *slice { return (*slice)(a.Ptr(r)) }
 
 func (s *slice) slots() []slot {
-	return unsafe.Slice((*slot)(unsafe.Add(unsafe.Pointer(s), sliceHeader)), s.room)
+	return unsafe.Slice((*slot)(unsafe.Add(unsafe.Pointer(s), sliceHeader)), s.capacity)
 }
 
 // offsets returns the offset array of a sparse slice.
 func (s *slice) offsets() []uint16 {
-	return unsafe.Slice((*uint16)(unsafe.Add(unsafe.Pointer(s), sliceHeader+int(s.room)*slotSize)), s.room)
+	return unsafe.Slice((*uint16)(unsafe.Add(unsafe.Pointer(s), sliceHeader+int(s.capacity)*slotSize)), s.capacity)
 }
 
 func (s *slice) size() int {
-	n := sliceHeader + int(s.room)*slotSize
+	n := sliceHeader + int(s.capacity)*slotSize
 	if !s.dense {
-		n += 2 * int(s.room)
+		n += 2 * int(s.capacity)
 	}
 	return n
 }
 
 // allocSlice allocates an empty slice with the given header.
-func allocSlice(a *arena.Arena, like slice) (arena.Ref, *slice) {
-	like.count = 0
-	r := a.Alloc(like.size())
+func allocSlice(a *arena.Arena, header slice) (arena.Ref, *slice) {
+	header.count = 0
+	r := a.Alloc(header.size())
 	s := sliceAt(a, r)
-	*s = like
+	*s = header
 	clear(s.slots())
 	return r, s
 }
 
 // newSlice allocates an empty slice that covers size indexes and has capacity for a value at offset off.
 func newSlice(a *arena.Arena, id uint64, off uint32, l ArrayLimits, size uint32) arena.Ref {
-	like := slice{id: id, room: uint32(min(l.Sparse, 4))}
+	header := slice{id: id, capacity: uint32(min(l.Sparse, 4))}
 	if l.Sparse == 0 {
-		like.dense, like.room, like.base = true, leastRoom, min(off, size-leastRoom)
+		header.dense, header.capacity, header.base = true, minDenseSlots, min(off, size-minDenseSlots)
 	}
-	r, _ := allocSlice(a, like)
+	r, _ := allocSlice(a, header)
 	return r
 }
 
@@ -79,7 +79,7 @@ func (s *slice) offset(i int) uint32 {
 func (s *slice) find(off uint32) (i int, ok bool) {
 	if s.dense {
 		i = int(off) - int(s.base)
-		return i, i >= 0 && i < int(s.room) && s.slots()[i] != 0
+		return i, i >= 0 && i < int(s.capacity) && s.slots()[i] != 0
 	}
 	return slices.BinarySearch(s.offsets()[:s.count], uint16(off))
 }
@@ -87,8 +87,8 @@ func (s *slice) find(off uint32) (i int, ok bool) {
 // span returns the slot range [i, end) for the offsets from..to, inclusive.
 func (s *slice) span(from, to uint32) (i, end int) {
 	if s.dense {
-		i = min(max(int(from)-int(s.base), 0), int(s.room))
-		return i, max(i, min(int(to)+1-int(s.base), int(s.room)))
+		i = min(max(int(from)-int(s.base), 0), int(s.capacity))
+		return i, max(i, min(int(to)+1-int(s.base), int(s.capacity)))
 	}
 	i, _ = s.find(from)
 	end, ok := s.find(to)
@@ -132,46 +132,46 @@ func (s *slice) remove(from, end int, free func(v slot)) {
 
 // reserve ensures capacity for one more value at offset off. It returns r, the block of s, if s has the capacity, and
 // otherwise a larger copy. size is the number of indexes per slice.
-func (s *slice) roomFor(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, size uint32) arena.Ref {
-	like := *s
+func (s *slice) reserve(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, size uint32) arena.Ref {
+	header := *s
 	if !s.dense {
-		if s.count < s.room {
+		if s.count < s.capacity {
 			return r
 		}
 		if int(s.count) < l.Sparse {
-			like.room = min(2*s.room, uint32(l.Sparse))
-			return s.copied(a, like)
+			header.capacity = min(2*s.capacity, uint32(l.Sparse))
+			return s.copyAs(a, header)
 		}
-		like.dense, like.base, like.room = true, s.offset(0), s.offset(int(s.count)-1)-s.offset(0)+1
+		header.dense, header.base, header.capacity = true, s.offset(0), s.offset(int(s.count)-1)-s.offset(0)+1
 	}
-	low, end := min(like.base, off), max(like.base+like.room, off+1)
-	if s.dense && end-low == s.room {
+	low, end := min(header.base, off), max(header.base+header.capacity, off+1)
+	if s.dense && end-low == s.capacity {
 		return r
 	}
 	// Round up to a power of two, so that filling a slice sequentially copies each value once on average.
-	like.room = min(max(uint32(1)<<bits.Len32(end-low-1), leastRoom), size)
-	if off < like.base { // growing downwards, so put the spare slots below
-		like.base = max(end, like.room) - like.room
+	header.capacity = min(max(uint32(1)<<bits.Len32(end-low-1), minDenseSlots), size)
+	if off < header.base { // growing downwards, so put the spare slots below
+		header.base = max(end, header.capacity) - header.capacity
 	} else {
-		like.base = min(low, size-like.room)
+		header.base = min(low, size-header.capacity)
 	}
-	return s.copied(a, like)
+	return s.copyAs(a, header)
 }
 
 // toSparse returns a sparse copy of a dense slice that has few values left, or 0 if converting is not worthwhile.
-func (s *slice) shrunk(a *arena.Arena, l ArrayLimits) arena.Ref {
+func (s *slice) toSparse(a *arena.Arena, l ArrayLimits) arena.Ref {
 	few := min(l.Dense, l.Sparse)
-	if !s.dense || int(s.count) > few || int(s.room) < 4*few || s.room <= leastRoom {
+	if !s.dense || int(s.count) > few || int(s.capacity) < 4*few || s.capacity <= minDenseSlots {
 		return 0
 	}
-	like := *s
-	like.dense, like.base, like.room = false, 0, uint32(few)
-	return s.copied(a, like)
+	header := *s
+	header.dense, header.base, header.capacity = false, 0, uint32(few)
+	return s.copyAs(a, header)
 }
 
 // copyAs allocates a slice with the given header and copies the slots of s into it.
-func (s *slice) copied(a *arena.Arena, like slice) arena.Ref {
-	r, to := allocSlice(a, like)
+func (s *slice) copyAs(a *arena.Arena, header slice) arena.Ref {
+	r, to := allocSlice(a, header)
 	for i, v := range s.slots() {
 		if v == 0 || !s.dense && i >= int(s.count) {
 			continue

@@ -16,9 +16,9 @@ func freeArray(a *arena.Arena, root arena.Ref, n int) (done bool) {
 }
 
 // arrayFreeEffort returns an upper bound on the number of blocks in an array.
-func arrayEffort(a *arena.Arena, root arena.Ref) int {
+func arrayFreeEffort(a *arena.Arena, root arena.Ref) int {
 	b := arrayRootAt(a, root)
-	return 1 + b.slices.Len() + int(min(b.slices.Weight(), b.texts/8))
+	return 1 + b.slices.Len() + int(min(b.slices.Weight(), b.stringBytes/8))
 }
 
 func newArrayCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
@@ -27,9 +27,9 @@ func newArrayCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	return r
 }
 
-func copyArray(c *Copying) (done bool) {
+func copyArray(c *IncrementalCopy) (done bool) {
 	src, dst := arrayRootAt(c.from, c.src.Root), arrayRootAt(c.into, c.dst.Root)
-	return c.items(&src.slices, &dst.slices, sliceHint, func(r arena.Ref) arena.Ref {
+	return c.copyItems(&src.slices, &dst.slices, sliceHint, func(r arena.Ref) arena.Ref {
 		return dst.copySlice(c.into, c.from, r)
 	})
 }
@@ -57,13 +57,13 @@ func (b *arrayRoot) freeSlice(a *arena.Arena, r arena.Ref) {
 
 func arrayUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	b := arrayRootAt(a, root)
-	return treeUsage(a, &b.slices, samples) + int(b.texts)
+	return treeUsage(a, &b.slices, samples) + int(b.stringBytes)
 }
 
-func arrayWeight(a *arena.Arena, root arena.Ref) int {
+func arrayReadCost(a *arena.Arena, root arena.Ref) int {
 	b := arrayRootAt(a, root)
-	if b.slices.Len() > wholeElements {
-		return heavy
+	if b.slices.Len() > maxMeasuredElements {
+		return hugeCost
 	}
 	return 1 + arrayUsage(a, root, math.MaxInt)
 }
@@ -86,23 +86,23 @@ func visitArray(a *arena.Arena, e entry.Entry, v Visitor) {
 // frozenArray reads a frozen array. It visits the unmodified slices in order, and then the copies of the slices that
 // were modified before the reader reached them. Each copy is made before the slice's first modification.
 type frozenArray struct {
-	last  uint64
-	told  bool   // ArrayLast has been called
-	next  uint64 // ID of the next slice to read
-	ended bool   // the scan of the live tree is complete
-	bits  uint8
-	kept  map[uint64]arena.Ref // copies by slice ID; 0 if the slice did not exist at the freeze
-	texts arrayRoot            // accounts for the string blocks of the copies
+	last      uint64
+	sentLast  bool   // ArrayLast has been called
+	next      uint64 // ID of the next slice to read
+	ended     bool   // the scan of the live tree is complete
+	bits      uint8
+	preserved map[uint64]arena.Ref // copies by slice ID; 0 if the slice did not exist at the freeze
+	texts     arrayRoot            // accounts for the string blocks of the copies
 }
 
-func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenParts) {
+func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
 	x := ArrayOf(a, e)
-	return x.Count(), 0, &frozenArray{last: x.Last(), bits: x.root().bits, kept: map[uint64]arena.Ref{}}
+	return x.Count(), 0, &frozenArray{last: x.Last(), bits: x.root().bits, preserved: map[uint64]arena.Ref{}}
 }
 
 // preserveSlice saves a slice for a running snapshot. It must be called before the slice is modified, created or
 // deleted.
-func (x Array) keepSlice(id uint64) {
+func (x Array) preserveSlice(id uint64) {
 	if !x.e.Frozen() {
 		return
 	}
@@ -110,20 +110,20 @@ func (x Array) keepSlice(id uint64) {
 	if f == nil {
 		return
 	}
-	w := f.parts.(*frozenArray)
-	if _, ok := w.kept[id]; ok || w.ended || id < w.next {
+	w := f.reader.(*frozenArray)
+	if _, ok := w.preserved[id]; ok || w.ended || id < w.next {
 		return
 	}
-	w.kept[id] = 0
+	w.preserved[id] = 0
 	b := x.root()
 	if c, ok := b.find(x.a, id); ok {
-		w.kept[id] = w.texts.copySlice(x.a, x.a, b.slices.Ref(x.a, &c))
+		w.preserved[id] = w.texts.copySlice(x.a, x.a, b.slices.Ref(x.a, &c))
 	}
 }
 
 func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
-	if !w.told {
-		w.told = true
+	if !w.sentLast {
+		w.sentLast = true
 		v.ArrayLast(w.last)
 	}
 	n := 0
@@ -134,7 +134,7 @@ func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
 				v.ArrayValue(s.id<<w.bits+uint64(s.offset(i)), ArrayValue{f.a, value})
 			}
 		}
-		f.seen += int(s.count)
+		f.numRead += int(s.count)
 		n += int(s.count)
 	}
 	if !w.ended {
@@ -147,40 +147,40 @@ func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
 			}
 			r := b.slices.Ref(f.a, &c)
 			id := sliceAt(f.a, r).id
-			if _, ok := w.kept[id]; !ok {
+			if _, ok := w.preserved[id]; !ok {
 				visit(r)
 			}
 			w.next = id + 1
 		}
 	}
-	for id, r := range w.kept {
+	for id, r := range w.preserved {
 		if !w.ended || n >= max {
 			return false
 		}
 		if r != 0 {
 			visit(r)
 		}
-		w.forget(f.a, id)
+		w.freeCopy(f.a, id)
 	}
 	return w.ended
 }
 
 // freeCopy frees the preserved copy of a slice.
-func (w *frozenArray) forget(a *arena.Arena, id uint64) {
-	if r := w.kept[id]; r != 0 {
+func (w *frozenArray) freeCopy(a *arena.Arena, id uint64) {
+	if r := w.preserved[id]; r != 0 {
 		w.texts.freeSlice(a, r)
 	}
-	delete(w.kept, id)
+	delete(w.preserved, id)
 }
 
 func (w *frozenArray) drop(f *Frozen, max int) (done bool) {
 	w.ended = true
-	for id := range w.kept {
+	for id := range w.preserved {
 		max--
 		if max < 0 {
 			return false
 		}
-		w.forget(f.a, id)
+		w.freeCopy(f.a, id)
 	}
 	return true
 }

@@ -39,17 +39,17 @@ type ArrayValue struct {
 func (v ArrayValue) IsNil() bool { return v.s == 0 }
 
 // Text returns the value as a string. Inline values are formatted into buf.
-func (v ArrayValue) Text(room *[32]byte) []byte {
+func (v ArrayValue) Text(buf *[32]byte) []byte {
 	switch v.s & slotKind {
 	case slotText:
 		return slotBlock(v.a, v.s)
 	case slotInteger:
-		return num.AppendInt(room[:0], v.integer())
+		return num.AppendInt(buf[:0], v.integer())
 	case slotFloat:
-		return num.AppendDecimal(room[:0], v.float())
+		return num.AppendDecimal(buf[:0], v.float())
 	default:
-		binary.LittleEndian.PutUint64(room[:], uint64(v.s>>8))
-		return room[:v.s>>2&7]
+		binary.LittleEndian.PutUint64(buf[:], uint64(v.s>>8))
+		return buf[:v.s>>2&7]
 	}
 }
 
@@ -79,7 +79,7 @@ func (b *arrayRoot) makeSlot(a *arena.Arena, value []byte) slot {
 	p := a.View(r, 4+len(value))
 	binary.LittleEndian.PutUint32(p, uint32(len(value)))
 	copy(p[4:], value)
-	b.texts += uint64(a.Size(r))
+	b.stringBytes += uint64(a.Size(r))
 	return slot(r) << 2
 }
 
@@ -99,8 +99,8 @@ func exactFloat(text []byte) (f float64, ok bool) {
 	if !ok || math.Float64bits(f)&slotKind != 0 {
 		return 0, false
 	}
-	var room [400]byte // large enough for any float64 without an exponent
-	return f, bytes.Equal(num.AppendDecimal(room[:0], f), text)
+	var buf [400]byte // large enough for any float64 without an exponent
+	return f, bytes.Equal(num.AppendDecimal(buf[:0], f), text)
 }
 
 // slotBlock returns the string in a slot's out-of-line block.
@@ -114,7 +114,7 @@ func slotBlock(a *arena.Arena, s slot) []byte {
 func (b *arrayRoot) freeSlot(a *arena.Arena, s slot) {
 	if s != 0 && s&slotKind == slotText {
 		r := arena.Ref(s >> 2)
-		b.texts -= uint64(a.Size(r))
+		b.stringBytes -= uint64(a.Size(r))
 		a.Free(r)
 	}
 }

@@ -24,25 +24,25 @@ import (
 // See frozenTable, frozenBlocks, frozenGroup and frozenBytes for how each structure tracks unread data. All methods
 // except the accessors for the frozen metadata require the arena's lock.
 type Frozen struct {
-	a     *arena.Arena
-	value Detached // Root is 0 once the snapshot no longer refers to the value
-	enc   entry.Encoding
-	first int64 // earliest element expiry in Unix ms, or 0
-	owned bool  // the snapshot owns the value and must free it
+	a          *arena.Arena
+	value      Detached // Root is 0 once the snapshot no longer refers to the value
+	enc        entry.Encoding
+	nextExpiry int64 // earliest element expiry in Unix ms, or 0
+	owned      bool  // the snapshot owns the value and must free it
 
-	key    []byte
-	expiry int64 // key expiry in Unix ms, or -1
-	clock  uint32
-	extras Extras
-	len    int
-	blocks int // number of blocks of a list or stream
-	seen   int // elements read so far; bytes for a string
+	key      []byte
+	expiry   int64 // key expiry in Unix ms, or -1
+	clock    uint32
+	features Features
+	len      int
+	blocks   int // number of blocks of a list or stream
+	numRead  int // elements read so far; bytes for a string
 
-	parts frozenParts // nil after everything has been read
+	reader frozenReader // nil after everything has been read
 }
 
 // frozenReader is the type-specific part of a Frozen.
-type frozenParts interface {
+type frozenReader interface {
 	// read passes about max elements to v and reports whether the whole value has been read.
 	read(f *Frozen, max int, v Visitor) (done bool)
 	// drop frees about max blocks that the snapshot owns, excluding the root, and reports whether all of them are
@@ -68,35 +68,35 @@ type Visitor interface {
 }
 
 const (
-	wholeBytes    = 64 << 10 // highest cost of a value that is read in one step; takes under a millisecond
-	wholeElements = 1 << 10  // values with more elements are assumed to be large without being measured
-	elementWeight = 64       // fixed cost per element, in addition to its size
-	stepBytes     = 32 << 10 // approximate number of bytes that one step reads
-	heavy         = 1 << 30  // cost of a value that is too large to measure
+	maxSingleStepCost   = 64 << 10 // highest cost of a value that is read in one step; takes under a millisecond
+	maxMeasuredElements = 1 << 10  // values with more elements are assumed to be large without being measured
+	elementCost         = 64       // fixed cost per element, in addition to its size
+	stepBytes           = 32 << 10 // approximate number of bytes that one step reads
+	hugeCost            = 1 << 30  // cost of a value that is too large to measure
 )
 
 // ReadCost estimates the work of reading e's value in one step, as the length in bytes of an equally expensive string.
 // large reports that the value is too expensive for one step and must be frozen instead. Packed values are never large.
-func Weight(a *arena.Arena, e entry.Entry) (weight int, large bool) {
+func ReadCost(a *arena.Arena, e entry.Entry) (cost int, large bool) {
 	switch {
 	case e.Type() == entry.String && !e.Outline():
-		return elementWeight, false
+		return elementCost, false
 	case e.Type() == entry.String:
-		weight = e.StringLen()
+		cost = e.StringLen()
 	case objects[e.Type()] != nil:
-		weight = a.Size(e.Root())
+		cost = a.Size(e.Root())
 	case !e.Encoding().Packed():
-		weight = kindOf(e.Type(), e.Encoding()).weight(a, e.Root())
+		cost = opsOf(e.Type(), e.Encoding()).readCost(a, e.Root())
 	}
-	if weight == 0 {
+	if cost == 0 {
 		return a.Size(e.Root()), false
 	}
-	return weight, weight > wholeBytes
+	return cost, cost > maxSingleStepCost
 }
 
 // arenaState holds the state of an arena's values that lives on the Go heap, indexed by root. It is attached to the
 // arena.
-type outside struct {
+type arenaState struct {
 	frozen  map[arena.Ref]*Frozen // frozen values that still belong to their entries
 	vectors map[arena.Ref]*vectors
 	totals  VectorTotals // totals over all vector sets
@@ -104,10 +104,10 @@ type outside struct {
 	untrimmed map[*vectors]struct{} // see TrimVectorSets
 }
 
-func outsideOf(a *arena.Arena) *outside {
-	o, ok := a.Attached.(*outside)
+func stateOf(a *arena.Arena) *arenaState {
+	o, ok := a.Attached.(*arenaState)
 	if !ok {
-		o = &outside{frozen: map[arena.Ref]*Frozen{}, vectors: map[arena.Ref]*vectors{}}
+		o = &arenaState{frozen: map[arena.Ref]*Frozen{}, vectors: map[arena.Ref]*vectors{}}
 		o.untrimmed = map[*vectors]struct{}{}
 		a.Attached = o
 	}
@@ -119,13 +119,13 @@ func outsideOf(a *arena.Arena) *outside {
 // consumer. The caller must call Step or Cancel until it reports completion.
 func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 	f := &Frozen{a: a, value: Detach(e), enc: e.Encoding(), key: bytes.Clone(e.Key()), expiry: -1, clock: e.Clock()}
-	f.first, _ = NextExpiry(a, e)
-	f.extras = ExtrasOf(a, e)
+	f.nextExpiry, _ = NextExpiry(a, e)
+	f.features = FeaturesOf(a, e)
 	if ms, ok := e.Expiry(); ok {
 		f.expiry = ms
 	}
-	f.len, f.blocks, f.parts = kindOf(e.Type(), e.Encoding()).freeze(a, e)
-	outsideOf(a).frozen[f.value.Root] = f
+	f.len, f.blocks, f.reader = opsOf(e.Type(), e.Encoding()).freeze(a, e)
+	stateOf(a).frozen[f.value.Root] = f
 	e.SetFrozen(true)
 	return f
 }
@@ -133,7 +133,7 @@ func Freeze(a *arena.Arena, e entry.Entry) *Frozen {
 // frozenOf returns the Frozen for e, whose frozen flag is set. If the snapshot has finished, frozenOf clears the flag
 // and returns nil.
 func frozenOf(a *arena.Arena, e entry.Entry) *Frozen {
-	f := outsideOf(a).frozen[e.Root()]
+	f := stateOf(a).frozen[e.Root()]
 	if f == nil {
 		e.SetFrozen(false)
 	}
@@ -143,12 +143,12 @@ func frozenOf(a *arena.Arena, e entry.Entry) *Frozen {
 // TransferToSnapshot passes ownership of e's value to the snapshot that is reading it. It is called when e, whose
 // frozen flag is set, is about to lose its value. It reports whether there is such a snapshot. If so, the caller must
 // no longer modify or free the value.
-func HandOver(a *arena.Arena, e entry.Entry) bool {
+func TransferToSnapshot(a *arena.Arena, e entry.Entry) bool {
 	f := frozenOf(a, e)
 	if f == nil {
 		return false
 	}
-	f.forget()
+	f.unregister()
 	f.owned = true
 	f.value.Encoding, f.value.Root = e.Encoding(), e.Root() // Type is read without the lock, so do not write it
 	e.SetFrozen(false)
@@ -157,9 +157,9 @@ func HandOver(a *arena.Arena, e entry.Entry) bool {
 
 // unregister removes f from the arena's registry, after which writers no longer preserve data for f. It does nothing if
 // f owns the value.
-func (f *Frozen) forget() {
+func (f *Frozen) unregister() {
 	if !f.owned && f.value.Root != 0 {
-		delete(outsideOf(f.a).frozen, f.value.Root)
+		delete(stateOf(f.a).frozen, f.value.Root)
 		f.value.Root = 0
 	}
 }
@@ -168,37 +168,37 @@ func (f *Frozen) forget() {
 // max blocks. Step reports whether all work is done.
 func (f *Frozen) Step(max int, v Visitor) (done bool) {
 	defer crash.GuardKey(f.key)
-	if f.parts != nil {
-		if !f.parts.read(f, max, v) {
+	if f.reader != nil {
+		if !f.reader.read(f, max, v) {
 			return false
 		}
-		if f.seen != f.len {
-			panic(fmt.Sprintf("BUG: types: %d of the %d elements of a frozen %s were read", f.seen, f.len, f.value.Type))
+		if f.numRead != f.len {
+			panic(fmt.Sprintf("BUG: types: %d of the %d elements of a frozen %s were read", f.numRead, f.len, f.value.Type))
 		}
-		f.parts = nil
-		f.forget()
+		f.reader = nil
+		f.unregister()
 	}
 	return FreeStep(f.a, &f.value, max)
 }
 
 // Cancel stops reading early. It frees about max blocks that the snapshot owns and reports whether all work is done.
-func (f *Frozen) Drop(max int) (done bool) {
-	if f.parts != nil {
-		f.forget()
-		if !f.parts.drop(f, max) {
+func (f *Frozen) Cancel(max int) (done bool) {
+	if f.reader != nil {
+		f.unregister()
+		if !f.reader.drop(f, max) {
 			return false
 		}
-		f.parts = nil
+		f.reader = nil
 	}
 	return FreeStep(f.a, &f.value, max)
 }
 
 // Abandon stops reading a value whose arena is about to be released. It frees no blocks and returns immediately.
 func (f *Frozen) Abandon() {
-	if z, ok := f.parts.(*frozenVectors); ok {
+	if z, ok := f.reader.(*frozenVectors); ok {
 		z.drop(f, 0)
 	}
-	f.parts = nil
+	f.reader = nil
 }
 
 // Key returns the name of the key at the time of the freeze.
@@ -211,7 +211,7 @@ func (f *Frozen) Type() entry.Type { return f.value.Type }
 func (f *Frozen) Encoding() entry.Encoding { return f.enc }
 
 // NextExpiry returns the earliest element expiry at the time of the freeze. See the function NextExpiry.
-func (f *Frozen) NextExpiry() (ms int64, ok bool) { return f.first, f.first != 0 }
+func (f *Frozen) NextExpiry() (ms int64, ok bool) { return f.nextExpiry, f.nextExpiry != 0 }
 
 // Len returns the number of elements, fields, members or entries. For a string it returns the length in bytes.
 func (f *Frozen) Len() int { return f.len }
@@ -220,7 +220,7 @@ func (f *Frozen) Len() int { return f.len }
 func (f *Frozen) Expiry() (ms int64, ok bool) { return max(f.expiry, 0), f.expiry >= 0 }
 
 // NumItems returns the result of the function NumItems at the time of the freeze.
-func (f *Frozen) Parts() int {
+func (f *Frozen) NumItems() int {
 	if f.blocks != 0 {
 		return f.blocks
 	}
@@ -228,12 +228,12 @@ func (f *Frozen) Parts() int {
 }
 
 // Features returns the optional features that the value used at the time of the freeze.
-func (f *Frozen) Extras() Extras { return f.extras }
+func (f *Frozen) Features() Features { return f.features }
 
 // Clock returns the key's LRU or LFU access clock at the time of the freeze.
 func (f *Frozen) Clock() uint32 { return f.clock }
 
 // FrozenValues returns the number of frozen values in a that still belong to their entries.
 func FrozenValues(a *arena.Arena) int {
-	return len(outsideOf(a).frozen)
+	return len(stateOf(a).frozen)
 }

@@ -18,11 +18,11 @@ import (
 //
 // Blocks added after the freeze are ignored, even if they reuse the ref of a recorded block.
 type frozenBlocks struct {
-	used  func(a *arena.Arena, r arena.Ref) []byte // returns the used prefix of a block
-	refs  []arena.Ref
-	next  int            // index in refs of the next block to read
-	kept  map[int][]byte // copies, by index in refs
-	taken []uint64       // bitset over the indexes of refs
+	used      func(a *arena.Arena, r arena.Ref) []byte // returns the used prefix of a block
+	refs      []arena.Ref
+	next      int            // index in refs of the next block to read
+	preserved map[int][]byte // copies, by index in refs
+	taken     []uint64       // bitset over the indexes of refs
 	// slots maps a ref to its index in refs plus one. It is a linear-probing hash table that is at most half full. A Go
 	// map would take five times as long to fill, and all clients wait during that time.
 	slots []uint32
@@ -32,12 +32,12 @@ type frozenBlocks struct {
 func newFrozenBlocks(a *arena.Arena, t *tree.Tree, used func(a *arena.Arena, r arena.Ref) []byte) frozenBlocks {
 	size := bits.Len(uint(2*max(t.Len(), 1) - 1))
 	l := frozenBlocks{
-		used:  used,
-		refs:  make([]arena.Ref, 0, t.Len()),
-		kept:  map[int][]byte{},
-		taken: make([]uint64, (t.Len()+63)/64),
-		slots: make([]uint32, 1<<size),
-		shift: uint8(32 - size),
+		used:      used,
+		refs:      make([]arena.Ref, 0, t.Len()),
+		preserved: map[int][]byte{},
+		taken:     make([]uint64, (t.Len()+63)/64),
+		slots:     make([]uint32, 1<<size),
+		shift:     uint8(32 - size),
 	}
 	t.Walk(a, func(it tree.Item) bool {
 		l.refs = append(l.refs, it.Ref)
@@ -64,14 +64,14 @@ func (l *frozenBlocks) unchanged(r arena.Ref) (i int, ok bool) {
 	if i < l.next || l.isTaken(i) {
 		return 0, false
 	}
-	_, changed := l.kept[i]
+	_, changed := l.preserved[i]
 	return i, !changed
 }
 
 // preserve copies block r if necessary. It must be called before the block is modified, moved or freed.
-func (l *frozenBlocks) keep(a *arena.Arena, r arena.Ref) {
+func (l *frozenBlocks) preserve(a *arena.Arena, r arena.Ref) {
 	if i, ok := l.unchanged(r); ok {
-		l.kept[i] = bytes.Clone(l.used(a, r))
+		l.preserved[i] = bytes.Clone(l.used(a, r))
 	}
 }
 
@@ -89,15 +89,15 @@ func (l *frozenBlocks) take(r arena.Ref) bool {
 // read. visit returns the number of elements in the block.
 func (l *frozenBlocks) readBlocks(f *Frozen, max int, visit func(b []byte) int) (done bool) {
 	for n, size := 0, 0; n < max && size < stepBytes && l.next < len(l.refs); l.next++ {
-		b, kept := l.kept[l.next]
+		b, kept := l.preserved[l.next]
 		if !kept {
 			b = l.used(f.a, l.refs[l.next])
 		}
 		count := visit(b)
-		f.seen += count
+		f.numRead += count
 		n += count
 		size += len(b)
-		delete(l.kept, l.next)
+		delete(l.preserved, l.next)
 		if l.isTaken(l.next) {
 			f.a.Free(l.refs[l.next])
 		}

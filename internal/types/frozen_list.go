@@ -10,7 +10,7 @@ import (
 type frozenList struct{ frozenBlocks }
 
 func newFrozenList(a *arena.Arena, root arena.Ref) *frozenList {
-	t := settledTree(a, root)
+	t := syncedTree(a, root)
 	if t == nil {
 		panic("BUG: types: cannot freeze a list with a single listpack")
 	}
@@ -25,13 +25,13 @@ func (l *frozenList) read(f *Frozen, max int, v Visitor) (done bool) {
 }
 
 // listReadCost implements ReadCost for a list. It returns 0 for a list with a single listpack.
-func listWeight(a *arena.Arena, root arena.Ref) (sum int) {
-	t := settledTree(a, root)
+func listReadCost(a *arena.Arena, root arena.Ref) (sum int) {
+	t := syncedTree(a, root)
 	if t == nil {
 		return 0
 	}
-	if t.Len() > wholeElements {
-		return heavy
+	if t.Len() > maxMeasuredElements {
+		return hugeCost
 	}
 	t.Walk(a, func(it tree.Item) bool {
 		sum += a.Size(it.Ref)
@@ -43,35 +43,35 @@ func listWeight(a *arena.Arena, root arena.Ref) (sum int) {
 // frozenOf returns the reader of the frozen list, or nil if no snapshot is reading the list.
 func (l List) frozenOf() *frozenList {
 	if f := frozenOf(l.a, l.e); f != nil {
-		return f.parts.(*frozenList)
+		return f.reader.(*frozenList)
 	}
 	return nil
 }
 
 // preserveBlock must be called before the listpack at s is modified, moved or freed.
-func (l List) keepBlock(s *spot) {
+func (l List) preserveBlock(s *listCursor) {
 	if l.e.Frozen() {
-		l.keepRef(l.ref(s))
+		l.preserveRef(l.ref(s))
 	}
 }
 
 // preserveEnd preserves the listpack at one end of the list. The entry's frozen flag must be set.
-func (l List) keepEnd(end ListEnd) {
+func (l List) preserveEnd(end ListEnd) {
 	if f := l.frozenOf(); f != nil {
-		f.keep(l.a, rootOf(l.a, l.e.Root()).block(l.a, end))
+		f.preserve(l.a, rootOf(l.a, l.e.Root()).block(l.a, end))
 	}
 }
 
 // preserveIfContains preserves the listpack b at s if b contains val.
-func (l List) keepMatches(s *spot, b, val []byte) {
+func (l List) preserveIfContains(s *listCursor, b, val []byte) {
 	if l.e.Frozen() && listpack.Find(b, listpack.First(b), val, 0) != listpack.End {
-		l.keepRef(l.ref(s))
+		l.preserveRef(l.ref(s))
 	}
 }
 
-func (l List) keepRef(r arena.Ref) {
+func (l List) preserveRef(r arena.Ref) {
 	if f := l.frozenOf(); f != nil {
-		f.keep(l.a, r)
+		f.preserve(l.a, r)
 	}
 }
 
@@ -88,13 +88,13 @@ func (l List) dropBlock(r arena.Ref) {
 }
 
 // preserveLastBlock must be called before the tree is freed. r is the only remaining listpack.
-func (l List) unplant(r arena.Ref) {
+func (l List) preserveLastBlock(r arena.Ref) {
 	if !l.e.Frozen() {
 		return
 	}
 	if f := frozenOf(l.a, l.e); f != nil {
-		f.parts.(*frozenList).keep(l.a, r)
-		f.forget()
+		f.reader.(*frozenList).preserve(l.a, r)
+		f.unregister()
 		l.e.SetFrozen(false)
 	}
 }

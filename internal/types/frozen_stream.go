@@ -57,9 +57,9 @@ type Delivery struct {
 // frozenStream reads a frozen stream: first the packs, then the consumer groups.
 type frozenStream struct {
 	frozenBlocks
-	info   StreamInfo
-	told   bool           // StreamInfo has been called
-	groups []*frozenGroup // unread groups, in order
+	info     StreamInfo
+	sentInfo bool           // StreamInfo has been called
+	groups   []*frozenGroup // unread groups, in order
 
 	idempotency *Idempotency // copy made before the first modification, or nil
 	ended       bool         // StreamIdempotency has been called
@@ -69,26 +69,26 @@ type frozenStream struct {
 // the scan has passed the entry. As in frozenTable, an unread entry is copied before it is first modified or removed,
 // and an entry added ahead of the scan is excluded.
 type frozenGroup struct {
-	ref       arena.Ref
-	taken     bool // the stream dropped the group, and the snapshot owns it
-	info      GroupInfo
-	consumers []frozenConsumer
-	numbers   map[arena.Ref]int // index in consumers, by ref
+	ref           arena.Ref
+	taken         bool // the stream dropped the group, and the snapshot owns it
+	info          GroupInfo
+	consumers     []frozenConsumer
+	consumerIndex map[arena.Ref]int // index in consumers, by ref
 
-	begun    bool     // StreamGroup has been called
-	next     StreamID // the scan has passed all lower IDs
-	passed   bool     // the scan of the PEL is complete
-	settled  map[StreamID]struct{}
-	kept     []pendingBlock
-	listed   bool           // StreamConsumers has been called
-	consumer int            // index of the next consumer to report
-	released []pendingBlock // scanned pending entries that have no consumer
-	ended    bool           // StreamReleased has been called
+	sentInfo  bool     // StreamGroup has been called
+	next      StreamID // the scan has passed all lower IDs
+	scanDone  bool     // the scan of the PEL is complete
+	excluded  map[StreamID]struct{}
+	preserved []pendingBlock
+	sentCount bool           // StreamConsumers has been called
+	consumer  int            // index of the next consumer to report
+	released  []pendingBlock // scanned pending entries that have no consumer
+	ended     bool           // StreamReleased has been called
 }
 
 type frozenConsumer struct {
 	info  ConsumerInfo
-	told  bool
+	sent  bool
 	owned []Delivery // the consumer's pending entries that were scanned but not yet reported
 }
 
@@ -107,11 +107,11 @@ func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 
 func newFrozenGroup(a *arena.Arena, r arena.Ref) *frozenGroup {
 	b := groupAt(a, r)
-	g := &frozenGroup{ref: r, numbers: map[arena.Ref]int{}, settled: map[StreamID]struct{}{}}
+	g := &frozenGroup{ref: r, consumerIndex: map[arena.Ref]int{}, excluded: map[StreamID]struct{}{}}
 	g.info = GroupInfo{append([]byte(nil), nameAt(a, r, groupNameAt)...), b.last, b.read, b.pending.Len()}
 	b.consumers.Walk(a, func(it tree.Item) bool {
 		c := consumerAt(a, it.Ref)
-		g.numbers[it.Ref] = len(g.consumers)
+		g.consumerIndex[it.Ref] = len(g.consumers)
 		info := ConsumerInfo{bytes.Clone(nameAt(a, it.Ref, consumerNameAt)), c.seenMs, c.activeMs, c.pending.Len()}
 		g.consumers = append(g.consumers, frozenConsumer{info: info})
 		return true
@@ -127,10 +127,10 @@ func (s Stream) Visit(v StreamVisitor) {
 }
 
 // streamReadCost implements ReadCost for a stream.
-func streamWeight(a *arena.Arena, root arena.Ref) (sum int) {
+func streamReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 	b := streamRootAt(a, root)
-	if b.packs.Len() > wholeElements {
-		return heavy
+	if b.packs.Len() > maxMeasuredElements {
+		return hugeCost
 	}
 	b.packs.Walk(a, func(it tree.Item) bool {
 		sum += a.Size(it.Ref)
@@ -138,7 +138,7 @@ func streamWeight(a *arena.Arena, root arena.Ref) (sum int) {
 	})
 	b.groups.Walk(a, func(it tree.Item) bool {
 		g := groupAt(a, it.Ref)
-		sum += elementWeight * (1 + g.pending.Len() + g.consumers.Len())
+		sum += elementCost * (1 + g.pending.Len() + g.consumers.Len())
 		return true
 	})
 	return sum
@@ -147,16 +147,16 @@ func streamWeight(a *arena.Arena, root arena.Ref) (sum int) {
 // frozenOf returns the reader of the frozen stream, or nil if no snapshot is reading the stream.
 func (s Stream) frozenOf() *frozenStream {
 	if f := frozenOf(s.a, s.e); f != nil {
-		return f.parts.(*frozenStream)
+		return f.reader.(*frozenStream)
 	}
 	return nil
 }
 
 // preservePack must be called before the pack in block r is modified or moved.
-func (s Stream) keepPack(r arena.Ref) {
+func (s Stream) preservePack(r arena.Ref) {
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil {
-			f.keep(s.a, r)
+			f.preserve(s.a, r)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func (s Stream) frozenGroup(r arena.Ref) *frozenGroup {
 
 // transferGroup passes a deleted group to a snapshot that has not read it yet. It reports whether there is such a
 // snapshot.
-func (s Stream) handOverGroup(r arena.Ref) bool {
+func (s Stream) transferGroup(r arena.Ref) bool {
 	g := s.frozenGroup(r)
 	if g == nil {
 		return false
@@ -196,26 +196,26 @@ func (s Stream) handOverGroup(r arena.Ref) bool {
 
 // preservePending must be called before the pending entry in block r is modified or removed, if the stream's frozen
 // flag is set.
-func (g Group) keepPending(r arena.Ref) {
+func (g Group) preservePending(r arena.Ref) {
 	f, p := g.s.frozenGroup(g.r), pendingAt(g.s.a, r)
-	if f != nil && f.settle(p.id) {
-		f.kept = append(f.kept, *p)
+	if f != nil && f.exclude(p.id) {
+		f.preserved = append(f.preserved, *p)
 	}
 }
 
 // excludePending must be called when a pending entry is added, if the stream's frozen flag is set.
-func (g Group) settlePending(id StreamID) {
+func (g Group) excludePending(id StreamID) {
 	if f := g.s.frozenGroup(g.r); f != nil {
-		f.settle(id)
+		f.exclude(id)
 	}
 }
 
 // exclude makes the scan skip id. It reports whether the scan would otherwise have visited id.
-func (g *frozenGroup) settle(id StreamID) bool {
-	if _, ok := g.settled[id]; ok || g.passed || id.Less(g.next) {
+func (g *frozenGroup) exclude(id StreamID) bool {
+	if _, ok := g.excluded[id]; ok || g.scanDone || id.Less(g.next) {
 		return false
 	}
-	g.settled[id] = struct{}{}
+	g.excluded[id] = struct{}{}
 	return true
 }
 
@@ -224,12 +224,12 @@ func (s *frozenStream) read(f *Frozen, max int, v Visitor) (done bool) {
 }
 
 func (s *frozenStream) readStream(f *Frozen, max int, v StreamVisitor) (done bool) {
-	if !s.told {
+	if !s.sentInfo {
 		if !s.readBlocks(f, max, func(b []byte) int { return visitPack(b, v) }) {
 			return false
 		}
 		v.StreamInfo(s.info, len(s.groups))
-		s.told = true
+		s.sentInfo = true
 	}
 	for len(s.groups) > 0 {
 		g := s.groups[0]
@@ -242,7 +242,7 @@ func (s *frozenStream) readStream(f *Frozen, max int, v StreamVisitor) (done boo
 		s.groups = s.groups[1:]
 	}
 	if !s.ended {
-		s.keepProducers(f.a, streamRootAt(f.a, f.value.Root))
+		s.preserveProducers(f.a, streamRootAt(f.a, f.value.Root))
 		s.ended = true
 		v.StreamIdempotency(*s.idempotency)
 	}
@@ -251,7 +251,7 @@ func (s *frozenStream) readStream(f *Frozen, max int, v StreamVisitor) (done boo
 
 // preserveProducers copies the idempotency state of the stream with the given root, unless it was already copied or
 // read.
-func (s *frozenStream) keepProducers(a *arena.Arena, root *streamRoot) {
+func (s *frozenStream) preserveProducers(a *arena.Arena, root *streamRoot) {
 	if s.idempotency == nil && !s.ended {
 		i := idempotencyOf(a, root)
 		s.idempotency = &i
@@ -259,10 +259,10 @@ func (s *frozenStream) keepProducers(a *arena.Arena, root *streamRoot) {
 }
 
 // preserveProducers must be called before the idempotency settings or records are modified.
-func (s Stream) keepProducers() {
+func (s Stream) preserveProducers() {
 	if s.e.Frozen() {
 		if f := s.frozenOf(); f != nil {
-			f.keepProducers(s.a, s.root())
+			f.preserveProducers(s.a, s.root())
 		}
 	}
 }
@@ -278,23 +278,23 @@ func visitPack(b []byte, v StreamVisitor) int {
 // read passes about max items to v and reports whether the group is finished. If the snapshot owns the group, read
 // finally frees everything except the group's own block.
 func (g *frozenGroup) read(a *arena.Arena, max int, v StreamVisitor) (done bool) {
-	if !g.begun {
+	if !g.sentInfo {
 		v.StreamGroup(g.info)
-		g.begun = true
+		g.sentInfo = true
 	}
 	max -= g.readPending(a, max, v)
-	if !g.passed || len(g.kept) > 0 {
+	if !g.scanDone || len(g.preserved) > 0 {
 		return false
 	}
-	if !g.listed {
+	if !g.sentCount {
 		v.StreamConsumers(len(g.consumers))
-		g.listed = true
+		g.sentCount = true
 	}
 	for ; g.consumer < len(g.consumers); g.consumer++ {
 		c := &g.consumers[g.consumer]
-		if !c.told {
+		if !c.sent {
 			v.StreamConsumer(c.info)
-			c.told = true
+			c.sent = true
 		}
 		for ; len(c.owned) > 0; c.owned = c.owned[1:] {
 			if max <= 0 {
@@ -307,38 +307,38 @@ func (g *frozenGroup) read(a *arena.Arena, max int, v StreamVisitor) (done bool)
 	}
 	if !g.ended {
 		g.ended = true
-		v.StreamReleased(g.inTurn())
+		v.StreamReleased(g.releasedInOrder())
 	}
 	return !g.taken || freeGroup(a, g.ref, max+1)
 }
 
 // readPending passes up to max pending entries to v and returns the number processed.
 func (g *frozenGroup) readPending(a *arena.Arena, max int, v StreamVisitor) (n int) {
-	for ; n < max && len(g.kept) > 0; n++ {
-		last := len(g.kept) - 1
-		g.meet(&g.kept[last], v)
-		g.kept = g.kept[:last]
+	for ; n < max && len(g.preserved) > 0; n++ {
+		last := len(g.preserved) - 1
+		g.visitPending(&g.preserved[last], v)
+		g.preserved = g.preserved[:last]
 	}
-	if g.passed || n >= max {
+	if g.scanDone || n >= max {
 		return n
 	}
 	it := pendingFrom(a, &groupAt(a, g.ref).pending, g.next)
 	for n < max {
-		g.passed = !it.Next()
-		if g.passed {
+		g.scanDone = !it.Next()
+		if g.scanDone {
 			return n
 		}
 		n++
 		p := pendingAt(a, it.r)
-		if _, ok := g.settled[p.id]; ok {
-			delete(g.settled, p.id)
+		if _, ok := g.excluded[p.id]; ok {
+			delete(g.excluded, p.id)
 		} else {
-			g.meet(p, v)
+			g.visitPending(p, v)
 		}
 		if next, ok := p.id.Next(); ok {
 			g.next = next
 		} else {
-			g.passed = true
+			g.scanDone = true
 			return n
 		}
 	}
@@ -346,7 +346,7 @@ func (g *frozenGroup) readPending(a *arena.Arena, max int, v StreamVisitor) (n i
 }
 
 // visitPending passes a pending entry to v and records the entry under its consumer.
-func (g *frozenGroup) meet(p *pendingBlock, v StreamVisitor) {
+func (g *frozenGroup) visitPending(p *pendingBlock, v StreamVisitor) {
 	if p.consumer == 0 {
 		g.released = append(g.released, *p)
 		v.StreamPending(Delivery{ID: p.id, Count: p.count})
@@ -354,12 +354,12 @@ func (g *frozenGroup) meet(p *pendingBlock, v StreamVisitor) {
 	}
 	d := Delivery{p.id, p.deliveredMs, p.count}
 	v.StreamPending(d)
-	c := &g.consumers[g.numbers[p.consumer]]
+	c := &g.consumers[g.consumerIndex[p.consumer]]
 	c.owned = append(c.owned, d)
 }
 
 // releasedInOrder returns the released entries in claim order.
-func (g *frozenGroup) inTurn() []Delivery {
+func (g *frozenGroup) releasedInOrder() []Delivery {
 	slices.SortFunc(g.released, func(x, y pendingBlock) int { return cmp.Compare(x.deliveredMs, y.deliveredMs) })
 	all := make([]Delivery, len(g.released))
 	for i, p := range g.released {

@@ -22,30 +22,31 @@ import (
 // element that is added ahead of the scan is excluded immediately. As a result, the reader sees exactly the elements
 // that existed at the freeze, once each.
 type frozenTable struct {
-	kind    *tableKind
-	pos     uint64              // the scan has passed all lower reversed hashes
-	settled map[string]struct{} // names ahead of the scan that it must skip
-	kept    [][]byte            // serialized copies of elements; see preserve
-	refs    []arena.Ref         // scratch buffer
+	ops       *elementOps
+	pos       uint64              // the scan has passed all lower reversed hashes
+	excluded  map[string]struct{} // names ahead of the scan that it must skip
+	preserved [][]byte            // serialized copies of elements; see preserve
+	refs      []arena.Ref         // scratch buffer
 }
 
 const (
 	allPassed = 1 << 32
-	keptChunk = 64 << 10 // copies are stored in chunks of this many bytes, so no large buffer is ever reallocated
+	// copies are stored in chunks of this many bytes, so no large buffer is ever reallocated
+	preservedChunkSize = 64 << 10
 
-	keptHeader = 8 + 4 + 4 // size of the header of a preserved element
+	preservedHeaderSize = 8 + 4 + 4 // size of the header of a preserved element
 )
 
 // tableReadCost implements ReadCost for a value whose root block starts with a hash table.
-func tableWeight(a *arena.Arena, root arena.Ref) (sum int) {
+func tableReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 	t := rootTable(a, root)
-	if t.Len() > wholeElements {
-		return heavy
+	if t.Len() > maxMeasuredElements {
+		return hugeCost
 	}
 	var refs [64]arena.Ref
 	for b := range t.Buckets() {
 		for _, r := range t.Bucket(a, b, refs[:0]) {
-			sum += elementWeight + a.Size(r)
+			sum += elementCost + a.Size(r)
 		}
 	}
 	return sum
@@ -55,71 +56,71 @@ func (t *frozenTable) passed(sum uint64) bool { return uint64(bits.Reverse32(uin
 
 // preserveElement must be called before the element in block r is modified or removed, if e's frozen flag is set. sum
 // is the hash of the element's name.
-func keepElement(a *arena.Arena, e entry.Entry, sum uint64, r arena.Ref) {
+func preserveElement(a *arena.Arena, e entry.Entry, sum uint64, r arena.Ref) {
 	f := frozenOf(a, e)
 	if f == nil {
 		return
 	}
-	t := f.parts.(*frozenTable)
+	t := f.reader.(*frozenTable)
 	if t.passed(sum) {
 		return
 	}
-	name := t.kind.name(a, r)
-	if _, ok := t.settled[string(name)]; !ok {
-		t.settled[string(name)] = struct{}{}
-		t.keep(name, t.kind.value(a, r), t.kind.expiry(a, r))
+	name := t.ops.name(a, r)
+	if _, ok := t.excluded[string(name)]; !ok {
+		t.excluded[string(name)] = struct{}{}
+		t.preserve(name, t.ops.value(a, r), t.ops.expiry(a, r))
 	}
 }
 
 // excludeElement must be called when an element is added, if e's frozen flag is set.
-func settleElement(a *arena.Arena, e entry.Entry, sum uint64, name []byte) {
+func excludeElement(a *arena.Arena, e entry.Entry, sum uint64, name []byte) {
 	f := frozenOf(a, e)
 	if f == nil {
 		return
 	}
-	if t := f.parts.(*frozenTable); !t.passed(sum) {
-		t.settled[string(name)] = struct{}{}
+	if t := f.reader.(*frozenTable); !t.passed(sum) {
+		t.excluded[string(name)] = struct{}{}
 	}
 }
 
 // preserve appends a copy of an element to t.preserved in this format:
 //
 //	[expiry: 8][name length: 4][value length: 4][name][value]
-func (t *frozenTable) keep(name, value []byte, expiry int64) {
-	size := keptHeader + len(name) + len(value)
-	last := len(t.kept) - 1
-	if last < 0 || cap(t.kept[last])-len(t.kept[last]) < size {
-		t.kept = append(t.kept, make([]byte, 0, max(size, keptChunk)))
+func (t *frozenTable) preserve(name, value []byte, expiry int64) {
+	size := preservedHeaderSize + len(name) + len(value)
+	last := len(t.preserved) - 1
+	if last < 0 || cap(t.preserved[last])-len(t.preserved[last]) < size {
+		t.preserved = append(t.preserved, make([]byte, 0, max(size, preservedChunkSize)))
 		last++
 	}
-	b := binary.LittleEndian.AppendUint64(t.kept[last], uint64(expiry))
+	b := binary.LittleEndian.AppendUint64(t.preserved[last], uint64(expiry))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(name)))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(value)))
 	b = append(b, name...)
-	t.kept[last] = append(b, value...)
+	t.preserved[last] = append(b, value...)
 }
 
 // readPreserved passes up to max preserved elements to v and returns the amount of work done.
-func (t *frozenTable) readKept(f *Frozen, max int, v Visitor) (n int) {
-	for ; n < max && len(t.kept) > 0; n++ {
-		b := t.kept[0]
+func (t *frozenTable) readPreserved(f *Frozen, max int, v Visitor) (n int) {
+	for ; n < max && len(t.preserved) > 0; n++ {
+		b := t.preserved[0]
 		if len(b) == 0 {
-			t.kept = t.kept[1:]
+			t.preserved = t.preserved[1:]
 			continue
 		}
 		expiry := int64(binary.LittleEndian.Uint64(b))
 		nameLen, valueLen := binary.LittleEndian.Uint32(b[8:]), binary.LittleEndian.Uint32(b[12:])
-		name, rest := b[keptHeader:keptHeader+nameLen], b[keptHeader+nameLen:]
+		name, rest := b[preservedHeaderSize:preservedHeaderSize+nameLen], b[preservedHeaderSize+nameLen:]
 		value := rest[:valueLen]
-		t.kept[0] = rest[valueLen:]
-		f.seen++
-		t.kind.visit(v, name, value, expiry)
+		t.preserved[0] = rest[valueLen:]
+		f.numRead++
+		t.ops.visit(v, name, value, expiry)
 	}
 	return n
 }
 
 func (t *frozenTable) read(f *Frozen, max int, v Visitor) (done bool) {
-	n := t.readKept(f, max, v)
+	n := t.readPreserved(f, max, v)
 	members := rootTable(f.a, f.value.Root)
 	for size := 0; n < max && size < stepBytes && t.pos < allPassed; n++ {
 		var next uint64
@@ -136,23 +137,23 @@ func (t *frozenTable) read(f *Frozen, max int, v Visitor) (done bool) {
 			t.pos = allPassed
 		}
 	}
-	return t.pos == allPassed && len(t.kept) == 0
+	return t.pos == allPassed && len(t.preserved) == 0
 }
 
 // readOne passes the element in block r to v, unless the element is excluded or was already read. It returns the number
 // of bytes passed.
 func (t *frozenTable) readOne(f *Frozen, r arena.Ref, v Visitor) int {
-	name := t.kind.name(f.a, r)
+	name := t.ops.name(f.a, r)
 	if t.passed(hashField(name)) { // already read; the element was in a separate bucket before the table shrank
 		return 0
 	}
-	if _, ok := t.settled[string(name)]; ok {
-		delete(t.settled, string(name))
+	if _, ok := t.excluded[string(name)]; ok {
+		delete(t.excluded, string(name))
 		return 0
 	}
-	f.seen++
-	value := t.kind.value(f.a, r)
-	t.kind.visit(v, name, value, t.kind.expiry(f.a, r))
+	f.numRead++
+	value := t.ops.value(f.a, r)
+	t.ops.visit(v, name, value, t.ops.expiry(f.a, r))
 	return len(name) + len(value)
 }
 

@@ -67,7 +67,7 @@ func (r *reader) StreamOwned(p Delivery) { r.note("%s/%s %v", r.group, r.consume
 func (r *reader) StreamIdempotency(i Idempotency) {
 	for _, p := range i.Producers {
 		for n := range p.Records {
-			p.Records[n].Lost = false // what a snapshot says of this may be younger than the rest
+			p.Records[n].Deleted = false // what a snapshot says of this may be younger than the rest
 		}
 	}
 	r.note("idempotency %v", i)
@@ -135,7 +135,7 @@ func (s *subject) fresh() {
 func (s *subject) put(name, value string) {
 	switch s.e.Type() {
 	case entry.Hash:
-		HashOf(s.a, s.e).SetUntil([]byte(name), []byte(value), int64(len(value)%4), HashLimits{})
+		HashOf(s.a, s.e).SetWithExpiry([]byte(name), []byte(value), int64(len(value)%4), HashLimits{})
 	case entry.Set:
 		SetOf(s.a, s.e).Add([]byte(name), SetLimits{})
 	case entry.ZSet:
@@ -207,7 +207,7 @@ func (s *subject) changeFields(op int, name string, many int) {
 		h.AllowExpiry()
 		h.SetExpiry([]byte(name), int64(many%3))
 	case op == 8:
-		h.Update([]byte(name), []byte(name), HashLimits{})
+		h.SetKeepTTL([]byte(name), []byte(name), HashLimits{})
 	case s.e.Encoding().Expiring():
 		Expire(s.a, s.e, 2, min(many, s.len()-1), func([]byte) {})
 	}
@@ -258,9 +258,9 @@ func (s *subject) changeStream(op, n, many int) {
 	last := st.Info().Last
 	switch op {
 	case 0:
-		st.Record(name, []byte(fmt.Sprint(n%5)), last, int64(n%2)*1000)
+		st.RecordIID(name, []byte(fmt.Sprint(n%5)), last, int64(n%2)*1000)
 	case 1:
-		st.Repeated()
+		st.CountDuplicate()
 	}
 	if op == 9 {
 		switch n % 7 {
@@ -341,7 +341,7 @@ func (s *subject) content() []string {
 			r.Field(it.Field(), it.Value(), it.Expiry())
 		}
 	case entry.Set:
-		visitTimedSet(s.a, s.e, &r)
+		visitExpiringSet(s.a, s.e, &r)
 	case entry.ZSet:
 		for it := ZSetOf(s.a, s.e).Members(); it.Next(); {
 			r.Member(it.Member(), it.Score())
@@ -403,7 +403,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 				s.change()
 			}
 			if cut == 0 {
-				for !f.Drop(rapid.IntRange(1, 20).Draw(t, "max")) {
+				for !f.Cancel(rapid.IntRange(1, 20).Draw(t, "max")) {
 				}
 				break
 			}
@@ -437,8 +437,8 @@ func TestFrozenNeighbour(t *testing.T) {
 	var r reader
 	for !f.Step(1, &r) {
 	}
-	if want := []string{"m0", "m1", "m2", "m3", "m4"}; !slices.Equal(r.content, want) || f.Parts() != 2 {
-		t.Fatalf("%q was read in %d listpacks", r.content, f.Parts())
+	if want := []string{"m0", "m1", "m2", "m3", "m4"}; !slices.Equal(r.content, want) || f.NumItems() != 2 {
+		t.Fatalf("%q was read in %d listpacks", r.content, f.NumItems())
 	}
 	m.check()
 	m.free()

@@ -44,7 +44,7 @@ func (h Hash) pack() []byte {
 }
 
 // mutablePack returns the listpack for writing. The capacity of the result extends to the end of the block.
-func (h Hash) packRoom() []byte {
+func (h Hash) mutablePack() []byte {
 	if r := h.e.Root(); h.a.Lent(r) {
 		h.e.SetRoot(h.a.Own(r))
 	}
@@ -119,7 +119,7 @@ func (f *HashField) ValueLen() int {
 // Expiry returns the field's expiry in Unix ms, or 0 if the field does not expire.
 func (f *HashField) Expiry() int64 {
 	if f.lp == nil {
-		return f.pair.time()
+		return f.pair.expiry()
 	}
 	return f.expiry
 }
@@ -141,7 +141,7 @@ func (h Hash) Find(name []byte) (f HashField, ok bool) {
 		return f, true
 	}
 	if h.e.Encoding().Expiring() {
-		return h.findTimed(name)
+		return h.findExpiring(name)
 	}
 	p, ok := h.findPair(hashField(name), name)
 	if ok {
@@ -183,7 +183,7 @@ func (h Hash) Prepare(args [][]byte, l HashLimits) {
 		}
 		sum += len(arg)
 	}
-	b := h.packRoom()
+	b := h.mutablePack()
 	switch {
 	case !listpack.SafeToAdd(b, sum):
 		h.convert()
@@ -200,7 +200,7 @@ func (h Hash) Prepare(args [][]byte, l HashLimits) {
 // and value must not point into the hash.
 func (h Hash) Set(name, value []byte, l HashLimits) (created bool) {
 	if h.e.Encoding().Expiring() {
-		return h.setTimed(name, value, 0, l)
+		return h.setExpiring(name, value, 0, l)
 	}
 	if h.isListpack() && max(len(name), len(value)) > l.Value {
 		h.convert()
@@ -216,7 +216,7 @@ func (h Hash) Set(name, value []byte, l HashLimits) (created bool) {
 }
 
 func (h Hash) setElement(name, value []byte) (created bool) {
-	b := h.packRoom()
+	b := h.mutablePack()
 	if pos := findField(b, name); pos != listpack.End {
 		pos = listpack.Next(b, pos)
 		b = h.grow(b, listpack.ReplaceSize(b, pos, value))
@@ -237,7 +237,7 @@ func (h Hash) setPair(name, value []byte) (created bool) {
 	}
 	r := p.Ref()
 	if h.e.Frozen() {
-		keepElement(h.a, h.e, sum, r)
+		preserveElement(h.a, h.e, sum, r)
 	}
 	if n := pairSize(len(name), len(value)); h.a.Fits(r, n) {
 		writePair(h.a.View(r, n), name, value)
@@ -250,7 +250,7 @@ func (h Hash) setPair(name, value []byte) (created bool) {
 
 func (h Hash) insertPair(sum uint64, name, value []byte) {
 	if h.e.Frozen() {
-		settleElement(h.a, h.e, sum, name)
+		excludeElement(h.a, h.e, sum, name)
 	}
 	h.table().Insert(h.a, sum, table.TagOf(sum), newPair(h.a, name, value), hashPair)
 }
@@ -262,7 +262,7 @@ func (h Hash) Delete(name []byte) bool {
 		return h.deleteTriple(name)
 	}
 	if h.isListpack() {
-		b := h.packRoom()
+		b := h.mutablePack()
 		pos := findField(b, name)
 		if pos == listpack.End {
 			return false
@@ -278,10 +278,10 @@ func (h Hash) Delete(name []byte) bool {
 	}
 	r := p.Ref()
 	if h.e.Frozen() {
-		keepElement(h.a, h.e, sum, r)
+		preserveElement(h.a, h.e, sum, r)
 	}
-	if timeAt(h.a, r) != 0 {
-		inHash.unschedule(h.a, timedRootAt(h.a, h.e.Root()), r)
+	if expiryAt(h.a, r) != 0 {
+		hashElements.unschedule(h.a, expiringRootAt(h.a, h.e.Root()), r)
 	}
 	h.table().Delete(h.a, sum, p, hashPair)
 	h.a.Free(r)
@@ -291,7 +291,7 @@ func (h Hash) Delete(name []byte) bool {
 // convert converts a listpack to a hashtable.
 func (h Hash) convert() {
 	if h.e.Encoding() == entry.ListpackEx {
-		h.convertTimed()
+		h.convertExpiring()
 		return
 	}
 	old := h.e.Root()

@@ -124,7 +124,7 @@ func TestHashAllocatesNothing(t *testing.T) {
 				size += len(it.Field()) + len(it.Value())
 			}
 			p := table.Page{Room: 10}
-			for it := h.Page(&p); it.Next(); {
+			for it := h.ScanPage(&p); it.Next(); {
 				size++
 			}
 		}); n != 0 {

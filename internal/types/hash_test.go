@@ -289,7 +289,7 @@ func TestHashWalkGuarantee(t *testing.T) {
 			if first || p.Full {
 				p.Full, p.Room = false, 1+rng.IntN(30)
 			}
-			for it := m.h.Page(&p); it.Next(); {
+			for it := m.h.ScanPage(&p); it.Next(); {
 				delete(missing, string(it.Field()))
 			}
 			if rng.IntN(30) == 0 {
@@ -378,8 +378,8 @@ func TestHashRandom(t *testing.T) {
 		}
 		fair(t, "Random", one, fields)
 		n := 0
-		h.Draw(rng, 200*fields, func(f *HashField) { drawn[string(f.Field())]++; n++ })
-		h.Draw(rng, 1, func(*HashField) { n++ })
+		h.SampleWithReplacement(rng, 200*fields, func(f *HashField) { drawn[string(f.Field())]++; n++ })
+		h.SampleWithReplacement(rng, 1, func(*HashField) { n++ })
 		if n != 200*fields+1 {
 			t.Errorf("Draw visited %d fields, want %d", n, 200*fields+1)
 		}

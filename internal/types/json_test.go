@@ -29,7 +29,7 @@ func TestFrozenDocument(t *testing.T) {
 			t.Fatal(err)
 		}
 		e := p.Edit(Object(a, temp.at), nil, func(size int) []byte { return ResizeObject(a, temp.at, size) },
-			func(from, to int) { Changing(a, temp.at, from, to) })
+			func(from, to int) { BeforeObjectWrite(a, temp.at, from, to) })
 		for _, i := range e.Outermost() {
 			change(e, i)
 		}

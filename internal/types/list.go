@@ -15,9 +15,9 @@ import (
 type ListFill int
 
 const (
-	entryOverhead = 8       // Redis's estimate of the maximum overhead per element, in bytes
-	countedMax    = 8 << 10 // byte limit of a listpack that is limited by element count
-	aloneMin      = 1 << 30 // an element of at least this many bytes always gets its own listpack
+	entryOverhead   = 8       // Redis's estimate of the maximum overhead per element, in bytes
+	maxCountedBytes = 8 << 10 // byte limit of a listpack that is limited by element count
+	minPlainSize    = 1 << 30 // an element of at least this many bytes always gets its own listpack
 )
 
 // fits reports whether a listpack of size bytes and count elements is within the limit.
@@ -25,23 +25,23 @@ func (f ListFill) fits(size, count int) bool {
 	if f < 0 {
 		return size <= f.bytes()
 	}
-	return size <= countedMax && count <= int(f)
+	return size <= maxCountedBytes && count <= int(f)
 }
 
 // bytes returns the maximum size of a listpack with several elements.
 func (f ListFill) bytes() int {
 	if f == oneListpack {
-		return aloneMin
+		return minPlainSize
 	}
 	if f < 0 {
 		return 4 << 10 << (min(-f, 5) - 1)
 	}
-	return countedMax
+	return maxCountedBytes
 }
 
 // allows reports whether an element of n bytes may be added to the listpack b.
 func (f ListFill) allows(b []byte, n int) bool {
-	return n < aloneMin && f.fits(len(b)+n+entryOverhead, listpack.NumElements(b)+1)
+	return n < minPlainSize && f.fits(len(b)+n+entryOverhead, listpack.NumElements(b)+1)
 }
 
 // allowsMerge reports whether the listpacks x and y may be merged.
@@ -101,7 +101,7 @@ func ListOf(a *arena.Arena, e entry.Entry) List { return List{a, e} }
 // IsNil reports whether the list does not exist.
 func (l List) IsNil() bool { return l.e.IsNil() }
 
-func (l List) tree() *tree.Tree { return settledTree(l.a, l.e.Root()) }
+func (l List) tree() *tree.Tree { return syncedTree(l.a, l.e.Root()) }
 
 // rootOf returns the root block as a listTree, or nil if the root block is a listpack.
 func rootOf(a *arena.Arena, root arena.Ref) *listTree {
@@ -114,7 +114,7 @@ func rootOf(a *arena.Arena, root arena.Ref) *listTree {
 
 // syncedTree flushes the cached state of a listTree and returns its tree, which stays accurate until the next push or
 // pop. It returns nil if the root block is a listpack.
-func settledTree(a *arena.Arena, root arena.Ref) *tree.Tree {
+func syncedTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 	p := rootOf(a, root)
 	if p == nil {
 		return nil
@@ -126,7 +126,7 @@ func settledTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 	}
 	for end, r := range p.ends {
 		if r != 0 {
-			c := p.place(a, ListEnd(end))
+			c := p.cursor(a, ListEnd(end))
 			p.tree.SetWeight(a, &c, uint32(listpack.NumElements(listBlock(a, r))))
 		}
 	}
@@ -135,7 +135,7 @@ func settledTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 }
 
 // cursor returns a cursor at the first or last block.
-func (p *listTree) place(a *arena.Arena, end ListEnd) tree.Cursor {
+func (p *listTree) cursor(a *arena.Arena, end ListEnd) tree.Cursor {
 	if end == Head {
 		return p.tree.First(a)
 	}
@@ -145,7 +145,7 @@ func (p *listTree) place(a *arena.Arena, end ListEnd) tree.Cursor {
 // block returns the first or last block and caches its ref.
 func (p *listTree) block(a *arena.Arena, end ListEnd) arena.Ref {
 	if p.ends[end] == 0 {
-		c := p.place(a, end)
+		c := p.cursor(a, end)
 		p.ends[end] = p.tree.Ref(a, &c)
 	}
 	return p.ends[end]
@@ -162,8 +162,8 @@ func (p *listTree) pack(a *arena.Arena, end ListEnd) []byte {
 
 // push adds val to the listpack at one end if val fits in the existing block, and reports whether it did.
 func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) bool {
-	const most = 10 // maximum encoding overhead of an element, in bytes
-	need := len(val) + most
+	const maxOverhead = 10 // maximum encoding overhead of an element, in bytes
+	need := len(val) + maxOverhead
 	b := p.pack(a, end)
 	switch {
 	case !f.allows(b, len(val)):
@@ -191,7 +191,7 @@ func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) boo
 
 // drop removes the element at one end, unless it is the only element of its listpack. underused reports that the block
 // is now less than half full and should be trimmed.
-func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, roomy bool) {
+func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, underused bool) {
 	b := p.pack(a, end)
 	if listpack.NumElements(b) == 1 {
 		return false, false
@@ -205,7 +205,7 @@ func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, roomy bool) {
 		b, _ = listpack.Delete(b, listpack.Last(b))
 	}
 	size := a.Size(p.ends[end])
-	return true, 2*len(b) < size && size > newBlockRoom
+	return true, 2*len(b) < size && size > newBlockSize
 }
 
 func newListTree(a *arena.Arena) (arena.Ref, *tree.Tree) {
@@ -235,23 +235,23 @@ func (l List) Len() int {
 }
 
 // listCursor identifies one listpack of a list: either the root block or an item of the tree.
-type spot struct {
+type listCursor struct {
 	t *tree.Tree // nil if the listpack is the root block
 	c tree.Cursor
 }
 
 // end returns a cursor at the first or last listpack.
-func (l List) end(end ListEnd) (s spot) {
+func (l List) end(end ListEnd) (s listCursor) {
 	s.t = l.tree()
 	if s.t == nil {
 		return s
 	}
-	s.c = rootOf(l.a, l.e.Root()).place(l.a, end)
+	s.c = rootOf(l.a, l.e.Root()).cursor(l.a, end)
 	return s
 }
 
 // step moves s one listpack toward end and reports whether that listpack exists. If not, s is left undefined.
-func (l List) step(s *spot, end ListEnd) bool {
+func (l List) step(s *listCursor, end ListEnd) bool {
 	if s.t == nil {
 		return false
 	}
@@ -261,7 +261,7 @@ func (l List) step(s *spot, end ListEnd) bool {
 	return s.t.Next(l.a, &s.c)
 }
 
-func (l List) ref(s *spot) arena.Ref {
+func (l List) ref(s *listCursor) arena.Ref {
 	if s.t == nil {
 		return l.e.Root()
 	}
@@ -269,10 +269,10 @@ func (l List) ref(s *spot) arena.Ref {
 }
 
 // pack returns the listpack at s. The capacity of the result extends to the end of the block.
-func (l List) pack(s *spot) []byte { return listBlock(l.a, l.ref(s)) }
+func (l List) pack(s *listCursor) []byte { return listBlock(l.a, l.ref(s)) }
 
 // relocate records that the listpack at s has moved to block r.
-func (l List) relocate(s *spot, r arena.Ref) {
+func (l List) relocate(s *listCursor, r arena.Ref) {
 	if s.t == nil {
 		l.e.SetRoot(r)
 	} else {
@@ -281,7 +281,7 @@ func (l List) relocate(s *spot, r arena.Ref) {
 }
 
 // updateCount stores the element count of b, the listpack at s, in the tree.
-func (l List) count(s *spot, b []byte) {
+func (l List) updateCount(s *listCursor, b []byte) {
 	if s.t != nil {
 		s.t.SetWeight(l.a, &s.c, uint32(listpack.NumElements(b)))
 	}
@@ -289,7 +289,7 @@ func (l List) count(s *spot, b []byte) {
 
 // grow ensures that b, the listpack at s, has a block of at least size bytes. To limit copying, the block grows by at
 // least an eighth, up to the limit f. A short single listpack gets only the size that it needs.
-func (l List) grow(s *spot, b []byte, size int, f ListFill) []byte {
+func (l List) grow(s *listCursor, b []byte, size int, f ListFill) []byte {
 	if size <= cap(b) {
 		return b
 	}
@@ -306,7 +306,7 @@ func (l List) grow(s *spot, b []byte, size int, f ListFill) []byte {
 }
 
 // trim moves b, the listpack at s, to the smallest block that fits.
-func (l List) trim(s *spot, b []byte) []byte {
+func (l List) trim(s *listCursor, b []byte) []byte {
 	if arena.RoundUp(len(b)) >= cap(b) {
 		return b
 	}
@@ -320,17 +320,17 @@ func (l List) trim(s *spot, b []byte) []byte {
 
 // shrink calls trim if more than a quarter of the block is unused. The threshold exceeds the slack that grow adds, so a
 // list that alternately grows and shrinks is not copied each time.
-func (l List) shrink(s *spot, b []byte) {
+func (l List) shrink(s *listCursor, b []byte) {
 	if 4*len(b) < 3*cap(b) {
 		l.trim(s, b)
 	}
 }
 
 // add prepends or appends val to b, the listpack at s.
-func (l List) add(s *spot, b []byte, end ListEnd, val []byte, f ListFill) {
-	l.keepBlock(s)
+func (l List) add(s *listCursor, b []byte, end ListEnd, val []byte, f ListFill) {
+	l.preserveBlock(s)
 	b = l.grow(s, b, listpack.InsertSize(b, val), f)
-	l.count(s, addTo(b, end, val))
+	l.updateCount(s, addTo(b, end, val))
 }
 
 // addTo prepends or appends val to the listpack b.
@@ -342,15 +342,15 @@ func addTo(b []byte, end ListEnd, val []byte) []byte {
 }
 
 // newBlock allocates a block of at least capacity bytes with a listpack that contains only val.
-func (l List) newBlock(val []byte, room int) tree.Item {
-	size := max(room, listpack.EmptySize+listpack.EncodedSize(val))
+func (l List) newBlock(val []byte, capacity int) tree.Item {
+	size := max(capacity, listpack.EmptySize+listpack.EncodedSize(val))
 	r := l.a.Alloc(size)
 	listpack.Append(listpack.New(l.a.Bytes(r, size)), val)
 	return tree.Item{Ref: r, Weight: 1}
 }
 
 // convertToTree converts a single-listpack list to a tree. It does nothing if the list is already a tree.
-func (l List) plant(s *spot) {
+func (l List) convertToTree(s *listCursor) {
 	if s.t != nil {
 		return
 	}
@@ -359,12 +359,12 @@ func (l List) plant(s *spot) {
 	r, t := newListTree(l.a)
 	t.Append(l.a, it, nil)
 	l.e.SetRoot(r)
-	*s = spot{t: t, c: t.First(l.a)}
+	*s = listCursor{t: t, c: t.First(l.a)}
 }
 
 // collapseTree replaces the tree by a single listpack if the tree is empty or holds one small listpack. It must be
 // called after elements are removed.
-func (l List) tidy() {
+func (l List) collapseTree() {
 	const small = 1 << 10 // up to this listpack size in bytes, the overhead of the tree is significant
 	t := l.tree()
 	if t == nil || t.Len() > 1 {
@@ -381,7 +381,7 @@ func (l List) tidy() {
 		}
 		t.Clear(l.a, nil)
 	}
-	l.unplant(r)
+	l.preserveLastBlock(r)
 	l.a.Free(root)
 	l.e.SetRoot(r)
 }
@@ -389,7 +389,7 @@ func (l List) tidy() {
 // Push adds a copy of val at one end of the list. val must not point into the list.
 func (l List) Push(end ListEnd, val []byte, f ListFill) {
 	if l.e.Frozen() {
-		l.keepEnd(end)
+		l.preserveEnd(end)
 	}
 	if p := rootOf(l.a, l.e.Root()); p != nil && p.push(l.a, end, val, f) {
 		return
@@ -398,21 +398,21 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 	b := l.pack(&s)
 	if f.allows(b, len(val)) || listpack.IsEmpty(b) {
 		if size := listpack.InsertSize(b, val); s.t != nil && size > cap(b) {
-			b = l.grow(&s, b, max(size, min(size+min(size/3, maxEndRoom), f.bytes())), f)
+			b = l.grow(&s, b, max(size, min(size+min(size/3, maxEndGrowth), f.bytes())), f)
 		}
 		l.add(&s, b, end, val, f)
 		return
 	}
 	l.trim(&s, b) // the listpack is full
-	l.plant(&s)
-	room := 0
+	l.convertToTree(&s)
+	capacity := 0
 	switch {
 	case f < 0 && s.t.Len() >= manyBlocks:
-		room = f.bytes()
+		capacity = f.bytes()
 	case f < 0:
-		room = newBlockRoom
+		capacity = newBlockSize
 	}
-	it := l.newBlock(val, room)
+	it := l.newBlock(val, capacity)
 	if end == Head {
 		s.t.Prepend(l.a, it, nil)
 	} else {
@@ -422,19 +422,19 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 
 // The blocks at the ends of a tree reserve capacity for future elements.
 const (
-	newBlockRoom = 512     // initial size of a block if the fill limit is in bytes
-	maxEndRoom   = 4 << 10 // a full block grows by a third, but by at most this many bytes
+	newBlockSize = 512     // initial size of a block if the fill limit is in bytes
+	maxEndGrowth = 4 << 10 // a full block grows by a third, but by at most this many bytes
 	manyBlocks   = 16      // from this many blocks on, new blocks are allocated at their full size
 )
 
 // Drop removes the element at one end of a non-empty list. The caller must delete the key if the list becomes empty.
 func (l List) Drop(end ListEnd) {
 	if l.e.Frozen() {
-		l.keepEnd(end)
+		l.preserveEnd(end)
 	}
 	if p := rootOf(l.a, l.e.Root()); p != nil {
-		switch done, roomy := p.drop(l.a, end); {
-		case done && roomy:
+		switch done, underused := p.drop(l.a, end); {
+		case done && underused:
 			s := l.end(end)
 			l.trim(&s, l.pack(&s))
 			return
@@ -445,8 +445,8 @@ func (l List) Drop(end ListEnd) {
 	s := l.end(end)
 	b := l.pack(&s)
 	b, _ = listpack.Delete(b, endOf(b, end))
-	if l.settle(&s, b) {
-		l.tidy()
+	if l.afterRemove(&s, b) {
+		l.collapseTree()
 	}
 }
 
@@ -460,13 +460,13 @@ func endOf(b []byte, end ListEnd) int {
 
 // afterRemove updates the list after elements were removed from b, the listpack at s. If b is now empty, afterRemove
 // deletes b from the tree, moves s to the next listpack or past the end, and returns true.
-func (l List) settle(s *spot, b []byte) (gone bool) {
+func (l List) afterRemove(s *listCursor, b []byte) (deleted bool) {
 	if s.t != nil && listpack.IsEmpty(b) {
 		l.a.Free(l.ref(s))
 		s.t.Delete(l.a, &s.c, nil)
 		return true
 	}
-	l.count(s, b)
+	l.updateCount(s, b)
 	l.shrink(s, b)
 	return false
 }

@@ -8,14 +8,14 @@ import (
 // Set replaces element i with a copy of val. It requires 0 <= i < Len.
 func (l List) Set(i int, val []byte, f ListFill) {
 	s, offset := l.at(i)
-	l.keepBlock(&s)
+	l.preserveBlock(&s)
 	if r := l.ref(&s); l.a.Lent(r) {
 		l.relocate(&s, l.a.Own(r))
 	}
 	b := l.pack(&s)
 	pos := listpack.Seek(b, offset)
 	// Redis replaces in place even if the listpack exceeds the fill limit, so f affects only the block size.
-	if size := listpack.ReplaceSize(b, pos, val); size < aloneMin || listpack.NumElements(b) == 1 {
+	if size := listpack.ReplaceSize(b, pos, val); size < minPlainSize || listpack.NumElements(b) == 1 {
 		b = l.grow(&s, b, size, f)
 		l.shrink(&s, listpack.Replace(b, pos, val))
 		return
@@ -32,14 +32,14 @@ func (l List) Insert(pivot, val []byte, side ListEnd, f ListFill) bool {
 		return false
 	}
 	l.insert(&s, pos, val, side, f)
-	l.tidy()
+	l.collapseTree()
 	return true
 }
 
 // insert inserts val next to the element at pos in the listpack at s. It produces the same listpacks as Redis, because
 // DUMP exposes them.
-func (l List) insert(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
-	l.keepBlock(s)
+func (l List) insert(s *listCursor, pos int, val []byte, side ListEnd, f ListFill) {
+	l.preserveBlock(s)
 	b := l.pack(s)
 	if f.allows(b, len(val)) {
 		b = l.grow(s, b, listpack.InsertSize(b, val), f)
@@ -48,10 +48,10 @@ func (l List) insert(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
 		} else {
 			b = listpack.Insert(b, pos, val)
 		}
-		l.count(s, b)
+		l.updateCount(s, b)
 		return
 	}
-	l.plant(s)
+	l.convertToTree(s)
 	if side == Tail && listpack.Next(b, pos) != listpack.End || side == Head && pos != listpack.First(b) {
 		l.split(s, pos, val, side, f)
 		return
@@ -68,7 +68,7 @@ func (l List) insert(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
 }
 
 // insertBlock inserts a listpack next to the listpack at s and moves s to the new listpack.
-func (l List) insertBlock(s *spot, it tree.Item, side ListEnd) {
+func (l List) insertBlock(s *listCursor, it tree.Item, side ListEnd) {
 	if side == Tail {
 		s.t.InsertAfter(l.a, &s.c, it, nil)
 	} else {
@@ -78,7 +78,7 @@ func (l List) insertBlock(s *spot, it tree.Item, side ListEnd) {
 
 // split splits the listpack at s before or after the element at pos and adds val to the half that does not contain that
 // element. It then merges small listpacks with their neighbors.
-func (l List) split(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
+func (l List) split(s *listCursor, pos int, val []byte, side ListEnd, f ListFill) {
 	b := l.pack(s)
 	if side == Tail {
 		pos = listpack.Next(b, pos)
@@ -88,36 +88,36 @@ func (l List) split(s *spot, pos int, val []byte, side ListEnd, f ListFill) {
 		before++
 	}
 	total := listpack.NumElements(b)
-	alone := len(val) >= aloneMin
+	alone := len(val) >= minPlainSize
 
-	room := len(b)
+	capacity := len(b)
 	if !alone {
-		room = listpack.InsertSize(b, val)
+		capacity = listpack.InsertSize(b, val)
 	}
-	r := l.a.Alloc(room)
-	part := l.a.Bytes(r, len(b))
-	copy(part, b)
+	r := l.a.Alloc(capacity)
+	half := l.a.Bytes(r, len(b))
+	copy(half, b)
 	if side == Tail {
-		part, b = listpack.DeleteRange(part, 0, before), listpack.DeleteRange(b, before, total)
+		half, b = listpack.DeleteRange(half, 0, before), listpack.DeleteRange(b, before, total)
 	} else {
-		part, b = listpack.DeleteRange(part, before, total), listpack.DeleteRange(b, 0, before)
+		half, b = listpack.DeleteRange(half, before, total), listpack.DeleteRange(b, 0, before)
 	}
 	switch {
 	case alone:
 	case side == Tail:
-		part = listpack.Prepend(part, val)
+		half = listpack.Prepend(half, val)
 	default:
-		part = listpack.Append(part, val)
+		half = listpack.Append(half, val)
 	}
-	l.count(s, b)
+	l.updateCount(s, b)
 	l.trim(s, b)
 	center := s.t.Index(l.a, &s.c)
 	items := s.t.Len()
 	if alone {
 		l.insertBlock(s, l.newBlock(val, 0), side)
 	}
-	l.insertBlock(s, tree.Item{Ref: r, Weight: uint32(listpack.NumElements(part))}, side)
-	l.trim(s, part)
+	l.insertBlock(s, tree.Item{Ref: r, Weight: uint32(listpack.NumElements(half))}, side)
+	l.trim(s, half)
 	if side == Head {
 		center += s.t.Len() - items
 	}
@@ -143,18 +143,18 @@ func (l List) merge(t *tree.Tree, i int, f ListFill) bool {
 	if i < 0 || i+1 >= t.Len() {
 		return false
 	}
-	s := spot{t, t.AtIndex(l.a, i)}
+	s := listCursor{t, t.AtIndex(l.a, i)}
 	next := s
 	t.Next(l.a, &next.c)
 	x, y := l.pack(&s), l.pack(&next)
 	if !f.allowsMerge(x, y) {
 		return false
 	}
-	l.keepBlock(&s)
-	l.keepBlock(&next)
+	l.preserveBlock(&s)
+	l.preserveBlock(&next)
 	x = l.grow(&s, x, listpack.MergeSize(x, y), f)
 	x = listpack.Merge(x, y)
-	l.count(&s, x)
+	l.updateCount(&s, x)
 	l.trim(&s, x)
 	l.a.Free(l.ref(&next))
 	t.Delete(l.a, &next.c, nil)
@@ -166,16 +166,16 @@ func (l List) merge(t *tree.Tree, i int, f ListFill) bool {
 func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	for s := l.end(end); removed < count; {
 		b := l.pack(&s)
-		l.keepMatches(&s, b, val)
-		spare := 0 // number of matches to skip
+		l.preserveIfContains(&s, b, val)
+		skip := 0 // number of matches to skip
 		if end == Tail {
-			spare = max(0, matches(b, val)-(count-removed))
+			skip = max(0, countMatches(b, val)-(count-removed))
 		}
-		b, n := removeMatches(b, val, spare, count-removed)
+		b, n := removeMatches(b, val, skip, count-removed)
 		removed += n
 		// If the listpack is deleted, s moves to the next listpack.
-		gone := n > 0 && l.settle(&s, b)
-		if gone && end == Head {
+		deleted := n > 0 && l.afterRemove(&s, b)
+		if deleted && end == Head {
 			if s.t.AtEnd(l.a, &s.c) {
 				break
 			}
@@ -183,12 +183,12 @@ func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 			break
 		}
 	}
-	l.tidy()
+	l.collapseTree()
 	return removed
 }
 
 // countMatches returns the number of elements of b that equal val.
-func matches(b, val []byte) (n int) {
+func countMatches(b, val []byte) (n int) {
 	for pos := listpack.Find(b, listpack.First(b), val, 0); pos != listpack.End; n++ {
 		pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
 	}
@@ -196,9 +196,9 @@ func matches(b, val []byte) (n int) {
 }
 
 // removeMatches skips the first skip elements of b that equal val, and then removes up to limit such elements.
-func removeMatches(b, val []byte, spare, limit int) (_ []byte, removed int) {
+func removeMatches(b, val []byte, skip, limit int) (_ []byte, removed int) {
 	pos := listpack.Find(b, listpack.First(b), val, 0)
-	for ; spare > 0; spare-- {
+	for ; skip > 0; skip-- {
 		pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
 	}
 	for pos != listpack.End && removed < limit {
@@ -221,8 +221,8 @@ func (l List) DeleteRange(from, count int) {
 	}
 	t := l.tree()
 	if t == nil {
-		s := spot{}
-		l.settle(&s, listpack.DeleteRange(l.pack(&s), from, count))
+		s := listCursor{}
+		l.afterRemove(&s, listpack.DeleteRange(l.pack(&s), from, count))
 		return
 	}
 	first, skip := l.at(from)
@@ -231,20 +231,20 @@ func (l List) DeleteRange(from, count int) {
 	lastLen := int(t.Item(l.a, &last.c).Weight)
 	switch {
 	case i == j && (skip > 0 || offset+1 < lastLen):
-		l.keepBlock(&first)
-		l.settle(&first, listpack.DeleteRange(l.pack(&first), skip, count))
+		l.preserveBlock(&first)
+		l.afterRemove(&first, listpack.DeleteRange(l.pack(&first), skip, count))
 		return
 	case offset+1 < lastLen:
-		l.keepBlock(&last)
-		l.settle(&last, listpack.DeleteRange(l.pack(&last), 0, offset+1))
+		l.preserveBlock(&last)
+		l.afterRemove(&last, listpack.DeleteRange(l.pack(&last), 0, offset+1))
 		j--
 	}
 	if skip > 0 {
-		l.keepBlock(&first)
+		l.preserveBlock(&first)
 		b := l.pack(&first)
-		l.settle(&first, listpack.DeleteRange(b, skip, listpack.NumElements(b)))
+		l.afterRemove(&first, listpack.DeleteRange(b, skip, listpack.NumElements(b)))
 		i++
 	}
 	t.DeleteRange(l.a, i, j-i+1, nil, func(it tree.Item) { l.dropBlock(it.Ref) })
-	l.tidy()
+	l.collapseTree()
 }

@@ -9,13 +9,13 @@ import (
 // freeList frees about n listpacks of a list and reports whether all listpacks are freed. It does not free the root
 // block.
 func freeList(a *arena.Arena, root arena.Ref, n int) (done bool) {
-	t := settledTree(a, root)
+	t := syncedTree(a, root)
 	return t == nil || t.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) })
 }
 
 // listFreeEffort returns the number of listpacks in a list.
-func listEffort(a *arena.Arena, root arena.Ref) int {
-	if t := settledTree(a, root); t != nil {
+func listFreeEffort(a *arena.Arena, root arena.Ref) int {
+	if t := syncedTree(a, root); t != nil {
 		return t.Len()
 	}
 	return 1
@@ -29,16 +29,16 @@ func copyListpack(into, from *arena.Arena, src arena.Ref) arena.Ref {
 }
 
 func newListCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
-	if settledTree(from, root) == nil {
+	if syncedTree(from, root) == nil {
 		return copyListpack(into, from, root)
 	}
 	r, _ := newListTree(into)
 	return r
 }
 
-func copyList(c *Copying) (done bool) {
-	src := settledTree(c.from, c.src.Root)
-	return src == nil || c.items(src, settledTree(c.into, c.dst.Root), nil, func(r arena.Ref) arena.Ref {
+func copyList(c *IncrementalCopy) (done bool) {
+	src := syncedTree(c.from, c.src.Root)
+	return src == nil || c.copyItems(src, syncedTree(c.into, c.dst.Root), nil, func(r arena.Ref) arena.Ref {
 		return copyListpack(c.into, c.from, r)
 	})
 }

@@ -189,7 +189,7 @@ func (m *listModel) checkBlock(b []byte, count int, atEnd bool) {
 	if n := listpack.NumElements(b); n != count || n == 0 && len(m.want) > 0 {
 		m.t.Fatalf("a listpack has %d elements, weight %d", n, count)
 	}
-	room := newBlockRoom
+	room := newBlockSize
 	if atEnd && m.fill < 0 {
 		room = m.fill.bytes()
 	}
@@ -362,7 +362,7 @@ func TestListFreeStep(t *testing.T) {
 	for i := range 500 {
 		m.push(Tail, fmt.Sprint(i))
 	}
-	if n := Effort(m.a, m.l.e); n != 500 {
+	if n := FreeEffort(m.a, m.l.e); n != 500 {
 		t.Errorf("the effort is %d for 500 blocks", n)
 	}
 	d, steps := Detach(m.l.e), 1

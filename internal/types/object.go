@@ -40,7 +40,7 @@ func ObjectNamed(name string) (t entry.Type, typ *object.Type) {
 
 // IsFlat reports whether values of type t are one block of bytes. A frozen flat value is passed to Visitor.Text in
 // chunks.
-func Flat(t entry.Type) bool { return t == entry.String || objects[t] != nil }
+func IsFlat(t entry.Type) bool { return t == entry.String || objects[t] != nil }
 
 // VisitFlat passes a flat value to v. The caller has reassembled the value from its chunks.
 func VisitFlat(t entry.Type, value []byte, v Visitor) {
@@ -56,9 +56,9 @@ func Object(a *arena.Arena, e entry.Entry) []byte { return a.View(e.Root(), a.Si
 
 // BeforeObjectWrite must be called before bytes [from, to) of the single-block object in e are modified. It preserves
 // them for a running snapshot.
-func Changing(a *arena.Arena, e entry.Entry, from, to int) {
+func BeforeObjectWrite(a *arena.Arena, e entry.Entry, from, to int) {
 	if e.Frozen() {
-		KeepText(a, e, from, to)
+		PreserveBytes(a, e, from, to)
 	}
 }
 
@@ -80,10 +80,10 @@ func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
 }
 
 // singleBlockOps is the row for all single-block objects. Large ones are frozen in the same way as long strings.
-var ofObject = kind{
-	visit: func(a *arena.Arena, e entry.Entry, v Visitor) { VisitFlat(e.Type(), Object(a, e), v) },
-	parts: func(*arena.Arena, entry.Entry) int { return 1 },
-	freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenParts) {
-		return a.Size(e.Root()), 0, &frozenText{kept: map[int][]byte{}}
+var singleBlockOps = typeOps{
+	visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { VisitFlat(e.Type(), Object(a, e), v) },
+	numItems: func(*arena.Arena, entry.Entry) int { return 1 },
+	freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
+		return a.Size(e.Root()), 0, &frozenBytes{preserved: map[int][]byte{}}
 	},
 }

@@ -19,23 +19,23 @@ func (r *objectReader) Text(chunk []byte) { r.text = append(r.text, chunk...) }
 func TestFrozenObject(t *testing.T) {
 	a := pairsArena(t)
 	before := a.Used()
-	temp := newTempEntry(a, entry.CountMin, entry.Own, NewObject(a, 10*textChunk))
+	temp := newTempEntry(a, entry.CountMin, entry.Own, NewObject(a, 10*chunkSize))
 	value := Object(a, temp.at)
 	set := func(at int, c byte) {
-		Changing(a, temp.at, at, at+1)
+		BeforeObjectWrite(a, temp.at, at, at+1)
 		value[at] = c
 	}
 	for i := range value {
 		value[i] = byte(i / 1000)
 	}
-	if _, large := Weight(a, temp.at); !large {
+	if _, large := ReadCost(a, temp.at); !large {
 		t.Fatal("the object is not large")
 	}
 	want, f := bytes.Clone(value), Freeze(a, temp.at)
 	got := &objectReader{}
 	for i := 0; !f.Step(1, got); i++ {
-		set(i*textChunk, 'a') // was just read
-		set(len(value)-1-i*textChunk, 'b')
+		set(i*chunkSize, 'a') // was just read
+		set(len(value)-1-i*chunkSize, 'b')
 	}
 	if !bytes.Equal(got.text, want) {
 		t.Error("the snapshot reads what has changed")

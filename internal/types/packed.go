@@ -53,7 +53,7 @@ func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 }
 
 // ListBuilder builds a list from whole listpacks and individual elements. The caller must call Take or Free.
-type TempPacks struct {
+type ListBuilder struct {
 	a     *arena.Arena
 	fill  ListFill
 	packs []tree.Item
@@ -61,10 +61,10 @@ type TempPacks struct {
 }
 
 // NewListBuilder returns a builder for a list in arena a.
-func NewTempPacks(a *arena.Arena, f ListFill) TempPacks { return TempPacks{a: a, fill: f} }
+func NewListBuilder(a *arena.Arena, f ListFill) ListBuilder { return ListBuilder{a: a, fill: f} }
 
 // Len returns the number of elements.
-func (t *TempPacks) Len() (n int) {
+func (t *ListBuilder) Len() (n int) {
 	for _, it := range t.packs {
 		n += int(it.Weight)
 	}
@@ -75,13 +75,13 @@ func (t *TempPacks) Len() (n int) {
 }
 
 // AppendPack appends a copy of a non-empty listpack, regardless of the fill limit.
-func (t *TempPacks) AppendPack(pack []byte) {
+func (t *ListBuilder) AppendPack(pack []byte) {
 	t.closePack()
 	t.packs = append(t.packs, tree.Item{Ref: NewPacked(t.a, pack), Weight: uint32(listpack.NumElements(pack))})
 }
 
 // Append appends a copy of an element.
-func (t *TempPacks) Append(val []byte) {
+func (t *ListBuilder) Append(val []byte) {
 	if t.open != nil && !t.fill.allows(t.open, len(val)) {
 		t.closePack()
 	}
@@ -91,7 +91,7 @@ func (t *TempPacks) Append(val []byte) {
 	t.open = listpack.Append(t.open, val)
 }
 
-func (t *TempPacks) closePack() {
+func (t *ListBuilder) closePack() {
 	if b := t.open; b != nil {
 		t.open = nil
 		t.AppendPack(b)
@@ -100,7 +100,7 @@ func (t *TempPacks) closePack() {
 
 // Take returns the root of the list, for use in an entry of the same arena. The list must not be empty. t must not be
 // used afterwards.
-func (t *TempPacks) Take() arena.Ref {
+func (t *ListBuilder) Take() arena.Ref {
 	t.closePack()
 	if len(t.packs) == 1 {
 		return t.packs[0].Ref
@@ -115,7 +115,7 @@ func (t *TempPacks) Take() arena.Ref {
 }
 
 // Free frees the list. t must not be used afterwards.
-func (t *TempPacks) Free() {
+func (t *ListBuilder) Free() {
 	for _, it := range t.packs {
 		t.a.Free(it.Ref)
 	}

@@ -18,10 +18,10 @@ import (
 type pair struct{ p unsafe.Pointer }
 
 const (
-	timedLength = 0xFE // marks an expiring element; smaller lengths take one byte
-	longLength  = 0xFF
+	expiryMarker = 0xFE // marks an expiring element; smaller lengths take one byte
+	longLength   = 0xFF
 
-	timedSize = 1 + 4 + 8 // size of the marker, the length and the expiry
+	expiryHeaderSize = 1 + 4 + 8 // size of the marker, the length and the expiry
 )
 
 var fieldSeed = maphash.MakeSeed()
@@ -33,14 +33,14 @@ func hashPair(a *arena.Arena, r arena.Ref) uint64 { return hashField(pairAt(a, r
 func pairAt(a *arena.Arena, r arena.Ref) pair { return pair{a.Ptr(r)} }
 
 func lengthSize(n int) int {
-	if n < timedLength {
+	if n < expiryMarker {
 		return 1
 	}
 	return 5
 }
 
 func putLength(b []byte, n int) int {
-	if n < timedLength {
+	if n < expiryMarker {
 		b[0] = byte(n)
 		return 1
 	}
@@ -52,11 +52,11 @@ func putLength(b []byte, n int) int {
 // length decodes the length at offset off. next is the offset after the length and the optional expiry.
 func (p pair) length(off int) (n, next int) {
 	b := *(*byte)(unsafe.Add(p.p, off))
-	if b < timedLength {
+	if b < expiryMarker {
 		return int(b), off + 1
 	}
 	n = int(binary.LittleEndian.Uint32(unsafe.Slice((*byte)(unsafe.Add(p.p, off+1)), 4)))
-	return n, off + timedSize - 8*int(b&1)
+	return n, off + expiryHeaderSize - 8*int(b&1)
 }
 
 func (p pair) lengths() (field, value, start int) {
@@ -115,8 +115,8 @@ func freeEntries(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	return t.Len() == 0
 }
 
-func copyPairs(c *Copying) (done bool) {
-	return c.entries(hashPair, func(r arena.Ref) (arena.Ref, uint64) {
+func copyPairs(c *IncrementalCopy) (done bool) {
+	return c.copyEntries(hashPair, func(r arena.Ref) (arena.Ref, uint64) {
 		p := pairAt(c.from, r)
 		return newPair(c.into, p.field(), p.value()), hashField(p.field())
 	})

@@ -8,7 +8,7 @@ import (
 )
 
 // maxRelocateBlocks is the number of blocks in the largest value that Relocate moves.
-const relocateMax = 1024
+const maxRelocateBlocks = 1024
 
 // Relocate defragments e's value: it moves the value's out-of-line blocks if they may be in memory that the arena is
 // evacuating. It returns the approximate number of bytes moved. A multi-block value is moved as a whole, and very large
@@ -18,32 +18,32 @@ func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 		return 0
 	}
 	old := Detach(e)
-	if Effort(a, e) > relocateMax || stays(a, old) {
+	if FreeEffort(a, e) > maxRelocateBlocks || canStay(a, old) {
 		return 0
 	}
 	before := a.Used()
 	Copy(a, e, a, e)
 	bytes = int(a.Used() - before)
-	for !FreeStep(a, &old, relocateMax) {
+	for !FreeStep(a, &old, maxRelocateBlocks) {
 	}
 	return bytes
 }
 
 // canStay reports whether the value is known to have no element in memory that is being evacuated. It returns false for
 // multi-block types other than hashes, sets and sorted sets, whose blocks it does not inspect.
-func stays(a *arena.Arena, d Detached) bool {
+func canStay(a *arena.Arena, d Detached) bool {
 	switch {
 	case a.Leaving(d.Root):
 		return false
-	case !inBlocks(d.Type, d.Encoding):
+	case !isMultiBlock(d.Type, d.Encoding):
 		return true
 	case d.Type != entry.Hash && d.Type != entry.Set && d.Type != entry.ZSet:
 		return false
 	}
-	var room [64]arena.Ref
+	var buf [64]arena.Ref
 	t := rootTable(a, d.Root)
 	for b := range t.Buckets() {
-		if slices.ContainsFunc(t.Bucket(a, b, room[:0]), a.Leaving) {
+		if slices.ContainsFunc(t.Bucket(a, b, buf[:0]), a.Leaving) {
 			return false
 		}
 	}

@@ -23,7 +23,7 @@ type SetLimits struct {
 const maxIntset = 1 << 30
 
 // fitsIntset reports whether an intset may have n members.
-func (l *SetLimits) ints(n int) bool { return n <= min(l.Ints, maxIntset) }
+func (l *SetLimits) fitsIntset(n int) bool { return n <= min(l.Ints, maxIntset) }
 
 // Set is a handle to a set value. The zero Set represents a missing key.
 type Set struct {
@@ -35,7 +35,7 @@ type Set struct {
 // NewSet allocates an empty set and returns its encoding and root. The encoding is chosen from the first member and
 // from n, the number of members about to be added.
 func NewSet(a *arena.Arena, first []byte, n int, l SetLimits) (entry.Encoding, arena.Ref) {
-	if _, ok := num.ParseInt(first); ok && l.ints(n) {
+	if _, ok := num.ParseInt(first); ok && l.fitsIntset(n) {
 		return entry.IntSet, newIntset(a)
 	}
 	if n <= l.Entries && len(first) <= l.Value {
@@ -71,7 +71,7 @@ func (s Set) ints() []byte {
 }
 
 // mutableInts returns the intset for writing. The capacity of the result extends to the end of the block.
-func (s Set) intsRoom() []byte {
+func (s Set) mutableInts() []byte {
 	b := s.a.Bytes(s.e.Root(), intset.EmptySize)
 	return b[:intset.Bytes(b)]
 }
@@ -79,7 +79,7 @@ func (s Set) intsRoom() []byte {
 // Listpack blocks have the same layout for all types, so Set reuses the methods of Hash.
 
 func (s Set) pack() []byte                   { return HashOf(s.a, s.e).pack() }
-func (s Set) packRoom() []byte               { return HashOf(s.a, s.e).packRoom() }
+func (s Set) mutablePack() []byte            { return HashOf(s.a, s.e).mutablePack() }
 func (s Set) grow(b []byte, size int) []byte { return HashOf(s.a, s.e).grow(b, size) }
 func (s Set) shrink(b []byte)                { HashOf(s.a, s.e).shrink(b) }
 
@@ -94,7 +94,7 @@ func (s Set) Len() int {
 		return listpack.NumElements(s.pack())
 	}
 	if s.now != 0 {
-		return s.table().Len() - timedRootAt(s.a, s.e.Root()).due(s.a, s.now)
+		return s.table().Len() - expiringRootAt(s.a, s.e.Root()).numExpired(s.a, s.now)
 	}
 	return s.table().Len()
 }
@@ -113,13 +113,13 @@ func (s Set) Has(member []byte) bool {
 
 func (s Set) has(sum uint64, member []byte) bool {
 	p, ok := s.find(sum, member)
-	return ok && (s.now == 0 || !s.hides(p.Ref()))
+	return ok && (s.now == 0 || !s.isHidden(p.Ref()))
 }
 
 // Prepare must be called before a command adds n members to an existing set. It converts the set to a hashtable if n
 // exceeds the limit of the current encoding.
 func (s Set) Prepare(n int, l SetLimits) {
-	if s.IsIntset() && !l.ints(n) || s.e.Encoding() == entry.Listpack && n > l.Entries {
+	if s.IsIntset() && !l.fitsIntset(n) || s.e.Encoding() == entry.Listpack && n > l.Entries {
 		s.convert()
 	}
 }
@@ -148,7 +148,7 @@ func (s Set) Add(member []byte, l SetLimits) bool {
 }
 
 func (s Set) addInt(n int64, l SetLimits) bool {
-	b := s.intsRoom()
+	b := s.mutableInts()
 	i, found := intset.Search(b, n)
 	if found {
 		return false
@@ -160,14 +160,14 @@ func (s Set) addInt(n int64, l SetLimits) bool {
 		b = s.a.Bytes(r, len(b))
 	}
 	b = intset.Insert(b, i, n)
-	if !l.ints(intset.Len(b)) {
+	if !l.fitsIntset(intset.Len(b)) {
 		s.convert()
 	}
 	return true
 }
 
 func (s Set) addPacked(member []byte, l SetLimits) bool {
-	b := s.packRoom()
+	b := s.mutablePack()
 	if findPacked(b, member) != listpack.End {
 		return false
 	}
@@ -187,7 +187,7 @@ func (s Set) Remove(member []byte) bool {
 		n, ok := num.ParseInt(member)
 		return ok && s.removeInt(n)
 	case entry.Listpack:
-		b := s.packRoom()
+		b := s.mutablePack()
 		pos := findPacked(b, member)
 		if pos == listpack.End {
 			return false
@@ -203,10 +203,10 @@ func (s Set) Remove(member []byte) bool {
 	}
 	r := p.Ref()
 	if s.e.Frozen() {
-		keepElement(s.a, s.e, sum, r)
+		preserveElement(s.a, s.e, sum, r)
 	}
-	if timeAt(s.a, r) != 0 {
-		inSet.unschedule(s.a, timedRootAt(s.a, s.e.Root()), r)
+	if expiryAt(s.a, r) != 0 {
+		setElements.unschedule(s.a, expiringRootAt(s.a, s.e.Root()), r)
 	}
 	s.table().Delete(s.a, sum, p, hashMemberAt)
 	s.a.Free(r)
@@ -214,7 +214,7 @@ func (s Set) Remove(member []byte) bool {
 }
 
 func (s Set) removeInt(n int64) bool {
-	b := s.intsRoom()
+	b := s.mutableInts()
 	i, found := intset.Search(b, n)
 	if !found {
 		return false
@@ -301,13 +301,13 @@ func (s Set) find(sum uint64, member []byte) (table.Probe, bool) {
 // insert adds a new member to the hashtable.
 func (s Set) insert(sum uint64, member []byte) {
 	if s.e.Frozen() {
-		settleElement(s.a, s.e, sum, member)
+		excludeElement(s.a, s.e, sum, member)
 	}
 	s.table().Insert(s.a, sum, table.TagOf(sum), newMember(s.a, member), hashMemberAt)
 }
 
-func copyMembers(c *Copying) (done bool) {
-	return c.entries(hashMemberAt, func(r arena.Ref) (arena.Ref, uint64) {
+func copyMembers(c *IncrementalCopy) (done bool) {
+	return c.copyEntries(hashMemberAt, func(r arena.Ref) (arena.Ref, uint64) {
 		member := memberAt(c.from, r)
 		return newMember(c.into, member), hashMember(member)
 	})
@@ -336,7 +336,7 @@ func NewTempSet(a *arena.Arena, enc entry.Encoding) TempSet {
 
 // PreferInts converts the set to an intset if all members are integers and their number is within the limit.
 func (t TempSet) PreferInts(l SetLimits) {
-	if t.IsIntset() || !l.ints(t.Len()) {
+	if t.IsIntset() || !l.fitsIntset(t.Len()) {
 		return
 	}
 	for it := t.Members(); it.Next(); {

@@ -130,7 +130,7 @@ func TestSetAllocatesNothing(t *testing.T) {
 				size += len(it.Bytes())
 			}
 			p := table.Page{Room: 10}
-			for it := s.Page(&p); it.Next(); {
+			for it := s.ScanPage(&p); it.Next(); {
 				size++
 			}
 			for f := Intersection(both); f.Next(); {

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	filterRoom = table.MaxPrefetch // number of members looked up per batch
-	othersRoom = 15                // number of other sets that a filter holds without allocating
+	filterBatchSize = table.MaxPrefetch // number of members looked up per batch
+	inlineSets      = 15                // number of other sets that a filter holds without allocating
 
 	// A set with at most maxCachedMembers members fits in the CPU cache and needs no prefetching.
-	cachedMembers = 4096
+	maxCachedMembers = 4096
 )
 
 // SetFilter iterates over the intersection or difference of sets: the members of one set that are in all of the other
@@ -30,15 +30,15 @@ const (
 // A lookup in a large set causes two cache misses. To overlap the misses, the filter works in batches: it hashes all
 // members, prefetches their buckets, prefetches the entries, and then compares.
 type SetFilter struct {
-	from   SetIterator
-	others int             // number of other sets
-	near   [othersRoom]Set // the first of the other sets, stored inline
-	far    []Set           // overflow of inline
-	all    bool            // true for intersection, false for difference
-	hashed bool            // at least one other set is a hashtable
-	n      int             // number of members in batch
-	next   int             // index of the next member of batch to return
-	batch  [filterRoom]candidate
+	from     SetIterator
+	others   int             // number of other sets
+	inline   [inlineSets]Set // the first of the other sets, stored inline
+	overflow []Set           // overflow of inline
+	all      bool            // true for intersection, false for difference
+	hashed   bool            // at least one other set is a hashtable
+	n        int             // number of members in batch
+	next     int             // index of the next member of batch to return
+	batch    [filterBatchSize]candidate
 }
 
 type candidate struct {
@@ -63,17 +63,17 @@ func (s Set) Difference(others []Set) (f SetFilter) {
 // init copies others, because retaining the caller's slice would make it escape to the heap.
 func (f *SetFilter) init(s Set, others []Set, all bool) {
 	f.from, f.others, f.all = s.Members(), len(others), all
-	if n := copy(f.near[:], others); n < len(others) {
-		f.far = slices.Clone(others[n:])
+	if n := copy(f.inline[:], others); n < len(others) {
+		f.overflow = slices.Clone(others[n:])
 	}
 	f.hashed = slices.ContainsFunc(others, Set.IsHashtable)
 }
 
 func (f *SetFilter) other(i int) Set {
-	if i < othersRoom {
-		return f.near[i]
+	if i < inlineSets {
+		return f.inline[i]
 	}
-	return f.far[i-othersRoom]
+	return f.overflow[i-inlineSets]
 }
 
 // Bytes returns the current member. The result is valid until the next call to Next.
@@ -86,7 +86,7 @@ func (f *SetFilter) Next() bool {
 			return false
 		}
 		for i := 0; i < f.others && f.n > 0; i++ {
-			f.keep(f.other(i))
+			f.filterBatch(f.other(i))
 		}
 	}
 	f.next++
@@ -96,7 +96,7 @@ func (f *SetFilter) Next() bool {
 // load reads the next batch and reports whether the batch has any members.
 func (f *SetFilter) load() bool {
 	f.n, f.next = 0, 0
-	for f.n < filterRoom && f.from.Next() {
+	for f.n < filterBatchSize && f.from.Next() {
 		c := &f.batch[f.n]
 		c.view, c.n, c.size = f.from.view, f.from.n, 0
 		if f.hashed {
@@ -108,9 +108,9 @@ func (f *SetFilter) load() bool {
 }
 
 // filterBatch keeps the members of the batch that are in o (intersection) or not in o (difference).
-func (f *SetFilter) keep(o Set) {
-	if arena.CanPeek && o.IsHashtable() && o.Len() > cachedMembers {
-		var sums [filterRoom]uint64
+func (f *SetFilter) filterBatch(o Set) {
+	if arena.CanPeek && o.IsHashtable() && o.Len() > maxCachedMembers {
+		var sums [filterBatchSize]uint64
 		for i := range f.n {
 			sums[i] = f.batch[i].sum
 		}

@@ -69,7 +69,7 @@ func TestSetFilterAgainstMaps(t *testing.T) {
 			}
 		}
 		sets := setsOf(models)
-		for seed%2 == 0 && len(sets) > 1 && len(sets) < 2*othersRoom { // more than a filter has room for
+		for seed%2 == 0 && len(sets) > 1 && len(sets) < 2*inlineSets { // more than a filter has room for
 			sets = append(sets, sets[1:]...)
 		}
 		if got := visited(t, sets[0].Difference(sets[1:])); !maps.Equal(got, inFirst) {

@@ -260,7 +260,7 @@ func TestSetFreeSteps(t *testing.T) {
 	for i := range 5000 {
 		m.add(fmt.Sprintf("member:%d", i))
 	}
-	if n := Effort(m.a, m.s.e); n != 5000 {
+	if n := FreeEffort(m.a, m.s.e); n != 5000 {
 		t.Errorf("Effort = %d, want 5000", n)
 	}
 	d := Detach(m.s.e)
@@ -343,7 +343,7 @@ func TestSetWalkGuarantee(t *testing.T) {
 			if first || p.Full {
 				p.Full, p.Room = false, 1+rng.IntN(30)
 			}
-			for it := m.s.Page(&p); it.Next(); {
+			for it := m.s.ScanPage(&p); it.Next(); {
 				delete(missing, string(it.Bytes()))
 			}
 			if rng.IntN(30) == 0 {

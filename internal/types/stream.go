@@ -20,12 +20,12 @@ type StreamLimits struct {
 
 // full reports whether the pack b is too full for another entry whose fields and values total text bytes.
 func (l StreamLimits) full(b []byte, text int) bool {
-	most := l.Bytes
-	if most == 0 || most > streampack.MaxSize {
-		most = streampack.MaxSize
+	limit := l.Bytes
+	if limit == 0 || limit > streampack.MaxSize {
+		limit = streampack.MaxSize
 	}
 	live, deleted := streampack.Counts(b)
-	return len(b)+text >= most || l.Entries != 0 && live+deleted >= l.Entries
+	return len(b)+text >= limit || l.Entries != 0 && live+deleted >= l.Entries
 }
 
 // Stream is a handle to a stream value: a B+tree of packs that hold the entries, plus the consumer groups. The zero
@@ -118,8 +118,8 @@ func packFor(a *arena.Arena, packs *tree.Tree, id StreamID) (c tree.Cursor, ok b
 
 // Append adds an entry with copies of the field-value pairs. id must be greater than the stream's last ID.
 func (s Stream) Append(id StreamID, pairs [][]byte, l StreamLimits) {
-	if !s.extend(id, pairs, l) {
-		s.begin(id, pairs)
+	if !s.appendToLastPack(id, pairs, l) {
+		s.appendNewPack(id, pairs)
 	}
 	root := s.root()
 	root.Length++
@@ -131,7 +131,7 @@ func (s Stream) Append(id StreamID, pairs [][]byte, l StreamLimits) {
 }
 
 // appendToLastPack adds an entry to the last pack. It returns false if there is no pack or the last pack is full.
-func (s Stream) extend(id StreamID, pairs [][]byte, l StreamLimits) bool {
+func (s Stream) appendToLastPack(id StreamID, pairs [][]byte, l StreamLimits) bool {
 	packs := &s.root().packs
 	if packs.Len() == 0 {
 		return false
@@ -139,7 +139,7 @@ func (s Stream) extend(id StreamID, pairs [][]byte, l StreamLimits) bool {
 	c := packs.Last(s.a)
 	r := packs.Ref(s.a, &c)
 	b := packAt(s.a, r)
-	s.keepPack(r)
+	s.preservePack(r)
 	if l.full(b, streampack.TextSize(pairs)) {
 		s.resize(&c, b, len(b)) // release the spare capacity of the full pack
 		return false
@@ -152,7 +152,7 @@ func (s Stream) extend(id StreamID, pairs [][]byte, l StreamLimits) bool {
 }
 
 // appendNewPack adds a new pack that contains one entry.
-func (s Stream) begin(id StreamID, pairs [][]byte) {
+func (s Stream) appendNewPack(id StreamID, pairs [][]byte) {
 	packs := &s.root().packs
 	size := masterSize + streampack.Size(pairs)
 	if packs.Len() >= manyBlocks { // expect the new pack to grow as large as the previous pack
@@ -186,7 +186,7 @@ func (s Stream) resize(c *tree.Cursor, b []byte, size int) []byte {
 
 // reserveForDelete returns the pack at c, first moving it to a larger block if necessary. Deleting entries can make a
 // pack grow slightly.
-func (s Stream) roomy(c *tree.Cursor) []byte {
+func (s Stream) reserveForDelete(c *tree.Cursor) []byte {
 	b := packAt(s.a, s.root().packs.Ref(s.a, c))
 	if len(b)+streampack.DeleteRoom > cap(b) {
 		b = s.resize(c, b, len(b)+streampack.DeleteRoom)
@@ -221,8 +221,8 @@ func (s Stream) Delete(id StreamID) bool {
 		root.packs.Delete(s.a, &c, masterHint)
 		s.dropPack(r)
 	} else {
-		s.keepPack(r)
-		b := s.roomy(&c)
+		s.preservePack(r)
+		b := s.reserveForDelete(&c)
 		it := streampack.Entries(b, *masterAt(s.a, root.packs.Ref(s.a, &c)))
 		for it.Next() && it.ID != id {
 		}
@@ -233,13 +233,13 @@ func (s Stream) Delete(id StreamID) bool {
 		root.MaxDeleted = id
 	}
 	if root.First == id {
-		s.findFirst()
+		s.updateFirst()
 	}
 	return true
 }
 
 // updateFirst recomputes the ID of the first entry.
-func (s Stream) findFirst() {
+func (s Stream) updateFirst() {
 	first := StreamID{}
 	if it := s.Range(StreamID{}, streampack.MaxID, false); it.Next() {
 		first = it.ID

@@ -14,13 +14,13 @@ import (
 // (PELs): the group's and the consumer's.
 
 type groupBlock struct {
-	pending   tree.Tree // the group's PEL: pendingBlocks ordered by ID
-	consumers tree.Tree // ordered by name
-	queue     tree.Tree // pendingBlocks in claim order; valid only if queued is true
-	last      StreamID
-	read      int64
-	turn      int64 // sequence number of the most recently released entry
-	queued    bool
+	pending    tree.Tree // the group's PEL: pendingBlocks ordered by ID
+	consumers  tree.Tree // ordered by name
+	queue      tree.Tree // pendingBlocks in claim order; valid only if queued is true
+	last       StreamID
+	read       int64
+	releaseSeq int64 // sequence number of the most recently released entry
+	queued     bool
 }
 
 type consumerBlock struct {
@@ -142,7 +142,7 @@ func (s Stream) DropGroup(g Group) {
 	groups := &s.root().groups
 	c, _ := findName(s.a, groups, groupNameAt, g.Name())
 	groups.Delete(s.a, &c, groupHint)
-	if s.e.Frozen() && s.handOverGroup(g.r) {
+	if s.e.Frozen() && s.transferGroup(g.r) {
 		return
 	}
 	for !freeGroup(s.a, g.r, 1<<30) {
@@ -164,7 +164,7 @@ func (g Group) Name() []byte { return nameAt(g.s.a, g.r, groupNameAt) }
 func (g Group) Last() StreamID { return g.block().last }
 
 // EntriesRead returns the number of entries ever added to the stream up to Last, or -1 if the number is unknown.
-func (g Group) Read() int64 { return g.block().read }
+func (g Group) EntriesRead() int64 { return g.block().read }
 
 // SetLast sets the last delivered ID and the entries-read counter.
 func (g Group) SetLast(last StreamID, read int64) {
@@ -216,7 +216,7 @@ func (g Group) NewConsumer(name []byte, seenMs int64) Consumer {
 func (g Group) DropConsumer(c Consumer) {
 	for it := c.PendingFrom(StreamID{}); it.Next(); {
 		if g.s.e.Frozen() {
-			g.keepPending(it.r)
+			g.preservePending(it.r)
 		}
 		g.dequeue(it.r)
 		deletePending(g.s.a, &g.block().pending, it.ID())
@@ -306,7 +306,7 @@ func (g Group) Deliver(id StreamID, to Consumer, ms int64, count uint64) Pending
 		return g.addPending(pendingBlock{id, ms, count, to.r})
 	}
 	if g.s.e.Frozen() {
-		g.keepPending(p.r)
+		g.preservePending(p.r)
 	}
 	g.dequeue(p.r)
 	b := pendingAt(p.a, p.r)
@@ -325,7 +325,7 @@ func (g Group) Deliver(id StreamID, to Consumer, ms int64, count uint64) Pending
 // addPending adds a new pending entry.
 func (g Group) addPending(b pendingBlock) Pending {
 	if g.s.e.Frozen() {
-		g.settlePending(b.id)
+		g.excludePending(b.id)
 	}
 	r := g.s.a.Alloc(int(unsafe.Sizeof(b)))
 	*pendingAt(g.s.a, r) = b
@@ -340,7 +340,7 @@ func (g Group) addPending(b pendingBlock) Pending {
 // Acknowledge removes a pending entry.
 func (g Group) Acknowledge(p Pending) {
 	if g.s.e.Frozen() {
-		g.keepPending(p.r)
+		g.preservePending(p.r)
 	}
 	g.dequeue(p.r)
 	id := p.ID()

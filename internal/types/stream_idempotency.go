@@ -36,9 +36,9 @@ type Producer struct {
 
 // ProducerRecord maps an IID to the entry that was added with it.
 type ProducerRecord struct {
-	IID  []byte // the idempotent ID
-	ID   StreamID
-	Lost bool // the entry is no longer in the stream
+	IID     []byte // the idempotent ID
+	ID      StreamID
+	Deleted bool // the entry is no longer in the stream
 }
 
 // producersBlock is the root of a stream's idempotency state.
@@ -84,7 +84,7 @@ func (s Stream) IdempotencySettings() IdempotencySettings {
 
 // SetIdempotency changes the settings and discards all IID records.
 func (s Stream) SetIdempotency(i IdempotencySettings) {
-	s.keepProducers()
+	s.preserveProducers()
 	root := s.root()
 	root.seconds, root.records = uint32(i.Seconds), uint32(i.Entries)
 	if root.producers != 0 {
@@ -94,22 +94,22 @@ func (s Stream) SetIdempotency(i IdempotencySettings) {
 }
 
 // recordExpired reports whether the record for entry id is past the retention time at now, a Unix time in ms.
-func (s Stream) forgotten(id StreamID, now int64) bool {
+func (s Stream) recordExpired(id StreamID, now int64) bool {
 	return id.Ms <= uint64(max(now-int64(s.root().seconds)*1000, 0))
 }
 
 // LookupIID returns the ID of the entry that producer added with iid. ok is false if there is no record or if the
 // record has expired at now, a Unix time in ms.
-func (s Stream) Recorded(producer, iid []byte, now int64) (id StreamID, ok bool) {
-	_, r := s.record(producer, iid)
-	if r == 0 || s.forgotten(recordAt(s.a, r).id, now) {
+func (s Stream) LookupIID(producer, iid []byte, now int64) (id StreamID, ok bool) {
+	_, r := s.findRecord(producer, iid)
+	if r == 0 || s.recordExpired(recordAt(s.a, r).id, now) {
 		return id, false
 	}
 	return recordAt(s.a, r).id, true
 }
 
 // findRecord returns the blocks of a producer and of its record for iid. A missing block is returned as 0.
-func (s Stream) record(producer, iid []byte) (p, r arena.Ref) {
+func (s Stream) findRecord(producer, iid []byte) (p, r arena.Ref) {
 	root := s.root()
 	if root.producers == 0 {
 		return 0, 0
@@ -128,8 +128,8 @@ func (s Stream) record(producer, iid []byte) (p, r arena.Ref) {
 }
 
 // CountDuplicate increments the counter of entries that were rejected because LookupIID found them.
-func (s Stream) Repeated() {
-	s.keepProducers()
+func (s Stream) CountDuplicate() {
+	s.preserveProducers()
 	s.producers().duplicates++
 }
 
@@ -146,17 +146,17 @@ func (s Stream) producers() *producersBlock {
 
 // RecordIID records that producer added entry id with iid. It also evicts records that exceed the limits at now, a Unix
 // time in ms.
-func (s Stream) Record(producer, iid []byte, id StreamID, now int64) {
-	s.keepProducers()
+func (s Stream) RecordIID(producer, iid []byte, id StreamID, now int64) {
+	s.preserveProducers()
 	all := s.producers()
 	all.added++
-	s.remember(all, producer, iid, id)
-	s.forget(all, producer, now)
+	s.putRecord(all, producer, iid, id)
+	s.evictRecords(all, producer, now)
 }
 
 // putRecord adds a record, or updates the entry ID of an existing record.
-func (s Stream) remember(all *producersBlock, producer, iid []byte, id StreamID) {
-	p, r := s.record(producer, iid)
+func (s Stream) putRecord(all *producersBlock, producer, iid []byte, id StreamID) {
+	p, r := s.findRecord(producer, iid)
 	if r != 0 {
 		recordAt(s.a, r).id = id
 		return
@@ -174,10 +174,10 @@ func (s Stream) remember(all *producersBlock, producer, iid []byte, id StreamID)
 
 // evictRecords removes the expired and excess records of producer and of the next few producers. Visiting other
 // producers ensures that records of inactive producers are eventually removed too.
-func (s Stream) forget(all *producersBlock, producer []byte, now int64) {
-	const some = 3
+func (s Stream) evictRecords(all *producersBlock, producer []byte, now int64) {
+	const producersPerCall = 3
 	c, _ := findName(s.a, &all.producers, producerNameAt, producer)
-	for range some {
+	for range producersPerCall {
 		if all.producers.AtEnd(s.a, &c) {
 			c = all.producers.First(s.a)
 		}
@@ -188,7 +188,7 @@ func (s Stream) forget(all *producersBlock, producer []byte, now int64) {
 		p := producerAt(s.a, r)
 		for p.byAge.Len() > 0 {
 			oldest := recordAt(s.a, oldestRecord(s.a, p)).id
-			if p.byAge.Len() <= int(s.root().records) && !s.forgotten(oldest, now) {
+			if p.byAge.Len() <= int(s.root().records) && !s.recordExpired(oldest, now) {
 				break
 			}
 			dropOldest(s.a, p)
@@ -225,7 +225,7 @@ func (s Stream) IdempotencyCounts(now int64) (producers, records int, added, dup
 	all.producers.Walk(s.a, func(it tree.Item) bool {
 		p, n := producerAt(s.a, it.Ref), 0
 		p.byAge.Walk(s.a, func(it tree.Item) bool { // usually stops at the first record
-			if !s.forgotten(recordAt(s.a, it.Ref).id, now) {
+			if !s.recordExpired(recordAt(s.a, it.Ref).id, now) {
 				return false
 			}
 			n++

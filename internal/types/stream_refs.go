@@ -11,24 +11,24 @@ import (
 // entries.
 
 // RefPolicy specifies how deleting an entry treats the consumer groups that refer to it.
-type Refs uint8
+type RefPolicy uint8
 
 // The reference policies.
 const (
-	KeepRefs  Refs = iota // KEEPREF: the deleted entry stays in the PELs
-	DropRefs              // DELREF: the entry is removed from all PELs
-	NeedAcked             // ACKED: the entry is deleted only if every group has read and acknowledged it
+	KeepRefs     RefPolicy = iota // KEEPREF: the deleted entry stays in the PELs
+	DropRefs                      // DELREF: the entry is removed from all PELs
+	RequireAcked                  // ACKED: the entry is deleted only if every group has read and acknowledged it
 )
 
 // PrepareDelete reports whether the policy allows deleting entry id. With DropRefs, it also removes the entry from all
 // PELs. The entry does not have to exist.
-func (s Stream) ReadyToDelete(id StreamID, refs Refs) bool {
+func (s Stream) PrepareDelete(id StreamID, refs RefPolicy) bool {
 	if refs == KeepRefs {
 		return true
 	}
 	return s.root().groups.Walk(s.a, func(it tree.Item) bool {
 		g := Group{s, it.Ref}
-		if refs == NeedAcked && g.Last().Less(id) {
+		if refs == RequireAcked && g.Last().Less(id) {
 			return false
 		}
 		p := g.Pending(id)

@@ -40,7 +40,7 @@ func TestReferencesWhenEntriesGo(t *testing.T) {
 		trim := StreamTrim{
 			ByID: byID, MinID: idOf(rapid.Uint64Range(0, entries+2).Draw(t, "ID"), 0),
 			MaxLen: rapid.Uint64Range(0, entries).Draw(t, "length"), Approx: rapid.Bool().Draw(t, "approx"),
-			Refs: rapid.SampledFrom([]Refs{DropRefs, NeedAcked}).Draw(t, "refs"),
+			Refs: rapid.SampledFrom([]RefPolicy{DropRefs, RequireAcked}).Draw(t, "refs"),
 		}
 		var left, pending []StreamID
 		for id, length := idOf(1, 0), uint64(entries); id.Ms <= entries; id.Ms++ {

@@ -44,7 +44,7 @@ func freeGroup(a *arena.Arena, r arena.Ref, n int) (done bool) {
 }
 
 // streamFreeEffort returns the approximate number of blocks in a stream.
-func streamEffort(a *arena.Arena, root arena.Ref) int {
+func streamFreeEffort(a *arena.Arena, root arena.Ref) int {
 	b := streamRootAt(a, root)
 	n := 1 + b.packs.Len()
 	b.groups.Walk(a, func(it tree.Item) bool {
@@ -64,11 +64,11 @@ func newStreamCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
 }
 
 // copyStream copies the entries and then the groups. Each group is copied in one step, including its PEL.
-func copyStream(c *Copying) (done bool) {
+func copyStream(c *IncrementalCopy) (done bool) {
 	src, dst := streamRootAt(c.from, c.src.Root), streamRootAt(c.into, c.dst.Root)
-	return c.items(&src.packs, &dst.packs, masterHint, func(r arena.Ref) arena.Ref {
+	return c.copyItems(&src.packs, &dst.packs, masterHint, func(r arena.Ref) arena.Ref {
 		return NewPacked(c.into, packBlock(c.from, r))
-	}) && c.items(&src.groups, &dst.groups, groupHint, func(r arena.Ref) arena.Ref {
+	}) && c.copyItems(&src.groups, &dst.groups, groupHint, func(r arena.Ref) arena.Ref {
 		return copyGroup(c.into, c.from, r)
 	})
 }
@@ -102,7 +102,7 @@ func copyProducers(into, from *arena.Arena, r arena.Ref) arena.Ref {
 func copyGroup(into, from *arena.Arena, r arena.Ref) arena.Ref {
 	src, n := groupAt(from, r), newNamed(into, groupNameAt, nameAt(from, r, groupNameAt))
 	dst := groupAt(into, n)
-	*dst = groupBlock{last: src.last, read: src.read, turn: src.turn}
+	*dst = groupBlock{last: src.last, read: src.read, releaseSeq: src.releaseSeq}
 	copies := make(map[arena.Ref]arena.Ref, src.consumers.Len())
 	c := src.consumers.First(from)
 	dst.consumers = tree.Build(into, tree.Plain, src.consumers.Len(), func() tree.Item {
@@ -202,17 +202,17 @@ func (t *TempStream) Finish(last, maxDeleted StreamID, added uint64) bool {
 		return false
 	}
 	t.SetLast(last, maxDeleted, added)
-	t.findFirst()
+	t.updateFirst()
 	return true
 }
 
 // AddRecord adds the IID record of an idempotent producer.
 func (t *TempStream) AddRecord(producer, iid []byte, id StreamID) {
-	t.remember(t.Stream.producers(), producer, iid, id)
+	t.putRecord(t.Stream.producers(), producer, iid, id)
 }
 
 // SetIdempotencyCounts sets the lifetime counters of entries added with an IID and of detected duplicates.
-func (t *TempStream) CountIdempotent(added, duplicates uint64) {
+func (t *TempStream) SetIdempotencyCounts(added, duplicates uint64) {
 	if added != 0 || duplicates != 0 {
 		all := t.Stream.producers()
 		all.added, all.duplicates = added, duplicates
@@ -246,18 +246,18 @@ func (t *TempStream) Own(id StreamID) {
 // have no consumer.
 func (t *TempStream) Release(id StreamID) {
 	p := t.group.Pending(id)
-	pendingAt(t.a, p.r).deliveredMs = t.group.nextTurn()
+	pendingAt(t.a, p.r).deliveredMs = t.group.nextReleaseSeq()
 }
 
 // Optional features of streams.
 const (
-	StreamProducers Extras = 1 << iota // an idempotent producer has been recorded at some time
-	StreamReleased                     // some pending entries have no consumer
-	StreamConsumers                    // some group has a consumer
-	StreamSettings                     // the idempotency settings differ from the defaults
+	StreamProducers Features = 1 << iota // an idempotent producer has been recorded at some time
+	StreamReleased                       // some pending entries have no consumer
+	StreamConsumers                      // some group has a consumer
+	StreamSettings                       // the idempotency settings differ from the defaults
 )
 
-func streamExtras(a *arena.Arena, e entry.Entry) (x Extras) {
+func streamFeatures(a *arena.Arena, e entry.Entry) (x Features) {
 	s := StreamOf(a, e)
 	if s.root().producers != 0 {
 		x |= StreamProducers

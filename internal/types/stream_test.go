@@ -29,7 +29,7 @@ func visitAfresh(s Stream, r *reader) {
 	}
 	r.StreamInfo(s.Info(), s.Groups())
 	s.EachGroup(func(g Group) {
-		r.StreamGroup(GroupInfo{g.Name(), g.Last(), min(g.Read(), int64(s.Info().Added)), g.Len()})
+		r.StreamGroup(GroupInfo{g.Name(), g.Last(), min(g.EntriesRead(), int64(s.Info().Added)), g.Len()})
 		for it := g.PendingFrom(StreamID{}); it.Next(); {
 			r.StreamPending(Delivery{it.ID(), it.Delivered(), it.Count()})
 		}
@@ -41,7 +41,7 @@ func visitAfresh(s Stream, r *reader) {
 			}
 		})
 		var released []Delivery
-		for it := g.Queue(); it.Next() && it.Consumer().IsNil(); {
+		for it := g.ClaimQueue(); it.Next() && it.Consumer().IsNil(); {
 			released = append(released, Delivery{it.ID(), 0, it.Count()})
 		}
 		r.StreamReleased(released)
@@ -257,7 +257,7 @@ func (b *streamBuilder) StreamIdempotency(i Idempotency) {
 			b.to.AddRecord(p.Name, r.IID, r.ID)
 		}
 	}
-	b.to.CountIdempotent(i.Added, i.Duplicates)
+	b.to.SetIdempotencyCounts(i.Added, i.Duplicates)
 }
 func (b *streamBuilder) StreamReleased(all []Delivery) {
 	for _, p := range all {

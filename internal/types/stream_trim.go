@@ -14,7 +14,7 @@ type StreamTrim struct {
 	MaxLen uint64   // if ByID is false, remove entries until this many remain
 	Approx bool     // remove only whole packs; ignored unless Refs is KeepRefs
 	Limit  int64    // maximum number of entries to remove; 0 means no limit
-	Refs   Refs
+	Refs   RefPolicy
 }
 
 // Trim removes entries and returns the number removed. Unless t.Refs is KeepRefs, it also returns the ID of the last
@@ -22,7 +22,7 @@ type StreamTrim struct {
 func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 	root := s.root()
 	read := streampack.MaxID
-	if t.Refs == NeedAcked {
+	if t.Refs == RequireAcked {
 		read = s.readByAll()
 	}
 	c := root.packs.First(s.a)
@@ -37,13 +37,13 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 		if !covered && t.Approx && t.Refs == KeepRefs {
 			break
 		}
-		gone := live
+		trimmed := live
 		if !covered || t.Refs != KeepRefs {
-			gone = s.trimPack(&c, t, &last)
+			trimmed = s.trimPack(&c, t, &last)
 		}
-		removed += gone
-		root.Length -= uint64(gone)
-		if gone == live { // only deleted entries remain, and Redis refuses to load such packs
+		removed += trimmed
+		root.Length -= uint64(trimmed)
+		if trimmed == live { // only deleted entries remain, and Redis refuses to load such packs
 			r = root.packs.Ref(s.a, &c)
 			root.packs.Delete(s.a, &c, masterHint)
 			s.dropPack(r)
@@ -55,7 +55,7 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 		}
 	}
 	if removed > 0 {
-		s.findFirst()
+		s.updateFirst()
 	}
 	return removed, last
 }
@@ -78,18 +78,18 @@ func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, last *StreamID) (removed 
 	if !t.ByID {
 		limit, before = int64(root.Length-t.MaxLen), streampack.MaxID
 	}
-	var may func(id StreamID) bool
+	var canDelete func(id StreamID) bool
 	if t.Refs != KeepRefs {
-		may = func(id StreamID) bool {
-			ready := s.ReadyToDelete(id, t.Refs)
+		canDelete = func(id StreamID) bool {
+			ready := s.PrepareDelete(id, t.Refs)
 			if ready {
 				*last = id
 			}
 			return ready
 		}
 	}
-	s.keepPack(root.packs.Ref(s.a, c))
-	b := s.roomy(c)
-	_, removed = streampack.Trim(b, *masterAt(s.a, root.packs.Ref(s.a, c)), limit, before, may)
+	s.preservePack(root.packs.Ref(s.a, c))
+	b := s.reserveForDelete(c)
+	_, removed = streampack.Trim(b, *masterAt(s.a, root.packs.Ref(s.a, c)), limit, before, canDelete)
 	return removed
 }

@@ -13,8 +13,8 @@ func MemoryUsage(a *arena.Arena, e entry.Entry, samples int) int {
 		return 0
 	}
 	n := a.Size(e.Root())
-	if inBlocks(e.Type(), e.Encoding()) {
-		n += kindOf(e.Type(), e.Encoding()).usage(a, e.Root(), samples)
+	if isMultiBlock(e.Type(), e.Encoding()) {
+		n += opsOf(e.Type(), e.Encoding()).usage(a, e.Root(), samples)
 	}
 	return n
 }

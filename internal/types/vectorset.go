@@ -36,16 +36,16 @@ type vectors struct {
 	graph      *sharedGraph                    // nil while loading, and after the graph has been moved to another value
 	names      tree.Tree                       // elements ordered by name; the tree's nodes are in the arena
 	elements   atomic.Pointer[[]atomic.Uint32] // maps a node to the ref of its pair, or to 0
-	reduction  *Reduction                      // applied to vectors from clients; nil if REDUCE was not used
+	projection *Projection                     // applied to vectors from clients; nil if REDUCE was not used
 	attributes int                             // number of elements that have attributes
 	changes    int                             // incremented by every modification
 	counted    VectorTotals                    // this set's current contribution to the arena's totals
 	id         int                             // unique within the process
 	added      int                             // number of nodes ever added
-	places     int                             // exclusive upper bound on the nodes that have ever had an element
+	nodeLimit  int                             // exclusive upper bound on the nodes that have ever had an element
 	columns    []*filter.Column                // cached attribute fields for filters, least recently used first
 	scratch    filter.Matcher                  // scratch state for extracting attribute fields
-	searches   searches
+	searches   searchEpochs
 
 	attributeBytes int // total size of all attributes
 }
@@ -62,8 +62,8 @@ const nodeSize = 4
 
 // NewVectorSet allocates an empty vector set and returns its root. The caller must add an element, because keys never
 // hold empty vector sets. projection may be nil.
-func NewVectorSet(a *arena.Arena, o hnsw.Options, reduction *Reduction) arena.Ref {
-	return newVectorRoot(a, &vectors{graph: share(hnsw.New(o)), reduction: reduction})
+func NewVectorSet(a *arena.Arena, o hnsw.Options, projection *Projection) arena.Ref {
+	return newVectorRoot(a, &vectors{graph: share(hnsw.New(o)), projection: projection})
 }
 
 var lastVectorSet atomic.Int64
@@ -74,21 +74,21 @@ func newVectorRoot(a *arena.Arena, v *vectors) arena.Ref {
 	}
 	v.id = int(lastVectorSet.Add(1))
 	r := newRootTable(a)
-	outsideOf(a).vectors[r] = v
+	stateOf(a).vectors[r] = v
 	v.charge(a)
 	return r
 }
 
 // VectorSetOf returns a handle to the vector set stored in e, an entry in arena a.
 func VectorSetOf(a *arena.Arena, e entry.Entry) VectorSet {
-	return VectorSet{a, e, outsideOf(a).vectors[e.Root()]}
+	return VectorSet{a, e, stateOf(a).vectors[e.Root()]}
 }
 
 // Graph returns the HNSW graph. Only the methods of the set may modify the graph.
 func (s VectorSet) Graph() *hnsw.Graph { return s.graph.Graph }
 
 // Projection returns the dimensionality reduction that applies to vectors from clients, or nil if there is none.
-func (s VectorSet) Reduction() *Reduction { return s.reduction }
+func (s VectorSet) Projection() *Projection { return s.projection }
 
 // Len returns the number of elements.
 func (s VectorSet) Len() int { return s.table().Len() }
@@ -160,7 +160,7 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 		}
 	}
 	all[n].Store(uint32(r))
-	v.places = max(v.places, int(n)+1)
+	v.nodeLimit = max(v.nodeLimit, int(n)+1)
 	var attributes []byte
 	if r != 0 {
 		attributes = pairAt(a, r).value()[nodeSize:]
@@ -173,24 +173,24 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 // Add adds an element or replaces the vector of an existing element, and reports whether the element is new. If
 // attributes is nil, an existing element keeps its attributes. The caller must already have applied the projection to
 // vector. efConstruction is the HNSW candidate list size for the insertion.
-func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, effort int) (created bool) {
+func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, efConstruction int) (created bool) {
 	p, found := s.find(name)
 	if !found {
-		n := s.graph.AddWithEF(effort, hnsw.Float32Bytes(vector))
+		n := s.graph.AddWithEF(efConstruction, hnsw.Float32Bytes(vector))
 		s.insert(name, attributes, n)
-		s.changed()
+		s.afterChange()
 		return true
 	}
 	old := nodeAt(s.a, p.Ref())
 	if attributes == nil {
 		attributes = pairAt(s.a, p.Ref()).value()[nodeSize:]
 	}
-	s.keep(old)
-	n := s.graph.AddWithEF(effort, hnsw.Float32Bytes(vector))
+	s.preserve(old)
+	n := s.graph.AddWithEF(efConstruction, hnsw.Float32Bytes(vector))
 	s.replace(p, name, attributes, n)
 	s.drop(old)
 	s.added++
-	s.changed()
+	s.afterChange()
 	return false
 }
 
@@ -218,7 +218,7 @@ func (s VectorSet) replace(p table.Probe, name, attributes []byte, n hnsw.Node) 
 		s.attributes++
 	}
 	r := newElement(s.a, name, attributes, n)
-	at, _ := s.names.Find(s.a, radix.Head(name), comparesName(name))
+	at, _ := s.names.Find(s.a, radix.Head(name), compareElementName(name))
 	s.names.Replace(s.a, &at, r, elementHint)
 	p.Replace(r)
 	s.setElement(s.a, n, r)
@@ -245,17 +245,17 @@ func (s VectorSet) Remove(name []byte) bool {
 	}
 	r := p.Ref()
 	n := nodeAt(s.a, r)
-	s.keep(n)
+	s.preserve(n)
 	s.attributeBytes -= len(pairAt(s.a, r).value()[nodeSize:])
 	if len(pairAt(s.a, r).value()) > nodeSize {
 		s.attributes--
 	}
 	s.table().Delete(s.a, hashField(name), p, hashPair)
-	at, _ := s.names.Find(s.a, radix.Head(name), comparesName(name))
+	at, _ := s.names.Find(s.a, radix.Head(name), compareElementName(name))
 	s.names.Delete(s.a, &at, elementHint)
 	s.drop(n)
 	s.searches.free(s.a, r)
-	s.changed()
+	s.afterChange()
 	return true
 }
 
@@ -273,24 +273,24 @@ func (s VectorSet) SetAttributes(name, attributes []byte) bool {
 		return false
 	}
 	n := nodeAt(s.a, p.Ref())
-	s.keep(n)
+	s.preserve(n)
 	s.replace(p, name, attributes, n)
-	s.changed()
+	s.afterChange()
 	return true
 }
 
 // preserve saves the element at node n for a running snapshot. It must be called before the element is modified.
-func (s VectorSet) keep(n hnsw.Node) {
+func (s VectorSet) preserve(n hnsw.Node) {
 	if !s.e.Frozen() {
 		return
 	}
-	if f := frozenOf(s.a, s.e); f != nil && f.parts != nil {
-		f.parts.(*frozenVectors).keep(s, n)
+	if f := frozenOf(s.a, s.e); f != nil && f.reader != nil {
+		f.reader.(*frozenVectors).preserve(s, n)
 	}
 }
 
 // afterChange must be called after every modification.
-func (s VectorSet) changed() {
+func (s VectorSet) afterChange() {
 	s.changes++
 	s.charge(s.a)
 }
@@ -354,33 +354,33 @@ func (s VectorSet) Names(i int, visit func(name []byte) bool) {
 
 // Rank returns the number of names that sort before name, which does not have to exist. If inclusive is true, a name
 // equal to name is counted too.
-func (s VectorSet) NamesBefore(name []byte, itself bool) int {
+func (s VectorSet) Rank(name []byte, inclusive bool) int {
 	seek := s.names.SeekGE
-	if itself {
+	if inclusive {
 		seek = s.names.SeekGT
 	}
-	at := seek(s.a, radix.Head(name), comparesName(name))
+	at := seek(s.a, radix.Head(name), compareElementName(name))
 	return s.names.Index(s.a, &at)
 }
 
 // insertName adds the element in block r to the name index.
 func (v *vectors) insertName(a *arena.Arena, r arena.Ref) {
-	v.names.Insert(a, tree.Item{Ref: r}, comparesName(pairAt(a, r).field()), elementHint)
+	v.names.Insert(a, tree.Item{Ref: r}, compareElementName(pairAt(a, r).field()), elementHint)
 }
 
-func comparesName(name []byte) tree.Compare {
+func compareElementName(name []byte) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int { return bytes.Compare(name, pairAt(a, r).field()) }
 }
 
 func elementHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(pairAt(a, r).field()) }
 
 // maxColumns is the maximum number of cached filter columns per set.
-const mostColumns = 16
+const maxColumns = 16
 
 // Columns returns the filter columns for the given attribute fields, indexed by node. ok is false if there are more
 // than maxColumns fields. The set keeps the columns up to date until it evicts them in LRU order.
 func (s VectorSet) Columns(fields [][]byte) (all []*filter.Column, ok bool) {
-	if len(fields) > mostColumns {
+	if len(fields) > maxColumns {
 		return nil, false
 	}
 	for _, f := range fields {
@@ -390,7 +390,7 @@ func (s VectorSet) Columns(fields [][]byte) (all []*filter.Column, ok bool) {
 		case i >= 0:
 			c = s.columns[i]
 			s.columns = slices.Delete(s.columns, i, i+1)
-		case len(s.columns) == mostColumns:
+		case len(s.columns) == maxColumns:
 			s.columns = slices.Delete(s.columns, 0, 1)
 			fallthrough
 		default:

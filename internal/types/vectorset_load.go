@@ -35,19 +35,19 @@ type VectorSetReader interface {
 	Uints(into []uint64) error
 }
 
-var errVectorForm = errors.New("a vector set with parameters out of range")
+var errVectorParams = errors.New("vector set parameters are out of range")
 
 // LoadVectorSet loads a vector set from untrusted input into arena a. It calls reserve before it allocates size more
 // bytes in the arena. It charges b for structures that can be much larger in memory than in the file.
 func LoadVectorSet(
-	a *arena.Arena, from VectorSetReader, room func(size int) error, b *budget.Budget,
+	a *arena.Arena, from VectorSetReader, reserve func(size int) error, b *budget.Budget,
 ) (t TempVectorSet, err error) {
-	f, err := loadVectorForm(from, b)
+	f, err := loadVectorHeader(from, b)
 	if err != nil {
 		return t, err
 	}
-	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Own, newVectorRoot(a, &vectors{reduction: f.reduction}))}
-	l := elementLoader{vectorForm: f, from: from, into: VectorSetOf(a, t.at), room: room, nodes: newNodeLoader(&f)}
+	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Own, newVectorRoot(a, &vectors{projection: f.projection}))}
+	l := elementLoader{vectorHeader: f, from: from, into: VectorSetOf(a, t.at), reserve: reserve, nodes: newNodeLoader(&f)}
 	l.nodes.budget = b
 	defer l.nodes.close()
 	if err = l.load(); err != nil {
@@ -56,7 +56,7 @@ func LoadVectorSet(
 	return t, err
 }
 
-func loadVectorForm(from object.Reader, b *budget.Budget) (f vectorForm, err error) {
+func loadVectorHeader(from object.Reader, b *budget.Budget) (f vectorHeader, err error) {
 	var n [4]uint64
 	for i := range n {
 		if n[i], err = from.Uint(); err != nil {
@@ -68,21 +68,21 @@ func loadVectorForm(from object.Reader, b *budget.Budget) (f vectorForm, err err
 	if f.M == 0 {
 		f.M = 16 // written by the first Redis version with vector sets
 	}
-	if f.Dim < 1 || f.Dim > mostDimensions || f.Type > hnsw.BIN || f.M > mostLinks ||
+	if f.Dim < 1 || f.Dim > maxDimensions || f.Type > hnsw.BIN || f.M > maxLinks ||
 		f.elements < 1 || n[1] > math.MaxUint32 {
-		return f, errVectorForm
+		return f, errVectorParams
 	}
-	if n[3]&withReduction == 0 {
+	if n[3]&withProjection == 0 {
 		return f, nil
 	}
 	input, err := from.Uint()
 	if err != nil {
 		return f, err
 	}
-	if input < 1 || input > mostDimensions || input*uint64(f.Dim) > MostReduced {
-		return f, errVectorForm
+	if input < 1 || input > maxDimensions || input*uint64(f.Dim) > MaxProjectionSize {
+		return f, errVectorParams
 	}
-	if !b.Alloc(ReductionBytes(int(input), f.Dim)) {
+	if !b.Alloc(ProjectionBytes(int(input), f.Dim)) {
 		return f, b.Err()
 	}
 	matrix, err := from.Text()
@@ -90,20 +90,20 @@ func loadVectorForm(from object.Reader, b *budget.Budget) (f vectorForm, err err
 		return f, err
 	}
 	if len(matrix) != 4*int(input)*f.Dim {
-		return f, errVectorForm
+		return f, errVectorParams
 	}
-	f.reduction = &Reduction{From: int(input), To: f.Dim}
-	f.reduction.setFile(matrix)
+	f.projection = &Projection{From: int(input), To: f.Dim}
+	f.projection.unmarshalMatrix(matrix)
 	return f, nil
 }
 
 // elementLoader reads the elements of a vector set.
 type elementLoader struct {
-	vectorForm
-	from  VectorSetReader
-	into  VectorSet
-	room  func(size int) error
-	nodes *nodeLoader
+	vectorHeader
+	from    VectorSetReader
+	into    VectorSet
+	reserve func(size int) error
+	nodes   *nodeLoader
 
 	name  []byte       // buffer for the current element's name
 	order []radix.Item // name prefix and ref of every element read so far
@@ -113,12 +113,12 @@ type elementLoader struct {
 func (l *elementLoader) load() error {
 	var err error
 	for n := 1; n <= l.elements && err == nil; n++ {
-		if err = l.element(hnsw.Node(n)); err == nil && len(l.sums) == table.MaxPrefetch {
-			err = l.enter()
+		if err = l.readElement(hnsw.Node(n)); err == nil && len(l.sums) == table.MaxPrefetch {
+			err = l.flush()
 		}
 	}
 	// flush even after an error, so that freeing the table frees all elements
-	if err := cmp.Or(err, l.enter()); err != nil {
+	if err := cmp.Or(err, l.flush()); err != nil {
 		return err
 	}
 	if err := l.sortNames(); err != nil {
@@ -135,7 +135,7 @@ func (l *elementLoader) load() error {
 }
 
 // readElement reads the element for node n.
-func (l *elementLoader) element(n hnsw.Node) error {
+func (l *elementLoader) readElement(n hnsw.Node) error {
 	name, err := l.from.Text()
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (l *elementLoader) element(n hnsw.Node) error {
 			return err
 		}
 	}
-	if err := l.room(len(name) + len(attributes)); err != nil {
+	if err := l.reserve(len(name) + len(attributes)); err != nil {
 		return err
 	}
 	s := l.into
@@ -166,13 +166,13 @@ func (l *elementLoader) element(n hnsw.Node) error {
 
 // flush inserts the most recently read elements into the hash table. It frees elements with duplicate names and reports
 // them as an error.
-func (l *elementLoader) enter() (err error) {
+func (l *elementLoader) flush() (err error) {
 	s, first := l.into, len(l.order)-len(l.sums)
 	for i, sum := range l.sums {
 		r := arena.Ref(l.order[first+i].N)
 		name := pairAt(s.a, r).field()
 		if _, twice := s.findHashed(sum, name); twice {
-			err = fmt.Errorf("element %.100q is there twice", name)
+			err = fmt.Errorf("duplicate vector set element %.100q", name)
 			s.a.Free(r)
 			continue
 		}
@@ -185,14 +185,14 @@ func (l *elementLoader) enter() (err error) {
 
 // sortNames builds the name index by sorting, which is faster than inserting each name separately.
 func (l *elementLoader) sortNames() error {
-	const together, bytesEach = 1024, 16
+	const chunkLen, bytesEach = 1024, 16
 	s := l.into
 	new(radix.Sorter).SortTexts(l.order, func(r int) []byte { return pairAt(s.a, arena.Ref(r)).field() })
-	for some := range slices.Chunk(l.order, together) {
-		if err := l.room(bytesEach * len(some)); err != nil {
+	for chunk := range slices.Chunk(l.order, chunkLen) {
+		if err := l.reserve(bytesEach * len(chunk)); err != nil {
 			return err
 		}
-		for _, it := range some {
+		for _, it := range chunk {
 			s.names.Append(s.a, tree.Item{Ref: arena.Ref(it.N)}, elementHint)
 		}
 	}
@@ -202,12 +202,12 @@ func (l *elementLoader) sortNames() error {
 // nodeBatch holds a batch of graph nodes in their file representation.
 type nodeBatch struct {
 	vectors []byte
-	numbers []uint64
+	params  []uint64
 	ends    []nodeEnd
 }
 
 // nodeEnd holds the end offsets of one node in the slices of a nodeBatch.
-type nodeEnd struct{ vector, numbers int }
+type nodeEnd struct{ vector, params int }
 
 const (
 	batchBytes = 256 << 10 // size at which a batch is full
@@ -228,7 +228,7 @@ type nodeLoader struct {
 	err    error
 }
 
-func newNodeLoader(f *vectorForm) *nodeLoader {
+func newNodeLoader(f *vectorHeader) *nodeLoader {
 	return &nodeLoader{batch: &nodeBatch{}, links: f.M, into: hnsw.NewLoader(f.Options, f.elements)}
 }
 
@@ -238,8 +238,8 @@ func (l *nodeLoader) read(from VectorSetReader) error {
 	if err != nil {
 		return err
 	}
-	if len(vector) > 4*mostDimensions { // the graph checks the exact length later
-		return errVectorForm
+	if len(vector) > 4*maxDimensions { // the graph checks the exact length later
+		return errVectorParams
 	}
 	b := l.batch
 	b.vectors = append(b.vectors, vector...)
@@ -247,23 +247,23 @@ func (l *nodeLoader) read(from VectorSetReader) error {
 	if err != nil {
 		return err
 	}
-	if count > mostNumbers {
-		return errVectorForm
+	if count > maxParams {
+		return errVectorParams
 	}
-	first := len(b.numbers)
-	b.numbers = slices.Grow(b.numbers, int(count))[:first+int(count)]
-	if err := from.Uints(b.numbers[first:]); err != nil {
+	first := len(b.params)
+	b.params = slices.Grow(b.params, int(count))[:first+int(count)]
+	if err := from.Uints(b.params[first:]); err != nil {
 		return err
 	}
-	b.ends = append(b.ends, nodeEnd{len(b.vectors), len(b.numbers)})
-	if len(b.vectors)+8*(len(b.numbers)+2*len(b.ends)) < batchBytes {
+	b.ends = append(b.ends, nodeEnd{len(b.vectors), len(b.params)})
+	if len(b.vectors)+8*(len(b.params)+2*len(b.ends)) < batchBytes {
 		return nil
 	}
-	return l.handOver()
+	return l.submit()
 }
 
 // submit sends the current batch to the goroutine and waits for an empty batch.
-func (l *nodeLoader) handOver() error {
+func (l *nodeLoader) submit() error {
 	if l.full == nil {
 		l.full, l.empty = make(chan *nodeBatch, batches), make(chan *nodeBatch, batches)
 		for range batches - 1 {
@@ -288,7 +288,7 @@ func (l *nodeLoader) run(full <-chan *nodeBatch) {
 		if l.err = l.add(b); l.err != nil {
 			return
 		}
-		b.vectors, b.numbers, b.ends = b.vectors[:0], b.numbers[:0], b.ends[:0]
+		b.vectors, b.params, b.ends = b.vectors[:0], b.params[:0], b.ends[:0]
 		l.empty <- b
 	}
 }
@@ -327,7 +327,7 @@ func (l *nodeLoader) add(b *nodeBatch) error {
 	var from nodeEnd
 	for _, to := range b.ends {
 		l.node.Vector = b.vectors[from.vector:to.vector]
-		if err := l.parseNode(b.numbers[from.numbers:to.numbers]); err != nil {
+		if err := l.parseNode(b.params[from.params:to.params]); err != nil {
 			return err
 		}
 		// The graph reserves capacity for the maximum number of links: 2*M on level 0 and M on the other levels.
@@ -342,39 +342,39 @@ func (l *nodeLoader) add(b *nodeBatch) error {
 	return nil
 }
 
-var errFewNumbers = errors.New("an element of a vector set with too few parameters")
+var errTooFewParams = errors.New("vector set element has too few parameters")
 
 // parseNode decodes the parameters of a node into l.node. It ignores unknown trailing parameters.
-func (l *nodeLoader) parseNode(numbers []uint64) error {
-	if len(numbers) < 2 {
-		return errFewNumbers
+func (l *nodeLoader) parseNode(params []uint64) error {
+	if len(params) < 2 {
+		return errTooFewParams
 	}
 	n := &l.node
-	n.ID, n.Links = numbers[0], n.Links[:0]
-	levels, version := numbers[1]&0xFF+1, numbers[1]>>24&0xFF
+	n.ID, n.Links = params[0], n.Links[:0]
+	levels, version := params[1]&0xFF+1, params[1]>>24&0xFF
 	if version > 1 {
-		return fmt.Errorf("an element of a vector set in version %d", version)
+		return fmt.Errorf("unsupported vector set element version %d", version)
 	}
-	numbers = numbers[2:]
-	room := 3 * l.links // Redis allows some nodes to exceed the usual number of links
+	params = params[2:]
+	maxCapacity := 3 * l.links // Redis allows some nodes to exceed the usual number of links
 	for range levels {
-		if len(numbers) < 2 {
-			return errFewNumbers
+		if len(params) < 2 {
+			return errTooFewParams
 		}
-		count, most := numbers[0], numbers[1]
-		if count > most || most > uint64(room) {
-			return errVectorForm
+		count, capacity := params[0], params[1]
+		if count > capacity || capacity > uint64(maxCapacity) {
+			return errVectorParams
 		}
 		end := 2 + count + version // version 1 also stores the farthest neighbor
-		if uint64(len(numbers)) < end {
-			return errFewNumbers
+		if uint64(len(params)) < end {
+			return errTooFewParams
 		}
-		n.Links = append(n.Links, numbers[2:2+count])
-		numbers, room = numbers[end:], 2*l.links
+		n.Links = append(n.Links, params[2:2+count])
+		params, maxCapacity = params[end:], 2*l.links
 	}
-	if len(numbers) == 0 {
-		return errFewNumbers
+	if len(params) == 0 {
+		return errTooFewParams
 	}
-	n.Norm, n.Scale = math.Float32frombits(uint32(numbers[0])), math.Float32frombits(uint32(numbers[0]>>32))
+	n.Norm, n.Scale = math.Float32frombits(uint32(params[0])), math.Float32frombits(uint32(params[0]>>32))
 	return nil
 }

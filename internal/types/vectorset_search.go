@@ -20,25 +20,25 @@ import (
 type VectorSearch struct {
 	a *arena.Arena
 	*vectors
-	graph   *hnsw.Graph // stays usable even if the set gives up the graph
-	changes int         // modification counter when the search began
-	places  int         // node limit when the search began
-	era     int
+	graph     *hnsw.Graph // stays usable even if the set gives up the graph
+	changes   int         // modification counter when the search began
+	nodeLimit int         // node limit when the search began
+	epoch     int
 }
 
 // Search begins a lock-free search.
 func (s VectorSet) Search() VectorSearch {
-	return VectorSearch{s.a, s.vectors, s.Graph(), s.changes, s.places, s.searches.begin()}
+	return VectorSearch{s.a, s.vectors, s.Graph(), s.changes, s.nodeLimit, s.searches.begin()}
 }
 
 // End ends the search.
-func (l *VectorSearch) End() { l.searches.end(l.era) }
+func (l *VectorSearch) End() { l.searches.end(l.epoch) }
 
 // Graph returns the HNSW graph to search.
 func (l *VectorSearch) Graph() *hnsw.Graph { return l.graph }
 
 // NodeLimit returns an exclusive upper bound on the nodes that had an element when the search began.
-func (l *VectorSearch) Places() int { return l.places }
+func (l *VectorSearch) NodeLimit() int { return l.nodeLimit }
 
 // Attributes returns a view of the attributes of the element at node n, valid until End. The result is empty if the
 // element has no attributes or has been removed.
@@ -52,7 +52,7 @@ func (l *VectorSearch) Attributes(n hnsw.Node) []byte {
 
 // ValidateSearch reports whether s is the set that the search l read, and whether the set is also unmodified since the
 // search began.
-func (s VectorSet) SeenBy(l *VectorSearch) (same, unchanged bool) {
+func (s VectorSet) ValidateSearch(l *VectorSearch) (same, unchanged bool) {
 	same = s.vectors == l.vectors
 	return same, same && s.changes == l.changes
 }
@@ -64,40 +64,40 @@ func (s VectorSet) SeenBy(l *VectorSearch) (same, unchanged bool) {
 //	epoch 0   |begin ... end|  |begin .......... end|
 //	epoch 1                         |begin ... end|
 //	                drop block                      ^ the block can be freed from here on
-type searches struct {
+type searchEpochs struct {
 	active  [2]atomic.Int64
-	era     int            // epoch of new searches; protected by the shard lock, like dropped
+	epoch   int            // epoch of new searches; protected by the shard lock, like dropped
 	dropped [2][]arena.Ref // blocks waiting to be freed, by epoch
 }
 
-func (s *searches) begin() (era int) {
-	s.active[s.era].Add(1)
-	return s.era
+func (s *searchEpochs) begin() (epoch int) {
+	s.active[s.epoch].Add(1)
+	return s.epoch
 }
 
-func (s *searches) end(era int) { s.active[era].Add(-1) }
+func (s *searchEpochs) end(epoch int) { s.active[epoch].Add(-1) }
 
 // busy reports whether any search is running.
-func (s *searches) busy() bool { return s.active[0].Load() != 0 || s.active[1].Load() != 0 }
+func (s *searchEpochs) busy() bool { return s.active[0].Load() != 0 || s.active[1].Load() != 0 }
 
 // free frees block r now if no search is running, and otherwise defers freeing until no search can read the block.
-func (s *searches) free(a *arena.Arena, r arena.Ref) {
+func (s *searchEpochs) free(a *arena.Arena, r arena.Ref) {
 	if !s.busy() {
 		s.freeDropped(a, 0)
 		s.freeDropped(a, 1)
 		a.Free(r)
 		return
 	}
-	s.dropped[s.era] = append(s.dropped[s.era], r)
-	if other := 1 - s.era; s.active[other].Load() == 0 {
+	s.dropped[s.epoch] = append(s.dropped[s.epoch], r)
+	if other := 1 - s.epoch; s.active[other].Load() == 0 {
 		s.freeDropped(a, other)
-		s.era = other
+		s.epoch = other
 	}
 }
 
-func (s *searches) freeDropped(a *arena.Arena, era int) {
-	for _, r := range s.dropped[era] {
+func (s *searchEpochs) freeDropped(a *arena.Arena, epoch int) {
+	for _, r := range s.dropped[epoch] {
 		a.Free(r)
 	}
-	s.dropped[era] = s.dropped[era][:0]
+	s.dropped[epoch] = s.dropped[epoch][:0]
 }

@@ -14,8 +14,8 @@ import (
 // bytes returns the memory that v uses outside the arena.
 func (v *vectors) bytes() int {
 	n := int(unsafe.Sizeof(*v)) + 4*len(*v.elements.Load())
-	if v.reduction != nil {
-		n += ReductionBytes(v.reduction.From, v.reduction.To)
+	if v.projection != nil {
+		n += ProjectionBytes(v.projection.From, v.projection.To)
 	}
 	for _, c := range v.columns {
 		n += c.Bytes()
@@ -40,7 +40,7 @@ func (t *VectorTotals) Add(o VectorTotals) {
 }
 
 // VectorTotalsOf returns the totals of arena a, including sets that are being freed.
-func VectorTotalsOf(a *arena.Arena) VectorTotals { return outsideOf(a).totals }
+func VectorTotalsOf(a *arena.Arena) VectorTotals { return stateOf(a).totals }
 
 // charge updates the arena's memory accounting and totals with the current size of v.
 func (v *vectors) charge(a *arena.Arena) {
@@ -48,7 +48,7 @@ func (v *vectors) charge(a *arena.Arena) {
 	if v.graph != nil {
 		now.Elements = v.graph.Len()
 		if v.graph.Reclaimable() > 0 {
-			outsideOf(a).untrimmed[v] = struct{}{}
+			stateOf(a).untrimmed[v] = struct{}{}
 		}
 	}
 	v.count(a, now)
@@ -58,7 +58,7 @@ func (v *vectors) charge(a *arena.Arena) {
 // few vector sets of arena a and reports whether another call could release more immediately.
 func TrimVectorSets(a *arena.Arena) (more bool) {
 	const maxSets = 16
-	untrimmed, seen := outsideOf(a).untrimmed, 0
+	untrimmed, seen := stateOf(a).untrimmed, 0
 	for v := range untrimmed { // map order is random, so no set is starved
 		if v.graph != nil {
 			more = v.graph.Trim()
@@ -82,10 +82,10 @@ func (v *vectors) count(a *arena.Arena, now VectorTotals) {
 	now.Sets -= old.Sets
 	now.Elements -= old.Elements
 	now.Bytes -= old.Bytes
-	outsideOf(a).totals.Add(now)
+	stateOf(a).totals.Add(now)
 }
 
-func vectorsAt(a *arena.Arena, root arena.Ref) *vectors { return outsideOf(a).vectors[root] }
+func vectorsAt(a *arena.Arena, root arena.Ref) *vectors { return stateOf(a).vectors[root] }
 
 // freeVectors closes the graph, which makes running searches end soon. After they have ended, each call frees about n
 // elements.
@@ -102,14 +102,14 @@ func freeVectors(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	v.searches.freeDropped(a, 0)
 	v.searches.freeDropped(a, 1)
 	v.count(a, VectorTotals{})
-	delete(outsideOf(a).vectors, root)
-	delete(outsideOf(a).untrimmed, v)
+	delete(stateOf(a).vectors, root)
+	delete(stateOf(a).untrimmed, v)
 	return true
 }
 
 func (v *vectors) close() {
 	if v.graph != nil {
-		v.graph.leave()
+		v.graph.release()
 		v.graph = nil
 	}
 }
@@ -118,17 +118,17 @@ func (v *vectors) close() {
 // deleted. Releasing the last reference closes the graph.
 type sharedGraph struct {
 	*hnsw.Graph
-	users atomic.Int32
+	refs atomic.Int32
 }
 
 func share(g *hnsw.Graph) *sharedGraph {
 	s := &sharedGraph{Graph: g}
-	s.users.Store(1)
+	s.refs.Store(1)
 	return s
 }
 
-func (s *sharedGraph) leave() {
-	if s.users.Add(-1) == 0 {
+func (s *sharedGraph) release() {
+	if s.refs.Add(-1) == 0 {
 		s.Close()
 	}
 }
@@ -138,7 +138,7 @@ func (s *sharedGraph) leave() {
 // release the arena itself.
 func Release(a *arena.Arena) (done bool) {
 	done = true
-	for _, v := range outsideOf(a).vectors {
+	for _, v := range stateOf(a).vectors {
 		v.close()
 		done = done && !v.searches.busy()
 	}
@@ -147,11 +147,11 @@ func Release(a *arena.Arena) (done bool) {
 
 // vectorsFreeEffort reports a very high effort while searches are running. That forces lazy freeing, so no command
 // waits for the searches while it holds a lock.
-func vectorsEffort(a *arena.Arena, root arena.Ref) int {
+func vectorsFreeEffort(a *arena.Arena, root arena.Ref) int {
 	if vectorsAt(a, root).searches.busy() {
-		return heavy
+		return hugeCost
 	}
-	return tableEffort(a, root)
+	return tableFreeEffort(a, root)
 }
 
 func vectorsUsage(a *arena.Arena, root arena.Ref, samples int) int {
@@ -159,9 +159,9 @@ func vectorsUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	return tableUsage(a, root, samples) + v.names.Bytes() + v.bytes()
 }
 
-func vectorsWeight(a *arena.Arena, root arena.Ref) int {
+func vectorsReadCost(a *arena.Arena, root arena.Ref) int {
 	v := vectorsAt(a, root)
-	return tableWeight(a, root) + v.names.Bytes() + v.bytes()
+	return tableReadCost(a, root) + v.names.Bytes() + v.bytes()
 }
 
 // moveVectors starts a copy that takes over the graph, after which the source can only be freed. This is safe because
@@ -169,7 +169,7 @@ func vectorsWeight(a *arena.Arena, root arena.Ref) int {
 func moveVectors(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	old := vectorsAt(from, root) // freed later, when no search is reading it
 	v := &vectors{
-		graph: old.graph, reduction: old.reduction, attributes: old.attributes, added: old.added,
+		graph: old.graph, projection: old.projection, attributes: old.attributes, added: old.added,
 		attributeBytes: old.attributeBytes,
 	}
 	old.graph = nil
@@ -177,9 +177,9 @@ func moveVectors(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	return newVectorRoot(into, v)
 }
 
-func moveElements(c *Copying) (done bool) {
+func moveElements(c *IncrementalCopy) (done bool) {
 	v := vectorsAt(c.into, c.dst.Root)
-	done = c.entries(hashPair, func(r arena.Ref) (arena.Ref, uint64) {
+	done = c.copyEntries(hashPair, func(r arena.Ref) (arena.Ref, uint64) {
 		p, n := pairAt(c.from, r), nodeAt(c.from, r)
 		moved := newPair(c.into, p.field(), p.value())
 		v.insertName(c.into, moved)
@@ -190,42 +190,43 @@ func moveElements(c *Copying) (done bool) {
 	return done
 }
 
-func freezeVectors(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenParts) {
+func freezeVectors(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
 	s := VectorSetOf(a, e)
-	s.graph.users.Add(1)
+	s.graph.refs.Add(1)
 	return s.Len(), 0, &frozenVectors{
-		vectorForm: s.form(), of: s.graph, graph: s.graph.Freeze(), kept: map[hnsw.Node]keptElement{},
+		vectorHeader: s.header(), shared: s.graph, graph: s.graph.Freeze(), preserved: map[hnsw.Node]preservedElement{},
 	}
 }
 
 // frozenVectors reads a frozen vector set in node order. The graph does its own copy-on-write. frozenVectors preserves
 // the name and attributes of each element that is modified or removed before the reader reaches its node.
 type frozenVectors struct {
-	vectorForm
-	of    *sharedGraph
-	graph *hnsw.Frozen
-	kept  map[hnsw.Node]keptElement
-	node  hnsw.SavedNode // scratch value
+	vectorHeader
+	shared    *sharedGraph
+	graph     *hnsw.Frozen
+	preserved map[hnsw.Node]preservedElement
+	node      hnsw.SavedNode // scratch value
 }
 
-type keptElement struct{ name, attributes []byte }
+type preservedElement struct{ name, attributes []byte }
 
 // preserve copies the element at node n before it is modified. If the node has a copy already, the current element was
 // added after the freeze and is ignored.
-func (z *frozenVectors) keep(s VectorSet, n hnsw.Node) {
-	if _, kept := z.kept[n]; kept || !z.graph.IsUnread(n) {
+func (z *frozenVectors) preserve(s VectorSet, n hnsw.Node) {
+	if _, kept := z.preserved[n]; kept || !z.graph.IsUnread(n) {
 		return
 	}
 	name, attributes, _ := s.Element(n)
-	z.kept[n] = keptElement{append([]byte{}, name...), append([]byte{}, attributes...)}
+	z.preserved[n] = preservedElement{append([]byte{}, name...), append([]byte{}, attributes...)}
 }
 
 func (z *frozenVectors) read(f *Frozen, max int, v Visitor) (done bool) {
-	if z.graph.LinkNext() { // finish one pending insertion per step, because other clients are waiting for the shard lock
+	// finish one pending insertion per step, because other clients are waiting for the shard lock
+	if z.graph.LinkNext() {
 		return false
 	}
-	if f.seen == 0 {
-		v.ObjectPart(z.saveHead)
+	if f.numRead == 0 {
+		v.ObjectPart(z.saveHeader)
 	}
 	live := vectorsAt(f.a, f.value.Root)
 	for bytes := 0; max > 0 && bytes < stepBytes; max-- {
@@ -233,15 +234,15 @@ func (z *frozenVectors) read(f *Frozen, max int, v Visitor) (done bool) {
 			return z.drop(f, 0)
 		}
 		n := hnsw.Node(z.node.ID)
-		e, kept := z.kept[n]
+		e, kept := z.preserved[n]
 		if kept {
-			delete(z.kept, n)
+			delete(z.preserved, n)
 		} else {
 			p := pairAt(f.a, live.element(n))
-			e = keptElement{p.field(), p.value()[nodeSize:]}
+			e = preservedElement{p.field(), p.value()[nodeSize:]}
 		}
 		v.ObjectPart(func(to object.Writer) { z.saveElement(to, e.name, e.attributes, &z.node) })
-		f.seen++
+		f.numRead++
 		bytes += len(e.attributes) + len(z.node.Vector)
 	}
 	return false
@@ -249,6 +250,6 @@ func (z *frozenVectors) read(f *Frozen, max int, v Visitor) (done bool) {
 
 func (z *frozenVectors) drop(*Frozen, int) (done bool) {
 	z.graph.Close()
-	z.of.leave()
+	z.shared.release()
 	return true
 }

@@ -80,8 +80,8 @@ func (v *partsVisitor) Object(_ entry.Type, save func(to object.Writer)) { save(
 func anyRoom(int) error { return nil }
 
 // newTestVectors makes a vector set in the arena a, with an entry to be freed.
-func newTestVectors(a *arena.Arena, reduction *Reduction) (tempEntry, VectorSet) {
-	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Type: hnsw.Q8}, reduction)
+func newTestVectors(a *arena.Arena, projection *Projection) (tempEntry, VectorSet) {
+	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Type: hnsw.Q8}, projection)
 	t := newTempEntry(a, entry.VectorSet, entry.Own, root)
 	return t, VectorSetOf(a, t.at)
 }
@@ -120,9 +120,9 @@ func changeVectors(s VectorSet, rng *rand.Rand, n int) {
 func TestFrozenVectorSet(t *testing.T) {
 	a, rng := pairsArena(t), rand.New(rand.NewPCG(1, 2))
 	before := a.Used()
-	temp, s := newTestVectors(a, &Reduction{From: 7, To: vectorDim})
+	temp, s := newTestVectors(a, &Projection{From: 7, To: vectorDim})
 	changeVectors(s, rng, 3000)
-	if _, large := Weight(a, temp.at); !large {
+	if _, large := ReadCost(a, temp.at); !large {
 		t.Fatal("the vector set is not large")
 	}
 	want, f := textOf(s), Freeze(a, temp.at)
@@ -187,7 +187,7 @@ func TestVectorSearch(t *testing.T) {
 	if string(view) != "old" {
 		t.Errorf("a search reads %q", view)
 	}
-	if same, unchanged := s.SeenBy(&first); !same || unchanged {
+	if same, unchanged := s.ValidateSearch(&first); !same || unchanged {
 		t.Error("the set is another one, or has not changed")
 	}
 	second := s.Search() // there is always one
@@ -209,7 +209,7 @@ func TestVectorSearch(t *testing.T) {
 // TestLoadBadVectorSet changes each part of a good one. None may be taken that can't be saved again.
 func TestLoadBadVectorSet(t *testing.T) {
 	a := pairsArena(t)
-	temp, s := newTestVectors(a, &Reduction{From: 5, To: vectorDim})
+	temp, s := newTestVectors(a, &Projection{From: 5, To: vectorDim})
 	for i := range 5 {
 		s.Add([]byte{'a' + byte(i)}, []float32{1, 2, float32(i), -1}, []byte(`{}`), 0)
 	}
@@ -280,7 +280,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	for i, r := range []*Reduction{nil, {From: 5, To: vectorDim}} {
+	for i, r := range []*Projection{nil, {From: 5, To: vectorDim}} {
 		temp, s := newTestVectors(a, r)
 		changeVectors(s, rand.New(rand.NewPCG(1, 2)), 5+20*i)
 		good := &partsVisitor{}
@@ -320,22 +320,22 @@ func FuzzLoadVectorSet(f *testing.F) {
 // TestReduction: a vector is reduced as if the matrix of the file were applied to it.
 func TestReduction(t *testing.T) {
 	for _, to := range []int{1, 3, 4, 9, 16} {
-		r := &Reduction{From: 20, To: to}
+		r := &Projection{From: 20, To: to}
 		v := make([]float32, r.From)
 		for i := range v {
 			v[i] = float32(math.Sin(float64(i)))
 		}
-		file := r.file()
-		other := &Reduction{From: r.From, To: to}
-		other.setFile(file)
+		file := r.marshalMatrix()
+		other := &Projection{From: r.From, To: to}
+		other.unmarshalMatrix(file)
 		if other.matrix != nil {
 			t.Error("the usual matrix is kept")
 		}
 		want := r.Apply(v)
 		changed := bytes.Clone(file)
 		changed[len(changed)-1] ^= 0x80 // the sign of the last number
-		other.setFile(changed)
-		if other.matrix == nil || !bytes.Equal(other.file(), changed) {
+		other.unmarshalMatrix(changed)
+		if other.matrix == nil || !bytes.Equal(other.marshalMatrix(), changed) {
 			t.Fatal("another matrix is lost")
 		}
 		got := other.Apply(v)

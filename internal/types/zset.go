@@ -105,21 +105,21 @@ const (
 
 // Add adds a copy of member or updates its score, subject to flags. newScore is the resulting score; it is meaningless
 // if the result is ZAddNothing or ZAddNaN. member must not point into the sorted set.
-func (z ZSet) Add(member []byte, score float64, flags ZAddFlags, l ZSetLimits) (now float64, result ZAddResult) {
+func (z ZSet) Add(member []byte, score float64, flags ZAddFlags, l ZSetLimits) (newScore float64, result ZAddResult) {
 	if math.IsNaN(score) {
 		return 0, ZAddNaN
 	}
 	if !z.isListpack() {
 		return z.addToTree(member, score, flags)
 	}
-	b := z.packRoom()
+	b := z.mutablePack()
 	if pos := findField(b, member); pos != listpack.End {
-		now, result = flags.update(packedScore(b, listpack.Next(b, pos)), score)
+		newScore, result = flags.update(packedScore(b, listpack.Next(b, pos)), score)
 		if result == ZAddUpdated {
 			b, _ = listpack.DeleteFrom(b, pos, 2)
-			z.insertPacked(b, member, now)
+			z.insertPacked(b, member, newScore)
 		}
-		return now, result
+		return newScore, result
 	}
 	if flags&ZAddXX != 0 {
 		return 0, ZAddNothing
@@ -133,7 +133,7 @@ func (z ZSet) Add(member []byte, score float64, flags ZAddFlags, l ZSetLimits) (
 	return score, ZAddAdded
 }
 
-func (z ZSet) addToTree(member []byte, score float64, flags ZAddFlags) (now float64, result ZAddResult) {
+func (z ZSet) addToTree(member []byte, score float64, flags ZAddFlags) (newScore float64, result ZAddResult) {
 	sum := hashField(member)
 	p, found := z.findMember(sum, member)
 	if !found {
@@ -144,18 +144,18 @@ func (z ZSet) addToTree(member []byte, score float64, flags ZAddFlags) (now floa
 		return score, ZAddAdded
 	}
 	r := p.Ref()
-	now, result = flags.update(*zmemberAt(z.a, r).score(), score)
+	newScore, result = flags.update(*zmemberAt(z.a, r).score(), score)
 	if result == ZAddUpdated {
 		if z.e.Frozen() {
-			keepElement(z.a, z.e, sum, r)
+			preserveElement(z.a, z.e, sum, r)
 		}
-		z.setScore(r, now)
+		z.setScore(r, newScore)
 	}
-	return now, result
+	return newScore, result
 }
 
 // update applies the flags to an existing member with the score old. It returns the new score and the outcome.
-func (f ZAddFlags) update(old, score float64) (now float64, result ZAddResult) {
+func (f ZAddFlags) update(old, score float64) (newScore float64, result ZAddResult) {
 	if f&ZAddNX != 0 {
 		return old, ZAddNothing
 	}
@@ -177,7 +177,7 @@ func (f ZAddFlags) update(old, score float64) (now float64, result ZAddResult) {
 // Remove removes member and reports whether it existed. The caller must delete the key if the sorted set becomes empty.
 func (z ZSet) Remove(member []byte) bool {
 	if z.isListpack() {
-		b := z.packRoom()
+		b := z.mutablePack()
 		pos := findField(b, member)
 		if pos == listpack.End {
 			return false
@@ -193,7 +193,7 @@ func (z ZSet) Remove(member []byte) bool {
 	}
 	r := p.Ref()
 	if z.e.Frozen() {
-		keepElement(z.a, z.e, sum, r)
+		preserveElement(z.a, z.e, sum, r)
 	}
 	root := z.root()
 	c := z.locate(zmemberAt(z.a, r))
@@ -207,7 +207,7 @@ func (z ZSet) Remove(member []byte) bool {
 // key if the sorted set becomes empty.
 func (z ZSet) RemoveRange(from, to int) {
 	if z.isListpack() {
-		z.shrink(listpack.DeleteRange(z.packRoom(), 2*from, 2*(to-from)))
+		z.shrink(listpack.DeleteRange(z.mutablePack(), 2*from, 2*(to-from)))
 		return
 	}
 	root := z.root()

@@ -13,7 +13,7 @@ import (
 // Listpack blocks have the same layout for all types, so ZSet reuses the methods of Hash.
 
 func (z ZSet) pack() []byte                   { return HashOf(z.a, z.e).pack() }
-func (z ZSet) packRoom() []byte               { return HashOf(z.a, z.e).packRoom() }
+func (z ZSet) mutablePack() []byte            { return HashOf(z.a, z.e).mutablePack() }
 func (z ZSet) grow(b []byte, size int) []byte { return HashOf(z.a, z.e).grow(b, size) }
 func (z ZSet) shrink(b []byte)                { HashOf(z.a, z.e).shrink(b) }
 
@@ -67,7 +67,7 @@ func (s *scoreElement) appendTo(b []byte) []byte {
 
 // insertPacked inserts a new member into the listpack b, growing the block if necessary.
 func (z ZSet) insertPacked(b, member []byte, score float64) {
-	pos := packedPlace(b, member, score)
+	pos := packedInsertPos(b, member, score)
 	s := newScoreElement(score)
 	b = z.grow(b, len(b)+listpack.EncodedSize(member)+s.encodedSize())
 	if pos == listpack.End {
@@ -79,7 +79,7 @@ func (z ZSet) insertPacked(b, member []byte, score float64) {
 }
 
 // packedInsertPos returns the position before which to insert a member with the given score, or listpack.End to append.
-func packedPlace(lp, member []byte, score float64) int {
+func packedInsertPos(lp, member []byte, score float64) int {
 	for pos := listpack.First(lp); pos != listpack.End; {
 		at := listpack.Next(lp, pos)
 		if s := packedScore(lp, at); s > score || s == score && comparePacked(lp, pos, member) > 0 {

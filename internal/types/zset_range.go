@@ -43,18 +43,18 @@ func (z ZSet) ByScore(r ScoreRange) (from, to int) {
 
 // rankOfScore returns the number of members with a smaller score. If inclusive is true, it also counts members with an
 // equal score.
-func (z ZSet) rankOfScore(score float64, pass bool) int {
-	return z.rankOf(hintOf(score), pass, func(a *arena.Arena, r arena.Ref) int {
+func (z ZSet) rankOfScore(score float64, inclusive bool) int {
+	return z.rankOf(hintOf(score), inclusive, func(a *arena.Arena, r arena.Ref) int {
 		return cmp.Compare(score, *zmemberAt(a, r).score())
 	})
 }
 
 // rankOf returns the number of members that sort before the key described by hint and compare. If inclusive is true, it
 // also counts members equal to the key.
-func (z ZSet) rankOf(hint uint64, pass bool, compare tree.Compare) int {
+func (z ZSet) rankOf(hint uint64, inclusive bool, compare tree.Compare) int {
 	order := &z.root().order
 	var c tree.Cursor
-	if pass {
+	if inclusive {
 		c = order.SeekGT(z.a, hint, compare)
 	} else {
 		c = order.SeekGE(z.a, hint, compare)
@@ -137,10 +137,10 @@ func (z ZSet) ByLex(r LexRange, reverse bool) (from, to int) {
 
 // rankOfMember returns the number of members that sort before member, assuming that all scores are equal. If inclusive
 // is true, it also counts member itself.
-func (z ZSet) rankOfMember(member []byte, pass bool) int {
+func (z ZSet) rankOfMember(member []byte, inclusive bool) int {
 	order := &z.root().order
 	first := order.First(z.a)
-	return z.rankOf(scoreHint(z.a, order.Ref(z.a, &first)), pass, func(a *arena.Arena, r arena.Ref) int {
+	return z.rankOf(scoreHint(z.a, order.Ref(z.a, &first)), inclusive, func(a *arena.Arena, r arena.Ref) int {
 		return bytes.Compare(member, zmemberAt(a, r).bytes())
 	})
 }

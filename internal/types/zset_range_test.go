@@ -120,7 +120,7 @@ func TestZSetWalk(t *testing.T) {
 			if first || p.Full {
 				p.Full, p.Room = false, 1+more%30
 			}
-			for it := m.z.Page(&p); it.Next(); {
+			for it := m.z.ScanPage(&p); it.Next(); {
 				seen[string(it.Member())] = true
 				if got, _ := m.z.Score(it.Member()); got != it.Score() {
 					t.Fatalf("%q is visited with score %g, it has %g", it.Member(), it.Score(), got)
@@ -147,7 +147,7 @@ func TestZSetRandom(t *testing.T) {
 		rng := rand.New(rand.NewPCG(9, 9))
 		counts := map[string]int{}
 		note := func(it *ZSetMember) { counts[string(it.Member())]++ }
-		m.z.Draw(rng, draws/2, note)
+		m.z.SampleWithReplacement(rng, draws/2, note)
 		for range draws / 2 / 10 {
 			m.z.Sample(rng, 10, note)
 		}
@@ -178,7 +178,7 @@ func TestZSetWalkOfLongChains(t *testing.T) {
 	}
 	seen := map[string]bool{}
 	for p := (table.Page{Room: 7}); ; {
-		for it := m.z.Page(&p); it.Next(); {
+		for it := m.z.ScanPage(&p); it.Next(); {
 			if seen[string(it.Member())] {
 				t.Errorf("%q is visited twice", it.Member())
 			}

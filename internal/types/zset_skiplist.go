@@ -107,7 +107,7 @@ func (z ZSet) locate(m zmember) tree.Cursor {
 // insertMember adds a new member.
 func (z ZSet) insertMember(sum uint64, member []byte, score float64) {
 	if z.e.Frozen() {
-		settleElement(z.a, z.e, sum, member)
+		excludeElement(z.a, z.e, sum, member)
 	}
 	r := newZMember(z.a, member, score)
 	z.insertInOrder(r)
@@ -128,7 +128,7 @@ func (z ZSet) setScore(r arena.Ref, score float64) {
 	m := zmemberAt(z.a, r)
 	order := &z.root().order
 	c := z.locate(m)
-	if z.remains(c, m, score) {
+	if z.keepsRank(c, m, score) {
 		*m.score() = score
 		order.Replace(z.a, &c, r, scoreHint)
 		return
@@ -140,7 +140,7 @@ func (z ZSet) setScore(r arena.Ref, score float64) {
 
 // keepsRank reports whether the member at c keeps its rank with the new score. It checks only the neighbor in the
 // direction of the change.
-func (z ZSet) remains(c tree.Cursor, m zmember, score float64) bool {
+func (z ZSet) keepsRank(c tree.Cursor, m zmember, score float64) bool {
 	order := &z.root().order
 	if score > *m.score() {
 		return !order.Next(z.a, &c) || compareMember(z.a, order.Ref(z.a, &c), score, m.bytes()) < 0
@@ -154,7 +154,7 @@ func (z ZSet) drop(r arena.Ref) {
 	members := &z.root().members
 	sum := hashZMember(z.a, r)
 	if z.e.Frozen() {
-		keepElement(z.a, z.e, sum, r)
+		preserveElement(z.a, z.e, sum, r)
 	}
 	p, _ := members.FindRef(z.a, sum, r)
 	members.Delete(z.a, sum, p, hashZMember)
@@ -186,9 +186,9 @@ func fillZSet(a *arena.Arena, root arena.Ref, n int, next func() (member []byte,
 	}, scoreHint)
 }
 
-func copyZSet(c *Copying) (done bool) {
+func copyZSet(c *IncrementalCopy) (done bool) {
 	src, dst := zsetRootAt(c.from, c.src.Root), zsetRootAt(c.into, c.dst.Root)
-	return c.items(&src.order, &dst.order, scoreHint, func(old arena.Ref) arena.Ref {
+	return c.copyItems(&src.order, &dst.order, scoreHint, func(old arena.Ref) arena.Ref {
 		m := zmemberAt(c.from, old)
 		r, sum := newZMember(c.into, m.bytes(), *m.score()), hashField(m.bytes())
 		dst.members.Insert(c.into, sum, table.TagOf(sum), r, hashZMember)

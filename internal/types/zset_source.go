@@ -116,8 +116,8 @@ func prefetchItems(a *arena.Arena, t *table.Table, items []ZItem) {
 	if !arena.CanPeek {
 		return
 	}
-	var room [zsetBatch]uint64
-	sums := room[:len(items)]
+	var buf [zsetBatch]uint64
+	sums := buf[:len(items)]
 	for i := range items {
 		sums[i] = items[i].sum
 	}

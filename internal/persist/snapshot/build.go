@@ -39,7 +39,7 @@ type builder struct {
 	hash *types.TempHash
 	set  *types.TempSet
 	zset *types.TempZSet
-	list *types.TempPacks
+	list *types.ListBuilder
 
 	stream  *types.TempStream
 	array   *types.TempArray
@@ -52,7 +52,7 @@ type builder struct {
 		hash types.TempHash
 		set  types.TempSet
 		zset types.TempZSet
-		list types.TempPacks
+		list types.ListBuilder
 
 		stream types.TempStream
 		array  types.TempArray
@@ -122,7 +122,7 @@ func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry
 	}
 	e := db.Add(w, k, t, b.enc, b.root)
 	if b.list != nil {
-		types.ListOf(b.a, e).Built(types.ListFill(b.cfg.ListMaxListpackSize))
+		types.ListOf(b.a, e).AfterBuild(types.ListFill(b.cfg.ListMaxListpackSize))
 	}
 	return e
 }
@@ -278,9 +278,9 @@ func (b *builder) Element(e []byte) error {
 	return nil
 }
 
-func (b *builder) listToBuild() *types.TempPacks {
+func (b *builder) listToBuild() *types.ListBuilder {
 	if b.list == nil {
-		b.kept.list = types.NewTempPacks(b.a, types.ListFill(b.cfg.ListMaxListpackSize))
+		b.kept.list = types.NewListBuilder(b.a, types.ListFill(b.cfg.ListMaxListpackSize))
 		b.list = &b.kept.list
 	}
 	return b.list
@@ -307,7 +307,7 @@ func (b *builder) Field(name, value []byte, expireMs int64) error {
 		return err
 	}
 	if b.kind == rdb.KindSet {
-		if !b.set.AddUntil(name, expireMs, b.setLimits()) {
+		if !b.set.AddWithExpiry(name, expireMs, b.setLimits()) {
 			return rdb.ErrDuplicate
 		}
 		return nil
@@ -318,7 +318,7 @@ func (b *builder) Field(name, value []byte, expireMs int64) error {
 	}
 	pair := [2][]byte{name, value}
 	b.hash.Prepare(pair[:], b.hashLimits())
-	if !b.hash.SetUntil(name, value, expireMs, b.hashLimits()) {
+	if !b.hash.SetWithExpiry(name, value, expireMs, b.hashLimits()) {
 		return rdb.ErrDuplicate
 	}
 	return nil

@@ -140,7 +140,7 @@ func (s *Script) Big(db int, f *types.Frozen) {
 		s.expiry = ms
 	}
 	s.flat = f.Type()
-	if types.Flat(s.flat) {
+	if types.IsFlat(s.flat) {
 		s.text = make([]byte, 0, f.Len())
 	} else if formatOf(f.Type()).kind == rdb.KindModule {
 		s.beginParts(f.Type())

@@ -448,7 +448,7 @@ func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func
 	}
 	if l.DropExpired && l.Cfg.Compatibility == config.ValkeyCompatible && e.Type() != entry.String && e.Volatile() {
 		types.Expire(db.Arena(k), e, f.w.Now, math.MaxInt, func([]byte) {})
-		if types.Parts(db.Arena(k), e) == 0 {
+		if types.NumItems(db.Arena(k), e) == 0 {
 			db.Delete(f.w, k, false)
 			l.expired.Add(1)
 			return nil

@@ -69,7 +69,7 @@ func (e *VersionError) Error() string {
 }
 
 // wayOf is how a value is written into the stream. It says false if it can't be, which is an error of the stream.
-func (s *Saver) wayOf(key []byte, t entry.Type, enc entry.Encoding, extras types.Extras) (way, bool) {
+func (s *Saver) wayOf(key []byte, t entry.Type, enc entry.Encoding, extras types.Features) (way, bool) {
 	if s.version == 0 {
 		y, needs := oldestWay(t, enc, extras, wholeFrom(t, extras))
 		s.need(needs)
@@ -153,7 +153,7 @@ func (s *Saver) Written() int64 {
 func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	defer crash.GuardKey(e.Key())
 	key := s.space.Key(e.Key())
-	y, ok := s.wayOf(key.Name, e.Type(), e.Encoding(), types.ExtrasOf(a, e))
+	y, ok := s.wayOf(key.Name, e.Type(), e.Encoding(), types.FeaturesOf(a, e))
 	if !ok {
 		return
 	}
@@ -199,7 +199,7 @@ func (s *Saver) selectDB(db int) {
 func (s *Saver) Big(db int, f *types.Frozen) {
 	s.big = true
 	s.selectDB(db)
-	y, _ := s.wayOf(f.Key(), f.Type(), f.Encoding(), f.Extras())
+	y, _ := s.wayOf(f.Key(), f.Type(), f.Encoding(), f.Features())
 	s.as = y.as
 	k := rdb.NewKey(f.Key(), y.as)
 	if ms, ok := f.Expiry(); ok {
@@ -218,12 +218,12 @@ func (s *Saver) Big(db int, f *types.Frozen) {
 		s.main.TimeMs(s.first)
 	}
 	s.flat = f.Type()
-	if types.Flat(s.flat) {
+	if types.IsFlat(s.flat) {
 		s.text = make([]byte, 0, f.Len())
 	} else if y.as == rdb.TypeModule2 {
 		s.main.BeginModule(f.Type().String(), types.ObjectVersion(f.Type()))
 	} else {
-		s.main.Len(uint64(f.Parts()))
+		s.main.Len(uint64(f.NumItems()))
 	}
 }
 
@@ -403,6 +403,6 @@ func Bytes(a *arena.Arena, e entry.Entry) int {
 	case e.Type() == entry.String:
 		return len(e.Key()) + e.StringLen()
 	}
-	weight, _ := types.Weight(a, e)
+	weight, _ := types.ReadCost(a, e)
 	return len(e.Key()) + weight
 }

@@ -135,7 +135,7 @@ func (v valueScript) StreamIdempotency(i types.Idempotency) {
 	}
 	for _, p := range i.Producers {
 		for _, r := range p.Records {
-			if !r.Lost {
+			if !r.Deleted {
 				v.Record(p.Name, r.IID, r.ID)
 			}
 		}
@@ -240,6 +240,6 @@ func (b *builder) StreamIdempotency(i rdb.StreamIdempotency) error {
 	for _, r := range i.Records {
 		b.stream.AddRecord(r.Producer, r.IID, r.ID)
 	}
-	b.stream.CountIdempotent(i.Added, i.Duplicates)
+	b.stream.SetIdempotencyCounts(i.Added, i.Duplicates)
 	return nil
 }

@@ -23,7 +23,7 @@ type way struct {
 	// block is the encoding of values that are one block, which the file has as it is. Raw: the type holds values of
 	// all encodings, whose elements or blocks follow each other.
 	block entry.Encoding
-	holds types.Extras
+	holds types.Features
 }
 
 var formats = [entry.Types]format{
@@ -33,15 +33,15 @@ var formats = [entry.Types]format{
 		{as: rdb.TypeSetIntset, block: entry.IntSet},
 		{as: rdb.TypeSetListpack, block: entry.Listpack},
 		{as: rdb.TypeSet},
-		{as: rdb.TypeSetTTL, holds: types.TimedElements},
+		{as: rdb.TypeSetTTL, holds: types.ExpiringElements},
 	}},
 	entry.ZSet: {rdb.KindZSet, []way{{as: rdb.TypeZSetListpack, block: entry.Listpack}, {as: rdb.TypeZSet2}}},
 	entry.Hash: {rdb.KindHash, []way{
 		{as: rdb.TypeHashListpack, block: entry.Listpack},
-		{as: rdb.TypeHashPackTTL, block: entry.ListpackEx, holds: types.TimedElements},
+		{as: rdb.TypeHashPackTTL, block: entry.ListpackEx, holds: types.ExpiringElements},
 		{as: rdb.TypeHash},
-		{as: rdb.TypeHashTTL, holds: types.TimedElements},
-		{as: rdb.TypeHashValkey2, holds: types.TimedElements},
+		{as: rdb.TypeHashTTL, holds: types.ExpiringElements},
+		{as: rdb.TypeHashValkey2, holds: types.ExpiringElements},
 	}},
 	entry.Stream: {rdb.KindStream, []way{
 		{as: rdb.TypeStream5, holds: types.StreamProducers | types.StreamReleased | streamDetails},
@@ -58,7 +58,7 @@ var formats = [entry.Types]format{
 const streamDetails = types.StreamConsumers | types.StreamSettings
 
 // wholeFrom is the first version that leaves out nothing of a value with some extras, as far as these tell.
-func wholeFrom(t entry.Type, extras types.Extras) int {
+func wholeFrom(t entry.Type, extras types.Features) int {
 	switch {
 	case t != entry.Stream || extras&streamDetails == 0:
 		return rdb.VersionMin
@@ -80,7 +80,7 @@ func formatOf(t entry.Type) *format {
 
 // wayOf is how a value is written in a version of the format: the first way of its data type that the version has and
 // that holds all of it. It says false if there is none.
-func wayOf(t entry.Type, enc entry.Encoding, extras types.Extras, version int) (way, bool) {
+func wayOf(t entry.Type, enc entry.Encoding, extras types.Features, version int) (way, bool) {
 	for _, y := range formatOf(t).ways {
 		if (y.block == entry.Raw || y.block == enc) && extras&^y.holds == 0 && y.as.In(version) {
 			return y, true
@@ -90,7 +90,7 @@ func wayOf(t entry.Type, enc entry.Encoding, extras types.Extras, version int) (
 }
 
 // oldestWay is wayOf for the oldest version from one on that has one, which it returns too.
-func oldestWay(t entry.Type, enc entry.Encoding, extras types.Extras, from int) (y way, version int) {
+func oldestWay(t entry.Type, enc entry.Encoding, extras types.Features, from int) (y way, version int) {
 	for version = from; version < rdb.Version; version++ {
 		if y, ok := wayOf(t, enc, extras, version); ok {
 			return y, version
@@ -119,7 +119,7 @@ func (y way) writeValue(w *rdb.Writer, a *arena.Arena, e entry.Entry) {
 		w.Blob(types.Packed(a, e))
 		return
 	case e.Type() != entry.String && y.as != rdb.TypeModule2:
-		w.Len(uint64(types.Parts(a, e)))
+		w.Len(uint64(types.NumItems(a, e)))
 	}
 	types.Visit(a, e, valueWriter{w, y.as, first})
 }
@@ -194,7 +194,7 @@ func Dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
 		w = compressors.Get().(*rdb.Writer)
 		defer compressors.Put(w)
 	}
-	y, version := oldestWay(e.Type(), e.Encoding(), types.ExtrasOf(a, e), rdb.VersionMin)
+	y, version := oldestWay(e.Type(), e.Encoding(), types.FeaturesOf(a, e), rdb.VersionMin)
 	w.Type(y.as)
 	y.writeValue(w, a, e)
 	return rdb.AppendFooter(w.Take(), 0, version)

@@ -125,7 +125,7 @@ func (r *documentReader) read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Ke
 	d.text = d.text[:0]
 	switch {
 	case e.Type() == entry.Hash && !r.schema.JSON:
-		r.readHash(types.HashOf(db.Arena(k), e).At(w.ElementsAt()), d)
+		r.readHash(types.HashOf(db.Arena(k), e).AsOf(w.ElementsAt()), d)
 		return true, r.checkHashQuota(d)
 	case e.Type() == entry.JSON && r.schema.JSON:
 		return true, r.readJSON(types.Object(db.Arena(k), e), d)

@@ -128,7 +128,7 @@ func (r *documentReader) open(v *visitor, k keyspace.Key, dialect int) view {
 	switch {
 	case e.IsNil() || v.db.Expired(v.Worker, e) || !v.counts(k):
 	case e.Type() == entry.Hash && !r.schema.JSON:
-		d.hash, d.isHash = types.HashOf(v.db.Arena(k), e).At(v.ElementsAt()), true
+		d.hash, d.isHash = types.HashOf(v.db.Arena(k), e).AsOf(v.ElementsAt()), true
 	case e.Type() == entry.JSON && r.schema.JSON:
 		d.doc = types.Object(v.db.Arena(k), e)
 	}

@@ -50,7 +50,7 @@ func (z *streamSizes) add(s types.Stream, times int) {
 	s.EachGroup(func(g types.Group) {
 		z.pending.add(g.Len(), times)
 		z.consumers.add(g.Consumers(), times)
-		if read := g.Read(); read >= 0 {
+		if read := g.EntriesRead(); read >= 0 {
 			lag = max(lag, 0, int64(about.Added)-read)
 		}
 	})

@@ -103,7 +103,7 @@ func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
 // ScanPage returns an iterator over the next members of a ZSCAN page and advances the page's cursor. It covers a whole
 // listpack, or one bucket of the hash table. The sorted set may be modified between calls; every member that exists for
 // the entire scan is visited.
-func (z ZSet) Page(p *table.Page) (it ZSetIterator) {
+func (z ZSet) ScanPage(p *table.Page) (it ZSetIterator) {
 	if z.isListpack() {
 		p.Cursor = 0
 		return z.Members()
@@ -181,7 +181,7 @@ func (z ZSet) Random(rng *rand.Rand) (m ZSetMember) {
 
 // SampleWithReplacement visits n independently chosen, uniformly random members, so a member may be visited more than
 // once. The sorted set must not be empty.
-func (z ZSet) Draw(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
+func (z ZSet) SampleWithReplacement(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
 	var m ZSetMember
 	if !z.isListpack() || n == 1 {
 		for range n {

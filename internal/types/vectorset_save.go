@@ -22,47 +22,47 @@ import (
 const VectorSetVersion = 0
 
 const (
-	withReduction  = 1 << 0 // header flags
+	withProjection = 1 << 0 // header flags
 	withAttributes = 1 << 1
 
-	mostDimensions = 1 << 16
-	mostLinks      = 4096
-	mostLevels     = 17
-	mostNumbers    = 2 + mostLevels*(3+4*mostLinks) + 1 // maximum parameter count of an element
+	maxDimensions = 1 << 16
+	maxLinks      = 4096
+	maxLevels     = 17
+	maxParams     = 2 + maxLevels*(3+4*maxLinks) + 1 // maximum parameter count of an element
 )
 
 // vectorHeader holds the properties of a vector set that precede its elements in an RDB file.
-type vectorForm struct {
+type vectorHeader struct {
 	hnsw.Options
-	reduction  *Reduction
+	projection *Projection
 	elements   int
 	attributes bool // at least one element has attributes
 }
 
-func (s VectorSet) form() vectorForm {
-	return vectorForm{s.graph.Options(), s.reduction, s.Len(), s.attributes != 0}
+func (s VectorSet) header() vectorHeader {
+	return vectorHeader{s.graph.Options(), s.projection, s.Len(), s.attributes != 0}
 }
 
 // saveHeader writes the header.
-func (f *vectorForm) saveHead(to object.Writer) {
+func (f *vectorHeader) saveHeader(to object.Writer) {
 	to.Uint(uint64(f.Dim))
 	to.Uint(uint64(f.elements))
 	to.Uint(uint64(f.Type) | uint64(f.M)<<8)
 	flags := uint64(0)
-	if f.reduction != nil {
-		flags |= withReduction
+	if f.projection != nil {
+		flags |= withProjection
 	}
 	if f.attributes {
 		flags |= withAttributes
 	}
 	to.Uint(flags)
-	if f.reduction != nil {
-		to.Uint(uint64(f.reduction.From))
-		to.Text(f.reduction.file())
+	if f.projection != nil {
+		to.Uint(uint64(f.projection.From))
+		to.Text(f.projection.marshalMatrix())
 	}
 }
 
-func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *hnsw.SavedNode) {
+func (f *vectorHeader) saveElement(to object.Writer, name, attributes []byte, n *hnsw.SavedNode) {
 	to.Text(name)
 	if f.attributes {
 		to.Text(attributes)
@@ -75,14 +75,14 @@ func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *h
 	to.Uint(uint64(params))
 	to.Uint(n.ID)
 	to.Uint(uint64(len(n.Links) - 1))
-	room := 2 * f.M
+	capacity := 2 * f.M
 	for _, links := range n.Links {
 		to.Uint(uint64(len(links)))
-		to.Uint(uint64(max(room, len(links))))
+		to.Uint(uint64(max(capacity, len(links))))
 		for _, id := range links {
 			to.Uint(id)
 		}
-		room = f.M
+		capacity = f.M
 	}
 	to.Uint(uint64(math.Float32bits(n.Norm)) | uint64(math.Float32bits(n.Scale))<<32)
 }
@@ -90,9 +90,9 @@ func (f *vectorForm) saveElement(to object.Writer, name, attributes []byte, n *h
 func visitVectorSet(a *arena.Arena, e entry.Entry, v Visitor) {
 	s := VectorSetOf(a, e)
 	v.Object(entry.VectorSet, func(to object.Writer) {
-		form, frozen := s.form(), s.graph.Freeze()
+		form, frozen := s.header(), s.graph.Freeze()
 		defer frozen.Close()
-		form.saveHead(to)
+		form.saveHeader(to)
 		for n := (hnsw.SavedNode{}); frozen.Next(&n); {
 			name, attributes, _ := s.Element(hnsw.Node(n.ID))
 			form.saveElement(to, name, attributes, &n)

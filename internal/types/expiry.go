@@ -23,52 +23,54 @@ import (
 // NextExpiry to schedule the expiration and Expire to perform it.
 
 // expiringRoot is the root block of a hashtable whose elements can expire.
-type timedRoot struct {
+type expiringRoot struct {
 	elements table.Table // must be the first field, so that rootTable works on this block
 	order    tree.Tree
 }
 
-func timedRootAt(a *arena.Arena, root arena.Ref) *timedRoot { return (*timedRoot)(a.Ptr(root)) }
+func expiringRootAt(a *arena.Arena, root arena.Ref) *expiringRoot {
+	return (*expiringRoot)(a.Ptr(root))
+}
 
-func newTimedTable(a *arena.Arena) arena.Ref { return newTimedRoot(a, table.Table{}) }
+func newExpiringTable(a *arena.Arena) arena.Ref { return newExpiringRoot(a, table.Table{}) }
 
-func newTimedRoot(a *arena.Arena, elements table.Table) arena.Ref {
-	r := a.Alloc(int(unsafe.Sizeof(timedRoot{})))
-	*timedRootAt(a, r) = timedRoot{elements: elements}
+func newExpiringRoot(a *arena.Arena, elements table.Table) arena.Ref {
+	r := a.Alloc(int(unsafe.Sizeof(expiringRoot{})))
+	*expiringRootAt(a, r) = expiringRoot{elements: elements}
 	return r
 }
 
 // expiryAt returns the expiry of the element in block r in Unix ms, or 0 if the element does not expire.
-func timeAt(a *arena.Arena, r arena.Ref) int64 { return pairAt(a, r).time() }
+func expiryAt(a *arena.Arena, r arena.Ref) int64 { return pairAt(a, r).expiry() }
 
-func (p pair) time() int64 {
-	if *(*byte)(p.p) != timedLength {
+func (p pair) expiry() int64 {
+	if *(*byte)(p.p) != expiryMarker {
 		return 0
 	}
 	return int64(binary.LittleEndian.Uint64(unsafe.Slice((*byte)(unsafe.Add(p.p, 5)), 8)))
 }
 
-func (p pair) setTime(ms int64) {
+func (p pair) setExpiry(ms int64) {
 	binary.LittleEndian.PutUint64(unsafe.Slice((*byte)(unsafe.Add(p.p, 5)), 8), uint64(ms))
 }
 
 // putExpiryHeader writes the marker, name length and expiry that start an expiring element. It returns the number of
 // bytes written.
-func putTimedLength(b []byte, n int, ms int64) int {
-	b[0] = timedLength
+func putExpiryHeader(b []byte, n int, ms int64) int {
+	b[0] = expiryMarker
 	binary.LittleEndian.PutUint32(b[1:], uint32(n))
 	binary.LittleEndian.PutUint64(b[5:], uint64(ms))
-	return timedSize
+	return expiryHeaderSize
 }
 
-func timeHint(a *arena.Arena, r arena.Ref) uint64 { return uint64(timeAt(a, r)) }
+func expiryHint(a *arena.Arena, r arena.Ref) uint64 { return uint64(expiryAt(a, r)) }
 
 // findInOrder returns the position of the expiring element in block r in the expiry tree, or the position at which to
 // insert the element. Elements with equal expiries are ordered by name.
-func (k *tableKind) place(a *arena.Arena, t *timedRoot, r arena.Ref) (tree.Cursor, bool) {
-	ms, name := timeAt(a, r), k.name(a, r)
+func (k *elementOps) findInOrder(a *arena.Arena, t *expiringRoot, r arena.Ref) (tree.Cursor, bool) {
+	ms, name := expiryAt(a, r), k.name(a, r)
 	return t.order.Find(a, uint64(ms), func(a *arena.Arena, other arena.Ref) int {
-		if c := cmp.Compare(ms, timeAt(a, other)); c != 0 {
+		if c := cmp.Compare(ms, expiryAt(a, other)); c != 0 {
 			return c
 		}
 		return bytes.Compare(name, k.name(a, other))
@@ -76,48 +78,48 @@ func (k *tableKind) place(a *arena.Arena, t *timedRoot, r arena.Ref) (tree.Curso
 }
 
 // schedule inserts the expiring element in block r into the expiry tree.
-func (k *tableKind) schedule(a *arena.Arena, t *timedRoot, r arena.Ref) {
-	c, _ := k.place(a, t, r)
-	t.order.InsertBefore(a, &c, tree.Item{Ref: r}, timeHint)
+func (k *elementOps) schedule(a *arena.Arena, t *expiringRoot, r arena.Ref) {
+	c, _ := k.findInOrder(a, t, r)
+	t.order.InsertBefore(a, &c, tree.Item{Ref: r}, expiryHint)
 }
 
 // unschedule removes the element in block r from the expiry tree. The element must still have the expiry with which it
 // was inserted.
-func (k *tableKind) unschedule(a *arena.Arena, t *timedRoot, r arena.Ref) {
-	c, ok := k.place(a, t, r)
+func (k *elementOps) unschedule(a *arena.Arena, t *expiringRoot, r arena.Ref) {
+	c, ok := k.findInOrder(a, t, r)
 	if !ok {
 		panic("BUG: types: an expiring element is missing from the expiry tree")
 	}
-	t.order.Delete(a, &c, timeHint)
+	t.order.Delete(a, &c, expiryHint)
 }
 
 // numExpired returns the number of elements that expire before now.
-func (t *timedRoot) due(a *arena.Arena, now int64) int {
-	c := t.order.SeekGE(a, uint64(now), func(a *arena.Arena, r arena.Ref) int { return cmp.Compare(now, timeAt(a, r)) })
+func (t *expiringRoot) numExpired(a *arena.Arena, now int64) int {
+	c := t.order.SeekGE(a, uint64(now), func(a *arena.Arena, r arena.Ref) int { return cmp.Compare(now, expiryAt(a, r)) })
 	return t.order.Index(a, &c)
 }
 
 // convertToExpiring converts e's hashtable to the encoding that supports expiring elements.
-func allowTimes(a *arena.Arena, e entry.Entry) {
+func convertToExpiring(a *arena.Arena, e entry.Entry) {
 	old := e.Root()
-	MoveRoot(a, e, newTimedRoot(a, *rootTable(a, old)))
+	MoveRoot(a, e, newExpiringRoot(a, *rootTable(a, old)))
 	e.SetEncoding(entry.HashTableEx)
 	a.Free(old)
 }
 
 // setExpiry sets the expiry of the element at p in e's table. An expiry of 0 makes the element persistent. sum is the
 // hash of the element's name.
-func (k *tableKind) setTime(a *arena.Arena, e entry.Entry, sum uint64, p table.Probe, ms int64) {
-	r, t := p.Ref(), timedRootAt(a, e.Root())
+func (k *elementOps) setExpiry(a *arena.Arena, e entry.Entry, sum uint64, p table.Probe, ms int64) {
+	r, t := p.Ref(), expiringRootAt(a, e.Root())
 	if e.Frozen() {
-		keepElement(a, e, sum, r)
+		preserveElement(a, e, sum, r)
 	}
-	had := timeAt(a, r) != 0
+	had := expiryAt(a, r) != 0
 	if had {
 		k.unschedule(a, t, r)
 	}
 	if had && ms != 0 {
-		pairAt(a, r).setTime(ms)
+		pairAt(a, r).setExpiry(ms)
 	} else if had || ms != 0 {
 		n := k.build(a, k.name(a, r), k.value(a, r), ms)
 		p.Replace(n)
@@ -130,14 +132,14 @@ func (k *tableKind) setTime(a *arena.Arena, e entry.Entry, sum uint64, p table.P
 }
 
 // expire implements Expire for a hashtable.
-func (k *tableKind) expire(a *arena.Arena, e entry.Entry, now int64, most int, gone func(name []byte)) (n int) {
-	t := timedRootAt(a, e.Root())
-	for n < most {
-		var room [64]arena.Ref
-		refs := room[:0]
-		for c := t.order.First(a); !t.order.AtEnd(a, &c) && len(refs) < min(most-n, len(room)); t.order.Next(a, &c) {
+func (k *elementOps) expire(a *arena.Arena, e entry.Entry, now int64, limit int, onExpire func(name []byte)) (n int) {
+	t := expiringRootAt(a, e.Root())
+	for n < limit {
+		var buf [64]arena.Ref
+		refs := buf[:0]
+		for c := t.order.First(a); !t.order.AtEnd(a, &c) && len(refs) < min(limit-n, len(buf)); t.order.Next(a, &c) {
 			r := t.order.Ref(a, &c)
-			if timeAt(a, r) >= now {
+			if expiryAt(a, r) >= now {
 				break
 			}
 			refs = append(refs, r)
@@ -145,9 +147,9 @@ func (k *tableKind) expire(a *arena.Arena, e entry.Entry, now int64, most int, g
 		if len(refs) == 0 {
 			break
 		}
-		t.order.DeleteRange(a, 0, len(refs), timeHint, nil)
+		t.order.DeleteRange(a, 0, len(refs), expiryHint, nil)
 		for _, r := range refs {
-			gone(k.name(a, r))
+			onExpire(k.name(a, r))
 			k.drop(a, e, r)
 		}
 		n += len(refs)
@@ -156,10 +158,10 @@ func (k *tableKind) expire(a *arena.Arena, e entry.Entry, now int64, most int, g
 }
 
 // drop removes the element in block r from e's table and frees it. The element must not be in the expiry tree.
-func (k *tableKind) drop(a *arena.Arena, e entry.Entry, r arena.Ref) {
+func (k *elementOps) drop(a *arena.Arena, e entry.Entry, r arena.Ref) {
 	sum, t := k.hash(a, r), rootTable(a, e.Root())
 	if e.Frozen() {
-		keepElement(a, e, sum, r)
+		preserveElement(a, e, sum, r)
 	}
 	p, _ := t.FindRef(a, sum, r)
 	t.Delete(a, sum, p, k.hash)
@@ -167,18 +169,18 @@ func (k *tableKind) drop(a *arena.Arena, e entry.Entry, r arena.Ref) {
 }
 
 // copyExpiring copies the expiring elements in expiry order, and then the other elements.
-func (k *tableKind) copyTimed(c *Copying) (done bool) {
-	src, dst := timedRootAt(c.from, c.src.Root), timedRootAt(c.into, c.dst.Root)
+func (k *elementOps) copyExpiring(c *IncrementalCopy) (done bool) {
+	src, dst := expiringRootAt(c.from, c.src.Root), expiringRootAt(c.into, c.dst.Root)
 	copied := func(r arena.Ref) (arena.Ref, uint64) {
 		name := k.name(c.from, r)
-		return k.build(c.into, name, k.value(c.from, r), timeAt(c.from, r)), hashField(name)
+		return k.build(c.into, name, k.value(c.from, r), expiryAt(c.from, r)), hashField(name)
 	}
-	return c.items(&src.order, &dst.order, timeHint, func(old arena.Ref) arena.Ref {
+	return c.copyItems(&src.order, &dst.order, expiryHint, func(old arena.Ref) arena.Ref {
 		r, sum := copied(old)
 		dst.elements.Insert(c.into, sum, table.TagOf(sum), r, k.hash)
 		return r
-	}) && c.entries(k.hash, func(r arena.Ref) (arena.Ref, uint64) {
-		if timeAt(c.from, r) != 0 {
+	}) && c.copyEntries(k.hash, func(r arena.Ref) (arena.Ref, uint64) {
+		if expiryAt(c.from, r) != 0 {
 			return 0, 0
 		}
 		return copied(r)
@@ -195,17 +197,17 @@ func NextExpiry(a *arena.Arena, e entry.Entry) (ms int64, ok bool) {
 		}
 		ms = f.expiry
 	case entry.HashTableEx:
-		if t := timedRootAt(a, e.Root()); t.order.Len() > 0 {
+		if t := expiringRootAt(a, e.Root()); t.order.Len() > 0 {
 			c := t.order.First(a)
-			ms = timeAt(a, t.order.Ref(a, &c))
+			ms = expiryAt(a, t.order.Ref(a, &c))
 		}
 	}
 	return ms, ms != 0
 }
 
-func timedExtras(a *arena.Arena, e entry.Entry) Extras {
+func expiryFeatures(a *arena.Arena, e entry.Entry) Features {
 	if _, ok := NextExpiry(a, e); ok {
-		return TimedElements
+		return ExpiringElements
 	}
 	return 0
 }
@@ -213,11 +215,11 @@ func timedExtras(a *arena.Arena, e entry.Entry) Extras {
 // Expire removes up to limit elements of e's value that expire before now, earliest first, and returns the number
 // removed. It calls onExpire with each name before removing the element. The caller must delete the key if the value
 // becomes empty.
-func Expire(a *arena.Arena, e entry.Entry, now int64, most int, gone func(name []byte)) (n int) {
+func Expire(a *arena.Arena, e entry.Entry, now int64, limit int, onExpire func(name []byte)) (n int) {
 	if e.Encoding() == entry.ListpackEx {
-		return HashOf(a, e).expireTriples(now, most, gone)
+		return HashOf(a, e).expireTriples(now, limit, onExpire)
 	}
-	return timedElements[e.Type()].expire(a, e, now, most, gone)
+	return expiringElementOps[e.Type()].expire(a, e, now, limit, onExpire)
 }
 
 // AllowExpiry converts the hash or set in e to an encoding that supports expiring elements.
@@ -261,10 +263,10 @@ func RemoveElement(a *arena.Arena, e entry.Entry, name []byte) bool {
 	return HashOf(a, e).Delete(name)
 }
 
-func freeTimed(a *arena.Arena, root arena.Ref, n int) (done bool) {
-	return timedRootAt(a, root).order.FreeStep(a, n, nil) && freeEntries(a, root, n)
+func freeExpiring(a *arena.Arena, root arena.Ref, n int) (done bool) {
+	return expiringRootAt(a, root).order.FreeStep(a, n, nil) && freeEntries(a, root, n)
 }
 
-func timedUsage(a *arena.Arena, root arena.Ref, samples int) int {
-	return tableUsage(a, root, samples) + timedRootAt(a, root).order.Bytes()
+func expiringUsage(a *arena.Arena, root arena.Ref, samples int) int {
+	return tableUsage(a, root, samples) + expiringRootAt(a, root).order.Bytes()
 }

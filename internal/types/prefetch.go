@@ -9,12 +9,12 @@ import (
 )
 
 // prefetchThreshold is the number of elements at which a table no longer fits in the per-core CPU caches.
-const aheadFrom = 4096
+const prefetchThreshold = 4096
 
 // Prefetched returns an iterator over every step-th argument and its index. The arguments are names of elements of e's
 // value. If the value is a large hash table, the iterator prefetches the upcoming elements into the CPU cache. e may be
 // nil.
-func Ahead(a *arena.Arena, e entry.Entry, args [][]byte, step int) iter.Seq2[int, []byte] {
+func Prefetched(a *arena.Arena, e entry.Entry, args [][]byte, step int) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		for i := 0; i < len(args); i += step {
 			if i%(table.MaxPrefetch*step) == 0 && i+step < len(args) && isLargeTable(a, e) {
@@ -31,12 +31,12 @@ func isLargeTable(a *arena.Arena, e entry.Entry) bool {
 	if !arena.CanPeek || e.IsNil() || e.Encoding().Packed() {
 		return false
 	}
-	return rootTable(a, e.Root()).Len() >= aheadFrom
+	return rootTable(a, e.Root()).Len() >= prefetchThreshold
 }
 
 func prefetchNames(t *table.Table, a *arena.Arena, args [][]byte, step int) {
-	var room [table.MaxPrefetch]uint64
-	sums := room[:0]
+	var buf [table.MaxPrefetch]uint64
+	sums := buf[:0]
 	for i := 0; i < len(args); i += step {
 		sums = append(sums, hashField(args[i]))
 	}
@@ -44,14 +44,16 @@ func prefetchNames(t *table.Table, a *arena.Arena, args [][]byte, step int) {
 }
 
 // Prefetched iterates over members and prefetches them from s. See the function Prefetched.
-func (s Set) Ahead(members [][]byte) iter.Seq2[int, []byte] { return Ahead(s.a, s.e, members, 1) }
+func (s Set) Prefetched(members [][]byte) iter.Seq2[int, []byte] {
+	return Prefetched(s.a, s.e, members, 1)
+}
 
 // Prefetched iterates over every step-th argument and prefetches those members from z.
-func (z ZSet) Ahead(args [][]byte, step int) iter.Seq2[int, []byte] {
-	return Ahead(z.a, z.e, args, step)
+func (z ZSet) Prefetched(args [][]byte, step int) iter.Seq2[int, []byte] {
+	return Prefetched(z.a, z.e, args, step)
 }
 
 // Prefetched iterates over every step-th argument and prefetches those fields from h.
-func (h Hash) Ahead(args [][]byte, step int) iter.Seq2[int, []byte] {
-	return Ahead(h.a, h.e, args, step)
+func (h Hash) Prefetched(args [][]byte, step int) iter.Seq2[int, []byte] {
+	return Prefetched(h.a, h.e, args, step)
 }

@@ -12,7 +12,7 @@ import (
 
 // bucketBufSize is the number of entries of one bucket that an iterator can hold without allocating. Buckets rarely
 // hold more than 30.
-const chainRoom = 48
+const bucketBufSize = 48
 
 // HashIterator iterates over the fields of a hash. The hash must not be modified during the iteration.
 //
@@ -29,7 +29,7 @@ type HashIterator struct {
 	buckets int  // total number of buckets to load
 	bucket  int  // index of the next bucket to load
 	batch   int  // length of the current batch, which holds the fields of one bucket
-	refs    [chainRoom]arena.Ref
+	refs    [bucketBufSize]arena.Ref
 	rest    []arena.Ref // overflow of refs
 }
 
@@ -53,7 +53,7 @@ func (h Hash) Fields() (it HashIterator) {
 // ScanPage returns an iterator over the next fields of an HSCAN page and advances the page's cursor. It covers a whole
 // listpack, or one bucket of a hashtable. The hash may be modified between calls; every field that exists for the
 // entire scan is visited.
-func (h Hash) Page(p *table.Page) (it HashIterator) {
+func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
 	if h.e.Encoding().Packed() {
 		p.Cursor = 0
 		return h.Fields()
@@ -66,8 +66,8 @@ func (h Hash) Page(p *table.Page) (it HashIterator) {
 func (it *HashIterator) load(batch []arena.Ref) {
 	it.next, it.batch = 0, len(batch)
 	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
-	if len(batch) > chainRoom {
-		it.rest = append(it.rest[:0], batch[chainRoom:]...)
+	if len(batch) > bucketBufSize {
+		it.rest = append(it.rest[:0], batch[bucketBufSize:]...)
 	}
 }
 
@@ -95,23 +95,23 @@ func (it *HashIterator) Next() bool {
 		}
 		it.pair = pairAt(it.h.a, it.ref(it.next))
 		it.next++
-		if it.h.now == 0 || !it.h.expired(it.pair.time()) {
+		if it.h.now == 0 || !it.h.expired(it.pair.expiry()) {
 			return true
 		}
 	}
 }
 
 func (it *HashIterator) ref(i int) arena.Ref {
-	if i < chainRoom {
+	if i < bucketBufSize {
 		return it.refs[i]
 	}
-	return it.rest[i-chainRoom]
+	return it.rest[i-bucketBufSize]
 }
 
 // Random returns a uniformly random field. The hash must not be empty.
 func (h Hash) Random(rng *rand.Rand) (f HashField) {
 	if h.e.Encoding().Expiring() {
-		h.drawLive(rng, 1, func(drawn *HashField) { f = *drawn })
+		h.sampleLive(rng, 1, func(drawn *HashField) { f = *drawn })
 		return f
 	}
 	if h.isListpack() {
@@ -125,9 +125,9 @@ func (h Hash) Random(rng *rand.Rand) (f HashField) {
 
 // SampleWithReplacement visits n independently chosen, uniformly random fields, so a field may be visited more than
 // once. The hash must not be empty.
-func (h Hash) Draw(rng *rand.Rand, n int, visit func(f *HashField)) {
+func (h Hash) SampleWithReplacement(rng *rand.Rand, n int, visit func(f *HashField)) {
 	if h.e.Encoding().Expiring() {
-		h.drawLive(rng, n, visit)
+		h.sampleLive(rng, n, visit)
 		return
 	}
 	var f HashField
@@ -151,9 +151,9 @@ func (h Hash) Draw(rng *rand.Rand, n int, visit func(f *HashField)) {
 }
 
 // sampleLive implements SampleWithReplacement for the encodings that support expiration.
-func (h Hash) drawLive(rng *rand.Rand, n int, visit func(f *HashField)) {
+func (h Hash) sampleLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 	var f HashField
-	if h.hidden() == 0 && h.e.Encoding() == entry.HashTableEx {
+	if h.numExpired() == 0 && h.e.Encoding() == entry.HashTableEx {
 		for range n {
 			f.pair = pairAt(h.a, h.table().Random(h.a, rng))
 			visit(&f)
@@ -161,7 +161,7 @@ func (h Hash) drawLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 		return
 	}
 	// Collect the live fields in one pass. A hashtable needs this only until its expired fields are removed.
-	live := make([]uint32, 0, h.Live())
+	live := make([]uint32, 0, h.LiveLen())
 	for it := h.Fields(); it.Next(); {
 		if it.lp != nil {
 			live = append(live, uint32(it.field))
@@ -182,7 +182,7 @@ func (h Hash) drawLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 // Sample visits n distinct random fields, where 0 <= n <= LiveLen. Every subset of size n is equally likely, but the
 // order is not random.
 func (h Hash) Sample(rng *rand.Rand, n int, visit func(f *HashField)) {
-	left := h.Live()
+	left := h.LiveLen()
 	if !h.e.Encoding().Packed() && n <= left/4 && left == h.Len() {
 		h.samplePairs(rng, n, visit)
 		return

@@ -13,7 +13,7 @@ type Detached struct {
 }
 
 // isMultiBlock reports whether values with the given type and encoding may own blocks other than the root.
-func inBlocks(t entry.Type, enc entry.Encoding) bool {
+func isMultiBlock(t entry.Type, enc entry.Encoding) bool {
 	return t != entry.String && !enc.Packed() && objects[t] == nil
 }
 
@@ -32,7 +32,7 @@ func Free(a *arena.Arena, e entry.Entry) {
 	if e.Type() == entry.String && !e.Outline() {
 		return
 	}
-	if e.Frozen() && HandOver(a, e) {
+	if e.Frozen() && TransferToSnapshot(a, e) {
 		return
 	}
 	d := Detach(e)
@@ -45,7 +45,7 @@ func FreeStep(a *arena.Arena, d *Detached, n int) (done bool) {
 	if d.Root == 0 {
 		return true
 	}
-	if inBlocks(d.Type, d.Encoding) && !kindOf(d.Type, d.Encoding).free(a, d.Root, n) {
+	if isMultiBlock(d.Type, d.Encoding) && !opsOf(d.Type, d.Encoding).free(a, d.Root, n) {
 		return false
 	}
 	a.Free(d.Root)
@@ -55,9 +55,9 @@ func FreeStep(a *arena.Arena, d *Detached, n int) (done bool) {
 
 // FreeEffort returns the approximate number of blocks that freeing e's value releases. Callers use it to decide on lazy
 // freeing.
-func Effort(a *arena.Arena, e entry.Entry) int {
-	if !inBlocks(e.Type(), e.Encoding()) {
+func FreeEffort(a *arena.Arena, e entry.Entry) int {
+	if !isMultiBlock(e.Type(), e.Encoding()) {
 		return 1
 	}
-	return kindOf(e.Type(), e.Encoding()).effort(a, e.Root())
+	return opsOf(e.Type(), e.Encoding()).freeEffort(a, e.Root())
 }

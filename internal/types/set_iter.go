@@ -63,7 +63,7 @@ type SetIterator struct {
 	buckets int    // total number of buckets to load
 	bucket  int    // index of the next bucket to load
 	batch   int    // length of the current batch, which holds the members of one bucket
-	refs    [chainRoom]arena.Ref
+	refs    [bucketBufSize]arena.Ref
 	rest    []arena.Ref // overflow of refs
 }
 
@@ -86,7 +86,7 @@ func (s Set) Members() (it SetIterator) {
 // ScanPage returns an iterator over the next members of an SSCAN page and advances the page's cursor. It covers one
 // bucket of a hashtable, or the whole set for other encodings. The set may be modified between calls; every member that
 // exists for the entire scan is visited.
-func (s Set) Page(p *table.Page) (it SetIterator) {
+func (s Set) ScanPage(p *table.Page) (it SetIterator) {
 	if !s.IsHashtable() {
 		p.Cursor = 0
 		return s.Members()
@@ -108,8 +108,8 @@ func (s Set) Each(visit func(member []byte)) {
 func (it *SetIterator) load(batch []arena.Ref) {
 	it.next, it.batch = 0, len(batch)
 	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
-	if len(batch) > chainRoom {
-		it.rest = append(it.rest[:0], batch[chainRoom:]...)
+	if len(batch) > bucketBufSize {
+		it.rest = append(it.rest[:0], batch[bucketBufSize:]...)
 	}
 	for _, r := range batch {
 		prefetch.Line(it.s.a.Ptr(r))
@@ -144,7 +144,7 @@ func (it *SetIterator) Next() bool {
 		}
 		r := it.ref(it.next)
 		it.next++
-		if it.s.now == 0 || !it.s.hides(r) {
+		if it.s.now == 0 || !it.s.isHidden(r) {
 			it.view = memberAt(it.s.a, r)
 			return true
 		}
@@ -152,21 +152,21 @@ func (it *SetIterator) Next() bool {
 }
 
 func (it *SetIterator) ref(i int) arena.Ref {
-	if i < chainRoom {
+	if i < bucketBufSize {
 		return it.refs[i]
 	}
-	return it.rest[i-chainRoom]
+	return it.rest[i-bucketBufSize]
 }
 
 // Random returns a uniformly random member. The set must not be empty.
 func (s Set) Random(rng *rand.Rand) (m SetMember) {
-	s.member(&m, s.draw(rng))
+	s.member(&m, s.randomPosition(rng))
 	return m
 }
 
 // randomPosition returns the location of a random member: an intset index, a listpack position or a block ref,
 // depending on the encoding.
-func (s Set) draw(rng *rand.Rand) uint32 {
+func (s Set) randomPosition(rng *rand.Rand) uint32 {
 	switch s.e.Encoding() {
 	case entry.IntSet:
 		return uint32(rng.IntN(s.Len()))
@@ -174,7 +174,7 @@ func (s Set) draw(rng *rand.Rand) uint32 {
 		return uint32(listpack.Seek(s.pack(), rng.IntN(s.Len())))
 	}
 	if s.now != 0 {
-		return uint32(s.drawLive(rng.IntN(s.Len())))
+		return uint32(s.nthLive(rng.IntN(s.Len())))
 	}
 	return uint32(s.table().Random(s.a, rng))
 }
@@ -193,11 +193,11 @@ func (s Set) member(m *SetMember, drawn uint32) {
 
 // SampleWithReplacement visits n independently chosen, uniformly random members, so a member may be visited more than
 // once. The set must not be empty.
-func (s Set) Draw(rng *rand.Rand, n int, visit func(member []byte)) {
+func (s Set) SampleWithReplacement(rng *rand.Rand, n int, visit func(member []byte)) {
 	var m SetMember
 	if s.e.Encoding() != entry.Listpack || n == 1 {
 		for range n {
-			s.member(&m, s.draw(rng))
+			s.member(&m, s.randomPosition(rng))
 			visit(m.Bytes())
 		}
 		return
@@ -236,7 +236,7 @@ func (s Set) Sample(rng *rand.Rand, n int, visit func(member []byte)) {
 func (s Set) sampleFew(rng *rand.Rand, n int, visit func(member []byte)) {
 	var m SetMember
 	for seen := make(map[uint32]struct{}, n); len(seen) < n; {
-		drawn := s.draw(rng)
+		drawn := s.randomPosition(rng)
 		if _, ok := seen[drawn]; ok {
 			continue
 		}

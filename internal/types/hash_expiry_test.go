@@ -34,7 +34,7 @@ type timedModel struct {
 	want   map[string]timedField
 }
 
-func (m *timedModel) hash() Hash { return HashOf(m.a, m.e).At(m.now) }
+func (m *timedModel) hash() Hash { return HashOf(m.a, m.e).AsOf(m.now) }
 
 func (m *timedModel) live(f timedField) bool { return f.expiry == 0 || f.expiry >= m.now }
 
@@ -52,10 +52,10 @@ func (m *timedModel) step() {
 		created = h.Set([]byte(name), []byte(value), m.limits)
 		m.want[name] = timedField{value, 0}
 	case 1, 2:
-		created = h.SetUntil([]byte(name), []byte(value), ms, m.limits)
+		created = h.SetWithExpiry([]byte(name), []byte(value), ms, m.limits)
 		m.want[name] = timedField{value, ms}
 	case 3:
-		created = h.Update([]byte(name), []byte(value), m.limits)
+		created = h.SetKeepTTL([]byte(name), []byte(value), m.limits)
 		if !had {
 			was.expiry = 0
 		}
@@ -112,8 +112,8 @@ func (m *timedModel) liveFields() (n int) {
 // check compares everything that can be read with the model.
 func (m *timedModel) check() {
 	h, live := m.hash(), m.liveFields()
-	if h.Len() != len(m.want) || h.Live() != live {
-		m.t.Fatalf("%d fields, %d live; want %d, %d", h.Len(), h.Live(), len(m.want), live)
+	if h.Len() != len(m.want) || h.LiveLen() != live {
+		m.t.Fatalf("%d fields, %d live; want %d, %d", h.Len(), h.LiveLen(), len(m.want), live)
 	}
 	first := int64(0)
 	for name, want := range m.want {
@@ -146,7 +146,7 @@ func (m *timedModel) checkWalks(h Hash, live int) {
 	paged := 0
 	for p, more := (table.Page{Room: 10}), true; more; more = p.Cursor != 0 {
 		p.Room, p.Full = 10, false
-		for it := h.Page(&p); it.Next(); paged++ {
+		for it := h.ScanPage(&p); it.Next(); paged++ {
 		}
 	}
 	rng, sampled := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
@@ -157,7 +157,7 @@ func (m *timedModel) checkWalks(h Hash, live int) {
 	if live > 0 {
 		f := h.Random(rng)
 		sampled[string(f.Field())] = m.live(m.want[string(f.Field())])
-		h.Draw(rng, 5, func(f *HashField) { sampled[string(f.Field())] = m.live(m.want[string(f.Field())]) })
+		h.SampleWithReplacement(rng, 5, func(f *HashField) { sampled[string(f.Field())] = m.live(m.want[string(f.Field())]) })
 	}
 	for name, ok := range sampled {
 		if !ok {
@@ -175,12 +175,12 @@ func (m *timedModel) checkOrder() {
 	if m.e.Encoding() != entry.HashTableEx {
 		return
 	}
-	if err := timedRootAt(m.a, m.e.Root()).order.Check(m.a, func(x, y arena.Ref) int {
-		if c := cmp.Compare(timeAt(m.a, x), timeAt(m.a, y)); c != 0 {
+	if err := expiringRootAt(m.a, m.e.Root()).order.Check(m.a, func(x, y arena.Ref) int {
+		if c := cmp.Compare(expiryAt(m.a, x), expiryAt(m.a, y)); c != 0 {
 			return c
 		}
-		return bytes.Compare(inHash.name(m.a, x), inHash.name(m.a, y))
-	}, timeHint); err != nil {
+		return bytes.Compare(hashElements.name(m.a, x), hashElements.name(m.a, y))
+	}, expiryHint); err != nil {
 		m.t.Fatal(err)
 	}
 }
@@ -227,10 +227,10 @@ func TestLongNames(t *testing.T) {
 	for _, n := range []int{0, 1, 253, 254, 255, 256, 70000} {
 		name := []byte(strings.Repeat("n", n))
 		for _, ms := range []int64{0, 1, 1<<48 - 1} {
-			r := newTimedPair(a, name, name[:n/2], ms)
+			r := newExpiringPair(a, name, name[:n/2], ms)
 			p := pairAt(a, r)
-			if !slices.Equal(p.field(), name) || len(p.value()) != n/2 || p.time() != ms {
-				t.Errorf("%d bytes until %d: %d, %d until %d", n, ms, len(p.field()), len(p.value()), p.time())
+			if !slices.Equal(p.field(), name) || len(p.value()) != n/2 || p.expiry() != ms {
+				t.Errorf("%d bytes until %d: %d, %d until %d", n, ms, len(p.field()), len(p.value()), p.expiry())
 			}
 			a.Free(r)
 		}

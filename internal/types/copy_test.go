@@ -31,13 +31,13 @@ func TestCopying(t *testing.T) {
 				shape := entry.ShapeOf(s.e)
 				copied := into.Alloc(shape.Size())
 				twin := shape.Init(into, copied, []byte("k"))
-				c.Give(twin)
+				c.Attach(twin)
 				if got := (&subject{t: t, a: into, e: twin}).content(); !slices.Equal(got, want) {
 					t.Fatalf("the copy is %q, want %q", got, want)
 				}
 				into.Free(copied)
 			}
-			for d := c.Rest(); !FreeStep(into, &d, 10); {
+			for d := c.Partial(); !FreeStep(into, &d, 10); {
 			}
 			if into.Used() != empty {
 				t.Fatalf("the copy has left %d bytes", into.Used()-empty)
@@ -66,7 +66,7 @@ func TestCopyingOfText(t *testing.T) {
 	c, steps := BeginCopy(a, a, e), 1
 	for ; !c.Step(1, 30_000); steps++ {
 	}
-	c.Give(twin)
+	c.Attach(twin)
 	if got := a.View(twin.Root(), twin.StringLen()); !bytes.Equal(got, text) || steps != 4 {
 		t.Errorf("%d bytes were copied in %d steps", len(got), steps)
 	}
@@ -87,11 +87,11 @@ func TestCopyingStaysInItsRoom(t *testing.T) {
 	for done := false; !done; {
 		before := into.Used()
 		done = c.Step(100, step)
-		if took := int(into.Used() - before); took > 2*step+c.Beyond() {
-			t.Fatalf("a step has taken %d bytes, and has asked for %d", took, 2*step+c.Beyond())
+		if took := int(into.Used() - before); took > 2*step+c.MaxOvershoot() {
+			t.Fatalf("a step has taken %d bytes, and has asked for %d", took, 2*step+c.MaxOvershoot())
 		}
 	}
-	if copied := rootTable(into, c.Rest().Root).Len(); copied != fields {
+	if copied := rootTable(into, c.Partial().Root).Len(); copied != fields {
 		t.Errorf("%d fields were copied", copied)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // AsOf returns a handle that hides the members that expired before now, a Unix time in ms. The members remain stored
 // until Expire removes them.
-func (s Set) At(now int64) Set {
+func (s Set) AsOf(now int64) Set {
 	if first, ok := NextExpiry(s.a, s.e); ok && first < now {
 		s.now = now
 	}
@@ -21,14 +21,14 @@ func (s Set) At(now int64) Set {
 func (s Set) Expiring() bool { return s.e.Encoding().Expiring() }
 
 // isHidden reports whether the member in block r has expired. It is called only if s.now is not 0.
-func (s Set) hides(r arena.Ref) bool {
-	ms := timeAt(s.a, r)
+func (s Set) isHidden(r arena.Ref) bool {
+	ms := expiryAt(s.a, r)
 	return ms != 0 && ms < s.now
 }
 
 // nthLive returns the n-th visible member. It takes linear time, but is needed only until the expired members are
 // removed.
-func (s Set) drawLive(n int) arena.Ref {
+func (s Set) nthLive(n int) arena.Ref {
 	it := s.Members()
 	for ; n >= 0; n-- {
 		it.Next()
@@ -41,7 +41,7 @@ func (s Set) allowExpiry() {
 		s.convert()
 	}
 	if s.e.Encoding() == entry.HashTable {
-		allowTimes(s.a, s.e)
+		convertToExpiring(s.a, s.e)
 	}
 }
 
@@ -49,12 +49,12 @@ func (s Set) allowExpiry() {
 func (s Set) setExpiry(member []byte, ms int64) {
 	sum := hashMember(member)
 	p, _ := s.find(sum, member)
-	inSet.setTime(s.a, s.e, sum, p, ms)
+	setElements.setExpiry(s.a, s.e, sum, p, ms)
 }
 
 // AddWithExpiry is like Add, but also sets the expiry of the member, whether new or not. ms is a Unix time in ms, or 0
 // for no expiry.
-func (s Set) AddUntil(member []byte, ms int64, l SetLimits) (created bool) {
+func (s Set) AddWithExpiry(member []byte, ms int64, l SetLimits) (created bool) {
 	created = s.Add(member, l)
 	if ms != 0 {
 		s.allowExpiry()
@@ -74,26 +74,26 @@ func (s Set) expiry(member []byte) (ms int64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	return timeAt(s.a, p.Ref()), true
+	return expiryAt(s.a, p.Ref()), true
 }
 
 // newExpiringMember allocates a member with an expiry in Unix ms, or without an expiry if ms is 0.
-func newTimedMember(a *arena.Arena, member, _ []byte, ms int64) arena.Ref {
+func newExpiringMember(a *arena.Arena, member, _ []byte, ms int64) arena.Ref {
 	if ms == 0 {
 		return newMember(a, member)
 	}
-	r := a.Alloc(timedSize + len(member))
-	b := a.View(r, timedSize+len(member))
-	copy(b[putTimedLength(b, len(member), ms):], member)
+	r := a.Alloc(expiryHeaderSize + len(member))
+	b := a.View(r, expiryHeaderSize+len(member))
+	copy(b[putExpiryHeader(b, len(member), ms):], member)
 	return r
 }
 
-func visitTimedSet(a *arena.Arena, e entry.Entry, v Visitor) {
+func visitExpiringSet(a *arena.Arena, e entry.Entry, v Visitor) {
 	t := rootTable(a, e.Root())
 	var refs [64]arena.Ref
 	for b := range t.Buckets() {
 		for _, r := range t.Bucket(a, b, refs[:0]) {
-			v.Element(memberAt(a, r), timeAt(a, r))
+			v.Element(memberAt(a, r), expiryAt(a, r))
 		}
 	}
 }

@@ -28,7 +28,7 @@ func (s Stream) Position(id StreamID) int64 {
 }
 
 // hasTombstones reports whether an entry with an ID of at least from was deleted.
-func (s Stream) hasGap(from StreamID) bool {
+func (s Stream) hasTombstones(from StreamID) bool {
 	i, none := s.root(), StreamID{}
 	return i.Length != 0 && i.MaxDeleted != none && !i.MaxDeleted.Less(from)
 }
@@ -37,7 +37,7 @@ func (s Stream) hasGap(from StreamID) bool {
 // first time.
 func (g Group) Advance(id StreamID) {
 	b, root := g.block(), g.s.root()
-	if b.read >= 0 && !b.last.Less(root.First) && !g.s.hasGap(b.last) {
+	if b.read >= 0 && !b.last.Less(root.First) && !g.s.hasTombstones(b.last) {
 		b.read++
 	} else if root.Added != 0 {
 		b.read = g.s.Position(id)
@@ -54,7 +54,7 @@ func (g Group) Lag(trimmed bool) (n int64, ok bool) {
 		return 0, true
 	case !trimmed && b.last.Less(i.First) && i.MaxDeleted.Less(i.First):
 		return int64(i.Length), true
-	case b.read >= 0 && !g.s.hasGap(b.last):
+	case b.read >= 0 && !g.s.hasTombstones(b.last):
 		return int64(i.Added) - b.read, true
 	}
 	read := g.s.Position(b.last)

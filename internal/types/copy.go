@@ -10,7 +10,7 @@ import (
 // IncrementalCopy copies a value in bounded steps. Between steps the source may be read but must not be modified. The
 // caller must either call Attach or free the result of Partial. Copying requires the locks of both arenas; freeing the
 // partial copy requires only the lock of the destination arena.
-type Copying struct {
+type IncrementalCopy struct {
 	into, from *arena.Arena
 	src, dst   Detached
 	size       int // size of a single-block value, in bytes
@@ -18,34 +18,34 @@ type Copying struct {
 	inBucket   int // entries of the current bucket copied so far
 
 	// Limits of the current step.
-	whole bool  // no limits
-	left  int   // remaining elements or blocks
-	used  int64 // the step ends when the destination arena uses this many bytes
+	unlimited bool  // no limits
+	left      int   // remaining elements or blocks
+	maxUsed   int64 // the step ends when the destination arena uses this many bytes
 }
 
 // BeginCopy starts copying e's value from arena from to arena into. The value must not be an inline string.
-func BeginCopy(into, from *arena.Arena, e entry.Entry) Copying {
-	c := Copying{into: into, from: from, src: Detach(e), dst: Detach(e)}
+func BeginCopy(into, from *arena.Arena, e entry.Entry) IncrementalCopy {
+	c := IncrementalCopy{into: into, from: from, src: Detach(e), dst: Detach(e)}
 	switch {
 	case e.Type() == entry.String:
 		c.size = e.StringLen()
 		c.dst.Root = into.Alloc(c.size)
-	case !inBlocks(e.Type(), e.Encoding()):
+	case !isMultiBlock(e.Type(), e.Encoding()):
 		c.size = from.Size(e.Root())
 		c.dst.Root = into.Alloc(c.size)
 	default:
-		c.dst.Root = kindOf(e.Type(), e.Encoding()).copyRoot(into, from, e.Root())
+		c.dst.Root = opsOf(e.Type(), e.Encoding()).copyRoot(into, from, e.Root())
 	}
 	return c
 }
 
 // DestArena returns the arena that holds the copy.
-func (c *Copying) Into() *arena.Arena { return c.into }
+func (c *IncrementalCopy) DestArena() *arena.Arena { return c.into }
 
 // MaxOvershoot returns the number of bytes by which a step may exceed its byte limit, because elements are copied
 // whole.
-func (c *Copying) Beyond() int {
-	if !inBlocks(c.src.Type, c.src.Encoding) { // BeginCopy already allocated the only block
+func (c *IncrementalCopy) MaxOvershoot() int {
+	if !isMultiBlock(c.src.Type, c.src.Encoding) { // BeginCopy already allocated the only block
 		return 0
 	}
 	return c.from.Largest()
@@ -53,16 +53,16 @@ func (c *Copying) Beyond() int {
 
 // Step copies about n elements or blocks, stopping early after about the given number of bytes. It reports whether the
 // copy is complete.
-func (c *Copying) Step(n, bytes int) (done bool) {
-	if inBlocks(c.src.Type, c.src.Encoding) {
-		c.left, c.used = n, c.into.Used()+int64(bytes)
-		return kindOf(c.src.Type, c.src.Encoding).copy(c)
+func (c *IncrementalCopy) Step(n, bytes int) (done bool) {
+	if isMultiBlock(c.src.Type, c.src.Encoding) {
+		c.left, c.maxUsed = n, c.into.Used()+int64(bytes)
+		return opsOf(c.src.Type, c.src.Encoding).copy(c)
 	}
 	return c.copyBytes(bytes)
 }
 
 // copyBytes implements Step for a single-block value.
-func (c *Copying) copyBytes(n int) (done bool) {
+func (c *IncrementalCopy) copyBytes(n int) (done bool) {
 	n = min(n, c.size-c.at)
 	copy(c.into.View(c.dst.Root, c.size)[c.at:], c.from.View(c.src.Root, c.size)[c.at:c.at+n])
 	c.at += n
@@ -70,7 +70,7 @@ func (c *Copying) copyBytes(n int) (done bool) {
 }
 
 // Attach makes the completed copy the value of e. e must have the same shape as the source entry.
-func (c *Copying) Give(e entry.Entry) {
+func (c *IncrementalCopy) Attach(e entry.Entry) {
 	e.SetRoot(c.dst.Root)
 	if c.src.Type == entry.String {
 		e.SetStringLen(c.size)
@@ -78,7 +78,7 @@ func (c *Copying) Give(e entry.Entry) {
 }
 
 // Partial returns the unfinished copy so that the caller can free it.
-func (c *Copying) Rest() Detached { return c.dst }
+func (c *IncrementalCopy) Partial() Detached { return c.dst }
 
 // Copy copies the value of src, an entry in arena from, to dst, an entry of the same shape in arena into.
 func Copy(into *arena.Arena, dst entry.Entry, from *arena.Arena, src entry.Entry) {
@@ -87,14 +87,14 @@ func Copy(into *arena.Arena, dst entry.Entry, from *arena.Arena, src entry.Entry
 		return
 	}
 	c := BeginCopy(into, from, src)
-	if inBlocks(src.Type(), src.Encoding()) {
-		inSteps := c // escapes to the heap; c stays on the stack for single-block values
-		inSteps.whole = true
-		kindOf(src.Type(), src.Encoding()).copy(&inSteps)
+	if isMultiBlock(src.Type(), src.Encoding()) {
+		onHeap := c // escapes to the heap; c stays on the stack for single-block values
+		onHeap.unlimited = true
+		opsOf(src.Type(), src.Encoding()).copy(&onHeap)
 	} else {
 		c.copyBytes(c.size)
 	}
-	c.Give(dst)
+	c.Attach(dst)
 }
 
 // emptyRoot returns a typeOps.copyRoot function for types whose root holds no state apart from the elements.
@@ -103,23 +103,23 @@ func emptyRoot(make func(a *arena.Arena) arena.Ref) func(into, from *arena.Arena
 }
 
 // takeBudget counts one element or block against the step's limits and reports whether the step may continue.
-func (c *Copying) goesOn() bool {
+func (c *IncrementalCopy) takeBudget() bool {
 	c.left--
-	return c.whole || c.left >= 0 && c.into.Used() < c.used
+	return c.unlimited || c.left >= 0 && c.into.Used() < c.maxUsed
 }
 
 // copyEntries continues copying the hash table in the root block. The callback copies one entry and returns the copy
 // and its hash, or 0 to skip the entry.
-func (c *Copying) entries(hash table.Hash, copied func(r arena.Ref) (arena.Ref, uint64)) (done bool) {
+func (c *IncrementalCopy) copyEntries(hash table.Hash, copyOne func(r arena.Ref) (arena.Ref, uint64)) (done bool) {
 	src, dst := rootTable(c.from, c.src.Root), rootTable(c.into, c.dst.Root)
 	var refs [64]arena.Ref
-	for ; c.at < src.Buckets() && c.goesOn(); c.at, c.inBucket = c.at+1, 0 {
+	for ; c.at < src.Buckets() && c.takeBudget(); c.at, c.inBucket = c.at+1, 0 {
 		for _, r := range src.Bucket(c.from, c.at, refs[:0])[c.inBucket:] {
-			if n, sum := copied(r); n != 0 {
+			if n, sum := copyOne(r); n != 0 {
 				dst.Insert(c.into, sum, table.TagOf(sum), n, hash)
 			}
 			c.inBucket++
-			if !c.goesOn() {
+			if !c.takeBudget() {
 				return false
 			}
 		}
@@ -129,19 +129,19 @@ func (c *Copying) entries(hash table.Hash, copied func(r arena.Ref) (arena.Ref, 
 
 // copyItems appends copies of the items of src that dst does not have yet. An unlimited step bulk-loads dst, which is
 // faster.
-func (c *Copying) items(src, dst *tree.Tree, hint tree.Hint, copied func(r arena.Ref) arena.Ref) (done bool) {
+func (c *IncrementalCopy) copyItems(src, dst *tree.Tree, hint tree.Hint, copyOne func(r arena.Ref) arena.Ref) (done bool) {
 	at := src.AtIndex(c.from, dst.Len())
 	next := func() tree.Item {
 		it := src.Item(c.from, &at)
 		src.Next(c.from, &at)
-		it.Ref = copied(it.Ref)
+		it.Ref = copyOne(it.Ref)
 		return it
 	}
-	if c.whole {
+	if c.unlimited {
 		*dst = tree.Build(c.into, src.Form(), src.Len(), next, hint)
 		return true
 	}
-	for dst.Len() < src.Len() && c.goesOn() {
+	for dst.Len() < src.Len() && c.takeBudget() {
 		dst.Append(c.into, next(), hint)
 	}
 	return dst.Len() == src.Len()

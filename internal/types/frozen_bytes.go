@@ -9,24 +9,24 @@ import (
 
 // frozenBytes reads a frozen string or single-block object in chunks of chunkSize bytes. An unread chunk is copied
 // before it is modified. Bytes appended after the freeze are ignored.
-type frozenText struct {
-	next int            // index of the next chunk to read
-	kept map[int][]byte // copies, by chunk index
+type frozenBytes struct {
+	next      int            // index of the next chunk to read
+	preserved map[int][]byte // copies, by chunk index
 }
 
-const textChunk = stepBytes
+const chunkSize = stepBytes
 
 // PreserveBytes must be called before bytes [from, to) of the string in e are modified in place, if e's frozen flag is
 // set. The range may extend past the end of the string.
-func KeepText(a *arena.Arena, e entry.Entry, from, to int) {
+func PreserveBytes(a *arena.Arena, e entry.Entry, from, to int) {
 	f := frozenOf(a, e)
 	if f == nil {
 		return
 	}
-	t := f.parts.(*frozenText)
-	for i := max(t.next, from/textChunk); i*textChunk < min(to, f.len); i++ {
-		if _, ok := t.kept[i]; !ok {
-			t.kept[i] = bytes.Clone(f.chunk(i))
+	t := f.reader.(*frozenBytes)
+	for i := max(t.next, from/chunkSize); i*chunkSize < min(to, f.len); i++ {
+		if _, ok := t.preserved[i]; !ok {
+			t.preserved[i] = bytes.Clone(f.chunk(i))
 		}
 	}
 }
@@ -37,7 +37,7 @@ func KeepText(a *arena.Arena, e entry.Entry, from, to int) {
 func MoveRoot(a *arena.Arena, e entry.Entry, r arena.Ref) {
 	if e.Frozen() {
 		if f := frozenOf(a, e); f != nil {
-			all := outsideOf(a).frozen
+			all := stateOf(a).frozen
 			delete(all, f.value.Root)
 			f.value.Root = r
 			all[r] = f
@@ -48,20 +48,20 @@ func MoveRoot(a *arena.Arena, e entry.Entry, r arena.Ref) {
 
 // chunk returns the current contents of chunk i of a frozen string.
 func (f *Frozen) chunk(i int) []byte {
-	return f.a.View(f.value.Root, f.len)[i*textChunk : min((i+1)*textChunk, f.len)]
+	return f.a.View(f.value.Root, f.len)[i*chunkSize : min((i+1)*chunkSize, f.len)]
 }
 
 // read passes one chunk to v.
-func (t *frozenText) read(f *Frozen, _ int, v Visitor) (done bool) {
-	b, kept := t.kept[t.next]
+func (t *frozenBytes) read(f *Frozen, _ int, v Visitor) (done bool) {
+	b, kept := t.preserved[t.next]
 	if !kept {
 		b = f.chunk(t.next)
 	}
 	v.Text(b)
-	f.seen += len(b)
-	delete(t.kept, t.next)
+	f.numRead += len(b)
+	delete(t.preserved, t.next)
 	t.next++
-	return f.seen == f.len
+	return f.numRead == f.len
 }
 
-func (t *frozenText) drop(*Frozen, int) (done bool) { return true }
+func (t *frozenBytes) drop(*Frozen, int) (done bool) { return true }

@@ -10,28 +10,28 @@ import (
 // matrix, which is deterministic, so all servers and files agree on the result:
 //
 //	out[i] = sum over j of ±in[j] / sqrt(From), negative where i AND j has an odd number of set bits
-type Reduction struct {
+type Projection struct {
 	From, To int
 	matrix   []float32 // row-major matrix loaded from a file; nil for the default matrix
 }
 
 // MaxProjectionSize is the maximum product of From and To. RDB files store a matrix with that many values.
-const MostReduced = 1 << 26
+const MaxProjectionSize = 1 << 26
 
 // ProjectionBytes returns the size in bytes of a projection matrix. The default matrix is not kept in memory, but SAVE
 // and DUMP must generate it, so it counts toward the set's memory, as it does in Redis.
-func ReductionBytes(from, to int) int { return 4 * from * to }
+func ProjectionBytes(from, to int) int { return 4 * from * to }
 
 // IsDefault reports whether the projection uses the default matrix instead of a different matrix loaded from a file.
-func (r *Reduction) IsUsual() bool { return r.matrix == nil }
+func (r *Projection) IsDefault() bool { return r.matrix == nil }
 
-func (r *Reduction) scale() float32 { return float32(1 / math.Sqrt(float64(r.From))) }
+func (r *Projection) scale() float32 { return float32(1 / math.Sqrt(float64(r.From))) }
 
 // signBit returns 1 if input dimension j is subtracted in output dimension i, and otherwise 0.
-func negates(i, j int) uint32 { return uint32(bits.OnesCount32(uint32(i&j))) & 1 }
+func signBit(i, j int) uint32 { return uint32(bits.OnesCount32(uint32(i&j))) & 1 }
 
 // Apply returns the projection of v. It adds the terms in the same order as Redis, so that rounding is identical.
-func (r *Reduction) Apply(v []float32) []float32 {
+func (r *Projection) Apply(v []float32) []float32 {
 	out := make([]float32, r.To)
 	if r.matrix != nil {
 		for i := range out {
@@ -49,7 +49,7 @@ func (r *Reduction) Apply(v []float32) []float32 {
 	for ; at+4 <= r.To; at += 4 { // four independent sums can execute in parallel
 		var a, b, c, d float32
 		for j, x := range old {
-			sign := negates(at, j) // the next three rows differ only in the two low bits of i&j
+			sign := signBit(at, j) // the next three rows differ only in the two low bits of i&j
 			one, two := uint32(j)&1, uint32(j)>>1&1
 			a += math.Float32frombits(x ^ sign<<31)
 			b += math.Float32frombits(x ^ (sign^one)<<31)
@@ -60,18 +60,18 @@ func (r *Reduction) Apply(v []float32) []float32 {
 	}
 	for ; at < r.To; at++ {
 		for j, x := range old {
-			out[at] += math.Float32frombits(x ^ negates(at, j)<<31)
+			out[at] += math.Float32frombits(x ^ signBit(at, j)<<31)
 		}
 	}
 	return out
 }
 
 // marshalMatrix returns the matrix in RDB format: little-endian float32 values in row-major order.
-func (r *Reduction) file() []byte {
+func (r *Projection) marshalMatrix() []byte {
 	b, scale := make([]byte, 0, 4*r.From*r.To), math.Float32bits(r.scale())
 	for i := range r.To {
 		for j := range r.From {
-			x := scale ^ negates(i, j)<<31
+			x := scale ^ signBit(i, j)<<31
 			if r.matrix != nil {
 				x = math.Float32bits(r.matrix[i*r.From+j])
 			}
@@ -82,11 +82,11 @@ func (r *Reduction) file() []byte {
 }
 
 // isDefaultMatrix reports whether b, a matrix in RDB format, equals the default matrix.
-func (r *Reduction) isUsualFile(b []byte) bool {
+func (r *Projection) isDefaultMatrix(b []byte) bool {
 	scale := math.Float32bits(r.scale())
 	for i := range r.To {
 		for j := range r.From {
-			if binary.LittleEndian.Uint32(b[4*(i*r.From+j):]) != scale^negates(i, j)<<31 {
+			if binary.LittleEndian.Uint32(b[4*(i*r.From+j):]) != scale^signBit(i, j)<<31 {
 				return false
 			}
 		}
@@ -95,8 +95,8 @@ func (r *Reduction) isUsualFile(b []byte) bool {
 }
 
 // unmarshalMatrix sets the matrix from b, which is in RDB format and must have the correct size.
-func (r *Reduction) setFile(b []byte) {
-	if r.isUsualFile(b) {
+func (r *Projection) unmarshalMatrix(b []byte) {
+	if r.isDefaultMatrix(b) {
 		return
 	}
 	r.matrix = make([]float32, r.From*r.To)

@@ -23,8 +23,8 @@ func TestTimedSet(t *testing.T) {
 		e.SetRoot(root)
 		want, now := map[string]int64{}, int64(0)
 		for range rapid.IntRange(0, 60).Draw(t, "steps") {
-			now = stepTimedSet(t, SetOf(a, e).At(now), want, now)
-			checkTimedSet(t, SetOf(a, e).At(now), want, now)
+			now = stepTimedSet(t, SetOf(a, e).AsOf(now), want, now)
+			checkTimedSet(t, SetOf(a, e).AsOf(now), want, now)
 		}
 		Free(a, e)
 		a.Free(r)
@@ -52,7 +52,7 @@ func stepTimedSet(t *rapid.T, s Set, want map[string]int64, now int64) int64 {
 		if s.now != 0 {
 			break
 		}
-		if s.AddUntil([]byte(member), ms, limits) == had {
+		if s.AddWithExpiry([]byte(member), ms, limits) == had {
 			t.Fatalf("AddUntil(%q) does not say %t", member, !had)
 		}
 		want[member] = ms
@@ -111,7 +111,7 @@ func checkTimedSet(t *rapid.T, s Set, want map[string]int64, now int64) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	s.Sample(rng, live/2, draws)
 	if live > 0 {
-		s.Draw(rng, 5, draws)
+		s.SampleWithReplacement(rng, 5, draws)
 		m := s.Random(rng)
 		draws(m.Bytes())
 	}

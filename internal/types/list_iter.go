@@ -16,7 +16,7 @@ type ListElement struct {
 func (e *ListElement) Bytes() []byte { return listpack.GetBytes(e.lp, e.pos, e.digits[:]) }
 
 // at returns the listpack that holds element i, and the element's index in that listpack. It requires 0 <= i < Len.
-func (l List) at(i int) (s spot, offset int) {
+func (l List) at(i int) (s listCursor, offset int) {
 	s.t = l.tree()
 	if s.t == nil {
 		return s, i
@@ -27,7 +27,7 @@ func (l List) at(i int) (s spot, offset int) {
 }
 
 // find locates the first element equal to val. pos is listpack.End if there is no such element.
-func (l List) find(val []byte) (s spot, pos int) {
+func (l List) find(val []byte) (s listCursor, pos int) {
 	for s = l.end(Head); ; {
 		b := l.pack(&s)
 		pos = listpack.Find(b, listpack.First(b), val, 0)
@@ -73,7 +73,7 @@ func (l List) ElementSize() int {
 type ListIterator struct {
 	ListElement
 	l      List
-	s      spot
+	s      listCursor
 	toward ListEnd
 	next   int // position in lp
 }
@@ -93,7 +93,7 @@ func (l List) From(i int, toward ListEnd) (it ListIterator) {
 
 // Next advances to the next element and reports whether there is one.
 func (it *ListIterator) Next() bool {
-	if it.next == listpack.End && !it.turn() {
+	if it.next == listpack.End && !it.nextPack() {
 		return false
 	}
 	it.pos = it.next
@@ -106,7 +106,7 @@ func (it *ListIterator) Next() bool {
 }
 
 // nextPack advances to the next listpack and reports whether there is one.
-func (it *ListIterator) turn() bool {
+func (it *ListIterator) nextPack() bool {
 	if !it.l.step(&it.s, it.toward) {
 		return false
 	}

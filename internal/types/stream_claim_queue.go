@@ -23,7 +23,7 @@ func queueHint(a *arena.Arena, r arena.Ref) uint64 {
 }
 
 // queueKey returns the hint and the comparison function that locate block r in the claim queue.
-func placeOf(a *arena.Arena, r arena.Ref) (hint uint64, compare tree.Compare) {
+func queueKey(a *arena.Arena, r arena.Ref) (hint uint64, compare tree.Compare) {
 	hint, id := queueHint(a, r), pendingAt(a, r).id
 	return hint, func(a *arena.Arena, r arena.Ref) int {
 		return cmp.Or(cmp.Compare(hint, queueHint(a, r)), id.Compare(pendingAt(a, r).id))
@@ -33,7 +33,7 @@ func placeOf(a *arena.Arena, r arena.Ref) (hint uint64, compare tree.Compare) {
 // enqueue must be called after the pending entry in block r is added or modified.
 func (g Group) enqueue(r arena.Ref) {
 	if b := g.block(); b.queued {
-		_, compare := placeOf(g.s.a, r)
+		_, compare := queueKey(g.s.a, r)
 		b.queue.Insert(g.s.a, tree.Item{Ref: r}, compare, queueHint)
 	}
 }
@@ -41,7 +41,7 @@ func (g Group) enqueue(r arena.Ref) {
 // dequeue must be called before the pending entry in block r is modified or removed.
 func (g Group) dequeue(r arena.Ref) {
 	if b := g.block(); b.queued {
-		hint, compare := placeOf(g.s.a, r)
+		hint, compare := queueKey(g.s.a, r)
 		c, ok := b.queue.Find(g.s.a, hint, compare)
 		if !ok {
 			panic("BUG: types: a pending entry is not in the queue of its group")
@@ -51,7 +51,7 @@ func (g Group) dequeue(r arena.Ref) {
 }
 
 // ClaimQueue returns an iterator over the pending entries in claim order. It builds the queue on first use.
-func (g Group) Queue() PendingIterator {
+func (g Group) ClaimQueue() PendingIterator {
 	b, a := g.block(), g.s.a
 	if !b.queued {
 		all := make([]arena.Ref, 0, b.pending.Len())
@@ -76,26 +76,26 @@ func (g Group) Queue() PendingIterator {
 // can then claim the entry immediately.
 func (g Group) Release(p Pending, count uint64) {
 	if g.s.e.Frozen() {
-		g.keepPending(p.r)
+		g.preservePending(p.r)
 	}
 	g.dequeue(p.r)
 	b := pendingAt(p.a, p.r)
 	if b.consumer != 0 {
 		deletePending(p.a, &consumerAt(p.a, b.consumer).pending, b.id)
 	}
-	b.consumer, b.count, b.deliveredMs = 0, count, g.nextTurn()
+	b.consumer, b.count, b.deliveredMs = 0, count, g.nextReleaseSeq()
 	g.enqueue(p.r)
 }
 
 // AddReleased adds a pending entry in the released state. The entry must not be pending already.
 func (g Group) AddReleased(id StreamID, count uint64) {
-	g.addPending(pendingBlock{id: id, deliveredMs: g.nextTurn(), count: count})
+	g.addPending(pendingBlock{id: id, deliveredMs: g.nextReleaseSeq(), count: count})
 }
 
-func (g Group) nextTurn() int64 {
+func (g Group) nextReleaseSeq() int64 {
 	b := g.block()
-	b.turn++
-	return b.turn
+	b.releaseSeq++
+	return b.releaseSeq
 }
 
 // Released returns the number of pending entries that have no consumer.

@@ -21,7 +21,7 @@ func (f ListFill) exceeds(size, count int) bool {
 	if f < 0 {
 		return size > f.bytes()
 	}
-	return size > countedMax || count > max(int(f), 1)
+	return size > maxCountedBytes || count > max(int(f), 1)
 }
 
 // onlyPack returns the list's listpack if it has exactly one, and otherwise nil.
@@ -38,7 +38,7 @@ func onlyPack(a *arena.Arena, root arena.Ref) []byte {
 
 // BeforeGrow updates the encoding for the elements that a command is about to add. It must be called before Push,
 // Insert and Set, and returns the fill limit to pass to them.
-func (l List) Grow(f ListFill, elements ...[]byte) ListFill {
+func (l List) BeforeGrow(f ListFill, elements ...[]byte) ListFill {
 	if l.e.Encoding() != entry.ShortList {
 		return f
 	}
@@ -56,31 +56,31 @@ func (l List) Grow(f ListFill, elements ...[]byte) ListFill {
 
 // AfterShrink updates the encoding after elements were removed from a list that is still non-empty. A quicklist becomes
 // a short list at half the size limit, so that the encoding does not flip with every element.
-func (l List) Shrunk(f ListFill) { l.shorten(f, 2) }
+func (l List) AfterShrink(f ListFill) { l.shorten(f, 2) }
 
 // AfterBuild sets the encoding of a newly constructed list.
-func (l List) Built(f ListFill) { l.shorten(f, 1) }
+func (l List) AfterBuild(f ListFill) { l.shorten(f, 1) }
 
 // shorten switches to the short encoding if the list is within 1/divisor of the size limit.
-func (l List) shorten(f ListFill, part int) {
-	if l.e.Encoding() != entry.ShortList && f.short(onlyPack(l.a, l.e.Root()), part) {
+func (l List) shorten(f ListFill, divisor int) {
+	if l.e.Encoding() != entry.ShortList && f.isShort(onlyPack(l.a, l.e.Root()), divisor) {
 		l.e.SetEncoding(entry.ShortList)
 	}
 }
 
 // isShort reports whether a list is within 1/divisor of the size limit for short lists. b is the list's only listpack,
 // or nil if the list has several.
-func (f ListFill) short(b []byte, part int) bool {
+func (f ListFill) isShort(b []byte, divisor int) bool {
 	if b == nil || f < 0 {
-		return b != nil && len(b) <= f.bytes()/part
+		return b != nil && len(b) <= f.bytes()/divisor
 	}
 	n := listpack.NumElements(b)
-	return n <= max(int(f), 1)/part && (n > 1 || len(b) <= countedMax)
+	return n <= max(int(f), 1)/divisor && (n > 1 || len(b) <= maxCountedBytes)
 }
 
 // ListEncoding returns the encoding for a list that was loaded from an RDB file.
 func ListEncoding(a *arena.Arena, root arena.Ref, f ListFill) entry.Encoding {
-	if f.short(onlyPack(a, root), 1) {
+	if f.isShort(onlyPack(a, root), 1) {
 		return entry.ShortList
 	}
 	return entry.QuickList

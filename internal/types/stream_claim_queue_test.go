@@ -52,7 +52,7 @@ func TestQueueOfAGroup(t *testing.T) {
 					}
 					return cmp.Or(cmp.Compare(p.time, q.time), cmp.Compare(p.id, q.id))
 				})
-				for it := g.Queue(); it.Next(); {
+				for it := g.ClaimQueue(); it.Next(); {
 					got = append(got, it.ID().Ms)
 				}
 				if !slices.Equal(got, want) {

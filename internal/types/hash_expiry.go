@@ -11,11 +11,11 @@ import (
 // of one field in a listpackex.
 
 // keepExpiry is an expiry argument that leaves the field's current expiry unchanged.
-const keepTime = -1
+const keepExpiry = -1
 
 // AsOf returns a handle that hides the fields that expired before now, a Unix time in ms. The fields remain stored
 // until Expire removes them.
-func (h Hash) At(now int64) Hash {
+func (h Hash) AsOf(now int64) Hash {
 	h.now = now
 	return h
 }
@@ -30,14 +30,14 @@ func (h Hash) Expiring() bool { return h.e.Encoding().Expiring() }
 func (h Hash) AllowExpiry() {
 	switch h.e.Encoding() {
 	case entry.Listpack:
-		h.makeTriples()
+		h.convertToTriples()
 	case entry.HashTable:
-		allowTimes(h.a, h.e)
+		convertToExpiring(h.a, h.e)
 	}
 }
 
 // convertToTriples converts a listpack to a listpackex.
-func (h Hash) makeTriples() {
+func (h Hash) convertToTriples() {
 	old, size := h.e.Root(), len(h.pack())+h.Len()*listpack.EncodedSizeInt(0)
 	it := h.Fields()
 	r := h.a.Alloc(size)
@@ -51,25 +51,25 @@ func (h Hash) makeTriples() {
 }
 
 // LiveLen returns the number of fields that have not expired.
-func (h Hash) Live() int { return h.Len() - h.hidden() }
+func (h Hash) LiveLen() int { return h.Len() - h.numExpired() }
 
 // numExpired returns the number of expired fields that have not been removed yet.
-func (h Hash) hidden() (n int) {
+func (h Hash) numExpired() (n int) {
 	switch {
 	case h.now == 0:
 	case h.e.Encoding() == entry.ListpackEx:
 		_, n = expiredTriples(h.pack(), h.now, h.Len())
 	case h.e.Encoding() == entry.HashTableEx:
-		n = timedRootAt(h.a, h.e.Root()).due(h.a, h.now)
+		n = expiringRootAt(h.a, h.e.Root()).numExpired(h.a, h.now)
 	}
 	return n
 }
 
 // expiredTriples counts the leading triples of lp that expire before now, up to limit. next is the position of the
 // first triple that was not counted.
-func expiredTriples(lp []byte, now int64, most int) (next, n int) {
+func expiredTriples(lp []byte, now int64, limit int) (next, n int) {
 	next = listpack.First(lp)
-	for next != listpack.End && n < most {
+	for next != listpack.End && n < limit {
 		t := listpack.Next(lp, listpack.Next(lp, next))
 		if ms, _ := listpack.Int(lp, t); ms == 0 || ms >= now {
 			break
@@ -92,7 +92,7 @@ func findTriple(lp, name []byte) (pos int) {
 	return listpack.Find(lp, listpack.First(lp), name, 2)
 }
 
-func (h Hash) findTimed(name []byte) (f HashField, ok bool) {
+func (h Hash) findExpiring(name []byte) (f HashField, ok bool) {
 	if h.e.Encoding() == entry.ListpackEx {
 		lp := h.pack()
 		pos := findTriple(lp, name)
@@ -111,32 +111,32 @@ func (h Hash) findTimed(name []byte) (f HashField, ok bool) {
 }
 
 // SetKeepTTL is like Set, but an existing field keeps its expiry.
-func (h Hash) Update(name, value []byte, l HashLimits) (created bool) {
+func (h Hash) SetKeepTTL(name, value []byte, l HashLimits) (created bool) {
 	if !h.e.Encoding().Expiring() {
 		return h.Set(name, value, l)
 	}
-	return h.setTimed(name, value, keepTime, l)
+	return h.setExpiring(name, value, keepExpiry, l)
 }
 
 // SetWithExpiry is like Set, but gives the field an expiry in Unix ms. An expiry of 0 means that the field does not
 // expire.
-func (h Hash) SetUntil(name, value []byte, ms int64, l HashLimits) (created bool) {
+func (h Hash) SetWithExpiry(name, value []byte, ms int64, l HashLimits) (created bool) {
 	if ms != 0 {
 		h.AllowExpiry()
 	}
 	if !h.e.Encoding().Expiring() {
 		return h.Set(name, value, l)
 	}
-	return h.setTimed(name, value, ms, l)
+	return h.setExpiring(name, value, ms, l)
 }
 
 // setExpiring implements Set for the encodings that support expiration. ms is a Unix time in ms, 0 or keepExpiry.
-func (h Hash) setTimed(name, value []byte, ms int64, l HashLimits) (created bool) {
+func (h Hash) setExpiring(name, value []byte, ms int64, l HashLimits) (created bool) {
 	if h.e.Encoding() == entry.ListpackEx && max(len(name), len(value)) > l.Value {
 		h.convert()
 	}
 	if h.e.Encoding() == entry.HashTableEx {
-		return h.setTimedPair(name, value, ms)
+		return h.setExpiringPair(name, value, ms)
 	}
 	created = h.setTriple(name, value, ms)
 	if h.Len() > l.Entries {
@@ -146,7 +146,7 @@ func (h Hash) setTimed(name, value []byte, ms int64, l HashLimits) (created bool
 }
 
 func (h Hash) setTriple(name, value []byte, ms int64) (created bool) {
-	b := h.packRoom()
+	b := h.mutablePack()
 	pos := findTriple(b, name)
 	if pos == listpack.End {
 		h.insertTriple(name, value, max(ms, 0))
@@ -158,7 +158,7 @@ func (h Hash) setTriple(name, value []byte, ms int64) (created bool) {
 	if created {
 		ms = max(ms, 0)
 	}
-	if ms != keepTime && ms != f.expiry {
+	if ms != keepExpiry && ms != f.expiry {
 		listpack.DeleteFrom(b, pos, 3)
 		h.insertTriple(name, value, ms)
 		return created
@@ -170,7 +170,7 @@ func (h Hash) setTriple(name, value []byte, ms int64) (created bool) {
 
 // insertTriple inserts a new field before the fields that expire at the same time or later.
 func (h Hash) insertTriple(name, value []byte, ms int64) {
-	b := h.packRoom()
+	b := h.mutablePack()
 	b = h.grow(b, len(b)+listpack.EncodedSize(name)+listpack.EncodedSize(value)+listpack.EncodedSizeInt(ms))
 	pos := listpack.End
 	if ms != 0 {
@@ -186,7 +186,7 @@ func (h Hash) insertTriple(name, value []byte, ms int64) {
 }
 
 func (h Hash) deleteTriple(name []byte) bool {
-	b := h.packRoom()
+	b := h.mutablePack()
 	pos := findTriple(b, name)
 	if pos == listpack.End {
 		return false
@@ -196,76 +196,76 @@ func (h Hash) deleteTriple(name []byte) bool {
 	return true
 }
 
-func (h Hash) setTimedPair(name, value []byte, ms int64) (created bool) {
+func (h Hash) setExpiringPair(name, value []byte, ms int64) (created bool) {
 	sum := hashField(name)
 	p, found := h.findPair(sum, name)
 	if !found {
-		h.insertTimedPair(sum, name, value, max(ms, 0))
+		h.insertExpiringPair(sum, name, value, max(ms, 0))
 		return true
 	}
-	r, t := p.Ref(), timedRootAt(h.a, h.e.Root())
-	had := timeAt(h.a, r)
+	r, t := p.Ref(), expiringRootAt(h.a, h.e.Root())
+	had := expiryAt(h.a, r)
 	created = h.expired(had)
 	if created {
 		ms = max(ms, 0)
 	}
-	if ms == keepTime {
+	if ms == keepExpiry {
 		ms = had
 	}
 	if h.e.Frozen() {
-		keepElement(h.a, h.e, sum, r)
+		preserveElement(h.a, h.e, sum, r)
 	}
-	if n := timedPairSize(name, value, ms); ms == had && h.a.Fits(r, n) {
-		writeTimedPair(h.a.View(r, n), name, value, ms) // in-place update, common for counters
+	if n := expiringPairSize(name, value, ms); ms == had && h.a.Fits(r, n) {
+		writeExpiringPair(h.a.View(r, n), name, value, ms) // in-place update, common for counters
 		return created
 	}
 	if had != 0 {
-		inHash.unschedule(h.a, t, r)
+		hashElements.unschedule(h.a, t, r)
 	}
-	n := newTimedPair(h.a, name, value, ms)
+	n := newExpiringPair(h.a, name, value, ms)
 	p.Replace(n)
 	h.a.Free(r)
 	if ms != 0 {
-		inHash.schedule(h.a, t, n)
+		hashElements.schedule(h.a, t, n)
 	}
 	return created
 }
 
-func (h Hash) insertTimedPair(sum uint64, name, value []byte, ms int64) {
+func (h Hash) insertExpiringPair(sum uint64, name, value []byte, ms int64) {
 	if h.e.Frozen() {
-		settleElement(h.a, h.e, sum, name)
+		excludeElement(h.a, h.e, sum, name)
 	}
-	r, t := newTimedPair(h.a, name, value, ms), timedRootAt(h.a, h.e.Root())
+	r, t := newExpiringPair(h.a, name, value, ms), expiringRootAt(h.a, h.e.Root())
 	t.elements.Insert(h.a, sum, table.TagOf(sum), r, hashPair)
 	if ms != 0 {
-		inHash.schedule(h.a, t, r)
+		hashElements.schedule(h.a, t, r)
 	}
 }
 
-func timedPairSize(field, value []byte, ms int64) int {
+func expiringPairSize(field, value []byte, ms int64) int {
 	n := pairSize(len(field), len(value))
 	if ms != 0 {
-		n += timedSize - lengthSize(len(field))
+		n += expiryHeaderSize - lengthSize(len(field))
 	}
 	return n
 }
 
 // writeExpiringPair is like writePair, but also stores the expiry ms unless it is 0.
-func writeTimedPair(b, field, value []byte, ms int64) {
+func writeExpiringPair(b, field, value []byte, ms int64) {
 	if ms == 0 {
 		writePair(b, field, value)
 		return
 	}
-	n := putTimedLength(b, len(field), ms)
+	n := putExpiryHeader(b, len(field), ms)
 	n += putLength(b[n:], len(value))
 	n += copy(b[n:], field)
 	copy(b[n:], value)
 }
 
-func newTimedPair(a *arena.Arena, field, value []byte, ms int64) arena.Ref {
-	n := timedPairSize(field, value, ms)
+func newExpiringPair(a *arena.Arena, field, value []byte, ms int64) arena.Ref {
+	n := expiringPairSize(field, value, ms)
 	r := a.Alloc(n)
-	writeTimedPair(a.View(r, n), field, value, ms)
+	writeExpiringPair(a.View(r, n), field, value, ms)
 	return r
 }
 
@@ -275,39 +275,39 @@ func (h Hash) SetExpiry(name []byte, ms int64) {
 	if h.e.Encoding() == entry.HashTableEx {
 		sum := hashField(name)
 		p, _ := h.findPair(sum, name)
-		inHash.setTime(h.a, h.e, sum, p, ms)
+		hashElements.setExpiry(h.a, h.e, sum, p, ms)
 		return
 	}
-	b := h.packRoom()
+	b := h.mutablePack()
 	pos := findTriple(b, name)
-	var room [128]byte
-	value := append(room[:0], listpack.GetBytes(b, listpack.Next(b, pos), make([]byte, 20))...)
+	var buf [128]byte
+	value := append(buf[:0], listpack.GetBytes(b, listpack.Next(b, pos), make([]byte, 20))...)
 	listpack.DeleteFrom(b, pos, 3)
 	h.insertTriple(name, value, ms)
 }
 
 // convertExpiring converts a listpackex to a hashtable.
-func (h Hash) convertTimed() {
-	old, it := h.e.Root(), h.At(0).Fields()
-	h.e.SetRoot(newTimedRoot(h.a, table.Table{}))
+func (h Hash) convertExpiring() {
+	old, it := h.e.Root(), h.AsOf(0).Fields()
+	h.e.SetRoot(newExpiringRoot(h.a, table.Table{}))
 	h.e.SetEncoding(entry.HashTableEx)
 	for it.Next() {
-		h.insertTimedPair(hashField(it.Field()), it.Field(), it.Value(), it.Expiry())
+		h.insertExpiringPair(hashField(it.Field()), it.Field(), it.Value(), it.Expiry())
 	}
 	h.a.Free(old)
 }
 
 // expireTriples implements Expire for a listpackex.
-func (h Hash) expireTriples(now int64, most int, gone func(name []byte)) (n int) {
-	b := h.packRoom()
-	_, n = expiredTriples(b, now, most)
+func (h Hash) expireTriples(now int64, limit int, onExpire func(name []byte)) (n int) {
+	b := h.mutablePack()
+	_, n = expiredTriples(b, now, limit)
 	if n == 0 {
 		return 0
 	}
 	var digits [20]byte
 	pos := listpack.First(b)
 	for range n {
-		gone(listpack.GetBytes(b, pos, digits[:]))
+		onExpire(listpack.GetBytes(b, pos, digits[:]))
 		pos = listpack.Next(b, listpack.Next(b, listpack.Next(b, pos)))
 	}
 	b, _ = listpack.DeleteFrom(b, listpack.First(b), 3*n)

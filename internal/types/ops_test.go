@@ -14,13 +14,13 @@ func TestEveryTypeHasItsRow(t *testing.T) {
 		if objects[typ] != nil {
 			continue
 		}
-		row := reflect.ValueOf(kinds[typ])
+		row := reflect.ValueOf(builtinOps[typ])
 		for i := range row.NumField() {
 			name := row.Type().Field(i).Name
-			if name == "extras" {
+			if name == "features" {
 				continue
 			}
-			inBlocks := name != "visit" && name != "parts" && name != "freeze"
+			inBlocks := name != "visit" && name != "numItems" && name != "freeze"
 			if row.Field(i).IsNil() != (typ == entry.String && inBlocks) { // a string is one block
 				t.Errorf("%s: %s", typ, name)
 			}
