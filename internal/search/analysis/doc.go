@@ -1,11 +1,13 @@
-// Package analysis cuts texts into words as RediSearch does, and finds the stems of words.
+// Package analysis is the text analyzer of full-text search: a tokenizer that is compatible with RediSearch's,
+// lowercasing, stemming and phonetic encoding.
 //
 //	"It\-s running, Über-alles!"   ->   it-s  running  über  alles
 //	                                          stem: run
 //
-// A word ends at a blank or at punctuation other than _ and \. A backslash makes the character behind it a part of the
-// word.
+// A token ends at a space, a tab, or ASCII punctuation other than _ and \. A backslash makes the next character part of
+// the token. Chinese text is indexed as unigrams and bigrams.
 //
-// Stems come from the algorithms of the Snowball project. To find one takes some hundred nanoseconds, much more than
-// all else that is done with a word, so those of the words that were met last are kept.
+// Stemming uses the Snowball algorithms (Porter 2001, https://snowballstem.org), except for Tagalog. Stemming a word
+// takes hundreds of nanoseconds, far more than the rest of the analysis, so each Stemmer has a lock-free cache of
+// recent results. Phonetic matching uses Double Metaphone (Philips 2000).
 package analysis

@@ -32,7 +32,7 @@ import (
 	"vermilion/internal/base/prefetch"
 )
 
-var stemmers = map[string]func(*snowballstem.Env) bool{
+var snowballStemmers = map[string]func(*snowballstem.Env) bool{
 	"arabic": arabic.Stem, "danish": danish.Stem, "dutch": dutch.Stem, "english": english.Stem,
 	"finnish": finnish.Stem, "french": french.Stem, "german": german.Stem, "hungarian": hungarian.Stem,
 	"irish": irish.Stem, "italian": italian.Stem, "norwegian": norwegian.Stem, "portuguese": portuguese.Stem,
@@ -40,50 +40,52 @@ var stemmers = map[string]func(*snowballstem.Env) bool{
 	"tamil": tamil.Stem, "turkish": turkish.Stem,
 }
 
-// Stemmer finds the stems of a language. Any goroutine may use it.
+// Stemmer stems the words of one language. It is safe for concurrent use.
 type Stemmer struct {
-	find func(word string) string // nil: words are their own stems
-	// known are words that were met last, each in the line that its hash says: to find a stem takes microseconds.
-	known *[knownLines]line
+	stem func(word string) string // nil if the language has no stemmer
+	// cache is a four-way set-associative cache of recent results, indexed by the hash of the word.
+	cache *[cacheSets]cacheSet
 }
 
-const knownLines = 1 << 15
+const cacheSets = 1 << 15
 
-// line is what fits into a line of the processor's cache.
-type line [4]known
+// A cacheSet fills one CPU cache line.
+type cacheSet [4]cacheEntry
 
-// known is how a word becomes its stem. check is the word's hash of 64 bits, exclusive-or the change. So no lock is
-// needed: if two goroutines write at once, and one half is of each, the place fits no word.
-type known struct{ check, change atomic.Uint64 }
+// A cacheEntry holds the edit that turns a word into its stem. check is the XOR of the word's 64-bit hash and the edit.
+// This makes a lock unnecessary: an entry that is torn by concurrent writes matches no word.
+type cacheEntry struct{ check, edit atomic.Uint64 }
 
-// A change is 8 bytes: how many bytes of the word stay, how many follow these in the stem, and those that follow.
+// An edit has 8 bytes: the length of the prefix that the stem shares with the word, the length of the suffix to append
+// to that prefix, and the suffix.
 const (
-	mostKept  = math.MaxUint8
-	mostAdded = 6
+	maxKept  = math.MaxUint8
+	maxAdded = 6
 )
 
 var (
-	made sync.Map // of languages to *Stemmer
-	none Stemmer
-	seed = rand.Uint64()
+	stemmersByLanguage sync.Map // language name to *Stemmer
+	identityStemmer    Stemmer
+	seed               = rand.Uint64()
 )
 
-// StemmerFor returns the stemmer of a language.
+// StemmerFor returns the shared stemmer for a language. For a language without a stemming algorithm, it returns a
+// Stemmer that leaves words unchanged.
 func StemmerFor(language string) *Stemmer {
-	if s, ok := made.Load(language); ok {
+	if s, ok := stemmersByLanguage.Load(language); ok {
 		return s.(*Stemmer)
 	}
-	find := finderOf(language)
-	if find == nil {
-		return &none
+	stem := stemFunc(language)
+	if stem == nil {
+		return &identityStemmer
 	}
-	s, _ := made.LoadOrStore(language, &Stemmer{find: find, known: new([knownLines]line)})
+	s, _ := stemmersByLanguage.LoadOrStore(language, &Stemmer{stem: stem, cache: new([cacheSets]cacheSet)})
 	return s.(*Stemmer)
 }
 
-// finderOf returns what finds the stem of a word in a language, or nil.
-func finderOf(language string) func(word string) string {
-	if stem := stemmers[language]; stem != nil {
+// stemFunc returns the stemming algorithm for a language, or nil if there is none.
+func stemFunc(language string) func(word string) string {
+	if stem := snowballStemmers[language]; stem != nil {
 		return func(word string) string {
 			env := snowballstem.NewEnv(word)
 			stem(env)
@@ -99,32 +101,33 @@ func finderOf(language string) func(word string) string {
 	return nil
 }
 
-// Hash is a hash of 128 bits, which is another one in each process.
+// Hash returns a 128-bit hash of text. The seed is random in each process, so the hash must not be persisted.
 func Hash(text []byte) (low, high uint64) {
 	h := xxh3.Hash128Seed(text, seed)
 	return h.Lo, h.Hi
 }
 
-// Prefetch says that AppendStem will soon be called with a hash.
+// Prefetch loads the cache set for hash into the CPU cache, ahead of a call to AppendStem.
 func (s *Stemmer) Prefetch(hash uint64) {
-	if s.find != nil {
-		prefetch.Line(unsafe.Pointer(&s.known[hash%knownLines]))
+	if s.stem != nil {
+		prefetch.Line(unsafe.Pointer(&s.cache[hash%cacheSets]))
 	}
 }
 
 // maxStemmed is the length in bytes of the longest word that is stemmed. The Snowball stemmers copy the whole word for
-// each letter that they replace, so their time grows with the square of its length.
+// each letter that they replace, so their running time is quadratic in its length.
 const maxStemmed = 512
 
-// AppendStem appends the stem of a word in lower case, "run" for "running", if that differs from the word. hash is the
-// lower half of the word's Hash. A word of more than 512 bytes is its own stem.
+// AppendStem appends the stem of a lowercase word to dst, for example "run" for "running". If the stem equals the word,
+// it appends nothing and returns false. hash must be the low half of Hash(word). Words longer than 512 bytes are not
+// stemmed.
 func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs bool) {
-	if s.find == nil || len(word) > maxStemmed {
+	if s.stem == nil || len(word) > maxStemmed {
 		return dst, false
 	}
-	l := &s.known[hash%knownLines]
+	l := &s.cache[hash%cacheSets]
 	for i := range l {
-		if c := l[i].change.Load(); l[i].check.Load()^c == hash && int(byte(c)) <= len(word) {
+		if c := l[i].edit.Load(); l[i].check.Load()^c == hash && int(byte(c)) <= len(word) {
 			kept, added := int(byte(c)), int(byte(c>>8))
 			if kept == len(word) && added == 0 {
 				return dst, false
@@ -132,25 +135,26 @@ func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs b
 			return binary.LittleEndian.AppendUint64(append(dst, word[:kept]...), c>>16)[:len(dst)+kept+added], true
 		}
 	}
-	stem := s.find(string(word))
-	l.learn(word, stem, hash)
+	stem := s.stem(string(word))
+	l.insert(word, stem, hash)
 	if stem == string(word) {
 		return dst, false
 	}
 	return append(dst, stem...), true
 }
 
-// learn notes the stem of a word in an empty place, or else in any, unless the change is too long.
-func (l *line) learn(word []byte, stem string, hash uint64) {
+// insert caches the stem of word in a free entry, or in a random entry if the set is full. A stem whose edit does not
+// fit into 8 bytes is not cached.
+func (l *cacheSet) insert(word []byte, stem string, hash uint64) {
 	kept := 0
-	for kept < min(len(word), len(stem), mostKept) && word[kept] == stem[kept] {
+	for kept < min(len(word), len(stem), maxKept) && word[kept] == stem[kept] {
 		kept++
 	}
-	if len(stem)-kept > mostAdded {
+	if len(stem)-kept > maxAdded {
 		return
 	}
-	var change [2 + mostAdded]byte
-	change[0], change[1] = byte(kept), byte(copy(change[2:], stem[kept:]))
+	var edit [2 + maxAdded]byte
+	edit[0], edit[1] = byte(kept), byte(copy(edit[2:], stem[kept:]))
 	i := 0
 	for i < len(l) && l[i].check.Load() != 0 {
 		i++
@@ -158,12 +162,12 @@ func (l *line) learn(word []byte, stem string, hash uint64) {
 	if i == len(l) {
 		i = rand.IntN(len(l))
 	}
-	c := binary.LittleEndian.Uint64(change[:])
-	l[i].change.Store(c)
+	c := binary.LittleEndian.Uint64(edit[:])
+	l[i].edit.Store(c)
 	l[i].check.Store(hash ^ c)
 }
 
-// Stem returns the stem of a word of a language. Words of a language without stemmer are their own stems.
+// Stem returns the stem of a lowercase word. If the language has no stemmer, it returns the word unchanged.
 func Stem(language string, word []byte) string {
 	hash, _ := Hash(word)
 	if stem, differs := StemmerFor(language).AppendStem(nil, word, hash); differs {

@@ -11,8 +11,8 @@ var tagalogPrefixes = strings.Fields("makipag nakipag magpa nagpa ipinag ipag ma
 // tagalogStem removes the most common affixes of Tagalog: a prefix or the infix -um- or -in-, a repeated first
 // syllable, and a suffix. So kumain, kumakain and pagkain all become kain. Sound changes are not undone.
 func tagalogStem(word string) string {
-	word = withoutTagalogPrefix(word)
-	for _, n := range []int{2, 1} { // a consonant with its vowel, or a vowel
+	word = trimTagalogPrefix(word)
+	for _, n := range []int{2, 1} { // a consonant and a vowel, or a single vowel
 		if len(word) >= n+minTagalogRoot && word[:n] == word[n:2*n] && isTagalogVowel(word[n-1]) {
 			word = word[n:]
 			break
@@ -26,8 +26,8 @@ func tagalogStem(word string) string {
 	return word
 }
 
-// withoutTagalogPrefix removes a prefix, or else an infix, which stands before the first vowel.
-func withoutTagalogPrefix(word string) string {
+// trimTagalogPrefix removes a prefix. If there is none, it removes an infix that precedes the first vowel.
+func trimTagalogPrefix(word string) string {
 	for _, prefix := range tagalogPrefixes {
 		if root, ok := strings.CutPrefix(word, prefix); ok && len(root) >= minTagalogRoot {
 			return root

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestCutter(t *testing.T) {
+func TestTokenizer(t *testing.T) {
 	for text, want := range map[string]string{
 		`It\-s running, Über-alles!`: "it-s running über alles",
 		"a_b\tc\x01d\\":              "a_b cd",
@@ -28,7 +28,7 @@ func TestCutter(t *testing.T) {
 	}
 }
 
-func TestSound(t *testing.T) {
+func TestPhonetic(t *testing.T) {
 	for want, words := range map[string]string{
 		"SM0": "smith smyth", "XMT": "schmidt", "TMS": "thomas tomas", "K0RN": "catherine kathryn",
 		"NT": "knight night", "FLP": "philip filip", "FLKS": "felix phelix", "HS": "jose hose", "JN": "john jon jahn", "RT": "write right",
@@ -47,10 +47,10 @@ func TestStem(t *testing.T) {
 	for _, c := range [][3]string{
 		{"english", "running", "run"}, {"german", "häuser", "haus"},
 		{"none", "words", "words"}, {"english", "happy", "happi"}, {"english", "", ""},
-		{"german", "überraschungen", "uberrasch"}, // its change is too long to be known
+		{"german", "überraschungen", "uberrasch"}, // its edit is too long to be cached
 		{"english", strings.Repeat("ab", 200) + "s", strings.Repeat("ab", 200)},
 	} {
-		for range 2 { // the second one is known
+		for range 2 { // the second call hits the cache
 			if got := Stem(c[0], []byte(c[1])); got != c[2] {
 				t.Errorf("%s: the stem of %s is %s, want %s", c[0], c[1], got, c[2])
 			}
@@ -58,7 +58,7 @@ func TestStem(t *testing.T) {
 	}
 }
 
-// Each row has forms of one word, and last another word.
+// Each row lists inflected forms of one word, followed by an unrelated word.
 func TestFormsShareTheirStem(t *testing.T) {
 	for language, rows := range map[string][]string{
 		"armenian":   {"քաղաք քաղաքը քաղաքներ քաղաքներից քաղաքում քաղցր"},
@@ -108,7 +108,7 @@ func FuzzSound(f *testing.F) {
 	})
 }
 
-// The time to stem a word grows with the square of its length, so long ones are left as they are.
+// Stemming takes quadratic time in the length of a word, so long words are left unchanged.
 func TestLongWordsAreNotStemmed(t *testing.T) {
 	longest := strings.Repeat("ab", maxStemmed/2-1) + "ed"
 	if Stem("english", []byte(longest)) == longest {
