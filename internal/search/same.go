@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
+	"vermilion/internal/search/analysis"
+
 	"github.com/dchest/siphash"
 )
 
@@ -15,7 +17,7 @@ import (
 // fingerprint is that of a document; it is never 0.
 func (ix *Index) fingerprint(doc *Document) uint64 {
 	var buf [512]byte
-	key := fingerprintKey{ix.salt.Load(), ix.synonymsHash.Load()}
+	key := fingerprintKey{ix.salt.Load(), ix.synonymsHash.Load() + analysis.StemmerVersion(ix.languageOf(doc))}
 	b := appendUint64s(buf[:0], math.Float64bits(doc.Score))
 	b = key.appendText(key.appendText(key.appendText(b, doc.Key), doc.Payload), []byte(doc.Language))
 	for i := range doc.Fields {

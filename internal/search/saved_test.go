@@ -129,7 +129,7 @@ func TestSavedVersion(t *testing.T) {
 		}
 	}
 	_, segments, _ := bytes.Cut(slices.Concat(saveAll(ix)...), schemaSignature(ix.schema))
-	if got, want := fmt.Sprintf("%d %.6x", formatVersion, sha256.Sum256(segments)), "3 cf6cad173e92"; got != want {
+	if got, want := fmt.Sprintf("%d %.6x", formatVersion, sha256.Sum256(segments)), "3 6912493bb25f"; got != want {
 		t.Errorf("version and lists are %s, and were %s", got, want)
 	}
 }

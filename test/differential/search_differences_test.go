@@ -1,7 +1,6 @@
 package differential
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -21,16 +20,6 @@ func TestDiffSearchScores(t *testing.T) {
 	c.Must(t, "DEL", "d:5")
 	if r := c.Must(t, "FT.SEARCH", "idx", "fox runs", "NOCONTENT", "WITHSCORES"); r.String() != before.String() {
 		t.Errorf("a document that is no more has changed the scores from %s to %s", before, r)
-	}
-}
-
-// TestDiffSearchLanguages: words of some languages have other stems.
-func TestDiffSearchLanguages(t *testing.T) {
-	c := dialOurs(t)
-	c.Must(t, "FT.CREATE", "idx", "LANGUAGE", "greek", "SCHEMA", "body", "TEXT")
-	defer c.Must(t, "FT.DROPINDEX", "idx")
-	if r := c.Must(t, "FT.EXPLAIN", "idx", "βιβλίο"); !strings.Contains(string(r.Text), "+βιβλ(") { // Redis: βιβλι
-		t.Errorf("the query is understood as %s", r)
 	}
 }
 

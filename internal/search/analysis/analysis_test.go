@@ -58,28 +58,68 @@ func TestStem(t *testing.T) {
 	}
 }
 
-// Each row lists inflected forms of one word, followed by an unrelated word.
-func TestFormsShareTheirStem(t *testing.T) {
-	for language, rows := range map[string][]string{
-		"armenian":   {"քաղաք քաղաքը քաղաքներ քաղաքներից քաղաքում քաղցր"},
-		"basque":     {"etxe etxea etxeak etxean etxeetan etxearekin etsai", "ikusi ikusten ikusiko ikasi"},
-		"catalan":    {"cantar canto cantem cantava cantarien cantat cinta", "nació nacions nadal"},
-		"greek":      {"βιβλίο βιβλία βιβλίων βιβλίου βίλα", "τρέχω τρέχει τρέχουμε τρέμω"},
-		"hindi":      {"लड़का लड़के लड़कों लड़कियाँ लकड़ी", "चलना चलता चलेगा चलकर चमक"},
-		"indonesian": {"baca membaca dibaca bacaan pembacanya baja", "tulis menulis penulis tuliskan tulang"},
-		"lithuanian": {"knyga knygos knygomis knygų kalba", "medis medžio medžiai metai"},
-		"nepali":     {"किताब किताबहरू किताबहरूमा किताबको किसान", "गर्छ गर्नु गरेको गर्यो गर्दैछ गीत"},
-		"serbian":    {"knjiga knjigama књиге knez", "grad gradovi gradovima градом grana"},
-		"yiddish":    {"קינד קינדער קיניג", "שרייבן שרײַבט שרייבסט שריפט"},
+// The expected stems are the output of stemwords, the reference program of Snowball 2.2.0.
+func TestGeneratedStemmers(t *testing.T) {
+	for _, c := range []struct{ language, words, stems string }{
+		{
+			"armenian",
+			"քաղաք քաղաքը քաղաքներ քաղաքներից քաղաքում քաղցր",
+			"քաղ քաղ քաղ քաղ քաղա քաղցր",
+		},
+		{
+			"basque",
+			"etxe etxea etxeak etxean etxeetan etxearekin etsai ikusi ikusten ikusiko ikasi",
+			"etxe etxea etxe etxean etxe etxea etsai ikusi ikus ikusi ikasi",
+		},
+		{
+			"catalan",
+			"cantar canto cantem cantava cantarien cantat cinta nació nacions nadal",
+			"cant cant cant cant cant cant cint nac nacion nad",
+		},
+		{
+			"greek",
+			"βιβλίο βιβλία βιβλίων βιβλίου βίλα τρέχω τρέχει τρέχουμε τρέμω",
+			"βιβλι βιβλ βιβλ βιβλ βιλ τρεχ τρεχ τρεχ τρεμ",
+		},
+		{
+			"hindi",
+			"लड़का लड़के लड़कों लड़कियाँ लकड़ी चलना चलता चलेगा चलकर चमक",
+			"लड़क लड़क लड़क लड़क लकड़ चल चल चल चल चमक",
+		},
+		{
+			"indonesian",
+			"baca membaca dibaca bacaan pembacanya baja tulis menulis penulis tuliskan tulang",
+			"baca baca baca baca baca baja tulis ulis ulis tulis tulang",
+		},
+		{
+			"lithuanian",
+			"knyga knygos knygomis knygų kalba medis medžio medžiai metai",
+			"knyg knyg knyg knyg kalb med med med met",
+		},
+		{
+			"nepali",
+			"किताब किताबहरू किताबहरूमा किताबको किसान गर्छ गर्नु गरेको गर्यो गर्दैछ गीत",
+			"किताब किताब किताब किताब किसान गर् गर् गर गर् गर् गीत",
+		},
+		{
+			"serbian",
+			"knjiga knjigama књиге knez grad gradovi gradovima градом grana",
+			"knjig knjig knjig knez grad gradov gradov grad gran",
+		},
+		{
+			"yiddish",
+			"קינד קינדער קיניג שרייבן שרײַבט שרייבסט שריפט",
+			"קינד קינד קינ שרײב שרײב שרײב שריפ",
+		},
 	} {
-		for _, row := range rows {
-			words := strings.Fields(row)
-			want := Stem(language, []byte(words[0]))
-			for i, word := range words {
-				if got := Stem(language, []byte(word)); (got == want) != (i < len(words)-1) {
-					t.Errorf("%s: %s has the stem %s, and %s has %s", language, word, got, words[0], want)
-				}
+		stems := strings.Fields(c.stems)
+		for i, word := range strings.Fields(c.words) {
+			if got := Stem(c.language, []byte(word)); got != stems[i] {
+				t.Errorf("%s: the stem of %s is %s, want %s", c.language, word, got, stems[i])
 			}
+		}
+		if StemmerVersion(c.language) == 0 {
+			t.Errorf("%s: documents persisted with the previous stemmer would not be indexed again", c.language)
 		}
 	}
 }
@@ -89,7 +129,7 @@ func FuzzStem(f *testing.F) {
 		f.Add(word)
 	}
 	f.Fuzz(func(t *testing.T, word string) {
-		for language := range grammars {
+		for language := range generatedStemmers {
 			first, again := Stem(language, []byte(word)), Stem(language, []byte(word))
 			if first != again || first == "" && word != "" {
 				t.Errorf("%s: the stem of %q is %q, then %q", language, word, first, again)

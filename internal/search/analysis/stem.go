@@ -1,6 +1,7 @@
 package analysis
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
@@ -30,14 +31,43 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"vermilion/internal/base/prefetch"
+	"vermilion/internal/search/analysis/snowball"
+	"vermilion/internal/search/analysis/snowball/armenian"
+	"vermilion/internal/search/analysis/snowball/basque"
+	"vermilion/internal/search/analysis/snowball/catalan"
+	"vermilion/internal/search/analysis/snowball/greek"
+	"vermilion/internal/search/analysis/snowball/hindi"
+	"vermilion/internal/search/analysis/snowball/indonesian"
+	"vermilion/internal/search/analysis/snowball/lithuanian"
+	"vermilion/internal/search/analysis/snowball/nepali"
+	"vermilion/internal/search/analysis/snowball/serbian"
+	"vermilion/internal/search/analysis/snowball/yiddish"
 )
 
-var snowballStemmers = map[string]func(*snowballstem.Env) bool{
+// moduleStemmers are the Snowball stemmers that the snowballstem module provides.
+var moduleStemmers = map[string]func(*snowballstem.Env) bool{
 	"arabic": arabic.Stem, "danish": danish.Stem, "dutch": dutch.Stem, "english": english.Stem,
 	"finnish": finnish.Stem, "french": french.Stem, "german": german.Stem, "hungarian": hungarian.Stem,
 	"irish": irish.Stem, "italian": italian.Stem, "norwegian": norwegian.Stem, "portuguese": portuguese.Stem,
 	"romanian": romanian.Stem, "russian": russian.Stem, "spanish": spanish.Stem, "swedish": swedish.Stem,
 	"tamil": tamil.Stem, "turkish": turkish.Stem,
+}
+
+// generatedStemmers are the Snowball stemmers that are generated in this repository, because the module lacks them.
+var generatedStemmers = map[string]func(*snowball.Env) bool{
+	"armenian": armenian.Stem, "basque": basque.Stem, "catalan": catalan.Stem, "greek": greek.Stem,
+	"hindi": hindi.Stem, "indonesian": indonesian.Stem, "lithuanian": lithuanian.Stem, "nepali": nepali.Stem,
+	"serbian": serbian.Stem, "yiddish": yiddish.Stem,
+}
+
+// StemmerVersion returns the number of times that the stemming algorithm for a language has changed. The version is
+// part of each document's fingerprint, so a persisted document that an older algorithm analyzed is indexed again.
+func StemmerVersion(language string) uint64 {
+	switch language {
+	case "armenian", "basque", "catalan", "greek", "hindi", "indonesian", "lithuanian", "nepali", "serbian", "yiddish":
+		return 1 // version 0 was a suffix stripper that did not follow Snowball
+	}
+	return 0
 }
 
 // Stemmer stems the words of one language. It is safe for concurrent use.
@@ -85,7 +115,7 @@ func StemmerFor(language string) *Stemmer {
 
 // stemFunc returns the stemming algorithm for a language, or nil if there is none.
 func stemFunc(language string) func(word string) string {
-	if stem := snowballStemmers[language]; stem != nil {
+	if stem := moduleStemmers[language]; stem != nil {
 		return func(word string) string {
 			env := snowballstem.NewEnv(word)
 			stem(env)
@@ -95,8 +125,13 @@ func stemFunc(language string) func(word string) string {
 	if language == "tagalog" {
 		return tagalogStem
 	}
-	if of := grammars[language]; of != nil {
-		return of().stemmer()
+	if stem := generatedStemmers[language]; stem != nil {
+		return func(word string) string {
+			env := snowball.NewEnv(word)
+			stem(env)
+			// Some short Greek and Yiddish words have an empty stem, which would make them all match each other.
+			return cmp.Or(env.Current(), word)
+		}
 	}
 	return nil
 }

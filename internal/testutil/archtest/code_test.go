@@ -50,6 +50,9 @@ func readSource(t *testing.T) source {
 		if err != nil {
 			return err
 		}
+		if strings.HasPrefix(string(text), "// Code generated ") {
+			return nil // the rules apply to handwritten code only
+		}
 		for lines := bufio.NewScanner(strings.NewReader(string(text))); lines.Scan(); {
 			line := lines.Text()
 			if utf8.RuneCountInString(line)+3*strings.Count(line, "\t") > maxColumns {
