@@ -23,7 +23,8 @@ type election struct {
 }
 
 const (
-	reasonDataAge = "Disconnected from master for longer than allowed. Please check the 'cluster-replica-validity-factor' configuration option."
+	reasonDataAge = "Disconnected from master for longer than allowed. " +
+		"Please check the 'cluster-replica-validity-factor' configuration option."
 	reasonDelay   = "Waiting the delay before I can start a new failover."
 	reasonExpired = "Failover attempt expired."
 	reasonVotes   = "Waiting for votes, but majority still not reached."
@@ -49,7 +50,8 @@ func (s *State) logCannotFailover(reason string) {
 func (s *State) advanceElection() {
 	e, me, master := &s.election, s.Self, s.Self.Master
 	manual := s.manual.ready && s.Now <= s.manual.deadline // after the deadline, the master accepts writes again
-	if me.Is(Master) || master == nil || master.NumSlots == 0 || s.NoData || !manual && (!master.Is(Fail) || s.NoFailover) {
+	eligible := !me.Is(Master) && master != nil && master.NumSlots != 0 && !s.NoData
+	if !eligible || !manual && (!master.Is(Fail) || s.NoFailover) {
 		e.reason = ""
 		return
 	}

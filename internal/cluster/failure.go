@@ -153,7 +153,8 @@ func (s *State) clearFail(n *Node) {
 	case n.NumSlots == 0:
 		s.log.Noticef("Clear FAIL state for node %s: master without slots is reachable again.", n)
 	case s.Now-n.failedAt > 2*s.NodeTimeout:
-		s.log.Noticef("Clear FAIL state for node %s: is reachable again and nobody is serving its slots after some time.", n)
+		s.log.Noticef("Clear FAIL state for node %s: is reachable again "+
+			"and nobody is serving its slots after some time.", n)
 	default:
 		return
 	}

@@ -30,7 +30,10 @@ const (
 	messageTypes
 )
 
-var messageNames = [messageTypes]string{"ping", "pong", "meet", "fail", "publish", "auth-req", "auth-ack", "update", "mfstart", "module", "publishshard"}
+var messageNames = [messageTypes]string{
+	"ping", "pong", "meet", "fail", "publish", "auth-req", "auth-ack", "update", "mfstart", "module",
+	"publishshard",
+}
 
 func (t MessageType) String() string {
 	if t < messageTypes {

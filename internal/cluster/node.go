@@ -26,8 +26,8 @@ var flagNames = []struct {
 	flag Flags
 	name string
 }{
-	{Myself, "myself"}, {Master, "master"}, {Replica, "slave"}, {PFail, "fail?"}, {Fail, "fail"}, {Handshake, "handshake"}, {NoAddr, "noaddr"},
-	{NoFailover, "nofailover"},
+	{Myself, "myself"}, {Master, "master"}, {Replica, "slave"}, {PFail, "fail?"}, {Fail, "fail"},
+	{Handshake, "handshake"}, {NoAddr, "noaddr"}, {NoFailover, "nofailover"},
 }
 
 func (f Flags) String() string {

@@ -273,7 +273,8 @@ func (s *State) ReconcileWithKeys(slots []int) {
 			s.log.Noticef("I have keys for unassigned slot %d. Taking responsibility for it.", slot)
 			s.assignSlot(s.Self, slot)
 		default:
-			s.log.Noticef("I have keys for slot %d, but the slot is assigned to another node. Deleting keys in the slot.", slot)
+			s.log.Noticef("I have keys for slot %d, but the slot is assigned to another node. "+
+				"Deleting keys in the slot.", slot)
 			s.stale.Add(slot)
 			s.changed = true
 		}

@@ -39,7 +39,8 @@ func (s *State) Resume(stalled int64) {
 	if s.Self.Is(Master) && s.Self.NumSlots > 0 && stalled > s.NodeTimeout/2 {
 		s.quorumCheck = quorumCheck{since: s.Now, epoch: s.lastEpoch}
 		s.changed = true
-		s.log.Noticef("This node was stalled for %d ms. Pausing clients until a majority of masters has answered.", stalled)
+		s.log.Noticef("This node was stalled for %d ms. Pausing clients until a majority of masters has answered.",
+			stalled)
 		s.pingMasters()
 	}
 	s.finish()

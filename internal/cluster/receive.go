@@ -56,7 +56,7 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 			s.vote(from, m)
 		}
 	case AuthAck:
-		if from != nil && from.Is(Master) && from.NumSlots > 0 && s.election.asked && m.CurrentEpoch >= s.election.epoch {
+		if from != nil && s.isVoter(from) && s.election.asked && m.CurrentEpoch >= s.election.epoch {
 			s.election.votes++
 			s.todo |= checkElection
 		}
@@ -108,7 +108,8 @@ func (s *State) noteProgress(from *Node, m *Message) {
 	}
 	from.Offset = m.Offset
 	f := &s.manual
-	if f.deadline != 0 && s.Self.Is(Replica) && s.Self.Master == from && m.MessageFlags&flagPaused != 0 && f.offset == -1 {
+	masterPaused := s.Self.Is(Replica) && s.Self.Master == from && m.MessageFlags&flagPaused != 0
+	if f.deadline != 0 && masterPaused && f.offset == -1 {
 		f.offset = m.Offset
 		s.todo |= checkManualFailover
 		s.log.Noticef("Received replication offset for paused master manual failover: %d", f.offset)
@@ -242,7 +243,8 @@ func (s *State) identifyPeer(l *Link, from *Node, m *Message) bool {
 		n.Flags = n.Flags&^(Handshake|NeedsMeet) | m.Flags&(Master|Replica)
 		s.todo |= save
 	case n.ID != m.Sender:
-		s.log.Debugf("PONG contains mismatching sender ID. About node %s added %d ms ago, having flags %d", n.ID, s.Now-n.created, n.Flags)
+		s.log.Debugf("PONG contains mismatching sender ID. About node %s added %d ms ago, having flags %d",
+			n.ID, s.Now-n.created, n.Flags)
 		n.Flags |= NoAddr
 		n.IP, n.Port, n.OtherPort, n.BusPort = "", 0, 0, 0
 		s.closeLink(l)

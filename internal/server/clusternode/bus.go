@@ -49,16 +49,18 @@ func (m *Node) listen() error {
 	cfg := m.membership.Cfg
 	m.port = busPort(cfg)
 	if m.port > 65535 {
-		return &listen.ListenError{Text: "Redis port number too high. Cluster communication port is 10,000 port numbers higher than your Redis port. " +
+		return &listen.ListenError{Text: "Redis port number too high. " +
+			"Cluster communication port is 10,000 port numbers higher than your Redis port. " +
 			"Your Redis port number must be 55535 or less."}
 	}
 	if len(cfg.Bind) == 0 {
 		return &listen.ListenError{Text: "No bind address is configured, but it is required for the Cluster bus."}
 	}
-	var err error
-	m.listeners, err = listen.BindAll(m.membership.Log, cfg.Bind, m.port, func(network, addr string) (net.Listener, error) {
+	bind := func(network, addr string) (net.Listener, error) {
 		return net.Listen(network, strings.Replace(addr, "*", "", 1))
-	})
+	}
+	var err error
+	m.listeners, err = listen.BindAll(m.membership.Log, cfg.Bind, m.port, bind)
 	if err != nil {
 		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (cluster), aborting.", m.port)}
 	}
@@ -295,7 +297,7 @@ func (b *busLink) write() {
 		b.mu.Unlock()
 		if after != nil {
 			select {
-			case <-after.kept:
+			case <-after.durable:
 			case <-b.m.ctx.Done():
 				return
 			}
@@ -331,11 +333,12 @@ func (m *Node) checkLinks(s *cluster.State) {
 		if limit == 0 || allocated <= limit {
 			continue
 		}
-		way := "to"
+		direction := "to"
 		if l.Inbound {
-			way = "from"
+			direction = "from"
 		}
-		m.membership.Log.Warningf("Freeing cluster link(%s node %s, used memory: %d) due to exceeding send buffer memory limit.", way, id, allocated)
+		m.membership.Log.Warningf("Freeing cluster link(%s node %s, used memory: %d) "+
+			"due to exceeding send buffer memory limit.", direction, id, allocated)
 		m.bufferLimitCloses++
 		m.drop(l)
 		s.Disconnected(l)

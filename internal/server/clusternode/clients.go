@@ -12,8 +12,10 @@ import (
 
 func (ms *Membership) clusterClientHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"asking":   func(s *engine.Session, c *command.Ctx) { ms.setFlag(c, &s.Asking, true, false) },
-		"readonly": func(s *engine.Session, c *command.Ctx) { ms.setFlag(c, &s.ReadOnly, true, allowsStandaloneReadOnly(s)) },
+		"asking": func(s *engine.Session, c *command.Ctx) { ms.setFlag(c, &s.Asking, true, false) },
+		"readonly": func(s *engine.Session, c *command.Ctx) {
+			ms.setFlag(c, &s.ReadOnly, true, allowsStandaloneReadOnly(s))
+		},
 		"readwrite": func(s *engine.Session, c *command.Ctx) {
 			ms.setFlag(c, &s.ReadOnly, false, allowsStandaloneReadOnly(s))
 		},

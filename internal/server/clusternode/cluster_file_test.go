@@ -36,8 +36,8 @@ func TestNodesFileIsLocked(t *testing.T) {
 	}
 }
 
-// A new file has the permissions of the old one, and its place, where a symbolic link leads to.
-func TestNodesFileStays(t *testing.T) {
+// A replaced nodes.conf keeps its permissions, and a symbolic link to it stays a link.
+func TestNodesFileKeepsModeAndLink(t *testing.T) {
 	dir := t.TempDir()
 	link, file := filepath.Join(dir, "nodes.conf"), filepath.Join(dir, "kept")
 	if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Symlink("kept", link)); err != nil {
@@ -54,7 +54,7 @@ func TestNodesFileStays(t *testing.T) {
 	}
 }
 
-// A full disk must not end a node that could do without its file, nor keep it from doing what an operator orders.
+// A full disk does not stop a node that can do without its file, and does not block operator commands.
 func TestNodesFileOnFullDisk(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -94,7 +94,7 @@ func TestNodesFileOnFullDisk(t *testing.T) {
 	})
 }
 
-// stallingDisk is a disk that takes its time for files of a name, once it is told to.
+// stallingDisk is a file system whose syncs of one file can be made to block.
 type stallingDisk struct {
 	fsys.FS
 	name  string
@@ -121,8 +121,7 @@ func (f stallingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// TestStalledDisk: while the disk stalls, only replies and messages wait that tell of a change which a crash could
-// undo.
+// While the disk stalls, only those replies and messages wait that reveal a change which a crash could undo.
 func TestStalledDisk(t *testing.T) {
 	disk := &stallingDisk{FS: fsys.OS, name: "nodes.conf.latest"}
 	ts := servertest.StartNode(t, 2, func(s *server.Server) { s.FS = disk })
@@ -149,7 +148,7 @@ func TestStalledDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer peer.Close()
-	unsent := func() int64 { // and what the link takes itself
+	unsent := func() int64 { // includes the link's fixed buffers
 		n, _ := strconv.ParseInt(c.InfoField("mem_cluster_links"), 10, 64)
 		return n
 	}

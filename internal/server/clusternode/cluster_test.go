@@ -11,12 +11,12 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// busAddress is where other nodes reach this one.
+// busAddress returns the address of the server's cluster bus.
 func busAddress(ts *servertest.Server) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(ts.Cfg.ClusterPort))
 }
 
-// The commands of operators, with the replies of Redis.
+// The CLUSTER commands reply as in Redis.
 func TestClusterCommands(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c := ts.Dial()
@@ -61,7 +61,7 @@ func TestClusterCommands(t *testing.T) {
 }
 
 // A peer that sends pings and never reads the pongs is disconnected before they fill the memory.
-func TestStrangerOnTheBus(t *testing.T) {
+func TestPeerThatNeverReads(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	conn, err := net.Dial("tcp", busAddress(ts))
 	if err != nil {

@@ -19,10 +19,10 @@ import (
 // gate exclusively.
 func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"cluster|addslots":         ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).AddSlots) }),
-		"cluster|addslotsrange":    ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).AddSlots) }),
-		"cluster|delslots":         ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, slotArgs, (*cluster.State).DeleteSlots) }),
-		"cluster|delslotsrange":    ms.durable(func(m *Node, c *command.Ctx) { m.changeSlots(c, rangeArgs, (*cluster.State).DeleteSlots) }),
+		"cluster|addslots":         ms.changeSlots(slotArgs, (*cluster.State).AddSlots),
+		"cluster|addslotsrange":    ms.changeSlots(rangeArgs, (*cluster.State).AddSlots),
+		"cluster|delslots":         ms.changeSlots(slotArgs, (*cluster.State).DeleteSlots),
+		"cluster|delslotsrange":    ms.changeSlots(rangeArgs, (*cluster.State).DeleteSlots),
 		"cluster|bumpepoch":        ms.durable((*Node).bumpEpoch),
 		"cluster|countkeysinslot":  ms.inCluster((*Node).countKeysInSlot),
 		"cluster|failover":         ms.durable((*Node).failover),
@@ -134,10 +134,15 @@ func rangeArgs(c *command.Ctx) (ranges []cluster.Range, ok bool) {
 	return ranges, true
 }
 
-func (m *Node) changeSlots(c *command.Ctx, args func(*command.Ctx) ([]cluster.Range, bool), change func(*cluster.State, []cluster.Range) error) {
-	if ranges, ok := args(c); ok {
-		m.execute(c, func(s *cluster.State) error { return change(s, ranges) })
-	}
+// changeSlots returns the handler of a command that parses slots from its arguments and applies change to them.
+func (ms *Membership) changeSlots(
+	parse func(*command.Ctx) ([]cluster.Range, bool), change func(*cluster.State, []cluster.Range) error,
+) engine.Handler {
+	return ms.durable(func(m *Node, c *command.Ctx) {
+		if ranges, ok := parse(c); ok {
+			m.execute(c, func(s *cluster.State) error { return change(s, ranges) })
+		}
+	})
 }
 
 func (m *Node) bumpEpoch(c *command.Ctx) {
@@ -161,7 +166,8 @@ func (m *Node) countKeysInSlot(c *command.Ctx) {
 		return
 	}
 	count := c.DB.ListedIn
-	if c.Cfg.Compatibility == config.ValkeyCompatible && (m.membership.IsReplica() || m.membership.Migrations.IsMigrating(int(slot))) {
+	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
+	if valkey && (m.membership.IsReplica() || m.membership.Migrations.IsMigrating(int(slot))) {
 		count = c.DB.SlotLen // Valkey also counts keys that are being imported
 	}
 	c.W.LockSlot(int(slot))

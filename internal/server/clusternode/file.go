@@ -55,8 +55,8 @@ const minSaveInterval = 1000
 
 // pendingSync is a state of the node that must be on disk before a message or a reply reveals it.
 type pendingSync struct {
-	kept chan struct{} // closed once the state is on disk
-	then []func()      // called once the state is on disk; guarded by nodesFile.mu
+	durable   chan struct{} // closed once the state is on disk
+	callbacks []func()      // called once the state is on disk; guarded by nodesFile.mu
 }
 
 // last returns the newest pendingSync, or nil. When it is durable, so are all earlier ones.
@@ -74,7 +74,7 @@ func (f *nodesFile) whenDurable(do func()) {
 	f.mu.Lock()
 	n := len(f.pending)
 	if n != 0 {
-		f.pending[n-1].then = append(f.pending[n-1].then, do)
+		f.pending[n-1].callbacks = append(f.pending[n-1].callbacks, do)
 	}
 	f.mu.Unlock()
 	if n == 0 {
@@ -92,7 +92,7 @@ func (f *nodesFile) enqueue(content []byte, mustSync bool) {
 	called := f.next != nil
 	f.next = content
 	if mustSync {
-		f.pending = append(f.pending, &pendingSync{kept: make(chan struct{})})
+		f.pending = append(f.pending, &pendingSync{durable: make(chan struct{})})
 	} else {
 		f.replaceConf = true
 	}
@@ -104,7 +104,8 @@ func (f *nodesFile) enqueue(content []byte, mustSync bool) {
 
 // openFile locks and loads nodes.conf. If the file is missing or empty, the node keeps its new random ID.
 func (m *Node) openFile() error {
-	path := m.membership.Cfg.ClusterConfigFile
+	name := m.membership.Cfg.ClusterConfigFile
+	path := name
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(m.membership.Cfg.Dir(), path)
 	}
@@ -112,15 +113,16 @@ func (m *Node) openFile() error {
 	m.file.path = path
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
-		return &listen.ListenError{Text: "Can't open " + m.membership.Cfg.ClusterConfigFile + " in order to acquire a lock: " + logfile.Strerror(err)}
+		return &listen.ListenError{Text: "Can't open " + name + " in order to acquire a lock: " + logfile.Strerror(err)}
 	}
 	if err := lockFile(f); err != nil {
 		f.Close()
 		if errors.Is(err, errLocked) {
-			return &listen.ListenError{Text: "Sorry, the cluster configuration file " + m.membership.Cfg.ClusterConfigFile + " is already used by a different Redis " +
-				"Cluster node. Please make sure that different nodes use different cluster configuration files."}
+			return &listen.ListenError{Text: "Sorry, the cluster configuration file " + name +
+				" is already used by a different Redis Cluster node. " +
+				"Please make sure that different nodes use different cluster configuration files."}
 		}
-		return &listen.ListenError{Text: "Impossible to lock " + m.membership.Cfg.ClusterConfigFile + ": " + logfile.Strerror(err)}
+		return &listen.ListenError{Text: "Impossible to lock " + name + ": " + logfile.Strerror(err)}
 	}
 	m.file.lock = f
 	content, err := io.ReadAll(f)
@@ -131,13 +133,13 @@ func (m *Node) openFile() error {
 	}
 	switch {
 	case err != nil:
-		return &listen.ListenError{Text: "Loading the cluster node config from " + m.membership.Cfg.ClusterConfigFile + ": " + logfile.Strerror(err)}
+		return &listen.ListenError{Text: "Loading the cluster node config from " + name + ": " + logfile.Strerror(err)}
 	case len(content) == 0:
 		m.membership.Log.Noticef("No cluster configuration found, I'm %s", m.state.Self.ID)
 		return nil
 	}
 	if err := m.state.Load(string(content)); err != nil {
-		m.membership.Log.Warningf("%s, %v", m.membership.Cfg.ClusterConfigFile, err)
+		m.membership.Log.Warningf("%s, %v", name, err)
 		return &listen.ListenError{Text: "Unrecoverable error: corrupted cluster config file."}
 	}
 	m.membership.Log.Noticef("Node configuration loaded, I'm %s", m.state.Self.ID)
@@ -192,10 +194,10 @@ func (f *nodesFile) complete(n int) {
 	f.pending = slices.Delete(f.pending, 0, n)
 	f.mu.Unlock()
 	for _, p := range kept {
-		for _, do := range p.then {
+		for _, do := range p.callbacks {
 			do()
 		}
-		close(p.kept)
+		close(p.durable)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/cluster"
 )
 
-// What a node hears in a storm of changes gets into its file together, and a single change soon.
-func TestFileFollowsSlowly(t *testing.T) {
+// A burst of changes is written to nodes.conf in one batch, and a single change is written promptly.
+func TestNodesFileWritesAreBatched(t *testing.T) {
 	m := &Node{state: cluster.New(logfile.New(), rand.New(rand.NewPCG(1, 1)))}
 	ticks := func(changes int) (writes int) {
 		for i := range 50 {

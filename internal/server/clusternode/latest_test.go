@@ -13,8 +13,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// Whenever a machine loses its power, its node goes on with the newest state that was brought to disk, or one after
-// that.
+// After a power loss at any moment, the node restarts with the last synced state or a newer one.
 func TestLatestStateSurvivesPowerLoss(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -86,7 +85,7 @@ func replaceNodes(t *testing.T, disk *faulty.FS, text []byte) error {
 	return err
 }
 
-// A nodes.conf that was replaced from outside, or removed, counts more than the latest state.
+// If an operator replaces or removes nodes.conf, the latest state is ignored.
 func TestLatestStateOfAnotherFile(t *testing.T) {
 	disk := faulty.New(1)
 	l := latestFile{fs: disk, path: "latest"}

@@ -53,8 +53,8 @@ type Migrations interface {
 
 // New creates the cluster subsystem and registers its commands with the engine.
 func New(
-	e *engine.Engine, broker *pubsub.Broker, scripts *scripting.Scripting, persist *persistence.Persistence, replicas *master.Master,
-	master *replica.Replicator,
+	e *engine.Engine, broker *pubsub.Broker, scripts *scripting.Scripting, persist *persistence.Persistence,
+	replicas *master.Master, master *replica.Replicator,
 ) *Membership {
 	ms := &Membership{Engine: e, broker: broker, scripts: scripts, persist: persist, replicas: replicas, master: master}
 	e.Bind(ms.clusterHandlers(), ms.clusterViewHandlers(), ms.clusterClientHandlers())
@@ -66,8 +66,9 @@ func New(
 			m.Apply(ms.Space.Closer(), func(*cluster.State) { m.configure() })
 		}
 		return nil
-	}, "cluster-node-timeout", "cluster-replica-validity-factor", "cluster-migration-barrier", "cluster-allow-replica-migration",
-		"cluster-require-full-coverage", "cluster-replica-no-failover", "cluster-announce-ip", "cluster-announce-hostname",
+	}, "cluster-node-timeout", "cluster-replica-validity-factor", "cluster-migration-barrier",
+		"cluster-allow-replica-migration", "cluster-require-full-coverage", "cluster-replica-no-failover",
+		"cluster-announce-ip", "cluster-announce-hostname",
 		"cluster-announce-port", "cluster-announce-bus-port", "cluster-announce-tls-port",
 		"cluster-announce-human-nodename", "cluster-announce-client-ipv4", "cluster-announce-client-ipv6",
 		"cluster-announce-client-port", "cluster-announce-client-tls-port", "availability-zone",

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// clusterViewHandlers are the subcommands of CLUSTER that show what the node knows.
+// clusterViewHandlers returns the CLUSTER subcommands that only read the cluster state.
 func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"cluster|count-failure-reports": ms.viewCluster(func(_ *Node, s *cluster.State, c *command.Ctx) {
@@ -21,8 +21,8 @@ func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 		}),
 		"cluster|info":       ms.viewCluster((*Node).showInfo),
 		"cluster|links":      ms.viewCluster((*Node).showLinks),
-		"cluster|myid":       ms.viewCluster(showWord(func(s *cluster.State) string { return s.Self.ID })),
-		"cluster|myshardid":  ms.viewCluster(showWord(func(s *cluster.State) string { return s.Self.Shard() })),
+		"cluster|myid":       ms.viewCluster(showString(func(s *cluster.State) string { return s.Self.ID })),
+		"cluster|myshardid":  ms.viewCluster(showString(func(s *cluster.State) string { return s.Self.Shard() })),
 		"cluster|nodes":      ms.viewFor(showNodes),
 		"cluster|replicas":   ms.viewFor(showReplicas),
 		"cluster|slaves":     ms.viewFor(showReplicas),
@@ -33,14 +33,15 @@ func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 	}
 }
 
-// viewCluster makes a handler of a function that reads the state.
+// viewCluster wraps show in a handler that calls it with the cluster state.
 func (ms *Membership) viewCluster(show func(m *Node, s *cluster.State, c *command.Ctx)) engine.Handler {
 	return ms.inCluster(func(m *Node, c *command.Ctx) {
 		m.Read(func(s *cluster.State) { show(m, s, c) })
 	})
 }
 
-// OwnsSlots says whether this is a master of a cluster that slots, and a vote, depend on. It is called in the gate.
+// OwnsSlots reports whether this node is a cluster master with slots, and therefore with a vote. The caller must hold
+// the gate.
 func (ms *Membership) OwnsSlots() (yes bool) {
 	if ms.Node != nil {
 		ms.Node.Read(func(s *cluster.State) { yes = s.Self.Is(cluster.Master) && s.Self.NumSlots != 0 })
@@ -48,15 +49,15 @@ func (ms *Membership) OwnsSlots() (yes bool) {
 	return yes
 }
 
-// viewFor is viewCluster for what tells a client where to go.
+// viewFor is like viewCluster for replies with node addresses, which depend on how the client is connected.
 func (ms *Membership) viewFor(show func(s *cluster.State, c *command.Ctx, a cluster.ClientTransport)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		ms.viewCluster(func(_ *Node, state *cluster.State, c *command.Ctx) { show(state, c, s.Audience()) })(s, c)
 	}
 }
 
-// showWord makes a handler for viewCluster of a function that finds a word.
-func showWord(find func(s *cluster.State) string) func(m *Node, s *cluster.State, c *command.Ctx) {
+// showString returns a function for viewCluster that replies with the result of find.
+func showString(find func(s *cluster.State) string) func(m *Node, s *cluster.State, c *command.Ctx) {
 	return func(_ *Node, s *cluster.State, c *command.Ctx) { c.BulkString(find(s)) }
 }
 
@@ -82,7 +83,7 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 		}
 	}
 	state := "ok"
-	if s.Down() || m.membership.Slots.Down { // once it is ok, clients send commands, which the loops must not refuse
+	if s.Down() || m.membership.Slots.Down { // report ok only once the event loops accept commands too
 		state = "fail"
 	}
 	i := &infotext.Writer{}
@@ -111,18 +112,18 @@ func (m *Node) showInfo(s *cluster.State, c *command.Ctx) {
 	c.Verbatim("txt", i.Text)
 }
 
-func infoTraffic(i *infotext.Writer, way string, traffic *cluster.Traffic) {
+func infoTraffic(i *infotext.Writer, direction string, traffic *cluster.Traffic) {
 	total := int64(0)
 	for t, n := range traffic.Messages {
 		total += n
 		if n != 0 {
-			i.Num(fmt.Sprintf("cluster_stats_messages_%v_%s", cluster.MessageType(t), way), n)
+			i.Num(fmt.Sprintf("cluster_stats_messages_%v_%s", cluster.MessageType(t), direction), n)
 		}
 	}
-	i.Num("cluster_stats_messages_"+way, total)
+	i.Num("cluster_stats_messages_"+direction, total)
 }
 
-// infoFailing shows how many nodes fail, and how many of them have a vote, as Valkey does.
+// infoFailing writes Valkey's fields for the number of failing nodes and of failing voters.
 func infoFailing(i *infotext.Writer, s *cluster.State) {
 	for _, of := range []struct {
 		name  string
@@ -142,7 +143,7 @@ func infoFailing(i *infotext.Writer, s *cluster.State) {
 	}
 }
 
-// infoBytes shows the size of what went over the bus, as Valkey does.
+// infoBytes writes Valkey's fields for the bytes sent and received on the bus.
 func infoBytes(i *infotext.Writer, sent, received *cluster.Traffic) {
 	all := func(t *cluster.Traffic) (sum int64) {
 		for _, n := range t.Bytes {
@@ -163,20 +164,20 @@ func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
 	links := s.Links()
 	c.Array(len(links))
 	for _, l := range links {
-		way, events, unsent, room := "to", "", int64(0), int64(0)
+		direction, events, unsent, allocated := "to", "", int64(0), int64(0)
 		if l.Inbound {
-			way = "from"
+			direction = "from"
 		}
 		if b := m.links[l]; b != nil && b.conn != nil {
 			events = "r"
-			unsent, room = b.unsent()
+			unsent, allocated = b.unsent()
 			if unsent != 0 {
 				events = "rw"
 			}
 		}
 		c.Map(6)
 		c.BulkString("direction")
-		c.BulkString(way)
+		c.BulkString(direction)
 		c.BulkString("node")
 		c.BulkString(l.Node.ID)
 		c.BulkString("create-time")
@@ -184,7 +185,7 @@ func (m *Node) showLinks(s *cluster.State, c *command.Ctx) {
 		c.BulkString("events")
 		c.BulkString(events)
 		c.BulkString("send-buffer-allocated")
-		c.Int(room)
+		c.Int(allocated)
 		c.BulkString("send-buffer-used")
 		c.Int(unsent)
 	}
@@ -204,7 +205,7 @@ func showReplicas(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	}
 }
 
-// offsetOf is how far a node is in its replication stream; 0: it has no data yet.
+// offsetOf returns a node's replication offset, which is 0 if it has no data yet.
 func offsetOf(s *cluster.State, n *cluster.Node) int64 {
 	if n == s.Self {
 		return s.Offset
@@ -212,7 +213,7 @@ func offsetOf(s *cluster.State, n *cluster.Node) int64 {
 	return n.Offset
 }
 
-// showSlots is CLUSTER SLOTS: for each range the master and those of its replicas that can serve reads.
+// showSlots implements CLUSTER SLOTS. For each slot range it lists the master and the replicas that can serve reads.
 func showSlots(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	ranges, mark := 0, c.Mark()
 	for from := 0; from < cluster.Slots; {
@@ -244,8 +245,8 @@ func showRange(s *cluster.State, c *command.Ctx, n *cluster.Node, from, to int, 
 	}
 }
 
-// showEndpoint replies how to reach a node: first as cluster-preferred-endpoint-type wants it, then in the other ways
-// that there are.
+// showEndpoint replies with a node's address in the form that cluster-preferred-endpoint-type selects, followed by its
+// other addresses.
 func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.ClientTransport) {
 	kind := c.Cfg.ClusterPreferredEndpointType
 	c.Array(4)
@@ -272,8 +273,8 @@ func showEndpoint(s *cluster.State, c *command.Ctx, n *cluster.Node, a cluster.C
 	}
 }
 
-// showShards is CLUSTER SHARDS: the slots and the nodes of each shard. A master that has failed stays in its shard
-// beside the one that has taken over.
+// showShards implements CLUSTER SHARDS, which lists the slots and the nodes of each shard. A failed master is still
+// listed in its shard, next to its successor.
 func showShards(s *cluster.State, c *command.Ctx, a cluster.ClientTransport) {
 	var order []string
 	shards := map[string][]*cluster.Node{}
@@ -363,34 +364,36 @@ func clusterHelp(_ *Node, c *command.Ctx) {
 		"ADDSLOTS <slot> [<slot> ...]", "Make this node the owner of slots that have none.",
 		"ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]", "The same for ranges of slots.",
 		"BUMPEPOCH", "Give this node a configuration epoch above all others.",
-		"CANCELSLOTMIGRATIONS", "Give up all migrations of whole slots.",
+		"CANCELSLOTMIGRATIONS", "Cancel all atomic slot migrations.",
 		"COUNT-FAILURE-REPORTS <node-id>", "Count the masters that report a node as failing.",
 		"COUNTKEYSINSLOT <slot>", "Count the keys of a slot on this node.",
-		"DELSLOTS <slot> [<slot> ...]", "Make this node forget who owns slots.",
+		"DELSLOTS <slot> [<slot> ...]", "Make this node forget the owners of slots.",
 		"DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]", "The same for ranges of slots.",
-		"FAILOVER [FORCE|TAKEOVER]", "Have this replica take over from its master; without the master's consent, or without anybody's.",
+		"FAILOVER [FORCE|TAKEOVER]",
+		"Promote this replica. FORCE does not wait for its master; TAKEOVER also skips the election.",
 		"FORGET <node-id>", "Remove a node from this node's view.",
 		"GETKEYSINSLOT <slot> <count>", "List some keys of a slot on this node.",
-		"GETSLOTMIGRATIONS", "List the migrations of whole slots.",
+		"GETSLOTMIGRATIONS", "List the atomic slot migrations.",
 		"FLUSHSLOTS", "Give up all slots of this node.",
 		"INFO", "Show the state of the cluster.",
 		"KEYSLOT <key>", "Compute the slot of a key.",
 		"MEET <ip> <port> [<bus-port>]", "Join this node's cluster with that of another node.",
 		"MIGRATESLOTS SLOTSRANGE <first> <last> [<first> <last> ...] NODE <node-id> [SLOTSRANGE ...]",
-		"Move whole slots from this node to others.",
+		"Atomically migrate slots from this node to other nodes.",
 		"MIGRATION IMPORT <first> <last> [<first> <last> ...] | STATUS (ID <id>|ALL) | CANCEL (ID <id>|ALL)",
-		"Move whole slots to this node.",
+		"Atomically migrate slots to this node.",
 		"MYID", "Show the ID of this node.",
 		"MYSHARDID", "Show the ID of this node's shard, which a master has in common with its replicas.",
 		"NODES", "List the nodes: <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
 		"REPLICATE <node-id>", "Make this node a replica of a master.",
 		"RESET [HARD|SOFT]", "Make this node forget the cluster; HARD also gives it a new ID.",
 		"SET-CONFIG-EPOCH <epoch>", "Set the configuration epoch of a new node.",
-		"SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)", "Begin, give up or end the move of a slot.",
+		"SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
+		"Begin, abort or complete the migration of a slot.",
 		"REPLICAS <node-id>", "List the replicas of a master.",
 		"SAVECONFIG", "Write the cluster's configuration file now.",
 		"SLOT-STATS SLOTSRANGE <first> <last> | ORDERBY <metric> [LIMIT <n>] [ASC|DESC]",
-		"Show what the slots of this node's shard hold and cost.",
+		"Show usage statistics for the slots of this node's shard.",
 		"SLOTS", "List the slots with the nodes that serve them.",
 		"SHARDS", "List the masters with their slots and replicas.",
 		"LINKS", "List the connections to and from other nodes.")

@@ -17,12 +17,12 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// A node tells others both of its ports, first that of the kind that the bus is.
+// A node announces both client ports. The first one is the TLS port if the bus uses TLS.
 func TestAnnouncedPorts(t *testing.T) {
 	for _, c := range []struct {
 		encrypted               bool
 		announced, announcedTLS int
-		port, other             int // as told
+		port, other             int // as announced
 	}{
 		{false, 0, 0, 1, 2},
 		{false, 11, 12, 11, 12},
@@ -40,8 +40,7 @@ func TestAnnouncedPorts(t *testing.T) {
 	}
 }
 
-// startAlone starts a node with everything that it stands on, but no clients, and returns a worker for an operator's
-// commands.
+// startAlone starts a node with its dependencies but without clients, and returns a worker for operator commands.
 func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	cfg := config.Defaults()
 	cfg.IoThreads, cfg.ClusterEnabled, cfg.Bind = 1, true, []string{"127.0.0.1"}
@@ -79,7 +78,7 @@ type noMigrations struct{ Migrations }
 
 func (noMigrations) OnClusterChange(*cluster.State) {}
 
-// What has arrived on the bus happens in its order, also when an operator's commands come between.
+// Bus events are applied in order, even when operator commands run in between.
 func TestEventsKeepTheirOrder(t *testing.T) {
 	m, operator := startAlone(t)
 	const events = 20_000
