@@ -80,7 +80,7 @@ func (c *Ctx) makeArray() (x types.Array, ok bool) {
 	e, ok := c.Write(0, entry.Array)
 	a := c.DB.Arena(c.Keys[0])
 	if ok && e.IsNil() {
-		e = c.DB.Add(c.W, c.Keys[0], entry.Array, entry.Own, types.NewArray(a, c.arrayLimits()))
+		e = c.DB.Add(c.W, c.Keys[0], entry.Array, entry.Native, types.NewArray(a, c.arrayLimits()))
 	}
 	return types.ArrayOf(a, e), ok
 }

@@ -96,7 +96,7 @@ func restore(c *Ctx) {
 		return
 	}
 	k := c.Keys[0]
-	old, was := c.DB.Write(c.W, k), entry.Types
+	old, was := c.DB.Write(c.W, k), entry.NumTypes
 	there := !old.IsNil()
 	if there {
 		was = old.Type()

@@ -106,7 +106,7 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 		return
 	}
 	a := c.DB.Arena(c.Keys[0])
-	e := c.DB.Add(c.W, c.Keys[0], entry.CountMin, entry.Own, types.NewObject(a, size))
+	e := c.DB.Add(c.W, c.Keys[0], entry.CountMin, entry.Native, types.NewObject(a, size))
 	probabilistic.MakeCountMin(types.Object(a, e), width, depth)
 	c.changedQuietly()
 	c.OK()

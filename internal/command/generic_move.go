@@ -65,7 +65,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 func vacate(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (was entry.Type, free bool) {
 	e := db.Write(c.W, k)
 	if e.IsNil() {
-		return entry.Types, true
+		return entry.NumTypes, true
 	}
 	was = e.Type()
 	return was, replace && db.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
@@ -74,7 +74,7 @@ func vacate(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (was entry.Ty
 // overwritten reports that a value has taken the place of another one. The types are those of the two; was is
 // entry.Types if the key is new.
 func (c *Ctx) overwritten(db *keyspace.DB, k keyspace.Key, was, is entry.Type) {
-	if was == entry.Types {
+	if was == entry.NumTypes {
 		return
 	}
 	c.W.Notify(config.NotifyOverwritten, "overwritten", db, k.Name)

@@ -72,7 +72,7 @@ func editHLL(c *Ctx) (h hllEdit, ok bool) {
 
 // store stores the value at c.Keys[0].
 func (h *hllEdit) store(c *Ctx) {
-	hll.Expire(h.value)
+	hll.InvalidateCache(h.value)
 	if h.copied {
 		c.DB.SetRaw(c.W, c.Keys[0], h.value, entry.Raw, keyspace.KeepExpiry)
 	}
@@ -190,7 +190,7 @@ func pfmerge(c *Ctx) {
 		h.value, err = hll.ToDense(h.value)
 	}
 	if err == nil {
-		h.value, err = all.Into(h.value, c.Cfg.HllSparseMaxBytes)
+		h.value, err = all.MergeInto(h.value, c.Cfg.HllSparseMaxBytes)
 	}
 	if err != nil {
 		c.Error(errCorruptHLL)

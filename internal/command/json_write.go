@@ -141,7 +141,7 @@ func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 		if len(v) > keyspace.LendFrom && c.MustFit() && !c.DB.HasRoom(c.Keys[i], len(v)) {
 			return ErrOOM // numbers may take more than their text
 		}
-		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Own, types.NewPacked(c.DB.Arena(c.Keys[i]), v))
+		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Native, types.NewPacked(c.DB.Arena(c.Keys[i]), v))
 		return ""
 	}
 	ed, err := c.editJSON(i, e, json.Root, len(v))

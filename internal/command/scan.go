@@ -128,7 +128,7 @@ func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
 		return
 	}
 	mark, replied := c.Mark(), 0
-	c.scanned.page = table.Page{Cursor: cursor, Room: c.scanned.count}
+	c.scanned.page = table.Page{Cursor: cursor, Remaining: c.scanned.count}
 	for more := true; more; more = c.scanned.page.More() {
 		replied += reply()
 	}

@@ -88,7 +88,7 @@ func (c *Ctx) scanOptions(i int, withType bool) (o scanOptions, ok bool) {
 }
 
 func isTypeName(name []byte) bool {
-	for t := range entry.Type(entry.Types) {
+	for t := range entry.Type(entry.NumTypes) {
 		if Fold(name, t.String()) {
 			return true
 		}

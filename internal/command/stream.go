@@ -77,7 +77,7 @@ func (c *Ctx) streamToChange(i int) (s types.Stream, ok bool) {
 // newStream creates c.Keys[i], which is not there, with an empty stream.
 func (c *Ctx) newStream(i int) types.Stream {
 	root := types.NewStream(c.DB.Arena(c.Keys[i]))
-	s := c.stream(i, c.DB.Add(c.W, c.Keys[i], entry.Stream, entry.Own, root))
+	s := c.stream(i, c.DB.Add(c.W, c.Keys[i], entry.Stream, entry.Native, root))
 	s.SetIdempotency(types.IdempotencySettings{Seconds: c.Cfg.StreamIdmpDuration, Entries: c.Cfg.StreamIdmpMaxsize})
 	return s
 }

@@ -61,7 +61,7 @@ func sugAdd(c *Ctx) {
 	}
 	a := c.DB.Arena(c.Keys[0])
 	if e.IsNil() {
-		e = c.DB.Add(c.W, c.Keys[0], entry.Suggestions, entry.Own, types.NewObject(a, suggest.EmptySize))
+		e = c.DB.Add(c.W, c.Keys[0], entry.Suggestions, entry.Native, types.NewObject(a, suggest.EmptySize))
 	}
 	ed := c.editSuggestions(e)
 	grown := ed.Size() + ed.Size()/4 + len(c.Args[2]) + len(payload)

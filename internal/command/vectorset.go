@@ -283,7 +283,7 @@ func (c *Ctx) newVectorSet(o *vectorOptions, dim int) types.VectorSet {
 	}
 	a := c.DB.Arena(c.Keys[0])
 	root := types.NewVectorSet(a, o.Options, r)
-	return types.VectorSetOf(a, c.DB.Add(c.W, c.Keys[0], entry.VectorSet, entry.Own, root))
+	return types.VectorSetOf(a, c.DB.Add(c.W, c.Keys[0], entry.VectorSet, entry.Native, root))
 }
 
 // vectorFits says whether a vector of so many dimensions can be added to s with these options. If not, the error is the

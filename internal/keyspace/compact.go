@@ -64,7 +64,7 @@ func (s *Space) beginCompacting(w *Worker) bool {
 		return false
 	}
 	s.onArena(w, c.shard, func(a *arena.Arena) {
-		if n := a.Scattered(); n > compactMin && n > a.Used()/compactPart && !s.stepsRead() {
+		if n := a.FragmentedBytes(); n > compactMin && n > a.Used()/compactPart && !s.stepsRead() {
 			c.begin(a)
 		}
 	})
@@ -74,7 +74,7 @@ func (s *Space) beginCompacting(w *Worker) bool {
 
 // begin begins the walk over the shard with the arena a.
 func (c *compaction) begin(a *arena.Arena) {
-	a.Vacate()
+	a.BeginDefrag()
 	c.running, c.db, c.part, c.cursor = true, 0, c.shard, 0
 }
 
@@ -82,8 +82,8 @@ func (c *compaction) begin(a *arena.Arena) {
 func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 	c := &s.compaction
 	for moved, walked := 0, 0; moved < compactStep && walked < compactWalk; walked++ {
-		if c.db == len(s.dbs) || !a.HasRest(compactRoom) {
-			a.Settle()
+		if c.db == len(s.dbs) || !a.CanAllocFromReserve(compactRoom) {
+			a.EndDefrag()
 			c.running = false
 			return
 		}
@@ -107,7 +107,7 @@ func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 func (db *DB) relocate(a *arena.Arena, p *part, r arena.Ref) (bytes int) {
 	e := entry.At(a, r)
 	bytes = types.Relocate(a, e)
-	if !a.Leaving(r) {
+	if !a.ShouldMove(r) {
 		return bytes
 	}
 	k := Key{e.Key(), db.s.hash(a, r)}

@@ -40,7 +40,7 @@ func TestCompact(t *testing.T) {
 	s.Purge(w, time.Second)
 	scattered := func() (n int64) {
 		for _, sh := range s.shards {
-			n += sh.a.Scattered()
+			n += sh.a.FragmentedBytes()
 		}
 		return n
 	}

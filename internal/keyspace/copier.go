@@ -85,7 +85,7 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 			return false
 		}
 	}
-	if !c.value.DestArena().HasRest(2*copyBytes + c.value.MaxOvershoot()) { // the command will find that out
+	if !c.value.DestArena().CanAllocFromReserve(2*copyBytes + c.value.MaxOvershoot()) { // the command will find that out
 		c.drop(w)
 		return false
 	}
@@ -106,7 +106,7 @@ func (c *Copier) begin(w *Worker) bool {
 	if e.Type() == entry.VectorSet { // the key has got another value since COPY; this one can only be moved
 		return false
 	}
-	if e.Type() == entry.String && !into.HasRoom(e.StringLen()) {
+	if e.Type() == entry.String && !into.CanAlloc(e.StringLen()) {
 		return false
 	}
 	c.watch.Watch(w, c.db, k)

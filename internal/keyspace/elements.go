@@ -17,7 +17,7 @@ import (
 const elementsMaxDrop = 256 // elements removed under one lock
 
 // expiringElements is how it is told, by type, that an element has expired.
-var expiringElements = [entry.Types]struct {
+var expiringElements = [entry.NumTypes]struct {
 	command []byte
 	class   config.NotifyFlags
 	event   string

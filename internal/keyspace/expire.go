@@ -225,7 +225,7 @@ func (d *deadlines) start(sh *Shard, now int64) bool {
 		}
 		return false
 	}
-	if set := dueTags(e.before, now); !set.Meets(&sh.tags.there) {
+	if set := dueTags(e.before, now); !set.Intersects(&sh.tags.there) {
 		*e = expiryWalk{began: now, before: now, since: now}
 		return false
 	}

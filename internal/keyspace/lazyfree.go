@@ -130,7 +130,7 @@ func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 		sn = nil
 	}
 	for blocks := 0; blocks < lazyStep && t.keys.Len() > 0; {
-		w.refs = t.keys.Cut(sh.a, w.refs[:0])
+		w.refs = t.keys.PopBatch(sh.a, w.refs[:0])
 		for _, r := range w.refs {
 			e := entry.At(sh.a, r)
 			if sn != nil && e.SnapshotBit() != sn.bit {

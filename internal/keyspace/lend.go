@@ -12,7 +12,7 @@ type Loan struct {
 	Bytes []byte
 
 	shard int
-	block *arena.Loan
+	block *arena.Pin
 	sum   uint32 // of Bytes, with the tag invariants; 0: they may change
 }
 
@@ -26,7 +26,7 @@ func (w *Worker) Lend(p []byte) (l Loan, ok bool) {
 		if !w.holds(sh) {
 			continue
 		}
-		if view, block := sh.a.Lend(p); block != nil {
+		if view, block := sh.a.Pin(p); block != nil {
 			l = Loan{Bytes: view, shard: i, block: block}
 			if invariants.Enabled {
 				l.sum = crc32.ChecksumIEEE(view)
@@ -53,13 +53,13 @@ func (w *Worker) GiveBack(l Loan) {
 		panic("BUG: keyspace: a string was changed while it was lent")
 	}
 	w.LockShard(l.shard)
-	l.block.Return()
+	l.block.Unpin()
 	w.Unlock()
 }
 
 // Kept is how many bytes the loan keeps in memory that the keyspace needs no more. Loans of the same string share them.
 func (l *Loan) Kept() int {
-	if n := l.block.Keepers(); n != 0 {
+	if n := l.block.Retainers(); n != 0 {
 		return len(l.Bytes) / n
 	}
 	return 0

@@ -232,7 +232,7 @@ func valueIn(a *arena.Arena, e entry.Entry) value {
 		switch {
 		case e.Encoding() == entry.Int:
 			v.str = strconv.AppendInt(nil, e.Integer(), 10)
-		case e.Outline():
+		case e.OutOfLine():
 			v.str = bytes.Clone(a.View(e.Root(), e.StringLen()))
 		default:
 			v.str = bytes.Clone(e.Inline())

@@ -22,7 +22,7 @@ func (s *Space) Purge(w *Worker, budget time.Duration) {
 			pace.Step(budget / turnRests)
 		}
 		spare := 0
-		s.onArena(w, i, func(a *arena.Arena) { spare = a.Spare() })
+		s.onArena(w, i, func(a *arena.Arena) { spare = a.IdleBytes() })
 		for left := min(spare, max(spare/purgePart, purgeStep)); left > 0; left -= purgeStep {
 			s.onArena(w, i, func(a *arena.Arena) { a.Purge(min(left, purgeStep)) })
 			if pace.Worked() > budget {
@@ -52,7 +52,7 @@ func (s *Space) onArena(w *Worker, i int, f func(a *arena.Arena)) {
 func (s *Space) PurgeAll(w *Worker) {
 	for i, sh := range s.shards {
 		w.LockShard(i)
-		sh.a.Spare()
+		sh.a.IdleBytes()
 		for sh.a.Purge(purgeStep) {
 		}
 		w.Unlock()

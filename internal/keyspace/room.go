@@ -12,7 +12,7 @@ import (
 const elementRoom = 64
 
 // HasRoom says whether the shard of k has room for size more bytes; see arena.Arena.HasRoom.
-func (db *DB) HasRoom(k Key, size int) bool { return db.arena(k).HasRoom(size) }
+func (db *DB) HasRoom(k Key, size int) bool { return db.arena(k).CanAlloc(size) }
 
 // HasRoomToChange says whether the first n bytes of the string in e, the entry of k or nil, can be changed or made: the
 // string may need another block for that.
@@ -25,8 +25,8 @@ func (db *DB) HasRoomToChange(k Key, e entry.Entry, n int) bool {
 		return true
 	}
 	a := db.arena(k)
-	stays := n <= have && !a.Lent(e.Root())
-	return stays || a.HasRoom(growth(max(n, have)))
+	stays := n <= have && !a.IsPinned(e.Root())
+	return stays || a.CanAlloc(growth(max(n, have)))
 }
 
 // Together is how many bytes a value can take that is made of those of some keys, whose shards must be locked. It is 0,
@@ -47,7 +47,7 @@ func (db *DB) Together(keys []Key) (size int) {
 // NearlyFull says whether there is a shard with little room left. The worker must be outside the gate.
 func (s *Space) NearlyFull(w *Worker) (full bool) {
 	for i := range s.shards {
-		s.onArena(w, i, func(a *arena.Arena) { full = full || a.Ends() })
+		s.onArena(w, i, func(a *arena.Arena) { full = full || a.NearlyFull() })
 	}
 	return full
 }

@@ -19,7 +19,7 @@ import (
 // the shard's lock and may not change anything.
 func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry)) uint64 {
 	partBits := db.s.partBits()
-	i, page := int(cursor&db.s.mask), table.Page{Cursor: cursor >> partBits, Room: count, Reserved: partBits}
+	i, page := int(cursor&db.s.mask), table.Page{Cursor: cursor >> partBits, Remaining: count, Reserved: partBits}
 	for {
 		had := i
 		i = db.lockKeys(w, i)
@@ -54,7 +54,7 @@ func (db *DB) ScanSlots(w *Worker, slot, last int, place uint64, count int, visi
 	if invariants.Enabled {
 		w.mustCoverDB(db)
 	}
-	page := table.Page{Cursor: place, Room: count, Reserved: db.s.partBits()}
+	page := table.Page{Cursor: place, Remaining: count, Reserved: db.s.partBits()}
 	for ; slot <= last; slot++ {
 		w.LockSlot(slot)
 		keys, a := &db.parts[slot].keys, db.s.shard(slot).a

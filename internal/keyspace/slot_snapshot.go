@@ -54,7 +54,7 @@ func (ss *SlotSnapshot) Begin(slot int) {
 func (ss *SlotSnapshot) Step(w *Worker, n int) (done bool) {
 	slot := int(ss.slot.Load())
 	a := ss.s.shard(slot).a
-	page := table.Page{Cursor: ss.cursor, Room: n}
+	page := table.Page{Cursor: ss.cursor, Remaining: n}
 	for ; ss.db < len(ss.s.dbs); ss.db++ {
 		db := ss.s.dbs[ss.db]
 		keys := &db.parts[slot].keys

@@ -48,7 +48,7 @@ func makeBig(w *Worker, db *DB, k Key, kind entry.Type, rng *rand.Rand) {
 			z.Add(fmt.Appendf(nil, "m%d", i), float64(i%50), 0, types.ZSetLimits{})
 		}
 	case entry.Stream:
-		s := types.StreamOf(a, db.Add(w, k, entry.Stream, entry.Own, types.NewStream(a)))
+		s := types.StreamOf(a, db.Add(w, k, entry.Stream, entry.Native, types.NewStream(a)))
 		g := s.NewGroup([]byte("g"), types.StreamID{}, 0)
 		c := g.NewConsumer([]byte("c"), 1)
 		for i := range n {

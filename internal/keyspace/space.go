@@ -156,7 +156,7 @@ func open(o Options) (*Space, error) {
 			s.releaseShards()
 			return nil, err
 		}
-		a.Near, a.Full = o.NearFull, o.Full
+		a.OnNearlyFull, a.OnFull = o.NearFull, o.Full
 		s.shards = append(s.shards, &Shard{a: a, index: i})
 	}
 	for i := range o.Databases {

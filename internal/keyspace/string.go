@@ -44,7 +44,7 @@ func (db *DB) SetInteger(w *Worker, k Key, n int64, expiry int64) entry.Entry {
 func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry int64) entry.Entry {
 	s := entry.Shape{Type: entry.String, Encoding: enc, KeyLen: len(k.Name), StrLen: len(val)}
 	e := db.overwrite(w, k, &s, expiry)
-	if e.Outline() {
+	if e.OutOfLine() {
 		e.SetRoot(db.arena(k).Store(val))
 	} else {
 		copy(e.Inline(), val)
@@ -77,7 +77,7 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 	old, _ := e.Expiry()
 	s.Expiry = expiry >= 0 || expiry == KeepExpiry && had
 	r := p.Ref()
-	if !s.Has(e) {
+	if !s.Matches(e) {
 		e, r = db.reshape(w, k, e, p, s)
 	}
 	w.born(e)
@@ -102,12 +102,12 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 // reshape frees the value of the entry e, on which p stands, and makes the entry one of shape s, in a block that fits.
 func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.Shape) (entry.Entry, arena.Ref) {
 	had := e.HasExpiry()
-	if e.Type() != entry.String || e.Outline() {
+	if e.Type() != entry.String || e.OutOfLine() {
 		db.unscheduleElements(w, k, e, p.Ref())
 		db.freeValue(w, k, e, w.s.cfg.LazyfreeLazyServerDel)
 	}
 	a, r := db.arena(k), p.Ref()
-	if size := s.Size(); !a.Fits(r, size) {
+	if size := s.Size(); !a.CanReuse(r, size) {
 		n := a.Alloc(size)
 		p.Replace(n)
 		if had && s.Expiry {
@@ -128,7 +128,7 @@ func (db *DB) String(k Key, e entry.Entry, scratch []byte) []byte {
 	switch {
 	case e.Encoding() == entry.Int:
 		return num.AppendInt(scratch[:0], e.Integer())
-	case e.Outline():
+	case e.OutOfLine():
 		return db.arena(k).View(e.Root(), e.StringLen())
 	default:
 		return e.Inline()
@@ -153,14 +153,14 @@ func (db *DB) Changing(k Key, e entry.Entry, from, to int) {
 	if e.Frozen() {
 		types.PreserveBytes(db.arena(k), e, from, to)
 	}
-	if e.Outline() && from < e.StringLen() {
+	if e.OutOfLine() && from < e.StringLen() {
 		ownBlock(db.arena(k), e)
 	}
 }
 
 // ownBlock gives the string in e, which is outside of it, another block if its own is lent.
 func ownBlock(a *arena.Arena, e entry.Entry) {
-	if r := a.Own(e.Root()); r != e.Root() {
+	if r := a.Unshare(e.Root()); r != e.Root() {
 		types.MoveRoot(a, e, r)
 	}
 }
@@ -181,16 +181,16 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	have := e.StringLen()
 	e.SetEncoding(entry.Raw)
 	switch {
-	case e.Outline() && n <= entry.InlineMax:
+	case e.OutOfLine() && n <= entry.InlineMax:
 		short := append([]byte(nil), a.View(e.Root(), n)...)
 		return db.SetRaw(w, k, short, entry.Raw, KeepExpiry).Inline()
-	case e.Outline():
+	case e.OutOfLine():
 		return db.resizeOutline(a, e, have, n)
 	case n > entry.InlineMax:
 		return db.outgrow(k, a, e, n)
 	}
 	_, p := db.find(k)
-	if n > e.InlineRoom(a.Size(p.Ref())) {
+	if n > e.InlineCap(a.Size(p.Ref())) {
 		s := entry.ShapeOf(e)
 		s.StrLen, s.Wide = growth(n), true
 		s.StrLen = min(s.StrLen, entry.InlineMax)
@@ -225,7 +225,7 @@ func (db *DB) newString(w *Worker, k Key, n int) []byte {
 
 // zeros fills a string entry whose value is still to be written.
 func (db *DB) zeros(k Key, e entry.Entry, n int) []byte {
-	if !e.Outline() {
+	if !e.OutOfLine() {
 		b := e.Inline()
 		clear(b)
 		return b
@@ -247,7 +247,7 @@ func (db *DB) resizeOutline(a *arena.Arena, e entry.Entry, have, n int) []byte {
 	if n < have && e.Frozen() {
 		types.PreserveBytes(a, e, n, have)
 	}
-	if n < have || a.Receives(r) {
+	if n < have || a.IsReceiving(r) {
 		ownBlock(a, e)
 		r = e.Root()
 	}

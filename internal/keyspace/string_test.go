@@ -22,8 +22,8 @@ func TestResizeShrinks(t *testing.T) {
 			db.Transfer(w, k, db, to)
 			for _, in := range []*DB{db, s.DB(1)} {
 				e := in.Peek(to)
-				if e.Outline() != (n > entry.InlineMax) || !bytes.Equal(in.String(to, e, nil), long[:n]) {
-					t.Errorf("cut to %d: %d bytes, in a block of its own %v", n, e.StringLen(), e.Outline())
+				if e.OutOfLine() != (n > entry.InlineMax) || !bytes.Equal(in.String(to, e, nil), long[:n]) {
+					t.Errorf("cut to %d: %d bytes, in a block of its own %v", n, e.StringLen(), e.OutOfLine())
 				}
 				if ms, _ := e.Expiry(); ms != w.Now+2000 || e.Encoding() != entry.Raw {
 					t.Errorf("cut to %d: expiry %d, encoding %s", n, ms, e.Encoding())

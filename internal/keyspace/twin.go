@@ -73,10 +73,10 @@ func releaseArenas(old []*arena.Arena) {
 	defer crash.Guard()
 	pace := NewPace()
 	for _, a := range old {
-		for !types.Release(a) || a.Loans() != 0 { // a slow client is still being sent a value
+		for !types.Release(a) || a.PinCount() != 0 { // a slow client is still being sent a value
 			time.Sleep(releaseAgain)
 		}
-		for a.Strip(purgeStep) {
+		for a.DiscardStep(purgeStep) {
 			pace.Step(lazyBurst)
 		}
 		_ = a.Release() // munmap of a range that we mapped: nothing to do about a failure

@@ -16,7 +16,7 @@ func addVectors(w *Worker, db *DB, k Key, n int) (g *hnsw.Graph) {
 	on(w, db, func() {
 		a := db.Arena(k)
 		root := types.NewVectorSet(a, hnsw.Options{Dim: 2}, nil)
-		set := types.VectorSetOf(a, db.Add(w, k, entry.VectorSet, entry.Own, root))
+		set := types.VectorSetOf(a, db.Add(w, k, entry.VectorSet, entry.Native, root))
 		for i := range n {
 			set.Add([]byte(strconv.Itoa(i)), []float32{float32(i), 1}, nil, 0)
 		}

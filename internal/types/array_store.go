@@ -193,6 +193,6 @@ type TempArray struct {
 
 // NewTempArray returns an empty array in arena a.
 func NewTempArray(a *arena.Arena, l ArrayLimits) TempArray {
-	t := newTempEntry(a, entry.Array, entry.Own, NewArray(a, l))
+	t := newTempEntry(a, entry.Array, entry.Native, NewArray(a, l))
 	return TempArray{ArrayOf(a, t.at), t}
 }

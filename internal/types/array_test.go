@@ -143,7 +143,7 @@ func (m *arrayModel) checkCopy(a *arena.Arena) {
 	if m.x.Count() == 0 {
 		return // no key has such an array
 	}
-	shape := entry.Shape{Type: entry.Array, Encoding: entry.Own, KeyLen: 1}
+	shape := entry.Shape{Type: entry.Array, Encoding: entry.Native, KeyLen: 1}
 	r := a.Alloc(shape.Size())
 	e := shape.Init(a, r, []byte("k"))
 	Copy(a, e, a, m.x.e)

@@ -48,7 +48,7 @@ func (c *IncrementalCopy) MaxOvershoot() int {
 	if !isMultiBlock(c.src.Type, c.src.Encoding) { // BeginCopy already allocated the only block
 		return 0
 	}
-	return c.from.Largest()
+	return c.from.MaxAllocated()
 }
 
 // Step copies about n elements or blocks, stopping early after about the given number of bytes. It reports whether the
@@ -82,7 +82,7 @@ func (c *IncrementalCopy) Partial() Detached { return c.dst }
 
 // Copy copies the value of src, an entry in arena from, to dst, an entry of the same shape in arena into.
 func Copy(into *arena.Arena, dst entry.Entry, from *arena.Arena, src entry.Entry) {
-	if src.Type() == entry.String && !src.Outline() {
+	if src.Type() == entry.String && !src.OutOfLine() {
 		dst.CopyPayload(src)
 		return
 	}

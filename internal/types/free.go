@@ -20,7 +20,7 @@ func isMultiBlock(t entry.Type, enc entry.Encoding) bool {
 // Detach returns e's value as a Detached. It does not modify e.
 func Detach(e entry.Entry) Detached {
 	d := Detached{Type: e.Type(), Encoding: e.Encoding()}
-	if e.Type() != entry.String || e.Outline() {
+	if e.Type() != entry.String || e.OutOfLine() {
 		d.Root = e.Root()
 	}
 	return d
@@ -29,7 +29,7 @@ func Detach(e entry.Entry) Detached {
 // Free frees all blocks of e's value except the entry's own block. If a snapshot is still reading the value, the
 // snapshot takes ownership instead.
 func Free(a *arena.Arena, e entry.Entry) {
-	if e.Type() == entry.String && !e.Outline() {
+	if e.Type() == entry.String && !e.OutOfLine() {
 		return
 	}
 	if e.Frozen() && TransferToSnapshot(a, e) {

@@ -79,7 +79,7 @@ const (
 // large reports that the value is too expensive for one step and must be frozen instead. Packed values are never large.
 func ReadCost(a *arena.Arena, e entry.Entry) (cost int, large bool) {
 	switch {
-	case e.Type() == entry.String && !e.Outline():
+	case e.Type() == entry.String && !e.OutOfLine():
 		return elementCost, false
 	case e.Type() == entry.String:
 		cost = e.StringLen()

@@ -95,7 +95,7 @@ type subject struct {
 func newSubject(t *rapid.T, a *arena.Arena, typ entry.Type) (s *subject, r arena.Ref) {
 	enc := map[entry.Type]entry.Encoding{
 		entry.Hash: entry.HashTable, entry.Set: entry.HashTable, entry.ZSet: entry.SkipList, entry.List: entry.QuickList,
-		entry.Stream: entry.Own, entry.Array: entry.Own,
+		entry.Stream: entry.Native, entry.Array: entry.Native,
 	}[typ]
 	shape := entry.Shape{Type: typ, Encoding: enc, KeyLen: 1}
 	r = a.Alloc(shape.Size())

@@ -45,8 +45,8 @@ func (h Hash) pack() []byte {
 
 // mutablePack returns the listpack for writing. The capacity of the result extends to the end of the block.
 func (h Hash) mutablePack() []byte {
-	if r := h.e.Root(); h.a.Lent(r) {
-		h.e.SetRoot(h.a.Own(r))
+	if r := h.e.Root(); h.a.IsPinned(r) {
+		h.e.SetRoot(h.a.Unshare(r))
 	}
 	b := h.a.Bytes(h.e.Root(), listpack.EmptySize)
 	return b[:listpack.Bytes(b)]
@@ -239,7 +239,7 @@ func (h Hash) setPair(name, value []byte) (created bool) {
 	if h.e.Frozen() {
 		preserveElement(h.a, h.e, sum, r)
 	}
-	if n := pairSize(len(name), len(value)); h.a.Fits(r, n) {
+	if n := pairSize(len(name), len(value)); h.a.CanReuse(r, n) {
 		writePair(h.a.View(r, n), name, value)
 		return false
 	}

@@ -123,7 +123,7 @@ func TestHashAllocatesNothing(t *testing.T) {
 			for it := h.Fields(); it.Next(); {
 				size += len(it.Field()) + len(it.Value())
 			}
-			p := table.Page{Room: 10}
+			p := table.Page{Remaining: 10}
 			for it := h.ScanPage(&p); it.Next(); {
 				size++
 			}

@@ -215,7 +215,7 @@ func (h Hash) setExpiringPair(name, value []byte, ms int64) (created bool) {
 	if h.e.Frozen() {
 		preserveElement(h.a, h.e, sum, r)
 	}
-	if n := expiringPairSize(name, value, ms); ms == had && h.a.Fits(r, n) {
+	if n := expiringPairSize(name, value, ms); ms == had && h.a.CanReuse(r, n) {
 		writeExpiringPair(h.a.View(r, n), name, value, ms) // in-place update, common for counters
 		return created
 	}

@@ -144,8 +144,8 @@ func (m *timedModel) checkWalks(h Hash, live int) {
 		m.t.Fatalf("at %d the hash is %v, want %v", m.now, got, want)
 	}
 	paged := 0
-	for p, more := (table.Page{Room: 10}), true; more; more = p.Cursor != 0 {
-		p.Room, p.Full = 10, false
+	for p, more := (table.Page{Remaining: 10}), true; more; more = p.Cursor != 0 {
+		p.Remaining, p.Full = 10, false
 		for it := h.ScanPage(&p); it.Next(); paged++ {
 		}
 	}

@@ -22,7 +22,7 @@ func TestFrozenDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	temp := newTempEntry(a, entry.JSON, entry.Own, NewPacked(a, v))
+	temp := newTempEntry(a, entry.JSON, entry.Native, NewPacked(a, v))
 	edit := func(path string, change func(e *json.Editor, i int)) {
 		p, err := json.ParsePath(path)
 		if err != nil {

@@ -9,8 +9,8 @@ import (
 func (l List) Set(i int, val []byte, f ListFill) {
 	s, offset := l.at(i)
 	l.preserveBlock(&s)
-	if r := l.ref(&s); l.a.Lent(r) {
-		l.relocate(&s, l.a.Own(r))
+	if r := l.ref(&s); l.a.IsPinned(r) {
+		l.relocate(&s, l.a.Unshare(r))
 	}
 	b := l.pack(&s)
 	pos := listpack.Seek(b, offset)

@@ -10,7 +10,7 @@ import (
 )
 
 // objects registers the object types: the types that are modules in Redis and are implemented through an object.Type.
-var objects = [entry.Types]*object.Type{
+var objects = [entry.NumTypes]*object.Type{
 	entry.CountMin:    &probabilistic.CountMinType,
 	entry.JSON:        &json.Type,
 	entry.Suggestions: &suggest.Type,

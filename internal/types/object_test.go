@@ -19,7 +19,7 @@ func (r *objectReader) Text(chunk []byte) { r.text = append(r.text, chunk...) }
 func TestFrozenObject(t *testing.T) {
 	a := pairsArena(t)
 	before := a.Used()
-	temp := newTempEntry(a, entry.CountMin, entry.Own, NewObject(a, 10*chunkSize))
+	temp := newTempEntry(a, entry.CountMin, entry.Native, NewObject(a, 10*chunkSize))
 	value := Object(a, temp.at)
 	set := func(at int, c byte) {
 		BeforeObjectWrite(a, temp.at, at, at+1)

@@ -38,7 +38,7 @@ type typeOps struct {
 	copy     func(c *IncrementalCopy) (done bool)
 }
 
-var builtinOps = [entry.Types]typeOps{
+var builtinOps = [entry.NumTypes]typeOps{
 	entry.String: {visit: visitString, numItems: func(*arena.Arena, entry.Entry) int { return 1 }, freeze: freezeString},
 	entry.List: {
 		visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { ListOf(a, e).Blocks(v.Block) },
@@ -91,7 +91,7 @@ var builtinOps = [entry.Types]typeOps{
 }
 
 // expiringOps holds the rows for values with the encoding entry.HashTableEx.
-var expiringOps = [entry.Types]typeOps{
+var expiringOps = [entry.NumTypes]typeOps{
 	entry.Set: {
 		visit: visitExpiringSet, numItems: builtinOps[entry.Set].numItems, freeze: freezeTable(&setElements),
 		free: freeExpiring, freeEffort: tableFreeEffort, usage: expiringUsage, readCost: tableReadCost,
@@ -105,7 +105,7 @@ var expiringOps = [entry.Types]typeOps{
 }
 
 // expiringElementOps holds the element accessors of the types whose elements can expire.
-var expiringElementOps = [entry.Types]*elementOps{entry.Set: &setElements, entry.Hash: &hashElements}
+var expiringElementOps = [entry.NumTypes]*elementOps{entry.Set: &setElements, entry.Hash: &hashElements}
 
 func opsOf(t entry.Type, enc entry.Encoding) *typeOps {
 	switch {
@@ -188,7 +188,7 @@ func visitString(a *arena.Arena, e entry.Entry, v Visitor) {
 	case e.Encoding() == entry.Int:
 		var digits [20]byte
 		v.Text(num.AppendInt(digits[:0], e.Integer()))
-	case e.Outline():
+	case e.OutOfLine():
 		v.Text(a.View(e.Root(), e.StringLen()))
 	default:
 		v.Text(e.Inline())

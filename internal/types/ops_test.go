@@ -10,7 +10,7 @@ import (
 // A data type whose row lacks something would fail only when a value of it is large, or copied, or freed in the
 // background.
 func TestEveryTypeHasItsRow(t *testing.T) {
-	for typ := range entry.Types {
+	for typ := range entry.NumTypes {
 		if objects[typ] != nil {
 			continue
 		}

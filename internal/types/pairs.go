@@ -106,7 +106,7 @@ func freeEntries(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	t := rootTable(a, root)
 	for n > 0 && t.Len() > 0 {
 		var buf [64]arena.Ref
-		refs := t.Cut(a, buf[:0])
+		refs := t.PopBatch(a, buf[:0])
 		for _, r := range refs {
 			a.Free(r)
 		}

@@ -14,7 +14,7 @@ const maxRelocateBlocks = 1024
 // evacuating. It returns the approximate number of bytes moved. A multi-block value is moved as a whole, and very large
 // values are skipped. No snapshot may be running.
 func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
-	if e.Type() == entry.String && !e.Outline() {
+	if e.Type() == entry.String && !e.OutOfLine() {
 		return 0
 	}
 	old := Detach(e)
@@ -33,7 +33,7 @@ func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 // multi-block types other than hashes, sets and sorted sets, whose blocks it does not inspect.
 func canStay(a *arena.Arena, d Detached) bool {
 	switch {
-	case a.Leaving(d.Root):
+	case a.ShouldMove(d.Root):
 		return false
 	case !isMultiBlock(d.Type, d.Encoding):
 		return true
@@ -43,7 +43,7 @@ func canStay(a *arena.Arena, d Detached) bool {
 	var buf [64]arena.Ref
 	t := rootTable(a, d.Root)
 	for b := range t.Buckets() {
-		if slices.ContainsFunc(t.Bucket(a, b, buf[:0]), a.Leaving) {
+		if slices.ContainsFunc(t.Bucket(a, b, buf[:0]), a.ShouldMove) {
 			return false
 		}
 	}

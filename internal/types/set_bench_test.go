@@ -129,7 +129,7 @@ func TestSetAllocatesNothing(t *testing.T) {
 			for it := s.Members(); it.Next(); {
 				size += len(it.Bytes())
 			}
-			p := table.Page{Room: 10}
+			p := table.Page{Remaining: 10}
 			for it := s.ScanPage(&p); it.Next(); {
 				size++
 			}

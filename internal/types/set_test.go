@@ -341,7 +341,7 @@ func TestSetWalkGuarantee(t *testing.T) {
 		grow := rng.IntN(2) == 0
 		for p, first := (table.Page{}), true; first || p.Full || p.Cursor != 0; first = false {
 			if first || p.Full {
-				p.Full, p.Room = false, 1+rng.IntN(30)
+				p.Full, p.Remaining = false, 1+rng.IntN(30)
 			}
 			for it := m.s.ScanPage(&p); it.Next(); {
 				delete(missing, string(it.Bytes()))

@@ -188,8 +188,8 @@ func (s Stream) resize(c *tree.Cursor, b []byte, size int) []byte {
 // pack grow slightly.
 func (s Stream) reserveForDelete(c *tree.Cursor) []byte {
 	b := packAt(s.a, s.root().packs.Ref(s.a, c))
-	if len(b)+streampack.DeleteRoom > cap(b) {
-		b = s.resize(c, b, len(b)+streampack.DeleteRoom)
+	if len(b)+streampack.MaxDeleteGrowth > cap(b) {
+		b = s.resize(c, b, len(b)+streampack.MaxDeleteGrowth)
 	}
 	return b
 }

@@ -157,7 +157,7 @@ type TempStream struct {
 
 // NewTempStream returns an empty stream in arena a.
 func NewTempStream(a *arena.Arena) TempStream {
-	t := newTempEntry(a, entry.Stream, entry.Own, NewStream(a))
+	t := newTempEntry(a, entry.Stream, entry.Native, NewStream(a))
 	return TempStream{Stream: StreamOf(a, t.at), tempEntry: t}
 }
 

@@ -9,7 +9,7 @@ import (
 // MemoryUsage returns the number of bytes that e's value occupies outside the entry's own block. For a multi-block
 // value it measures about samples elements (at least 1) and extrapolates.
 func MemoryUsage(a *arena.Arena, e entry.Entry, samples int) int {
-	if e.Type() == entry.String && !e.Outline() {
+	if e.Type() == entry.String && !e.OutOfLine() {
 		return 0
 	}
 	n := a.Size(e.Root())

@@ -46,7 +46,7 @@ func LoadVectorSet(
 	if err != nil {
 		return t, err
 	}
-	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Own, newVectorRoot(a, &vectors{projection: f.projection}))}
+	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Native, newVectorRoot(a, &vectors{projection: f.projection}))}
 	l := elementLoader{vectorHeader: f, from: from, into: VectorSetOf(a, t.at), reserve: reserve, nodes: newNodeLoader(&f)}
 	l.nodes.budget = b
 	defer l.nodes.close()

@@ -15,7 +15,7 @@ import (
 func TestLoadVectorSetInBatches(t *testing.T) {
 	const dim, elements = batchBytes / 64, 2 * batches * 16
 	a := pairsArena(t)
-	temp := newTempEntry(a, entry.VectorSet, entry.Own, NewVectorSet(a, hnsw.Options{Dim: dim, Type: hnsw.FP32}, nil))
+	temp := newTempEntry(a, entry.VectorSet, entry.Native, NewVectorSet(a, hnsw.Options{Dim: dim, Type: hnsw.FP32}, nil))
 	s, vector := VectorSetOf(a, temp.at), make([]float32, dim)
 	nameOf := func(i int) string { return fmt.Sprint("a long beginning:", i) }
 	for i := range elements {

@@ -82,7 +82,7 @@ func anyRoom(int) error { return nil }
 // newTestVectors makes a vector set in the arena a, with an entry to be freed.
 func newTestVectors(a *arena.Arena, projection *Projection) (tempEntry, VectorSet) {
 	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Type: hnsw.Q8}, projection)
-	t := newTempEntry(a, entry.VectorSet, entry.Own, root)
+	t := newTempEntry(a, entry.VectorSet, entry.Native, root)
 	return t, VectorSetOf(a, t.at)
 }
 
@@ -153,7 +153,7 @@ func TestMovedVectorSet(t *testing.T) {
 	temp, s := newTestVectors(from, nil)
 	changeVectors(s, rand.New(rand.NewPCG(3, 4)), 500)
 	want := textOf(s)
-	moved := newTempEntry(into, entry.VectorSet, entry.Own, 0)
+	moved := newTempEntry(into, entry.VectorSet, entry.Native, 0)
 	Copy(into, moved.at, from, temp.at)
 	temp.Free()
 	if from.Used() != 0 {

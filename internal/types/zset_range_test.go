@@ -118,7 +118,7 @@ func TestZSetWalk(t *testing.T) {
 		seen, more := map[string]bool{}, 0
 		for p, first := (table.Page{}), true; first || p.Full || p.Cursor != 0; first = false {
 			if first || p.Full {
-				p.Full, p.Room = false, 1+more%30
+				p.Full, p.Remaining = false, 1+more%30
 			}
 			for it := m.z.ScanPage(&p); it.Next(); {
 				seen[string(it.Member())] = true
@@ -177,7 +177,7 @@ func TestZSetWalkOfLongChains(t *testing.T) {
 		m.z.Add(fmt.Append(nil, i), float64(i), 0, m.limits)
 	}
 	seen := map[string]bool{}
-	for p := (table.Page{Room: 7}); ; {
+	for p := (table.Page{Remaining: 7}); ; {
 		for it := m.z.ScanPage(&p); it.Next(); {
 			if seen[string(it.Member())] {
 				t.Errorf("%q is visited twice", it.Member())
@@ -185,7 +185,7 @@ func TestZSetWalkOfLongChains(t *testing.T) {
 			seen[string(it.Member())] = true
 		}
 		if p.Full {
-			p.Full, p.Room = false, 7
+			p.Full, p.Remaining = false, 7
 		} else if p.Cursor == 0 {
 			break
 		}

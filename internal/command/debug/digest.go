@@ -44,7 +44,7 @@ func (d *digest) mixNumber(n uint32) {
 func (d *digest) String() string { return hex.EncodeToString(d[:]) }
 
 // typeNumbers are the numbers by which Redis knows the types in memory.
-var typeNumbers = [entry.Types]uint32{
+var typeNumbers = [entry.NumTypes]uint32{
 	entry.String: 0, entry.List: 1, entry.Set: 2, entry.ZSet: 3, entry.Hash: 4, entry.Stream: 6, entry.Array: 7,
 }
 

@@ -88,7 +88,7 @@ func (b *builder) drop() {
 
 // room is ErrFull if the shard has no room for size more bytes.
 func (b *builder) room(size int) error {
-	if size <= entry.MaxLen && b.a.HasRest(size) {
+	if size <= entry.MaxLen && b.a.CanAllocFromReserve(size) {
 		return nil
 	}
 	return ErrFull

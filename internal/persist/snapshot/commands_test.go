@@ -17,7 +17,7 @@ import (
 // makeStreams makes a stream in database 4 and an empty one in database 5.
 func makeStreams(space *keyspace.Space, w *keyspace.Worker) {
 	db, k := space.DB(4), space.Key([]byte("stream"))
-	s := types.StreamOf(db.Arena(k), db.Add(w, k, entry.Stream, entry.Own, types.NewStream(db.Arena(k))))
+	s := types.StreamOf(db.Arena(k), db.Add(w, k, entry.Stream, entry.Native, types.NewStream(db.Arena(k))))
 	for i, text := range []string{"a 1", "x x", "b text"} {
 		name, value, _ := strings.Cut(text, " ")
 		s.Append(types.StreamID{Ms: uint64(i + 1)}, [][]byte{[]byte(name), []byte(value)}, types.StreamLimits{})
@@ -33,14 +33,14 @@ func makeStreams(space *keyspace.Space, w *keyspace.Worker) {
 	g.AddReleased(types.StreamID{Ms: 3}, 7)
 	g.AddReleased(types.StreamID{Ms: 4}, 7)
 	db, k = space.DB(5), space.Key([]byte("empty"))
-	e := db.Add(w, k, entry.Stream, entry.Own, types.NewStream(db.Arena(k)))
+	e := db.Add(w, k, entry.Stream, entry.Native, types.NewStream(db.Arena(k)))
 	types.StreamOf(db.Arena(k), e).SetIdempotency(types.IdempotencySettings{Seconds: 100, Entries: 100})
 }
 
 // makeArray makes an array in database 6, with one value more than a command has.
 func makeArray(space *keyspace.Space, w *keyspace.Worker) {
 	db, k, l := space.DB(6), space.Key([]byte("array")), types.ArrayLimits{Slice: 4096, Sparse: 10, Dense: 5}
-	e := db.Add(w, k, entry.Array, entry.Own, types.NewArray(db.Arena(k), l))
+	e := db.Add(w, k, entry.Array, entry.Native, types.NewArray(db.Arena(k), l))
 	x := types.ArrayOf(db.Arena(k), e)
 	for i := range uint64(65) {
 		x.Set(i*i, []byte("x"), l)
@@ -63,7 +63,7 @@ func TestScript(t *testing.T) {
 	makeArray(space, w)
 	sketch := space.Key([]byte("sketch"))
 	a := space.DB(7).Arena(sketch)
-	e := space.DB(7).Add(w, sketch, entry.CountMin, entry.Own, types.NewObject(a, 28))
+	e := space.DB(7).Add(w, sketch, entry.CountMin, entry.Native, types.NewObject(a, 28))
 	probabilistic.MakeCountMin(types.Object(a, e), 1, 1)
 	s := NewScript(space, w, cfg, nil, nil)
 	if s.Total() != 6 {

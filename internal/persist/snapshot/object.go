@@ -68,6 +68,6 @@ func (b *builder) Module(m *rdb.Module) error {
 	if err := b.room(len(value)); err != nil {
 		return err
 	}
-	b.object, b.enc, b.root = t, entry.Own, types.NewPacked(b.a, value)
+	b.object, b.enc, b.root = t, entry.Native, types.NewPacked(b.a, value)
 	return nil
 }

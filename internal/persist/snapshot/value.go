@@ -26,7 +26,7 @@ type way struct {
 	holds types.Features
 }
 
-var formats = [entry.Types]format{
+var formats = [entry.NumTypes]format{
 	entry.String: {rdb.KindString, []way{{as: rdb.TypeString}}},
 	entry.List:   {rdb.KindList, []way{{as: rdb.TypeQuicklist2}}},
 	entry.Set: {rdb.KindSet, []way{

@@ -10,7 +10,7 @@ import (
 // Each data type has a format of its own, and what a file calls it leads back to it. In every version of the format
 // there is a way to write plain values.
 func TestEveryTypeHasItsFormat(t *testing.T) {
-	for typ := range entry.Types {
+	for typ := range entry.NumTypes {
 		f := formatOf(typ)
 		if f != &objects && entryTypes[f.kind] != typ {
 			t.Errorf("%s: kind %s", typ, f.kind)
@@ -27,7 +27,7 @@ func TestEveryTypeHasItsFormat(t *testing.T) {
 }
 
 // sinceVersion is the first version of the format that has values of a data type, where that is not the oldest.
-var sinceVersion = [entry.Types]int{
+var sinceVersion = [entry.NumTypes]int{
 	entry.String: rdb.VersionMin, entry.List: rdb.VersionMin, entry.Set: rdb.VersionMin,
 	entry.ZSet: rdb.VersionMin, entry.Hash: rdb.VersionMin, entry.Stream: rdb.VersionMin,
 	entry.Array: 14,

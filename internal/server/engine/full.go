@@ -65,7 +65,7 @@ func (l *Loop) RefuseFull(s *Session, c *command.Ctx, row *cmdtable.Row) string 
 	}
 	for _, k := range c.Keys {
 		a := c.DB.Arena(k)
-		if brings && !a.HasRoom(size) || (writes || size >= muchInput) && !a.HasRest(size) {
+		if brings && !a.CanAlloc(size) || (writes || size >= muchInput) && !a.CanAllocFromReserve(size) {
 			return command.ErrOOM
 		}
 	}

@@ -8,147 +8,148 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Ref names a block of an arena; 0 names none.
+// Ref identifies a block in an arena. 0 is the nil ref.
 type Ref uint32
 
 const (
 	pageSize    = 4096
-	noBlock     = 0xFFFF // end of a slab's list of free blocks
-	commitUnits = 64     // the range is made accessible in steps of 4 MiB
-	manySlabs   = 32     // with so many slabs of a class the next one gets all its pages at once: a small part of all
+	noBlock     = 0xFFFF // terminates a slab's free list
+	commitUnits = 64     // address space is committed in steps of 4 MiB
+	manySlabs   = 32     // once a class has this many slabs, new slabs are pre-faulted
 )
 
 type unitKind uint8
 
 const (
-	unitUnused unitKind = iota // inside a free run or a huge block
+	unitUnused unitKind = iota // interior unit of a free run or a huge block
 	unitSlab                   // first unit of a slab
-	unitBody                   // further unit of a slab; n = distance to the first
-	unitHuge                   // first unit of a huge block; n = units, bump = pages
-	unitFree                   // first or last unit of a free run; n = units
+	unitBody                   // later unit of a slab; n is the distance to the first
+	unitHuge                   // first unit of a huge block; n is its size in units, bump in pages
+	unitFree                   // first or last unit of a free run; n is its size in units
 )
 
-// unit is the record of one 64 KiB of the range.
+// unit is the metadata for 64 KiB of the arena's address range.
 type unit struct {
 	kind  unitKind
 	class uint8
-	live  uint16 // blocks in use
-	free  uint16 // granule offset of the first free block in the slab, noBlock at the end
+	live  uint16 // allocated blocks
+	free  uint16 // head of the slab's free list, as a granule offset, or noBlock
 
-	leaving bool   // the slab is being vacated and not among those with room
-	touched bool   // all of the slab had memory when it was made
-	bump    uint32 // granule offset up to which blocks were ever given out
-	n       uint32
-	next    uint32 // neighbours in the class's list of slabs with room, or in a bin of free runs; 0 = none
-	prev    uint32
+	evacuating bool   // the slab is being evacuated and is not in the nonFull list
+	resident   bool   // the whole slab was resident when it was created
+	bump       uint32 // granule offset of the first block that has never been allocated
+	n          uint32
+	next       uint32 // next and prev link the class's non-full slabs, or a bin of free runs; 0 is nil
+	prev       uint32
 }
 
-// Arena gives out blocks. It is not safe for concurrent use.
+// Arena is a slab allocator over a reserved address range. It is not safe for concurrent use.
 type Arena struct {
-	// Attached is what the owner wants to find through the arena, which does not look at it.
+	// Attached holds arbitrary data for the arena's owner. The arena does not use it.
 	Attached any
-	// Near is called under the owner's lock when there is so little room that HasRoom may say no. Full is called when
-	// there is none for a block, and does not return. They may be nil.
-	Near func()
-	Full func(reason string)
+	// OnNearlyFull is called, under the owner's lock, when so little space is left that CanAlloc may return false.
+	// OnFull is called when an allocation fails, and must not return. Both may be nil.
+	OnNearlyFull func()
+	OnFull       func(reason string)
 
 	base unsafe.Pointer
 	used int64
 
-	elsewhere int64              // bytes; see Charge
-	largest   int                // see Largest
-	units     []unit             // up to top
-	roomy     [numClasses]uint32 // per class: the first slab with room
-	slabs     [numClasses]uint32 // per class: slabs
-	bins      [numBins]uint32
-	binned    uint32 // units in all bins
+	charged      int64              // bytes accounted with Charge
+	maxAllocated int                // see MaxAllocated
+	units        []unit             // up to the highest unit in use
+	nonFull      [numClasses]uint32 // per class, the head of the list of slabs with free blocks
+	slabs        [numClasses]uint32 // per class, the number of slabs
+	bins         [numBins]uint32
+	binned       uint32 // number of units in all bins
 
-	marks   []uint64 // bit u: unit u is free and has its memory still
-	marked  uint32   // bits that are set
-	spare   uint32   // the least of marked since the last call of Spare
-	reused  uint32   // units whose memory was used again since then
-	busy    uint32   // as many as were used again between two calls of late
-	purgeAt uint32   // unit from which Purge goes on
-	leaving []uint32 // slabs that Vacate has chosen, some of them free again; see Settle
+	dirty      []uint64 // bitmap of the dirty units: free but still resident
+	numDirty   uint32   // number of dirty units
+	minDirty   uint32   // minimum of numDirty since the last call of IdleBytes
+	reused     uint32   // dirty units reused since the last call of IdleBytes
+	peakReused uint32   // decaying peak of reused
+	purgeAt    uint32   // unit at which Purge resumes
+	evacuating []uint32 // slabs chosen by BeginDefrag, some of which may have been freed since
 
-	loose     int64  // the least that was free in slabs since HasRoom has found no room elsewhere; 0: it has found some
-	limit     uint32 // units in the range
-	committed uint32 // units that may be touched
-	mem       memory
-	aside     map[Ref][]byte // see setsAside
-	lent      map[Ref]*Loan
-	loans     atomic.Int64 // readers of blocks in lent
-	check     checker
+	minSlabFree int64  // minimum free bytes in slabs since CanAlloc last found a free run; 0 if it just did
+	limit       uint32 // size of the address range, in units
+	committed   uint32 // number of accessible units
+	mem         memory
+	offArena    map[Ref][]byte // off-arena blocks; see offarena.go
+	pins        map[Ref]*Pin
+	pinCount    atomic.Int64 // total reference count of all pins
+	check       checker
 }
 
-// New reserves the range of an arena of size bytes, MaxSize at most unless Widen was called. The error names the
-// system's reason when there is not so much address space left.
+// New reserves address space for an arena of size bytes, which must not exceed MaxSize unless Widen was called. It
+// returns the operating system's error if the reservation fails.
 func New(size int64) (*Arena, error) {
 	a := &Arena{}
-	if size > largest() {
+	if size > maxArenaSize() {
 		return nil, fmt.Errorf("an arena can't have %d bytes", size)
 	}
 	if err := a.mem.reserve(size); err != nil {
 		return nil, fmt.Errorf("reserve address space for an arena: %w", err)
 	}
 	a.base = a.mem.base()
-	count(1)
+	addLiveArenas(1)
 	a.limit = uint32(min(size, a.mem.size()) >> unitShift)
-	a.units = make([]unit, 1, 64) // unit 0 is never given out, so that Ref 0 is free to mean none
+	a.units = make([]unit, 1, 64) // unit 0 is never allocated, so that Ref 0 can be the nil ref
 	return a, nil
 }
 
-// Release gives the whole range back to the system. The arena and every view into it are dead afterwards.
+// Release returns the whole address range to the operating system. The arena and all views into it become invalid.
 func (a *Arena) Release() error {
 	if a.base != nil {
-		count(-1)
+		addLiveArenas(-1)
 	}
-	heapAside.Add(-a.asideBytes())
-	a.base, a.units, a.aside = nil, nil, nil
+	totalOffArena.Add(-a.offArenaBytes())
+	a.base, a.units, a.offArena = nil, nil, nil
 	return a.mem.release()
 }
 
-// Used is the number of bytes in blocks, as rounded by RoundUp.
-func (a *Arena) Used() int64 { return a.used + a.elsewhere }
+// Used returns the total size of the allocated blocks, as rounded by RoundUp, plus the bytes added with Charge.
+func (a *Arena) Used() int64 { return a.used + a.charged }
 
-// Charge counts n more bytes as used, which the owner's values have elsewhere. They are no room that the arena lacks.
-func (a *Arena) Charge(n int) { a.elsewhere += int64(n) }
+// Charge adds n bytes to Used, for memory that the owner's values hold outside the arena. It does not reduce the
+// arena's capacity.
+func (a *Arena) Charge(n int) { a.charged += int64(n) }
 
-// Mapped is the number of bytes of units that are in slabs and huge blocks or wait for Purge: an upper bound of the
-// memory that the arena has of the system.
+// Mapped returns an upper bound on the arena's resident memory: the size of all slabs, huge blocks and unpurged free
+// units.
 func (a *Arena) Mapped() int64 {
-	return (int64(len(a.units))-1-int64(a.binned)+int64(a.marked))<<unitShift + a.asideBytes()
+	return (int64(len(a.units))-1-int64(a.binned)+int64(a.numDirty))<<unitShift + a.offArenaBytes()
 }
 
-// Ptr is the address of a block.
+// Ptr returns the address of a block.
 func (a *Arena) Ptr(r Ref) unsafe.Pointer {
 	if invariants.Enabled {
 		a.check.live(r)
 	}
-	if setsAside && a.isAside(r) {
-		return a.ptrAside(r)
+	if useOffArena && a.isOffArena(r) {
+		return a.offArenaPtr(r)
 	}
 	return unsafe.Add(a.base, uintptr(r)*granule)
 }
 
-// Bytes is a view of the first n bytes of a block, with the rest of the block as capacity.
+// Bytes returns a view of the first n bytes of a block, whose capacity is the size of the block.
 func (a *Arena) Bytes(r Ref, n int) []byte {
 	return unsafe.Slice((*byte)(a.Ptr(r)), a.Size(r))[:n]
 }
 
-// View is Bytes without capacity beyond n: cheaper, for reading.
+// View is like Bytes, but cheaper because the capacity is n.
 func (a *Arena) View(r Ref, n int) []byte { return unsafe.Slice((*byte)(a.Ptr(r)), n) }
 
-// Populate readies a part of a block that will be written to soon, where the system can do that. It needs no lock.
+// Populate pre-faults the pages of b, if the operating system supports that. It needs no lock.
 func Populate(b []byte) {
-	ahead := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % pageSize) // of the first whole page
+	ahead := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % pageSize) // offset of the first whole page
 	populatePages(b[min(ahead, len(b)):])
 }
 
-// Size is the number of bytes of a block, at least what was asked for.
+// Size returns the size of a block in bytes, which is at least the requested size.
 func (a *Arena) Size(r Ref) int {
-	if setsAside && a.isAside(r) {
-		return len(a.aside[r])
+	if useOffArena && a.isOffArena(r) {
+		return len(a.offArena[r])
 	}
 	u := &a.units[unitOf(r)]
 	switch u.kind {
@@ -161,14 +162,14 @@ func (a *Arena) Size(r Ref) int {
 	}
 }
 
-// Alloc returns a block of at least size bytes (size > 0), whose content is undefined. If there is no room for it, the
-// process ends (Full), or a panic says so.
+// Alloc returns an uninitialized block of at least size bytes. size must be positive. If the arena is full, Alloc calls
+// OnFull, or panics if OnFull is nil.
 func (a *Arena) Alloc(size int) Ref {
 	if size > maxSmall {
 		return a.allocHuge(size)
 	}
 	c := classOf(size)
-	ui := a.roomy[c]
+	ui := a.nonFull[c]
 	if ui == 0 {
 		ui = a.newSlab(c)
 	}
@@ -189,7 +190,7 @@ func (a *Arena) Alloc(size int) Ref {
 	}
 	u.live++
 	if u.live == cl.blocks {
-		a.unlinkRoomy(c, ui)
+		a.unlinkNonFull(c, ui)
 	}
 	a.used += int64(cl.size)
 	r += Ref(off)
@@ -199,16 +200,16 @@ func (a *Arena) Alloc(size int) Ref {
 	return r
 }
 
-// Free takes a block back. Views of it are dead, unless it is lent: see Lend.
+// Free frees a block and invalidates all views of it. A pinned block is freed when its last pin is released.
 func (a *Arena) Free(r Ref) {
-	if len(a.lent) != 0 && a.freeLater(r) {
+	if len(a.pins) != 0 && a.freeLater(r) {
 		return
 	}
 	if invariants.Enabled {
 		a.check.free(r, a.Ptr(r))
 	}
-	if setsAside && a.isAside(r) {
-		a.freeAside(r)
+	if useOffArena && a.isOffArena(r) {
+		a.freeOffArena(r)
 		return
 	}
 	ui := unitOf(r)
@@ -230,34 +231,35 @@ func (a *Arena) Free(r Ref) {
 	u.free = uint16(r - refOf(ui))
 	a.used -= int64(classes[c].size)
 	if u.live == classes[c].blocks {
-		a.linkRoomy(c, ui)
+		a.linkNonFull(c, ui)
 	}
 	u.live--
-	if u.live == 0 && (u.leaving || u.next != 0 || u.prev != 0) { // the last slab of a class stays until Spare
+	// the last slab of a class is kept until IdleBytes is called
+	if u.live == 0 && (u.evacuating || u.next != 0 || u.prev != 0) {
 		a.freeSlab(c, ui)
 	}
 }
 
-// freeSlab takes an empty slab away from its class.
+// freeSlab removes an empty slab from its class and frees its units.
 func (a *Arena) freeSlab(c int, ui uint32) {
-	if !a.units[ui].leaving {
-		a.unlinkRoomy(c, ui)
+	if !a.units[ui].evacuating {
+		a.unlinkNonFull(c, ui)
 	}
 	a.slabs[c]--
 	a.freeRun(ui, uint32(classes[c].units))
 }
 
-// Realloc returns a block of at least size bytes that begins with the first keep bytes of r, which is freed
-// when the block had to move. A block that is large enough stays if it is not more than twice too large.
+// Realloc returns a block of at least size bytes that starts with the first keep bytes of r. If the block moves, r is
+// freed. A block stays in place if it is large enough and less than twice as large as needed.
 func (a *Arena) Realloc(r Ref, keep, size int) Ref {
 	have := a.Size(r)
 	if size <= have && RoundUp(size) > have/2 {
 		return r
 	}
-	if have > maxSmall && size > maxSmall && a.growHuge(r, size) {
+	if have > maxSmall && size > maxSmall && a.resizeHuge(r, size) {
 		return r
 	}
-	if size <= have && !a.HasRest(size) { // nothing that becomes smaller may need what is left
+	if size <= have && !a.CanAllocFromReserve(size) { // shrinking must not consume the reserve
 		return r
 	}
 	n := a.Alloc(size)
@@ -269,38 +271,38 @@ func (a *Arena) Realloc(r Ref, keep, size int) Ref {
 func (a *Arena) newSlab(c int) uint32 {
 	n := uint32(classes[c].units)
 	ui := a.allocRun(n)
-	had := a.unmark(ui, n)
+	resident := a.clearDirty(ui, n)
 	switch {
-	case had && len(a.leaving) != 0: // what moves there is to need less memory than before
+	case resident && len(a.evacuating) != 0: // defragmentation is meant to reduce resident memory
 		a.mem.discard(int64(ui)<<unitShift, int64(n)<<unitShift)
-		had = false
-	case !had && a.slabs[c] >= manySlabs:
+		resident = false
+	case !resident && a.slabs[c] >= manySlabs:
 		populatePages(unsafe.Slice((*byte)(unsafe.Add(a.mem.base(), int64(ui)<<unitShift)), int64(n)<<unitShift))
 	}
 	a.slabs[c]++
-	a.units[ui] = unit{kind: unitSlab, class: uint8(c), free: noBlock, touched: had}
+	a.units[ui] = unit{kind: unitSlab, class: uint8(c), free: noBlock, resident: resident}
 	for i := uint32(1); i < n; i++ {
 		a.units[ui+i] = unit{kind: unitBody, class: uint8(c), n: i}
 	}
-	a.linkRoomy(c, ui)
+	a.linkNonFull(c, ui)
 	return ui
 }
 
-func (a *Arena) linkRoomy(c int, ui uint32) {
-	head := a.roomy[c]
+func (a *Arena) linkNonFull(c int, ui uint32) {
+	head := a.nonFull[c]
 	a.units[ui].next, a.units[ui].prev = head, 0
 	if head != 0 {
 		a.units[head].prev = ui
 	}
-	a.roomy[c] = ui
+	a.nonFull[c] = ui
 }
 
-func (a *Arena) unlinkRoomy(c int, ui uint32) {
+func (a *Arena) unlinkNonFull(c int, ui uint32) {
 	u := &a.units[ui]
 	if u.prev != 0 {
 		a.units[u.prev].next = u.next
 	} else {
-		a.roomy[c] = u.next
+		a.nonFull[c] = u.next
 	}
 	if u.next != 0 {
 		a.units[u.next].prev = u.prev

@@ -19,8 +19,7 @@ func BenchmarkAllocFree(b *testing.B) {
 	}
 }
 
-// BenchmarkChurn frees and allocates at random among many blocks of many sizes, and reports how much memory that
-// takes for each byte in use.
+// BenchmarkChurn randomly frees and allocates blocks of many sizes, and reports the memory needed per used byte.
 func BenchmarkChurn(b *testing.B) {
 	a := newArena(b)
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -23,13 +23,13 @@ func newArena(t testing.TB) *Arena {
 	return a
 }
 
-// check is Check and what only tests need to know: that free runs are joined and in the right bins, and that exactly
-// the slabs with room are linked.
+// check runs Check and also verifies that free runs are coalesced and in the right bins, and that exactly the non-full
+// slabs are linked.
 func check(a *Arena) error {
 	if err := a.Check(); err != nil {
 		return err
 	}
-	binned, roomy := map[uint32]bool{}, map[uint32]bool{}
+	binned, nonFull := map[uint32]bool{}, map[uint32]bool{}
 	for b := range a.bins {
 		for u, prev := a.bins[b], uint32(0); u != 0; prev, u = u, a.units[u].next {
 			if a.units[u].kind != unitFree || binOf(a.units[u].n) != uint32(b) || a.units[u].prev != prev {
@@ -38,18 +38,18 @@ func check(a *Arena) error {
 			binned[u] = true
 		}
 	}
-	for c := range a.roomy {
-		for u, prev := a.roomy[c], uint32(0); u != 0; prev, u = u, a.units[u].next {
+	for c := range a.nonFull {
+		for u, prev := a.nonFull[c], uint32(0); u != 0; prev, u = u, a.units[u].next {
 			if a.units[u].kind != unitSlab || int(a.units[u].class) != c || a.units[u].prev != prev {
 				return fmt.Errorf("class %d: slab at unit %d is %+v", c, u, a.units[u])
 			}
-			roomy[u] = true
+			nonFull[u] = true
 		}
 	}
-	return checkUnits(a, binned, roomy)
+	return checkUnits(a, binned, nonFull)
 }
 
-func checkUnits(a *Arena, binned, roomy map[uint32]bool) error {
+func checkUnits(a *Arena, binned, nonFull map[uint32]bool) error {
 	afterFree := false
 	for i := uint32(1); i < uint32(len(a.units)); {
 		u := a.units[i]
@@ -66,10 +66,10 @@ func checkUnits(a *Arena, binned, roomy map[uint32]bool) error {
 			delete(binned, i)
 			i += u.n
 		case unitSlab:
-			if hasRoom := u.live < classes[u.class].blocks; hasRoom != roomy[i] {
-				return fmt.Errorf("unit %d: %d of %d blocks in use, linked %v", i, u.live, classes[u.class].blocks, roomy[i])
+			if hasRoom := u.live < classes[u.class].blocks; hasRoom != nonFull[i] {
+				return fmt.Errorf("unit %d: %d of %d blocks in use, linked %v", i, u.live, classes[u.class].blocks, nonFull[i])
 			}
-			delete(roomy, i)
+			delete(nonFull, i)
 			for j := uint32(1); j < uint32(classes[u.class].units); j++ {
 				if b := a.units[i+j]; b.kind != unitBody || b.n != j || b.class != u.class {
 					return fmt.Errorf("unit %d: body of a slab is %+v", i+j, b)
@@ -83,20 +83,20 @@ func checkUnits(a *Arena, binned, roomy map[uint32]bool) error {
 		}
 	}
 	switch {
-	case len(binned)+len(roomy) != 0:
-		return fmt.Errorf("linked but not met: runs %v, slabs %v", binned, roomy)
+	case len(binned)+len(nonFull) != 0:
+		return fmt.Errorf("linked but not met: runs %v, slabs %v", binned, nonFull)
 	}
 	return nil
 }
 
-func TestCheckSeesDamage(t *testing.T) {
+func TestCheckDetectsCorruption(t *testing.T) {
 	for name, damage := range map[string]func(a *Arena){
 		"used":   func(a *Arena) { a.used++ },
 		"live":   func(a *Arena) { a.units[1].live++ },
-		"roomy":  func(a *Arena) { a.roomy[classOf(8)] = 0 },
+		"roomy":  func(a *Arena) { a.nonFull[classOf(8)] = 0 },
 		"bins":   func(a *Arena) { a.bins = [numBins]uint32{} },
-		"marked": func(a *Arena) { a.marked++ },
-		"marks":  func(a *Arena) { a.unmark(2, 1); a.mark(1, 1) },
+		"marked": func(a *Arena) { a.numDirty++ },
+		"marks":  func(a *Arena) { a.clearDirty(2, 1); a.markDirty(1, 1) },
 		"length": func(a *Arena) { a.units[2].n++ },
 	} {
 		a := newArena(t)
@@ -130,7 +130,7 @@ func TestClasses(t *testing.T) {
 		if c.size%8 != 0 || int(c.size)*int(c.blocks) > slab || slab-int(c.size)*int(c.blocks) > slab/8 {
 			t.Errorf("class %d: %d blocks of %d in %d bytes", i, c.blocks, c.size, slab)
 		}
-		if slab/leastGranule-1 >= noBlock && slab-int(c.size) >= noBlock*leastGranule {
+		if slab/minGranule-1 >= noBlock && slab-int(c.size) >= noBlock*minGranule {
 			t.Errorf("class %d: the last block's offset means none", i)
 		}
 	}
@@ -138,7 +138,7 @@ func TestClasses(t *testing.T) {
 		t.Errorf("the largest class is %d, want %d", last, maxSmall)
 	}
 	for _, size := range []int{maxSmall + 1, maxSmall + pageSize, 1<<20 - 1, 1 << 20, 1<<20 + 1} {
-		if got := RoundUp(size); got < size || got-size >= pageSize || (got+hugeLead)%pageSize != 0 {
+		if got := RoundUp(size); got < size || got-size >= pageSize || (got+hugePadding)%pageSize != 0 {
 			t.Errorf("RoundUp(%d) = %d", size, got)
 		}
 	}
@@ -149,10 +149,10 @@ func TestAlignment(t *testing.T) {
 	for size := 8; size <= maxSmall; size *= 2 {
 		for range 3 {
 			r := a.Alloc(size)
-			if off := int(r) * leastGranule; off%size != 0 {
+			if off := int(r) * minGranule; off%size != 0 {
 				t.Errorf("a block of %d lies at %#x", size, off)
 			}
-			// The range itself begins at a page: of more than that no block can be sure.
+			// The range itself is only page-aligned, so no larger alignment is guaranteed.
 			if at := uintptr(a.Ptr(r)); at%uintptr(min(size, pageSize)) != 0 {
 				t.Errorf("a block of %d lies at address %#x", size, at)
 			}
@@ -189,29 +189,29 @@ func TestMemoryReturns(t *testing.T) {
 			t.Errorf("size %d: %d bytes in use after all was freed", size, a.Used())
 		}
 	}
-	for a.Spare(); a.Purge(1 << 20); {
+	for a.IdleBytes(); a.Purge(1 << 20); {
 	}
 	if m := a.Mapped(); m != 0 {
 		t.Errorf("%d bytes stay mapped in an empty arena", m)
 	}
 }
 
-// TestSpare: what was free and needed again since the last look is not to spare, nor is as much beside it, until the
-// load ends.
-func TestSpare(t *testing.T) {
+// TestIdleBytes checks that recently reused memory, and the same amount of headroom, is not idle until the workload
+// stops.
+func TestIdleBytes(t *testing.T) {
 	a := newArena(t)
 	kept, short := a.Alloc(3<<20), a.Alloc(1<<20)
 	a.Free(kept)
-	a.Spare()
+	a.IdleBytes()
 	for range 3 {
 		a.Free(short)
 		short = a.Alloc(1 << 20)
-		if n := a.Spare(); n != 2<<20 {
+		if n := a.IdleBytes(); n != 2<<20 {
 			t.Errorf("%d bytes to spare, want 2 MiB", n)
 		}
 	}
 	turns := 1
-	for ; a.Spare() < 3<<20 && turns < 100; turns++ {
+	for ; a.IdleBytes() < 3<<20 && turns < 100; turns++ {
 	}
 	if turns < 5 || turns > 20 {
 		t.Errorf("%d turns until all is to spare that a load has used", turns)
@@ -256,8 +256,9 @@ func TestFullArenaPanics(t *testing.T) {
 	t.Error("no panic")
 }
 
-// TestHasRoom: an arena that says yes has room, and says yes again when much was freed, be it here and there.
-func TestHasRoom(t *testing.T) {
+// TestCanAlloc checks that allocations succeed after CanAlloc returns true, and that it returns true again after many
+// scattered frees.
+func TestCanAlloc(t *testing.T) {
 	for _, size := range []int{100, 3000, 20_000, 100_000, 1 << 20} {
 		a, err := New(32 << 20)
 		if err != nil {
@@ -265,27 +266,27 @@ func TestHasRoom(t *testing.T) {
 		}
 		defer a.Release()
 		near := false
-		a.Near = func() { near = true }
+		a.OnNearlyFull = func() { near = true }
 		var refs []Ref
-		for a.HasRoom(size) {
+		for a.CanAlloc(size) {
 			refs = append(refs, a.Alloc(size))
 		}
-		if a.Used() < 18<<20 || !near || !a.Ends() {
-			t.Errorf("size %d: no room beside %d bytes; Near called: %v, Ends: %v", size, a.Used(), near, a.Ends())
+		if a.Used() < 18<<20 || !near || !a.NearlyFull() {
+			t.Errorf("size %d: no room beside %d bytes; Near called: %v, Ends: %v", size, a.Used(), near, a.NearlyFull())
 		}
-		if !a.HasRest(1 << 20) {
+		if !a.CanAllocFromReserve(1 << 20) {
 			t.Errorf("size %d: nothing is left for commands that free memory", size)
 		}
 		for i := 0; i < len(refs); i += 2 {
 			a.Free(refs[i])
 		}
-		if !a.HasRoom(min(size, 100_000)) {
+		if !a.CanAlloc(min(size, 100_000)) {
 			t.Errorf("size %d: half of the blocks are free, and there is no room", size)
 		}
 	}
 }
 
-// fill writes a content that depends on id and place; filled says whether it is there.
+// fill writes a pattern that depends on id and the position; filled verifies it.
 func fill(b []byte, id uint32) {
 	for i := range b {
 		b[i] = byte(uint32(i)*7 + id*13 + uint32(i)>>8)
@@ -301,7 +302,7 @@ func filled(b []byte, id uint32) bool {
 	return true
 }
 
-// model runs operations on an arena and on a list of what should be in it.
+// model applies operations to an arena and to a list of the expected blocks.
 type model struct {
 	t      testing.TB
 	a      *Arena
@@ -364,7 +365,7 @@ func (m *model) check() {
 	}
 }
 
-// finish frees everything and expects the arena to be as new.
+// finish frees all blocks and checks that the arena is empty.
 func (m *model) finish() {
 	for len(m.blocks) > 0 {
 		m.free(len(m.blocks) - 1)
@@ -373,7 +374,7 @@ func (m *model) finish() {
 	for m.a.Purge(unitSize) {
 	}
 	m.check()
-	if n := m.a.countMarks(); n != 0 || m.a.units[len(m.a.units)-1].kind == unitFree {
+	if n := m.a.countDirty(); n != 0 || m.a.units[len(m.a.units)-1].kind == unitFree {
 		m.t.Fatalf("%d units still have memory, the last one is %+v", n, m.a.units[len(m.a.units)-1])
 	}
 }
@@ -384,7 +385,7 @@ func randomSize(rng *rand.Rand) int {
 		return 1 + rng.IntN(maxSmall)
 	case 1: // huge
 		return maxSmall + 1 + rng.IntN(6*unitSize)
-	case 2: // the edges of classes
+	case 2: // class boundaries
 		return int(classes[rng.IntN(numClasses)].size) + rng.IntN(2)
 	default:
 		return 1 + rng.IntN(200)
@@ -398,7 +399,7 @@ func testAgainstModel(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		m := &model{t: t, a: newArena(t)}
 		for step := range 1000 {
-			// Waves of growth and shrinkage, so that runs of units become free and are joined.
+			// Alternate between growing and shrinking, so that runs are freed and coalesced.
 			growing := step/250%2 == 0
 			switch n := len(m.blocks); {
 			case n == 0 || rng.IntN(10) < 3 || growing && rng.IntN(2) == 0:
@@ -451,7 +452,7 @@ func FuzzOperations(f *testing.F) {
 	})
 }
 
-// TestLargeBlocks has more in a few blocks than the range of an arena in Go's heap could hold.
+// TestLargeBlocks allocates more in a few blocks than a heap-backed address range can hold.
 func TestLargeBlocks(t *testing.T) {
 	a, err := New(MaxSize)
 	if err != nil {
@@ -486,29 +487,29 @@ func TestLargeBlocks(t *testing.T) {
 	}
 }
 
-// TestLend: a lent block keeps its place and its bytes until the last reader has given it back.
-func TestLend(t *testing.T) {
+// TestPin checks that a pinned block keeps its address and contents until the last Unpin.
+func TestPin(t *testing.T) {
 	for _, size := range []int{40, 9_000, 100_000, 5_000_000} {
 		a := newArena(t)
 		a.Alloc(size)
 		r := a.Alloc(size)
 		lent := a.View(r, size)[size/2 : size/2+4]
 		copy(lent, "text")
-		_, first := a.Lend(lent)
-		view, second := a.Lend(lent[1:])
-		if first == nil || first != second || !a.Lent(r) || first.Keepers() != 0 || string(view) != "ext" {
+		_, first := a.Pin(lent)
+		view, second := a.Pin(lent[1:])
+		if first == nil || first != second || !a.IsPinned(r) || first.Retainers() != 0 || string(view) != "ext" {
 			t.Fatalf("%d bytes: the block was not found: %v, %v, %q", size, first, second, view)
 		}
 		used := a.Used()
-		own := a.Own(r)
+		own := a.Unshare(r)
 		copy(a.View(own, size)[size/2:], "edit")
-		first.Return()
-		if own == r || string(lent) != "text" || a.Used() != used+used/2 || a.Loans() != 1 || second.Keepers() != 1 {
+		first.Unpin()
+		if own == r || string(lent) != "text" || a.Used() != used+used/2 || a.PinCount() != 1 || second.Retainers() != 1 {
 			t.Errorf("%d bytes: what was lent was changed or freed: %q, %d bytes in use", size, lent, a.Used())
 		}
-		second.Return()
-		if a.Used() != used || a.Loans() != 0 || a.Own(own) != own {
-			t.Errorf("%d bytes: %d are in use, want %d; %d loans", size, a.Used(), used, a.Loans())
+		second.Unpin()
+		if a.Used() != used || a.PinCount() != 0 || a.Unshare(own) != own {
+			t.Errorf("%d bytes: %d are in use, want %d; %d loans", size, a.Used(), used, a.PinCount())
 		}
 		if err := a.Check(); err != nil {
 			t.Error(err)
@@ -516,12 +517,12 @@ func TestLend(t *testing.T) {
 	}
 }
 
-// TestLendOthers: what lies in no block of the arena is not lent.
-func TestLendOthers(t *testing.T) {
+// TestPinForeignMemory checks that memory outside the arena's blocks is not pinned.
+func TestPinForeignMemory(t *testing.T) {
 	a, other := newArena(t), newArena(t)
 	a.Alloc(100_000)
 	for _, p := range [][]byte{[]byte("heap"), other.View(other.Alloc(100_000), 100_000)} {
-		if _, l := a.Lend(p); l != nil {
+		if _, l := a.Pin(p); l != nil {
 			t.Errorf("%d bytes that are not the arena's were lent", len(p))
 		}
 	}

@@ -4,7 +4,7 @@ package arena
 
 import "unsafe"
 
-// checker is empty without the tag invariants.
+// checker does nothing unless the invariants build tag is set.
 type checker struct{}
 
 func (*checker) alloc(Ref, int)                    {}

@@ -10,8 +10,8 @@ import (
 
 const poison = 0xDB
 
-// checker knows every block in use, and that the free ones were not written to. Searches in vector sets read blocks
-// while others are allocated and freed.
+// checker tracks all allocated blocks and poisons freed ones, to detect double frees and use after free. It has a lock
+// because vector searches read blocks while other blocks are allocated and freed.
 type checker struct {
 	mu     sync.RWMutex
 	blocks map[Ref]int
@@ -55,7 +55,7 @@ func (k *checker) free(r Ref, p unsafe.Pointer) {
 }
 
 func (k *checker) unpoison(r Ref, p unsafe.Pointer, size int) {
-	b := unsafe.Slice((*byte)(p), size)[2:] // the first two link the free blocks
+	b := unsafe.Slice((*byte)(p), size)[2:] // the first two bytes hold the free list link
 	for i := range b {
 		if b[i] != poison {
 			panic(fmt.Sprintf("BUG: arena: byte %d of ref %#x was written after it was freed", i+2, uint32(r)))

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// expectPanic runs f and wants a panic whose message contains the words.
+// expectPanic checks that f panics with a message that contains words.
 func expectPanic(t *testing.T, words string, f func()) {
 	t.Helper()
 	defer func() {
@@ -32,7 +32,7 @@ func TestMisuseIsCaught(t *testing.T) {
 		expectPanic(t, "free or none", func() { a.Free(r) })
 		expectPanic(t, "free or none", func() { a.View(r, 1) })
 		if size > maxSmall {
-			continue // freed huge blocks are not looked at when they are used again
+			continue // the poison of huge blocks is not checked on reuse
 		}
 		if view[size-1] != poison {
 			t.Errorf("size %d: the freed block still holds %#x", size, view[size-1])

@@ -6,23 +6,23 @@ const (
 	unitShift = 16
 	unitSize  = 1 << unitShift
 
-	maxSmall      = 64 << 10 // larger blocks are runs of units
-	oneUnitMax    = 8 << 10  // blocks up to here live in slabs of one unit
+	maxSmall      = 64 << 10 // larger blocks are huge blocks, which occupy runs of units
+	oneUnitMax    = 8 << 10  // blocks up to this size use single-unit slabs
 	wideSlabUnits = 8
 	numClasses    = 16 + 8*9
 )
 
 // class describes one size class.
 type class struct {
-	size     uint32 // of a block, in bytes
-	granules uint16 // the same
-	blocks   uint16 // in a slab
-	units    uint8  // in a slab
+	size     uint32 // block size, in bytes
+	granules uint16 // block size, in granules
+	blocks   uint16 // blocks per slab
+	units    uint8  // units per slab
 }
 
-var classes = makeClasses(leastGranule)
+var classes = makeClasses(minGranule)
 
-// makeClasses makes the classes for a size of granules, in bytes.
+// makeClasses computes the size classes for a granule size in bytes.
 func makeClasses(granule int) (cs [numClasses]class) {
 	for i := range cs {
 		size := (classBytes(i) + granule - 1) / granule * granule
@@ -47,7 +47,7 @@ func classBytes(i int) int {
 	return base + base/8*(i%8+1)
 }
 
-// classOf is the smallest class that holds size bytes, 0 < size <= maxSmall.
+// classOf returns the smallest class that holds size bytes, for 0 < size <= maxSmall.
 func classOf(size int) int {
 	if size <= 128 {
 		return (size - 1) >> 3
@@ -56,7 +56,7 @@ func classOf(size int) int {
 	return 16 + (log-7)*8 + (size-1-1<<log)>>(log-3)
 }
 
-// RoundUp is the size of the block that Alloc(size) returns.
+// RoundUp returns the size of the block that Alloc(size) allocates.
 func RoundUp(size int) int {
 	if size <= maxSmall {
 		return int(classes[classOf(size)].size)

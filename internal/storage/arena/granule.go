@@ -5,59 +5,59 @@ import (
 	"sync"
 )
 
-// Refs count granules of 8 bytes, unless the process has asked for larger arenas. Then all blocks are multiples of 16
-// bytes or more, and each takes half a granule more on average. Which size that is costs nothing that could be measured
-// when a ref becomes a pointer: a multiplication in place of a shift.
+// Refs count granules of 8 bytes, unless the process needs larger arenas. In that case all blocks are multiples of 16
+// bytes or more, which wastes half a granule per block on average. The variable granule size has no measurable cost:
+// converting a ref to a pointer takes a multiplication instead of a shift.
 
-// MaxSize is the size in bytes of the largest arena, unless Widen was called.
+// MaxSize is the maximum size of an arena in bytes, unless Widen was called.
 const MaxSize = 32 << 30
 
 const (
-	leastGranule = 8
-	mostGranule  = 128
+	minGranule = 8
+	maxGranule = 128
 )
 
 var (
-	granule  uintptr = leastGranule // bytes
-	refShift uint8   = 13           // bits of a ref that count the granules of a unit
+	granule  uintptr = minGranule // in bytes
+	refShift uint8   = 13         // log2 of the number of granules per unit
 
-	living struct { // arenas
+	liveArenas struct { // arenas that have not been released
 		sync.Mutex
 		n int
 	}
 )
 
-// Widen has refs count granules of the size with which an arena can have size bytes, 512 GiB at most. That is not
-// possible while arenas with smaller granules are in use; larger ones stay.
+// Widen sets the process-wide granule size so that an arena can have size bytes, up to 512 GiB. The granule size cannot
+// change while arenas exist: Widen then fails if their granules are too small, and otherwise keeps the current size.
 func Widen(size int64) error {
-	g, shift := uintptr(leastGranule), uint8(13)
-	for ; int64(g)<<32 < size && g < mostGranule; g *= 2 {
+	g, shift := uintptr(minGranule), uint8(13)
+	for ; int64(g)<<32 < size && g < maxGranule; g *= 2 {
 		shift--
 	}
-	living.Lock()
-	defer living.Unlock()
+	liveArenas.Lock()
+	defer liveArenas.Unlock()
 	switch {
-	case g == granule, g < granule && living.n != 0:
+	case g == granule, g < granule && liveArenas.n != 0:
 		return nil
-	case living.n != 0:
-		return fmt.Errorf("other arenas of this process can have %d GiB, and all must be alike", largest()>>30)
+	case liveArenas.n != 0:
+		return fmt.Errorf("other arenas of this process can have %d GiB, and all must be alike", maxArenaSize()>>30)
 	}
 	granule, refShift, classes = g, shift, makeClasses(int(g))
 	return nil
 }
 
-// count notes that there are so many arenas more.
-func count(n int) {
-	living.Lock()
-	living.n += n
-	living.Unlock()
+// addLiveArenas adds n to the number of live arenas.
+func addLiveArenas(n int) {
+	liveArenas.Lock()
+	liveArenas.n += n
+	liveArenas.Unlock()
 }
 
-// largest is the size in bytes of the largest arena.
-func largest() int64 { return int64(granule) << 32 }
+// maxArenaSize returns the maximum size of an arena in bytes, for the current granule size.
+func maxArenaSize() int64 { return int64(granule) << 32 }
 
-// unitOf is the unit in which block r begins.
+// unitOf returns the unit in which block r starts.
 func unitOf(r Ref) uint32 { return uint32(r >> (refShift & 31)) }
 
-// refOf is the ref of a block that begins where unit u does.
+// refOf returns the ref of the start of unit u.
 func refOf(u uint32) Ref { return Ref(u) << (refShift & 31) }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestWiden: arenas of any size work alike, and have room for as much as was asked for.
+// TestWiden checks that arenas work with every granule size and have the requested capacity.
 func TestWiden(t *testing.T) {
 	defer func() {
 		if err := Widen(0); err != nil {
@@ -33,9 +33,9 @@ func TestWiden(t *testing.T) {
 	}
 }
 
-// testEnd uses memory near the end of an arena of size bytes, and none before.
+// testEnd allocates only near the end of an arena of size bytes.
 func testEnd(t *testing.T, size int64) {
-	if setsAside {
+	if useOffArena {
 		t.Skip("an arena in Go's heap is small")
 	}
 	a, err := New(size)
@@ -43,7 +43,7 @@ func testEnd(t *testing.T, size int64) {
 		t.Fatal(err)
 	}
 	defer a.Release()
-	if err := Widen(0); err != nil || largest() < size {
+	if err := Widen(0); err != nil || maxArenaSize() < size {
 		t.Errorf("while an arena is in use refs got another unit, or an error: %v", err)
 	}
 	const large = 4 << 30

@@ -10,7 +10,7 @@ import (
 
 const mapNoReserve = 0
 
-// addressesLeft is without a limit here: Fit tries what it gets.
+// addressesLeft reports no limit on this platform, so Fit has to probe.
 func addressesLeft() int64 { return math.MaxInt64 }
 
 func noHugePages([]byte)   {}

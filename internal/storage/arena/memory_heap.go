@@ -9,21 +9,22 @@ import (
 	"unsafe"
 )
 
-// memory is one large slice without pointers: what the race detector can watch, and what every system has. The
-// runtime takes it from the system untouched, so it costs nothing until it is used.
+// memory is one large pointer-free slice, which works on every platform and is visible to the race detector. The
+// runtime does not touch newly mapped memory, so the slice costs nothing until it is used.
 type memory struct{ b []byte }
 
 const heapRange = 64 << 20
 
-const setsAside = true
+const useOffArena = true
 
 var heapRanges atomic.Int64
 
-// HeapBytes is how much of Go's heap arenas have reserved, in bytes. Most of that may never have been used.
-func HeapBytes() int64 { return heapRanges.Load()*heapRange + heapAside.Load() }
+// HeapBytes returns the number of bytes that arenas have reserved on the Go heap. Most of them may never have been
+// used.
+func HeapBytes() int64 { return heapRanges.Load()*heapRange + totalOffArena.Load() }
 
-// unused are ranges that were released, for the next arenas. Left to the garbage collector they would come back
-// as memory that the runtime clears from end to end.
+// unused holds released ranges for reuse. If the garbage collector recycled them, the runtime would zero them
+// completely.
 var unused struct {
 	sync.Mutex
 	list [][]byte
@@ -42,7 +43,7 @@ func (m *memory) reserve(int64) error {
 	return nil
 }
 
-// addressesLeft is without a limit here: the heap knows its own.
+// addressesLeft reports no limit, because the Go heap enforces its own.
 func addressesLeft() int64 { return math.MaxInt64 }
 
 func (m *memory) base() unsafe.Pointer { return unsafe.Pointer(&m.b[0]) }

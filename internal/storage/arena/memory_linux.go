@@ -12,7 +12,7 @@ import (
 
 const mapNoReserve = unix.MAP_NORESERVE
 
-// addressesLeft is how many bytes of address space the process may still take.
+// addressesLeft returns the number of bytes of address space that the process may still reserve.
 func addressesLeft() int64 {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_AS, &limit); err != nil || limit.Cur > math.MaxInt64 {
@@ -20,16 +20,17 @@ func addressesLeft() int64 {
 	}
 	pages := int64(0)
 	if b, err := os.ReadFile("/proc/self/statm"); err == nil {
-		_, _ = fmt.Sscan(string(b), &pages) // 0 where there is no such file: then the arenas get a little more
+		_, _ = fmt.Sscan(string(b), &pages) // on failure pages stays 0, and the arenas get slightly more
 	}
 	return int64(limit.Cur) - pages*int64(os.Getpagesize())
 }
 
-// noHugePages keeps the kernel from backing sparse slabs with pages of 2 MiB. Failure costs memory, nothing else.
+// noHugePages disables transparent huge pages, which would waste memory on sparse slabs. A failure is otherwise
+// harmless.
 func noHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_NOHUGEPAGE) }
 
-// populatePages has the kernel provide pages all at once, at a fraction of what it costs when they are touched one by
-// one. Kernels before 5.14 do not know how: they do it one by one.
+// populatePages pre-faults pages in one system call, which is much cheaper than individual page faults. It has no
+// effect before Linux 5.14.
 func populatePages(b []byte) { _ = unix.Madvise(b, unix.MADV_POPULATE_WRITE) }
 
 func discardPages(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }

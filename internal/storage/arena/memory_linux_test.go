@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// residentPages is the process's resident memory in pages, as the kernel counts it.
+// residentPages returns the resident set size of the process, in pages.
 func residentPages(t *testing.T) (n int) {
 	t.Helper()
 	b, err := os.ReadFile("/proc/self/statm")
@@ -24,7 +24,7 @@ func residentPages(t *testing.T) (n int) {
 	return n
 }
 
-// TestSystemGetsMemoryBack looks at what the kernel sees: an arena costs nothing before it is used and after it was.
+// TestSystemGetsMemoryBack checks that an arena has no resident memory before and after its use.
 func TestSystemGetsMemoryBack(t *testing.T) {
 	const pages = 64 << 20 / pageSize
 	for _, size := range []int{1000, 48 << 10, 1 << 20} {
@@ -49,9 +49,9 @@ func TestSystemGetsMemoryBack(t *testing.T) {
 	}
 }
 
-// TestHugeBlocksUseMemoryAgain: a huge block that follows one of its size asks the system for nothing, and where slabs
-// were before, only the pages that a block uses stay with the arena.
-func TestHugeBlocksUseMemoryAgain(t *testing.T) {
+// TestHugeBlocksReuseMemory checks that a huge block reuses the pages of a freed block of the same size, and that it
+// keeps only the pages it needs when it replaces slabs.
+func TestHugeBlocksReuseMemory(t *testing.T) {
 	const size, blocks, rounds = 70_000, 400, 100
 	faults := func() int64 {
 		var r unix.Rusage
@@ -89,8 +89,8 @@ func TestHugeBlocksUseMemoryAgain(t *testing.T) {
 	}
 }
 
-// TestStrip: an arena that is about to be released gives up what is in use as well, piece by piece.
-func TestStrip(t *testing.T) {
+// TestDiscardStep checks that DiscardStep incrementally releases even allocated memory.
+func TestDiscardStep(t *testing.T) {
 	const size, step = 64 << 20, 1 << 20
 	a := newArena(t)
 	before := residentPages(t)
@@ -99,7 +99,7 @@ func TestStrip(t *testing.T) {
 		a.View(r, size)[i] = 1
 	}
 	steps := 1
-	for a.Strip(step) {
+	for a.DiscardStep(step) {
 		steps++
 	}
 	if after := residentPages(t); after-before > size/pageSize/4 || steps < size/step || steps > size/step+commitUnits {

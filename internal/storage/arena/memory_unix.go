@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// memory is a range of addresses reserved with no access: it counts for nothing, not even where the kernel does
-// not overcommit, until commit opens it.
+// memory is an address range mapped with PROT_NONE. It does not count as memory, even with overcommit disabled, until
+// commit makes it accessible.
 type memory struct{ b []byte }
 
 func (m *memory) reserve(size int64) (err error) {
@@ -27,7 +27,7 @@ func (m *memory) commit(from, to int64) error {
 	return unix.Mprotect(m.b[from:to], unix.PROT_READ|unix.PROT_WRITE)
 }
 
-// discard gives memory back. What the range holds afterwards is undefined.
+// discard returns memory to the operating system. The contents of the range become undefined.
 func (m *memory) discard(from, n int64) { discardPages(m.b[from : from+n]) }
 
 func (m *memory) release() error {

@@ -21,7 +21,7 @@ func (m *memory) reserve(size int64) (err error) {
 	return err
 }
 
-// addressesLeft is without a limit here: Fit tries what it gets.
+// addressesLeft reports no limit on this platform, so Fit has to probe.
 func addressesLeft() int64 { return math.MaxInt64 }
 
 func (m *memory) base() unsafe.Pointer { return *(*unsafe.Pointer)(unsafe.Pointer(&m.addr)) }
@@ -32,10 +32,10 @@ func (m *memory) commit(from, to int64) error {
 	return err
 }
 
-// populatePages is for systems where pages may be asked for in advance.
+// populatePages does nothing on Windows.
 func populatePages([]byte) {}
 
-// discard gives memory back. What the range holds afterwards is undefined.
+// discard returns memory to the operating system. The contents of the range become undefined.
 func (m *memory) discard(from, n int64) {
 	at := m.addr + uintptr(from)
 	_ = windows.VirtualFree(at, uintptr(n), windows.MEM_DECOMMIT)

@@ -5,9 +5,9 @@ import (
 	"unsafe"
 )
 
-// Peek is the address of byte off of block r for reading up to 64 bytes without the owner's lock, or nil if they are
-// not all inside the memory that was ever in use. What is read there may be anything: it is good for prefetching, where
-// a wrong guess costs nothing. CanPeek says whether it may be used at all.
+// Peek returns the address of byte off of block r, from which up to 64 bytes may be read without the owner's lock. It
+// returns nil if these bytes are not all committed. The bytes may be arbitrary, so Peek is only useful for prefetching.
+// The result may be dereferenced only if CanPeek is true.
 func (a *Arena) Peek(r Ref, off uintptr) unsafe.Pointer {
 	at := uintptr(r)*granule + off
 	if at+64 > uintptr(atomic.LoadUint32(&a.committed))<<unitShift {

@@ -2,6 +2,6 @@
 
 package arena
 
-// CanPeek says that memory which was once in use stays readable, so that Peek cannot fault. Not so where giving memory
-// back takes the pages away; and under the race detector unlocked reads are what it is there to report.
+// CanPeek reports whether addresses from Peek can be read safely. It is false on platforms that unmap purged pages, and
+// in builds that check memory accesses.
 const CanPeek = false

@@ -2,5 +2,6 @@
 
 package arena
 
-// CanPeek says that memory which was once in use stays readable, so that Peek cannot fault.
+// CanPeek reports whether addresses from Peek can be read safely. In this build, committed memory always stays
+// readable.
 const CanPeek = true

@@ -2,39 +2,42 @@ package arena
 
 import "unsafe"
 
-// A large value that comes from a connection need not be copied. The connection borrows a new block and reads into it,
-// with what comes before the value in the bytes that a huge block leaves unused in front:
+// Large values can be received from a connection without copying. The connection pins a new block and reads the request
+// directly into it. The bytes before the value go into the padding in front of the huge block:
 //
 //	      | block
 //	SET k | the value ................ | EX 10
 //
-// If Store is then given the value, the block is the result. Else it is freed when the loan ends.
+// If the value is then passed to Store, Store adopts the block. Otherwise the block is freed when it is unpinned.
 
-// Receive lends room for front bytes and for size more, which lie in a new block. Until Store takes the block it does
-// not count as used. l is nil if there is no such room; there is none for a size of 64 KiB or less.
-func (a *Arena) Receive(front, size int) (room []byte, l *Loan) {
-	if front > hugeLead || size <= maxSmall || setsAside && size >= asideFrom || !a.HasRoom(size) {
+// Receive allocates and pins a receive buffer of front+size bytes, of which the last size bytes are in a new block. The
+// block does not count toward Used until Store adopts it. The pin is nil if there is not enough space, front exceeds
+// the padding, or size is 64 KiB or less.
+func (a *Arena) Receive(front, size int) (buf []byte, pin *Pin) {
+	if front > hugePadding || size <= maxSmall || useOffArena && size >= minOffArena || !a.CanAlloc(size) {
 		return nil, nil
 	}
 	r := a.Alloc(size)
-	l = a.loanOf(r)
-	l.receives, l.uncounted = true, a.Size(r)
-	l.freed.Store(true)
-	a.Charge(-l.uncounted)
-	return unsafe.Slice((*byte)(unsafe.Add(a.Ptr(r), -front)), front+size), l
+	pin = a.addPin(r)
+	pin.receiving, pin.uncounted = true, a.Size(r)
+	pin.freed.Store(true)
+	a.Charge(-pin.uncounted)
+	return unsafe.Slice((*byte)(unsafe.Add(a.Ptr(r), -front)), front+size), pin
 }
 
-// Receives says whether block r is lent by Receive. Then the borrower also uses bytes behind the value.
-func (a *Arena) Receives(r Ref) bool { return a.Lent(r) && a.lent[r].receives }
+// IsReceiving reports whether r is still pinned as a receive buffer. If so, the connection also uses the bytes after
+// the value.
+func (a *Arena) IsReceiving(r Ref) bool { return a.IsPinned(r) && a.pins[r].receiving }
 
-// Store returns a new block that begins with p, which is not empty: a copy, or the block in which p was received.
+// Store returns a block that starts with the bytes of p, which must not be empty. It adopts the block if p was received
+// into one, and otherwise copies p.
 func (a *Arena) Store(p []byte) Ref {
-	if len(a.lent) != 0 {
+	if len(a.pins) != 0 {
 		at := unsafe.Pointer(unsafe.SliceData(p))
-		if l := a.lent[a.blockOf(at)]; l != nil && l.uncounted != 0 && a.Ptr(l.r) == at {
-			l.count()
-			l.freed.Store(false)
-			return l.r
+		if pin := a.pins[a.blockOf(at)]; pin != nil && pin.uncounted != 0 && a.Ptr(pin.r) == at {
+			pin.count()
+			pin.freed.Store(false)
+			return pin.r
 		}
 	}
 	r := a.Alloc(len(p))
@@ -42,8 +45,8 @@ func (a *Arena) Store(p []byte) Ref {
 	return r
 }
 
-// count has a block of Receive count as used.
-func (l *Loan) count() {
-	l.a.Charge(l.uncounted)
-	l.uncounted = 0
+// count adds the size of a Receive block to Used.
+func (pin *Pin) count() {
+	pin.a.Charge(pin.uncounted)
+	pin.uncounted = 0
 }

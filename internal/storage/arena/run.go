@@ -8,30 +8,30 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Free runs of units are kept in bins: one for each length up to 63, the last one for all that is longer. The
-// first and the last unit of a run record its length, so that a neighbour finds it when it becomes free.
+// Free runs of units are kept in bins: one for each length up to 63, and one for all longer runs. The first and last
+// unit of a run store its length (boundary tags), so that a freed neighbor can be coalesced with it.
 const numBins = 64
 
-// hugeLead is how many bytes of its run a huge block leaves unused in front. AMD's Zen 3 and 4 copy nine times slower
-// if the destination lies 1 to 31 bytes further into its page than the source. That is what the kernel does with a
-// value at the start of a page, which a reply has behind a header such as "$500000\r\n".
-const hugeLead = 512
+// hugePadding is the number of unused bytes in front of a huge block. AMD Zen 3 and Zen 4 copy nine times slower if the
+// page offset of the destination is 1 to 31 bytes above that of the source. The kernel would hit this case when it
+// copies a page-aligned value that follows a reply header such as "$500000\r\n".
+const hugePadding = 512
 
-// unitsOf is the number of units that hold a huge block of size bytes.
-func unitsOf(size int) uint32 { return uint32((hugeLead + size + unitSize - 1) >> unitShift) }
+// unitsOf returns the number of units for a huge block of size bytes.
+func unitsOf(size int) uint32 { return uint32((hugePadding + size + unitSize - 1) >> unitShift) }
 
-// pagesOf is the number of pages that hold a huge block of size bytes.
-func pagesOf(size int) uint32 { return uint32((hugeLead + size + pageSize - 1) / pageSize) }
+// pagesOf returns the number of pages for a huge block of size bytes.
+func pagesOf(size int) uint32 { return uint32((hugePadding + size + pageSize - 1) / pageSize) }
 
-// hugeSize is the size in bytes of a huge block that has so many pages.
-func hugeSize(pages uint32) int { return int(pages)*pageSize - hugeLead }
+// hugeSize returns the usable size in bytes of a huge block with the given number of pages.
+func hugeSize(pages uint32) int { return int(pages)*pageSize - hugePadding }
 
-// hugeRef is the huge block whose run begins with unit u.
-func hugeRef(u uint32) Ref { return refOf(u) + Ref(hugeLead/granule) }
+// hugeRef returns the ref of the huge block whose run starts at unit u.
+func hugeRef(u uint32) Ref { return refOf(u) + Ref(hugePadding/granule) }
 
 func binOf(n uint32) uint32 { return min(n, numBins) - 1 }
 
-// allocRun takes n adjacent units: the first run that is long enough, else new ones at the end of the range.
+// allocRun allocates n adjacent units from the first free run that is long enough, or else from the end of the range.
 func (a *Arena) allocRun(n uint32) uint32 {
 	u := a.findRun(n)
 	if u != 0 {
@@ -43,7 +43,7 @@ func (a *Arena) allocRun(n uint32) uint32 {
 	return u
 }
 
-// findRun is a free run of at least n units, or 0.
+// findRun returns the first unit of a free run of at least n units, or 0.
 func (a *Arena) findRun(n uint32) uint32 {
 	for b := binOf(n); b < numBins; b++ {
 		for u := a.bins[b]; u != 0; u = a.units[u].next {
@@ -55,7 +55,8 @@ func (a *Arena) findRun(n uint32) uint32 {
 	return 0
 }
 
-// takeAt takes n units at u if they are free, or if no unit from u on is in use.
+// takeAt allocates the n units starting at u, extending the used range if needed. It returns false if any of them is in
+// use.
 func (a *Arena) takeAt(u, n uint32) bool {
 	top, free := uint32(len(a.units)), uint32(0)
 	if u < top {
@@ -78,7 +79,7 @@ func (a *Arena) takeAt(u, n uint32) bool {
 	return true
 }
 
-// takeRun unlinks the free run at u and gives back what is beyond n units.
+// takeRun allocates the first n units of the free run at u. The remainder stays free.
 func (a *Arena) takeRun(u, n uint32) {
 	total := a.units[u].n
 	a.unlinkRun(u)
@@ -89,10 +90,10 @@ func (a *Arena) takeRun(u, n uint32) {
 }
 
 func (a *Arena) extend(n uint32) {
-	if !a.reaches(n+nearUnits) && a.Near != nil {
-		a.Near()
+	if !a.canExtend(n+nearUnits) && a.OnNearlyFull != nil {
+		a.OnNearlyFull()
 	}
-	if !a.open(uint32(len(a.units)) + n) {
+	if !a.commit(uint32(len(a.units)) + n) {
 		a.fail(n)
 	}
 	for range n {
@@ -100,9 +101,9 @@ func (a *Arena) extend(n uint32) {
 	}
 }
 
-// freeRun makes n units at u free and joins them with free neighbours. Their memory stays until Purge.
+// freeRun frees the n units starting at u and coalesces them with free neighbors. They stay resident until Purge.
 func (a *Arena) freeRun(u, n uint32) {
-	a.mark(u, n)
+	a.markDirty(u, n)
 	for i := u; i < u+n; i++ {
 		a.units[i] = unit{}
 	}
@@ -148,9 +149,9 @@ func (a *Arena) unlinkRun(ui uint32) {
 }
 
 func (a *Arena) allocHuge(size int) Ref {
-	a.largest = max(a.largest, size)
-	if setsAside && size >= asideFrom {
-		r := a.allocAside(size)
+	a.maxAllocated = max(a.maxAllocated, size)
+	if useOffArena && size >= minOffArena {
+		r := a.allocOffArena(size)
 		if invariants.Enabled {
 			a.check.alloc(r, a.Size(r))
 		}
@@ -169,20 +170,20 @@ func (a *Arena) allocHuge(size int) Ref {
 	return r
 }
 
-// claim takes n units at u, which were free, for a huge block or for more of it, which uses the first pages of them.
-// These pages keep their memory, if they have any. The memory of the other pages, which is not counted as used, goes
-// back to the system unless it is little beside the block: giving it back takes as long as writing it.
+// claim prepares the n units starting at u for a huge block that uses the given number of their leading pages. These
+// pages stay resident if they are dirty. The remaining pages do not count as used and are purged, unless they are few
+// relative to the block, because purging a page costs as much as writing it.
 func (a *Arena) claim(u, n, pages uint32) {
 	used := int64(pages) * pageSize
 	rest := int64(n)<<unitShift - used
-	if a.unmark(u, n) && rest > used/8 {
+	if a.clearDirty(u, n) && rest > used/8 {
 		a.mem.discard(int64(u)<<unitShift+used, rest)
 	}
 }
 
-// growHuge enlarges or shrinks a huge block in place when the units behind it allow.
-func (a *Arena) growHuge(r Ref, size int) bool {
-	if setsAside && (size >= asideFrom || a.isAside(r)) || a.Lent(r) {
+// resizeHuge tries to grow or shrink a huge block in place, and reports whether it succeeded.
+func (a *Arena) resizeHuge(r Ref, size int) bool {
+	if useOffArena && (size >= minOffArena || a.isOffArena(r)) || a.IsPinned(r) {
 		return false
 	}
 	u := unitOf(r)
@@ -203,23 +204,23 @@ func (a *Arena) growHuge(r Ref, size int) bool {
 		a.mem.discard(from, min(int64(old-pages)*pageSize, int64(u+need)<<unitShift-from))
 	}
 	a.used += (int64(pages) - int64(a.units[u].bump)) * pageSize
-	a.units[u].n, a.units[u].bump, a.largest = need, pages, max(a.largest, size)
+	a.units[u].n, a.units[u].bump, a.maxAllocated = need, pages, max(a.maxAllocated, size)
 	if invariants.Enabled {
 		a.check.resize(r, hugeSize(pages))
 	}
 	return true
 }
 
-func (a *Arena) countMarks() (n uint32) {
-	for _, w := range a.marks {
+func (a *Arena) countDirty() (n uint32) {
+	for _, w := range a.dirty {
 		n += uint32(bits.OnesCount64(w))
 	}
 	return n
 }
 
-// Check walks the arena's books and reports the first contradiction. It is for tests.
+// Check verifies the arena's metadata and returns the first inconsistency. It is for tests.
 func (a *Arena) Check() error {
-	used, marked, binned := int64(0), uint32(0), uint32(0)
+	used, numDirty, binned := int64(0), uint32(0), uint32(0)
 	for i := uint32(1); i < uint32(len(a.units)); {
 		u := &a.units[i]
 		switch u.kind {
@@ -247,21 +248,21 @@ func (a *Arena) Check() error {
 			}
 			binned += u.n
 			for end := i + u.n; i < end; i++ {
-				if a.isMarked(i) {
-					marked++
+				if a.isDirty(i) {
+					numDirty++
 				}
 			}
 		default:
 			return fmt.Errorf("unit %d: unexpected kind %d", i, u.kind)
 		}
 	}
-	if all := a.countMarks(); all != marked || all != a.marked {
-		return fmt.Errorf("%d units are marked as free with memory, %d of them in free runs, counted are %d", all, marked, a.marked)
+	if all := a.countDirty(); all != numDirty || all != a.numDirty {
+		return fmt.Errorf("%d units are marked as free with memory, %d of them in free runs, counted are %d", all, numDirty, a.numDirty)
 	}
 	if binned != a.binned {
 		return fmt.Errorf("%d units are free, counted are %d", binned, a.binned)
 	}
-	used += a.asideBytes()
+	used += a.offArenaBytes()
 	if used != a.used {
 		return fmt.Errorf("used is %d, the blocks add up to %d", a.used, used)
 	}

@@ -1,4 +1,5 @@
-// Package entry is the layout of one key with its value in an arena.
+// Package entry defines the memory layout of a key and its value in an arena. It is the counterpart of Redis's robj
+// with an embedded key.
 //
 //	 0          1       2..4      5
 //	+----------+-------+---------+--------+--------+----------+-----+---------+
@@ -6,21 +7,24 @@
 //	|          |       | 24 bits | 1 2 4  | 0 1 2 4| 0 or 8   |     |         |
 //	+----------+-------+---------+--------+--------+----------+-----+---------+
 //
-// form is the type with its encoding. flags say how wide klen and vlen are, whether there is an expiry (Unix time in
-// milliseconds), whether a string lives in a block of its own or elements of another value expire, on which side of a
-// snapshot the entry is, and whether a snapshot is reading its value. clock is Redis's 24-bit access clock (seconds for
-// LRU; minutes and a logarithmic counter for LFU).
+// form holds the type and the encoding. clock is Redis's 24-bit access clock: seconds for LRU, or minutes and a
+// logarithmic counter for LFU. expiry is a Unix time in milliseconds. flags hold:
 //
-// The payload is
+//   - the widths of klen and vlen
+//   - whether the entry has an expiry
+//   - for a string, whether it is stored out of line; for other types, whether any element has an expiry
+//   - whether a running snapshot has visited the entry, and whether a snapshot is still reading the value
 //
-//	a string          its bytes inline, vlen long, up to InlineMax
-//	a longer string   ref (4), length (4): a block of its own, so that an entry is cheap to move
+// The payload depends on the value:
+//
+//	a string          vlen inline bytes, up to InlineMax
+//	a longer string   ref (4) and length (4) of a separate block, so that the entry is cheap to move
 //	an integer        8 bytes, no vlen
 //	any other type    ref (4) of the value's root: a listpack, an intset, or a table's or tree's root block
 //
-// so a key of 16 with a value of 32 takes 5+1+1+16+32 = 55 bytes, a block of 56. An entry moves only when its
-// string grows or when it gains or loses an expiry; changes inside a collection leave it where it is. Only the
-// tables of its database know its address.
+// For example, a 16-byte key with a 32-byte value takes 5+1+1+16+32 = 55 bytes, in a 56-byte block. An entry moves only
+// when its string grows or when it gains or loses an expiry, not when a collection changes. Only the hash tables of its
+// database refer to it.
 //
-// Numbers are little-endian and not aligned.
+// Numbers are little-endian and unaligned.
 package entry

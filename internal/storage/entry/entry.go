@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Type is the type of a value, as in RDB files.
+// Type is the data type of a value.
 type Type uint8
 
 // The types of values.
@@ -24,21 +24,21 @@ const (
 	JSON
 	VectorSet
 	Suggestions
-	Types // how many there are
+	NumTypes // number of types
 )
 
-// typeNames are what TYPE replies. Types that were modules of Redis have the module's name of nine characters, which is
-// in files, too.
-var typeNames = [Types]string{
+// typeNames holds the replies of TYPE. Types that come from Redis modules use the module's nine-character type name,
+// which also appears in RDB files.
+var typeNames = [NumTypes]string{
 	"string", "list", "set", "zset", "hash", "stream", "array",
 	CountMin: "CMSk-TYPE", JSON: "ReJSON-RL", VectorSet: "vectorset", Suggestions: "trietype0",
 }
 
-// String is the type as TYPE replies it.
+// String returns the name that TYPE replies.
 func (t Type) String() string { return typeNames[t] }
 
-// Encoding is the representation of a value. The first five types have several, every type from Stream on has one of
-// its own.
+// Encoding is the internal representation of a value. The first five types have several encodings. Stream and all later
+// types have only Native.
 type Encoding uint8
 
 // The encodings of values.
@@ -51,8 +51,8 @@ const (
 	IntSet
 	SkipList
 	QuickList
-	ShortList   // a list that Redis keeps in one listpack; its blocks are those of a QuickList
-	Own         // the only one of its type
+	ShortList   // a list that Redis would keep in one listpack; stored like a QuickList
+	Native      // the only encoding of its type
 	ListpackEx  // a listpack whose elements may expire
 	HashTableEx // a hashtable whose elements may expire
 )
@@ -62,55 +62,56 @@ var (
 		"raw", "int", "embstr", "listpack", "hashtable", "intset", "skiplist", "quicklist", "listpack", "raw",
 		"listpackex", "hashtable",
 	}
-	ownNames = [Types]string{Stream: "stream", Array: "sliced-array"}
+	nativeNames = [NumTypes]string{Stream: "stream", Array: "sliced-array"}
 )
 
-// A form is a type with an encoding, in one byte. The type stands here and not in the value, so that TYPE, SCAN and the
-// check of a value's type read no other memory. Types with several encodings have four bits for each of the two:
+// A form packs a type and an encoding into one byte. The type is stored in the entry rather than in the value, so that
+// TYPE, SCAN and type checks read no other memory. Types with several encodings use four bits for the type and four for
+// the encoding:
 //
 //	0x00..0x4F   string list set zset hash
-//	0x50..0xFF   one for each type with an encoding of its own: stream array ...
+//	0x50..0xFF   one value for each type with a single encoding: stream array ...
 type form uint8
 
-const firstOwn = form(Stream << 4)
+const firstNative = form(Stream << 4)
 
 func formOf(t Type, enc Encoding) form {
 	if t >= Stream {
-		return firstOwn + form(t-Stream)
+		return firstNative + form(t-Stream)
 	}
 	return form(t)<<4 | form(enc)
 }
 
-// Packed says that a value with the encoding is one block, whatever its type.
+// Packed reports whether values with this encoding occupy a single block.
 func (e Encoding) Packed() bool { return e == Listpack || e == IntSet || e == ListpackEx }
 
-// Expiring says that elements of a value with the encoding may have expiries of their own.
+// Expiring reports whether elements of a value with this encoding can have their own expiries.
 func (e Encoding) Expiring() bool { return e >= ListpackEx }
 
-// String is the name of an encoding that several types may have.
+// String returns the name of the encoding. For Native, use Entry.EncodingName.
 func (e Encoding) String() string { return encodingNames[e] }
 
 const (
-	// InlineMax is the longest string that is kept inside the entry.
+	// InlineMax is the maximum length of a string that is stored inside the entry.
 	InlineMax = 4096
-	// MaxLen is the length in bytes of the longest string, key or element: lengths have 4 bytes.
+	// MaxLen is the maximum length in bytes of a string, key or element, because lengths are stored in 4 bytes.
 	MaxLen = math.MaxUint32
 
-	flagExpire   = 1 << 0
-	flagSnapshot = 1 << 1
-	klenShift    = 2      // two bits: 1, 2 or 4 bytes
-	vlenShift    = 4      // two bits: none, 1 or 2 bytes
-	flagOutline  = 1 << 6 // of strings
-	flagVolatile = 1 << 6 // of all other types
-	flagFrozen   = 1 << 7
+	flagExpire    = 1 << 0
+	flagSnapshot  = 1 << 1
+	klenShift     = 2      // two bits: 1, 2 or 4 bytes
+	vlenShift     = 4      // two bits: none, 1 or 2 bytes
+	flagOutOfLine = 1 << 6 // strings only
+	flagVolatile  = 1 << 6 // all other types
+	flagFrozen    = 1 << 7
 
-	fixed = 5
+	fixedHeader = 5
 )
 
-// headerSize is the number of bytes before the key, by flags.
+// headerSize maps the flags byte to the number of bytes before the key.
 var headerSize = func() (sizes [256]uint8) {
 	for f := range sizes {
-		n := fixed + 1<<(f>>klenShift&3)
+		n := fixedHeader + 1<<(f>>klenShift&3)
 		n += f >> vlenShift & 3
 		if f&flagExpire != 0 {
 			n += 8
@@ -120,13 +121,13 @@ var headerSize = func() (sizes [256]uint8) {
 	return sizes
 }()
 
-// Entry is a view of an entry's block. The zero value stands for no entry.
+// Entry is a view of an entry's block. The zero value means no entry.
 type Entry struct{ p unsafe.Pointer }
 
-// At is the entry in block r.
+// At returns the entry in block r.
 func At(a *arena.Arena, r arena.Ref) Entry { return Entry{a.Ptr(r)} }
 
-// IsNil says that there is no entry.
+// IsNil reports whether e is the zero Entry.
 func (e Entry) IsNil() bool { return e.p == nil }
 
 func (e Entry) u8(off int) *uint8         { return (*uint8)(unsafe.Add(e.p, off)) }
@@ -137,9 +138,9 @@ func (e Entry) u32(off int) uint32        { return binary.LittleEndian.Uint32(e.
 func (e Entry) u64(off int) uint64        { return binary.LittleEndian.Uint64(e.bytes(off, 8)) }
 func (e Entry) putU32(off int, v uint32)  { binary.LittleEndian.PutUint32(e.bytes(off, 4), v) }
 func (e Entry) putU64(off int, v uint64)  { binary.LittleEndian.PutUint64(e.bytes(off, 8), v) }
-func (e Entry) keyLen() int               { return e.length(fixed, 1<<(e.flags()>>klenShift&3)) }
+func (e Entry) keyLen() int               { return e.length(fixedHeader, 1<<(e.flags()>>klenShift&3)) }
 func (e Entry) header() int               { return int(headerSize[e.flags()]) }
-func (e Entry) vlenOff() int              { return fixed + 1<<(e.flags()>>klenShift&3) }
+func (e Entry) vlenOff() int              { return fixedHeader + 1<<(e.flags()>>klenShift&3) }
 func (e Entry) expiryOff() int            { return e.header() - 8 }
 func (e Entry) payloadOff() int           { return e.header() + e.keyLen() }
 func (e Entry) setBits(mask, value uint8) { f := e.u8(1); *f = *f&^mask | value }
@@ -155,37 +156,37 @@ func (e Entry) length(off, width int) int {
 	}
 }
 
-// Type is the type of the value.
+// Type returns the type of the value.
 func (e Entry) Type() Type {
 	f := form(*e.u8(0))
-	if f >= firstOwn {
-		return Stream + Type(f-firstOwn)
+	if f >= firstNative {
+		return Stream + Type(f-firstNative)
 	}
 	return Type(f >> 4)
 }
 
-// Encoding is the representation of the value.
+// Encoding returns the encoding of the value.
 func (e Entry) Encoding() Encoding {
 	f := form(*e.u8(0))
-	if f >= firstOwn {
-		return Own
+	if f >= firstNative {
+		return Native
 	}
 	return Encoding(f & 15)
 }
 
-// EncodingName is the encoding as OBJECT ENCODING replies it.
+// EncodingName returns the name that OBJECT ENCODING replies.
 func (e Entry) EncodingName() string {
 	enc := e.Encoding()
-	if enc == Own && ownNames[e.Type()] != "" {
-		return ownNames[e.Type()]
+	if enc == Native && nativeNames[e.Type()] != "" {
+		return nativeNames[e.Type()]
 	}
 	return enc.String()
 }
 
-// SetEncoding changes the representation; the caller has changed the value to fit.
+// SetEncoding sets the encoding. The caller is responsible for converting the value.
 func (e Entry) SetEncoding(enc Encoding) { *e.u8(0) = uint8(formOf(e.Type(), enc)) }
 
-// Clock is the 24-bit access clock.
+// Clock returns the 24-bit access clock.
 func (e Entry) Clock() uint32 {
 	return uint32(*e.u8(2)) | uint32(*e.u8(3))<<8 | uint32(*e.u8(4))<<16
 }
@@ -195,7 +196,8 @@ func (e Entry) SetClock(c uint32) {
 	*e.u8(2), *e.u8(3), *e.u8(4) = uint8(c), uint8(c>>8), uint8(c>>16)
 }
 
-// SnapshotBit tells entries that a running snapshot has met from those that it has not; keyspace gives the meaning.
+// SnapshotBit returns the bit that marks whether a running snapshot has visited the entry. Package keyspace defines
+// which value means visited.
 func (e Entry) SnapshotBit() bool { return e.flags()&flagSnapshot != 0 }
 
 // SetSnapshotBit sets the snapshot bit.
@@ -207,11 +209,11 @@ func (e Entry) SetSnapshotBit(on bool) {
 	}
 }
 
-// Frozen says that a snapshot may still have to read the value as it was: see types.Freeze. Once the snapshot is
-// through, the flag means nothing, and the next command that finds it may clear it.
+// Frozen reports whether a snapshot may still need to read the current value, so that writers must preserve it. After
+// the snapshot has ended the flag is stale, and the next command that sees it may clear it.
 func (e Entry) Frozen() bool { return e.flags()&flagFrozen != 0 }
 
-// SetFrozen sets what Frozen says. A new entry is not frozen.
+// SetFrozen sets the frozen flag. A new entry is not frozen.
 func (e Entry) SetFrozen(on bool) {
 	if on {
 		e.setBits(flagFrozen, flagFrozen)
@@ -220,13 +222,13 @@ func (e Entry) SetFrozen(on bool) {
 	}
 }
 
-// Key is a view of the key's name.
+// Key returns a view of the key.
 func (e Entry) Key() []byte { return e.bytes(e.header(), e.keyLen()) }
 
-// HasExpiry says whether the key has a time to live.
+// HasExpiry reports whether the key has a time to live.
 func (e Entry) HasExpiry() bool { return e.flags()&flagExpire != 0 }
 
-// Expiry is the Unix time in milliseconds at which the key expires, and whether there is one.
+// Expiry returns the Unix time in milliseconds at which the key expires. ok is false if the key has no expiry.
 func (e Entry) Expiry() (ms int64, ok bool) {
 	if !e.HasExpiry() {
 		return 0, false
@@ -234,23 +236,23 @@ func (e Entry) Expiry() (ms int64, ok bool) {
 	return int64(e.u64(e.expiryOff())), true
 }
 
-// SetExpiry changes the expiry of an entry that was made with one.
+// SetExpiry changes the expiry. The entry must have been created with one.
 func (e Entry) SetExpiry(ms int64) { e.putU64(e.expiryOff(), uint64(ms)) }
 
-// Integer is the value of a string with encoding Int.
+// Integer returns the value of a string with encoding Int.
 func (e Entry) Integer() int64 { return int64(e.u64(e.payloadOff())) }
 
 // SetInteger changes the value of a string with encoding Int.
 func (e Entry) SetInteger(n int64) { e.putU64(e.payloadOff(), uint64(n)) }
 
-// Outline says that the string lives in a block of its own, whose ref is Root and whose length is StringLen.
-func (e Entry) Outline() bool { return e.flags()&flagOutline != 0 }
+// OutOfLine reports whether the string is stored in a separate block, with ref Root and length StringLen.
+func (e Entry) OutOfLine() bool { return e.flags()&flagOutOfLine != 0 }
 
-// Volatile says that elements of the value have expiries, so that the keyspace has to look after them. The entry is not
-// a string.
+// Volatile reports whether any element of the value has an expiry that the keyspace must track. The entry must not be a
+// string.
 func (e Entry) Volatile() bool { return e.flags()&flagVolatile != 0 }
 
-// SetVolatile sets what Volatile says. A new entry is not volatile.
+// SetVolatile sets the volatile flag. A new entry is not volatile.
 func (e Entry) SetVolatile(on bool) {
 	if on {
 		e.setBits(flagVolatile, flagVolatile)
@@ -259,24 +261,24 @@ func (e Entry) SetVolatile(on bool) {
 	}
 }
 
-// Root is the ref of the value's own block: a collection or a long string.
+// Root returns the ref of the value's block. The value must be a collection or an out-of-line string.
 func (e Entry) Root() arena.Ref { return arena.Ref(e.u32(e.payloadOff())) }
 
-// SetRoot changes the ref of the value's own block.
+// SetRoot sets the ref of the value's block.
 func (e Entry) SetRoot(r arena.Ref) { e.putU32(e.payloadOff(), uint32(r)) }
 
-// StringLen is the length of a string that is not encoded as Int.
+// StringLen returns the length of a string that is not encoded as Int.
 func (e Entry) StringLen() int {
-	if e.Outline() {
+	if e.OutOfLine() {
 		return int(e.u32(e.payloadOff() + 4))
 	}
 	return e.length(e.vlenOff(), int(e.flags()>>vlenShift&3))
 }
 
-// SetStringLen changes the length of a string within the room that it has: for an inline one see InlineRoom.
+// SetStringLen sets the length of a string, which must fit its current capacity (see InlineCap).
 func (e Entry) SetStringLen(n int) {
 	switch {
-	case e.Outline():
+	case e.OutOfLine():
 		e.putU32(e.payloadOff()+4, uint32(n))
 	case e.flags()>>vlenShift&3 == 1:
 		*e.u8(e.vlenOff()) = uint8(n)
@@ -285,16 +287,16 @@ func (e Entry) SetStringLen(n int) {
 	}
 }
 
-// Inline is a view of a string that is kept inside the entry.
+// Inline returns a view of a string that is stored inside the entry.
 func (e Entry) Inline() []byte { return e.bytes(e.payloadOff(), e.StringLen()) }
 
-// InlineRoom is the longest inline string that fits the entry without moving, if its block has size bytes.
-func (e Entry) InlineRoom(size int) int {
-	room := size - e.payloadOff()
+// InlineCap returns the maximum length of an inline string that fits in the entry, given the size of its block.
+func (e Entry) InlineCap(size int) int {
+	capacity := size - e.payloadOff()
 	if e.flags()>>vlenShift&3 == 1 {
-		return min(room, 255)
+		return min(capacity, 255)
 	}
-	return min(room, InlineMax)
+	return min(capacity, InlineMax)
 }
 
 // Shape describes a new entry.
@@ -304,10 +306,10 @@ type Shape struct {
 	KeyLen   int
 	Expiry   bool
 	StrLen   int  // length of an inline string
-	Wide     bool // an inline string that may grow beyond 255 bytes in place
+	Wide     bool // use a two-byte length, so that an inline string can grow beyond 255 bytes in place
 }
 
-func (s *Shape) outline() bool { return s.StrLen > InlineMax }
+func (s *Shape) outOfLine() bool { return s.StrLen > InlineMax }
 
 func (s *Shape) flags() uint8 {
 	var f uint8
@@ -322,8 +324,8 @@ func (s *Shape) flags() uint8 {
 	}
 	if s.Type == String && s.Encoding != Int {
 		switch {
-		case s.outline():
-			f |= flagOutline
+		case s.outOfLine():
+			f |= flagOutOfLine
 		case s.StrLen > 0xFF || s.Wide:
 			f |= 2 << vlenShift
 		default:
@@ -333,21 +335,21 @@ func (s *Shape) flags() uint8 {
 	return f
 }
 
-// Size is the number of bytes that the entry needs.
+// Size returns the number of bytes that the entry needs.
 func (s *Shape) Size() int {
 	n := int(headerSize[s.flags()]) + s.KeyLen
 	switch {
 	case s.Type != String:
 		return n + 4
-	case s.Encoding == Int || s.outline():
+	case s.Encoding == Int || s.outOfLine():
 		return n + 8
 	default:
 		return n + s.StrLen
 	}
 }
 
-// Init writes the header and the key of a new entry into its block. Expiry and payload are the caller's to set; an
-// inline string's bytes are its Inline view.
+// Init writes the header and the key of a new entry to block r. The caller must then set the expiry and the payload; it
+// writes an inline string through Inline.
 func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 	e := Entry{a.Ptr(r)}
 	*e.u8(0) = uint8(formOf(s.Type, s.Encoding))
@@ -355,11 +357,11 @@ func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 	*e.u8(1) = f
 	switch f >> klenShift & 3 {
 	case 0:
-		*e.u8(fixed) = uint8(len(key))
+		*e.u8(fixedHeader) = uint8(len(key))
 	case 1:
-		binary.LittleEndian.PutUint16(e.bytes(fixed, 2), uint16(len(key)))
+		binary.LittleEndian.PutUint16(e.bytes(fixedHeader, 2), uint16(len(key)))
 	default:
-		e.putU32(fixed, uint32(len(key)))
+		e.putU32(fixedHeader, uint32(len(key)))
 	}
 	copy(e.bytes(int(headerSize[f]), len(key)), key)
 	if s.Type == String && s.Encoding != Int {
@@ -368,14 +370,14 @@ func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 	return e
 }
 
-// Has says whether an entry with the same key, which is not frozen, would be made the same by s.Init, so that only its
-// payload has to be written. It may miss that.
-func (s *Shape) Has(e Entry) bool {
+// Matches reports whether the unfrozen entry e, which has the same key, already has the header that s.Init would write,
+// so that only the payload needs to be written. It may return false negatives.
+func (s *Shape) Matches(e Entry) bool {
 	return *e.u8(0) == uint8(formOf(s.Type, s.Encoding)) && e.flags()&^flagSnapshot == s.flags() &&
-		s.Type == String && !e.Outline() && (s.Encoding == Int || e.StringLen() == s.StrLen)
+		s.Type == String && !e.OutOfLine() && (s.Encoding == Int || e.StringLen() == s.StrLen)
 }
 
-// ShapeOf is the shape of an existing entry.
+// ShapeOf returns the shape of an existing entry.
 func ShapeOf(e Entry) Shape {
 	s := Shape{Type: e.Type(), Encoding: e.Encoding(), KeyLen: e.keyLen(), Expiry: e.HasExpiry()}
 	if s.Type == String && s.Encoding != Int {
@@ -385,7 +387,7 @@ func ShapeOf(e Entry) Shape {
 	return s
 }
 
-// CopyPayload copies what follows the key from an entry of the same type and encoding; for moving an entry.
+// CopyPayload copies the payload from an entry of the same type and encoding. It is used to move an entry.
 func (e Entry) CopyPayload(from Entry) {
 	if from.Type() != String {
 		e.SetRoot(from.Root())
@@ -394,7 +396,7 @@ func (e Entry) CopyPayload(from Entry) {
 	switch {
 	case from.Encoding() == Int:
 		e.SetInteger(from.Integer())
-	case from.Outline():
+	case from.OutOfLine():
 		e.SetRoot(from.Root())
 		e.SetStringLen(from.StringLen())
 	default:

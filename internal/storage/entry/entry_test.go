@@ -22,7 +22,7 @@ func newArena(t testing.TB) *arena.Arena {
 	return a
 }
 
-// text is n bytes that differ from one place to the next and from one seed to another.
+// text returns n bytes that vary with the position and the seed.
 func text(n int, seed byte) []byte {
 	b := make([]byte, n)
 	for i := range b {
@@ -31,7 +31,7 @@ func text(n int, seed byte) []byte {
 	return b
 }
 
-// content is what an entry should hold.
+// content is the expected content of an entry.
 type content struct {
 	shape  Shape
 	key    []byte
@@ -41,7 +41,7 @@ type content struct {
 	str    []byte // an inline string
 	num    int64  // an integer
 	root   arena.Ref
-	length int // of a string in a block of its own
+	length int // length of an out-of-line string
 }
 
 func (c *content) String() string {
@@ -53,7 +53,7 @@ func (c *content) inline() bool {
 	return c.shape.Type == String && c.shape.Encoding != Int && c.root == 0
 }
 
-// size is computed from the drawing in the package comment, not as Shape.Size does.
+// size computes the size from the diagram in the package comment, independently of Shape.Size.
 func (c *content) size() int {
 	n := 1 + 1 + 3 + len(c.key)
 	switch {
@@ -79,7 +79,7 @@ func (c *content) size() int {
 	}
 }
 
-// make writes the content into a new block, whose rest beyond the entry's size must stay untouched.
+// make writes the content to a new block and checks that no byte beyond the entry's size is touched.
 func (c *content) make(t testing.TB, a *arena.Arena) (arena.Ref, Entry) {
 	size := c.shape.Size()
 	if want := c.size(); size != want {
@@ -130,24 +130,24 @@ func (c *content) check(t testing.TB, e Entry) {
 	}
 	switch {
 	case c.inline():
-		if e.Outline() || e.StringLen() != len(c.str) || !bytes.Equal(e.Inline(), c.str) {
-			t.Fatalf("%v: inline %d bytes, outline %v", c, e.StringLen(), e.Outline())
+		if e.OutOfLine() || e.StringLen() != len(c.str) || !bytes.Equal(e.Inline(), c.str) {
+			t.Fatalf("%v: inline %d bytes, outline %v", c, e.StringLen(), e.OutOfLine())
 		}
 	case c.shape.Type == String && c.shape.Encoding == Int:
-		if e.Integer() != c.num || e.Outline() {
+		if e.Integer() != c.num || e.OutOfLine() {
 			t.Fatalf("%v: integer %d, want %d", c, e.Integer(), c.num)
 		}
 	default:
 		if e.Root() != c.root {
 			t.Fatalf("%v: root %d, want %d", c, e.Root(), c.root)
 		}
-		if s := c.shape.Type == String; e.Outline() != s || s && e.StringLen() != c.length {
-			t.Fatalf("%v: outline %v, length %d, want %d", c, e.Outline(), e.StringLen(), c.length)
+		if s := c.shape.Type == String; e.OutOfLine() != s || s && e.StringLen() != c.length {
+			t.Fatalf("%v: outline %v, length %d, want %d", c, e.OutOfLine(), e.StringLen(), c.length)
 		}
 	}
 }
 
-// move makes a new entry of the same content with or without an expiry, as a database does.
+// move copies the entry to a new one with or without an expiry, as a database does.
 func (c *content) move(t testing.TB, a *arena.Arena, e Entry, expiry bool) (arena.Ref, Entry) {
 	s := ShapeOf(e)
 	if s != c.shape {
@@ -202,7 +202,7 @@ func contents(f func(c content)) {
 		}
 		for _, typ := range []Type{List, Set, ZSet, Hash, Stream} {
 			for enc := Listpack; enc <= HashTableEx; enc++ {
-				if (typ >= Stream) != (enc == Own) {
+				if (typ >= Stream) != (enc == Native) {
 					continue
 				}
 				each(content{shape: Shape{Type: typ, Encoding: enc}, key: key, root: 0xFFFF_FFF0 + arena.Ref(enc)})
@@ -214,7 +214,7 @@ func contents(f func(c content)) {
 func TestEveryShape(t *testing.T) {
 	a := newArena(t)
 	contents(func(c content) {
-		if c.inline() { // the shape that is read back has room for two bytes of length where it needs them
+		if c.inline() { // the shape read back is Wide if the length needs two bytes
 			c.shape.Wide = c.shape.StrLen > 255
 		}
 		r, e := c.make(t, a)
@@ -237,7 +237,7 @@ func TestEveryShape(t *testing.T) {
 	}
 }
 
-// TestLayout pins the bytes: the drawing in the package comment.
+// TestLayout checks the exact bytes against the diagram in the package comment.
 func TestLayout(t *testing.T) {
 	a := newArena(t)
 	for _, c := range []struct {
@@ -260,8 +260,8 @@ func TestLayout(t *testing.T) {
 	}
 }
 
-// TestStringRoom: a string may grow to InlineRoom in place, and that reaches the end of its block and no further.
-func TestStringRoom(t *testing.T) {
+// TestInlineCap checks that a string can grow in place to InlineCap, which ends exactly at the end of its block.
+func TestInlineCap(t *testing.T) {
 	a := newArena(t)
 	for _, kl := range []int{1, 300} {
 		for _, sl := range []int{0, 1, 200, 255, 256, 4000, 4096} {
@@ -269,15 +269,15 @@ func TestStringRoom(t *testing.T) {
 				c := content{shape: Shape{KeyLen: kl, StrLen: sl, Wide: wide || sl > 255}, key: text(kl, 3), str: text(sl, 4)}
 				r, e := c.make(t, a)
 				size := a.Size(r)
-				room := e.InlineRoom(size)
+				capacity := e.InlineCap(size)
 				most := size - (c.size() - sl)
 				if !c.shape.Wide {
 					most = min(most, 255)
 				}
-				if room != min(most, InlineMax) || room < sl {
-					t.Errorf("%v in a block of %d: room %d, want %d", &c, size, room, min(most, InlineMax))
+				if capacity != min(most, InlineMax) || capacity < sl {
+					t.Errorf("%v in a block of %d: room %d, want %d", &c, size, capacity, min(most, InlineMax))
 				}
-				for _, n := range []int{room, 0, min(room, 255), sl} {
+				for _, n := range []int{capacity, 0, min(capacity, 255), sl} {
 					e.SetStringLen(n)
 					c.str = text(n, byte(n))
 					copy(e.Inline(), c.str)
@@ -303,15 +303,15 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestManyTypes: types that have one encoding, which there may be many of, are told apart, and nothing else changes.
+// TestManyTypes checks that many single-encoding types can be distinguished without affecting other fields.
 func TestManyTypes(t *testing.T) {
 	a := newArena(t)
 	for typ := Stream; typ < Stream+176; typ++ {
-		c := content{shape: Shape{Type: typ, Encoding: Own, KeyLen: 1}, key: []byte("k"), root: 7}
+		c := content{shape: Shape{Type: typ, Encoding: Native, KeyLen: 1}, key: []byte("k"), root: 7}
 		r := a.Alloc(c.shape.Size())
 		e := c.shape.Init(a, r, c.key)
 		e.SetRoot(7)
-		if e.Type() != typ || e.Encoding() != Own || e.Root() != 7 || ShapeOf(e) != c.shape {
+		if e.Type() != typ || e.Encoding() != Native || e.Root() != 7 || ShapeOf(e) != c.shape {
 			t.Fatalf("type %d became %d, encoding %d", typ, e.Type(), e.Encoding())
 		}
 		a.Free(r)
@@ -339,7 +339,7 @@ func FuzzEntry(f *testing.F) {
 				c.snap = op > 127
 				e.SetSnapshotBit(c.snap)
 			default:
-				n := min(e.InlineRoom(a.Size(r)), int(op)*20)
+				n := min(e.InlineCap(a.Size(r)), int(op)*20)
 				e.SetStringLen(n)
 				c.str, c.shape.StrLen = text(n, op), n
 				copy(e.Inline(), c.str)

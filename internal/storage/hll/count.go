@@ -6,9 +6,8 @@ import (
 	"strconv"
 )
 
-// fours yields the registers of a dense value, four at a time, which fill three bytes, and the number of the first of
-// them.
-func fours(b []byte) iter.Seq2[int, [4]uint8] {
+// registerQuads yields the registers of a dense sketch in groups of four (three bytes), with the index of the first.
+func registerQuads(b []byte) iter.Seq2[int, [4]uint8] {
 	return func(yield func(int, [4]uint8) bool) {
 		for i, p := 0, b[headerSize:denseSize]; len(p) >= 3; i, p = i+4, p[3:] {
 			v := uint32(p[0]) | uint32(p[1])<<8 | uint32(p[2])<<16
@@ -19,19 +18,19 @@ func fours(b []byte) iter.Seq2[int, [4]uint8] {
 	}
 }
 
-// Set is the registers of several values taken together.
+// Set is an unpacked array of registers, used to compute the union of several sketches.
 type Set [registers]uint8
 
-// Add shows an element to the set.
+// Add adds an element to the set.
 func (s *Set) Add(element []byte) {
-	i, rank := place(element)
+	i, rank := registerAndRank(element)
 	s[i] = max(s[i], rank)
 }
 
-// Merge takes a value into the set.
+// Merge merges the sketch b into the set.
 func (s *Set) Merge(b []byte) error {
 	if Dense(b) {
-		for i, four := range fours(b) {
+		for i, four := range registerQuads(b) {
 			s[i] = max(s[i], four[0])
 			s[i+1] = max(s[i+1], four[1])
 			s[i+2] = max(s[i+2], four[2])
@@ -48,8 +47,8 @@ func (s *Set) Merge(b []byte) error {
 	})
 }
 
-// Into takes the set into a value; see Add.
-func (s *Set) Into(b []byte, sparseMax int) (out []byte, err error) {
+// MergeInto merges the set into the sketch b and returns the updated sketch. See Add for sparseMax.
+func (s *Set) MergeInto(b []byte, sparseMax int) (out []byte, err error) {
 	for i, rank := range s {
 		if rank != 0 {
 			if b, _, err = raise(b, i, rank, sparseMax); err != nil {
@@ -60,7 +59,7 @@ func (s *Set) Into(b []byte, sparseMax int) (out []byte, err error) {
 	return b, nil
 }
 
-// Count estimates how many different elements the set has seen.
+// Count returns the estimated cardinality of the set.
 func (s *Set) Count() uint64 {
 	var h histograms
 	for i := 0; i < len(s); i += 4 {
@@ -69,11 +68,11 @@ func (s *Set) Count() uint64 {
 	return h.estimate()
 }
 
-// Count estimates how many different elements the value has seen.
+// Count returns the estimated cardinality of the sketch b.
 func Count(b []byte) (uint64, error) {
 	if Dense(b) {
 		var h histograms
-		for _, four := range fours(b) {
+		for _, four := range registerQuads(b) {
 			h.add(four)
 		}
 		return h.estimate(), nil
@@ -83,8 +82,8 @@ func Count(b []byte) (uint64, error) {
 	return h.estimate(), err
 }
 
-// histograms are of each fourth register. Neighbours mostly have the same value, and with one histogram the processor
-// would wait for each addition before it can begin the next.
+// histograms splits a histogram four ways. Adjacent registers often have the same value, so increments of a single
+// histogram would depend on each other and stall the CPU.
 type histograms [4]histogram
 
 func (h *histograms) add(four [4]uint8) {
@@ -101,24 +100,24 @@ func (h *histograms) estimate() uint64 {
 	return h[0].estimate()
 }
 
-// histogram is how many registers have each value.
+// histogram counts the registers by value.
 type histogram [64]int
 
-// estimate is Ertl's improved estimator (section 4 of the paper).
+// estimate computes Ertl's improved estimator.
 func (h *histogram) estimate() uint64 {
 	const (
 		m     = float64(registers)
-		limit = 0.721347520444481703680 // of alpha, for many registers: 1 / (2 ln 2)
+		limit = 0.721347520444481703680 // limit of alpha for large m: 1 / (2 ln 2)
 	)
 	z := m * tau((m-float64(h[rankMax]))/m)
 	for k := rankMax - 1; k >= 1; k-- {
 		z = (z + float64(h[k])) * 0.5
 	}
-	z += float64(m * sigma(float64(h[0])/m)) // the conversion keeps the sum from being fused, which rounds differently
+	z += float64(m * sigma(float64(h[0])/m)) // the conversion prevents fused multiply-add, which rounds differently
 	return uint64(math.Round(limit * m * m / z))
 }
 
-// tau accounts for registers that are full.
+// tau is the correction for saturated registers.
 func tau(x float64) float64 {
 	if x == 0 || x == 1 {
 		return 0
@@ -132,7 +131,7 @@ func tau(x float64) float64 {
 	return z / 3
 }
 
-// sigma accounts for registers that are empty.
+// sigma is the correction for zero registers.
 func sigma(x float64) float64 {
 	if x == 1 {
 		return math.Inf(1)
@@ -146,18 +145,18 @@ func sigma(x float64) float64 {
 	return z
 }
 
-// Registers calls f for each register of a dense value.
+// Registers calls f for each register of a dense sketch.
 func Registers(b []byte, f func(v uint8)) {
 	for i := range registers {
 		f(register(b, i))
 	}
 }
 
-// RegisterCount is how many registers a value has.
+// RegisterCount is the number of registers in a sketch.
 const RegisterCount = registers
 
-// AppendRuns appends the runs of a sparse value as PFDEBUG DECODE shows them: "z:3 Z:16000 v:5,2", where z and Z are
-// registers of 0 and v is a value and the number of registers that have it.
+// AppendRuns appends the runs of a sparse sketch in the format of PFDEBUG DECODE, such as "z:3 Z:16000 v:5,2". z and Z
+// are runs of zeros, and v gives a register value and a run length.
 func AppendRuns(dst, b []byte) []byte {
 	for first, r := range runs(b) {
 		if first != 0 {

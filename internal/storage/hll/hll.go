@@ -9,23 +9,23 @@ import (
 const (
 	registerBits = 14
 	registers    = 1 << registerBits
-	rankMax      = 64 - registerBits + 1 // that a hash can have
+	rankMax      = 64 - registerBits + 1 // highest possible rank
 
 	headerSize = 16
 	denseSize  = headerSize + registers*6/8
 	magic      = "HYLL"
 )
 
-// Encodings, as they stand in the header.
+// The values of the encoding byte in the header.
 const (
 	dense  = 0
 	sparse = 1
 )
 
-// ErrCorrupt is a value whose runs do not cover all registers.
+// ErrCorrupt reports a sparse sketch whose runs do not cover exactly all registers.
 var ErrCorrupt = errors.New("corrupted HyperLogLog")
 
-// New returns a value that has seen nothing.
+// New returns an empty sketch.
 func New() []byte {
 	b := make([]byte, headerSize, headerSize+32)
 	copy(b, magic)
@@ -33,40 +33,40 @@ func New() []byte {
 	return appendZeros(b, registers)
 }
 
-// Check says whether b has the header and, if dense, the length of a value.
+// Check reports whether b has a valid header and, if it is dense, the right length.
 func Check(b []byte) bool {
 	return len(b) >= headerSize && string(b[:4]) == magic && (b[4] == sparse || b[4] == dense && len(b) == denseSize)
 }
 
-// Dense says whether a value has the dense encoding.
+// Dense reports whether a sketch has the dense encoding.
 func Dense(b []byte) bool { return b[4] == dense }
 
-// Cached returns the estimate that the value remembers; ok is false if elements came since.
+// Cached returns the cached estimate. ok is false if it is stale.
 func Cached(b []byte) (n uint64, ok bool) {
 	return binary.LittleEndian.Uint64(b[8:]), b[15]&0x80 == 0
 }
 
-// SetCached has the value remember its estimate.
+// SetCached stores n as the cached estimate.
 func SetCached(b []byte, n uint64) { binary.LittleEndian.PutUint64(b[8:], n) }
 
-// Expire says that the estimate that the value remembers is out of date.
-func Expire(b []byte) { b[15] |= 0x80 }
+// InvalidateCache marks the cached estimate as stale.
+func InvalidateCache(b []byte) { b[15] |= 0x80 }
 
-// Add shows an element to the value and says whether that changed it. A value that grows is copied if its capacity
-// ends. sparseMax is the size in bytes beyond which a sparse value becomes dense.
+// Add adds an element to the sketch b, and returns the sketch and whether it changed. The sketch is reallocated if it
+// outgrows its capacity. A sparse sketch becomes dense if it would exceed sparseMax bytes.
 func Add(b, element []byte, sparseMax int) (out []byte, changed bool, err error) {
-	i, rank := place(element)
+	i, rank := registerAndRank(element)
 	return raise(b, i, rank, sparseMax)
 }
 
-// Seen says whether a sparse value has seen an element, or others that tell the same: Add would not change it.
+// Seen reports whether adding element would leave the sparse sketch b unchanged.
 func Seen(b, element []byte) bool {
-	i, rank := place(element)
+	i, rank := registerAndRank(element)
 	_, at, _ := findRun(b, i)
 	return at < len(b) && runAt(b[at:]).value >= rank
 }
 
-// raise makes register i at least rank.
+// raise sets register i to rank, if that is higher than its current value.
 func raise(b []byte, i int, rank uint8, sparseMax int) (out []byte, changed bool, err error) {
 	if !Dense(b) {
 		return raiseSparse(b, i, rank, sparseMax)
@@ -78,7 +78,7 @@ func raise(b []byte, i int, rank uint8, sparseMax int) (out []byte, changed bool
 	return b, true, nil
 }
 
-// register returns register i of a dense value.
+// register returns register i of a dense sketch.
 func register(b []byte, i int) uint8 {
 	at, shift := headerSize+i*6/8, i*6%8
 	v := uint16(b[at]) >> shift
@@ -96,13 +96,13 @@ func setRegister(b []byte, i int, v uint8) {
 	}
 }
 
-// place returns the register that an element belongs to, and its rank there.
-func place(element []byte) (i int, rank uint8) {
+// registerAndRank hashes an element to a register index and a rank.
+func registerAndRank(element []byte) (i int, rank uint8) {
 	h := murmur(element)
 	return int(h & (registers - 1)), uint8(bits.TrailingZeros64(h>>registerBits|1<<(rankMax-1)) + 1)
 }
 
-// murmur is the 64-bit hash MurmurHash2 by Austin Appleby, with the seed that Redis gives it here.
+// murmur is Austin Appleby's MurmurHash64A, with the seed that Redis uses.
 func murmur(p []byte) uint64 {
 	const (
 		m    = 0xc6a4a7935bd1e995

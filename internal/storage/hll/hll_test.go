@@ -15,8 +15,8 @@ func TestSelf(t *testing.T) {
 	}
 }
 
-// TestAgainstArray raises registers of a sparse value at random, each limit of its size in turn, and compares all of
-// them with an array.
+// TestAgainstArray raises random registers of a sparse sketch under various size limits, and compares all registers
+// with an array.
 func TestAgainstArray(t *testing.T) {
 	for seed := range campaign.Seeds(t, 300) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -25,7 +25,7 @@ func TestAgainstArray(t *testing.T) {
 		for step := range 400 {
 			i, rank := r.IntN(1+r.IntN(registers)), uint8(1+r.IntN(1+r.IntN(8)))
 			if seed%7 == 6 && step == 390 {
-				rank = 40 // no sparse value has it
+				rank = 40 // too high for the sparse encoding
 			}
 			was := bytes.Clone(b)
 			var changed bool
@@ -51,7 +51,7 @@ func TestAgainstArray(t *testing.T) {
 		if m, _ := Count(d); n != m || n != want.Count() {
 			t.Errorf("seed %d: estimates %d, %d, %d", seed, n, m, want.Count())
 		}
-		if c, err := want.Into(New(), sparseMax); err != nil {
+		if c, err := want.MergeInto(New(), sparseMax); err != nil {
 			t.Error(err)
 		} else if m, _ := Count(c); n != m {
 			t.Errorf("seed %d: %d after merging, want %d", seed, m, n)
@@ -59,12 +59,12 @@ func TestAgainstArray(t *testing.T) {
 	}
 }
 
-// FuzzValue: any stored string is a valid value or refused, and never ends the server.
+// FuzzValue checks that any stored string is either accepted or rejected, without a panic.
 func FuzzValue(f *testing.F) {
 	f.Add(New(), []byte("a"))
 	f.Add(append(New()[:headerSize], 0x7f), []byte("a"))
 	f.Add(append(New()[:headerSize], 0x84, 0x7f, 0xfe), []byte("b"))
-	f.Add(append(New()[:headerSize], 0x40, 0xfe, 0x7f), []byte("c")) // ends within a run
+	f.Add(append(New()[:headerSize], 0x40, 0xfe, 0x7f), []byte("c")) // the last run is truncated
 	f.Fuzz(func(t *testing.T, b, element []byte) {
 		if !Check(b) {
 			return
@@ -78,8 +78,8 @@ func FuzzValue(f *testing.F) {
 		if countErr != nil || err != nil {
 			return
 		}
-		// A value that ends within a run still does when an element has split that run, as in Redis. It then lacks the
-		// registers of its last byte.
+		// As in Redis, a truncated last run stays truncated when it is split. The registers of its last byte are then
+		// missing.
 		if _, err := Count(append(bytes.Clone(b), 0)); err == nil && !Dense(b) {
 			return
 		}

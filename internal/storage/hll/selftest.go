@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 )
 
-// SelfTest checks registers of both encodings and the estimates of growing sets, in well under a second. It is what
-// PFSELFTEST does.
+// SelfTest implements PFSELFTEST. It checks register access and the estimates of both encodings, in well under a
+// second.
 func SelfTest() error {
 	if err := testRegisters(); err != nil {
 		return err
@@ -34,16 +34,16 @@ func testRegisters() error {
 	return nil
 }
 
-// testEstimates shows the same elements to a dense value and to a sparse one that becomes dense on the way.
+// testEstimates adds the same elements to a dense sketch and to an initially sparse one, and checks their estimates.
 func testEstimates() error {
 	const (
-		most      = 1_000_000
-		sparseMax = 3000
-		error68   = 1.04 / 128 // of the estimate: 1.04 divided by the root of the number of registers
+		maxElements   = 1_000_000
+		sparseMax     = 3000
+		standardError = 1.04 / 128 // standard error: 1.04 / sqrt(registers)
 	)
 	s := New()
 	d, _ := ToDense(s)
-	for n, check := uint64(1), uint64(1); n <= most; n++ {
+	for n, check := uint64(1), uint64(1); n <= maxElements; n++ {
 		var element [8]byte
 		binary.LittleEndian.PutUint64(element[:], n)
 		for _, b := range []*[]byte{&s, &d} {
@@ -61,7 +61,7 @@ func testEstimates() error {
 		if errS != nil || errD != nil || a != b {
 			return fmt.Errorf("after %d elements the sparse value counts %d and the dense one %d", n, a, b)
 		}
-		if off := math.Abs(float64(a) - float64(n)); off > math.Ceil(6*error68*float64(n)) {
+		if off := math.Abs(float64(a) - float64(n)); off > math.Ceil(6*standardError*float64(n)) {
 			return fmt.Errorf("after %d elements the estimate is %d", n, a)
 		}
 	}

@@ -5,22 +5,22 @@ import (
 	"slices"
 )
 
-// Limits of the runs of a sparse value.
+// Limits of the runs of a sparse sketch.
 const (
-	shortZerosMax = 64 // registers in a run of one byte
-	runMax        = 4  // registers in a run of a value
+	shortZerosMax = 64 // maximum length of a one-byte run of zeros
+	runMax        = 4  // maximum length of a nonzero run
 	sparseRankMax = 32
 )
 
 // run is a run of equal registers.
 type run struct {
 	value uint8
-	n     int // registers
-	size  int // bytes
+	n     int // number of registers
+	size  int // encoded size, in bytes
 }
 
-// runAt reads the run at the start of p. If its last byte is cut off, that counts as 0, as in Redis, which reads the
-// zero byte behind the string; size is larger than the rest of the value then.
+// runAt decodes the run at the start of p. A truncated second byte counts as 0, because Redis reads the string's
+// terminating zero there. In that case size exceeds len(p).
 func runAt(p []byte) run {
 	switch c := p[0]; {
 	case c&0x80 != 0:
@@ -34,7 +34,7 @@ func runAt(p []byte) run {
 	}
 }
 
-// appendZeros appends the run of n registers that are 0, if n is not.
+// appendZeros appends a run of n zero registers. It does nothing if n is 0.
 func appendZeros(p []byte, n int) []byte {
 	switch {
 	case n == 0:
@@ -45,7 +45,7 @@ func appendZeros(p []byte, n int) []byte {
 	return append(p, 0x40|byte((n-1)>>8), byte(n-1))
 }
 
-// appendValues appends the run of n registers, at most runMax, that are v, if n is not 0.
+// appendValues appends a run of n <= runMax registers with value v. It does nothing if n is 0.
 func appendValues(p []byte, v uint8, n int) []byte {
 	if n == 0 {
 		return p
@@ -53,7 +53,7 @@ func appendValues(p []byte, v uint8, n int) []byte {
 	return append(p, 0x80|(v-1)<<2|byte(n-1))
 }
 
-// raiseSparse is raise for a sparse value. It leaves exactly the runs that Redis would.
+// raiseSparse is raise for a sparse sketch. It produces exactly the same runs as Redis.
 func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, changed bool, err error) {
 	if rank > sparseRankMax {
 		return raiseDense(b, i, rank)
@@ -66,9 +66,9 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	if r.value >= rank {
 		return b, false, nil
 	}
-	// Split it into what comes before the register, the register, and what comes after.
-	var room [5]byte
-	split, left, right := room[:0], i-first, first+r.n-1-i
+	// Split the run into the registers before i, register i, and the registers after i.
+	var buf [5]byte
+	split, left, right := buf[:0], i-first, first+r.n-1-i
 	if r.value == 0 {
 		split = appendZeros(appendValues(appendZeros(split, left), rank, 1), right)
 	} else {
@@ -77,7 +77,7 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	if more := len(split) - r.size; more > 0 && len(b)+more > sparseMax {
 		return raiseDense(b, i, rank)
 	}
-	if missing := at + r.size - len(b); missing > 0 { // the value ended within the run, and so it does again
+	if missing := at + r.size - len(b); missing > 0 { // the last run was truncated, and stays so
 		b = append(b[:at], split[:len(split)-missing]...)
 	} else {
 		b = slices.Replace(b, at, at+r.size, split...)
@@ -85,7 +85,8 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	return joinRuns(b, before), true, nil
 }
 
-// findRun finds the run that has register i: where it is, where the one before it is, and its first register.
+// findRun finds the run that contains register i. It returns the offsets of the previous run and of that run, and the
+// first register of that run.
 func findRun(b []byte, i int) (before, at, first int) {
 	before = headerSize
 	for at = headerSize; at < len(b); {
@@ -103,7 +104,7 @@ func findRun(b []byte, i int) (before, at, first int) {
 	return before, at, first
 }
 
-// shortRuns is the registers of each run of one byte, and 0 for the first byte of longer ones.
+// shortRuns maps a first byte to the length of its one-byte run, or to 0 for a two-byte run.
 var shortRuns = func() (registers [256]uint8) {
 	for c := range registers {
 		if r := runAt([]byte{byte(c)}); r.size == 1 {
@@ -113,7 +114,7 @@ var shortRuns = func() (registers [256]uint8) {
 	return registers
 }()
 
-// raiseDense is raise for a sparse value that has to become dense.
+// raiseDense converts a sparse sketch to dense and then calls raise.
 func raiseDense(b []byte, i int, rank uint8) (out []byte, changed bool, err error) {
 	d, err := ToDense(b)
 	if err != nil {
@@ -122,7 +123,7 @@ func raiseDense(b []byte, i int, rank uint8) (out []byte, changed bool, err erro
 	return raise(d, i, rank, 0)
 }
 
-// joinRuns joins neighbours with the same value, among the few runs from at on that a split may have touched.
+// joinRuns merges adjacent runs of equal value, among the few runs from offset at that a split may have affected.
 func joinRuns(b []byte, at int) []byte {
 	for range 5 {
 		if at >= len(b) {
@@ -141,8 +142,8 @@ func joinRuns(b []byte, at int) []byte {
 	return b
 }
 
-// runs yields the runs of a sparse value, each with its first register. Those of a corrupt one may go beyond the last
-// register.
+// runs yields the runs of a sparse sketch, each with its first register. In a corrupt sketch they may extend past the
+// last register.
 func runs(b []byte) iter.Seq2[int, run] {
 	return func(yield func(int, run) bool) {
 		first := 0
@@ -157,7 +158,7 @@ func runs(b []byte) iter.Seq2[int, run] {
 	}
 }
 
-// eachRun calls f for each run of a sparse value, as long as they belong to registers.
+// eachRun calls f for each run of a sparse sketch. It returns ErrCorrupt unless the runs cover exactly all registers.
 func eachRun(b []byte, f func(first int, r run)) error {
 	end := 0
 	for first, r := range runs(b) {
@@ -173,7 +174,7 @@ func eachRun(b []byte, f func(first int, r run)) error {
 	return nil
 }
 
-// ToDense returns the value with the dense encoding. One that has it already is returned as it is.
+// ToDense converts a sketch to the dense encoding. It returns a dense sketch unchanged.
 func ToDense(b []byte) ([]byte, error) {
 	if Dense(b) {
 		return b, nil

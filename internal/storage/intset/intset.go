@@ -12,7 +12,7 @@ const (
 	headerSize = 8
 )
 
-// New returns an empty set in dst's memory, if that has room for EmptySize bytes.
+// New returns an empty set. It reuses dst if its capacity is at least EmptySize.
 func New(dst []byte) []byte {
 	return append(dst[:0], 2, 0, 0, 0, 0, 0, 0, 0)
 }
@@ -20,7 +20,7 @@ func New(dst []byte) []byte {
 // Len returns the number of members.
 func Len(b []byte) int { return int(binary.LittleEndian.Uint32(b[4:])) }
 
-// Bytes returns the total size of the set that starts at b, of which only EmptySize bytes need be there.
+// Bytes returns the total size of the set that starts at b. It reads only the first EmptySize bytes.
 func Bytes(b []byte) int { return headerSize + Len(b)*width(b) }
 
 func setLen(b []byte, n int) { binary.LittleEndian.PutUint32(b[4:], uint32(n)) }
@@ -65,19 +65,19 @@ func setValue(b []byte, i, width int, n int64) {
 	}
 }
 
-// Find tells whether n is a member.
+// Find reports whether n is a member.
 func Find(b []byte, n int64) bool {
 	_, found := Search(b, n)
 	return found
 }
 
-// Search returns the index of n if it is a member, and the one to Insert it at if not.
+// Search returns the index of n if it is a member, and otherwise the index at which to insert it.
 func Search(b []byte, n int64) (i int, found bool) {
 	size, w := Len(b), width(b)
 	if size == 0 || n > value(b, size-1, w) {
 		return size, false // sets are often filled in order
 	}
-	low, high := 0, size-1 // the first value that is not less than n is among these
+	low, high := 0, size-1 // the first value >= n is in this range
 	for low < high {
 		middle := int(uint(low+high) / 2)
 		if value(b, middle, w) < n {
@@ -89,7 +89,7 @@ func Search(b []byte, n int64) (i int, found bool) {
 	return low, value(b, low, w) == n
 }
 
-// InsertSize returns the total size that b will have with n inserted.
+// InsertSize returns the total size of b after inserting n.
 func InsertSize(b []byte, n int64) int {
 	return headerSize + (Len(b)+1)*max(width(b), widthOf(n))
 }
@@ -110,11 +110,11 @@ func Insert(b []byte, i int, n int64) []byte {
 	return b
 }
 
-// widen gives the values a new width and leaves room for one at index hole. A value of
-// larger width than all others is the first or the last: the others stay in order.
+// widen converts the values to a larger width and leaves a gap at index hole. The value that requires the larger width
+// is always the first or the last.
 func widen(b []byte, hole, size, from, to int) {
 	b[0] = byte(to)
-	for i := size - 1; i >= 0; i-- { // from the end, because every value moves up
+	for i := size - 1; i >= 0; i-- { // backward, because every value moves to a higher offset
 		shifted := i
 		if i >= hole {
 			shifted++
@@ -123,7 +123,7 @@ func widen(b []byte, hole, size, from, to int) {
 	}
 }
 
-// Add adds n and tells whether it is new.
+// Add adds n and reports whether it was not yet a member.
 func Add(b []byte, n int64) (_ []byte, added bool) {
 	i, found := Search(b, n)
 	if found {
@@ -132,7 +132,7 @@ func Add(b []byte, n int64) (_ []byte, added bool) {
 	return Insert(b, i, n), true
 }
 
-// Remove removes n and tells whether it was a member.
+// Remove removes n and reports whether it was a member.
 func Remove(b []byte, n int64) (_ []byte, removed bool) {
 	i, found := Search(b, n)
 	if !found {
@@ -150,7 +150,7 @@ func RemoveAt(b []byte, i int) []byte {
 	return b[:headerSize+(size-1)*w]
 }
 
-// resize returns b with a len of total, its content kept.
+// resize returns b with length total, preserving its contents.
 func resize(b []byte, total int) []byte {
 	if total <= cap(b) {
 		return b[:total]

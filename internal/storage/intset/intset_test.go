@@ -134,7 +134,7 @@ func TestValidateRefuses(t *testing.T) {
 	}
 }
 
-// FuzzValidate: any bytes are judged without a panic, and what is accepted can be used.
+// FuzzValidate checks that Validate never panics and that accepted input is usable.
 func FuzzValidate(f *testing.F) {
 	f.Add([]byte("\x02\x00\x00\x00\x02\x00\x00\x00\x01\x00\x02\x00"), int64(7))
 	f.Add([]byte("\x04\x00\x00\x00\x01\x00\x00\x00\x00\x00\x01\x00"), int64(-1<<40))

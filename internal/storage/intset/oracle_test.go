@@ -13,8 +13,8 @@ import (
 
 const rdbSetIntset = 11
 
-// payload wraps a set of fewer than 16384 bytes as DUMP of Redis 8.0 does: the type, the length in one or two bytes,
-// the version and the checksum.
+// payload wraps a set of fewer than 16384 bytes in the DUMP format of Redis 8.0: type, one- or two-byte length, data,
+// version and checksum.
 func payload(b []byte) string {
 	s := []byte{rdbSetIntset}
 	if len(b) < 64 {
@@ -27,7 +27,7 @@ func payload(b []byte) string {
 	return string(binary.LittleEndian.AppendUint64(s, crc.CRC64(0, s)))
 }
 
-// TestOracle changes a set in Redis and one of ours alike and compares their bytes.
+// TestOracle applies the same changes to a Redis set and to an intset, and compares their bytes.
 func TestOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--rdbcompression", "no")
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+20, 21))
@@ -50,7 +50,7 @@ func TestOracle(t *testing.T) {
 				t.Fatalf("%s %d: %v; Redis: %s", command, n, changed, reply.Text)
 			}
 			if Len(b) == 0 {
-				b = New(b) // the key is gone, and with it the width
+				b = New(b) // Redis deletes the key, which resets the width
 				continue
 			}
 			if want := redis.Do("DUMP", "s").Text; payload(b) != want {
@@ -60,7 +60,7 @@ func TestOracle(t *testing.T) {
 	}
 }
 
-// TestValidateOracle hands damaged sets to RESTORE, which looks at them as deeply.
+// TestValidateOracle compares Validate with the deep validation of RESTORE on corrupt sets.
 func TestValidateOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--sanitize-dump-payload", "yes")
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+22, 23))

@@ -6,9 +6,8 @@ import (
 	"fmt"
 )
 
-// Validate tells what is wrong with b, which may be any bytes. If deep is not set it looks
-// only at the header; if it is, at the order of the values, too. As for Redis a set
-// without members is not valid: no key may hold one.
+// Validate returns an error if b, which may be arbitrary bytes, is not a valid intset. It checks the header, and also
+// the order of the values if deep is set. Like Redis it rejects an empty set, because no key may hold one.
 func Validate(b []byte, deep bool) error {
 	if len(b) < headerSize {
 		return fmt.Errorf("intset of %d bytes is too short", len(b))

@@ -73,25 +73,25 @@ func BenchmarkFind(b *testing.B) {
 
 func BenchmarkEdit(b *testing.B) {
 	hash, last := pairs(64)
-	room := append(make([]byte, 0, 2*len(hash)), hash...)
+	available := append(make([]byte, 0, 2*len(hash)), hash...)
 	b.Run("append and delete", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			room = Append(room, last)
-			room, _ = Delete(room, Last(room))
+			available = Append(available, last)
+			available, _ = Delete(available, Last(available))
 		}
 	})
 	b.Run("prepend and delete", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			room = Prepend(room, last)
-			room, _ = Delete(room, First(room))
+			available = Prepend(available, last)
+			available, _ = Delete(available, First(available))
 		}
 	})
 	b.Run("replace, same size", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			room = Replace(room, First(room), last)
+			available = Replace(available, First(available), last)
 		}
 	})
 }

@@ -14,10 +14,10 @@ func EncodedSizeInt(n int64) int {
 	return e.entrySize()
 }
 
-// InsertSize returns the total size that b will have with val inserted, anywhere.
+// InsertSize returns the total size of b after inserting val.
 func InsertSize(b, val []byte) int { return len(b) + EncodedSize(val) }
 
-// ReplaceSize returns the total size that b will have with val in place of the element at pos.
+// ReplaceSize returns the total size of b after replacing the element at pos with val.
 func ReplaceSize(b []byte, pos int, val []byte) int {
 	return len(b) + EncodedSize(val) - (skip(b, pos) - pos)
 }
@@ -33,7 +33,7 @@ func Append(b, val []byte) []byte {
 	if total > cap(b) || uint64(total) > 1<<32-1 {
 		return insert(b, end, e)
 	}
-	// Nothing but the end mark has to make room.
+	// Fast path: only the end mark moves.
 	b = b[:total]
 	e.put(b[end : end+size])
 	b[total-1] = endMark
@@ -48,8 +48,8 @@ func AppendInt(b []byte, n int64) []byte { return insert(b, len(b)-1, intElement
 // Prepend adds val as the first element.
 func Prepend(b, val []byte) []byte { return insert(b, headerSize, newElement(val)) }
 
-// PrependBefore is Prepend without moving anything but the header: buf[start:] begins with a listpack, which val is
-// added to in the room before it, EncodedSize(val) bytes at least. It returns where in buf the listpack begins then.
+// PrependBefore is like Prepend, but moves only the header. The listpack starts at buf[start], and start must be at
+// least EncodedSize(val). It returns the new start offset.
 func PrependBefore(buf []byte, start int, val []byte) int {
 	e := newElement(val)
 	size := e.entrySize()
@@ -66,7 +66,8 @@ func PrependBefore(buf []byte, start int, val []byte) int {
 	return start - size
 }
 
-// DropFirst removes the first element of b, which has one, without moving the others: what is left is the end of b.
+// DropFirst removes the first element of the non-empty listpack b without moving the other elements. The result is a
+// suffix of b.
 func DropFirst(b []byte) []byte {
 	size := skip(b, headerSize) - headerSize
 	count := headerCount(b)
@@ -77,13 +78,12 @@ func DropFirst(b []byte) []byte {
 	return b
 }
 
-// Insert adds val before the element at pos, or last if pos is End. Unless pos is End
-// the new element is then at pos.
+// Insert inserts val before the element at pos, so that the new element is at pos. If pos is End, it appends val.
 func Insert(b []byte, pos int, val []byte) []byte {
 	return insert(b, orEndMark(b, pos), newElement(val))
 }
 
-// InsertAfter adds val after the element at pos; the new element is then Next to pos.
+// InsertAfter inserts val after the element at pos.
 func InsertAfter(b []byte, pos int, val []byte) []byte {
 	return insert(b, skip(b, pos), newElement(val))
 }
@@ -93,17 +93,16 @@ func InsertAfterInt(b []byte, pos int, n int64) []byte {
 	return insert(b, skip(b, pos), intElement(n))
 }
 
-// Replace puts val in place of the element at pos.
+// Replace replaces the element at pos with val.
 func Replace(b []byte, pos int, val []byte) []byte { return replace(b, pos, newElement(val)) }
 
-// ReplaceInt puts the integer n in place of the element at pos.
+// ReplaceInt replaces the element at pos with the integer n.
 func ReplaceInt(b []byte, pos int, n int64) []byte { return replace(b, pos, intElement(n)) }
 
-// Delete removes the element at pos. next is the position of the one that followed.
+// Delete removes the element at pos. next is the new position of the following element, or End.
 func Delete(b []byte, pos int) (_ []byte, next int) { return DeleteFrom(b, pos, 1) }
 
-// DeleteFrom removes up to n elements, the one at pos and those after it. next is the
-// position of the one that followed.
+// DeleteFrom removes up to n elements, starting at pos. next is the new position of the following element, or End.
 func DeleteFrom(b []byte, pos, n int) (_ []byte, next int) {
 	end, deleted := pos, 0
 	for ; deleted < n && b[end] != endMark; deleted++ {
@@ -114,8 +113,8 @@ func DeleteFrom(b []byte, pos, n int) (_ []byte, next int) {
 	return b, elementAt(b, pos)
 }
 
-// DeleteRange removes up to n elements from the one at index on, which is counted as
-// Seek does; out of range it removes nothing.
+// DeleteRange removes up to n elements, starting at index, which is interpreted as in Seek. It does nothing if index is
+// out of range.
 func DeleteRange(b []byte, index, n int) []byte {
 	pos := Seek(b, index)
 	if n <= 0 || pos == End {
@@ -126,7 +125,7 @@ func DeleteRange(b []byte, index, n int) []byte {
 			index += count
 		}
 		if n >= count-index {
-			// All the rest: no need to walk it.
+			// The range extends to the end, so there is no need to walk it.
 			b = splice(b, pos, len(b)-1-pos, 0)
 			setHeaderCount(b, index)
 			return b
@@ -168,15 +167,14 @@ func replace(b []byte, pos int, e element) []byte {
 	return b
 }
 
-// addToCount changes the header's count, unless it is unknown. It gets unknown by
-// reaching 65535.
+// addToCount adds n to the count in the header, unless the count is unknown. It becomes unknown when it reaches 65535.
 func addToCount(b []byte, n int) {
 	if count := headerCount(b); count != countUnknown {
 		setHeaderCount(b, count+n)
 	}
 }
 
-// splice makes the old bytes at pos into room for size bytes and keeps the total up to date.
+// splice replaces the old bytes at pos with a gap of size bytes, and updates the total size.
 func splice(b []byte, pos, old, size int) []byte {
 	total := len(b) + size - old
 	if uint64(total) > 1<<32-1 {

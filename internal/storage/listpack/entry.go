@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// First bytes of entries, in ascending order; each is the lowest of its range.
+// The first byte of each encoding, in ascending order. Each value is the lowest of its range.
 const (
 	tag6BitStr  = 0x80
 	tag13BitInt = 0xC0
@@ -18,10 +18,10 @@ const (
 	tag64BitInt = 0xF4
 )
 
-// skip returns the position after the entry at pos, which may be the end mark's.
+// skip returns the position after the entry at pos, which may be the position of the end mark.
 func skip(b []byte, pos int) int {
-	// The common encodings are short of 128 bytes, so their backlen is one byte. Branches
-	// beat a table of sizes here: predicted, they let the walk run ahead of its loads.
+	// The common encodings are shorter than 128 bytes, so their backlen is one byte. Branches are faster than a lookup
+	// table here, because branch prediction lets the CPU run ahead of the loads.
 	c := b[pos]
 	if c < tag6BitStr {
 		return pos + 2
@@ -89,8 +89,8 @@ func getLong(b []byte, pos int) (str []byte, n int64, isInt bool) {
 	}
 }
 
-// backlenSize returns how many bytes the backlen of an entry of the given size takes.
-// The limits from 16383 on are one short of what would fit, and so part of the format.
+// backlenSize returns the size of the backlen for an entry of the given size. The limits from 16383 on are one lower
+// than necessary, as in Redis, and are part of the format.
 func backlenSize(size int) int {
 	switch {
 	case size <= 127:
@@ -131,11 +131,11 @@ func decodeBacklen(b []byte, pos int) int {
 	return -1
 }
 
-// element is a value on its way into a listpack.
+// element is a value prepared for insertion.
 type element struct {
 	str   []byte
 	n     int64
-	size  int // of the entry without its backlen
+	size  int // size of the entry, excluding its backlen
 	isInt bool
 }
 
@@ -195,7 +195,7 @@ func (e *element) put(dst []byte) {
 	copy(dst[e.size-n:], e.str)
 }
 
-// putInt writes an integer's encoding into dst, whose length tells which.
+// putInt encodes an integer into dst, whose length selects the encoding.
 func putInt(dst []byte, n int64) {
 	switch len(dst) {
 	case 1:

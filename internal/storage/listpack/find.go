@@ -6,9 +6,8 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// Find returns the position of the first element equal to val, or End. It looks at the
-// element at from, passes over the next gap elements, looks at the one after, and so on:
-// with a gap of 1 it finds keys among keys and values. from may be End.
+// Find returns the position of the first element equal to val, or End. It starts at from, which may be End, and skips
+// gap elements after each comparison. A gap of 1 searches the keys of a key-value sequence.
 func Find(b []byte, from int, val []byte, gap int) int {
 	if from == End {
 		return End
@@ -22,10 +21,10 @@ func Find(b []byte, from int, val []byte, gap int) int {
 	return findString(b, from, val, gap)
 }
 
-// findShort finds a string of 1 to 63 bytes that is no integer.
+// findShort finds a non-integer string of 1 to 63 bytes.
 func findShort(b []byte, pos int, val []byte, gap int) int {
-	// The last eight bytes of a string decide first; of a shorter one as many as it has. To
-	// load eight in front of its end is always possible, because the header is in front.
+	// Compare the last eight bytes first, or all bytes of a shorter string. The eight-byte load is always in bounds,
+	// because the header precedes the first entry.
 	tag := tag6BitStr | byte(len(val))
 	var last [8]byte
 	copy(last[max(0, 8-len(val)):], val[max(0, len(val)-8):])
@@ -61,7 +60,7 @@ func findShort(b []byte, pos int, val []byte, gap int) int {
 	}
 }
 
-// findString finds any string that is no integer.
+// findString finds a non-integer string of any length.
 func findString(b []byte, pos int, val []byte, gap int) int {
 	for b[pos] != endMark {
 		if str, _, isInt := Get(b, pos); !isInt && string(str) == string(val) {
@@ -75,7 +74,7 @@ func findString(b []byte, pos int, val []byte, gap int) int {
 	return End
 }
 
-// findInt finds an integer, also as the string val.
+// findInt finds the integer n, or its string form val.
 func findInt(b []byte, pos int, n int64, val []byte, gap int) int {
 	for {
 		c := b[pos]
@@ -105,8 +104,8 @@ func findInt(b []byte, pos int, n int64, val []byte, gap int) int {
 	}
 }
 
-// skipMany returns the position n entries after pos, which may be the end mark's, or
-// End if there are not so many.
+// skipMany returns the position n entries after pos, which may be the position of the end mark. It returns End if fewer
+// than n entries remain.
 func skipMany(b []byte, pos, n int) int {
 	for range n {
 		if b[pos] == endMark {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// FuzzValidate: any bytes are judged without a panic, and what is accepted can be read
-// in both directions, found, edited and taken apart.
+// FuzzValidate checks that Validate never panics, and that accepted input can be iterated in both directions, searched
+// and edited.
 func FuzzValidate(f *testing.F) {
 	b := New(nil)
 	for _, val := range edges[:40] {
@@ -27,9 +27,9 @@ func FuzzValidate(f *testing.F) {
 			t.Fatalf("Find(%q) in %q is wrong", val, model)
 		}
 		if len(model) == 0 || len(model) > 100 {
-			return // to edit and seek each of many elements takes too long to be a fuzz target
+			return // editing and seeking every element would be too slow for fuzzing
 		}
-		// Replace everything, and the odd encodings are gone as well.
+		// Replacing every element also removes any non-canonical encodings.
 		i := int(uint(index) % uint(len(model)))
 		b = Insert(slices.Clone(b), positions[i], []byte(val))
 		model = slices.Insert(model, i, val)
@@ -47,7 +47,7 @@ func FuzzValidate(f *testing.F) {
 	})
 }
 
-// read returns the elements of b and their positions, the same in both directions.
+// read returns the elements of b and their positions, and checks that both directions agree.
 func read(t *testing.T, b []byte) (vals []string, positions []int) {
 	for pos := First(b); pos != End; pos = Next(b, pos) {
 		vals = append(vals, string(GetBytes(b, pos, nil)))

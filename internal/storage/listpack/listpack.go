@@ -9,26 +9,26 @@ import (
 const (
 	// EmptySize is the total size of a listpack without elements.
 	EmptySize = headerSize + 1
-	// End is the position of no element: past the last, before the first, not found.
+	// End is the position that means no element: past the last, before the first, or not found.
 	End = -1
 
 	headerSize   = 6
 	countUnknown = 1<<16 - 1
 	endMark      = 0xFF
 
-	// maxSafeSize is the size to which Redis lets a listpack grow.
+	// maxSafeSize is the maximum size that Redis allows for a listpack.
 	maxSafeSize = 1 << 30
 )
 
-// New returns an empty listpack in dst's memory, if that has room for EmptySize bytes.
+// New returns an empty listpack. It reuses dst if its capacity is at least EmptySize.
 func New(dst []byte) []byte {
 	return append(dst[:0], EmptySize, 0, 0, 0, 0, 0, endMark)
 }
 
-// Bytes returns the total size that the header states. It equals len(b).
+// Bytes returns the total size from the header, which equals len(b).
 func Bytes(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }
 
-// NumElements returns the number of elements; from 65535 on it has to count them.
+// NumElements returns the number of elements. It takes linear time if the header's count is unknown.
 func NumElements(b []byte) int {
 	if n := headerCount(b); n != countUnknown {
 		return n
@@ -40,11 +40,10 @@ func NumElements(b []byte) int {
 	return n
 }
 
-// IsEmpty tells whether b has no elements.
+// IsEmpty reports whether b has no elements.
 func IsEmpty(b []byte) bool { return b[headerSize] == endMark }
 
-// SafeToAdd tells whether b may grow by add bytes without getting larger than the 1 GiB that
-// Redis allows. A nil b counts as one of no size.
+// SafeToAdd reports whether b can grow by add bytes without exceeding Redis's limit of 1 GiB. b may be nil.
 func SafeToAdd(b []byte, add int) bool { return len(b)+add <= maxSafeSize }
 
 func headerCount(b []byte) int       { return int(binary.LittleEndian.Uint16(b[4:])) }
@@ -119,8 +118,8 @@ func Get(b []byte, pos int) (str []byte, n int64, isInt bool) {
 	return getLong(b, pos)
 }
 
-// GetBytes returns the element at pos as text: a string as a slice of b, an integer
-// written into scratch's memory, for which 20 bytes are enough.
+// GetBytes returns the element at pos as text. A string is a slice of b. An integer is formatted into scratch, for
+// which 20 bytes are enough.
 func GetBytes(b []byte, pos int, scratch []byte) []byte {
 	str, n, isInt := Get(b, pos)
 	if isInt {
@@ -129,8 +128,8 @@ func GetBytes(b []byte, pos int, scratch []byte) []byte {
 	return str
 }
 
-// Int returns the element at pos if it is an integer. A string that is the text of an integer, which
-// only listpacks from elsewhere contain, counts as one.
+// Int returns the element at pos if it is an integer. It also accepts an integer stored as a string, which occurs only
+// in listpacks written by other programs.
 func Int(b []byte, pos int) (n int64, ok bool) {
 	str, n, isInt := Get(b, pos)
 	if isInt {
@@ -148,8 +147,7 @@ func Len(b []byte, pos int) int {
 	return len(str)
 }
 
-// Compare tells whether the element at pos equals val. For pos at the end mark, and
-// End, it is false.
+// Compare reports whether the element at pos equals val. It returns false if pos is End or the end mark.
 func Compare(b []byte, pos int, val []byte) bool {
 	if pos == End || b[pos] == endMark {
 		return false

@@ -14,11 +14,11 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// edges are values at the borders of the encodings and of the backlen's sizes.
+// edges holds values at the boundaries of the encodings and backlen sizes.
 var edges = func() (vals []string) {
 	for _, n := range []int64{0, 127, 4095, -4096, math.MaxInt16, math.MinInt16, 1<<23 - 1, -1 << 23, math.MaxInt32, math.MinInt32, math.MaxInt64, math.MinInt64} {
 		for d := int64(-1); d <= 1; d++ {
-			vals = append(vals, strconv.FormatInt(n+d, 10)) // past the ends of int64 it wraps: another edge
+			vals = append(vals, strconv.FormatInt(n+d, 10)) // overflow wraps around to another boundary
 		}
 	}
 	for _, n := range []int{0, 1, 62, 63, 64, 125, 126, 127, 128, 4094, 4095, 4096, 16376, 16377, 16378, 16379} {
@@ -36,7 +36,7 @@ func genValue() *rapid.Generator[string] {
 	)
 }
 
-// check compares b with the model in every way of reading it.
+// check compares b with the model, using every read function.
 func check(t interface{ Fatalf(string, ...any) }, b []byte, model []string) {
 	if err := Validate(b, true); err != nil {
 		t.Fatalf("%v: % x", err, b)
@@ -81,7 +81,7 @@ func check(t interface{ Fatalf(string, ...any) }, b []byte, model []string) {
 	}
 }
 
-// TestOperations edits a listpack and a slice of strings alike.
+// TestOperations applies the same edits to a listpack and to a slice of strings.
 func TestOperations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := New(nil)
@@ -117,13 +117,13 @@ func TestOperations(t *testing.T) {
 				}
 			},
 			"prepend before": func(t *rapid.T) {
-				val, room := genValue().Draw(t, "val"), rapid.IntRange(0, 20).Draw(t, "room")
-				start := EncodedSize([]byte(val)) + room
+				val, available := genValue().Draw(t, "val"), rapid.IntRange(0, 20).Draw(t, "room")
+				start := EncodedSize([]byte(val)) + available
 				buf := append(make([]byte, start), b...)
 				b = buf[PrependBefore(buf, start, []byte(val)):]
 				model = slices.Insert(model, 0, val)
-				if len(buf)-len(b) != room {
-					t.Fatalf("%d bytes are left of a room of %d", len(buf)-len(b), room)
+				if len(buf)-len(b) != available {
+					t.Fatalf("%d bytes are left of a room of %d", len(buf)-len(b), available)
 				}
 			},
 			"drop first": func(t *rapid.T) {
@@ -179,7 +179,7 @@ func TestOperations(t *testing.T) {
 	})
 }
 
-// insertAt inserts val as element i of n by one of the functions that can.
+// insertAt inserts val as element i of n, using a randomly chosen insert function.
 func insertAt(t *rapid.T, b []byte, i, n int, val string) []byte {
 	v := []byte(val)
 	asInt, isInt := num.ParseInt(v)
@@ -220,7 +220,7 @@ func checkFind(t *rapid.T, b []byte, model []string) {
 	}
 }
 
-// TestInPlace: with room in the slice nothing is allocated and nothing beyond it is touched.
+// TestInPlace checks that edits within the capacity neither allocate nor write beyond it.
 func TestInPlace(t *testing.T) {
 	memory := bytes.Repeat([]byte{0xAA}, 4096)
 	long := []byte(strings.Repeat("y", 100))
@@ -244,7 +244,7 @@ func TestInPlace(t *testing.T) {
 	}
 }
 
-// TestGrowKeepsOld: without room the old slice stays as it was.
+// TestGrowKeepsOld checks that an edit beyond the capacity leaves the old slice unchanged.
 func TestGrowKeepsOld(t *testing.T) {
 	b := slices.Clip(Append(New(nil), []byte("one")))
 	old := slices.Clone(b)
@@ -255,7 +255,7 @@ func TestGrowKeepsOld(t *testing.T) {
 	check(t, grown, []string{"one", "two"})
 }
 
-// TestManyElements crosses the count that the header can hold, in both directions.
+// TestManyElements crosses the header's count limit in both directions.
 func TestManyElements(t *testing.T) {
 	b := New(nil)
 	for i := range 65540 {
@@ -283,7 +283,7 @@ func TestManyElements(t *testing.T) {
 	}
 }
 
-// insertGrowing appends with the growth of a slice instead of a copy per element.
+// insertGrowing appends with amortized growth instead of one copy per element.
 func insertGrowing(b []byte, n int64) []byte {
 	if grow := EncodedSizeInt(n); cap(b)-len(b) < grow {
 		b = slices.Grow(b, len(b)+grow)
@@ -302,7 +302,7 @@ func TestHugeStrings(t *testing.T) {
 	}
 }
 
-// TestBacklen: sizes at which the backlen grows, up to those too large for a test.
+// TestBacklen checks the sizes at which the backlen grows, including sizes too large to allocate.
 func TestBacklen(t *testing.T) {
 	for size, want := range map[int]string{
 		1: "\x01", 127: "\x7f", 128: "\x01\x80", 300: "\x02\xac", 16382: "\x7f\xfe", 16383: "\x00\xff\xff", 2097150: "\x7f\xff\xfe",
@@ -316,7 +316,7 @@ func TestBacklen(t *testing.T) {
 	}
 }
 
-// TestForeignEncodings: a longer encoding than needed is read, compared and found.
+// TestForeignEncodings checks that non-canonical encodings can be read, compared and found.
 func TestForeignEncodings(t *testing.T) {
 	pack := func(entries ...string) []byte {
 		all := strings.Join(entries, "")
@@ -356,7 +356,7 @@ func TestForeignEncodings(t *testing.T) {
 	}
 }
 
-func TestValidateRefuses(t *testing.T) {
+func TestValidateRejects(t *testing.T) {
 	good := string(Append(Append(New(nil), []byte("hello")), []byte("300")))
 	change := func(at int, to byte) string { return good[:at] + string([]byte{to}) + good[at+1:] }
 	if err := Validate([]byte(good), true); err != nil {
@@ -392,8 +392,8 @@ func TestValidateRefuses(t *testing.T) {
 	}
 }
 
-// TestOwnPanics: positions that hold no element are bugs of the caller, and are told so.
-func TestOwnPanics(t *testing.T) {
+// TestInvalidPositionPanics checks that a position without an element causes a descriptive panic.
+func TestInvalidPositionPanics(t *testing.T) {
 	b := Append(New(nil), []byte("a"))
 	damaged := slices.Clone(b)
 	damaged[headerSize] = 0xF5

@@ -13,14 +13,14 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// The types of RDB values that contain listpacks, and how a list says that a node is one.
+// The RDB types that contain listpacks, and the container type of a listpack node in a list.
 const (
 	rdbHashListpack   = 16
 	rdbListQuicklist2 = 18
 	quicklistPacked   = 2
 )
 
-// dumpReader takes a DUMP payload apart.
+// dumpReader parses a DUMP payload.
 type dumpReader struct {
 	t *testing.T
 	s string
@@ -35,7 +35,7 @@ func (d *dumpReader) take(n int) string {
 	return head
 }
 
-// length reads an RDB length: 6 bits, 14 bits, or 32 bits behind a byte 0x80.
+// length reads an RDB length: 6 bits, 14 bits, or 32 bits after the byte 0x80.
 func (d *dumpReader) length() int {
 	c := d.take(1)[0]
 	switch c >> 6 {
@@ -52,7 +52,7 @@ func (d *dumpReader) length() int {
 
 func (d *dumpReader) string() string { return d.take(d.length()) }
 
-// oracleListpack returns the one listpack that key's value consists of.
+// oracleListpack returns the single listpack in which Redis stores the value of key.
 func oracleListpack(t *testing.T, redis *oracletest.Server, key string, rdbType byte) string {
 	t.Helper()
 	d := &dumpReader{t, redis.Do("DUMP", key).Text}
@@ -87,8 +87,8 @@ func randomValue(r *rand.Rand) string {
 	return string(raw)
 }
 
-// TestEntriesOracle compares every border of the format, one value a hash. (A list has large ones outside its
-// listpacks.)
+// TestEntriesOracle compares every boundary value with Redis's encoding. It uses one hash per value, because lists
+// store large values outside their listpacks.
 func TestEntriesOracle(t *testing.T) {
 	redis := startOracle(t)
 	vals := append([]string{}, edges...)
@@ -108,7 +108,7 @@ func TestEntriesOracle(t *testing.T) {
 	}
 }
 
-// TestListOracle edits a list in Redis and a listpack of ours alike.
+// TestListOracle applies the same edits to a Redis list and to a listpack.
 func TestListOracle(t *testing.T) {
 	redis := startOracle(t)
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+10, 11))
@@ -129,7 +129,7 @@ func TestListOracle(t *testing.T) {
 	}
 }
 
-// editBoth makes one change. The list stays below the 64 KiB of one node.
+// editBoth applies one edit to both. The list stays within one 64 KiB node.
 func editBoth(r *rand.Rand, redis *oracletest.Server, b []byte) []byte {
 	val := randomValue(r)
 	n := NumElements(b)
@@ -168,7 +168,7 @@ func editBoth(r *rand.Rand, redis *oracletest.Server, b []byte) []byte {
 	return DeleteRange(b, keep-n, n-keep)
 }
 
-// TestHashOracle sets and deletes fields, where Redis finds them by value.
+// TestHashOracle sets and deletes fields, which Redis looks up by value.
 func TestHashOracle(t *testing.T) {
 	redis := startOracle(t)
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+12, 13))
@@ -199,7 +199,7 @@ func TestHashOracle(t *testing.T) {
 	}
 }
 
-// TestValidateOracle hands damaged listpacks to RESTORE, which looks at them as deeply.
+// TestValidateOracle compares Validate with the deep validation of RESTORE on corrupt listpacks.
 func TestValidateOracle(t *testing.T) {
 	redis := oracletest.Start(t, "--rdbcompression", "no", "--sanitize-dump-payload", "yes", "--hash-max-listpack-entries", "100000")
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+14, 15))
@@ -207,7 +207,7 @@ func TestValidateOracle(t *testing.T) {
 	for range 5000 {
 		b := New(nil)
 		for i := range 1 + r.IntN(4) {
-			b = AppendInt(b, int64(i)<<r.IntN(40)) // distinct fields, for RESTORE looks at them, too
+			b = AppendInt(b, int64(i)<<r.IntN(40)) // RESTORE also checks that fields are distinct
 			b = Append(b, []byte(randomValue(r)))
 		}
 		for range r.IntN(3) {
@@ -216,7 +216,7 @@ func TestValidateOracle(t *testing.T) {
 		redis.Do("DEL", "h")
 		reply := redis.Do("RESTORE", "h", "0", restorePayload(b))
 		err := Validate(b, true)
-		// RESTORE wants pairs of distinct fields as well.
+		// RESTORE also requires field-value pairs with distinct fields.
 		wellFormed := err == nil && isHash(b)
 		if wellFormed != (reply.Kind == '+') {
 			t.Fatalf("%v, Redis: %s; %x", err, reply.Text, b)
@@ -252,7 +252,7 @@ func restorePayload(b []byte) string {
 	return string(binary.LittleEndian.AppendUint64(s, crc.CRC64(0, s)))
 }
 
-// TestIntegersOracle: what is an integer in a listpack is one for num.ParseInt.
+// TestIntegersOracle checks that Redis stores as integers exactly the strings that num.ParseInt accepts.
 func TestIntegersOracle(t *testing.T) {
 	redis := startOracle(t)
 	for _, val := range []string{"0", "-0", "00", "+1", "1.0", "1e3", " 1", "9223372036854775807", "9223372036854775808", "-9223372036854775808", "-9223372036854775809", "00000000000000000000000000000001"} {

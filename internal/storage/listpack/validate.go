@@ -6,9 +6,8 @@ import (
 	"fmt"
 )
 
-// Validate tells what is wrong with b, which may be any bytes. If deep is not set it looks
-// only at the header and the end mark; if it is, at every entry. After a deep Validate
-// every other function is safe to use on b.
+// Validate returns an error if b, which may be arbitrary bytes, is not a valid listpack. It checks the header and the
+// end mark, and also every entry if deep is set. After a deep Validate, all other functions are safe to use on b.
 func Validate(b []byte, deep bool) error {
 	switch {
 	case len(b) < EmptySize:
@@ -44,14 +43,14 @@ var (
 	errBacklen  = errors.New("backward length differs")
 )
 
-// validateEntry returns the size of the entry at pos, which is not the end mark.
-// Entry and end mark must fit b.
+// validateEntry checks that the entry at pos, which must not be the end mark, is well-formed and ends before the end
+// mark. It returns the size of the entry.
 func validateEntry(b []byte, pos int) (size int, err error) {
 	c := b[pos]
 	if c > tag64BitInt {
 		return 0, errEncoding
 	}
-	room := uint64(len(b) - 1 - pos) // the last byte is the end mark
+	available := uint64(len(b) - 1 - pos) // the last byte is the end mark
 	lengthBytes := uint64(1)
 	switch {
 	case c == tag32BitStr:
@@ -59,18 +58,18 @@ func validateEntry(b []byte, pos int) (size int, err error) {
 	case c >= tag12BitStr && c < tag32BitStr:
 		lengthBytes = 2
 	}
-	if lengthBytes > room {
+	if lengthBytes > available {
 		return 0, errBounds
 	}
-	if c == tag32BitStr && uint64(binary.LittleEndian.Uint32(b[pos+1:])) > room {
-		return 0, errBounds // before it is converted to an int, which may have 32 bits
+	if c == tag32BitStr && uint64(binary.LittleEndian.Uint32(b[pos+1:])) > available {
+		return 0, errBounds // checked before the conversion to int, which may have 32 bits
 	}
 	size = skip(b, pos) - pos
-	if uint64(size) > room {
+	if uint64(size) > available {
 		return 0, errBounds
 	}
 	back := decodeBacklen(b, pos+size-1)
-	if back+backlenSize(back) != size { // an endless one, -1, fits no entry either
+	if back+backlenSize(back) != size { // also rejects -1, an unterminated backlen
 		return 0, errBacklen
 	}
 	return size, nil

@@ -12,34 +12,34 @@ type Entry struct {
 	start  int // position of the flags
 	same   bool
 	names  int // position of the first name
-	values int // position of the first value; of entries with names of their own, that of the first name
+	values int // position of the first value, or of the first name if the entry has its own names
 }
 
-// Iterator visits the entries of a pack that does not change meanwhile, deleted ones too:
+// Iterator iterates over the entries of a pack, including deleted ones. The pack must not change meanwhile.
 //
 //	for it := streampack.Entries(b, master); it.Next(); {
 //		... it.ID, it.Pairs() ...
 //	}
 //
-// It lives on the caller's stack.
+// An Iterator does not allocate.
 type Iterator struct {
 	Entry
 	master ID
-	fields int // of the head
-	head   int // position of the first name there
+	fields int // number of fields in the head
+	head   int // position of the first name in the head
 	back   bool
-	next   int // position of the next entry's flags; backwards, of its last element
+	next   int // position of the next entry's flags or, going backward, of its last element
 	stop   int // position of the head's last element
 }
 
-// Entries visits the entries from the first to the last.
+// Entries returns a forward iterator.
 func Entries(b []byte, master ID) Iterator {
 	it := open(b, master)
 	it.next = listpack.Next(b, it.stop)
 	return it
 }
 
-// EntriesBack visits the entries from the last to the first.
+// EntriesBack returns a backward iterator.
 func EntriesBack(b []byte, master ID) Iterator {
 	it := open(b, master)
 	it.back, it.next = true, listpack.Last(b)
@@ -56,7 +56,7 @@ func open(b []byte, master ID) Iterator {
 	return it
 }
 
-// skip is the position n elements after pos.
+// skip returns the position n elements after pos.
 func skip(b []byte, pos, n int) int {
 	for range n {
 		pos = listpack.Next(b, pos)
@@ -64,7 +64,7 @@ func skip(b []byte, pos, n int) int {
 	return pos
 }
 
-// Next moves to the next entry and says whether there is one.
+// Next advances to the next entry and reports whether there is one.
 func (it *Iterator) Next() bool {
 	b := it.b
 	if it.back {
@@ -107,7 +107,7 @@ func (it *Iterator) Next() bool {
 	return true
 }
 
-// Pairs visits the names and values of an entry:
+// Pairs iterates over the field names and values of an entry:
 //
 //	for p := e.Pairs(); p.Next(); {
 //		... p.Name(), p.Value() ...
@@ -116,17 +116,17 @@ type Pairs struct {
 	e           *Entry
 	name, value int // positions
 	nextName    int
-	nextValue   int // of an entry with the names of the head
+	nextValue   int // used only if the entry has the fields of the head
 	left        int
 	digits      [2][20]byte
 }
 
-// Pairs is the names and values of e.
+// Pairs returns an iterator over the fields of e.
 func (e *Entry) Pairs() Pairs {
 	return Pairs{e: e, nextName: e.names, nextValue: e.values, left: e.Fields}
 }
 
-// Next moves to the next name and says whether there is one.
+// Next advances to the next field and reports whether there is one.
 func (p *Pairs) Next() bool {
 	if p.left == 0 {
 		return false
@@ -144,8 +144,8 @@ func (p *Pairs) Next() bool {
 	return true
 }
 
-// Name is the name of a field: a view, or digits that p keeps.
+// Name returns the current field name. The result points into the pack or, for an integer, into p.
 func (p *Pairs) Name() []byte { return listpack.GetBytes(p.e.b, p.name, p.digits[0][:]) }
 
-// Value is the value of a field: a view, or digits that p keeps.
+// Value returns the current field value. The result points into the pack or, for an integer, into p.
 func (p *Pairs) Value() []byte { return listpack.GetBytes(p.e.b, p.value, p.digits[1][:]) }

@@ -8,14 +8,13 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// ID is the ID of an entry: usually a Unix time in milliseconds, and a number that tells apart those of one
-// millisecond.
+// ID is a stream entry ID: usually a Unix time in milliseconds, and a sequence number within that millisecond.
 type ID struct{ Ms, Seq uint64 }
 
-// MaxID is the last ID that there can be.
+// MaxID is the largest possible ID.
 var MaxID = ID{math.MaxUint64, math.MaxUint64}
 
-// Compare is below 0 if id comes before other, and above 0 if it comes after it.
+// Compare returns -1, 0 or 1 if id is less than, equal to or greater than other.
 func (id ID) Compare(other ID) int {
 	if id.Ms != other.Ms {
 		return cmp.Compare(id.Ms, other.Ms)
@@ -23,10 +22,10 @@ func (id ID) Compare(other ID) int {
 	return cmp.Compare(id.Seq, other.Seq)
 }
 
-// Less says whether id comes before other.
+// Less reports whether id is less than other.
 func (id ID) Less(other ID) bool { return id.Compare(other) < 0 }
 
-// Next is the ID that follows; ok is false behind MaxID, which the first one follows.
+// Next returns the successor of id. For MaxID it wraps around to 0-0 and returns false.
 func (id ID) Next() (next ID, ok bool) {
 	id.Seq++
 	if id.Seq == 0 {
@@ -35,7 +34,7 @@ func (id ID) Next() (next ID, ok bool) {
 	return id, id != ID{}
 }
 
-// Prev is the ID before id; ok is false if id is the first one, before which there is MaxID.
+// Prev returns the predecessor of id. For 0-0 it wraps around to MaxID and returns false.
 func (id ID) Prev() (prev ID, ok bool) {
 	ok = id != ID{}
 	if id.Seq == 0 {
@@ -45,16 +44,16 @@ func (id ID) Prev() (prev ID, ok bool) {
 	return id, ok
 }
 
-// AppendText appends the ID as clients write it, as in 1526919030474-55.
+// AppendText appends the ID in text form, such as 1526919030474-55.
 func (id ID) AppendText(dst []byte) []byte {
 	return num.AppendUint(append(num.AppendUint(dst, id.Ms), '-'), id.Seq)
 }
 
-// ParseID reads an ID. One without a second number has seq as its second. "ms-*" asks for a second number to be chosen:
-// then it is 0 and auto is true.
+// ParseID parses an ID. If the sequence number is missing, it defaults to seq. For "ms-*", the sequence number is 0 and
+// auto is true.
 func ParseID(text []byte, seq uint64) (id ID, auto, ok bool) {
-	const longest = 127 // bytes that Redis looks at
-	if len(text) > longest {
+	const maxLen = 127 // Redis's limit, in bytes
+	if len(text) > maxLen {
 		return id, false, false
 	}
 	if i := bytes.IndexByte(text, 0); i >= 0 {

@@ -5,20 +5,19 @@ import "vermilion/internal/storage/listpack"
 // Flags of entries.
 const (
 	flagDeleted    = 1
-	flagSameFields = 2 // the names are those of the head
+	flagSameFields = 2 // the entry has the same field names as the head
 )
 
-// MaxSize is the largest size of a pack, in bytes, and of the names and values of one entry.
+// MaxSize is the maximum size in bytes of a pack, and of the names and values of one entry.
 const MaxSize = 1 << 30
 
-// overhead is what an element takes beside its text at most, and fixed is about what an entry takes for everything
-// else.
+// overhead is the maximum encoding overhead per element, and fixed is the approximate remaining overhead per entry.
 const (
 	overhead = 10
 	fixed    = 64
 )
 
-// Size is about how many bytes an entry of these names and values takes, at least what it will take.
+// Size returns an upper bound on the encoded size of an entry with the given names and values.
 func Size(pairs [][]byte) int {
 	n := fixed
 	for _, p := range pairs {
@@ -27,7 +26,7 @@ func Size(pairs [][]byte) int {
 	return n
 }
 
-// TextSize is the number of bytes in names and values.
+// TextSize returns the total length of the names and values.
 func TextSize(pairs [][]byte) (n int) {
 	for _, p := range pairs {
 		n += len(p)
@@ -35,7 +34,7 @@ func TextSize(pairs [][]byte) (n int) {
 	return n
 }
 
-// New makes, in dst's memory, the pack that begins with an entry of these names and values, whose ID is the master ID.
+// New returns a pack with one entry, which has the master ID and the given names and values. It reuses dst.
 func New(dst []byte, pairs [][]byte) []byte {
 	b := listpack.New(dst)
 	b = listpack.AppendInt(b, 1)
@@ -48,7 +47,7 @@ func New(dst []byte, pairs [][]byte) []byte {
 	return appendEntry(b, ID{}, ID{}, pairs, true)
 }
 
-// Append adds an entry with an ID behind all others.
+// Append adds an entry, whose ID must be greater than all others.
 func Append(b []byte, master, id ID, pairs [][]byte) []byte {
 	first := listpack.First(b)
 	live, _ := listpack.Int(b, first)
@@ -56,7 +55,7 @@ func Append(b []byte, master, id ID, pairs [][]byte) []byte {
 	return appendEntry(b, master, id, pairs, sameFields(b, pairs))
 }
 
-// sameFields says whether the names of pairs are those of the head.
+// sameFields reports whether pairs has the same field names as the head.
 func sameFields(b []byte, pairs [][]byte) bool {
 	pos := listpack.Seek(b, 2)
 	if n, _ := listpack.Int(b, pos); int(n) != len(pairs)/2 {
@@ -90,7 +89,7 @@ func appendEntry(b []byte, master, id ID, pairs [][]byte, same bool) []byte {
 	return listpack.AppendInt(b, elements)
 }
 
-// Counts are the numbers of entries that are there, and that are deleted.
+// Counts returns the numbers of live and deleted entries.
 func Counts(b []byte) (live, deleted int64) {
 	first := listpack.First(b)
 	live, _ = listpack.Int(b, first)
@@ -98,41 +97,41 @@ func Counts(b []byte) (live, deleted int64) {
 	return live, deleted
 }
 
-// Delete marks the entry e of b, which is not deleted, as deleted. The pack may grow by DeleteRoom bytes.
-func Delete(b []byte, e *Entry) []byte { return counted(mark(b, e), 1) }
+// Delete marks the live entry e of b as deleted. The pack may grow by up to MaxDeleteGrowth bytes.
+func Delete(b []byte, e *Entry) []byte { return countDeleted(markDeleted(b, e), 1) }
 
-// Trim marks entries from the first one on as deleted, until limit are, or one with the ID before comes. If may is not
-// nil, it says for each entry whether it may go. It returns how many these are. The pack may grow by DeleteRoom bytes.
-func Trim(b []byte, master ID, limit int64, before ID, may func(id ID) bool) (_ []byte, n int64) {
+// Trim deletes up to limit entries with IDs less than before, oldest first, and returns their number. If canDelete is
+// not nil, it skips entries for which canDelete returns false. The pack may grow by up to MaxDeleteGrowth bytes.
+func Trim(b []byte, master ID, limit int64, before ID, canDelete func(id ID) bool) (_ []byte, n int64) {
 	for it := Entries(b, master); n < limit && it.Next() && it.ID.Less(before); {
-		if !it.Deleted && (may == nil || may(it.ID)) {
-			mark(b, &it.Entry)
+		if !it.Deleted && (canDelete == nil || canDelete(it.ID)) {
+			markDeleted(b, &it.Entry)
 			n++
 		}
 	}
-	return counted(b, n), n
+	return countDeleted(b, n), n
 }
 
-// mark gives an entry the flag, which changes no size.
-func mark(b []byte, e *Entry) []byte {
+// markDeleted sets the deleted flag of an entry. The size of the pack does not change.
+func markDeleted(b []byte, e *Entry) []byte {
 	flags, _ := listpack.Int(b, e.start)
 	return listpack.ReplaceInt(b, e.start, flags|flagDeleted)
 }
 
-// counted notes in the head that n more entries are deleted.
-func counted(b []byte, n int64) []byte {
+// countDeleted updates the counts in the head after n entries were deleted.
+func countDeleted(b []byte, n int64) []byte {
 	live, deleted := Counts(b)
 	first := listpack.First(b)
 	b = listpack.ReplaceInt(b, first, live-n)
 	return listpack.ReplaceInt(b, listpack.Next(b, first), deleted+n)
 }
 
-// DeleteRoom is how many bytes a pack may grow by when entries are deleted, however many: the numbers in its head get
-// longer.
-const DeleteRoom = 16
+// MaxDeleteGrowth is the maximum number of bytes by which deleting any number of entries can grow a pack, because the
+// counts in its head may need longer encodings.
+const MaxDeleteGrowth = 16
 
-// Valid says whether a well-formed listpack has the elements of a pack. What their numbers say of IDs and of how many
-// entries are deleted may be wrong still.
+// Valid reports whether a well-formed listpack has the structure of a pack. It does not verify the IDs or the number of
+// deleted entries.
 func Valid(b []byte) bool {
 	r := reader{b: b, pos: listpack.First(b)}
 	live, deleted, head := r.int(), r.int(), r.int()
@@ -145,7 +144,7 @@ func Valid(b []byte) bool {
 		at := r.pos
 		flags := r.int()
 		if r.bad || b[at] != byte(flags) {
-			return false // in an encoding longer than needed: it would shrink when it is changed
+			return false // non-canonical flags would shrink when they are rewritten
 		}
 		r.int()
 		r.int()
@@ -166,7 +165,7 @@ func Valid(b []byte) bool {
 	return !r.bad && r.pos == listpack.End
 }
 
-// reader reads the elements of a well-formed listpack one after the other.
+// reader reads the elements of a well-formed listpack sequentially.
 type reader struct {
 	b   []byte
 	pos int

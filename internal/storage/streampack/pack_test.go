@@ -33,9 +33,9 @@ func read(b []byte, master ID, back bool) (all []modelEntry) {
 	return all
 }
 
-// TestPackIsItsEntries: a pack that entries are added to, deleted and trimmed from has the entries that it should have,
-// both ways, and keeps within the room that Size and DeleteRoom promise.
-func TestPackIsItsEntries(t *testing.T) {
+// TestAgainstModel appends, deletes and trims entries. It checks iteration in both directions, and that the pack stays
+// within the bounds given by Size and MaxDeleteGrowth.
+func TestAgainstModel(t *testing.T) {
 	text := rapid.SampledFrom([]string{"a", "b", "", "17", "-1", "300", "9223372036854775807", strings.Repeat("x", 70), strings.Repeat("y", 5000)})
 	rapid.Check(t, func(t *rapid.T) {
 		master := ID{rapid.Uint64Range(0, 1<<60).Draw(t, "ms"), rapid.Uint64Range(0, 9).Draw(t, "seq")}
@@ -77,7 +77,7 @@ func TestPackIsItsEntries(t *testing.T) {
 					it.Next()
 				}
 				if !model[i].deleted {
-					room := len(b) + DeleteRoom
+					room := len(b) + MaxDeleteGrowth
 					b = Delete(b, &it.Entry)
 					if len(b) > room {
 						t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), room)
@@ -158,7 +158,7 @@ func TestIDs(t *testing.T) {
 	}
 }
 
-// FuzzValid: whatever bytes are valid can be read and changed.
+// FuzzValid checks that any input accepted by Valid can be read and modified.
 func FuzzValid(f *testing.F) {
 	b := New(nil, [][]byte{[]byte("a"), []byte("1"), []byte("b"), []byte("2")})
 	b = Append(b, ID{1, 1}, ID{2, 0}, [][]byte{[]byte("a"), []byte("1"), []byte("b"), []byte("2")})

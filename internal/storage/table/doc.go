@@ -1,36 +1,36 @@
-// Package table is a hash table of refs outside Go's heap that grows and shrinks one bucket at a time.
+// Package table is an off-heap hash table of refs that grows and shrinks one bucket at a time.
 //
-// It indexes entries that live in the same arena: it stores a ref and one byte, the tag, per entry, and never
-// looks into the entry itself. A bucket is one cache line:
+// It indexes entries in the same arena. For each entry it stores a ref and a one-byte tag, and it never reads the entry
+// itself. A bucket is one cache line:
 //
 //	 0            12     16                                            64
 //	+------------+------+---------------------------------------------+
 //	| 12 tags    | next | 12 refs                                     |
 //	+------------+------+---------------------------------------------+
 //
-// A tag of 0 is an empty slot. In an index by key the tag is eight bits of the key's hash (TagOf), so that a
-// lookup compares about one key; in an index by time it says when the entry is due. next links overflow buckets.
+// A tag of 0 marks an empty slot. In a table of keys, the tag is eight bits of the key's hash (TagOf), so that a lookup
+// compares about one key. In an expiry index, the tag encodes when the entry is due. next links to an overflow bucket.
 //
-// Growth is linear hashing (Litwin 1980): with size buckets and 2^L <= size < 2^(L+1), a hash belongs to bucket
-// h mod 2^(L+1) if that exists, else to h mod 2^L. Growing by one bucket splits bucket size-2^L; shrinking by one
-// joins the last bucket with the one it was split from. So there is never a second table, no rehash to finish and
-// no spike: an insert moves about eight refs at worst.
+// The table grows by linear hashing (Litwin 1980). With size buckets and 2^L <= size < 2^(L+1), a hash h belongs to
+// bucket h mod 2^(L+1) if that bucket exists, and otherwise to h mod 2^L. Growing splits bucket size-2^L, and shrinking
+// merges the last bucket into the one it was split from. There is no second table, no incremental rehash and no latency
+// spike: an insert moves about eight refs at worst.
 //
 //	size 5 = 4 + 1:   bucket   0    1    2    3    4
 //	hash ends with           000   01   10   11  100      bucket 0 was split, 1 is next
 //
-// Buckets live in segments: 1, 1, 2, 4 ... 32 buckets, then 64 (4 KiB) each, found through a directory of refs. A
-// small table is small; a large one grows by 4 KiB.
+// Buckets are stored in segments of 1, 1, 2, 4, ..., 32 buckets and then 64 buckets (4 KiB) each, which a directory of
+// refs points to. Small tables thus stay small, and large ones grow in steps of 4 KiB.
 //
-// A cursor walks the hashes in the order of their reversed bits. Splitting a bucket divides a stretch of that
-// order in two, joining makes one of two, and neither reorders anything; so a walk from cursor to cursor while the
-// table changes meets every entry that is there all the time (Redis's guarantee for SCAN). A cursor may also stand
-// between two entries of a bucket: so a Page has as many entries as were asked for. Such a cursor has only as many
-// bits of a hash as it takes to tell the two entries apart, and at most CursorBits.
+// Cursors use reverse binary iteration, like dictScan in Redis's dict.c: they visit hashes in bit-reversed order. Each
+// bucket covers a contiguous range of that order, and splitting or merging buckets does not reorder it. A scan
+// therefore returns every entry that is present throughout, as SCAN guarantees. A cursor can also point between two
+// entries of a bucket, so that a Page has exactly the requested size. Such a cursor uses only as many hash bits as it
+// needs to separate the two entries, and at most CursorBits.
 //
-// Bytes per entry: between 8 and 8.5 for tables above some thousand entries, overflow and directory included
-// (BenchmarkBytesPerEntry).
+// Tables with more than a few thousand entries use 8 to 8.5 bytes per entry, including overflow buckets and the
+// directory (BenchmarkBytesPerEntry).
 //
-// A chain of bucket pairs as in Redis, cuckoo hashing and open addressing were not chosen: each needs a second
-// table or a stop to grow.
+// Redis's chained dict, cuckoo hashing and open addressing were rejected, because each needs a second table or a pause
+// to grow.
 package table

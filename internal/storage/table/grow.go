@@ -35,14 +35,14 @@ func (t *Table) setSegment(a *arena.Arena, seg uint32, s arena.Ref) {
 	unsafe.Slice((*arena.Ref)(a.Ptr(t.dir)), seg+1)[seg] = s
 }
 
-// split adds a bucket and moves to it what belongs there from the bucket that covered it until now.
+// split adds a bucket and moves its entries out of the bucket that covered them before.
 func (t *Table) split(a *arena.Arena, hash Hash) {
 	from := t.size - 1<<(bits.Len32(t.size)-1)
 	bit := uint64(t.size - from)
 	t.grow(a)
 	src, dst := t.bucket(a, from), t.bucket(a, t.size-1)
 	if arena.CanPeek {
-		for _, r := range src.refs { // hash reads all entries: their misses overlap
+		for _, r := range src.refs { // hash reads every entry; overlap the cache misses
 			prefetch.Line(a.Peek(r, 0))
 		}
 	}
@@ -60,7 +60,7 @@ func (t *Table) split(a *arena.Arena, hash Hash) {
 	t.pack(a, src)
 }
 
-// pack moves the entries of a chain to its front and frees the overflow buckets that are empty then.
+// pack moves the entries of a chain to its front and frees the overflow buckets that become empty.
 func (t *Table) pack(a *arena.Arena, head *bucket) {
 	if head.next == 0 {
 		return
@@ -87,8 +87,8 @@ func (t *Table) pack(a *arena.Arena, head *bucket) {
 	t.freeChain(a, w)
 }
 
-// join removes the last bucket; its entries return to the bucket it was split from.
-func (t *Table) join(a *arena.Arena, _ Hash) {
+// merge removes the last bucket and moves its entries back to the bucket it was split from.
+func (t *Table) merge(a *arena.Arena, _ Hash) {
 	last := t.size - 1
 	to := t.bucket(a, last-1<<(bits.Len32(last)-1))
 	from := t.bucket(a, last)
@@ -105,7 +105,7 @@ func (t *Table) join(a *arena.Arena, _ Hash) {
 	t.dropLast(a)
 }
 
-// dropLast removes the last bucket, whose entries are gone or elsewhere.
+// dropLast removes the last bucket. Its entries must have been moved or removed.
 func (t *Table) dropLast(a *arena.Arena) {
 	last := t.size - 1
 	b := t.bucket(a, last)
@@ -117,15 +117,16 @@ func (t *Table) dropLast(a *arena.Arena) {
 	}
 }
 
-// cutEntries is about how many entries Cut takes: so many lines can be on their way to the cache at once.
-const cutEntries = 32
+// popBatchSize is the approximate number of entries that PopBatch removes, and about the number of prefetches that can
+// be in flight.
+const popBatchSize = 32
 
-// Cut takes some entries out of the table, a few dozen or all that are left, and appends them to dst. Emptying a large
-// table so is far cheaper than by Delete: the last buckets go as they are, so nothing is searched for, hashed or moved,
-// and the processor is already told to fetch the entries' blocks, which the caller is about to free.
-func (t *Table) Cut(a *arena.Arena, dst []arena.Ref) []arena.Ref {
+// PopBatch removes a few dozen entries, or all that are left, and appends them to dst. This empties a large table far
+// faster than Delete, because it drops the last buckets whole, without lookups or rehashing. It also prefetches the
+// entries' blocks, which the caller is about to free.
+func (t *Table) PopBatch(a *arena.Arena, dst []arena.Ref) []arena.Ref {
 	first := len(dst)
-	for len(dst) < first+cutEntries && t.count > 0 {
+	for len(dst) < first+popBatchSize && t.count > 0 {
 		had := len(dst)
 		dst = appendChain(a, t.bucket(a, t.size-1), dst)
 		t.count -= uint32(len(dst) - had)

@@ -9,14 +9,14 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// MaxPrefetch is how many lookups can be prepared together.
+// MaxPrefetch is the maximum number of hashes that Prefetch accepts.
 const MaxPrefetch = 32
 
-// Prefetch brings what lookups of some hashes will read into the processor's cache: first all buckets, then the
-// entries, so that the waits for memory overlap. It needs no lock, and may only be called if arena.CanPeek.
+// Prefetch prefetches the memory that lookups of the given hashes will read: first all buckets, then the entries, so
+// that the cache misses overlap. It needs no lock, and requires arena.CanPeek.
 func (t *Table) Prefetch(a *arena.Arena, hashes []uint64) {
-	var room [MaxPrefetch]unsafe.Pointer
-	lines := room[:len(hashes)]
+	var buf [MaxPrefetch]unsafe.Pointer
+	lines := buf[:len(hashes)]
 	for i, h := range hashes {
 		lines[i] = t.BucketLine(a, h)
 	}
@@ -27,8 +27,8 @@ func (t *Table) Prefetch(a *arena.Arena, hashes []uint64) {
 	prefetch.Lines(lines)
 }
 
-// BucketLine is the address of a hash's primary bucket, for package prefetch; it may be nil. It needs no lock: what is
-// read may be out of date, and then something useless is fetched. It may only be called if arena.CanPeek.
+// BucketLine returns the address of a hash's primary bucket for prefetching, or nil. It needs no lock, because a stale
+// read only causes a useless prefetch. It requires arena.CanPeek.
 func (t *Table) BucketLine(a *arena.Arena, h uint64) unsafe.Pointer {
 	size := atomic.LoadUint32(&t.size)
 	if size == 0 {
@@ -44,8 +44,8 @@ func (t *Table) BucketLine(a *arena.Arena, h uint64) unsafe.Pointer {
 	return a.Peek(*s, uintptr(off)*uintptr(bucketSize))
 }
 
-// NextLine is likewise the address of what a lookup of h will look at after a bucket: the first entry to compare or, if
-// there is none, the overflow bucket. line is that of the bucket, and should be in the cache by now.
+// NextLine returns the address that a lookup of h reads after the bucket at line: the first entry with a matching tag,
+// or else the overflow bucket. The bucket should already be in the cache.
 func NextLine(a *arena.Arena, line unsafe.Pointer, h uint64) (next unsafe.Pointer, overflow bool) {
 	if line == nil {
 		return nil, false

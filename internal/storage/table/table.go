@@ -13,12 +13,12 @@ const (
 	Slots = 12
 
 	segmentBuckets = 64
-	smallBuckets   = 64 // buckets below this live in the small segments
-	smallSegments  = 7  // of 1, 1, 2, 4, 8, 16 and 32 buckets
+	smallBuckets   = 64 // number of buckets in the small segments
+	smallSegments  = 7  // with 1, 1, 2, 4, 8, 16 and 32 buckets
 
-	// A bucket is split when there are more than growAt/2 entries per bucket, joined below shrinkAt/2. Measured
-	// (BenchmarkBytesPerEntry): 17 costs 8.5 to 8.9 bytes per entry, 19 costs 8.0 to 8.5, 21 saves little more and
-	// puts an overflow bucket behind every third one.
+	// The table grows above a load of growAt/2 entries per bucket, and shrinks below shrinkAt/2. In
+	// BenchmarkBytesPerEntry, a growAt of 17 costs 8.5 to 8.9 bytes per entry and 19 costs 8.0 to 8.5. 21 saves little
+	// more, and gives every third bucket an overflow bucket.
 	growAt   = 19
 	shrinkAt = 8
 )
@@ -33,19 +33,19 @@ const bucketSize = int(unsafe.Sizeof(bucket{}))
 
 var _ [64]byte = [bucketSize]byte{} // a bucket is a cache line
 
-// Table is the root: 16 bytes without Go pointers, so it can live inside an arena as well as inside a Go struct.
-// The zero value is an empty table. All methods need the arena in which the table was filled.
+// Table is the header of a hash table. It has 16 bytes and no Go pointers, so it can be stored in an arena or in a Go
+// struct. The zero value is an empty table. All methods must be passed the same arena.
 type Table struct {
-	count uint32
-	size  uint32 // primary buckets
-	dir   arena.Ref
-	over  uint32 // overflow buckets
+	count    uint32
+	size     uint32 // primary buckets
+	dir      arena.Ref
+	overflow uint32 // overflow buckets
 }
 
-// Hash computes again the hash under which an entry was inserted; splitting and joining need it.
+// Hash recomputes the hash under which an entry was inserted. The table needs it to resize.
 type Hash func(a *arena.Arena, r arena.Ref) uint64
 
-// TagOf is the tag of a hash in an index by key.
+// TagOf returns the tag for a hash in a table of keys. It is never 0.
 func TagOf(h uint64) uint8 {
 	if t := uint8(h >> 32); t != 0 {
 		return t
@@ -53,16 +53,16 @@ func TagOf(h uint64) uint8 {
 	return 1
 }
 
-// Len is the number of entries.
+// Len returns the number of entries.
 func (t *Table) Len() int { return int(t.count) }
 
-// Buckets is the number of primary buckets.
+// Buckets returns the number of primary buckets.
 func (t *Table) Buckets() int { return int(t.size) }
 
-// Overflow is the number of overflow buckets.
-func (t *Table) Overflow() int { return int(t.over) }
+// Overflow returns the number of overflow buckets.
+func (t *Table) Overflow() int { return int(t.overflow) }
 
-// index is the primary bucket of a hash. The table must not be empty of buckets.
+// index returns the primary bucket of a hash. The table must have at least one bucket.
 func (t *Table) index(h uint64) uint32 {
 	level := uint32(1) << (bits.Len32(t.size) - 1)
 	i := uint32(h) & (level<<1 - 1)
@@ -91,23 +91,23 @@ func at(a *arena.Arena, r arena.Ref) *bucket { return (*bucket)(a.Ptr(r)) }
 
 const lowBytes = 0x0101010101010101
 
-// match has bit i set where tag i equals tag.
+// match returns a bitmask of the slots whose tag equals tag, using SWAR (SIMD within a register).
 func (b *bucket) match(tag uint8) uint32 {
 	pattern := uint64(tag) * lowBytes
 	x := binary.LittleEndian.Uint64(b.tags[:8]) ^ pattern
-	// Its upper half differs from or equals the tag: it is cut off below.
+	// The upper half of y is meaningless and is masked off below.
 	y := uint64(binary.LittleEndian.Uint32(b.tags[8:])) ^ pattern
 	return zeroBytes(x) | zeroBytes(y)&0xF<<8
 }
 
-// zeroBytes has bit i set where byte i of x is zero.
+// zeroBytes returns a bitmask of the bytes of x that are zero.
 func zeroBytes(x uint64) uint32 {
 	const low7 = 0x7F7F7F7F7F7F7F7F
 	z := ^((x&low7 + low7) | x | low7) // 0x80 in each zero byte
 	return uint32(z >> 7 * 0x0102040810204080 >> 56)
 }
 
-// Probe visits the entries of one hash's chain that carry a tag.
+// Probe iterates over the entries with a given tag in one bucket chain.
 type Probe struct {
 	b    *bucket
 	todo uint32
@@ -115,12 +115,14 @@ type Probe struct {
 	tag  uint8
 }
 
-// Find starts a probe for the entries with hash h, for tables whose tags are TagOf. The caller compares the keys:
+// Find starts a probe for hash h in a table whose tags come from TagOf. The caller compares the keys:
 //
-//	for p := t.Find(h, a); p.Next(a); { if key of p.Ref() is the one ... }
+//	for p := t.Find(a, h); p.Next(a); {
+//		// compare the key of p.Ref()
+//	}
 func (t *Table) Find(a *arena.Arena, h uint64) Probe { return t.FindTag(a, h, TagOf(h)) }
 
-// FindTag is Find for tables with tags of another meaning.
+// FindTag is like Find for tables with caller-defined tags.
 func (t *Table) FindTag(a *arena.Arena, h uint64, tag uint8) Probe {
 	if t.size == 0 {
 		return Probe{}
@@ -129,7 +131,7 @@ func (t *Table) FindTag(a *arena.Arena, h uint64, tag uint8) Probe {
 	return Probe{b: b, todo: b.match(tag), tag: tag}
 }
 
-// Next moves to the next candidate.
+// Next advances to the next candidate and reports whether there is one.
 func (p *Probe) Next(a *arena.Arena) bool {
 	for p.todo == 0 {
 		if p.b == nil || p.b.next == 0 {
@@ -143,19 +145,19 @@ func (p *Probe) Next(a *arena.Arena) bool {
 	return true
 }
 
-// Ref is the candidate's entry.
+// Ref returns the candidate's entry.
 func (p *Probe) Ref() arena.Ref { return p.b.refs[p.slot] }
 
 // Replace makes the candidate point to r, which must have the same hash.
 func (p *Probe) Replace(r arena.Ref) { p.b.refs[p.slot] = r }
 
-// Tag is the candidate's tag.
+// Tag returns the candidate's tag.
 func (p *Probe) Tag() uint8 { return p.b.tags[p.slot] }
 
-// SetTag changes the candidate's tag; for tables with tags of another meaning.
+// SetTag changes the candidate's tag, in a table with caller-defined tags.
 func (p *Probe) SetTag(tag uint8) { p.b.tags[p.slot] = tag }
 
-// FindRef positions a probe on the entry r itself, whatever its tag is.
+// FindRef returns a probe positioned on entry r, regardless of its tag, and reports whether r was found.
 func (t *Table) FindRef(a *arena.Arena, h uint64, r arena.Ref) (Probe, bool) {
 	if t.size == 0 {
 		return Probe{}, false
@@ -172,7 +174,7 @@ func (t *Table) FindRef(a *arena.Arena, h uint64, r arena.Ref) (Probe, bool) {
 	}
 }
 
-// Insert adds an entry that is not there yet, and grows the table by a bucket when it is full enough.
+// Insert adds an entry that is not yet in the table. It splits one bucket if the load factor is exceeded.
 func (t *Table) Insert(a *arena.Arena, h uint64, tag uint8, r arena.Ref, hash Hash) {
 	if t.size == 0 {
 		t.grow(a)
@@ -195,29 +197,30 @@ func (t *Table) put(a *arena.Arena, b *bucket, tag uint8, r arena.Ref) {
 			next := a.Alloc(bucketSize)
 			*at(a, next) = bucket{}
 			b.next = next
-			t.over++
+			t.overflow++
 		}
 		b = at(a, b.next)
 	}
 }
 
-// Delete removes the entry that p stands on, whose hash is h, and shrinks the table by a bucket when it is empty
-// enough. The entry's block is the caller's. p is dead afterwards.
+// Delete removes the current entry of p, whose hash is h, and invalidates p. It merges one bucket if the load is low.
+// It does not free the entry's block.
 func (t *Table) Delete(a *arena.Arena, h uint64, p Probe, hash Hash) {
 	p.b.tags[p.slot], p.b.refs[p.slot] = 0, 0
 	t.count--
 	if b := t.bucket(a, t.index(h)); b.next != 0 {
-		t.tidy(a, b, p)
+		t.fillHole(a, b, p)
 	}
 	if t.count == 0 {
 		t.free(a)
 	} else if 2*uint64(t.count) < shrinkAt*uint64(t.size) && t.size > 1 {
-		t.join(a, hash)
+		t.merge(a, hash)
 	}
 }
 
-// tidy fills the hole at p with an entry of the chain's last bucket and frees that bucket when it is empty.
-func (t *Table) tidy(a *arena.Arena, b *bucket, p Probe) {
+// fillHole moves an entry from the chain's last bucket to the empty slot at p, and frees that bucket if it becomes
+// empty.
+func (t *Table) fillHole(a *arena.Arena, b *bucket, p Probe) {
 	before := b
 	for b.next != 0 {
 		before, b = b, at(a, b.next)
@@ -234,11 +237,11 @@ func (t *Table) tidy(a *arena.Arena, b *bucket, p Probe) {
 	if b.tags == [Slots]uint8{} {
 		a.Free(before.next)
 		before.next = 0
-		t.over--
+		t.overflow--
 	}
 }
 
-// Clear drops every entry; the entries' blocks are the caller's.
+// Clear removes all entries. It does not free their blocks.
 func (t *Table) Clear(a *arena.Arena) {
 	for i := range t.size {
 		t.freeChain(a, t.bucket(a, i))
@@ -246,7 +249,7 @@ func (t *Table) Clear(a *arena.Arena) {
 	t.free(a)
 }
 
-// free returns all segments; there are no overflow buckets any more.
+// free frees the segments and the directory. All overflow buckets must already be freed.
 func (t *Table) free(a *arena.Arena) {
 	if t.size == 0 {
 		return
@@ -269,7 +272,7 @@ func (t *Table) freeChain(a *arena.Arena, b *bucket) {
 	for r != 0 {
 		next := at(a, r).next
 		a.Free(r)
-		t.over--
+		t.overflow--
 		r = next
 	}
 }

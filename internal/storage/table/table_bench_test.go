@@ -17,7 +17,7 @@ func mix(x uint64) uint64 {
 
 func mixRef(_ *arena.Arena, r arena.Ref) uint64 { return mix(uint64(r)) }
 
-// BenchmarkBytesPerEntry reports what the table costs per entry at sizes between two doublings.
+// BenchmarkBytesPerEntry reports the memory per entry at sizes between two powers of two.
 func BenchmarkBytesPerEntry(b *testing.B) {
 	for _, n := range []int{100, 600, 1000, 62_500, 80_000, 100_000, 125_000, 1_000_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
@@ -95,7 +95,7 @@ func BenchmarkInsertDelete(b *testing.B) {
 	}
 }
 
-// BenchmarkTagged reads a table for tags that no entry has: what an expiry pass costs when nothing is due.
+// BenchmarkTagged scans for tags that no entry has, like an expiry pass when nothing is due.
 func BenchmarkTagged(b *testing.B) {
 	const n = 1_000_000
 	a := newArena(b)

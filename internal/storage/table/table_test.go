@@ -23,7 +23,7 @@ func newArena(t testing.TB) *arena.Arena {
 	return a
 }
 
-// model is a table and the map that says what is in it. The refs stand for themselves: no entry lies behind them.
+// model pairs a table with a map of its expected contents. The refs are plain numbers, not allocated blocks.
 type model struct {
 	t    testing.TB
 	a    *arena.Arena
@@ -36,7 +36,7 @@ func newModel(t testing.TB, hash Hash) *model {
 	return &model{t: t, a: newArena(t), hash: hash, tags: map[arena.Ref]uint8{}}
 }
 
-// mixFew has few values, so that chains grow long.
+// mixFew is a hash with few distinct values, which produces long chains.
 func mixFew(_ *arena.Arena, r arena.Ref) uint64 { return mix(uint64(r) % 5) }
 
 func (m *model) insert(r arena.Ref) {
@@ -69,7 +69,7 @@ func (m *model) delete(r arena.Ref) {
 	}
 }
 
-// replace gives an entry another ref with the same hash, which it takes from the caller.
+// replace replaces ref r with by, which must have the same hash.
 func (m *model) replace(r, by arena.Ref) {
 	if _, there := m.tags[by]; there || m.hash(m.a, r) != m.hash(m.a, by) {
 		return
@@ -90,14 +90,14 @@ func (m *model) setTag(r arena.Ref, tag uint8) {
 
 func (m *model) check() {
 	m.t.Helper()
-	if err := m.contradiction(); err != nil {
+	if err := m.validate(); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-// contradiction walks the structure: every entry in the bucket of its hash, with its tag and once; chains without
-// gaps; counts and memory exact.
-func (m *model) contradiction() error {
+// validate checks that every entry occurs once, in the right bucket and with the right tag, that chains have no gaps,
+// and that counts and memory usage are exact.
+func (m *model) validate() error {
 	t, seen, over := &m.tab, map[arena.Ref]bool{}, 0
 	for i := range t.size {
 		for b := t.bucket(m.a, i); ; b = at(m.a, b.next) {
@@ -157,7 +157,7 @@ func (m *model) counts(seen, over int) error {
 	return nil
 }
 
-func TestCheckSeesDamage(t *testing.T) {
+func TestCheckDetectsCorruption(t *testing.T) {
 	fill := func() *model {
 		m := newModel(t, mixRef)
 		for r := arena.Ref(1); r < 500; r++ {
@@ -175,11 +175,11 @@ func TestCheckSeesDamage(t *testing.T) {
 		"size":    func(m *model) { m.tab.size-- },
 		"leak":    func(m *model) { m.a.Alloc(bucketSize) },
 		"model":   func(m *model) { m.tags[1000] = 1 },
-		"unpaged": func(m *model) { m.tab.over++ },
+		"unpaged": func(m *model) { m.tab.overflow++ },
 	} {
 		m := fill()
 		damage(m)
-		if m.contradiction() == nil {
+		if m.validate() == nil {
 			t.Errorf("%s: the damage went unseen", name)
 		}
 	}
@@ -214,9 +214,8 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
-// TestCut empties tables from their ends: each entry comes out once, those that stay can be found, and all memory comes
-// back.
-func TestCut(t *testing.T) {
+// TestPopBatch checks that each entry is popped once, the remaining entries can be found, and all memory is freed.
+func TestPopBatch(t *testing.T) {
 	for name, hash := range map[string]Hash{"mix": mixRef, "few": mixFew} {
 		for _, n := range []arena.Ref{0, 1, Slots, 100, 3000} {
 			m := newModel(t, hash)
@@ -224,8 +223,8 @@ func TestCut(t *testing.T) {
 				m.insert(r + 1)
 			}
 			for len(m.tags) > 0 {
-				cut := m.tab.Cut(m.a, nil)
-				if len(cut) < min(cutEntries, len(m.tags)) {
+				cut := m.tab.PopBatch(m.a, nil)
+				if len(cut) < min(popBatchSize, len(m.tags)) {
 					t.Fatalf("%s: %d entries came out of %d", name, len(cut), len(m.tags))
 				}
 				for _, r := range cut {
@@ -281,7 +280,7 @@ func FuzzOperations(f *testing.F) {
 	})
 }
 
-// TestFind meets all entries with the hash asked for and no other than those that share its tag.
+// TestFind checks that a probe returns all entries with the given hash, and only entries with its tag.
 func TestFind(t *testing.T) {
 	m := newModel(t, mixFew)
 	for r := arena.Ref(1); r <= 200; r++ {
@@ -307,7 +306,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestGrowthNeverDoubles: no step of growth takes more than a segment, and the directory stays a trifle.
+// TestGrowthNeverDoubles checks that the table grows by at most one segment at a time and the directory stays small.
 func TestGrowthNeverDoubles(t *testing.T) {
 	m := newModel(t, mixRef)
 	largest := int64(0)
@@ -341,7 +340,7 @@ func TestClear(t *testing.T) {
 }
 
 func TestSegments(t *testing.T) {
-	next := map[uint32]uint32{} // by segment, the offset that comes next
+	next := map[uint32]uint32{} // next expected offset, by segment
 	for i := range uint32(1000) {
 		seg, off := segmentOf(i)
 		if off != next[seg] {

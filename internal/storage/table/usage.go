@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Bytes is the memory that the table takes in its arena: directory, segments and overflow buckets, not the entries.
+// Bytes returns the arena memory used by the directory, the segments and the overflow buckets, excluding the entries.
 func (t *Table) Bytes(a *arena.Arena) int {
 	if t.size == 0 {
 		return 0
@@ -15,5 +15,5 @@ func (t *Table) Bytes(a *arena.Arena) int {
 	if t.size <= smallBuckets {
 		buckets = 1 << bits.Len32(t.size-1)
 	}
-	return a.Size(t.dir) + (buckets+int(t.over))*bucketSize
+	return a.Size(t.dir) + (buckets+int(t.overflow))*bucketSize
 }

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// TestBytes compares with what the arena counts, while a table grows and shrinks through all sizes of segments.
+// TestBytes compares Bytes with the arena's accounting while a table grows and shrinks through all segment sizes.
 func TestBytes(t *testing.T) {
 	a, err := arena.New(arena.MaxSize)
 	if err != nil {

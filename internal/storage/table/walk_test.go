@@ -10,13 +10,13 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// TestWalkGuarantee: between the steps of a walk the table grows and shrinks by far more than half; what is there all
-// the time is met.
+// TestWalkGuarantee checks that a walk returns every permanent entry while the table grows and shrinks by far more than
+// half.
 func TestWalkGuarantee(t *testing.T) {
 	for seed := range campaign.Seeds(t, 300) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		m := newModel(t, mixRef)
-		const others = 1000 // refs from here on come and go
+		const others = 1000 // refs from this value on are inserted and deleted during the walk
 		stay := arena.Ref(1 + rng.IntN(300))
 		for r := arena.Ref(1); r <= stay; r++ {
 			m.insert(r)
@@ -56,7 +56,8 @@ func TestWalkGuarantee(t *testing.T) {
 	}
 }
 
-// TestWalkAtRest: with no changes each entry is met once, at every size; and any number is a cursor.
+// TestWalkAtRest checks that a walk of an unchanging table returns each entry once, and that any number is a valid
+// cursor.
 func TestWalkAtRest(t *testing.T) {
 	m := newModel(t, mixRef)
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+6, 7))
@@ -84,21 +85,21 @@ func TestWalkAtRest(t *testing.T) {
 	}
 }
 
-// TestPageGuarantee: as TestWalkGuarantee, for pages of any size.
+// TestPageGuarantee is like TestWalkGuarantee, for pages of any size.
 func TestPageGuarantee(t *testing.T) {
 	for seed := range campaign.Seeds(t, 300) {
 		rng := rand.New(rand.NewPCG(seed, 13))
 		hash := []Hash{mixRef, mixFew}[seed%2]
 		m := newModel(t, hash)
-		const others = 1000 // refs from here on come and go
+		const others = 1000 // refs from this value on are inserted and deleted during the walk
 		stay := arena.Ref(1 + rng.IntN(300))
 		for r := arena.Ref(1); r <= stay; r++ {
 			m.insert(r)
 		}
 		met := map[arena.Ref]bool{}
 		var refs []arena.Ref
-		p := Page{Room: 1 + rng.IntN(50)}
-		if seed%4 >= 2 { // at times the cursor may use fewer bits than bucket numbers have
+		p := Page{Remaining: 1 + rng.IntN(50)}
+		if seed%4 >= 2 { // sometimes allow fewer cursor bits than bucket numbers have
 			p.Reserved = uint8(CursorBits - rng.IntN(12))
 		}
 		for more := true; more; {
@@ -114,7 +115,7 @@ func TestPageGuarantee(t *testing.T) {
 			}
 			more = p.More()
 			if p.Full {
-				more, p.Full, p.Room = true, false, 1+rng.IntN(50)
+				more, p.Full, p.Remaining = true, false, 1+rng.IntN(50)
 			}
 			if rng.IntN(4) > 0 {
 				continue
@@ -136,7 +137,7 @@ func TestPageGuarantee(t *testing.T) {
 	}
 }
 
-// TestPageSizes: a page has as many entries as it has room for, and the last one what is left, but at least one.
+// TestPageSizes checks that every page is full except the last, which is not empty.
 func TestPageSizes(t *testing.T) {
 	m := newModel(t, mixRef)
 	var refs []arena.Ref
@@ -145,28 +146,28 @@ func TestPageSizes(t *testing.T) {
 		if r > 100 && r%13 != 0 {
 			continue
 		}
-		for _, room := range []int{1, 10, 50, int(r), 5000} {
+		for _, buf := range []int{1, 10, 50, int(r), 5000} {
 			left := int(r)
 			for p := (Page{Full: true}); p.Full; {
-				p.Full, p.Room = false, room
+				p.Full, p.Remaining = false, buf
 				got := 0
 				for more := true; more; more = p.More() {
 					refs = m.tab.Page(m.a, &p, mixRef, refs[:0])
 					got += len(refs)
 				}
-				if want := min(room, left); got != want {
-					t.Fatalf("%d of %d entries left: a page of %d has %d", left, r, room, got)
+				if want := min(buf, left); got != want {
+					t.Fatalf("%d of %d entries left: a page of %d has %d", left, r, buf, got)
 				}
 				left -= got
 			}
 			if left != 0 {
-				t.Fatalf("%d of %d entries are on no page of %d", left, r, room)
+				t.Fatalf("%d of %d entries are on no page of %d", left, r, buf)
 			}
 		}
 	}
 }
 
-// TestPageCursorWidth: a cursor is wider than allowed only if the table's bucket numbers are.
+// TestPageCursorWidth checks that a cursor exceeds CursorBits only if the bucket numbers do.
 func TestPageCursorWidth(t *testing.T) {
 	const entries = 2000
 	m := newModel(t, mixRef)
@@ -177,7 +178,7 @@ func TestPageCursorWidth(t *testing.T) {
 	for _, width := range []int{bucketBits - 2, bucketBits, bucketBits + 3, CursorBits} {
 		p, seen := Page{Full: true, Reserved: uint8(CursorBits - width)}, 0
 		for p.Full {
-			p.Full, p.Room = false, 1
+			p.Full, p.Remaining = false, 1
 			for more := true; more; more = p.More() {
 				seen += len(m.tab.Page(m.a, &p, mixRef, nil))
 			}
@@ -201,7 +202,7 @@ func TestTagged(t *testing.T) {
 	for range 50 {
 		var set TagSet
 		want := map[arena.Ref]bool{}
-		set.Add(0) // an empty slot is no entry
+		set.Add(0) // empty slots must not match
 		for range rng.IntN(40) {
 			set.Add(uint8(rng.IntN(256)))
 		}
@@ -237,7 +238,7 @@ func TestTagSet(t *testing.T) {
 	}
 }
 
-// TestRandomIsFair draws from tables of sizes between two powers, where some buckets are split and some not.
+// TestRandomIsFair runs a chi-squared test on tables in which only some buckets are split.
 func TestRandomIsFair(t *testing.T) {
 	for _, n := range []int{1, 2, 7, 30, 450, 700, 1000} {
 		m := newModel(t, mixRef)
@@ -257,7 +258,7 @@ func TestRandomIsFair(t *testing.T) {
 		for _, c := range counts[1:] {
 			chi2 += float64((c-each)*(c-each)) / each
 		}
-		// Mean n-1, variance 2(n-1): far beyond five deviations.
+		// The mean is n-1 and the variance 2(n-1), so this bound is well above five standard deviations.
 		if free := float64(n - 1); chi2 > 1.5*free+40 {
 			t.Errorf("%d entries in %d buckets: chi-square %.0f", n, m.tab.Buckets(), chi2)
 		}
@@ -268,7 +269,8 @@ func TestRandomIsFair(t *testing.T) {
 	}
 }
 
-// TestRandomOfFewInLongChains ends and returns something also where slots are nearly all empty or out of reach.
+// TestRandomOfFewInLongChains checks that Random returns an entry even if nearly all slots are empty or too deep in a
+// chain.
 func TestRandomOfFewInLongChains(t *testing.T) {
 	m := newModel(t, func(*arena.Arena, arena.Ref) uint64 { return 0 })
 	rng := rand.New(rand.NewPCG(11, 12))

@@ -11,7 +11,7 @@ import (
 
 const million = 1_000_000
 
-// fill is a tree of n items with the keys 0 to n-1, whose blocks are in the order of insertion, and their refs by key.
+// fill returns a tree with the keys 0 to n-1, and the items' refs by key. Blocks are allocated in insertion order.
 func fill(b *testing.B, a *arena.Arena, n int, random bool) (Tree, []arena.Ref) {
 	keys := make([]int, n)
 	if random {
@@ -42,7 +42,7 @@ func find(a *arena.Arena, t *Tree, k uint64) (Cursor, bool) {
 	return t.Find(a, k, func(a *arena.Arena, r arena.Ref) int { return cmp.Compare(k, *key(a, r)) })
 }
 
-// BenchmarkFill reports what an insertion takes, and the bytes per item of the tree alone.
+// BenchmarkFill reports the time per insertion and the tree's overhead per item.
 func BenchmarkFill(b *testing.B) {
 	for _, n := range []int{130, 1000, million} {
 		for _, random := range []bool{false, true} {

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Check walks the tree and reports the first contradiction. compare is the order of two items; nil if they have no
-// keys. It is for tests.
+// Check verifies the tree's invariants and returns the first violation. compare orders two items, and is nil if they
+// have no keys. It is for tests.
 func (t *Tree) Check(a *arena.Arena, compare func(x, y arena.Ref) int, hint Hint) error {
 	if t.root == 0 {
 		if t.items != 0 || t.weight != 0 || t.depth != 0 || t.granules != 0 {
@@ -45,24 +45,25 @@ type check struct {
 	granules uint32
 }
 
-// node checks the subtree r of height h, which may be at an edge of the tree, and returns what its entry must say.
+// node checks the subtree r of height h and returns the entry that its parent must have. first and last report whether
+// r is on an edge of the tree.
 func (k *check) node(r arena.Ref, h int, first, last bool) (entry, error) {
 	t, n := k.t, at(k.a, r)
 	s, size := t.shape(h), k.a.Size(r)
 	k.granules += uint32(size) >> granuleShift
-	least := s.min
+	minEntries := s.min
 	switch {
 	case first && last:
-		least = 1 + min(h, 1) // the root
+		minEntries = 1 + min(h, 1) // the root
 	case first || last:
-		least = 1
+		minEntries = 1
 	}
 	switch {
-	case int(n.n) < least || int(n.n) > s.max || n.n > n.room || int(n.room) > s.room(size):
+	case int(n.n) < minEntries || int(n.n) > s.max || n.n > n.capacity || int(n.capacity) > s.capacity(size):
 		return entry{}, fmt.Errorf("node %#x of height %d: %d entries, room for %d, %d bytes, at edges %v %v",
-			uint32(r), h, n.n, n.room, size, first, last)
-	// Up to an entry and 8 bytes at the end of a block may be no room.
-	case 4*(s.header+int(n.n)*s.each) < 3*(size-s.each-8) && size > 2*minNode:
+			uint32(r), h, n.n, n.capacity, size, first, last)
+	// Up to one entry plus 8 bytes at the end of a block may be unusable.
+	case 4*(s.header+int(n.n)*s.entrySize) < 3*(size-s.entrySize-8) && size > 2*minNode:
 		return entry{}, fmt.Errorf("node %#x of height %d: %d entries in %d bytes", uint32(r), h, n.n, size)
 	}
 	if h > 0 {
@@ -80,7 +81,7 @@ func (k *check) node(r arena.Ref, h int, first, last bool) (entry, error) {
 	return t.summary(k.a, r, n, h, k.hint), nil
 }
 
-// verify checks the way to c in builds that check themselves: each entry on it says what there is below.
+// verify checks, in invariants builds, that each entry on the path to c matches its subtree.
 func (t *Tree) verify(a *arena.Arena, c *Cursor, hint Hint) {
 	if !invariants.Enabled || t.root == 0 {
 		return

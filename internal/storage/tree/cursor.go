@@ -2,29 +2,29 @@ package tree
 
 import "vermilion/internal/storage/arena"
 
-// Cursor is a place in a tree: on an item, or at the end behind the last one. It is the way from the root to there,
-// so it is good until the tree is changed by anything but a method that it is given to.
+// Cursor is a position in a tree: on an item, or at the end, after the last item. It stores the path from the root, so
+// any change to the tree invalidates it, unless the cursor was passed to the method that made the change.
 type Cursor struct {
-	nodes [maxHeight]arena.Ref // by height: 0 is the leaf
-	index [maxHeight]uint8     // entry taken in each
+	nodes [maxHeight]arena.Ref // path by height; index 0 is the leaf
+	index [maxHeight]uint8     // entry index within each node
 }
 
-// AtEnd says that c is not on an item.
+// AtEnd reports whether c is at the end rather than on an item.
 func (t *Tree) AtEnd(a *arena.Arena, c *Cursor) bool {
 	return t.root == 0 || int(c.index[0]) == int(at(a, c.nodes[0]).n)
 }
 
-// Item is the item that c is on.
+// Item returns the item at c.
 func (t *Tree) Item(a *arena.Arena, c *Cursor) Item {
 	return t.item(at(a, c.nodes[0]), int(c.index[0]))
 }
 
-// Ref is the ref of the item that c is on.
+// Ref returns the ref of the item at c.
 func (t *Tree) Ref(a *arena.Arena, c *Cursor) arena.Ref {
 	return at(a, c.nodes[0]).ref(t.form, int(c.index[0]))
 }
 
-// First is on the first item.
+// First returns a cursor on the first item.
 func (t *Tree) First(a *arena.Arena) (c Cursor) {
 	if t.root != 0 {
 		t.leftmost(a, &c, int(t.depth), t.root)
@@ -32,7 +32,7 @@ func (t *Tree) First(a *arena.Arena) (c Cursor) {
 	return c
 }
 
-// Last is on the last item.
+// Last returns a cursor on the last item.
 func (t *Tree) Last(a *arena.Arena) Cursor {
 	c := t.End(a)
 	if t.root != 0 {
@@ -41,7 +41,7 @@ func (t *Tree) Last(a *arena.Arena) Cursor {
 	return c
 }
 
-// End is behind the last item.
+// End returns a cursor after the last item.
 func (t *Tree) End(a *arena.Arena) (c Cursor) {
 	if t.root != 0 {
 		t.rightmost(a, &c, int(t.depth), t.root)
@@ -50,7 +50,7 @@ func (t *Tree) End(a *arena.Arena) (c Cursor) {
 	return c
 }
 
-// leftmost leads the cursor from node r of height h down to the first item below.
+// leftmost descends from node r of height h to the first item of its subtree.
 func (t *Tree) leftmost(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 	for ; ; h-- {
 		c.nodes[h], c.index[h] = r, 0
@@ -61,7 +61,7 @@ func (t *Tree) leftmost(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 	}
 }
 
-// rightmost leads the cursor from node r of height h down to the last item below.
+// rightmost descends from node r of height h to the last item of its subtree.
 func (t *Tree) rightmost(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 	for ; ; h-- {
 		n := at(a, r)
@@ -73,18 +73,18 @@ func (t *Tree) rightmost(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 	}
 }
 
-// Next moves to the item that follows, and says whether there is one; if not, c is at the end.
+// Next advances c and reports whether there is a next item. If not, c is at the end.
 func (t *Tree) Next(a *arena.Arena, c *Cursor) bool {
 	if t.AtEnd(a, c) {
 		return false
 	}
 	c.index[0]++
-	return t.settle(a, c)
+	return t.normalize(a, c)
 }
 
-// settle moves a cursor that is behind the last item of its leaf to the next leaf, if there is one, and says whether
-// the cursor is on an item.
-func (t *Tree) settle(a *arena.Arena, c *Cursor) bool {
+// normalize moves a cursor that is past the end of its leaf to the next leaf, if any. It reports whether the cursor is
+// on an item.
+func (t *Tree) normalize(a *arena.Arena, c *Cursor) bool {
 	if t.root == 0 {
 		return false
 	}
@@ -102,7 +102,7 @@ func (t *Tree) settle(a *arena.Arena, c *Cursor) bool {
 	return false
 }
 
-// Prev moves to the item before, also from the end, and says whether there is one; if not, c stays.
+// Prev moves c to the previous item and reports whether there is one. If not, c is unchanged. c may be at the end.
 func (t *Tree) Prev(a *arena.Arena, c *Cursor) bool {
 	if t.root == 0 {
 		return false
@@ -121,7 +121,7 @@ func (t *Tree) Prev(a *arena.Arena, c *Cursor) bool {
 	return false
 }
 
-// Rank is the sum of the weights of the items before c.
+// Rank returns the total weight of the items before c.
 func (t *Tree) Rank(a *arena.Arena, c *Cursor) uint64 {
 	if t.form == Plain {
 		return uint64(t.Index(a, c))
@@ -137,7 +137,7 @@ func (t *Tree) Rank(a *arena.Arena, c *Cursor) uint64 {
 	return rank
 }
 
-// Index is the number of items before c.
+// Index returns the number of items before c.
 func (t *Tree) Index(a *arena.Arena, c *Cursor) int {
 	if t.root == 0 {
 		return 0
@@ -152,7 +152,7 @@ func (t *Tree) Index(a *arena.Arena, c *Cursor) int {
 	return int(index)
 }
 
-// AtIndex is on item number i, counted from 0, or at the end if there are not so many.
+// AtIndex returns a cursor on the item with zero-based index i, or at the end if i >= Len.
 func (t *Tree) AtIndex(a *arena.Arena, i int) (c Cursor) {
 	if i >= int(t.items) {
 		return t.End(a)
@@ -172,8 +172,8 @@ func (t *Tree) AtIndex(a *arena.Arena, i int) (c Cursor) {
 	return c
 }
 
-// At is on the item that the weight of number rank belongs to, counted from 0, and says how many of that item come
-// before (in a plain tree: none). If the tree does not weigh so much, it is at the end.
+// At returns a cursor on the item that covers the zero-based cumulative weight rank, and the offset of rank within that
+// item, which is 0 in a plain tree. If rank >= Weight, the cursor is at the end.
 func (t *Tree) At(a *arena.Arena, rank uint64) (c Cursor, offset uint32) {
 	if rank >= t.weight {
 		return t.End(a), 0

@@ -7,8 +7,8 @@ import (
 
 const minusOne = ^uint32(0)
 
-// Delete takes the item that c is on out of the tree and moves c to the one that follows, or to the end. The item's
-// block is the caller's; it may be free already.
+// Delete removes the item at c and moves c to the next item, or to the end. It neither reads nor frees the item's
+// block, which may already be freed.
 func (t *Tree) Delete(a *arena.Arena, c *Cursor, hint Hint) {
 	n, i := at(a, c.nodes[0]), int(c.index[0])
 	t.add(a, c, minusOne, -uint64(t.item(n, i).Weight))
@@ -20,26 +20,26 @@ func (t *Tree) Delete(a *arena.Arena, c *Cursor, hint Hint) {
 		*c = t.AtIndex(a, next)
 	case int(n.n) < t.shape(0).min && !t.onEdge(a, c, 0):
 		if i == 0 {
-			t.lift(a, c, 0, hint)
+			t.updateFirst(a, c, 0, hint)
 		}
 		next := t.Index(a, c)
-		t.repair(a, next, hint)
-		t.repair(a, next-1, hint)
+		t.rebalance(a, next, hint)
+		t.rebalance(a, next-1, hint)
 		*c = t.AtIndex(a, next)
 	default:
 		if i == 0 {
-			t.lift(a, c, 0, hint)
+			t.updateFirst(a, c, 0, hint)
 		}
-		if r := t.fit(a, c.nodes[0], 0); r != c.nodes[0] {
+		if r := t.shrink(a, c.nodes[0], 0); r != c.nodes[0] {
 			t.link(a, c, 0, r)
 		}
-		t.settle(a, c)
+		t.normalize(a, c)
 	}
 	t.verify(a, c, hint)
 }
 
-// onEdge says whether the cursor's node at height h is the first or the last one of its height. Those may have fewer
-// entries than others, so that items come and go at the ends of the tree without a merge.
+// onEdge reports whether the cursor's node at height h is the first or last node of that height. Such nodes may be
+// underfull, so that pushes and pops at the ends of the tree cause no merges.
 func (t *Tree) onEdge(a *arena.Arena, c *Cursor, h int) bool {
 	first, last := true, true
 	for h++; h <= int(t.depth); h++ {
@@ -49,7 +49,7 @@ func (t *Tree) onEdge(a *arena.Arena, c *Cursor, h int) bool {
 	return first || last
 }
 
-// prune removes the cursor's leaf, which is empty, and the nodes above that become empty by that.
+// prune removes the cursor's empty leaf and any ancestors that become empty.
 func (t *Tree) prune(a *arena.Arena, c *Cursor, hint Hint) {
 	for h := 0; ; h++ {
 		t.release(a, c.nodes[h])
@@ -63,16 +63,16 @@ func (t *Tree) prune(a *arena.Arena, c *Cursor, hint Hint) {
 			continue
 		}
 		if i == 0 {
-			t.lift(a, c, h+1, hint)
+			t.updateFirst(a, c, h+1, hint)
 		}
-		t.link(a, c, h+1, t.fit(a, c.nodes[h+1], h+1))
+		t.link(a, c, h+1, t.shrink(a, c.nodes[h+1], h+1))
 		t.collapse(a, hint)
 		return
 	}
 }
 
-// collapse removes roots that have a single child, or two that can be one: else the two edges of a tree that lost its
-// middle would keep it high.
+// collapse removes the root while it has one child, or two children that can be merged. Otherwise the two edges would
+// keep a tree tall after its middle has been deleted.
 func (t *Tree) collapse(a *arena.Arena, hint Hint) {
 	for t.depth > 0 {
 		h := int(t.depth) - 1
@@ -95,10 +95,10 @@ func (t *Tree) collapse(a *arena.Arena, hint Hint) {
 	}
 }
 
-// repair makes the nodes on the way to item number i as full as they have to be. It works from the top, so that a node
-// has a neighbour to be joined with when its turn comes: one that is an only child and not at an edge has a parent that
-// is too empty itself. Each round takes a node away or leaves two that are full enough, so it comes to an end.
-func (t *Tree) repair(a *arena.Arena, i int, hint Hint) {
+// rebalance fixes underfull nodes on the path to item i. It works top-down, so that each node has a sibling to merge
+// with: an only child that is not on an edge has an underfull parent, which is fixed first. It terminates because each
+// round removes a node or leaves two valid ones.
+func (t *Tree) rebalance(a *arena.Arena, i int, hint Hint) {
 	for {
 		t.collapse(a, hint)
 		c := t.AtIndex(a, i)
@@ -113,8 +113,8 @@ func (t *Tree) repair(a *arena.Arena, i int, hint Hint) {
 	}
 }
 
-// join makes one node of the cursor's node at height h and a neighbour, or else lets both have as many entries. The
-// cursor is dead below h+1.
+// join merges the cursor's node at height h with a sibling, or else redistributes their entries. It invalidates the
+// cursor below height h+1.
 func (t *Tree) join(a *arena.Arena, c *Cursor, h int, hint Hint) {
 	parent := at(a, c.nodes[h+1])
 	j := max(int(c.index[h+1])-1, 0)
@@ -122,10 +122,10 @@ func (t *Tree) join(a *arena.Arena, c *Cursor, h int, hint Hint) {
 	left, right := at(a, l.child), at(a, r.child)
 	total := int(left.n) + int(right.n)
 	if total > t.shape(h).merge {
-		t.level(a, parent, j, h, hint)
+		t.redistribute(a, parent, j, h, hint)
 		return
 	}
-	if total > int(left.room) {
+	if total > int(left.capacity) {
 		l.child = t.resize(a, l.child, h, total)
 		left = at(a, l.child)
 	}
@@ -136,11 +136,11 @@ func (t *Tree) join(a *arena.Arena, c *Cursor, h int, hint Hint) {
 	l.weight += r.weight
 	t.setEntry(parent, j, l)
 	t.removeEntries(h+1, parent, j+1, 1)
-	t.link(a, c, h+1, t.fit(a, c.nodes[h+1], h+1))
+	t.link(a, c, h+1, t.shrink(a, c.nodes[h+1], h+1))
 }
 
-// level gives children j and j+1, of height h, the same number of entries.
-func (t *Tree) level(a *arena.Arena, parent *node, j, h int, hint Hint) {
+// redistribute evens out the entries of children j and j+1, which have height h.
+func (t *Tree) redistribute(a *arena.Arena, parent *node, j, h int, hint Hint) {
 	l, r := t.entry(parent, j), t.entry(parent, j+1)
 	left, right := at(a, l.child), at(a, r.child)
 	nl, nr := int(left.n), int(right.n)
@@ -148,7 +148,7 @@ func (t *Tree) level(a *arena.Arena, parent *node, j, h int, hint Hint) {
 	var items uint32
 	var weight uint64
 	if k := want - nl; k > 0 {
-		if want > int(left.room) {
+		if want > int(left.capacity) {
 			l.child = t.resize(a, l.child, h, want)
 			left = at(a, l.child)
 		}
@@ -156,10 +156,10 @@ func (t *Tree) level(a *arena.Arena, parent *node, j, h int, hint Hint) {
 		t.move(h, left, nl, right, 0, k)
 		left.n += uint16(k)
 		t.removeEntries(h, right, 0, k)
-		r.child = t.fit(a, r.child, h)
+		r.child = t.shrink(a, r.child, h)
 	} else {
 		k = -k
-		if nr+k > int(right.room) {
+		if nr+k > int(right.capacity) {
 			r.child = t.resize(a, r.child, h, nr+k)
 			right = at(a, r.child)
 		}
@@ -168,7 +168,7 @@ func (t *Tree) level(a *arena.Arena, parent *node, j, h int, hint Hint) {
 		t.insertEntries(h, right, 0, k)
 		t.move(h, right, 0, left, want, k)
 		left.n = uint16(want)
-		l.child = t.fit(a, l.child, h)
+		l.child = t.shrink(a, l.child, h)
 	}
 	l.items, l.weight = l.items+items, l.weight+weight
 	r.items, r.weight = r.items-items, r.weight-weight
@@ -177,9 +177,9 @@ func (t *Tree) level(a *arena.Arena, parent *node, j, h int, hint Hint) {
 	t.setEntry(parent, j+1, r)
 }
 
-// DeleteRange takes count items out of the tree, from item number from on, and calls drop with each if that is not nil;
-// drop may free the item's block. Subtrees that are inside the range go as a whole: without drop it costs O(log n) and
-// one step per node.
+// DeleteRange removes count items, starting at index from. If drop is not nil, it is called with each item and may free
+// the item's block. Subtrees inside the range are removed whole, so without drop the cost is O(log n) plus one step per
+// removed node.
 func (t *Tree) DeleteRange(a *arena.Arena, from, count int, hint Hint, drop func(Item)) {
 	switch {
 	case count == 0:
@@ -191,17 +191,17 @@ func (t *Tree) DeleteRange(a *arena.Arena, from, count int, hint Hint, drop func
 	weight := t.cut(a, t.root, int(t.depth), from, from+count, hint, drop)
 	t.items -= uint32(count)
 	t.weight -= weight
-	t.root = t.fit(a, t.root, int(t.depth))
+	t.root = t.shrink(a, t.root, int(t.depth))
 	if from > 0 {
-		t.repair(a, from-1, hint)
+		t.rebalance(a, from-1, hint)
 	}
 	if from < int(t.items) {
-		t.repair(a, from, hint)
+		t.rebalance(a, from, hint)
 	}
 }
 
-// cut removes items number from to to-1 of the subtree r of height h, but not all of its items, and returns their
-// weight.
+// cut removes the items with indexes [from, to) from the subtree r of height h, and returns their total weight. The
+// range must not cover the whole subtree.
 func (t *Tree) cut(a *arena.Arena, r arena.Ref, h, from, to int, hint Hint, drop func(Item)) (weight uint64) {
 	n := at(a, r)
 	if h == 0 {
@@ -210,7 +210,7 @@ func (t *Tree) cut(a *arena.Arena, r arena.Ref, h, from, to int, hint Hint, drop
 		t.removeEntries(0, n, from, to-from)
 		return weight
 	}
-	gone, first := 0, 0 // children to remove
+	removed, first := 0, 0 // number and first index of the children to remove
 	for i, base := 0, 0; i < int(n.n) && base < to; i++ {
 		e := t.entry(n, i)
 		end := base + int(e.items)
@@ -218,28 +218,28 @@ func (t *Tree) cut(a *arena.Arena, r arena.Ref, h, from, to int, hint Hint, drop
 		switch {
 		case lo >= hi:
 		case hi-lo == int(e.items):
-			t.freeBelow(a, e.child, h-1, drop)
+			t.freeSubtree(a, e.child, h-1, drop)
 			weight += e.weight
-			gone++
-			if gone == 1 {
+			removed++
+			if removed == 1 {
 				first = i
 			}
 		default:
 			w := t.cut(a, e.child, h-1, lo-base, hi-base, hint, drop)
 			e.items, e.weight = e.items-uint32(hi-lo), e.weight-w
-			e.child = t.fit(a, e.child, h-1)
+			e.child = t.shrink(a, e.child, h-1)
 			e.first, e.hint = t.start(a, h-1, at(a, e.child), hint)
 			t.setEntry(n, i, e)
 			weight += w
 		}
 		base = end
 	}
-	t.removeEntries(h, n, first, gone)
+	t.removeEntries(h, n, first, removed)
 	return weight
 }
 
-// drop calls drop with items number from to to-1 of the leaf n. It will most likely free their blocks, which writes to
-// them. They are hardly ever in the cache, so they are fetched some items ahead.
+// drop calls the function drop with the items [from, to) of leaf n. It prefetches their blocks, which are rarely cached
+// and which the function usually frees.
 func (t *Tree) drop(a *arena.Arena, n *node, from, to int, drop func(Item)) {
 	const ahead = 6
 	if drop == nil {

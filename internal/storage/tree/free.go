@@ -2,25 +2,25 @@ package tree
 
 import "vermilion/internal/storage/arena"
 
-// Clear empties the tree. It calls drop with each item if that is not nil; drop may free the item's block.
+// Clear empties the tree. If drop is not nil, it is called with each item and may free the item's block.
 func (t *Tree) Clear(a *arena.Arena, drop func(Item)) {
 	if t.root != 0 {
-		t.freeBelow(a, t.root, int(t.depth), drop)
+		t.freeSubtree(a, t.root, int(t.depth), drop)
 	}
 	*t = Tree{form: t.form}
 }
 
-// freeBelow frees the subtree r of height h.
-func (t *Tree) freeBelow(a *arena.Arena, r arena.Ref, h int, drop func(Item)) {
+// freeSubtree frees the subtree r of height h.
+func (t *Tree) freeSubtree(a *arena.Arena, r arena.Ref, h int, drop func(Item)) {
 	n := at(a, r)
 	switch {
 	case h == 0:
 		t.drop(a, n, 0, int(n.n), drop)
 	case h > 1 || drop != nil:
 		for i := range int(n.n) {
-			t.freeBelow(a, *n.child(t.form, i), h-1, drop)
+			t.freeSubtree(a, *n.child(t.form, i), h-1, drop)
 		}
-	default: // nothing in the leaves is worth fetching them
+	default: // free the leaves without reading them
 		for i := range int(n.n) {
 			t.release(a, *n.child(t.form, i))
 		}
@@ -28,8 +28,8 @@ func (t *Tree) freeBelow(a *arena.Arena, r arena.Ref, h int, drop func(Item)) {
 	t.release(a, r)
 }
 
-// FreeStep empties the tree from its end, at most n items and nodes or some more, and says whether that was all. It
-// calls drop with each item as Clear does. Between two steps the tree is a tree with fewer items.
+// FreeStep incrementally empties the tree from its end. It removes about n items and nodes, calls drop as Clear does,
+// and reports whether the tree is empty. The tree stays valid between steps.
 func (t *Tree) FreeStep(a *arena.Arena, n int, drop func(Item)) (done bool) {
 	for n > 0 && t.root != 0 {
 		c := t.End(a)
@@ -44,10 +44,10 @@ func (t *Tree) FreeStep(a *arena.Arena, n int, drop func(Item)) (done bool) {
 		t.add(a, &c, -items, -weight)
 		leaf.n = uint16(from)
 		if from == 0 {
-			t.prune(a, &c, nil) // where the last entries of nodes go, nothing begins with another item
+			t.prune(a, &c, nil) // no hint is needed: removing last entries never changes a node's first item
 			n--
 		} else {
-			t.link(a, &c, 0, t.fit(a, c.nodes[0], 0))
+			t.link(a, &c, 0, t.shrink(a, c.nodes[0], 0))
 		}
 		if drop != nil {
 			n -= k

@@ -2,30 +2,30 @@ package tree
 
 import "vermilion/internal/storage/arena"
 
-// Insert puts an item where its key belongs, behind items with an equal one, and returns a cursor on it. cmp compares
-// with the item's own key.
+// Insert inserts an item in key order, after any items with an equal key, and returns a cursor on it. cmp compares the
+// new item's key with other items.
 func (t *Tree) Insert(a *arena.Arena, it Item, cmp Compare, hint Hint) Cursor {
 	c := t.seek(a, hint.of(a, it.Ref), cmp, true)
 	t.insert(a, &c, it, hint)
 	return c
 }
 
-// InsertBefore puts an item before the one that c is on, or at the end, and moves c to it.
+// InsertBefore inserts an item before c, which may be at the end, and moves c to the new item.
 func (t *Tree) InsertBefore(a *arena.Arena, c *Cursor, it Item, hint Hint) { t.insert(a, c, it, hint) }
 
-// InsertAfter puts an item behind the one that c is on and moves c to it.
+// InsertAfter inserts an item after the item at c and moves c to the new item.
 func (t *Tree) InsertAfter(a *arena.Arena, c *Cursor, it Item, hint Hint) {
 	c.index[0]++
 	t.insert(a, c, it, hint)
 }
 
-// Append puts an item behind all others.
+// Append inserts an item after all others.
 func (t *Tree) Append(a *arena.Arena, it Item, hint Hint) {
 	c := t.End(a)
 	t.insert(a, &c, it, hint)
 }
 
-// Prepend puts an item before all others.
+// Prepend inserts an item before all others.
 func (t *Tree) Prepend(a *arena.Arena, it Item, hint Hint) {
 	c := t.First(a)
 	t.insert(a, &c, it, hint)
@@ -40,13 +40,13 @@ func (t *Tree) insert(a *arena.Arena, c *Cursor, it Item, hint Hint) {
 	if t.form == Plain {
 		it.Weight = 1
 	}
-	n := t.roomFor(a, c, 0)
+	n := t.reserve(a, c, 0)
 	i := int(c.index[0])
 	t.insertEntries(0, n, i, 1)
 	t.setItem(n, i, it)
 	t.add(a, c, 1, uint64(it.Weight))
 	if i == 0 {
-		t.lift(a, c, 0, hint)
+		t.updateFirst(a, c, 0, hint)
 	}
 	if int(n.n) > t.shape(0).max {
 		t.split(a, c, hint)
@@ -54,11 +54,11 @@ func (t *Tree) insert(a *arena.Arena, c *Cursor, it Item, hint Hint) {
 	t.verify(a, c, hint)
 }
 
-// roomFor is the cursor's node at height h, in a larger block if it was full.
-func (t *Tree) roomFor(a *arena.Arena, c *Cursor, h int) *node {
+// reserve returns the cursor's node at height h, after moving it to a larger block if it is full.
+func (t *Tree) reserve(a *arena.Arena, c *Cursor, h int) *node {
 	r := c.nodes[h]
 	n := at(a, r)
-	if n.n < n.room {
+	if n.n < n.capacity {
 		return n
 	}
 	t.link(a, c, h, t.resize(a, r, h, int(n.n)+1))
@@ -75,7 +75,8 @@ func (t *Tree) link(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 	}
 }
 
-// add adds to the totals above the cursor's leaf. Negative numbers come as two's complement.
+// add adjusts the item counts and weights of all ancestors of the cursor's leaf. Negative deltas are in two's
+// complement.
 func (t *Tree) add(a *arena.Arena, c *Cursor, items uint32, weight uint64) {
 	t.items += items
 	t.weight += weight
@@ -84,8 +85,8 @@ func (t *Tree) add(a *arena.Arena, c *Cursor, items uint32, weight uint64) {
 	}
 }
 
-// lift tells the nodes above that the cursor's node at height h begins with another item.
-func (t *Tree) lift(a *arena.Arena, c *Cursor, h int, hint Hint) {
+// updateFirst updates the ancestors after the first item of the cursor's node at height h has changed.
+func (t *Tree) updateFirst(a *arena.Arena, c *Cursor, h int, hint Hint) {
 	if h == int(t.depth) {
 		return
 	}
@@ -99,9 +100,9 @@ func (t *Tree) lift(a *arena.Arena, c *Cursor, h int, hint Hint) {
 	}
 }
 
-// split divides the cursor's leaf, which has one item too many, and then the nodes above that got one child too many.
-// Where the new item is the first or last of the tree it gets a node of its own, because more may follow there and
-// the other node will stay as full as it is.
+// split splits the cursor's overfull leaf, and then any ancestors that become overfull. If the new item is the first or
+// last of the tree, it gets its own node and the old node stays full, because further insertions are likely at the same
+// end.
 func (t *Tree) split(a *arena.Arena, c *Cursor, hint Hint) {
 	i := t.Index(a, c)
 	for h := 0; ; h++ {
@@ -118,9 +119,9 @@ func (t *Tree) split(a *arena.Arena, c *Cursor, hint Hint) {
 		}
 		right := t.splitNode(a, c, h, keep, hint)
 		if h == int(t.depth) {
-			t.raise(a, c, hint)
+			t.addRoot(a, c, hint)
 		}
-		parent, j := t.roomFor(a, c, h+1), int(c.index[h+1])
+		parent, j := t.reserve(a, c, h+1), int(c.index[h+1])
 		t.count(parent, j, -right.items, -right.weight)
 		t.insertEntries(h+1, parent, j+1, 1)
 		t.setEntry(parent, j+1, right)
@@ -128,23 +129,23 @@ func (t *Tree) split(a *arena.Arena, c *Cursor, hint Hint) {
 	*c = t.AtIndex(a, i)
 }
 
-// splitNode moves all but the first keep entries of the cursor's node at height h to a new one, and returns the
-// latter's entry.
+// splitNode moves all but the first keep entries of the cursor's node at height h to a new node, and returns the entry
+// for the new node.
 func (t *Tree) splitNode(a *arena.Arena, c *Cursor, h, keep int, hint Hint) entry {
 	left := at(a, c.nodes[h])
 	k := int(left.n) - keep
 	r, right := t.alloc(a, h, k)
 	t.move(h, right, 0, left, keep, k)
 	left.n, right.n = uint16(keep), uint16(k)
-	t.link(a, c, h, t.fit(a, c.nodes[h], h))
+	t.link(a, c, h, t.shrink(a, c.nodes[h], h))
 	e := entry{child: r}
 	e.items, e.weight = t.sum(h, right, 0, k)
 	e.first, e.hint = t.start(a, h, right, hint)
 	return e
 }
 
-// raise puts an inner node above the root.
-func (t *Tree) raise(a *arena.Arena, c *Cursor, hint Hint) {
+// addRoot puts a new inner node above the root.
+func (t *Tree) addRoot(a *arena.Arena, c *Cursor, hint Hint) {
 	h := int(t.depth)
 	e := entry{child: t.root, items: t.items, weight: t.weight}
 	e.first, e.hint = t.start(a, h, at(a, t.root), hint)
@@ -156,20 +157,20 @@ func (t *Tree) raise(a *arena.Arena, c *Cursor, hint Hint) {
 	c.nodes[h+1], c.index[h+1] = r, 0
 }
 
-// Replace puts r in the place of the item that c is on. It must belong in the same place of the order; its weight is
-// the same. It is also the way to say that the item's own key, hence its hint, has changed.
+// Replace replaces the ref of the item at c with r, which must sort to the same position. The weight is unchanged.
+// Replace must also be called after an item's key, and thus its hint, has changed in place.
 func (t *Tree) Replace(a *arena.Arena, c *Cursor, r arena.Ref, hint Hint) {
 	n, i := at(a, c.nodes[0]), int(c.index[0])
 	it := t.item(n, i)
 	it.Ref = r
 	t.setItem(n, i, it)
 	if i == 0 {
-		t.lift(a, c, 0, hint)
+		t.updateFirst(a, c, 0, hint)
 	}
 	t.verify(a, c, hint)
 }
 
-// SetWeight changes the weight of the item that c is on. The tree must be weighted.
+// SetWeight changes the weight of the item at c. The tree must be weighted.
 func (t *Tree) SetWeight(a *arena.Arena, c *Cursor, weight uint32) {
 	n, i := at(a, c.nodes[0]), int(c.index[0])
 	it := t.item(n, i)

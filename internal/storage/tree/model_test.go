@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// key is what the tests' items consist of. Its upper bits are the hint, so hints tie.
+// key returns the key of a test item. The hint is only its upper bits, so that hints tie.
 func key(a *arena.Arena, r arena.Ref) *uint64 { return (*uint64)(unsafe.Pointer(a.Ptr(r))) }
 
 const tieBits = 5
@@ -37,7 +37,7 @@ func newArena(t testing.TB) *arena.Arena {
 	return a
 }
 
-// smallNodes makes trees of a few items high ones.
+// smallNodes shrinks the nodes, so that a few items make a tall tree.
 func smallNodes(t testing.TB) {
 	saved := shapes
 	t.Cleanup(func() { shapes = saved })
@@ -49,12 +49,12 @@ func smallNodes(t testing.TB) {
 	}
 }
 
-// model is a tree beside the sorted slice that it must be equal to.
+// model pairs a tree with a sorted slice of its expected contents.
 type model struct {
 	a     *arena.Arena
 	tree  Tree
 	items []Item
-	keyed bool // else the order is that of the positions
+	keyed bool // if false, items are ordered by position only
 	hint  Hint
 }
 
@@ -75,8 +75,8 @@ func (m *model) make(k uint64, weight uint32) Item {
 	return it
 }
 
-// place is where the first item with a key of at least k is, or one above k.
-func (m *model) place(k uint64) (i int, found bool) {
+// search returns the index of the first item whose key is at least k, and whether that key equals k.
+func (m *model) search(k uint64) (i int, found bool) {
 	return slices.BinarySearchFunc(m.items, k, func(it Item, k uint64) int { return cmp.Compare(*key(m.a, it.Ref), k) })
 }
 
@@ -87,8 +87,8 @@ func (m *model) rank(i int) (rank uint64) {
 	return rank
 }
 
-// on says what is wrong if c is not on item number i, or at the end.
-func (m *model) on(c Cursor, i int) error {
+// checkCursor returns an error unless c is on item i, or at the end if i is the length.
+func (m *model) checkCursor(c Cursor, i int) error {
 	end := m.tree.AtEnd(m.a, &c)
 	switch {
 	case end != (i == len(m.items)):
@@ -105,7 +105,7 @@ func (m *model) on(c Cursor, i int) error {
 	return nil
 }
 
-// check compares all there is.
+// check compares the whole tree with the model.
 func (m *model) check() error {
 	var order func(x, y arena.Ref) int
 	if m.keyed {
@@ -131,7 +131,7 @@ func (m *model) check() error {
 	return m.a.Check()
 }
 
-// step does what op says, with two numbers that choose where and how much.
+// step runs operation op, with x and y selecting its position and size.
 func (m *model) step(op byte, x, y uint16) error {
 	t, a := &m.tree, m.a
 	switch op % 14 {
@@ -190,16 +190,16 @@ func (m *model) insert(x, y uint16) error {
 			m.tree.InsertBefore(m.a, &c, it, nil)
 		}
 		m.items = slices.Insert(m.items, i, it)
-		return m.on(c, i)
+		return m.checkCursor(c, i)
 	}
 	k := uint64(x)
-	i, found := m.place(k)
+	i, found := m.search(k)
 	c, ok := m.tree.Find(m.a, k>>tieBits, compareTo(k))
 	if ok != found {
 		return fmt.Errorf("find %d: %v, want %v", k, ok, found)
 	}
 	if found {
-		return m.on(c, i)
+		return m.checkCursor(c, i)
 	}
 	it := m.make(k, uint32(y)%200)
 	if y%2 == 0 {
@@ -208,7 +208,7 @@ func (m *model) insert(x, y uint16) error {
 		c = m.tree.Insert(m.a, it, compareTo(k), m.hint)
 	}
 	m.items = slices.Insert(m.items, i, it)
-	return m.on(c, i)
+	return m.checkCursor(c, i)
 }
 
 func (m *model) append(n int, x uint16) error {
@@ -221,7 +221,7 @@ func (m *model) append(n int, x uint16) error {
 		m.tree.Append(m.a, it, m.hint)
 		m.items = append(m.items, it)
 	}
-	return m.on(m.tree.Last(m.a), max(len(m.items)-1, 0))
+	return m.checkCursor(m.tree.Last(m.a), max(len(m.items)-1, 0))
 }
 
 func (m *model) prepend(n int, x uint16) error {
@@ -237,10 +237,10 @@ func (m *model) prepend(n int, x uint16) error {
 		m.tree.Prepend(m.a, it, m.hint)
 		m.items = slices.Insert(m.items, 0, it)
 	}
-	return m.on(m.tree.First(m.a), 0)
+	return m.checkCursor(m.tree.First(m.a), 0)
 }
 
-// delete takes n items out one after the other with one cursor, and frees them before or after.
+// delete removes n consecutive items with one cursor, and frees each before or after its removal.
 func (m *model) delete(x uint16, n int) error {
 	i := int(x) % (len(m.items) + 1)
 	c := m.tree.AtIndex(m.a, i)
@@ -254,7 +254,7 @@ func (m *model) delete(x uint16, n int) error {
 			m.free(it)
 		}
 		m.items = slices.Delete(m.items, i, i+1)
-		if err := m.on(c, i); err != nil {
+		if err := m.checkCursor(c, i); err != nil {
 			return err
 		}
 	}
@@ -296,43 +296,43 @@ func (m *model) find(x uint16) error {
 	if i := int(x) % (len(m.items) + 1); x%2 == 0 && i < len(m.items) {
 		k = *key(m.a, m.items[i].Ref)
 	}
-	i, found := m.place(k)
+	i, found := m.search(k)
 	c, ok := m.tree.Find(m.a, k>>tieBits, compareTo(k))
 	if ok != found {
 		return fmt.Errorf("find %d: %v, want %v", k, ok, found)
 	}
 	if found {
-		if err := m.on(c, i); err != nil {
+		if err := m.checkCursor(c, i); err != nil {
 			return fmt.Errorf("find %d: %w", k, err)
 		}
 	}
-	if err := m.on(m.tree.SeekGE(m.a, k>>tieBits, compareTo(k)), i); err != nil {
+	if err := m.checkCursor(m.tree.SeekGE(m.a, k>>tieBits, compareTo(k)), i); err != nil {
 		return fmt.Errorf("seek >= %d: %w", k, err)
 	}
 	if found {
 		i++
 	}
-	if err := m.on(m.tree.SeekGT(m.a, k>>tieBits, compareTo(k)), i); err != nil {
+	if err := m.checkCursor(m.tree.SeekGT(m.a, k>>tieBits, compareTo(k)), i); err != nil {
 		return fmt.Errorf("seek > %d: %w", k, err)
 	}
 	return m.group(k >> tieBits)
 }
 
-// group seeks with a key that is equal to all items of one hint.
+// group seeks a key that compares equal to all items with the given hint.
 func (m *model) group(hint uint64) error {
 	same := func(a *arena.Arena, r arena.Ref) int { return cmp.Compare(hint, keyHint(a, r)) }
-	from, _ := m.place(hint << tieBits)
-	if err := m.on(m.tree.SeekGE(m.a, hint, same), from); err != nil {
+	from, _ := m.search(hint << tieBits)
+	if err := m.checkCursor(m.tree.SeekGE(m.a, hint, same), from); err != nil {
 		return fmt.Errorf("seek >= group %d: %w", hint, err)
 	}
-	to, _ := m.place((hint + 1) << tieBits)
-	if err := m.on(m.tree.SeekGT(m.a, hint, same), to); err != nil {
+	to, _ := m.search((hint + 1) << tieBits)
+	if err := m.checkCursor(m.tree.SeekGT(m.a, hint, same), to); err != nil {
 		return fmt.Errorf("seek > group %d: %w", hint, err)
 	}
 	return nil
 }
 
-// steps goes n items forward from a place and back again.
+// steps moves a cursor n items forward and back again.
 func (m *model) steps(x uint16, n int) error {
 	i := int(x) % (len(m.items) + 1)
 	c := m.tree.AtIndex(m.a, i)
@@ -341,7 +341,7 @@ func (m *model) steps(x uint16, n int) error {
 			return fmt.Errorf("next of item %d of %d: %v", i, len(m.items), ok)
 		}
 		i = min(i+1, len(m.items))
-		if err := m.on(c, i); err != nil {
+		if err := m.checkCursor(c, i); err != nil {
 			return err
 		}
 	}
@@ -350,7 +350,7 @@ func (m *model) steps(x uint16, n int) error {
 			return fmt.Errorf("prev of item %d of %d: %v", i, len(m.items), ok)
 		}
 		i = max(i-1, 0)
-		if err := m.on(c, i); err != nil {
+		if err := m.checkCursor(c, i); err != nil {
 			return err
 		}
 	}
@@ -364,17 +364,17 @@ func (m *model) setWeight(x uint16, w uint32) error {
 	i := int(x) % len(m.items)
 	switch {
 	case w%5 == 0:
-		w <<= 16 // sums of these exceed 32 bits
+		w <<= 16 // so that sums exceed 32 bits
 	case w%2 == 0:
-		w %= 4 // mostly less than before
+		w %= 4 // usually a decrease
 	}
 	c := m.tree.AtIndex(m.a, i)
 	m.tree.SetWeight(m.a, &c, w)
 	m.items[i].Weight = w
-	return m.on(c, i)
+	return m.checkCursor(c, i)
 }
 
-// replace moves an item to another block and gives it, if there is room, another key.
+// replace moves an item to another block, and changes its key if the order allows.
 func (m *model) replace(x uint16) error {
 	if len(m.items) == 0 {
 		return nil
@@ -390,13 +390,13 @@ func (m *model) replace(x uint16) error {
 	c := m.tree.AtIndex(m.a, i)
 	m.tree.Replace(m.a, &c, it.Ref, m.hint)
 	m.items[i] = it
-	return m.on(c, i)
+	return m.checkCursor(c, i)
 }
 
 func (m *model) at(x uint16) error {
 	if m.tree.Weight() == 0 {
 		c, _ := m.tree.At(m.a, uint64(x))
-		return m.on(c, len(m.items))
+		return m.checkCursor(c, len(m.items))
 	}
 	rank := uint64(x) * 7919 * (m.tree.Weight()/5e8 + 1) % m.tree.Weight()
 	i, left := 0, rank
@@ -407,23 +407,23 @@ func (m *model) at(x uint16) error {
 	if uint64(offset) != left {
 		return fmt.Errorf("rank %d: offset %d, want %d", rank, offset, left)
 	}
-	if err := m.on(c, i); err != nil {
+	if err := m.checkCursor(c, i); err != nil {
 		return fmt.Errorf("rank %d: %w", rank, err)
 	}
-	for _, within := range []uint32{0, m.items[i].Weight - 1} { // where one item ends and another begins
+	for _, within := range []uint32{0, m.items[i].Weight - 1} { // at the boundaries between items
 		c, offset := m.tree.At(m.a, m.rank(i)+uint64(within))
 		if offset != within {
 			return fmt.Errorf("item %d has offset %d, want %d", i, offset, within)
 		}
-		if err := m.on(c, i); err != nil {
+		if err := m.checkCursor(c, i); err != nil {
 			return err
 		}
 	}
 	c, _ = m.tree.At(m.a, m.tree.Weight())
-	return m.on(c, len(m.items))
+	return m.checkCursor(c, len(m.items))
 }
 
-// kinds are the trees that there are: of sorted sets, of lists, of streams, and a form that no type uses.
+// kinds lists the tree configurations of sorted sets, lists and streams, plus one that no type uses.
 var kinds = []struct {
 	name  string
 	form  Form
@@ -445,10 +445,10 @@ func TestModel(t *testing.T) {
 				for i := range 2000 {
 					op, x, y := byte(rng.Uint32()), uint16(rng.Uint32()), uint16(rng.Uint32())
 					if op%14 == 7 && y%4 == 0 && i%16 != 0 || op%14 == 13 && i%8 != 0 {
-						op = 3 // else it would never become large
+						op = 3 // otherwise the tree would never grow large
 					}
 					if len(m.items) > limit {
-						op = 7 // else comparing all of it takes too long
+						op = 7 // otherwise the full comparison takes too long
 					}
 					if err := m.step(op, x, y); err != nil {
 						t.Fatalf("step %d, op %d %d %d: %v", i, op%14, x, y, err)

@@ -10,38 +10,38 @@ const (
 	granuleShift = 3
 	leafSize     = 512
 	innerSize    = 512
-	minNode      = 32 // no smaller block is asked for
-	maxHeight    = 13 // of a tree with 2^32 items whose nodes are all as empty as they may be
+	minNode      = 32 // minimum block size of a node
+	maxHeight    = 13 // enough for 2^32 items in minimally filled nodes
 )
 
-// node is the start of every node's block. A leaf goes on with its items, refs or pairs of ref and weight. An inner
-// node goes on, after 4 unused bytes, with columns of room entries each: hints, weights (in weighted trees only),
-// children, first items, numbers of items.
+// node is the header of every node's block. In a leaf it is followed by the items, which are refs or (ref, weight)
+// pairs. In an inner node it is followed by 4 bytes of padding and by columns of capacity entries each: hints, weights
+// (weighted trees only), children, first items and item counts.
 type node struct {
-	n    uint16 // entries
-	room uint16 // entries that the block can hold
+	n        uint16 // number of entries
+	capacity uint16 // number of entries that the block can hold
 }
 
-// entry is one entry of an inner node: what there is to know about a child.
+// entry is an inner node's summary of one child.
 type entry struct {
-	hint   uint64 // of the first item
-	weight uint64 // sum below; in a plain tree the same as items
+	hint   uint64 // hint of the first item
+	weight uint64 // total weight of the subtree; equal to items in a plain tree
 	child  arena.Ref
 	first  arena.Ref
-	items  uint32 // number below
+	items  uint32 // number of items in the subtree
 }
 
-// shape is the measures of one kind of node.
+// shape holds the sizes and limits of one kind of node.
 type shape struct {
-	header, each, size int // bytes
-	max                int // entries; one more for the moment between an insertion and a split
-	min                int // entries of nodes that are neither the root nor at an end of the tree
-	merge              int // two nodes that have no more entries than this together may become one
+	header, entrySize, size int // sizes of the header, of one entry and of the largest block, in bytes
+	max                     int // maximum entries; a node briefly has one more before it is split
+	min                     int // minimum entries, except in the root and on the edges of the tree
+	merge                   int // two nodes are merged if they have at most this many entries in total
 }
 
-func makeShape(header, each, size int) shape {
-	most := (size-header)/each - 1
-	return shape{header: header, each: each, size: size, max: most, min: most / 3, merge: most * 7 / 8}
+func makeShape(header, entrySize, size int) shape {
+	limit := (size-header)/entrySize - 1
+	return shape{header: header, entrySize: entrySize, size: size, max: limit, min: limit / 3, merge: limit * 7 / 8}
 }
 
 const (
@@ -50,7 +50,7 @@ const (
 	refSize     = 4
 )
 
-// shapes is indexed by form, and 2 more for inner nodes.
+// shapes is indexed by form for leaves, and by form + 2 for inner nodes.
 var shapes = [4]shape{
 	makeShape(leafHeader, refSize, leafSize),
 	makeShape(leafHeader, 2*refSize, leafSize),
@@ -58,7 +58,7 @@ var shapes = [4]shape{
 	makeShape(innerHeader, 28, innerSize),
 }
 
-// shape is the form of the nodes at height h; leaves have height 0.
+// shape returns the shape of the nodes at height h. Leaves have height 0.
 func (t *Tree) shape(h int) *shape {
 	if h == 0 {
 		return &shapes[t.form&1]
@@ -66,8 +66,8 @@ func (t *Tree) shape(h int) *shape {
 	return &shapes[2|t.form&1]
 }
 
-func (s *shape) bytes(count int) int { return max(s.header+count*s.each, minNode) }
-func (s *shape) room(size int) int   { return (size - s.header) / s.each }
+func (s *shape) bytes(count int) int   { return max(s.header+count*s.entrySize, minNode) }
+func (s *shape) capacity(size int) int { return (size - s.header) / s.entrySize }
 
 func (n *node) word(off int) *uint32 { return (*uint32)(unsafe.Add(unsafe.Pointer(n), off)) }
 func (n *node) long(off int) *uint64 { return (*uint64)(unsafe.Add(unsafe.Pointer(n), off)) }
@@ -94,17 +94,18 @@ func (t *Tree) setItem(n *node, i int, it Item) {
 
 // The accessors of an inner node.
 
-func (n *node) columns(f Form) int             { return innerHeader + 8*int(n.room)<<f } // where the narrow ones begin
+// offset of the 4-byte columns
+func (n *node) columns(f Form) int             { return innerHeader + 8*int(n.capacity)<<f }
 func (n *node) hint(i int) *uint64             { return n.long(innerHeader + 8*i) }
-func (n *node) weight(i int) *uint64           { return n.long(innerHeader + 8*(int(n.room)+i)) }
+func (n *node) weight(i int) *uint64           { return n.long(innerHeader + 8*(int(n.capacity)+i)) }
 func (n *node) child(f Form, i int) *arena.Ref { return (*arena.Ref)(n.word(n.columns(f) + refSize*i)) }
 
 func (n *node) first(f Form, i int) *arena.Ref {
-	return (*arena.Ref)(n.word(n.columns(f) + refSize*(int(n.room)+i)))
+	return (*arena.Ref)(n.word(n.columns(f) + refSize*(int(n.capacity)+i)))
 }
 
 func (n *node) items(f Form, i int) *uint32 {
-	return n.word(n.columns(f) + refSize*(2*int(n.room)+i))
+	return n.word(n.columns(f) + refSize*(2*int(n.capacity)+i))
 }
 
 func (t *Tree) entry(n *node, i int) entry {
@@ -131,7 +132,7 @@ func (t *Tree) count(n *node, i int, items uint32, weight uint64) {
 	}
 }
 
-// move copies k entries from place si of src to place di of dst, both of height h; they may be the same node.
+// move copies k entries from index si of src to index di of dst. Both nodes have height h and may be the same.
 func (t *Tree) move(h int, dst *node, di int, src *node, si, k int) {
 	if k == 0 {
 		return
@@ -148,15 +149,15 @@ func (t *Tree) move(h int, dst *node, di int, src *node, si, k int) {
 	d, s := dst.word(dst.columns(t.form)), src.word(src.columns(t.form))
 	for range 3 {
 		copyWords((*uint32)(unsafe.Add(unsafe.Pointer(d), refSize*di)), (*uint32)(unsafe.Add(unsafe.Pointer(s), refSize*si)), k)
-		d = (*uint32)(unsafe.Add(unsafe.Pointer(d), refSize*int(dst.room)))
-		s = (*uint32)(unsafe.Add(unsafe.Pointer(s), refSize*int(src.room)))
+		d = (*uint32)(unsafe.Add(unsafe.Pointer(d), refSize*int(dst.capacity)))
+		s = (*uint32)(unsafe.Add(unsafe.Pointer(s), refSize*int(src.capacity)))
 	}
 }
 
 func copyWords(dst, src *uint32, n int) { copy(unsafe.Slice(dst, n), unsafe.Slice(src, n)) }
 func copyLongs(dst, src *uint64, n int) { copy(unsafe.Slice(dst, n), unsafe.Slice(src, n)) }
 
-// insertEntries opens k places at i; removeEntries closes them.
+// insertEntries opens a gap of k entries at index i; removeEntries closes one.
 func (t *Tree) insertEntries(h int, n *node, i, k int) {
 	t.move(h, n, i+k, n, i, int(n.n)-i)
 	n.n += uint16(k)
@@ -167,7 +168,7 @@ func (t *Tree) removeEntries(h int, n *node, i, k int) {
 	n.n -= uint16(k)
 }
 
-// sum is the totals of k entries of a node of height h from i on.
+// sum returns the totals of the k entries starting at index i of a node of height h.
 func (t *Tree) sum(h int, n *node, i, k int) (items uint32, weight uint64) {
 	if h == 0 {
 		if t.form == Plain {
@@ -192,7 +193,7 @@ func (t *Tree) sum(h int, n *node, i, k int) (items uint32, weight uint64) {
 	return items, weight
 }
 
-// start is the first item of a node of height h and its hint.
+// start returns the first item of a node of height h, and its hint.
 func (t *Tree) start(a *arena.Arena, h int, n *node, hint Hint) (arena.Ref, uint64) {
 	if h == 0 {
 		r := n.ref(t.form, 0)

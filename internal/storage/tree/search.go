@@ -5,11 +5,11 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// prefetchItems is the size of a tree, in items, from which on the items of a leaf are unlikely to be in the cache.
+// prefetchItems is the number of items from which searches prefetch, because the items are unlikely to be cached.
 const prefetchItems = 1 << 15
 
-// Find looks for the item whose key is the one that cmp compares with; hint is that key's. If it is not there, the
-// cursor is good for one thing: InsertBefore puts the item in its place.
+// Find looks up the item for which cmp returns 0. hint is the hint of the search key. If there is no such item, the
+// cursor may only be passed to InsertBefore, which inserts at the right position.
 func (t *Tree) Find(a *arena.Arena, hint uint64, cmp Compare) (c Cursor, ok bool) {
 	c = t.seek(a, hint, cmp, true)
 	if t.root == 0 || c.index[0] == 0 {
@@ -22,34 +22,34 @@ func (t *Tree) Find(a *arena.Arena, hint uint64, cmp Compare) (c Cursor, ok bool
 	return c, true
 }
 
-// SeekGE is on the first item whose key is not less than the one that cmp compares with, or at the end.
+// SeekGE returns a cursor on the first item that is greater than or equal to the search key of cmp, or at the end.
 func (t *Tree) SeekGE(a *arena.Arena, hint uint64, cmp Compare) Cursor {
 	c := t.seek(a, hint, cmp, false)
-	t.settle(a, &c)
+	t.normalize(a, &c)
 	return c
 }
 
-// SeekGT is on the first item whose key is greater than the one that cmp compares with, or at the end.
+// SeekGT returns a cursor on the first item that is greater than the search key of cmp, or at the end.
 func (t *Tree) SeekGT(a *arena.Arena, hint uint64, cmp Compare) Cursor {
 	c := t.seek(a, hint, cmp, true)
-	t.settle(a, &c)
+	t.normalize(a, &c)
 	return c
 }
 
-// seek leads a cursor behind the items that come before the key, and behind those equal to it if pass says so. It may
-// be left behind the last item of a leaf that is not the last.
-func (t *Tree) seek(a *arena.Arena, hint uint64, cmp Compare, pass bool) (c Cursor) {
+// seek returns a cursor after the items that are less than the search key, and also after equal items if skipEqual is
+// set. The cursor may be past the end of a leaf; see normalize.
+func (t *Tree) seek(a *arena.Arena, hint uint64, cmp Compare, skipEqual bool) (c Cursor) {
 	if t.root == 0 {
 		return c
 	}
-	least := 1 // what cmp returns at least for items that are passed
-	if pass {
-		least = 0
+	threshold := 1 // items for which cmp returns at least this value are skipped
+	if skipEqual {
+		threshold = 0
 	}
 	r := t.root
 	for h := int(t.depth); h > 0; h-- {
 		n := at(a, r)
-		i := t.childFor(a, n, hint, cmp, least)
+		i := t.childFor(a, n, hint, cmp, threshold)
 		c.nodes[h], c.index[h] = r, uint8(i)
 		r = *n.child(t.form, i)
 	}
@@ -58,11 +58,11 @@ func (t *Tree) seek(a *arena.Arena, hint uint64, cmp Compare, pass bool) (c Curs
 	for ahead := t.items >= prefetchItems; lo < hi; {
 		mid := int(uint(lo+hi) >> 1)
 		if ahead && arena.CanPeek && hi-lo > 2 {
-			// Whichever way the comparison goes, the next item is on its way.
+			// Prefetch the next item for both outcomes of the comparison.
 			prefetch.Line(a.Peek(n.ref(t.form, int(uint(lo+mid)>>1)), 0))
 			prefetch.Line(a.Peek(n.ref(t.form, int(uint(mid+1+hi)>>1)), 0))
 		}
-		if cmp(a, n.ref(t.form, mid)) >= least {
+		if cmp(a, n.ref(t.form, mid)) >= threshold {
 			lo = mid + 1
 		} else {
 			hi = mid
@@ -72,13 +72,13 @@ func (t *Tree) seek(a *arena.Arena, hint uint64, cmp Compare, pass bool) (c Curs
 	return c
 }
 
-// childFor is the last child that begins with an item which is passed, or else the first child.
-func (t *Tree) childFor(a *arena.Arena, n *node, hint uint64, cmp Compare, least int) int {
-	lo, hi := 1, int(n.n) // the first child begins before everything that is not in it
+// childFor returns the last child whose first item is skipped, or else the first child.
+func (t *Tree) childFor(a *arena.Arena, n *node, hint uint64, cmp Compare, threshold int) int {
+	lo, hi := 1, int(n.n) // child 0 is the default and needs no comparison
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
 		h := *n.hint(mid)
-		if h < hint || h == hint && cmp(a, *n.first(t.form, mid)) >= least {
+		if h < hint || h == hint && cmp(a, *n.first(t.form, mid)) >= threshold {
 			lo = mid + 1
 		} else {
 			hi = mid

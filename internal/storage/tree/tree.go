@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Form is what a leaf keeps of an item.
+// Form selects whether a tree stores weights.
 type Form uint8
 
 // The forms of trees.
@@ -15,18 +15,19 @@ const (
 	Weighted             // a ref and a weight
 )
 
-// Item is what a tree holds. In a plain tree the weight is 1 whatever is put in.
+// Item is an element of a tree. In a plain tree, Weight is ignored on insertion and is always 1.
 type Item struct {
 	Ref    arena.Ref
 	Weight uint32
 }
 
-// Compare compares the key that is searched for with the key of item r: below 0 if the searched one comes first, 0
-// if they are equal, above 0 if it comes later. A func literal that captures the key does not allocate.
+// Compare compares a search key with the key of item r. It returns a negative number if the search key is smaller, 0 if
+// they are equal, and a positive number if it is greater. A func literal that captures the search key does not
+// allocate.
 type Compare func(a *arena.Arena, r arena.Ref) int
 
-// Hint is 64 bits of item r's key such that no item has a smaller hint than an item before it. It must not change as
-// long as r is in the tree, except through Replace. A tree whose items have no key takes nil.
+// Hint returns an order-preserving 64-bit abbreviation of the key of item r. An item's hint must not change while it is
+// in the tree, except through Replace. Trees whose items have no key use a nil Hint.
 type Hint func(a *arena.Arena, r arena.Ref) uint64
 
 func (h Hint) of(a *arena.Arena, r arena.Ref) uint64 {
@@ -36,34 +37,34 @@ func (h Hint) of(a *arena.Arena, r arena.Ref) uint64 {
 	return h(a, r)
 }
 
-// Tree is the root: 24 bytes without Go pointers, so it can live inside an arena as well as inside a Go struct. The
-// zero value is an empty plain tree. All methods need the arena in which the tree was filled.
+// Tree is the header of a tree. It has 24 bytes and no Go pointers, so it can be stored in an arena or in a Go struct.
+// The zero value is an empty plain tree. All methods must be passed the same arena.
 type Tree struct {
 	root     arena.Ref
 	items    uint32
 	weight   uint64
-	granules uint32 // of 8 bytes in nodes
+	granules uint32 // total size of the nodes, in units of 8 bytes
 	depth    uint8  // levels of inner nodes
 	form     Form
 }
 
-// New is an empty tree.
+// New returns an empty tree.
 func New(f Form) Tree { return Tree{form: f} }
 
-// Form is what New got.
+// Form returns the form that was passed to New.
 func (t *Tree) Form() Form { return t.form }
 
-// Len is the number of items.
+// Len returns the number of items.
 func (t *Tree) Len() int { return int(t.items) }
 
-// Weight is the sum of the items' weights: in a plain tree their number.
+// Weight returns the total weight of the items, which equals Len in a plain tree.
 func (t *Tree) Weight() uint64 { return t.weight }
 
-// Bytes is the memory that the tree's nodes take in the arena, without the root and the items.
+// Bytes returns the arena memory used by the nodes, excluding the Tree header and the items.
 func (t *Tree) Bytes() int { return int(t.granules) << granuleShift }
 
-// Walk calls f with each item in order until f returns false, and says whether it went through. The tree must not
-// change meanwhile.
+// Walk calls f with each item in order until f returns false, and reports whether it visited all items. The tree must
+// not change during the walk.
 func (t *Tree) Walk(a *arena.Arena, f func(Item) bool) bool {
 	return t.root == 0 || t.walk(a, t.root, int(t.depth), f)
 }
@@ -82,13 +83,13 @@ func (t *Tree) walk(a *arena.Arena, r arena.Ref, h int, f func(Item) bool) bool 
 	return true
 }
 
-// alloc makes an empty node of height h with room for at least count entries.
+// alloc allocates an empty node of height h with a capacity of at least count entries.
 func (t *Tree) alloc(a *arena.Arena, h, count int) (arena.Ref, *node) {
 	s := t.shape(h)
 	size := arena.RoundUp(s.bytes(count))
 	r := a.Alloc(size)
 	n := at(a, r)
-	*n = node{room: uint16(min(s.room(size), s.max+1))}
+	*n = node{capacity: uint16(min(s.capacity(size), s.max+1))}
 	t.granules += uint32(size) >> granuleShift
 	return r, n
 }
@@ -98,7 +99,7 @@ func (t *Tree) release(a *arena.Arena, r arena.Ref) {
 	a.Free(r)
 }
 
-// resize moves a node into a block with room for count entries.
+// resize moves a node to a block with a capacity of at least count entries.
 func (t *Tree) resize(a *arena.Arena, r arena.Ref, h, count int) arena.Ref {
 	old := at(a, r)
 	to, n := t.alloc(a, h, count)
@@ -108,11 +109,11 @@ func (t *Tree) resize(a *arena.Arena, r arena.Ref, h, count int) arena.Ref {
 	return to
 }
 
-// fit gives back the room of a node that uses less than three quarters of its block, and returns the node's ref.
-func (t *Tree) fit(a *arena.Arena, r arena.Ref, h int) arena.Ref {
+// shrink moves a node that uses less than three quarters of its block to a smaller block. It returns the node's ref.
+func (t *Tree) shrink(a *arena.Arena, r arena.Ref, h int) arena.Ref {
 	n := at(a, r)
 	s := t.shape(h)
-	if 4*s.bytes(int(n.n)) < 3*s.bytes(int(n.room)) && s.bytes(int(n.room)) > minNode {
+	if 4*s.bytes(int(n.n)) < 3*s.bytes(int(n.capacity)) && s.bytes(int(n.capacity)) > minNode {
 		return t.resize(a, r, h, int(n.n))
 	}
 	return r

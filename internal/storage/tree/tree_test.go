@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// fakes are refs of no block, for trees without keys.
+// fakes returns unallocated refs, for trees without keys.
 func fakes(n int) []arena.Ref {
 	refs := make([]arena.Ref, n)
 	for i := range refs {
@@ -19,7 +19,7 @@ func fakes(n int) []arena.Ref {
 	return refs
 }
 
-// leaves is the number of a tree's leaves.
+// leaves returns the number of leaves.
 func leaves(a *arena.Arena, t *Tree) int {
 	var below func(r arena.Ref, h int) int
 	below = func(r arena.Ref, h int) (sum int) {
@@ -35,7 +35,7 @@ func leaves(a *arena.Arena, t *Tree) int {
 	return below(t.root, int(t.depth))
 }
 
-// TestBytes holds the tree to the memory that doc.go promises.
+// TestBytes checks the memory figures in the package comment.
 func TestBytes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(11, 12))
 	place := map[string]func(a *arena.Arena, tree *Tree, it Item){
@@ -50,7 +50,7 @@ func TestBytes(t *testing.T) {
 		how     string
 		form    Form
 		n       int
-		atMost  float64 // bytes per item
+		limit   float64 // bytes per item
 		fullest bool    // leaves are at least nine tenths full
 	}{
 		{"append", Plain, 1, 32, false},
@@ -71,18 +71,18 @@ func TestBytes(t *testing.T) {
 			if err := tree.Check(a, nil, nil); err != nil {
 				t.Fatal(err)
 			}
-			if got := float64(tree.Bytes()) / float64(tt.n); got > tt.atMost {
-				t.Errorf("%.3f bytes per item, want at most %v", got, tt.atMost)
+			if got := float64(tree.Bytes()) / float64(tt.n); got > tt.limit {
+				t.Errorf("%.3f bytes per item, want at most %v", got, tt.limit)
 			}
-			most := leaves(a, &tree) * tree.shape(0).max
-			if fill := float64(tt.n) / float64(most); tt.fullest && fill < 0.9 {
+			limit := leaves(a, &tree) * tree.shape(0).max
+			if fill := float64(tt.n) / float64(limit); tt.fullest && fill < 0.9 {
 				t.Errorf("leaves are %.2f full", fill)
 			}
 		})
 	}
 }
 
-// TestQueue moves a tree along the keys: items come at one end and go at the other.
+// TestQueue inserts items at one end and deletes them at the other.
 func TestQueue(t *testing.T) {
 	for _, small := range []bool{true, false} {
 		for _, forward := range []bool{true, false} {
@@ -124,8 +124,8 @@ func queue(t *testing.T, kept int, forward, measure bool) {
 	}
 }
 
-// TestHeightFollows takes the middle out of a high tree: what is left must not be as high as before.
-func TestHeightFollows(t *testing.T) {
+// TestHeightShrinks checks that a tall tree gets shorter when its middle is deleted.
+func TestHeightShrinks(t *testing.T) {
 	smallNodes(t)
 	a := newArena(t)
 	var tree Tree
@@ -142,7 +142,7 @@ func TestHeightFollows(t *testing.T) {
 	}
 }
 
-// TestEqualKeys inserts items whose keys are equal: each goes behind the ones that were there.
+// TestEqualKeys checks that an item is inserted after existing items with an equal key.
 func TestEqualKeys(t *testing.T) {
 	smallNodes(t)
 	a := newArena(t)
@@ -153,7 +153,7 @@ func TestEqualKeys(t *testing.T) {
 		*key(a, r) = rng.Uint64N(3) << tieBits
 		tree.Insert(a, Item{Ref: r}, compareTo(*key(a, r)), keyHint)
 	}
-	// The blocks were given out in the order of their refs.
+	// The blocks were allocated in ascending ref order.
 	order := func(x, y arena.Ref) int {
 		return cmp.Or(cmp.Compare(*key(a, x), *key(a, y)), cmp.Compare(x, y))
 	}
@@ -181,9 +181,9 @@ func TestBuild(t *testing.T) {
 					t.Fatalf("%d items: %d are as they should be, length %d", n, i, tree.Len())
 				}
 				if c := tree.First(a); n > 0 {
-					most := leaves(a, &tree)
-					if k := int(at(a, c.nodes[0]).n); k < n/most-tree.shape(0).max/8 || k > n/most+tree.shape(0).max/8+1 {
-						t.Fatalf("%d items in %d leaves, but %d in the first", n, most, k)
+					limit := leaves(a, &tree)
+					if k := int(at(a, c.nodes[0]).n); k < n/limit-tree.shape(0).max/8 || k > n/limit+tree.shape(0).max/8+1 {
+						t.Fatalf("%d items in %d leaves, but %d in the first", n, limit, k)
 					}
 				}
 				tree.Clear(a, nil)
@@ -255,8 +255,8 @@ func TestNoAllocation(t *testing.T) {
 	}
 }
 
-// TestMaxHeight computes the number of items that a tree of maxHeight levels has at least when its root is split: all
-// nodes as empty as they may be, except that the root is full; two of its children, at the edges, do not count.
+// TestMaxHeight computes the minimum number of items at which the root of a tree of maxHeight levels splits. The root
+// is full, its two edge children are ignored, and all other nodes are minimally filled.
 func TestMaxHeight(t *testing.T) {
 	for _, f := range []Form{Plain, Weighted} {
 		leaf, inner := shapes[f], shapes[2+f]
@@ -273,7 +273,7 @@ func TestMaxHeight(t *testing.T) {
 	}
 }
 
-// TestCheck spoils one thing after the other: Check must find each.
+// TestCheck checks that Check detects each kind of corruption.
 func TestCheck(t *testing.T) {
 	order := func(a *arena.Arena) func(x, y arena.Ref) int {
 		return func(x, y arena.Ref) int { return cmp.Compare(*key(a, x), *key(a, y)) }
@@ -288,7 +288,7 @@ func TestCheck(t *testing.T) {
 		"first item":          func(a *arena.Arena, t *Tree, n *node) { *n.first(t.form, 1)++ },
 		"order":               func(a *arena.Arena, t *Tree, n *node) { *key(a, t.itemAt(a, 5)) += 2 },
 		"order of hints":      func(a *arena.Arena, t *Tree, n *node) { *key(a, t.itemAt(a, 5)) += 1 << tieBits },
-		"too many entries":    func(a *arena.Arena, t *Tree, n *node) { n.n = n.room + 1 },
+		"too many entries":    func(a *arena.Arena, t *Tree, n *node) { n.n = n.capacity + 1 },
 		"a leaf's last items": func(a *arena.Arena, t *Tree, n *node) { at(a, *n.child(t.form, 1)).n = 3 },
 		"empty, with items":   func(a *arena.Arena, t *Tree, n *node) { t.root = 0 },
 	} {

@@ -6,32 +6,32 @@ import (
 	"sync/atomic"
 )
 
-// Column is the values that one field has in the attributes of many elements, called rows. To compare such a value
-// takes a nanosecond or two, to find it in JSON a hundred times as long.
+// Column caches the values of one attribute field for many elements, called rows. Comparing a cached value takes one or
+// two nanoseconds; extracting it from JSON takes a hundred times as long.
 //
-// Rows may be read while others are changed. A row that nobody has asked for is not known; who asks for it finds it in
-// the JSON and notes it.
+// Rows may be read while other rows are changed. The cache is filled lazily: a Scan that finds an unknown row parses
+// the row's JSON and stores the value.
 type Column struct {
 	field []byte
 	cells atomic.Pointer[[]atomic.Uint64]
 }
 
-// A cell is a value in 64 bits. Numbers are in the order of their size, so that each comparison asks whether a cell is
-// in a range. Above them is all else:
+// A cell encodes a value in 64 bits. Numbers use an order-preserving encoding, so that every comparison is a range
+// check. All other values sort above the numbers:
 //
-//	0 ... -1.5 ... 0.0 ... 2.0 ... | 1111 1111 1111 1kkk hhhh ... hhhh      a kind and, of a text, a hash
+//	0 ... -1.5 ... 0.0 ... 2.0 ... | 1111 1111 1111 1kkk hhhh ... hhhh      k: kind, h: hash of a string
 //
-// Two texts with the same hash count as equal: of a billion comparisons one in a million would be wrong by chance, and
-// nobody can choose texts for that, because the seed is unknown.
+// Strings with the same 48-bit hash are treated as equal. The chance of a false match in a billion comparisons is on
+// the order of one in a million, and the random seed prevents crafted collisions.
 type cell = uint64
 
 const (
-	cellOther   = 0xFFF8 << 48 // numbers are below
+	cellOther   = 0xFFF8 << 48 // all numbers are below this value
 	cellUnknown = cellOther | 1<<48
-	cellMissing = cellOther | 2<<48 // the field, or the element
+	cellMissing = cellOther | 2<<48 // the field or the element does not exist
 	cellNull    = cellOther | 3<<48
 	cellList    = cellOther | 4<<48
-	cellEmpty   = cellOther | 5<<48 // a text
+	cellEmpty   = cellOther | 5<<48 // the empty string
 	cellText    = cellOther | 6<<48
 	cellHash    = 1<<48 - 1
 )
@@ -39,7 +39,7 @@ const (
 const signBit = 1 << 63
 
 func numberCell(f float64) cell {
-	bits := math.Float64bits(f + 0) // there is one zero only
+	bits := math.Float64bits(f + 0) // adding 0 turns -0 into +0
 	if bits&signBit != 0 {
 		return ^bits
 	}
@@ -62,7 +62,7 @@ func textCell(b []byte) cell {
 	return cellText | maphash.Bytes(textSeed, b)&cellHash
 }
 
-// NewColumn makes a column of n rows for a field. None is known.
+// NewColumn returns a column of n unknown rows for a field.
 func NewColumn(field []byte, n int) *Column {
 	c := &Column{field: field}
 	c.cells.Store(new([]atomic.Uint64))
@@ -70,13 +70,13 @@ func NewColumn(field []byte, n int) *Column {
 	return c
 }
 
-// Field is the name of the field.
+// Field returns the name of the field.
 func (c *Column) Field() []byte { return c.field }
 
-// Bytes is the memory that the column has.
+// Bytes returns the column's memory usage.
 func (c *Column) Bytes() int { return 8 * len(*c.cells.Load()) }
 
-// Grow gives the column n rows. New ones are not known. It must not run beside Set.
+// Grow resizes the column to n rows. New rows are unknown. Grow must not run concurrently with Set.
 func (c *Column) Grow(n int) {
 	old := *c.cells.Load()
 	cells := make([]atomic.Uint64, n)
@@ -90,12 +90,12 @@ func (c *Column) Grow(n int) {
 	c.cells.Store(&cells)
 }
 
-// Set notes the attributes of a row, which are empty if there is no element.
+// Set updates a row from the element's JSON attributes, which are empty if the row has no element.
 func (c *Column) Set(row int, attributes []byte, m *Matcher) {
 	(*c.cells.Load())[row].Store(m.cell(attributes, c.field))
 }
 
-// cell is the value of a field as a cell.
+// cell extracts a field from attributes and encodes it as a cell.
 func (m *Matcher) cell(attributes, field []byte) cell {
 	m.lists, m.texts = m.lists[:0], m.texts[:0]
 	v, ok := m.field(attributes, field)

@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// Program is a compiled expression. Any number of Matchers may use it at once.
+// Program is a compiled expression. Any number of Matchers may use it concurrently.
 type Program struct{ steps []step }
 
-// comparedPerStep is how many elements of a list, or bytes of a text, are compared in the time of one step.
+// comparedPerStep is the number of list elements or string bytes that can be compared in the time of one step.
 const comparedPerStep = 16
 
-// Cost estimates the work for one element: so many steps of package budget, and so many passes over its attributes.
+// Cost estimates the work to match one element, as a number of budget steps and a number of passes over its attributes.
 func (p *Program) Cost() (steps, passes int) {
 	steps = len(p.steps)
 	for i := range p.steps {
@@ -26,57 +26,58 @@ func (p *Program) Cost() (steps, passes int) {
 	return steps, passes
 }
 
-// step puts a value on the stack, or replaces the last ones there by what an operator makes of them.
+// step is an instruction of the stack machine. It pushes a constant or a field, or applies an operator to the top
+// values.
 type step struct {
 	op    op
 	value value
-	field []byte // its name
+	field []byte // field name, for opField
 }
 
-// op is what a step does.
+// op is the opcode of a step.
 type op uint8
 
 const (
 	opValue op = iota
 	opField
-	opOpen // these two are in no program
+	opOpen // parentheses are tokens only and never occur in a Program
 	opClose
 	opNot
 	opPower
-	opTimes
-	opOver
+	opMultiply
+	opDivide
 	opModulo
 	opPlus
 	opMinus
 	opGreater
-	opAtLeast
+	opGreaterEqual
 	opLess
-	opAtMost
+	opLessEqual
 	opEqual
-	opUnequal
+	opNotEqual
 	opIn
 	opAnd
 	opOr
 )
 
-// strength says which of two operators binds more strongly.
-var strength = [...]int{
-	opNot: 6, opPower: 5, opTimes: 4, opOver: 4, opModulo: 4, opPlus: 3, opMinus: 3,
-	opGreater: 2, opAtLeast: 2, opLess: 2, opAtMost: 2, opEqual: 2, opUnequal: 2, opIn: 2, opAnd: 1, opOr: 0,
+// precedence holds the precedence of each operator. Higher values bind more tightly.
+var precedence = [...]int{
+	opNot: 6, opPower: 5, opMultiply: 4, opDivide: 4, opModulo: 4, opPlus: 3, opMinus: 3,
+	opGreater: 2, opGreaterEqual: 2, opLess: 2, opLessEqual: 2, opEqual: 2, opNotEqual: 2, opIn: 2, opAnd: 1, opOr: 0,
 }
 
-// operators are the words of the operators.
+// operators lists the spellings of the operators.
 var operators = []struct {
 	word string
 	op   op
 }{
-	{"(", opOpen}, {")", opClose}, {"!", opNot}, {"not", opNot}, {"**", opPower}, {"*", opTimes}, {"/", opOver},
-	{"%", opModulo}, {"+", opPlus}, {"-", opMinus}, {">", opGreater}, {">=", opAtLeast}, {"<", opLess},
-	{"<=", opAtMost}, {"==", opEqual}, {"!=", opUnequal}, {"in", opIn}, {"and", opAnd}, {"&&", opAnd}, {"or", opOr},
+	{"(", opOpen}, {")", opClose}, {"!", opNot}, {"not", opNot}, {"**", opPower}, {"*", opMultiply}, {"/", opDivide},
+	{"%", opModulo}, {"+", opPlus}, {"-", opMinus}, {">", opGreater}, {">=", opGreaterEqual}, {"<", opLess},
+	{"<=", opLessEqual}, {"==", opEqual}, {"!=", opNotEqual}, {"in", opIn}, {"and", opAnd}, {"&&", opAnd}, {"or", opOr},
 	{"||", opOr},
 }
 
-// operands is how many values an operator takes from the stack.
+// operands returns the number of values that the operator pops from the stack.
 func (o op) operands() int {
 	if o == opNot {
 		return 1
@@ -84,12 +85,12 @@ func (o op) operands() int {
 	return 2
 }
 
-// SyntaxError is why a text is no expression.
+// SyntaxError reports an invalid expression. Near is the text from the position of the error onward.
 type SyntaxError struct{ Near string }
 
 func (e *SyntaxError) Error() string { return "syntax error in FILTER expression near: " + e.Near }
 
-// Compile reads an expression, which ends at its first zero byte. The error is a *SyntaxError.
+// Compile parses an expression, ignoring everything from the first zero byte. Any error is a *SyntaxError.
 func Compile(text []byte) (*Program, error) {
 	if i := bytes.IndexByte(text, 0); i >= 0 {
 		text = text[:i]
@@ -102,19 +103,20 @@ func Compile(text []byte) (*Program, error) {
 		}
 		return nil, &SyntaxError{string(text[s.at:])}
 	}
-	if steps, ok = arrange(steps); !ok {
+	if steps, ok = toPostfix(steps); !ok {
 		return nil, &SyntaxError{string(text)}
 	}
 	return &Program{steps}, nil
 }
 
-// arrange puts each operator behind its operands. It says false if there are too few or too many of them.
-func arrange(in []step) (out []step, ok bool) {
-	var waiting []op // operators whose second operand is not complete
-	height := 0      // of the stack
+// toPostfix converts infix tokens to postfix order with Dijkstra's shunting-yard algorithm. It returns false if
+// parentheses are unbalanced or the number of operands is wrong.
+func toPostfix(in []step) (out []step, ok bool) {
+	var pending []op // operator stack
+	height := 0      // height of the evaluation stack
 	emit := func() bool {
-		o := waiting[len(waiting)-1]
-		waiting = waiting[:len(waiting)-1]
+		o := pending[len(pending)-1]
+		pending = pending[:len(pending)-1]
 		if o == opOpen || height < o.operands() {
 			return false
 		}
@@ -128,27 +130,27 @@ func arrange(in []step) (out []step, ok bool) {
 			out = append(out, s)
 			height++
 		case opOpen:
-			waiting = append(waiting, opOpen)
+			pending = append(pending, opOpen)
 		case opClose:
-			for len(waiting) != 0 && waiting[len(waiting)-1] != opOpen {
+			for len(pending) != 0 && pending[len(pending)-1] != opOpen {
 				if !emit() {
 					return nil, false
 				}
 			}
-			if len(waiting) == 0 {
+			if len(pending) == 0 {
 				return nil, false
 			}
-			waiting = waiting[:len(waiting)-1]
+			pending = pending[:len(pending)-1]
 		default:
-			for len(waiting) != 0 && goesFirst(waiting[len(waiting)-1], s.op) {
+			for len(pending) != 0 && goesFirst(pending[len(pending)-1], s.op) {
 				if !emit() {
 					return nil, false
 				}
 			}
-			waiting = append(waiting, s.op)
+			pending = append(pending, s.op)
 		}
 	}
-	for len(waiting) != 0 {
+	for len(pending) != 0 {
 		if !emit() {
 			return nil, false
 		}
@@ -156,22 +158,22 @@ func arrange(in []step) (out []step, ok bool) {
 	return out, height == 1
 }
 
-// goesFirst says that of two operators in a row the first one is applied before the second. Powers are applied from
-// right to left.
+// goesFirst reports whether the first of two consecutive operators is applied before the second. Exponentiation is
+// right-associative.
 func goesFirst(first, second op) bool {
 	if first == opOpen {
 		return false
 	}
-	return strength[first] > strength[second] || strength[first] == strength[second] && second != opPower
+	return precedence[first] > precedence[second] || precedence[first] == precedence[second] && second != opPower
 }
 
-// scanner cuts an expression into values, fields and operators.
+// scanner tokenizes an expression into values, fields and operators.
 type scanner struct {
 	text []byte
-	at   int // what was read; after a mistake, where it is
+	at   int // read position; after an error, the position of the error
 }
 
-// peek is the byte that is so many behind the present one, 0 behind the end.
+// peek returns the byte n positions ahead, or 0 past the end.
 func (s *scanner) peek(n int) byte {
 	if s.at+n < len(s.text) {
 		return s.text[s.at+n]
@@ -179,7 +181,7 @@ func (s *scanner) peek(n int) byte {
 	return 0
 }
 
-// take moves over all bytes that belong to a word and returns them.
+// take consumes and returns the longest run of bytes for which belongs returns true.
 func (s *scanner) take(belongs func(c byte) bool) []byte {
 	from := s.at
 	for s.at < len(s.text) && belongs(s.text[s.at]) {
@@ -202,7 +204,7 @@ func (s *scanner) all() (steps []step, ok bool) {
 		if s.at == len(s.text) {
 			return steps, true
 		}
-		// A minus behind a value or a closing parenthesis is an operator.
+		// A minus sign after a value or a closing parenthesis is an operator.
 		signed := len(steps) == 0 || steps[len(steps)-1].op > opField && steps[len(steps)-1].op != opClose
 		next, ok := s.next(signed)
 		if !ok {
@@ -227,7 +229,7 @@ func (s *scanner) next(signed bool) (next step, ok bool) {
 	return next, ok
 }
 
-// scalar is the number or the text that begins here. A text keeps its backslashes.
+// scalar scans a number or a quoted string. Backslashes in a string are kept.
 func (s *scanner) scalar() (v value, ok bool) {
 	c := s.peek(0)
 	if c != '"' && c != '\'' {
@@ -236,9 +238,9 @@ func (s *scanner) scalar() (v value, ok bool) {
 			s.at++
 		}
 		s.take(func(c byte) bool { return isDigit(c) || c == '.' || c == 'e' || c == 'E' })
-		const longest = 255
-		if s.at-from > longest {
-			s.at = from + longest
+		const maxLen = 255
+		if s.at-from > maxLen {
+			s.at = from + maxLen
 			return v, false
 		}
 		v.num, ok = num.ParseFloat(s.text[from:s.at])
@@ -259,7 +261,7 @@ func (s *scanner) scalar() (v value, ok bool) {
 	return v, false
 }
 
-// list is [1, "two", 3].
+// list scans a list literal such as [1, "two", 3].
 func (s *scanner) list() (v value, ok bool) {
 	v.kind = list
 	s.at++
@@ -288,10 +290,10 @@ func (s *scanner) list() (v value, ok bool) {
 	}
 }
 
-// operator is null or the longest operator that begins here.
+// operator scans the literal null or the longest matching operator.
 func (s *scanner) operator() (next step, ok bool) {
 	from := s.at
-	// One byte more than the longest word is enough. To read all of ((((... each time would take quadratic time.
+	// Look ahead only one byte more than the longest operator. Otherwise input such as ((((... takes quadratic time.
 	for s.at <= from+len("null") && inOperator(s.peek(0)) {
 		s.at++
 	}
@@ -299,15 +301,15 @@ func (s *scanner) operator() (next step, ok bool) {
 	if word == "null" {
 		return step{value: value{kind: null}}, true
 	}
-	longest := 0
+	maxLen := 0
 	for _, o := range operators {
-		if len(o.word) > longest && strings.HasPrefix(word, o.word) {
-			next.op, longest = o.op, len(o.word)
+		if len(o.word) > maxLen && strings.HasPrefix(word, o.word) {
+			next.op, maxLen = o.op, len(o.word)
 		}
 	}
-	if longest == 0 {
+	if maxLen == 0 {
 		return next, false
 	}
-	s.at = from + longest
+	s.at = from + maxLen
 	return next, true
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestFieldIsCopiedOnce: a program that names a list many times takes memory for one copy.
+// TestFieldIsCopiedOnce checks that a list field is copied only once, however often the program refers to it.
 func TestFieldIsCopiedOnce(t *testing.T) {
 	p, err := Compile([]byte("3 in .b" + strings.Repeat(" and 2 in .a", 100)))
 	if err != nil {

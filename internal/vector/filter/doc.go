@@ -1,17 +1,19 @@
-// Package filter is the language of VSIM's option FILTER: an expression that is true or false of the JSON attributes of
-// an element.
+// Package filter implements the expression language of the FILTER option of VSIM, as defined by expr.c in Redis's
+// vector-sets module. An expression is a predicate on the JSON attributes of an element:
 //
 //	.year >= 1980 and .year < 1990 and .genre in ["action", "drama"]
 //
-// Compile turns the text into a Program, a list of steps for a machine with a stack. A Matcher runs that for one
-// element after the other, and allocates nothing:
+// Compile translates an expression to a Program for a stack machine. A Matcher evaluates the program for one element at
+// a time, without allocating:
 //
 //	.year >= 1980 and .rating > 7       field year | 1980 | >= | field rating | 7 | > | and
 //
-// Attributes are not decoded as a whole. A field is looked for among those of the outermost object, and what is passed
-// over is not checked. If a field is missing, or is an object, the element does not match, whatever the rest of the
-// expression says: `.a or .b` needs both.
+// A Scan evaluates simple programs for 64 elements at a time, using a columnar cache of field values (see Column).
 //
-// Values are numbers, texts, null and lists. True is 1, false is 0. A comparison of two different kinds is one of
-// numbers, where a text is the number that it spells, or 0.
+// Attributes are parsed lazily. Only top-level fields can be selected, and skipped JSON is not validated. If a field is
+// missing or is an object, the element does not match, regardless of the rest of the expression: `.a or .b` requires
+// both fields.
+//
+// Values are numbers, strings, null and lists. True is 1 and false is 0. Values of different kinds are compared as
+// numbers, and a string that is not numeric counts as 0.
 package filter

@@ -6,14 +6,14 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// cursor reads JSON from its beginning. What it passes over it does not check.
+// cursor is a forward-only JSON reader. It does not validate the values that it skips.
 type cursor struct {
 	rest []byte
-	m    *Matcher // where lists and texts go
+	m    *Matcher // owns the buffers for decoded lists and strings
 }
 
-// field is the value of a field of the object that is the JSON text. ok is false if there is none, or if it is nothing
-// that an expression can use.
+// field returns the value of a top-level field of a JSON object. ok is false if the field is missing, malformed or an
+// object.
 func (m *Matcher) field(json, name []byte) (v value, ok bool) {
 	c := cursor{json, m}
 	if c.next() != '{' {
@@ -37,7 +37,7 @@ func (m *Matcher) field(json, name []byte) (v value, ok bool) {
 	return v, false
 }
 
-// next passes over space and is the byte that follows, 0 at the end.
+// next skips whitespace and returns the next byte without consuming it, or 0 at the end.
 func (c *cursor) next() byte {
 	for i, b := range c.rest {
 		if !isSpace(b) {
@@ -49,22 +49,22 @@ func (c *cursor) next() byte {
 	return 0
 }
 
-// quoted passes over the text that begins here and returns it as it is written.
-func (c *cursor) quoted() (written []byte, escaped, ok bool) {
+// quoted consumes a string and returns its contents without unescaping them.
+func (c *cursor) quoted() (raw []byte, escaped, ok bool) {
 	for i := 1; i < len(c.rest); i++ {
 		switch c.rest[i] {
 		case '\\':
 			escaped = true
 			i++
 		case '"':
-			written, c.rest = c.rest[1:i], c.rest[i+1:]
-			return written, escaped, true
+			raw, c.rest = c.rest[1:i], c.rest[i+1:]
+			return raw, escaped, true
 		}
 	}
 	return nil, false, false
 }
 
-// skip passes over the value that begins here.
+// skip consumes one value.
 func (c *cursor) skip() (ok bool) {
 	switch b := c.next(); b {
 	case '"':
@@ -84,7 +84,7 @@ func (c *cursor) skip() (ok bool) {
 	return len(c.digits()) != 0
 }
 
-// skipNested passes over an object or an array, which begins with opens and ends with closes.
+// skipNested consumes an object or array delimited by the bytes opens and closes.
 func (c *cursor) skipNested(opens, closes byte) bool {
 	for depth := 0; len(c.rest) != 0; {
 		switch b := c.rest[0]; b {
@@ -114,7 +114,7 @@ func (c *cursor) word(w string) bool {
 	return true
 }
 
-// digits passes over all that can be in a number.
+// digits consumes and returns all bytes that can be part of a number.
 func (c *cursor) digits() []byte {
 	n := 0
 	for n < len(c.rest) && (isDigit(c.rest[n]) || bytes.IndexByte([]byte("-+.eE"), c.rest[n]) >= 0) {
@@ -125,7 +125,7 @@ func (c *cursor) digits() []byte {
 	return d
 }
 
-// value is the value that begins here, unless it is an object.
+// value parses a scalar or an array. It fails on an object.
 func (c *cursor) value() (v value, ok bool) {
 	if c.next() == '[' {
 		return c.array()
@@ -133,33 +133,33 @@ func (c *cursor) value() (v value, ok bool) {
 	return c.scalar()
 }
 
-// scalar is value for one that is no array.
+// scalar parses a string, number, boolean or null.
 func (c *cursor) scalar() (v value, ok bool) {
 	switch b := c.next(); {
 	case b == '"':
-		written, escaped, ok := c.quoted()
+		raw, escaped, ok := c.quoted()
 		if escaped {
-			written = c.m.unescape(written)
+			raw = c.m.unescape(raw)
 		}
-		return value{kind: text, text: written}, ok
+		return value{kind: text, text: raw}, ok
 	case b == 't':
-		return value{num: 1}, c.lastWord("true")
+		return value{num: 1}, c.delimitedWord("true")
 	case b == 'f':
-		return value{}, c.lastWord("false")
+		return value{}, c.delimitedWord("false")
 	case b == 'n':
-		return value{kind: null}, c.lastWord("null")
+		return value{kind: null}, c.delimitedWord("null")
 	case isDigit(b) || b == '-' || b == '+':
 		v.num, ok = num.ParseFloat(c.digits())
 	}
 	return v, ok
 }
 
-// lastWord is word for one that nothing but the end of a value may follow.
-func (c *cursor) lastWord(w string) bool {
+// delimitedWord is like word, but also requires a delimiter or the end of the input after w.
+func (c *cursor) delimitedWord(w string) bool {
 	return c.word(w) && (len(c.rest) == 0 || isSpace(c.rest[0]) || bytes.IndexByte([]byte(",]}"), c.rest[0]) >= 0)
 }
 
-// array is an array whose elements are scalars or arrays, however deep: what is in these is only checked.
+// array parses an array of scalars and arrays. Nested arrays are validated, but their elements are not stored.
 func (c *cursor) array() (v value, ok bool) {
 	first := len(c.m.lists)
 	for depth := 0; ; {
@@ -193,14 +193,14 @@ func (c *cursor) array() (v value, ok bool) {
 	}
 }
 
-// unescape is a text without its backslashes. Those that JSON has for characters by number are no more than dropped.
-func (m *Matcher) unescape(written []byte) []byte {
+// unescape decodes \n, \r and \t in a string. In all other escapes, including \uXXXX, it only drops the backslash.
+func (m *Matcher) unescape(raw []byte) []byte {
 	from := len(m.texts)
-	for i := 0; i < len(written); i++ {
-		b := written[i]
+	for i := 0; i < len(raw); i++ {
+		b := raw[i]
 		if b == '\\' {
 			i++
-			switch b = written[i]; b {
+			switch b = raw[i]; b {
 			case 'n':
 				b = '\n'
 			case 'r':

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// kind is what a value is.
+// kind is the type of a value.
 type kind uint8
 
 const (
@@ -17,7 +17,7 @@ const (
 	null
 )
 
-// value is an operand. The lists within a list have no elements, because nothing can ask for them.
+// value is an operand. Nested lists are stored as empty, because no operator can access their elements.
 type value struct {
 	kind kind
 	num  float64
@@ -25,21 +25,21 @@ type value struct {
 	list []value
 }
 
-// Matcher runs a program for one element after the other. It is not for several goroutines.
+// Matcher evaluates a program for one element at a time. It is not safe for concurrent use.
 type Matcher struct {
 	p     *Program
 	stack []value
-	lists []value // elements of the lists in fields
-	texts []byte  // texts in fields, where they are written with backslashes
-	// copied are the fields of the present element that are in lists or texts. Each is copied once, however often the
-	// program names it.
+	lists []value // buffer for the elements of list fields
+	texts []byte  // buffer for unescaped string fields
+	// copied caches the fields of the current element that were copied to lists or texts, so that each is copied only
+	// once.
 	copied []step
 }
 
-// Matcher makes a Matcher for a program.
+// Matcher returns a new Matcher for the program.
 func (p *Program) Matcher() *Matcher { return &Matcher{p: p} }
 
-// Match says whether the expression is true of an element with these attributes.
+// Match reports whether an element with the given JSON attributes satisfies the expression.
 func (m *Matcher) Match(attributes []byte) bool {
 	m.stack, m.lists, m.texts = m.stack[:0], m.lists[:0], m.texts[:0]
 	m.copied = m.copied[:0]
@@ -66,7 +66,7 @@ func (m *Matcher) Match(attributes []byte) bool {
 	return m.stack[0].isTrue()
 }
 
-// fieldOnce is field, but returns what was copied before.
+// fieldOnce is like field, but reuses values from m.copied.
 func (m *Matcher) fieldOnce(attributes, name []byte) (v value, ok bool) {
 	for i := range m.copied {
 		if bytes.Equal(m.copied[i].field, name) {
@@ -85,7 +85,7 @@ func apply(o op, a, b *value) value {
 	switch o {
 	case opEqual:
 		return truth(a.equals(b))
-	case opUnequal:
+	case opNotEqual:
 		return truth(!a.equals(b))
 	case opIn:
 		return truth(a.isIn(b))
@@ -98,9 +98,9 @@ func apply(o op, a, b *value) value {
 	switch o {
 	case opPower:
 		return value{num: math.Pow(x, y)}
-	case opTimes:
+	case opMultiply:
 		return value{num: x * y}
-	case opOver:
+	case opDivide:
 		return value{num: x / y}
 	case opModulo:
 		return value{num: math.Mod(x, y)}
@@ -110,7 +110,7 @@ func apply(o op, a, b *value) value {
 		return value{num: x - y}
 	case opGreater:
 		return truth(x > y)
-	case opAtLeast:
+	case opGreaterEqual:
 		return truth(x >= y)
 	case opLess:
 		return truth(x < y)
@@ -136,18 +136,18 @@ func (v *value) isTrue() bool {
 	return v.kind != null
 }
 
-// number is the number that a value is or spells, else 0.
+// number converts v to a number. It returns 0 unless v is a number or a numeric string.
 func (v *value) number() float64 {
 	switch v.kind {
 	case number:
 		return v.num
 	case text:
-		const longest = 255
+		const maxLen = 255
 		digits := v.text
 		for len(digits) != 0 && isSpace(digits[0]) {
 			digits = digits[1:]
 		}
-		if f, ok := num.ParseFloat(digits); ok && len(v.text) <= longest {
+		if f, ok := num.ParseFloat(digits); ok && len(v.text) <= maxLen {
 			return f
 		}
 	}
@@ -164,7 +164,7 @@ func (v *value) equals(w *value) bool {
 	return v.number() == w.number()
 }
 
-// isIn says whether v is an element of the list w, or a part of the text w.
+// isIn reports whether v is an element of the list w or a substring of the string w.
 func (v *value) isIn(w *value) bool {
 	if w.kind == text && v.kind == text {
 		return bytes.Contains(w.text, v.text)

@@ -6,36 +6,36 @@ import (
 	"sync/atomic"
 )
 
-// Scan finds the rows that match a program by the columns of its fields, 64 at a time. Each comparison gives a word
-// with a bit for each row, and these are combined as the program says:
+// Scan evaluates a program against the columns of its fields, 64 rows at a time. Each comparison produces a bitmask
+// with one bit per row, and the program's Boolean operators combine the masks:
 //
 //	.year > 1990 and .genre == "drama"        0110...   and   0011...   =   0010...
 //
-// Where columns can't tell, such as for a text that is compared with a number, it asks a Matcher.
+// For rows that the columns cannot decide, such as a string compared with a number, it falls back to a Matcher.
 type Scan struct {
 	matcher *Matcher
 	columns []*Column
 	steps   []scanStep
 	stack   []uint64
-	// attributes are those of a row; empty if there is no element.
+	// attributes returns the JSON attributes of a row, or an empty slice if the row has no element.
 	attributes func(row int) []byte
 }
 
-// scanStep makes a word of a comparison, or combines the last ones.
+// scanStep pushes the bitmask of a comparison, or combines the top masks of the stack.
 type scanStep struct {
-	op     op      // opField: whether the field is true; opValue: a constant word
-	column int     // that is compared
-	with   operand // with what
-	many   []operand
+	op     op      // opField tests whether the field is true; opValue pushes the constant mask word
+	column int     // index of the compared column
+	with   operand // constant to compare with
+	list   []operand
 	word   uint64
 
 	usual, within cellRange // see setRanges
 }
 
-// operand is a constant as comparisons need it.
+// operand is a constant, preprocessed for comparison with cells.
 type operand struct {
 	num  float64
-	cell cell // of a text; cellNull
+	cell cell // encoding of a string; 0 for other kinds
 	null bool
 }
 
@@ -47,13 +47,13 @@ func operandOf(v *value) operand {
 	return o
 }
 
-// mirrored are comparisons with their sides exchanged.
+// mirrored maps a comparison to the equivalent one with its operands swapped.
 var mirrored = map[op]op{
-	opGreater: opLess, opLess: opGreater, opAtLeast: opAtMost, opAtMost: opAtLeast, opEqual: opEqual,
-	opUnequal: opUnequal,
+	opGreater: opLess, opLess: opGreater, opGreaterEqual: opLessEqual, opLessEqual: opGreaterEqual, opEqual: opEqual,
+	opNotEqual: opNotEqual,
 }
 
-// Fields are the fields that a program names, each of them once.
+// Fields returns the distinct fields that the program refers to.
 func (p *Program) Fields() (fields [][]byte) {
 	seen := map[string]bool{}
 	for _, s := range p.steps {
@@ -68,7 +68,7 @@ func (p *Program) Fields() (fields [][]byte) {
 // maxScanFields bounds the fields of a Scan, whose construction takes quadratic time in their number.
 const maxScanFields = 64
 
-// CanScan says whether columns of its fields are of use for a program, as NewScan does once there are some.
+// CanScan reports whether NewScan would succeed for the program, given columns for its fields.
 func (p *Program) CanScan() bool {
 	var columns []*Column
 	for _, f := range p.Fields() {
@@ -78,26 +78,26 @@ func (p *Program) CanScan() bool {
 	return ok
 }
 
-// NewScan makes a Scan for the program of m, whose fields have these columns. It says false if the program does what
-// columns are of no use for: it calculates, looks into lists, compares fields with each other, or names none.
+// NewScan returns a Scan for the program of m. columns must include every field of the program. It returns false if the
+// program uses arithmetic, searches inside a field's value, compares two fields, or refers to no field or too many.
 func NewScan(m *Matcher, columns []*Column, attributes func(row int) []byte) (*Scan, bool) {
 	if len(columns) == 0 || len(columns) > maxScanFields {
 		return nil, false
 	}
 	s := &Scan{matcher: m, columns: columns, attributes: attributes}
-	var waiting []*step // operands that were not used yet; nil is a word
+	var operands []*step // operand stack; nil stands for a computed mask
 	truth := func(at int) {
-		if v := waiting[at]; v != nil {
+		if v := operands[at]; v != nil {
 			s.steps = append(s.steps, s.truth(v))
-			waiting[at] = nil
+			operands[at] = nil
 		}
 	}
 	for i := range m.p.steps {
 		x := &m.p.steps[i]
-		n := len(waiting)
+		n := len(operands)
 		switch {
 		case x.op <= opField:
-			waiting = append(waiting, x)
+			operands = append(operands, x)
 			continue
 		case x.op == opNot:
 			truth(n - 1)
@@ -108,14 +108,14 @@ func NewScan(m *Matcher, columns []*Column, attributes func(row int) []byte) (*S
 			truth(n - 1)
 			s.steps = append(s.steps, scanStep{op: x.op})
 		default:
-			c, ok := s.comparison(x.op, waiting[n-2], waiting[n-1])
+			c, ok := s.comparison(x.op, operands[n-2], operands[n-1])
 			if !ok {
 				return nil, false
 			}
 			s.steps = append(s.steps, c)
-			waiting[n-2] = nil
+			operands[n-2] = nil
 		}
-		waiting = waiting[:n-1]
+		operands = operands[:n-1]
 	}
 	truth(0)
 	return s, true
@@ -127,10 +127,10 @@ func (s *Scan) column(field []byte) int {
 			return i
 		}
 	}
-	panic("BUG: expr: a field without a column")
+	panic("BUG: filter: field has no column")
 }
 
-// truth says whether a value is true.
+// truth returns a step that tests whether a field or constant is true.
 func (s *Scan) truth(v *step) scanStep {
 	if v.op == opField {
 		c := scanStep{op: opField, column: s.column(v.field)}
@@ -144,7 +144,7 @@ func (s *Scan) truth(v *step) scanStep {
 	return c
 }
 
-// comparison compares a field with a constant.
+// comparison returns a step that compares a field with a constant. ok is false for other operands.
 func (s *Scan) comparison(o op, a, b *step) (c scanStep, ok bool) {
 	if a == nil || b == nil {
 		return c, false
@@ -163,12 +163,12 @@ func (s *Scan) comparison(o op, a, b *step) (c scanStep, ok bool) {
 	}
 	c.setRanges()
 	for i := range b.value.list {
-		c.many = append(c.many, operandOf(&b.value.list[i]))
+		c.list = append(c.list, operandOf(&b.value.list[i]))
 	}
 	return c, b.value.kind == list
 }
 
-// Block is which of the 64 rows from 64*i on match: a bit for each, the first row in the lowest bit.
+// Block returns a bitmask of the matches among the 64 rows starting at row 64*i. The first row is the lowest bit.
 func (s *Scan) Block(i int) uint64 {
 	s.stack = s.stack[:0]
 	missing, unsure := uint64(0), uint64(0)
@@ -186,9 +186,9 @@ func (s *Scan) Block(i int) uint64 {
 			s.stack[n-2] |= s.stack[n-1]
 			s.stack = s.stack[:n-1]
 		default:
-			yes, gone, maybe := s.compare(x, i)
+			yes, absent, maybe := s.compare(x, i)
 			s.stack = append(s.stack, yes)
-			missing, unsure = missing|gone, unsure|maybe
+			missing, unsure = missing|absent, unsure|maybe
 		}
 	}
 	matches := s.stack[0] &^ missing &^ unsure
@@ -202,8 +202,8 @@ func (s *Scan) Block(i int) uint64 {
 	return matches
 }
 
-// compare compares 64 rows of a column. missing are rows without the field, unsure those where the column can't tell.
-// Most cells are in the range where one more range says all; the others are looked at one by one.
+// compare evaluates a comparison for 64 rows of a column. It returns masks of the rows that match, that lack the field,
+// and that the column cannot decide. Cells in x.usual need only a range check; the others are examined individually.
 func (s *Scan) compare(x *scanStep, block int) (yes, missing, unsure uint64) {
 	all := *s.columns[x.column].cells.Load()
 	if len(all) <= 64*block {
@@ -216,7 +216,7 @@ func (s *Scan) compare(x *scanStep, block int) (yes, missing, unsure uint64) {
 		yes |= within.has(c) << (i & 63)
 		others |= (1 - usual.has(c)) << (i & 63)
 	}
-	if x.op == opUnequal {
+	if x.op == opNotEqual {
 		yes = ^yes
 	}
 	yes &^= others
@@ -225,16 +225,16 @@ func (s *Scan) compare(x *scanStep, block int) (yes, missing, unsure uint64) {
 		i := bits.TrailingZeros64(others)
 		bit, c := uint64(1)<<i, cells[i].Load()
 		if c == cellUnknown {
-			c = s.learn(x.column, &cells[i], 64*block+i)
+			c = s.fillCell(x.column, &cells[i], 64*block+i)
 		}
 		is, maybe := false, false
 		switch {
 		case c == cellMissing:
 			missing |= bit
 		case c < cellOther:
-			is = x.holdsOf(cellNumber(c))
+			is = x.matchNumber(cellNumber(c))
 		default:
-			is, maybe = x.holdsOfOther(c)
+			is, maybe = x.matchOther(c)
 		}
 		if is {
 			yes |= bit
@@ -246,12 +246,12 @@ func (s *Scan) compare(x *scanStep, block int) (yes, missing, unsure uint64) {
 	return yes, missing, unsure
 }
 
-// cellRange are the cells from one to another.
+// cellRange is the inclusive range of cells from from to from+size.
 type cellRange struct{ from, size cell }
 
 func rangeOf(from, to cell) cellRange { return cellRange{from, to - from} }
 
-// has is 1 if the cell is in the range, else 0.
+// has returns 1 if c is in the range and 0 otherwise.
 func (r cellRange) has(c cell) (n uint64) {
 	if c-r.from <= r.size {
 		n = 1
@@ -259,82 +259,84 @@ func (r cellRange) has(c cell) (n uint64) {
 	return n
 }
 
-// setRanges finds the range of the cells for which one more range says whether the comparison holds.
+// setRanges prepares the fast path. A cell in x.usual satisfies the comparison exactly if it is in x.within; for
+// opNotEqual the result is inverted.
 func (x *scanStep) setRanges() {
 	x.usual, x.within = rangeOf(0, cellOther-1), rangeOf(0, cellOther-1)
 	at := numberCell(x.with.num)
 	switch {
 	case x.op == opIn || x.op == opField || x.with.null:
-		x.usual = rangeOf(cellOther, cellOther) // no cell is that
-	case x.with.cell != 0 && (x.op == opEqual || x.op == opUnequal):
+		x.usual = rangeOf(cellOther, cellOther) // no cell has this value
+	case x.with.cell != 0 && (x.op == opEqual || x.op == opNotEqual):
 		x.usual, x.within = rangeOf(cellEmpty, math.MaxUint64), rangeOf(x.with.cell, x.with.cell)
-	case x.op == opEqual || x.op == opUnequal:
+	case x.op == opEqual || x.op == opNotEqual:
 		x.within = rangeOf(at, at)
 	case x.op == opGreater:
 		x.within = rangeOf(at+1, cellOther-1)
-	case x.op == opAtLeast:
+	case x.op == opGreaterEqual:
 		x.within = rangeOf(at, cellOther-1)
 	case x.op == opLess:
 		x.within = rangeOf(0, at-1)
-	case x.op == opAtMost:
+	case x.op == opLessEqual:
 		x.within = rangeOf(0, at)
 	}
 }
 
-// learn finds a value that is not known in the attributes of its row. If these are just being changed, who changes them
-// notes the new value.
-func (s *Scan) learn(column int, at *atomic.Uint64, row int) cell {
+// fillCell extracts an unknown cell from the attributes of its row and caches it. The compare-and-swap lets a
+// concurrent Set win.
+func (s *Scan) fillCell(column int, at *atomic.Uint64, row int) cell {
 	c := s.matcher.cell(s.attributes(row), s.columns[column].field)
 	at.CompareAndSwap(cellUnknown, c)
 	return c
 }
 
-// holdsOf says whether the comparison holds of a number.
-func (x *scanStep) holdsOf(f float64) bool {
+// matchNumber reports whether the number f satisfies the comparison.
+func (x *scanStep) matchNumber(f float64) bool {
 	switch x.op {
 	case opGreater:
 		return f > x.with.num
-	case opAtLeast:
+	case opGreaterEqual:
 		return f >= x.with.num
 	case opLess:
 		return f < x.with.num
-	case opAtMost:
+	case opLessEqual:
 		return f <= x.with.num
 	case opEqual:
 		return f == x.with.num && !x.with.null
-	case opUnequal:
+	case opNotEqual:
 		return f != x.with.num || x.with.null
 	case opField:
 		return f != 0
 	}
-	for i := range x.many {
-		if f == x.many[i].num {
+	for i := range x.list {
+		if f == x.list[i].num {
 			return true
 		}
 	}
 	return false
 }
 
-// holdsOfOther is holdsOf for what is no number. It is unsure of a text that may have to be read as a number.
-func (x *scanStep) holdsOfOther(c cell) (holds, unsure bool) {
+// matchOther is like matchNumber for a cell that is not a number. unsure is true if the cell is a string that would
+// have to be converted to a number.
+func (x *scanStep) matchOther(c cell) (holds, unsure bool) {
 	isText := c >= cellEmpty
 	switch x.op {
 	case opField:
 		return c != cellNull && c != cellEmpty, false
-	case opEqual, opUnequal:
+	case opEqual, opNotEqual:
 		same, unsure := x.with.equals(c, isText)
 		return same == (x.op == opEqual), unsure
 	case opIn:
-		for i := range x.many {
-			same, maybe := x.many[i].equals(c, isText)
+		for i := range x.list {
+			same, maybe := x.list[i].equals(c, isText)
 			holds, unsure = holds || same, unsure || maybe
 		}
 		return holds, unsure && !holds
 	}
-	return x.holdsOf(0), isText
+	return x.matchNumber(0), isText
 }
 
-// equals says whether a cell, which is no number, has the constant's value.
+// equals reports whether the non-numeric cell c equals the constant.
 func (o *operand) equals(c cell, isText bool) (same, unsure bool) {
 	switch {
 	case o.null || c == cellNull:

@@ -7,42 +7,42 @@ import (
 	"unsafe"
 )
 
-// The records of a graph are in chunked arrays outside Go's heap. The index of a record never changes, but its address
-// may, so that the memory of deleted records can be released. A chunk has one of three forms:
+// A graph stores its records in chunked arrays outside the Go heap. The index of a record never changes, but its
+// address may, so that the memory of deleted records can be released. A chunk has one of three forms:
 //
-//	dense    a slot for each index of the chunk
-//	packed   slots only for the records that existed when it was packed, after a table from index to slot
+//	dense    one slot for each index of the chunk
+//	packed   an index-to-slot table, followed by slots for the records that existed when the chunk was packed
 //	empty    no memory
 //
-// Records are added to dense chunks only, at the lowest free index. When more than an eighth of all slots is unused,
-// the records of one chunk are copied to a packed one; when no dense chunk has a free slot, a packed one is expanded.
-// Both are copy-on-write: searches take no lock, so the old block is freed when those that may read it have ended.
+// Records are added only to dense chunks, at the lowest free index. When more than an eighth of all slots are unused,
+// one chunk is packed. When no dense chunk has a free slot, a packed chunk is expanded. Both operations are
+// copy-on-write: searches take no lock, so the old block is freed only after all searches that may read it have ended.
 //
 // A record consists of columns, and a chunk stores each column contiguously.
 
 const (
-	firstChunk = 4       // log2 of the indexes in the first chunk and in the second, from which on they double
-	chunkBytes = 1 << 18 // about the size of the largest chunks
-	maxRecords = 1 << 31 // one bit of a candidate says whether its links were followed
-	wasteShare = 8       // one slot in so many may be unused
+	firstChunk = 4       // log2 of the size of the first two chunks; later chunks double in size
+	chunkBytes = 1 << 18 // approximate size of the largest chunks
+	maxRecords = 1 << 31 // a candidate has 31 bits for the node
+	wasteRatio = 8       // one in this many slots may be unused
 )
 
-// directory has the address of each chunk's block: plus denseTag if the chunk is dense, nil if it is empty. Its
-// entries are accessed atomically.
+// directory holds the address of each chunk's block. The entry of a dense chunk has denseTag added, and the entry of an
+// empty chunk is nil. Entries are accessed atomically.
 type directory []unsafe.Pointer
 
 const denseTag = 1
 
 // shape describes the chunks of an array.
 type shape struct {
-	shift   uint8      // log2 of the indexes in the largest chunks
-	columns [4]uintptr // bytes that a record has in each
-	width   uintptr    // their sum
-	dirty   uintptr    // bytes of the leading columns, which are not cleared in an unused slot
+	shift   uint8      // log2 of the number of indexes in the largest chunks
+	columns [4]uintptr // width of each column, in bytes
+	width   uintptr    // sum of the column widths
+	dirty   uintptr    // width of the leading columns, which are not zeroed in unused slots
 
-	// vacant is a record of zeros, which readers get for an index without a slot. It is set before the first chunk
-	// is packed.
-	vacant unsafe.Pointer
+	// zeroRecord is the all-zero record that readers get for an index without a slot. It is allocated before the first
+	// chunk is packed.
+	zeroRecord unsafe.Pointer
 }
 
 func newShape(dirty uintptr, columns [4]uintptr) shape {
@@ -54,7 +54,7 @@ func newShape(dirty uintptr, columns [4]uintptr) shape {
 	return s
 }
 
-// locate returns the chunk of an index, and its position there.
+// locate returns the chunk that contains index, and the position of index within that chunk.
 func locate(index uint32, shift uint8) (chunk int, at uintptr) {
 	if index>>(shift&31) != 0 {
 		return int(index>>(shift&31)) + int(shift) - firstChunk, uintptr(index & (1<<(shift&31) - 1))
@@ -82,7 +82,8 @@ func chunkStart(chunk int, shift uint8) uint32 {
 	return uint32(chunkSize(chunk, shift))
 }
 
-// address returns where a record is in a column that is width bytes wide and follows columns of before bytes.
+// address returns the address of one column of a record. width is the width of that column, and before is the total
+// width of the preceding columns.
 func (s *shape) address(chunks directory, index uint32, before, width uintptr) unsafe.Pointer {
 	c, at := locate(index, s.shift)
 	p, size := atomic.LoadPointer(&chunks[c]), uintptr(chunkSize(c, s.shift))
@@ -95,40 +96,40 @@ func (s *shape) address(chunks directory, index uint32, before, width uintptr) u
 			return unsafe.Add(p, headerBytes(size)+before*uintptr(header[0])+(slot-1)*width)
 		}
 	}
-	return unsafe.Add(s.vacant, before)
+	return unsafe.Add(s.zeroRecord, before)
 }
 
-// headerBytes is the size of what a packed chunk begins with: the number of its slots, and for each of its size
-// indexes the slot plus 1, or 0. These are uint16s, padded to whole cache lines.
+// headerBytes returns the header size of a packed chunk that has size indexes. The header is an array of uint16, padded
+// to whole cache lines: the number of slots, then for each index its slot plus 1, or 0 if it has no slot.
 func headerBytes(size uintptr) uintptr { return (2*(1+size) + 63) &^ 63 }
 
-// array allocates records. Its methods need the graph's lock.
+// array allocates records. Its methods require Graph.mu.
 type array struct {
 	*shape
 	heap      *heap
 	directory directory
 	chunks    []chunk
-	roomy     bitset // dense chunks with a free index
+	nonFull   bitset // dense chunks with a free index
 	packed    bitset // chunks that are not dense
-	slots     int    // of all chunks
-	used      int    // indexes, including 0, which stands for no record and is never given out
-	cursor    int    // the chunk that compact looks at next
+	slots     int    // total over all chunks
+	used      int    // number of allocated indexes, including the reserved index 0
+	cursor    int    // next chunk that compact examines
 }
 
-// chunk is the bookkeeping of a chunk.
+// chunk holds the allocation state of one chunk.
 type chunk struct {
 	block block
-	free  bitset // positions
+	free  bitset // unallocated positions
 	slots int
 	used  int
 }
 
-// len returns the number of indexes for which there are chunks.
+// len returns the number of indexes that the chunks cover.
 func (a *array) len() uint32 { return chunkStart(len(a.chunks), a.shift) }
 
-// take returns an unused index. Its record may have the contents of an earlier one. The directory may have grown.
-func (a *array) take() uint32 {
-	c := a.roomy.first()
+// alloc returns an unused index, whose record may hold stale data. It may grow the directory.
+func (a *array) alloc() uint32 {
+	c := a.nonFull.first()
 	if c < 0 {
 		c = a.packed.first()
 		if c >= 0 {
@@ -144,27 +145,27 @@ func (a *array) take() uint32 {
 	ch.used++
 	a.used++
 	if ch.used == ch.slots {
-		a.roomy.remove(c)
+		a.nonFull.remove(c)
 	}
 	return chunkStart(c, a.shift) + uint32(at)
 }
 
-// release frees an index whose record no search can reach.
+// release frees an index. No search may be able to reach its record.
 func (a *array) release(index uint32) {
 	c, at := locate(index, a.shift)
 	a.chunks[c].free.add(int(at))
 	a.chunks[c].used--
 	a.used--
 	if !a.packed.has(c) {
-		a.roomy.add(c)
+		a.nonFull.add(c)
 	}
 }
 
-// grow adds a dense chunk. It calls prepare with the memory of the dirty columns and with the rest, which must be
-// cleared before anybody reads it.
+// grow adds a dense chunk. It calls prepare with the memory of the dirty columns and the memory of the other columns.
+// The caller must zero the latter before it is read.
 func (a *array) grow(prepare func(dirty, rest []byte)) {
 	if a.len() >= maxRecords {
-		panic("graph: more than 2 billion vectors")
+		panic("hnsw: more than 2 billion vectors")
 	}
 	c := len(a.chunks)
 	size := chunkSize(c, a.shift)
@@ -176,7 +177,7 @@ func (a *array) grow(prepare func(dirty, rest []byte)) {
 	a.chunks = append(a.chunks, ch)
 	a.directory = append(a.directory, unsafe.Add(ch.block.p, denseTag))
 	a.slots += size
-	a.roomy.add(c)
+	a.nonFull.add(c)
 }
 
 func (a *array) denseBlock(size int, prepare func(dirty, rest []byte)) block {
@@ -195,35 +196,35 @@ func (a *array) expand(c int) {
 	}
 	a.replace(c, b, unsafe.Add(b.p, denseTag), size)
 	a.packed.remove(c)
-	a.roomy.add(c)
+	a.nonFull.add(c)
 }
 
-// excess returns how many more slots are unused than is tolerated. One chunk is tolerated in any case, so that a chunk
-// that was just added or expanded is not packed again by the next deletion.
+// excess returns the number of unused slots above the tolerated amount. One chunk's worth is always tolerated, so that
+// the next deletion does not pack a chunk that was just added or expanded.
 func (a *array) excess() int {
 	slack := min(1<<a.shift, max(a.used, 1<<firstChunk))
-	return max(0, a.slots-a.used-a.slots/wasteShare-slack)
+	return max(0, a.slots-a.used-a.slots/wasteRatio-slack)
 }
 
-// compact packs one chunk if too many slots are unused, and reports whether it has done so.
+// compact packs one chunk if too many slots are unused, and reports whether it did.
 func (a *array) compact() bool {
 	if a.excess() == 0 {
 		return false
 	}
-	for { // some chunk has at least the average share of unused slots
+	for { // terminates: some chunk has at least the average fraction of unused slots
 		c := a.cursor
 		a.cursor = (c + 1) % len(a.chunks)
-		if ch := &a.chunks[c]; (ch.slots-ch.used)*wasteShare > ch.slots {
+		if ch := &a.chunks[c]; (ch.slots-ch.used)*wasteRatio > ch.slots {
 			a.pack(c)
 			return true
 		}
 	}
 }
 
-// pack gives a chunk only as many slots as it has records.
+// pack shrinks a chunk to one slot per record.
 func (a *array) pack(c int) {
-	if a.vacant == nil {
-		a.vacant = a.heap.allocateZeros(int(a.width))
+	if a.zeroRecord == nil {
+		a.zeroRecord = a.heap.allocateZeros(int(a.width))
 	}
 	var b block
 	slots, size := a.chunks[c].used, uintptr(chunkSize(c, a.shift))
@@ -238,11 +239,11 @@ func (a *array) pack(c int) {
 		}
 	}
 	a.replace(c, b, b.p, slots)
-	a.roomy.remove(c)
+	a.nonFull.remove(c)
 	a.packed.add(c)
 }
 
-// positions yields the positions in a chunk that have records.
+// positions yields the allocated positions of a chunk.
 func (a *array) positions(c int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for at := range chunkSize(c, a.shift) {
@@ -253,7 +254,8 @@ func (a *array) positions(c int) iter.Seq[int] {
 	}
 }
 
-// copyRecord copies the record with an index to a slot of new columns, which begin at to and have so many slots.
+// copyRecord copies the record at index into one slot of a new block. The block's columns start at address to, and
+// slots is their length.
 func (a *array) copyRecord(to unsafe.Pointer, slots, slot int, index uint32) {
 	before := uintptr(0)
 	for _, width := range a.columns {
@@ -267,7 +269,7 @@ func (a *array) copyRecord(to unsafe.Pointer, slots, slot int, index uint32) {
 	}
 }
 
-// replace publishes a chunk's new block, which has entry in the directory, and retires the old one.
+// replace publishes b as the block of chunk c, with the given directory entry, and retires the old block.
 func (a *array) replace(c int, b block, entry unsafe.Pointer, slots int) {
 	ch := &a.chunks[c]
 	atomic.StorePointer(&a.directory[c], entry)
@@ -288,13 +290,13 @@ func (a *array) appendBlocks(blocks []block) []block {
 	return blocks
 }
 
-// bitset is a set of small numbers that finds its least one quickly.
+// bitset is a set of small integers with fast access to its minimum.
 type bitset struct {
 	words []uint64
-	from  int // the words before this one are 0
+	from  int // all words before this index are 0
 }
 
-// fullBitset returns the numbers below n, which is a power of two.
+// fullBitset returns the set {0, ..., n-1}. n must be a power of two.
 func fullBitset(n int) bitset {
 	b := bitset{words: make([]uint64, (n+63)/64)}
 	for i := range b.words {
@@ -319,7 +321,7 @@ func (b *bitset) remove(i int) {
 	}
 }
 
-// first returns the least number, or -1 if the set is empty.
+// first returns the smallest member, or -1 if the set is empty.
 func (b *bitset) first() int {
 	for ; b.from < len(b.words); b.from++ {
 		if word := b.words[b.from]; word != 0 {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// hardVectors are one cloud whose directions matter less and less, but slowly: graphs miss some of the nearest there.
-// Data in many small clusters is easy for every graph.
+// hardVectors returns a single cloud of vectors whose variance decays slowly across dimensions, on which HNSW misses
+// some neighbors. Data in many small clusters would be too easy.
 func hardVectors(n, dim int, seed uint64) [][]float32 {
 	centre := rand.New(rand.NewPCG(1, 1))
 	scale, middle := make([]float32, dim), make([]float32, dim)
@@ -26,12 +26,12 @@ func hardVectors(n, dim int, seed uint64) [][]float32 {
 	return all
 }
 
-// recall is the share of the true nearest k that Search finds.
-func recall(g *Graph, queries [][]float32, k, effort int) float64 {
+// recall returns the fraction of the true k nearest neighbors that Search finds.
+func recall(g *Graph, queries [][]float32, k, ef int) float64 {
 	found := 0
 	var truth, hits []Hit
 	for _, q := range queries {
-		truth, hits = g.SearchExact(truth[:0], Float32Bytes(q), k, nil), g.Search(hits[:0], Float32Bytes(q), k, effort, nil)
+		truth, hits = g.SearchExact(truth[:0], Float32Bytes(q), k, nil), g.Search(hits[:0], Float32Bytes(q), k, ef, nil)
 		known := map[Node]bool{}
 		for _, h := range truth {
 			known[h.Node] = true
@@ -47,14 +47,14 @@ func recall(g *Graph, queries [][]float32, k, effort int) float64 {
 
 const benchSize, benchDim = 20_000, 128
 
-// bothWays runs a benchmark without rough copies and with them.
-func bothWays(b *testing.B, run func(b *testing.B, rough bool)) {
+// withAndWithoutQuantization runs a benchmark in both modes.
+func withAndWithoutQuantization(b *testing.B, run func(b *testing.B, quantized bool)) {
 	b.Run("exact", func(b *testing.B) { run(b, false) })
-	b.Run("rough", func(b *testing.B) { run(b, true) })
+	b.Run("quantized", func(b *testing.B) { run(b, true) })
 }
 
-func benchGraph(b *testing.B, rough bool) *Graph {
-	g := New(Options{Dim: benchDim, Quantize: rough})
+func benchGraph(b *testing.B, quantized bool) *Graph {
+	g := New(Options{Dim: benchDim, Quantize: quantized})
 	b.Cleanup(g.Close)
 	for _, v := range hardVectors(benchSize, benchDim, 1) {
 		g.Add(Float32Bytes(v))
@@ -64,27 +64,27 @@ func benchGraph(b *testing.B, rough bool) *Graph {
 }
 
 // BenchmarkInsert adds and links 20,000 vectors.
-func BenchmarkInsert(b *testing.B) { bothWays(b, benchmarkInsert) }
+func BenchmarkInsert(b *testing.B) { withAndWithoutQuantization(b, benchmarkInsert) }
 
-func benchmarkInsert(b *testing.B, rough bool) {
+func benchmarkInsert(b *testing.B, quantized bool) {
 	for b.Loop() {
-		benchGraph(b, rough)
+		benchGraph(b, quantized)
 	}
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*benchSize), "µs/vector")
 }
 
-func BenchmarkSearch(b *testing.B) { bothWays(b, benchmarkSearch) }
+func BenchmarkSearch(b *testing.B) { withAndWithoutQuantization(b, benchmarkSearch) }
 
-func benchmarkSearch(b *testing.B, rough bool) {
-	g := benchGraph(b, rough)
+func benchmarkSearch(b *testing.B, quantized bool) {
+	g := benchGraph(b, quantized)
 	b.Logf("%d bytes beside the vector", g.Bytes()/g.Len()-4*benchDim)
 	queries := hardVectors(500, benchDim, 2)
-	share := recall(g, queries, 10, 100)
+	recall := recall(g, queries, 10, 100)
 	i := 0
 	var hits []Hit
 	for b.Loop() {
 		hits = g.Search(hits[:0], Float32Bytes(queries[i%len(queries)]), 10, 100, nil)
 		i++
 	}
-	b.ReportMetric(share, "recall")
+	b.ReportMetric(recall, "recall")
 }

@@ -2,13 +2,13 @@ package hnsw
 
 import "slices"
 
-// Delete removes a vector. Searches that have begun before may still find it.
+// Delete removes a vector. Searches that are already running may still return it.
 func (g *Graph) Delete(n Node) {
 	g.remove(n)
-	g.trimStep() // once remove has left the graph, or its searcher would keep the node from being freed
+	g.trimStep() // after remove has returned, because its searcher would prevent the node from being freed
 }
 
-// remove takes a node out of the graph and retires it.
+// remove unlinks a node from the graph and retires it.
 func (g *Graph) remove(n Node) {
 	s := g.enter()
 	if s == nil {
@@ -25,58 +25,59 @@ func (g *Graph) remove(n Node) {
 	g.count.Add(-1)
 	g.store.levels[flags&levelBits]--
 	if flags&linked == 0 {
-		g.waiting.remove(n)
-		delete(g.efforts, n)
+		g.pending.remove(n)
+		delete(g.efByNode, n)
 	}
 	for level := int(flags & levelBits); level >= 0; level-- {
-		g.bridge(s, n, level)
+		g.repairNeighbors(s, n, level)
 	}
 	if entry, _ := g.entry.get(); entry == n {
-		g.findEntry(s.view, n)
+		g.replaceEntryPoint(s.view, n)
 	}
-	g.retired = append(g.retired, retired{n, clock.Add(1)})
+	g.retired = append(g.retired, retired{n, epoch.Add(1)})
 }
 
-// bridge takes a node out of its neighbours' links and links these with each other where the way led over the node. The
-// node's own links stay for the searches that are there.
-func (g *Graph) bridge(s *searcher, n Node, level int) {
-	near := s.view.neighbours(nil, n, level)
-	for _, m := range near {
+// repairNeighbors removes n from the link lists of its neighbors on a level, and links these neighbors to each other to
+// replace the paths through n. The links of n stay in place for searches that are currently at n.
+func (g *Graph) repairNeighbors(s *searcher, n Node, level int) {
+	neighbors := s.view.neighbors(nil, n, level)
+	for _, m := range neighbors {
 		g.preserve(m)
 		removeLink(s.view.links(m, level), n)
 	}
-	unbridged := near
+	orphans := neighbors
 	if level == 0 {
 		if heir := s.view.linkedDuplicate(n); heir != 0 {
-			unbridged = g.inherit(s.view, heir, slices.Clone(near))
+			orphans = g.inherit(s.view, heir, slices.Clone(neighbors))
 		}
 	}
-	for _, m := range unbridged {
-		g.linkNearest(s, m, near, level)
+	for _, m := range orphans {
+		g.linkNearest(s, m, neighbors, level)
 	}
 	if level == 0 {
-		for _, m := range near {
+		for _, m := range neighbors {
 			if s.view.links(m, 0)[0] == 0 {
-				g.wait(s.view, m)
+				g.requeue(s.view, m)
 			}
 		}
 	}
 }
 
-// wait has a node that has lost all links wait for others, unless it does already. No search can begin there.
-func (g *Graph) wait(v *view, n Node) {
+// requeue adds a node that has lost all its links to the pending queue, unless it is already pending. Such a node
+// cannot be the entry point.
+func (g *Graph) requeue(v *view, n Node) {
 	x := v.state(n)
 	if x.load()&linked == 0 {
 		return
 	}
 	x.store(x.load() &^ linked)
-	g.waiting.add(n)
+	g.pending.add(n)
 	if entry, _ := g.entry.get(); entry == n {
-		g.findEntry(v, n)
+		g.replaceEntryPoint(v, n)
 	}
 }
 
-// linkNearest links m with the nearest of some nodes that has room and is not linked with m yet.
+// linkNearest links m to the nearest node in others that has a free link and is not yet a neighbor of m.
 func (g *Graph) linkNearest(s *searcher, m Node, others []Node, level int) {
 	links := s.view.links(m, level)
 	have := links[:degree(links)]
@@ -90,18 +91,18 @@ func (g *Graph) linkNearest(s *searcher, m Node, others []Node, level int) {
 		}
 	}
 	nearest := ^candidate(0)
-	nodes, distances := s.measure(s.view.vector(m))
+	nodes, distances := s.computeDistances(s.view.vector(m))
 	for i, d := range distances {
 		nearest = min(nearest, candidateOf(d, nodes[i]))
 	}
 	if len(nodes) > 0 {
-		g.join(s.view, m, nearest.node(), level)
+		g.addLink(s.view, m, nearest.node(), level)
 	}
 }
 
-// findEntry finds another node for searches to begin with: a neighbour of the old one on the highest level that it had
-// any, or else any node of the highest level. It must have links.
-func (g *Graph) findEntry(v *view, old Node) {
+// replaceEntryPoint chooses a new entry point, which must be a linked node. It prefers a neighbor of the old entry
+// point, on the highest level that has one, and falls back to a node on the graph's highest level.
+func (g *Graph) replaceEntryPoint(v *view, old Node) {
 	for level := int(v.state(old).load() & levelBits); level >= 0; level-- {
 		if n := Node(v.links(old, level)[0]); n != 0 && v.state(n).load()&linked != 0 {
 			g.entry.set(n, int(v.state(n).load()&levelBits))
@@ -109,7 +110,7 @@ func (g *Graph) findEntry(v *view, old Node) {
 		}
 	}
 	g.entry.set(0, 0)
-	for n := Node(1); uint32(n) < v.places; n++ {
+	for n := Node(1); uint32(n) < v.slots; n++ {
 		if f := v.state(n).load(); f&alive != 0 && f&linked != 0 {
 			if entry, level := g.entry.get(); entry == 0 || int(f&levelBits) > level {
 				g.entry.set(n, int(f&levelBits))

@@ -19,8 +19,8 @@ var (
 	metricsByName = map[string]Metric{"COSINE": Cosine, "L2": L2, "IP": IP}
 )
 
-// TestDistancesOfRedis compares distances with those that Redis's search has replied.
-func TestDistancesOfRedis(t *testing.T) {
+// TestDistancesMatchRedis compares distances with recorded replies of Redis Search.
+func TestDistancesMatchRedis(t *testing.T) {
 	text, err := os.ReadFile("testdata/distances.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func TestDistancesOfRedis(t *testing.T) {
 	}
 }
 
-// convert makes of floats a vector for a graph of a code, and says which numbers it has then.
+// convert returns v as an input vector of the given element type, and the values that this vector represents.
 func convert(v []float32, c ElementType) (vector []byte, numbers []float64) {
 	for _, x := range v {
 		switch c {
@@ -75,7 +75,7 @@ func convert(v []float32, c ElementType) (vector []byte, numbers []float64) {
 	return vector, numbers
 }
 
-// metricsOf are the metrics that a code has.
+// metricsOf returns the metrics that an element type supports.
 func metricsOf(c ElementType) []Metric {
 	if c == Q8 || c == BIN {
 		return []Metric{Angle}
@@ -83,7 +83,7 @@ func metricsOf(c ElementType) []Metric {
 	return []Metric{Angle, Cosine, L2, IP}
 }
 
-// TestDistances compares distances of all codes and metrics with those by the formulas.
+// TestDistances checks the distances of all element types and metrics against their formulas.
 func TestDistances(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 3))
 	for code := FP32; code <= UINT8; code++ {
@@ -127,9 +127,9 @@ func TestDistances(t *testing.T) {
 	}
 }
 
-// TestMetricsFind compares searches with the truth, for data in other units and with vectors of very different lengths
-// as well.
-func TestMetricsFind(t *testing.T) {
+// TestRecallByMetric compares searches with exact results, including on rescaled data and on vectors of very different
+// lengths.
+func TestRecallByMetric(t *testing.T) {
 	const dim = 24
 	for _, c := range []struct {
 		ElementType

@@ -1,63 +1,69 @@
-// Package hnsw finds the nearest of many vectors without looking at all of them.
+// Package hnsw implements approximate nearest neighbor search with Hierarchical Navigable Small World (HNSW) graphs.
+// See Malkov and Yashunin, "Efficient and robust approximate nearest neighbor search using Hierarchical Navigable Small
+// World graphs" (2016, arXiv:1603.09320). Vector sets and the vector fields of search indexes both use this package.
 //
-// Vectors are nodes of an HNSW graph. Each is linked with some that are near it; a quarter of the nodes are on a second
-// level as well, a quarter of these on a third, and so on, as the stops of express trains. A search begins at the top,
-// goes from neighbour to neighbour as long as one is nearer to the query, and descends:
+// Each vector is a node, linked to some of its near neighbors. A quarter of the nodes are also on level 1, a quarter of
+// those on level 2, and so on, as in a skip list. A search starts at the entry point on the top level, moves greedily
+// to the node nearest to the query, and then descends one level:
 //
 //	level 2      a ------------------- f
 //	level 1      a ------- c --------- f ---- h
 //	level 0      a -- b -- c -- d - e -- f -- g -- h
 //
-// On level 0 it keeps a queue of the nearest that it has met (their number is its effort) and follows the links of
-// each.
+// On level 0 it runs a beam search: it keeps a queue of the ef nearest candidates and expands each of them. The
+// parameter ef is called efSearch for queries and efConstruction for insertions.
 //
 // # Links
 //
-// They always go both ways. So a deleted node is known to its own neighbours only: it goes at once, and each of them is
-// linked with another. Nothing is marked as deleted and cleaned up later, and a graph whose vectors were all replaced
-// twice answers as well as before. Redis refuses files in which a link has no counterpart.
+// Links are always bidirectional; Redis also rejects files with one-way links. Only the neighbors of a node refer to
+// it, so a deletion unlinks the node immediately and reconnects these neighbors. There are no tombstones, and recall
+// does not degrade even after all vectors have been replaced twice.
 //
-// Identical vectors form a chain that counts as one node (duplicates.go).
+// Identical vectors form a chain that acts as one node (duplicates.go).
 //
-// A new vector is found at once, because searches look at all that wait, but it is linked later (Link), by whoever has
-// time. That takes as long as two searches. Who adds vectors faster than that has to wait (Crowded).
+// Add only appends a vector to the pending queue. Searches scan that queue, so the vector is visible immediately. Link
+// inserts pending vectors into the graph later, usually in the background, and each insertion costs about as much as
+// two searches. Writers that outpace Link must apply backpressure (see Backlogged).
 //
-// # Who waits for whom
+// # Concurrency
 //
-// Searches take no lock and nobody waits for them. They read links by atomic loads, and may see a change half done: a
-// link twice, or not yet. What they come to is always a vector, because the place of a deleted node is used again only
-// when all searches have ended that were there before (see searcher). Changes of links take the graph's lock for some
-// microseconds; what takes longer, the search for a new vector's neighbours, comes before.
+// Searches take no lock and never block writers. They read links with atomic loads and may observe a partial update, in
+// which a link appears twice or is still missing. Every link leads to a valid vector, because the slot of a deleted
+// node is reused only after all earlier searches have ended (epoch-based reclamation, see searcher). An insertion
+// searches for its neighbors without the lock, then holds the lock for a few microseconds to update the links.
 //
-// A Frozen is the graph of one moment for a slow reader, such as a snapshot. Writers keep the old links of what they
-// change before the reader has come to it, and the places of what they delete.
+// A Frozen is a point-in-time view for a slow reader such as a snapshot. For nodes that the reader has not reached,
+// writers copy the links before they change them, and the slots of deleted nodes are not reused.
 //
-// # Files
+// # Persistence
 //
-// A vector set is in a file with its vectors and links (Freeze, Load). Of a search index the file has the links alone,
-// because the vectors are in the keys: see Links and Relink.
+// A vector set is saved with its vectors and links (Freeze, NewLoader). A search index saves only the links, because
+// its vectors are stored in the indexed keys (EncodeLinks, RestoreLinks).
 //
 // # Memory
 //
-// A vector costs about 175 bytes beside itself: 32 links of 4 bytes, 12 bytes of state, a third of 16 links for higher
-// levels, and what is left over in the last chunk. It lies in arenas outside Go's heap (see store), as many as it
-// takes. A graph uses the places of deleted vectors again, and releases their memory once more than an eighth of it
-// is unused (array.go). Nodes keep their numbers when that happens.
+// The overhead per vector is about 175 bytes: 32 links of 4 bytes, 12 bytes of state, on average a third of 16
+// upper-level links, and unused space in the last chunk. Nodes are stored in arenas outside the Go heap (see store). A
+// graph reuses the slots of deleted vectors, and releases memory once more than an eighth of it is unused (array.go).
+// Node numbers do not change when that happens.
 //
-// # What is near
+// # Metrics and element types
 //
-// A Metric says it: the angle between vectors, their distance, or their inner product. A Code says how exactly they are
-// kept. What FLOAT64 has in front of FLOAT32 counts where numbers are large and differ little, as coordinates do; so it
-// stays FLOAT64, at twice the memory. The others of Redis's search stay what they are, too: 768 dimensions of FLOAT16
-// take as long as those of FLOAT32 and half the memory, and INT8 is exact, because its products are whole numbers.
+// A Metric selects cosine distance, squared Euclidean distance or inner product. An ElementType selects the storage
+// format. The types of Redis Search are stored without conversion. FLOAT64 needs twice the memory of FLOAT32, but its
+// precision matters for large values that differ little, such as coordinates. FLOAT16 is as fast as FLOAT32 at 768
+// dimensions and needs half the memory. INT8 is exact because it uses integer arithmetic.
 //
-// By the inner product the nearest to a vector is not itself but a longer one. Links lead to these then, and a search
-// finds its way over few of them.
+// Under the inner product, the nearest neighbor of a vector is usually a longer vector, not the vector itself. Links
+// therefore lead to long vectors, and a search passes through a few of these hubs.
 //
-// # Speed
+// # Performance
 //
-// The new neighbours of up to four nodes go into one call of a kernel in assembly, which asks the caches for the next
-// vectors while it multiplies. There are kernels for AVX2, AVX-512 and NEON, and portable ones by which these are
-// judged. Vectors of FP32 may have rough copies, by which a walk finds its way (rough.go), and by which a look at many
-// vectors rules most of them out (sift.go).
+// A search expands up to four nodes at a time and passes their unvisited neighbors to one call of a SIMD kernel, which
+// prefetches the next vectors while it computes. There are assembly kernels for AVX2, AVX-512 and NEON, and portable
+// kernels that serve as their reference.
+//
+// FP32 graphs can use int8 scalar quantization with re-ranking: a search traverses the graph with quantized copies of
+// the vectors and re-ranks the best candidates with exact distances (quantize.go). Brute-force searches use the same
+// copies to prune most vectors (prune.go).
 package hnsw

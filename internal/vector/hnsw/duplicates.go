@@ -6,14 +6,15 @@ import (
 	"sync/atomic"
 )
 
-// Duplicates are nodes with identical vectors. Many of them would fill the queue of a walk and push out the candidates
-// that lead to the true neighbours, and they would use up the links of the nodes around them. So a group of duplicates
+// Duplicates are nodes with identical vectors. A large group of duplicates would fill the candidate queue and displace
+// the candidates that lead to the true neighbors. It would also use up the links of nearby nodes. A group therefore
 // acts as one node:
 //
-//   - A walk keeps only one of a group in its queue and postpones the others. If the group is near enough to be among
-//     the hits, the search then follows the links between its members.
-//   - Only the first of a group is linked as usual. Later ones are inserted into a chain that begins there, on level 0.
-//   - When a node is deleted, its duplicate inherits its links on level 0.
+//   - A search keeps one member of a group in its queue and postpones the others. If the group is near enough to be in
+//     the result, the search then follows the links between its members.
+//   - Only the first member is linked as usual. Later members are inserted into a level-0 chain that starts at the
+//     first.
+//   - When a node is deleted, a duplicate inherits its level-0 links.
 
 // isDuplicate reports whether two nodes have identical vectors.
 func (v *view) isDuplicate(a, b Node) bool { return bytes.Equal(v.raw(a), v.raw(b)) }
@@ -29,11 +30,11 @@ func (v *view) linkedDuplicate(n Node) Node {
 	return 0
 }
 
-// maxTies is how many nodes at the same distance are compared with a new one, on each side. Vectors of bits or small
-// integers have many such ties without being identical.
+// maxTies is how many queue entries on each side of a new candidate are checked for being duplicates. Vectors of bits
+// or small integers often have equal distances without being identical.
 const maxTies = 4
 
-// hasDuplicateAround reports whether the queue has a duplicate of c, which belongs in front of position at.
+// hasDuplicateAround reports whether the queue has a duplicate of c near position at, the insertion point of c.
 func (s *searcher) hasDuplicateAround(c candidate, at int) bool {
 	for _, other := range s.queue[max(at-maxTies, 0):min(at+maxTies, len(s.queue))] {
 		if other>>32 == c>>32 && other.node() != c.node() && s.view.isDuplicate(other.node(), c.node()) {
@@ -43,53 +44,52 @@ func (s *searcher) hasDuplicateAround(c candidate, at int) bool {
 	return false
 }
 
-// postponeDuplicate keeps a node out of the queue, which has a duplicate of it.
+// postponeDuplicate sets c aside because the queue already has a duplicate of it.
 func (s *searcher) postponeDuplicate(c candidate) {
 	s.duplicates = append(s.duplicates, c.node())
-	if !s.remembers {
+	if !s.keepHistory {
 		return
 	}
-	for i, met := range slices.Backward(s.met) { // or lengthen would bring it back
+	for i, met := range slices.Backward(s.history) { // otherwise growQueue would add c to the queue
 		if met == c {
-			s.met = slices.Delete(s.met, i, i+1)
+			s.history = slices.Delete(s.history, i, i+1)
 			return
 		}
 	}
 }
 
-// admitDuplicates adds to the hits the nodes that the walk has postponed and their duplicates, as far as they are near
-// enough.
+// admitDuplicates adds the postponed nodes and their duplicates to the hits, if they are among the k nearest.
 func (s *searcher) admitDuplicates(k int, accept func(Node) bool) {
 	for step := 1; len(s.duplicates) > 0 && k > 0; step++ {
-		if step%restEvery == 0 && s.interrupted() {
+		if step%pauseEvery == 0 && s.interrupted() {
 			return
 		}
 		n := s.duplicates[len(s.duplicates)-1]
 		s.duplicates = s.duplicates[:len(s.duplicates)-1]
 		s.collect(n)
-		_, distances := s.measure(s.query)
+		_, distances := s.computeDistances(s.query)
 		c := candidateOf(distances[0], n)
 		if len(s.hits) >= k && c>>32 >= s.hits[k-1]>>32 {
 			continue
 		}
-		if s.mayAnswer(n, accept) {
+		if s.isEligible(n, accept) {
 			s.hits, _ = insert(s.hits, c, k)
 		}
 		links := s.view.links(n, 0)
 		for i := range links {
 			m := Node(atomic.LoadUint32(&links[i]))
-			if m != 0 && uint32(m) < s.view.places && !s.hasSeen(m) && s.view.isDuplicate(n, m) {
-				s.see(m)
+			if m != 0 && uint32(m) < s.view.slots && !s.isVisited(m) && s.view.isDuplicate(n, m) {
+				s.visit(m)
 				s.duplicates = append(s.duplicates, m)
 			}
 		}
 	}
 }
 
-// queuedDuplicate returns a duplicate of n in the queue, whose distances are from n; or 0.
+// queuedDuplicate returns a duplicate of n from the queue, or 0. The current query must be the vector of n.
 func (s *searcher) queuedDuplicate(n Node) Node {
 	s.collect(n)
-	_, distances := s.measure(s.query)
+	_, distances := s.computeDistances(s.query)
 	own := candidateOf(distances[0], n)
 	for _, c := range s.queue {
 		if c>>32 == own>>32 && c.node() != n && s.view.isDuplicate(n, c.node()) {
@@ -99,7 +99,8 @@ func (s *searcher) queuedDuplicate(n Node) Node {
 	return 0
 }
 
-// chain links n, which has no links, directly after a duplicate, and reports whether that duplicate is still there.
+// chain inserts the unlinked node n into the chain after duplicate. It returns false if duplicate has been deleted or
+// unlinked.
 func (g *Graph) chain(s *searcher, n, duplicate Node) bool {
 	v := s.view
 	if !v.has(duplicate, 0) || v.state(duplicate).load()&linked == 0 {
@@ -109,10 +110,10 @@ func (g *Graph) chain(s *searcher, n, duplicate Node) bool {
 	g.store.setLevel(n, 0)
 	next := v.linkedDuplicate(duplicate)
 	if next == 0 {
-		g.squeezeIn(s, n, duplicate)
+		g.forceLink(s, n, duplicate)
 		return true
 	}
-	// Each link is replaced in one step, so that a search never finds the chain broken.
+	// Each link is replaced by a single atomic store, so that a search never sees a broken chain.
 	g.preserve(duplicate)
 	g.preserve(next)
 	own, before, after := v.links(n, 0), v.links(duplicate, 0), v.links(next, 0)
@@ -123,18 +124,18 @@ func (g *Graph) chain(s *searcher, n, duplicate Node) bool {
 	return true
 }
 
-// inherit links heir with the former neighbours of its deleted duplicate, and returns those for which that was not
-// possible.
-func (g *Graph) inherit(v *view, heir Node, near []Node) []Node {
+// inherit links heir to the former neighbors of its deleted duplicate. It returns the neighbors for which heir had no
+// free link.
+func (g *Graph) inherit(v *view, heir Node, neighbors []Node) []Node {
 	links := v.links(heir, 0)
-	return slices.DeleteFunc(near, func(m Node) bool {
+	return slices.DeleteFunc(neighbors, func(m Node) bool {
 		if m == heir || slices.Contains(links, uint32(m)) {
 			return true
 		}
 		if degree(links) == len(links) {
 			return false
 		}
-		g.join(v, heir, m, 0)
+		g.addLink(v, heir, m, 0)
 		return true
 	})
 }

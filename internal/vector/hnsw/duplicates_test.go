@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestIdenticalVectors: many copies of a vector that is near to all others hide no neighbours, and are all found, also
-// after the first of them were deleted.
+// TestIdenticalVectors checks that many copies of a central vector hide no neighbors and are all found, even after the
+// first copies have been deleted.
 func TestIdenticalVectors(t *testing.T) {
 	const dim, size, every = 32, 3000, 10
 	for _, o := range []Options{{Metric: L2}, {Metric: Cosine}} {

@@ -8,53 +8,53 @@ import (
 	"vermilion/internal/base/float16"
 )
 
-// encode makes of a vector from outside what a graph keeps: brought to length 1 if the metric is an angle, rounded, and
-// with its trailer. room is where it is put if that is large enough. norm is the number by which it was divided.
-func (l *layout) encode(room, vector []byte) (code []byte, norm float32) {
-	code = slices.Grow(room[:0], int(l.stride))[:l.stride]
+// encode converts an input vector to the stored format: normalized if the metric is angular, rounded to the element
+// type, and followed by its trailer. It reuses buf if buf is large enough. norm is the normalization divisor.
+func (l *layout) encode(buf, vector []byte) (code []byte, norm float32) {
+	code = slices.Grow(buf[:0], int(l.stride))[:l.stride]
 	clear(code)
 	scale, o := float32(0), &l.options
 	switch norm = 1; o.Type {
 	case FP32, Q8, BIN:
-		norm, scale = encodeFloats(code, numbers[float32](vector), o)
+		norm, scale = encodeFloats(code, asSlice[float32](vector), o)
 	case FP16, BF16:
-		norm = encodeHalves(numbers[uint16](code), numbers[uint16](vector), o)
+		norm = encodeHalves(asSlice[uint16](code), asSlice[uint16](vector), o)
 	case FP64:
-		norm = encodeDoubles(numbers[float64](code), numbers[float64](vector), o)
+		norm = encodeDoubles(asSlice[float64](code), asSlice[float64](vector), o)
 	case INT8, UINT8:
 		copy(code, vector)
 		if o.Type == UINT8 {
 			for i := range vector {
-				code[i] ^= 128 // 128 less, as a signed number
+				code[i] ^= 128 // store the value minus 128 as an int8
 			}
 		}
 	}
-	l.finish(code, scale)
+	l.writeTrailer(code, scale)
 	return code, norm
 }
 
-// finish writes what follows a vector.
-func (l *layout) finish(code []byte, scale float32) {
+// writeTrailer writes the trailer of an encoded vector.
+func (l *layout) writeTrailer(code []byte, scale float32) {
 	p := unsafe.Pointer(unsafe.SliceData(code))
 	switch o := &l.options; o.Type {
 	case Q8:
 		*l.scale(p) = scale
 	case INT8, UINT8:
-		*l.sums(p) = sumsOf(numbers[int8](code[:o.Dim]))
+		*l.sums(p) = sumsOf(asSlice[int8](code[:o.Dim]))
 	}
 }
 
 func encodeFloats(to []byte, v []float32, o *Options) (norm, scale float32) {
 	switch norm = 1; o.Metric {
 	case Angle:
-		norm = length(v)
+		norm = l2Norm(v)
 	case Cosine:
-		norm = float32(exactLength(v))
+		norm = float32(l2Norm64(v))
 	}
 	switch o.Type {
 	case FP32:
 		for i, x := range v {
-			numbers[float32](to)[i] = x / norm
+			asSlice[float32](to)[i] = x / norm
 		}
 	case Q8:
 		for _, x := range v {
@@ -78,11 +78,11 @@ func encodeFloats(to []byte, v []float32, o *Options) (norm, scale float32) {
 }
 
 func encodeDoubles(to, v []float64, o *Options) (norm float32) {
-	if !o.Metric.isAngle() {
+	if !o.Metric.isAngular() {
 		copy(to, v)
 		return 1
 	}
-	all := exactLength(v)
+	all := l2Norm64(v)
 	for i, x := range v {
 		to[i] = x / all
 	}
@@ -90,7 +90,7 @@ func encodeDoubles(to, v []float64, o *Options) (norm float32) {
 }
 
 func encodeHalves(to, v []uint16, o *Options) (norm float32) {
-	if !o.Metric.isAngle() {
+	if !o.Metric.isAngular() {
 		copy(to, v)
 		return 1
 	}
@@ -102,16 +102,16 @@ func encodeHalves(to, v []uint16, o *Options) (norm float32) {
 	for _, x := range v {
 		sum += float64(read(x)) * float64(read(x))
 	}
-	norm = float32(rootOf(sum))
+	norm = float32(sqrtOrOne(sum))
 	for i, x := range v {
 		to[i] = write(read(x) / norm)
 	}
 	return norm
 }
 
-// length is that of a vector; 1 if it is all zero, because others are divided by it. The squares are summed in Redis's
-// order, so that the last digit is the same, too. The conversions keep processors from rounding once instead of twice.
-func length(v []float32) float32 {
+// l2Norm returns the Euclidean norm of v, or 1 for the zero vector, because callers divide by it. It sums the squares
+// in the same order as Redis, so that the result is bit-identical. The conversions prevent fused multiply-add.
+func l2Norm(v []float32) float32 {
 	var sum float32
 	i := 0
 	for ; i+4 <= len(v); i += 4 {
@@ -121,31 +121,32 @@ func length(v []float32) float32 {
 	for _, x := range v[i:] {
 		sum += float32(x * x)
 	}
-	return float32(rootOf(float64(sum)))
+	return float32(sqrtOrOne(float64(sum)))
 }
 
-// exactLength is length with more digits.
-func exactLength[F float32 | float64](v []F) float64 {
+// l2Norm64 is like l2Norm but computes in float64.
+func l2Norm64[F float32 | float64](v []F) float64 {
 	sum := 0.0
 	for _, x := range v {
 		sum += float64(x) * float64(x)
 	}
-	return rootOf(sum)
+	return sqrtOrOne(sum)
 }
 
-func rootOf(sum float64) float64 {
+// sqrtOrOne returns the square root of sum, or 1 if sum is 0.
+func sqrtOrOne(sum float64) float64 {
 	if sum == 0 {
 		return 1
 	}
 	return math.Sqrt(sum)
 }
 
-// decode appends the vector for which raw and scale stand, in one of the codes that take 32-bit floats.
+// decode appends the components of a stored FP32, Q8 or BIN vector to dst.
 func decode(dst []float32, raw []byte, scale float32, o Options) []float32 {
 	for i := range o.Dim {
 		switch o.Type {
 		case FP32:
-			dst = append(dst, numbers[float32](raw)[i])
+			dst = append(dst, asSlice[float32](raw)[i])
 		case Q8:
 			dst = append(dst, float32(int8(raw[i]))*scale/127)
 		case BIN:

@@ -9,75 +9,76 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Node names a vector of a graph. The name of a deleted one is given to another later. 0 names none.
+// Node identifies a vector in a graph. The numbers of deleted nodes are reused. 0 means no node.
 type Node uint32
 
-// Options say what a graph is like.
+// Options configure a graph.
 type Options struct {
-	Dim    int // of each vector, at least 1
+	Dim    int // number of dimensions, at least 1
 	Type   ElementType
 	Metric Metric
-	M      int // that a node has on each level, twice as many on level 0; 0 stands for 16. Redis calls it M
-	// EFConstruction is that of the search for a new vector's neighbours. Redis calls it EF and has 200 for it; 0
-	// stands for 120, with which this graph finds more than Redis's.
+	M      int // maximum links per node and level, doubled on level 0; 0 means 16
+	// EFConstruction is the queue size of the search for a new vector's neighbors. 0 means 120, which gives this graph
+	// a higher recall than Redis reaches with its default of 200.
 	EFConstruction int
-	// Flat says that vectors are never linked. Every search looks at all of them then.
+	// Flat disables linking, so that every search is a brute-force scan.
 	Flat bool
-	// Quantize lets a graph of FP32 take a quarter more memory, where that makes searching and linking quicker: see
-	// rough.go. It is not for Load.
+	// Quantize lets an FP32 graph keep int8 copies of its vectors if that speeds up searches and insertions (see
+	// quantize.go). The copies need a quarter more memory. NewLoader does not support this option.
 	Quantize bool
 }
 
-// Hit is a vector that a search has found.
+// Hit is a search result.
 type Hit struct {
 	Node Node
-	// Distance is that of the graph's Metric. With BIN it is the share of dimensions whose signs differ, times 2.
+	// Distance is the distance to the query under the graph's Metric. For BIN it is twice the fraction of dimensions
+	// whose signs differ.
 	Distance float32
 }
 
 const maxLevel = 16
 
-// Graph is a set of vectors. All methods may be called at the same time, but a deleted node must not be used.
+// Graph is an HNSW index. All methods are safe for concurrent use, but a Node must not be used after its deletion.
 //
-// Whoever changes links, places or what waits has the lock. All else about a change, above all the search for the
-// neighbours of a new vector, happens before.
+// mu serializes changes to links, node slots and the pending queue. The expensive part of a change, the search for a
+// new vector's neighbors, runs before mu is taken.
 type Graph struct {
-	mu      sync.Mutex
-	store   store
-	retired []retired // deleted nodes whose places can't be used yet, the oldest first
-	count   atomic.Int64
-	entry   entry
-	waiting waiting
-	queued  atomic.Bool  // see Enqueue
-	efforts map[Node]int // of those that wait and were added by AddWithEF
-	frozen  []*Frozen
+	mu        sync.Mutex
+	store     store
+	retired   []retired // deleted nodes whose slots cannot be reused yet, oldest first
+	count     atomic.Int64
+	entry     entryPoint
+	pending   pendingQueue
+	scheduled atomic.Bool  // see TrySchedule
+	efByNode  map[Node]int // efConstruction of pending nodes that were added by AddWithEF
+	frozen    []*Frozen
 	// reclaimable is the result of Reclaimable.
 	reclaimable atomic.Int64
 	closed      atomic.Bool
-	// postponed is the first node whose links Relink has yet to decide about; 0: there is none. See Postpone.
-	postponed atomic.Uint32
-	recall    atomic.Pointer[experience] // nil: Measure was not called yet
-	onPanic   func(*crash.Panic)         // see OnLinkPanic
+	// deferredFrom is the first node that RestoreLinks has yet to process, or 0 if there is none. See DeferLinking.
+	deferredFrom atomic.Uint32
+	recall       atomic.Pointer[recallStats] // nil until MeasureRecall has been called
+	onPanic      func(*crash.Panic)          // see OnLinkPanic
 }
 
-// entry is where searches begin: a node, and the highest level on which it is.
-type entry struct{ v atomic.Uint64 }
+// entryPoint holds the node at which searches start, and its top level.
+type entryPoint struct{ v atomic.Uint64 }
 
-func (e *entry) get() (n Node, level int) {
+func (e *entryPoint) get() (n Node, level int) {
 	v := e.v.Load()
 	return Node(v), int(v >> 32)
 }
 
-func (e *entry) set(n Node, level int) { e.v.Store(uint64(level)<<32 | uint64(n)) }
+func (e *entryPoint) set(n Node, level int) { e.v.Store(uint64(level)<<32 | uint64(n)) }
 
-// raise has searches begin with a node if it is the first one, or on a higher level than the one before.
-func (e *entry) raise(n Node, level int) {
+// raise makes n the entry point if there is none or if level is above the current top level.
+func (e *entryPoint) raise(n Node, level int) {
 	if before, highest := e.get(); before == 0 || level > highest {
 		e.set(n, level)
 	}
 }
 
-// New makes an empty graph, which Close frees.
+// New returns an empty graph. The caller must Close it to free its memory.
 func New(o Options) *Graph {
 	if o.M == 0 {
 		o.M = 16
@@ -85,41 +86,42 @@ func New(o Options) *Graph {
 	if o.EFConstruction == 0 {
 		o.EFConstruction = 120
 	}
-	g := &Graph{efforts: map[Node]int{}}
+	g := &Graph{efByNode: map[Node]int{}}
 	g.store.open(o)
 	return g
 }
 
-// Add adds a vector, whose numbers are little-endian, as many as Options say and in the form of the Code. Searches find
-// it from now on; Link links it. Whoever adds many sees to it that few wait for that: see Crowded.
+// Add adds a vector of Options.Dim little-endian components, in the input format of Options.Type. The vector is visible
+// to searches immediately and stays pending until Link inserts it. Callers that add many vectors must limit the number
+// of pending ones; see Backlogged.
 func (g *Graph) Add(vector []byte) Node { return g.AddWithEF(0, vector) }
 
-// mostEffort is from where on the search for a new vector's neighbours finds none that it would choose.
-const mostEffort = 2000
+// maxEFConstruction caps efConstruction. A longer queue finds no further neighbors that would be selected.
+const maxEFConstruction = 2000
 
-// AddWithEF is Add with another effort than that of Options for this vector, unless it is 0.
-func (g *Graph) AddWithEF(effort int, vector []byte) Node {
+// AddWithEF is like Add, but a nonzero ef overrides Options.EFConstruction for this vector.
+func (g *Graph) AddWithEF(ef int, vector []byte) Node {
 	code, norm := g.store.view.Load().encode(nil, vector)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.reclaim()
-	n := g.store.place()
+	n := g.store.allocNode()
 	for _, f := range g.frozen {
-		f.born(n)
+		f.noteAdded(n)
 	}
-	g.store.settle(n, code, norm, g.store.randomLevel())
+	g.store.initNode(n, code, norm, g.store.randomLevel())
 	g.count.Add(1)
 	g.noteReclaimable()
-	if !g.store.view.Load().options.Flat && !g.isPostponed(n) {
-		g.waiting.add(n)
-		if effort != 0 {
-			g.efforts[n] = min(effort, mostEffort)
+	if !g.store.view.Load().options.Flat && !g.isDeferred(n) {
+		g.pending.add(n)
+		if ef != 0 {
+			g.efByNode[n] = min(ef, maxEFConstruction)
 		}
 	}
 	return n
 }
 
-// Distance is that between a vector of the graph and another one, which has the form that Add wants.
+// Distance returns the distance between node n and query, which has the format that Add accepts.
 func (g *Graph) Distance(n Node, query []byte) float32 {
 	s := g.pin()
 	defer s.leave()
@@ -128,20 +130,21 @@ func (g *Graph) Distance(n Node, query []byte) float32 {
 	return v.distance(n, unsafe.Pointer(unsafe.SliceData(code)))
 }
 
-// Distance64 is Distance with all digits, in a graph of FP64, whose searches compare the first seven.
+// Distance64 is like Distance but returns full precision. The graph must be of type FP64; its searches compare
+// distances only as float32.
 func (g *Graph) Distance64(n Node, query []byte) float64 {
 	s := g.pin()
 	defer s.leave()
 	v := s.view
 	code, _ := v.encode(nil, query)
-	a, b := numbers[float64](code), numbers[float64](v.raw(n))
+	a, b := asSlice[float64](code), asSlice[float64](v.raw(n))
 	if v.options.Metric == L2 {
 		return squares(a, b)
 	}
 	return 1 - products(a, b)
 }
 
-// DistanceBetween is the distance between two vectors of the graph, as in Hit.
+// DistanceBetween returns the distance between two nodes, as defined for Hit.
 func (g *Graph) DistanceBetween(a, b Node) float32 {
 	s := g.pin()
 	defer s.leave()
@@ -154,7 +157,7 @@ func (v *view) distance(n Node, to unsafe.Pointer) float32 {
 	return out[0]
 }
 
-// VectorEquals says whether a node's vector is the same as another one, as far as the graph can tell them apart.
+// VectorEquals reports whether vector, once encoded, equals the stored vector of n.
 func (g *Graph) VectorEquals(n Node, vector []byte) bool {
 	s := g.pin()
 	defer s.leave()
@@ -163,8 +166,9 @@ func (g *Graph) VectorEquals(n Node, vector []byte) bool {
 	return bytes.Equal(v.raw(n), code[:vectorBytes(v.options)])
 }
 
-// Vector appends a vector to dst as far as a graph of FP32, Q8 or BIN knows it: of length 1 if the metric is an angle,
-// and with the precision of its code, which for BIN leaves 1 and -1. The one that was added was Norm times as long.
+// Vector appends the stored vector of n to dst. The graph must be of type FP32, Q8 or BIN. The vector is normalized if
+// the metric is angular, and has the precision of the element type; BIN yields 1 and -1. Multiply by Norm to recover
+// the original length.
 func (g *Graph) Vector(dst []float32, n Node) []float32 {
 	s := g.pin()
 	defer s.leave()
@@ -172,16 +176,17 @@ func (g *Graph) Vector(dst []float32, n Node) []float32 {
 	return decode(dst, v.raw(n), v.scaleOf(n), v.options)
 }
 
-// Norm is the length of the vector that was added; 1 for one that is all zero, and if lengths do not matter.
+// Norm returns the Euclidean norm of the vector as it was added. It returns 1 for a zero vector and for vectors that
+// are stored without normalization.
 func (g *Graph) Norm(n Node) float32 {
 	s := g.pin()
 	defer s.leave()
 	return s.view.state(n).norm
 }
 
-// Raw appends to dst the bytes of a vector as they are kept: little-endian numbers, signed bytes (Q8), or words of 64
-// bits, the first dimension in the lowest bit (BIN). UINT8 has each byte less 128. scale is the absolute value for
-// which 127 stands in Q8, otherwise 0. Redis calls it range.
+// Raw appends the stored bytes of a vector to dst: little-endian numbers, signed bytes (Q8), or 64-bit words with the
+// first dimension in the lowest bit (BIN). UINT8 components are stored minus 128. For Q8, scale is the absolute value
+// that 127 represents, which Redis calls the range; for other types it is 0.
 func (g *Graph) Raw(dst []byte, n Node) (raw []byte, scale float32) {
 	s := g.pin()
 	defer s.leave()
@@ -199,37 +204,37 @@ func (v *view) raw(n Node) []byte {
 	return unsafe.Slice((*byte)(v.vector(n)), vectorBytes(v.options))
 }
 
-// Level is the highest level on which a node is, from 0 to 16. It may fall to 0 when the node is linked.
+// Level returns the top level of a node, from 0 to 16. The level may drop to 0 when the node is linked.
 func (g *Graph) Level(n Node) int {
 	s := g.pin()
 	defer s.leave()
 	return s.view.level(n)
 }
 
-// Levels returns, by level, the number of nodes that have no higher one.
+// Levels returns the number of nodes by top level.
 func (g *Graph) Levels() [maxLevel + 1]int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.store.levels
 }
 
-// Neighbors appends to dst the nodes with which n is linked on a level. A node that waits to be linked has none.
+// Neighbors appends the neighbors of n on a level to dst. A newly added node has none until it is linked.
 func (g *Graph) Neighbors(dst []Node, n Node, level int) []Node {
 	s := g.pin()
 	defer s.leave()
-	return s.view.neighbours(dst, n, level)
+	return s.view.neighbors(dst, n, level)
 }
 
-// Options are those that the graph was made with, defaults filled in.
+// Options returns the graph's options, with defaults filled in.
 func (g *Graph) Options() Options { return g.store.view.Load().options }
 
-// Len is the number of vectors.
+// Len returns the number of vectors.
 func (g *Graph) Len() int { return int(g.count.Load()) }
 
-// Closed says that Close was called. A long search may look at it, because nobody wants its result then.
+// Closed reports whether Close has been called. A long search can poll it to stop early.
 func (g *Graph) Closed() bool { return g.closed.Load() }
 
-// Close frees the graph's memory when the last search has ended. The graph must not be used any more.
+// Close frees the graph's memory once the last running search has ended. The graph must not be used afterwards.
 func (g *Graph) Close() {
 	g.closed.Store(true)
 	g.release()

@@ -17,11 +17,16 @@ func randomVector(r *rand.Rand, dim int) []float32 {
 	return v
 }
 
-// slowness is how many times less some tests do under the race detector.
-var slowness = map[bool]int{false: 1, true: 8}[race.Enabled]
+// slowness is the factor by which some tests reduce their work under the race detector.
+var slowness = func() int {
+	if race.Enabled {
+		return 8
+	}
+	return 1
+}()
 
-// TestStrangeVectors has many vectors that are alike, all zero, or no numbers, among others that must still be found.
-func TestStrangeVectors(t *testing.T) {
+// TestDegenerateVectors checks that many identical, zero or NaN vectors do not hide the other vectors.
+func TestDegenerateVectors(t *testing.T) {
 	const dim = 16
 	inf := float32(math.Inf(1))
 	for _, code := range []ElementType{FP32, Q8, BIN} {
@@ -66,8 +71,7 @@ func TestStrangeVectors(t *testing.T) {
 	}
 }
 
-// TestFilter compares filtered searches with the truth, from filters that let half through to those that let one
-// through.
+// TestFilter compares filtered searches with exact results, for filters that accept from half of the nodes to one node.
 func TestFilter(t *testing.T) {
 	g := New(Options{Dim: 16})
 	defer g.Close()
@@ -78,7 +82,7 @@ func TestFilter(t *testing.T) {
 	for _, every := range []Node{1, 2, 10, 100, 1500, 5000} {
 		accept := func(n Node) bool { return n%every == 0 }
 		var accepted []Node
-		for n := range Node(3100) { // some more than there are
+		for n := range Node(3100) { // a few more than the graph has
 			if accept(n) {
 				accepted = append(accepted, n)
 			}
@@ -86,7 +90,7 @@ func TestFilter(t *testing.T) {
 		found, wanted := 0, 0
 		for _, q := range hardVectors(30/slowness, 16, 2) {
 			truth := g.SearchExact(nil, Float32Bytes(q), 10, accept)
-			for _, k := range []int{10, 2 * sortedHits} {
+			for _, k := range []int{10, 2 * maxSortedHits} {
 				all, among := g.SearchExact(nil, Float32Bytes(q), k, accept), g.SearchAmong(nil, Float32Bytes(q), k, accepted)
 				if !slices.Equal(all, among) {
 					t.Fatalf("one of %d: %d hits among those that match instead of %d", every, len(among), len(all))
@@ -109,8 +113,8 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// TestFilterKeepsTies: a walk that goes on for a filter loses none of the nodes that it has measured before. Vectors of
-// bits have few distances, so many are as far away as the end of its first queue.
+// TestFilterKeepsTies checks that a filtered search loses no visited node when it grows its queue. Binary vectors have
+// few distinct distances, and many nodes tie with the end of the first queue.
 func TestFilterKeepsTies(t *testing.T) {
 	g := New(Options{Dim: 16, Type: BIN, EFConstruction: 20})
 	defer g.Close()
@@ -121,20 +125,20 @@ func TestFilterKeepsTies(t *testing.T) {
 	s := g.enter()
 	defer s.leave()
 	for _, q := range hardVectors(30, 16, 2) {
-		s.encode(Float32Bytes(q))
+		s.setQuery(Float32Bytes(q))
 		s.descend(g, 0)
-		if !s.walkFiltered(g, 8, func(n Node) bool { return n%2 == 0 }) {
+		if !s.searchFiltered(g, 8, func(n Node) bool { return n%2 == 0 }) {
 			continue
 		}
-		for _, c := range s.met {
-			if c.distance() < s.queue[len(s.queue)-1].distance() && !slices.Contains(s.queue, c|followed) {
+		for _, c := range s.history {
+			if c.distance() < s.queue[len(s.queue)-1].distance() && !slices.Contains(s.queue, c|expanded) {
 				t.Fatalf("node %d at a distance of %g is lost", c.node(), c.distance())
 			}
 		}
 	}
 }
 
-// TestSearchAllocatesNothing: a search has no work for the garbage collector, and neither has linking.
+// TestSearchAllocatesNothing checks that searching and linking do not allocate.
 func TestSearchAllocatesNothing(t *testing.T) {
 	if race.Enabled {
 		t.Skip("the race detector allocates")
@@ -158,7 +162,7 @@ func TestSearchAllocatesNothing(t *testing.T) {
 	}
 }
 
-// TestCloseFreesMemory closes a graph while a search and a reader of its frozen state are there. The last one frees it.
+// TestCloseFreesMemory closes a graph that a search and a Frozen still use. The last of them must free the memory.
 func TestCloseFreesMemory(t *testing.T) {
 	used := func() (n int64) {
 		memory.Lock()

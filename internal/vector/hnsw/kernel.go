@@ -8,51 +8,51 @@ import (
 	"vermilion/internal/base/race"
 )
 
-// kernel measures a query against many vectors of size dimensions (BIN: words of 64 bits), all in the form in which a
-// graph keeps them. vectors are n addresses; out gets a number for each of them.
+// A kernel compares a query with n vectors and writes one result per vector to out. The query and the vectors are in
+// the stored format and have size components (for BIN, 64-bit words). vectors points to an array of n addresses.
 //
-// Vectors lie anywhere in memory, and one that is in no cache costs three times as long to wait for as to multiply. So
-// a kernel asks for vectors some time before it multiplies them.
+// Vectors are scattered in memory, and a cache miss on a vector costs three times as much as the arithmetic. The
+// assembly kernels therefore prefetch vectors before they need them.
 type kernel func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 
-// measure is what a kernel finds out.
-type measure uint8
+// kernelOp is the quantity that a kernel computes.
+type kernelOp uint8
 
 const (
-	productsFP32 measure = iota // the sum of the products
-	squaresFP32                 // that of the squares of the differences
+	productsFP32 kernelOp = iota // dot product
+	squaresFP32                  // squared Euclidean distance
 	productsFP16
 	squaresFP16
 	productsBF16
 	squaresBF16
-	productsFP64 // 1 minus the sum: afterwards it would be too late for the last digits
+	productsFP64 // 1 - dot product; subtracting after the conversion to float32 would lose precision
 	squaresFP64
-	productsINT8  // an int32
-	productsQ8    // the same, of numbers from -127 on
-	differingBits // how many bits differ
-	measures
+	productsINT8  // dot product, stored in out as an int32
+	productsQ8    // like productsINT8, but no component may be -128
+	differingBits // Hamming distance
+	numKernelOps
 )
 
-// kernelSet has a kernel for each measure.
+// kernelSet holds one kernel per kernelOp.
 type kernelSet struct {
 	name    string
-	kernels [measures]kernel
+	kernels [numKernelOps]kernel
 }
 
-// portable are kernels for any processor; the others are judged by them.
-var portable = kernelSet{"Go", [measures]kernel{
-	productsFP32: each(products[float32]),
-	squaresFP32:  each(squares[float32]),
-	productsFP16: each(func(q, v []uint16) float32 { return halfProducts(q, v, float16.Decode) }),
-	squaresFP16:  each(func(q, v []uint16) float32 { return halfSquares(q, v, float16.Decode) }),
-	productsBF16: each(func(q, v []uint16) float32 { return halfProducts(q, v, float16.DecodeBFloat) }),
-	squaresBF16:  each(func(q, v []uint16) float32 { return halfSquares(q, v, float16.DecodeBFloat) }),
-	productsFP64: each(func(q, v []float64) float32 { return float32(1 - products(q, v)) }),
-	squaresFP64:  each(func(q, v []float64) float32 { return float32(squares(q, v)) }),
-	productsINT8: each(byteProducts), productsQ8: each(byteProducts), differingBits: each(differing),
+// portable holds the pure Go kernels, which are also the reference for the assembly kernels.
+var portable = kernelSet{"Go", [numKernelOps]kernel{
+	productsFP32: kernelOf(products[float32]),
+	squaresFP32:  kernelOf(squares[float32]),
+	productsFP16: kernelOf(func(q, v []uint16) float32 { return halfProducts(q, v, float16.Decode) }),
+	squaresFP16:  kernelOf(func(q, v []uint16) float32 { return halfSquares(q, v, float16.Decode) }),
+	productsBF16: kernelOf(func(q, v []uint16) float32 { return halfProducts(q, v, float16.DecodeBFloat) }),
+	squaresBF16:  kernelOf(func(q, v []uint16) float32 { return halfSquares(q, v, float16.DecodeBFloat) }),
+	productsFP64: kernelOf(func(q, v []float64) float32 { return float32(1 - products(q, v)) }),
+	squaresFP64:  kernelOf(func(q, v []float64) float32 { return float32(squares(q, v)) }),
+	productsINT8: kernelOf(byteProducts), productsQ8: kernelOf(byteProducts), differingBits: kernelOf(hammingDistance),
 }}
 
-// fastest are the kernels that graphs use.
+// fastest holds the best kernels for this CPU.
 var fastest = func() kernelSet {
 	if sets := supported(); len(sets) > 0 && !race.Enabled {
 		return sets[0]
@@ -60,27 +60,27 @@ var fastest = func() kernelSet {
 	return portable
 }()
 
-// short is from how many dimensions on sums are made of several others. Below that, Redis's search adds one number
-// after the other; the last digit depends on it.
-const short = 16
+// minUnrolledDim is the dimension from which kernels use several accumulators. For shorter vectors Redis Search sums
+// sequentially, and the order of summation affects the last digit.
+const minUnrolledDim = 16
 
-// kernel is the one that a graph needs.
+// kernel returns the kernel for the element type and metric.
 func (o *Options) kernel() kernel {
-	m := [...]measure{
+	m := [...]kernelOp{
 		FP32: productsFP32, FP16: productsFP16, BF16: productsBF16, FP64: productsFP64,
 		Q8: productsQ8, INT8: productsINT8, UINT8: productsINT8, BIN: differingBits,
 	}[o.Type]
 	if o.Metric == L2 && m < productsINT8 {
 		m++
 	}
-	if o.Dim < short && o.Metric != Angle {
+	if o.Dim < minUnrolledDim && o.Metric != Angle {
 		return portable.kernels[m]
 	}
 	return fastest.kernels[m]
 }
 
-// each makes a kernel of a function that compares two vectors.
-func each[T, N any](compare func(query, vector []T) N) kernel {
+// kernelOf returns a kernel that applies compare to each vector.
+func kernelOf[T, N any](compare func(query, vector []T) N) kernel {
 	return func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int) {
 		q, to := unsafe.Slice((*T)(query), size), unsafe.Slice((*N)(unsafe.Pointer(out)), n)
 		for i, p := range unsafe.Slice(vectors, n) {
@@ -89,10 +89,10 @@ func each[T, N any](compare func(query, vector []T) N) kernel {
 	}
 }
 
-// products adds the products of two vectors. The conversions keep processors from rounding once instead of twice.
+// products returns the dot product of q and v. The conversions prevent fused multiply-add.
 func products[F float32 | float64](q, v []F) F {
-	var a, b, c, d F // four sums, so that an addition need not wait for the one before
-	if len(q) >= short {
+	var a, b, c, d F // four accumulators, so that the additions can overlap
+	if len(q) >= minUnrolledDim {
 		for ; len(q) >= 4 && len(v) >= 4; q, v = q[4:], v[4:] {
 			a += F(q[0] * v[0])
 			b += F(q[1] * v[1])
@@ -106,10 +106,10 @@ func products[F float32 | float64](q, v []F) F {
 	return (a + c) + (b + d)
 }
 
-// squares adds the squares of the differences of two vectors.
+// squares returns the squared Euclidean distance between q and v.
 func squares[F float32 | float64](q, v []F) F {
 	var a, b F
-	if len(q) >= short {
+	if len(q) >= minUnrolledDim {
 		for ; len(q) >= 2 && len(v) >= 2; q, v = q[2:], v[2:] {
 			x, y := q[0]-v[0], q[1]-v[1]
 			a += F(x * x)
@@ -138,7 +138,7 @@ func halfSquares(q, v []uint16, read func(uint16) float32) (sum float32) {
 	return sum
 }
 
-// byteProducts adds products. 65536 dimensions of 128 times 128 fit.
+// byteProducts returns the dot product of q and v. It cannot overflow with up to 65536 dimensions.
 func byteProducts(q, v []int8) (sum int32) {
 	for i, x := range q {
 		sum += int32(x) * int32(v[i])
@@ -146,7 +146,7 @@ func byteProducts(q, v []int8) (sum int32) {
 	return sum
 }
 
-func differing(q, v []uint64) float32 {
+func hammingDistance(q, v []uint64) float32 {
 	sum := 0
 	for i, x := range q {
 		sum += bits.OnesCount64(x ^ v[i])

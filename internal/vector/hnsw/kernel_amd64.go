@@ -6,13 +6,13 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// supported are the sets of kernels that this processor can run, the fastest first.
+// supported returns the assembly kernel sets that this CPU can run, fastest first.
 func supported() (sets []kernelSet) {
 	x := &cpu.X86
 	if !x.HasAVX2 || !x.HasFMA || !x.HasPOPCNT || !x.HasF16C {
 		return nil
 	}
-	avx2 := kernelSet{"AVX2", [measures]kernel{
+	avx2 := kernelSet{"AVX2", [numKernelOps]kernel{
 		productsFP32: productsFP32AVX2, squaresFP32: squaresFP32AVX2,
 		productsFP16: productsFP16AVX2, squaresFP16: squaresFP16AVX2,
 		productsBF16: productsBF16AVX2, squaresBF16: squaresBF16AVX2,

@@ -5,7 +5,7 @@
 //	func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 //	     DI            SI                    R8                       CX DX
 //
-// R9 is the bytes of a vector to fetch, AX the place in a vector, BX the one in the query, R10 what is left of both.
+// R9 is the number of bytes to prefetch, AX points into the vector, BX into the query, and R10 is the remaining length.
 #define ARGUMENTS \
 	MOVQ out+0(FP), DI     \
 	MOVQ query+8(FP), SI   \
@@ -13,8 +13,8 @@
 	MOVQ n+24(FP), CX      \
 	MOVQ size+32(FP), DX
 
-// PREFETCH asks for the first bytes of each vector. Behind 1024 the processor has seen where this leads; kernels that
-// use NEXT ask for fewer. A vector may begin in the middle of a cache line, and then has one line more.
+// PREFETCH prefetches up to 1024 bytes of each vector; after that the hardware prefetcher takes over. Kernels that
+// use NEXT prefetch less. A vector that starts in the middle of a cache line spans one more line.
 #define PREFETCH(BYTES) \
 	MOVQ    $BYTES, R10       \
 	CMPQ    R9, R10           \
@@ -35,8 +35,8 @@ fetchLine:                    \
 	JMP     fetchVector       \
 fetched:
 
-// NEXT puts into R9 how far it is from the vector at AX to the next one; 0 for the last one. A kernel that asks for the
-// lines of the next vector while it multiplies has the memory and the processor work at the same time.
+// NEXT sets R9 to the offset from the vector at AX to the next vector, or to 0 for the last vector. Kernels use it to
+// prefetch the next vector while they process the current one.
 #define NEXT \
 	LEAQ    8(R8), R9 \
 	TESTQ   CX, CX    \
@@ -52,14 +52,14 @@ fetched:
 	VHADDPS X0, X0, X0      \
 	VMOVSS  X0, (DI)
 
-// The kernels for floats differ in few things, which are the arguments of FLOATS:
+// FLOATS generates a floating-point kernel from these arguments:
 //
-//	LANES          numbers in a register, as they are multiplied
-//	BYTES          the size of a number
-//	LOAD, LOAD1    n numbers, or one, at an address, to a register
-//	ADD, ADD1      the products to the sums in a register, or the squares of the differences
-//	PLUS           to add two registers
-//	STORE          the total of Y0 to where the distance belongs
+//	LANES          components per register during the computation
+//	BYTES          the size of a component
+//	LOAD, LOAD1    load LANES components, or one component, into a register
+//	ADD, ADD1      add the products, or the squared differences, to an accumulator
+//	PLUS           adds two registers
+//	STORE          stores the horizontal sum of Y0 in the output
 #define FLOATS(LANES, BYTES, LOAD, LOAD1, ADD, ADD1, PLUS, STORE) \
 	ARGUMENTS                  \
 	MOVQ DX, R9                \
@@ -189,7 +189,7 @@ TEXT ·productsFP64AVX2(SB), NOSPLIT, $0-40
 TEXT ·squaresFP64AVX2(SB), NOSPLIT, $0-40
 	FLOATS(4, 8, LOAD_FP64, LOAD1_FP64, SQUARES64, SQUARE64, VADDPD, STORE64)
 
-// FLOATS512 is FLOATS for FP32 in registers of 512 bits. The mask K1 has the last dimensions.
+// FLOATS512 is FLOATS for FP32 in registers of 512 bits. The mask K1 selects the trailing dimensions.
 #define FLOATS512(ADD) \
 	ARGUMENTS                \
 	LEAQ  (DX*4), R9         \
@@ -263,7 +263,7 @@ TEXT ·squaresFP32AVX512(SB), NOSPLIT, $0-40
 
 TEXT ·productsINT8AVX2(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	LEAQ 4(DX), R9 // and the beginning of its scale or sums
+	LEAQ 4(DX), R9 // include the start of the trailer
 	PREFETCH(192)
 vector:
 	DECQ CX
@@ -293,7 +293,7 @@ by32:
 	JGE  by32
 sixteen:
 	PREFETCHT0 3(AX)(R9*1) // the scale
-	ADDQ $16, R10 // the rest, less 16
+	ADDQ $16, R10 // remaining length minus 16
 	JLT  ones
 	VPMOVSXBW (BX), Y4
 	VPMOVSXBW (AX), Y6
@@ -303,7 +303,7 @@ sixteen:
 	ADDQ $16, BX
 	SUBQ $16, R10
 ones:
-	ADDQ $15, R10 // the rest, less 1
+	ADDQ $15, R10 // remaining length minus 1
 	JLT  sum
 by1:
 	MOVBLSX (BX), R11
@@ -331,7 +331,7 @@ done:
 	RET
 
 // Q8_PRODUCTS adds the products of 32 numbers of a vector and those of the query in Y4 to the sums in a register.
-// VPMADDUBSW wants one factor without a sign, so the query gets the vector's signs.
+// VPMADDUBSW needs one unsigned factor, so the vector's signs are transferred to the query.
 #define Q8_PRODUCTS(vector, sums) \
 	VMOVDQU    (vector)(R10*1), Y5 \
 	VPSIGNB    Y5, Y4, Y6          \
@@ -342,22 +342,22 @@ done:
 
 #define Q8_FOUR Q8_PRODUCTS(AX, Y0); Q8_PRODUCTS(BX, Y1); Q8_PRODUCTS(R11, Y2); Q8_PRODUCTS(R12, Y3)
 
-// FETCH_NEXT asks for the line at R10 of four vectors, whose addresses R9 points to.
+// FETCH_NEXT prefetches the cache line at offset R10 of the four vectors whose addresses R9 points to.
 #define FETCH_NEXT \
 	MOVQ (R9), R13;   PREFETCHT0 (R13)(R10*1) \
 	MOVQ 8(R9), R13;  PREFETCHT0 (R13)(R10*1) \
 	MOVQ 16(R9), R13; PREFETCHT0 (R13)(R10*1) \
 	MOVQ 24(R9), R13; PREFETCHT0 (R13)(R10*1)
 
-// 32 bytes from lastBytes+n on are a mask for the last n of them.
+// The 32 bytes at lastBytes+n are a mask that selects the last n bytes of a register.
 DATA lastBytes<>+32(SB)/8, $-1
 DATA lastBytes<>+40(SB)/8, $-1
 DATA lastBytes<>+48(SB)/8, $-1
 DATA lastBytes<>+56(SB)/8, $-1
 GLOBL lastBytes<>(SB), RODATA|NOPTR, $64
 
-// This kernel measures four vectors at a time, at AX, BX, R11 and R12. The last four may overlap those before them, as
-// may the last 32 dimensions. R10 is the place in all five, and CX points to the addresses of the last four.
+// This kernel handles four vectors at a time, at AX, BX, R11 and R12. The last four may overlap those before them, as
+// may the last 32 dimensions. R10 is the current offset, and CX points to the addresses of the last four.
 TEXT ·productsQ8AVX2(SB), NOSPLIT, $0-40
 	ARGUMENTS
 	CMPQ CX, $4
@@ -374,7 +374,7 @@ many:
 	ANDQ $31, AX
 	LEAQ lastBytes<>(SB), BX
 	VMOVDQU (BX)(AX*1), Y9
-	VPAND -32(SI)(DX*1), Y9, Y9 // what is left of the query behind its last whole register
+	VPAND -32(SI)(DX*1), Y9, Y9 // the tail of the query, after its last full register
 	SUBQ $32, DX
 	LEAQ 32(R8), R9
 	CMPQ R9, CX
@@ -388,7 +388,7 @@ four:
 	MOVQ 8(R8), BX
 	MOVQ 16(R8), R11
 	MOVQ 24(R8), R12
-	LEAQ 64(R8), R9 // the four behind the next four
+	LEAQ 64(R8), R9 // the batch after the next one
 	CMPQ R9, CX
 	CMOVQHI CX, R9
 	VPXOR Y0, Y0, Y0
@@ -424,7 +424,7 @@ sum:
 	VPADDD X1, X0, X0
 	VMOVDQU X0, (DI)
 	MOVQ CX, AX
-	SUBQ R8, AX // eight times the vectors that are left
+	SUBQ R8, AX // 8 * the number of remaining vectors
 	JEQ  done
 	MOVQ $32, BX
 	CMPQ AX, BX
@@ -438,10 +438,10 @@ done:
 	RET
 
 // VPDPBUSD multiplies unsigned bytes by signed ones and adds four products to each sum. So 128 is added to each byte of
-// the vector, and 128 times the sum of the query taken away at the end.
+// the vector, and 128 times the sum of the query is subtracted at the end.
 TEXT ·productsINT8VNNI(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	LEAQ  4(DX), R9 // and the beginning of its scale or sums
+	LEAQ  4(DX), R9 // include the start of the trailer
 	PREFETCH(1024)
 	MOVQ  DX, AX
 	ANDQ  $63, AX
@@ -462,7 +462,7 @@ queryBy64:
 	SUBQ $64, R10
 	JGE  queryBy64
 queryLast:
-	VMOVDQU8.Z (BX), K1, Z10 // stays for all vectors
+	VMOVDQU8.Z (BX), K1, Z10 // reused for all vectors
 	VPDPBUSD Z10, Z8, Z9
 vector:
 	DECQ CX
@@ -484,7 +484,7 @@ by128:
 	SUBQ $128, R10
 	JGE  by128
 sixtyFour:
-	ADDQ $64, R10 // the rest, less 64
+	ADDQ $64, R10 // remaining length minus 64
 	JLT  last
 	VPXORQ (AX), Z8, Z4
 	VPDPBUSD (BX), Z4, Z0

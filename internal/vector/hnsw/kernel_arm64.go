@@ -6,15 +6,15 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// supported are the sets of kernels that this processor can run. What is not said here is left to the compiler: it has
-// instructions of its own that count bits, and doubles are two in a register only.
+// supported returns the assembly kernel sets that this CPU can run. BIN and FP64 use the portable kernels: the compiler
+// already emits popcount instructions, and a NEON register holds only two float64 values.
 func supported() []kernelSet {
 	if !cpu.ARM64.HasASIMDDP {
 		return nil
 	}
 	neon := portable
 	neon.name = "NEON"
-	for m, k := range map[measure]kernel{
+	for m, k := range map[kernelOp]kernel{
 		productsFP32: productsFP32NEON, squaresFP32: squaresFP32NEON,
 		productsFP16: productsFP16NEON, squaresFP16: squaresFP16NEON,
 		productsBF16: productsBF16NEON, squaresBF16: squaresBF16NEON,

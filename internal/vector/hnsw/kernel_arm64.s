@@ -5,7 +5,7 @@
 //	func(out *float32, query unsafe.Pointer, vectors *unsafe.Pointer, n, size int)
 //	     R0            R1                    R2                       R3 R4
 //
-// R5 is the bytes of a vector to fetch, R6 the place in a vector, R7 the one in the query, R8 what is left of both.
+// R5 is the number of bytes to prefetch, R6 points into the vector, R7 into the query, and R8 is the remaining length.
 #define ARGUMENTS \
 	MOVD out+0(FP), R0     \
 	MOVD query+8(FP), R1   \
@@ -13,8 +13,8 @@
 	MOVD n+24(FP), R3      \
 	MOVD size+32(FP), R4
 
-// PREFETCH asks for the first 1024 bytes of each vector. From there on the processor has seen where this leads.
-// A vector may begin in the middle of a cache line, and then has one line more.
+// PREFETCH prefetches up to 1024 bytes of each vector; after that the hardware prefetcher takes over.
+// A vector that starts in the middle of a cache line spans one more line.
 #define PREFETCH \
 	MOVD $1024, R8         \
 	CMP  R8, R5            \
@@ -35,7 +35,7 @@ fetchLine:                 \
 	B    fetchVector       \
 fetched:
 
-// The assembler does not know these.
+// The Go assembler does not support these instructions.
 #define FADDP(m, n, d) WORD $(0x6E20D400 | m<<16 | n<<5 | d) // FADDP Vd.4S, Vn.4S, Vm.4S
 #define SDOT(m, n, d)  WORD $(0x4E809400 | m<<16 | n<<5 | d) // SDOT Vd.4S, Vn.16B, Vm.16B
 #define FCVTL(n, d)    WORD $(0x0E217800 | n<<5 | d)         // FCVTL Vd.4S, Vn.4H
@@ -43,13 +43,13 @@ fetched:
 #define SHLL(n, d)     WORD $(0x2E613800 | n<<5 | d)         // SHLL Vd.4S, Vn.4H, #16
 #define SHLL2(n, d)    WORD $(0x6E613800 | n<<5 | d)         // SHLL2 Vd.4S, Vn.8H, #16
 
-// The kernels for floats differ in few things, which are the arguments of FLOATS:
+// FLOATS generates a floating-point kernel from these arguments:
 //
 //	SHIFT      log2 of the size of a number in bytes
-//	LOAD16     16 numbers of the vector to V4 to V7, 16 of the query to V8 to V11
-//	LOAD4      4 of each to V4 and V8
-//	LOAD1      one of each to F4 and F8
-//	ADD, ADD1  the products to the sums in a register, or the squares of the differences
+//	LOAD16     loads 16 components of the vector into V4-V7, and 16 of the query into V8-V11
+//	LOAD4      loads 4 components of each into V4 and V8
+//	LOAD1      loads one component of each into F4 and F8
+//	ADD, ADD1  add the products, or the squared differences, to an accumulator
 #define FLOATS(SHIFT, LOAD16, LOAD4, LOAD1, ADD, ADD1) \
 	ARGUMENTS                    \
 	LSL  $SHIFT, R4, R5          \
@@ -107,7 +107,7 @@ done:                          \
 
 #define PRODUCTS(a, b, sum) VFMLA a.S4, b.S4, sum.S4
 #define PRODUCT             FMADDS F4, F12, F8, F12
-// SQUARES subtracts a, 1 times.
+// SQUARES computes b - a as b - a*1, with the ones in V13.
 #define SQUARES(a, b, sum)  VFMLS a.S4, V13.S4, b.S4; VFMLA b.S4, b.S4, sum.S4
 #define SQUARE              FSUBS F4, F8, F8; FMADDS F8, F12, F8, F12
 
@@ -117,7 +117,7 @@ done:                          \
 #define LOAD4_FP32 VLD1.P 16(R6), [V4.S4]; VLD1.P 16(R7), [V8.S4]
 #define LOAD1_FP32 FMOVS.P 4(R6), F4; FMOVS.P 4(R7), F8
 
-// Numbers of 16 bits are made wider by one instruction for the lower four of a register, and one for the upper four.
+// 16-bit components are widened by two instructions, one for each half of a register.
 #define LOAD16_HALVES(LOWER, UPPER) \
 	VLD1.P 32(R6), [V16.H8, V17.H8] \
 	VLD1.P 32(R7), [V18.H8, V19.H8] \
@@ -169,7 +169,7 @@ TEXT ·squaresBF16NEON(SB), NOSPLIT, $0-40
 
 TEXT ·productsINT8NEON(SB), NOSPLIT, $0-40
 	ARGUMENTS
-	ADD  $4, R4, R5 // and the beginning of its scale or sums
+	ADD  $4, R4, R5 // include the start of the trailer
 	PREFETCH
 vector:
 	CBZ  R3, done
@@ -190,14 +190,14 @@ by32:
 	SUBS $32, R8
 	BGE  by32
 sixteen:
-	ADDS $16, R8 // the rest, less 16
+	ADDS $16, R8 // remaining length minus 16
 	BLT  ones
 	VLD1.P 16(R6), [V4.B16]
 	VLD1.P 16(R7), [V8.B16]
 	SDOT(4, 8, 0)
 	SUB  $16, R8
 ones:
-	ADDS $15, R8 // the rest, less 1
+	ADDS $15, R8 // remaining length minus 1
 	BLT  sum
 by1:
 	MOVB.P 1(R6), R10

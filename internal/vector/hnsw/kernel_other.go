@@ -2,5 +2,5 @@
 
 package hnsw
 
-// supported are the sets of kernels that this processor can run beside the portable one.
+// supported returns nil, because this architecture has no assembly kernels.
 func supported() []kernelSet { return nil }

@@ -10,29 +10,29 @@ import (
 	"vermilion/internal/base/float16"
 )
 
-// TestKernelsAgree judges every set of kernels of this processor by the portable one, at all sizes around those at
-// which they change their step, and with vectors at any address.
+// TestKernelsAgree compares each assembly kernel with the portable one, at all sizes around its loop boundaries and
+// with unaligned vectors.
 func TestKernelsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	const most, n = 300, 13
-	room := make([]byte, (n+1)*(most*8+64))
-	for i := range room {
-		room[i] = byte(r.Uint32())
+	const limit, n = 300, 13
+	buf := make([]byte, (n+1)*(limit*8+64))
+	for i := range buf {
+		buf[i] = byte(r.Uint32())
 	}
 	for _, set := range supported() {
-		for size := 1; size <= most; size++ {
-			compareKernels(t, r, set, room, size, 1+size%n)
+		for size := 1; size <= limit; size++ {
+			compareKernels(t, r, set, buf, size, 1+size%n)
 		}
 	}
 }
 
-func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, room []byte, size, n int) {
+func compareKernels(t *testing.T, r *rand.Rand, set kernelSet, buf []byte, size, n int) {
 	t.Helper()
 	var at []unsafe.Pointer
 	for i := range n + 1 {
-		at = append(at, unsafe.Pointer(&room[i*(len(room)/(n+1))+r.IntN(8)*8]))
+		at = append(at, unsafe.Pointer(&buf[i*(len(buf)/(n+1))+r.IntN(8)*8]))
 	}
-	for m := range measures {
+	for m := range numKernelOps {
 		for _, p := range at {
 			for i := range size {
 				x := r.NormFloat64()
@@ -77,7 +77,7 @@ func BenchmarkKernel(b *testing.B) {
 		for m, k := range set.kernels {
 			for _, size := range []int{128, 768} {
 				words := size
-				if measure(m) == differingBits {
+				if kernelOp(m) == differingBits {
 					words /= 64
 				}
 				var at []unsafe.Pointer

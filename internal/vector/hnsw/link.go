@@ -7,14 +7,14 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Link links as many of the vectors that wait for it as most says, and returns how many are left, those included that
-// others are linking at this moment. Before Relink it does nothing.
-func (g *Graph) Link(most int) (left int) {
-	if g.postponed.Load() != 0 {
+// Link inserts up to limit pending vectors into the graph. It returns the number still pending, including those that
+// other goroutines are linking. Between DeferLinking and RestoreLinks it does nothing.
+func (g *Graph) Link(limit int) (left int) {
+	if g.deferredFrom.Load() != 0 {
 		return 0
 	}
-	for ; most > 0; most-- {
-		s := g.enter() // before it takes a node, so that the node's place stays its own
+	for ; limit > 0; limit-- {
+		s := g.enter() // before dequeuing a node, so that the node's slot cannot be reused
 		if s == nil {
 			return 0
 		}
@@ -24,25 +24,25 @@ func (g *Graph) Link(most int) (left int) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.waiting.left()
+	return g.pending.len()
 }
 
 // OnLinkPanic makes Link recover from a panic and call failed with it, without holding a lock. The links may be
 // inconsistent afterwards, so this is only for a graph that its owner can discard. Call it before the first Add.
 func (g *Graph) OnLinkPanic(failed func(*crash.Panic)) { g.onPanic = failed }
 
-// linkOne links the next waiting vector and ends the search s. It reports whether it has linked one.
+// linkOne links the next pending vector and releases s. It reports whether there was such a vector.
 func (g *Graph) linkOne(s *searcher) (linked bool) {
 	defer s.leave()
 	if g.onPanic != nil {
 		defer g.recoverLink()
 	}
-	n, effort := g.takeWaiting()
+	n, ef := g.takePending()
 	if n == 0 {
 		return false
 	}
 	s.refresh(g)
-	s.link(g, n, effort)
+	s.link(g, n, ef)
 	return true
 }
 
@@ -55,32 +55,33 @@ func (g *Graph) recoverLink() {
 	g.onPanic(crash.Recovered(reason))
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.waiting.forget()
+	g.pending.reset()
 }
 
-// takeWaiting returns the next node to link, or 0, and the effort of the search for its neighbours.
-func (g *Graph) takeWaiting() (n Node, effort int) {
+// takePending dequeues the next node to link and returns it with its efConstruction. n is 0 if there is none.
+func (g *Graph) takePending() (n Node, ef int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	n = g.waiting.take()
-	effort, own := g.efforts[n]
+	n = g.pending.take()
+	ef, own := g.efByNode[n]
 	if !own {
-		return n, min(g.Options().EFConstruction, mostEffort)
+		return n, min(g.Options().EFConstruction, maxEFConstruction)
 	}
-	delete(g.efforts, n)
-	return n, effort
+	delete(g.efByNode, n)
+	return n, ef
 }
 
-// refresh has the search see what the graph has now.
+// refresh switches the searcher to the graph's current view.
 func (s *searcher) refresh(g *Graph) {
 	s.view = g.store.view.Load()
-	if n := int(s.view.places)/64 + 1; n > len(s.marks) {
-		s.marks = make([]uint64, n+n/4)
+	if n := int(s.view.slots)/64 + 1; n > len(s.visited) {
+		s.visited = make([]uint64, n+n/4)
 	}
 }
 
-// link finds neighbours for a node on each of its levels, without the lock, and then links them.
-func (s *searcher) link(g *Graph, n Node, effort int) {
+// link inserts n into the graph (INSERT, algorithm 1 of the paper). It selects neighbors on each level without the
+// lock, then takes the lock to create the links.
+func (s *searcher) link(g *Graph, n Node, ef int) {
 	level := int(s.view.state(n).load() & levelBits)
 	s.exhaustive = g.Len() <= s.view.options.M/2+1
 	for done := false; !done; {
@@ -90,8 +91,8 @@ func (s *searcher) link(g *Graph, n Node, effort int) {
 			s.chosen[l] = s.chosen[l][:0]
 		}
 		for l := min(level, top); l >= 0; l-- {
-			s.walkQuickly(l, effort)
-			s.chosen[l] = s.choose(s.chosen[l], n, l)
+			s.searchLevelQuantized(l, ef)
+			s.chosen[l] = s.selectNeighbors(s.chosen[l], n, l)
 		}
 		duplicate := Node(0)
 		if !s.exhaustive {
@@ -101,35 +102,35 @@ func (s *searcher) link(g *Graph, n Node, effort int) {
 	}
 }
 
-// choice is a node to be linked with another one, and the neighbour that it gives up for that, or 0.
+// choice is a selected neighbor. If its link list is full, victim is the neighbor that it drops; otherwise victim is 0.
 type choice struct {
 	candidate
 	victim Node
 }
 
-// choose appends those of the queue to chosen, which is empty, that are to be neighbours of n on a level: the nearest
-// first, and none that is nearer to one that was taken than to n, because the way leads over that one. So there are
-// neighbours in each direction. On level 0 they are three quarters of what has room, so that some is left for nodes
-// that come later. In a graph of a few nodes all are chosen, as in Redis.
+// selectNeighbors picks the neighbors of n on a level from the queue and appends them to chosen, which must be empty.
+// It uses the diversity heuristic (algorithm 4 of the paper): candidates are taken nearest first, and a candidate is
+// skipped if it is nearer to an already selected neighbor than to n. On level 0 it fills three quarters of the links,
+// to leave space for later nodes. In a very small graph it selects all nodes, as Redis does.
 //
-// Vectors that are the same as n but for rounding show no direction. They get few links and drive nobody away; else a
-// thousand of them would know each other only, and a search that comes there would not get out again.
-func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
-	most, duplicates := s.view.options.M, 0
+// Near-duplicates of n get only a few links and do not exclude other candidates. Otherwise a large group of
+// near-duplicates would link only to each other, and a search could not leave the group.
+func (s *searcher) selectNeighbors(chosen []choice, n Node, level int) []choice {
+	limit, duplicates := s.view.options.M, 0
 	if level == 0 {
-		most += most / 2
+		limit += limit / 2
 	}
 	s.collect(n)
-	_, distances := s.measure(s.query)
-	own := distances[0] // which the next call of measure overwrites
+	_, distances := s.computeDistances(s.query)
+	own := distances[0] // copied, because the next computeDistances overwrites the slice
 	for _, c := range s.queue {
-		c &^= followed
+		c &^= expanded
 		m := c.node()
 		if m == n {
 			continue
 		}
-		if s.view.areDuplicates(own, c) {
-			if links := s.view.links(m, level); duplicates < most/3 && degree(links) < len(links) {
+		if s.view.isNearDuplicate(own, c) {
+			if links := s.view.links(m, level); duplicates < limit/3 && degree(links) < len(links) {
 				chosen = append(chosen, choice{c, 0})
 				duplicates++
 			}
@@ -138,65 +139,66 @@ func (s *searcher) choose(chosen []choice, n Node, level int) []choice {
 		if !s.exhaustive && s.hasNearer(m, c, chosen[duplicates:]) {
 			continue
 		}
-		if victim, ok := s.makeRoom(m, c, level, s.view.options.M/2); ok {
+		if victim, ok := s.findVictim(m, c, level, s.view.options.M/2); ok {
 			chosen = append(chosen, choice{c, victim})
 		}
-		if len(chosen) == most {
+		if len(chosen) == limit {
 			break
 		}
 	}
 	return chosen
 }
 
-// rounding is more than what two ways to compute an angle differ by.
-const rounding = 1e-6
+// epsilon is an upper bound on the rounding difference between two computations of a cosine distance.
+const epsilon = 1e-6
 
-// areDuplicates says whether a node at some distance has the vector of another one, which is so far from itself.
-func (v *view) areDuplicates(own float32, c candidate) bool {
+// isNearDuplicate reports whether candidate c equals the query node up to rounding. own is the distance from the query
+// node to itself.
+func (v *view) isNearDuplicate(own float32, c candidate) bool {
 	switch d := c.distance(); v.options.Metric {
 	case L2:
 		return d == 0
-	case IP: // a longer vector is nearer than the same one
-		return d <= own+rounding && v.distance(c.node(), v.vector(c.node())) >= own-rounding
+	case IP: // a longer vector can be nearer than an identical one
+		return d <= own+epsilon && v.distance(c.node(), v.vector(c.node())) >= own-epsilon
 	default:
-		return d < own+rounding
+		return d < own+epsilon
 	}
 }
 
-// hasNearer says whether m is nearer to one of those that were chosen than c says.
+// hasNearer reports whether m is nearer to any node in chosen than to the query. c holds its distance to the query.
 func (s *searcher) hasNearer(m Node, c candidate, chosen []choice) bool {
 	for _, other := range chosen {
 		s.collect(other.node())
 	}
-	_, distances := s.measure(s.view.vector(m))
+	_, distances := s.computeDistances(s.view.vector(m))
 	return slices.ContainsFunc(distances, func(d float32) bool { return d < c.distance() })
 }
 
-// makeRoom finds the neighbour that m can give up for another one: the farthest that is farther than that and has more
-// than enough links. It is 0 if m has room.
-func (s *searcher) makeRoom(m Node, than candidate, level, enough int) (victim Node, ok bool) {
+// findVictim returns the link that m can drop in favor of the candidate than: its farthest neighbor that is farther
+// than the candidate and has more than minDegree links. If m has a free link, findVictim returns 0 and true.
+func (s *searcher) findVictim(m Node, than candidate, level, minDegree int) (victim Node, ok bool) {
 	links := s.view.links(m, level)
 	if degree(links) < len(links) {
 		return 0, true
 	}
 	for i := range links {
-		if other := atomic.LoadUint32(&links[i]); other != 0 && other < s.view.places {
+		if other := atomic.LoadUint32(&links[i]); other != 0 && other < s.view.slots {
 			s.collect(Node(other))
 		}
 	}
 	worst := candidate(0)
-	nodes, distances := s.measure(s.view.vector(m))
+	nodes, distances := s.computeDistances(s.view.vector(m))
 	for i, d := range distances {
 		c := candidateOf(d, nodes[i])
-		if c > max(than, worst) && degree(s.view.links(nodes[i], level)) > enough {
+		if c > max(than, worst) && degree(s.view.links(nodes[i], level)) > minDegree {
 			worst = c
 		}
 	}
 	return worst.node(), worst != 0
 }
 
-// connectAll links a node with its duplicate if it has one, or else with those that were chosen for it. It says no if
-// another search is needed, because the graph had no links when that for the node began.
+// connectAll takes the lock and links n to its duplicate, if it has one, or else to the selected neighbors. It returns
+// false if the search must be repeated, because the graph was empty when the search started but no longer is.
 func (g *Graph) connectAll(s *searcher, n, duplicate Node, own, top int) (done bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -212,19 +214,19 @@ func (g *Graph) connectAll(s *searcher, n, duplicate Node, own, top int) (done b
 	if duplicate != 0 && s.view.isUnlinked(n) && g.chain(s, n, duplicate) {
 		own = 0
 	} else {
-		for level, near := range s.chosen {
-			for _, c := range near {
+		for level, neighbors := range s.chosen {
+			for _, c := range neighbors {
 				g.connect(s, n, c, level)
 			}
 		}
 	}
 	links := s.view.links(n, 0)
 	for i := 0; i < len(s.queue) && links[0] == 0; i++ {
-		g.squeezeIn(s, n, s.queue[i].node())
+		g.forceLink(s, n, s.queue[i].node())
 	}
-	g.waiting.remove(n)
-	if entry != 0 && links[0] == 0 { // those that were found are deleted
-		g.waiting.add(n)
+	g.pending.remove(n)
+	if entry != 0 && links[0] == 0 { // all candidates have been deleted
+		g.pending.add(n)
 		return true
 	}
 	if entry == 0 || own > highest {
@@ -234,7 +236,7 @@ func (g *Graph) connectAll(s *searcher, n, duplicate Node, own, top int) (done b
 	return true
 }
 
-// connect links n with a node that was chosen for it, unless that has changed meanwhile.
+// connect links n to a selected neighbor. It checks the choice again, because the graph may have changed since.
 func (g *Graph) connect(s *searcher, n Node, c choice, level int) {
 	m := c.node()
 	if !s.view.has(m, level) {
@@ -245,33 +247,33 @@ func (g *Graph) connect(s *searcher, n Node, c choice, level int) {
 		return
 	}
 	if degree(links) == len(links) {
-		victim, ok, enough := c.victim, true, s.view.options.M/2
-		if !slices.Contains(links, uint32(victim)) || degree(s.view.links(victim, level)) <= enough {
-			if victim, ok = s.makeRoom(m, c.candidate, level, enough); !ok {
+		victim, ok, minDegree := c.victim, true, s.view.options.M/2
+		if !slices.Contains(links, uint32(victim)) || degree(s.view.links(victim, level)) <= minDegree {
+			if victim, ok = s.findVictim(m, c.candidate, level, minDegree); !ok {
 				return
 			}
 		}
 		g.disconnect(s.view, m, victim, level)
 	}
-	g.join(s.view, n, m, level)
+	g.addLink(s.view, n, m, level)
 }
 
-// squeezeIn links n with m on level 0 although n is farther than all neighbours of m, or these have few links: a node
-// without links would not be found.
-func (g *Graph) squeezeIn(s *searcher, n, m Node) {
+// forceLink links n to m on level 0, even if n is farther than all neighbors of m or these neighbors have few links.
+// Without any link, n would be unreachable.
+func (g *Graph) forceLink(s *searcher, n, m Node) {
 	if m == n || !s.view.has(m, 0) {
 		return
 	}
 	links := s.view.links(m, 0)
-	if victim, ok := s.makeRoom(m, 0, 0, 1); !ok {
-		m = Node(links[0]) // it has no other link than that with m, and so it has room
+	if victim, ok := s.findVictim(m, 0, 0, 1); !ok {
+		m = Node(links[0]) // this neighbor's only link is to m, so it has a free one
 	} else if victim != 0 {
 		g.disconnect(s.view, m, victim, 0)
 	}
-	g.join(s.view, n, m, 0)
+	g.addLink(s.view, n, m, 0)
 }
 
-// degree is how many links there are. They come first.
+// degree returns the number of links in use. Used links precede unused ones, so it uses binary search.
 func degree(links []uint32) (n int) {
 	for left := len(links); left > 0; {
 		half := (left + 1) / 2
@@ -283,8 +285,8 @@ func degree(links []uint32) (n int) {
 	return n
 }
 
-// join links two nodes that have room for it.
-func (g *Graph) join(v *view, a, b Node, level int) {
+// addLink links a and b in both directions. Both must have a free link.
+func (g *Graph) addLink(v *view, a, b Node, level int) {
 	g.preserve(a)
 	g.preserve(b)
 	to, from := v.links(a, level), v.links(b, level)
@@ -292,7 +294,7 @@ func (g *Graph) join(v *view, a, b Node, level int) {
 	atomic.StoreUint32(&from[degree(from)], uint32(a))
 }
 
-// disconnect takes a link away.
+// disconnect removes the link between a and b in both directions.
 func (g *Graph) disconnect(v *view, a, b Node, level int) {
 	g.preserve(a)
 	g.preserve(b)
@@ -300,7 +302,8 @@ func (g *Graph) disconnect(v *view, a, b Node, level int) {
 	removeLink(v.links(b, level), a)
 }
 
-// removeLink has the last link take the place of one. A search may see it twice, but never a hole.
+// removeLink overwrites the link to a node with the last link. A concurrent search may see the last link twice, but
+// never a gap.
 func removeLink(links []uint32, to Node) {
 	i, last := slices.Index(links, uint32(to)), degree(links)-1
 	atomic.StoreUint32(&links[i], links[last])

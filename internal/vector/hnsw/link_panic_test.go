@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// TestLinkPanic: a panic while linking reaches the owner, and leaves no lock, no backlog and no search behind.
+// TestLinkPanic checks that a panic during linking is reported to the owner and leaks no lock, backlog or searcher.
 func TestLinkPanic(t *testing.T) {
 	g := New(Options{Dim: 1, Metric: L2})
 	defer g.Close()
 	var got *crash.Panic
 	g.OnLinkPanic(func(p *crash.Panic) { got = p })
-	for i := range 2 * mostWaiting {
+	for i := range 2 * maxPending {
 		g.Add(Float32Bytes([]float32{float32(i)}))
 	}
 	g.Link(10)
@@ -25,7 +25,7 @@ func TestLinkPanic(t *testing.T) {
 	}
 }
 
-// TestSearchWithHugeK: the estimate of a walk's cost must not overflow.
+// TestSearchWithHugeK checks that the cost estimate of a traversal does not overflow.
 func TestSearchWithHugeK(t *testing.T) {
 	g := New(Options{Dim: 1, Metric: L2})
 	defer g.Close()

@@ -14,48 +14,48 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Loader makes a graph of saved nodes. It trusts nothing that it is given: a search would follow a wrong link anywhere.
+// Loader builds a graph from saved nodes. It validates all input, because a search that follows a corrupt link would
+// read arbitrary memory.
 //
-// Nodes get their places in the order in which they come, so that memory is written from its beginning to its end. A
-// link may lead to a node that comes later. So links hold the alias of an ID at first, and Graph turns all of them into
-// nodes.
+// Nodes get their slots in input order, so that memory is written sequentially. A link may refer to a later node. Links
+// therefore hold aliases of the saved IDs until Finish translates them to nodes.
 type Loader struct {
-	g       *Graph           // nil when it was given away
-	most    int              // nodes that were announced
-	aliases []alias          // of the nodes that were added, in their order
-	high    map[uint64]alias // of the IDs that are not their own aliases
+	g       *Graph           // nil after Finish has returned it
+	count   int              // number of nodes announced to NewLoader
+	aliases []alias          // aliases of the added nodes, in order
+	high    map[uint64]alias // aliases of the IDs that are not their own alias
 
-	cleared  uint32         // places that growAhead has ready
-	clearing sync.WaitGroup // the goroutine that prepares the places behind them
+	cleared  uint32         // number of slots that growAhead has finished preparing
+	clearing sync.WaitGroup // tracks the goroutine that prepares further slots
 
-	// balance is 0 when each link that was added has its counterpart: one adds a number, the other subtracts it, and
-	// the numbers can't be foretold.
+	// balance is 0 if every link has a reverse link. A link adds a salted hash of its endpoints, and the reverse link
+	// subtracts the same hash.
 	balance uint64
 	salt    [2]uint64
 	surplus []surplus
-	sorted  []uint64 // scratch: a node's links on a level
+	sorted  []uint64 // scratch space for findDuplicateID
 }
 
-// alias stands for an ID in the 32 bits of a link, and is never 0. An ID between 0 and highAliases is its own alias;
-// the others are counted, from highAliases on.
+// alias represents a saved ID in the 32 bits of a link, and is never 0. An ID in the range [1, highAliases) is its own
+// alias. Other IDs are numbered consecutively from highAliases.
 type alias uint32
 
 const highAliases = 1 << 31
 
-// surplus is a link for which node from has no room. In rare cases Redis gives a node more links than others have.
+// surplus is a link that does not fit in the link list of node from. Redis occasionally gives a node extra links.
 type surplus struct {
 	from  Node
 	to    alias
 	level int
 }
 
-// NewLoader begins to make a graph of n saved nodes.
+// NewLoader returns a Loader for a graph of n saved nodes.
 func NewLoader(o Options, n int) *Loader {
-	return &Loader{g: New(o), most: n, high: map[uint64]alias{}, salt: [2]uint64{rand.Uint64(), rand.Uint64()}}
+	return &Loader{g: New(o), count: n, high: map[uint64]alias{}, salt: [2]uint64{rand.Uint64(), rand.Uint64()}}
 }
 
-// Add adds a node, which may have links to nodes that come later. It keeps nothing of s. After an error the Loader can
-// only be closed.
+// Add adds a node, which may link to nodes that are added later. It does not retain s. After an error, only Close may
+// be called.
 func (l *Loader) Add(s *SavedNode) (Node, error) {
 	size := vectorBytes(l.g.Options())
 	switch {
@@ -63,64 +63,65 @@ func (l *Loader) Add(s *SavedNode) (Node, error) {
 		return 0, fmt.Errorf("vector %d has %d bytes instead of %d", s.ID, len(s.Vector), size)
 	case len(s.Links) < 1 || len(s.Links) > maxLevel+1:
 		return 0, fmt.Errorf("vector %d is on %d levels", s.ID, len(s.Links))
-	case len(l.aliases) >= min(l.most, maxRecords-1):
+	case len(l.aliases) >= min(l.count, maxRecords-1):
 		return 0, errors.New("more vectors than announced")
 	}
 	l.aliases = append(l.aliases, l.aliasOf(s.ID))
 	l.growAhead()
-	n := l.g.store.place()
-	v := l.settle(n, s)
+	n := l.g.store.allocNode()
+	v := l.initNode(n, s)
 	for level, ids := range s.Links {
 		if err := l.link(v.links(n, level), n, level, ids); err != nil {
 			return 0, fmt.Errorf("vector %d, level %d: %w", s.ID, level, err)
 		}
 	}
 	if len(s.Links[0]) == 0 {
-		l.g.waiting.add(n)
+		l.g.pending.add(n)
 	} else {
 		l.g.entry.raise(n, len(s.Links)-1)
 	}
 	return n, nil
 }
 
-// settle has a node live in its place, as yet without links. Nobody else sees the graph, so the Loader needs none of
-// the atomic instructions of store.settle, each of which waits until all that was written before has arrived.
-func (l *Loader) settle(n Node, s *SavedNode) *view {
+// initNode initializes the slot of n, except for its links. The graph is not shared yet, so initNode avoids the atomic
+// stores of store.initNode, each of which waits for all earlier writes.
+func (l *Loader) initNode(n Node, s *SavedNode) *view {
 	level := len(s.Links) - 1
 	x := state{norm: s.Norm, flags: uint32(level) | alive}
 	if len(s.Links[0]) > 0 {
 		x.flags |= linked
 	}
 	if level > 0 {
-		x.upper = l.g.store.takeRuns(level)
+		x.upper = l.g.store.allocRuns(level)
 	}
 	l.g.store.levels[level]++
 	v := l.g.store.view.Load()
 	*v.state(n) = x
 	code := unsafe.Slice((*byte)(v.vector(n)), v.stride)
 	clear(code[copy(code, s.Vector):])
-	if v.options.Type == Q8 && bytes.IndexByte(code, 0x80) >= 0 { // no server writes -128; see productsQ8
+	// no server writes -128, and productsQ8 cannot handle it
+	if v.options.Type == Q8 && bytes.IndexByte(code, 0x80) >= 0 {
 		copy(code, bytes.ReplaceAll(code, []byte{0x80}, []byte{0x81}))
 	}
-	v.finish(code, s.Scale)
+	v.writeTrailer(code, s.Scale)
 	return v
 }
 
-// A graph that has aheadFrom nodes is given memory ahead, aheadChunks at a time.
+// Once a graph has aheadFrom nodes, the Loader allocates chunks in advance, aheadChunks at a time.
 const (
 	aheadFrom   = 1 << 12
 	aheadChunks = 16
 )
 
-// growAhead sees to it that the next place is ready, and has another goroutine prepare the chunks that come next. The
-// system provides memory when it is first written to, which takes a third of the time of loading, or more.
+// growAhead ensures that the next slot is ready, and pre-faults the following chunks on another goroutine. Page faults
+// would otherwise take a third of the load time or more.
 func (l *Loader) growAhead() {
 	s := &l.g.store
 	for s.next >= aheadFrom && uint32(s.next) >= l.cleared {
 		l.clearing.Wait()
 		l.cleared = s.nodes.len()
 		var vectors, rests [][]byte
-		for i := 0; i < aheadChunks && int(s.nodes.len()) <= l.most; i++ {
+		for i := 0; i < aheadChunks && int(s.nodes.len()) <= l.count; i++ {
 			s.nodes.grow(func(v, rest []byte) { vectors, rests = append(vectors, v), append(rests, rest) })
 		}
 		l.clearing.Go(func() {
@@ -150,16 +151,16 @@ func (l *Loader) highAlias(id uint64) alias {
 	return a
 }
 
-// link fills the places for the links that the last node has on a level.
+// link fills links, the link list of the last added node on a level, with the aliases of ids.
 func (l *Loader) link(links []uint32, n Node, level int, ids []uint64) error {
-	if id, found := l.twice(ids); found {
+	if id, found := l.findDuplicateID(ids); found {
 		return fmt.Errorf("two links to vector %d", id)
 	}
 	own, balance := l.aliases[n-1], l.balance
 	for i, id := range ids {
 		other := l.aliasOf(id)
 		if other == own {
-			return errors.New("a link to itself")
+			return errors.New("vector links to itself")
 		}
 		balance += l.weight(own, other, level)
 		if i < len(links) {
@@ -173,8 +174,8 @@ func (l *Loader) link(links []uint32, n Node, level int, ids []uint64) error {
 	return nil
 }
 
-// twice finds an ID that is in a list twice. The list is only sorted if two IDs end with the same 12 bits.
-func (l *Loader) twice(ids []uint64) (id uint64, found bool) {
+// findDuplicateID returns an ID that occurs twice in ids. It sorts only if two IDs share their low 12 bits.
+func (l *Loader) findDuplicateID(ids []uint64) (id uint64, found bool) {
 	var seen [64]uint64
 	alike := uint64(0)
 	for _, id := range ids {
@@ -195,32 +196,33 @@ func (l *Loader) twice(ids []uint64) (id uint64, found bool) {
 	return 0, false
 }
 
-// weight is what a link adds to the balance. That the node to which it leads is there, and on its level, follows from
-// the counterpart.
+// weight returns the contribution of a link to the balance. The matching reverse link also proves that the target
+// exists on that level.
 func (l *Loader) weight(from, to alias, level int) uint64 {
-	back := uint64((int64(to) - int64(from)) >> 63) // all bits or none; the processor could not foretell a jump
+	back := uint64((int64(to) - int64(from)) >> 63) // all ones or zero; a branch would be unpredictable
 	pair := bits.RotateLeft64(uint64(from)<<32|uint64(to), int(back&32))
 	high, low := bits.Mul64(pair^l.salt[0], uint64(level+1)*0x9E3779B97F4A7C15^l.salt[1])
 	high, low = bits.Mul64(high^l.salt[1], low^l.salt[0])
 	return (high ^ low ^ back) - back
 }
 
-// begin notes that a node has its links. Searches begin with it if it is on the highest level.
-func (g *Graph) begin(v *view, n Node) {
+// markLinked marks n as linked, and makes it the entry point if it is above the current top level.
+func (g *Graph) markLinked(v *view, n Node) {
 	x := v.state(n)
 	x.store(x.load() | linked)
 	g.entry.raise(n, int(x.load()&levelBits))
 }
 
-// Finish returns the graph when all nodes were added. Vectors without links wait to be linked.
+// Finish returns the graph after all nodes have been added. Vectors without links are pending. It returns an error if
+// the node count is wrong, an ID occurs twice, or a link has no reverse link.
 func (l *Loader) Finish() (*Graph, error) {
 	switch {
-	case len(l.aliases) != l.most:
-		return nil, fmt.Errorf("%d vectors instead of %d", len(l.aliases), l.most)
+	case len(l.aliases) != l.count:
+		return nil, fmt.Errorf("found %d vectors, expected %d", len(l.aliases), l.count)
 	case l.balance != 0:
-		return nil, errors.New("a link between vectors that goes one way only")
+		return nil, errors.New("a link between vectors has no reverse link")
 	}
-	nodes, err := nodesOf(l.aliases)
+	nodes, err := indexAliases(l.aliases)
 	if err != nil {
 		return nil, err
 	}
@@ -231,53 +233,53 @@ func (l *Loader) Finish() (*Graph, error) {
 		}
 	}
 	for _, s := range l.surplus {
-		g.dropCounterpart(s.from, nodes.of(s.to), s.level)
+		g.dropReverseLink(s.from, nodes.of(s.to), s.level)
 	}
 	l.g = nil
-	g.count.Store(int64(l.most))
+	g.count.Store(int64(l.count))
 	return g, nil
 }
 
-// dropCounterpart takes away the counterpart of a link for which node from had no room.
-func (g *Graph) dropCounterpart(from, to Node, level int) {
+// dropReverseLink removes the reverse of a link that did not fit in the link list of node from.
+func (g *Graph) dropReverseLink(from, to Node, level int) {
 	v := g.store.view.Load()
 	links := v.links(to, level)
 	if !slices.Contains(links, uint32(from)) {
-		return // there was no room on either side
+		return // the link did not fit on either side
 	}
 	removeLink(links, from)
 	if level == 0 && links[0] == 0 {
-		g.wait(v, to)
+		g.requeue(v, to)
 	}
 }
 
-// nodesByAlias finds nodes. IDs are counted, so nearly all lie near the least one, and an array has those: to look for
-// each link in a map takes longer than all the rest of loading.
+// nodesByAlias maps aliases to nodes. IDs are sequential, so nearly all of them fit in an array that starts at the
+// smallest. A map lookup per link would take longer than the rest of loading.
 type nodesByAlias struct {
-	least alias
-	near  []Node // from least on
-	far   map[alias]Node
+	base alias
+	near []Node // indexed by alias - base
+	far  map[alias]Node
 
-	renamed bool // some aliases are not the numbers of their nodes
+	renamed bool // whether any alias differs from its node number
 }
 
-// nearSpread is how many entries the array has for each node, at most.
+// nearSpread limits the size of nodesByAlias.near, in entries per node.
 const nearSpread = 8
 
-// nodesOf is given the aliases of the nodes 1, 2 and so on.
-func nodesOf(aliases []alias) (*nodesByAlias, error) {
+// indexAliases builds the mapping. aliases[i] is the alias of node i+1.
+func indexAliases(aliases []alias) (*nodesByAlias, error) {
 	t := &nodesByAlias{far: map[alias]Node{}}
 	if len(aliases) != 0 {
-		t.least = slices.Min(aliases)
-		t.near = make([]Node, min(int(slices.Max(aliases)-t.least)+1, nearSpread*len(aliases)))
+		t.base = slices.Min(aliases)
+		t.near = make([]Node, min(int(slices.Max(aliases)-t.base)+1, nearSpread*len(aliases)))
 	}
 	for i, a := range aliases {
 		t.renamed = t.renamed || a != alias(i+1)
 		switch {
 		case t.of(a) != 0:
 			return nil, errors.New("two vectors with the same ID")
-		case int(a-t.least) < len(t.near):
-			t.near[a-t.least] = Node(i + 1)
+		case int(a-t.base) < len(t.near):
+			t.near[a-t.base] = Node(i + 1)
 		default:
 			t.far[a] = Node(i + 1)
 		}
@@ -285,22 +287,22 @@ func nodesOf(aliases []alias) (*nodesByAlias, error) {
 	return t, nil
 }
 
-// of is the node with an alias, or 0.
+// of returns the node with alias a, or 0.
 func (t *nodesByAlias) of(a alias) Node {
-	if i := int(a - t.least); i < len(t.near) {
+	if i := int(a - t.base); i < len(t.near) {
 		return t.near[i]
 	}
 	return t.far[a]
 }
 
-// translate replaces the aliases in a run of links by their nodes.
+// translate replaces the aliases in a link list with their nodes.
 func (t *nodesByAlias) translate(links []uint32) {
 	for i := 0; i < len(links) && links[i] != 0; i++ {
 		links[i] = uint32(t.of(alias(links[i])))
 	}
 }
 
-// Close frees what a Loader has whose graph was not asked for, or was refused. Otherwise it does nothing.
+// Close frees the partial graph, unless Finish has returned it.
 func (l *Loader) Close() {
 	l.clearing.Wait()
 	if l.g != nil {

@@ -56,7 +56,7 @@ func TestSavedGraphIsTheSame(t *testing.T) {
 	}
 }
 
-// TestLoadAnyIDs: the links lead to the same nodes, whatever IDs these have in the file.
+// TestLoadAnyIDs checks that links resolve to the same nodes regardless of the IDs in the file.
 func TestLoadAnyIDs(t *testing.T) {
 	o := Options{Dim: 5, M: 4}
 	for name, idOf := range map[string]func(uint64) uint64{
@@ -91,8 +91,8 @@ func TestLoadAnyIDs(t *testing.T) {
 	}
 }
 
-// TestLoadLargeGraph: a ring with so many nodes that memory is prepared ahead of them, which has been used before. The
-// file may end early, and new nodes find clean places behind the last one.
+// TestLoadLargeGraph loads a ring that is large enough for growAhead, into previously used memory. It also checks
+// truncated input, and that nodes added after loading get clean slots.
 func TestLoadLargeGraph(t *testing.T) {
 	const n = 5 * aheadFrom
 	o, all := Options{Dim: 200, M: 4}, make([]SavedNode, n)
@@ -127,7 +127,7 @@ func TestLoadLargeGraph(t *testing.T) {
 	}
 }
 
-// TestLoadMoreLinks: nodes with more links than there is room for lose some, and their neighbours as well.
+// TestLoadMoreLinks checks that links beyond a node's capacity are dropped in both directions.
 func TestLoadMoreLinks(t *testing.T) {
 	all := savedGraph(t, Options{Dim: 5, M: 16}, 200)
 	g, err := load(Options{Dim: 5, M: 4}, all)
@@ -138,7 +138,7 @@ func TestLoadMoreLinks(t *testing.T) {
 	g.check(t)
 }
 
-// TestLoadBadGraphs changes a saved graph in one place.
+// TestLoadBadGraphs checks that a saved graph with a single corruption is rejected.
 func TestLoadBadGraphs(t *testing.T) {
 	o := Options{Dim: 5, M: 4}
 	for name, spoil := range map[string]func(all []SavedNode) []SavedNode{
@@ -170,7 +170,7 @@ func TestLoadBadGraphs(t *testing.T) {
 	}
 }
 
-// TestLoadAnnouncedNodes: nodes that are only named by others take no memory.
+// TestLoadAnnouncedNodes checks that nodes which occur only as link targets use no memory.
 func TestLoadAnnouncedNodes(t *testing.T) {
 	o := Options{Dim: 1, M: 4096}
 	l := NewLoader(o, 1<<20)

@@ -10,41 +10,41 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// memory is where all graphs of the process have their arrays: as many arenas as it takes, so that a graph can be
-// larger than one of them. Graphs ask for large pieces and seldom.
+// memory holds the arenas that all graphs of the process share. Arenas are added as needed, so a graph can be larger
+// than one arena. Allocations are large and rare, so one mutex is enough.
 var memory struct {
 	sync.Mutex
-	arenas []*arena.Arena
-	unused int  // bytes that became free since the system got some back
-	ending bool // releaseIdle will be called
+	arenas           []*arena.Arena
+	unused           int  // bytes freed since the last purge
+	releaseScheduled bool // whether a call of releaseIdle is scheduled
 }
 
 const (
-	leastArena = 64 << 20 // bytes: an address space in which less is left can't take more vectors
-	purgeStep  = 4 << 20  // bytes
+	minArenaSize = 64 << 20 // smallest arena to try when address space is short, in bytes
+	purgeStep    = 4 << 20  // freed bytes that trigger a purge
 )
 
-// block is a piece of memory.
+// block is an allocation in an arena.
 type block struct {
 	in   *arena.Arena
 	ref  arena.Ref
 	p    unsafe.Pointer
-	size int // bytes that it takes
+	size int // allocated size, in bytes
 }
 
-// allocate returns a block of size bytes, whose content is undefined.
+// allocate returns an uninitialized block of at least size bytes.
 func allocate(size int) block {
 	memory.Lock()
 	defer memory.Unlock()
-	a := roomyArena(size)
+	a := arenaWithCapacity(size)
 	b := block{in: a, ref: a.Alloc(size)}
 	b.p, b.size = a.Ptr(b.ref), a.Size(b.ref)
 	return b
 }
 
-func roomyArena(size int) *arena.Arena {
+func arenaWithCapacity(size int) *arena.Arena {
 	for _, a := range memory.arenas {
-		if a.HasRest(size) {
+		if a.CanAllocFromReserve(size) {
 			return a
 		}
 	}
@@ -54,13 +54,13 @@ func roomyArena(size int) *arena.Arena {
 			memory.arenas = append(memory.arenas, a)
 			return a
 		}
-		if n <= leastArena {
-			panic("graph: " + err.Error())
+		if n <= minArenaSize {
+			panic("hnsw: " + err.Error())
 		}
 	}
 }
 
-// free gives the block back.
+// free frees the block, and periodically returns free memory to the operating system.
 func (b block) free() {
 	memory.Lock()
 	defer memory.Unlock()
@@ -72,8 +72,8 @@ func (b block) free() {
 			a.Purge(2 * purgeStep)
 		}
 	}
-	if b.in.Used() == 0 && !memory.ending {
-		memory.ending = true
+	if b.in.Used() == 0 && !memory.releaseScheduled {
+		memory.releaseScheduled = true
 		time.AfterFunc(idleTime, crash.Guarded(releaseIdle))
 	}
 }
@@ -84,14 +84,14 @@ func freeAll(blocks []block) {
 	}
 }
 
-// idleTime is how long an arena without blocks is kept for the next graph: to reserve another one takes 0.2 ms.
+// idleTime is how long an empty arena is kept for reuse. Reserving a new arena takes 0.2 ms.
 const idleTime = time.Second
 
-// releaseIdle gives up the arenas in which nothing is left. Others of the process may then have another kind of refs.
+// releaseIdle releases the empty arenas, so that the process may then switch to another ref format.
 func releaseIdle() {
 	memory.Lock()
 	defer memory.Unlock()
-	memory.ending = false
+	memory.releaseScheduled = false
 	memory.arenas = slices.DeleteFunc(memory.arenas, func(a *arena.Arena) bool {
 		return a.Used() == 0 && a.Release() == nil
 	})

@@ -11,16 +11,16 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// check walks the graph when nobody changes it and reports what must not be.
+// check verifies the invariants of a graph that is not being modified.
 func (g *Graph) check(t *testing.T) {
 	t.Helper()
 	v := g.store.view.Load()
 	waiting := map[Node]bool{}
-	for n := range g.waiting.all() {
+	for n := range g.pending.all() {
 		waiting[n] = true
 	}
 	count := 0
-	for n := Node(1); uint32(n) < v.places; n++ {
+	for n := Node(1); uint32(n) < v.slots; n++ {
 		flags := v.state(n).load()
 		if flags&alive == 0 {
 			continue
@@ -30,15 +30,15 @@ func (g *Graph) check(t *testing.T) {
 			t.Fatalf("node %d: waits: %v, flags %b", n, waiting[n], flags)
 		}
 		for level := range g.Level(n) + 1 {
-			near := g.Neighbors(nil, n, level)
-			for i, m := range near {
+			neighbors := g.Neighbors(nil, n, level)
+			for i, m := range neighbors {
 				switch {
-				case m == n || slices.Contains(near[:i], m):
-					t.Fatalf("level %d: node %d has neighbours %v", level, n, near)
+				case m == n || slices.Contains(neighbors[:i], m):
+					t.Fatalf("level %d: node %d has neighbors %v", level, n, neighbors)
 				case !v.has(m, level):
-					t.Fatalf("level %d: node %d has neighbour %d, which is not there", level, n, m)
+					t.Fatalf("level %d: node %d has neighbor %d, which is not there", level, n, m)
 				case !slices.Contains(g.Neighbors(nil, m, level), n):
-					t.Fatalf("level %d: node %d has neighbour %d, but not the other way", level, n, m)
+					t.Fatalf("level %d: node %d has neighbor %d, but not the other way", level, n, m)
 				}
 			}
 		}
@@ -52,16 +52,16 @@ func (g *Graph) check(t *testing.T) {
 	}
 }
 
-// frozenModel is what a Frozen has to show.
+// frozenModel is the expected content of a Frozen.
 type frozenModel struct {
 	f     *Frozen
 	all   map[Node][]float32
-	links map[Node][][]Node // nil: some are still to be made
+	links map[Node][][]Node // nil if some nodes were pending
 }
 
 func (g *Graph) freezeModel(all map[Node][]float32) *frozenModel {
 	m := &frozenModel{g.Freeze(), maps.Clone(all), nil}
-	if len(m.f.late) != 0 {
+	if len(m.f.pending) != 0 {
 		return m
 	}
 	m.links = map[Node][][]Node{}
@@ -71,10 +71,10 @@ func (g *Graph) freezeModel(all map[Node][]float32) *frozenModel {
 	return m
 }
 
-// read reads so many nodes and says whether all were read.
-func (m *frozenModel) read(t *testing.T, most int) bool {
+// read reads up to limit nodes and reports whether all nodes have been read.
+func (m *frozenModel) read(t *testing.T, limit int) bool {
 	t.Helper()
-	for s := new(SavedNode); most > 0; most-- {
+	for s := new(SavedNode); limit > 0; limit-- {
 		if !m.f.Next(s) {
 			if len(m.all) != 0 {
 				t.Fatalf("%d frozen nodes were not read", len(m.all))
@@ -87,13 +87,13 @@ func (m *frozenModel) read(t *testing.T, most int) bool {
 		if m.all[n] == nil || !slices.Equal(raw, s.Vector) {
 			t.Fatalf("frozen node %d has another vector, or was not there", n)
 		}
-		for level, near := range m.links[n] {
-			if len(near) != len(s.Links[level]) {
-				t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], near)
+		for level, neighbors := range m.links[n] {
+			if len(neighbors) != len(s.Links[level]) {
+				t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], neighbors)
 			}
-			for i, o := range near {
+			for i, o := range neighbors {
 				if s.Links[level][i] != uint64(o) {
-					t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], near)
+					t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], neighbors)
 				}
 			}
 		}
@@ -102,7 +102,7 @@ func (m *frozenModel) read(t *testing.T, most int) bool {
 	return false
 }
 
-// TestModel changes a graph at random, compares it with a map, and reads frozen states piece by piece meanwhile.
+// TestModel applies random changes to a graph, compares it with a map, and reads snapshots incrementally meanwhile.
 func TestModel(t *testing.T) {
 	for seed := range campaign.Seeds(t, 40) {
 		r := rand.New(rand.NewPCG(seed, 7))
@@ -131,7 +131,7 @@ func TestModel(t *testing.T) {
 			case what < 96:
 				frozen = slices.DeleteFunc(frozen, func(m *frozenModel) bool { return m.read(t, r.IntN(50)) })
 			default:
-				k := 1 + r.IntN(5) // so few that links are followed
+				k := 1 + r.IntN(5) // small enough to avoid brute force
 				hits := g.Search(nil, Float32Bytes(randomVector(r, dim)), k, 1, nil)
 				if len(hits) != min(k, len(all)) {
 					t.Fatalf("seed %d: %d hits of %d, %d wanted", seed, len(hits), len(all), k)
@@ -153,7 +153,7 @@ func TestModel(t *testing.T) {
 	}
 }
 
-// checkFrozen reads a frozen graph while others change it: all links must be there in both directions.
+// checkFrozen reads a snapshot during concurrent changes and checks that all links are bidirectional.
 func checkFrozen(t *testing.T, f *Frozen) {
 	t.Helper()
 	defer f.Close()
@@ -166,8 +166,8 @@ func checkFrozen(t *testing.T, f *Frozen) {
 		if len(s.Links[0]) == 0 {
 			alone++
 		}
-		for level, near := range s.Links {
-			for _, to := range near {
+		for level, neighbors := range s.Links {
+			for _, to := range neighbors {
 				links[link{s.ID, to, level}] = true
 			}
 		}
@@ -185,7 +185,7 @@ func checkFrozen(t *testing.T, f *Frozen) {
 	}
 }
 
-// TestConcurrent has searches, a writer and two that link at the same time, and closes the graph under the searches.
+// TestConcurrent runs searches, a writer and two linkers concurrently, and closes the graph during the searches.
 func TestConcurrent(t *testing.T) {
 	const dim, size = 8, 1000
 	g := New(Options{Dim: dim, M: 6, EFConstruction: 30})
@@ -210,7 +210,7 @@ func TestConcurrent(t *testing.T) {
 					return
 				}
 			}
-			for g.Search(nil, Float32Bytes(randomVector(r, dim)), 10, 20, nil) != nil { // until it is closed
+			for g.Search(nil, Float32Bytes(randomVector(r, dim)), 10, 20, nil) != nil { // until the graph is closed
 			}
 		})
 	}

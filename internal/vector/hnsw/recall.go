@@ -2,84 +2,86 @@ package hnsw
 
 import "math"
 
-// Which effort a search needs depends on the data. So a graph learns it: Measure repeats a query with one effort after
-// the other, compares with what is true, and EFForRecall asks that experience.
+// The efSearch needed for a given recall depends on the data, so a graph calibrates it. MeasureRecall replays a query
+// with increasing efSearch values and compares the results with a brute-force search. EFForRecall interpolates between
+// these measurements.
 
 const (
-	leastEffort  = 16
-	efforts      = 11   // that are tried: 16, 32 ... 16384
-	leastQueries = 10   // from so many on there is experience
-	recent       = 200  // about so many queries count; older ones are forgotten, because data changes
-	guess        = 10   // without experience the effort is this, divided by the share that may be missed
-	mostRepeated = 1000 // hits of a search that is repeated
+	minEF           = 16
+	efSteps         = 11   // number of efSearch values measured: 16, 32, ..., 16384
+	minQueries      = 10   // queries needed before the measurements are used
+	recallWindow    = 200  // approximate window of the moving averages, in queries
+	defaultEFFactor = 10   // without measurements, efSearch is this value / (1 - recall)
+	maxReplayK      = 1000 // maximum k of a replayed search
 )
 
-// depths are for how many hits recall is measured: of the nearest it is higher than of the hundred nearest.
+// depths are the values of k for which recall@k is measured. Recall is higher for small k.
 var depths = [...]int{1, 10, 100}
 
-// experience is what searches have found of the true nearest, on average.
-type experience struct {
-	queries int
-	asked   float64 // by queries as clients have asked them
-	found   [len(depths)][efforts]float64
+// recallStats holds moving averages of the measured recall.
+type recallStats struct {
+	queries   int
+	requested float64 // recall with the k and efSearch that clients requested
+	found     [len(depths)][efSteps]float64
 }
 
-// MeasureRecall repeats a search for the k nearest that a client has made, finds out what it has missed, and learns
-// from it. That takes some times as long as to look at every vector. pause is called several times in each millisecond.
-// found is how many of wanted true hits the search had; wanted is 0 if there was nothing to learn.
-func (g *Graph) MeasureRecall(query []byte, k, effort int, pause func()) (found, wanted int) {
-	k = min(k, mostRepeated)
-	effort = max(effort, k)
+// MeasureRecall replays a client's search for the k nearest vectors, compares the result with the exact one, and
+// updates the graph's recall statistics. It costs several times as much as a brute-force search, and calls pause
+// several times per millisecond. The search found found of the wanted true neighbors; wanted is 0 if nothing was
+// measured.
+func (g *Graph) MeasureRecall(query []byte, k, ef int, pause func()) (found, wanted int) {
+	k = min(k, maxReplayK)
+	ef = max(ef, k)
 	s := g.enter()
 	if s == nil {
 		return 0, 0
 	}
 	defer s.leave()
-	if g.UsesBruteForce(effort) {
+	if g.UsesBruteForce(ef) {
 		return 0, 0
 	}
 	s.pause = pause
-	s.encode(query)
-	s.lookAtAll(max(k, depths[len(depths)-1]), nil)
-	truth := s.answer(nil)
-	next := experience{}
+	s.setQuery(query)
+	s.bruteForce(max(k, depths[len(depths)-1]), nil)
+	truth := s.appendHits(nil)
+	next := recallStats{}
 	if old := g.recall.Load(); old != nil {
 		next = *old
 	}
 	next.queries++
-	for i := range efforts {
-		complete := g.UsesBruteForce(leastEffort << i)
+	for i := range efSteps {
+		complete := g.UsesBruteForce(minEF << i)
 		if !complete {
-			s.repeat(g, depths[len(depths)-1], leastEffort<<i)
+			s.replay(g, depths[len(depths)-1], minEF<<i)
 		}
 		for j, depth := range depths {
-			share := 1.0
+			recall := 1.0
 			if !complete {
-				share = s.share(truth, depth)
+				recall = s.recallAt(truth, depth)
 			}
-			next.learn(&next.found[j][i], share)
+			next.update(&next.found[j][i], recall)
 		}
 	}
-	s.repeat(g, k, effort)
-	share := s.share(truth, k)
-	next.learn(&next.asked, share)
+	s.replay(g, k, ef)
+	recall := s.recallAt(truth, k)
+	next.update(&next.requested, recall)
 	if g.closed.Load() {
 		return 0, 0
 	}
 	g.recall.Store(&next)
 	wanted = min(k, len(truth))
-	return int(math.Round(share * float64(wanted))), wanted
+	return int(math.Round(recall * float64(wanted))), wanted
 }
 
-// repeat leaves among the hits what a search of some effort finds.
-func (s *searcher) repeat(g *Graph, k, effort int) {
-	if !s.search(g, min(k, effort), effort, nil) {
-		s.lookAtAll(k, nil)
+// replay runs a search with the given ef and leaves the result in s.hits.
+func (s *searcher) replay(g *Graph, k, ef int) {
+	if !s.search(g, min(k, ef), ef, nil) {
+		s.bruteForce(k, nil)
 	}
 }
 
-// share is how many of the true nearest k are among the hits. Others that are as near are as good.
-func (s *searcher) share(truth []Hit, k int) float64 {
+// recallAt returns the fraction of the true k nearest neighbors that are in s.hits. Ties count as correct.
+func (s *searcher) recallAt(truth []Hit, k int) float64 {
 	k = min(k, len(truth))
 	if k == 0 {
 		return 1
@@ -93,17 +95,17 @@ func (s *searcher) share(truth []Hit, k int) float64 {
 	return float64(found) / float64(k)
 }
 
-// learn brings an average up to date.
-func (x *experience) learn(average *float64, value float64) {
-	*average += (value - *average) / float64(min(x.queries, recent))
+// update adds a sample to a moving average.
+func (x *recallStats) update(average *float64, value float64) {
+	*average += (value - *average) / float64(min(x.queries, recallWindow))
 }
 
-// EFForRecall is the effort with which a search finds a share of the k nearest, on average. The share is below 1.
-// Without experience it is a guess that is enough for most data.
-func (g *Graph) EFForRecall(share float64, k int) int {
+// EFForRecall returns the efSearch that achieves, on average, the recall target for the k nearest neighbors. target
+// must be below 1. Without enough measurements it returns an estimate that suffices for most data.
+func (g *Graph) EFForRecall(target float64, k int) int {
 	x := g.recall.Load()
-	if x == nil || x.queries < leastQueries {
-		return max(k, int(guess/(1-share)))
+	if x == nil || x.queries < minQueries {
+		return max(k, int(defaultEFFactor/(1-target)))
 	}
 	at, scale := len(depths)-1, float64(k)/float64(depths[len(depths)-1])
 	for at > 0 && k <= depths[at-1] {
@@ -111,24 +113,23 @@ func (g *Graph) EFForRecall(share float64, k int) int {
 	}
 	before := 0.0
 	for i, found := range x.found[at] {
-		effort := float64(int(leastEffort) << i)
-		if found >= share {
-			if i > 0 && !g.UsesBruteForce(int(effort)) { // somewhere between this and the one before
-				effort *= math.Exp2((share-before)/(found-before) - 1)
+		ef := float64(int(minEF) << i)
+		if found >= target {
+			if i > 0 && !g.UsesBruteForce(int(ef)) { // interpolate between this ef and the previous one
+				ef *= math.Exp2((target-before)/(found-before) - 1)
 			}
-			return max(k, int(math.Ceil(effort*max(scale, 1))))
+			return max(k, int(math.Ceil(ef*max(scale, 1))))
 		}
 		before = found
 	}
-	return leastEffort << efforts
+	return minEF << efSteps
 }
 
-// Recall is the share of the true hits that searches have found which Measure has repeated, on average, and the number
-// of these searches.
-func (g *Graph) Recall() (share float64, queries int) {
+// Recall returns the average recall of the searches that MeasureRecall has replayed, and their number.
+func (g *Graph) Recall() (recall float64, queries int) {
 	x := g.recall.Load()
 	if x == nil {
 		return 0, 0
 	}
-	return x.asked, x.queries
+	return x.requested, x.queries
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestEffortForRecall: a graph that has repeated some searches knows which effort its data need.
-func TestEffortForRecall(t *testing.T) {
+// TestEFForRecall checks that, after some measurements, EFForRecall returns an efSearch that reaches the target.
+func TestEFForRecall(t *testing.T) {
 	const dim, k = 32, 10
 	g := New(Options{Dim: dim})
 	defer g.Close()
@@ -15,7 +15,7 @@ func TestEffortForRecall(t *testing.T) {
 	}
 	g.Link(12000)
 	if e := g.EFForRecall(0.9, k); e != 100 {
-		t.Errorf("without experience the effort is %d", e)
+		t.Errorf("without measurements, ef is %d", e)
 	}
 	pauses, found, wanted := 0, 0, 0
 	for _, q := range hardVectors(200/slowness, dim, 2) {
@@ -24,7 +24,7 @@ func TestEffortForRecall(t *testing.T) {
 	}
 	others := hardVectors(200/slowness, dim, 3)
 	if slowness > 1 {
-		return // with so few vectors each is looked at
+		return // such a small graph is searched by brute force
 	}
 	share, queries := g.Recall()
 	if is := recall(g, others, k, 40); share < is-0.02 || share > is+0.02 || queries != 200 || pauses == 0 {
@@ -35,22 +35,22 @@ func TestEffortForRecall(t *testing.T) {
 	}
 	var all []int
 	for _, want := range []float64{0.85, 0.9, 0.95, 0.98, 0.99} {
-		effort := g.EFForRecall(want, k)
-		all = append(all, effort)
-		if is := recall(g, others, k, effort); is < want-0.015 || is > want+0.05 {
-			t.Errorf("effort %d for recall %v finds %v", effort, want, is)
+		ef := g.EFForRecall(want, k)
+		all = append(all, ef)
+		if is := recall(g, others, k, ef); is < want-0.015 || is > want+0.05 {
+			t.Errorf("ef %d for recall %v finds %v", ef, want, is)
 		}
 	}
 	if !slices.IsSorted(all) || all[0] == all[len(all)-1] {
-		t.Errorf("efforts %v", all)
+		t.Errorf("ef %v", all)
 	}
 	if a, b := g.EFForRecall(0.9, 100), g.EFForRecall(0.9, 1000); a < 100 || b < 5*a {
-		t.Errorf("efforts %d for 100 hits, %d for 1000", a, b)
+		t.Errorf("ef %d for 100 hits, %d for 1000", a, b)
 	}
 }
 
-// TestMeasureClosed: a graph may be closed before the search that is to be repeated.
-func TestMeasureClosed(t *testing.T) {
+// TestMeasureRecallOnClosedGraph checks that a graph may be closed before a search is replayed.
+func TestMeasureRecallOnClosedGraph(t *testing.T) {
 	g := New(Options{Dim: 4})
 	vectors := hardVectors(4000, 4, 1)
 	for _, v := range vectors {

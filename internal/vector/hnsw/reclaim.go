@@ -7,24 +7,24 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Memory is released by epoch-based reclamation: a deleted node, or the old block of a chunk, is retired with the time
-// of the clock, and freed when all searches have ended that entered before that time. See searcher.
+// Memory is released by epoch-based reclamation. A deleted node, or the old block of a chunk, is retired with the
+// current epoch and freed when all searches that started in an earlier epoch have ended. See searcher.
 
-// heap accounts for the blocks of one graph. Its methods need the graph's lock.
+// heap accounts for the blocks of one graph. Its methods require Graph.mu.
 type heap struct {
-	bytes        atomic.Int64 // of all blocks
-	permanent    []block      // those that are no chunks
+	bytes        atomic.Int64 // total size of all blocks
+	permanent    []block      // blocks that are not chunks
 	retired      []retiredBlock
 	retiredBytes int
 }
 
-// retiredBlock is a block and the time on the clock from which on searches can't come to it.
+// retiredBlock is a block and the first epoch in which searches cannot reach it.
 type retiredBlock struct {
 	block
 	at uint64
 }
 
-// retired is the same for a deleted node.
+// retired is a deleted node and the first epoch in which searches cannot reach it.
 type retired struct {
 	node Node
 	at   uint64
@@ -36,7 +36,7 @@ func (h *heap) allocate(size int) block {
 	return b
 }
 
-// allocateZeros returns cleared memory that lasts as long as the graph.
+// allocateZeros returns zeroed memory that lasts as long as the graph.
 func (h *heap) allocateZeros(size int) unsafe.Pointer {
 	b := h.allocate(size)
 	clear(unsafe.Slice((*byte)(b.p), size))
@@ -45,11 +45,11 @@ func (h *heap) allocateZeros(size int) unsafe.Pointer {
 }
 
 func (h *heap) retire(b block) {
-	h.retired = append(h.retired, retiredBlock{b, clock.Add(1)})
+	h.retired = append(h.retired, retiredBlock{b, epoch.Add(1)})
 	h.retiredBytes += b.size
 }
 
-// freeRetired frees the blocks that a search which entered at oldest can't read.
+// freeRetired frees the blocks that are unreachable for searches that started in epoch oldest or later.
 func (h *heap) freeRetired(oldest uint64) {
 	for len(h.retired) > 0 && h.retired[0].at <= oldest {
 		b := h.retired[0].block
@@ -60,15 +60,16 @@ func (h *heap) freeRetired(oldest uint64) {
 	}
 }
 
-// Bytes returns the memory that the graph has.
+// Bytes returns the graph's memory usage.
 func (g *Graph) Bytes() int { return int(g.store.heap.bytes.Load()) }
 
-// Reclaimable returns how much of Bytes belongs to deleted vectors and is about to be released or used again. Searches
-// and Frozens delay that; Trim has to be called once they have ended, unless vectors are added or deleted anyway.
+// Reclaimable returns the part of Bytes that belongs to deleted vectors and will be released or reused. Running
+// searches and open Frozens delay the release. After they end, the owner must call Trim, unless it adds or deletes
+// vectors anyway.
 func (g *Graph) Reclaimable() int { return int(g.reclaimable.Load()) }
 
-// Trim releases some of what Reclaimable counts, as far as no search needs it. It copies at most a few megabytes, and
-// reports whether another call may release more right away.
+// Trim releases some reclaimable memory that no search still uses. It copies at most a few megabytes, and reports
+// whether another call may release more immediately.
 func (g *Graph) Trim() (more bool) {
 	const steps = 8
 	for range steps {
@@ -79,7 +80,7 @@ func (g *Graph) Trim() (more bool) {
 	return true
 }
 
-// trimStep frees what was retired and packs at most one chunk of each array. It reports whether it has packed one.
+// trimStep frees retired memory and packs at most one chunk of each array. It reports whether it packed a chunk.
 func (g *Graph) trimStep() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,20 +95,19 @@ func (g *Graph) trimStep() bool {
 	return packedNodes || packedRuns
 }
 
-// reclaim frees the places of deleted nodes, and the old blocks of chunks, that no search and no reader of a frozen
-// graph can come to.
+// reclaim frees the retired nodes and blocks that no search and no Frozen can reach.
 func (g *Graph) reclaim() {
 	if len(g.retired) == 0 && len(g.store.heap.retired) == 0 {
 		return
 	}
 	oldest := g.oldestSearch()
 	i := 0
-	for ; i < len(g.retired) && g.retired[i].at <= oldest && !g.isAhead(g.retired[i].node); i++ {
-		g.store.giveBack(g.retired[i].node)
+	for ; i < len(g.retired) && g.retired[i].at <= oldest && !g.isUnread(g.retired[i].node); i++ {
+		g.store.freeNode(g.retired[i].node)
 	}
 	g.retired = g.retired[i:]
 	if len(g.retired) == 0 {
-		g.retired = nil // the array may be large
+		g.retired = nil // drop the backing array, which may be large
 	}
 	g.store.heap.freeRetired(oldest)
 }
@@ -118,14 +118,14 @@ func (g *Graph) noteReclaimable() {
 	g.reclaimable.Store(int64(nodes + s.runs.excess()*int(s.runs.width) + s.heap.retiredBytes))
 }
 
-// release gives the memory of a closed graph back if no search is left in it.
+// release frees the memory of a closed graph, unless a search or a Frozen still uses it.
 func (g *Graph) release() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.oldestSearch() != ^uint64(0) || len(g.frozen) > 0 {
 		return
 	}
-	g.waiting.forget()
+	g.pending.reset()
 	s := &g.store
 	blocks := s.runs.appendBlocks(s.nodes.appendBlocks(s.heap.permanent))
 	for _, r := range s.heap.retired {
@@ -134,7 +134,7 @@ func (g *Graph) release() {
 	s.nodes.chunks, s.runs.chunks, s.heap.permanent, s.heap.retired = nil, nil, nil, nil
 	g.reclaimable.Store(0)
 	bytes := s.heap.bytes.Swap(0)
-	if bytes > purgeStep { // the system takes a fifth of a second for a gigabyte
+	if bytes > purgeStep { // returning a gigabyte to the operating system takes 0.2 s
 		go crash.Guarded(func() { freeAll(blocks) })()
 		return
 	}

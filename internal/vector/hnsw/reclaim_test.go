@@ -64,7 +64,7 @@ func TestMemoryFollowsVectors(t *testing.T) {
 	}
 }
 
-// TestTrim: what a search keeps from being freed counts as reclaimable, stays readable, and is released afterwards.
+// TestTrim checks that memory pinned by a search counts as reclaimable, stays readable, and is released afterwards.
 func TestTrim(t *testing.T) {
 	const size = 4000
 	g := New(Options{Dim: 64, Flat: true})
@@ -89,7 +89,7 @@ func TestTrim(t *testing.T) {
 	}
 }
 
-// TestSearchWhileChunksMove: searches and snapshots see the vectors that stay while their chunks are packed and
+// TestSearchWhileChunksMove checks that searches and snapshots see all live vectors while chunks are packed and
 // expanded.
 func TestSearchWhileChunksMove(t *testing.T) {
 	const dim, size, every = 8, 600, 10

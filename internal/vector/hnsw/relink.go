@@ -12,29 +12,29 @@ import (
 	"vermilion/internal/base/prefetch"
 )
 
-// The vectors of a search index are in a file already: in the keys that it covers. So the file has the links alone, and
-// a graph that gets all vectors again takes these up, which is some hundred times quicker than to search for them:
+// The vectors of a search index are already persisted in the indexed keys, so the index saves only its links. After the
+// vectors have been added again, RestoreLinks reattaches these links, which is several hundred times faster than
+// inserting the vectors:
 //
-//	Links ──> file ──> Postpone, Add, Add ..., Relink
+//	EncodeLinks ──> file ──> DeferLinking, Add, Add, ..., RestoreLinks
 //
-// Links come in parts, each for partPlaces nodes:
+// Links are encoded in pages of nodesPerPage nodes. Each node has one of two forms:
 //
-//	levels | mark, 8 bytes | links on level 0 | for each level, from 0 on: neighbours that came before ..., 0
-//	0 for a node that has no links, or no vector
-//	...
+//	level count | fingerprint (8 bytes) | level-0 degree | for each level from 0: earlier neighbors ..., 0
+//	0 (a free slot or an unlinked node)
 //
-// A neighbour is how many places it is in front of the node. All numbers but the mark are of variable length. The mark
-// tells which vector it was, and whose. So a file may be older than the vectors, or damaged, and parts of it may be
-// missing: what is not as it was is linked anew.
+// A neighbor is encoded as the difference between the node numbers. All numbers but the fingerprint are varints. The
+// fingerprint identifies the vector and its owner, so the file may be stale, corrupt or incomplete: vectors that do not
+// match are inserted normally.
 
-const partPlaces = 1 << 12
+const nodesPerPage = 1 << 12
 
-// OwnerFunc tells whose vectors the nodes from first on are. It fills in numbers that will be the same in another
-// process, and 0 for nodes that belong to nobody.
+// An OwnerFunc fills owners with the owner IDs of consecutive nodes, starting at first. An ID must be stable across
+// processes, and is 0 for a node without an owner.
 type OwnerFunc func(first Node, owners []uint64)
 
-// EncodeLinks returns the present links for a file. Changes meanwhile do no harm, but the places of vectors that are
-// deleted are not used again before the last part was taken. A part is valid until the next one.
+// EncodeLinks yields the graph's links as encoded pages. Each page is valid until the next is yielded. The graph may
+// change meanwhile, but the slots of deleted vectors are not reused until the iteration ends.
 func (g *Graph) EncodeLinks(owners OwnerFunc) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		s := g.enter()
@@ -42,31 +42,32 @@ func (g *Graph) EncodeLinks(owners OwnerFunc) iter.Seq[[]byte] {
 			return
 		}
 		defer s.leave()
-		var part []byte
-		for n, mark := range s.marked(owners) {
-			part = s.view.appendLinks(part, n, mark)
-			if n%partPlaces == 0 {
-				if !yield(part) {
+		var page []byte
+		for n, fingerprint := range s.fingerprints(owners) {
+			page = s.view.appendLinks(page, n, fingerprint)
+			if n%nodesPerPage == 0 {
+				if !yield(page) {
 					return
 				}
-				part = part[:0]
+				page = page[:0]
 			}
 		}
-		if len(part) > 0 {
-			yield(part)
+		if len(page) > 0 {
+			yield(page)
 		}
 	}
 }
 
-// marked are all nodes with their marks. That of a node without a vector is 0. They end early if the graph is closed.
-func (s *searcher) marked(owners OwnerFunc) iter.Seq2[Node, uint64] {
+// fingerprints yields all nodes with their fingerprints, which are 0 for free slots. It stops early if the graph is
+// closed.
+func (s *searcher) fingerprints(owners OwnerFunc) iter.Seq2[Node, uint64] {
 	return func(yield func(Node, uint64) bool) {
-		var marks [together]uint64
-		for first := Node(1); uint32(first) < s.view.places && !s.interrupted(); first += together {
-			some := marks[:min(together, s.view.places-uint32(first))]
-			owners(first, some)
-			for i, owner := range some {
-				if n := first + Node(i); !yield(n, s.view.mark(n, owner)) {
+		var ids [batchSize]uint64
+		for first := Node(1); uint32(first) < s.view.slots && !s.interrupted(); first += batchSize {
+			batch := ids[:min(batchSize, s.view.slots-uint32(first))]
+			owners(first, batch)
+			for i, owner := range batch {
+				if n := first + Node(i); !yield(n, s.view.fingerprint(n, owner)) {
 					return
 				}
 			}
@@ -75,8 +76,9 @@ func (s *searcher) marked(owners OwnerFunc) iter.Seq2[Node, uint64] {
 	}
 }
 
-// mark is what a node's vector is known by in a file. It also tells what is near in this graph.
-func (v *view) mark(n Node, owner uint64) uint64 {
+// fingerprint returns a nonzero checksum of the node's owner, element type, metric and vector, or 0 if the node is
+// deleted or has no owner.
+func (v *view) fingerprint(n Node, owner uint64) uint64 {
 	if owner == 0 || v.state(n).load()&alive == 0 {
 		return 0
 	}
@@ -84,13 +86,13 @@ func (v *view) mark(n Node, owner uint64) uint64 {
 	return max(1, crc.CRC64(sum, v.raw(n)))
 }
 
-func (v *view) appendLinks(dst []byte, n Node, mark uint64) []byte {
+func (v *view) appendLinks(dst []byte, n Node, fingerprint uint64) []byte {
 	flags := v.state(n).load()
-	if mark == 0 || flags&linked == 0 {
+	if fingerprint == 0 || flags&linked == 0 {
 		return append(dst, 0)
 	}
 	levels := int(flags&levelBits) + 1
-	dst = binary.LittleEndian.AppendUint64(append(dst, byte(levels)), mark)
+	dst = binary.LittleEndian.AppendUint64(append(dst, byte(levels)), fingerprint)
 	dst = binary.AppendUvarint(dst, uint64(degree(v.links(n, 0))))
 	for level := range levels {
 		links := v.links(n, level)
@@ -104,86 +106,87 @@ func (v *view) appendLinks(dst []byte, n Node, mark uint64) []byte {
 	return dst
 }
 
-// DeferLinking has the vectors that are added from now on wait for Relink. Until then every search looks at all of
-// them. The graph must be empty.
-func (g *Graph) DeferLinking() { g.postponed.Store(1) }
+// DeferLinking suspends linking until RestoreLinks is called. Until then all searches use brute force. The graph must
+// be empty.
+func (g *Graph) DeferLinking() { g.deferredFrom.Store(1) }
 
-// isPostponed says that Relink has yet to decide whether a node gets links from a file or waits to be linked.
-func (g *Graph) isPostponed(n Node) bool {
-	from := g.postponed.Load()
+// isDeferred reports whether RestoreLinks has yet to decide if n keeps its saved links or becomes pending.
+func (g *Graph) isDeferred(n Node) bool {
+	from := g.deferredFrom.Load()
 	return from != 0 && uint32(n) >= from
 }
 
-// RestoreLinks gives vectors the links that they have in a file, and returns how many need no others. The rest wait to
-// be linked. Nothing of the file is trusted: links go both ways, and to vectors that are there.
-func (g *Graph) RestoreLinks(parts [][]byte, owners OwnerFunc) (complete int) {
-	s := g.enter() // so no place gets another vector
+// RestoreLinks applies the pages from EncodeLinks and returns the number of vectors that need no further links. The
+// other vectors become pending. The pages are not trusted: every link that is created is bidirectional and connects
+// existing vectors.
+func (g *Graph) RestoreLinks(pages [][]byte, owners OwnerFunc) (complete int) {
+	s := g.enter() // prevents slots from being reused
 	if s == nil {
 		return 0
 	}
 	defer s.leave()
-	r := relinking{g: g, marked: make(map[uint64]Node, g.Len()), links: make([]uint32, s.view.places)}
-	for n, mark := range s.marked(owners) {
-		if mark != 0 {
-			r.marked[mark] = n
+	r := linkRestorer{g: g, unmatched: make(map[uint64]Node, g.Len()), savedDegree: make([]uint32, s.view.slots)}
+	for n, fingerprint := range s.fingerprints(owners) {
+		if fingerprint != 0 {
+			r.unmatched[fingerprint] = n
 		}
 	}
-	for _, text := range parts {
-		r.read(text)
+	for _, text := range pages {
+		r.readPage(text)
 	}
-	return r.decide()
+	return r.finish()
 }
 
-// relinking is the work of Relink. Neighbours lie anywhere in memory. So it reads several nodes, asks the caches for
-// all that these need, and only then joins them.
-type relinking struct {
-	g      *Graph
-	marked map[uint64]Node // those whose mark was not found yet
-	places [][]Node        // by part and place in the file: the node with that vector, or 0
-	links  []uint32        // by node: how many links it has on level 0, by the file
+// linkRestorer holds the state of RestoreLinks. Neighbors are scattered in memory, so it decodes a batch of nodes,
+// prefetches their records, and then creates the links.
+type linkRestorer struct {
+	g           *Graph
+	unmatched   map[uint64]Node // by fingerprint, the nodes not yet found in the file
+	pages       [][]Node        // by page and position in the file, the matching node or 0
+	savedDegree []uint32        // by node, its level-0 degree according to the file
 
-	// What was read and not joined yet:
-	nodes  []savedNode
-	joins  []savedLink
-	wanted []unsafe.Pointer // scratch
+	// The current batch, decoded but not yet applied:
+	nodes     []decodedNode
+	links     []decodedLink
+	addresses []unsafe.Pointer // scratch space for prefetchBatch
 }
 
-// savedNode is a node of a file, with its highest level.
-type savedNode struct {
+// decodedNode is a node from a file, with its top level.
+type decodedNode struct {
 	node  Node
 	level int
 }
 
-// savedLink is a link of a file.
-type savedLink struct {
+// decodedLink is a link from a file.
+type decodedLink struct {
 	from, to Node
-	place    uint64 // of to in the file
+	position uint64 // position of the target node in the file
 	level    int
 }
 
-const joinedTogether = 128 // links, about
+const restoreBatch = 128 // approximate number of links per batch
 
-// read reads a part, up to where it is damaged.
-func (r *relinking) read(text []byte) {
-	r.places = append(r.places, nil)
-	for own := &r.places[len(r.places)-1]; len(text) > 0 && len(*own) < partPlaces; {
-		n, rest, ok := r.node(text)
+// readPage decodes and applies a page. It stops at the first corrupt node.
+func (r *linkRestorer) readPage(text []byte) {
+	r.pages = append(r.pages, nil)
+	for own := &r.pages[len(r.pages)-1]; len(text) > 0 && len(*own) < nodesPerPage; {
+		n, rest, ok := r.readNode(text)
 		if !ok {
 			break
 		}
 		*own, text = append(*own, n), rest
-		if len(r.joins) >= joinedTogether {
-			r.join()
+		if len(r.links) >= restoreBatch {
+			r.applyBatch()
 		}
-		if len(*own)%together == 0 {
+		if len(*own)%batchSize == 0 {
 			cores.Yield()
 		}
 	}
-	r.join()
+	r.applyBatch()
 }
 
-// node reads a node. n is 0 if the graph does not have its vector.
-func (r *relinking) node(text []byte) (n Node, rest []byte, ok bool) {
+// readNode decodes one node. n is 0 if the graph has no matching vector.
+func (r *linkRestorer) readNode(text []byte) (n Node, rest []byte, ok bool) {
 	levels := int(text[0])
 	if levels == 0 {
 		return 0, text[1:], true
@@ -191,28 +194,28 @@ func (r *relinking) node(text []byte) (n Node, rest []byte, ok bool) {
 	if levels > maxLevel+1 || len(text) < 9 {
 		return 0, nil, false
 	}
-	mark := binary.LittleEndian.Uint64(text[1:])
+	fingerprint := binary.LittleEndian.Uint64(text[1:])
 	links, size := binary.Uvarint(text[9:])
 	if size <= 0 {
 		return 0, nil, false
 	}
-	n, before := r.marked[mark], len(r.joins)
-	if rest, ok = r.neighbours(text[9+size:], n, levels); !ok || n == 0 {
-		r.joins = r.joins[:before]
+	n, before := r.unmatched[fingerprint], len(r.links)
+	if rest, ok = r.readNeighbors(text[9+size:], n, levels); !ok || n == 0 {
+		r.links = r.links[:before]
 		return 0, rest, ok
 	}
-	delete(r.marked, mark)
-	r.nodes, r.links[n] = append(r.nodes, savedNode{n, levels - 1}), uint32(min(links, 1<<30))
+	delete(r.unmatched, fingerprint)
+	r.nodes, r.savedDegree[n] = append(r.nodes, decodedNode{n, levels - 1}), uint32(min(links, 1<<30))
 	return n, rest, true
 }
 
-// neighbours reads those of the node in the next place.
-func (r *relinking) neighbours(text []byte, n Node, levels int) (rest []byte, ok bool) {
-	place := uint64(len(r.places)-1)*partPlaces + uint64(len(r.places[len(r.places)-1]))
-	most := len(r.joins) + 2*(levels+1)*r.g.Options().M // twice as many as there is room for
+// readNeighbors decodes the neighbors of n, the node at the next position in the file.
+func (r *linkRestorer) readNeighbors(text []byte, n Node, levels int) (rest []byte, ok bool) {
+	position := uint64(len(r.pages)-1)*nodesPerPage + uint64(len(r.pages[len(r.pages)-1]))
+	limit := len(r.links) + 2*(levels+1)*r.g.Options().M // twice the node's capacity
 	for level := 0; level < levels; {
 		before, size := binary.Uvarint(text)
-		if size <= 0 || before > place || len(r.joins) > most {
+		if size <= 0 || before > position || len(r.links) > limit {
 			return nil, false
 		}
 		text = text[size:]
@@ -220,15 +223,15 @@ func (r *relinking) neighbours(text []byte, n Node, levels int) (rest []byte, ok
 			level++
 			continue
 		}
-		r.joins = append(r.joins, savedLink{from: n, place: place - before, level: level})
+		r.links = append(r.links, decodedLink{from: n, position: position - before, level: level})
 	}
 	return text, true
 }
 
-// join gives the nodes that were read their levels and their links.
-func (r *relinking) join() {
+// applyBatch sets the levels and creates the links of the current batch.
+func (r *linkRestorer) applyBatch() {
 	g := r.g
-	r.fetch(g.store.view.Load())
+	r.prefetchBatch(g.store.view.Load())
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, n := range r.nodes {
@@ -237,75 +240,75 @@ func (r *relinking) join() {
 		}
 	}
 	v := g.store.view.Load()
-	for _, l := range r.joins {
+	for _, l := range r.links {
 		if l.to == 0 || !v.has(l.from, l.level) || !v.has(l.to, l.level) {
 			continue
 		}
 		own, theirs := v.links(l.from, l.level), v.links(l.to, l.level)
 		if own[len(own)-1] == 0 && theirs[len(theirs)-1] == 0 && !slices.Contains(own, uint32(l.to)) {
-			g.join(v, l.from, l.to, l.level)
+			g.addLink(v, l.from, l.to, l.level)
 		}
 	}
-	r.nodes, r.joins = r.nodes[:0], r.joins[:0]
+	r.nodes, r.links = r.nodes[:0], r.links[:0]
 }
 
-// fetch finds the nodes to which the links lead that were read, and asks the caches for what join looks at.
-func (r *relinking) fetch(v *view) {
-	for i := range r.joins {
-		l := &r.joins[i]
-		if part := r.places[l.place/partPlaces]; l.place%partPlaces < uint64(len(part)) {
-			l.to = part[l.place%partPlaces]
+// prefetchBatch resolves the link targets of the current batch and prefetches the records that applyBatch accesses.
+func (r *linkRestorer) prefetchBatch(v *view) {
+	for i := range r.links {
+		l := &r.links[i]
+		if page := r.pages[l.position/nodesPerPage]; l.position%nodesPerPage < uint64(len(page)) {
+			l.to = page[l.position%nodesPerPage]
 		}
 	}
-	r.wanted = r.wanted[:0]
+	r.addresses = r.addresses[:0]
 	want := func(n Node) {
 		links := v.links(n, 0)
-		r.wanted = append(r.wanted, unsafe.Pointer(v.state(n)), unsafe.Pointer(&links[0]),
+		r.addresses = append(r.addresses, unsafe.Pointer(v.state(n)), unsafe.Pointer(&links[0]),
 			unsafe.Pointer(&links[len(links)/2]), unsafe.Pointer(&links[len(links)-1]))
 	}
 	for _, n := range r.nodes {
 		want(n.node)
 	}
-	for _, l := range r.joins {
+	for _, l := range r.links {
 		want(l.to)
 	}
-	prefetch.Lines(r.wanted)
+	prefetch.Lines(r.addresses)
 }
 
-// decide ends what Postpone began. Vectors that have lost more than half of their links, with neighbours that are no
-// more, wait for others. So do those that had only two and have lost one: a chain of duplicates is broken there.
-func (r *relinking) decide() (complete int) {
-	for r.g.postponed.Load() != 0 {
-		complete += r.decideSome()
+// finish ends the deferral that DeferLinking started. A vector becomes pending if it has lost more than half of its
+// links, or one of only two links, which indicates a broken chain of duplicates.
+func (r *linkRestorer) finish() (complete int) {
+	for r.g.deferredFrom.Load() != 0 {
+		complete += r.finishBatch()
 		cores.Yield()
 	}
 	return complete
 }
 
-// hasEnoughLinks reports whether a node that has some of the links that it had in a file needs no others.
+// hasEnoughLinks reports whether a node needs no further links, given its restored degree and its saved degree had.
 func hasEnoughLinks(links, had int) bool { return 2*links >= had && links >= min(had, 2) }
 
-// decideSome decides about the next few postponed nodes, and returns how many of them need no further links.
-func (r *relinking) decideSome() (complete int) {
+// finishBatch processes the next few deferred nodes, and returns how many of them need no further links.
+func (r *linkRestorer) finishBatch() (complete int) {
 	g := r.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	v, n := g.store.view.Load(), Node(g.postponed.Load())
-	for end := min(n+together, g.store.next); n < end; n++ {
+	v, n := g.store.view.Load(), Node(g.deferredFrom.Load())
+	for end := min(n+batchSize, g.store.next); n < end; n++ {
 		if v.state(n).load()&alive == 0 {
 			continue
 		}
 		links := degree(v.links(n, 0))
-		if links > 0 && int(n) < len(r.links) && hasEnoughLinks(links, int(r.links[n])) {
-			g.begin(v, n)
+		if links > 0 && int(n) < len(r.savedDegree) && hasEnoughLinks(links, int(r.savedDegree[n])) {
+			g.markLinked(v, n)
 			complete++
 		} else {
-			g.waiting.add(n)
+			g.pending.add(n)
 		}
 	}
 	if n == g.store.next {
 		n = 0
 	}
-	g.postponed.Store(uint32(n))
+	g.deferredFrom.Store(uint32(n))
 	return complete
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// documents are vectors and the nodes that have them, as an index keeps them.
+// documents maps between vectors and their nodes, as a search index does.
 type documents struct {
 	g       *Graph
 	vectors [][]float32
@@ -40,15 +40,15 @@ func (d *documents) owners(first Node, owners []uint64) {
 	}
 }
 
-func (d *documents) links() (parts [][]byte) {
-	for part := range d.g.EncodeLinks(d.owners) {
-		parts = append(parts, slices.Clone(part))
+func (d *documents) links() (pages [][]byte) {
+	for page := range d.g.EncodeLinks(d.owners) {
+		pages = append(pages, slices.Clone(page))
 	}
-	return parts
+	return pages
 }
 
-// neighbours are the documents with which one is linked.
-func (d *documents) neighbours(n Node, level int) (all []int) {
+// neighbors returns the documents to which n is linked on a level.
+func (d *documents) neighbors(n Node, level int) (all []int) {
 	for _, m := range d.g.Neighbors(nil, n, level) {
 		all = append(all, d.byNode[m])
 	}
@@ -56,7 +56,7 @@ func (d *documents) neighbours(n Node, level int) (all []int) {
 	return all
 }
 
-// linkedDocuments has a graph with vectors, all linked, and with places of deleted ones.
+// linkedDocuments returns a fully linked graph that also has slots of deleted vectors.
 func linkedDocuments(t testing.TB, o Options, n int) *documents {
 	d := newDocuments(o, hardVectors(n, o.Dim, 1))
 	for i := range d.vectors {
@@ -71,7 +71,7 @@ func linkedDocuments(t testing.TB, o Options, n int) *documents {
 	return d
 }
 
-// unlinkedDocuments has a graph with vectors that wait for Relink.
+// unlinkedDocuments returns a graph whose vectors await RestoreLinks.
 func unlinkedDocuments(o Options, vectors [][]float32) *documents {
 	d := newDocuments(o, vectors)
 	d.g.DeferLinking()
@@ -103,12 +103,12 @@ func TestRelinkGivesTheSameGraph(t *testing.T) {
 		t.Errorf("%d of %d vectors have their links", n, len(nodes))
 	}
 	after.g.check(t)
-	if after.g.waiting.left() != 0 {
-		t.Errorf("%d vectors wait", after.g.waiting.left())
+	if after.g.pending.len() != 0 {
+		t.Errorf("%d vectors wait", after.g.pending.len())
 	}
 	for n, i := range before.byNode {
 		for level := range before.g.Level(n) + 1 {
-			a, b := before.neighbours(n, level), after.neighbours(nodes[i], level)
+			a, b := before.neighbors(n, level), after.neighbors(nodes[i], level)
 			if !slices.Equal(a, b) {
 				t.Fatalf("vector %d, level %d: linked with %v instead of %v", i, level, b, a)
 			}
@@ -116,12 +116,12 @@ func TestRelinkGivesTheSameGraph(t *testing.T) {
 	}
 }
 
-// TestRelinkChangedVectors has a third of the vectors changed since the file was written. Searches then find as much as
-// in a graph that was made anew.
+// TestRelinkChangedVectors changes a third of the vectors after the links were saved. Recall must match that of a
+// rebuilt graph.
 func TestRelinkChangedVectors(t *testing.T) {
 	o := Options{Dim: 16, M: 8}
 	d := linkedDocuments(t, o, 4500/slowness)
-	parts := d.links()
+	pages := d.links()
 	d.g.Close()
 	for i, v := range hardVectors(len(d.vectors), o.Dim, 5) {
 		if i%3 == 0 {
@@ -139,7 +139,7 @@ func TestRelinkChangedVectors(t *testing.T) {
 		}
 		if from != nil {
 			n := after.g.RestoreLinks(from, after.owners)
-			if least := len(d.vectors) / 3; n < least || n > 2*least {
+			if lower := len(d.vectors) / 3; n < lower || n > 2*lower {
 				t.Errorf("%d of %d vectors have their links", n, len(d.vectors))
 			}
 			after.g.check(t)
@@ -158,12 +158,12 @@ func TestRelinkChangedVectors(t *testing.T) {
 		}
 		return found
 	}
-	if taken, anew := recall(parts), recall(nil); taken < anew*95/100 {
+	if taken, anew := recall(pages), recall(nil); taken < anew*95/100 {
 		t.Errorf("%d of 1000 nearest vectors were found, and %d in a graph without old links", taken, anew)
 	}
 }
 
-// TestRelinkOtherMetric: what was near by another metric is no neighbour.
+// TestRelinkOtherMetric checks that links saved under another metric are ignored.
 func TestRelinkOtherMetric(t *testing.T) {
 	before := linkedDocuments(t, Options{Dim: 16, Metric: L2}, 500)
 	defer before.g.Close()
@@ -172,13 +172,13 @@ func TestRelinkOtherMetric(t *testing.T) {
 	if n := after.g.RestoreLinks(before.links(), after.owners); n != 0 {
 		t.Errorf("%d vectors have links that are not theirs", n)
 	}
-	if left := after.g.waiting.left(); left != len(after.vectors) {
+	if left := after.g.pending.len(); left != len(after.vectors) {
 		t.Errorf("%d of %d vectors wait to be linked", left, len(after.vectors))
 	}
 }
 
-// TestRelinkBesideOthers has vectors added, deleted, searched and saved while links are taken up.
-func TestRelinkBesideOthers(t *testing.T) {
+// TestRelinkConcurrently adds, deletes, searches and saves vectors while links are being restored.
+func TestRelinkConcurrently(t *testing.T) {
 	o := Options{Dim: 16, M: 8}
 	before := linkedDocuments(t, o, 6000/slowness)
 	defer before.g.Close()
@@ -219,7 +219,7 @@ func TestRelinkBesideOthers(t *testing.T) {
 	after.g.check(t)
 }
 
-// FuzzRelink has a graph take up links that are none. It must remain one in which every vector can be found.
+// FuzzRelink restores arbitrary bytes as links. Every vector must remain reachable.
 func FuzzRelink(f *testing.F) {
 	o := Options{Dim: 4, M: 2}
 	before := linkedDocuments(f, o, 200)
@@ -240,7 +240,7 @@ func FuzzRelink(f *testing.F) {
 	})
 }
 
-// TestRelinkDamagedFile changes a file everywhere.
+// TestRelinkDamagedFile corrupts the saved links at many positions.
 func TestRelinkDamagedFile(t *testing.T) {
 	o := Options{Dim: 4, M: 2}
 	before := linkedDocuments(t, o, 300)
@@ -259,18 +259,18 @@ func TestRelinkDamagedFile(t *testing.T) {
 	}
 }
 
-// TestRelinkEmptyParts: a file can't have the server take much more memory than the file has itself.
-func TestRelinkEmptyParts(t *testing.T) {
+// TestRelinkEmptyPages checks that a file cannot cause allocations much larger than itself.
+func TestRelinkEmptyPages(t *testing.T) {
 	g := New(Options{Dim: 1})
 	defer g.Close()
 	g.DeferLinking()
 	g.Add(Float32Bytes([]float32{1}))
-	parts := make([][]byte, 5000)
+	pages := make([][]byte, 5000)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	g.RestoreLinks(parts, func(Node, []uint64) {})
+	g.RestoreLinks(pages, func(Node, []uint64) {})
 	runtime.ReadMemStats(&after)
-	if after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(parts)) {
-		t.Errorf("%d empty parts have taken %d bytes", len(parts), after.TotalAlloc-before.TotalAlloc)
+	if after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(pages)) {
+		t.Errorf("%d empty parts have taken %d bytes", len(pages), after.TotalAlloc-before.TotalAlloc)
 	}
 }

@@ -9,7 +9,7 @@ import (
 func candidateOf(distance float32, n Node) candidate {
 	b := math.Float32bits(distance)
 	switch {
-	case distance != distance: // something in a vector was no number: it is nowhere near
+	case distance != distance: // NaN sorts after all other distances
 		b = math.MaxUint32
 	case b>>31 != 0:
 		b = ^b
@@ -29,39 +29,39 @@ func (c candidate) distance() float32 {
 	return math.Float32frombits(^b)
 }
 
-// btoi is 1 or 0, without a jump.
-func btoi(b bool) int {
+// boolToInt returns 1 for true and 0 for false. It compiles to branch-free code.
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-// insert puts c into a sorted list of at most so many, unless it is there, and says where: most if it is not new or too
-// far away.
-func insert(list []candidate, c candidate, most int) ([]candidate, int) {
-	if len(list) >= most && (most == 0 || c >= list[most-1]) {
-		return list, most
+// insert inserts c into a sorted list of at most limit candidates. It returns the list and the position of c, or limit
+// if c is already present or too far away.
+func insert(list []candidate, c candidate, limit int) ([]candidate, int) {
+	if len(list) >= limit && (limit == 0 || c >= list[limit-1]) {
+		return list, limit
 	}
-	return insertAt(list, rank(list, c), c, most)
+	return insertAt(list, rank(list, c), c, limit)
 }
 
-// rank returns how many candidates of a sorted list are less than c.
+// rank returns the number of candidates in a sorted list that are less than c.
 func rank(list []candidate, c candidate) (low int) {
-	for n := len(list); n > 0; { // without jumps that depend on c: the processor would guess half of them wrong
+	for n := len(list); n > 0; { // branch-free binary search; half of the branches would be mispredicted
 		half := (n + 1) / 2
-		low += half & -btoi(list[low+half-1] < c)
+		low += half & -boolToInt(list[low+half-1] < c)
 		n -= half
 	}
 	return low
 }
 
-// insertAt is insert for a candidate whose rank is known.
-func insertAt(list []candidate, at int, c candidate, most int) ([]candidate, int) {
-	if at >= most || at < len(list) && list[at] == c {
-		return list, most
+// insertAt is like insert for a candidate whose rank is known.
+func insertAt(list []candidate, at int, c candidate, limit int) ([]candidate, int) {
+	if at >= limit || at < len(list) && list[at] == c {
+		return list, limit
 	}
-	if len(list) < most {
+	if len(list) < limit {
 		list = append(list, 0)
 	}
 	copy(list[at+1:], list[at:])
@@ -69,25 +69,25 @@ func insertAt(list []candidate, at int, c candidate, most int) ([]candidate, int
 	return list, at
 }
 
-// encode has the search look for a vector from outside.
-func (s *searcher) encode(query []byte) {
-	s.code, _ = s.view.encode(s.code, query)
-	s.query = unsafe.Pointer(unsafe.SliceData(s.code))
+// setQuery encodes an input vector and makes it the query.
+func (s *searcher) setQuery(query []byte) {
+	s.queryBuf, _ = s.view.encode(s.queryBuf, query)
+	s.query = unsafe.Pointer(unsafe.SliceData(s.queryBuf))
 }
 
-// collect notes a node that measure is to measure.
-func (s *searcher) collect(n Node) { s.near = append(s.near, n) }
+// collect adds n to the batch for the next computeDistances.
+func (s *searcher) collect(n Node) { s.batch = append(s.batch, n) }
 
-// measure finds the distances of the nodes that were collected and empties the collection. What it returns is valid
-// until the next call.
-func (s *searcher) measure(to unsafe.Pointer) (nodes []Node, distances []float32) {
-	s.vectors = s.view.addresses(s.vectors, s.near, 0, s.view.stride)
-	return s.measureBy(s.view.layout, to)
+// computeDistances returns the nodes of the batch and their distances to a vector, and empties the batch. The results
+// are valid until the next call.
+func (s *searcher) computeDistances(to unsafe.Pointer) (nodes []Node, distances []float32) {
+	s.vectors = s.view.addresses(s.vectors, s.batch, 0, s.view.stride)
+	return s.computeDistancesIn(s.view.layout, to)
 }
 
-// measureBy is measure for vectors that have some layout, and whose addresses are in s.vectors.
-func (s *searcher) measureBy(l *layout, to unsafe.Pointer) (nodes []Node, distances []float32) {
-	nodes = s.near
+// computeDistancesIn is like computeDistances for vectors in layout l, whose addresses must be in s.vectors.
+func (s *searcher) computeDistancesIn(l *layout, to unsafe.Pointer) (nodes []Node, distances []float32) {
+	nodes = s.batch
 	if cap(s.out) < len(nodes) {
 		s.out = make([]float32, 2*len(nodes))
 	}
@@ -95,11 +95,11 @@ func (s *searcher) measureBy(l *layout, to unsafe.Pointer) (nodes []Node, distan
 	if len(nodes) > 0 {
 		l.distances(distances, to, s.vectors)
 	}
-	s.near = s.near[:0]
+	s.batch = s.batch[:0]
 	return nodes, distances
 }
 
-// distances measures some vectors, at least one, against another.
+// distances writes to out the distance between the vector at address to and each of vectors, which must not be empty.
 func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Pointer) {
 	l.kernel(&out[0], to, &vectors[0], len(vectors), l.size)
 	o := &l.options
@@ -113,7 +113,7 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 		}
 	case Q8:
 		if o.Metric == L2 {
-			l.roughSquares(out, to, vectors)
+			l.quantizedL2(out, to, vectors)
 			return
 		}
 		l.scaleProducts(out, *l.scale(to)/127, vectors)
@@ -123,72 +123,75 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 		}
 	case INT8, UINT8:
 		for i, x := range out {
-			out[i] = o.wholeDistance(int32(math.Float32bits(x)), *l.sums(to), *l.sums(vectors[i]))
+			out[i] = o.integerDistance(int32(math.Float32bits(x)), *l.sums(to), *l.sums(vectors[i]))
 		}
 	}
 }
 
-// scaleProducts makes distances of what the kernel of Q8 has found. step is that of the query's numbers.
+// scaleProducts converts the Q8 kernel's integer dot products to distances, in place. step is the quantization step of
+// the query.
 func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Pointer) {
-	body, isAnswered := l.body, !l.options.Quantize // rough distances keep their errors, so that endRough sees these
+	// distances of quantized copies are not clamped, so that rerank sees their errors
+	body, clamp := l.body, !l.options.Quantize
 	for i, p := range vectors[:len(out)] {
 		products := float32(int32(math.Float32bits(out[i])))
 		d := 1 - products*(step*(*(*float32)(unsafe.Add(p, body))/127))
-		if math.Float32bits(d) > math.Float32bits(2) && isAnswered { // less than 0, too
+		if math.Float32bits(d) > math.Float32bits(2) && clamp { // also true for negative d
 			d = min(max(d, 0), 2)
 		}
 		out[i] = d
 	}
 }
 
-// wholeDistance is that of two vectors of whole numbers, of which a and b are the sums.
-func (o *Options) wholeDistance(products int32, a, b sums) float32 {
+// integerDistance returns the distance between two integer vectors, given their dot product and their sums.
+func (o *Options) integerDistance(products int32, a, b sums) float32 {
 	p, x, y := int64(products), int64(a.squares), int64(b.squares)
-	if o.Metric == L2 { // the numbers of UINT8 are kept 128 less, which makes no difference
+	if o.Metric == L2 { // the UINT8 offset of 128 cancels out
 		return float32(x + y - 2*p)
 	}
 	if o.Type == UINT8 {
 		all := 128 * 128 * int64(o.Dim)
-		p += 128*(int64(a.plain)+int64(b.plain)) + all
-		x += 256*int64(a.plain) + all
-		y += 256*int64(b.plain) + all
+		p += 128*(int64(a.total)+int64(b.total)) + all
+		x += 256*int64(a.total) + all
+		y += 256*int64(b.total) + all
 	}
 	if o.Metric == IP {
 		return float32(1 - p)
 	}
-	return float32(1 - float64(p)/rootOf(float64(x)*float64(y)))
+	return float32(1 - float64(p)/sqrtOrOne(float64(x)*float64(y)))
 }
 
-// Search appends to dst the k vectors nearest to the query, the nearest first, of those that accept lets through (nil:
-// all). It may miss some; the higher effort is, the fewer. Redis calls effort EF. There are less than k only if there
-// are no more in the graph. accept must not use the graph.
-func (g *Graph) Search(dst []Hit, query []byte, k, effort int, accept func(Node) bool) []Hit {
+// Search appends the approximate k nearest neighbors of query to dst, nearest first. If accept is not nil, only nodes
+// for which it returns true are considered; accept must not call methods of the graph. ef is the size of the candidate
+// queue (efSearch), and a larger value gives a higher recall. Search returns fewer than k hits only if fewer nodes
+// qualify.
+func (g *Graph) Search(dst []Hit, query []byte, k, ef int, accept func(Node) bool) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst
 	}
 	defer s.leave()
-	s.encode(query)
-	// No graph has more nodes than this, and the estimates of costs must not overflow.
-	k, effort = min(k, math.MaxInt32), min(effort, math.MaxInt32)
-	if !s.search(g, k, max(effort, k), accept) {
-		s.lookAtAll(k, accept)
+	s.setQuery(query)
+	// No graph has more nodes than this, and the cost estimates must not overflow.
+	k, ef = min(k, math.MaxInt32), min(ef, math.MaxInt32)
+	if !s.search(g, k, max(ef, k), accept) {
+		s.bruteForce(k, accept)
 	}
-	return s.answer(dst)
+	return s.appendHits(dst)
 }
 
-// search finds hits by the links. It says no if it has not found enough, or if it is quicker to look at all vectors.
-func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enough bool) {
-	if g.UsesBruteForce(effort) {
+// search fills s.hits by traversing the graph. It returns false if it found too few hits or if brute force is faster.
+func (s *searcher) search(g *Graph, k, ef int, accept func(Node) bool) (enough bool) {
+	if g.UsesBruteForce(ef) {
 		return false
 	}
-	s.lookAtWaiting(g, k, accept)
-	s.beginRough()
-	walked := s.walkDown(g, effort, accept)
-	if walked && !s.endRough(k, accept) {
-		walked = s.walkDown(g, effort, accept)
+	s.scanPending(g, k, accept)
+	s.beginQuantized()
+	walked := s.traverse(g, ef, accept)
+	if walked && !s.rerank(k, accept) {
+		walked = s.traverse(g, ef, accept)
 	}
-	s.isRough = false
+	s.useQuantized = false
 	if !walked {
 		return false
 	}
@@ -197,80 +200,80 @@ func (s *searcher) search(g *Graph, k, effort int, accept func(Node) bool) (enou
 	return len(s.hits) >= min(k, g.Len())
 }
 
-// walkDown fills the queue, beginning at the graph's entry. It says no if it is quicker to look at all vectors.
-func (s *searcher) walkDown(g *Graph, effort int, accept func(Node) bool) bool {
+// traverse fills the queue, starting at the entry point. It returns false if brute force is faster.
+func (s *searcher) traverse(g *Graph, ef int, accept func(Node) bool) bool {
 	s.descend(g, 0)
 	if accept != nil {
-		return s.walkFiltered(g, effort, accept)
+		return s.searchFiltered(g, ef, accept)
 	}
-	s.walk(0, effort)
+	s.searchLevel(0, ef)
 	return true
 }
 
-// walkFiltered is walk on level 0 for as many nodes which accept lets through as effort says. A first walk shows how
-// rare they are near the query. It then goes on with a longer queue, and measures no vector twice. It says no if it is
-// quicker to look at all vectors.
-func (s *searcher) walkFiltered(g *Graph, effort int, accept func(Node) bool) bool {
-	s.met, s.remembers = append(s.met[:0], s.queue...), true
-	s.walk(0, effort)
-	s.remembers = false
+// searchFiltered searches level 0 for about ef accepted nodes. A first pass estimates the selectivity of the filter
+// near the query. The search then continues with a proportionally longer queue, without computing any distance twice.
+// It returns false if brute force is faster.
+func (s *searcher) searchFiltered(g *Graph, ef int, accept func(Node) bool) bool {
+	s.history, s.keepHistory = append(s.history[:0], s.queue...), true
+	s.searchLevel(0, ef)
+	s.keepHistory = false
 	accepted := 1
 	for _, c := range s.queue {
 		if accept(c.node()) {
 			accepted++
 		}
 	}
-	effort = effort * (len(s.queue) + 1) / accepted
-	if g.UsesBruteForce(effort) {
+	ef = ef * (len(s.queue) + 1) / accepted
+	if g.UsesBruteForce(ef) {
 		return false
 	}
-	s.lengthen(effort)
-	s.goOn(0, effort)
+	s.growQueue(ef)
+	s.expandQueue(0, ef)
 	return true
 }
 
-// lengthen gives the queue of a walk that has ended those nodes back for which it had no room, up to an effort.
-func (s *searcher) lengthen(effort int) {
+// growQueue extends the queue of a finished search to up to ef candidates, from the visited nodes that did not fit.
+func (s *searcher) growQueue(ef int) {
 	if len(s.queue) == 0 {
 		return
 	}
-	last := s.queue[len(s.queue)-1] >> 32 // its distance, which nodes both in and outside of the queue may have
-	for _, c := range s.met {
-		c &^= followed
-		if c>>32 > last || c>>32 == last && !slices.Contains(s.queue, c|followed) {
-			s.queue, _ = insert(s.queue, c, effort)
+	last := s.queue[len(s.queue)-1] >> 32 // the largest queued distance; nodes outside the queue may tie with it
+	for _, c := range s.history {
+		c &^= expanded
+		if c>>32 > last || c>>32 == last && !slices.Contains(s.queue, c|expanded) {
+			s.queue, _ = insert(s.queue, c, ef)
 		}
 	}
 }
 
-// UsesBruteForce says that a search of some effort looks at every vector and misses none, because that is quicker or
-// there are no links yet.
-func (g *Graph) UsesBruteForce(effort int) bool {
-	return g.postponed.Load() != 0 || walkCost(effort) > g.Len()
+// UsesBruteForce reports whether a search with the given efSearch scans all vectors and is therefore exact. That is the
+// case if scanning is faster or if linking is deferred.
+func (g *Graph) UsesBruteForce(ef int) bool {
+	return g.deferredFrom.Load() != 0 || traversalCost(ef) > g.Len()
 }
 
-// walkCost is how many vectors can be looked at one after the other in the time that a walk takes, at least. The queue
-// of a very long one becomes slow.
-func walkCost(effort int) int { return effort * (25 + effort/16) }
+// traversalCost returns a lower bound on the cost of a traversal, in sequentially scanned vectors. The quadratic term
+// accounts for insertions into a long queue.
+func traversalCost(ef int) int { return ef * (25 + ef/16) }
 
-// admit puts what is in the queue among the hits, if accept lets it through.
+// admit copies the eligible nodes of the queue to the hits.
 func (s *searcher) admit(k int, accept func(Node) bool) {
 	for _, c := range s.queue {
 		if len(s.hits) >= k && c >= s.hits[len(s.hits)-1] {
 			return
 		}
-		if s.mayAnswer(c.node(), accept) {
-			s.hits, _ = insert(s.hits, c&^followed, k)
+		if s.isEligible(c.node(), accept) {
+			s.hits, _ = insert(s.hits, c&^expanded, k)
 		}
 	}
 }
 
-// mayAnswer says whether a node of the search's view is there, and accept lets it through.
-func (s *searcher) mayAnswer(n Node, accept func(Node) bool) bool {
+// isEligible reports whether n, which must be in the searcher's view, is live and passes accept.
+func (s *searcher) isEligible(n Node, accept func(Node) bool) bool {
 	return s.view.state(n).load()&alive != 0 && (accept == nil || accept(n))
 }
 
-func (s *searcher) answer(dst []Hit) []Hit {
+func (s *searcher) appendHits(dst []Hit) []Hit {
 	dst = slices.Grow(dst, len(s.hits))
 	for _, c := range s.hits {
 		dst = append(dst, Hit{c.node(), c.distance()})
@@ -278,129 +281,129 @@ func (s *searcher) answer(dst []Hit) []Hit {
 	return dst
 }
 
-// SearchExact is Search that looks at every vector and misses none.
+// SearchExact is like Search, but scans all vectors and returns the exact nearest neighbors.
 func (g *Graph) SearchExact(dst []Hit, query []byte, k int, accept func(Node) bool) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst
 	}
 	defer s.leave()
-	s.encode(query)
-	s.lookAtAll(k, accept)
-	return s.answer(dst)
+	s.setQuery(query)
+	s.bruteForce(k, accept)
+	return s.appendHits(dst)
 }
 
-// SearchAmong is Exact that looks at some nodes only, and passes over those that were deleted.
+// SearchAmong is like SearchExact, but scans only the given nodes. It skips deleted nodes.
 func (g *Graph) SearchAmong(dst []Hit, query []byte, k int, nodes []Node) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst
 	}
 	defer s.leave()
-	s.encode(query)
+	s.setQuery(query)
 	s.hits = s.hits[:0]
 	for i, n := range nodes {
-		if i%restEvery == restEvery-1 && s.interrupted() {
+		if i%pauseEvery == pauseEvery-1 && s.interrupted() {
 			break
 		}
 		s.consider(n, k, nil)
 	}
-	s.settle(k)
-	return s.answer(dst)
+	s.finishScan(k)
+	return s.appendHits(dst)
 }
 
-// Bounds says which of some nodes matter: the nearest K, and of these only those within Radius.
+// Bounds limits a result to the K nearest nodes that are within Radius.
 type Bounds struct {
 	K      int
 	Radius float32
 }
 
-// Distances appends to dst some nodes with their distances, in the order in which they are given; none of them may have
-// been deleted. It may leave out nodes that are certainly not wanted, and has none if the graph is closed.
-func (g *Graph) Distances(dst []Hit, query []byte, nodes []Node, wanted Bounds) []Hit {
+// Distances appends the given nodes and their distances to dst, in input order. The nodes must not be deleted. It may
+// omit nodes that are certainly outside bounds, and appends nothing if the graph is closed.
+func (g *Graph) Distances(dst []Hit, query []byte, nodes []Node, bounds Bounds) []Hit {
 	s := g.enter()
 	if s == nil {
 		return dst
 	}
 	defer s.leave()
-	s.encode(query)
-	if s.sifts(len(nodes), wanted) {
-		nodes = s.sift(nodes, wanted)
+	s.setQuery(query)
+	if s.shouldPrune(len(nodes), bounds) {
+		nodes = s.prune(nodes, bounds)
 	}
 	dst = slices.Grow(dst, len(nodes))
-	for some := range slices.Chunk(nodes, together) {
-		s.near = append(s.near, some...)
-		_, distances := s.measure(s.query)
+	for batch := range slices.Chunk(nodes, batchSize) {
+		s.batch = append(s.batch, batch...)
+		_, distances := s.computeDistances(s.query)
 		for i, d := range distances {
-			dst = append(dst, Hit{some[i], d})
+			dst = append(dst, Hit{batch[i], d})
 		}
 	}
 	return dst
 }
 
-// lookAtAll finds the nearest k by measuring every vector.
-func (s *searcher) lookAtAll(k int, accept func(Node) bool) {
+// bruteForce finds the k nearest nodes by scanning all vectors.
+func (s *searcher) bruteForce(k int, accept func(Node) bool) {
 	s.hits = s.hits[:0]
-	for n := Node(1); uint32(n) < s.view.places; n++ {
-		if n%restEvery == 0 && s.interrupted() {
+	for n := Node(1); uint32(n) < s.view.slots; n++ {
+		if n%pauseEvery == 0 && s.interrupted() {
 			break
 		}
 		s.consider(n, k, accept)
 	}
-	s.settle(k)
+	s.finishScan(k)
 }
 
-// lookAtWaiting finds the nearest k among the vectors that wait to be linked. It must come before the walk over links:
-// what is linked meanwhile is found by one or the other.
-func (s *searcher) lookAtWaiting(g *Graph, k int, accept func(Node) bool) {
+// scanPending finds the k nearest pending nodes. It must run before the graph traversal, so that one of the two finds a
+// node that is linked concurrently.
+func (s *searcher) scanPending(g *Graph, k int, accept func(Node) bool) {
 	s.hits = s.hits[:0]
-	for n := range g.waiting.all() {
+	for n := range g.pending.all() {
 		s.consider(n, k, accept)
 	}
-	s.settle(k)
+	s.finishScan(k)
 }
 
-// together is how many vectors are measured in one call where there are many.
-const together = 64
+// batchSize is the number of vectors per kernel call in a scan.
+const batchSize = 64
 
-// consider puts a node among the hits, sooner or later, if it is there, accept lets it through and it is near enough.
+// consider adds n to the batch if it is eligible, and flushes the batch to the hits when it is full.
 func (s *searcher) consider(n Node, k int, accept func(Node) bool) {
-	if uint32(n) >= s.view.places || !s.mayAnswer(n, accept) {
+	if uint32(n) >= s.view.slots || !s.isEligible(n, accept) {
 		return
 	}
 	s.collect(n)
-	if len(s.near) == together {
-		s.keep(k)
+	if len(s.batch) == batchSize {
+		s.flushBatch(k)
 	}
 }
 
-// sortedHits is up to how many hits are kept in order while more are found.
-const sortedHits = 1000
+// maxSortedHits is the largest k for which a scan keeps its hits sorted. Above it, the scan sorts them periodically.
+const maxSortedHits = 1000
 
-// keep measures what was collected and puts it among the hits.
-func (s *searcher) keep(k int) {
-	nodes, distances := s.measure(s.query)
+// flushBatch computes the distances of the batch and adds its nodes to the hits.
+func (s *searcher) flushBatch(k int) {
+	nodes, distances := s.computeDistances(s.query)
 	for i, d := range distances {
 		c := candidateOf(d, nodes[i])
-		if k <= sortedHits {
+		if k <= maxSortedHits {
 			s.hits, _ = insert(s.hits, c, k)
 		} else {
 			s.hits = append(s.hits, c)
 			if len(s.hits) >= 2*k {
-				s.cut(k)
+				s.truncateHits(k)
 			}
 		}
 	}
 }
 
-// settle leaves the nearest k that were considered among the hits, in their order.
-func (s *searcher) settle(k int) {
-	s.keep(k)
-	s.cut(k)
+// finishScan flushes the batch and leaves the k nearest nodes in s.hits, sorted.
+func (s *searcher) finishScan(k int) {
+	s.flushBatch(k)
+	s.truncateHits(k)
 }
 
-func (s *searcher) cut(k int) {
-	if k > sortedHits {
+func (s *searcher) truncateHits(k int) {
+	if k > maxSortedHits {
 		slices.Sort(s.hits)
 		s.hits = slices.Compact(s.hits)
 		s.hits = s.hits[:min(k, len(s.hits))]

@@ -6,49 +6,48 @@ import (
 	"unsafe"
 )
 
-// searcher is what a search needs: room for its work, and a mark for each node that it has seen. Searchers are used
-// again by all graphs.
+// searcher holds the scratch space and the visited set of one search. Searchers are pooled across all graphs.
 //
-// They are also how graphs know what is still seen. A search enters with the time of the clock, which each deletion
-// turns on by one. The place of a deleted node is used again, and the memory of a closed graph given back, when all
-// searches there have left or entered later. So searches take no lock, and nobody waits for them.
+// Searchers also implement epoch-based reclamation. A search records the global epoch when it starts, and each deletion
+// increments the epoch. The slot of a deleted node is reused, and the memory of a closed graph is freed, only after all
+// searches that started earlier have ended. Searches therefore take no lock and never block writers.
 type searcher struct {
 	graph atomic.Pointer[Graph]
-	since atomic.Uint64 // when it entered; 0 if it has left
+	since atomic.Uint64 // epoch in which the search started; 0 if idle
 
-	view  *view
-	query unsafe.Pointer // the vector that is searched for, in the graph's code
-	marks []uint64       // a bit for each node: it was seen. Those of a million fit into the cache of a core
-	seen  []Node         // the nodes whose bits are set
+	view         *view
+	query        unsafe.Pointer // query vector, in the stored format
+	visited      []uint64       // visited set, one bit per node; fits in a core's cache for a million nodes
+	visitedNodes []Node         // nodes whose bits are set in visited
 
-	queue   []candidate            // the nearest that were found, the nearest first
-	hits    []candidate            // the same, of those that may be answered
-	near    []Node                 // nodes to be measured
-	vectors []unsafe.Pointer       // those of the nodes that were measured last
-	out     []float32              // their distances
-	code    []byte                 // the query, if it came from outside
-	pause   func()                 // called now and then during long work; may be nil
-	chosen  [maxLevel + 1][]choice // by level: neighbours for the node that is being linked
+	queue    []candidate            // nearest candidates so far, nearest first
+	hits     []candidate            // nearest eligible nodes, nearest first
+	batch    []Node                 // nodes whose distances are computed next
+	vectors  []unsafe.Pointer       // vector addresses of the last batch
+	out      []float32              // distances of the last batch
+	queryBuf []byte                 // buffer for an encoded input query
+	pause    func()                 // called periodically during long searches; may be nil
+	chosen   [maxLevel + 1][]choice // by level, the neighbors selected for the node being linked
 
-	duplicates []Node // that the walk has kept out of its queue: see duplicates.go
-	exhaustive bool   // the graph is so small that the node is linked with all others, duplicates included
+	duplicates []Node // postponed duplicates; see duplicates.go
+	exhaustive bool   // the graph is so small that a new node links to all others, including duplicates
 
-	remembers bool        // the walk fills met
-	met       []candidate // all nodes that it has measured
+	keepHistory bool        // whether the traversal appends to history
+	history     []candidate // all candidates whose distances the traversal has computed
 
-	isRough   bool    // the walk measures rough copies
-	roughCode []byte  // that of the query
-	coarsest  float32 // the largest scale of a copy that a walk by IP has measured
+	useQuantized   bool    // whether the traversal uses the quantized copies
+	quantizedQuery []byte  // quantized copy of the query
+	maxScale       float32 // largest scale of any copy that an IP traversal has visited
 }
 
-// candidate is a distance and a node in one number, so that the nearer is the smaller one. The lowest bit says that the
-// node's links were followed.
+// candidate packs a distance and a node into one integer that sorts by distance. The lowest bit is set once the node
+// has been expanded, that is, its links have been followed.
 type candidate uint64
 
-const followed candidate = 1
+const expanded candidate = 1
 
 var (
-	clock     atomic.Uint64 // counts what was retired, from 1
+	epoch     atomic.Uint64 // starts at 1 and is incremented for each retired node or block
 	searchers struct {
 		sync.Mutex
 		idle []*searcher
@@ -56,9 +55,9 @@ var (
 	}
 )
 
-func init() { clock.Store(1) }
+func init() { epoch.Store(1) }
 
-// enter begins a search. It returns nil if the graph is closed.
+// enter starts a search, which leave must end. It returns nil if the graph is closed.
 func (g *Graph) enter() *searcher {
 	s := g.pin()
 	if g.closed.Load() {
@@ -69,11 +68,12 @@ func (g *Graph) enter() *searcher {
 	return s
 }
 
-// pin keeps the graph's memory from being freed until leave, for a caller who reads nodes but does not walk.
+// pin prevents the graph's memory from being freed until leave is called. It is for callers that read nodes without
+// traversing the graph.
 func (g *Graph) pin() *searcher {
 	s := takeSearcher()
 	s.graph.Store(g)
-	s.since.Store(clock.Load())
+	s.since.Store(epoch.Load())
 	s.view = g.store.view.Load()
 	return s
 }
@@ -95,14 +95,14 @@ func takeSearcher() *searcher {
 	return s
 }
 
-// leave ends a search. The last one in a closed graph frees its memory.
+// leave ends a search. The last search to leave a closed graph frees the graph's memory.
 func (s *searcher) leave() {
 	g := s.graph.Load()
-	if len(s.near) != 0 { // a panic has interrupted a walk; the next search may be in another graph
-		clear(s.marks)
-		s.near = s.near[:0]
+	if len(s.batch) != 0 { // a panic interrupted the traversal; reset for the next search, which may use another graph
+		clear(s.visited)
+		s.batch = s.batch[:0]
 	}
-	s.view, s.pause, s.remembers, s.isRough, s.exhaustive = nil, nil, false, false, false
+	s.view, s.pause, s.keepHistory, s.useQuantized, s.exhaustive = nil, nil, false, false, false
 	s.since.Store(0)
 	s.graph.Store(nil)
 	searchers.Lock()
@@ -113,7 +113,7 @@ func (s *searcher) leave() {
 	}
 }
 
-// oldestSearch is when the oldest search in the graph entered; the largest number if there is none.
+// oldestSearch returns the epoch of the oldest running search in the graph, or the maximum uint64 if there is none.
 func (g *Graph) oldestSearch() uint64 {
 	oldest := ^uint64(0)
 	if all := searchers.all.Load(); all != nil {
@@ -126,11 +126,10 @@ func (g *Graph) oldestSearch() uint64 {
 	return oldest
 }
 
-// restEvery is after how many vectors a search calls interrupted: several times in a millisecond.
-const restEvery = 2048
+// pauseEvery is the number of vectors between calls of interrupted, which amounts to several calls per millisecond.
+const pauseEvery = 2048
 
-// interrupted lets others work, if the search is to do that, and says whether its graph was closed, so that it can end:
-// nobody will look at what it finds.
+// interrupted calls the pause function, if any, and reports whether the search should stop because the graph is closed.
 func (s *searcher) interrupted() bool {
 	if s.pause != nil {
 		s.pause()
@@ -138,22 +137,22 @@ func (s *searcher) interrupted() bool {
 	return s.graph.Load().closed.Load()
 }
 
-// forget has the search see all nodes as new.
-func (s *searcher) forget() {
-	if len(s.marks) < 4*len(s.seen) {
-		clear(s.marks)
+// resetVisited empties the visited set and the postponed duplicates.
+func (s *searcher) resetVisited() {
+	if len(s.visited) < 4*len(s.visitedNodes) {
+		clear(s.visited)
 	} else {
-		for _, n := range s.seen {
-			s.marks[n/64] = 0
+		for _, n := range s.visitedNodes {
+			s.visited[n/64] = 0
 		}
 	}
-	s.seen, s.duplicates = s.seen[:0], s.duplicates[:0]
+	s.visitedNodes, s.duplicates = s.visitedNodes[:0], s.duplicates[:0]
 }
 
-func (s *searcher) hasSeen(n Node) bool { return s.marks[n/64]>>(n%64)&1 != 0 }
+func (s *searcher) isVisited(n Node) bool { return s.visited[n/64]>>(n%64)&1 != 0 }
 
-// see marks a node of the search's view.
-func (s *searcher) see(n Node) {
-	s.marks[n/64] |= 1 << (n % 64)
-	s.seen = append(s.seen, n)
+// visit adds n, which must be in the searcher's view, to the visited set.
+func (s *searcher) visit(n Node) {
+	s.visited[n/64] |= 1 << (n % 64)
+	s.visitedNodes = append(s.visitedNodes, n)
 }

@@ -7,21 +7,21 @@ import (
 	"unsafe"
 )
 
-// A graph has two arrays (see array.go). A node's number, its place, is the index of its record in the first one:
+// A graph has two arrays (see array.go). A Node is an index into the node array, whose records have these columns:
 //
-//	vector    in the graph's code; with some its scale or sums follow
-//	rough     the quantized copy of the vector, if the graph has any
-//	links     twice Links neighbours on level 0, 4 bytes each, those that are not used are 0 and come last
-//	state     12 bytes: see state
+//	vector      in the stored format, followed by its trailer (scale or sums), if any
+//	quantized   the quantized copy of the vector, if the graph has them
+//	links       2*M level-0 neighbors of 4 bytes each; unused entries are 0 and come last
+//	state       12 bytes; see state
 //
-// A record of the second one is a run: a node's Links neighbours on one higher level, followed by the index of its run
-// for the next level, or 0.
+// A record of the second array is called a run. It holds a node's M neighbors on one upper level, followed by the index
+// of the node's run for the next level, or 0.
 
-// state is what a node has beside its vector and its links.
+// state is the per-node metadata.
 type state struct {
 	norm  float32
-	upper uint32 // index of the run of links on level 1, or 0
-	flags uint32 // level, and what follows; changed under the graph's lock, read without it
+	upper uint32 // index of the node's level-1 run, or 0
+	flags uint32 // top level, alive and linked; written under Graph.mu, read without it
 }
 
 const (
@@ -29,34 +29,34 @@ const (
 
 	levelBits = 1<<5 - 1
 	alive     = 1 << 5
-	linked    = 1 << 6 // its links were chosen
+	linked    = 1 << 6 // the node has been inserted into the graph
 )
 
 func (s *state) load() uint32       { return atomic.LoadUint32(&s.flags) }
 func (s *state) store(flags uint32) { atomic.StoreUint32(&s.flags, flags) }
 
-// view is the chunks of a graph at one moment: a graph that grows gets another view. Addresses that it returns are
-// valid while the caller has a searcher in the graph. With only the graph's lock they are valid until a node is added
-// or the graph is trimmed.
+// view is an immutable snapshot of a graph's chunk directories, and is replaced when the graph grows. The addresses
+// that it returns are valid while the caller holds a searcher in the graph. With only Graph.mu, they are valid until a
+// node is added or the graph is trimmed.
 type view struct {
 	*layout
-	places uint32 // for which there are chunks
-	runs   uint32 // likewise
+	slots  uint32 // number of node slots that the chunks cover
+	runs   uint32 // number of runs that the chunks cover
 	chunks directory
-	upper  directory // of runs
+	upper  directory // directory of the run array
 }
 
-// layout is how the arrays of a graph are cut.
+// layout describes the record formats of a graph.
 type layout struct {
 	options   Options
 	kernel    kernel
-	size      int     // of a vector, as the kernel wants it
-	body      uintptr // bytes from the beginning of a vector to what follows it: its scale or sums
-	stride    uintptr // bytes between two vectors
-	linkBytes uintptr // of a node's links on level 0; half of it on the others
+	size      int     // vector length, as passed to the kernel
+	body      uintptr // offset of a vector's trailer, in bytes
+	stride    uintptr // size of a vector including its trailer, in bytes
+	linkBytes uintptr // size of a level-0 link list; upper levels have half of it
 	nodeShape shape
 	runShape  shape
-	rough     *layout // of the rough copies; nil: there are none
+	quantized *layout // layout of the quantized copies, or nil
 }
 
 func newLayout(o Options) *layout {
@@ -66,13 +66,14 @@ func newLayout(o Options) *layout {
 	}
 	l.body = (uintptr(vectorBytes(o)) + 3) &^ 3
 	l.stride = l.body + uintptr(trailerBytes(o.Type))
-	l.rough = roughLayout(o)
-	l.nodeShape = newShape(l.stride+l.roughStride(), [...]uintptr{l.stride, l.roughStride(), l.linkBytes, stateBytes})
+	l.quantized = quantizedLayout(o)
+	columns := [...]uintptr{l.stride, l.quantizedStride(), l.linkBytes, stateBytes}
+	l.nodeShape = newShape(l.stride+l.quantizedStride(), columns)
 	l.runShape = newShape(0, [4]uintptr{l.linkBytes/2 + 4})
 	return l
 }
 
-// column is shape.address for a node, with a fast path for the large dense chunks that nearly all nodes are in.
+// column is shape.address for a node, with a fast path for the large dense chunks that hold nearly all nodes.
 func (v *view) column(n Node, before, width uintptr) unsafe.Pointer {
 	shift := v.nodeShape.shift & 31
 	if c := uint32(n) >> shift; c != 0 {
@@ -85,9 +86,9 @@ func (v *view) column(n Node, before, width uintptr) unsafe.Pointer {
 
 func (v *view) vector(n Node) unsafe.Pointer { return v.column(n, 0, v.stride) }
 
-// addresses is column for several nodes. It uses the memory of room.
-func (v *view) addresses(room []unsafe.Pointer, nodes []Node, before, width uintptr) []unsafe.Pointer {
-	to := slices.Grow(room[:0], len(nodes))[:len(nodes)]
+// addresses returns the column address for each of nodes. It reuses buf.
+func (v *view) addresses(buf []unsafe.Pointer, nodes []Node, before, width uintptr) []unsafe.Pointer {
+	to := slices.Grow(buf[:0], len(nodes))[:len(nodes)]
 	chunks, shift := v.chunks, v.nodeShape.shift&31
 	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, before<<shift-denseTag
 	for k, n := range nodes {
@@ -108,8 +109,8 @@ func (v *view) state(n Node) *state {
 
 func (v *view) level(n Node) int { return int(v.state(n).load() & levelBits) }
 
-// links are the places for the neighbours of a node on a level that it has. They are read and written by atomic
-// instructions. There are none if the node is younger than the view.
+// links returns the link list of n on one of its levels, including unused entries. The entries must be accessed
+// atomically. The result is nil if the list was allocated after the view was taken.
 func (v *view) links(n Node, level int) []uint32 {
 	if level == 0 {
 		return unsafe.Slice((*uint32)(v.column(n, v.nodeShape.dirty, v.linkBytes)), 2*v.options.M)
@@ -124,15 +125,15 @@ func (v *view) links(n Node, level int) []uint32 {
 	return nil
 }
 
-// run returns the links of a run, and where it has the index of the next one.
+// run returns the link list of run i and a pointer to the index of the next run.
 func (v *view) run(i uint32) (links []uint32, next *uint32) {
 	m := v.options.M
 	record := unsafe.Slice((*uint32)(v.runShape.address(v.upper, i, 0, v.runShape.width)), m+1)
 	return record[:m:m], &record[m]
 }
 
-// neighbours appends to dst the nodes with which n is linked on a level.
-func (v *view) neighbours(dst []Node, n Node, level int) []Node {
+// neighbors appends the neighbors of n on a level to dst.
+func (v *view) neighbors(dst []Node, n Node, level int) []Node {
 	links := v.links(n, level)
 	for i := range links {
 		other := Node(atomic.LoadUint32(&links[i]))
@@ -144,31 +145,31 @@ func (v *view) neighbours(dst []Node, n Node, level int) []Node {
 	return dst
 }
 
-// has says whether a node is there and on a level.
+// has reports whether n is live and present on a level.
 func (v *view) has(n Node, level int) bool {
 	f := v.state(n).load()
 	return f&alive != 0 && int(f&levelBits) >= level
 }
 
-// store gives out places. Its methods need the graph's lock.
+// store allocates node slots and runs. Its methods require Graph.mu.
 type store struct {
-	view      atomic.Pointer[view]
-	heap      heap
-	nodes     array
-	runs      array
-	next      Node              // place that was never used, as all behind it
-	levels    [maxLevel + 1]int // by level, the living nodes that have no higher one
-	nextLevel uint64            // state of the generator of levels
+	view     atomic.Pointer[view]
+	heap     heap
+	nodes    array
+	runs     array
+	next     Node              // this slot and all later ones have never been used
+	levels   [maxLevel + 1]int // number of live nodes by top level
+	rngState uint64            // SplitMix64 state for randomLevel
 }
 
 func (s *store) open(o Options) {
 	l := newLayout(o)
 	s.view.Store(&view{layout: l})
 	s.nodes, s.runs = array{shape: &l.nodeShape, heap: &s.heap}, array{shape: &l.runShape, heap: &s.heap}
-	s.next, s.nextLevel = 1, 1
+	s.next, s.rngState = 1, 1
 }
 
-// currentView returns the view, which it replaces first if an array has grown.
+// currentView returns the view, after replacing it if an array has grown.
 func (s *store) currentView() *view {
 	v := s.view.Load()
 	if len(v.chunks) != len(s.nodes.directory) || len(v.upper) != len(s.runs.directory) {
@@ -178,9 +179,9 @@ func (s *store) currentView() *view {
 	return v
 }
 
-// place takes a place. Its links on level 0 are empty, the vector is undefined, and nobody lives there yet.
-func (s *store) place() Node {
-	n := Node(s.nodes.take())
+// allocNode allocates a node slot. Its level-0 links are empty, its vector is undefined, and it is not yet live.
+func (s *store) allocNode() Node {
+	n := Node(s.nodes.alloc())
 	v := s.currentView()
 	if n < s.next {
 		clearLinks(v.links(n, 0))
@@ -189,13 +190,13 @@ func (s *store) place() Node {
 	return n
 }
 
-// settle has a node live in a place, with empty links on the levels from 1 up to its own. code is what encode returns.
-func (s *store) settle(n Node, code []byte, norm float32, level int) {
-	upper := s.takeRuns(level)
+// initNode stores an encoded vector in slot n, allocates empty link lists for levels 1 to level, and marks n as live.
+func (s *store) initNode(n Node, code []byte, norm float32, level int) {
+	upper := s.allocRuns(level)
 	v := s.view.Load()
 	copy(unsafe.Slice((*byte)(v.vector(n)), len(code)), code)
-	if v.rough != nil {
-		v.roughen(v.roughVector(n), v.vector(n))
+	if v.quantized != nil {
+		v.quantize(v.quantizedVector(n), v.vector(n))
 	}
 	x := v.state(n)
 	x.norm = norm
@@ -204,11 +205,11 @@ func (s *store) settle(n Node, code []byte, norm float32, level int) {
 	s.levels[level]++
 }
 
-// setLevel puts a living node that has no links above level 0 on another level.
+// setLevel changes the top level of a live node that has no links above level 0.
 func (s *store) setLevel(n Node, level int) {
 	s.releaseRuns(n)
 	x := s.view.Load().state(n)
-	atomic.StoreUint32(&x.upper, s.takeRuns(level))
+	atomic.StoreUint32(&x.upper, s.allocRuns(level))
 	s.levels[x.load()&levelBits]--
 	s.levels[level]++
 	x.store(x.load()&^levelBits | uint32(level))
@@ -222,10 +223,10 @@ func clearLinks(links []uint32) {
 	}
 }
 
-// takeRuns returns the first of a chain of empty runs for so many levels.
-func (s *store) takeRuns(levels int) (first uint32) {
+// allocRuns allocates a linked list of empty runs, one per level, and returns the first.
+func (s *store) allocRuns(levels int) (first uint32) {
 	for range levels {
-		i := s.runs.take()
+		i := s.runs.alloc()
 		links, next := s.currentView().run(i)
 		clearLinks(links)
 		if *next != first {
@@ -236,8 +237,8 @@ func (s *store) takeRuns(levels int) (first uint32) {
 	return first
 }
 
-// giveBack makes a place free whose node nobody sees any more.
-func (s *store) giveBack(n Node) {
+// freeNode frees the slot and the runs of a node that no reader can reach.
+func (s *store) freeNode(n Node) {
 	s.releaseRuns(n)
 	s.nodes.release(uint32(n))
 }
@@ -251,11 +252,11 @@ func (s *store) releaseRuns(n Node) {
 	}
 }
 
-// randomLevel is 0 for three of four nodes, 1 for three of four others, and so on. The numbers are the same in each
-// graph, so that what was seen once can be seen again.
+// randomLevel draws a level from a geometric distribution in which each level has a quarter of the nodes of the level
+// below. Every graph uses the same seed, so that results are reproducible.
 func (s *store) randomLevel() int {
-	s.nextLevel += 0x9E3779B97F4A7C15
-	x := s.nextLevel
+	s.rngState += 0x9E3779B97F4A7C15
+	x := s.rngState
 	x = (x ^ x>>30) * 0xBF58476D1CE4E5B9
 	x = (x ^ x>>27) * 0x94D049BB133111EB
 	return min(bits.TrailingZeros64(x^x>>31)/2, maxLevel)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestVacate: once the blocks that should leave have moved, little is left that only blocks of the same size can use.
-func TestVacate(t *testing.T) {
+// TestDefrag checks that little fragmentation remains after the selected blocks have moved.
+func TestDefrag(t *testing.T) {
 	a := newArena(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	var blocks []Ref
@@ -18,24 +18,24 @@ func TestVacate(t *testing.T) {
 		a.Free(r)
 	}
 	blocks = blocks[:5000]
-	before := a.Scattered()
-	a.Vacate()
+	before := a.FragmentedBytes()
+	a.BeginDefrag()
 	moved := 0
 	for i, r := range blocks {
-		if a.Leaving(r) {
+		if a.ShouldMove(r) {
 			blocks[i] = a.Alloc(a.Size(r))
 			a.Free(r)
 			moved++
 		}
-		if a.Leaving(blocks[i]) {
+		if a.ShouldMove(blocks[i]) {
 			t.Fatal("a block that has just moved should leave again")
 		}
 	}
-	a.Settle()
+	a.EndDefrag()
 	if err := a.Check(); err != nil {
 		t.Fatal(err)
 	}
-	if now := a.Scattered(); now > before/10 || moved == 0 {
+	if now := a.FragmentedBytes(); now > before/10 || moved == 0 {
 		t.Errorf("%d bytes were scattered, now %d; %d blocks moved", before, now, moved)
 	}
 	for _, r := range blocks {
@@ -46,8 +46,8 @@ func TestVacate(t *testing.T) {
 	}
 }
 
-// TestVacateStops: slabs that are not empty when the owner settles are used again.
-func TestVacateStops(t *testing.T) {
+// TestDefragEndsEarly checks that slabs which are not empty at EndDefrag are used again.
+func TestDefragEndsEarly(t *testing.T) {
 	a := newArena(t)
 	var blocks []Ref
 	for range 10_000 {
@@ -59,8 +59,8 @@ func TestVacateStops(t *testing.T) {
 		}
 	}
 	mapped := a.Mapped()
-	a.Vacate()
-	a.Settle()
+	a.BeginDefrag()
+	a.EndDefrag()
 	for range 9000 {
 		a.Alloc(100)
 	}

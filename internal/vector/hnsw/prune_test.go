@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// TestSiftingMissesNothing: Distances leaves out most nodes that are not wanted, and never one that is.
-func TestSiftingMissesNothing(t *testing.T) {
+// TestPruningIsExact checks that Distances omits most nodes outside the bounds, and no node within them.
+func TestPruningIsExact(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(i int, v []float32)
-		most   int // nodes that may be left of 1000
+		limit  int // maximum number of survivors among 1000 nodes
 	}{
 		"plain":           {func(int, []float32) {}, 300},
 		"one large":       {func(_ int, v []float32) { v[7] += 30 }, 1000},
@@ -31,9 +31,9 @@ func TestSiftingMissesNothing(t *testing.T) {
 		}, 300},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := New(Options{Dim: leastRough + 7, Metric: Cosine, Quantize: true})
+			g := New(Options{Dim: minQuantizedDim + 7, Metric: Cosine, Quantize: true})
 			defer g.Close()
-			vectors := hardVectors(1020, leastRough+7, 1)
+			vectors := hardVectors(1020, minQuantizedDim+7, 1)
 			var nodes []Node
 			for i, v := range vectors {
 				test.change(i, v)
@@ -42,14 +42,14 @@ func TestSiftingMissesNothing(t *testing.T) {
 				}
 			}
 			for _, q := range vectors[1000:] {
-				checkSifting(t, g, Float32Bytes(q), nodes, 1, test.most)
-				checkSifting(t, g, Float32Bytes(q), nodes, 10, test.most)
+				checkPruning(t, g, Float32Bytes(q), nodes, 1, test.limit)
+				checkPruning(t, g, Float32Bytes(q), nodes, 10, test.limit)
 			}
 		})
 	}
 }
 
-// roundedOneWay makes a vector whose copy has all errors in one direction, so that these add up.
+// roundedOneWay builds a vector whose quantization errors all have the same direction, so that they add up.
 func roundedOneWay(i int, v []float32) {
 	for k := range v {
 		v[k] = float32(math.Round(float64(20+v[k]))) + [2]float32{0.49, -0.49}[i%2]
@@ -57,7 +57,7 @@ func roundedOneWay(i int, v []float32) {
 	v[0] = 127
 }
 
-func checkSifting(t *testing.T, g *Graph, query []byte, nodes []Node, k, most int) {
+func checkPruning(t *testing.T, g *Graph, query []byte, nodes []Node, k, limit int) {
 	t.Helper()
 	all := g.Distances(nil, query, nodes, Bounds{K: len(nodes), Radius: 2})
 	if len(all) != len(nodes) {
@@ -65,14 +65,14 @@ func checkSifting(t *testing.T, g *Graph, query []byte, nodes []Node, k, most in
 	}
 	all = slices.DeleteFunc(all, func(h Hit) bool { return h.Distance != h.Distance })
 	slices.SortFunc(all, func(a, b Hit) int { return cmp.Compare(a.Distance, b.Distance) })
-	reach := all[k-1].Distance
-	for _, wanted := range []Bounds{{K: k, Radius: 2}, {K: math.MaxInt, Radius: reach}} {
+	bound := all[k-1].Distance
+	for _, wanted := range []Bounds{{K: k, Radius: 2}, {K: math.MaxInt, Radius: bound}} {
 		left := g.Distances(nil, query, nodes, wanted)
-		if len(left) > most {
+		if len(left) > limit {
 			t.Errorf("%+v: %d nodes are left", wanted, len(left))
 		}
 		for _, h := range all {
-			if h.Distance <= reach && !slices.Contains(left, h) {
+			if h.Distance <= bound && !slices.Contains(left, h) {
 				t.Errorf("%+v: %v is missing", wanted, h)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestMatch has answers of Redis's own implementation.
+// TestMatch checks results recorded from Redis.
 func TestMatch(t *testing.T) {
 	for _, c := range []struct {
 		attributes, expression string
@@ -112,7 +112,7 @@ func BenchmarkMatch(b *testing.B) {
 	}
 }
 
-// TestScan: columns tell the same as the JSON itself.
+// TestScan checks that a Scan agrees with a Matcher.
 func TestScan(t *testing.T) {
 	rows := [][]byte{nil}
 	for _, a := range []string{`1`, `-1`, `0`, `2.5`, `"x"`, `""`, `"2"`, `"0"`, `null`, `true`, `[1,"x"]`, `{}`} {
@@ -141,7 +141,7 @@ func TestScan(t *testing.T) {
 			t.Errorf("%s: no scan", text)
 			continue
 		}
-		for range 2 { // the second time the columns are known
+		for range 2 { // the second pass uses the cached cells
 			got := s.Block(0)
 			for i, a := range rows {
 				if want := len(a) != 0 && m.Match(a); got>>i&1 != 0 != want {
@@ -155,8 +155,8 @@ func TestScan(t *testing.T) {
 	}
 }
 
-// TestScansNot: columns are of no use where a program needs more than to compare fields with constants.
-func TestScansNot(t *testing.T) {
+// TestCannotScan checks that programs which do more than compare fields with constants are not scanned.
+func TestCannotScan(t *testing.T) {
 	for _, text := range []string{`.a * 2 == 4`, `"x" in .a`, `.a == .b`, `1 == 1`, `.a > 1 and .b + 1 > 2`} {
 		p, err := Compile([]byte(text))
 		if err != nil {

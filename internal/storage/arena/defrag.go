@@ -1,0 +1,79 @@
+package arena
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file supports active defragmentation. As the distribution of sizes shifts, each class is left with sparsely used
+// slabs. BeginDefrag stops allocating from the emptiest slabs, the owner moves their remaining blocks, and the slabs
+// become free.
+
+// FragmentedBytes returns the size of the free but resident blocks in slabs. Only allocations of the same size class
+// can reuse this memory.
+func (a *Arena) FragmentedBytes() (n int64) {
+	for c := range a.nonFull {
+		for ui := a.nonFull[c]; ui != 0; ui = a.units[ui].next {
+			n += int64(a.units[ui].idle()) * int64(classes[c].size)
+		}
+	}
+	return n
+}
+
+// idle returns the number of free but resident blocks in a slab.
+func (u *unit) idle() int {
+	if u.resident {
+		return int(classes[u.class].blocks - u.live)
+	}
+	return int(u.bump/uint32(classes[u.class].granules)) - int(u.live)
+}
+
+// BeginDefrag selects slabs for evacuation: as many as the free blocks of the other slabs can absorb, and those whose
+// blocks would need much less memory in a new slab. ShouldMove is true for their blocks until EndDefrag.
+func (a *Arena) BeginDefrag() {
+	var slabs []uint32
+	for c := range a.nonFull {
+		blocks, free := int(classes[c].blocks), 0
+		slabs = slabs[:0]
+		for ui := a.nonFull[c]; ui != 0; ui = a.units[ui].next {
+			slabs = append(slabs, ui)
+			free += blocks - int(a.units[ui].live)
+		}
+		slices.SortFunc(slabs, func(x, y uint32) int { return cmp.Compare(a.units[x].live, a.units[y].live) })
+		for _, ui := range slabs {
+			free -= blocks
+			if free < 0 { // the other slabs cannot absorb the blocks of this one
+				if u := &a.units[ui]; u.idle() < max(1, blocks/8) {
+					break
+				}
+				free += blocks // assume a new slab
+			}
+			a.unlinkNonFull(c, ui)
+			a.units[ui].evacuating = true
+			a.evacuating = append(a.evacuating, ui)
+		}
+	}
+}
+
+// ShouldMove reports whether block r is in a slab that is being evacuated.
+func (a *Arena) ShouldMove(r Ref) bool {
+	if len(a.evacuating) == 0 || useOffArena && a.isOffArena(r) {
+		return false
+	}
+	u := &a.units[unitOf(r)]
+	if u.kind == unitBody {
+		u = &a.units[unitOf(r)-u.n]
+	}
+	return u.evacuating
+}
+
+// EndDefrag ends a defragmentation pass. Selected slabs that still have blocks become available for allocation again.
+func (a *Arena) EndDefrag() {
+	for _, ui := range a.evacuating {
+		if ui < uint32(len(a.units)) && a.units[ui].evacuating {
+			a.units[ui].evacuating = false
+			a.linkNonFull(int(a.units[ui].class), ui)
+		}
+	}
+	a.evacuating = nil
+}

@@ -1,0 +1,129 @@
+package hnsw
+
+import (
+	"iter"
+	"sync/atomic"
+)
+
+// pendingQueue is a ring buffer of the nodes that are not linked yet. Searches scan it without a lock.
+//
+//	ring    . . 7 . 9 4 12 . .       0 where a node was linked or deleted
+//	            |       |    |
+//	           from   next  to
+//
+// The nodes before next are currently being linked. Changes require Graph.mu.
+type pendingQueue struct {
+	ring           atomic.Pointer[[]uint32] // the length is a power of two
+	from, next, to atomic.Uint32            // monotonically increasing, modulo 2^32
+}
+
+// maxPending is the number of pending vectors above which writers apply backpressure. Every search scans the pending
+// vectors, and every snapshot has to link them, at 0.1 to 0.5 ms each.
+const maxPending = 200
+
+// totalPending counts the pending vectors of all graphs.
+var totalPending atomic.Int64
+
+// TotalPending returns the number of vectors, in all graphs of the process, that are not linked yet.
+func TotalPending() int { return int(totalPending.Load()) }
+
+// add appends n to the queue.
+func (w *pendingQueue) add(n Node) {
+	ring := w.ring.Load()
+	from, to := w.from.Load(), w.to.Load()
+	if ring == nil || int(to-from) == len(*ring) {
+		larger := make([]uint32, 16)
+		if ring != nil {
+			larger = make([]uint32, 2*len(*ring))
+			for i := from; i != to; i++ {
+				larger[i&uint32(len(larger)-1)] = (*ring)[i&uint32(len(*ring)-1)]
+			}
+		}
+		ring = &larger
+		w.ring.Store(ring)
+	}
+	atomic.StoreUint32(&(*ring)[to&uint32(len(*ring)-1)], uint32(n))
+	w.to.Store(to + 1)
+	totalPending.Add(1)
+}
+
+// TrySchedule reports whether the caller must schedule a call of LinkNext. That is the case if vectors are pending and
+// no such call has been scheduled since the last one started.
+func (g *Graph) TrySchedule() bool {
+	return g.pending.len() > 0 && g.scheduled.CompareAndSwap(false, true)
+}
+
+// LinkNext links one pending vector. If it returns true, the caller must schedule another call.
+func (g *Graph) LinkNext() (more bool) {
+	g.scheduled.Store(false) // before Link, or vectors added concurrently might never be scheduled
+	return g.Link(1) > 0 && g.TrySchedule()
+}
+
+// Backlogged reports whether too many vectors are pending. A writer must then wait until as many vectors have been
+// linked as it has added.
+func (g *Graph) Backlogged() bool { return g.pending.len() > maxPending }
+
+// Progress returns a counter, modulo 2^32, of the vectors that have left the pending queue. It advances in queue order,
+// so a vector is counted only after all older ones.
+func (g *Graph) Progress() uint32 { return g.pending.from.Load() }
+
+// take returns the next node to be linked, or 0.
+func (w *pendingQueue) take() Node {
+	for w.next.Load() != w.to.Load() {
+		i := w.next.Load()
+		w.next.Store(i + 1)
+		if n := w.at(i); n != 0 {
+			return n
+		}
+	}
+	w.shrink()
+	return 0
+}
+
+func (w *pendingQueue) at(i uint32) Node {
+	ring := *w.ring.Load()
+	return Node(atomic.LoadUint32(&ring[i&uint32(len(ring)-1)]))
+}
+
+// remove removes a linked or deleted node from the queue, if present.
+func (w *pendingQueue) remove(n Node) {
+	for i := w.from.Load(); i != w.to.Load(); i++ {
+		if w.at(i) == n {
+			ring := *w.ring.Load()
+			atomic.StoreUint32(&ring[i&uint32(len(ring)-1)], 0)
+			totalPending.Add(-1)
+			break
+		}
+	}
+	w.shrink()
+}
+
+func (w *pendingQueue) shrink() {
+	for i := w.from.Load(); i != w.next.Load() && w.at(i) == 0; i++ {
+		w.from.Store(i + 1)
+	}
+}
+
+// reset empties the queue.
+func (w *pendingQueue) reset() {
+	for range w.all() {
+		totalPending.Add(-1)
+	}
+	w.from.Store(w.to.Load())
+	w.next.Store(w.to.Load())
+}
+
+// len returns the length of the queue, which may include removed entries.
+func (w *pendingQueue) len() int { return int(w.to.Load() - w.from.Load()) }
+
+// all yields the pending nodes. It needs no lock.
+func (w *pendingQueue) all() iter.Seq[Node] {
+	return func(yield func(Node) bool) {
+		from, to := w.from.Load(), w.to.Load()
+		for i := from; i != to; i++ {
+			if n := w.at(i); n != 0 && !yield(n) {
+				return
+			}
+		}
+	}
+}
