@@ -1,55 +1,59 @@
-// Package aof is the append-only file of Redis 7: several files, a manifest that names them, a log writer with group
-// commit, the steps of a rewrite, and a reader.
+// Package aof implements the multi-part append-only file (AOF) of Redis 7, as defined by Redis's aof.c: the manifest, a
+// log writer with group commit, rewriting, and loading.
 //
-// # The files
+// # Files
 //
 //	dir/
 //	  appendonlydir/                      appenddirname
-//	    appendonly.aof.manifest           which files, in which order; replaced as a whole
-//	    appendonly.aof.2.base.rdb         b: the data at the last rewrite (.base.aof: as commands)
-//	    appendonly.aof.4.incr.aof         i: what was written since, usually one file, more while a rewrite runs
-//	    appendonly.aof.1.base.rdb         h: replaced, about to be removed
-//	    temp-appendonly.aof.manifest      the next manifest being written
-//	    temp-appendonly.aof.incr          collects writes while the first rewrite after "appendonly yes" runs
+//	    appendonly.aof.manifest           lists the files in order; replaced atomically
+//	    appendonly.aof.2.base.rdb         b: the data as of the last rewrite (.base.aof if stored as commands)
+//	    appendonly.aof.4.incr.aof         i: later writes; usually one file, more during a rewrite
+//	    appendonly.aof.1.base.rdb         h: history, superseded and about to be removed
+//	    temp-appendonly.aof.manifest      the next manifest, while it is being written
+//	    temp-appendonly.aof.incr          writes made during the initial rewrite after "appendonly yes"
 //
-// A Set is these files. OpenSet reads the manifest, Load replays the files, Open starts appending to the last one.
+// A Set represents these files. OpenSet reads the manifest, Load replays the files, and Open starts appending to the
+// last incremental (incr) file.
 //
 // # The log
 //
-//	loops --Append--> buffer --writer goroutine--> file --Sync--> disk
-//	         |                                       |             |
-//	     position                                 written        synced
+//	event loops --Append--> buffer --writer goroutine--> file --fsync--> disk
+//	               |                                       |              |
+//	           appended                                 written         synced
 //
-// Append copies records (commands in RESP, an atomic unit per call) into a buffer and returns the position where they
-// end. A goroutine takes whatever has gathered, writes it with one call and, under appendfsync always, syncs it: a
-// group commit, which releases all replies up to Acked. Under everysec another goroutine syncs, so that clients do not
-// wait for a slow disk: while it is busy, writing is postponed, for two seconds at most. Flush writes at once, in the
-// caller's goroutine, where that can be done without waiting for a sync.
+// Append copies a record (an atomic unit of RESP commands) into a buffer and returns the position of its end. The
+// writer goroutine writes all buffered data with one system call. With appendfsync always it then syncs the file; this
+// group commit releases all replies up to Acked.
 //
-// The package reads no clock and starts no timer: Tick brings the time, from the server's cron.
+// With appendfsync everysec, a second goroutine syncs, so that clients do not wait for a slow disk. While that sync
+// runs, writing is postponed for up to two seconds. Flush writes directly on the caller's goroutine when it can do so
+// without waiting for a sync.
 //
-// # A rewrite
+// The package reads no clock and starts no timers. The server's cron supplies the time through Tick.
 //
-//	BeginRewrite   marks a position; the writer goroutine syncs what lies before it, opens the next incr file, has a
-//	               manifest say so, and goes on there                 base.1 incr.1 | incr.2
-//	Ready          waits until that is done
-//	               (the caller writes a base file that holds the data at that position)
-//	Commit         the base file gets its name, a manifest lists it     base.2 incr.2, history: base.1 incr.1
-//	               and the history is removed                           base.2 incr.2
-//	Abort          keeps everything: base.1 incr.1 incr.2
+// # Rewriting
 //
-// At every moment, whatever fails and wherever the machine stops, the manifest on the disk names files that are
-// complete, but for the tail of the last one.
+//	BeginRewrite   marks a position; the writer goroutine syncs the data before it, opens the next incr file,
+//	               adds that file to the manifest, and continues there    base.1 incr.1 | incr.2
+//	Ready          waits for those steps
+//	               (the caller writes a base file with the data as of the marked position)
+//	Commit         renames the base file and lists it in the manifest     base.2 incr.2, history: base.1 incr.1
+//	               and then removes the history files                     base.2 incr.2
+//	Abort          keeps all files                                        base.1 incr.1 incr.2
 //
-// # Where Redis is less careful
+// After any failure or crash, the manifest on disk lists only complete files, except that the last file may have a
+// truncated tail.
 //
-//   - What a manifest names is durable before the manifest is: Redis syncs neither the incr file that it leaves, nor
-//     the directory between naming a base file and naming it in the manifest. After a crash of the machine under
-//     everysec it may find a truncated file that is not the last one, and refuse to start.
-//   - A new incr file is synced before the manifest names it. Redis truncates what a failed rewrite has left under its
-//     name, and a crash may bring that back.
-//   - A tail that is cut off inside MULTI is cut before the MULTI, also when a command is torn; Redis leaves the
-//     transaction open, so that what is appended later is lost at the next start.
-//   - A torn time annotation at the end is cut as well; Redis appends to it.
-//   - A tail is never cut into the RDB preamble; Redis cuts the whole file when the first command after it is torn.
+// # Differences from Redis
+//
+//   - Every file that a manifest lists is durable before the manifest is. Redis does not sync the previous incr file,
+//     nor the directory between renaming a base file and listing it. After a machine crash with everysec, Redis may
+//     therefore find a truncated file that is not the last one, and refuse to start.
+//   - A new incr file is synced before the manifest lists it. Redis only truncates a file of the same name left by a
+//     failed rewrite, and a crash may restore the old content.
+//   - A tail that ends inside a transaction is truncated before the MULTI, even if its last command is incomplete.
+//     Redis leaves the transaction open, so later appends are lost at the next start.
+//   - An incomplete timestamp annotation at the end is also truncated. Redis appends to it.
+//   - Truncation never removes the RDB preamble. Redis truncates the whole file if the first command after the preamble
+//     is incomplete.
 package aof

@@ -5,9 +5,9 @@ package aof
 func (l *Log) Settle() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for !l.closed && (l.busy || l.syncing > 0 || len(l.jobs) > 0 || l.due()) {
+	for !l.closed && (l.busy || l.syncing > 0 || len(l.jobs) > 0 || l.hasWork()) {
 		l.wakeWriter()
-		l.moved.Wait()
+		l.changed.Wait()
 	}
 }
 
@@ -24,7 +24,7 @@ func (l *Log) WaitSynced(position int64) error {
 		if l.closed {
 			return errNotWritten
 		}
-		l.moved.Wait()
+		l.changed.Wait()
 	}
 	return nil
 }

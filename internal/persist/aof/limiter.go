@@ -1,27 +1,27 @@
 package aof
 
 const (
-	limiterFailures   = 3  // failures in a row from which automatic rewrites are put off
+	limiterFailures   = 3  // consecutive failures after which automatic rewrites are delayed
 	limiterMaxMinutes = 60 // the longest delay
 )
 
-// Limiter puts off automatic rewrites that keep failing: each attempt leaves an incr file behind. After three failures
-// in a row it waits a minute, then two, four, up to an hour. The zero Limiter is ready to use; it serves one
-// goroutine.
+// Limiter applies exponential backoff to automatic rewrites that keep failing, because each attempt leaves an extra
+// incr file. After three consecutive failures it waits one minute, and doubles the delay up to an hour. The zero value
+// is ready to use. A Limiter is not safe for concurrent use.
 type Limiter struct {
 	failures  int
 	minutes   int   // the last delay
-	notBefore int64 // Unix seconds; 0: no delay is running
+	notBefore int64 // Unix time in seconds; 0 if no delay is active
 }
 
 // Failed counts a failed rewrite.
 func (l *Limiter) Failed() { l.failures++ }
 
-// Reset forgets the failures, after a success or when a user asks for a rewrite.
+// Reset clears the failure count. It is called after a success or when a user requests a rewrite.
 func (l *Limiter) Reset() { l.failures = 0 }
 
-// Limited reports whether an automatic rewrite must wait. When a delay begins, minutes is its length, to be logged as
-// "Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes"; else it is 0.
+// Limited reports whether an automatic rewrite must wait at the Unix time now, in seconds. If this call starts a new
+// delay, minutes is its length, for the caller to log. Otherwise minutes is 0.
 func (l *Limiter) Limited(now int64) (limited bool, minutes int) {
 	if l.failures < limiterFailures {
 		l.minutes, l.notBefore = 0, 0

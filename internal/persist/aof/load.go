@@ -14,48 +14,52 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// Handler receives what Load reads. All functions are called in the goroutine of Load.
+// Handler receives the content that Load reads. All functions are called on Load's goroutine.
 type Handler struct {
-	// Start is told the size of all files before the first is read.
+	// Start receives the total size of all files before the first one is read.
 	Start func(totalBytes int64)
-	// File is told the name of each file before it is read. An empty one is not.
+	// File receives the name of each non-empty file before it is read.
 	File func(name string)
-	// Preamble loads the RDB file at the beginning of a file and returns its length. It may read beyond its end.
+	// Preamble loads the RDB data at the start of a file and returns its length in bytes. It may read past the end of
+	// that data.
 	Preamble func(name string, r io.Reader) (size int64, err error)
-	// Command runs a command; the arguments are valid until it returns. MULTI and EXEC are commands like others: what
-	// lies between is queued by the handler, and thrown away when no EXEC has come at the end of the file. An error
-	// ends the loading; ErrUnknownCommand is logged in Redis's words.
+	// Command executes a command. The arguments are valid until it returns. MULTI and EXEC are passed like any other
+	// command; the handler must queue the commands between them, and discard the queue if the file ends before EXEC. An
+	// error aborts the load, and ErrUnknownCommand is logged in Redis's wording.
 	Command func(args [][]byte) error
-	// Progress is told, from time to time, how many more bytes have been loaded.
+	// Progress periodically receives the number of bytes loaded since its previous call.
 	Progress func(bytes int64)
-	// Now is the clock for the times in the log.
+	// Now is the clock for the durations in log messages.
 	Now func() time.Time
 
-	CorruptTail int64 // a damaged end of fewer bytes is cut off (aof-load-corrupt-tail-max-size); 0: none
+	// a corrupt tail shorter than this many bytes is truncated (aof-load-corrupt-tail-max-size); 0 disables this
+	CorruptTail int64
 }
 
-// ErrUnknownCommand is what Handler.Command returns for a command that does not exist.
+// ErrUnknownCommand is returned by Handler.Command for a command that does not exist.
 var ErrUnknownCommand = errors.New("unknown command")
 
-// Outcome says how a load ended.
+// Outcome is the result of Load.
 type Outcome int
 
-// The outcomes, those of Redis.
+// The outcomes, which correspond to those of Redis's loader.
 const (
 	Loaded    Outcome = iota
 	NotExist          // there is no AOF
 	Empty             // all files are empty
-	OpenError         // a file can't be opened
-	Failed            // damaged, or a command failed: the server must not start
-	Truncated         // loaded, after the tail of the last file was cut off
+	OpenError         // a file cannot be opened
+	Failed            // a file is corrupt or a command failed, so the server must not start
+	Truncated         // loaded after truncating the tail of the last file
 )
 
 // progressInterval is the number of commands between calls of Handler.Progress.
 const progressInterval = 1024
 
-// Load replays the files, after moving in a single file of an old version. The reasons of Failed and OpenError are
-// logged. With loadTruncated (aof-load-truncated) a torn tail of a file is cut off. If it was not the last file, the
-// outcome is Failed nevertheless, so that the operator learns that changes are missing in the middle; the next Load
+// Load replays the files. It first upgrades a single-file AOF from before Redis 7, if there is one. The cause of a
+// Failed or OpenError outcome is logged.
+//
+// If loadTruncated (aof-load-truncated) is set, an incomplete tail is truncated. If the truncated file is not the last
+// one, the outcome is still Failed, to alert the operator that writes are missing in the middle. The next Load then
 // succeeds.
 func (s *Set) Load(h *Handler, loadTruncated bool) Outcome {
 	if !s.backup && s.needsUpgrade() && s.upgrade() != nil {
@@ -91,7 +95,7 @@ func (s *Set) Load(h *Handler, loadTruncated bool) Outcome {
 				h.Now().Sub(start).Seconds())
 		}
 		if outcome == Empty && info.Type == Incr {
-			outcome = Loaded // another file is not empty
+			outcome = Loaded // some other file is not empty
 		}
 		if outcome == Truncated && !last {
 			s.Logf(logfile.Warning, "Fatal error: the truncated file is not the last file")
@@ -127,9 +131,9 @@ func (s *Set) loadFile(h *Handler, info Info, loadTruncated bool) Outcome {
 	case err == nil:
 		return Loaded
 	case errors.Is(err, ErrTruncated):
-		return l.truncate(loadTruncated)
+		return l.handleTruncatedTail(loadTruncated)
 	case errors.Is(err, ErrFormat):
-		return l.cutDamaged(f)
+		return l.handleCorruptTail(f)
 	case errors.Is(err, ErrUnknownCommand):
 		s.Logf(logfile.Warning, "Unknown command '%s' reading the append only file %s", l.command, info.Name)
 	default:
@@ -138,13 +142,13 @@ func (s *Set) loadFile(h *Handler, info Info, loadTruncated bool) Outcome {
 	return Failed
 }
 
-// loader is the loading of one file.
+// loader holds the state for loading one file.
 type loader struct {
 	*Set
 	*Handler
 	name     string
-	valid    int64 // offset behind the last command, or before the MULTI that is open
-	reported int64 // offset that was told to Progress
+	valid    int64 // offset after the last complete command, or before the open MULTI
+	reported int64 // offset last reported to Progress
 	command  []byte
 }
 
@@ -191,14 +195,14 @@ func (l *loader) progress(offset int64) {
 	l.reported = offset
 }
 
-// BeginsWithRDB says whether a file with that beginning, of at least five bytes, has an RDB file of Redis or Valkey in
-// front of its commands.
+// BeginsWithRDB reports whether a file starts with a Redis or Valkey RDB preamble. head holds at least the first five
+// bytes of the file.
 func BeginsWithRDB(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKEY")) ||
 		string(head) == "VALKE" || bytes.HasPrefix(head, []byte("VCS")) // compressed by Valkey 9.2
 }
 
-// preamble loads the RDB file that f may begin with. Afterwards f stands behind it.
+// preamble loads the RDB preamble of f, if there is one, and positions f at the first command.
 func (l *loader) preamble(f fsys.File) error {
 	var signature [5]byte
 	_, err := io.ReadFull(f, signature[:])
@@ -215,7 +219,7 @@ func (l *loader) preamble(f fsys.File) error {
 }
 
 func (l *loader) loadPreamble(f fsys.File) error {
-	old := l.name == l.FileName // an old single file, whose rest are commands
+	old := l.name == l.FileName // a single-file AOF, in which commands follow the preamble
 	what := "base file"
 	if old {
 		l.Logf(logfile.Notice, "Reading RDB preamble from AOF file...")
@@ -229,7 +233,7 @@ func (l *loader) loadPreamble(f fsys.File) error {
 	size, err := l.Preamble(l.name, f)
 	if err != nil {
 		l.Logf(logfile.Warning, "Error reading the RDB %s %s, AOF loading aborted", what, l.name)
-		// Whatever is wrong with it, it is not to be cut.
+		// Drop the error's identity, so that a corrupt preamble is never mistaken for a tail to truncate.
 		return errors.New(err.Error())
 	}
 	l.valid = size
@@ -240,11 +244,12 @@ func (l *loader) loadPreamble(f fsys.File) error {
 	return nil
 }
 
-// truncate cuts the file behind the last whole command, or refuses to.
-func (l *loader) truncate(allowed bool) Outcome {
+// handleTruncatedTail truncates the file after its last complete command if allowed is true, and fails the load
+// otherwise.
+func (l *loader) handleTruncatedTail(allowed bool) Outcome {
 	if allowed {
 		l.Logf(logfile.Warning, "!!! Warning: short read while loading the AOF file %s!!!", l.name)
-		if l.cut("aof-load-truncated", "") {
+		if l.truncate("aof-load-truncated", "") {
 			return Truncated
 		}
 	}
@@ -255,15 +260,15 @@ func (l *loader) truncate(allowed bool) Outcome {
 	return Failed
 }
 
-// cutDamaged cuts off what is no command and all behind it, or refuses to if that is too much.
-func (l *loader) cutDamaged(f fsys.File) Outcome {
+// handleCorruptTail truncates the file at the first corrupt command, or fails the load if that would discard too much.
+func (l *loader) handleCorruptTail(f fsys.File) Outcome {
 	rest := int64(math.MaxInt64)
 	if stat, err := f.Stat(); err == nil {
 		rest = stat.Size() - l.valid
 	}
 	if rest < l.CorruptTail {
 		l.Logf(logfile.Warning, "!!! Warning: corrupt AOF file tail!!!")
-		if l.cut("aof-load-corrupt-tail-max-size", fmt.Sprintf(" (remaining %d)", rest)) {
+		if l.truncate("aof-load-corrupt-tail-max-size", fmt.Sprintf(" (remaining %d)", rest)) {
 			return Truncated
 		}
 	}
@@ -273,8 +278,9 @@ func (l *loader) cutDamaged(f fsys.File) Outcome {
 	return Failed
 }
 
-// cut cuts the file behind the last whole command, which a parameter allows. A backup is only read up to there.
-func (l *loader) cut(parameter, rest string) (ok bool) {
+// truncate truncates the file after its last complete command. parameter names the setting that allows this, for the
+// log. A backup is not modified; the rest of it is just ignored.
+func (l *loader) truncate(parameter, rest string) (ok bool) {
 	if !l.backup {
 		l.Logf(logfile.Warning, "!!! Truncating the AOF %s at offset %d%s !!!", l.name, l.valid, rest)
 		if err := l.FS.Truncate(l.path(l.name), l.valid); err != nil {

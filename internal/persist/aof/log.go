@@ -16,124 +16,125 @@ import (
 	"vermilion/internal/config"
 )
 
-// Settings are what can change while a Log is open.
+// Settings are the options that can change while a Log is open.
 type Settings struct {
 	Fsync            config.FsyncPolicy // appendfsync
 	NoFsyncOnRewrite bool               // no-appendfsync-on-rewrite
 	Timestamps       bool               // aof-timestamp-enabled
 }
 
-// LogOptions say how a Log begins.
+// LogOptions configures a new Log.
 type LogOptions struct {
 	Settings
 	Now   time.Time
-	Start int64 // replication offset at which the Log begins
-	// Notify is called, in a goroutine of the Log and without locks, after Acked or WriteError or Fatal may have
-	// changed. It must not block.
+	Start int64 // replication offset at which the Log starts
+	// Notify is called when Acked, WriteError or Fatal may have changed. It runs on one of the Log's goroutines with no
+	// lock held, and must not block.
 	Notify func()
-	// Failing is called, under the lock of the Log, when a WriteError appears or goes. It must not block, and may be
-	// nil.
+	// Failing, if not nil, is called with the Log's lock held when WriteError becomes non-nil or nil again. It must not
+	// block.
 	Failing func(bool)
-	// MaxBuffer is the number of bytes waiting to be written at which Append waits for the disk; 0: 128 MiB.
+	// MaxBuffer is the number of unwritten bytes at which Append blocks (backpressure). 0 means 128 MiB.
 	MaxBuffer int
 }
 
 const (
 	defaultMaxBuffer  = 128 << 20
-	maxSpareBuffer    = 1 << 20 // buffers that grew larger are given back to the collector
-	writeErrorLogRate = 30      // seconds between lines about the same trouble
-	maxPostponed      = 2       // seconds that a running sync may hold up writing
-	maxQuickWrite     = 1 << 20 // bytes that a loop writes itself, in less than a millisecond
+	maxSpareBuffer    = 1 << 20 // larger buffers are released instead of reused
+	writeErrorLogRate = 30      // minimum seconds between log messages about write errors
+	maxPostponed      = 2       // seconds for which a running sync may postpone writing
+	maxQuickWrite     = 1 << 20 // bytes that an event loop writes itself, which takes under a millisecond
 )
 
-// Log appends to the last incr file of a Set. All methods may be called from any goroutine.
+// Log appends to the last incr file of a Set. It is safe for concurrent use.
 //
-// A position is a number of bytes since the Log was opened, time annotations included. Positions are only compared.
+// A position is the number of bytes appended since the Log was opened, including timestamp annotations. Positions are
+// meaningful only relative to each other.
 type Log struct {
 	set       *Set
 	notify    func()
-	tell      func(failing bool) // LogOptions.Failing
+	onFailing func(failing bool) // LogOptions.Failing
 	maxBuffer int
 	acked     atomic.Int64 // see Acked
 	failing   atomic.Bool  // writeErr or syncErr is set
 
-	mu    sync.Mutex
-	work  sync.Cond // the writer goroutine may have something to do
-	queue sync.Cond // jobs has grown, or the Log is closed
-	moved sync.Cond // anything below has changed
+	mu      sync.Mutex
+	work    sync.Cond // signaled when the writer goroutine may have work
+	queue   sync.Cond // signaled when a job is added or the Log is closed
+	changed sync.Cond // broadcast when any of the state below changes
 	Settings
-	buf       []byte // records that wait to be written
-	spare     []byte // empty, becomes buf at the next write
-	inflight  int    // bytes being written
-	appended  int64  // position of the end of buf
-	written   int64  // position of the end of the file
-	synced    int64  // position that is on the disk
-	awaited   int64  // position that replies wait for to be written, where appendfsync is not always
-	file      fsys.File
-	size      int64    // of file
-	baseSize  int64    // of the files before file
-	busy      bool     // a goroutine writes to the file, without mu
-	slow      bool     // the work under way may take a disk's time
-	draining  int      // callers of Drain
-	begin     *Rewrite // what the writer goroutine is to begin
-	rewriting bool     // a Rewrite has not ended yet
-	closing   bool
-	closed    bool
+	buf            []byte // records waiting to be written
+	spare          []byte // empty buffer that replaces buf at the next write
+	inflight       int    // bytes being written
+	appended       int64  // position of the end of buf
+	written        int64  // position of the end of the file
+	synced         int64  // position up to which the file has been fsynced
+	awaited        int64  // position that must be written before replies are sent, if appendfsync is not always
+	file           fsys.File
+	size           int64    // size of file
+	baseSize       int64    // total size of the earlier files
+	busy           bool     // a goroutine is writing to the file without holding mu
+	slow           bool     // the operation in progress may block on the disk
+	draining       int      // number of Drain calls in progress
+	pendingRewrite *Rewrite // a rewrite for which the writer goroutine has yet to switch files
+	rewriting      bool     // a Rewrite is in progress
+	closing        bool
+	closed         bool
 
-	now            int64         // Unix seconds, by the last Tick
-	ticked         time.Time     // the last Tick
-	pause          time.Duration // until the next one
-	lastSync       time.Time     // the Tick before the last sync was begun
+	now            int64         // Unix time in seconds of the last Tick
+	ticked         time.Time     // time of the last Tick
+	pause          time.Duration // interval until the next Tick
+	lastSync       time.Time     // time of the Tick before the last sync started
 	tick           int64         // number of Ticks
-	stamped        int64         // time of the last annotation
-	postponedSince int64         // since when writing waits for a sync; 0: it doesn't
-	background     bool          // a snapshot or rewrite is writing
+	stamped        int64         // Unix time of the last timestamp annotation
+	postponedSince int64         // Unix time since which writing has been postponed by a sync, or 0
+	background     bool          // a snapshot or rewrite is writing to disk
 	delayedSyncs   int64
-	rewriteBase    int64 // size after the last rewrite
+	rewriteBase    int64 // total size after the last rewrite
 
-	writeErr    error // why writing fails; nil: it doesn't
-	retryTick   int64 // the Tick after which a failed write is tried again
-	errorLogged int64 // when the last write error was logged
-	syncErr     error // why the last sync in the background failed
+	writeErr    error // error of the last write, or nil
+	retryTick   int64 // the value of tick from which a failed write is retried
+	errorLogged int64 // Unix time at which a write error was last logged
+	syncErr     error // error of the last sync, or nil
 	fatal       *FatalError
 
-	lost string // a file of the AOF that was removed from outside; "": none, as of the last look
+	missingFile string // an AOF file that the last check found deleted, or ""
 
-	jobs    []job // for the syncing goroutine
-	syncing int   // syncs among jobs, with the one under way
+	jobs    []job // queue of the syncing goroutine
+	syncing int   // number of sync jobs, including the running one
 	ended   sync.WaitGroup
 }
 
-// A job of the syncing goroutine: to sync a file, which makes everything up to a position durable, to close it, or to
-// look whether all files are there.
+// A job is a task for the syncing goroutine. By default it syncs file, which makes the log durable up to the position
+// upTo. If close is set it closes file instead, and if checkFiles is set it checks that all AOF files still exist.
 type job struct {
-	file  fsys.File
-	upTo  int64
-	close bool
-	look  bool
+	file       fsys.File
+	upTo       int64
+	close      bool
+	checkFiles bool
 }
 
-// FatalError is a write or sync that failed under appendfsync always: replies were promised that can't be given, and
-// the data in memory can't be taken back. Redis logs the error's text and exits with status 1; nothing is written any
-// more.
+// FatalError is a failed write or sync with appendfsync always. The pending replies cannot be sent, and the writes
+// cannot be undone in memory. As in Redis, the server must log Text and exit with status 1. The Log writes nothing
+// further.
 type FatalError struct {
-	Text string // as Redis logs it
+	Text string // the log message, in Redis's wording
 	Err  error
 }
 
 func (e *FatalError) Error() string { return e.Text }
 func (e *FatalError) Unwrap() error { return e.Err }
 
-// Open begins to append when a server starts, after Load. If the Set is empty, writeBase is called to write a base
-// file of the data (an RDB file, or commands), which is empty then. All files of the Set are made durable: what was
-// loaded is as safe as what will be appended. What an earlier process has left behind is removed.
+// Open starts appending at server startup, after Load. If the Set is empty, Open calls writeBase to write the first
+// base file; rdb selects the file's extension. Open syncs all files of the Set, so that the loaded data is as durable
+// as later appends. It also removes temporary and history files left by an earlier process.
 func (s *Set) Open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*Log, error) {
 	l, err := s.open(opt, rdb, writeBase)
 	if err != nil {
 		return nil, err
 	}
 	for _, temp := range []string{tempManifestName(s.FileName), tempIncrName(s.FileName)} {
-		_ = s.FS.Remove(s.path(temp)) // harmless if it stays; there is none as a rule
+		_ = s.FS.Remove(s.path(temp)) // usually absent, and harmless if it remains
 	}
 	s.RemoveHistory()
 	return l, nil
@@ -158,7 +159,7 @@ func (s *Set) open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*
 		last = next.last()
 	}
 	changed := created || last.End.Known
-	last.End = Offset{} // the file goes on
+	last.End = Offset{} // the file is about to grow
 	name := last.Name
 	f, err := s.FS.OpenFile(s.path(name), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
 	if err != nil {
@@ -178,9 +179,10 @@ func (s *Set) open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*
 	return l, nil
 }
 
-// openLast makes the files of next durable, and next if it is new, and starts a Log on f, the last of the files.
+// openLast syncs the files that next lists, installs next as the manifest if changed is set, and starts a Log on f, the
+// last file.
 func (s *Set) openLast(opt LogOptions, next Manifest, changed bool, f fsys.File) (*Log, error) {
-	var before int64 // the size of the files before the last
+	var before int64 // total size of all files except the last
 	files := next.files()
 	for _, info := range files {
 		if err := fsys.SyncFile(s.FS, s.path(info.Name)); err != nil {
@@ -200,7 +202,7 @@ func (s *Set) openLast(opt LogOptions, next Manifest, changed bool, f fsys.File)
 			return nil, err
 		}
 	}
-	if err := s.syncNamesLocked(); err != nil {
+	if err := s.syncDirLocked(); err != nil {
 		return nil, err
 	}
 	info, err := f.Stat()
@@ -218,7 +220,7 @@ func (s *Set) openLast(opt LogOptions, next Manifest, changed bool, f fsys.File)
 
 // createBase writes the first base file of an empty Set and lists it in next.
 func (s *Set) createBase(next *Manifest, rdb bool, writeBase func(fsys.File) error) error {
-	temp := s.outside(tempBaseName(os.Getpid()))
+	temp := s.parentPath(tempBaseName(os.Getpid()))
 	f, err := s.FS.OpenFile(temp, os.O_RDWR|os.O_TRUNC|os.O_CREATE, 0o644)
 	if err != nil {
 		s.Logf(logfile.Warning, "Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s",
@@ -244,28 +246,28 @@ func (s *Set) createBase(next *Manifest, rdb bool, writeBase func(fsys.File) err
 		_ = s.FS.Remove(temp)
 		return err
 	}
-	s.unsyncedNames = true
+	s.dirUnsynced = true
 	s.Logf(logfile.Notice, "Creating AOF base file %s on server start", base.Name)
 	return nil
 }
 
 func newLog(s *Set, opt LogOptions, f fsys.File) *Log {
 	l := &Log{
-		set: s, notify: opt.Notify, tell: opt.Failing, Settings: opt.Settings, file: f,
+		set: s, notify: opt.Notify, onFailing: opt.Failing, Settings: opt.Settings, file: f,
 		now: opt.Now.Unix(), ticked: opt.Now, lastSync: opt.Now,
 	}
 	l.maxBuffer = opt.MaxBuffer
 	if l.maxBuffer == 0 {
 		l.maxBuffer = defaultMaxBuffer
 	}
-	if l.tell == nil {
-		l.tell = func(bool) {}
+	if l.onFailing == nil {
+		l.onFailing = func(bool) {}
 	}
 	if l.notify == nil {
 		l.notify = func() {}
 	}
-	l.errorLogged = math.MinInt64 / 2 // the first error is logged at any time
-	l.work.L, l.queue.L, l.moved.L = &l.mu, &l.mu, &l.mu
+	l.errorLogged = math.MinInt64 / 2 // ensures that the first error is logged
+	l.work.L, l.queue.L, l.changed.L = &l.mu, &l.mu, &l.mu
 	return l
 }
 
@@ -276,18 +278,17 @@ func (l *Log) start() {
 	go crash.Guarded(l.runSyncer)()
 }
 
-// Append adds a record, one or more whole commands in RESP that belong together, and returns the position of its end.
-// The caller keeps the order of the log: it calls Append under the lock that orders its records. The record is copied;
-// it is written by the next Flush or Tick. Append waits only while too much is waiting for a disk that neither writes
-// nor fails.
+// Append copies a record, which is one or more complete RESP commands, into the buffer and returns the position of its
+// end. The record is written by the next Flush or Tick. To preserve the order of writes, the caller must hold the lock
+// that orders its records. Append blocks only while the buffer is full and the disk has not reported an error.
 //
-// After BeginRewrite a new file begins, which must select its database again.
+// The first record after BeginRewrite starts a new file, so it must select its database again.
 func (l *Log) Append(record []byte) (position int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.buf)+l.inflight >= l.maxBuffer && l.writeErr == nil && l.fatal == nil && !l.closing {
 		l.wakeWriter()
-		l.moved.Wait()
+		l.changed.Wait()
 	}
 	if l.Timestamps && l.stamped < l.now {
 		l.stamped = l.now
@@ -303,21 +304,25 @@ func (l *Log) Append(record []byte) (position int64) {
 	return l.appended
 }
 
-// Flush hands what was appended to the system, so that it survives the end of the process: Redis writes before it
-// replies. It is called once per turn of a loop, before replies leave, which then wait for Acked. Under appendfsync
-// always it only wakes the writer. It never waits for a sync: while one is under way, the writer goroutine does the
-// writing later, and replies do not wait. Much at once is for the writer as well, and for that they do.
+// Flush passes the appended data to the operating system, so that the data survives a process crash. As in Redis, this
+// happens before replies are sent: an event loop calls Flush once per iteration and then waits for Acked.
+//
+// Flush never waits for a sync. It leaves the write to the writer goroutine in three cases:
+//
+//   - With appendfsync always. Replies wait for the sync.
+//   - While a sync is running. Replies do not wait.
+//   - If more than maxQuickWrite bytes are buffered. Replies wait for the write.
 func (l *Log) Flush() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.busy && !l.slow && !l.closed {
-		l.moved.Wait()
+		l.changed.Wait()
 	}
-	if len(l.buf) == 0 || l.closed { // what is appended after Close is never written
+	if len(l.buf) == 0 || l.closed { // data appended after Close is never written
 		return
 	}
-	if !l.mayWrite() || l.busy || l.begin != nil || l.syncing > 0 || len(l.buf) > maxQuickWrite || l.Fsync == config.FsyncAlways {
-		if l.mayWrite() && l.begin == nil && l.syncing == 0 {
+	if !l.mayWrite() || l.busy || l.pendingRewrite != nil || l.syncing > 0 || len(l.buf) > maxQuickWrite || l.Fsync == config.FsyncAlways {
+		if l.mayWrite() && l.pendingRewrite == nil && l.syncing == 0 {
 			l.awaited = l.appended
 			l.updateAcked()
 		}
@@ -327,47 +332,47 @@ func (l *Log) Flush() {
 	l.busy = true
 	l.write(len(l.buf))
 	l.busy = false
-	l.moved.Broadcast()
-	if l.closing || l.due() {
+	l.changed.Broadcast()
+	if l.closing || l.hasWork() {
 		l.wakeWriter()
 	}
 }
 
-// Tick brings the time; the server's cron calls it, several times a second, and says how long it will pause until the
-// next call. What is due by time happens soon after: the sync of everysec, writing that was postponed, another try
+// Tick supplies the current time. The server's cron calls it several times a second, and pause is the interval until
+// the next call. Tick triggers the time-based work: the sync of appendfsync everysec, postponed writes, and retries
 // after an error.
 func (l *Log) Tick(now time.Time, pause time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Unix() > l.now && len(l.jobs) == 0 && !l.rewriting {
-		l.addJob(job{look: true})
+		l.addJob(job{checkFiles: true})
 	}
 	l.now, l.ticked, l.pause = now.Unix(), now, pause
 	l.tick++
 	l.wakeWriter()
 }
 
-// Lost is the name of a file of the AOF that another program has removed, or "". What was and is appended would not be
-// found at the next start, until a rewrite has begun and ended.
-func (l *Log) Lost() string {
+// MissingFile returns the name of an AOF file that another program has deleted, or "". If a file is missing, the data
+// cannot be loaded at the next start unless a rewrite completes first.
+func (l *Log) MissingFile() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.lost
+	return l.missingFile
 }
 
-// Acked returns the position up to which replies may leave. Under appendfsync always this is what is on the disk (or,
-// while no-appendfsync-on-rewrite suspends syncing, what was written). Else it is what was written as long as there is
-// something to wait for, and then the largest number there is.
+// Acked returns the position up to which replies may be sent. With appendfsync always, that is the synced position, or
+// the written position while no-appendfsync-on-rewrite suspends syncing. With other policies, it is the written
+// position while replies have to wait for a write (see Flush), and math.MaxInt64 otherwise.
 func (l *Log) Acked() int64 { return l.acked.Load() }
 
-// Synced returns the position up to which everything is on the disk.
+// Synced returns the position up to which the log has been fsynced.
 func (l *Log) Synced() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.synced
 }
 
-// updateAcked is called with mu held whenever what Acked depends on has changed.
+// updateAcked recomputes the result of Acked. The caller must hold mu.
 func (l *Log) updateAcked() {
 	switch {
 	case l.Fsync != config.FsyncAlways && l.written >= l.awaited:
@@ -379,7 +384,7 @@ func (l *Log) updateAcked() {
 	}
 }
 
-// suspended reports whether syncing is put off because a snapshot or rewrite is writing.
+// suspended reports whether no-appendfsync-on-rewrite currently suspends syncing.
 func (l *Log) suspended() bool { return l.NoFsyncOnRewrite && l.background }
 
 // Configure changes the settings.
@@ -391,7 +396,7 @@ func (l *Log) Configure(s Settings) {
 	l.wakeWriter()
 }
 
-// SetBackground tells whether a snapshot or a rewrite is writing to the disk, for no-appendfsync-on-rewrite.
+// SetBackground sets whether a snapshot or rewrite is writing to disk, for no-appendfsync-on-rewrite.
 func (l *Log) SetBackground(on bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -400,8 +405,8 @@ func (l *Log) SetBackground(on bool) {
 	l.wakeWriter()
 }
 
-// WriteError returns why the last write or sync failed, nil when all is well. While it is set the server refuses
-// writes with MISCONF; it goes away by itself when writing succeeds again.
+// WriteError returns the error of the last write or sync, or nil. While there is an error, the server rejects writes
+// with MISCONF. The error clears when a retry succeeds.
 func (l *Log) WriteError() error {
 	if !l.failing.Load() {
 		return nil
@@ -414,15 +419,15 @@ func (l *Log) WriteError() error {
 	return l.syncErr
 }
 
-// Fatal returns the error after which the server must exit, nil without one.
+// Fatal returns the error that requires the server to exit, or nil.
 func (l *Log) Fatal() *FatalError {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.fatal
 }
 
-// Drain waits until everything appended before is written, without regard to a running sync. It returns the error if
-// it can't be written.
+// Drain waits until all data appended so far has been written, even if a sync is running. It returns an error if the
+// data cannot be written.
 func (l *Log) Drain() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -438,22 +443,23 @@ func (l *Log) Drain() error {
 		if l.closed || l.writeErr != nil && l.retryTick > tick {
 			return errors.Join(l.writeErr, errNotWritten)
 		}
-		l.moved.Wait()
+		l.changed.Wait()
 	}
 	return nil
 }
 
 var errNotWritten = errors.New("the append-only file could not be written")
 
-// Sync writes and syncs what was appended before, at once and whatever the policy. The caller holds up Append.
+// Sync immediately writes and syncs all data appended so far, regardless of the fsync policy. The caller must prevent
+// concurrent calls to Append.
 func (l *Log) Sync() error {
 	if err := l.Drain(); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for !l.closed && (l.busy || l.begin != nil || l.syncing > 0) {
-		l.moved.Wait()
+	for !l.closed && (l.busy || l.pendingRewrite != nil || l.syncing > 0) {
+		l.changed.Wait()
 	}
 	switch {
 	case l.closed:
@@ -464,19 +470,19 @@ func (l *Log) Sync() error {
 	l.busy, l.slow = true, true
 	l.syncNow()
 	l.busy, l.slow = false, false
-	l.moved.Broadcast()
+	l.changed.Broadcast()
 	l.wakeWriter()
 	return l.syncErr
 }
 
-// Close writes and syncs what was appended and closes the file. Afterwards nothing may be appended. The first error
-// on the way is returned; Redis logs it as "Fail to fsync the AOF file: %s" when it came from the sync.
+// Close writes and syncs the appended data, closes the file, and returns the first error. Nothing may be appended
+// afterward.
 func (l *Log) Close() error {
 	l.mu.Lock()
 	l.closing = true
 	l.retryTick = l.tick
 	l.wakeWriter()
-	l.moved.Broadcast()
+	l.changed.Broadcast()
 	l.mu.Unlock()
 	l.ended.Wait()
 
@@ -497,19 +503,19 @@ func (l *Log) Close() error {
 	return err
 }
 
-// Stats are figures of INFO's section Persistence.
+// Stats holds the AOF statistics for the Persistence section of INFO.
 type Stats struct {
-	CurrentSize   int64 // aof_current_size: bytes in all files
-	RewriteBase   int64 // aof_base_size: CurrentSize after the last rewrite or at start
-	BufferLength  int   // aof_buffer_length: bytes that wait to be written
+	CurrentSize   int64 // aof_current_size: total bytes in all files
+	RewriteBase   int64 // aof_base_size: CurrentSize after the last rewrite or at startup
+	BufferLength  int   // aof_buffer_length: bytes waiting to be written
 	PendingSyncs  int   // aof_pending_bio_fsync
 	DelayedSyncs  int64 // aof_delayed_fsync: writes that waited two seconds for a sync
-	Written       int64 // position that was handed to the system
-	Synced        int64 // position that is on the disk
+	Written       int64 // position up to which the log has been written
+	Synced        int64 // position up to which the log has been fsynced
 	LastWriteGood bool  // aof_last_write_status
 }
 
-// Stats returns the current figures.
+// Stats returns the current statistics.
 func (l *Log) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()

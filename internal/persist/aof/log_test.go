@@ -181,7 +181,7 @@ func TestSlowSync(t *testing.T) {
 	d.tick(1)
 	d.log.mu.Lock()
 	for d.log.written < d.log.appended {
-		d.log.moved.Wait()
+		d.log.changed.Wait()
 	}
 	d.log.mu.Unlock()
 	d.wantFile("a.1.incr.aof", "onetwothree")
@@ -604,7 +604,7 @@ func TestReplicationOffsets(t *testing.T) {
 		if err := log.Close(); err != nil {
 			t.Fatal(err)
 		}
-		d.set.NoteEnd(250)
+		d.set.RecordEnd(250)
 		d.wantFile("a.manifest", manifest+c.noted+"\n")
 	}
 }

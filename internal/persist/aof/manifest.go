@@ -16,24 +16,24 @@ import (
 // Type is the role of a file in a manifest.
 type Type byte
 
-// The types.
+// The file types.
 const (
-	Base    Type = 'b' // the data at the last rewrite
-	History Type = 'h' // replaced by a rewrite and to be removed
-	Incr    Type = 'i' // what was written after the base
+	Base    Type = 'b' // the data as of the last rewrite
+	History Type = 'h' // superseded by a rewrite, and to be removed
+	Incr    Type = 'i' // writes made after the base
 )
 
-// Info is one line of a manifest.
+// Info describes one file, and corresponds to one line of a manifest.
 type Info struct {
-	Name string // without directory
-	Seq  int64  // the number in the name; incr files are replayed in its order
+	Name string // file name without a directory
+	Seq  int64  // sequence number, also part of the name; incr files are replayed in this order
 	Type Type
-	// Start and End are replication offsets, of an incr file's beginning and of its end. End is only known of a file
-	// that was closed in good order.
+	// Start and End are the replication offsets at which an incr file starts and ends. End is known only if the file
+	// was closed cleanly.
 	Start, End Offset
 }
 
-// Offset is a replication offset in a manifest, where it may be missing.
+// Offset is an optional replication offset in a manifest.
 type Offset struct {
 	At    int64
 	Known bool
@@ -41,16 +41,16 @@ type Offset struct {
 
 // Manifest lists the files of an AOF.
 type Manifest struct {
-	Base    *Info // nil: none
+	Base    *Info // nil if there is no base file
 	History []Info
-	Incr    []Info // by ascending Seq
+	Incr    []Info // in ascending order of Seq
 }
 
-// ManifestError is a manifest that can't be used.
+// ManifestError describes an invalid manifest.
 type ManifestError struct {
-	Line   int    // number of the bad line; 0 if no line could be read
-	Text   string // the line without white space around it
-	Reason string // Redis's words
+	Line   int    // number of the invalid line; 0 if no line could be read
+	Text   string // the line, without surrounding white space
+	Reason string // in Redis's wording
 }
 
 func (e *ManifestError) Error() string {
@@ -71,7 +71,7 @@ func (e *ManifestError) LogLines() []string {
 	return append(lines, e.Reason+"\n")
 }
 
-// maxManifestLine is the longest line of a manifest, with its newline.
+// maxManifestLine is the maximum length of a manifest line in bytes, including the newline.
 const maxManifestLine = 1024
 
 // ParseManifest reads a manifest. Errors are of type *ManifestError.
@@ -92,7 +92,7 @@ func ParseManifest(r io.Reader) (Manifest, error) {
 		if line[0] == '#' {
 			continue
 		}
-		// As for Redis a line ends at a zero byte.
+		// As in Redis, a zero byte ends the line.
 		text, _, _ := strings.Cut(string(line), "\x00")
 		if !strings.HasSuffix(text, "\n") {
 			return m, &ManifestError{Reason: "The AOF manifest file contains too long line"}
@@ -104,11 +104,11 @@ func ParseManifest(r io.Reader) (Manifest, error) {
 	}
 }
 
-// add parses a line and adds what it says; reason is empty if it is fine.
+// add parses a line and adds its file to m. It returns the reason why the line is invalid, or "".
 func (m *Manifest) add(line string) (reason string) {
 	const invalid = "Invalid AOF manifest file format"
 	words, ok := words.Strings(line)
-	// More pairs than are known today are allowed.
+	// Unknown key-value pairs are allowed, for forward compatibility.
 	if !ok || len(words) < 6 || len(words)%2 != 0 {
 		return invalid
 	}
@@ -161,8 +161,8 @@ func (m *Manifest) insert(info Info) (reason string) {
 	return ""
 }
 
-// leadingInt reads a number as C's atoll: white space, a sign, digits; what follows is ignored and what is too large
-// becomes the nearest number there is.
+// leadingInt parses a number like C's atoll: optional white space, an optional sign, and digits. Trailing text is
+// ignored, and values out of range are clamped.
 func leadingInt(s string) int64 {
 	s = strings.TrimLeft(s, " \t\n\v\f\r")
 	end := 0
@@ -172,17 +172,17 @@ func leadingInt(s string) int64 {
 	for end < len(s) && s[end] >= '0' && s[end] <= '9' {
 		end++
 	}
-	n, _ := strconv.ParseInt(s[:end], 10, 64) // gives the nearest number on overflow, 0 without digits
+	n, _ := strconv.ParseInt(s[:end], 10, 64) // clamps on overflow, and returns 0 if there are no digits
 	return n
 }
 
-// parseOffset reads an offset; -1 stands for none.
+// parseOffset parses a replication offset, where -1 means unknown.
 func parseOffset(value string) Offset {
 	at := leadingInt(value)
 	return Offset{at, at != -1}
 }
 
-// Append appends the text of the manifest: base, history, incr.
+// Append appends the text of the manifest to dst, listing the base, history and incr files in that order.
 func (m *Manifest) Append(dst []byte) []byte {
 	if m.Base != nil {
 		dst = m.Base.append(dst)
@@ -207,7 +207,7 @@ func (i Info) append(dst []byte) []byte {
 	dst = strconv.AppendInt(dst, i.Seq, 10)
 	dst = append(dst, " type "...)
 	dst = append(dst, byte(i.Type))
-	if i.Start.Known { // without it the end would be of no use
+	if i.Start.Known { // an end offset is useless without a start offset
 		dst = strconv.AppendInt(append(dst, " startoffset "...), i.Start.At, 10)
 		if i.End.Known {
 			dst = strconv.AppendInt(append(dst, " endoffset "...), i.End.At, 10)
@@ -216,7 +216,7 @@ func (i Info) append(dst []byte) []byte {
 	return append(dst, '\n')
 }
 
-// needsQuotes reports whether a name would not come back from SplitArgs as it is.
+// needsQuotes reports whether name must be quoted to be parsed back unchanged.
 func needsQuotes(name string) bool {
 	for i := 0; i < len(name); i++ {
 		if c := name[i]; c <= ' ' || c > '~' || c == '"' || c == '\'' || c == '\\' {
@@ -226,7 +226,7 @@ func needsQuotes(name string) bool {
 	return name == ""
 }
 
-// clone returns a copy that can be changed without changing m.
+// clone returns a deep copy of m.
 func (m *Manifest) clone() Manifest {
 	c := Manifest{History: slices.Clone(m.History), Incr: slices.Clone(m.Incr)}
 	if m.Base != nil {
@@ -236,7 +236,7 @@ func (m *Manifest) clone() Manifest {
 	return c
 }
 
-// last is the incr file that is written to, nil if there is none.
+// last returns the current incr file, or nil if there is none.
 func (m *Manifest) last() *Info {
 	if len(m.Incr) == 0 {
 		return nil
@@ -254,8 +254,8 @@ func (m *Manifest) files() []Info {
 	return append([]Info{*m.Base}, m.Incr...)
 }
 
-// newBase moves the base to the history and lists a new one. Names of the history are not used again, because its
-// files are still to be removed.
+// newBase moves the base file to the history and lists a new one. It avoids names that are in the history, because
+// those files are about to be removed.
 func (m *Manifest) newBase(filename string, rdb bool) Info {
 	format := ".aof"
 	if rdb {
@@ -264,33 +264,33 @@ func (m *Manifest) newBase(filename string, rdb bool) Info {
 	seq := int64(0)
 	if m.Base != nil {
 		seq = m.Base.Seq
-		m.intoHistory(*m.Base)
+		m.moveToHistory(*m.Base)
 	}
-	seq = m.unused(seq, func(seq int64) string { return numbered(filename, seq, ".base", format) })
+	seq = m.unusedSeq(seq, func(seq int64) string { return numbered(filename, seq, ".base", format) })
 	m.Base = &Info{Name: numbered(filename, seq, ".base", format), Seq: seq, Type: Base}
 	return *m.Base
 }
 
-// intoHistory lists a file as replaced.
-func (m *Manifest) intoHistory(info Info) {
+// moveToHistory lists a file as superseded.
+func (m *Manifest) moveToHistory(info Info) {
 	info.Type = History
 	m.History = slices.Insert(m.History, 0, info)
 }
 
-// newIncr lists a new incr file, which begins at a replication offset.
+// newIncr lists a new incr file that starts at the replication offset start.
 func (m *Manifest) newIncr(filename string, start int64) Info {
 	seq := int64(0)
 	if last := m.last(); last != nil {
 		seq = last.Seq
 	}
-	seq = m.unused(seq, func(seq int64) string { return numbered(filename, seq, ".incr", ".aof") })
+	seq = m.unusedSeq(seq, func(seq int64) string { return numbered(filename, seq, ".incr", ".aof") })
 	info := Info{Name: numbered(filename, seq, ".incr", ".aof"), Seq: seq, Type: Incr, Start: Offset{start, true}}
 	m.Incr = append(m.Incr, info)
 	return info
 }
 
-// unused returns the first number above seq whose name is not in the history.
-func (m *Manifest) unused(seq int64, name func(int64) string) int64 {
+// unusedSeq returns the first sequence number above seq whose file name is not in the history.
+func (m *Manifest) unusedSeq(seq int64, name func(int64) string) int64 {
 	if seq < 0 || seq == math.MaxInt64 {
 		seq = 0
 	}
@@ -303,14 +303,14 @@ func (m *Manifest) unused(seq int64, name func(int64) string) int64 {
 	}
 }
 
-// retire moves the incr files with numbers below seq to the history.
+// retire moves the incr files with sequence numbers below seq to the history.
 func (m *Manifest) retire(seq int64) {
 	keep := slices.IndexFunc(m.Incr, func(i Info) bool { return i.Seq >= seq })
 	if keep < 0 {
 		keep = len(m.Incr)
 	}
 	for i := keep - 1; i >= 0; i-- {
-		m.intoHistory(m.Incr[i])
+		m.moveToHistory(m.Incr[i])
 	}
 	m.Incr = slices.Clone(m.Incr[keep:])
 }
@@ -319,7 +319,7 @@ func numbered(filename string, seq int64, kind, format string) string {
 	return filename + "." + strconv.FormatInt(seq, 10) + kind + format
 }
 
-// tempPrefix begins the names of files that are not part of the AOF yet.
+// tempPrefix is the prefix of files that are not yet part of the AOF.
 const tempPrefix = "temp-"
 
 func manifestName(filename string) string     { return filename + ".manifest" }

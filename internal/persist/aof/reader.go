@@ -6,48 +6,48 @@ import (
 	"io"
 )
 
-// Errors of Reader.Next beside io.EOF and those of the underlying reader.
+// Errors returned by Reader.Next, in addition to io.EOF and errors of the underlying reader.
 var (
-	// ErrTruncated: the file ends in the middle of a command or an annotation.
+	// ErrTruncated means that the file ends in the middle of a command or an annotation.
 	ErrTruncated = errors.New("unexpected end of file")
-	// ErrFormat: the bytes are no command.
+	// ErrFormat means that the data is not a valid command.
 	ErrFormat = errors.New("bad file format")
 )
 
 const (
-	// maxLine is how much of a line is read: numbers and annotations are shorter.
+	// maxLine is the maximum number of bytes read for one line. Lengths and annotations are shorter.
 	maxLine       = 1023
 	readerBuffer  = 256 << 10
 	maxArguments  = 1<<31 - 1
-	maxBulkLength = 1<<40 - 1 // far above what a server can hold
+	maxBulkLength = 1<<40 - 1 // far more than a server can hold
 )
 
-// Reader reads the commands of a file. It takes what Redis's loader takes: the numbers' lines may end in anything
-// after the digits, and the two bytes after an argument may be any.
+// Reader reads the commands of an AOF file. It is as lenient as Redis's loader: a length line may have any text after
+// its digits, and the two bytes after an argument are not checked.
 //
 //	*2\r\n $3\r\nDEL\r\n $1\r\na\r\n      #TS:1700000000\r\n
-//	^ Offset before Next                  ^ and after it; annotations are skipped by the next Next
+//	^ Offset before Next                  ^ Offset after Next; the following call skips the annotation
 //
-// Its memory is bounded by twice the longest command that is really there, whatever lengths are claimed.
+// Memory use is proportional to the longest command actually present, regardless of the lengths that the input states.
 type Reader struct {
 	src        io.Reader
-	buf        []byte // buf[start:end] is read and not yet consumed
+	buf        []byte // buf[start:end] has been read but not yet consumed
 	start, end int
-	offset     int64    // of buf[start] in the file
-	args       [][]byte // of the last command
-	srcDone    error    // what src said at last, io.EOF at its end
+	offset     int64    // file offset of buf[start]
+	args       [][]byte // arguments of the last command
+	srcDone    error    // the last error from src, such as io.EOF
 }
 
-// NewReader returns a Reader of what src delivers; offset is where that begins in the file.
+// NewReader returns a Reader for src. offset is the file offset at which src starts.
 func NewReader(src io.Reader, offset int64) *Reader {
 	return &Reader{src: src, buf: make([]byte, readerBuffer), offset: offset}
 }
 
-// Offset returns the place in the file after the last command. Behind an error of Next it is still that.
+// Offset returns the file offset after the last complete command. An error from Next does not change it.
 func (r *Reader) Offset() int64 { return r.offset }
 
-// Next returns the next command. Its arguments, at least one, are valid until the next call. After an error all calls
-// return errors; io.EOF means that the file ended between two commands.
+// Next returns the arguments of the next command. There is at least one, and they are valid until the next call. Errors
+// are permanent. io.EOF means that the file ended cleanly between two commands.
 func (r *Reader) Next() ([][]byte, error) {
 	for {
 		size, err := r.parse(r.buf[r.start:r.end])
@@ -59,17 +59,17 @@ func (r *Reader) Next() ([][]byte, error) {
 			return r.args, err
 		}
 		if r.srcDone != nil {
-			return nil, r.atEnd()
+			return nil, r.endError()
 		}
 		r.fill()
 	}
 }
 
-// errIncomplete asks for more bytes.
+// errIncomplete means that the parser needs more input.
 var errIncomplete = errors.New("incomplete")
 
-// atEnd tells what it means that the source has ended before a command.
-func (r *Reader) atEnd() error {
+// endError returns the error to report when the source ends without another complete command.
+func (r *Reader) endError() error {
 	if r.srcDone != io.EOF {
 		return r.srcDone
 	}
@@ -87,8 +87,8 @@ func (r *Reader) atEnd() error {
 	return ErrTruncated
 }
 
-// fill reads what there is, after making room: what is consumed goes, and if that is little, the buffer doubles. It
-// does not wait for a full buffer, because the source may be a connection.
+// fill discards the consumed bytes, doubles the buffer if it is still more than half full, and reads once. It does not
+// wait for a full buffer, because the source may be a network connection.
 func (r *Reader) fill() {
 	if kept := r.end - r.start; kept > len(r.buf)/2 {
 		grown := make([]byte, 2*len(r.buf))
@@ -103,7 +103,7 @@ func (r *Reader) fill() {
 	r.srcDone = err
 }
 
-// parse reads the annotations and the command that b begins with and returns their length.
+// parse parses any annotations and one command at the start of b, and returns their total length.
 func (r *Reader) parse(b []byte) (size int, err error) {
 	r.args = r.args[:0]
 	for size < len(b) && b[size] == '#' {
@@ -140,7 +140,7 @@ func (r *Reader) parse(b []byte) (size int, err error) {
 	return size, nil
 }
 
-// cutLine returns the line that b begins with, its newline included, or as much as fits a line.
+// cutLine returns the first line of b, including its newline, or the first maxLine bytes if the line is longer.
 func cutLine(b []byte) ([]byte, error) {
 	head := b[:min(len(b), maxLine)]
 	if newline := bytes.IndexByte(head, '\n'); newline >= 0 {
@@ -152,7 +152,8 @@ func cutLine(b []byte) ([]byte, error) {
 	return head, nil
 }
 
-// number reads a line of a prefix and a number and returns the line's length. No digits are 0.
+// number parses a line that consists of prefix and a number. It returns the number, which is 0 if there are no digits,
+// and the length of the line.
 func number(b []byte, prefix byte) (n int64, size int, err error) {
 	if len(b) > 0 && b[0] != prefix {
 		return 0, 0, ErrFormat
@@ -164,7 +165,8 @@ func number(b []byte, prefix byte) (n int64, size int, err error) {
 	return leadingDigits(line[1:]), len(line), nil
 }
 
-// leadingDigits reads an optional sign and digits as C's strtol; numbers beyond int64 become the nearest one.
+// leadingDigits parses an optional sign and digits like C's strtol. Very large values are clamped instead of
+// overflowing.
 func leadingDigits(b []byte) (n int64) {
 	i, negative := 0, false
 	for i < len(b) && (b[i] == ' ' || b[i] >= '\t' && b[i] <= '\r') {

@@ -9,16 +9,16 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// Rewrite is a rewrite under way, see the package's description. Commit or Abort ends it.
+// Rewrite is a rewrite in progress; see the package comment. It must be ended with Commit or Abort.
 type Rewrite struct {
 	log      *Log
 	position int64
-	start    int64 // replication offset there
-	waiting  bool  // the log is new and collects into a temporary file
-	// Under the log's mu until Ready has returned:
+	start    int64 // replication offset that corresponds to position
+	initial  bool  // this is the initial rewrite of a new Log, which appends to a temporary file
+	// Guarded by the Log's mu until Ready has returned.
 	opened bool
-	err    error // why no file could be opened
-	seq    int64 // the number of the incr file that begins at position
+	err    error // why the new incr file could not be opened
+	seq    int64 // sequence number of the incr file that starts at position
 }
 
 var (
@@ -26,10 +26,11 @@ var (
 	errRewriting = errors.New("a rewrite is under way already")
 )
 
-// BeginRewrite marks the end of what was appended as the place where a new incr file begins, and returns at once: a
-// snapshot of the data at this very moment will replace what lies before. The caller holds up Append meanwhile, and
-// lets the first record after it select its database. It waits for Ready before it relies on the new file. start is the
-// replication offset of the moment.
+// BeginRewrite marks the current end of the log as the start of a new incr file, and returns immediately. A snapshot
+// taken at the same moment will replace all earlier files. start is the current replication offset.
+//
+// The caller must prevent concurrent calls to Append, make the next record select its database, and wait for Ready
+// before relying on the new file.
 func (l *Log) BeginRewrite(start int64) (*Rewrite, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -42,25 +43,25 @@ func (l *Log) BeginRewrite(start int64) (*Rewrite, error) {
 		return nil, errRewriting
 	}
 	r := &Rewrite{log: l, position: l.appended, start: start}
-	l.begin, l.rewriting = r, true
-	l.stamped = 0 // a new file says its time
+	l.pendingRewrite, l.rewriting = r, true
+	l.stamped = 0 // start the new file with a timestamp annotation
 	l.wakeWriter()
 	return r, nil
 }
 
-// Ready waits until the new incr file is open and in the manifest. On an error the rewrite is over, nothing has
-// changed, and the log goes on in the old file.
+// Ready waits until the new incr file is open and listed in the manifest. If it returns an error, the rewrite has ended
+// without effect, and the log continues in the old file.
 func (r *Rewrite) Ready() error {
 	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for !r.opened && r.err == nil {
-		l.moved.Wait()
+		l.changed.Wait()
 	}
 	return r.err
 }
 
-// fail ends a rewrite that has not begun; the log's mu is held.
+// fail ends a rewrite whose incr file could not be opened. The caller must hold the Log's mu.
 func (r *Rewrite) fail(err error) { r.err, r.log.rewriting = err, false }
 
 func (l *Log) endRewrite() {
@@ -69,9 +70,9 @@ func (l *Log) endRewrite() {
 	l.rewriting = false
 }
 
-// turnFile writes and syncs what lies before the rewrite's position and goes on in a new file. It runs in the writer
-// goroutine with busy set and mu held, which is released while the disk works.
-func (l *Log) turnFile(r *Rewrite) {
+// rotateFile writes and syncs the data before the rewrite's position, and switches to a new incr file. It runs on the
+// writer goroutine with busy set and mu held. It releases mu during disk I/O.
+func (l *Log) rotateFile(r *Rewrite) {
 	if l.fatal != nil {
 		r.fail(l.fatal)
 		return
@@ -105,7 +106,7 @@ func (l *Log) turnFile(r *Rewrite) {
 	l.addJob(job{file: old, close: true})
 }
 
-// addIncr creates the next incr file and lists it.
+// addIncr creates the next incr file and adds it to the manifest. It returns the file and its sequence number.
 func (s *Set) addIncr(start int64) (fsys.File, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +119,7 @@ func (s *Set) addIncr(start int64) (fsys.File, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	// A rewrite that failed may have left a file of this name; without the sync a crash could bring back its content.
+	// A failed rewrite may have left a file with this name. Without the sync, a crash could restore its old content.
 	if err = file.Sync(); err != nil {
 		s.Logf(logfile.Warning, "Fail to fsync the AOF file: %s", logfile.Strerror(err))
 	} else {
@@ -140,9 +141,9 @@ func (s *Set) createAppend(name string) (fsys.File, error) {
 	return file, err
 }
 
-// Enable begins a Log at run time, when appendonly becomes yes: what is appended goes to a temporary file until the
-// returned Rewrite is committed. Nothing of it would be found after a crash before that, whatever Acked says. If the
-// rewrite is aborted or Commit fails, the Log is closed and Enable starts anew.
+// Enable starts a Log at run time, when appendonly is set to yes. Appended data goes to a temporary file until the
+// returned Rewrite is committed. Before the commit, none of that data survives a crash, regardless of Acked. If the
+// rewrite is aborted or Commit fails, the Log is closed and the caller must call Enable again.
 func (s *Set) Enable(opt LogOptions) (*Log, *Rewrite, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,53 +155,53 @@ func (s *Set) Enable(opt LogOptions) (*Log, *Rewrite, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	s.unsyncedNames = true
+	s.dirUnsynced = true
 	s.Logf(logfile.Notice, "Creating AOF incr file %s on background rewrite", name)
 	l := newLog(s, opt, file)
 	l.rewriting = true
 	l.start()
-	return l, &Rewrite{log: l, start: opt.Start, opened: true, waiting: true}, nil
+	return l, &Rewrite{log: l, start: opt.Start, opened: true, initial: true}, nil
 }
 
-// StartAt tells at which replication offset a Log of Enable begins, if that was not known then. Nothing has been
-// appended yet.
+// StartAt sets the replication offset at which a Log created by Enable starts, if the offset was not known at that
+// time. It must be called before the first Append.
 func (r *Rewrite) StartAt(offset int64) { r.start = offset }
 
-// Commit makes a base file, complete in the server's directory under the name temp, the beginning of the AOF, in the
-// place of all files before the rewrite's position. On an error these files stay, and temp is gone or unused.
+// Commit installs the complete file temp, in the server's directory, as the base file. It replaces all files before the
+// rewrite's position. On error, those files remain and temp is discarded.
 func (r *Rewrite) Commit(temp string, rdb bool) error {
 	if err := r.Ready(); err != nil {
 		return err
 	}
 	seq := r.seq
 	var err error
-	if r.waiting {
-		err = r.log.Drain() // the manifest will name the file
+	if r.initial {
+		err = r.log.Drain() // the manifest is about to list the temporary incr file
 		if err == nil {
-			err = r.syncWaiting()
+			err = r.syncTempIncr()
 		}
 	}
 	if err == nil {
 		seq, err = r.log.set.replaceBase(temp, rdb, r)
 	}
 	if err != nil {
-		_ = r.log.set.FS.Remove(r.log.set.outside(temp))
-		r.Abort() // keeps what there is
+		_ = r.log.set.FS.Remove(r.log.set.parentPath(temp))
+		r.Abort() // keeps the existing files
 		return err
 	}
-	if r.waiting && r.log.set.syncNames() != nil {
-		r.log.unsync()
+	if r.initial && r.log.set.syncDir() != nil {
+		r.log.markUnsynced()
 	}
-	r.seq, r.waiting = seq, false
+	r.seq, r.initial = seq, false
 	r.log.endRewrite()
-	r.log.rewritten()
+	r.log.updateSizes()
 	r.log.set.RemoveHistory()
 	r.log.set.Logf(logfile.Notice, "Background AOF rewrite finished successfully")
 	return nil
 }
 
-// syncWaiting makes durable what the temporary file has collected.
-func (r *Rewrite) syncWaiting() error {
+// syncTempIncr syncs the temporary incr file of an initial rewrite.
+func (r *Rewrite) syncTempIncr() error {
 	err := fsys.SyncFile(r.log.set.FS, r.log.set.path(tempIncrName(r.log.set.FileName)))
 	if err != nil {
 		r.log.set.Logf(logfile.Warning, "Fail to fsync the AOF file: %s", logfile.Strerror(err))
@@ -208,15 +209,15 @@ func (r *Rewrite) syncWaiting() error {
 	return err
 }
 
-// Abort ends a rewrite without a new base file. Everything written so far stays part of the AOF; but a Log that waits
-// for its first rewrite is closed and what it collected is removed.
+// Abort ends the rewrite without a new base file. All data written so far remains part of the AOF, except after an
+// initial rewrite: then the Log is closed and its temporary file is removed.
 func (r *Rewrite) Abort() {
-	if !r.waiting {
-		_ = r.Ready() // the writer goroutine may be about to turn to the new file
+	if !r.initial {
+		_ = r.Ready() // the writer goroutine may be about to switch files
 		r.log.endRewrite()
 		return
 	}
-	_ = r.log.Close() // what it could not write is thrown away now
+	_ = r.log.Close() // unwritten data does not matter, because the file is removed
 	s := r.log.set
 	name := tempIncrName(s.FileName)
 	s.Logf(logfile.Notice, "Removing the temp incr aof file %s in the background", name)
@@ -224,9 +225,9 @@ func (r *Rewrite) Abort() {
 	s.unstage()
 }
 
-// unsync takes back that what was written so far is durable: a crash may undo the names of the files it is in. It is
-// synced again, with the names.
-func (l *Log) unsync() {
+// markUnsynced marks all written data as not durable, because a crash could still undo the renaming of its files. The
+// next sync covers both the data and the directory.
+func (l *Log) markUnsynced() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.synced = 0
@@ -234,8 +235,8 @@ func (l *Log) unsync() {
 	l.wakeWriter()
 }
 
-// rewritten takes the sizes of the files after a rewrite.
-func (l *Log) rewritten() {
+// updateSizes recomputes the file sizes after a rewrite.
+func (l *Log) updateSizes() {
 	var base int64
 	m := l.set.Manifest()
 	files := m.files()
@@ -245,11 +246,12 @@ func (l *Log) rewritten() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.baseSize, l.lost = base, ""
+	l.baseSize, l.missingFile = base, ""
 	l.rewriteBase = l.baseSize + l.size
 }
 
-// ReplaceBase is a rewrite while no Log is open (BGREWRITEAOF with appendonly no): temp becomes the whole AOF.
+// ReplaceBase completes a rewrite while no Log is open (BGREWRITEAOF with appendonly no). The file temp becomes the
+// whole AOF.
 func (s *Set) ReplaceBase(temp string, rdb bool) error {
 	s.mu.Lock()
 	err := s.makeDir()
@@ -258,7 +260,7 @@ func (s *Set) ReplaceBase(temp string, rdb bool) error {
 		_, err = s.replaceBase(temp, rdb, &Rewrite{seq: math.MaxInt64})
 	}
 	if err != nil {
-		_ = s.FS.Remove(s.outside(temp))
+		_ = s.FS.Remove(s.parentPath(temp))
 		s.unstage()
 		return err
 	}
@@ -267,26 +269,26 @@ func (s *Set) ReplaceBase(temp string, rdb bool) error {
 	return nil
 }
 
-// replaceBase moves temp in as the new base and retires what it replaces: the old base and the incr files with numbers
-// below the rewrite's. If that is waiting, the temporary incr file is moved in, too, behind all others. The number of
-// the rewrite's incr file is returned.
+// replaceBase installs temp as the new base file. It moves the old base and the incr files before r to the history. For
+// an initial rewrite, it also installs the temporary incr file as the last file. It returns the sequence number of the
+// rewrite's incr file.
 func (s *Set) replaceBase(temp string, rdb bool, r *Rewrite) (seq int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := fsys.SyncFile(s.FS, s.outside(temp)); err != nil {
+	if err := fsys.SyncFile(s.FS, s.parentPath(temp)); err != nil {
 		s.Logf(logfile.Warning, "Fail to fsync the temp AOF file %s: %s.", temp, logfile.Strerror(err))
 		return 0, err
 	}
 	seq = r.seq
 	next := s.manifest.clone()
 	base := next.newBase(s.FileName, rdb)
-	if err := s.FS.Rename(s.outside(temp), s.path(base.Name)); err != nil {
+	if err := s.FS.Rename(s.parentPath(temp), s.path(base.Name)); err != nil {
 		s.Logf(logfile.Warning, "Error trying to rename the temporary AOF base file %s into %s: %s",
 			temp, base.Name, logfile.Strerror(err))
 		return 0, err
 	}
 	s.Logf(logfile.Notice, "Successfully renamed the temporary AOF base file %s into %s", temp, base.Name)
-	if r.waiting {
+	if r.initial {
 		incr := next.newIncr(s.FileName, r.start)
 		seq = incr.Seq
 		tempIncr := tempIncrName(s.FileName)
@@ -301,10 +303,10 @@ func (s *Set) replaceBase(temp string, rdb bool, r *Rewrite) (seq int64, err err
 	next.retire(seq)
 	if err := s.replaceManifest(next); err != nil {
 		_ = s.FS.Remove(s.path(base.Name))
-		if r.waiting {
+		if r.initial {
 			_ = s.FS.Remove(s.path(next.last().Name))
 		}
 		return 0, err
 	}
-	return seq, s.takePlace()
+	return seq, s.commitStaged()
 }

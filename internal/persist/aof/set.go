@@ -16,37 +16,37 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// Options say where an AOF is.
+// Options specifies the location of an AOF.
 type Options struct {
 	FS       fsys.FS
-	Dir      string // the directory the server works in; empty: the current one
+	Dir      string // the server's working directory; "" means the current directory
 	DirName  string // appenddirname
 	FileName string // appendfilename
 	// Logf writes to the server's log.
 	Logf func(level logfile.Level, format string, args ...any)
 }
 
-// Set is the files of an AOF. Its methods may be called from any goroutine; Load and Open serve the start of a
-// server and are called once, in this order.
+// Set is the set of files that make up an AOF. It is safe for concurrent use, except that Load and Open are called
+// once, in that order, at server startup.
 type Set struct {
 	Options
 
 	mu       sync.Mutex
 	manifest Manifest
-	// unsyncedNames tells that names changed that a crash may undo. Nothing in the files counts as durable while it
-	// is set.
-	unsyncedNames bool
-	kept          string // see Stage; "": the files are where they belong
-	backup        bool   // the files are only read; see OpenBackup
+	// dirUnsynced is true if there are directory changes that a crash could undo. While it is set, no data in the files
+	// counts as durable.
+	dirUnsynced bool
+	preserveAs  string // the name under which to preserve the existing AOF; "" unless staged, see Stage
+	backup      bool   // the files are read-only; see OpenBackup
 
 	keepHistory atomic.Bool
 }
 
-// NewSet returns an empty Set, whatever files there are.
-func NewSet(opt Options) *Set { return &Set{Options: opt, unsyncedNames: true} }
+// NewSet returns an empty Set, without looking at existing files.
+func NewSet(opt Options) *Set { return &Set{Options: opt, dirUnsynced: true} }
 
-// OpenBackup finds the files of an AOF that is no server's: FileName is a manifest, or the only file. They stay as they
-// are: Load passes over a torn end that it would cut off from the server's own file.
+// OpenBackup opens an AOF backup read-only. opt.FileName is either a manifest or a single AOF file. Load ignores an
+// incomplete tail instead of truncating the file.
 func OpenBackup(opt Options) (*Set, error) {
 	name, listed := strings.CutSuffix(opt.FileName, manifestName(""))
 	if !listed {
@@ -60,13 +60,13 @@ func OpenBackup(opt Options) (*Set, error) {
 	return s, err
 }
 
-// ManifestPath is where the manifest of an AOF is.
+// ManifestPath returns the path of an AOF's manifest.
 func ManifestPath(opt Options) string {
 	return filepath.Join(opt.Dir, opt.DirName, manifestName(opt.FileName))
 }
 
-// OpenSet reads the manifest, if there is one; without it the Set is empty. A manifest that can't be read is logged
-// and returned as error: the server must not start.
+// OpenSet reads the manifest. If there is none, the Set is empty. If the manifest is unreadable or invalid, OpenSet
+// logs and returns the error, and the server must not start.
 func OpenSet(opt Options) (*Set, error) {
 	s := NewSet(opt)
 	if !fsys.IsDir(s.FS, s.dir()) {
@@ -105,8 +105,8 @@ func (s *Set) Manifest() Manifest {
 	return s.manifest.clone()
 }
 
-// End is the replication offset at the end of the files. Where it was not noted it is estimated, and never too low: a
-// command counts one, or its bytes.
+// End returns the replication offset at the end of the AOF. If no offset was recorded, End estimates it from the size
+// of the last file. The estimate is never too low, because a command advances the offset by at most its size.
 func (s *Set) End() int64 {
 	m := s.Manifest()
 	last := m.last()
@@ -116,13 +116,13 @@ func (s *Set) End() int64 {
 	if last.End.Known {
 		return last.End.At
 	}
-	size, _ := s.size(last.Name) // logged
+	size, _ := s.size(last.Name) // any error has been logged
 	return last.Start.At + size
 }
 
-// NoteEnd notes the replication offset at which the last file ends, after its Log was closed. Without it End estimates,
-// so that a failure is no harm; it is logged.
-func (s *Set) NoteEnd(offset int64) {
+// RecordEnd records the replication offset at the end of the last file, after its Log has been closed. A failure is
+// only logged, because End can fall back to an estimate.
+func (s *Set) RecordEnd(offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.manifest.clone()
@@ -138,17 +138,18 @@ func (s *Set) Exists() bool {
 	return len(m.files()) != 0 || s.needsUpgrade()
 }
 
-// Strays reports whether there are files of an AOF without a manifest that names them: it was lost, or not copied with
-// them. They are not loaded, and a new AOF would take their names.
-func (s *Set) Strays() bool {
+// HasOrphans reports whether there are AOF files but no manifest, for example because the manifest was lost or not
+// copied. Such files are not loaded, and a new AOF would overwrite them.
+func (s *Set) HasOrphans() bool {
 	if m := s.Manifest(); !m.empty() {
 		return false
 	}
-	entries, _ := s.FS.ReadDir(s.dir()) // most often there is no directory
+	entries, _ := s.FS.ReadDir(s.dir()) // usually the directory does not exist
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), s.FileName+".") })
 }
 
-// Paths returns the paths of all files that a start needs: base, incr files, manifest.
+// Paths returns the paths of all files needed for loading: the base file, the incr files and the manifest, in that
+// order.
 func (s *Set) Paths() (paths []string) {
 	m := s.Manifest()
 	for _, info := range m.files() {
@@ -157,8 +158,8 @@ func (s *Set) Paths() (paths []string) {
 	return append(paths, s.path(manifestName(s.FileName)))
 }
 
-// Remove removes all files that have names of an AOF, also if no manifest lists them. The directory stays, with what
-// else is there.
+// Remove removes all files that are named like files of the AOF, whether or not a manifest lists them. It keeps the
+// directory and any other files.
 func Remove(opt Options) error {
 	dir := filepath.Join(opt.Dir, opt.DirName)
 	entries, err := opt.FS.ReadDir(dir)
@@ -177,8 +178,8 @@ func Remove(opt Options) error {
 	return err
 }
 
-// missing is the name of a file without which nothing, or not all, could be loaded; "": all are there.
-func (s *Set) missing() string {
+// findMissing returns the name of a file that is needed for loading but does not exist, or "".
+func (s *Set) findMissing() string {
 	s.mu.Lock()
 	names := []string{manifestName(s.FileName)}
 	for _, info := range s.manifest.files() {
@@ -193,14 +194,15 @@ func (s *Set) missing() string {
 	return ""
 }
 
-// KeepHistory sets aof-disable-auto-gc: history files are listed but not removed. It waits for nothing.
+// KeepHistory sets aof-disable-auto-gc. If on is true, history files stay listed and are not removed. It does not
+// block.
 func (s *Set) KeepHistory(on bool) { s.keepHistory.Store(on) }
 
 func (s *Set) dir() string             { return filepath.Join(s.Dir, s.DirName) }
 func (s *Set) path(name string) string { return filepath.Join(s.Dir, s.DirName, name) }
 
-// outside returns the path of a file in the server's directory.
-func (s *Set) outside(name string) string { return filepath.Join(s.Dir, name) }
+// parentPath returns the path of a file in the server's directory, which is the parent of the AOF directory.
+func (s *Set) parentPath(name string) string { return filepath.Join(s.Dir, name) }
 
 // parent returns the server's directory.
 func (s *Set) parent() string { return filepath.Clean(s.Dir) }
@@ -215,19 +217,19 @@ func (s *Set) makeDir() error {
 		s.Logf(logfile.Warning, "Can't open or create append-only dir %s: %s", s.DirName, logfile.Strerror(err))
 		return err
 	}
-	s.unsyncedNames = true
+	s.dirUnsynced = true
 	return nil
 }
 
-// syncNames makes names durable that a crash might undo.
-func (s *Set) syncNames() error {
+// syncDir syncs the AOF directory and its parent if they have changes that a crash could undo.
+func (s *Set) syncDir() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.syncNamesLocked()
+	return s.syncDirLocked()
 }
 
-func (s *Set) syncNamesLocked() error {
-	if !s.unsyncedNames {
+func (s *Set) syncDirLocked() error {
+	if !s.dirUnsynced {
 		return nil
 	}
 	err := s.FS.SyncDir(s.dir())
@@ -235,30 +237,30 @@ func (s *Set) syncNamesLocked() error {
 		// The directory itself may be new.
 		err = s.FS.SyncDir(s.parent())
 	}
-	// A directory that somebody has removed has no names left. An error would keep the rewrite from beginning that
-	// makes the directory anew: see Log.Lost.
+	// If the directory was deleted externally, there is nothing to sync. Returning an error would block the rewrite
+	// that recreates the directory; see Log.MissingFile.
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Logf(logfile.Warning, "Fail to fsync AOF directory %s: %s.", s.manifestPath(), logfile.Strerror(err))
 		return err
 	}
-	s.unsyncedNames = false
+	s.dirUnsynced = false
 	return nil
 }
 
-// manifestPath is the manifest's name in the log.
+// manifestPath returns the manifest's relative path, for log messages.
 func (s *Set) manifestPath() string { return s.DirName + "/" + manifestName(s.FileName) }
 
-// replaceManifest writes next and makes it the manifest. The files it names are made durable by name first. On an
-// error the old manifest holds, in memory as on disk. Only that the new one is not durable yet is no error but
-// leaves unsyncedNames set. mu is held.
+// replaceManifest atomically replaces the manifest with next, after syncing the directory entries of the files that
+// next lists. On error, the old manifest stays in effect, both in memory and on disk. A failure of the final directory
+// sync is not an error, but leaves dirUnsynced set. The caller must hold mu.
 func (s *Set) replaceManifest(next Manifest) error {
 	temp := tempManifestName(s.FileName)
 	if err := s.writeTempManifest(temp, next); err != nil {
 		_ = s.FS.Remove(s.path(temp))
 		return err
 	}
-	s.unsyncedNames = true
-	if err := s.syncNamesLocked(); err != nil {
+	s.dirUnsynced = true
+	if err := s.syncDirLocked(); err != nil {
 		return err
 	}
 	name := manifestName(s.FileName)
@@ -268,8 +270,8 @@ func (s *Set) replaceManifest(next Manifest) error {
 		return err
 	}
 	s.manifest = next
-	s.unsyncedNames = true
-	_ = s.syncNamesLocked() // tried again before anything in the files counts as durable
+	s.dirUnsynced = true
+	_ = s.syncDirLocked() // on failure, retried before any data counts as durable
 	return nil
 }
 
@@ -292,15 +294,16 @@ func (s *Set) writeTempManifest(temp string, m Manifest) error {
 	return nil
 }
 
-// RemoveHistory removes the files that a rewrite has replaced. What fails is tried again at the next rewrite or start.
+// RemoveHistory removes the files that a rewrite has superseded. Failed removals are retried at the next rewrite or
+// startup.
 func (s *Set) RemoveHistory() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.keepHistory.Load() || len(s.manifest.History) == 0 {
 		return
 	}
-	// Were the manifest that no longer needs the files undone by a crash, they would be missing.
-	if s.syncNamesLocked() != nil {
+	// The current manifest must be durable first. Otherwise a crash could restore a manifest that needs these files.
+	if s.syncDirLocked() != nil {
 		return
 	}
 	next := s.manifest.clone()
@@ -316,8 +319,8 @@ func (s *Set) RemoveHistory() {
 	_ = s.replaceManifest(next)
 }
 
-// upgrade makes an old single file the base of a new Set. After a failure or a crash at any step it starts again at
-// the next start.
+// upgrade makes a single-file AOF from before Redis 7 the base file of a new Set. If any step fails or is interrupted
+// by a crash, the upgrade is repeated at the next startup.
 func (s *Set) upgrade() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -327,22 +330,22 @@ func (s *Set) upgrade() error {
 	if err := s.replaceManifest(Manifest{Base: &Info{Name: s.FileName, Seq: 1, Type: Base}}); err != nil {
 		return err
 	}
-	err := s.FS.Rename(s.outside(s.FileName), s.path(s.FileName))
+	err := s.FS.Rename(s.parentPath(s.FileName), s.path(s.FileName))
 	if err != nil {
 		s.Logf(logfile.Warning, "Error trying to move the old AOF file %s into dir %s: %s",
 			s.FileName, s.DirName, logfile.Strerror(err))
 		return err
 	}
-	s.unsyncedNames = true
+	s.dirUnsynced = true
 	s.Logf(logfile.Notice, "Successfully migrated an old-style AOF file (%s) into the AOF directory (%s).",
 		s.FileName, s.DirName)
 	return nil
 }
 
-// needsUpgrade reports whether a single file of an old version waits to be moved in: there is one, and the Set is
-// empty or an upgrade was begun and not finished.
+// needsUpgrade reports whether there is a single-file AOF to upgrade. That is the case if the file exists, and either
+// the Set is empty or an earlier upgrade was interrupted.
 func (s *Set) needsUpgrade() bool {
-	if !fsys.IsRegular(s.FS, s.outside(s.FileName)) {
+	if !fsys.IsRegular(s.FS, s.parentPath(s.FileName)) {
 		return false
 	}
 	m := &s.manifest
@@ -353,7 +356,7 @@ func (s *Set) needsUpgrade() bool {
 		!fsys.IsRegular(s.FS, s.path(s.FileName))
 }
 
-// size returns a file's size and logs why it can't be known.
+// size returns the size of an AOF file. It logs any error.
 func (s *Set) size(name string) (int64, error) {
 	info, err := s.FS.Stat(s.path(name))
 	if err != nil {
@@ -363,5 +366,5 @@ func (s *Set) size(name string) (int64, error) {
 	return info.Size(), nil
 }
 
-// tempBaseName is the name, in the server's directory, of a base file being written when the server starts.
+// tempBaseName returns the temporary name, in the server's directory, of a base file written at startup.
 func tempBaseName(pid int) string { return fmt.Sprintf("temp-rewriteaof-%d.aof", pid) }

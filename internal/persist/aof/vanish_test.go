@@ -53,8 +53,8 @@ func TestDirectoryVanishesDuringRewrite(t *testing.T) {
 		disk.left.Store(step)
 		_ = rewrite() // it fails in most steps
 		reached = disk.left.Swap(0) <= 0
-		if err := rewrite(); err != nil || set.missing() != "" {
-			t.Errorf("after sync %d: the next rewrite ends with %v, and %q is missing", step, err, set.missing())
+		if err := rewrite(); err != nil || set.findMissing() != "" {
+			t.Errorf("after sync %d: the next rewrite ends with %v, and %q is missing", step, err, set.findMissing())
 		}
 		log.Close()
 	}

@@ -19,7 +19,7 @@ func (l *Log) runWriter() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
-		for l.busy || !l.closing && !l.due() {
+		for l.busy || !l.closing && !l.hasWork() {
 			l.work.Wait()
 		}
 		l.busy = true
@@ -27,26 +27,26 @@ func (l *Log) runWriter() {
 			l.finish()
 			return
 		}
-		l.turn()
+		l.step()
 		l.busy = false
-		l.moved.Broadcast()
+		l.changed.Broadcast()
 		l.mu.Unlock()
 		l.notify()
 		l.mu.Lock()
 	}
 }
 
-// due reports whether the writer goroutine has something to do.
-func (l *Log) due() bool {
+// hasWork reports whether the writer goroutine has work to do.
+func (l *Log) hasWork() bool {
 	if l.fatal != nil {
-		return l.begin != nil // the caller of Rewrite.Ready waits for the error
+		return l.pendingRewrite != nil // the caller of Rewrite.Ready is waiting for the error
 	}
-	return l.begin != nil || len(l.buf) > 0 && l.mayWrite() || l.syncDue()
+	return l.pendingRewrite != nil || len(l.buf) > 0 && l.mayWrite() || l.syncDue()
 }
 
-// mayWrite reports whether the buffer may be written now. After an error the next Tick brings another try. While a
-// sync is running under everysec, writing is put off for up to two seconds, because the system may hold up a write to
-// a file that is being synced.
+// mayWrite reports whether the buffer may be written now. After an error, the next attempt waits for the next Tick.
+// With appendfsync everysec, writing is postponed for up to two seconds while a sync is running, because a write may
+// block on a file that is being synced.
 func (l *Log) mayWrite() bool {
 	if l.fatal != nil || l.writeErr != nil && l.tick < l.retryTick {
 		return false
@@ -60,12 +60,12 @@ func (l *Log) mayWrite() bool {
 	return l.now-l.postponedSince >= maxPostponed || len(l.buf)+l.inflight >= l.maxBuffer
 }
 
-// syncStep is how many bytes wait at most for the sync of everysec. The system may need a core for milliseconds to hand
-// many more to the disk, and an event loop that needs that core waits.
+// syncStep is the number of unsynced bytes that triggers an early sync with appendfsync everysec. Syncing much more at
+// once can occupy a core for milliseconds and delay an event loop that needs that core.
 const syncStep = 4 << 20
 
-// syncDue reports whether what was written should be synced now. Under everysec that is so when the next Tick would
-// come more than a second after the last sync.
+// syncDue reports whether the written data should be synced now. With appendfsync everysec, that is the case if the
+// next Tick would come more than a second after the last sync, or if syncStep bytes are unsynced.
 func (l *Log) syncDue() bool {
 	if l.synced >= l.written || l.suspended() {
 		return false
@@ -79,12 +79,13 @@ func (l *Log) syncDue() bool {
 	return false
 }
 
-// turn does what is due. mu is held, but not while the disk works; busy keeps others away meanwhile.
-func (l *Log) turn() {
-	if l.begin != nil {
+// step performs the pending work of the writer goroutine. It is called with mu held and releases mu during disk I/O,
+// while busy excludes other writers.
+func (l *Log) step() {
+	if l.pendingRewrite != nil {
 		l.slow = true
-		l.turnFile(l.begin)
-		l.begin, l.slow = nil, false
+		l.rotateFile(l.pendingRewrite)
+		l.pendingRewrite, l.slow = nil, false
 		return
 	}
 	l.slow = l.Fsync == config.FsyncAlways || l.syncing > 0 || len(l.buf) > maxQuickWrite
@@ -107,18 +108,18 @@ func (l *Log) turn() {
 	l.slow = false
 }
 
-// finish is the writer goroutine's last turn: everything is written and synced, the syncing goroutine ends.
+// finish is the last step of the writer goroutine. It writes and syncs all data, and makes the syncing goroutine exit.
 func (l *Log) finish() {
 	l.slow = true
-	if l.begin != nil {
-		l.begin.fail(errClosed)
-		l.begin = nil
+	if l.pendingRewrite != nil {
+		l.pendingRewrite.fail(errClosed)
+		l.pendingRewrite = nil
 	}
 	if len(l.buf) > 0 && l.fatal == nil {
 		l.write(len(l.buf))
 	}
 	for l.syncing > 0 {
-		l.moved.Wait()
+		l.changed.Wait()
 	}
 	if l.synced < l.written && l.fatal == nil {
 		err := l.syncFile(l.file)
@@ -130,10 +131,11 @@ func (l *Log) finish() {
 	l.updateAcked()
 	l.busy, l.closed = false, true
 	l.queue.Signal()
-	l.moved.Broadcast()
+	l.changed.Broadcast()
 }
 
-// write writes the first n bytes of the buffer. busy is set and mu held; it is released meanwhile.
+// write writes the first n bytes of the buffer. The caller must have set busy and must hold mu, which is released
+// during the write.
 func (l *Log) write(n int) {
 	data := l.buf[:n]
 	l.buf, l.spare = append(l.spare[:0], l.buf[n:]...), nil
@@ -141,15 +143,15 @@ func (l *Log) write(n int) {
 	file := l.file
 	l.mu.Unlock()
 	done, err := file.Write(data)
-	var cutErr error
+	var truncErr error
 	if err != nil && done > 0 {
-		cutErr = cutBack(file, int64(done))
+		truncErr = undoShortWrite(file, int64(done))
 	}
 	l.mu.Lock()
 	l.inflight, l.postponedSince = 0, 0
 	if err != nil {
-		done = l.writeFailed(err, done, n, cutErr)
-		l.awaited = 0 // clients hear of it by the errors that follow
+		done = l.writeFailed(err, done, n, truncErr)
+		l.awaited = 0 // release the replies; later commands report the error
 		l.buf = slices.Concat(data[done:], l.buf)
 	} else if l.writeErr != nil {
 		l.set.Logf(logfile.Notice, "AOF write error looks solved, Redis can write again.")
@@ -163,9 +165,9 @@ func (l *Log) write(n int) {
 	l.updateAcked()
 }
 
-// cutBack removes the last n bytes of a file, so that no part of a record stays behind. Whatever is written next goes
-// to the new end, because files are opened for appending.
-func cutBack(file fsys.File, n int64) error {
+// undoShortWrite removes the last n bytes of file, so that no partial record remains. The next write starts at the new
+// end, because the file is in append mode.
+func undoShortWrite(file fsys.File, n int64) error {
 	info, err := file.Stat()
 	if err != nil {
 		return err
@@ -173,9 +175,9 @@ func cutBack(file fsys.File, n int64) error {
 	return file.Truncate(info.Size() - n)
 }
 
-// writeFailed notes that done of n bytes were written, and that they could be removed again unless cutErr says why
-// not. It returns how many of them remain in the file.
-func (l *Log) writeFailed(err error, done, n int, cutErr error) (remain int) {
+// writeFailed handles a write that failed after done of n bytes. truncErr is the error, if any, from removing those
+// bytes again. writeFailed returns how many of them remain in the file.
+func (l *Log) writeFailed(err error, done, n int, truncErr error) (remain int) {
 	log := func(format string, args ...any) {}
 	if l.now-l.errorLogged > writeErrorLogRate {
 		l.errorLogged = l.now
@@ -185,12 +187,12 @@ func (l *Log) writeFailed(err error, done, n int, cutErr error) (remain int) {
 		log("Error writing to the AOF file: %s", logfile.Strerror(err))
 	} else {
 		log("Short write while writing to the AOF file: (nwritten=%d, expected=%d)", done, n)
-		if cutErr != nil {
+		if truncErr != nil {
 			log("Could not remove short write from the append-only file.  Redis may refuse to load the AOF the next "+
-				"time it starts.  ftruncate: %s", logfile.Strerror(cutErr))
+				"time it starts.  ftruncate: %s", logfile.Strerror(truncErr))
 			remain = done
 		}
-		err = syscall.ENOSPC // what a short write nearly always means, and what Redis reports
+		err = syscall.ENOSPC // the usual cause of a short write, and the error that Redis reports
 	}
 	l.setErrors(err, l.syncErr)
 	l.retryTick = l.tick + 1
@@ -200,7 +202,7 @@ func (l *Log) writeFailed(err error, done, n int, cutErr error) (remain int) {
 	return remain
 }
 
-// syncNow syncs the file in the caller's goroutine, under appendfsync always. mu is released meanwhile.
+// syncNow syncs the file on the caller's goroutine. It releases mu during the sync.
 func (l *Log) syncNow() {
 	upTo := l.written
 	if err := l.syncFile(l.file); err != nil {
@@ -212,8 +214,8 @@ func (l *Log) syncNow() {
 	l.updateAcked()
 }
 
-// syncFailed notes that a sync failed. Under appendfsync always that is fatal: the system may have dropped what it
-// could not write, and a later sync would not say so.
+// syncFailed handles a failed sync. With appendfsync always the failure is fatal, because the kernel may have discarded
+// the unwritten pages, and a later sync would not report that.
 func (l *Log) syncFailed(err error) {
 	if l.Fsync == config.FsyncAlways {
 		l.fatal = &FatalError{fmt.Sprintf("Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. "+
@@ -227,15 +229,15 @@ func (l *Log) syncFailed(err error) {
 func (l *Log) setErrors(writeErr, syncErr error) {
 	l.writeErr, l.syncErr = writeErr, syncErr
 	if failing := writeErr != nil || syncErr != nil; l.failing.Swap(failing) != failing {
-		l.tell(failing)
+		l.onFailing(failing)
 	}
 }
 
-// syncFile makes a file's content durable, and its name. mu is released meanwhile.
+// syncFile syncs file and any pending directory changes. It releases mu in the meantime.
 func (l *Log) syncFile(file fsys.File) error {
 	l.mu.Unlock()
 	defer l.mu.Lock()
-	if err := l.set.syncNames(); err != nil {
+	if err := l.set.syncDir(); err != nil {
 		return err
 	}
 	return file.Sync()
@@ -243,13 +245,13 @@ func (l *Log) syncFile(file fsys.File) error {
 
 func (l *Log) addJob(j job) {
 	l.jobs = append(l.jobs, j)
-	if !j.close && !j.look {
+	if !j.close && !j.checkFiles {
 		l.syncing++
 	}
 	l.queue.Signal()
 }
 
-// runSyncer is the syncing goroutine. It does its jobs in order, so that no file is closed while it is being synced.
+// runSyncer is the syncing goroutine. It runs its jobs in order, so that no file is closed while it is being synced.
 func (l *Log) runSyncer() {
 	defer l.ended.Done()
 	l.mu.Lock()
@@ -265,21 +267,21 @@ func (l *Log) runSyncer() {
 		switch {
 		case j.close:
 			l.mu.Unlock()
-			j.file.Close() // it was synced before
+			j.file.Close() // the file has already been synced
 			l.mu.Lock()
-		case j.look:
+		case j.checkFiles:
 			l.mu.Unlock()
-			lost := l.set.missing()
+			lost := l.set.findMissing()
 			l.mu.Lock()
-			if !l.rewriting { // which would change the files meanwhile
-				l.lost = lost
+			if !l.rewriting { // a rewrite may have renamed or removed files during the check
+				l.missingFile = lost
 			}
 		default:
 			l.syncDone(j, l.syncFile(j.file))
 			l.wakeWriter()
 		}
 		l.jobs = l.jobs[1:]
-		l.moved.Broadcast()
+		l.changed.Broadcast()
 		l.mu.Unlock()
 		l.notify()
 		l.mu.Lock()

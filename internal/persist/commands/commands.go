@@ -1,13 +1,13 @@
-// Package commands turns values into the commands that make them: for the base of an append-only file without RDB
-// preamble, and for servers that do not know the encoding of a value.
+// Package commands encodes values as the commands that recreate them, like the rewrite functions in Redis's aof.c. It
+// is used for AOF base files without an RDB preamble, and for servers that cannot read a value's RDB encoding.
 //
-//	RPUSH SADD ZADD HMSET   64 elements each, as Redis does
-//	HPEXPIREAT SPEXPIREAT   for each field or member that expires
-//	XADD XSETID XGROUP XCLAIM XNACK
-//	ARMSET ARSEEK
-//	RESTORE                 what was a module's
+//	RPUSH SADD ZADD HMSET             up to 64 elements each, as in Redis
+//	HPEXPIREAT SPEXPIREAT             one for each field or member with an expiry
+//	XADD XSETID XGROUP XCLAIM XNACK   streams
+//	ARMSET ARSEEK                     arrays
+//	RESTORE                           module types
 //
-// It sees elements only, so they may come from the keyspace as well as from a file.
+// The package works on individual elements, which may come from the keyspace or from a file.
 package commands
 
 import (
@@ -17,17 +17,17 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// perCommand is how many elements one command adds at most, as in Redis.
-const perCommand = 64
+// maxElementsPerCommand is the maximum number of elements that one command adds, as in Redis.
+const maxElementsPerCommand = 64
 
-// Script is commands that follow each other, in RESP.
-type Script struct {
+// Buffer is a sequence of RESP-encoded commands.
+type Buffer struct {
 	Buf []byte
-	N   int // how many were added
+	N   int // number of commands added
 }
 
 // Add appends a command.
-func (s *Script) Add(word string, args ...[]byte) {
+func (s *Buffer) Add(word string, args ...[]byte) {
 	s.Buf = resp.AppendArray(s.Buf, 1+len(args))
 	s.Buf = resp.AppendBulkString(s.Buf, word)
 	for _, a := range args {
@@ -36,72 +36,76 @@ func (s *Script) Add(word string, args ...[]byte) {
 	s.N++
 }
 
-// Value writes one value after another into a script: Begin, Part for each element, End; for a stream Entries, Info,
-// and for each group Group, for each of its consumers Consumer and Owned, and Released.
+// Value encodes values into a Buffer, one at a time. For a collection, call Begin, AddElement for each element, and
+// End.
+//
+// For a stream, call Entries and Info after Begin. Then, for each group, call Group, followed by Consumer and Owned for
+// each consumer, and finally Released.
 type Value struct {
-	// Old is for servers before Redis 7.0, which know less about streams.
+	// Old omits the stream options that servers before Redis 7.0 do not support.
 	Old bool
-	// NoRelease is for servers before Redis 8.8, where each pending entry belongs to a consumer.
+	// NoRelease avoids XNACK, for servers before Redis 8.8, where every pending entry belongs to a consumer.
 	NoRelease bool
 
-	to       *Script
-	key      []byte
-	word     string
-	per      int // arguments of an element
-	args     [][]byte
-	text     []byte // of the elements that wait until there are enough for a command
-	ends     []int
-	group    []byte
-	consumer []byte
-	released [][]byte // IDs that wait until there are enough for a command
-	count    uint64   // how often these were delivered
-	next     []byte   // where insertions into an array go on, until the array is there
+	to             *Buffer
+	key            []byte
+	command        string
+	argsPerElement int // number of arguments per element
+	args           [][]byte
+	text           []byte // arguments of the buffered elements, concatenated
+	ends           []int
+	group          []byte
+	consumer       []byte
+	released       [][]byte // buffered IDs for the next XNACK
+	count          uint64   // delivery count of those IDs
+	next           []byte   // argument for ARSEEK, which is deferred until the array exists
 }
 
-// Begin readies for the value of a key, which must stay as it is until End.
-func (v *Value) Begin(to *Script, key []byte, kind rdb.Kind) {
-	v.to, v.key, v.per = to, key, 1
+// Begin starts the value of key, which must not be modified until End.
+func (v *Value) Begin(to *Buffer, key []byte, kind rdb.Kind) {
+	v.to, v.key, v.argsPerElement = to, key, 1
 	v.text, v.ends = v.text[:0], v.ends[:0]
 	switch kind {
 	case rdb.KindList:
-		v.word = "RPUSH"
+		v.command = "RPUSH"
 	case rdb.KindSet:
-		v.word = "SADD"
+		v.command = "SADD"
 	case rdb.KindZSet:
-		v.word, v.per = "ZADD", 2
+		v.command, v.argsPerElement = "ZADD", 2
 	case rdb.KindHash:
-		v.word, v.per = "HMSET", 2
+		v.command, v.argsPerElement = "HMSET", 2
 	case rdb.KindArray:
-		v.word, v.per = "ARMSET", 2
+		v.command, v.argsPerElement = "ARMSET", 2
 	}
 }
 
-// Set makes a string.
+// Set adds the SET command for a string value.
 func (v *Value) Set(text []byte) { v.to.Add("SET", v.key, text) }
 
-// Restore makes a value of a payload of DUMP.
+// Restore adds a RESTORE command for a DUMP payload.
 func (v *Value) Restore(payload []byte) { v.to.Add("RESTORE", v.key, []byte("0"), payload) }
 
-// Part adds an element: one of a list or set, score and member, or field and value.
-func (v *Value) Part(parts ...[]byte) {
+// AddElement adds one element, given as its command arguments: a list or set element, a score and a member, or a field
+// and a value.
+func (v *Value) AddElement(parts ...[]byte) {
 	for _, p := range parts {
 		v.text = append(v.text, p...)
 		v.ends = append(v.ends, len(v.text))
 	}
-	if len(v.ends) == perCommand*v.per {
+	if len(v.ends) == maxElementsPerCommand*v.argsPerElement {
 		v.End()
 	}
 }
 
-// Field adds a field of a hash, which expires at a Unix time in ms, or if that is 0 never.
+// Field adds a hash field. expiry is in Unix ms, or 0 for none.
 func (v *Value) Field(name, value []byte, expiry int64) {
-	v.Part(name, value)
+	v.AddElement(name, value)
 	v.expire("HPEXPIREAT", "FIELDS", name, expiry)
 }
 
-// Element adds a member of a set, which expires as a field does.
+// Element adds a set member. expiry is in Unix ms, or 0 for none.
 func (v *Value) Element(member []byte, expiry int64) {
-	v.Part(member)
+	v.AddElement(member)
 	v.expire("SPEXPIREAT", "MEMBERS", member, expiry)
 }
 
@@ -114,13 +118,13 @@ func (v *Value) expire(command, elements string, name []byte, expiry int64) {
 
 // Member adds a member of a sorted set.
 func (v *Value) Member(member []byte, score float64) {
-	var room [32]byte
-	v.Part(num.AppendShortest(room[:0], score), member)
+	var buf [32]byte
+	v.AddElement(num.AppendShortest(buf[:0], score), member)
 }
 
-// End writes the elements that wait.
+// End writes the buffered elements.
 func (v *Value) End() {
-	v.endReleased()
+	v.flushReleased()
 	if len(v.ends) == 0 {
 		return
 	}
@@ -130,7 +134,7 @@ func (v *Value) End() {
 		v.args = append(v.args, v.text[from:end])
 		from = end
 	}
-	v.to.Add(v.word, v.args...)
+	v.to.Add(v.command, v.args...)
 	v.text, v.ends = v.text[:0], v.ends[:0]
 	if v.next != nil {
 		v.to.Add("ARSEEK", v.key, v.next)
@@ -138,22 +142,22 @@ func (v *Value) End() {
 	}
 }
 
-// Last says which index of an array an insertion has written last: rdb.NoIndex if there was none.
+// Last sets the index that the last insertion into an array wrote, or rdb.NoIndex if there was none.
 func (v *Value) Last(i uint64) {
 	if i != rdb.NoIndex {
 		v.next = num.AppendUint(nil, i+1)
 	}
 }
 
-// Item adds a value of an array.
+// Item adds an array element.
 func (v *Value) Item(i uint64, value []byte) {
 	var digits [20]byte
-	v.Part(num.AppendUint(digits[:0], i), value)
+	v.AddElement(num.AppendUint(digits[:0], i), value)
 }
 
 func idText(id rdb.StreamID) []byte { return id.AppendText(nil) }
 
-// Entries adds the entries of a pack of a stream.
+// Entries adds the entries of a stream listpack.
 func (v *Value) Entries(master rdb.StreamID, pack []byte) {
 	for it := streampack.Entries(pack, master); it.Next(); {
 		if it.Deleted {
@@ -167,9 +171,9 @@ func (v *Value) Entries(master rdb.StreamID, pack []byte) {
 	}
 }
 
-// Info makes the stream, if it has no entries, and sets what it knows of them.
+// Info sets the stream's metadata. It first creates the stream if it has no entries.
 func (v *Value) Info(i rdb.StreamInfo) {
-	if i.Length == 0 { // an entry that is trimmed at once
+	if i.Length == 0 { // create an empty stream by adding an entry that is trimmed immediately
 		v.to.Add("XADD", v.key, []byte("MAXLEN"), []byte("0"), []byte("0-1"), []byte("x"), []byte("y"))
 	}
 	args := [][]byte{v.key, idText(i.Last)}
@@ -179,10 +183,10 @@ func (v *Value) Info(i rdb.StreamInfo) {
 	v.to.Add("XSETID", args...)
 }
 
-// Group makes a consumer group. Its Read is not known if it is the largest number, and of no meaning for groups of old
-// streams.
+// Group creates a consumer group. g.Read is math.MaxUint64 if unknown. It is ignored if old is true, which means that
+// the stream was written before Redis 7.0.
 func (v *Value) Group(g rdb.StreamGroup, old bool) {
-	v.endReleased()
+	v.flushReleased()
 	v.group = append(v.group[:0], g.Name...)
 	args := [][]byte{[]byte("CREATE"), v.key, v.group, idText(g.Last)}
 	if !v.Old && !old {
@@ -191,7 +195,8 @@ func (v *Value) Group(g rdb.StreamGroup, old bool) {
 	v.to.Add("XGROUP", args...)
 }
 
-// Consumer makes a consumer of the group. One that has pending entries comes to be with the first of them.
+// Consumer starts a consumer of the current group. A consumer with pending entries is created implicitly by its first
+// XCLAIM.
 func (v *Value) Consumer(name []byte, pending bool) {
 	v.consumer = append(v.consumer[:0], name...)
 	if !pending && !v.Old {
@@ -199,28 +204,28 @@ func (v *Value) Consumer(name []byte, pending bool) {
 	}
 }
 
-// Owned has the consumer claim a pending entry.
+// Owned assigns a pending entry to the current consumer.
 func (v *Value) Owned(id rdb.StreamID, deliveredMs int64, count uint64) {
 	v.to.Add("XCLAIM", v.key, v.group, v.consumer, []byte("0"), idText(id), []byte("TIME"), num.AppendInt(nil, deliveredMs),
 		[]byte("RETRYCOUNT"), num.AppendUint(nil, count), []byte("JUSTID"), []byte("FORCE"))
 }
 
-// Released makes an entry pending that belongs to no consumer; with NoRelease it goes to a consumer without a name,
-// which has had it since 1970, so that others can claim it.
+// Released adds a pending entry that belongs to no consumer. With NoRelease, the entry is instead assigned to a
+// consumer with an empty name and given a delivery time of 0, so that any other consumer can claim it.
 func (v *Value) Released(id rdb.StreamID, count uint64) {
 	if v.NoRelease {
 		v.consumer = v.consumer[:0]
 		v.Owned(id, 0, count)
 		return
 	}
-	if count != v.count || len(v.released) == perCommand {
-		v.endReleased()
+	if count != v.count || len(v.released) == maxElementsPerCommand {
+		v.flushReleased()
 	}
 	v.count, v.released = count, append(v.released, idText(id))
 }
 
-// endReleased writes the released entries that wait.
-func (v *Value) endReleased() {
+// flushReleased writes the buffered released entries.
+func (v *Value) flushReleased() {
 	if len(v.released) == 0 {
 		return
 	}
@@ -230,15 +235,15 @@ func (v *Value) endReleased() {
 	v.released = v.released[:0]
 }
 
-// Idempotency sets what a stream remembers of its producers.
+// Idempotency sets the stream's retention time and capacity for idempotent IDs.
 func (v *Value) Idempotency(seconds, entries int) {
-	v.endReleased()
+	v.flushReleased()
 	v.to.Add("XCFGSET", v.key, []byte("IDMP-DURATION"), num.AppendInt(nil, int64(seconds)),
 		[]byte("IDMP-MAXSIZE"), num.AppendInt(nil, int64(entries)))
 }
 
-// Record has a stream remember that a producer has added an entry with an idempotent ID.
+// Record records that a producer added the entry id with the idempotent ID iid.
 func (v *Value) Record(producer, iid []byte, id rdb.StreamID) {
-	v.endReleased()
+	v.flushReleased()
 	v.to.Add("XIDMPRECORD", v.key, producer, iid, idText(id))
 }

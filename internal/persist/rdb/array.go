@@ -7,33 +7,33 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// NoIndex is no index of an array, and stands for one that is not known.
+// NoIndex is not a valid array index. It represents the absence of an index.
 const NoIndex = math.MaxUint64
 
-// How a value of an array is written.
+// Encodings of array values.
 const (
 	arrayText = iota
 	arrayInteger
 	arrayFloat
-	arrayShort // a text of at most seven bytes
+	arrayShort // a string of at most arrayShortMax bytes
 
 	arrayShortMax = 7
 )
 
-// ArrayVisitor gets an array: what ArrayLast says, then the values.
+// ArrayVisitor receives an array: one call to ArrayLast, followed by the values.
 type ArrayVisitor interface {
-	// ArrayLast gets the index that an insertion has written last, or NoIndex.
+	// ArrayLast receives the index that the last insertion wrote, or NoIndex.
 	ArrayLast(i uint64) error
 	ArrayValue(i uint64, value []byte) error
 }
 
-// ArrayLast ignores an index.
+// ArrayLast does nothing.
 func (Ignore) ArrayLast(uint64) error { return nil }
 
-// ArrayValue ignores a value.
+// ArrayValue does nothing.
 func (Ignore) ArrayValue(uint64, []byte) error { return nil }
 
-// ArrayLast writes the index that an insertion has written last, or NoIndex. It comes behind the number of values.
+// ArrayLast writes the index that the last insertion wrote, or NoIndex. It must follow the number of values.
 func (w *Writer) ArrayLast(i uint64) {
 	if i == NoIndex {
 		w.Len(0)
@@ -43,21 +43,21 @@ func (w *Writer) ArrayLast(i uint64) {
 	w.Len(i)
 }
 
-// ArrayInteger writes a value of an array that is an integer.
+// ArrayInteger writes the integer n at array index i.
 func (w *Writer) ArrayInteger(i uint64, n int64) {
 	w.Len(i)
 	w.Len(arrayInteger)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(n))
 }
 
-// ArrayFloat writes a value of an array that is a number with a decimal point.
+// ArrayFloat writes the floating-point number f at array index i.
 func (w *Writer) ArrayFloat(i uint64, f float64) {
 	w.Len(i)
 	w.Len(arrayFloat)
 	w.Score(f)
 }
 
-// ArrayText writes any other value of an array.
+// ArrayText writes a string at array index i.
 func (w *Writer) ArrayText(i uint64, text []byte) {
 	w.Len(i)
 	if len(text) <= arrayShortMax {
@@ -113,7 +113,7 @@ func (d *Decoder) arrayLast() (uint64, error) {
 	return d.src.number()
 }
 
-// arrayValue reads a value as the text that it stands for. It is valid until the next call.
+// arrayValue reads an array value and returns its text form, which is valid until the next call.
 func (d *Decoder) arrayValue() ([]byte, error) {
 	kind, err := d.src.number()
 	if err != nil {

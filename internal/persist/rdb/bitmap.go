@@ -5,27 +5,28 @@ import (
 	"math/bits"
 )
 
-// A TypeBitmap is the length of a string, and the numbers of its bits that are set in the portable format of 64-bit
-// Roaring bitmaps: https://github.com/RoaringBitmap/RoaringFormatSpec. All numbers are little endian:
+// A TypeBitmap value is the length of a string, followed by the positions of its set bits in the portable serialization
+// format of 64-bit Roaring bitmaps (https://github.com/RoaringBitmap/RoaringFormatSpec). All numbers are little-endian:
 //
-//	8 bytes        number of parts; there are none if no bit is set
-//	4 bytes        upper half of the numbers in a part, which is 0 here: a string has at most 2^32 bits
-//	4 bytes        what follows, see roaringPlain and roaringRuns
-//	per chunk      2 bytes upper half of its numbers, 2 bytes how many there are, less 1
-//	per chunk      4 bytes position, in larger bitmaps
-//	per chunk      its numbers' lower halves: each, or runs of them, or a bit for each
+//	8 bytes          number of 32-bit bitmaps; 0 if no bit is set
+//	4 bytes          upper 32 bits of the positions; always 0, because a string has at most 2^32 bits
+//	4 bytes          cookie; see roaringCookieNoRuns and roaringCookieRuns
+//	per container    2 bytes for the upper 16 bits of its positions, 2 bytes for its cardinality minus 1
+//	per container    4 bytes for its offset; omitted in small bitmaps with run containers
+//	per container    the lower 16 bits of its positions, as an array, as runs, or as a bitset
 const (
-	roaringPlain = 12346 // the number of chunks follows
-	roaringRuns  = 12347 // in the lower half; in the upper one the number of chunks less 1. Which have runs follows
+	roaringCookieNoRuns = 12346 // followed by the number of containers
+	// lower 16 bits; the upper 16 hold the container count minus 1; followed by a bitset of the run containers
+	roaringCookieRuns = 12347
 
-	roaringPositions = 4    // chunks from which on a bitmap with runs has positions
-	roaringEach      = 4096 // numbers up to which a chunk has each of them
-	chunkBytes       = 1 << 16 / 8
+	roaringOffsetThreshold = 4    // a bitmap with run containers has offsets if it has at least this many containers
+	roaringMaxArraySize    = 4096 // maximum cardinality of an array container
+	containerBytes         = 1 << 16 / 8
 
-	bitmapMax = 512 << 20 // bytes of the longest string that SETBIT makes
+	bitmapMax = 512 << 20 // size in bytes of the longest string that SETBIT can create
 )
 
-// bitmap decodes a TypeBitmap to the string that it stands for.
+// bitmap decodes a TypeBitmap value into the equivalent string.
 func (d *Decoder) bitmap(v Visitor) error {
 	size, err := d.src.count()
 	if err != nil {
@@ -36,7 +37,8 @@ func (d *Decoder) bitmap(v Visitor) error {
 		return err
 	}
 	longest := cmp.Or(min(d.LongestBitmap, bitmapMax), bitmapMax)
-	if size > uint64(longest) || !unpackBitmap(nil, int(size), packed) { // few bytes that are no bitmap take no memory
+	// validate first, so that a short invalid input cannot cause a large allocation
+	if size > uint64(longest) || !unpackBitmap(nil, int(size), packed) {
 		return d.src.fail(ReasonBitmap)
 	}
 	text := make([]byte, size)
@@ -44,14 +46,14 @@ func (d *Decoder) bitmap(v Visitor) error {
 	return v.Text(text)
 }
 
-// fields are bytes from which one field after the other is taken. short says that there were too few.
-type fields struct {
+// fieldReader consumes consecutive fields from a byte slice. short is set once a read runs past the end.
+type fieldReader struct {
 	left  []byte
 	short bool
 }
 
-// take returns the next n bytes, nil if there are fewer.
-func (f *fields) take(n int) []byte {
+// take returns the next n bytes, or nil if fewer remain.
+func (f *fieldReader) take(n int) []byte {
 	if n > len(f.left) {
 		f.left, f.short = nil, true
 		return nil
@@ -61,55 +63,55 @@ func (f *fields) take(n int) []byte {
 	return b
 }
 
-// number returns the next number, which has n bytes, 0 if there are fewer.
-func (f *fields) number(n int) (u int) {
+// number returns the next n bytes as a little-endian integer, or 0 if fewer remain.
+func (f *fieldReader) number(n int) (u int) {
 	for i, c := range f.take(n) {
 		u |= int(c) << (8 * i)
 	}
 	return u
 }
 
-// unpackBitmap sets in text, which is size zeros, the bits of a Roaring bitmap. It says false if that is none, or is
-// longer. If text is nil, it does nothing else.
+// unpackBitmap sets the bits of the Roaring bitmap packed in text, which must consist of size zero bytes. It returns
+// false if packed is malformed or has a bit beyond size bytes. If text is nil, it only validates.
 func unpackBitmap(text []byte, size int, packed []byte) bool {
-	f := fields{left: packed}
-	switch parts := f.number(8); {
-	case parts == 0:
+	f := fieldReader{left: packed}
+	switch bitmaps := f.number(8); {
+	case bitmaps == 0:
 		return !f.short && len(f.left) == 0
-	case parts != 1 || f.number(4) != 0:
+	case bitmaps != 1 || f.number(4) != 0:
 		return false
 	}
-	var runs []byte // a bit for each chunk that has runs
-	chunks, kind := 0, f.number(4)
+	var runs []byte // bitset that marks the run containers
+	containers, cookie := 0, f.number(4)
 	switch {
-	case kind == roaringPlain:
-		chunks = f.number(4)
-	case kind&(1<<16-1) == roaringRuns:
-		chunks = kind>>16 + 1
-		runs = f.take((chunks + 7) / 8)
+	case cookie == roaringCookieNoRuns:
+		containers = f.number(4)
+	case cookie&(1<<16-1) == roaringCookieRuns:
+		containers = cookie>>16 + 1
+		runs = f.take((containers + 7) / 8)
 	default:
 		return false
 	}
-	table := fields{left: f.take(4 * chunks)}
-	if runs == nil || chunks >= roaringPositions {
-		f.take(4 * chunks)
+	table := fieldReader{left: f.take(4 * containers)}
+	if runs == nil || containers >= roaringOffsetThreshold {
+		f.take(4 * containers)
 	}
-	for i := 0; i < chunks && !f.short; i++ {
-		from, n := table.number(2)*chunkBytes, table.number(2)+1
-		from, to := min(from, size), min(from+chunkBytes, size)
-		var chunk []byte
+	for i := 0; i < containers && !f.short; i++ {
+		from, n := table.number(2)*containerBytes, table.number(2)+1
+		from, to := min(from, size), min(from+containerBytes, size)
+		var container []byte
 		if text != nil {
-			chunk = text[from:to]
+			container = text[from:to]
 		}
-		if !unpackChunk(chunk, to-from, &f, n, runs != nil && runs[i/8]>>(i%8)&1 != 0) {
+		if !unpackContainer(container, to-from, &f, n, runs != nil && runs[i/8]>>(i%8)&1 != 0) {
 			return false
 		}
 	}
 	return !f.short && len(f.left) == 0
 }
 
-// unpackChunk is unpackBitmap for one chunk, of which n bits are set.
-func unpackChunk(text []byte, size int, f *fields, n int, runs bool) bool {
+// unpackContainer is unpackBitmap for one container of cardinality n.
+func unpackContainer(text []byte, size int, f *fieldReader, n int, runs bool) bool {
 	switch {
 	case runs:
 		next := 0
@@ -122,7 +124,7 @@ func unpackChunk(text []byte, size int, f *fields, n int, runs bool) bool {
 			setBits(text, first, last)
 			next = last + 1
 		}
-	case n <= roaringEach:
+	case n <= roaringMaxArraySize:
 		for range n {
 			bit := f.number(2)
 			if bit >= 8*size {
@@ -131,19 +133,19 @@ func unpackChunk(text []byte, size int, f *fields, n int, runs bool) bool {
 			setBits(text, bit, bit)
 		}
 	default:
-		for i, b := range f.take(chunkBytes) {
+		for i, b := range f.take(containerBytes) {
 			if i >= size && b != 0 {
 				return false
 			}
 			if i < len(text) {
-				text[i] = bits.Reverse8(b) // the first bit of a string's byte is its highest
+				text[i] = bits.Reverse8(b) // Redis numbers the bits of a byte from the most significant one
 			}
 		}
 	}
 	return true
 }
 
-// setBits sets the bits from first to last, if there is a text.
+// setBits sets the bits from first to last, inclusive. It does nothing if text is nil.
 func setBits(text []byte, first, last int) {
 	if text == nil {
 		return

@@ -233,7 +233,7 @@ func readEveryWay(t *testing.T, file []byte) (map[string]key, []string) {
 	t.Helper()
 	var first map[string]key
 	var others []string
-	for i, o := range []ReadOptions{{Deep: true}, {}, {HoldMax: -1, Deep: true}, {HoldMax: 64}} {
+	for i, o := range []ReadOptions{{Deep: true}, {}, {MaxBuffered: -1, Deep: true}, {MaxBuffered: 64}} {
 		in := io.Reader(bytes.NewReader(file))
 		if i%2 == 1 {
 			in = &trickle{b: file}

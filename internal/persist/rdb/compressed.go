@@ -8,43 +8,43 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// compressedMagic begins a file that a Valkey from 9.2 on has compressed as a whole. Four bytes follow: 1 for the
-// version of this envelope, the method, 0, and 1 for an RDB file. The rest is a frame of that method.
+// compressedMagic starts a file that Valkey 9.2 or later has compressed as a whole. It is followed by four bytes: the
+// envelope version (1), the compression method, 0, and the content type (1 for RDB). The rest of the file is one frame
+// in that compression format.
 const (
 	compressedMagic = "VCS"
 	envelopeSize    = len(compressedMagic) + 4
 	envelopeLZ4     = compressedMagic + "\x01\x01\x00\x01"
 	envelopeZstd    = compressedMagic + "\x01\x02\x00\x01"
 
-	// zstdWindow is how many bytes a frame may have the reader remember: what the zstd tool takes without being asked
-	// for more.
+	// zstdWindow is the largest accepted zstd window size in bytes. It equals the default limit of the zstd tool.
 	zstdWindow = 128 << 20
 )
 
-// packed is a compressed file as its decompressor reads it.
-type packed struct {
+// countingReader counts the compressed bytes that the decompressor reads.
+type countingReader struct {
 	in   io.Reader
-	read int64 // bytes
+	read int64 // in bytes
 }
 
-func (p *packed) Read(b []byte) (int, error) {
+func (p *countingReader) Read(b []byte) (int, error) {
 	n, err := p.in.Read(b)
 	p.read += int64(n)
 	return n, err
 }
 
-// decompress goes on with what a compressed file contains. Frames have checksums of their own; that of the file is not
-// to be relied on.
+// decompress switches the Reader to the decompressed content of the file. It disables the RDB checksum, which is
+// unreliable in such files; the frames have their own checksums.
 func (r *Reader) decompress() (err error) {
 	s := &r.dec.src
 	begun := bytes.NewReader(bytes.Clone(s.buf[envelopeSize:]))
-	r.packed = &packed{in: io.MultiReader(begun, s.in), read: int64(envelopeSize)}
+	r.compressed = &countingReader{in: io.MultiReader(begun, s.in), read: int64(envelopeSize)}
 	var in io.Reader
 	switch string(s.buf[:envelopeSize]) {
 	case envelopeLZ4:
-		in = lz4.NewReader(r.packed)
+		in = lz4.NewReader(r.compressed)
 	case envelopeZstd:
-		in, err = zstd.NewReader(r.packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindow))
+		in, err = zstd.NewReader(r.compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindow))
 		if err != nil {
 			return s.readError(err)
 		}

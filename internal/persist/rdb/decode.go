@@ -9,30 +9,31 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// Decoder decodes values. It keeps memory from one to the next and serves one goroutine. Its zero value is ready.
+// Decoder decodes RDB values. It reuses memory between values and is not safe for concurrent use. The zero value is
+// ready to use.
 type Decoder struct {
-	// Deep has every blob walked from end to end before a Visitor gets it, as sanitize-dump-payload asks for. Without
-	// it a Visitor must not rely on more than a blob's header.
+	// Deep enables full validation of each blob (listpack or intset) before a Visitor receives it, like
+	// sanitize-dump-payload in Redis. Otherwise only the blob's header is validated.
 	Deep bool
-	// LongestBitmap is how many bytes a string may have that is stored as a bitmap, 0 for as many as SETBIT can make: a
-	// few bytes may stand for all of them.
+	// LongestBitmap is the maximum length in bytes of a string stored as a bitmap, where a few bytes of input can
+	// describe a huge string. 0 means the limit of SETBIT.
 	LongestBitmap int
-	// Sanitized counts the blobs that were walked.
+	// Sanitized counts the fully validated blobs.
 	Sanitized int64
 
-	// strict has refused what Redis refuses in a payload of RESTORE, though it could be mended, as it is in a file.
+	// strict rejects defects that are repaired in files but that Redis rejects in a RESTORE payload.
 	strict bool
 
 	src   source
 	texts [2][]byte // scratch for two strings at a time
-	keep  []byte    // a string whose view would not last
+	saved []byte    // copy of a string that must outlive the next read
 	names nameTable
 }
 
-// scratchMax is the size up to which scratch memory is kept from one value to the next.
+// scratchMax is the largest capacity of a scratch buffer that is kept between values.
 const scratchMax = 1 << 20
 
-// Record decodes the value of a record that Reader.Next or a Batch cut.
+// Record decodes the value of a record obtained from Reader.Next or from a Batch.
 func (d *Decoder) Record(r *Record, v Visitor) error {
 	d.src.reset(r.Raw, r.ValueAt)
 	d.src.templates = r.templates
@@ -40,10 +41,10 @@ func (d *Decoder) Record(r *Record, v Visitor) error {
 	if err == nil && d.src.pos != len(d.src.buf) {
 		err = d.src.fail(ReasonTrailing)
 	}
-	return r.complete(err)
+	return r.annotate(err)
 }
 
-// value decodes the value at the source's position.
+// value decodes the value at the current position.
 func (d *Decoder) value(t Type, v Visitor) error {
 	for i := range d.texts {
 		if cap(d.texts[i]) > scratchMax {
@@ -79,7 +80,7 @@ func (d *Decoder) value(t Type, v Visitor) error {
 	return d.asError(t, err)
 }
 
-// asError makes an *Error of what a Visitor returned.
+// asError converts a Reason or ErrDuplicate returned by a Visitor into an *Error. Other errors are returned unchanged.
 func (d *Decoder) asError(t Type, err error) error {
 	var e *Error
 	if errors.As(err, &e) {
@@ -121,7 +122,7 @@ func duplicateReason(t Type) Reason {
 // str returns the next string. It is valid until the next call.
 func (d *Decoder) str() ([]byte, error) { return d.src.str(&d.texts[0]) }
 
-// blob returns the next string as str, and says if it is the kind of blob that Deep walks.
+// blob is like str for a listpack or intset. It also updates Sanitized.
 func (d *Decoder) blob() ([]byte, error) {
 	b, err := d.str()
 	if err == nil && d.Deep {
@@ -135,15 +136,15 @@ func (d *Decoder) pair() (a, b []byte, err error) {
 	if a, err = d.str(); err != nil {
 		return nil, nil, err
 	}
-	if d.src.in != nil { // the window may slide
-		d.keep = append(d.keep[:0], a...)
-		a = d.keep
+	if d.src.in != nil { // the next read may move the window
+		d.saved = append(d.saved[:0], a...)
+		a = d.saved
 	}
 	b, err = d.src.str(&d.texts[1])
 	return a, b, err
 }
 
-// elements reads the number of elements and announces them.
+// elements reads an element count and passes it to v.Elements.
 func (d *Decoder) elements(t Type, v Visitor) (n uint64, err error) {
 	if n, err = d.src.count(); err != nil {
 		return 0, err
@@ -157,13 +158,13 @@ func (d *Decoder) elements(t Type, v Visitor) (n uint64, err error) {
 	return n, v.Elements(d.hint(n))
 }
 
-// hint is a number of elements as far as it can be believed: each takes a byte.
+// hint caps an untrusted element count by the available input, given that each element takes at least one byte.
 func (d *Decoder) hint(n uint64) int {
-	most := uint64(len(d.src.buf) - d.src.pos)
+	limit := uint64(len(d.src.buf) - d.src.pos)
 	if d.src.in != nil {
-		most = max(most, windowSize)
+		limit = max(limit, windowSize)
 	}
-	return int(min(n, most))
+	return int(min(n, limit))
 }
 
 func (d *Decoder) text(v Visitor) error {
@@ -177,7 +178,7 @@ func (d *Decoder) text(v Visitor) error {
 func (d *Decoder) list(t Type, v Visitor) error {
 	switch t {
 	case TypeList:
-		return d.each(t, v)
+		return d.visitElements(t, v)
 	case TypeListZiplist:
 		n, err := d.ziplistElements(v, ReasonListZiplist)
 		if err == nil && n == 0 {
@@ -208,8 +209,8 @@ func (d *Decoder) list(t Type, v Visitor) error {
 	return nil
 }
 
-// each hands over elements of a list or members of a set.
-func (d *Decoder) each(t Type, v Visitor) error {
+// visitElements passes the elements of a list or the members of a set to v.
+func (d *Decoder) visitElements(t Type, v Visitor) error {
 	n, err := d.elements(t, v)
 	if err != nil {
 		return err
@@ -226,7 +227,7 @@ func (d *Decoder) each(t Type, v Visitor) error {
 	return nil
 }
 
-// node hands over a node of a TypeQuicklist2 and returns about how many elements it has, at least whether any.
+// node passes one node of a TypeQuicklist2 to v. n is 0 if the node is empty and 1 otherwise.
 func (d *Decoder) node(v Visitor) (n int, err error) {
 	container, err := d.src.count()
 	if err != nil {
@@ -248,7 +249,7 @@ func (d *Decoder) node(v Visitor) (n int, err error) {
 	if d.Deep {
 		d.Sanitized++
 	}
-	ok, empty := checkPack(b, d.Deep)
+	ok, empty := checkListpack(b, d.Deep)
 	if !ok {
 		return 0, d.src.fail(ReasonListpack)
 	}
@@ -276,7 +277,7 @@ func (d *Decoder) set(t Type, v Visitor) error {
 	case TypeSetTTL:
 		return d.elementsTTL(t, v)
 	}
-	return d.each(t, v)
+	return d.visitElements(t, v)
 }
 
 func (d *Decoder) zset(t Type, v Visitor) error {
@@ -296,8 +297,8 @@ func (d *Decoder) zset(t Type, v Visitor) error {
 			return err
 		}
 		if d.src.in != nil {
-			d.keep = append(d.keep[:0], member...)
-			member = d.keep
+			d.saved = append(d.saved[:0], member...)
+			member = d.saved
 		}
 		score, err := d.score(t)
 		if err != nil {
@@ -313,7 +314,7 @@ func (d *Decoder) zset(t Type, v Visitor) error {
 	return nil
 }
 
-// score returns the next score of a sorted set that is no blob.
+// score reads the next score of a TypeZSet or TypeZSet2 value.
 func (d *Decoder) score(t Type) (float64, error) {
 	if t == TypeZSet2 {
 		bits, err := d.src.uint64()
@@ -379,20 +380,21 @@ func (d *Decoder) hash(t Type, v Visitor) error {
 	return nil
 }
 
-// valkeyExpire reads the time that follows a field and its value in TypeHashValkey2, of which -1 is none. Valkey has no
-// latest time: one that Redis would not take from a client becomes the latest that it would.
+// valkeyExpire reads the expiry time that follows a field and its value in TypeHashValkey2, where -1 means none. Valkey
+// has no upper limit for the time, so it is capped at the latest time that Redis accepts from a client.
 func (d *Decoder) valkeyExpire(name, value []byte) (_, _ []byte, expire int64, err error) {
 	if d.src.in != nil {
 		kept := len(name)
-		d.keep = append(d.keep[:kept], value...)
-		name, value = d.keep[:kept], d.keep[kept:]
+		d.saved = append(d.saved[:kept], value...)
+		name, value = d.saved[:kept], d.saved[kept:]
 	}
 	u, err := d.src.uint64()
 	return name, value, min(max(int64(u), 0), hashExpireSet), err
 }
 
-// elementsTTL decodes a hash of (time, field, value) or a set of (time, member). The times are 0 for none; but for
-// TypeHashTTLPreGA others count from one before the earliest, which comes first.
+// elementsTTL decodes a hash of (expiry, field, value) or a set of (expiry, member). An expiry of 0 means none. Except
+// in TypeHashTTLPreGA, the value starts with its earliest expiry time, and each expiry is stored as the difference from
+// that time plus 1.
 func (d *Decoder) elementsTTL(t Type, v Visitor) error {
 	first := uint64(1)
 	if t != TypeHashTTLPreGA {
@@ -436,7 +438,7 @@ func (d *Decoder) elementsTTL(t Type, v Visitor) error {
 	return nil
 }
 
-// streamID returns the next 16 bytes as an ID.
+// streamID reads a 16-byte stream ID.
 func (d *Decoder) streamID() (StreamID, error) {
 	b, err := d.src.take(16)
 	if err != nil {

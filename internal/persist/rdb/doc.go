@@ -1,56 +1,58 @@
-// Package rdb reads and writes RDB files, Redis's snapshots, and the payloads of DUMP and RESTORE. It knows the format
-// only: no keyspace, no server, no file system.
+// Package rdb reads and writes RDB files (Redis snapshots) and the payloads of DUMP and RESTORE, in the format defined
+// by Redis's rdb.h and rdb.c. It implements only the format, and does not depend on the keyspace, the server or the
+// file system.
 //
-//	"REDIS0014"                            or "VALKEY080"
-//	FA name value                          aux fields: version of the server, time ...
-//	F5 code                                a library of functions
-//	FE db  FB keys expires                 what follows lies in this database, and is so many
-//	[FC ms] [F8 idle] [F9 freq] type key value      a key, again and again
-//	FF checksum                            CRC-64 of all before it, or 0
+//	"REDIS0014"                                   or "VALKEY080"
+//	FA name value                                 auxiliary fields: server version, creation time, ...
+//	F5 code                                       a function library
+//	FE db  FB keys expires                        selects a database and gives its size
+//	[FC ms] [F8 idle] [F9 freq] type key value    one record for each key
+//	FF checksum                                   CRC-64 of all preceding bytes, or 0
 //
 // # Lengths and strings
 //
 //	00xxxxxx                     0 to 63
-//	01xxxxxx x8                  to 16383
-//	10000000 x32  10000001 x64   big endian
-//	11xxxxxx                     no length: a string follows as int8 (0), int16 (1), int32 (2), or LZF-compressed (3)
+//	01xxxxxx x8                  up to 16383
+//	10000000 x32  10000001 x64   big-endian
+//	11xxxxxx                     not a length: a string follows as int8 (0), int16 (1), int32 (2) or LZF data (3)
 //
 // # Reading
 //
-// Cutting a file into records is cheap and sequential; decoding values is not, and can be done by many goroutines. So a
-// Reader cuts, and a Decoder decodes:
+// Splitting a file into records is cheap but sequential. Decoding values is expensive but can run in parallel. A Reader
+// therefore only splits, and Decoders decode:
 //
 //	                 Record{Name, Type, Raw ...}
-//	Reader.Next() ------------------------------> Batch of shard 0 -> Decoder -> Visitor that fills shard 0
-//	   |      \---------------------------------> Batch of shard 1 -> Decoder -> Visitor that fills shard 1
-//	   +-- too large to be held: Reader.Value(Visitor), on the same goroutine, as it streams in
+//	Reader.Next() ------------------------------> Batch for shard 0 -> Decoder -> Visitor that fills shard 0
+//	   |      \---------------------------------> Batch for shard 1 -> Decoder -> Visitor that fills shard 1
+//	   +-- too large to buffer: Reader.Value(Visitor) decodes the value as it is read, on the same goroutine
 //
-// What is read lies in one window, which slides over the input and grows only by what has really arrived: a length
-// field that lies ends in an error, not in an allocation. A value is decompressed to 88 times its size at most, which
-// is the most that LZF can express.
+// Input is read into a sliding window that grows only with the data actually received, so a corrupt length field causes
+// an error instead of a huge allocation. A string decompresses to at most 88 times its size, which is the maximum ratio
+// of LZF.
 //
-// A Visitor gets the encodings that memory shares with the file (listpacks of hashes, sorted sets and lists, intsets)
-// as they are, and everything else (ziplists, zipmaps, linked lists ...) element by element. With Deep set every blob
-// is walked before it is handed over, as sanitize-dump-payload asks for: without it only headers are looked at, and a
-// blob may still be damaged inside.
+// Encodings that are identical in memory and in the file (listpacks of hashes, sets, sorted sets and lists, and
+// intsets) are passed to a Visitor as whole blobs. All others, such as ziplists, zipmaps and linked lists, are passed
+// element by element. If Deep is set, each blob is fully validated first. Otherwise only its header is checked, and its
+// content may be corrupt.
 //
-// All that Redis 1.2 to 8.12 and Valkey up to 9.2 have written can be read, except for path hashes and rate limiters,
-// for which this server has no data type. Streams are decoded whole. Values of modules are skipped where they are
-// self-describing, as all are since Redis 4.0; older ones are an error.
+// The package reads the files of Redis 1.2 to 8.12 and of Valkey up to 9.2, except for path hashes and rate limiters,
+// for which this server has no data type. Streams are decoded completely. Module values can be skipped if they are
+// self-describing, as all have been since Redis 4.0; older ones cause an error.
 //
 // # Writing
 //
-// A Writer appends to a buffer, which it flushes to an io.Writer. It writes any version from 10 on, byte for byte as
-// the server that has it: the caller chooses for each value a type that the version has (Type.In). A large value can be
-// written in parts: its header with the number of elements first, then the elements in as many calls as suits.
+// A Writer appends to a buffer, which it flushes to an io.Writer. It writes any format version from 10 on, byte for
+// byte like the corresponding server. The caller must choose for each value a type that exists in that version (see
+// Type.In). A large value can be written incrementally: first its header with the element count, and then the elements
+// over any number of calls.
 //
 // # Adding a type
 //
-// A type has a constant and a row in typeRows, which says since which version of the format there is such a thing. Its
-// value is decoded in decode.go and skipped in skip.go; encodings_test.go has an example of each. How a value in memory
-// finds its type is the matter of package snapshot: see its section on versions.
+// A type needs a constant and a row in typeRows, which records the format version that introduced it. Add its decoding
+// to decode.go, its skipping to skip.go, and an example to encodings_test.go. Package snapshot maps values in memory to
+// types; see the section on versions there.
 //
 // # Errors
 //
-// Whatever is wrong with an input is an *Error: the offset, what was being read, of which key, and what Redis calls it.
+// Invalid input is reported as an *Error, which has the offset, the operation, the key and Redis's error message.
 package rdb

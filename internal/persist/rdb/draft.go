@@ -1,29 +1,30 @@
 package rdb
 
-// Draft is a part of a file in which no string is compressed yet. Compressing is most of the work, so values are
-// written as drafts under a shard's lock, and another Writer completes them later, without the lock.
+// Draft is a section of an RDB file whose strings have not been compressed yet. Compression is most of the encoding
+// cost, so values are encoded as drafts under the shard lock, and another Writer compresses them later without the
+// lock.
 type Draft struct {
 	Text []byte
 	long []longString
 }
 
-// longString is a string in a draft's text that is to be compressed: its length is at Text[at:from], its bytes at
+// longString locates a string to compress within a Draft. Its length prefix is Text[at:from], and its content is
 // Text[from:to].
 type longString struct{ at, from, to int }
 
-// NewDrafter returns a writer of drafts, which TakeDraft fetches.
-func NewDrafter(o WriteOptions) *Writer { return &Writer{opt: o, drafting: true} }
+// NewDraftWriter returns a Writer that defers compression. Use TakeDraft to obtain its output.
+func NewDraftWriter(o WriteOptions) *Writer { return &Writer{opt: o, drafting: true} }
 
-// TakeDraft returns what was written since the last time. The writer goes on in the memory of a draft that is of no
-// more use, or of a new one.
+// TakeDraft returns the data written since the previous call. The Writer then reuses the memory of used, which is
+// either a draft that is no longer needed or the zero Draft.
 func (w *Writer) TakeDraft(used Draft) Draft {
 	d := Draft{w.buf, w.long}
 	w.buf, w.long = used.Text[:0], used.long[:0]
 	return d
 }
 
-// Complete writes a draft, whose strings it compresses if that helps.
-func (w *Writer) Complete(d Draft) {
+// WriteDraft writes d, compressing its strings where that saves space.
+func (w *Writer) WriteDraft(d Draft) {
 	done := 0
 	for _, s := range d.long {
 		w.buf = append(w.buf, d.Text[done:s.at]...)
@@ -31,5 +32,5 @@ func (w *Writer) Complete(d Draft) {
 		done = s.to
 	}
 	w.buf = append(w.buf, d.Text[done:]...)
-	w.room()
+	w.flushIfFull()
 }

@@ -11,7 +11,7 @@ import (
 func TestDraft(t *testing.T) {
 	for _, o := range []WriteOptions{{Compress: true}, {}} {
 		var atOnce, completed bytes.Buffer
-		direct, main, drafter := NewWriter(&atOnce, o), NewWriter(&completed, o), NewDrafter(o)
+		direct, main, drafter := NewWriter(&atOnce, o), NewWriter(&completed, o), NewDraftWriter(o)
 		var used Draft
 		for i := range 3000 {
 			for _, w := range []*Writer{direct, drafter} {
@@ -24,11 +24,11 @@ func TestDraft(t *testing.T) {
 			}
 			if i%7 == 0 {
 				d := drafter.TakeDraft(used)
-				main.Complete(d)
+				main.WriteDraft(d)
 				used = d
 			}
 		}
-		main.Complete(drafter.TakeDraft(Draft{}))
+		main.WriteDraft(drafter.TakeDraft(Draft{}))
 		if err := direct.End(); err != nil {
 			t.Fatal(err)
 		}

@@ -197,7 +197,7 @@ func TestTruncated(t *testing.T) {
 				continue // inside long strings
 			}
 			for _, hold := range []int{0, -1} {
-				_, _, err := readAll(bytes.NewReader(file[:n]), ReadOptions{HoldMax: hold, Deep: true}, true)
+				_, _, err := readAll(bytes.NewReader(file[:n]), ReadOptions{MaxBuffered: hold, Deep: true}, true)
 				var e *Error
 				if !errors.As(err, &e) {
 					t.Fatalf("%s type %d cut at %d of %d: %v", c.version, c.typ, n, len(file), err)
@@ -418,20 +418,20 @@ var damages = []struct {
 	{19, func(f *fileBuilder) { f.len(1).raw(15).id(1, 1) }, ReasonStreamIDSize, false},
 	{19, func(f *fileBuilder) { f.len(1).raw(16).id(1, 1).text(pack("1")) }, ReasonStreamListpack, true},
 	{19, func(f *fileBuilder) { f.len(1).raw(16).id(1, 1).text(pack()) }, ReasonStreamListpack, true},
-	{19, func(f *fileBuilder) { f.len(2).raw(16).id(1, 1).text(streamPack()).raw(16).id(1, 1).text(streamPack()) }, ReasonStreamPackTwice, false},
+	{19, func(f *fileBuilder) { f.len(2).raw(16).id(1, 1).text(streamPack()).raw(16).id(1, 1).text(streamPack()) }, ReasonStreamDuplicatePack, false},
 	{15, func(f *fileBuilder) { f.len(0).len(1).len(0).len(0) }, ReasonStreamLength, false},
 	{15, func(f *fileBuilder) {
 		f.len(0).len(0).len(0).len(0).len(2).text("g").len(0).len(0).len(0).len(0).text("g").len(0).len(0)
-	}, ReasonStreamGroupTwice, false},
+	}, ReasonStreamDuplicateGroup, false},
 	{15, func(f *fileBuilder) {
 		f.len(0).len(0).len(0).len(0).len(1).text("g").len(0).len(0).len(2).id(1, 1).u64(0).len(0).id(1, 1).u64(0).len(0)
-	}, ReasonStreamPELTwice, false},
+	}, ReasonStreamDuplicatePEL, false},
 	{15, func(f *fileBuilder) {
 		f.len(0).len(0).len(0).len(0).len(1).text("g").len(0).len(0).len(0).len(1).text("c").u64(0).len(1).id(1, 1)
 	}, ReasonStreamNotPending, false},
 	{15, func(f *fileBuilder) {
 		f.len(0).len(0).len(0).len(0).len(1).text("g").len(0).len(0).len(0).len(2).text("c").u64(0).len(0).text("c")
-	}, ReasonStreamConsumerTwice, false},
+	}, ReasonStreamDuplicateConsumer, false},
 	{15, func(f *fileBuilder) {
 		f.len(0).len(0).len(0).len(0).len(1).text("g").len(0).len(0).len(1).id(1, 1).u64(0).len(0).len(0)
 	}, ReasonStreamNoOwner, true},
@@ -463,7 +463,7 @@ func TestDamaged(t *testing.T) {
 		c.build(f)
 		for _, deep := range []bool{true, false} {
 			for _, hold := range []int{0, -1} {
-				_, _, err := readAll(bytes.NewReader(f.b), ReadOptions{Deep: deep, HoldMax: hold}, true)
+				_, _, err := readAll(bytes.NewReader(f.b), ReadOptions{Deep: deep, MaxBuffered: hold}, true)
 				if c.deep && !deep {
 					if errors.Is(err, c.reason) {
 						t.Errorf("case %d: found without walking: %v", i, err)
@@ -482,7 +482,7 @@ func TestDamaged(t *testing.T) {
 // TestEmptyStreamPack: it is noticed without walking, too.
 func TestEmptyStreamPack(t *testing.T) {
 	f := newFile("REDIS0012").key(19, "k").len(1).raw(16).id(1, 1).text(pack())
-	if _, _, err := readAll(bytes.NewReader(f.b), ReadOptions{HoldMax: -1}, true); !errors.Is(err, ReasonStreamEmptyPack) {
+	if _, _, err := readAll(bytes.NewReader(f.b), ReadOptions{MaxBuffered: -1}, true); !errors.Is(err, ReasonStreamEmptyPack) {
 		t.Error(err)
 	}
 }

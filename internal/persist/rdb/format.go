@@ -2,34 +2,34 @@ package rdb
 
 import "strconv"
 
-// Versions of the format. Redis counts from 1; Valkey has gone on from version 11 with numbers from 80 on.
+// RDB format versions. Redis numbers its versions from 1. Valkey diverged after version 11 and continues from 80.
 const (
-	VersionMin    = 10 // the oldest that a Writer writes: Redis 7.0
-	Version       = 14 // the newest of Redis that it writes: Redis 8.8
-	VersionValkey = 80 // of Valkey 9.0, which a Writer can write as well
-	VersionMax    = 81 // the highest that can be read: Valkey 9.2
+	VersionMin    = 10 // the oldest version that a Writer supports (Redis 7.0)
+	Version       = 14 // the newest Redis version that a Writer supports (Redis 8.8)
+	VersionValkey = 80 // Valkey 9.0, also supported by a Writer
+	VersionMax    = 81 // the highest readable version (Valkey 9.2)
 
-	versionRedisMax = 17 // of Redis that can be read; numbers from there to 79 belong to formats that are not known
-	versionCommon   = 11 // the last that Redis and Valkey have in common
+	versionRedisMax = 17 // the highest readable Redis version; later versions up to 79 are unknown
+	versionCommon   = 11 // the last version that Redis and Valkey share
 )
 
-// known says that a version of the format can be read.
-func known(version int) bool {
+// isReadableVersion reports whether this package can read a format version.
+func isReadableVersion(version int) bool {
 	return version >= 1 && version <= versionRedisMax || version >= VersionValkey && version <= VersionMax
 }
 
 const (
 	redisMagic  = "REDIS"
 	valkeyMagic = "VALKEY"
-	headerSize  = 9 // the magic and the version in digits
+	headerSize  = 9 // the magic string and the version digits
 
-	checksumSize = 8 // at the end
+	checksumSize = 8 // at the end of the file
 )
 
-// Type says how a value is encoded: the byte before its key, to which typeValkey is added for those of Valkey alone.
+// Type identifies the encoding of a value. It is the byte that precedes the key, plus typeValkey for Valkey-only types.
 type Type uint8
 
-// The types. What they are is told by typeRows.
+// The value types. See typeRows for details.
 const (
 	TypeString           Type = 0
 	TypeList             Type = 1
@@ -73,9 +73,9 @@ const (
 	TypeHashValkey2 Type = typeValkey + 22
 )
 
-// typeRow is what is known of a type. Since is the first version of the format that has it.
+// typeRow describes a Type. since is the format version that introduced it.
 type typeRow struct {
-	name  string // as redis-check-rdb calls it
+	name  string // name in redis-check-rdb
 	kind  Kind
 	since int
 }
@@ -87,46 +87,48 @@ var typeRows = [256]typeRow{
 	TypeZSet:             {"zset-v1", KindZSet, 1}, // scores as text
 	TypeHash:             {"hash-hashtable", KindHash, 1},
 	TypeZSet2:            {"zset-v2", KindZSet, 8},              // scores in binary (Redis 4.0)
-	TypeModule:           {"module-pre-release", KindModule, 8}, // only the module can read it
+	TypeModule:           {"module-pre-release", KindModule, 8}, // readable only by the module itself
 	TypeModule2:          {"module-value", KindModule, 8},       // self-describing
 	TypeHashZipmap:       {"hash-zipmap", KindHash, 1},
 	TypeListZiplist:      {"list-ziplist", KindList, 1},
 	TypeSetIntset:        {"set-intset", KindSet, 1},
 	TypeZSetZiplist:      {"zset-ziplist", KindZSet, 1},
 	TypeHashZiplist:      {"hash-ziplist", KindHash, 4},
-	TypeQuicklist:        {"quicklist", KindList, 7},      // of ziplists (3.2)
+	TypeQuicklist:        {"quicklist", KindList, 7},      // with ziplist nodes (3.2)
 	TypeStream:           {"stream", KindStream, 9},       // (5.0)
 	TypeHashListpack:     {"hash-listpack", KindHash, 10}, // (7.0)
 	TypeZSetListpack:     {"zset-listpack", KindZSet, 10}, // (7.0)
-	TypeQuicklist2:       {"quicklist-v2", KindList, 10},  // of listpacks (7.0)
+	TypeQuicklist2:       {"quicklist-v2", KindList, 10},  // with listpack nodes (7.0)
 	TypeStream2:          {"stream-v2", KindStream, 10},   // (7.0)
 	TypeSetListpack:      {"set-listpack", KindSet, 11},   // (7.2)
-	TypeStream3:          {"stream-v3", KindStream, 11},   // with the time at which each consumer was active (7.2)
+	TypeStream3:          {"stream-v3", KindStream, 11},   // adds consumer active times (7.2)
 	TypeHashTTLPreGA:     {"hash-hashtable-md-pre-release", KindHash, 12},
 	TypeHashPackTTLPreGA: {"hash-listpack-md-pre-release", KindHash, 12},
-	TypeHashTTL:          {"hash-hashtable-md", KindHash, 12}, // with fields that expire (7.4)
-	TypeHashPackTTL:      {"hash-listpack-md", KindHash, 12},  // the same as a listpack
+	TypeHashTTL:          {"hash-hashtable-md", KindHash, 12}, // with field expiry (7.4)
+	TypeHashPackTTL:      {"hash-listpack-md", KindHash, 12},  // likewise, as a listpack
 
-	TypeStream4: {"stream-v4", KindStream, 13}, // with what producers have added (8.6)
-	TypeStream5: {"stream-v5", KindStream, 14}, // with pending entries that were released (8.8)
+	TypeStream4: {"stream-v4", KindStream, 13}, // adds idempotent producers (8.6)
+	TypeStream5: {"stream-v5", KindStream, 14}, // adds released pending entries (8.8)
 	TypeArray:   {"array", KindArray, 14},      // (8.8)
 
-	// Hashes whose fields have names in common (8.10): as a listpack or one by one, with the names or their number.
+	// Hashes that share a template of field names (8.10). Values are a listpack or an array, and the names are either
+	// inline or referenced by template ID.
 	TypeHashPackTemplate:    {"hash-template-listpack", KindHash, 15},
 	TypeHashPackTemplateRef: {"hash-template-listpack-ref", KindHash, 15},
 	TypeHashTemplate:        {"hash-template-array", KindHash, 15},
 	TypeHashTemplateRef:     {"hash-template-array-ref", KindHash, 15},
 
-	TypeBitmap: {"bitmap", KindString, 16}, // whose bits are kept as a set of numbers (8.12)
+	TypeBitmap: {"bitmap", KindString, 16}, // a Roaring bitmap (8.12)
 
-	// Sets with members that expire (8.12). Version 14 is the newest that is written, so files of that may have them.
+	// Sets with member expiry (8.12). They count as version 14 because that is the newest version that a Writer
+	// supports.
 	TypeSetPackTTL: {"set-listpack-md", KindSet, 14},
 	TypeSetTTL:     {"set-hashtable-md", KindSet, 14},
 
 	TypeHashValkey2: {"hash-volatile-items", KindHash, 80},
 }
 
-// String is the name of the encoding, such as "hash-listpack".
+// String returns the name of the encoding, such as "hash-listpack".
 func (t Type) String() string {
 	if name := typeRows[t].name; name != "" {
 		return name
@@ -134,13 +136,13 @@ func (t Type) String() string {
 	return "type " + strconv.Itoa(int(t))
 }
 
-// Byte is what stands for the type in files and payloads.
+// Byte returns the byte that represents t in files and payloads.
 func (t Type) Byte() byte { return byte(t % typeValkey) }
 
-// Since is the first version of the format that has values of the type.
+// Since returns the format version that introduced t.
 func (t Type) Since() int { return typeRows[t].since }
 
-// In says that files of a version may have values of the type.
+// In reports whether files of the given format version may contain t.
 func (t Type) In(version int) bool {
 	since := typeRows[t].since
 	if version >= VersionValkey && t < typeValkey {
@@ -149,10 +151,10 @@ func (t Type) In(version int) bool {
 	return since <= version
 }
 
-// Kind is the kind of the values of a type.
+// Kind returns the data type of values encoded as t.
 func (t Type) Kind() Kind { return typeRows[t].kind }
 
-// Kind is what a value is to a client, as TYPE says it.
+// Kind is a data type as reported by the TYPE command.
 type Kind uint8
 
 // The kinds of values.
@@ -165,16 +167,16 @@ const (
 	KindStream
 	KindArray
 	KindModule
-	Kinds = iota // how many there are
+	Kinds = iota // the number of kinds
 )
 
-// String is what TYPE replies, and "module" for values of all modules.
+// String returns the name that TYPE reports, or "module" for any module type.
 func (k Kind) String() string {
 	return [...]string{"string", "list", "set", "zset", "hash", "stream", "array", "module"}[k]
 }
 
-// typeOf is the type that the byte c means in a file of a version, if it means one. Redis knows its types in files of
-// all versions.
+// typeOf returns the Type that the byte c denotes in a file of the given version, and whether it is known. As in Redis,
+// all Redis types are accepted in Redis files of any version.
 func typeOf(c byte, version int) (t Type, ok bool) {
 	t = Type(c)
 	switch {
@@ -186,31 +188,31 @@ func typeOf(c byte, version int) (t Type, ok bool) {
 	return t, typeRows[t].since != 0
 }
 
-// nameOfUnknown tells what the byte c is that means no type here.
+// nameOfUnknown describes the unknown or unsupported type byte c, for error messages.
 func nameOfUnknown(c byte, version int) string {
 	t, _ := typeOf(c, version)
-	if name := unheld[t]; name != "" {
+	if name := unsupportedTypes[t]; name != "" {
 		return strconv.Itoa(int(c)) + ", " + name
 	}
 	return strconv.Itoa(int(c))
 }
 
-// unheld names the types of values for which this server has no data type. Files that have such values are refused.
-var unheld = map[Type]string{
+// unsupportedTypes names the RDB types for which this server has no data type. Files that contain them are rejected.
+var unsupportedTypes = map[Type]string{
 	typeValkey + 23: "a path hash of Valkey 9.2",
 	36:              "a GCRA rate limiter of Redis 8.12",
 }
 
-// Bytes that stand where a type could.
+// Opcodes, which appear in place of a type byte.
 const (
-	opNoEvict      = 241 // the next key is not to be evicted (8.12)
-	opTemplate     = 242 // names of fields that hashes have in common (8.10)
-	opCommand      = 242 // in Valkey: a command that changed the data while they were saved (9.2)
-	opKeyMeta      = 243 // what modules know of the next key (8.6)
-	opSlotImport   = 243 // in Valkey: a slot is being imported (9.0)
-	opSlotInfo     = 244 // sizes of a cluster's slot (7.4)
-	opFunction     = 245 // a library of functions (7.0)
-	opFunctionOld  = 246 // the same in 7.0 before its release
+	opNoEvict      = 241 // the next key is exempt from eviction (8.12)
+	opTemplate     = 242 // a template of hash field names (8.10)
+	opCommand      = 242 // Valkey: a command that modified the data during the save (9.2)
+	opKeyMeta      = 243 // module metadata for the next key (8.6)
+	opSlotImport   = 243 // Valkey: a slot import in progress (9.0)
+	opSlotInfo     = 244 // size hints for a cluster slot (7.4)
+	opFunction     = 245 // a function library (7.0)
+	opFunctionOld  = 246 // a function library in the 7.0 release candidates
 	opModuleAux    = 247
 	opIdle         = 248
 	opFreq         = 249
@@ -222,13 +224,13 @@ const (
 	opEOF          = 255
 )
 
-// First bytes of lengths.
+// Prefixes of the length encoding.
 const (
 	len14Bit = 1 << 6
 	len32Bit = 0x80
 	len64Bit = 0x81
-	lenMask  = 3 << 6 // these two bits tell
-	lenEnc   = 3 << 6 // not a length but one of:
+	lenMask  = 3 << 6 // the two bits that select the encoding
+	lenEnc   = 3 << 6 // not a length, but one of the following string encodings
 
 	encInt8  = 0
 	encInt16 = 1
@@ -236,13 +238,13 @@ const (
 	encLZF   = 3
 )
 
-// Containers of the nodes of TypeQuicklist2.
+// Container types of TypeQuicklist2 nodes.
 const (
 	nodePlain  = 1
 	nodePacked = 2
 )
 
-// Parts of a self-describing value of a module.
+// Opcodes of the fields of a self-describing module value.
 const (
 	moduleEOF    = 0
 	moduleSint   = 1
@@ -252,7 +254,7 @@ const (
 	moduleString = 5
 )
 
-// Bytes before the text of a score in TypeZSet that are no length.
+// Special values of the length byte that precedes a score in TypeZSet.
 const (
 	scoreNaN    = 253
 	scoreInf    = 254
@@ -260,6 +262,6 @@ const (
 )
 
 const (
-	hashExpireMax = 1<<48 - 1 // latest time in ms that a field of a hash may expire at
-	hashExpireSet = 1<<46 - 1 // latest that Redis lets clients set
+	hashExpireMax = 1<<48 - 1 // the latest expiry time of a hash field, in Unix ms
+	hashExpireSet = 1<<46 - 1 // the latest expiry time that Redis accepts from clients
 )

@@ -19,7 +19,7 @@ func FuzzReader(f *testing.F) {
 		if len(file) > 1<<16 {
 			return
 		}
-		streamed, _, errStreamed := readAll(bytes.NewReader(file), ReadOptions{Deep: true, HoldMax: -1}, false)
+		streamed, _, errStreamed := readAll(bytes.NewReader(file), ReadOptions{Deep: true, MaxBuffered: -1}, false)
 		cut, _, errCut := readAll(bytes.NewReader(file), ReadOptions{Deep: true}, true)
 		if (errStreamed == nil) != (errCut == nil) {
 			t.Fatalf("streamed: %v, cut: %v", errStreamed, errCut)
@@ -42,7 +42,7 @@ func FuzzReader(f *testing.F) {
 
 // skipAll reads a file without looking at any value.
 func skipAll(file []byte) (keys int, err error) {
-	r := NewReader(bytes.NewReader(file), ReadOptions{HoldMax: -1})
+	r := NewReader(bytes.NewReader(file), ReadOptions{MaxBuffered: -1})
 	for {
 		rec, err := r.Next()
 		if err == io.EOF {
@@ -112,7 +112,7 @@ func TestLyingLengths(t *testing.T) {
 		for _, hold := range []int{0, -1} {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			_, _, err := readAll(bytes.NewReader(file), ReadOptions{HoldMax: hold, Deep: true}, true)
+			_, _, err := readAll(bytes.NewReader(file), ReadOptions{MaxBuffered: hold, Deep: true}, true)
 			runtime.ReadMemStats(&after)
 			if err == nil {
 				t.Errorf("type %d %x, hold %d: no error", c.typ, c.claim, hold)

@@ -11,8 +11,9 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// checkPack says whether b is a listpack, walking all of it if deep is set, and whether it is empty.
-func checkPack(b []byte, deep bool) (ok, empty bool) {
+// checkListpack reports whether b is a valid listpack and whether it is empty. Unless deep is set, only the header is
+// checked.
+func checkListpack(b []byte, deep bool) (ok, empty bool) {
 	if listpack.Validate(b, deep) != nil {
 		return false, false
 	}
@@ -21,12 +22,14 @@ func checkPack(b []byte, deep bool) (ok, empty bool) {
 
 func checkIntset(b []byte, deep bool) bool { return intset.Validate(b, deep) == nil }
 
-// errPackTwice tells a listpack with an element twice from one that is no listpack: Redis has one text for both.
-var errPackTwice = errors.New("listpack with dup elements")
+// errListpackDuplicate distinguishes a listpack with duplicate elements from a malformed one. Redis uses the same
+// message for both.
+var errListpackDuplicate = errors.New("listpack with dup elements")
 
-// packElements makes sure that b is a listpack of groups of a size, whose first elements differ if deep is set.
-func (d *Decoder) packElements(b []byte, group int, r Reason, deep bool) error {
-	ok, empty := checkPack(b, deep)
+// checkTuples checks that b is a non-empty listpack. If deep is set, it also checks that b consists of tuples of group
+// elements, and that the first elements of the tuples are unique. r is the reason to report.
+func (d *Decoder) checkTuples(b []byte, group int, r Reason, deep bool) error {
+	ok, empty := checkListpack(b, deep)
 	switch {
 	case !ok:
 		return d.src.fail(r)
@@ -43,7 +46,7 @@ func (d *Decoder) packElements(b []byte, group int, r Reason, deep bool) error {
 	for i, pos := 0, listpack.First(b); pos != listpack.End; i, pos = i+1, listpack.Next(b, pos) {
 		if i%group == 0 && !d.names.add(b, pos) {
 			e := d.src.fail(r)
-			e.Err = errPackTwice
+			e.Err = errListpackDuplicate
 			return e
 		}
 	}
@@ -55,16 +58,16 @@ func (d *Decoder) hashListpack(v Visitor) error {
 	if err != nil {
 		return err
 	}
-	if err := d.packElements(b, 2, ReasonHashListpack, d.Deep); err != nil {
+	if err := d.checkTuples(b, 2, ReasonHashListpack, d.Deep); err != nil {
 		return err
 	}
 	return v.Listpack(b)
 }
 
-// hashPackTTL decodes a listpack of (field, value, time or 0).
+// hashPackTTL decodes a listpack of (field, value, expiry) tuples, where an expiry of 0 means none.
 func (d *Decoder) hashPackTTL(t Type, v Visitor) error {
 	if t == TypeHashPackTTL {
-		if _, err := d.src.uint64(); err != nil { // the earliest of the times, to be known without the hash
+		if _, err := d.src.uint64(); err != nil { // skip the earliest expiry time, which is redundant
 			return err
 		}
 	}
@@ -72,10 +75,10 @@ func (d *Decoder) hashPackTTL(t Type, v Visitor) error {
 	if err != nil {
 		return err
 	}
-	if err := d.packElements(b, 3, ReasonHashListpack, true); err != nil {
+	if err := d.checkTuples(b, 3, ReasonHashListpack, true); err != nil {
 		return err
 	}
-	ordered, ok := expiries(b)
+	ordered, ok := checkExpiries(b)
 	switch {
 	case !ok, !ordered && d.strict:
 		return d.src.fail(ReasonHashListpack)
@@ -88,9 +91,9 @@ func (d *Decoder) hashPackTTL(t Type, v Visitor) error {
 	return EachExpiring(b, v.Field)
 }
 
-// expiries says whether all fields of a valid listpack have a time that a field can have, and whether these are in
-// order.
-func expiries(b []byte) (ordered, ok bool) {
+// checkExpiries checks the expiry times in a valid listpack of hash fields. ok reports whether all are in range, and
+// ordered whether they are ascending.
+func checkExpiries(b []byte) (ordered, ok bool) {
 	ordered, last := true, uint64(0)
 	for pos := listpack.First(b); pos != listpack.End; pos = listpack.Next(b, pos) {
 		pos = listpack.Next(b, listpack.Next(b, pos))
@@ -98,14 +101,14 @@ func expiries(b []byte) (ordered, ok bool) {
 		if !ok || ms < 0 || ms > hashExpireMax {
 			return false, false
 		}
-		next := uint64(ms) - 1 // 0, which is never, comes last
+		next := uint64(ms) - 1 // 0 (no expiry) wraps around and sorts last
 		ordered = ordered && next >= last
 		last = next
 	}
 	return ordered, true
 }
 
-// EachExpiring calls visit for each field of what ExpiringPack gets.
+// EachExpiring calls visit for each field of a listpack that was passed to Visitor.ExpiringPack.
 func EachExpiring(pack []byte, visit func(name, value []byte, expireMs int64) error) error {
 	var scratch [2][20]byte
 	for pos := listpack.First(pack); pos != listpack.End; pos = listpack.Next(pack, pos) {
@@ -121,7 +124,7 @@ func EachExpiring(pack []byte, visit func(name, value []byte, expireMs int64) er
 	return nil
 }
 
-// setPackTTL decodes a listpack of (member, time or 0), which comes after the earliest time.
+// setPackTTL decodes the earliest expiry time, followed by a listpack of (member, expiry) pairs.
 func (d *Decoder) setPackTTL(v Visitor) error {
 	if _, err := d.src.uint64(); err != nil {
 		return err
@@ -130,7 +133,7 @@ func (d *Decoder) setPackTTL(v Visitor) error {
 	if err != nil {
 		return err
 	}
-	if err := d.packElements(b, 2, ReasonSetListpack, true); err != nil {
+	if err := d.checkTuples(b, 2, ReasonSetListpack, true); err != nil {
 		return err
 	}
 	if err := v.Elements(listpack.NumElements(b) / 2); err != nil {
@@ -156,20 +159,20 @@ func (d *Decoder) setListpack(v Visitor) error {
 	if err != nil {
 		return err
 	}
-	if err := d.packElements(b, 1, ReasonSetListpack, d.Deep); err != nil {
+	if err := d.checkTuples(b, 1, ReasonSetListpack, d.Deep); err != nil {
 		return err
 	}
 	return v.Listpack(b)
 }
 
-// zsetListpack hands over a sorted set as it is; one whose members are out of order, which Redis does not notice, it
-// hands over one by one, so that it gets into order.
+// zsetListpack passes a sorted set to v as a listpack. If the members are out of order, which Redis does not detect,
+// they are passed one by one instead, so that the Visitor sorts them.
 func (d *Decoder) zsetListpack(v Visitor) error {
 	b, err := d.blob()
 	if err != nil {
 		return err
 	}
-	if err := d.packElements(b, 2, ReasonZSetListpack, d.Deep); err != nil {
+	if err := d.checkTuples(b, 2, ReasonZSetListpack, d.Deep); err != nil {
 		return err
 	}
 	if !d.Deep {
@@ -189,8 +192,8 @@ func (d *Decoder) zsetListpack(v Visitor) error {
 	return err
 }
 
-// scores looks at all members and scores of a valid listpack, says whether they are in order, and hands them to v if
-// that is not nil.
+// scores validates the scores in a valid listpack and reports whether the members are in order. If v is not nil, scores
+// also passes it each member.
 func (d *Decoder) scores(b []byte, v Visitor) (ordered bool, err error) {
 	var texts [2][20]byte
 	var last []byte
@@ -216,7 +219,7 @@ func (d *Decoder) scores(b []byte, v Visitor) (ordered bool, err error) {
 	return ordered, nil
 }
 
-// packScore is the element at pos as a score.
+// packScore parses the listpack element at pos as a score.
 func packScore(b []byte, pos int) (f float64, ok bool) {
 	str, n, isInt := listpack.Get(b, pos)
 	if isInt {
@@ -225,13 +228,13 @@ func packScore(b []byte, pos int) (f float64, ok bool) {
 	return num.ParseFloat(str)
 }
 
-// nameTable finds duplicates among elements of one listpack: an open hash table of their positions.
+// nameTable detects duplicate elements in one listpack. It is an open-addressing hash table of element positions.
 type nameTable struct {
 	seed  maphash.Seed
-	slots []uint32 // position, 0 if free; a power of two of them
+	slots []uint32 // element positions, 0 if free; the length is a power of two
 }
 
-// reset makes the table ready for n elements.
+// reset empties the table and sizes it for n elements.
 func (t *nameTable) reset(n int) {
 	size := 16
 	for size < 2*n {
@@ -248,7 +251,7 @@ func (t *nameTable) reset(n int) {
 	clear(t.slots)
 }
 
-// add adds the element at pos and says whether it is new.
+// add adds the element at pos and reports whether it was absent.
 func (t *nameTable) add(b []byte, pos int) bool {
 	var digits, others [20]byte
 	name := listpack.GetBytes(b, pos, digits[:])

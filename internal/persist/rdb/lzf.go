@@ -1,10 +1,11 @@
 package rdb
 
-// LZF, the compression of strings in RDB files: literals and references to what was just there.
+// LZF is the LZ77 variant, from Marc Lehmann's liblzf, that compresses strings in RDB files. The data is a sequence of
+// literal runs and back-references:
 //
-//	000nnnnn  n+1 bytes                  literals
-//	nnnooooo  oooooooo                   n+2 bytes from o+1 bytes back, n from 1 to 6
-//	111ooooo  nnnnnnnn  oooooooo         n+9 bytes from o+1 bytes back
+//	000nnnnn  n+1 bytes                  a run of literals
+//	nnnooooo  oooooooo                   copy n+2 bytes from o+1 bytes back, for n from 1 to 6
+//	111ooooo  nnnnnnnn  oooooooo         copy n+9 bytes from o+1 bytes back
 const (
 	lzfLiteralsMax = 1 << 5
 	lzfOffsetMax   = 1 << 13
@@ -12,12 +13,12 @@ const (
 	lzfMatchMax    = 1<<8 + 1<<3
 	lzfTableBits   = 16
 
-	// lzfRatioMax is by how much decompression can make a string longer: three bytes stand for at most lzfMatchMax.
+	// lzfRatioMax is the maximum compression ratio: three bytes encode at most lzfMatchMax bytes.
 	lzfRatioMax = lzfMatchMax / 3
 )
 
-// decompress decompresses in into out and returns it. ok is false unless that fills out exactly; out's bytes are
-// undefined then.
+// decompress decompresses in into out and returns out. ok is false unless the result fills out exactly; the content of
+// out is then undefined.
 func decompress(out, in []byte) (_ []byte, ok bool) {
 	o := 0
 	for i := 0; i < len(in); {
@@ -56,49 +57,49 @@ func decompress(out, in []byte) (_ []byte, ok bool) {
 	return out, o == len(out)
 }
 
-// copyBack copies n bytes from back bytes before o to o. Where both overlap the bytes repeat.
+// copyBack copies n bytes from out[o-back:] to out[o:]. If the ranges overlap, the bytes repeat.
 func copyBack(out []byte, o, back, n int) {
 	if back >= n {
 		copy(out[o:o+n], out[o-back:])
 		return
 	}
-	for done := 0; done < n; { // what is there doubles with each round
+	for done := 0; done < n; { // the copied range doubles in each iteration
 		done += copy(out[o+done:o+n], out[o-back:o+done])
 	}
 }
 
-// compressor compresses strings. It remembers where three bytes were last seen, by their hash.
+// compressor is an LZF compressor. Its hash table maps each three-byte sequence to the position where it last occurred.
 //
-// Positions in the table count on from string to string, so that those of earlier strings are recognised by being below
-// the first of this one, and the table, 256 KiB, need not be cleared.
+// Positions keep increasing from one string to the next. Entries of earlier strings are recognized by being below the
+// current string's start, so the 256 KiB table never needs to be cleared between strings.
 type compressor struct {
 	table *[1 << lzfTableBits]uint32
-	next  uint32 // the first position that was never given out
+	next  uint32 // the start position of the next string
 }
 
-// lzfHash is the slot of three bytes. It is that of liblzf's: so what is found, and with it the output, is the same as
-// Redis's.
+// lzfHash returns the table slot for the three bytes at in[i:]. It is liblzf's hash function, so the matches and the
+// output are identical to Redis's.
 func lzfHash(in []byte, i int) uint32 {
 	h := uint32(in[i])<<16 | uint32(in[i+1])<<8 | uint32(in[i+2])
 	return (h>>(24-lzfTableBits) - h*5) & (1<<lzfTableBits - 1)
 }
 
-// compress appends in, compressed, to dst, if that takes less than room bytes.
-func (c *compressor) compress(dst, in []byte, room int) (_ []byte, ok bool) {
+// compress appends the compressed form of in to dst. ok is false if that would take maxSize bytes or more.
+func (c *compressor) compress(dst, in []byte, maxSize int) (_ []byte, ok bool) {
 	if uint64(c.next)+uint64(len(in)) >= 1<<32-1 || c.table == nil {
 		c.table, c.next = new([1 << lzfTableBits]uint32), 1
 	}
 	base := c.next
 	c.next += uint32(len(in))
 	start := len(dst)
-	limit := start + room
-	dst = append(dst, 0) // of the first run
-	run, i := 0, 0       // literals since the last run's control byte; the next byte
+	limit := start + maxSize
+	dst = append(dst, 0) // placeholder for the control byte of the first run
+	run, i := 0, 0       // length of the current literal run; index of the next input byte
 	for i < len(in)-2 {
 		slot := &c.table[lzfHash(in, i)]
 		ref := int(*slot) - int(base)
 		*slot = base + uint32(i)
-		// As in liblzf the very first byte is never referred to.
+		// As in liblzf, a match never refers to the first byte.
 		if ref <= 0 || i-ref > lzfOffsetMax || in[ref] != in[i] || in[ref+1] != in[i+1] || in[ref+2] != in[i+2] {
 			if len(dst) >= limit {
 				return dst[:start], false
@@ -109,7 +110,7 @@ func (c *compressor) compress(dst, in []byte, room int) (_ []byte, ok bool) {
 		}
 		end := len(dst)
 		if run == 0 {
-			end-- // endRun drops the control byte of an empty literal run
+			end-- // only the last two positions of a match are hashed
 		}
 		if end+4 >= limit {
 			return dst[:start], false
@@ -118,7 +119,8 @@ func (c *compressor) compress(dst, in []byte, room int) (_ []byte, ok bool) {
 		dst = appendMatch(endRun(dst, run), i-ref-1, n)
 		dst, run = append(dst, 0), 0
 		i += n
-		if i < len(in)-2 { // of a match only the last two positions are remembered
+		// endRun fills in the control byte of a literal run, or removes that byte if the run is empty.
+		if i < len(in)-2 {
 			c.table[lzfHash(in, i-2)] = base + uint32(i-2)
 			c.table[lzfHash(in, i-1)] = base + uint32(i-1)
 		}
@@ -142,7 +144,9 @@ func appendLiteral(dst []byte, c byte, run int) ([]byte, int) {
 	return dst, run
 }
 
-// endRun completes the control byte before a run of literals, or takes it away if there are none.
+// matchLength returns the length of the match between in[ref:] and in[i:], whose first three bytes are known to be
+// equal. As in liblzf, a match excludes the last two bytes of the input, unless it starts 19 or 20 bytes before the
+// end.
 func endRun(dst []byte, run int) []byte {
 	if run == 0 {
 		return dst[:len(dst)-1]
@@ -155,12 +159,12 @@ func endRun(dst []byte, run int) []byte {
 // liblzf it leaves the last two bytes of the input out, but for a match that begins 19 bytes before the end or one or
 // two earlier.
 func matchLength(in []byte, ref, i int) int {
-	most := min(len(in)-i-2, lzfMatchMax)
-	if most > 16 {
-		most = max(most, 19)
+	limit := min(len(in)-i-2, lzfMatchMax)
+	if limit > 16 {
+		limit = max(limit, 19)
 	}
 	n := lzfMatchMin
-	for n < most && in[ref+n] == in[i+n] {
+	for n < limit && in[ref+n] == in[i+n] {
 		n++
 	}
 	return n

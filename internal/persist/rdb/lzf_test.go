@@ -18,11 +18,11 @@ func FuzzLZF(f *testing.F) {
 		if size >= 0 && size < 1<<16 {
 			decompress(make([]byte, size), packed) // of anything: no panic
 		}
-		out, ok := c.compress([]byte("before"), plain, len(plain)-compressWin)
+		out, ok := c.compress([]byte("before"), plain, len(plain)-compressMinSaving)
 		if !ok {
 			return
 		}
-		if len(out) > len("before")+len(plain)-compressWin {
+		if len(out) > len("before")+len(plain)-compressMinSaving {
 			t.Fatalf("%d bytes became %d", len(plain), len(out)-len("before"))
 		}
 		if len(plain) > (len(out)-len("before"))*lzfRatioMax {
@@ -52,8 +52,8 @@ func TestLZFManyStrings(t *testing.T) {
 			plain[j] = byte('a' + r.IntN(2))
 		}
 		var fresh compressor
-		got, ok := c.compress(nil, plain, len(plain)-compressWin)
-		want, wantOK := fresh.compress(nil, plain, len(plain)-compressWin)
+		got, ok := c.compress(nil, plain, len(plain)-compressMinSaving)
+		want, wantOK := fresh.compress(nil, plain, len(plain)-compressMinSaving)
 		if ok != wantOK || !bytes.Equal(got, want) {
 			t.Fatalf("string %d: a used table gives %x, a new one %x", i, got, want)
 		}

@@ -8,10 +8,10 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// moduleDigits are what names of module types consist of.
+// moduleDigits is the alphabet of module type names.
 const moduleDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 
-// ModuleName is the name, nine characters, that is in the upper 54 bits of a module type's ID.
+// ModuleName returns the nine-character name stored in the upper 54 bits of a module type ID.
 func ModuleName(id uint64) string {
 	var name [9]byte
 	id >>= 10
@@ -22,7 +22,7 @@ func ModuleName(id uint64) string {
 	return string(name[:])
 }
 
-// moduleID is the ID with a name and a version of what the type's values look like, which has the lower ten bits.
+// moduleID returns the ID for a module type name and an encoding version, which occupies the lower ten bits.
 func moduleID(name string, version int) (id uint64) {
 	for _, c := range []byte(name) {
 		id = id<<6 | uint64(strings.IndexByte(moduleDigits, c))
@@ -30,24 +30,24 @@ func moduleID(name string, version int) (id uint64) {
 	return id<<10 | uint64(version)
 }
 
-// Module writes a value of a type that is or was a module of Redis; save writes its parts.
+// Module writes a value in the format of a Redis module type. save writes the value's fields.
 func (w *Writer) Module(name string, version int, save func(to object.Writer)) {
 	w.BeginModule(name, version)
 	w.ModulePart(save)
 	w.EndModule()
 }
 
-// BeginModule begins what Module writes, for a value whose parts are not there at once: ModulePart writes some of them,
-// and EndModule ends it.
+// BeginModule starts a module value that is written incrementally. It must be followed by calls to ModulePart and then
+// EndModule.
 func (w *Writer) BeginModule(name string, version int) { w.Len(moduleID(name, version)) }
 
-// ModulePart writes the next parts of a value.
+// ModulePart writes the next fields of a module value.
 func (w *Writer) ModulePart(save func(to object.Writer)) { save(moduleWriter{w}) }
 
-// EndModule ends a value.
+// EndModule ends a module value.
 func (w *Writer) EndModule() { w.Len(moduleEOF) }
 
-// moduleWriter writes the parts of a module's value, each behind what it is.
+// moduleWriter writes the fields of a module value, each preceded by its opcode.
 type moduleWriter struct{ w *Writer }
 
 // Uint implements object.Writer.
@@ -68,15 +68,15 @@ func (m moduleWriter) Text(b []byte) {
 	m.w.String(b)
 }
 
-// Module is a module's value as it is read. It is an object.Reader.
+// Module reads the fields of a module value. It implements object.Reader.
 type Module struct {
 	id    uint64
 	d     *Decoder
-	text  []byte // the last text
+	text  []byte // the last string read
 	ended bool
 }
 
-// Type is the name of the value's type and the version of what its values look like.
+// Type returns the name and the encoding version of the value's module type.
 func (m *Module) Type() (name string, version int) { return ModuleName(m.id), int(m.id & 1023) }
 
 // Uint implements object.Reader.
@@ -86,7 +86,7 @@ func (m *Module) Uint() (uint64, error) {
 	return n[0], err
 }
 
-// Uints is Uint for each of some numbers.
+// Uints reads len(into) unsigned integers.
 func (m *Module) Uints(into []uint64) (err error) {
 	for i := 0; i < len(into) && err == nil; i++ {
 		if !m.ended {
@@ -99,8 +99,8 @@ func (m *Module) Uints(into []uint64) (err error) {
 	return err
 }
 
-// shortUints reads parts of a value as long as they are numbers of at most 32 bits and have arrived, which nearly all
-// of a vector set are. It returns how many it has read.
+// shortUints is the fast path of Uints. It reads module fields as long as they are already buffered and are integers of
+// at most 32 bits, which covers nearly all fields of a vector set. It returns the number of fields read.
 func (s *source) shortUints(into []uint64) (n int) {
 	rest := s.buf[s.pos:]
 	for ; n < len(into) && len(rest) >= 6 && rest[0] == moduleUint && rest[1] <= len32Bit; n++ {
@@ -117,7 +117,7 @@ func (s *source) shortUints(into []uint64) (n int) {
 	return n
 }
 
-// Int implements object.Reader. Redis's modules save numbers with a sign as those without.
+// Int implements object.Reader. Redis modules store signed integers with the unsigned opcode.
 func (m *Module) Int() (int64, error) {
 	n, err := m.expect(moduleUint)
 	return int64(n), err
@@ -143,8 +143,8 @@ func (m *Module) expect(what uint64) (n uint64, err error) {
 	return n, err
 }
 
-// Next returns the next part whatever it is: a text, or the eight bytes of a number. It is valid until the next call.
-// ok is false behind the last one.
+// Next returns the next field of any type: either a string, or a number as eight little-endian bytes. The result is
+// valid until the next call. ok is false after the last field.
 func (m *Module) Next() (part []byte, ok bool, err error) {
 	op, n, err := m.next()
 	if err == nil && op != moduleString {
@@ -157,7 +157,7 @@ func (m *Module) next() (op, n uint64, err error) {
 	if m.ended {
 		return moduleEOF, 0, nil
 	}
-	op, n, err = m.d.src.modulePart(m.id, func() (err error) {
+	op, n, err = m.d.src.moduleField(m.id, func() (err error) {
 		m.text, err = m.d.str()
 		return err
 	})
@@ -171,7 +171,7 @@ func (d *Decoder) module(t Type, v Visitor) error {
 	}
 	id, err := d.src.number()
 	if err != nil {
-		return d.short(err, ReasonModuleID)
+		return d.truncated(err, ReasonModuleID)
 	}
 	m := &Module{id: id, d: d}
 	if err := v.Module(m); err != nil || m.ended {
@@ -180,17 +180,18 @@ func (d *Decoder) module(t Type, v Visitor) error {
 	return d.src.skipModule(id)
 }
 
-// skipModule passes over the parts of a module's value that are left.
+// skipModule skips the remaining fields of a module value.
 func (s *source) skipModule(id uint64) error {
 	for {
-		if op, _, err := s.modulePart(id, s.skipString); err != nil || op == moduleEOF {
+		if op, _, err := s.moduleField(id, s.skipString); err != nil || op == moduleEOF {
 			return err
 		}
 	}
 }
 
-// modulePart reads what the next part of a value is and, if it is a number, its bits. A text is left to text.
-func (s *source) modulePart(id uint64, text func() error) (op, n uint64, err error) {
+// moduleField reads the opcode of the next field and, for a number, its bits. For a string, it calls text to consume
+// the string.
+func (s *source) moduleField(id uint64, text func() error) (op, n uint64, err error) {
 	op, err = s.number()
 	if err != nil {
 		return op, 0, err

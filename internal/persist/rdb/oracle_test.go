@@ -291,7 +291,7 @@ func TestOracleReads(t *testing.T) {
 		var out bytes.Buffer
 		w := NewWriter(&out, o)
 		w.Header(Info{Version: "7.0.15", Ctime: 1e9, UsedMem: 1e6, Repl: true, ReplID: strings.Repeat("a", 40), ReplOffset: 7})
-		r := NewReader(bytes.NewReader(file), ReadOptions{HoldMax: math.MaxInt32})
+		r := NewReader(bytes.NewReader(file), ReadOptions{MaxBuffered: math.MaxInt32})
 		for {
 			rec, err := r.Next()
 			if err != nil {

@@ -7,24 +7,26 @@ import (
 	"vermilion/internal/base/crc"
 )
 
-// footerSize is what follows a value in a payload of DUMP: two bytes version and eight of checksum, both little endian.
+// footerSize is the size of the footer of a DUMP payload: a two-byte version and an eight-byte CRC-64, both
+// little-endian.
 const footerSize = 2 + 8
 
-// AppendFooter makes a payload of DUMP of the type and value from start on in b, which a version of the format has.
+// AppendFooter turns b[start:], which holds a type byte and a value in the given format version, into a DUMP payload by
+// appending the footer.
 func AppendFooter(b []byte, start, version int) []byte {
 	b = binary.LittleEndian.AppendUint16(b, uint16(version))
 	return binary.LittleEndian.AppendUint64(b, crc.CRC64(0, b[start:]))
 }
 
-// VerifyPayload returns the type byte and value in a payload of DUMP, and the version of its format. The error is
-// ErrPayload if the version is not known or the checksum is wrong; noChecksum has that ignored.
+// VerifyPayload checks the footer of a DUMP payload. It returns the payload without its footer, and the format version.
+// The error is ErrPayload if the version is unknown or, unless noChecksum is set, the checksum is wrong.
 func VerifyPayload(payload []byte, noChecksum bool) (value []byte, version int, err error) {
 	n := len(payload) - footerSize
 	if n < 0 {
 		return nil, 0, ErrPayload
 	}
 	version = int(binary.LittleEndian.Uint16(payload[n:]))
-	if version != 0 && !known(version) { // Redis takes 0, which no server writes
+	if version != 0 && !isReadableVersion(version) { // Redis accepts version 0, although no server writes it
 		return nil, version, ErrPayload
 	}
 	sum := binary.LittleEndian.Uint64(payload[n+2:])
@@ -34,7 +36,7 @@ func VerifyPayload(payload []byte, noChecksum bool) (value []byte, version int, 
 	return payload[:n], version, nil
 }
 
-// PayloadType is the type of a value that VerifyPayload returned. The error is an *Error.
+// PayloadType returns the type of a value returned by VerifyPayload. Any error is an *Error.
 func PayloadType(value []byte, version int) (Type, error) {
 	if len(value) == 0 {
 		return 0, &Error{Reason: ReasonEOF, Doing: DoingReadType}
@@ -46,8 +48,8 @@ func PayloadType(value []byte, version int) (Type, error) {
 	return t, nil
 }
 
-// Payload decodes a value that VerifyPayload returned. As in Redis bytes that follow it are no error; an error is an
-// *Error or what the Visitor returned.
+// Payload decodes a value returned by VerifyPayload. As in Redis, trailing bytes are ignored. Any error is either an
+// *Error or an error from the Visitor.
 func (d *Decoder) Payload(value []byte, version int, v Visitor) error {
 	t, err := PayloadType(value, version)
 	if err != nil {
@@ -64,7 +66,7 @@ func (d *Decoder) Payload(value []byte, version int, v Visitor) error {
 	return err
 }
 
-// FunctionPayload is the payload of FUNCTION DUMP: the libraries with these texts.
+// FunctionPayload returns the FUNCTION DUMP payload for libraries with the given source code.
 func FunctionPayload(codes []string, o WriteOptions) []byte {
 	w := NewWriter(nil, o)
 	for _, code := range codes {
@@ -73,13 +75,13 @@ func FunctionPayload(codes []string, o WriteOptions) []byte {
 	return AppendFooter(w.Take(), 0, VersionMin)
 }
 
-// Errors of ReadFunctions.
+// Errors returned by ReadFunctions.
 var (
 	ErrNoFunction  = errors.New("given type is not a function")
 	ErrBadFunction = errors.New("failed loading the given functions payload")
 )
 
-// ReadFunctions returns the texts of the libraries in what VerifyPayload returned.
+// ReadFunctions returns the source code of the libraries in a value returned by VerifyPayload.
 func ReadFunctions(value []byte) (codes []string, err error) {
 	var r Reader
 	s := &r.dec.src

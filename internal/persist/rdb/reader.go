@@ -10,20 +10,20 @@ import (
 	"strings"
 )
 
-// holdDefault is the size up to which a value is cut, not streamed, if ReadOptions do not say.
-const holdDefault = 1 << 20
+// defaultMaxBuffered is the default for ReadOptions.MaxBuffered.
+const defaultMaxBuffered = 1 << 20
 
-// ReadOptions say how a file is read. The zero value is right for loading.
+// ReadOptions configures a Reader. The zero value is suitable for loading.
 type ReadOptions struct {
 	NoChecksum bool // do not compute the checksum (rdbchecksum no)
-	AnyVersion bool // try files of versions that are not known (rdb-version-check relaxed)
-	Deep       bool // Decoder.Deep, for Reader.Value
-	// HoldMax is the size in bytes up to which a value is held in memory to be cut; larger ones are Streamed.
-	// 0 stands for 1 MiB; below 0 all are Streamed, so that errors in values come from Value.
-	HoldMax int
+	AnyVersion bool // attempt to read unknown format versions (rdb-version-check relaxed)
+	Deep       bool // sets Decoder.Deep for Reader.Value
+	// MaxBuffered is the size in bytes of the largest value that is buffered in Record.Raw. Larger values are Streamed.
+	// 0 means 1 MiB. If it is negative, all values are Streamed, so errors in values are reported by Value.
+	MaxBuffered int
 }
 
-// Reader cuts a file into records. It serves one goroutine.
+// Reader splits an RDB file into records. It is not safe for concurrent use.
 type Reader struct {
 	dec     Decoder
 	opt     ReadOptions
@@ -31,52 +31,55 @@ type Reader struct {
 	rec     Record
 	doing   Doing
 	started bool
-	pending bool  // the value of a streamed record was not read yet
-	err     error // of Next from now on
+	pending bool  // the value of a streamed record has not been read yet
+	err     error // sticky error, returned by all later calls to Next
 
-	packed    *packed // nil: the file is not compressed as a whole
-	writer    string  // the server that has written the file, such as "Redis 8.12.0", if it says so
-	name, aux []byte  // memory for Record.Name and Aux
-	scratch   []byte
+	compressed *countingReader // nil unless the file is compressed as a whole
+	writer     string          // the server that wrote the file, such as "Redis 8.12.0", if known
+	name, aux  []byte          // storage for Record.Name and Record.Aux
+	scratch    []byte
 }
 
-// NewReader returns a reader of a file from its beginning. It reads ahead; see Rest.
+// NewReader returns a Reader for the file that starts at the current position of in. It may read past the end of the
+// file; see Rest.
 func NewReader(in io.Reader, o ReadOptions) *Reader {
-	if o.HoldMax == 0 {
-		o.HoldMax = holdDefault
+	if o.MaxBuffered == 0 {
+		o.MaxBuffered = defaultMaxBuffered
 	}
 	r := &Reader{opt: o}
 	r.dec.Deep = o.Deep
-	r.dec.src = source{in: in, hold: -1, limit: o.HoldMax, noSum: o.NoChecksum}
+	r.dec.src = source{in: in, hold: -1, limit: o.MaxBuffered, noSum: o.NoChecksum}
 	r.clearKey()
 	return r
 }
 
-// Version is the file's version, from the first Next on.
+// Version returns the file's format version. It is valid after the first call to Next.
 func (r *Reader) Version() int { return r.version }
 
-// Offset is how much of the file was parsed, decompressed if it is compressed as a whole.
+// Offset returns the number of bytes parsed so far. For a compressed file, these are decompressed bytes.
 func (r *Reader) Offset() int64 { return r.dec.src.offset() }
 
-// Consumed is where in the input that is: Offset, or how much of a compressed file was read.
+// Consumed returns the position in the input. It equals Offset, except that for a compressed file it counts the
+// compressed bytes read.
 func (r *Reader) Consumed() int64 {
-	if r.packed != nil {
-		return r.packed.read
+	if r.compressed != nil {
+		return r.compressed.read
 	}
 	return r.Offset()
 }
 
-// Sanitized is Decoder.Sanitized of what Value decoded.
+// Sanitized returns the number of blobs that Value has fully validated.
 func (r *Reader) Sanitized() int64 { return r.dec.Sanitized }
 
-// Rest returns what follows the end of the file in the input, such as the commands after the preamble of an AOF. The
-// Reader must not be used afterwards.
+// Rest returns a reader for the input after the end of the RDB file, such as the commands after an AOF preamble. The
+// Reader must not be used afterward.
 func (r *Reader) Rest() io.Reader {
 	return io.MultiReader(strings.NewReader(string(r.dec.src.buf[r.dec.src.pos:])), r.dec.src.in)
 }
 
-// Next returns the next record. It is valid until Next is called again, which first skips a Streamed value that Value
-// has not read. After the record of kind RecordEnd the error is io.EOF; otherwise an error is an *Error, and final.
+// Next returns the next record, which is valid until the following call. It first skips any Streamed value that Value
+// has not read. After the RecordEnd record, Next returns io.EOF. Any other error is an *Error and is returned by all
+// later calls.
 func (r *Reader) Next() (*Record, error) {
 	if r.err != nil {
 		return nil, r.err
@@ -128,8 +131,8 @@ func (r *Reader) next() error {
 	}
 }
 
-// clearKey forgets what belongs to the next key only.
-func (r *Reader) clearKey() { r.rec.Expire, r.rec.Idle, r.rec.Freq, r.rec.Spared = -1, -1, -1, false }
+// clearKey resets the attributes that apply to a single key.
+func (r *Reader) clearKey() { r.rec.Expire, r.rec.Idle, r.rec.Freq, r.rec.NoEvict = -1, -1, -1, false }
 
 func (r *Reader) header() error {
 	b, err := r.dec.src.take(headerSize)
@@ -149,13 +152,13 @@ func (r *Reader) header() error {
 		return r.dec.src.fail(ReasonSignature)
 	}
 	r.version = leadingInt(digits)
-	if !known(r.version) && (!r.opt.AnyVersion || r.version < 1) || valkey != (r.version >= VersionValkey) {
+	if !isReadableVersion(r.version) && (!r.opt.AnyVersion || r.version < 1) || valkey != (r.version >= VersionValkey) {
 		return r.dec.src.failText(ReasonVersion, strconv.Itoa(r.version))
 	}
 	return nil
 }
 
-// leadingInt reads a number as C's atoi does.
+// leadingInt parses a number like C's atoi.
 func leadingInt(b []byte) (n int) {
 	s := strings.TrimLeft(string(b), " \t\n\v\f\r")
 	negative := strings.HasPrefix(s, "-")
@@ -174,8 +177,8 @@ func leadingInt(b []byte) (n int) {
 	return n
 }
 
-// opcode reads what follows an opcode and says whether it is a record. What is none belongs to the next key, or c is a
-// type.
+// opcode reads the data of the opcode c and reports whether that completed a record. If not, c either is an attribute
+// of the next key or is a type byte.
 func (r *Reader) opcode(c byte) (done bool, err error) {
 	s := &r.dec.src
 	switch c {
@@ -218,7 +221,7 @@ func (r *Reader) opcode(c byte) (done bool, err error) {
 	return r.laterOpcode(c)
 }
 
-// laterOpcode is opcode for what later versions than Redis 7.0's have.
+// laterOpcode is like opcode for the opcodes added after Redis 7.0.
 func (r *Reader) laterOpcode(c byte) (done bool, err error) {
 	switch {
 	case c == opSlotInfo:
@@ -237,11 +240,11 @@ func (r *Reader) laterOpcode(c byte) (done bool, err error) {
 	case c == opKeyMeta:
 		return false, r.keyMeta()
 	}
-	r.rec.Spared = true // opNoEvict
+	r.rec.NoEvict = true // opNoEvict
 	return false, nil
 }
 
-// keyMeta passes over what modules know of the next key: for each of them four bytes, then as a value.
+// keyMeta skips the module metadata of the next key. Each entry is four bytes, followed by a module value.
 func (r *Reader) keyMeta() error {
 	s := &r.dec.src
 	return s.skipEach(func() error {
@@ -263,7 +266,7 @@ func (r *Reader) counts(into ...*uint64) error {
 	return nil
 }
 
-// slotImport passes over the state of an import that was going on: a name and ranges of slots.
+// slotImport skips the state of a slot import in progress, which is a name and slot ranges.
 func (r *Reader) slotImport() error {
 	r.doing = DoingReadLen
 	s := &r.dec.src
@@ -278,14 +281,14 @@ func (r *Reader) slotImport() error {
 	return err
 }
 
-// command reads a command as clients send it.
+// command reads a RESP-encoded command.
 func (r *Reader) command() error {
 	r.rec.Kind, r.rec.Args = RecordCommand, nil
-	n, err := r.announced('*')
+	n, err := r.respLength('*')
 	for ; err == nil && n > 0; n-- {
 		var size uint64
 		var arg []byte
-		if size, err = r.announced('$'); err != nil {
+		if size, err = r.respLength('$'); err != nil {
 			break
 		}
 		if arg, err = r.dec.src.take(size + 2); err == nil && string(arg[size:]) != "\r\n" {
@@ -301,8 +304,8 @@ func (r *Reader) command() error {
 	return err
 }
 
-// announced reads a line that is a mark and a length.
-func (r *Reader) announced(mark byte) (size uint64, err error) {
+// respLength reads a RESP line that consists of the prefix mark and a length.
+func (r *Reader) respLength(mark byte) (size uint64, err error) {
 	var line [24]byte
 	n := 0
 	for ; n < len(line) && (n == 0 || line[n-1] != '\n'); n++ {
@@ -318,7 +321,7 @@ func (r *Reader) announced(mark byte) (size uint64, err error) {
 	return size, nil
 }
 
-// text reads a string into memory of its own.
+// text reads a string and copies it into *into.
 func (r *Reader) text(into *[]byte) error {
 	b, err := r.dec.src.str(&r.scratch)
 	if err == nil {
@@ -356,20 +359,20 @@ func (r *Reader) moduleAux() error {
 	return nil
 }
 
-// function reads a library. Before 7.0 was released name and engine were apart from the code, whose first line names
-// them.
+// function reads a function library. The 7.0 release candidates stored the name and engine separately, so for that
+// format function builds the shebang line from them.
 func (r *Reader) function(c byte) error {
 	r.rec.Kind, r.doing = RecordFunction, DoingReadFunctions
 	if c == opFunction {
-		err := r.libraryPart(&r.aux, "library payload")
+		err := r.libraryField(&r.aux, "library payload")
 		r.rec.Aux = r.aux
 		return err
 	}
 	var name, engine, description, code []byte
-	if err := r.libraryPart(&name, "library name"); err != nil {
+	if err := r.libraryField(&name, "library name"); err != nil {
 		return err
 	}
-	if err := r.libraryPart(&engine, "engine name"); err != nil {
+	if err := r.libraryField(&engine, "engine name"); err != nil {
 		return err
 	}
 	described, err := r.dec.src.count()
@@ -377,11 +380,11 @@ func (r *Reader) function(c byte) error {
 		return libraryError(err, "library description indicator")
 	}
 	if described != 0 {
-		if err := r.libraryPart(&description, "library description"); err != nil {
+		if err := r.libraryField(&description, "library description"); err != nil {
 			return err
 		}
 	}
-	if err := r.libraryPart(&code, "library blob"); err != nil {
+	if err := r.libraryField(&code, "library blob"); err != nil {
 		return err
 	}
 	r.aux = fmt.Appendf(r.aux[:0], "#!%s name=%s\n%s", engine, name, code)
@@ -389,7 +392,7 @@ func (r *Reader) function(c byte) error {
 	return nil
 }
 
-func (r *Reader) libraryPart(into *[]byte, what string) error {
+func (r *Reader) libraryField(into *[]byte, what string) error {
 	return libraryError(r.text(into), what)
 }
 
@@ -409,7 +412,8 @@ func (r *Reader) badType(c byte) error {
 	return e
 }
 
-// key reads a key and cuts its value, if that is small enough. start is the offset of its type.
+// key reads a key and, if the value is small enough, buffers the value in Record.Raw. start is the offset of the type
+// byte c.
 func (r *Reader) key(c byte, start int64) error {
 	s := &r.dec.src
 	t, ok := typeOf(c, r.version)
@@ -429,7 +433,7 @@ func (r *Reader) key(c byte, start int64) error {
 		r.rec.templates = s.templates
 	}
 	r.doing = DoingReadValue
-	if r.opt.HoldMax < 0 {
+	if r.opt.MaxBuffered < 0 {
 		r.rec.Streamed, r.pending = true, true
 		return nil
 	}
@@ -443,15 +447,15 @@ func (r *Reader) key(c byte, start int64) error {
 		return nil
 	}
 	if err != nil {
-		return r.rec.complete(err)
+		return r.rec.annotate(err)
 	}
 	r.rec.Raw = s.buf[from:s.pos:s.pos]
 	r.rec.Size = uint64(s.offset() - start)
 	return nil
 }
 
-// Value decodes the value of the record that Next has just returned: of a Streamed one as it is read, of another from
-// Raw.
+// Value decodes the value of the record that Next has just returned. A Streamed value is decoded as it is read, and any
+// other value from Record.Raw.
 func (r *Reader) Value(v Visitor) error {
 	if r.rec.Kind == RecordKey && !r.rec.Streamed {
 		d := Decoder{Deep: r.dec.Deep}
@@ -464,16 +468,16 @@ func (r *Reader) Value(v Visitor) error {
 	}
 	r.pending = false
 	if r.rec.Kind == RecordModuleAux {
-		return r.final(r.moduleError(r.dec.src.skipModule(r.rec.Module)))
+		return r.sticky(r.moduleError(r.dec.src.skipModule(r.rec.Module)))
 	}
-	err := r.rec.complete(r.dec.value(r.rec.Type, v))
+	err := r.rec.annotate(r.dec.value(r.rec.Type, v))
 	if errors.Is(err, ReasonEmptyKey) {
-		return err // nothing is left of such a value; what follows can be read
+		return err // the empty value has been consumed completely, so reading can continue
 	}
-	return r.final(err)
+	return r.sticky(err)
 }
 
-// ModuleAux has a function read the data of a record of kind RecordModuleAux. What it leaves is passed over.
+// ModuleAux calls read to consume the data of a RecordModuleAux record, and then skips any unread fields.
 func (r *Reader) ModuleAux(read func(m *Module)) error {
 	r.pending = false
 	m := &Module{id: r.rec.Module, d: &r.dec}
@@ -481,11 +485,11 @@ func (r *Reader) ModuleAux(read func(m *Module)) error {
 	if m.ended {
 		return nil
 	}
-	return r.final(r.moduleError(r.dec.src.skipModule(m.id)))
+	return r.sticky(r.moduleError(r.dec.src.skipModule(m.id)))
 }
 
-// final makes an error the one of all that follows.
-func (r *Reader) final(err error) error {
+// sticky records err as the Reader's sticky error, unless one is already set, and returns err.
+func (r *Reader) sticky(err error) error {
 	if err != nil && r.err == nil {
 		r.err = err
 	}
@@ -499,13 +503,13 @@ func (r *Reader) moduleError(err error) error {
 	return err
 }
 
-// skipValue passes over a value that the caller of Next did not read.
+// skipValue skips a streamed value that the caller of Next did not read.
 func (r *Reader) skipValue() error {
 	r.pending = false
 	if r.rec.Kind == RecordModuleAux {
 		return r.moduleError(r.dec.src.skipModule(r.rec.Module))
 	}
-	return r.rec.complete(r.dec.src.skipValue(r.rec.Type))
+	return r.rec.annotate(r.dec.src.skipValue(r.rec.Type))
 }
 
 func (r *Reader) end() error {
@@ -520,8 +524,8 @@ func (r *Reader) end() error {
 	if err != nil {
 		return err
 	}
-	if r.packed != nil {
-		rest := struct{ io.Reader }{s.in} // lz4's WriteTo is only right from the beginning on
+	if r.compressed != nil {
+		rest := struct{ io.Reader }{s.in} // hide lz4's WriteTo, which works only at the start of the stream
 		if _, err := io.Copy(io.Discard, rest); err != nil {
 			return s.readError(err)
 		}

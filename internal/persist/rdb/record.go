@@ -1,53 +1,53 @@
 package rdb
 
-// RecordKind is what a record of a file is.
+// RecordKind is the kind of a record in an RDB file.
 type RecordKind uint8
 
-// The kinds of records. In brackets what a Record has beside Kind.
+// The kinds of records. The brackets list the fields of Record that each kind sets.
 const (
-	RecordAux       RecordKind = iota // something about the file [Name, Aux]
-	RecordSelectDB                    // what follows is in this database [DB]
-	RecordResizeDB                    // hints about the database's size [Keys, Expires]
-	RecordSlotInfo                    // hints about a slot's size [Slot, Keys, Expires]
-	RecordFunction                    // a library of functions [Aux]
-	RecordModuleAux                   // data of a module beside its keys, to be skipped [Module, Streamed]
-	RecordKey                         // a key [all of what comes after Type]
-	RecordEnd                         // the end, reached without an error [Checksum]
-	RecordCommand                     // a command that has changed the keys before it, and is to run after them [Args]
+	RecordAux       RecordKind = iota // an auxiliary field [Name, Aux]
+	RecordSelectDB                    // selects the database for the following keys [DB]
+	RecordResizeDB                    // size hints for the database [Keys, Expires]
+	RecordSlotInfo                    // size hints for a slot [Slot, Keys, Expires]
+	RecordFunction                    // a function library [Aux]
+	RecordModuleAux                   // module data that belongs to no key [Module, Streamed]
+	RecordKey                         // a key [Name and the fields after it]
+	RecordEnd                         // the end of the file [Checksum]
+	RecordCommand                     // a command to run after the preceding keys have been loaded [Args]
 )
 
-// Record is one record of a file. Slices are valid until Reader.Next is called again.
+// Record is one record of an RDB file. Its slices are valid until the next call to Reader.Next.
 type Record struct {
 	Kind RecordKind
-	DB   uint64 // the database, as selected last
+	DB   uint64 // the currently selected database
 
 	Args     [][]byte
-	Aux      []byte // an aux field's value, a library's code
+	Aux      []byte // the value of an auxiliary field, or the code of a library
 	Keys     uint64
 	Expires  uint64
 	Slot     uint64
-	Module   uint64 // the ID of the module's type
-	Checksum uint64 // the file's, which is right or 0: there is none
+	Module   uint64 // the module type ID
+	Checksum uint64 // the verified checksum of the file, or 0 if there is none
 
-	Name   []byte // the key's, or an aux field's
-	Type   Type
-	Expire int64  // unix time in ms at which the key expires, -1 if it does not
-	Idle   int64  // seconds since it was used, -1 if not known
-	Freq   int    // how often it is used, 0 to 255, -1 if not known
-	Spared bool   // it must not be evicted
-	Size   uint64 // bytes of the record in the file, if the value is not Streamed
+	Name    []byte // the name of the key or auxiliary field
+	Type    Type
+	Expire  int64  // expiry time in Unix ms, or -1
+	Idle    int64  // LRU idle time in seconds, or -1
+	Freq    int    // LFU counter from 0 to 255, or -1
+	NoEvict bool   // the key is exempt from eviction
+	Size    uint64 // size of the record in the file, in bytes; not set if Streamed
 
-	// Raw is the value as it is in the file, and ValueAt its offset there. A Decoder decodes it.
+	// Raw is the encoded value, to be passed to a Decoder. ValueAt is its offset in the file.
 	Raw     []byte
 	ValueAt int64
-	// Streamed says that the value is too large to be held: Reader.Value decodes it as it is read.
+	// Streamed is true if the value is too large to buffer. Reader.Value then decodes it as it is read.
 	Streamed bool
 
-	templates templates // if the value refers to one; not to be changed any more
+	templates templates // set if the value refers to a hash template; immutable
 }
 
-// complete adds to an error what it is about.
-func (r *Record) complete(err error) error {
+// annotate adds the record's key and type to err if it is an *Error.
+func (r *Record) annotate(err error) error {
 	if e, ok := err.(*Error); ok {
 		e.Doing = DoingReadValue
 		e.HasKey, e.Key, e.Type = true, string(r.Name), r.Type
@@ -55,30 +55,30 @@ func (r *Record) complete(err error) error {
 	return err
 }
 
-// Batch holds copies of keys and their values, cut but not decoded, on their way to another goroutine. Its zero value
-// is empty.
+// Batch holds copies of keys and their undecoded values, for transfer to another goroutine. The zero value is an empty
+// batch.
 type Batch struct {
 	records []batched
 	bytes   []byte
 }
 
-// batched is a record whose slices are positions in a Batch's bytes, because these may move.
+// batched is a record in a Batch. It stores offsets instead of slices, because Batch.bytes may be reallocated.
 type batched struct {
 	record    Record
 	name, raw int
 }
 
-// Add adds a copy of a key that is not Streamed.
+// Add adds a copy of a key record, which must not be Streamed.
 func (b *Batch) Add(r *Record) {
 	c := batched{record: *r, name: len(b.bytes), raw: len(b.bytes) + len(r.Name)}
 	b.bytes = append(append(b.bytes, r.Name...), r.Raw...)
 	b.records = append(b.records, c)
 }
 
-// Len is the number of keys.
+// Len returns the number of keys.
 func (b *Batch) Len() int { return len(b.records) }
 
-// Bytes is the size of all names and values.
+// Bytes returns the total size of all names and values.
 func (b *Batch) Bytes() int { return len(b.bytes) }
 
 // Record returns key i, 0 <= i < Len. It is valid until Add, Record or Reset is called.
@@ -90,5 +90,5 @@ func (b *Batch) Record(i int) *Record {
 	return r
 }
 
-// Reset empties the batch, which keeps its memory.
+// Reset empties the batch but keeps its memory.
 func (b *Batch) Reset() { b.records, b.bytes = b.records[:0], b.bytes[:0] }

@@ -129,7 +129,7 @@ func TestRoundTrip(t *testing.T) {
 		if err := w.End(); err != nil || w.Size() != int64(out.Len()) {
 			t.Fatalf("%d of %d bytes, %v", w.Size(), out.Len(), err)
 		}
-		o := ReadOptions{Deep: rapid.Bool().Draw(t, "deep"), HoldMax: rapid.SampledFrom([]int{-1, 0, 10, 1000}).Draw(t, "hold")}
+		o := ReadOptions{Deep: rapid.Bool().Draw(t, "deep"), MaxBuffered: rapid.SampledFrom([]int{-1, 0, 10, 1000}).Draw(t, "hold")}
 		keys, _, err := readAll(&trickle{b: out.Bytes()}, o, rapid.Bool().Draw(t, "batch"))
 		if err != nil || len(keys) != len(want) {
 			t.Fatalf("%d keys, want %d; %v", len(keys), len(want), err)
@@ -167,8 +167,8 @@ func (d *fullDisk) Write(b []byte) (int, error) {
 
 // TestWriterKeepsItsFirstError, wherever the output fails.
 func TestWriterKeepsItsFirstError(t *testing.T) {
-	for _, room := range []fullDisk{0, 100, flushSize + 100, 5 * flushSize} {
-		w := NewWriter(&room, WriteOptions{})
+	for _, maxSize := range []fullDisk{0, 100, flushSize + 100, 5 * flushSize} {
+		w := NewWriter(&maxSize, WriteOptions{})
 		w.Header(Info{})
 		for range 10 {
 			w.Key(NewKey([]byte("k"), TypeString))

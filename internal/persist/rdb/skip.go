@@ -1,6 +1,6 @@
 package rdb
 
-// skipValue passes over a value, looking at no more than lengths.
+// skipValue skips a value, parsing only the lengths within it.
 func (s *source) skipValue(t Type) error {
 	switch t {
 	case TypeList, TypeSet, TypeQuicklist:
@@ -60,10 +60,10 @@ func (s *source) skipValue(t Type) error {
 		}
 		return s.skipModule(id)
 	}
-	return s.skipString() // a string, or a blob
+	return s.skipString() // a string or a blob
 }
 
-// skipEach reads a number of things and passes over them.
+// skipEach reads a count and calls one that many times.
 func (s *source) skipEach(one func() error) error {
 	n, err := s.count()
 	for ; err == nil && n > 0; n-- {
@@ -79,7 +79,7 @@ func (s *source) skipPair() error {
 	return s.skipString()
 }
 
-// skipThen passes over a string and n bytes.
+// skipThen skips a string and the n bytes after it.
 func (s *source) skipThen(n uint64) error {
 	if err := s.skipString(); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (s *source) skipTextScore() error {
 	return s.skip(uint64(n))
 }
 
-// skipNode passes over a number and a string.
+// skipNode skips a number and a string.
 func (s *source) skipNode() error {
 	if _, err := s.count(); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (s *source) skipExpiring() error {
 	return s.skipPair()
 }
 
-// skipNumbers passes over n lengths.
+// skipNumbers skips n length-encoded numbers.
 func (s *source) skipNumbers(n int) error {
 	for range n {
 		if _, err := s.number(); err != nil {

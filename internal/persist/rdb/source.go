@@ -12,51 +12,51 @@ import (
 )
 
 const (
-	windowMin   = 16 << 10  // of a source that reads, at first: most payloads and many files are small
-	windowSize  = 256 << 10 // soon; it grows beyond for a string that is larger
-	readsMax    = 100       // without a byte or an error, after which reading is given up
-	lengthMax   = 1 << 47   // bytes: more than any memory
-	elementsMax = 1 << 44   // elements: more than any memory
+	windowMin     = 16 << 10  // initial window size; most payloads and many files are small
+	windowSize    = 256 << 10 // normal window size; exceeded only for a larger string or buffered value
+	maxEmptyReads = 100       // consecutive empty reads after which reading fails
+	lengthMax     = 1 << 47   // bytes; larger than any possible memory
+	elementsMax   = 1 << 44   // elements; more than any memory could hold
 )
 
-// source is what is being parsed: a window that slides over an input, or bytes that are all there.
+// source is the input of the parser. It is either a sliding window over an io.Reader or a complete byte slice.
 //
 //	      base            base+pos
-//	input  |----- parsed -----|------ read, to be parsed ------|- not read yet ...
+//	input  |----- parsed -----|------ read, not yet parsed ----|- not yet read ...
 //	buf    [..................|................................]
-//	                hold: nothing from here on may be dropped, -1 if all of it may
+//	                hold: bytes from this index on must stay in buf; -1 if there are none
 type source struct {
 	buf    []byte
 	pos    int
 	base   int64
-	in     io.Reader // nil: buf is all there is
+	in     io.Reader // nil if buf holds the whole input
 	hold   int
-	limit  int // bytes from hold on that may be held; more is errTooLarge
+	limit  int // maximum number of bytes from hold on; exceeding it causes errTooLarge
 	sum    uint64
-	summed int // buf[:summed] is in sum, with all before it
+	summed int // sum covers the input up to buf[:summed]
 	noSum  bool
 
-	templates templates // of the file, for hashes that refer to them
+	templates templates // the file's hash templates
 }
 
-// errTooLarge says that what is held would become larger than the source's limit.
+// errTooLarge reports that the held bytes would exceed source.limit.
 var errTooLarge = errors.New("too large to be held")
 
-// reset makes b, whose first byte is at an offset, all that is to be parsed.
+// reset makes b the whole input. offset is the file offset of b[0].
 func (s *source) reset(b []byte, offset int64) {
 	*s = source{buf: b, base: offset, hold: -1, noSum: true}
 }
 
 func (s *source) offset() int64 { return s.base + int64(s.pos) }
 
-// fail makes an error of what the source or a decoder found at this position.
+// fail returns an *Error with reason r at the current offset.
 func (s *source) fail(r Reason) *Error { return &Error{Offset: s.offset(), Reason: r} }
 
 func (s *source) failText(r Reason, detail string) *Error {
 	return &Error{Offset: s.offset(), Reason: r, Detail: detail}
 }
 
-// take returns the next n bytes, a view that is valid until the next call.
+// take returns the next n bytes. The slice is valid until the next read.
 func (s *source) take(n uint64) ([]byte, error) {
 	if n > uint64(len(s.buf)-s.pos) {
 		if err := s.fill(n); err != nil {
@@ -68,7 +68,7 @@ func (s *source) take(n uint64) ([]byte, error) {
 	return s.buf[from:s.pos:s.pos], nil
 }
 
-// skip passes over n bytes without gathering them.
+// skip skips n bytes, buffering them only if hold is set.
 func (s *source) skip(n uint64) error {
 	for n > uint64(len(s.buf)-s.pos) {
 		if s.hold >= 0 || s.in == nil {
@@ -87,7 +87,7 @@ func (s *source) skip(n uint64) error {
 	return nil
 }
 
-// fill reads until n bytes are to be parsed.
+// fill reads until at least n unparsed bytes are buffered.
 func (s *source) fill(n uint64) error {
 	if s.in == nil {
 		return s.fail(ReasonEOF)
@@ -97,7 +97,7 @@ func (s *source) fill(n uint64) error {
 	}
 	for idle := 0; uint64(len(s.buf)-s.pos) < n; {
 		if len(s.buf) == cap(s.buf) {
-			s.makeRoom()
+			s.slide()
 		}
 		got, err := s.in.Read(s.buf[len(s.buf):cap(s.buf)])
 		s.buf = s.buf[:len(s.buf)+got]
@@ -105,7 +105,7 @@ func (s *source) fill(n uint64) error {
 		if got > 0 {
 			idle = 0
 		}
-		if idle > readsMax {
+		if idle > maxEmptyReads {
 			err = io.ErrNoProgress
 		}
 		if err != nil && uint64(len(s.buf)-s.pos) < n {
@@ -123,9 +123,9 @@ func (s *source) readError(err error) error {
 	return e
 }
 
-// makeRoom drops what was parsed from a window that is full, and doubles it if that is too little. So it never has
-// more than four times the room of what has arrived.
-func (s *source) makeRoom() {
+// slide discards the parsed bytes of a full window, and enlarges the window if that frees too little. The window grows
+// at most fourfold at a time, so its size stays proportional to the data received.
+func (s *source) slide() {
 	drop := s.pos
 	if s.hold >= 0 {
 		drop = s.hold
@@ -135,7 +135,7 @@ func (s *source) makeRoom() {
 	into := s.buf[:0]
 	switch {
 	case cap(s.buf) > 2*windowSize && len(left) < windowSize/2:
-		into = make([]byte, 0, windowSize) // back to normal after a large string
+		into = make([]byte, 0, windowSize) // shrink after a large string
 	case cap(s.buf) < windowSize:
 		into = make([]byte, 0, max(windowMin, 4*cap(s.buf)))
 	case 2*len(left) >= cap(s.buf):
@@ -150,7 +150,7 @@ func (s *source) makeRoom() {
 	}
 }
 
-// addSum adds buf up to a position to the checksum.
+// addSum extends the checksum to cover buf[:to].
 func (s *source) addSum(to int) {
 	if !s.noSum && to > s.summed {
 		s.sum = crc.CRC64(s.sum, s.buf[s.summed:to])
@@ -170,7 +170,7 @@ func (s *source) byte() (byte, error) {
 	return c, nil
 }
 
-// uint64 returns the next eight bytes.
+// uint64 reads an eight-byte little-endian integer.
 func (s *source) uint64() (uint64, error) {
 	b, err := s.take(8)
 	if err != nil {
@@ -179,7 +179,7 @@ func (s *source) uint64() (uint64, error) {
 	return binary.LittleEndian.Uint64(b), nil
 }
 
-// length returns a length, or what encoding a string has instead of one.
+// length reads a length. If encoded is true, n is a special string encoding instead.
 func (s *source) length() (n uint64, encoded bool, err error) {
 	c, err := s.byte()
 	if err != nil {
@@ -209,13 +209,13 @@ func (s *source) length() (n uint64, encoded bool, err error) {
 	return 0, false, s.failText(ReasonLength, strconv.Itoa(int(c>>6)))
 }
 
-// number returns a length that is any number. As for Redis the marks of string encodings count as numbers.
+// number reads a length-encoded integer. As in Redis, a string encoding prefix is accepted as a number.
 func (s *source) number() (uint64, error) {
 	n, _, err := s.length()
 	return n, err
 }
 
-// count returns a length that is a number of things, of which there are not 2^64-1.
+// count reads a length-encoded count. It rejects 2^64-1.
 func (s *source) count() (uint64, error) {
 	n, _, err := s.length()
 	if err == nil && n == math.MaxUint64 {
@@ -224,7 +224,7 @@ func (s *source) count() (uint64, error) {
 	return n, err
 }
 
-// stringLength returns the length of a string's bytes, or its encoding.
+// stringLength reads the length of a string in bytes, or its special encoding.
 func (s *source) stringLength() (n uint64, encoded bool, err error) {
 	n, encoded, err = s.length()
 	if err == nil && n >= lengthMax {
@@ -233,7 +233,7 @@ func (s *source) stringLength() (n uint64, encoded bool, err error) {
 	return n, encoded, err
 }
 
-// str returns a string. It is a view as of take, or lies in scratch.
+// str reads a string. The result points into the window, like that of take, or into scratch.
 func (s *source) str(scratch *[]byte) ([]byte, error) {
 	n, encoded, err := s.stringLength()
 	switch {
@@ -261,7 +261,7 @@ func (s *source) str(scratch *[]byte) ([]byte, error) {
 	return *scratch, nil
 }
 
-// compressed returns a string that is compressed.
+// compressed reads an LZF-compressed string and decompresses it into scratch.
 func (s *source) compressed(scratch *[]byte) ([]byte, error) {
 	packed, size, err := s.compressedLengths()
 	if err != nil {
@@ -272,7 +272,7 @@ func (s *source) compressed(scratch *[]byte) ([]byte, error) {
 		return nil, err
 	}
 	if size == 0 {
-		return b[:0], nil // as in Redis, whatever the bytes are
+		return b[:0], nil // as in Redis, the compressed bytes are ignored
 	}
 	if size > uint64(len(b))*lzfRatioMax {
 		return nil, s.fail(ReasonLZF)
@@ -300,7 +300,7 @@ func (s *source) compressedLengths() (packed, size uint64, err error) {
 	return packed, size, nil
 }
 
-// skipString passes over a string.
+// skipString skips a string.
 func (s *source) skipString() error {
 	n, encoded, err := s.stringLength()
 	switch {

@@ -9,20 +9,20 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// short gives an error that the input ended the reason of the place in a stream.
-func (d *Decoder) short(err error, r Reason) error {
+// truncated replaces the reason of a ReasonEOF error with r, which identifies the truncated section of the value.
+func (d *Decoder) truncated(err error, r Reason) error {
 	if e, ok := err.(*Error); ok && e.Reason == ReasonEOF {
 		e.Reason = r
 	}
 	return err
 }
 
-// numbers reads as many numbers as there are places for them.
+// numbers reads one number into each pointer. r is the reason to report for truncated input.
 func (d *Decoder) numbers(r Reason, into ...*uint64) error {
 	for _, p := range into {
 		n, err := d.src.number()
 		if err != nil {
-			return d.short(err, r)
+			return d.truncated(err, r)
 		}
 		*p = n
 	}
@@ -31,12 +31,12 @@ func (d *Decoder) numbers(r Reason, into ...*uint64) error {
 
 func (d *Decoder) count(r Reason) (uint64, error) {
 	n, err := d.src.count()
-	return n, d.short(err, r)
+	return n, d.truncated(err, r)
 }
 
 func (d *Decoder) timeMs(r Reason) (int64, error) {
 	u, err := d.src.uint64()
-	return int64(u), d.short(err, r)
+	return int64(u), d.truncated(err, r)
 }
 
 func (d *Decoder) stream(t Type, v Visitor) error {
@@ -78,17 +78,17 @@ func (d *Decoder) stream(t Type, v Visitor) error {
 	return nil
 }
 
-// streamIdempotency reads what a stream remembers of producers.
+// streamIdempotency reads a stream's idempotent producer (IDMP) state.
 func (d *Decoder) streamIdempotency(v Visitor) error {
-	const r, longest, most = ReasonStreamProducers, 86400, 10000
+	const r, maxSeconds, maxEntries = ReasonStreamProducers, 86400, 10000
 	var seconds, entries uint64
 	if err := d.numbers(r, &seconds, &entries); err != nil {
 		return err
 	}
 	switch {
-	case seconds < 1 || seconds > longest:
+	case seconds < 1 || seconds > maxSeconds:
 		return d.src.fail(ReasonStreamDuration)
-	case entries < 1 || entries > most:
+	case entries < 1 || entries > maxEntries:
 		return d.src.fail(ReasonStreamRecords)
 	}
 	i := StreamIdempotency{Seconds: int(seconds), Entries: int(entries)}
@@ -98,7 +98,7 @@ func (d *Decoder) streamIdempotency(v Visitor) error {
 	}
 	for ; producers > 0; producers-- {
 		if err := d.producer(&i); err != nil {
-			return d.short(err, r)
+			return d.truncated(err, r)
 		}
 	}
 	if err := d.numbers(r, &i.Added, &i.Duplicates); err != nil {
@@ -107,7 +107,7 @@ func (d *Decoder) streamIdempotency(v Visitor) error {
 	return v.StreamIdempotency(i)
 }
 
-// producer adds the records of a producer to i.
+// producer reads the records of one producer and adds them to i.
 func (d *Decoder) producer(i *StreamIdempotency) error {
 	b, err := d.str()
 	if err != nil {
@@ -132,10 +132,10 @@ func (d *Decoder) producer(i *StreamIdempotency) error {
 	return nil
 }
 
-// hasActiveTime says whether a stream of the type tells when each consumer was active.
+// hasActiveTime reports whether streams of type t store the active time of each consumer.
 func (t Type) hasActiveTime() bool { return t == TypeStream3 || t == TypeStream4 || t == TypeStream5 }
 
-// streamPacks hands over the listpacks with the entries and returns how many they are.
+// streamPacks passes the listpacks that hold the entries to v, and returns their number.
 func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 	if n, err = d.count(ReasonStreamPacks); err != nil {
 		return 0, err
@@ -144,7 +144,7 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 	for i := range n {
 		key, err := d.str()
 		if err != nil {
-			return 0, d.short(err, ReasonStreamID)
+			return 0, d.truncated(err, ReasonStreamID)
 		}
 		if len(key) != 16 {
 			return 0, d.src.fail(ReasonStreamIDSize)
@@ -152,9 +152,9 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 		master := idOf(key)
 		pack, err := d.blob()
 		if err != nil {
-			return 0, d.short(err, ReasonStreamPack)
+			return 0, d.truncated(err, ReasonStreamPack)
 		}
-		ok, empty := checkPack(pack, d.Deep)
+		ok, empty := checkListpack(pack, d.Deep)
 		if !ok && d.Deep {
 			pack, ok = d.recount(pack)
 		}
@@ -164,7 +164,7 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 		case empty:
 			return 0, d.src.fail(ReasonStreamEmptyPack)
 		case i > 0 && !last.Less(master):
-			return 0, d.src.fail(ReasonStreamPackTwice)
+			return 0, d.src.fail(ReasonStreamDuplicatePack)
 		}
 		last = master
 		if err := v.StreamPack(master, pack); err != nil {
@@ -174,8 +174,8 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 	return n, nil
 }
 
-// validEntries says whether a well-formed listpack has entries of a stream. Redis can leave a pack with nothing but
-// deleted ones.
+// validEntries reports whether a well-formed listpack holds valid stream entries. In files, a listpack with only
+// deleted entries is accepted, because Redis can produce one.
 func (d *Decoder) validEntries(pack []byte) bool {
 	if !streampack.Valid(pack) {
 		return false
@@ -184,29 +184,30 @@ func (d *Decoder) validEntries(pack []byte) bool {
 	return live > 0 || !d.strict
 }
 
-// recount repairs a listpack of which no more is wrong than the number of elements in its header, which streams do not
-// use and Redis does not check in them.
+// recount repairs a listpack whose only defect is the element count in its header. Streams do not use that count, and
+// Redis does not check it.
 func (d *Decoder) recount(pack []byte) (_ []byte, ok bool) {
 	const count, unknown = 4, 1<<16 - 1
-	if ok, _ := checkPack(pack, false); !ok {
+	if ok, _ := checkListpack(pack, false); !ok {
 		return pack, false
 	}
-	d.keep = append(d.keep[:0], pack...)
-	binary.LittleEndian.PutUint16(d.keep[count:], unknown)
-	if ok, _ := checkPack(d.keep, true); !ok {
+	d.saved = append(d.saved[:0], pack...)
+	binary.LittleEndian.PutUint16(d.saved[count:], unknown)
+	if ok, _ := checkListpack(d.saved, true); !ok {
 		return pack, false
 	}
-	binary.LittleEndian.PutUint16(d.keep[count:], uint16(min(listpack.NumElements(d.keep), unknown)))
-	return d.keep, true
+	binary.LittleEndian.PutUint16(d.saved[count:], uint16(min(listpack.NumElements(d.saved), unknown)))
+	return d.saved, true
 }
 
-// pending is the list of what a group has delivered, and of it what is some consumer's.
-type pending map[StreamID]bool
+// pendingList is a group's pending entries list (PEL). An entry maps to true once it has been assigned to a consumer or
+// released.
+type pendingList map[StreamID]bool
 
 func (d *Decoder) streamGroup(t Type, v Visitor, names map[string]bool, added uint64) error {
 	b, err := d.str()
 	if err != nil {
-		return d.short(err, ReasonStreamGroupName)
+		return d.truncated(err, ReasonStreamGroupName)
 	}
 	g := StreamGroup{Name: bytes.Clone(b)}
 	if err := d.numbers(ReasonStreamGroupID, &g.Last.Ms, &g.Last.Seq); err != nil {
@@ -220,12 +221,12 @@ func (d *Decoder) streamGroup(t Type, v Visitor, names map[string]bool, added ui
 		case g.Read == math.MaxUint64:
 		case g.Read > math.MaxInt64:
 			return d.src.fail(ReasonStreamRead)
-		case g.Read > added: // XSETID could do that to groups until Redis 8.8
+		case g.Read > added: // before Redis 8.8, XSETID could leave a group in this state
 			g.Read = added
 		}
 	}
 	if names[string(g.Name)] {
-		return d.src.failText(ReasonStreamGroupTwice, string(g.Name))
+		return d.src.failText(ReasonStreamDuplicateGroup, string(g.Name))
 	}
 	names[string(g.Name)] = true
 	if err := v.StreamGroup(g); err != nil {
@@ -261,7 +262,7 @@ func (d *Decoder) streamGroup(t Type, v Visitor, names map[string]bool, added ui
 }
 
 // streamReleased reads the pending entries that belong to no consumer (XNACK).
-func (d *Decoder) streamReleased(v Visitor, pel pending) error {
+func (d *Decoder) streamReleased(v Visitor, pel pendingList) error {
 	size, err := d.count(ReasonStreamReleasedSize)
 	if err != nil {
 		return err
@@ -269,10 +270,10 @@ func (d *Decoder) streamReleased(v Visitor, pel pending) error {
 	for ; size > 0; size-- {
 		id, err := d.streamID()
 		if err != nil {
-			return d.short(err, ReasonStreamReleased)
+			return d.truncated(err, ReasonStreamReleased)
 		}
-		switch owned, there := pel[id]; {
-		case !there:
+		switch owned, exists := pel[id]; {
+		case !exists:
 			return d.src.fail(ReasonStreamReleasedMissing)
 		case owned:
 			return d.src.fail(ReasonStreamReleasedOwned)
@@ -285,16 +286,16 @@ func (d *Decoder) streamReleased(v Visitor, pel pending) error {
 	return nil
 }
 
-func (d *Decoder) streamPEL(v Visitor) (p pending, err error) {
+func (d *Decoder) streamPEL(v Visitor) (p pendingList, err error) {
 	size, err := d.count(ReasonStreamPELSize)
 	if err != nil {
 		return p, err
 	}
-	p = pending{}
+	p = pendingList{}
 	for ; size > 0; size-- {
 		id, err := d.streamID()
 		if err != nil {
-			return p, d.short(err, ReasonStreamPELID)
+			return p, d.truncated(err, ReasonStreamPELID)
 		}
 		delivered, err := d.timeMs(ReasonStreamPELEntry)
 		if err != nil {
@@ -304,8 +305,8 @@ func (d *Decoder) streamPEL(v Visitor) (p pending, err error) {
 		if err := d.numbers(ReasonStreamPELEntry, &count); err != nil {
 			return p, err
 		}
-		if _, there := p[id]; there {
-			return p, d.src.fail(ReasonStreamPELTwice)
+		if _, exists := p[id]; exists {
+			return p, d.src.fail(ReasonStreamDuplicatePEL)
 		}
 		p[id] = false
 		if err := v.StreamPending(id, delivered, count); err != nil {
@@ -315,13 +316,13 @@ func (d *Decoder) streamPEL(v Visitor) (p pending, err error) {
 	return p, nil
 }
 
-func (d *Decoder) streamConsumer(t Type, v Visitor, pel pending, names map[string]bool) error {
+func (d *Decoder) streamConsumer(t Type, v Visitor, pel pendingList, names map[string]bool) error {
 	b, err := d.str()
 	if err != nil {
-		return d.short(err, ReasonStreamConsumerName)
+		return d.truncated(err, ReasonStreamConsumerName)
 	}
 	if names[string(b)] {
-		return d.src.fail(ReasonStreamConsumerTwice)
+		return d.src.fail(ReasonStreamDuplicateConsumer)
 	}
 	c := StreamConsumer{Name: bytes.Clone(b)}
 	names[string(b)] = true
@@ -344,10 +345,10 @@ func (d *Decoder) streamConsumer(t Type, v Visitor, pel pending, names map[strin
 	for ; size > 0; size-- {
 		id, err := d.streamID()
 		if err != nil {
-			return d.short(err, ReasonStreamOwned)
+			return d.truncated(err, ReasonStreamOwned)
 		}
-		owned, there := pel[id]
-		if !there {
+		owned, exists := pel[id]
+		if !exists {
 			return d.src.fail(ReasonStreamNotPending)
 		}
 		if owned {

@@ -7,12 +7,11 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// templates are the names of fields that many hashes have in common, by the number that a file gives them. Redis 8.10
-// writes each set of names once, and with the hashes only its number and their values. To a Visitor these are hashes
-// like all others.
+// templates maps template IDs to lists of hash field names. Redis 8.10 writes each list once, and stores only the
+// template ID and the values with each hash. A Visitor sees ordinary hashes.
 type templates map[uint64][][]byte
 
-// template reads a set of names, which stands before all hashes that refer to it.
+// template reads a template definition, which precedes all hashes that refer to it.
 func (r *Reader) template() error {
 	r.doing = DoingReadLen
 	s := &r.dec.src
@@ -24,7 +23,7 @@ func (r *Reader) template() error {
 	if err != nil {
 		return err
 	}
-	if r.rec.templates != nil { // records that were handed out may be decoded right now
+	if r.rec.templates != nil { // copy-on-write: records returned earlier may be being decoded concurrently
 		r.rec.templates, s.templates = nil, maps.Clone(s.templates)
 	}
 	if s.templates == nil {
@@ -34,7 +33,7 @@ func (r *Reader) template() error {
 	return nil
 }
 
-// names reads a number of names and keeps them.
+// names reads a count followed by that many names, and returns copies of the names.
 func (s *source) names() (names [][]byte, err error) {
 	var scratch []byte
 	err = s.skipEach(func() error {
@@ -48,7 +47,7 @@ func (s *source) names() (names [][]byte, err error) {
 	return names, err
 }
 
-// templateNames reads the names of a hash's fields: as a listpack or one by one, or the number of a template.
+// templateNames reads the field names of a hash, which are stored as a listpack, as an array, or as a template ID.
 func (s *source) templateNames(t Type) ([][]byte, error) {
 	const packed, each = 0, 1
 	kind, err := s.count()
@@ -82,9 +81,9 @@ func (s *source) templateOf(id uint64) ([][]byte, error) {
 	return names, nil
 }
 
-// packElementTexts are copies of the elements of a listpack. It says false if that is none, or empty.
+// packElementTexts returns copies of the elements of a listpack. ok is false if the listpack is invalid or empty.
 func packElementTexts(pack []byte) (texts [][]byte, ok bool) {
-	if ok, empty := checkPack(pack, true); !ok || empty {
+	if ok, empty := checkListpack(pack, true); !ok || empty {
 		return nil, false
 	}
 	var digits [20]byte
@@ -94,8 +93,8 @@ func packElementTexts(pack []byte) (texts [][]byte, ok bool) {
 	return texts, true
 }
 
-// templateHash decodes a hash whose names are apart from its values. These are a listpack, which begins with the number
-// of the template, or follow each other.
+// templateHash decodes a hash whose field names are stored separately from its values. The values are either
+// consecutive strings, or a listpack whose first element is the template ID.
 func (d *Decoder) templateHash(t Type, v Visitor) error {
 	var names [][]byte
 	var err error
@@ -147,7 +146,7 @@ func (d *Decoder) templateFields(names [][]byte, v Visitor, next func() ([]byte,
 	return nil
 }
 
-// skipTemplateHash passes over such a hash.
+// skipTemplateHash skips a hash of the form that templateHash decodes.
 func (s *source) skipTemplateHash(t Type) error {
 	if t == TypeHashPackTemplateRef {
 		return s.skipString()

@@ -2,58 +2,57 @@ package rdb
 
 import "vermilion/internal/storage/streampack"
 
-// Visitor gets one value, part by part. Slices are valid during the call only.
+// Visitor receives one value, piece by piece. Slices are valid only during the call.
 //
-// If a method returns an error, or a later part of the value is damaged, decoding ends and the value is void: what was
-// built from its first parts must be dropped. An ErrDuplicate or a Reason becomes the reason of the Error that Decoder
-// and Reader return.
+// If a method returns an error, or a later piece of the value is corrupt, decoding stops and the Visitor must discard
+// what it has built. If the error is ErrDuplicate or a Reason, Decoder and Reader report it as the reason of an *Error.
 //
-// Embed Ignore to implement only what matters.
+// Embed Ignore to implement only some of the methods.
 type Visitor interface {
-	// Text gets a string.
+	// Text receives a string value.
 	Text(b []byte) error
 
-	// Listpack gets a whole hash (field, value ...), set, or sorted set (member, score ..., in order), or one listpack
-	// of a list, of which a list has one or more. It has an element.
+	// Listpack receives a non-empty listpack. It is a whole hash (field, value, ...), a whole set, a whole sorted set
+	// (member, score, ..., in order), or one of the nodes of a list.
 	Listpack(pack []byte) error
 
-	// ExpiringPack gets a whole hash with fields that expire: field, value, time (unix, in ms, or 0 for never) ..., the
-	// earliest time first. EachExpiring takes it apart.
+	// ExpiringPack receives a whole hash with field expiry, as a listpack of (field, value, expiry) tuples ordered by
+	// expiry. Expiry times are in Unix ms, and 0 means none. Use EachExpiring to iterate over the tuples.
 	ExpiringPack(pack []byte) error
 
-	// Intset gets a whole set.
+	// Intset receives a whole set of integers.
 	Intset(set []byte) error
 
-	// Elements says that about n elements of a list, members of a set or a sorted set, or fields of a hash follow. n is
-	// what the input claims, no more than it has room for as far as is known, and 0 if it claims nothing.
+	// Elements announces about n list elements, set or sorted set members, or hash fields. n is only a hint: it is the
+	// count stated in the input, capped by the size of the available input, or 0 if the input states none.
 	Elements(n int) error
 
-	// Element gets an element of a list or a member of a set. A set's members are not checked for duplicates: that is
-	// left to the Visitor, which returns ErrDuplicate, as for Member and Field.
+	// Element receives a list element or a set member. The Visitor must detect duplicate set members and return
+	// ErrDuplicate. The same applies to Member and Field.
 	Element(b []byte) error
 
-	// Member gets a member of a sorted set. The score is a number. Members come in any order.
+	// Member receives a member of a sorted set. The score is never NaN. Members may arrive in any order.
 	Member(member []byte, score float64) error
 
-	// Field gets a field of a hash, and when it expires: a unix time in ms, or 0 for never. It also gets a member of a
-	// set whose members may expire, without a value.
+	// Field receives a hash field and its expiry time in Unix ms, or 0 for none. It also receives the members of a set
+	// with member expiry, with a nil value.
 	Field(name, value []byte, expireMs int64) error
 
 	StreamVisitor
 	ArrayVisitor
 
-	// Module gets a value of a type that is or was a module of Redis, and reads as much of it as it likes.
+	// Module receives a value of a module type. Fields that it does not read are skipped.
 	Module(m *Module) error
 }
 
-// StreamID is the ID of an entry of a stream.
+// StreamID is the ID of a stream entry.
 type StreamID = streampack.ID
 
-// StreamInfo is what a stream is beside its entries.
+// StreamInfo is the metadata of a stream.
 type StreamInfo struct {
-	Length     uint64 // entries
+	Length     uint64 // number of entries
 	Last       StreamID
-	Old        bool // of Redis 5 or 6, whose files have nothing of the rest, nor StreamGroup.Read
+	Old        bool // written by Redis 5 or 6, which store neither the following fields nor StreamGroup.Read
 	First      StreamID
 	MaxDeleted StreamID
 	Added      uint64 // entries ever added
@@ -62,106 +61,107 @@ type StreamInfo struct {
 // StreamGroup is a consumer group.
 type StreamGroup struct {
 	Name []byte
-	Last StreamID // the last that was delivered
-	Read uint64   // entries read, the largest uint64 if that isn't known
+	Last StreamID // the last delivered ID
+	Read uint64   // number of entries read; math.MaxUint64 if unknown
 }
 
 // StreamConsumer is a consumer of a group.
 type StreamConsumer struct {
 	Name     []byte
-	SeenMs   int64 // unix time
-	ActiveMs int64 // unix time; before Redis 7.2 the same as SeenMs, which then is the best guess
+	SeenMs   int64 // Unix ms
+	ActiveMs int64 // Unix ms; set to SeenMs for files from before Redis 7.2
 }
 
-// StreamIdempotency is what a stream remembers of producers that add entries with idempotent IDs.
+// StreamIdempotency is a stream's idempotent producer (IDMP) state.
 type StreamIdempotency struct {
-	Seconds    int // for how long
-	Entries    int // of each producer
+	Seconds    int // how long records are retained
+	Entries    int // maximum number of records per producer
 	Records    []ProducerRecord
-	Added      uint64 // entries ever added so
-	Duplicates uint64 // that were not added, because they were there
+	Added      uint64 // entries ever added with an idempotent ID
+	Duplicates uint64 // additions that were rejected as duplicates
 }
 
-// ProducerRecord is an entry that a producer has added. Those of a producer follow each other, the oldest first.
+// ProducerRecord maps a producer's idempotent ID to a stream entry. The records of one producer are consecutive, oldest
+// first.
 type ProducerRecord struct {
 	Producer, IID []byte
 	ID            StreamID
 }
 
-// StreamVisitor gets a stream:
+// StreamVisitor receives a stream, in this order:
 //
 //	StreamPack ... StreamInfo
 //	{StreamGroup StreamPending ... {StreamConsumer StreamOwned ...} ... StreamReleased ...} ...
 //	StreamIdempotency
 type StreamVisitor interface {
-	// StreamPack gets a listpack of entries, whose IDs are relative to master. Masters ascend.
+	// StreamPack receives a listpack of entries whose IDs are relative to master. Master IDs are ascending.
 	StreamPack(master StreamID, pack []byte) error
 	StreamInfo(info StreamInfo) error
 	StreamGroup(g StreamGroup) error
-	// StreamPending gets an entry of the group's list of what was delivered and not acknowledged: when that was last
-	// (unix time) and how often.
+	// StreamPending receives an entry of the group's pending entries list (PEL), with its last delivery time in Unix ms
+	// and its delivery count.
 	StreamPending(id StreamID, deliveredMs int64, count uint64) error
 	StreamConsumer(c StreamConsumer) error
-	// StreamOwned gets an entry of the group's list that is this consumer's.
+	// StreamOwned receives a PEL entry that belongs to the current consumer.
 	StreamOwned(id StreamID) error
-	// StreamReleased gets an entry of the group's list that belongs to no consumer, in the order of their release.
+	// StreamReleased receives a PEL entry that belongs to no consumer. Entries arrive in the order of their release.
 	StreamReleased(id StreamID) error
-	// StreamIdempotency is not called for streams of before Redis 8.6. What it gets is the visitor's.
+	// StreamIdempotency is not called for streams written before Redis 8.6. The Visitor may retain i.
 	StreamIdempotency(i StreamIdempotency) error
 }
 
-// Ignore is a Visitor that ignores everything.
+// Ignore is a Visitor whose methods do nothing.
 type Ignore struct{}
 
 var _ Visitor = Ignore{}
 
-// Text ignores a string.
+// Text does nothing.
 func (Ignore) Text([]byte) error { return nil }
 
-// Listpack ignores a listpack.
+// Listpack does nothing.
 func (Ignore) Listpack([]byte) error { return nil }
 
-// ExpiringPack ignores a listpack.
+// ExpiringPack does nothing.
 func (Ignore) ExpiringPack([]byte) error { return nil }
 
-// Intset ignores an intset.
+// Intset does nothing.
 func (Ignore) Intset([]byte) error { return nil }
 
-// Elements ignores a number.
+// Elements does nothing.
 func (Ignore) Elements(int) error { return nil }
 
-// Element ignores an element.
+// Element does nothing.
 func (Ignore) Element([]byte) error { return nil }
 
-// Member ignores a member.
+// Member does nothing.
 func (Ignore) Member([]byte, float64) error { return nil }
 
-// Field ignores a field.
+// Field does nothing.
 func (Ignore) Field([]byte, []byte, int64) error { return nil }
 
-// Module ignores a module's value.
+// Module does nothing.
 func (Ignore) Module(*Module) error { return nil }
 
-// StreamPack ignores entries.
+// StreamPack does nothing.
 func (Ignore) StreamPack(StreamID, []byte) error { return nil }
 
-// StreamInfo ignores what a stream is.
+// StreamInfo does nothing.
 func (Ignore) StreamInfo(StreamInfo) error { return nil }
 
-// StreamGroup ignores a group.
+// StreamGroup does nothing.
 func (Ignore) StreamGroup(StreamGroup) error { return nil }
 
-// StreamPending ignores a pending entry.
+// StreamPending does nothing.
 func (Ignore) StreamPending(StreamID, int64, uint64) error { return nil }
 
-// StreamConsumer ignores a consumer.
+// StreamConsumer does nothing.
 func (Ignore) StreamConsumer(StreamConsumer) error { return nil }
 
-// StreamOwned ignores a consumer's pending entry.
+// StreamOwned does nothing.
 func (Ignore) StreamOwned(StreamID) error { return nil }
 
-// StreamReleased ignores a released entry.
+// StreamReleased does nothing.
 func (Ignore) StreamReleased(StreamID) error { return nil }
 
-// StreamIdempotency ignores what a stream remembers.
+// StreamIdempotency does nothing.
 func (Ignore) StreamIdempotency(StreamIdempotency) error { return nil }

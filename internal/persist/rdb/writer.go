@@ -14,39 +14,40 @@ import (
 )
 
 const (
-	flushSize   = 64 << 10 // what a Writer gathers before it writes
-	compressMin = 20       // a string of more bytes is compressed
-	compressWin = 4        // if that makes it so many bytes smaller, at least
-	intTextMax  = 11       // a text that long may be a 32-bit integer
+	flushSize         = 64 << 10 // bytes that a Writer buffers before it flushes
+	compressMin       = 20       // only strings longer than this are compressed
+	compressMinSaving = 4        // minimum number of bytes that compression must save
+	intTextMax        = 11       // maximum length of a 32-bit integer in decimal
 )
 
-// WriteOptions say how a file is written.
+// WriteOptions configures a Writer.
 type WriteOptions struct {
-	Version    int  // of the format: VersionMin to Version, or VersionValkey; 0 stands for Version
-	Compress   bool // strings, if it helps (rdbcompression)
-	NoChecksum bool // end with 0 instead of a checksum (rdbchecksum no)
+	Version    int  // format version: VersionMin to Version, or VersionValkey; 0 means Version
+	Compress   bool // compress strings with LZF where that saves space (rdbcompression)
+	NoChecksum bool // write 0 instead of the checksum (rdbchecksum no)
 }
 
-// Writer writes a file, or values alone. A file is, in this order,
+// Writer writes an RDB file or individual values. A file is written with these calls:
 //
 //	Header Aux ... Function ... {SelectDB {Key value} ...} ... End
 //
-// and a value, by its type,
+// The calls for a value depend on its type:
 //
 //	TypeString       String or Int
-//	TypeQuicklist2   Len(nodes) then for each PackedNode or PlainNode
+//	TypeQuicklist2   Len(nodes), then PackedNode or PlainNode for each node
 //	TypeSetIntset    Blob(intset)
 //	TypeSetListpack, TypeHashListpack, TypeZSetListpack   Blob(listpack)
-//	TypeSet          Len(members) then for each String
-//	TypeHash         Len(fields) then for each String String
-//	TypeZSet2        Len(members) then for each String Score, the highest first as Redis does
-//	TypeStream2      Len(packs) then for each PackedEntries; Len of what a StreamInfo has; Len(groups) then for each
-//	                 String Len(last ms) Len(last seq) Len(read)
-//	                 Len(pending) then for each ID TimeMs Len(count)
-//	                 Len(consumers) then for each String TimeMs Len(pending) then for each of these ID
+//	TypeSet          Len(members), then String for each member
+//	TypeHash         Len(fields), then String String for each field
+//	TypeZSet2        Len(members), then String Score for each member, highest score first as in Redis
+//	TypeStream2      Len(listpacks), then PackedEntries for each; Len for each number in StreamInfo;
+//	                 Len(groups), then for each group:
+//	                   String Len(last ms) Len(last seq) Len(read)
+//	                   Len(pending), then ID TimeMs Len(count) for each entry
+//	                   Len(consumers), then for each: String TimeMs Len(pending), and ID for each entry
 //
-// Each of these calls may come when it suits, with other work in between; none allocates once the buffer has grown. The
-// first error of the output is kept, and the calls after it do nothing.
+// The caller may do other work between calls. No call allocates once the buffer has grown. The first output error is
+// sticky, and nothing is written to the output after it.
 type Writer struct {
 	out     io.Writer
 	opt     WriteOptions
@@ -58,10 +59,10 @@ type Writer struct {
 	packed  []byte
 
 	drafting bool
-	long     []longString // in buf
+	long     []longString // strings in buf whose compression is deferred
 }
 
-// NewWriter returns a writer to out. With out nil everything stays in a buffer: see Take.
+// NewWriter returns a Writer that writes to out. If out is nil, all data stays in the buffer; see Take.
 func NewWriter(out io.Writer, o WriteOptions) *Writer {
 	if o.Version == 0 {
 		o.Version = Version
@@ -69,30 +70,30 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 	return &Writer{out: out, opt: o}
 }
 
-// Append makes a writer without an output append to b from now on, whose bytes it keeps.
+// Append makes a Writer without an output append to b from now on.
 func (w *Writer) Append(b []byte) { w.buf = b }
 
-// Take returns the buffer of a writer without an output, and forgets it.
+// Take returns the buffer of a Writer without an output. The Writer continues with an empty buffer.
 func (w *Writer) Take() []byte {
 	b := w.buf
 	w.buf = nil
 	return b
 }
 
-// Err is the first error of the output.
+// Err returns the first output error.
 func (w *Writer) Err() error { return w.err }
 
-// Size is how many bytes were written, flushed or not.
+// Size returns the number of bytes written, including buffered ones.
 func (w *Writer) Size() int64 { return w.flushed + int64(len(w.buf)) }
 
-// room flushes the buffer if it is full.
-func (w *Writer) room() {
+// flushIfFull flushes the buffer if it has reached flushSize.
+func (w *Writer) flushIfFull() {
 	if len(w.buf) >= flushSize && w.out != nil {
 		w.Flush()
 	}
 }
 
-// Flush writes what waits in the buffer.
+// Flush writes the buffered data to the output.
 func (w *Writer) Flush() error {
 	if w.out == nil || len(w.buf) == 0 {
 		return w.err
@@ -106,31 +107,31 @@ func (w *Writer) Flush() error {
 	w.flushed += int64(len(w.buf))
 	w.buf = w.buf[:0]
 	if cap(w.buf) > 4*flushSize {
-		w.buf = nil // after a large string
+		w.buf = nil // release the memory after a large string
 	}
 	return w.err
 }
 
-// Info is what a file says of itself in aux fields.
+// Info is the metadata stored in a file, mostly as auxiliary fields.
 type Info struct {
-	Server  string // that writes it: redis or valkey; "": redis
-	Version string // of that server
-	Ctime   int64  // unix time in seconds
+	Server  string // "redis" or "valkey"; "" means "redis"
+	Version string // version of that server
+	Ctime   int64  // Unix time in seconds
 	UsedMem int64
-	// Of a server that has or may have replicas:
+	// If Repl is true, the following replication fields are written.
 	Repl       bool
 	ReplDB     int    // repl-stream-db
 	ReplID     string // repl-id
 	ReplOffset int64  // repl-offset
 	AOFBase    bool   // aof-base
 
-	Functions []string // the libraries, as Function writes them
-	Indexes   []string // what AuxIndex has, for each search index
+	Functions []string // source code of the function libraries
+	Indexes   []string // one AuxIndex value for each search index
 
-	Links iter.Seq[[]byte] // what AuxLinks has: for the end of the file; may be nil
+	Links iter.Seq[[]byte] // the AuxLinks values, written at the end of the file; may be nil
 }
 
-// Header writes what a file begins with: up to the keys.
+// Header writes the start of a file: the magic string, the auxiliary fields and the function libraries.
 func (w *Writer) Header(i Info) {
 	w.buf = append(w.buf, magic(w.opt.Version)...)
 	w.Aux(cmp.Or(i.Server, "redis")+"-ver", i.Version)
@@ -155,21 +156,21 @@ func (w *Writer) Header(i Info) {
 	}
 }
 
-// AuxIndex is the aux field with the commands that make a search index. Servers that do not know it read over it.
+// AuxIndex is the auxiliary field that holds the commands that create a search index. Other servers ignore it.
 const AuxIndex = "search-index"
 
-// AuxLinks is the aux field with a part of the links between the vectors of a search index, or of its lists of words.
-// There may be many of them, behind the keys.
+// AuxLinks is the auxiliary field that holds a chunk of a search index's HNSW graph or posting lists. Any number of
+// these fields may follow the keys.
 const AuxLinks = "search-links"
 
-// Links writes an AuxLinks.
+// Links writes an AuxLinks field.
 func (w *Writer) Links(part []byte) {
 	w.buf = append(w.buf, opAux)
 	w.String([]byte(AuxLinks))
 	w.Blob(part)
 }
 
-// magic is what a file of a version begins with.
+// magic returns the header string for a format version.
 func magic(version int) string {
 	if version >= VersionValkey {
 		return fmt.Sprintf("%s%03d", valkeyMagic, version)
@@ -177,13 +178,14 @@ func magic(version int) string {
 	return fmt.Sprintf("%s%04d", redisMagic, version)
 }
 
-// WrittenFile is a complete file that can still be changed.
+// WrittenFile is a complete RDB file that can still be modified.
 type WrittenFile interface {
 	io.ReaderAt
 	io.WriteSeeker
 }
 
-// SetVersion has a file say that it is of another version, and corrects its checksum.
+// SetVersion overwrites the format version in the header of f. It patches the checksum without rereading the file,
+// using the linearity of the CRC.
 func SetVersion(f WrittenFile, version int) error {
 	end, err := f.Seek(-checksumSize, io.SeekEnd)
 	if err != nil {
@@ -210,7 +212,7 @@ func SetVersion(f WrittenFile, version int) error {
 	return err
 }
 
-// Aux writes an aux field.
+// Aux writes an auxiliary field.
 func (w *Writer) Aux(name, value string) {
 	w.buf = append(w.buf, opAux)
 	w.String([]byte(name))
@@ -223,13 +225,13 @@ func (w *Writer) auxInt(name string, n int64) {
 	w.Int(n)
 }
 
-// Function writes a library of functions.
+// Function writes a function library.
 func (w *Writer) Function(code []byte) {
 	w.buf = append(w.buf, opFunction)
 	w.String(code)
 }
 
-// SelectDB says in which database the following keys are, of which there are so many, so many of which expire.
+// SelectDB selects the database for the following keys, and writes its number of keys and of keys with an expiry.
 func (w *Writer) SelectDB(db int, keys, expires uint64) {
 	w.ReselectDB(db)
 	w.buf = append(w.buf, opResizeDB)
@@ -237,27 +239,27 @@ func (w *Writer) SelectDB(db int, keys, expires uint64) {
 	w.Len(expires)
 }
 
-// ReselectDB is SelectDB for a database whose size was told before.
+// ReselectDB selects a database whose size has already been written.
 func (w *Writer) ReselectDB(db int) {
 	w.buf = append(w.buf, opSelectDB)
 	w.Len(uint64(db))
 }
 
-// Key says what is known of a key before its value. Zero values are not "none": use NewKey.
+// Key holds the attributes that precede a value. Its zero value does not mean "no attributes"; use NewKey.
 type Key struct {
 	Name   []byte
 	Type   Type
-	Expire int64 // unix time in ms, -1 for never
-	Idle   int64 // seconds, -1 to leave it out
-	Freq   int   // 0 to 255, -1 to leave it out
+	Expire int64 // Unix ms, or -1 for no expiry
+	Idle   int64 // LRU idle time in seconds, or -1 to omit
+	Freq   int   // LFU counter from 0 to 255, or -1 to omit
 
-	Spared bool // it must not be evicted; servers before Redis 8.12 refuse a file that says so
+	NoEvict bool // exempt from eviction; servers before Redis 8.12 reject a file with this attribute
 }
 
-// NewKey is a key that does not expire, without idle time and frequency.
+// NewKey returns a Key without expiry, idle time or frequency.
 func NewKey(name []byte, t Type) Key { return Key{Name: name, Type: t, Expire: -1, Idle: -1, Freq: -1} }
 
-// Key begins a key. Its value must follow.
+// Key writes the attributes, type and name of a key. Its value must follow.
 func (w *Writer) Key(k Key) {
 	if k.Expire != -1 {
 		w.buf = binary.LittleEndian.AppendUint64(append(w.buf, opExpireTimeMs), uint64(k.Expire))
@@ -269,23 +271,23 @@ func (w *Writer) Key(k Key) {
 	if k.Freq != -1 {
 		w.buf = append(w.buf, opFreq, byte(k.Freq))
 	}
-	if k.Spared {
+	if k.NoEvict {
 		w.buf = append(w.buf, opNoEvict)
 	}
 	w.Type(k.Type)
 	w.String(k.Name)
 }
 
-// Type writes a type alone, as a payload of DUMP begins.
+// Type writes only a type byte, as at the start of a DUMP payload.
 func (w *Writer) Type(t Type) { w.buf = append(w.buf, t.Byte()) }
 
-// Len writes a number of things.
+// Len writes n in the length encoding.
 func (w *Writer) Len(n uint64) {
 	w.buf = appendLen(w.buf, n)
-	w.room()
+	w.flushIfFull()
 }
 
-// appendLen appends a length to b.
+// appendLen appends n to b in the length encoding.
 func appendLen(b []byte, n uint64) []byte {
 	switch {
 	case n < 1<<6:
@@ -298,28 +300,29 @@ func appendLen(b []byte, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, len64Bit), n)
 }
 
-// String writes a string: as an integer if it is the text of one of 32 bits, compressed if that helps.
+// String writes a string. It uses the integer encoding if b is a 32-bit integer in decimal, and compression if that
+// saves space.
 func (w *Writer) String(b []byte) {
 	if len(b) <= intTextMax {
-		if n, ok := num.ParseInt(b); ok && w.small(n) {
-			w.room()
+		if n, ok := num.ParseInt(b); ok && w.encodeInt(n) {
+			w.flushIfFull()
 			return
 		}
 	}
 	w.Blob(b)
 }
 
-// Int writes the text of an integer as a string.
+// Int writes the decimal form of n as a string.
 func (w *Writer) Int(n int64) {
-	if !w.small(n) {
+	if !w.encodeInt(n) {
 		w.buf = appendLen(w.buf, uint64(num.Len(n)))
 		w.buf = num.AppendInt(w.buf, n)
 	}
-	w.room()
+	w.flushIfFull()
 }
 
-// small writes an integer of up to 32 bits.
-func (w *Writer) small(n int64) bool {
+// encodeInt writes n in the integer encoding if it fits in 32 bits, and reports whether it did.
+func (w *Writer) encodeInt(n int64) bool {
 	switch {
 	case n == int64(int8(n)):
 		w.buf = append(w.buf, lenEnc|encInt8, byte(n))
@@ -333,11 +336,12 @@ func (w *Writer) small(n int64) bool {
 	return true
 }
 
-// Blob writes a string that is no integer, such as a listpack: compressed if that helps.
+// Blob writes a string, such as a listpack, without trying the integer encoding. It uses compression if that saves
+// space.
 func (w *Writer) Blob(b []byte) {
 	compress := w.opt.Compress && len(b) > compressMin && len(b) <= math.MaxInt32
 	if compress && !w.drafting && w.compressed(b) {
-		w.room()
+		w.flushIfFull()
 		return
 	}
 	at := len(w.buf)
@@ -346,15 +350,15 @@ func (w *Writer) Blob(b []byte) {
 		w.long = append(w.long, longString{at, len(w.buf), len(w.buf) + len(b)})
 	}
 	if len(b) > flushSize && w.out != nil {
-		w.direct(b)
+		w.writeDirect(b)
 		return
 	}
 	w.buf = append(w.buf, b...)
-	w.room()
+	w.flushIfFull()
 }
 
 func (w *Writer) compressed(b []byte) bool {
-	packed, ok := w.lzf.compress(w.packed[:0], b, len(b)-compressWin)
+	packed, ok := w.lzf.compress(w.packed[:0], b, len(b)-compressMinSaving)
 	w.packed = packed
 	if !ok {
 		return false
@@ -369,8 +373,8 @@ func (w *Writer) compressed(b []byte) bool {
 	return true
 }
 
-// direct writes a long string past the buffer.
-func (w *Writer) direct(b []byte) {
+// writeDirect writes a long string to the output, bypassing the buffer.
+func (w *Writer) writeDirect(b []byte) {
 	if w.Flush() != nil {
 		return
 	}
@@ -381,32 +385,32 @@ func (w *Writer) direct(b []byte) {
 	w.flushed += int64(len(b))
 }
 
-// Score writes the score of a member of a sorted set.
+// Score writes a sorted set score as a binary double.
 func (w *Writer) Score(f float64) {
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, math.Float64bits(f))
-	w.room()
+	w.flushIfFull()
 }
 
-// PackedNode writes a listpack of a list.
+// PackedNode writes a list node that is a listpack.
 func (w *Writer) PackedNode(pack []byte) {
 	w.Len(nodePacked)
 	w.Blob(pack)
 }
 
-// PlainNode writes an element of a list that is too large for a listpack.
+// PlainNode writes a list node that is a single large element.
 func (w *Writer) PlainNode(b []byte) {
 	w.Len(nodePlain)
 	w.Blob(b)
 }
 
-// PackedEntries writes a listpack of a stream.
+// PackedEntries writes a stream listpack and its master ID.
 func (w *Writer) PackedEntries(master StreamID, pack []byte) {
 	w.buf = appendLen(w.buf, 16)
 	w.ID(master)
 	w.Blob(pack)
 }
 
-// ID writes the ID of an entry of a stream.
+// ID writes a stream ID.
 func (w *Writer) ID(id StreamID) {
 	w.buf = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(w.buf, id.Ms), id.Seq)
 }
@@ -414,10 +418,10 @@ func (w *Writer) ID(id StreamID) {
 // TimeMs writes a Unix time in milliseconds.
 func (w *Writer) TimeMs(ms int64) {
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(ms))
-	w.room()
+	w.flushIfFull()
 }
 
-// End writes what a file ends with and flushes it.
+// End writes the EOF opcode and the checksum, and flushes the buffer.
 func (w *Writer) End() error {
 	w.buf = append(w.buf, opEOF)
 	sum := w.sum

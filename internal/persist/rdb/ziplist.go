@@ -8,17 +8,17 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// ziplist walks a ziplist, the compact list of Redis 2.2 to 6.2:
+// ziplist is an iterator over a ziplist, the compact list encoding of Redis 2.2 to 6.2:
 //
-//	[bytes u32][tail u32][count u16] {[size of the one before][encoding][content]} ... FF
+//	[bytes u32][tail u32][count u16] {[size of previous entry][encoding][content]} ... FF
 //
-// It trusts nothing: next fails at the first thing that is wrong.
+// The input is untrusted, and next fails at the first defect.
 type ziplist struct {
-	b      []byte
-	pos    int
-	before int // size of the entry before
-	last   int // where it begins
-	count  int
+	b        []byte
+	pos      int
+	prevSize int // size of the previous entry
+	last     int // offset of the previous entry
+	count    int
 
 	digits [20]byte
 }
@@ -26,24 +26,24 @@ type ziplist struct {
 const (
 	ziplistHeader  = 10
 	ziplistEnd     = 0xFF
-	ziplistLongLen = 0xFE // the size of the one before follows in four bytes
+	ziplistLongLen = 0xFE // the size of the previous entry follows in four bytes
 )
 
-// open begins a walk and says whether the header is right.
+// open starts iterating over b and reports whether its header is valid.
 func (z *ziplist) open(b []byte) bool {
-	z.b, z.pos, z.before, z.last, z.count = b, ziplistHeader, 0, 0, 0
+	z.b, z.pos, z.prevSize, z.last, z.count = b, ziplistHeader, 0, 0, 0
 	return len(b) > ziplistHeader && uint64(binary.LittleEndian.Uint32(b)) == uint64(len(b)) && b[len(b)-1] == ziplistEnd &&
 		uint64(binary.LittleEndian.Uint32(b[4:])) <= uint64(len(b)-1)
 }
 
-// next returns the next element as text, valid until the next call. At the end done is set. ok is false if the ziplist
-// is damaged.
+// next returns the next element as text, which is valid until the next call. done is true at the end. ok is false if
+// the ziplist is corrupt.
 func (z *ziplist) next() (text []byte, done, ok bool) {
 	if z.pos >= len(z.b) {
 		return nil, false, false
 	}
 	if z.b[z.pos] == ziplistEnd {
-		return nil, true, z.closed()
+		return nil, true, z.matchesHeader()
 	}
 	start, end := z.pos, len(z.b)-1
 	before := int(z.b[start])
@@ -58,19 +58,19 @@ func (z *ziplist) next() (text []byte, done, ok bool) {
 		}
 		before, p = int(long), p+4
 	}
-	if before != z.before || p >= end {
+	if before != z.prevSize || p >= end {
 		return nil, false, false
 	}
 	if text, p, ok = z.content(p, end); !ok {
 		return nil, false, false
 	}
-	z.before, z.last, z.pos = p-start, start, p
+	z.prevSize, z.last, z.pos = p-start, start, p
 	z.count++
 	return text, false, true
 }
 
-// closed says whether the header is right about what was found.
-func (z *ziplist) closed() bool {
+// matchesHeader reports whether the header agrees with the entries that were found.
+func (z *ziplist) matchesHeader() bool {
 	if z.pos != len(z.b)-1 {
 		return false
 	}
@@ -81,7 +81,7 @@ func (z *ziplist) closed() bool {
 	return count == math.MaxUint16 || count == z.count
 }
 
-// content returns the element whose encoding is at p, and where it ends, which is at most end.
+// content returns the element whose encoding byte is at p, and the offset after it, which is at most end.
 func (z *ziplist) content(p, end int) (text []byte, after int, ok bool) {
 	c := z.b[p]
 	if c >= 0xC0 {
@@ -107,7 +107,7 @@ func (z *ziplist) content(p, end int) (text []byte, after int, ok bool) {
 	return z.b[p : p+int(length)], p + int(length), true
 }
 
-// integer is content for an integer.
+// integer is like content for an integer element.
 func (z *ziplist) integer(p, end int) (text []byte, after int, ok bool) {
 	c, n, size := z.b[p], int64(0), 0
 	p++
@@ -136,7 +136,7 @@ func (z *ziplist) integer(p, end int) (text []byte, after int, ok bool) {
 	return num.AppendInt(z.digits[:0], n), p + size, true
 }
 
-// ziplistElements hands over the elements of the next string, a ziplist, and returns how many they are.
+// ziplistElements reads a ziplist, passes its elements to v, and returns their number.
 func (d *Decoder) ziplistElements(v Visitor, r Reason) (n int, err error) {
 	b, err := d.str()
 	if err != nil {
@@ -177,7 +177,7 @@ func (d *Decoder) zsetZiplist(v Visitor) error {
 	})
 }
 
-// ziplistPairs hands over the elements of the next string, a ziplist, two by two.
+// ziplistPairs reads a ziplist and passes its elements to visit in pairs.
 func (d *Decoder) ziplistPairs(v Visitor, r Reason, visit func(a, b []byte) error) error {
 	blob, err := d.str()
 	if err != nil {
@@ -200,22 +200,22 @@ func (d *Decoder) ziplistPairs(v Visitor, r Reason, visit func(a, b []byte) erro
 		case done:
 			return nil
 		}
-		d.keep = append(d.keep[:0], a...)
+		d.saved = append(d.saved[:0], a...)
 		b, done, ok := z.next()
 		if !ok || done {
 			return d.src.fail(r)
 		}
-		if err := visit(d.keep, b); err != nil {
+		if err := visit(d.saved, b); err != nil {
 			return err
 		}
 	}
 }
 
-// hashZipmap decodes a zipmap, the compact hash of Redis 2.0 to 2.4:
+// hashZipmap decodes a zipmap, the compact hash encoding of Redis 2.0 to 2.4:
 //
 //	[count or FE] {[length][field] [length][free][value][free bytes]} ... FF
 //
-// where a length is one byte, or, if it is 254 or more, FE and four bytes.
+// A length is one byte if it is below 254, and otherwise FE followed by four bytes.
 func (d *Decoder) hashZipmap(v Visitor) error {
 	b, err := d.str()
 	if err != nil {
@@ -256,8 +256,8 @@ const (
 	zipmapLong = 0xFE
 )
 
-// zipmapText returns the text whose length is at p, followed by free bytes if it has the byte that counts them, and
-// where that ends: at the end mark or before.
+// zipmapText returns the string whose length is at p, and the offset after it. free is 1 for a value, which has a
+// free-byte count and padding, and 0 for a field. ok is false if the string extends past the end marker.
 func zipmapText(b []byte, p, free int) (text []byte, after int, ok bool) {
 	end := len(b) - 1
 	length, size := uint64(b[p]), 1

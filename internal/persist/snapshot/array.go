@@ -4,28 +4,28 @@ import (
 	"vermilion/internal/types"
 )
 
-// ArrayLast writes where an insertion into an array goes on.
+// ArrayLast writes the index of an array's last insertion.
 func (v valueWriter) ArrayLast(i uint64) { v.w.ArrayLast(i) }
 
-// ArrayValue writes a value of an array.
+// ArrayValue writes an array element.
 func (v valueWriter) ArrayValue(i uint64, value types.ArrayValue) {
 	if n, ok := value.Integer(); ok {
 		v.w.ArrayInteger(i, n)
 	} else if f, ok := value.Float(); ok {
 		v.w.ArrayFloat(i, f)
 	} else {
-		var room [32]byte
-		v.w.ArrayText(i, value.Text(&room))
+		var buf [32]byte
+		v.w.ArrayText(i, value.Text(&buf))
 	}
 }
 
-// ArrayLast has the script set where an insertion goes on.
-func (v valueScript) ArrayLast(i uint64) { v.Last(i) }
+// ArrayLast records the index of an array's last insertion, for ARSEEK.
+func (v valueCommands) ArrayLast(i uint64) { v.Last(i) }
 
-// ArrayValue sets a value of an array.
-func (v valueScript) ArrayValue(i uint64, value types.ArrayValue) {
-	var room [32]byte
-	v.Item(i, value.Text(&room))
+// ArrayValue adds an array element.
+func (v valueCommands) ArrayValue(i uint64, value types.ArrayValue) {
+	var buf [32]byte
+	v.Item(i, value.Text(&buf))
 }
 
 func (b *builder) arrayLimits() types.ArrayLimits {
@@ -36,15 +36,15 @@ func (b *builder) arrayLimits() types.ArrayLimits {
 
 // ArrayLast implements rdb.Visitor.
 func (b *builder) ArrayLast(i uint64) error {
-	b.kept.array = types.NewTempArray(b.a, b.arrayLimits())
-	b.array = &b.kept.array
+	b.storage.array = types.NewTempArray(b.a, b.arrayLimits())
+	b.array = &b.storage.array
 	b.array.SetLast(i)
 	return nil
 }
 
 // ArrayValue implements rdb.Visitor.
 func (b *builder) ArrayValue(i uint64, value []byte) error {
-	if err := b.room(len(value)); err != nil {
+	if err := b.checkCapacity(len(value)); err != nil {
 		return err
 	}
 	b.array.Set(i, value, b.arrayLimits())

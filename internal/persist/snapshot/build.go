@@ -15,27 +15,25 @@ import (
 	"vermilion/internal/types"
 )
 
-// ErrUnsupported is the reason for which a file is refused that has a value of a type which this version has not.
+// ErrUnsupported is returned for a file with content, such as a value type, that this server does not support.
 var ErrUnsupported = errors.New("this version can't load it")
 
-// ErrFull is the reason for which a value is refused that has no room in its shard.
+// ErrFull is returned for a value that does not fit in its shard.
 var ErrFull = errors.New("there is no room for a value in its shard")
 
-// builder is a Visitor that makes a value in an arena of what a decoder finds. It is used for one value after the
-// other:
+// builder is an rdb.Visitor that builds a decoded value in an arena. It is reused for many values. For each one, call
+// begin, run the decoder, and then call add or drop.
 //
-//	begin, the decoder's calls, then add or drop
-//
-// Each kind of value has its own state; the one in use is not nil or empty.
+// Each kind of value has its own fields, and only those of the current kind are set.
 type builder struct {
 	cfg    *config.Config
-	budget *budget.Budget // of RESTORE; nil: no limits
+	budget *budget.Budget // the budget of a RESTORE command; nil for no limit
 
 	a    *arena.Arena
 	kind rdb.Kind
-	text []byte // string: valid until the decoder goes on
+	text []byte // a string value; valid until the decoder continues
 	enc  entry.Encoding
-	root arena.Ref // a value that is complete; 0: not yet
+	root arena.Ref // a complete value, or 0
 	hash *types.TempHash
 	set  *types.TempSet
 	zset *types.TempZSet
@@ -46,9 +44,9 @@ type builder struct {
 	vectors *types.TempVectorSet
 	old     bool // the stream was written by Redis 5 or 6
 
-	object entry.Type // of a value that came as that of a module
+	object entry.Type // the type of a value that was stored as a module value
 
-	kept struct { // what these point to: so a small collection costs the collector nothing
+	storage struct { // backing storage for the pointers above, so that small collections need no heap allocation
 		hash types.TempHash
 		set  types.TempSet
 		zset types.TempZSet
@@ -59,12 +57,12 @@ type builder struct {
 	}
 }
 
-// begin readies the builder for a value in the arena a.
+// begin prepares the builder for a value in the arena a.
 func (b *builder) begin(a *arena.Arena, kind rdb.Kind) {
 	*b = builder{cfg: b.cfg, a: a, kind: kind}
 }
 
-// drop frees what was built.
+// drop frees the partially or fully built value.
 func (b *builder) drop() {
 	switch {
 	case b.root != 0:
@@ -86,15 +84,15 @@ func (b *builder) drop() {
 	}
 }
 
-// room is ErrFull if the shard has no room for size more bytes.
-func (b *builder) room(size int) error {
+// checkCapacity returns ErrFull if the shard cannot hold size more bytes.
+func (b *builder) checkCapacity(size int) error {
 	if size <= entry.MaxLen && b.a.CanAllocFromReserve(size) {
 		return nil
 	}
 	return ErrFull
 }
 
-// add makes the value that of k, which must not exist, and returns the entry.
+// add stores the value under k, which must not exist, and returns the entry.
 func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry.Entry {
 	switch {
 	case b.kind == rdb.KindString:
@@ -127,11 +125,11 @@ func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry
 	return e
 }
 
-// entryTypes are the data types that the kinds of values in a file become. Of a module's value its name tells: see
+// entryTypes maps RDB kinds to data types. The type of a module value depends on its module name instead; see
 // builder.Module.
 var entryTypes = func() (all [rdb.Kinds]entry.Type) {
 	for t, f := range formats {
-		if f.ways != nil {
+		if f.encodings != nil {
 			all[f.kind] = entry.Type(t)
 		}
 	}
@@ -155,12 +153,13 @@ func (b *builder) zsetLimits() types.ZSetLimits {
 // Text implements rdb.Visitor.
 func (b *builder) Text(text []byte) error {
 	b.text = text
-	return b.room(len(text))
+	return b.checkCapacity(len(text))
 }
 
-// Listpack implements rdb.Visitor. What has more elements than the configuration allows is not kept as it is.
+// Listpack implements rdb.Visitor. A listpack with more elements than the configuration allows is converted to the
+// larger encoding.
 func (b *builder) Listpack(pack []byte) error {
-	if err := b.room(len(pack)); err != nil {
+	if err := b.checkCapacity(len(pack)); err != nil {
 		return err
 	}
 	switch b.kind {
@@ -200,7 +199,7 @@ func eachElement(pack []byte, visit func(e []byte) error) error {
 	return nil
 }
 
-// eachPair calls visit for each two elements of a listpack.
+// eachPair calls visit for each pair of consecutive elements in a listpack.
 func eachPair(pack []byte, visit func(x, y []byte) error) error {
 	var xDigits, yDigits [20]byte
 	for pos := listpack.First(pack); pos != listpack.End; {
@@ -217,7 +216,7 @@ func eachPair(pack []byte, visit func(x, y []byte) error) error {
 
 // ExpiringPack implements rdb.Visitor.
 func (b *builder) ExpiringPack(pack []byte) error {
-	if err := b.room(len(pack)); err != nil {
+	if err := b.checkCapacity(len(pack)); err != nil {
 		return err
 	}
 	if listpack.NumElements(pack)/3 > b.cfg.HashMaxListpackEntries {
@@ -229,7 +228,7 @@ func (b *builder) ExpiringPack(pack []byte) error {
 
 // Intset implements rdb.Visitor.
 func (b *builder) Intset(set []byte) error {
-	if err := b.room(len(set)); err != nil {
+	if err := b.checkCapacity(len(set)); err != nil {
 		return err
 	}
 	if intset.Len(set) <= b.cfg.SetMaxIntsetEntries {
@@ -245,8 +244,8 @@ func (b *builder) Intset(set []byte) error {
 	return nil
 }
 
-// Elements implements rdb.Visitor. A set that could be too large for an intset is a hashtable, whatever its members
-// are.
+// Elements implements rdb.Visitor. A set with more members than an intset may have starts as a hash table, regardless
+// of its content.
 func (b *builder) Elements(n int) error {
 	switch {
 	case b.kind != rdb.KindSet:
@@ -259,13 +258,13 @@ func (b *builder) Elements(n int) error {
 }
 
 func (b *builder) newSet(enc entry.Encoding) {
-	b.kept.set = types.NewTempSet(b.a, enc)
-	b.set = &b.kept.set
+	b.storage.set = types.NewTempSet(b.a, enc)
+	b.set = &b.storage.set
 }
 
 // Element implements rdb.Visitor.
 func (b *builder) Element(e []byte) error {
-	if err := b.room(len(e)); err != nil {
+	if err := b.checkCapacity(len(e)); err != nil {
 		return err
 	}
 	if b.kind == rdb.KindList {
@@ -280,20 +279,20 @@ func (b *builder) Element(e []byte) error {
 
 func (b *builder) listToBuild() *types.ListBuilder {
 	if b.list == nil {
-		b.kept.list = types.NewListBuilder(b.a, types.ListFill(b.cfg.ListMaxListpackSize))
-		b.list = &b.kept.list
+		b.storage.list = types.NewListBuilder(b.a, types.ListFill(b.cfg.ListMaxListpackSize))
+		b.list = &b.storage.list
 	}
 	return b.list
 }
 
 // Member implements rdb.Visitor.
 func (b *builder) Member(member []byte, score float64) error {
-	if err := b.room(len(member)); err != nil {
+	if err := b.checkCapacity(len(member)); err != nil {
 		return err
 	}
 	if b.zset == nil {
-		b.kept.zset = types.NewTempZSet(b.a)
-		b.zset = &b.kept.zset
+		b.storage.zset = types.NewTempZSet(b.a)
+		b.zset = &b.storage.zset
 	}
 	if !b.zset.AppendNew(member, score) {
 		return rdb.ErrDuplicate
@@ -303,7 +302,7 @@ func (b *builder) Member(member []byte, score float64) error {
 
 // Field implements rdb.Visitor.
 func (b *builder) Field(name, value []byte, expireMs int64) error {
-	if err := b.room(len(name) + len(value)); err != nil {
+	if err := b.checkCapacity(len(name) + len(value)); err != nil {
 		return err
 	}
 	if b.kind == rdb.KindSet {
@@ -313,8 +312,8 @@ func (b *builder) Field(name, value []byte, expireMs int64) error {
 		return nil
 	}
 	if b.hash == nil {
-		b.kept.hash = types.NewTempHash(b.a)
-		b.hash = &b.kept.hash
+		b.storage.hash = types.NewTempHash(b.a)
+		b.hash = &b.storage.hash
 	}
 	pair := [2][]byte{name, value}
 	b.hash.Prepare(pair[:], b.hashLimits())
@@ -324,14 +323,15 @@ func (b *builder) Field(name, value []byte, expireMs int64) error {
 	return nil
 }
 
-// Restored is a value that was made of a payload of DUMP and belongs to no key yet. It ends with Add or Drop.
+// Restored is a value decoded from a DUMP payload that does not belong to a key yet. The caller must call either Add or
+// Drop.
 type Restored struct {
 	build   builder
 	decoder rdb.Decoder
 }
 
-// Restore makes a value in the arena a, whose shard must be locked, of what rdb.VerifyPayload returned. longestBitmap
-// is that of [rdb.Decoder]. b is charged for values that take much more memory than their payload.
+// Restore decodes a value returned by rdb.VerifyPayload into the arena a, whose shard must be locked. longestBitmap
+// sets [rdb.Decoder.LongestBitmap]. Values that take much more memory than their payload are charged to b.
 func Restore(
 	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
 ) (*Restored, error) {
@@ -349,7 +349,7 @@ func Restore(
 	return r, nil
 }
 
-// Add makes the value that of k, which must not exist, and returns the entry.
+// Add stores the value under k, which must not exist, and returns the entry.
 func (r *Restored) Add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry.Entry {
 	return r.build.add(w, db, k)
 }
@@ -357,5 +357,5 @@ func (r *Restored) Add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entr
 // Drop frees the value.
 func (r *Restored) Drop() { r.build.drop() }
 
-// Sanitized is the number of blobs in the value that were walked from end to end.
+// Sanitized returns the number of blobs in the value that were fully validated.
 func (r *Restored) Sanitized() int64 { return r.decoder.Sanitized }

@@ -14,51 +14,51 @@ import (
 	"vermilion/internal/types"
 )
 
-// Script writes keys as the commands that make them, the base of an AOF with aof-use-rdb-preamble no. It does for
-// commands what Saver does for an RDB stream, by the same rules.
-type Script struct {
-	valueScript // the large value that is being written; the walker's
+// CommandSaver encodes a snapshot as the commands that recreate it. This is the format of an AOF base file with
+// aof-use-rdb-preamble no. CommandSaver follows the same concurrency rules as Saver.
+type CommandSaver struct {
+	valueCommands // encodes the current large value; used only by the walker
 
 	space   *keyspace.Space
 	total   int64
-	shards  []shardScript
-	blessed keyspace.BlessedKeys // at the start
-	pieces
-	bigs atomic.Int64 // large values written
+	shards  []shardCommands
+	blessed keyspace.BlessedKeys // keys exempt from eviction, as of the start
+	chunkQueue
+	largeValues atomic.Int64 // number of large values written
 
-	// The walker's.
-	main   commands.Script
-	db     int    // that the script has selected; -1: none yet
+	// Used only by the walker.
+	main   commands.Buffer
+	db     int    // the database selected in the output, or -1
 	big    bool   // a large value is being written
-	key    []byte // its key,
+	key    []byte // key of the large value
 	expiry int64
-	text   []byte // what has come of it, if it is flat
+	text   []byte // bytes collected so far, if the large value is a string or single-block object
 	flat   entry.Type
 
-	payload *rdb.Writer // what has come of it, if it is a large object in parts
+	payload *rdb.Writer // DUMP payload so far, if the large value is an object that arrives in chunks
 }
 
-// shardScript writes the keys of one shard.
-type shardScript struct {
-	commands.Script
-	progress
-	value valueScript
+// shardCommands encodes the keys of one shard.
+type shardCommands struct {
+	commands.Buffer
+	chunkState
+	value valueCommands
 }
 
-// SetVersion does nothing: commands have no version.
-func (s *Script) SetVersion(rdb.WrittenFile) error { return nil }
+// SetVersion does nothing, because commands have no format version.
+func (s *CommandSaver) SetVersion(rdb.WrittenFile) error { return nil }
 
-// NewScript begins a script with the libraries of functions and the commands that make search indexes; the gate must be
-// closed by w. With aof-timestamp-enabled it says when.
-func NewScript(
+// NewCommandSaver starts the output with a timestamp annotation if aof-timestamp-enabled is set, followed by the
+// function libraries and the commands that create the search indexes. w must hold the gate exclusively.
+func NewCommandSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, libraries, indexes []string,
-) *Script {
-	s := &Script{space: space, shards: make([]shardScript, space.Shards()), blessed: space.BlessedKeys(), db: -1}
+) *CommandSaver {
+	s := &CommandSaver{space: space, shards: make([]shardCommands, space.Shards()), blessed: space.BlessedKeys(), db: -1}
 	s.Value = &commands.Value{}
-	s.usual = usualIdempotency(cfg)
+	s.defaults = defaultIdempotency(cfg)
 	for i := range s.shards {
 		s.shards[i].first = -1
-		s.shards[i].value = valueScript{&commands.Value{}, s.usual}
+		s.shards[i].value = valueCommands{&commands.Value{}, s.defaults}
 	}
 	if cfg.AofTimestampEnabled {
 		s.main.Buf = append(num.AppendInt([]byte("#TS:"), w.Now/1000), "\r\n"...)
@@ -75,63 +75,63 @@ func NewScript(
 	return s
 }
 
-// Total is the number of keys at the start.
-func (s *Script) Total() int64 { return s.total }
+// Total returns the number of keys at the start of the snapshot.
+func (s *CommandSaver) Total() int64 { return s.total }
 
-// Written is the number of keys in the script so far. Any goroutine may call it.
-func (s *Script) Written() int64 {
-	n := s.bigs.Load()
+// Written returns the number of keys encoded so far. Any goroutine may call it.
+func (s *CommandSaver) Written() int64 {
+	n := s.largeValues.Load()
 	for i := range s.shards {
 		n += s.shards[i].keys.Load()
 	}
 	return n
 }
 
-func selectDB(to *commands.Script, db int) { to.Add("SELECT", num.AppendInt(nil, int64(db))) }
+func selectDB(to *commands.Buffer, db int) { to.Add("SELECT", num.AppendInt(nil, int64(db))) }
 
-func expire(to *commands.Script, key []byte, ms int64) {
+func expire(to *commands.Buffer, key []byte, ms int64) {
 	to.Add("PEXPIREAT", key, num.AppendInt(nil, ms))
 }
 
-func bless(to *commands.Script, key []byte) { to.Add("BLESS", []byte("SET"), key, []byte("NO-EVICT")) }
+func bless(to *commands.Buffer, key []byte) { to.Add("BLESS", []byte("SET"), key, []byte("NO-EVICT")) }
 
-// Key writes a key with its value, which must not change meanwhile.
-func (s *Script) Key(_ *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
+// Key encodes a key and its value, which must not change during the call.
+func (s *CommandSaver) Key(_ *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	defer crash.GuardKey(e.Key())
 	k := s.space.Key(e.Key())
 	to := &s.shards[s.space.ShardOf(k)]
 	if to.add(db) {
-		selectDB(&to.Script, db)
+		selectDB(&to.Buffer, db)
 	}
 	key := k.Name
-	to.value.Begin(&to.Script, key, formatOf(e.Type()).kind)
+	to.value.Begin(&to.Buffer, key, formatOf(e.Type()).kind)
 	types.Visit(a, e, to.value)
 	to.value.End()
 	if ms, ok := e.Expiry(); ok {
-		expire(&to.Script, key, ms)
+		expire(&to.Buffer, key, ms)
 	}
 	if s.blessed.Has(db, key) {
-		bless(&to.Script, key)
+		bless(&to.Buffer, key)
 	}
-	if len(to.Buf) >= pieceSize {
-		s.pieces.pass(to.finish(rdb.Draft{Text: to.Buf}))
-		to.Buf = s.pieces.used().Text[:0]
+	if len(to.Buf) >= chunkSize {
+		s.chunkQueue.push(to.finish(rdb.Draft{Text: to.Buf}))
+		to.Buf = s.chunkQueue.spareDraft().Text[:0]
 	}
 }
 
-// AppendCommands appends the commands that make the value of an entry under its key, which must not exist. They do not
-// set its expiry.
+// AppendCommands appends to dst the commands that recreate the value of e. The commands assume that the key does not
+// exist, and do not set its expiry.
 func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entry) []byte {
-	script := commands.Script{Buf: dst}
-	value := valueScript{&commands.Value{}, usualIdempotency(cfg)}
+	script := commands.Buffer{Buf: dst}
+	value := valueCommands{&commands.Value{}, defaultIdempotency(cfg)}
 	value.Begin(&script, e.Key(), formatOf(e.Type()).kind)
 	types.Visit(a, e, value)
 	value.End()
 	return script.Buf
 }
 
-// Big begins a large value.
-func (s *Script) Big(db int, f *types.Frozen) {
+// Big starts a large value, whose content arrives through the types.Visitor methods.
+func (s *CommandSaver) Big(db int, f *types.Frozen) {
 	s.big = true
 	s.selectDB(db)
 	s.key = append(s.key[:0], f.Key()...)
@@ -143,21 +143,21 @@ func (s *Script) Big(db int, f *types.Frozen) {
 	if types.IsFlat(s.flat) {
 		s.text = make([]byte, 0, f.Len())
 	} else if formatOf(f.Type()).kind == rdb.KindModule {
-		s.beginParts(f.Type())
+		s.beginPayload(f.Type())
 	}
 	s.Begin(&s.main, s.key, formatOf(f.Type()).kind)
 }
 
-// Text takes a part of a large string or object.
-func (s *Script) Text(chunk []byte) { s.text = append(s.text, chunk...) }
+// Text receives a chunk of a large string or object.
+func (s *CommandSaver) Text(data []byte) { s.text = append(s.text, data...) }
 
 // BigDone ends a large value.
-func (s *Script) BigDone() {
+func (s *CommandSaver) BigDone() {
 	if s.text != nil {
-		types.VisitFlat(s.flat, s.text, s.valueScript)
+		types.VisitFlat(s.flat, s.text, s.valueCommands)
 		s.text = nil
 	} else if s.payload != nil {
-		s.endParts()
+		s.endPayload()
 	}
 	s.Value.End()
 	if s.expiry >= 0 {
@@ -167,40 +167,40 @@ func (s *Script) BigDone() {
 		bless(&s.main, s.key)
 	}
 	s.big = false
-	s.bigs.Add(1)
+	s.largeValues.Add(1)
 }
 
-// selectDB is for what comes next in the script.
-func (s *Script) selectDB(db int) {
+// selectDB selects db for the following commands, if necessary.
+func (s *CommandSaver) selectDB(db int) {
 	if s.db != db {
 		s.db = db
 		selectDB(&s.main, db)
 	}
 }
 
-// All is Saver.All.
-func (s *Script) All(w *keyspace.Worker, write func([]byte) error, pace func()) error {
-	return all(s, s.space, w, write, pace)
+// All is like [Saver.All].
+func (s *CommandSaver) All(w *keyspace.Worker, write func([]byte) error, pace func()) error {
+	return writeAll(s, s.space, w, write, pace)
 }
 
-// End is Saver.End.
-func (s *Script) End(write func([]byte) error) error {
+// End is like [Saver.End].
+func (s *CommandSaver) End(write func([]byte) error) error {
 	for i := range s.shards {
 		if to := &s.shards[i]; len(to.Buf) != 0 {
-			s.pieces.pass(to.finish(rdb.Draft{Text: to.Buf}))
+			s.chunkQueue.push(to.finish(rdb.Draft{Text: to.Buf}))
 			to.Buf = nil
 		}
 	}
 	return s.Drain(write)
 }
 
-// Drain is Saver.Drain.
-func (s *Script) Drain(write func([]byte) error) error {
+// Drain is like [Saver.Drain].
+func (s *CommandSaver) Drain(write func([]byte) error) error {
 	if err := s.drainMain(write); err != nil || s.big {
 		return err
 	}
 	for {
-		p, ok := s.pieces.next()
+		p, ok := s.chunkQueue.pop()
 		if !ok {
 			return nil
 		}
@@ -212,11 +212,11 @@ func (s *Script) Drain(write func([]byte) error) error {
 			return err
 		}
 		s.db = p.last
-		s.pieces.recycle(p.Draft)
+		s.chunkQueue.recycle(p.Draft)
 	}
 }
 
-func (s *Script) drainMain(write func([]byte) error) (err error) {
+func (s *CommandSaver) drainMain(write func([]byte) error) (err error) {
 	if len(s.main.Buf) != 0 {
 		err = write(s.main.Buf)
 		s.main.Buf = s.main.Buf[:0]

@@ -2,22 +2,23 @@ package snapshot
 
 import "time"
 
-// Delay slows loading down, so that tests can see what happens meanwhile: key-load-delay.
+// Delay implements key-load-delay, which slows loading down so that tests can observe it.
 type Delay struct {
-	Read func() int // the parameter, which may change meanwhile
+	Read func() int // returns the current value of the parameter
 
-	us     int   // the parameter as of the last Look: microseconds for each key; -n: one for n keys
-	owedNs int64 // what was not slept yet
+	// the parameter as of the last Refresh: n means n microseconds per key, -n means one microsecond per n keys
+	us     int
+	owedNs int64 // accumulated delay that has not been slept yet
 }
 
-// Look reads the parameter.
-func (d *Delay) Look() { d.us = d.Read() }
+// Refresh rereads the parameter.
+func (d *Delay) Refresh() { d.us = d.Read() }
 
-// On says whether there is any delay.
+// On reports whether a delay is configured.
 func (d *Delay) On() bool { return d.us != 0 }
 
-// Sleep sleeps for one key, or for several at a time if that is too short to sleep. It calls before when it really
-// sleeps.
+// Sleep applies the delay for one key. Delays are accumulated until they reach a millisecond. Sleep calls before each
+// time it is about to sleep.
 func (d *Delay) Sleep(before func()) {
 	const shortestNs, longestNs = 1e6, 5e7
 	if d.us > 0 {
@@ -31,7 +32,7 @@ func (d *Delay) Sleep(before func()) {
 	before()
 	for ; d.owedNs > 0 && d.On(); d.owedNs -= longestNs {
 		time.Sleep(time.Duration(min(d.owedNs, longestNs)))
-		d.Look()
+		d.Refresh()
 	}
 	d.owedNs = 0
 }

@@ -1,36 +1,40 @@
-// Package snapshot carries a keyspace into RDB files and out of them. It joins package rdb, which knows the format,
-// with package keyspace, which knows the data; it sees no client and no file name.
+// Package snapshot saves a keyspace in RDB format and loads it back. It connects package rdb, which implements the
+// format, with package keyspace, which holds the data. It does not deal with clients or file names.
 //
-//	Saver    keyspace ──> rdb.Writer      SAVE, BGSAVE, the base of an AOF, full synchronization
-//	Load     rdb.Reader ──> keyspace      start, DEBUG RELOAD, full synchronization
-//	Dump, Restore                         one value, as DUMP and RESTORE have it
+//	Saver          keyspace ──> rdb.Writer    SAVE, BGSAVE, AOF base files, full synchronization
+//	CommandSaver   keyspace ──> commands      AOF base files without an RDB preamble
+//	Load           rdb.Reader ──> keyspace    startup, DEBUG RELOAD, full synchronization
+//	Dump, Restore  a single value             DUMP and RESTORE
 //
-// Behind the keys are the lists and links of search indexes (rdb.AuxLinks), which are of no moment: see package graph.
+// The keys are followed by the posting lists and HNSW graphs of search indexes (rdb.AuxLinks). Unlike the keys, that
+// data is not a point-in-time snapshot, so the indexes check it against the keys after loading.
 //
 // # Versions
 //
-// Old servers refuse what new ones write, so a file is written in the oldest version of the format that can hold the
-// data, or in the one that is configured (rdb-version). Which one it is may be known at the end only: then the file
-// learns it (Saver.SetVersion). DUMP chooses for each value. A data type has a list of ways to be written (formats), of
-// which the first one is taken that the version has and that suits the value:
+// Old servers reject newer formats. A file is therefore written in the oldest format version that can represent the
+// data, unless rdb-version selects one. That version may be known only at the end, when Saver.SetVersion patches it
+// into the header. DUMP chooses a version for each value.
 //
-//	entry.Set: {TypeSetIntset, block: IntSet}   an intset, as it is
-//	           {TypeSetListpack, block: Listpack}   a listpack, as it is, from version 11 on
-//	           {TypeSet}                        any set, member by member
+// Each data type has a list of RDB encodings in the table formats. A value uses the first one that exists in the format
+// version and can represent the value:
 //
-// What only some values of a type have, such as fields that expire, is a bit of types.Extras. A way names those that it
-// holds, and a value that has others passes on to the next one. If none is left, writing ends with a VersionError:
-// nothing is left out of a file in silence.
+//	entry.Set: {TypeSetIntset, block: IntSet}       an intset, copied unchanged
+//	           {TypeSetListpack, block: Listpack}   a listpack, copied unchanged; from version 11 on
+//	           {TypeSet}                            any set, member by member
+//
+// Optional features of a value, such as field expiry, are bits of types.Extras. Each encoding lists the features that
+// it supports, and is skipped for a value with other features. If no encoding is left, saving fails with a
+// VersionError, so data is never dropped silently.
 //
 // # Loading
 //
-// One goroutine cuts the file into keys and hands them, sorted by shard, to workers that decode them and fill the
-// shards:
+// One goroutine splits the file into keys and batches them by shard. Worker goroutines decode the batches and insert
+// the keys:
 //
-//	            ┌─> batch for shards 0, 2, 4 ... ──> worker 0
+//	            ┌─> batches for shards 0, 2, 4 ... ──> worker 0
 //	Reader ─────┤
-//	            └─> batch for shards 1, 3, 5 ... ──> worker 1
+//	            └─> batches for shards 1, 3, 5 ... ──> worker 1
 //
-// Values are walked whole before they are believed, whatever sanitize-dump-payload says: a damaged file or payload can
-// never cause a read beyond a block.
+// Values are always fully validated, regardless of sanitize-dump-payload, so a corrupt file or payload can never cause
+// an out-of-bounds read.
 package snapshot

@@ -16,58 +16,61 @@ import (
 	"vermilion/internal/types"
 )
 
-// LoadOptions say how a file is loaded.
+// LoadOptions configures Load.
 type LoadOptions struct {
 	Cfg *config.Config
 
-	// Workers work on the keyspace: the first cuts the file, the others fill the shards. One alone does both; it may
-	// have closed the gate. Several must be outside the gate, and no other worker may change data meanwhile.
+	// Workers access the keyspace. The first one parses the file, and the others insert the keys. A single worker does
+	// both, and may hold the gate exclusively. Multiple workers must be outside the gate, and no other worker may
+	// modify data during the load.
 	Workers []*keyspace.Worker
-	// Guards are as many workers of the keyspace in use, if Workers are those of its twin, which has a gate of its own:
-	// the configuration changes with the gate of the former closed.
+	// Guards is needed if Workers belong to a staging keyspace, which has its own gate. It holds one worker of the live
+	// keyspace for each of Workers, because the live keyspace's gate is what protects the configuration.
 	Guards []*keyspace.Worker
 
-	// DropExpired leaves out keys whose time has come, as a master does; with Valkey's replies fields and members, too.
+	// DropExpired skips expired keys, as a master does. In Valkey compatibility mode it also removes expired fields and
+	// members.
 	DropExpired bool
-	// Expired is told of each key that DropExpired leaves out, by several goroutines. It may be nil.
+	// Expired, if not nil, is called for each key that DropExpired skips. Calls may be concurrent.
 	Expired func(db int, name []byte)
-	// Merge lets keys of the file replace those that are there. Otherwise one that is there is an error.
+	// Merge lets keys in the file replace existing keys. Otherwise an existing key is an error.
 	Merge bool
-	// SkipChecksum leaves the file's checksum unread, as rdbchecksum no does.
+	// SkipChecksum disables checksum verification, like rdbchecksum no.
 	SkipChecksum bool
-	// Progress is told, now and then, how many bytes were read. It may be nil.
+	// Progress, if not nil, is called periodically with the number of bytes read.
 	Progress func(offset int64)
-	// Aux receives each aux field. It may be nil.
+	// Aux, if not nil, receives each auxiliary field.
 	Aux func(name, value string)
-	// ModuleAux reads the data of a module that is beside the keys. If it is nil, nobody does.
+	// ModuleAux reads module data that belongs to no key. If it is nil, such data is skipped.
 	ModuleAux func(m *rdb.Module)
-	// Function receives the code of each library of functions; its error ends the load. If it is nil, a library does.
+	// Function receives the code of each function library, and can abort the load by returning an error. If it is nil,
+	// a library in the file is an error.
 	Function func(code string) error
-	// Command runs a command that stands among the keys, when those before it are there. If it is nil, a command ends
-	// the load.
+	// Command executes a command that is embedded between the keys, after all preceding keys have been loaded. If it is
+	// nil, a command in the file is an error.
 	Command func(db int, args [][]byte) error
-	// Empty is told of each key without elements, which is left out, by several goroutines. It may be nil.
+	// Empty, if not nil, is called for each key that is skipped because it has no elements. Calls may be concurrent.
 	Empty func(key string)
-	// Invalid, if it is not nil, is told of each value that cannot be loaded or whose key is there already, by several
-	// goroutines. It is left out and the load goes on. Each value is then held in memory whole, so that its end is
-	// known.
+	// Invalid, if not nil, is called for each invalid value and each duplicate key, which are then skipped instead of
+	// aborting the load. Calls may be concurrent. With this option, every value is buffered completely, so that the
+	// load can continue after its end.
 	Invalid func(*KeyError)
 }
 
-// ErrDatabases is the reason for which a file is refused that has data of a database which the server has not.
+// ErrDatabases is returned for a file that uses more databases than the server has.
 var ErrDatabases = errors.New("FATAL: Data file was created with a Redis server configured to handle more than")
 
-// ErrDuplicateKey is the reason for which a file is refused that has a key twice.
+// ErrDuplicateKey is returned for a key that already exists in its database.
 var ErrDuplicateKey = errors.New("RDB has duplicated key")
 
-// Loaded is what came of loading a file.
+// Loaded holds the statistics of a load.
 type Loaded struct {
-	Keys, Expired, Empty int64 // loaded, left out because expired, left out because without elements
-	Size                 int64 // bytes of the file, as it lies there
+	Keys, Expired, Empty int64 // keys loaded, skipped as expired, and skipped as empty
+	Size                 int64 // size of the file in bytes, before any decompression
 }
 
-// Load reads a file into the keyspace. After an error what was loaded so far is there. It may read beyond the file's
-// end.
+// Load reads an RDB file into the keyspace. It may read past the end of the file. After an error, the keys loaded so
+// far remain in the keyspace.
 func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (done Loaded, err error) {
 	l := &loader{LoadOptions: o, space: space}
 	options := rdb.ReadOptions{
@@ -75,14 +78,14 @@ func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (done Loaded, err 
 		AnyVersion: o.Cfg.RdbVersionCheck == config.RdbVersionCheckRelaxed,
 	}
 	if o.Invalid != nil {
-		options.HoldMax = math.MaxInt
+		options.MaxBuffered = math.MaxInt
 	}
-	l.in = rdb.NewReader(&source{l, in}, options)
-	l.own = l.newFiller(0)
-	l.delay.Read = l.readPace
-	fillers := l.startFillers()
-	err = l.cut(fillers)
-	l.stopFillers(fillers)
+	l.in = rdb.NewReader(&unlockingReader{l, in}, options)
+	l.own = l.newInserter(0)
+	l.delay.Read = l.readSettings
+	inserters := l.startInserters()
+	err = l.readRecords(inserters)
+	l.stopInserters(inserters)
 	if failed := l.failed.Load(); failed != nil {
 		err = *failed
 	}
@@ -94,28 +97,28 @@ type loader struct {
 	LoadOptions
 	space *keyspace.Space
 	in    *rdb.Reader
-	own   *filler
+	own   *inserter
 
-	reported int64 // offset of the last report of progress
-	step     int64 // bytes between two
+	reported int64 // offset of the last progress report
+	step     int64 // bytes between progress reports
 	delay    Delay
 
-	spare  chan *batch
-	wait   sync.WaitGroup
-	filled sync.WaitGroup // the batches that were handed out
-	failed atomic.Pointer[error]
+	spare    chan *batch
+	wait     sync.WaitGroup
+	inflight sync.WaitGroup // counts the dispatched batches that are not finished
+	failed   atomic.Pointer[error]
 
 	keys, expired, empty atomic.Int64
 }
 
-// source is the file. A large value is added to the keyspace while it is read; its shard is unlocked while Read waits
-// for input, which takes as long as the master likes.
-type source struct {
+// unlockingReader reads the file. A large value is inserted while it is being read, with its shard locked. Read
+// releases that lock while it waits for input, because a master may stall indefinitely.
+type unlockingReader struct {
 	l  *loader
 	in io.Reader
 }
 
-func (s *source) Read(p []byte) (int, error) {
+func (s *unlockingReader) Read(p []byte) (int, error) {
 	if f := s.l.own; f.locked {
 		f.unlock()
 		defer f.lock(f.shard)
@@ -123,15 +126,15 @@ func (s *source) Read(p []byte) (int, error) {
 	return s.in.Read(p)
 }
 
-// batch is keys of one shard on their way to the worker that fills it.
+// batch holds keys of one shard for the worker that inserts them.
 type batch struct {
-	shard  int
-	keys   rdb.Batch
-	places []place // of each key
+	shard int
+	keys  rdb.Batch
+	dests []destination // one for each key
 }
 
-// place is where a key belongs.
-type place struct {
+// destination is the database and hash of a key.
+type destination struct {
 	db   *keyspace.DB
 	hash uint64
 }
@@ -139,78 +142,78 @@ type place struct {
 const (
 	batchBytes   = 64 << 10
 	batchKeys    = 256
-	batchesAhead = 16 // for each worker
+	batchesAhead = 16 // queue length for each worker
 
-	// bucketsAhead is how many keys before its turn a key's place in the table is asked for: so the cache misses of
-	// several keys overlap.
-	bucketsAhead = 8
+	// prefetchDistance is the number of keys by which hash bucket prefetches run ahead of insertion, so that the cache
+	// misses of several keys overlap.
+	prefetchDistance = 8
 )
 
-// filler fills shards.
-type filler struct {
+// inserter decodes values and inserts their keys into shards.
+type inserter struct {
 	l       *loader
 	w       *keyspace.Worker
-	guard   *keyspace.Worker // see Guards; or nil
-	shard   int              // that is locked, or was last
+	guard   *keyspace.Worker // see LoadOptions.Guards; may be nil
+	shard   int              // the shard that is locked, or was locked last
 	locked  bool
 	decoder rdb.Decoder
 	build   builder
 	queue   chan *batch
 }
 
-// newFiller makes the filler of a worker.
-func (l *loader) newFiller(worker int) *filler {
-	f := &filler{l: l, w: l.Workers[worker], decoder: rdb.Decoder{Deep: true}, build: builder{cfg: l.Cfg}}
+// newInserter returns an inserter for the worker with the given index.
+func (l *loader) newInserter(worker int) *inserter {
+	f := &inserter{l: l, w: l.Workers[worker], decoder: rdb.Decoder{Deep: true}, build: builder{cfg: l.Cfg}}
 	if l.Guards != nil {
 		f.guard = l.Guards[worker]
 	}
 	return f
 }
 
-func (l *loader) startFillers() (fillers []*filler) {
+func (l *loader) startInserters() (inserters []*inserter) {
 	for worker := 1; worker < len(l.Workers); worker++ {
-		f := l.newFiller(worker)
+		f := l.newInserter(worker)
 		f.queue = make(chan *batch, batchesAhead)
-		fillers = append(fillers, f)
+		inserters = append(inserters, f)
 		l.wait.Add(1)
 		go crash.Guarded(f.run)()
 	}
-	l.spare = make(chan *batch, l.space.Shards()+len(fillers)*(batchesAhead+1))
-	return fillers
+	l.spare = make(chan *batch, l.space.Shards()+len(inserters)*(batchesAhead+1))
+	return inserters
 }
 
-func (l *loader) stopFillers(fillers []*filler) {
-	for _, f := range fillers {
+func (l *loader) stopInserters(inserters []*inserter) {
+	for _, f := range inserters {
 		close(f.queue)
 	}
 	l.wait.Wait()
 }
 
-func (f *filler) run() {
+func (f *inserter) run() {
 	defer f.l.wait.Done()
 	for b := range f.queue {
 		if f.l.failed.Load() == nil {
-			f.fill(b)
+			f.insertBatch(b)
 		}
 		b.keys.Reset()
-		b.places = b.places[:0]
+		b.dests = b.dests[:0]
 		f.l.spare <- b
-		f.l.filled.Done()
+		f.l.inflight.Done()
 	}
 }
 
-// fill adds the keys of a batch.
-func (f *filler) fill(b *batch) {
+// insertBatch inserts the keys of a batch.
+func (f *inserter) insertBatch(b *batch) {
 	f.lock(b.shard)
 	defer f.unlock()
-	for i := range min(bucketsAhead, len(b.places)) {
-		b.places[i].prefetch()
+	for i := range min(prefetchDistance, len(b.dests)) {
+		b.dests[i].prefetch()
 	}
 	var r *rdb.Record
 	decode := func(v rdb.Visitor) error { return f.decoder.Record(r, v) }
-	for i, p := range b.places {
-		if ahead := i + bucketsAhead; ahead < len(b.places) {
-			b.places[ahead].prefetch()
+	for i, p := range b.dests {
+		if ahead := i + prefetchDistance; ahead < len(b.dests) {
+			b.dests[ahead].prefetch()
 		}
 		r = b.keys.Record(i)
 		k := keyspace.Key{Name: r.Name, Hash: p.hash}
@@ -221,26 +224,26 @@ func (f *filler) fill(b *batch) {
 	}
 }
 
-func (p *place) prefetch() {
+func (p *destination) prefetch() {
 	if keyspace.CanPrefetch {
 		p.db.PrefetchBucket(keyspace.Key{Hash: p.hash})
 	}
 }
 
-func (f *filler) lock(shard int) {
+func (f *inserter) lock(shard int) {
 	f.enter()
 	f.w.Now = f.w.Space().Now().UnixMilli()
 	f.w.LockShard(shard)
 	f.shard, f.locked = shard, true
 }
 
-func (f *filler) unlock() {
+func (f *inserter) unlock() {
 	f.locked = false
 	f.w.Unlock()
 	f.leave()
 }
 
-func (f *filler) enter() {
+func (f *inserter) enter() {
 	if f.guard != nil {
 		f.guard.Enter()
 	}
@@ -249,7 +252,7 @@ func (f *filler) enter() {
 	}
 }
 
-func (f *filler) leave() {
+func (f *inserter) leave() {
 	if !f.w.GateClosed() {
 		f.w.Leave()
 	}
@@ -258,29 +261,29 @@ func (f *filler) leave() {
 	}
 }
 
-// cut reads the file to its end and hands out its keys.
-func (l *loader) cut(fillers []*filler) error {
-	filling := make([]*batch, l.space.Shards())
-	l.delay.Look()
+// readRecords reads the file to its end and dispatches its keys.
+func (l *loader) readRecords(inserters []*inserter) error {
+	pending := make([]*batch, l.space.Shards())
+	l.delay.Refresh()
 	for l.failed.Load() == nil {
 		r, err := l.in.Next()
 		switch {
 		case err == io.EOF:
-			return l.handOutAll(fillers, filling)
+			return l.dispatchAll(inserters, pending)
 		case err != nil:
 			return err
 		}
 		if l.in.Offset()-l.reported >= l.step {
 			l.report()
-			l.delay.Look()
+			l.delay.Refresh()
 		}
 		switch r.Kind {
 		case rdb.RecordKey:
-			err = l.key(r, fillers, filling)
+			err = l.key(r, inserters, pending)
 		case rdb.RecordCommand:
-			err = l.command(r, fillers, filling)
+			err = l.command(r, inserters, pending)
 		default:
-			err = l.aside(r)
+			err = l.handleMetadata(r)
 		}
 		if err != nil {
 			return err
@@ -289,7 +292,7 @@ func (l *loader) cut(fillers []*filler) error {
 	return nil
 }
 
-// report tells how far the file was read.
+// report reports the progress of the load.
 func (l *loader) report() {
 	l.reported = l.in.Offset()
 	if l.Progress != nil {
@@ -297,16 +300,16 @@ func (l *loader) report() {
 	}
 }
 
-// readPace looks at what the configuration says of the pace, which may change meanwhile.
-func (l *loader) readPace() (delay int) {
+// readSettings rereads the progress interval and returns key-load-delay. Both may change during the load.
+func (l *loader) readSettings() (delay int) {
 	l.own.enter()
 	defer l.own.leave()
 	l.step = l.Cfg.LoadingProcessEventsIntervalBytes
 	return l.Cfg.KeyLoadDelay
 }
 
-// aside handles what is no key.
-func (l *loader) aside(r *rdb.Record) error {
+// handleMetadata handles a record that is neither a key nor a command.
+func (l *loader) handleMetadata(r *rdb.Record) error {
 	switch r.Kind {
 	case rdb.RecordAux:
 		if l.Aux != nil {
@@ -329,41 +332,41 @@ func (l *loader) aside(r *rdb.Record) error {
 	return nil
 }
 
-// key hands out a key. One that is too large to be held is added while it is read, and so is any if keys are to be
-// delayed.
-func (l *loader) key(r *rdb.Record, fillers []*filler, filling []*batch) error {
+// key adds a key to its shard's batch. The key is inserted directly instead if there are no other workers, if its value
+// is too large to buffer, or if key-load-delay is set.
+func (l *loader) key(r *rdb.Record, inserters []*inserter, pending []*batch) error {
 	db, k := l.space.DB(int(r.DB)), l.space.Key(r.Name)
 	shard := l.space.ShardOf(k)
 	if l.delay.On() {
 		l.delay.Sleep(l.report)
 	}
-	if len(fillers) == 0 || r.Streamed || l.delay.On() {
+	if len(inserters) == 0 || r.Streamed || l.delay.On() {
 		l.own.lock(shard)
 		defer l.own.unlock()
 		return l.own.add(r, db, k, l.in.Value)
 	}
-	b := filling[shard]
+	b := pending[shard]
 	if b == nil {
 		b = l.emptyBatch(shard)
-		filling[shard] = b
+		pending[shard] = b
 	}
 	b.keys.Add(r)
-	b.places = append(b.places, place{db, k.Hash})
+	b.dests = append(b.dests, destination{db, k.Hash})
 	if b.keys.Bytes() >= batchBytes || b.keys.Len() >= batchKeys {
-		l.handOut(fillers, filling, shard)
+		l.dispatch(inserters, pending, shard)
 	}
 	return nil
 }
 
-// command runs a command when the keys before it are there.
-func (l *loader) command(r *rdb.Record, fillers []*filler, filling []*batch) error {
+// command executes an embedded command after all preceding keys have been inserted.
+func (l *loader) command(r *rdb.Record, inserters []*inserter, pending []*batch) error {
 	if l.Command == nil {
 		return fmt.Errorf("at offset %d: a command among the keys: %w", l.in.Offset(), ErrUnsupported)
 	}
-	if err := l.handOutAll(fillers, filling); err != nil {
+	if err := l.dispatchAll(inserters, pending); err != nil {
 		return err
 	}
-	l.filled.Wait()
+	l.inflight.Wait()
 	return l.Command(int(r.DB), r.Args)
 }
 
@@ -377,34 +380,35 @@ func (l *loader) emptyBatch(shard int) *batch {
 	}
 }
 
-// handOut gives the batch of a shard to its filler.
-func (l *loader) handOut(fillers []*filler, filling []*batch, shard int) {
-	l.filled.Add(1)
-	fillers[shard%len(fillers)].queue <- filling[shard]
-	filling[shard] = nil
+// dispatch sends the batch of a shard to its inserter.
+func (l *loader) dispatch(inserters []*inserter, pending []*batch, shard int) {
+	l.inflight.Add(1)
+	inserters[shard%len(inserters)].queue <- pending[shard]
+	pending[shard] = nil
 }
 
-func (l *loader) handOutAll(fillers []*filler, filling []*batch) error {
-	for shard, b := range filling {
+func (l *loader) dispatchAll(inserters []*inserter, pending []*batch) error {
+	for shard, b := range pending {
 		if b != nil {
-			l.handOut(fillers, filling, shard)
+			l.dispatch(inserters, pending, shard)
 		}
 	}
 	l.report()
 	return nil
 }
 
-// refuse returns the error for a key whose value cannot be loaded, or nil if the key is to be left out.
+// refuse returns the error for a key whose value cannot be loaded, or nil if the key is to be skipped.
 func (l *loader) refuse(r *rdb.Record, err error) error {
 	invalid := &KeyError{DB: r.DB, Key: string(r.Name), Err: err}
-	if l.Invalid == nil || errors.Is(err, ErrFull) { // a value without room is valid, and fits a larger shard
+	// never skip a value for lack of space: it is valid and would fit in a larger shard
+	if l.Invalid == nil || errors.Is(err, ErrFull) {
 		return invalid
 	}
 	l.Invalid(invalid)
 	return nil
 }
 
-// refuseDuplicate is refuse for a key that the database has already.
+// refuseDuplicate is like refuse for a key that already exists.
 func (l *loader) refuseDuplicate(r *rdb.Record) error {
 	if l.Invalid == nil {
 		return fmt.Errorf("%w '%s' in DB %d", ErrDuplicateKey, r.Name, r.DB)
@@ -412,8 +416,8 @@ func (l *loader) refuseDuplicate(r *rdb.Record) error {
 	return l.refuse(r, fmt.Errorf("%w; the value that was loaded first is kept", ErrDuplicateKey))
 }
 
-// add adds one key of a database, whose shard is locked; decode decodes its value.
-func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func(rdb.Visitor) error) error {
+// add inserts one key, whose shard must be locked. decode decodes the key's value.
+func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func(rdb.Visitor) error) error {
 	defer crash.GuardKey(k.Name)
 	l := f.l
 	if l.DropExpired && r.Expire >= 0 && r.Expire < f.w.Now {
@@ -456,7 +460,7 @@ func (f *filler) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func
 		db.Schedule(f.w, k)
 	}
 	f.w.SetAge(e, r.Idle, int64(r.Freq))
-	if r.Spared {
+	if r.NoEvict {
 		db.Bless(f.w, k, true)
 	}
 	l.keys.Add(1)

@@ -9,38 +9,38 @@ import (
 	"vermilion/internal/types"
 )
 
-// Object writes an object.
+// Object writes an object as a module value.
 func (v valueWriter) Object(t entry.Type, save func(to object.Writer)) {
 	v.w.Module(t.String(), types.ObjectVersion(t), save)
 }
 
-// ObjectPart writes the next parts of a large object.
+// ObjectPart writes the next fields of a large object.
 func (v valueWriter) ObjectPart(save func(to object.Writer)) { v.w.ModulePart(save) }
 
-// beginParts begins the payload of DUMP of a large object whose parts will follow.
-func (s *Script) beginParts(t entry.Type) {
+// beginPayload starts the DUMP payload of a large object that arrives in chunks.
+func (s *CommandSaver) beginPayload(t entry.Type) {
 	s.payload = rdb.NewWriter(nil, rdb.WriteOptions{})
 	s.payload.Type(rdb.TypeModule2)
 	s.payload.BeginModule(t.String(), types.ObjectVersion(t))
 }
 
-// ObjectPart takes the next parts of a large object.
-func (s *Script) ObjectPart(save func(to object.Writer)) { s.payload.ModulePart(save) }
+// ObjectPart adds the next fields of a large object to its payload.
+func (s *CommandSaver) ObjectPart(save func(to object.Writer)) { s.payload.ModulePart(save) }
 
-// endParts has the script restore the object.
-func (s *Script) endParts() {
+// endPayload completes the payload and adds the RESTORE command for it.
+func (s *CommandSaver) endPayload() {
 	s.payload.EndModule()
 	s.Restore(rdb.AppendFooter(s.payload.Take(), 0, rdb.VersionMin))
 	s.payload = nil
 }
 
 // ObjectPart is never called for a small object.
-func (v valueScript) ObjectPart(func(to object.Writer)) {
+func (v valueCommands) ObjectPart(func(to object.Writer)) {
 	panic("BUG: snapshot: a small object comes in parts")
 }
 
-// Object has the script restore an object: so no type needs commands for that.
-func (v valueScript) Object(t entry.Type, save func(to object.Writer)) {
+// Object adds a RESTORE command for an object, so that object types need no commands of their own for this purpose.
+func (v valueCommands) Object(t entry.Type, save func(to object.Writer)) {
 	w := rdb.NewWriter(nil, rdb.WriteOptions{})
 	w.Type(rdb.TypeModule2)
 	valueWriter{w: w}.Object(t, save)
@@ -51,7 +51,7 @@ func (v valueScript) Object(t entry.Type, save func(to object.Writer)) {
 func (b *builder) Module(m *rdb.Module) error {
 	name, version := m.Type()
 	if name == entry.VectorSet.String() && version == types.VectorSetVersion {
-		set, err := types.LoadVectorSet(b.a, m, b.room, b.budget)
+		set, err := types.LoadVectorSet(b.a, m, b.checkCapacity, b.budget)
 		if err == nil {
 			b.vectors = &set
 		}
@@ -65,7 +65,7 @@ func (b *builder) Module(m *rdb.Module) error {
 	if err != nil {
 		return err
 	}
-	if err := b.room(len(value)); err != nil {
+	if err := b.checkCapacity(len(value)); err != nil {
 		return err
 	}
 	b.object, b.enc, b.root = t, entry.Native, types.NewPacked(b.a, value)

@@ -157,7 +157,7 @@ func drawTimed(t *rapid.T, w *writer, db int, name string, expire int64, element
 	w.key(db, name, as, expire, parts...)
 	w.TimeMs(later)
 	w.Len(uint64(len(elements)))
-	v := valueWriter{w: w.Writer, as: as, first: later}
+	v := valueWriter{w: w.Writer, rdbType: as, minExpiry: later}
 	for i, e := range elements {
 		if as == rdb.TypeSetTTL {
 			v.Element([]byte(e), times[i])
@@ -220,7 +220,7 @@ func drawStream(t *rapid.T, w *writer, db int, name string, expire int64, elemen
 	}
 	w.key(db, name, rdb.TypeStream2, expire, c.parts...)
 	w.Len(2)
-	v := valueWriter{w: w.Writer, as: rdb.TypeStream2}
+	v := valueWriter{w: w.Writer, rdbType: rdb.TypeStream2}
 	for i, pack := range packs {
 		v.StreamPack(masters[i], pack)
 	}

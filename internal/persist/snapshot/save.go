@@ -15,52 +15,53 @@ import (
 	"vermilion/internal/types"
 )
 
-// Saver writes keys into an RDB stream. It implements all of keyspace.SnapshotSink but Pace.
+// Saver encodes a snapshot as an RDB stream. It implements all methods of keyspace.SnapshotSink except Pace.
 //
-//	loop about to change a key ── Key ──> piece of shard 0 ──┐
-//	loop ...                   ── Key ──> piece of shard 1 ──┼──> Drain: compress, checksum ──> file, socket
-//	walker  ───────────────────── Key ──> piece of shard 2 ──┤
-//	        ─── Big, Element ... BigDone ────────────────────┘
+//	event loop about to modify a key ── Key ──> chunk of shard 0 ──┐
+//	another event loop ──────────────── Key ──> chunk of shard 1 ──┼──> Drain: compress, checksum ──> output
+//	walker ──────────────────────────── Key ──> chunk of shard 2 ──┤
+//	walker ─────────── Big, Element ... BigDone ───────────────────┘
 //
-// Under a shard's lock, where others wait, a key is only copied. The walker does the rest, outside all locks. In the
-// stream a value is one piece, so all others wait while a large one is being written.
+// The walker is the goroutine that traverses the keyspace. Under a shard's lock, a key is only copied into a chunk. The
+// walker compresses and writes the chunks without holding any lock. A value must be contiguous in the stream, so chunks
+// stay queued while a large value is being written.
 type Saver struct {
-	valueWriter // of the elements of a large value; the walker's
+	valueWriter // encodes the elements of the current large value; used only by the walker
 
 	space   *keyspace.Space
 	policy  config.EvictionPolicy // as of the start
-	total   int64                 // keys at the start
+	total   int64                 // number of keys at the start
 	shards  []shardSaver
-	blessed keyspace.BlessedKeys // at the start
-	pieces
-	bigs    atomic.Int64     // large values written
-	links   iter.Seq[[]byte] // of search indexes; nil: there are none
-	version int              // of the format; 0: the oldest that holds the data
-	needs   atomic.Int64     // which that is as yet, if version is 0
-	refused atomic.Pointer[VersionError]
+	blessed keyspace.BlessedKeys // keys exempt from eviction, as of the start
+	chunkQueue
+	largeValues atomic.Int64     // number of large values written
+	links       iter.Seq[[]byte] // persisted search index data, or nil
+	version     int              // format version; 0 selects the oldest one that can represent the data
+	needs       atomic.Int64     // the oldest sufficient version so far; used if version is 0
+	versionErr  atomic.Pointer[VersionError]
 
-	// The walker's.
+	// Used only by the walker.
 	main *rdb.Writer
-	db   int // that main has selected
+	db   int // the database selected in main
 	out  output
 	big  bool   // a large value is being written
-	text []byte // of it, if it is flat
+	text []byte // bytes collected so far, if the large value is a string or single-block object
 	flat entry.Type
 }
 
-// shardSaver writes the keys of one shard.
+// shardSaver encodes the keys of one shard.
 type shardSaver struct {
-	w *rdb.Writer // of drafts
-	progress
+	w *rdb.Writer // writes drafts; see rdb.Draft
+	chunkState
 }
 
-// VersionError is why a stream ends with an error: its version of the format can't hold all of a value, and nothing is
-// left out.
+// VersionError reports that the requested format version cannot represent a value. Saving fails instead of dropping
+// data.
 type VersionError struct {
 	Key     string
 	Type    entry.Type
-	Version int // of the stream
-	Needs   int // the oldest version that can hold the value
+	Version int // the requested version
+	Needs   int // the oldest version that can represent the value
 }
 
 func (e *VersionError) Error() string {
@@ -68,23 +69,24 @@ func (e *VersionError) Error() string {
 		e.Type, e.Key, e.Needs, e.Version)
 }
 
-// wayOf is how a value is written into the stream. It says false if it can't be, which is an error of the stream.
-func (s *Saver) wayOf(key []byte, t entry.Type, enc entry.Encoding, extras types.Features) (way, bool) {
+// chooseEncoding returns the RDB encoding for a value. If there is none, it returns false and records a VersionError
+// for Drain to return.
+func (s *Saver) chooseEncoding(key []byte, t entry.Type, enc entry.Encoding, extras types.Features) (rdbEncoding, bool) {
 	if s.version == 0 {
-		y, needs := oldestWay(t, enc, extras, wholeFrom(t, extras))
-		s.need(needs)
-		return y, true
+		re, needs := oldestEncoding(t, enc, extras, minLosslessVersion(t, extras))
+		s.requireVersion(needs)
+		return re, true
 	}
-	y, ok := wayOf(t, enc, extras, s.version)
+	re, ok := chooseEncoding(t, enc, extras, s.version)
 	if !ok {
-		_, needs := oldestWay(t, enc, extras, rdb.VersionMin)
-		s.refused.CompareAndSwap(nil, &VersionError{string(key), t, s.version, needs})
+		_, needs := oldestEncoding(t, enc, extras, rdb.VersionMin)
+		s.versionErr.CompareAndSwap(nil, &VersionError{string(key), t, s.version, needs})
 	}
-	return y, ok
+	return re, ok
 }
 
-// need notes that something in the stream is of a version of the format.
-func (s *Saver) need(version int) {
+// requireVersion records that the stream needs at least the given format version.
+func (s *Saver) requireVersion(version int) {
 	for {
 		had := s.needs.Load()
 		if had >= int64(version) || s.needs.CompareAndSwap(had, int64(version)) {
@@ -93,8 +95,8 @@ func (s *Saver) need(version int) {
 	}
 }
 
-// SetVersion has the file into which the whole stream was written tell the version of the format, if that was not known
-// at the start.
+// SetVersion stores the final format version in f, which holds the complete stream. It does nothing if the version was
+// fixed at the start.
 func (s *Saver) SetVersion(f rdb.WrittenFile) error {
 	if s.version != 0 {
 		return nil
@@ -102,12 +104,12 @@ func (s *Saver) SetVersion(f rdb.WrittenFile) error {
 	return rdb.SetVersion(f, int(s.needs.Load()))
 }
 
-// Options are those of a file in a version of the format, as the configuration wants it.
+// Options returns the configured options for writing a file in the given format version.
 func Options(cfg *config.Config, version int) rdb.WriteOptions {
 	return rdb.WriteOptions{Version: version, Compress: cfg.Rdbcompression, NoChecksum: !cfg.Rdbchecksum}
 }
 
-// NewSaver begins a stream with its header and the sizes of all databases; the gate must be closed by w.
+// NewSaver starts a stream with the header and the sizes of all databases. w must hold the gate exclusively.
 func NewSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, info rdb.Info, o rdb.WriteOptions,
 ) *Saver {
@@ -115,12 +117,13 @@ func NewSaver(
 		policy: cfg.MaxmemoryPolicy, space: space, shards: make([]shardSaver, space.Shards()),
 		db: -1, version: o.Version, links: info.Links,
 	}
-	s.need(rdb.VersionMin)
-	if o.Version == 0 || o.Version == rdb.Version { // servers that read an older one would refuse the file
+	s.requireVersion(rdb.VersionMin)
+	// servers that need an older version would reject the no-evict opcode
+	if o.Version == 0 || o.Version == rdb.Version {
 		s.blessed = space.BlessedKeys()
 	}
 	for i := range s.shards {
-		s.shards[i].w = rdb.NewDrafter(o)
+		s.shards[i].w = rdb.NewDraftWriter(o)
 		s.shards[i].first = -1
 	}
 	s.main = rdb.NewWriter(&s.out, o)
@@ -137,23 +140,23 @@ func NewSaver(
 	return s
 }
 
-// Total is the number of keys at the start.
+// Total returns the number of keys at the start of the snapshot.
 func (s *Saver) Total() int64 { return s.total }
 
-// Written is the number of keys in the stream so far. Any goroutine may call it.
+// Written returns the number of keys encoded so far. Any goroutine may call it.
 func (s *Saver) Written() int64 {
-	n := s.bigs.Load()
+	n := s.largeValues.Load()
 	for i := range s.shards {
 		n += s.shards[i].keys.Load()
 	}
 	return n
 }
 
-// Key writes a key with its value, which must not change meanwhile.
+// Key encodes a key and its value, which must not change during the call.
 func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	defer crash.GuardKey(e.Key())
 	key := s.space.Key(e.Key())
-	y, ok := s.wayOf(key.Name, e.Type(), e.Encoding(), types.FeaturesOf(a, e))
+	re, ok := s.chooseEncoding(key.Name, e.Type(), e.Encoding(), types.FeaturesOf(a, e))
 	if !ok {
 		return
 	}
@@ -161,7 +164,7 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	if to.add(db) {
 		to.w.ReselectDB(db)
 	}
-	k := rdb.NewKey(key.Name, y.as)
+	k := rdb.NewKey(key.Name, re.rdbType)
 	if ms, ok := e.Expiry(); ok {
 		k.Expire = ms
 	}
@@ -171,20 +174,20 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	case s.policy&config.EvictLRU != 0:
 		k.Idle = w.IdleSeconds(e)
 	}
-	k.Spared = s.isBlessed(db, key.Name)
+	k.NoEvict = s.isBlessed(db, key.Name)
 	to.w.Key(k)
-	y.writeValue(to.w, a, e)
-	if to.w.Size() >= pieceSize {
-		s.pieces.pass(to.finish(to.w.TakeDraft(s.pieces.used())))
+	re.writeValue(to.w, a, e)
+	if to.w.Size() >= chunkSize {
+		s.chunkQueue.push(to.finish(to.w.TakeDraft(s.chunkQueue.spareDraft())))
 	}
 }
 
-// isBlessed says whether a key must not be evicted.
+// isBlessed reports whether a key is exempt from eviction (BLESS). If so, it raises the required format version.
 func (s *Saver) isBlessed(db int, key []byte) bool {
 	if !s.blessed.Has(db, key) {
 		return false
 	}
-	s.need(rdb.Version)
+	s.requireVersion(rdb.Version)
 	return true
 }
 
@@ -195,71 +198,72 @@ func (s *Saver) selectDB(db int) {
 	}
 }
 
-// Big begins a large value.
+// Big starts a large value, whose content arrives through the types.Visitor methods.
 func (s *Saver) Big(db int, f *types.Frozen) {
 	s.big = true
 	s.selectDB(db)
-	y, _ := s.wayOf(f.Key(), f.Type(), f.Encoding(), f.Features())
-	s.as = y.as
-	k := rdb.NewKey(f.Key(), y.as)
+	re, _ := s.chooseEncoding(f.Key(), f.Type(), f.Encoding(), f.Features())
+	s.rdbType = re.rdbType
+	k := rdb.NewKey(f.Key(), re.rdbType)
 	if ms, ok := f.Expiry(); ok {
 		k.Expire = ms
 	}
-	switch { // outside the gate, where lfu-decay-time can't be read
+	switch { // this runs outside the gate, so lfu-decay-time cannot be read and the counter is not decayed
 	case s.policy&config.EvictLFU != 0:
 		k.Freq = keyspace.Counter(f.Clock())
 	case s.policy&config.EvictLRU != 0:
 		k.Idle = keyspace.IdleSeconds(s.space.Now().UnixMilli(), f.Clock())
 	}
-	k.Spared = s.isBlessed(db, f.Key())
+	k.NoEvict = s.isBlessed(db, f.Key())
 	s.main.Key(k)
-	s.first, _ = f.NextExpiry()
-	if y.tellsFirst() {
-		s.main.TimeMs(s.first)
+	s.minExpiry, _ = f.NextExpiry()
+	if re.hasMinExpiry() {
+		s.main.TimeMs(s.minExpiry)
 	}
 	s.flat = f.Type()
 	if types.IsFlat(s.flat) {
 		s.text = make([]byte, 0, f.Len())
-	} else if y.as == rdb.TypeModule2 {
+	} else if re.rdbType == rdb.TypeModule2 {
 		s.main.BeginModule(f.Type().String(), types.ObjectVersion(f.Type()))
 	} else {
 		s.main.Len(uint64(f.NumItems()))
 	}
 }
 
-// Text takes a part of a large string or object.
-func (s *Saver) Text(chunk []byte) { s.text = append(s.text, chunk...) }
+// Text receives a chunk of a large string or object.
+func (s *Saver) Text(data []byte) { s.text = append(s.text, data...) }
 
 // BigDone ends a large value.
 func (s *Saver) BigDone() {
 	if s.text != nil {
 		types.VisitFlat(s.flat, s.text, s.valueWriter)
 		s.text = nil
-	} else if s.as == rdb.TypeModule2 {
+	} else if s.rdbType == rdb.TypeModule2 {
 		s.main.EndModule()
 	}
 	s.big = false
-	s.bigs.Add(1)
+	s.largeValues.Add(1)
 }
 
-// All writes every key and ends the stream. It calls pace between some keys. The gate must be closed by w.
+// All writes all keys and ends the stream. It calls pace after each hash bucket. w must hold the gate exclusively.
 func (s *Saver) All(w *keyspace.Worker, write func([]byte) error, pace func()) error {
-	return all(s, s.space, w, write, pace)
+	return writeAll(s, s.space, w, write, pace)
 }
 
-// stream is a Saver or a Script.
-type stream interface {
+// encoder is implemented by Saver and CommandSaver.
+type encoder interface {
 	Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry)
 	Drain(write func([]byte) error) error
 	End(write func([]byte) error) error
 }
 
-// drainEvery is how many buckets of keys are read before what has come of them is written: some pieces, so that the
-// goroutines seldom wait for each other.
+// drainEvery is the number of hash buckets read between calls to Drain. It amounts to several chunks, so that the two
+// goroutines of writeAll rarely wait for each other.
 const drainEvery = 512
 
-// all is All for any stream: one goroutine reads the keys, another one compresses and writes.
-func all(to stream, space *keyspace.Space, w *keyspace.Worker, write func([]byte) error, pace func()) error {
+// writeAll implements All for any encoder. The calling goroutine reads the keys, and a second goroutine compresses and
+// writes.
+func writeAll(to encoder, space *keyspace.Space, w *keyspace.Worker, write func([]byte) error, pace func()) error {
 	more, done := make(chan struct{}, 1), make(chan error, 1)
 	go func() {
 		defer crash.Guard()
@@ -295,8 +299,8 @@ func all(to stream, space *keyspace.Space, w *keyspace.Worker, write func([]byte
 	return to.End(write)
 }
 
-// eachKey passes all keys to a stream while the gate is closed by w, and calls between now and then.
-func eachKey(space *keyspace.Space, w *keyspace.Worker, to stream, between func() error) (err error) {
+// eachKey passes all keys to an encoder and calls between after each hash bucket. w must hold the gate exclusively.
+func eachKey(space *keyspace.Space, w *keyspace.Worker, to encoder, between func() error) (err error) {
 	var refs []arena.Ref
 	for i := range space.Databases() {
 		space.DB(i).Tables(func(keys, _ *table.Table, a *arena.Arena) {
@@ -312,11 +316,11 @@ func eachKey(space *keyspace.Space, w *keyspace.Worker, to stream, between func(
 	return err
 }
 
-// End is Drain for the end of the stream, when Key is not called any more.
+// End writes all remaining data and the end of the stream. Key must not be called afterward.
 func (s *Saver) End(write func([]byte) error) error {
 	for i := range s.shards {
 		if to := &s.shards[i]; to.w.Size() != 0 {
-			s.pieces.pass(to.finish(to.w.TakeDraft(rdb.Draft{})))
+			s.chunkQueue.push(to.finish(to.w.TakeDraft(rdb.Draft{})))
 		}
 	}
 	if err := s.Drain(write); err != nil {
@@ -335,15 +339,15 @@ func (s *Saver) End(write func([]byte) error) error {
 	return s.main.End()
 }
 
-func (s *Saver) complete(p piece) {
+func (s *Saver) writeChunk(p chunk) {
 	s.selectDB(p.first)
-	s.main.Complete(p.Draft)
+	s.main.WriteDraft(p.Draft)
 	s.db = p.last
 }
 
-// Drain passes what was written since the last time to write. Only the walker may call it, outside all locks.
+// Drain passes the data encoded since the last call to write. Only the walker may call it, and it must hold no locks.
 func (s *Saver) Drain(write func([]byte) error) error {
-	if err := s.refused.Load(); err != nil {
+	if err := s.versionErr.Load(); err != nil {
 		return err
 	}
 	if err := s.out.begin(write); err != nil {
@@ -351,20 +355,21 @@ func (s *Saver) Drain(write func([]byte) error) error {
 	}
 	defer s.out.end()
 	for !s.big {
-		p, ok := s.pieces.next()
+		p, ok := s.chunkQueue.pop()
 		if !ok {
 			break
 		}
-		s.complete(p)
-		s.pieces.recycle(p.Draft)
+		s.writeChunk(p)
+		s.chunkQueue.recycle(p.Draft)
 	}
 	return s.main.Err()
 }
 
-// output is where the stream goes: to the disk between begin and end, otherwise, as a shard may be locked, into memory.
+// output is the destination of the stream. Between begin and end it passes data to write. At other times a shard may be
+// locked, so it buffers the data in memory.
 type output struct {
-	kept  []byte
-	write func([]byte) error // nil: not now
+	buf   []byte
+	write func([]byte) error // nil while buffering
 }
 
 // Write implements io.Writer.
@@ -372,19 +377,19 @@ func (o *output) Write(b []byte) (int, error) {
 	if o.write != nil {
 		return len(b), o.write(b)
 	}
-	o.kept = append(o.kept, b...)
+	o.buf = append(o.buf, b...)
 	return len(b), nil
 }
 
-// begin passes what was kept to write, and from now on everything.
+// begin passes the buffered data to write, and makes later data go there directly.
 func (o *output) begin(write func([]byte) error) error {
-	if len(o.kept) != 0 {
-		if err := write(o.kept); err != nil {
+	if len(o.buf) != 0 {
+		if err := write(o.buf); err != nil {
 			return err
 		}
-		o.kept = o.kept[:0]
-		if cap(o.kept) > outputKeep {
-			o.kept = nil // after a large string
+		o.buf = o.buf[:0]
+		if cap(o.buf) > maxRetainedOutput {
+			o.buf = nil // release the memory after a large string
 		}
 	}
 	o.write = write
@@ -393,9 +398,9 @@ func (o *output) begin(write func([]byte) error) error {
 
 func (o *output) end() { o.write = nil }
 
-const outputKeep = 256 << 10
+const maxRetainedOutput = 256 << 10
 
-// Bytes is about how many bytes an entry in an arena takes.
+// Bytes returns the approximate size of an entry in bytes.
 func Bytes(a *arena.Arena, e entry.Entry) int {
 	switch {
 	case e.Encoding() == entry.Int:

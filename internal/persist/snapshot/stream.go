@@ -8,10 +8,10 @@ import (
 	"vermilion/internal/types"
 )
 
-// StreamPack writes entries.
+// StreamPack writes a listpack of entries.
 func (v valueWriter) StreamPack(master types.StreamID, pack []byte) { v.w.PackedEntries(master, pack) }
 
-// StreamInfo writes what the stream knows of its entries.
+// StreamInfo writes the stream's metadata and its number of consumer groups.
 func (v valueWriter) StreamInfo(i types.StreamInfo, groups int) {
 	v.w.Len(i.Length)
 	v.lenID(i.Last)
@@ -26,7 +26,7 @@ func (v valueWriter) lenID(id types.StreamID) {
 	v.w.Len(id.Seq)
 }
 
-// StreamGroup begins a group.
+// StreamGroup starts a consumer group.
 func (v valueWriter) StreamGroup(g types.GroupInfo) {
 	v.w.String(g.Name)
 	v.lenID(g.Last)
@@ -44,11 +44,11 @@ func (v valueWriter) StreamPending(p types.Delivery) {
 // StreamConsumers writes the number of the group's consumers.
 func (v valueWriter) StreamConsumers(n int) { v.w.Len(uint64(n)) }
 
-// StreamConsumer begins a consumer.
+// StreamConsumer starts a consumer.
 func (v valueWriter) StreamConsumer(c types.ConsumerInfo) {
 	v.w.String(c.Name)
 	v.w.TimeMs(c.SeenMs)
-	if v.as != rdb.TypeStream2 {
+	if v.rdbType != rdb.TypeStream2 {
 		v.w.TimeMs(c.ActiveMs)
 	}
 	v.w.Len(uint64(c.Pending))
@@ -57,10 +57,10 @@ func (v valueWriter) StreamConsumer(c types.ConsumerInfo) {
 // StreamOwned writes a pending entry of the consumer.
 func (v valueWriter) StreamOwned(p types.Delivery) { v.w.ID(p.ID) }
 
-// StreamReleased writes which pending entries belong to no consumer. Types without a place for them are not used if
-// there are any.
+// StreamReleased writes the pending entries that belong to no consumer. Older RDB types cannot store them, and are
+// chosen only if there are none.
 func (v valueWriter) StreamReleased(all []types.Delivery) {
-	if v.as != rdb.TypeStream5 {
+	if v.rdbType != rdb.TypeStream5 {
 		return
 	}
 	v.w.Len(uint64(len(all)))
@@ -69,10 +69,10 @@ func (v valueWriter) StreamReleased(all []types.Delivery) {
 	}
 }
 
-// StreamIdempotency writes what the stream remembers of producers. Types without a place for it are not used if there
-// were any.
+// StreamIdempotency writes the stream's idempotent producer state. Older RDB types cannot store it, and are chosen only
+// if there are no producers.
 func (v valueWriter) StreamIdempotency(i types.Idempotency) {
-	if v.as != rdb.TypeStream5 && v.as != rdb.TypeStream4 {
+	if v.rdbType != rdb.TypeStream5 && v.rdbType != rdb.TypeStream4 {
 		return
 	}
 	v.w.Len(uint64(i.Seconds))
@@ -90,47 +90,48 @@ func (v valueWriter) StreamIdempotency(i types.Idempotency) {
 	v.w.Len(i.Duplicates)
 }
 
-// valueScript writes a value as the commands that make it. It is a types.Visitor.
-type valueScript struct {
+// valueCommands is a types.Visitor that encodes a value as the commands that recreate it.
+type valueCommands struct {
 	*commands.Value
-	usual types.IdempotencySettings // which streams have without a command
+	defaults types.IdempotencySettings // the configured defaults, which need no XCFGSET command
 }
 
-// StreamPack adds entries.
-func (v valueScript) StreamPack(master types.StreamID, pack []byte) { v.Entries(master, pack) }
+// StreamPack adds the entries of a listpack.
+func (v valueCommands) StreamPack(master types.StreamID, pack []byte) { v.Entries(master, pack) }
 
-// StreamInfo writes what the stream knows of its entries.
-func (v valueScript) StreamInfo(i types.StreamInfo, _ int) {
+// StreamInfo sets the stream's metadata.
+func (v valueCommands) StreamInfo(i types.StreamInfo, _ int) {
 	v.Info(rdb.StreamInfo{Length: i.Length, Last: i.Last, First: i.First, MaxDeleted: i.MaxDeleted, Added: i.Added})
 }
 
-// StreamGroup makes a group.
-func (v valueScript) StreamGroup(g types.GroupInfo) {
+// StreamGroup creates a consumer group.
+func (v valueCommands) StreamGroup(g types.GroupInfo) {
 	v.Group(rdb.StreamGroup{Name: g.Name, Last: g.Last, Read: uint64(g.Read)}, false)
 }
 
-// StreamPending does nothing: each pending entry comes once more, with its consumer.
-func (v valueScript) StreamPending(types.Delivery) {}
+// StreamPending does nothing, because each pending entry is visited again by StreamOwned or StreamReleased.
+func (v valueCommands) StreamPending(types.Delivery) {}
 
 // StreamConsumers does nothing.
-func (v valueScript) StreamConsumers(int) {}
+func (v valueCommands) StreamConsumers(int) {}
 
-// StreamConsumer makes a consumer.
-func (v valueScript) StreamConsumer(c types.ConsumerInfo) { v.Consumer(c.Name, c.Pending != 0) }
+// StreamConsumer creates a consumer.
+func (v valueCommands) StreamConsumer(c types.ConsumerInfo) { v.Consumer(c.Name, c.Pending != 0) }
 
-// StreamOwned has the consumer claim a pending entry.
-func (v valueScript) StreamOwned(p types.Delivery) { v.Owned(p.ID, p.DeliveredMs, p.Count) }
+// StreamOwned assigns a pending entry to the current consumer.
+func (v valueCommands) StreamOwned(p types.Delivery) { v.Owned(p.ID, p.DeliveredMs, p.Count) }
 
 // StreamReleased releases pending entries.
-func (v valueScript) StreamReleased(all []types.Delivery) {
+func (v valueCommands) StreamReleased(all []types.Delivery) {
 	for _, p := range all {
 		v.Released(p.ID, p.Count)
 	}
 }
 
-// StreamIdempotency has the stream remember what it does. An entry that is no more can't be named.
-func (v valueScript) StreamIdempotency(i types.Idempotency) {
-	if i.IdempotencySettings != v.usual {
+// StreamIdempotency restores the stream's idempotent producer state. Records whose entries no longer exist are omitted,
+// because a command cannot refer to them.
+func (v valueCommands) StreamIdempotency(i types.Idempotency) {
+	if i.IdempotencySettings != v.defaults {
 		v.Idempotency(i.Seconds, i.Entries)
 	}
 	for _, p := range i.Producers {
@@ -143,39 +144,39 @@ func (v valueScript) StreamIdempotency(i types.Idempotency) {
 }
 
 // Text sets a string.
-func (v valueScript) Text(text []byte) { v.Set(text) }
+func (v valueCommands) Text(text []byte) { v.Set(text) }
 
 // Element adds a member of a set.
-func (v valueScript) Element(member []byte, expiry int64) { v.Value.Element(member, expiry) }
+func (v valueCommands) Element(member []byte, expiry int64) { v.Value.Element(member, expiry) }
 
 // Field adds a field of a hash.
-func (v valueScript) Field(name, value []byte, expiry int64) { v.Value.Field(name, value, expiry) }
+func (v valueCommands) Field(name, value []byte, expiry int64) { v.Value.Field(name, value, expiry) }
 
 // Block adds the elements of a listpack to a list.
-func (v valueScript) Block(pack []byte) {
+func (v valueCommands) Block(pack []byte) {
 	var digits [20]byte
 	for pos := listpack.First(pack); pos != listpack.End; pos = listpack.Next(pack, pos) {
-		v.Part(listpack.GetBytes(pack, pos, digits[:]))
+		v.AddElement(listpack.GetBytes(pack, pos, digits[:]))
 	}
 }
 
-// usualIdempotency is what streams remember that were not told otherwise.
-func usualIdempotency(cfg *config.Config) types.IdempotencySettings {
+// defaultIdempotency returns the configured default idempotency settings for streams.
+func defaultIdempotency(cfg *config.Config) types.IdempotencySettings {
 	return types.IdempotencySettings{Seconds: cfg.StreamIdmpDuration, Entries: cfg.StreamIdmpMaxsize}
 }
 
 func (b *builder) streamToBuild() *types.TempStream {
 	if b.stream == nil {
-		b.kept.stream = types.NewTempStream(b.a)
-		b.stream = &b.kept.stream
-		b.stream.SetIdempotency(usualIdempotency(b.cfg))
+		b.storage.stream = types.NewTempStream(b.a)
+		b.stream = &b.storage.stream
+		b.stream.SetIdempotency(defaultIdempotency(b.cfg))
 	}
 	return b.stream
 }
 
 // StreamPack implements rdb.Visitor.
 func (b *builder) StreamPack(master rdb.StreamID, pack []byte) error {
-	if err := b.room(len(pack)); err != nil {
+	if err := b.checkCapacity(len(pack)); err != nil {
 		return err
 	}
 	if !b.streamToBuild().AppendPack(master, pack) {
@@ -184,7 +185,7 @@ func (b *builder) StreamPack(master rdb.StreamID, pack []byte) error {
 	return nil
 }
 
-// StreamInfo implements rdb.Visitor. How many entries there are, and which is the first, was seen in the packs.
+// StreamInfo implements rdb.Visitor. The length and the first ID have already been computed from the listpacks.
 func (b *builder) StreamInfo(i rdb.StreamInfo) error {
 	s := b.streamToBuild()
 	b.old = i.Old

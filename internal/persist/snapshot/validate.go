@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// A Validator applies the checks of Load to single values, without a keyspace: it builds each value as Load does, and
-// frees it again. It is not safe for concurrent use.
+// A Validator applies the checks of Load to individual values, without a keyspace. It builds each value as Load does
+// and then frees it. It is not safe for concurrent use.
 type Validator struct {
 	arena *arena.Arena
 	build builder
@@ -35,14 +35,14 @@ func (v *Validator) Validate(kind rdb.Kind, decode func(rdb.Visitor) error) erro
 // Close releases the Validator's memory.
 func (v *Validator) Close() error { return v.arena.Release() }
 
-// A KeyError says that a key of a file cannot be loaded.
+// A KeyError reports that a key in a file cannot be loaded.
 type KeyError struct {
 	DB  uint64
 	Key string
 	Err error
 }
 
-// Error names the key and says what is wrong with its value.
+// Error returns a message that names the key and the defect in its value.
 func (e *KeyError) Error() string {
 	return fmt.Sprintf("loading key %q of database %d: %v", e.Key, e.DB, e.Err)
 }

@@ -10,55 +10,56 @@ import (
 	"vermilion/internal/types"
 )
 
-// format is how values of a data type are written. Each type is one row of formats; what its values are in memory is a
-// row of package types.
+// format describes how the values of one data type are written. The table formats has one for each type; package types
+// defines the in-memory representations.
 type format struct {
-	kind rdb.Kind
-	ways []way // by preference
+	kind      rdb.Kind
+	encodings []rdbEncoding // in order of preference
 }
 
-// way is a way to write a value: an RDB type, and which values it can hold.
-type way struct {
-	as rdb.Type
-	// block is the encoding of values that are one block, which the file has as it is. Raw: the type holds values of
-	// all encodings, whose elements or blocks follow each other.
-	block entry.Encoding
-	holds types.Features
+// rdbEncoding is an RDB type, together with the conditions under which it can represent a value.
+type rdbEncoding struct {
+	rdbType rdb.Type
+	// block is the in-memory encoding that this RDB type stores unchanged as a single blob. If it is entry.Raw, the RDB
+	// type accepts any in-memory encoding and stores the elements or blocks one by one.
+	block    entry.Encoding
+	supports types.Features
 }
 
 var formats = [entry.NumTypes]format{
-	entry.String: {rdb.KindString, []way{{as: rdb.TypeString}}},
-	entry.List:   {rdb.KindList, []way{{as: rdb.TypeQuicklist2}}},
-	entry.Set: {rdb.KindSet, []way{
-		{as: rdb.TypeSetIntset, block: entry.IntSet},
-		{as: rdb.TypeSetListpack, block: entry.Listpack},
-		{as: rdb.TypeSet},
-		{as: rdb.TypeSetTTL, holds: types.ExpiringElements},
+	entry.String: {rdb.KindString, []rdbEncoding{{rdbType: rdb.TypeString}}},
+	entry.List:   {rdb.KindList, []rdbEncoding{{rdbType: rdb.TypeQuicklist2}}},
+	entry.Set: {rdb.KindSet, []rdbEncoding{
+		{rdbType: rdb.TypeSetIntset, block: entry.IntSet},
+		{rdbType: rdb.TypeSetListpack, block: entry.Listpack},
+		{rdbType: rdb.TypeSet},
+		{rdbType: rdb.TypeSetTTL, supports: types.ExpiringElements},
 	}},
-	entry.ZSet: {rdb.KindZSet, []way{{as: rdb.TypeZSetListpack, block: entry.Listpack}, {as: rdb.TypeZSet2}}},
-	entry.Hash: {rdb.KindHash, []way{
-		{as: rdb.TypeHashListpack, block: entry.Listpack},
-		{as: rdb.TypeHashPackTTL, block: entry.ListpackEx, holds: types.ExpiringElements},
-		{as: rdb.TypeHash},
-		{as: rdb.TypeHashTTL, holds: types.ExpiringElements},
-		{as: rdb.TypeHashValkey2, holds: types.ExpiringElements},
+	entry.ZSet: {rdb.KindZSet, []rdbEncoding{{rdbType: rdb.TypeZSetListpack, block: entry.Listpack}, {rdbType: rdb.TypeZSet2}}},
+	entry.Hash: {rdb.KindHash, []rdbEncoding{
+		{rdbType: rdb.TypeHashListpack, block: entry.Listpack},
+		{rdbType: rdb.TypeHashPackTTL, block: entry.ListpackEx, supports: types.ExpiringElements},
+		{rdbType: rdb.TypeHash},
+		{rdbType: rdb.TypeHashTTL, supports: types.ExpiringElements},
+		{rdbType: rdb.TypeHashValkey2, supports: types.ExpiringElements},
 	}},
-	entry.Stream: {rdb.KindStream, []way{
-		{as: rdb.TypeStream5, holds: types.StreamProducers | types.StreamReleased | streamDetails},
-		{as: rdb.TypeStream4, holds: types.StreamProducers | streamDetails},
-		{as: rdb.TypeStream3, holds: streamDetails},
-		{as: rdb.TypeStream2, holds: streamDetails},
+	entry.Stream: {rdb.KindStream, []rdbEncoding{
+		{rdbType: rdb.TypeStream5, supports: types.StreamProducers | types.StreamReleased | streamDetails},
+		{rdbType: rdb.TypeStream4, supports: types.StreamProducers | streamDetails},
+		{rdbType: rdb.TypeStream3, supports: streamDetails},
+		{rdbType: rdb.TypeStream2, supports: streamDetails},
 	}},
-	entry.Array:     {rdb.KindArray, []way{{as: rdb.TypeArray}}},
-	entry.VectorSet: {rdb.KindModule, []way{{as: rdb.TypeModule2}}},
+	entry.Array:     {rdb.KindArray, []rdbEncoding{{rdbType: rdb.TypeArray}}},
+	entry.VectorSet: {rdb.KindModule, []rdbEncoding{{rdbType: rdb.TypeModule2}}},
 }
 
-// streamDetails are extras of streams that are left out where a version is asked for that lacks them: settings (before
-// 13), and when consumers were active (before 11). Who has such a server knows of neither.
+// streamDetails are the stream features that may be dropped if the requested format version lacks them: idempotency
+// settings (before version 13) and consumer active times (before version 11). Servers that need those versions do not
+// use these features.
 const streamDetails = types.StreamConsumers | types.StreamSettings
 
-// wholeFrom is the first version that leaves out nothing of a value with some extras, as far as these tell.
-func wholeFrom(t entry.Type, extras types.Features) int {
+// minLosslessVersion returns the oldest format version that preserves the streamDetails among extras.
+func minLosslessVersion(t entry.Type, extras types.Features) int {
 	switch {
 	case t != entry.Stream || extras&streamDetails == 0:
 		return rdb.VersionMin
@@ -68,68 +69,69 @@ func wholeFrom(t entry.Type, extras types.Features) int {
 	return 13
 }
 
-// objects is how the values of all types are written that types.ObjectType knows.
-var objects = format{rdb.KindModule, []way{{as: rdb.TypeModule2}}}
+// objectFormat is the format of all object types (see types.ObjectType).
+var objectFormat = format{rdb.KindModule, []rdbEncoding{{rdbType: rdb.TypeModule2}}}
 
 func formatOf(t entry.Type) *format {
 	if types.ObjectType(t) != nil {
-		return &objects
+		return &objectFormat
 	}
 	return &formats[t]
 }
 
-// wayOf is how a value is written in a version of the format: the first way of its data type that the version has and
-// that holds all of it. It says false if there is none.
-func wayOf(t entry.Type, enc entry.Encoding, extras types.Features, version int) (way, bool) {
-	for _, y := range formatOf(t).ways {
-		if (y.block == entry.Raw || y.block == enc) && extras&^y.holds == 0 && y.as.In(version) {
-			return y, true
+// chooseEncoding returns the first RDB encoding of the data type t that exists in the format version and can represent
+// the value. It returns false if there is none.
+func chooseEncoding(t entry.Type, enc entry.Encoding, extras types.Features, version int) (rdbEncoding, bool) {
+	for _, re := range formatOf(t).encodings {
+		if (re.block == entry.Raw || re.block == enc) && extras&^re.supports == 0 && re.rdbType.In(version) {
+			return re, true
 		}
 	}
-	return way{}, false
+	return rdbEncoding{}, false
 }
 
-// oldestWay is wayOf for the oldest version from one on that has one, which it returns too.
-func oldestWay(t entry.Type, enc entry.Encoding, extras types.Features, from int) (y way, version int) {
+// oldestEncoding returns the oldest format version, starting at from, that can represent the value, and the value's
+// encoding in that version.
+func oldestEncoding(t entry.Type, enc entry.Encoding, extras types.Features, from int) (re rdbEncoding, version int) {
 	for version = from; version < rdb.Version; version++ {
-		if y, ok := wayOf(t, enc, extras, version); ok {
-			return y, version
+		if re, ok := chooseEncoding(t, enc, extras, version); ok {
+			return re, version
 		}
 	}
-	y, _ = wayOf(t, enc, extras, version)
-	return y, version
+	re, _ = chooseEncoding(t, enc, extras, version)
+	return re, version
 }
 
-// tellsFirst says that the value begins with the time at which the first of its elements expires.
-func (y way) tellsFirst() bool {
-	return y.as == rdb.TypeHashTTL || y.as == rdb.TypeHashPackTTL || y.as == rdb.TypeSetTTL
+// hasMinExpiry reports whether a value in this encoding starts with the earliest expiry time of its elements.
+func (re rdbEncoding) hasMinExpiry() bool {
+	return re.rdbType == rdb.TypeHashTTL || re.rdbType == rdb.TypeHashPackTTL || re.rdbType == rdb.TypeSetTTL
 }
 
-// writeValue writes the value of an entry of the arena a.
-func (y way) writeValue(w *rdb.Writer, a *arena.Arena, e entry.Entry) {
+// writeValue writes the value of the entry e in the arena a.
+func (re rdbEncoding) writeValue(w *rdb.Writer, a *arena.Arena, e entry.Entry) {
 	first, _ := types.NextExpiry(a, e)
-	if y.tellsFirst() {
+	if re.hasMinExpiry() {
 		w.TimeMs(first)
 	}
 	switch {
 	case e.Encoding() == entry.Int:
 		w.Int(e.Integer())
 		return
-	case y.block != entry.Raw:
+	case re.block != entry.Raw:
 		w.Blob(types.Packed(a, e))
 		return
-	case e.Type() != entry.String && y.as != rdb.TypeModule2:
+	case e.Type() != entry.String && re.rdbType != rdb.TypeModule2:
 		w.Len(uint64(types.NumItems(a, e)))
 	}
-	types.Visit(a, e, valueWriter{w, y.as, first})
+	types.Visit(a, e, valueWriter{w, re.rdbType, first})
 }
 
-// valueWriter writes the elements of a value into an RDB stream. It is a types.Visitor.
+// valueWriter is a types.Visitor that writes the elements of a value to an RDB stream.
 type valueWriter struct {
-	w  *rdb.Writer
-	as rdb.Type // for elements that some types have more of than others
+	w       *rdb.Writer
+	rdbType rdb.Type // determines which optional attributes of elements are written
 
-	first int64 // when the first of the elements expires, Unix ms; 0 if none does
+	minExpiry int64 // earliest expiry time of the elements, in Unix ms; 0 if there is none
 }
 
 // Text writes a string.
@@ -141,23 +143,24 @@ func (v valueWriter) Element(member []byte, expiry int64) {
 	v.w.String(member)
 }
 
-// expiry writes when an element expires, if the type has that in front of it: counted from one before the first.
+// expiry writes an element's expiry time, if the RDB type stores it before the element. The stored value is the
+// difference from the earliest expiry time plus 1, or 0 for no expiry.
 func (v valueWriter) expiry(ms int64) {
-	if v.as != rdb.TypeHashTTL && v.as != rdb.TypeSetTTL {
+	if v.rdbType != rdb.TypeHashTTL && v.rdbType != rdb.TypeSetTTL {
 		return
 	}
 	if ms != 0 {
-		ms -= v.first - 1
+		ms -= v.minExpiry - 1
 	}
 	v.w.Len(uint64(ms))
 }
 
-// Field writes a field of a hash. Valkey's type has the expiry behind it.
+// Field writes a hash field. In Valkey's type, the expiry time follows the value.
 func (v valueWriter) Field(name, value []byte, expiry int64) {
 	v.expiry(expiry)
 	v.w.String(name)
 	v.w.String(value)
-	if v.as == rdb.TypeHashValkey2 {
+	if v.rdbType == rdb.TypeHashValkey2 {
 		if expiry == 0 {
 			expiry = -1
 		}
@@ -171,9 +174,9 @@ func (v valueWriter) Member(member []byte, score float64) {
 	v.w.Score(score)
 }
 
-// Block writes a listpack of a list.
+// Block writes a listpack node of a list.
 func (v valueWriter) Block(pack []byte) {
-	const long = 8 << 10 // bytes of an element from which on Redis keeps it outside of listpacks, by default
+	const long = 8 << 10 // by default, Redis stores elements larger than this many bytes in plain nodes
 	if len(pack) > long && listpack.NumElements(pack) == 1 {
 		if text, _, _ := listpack.Get(pack, listpack.First(pack)); len(text) > long {
 			v.w.PlainNode(text)
@@ -183,19 +186,19 @@ func (v valueWriter) Block(pack []byte) {
 	v.w.PackedNode(pack)
 }
 
-// compressors are writers that compress, each of which has a table of 256 KiB.
+// compressors pools compressing writers, because each has a 256 KiB hash table.
 var compressors = sync.Pool{New: func() any { return rdb.NewWriter(nil, rdb.WriteOptions{Compress: true}) }}
 
-// Dump returns the payload of DUMP of an entry's value, in the oldest version of the format that can hold it: so other
-// servers can restore it, too.
+// Dump returns the DUMP payload for the value of e. It uses the oldest format version that can represent the value, so
+// that older servers can restore it.
 func Dump(a *arena.Arena, e entry.Entry, o rdb.WriteOptions) []byte {
 	w := rdb.NewWriter(nil, o)
 	if o.Compress {
 		w = compressors.Get().(*rdb.Writer)
 		defer compressors.Put(w)
 	}
-	y, version := oldestWay(e.Type(), e.Encoding(), types.FeaturesOf(a, e), rdb.VersionMin)
-	w.Type(y.as)
-	y.writeValue(w, a, e)
+	re, version := oldestEncoding(e.Type(), e.Encoding(), types.FeaturesOf(a, e), rdb.VersionMin)
+	w.Type(re.rdbType)
+	re.writeValue(w, a, e)
 	return rdb.AppendFooter(w.Take(), 0, version)
 }

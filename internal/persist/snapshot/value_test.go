@@ -12,15 +12,15 @@ import (
 func TestEveryTypeHasItsFormat(t *testing.T) {
 	for typ := range entry.NumTypes {
 		f := formatOf(typ)
-		if f != &objects && entryTypes[f.kind] != typ {
+		if f != &objectFormat && entryTypes[f.kind] != typ {
 			t.Errorf("%s: kind %s", typ, f.kind)
 		}
-		for _, y := range f.ways {
-			if y.as.Kind() != f.kind {
-				t.Errorf("%s is written as %s", typ, y.as)
+		for _, y := range f.encodings {
+			if y.rdbType.Kind() != f.kind {
+				t.Errorf("%s is written as %s", typ, y.rdbType)
 			}
 		}
-		if _, version := oldestWay(typ, entry.Raw, 0, rdb.VersionMin); version > max(sinceVersion[typ], rdb.VersionMin) {
+		if _, version := oldestEncoding(typ, entry.Raw, 0, rdb.VersionMin); version > max(sinceVersion[typ], rdb.VersionMin) {
 			t.Errorf("%s: plain values need version %d", typ, version)
 		}
 	}

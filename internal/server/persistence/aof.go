@@ -111,7 +111,7 @@ func (p *Persistence) Synced(to int64) bool {
 func (p *Persistence) StartAOF() error {
 	a := &p.AOF
 	w := p.Loaders[0]
-	if a.Set.Strays() {
+	if a.Set.HasOrphans() {
 		a.Set.Stage(p.preservedAOFName())
 	}
 	a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
@@ -120,7 +120,7 @@ func (p *Persistence) StartAOF() error {
 		return err
 	}
 	if err = p.recordOrigin(); err == nil {
-		err = a.Set.TakePlace()
+		err = a.Set.CommitStaged()
 	}
 	if err != nil {
 		_ = log.Close() // the log is empty
@@ -136,7 +136,7 @@ func (p *Persistence) recordOrigin() error {
 	if p.preloadFile == "" {
 		return nil
 	}
-	return p.AOF.Set.NoteOrigin(p.preloadFile)
+	return p.AOF.Set.RecordOrigin(p.preloadFile)
 }
 
 // attachLog makes log the destination of all subsequent writes.
@@ -251,7 +251,7 @@ func (p *Persistence) StopAOF() {
 		if err := log.Close(); err != nil {
 			p.Log.Warningf("Fail to fsync the AOF file: %s", logfile.Strerror(err))
 		} else if complete {
-			set.NoteEnd(end)
+			set.RecordEnd(end)
 		}
 		p.clearLiveLog()
 	}()
@@ -293,7 +293,7 @@ func (p *Persistence) CloseAOF() {
 	case err != nil:
 		a.lost.Store(a.Log.Acked() < p.Changes.File.End.Load())
 	case !a.Initializing():
-		a.Set.NoteEnd(p.Changes.Replicas.End.Load())
+		a.Set.RecordEnd(p.Changes.Replicas.End.Load())
 	}
 	p.detachLog()
 }

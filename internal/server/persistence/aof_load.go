@@ -158,7 +158,7 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 		defer r.leave(cmdtable.LockNone)
 		return p.Cfg.KeyLoadDelay
 	}}
-	delay.Look()
+	delay.Refresh()
 	return set.Load(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {

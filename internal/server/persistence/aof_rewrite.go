@@ -100,7 +100,7 @@ func (p *Persistence) findSet() (foreign bool, err error) {
 		}
 		a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
 	}
-	foreign = !a.Owned && (a.Set.Exists() || a.Set.Strays())
+	foreign = !a.Owned && (a.Set.Exists() || a.Set.HasOrphans())
 	if foreign {
 		a.Set.Stage(p.preservedAOFName())
 	}
@@ -118,7 +118,7 @@ func (p *Persistence) preservedAOFName() string {
 // the gate exclusively.
 func (p *Persistence) newBaseEncoder(w *keyspace.Worker) snapshotEncoder {
 	if !p.Cfg.AofUseRdbPreamble {
-		return snapshot.NewScript(p.Space, w, p.Cfg, p.scripts.LibraryCodes(), p.indexes.Definitions())
+		return snapshot.NewCommandSaver(p.Space, w, p.Cfg, p.scripts.LibraryCodes(), p.indexes.Definitions())
 	}
 	info := p.FileInfo()
 	info.AOFBase, info.Repl = true, false
@@ -249,7 +249,7 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 	if a.Log == nil {
 		return false
 	}
-	if name := a.Log.Lost(); name != "" {
+	if name := a.Log.MissingFile(); name != "" {
 		p.Log.Warningf("The file %s of the append-only file is gone. An AOF background was scheduled to write all data anew.", name)
 		a.scheduled = true
 		return false

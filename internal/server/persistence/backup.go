@@ -369,7 +369,7 @@ func (p *Persistence) closeBackup(b backup, end int64, answer func(reply []byte)
 	defer crash.Guard()
 	err := b.log.Close()
 	if err == nil {
-		b.set.NoteEnd(end)
+		b.set.RecordEnd(end)
 	}
 	close(b.closed)
 	p.finishOnCron(answer, func(w *resp.Writer) { p.finishSeal(w, b.log, err) })

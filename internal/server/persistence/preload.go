@@ -19,14 +19,14 @@ import (
 // holds the writes acknowledged since then, so it takes precedence over preload-file until the server starts once
 // without that parameter.
 func (p *Persistence) OpenAtStart(logged bool) (preload bool, err error) {
-	if err = aof.FinishReplacing(p.aofLocation()); err != nil {
+	if err = aof.RecoverStaged(p.aofLocation()); err != nil {
 		return false, err
 	}
 	own := aof.NewSet(p.aofLocation())
 	p.preloadFile = p.Cfg.PreloadFile
 	switch file := p.preloadFile; {
 	case file == "":
-		own.ForgetOrigin()
+		own.ClearOrigin()
 	case logged && own.Origin() == file:
 		p.Log.Warningf("The append-only file has begun with %s, and goes on: preload-file is passed over. To begin "+
 			"with the backup again, move %s away.", file, p.Cfg.Appenddirname)

@@ -18,7 +18,7 @@ type writer struct {
 	target      // where the keys go
 	plain  bool // ordinary commands for all
 
-	script  commands.Script
+	script  commands.Buffer
 	value   commands.Value
 	dec     rdb.Decoder
 	key     []byte
@@ -203,7 +203,7 @@ func (v *visitor) Listpack(pack []byte) error {
 	for pos := listpack.First(pack); pos != listpack.End; pos = listpack.Next(pack, pos) {
 		first := listpack.GetBytes(pack, pos, digits[0][:])
 		if v.kind == rdb.KindList || v.kind == rdb.KindSet {
-			v.value.Part(first)
+			v.value.AddElement(first)
 			continue
 		}
 		pos = listpack.Next(pack, pos)
@@ -211,7 +211,7 @@ func (v *visitor) Listpack(pack []byte) error {
 		if v.kind == rdb.KindZSet {
 			first, second = second, first
 		}
-		v.value.Part(first, second)
+		v.value.AddElement(first, second)
 	}
 	return v.full()
 }
@@ -222,7 +222,7 @@ func (v *visitor) ExpiringPack(pack []byte) error { return rdb.EachExpiring(pack
 // Intset implements rdb.Visitor.
 func (v *visitor) Intset(set []byte) error {
 	for i := range intset.Len(set) {
-		v.value.Part(num.AppendInt(nil, intset.Get(set, i)))
+		v.value.AddElement(num.AppendInt(nil, intset.Get(set, i)))
 	}
 	return nil
 }
@@ -232,7 +232,7 @@ func (v *visitor) Elements(int) error { return nil }
 
 // Element implements rdb.Visitor.
 func (v *visitor) Element(b []byte) error {
-	v.value.Part(b)
+	v.value.AddElement(b)
 	return v.full()
 }
 

@@ -142,4 +142,4 @@ func statsMain(name string, args []string, out io.Writer, stderr *os.File) int {
 }
 
 // readOptions are for checking: values are read as they come, so that damage is found where Redis finds it.
-var readOptions = file.ReadOptions{Deep: true, HoldMax: -1}
+var readOptions = file.ReadOptions{Deep: true, MaxBuffered: -1}

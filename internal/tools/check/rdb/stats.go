@@ -96,7 +96,7 @@ func collect(in io.Reader, o statsOptions, progress func(int64)) (*stats, error)
 	for i := range s.groups {
 		s.groups[i] = map[string]*amount{}
 	}
-	r := file.NewReader(in, file.ReadOptions{Deep: true, HoldMax: -1})
+	r := file.NewReader(in, file.ReadOptions{Deep: true, MaxBuffered: -1})
 	var err error
 	for err == nil {
 		start := r.Offset()

@@ -1,0 +1,150 @@
+package aof
+
+import (
+	"io"
+	"os"
+	"strings"
+
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
+)
+
+// stagedPrefix is the name prefix of a staging directory. A new AOF that replaces one that was never loaded is first
+// written to a staging directory, and the directories are swapped when it is complete. A failure or crash before the
+// swap leaves the old files in place.
+const stagedPrefix = "temp-new-"
+
+// Stage empties the Set and redirects it to a staging directory. When the first rewrite completes, or at CommitStaged,
+// the existing AOF is renamed to kept and the staging directory takes its name.
+func (s *Set) Stage(kept string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.DirName, s.preserveAs, s.manifest, s.dirUnsynced = stagedPrefix+s.DirName, kept, Manifest{}, true
+}
+
+// CommitStaged swaps in the staging directory, if Stage was called. If the swap fails, the error is logged and all
+// names remain unchanged.
+func (s *Set) CommitStaged() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.commitStaged(); err != nil {
+		return err
+	}
+	return s.syncDirLocked()
+}
+
+func (s *Set) commitStaged() error {
+	if s.preserveAs == "" {
+		return nil
+	}
+	name := strings.TrimPrefix(s.DirName, stagedPrefix)
+	if err := s.swapDirs(name); err != nil {
+		s.Logf(logfile.Warning, "Can't keep the append-only file, which this server has not loaded, as %s: %s",
+			s.preserveAs, logfile.Strerror(err))
+		return err
+	}
+	s.Logf(logfile.Warning, "This server has not loaded the append-only file that is there. It is kept as %s", s.preserveAs)
+	s.DirName, s.preserveAs, s.dirUnsynced = name, "", true
+	_ = s.syncDirLocked() // on failure, retried before any data counts as durable
+	return nil
+}
+
+// swapDirs renames the existing AOF to s.preserveAs and the staging directory to name.
+func (s *Set) swapDirs(name string) error {
+	old := s.parentPath(name)
+	if !fsys.IsDir(s.FS, old) { // a single-file AOF from before Redis 7
+		old = s.parentPath(s.FileName)
+	}
+	if err := s.FS.Rename(old, s.parentPath(s.preserveAs)); err != nil {
+		return err
+	}
+	err := s.FS.SyncDir(s.parent()) // otherwise a machine crash could undo this rename but keep the next one
+	if err == nil {
+		err = s.FS.Rename(s.dir(), s.parentPath(name))
+	}
+	if err != nil {
+		_ = s.FS.Rename(s.parentPath(s.preserveAs), old)
+	}
+	return err
+}
+
+// unstage removes the staging directory, if there is one.
+func (s *Set) unstage() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.preserveAs != "" {
+		s.removeAll()
+		s.preserveAs = ""
+	}
+}
+
+// removeAll removes the AOF's files and its directory.
+func (s *Set) removeAll() {
+	err := Remove(s.Options)
+	if err == nil {
+		err = s.FS.Remove(s.dir())
+	}
+	if err != nil { // the leftover files only waste disk space
+		s.Logf(logfile.Warning, "Can't remove %s: %s", s.DirName, logfile.Strerror(err))
+	}
+}
+
+// RecoverStaged cleans up after a process that was killed between Stage and the end of CommitStaged. Afterward there is
+// either one complete AOF or none.
+func RecoverStaged(opt Options) error {
+	s, staged := NewSet(opt), NewSet(opt)
+	staged.Stage("")
+	switch {
+	case !fsys.IsDir(s.FS, staged.dir()):
+		return nil
+	case !fsys.IsDir(s.FS, s.dir()) && fsys.IsRegular(s.FS, ManifestPath(staged.Options)):
+		err := s.FS.Rename(staged.dir(), s.dir())
+		if err == nil {
+			err = s.FS.SyncDir(s.parent())
+		}
+		if err != nil {
+			s.Logf(logfile.Warning, "Can't rename %s to %s: %s", staged.DirName, s.DirName, logfile.Strerror(err))
+		}
+		return err
+	}
+	staged.removeAll()
+	return nil
+}
+
+func (s *Set) originPath() string { return s.path(s.FileName + ".preloaded") }
+
+// RecordOrigin writes a marker file that records the backup from which the AOF was created.
+func (s *Set) RecordOrigin(backup string) error {
+	f, err := s.FS.OpenFile(s.originPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err = io.WriteString(f, backup); err == nil {
+		err = f.Sync()
+	}
+	if err == nil {
+		err = s.FS.SyncDir(s.dir())
+	}
+	return err
+}
+
+// Origin returns the backup recorded by RecordOrigin, or "" if there is none.
+func (s *Set) Origin() string {
+	if !fsys.IsRegular(s.FS, ManifestPath(s.Options)) {
+		return ""
+	}
+	f, err := s.FS.OpenFile(s.originPath(), os.O_RDONLY, 0)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	backup, err := io.ReadAll(f)
+	if err != nil {
+		return ""
+	}
+	return string(backup)
+}
+
+// ClearOrigin removes the marker file of RecordOrigin, if there is one.
+func (s *Set) ClearOrigin() { _ = s.FS.Remove(s.originPath()) }
