@@ -40,7 +40,7 @@ type Server struct {
 	tracking       *tracking.Tracking
 	migrateSockets *keymigration.Migrator
 	scripts        *scripting.Scripting
-	indexes        *ft.Search
+	search         *ft.Search
 	persist        *persistence.Persistence
 	replicas       *master.Master
 	master         *replica.Replicator
@@ -66,8 +66,8 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.tracking = tracking.New(e)
 	s.migrateSockets = keymigration.New(e)
 	s.scripts = scripting.New(e)
-	s.indexes = ft.New(e, s.broker)
-	s.persist = persistence.New(e, s.scripts, s.indexes)
+	s.search = ft.New(e, s.broker)
+	s.persist = persistence.New(e, s.scripts, s.search.Indexes)
 	s.replicas = master.New(e, s.scripts, s.persist)
 	s.master = replica.New(e, s.scripts, s.persist, s.replicas)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.replicas, s.master)
@@ -77,7 +77,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	})
 	s.observer = info.New(info.Subjects{
 		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
-		Indexes: s.indexes, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
+		Search: s.search, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
 	})
 	e.Bind(s.shutdownHandlers(), s.moduleHandlers())
 	s.scripts.DebugInCopy = s.debugInCopy
@@ -170,7 +170,7 @@ func (srv *Server) Stop() {
 		srv.Poll.Stop()
 	}
 	srv.migrateSockets.CloseUnused(time.Now())
-	srv.indexes.CloseLinks()
+	srv.search.CloseLinks()
 }
 
 // LoadUsers makes the users and roles that the configuration file declares, or those of the ACL file. Called once,

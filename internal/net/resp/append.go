@@ -75,3 +75,11 @@ func AppendCommandArgs(dst []byte, args [][]byte) []byte {
 	}
 	return dst
 }
+
+// Args converts strings to the arguments of a command, each in its own memory.
+func Args(words ...string) (argv [][]byte) {
+	for _, w := range words {
+		argv = append(argv, []byte(w))
+	}
+	return argv
+}

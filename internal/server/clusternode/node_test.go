@@ -61,7 +61,7 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	})
 	scripts := scripting.New(e)
 	broker := pubsub.New(e)
-	persist := persistence.New(e, scripts, ft.New(e, broker))
+	persist := persistence.New(e, scripts, ft.New(e, broker).Indexes)
 	followers := master.New(e, scripts, persist)
 	ms := New(e, broker, scripts, persist, followers, replica.New(e, scripts, persist, followers))
 	ms.Migrations = noMigrations{}

@@ -13,18 +13,13 @@ import (
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 	"vermilion/internal/storage/entry"
 )
 
 // Before hashes were indexed wherever they came from, documents went through an index: FT.ADD, FT.DEL, FT.GET and
 // FT.MGET. Old programs still do that. The documents are the same hashes.
-
-// The fields in which FT.ADD keeps what is about a document as a whole, unless the index has others for it.
-const (
-	scoreField    = "__score"
-	languageField = "__language"
-	payloadField  = "__payload"
-)
 
 // addition is an FT.ADD that was understood.
 type addition struct {
@@ -35,9 +30,15 @@ type addition struct {
 	fields                     [][]byte // names and values
 }
 
+// storesScore reports whether the score is written to the hash. The default of 1 is written only by a partial update.
+func (a *addition) storesScore() bool {
+	score, _ := num.ParseFloat(a.score)
+	return score != 1 || a.partial
+}
+
 // old opens the index that a command about documents names. The error is the reply if there is none, or if there are
 // fewer arguments than least.
-func (s *Search) old(c *command.Ctx, least int) *index {
+func (s *Search) old(c *command.Ctx, least int) *registry.Index {
 	if len(c.Args) < 2 {
 		wrongArity(c)
 		return nil
@@ -48,7 +49,7 @@ func (s *Search) old(c *command.Ctx, least int) *index {
 		return nil
 	}
 	if ix != nil {
-		ix.used(s.Space.Now())
+		ix.NoteUse(s.Space.Now())
 	}
 	return ix
 }
@@ -78,7 +79,7 @@ func (s *Search) add(c *command.Ctx) {
 	if a.replace && !a.partial {
 		deleted = c.DB.Delete(c.W, c.Keys[0], true)
 	}
-	ix.learn(a)
+	ix.AdoptMetaFields(a.storesScore(), a.language != nil, a.payload != nil)
 	dirty := c.W.Dirty
 	s.setHash(c, a)
 	if deleted && c.W.Dirty == dirty { // the new document has no fields, so no HSET has reported the change
@@ -135,7 +136,7 @@ func parseAddition(args [][]byte) (*addition, error) {
 var errNotAdded = errors.New("the condition is not met")
 
 // mayAdd says why a document can't be added to those that are there.
-func (s *Search) mayAdd(c *command.Ctx, ix *index, a *addition) error {
+func (s *Search) mayAdd(c *command.Ctx, ix *registry.Index, a *addition) error {
 	e := c.DB.Read(c.W, c.Keys[0])
 	switch {
 	case e.IsNil() && a.noCreate:
@@ -154,12 +155,12 @@ func (s *Search) mayAdd(c *command.Ctx, ix *index, a *addition) error {
 		return err
 	}
 	for _, name := range condition.Properties() {
-		known := name == "__key" || name == expression.MatchedTerms || ix.newest().schema.Lookup(name) >= 0
+		known := name == "__key" || name == expression.MatchedTerms || ix.Newest().Schema.Lookup(name) >= 0
 		if !known && !c.MustObey {
 			return errors.New("SEARCH_PROP_NOT_FOUND Property not loaded nor in pipeline: `" + name + "`")
 		}
 	}
-	values, err := ix.newest().reader.properties(condition, c.W, c.DB, c.Keys[0])
+	values, err := ix.Newest().Reader.Properties(condition, c.W, c.DB, c.Keys[0])
 	if err != nil {
 		return err
 	}
@@ -170,46 +171,18 @@ func (s *Search) mayAdd(c *command.Ctx, ix *index, a *addition) error {
 	return err
 }
 
-// learn has the index read what an addition says of a document as a whole; the gate must be closed. The definition
-// has it, too, for files.
-func (ix *index) learn(a *addition) {
-	score, _ := num.ParseFloat(a.score)
-	for _, of := range []struct {
-		given        bool
-		option, name string
-		field        func(e *edition) (*string, *source)
-	}{
-		{score != 1 || a.partial, "SCORE_FIELD", scoreField,
-			func(e *edition) (*string, *source) { return &e.schema.ScoreField, &e.reader.score }},
-		{a.language != nil, "LANGUAGE_FIELD", languageField,
-			func(e *edition) (*string, *source) { return &e.schema.LanguageField, &e.reader.language }},
-		{a.payload != nil, "PAYLOAD_FIELD", payloadField,
-			func(e *edition) (*string, *source) { return &e.schema.PayloadField, &e.reader.payload }},
-	} {
-		if known, _ := of.field(ix.newest()); !of.given || *known != "" || ix.newest().schema.JSON {
-			continue
-		}
-		for _, e := range ix.editions {
-			known, source := of.field(e)
-			*known, source.name = of.name, []byte(of.name)
-		}
-		create := ix.definition[0]
-		ix.definition[0] = append([][]byte{create[0], create[1], []byte(of.option), []byte(of.name)}, create[2:]...)
-	}
-}
-
 // setHash runs HSET. The log has FT.ADD, from which replicas learn the same.
 func (s *Search) setHash(c *command.Ctx, a *addition) {
 	row := cmdtable.Lookup([]byte("hset"))
 	argv := append([][]byte{[]byte("HSET"), c.Args[2]}, a.fields...)
-	if score, _ := num.ParseFloat(a.score); score != 1 || a.partial {
-		argv = append(argv, []byte(scoreField), a.score)
+	if a.storesScore() {
+		argv = append(argv, []byte(registry.ScoreField), a.score)
 	}
 	if a.language != nil {
-		argv = append(argv, []byte(languageField), a.language)
+		argv = append(argv, []byte(registry.LanguageField), a.language)
 	}
 	if a.payload != nil {
-		argv = append(argv, []byte(payloadField), a.payload)
+		argv = append(argv, []byte(registry.PayloadField), a.payload)
 	}
 	if len(argv) == 2 { // a document without fields is none
 		return
@@ -238,7 +211,7 @@ func (s *Search) get(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	if ix := s.old(c, 3); ix != nil {
-		ix.replyDocument(c, c.Keys[0])
+		replyDocument(c, ix, c.Keys[0])
 	}
 }
 
@@ -255,7 +228,7 @@ func (s *Search) getMany(_ *engine.Session, c *command.Ctx) {
 	b, from := c.Cfg.NewBudget(), c.Mark()
 	c.Array(len(c.Keys))
 	for _, k := range c.Keys {
-		ix.replyDocument(c, k)
+		replyDocument(c, ix, k)
 		if !b.Reply(len(c.Buf) - from) {
 			c.Buf = c.Buf[:from]
 			c.Error(b.Err().Error())
@@ -265,21 +238,21 @@ func (s *Search) getMany(_ *engine.Session, c *command.Ctx) {
 }
 
 // replyDocument replies the fields of a document, or null if the index does not have it.
-func (ix *index) replyDocument(c *command.Ctx, k keyspace.Key) {
-	e := ix.answering()
+func replyDocument(c *command.Ctx, ix *registry.Index, k keyspace.Key) {
+	g := ix.Current()
 	all := &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}}
-	found, err := e.core.Search(all, &search.Options{SortBy: search.ByDocID, Keys: [][]byte{k.Name}})
+	found, err := g.Core.Search(all, &search.Options{SortBy: search.ByDocID, Keys: [][]byte{k.Name}})
 	if err != nil || found.Total == 0 {
 		c.NullArray()
 		return
 	}
-	d := e.reader.open(&visitor{Worker: c.W, db: c.DB}, k, 1)
-	if !d.there() { // it has expired
+	d := g.Reader.Open(document.NewViewer(c.W, c.DB, nil), k, 1)
+	if !d.Exists() { // it has expired
 		c.NullArray()
 		return
 	}
 	mark, n := c.Mark(), 0
-	d.all(func(name string, value []byte) {
+	d.VisitFields(func(name string, value []byte) {
 		c.BulkString(name)
 		c.Writer.Bulk(value) // copied, so that the reply can be taken back
 		n += 2

@@ -17,6 +17,8 @@ import (
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // aggregate is FT.AGGREGATE index query [options and steps].
@@ -42,7 +44,7 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 	}
 	s.noted(ix, a.Dialect)
 	if a.steps.Cursor == nil {
-		s.answer(session, c, a.edition, func(v *visitor, to *resp.Writer) {
+		s.answer(session, c, a.edition, func(v *document.Viewer, to *resp.Writer) {
 			if a.begin(v, to) {
 				a.write(to, config.MostRows)
 			}
@@ -54,7 +56,7 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.answerCursor(session, c, cursor, func(v *visitor, to *resp.Writer) {
+	s.answerCursor(session, c, cursor, func(v *document.Viewer, to *resp.Writer) {
 		if a.begin(v, to) {
 			s.cursors.reply(cursor, to)
 		} else {
@@ -69,8 +71,8 @@ type aggregation struct {
 	steps aggregate.Steps
 	plan  *aggregate.Plan
 	rows  *aggregate.Rows
-	left  int      // rows that may still be replied
-	v     *visitor // that reads documents for the present reply
+	left  int              // rows that may still be replied
+	v     *document.Viewer // that reads documents for the present reply
 	// buffered makes the total of a RESP2 reply that of Redis with worker threads: see write.
 	buffered bool
 	// resumed says that a cursor reads on, so that documents may have changed long after they were found.
@@ -80,18 +82,18 @@ type aggregation struct {
 }
 
 // understandSteps is understand for FT.AGGREGATE.
-func (s *Search) understandSteps(ix *index, args [][]byte) (*aggregation, error) {
-	a, err := s.understandStepsBy(ix.answering(), args)
-	if newer := ix.seen(); err != nil && newer != ix.answering() {
+func (s *Search) understandSteps(ix *registry.Index, args [][]byte) (*aggregation, error) {
+	a, err := s.understandStepsBy(ix.Current(), args)
+	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
 		return s.understandStepsBy(newer, args)
 	}
 	return a, err
 }
 
-func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, error) {
+func (s *Search) understandStepsBy(g *registry.Generation, args [][]byte) (*aggregation, error) {
 	a := &aggregation{left: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
 	a.steps.MaxLimit = a.left
-	r := newRequest(args[0], e.schema, s.Cfg)
+	r := newRequest(args[0], g.Schema, s.Cfg)
 	for options := (readFrom(args, 1)); options.Remaining() != 0; {
 		n, err := a.steps.ParseStep(options.Args[options.Pos:])
 		options.Pos += n
@@ -111,12 +113,12 @@ func (s *Search) understandStepsBy(e *edition, args [][]byte) (*aggregation, err
 	if err != nil {
 		return nil, err
 	}
-	if a.find, err = s.newFind(e, r); err != nil {
+	if a.find, err = s.newFind(g, r); err != nil {
 		return nil, err
 	}
 	s.budgetSteps(a)
-	a.retained = sizeOfCommand(args) + budget.TreeBytes(len(r.text)) + a.steps.Bytes()
-	a.plan, err = a.steps.Plan(e.schema, a.computed())
+	a.retained = registry.SizeOfCommand(args) + budget.TreeBytes(len(r.text)) + a.steps.Bytes()
+	a.plan, err = a.steps.Plan(g.Schema, a.computed())
 	return a, err
 }
 
@@ -160,7 +162,7 @@ func (a *aggregation) options() search.Options {
 }
 
 // begin finds the documents. If there is an error, it is the reply, and the result is false.
-func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
+func (a *aggregation) begin(v *document.Viewer, to *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
 	o.SortBy, o.Limit, o.WithTerms = search.ByDocID, config.MostRows, a.plan.NeedsTerms()
@@ -169,8 +171,8 @@ func (a *aggregation) begin(v *visitor, to *resp.Writer) bool {
 		o.Limit = a.steps.DocumentsNeeded(config.MostRows)
 	}
 	first := o // what follows may be asked for with keys locked, and must not pause
-	first.Pause, first.Unscored = v.pause, !isNear && a.plan.GroupsFirst()
-	first.Snapshot = a.edition.snapshot(v, o.Keys)
+	first.Pause, first.Unscored = v.Yield, !isNear && a.plan.GroupsFirst()
+	first.Snapshot = a.edition.Snapshot(v, o.Keys)
 	defer first.Snapshot.Release()
 	found, err := a.ask(a.root, &first)
 	if err != nil {
@@ -231,7 +233,7 @@ func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit
 	for i := range first {
 		seen[string(first[i].Key)] = true
 	}
-	o.Limit, o.Snapshot = config.MostRows, a.edition.snapshot(a.v, o.Keys)
+	o.Limit, o.Snapshot = config.MostRows, a.edition.Snapshot(a.v, o.Keys)
 	defer o.Snapshot.Release()
 	found, err := a.ask(a.root, &o)
 	a.late = a.late || found.TimedOut
@@ -340,22 +342,22 @@ func (a *aggregation) writeProperties(to *resp.Writer) {
 
 // LoadAll implements pipeline.Documents.
 func (a *aggregation) LoadAll(hit *search.Hit, set func(name string, value []byte)) (there bool) {
-	a.look(hit, func(d *view) {
-		there = d.there()
-		d.all(set)
+	a.look(hit, func(d *document.View) {
+		there = d.Exists()
+		d.VisitFields(set)
 	})
 	return there
 }
 
 // look calls a function with the document of a hit, while it is locked. One that does not match any more is as if it
 // were gone.
-func (a *aggregation) look(hit *search.Hit, f func(d *view)) {
+func (a *aggregation) look(hit *search.Hit, f func(d *document.View)) {
 	k := a.v.Space().Key(hit.Key)
-	a.v.read([]keyspace.Key{k}, func() {
-		d := a.edition.reader.open(a.v, k, a.shownIn())
-		d.chargeTo(&a.budget)
-		if a.resumed && d.there() && !a.edition.alive(hit) && !a.stillMatches(a.v, k) {
-			d.isHash, d.doc = false, nil
+	a.v.WithKeys([]keyspace.Key{k}, func() {
+		d := a.edition.Reader.Open(a.v, k, a.shownIn())
+		d.ChargeTo(&a.budget)
+		if a.resumed && d.Exists() && !a.edition.IsLive(hit) && !a.stillMatches(a.v, k) {
+			d.Clear()
 		}
 		f(&d)
 	})

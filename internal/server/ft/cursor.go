@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/acl"
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -14,6 +15,8 @@ import (
 	"vermilion/internal/search"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // cursors are the results of FT.AGGREGATE and FT.HYBRID WITHCURSOR that were not read to their ends.
@@ -30,14 +33,14 @@ type cursor struct {
 	id    int64
 	count int // rows of a reply: what the last command with COUNT has said
 
-	index   *index
+	index   *registry.Index
 	busy    bool // somebody reads on
 	over    bool // it shall end when that is done
 	maxIdle int  // ms
 	size    int  // bytes that it kept after its last reply
 	lastUse time.Time
 
-	keysLeft func() bool // see watchDepartures; may be nil
+	keysLeft func() bool // see TrackDepartures; may be nil
 }
 
 const usualRows = 1000 // of a reply
@@ -46,13 +49,13 @@ const errCursorMemory = "ERR cursors need too much memory: together they exceed 
 	"proto-max-bulk-len"
 
 // openCursor begins a cursor, which is busy. Inside the gate.
-func (s *Search) openCursor(ix *index, a *aggregation) (*cursor, error) {
+func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error) {
 	cs := &s.cursors
 	c := &cursor{aggregation: a, index: ix, count: a.steps.Cursor.Count, busy: true, lastUse: time.Now()}
 	if c.count == 0 {
 		c.count = usualRows
 	}
-	c.keysLeft = s.watchDepartures()
+	c.keysLeft = s.peers.TrackDepartures()
 	c.maxIdle = s.Cfg.SearchCursorMaxIdle
 	if wanted := a.steps.Cursor.MaxIdle; wanted != 0 {
 		c.maxIdle = min(c.maxIdle, wanted)
@@ -70,11 +73,11 @@ func (s *Search) openCursor(ix *index, a *aggregation) (*cursor, error) {
 		cs.byID = map[int64]*cursor{}
 	}
 	cs.byID[c.id] = c
-	a.edition.hold()
+	a.edition.Retain()
 	return c, nil
 }
 
-func (cs *cursors) count(ix *index) (n int) {
+func (cs *cursors) count(ix *registry.Index) (n int) {
 	for _, c := range cs.byID {
 		if c.index == ix {
 			n++
@@ -153,9 +156,9 @@ func (cs *cursors) endOnPanic(c *cursor, read func()) {
 }
 
 // answerCursor is answer for a function that uses a busy cursor.
-func (s *Search) answerCursor(session *engine.Session, c *command.Ctx, of *cursor, reply func(*visitor, *resp.Writer)) {
+func (s *Search) answerCursor(session *engine.Session, c *command.Ctx, of *cursor, reply func(*document.Viewer, *resp.Writer)) {
 	reply = s.framed(of.edition, reply)
-	s.answerFramed(session, c, of.edition, func(v *visitor, to *resp.Writer) {
+	s.answerFramed(session, c, of.edition, func(v *document.Viewer, to *resp.Writer) {
 		s.cursors.endOnPanic(of, func() { reply(v, to) })
 	})
 }
@@ -174,7 +177,7 @@ func (cs *cursors) remove(c *cursor) {
 	}
 	delete(cs.byID, c.id)
 	cs.bytes.Add(-int64(c.size))
-	c.edition.release()
+	c.edition.Release()
 }
 
 // endAll ends the cursors for which a function says so.
@@ -213,7 +216,7 @@ func (cs *cursors) inAll() (idle, all int) {
 }
 
 // replyStats is what FT.INFO tells of cursors.
-func (cs *cursors) replyStats(c *command.Ctx, ix *index, capacity int) {
+func (cs *cursors) replyStats(c *command.Ctx, ix *registry.Index, capacity int) {
 	idle, all := cs.inAll()
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -273,7 +276,7 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 		c.Error(errKeysLeft)
 		return
 	}
-	if of.edition.failed() {
+	if of.edition.Failed() {
 		s.cursors.end(of)
 		c.Error(search.ErrFailed.Error())
 		return
@@ -282,9 +285,15 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 		of.count = count
 	}
 	s.counters.reads.Add(1)
-	s.answerCursor(session, c, of, func(v *visitor, to *resp.Writer) {
+	s.answerCursor(session, c, of, func(v *document.Viewer, to *resp.Writer) {
 		of.v, of.resumed = v, true
 		of.setDeadline(of.options().Deadline)
 		s.cursors.reply(of, to)
 	})
+}
+
+// mayUseCursor reports whether the user may run the command on a cursor. The cursor's edition decides, because the
+// index may have covered other keys when the cursor was opened.
+func mayUseCursor(c *command.Ctx, of *cursor) bool {
+	return c.MayUsePrefixes(of.edition.Schema.Prefixes, acl.Read)
 }

@@ -13,16 +13,18 @@ import (
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // inspection is a subcommand of _FT.DEBUG that shows what an index has in memory. The argument behind the name of the
 // index is what it shall show. It may run outside the gate. Errors are texts for clients.
-type inspection func(e *edition, of []byte, to *resp.Writer) error
+type inspection func(g *registry.Generation, of []byte, to *resp.Writer) error
 
 // inspections are those subcommands of Redis that have something to show here.
 var inspections = map[string]inspection{
-	"DOCIDTOID": func(e *edition, key []byte, to *resp.Writer) error {
-		to.Int(int64(e.core.ID(key)))
+	"DOCIDTOID": func(g *registry.Generation, key []byte, to *resp.Writer) error {
+		to.Int(int64(g.Core.ID(key)))
 		return nil
 	},
 	"IDTODOCID":      showKey,
@@ -41,7 +43,7 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	name := strings.ToUpper(string(c.Args[1]))
-	onIndex := map[string]func(*engine.Session, *command.Ctx, *index){
+	onIndex := map[string]func(*engine.Session, *command.Ctx, *registry.Index){
 		"DUMP_TERMS": s.showWords, "TTL": s.showTimeLeft,
 		"GC_FORCEINVOKE": s.collect, "GC_FORCEBGINVOKE": beginToCollect,
 	}
@@ -73,49 +75,49 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 		f(session, c, ix)
 		return
 	}
-	e, of := ix.answering(), slices.Clone(c.Args[3])
-	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		if err := inspections[name](e, of, to); err != nil {
+	g, of := ix.Current(), slices.Clone(c.Args[3])
+	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+		if err := inspections[name](g, of, to); err != nil {
 			to.Error(err.Error())
 		}
 	})
 }
 
 // showTimeLeft replies after how many seconds a temporary index goes if nobody uses it.
-func (s *Search) showTimeLeft(_ *engine.Session, c *command.Ctx, ix *index) {
-	if !ix.isTemporary() {
+func (s *Search) showTimeLeft(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
+	if !ix.IsTemporary() {
 		c.Error("Index is not temporary")
 		return
 	}
-	c.Int(int64(s.timeLeft(ix).Seconds()))
+	c.Int(int64(s.Indexes.TimeLeft(ix).Seconds()))
 }
 
 // collect has the index give back the memory of documents that are dead.
-func (s *Search) collect(session *engine.Session, c *command.Ctx, ix *index) {
-	e := ix.answering()
-	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		e.core.ExpungeDeletes()
+func (s *Search) collect(session *engine.Session, c *command.Ctx, ix *registry.Index) {
+	g := ix.Current()
+	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+		g.Core.ExpungeDeletes()
 		to.Status("DONE")
 	})
 }
 
 // beginToCollect is collect whose client does not wait.
-func beginToCollect(_ *engine.Session, c *command.Ctx, ix *index) {
-	e := ix.answering()
-	e.hold()
+func beginToCollect(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
+	g := ix.Current()
+	g.Retain()
 	go func() {
-		defer crash.GuardIndex(ix.name)
-		defer e.release()
-		e.core.ExpungeDeletes()
+		defer crash.GuardIndex(ix.Name)
+		defer g.Release()
+		g.Core.ExpungeDeletes()
 	}()
 	c.OK()
 }
 
 // showWords replies all words of texts, and what else they are found by.
-func (s *Search) showWords(session *engine.Session, c *command.Ctx, ix *index) {
-	e := ix.answering()
-	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		words := slices.DeleteFunc(e.core.DumpPostings(-1, nil), func(w search.TermPostings) bool { return w.Text == "" })
+func (s *Search) showWords(session *engine.Session, c *command.Ctx, ix *registry.Index) {
+	g := ix.Current()
+	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+		words := slices.DeleteFunc(g.Core.DumpPostings(-1, nil), func(w search.TermPostings) bool { return w.Text == "" })
 		to.Array(len(words))
 		for _, w := range words {
 			to.BulkString(w.Text)
@@ -123,12 +125,12 @@ func (s *Search) showWords(session *engine.Session, c *command.Ctx, ix *index) {
 	})
 }
 
-func showKey(e *edition, id []byte, to *resp.Writer) error {
+func showKey(g *registry.Generation, id []byte, to *resp.Writer) error {
 	n, ok := num.ParseInt(id)
 	if !ok {
 		return query.Error("bad id given")
 	}
-	key := e.core.Key(uint64(n))
+	key := g.Core.Key(uint64(n))
 	if key == nil {
 		return query.Error("document was removed")
 	}
@@ -137,8 +139,8 @@ func showKey(e *edition, id []byte, to *resp.Writer) error {
 }
 
 // showWord replies which documents have a word.
-func showWord(e *edition, word []byte, to *resp.Writer) error {
-	found := e.core.DumpPostings(-1, word)
+func showWord(g *registry.Generation, word []byte, to *resp.Writer) error {
+	found := g.Core.DumpPostings(-1, word)
 	if len(found) == 0 {
 		return query.Error("Can not find the inverted index")
 	}
@@ -147,12 +149,12 @@ func showWord(e *edition, word []byte, to *resp.Writer) error {
 }
 
 // showTags replies each tag of a field with the documents that have it.
-func showTags(e *edition, name []byte, to *resp.Writer) error {
-	field, err := e.field(name, schema.Tag)
+func showTags(g *registry.Generation, name []byte, to *resp.Writer) error {
+	field, err := lookupField(g, name, schema.Tag)
 	if err != nil {
 		return err
 	}
-	tags := e.core.DumpPostings(field, nil)
+	tags := g.Core.DumpPostings(field, nil)
 	to.Array(len(tags))
 	for _, tag := range tags {
 		to.Array(2)
@@ -164,12 +166,12 @@ func showTags(e *edition, name []byte, to *resp.Writer) error {
 
 // showNumbers replies which documents have a number, or a place: a list for each part of the index, and
 // one at least.
-func showNumbers(e *edition, name []byte, to *resp.Writer) error {
-	field, err := e.field(name, schema.Numeric, schema.Geo)
+func showNumbers(g *registry.Generation, name []byte, to *resp.Writer) error {
+	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
 		return err
 	}
-	parts := e.core.DumpColumn(field)
+	parts := g.Core.DumpColumn(field)
 	if len(parts) == 0 {
 		parts = [][]uint64{nil}
 	}
@@ -181,12 +183,12 @@ func showNumbers(e *edition, name []byte, to *resp.Writer) error {
 }
 
 // summarizeNumbers replies how many numbers a field has, and the last document with one.
-func summarizeNumbers(e *edition, name []byte, to *resp.Writer) error {
-	field, err := e.field(name, schema.Numeric, schema.Geo)
+func summarizeNumbers(g *registry.Generation, name []byte, to *resp.Writer) error {
+	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
 		return err
 	}
-	ids := slices.Concat(e.core.DumpColumn(field)...)
+	ids := slices.Concat(g.Core.DumpColumn(field)...)
 	last := uint64(0)
 	if len(ids) > 0 {
 		last = ids[len(ids)-1]
@@ -200,13 +202,13 @@ func summarizeNumbers(e *edition, name []byte, to *resp.Writer) error {
 }
 
 // showShapes replies how many documents have a shape.
-func showShapes(e *edition, name []byte, to *resp.Writer) error {
-	field, err := e.field(name, schema.GeoShape)
+func showShapes(g *registry.Generation, name []byte, to *resp.Writer) error {
+	field, err := lookupField(g, name, schema.GeoShape)
 	if err != nil {
 		return err
 	}
-	ids := slices.Compact(slices.Concat(e.core.DumpColumn(field)...))
-	ids = slices.DeleteFunc(ids, func(id uint64) bool { return !e.core.IsLive(id) })
+	ids := slices.Compact(slices.Concat(g.Core.DumpColumn(field)...))
+	ids = slices.DeleteFunc(ids, func(id uint64) bool { return !g.Core.IsLive(id) })
 	to.Array(2)
 	to.BulkString("num_docs")
 	to.Int(int64(len(ids)))
@@ -220,9 +222,9 @@ func writeIDs(to *resp.Writer, ids []uint64) {
 	}
 }
 
-// field is the number of the field with a name, which must be of one of some kinds.
-func (e *edition) field(name []byte, kinds ...schema.Kind) (int, error) {
-	if i := e.schema.Lookup(string(name)); i >= 0 && slices.Contains(kinds, e.schema.Fields[i].Kind) {
+// lookupField is the number of the field with a name, which must be of one of some kinds.
+func lookupField(g *registry.Generation, name []byte, kinds ...schema.Kind) (int, error) {
+	if i := g.Schema.Lookup(string(name)); i >= 0 && slices.Contains(kinds, g.Schema.Fields[i].Kind) {
 		return i, nil
 	}
 	return 0, query.Error("Could not find given field in index spec")

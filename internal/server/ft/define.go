@@ -1,15 +1,13 @@
 package ft
 
 import (
-	"cmp"
-	"errors"
 	"slices"
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/search/expression"
-	"vermilion/internal/search/schema"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
 )
 
 // definitionHandlers are those of the commands that make, change and remove indexes and dictionaries. They run with the
@@ -42,11 +40,10 @@ func (s *Search) definitionHandlers() command.Handlers {
 
 // bindDefinitions binds these handlers, and that of _FT.APPLY.
 func (s *Search) bindDefinitions() {
-	s.definers = s.definitionHandlers()
-	handlers := command.Handlers{"_ft.apply": s.apply}
-	for name, h := range s.definers {
+	handlers := command.Handlers{"_ft.apply": s.coordinator.Apply}
+	for name, h := range s.definitionHandlers() {
 		if cmdtable.Lookup([]byte(name)).DefinesIndexes() {
-			h = s.versioned(h)
+			h = s.Indexes.Versioned(h)
 		}
 		handlers[name] = h
 	}
@@ -54,9 +51,6 @@ func (s *Search) bindDefinitions() {
 }
 
 const (
-	errIndexExists    = "SEARCH_INDEX_EXISTS Index already exists"
-	errOtherDatabase  = "Cannot create index on db != 0"
-	errAliasOfAlias   = "SEARCH_INDEX_NOT_FOUND Unknown index name (or name is an alias itself)"
 	errAliasExists    = "SEARCH_INDEX_EXISTS Alias already exists"
 	errAliasIsIndex   = "SEARCH_ALIAS_CONFLICT Alias conflicts with an existing index name"
 	errNoAlias        = "Alias does not exist"
@@ -73,14 +67,14 @@ func (s *Search) create(c *command.Ctx) {
 		wrongInnerArity(c)
 		return
 	case c.DB.Index != 0:
-		c.Error(errOtherDatabase)
+		c.Error(registry.ErrOtherDatabase)
 		return
-	case !s.mayCreate(c):
-		c.Error(errNoPermission)
+	case !s.Indexes.MayCreate(c):
+		c.Error(registry.ErrNoPermission)
 		return
 	}
 	argv := s.canonicalCreate(c)
-	if err := s.define(argv); err != nil {
+	if err := s.Indexes.Create(argv); err != nil {
 		c.Error(err.Error())
 		return
 	}
@@ -90,73 +84,11 @@ func (s *Search) create(c *command.Ctx) {
 }
 
 func (s *Search) createIfMissing(c *command.Ctx) {
-	if len(c.Args) > 1 && s.lookup(c.Args[1]) != nil {
+	if len(c.Args) > 1 && s.Indexes.Lookup(c.Args[1]) != nil {
 		c.OK()
 		return
 	}
 	s.create(c)
-}
-
-// define makes the index of a canonical FT.CREATE with three arguments or more. Errors are texts for clients.
-func (s *Search) define(argv [][]byte) error {
-	argv, replace := cutReplace(argv)
-	name := string(argv[1])
-	old := s.byName[name]
-	if old != nil && (!replace || old.name != name) {
-		return errors.New(errIndexExists)
-	}
-	sch, err := parseSchema(argv[2:])
-	switch {
-	case err != nil:
-		return cmp.Or(checkFilter(name, argv[2:]), err)
-	case replace && sch.SkipInitialScan:
-		return errors.New(errReplaceEmpty)
-	case old != nil:
-		return s.replace(old, keep("FT.CREATE", argv), sch)
-	}
-	ix := &index{
-		name: name, account: &s.account, vectors: s.Vectors, operations: &s.counters.indexing,
-		panics: panicLog{engine: s.Engine, index: name},
-	}
-	e, err := ix.newEdition(sch)
-	if err != nil {
-		return err
-	}
-	ix.definition, ix.editions = [][][]byte{keep("FT.CREATE", argv)}, []*edition{e}
-	ix.measureCommands()
-	ix.skipsKeys = sch.SkipInitialScan
-	s.indexes = append(s.indexes, ix)
-	s.byName[name] = ix
-	s.prefixes.route(ix)
-	s.touchName(name)
-	s.listen()
-	if !sch.SkipInitialScan && !s.isEmpty() {
-		s.fill(map[*edition]*index{e: ix})
-	}
-	ix.used(s.Space.Now())
-	s.expiry.schedule(sch)
-	return nil
-}
-
-// checkFilter returns the error in the FILTER of a definition, if any. Redis reports it before errors that follow it.
-func checkFilter(name string, args [][]byte) error {
-	filter := schema.ParseFilter(args)
-	if filter == "" {
-		return nil
-	}
-	if _, err := expression.Parse(filter); err != nil {
-		return errors.New(withIndex(err, name))
-	}
-	return nil
-}
-
-// keep copies a command line, under its usual name.
-func keep(name string, argv [][]byte) [][]byte {
-	kept := [][]byte{[]byte(name)}
-	for _, a := range argv[1:] {
-		kept = append(kept, slices.Clone(a))
-	}
-	return kept
 }
 
 // alter is FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field ...
@@ -173,7 +105,7 @@ func (s *Search) alter(c *command.Ctx) {
 		wrongInnerArity(c)
 		return
 	}
-	if err := s.extend(ix, c.Args, c.MustObey); err != nil {
+	if err := s.Indexes.Alter(ix, c.Args, c.MustObey); err != nil {
 		c.Error(err.Error())
 		return
 	}
@@ -195,51 +127,11 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 	if c.Is(2, "skipinitialscan") {
 		first++
 	}
-	if first < len(c.Args) && ix.newest().schema.Lookup(string(c.Args[first])) >= 0 {
+	if first < len(c.Args) && ix.Newest().Schema.Lookup(string(c.Args[first])) >= 0 {
 		c.OK()
 		return
 	}
 	s.alter(c)
-}
-
-// extend gives an index the further fields of a command FT.ALTER. With clamp, for a file or a master, options that
-// are out of range are lowered instead of refused. Errors are texts for clients.
-func (s *Search) extend(ix *index, argv [][]byte, clamp bool) error {
-	argv = keep("FT.ALTER", argv)
-	argv[1] = []byte(ix.name)
-	args, skip := argv[2:], false
-	if command.Fold(args[0], "skipinitialscan") {
-		args, skip = args[1:], true
-	}
-	if len(args) < 2 || !command.Fold(args[0], "schema") {
-		return errors.New("ALTER must be followed by SCHEMA")
-	}
-	if !command.Fold(args[1], "add") {
-		return errors.New("Unknown action passed to ALTER SCHEMA")
-	}
-	if len(args) < 4 {
-		return errors.New("No fields provided")
-	}
-	if clamp {
-		s.logClamped(ix.name, ix.newest().schema.ClampExtension(args[2:]))
-	}
-	sch, err := ix.newest().schema.Extend(args[2:])
-	if err != nil {
-		return err
-	}
-	e, err := ix.newEdition(sch)
-	if err != nil {
-		return err
-	}
-	e.replaces, e.failures = ix.newest().replaces, ix.newest().failures
-	ix.definition = append(ix.definition, argv)
-	ix.measureCommands()
-	if skip { // what is known of the new fields comes with changes, and the rest must remain known
-		e.schema.SkipInitialScan = true
-	}
-	s.touchName(ix.name)
-	s.follow(ix, e)
-	return nil
 }
 
 // dropIndex is FT.DROPINDEX index [DD], or the old FT.DROP index [KEEPDOCS], which deletes documents by default.
@@ -252,7 +144,7 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 	if ix == nil {
 		return
 	}
-	documents := old || ix.takesDocuments() && !c.MustObey // a master sends the deletions
+	documents := old || ix.OwnsDocuments() && !c.MustObey // a master sends the deletions
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)
@@ -265,48 +157,31 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 		c.Error("SEARCH_ARG_UNRECOGNIZED Unknown argument")
 		return
 	}
-	if documents && !mayDelete(c, ix) {
-		c.Error(errNoPermission)
+	if documents && !registry.MayDelete(c, ix) {
+		c.Error(registry.ErrNoPermission)
 		return
 	}
-	if err := ix.checkDeletable(); documents && err != nil {
+	if err := ix.CheckDeletable(); documents && err != nil {
 		c.Error(err.Error())
 		return
 	}
 	if documents {
-		c.Rewrite([]byte("FT.DROPINDEX"), []byte(ix.name))
-		s.deleteDocuments(c.W, ix)
+		c.Rewrite([]byte("FT.DROPINDEX"), []byte(ix.Name))
+		s.Indexes.DeleteDocuments(c.W, ix)
 	} else {
 		propagateByName(c, ix)
 	}
-	s.remove(ix)
+	s.Indexes.Drop(ix)
 	c.W.Dirty++
 	c.OK()
 }
 
 func (s *Search) dropIfThere(c *command.Ctx, old bool) {
-	if len(c.Args) > 1 && s.lookup(c.Args[1]) == nil {
+	if len(c.Args) > 1 && s.Indexes.Lookup(c.Args[1]) == nil {
 		c.OK()
 		return
 	}
 	s.dropIndex(c, old)
-}
-
-// remove removes an index with its aliases; the gate must be closed.
-func (s *Search) remove(ix *index) {
-	delete(s.byName, ix.name)
-	s.touchName(ix.name)
-	for _, alias := range ix.aliases {
-		delete(s.byName, alias)
-		s.touchName(alias)
-	}
-	s.indexes = slices.DeleteFunc(s.indexes, func(other *index) bool { return other == ix })
-	s.cursors.endAll(func(c *cursor) bool { return c.index == ix })
-	s.endWatches(ix, "The index was dropped")
-	s.memory.Add(-ix.measured.Swap(0)) // the next write may need it, before the cron has looked
-	ix.drop()
-	s.prefixes.route(ix)
-	s.listen()
 }
 
 // aliasAdd is FT.ALIASADD alias index.
@@ -323,44 +198,32 @@ func (s *Search) aliasAddIfMissing(c *command.Ctx) {
 	switch {
 	case len(c.Args) != 3:
 		wrongArity(c)
-	case s.isAlias(c.Args[1]) && s.lookup(c.Args[1]).name == string(c.Args[2]):
+	case s.Indexes.IsAlias(c.Args[1]) && s.Indexes.Lookup(c.Args[1]).Name == string(c.Args[2]):
 		c.OK()
 	default:
 		s.addAlias(c)
 	}
 }
 
-// isAlias says whether a name is an alias.
-func (s *Search) isAlias(name []byte) bool {
-	ix := s.lookup(name)
-	return ix != nil && ix.name != string(name)
-}
-
 func (s *Search) addAlias(c *command.Ctx) {
-	ix, alias := s.lookup(c.Args[2]), string(c.Args[1])
+	ix, alias := s.Indexes.Lookup(c.Args[2]), string(c.Args[1])
 	switch {
-	case ix == nil, s.isAlias(c.Args[2]):
-		c.Error(errAliasOfAlias)
+	case ix == nil, s.Indexes.IsAlias(c.Args[2]):
+		c.Error(registry.ErrAliasOfAlias)
 		return
-	case !mayRead(c, ix):
-		c.Error(errNoPermission)
+	case !registry.MayRead(c, ix):
+		c.Error(registry.ErrNoPermission)
 		return
-	case s.isAlias(c.Args[1]):
+	case s.Indexes.IsAlias(c.Args[1]):
 		c.Error(errAliasExists)
 		return
-	case s.byName[alias] != nil:
+	case s.Indexes.Lookup(c.Args[1]) != nil:
 		c.Error(errAliasIsIndex)
 		return
 	}
-	s.addAliasTo(ix, alias)
+	s.Indexes.AddAlias(ix, alias)
 	c.W.Dirty++
 	c.OK()
-}
-
-func (s *Search) addAliasTo(ix *index, alias string) {
-	s.byName[alias], ix.aliases = ix, append(ix.aliases, alias)
-	ix.aliasBytes += sizeOfAlias(alias)
-	s.touchName(alias)
 }
 
 // aliasUpdate is FT.ALIASUPDATE alias index: the alias may have been that of another index.
@@ -373,30 +236,21 @@ func (s *Search) aliasUpdate(c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	switch of := s.lookup(c.Args[1]); {
-	case of != nil && !mayRead(c, of):
-		c.Error(errNoPermission)
+	switch of := s.Indexes.Lookup(c.Args[1]); {
+	case of != nil && !registry.MayRead(c, of):
+		c.Error(registry.ErrNoPermission)
 		return
-	case of != nil && !s.isAlias(c.Args[1]):
+	case of != nil && !s.Indexes.IsAlias(c.Args[1]):
 		c.Error(errAliasElsewhere)
 		return
-	case s.isAlias(c.Args[2]):
-		c.Error(errAliasOfAlias)
+	case s.Indexes.IsAlias(c.Args[2]):
+		c.Error(registry.ErrAliasOfAlias)
 		return
 	}
-	if s.isAlias(c.Args[1]) {
-		s.removeAlias(c.Args[1])
+	if s.Indexes.IsAlias(c.Args[1]) {
+		s.Indexes.RemoveAlias(c.Args[1])
 	}
 	s.addAlias(c)
-}
-
-// removeAlias removes an alias, which must be one.
-func (s *Search) removeAlias(alias []byte) {
-	ix := s.lookup(alias)
-	ix.aliases = slices.DeleteFunc(ix.aliases, func(other string) bool { return other == string(alias) })
-	ix.aliasBytes -= sizeOfAlias(string(alias))
-	delete(s.byName, string(alias))
-	s.touchName(string(alias))
 }
 
 // aliasList is FT.ALIASLIST index.
@@ -404,11 +258,11 @@ func (s *Search) aliasList(_ *engine.Session, c *command.Ctx) {
 	switch {
 	case len(c.Args) != 2:
 		wrongArity(c)
-	case s.isAlias(c.Args[1]):
-		c.Error(noIndex(string(c.Args[1])))
+	case s.Indexes.IsAlias(c.Args[1]):
+		c.Error(registry.ErrNoIndex(string(c.Args[1])))
 	case s.open(c, 1) != nil:
 		b := s.Cfg.NewBudget()
-		replySet(&b, &c.Writer, s.lookup(c.Args[1]).aliases)
+		replySet(&b, &c.Writer, s.Indexes.Lookup(c.Args[1]).Aliases)
 	}
 }
 
@@ -417,23 +271,41 @@ func (s *Search) aliasDelete(c *command.Ctx) {
 	switch {
 	case len(c.Args) != 2:
 		wrongArity(c)
-	case s.lookup(c.Args[1]) == nil:
+	case s.Indexes.Lookup(c.Args[1]) == nil:
 		c.Error(errNoAlias)
-	case !s.isAlias(c.Args[1]):
+	case !s.Indexes.IsAlias(c.Args[1]):
 		c.Error(errAliasElsewhere)
-	case !mayRead(c, s.lookup(c.Args[1])):
-		c.Error(errNoPermission)
+	case !registry.MayRead(c, s.Indexes.Lookup(c.Args[1])):
+		c.Error(registry.ErrNoPermission)
 	default:
-		s.removeAlias(c.Args[1])
+		s.Indexes.RemoveAlias(c.Args[1])
 		c.W.Dirty++
 		c.OK()
 	}
 }
 
 func (s *Search) aliasDeleteIfThere(c *command.Ctx) {
-	if len(c.Args) == 2 && s.lookup(c.Args[1]) == nil {
+	if len(c.Args) == 2 && s.Indexes.Lookup(c.Args[1]) == nil {
 		c.OK()
 		return
 	}
 	s.aliasDelete(c)
+}
+
+// canonicalCreate returns the canonical form of the FT.CREATE in c.
+func (s *Search) canonicalCreate(c *command.Ctx) [][]byte {
+	if c.MustObey {
+		return s.Indexes.ClampCreate(c.Args)
+	}
+	if s.peers.IsPeerCommand(c) {
+		return c.Args // the node that the client has asked has added its own settings
+	}
+	return s.Indexes.WithSettings(c.Args)
+}
+
+// propagateByName has the command in c propagated with the name of its index, if its first argument is an alias.
+func propagateByName(c *command.Ctx, ix *registry.Index) {
+	if string(c.Args[1]) != ix.Name {
+		c.Rewrite(slices.Concat(c.Args[:1], resp.Args(ix.Name), c.Args[2:])...)
+	}
 }

@@ -3,7 +3,6 @@ package ft
 import (
 	"math"
 	"slices"
-	"strconv"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
@@ -12,83 +11,11 @@ import (
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
-	"vermilion/internal/types/json"
+	"vermilion/internal/server/ft/document"
 )
 
 // Replies take NUMERIC, TAG and SORTABLE fields from the doc values of the search's snapshot, and must spell them
 // exactly as if they had read the key.
-
-// appendSource appends search.Value.Source for what a path has found: all of it as a JSON array, unless it is one
-// string, or one number that appendJSONNumber spells as the document does.
-func appendSource(b []byte, found []json.Match) []byte {
-	if len(found) == 0 {
-		return b
-	}
-	if v := found[0].Value; len(found) == 1 {
-		switch kind := v.Kind(); {
-		case kind == json.String,
-			kind == json.Integer && math.Abs(v.Float()) < 1<<53,
-			kind == json.Number && v.Float() != math.Trunc(v.Float()):
-			return b
-		}
-	}
-	return new(json.Layout).AppendList(b, found, 0)
-}
-
-func appendJSONNumber(b []byte, f float64) []byte {
-	if f == math.Trunc(f) {
-		return strconv.AppendInt(b, int64(f), 10)
-	}
-	return json.AppendFloat(b, f)
-}
-
-// docValueField returns the number of the field with a name if it has doc values, or -1.
-func (r *documentReader) docValueField(name string) int {
-	if i := r.schema.Lookup(name); i >= 0 && r.schema.Fields[i].HasDocValues() {
-		return i
-	}
-	return -1
-}
-
-// openDocValues returns a view of a hit that has only the fields with doc values, and needs no lock.
-func (r *documentReader) openDocValues(h *search.Hit, dialect int) view {
-	return view{reader: r, dialect: dialect, values: &h.Values}
-}
-
-// hashDocValue is hashValue from doc values.
-func (d *view) hashDocValue(field int) (value []byte, ok bool) {
-	switch v := d.values.Get(field); v.Kind {
-	case search.NoValue:
-		return nil, false
-	case search.NumberValue:
-		return expression.AppendNumber(nil, v.Number), true
-	default:
-		return append([]byte{}, v.Text...), true
-	}
-}
-
-// jsonDocValue returns what the path of a field has found when the document was indexed.
-func (d *view) jsonDocValue(field int) (found []json.Match) {
-	var source []byte
-	switch v := d.values.Get(field); v.Kind {
-	case search.NoValue:
-		return nil
-	case search.TextValue:
-		return []json.Match{{Value: json.OfText(v.Text)}}
-	case search.NumberValue:
-		source = append(appendJSONNumber([]byte{'['}, v.Number), ']')
-	default:
-		source = v.Text
-	}
-	list, err := json.Parse(nil, source, json.MaxDepth)
-	if err != nil || list.Kind() != json.Array { // it comes from a damaged file
-		return nil
-	}
-	for it := list.Elements(); it.Next(); {
-		found = append(found, json.Match{Value: it.Value})
-	}
-	return found
-}
 
 // readsKeys reports whether the reply of FT.SEARCH needs more of a document than its doc values.
 func (f *find) readsKeys() bool {
@@ -104,7 +31,7 @@ func (f *find) readsKeys() bool {
 	near, isNear := f.root.(*query.KNN)
 	for _, r := range f.returns {
 		computed := r.name == "__key" || isNear && near.DistanceField != "" && r.name == near.DistanceField
-		if !computed && f.edition.reader.docValueField(r.name) < 0 {
+		if !computed && f.edition.Reader.DocValueField(r.name) < 0 {
 			return true
 		}
 	}
@@ -112,31 +39,21 @@ func (f *find) readsKeys() bool {
 }
 
 // open returns the document of a hit for the reply of FT.SEARCH. If that reads keys, the hit's key must be locked.
-func (f *find) open(v *visitor, k keyspace.Key, h *search.Hit, dialect int) view {
+func (f *find) open(v *document.Viewer, k keyspace.Key, h *search.Hit, dialect int) document.View {
 	if f.keysNeeded {
-		return f.edition.reader.open(v, k, dialect)
+		return f.edition.Reader.Open(v, k, dialect)
 	}
-	return f.edition.reader.openDocValues(h, dialect)
-}
-
-// owns is counts for a hit whose key is not locked.
-func (v *visitor) owns(h *search.Hit) bool {
-	if v.slots == nil {
-		return true
-	}
-	owned := false
-	v.inside(func() { owned = v.counts(v.Space().Key(h.Key)) })
-	return owned
+	return f.edition.Reader.OpenDocValues(h, dialect)
 }
 
 // Load implements pipeline.Documents. It reads the key only for fields that have no doc values.
 func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
-	load := func(d *view, docValues bool) {
+	load := func(d *document.View, docValues bool) {
 		for i := range fields {
 			if fields[i].HasDocValues != docValues || fields[i].Name == "__key" {
 				continue
 			}
-			if value, ok := d.value(fields[i].Name); ok {
+			if value, ok := d.Value(fields[i].Name); ok {
 				if fields[i].Normalized {
 					value = normalized(value)
 				}
@@ -146,16 +63,16 @@ func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i
 	}
 	there := false
 	if slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues && f.Name != "__key" }) {
-		a.look(hit, func(d *view) {
-			there = d.there()
+		a.look(hit, func(d *document.View) {
+			there = d.Exists()
 			load(d, false)
 		})
 	} else {
-		there = a.v.owns(hit)
+		there = a.v.ServesHit(hit)
 	}
 	if there {
-		d := a.edition.reader.openDocValues(hit, a.shownIn())
-		d.chargeTo(&a.budget)
+		d := a.edition.Reader.OpenDocValues(hit, a.shownIn())
+		d.ChargeTo(&a.budget)
 		load(&d, true)
 	}
 	return there
@@ -163,10 +80,10 @@ func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i
 
 // LoadDirect implements pipeline.DirectDocuments.
 func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expression.Value) bool {
-	if a.v.slots != nil && !a.v.owns(hit) {
+	if a.v.FiltersSlots() && !a.v.ServesHit(hit) {
 		return false
 	}
-	inJSON := a.edition.schema.JSON
+	inJSON := a.edition.Schema.JSON
 	if !inJSON && a.schemaField(f.SchemaIndex).Kind == schema.Numeric {
 		if n, ok := hit.Values.Number(f.SchemaIndex); ok {
 			to.Kind, to.Number, to.Text = expression.Number, asShown(n), ""
@@ -190,12 +107,12 @@ func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expres
 }
 
 // stream has the steps take their documents from matches, unless that is nil.
-func (a *aggregation) stream(v *visitor, matches *search.Matches) {
+func (a *aggregation) stream(v *document.Viewer, matches *search.Matches) {
 	if matches == nil {
 		return
 	}
 	fields, all := a.plan.RequiredFields()
-	if v.slots == nil && !all && !slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues }) {
+	if !v.FiltersSlots() && !all && !slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues }) {
 		matches.OmitKeys()
 	}
 	a.plan.Stream(matches)
@@ -249,5 +166,5 @@ func (a *aggregation) retainOwn(hits []search.Hit) {
 			fields = append(fields, f.SchemaIndex)
 		}
 	}
-	a.retained += a.edition.core.Detach(hits, fields)
+	a.retained += a.edition.Core.Detach(hits, fields)
 }

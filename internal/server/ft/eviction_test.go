@@ -108,7 +108,7 @@ func TestBackfillOfFullCache(t *testing.T) {
 	}
 	c.Want(fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", infoNumber(c, "used_memory")+100_000), "OK")
 	c.Want("FT.CREATE i SCHEMA f "+cacheKinds[0].field, "OK")
-	c.Await("the backfill has ended", func() bool { return ft.FiguresOf(ts.Engine).Filled == 1 })
+	c.Await("the backfill has ended", func() bool { return ft.FiguresOf(ts.Engine).Progress == 1 })
 	c.Want("CONFIG SET maxmemory 0", "OK")
 	if got, want := len(strings.Fields(found(c, "i", "*"))), int(c.Do("DBSIZE").Int); got != want || want < keys/5 {
 		t.Errorf("%d of %d keys are indexed", got, want)

@@ -9,6 +9,7 @@ import (
 	"vermilion/internal/search/highlight"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/server/ft/document"
 )
 
 // excerpts are what SUMMARIZE and HIGHLIGHT do with the texts of a reply.
@@ -122,7 +123,7 @@ func (r *request) checkExcerpts() error {
 const tokenizedPerStep = 2
 
 // excerpt returns what a reply shows of a field's text.
-func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte {
+func (f *find) excerpt(d *document.View, h *search.Hit, name string, value []byte) []byte {
 	style, named := f.excerpts.fields[name]
 	if named || f.returnsSet || len(f.excerpts.fields) == 0 {
 		style = with(style, f.excerpts.all)
@@ -137,11 +138,11 @@ func (f *find) excerpt(d *view, h *search.Hit, name string, value []byte) []byte
 	if f.schemaField(field).Kind == schema.Numeric {
 		return value
 	}
-	d.allow(len(value))
+	d.AllowSize(len(value))
 	if !f.budget.Step(len(value) / tokenizedPerStep) {
 		return nil
 	}
-	found := f.edition.core.Highlights(h, field, d.language(), value)
+	found := f.edition.Core.Highlights(h, field, d.Language(), value)
 	if !f.budget.Reply(style.MaxGrowth(len(found))) {
 		return nil
 	}

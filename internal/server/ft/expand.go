@@ -7,6 +7,7 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
+	"vermilion/internal/server/ft/document"
 	"vermilion/internal/types/json"
 )
 
@@ -36,7 +37,7 @@ func (r *request) firstOf(value []byte) []byte {
 	if !it.Next() {
 		return nil
 	}
-	return first([]json.Match{{Value: it.Value}})
+	return document.FirstValue([]json.Match{{Value: it.Value}})
 }
 
 // checkFormat says whether a client can have its reply in the format that it asks for.

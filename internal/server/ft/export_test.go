@@ -1,12 +1,16 @@
 package ft
 
-import "vermilion/internal/server/engine"
+import (
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
+)
 
 // partOf returns the part of a server that has at least one index.
 func partOf(e *engine.Engine) *Search {
 	for _, l := range e.Space.Listeners {
-		if s, ok := l.(*Search); ok {
-			return s
+		if r, ok := l.(*registry.Registry); ok {
+			return r.Owner.(*Search)
 		}
 	}
 	return nil
@@ -14,34 +18,41 @@ func partOf(e *engine.Engine) *Search {
 
 // BreakReader makes reading a document panic, in an index on JSON.
 func BreakReader(e *engine.Engine, index string) {
-	e.Space.NewWorker().Alone(func() { partOf(e).byName[index].answering().reader.fields[0].path = nil })
+	e.Space.NewWorker().Alone(func() {
+		g := partOf(e).Indexes.Lookup([]byte(index)).Current()
+		onHashes := *g.Schema
+		onHashes.JSON = false
+		g.Reader, _ = document.NewReader(&onHashes) // this reader has no JSON paths
+		g.Reader.SetSchema(g.Schema)
+	})
 }
 
 // BreakIndex makes the next insertion panic under the lock of an index that has two fields or more.
 func BreakIndex(e *engine.Engine, index string) {
 	e.Space.NewWorker().Alone(func() {
-		edition := partOf(e).byName[index].answering()
-		intact, shared := *edition.schema, edition.schema
-		edition.schema, edition.reader.schema = &intact, &intact
+		edition := partOf(e).Indexes.Lookup([]byte(index)).Current()
+		intact, shared := *edition.Schema, edition.Schema
+		edition.Schema = &intact
+		edition.Reader.SetSchema(&intact)
 		shared.Fields = nil
 	})
 }
 
 // FiguresOf returns the metrics of the first index.
-func FiguresOf(e *engine.Engine) (f Figures) {
-	e.Space.NewWorker().Alone(func() { f = partOf(e).Figures()[0] })
+func FiguresOf(e *engine.Engine) (f registry.Metrics) {
+	e.Space.NewWorker().Alone(func() { f = partOf(e).Indexes.Metrics()[0] })
 	return f
 }
 
 // Restore restores a definition as if it came from an RDB file, on a server that has an index.
 func Restore(e *engine.Engine, text string) (err error) {
-	e.Space.NewWorker().Alone(func() { err = partOf(e).Restore(text) })
+	e.Space.NewWorker().Alone(func() { err = partOf(e).Indexes.Restore(text) })
 	return err
 }
 
 // Definitions returns what an RDB file would have, on a server that has an index.
 func Definitions(e *engine.Engine) (texts []string) {
-	e.Space.NewWorker().Alone(func() { texts = partOf(e).Definitions() })
+	e.Space.NewWorker().Alone(func() { texts = partOf(e).Indexes.Definitions() })
 	return texts
 }
 
@@ -58,7 +69,7 @@ func BreakCursors(e *engine.Engine) {
 // CountedMemory returns what indexes and cursors add to used_memory after the next turn of the cron.
 func CountedMemory(e *engine.Engine) (bytes int64) {
 	e.Space.NewWorker().Alone(func() {
-		partOf(e).measure()
+		partOf(e).Indexes.MeasureMemory()
 		for _, part := range e.Parts.Memory {
 			bytes += part()
 		}
@@ -70,6 +81,6 @@ func CountedMemory(e *engine.Engine) (bytes int64) {
 func HoldScans(e *engine.Engine) (release func()) {
 	var s *Search
 	e.Space.NewWorker().Alone(func() { s = partOf(e) })
-	w := <-s.scanner
-	return func() { s.scanner <- w }
+	w := <-s.backfillWorker
+	return func() { s.backfillWorker <- w }
 }

@@ -17,6 +17,8 @@ import (
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // search is FT.SEARCH index query [options].
@@ -73,22 +75,22 @@ func isQuick(args [][]byte) bool {
 }
 
 // beginHere begins the search on the event loop, and says whether no more than the reply is left to be done.
-func (f *find) beginHere(session *engine.Session, c *command.Ctx, v *visitor) (done bool) {
+func (f *find) beginHere(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
 	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.excerpts.wanted() ||
-		f.onOOM != config.OnOOMIgnore || f.edition.core.HasExpired(c.W.ElementsAt()) {
+		f.onOOM != config.OnOOMIgnore || f.edition.Core.HasExpired(c.W.ElementsAt()) {
 		return false
 	}
 	budget, began, o := whileAlone, time.Now(), f.wanted()
-	if session.OthersWait() && f.edition.core.NumDocs() > quick {
+	if session.OthersWait() && f.edition.Core.NumDocs() > quick {
 		budget = besideOthers
 	}
-	o.Snapshot = f.edition.snapshot(v, o.Keys)
+	o.Snapshot = f.edition.Snapshot(v, o.Keys)
 	defer func() {
 		if f.begun == nil { // after a panic
 			o.Snapshot.Release()
 		}
 	}()
-	running := f.edition.core.Begin(f.root)
+	running := f.edition.Core.Begin(f.root)
 	done = running.RunWithin(budget, &o)
 	f.begun, f.begunOn = running, o.Snapshot
 	f.counters.spent.Add(int64(time.Since(began)))
@@ -97,33 +99,33 @@ func (f *find) beginHere(session *engine.Session, c *command.Ctx, v *visitor) (d
 
 // answer has the client hear what a function replies. Only where a client can't wait, as in transactions and scripts,
 // all others do.
-func (s *Search) answer(session *engine.Session, c *command.Ctx, e *edition, reply func(v *visitor, to *resp.Writer)) {
-	s.answerFramed(session, c, e, s.framed(e, reply))
+func (s *Search) answer(session *engine.Session, c *command.Ctx, g *registry.Generation, reply func(v *document.Viewer, to *resp.Writer)) {
+	s.answerFramed(session, c, g, s.framed(g, reply))
 }
 
 // answerFramed is answer for a reply that is framed.
-func (s *Search) answerFramed(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
-	if !canLeaveLoop(c) || e.core.NumDocs() <= quick && isQuick(c.Args) {
+func (s *Search) answerFramed(session *engine.Session, c *command.Ctx, g *registry.Generation, reply func(*document.Viewer, *resp.Writer)) {
+	if !canLeaveLoop(c) || g.Core.NumDocs() <= quick && isQuick(c.Args) {
 		reply(s.visitorOf(c.W), &c.Writer)
 		return
 	}
-	s.answerBeside(session, c, e, reply)
+	s.answerBeside(session, c, g, reply)
 }
 
 func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock() && !c.InScript && !c.W.GateClosed() }
 
 // answerBeside is answer on another thread, for a reply that is framed.
-func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *edition, reply func(*visitor, *resp.Writer)) {
+func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, g *registry.Generation, reply func(*document.Viewer, *resp.Writer)) {
 	proto, scope := c.Proto, c.W.Scope().Clone()
 	var keysLeft func() bool
 	if !session.Colleague { // a partial result has its own check
-		keysLeft = s.watchDepartures()
+		keysLeft = s.peers.TrackDepartures()
 	}
-	e.hold()
+	g.Retain()
 	answer := session.AwaitReply(c)
 	s.threads.Go(func() {
 		defer crash.Guard()
-		defer e.release()
+		defer g.Release()
 		w := <-s.readers
 		defer func() { s.readers <- w }()
 		if invariants.Enabled {
@@ -131,8 +133,8 @@ func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *editio
 		}
 		to := resp.Writer{Proto: proto}
 		func() {
-			defer s.survive(&to, 0, e.panics.index)
-			reply(&visitor{Worker: w, server: s, beside: true, db: s.Space.DB(0), slots: s.Slots}, &to)
+			defer s.Indexes.RecoverReply(&to, 0, g.IndexName())
+			reply(document.NewBackgroundViewer(w, s.Space.DB(0), s.Slots, s.scriptSuspended), &to)
 		}()
 		if keysLeft != nil && keysLeft() {
 			to.Buf = to.Buf[:0]
@@ -144,15 +146,15 @@ func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, e *editio
 
 // framed returns reply with what comes before and behind every reply: the edition forgets what has expired, and INFO
 // knows that a reply is being made and how long that took.
-func (s *Search) framed(e *edition, reply func(v *visitor, to *resp.Writer)) func(v *visitor, to *resp.Writer) {
-	return func(v *visitor, to *resp.Writer) {
+func (s *Search) framed(g *registry.Generation, reply func(v *document.Viewer, to *resp.Writer)) func(v *document.Viewer, to *resp.Writer) {
+	return func(v *document.Viewer, to *resp.Writer) {
 		began := time.Now()
-		e.busy.Add(1)
+		g.BeginQuery()
 		defer func() {
-			e.busy.Add(-1)
+			g.EndQuery()
 			s.counters.spent.Add(int64(time.Since(began)))
 		}()
-		e.expireAll(v)
+		g.RemoveAllExpired(v)
 		reply(v, to)
 	}
 }
@@ -160,7 +162,7 @@ func (s *Search) framed(e *edition, reply func(v *visitor, to *resp.Writer)) fun
 // find is a search that was understood.
 type find struct {
 	*request
-	edition  *edition
+	edition  *registry.Generation
 	counters *counters
 	root     query.Node
 	order    order
@@ -193,20 +195,20 @@ type order struct {
 
 // understand reads a query with its options. Errors are texts for clients. While FT.ALTER fills an index anew, queries
 // about new fields get what there is of these yet.
-func (s *Search) understand(ix *index, args [][]byte) (*find, error) {
-	f, err := s.understandBy(ix.answering(), args)
-	if newer := ix.seen(); err != nil && newer != ix.answering() {
+func (s *Search) understand(ix *registry.Index, args [][]byte) (*find, error) {
+	f, err := s.understandBy(ix.Current(), args)
+	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
 		return s.understandBy(newer, args)
 	}
 	return f, err
 }
 
-func (s *Search) understandBy(e *edition, args [][]byte) (*find, error) {
-	r, err := parseRequest(args, e.schema, s.Cfg)
+func (s *Search) understandBy(g *registry.Generation, args [][]byte) (*find, error) {
+	r, err := parseRequest(args, g.Schema, s.Cfg)
 	if err != nil {
 		return nil, err
 	}
-	f, err := s.newFind(e, r)
+	f, err := s.newFind(g, r)
 	if err == nil {
 		err = f.resolveOrder()
 	}
@@ -219,11 +221,11 @@ func (s *Search) understandBy(e *edition, args [][]byte) (*find, error) {
 
 // resolveOrder finds out what SORTBY names.
 func (f *find) resolveOrder() error {
-	e, r := f.edition, f.request
+	g, r := f.edition, f.request
 	if r.sortBy == "" || r.limit == 0 { // who only counts does not sort
 		return nil
 	}
-	f.order.field = e.schema.Lookup(r.sortBy)
+	f.order.field = g.Schema.Lookup(r.sortBy)
 	if f.order.field < 0 {
 		if !slices.Contains(query.DistanceFields(f.root), r.sortBy) {
 			return query.Error("SEARCH_PROP_NOT_FOUND Property `" + r.sortBy + "` not loaded nor in schema")
@@ -233,9 +235,9 @@ func (f *find) resolveOrder() error {
 	return nil
 }
 
-func (s *Search) newFind(e *edition, r *request) (f *find, err error) {
-	f = &find{request: r, edition: e, order: order{field: -1}, counters: &s.counters}
-	f.incomplete = e.partly != 0
+func (s *Search) newFind(g *registry.Generation, r *request) (f *find, err error) {
+	f = &find{request: r, edition: g, order: order{field: -1}, counters: &s.counters}
+	f.incomplete = g.Partial()
 	if !r.budget.Parse(len(r.text)) {
 		return nil, r.budget.Err()
 	}
@@ -269,7 +271,7 @@ const (
 )
 
 // reply finds, and replies.
-func (f *find) reply(v *visitor, to *resp.Writer) {
+func (f *find) reply(v *document.Viewer, to *resp.Writer) {
 	var cost time.Duration
 	for range patience - 1 {
 		var done bool
@@ -282,14 +284,14 @@ func (f *find) reply(v *visitor, to *resp.Writer) {
 		f.try(v, to, true)
 		return
 	}
-	v.inside(func() {
-		v.lockAll(func() { f.try(v, to, true) })
+	v.WithGate(func() {
+		v.WithAllKeys(func() { f.try(v, to, true) })
 	})
 }
 
 // try searches once and replies. Unless it is the last try, it replies nothing if a hit has changed before its key was
 // read; then it returns an estimate of what another try will cost.
-func (f *find) try(v *visitor, to *resp.Writer, last bool) (cost time.Duration, done bool) {
+func (f *find) try(v *document.Viewer, to *resp.Writer, last bool) (cost time.Duration, done bool) {
 	began := time.Now()
 	found, err := f.hits(v)
 	if err != nil {
@@ -312,12 +314,12 @@ func (f *find) try(v *visitor, to *resp.Writer, last bool) (cost time.Duration, 
 
 // stillMatches says whether a document that has changed since it was found would be found again; its key must be
 // locked. For the nearest of some documents all others would have to be asked: it only has to pass their filter.
-func (f *find) stillMatches(v *visitor, k keyspace.Key) (matches bool) {
+func (f *find) stillMatches(v *document.Viewer, k keyspace.Key) (matches bool) {
 	root := f.root
 	if near, ok := root.(*query.KNN); ok {
 		root = near.Child
 	}
-	f.edition.compare(v.Worker, v.db, k, func(m *search.Matcher) {
+	f.edition.WithMatcher(v.Worker, v.DB(), k, func(m *search.Matcher) {
 		o := f.options()
 		matches = m != nil && (root == nil || m.Matches(root, &o))
 	})
@@ -356,7 +358,7 @@ func (f *find) ask(root query.Node, o *search.Options) (search.Result, error) {
 	running := f.begun
 	f.begun = nil
 	if running == nil {
-		running = f.edition.core.Begin(root)
+		running = f.edition.Core.Begin(root)
 	}
 	found, err := running.Finish(o)
 	if found.Truncated {
@@ -395,12 +397,12 @@ func (f *find) wanted() search.Options {
 }
 
 // hits are those hits that the reply shall have.
-func (f *find) hits(v *visitor) (search.Result, error) {
+func (f *find) hits(v *document.Viewer) (search.Result, error) {
 	o := f.wanted()
-	o.Pause, o.Snapshot = v.pause, f.begunOn
+	o.Pause, o.Snapshot = v.Yield, f.begunOn
 	f.begunOn = nil
 	if o.Snapshot == nil {
-		o.Snapshot = f.edition.snapshot(v, o.Keys)
+		o.Snapshot = f.edition.Snapshot(v, o.Keys)
 	}
 	defer o.Snapshot.Release()
 	found, err := f.ask(f.root, &o)
@@ -416,10 +418,10 @@ func (f *find) hits(v *visitor) (search.Result, error) {
 	return found, nil
 }
 
-func (f *find) schemaField(i int) *schema.Field { return &f.edition.schema.Fields[i] }
+func (f *find) schemaField(i int) *schema.Field { return &f.edition.Schema.Fields[i] }
 
 // sort sorts hits by a distance, or by a field that is not sortable. One without doc values is read of each key.
-func (f *find) sort(v *visitor, hits []search.Hit) {
+func (f *find) sort(v *document.Viewer, hits []search.Hit) {
 	keys := make([]sortKey, len(hits))
 	for i := range hits {
 		keys[i].hit = hits[i]
@@ -427,13 +429,13 @@ func (f *find) sort(v *visitor, hits []search.Hit) {
 		case field < 0:
 			keys[i].number, keys[i].has = distanceOf(&hits[i], f.order.distance)
 		case f.schemaField(field).HasDocValues():
-			d := f.edition.reader.openDocValues(&hits[i], 1)
-			d.sortKey(field, &keys[i])
+			d := f.edition.Reader.OpenDocValues(&hits[i], 1)
+			readSortKey(&d, field, &keys[i])
 		default:
 			k := v.Space().Key(hits[i].Key)
-			v.read([]keyspace.Key{k}, func() {
-				d := f.edition.reader.open(v, k, 1)
-				d.sortKey(field, &keys[i])
+			v.WithKeys([]keyspace.Key{k}, func() {
+				d := f.edition.Reader.Open(v, k, 1)
+				readSortKey(&d, field, &keys[i])
 			})
 		}
 	}
@@ -476,3 +478,17 @@ func (k *sortKey) compare(other *sortKey, descending bool) int {
 	}
 	return n
 }
+
+// visitorOf returns the visitor for a worker that is inside the gate.
+func (s *Search) visitorOf(w *keyspace.Worker) *document.Viewer {
+	return document.NewViewer(w, s.Space.DB(0), s.Slots)
+}
+
+// scriptSuspended reports whether a slow script is half done, unless the server is shutting down. Inside the gate.
+func (s *Search) scriptSuspended() bool {
+	return s.Conditions.Any(engine.IsBusy) && s.peers.Context().Err() == nil
+}
+
+// A node that has all slots of its cluster answers from its own index. It cannot fetch documents that leave while it
+// does so, when a second master gets its first slots.
+const errKeysLeft = "TRYAGAIN Documents have moved to another node during the query"

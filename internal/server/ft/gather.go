@@ -3,14 +3,20 @@ package ft
 import (
 	"context"
 	"errors"
-	"hash/fnv"
+	"math"
 	"slices"
 	"strconv"
 	"time"
 
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/coordinator"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
+	"vermilion/internal/server/scatter"
 )
 
 // Scatter-gather: a command that needs the documents of all masters goes to each of them as it is, with three more
@@ -36,7 +42,7 @@ type question interface {
 
 // reading makes a question of a command line behind the name of its index. It is called inside the gate. Errors are
 // texts for clients, who speak a version of the protocol.
-type reading func(ix *index, args [][]byte, proto int) (question, error)
+type reading func(ix *registry.Index, args [][]byte, proto int) (question, error)
 
 // spread has other nodes take part in a command, and says whether it did: all runs it for a client that needs their
 // documents, part for one of them that has asked for those of this node.
@@ -60,16 +66,14 @@ type unsettled struct {
 
 func (u unsettled) Error() string { return u.text }
 
-const errOtherDefinition = "TRYAGAIN The nodes of the cluster know this index in different ways"
-
 // gather replies to a command on an index with the help of all masters.
 func (s *Search) gather(session *engine.Session, c *command.Ctx, read reading) {
-	if !mayWait(c) {
+	if !scatter.MayWait(c) {
 		return
 	}
-	argv, to := keep(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
+	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
 	asker := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check, when c is reused
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(s.peers.Context())
 	session.ReplyLater(c, func() []byte {
 		defer cancel()
 		s.writeGathered(ctx, &to, argv, asker, read)
@@ -82,13 +86,13 @@ func (s *Search) gather(session *engine.Session, c *command.Ctx, read reading) {
 func (s *Search) writeGathered(
 	ctx context.Context, to *resp.Writer, argv [][]byte, asker *command.Ctx, read reading,
 ) {
-	defer s.survive(to, 0, string(argv[1]))
+	defer s.Indexes.RecoverReply(to, 0, string(argv[1]))
 	for try := 1; ; try++ {
 		err := s.gatherOnce(ctx, argv, asker, read, to)
 		if u, ok := err.(unsettled); ok && try <= u.tries {
 			time.Sleep(time.Duration(try-1) * 10 * time.Millisecond)
-			s.turnOverSoon()
-			if err = s.agree(); err == nil {
+			s.coordinator.StartCutover()
+			if err = s.coordinator.Reconcile(); err == nil {
 				continue
 			}
 		}
@@ -102,31 +106,19 @@ func (s *Search) writeGathered(
 // coordinatorWorkers is how many goroutines can be in a call of inside.
 const coordinatorWorkers = 2
 
-// inside calls a short function inside the gate, for goroutines that are no event loops. It has workers of its own,
-// because long searches may hold all readers.
-func (s *Search) inside(f func()) {
-	w := <-s.coordinators
-	w.Enter()
-	defer func() {
-		w.Leave()
-		s.coordinators <- w
-	}()
-	f()
-}
-
 // gatherOnce is one try. After an error nothing is written.
 func (s *Search) gatherOnce(
 	ctx context.Context, argv [][]byte, asker *command.Ctx, read reading, to *resp.Writer,
 ) error {
 	var q question
 	var sum []byte
-	var err error = unsettled{noIndex(string(argv[1])), 1}
-	s.inside(func() {
-		if ix := s.lookup(argv[1]); ix != nil && !mayRead(asker, ix) {
-			err = errors.New(errNoPermission)
+	var err error = unsettled{registry.ErrNoIndex(string(argv[1])), 1}
+	s.peers.WithGate(func() {
+		if ix := s.Indexes.Lookup(argv[1]); ix != nil && !registry.MayRead(asker, ix) {
+			err = errors.New(registry.ErrNoPermission)
 		} else if ix != nil {
-			ix.used(s.Space.Now())
-			sum = ix.checksum()
+			ix.NoteUse(s.Space.Now())
+			sum = ix.Checksum()
 			q, err = read(ix, argv[2:], to.Proto)
 		}
 	})
@@ -135,22 +127,27 @@ func (s *Search) gatherOnce(
 		return err
 	}
 	trailer := [][]byte{strconv.AppendInt(nil, int64(to.Proto), 10), sum}
-	parts, err := s.scatter(ctx, slices.Concat(argv, q.more()), trailer)
-	if err == nil {
+	parts, err := s.peers.Gather(ctx, scatter.Request{
+		Command: slices.Concat(argv, q.more()), Trailer: trailer, Conflict: coordinator.ErrDefinitionMismatch,
+	})
+	switch err {
+	case nil:
 		q.answer(parts, to)
+	case scatter.ErrConflict:
+		return unsettled{coordinator.ErrDefinitionMismatch, 20}
 	}
 	return err
 }
 
 // partRequest is what a coordinator sends after the command of its client.
 type partRequest struct {
-	scope *scope
+	scope *scatter.Scope
 	proto int // of the client
 }
 
 // asked reads what stands behind a command of another node, and leaves the command as the client has sent it to that.
 // If this one knows the index in another way, that is the reply and ix is nil.
-func (s *Search) asked(c *command.Ctx) (ix *index, req partRequest) {
+func (s *Search) asked(c *command.Ctx) (ix *registry.Index, req partRequest) {
 	last := len(c.Args) - 1
 	if last < 4 {
 		c.Error(command.ErrSyntax)
@@ -159,43 +156,31 @@ func (s *Search) asked(c *command.Ctx) (ix *index, req partRequest) {
 	encodedScope, sum := c.Args[last-2], string(c.Args[last])
 	req.proto, _ = strconv.Atoi(string(c.Args[last-1]))
 	c.Args = c.Args[:last-2]
-	ix = s.lookup(c.Args[1])
-	if ix == nil || string(ix.checksum()) != sum {
-		if ix != nil && ix.waiting() != nil { // the other node may have found that all are ready
-			s.turnOverSoon()
+	ix = s.Indexes.Lookup(c.Args[1])
+	if ix == nil || string(ix.Checksum()) != sum {
+		if ix != nil && ix.PendingCutover() != nil { // the other node may have found that all are ready
+			s.coordinator.StartCutover()
 		}
-		c.Error(errOtherDefinition)
+		c.Error(coordinator.ErrDefinitionMismatch)
 		return nil, req
 	}
-	if !mayRead(c, ix) {
-		c.Error(errNoPermission)
+	if !registry.MayRead(c, ix) {
+		c.Error(registry.ErrNoPermission)
 		return nil, req
 	}
 	var ok bool
-	req.scope, ok = decodeScope(encodedScope)
+	req.scope, ok = scatter.DecodeScope(encodedScope)
 	if !ok {
 		c.Error(command.ErrSyntax)
 		return nil, req
 	}
-	ix.used(s.Space.Now())
-	s.expire(ix, c.W)
+	ix.NoteUse(s.Space.Now())
+	s.Indexes.RemoveExpiredDocuments(ix, c.W)
 	return ix, req
 }
 
-// checksum is that of what defines the index, and the one that answers in its place. Inside the gate.
-func (ix *index) checksum() []byte {
-	sum := fnv.New64a()
-	for _, argv := range slices.Concat(ix.before, ix.definition) {
-		for _, arg := range withoutLearned(argv) {
-			sum.Write(strconv.AppendInt(nil, int64(len(arg)), 10))
-			sum.Write(arg)
-		}
-	}
-	return strconv.AppendUint(nil, sum.Sum64(), 16)
-}
-
 // partReading understands a command of another node behind the name of its index, and returns what writes the part.
-type partReading func(ix *index, args [][]byte) (f *find, part func(v *visitor, to *resp.Writer), err error)
+type partReading func(ix *registry.Index, args [][]byte) (f *find, part func(v *document.Viewer, to *resp.Writer), err error)
 
 // replyPart replies to another node that needs documents.
 func (s *Search) replyPart(session *engine.Session, c *command.Ctx, read partReading) {
@@ -211,22 +196,36 @@ func (s *Search) replyPart(session *engine.Session, c *command.Ctx, read partRea
 	s.answerPart(session, c, f.edition, req, f, part)
 }
 
-// beginPart begins a reply to another node about the whole index. The caller writes the payload.
-func (s *Search) beginPart(c *command.Ctx, req partRequest) {
-	r := s.newReport(s.currentOwnership(), req.scope)
-	r.flags |= reportWholeNode
-	c.Array(2)
-	r.write(&c.Writer)
-}
-
 // answerPart is answer for another node. See writePartialResult for f.
 func (s *Search) answerPart(
-	session *engine.Session, c *command.Ctx, e *edition, req partRequest, f *find, reply func(*visitor, *resp.Writer),
+	session *engine.Session, c *command.Ctx, g *registry.Generation, req partRequest, f *find, reply func(*document.Viewer, *resp.Writer),
 ) {
-	write := func(v *visitor, to *resp.Writer) { s.writePartialResult(v, to, req, f, reply) }
-	if req.scope != nil && req.scope.hold && canLeaveLoop(c) { // it may have to wait for MIGRATE
-		s.answerBeside(session, c, e, s.framed(e, write))
+	write := func(v *document.Viewer, to *resp.Writer) {
+		s.peers.WritePartial(v, to, req.scope, f == nil, func(filter *scatter.KeyFilter) {
+			if filter != nil {
+				f.keyFilter = &search.KeyFilter{Allows: filter.Allows, Selective: filter.Selective}
+			}
+			own := to.Proto
+			to.Proto = req.proto
+			reply(v, to)
+			to.Proto = own
+		})
+	}
+	if req.scope.MayWait() && canLeaveLoop(c) { // it may have to wait for MIGRATE
+		s.answerBeside(session, c, g, s.framed(g, write))
 		return
 	}
-	s.answer(session, c, e, write)
+	s.answer(session, c, g, write)
+}
+
+// applyShardRatio lowers the K of a KNN query to this node's share, if SHARD_K_RATIO asks for that. All masters
+// together still return at least K documents if each has enough. Inside the gate.
+func (s *Search) applyShardRatio(root query.Node) {
+	near, ok := root.(*query.KNN)
+	if !ok || near.ShardRatio == 0 {
+		return
+	}
+	shards := max(s.peers.NumShards(), 1)
+	share := int(math.Ceil(float64(near.K) * near.ShardRatio))
+	near.K = min(near.K, max(share, (near.K+shards-1)/shards))
 }

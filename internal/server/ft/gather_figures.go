@@ -10,6 +10,8 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // plainQuestion is one behind which the other nodes need nothing more.
@@ -20,8 +22,8 @@ func (q plainQuestion) answer(parts []resp.Value, to *resp.Writer) { q(parts, to
 
 // tagvalsAll is FT.TAGVALS for the documents of all nodes.
 func (s *Search) tagvalsAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, func(ix *index, args [][]byte, _ int) (question, error) {
-		_, err := ix.answering().tagField(args[0])
+	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (question, error) {
+		_, err := tagField(ix.Current(), args[0])
 		b := s.Cfg.NewBudget()
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			var tags [][]byte
@@ -43,16 +45,16 @@ func (s *Search) tagvalsPart(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	e := ix.answering()
-	field, err := e.tagField(c.Args[2])
+	g := ix.Current()
+	field, err := tagField(g, c.Args[2])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
 	v := s.visitorOf(c.W)
-	e.expireAll(v)
-	tags := e.tags(v, field)
-	s.beginPart(c, req)
+	g.RemoveAllExpired(v)
+	tags := g.TagValues(v, field)
+	s.peers.BeginWholeNode(&c.Writer, req.scope)
 	c.Array(len(tags))
 	for _, tag := range tags {
 		c.Bulk(tag)
@@ -61,16 +63,16 @@ func (s *Search) tagvalsPart(_ *engine.Session, c *command.Ctx) {
 
 // infoAll is FT.INFO of a client: figures are sums of those of all nodes.
 func (s *Search) infoAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, func(ix *index, _ [][]byte, _ int) (question, error) {
-		e := ix.newest()
+	s.gather(session, c, func(ix *registry.Index, _ [][]byte, _ int) (question, error) {
+		g := ix.Newest()
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			all := readFigures(parts[0])
 			for _, part := range parts[1:] {
-				all.add(readFigures(part))
+				all.Merge(readFigures(part))
 			}
-			s.inside(func() {
+			s.peers.WithGate(func() {
 				of := command.Ctx{Writer: *to}
-				s.replyInfo(&of, ix, e, all)
+				s.replyInfo(&of, ix, g, all)
 				*to = of.Writer
 			})
 		}), nil
@@ -83,65 +85,49 @@ func (s *Search) infoPart(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	s.beginPart(c, req)
-	f := ix.figures(ix.newest())
+	s.peers.BeginWholeNode(&c.Writer, req.scope)
+	f := ix.Info(ix.Newest())
 	numbers := []int64{
-		int64(f.Documents), int64(f.MaxID), int64(f.Terms), int64(f.Records), int64(f.uses),
-		map[bool]int64{true: 1}[f.filling], int64(math.Float64bits(f.done)),
-		f.Bytes, f.DocTable, f.Keys, f.SortKeys, f.Positions, f.Vectors, int64(f.spent),
+		int64(f.Documents), int64(f.MaxID), int64(f.Terms), int64(f.Records), int64(f.Uses),
+		map[bool]int64{true: 1}[f.Backfilling], int64(math.Float64bits(f.Progress)),
+		f.Bytes, f.DocTable, f.Keys, f.SortKeys, f.Positions, f.Vectors, int64(f.IndexingTime),
 	}
-	c.Array(len(numbers) + len(f.failures))
+	c.Array(len(numbers) + len(f.Failures))
 	for _, n := range numbers {
 		c.Int(n)
 	}
-	for _, of := range f.failures {
+	for _, of := range f.Failures {
 		c.Array(3)
-		c.Int(int64(of.count))
-		c.BulkString(of.text)
-		c.BulkString(of.key)
+		c.Int(int64(of.Count))
+		c.BulkString(of.Message)
+		c.BulkString(of.Key)
 	}
 }
 
-func readFigures(part resp.Value) figures {
+func readFigures(part resp.Value) registry.Info {
 	number := func(i int) int { return int(part.Elems[i].Int) }
 	size := func(i int) int64 { return part.Elems[i].Int }
-	f := figures{
+	f := registry.Info{
 		Stats: search.Stats{
 			Documents: number(0), MaxID: number(1), Terms: number(2), Records: number(3),
 			Memory: search.Memory{
 				Bytes: size(7), DocTable: size(8), Keys: size(9), SortKeys: size(10), Positions: size(11), Vectors: size(12),
 			},
 		},
-		uses: number(4), filling: number(5) != 0, done: readFloat(part.Elems[6]), spent: time.Duration(size(13)),
+		Uses: number(4), Backfilling: number(5) != 0, Progress: readFloat(part.Elems[6]), IndexingTime: time.Duration(size(13)),
 	}
 	for _, of := range part.Elems[14:] {
-		f.failures = append(f.failures, failure{int(of.Elems[0].Int), of.Elems[1].Str, of.Elems[2].Str})
+		f.Failures = append(f.Failures, registry.Failure{
+			Count: int(of.Elems[0].Int), Message: of.Elems[1].Str, Key: of.Elems[2].Str,
+		})
 	}
 	return f
 }
 
-// add adds the figures of another node. A word that several nodes have counts several times, as in Redis.
-func (f *figures) add(other figures) {
-	f.Documents += other.Documents
-	f.MaxID += other.MaxID
-	f.Terms += other.Terms
-	f.Records += other.Records
-	f.spent += other.spent
-	f.Memory.Add(other.Memory)
-	f.uses = max(f.uses, other.uses)
-	f.filling = f.filling || other.filling
-	f.done = min(f.done, other.done)
-	for i, of := range other.failures {
-		if of.count != 0 {
-			f.failures[i] = failure{f.failures[i].count + of.count, of.text, of.key}
-		}
-	}
-}
-
 // spellcheckAll is FT.SPELLCHECK with the words of all nodes.
 func (s *Search) spellcheckAll(session *engine.Session, c *command.Ctx) {
-	s.gather(session, c, func(ix *index, args [][]byte, _ int) (question, error) {
-		sp, err := s.understandSpelling(ix.answering(), args)
+	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (question, error) {
+		sp, err := s.understandSpelling(ix.Current(), args)
 		return plainQuestion(func(parts []resp.Value, to *resp.Writer) {
 			next := 0
 			sp.reply(func(string, []int) ([]search.Correction, bool) {
@@ -176,15 +162,15 @@ func (s *Search) spellcheckPart(session *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	e := ix.answering()
-	sp, err := s.understandSpelling(e, c.Args[2:])
+	g := ix.Current()
+	sp, err := s.understandSpelling(g, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	s.answerPart(session, c, e, req, nil, func(_ *visitor, to *resp.Writer) {
+	s.answerPart(session, c, g, req, nil, func(_ *document.Viewer, to *resp.Writer) {
 		part, words := resp.Writer{Proto: 2}, 0
-		correct := sp.correct(e.core)
+		correct := sp.correct(g.Core)
 		sp.reply(func(word string, fields []int) ([]search.Correction, bool) {
 			found, known := correct(word, fields)
 			part.Array(1 + 2*len(found))
@@ -202,7 +188,7 @@ func (s *Search) spellcheckPart(session *engine.Session, c *command.Ctx) {
 			return
 		}
 		to.Array(1 + words)
-		to.Int(int64(e.core.NumDocs()))
+		to.Int(int64(g.Core.NumDocs()))
 		to.Buf = append(to.Buf, part.Buf...)
 	})
 }

@@ -13,6 +13,8 @@ import (
 	"vermilion/internal/search"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // searchAll is FT.SEARCH of a client that wants the documents of all nodes.
@@ -21,7 +23,7 @@ func (s *Search) searchAll(session *engine.Session, c *command.Ctx) {
 }
 
 // readSearch is a reading.
-func (s *Search) readSearch(ix *index, args [][]byte, proto int) (question, error) {
+func (s *Search) readSearch(ix *registry.Index, args [][]byte, proto int) (question, error) {
 	f, err := s.understand(ix, args)
 	if err == nil {
 		err = f.checkFormat(proto)
@@ -35,7 +37,7 @@ func (s *Search) searchPart(session *engine.Session, c *command.Ctx) {
 }
 
 // readSearchPart is a partReading. A node sends as many hits as the client may get, in case that these are the best.
-func (s *Search) readSearchPart(ix *index, args [][]byte) (*find, func(*visitor, *resp.Writer), error) {
+func (s *Search) readSearchPart(ix *registry.Index, args [][]byte) (*find, func(*document.Viewer, *resp.Writer), error) {
 	f, err := s.understand(ix, args)
 	if err != nil {
 		return nil, nil, err
@@ -91,7 +93,7 @@ func shortfall(late, cut bool) (bits int64) {
 }
 
 // hitOfPart is hit for another node.
-func (f *find) hitOfPart(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+func (f *find) hitOfPart(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	to.Array(5)
 	to.Bulk(h.Key)
 	to.Int(int64(math.Float64bits(h.Score)))

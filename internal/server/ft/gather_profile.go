@@ -7,12 +7,14 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // profileAll is FT.PROFILE of a client that wants the documents of all nodes: its reply tells of each master.
 func (s *Search) profileAll(session *engine.Session, c *command.Ctx) {
 	asked := time.Now()
-	s.gather(session, c, func(ix *index, args [][]byte, proto int) (question, error) {
+	s.gather(session, c, func(ix *registry.Index, args [][]byte, proto int) (question, error) {
 		began := time.Now()
 		p, args, err := s.readProfile(args)
 		if err != nil {
@@ -26,7 +28,7 @@ func (s *Search) profileAll(session *engine.Session, c *command.Ctx) {
 }
 
 // readProfiled is the reading of the command that is profiled.
-func (s *Search) readProfiled(p *profile, ix *index, args [][]byte, proto int) (question, error) {
+func (s *Search) readProfiled(p *profile, ix *registry.Index, args [][]byte, proto int) (question, error) {
 	switch {
 	case p.isSearch:
 		return s.readSearch(ix, args, proto)
@@ -104,7 +106,7 @@ func (p *profile) steps(to *resp.Writer, rows *allRows, documents int, took time
 
 // profilePart is FT.PROFILE of another node.
 func (s *Search) profilePart(session *engine.Session, c *command.Ctx) {
-	s.replyPart(session, c, func(ix *index, args [][]byte) (*find, func(*visitor, *resp.Writer), error) {
+	s.replyPart(session, c, func(ix *registry.Index, args [][]byte) (*find, func(*document.Viewer, *resp.Writer), error) {
 		began := time.Now()
 		p, args, err := s.readProfile(args)
 		if err != nil {
@@ -113,7 +115,7 @@ func (s *Search) profilePart(session *engine.Session, c *command.Ctx) {
 		f, part, err := s.readProfiledPart(p, ix, args)
 		p.find, p.parsed = f, time.Since(began)
 		s.Parts.Cluster(func(of *cluster.State) { p.node = of.Self.ID })
-		return f, func(v *visitor, to *resp.Writer) {
+		return f, func(v *document.Viewer, to *resp.Writer) {
 			began := time.Now()
 			to.Array(2)
 			part(v, to)
@@ -125,7 +127,7 @@ func (s *Search) profilePart(session *engine.Session, c *command.Ctx) {
 }
 
 // readProfiledPart is the partReading of the command that is profiled.
-func (s *Search) readProfiledPart(p *profile, ix *index, args [][]byte) (*find, func(*visitor, *resp.Writer), error) {
+func (s *Search) readProfiledPart(p *profile, ix *registry.Index, args [][]byte) (*find, func(*document.Viewer, *resp.Writer), error) {
 	switch {
 	case p.isSearch:
 		return s.readSearchPart(ix, args)

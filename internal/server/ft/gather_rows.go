@@ -13,6 +13,8 @@ import (
 	"vermilion/internal/search/aggregate"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // For FT.AGGREGATE and FT.HYBRID the masters send the documents that they have found, with the fields that the steps
@@ -26,7 +28,7 @@ func (s *Search) aggregateAll(session *engine.Session, c *command.Ctx) {
 }
 
 // readSteps is a reading.
-func (s *Search) readSteps(ix *index, args [][]byte, proto int) (question, error) {
+func (s *Search) readSteps(ix *registry.Index, args [][]byte, proto int) (question, error) {
 	a, err := s.understandSteps(ix, args)
 	if err == nil {
 		err = a.checkFormat(proto)
@@ -38,7 +40,7 @@ func (s *Search) readSteps(ix *index, args [][]byte, proto int) (question, error
 type allRows struct {
 	*aggregation
 	s  *Search
-	ix *index
+	ix *registry.Index
 }
 
 // answer implements question.
@@ -62,9 +64,9 @@ func (q *allRows) answer(parts []resp.Value, to *resp.Writer) {
 	q.retain(hits)
 	q.retained += sizeOfReplies(rows)
 	var cursor *cursor
-	var err error = query.Error(noIndex(q.ix.name))
-	q.s.inside(func() {
-		if !q.edition.gone {
+	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
+	q.s.peers.WithGate(func() {
+		if !q.edition.Dropped() {
 			cursor, err = q.s.openCursor(q.ix, q.aggregation)
 		}
 	})
@@ -95,7 +97,7 @@ func (s *Search) aggregatePart(session *engine.Session, c *command.Ctx) {
 }
 
 // readStepsPart is a partReading.
-func (s *Search) readStepsPart(ix *index, args [][]byte) (*find, func(*visitor, *resp.Writer), error) {
+func (s *Search) readStepsPart(ix *registry.Index, args [][]byte) (*find, func(*document.Viewer, *resp.Writer), error) {
 	a, err := s.understandSteps(ix, args)
 	if err != nil {
 		return nil, nil, err
@@ -106,12 +108,12 @@ func (s *Search) readStepsPart(ix *index, args [][]byte) (*find, func(*visitor, 
 		ahead.steps = a.steps.Pushdown()
 	}
 	ahead.steps.Budget = a.steps.Budget
-	ahead.plan, err = ahead.steps.Plan(a.edition.schema, a.computed())
-	return a.find, func(v *visitor, to *resp.Writer) { a.part(ahead, v, to) }, err
+	ahead.plan, err = ahead.steps.Plan(a.edition.Schema, a.computed())
+	return a.find, func(v *document.Viewer, to *resp.Writer) { a.part(ahead, v, to) }, err
 }
 
 // part writes what may not be all, how many documents were left out, and a row for each other one.
-func (a *aggregation) part(ahead *aggregation, v *visitor, to *resp.Writer) {
+func (a *aggregation) part(ahead *aggregation, v *document.Viewer, to *resp.Writer) {
 	from := to.Mark()
 	if !ahead.begin(v, to) {
 		return
@@ -259,8 +261,8 @@ func (s *Search) hybridAll(session *engine.Session, c *command.Ctx) {
 }
 
 // readHybrid is a reading.
-func (s *Search) readHybrid(ix *index, args [][]byte, _ int) (question, error) {
-	h, err := s.understandHybrid(ix.answering(), args)
+func (s *Search) readHybrid(ix *registry.Index, args [][]byte, _ int) (question, error) {
+	h, err := s.understandHybrid(ix.Current(), args)
 	return &allLists{h, s, ix, time.Now()}, err
 }
 
@@ -268,7 +270,7 @@ func (s *Search) readHybrid(ix *index, args [][]byte, _ int) (question, error) {
 type allLists struct {
 	*hybrid
 	s     *Search
-	ix    *index
+	ix    *registry.Index
 	began time.Time
 }
 
@@ -306,8 +308,8 @@ func (q *allLists) answer(parts []resp.Value, to *resp.Writer) {
 
 // hybridPart is FT.HYBRID of another node.
 func (s *Search) hybridPart(session *engine.Session, c *command.Ctx) {
-	s.replyPart(session, c, func(ix *index, args [][]byte) (*find, func(*visitor, *resp.Writer), error) {
-		h, err := s.understandHybrid(ix.answering(), args)
+	s.replyPart(session, c, func(ix *registry.Index, args [][]byte) (*find, func(*document.Viewer, *resp.Writer), error) {
+		h, err := s.understandHybrid(ix.Current(), args)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -317,7 +319,7 @@ func (s *Search) hybridPart(session *engine.Session, c *command.Ctx) {
 }
 
 // part writes the shortfall of each subquery, and both lists.
-func (h *hybrid) part(v *visitor, to *resp.Writer) {
+func (h *hybrid) part(v *document.Viewer, to *resp.Writer) {
 	texts, vectors, err := h.lists(v)
 	if err != nil {
 		to.Error(err.Error())

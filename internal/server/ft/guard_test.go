@@ -7,11 +7,13 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
 )
 
 // TestDefectCostsOneAnswer: after a panic in a search the client has an error in place of what was written.
 func TestDefectCostsOneAnswer(t *testing.T) {
-	s, c := &Search{Engine: &engine.Engine{Log: logfile.New()}}, &command.Ctx{Row: &cmdtable.Row{}}
+	e := &engine.Engine{Log: logfile.New()}
+	s, c := &Search{Engine: e, Indexes: registry.New(e, nil, nil)}, &command.Ctx{Row: &cmdtable.Row{}}
 	c.OK()
 	s.guarded(func(_ *engine.Session, c *command.Ctx) {
 		c.Array(2)

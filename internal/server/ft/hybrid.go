@@ -13,6 +13,8 @@ import (
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // hybrid is an FT.HYBRID that was understood: a search by words and one for vectors. What either has found becomes one
@@ -73,7 +75,7 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	h, err := s.understandHybrid(ix.answering(), c.Args[2:])
+	h, err := s.understandHybrid(ix.Current(), c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
@@ -87,7 +89,7 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 }
 
 // reply finds, and replies.
-func (h *hybrid) reply(v *visitor, to *resp.Writer) {
+func (h *hybrid) reply(v *document.Viewer, to *resp.Writer) {
 	began, deadline := time.Now(), h.options().Deadline
 	texts, vectors, err := h.lists(v)
 	if err != nil {
@@ -163,11 +165,11 @@ func (h *hybrid) writeWarnings(to *resp.Writer) {
 }
 
 // lists returns what either search has found, the best first.
-func (h *hybrid) lists(v *visitor) (words, near []search.Hit, err error) {
+func (h *hybrid) lists(v *document.Viewer) (words, near []search.Hit, err error) {
 	o := h.options()
-	o.Limit, o.UnscoredTags, o.Pause = h.combine.window, true, v.pause
+	o.Limit, o.UnscoredTags, o.Pause = h.combine.window, true, v.Yield
 	began := time.Now()
-	o.Snapshot = h.edition.snapshot(v, o.Keys)
+	o.Snapshot = h.edition.Snapshot(v, o.Keys)
 	defer o.Snapshot.Release()
 	texts, err := h.ask(h.root, &o)
 	if err != nil {
@@ -230,11 +232,11 @@ func similarity(metric string, distance float64) float64 {
 }
 
 // understandHybrid understands FT.HYBRID behind the name of the index. Errors are texts for clients.
-func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
+func (s *Search) understandHybrid(g *registry.Generation, args [][]byte) (*hybrid, error) {
 	h := &hybrid{combine: combination{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
 	h.steps.Hybrid, h.steps.MaxLimit = true, s.Cfg.SearchMaxSearchResults
 	a := readFrom(args, 0)
-	r := newRequest(nil, e.schema, s.Cfg)
+	r := newRequest(nil, g.Schema, s.Cfg)
 	r.Dialect = max(r.Dialect, 2)
 	if err := h.readWords(a, r); err != nil {
 		return nil, err
@@ -249,7 +251,7 @@ func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	if h.find, err = s.newFind(e, r); err != nil {
+	if h.find, err = s.newFind(g, r); err != nil {
 		return nil, err
 	}
 	if query.HasVectors(h.root) {
@@ -258,11 +260,11 @@ func (s *Search) understandHybrid(e *edition, args [][]byte) (*hybrid, error) {
 	if h.vectors, err = v.node(r, h.combine.window); err != nil {
 		return nil, err
 	}
-	h.metric, h.vectorAs = e.schema.Fields[e.schema.Lookup(v.field)].Vector.Metric, v.as
+	h.metric, h.vectorAs = g.Schema.Fields[g.Schema.Lookup(v.field)].Vector.Metric, v.as
 	h.completeSteps()
 	s.budgetSteps(&h.aggregation)
-	h.retained = sizeOfCommand(args) + budget.TreeBytes(len(r.text)+len(v.filter)) + h.steps.Bytes()
-	h.plan, err = h.steps.Plan(e.schema, h.computed())
+	h.retained = registry.SizeOfCommand(args) + budget.TreeBytes(len(r.text)+len(v.filter)) + h.steps.Bytes()
+	h.plan, err = h.steps.Plan(g.Schema, h.computed())
 	return h, err
 }
 

@@ -10,6 +10,8 @@ import (
 	"vermilion/internal/search/aggregate"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // FT.HYBRID ... WITHCURSOR does not merge its subqueries. As in Redis, it replies one cursor for each of them, whose
@@ -33,12 +35,12 @@ func (h *hybrid) subquery(which int) (a *aggregation, err error) {
 	f.request, f.root = &r, h.subqueryRoot(which)
 	a = &aggregation{find: &f, steps: h.steps, left: config.MostRows, buffered: true, retained: h.retained}
 	a.steps.Budget = &a.budget
-	a.plan, err = a.steps.Plan(h.edition.schema, h.computed())
+	a.plan, err = a.steps.Plan(h.edition.Schema, h.computed())
 	return a, err
 }
 
 // openHybridCursors opens both cursors, which are busy, or none. Inside the gate.
-func (s *Search) openHybridCursors(ix *index, h *hybrid) (both hybridCursors, err error) {
+func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (both hybridCursors, err error) {
 	for i := range both {
 		var a *aggregation
 		a, err = h.subquery(i)
@@ -56,13 +58,13 @@ func (s *Search) openHybridCursors(ix *index, h *hybrid) (both hybridCursors, er
 }
 
 // answerHybridCursors is FT.HYBRID ... WITHCURSOR on a single server.
-func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix *index, h *hybrid) {
+func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix *registry.Index, h *hybrid) {
 	both, err := s.openHybridCursors(ix, h)
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	reply := s.framed(h.edition, func(v *visitor, to *resp.Writer) {
+	reply := s.framed(h.edition, func(v *document.Viewer, to *resp.Writer) {
 		texts, vectors, err := h.lists(v)
 		if err != nil {
 			s.cursors.endBoth(both)
@@ -75,7 +77,7 @@ func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix
 		}
 		s.cursors.replyBoth(both, h, to)
 	})
-	s.answerFramed(session, c, h.edition, func(v *visitor, to *resp.Writer) {
+	s.answerFramed(session, c, h.edition, func(v *document.Viewer, to *resp.Writer) {
 		s.cursors.endBothOnPanic(both, func() { reply(v, to) })
 	})
 }
@@ -83,9 +85,9 @@ func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix
 // replyCursors is FT.HYBRID ... WITHCURSOR on the coordinator of a cluster.
 func (q *allLists) replyCursors(texts, vectors []search.Hit, docs aggregate.Documents, to *resp.Writer) {
 	var both hybridCursors
-	var err error = query.Error(noIndex(q.ix.name))
-	q.s.inside(func() {
-		if !q.edition.gone {
+	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
+	q.s.peers.WithGate(func() {
+		if !q.edition.Dropped() {
 			both, err = q.s.openHybridCursors(q.ix, q.hybrid)
 		}
 	})

@@ -6,11 +6,12 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search/aggregate"
 	"vermilion/internal/search/query"
+	"vermilion/internal/server/ft/registry"
 )
 
 // profiledHybrid parses the FT.HYBRID of FT.PROFILE.
-func (s *Search) profiledHybrid(ix *index, args [][]byte, p *profile) error {
-	h, err := s.understandHybrid(ix.answering(), args)
+func (s *Search) profiledHybrid(ix *registry.Index, args [][]byte, p *profile) error {
+	h, err := s.understandHybrid(ix.Current(), args)
 	if err != nil {
 		return err
 	}
@@ -18,7 +19,7 @@ func (s *Search) profiledHybrid(ix *index, args [][]byte, p *profile) error {
 		return errProfileCursor
 	}
 	h.steps.Profile = true
-	h.plan, err = h.steps.Plan(h.edition.schema, h.computed())
+	h.plan, err = h.steps.Plan(h.edition.Schema, h.computed())
 	p.find, p.run, p.hybrid = h.find, h.reply, h
 	return err
 }
@@ -39,7 +40,7 @@ func (p *profile) hybridShard(to *resp.Writer) {
 func (p *profile) subquery(to *resp.Writer, which int) {
 	node, outcome := p.hybrid.subqueryRoot(which), p.hybrid.outcomes[which]
 	o := p.options()
-	root, err := p.edition.core.Profile(node, &o)
+	root, err := p.edition.Core.Profile(node, &o)
 	if err != nil {
 		to.Error(err.Error())
 		return

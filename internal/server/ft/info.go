@@ -5,14 +5,13 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"time"
 
 	"vermilion/internal/command"
 	"vermilion/internal/observe/infotext"
-	"vermilion/internal/search"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
 )
 
 // fields writes names with their values: a map, whose size is known at the end.
@@ -56,65 +55,41 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	if ix := s.open(c, 1); ix != nil {
-		e := ix.newest()
-		s.replyInfo(c, ix, e, ix.figures(e))
+		g := ix.Newest()
+		s.replyInfo(c, ix, g, ix.Info(g))
 	}
-}
-
-// figures are how much an index has.
-type figures struct {
-	search.Stats
-	uses     int
-	spent    time.Duration // on indexing documents
-	done     float64       // how much of the keys was looked at, from 0 to 1
-	filling  bool          // more is being looked at
-	failures []failure     // all together, then those of each field
-}
-
-func (ix *index) figures(e *edition) figures {
-	ix.reportFailures()
-	f := figures{Stats: e.core.Stats(), uses: int(ix.uses.Load()), done: cmp.Or(e.partly, 1), filling: e.scan != nil}
-	f.Memory, f.spent = ix.memory(), time.Duration(e.spent.Load())
-	if f.filling {
-		f.done = e.scan.progress()
-	}
-	f.failures = append(f.failures, e.failures.get(""))
-	for i := range e.schema.Fields {
-		f.failures = append(f.failures, e.failures.get(e.schema.Fields[i].Name))
-	}
-	return f
 }
 
 // replyInfo writes what there is to say of an index. Inside the gate.
-func (s *Search) replyInfo(c *command.Ctx, ix *index, e *edition, has figures) {
+func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, has registry.Info) {
 	b := s.Cfg.NewBudget()
 	defer replyFits(&b, &c.Writer, c.Mark()) // afterwards is early enough: it has little more than the definition
 	f := newFields(c)
 	defer f.end()
-	f.text("index_name", ix.name)
+	f.text("index_name", ix.Name)
 	f.name("index_options")
-	replyOptions(c, e.schema)
+	replyOptions(c, g.Schema)
 	f.name("index_definition")
-	replyDefinition(c, e.schema)
+	replyDefinition(c, g.Schema)
 	f.name("attributes")
-	c.Array(len(e.schema.Fields))
-	for i := range e.schema.Fields {
-		replyAttribute(c, &e.schema.Fields[i])
+	c.Array(len(g.Schema.Fields))
+	for i := range g.Schema.Fields {
+		replyAttribute(c, &g.Schema.Fields[i])
 	}
-	s.replyFigures(f, ix, e, &has)
+	s.replyFigures(f, ix, g, &has)
 	f.name("Index Errors")
 	status := "OK"
-	if e.partly != 0 {
+	if g.Partial() {
 		status = "OOM failure"
 	}
-	if len(ix.editions) != 0 && ix.failed() { // in a cluster it may have been dropped while the nodes were asked
+	if !ix.Dropped() && ix.Failed() { // in a cluster it may have been dropped while the nodes were asked
 		status = "failed"
 	}
-	replyFailures(c, has.failures[0], status)
+	replyFailures(c, has.Failures[0], status)
 	f.name("field statistics")
-	c.Array(len(e.schema.Fields))
-	for i := range e.schema.Fields {
-		replyFieldStatistics(c, &e.schema.Fields[i], has.failures[1+i], has.Vectors)
+	c.Array(len(g.Schema.Fields))
+	for i := range g.Schema.Fields {
+		replyFieldStatistics(c, &g.Schema.Fields[i], has.Failures[1+i], has.Vectors)
 	}
 }
 
@@ -246,7 +221,7 @@ func withDefault(n, usual int) int {
 
 // replyFigures tells how much the index has. Figures that follow from how Redis keeps its indexes are those of an index
 // that has nothing to tell about it.
-func (s *Search) replyFigures(f *fields, ix *index, e *edition, stats *figures) {
+func (s *Search) replyFigures(f *fields, ix *registry.Index, g *registry.Generation, stats *registry.Info) {
 	const mega = 1 << 20
 	f.int("num_docs", stats.Documents)
 	f.int("max_doc_id", stats.MaxID)
@@ -267,16 +242,16 @@ func (s *Search) replyFigures(f *fields, ix *index, e *edition, stats *figures) 
 	f.double("bytes_per_record_avg", ratio(int(stats.Postings()), stats.Records))
 	f.double("offsets_per_term_avg", ratio(0, stats.Records))
 	f.double("offset_bits_per_record_avg", ratio(0, stats.Records))
-	f.int("hash_indexing_failures", stats.failures[0].count)
-	f.double("total_indexing_time", float64(stats.spent.Microseconds())/1000)
-	f.int("indexing", map[bool]int{true: 1}[stats.filling])
-	f.double("percent_indexed", stats.done)
-	if e.replaces {
+	f.int("hash_indexing_failures", stats.Failures[0].Count)
+	f.double("total_indexing_time", float64(stats.IndexingTime.Microseconds())/1000)
+	f.int("indexing", map[bool]int{true: 1}[stats.Backfilling])
+	f.double("percent_indexed", stats.Progress)
+	if g.Replacing() {
 		f.int("replacing", 1)
 	}
-	f.int("number_of_uses", stats.uses)
+	f.int("number_of_uses", stats.Uses)
 	f.int("cleaning", 0)
-	if !e.schema.Temporary { // the others are too short-lived for it
+	if !g.Schema.Temporary { // the others are too short-lived for it
 		f.name("gc_stats")
 		garbage := newFields(f.c) // there is none
 		for _, name := range []string{"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",
@@ -287,16 +262,16 @@ func (s *Search) replyFigures(f *fields, ix *index, e *edition, stats *figures) 
 	}
 	f.name("cursor_stats")
 	s.cursors.replyStats(f.c, ix, s.Cfg.SearchIndexCursorLimit)
-	if e.schema.StopWords != nil {
-		f.name("stopwords_list").Array(len(e.schema.StopWords))
-		for _, word := range e.schema.StopWords {
+	if g.Schema.StopWords != nil {
+		f.name("stopwords_list").Array(len(g.Schema.StopWords))
+		for _, word := range g.Schema.StopWords {
 			f.c.BulkString(word)
 		}
 	}
 	f.name("dialect_stats").Map(latestDialect)
 	for d := 1; d <= latestDialect; d++ {
 		f.c.Status("dialect_" + strconv.Itoa(d))
-		f.c.Int(infotext.Flag(ix.dialects.have(d)))
+		f.c.Int(infotext.Flag(ix.UsedDialect(d)))
 	}
 }
 
@@ -305,14 +280,14 @@ func ratio(a, b int) float64 { return float64(a) / float64(b) }
 
 // replyFailures tells how often something could not be indexed, and why the last time. status is that of the index, or
 // nothing for a field.
-func replyFailures(c *command.Ctx, of failure, status string) {
+func replyFailures(c *command.Ctx, of registry.Failure, status string) {
 	text, key := "N/A", "N/A"
-	if of.count != 0 {
-		text, key = of.text, of.key
+	if of.Count != 0 {
+		text, key = of.Message, of.Key
 	}
 	f := newFields(c)
 	defer f.end()
-	f.int("indexing failures", of.count)
+	f.int("indexing failures", of.Count)
 	f.text("last indexing error", text)
 	f.name("last indexing error key").BulkString(key)
 	if status != "" {
@@ -320,7 +295,7 @@ func replyFailures(c *command.Ctx, of failure, status string) {
 	}
 }
 
-func replyFieldStatistics(c *command.Ctx, a *schema.Field, of failure, vectors int64) {
+func replyFieldStatistics(c *command.Ctx, a *schema.Field, of registry.Failure, vectors int64) {
 	f := newFields(c)
 	defer f.end()
 	f.text("identifier", a.Identifier)

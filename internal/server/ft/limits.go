@@ -5,7 +5,6 @@ import (
 
 	"vermilion/internal/base/budget"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/server/pubsub"
 )
 
 // searchLimits are those of a command that searches, but has no TIMEOUT option.
@@ -44,19 +43,4 @@ func replySet[T string | []byte](b *budget.Budget, to *resp.Writer, texts []T) {
 			return
 		}
 	}
-}
-
-// errTooCostly is why endCostly ends a watch.
-const errTooCostly = "The query takes too much work to be compared with each change"
-
-// endCostly ends a watch whose query has exceeded its limits for a document: to skip the document would leave clients
-// with a wrong picture. The cron removes the watch when its subscribers are gone.
-func (s *Search) endCostly(w *watch) {
-	s.watches.mu.Lock()
-	defer s.watches.mu.Unlock()
-	if w.tooCostly.Load() {
-		return
-	}
-	w.tooCostly.Store(true)
-	s.broker.Tell(nil, w.name, pubsub.Unwatch, []byte(errTooCostly))
 }

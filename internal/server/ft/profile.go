@@ -14,6 +14,8 @@ import (
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // profile is FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [options]: the reply of the command, and
@@ -66,7 +68,7 @@ func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err erro
 const errProfileCursor = query.Error("FT.PROFILE does not support cursor")
 
 // profiled understands the command that is profiled.
-func (s *Search) profiled(ix *index, args [][]byte, p *profile) (err error) {
+func (s *Search) profiled(ix *registry.Index, args [][]byte, p *profile) (err error) {
 	if p.isHybrid {
 		return s.profiledHybrid(ix, args, p)
 	}
@@ -80,7 +82,7 @@ func (s *Search) profiled(ix *index, args [][]byte, p *profile) (err error) {
 	if err != nil {
 		return err
 	}
-	p.find, p.run = a.find, func(v *visitor, to *resp.Writer) {
+	p.find, p.run = a.find, func(v *document.Viewer, to *resp.Writer) {
 		if a.begin(v, to) {
 			a.write(to, config.MostRows)
 		}
@@ -95,14 +97,14 @@ func (a *aggregation) watch() (err error) {
 		return errProfileCursor
 	}
 	a.steps.Profile = true
-	a.plan, err = a.steps.Plan(a.edition.schema, a.computed())
+	a.plan, err = a.steps.Plan(a.edition.Schema, a.computed())
 	return err
 }
 
 // profile is a command that is profiled.
 type profile struct {
 	*find
-	run      func(v *visitor, to *resp.Writer) // replies what the command does
+	run      func(v *document.Viewer, to *resp.Writer) // replies what the command does
 	isSearch bool
 	isHybrid bool    // if neither is set, the command is FT.AGGREGATE
 	hybrid   *hybrid // the FT.HYBRID
@@ -113,7 +115,7 @@ type profile struct {
 	stages   []aggregate.Stage // of FT.AGGREGATE; nil if this node only sends documents to another one
 }
 
-func (p *profile) write(v *visitor, to *resp.Writer) {
+func (p *profile) write(v *document.Viewer, to *resp.Writer) {
 	began, from := time.Now(), to.Mark()
 	p.run(v, to)
 	took := time.Since(began)
@@ -174,7 +176,7 @@ func (p *profile) shard(to *resp.Writer, took time.Duration) {
 		return
 	}
 	o := p.options()
-	root, err := p.edition.core.Profile(p.root, &o)
+	root, err := p.edition.Core.Profile(p.root, &o)
 	if err != nil {
 		to.Error(err.Error())
 		return

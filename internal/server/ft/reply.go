@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/server/ft/document"
 )
 
 // together is of how many hits the keys are locked at the same time, so that a reply shows one moment of the data. Of
@@ -23,7 +24,7 @@ const together = 100
 // write replies hits. It says false if one of them is no longer what was found: then the search has to be repeated.
 // The last time such a hit is shown as it is now, in the place where it was found, unless it matches no more. A
 // reply that needs only doc values shows the snapshot, whatever has changed since.
-func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last bool) (whole bool) {
+func (f *find) write(v *document.Viewer, to *resp.Writer, found *search.Result, last bool) (whole bool) {
 	whole = true
 	from := to.Mark()
 	mark, written, gone, outdated := f.begin(to, found), 0, 0, 0
@@ -38,13 +39,13 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 		}
 		f.lockKeys(v, keys, func() {
 			for i := range part {
-				switch changed := f.keysNeeded && !f.edition.alive(&part[i]); {
+				switch changed := f.keysNeeded && !f.edition.IsLive(&part[i]); {
 				case changed && !last:
 					whole = false
 				case changed && !f.stillMatches(v, keys[i]): // the total stays that of the snapshot
 					part[i].Key = nil
 					outdated++
-				case !v.counts(keys[i]) || f.keysNeeded && v.expired(keys[i]):
+				case !v.ServesKey(keys[i]) || f.keysNeeded && v.IsExpired(keys[i]):
 					part[i].Key = nil
 					gone++
 				case f.budget.Reply(len(to.Buf) - from):
@@ -68,18 +69,12 @@ func (f *find) write(v *visitor, to *resp.Writer, found *search.Result, last boo
 }
 
 // lockKeys calls write with what it needs to show some hits: their keys locked, or only the gate.
-func (f *find) lockKeys(v *visitor, keys []keyspace.Key, write func()) {
+func (f *find) lockKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
 	if f.keysNeeded {
-		v.read(keys, write)
+		v.WithKeys(keys, write)
 	} else {
-		v.inside(write)
+		v.WithGate(write)
 	}
-}
-
-// expired reports whether a key, which must be locked, has expired and nobody has removed it yet.
-func (v *visitor) expired(k keyspace.Key) bool {
-	e := v.db.Peek(k)
-	return !e.IsNil() && v.db.Expired(v.Worker, e)
 }
 
 // fits reports whether the budget still holds with the reply that begins at from. If not, the reply becomes its error.
@@ -162,7 +157,7 @@ func writeWarnings(to *resp.Writer, name, warning string) {
 }
 
 // hit writes one hit: see lockKeys.
-func (f *find) hit(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+func (f *find) hit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	if f.whole != nil {
 		f.hitOfPart(v, k, to, h)
 		return
@@ -227,11 +222,11 @@ func writeExplanation(to *resp.Writer, of *search.Explanation) {
 }
 
 // sortKeyOf is what a hit was sorted by.
-func (f *find) sortKeyOf(v *visitor, k keyspace.Key, h *search.Hit) (key sortKey) {
+func (f *find) sortKeyOf(v *document.Viewer, k keyspace.Key, h *search.Hit) (key sortKey) {
 	switch {
 	case f.order.field >= 0:
 		d := f.open(v, k, h, 1)
-		d.sortKey(f.order.field, &key)
+		readSortKey(&d, f.order.field, &key)
 	case f.order.distance != "":
 		key.number, key.has = distanceOf(h, f.order.distance)
 	}
@@ -239,7 +234,7 @@ func (f *find) sortKeyOf(v *visitor, k keyspace.Key, h *search.Hit) (key sortKey
 }
 
 // sortValueOf is the same as a value.
-func (f *find) sortValueOf(v *visitor, k keyspace.Key, h *search.Hit) expression.Value {
+func (f *find) sortValueOf(v *document.Viewer, k keyspace.Key, h *search.Hit) expression.Value {
 	key := f.sortKeyOf(v, k, h)
 	switch {
 	case !key.has:
@@ -263,10 +258,10 @@ func writeSortKey(to *resp.Writer, key expression.Value) {
 }
 
 // fields writes the fields that the reply shall have.
-func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+func (f *find) fields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	mark, n := to.Mark(), 0
 	d := f.open(v, k, h, f.shownIn())
-	d.chargeTo(&f.budget)
+	d.ChargeTo(&f.budget)
 	add := func(name string, value []byte) {
 		if !f.budget.Reply(len(to.Buf) - mark) {
 			return
@@ -309,10 +304,10 @@ func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit
 		}
 		if r.name == "__key" {
 			add(r.as, h.Key)
-		} else if value, ok := d.value(r.name); ok {
+		} else if value, ok := d.Value(r.name); ok {
 			add(r.as, value)
 		} else if r.as == f.sortBy && f.order.field >= 0 { // the name stands for what was sorted by
-			if value, ok := d.value(f.sortBy); ok {
+			if value, ok := d.Value(f.sortBy); ok {
 				add(r.as, value)
 			}
 		}
@@ -322,25 +317,25 @@ func (f *find) fields(v *visitor, k keyspace.Key, to *resp.Writer, h *search.Hit
 
 // all calls add with all that a document has. What it was sorted by comes first; if the schema has another name for it,
 // or it is a part of a JSON document, it comes once more.
-func (f *find) all(d *view, add func(name string, value []byte)) {
-	if f.order.field < 0 || !d.there() {
-		d.all(add)
+func (f *find) all(d *document.View, add func(name string, value []byte)) {
+	if f.order.field < 0 || !d.Exists() {
+		d.VisitFields(add)
 		return
 	}
 	if f.Schema.JSON || f.sortBy != f.schemaField(f.order.field).Identifier {
-		if value, ok := d.value(f.sortBy); ok {
+		if value, ok := d.Value(f.sortBy); ok {
 			if by := f.schemaField(f.order.field); by.Sortable && !by.Unnormalized {
 				value = normalized(value)
 			}
 			add(f.sortBy, value)
 		}
-		d.all(add)
+		d.VisitFields(add)
 		return
 	}
-	if first, ok := d.hash.Find([]byte(f.sortBy)); ok {
+	if first, ok := d.HashField(f.sortBy); ok {
 		add(f.sortBy, first.Value())
 	}
-	d.all(func(name string, value []byte) {
+	d.VisitFields(func(name string, value []byte) {
 		if name != f.sortBy {
 			add(name, value)
 		}
@@ -348,9 +343,9 @@ func (f *find) all(d *view, add func(name string, value []byte)) {
 }
 
 // sortKey reads the value of a field by which documents are sorted.
-func (d *view) sortKey(field int, key *sortKey) {
-	f := &d.reader.schema.Fields[field]
-	value, ok := d.sortValue(field)
+func readSortKey(d *document.View, field int, key *sortKey) {
+	f := d.SchemaField(field)
+	value, ok := d.SortValue(field)
 	if !ok {
 		return
 	}
@@ -370,3 +365,12 @@ func (d *view) sortKey(field int, key *sortKey) {
 
 // normalized is a text as it is sorted.
 func normalized(value []byte) []byte { return analysis.Fold([]byte{}, value) }
+
+// writeText writes a value, of which nil is null.
+func writeText(to *resp.Writer, value []byte) {
+	if value == nil {
+		to.Null()
+	} else {
+		to.Bulk(value)
+	}
+}

@@ -1,10 +1,7 @@
 package ft
 
 import (
-	"context"
-	"runtime/debug"
-	"sync"
-	"sync/atomic"
+	"time"
 
 	"vermilion/internal/base/cores"
 	"vermilion/internal/cmdtable"
@@ -12,90 +9,53 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search"
-	"vermilion/internal/search/catalog"
 	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/listen"
+	"vermilion/internal/server/ft/coordinator"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
+	"vermilion/internal/server/ft/watch"
 	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/scatter"
 )
 
-// Search is the part of the server that has the indexes of FT.CREATE. Its fields are read inside the gate and written
-// with the gate closed.
+// Search is the server subsystem that implements the FT.* commands.
 type Search struct {
 	*engine.Engine
+	Indexes     *registry.Registry
+	peers       *scatter.Peers
+	coordinator *coordinator.Coordinator
+	watches     *watch.Manager
 
-	indexes []*index          // in the order in which they were made
-	byName  map[string]*index // by their names, and by their aliases
-
-	prefixes prefixTree // the indexes by the prefixes of their keys
-
-	dictionaries    dictionaries
-	dictionaryBytes int64
-	saved           map[string][][]byte // lists and links in a file that is being loaded: see ExpectLinks
-
-	threads  *cores.Pool           // on which the readers search
-	readers  chan *keyspace.Worker // of searches beside the loops
-	scanner  chan *keyspace.Worker // of the scan that fills indexes: one at a time
-	next     *scan                 // the one that waits for its turn, or nil
-	expiry   expiry                // of temporary indexes
-	active   activeSet
-	measured atomic.Int64 // the share of the dictionaries and the catalog in memory
-	cursors  cursors
-	counters counters
-	watches  watches
-	broker   *pubsub.Broker // brings what watches tell to clients
-	memory   atomic.Int64   // bytes of definitions, dictionaries and watches, as the cron has found them
-	account  search.Account // the memory of what the indexes contain, which is always up to date
-
-	// In a cluster:
-	ctx          context.Context // of connections that last
-	quit         context.CancelFunc
-	links        listen.Links
-	lanes        lanes
-	ownership    *ownership            // nil until the slots change for the first time
-	coordinators chan *keyspace.Worker // see inside
-
-	catalog  catalog.Catalog          // the versions of the definitions: see versions.go
-	touched  map[catalog.Key]struct{} // definitions that have changed and have no version yet
-	definers command.Handlers         // definitionHandlers, without what gives their changes a version
-	check    catalogCheck
-	detached bool       // the node has left its cluster, and logDetached has yet to run
-	ordering sync.Mutex // see broadcast
-	agreeing sync.Mutex // see reconcile
-	checking sync.Mutex // see checkCatalogs
-	expiring sync.Mutex // see broadcastExpiry
-	turning  sync.Mutex // see turnOverSoon
+	broker         *pubsub.Broker
+	threads        *cores.Pool           // runs background queries
+	readers        chan *keyspace.Worker // workers of background queries
+	backfillWorker chan *keyspace.Worker // lent to the registry
+	cursors        cursors
+	counters       counters
 }
 
-// New makes the part for an engine, and binds its commands.
+// New creates the search subsystem of an engine and binds its commands.
 func New(e *engine.Engine, broker *pubsub.Broker) *Search {
-	s := &Search{
-		Engine: e, broker: broker, byName: map[string]*index{}, dictionaries: dictionaries{},
-		threads: cores.NewPool(engine.MostReaders),
-		readers: make(chan *keyspace.Worker, engine.MostReaders), scanner: make(chan *keyspace.Worker, 1),
-	}
-	s.touched = map[catalog.Key]struct{}{}
-	s.ctx, s.quit = context.WithCancel(context.Background())
-	broker.MayWatch, e.Parts.AwaitsIndex = s.mayWatch, s.awaitsIndex
-	if e.Cfg.Sentinel { // which has no data
+	s := &Search{Engine: e, broker: broker, threads: cores.NewPool(engine.MostReaders)}
+	s.readers = newWorkerPool(e, engine.MostReaders)
+	s.backfillWorker = newWorkerPool(e, 1)
+	s.Indexes = registry.New(e, s, s.backfillWorker)
+	s.peers = scatter.New(e, newWorkerPool(e, coordinatorWorkers))
+	s.coordinator = coordinator.New(s.Indexes, s.peers, s.readers, s.definitionHandlers())
+	s.watches = watch.NewManager(s.Indexes, s.peers, broker, s.readers)
+	e.Parts.AwaitsIndex = s.awaitsIndex
+	if e.Cfg.Sentinel {
 		return s
 	}
-	for range engine.MostReaders {
-		s.readers <- e.Space.NewWorker()
-	}
-	s.scanner <- e.Space.NewWorker()
 	if e.Cfg.ClusterEnabled {
-		e.Parts.Slots = append(e.Parts.Slots, s.slotsChanged)
+		s.peers.TrackSlots(s.Indexes.OwnershipChanged)
 	}
-	s.coordinators = make(chan *keyspace.Worker, coordinatorWorkers)
-	for range coordinatorWorkers {
-		s.coordinators <- e.Space.NewWorker()
-	}
-	e.Parts.Memory = append(e.Parts.Memory, s.memory.Load, s.account.Bytes, s.cursors.bytes.Load)
-	e.Parts.Reclaimable = s.account.Reclaimable
-	s.followMemoryLimit()
+	s.Indexes.TrackMemory()
+	e.Parts.Memory = append(e.Parts.Memory, s.cursors.bytes.Load)
 	e.Parts.Periodic = append(e.Parts.Periodic, s.tick)
-	e.Parts.DefineEverywhere = s.defineEverywhere
+	e.Parts.DefineEverywhere = s.coordinator.Broadcast
 	s.bindDefinitions()
 	handlers := s.handlers()
 	for name, h := range handlers {
@@ -105,11 +65,46 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 	return s
 }
 
+// newWorkerPool returns a channel that holds n workers. On a Sentinel, which has no keyspace, it stays empty.
+func newWorkerPool(e *engine.Engine, n int) chan *keyspace.Worker {
+	pool := make(chan *keyspace.Worker, n)
+	if !e.Cfg.Sentinel {
+		for range n {
+			pool <- e.Space.NewWorker()
+		}
+	}
+	return pool
+}
+
+// tick does the periodic work of the subsystem. The cron calls it outside the gate.
+func (s *Search) tick(w *keyspace.Worker, now time.Time) {
+	s.peers.CloseIdle(now)
+	s.cursors.endIdle(now)
+	s.Indexes.Tick(w, now)
+	if s.Cfg.ClusterEnabled {
+		s.coordinator.Tick(w, now)
+	}
+}
+
+// CloseLinks closes the idle connections to other nodes, and cancels the commands that wait for a connection.
+func (s *Search) CloseLinks() { s.peers.Close() }
+
+// IndexesDropped implements registry.Owner. It closes the cursors of the dropped indexes.
+func (s *Search) IndexesDropped() {
+	s.cursors.endAll(func(c *cursor) bool { return c.index.Dropped() })
+}
+
+// CutoverPending implements registry.Owner.
+func (s *Search) CutoverPending() { s.coordinator.StartCutover() }
+
+// ExpireInCluster implements registry.Owner.
+func (s *Search) ExpireInCluster(expired []*registry.Index) { s.coordinator.ExpireIndexes(expired) }
+
 // guarded is a handler whose defects cost its client the answer, and not everybody the server: whoever only reads has
 // left nothing half done. Nor does it answer from an index that is incomplete.
 func (s *Search) guarded(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
-		defer s.survive(&c.Writer, c.Mark(), s.indexNamedBy(c.Args))
+		defer s.Indexes.RecoverReply(&c.Writer, c.Mark(), s.indexNamedBy(c.Args))
 		if s.incomplete(c.Row, c.Args) != nil {
 			c.Error(engine.ErrLoading)
 			return
@@ -123,37 +118,17 @@ func (s *Search) indexNamedBy(argv [][]byte) string {
 	if len(argv) < 2 {
 		return ""
 	}
-	if ix := s.lookup(argv[1]); ix != nil {
-		return ix.name
+	if ix := s.Indexes.Lookup(argv[1]); ix != nil {
+		return ix.Name
 	}
 	return ""
-}
-
-// survive is deferred around what writes a reply, which began at from. After a panic the reply is an error, and the log
-// has the rest, with the name of the index unless that is "".
-func (s *Search) survive(to *resp.Writer, from int, index string) {
-	if reason := recover(); reason != nil {
-		if _, fatal := reason.(keyspace.ScopeViolation); fatal { // tests must not mistake it for an error reply
-			panic(reason)
-		}
-		s.report(index, reason)
-		to.Buf = to.Buf[:from]
-		to.Error(errDefect)
-	}
-}
-
-const errDefect = "ERR The search has failed because of a defect of the server. See its log"
-
-// report writes the reason of a panic into the log.
-func (s *Search) report(index string, reason any) {
-	s.Log.Warningf("Search: please report this defect: %v (index %q)\n%s", reason, index, debug.Stack())
 }
 
 // handlers are those of the commands that read indexes.
 func (s *Search) handlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"ft._list":       s.list,
-		"_ft.catalog":    s.readCatalog,
+		"_ft.catalog":    s.coordinator.Catalog,
 		"ft.aliaslist":   s.aliasList,
 		"ft.aggregate":   s.countingRefusals(s.unlessFailed(s.aggregate)),
 		"ft.cursor|del":  s.cursor,
@@ -179,44 +154,38 @@ func (s *Search) handlers() map[string]engine.Handler {
 	}
 }
 
-// lookup is the index with a name or an alias, or nil.
-func (s *Search) lookup(name []byte) *index { return s.byName[string(name)] }
-
 // open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
 // keys that it covers, the error is the reply and the result nil.
-func (s *Search) open(c *command.Ctx, i int) *index {
+func (s *Search) open(c *command.Ctx, i int) *registry.Index {
 	ix := s.inspect(c, i)
 	if ix != nil {
-		ix.keepAlive(s.Space.Now())
+		ix.KeepAlive(s.Space.Now())
 	}
 	return ix
 }
 
 // inspect is open without restarting the idle time of a temporary index.
-func (s *Search) inspect(c *command.Ctx, i int) *index {
-	ix := s.lookup(c.Args[i])
+func (s *Search) inspect(c *command.Ctx, i int) *registry.Index {
+	ix := s.Indexes.Lookup(c.Args[i])
 	switch {
 	case ix == nil:
-		c.Error(noIndex(string(c.Args[i])))
+		c.Error(registry.ErrNoIndex(string(c.Args[i])))
 		return nil
-	case !mayRead(c, ix):
-		c.Error(errNoPermission)
+	case !registry.MayRead(c, ix):
+		c.Error(registry.ErrNoPermission)
 		return nil
 	}
 	if c.Row.Lock == cmdtable.LockSelf { // the others are about keys that are locked
-		s.expire(ix, c.W)
+		s.Indexes.RemoveExpiredDocuments(ix, c.W)
 	}
 	return ix
 }
 
-// noIndex returns the error for a name that is neither an index nor an alias.
-func noIndex(name string) string { return "SEARCH_INDEX_NOT_FOUND Index not found: " + name }
-
 // list is FT._LIST.
 func (s *Search) list(_ *engine.Session, c *command.Ctx) {
-	c.Set(len(s.indexes))
-	for _, ix := range s.indexes {
-		c.Status(oneLine(ix.name))
+	c.Set(len(s.Indexes.All()))
+	for _, ix := range s.Indexes.All() {
+		c.Status(oneLine(ix.Name))
 	}
 }
 
@@ -233,23 +202,23 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	e := ix.answering()
-	field, err := e.tagField(c.Args[2])
+	g := ix.Current()
+	field, err := tagField(g, c.Args[2])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
 	b := s.Cfg.NewBudget()
-	s.answer(session, c, e, func(v *visitor, to *resp.Writer) { replySet(&b, to, e.tags(v, field)) })
+	s.answer(session, c, g, func(v *document.Viewer, to *resp.Writer) { replySet(&b, to, g.TagValues(v, field)) })
 }
 
 // tagField returns the number of a TAG field. Errors are texts for clients.
-func (e *edition) tagField(name []byte) (int, error) {
-	field := e.schema.Lookup(string(name))
+func tagField(g *registry.Generation, name []byte) (int, error) {
+	field := g.Schema.Lookup(string(name))
 	switch {
 	case field < 0:
 		return 0, query.Error("SEARCH_ATTR_BAD No such field")
-	case e.schema.Fields[field].Kind != tagField:
+	case g.Schema.Fields[field].Kind != schema.Tag:
 		return 0, query.Error("SEARCH_ATTR_BAD Not a tag field")
 	}
 	return field, nil
@@ -264,4 +233,18 @@ func wrongArity(c *command.Ctx) {
 // wrongInnerArity is the same where Redis runs another command inside that finds it out.
 func wrongInnerArity(c *command.Ctx) {
 	c.Error("ERR wrong number of arguments for '_" + c.Row.FullName() + "' command")
+}
+
+// unlessFailed wraps the handler of a command that reads the index named by its first argument. A failed index has no
+// documents, and an empty reply would pass for a true one.
+func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		if len(c.Args) > 1 {
+			if ix := s.Indexes.Lookup(c.Args[1]); ix != nil && ix.Current().Failed() {
+				c.Error(search.ErrFailed.Error())
+				return
+			}
+		}
+		h(session, c)
+	}
 }

@@ -1,7 +1,6 @@
 package ft
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -14,6 +13,8 @@ import (
 	"vermilion/internal/search"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
 )
 
 // spelling is what FT.SPELLCHECK asks for.
@@ -49,18 +50,18 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	e := ix.answering()
-	sp, err := s.understandSpelling(e, c.Args[2:])
+	g := ix.Current()
+	sp, err := s.understandSpelling(g, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
 	sp.counted = slices.ContainsFunc(c.Args[3:], func(arg []byte) bool { return command.Fold(arg, "fullscoreinfo") })
-	ix.used(s.Space.Now())
-	ix.dialects.Or(1 << sp.dialect)
-	s.answer(session, c, e, func(_ *visitor, to *resp.Writer) {
-		sp.documents = e.core.NumDocs()
-		sp.reply(sp.correct(e.core), to)
+	ix.NoteUse(s.Space.Now())
+	ix.NoteDialect(sp.dialect)
+	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+		sp.documents = g.Core.NumDocs()
+		sp.reply(sp.correct(g.Core), to)
 	})
 }
 
@@ -74,8 +75,8 @@ func (sp *spelling) correct(core *search.Index) correction {
 	}
 }
 
-func (s *Search) understandSpelling(e *edition, args [][]byte) (*spelling, error) {
-	o := query.Options{Schema: e.schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, KeepStopWords: true}
+func (s *Search) understandSpelling(g *registry.Generation, args [][]byte) (*spelling, error) {
+	o := query.Options{Schema: g.Schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, KeepStopWords: true}
 	sp := &spelling{searchLimits: s.searchLimits(), distance: 1, named: map[[2]string]bool{}}
 	var withParams request
 	for a := readFrom(args, 1); a.Remaining() > 0; {
@@ -127,14 +128,16 @@ func (s *Search) readTerms(sp *spelling, args [][]byte) error {
 	default:
 		return query.Error("bad format, exclude/include operation was not given")
 	}
-	words := s.dictionaries[string(args[1])]
+	name := [2]string{kind, string(args[1])}
+	if sp.named[name] {
+		return nil
+	}
+	words := s.Indexes.DictionaryWords(string(args[1]))
 	if words == nil {
 		return query.Error("Dict does not exist: " + string(args[1]))
 	}
-	if name := [2]string{kind, string(args[1])}; !sp.named[name] {
-		sp.named[name] = true
-		*to = append(*to, slices.Sorted(maps.Keys(words)))
-	}
+	sp.named[name] = true
+	*to = append(*to, words)
 	return nil
 }
 

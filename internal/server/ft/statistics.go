@@ -9,18 +9,13 @@ import (
 
 	"vermilion/internal/command"
 	"vermilion/internal/observe/infotext"
-	"vermilion/internal/search"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
 )
 
 // latestDialect is the newest dialect of queries.
 const latestDialect = 4
-
-// dialects are those in which queries were written: a bit for each.
-type dialects struct{ atomic.Uint32 }
-
-func (d *dialects) have(dialect int) bool { return d.Load()>>dialect&1 != 0 }
 
 // counters count since the server started.
 type counters struct {
@@ -34,16 +29,12 @@ type counters struct {
 	truncated atomic.Int64 // searches that reached search-max-prefix-expansions
 	badSyntax atomic.Int64 // queries that could not be parsed
 	badArgs   atomic.Int64 // commands whose other arguments could not
-	revived   atomic.Int64 // documents that took their words from a file
-	relinked  atomic.Int64 // vectors that took their links from a file
-
-	indexing search.OperationCounts
 }
 
 // noted counts a query about an index. Inside the gate.
-func (s *Search) noted(ix *index, dialect int) {
-	ix.used(s.Space.Now())
-	ix.dialects.Or(1 << dialect)
+func (s *Search) noted(ix *registry.Index, dialect int) {
+	ix.NoteUse(s.Space.Now())
+	ix.NoteDialect(dialect)
 	s.counters.queries.Add(1)
 }
 
@@ -110,26 +101,26 @@ func infoThreads(i *infotext.Writer) {
 func (s *Search) infoIndexes(i *infotext.Writer) {
 	var filled, read, active int64
 	documents := 0
-	for _, ix := range s.indexes {
-		beingFilled, beingRead := ix.newest().scan != nil, ix.running() > 0
+	for _, ix := range s.Indexes.All() {
+		beingFilled, beingRead := ix.Newest().Backfilling(), ix.RunningQueries() > 0
 		filled, read = filled+infotext.Flag(beingFilled), read+infotext.Flag(beingRead)
 		active += infotext.Flag(beingFilled || beingRead)
-		documents += ix.answering().core.NumDocs()
+		documents += ix.Current().Core.NumDocs()
 	}
-	i.Num("search_number_of_indexes", int64(len(s.indexes)))
+	i.Num("search_number_of_indexes", int64(len(s.Indexes.All())))
 	i.Num("search_number_of_active_indexes", active)
 	i.Num("search_number_of_active_indexes_running_queries", read)
 	i.Num("search_number_of_active_indexes_indexing", filled)
 	i.Num("search_total_active_write_threads", min(filled, 1))
 	i.Num("search_total_num_docs_in_indexes", int64(documents))
-	i.Num("search_documents_indexed_by_file", s.counters.revived.Load())
-	i.Num("search_vectors_linked_by_file", s.counters.relinked.Load())
+	i.Num("search_documents_indexed_by_file", s.Indexes.IndexingStats.RestoredDocuments.Load())
+	i.Num("search_vectors_linked_by_file", s.Indexes.IndexingStats.RestoredVectors.Load())
 }
 
 func (s *Search) infoMemory(i *infotext.Writer) {
 	var sum, least, most int64
-	for n, ix := range s.indexes {
-		of := ix.memory()
+	for n, ix := range s.Indexes.All() {
+		of := ix.Memory()
 		sum += of.Bytes
 		if n == 0 || of.Bytes < least {
 			least = of.Bytes
@@ -150,8 +141,8 @@ func (s *Search) infoMemory(i *infotext.Writer) {
 
 func (s *Search) infoVectors(i *infotext.Writer) {
 	var vectors int64
-	for _, ix := range s.indexes {
-		vectors += ix.memory().Vectors
+	for _, ix := range s.Indexes.All() {
+		vectors += ix.Memory().Vectors
 	}
 	i.Num("search_used_memory_vector_index", vectors)
 	i.Nums(0, "search_hnsw_direct_main_thread_insertions", "search_tiered_index_frontend_buffer_size")
@@ -167,13 +158,13 @@ func (s *Search) infoFields(i *infotext.Writer) {
 	for kind := schema.Text; kind <= schema.Vectors; kind++ {
 		var all, failed int
 		var properties [len(fieldProperties)]int
-		for _, ix := range s.indexes {
-			for _, f := range ix.newest().schema.Fields {
+		for _, ix := range s.Indexes.All() {
+			for _, f := range ix.Newest().Schema.Fields {
 				if f.Kind != kind {
 					continue
 				}
 				all++
-				failed += ix.newest().failures.get(f.Name).count
+				failed += ix.Newest().Failures(f.Name).Count
 				for k, is := range []bool{
 					f.Sortable, f.NoIndex, f.CaseSensitive, f.Vector != nil && f.Vector.Algorithm == "FLAT",
 					f.Vector != nil && f.Vector.Algorithm == "HNSW",
@@ -200,7 +191,7 @@ func (s *Search) infoFields(i *infotext.Writer) {
 	}
 	for kind := schema.Text; kind <= schema.Vectors; kind++ {
 		name := "search_total_indexing_ops_" + strings.ToLower(kindNames[kind]) + "_fields"
-		i.Num(name, s.counters.indexing[kind].Load())
+		i.Num(name, s.Indexes.IndexingStats.Operations[kind].Load())
 	}
 }
 
@@ -214,8 +205,8 @@ func (s *Search) infoCursors(i *infotext.Writer) {
 
 func (s *Search) infoGarbage(i *infotext.Writer) {
 	dead := 0
-	for _, ix := range s.indexes {
-		dead += ix.newest().core.Stats().Deleted
+	for _, ix := range s.Indexes.All() {
+		dead += ix.Newest().Core.Stats().Deleted
 	}
 	for _, name := range []string{"bytes_collected", "total_cycles", "total_ms_run", "marked_deleted_vectors"} {
 		i.Num("search_gc_"+name, 0)
@@ -229,26 +220,18 @@ func (s *Search) infoQueries(i *infotext.Writer) {
 	i.Num("search_total_query_commands", queries+s.counters.reads.Load())
 	i.Num("search_total_query_execution_time_ms", s.counters.spent.Load()/int64(time.Millisecond))
 	running := int64(0)
-	for _, ix := range s.indexes {
-		running += ix.running()
+	for _, ix := range s.Indexes.All() {
+		running += ix.RunningQueries()
 	}
 	i.Num("search_total_active_queries", running)
 }
 
-// running is how many searches of an index run now.
-func (ix *index) running() (n int64) {
-	for _, e := range slices.Concat(ix.former, ix.editions) {
-		n += e.busy.Load()
-	}
-	return n
-}
-
 func (s *Search) infoErrors(i *infotext.Writer) {
 	sum, most, partly := 0, 0, int64(0)
-	for _, ix := range s.indexes {
-		n := ix.newest().failures.get("").count
+	for _, ix := range s.Indexes.All() {
+		n := ix.Newest().Failures("").Count
 		sum, most = sum+n, max(most, n)
-		partly += infotext.Flag(ix.newest().partly != 0)
+		partly += infotext.Flag(ix.Newest().Partial())
 	}
 	i.Num("search_errors_indexing_failures", int64(sum))
 	i.Num("search_errors_for_index_with_max_failures", int64(most))
@@ -285,7 +268,7 @@ func infoQueryErrors(i *infotext.Writer, prefix string, parsing, running *counte
 // infoDialects tells in which dialects there were queries.
 func (s *Search) infoDialects(i *infotext.Writer) {
 	for d := 1; d <= latestDialect; d++ {
-		met := slices.ContainsFunc(s.indexes, func(ix *index) bool { return ix.dialects.have(d) })
+		met := slices.ContainsFunc(s.Indexes.All(), func(ix *registry.Index) bool { return ix.UsedDialect(d) })
 		i.Num(fmt.Sprintf("search_dialect_%d", d), infotext.Flag(met))
 	}
 }

@@ -8,16 +8,14 @@ import (
 	"vermilion/internal/search/aggregate"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/server/ft/registry"
 )
 
 // TestTimeIsOver: what a search has found until then is an answer only if the configuration says so.
 func TestTimeIsOver(t *testing.T) {
-	e, err := newEdition(&schema.Schema{Prefixes: []string{""}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer e.release()
-	f := &find{request: &request{strict: true}, edition: e, counters: new(counters)}
+	g := &registry.Generation{Core: search.New(&schema.Schema{Prefixes: []string{""}})}
+	defer g.Core.Close()
+	f := &find{request: &request{strict: true}, edition: g, counters: new(counters)}
 	all := &query.All{Attributes: plain()}
 	if _, err := f.ask(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
 		t.Errorf("the error is %v", err)

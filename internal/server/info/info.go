@@ -30,7 +30,7 @@ type Subjects struct {
 	Tracking       *tracking.Tracking
 	MigrateSockets *keymigration.Migrator
 	Scripts        *scripting.Scripting
-	Indexes        *ft.Search
+	Search         *ft.Search
 	Persist        *persistence.Persistence
 	Replicas       *master.Master
 	Master         *replica.Replicator
@@ -113,7 +113,7 @@ func (o *Observer) infoSections() []Section {
 		{Title: "Streams", write: o.infoStreams},
 		{Title: "Debug", write: o.infoDebug, apart: true},
 	}
-	for _, s := range o.Indexes.Sections() {
+	for _, s := range o.Search.Sections() {
 		sections = append(sections, Section{Title: s.Title, write: s.Write, search: true})
 	}
 	return sections

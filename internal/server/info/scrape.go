@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"vermilion/internal/server/ft/registry"
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/cmdtable"
@@ -22,7 +23,6 @@ import (
 	"vermilion/internal/observe/metrics"
 	"vermilion/internal/observe/slowlog"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/ft"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/types"
@@ -144,7 +144,7 @@ type figures struct {
 	slow      slowlog.Entry // the last one; zero if there is none
 	slowCount int
 	loops     []loopFigures
-	indexes   []ft.Figures
+	indexes   []registry.Metrics
 	vectors   types.VectorTotals
 	found     int64         // hits of searches in vector sets that were repeated,
 	expected  int64         // of so many that there are
@@ -184,7 +184,7 @@ func (o *Observer) lookAtFigures() (f figures, err error) {
 		for _, l := range o.Loops {
 			f.loops = append(f.loops, loopFigures{int64(len(l.Sessions)), l.Count.Commands})
 		}
-		f.indexes = o.Indexes.Figures()
+		f.indexes = o.Search.Indexes.Metrics()
 		o.Space.EachArena(func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
 		f.closed = time.Since(began)
 	})
@@ -239,10 +239,10 @@ func (f *figures) text() []byte {
 	for _, ix := range f.indexes {
 		gauge("vermilion_search_documents", int64(ix.Documents), "index", ix.Index)
 		gauge("vermilion_search_index_bytes", ix.Bytes, "index", ix.Index)
-		filled, uses := strconv.FormatFloat(ix.Filled, 'g', 4, 64), strconv.FormatInt(ix.Uses, 10)
+		filled, uses := strconv.FormatFloat(ix.Progress, 'g', 4, 64), strconv.FormatInt(ix.Uses, 10)
 		set.Add("vermilion_search_filled_ratio", metrics.Gauge, filled, "index", ix.Index)
 		set.Add("vermilion_search_uses_total", metrics.Counter, uses, "index", ix.Index)
-		gauge("vermilion_search_documents_not_indexed", int64(ix.NotIndexed), "index", ix.Index)
+		gauge("vermilion_search_documents_not_indexed", int64(ix.IndexingFailures), "index", ix.Index)
 		gauge("vermilion_search_index_failed", infotext.Flag(ix.Failed), "index", ix.Index)
 		panics := strconv.FormatInt(ix.Panics, 10)
 		set.Add("vermilion_search_indexing_panics_total", metrics.Counter, panics, "index", ix.Index)

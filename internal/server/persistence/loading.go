@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+	"vermilion/internal/server/ft/rdbimport"
 
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/keyspace"
@@ -20,7 +21,6 @@ import (
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/script"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/ft"
 )
 
 // Loading is the state of a server that is loading its dataset. Clients are served but cannot access data, and files on
@@ -69,7 +69,7 @@ func (p *Persistence) SetLoading(state *Loading) {
 	}
 	p.Conditions.Set(engine.IsLoading, state != nil)
 	if state == nil {
-		p.indexes.Refill()
+		p.indexes.Rebuild()
 	}
 }
 
@@ -194,7 +194,7 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 			case rdb.AuxIndex:
 				restore(value)
 			case rdb.AuxLinks:
-				exclusively(server, func() { p.indexes.ExpectLinks(value) })
+				exclusively(server, func() { p.indexes.LoadContents(value) })
 			default:
 				p.handleAux(state, name, value)
 			}
@@ -203,10 +203,10 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 			var definitions []string
 			var err error
 			switch name, version := m.Type(); name {
-			case ft.ModuleType:
-				definitions, err = ft.ReadModule(m, version)
-			case ft.DictionariesType:
-				definitions, err = ft.ReadDictionaries(m.Next)
+			case rdbimport.IndexesType:
+				definitions, err = rdbimport.ReadIndexes(m, version)
+			case rdbimport.DictionariesType:
+				definitions, err = rdbimport.ReadDictionaries(m.Next)
 			}
 			restore(definitions...)
 			if err != nil {

@@ -4,11 +4,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"vermilion/internal/server/ft/registry"
 
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/ft"
 	"vermilion/internal/server/propagate"
 	"vermilion/internal/server/scripting"
 )
@@ -18,7 +18,7 @@ import (
 type Persistence struct {
 	*engine.Engine
 	scripts *scripting.Scripting
-	indexes *ft.Search
+	indexes *registry.Registry
 
 	lastSave     atomic.Int64    // Unix time in seconds of the last successful save
 	savedDirty   int64           // result of dirty as of that save
@@ -66,7 +66,7 @@ type Persistence struct {
 }
 
 // New creates the persistence subsystem and registers its commands with e.
-func New(e *engine.Engine, scripts *scripting.Scripting, indexes *ft.Search) *Persistence {
+func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Registry) *Persistence {
 	p := &Persistence{
 		Engine: e, scripts: scripts, indexes: indexes, backupSink: propagate.Sink{Accepts: propagate.ForFile},
 	}

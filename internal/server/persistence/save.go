@@ -127,7 +127,7 @@ func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 // FileInfo returns the server metadata to store in an RDB file.
 func (p *Persistence) FileInfo() rdb.Info {
 	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.UsedMemory(), Functions: p.scripts.LibraryCodes(),
-		Indexes: p.indexes.Definitions(), Links: p.indexes.Links()}
+		Indexes: p.indexes.Definitions(), Links: p.indexes.SaveContents()}
 	info.Server, info.Version = p.Cfg.Identity()
 	if p.IsReplica() {
 		var at ReplPosition

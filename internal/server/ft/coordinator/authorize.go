@@ -1,0 +1,109 @@
+package coordinator
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/ft/registry"
+)
+
+// An index reveals the contents of the keys that it covers, even through its counters. So a user may create or use an
+// index only if a single selector allows the command, database 0, and reading every key with the index's prefixes. The
+// engine has checked the command and the database, but it does not know the prefixes.
+
+// mayDefine reports whether the user may run a command that all masters of a cluster will run. They do not know the
+// user, so this node decides by its own definitions: see authorize.
+func (co *Coordinator) mayDefine(c *command.Ctx) bool {
+	switch c.Row.Defines {
+	case cmdtable.DefinesNewIndex:
+		return co.indexes.MayCreate(c)
+	case cmdtable.DefinesDictionary:
+		return true
+	case cmdtable.DefinesAlias: // it may be taken from another index
+		if previous := co.indexAt(c, 1); previous != nil && !registry.MayRead(c, previous) {
+			return false
+		}
+	}
+	ix := co.target(c)
+	switch {
+	case ix == nil: // other nodes may have the index, with any prefix
+		return c.MayUsePrefixes([]string{""}, acl.Read|acl.Write)
+	case co.deletesDocuments(c):
+		return registry.MayDelete(c, ix)
+	}
+	return registry.MayRead(c, ix)
+}
+
+// authorize decides by this node's definitions whether a client's change may run, and whether it deletes documents.
+// These may be out of date by the time that a master runs it, so it gets the condition that they still hold there.
+// Inside the gate.
+func (co *Coordinator) authorize(o *change) error {
+	c := o.asker
+	changesNothing := c.Row.Defines != cmdtable.DefinesNewIndex && co.target(c) == nil
+	if !changesNothing && !co.mayDefine(c) {
+		return errors.New(registry.ErrNoPermission)
+	}
+	o.purge = co.deletesDocuments(c)
+	purgesTemporary := o.purge && c.Row.Defines == cmdtable.DropsIndex && len(c.Args) == 2
+	if !purgesTemporary && c.MayUsePrefixes([]string{""}, acl.Read|acl.Write) {
+		return nil
+	}
+	names := 1
+	switch c.Row.Defines {
+	case cmdtable.DefinesDictionary:
+		names = 0
+	case cmdtable.DefinesAlias:
+		names = 2
+	}
+	for _, name := range c.Args[1:min(1+names, len(c.Args))] {
+		o.condition = append(o.condition, resp.Args("IFKEYS", string(name), keysChecksum(co.indexes.Lookup(name)))...)
+	}
+	return nil
+}
+
+// keysChecksum covers all that authorize needs to know of an index, which may be nil. Users choose prefixes, so they
+// must not be able to find collisions.
+func keysChecksum(ix *registry.Index) string {
+	if ix == nil {
+		return ""
+	}
+	prefixes := slices.Compact(slices.Sorted(slices.Values(ix.Prefixes())))
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%t %q", ix.IsTemporary(), prefixes)))
+}
+
+// target returns the index that a command changes, or nil if this node does not have it.
+func (co *Coordinator) target(c *command.Ctx) *registry.Index {
+	if c.Row.Defines == cmdtable.DefinesAlias {
+		return co.indexAt(c, 2)
+	}
+	return co.indexAt(c, 1)
+}
+
+// indexAt returns the index that argument i names, or nil.
+func (co *Coordinator) indexAt(c *command.Ctx, i int) *registry.Index {
+	if i >= len(c.Args) {
+		return nil
+	}
+	return co.indexes.Lookup(c.Args[i])
+}
+
+// deletesDocuments reports whether a command drops an index together with its documents.
+func (co *Coordinator) deletesDocuments(c *command.Ctx) bool {
+	switch c.Row.Defines {
+	case cmdtable.DropsIndex:
+		if len(c.Args) == 2 {
+			ix := co.target(c)
+			return ix != nil && ix.IsTemporary()
+		}
+		return len(c.Args) == 3 && c.Is(2, "dd")
+	case cmdtable.DropsDocuments:
+		return len(c.Args) == 2
+	}
+	return false
+}

@@ -1,0 +1,164 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search/catalog"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
+	"vermilion/internal/server/scatter"
+)
+
+// All masters of a cluster have the same indexes, aliases and dictionaries, and their replicas follow them. The node
+// that a client asks for a change coordinates it:
+//
+//  1. It reconciles the catalogs of all masters, which costs one round trip if they agree (reconcile.go).
+//  2. The owner of slot 0 runs the command and chooses its version. So of two changes that contradict each other the
+//     second one fails.
+//  3. The other masters run the same command with the same version, if their catalog is what that owner's was.
+//     Otherwise, as when changes overlap, they get the result by another reconciliation.
+
+// Broadcast is engine.Parts.DefineEverywhere.
+func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
+	if !scatter.MayWait(c) {
+		return
+	}
+	allowed, creates := co.mayDefine(c), c.Row.Defines == cmdtable.DefinesNewIndex
+	switch {
+	case !allowed && !creates && co.target(c) == nil:
+		co.Handlers[c.Row.ID](c) // it changes nothing, and replies as usual that there is no such index
+		return
+	case !allowed:
+		c.Error(registry.ErrNoPermission)
+		return
+	case c.DB.Index != 0 && creates:
+		c.Error(registry.ErrOtherDatabase)
+		return
+	}
+	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
+	// The ACL is checked again later, when c has been reused.
+	asker := &command.Ctx{Row: c.Row, Args: registry.CloneCommand(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
+	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes use the settings of this one
+		argv = co.indexes.WithSettings(argv)
+	}
+	o := change{argv: argv, asker: asker}
+	session.ReplyLater(c, func() []byte {
+		co.writeOrder(&to, o)
+		return to.Buf
+	})
+}
+
+// createsIndex reports whether a command is FT.CREATE or its variant for replicas.
+func createsIndex(row *cmdtable.Row) bool {
+	return row.ID == createRow.ID || row.ID == createIfMissingRow.ID
+}
+
+var (
+	createRow          = cmdtable.Lookup([]byte("ft.create"))
+	createIfMissingRow = cmdtable.Lookup([]byte("ft._createifnx"))
+)
+
+// writeOrder runs a command on all masters, and replies.
+func (co *Coordinator) writeOrder(to *resp.Writer, o change) {
+	defer co.indexes.RecoverReply(to, 0, "")
+	switch reply, err := co.broadcastSettled(o); {
+	case err != nil:
+		to.Error(err.Error())
+	case reply.IsError():
+		to.Error(reply.Str)
+	case reply.Type == resp.TypeInt:
+		to.Int(reply.Int)
+	default:
+		to.Status(reply.Str)
+	}
+}
+
+// change is a command for all masters.
+type change struct {
+	argv      [][]byte
+	purge     bool     // it drops the index that argv[1] names, with its documents
+	condition [][]byte // the IF and IFKEYS clauses of _FT.APPLY, or nil
+
+	asker *command.Ctx // the client's command, from which authorize sets purge and condition; or nil
+}
+
+// changeTries is how often a change is tried while the masters know its index differently than this node does.
+const changeTries = 20
+
+// broadcastSettled is broadcast, repeated if the definitions by which the change was authorized were out of date.
+func (co *Coordinator) broadcastSettled(o change) (resp.Value, error) {
+	for try := 1; ; try++ {
+		reply, err := co.broadcast(o)
+		if err != nil || !reply.IsError() || reply.Str != ErrDefinitionMismatch || try == changeTries {
+			return reply, err
+		}
+		time.Sleep(time.Duration(try) * 10 * time.Millisecond) // a replica has to hear from its master
+	}
+}
+
+// broadcast runs a command on all masters. It returns the reply from the owner of slot 0.
+func (co *Coordinator) broadcast(o change) (resp.Value, error) {
+	co.ordering.Lock() // overlapping changes would each need a full reconciliation
+	defer co.ordering.Unlock()
+	all, err := co.peers.Masters()
+	if err != nil {
+		return resp.Value{}, err
+	}
+	first := slices.IndexFunc(all, func(m scatter.Node) bool { return m.OwnsSlotZero })
+	all[0], all[first] = all[first], all[0]
+	clock, err := co.reconcile(all)
+	if err != nil {
+		return resp.Value{}, err
+	}
+	if o.asker != nil {
+		co.peers.WithGate(func() { err = co.authorize(&o) })
+		if err != nil {
+			return resp.Value{}, err
+		}
+	}
+	request := append(resp.Args(registry.ApplyCommand), o.condition...)
+	// Documents go first, because a master that gets the drop by reconciliation keeps them. None is deleted unless all
+	// masters are ready to.
+	var steps []string
+	if o.purge {
+		steps = []string{"PREPARE", "PURGE"}
+	}
+	for _, step := range steps {
+		replies, err := co.peers.SendAll(all, slices.Concat(request, resp.Args(step), o.argv[1:2]), step == "PURGE")
+		if err != nil {
+			return resp.Value{}, err
+		}
+		if i := slices.IndexFunc(replies, resp.Value.IsError); i >= 0 {
+			return replies[i], nil
+		}
+	}
+	done, err := co.peers.Send(&all[0], slices.Concat(request, resp.Args("CHANGE", registry.FormatVersion(clock)), o.argv), true)
+	if err != nil || len(done.Elems) != changeFields {
+		return done, err
+	}
+	if err := co.repeat(all, done.Elems, o.argv); err != nil {
+		return resp.Value{}, fmt.Errorf("%w. The other nodes have run the command, and that one will follow", err)
+	}
+	return done.Elems[changeReply], nil
+}
+
+// repeat has the masters after the first one make the change that it has replied.
+func (co *Coordinator) repeat(all []scatter.Node, done []resp.Value, argv [][]byte) error {
+	before, after := done[changeBefore].Int, done[changeAfter].Int
+	if before == after {
+		return nil
+	}
+	version := registry.FormatVersion(catalog.Version(done[changeVersion].Int))
+	request := append(resp.Args(registry.ApplyCommand, "REPEAT", version, formatChecksum(uint64(before))), argv...)
+	replies, err := co.peers.SendAll(all[1:], request, true)
+	differs := func(r resp.Value) bool { return len(r.Elems) != changeFields || r.Elems[changeAfter].Int != after }
+	if err == nil && slices.ContainsFunc(replies, differs) {
+		_, err = co.reconcile(all)
+	}
+	return err
+}

@@ -1,0 +1,223 @@
+package coordinator
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/base/invariants"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search/catalog"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
+)
+
+// The nodes of a cluster read each other's catalogs with _FT.CATALOG and change them with _FT.APPLY. Clients can use
+// neither. everywhere.go and reconcile.go have the sending side.
+const (
+	catalogCommand = "_FT.CATALOG"
+
+	errInternalCommand = "ERR This command is only for the nodes of a cluster"
+	errCatalogChanged  = "TRYAGAIN The definitions of the indexes have changed meanwhile"
+)
+
+// Catalog is _FT.CATALOG:
+//
+//	SUMMARY            the fields of catalog.Summary
+//	LIST [index ...]   those, followed by the entries of all names or of some indexes
+//	IDLE index         the milliseconds since a temporary index was used here, and until it expires; or 0 and 0
+func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
+	switch {
+	case !session.Colleague:
+		c.Error(errInternalCommand)
+	case len(c.Args) == 2 && c.Is(1, "summary"):
+		co.replyCatalog(c, nil)
+	case len(c.Args) >= 2 && c.Is(1, "list"):
+		co.replyCatalog(c, co.indexes.EncodeEntries(c.Args[2:]))
+	case len(c.Args) == 3 && c.Is(1, "idle"):
+		var idle, left int64
+		if ix := co.indexes.Lookup(c.Args[2]); ix != nil && ix.IsTemporary() {
+			left = co.indexes.TimeLeft(ix).Milliseconds()
+			idle = int64(ix.Newest().Schema.IdleSeconds)*1000 - left
+		}
+		c.Array(2)
+		c.Int(idle)
+		c.Int(left)
+	default:
+		c.Error(command.ErrSyntax)
+	}
+}
+
+// summaryFields is the number of integers with which the replies to SUMMARY and LIST begin.
+const summaryFields = 6
+
+func (co *Coordinator) replyCatalog(c *command.Ctx, words [][]byte) {
+	sum, justFlushed := co.indexes.Summary(), uint64(0)
+	if sum.JustFlushed {
+		justFlushed = 1
+	}
+	c.Array(summaryFields + len(words))
+	for _, n := range [summaryFields]uint64{
+		sum.Live, sum.Dropped, uint64(sum.Clock), uint64(sum.Horizon), uint64(sum.Flushed), justFlushed,
+	} {
+		c.Int(int64(n))
+	}
+	for _, word := range words {
+		c.Writer.Bulk(word)
+	}
+}
+
+// Apply is _FT.APPLY. Files and masters have the subcommands that replay takes. Other nodes send these:
+//
+//	CHANGE seen command ...             run a command, with a new version that is greater than seen
+//	REPEAT version digest command ...   run it with that version, if the catalog has that digest
+//	MERGE entry ...                     install the entries that are newer
+//	HORIZON version live                raise the horizon, if the live entries have that checksum
+//	RESET                               forget all definitions, if this node has no slots
+//	PREPARE index                       fail if PURGE would
+//	PURGE index                         delete the documents of an index
+//	IF index version subcommand ...     do one of these, if the index has that version
+//	IFKEYS name checksum subcommand ... do one of these, if the name has that keysChecksum; may be repeated
+func (co *Coordinator) Apply(c *command.Ctx) {
+	if invariants.Enabled { // the coordinator has checked the user's permissions for the documents that are deleted
+		defer c.W.SetScope(nil)()
+	}
+	var err error
+	switch {
+	case len(c.Args) < 2:
+		c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
+	case c.MustObey:
+		c.W.Dirty++
+		err = replyOK(c, co.indexes.Replay(c.Args[1:]))
+	case !co.peers.IsPeerCommand(c):
+		c.Error(errInternalCommand)
+	default:
+		co.indexes.StampUnversioned()
+		err = co.applyRequest(c, c.Args[1:])
+	}
+	if err != nil {
+		c.Error(err.Error())
+	}
+}
+
+// replyOK replies OK if err is nil. Otherwise it returns err as an error for clients.
+func replyOK(c *command.Ctx, err error) error {
+	if err != nil {
+		return errors.New("ERR " + err.Error())
+	}
+	c.OK()
+	return nil
+}
+
+// applyRequest runs a subcommand of _FT.APPLY from another node. It replies unless it returns an error.
+func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
+	if len(args) > 3 && command.Fold(args[0], "if") {
+		if registry.FormatVersion(co.indexes.Stamp(string(args[1])).Version) != string(args[2]) {
+			return errors.New(errCatalogChanged)
+		}
+		args = args[3:]
+	}
+	for ; len(args) > 3 && command.Fold(args[0], "ifkeys"); args = args[3:] {
+		if keysChecksum(co.indexes.Lookup(args[1])) != string(args[2]) {
+			return errors.New(ErrDefinitionMismatch)
+		}
+	}
+	var version catalog.Version
+	hasVersion := false
+	if len(args) > 1 {
+		v, err := catalog.ParseVersion(args[1])
+		version, hasVersion = v, err == nil
+	}
+	switch name := strings.ToUpper(string(args[0])); {
+	case name == "CHANGE" && hasVersion && len(args) > 2:
+		return co.runChange(c, co.indexes.NextVersion(version), args[2:])
+	case name == "REPEAT" && hasVersion && len(args) > 3:
+		if formatChecksum(co.indexes.Summary().Digest()) != string(args[2]) {
+			return errors.New(errCatalogChanged)
+		}
+		return co.runChange(c, version, args[3:])
+	case name == "MERGE":
+		record, err := co.indexes.Merge(args[1:])
+		if record != nil {
+			propagate(c, record)
+		}
+		return replyOK(c, err)
+	case name == "HORIZON" && hasVersion && len(args) == 3:
+		if formatChecksum(co.indexes.Summary().Live) == string(args[2]) {
+			propagate(c, co.indexes.RaiseHorizon(version))
+		}
+	case name == "RESET" && len(args) == 1:
+		if !slices.Contains(co.Slots.Owner[:], co.Slots.Self) {
+			co.Log.Noticef("Search: the definitions of the cluster replace those of this node")
+			co.indexes.ForgetDefinitions()
+			propagate(c, resp.Args(registry.ApplyCommand, "RESET"))
+		}
+	case name == "PREPARE" && len(args) == 2:
+		if ix := co.indexes.Lookup(args[1]); ix != nil {
+			if err := ix.CheckDeletable(); err != nil {
+				return err
+			}
+		}
+	case name == "PURGE" && len(args) == 2:
+		c.Unlogged = true // the deletions are logged one by one
+		if ix := co.indexes.Lookup(args[1]); ix != nil {
+			return co.purge(c, ix)
+		}
+	default:
+		return errors.New(command.ErrSyntax)
+	}
+	c.OK()
+	return nil
+}
+
+func formatChecksum(sum uint64) string { return strconv.FormatUint(sum, 16) }
+
+// propagate sends a record to the append-only file and the replicas in place of the command.
+func propagate(c *command.Ctx, record [][]byte) {
+	c.Rewrite(record...)
+	c.W.Dirty++
+}
+
+func (co *Coordinator) purge(c *command.Ctx, ix *registry.Index) error {
+	if err := ix.CheckDeletable(); err != nil {
+		return err
+	}
+	co.indexes.DeleteDocuments(c.W, ix)
+	c.OK()
+	return nil
+}
+
+// The fields of the reply to CHANGE and REPEAT.
+const (
+	changeVersion = iota
+	changeBefore  // the digest of the catalog
+	changeAfter
+	changeReply // of the command
+	changeFields
+)
+
+// runChange runs a client's command that changes definitions.
+func (co *Coordinator) runChange(c *command.Ctx, version catalog.Version, argv [][]byte) error {
+	row := cmdtable.Lookup(argv[0])
+	if row == nil || !row.DefinesIndexes() {
+		return errors.New(command.ErrSyntax)
+	}
+	before, dirty := co.indexes.Summary().Digest(), c.W.Dirty
+	inner := command.Ctx{Args: argv, Row: row, DB: c.DB, W: c.W, Cfg: c.Cfg, User: c.User}
+	co.definers[row.Name](&inner)
+	if c.W.Dirty != dirty && len(inner.Rewritten) == 0 {
+		inner.Rewrite(argv...)
+	}
+	for _, record := range append(inner.Rewritten, co.indexes.Commit(version)...) {
+		c.Rewrite(record...)
+	}
+	c.Array(changeFields)
+	c.Int(int64(version))
+	c.Int(int64(before))
+	c.Int(int64(co.indexes.Summary().Digest()))
+	c.Buf = append(c.Buf, inner.Buf...)
+	return nil
+}

@@ -1,0 +1,61 @@
+package coordinator
+
+import (
+	"slices"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/search/catalog"
+	"vermilion/internal/server/ft/registry"
+)
+
+// StartCutover is turnOver beside the caller, which is inside the gate or outside, unless that is being done.
+func (co *Coordinator) StartCutover() {
+	if co.Parts.Cluster == nil || !co.turning.TryLock() {
+		return
+	}
+	go func() {
+		defer crash.Guard()
+		defer co.turning.Unlock()
+		if err := co.turnOver(); err != nil {
+			co.Log.Debugf("Search: an index is not replaced yet: %v", err)
+		}
+	}()
+}
+
+// turnOver has indexes that wait for other nodes take the place of older ones, if all nodes have filled theirs.
+func (co *Coordinator) turnOver() error {
+	waiting := map[*registry.Index]*registry.Generation{}
+	request := []string{"LIST"}
+	co.peers.WithGate(func() {
+		for _, ix := range co.indexes.All() {
+			if g := ix.PendingCutover(); g != nil {
+				waiting[ix], request = g, append(request, ix.Name)
+			}
+		}
+	})
+	if len(waiting) == 0 {
+		return nil
+	}
+	all, err := co.peers.Nodes(true)
+	if err != nil {
+		return err
+	}
+	nodes, err := co.catalogs(all, request...)
+	if err != nil {
+		return err
+	}
+	w := <-co.readers
+	defer func() { co.readers <- w }()
+	w.Alone(func() {
+		for ix, g := range waiting {
+			k := catalog.Key{Name: ix.Name}
+			ready := !slices.ContainsFunc(nodes, func(n catalog.Node) bool {
+				return n.Entries[k].Backfilling || n.Entries[k].Stamp != co.indexes.Stamp(ix.Name)
+			})
+			if ready {
+				co.indexes.Cutover(ix, g)
+			}
+		}
+	})
+	return nil
+}

@@ -1,0 +1,82 @@
+package document
+
+import (
+	"math"
+	"strconv"
+
+	"vermilion/internal/search"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/types/json"
+)
+
+// appendSource appends search.Value.Source for what a path has found: all of it as a JSON array, unless it is one
+// string, or one number that appendJSONNumber spells as the document does.
+func appendSource(b []byte, found []json.Match) []byte {
+	if len(found) == 0 {
+		return b
+	}
+	if v := found[0].Value; len(found) == 1 {
+		switch kind := v.Kind(); {
+		case kind == json.String,
+			kind == json.Integer && math.Abs(v.Float()) < 1<<53,
+			kind == json.Number && v.Float() != math.Trunc(v.Float()):
+			return b
+		}
+	}
+	return new(json.Layout).AppendList(b, found, 0)
+}
+
+func appendJSONNumber(b []byte, f float64) []byte {
+	if f == math.Trunc(f) {
+		return strconv.AppendInt(b, int64(f), 10)
+	}
+	return json.AppendFloat(b, f)
+}
+
+// DocValueField returns the number of the field with a name if it has doc values, or -1.
+func (r *Reader) DocValueField(name string) int {
+	if i := r.schema.Lookup(name); i >= 0 && r.schema.Fields[i].HasDocValues() {
+		return i
+	}
+	return -1
+}
+
+// OpenDocValues returns a view of a hit that has only the fields with doc values, and needs no lock.
+func (r *Reader) OpenDocValues(h *search.Hit, dialect int) View {
+	return View{reader: r, dialect: dialect, values: &h.Values}
+}
+
+// hashDocValue is hashValue from doc values.
+func (d *View) hashDocValue(field int) (value []byte, ok bool) {
+	switch v := d.values.Get(field); v.Kind {
+	case search.NoValue:
+		return nil, false
+	case search.NumberValue:
+		return expression.AppendNumber(nil, v.Number), true
+	default:
+		return append([]byte{}, v.Text...), true
+	}
+}
+
+// jsonDocValue returns what the path of a field has found when the document was indexed.
+func (d *View) jsonDocValue(field int) (found []json.Match) {
+	var source []byte
+	switch v := d.values.Get(field); v.Kind {
+	case search.NoValue:
+		return nil
+	case search.TextValue:
+		return []json.Match{{Value: json.OfText(v.Text)}}
+	case search.NumberValue:
+		source = append(appendJSONNumber([]byte{'['}, v.Number), ']')
+	default:
+		source = v.Text
+	}
+	list, err := json.Parse(nil, source, json.MaxDepth)
+	if err != nil || list.Kind() != json.Array { // it comes from a damaged file
+		return nil
+	}
+	for it := list.Elements(); it.Next(); {
+		found = append(found, json.Match{Value: it.Value})
+	}
+	return found
+}

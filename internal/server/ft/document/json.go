@@ -1,0 +1,255 @@
+package document
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/search"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/types/json"
+)
+
+// readJSON reads a JSON document.
+func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
+	d.quota, d.budget = quota{unmeasured: doc}, budget.Fixed()
+	d.budget.AllowInput(doc.Size())
+	for i, of := range r.fields {
+		v := &d.Fields[i]
+		v.Present, v.Texts, v.Numbers, v.Source = false, v.Texts[:0], v.Numbers[:0], v.Source[:0]
+		found := d.selectIn(doc, of.path)
+		err := d.budget.Err()
+		if err == nil {
+			err = d.addJSON(v, &r.schema.Fields[i], found)
+		}
+		if err != nil {
+			return &search.FieldError{Field: i, Text: err.Error()}
+		}
+		if r.schema.Fields[i].HasDocValues() {
+			v.Source = appendSource(v.Source, found)
+		}
+	}
+	first := func(of source) (v json.Value, ok bool) {
+		if of.path == nil {
+			return nil, false
+		}
+		found := d.selectIn(doc, of.path)
+		if len(found) == 0 {
+			return nil, false
+		}
+		return found[0].Value, true
+	}
+	if v, ok := first(r.language); ok && v.Kind() == json.String {
+		d.setLanguage(v.Text())
+	}
+	if v, ok := first(r.score); ok && (v.Kind() == json.Number || v.Kind() == json.Integer) {
+		d.Score = v.Float()
+	}
+	if v, ok := first(r.payload); ok && v.Kind() == json.String {
+		d.Payload = v.Text()
+	}
+	return d.budget.Err()
+}
+
+// selectIn returns what a path finds, which is incomplete if that exceeds d.budget.
+func (d *Buffer) selectIn(doc json.Value, path *json.Path) []json.Match {
+	d.budget.AllowSteps(budget.StepsPerItem)
+	found := path.SelectWithin(doc, &d.budget)
+	found.Release()
+	return found.Matches()
+}
+
+// addJSON adds what a path has found to the value of a field.
+func (d *Buffer) addJSON(v *search.Value, f *schema.Field, found []json.Match) error {
+	if f.Kind == schema.Vectors {
+		return d.addVectors(v, f.Vector, found)
+	}
+	if len(found) != 1 {
+		for _, m := range found {
+			if err := d.addPart(v, f, m.Value); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if found[0].Kind() != json.Array {
+		return d.addSingle(v, f, found[0].Value)
+	}
+	if f.Kind == schema.GeoShape {
+		return errors.New(errNoShapes)
+	}
+	for it := found[0].Elements(); it.Next(); {
+		if err := d.addPart(v, f, it.Value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Why a document has no place in an index.
+const (
+	errOnlyText = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: String type can represent only TEXT, TAG, GEO or " +
+		"GEOMETRY field"
+	errOnlyTags    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Boolean type can be represent only TAG field"
+	errOnlyNumeric = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Numeric type can represent only NUMERIC field"
+	errNoObject    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Object type can represent only GEOMETRY fields"
+	errNoShapes    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Array type cannot represent GEOMETRY field"
+	errTextParts   = "SEARCH_VALUE_BAD TEXT/TAG fields can only contain strings or nulls"
+	errNumberParts = "SEARCH_VALUE_BAD NUMERIC fields can only contain numeric or nulls"
+)
+
+// addSingle adds the only value that a path has found. null stands for none.
+func (d *Buffer) addSingle(v *search.Value, f *schema.Field, value json.Value) error {
+	switch value.Kind() {
+	case json.String:
+		if f.Kind == schema.Numeric {
+			return errors.New(errOnlyText)
+		}
+	case json.Bool:
+		if f.Kind != schema.Tag {
+			return errors.New(errOnlyTags)
+		}
+		text := []byte("false")
+		if value.Bool() {
+			text = []byte("true")
+		}
+		v.Texts, v.Present = append(v.Texts, text), true
+		return nil
+	case json.Integer, json.Number:
+		if f.Kind != schema.Numeric {
+			return errors.New(errOnlyNumeric)
+		}
+	case json.Object:
+		return errors.New(errNoObject)
+	}
+	return d.addPart(v, f, value)
+}
+
+// addPart adds one of several values.
+func (d *Buffer) addPart(v *search.Value, f *schema.Field, part json.Value) error {
+	if err := d.quota.take(1, textLen(part)); err != nil {
+		return err
+	}
+	kind := part.Kind()
+	switch isNumber := kind == json.Integer || kind == json.Number; {
+	case kind == json.Null:
+		return nil
+	case f.Kind == schema.Numeric && !isNumber:
+		return errors.New(errNumberParts)
+	case f.Kind == schema.Numeric:
+		v.Numbers = append(v.Numbers, part.Float())
+	case kind != json.String:
+		return errors.New(errTextParts)
+	default:
+		v.Texts = append(v.Texts, part.Text())
+	}
+	v.Present = true
+	return nil
+}
+
+// addVectors adds vectors: each array of numbers is one, and so are numbers that a path has found one by one.
+func (d *Buffer) addVectors(v *search.Value, kind *schema.Vector, found []json.Match) error {
+	var single []float64
+	for _, m := range found {
+		var err error
+		switch m.Kind() {
+		case json.Null:
+		case json.Integer, json.Number:
+			err = checkComponent(kind, m.Value)
+			single = append(single, m.Float())
+		case json.Array:
+			if it := m.Elements(); it.Next() && it.Value.Kind() == json.Array {
+				for it := m.Elements(); it.Next() && err == nil; {
+					err = d.addVector(v, kind, it.Value)
+				}
+			} else {
+				err = d.addVector(v, kind, m.Value)
+			}
+		default:
+			err = errVectorValue
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return d.addNumbers(v, kind, single)
+}
+
+// addVector adds an array of numbers.
+func (d *Buffer) addVector(v *search.Value, kind *schema.Vector, array json.Value) error {
+	if array.Kind() != json.Array {
+		return errVectorValue
+	}
+	switch n := array.Len(); {
+	case n == 0:
+		return errEmptyVector
+	case n != kind.Dim:
+		return fmt.Errorf("SEARCH_VECTOR_LEN_BAD Invalid vector length. Expected %d, got %d", kind.Dim, n)
+	}
+	numbers := make([]float64, 0, kind.Dim)
+	for it := array.Elements(); it.Next(); {
+		if err := checkComponent(kind, it.Value); err != nil {
+			return err
+		}
+		numbers = append(numbers, it.Value.Float())
+	}
+	return d.addNumbers(v, kind, numbers)
+}
+
+// checkComponent returns an error unless a JSON value can be a component of a vector of this kind.
+func checkComponent(kind *schema.Vector, v json.Value) error {
+	switch k := v.Kind(); {
+	case k == json.Integer:
+		return nil
+	case k != json.Number:
+		return errVectorValue
+	case kind.Type == "INT8" || kind.Type == "UINT8":
+		return errors.New("SEARCH_GENERIC Invalid vector: type " + kind.Type + " takes only integers")
+	}
+	return nil
+}
+
+func (d *Buffer) addNumbers(v *search.Value, kind *schema.Vector, numbers []float64) error {
+	if len(numbers) == 0 {
+		return nil
+	}
+	if err := d.quota.take(len(numbers), 0); err != nil {
+		return err
+	}
+	from := len(d.text)
+	text, ok := appendVector(d.text, kind.Type, numbers)
+	if !ok {
+		return errors.New("SEARCH_GENERIC Invalid vector: a number is too large for type " + kind.Type)
+	}
+	d.text = text
+	v.Texts, v.Present = append(v.Texts, text[from:len(text):len(text)]), true
+	return nil
+}
+
+var (
+	errVectorValue = errors.New("SEARCH_GENERIC Invalid vector: its values must be numbers")
+	errEmptyVector = errors.New("SEARCH_VALUE_BAD Empty array for vector field on JSON document")
+)
+
+// precisions are how the types of vectors keep a number, but for INT8 and UINT8.
+var precisions = map[string]*json.Precision{
+	"FLOAT16": json.PrecisionOf([]byte("FP16")), "BFLOAT16": json.PrecisionOf([]byte("BF16")),
+	"FLOAT32": json.PrecisionOf([]byte("FP32")), "FLOAT64": json.PrecisionOf([]byte("FP64")),
+}
+
+// appendVector appends numbers as vectors of a type have them. ok is false if one is too large for it.
+func appendVector(b []byte, kind string, numbers []float64) (_ []byte, ok bool) {
+	p := precisions[kind]
+	for _, x := range numbers {
+		if p == nil {
+			if x < math.MinInt8 || x > math.MaxUint8 || kind == "INT8" && x > math.MaxInt8 || kind == "UINT8" && x < 0 {
+				return nil, false
+			}
+			b = append(b, byte(int(x)))
+		} else if b, ok = p.AppendBits(b, x); !ok {
+			return nil, false
+		}
+	}
+	return b, true
+}

@@ -1,0 +1,277 @@
+package document
+
+import (
+	"bytes"
+	"fmt"
+	"sync"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/base/num"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/search"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/types"
+	"vermilion/internal/types/json"
+)
+
+// Reader reads from keys what an index wants to know of them.
+type Reader struct {
+	schema *schema.Schema
+	fields []source               // of the schema's fields
+	filter *expression.Expression // that documents have to meet, or nil
+	// Fields that are about the document as a whole.
+	language, score, payload source
+}
+
+// source is where a value is: a field of hashes, or a path in JSON documents.
+type source struct {
+	name []byte
+	path *json.Path // nil: of a hash
+	// repeated says that an earlier field of the schema has the same source.
+	repeated bool
+}
+
+// NewReader makes the reader for a schema. Its error is one for the client, but for the name of the index.
+func NewReader(s *schema.Schema) (*Reader, error) {
+	r := &Reader{schema: s}
+	if s.Filter != "" {
+		var err error
+		if r.filter, err = expression.Parse(s.Filter); err != nil {
+			return nil, err
+		}
+	}
+	seen := map[string]bool{}
+	for i := range s.Fields {
+		f := &s.Fields[i]
+		of, err := sourceOf(s, f.Identifier)
+		if err != nil || s.JSON && of.path == nil {
+			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s' in attribute '%s'", f.Identifier, f.Name)
+		}
+		of.repeated = seen[f.Identifier]
+		seen[f.Identifier] = true
+		r.fields = append(r.fields, of)
+	}
+	for _, of := range []struct {
+		to   *source
+		name string
+	}{{&r.language, s.LanguageField}, {&r.score, s.ScoreField}, {&r.payload, s.PayloadField}} {
+		var err error
+		if *of.to, err = sourceOf(s, of.name); err != nil {
+			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s'", of.name)
+		}
+	}
+	return r, nil
+}
+
+// SetSchema replaces the schema with one that has the same fields and options.
+func (r *Reader) SetSchema(s *schema.Schema) { r.schema = s }
+
+// SetScoreField sets the hash field that holds a document's score, in the Reader and in its schema.
+func (r *Reader) SetScoreField(name string) {
+	r.schema.ScoreField, r.score.name = name, []byte(name)
+}
+
+// SetLanguageField sets the hash field that holds a document's language, in the Reader and in its schema.
+func (r *Reader) SetLanguageField(name string) {
+	r.schema.LanguageField, r.language.name = name, []byte(name)
+}
+
+// SetPayloadField sets the hash field that holds a document's payload, in the Reader and in its schema.
+func (r *Reader) SetPayloadField(name string) {
+	r.schema.PayloadField, r.payload.name = name, []byte(name)
+}
+
+func sourceOf(s *schema.Schema, identifier string) (of source, err error) {
+	if !s.JSON || identifier == "" {
+		return source{name: []byte(identifier)}, nil
+	}
+	of.path, err = parsePath(identifier)
+	return of, err
+}
+
+// parsePath understands a path of an index, where the dot behind the $ may be missing: $name.
+func parsePath(path string) (*json.Path, error) {
+	if len(path) > 1 && path[0] == '$' && json.IsOne([]byte(path)) {
+		path = "$." + path[1:]
+	}
+	b := budget.Fixed()
+	if !b.Parse(len(path)) {
+		return nil, b.Err()
+	}
+	return json.ParsePath(path)
+}
+
+// Buffer is a search.Document with the memory that it is made of.
+type Buffer struct {
+	search.Document
+	hash []types.HashField // their values may be in them
+	text []byte
+	meta types.HashField
+
+	// For all fields together:
+	quota  quota
+	budget budget.Budget // of the paths
+}
+
+// documents are those that nobody uses just now.
+var documents = sync.Pool{New: func() any { return new(Buffer) }}
+
+// NewBuffer returns a Buffer from a pool. The caller must call Release.
+func NewBuffer() *Buffer { return documents.Get().(*Buffer) }
+
+// Release returns the Buffer to the pool.
+func (d *Buffer) Release() { documents.Put(d) }
+
+// Read reads a key, whose shard must be locked, into d. It says false if the key is none that an index can have. An
+// error is a *search.FieldError if it is about a field of the schema.
+func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Buffer) (has bool, err error) {
+	e := db.Peek(k)
+	if e.IsNil() || db.Expired(w, e) {
+		return false, nil
+	}
+	if passes, err := r.passes(w, db, k); !passes {
+		return false, err
+	}
+	d.Key, d.Score, d.Language, d.Payload = k.Name, r.schema.Score, r.schema.Language, nil
+	d.ExpiresAt, d.FieldExpiresAt = 0, 0
+	if e.HasExpiry() {
+		d.ExpiresAt, _ = e.Expiry()
+	}
+	if cap(d.Fields) < len(r.fields) {
+		d.Fields = make([]search.Value, len(r.fields))
+	}
+	d.Fields = d.Fields[:len(r.fields)]
+	d.text = d.text[:0]
+	switch {
+	case e.Type() == entry.Hash && !r.schema.JSON:
+		r.readHash(types.HashOf(db.Arena(k), e).AsOf(w.ElementsAt()), d)
+		return true, r.checkHashQuota(d)
+	case e.Type() == entry.JSON && r.schema.JSON:
+		return true, r.readJSON(types.Object(db.Arena(k), e), d)
+	}
+	return false, nil
+}
+
+// passes reports whether a key matches the FILTER of the index, if there is one. An error means that the filter
+// exceeded its budget, which counts as an indexing failure.
+func (r *Reader) passes(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (bool, error) {
+	if r.filter == nil {
+		return true, nil
+	}
+	values, err := r.Properties(r.filter, w, db, k)
+	if err != nil {
+		return false, err
+	}
+	return r.filter.Matches(values)
+}
+
+// Properties reads the values that an expression needs from a key, which must be locked.
+func (r *Reader) Properties(
+	of *expression.Expression, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key,
+) ([]expression.Value, error) {
+	d := r.Open(&Viewer{Worker: w, db: db}, k, 1)
+	b, q := budget.Fixed(), quota{unmeasured: d.doc}
+	d.ChargeTo(&b)
+	allowed := map[string]bool{} // fields of a hash
+	values := make([]expression.Value, len(of.Properties()))
+	for i, name := range of.Properties() {
+		if name == "__key" {
+			values[i] = expression.TextValue(string(k.Name))
+			continue
+		}
+		b.AllowSteps(budget.StepsPerItem)
+		value, ok := d.Value(name)
+		if !ok {
+			continue
+		}
+		if field := r.identifierOf(name); d.isHash && !allowed[field] {
+			allowed[field] = true
+			q.allow(value)
+		}
+		if err := q.take(1, len(value)); err != nil {
+			return nil, err
+		}
+		values[i] = expression.TextValue(string(value))
+	}
+	return values, b.Err()
+}
+
+// identifierOf returns what documents call a field that is named as in a query.
+func (r *Reader) identifierOf(name string) string {
+	if i := r.schema.Lookup(name); i >= 0 {
+		return r.schema.Fields[i].Identifier
+	}
+	return name
+}
+
+// readHash reads a hash.
+func (r *Reader) readHash(h types.Hash, d *Buffer) {
+	if cap(d.hash) < len(r.fields)+1 {
+		d.hash = make([]types.HashField, len(r.fields)+1)
+	}
+	d.hash = d.hash[:len(r.fields)+1]
+	for i, of := range r.fields {
+		v := &d.Fields[i]
+		v.Texts, v.Numbers, v.Source = v.Texts[:0], v.Numbers[:0], v.Source[:0]
+		v.Present = d.find(h, of.name, &d.hash[i])
+		if v.Present {
+			v.Texts = append(v.Texts, d.hash[i].Value())
+		}
+	}
+	if len(r.language.name) != 0 && d.find(h, r.language.name, &d.meta) {
+		d.setLanguage(d.meta.Value())
+	}
+	if len(r.score.name) != 0 && d.find(h, r.score.name, &d.meta) {
+		if f, ok := num.ParseFloat(d.meta.Value()); ok {
+			d.Score = f
+		}
+	}
+	if len(r.payload.name) != 0 {
+		if last := &d.hash[len(r.fields)]; d.find(h, r.payload.name, last) && last.ValueLen() != 0 {
+			d.Payload = last.Value()
+		}
+	}
+}
+
+// checkHashQuota returns an error if the fields that readHash has read exceed the quota. Only these count as the size
+// of the hash, which may have any number of others.
+func (r *Reader) checkHashQuota(d *Buffer) error {
+	var q quota
+	for i := range d.Fields {
+		if v := &d.Fields[i]; v.Present && !r.fields[i].repeated {
+			q.allow(v.Texts[0])
+		}
+	}
+	for i := range d.Fields {
+		v := &d.Fields[i]
+		if !v.Present {
+			continue
+		}
+		if err := q.take(1, len(v.Texts[0])); err != nil {
+			return &search.FieldError{Field: i, Text: err.Error()}
+		}
+	}
+	return nil
+}
+
+// find finds a field, and notes when the document will lose it.
+func (d *Buffer) find(h types.Hash, name []byte, f *types.HashField) (ok bool) {
+	if *f, ok = h.Find(name); ok {
+		if at := f.Expiry(); at != 0 && (d.FieldExpiresAt == 0 || at < d.FieldExpiresAt) {
+			d.FieldExpiresAt = at
+		}
+	}
+	return ok
+}
+
+// setLanguage sets the language that a document names, if there is such a one.
+func (d *Buffer) setLanguage(name []byte) {
+	if language, ok := schema.LookupLanguage(name); ok {
+		d.Language = language
+	}
+}
+
+// isPath says whether a name in a query about JSON documents is a path, and not the name of a field.
+func isPath(name []byte) bool { return bytes.HasPrefix(name, []byte("$")) }

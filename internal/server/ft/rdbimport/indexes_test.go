@@ -1,0 +1,98 @@
+package rdbimport
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// parts are the data of a module: numbers, doubles and texts.
+type parts []any
+
+func next[T any](p *parts) (part T, err error) {
+	if len(*p) == 0 {
+		return part, errors.New("the data ends")
+	}
+	part, ok := (*p)[0].(T)
+	if !ok {
+		return part, errors.New("another kind of part")
+	}
+	*p = (*p)[1:]
+	return part, nil
+}
+
+func (p *parts) Uint() (uint64, error) {
+	n, err := next[int](p)
+	return uint64(n), err
+}
+
+func (p *parts) Int() (int64, error)     { return 0, errors.New("there are none") }
+func (p *parts) Float() (float64, error) { return next[float64](p) }
+
+func (p *parts) Text() ([]byte, error) {
+	s, err := next[string](p)
+	return []byte(s), err
+}
+
+// twoIndexes is what Redis 8.0 saves of two indexes.
+var twoIndexes = parts{
+	2,
+	"docs\x00", 0x1 | 0x2 | 0x8 | 0x10 | 0x40 | 0x100, 4,
+	"title\x00", 0, 0x01, 0x01 | 0x02 | 0x20, 0, 0, 2.5,
+	"g\x00", 1, "group\x00", 0x08, 0x100 | 0x200, -1, 0x1 | 0x2 | 0x4, ";",
+	"price\x00", 0, 0x02, 0x01, 1,
+	"place\x00", 0, 0x04, 0x04, -1,
+	"HASH\x00", 2, "a:\x00", "b:\x00", 1, "@price>1\x00", 0, 1, "rank\x00", 0, 0.5, 8, 1,
+	2, "the", "of", // stop words
+	1, "car\x00", 1, "vehicles\x00", // synonyms
+	0, 1, "books\x00",
+
+	"vectors\x00", 0x1 | 0x2 | 0x10 | 0x40 | 0x200, 3,
+	"v\x00", 1, "$.v\x00", 0x10, 0, -1, 16, 2, 1, 1024, 0, 4, 2, 0, 0, 24, 300, 20,
+	"w\x00", 1, "$.w\x00", 0x10, 0, -1, 8, 0, 3, 4, 1, 1, 0, 1024,
+	"s\x00", 1, "$.s\x00", 0x20, 0, -1, 1,
+	"JSON\x00", 1, "\x00", 0, 0, 0, 0, 1.0, 0, 0,
+	60000, 0,
+}
+
+// length is a line of the protocol that says how long what follows is.
+var length = regexp.MustCompile(`^[*$]\d+$`)
+
+func TestDefinitionsOfModule(t *testing.T) {
+	p := append(parts{}, twoIndexes...)
+	texts, err := ReadIndexes(&p, 24)
+	if err != nil || len(p) != 0 {
+		t.Fatalf("%v; left are %v", err, p)
+	}
+	var got []string
+	for _, text := range texts {
+		var words []string
+		for _, part := range strings.Split(text, "\r\n") {
+			if !length.MatchString(part) {
+				words = append(words, part)
+			}
+		}
+		got = append(got, strings.Join(words, " "))
+	}
+	want := []string{
+		"FT.CREATE docs ON HASH PREFIX 2 a: b: FILTER @price>1 SCORE_FIELD rank SCORE 0.5 LANGUAGE french " +
+			"INDEXALL ENABLE STOPWORDS 2 the of SCHEMA title AS title TEXT WEIGHT 2.5 NOSTEM SORTABLE UNF " +
+			"group AS g TAG CASESENSITIVE SEPARATOR ; INDEXEMPTY INDEXMISSING price AS price NUMERIC SORTABLE " +
+			"place AS place GEO NOINDEX FT.SYNUPDATE docs vehicles SKIPINITIALSCAN car FT.ALIASADD books docs ",
+		"FT.CREATE vectors ON JSON PREFIX 1  SCORE 1 LANGUAGE english TEMPORARY 60 SCHEMA $.v AS v VECTOR HNSW 12 " +
+			"TYPE FLOAT32 DIM 4 DISTANCE_METRIC COSINE M 24 EF_CONSTRUCTION 300 EF_RUNTIME 20 " +
+			"$.w AS w VECTOR FLAT 6 TYPE FLOAT16 DIM 4 DISTANCE_METRIC IP $.s AS s GEOSHAPE SPHERICAL ",
+	}
+	for i := range want {
+		if got[i] != want[i] {
+			t.Errorf("got  %s\nwant %s", got[i], want[i])
+		}
+	}
+	for n := range twoIndexes { // data that ends early
+		p := append(parts{}, twoIndexes[:n]...)
+		if _, err := ReadIndexes(&p, 24); err == nil {
+			t.Errorf("no error after %d parts", n)
+		}
+	}
+}

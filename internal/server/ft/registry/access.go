@@ -1,0 +1,52 @@
+package registry
+
+import (
+	"slices"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/command"
+	"vermilion/internal/search/schema"
+)
+
+const ErrNoPermission = "NOPERM User does not have the required permissions to query the index"
+
+// Prefixes returns the key prefixes of all editions of the index.
+func (ix *Index) Prefixes() []string {
+	if len(ix.editions) == 1 {
+		return ix.editions[0].Schema.Prefixes
+	}
+	var all []string
+	for _, g := range ix.editions {
+		all = append(all, g.Schema.Prefixes...)
+	}
+	return all
+}
+
+// MayRead reports whether the user may run the command on an index.
+func MayRead(c *command.Ctx, ix *Index) bool { return c.MayUsePrefixes(ix.Prefixes(), acl.Read) }
+
+// MayDelete reports whether the user may run the command on an index if it deletes the documents.
+func MayDelete(c *command.Ctx, ix *Index) bool {
+	return c.MayUsePrefixes(ix.Prefixes(), acl.Read|acl.Write)
+}
+
+// MayCreate reports whether the user may run an FT.CREATE. That takes access to the keys of the new index, and to those
+// of the index that it replaces.
+func (r *Registry) MayCreate(c *command.Ctx) bool {
+	if len(c.Args) < 3 || c.User == nil || c.User.Free() {
+		return true
+	}
+	argv, replace := cutReplace(c.Args)
+	sch, err := schema.Parse(argv[2:])
+	if err != nil {
+		return true // the command will fail with this error
+	}
+	prefixes := sch.Prefixes
+	if old := r.Lookup(argv[1]); replace && old != nil {
+		prefixes = slices.Concat(prefixes, old.Prefixes())
+	}
+	if sch.Temporary { // its expiry deletes the documents
+		return c.MayUsePrefixes(prefixes, acl.Read|acl.Write)
+	}
+	return c.MayUsePrefixes(prefixes, acl.Read)
+}

@@ -1,0 +1,81 @@
+package registry
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search/schema"
+)
+
+// Files, replicas and the other nodes of a cluster get a definition as commands. These must mean the same wherever and
+// whenever they run, so they are stored and propagated in a canonical form:
+//
+//   - They name the index itself, never an alias.
+//   - The parameters of the configuration that affect the analysis of texts are options of FT.CREATE. A missing option
+//     stands for the built-in default, whatever the configuration of the server that reads it says. So with the default
+//     configuration the commands remain ones that Redis understands.
+
+// The built-in defaults of search-min-stem-len, search-min-phonetic-term-len and search-multi-text-slop. Stored
+// definitions rely on them: they must never change.
+const (
+	defaultMinStemLen     = 4
+	defaultMinPhoneticLen = 3
+	defaultMultiTextSlop  = 100
+)
+
+// parseSchema parses what follows the name in a canonical FT.CREATE.
+func parseSchema(args [][]byte) (*schema.Schema, error) {
+	sch, err := schema.Parse(args)
+	if err != nil {
+		return nil, err
+	}
+	sch.MinStemLen = cmp.Or(sch.MinStemLen, defaultMinStemLen)
+	sch.MinPhoneticLen = cmp.Or(sch.MinPhoneticLen, defaultMinPhoneticLen)
+	sch.MultiTextSlop = cmp.Or(sch.MultiTextSlop, defaultMultiTextSlop)
+	return sch, nil
+}
+
+// optionsStart returns the position of the first option in an FT.CREATE of three or more arguments.
+func optionsStart(argv [][]byte) int {
+	if isReplace(argv) {
+		return 3
+	}
+	return 2
+}
+
+// WithSettings returns a client's FT.CREATE with an option for each parameter that differs from its default. They come
+// first, so that the client's own options override them. Inside the gate.
+func (r *Registry) WithSettings(argv [][]byte) [][]byte {
+	var options [][]byte
+	for _, setting := range []struct {
+		option         string
+		value, builtIn int
+	}{
+		{"MINSTEMLEN", r.Cfg.SearchMinStemLen, defaultMinStemLen},
+		{"MIN_PHONETIC_TERM_LEN", r.Cfg.SearchMinPhoneticTermLen, defaultMinPhoneticLen},
+		{"MULTI_TEXT_SLOP", r.Cfg.SearchMultiTextSlop, defaultMultiTextSlop},
+	} {
+		if setting.value != setting.builtIn {
+			options = append(options, resp.Args(setting.option, strconv.Itoa(min(setting.value, math.MaxInt32)))...)
+		}
+	}
+	at := optionsStart(argv)
+	return slices.Concat(argv[:at], options, argv[at:])
+}
+
+// ClampCreate returns an FT.CREATE from a file or a master with its numeric options within their bounds. Refusing it
+// would lose the index, and the documents of later FT.ADD commands with it.
+func (r *Registry) ClampCreate(argv [][]byte) [][]byte {
+	argv = slices.Clone(argv)
+	r.logClamped(string(argv[1]), schema.Clamp(argv[optionsStart(argv):]))
+	return argv
+}
+
+func (r *Registry) logClamped(name string, changes []string) {
+	for _, change := range changes {
+		r.Log.Warningf("Search: index %q: %s", name, change)
+	}
+}

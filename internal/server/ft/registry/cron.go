@@ -1,0 +1,93 @@
+package registry
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/keyspace"
+	"vermilion/internal/search"
+)
+
+// tick is the cron's part in searching: it measures memory, and removes temporary indexes.
+func (r *Registry) Tick(w *keyspace.Worker, turn time.Time) {
+	w.Enter()
+	r.noteMemoryLimit()
+	due := r.active.turn(r.indexes)
+	for _, ix := range due {
+		for _, g := range ix.editions {
+			g.Core.Maintain(turn)
+		}
+		ix.reportFailures()
+	}
+	r.measureSome(due)
+	for _, ix := range due {
+		if o := ix.Observer(); o != nil {
+			o.Tick()
+		}
+	}
+	expired, unversioned := r.expired(), len(r.touched) != 0
+	detached := r.detached
+	waiting := slices.ContainsFunc(due, func(ix *Index) bool { return ix.PendingCutover() != nil })
+	spent := slices.ContainsFunc(due, func(ix *Index) bool {
+		return slices.ContainsFunc(ix.former, (*Generation).isSpent)
+	})
+	w.Leave()
+	if spent {
+		w.Alone(r.releaseFormer)
+	}
+	if waiting {
+		r.Owner.CutoverPending()
+	}
+	if detached {
+		w.Alone(func() { r.logDetached(w) })
+	}
+	if unversioned {
+		w.Alone(r.StampUnversioned)
+	}
+	if len(expired) != 0 {
+		w.Alone(func() { r.removeExpired(w, expired) })
+	}
+}
+
+// followMemoryLimit keeps the indexes informed of maxmemory.
+func (r *Registry) followMemoryLimit() {
+	r.account.SetLimit(int64(r.Cfg.Maxmemory), false)
+	r.Cfg.OnChange(func() error {
+		r.noteMemoryLimit()
+		return nil
+	}, "maxmemory")
+}
+
+// noteMemoryLimit tells the indexes of maxmemory, and whether less than an eighth of it is free. Inside the gate.
+func (r *Registry) noteMemoryLimit() {
+	if r.Cfg.Maxmemory == 0 {
+		r.account.SetLimit(0, false)
+		return
+	}
+	// Write buffers and the merge backlog are shares of this limit. They displace keys, so what the server needs
+	// without any data does not count.
+	limit := max(1, int64(r.Cfg.Maxmemory)-r.Counters.StartMemory)
+	r.account.SetLimit(limit, r.OverMemory() > -limit/8)
+}
+
+// MeasureMemory finds out how much memory the indexes take beside what they report themselves. Inside the gate.
+func (r *Registry) MeasureMemory() { r.measureSome(r.indexes) }
+
+// measureSome is measure if only some indexes may have changed.
+func (r *Registry) measureSome(indexes []*Index) {
+	update := func(share *atomic.Int64, bytes int64) { r.memory.Add(bytes - share.Swap(bytes)) }
+	update(&r.measured, r.dictionaryBytes+r.catalog.Bytes())
+	for _, ix := range indexes {
+		update(&ix.measured, ix.observerBytes()+ix.definitionBytes())
+	}
+}
+
+// Memory is that of all that the index knows. Editions that are being filled, or still in use, count as well.
+func (ix *Index) Memory() (all search.Memory) {
+	for _, g := range slices.Concat(ix.editions, ix.former) {
+		all.Add(g.Core.Stats().Memory)
+	}
+	all.Bytes += ix.observerBytes()
+	return all
+}

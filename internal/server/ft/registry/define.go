@@ -1,0 +1,170 @@
+package registry
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"vermilion/internal/command"
+	"vermilion/internal/search/expression"
+	"vermilion/internal/search/schema"
+)
+
+// Error replies about index definitions.
+const (
+	errIndexExists   = "SEARCH_INDEX_EXISTS Index already exists"
+	ErrOtherDatabase = "Cannot create index on db != 0"
+	ErrAliasOfAlias  = "SEARCH_INDEX_NOT_FOUND Unknown index name (or name is an alias itself)"
+)
+
+// withIndex puts the name of an index into an error of NewReader, as clients get it.
+func withIndex(err error, name string) string {
+	if strings.HasPrefix(err.Error(), "SEARCH_PATH_BAD Invalid JSONPath") {
+		return err.Error() + " in index '" + name + "'"
+	}
+	return err.Error()
+}
+
+// Create makes the index of a canonical FT.CREATE with three arguments or more. Errors are texts for clients.
+func (r *Registry) Create(argv [][]byte) error {
+	argv, replace := cutReplace(argv)
+	name := string(argv[1])
+	old := r.byName[name]
+	if old != nil && (!replace || old.Name != name) {
+		return errors.New(errIndexExists)
+	}
+	sch, err := parseSchema(argv[2:])
+	switch {
+	case err != nil:
+		return cmp.Or(checkFilter(name, argv[2:]), err)
+	case replace && sch.SkipInitialScan:
+		return errors.New(errReplaceEmpty)
+	case old != nil:
+		return r.replace(old, CloneCommand("FT.CREATE", argv), sch)
+	}
+	ix := &Index{
+		Name: name, account: &r.account, vectors: r.Vectors, operations: &r.IndexingStats.Operations,
+		panics: panicLog{engine: r.Engine, index: name},
+	}
+	g, err := ix.newGeneration(sch)
+	if err != nil {
+		return err
+	}
+	ix.definition, ix.editions = [][][]byte{CloneCommand("FT.CREATE", argv)}, []*Generation{g}
+	ix.measureCommands()
+	ix.skipsKeys = sch.SkipInitialScan
+	r.indexes = append(r.indexes, ix)
+	r.byName[name] = ix
+	r.prefixes.route(ix)
+	r.touchName(name)
+	r.listen()
+	if !sch.SkipInitialScan && !r.isEmpty() {
+		r.fill(map[*Generation]*Index{g: ix})
+	}
+	ix.NoteUse(r.Space.Now())
+	r.expiry.schedule(sch)
+	return nil
+}
+
+// checkFilter returns the error in the FILTER of a definition, if any. Redis reports it before errors that follow it.
+func checkFilter(name string, args [][]byte) error {
+	filter := schema.ParseFilter(args)
+	if filter == "" {
+		return nil
+	}
+	if _, err := expression.Parse(filter); err != nil {
+		return errors.New(withIndex(err, name))
+	}
+	return nil
+}
+
+// CloneCommand copies a command line, under its usual name.
+func CloneCommand(name string, argv [][]byte) [][]byte {
+	kept := [][]byte{[]byte(name)}
+	for _, a := range argv[1:] {
+		kept = append(kept, slices.Clone(a))
+	}
+	return kept
+}
+
+// Alter gives an index the further fields of a command FT.ALTER. With clamp, for a file or a master, options that
+// are out of range are lowered instead of refused. Errors are texts for clients.
+func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
+	argv = CloneCommand("FT.ALTER", argv)
+	argv[1] = []byte(ix.Name)
+	args, skip := argv[2:], false
+	if command.Fold(args[0], "skipinitialscan") {
+		args, skip = args[1:], true
+	}
+	if len(args) < 2 || !command.Fold(args[0], "schema") {
+		return errors.New("ALTER must be followed by SCHEMA")
+	}
+	if !command.Fold(args[1], "add") {
+		return errors.New("Unknown action passed to ALTER SCHEMA")
+	}
+	if len(args) < 4 {
+		return errors.New("No fields provided")
+	}
+	if clamp {
+		r.logClamped(ix.Name, ix.Newest().Schema.ClampExtension(args[2:]))
+	}
+	sch, err := ix.Newest().Schema.Extend(args[2:])
+	if err != nil {
+		return err
+	}
+	g, err := ix.newGeneration(sch)
+	if err != nil {
+		return err
+	}
+	g.replaces, g.failures = ix.Newest().replaces, ix.Newest().failures
+	ix.definition = append(ix.definition, argv)
+	ix.measureCommands()
+	if skip { // what is known of the new fields comes with changes, and the rest must remain known
+		g.Schema.SkipInitialScan = true
+	}
+	r.touchName(ix.Name)
+	r.follow(ix, g)
+	return nil
+}
+
+// Drop removes an index with its aliases; the gate must be closed.
+func (r *Registry) Drop(ix *Index) {
+	delete(r.byName, ix.Name)
+	r.touchName(ix.Name)
+	for _, alias := range ix.Aliases {
+		delete(r.byName, alias)
+		r.touchName(alias)
+	}
+	r.indexes = slices.DeleteFunc(r.indexes, func(other *Index) bool { return other == ix })
+	ix.endObserver("The index was dropped")
+	r.memory.Add(-ix.measured.Swap(0)) // the next write may need it, before the cron has looked
+	ix.drop()
+	r.Owner.IndexesDropped()
+	r.prefixes.route(ix)
+	r.listen()
+}
+
+// IsAlias says whether a name is an alias.
+func (r *Registry) IsAlias(name []byte) bool {
+	ix := r.Lookup(name)
+	return ix != nil && ix.Name != string(name)
+}
+
+func (r *Registry) AddAlias(ix *Index, alias string) {
+	r.byName[alias], ix.Aliases = ix, append(ix.Aliases, alias)
+	ix.aliasBytes += sizeOfAlias(alias)
+	r.touchName(alias)
+}
+
+// RemoveAlias removes an alias, which must be one.
+func (r *Registry) RemoveAlias(alias []byte) {
+	ix := r.Lookup(alias)
+	ix.Aliases = slices.DeleteFunc(ix.Aliases, func(other string) bool { return other == string(alias) })
+	ix.aliasBytes -= sizeOfAlias(string(alias))
+	delete(r.byName, string(alias))
+	r.touchName(string(alias))
+}
+
+// ErrNoIndex returns the error for a name that is neither an index nor an alias.
+func ErrNoIndex(name string) string { return "SEARCH_INDEX_NOT_FOUND Index not found: " + name }

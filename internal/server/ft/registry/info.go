@@ -1,0 +1,94 @@
+package registry
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"vermilion/internal/search"
+)
+
+// Info are how much an index has.
+type Info struct {
+	search.Stats
+	Uses         int
+	IndexingTime time.Duration // on indexing documents
+	Progress     float64       // how much of the keys was looked at, from 0 to 1
+	Backfilling  bool          // more is being looked at
+	Failures     []Failure     // all together, then those of each field
+}
+
+func (ix *Index) Info(g *Generation) Info {
+	ix.reportFailures()
+	f := Info{Stats: g.Core.Stats(), Uses: int(ix.uses.Load()), Progress: cmp.Or(g.partly, 1), Backfilling: g.scan != nil}
+	f.Memory, f.IndexingTime = ix.Memory(), time.Duration(g.spent.Load())
+	if f.Backfilling {
+		f.Progress = g.scan.progress()
+	}
+	f.Failures = append(f.Failures, g.failures.get(""))
+	for i := range g.Schema.Fields {
+		f.Failures = append(f.Failures, g.failures.get(g.Schema.Fields[i].Name))
+	}
+	return f
+}
+
+// Merge adds the figures of another node. A word that several nodes have counts several times, as in Redis.
+func (f *Info) Merge(other Info) {
+	f.Documents += other.Documents
+	f.MaxID += other.MaxID
+	f.Terms += other.Terms
+	f.Records += other.Records
+	f.IndexingTime += other.IndexingTime
+	f.Memory.Add(other.Memory)
+	f.Uses = max(f.Uses, other.Uses)
+	f.Backfilling = f.Backfilling || other.Backfilling
+	f.Progress = min(f.Progress, other.Progress)
+	for i, of := range other.Failures {
+		if of.Count != 0 {
+			f.Failures[i] = Failure{f.Failures[i].Count + of.Count, of.Message, of.Key}
+		}
+	}
+}
+
+// RunningQueries is how many searches of an index run now.
+func (ix *Index) RunningQueries() (n int64) {
+	for _, g := range slices.Concat(ix.former, ix.editions) {
+		n += g.busy.Load()
+	}
+	return n
+}
+
+// Metrics are what metrics tell of an index.
+type Metrics struct {
+	Index            string
+	Documents        int
+	Bytes            int64   // of memory
+	Progress         float64 // the share of the keys that it has looked at, from 0 to 1
+	Uses             int64   // by commands
+	IndexingFailures int     // documents that it could not take
+	Failed           bool    // a panic has made it unusable
+	Panics           int64   // recovered while it was maintained
+}
+
+// Metrics returns those of all indexes; the gate must be closed.
+func (r *Registry) Metrics() []Metrics {
+	all := make([]Metrics, len(r.indexes))
+	for i, ix := range r.indexes {
+		f := Metrics{Index: ix.Name, Progress: 1, Uses: ix.uses.Load(), Bytes: ix.Memory().Bytes}
+		ix.reportFailures()
+		f.Failed, f.Panics = ix.Failed(), ix.panics.count.Load()
+		f.IndexingFailures = ix.Newest().failures.get("").Count
+		f.Documents = ix.Current().Core.NumDocs()
+		if sc := ix.Newest().scan; sc != nil {
+			f.Progress = sc.progress()
+		}
+		all[i] = f
+	}
+	return all
+}
+
+// NoteDialect records that a query on the index was written in a dialect.
+func (ix *Index) NoteDialect(dialect int) { ix.dialects.Or(1 << dialect) }
+
+// UsedDialect reports whether any query on the index was written in a dialect.
+func (ix *Index) UsedDialect(dialect int) bool { return ix.dialects.Load()>>dialect&1 != 0 }

@@ -1,0 +1,185 @@
+package registry
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search/catalog"
+	"vermilion/internal/search/schema"
+)
+
+// install makes this node's definition of a name that of an entry from another node. It never deletes documents: they
+// may have been written after the drop that this node has missed. The gate must be closed.
+func (r *Registry) install(e *catalog.Entry) (err error) {
+	r.StampUnversioned()
+	switch {
+	case e.Dictionary:
+		err = r.installDictionary(e)
+	case e.Dropped:
+		r.removeName(e.Name)
+	case e.Alias:
+		err = r.installAlias(e)
+	default:
+		err = r.installIndex(e)
+	}
+	for k := range r.touched { // such as the aliases of an index that is gone
+		if !r.isDefined(k) {
+			r.catalog.Delete(k)
+		}
+	}
+	clear(r.touched)
+	if err != nil {
+		return fmt.Errorf("the definition of %.100q can't be installed: %w", e.Name, err)
+	}
+	r.restoreStamp(e.Key, e.Stamp)
+	return nil
+}
+
+var errDamagedDefinition = errors.New("damaged definition")
+
+func (r *Registry) installDictionary(e *catalog.Entry) error {
+	commands, err := parseCommands(e.Text)
+	if err != nil || !e.Dropped && len(commands) != 1 {
+		return errDamagedDefinition
+	}
+	r.dictionaryBytes -= r.dictionaries.bytesOf(e.Name)
+	delete(r.dictionaries, e.Name)
+	if !e.Dropped {
+		r.AddWords(e.Name, commands[0][2:])
+	}
+	r.listen()
+	return nil
+}
+
+// removeName removes the index or the alias of that name, if there is one.
+func (r *Registry) removeName(name string) {
+	switch ix := r.byName[name]; {
+	case ix == nil:
+	case ix.Name == name:
+		r.Drop(ix)
+	default:
+		r.RemoveAlias([]byte(name))
+	}
+}
+
+func (r *Registry) installAlias(e *catalog.Entry) error {
+	target := r.byName[e.Target]
+	if target == nil || target.Name != e.Target || e.Name == e.Target {
+		return errors.New(ErrAliasOfAlias)
+	}
+	r.removeName(e.Name)
+	r.AddAlias(target, e.Name)
+	return nil
+}
+
+// installIndex keeps the index that is there if the entry only adds fields or changes synonyms.
+func (r *Registry) installIndex(e *catalog.Entry) error {
+	definition, synonyms, err := parseIndex(e)
+	if err != nil {
+		return err
+	}
+	if r.IsAlias([]byte(e.Name)) {
+		r.removeName(e.Name)
+	}
+	old := r.byName[e.Name]
+	switch {
+	case old != nil && isPrefixOf(old.definition, definition):
+	case old != nil && e.Replacing: // it answers meanwhile, as on the other nodes
+		err = r.Create(slices.Concat(definition[0][:2], resp.Args("REPLACE"), definition[0][2:]))
+	default:
+		err = r.redefine(old, definition[0])
+	}
+	if err != nil {
+		return err
+	}
+	ix := r.byName[e.Name]
+	for _, argv := range definition[len(ix.definition):] {
+		if err := r.Alter(ix, argv, true); err != nil {
+			return err
+		}
+	}
+	if !ix.Newest().Schema.Synonyms.Equal(synonyms) {
+		ix.setSynonyms(synonyms)
+		if ix == old {
+			r.reindex(ix)
+		}
+	}
+	// Clients know the index complete, and would take a part of this node's documents for all of them.
+	if ix != old && !e.Backfilling && ix.Current().scan != nil {
+		r.rebuild([]*Index{ix})
+	}
+	return nil
+}
+
+// redefine creates an index in place of old, which may be nil. The aliases stay: they have versions of their own.
+func (r *Registry) redefine(old *Index, create [][]byte) error {
+	var aliases []string
+	if old != nil {
+		aliases = old.Aliases
+		r.Drop(old)
+	}
+	if err := r.Create(r.ClampCreate(create)); err != nil {
+		return err
+	}
+	for _, alias := range aliases {
+		r.AddAlias(r.Lookup(create[1]), alias)
+	}
+	return nil
+}
+
+// parseIndex returns the FT.CREATE and FT.ALTER commands of an entry, and its synonyms.
+func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synonyms, err error) {
+	commands, err := parseCommands(e.Text)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i, argv := range commands {
+		switch {
+		case len(argv) < 5 || string(argv[1]) != e.Name:
+			return nil, nil, errDamagedDefinition
+		case i == 0 && command.Fold(argv[0], "ft.create"), i > 0 && command.Fold(argv[0], "ft.alter"):
+			definition = append(definition, argv)
+		case i > 0 && command.Fold(argv[0], "ft.synupdate"): // index group SKIPINITIALSCAN word ...
+			synonyms = synonyms.With(string(argv[2]), stringsOf(argv[4:]))
+		default:
+			return nil, nil, errDamagedDefinition
+		}
+	}
+	if len(definition) == 0 {
+		return nil, nil, errDamagedDefinition
+	}
+	return definition, synonyms, nil
+}
+
+// isPrefixOf reports whether one definition is the other, or becomes it by FT.ALTER.
+func isPrefixOf(definition, longer [][][]byte) bool {
+	same := func(a, b [][]byte) bool { return slices.EqualFunc(withoutLearned(a), withoutLearned(b), bytes.Equal) }
+	return len(definition) <= len(longer) && slices.EqualFunc(definition, longer[:len(definition)], same)
+}
+
+// Merge installs those of the encoded entries that are newer than this node's. Only these are propagated.
+func (r *Registry) Merge(words [][]byte) (record [][]byte, err error) {
+	entries, err := catalog.ParseEntries(words)
+	record, installed := resp.Args(ApplyCommand, "MERGE"), 0
+	for i := range entries {
+		e := &entries[i]
+		if !r.catalog.Accepts(e.Key, e.Stamp) {
+			continue
+		}
+		if failure := r.install(e); failure != nil {
+			err = failure
+			continue
+		}
+		record = e.AppendArgs(record)
+		installed++
+	}
+	if installed == 0 {
+		return nil, err
+	}
+	r.Log.Noticef("Search: took over %d newer definitions from other nodes of the cluster", installed)
+	return record, err
+}

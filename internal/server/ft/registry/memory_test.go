@@ -1,0 +1,39 @@
+package registry
+
+import (
+	"testing"
+
+	"vermilion/internal/search"
+	"vermilion/internal/search/schema"
+)
+
+// sizedObserver is an Observer that only reports its size.
+type sizedObserver struct {
+	Observer
+	bytes int64
+}
+
+func (o sizedObserver) Bytes() int64 { return o.bytes }
+
+// TestMemoryOfAllEditions: what is being filled, and what is still in use after that, counts as well. So do watches.
+func TestMemoryOfAllEditions(t *testing.T) {
+	one := int64(0)
+	var editions []*Generation
+	for range 3 {
+		g, err := newGeneration(&schema.Schema{Fields: []schema.Field{{Name: "n", Kind: schema.Numeric}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer g.Release()
+		if err := g.Core.Put(&search.Document{Key: []byte("a"), Fields: make([]search.Value, 1)}); err != nil {
+			t.Fatal(err)
+		}
+		one = g.Core.Stats().Bytes
+		editions = append(editions, g)
+	}
+	ix := &Index{editions: editions[:2], former: editions[2:]}
+	ix.SetObserver(sizedObserver{bytes: 1000})
+	if got, want := ix.Info(ix.Newest()).Bytes, 3*one+1000; got != want {
+		t.Errorf("FT.INFO tells of %d bytes instead of %d", got, want)
+	}
+}

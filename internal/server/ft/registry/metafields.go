@@ -1,0 +1,59 @@
+package registry
+
+import (
+	"slices"
+
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/ft/document"
+)
+
+// The fields in which FT.ADD keeps what is about a document as a whole, unless the index has others for it.
+const (
+	ScoreField    = "__score"
+	LanguageField = "__language"
+	PayloadField  = "__payload"
+)
+
+// AdoptMetaFields makes an index on hashes read the score, language or payload of documents from the fields that FT.ADD
+// writes, unless the schema names its own. The options are added to the stored definition, so they are persisted. The
+// gate must be closed.
+func (ix *Index) AdoptMetaFields(score, language, payload bool) {
+	sch := ix.Newest().Schema
+	if sch.JSON {
+		return
+	}
+	adopt := func(option, field string, set func(*document.Reader, string)) {
+		for _, g := range ix.editions {
+			set(g.Reader, field)
+		}
+		create := ix.definition[0]
+		ix.definition[0] = slices.Concat(create[:2], resp.Args(option, field), create[2:])
+	}
+	if score && sch.ScoreField == "" {
+		adopt("SCORE_FIELD", ScoreField, (*document.Reader).SetScoreField)
+	}
+	if language && sch.LanguageField == "" {
+		adopt("LANGUAGE_FIELD", LanguageField, (*document.Reader).SetLanguageField)
+	}
+	if payload && sch.PayloadField == "" {
+		adopt("PAYLOAD_FIELD", PayloadField, (*document.Reader).SetPayloadField)
+	}
+}
+
+// learnedOptions are those that FT.ADD puts at the start of the FT.CREATE of an index: see index.learn.
+var learnedOptions = map[string]string{
+	"SCORE_FIELD": ScoreField, "LANGUAGE_FIELD": LanguageField, "PAYLOAD_FIELD": PayloadField,
+}
+
+// withoutLearned returns a command of a definition without these options. FT.ADD reaches only the master of its key,
+// so the nodes of a cluster leave them out when they compare definitions.
+func withoutLearned(argv [][]byte) [][]byte {
+	for len(argv) > 4 {
+		field, ok := learnedOptions[string(argv[2])]
+		if !ok || field != string(argv[3]) {
+			break
+		}
+		argv = slices.Concat(argv[:2], argv[4:])
+	}
+	return argv
+}

@@ -1,0 +1,56 @@
+package registry
+
+import "vermilion/internal/keyspace"
+
+// An Observer is notified of the changes to the documents of one index. FT.WATCH is built on it.
+type Observer interface {
+	// DocumentChanged is called under the key's shard lock, after the index has been updated.
+	DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
+
+	// Tick is called on each cron tick, inside the gate.
+	Tick()
+
+	// End is called with the gate closed when the index is dropped, replaced or rebuilt. The reason is a text for
+	// clients. End must remove the Observer from the index.
+	End(reason string)
+
+	// Bytes returns the memory that the Observer uses, which counts as memory of the index.
+	Bytes() int64
+}
+
+// Observer returns the observer of the index, or nil.
+func (ix *Index) Observer() Observer {
+	if o := ix.observer.Load(); o != nil {
+		return *o
+	}
+	return nil
+}
+
+// SetObserver replaces the observer of the index; nil removes it. Callers must serialize their calls. Use MarkActive
+// when the index gets its first observer.
+func (ix *Index) SetObserver(o Observer) {
+	if o == nil {
+		ix.observer.Store(nil)
+		return
+	}
+	ix.observer.Store(&o)
+}
+
+// MarkActive makes the cron visit the index on every tick for a while, and for as long as it has an observer. Inside
+// the gate.
+func (r *Registry) MarkActive(ix *Index) { r.active.add(ix) }
+
+// endObserver ends the observer of the index, if there is one. The gate must be closed.
+func (ix *Index) endObserver(reason string) {
+	if o := ix.Observer(); o != nil {
+		o.End(reason)
+	}
+}
+
+// observerBytes returns the memory that the observer of the index uses.
+func (ix *Index) observerBytes() int64 {
+	if o := ix.Observer(); o != nil {
+		return o.Bytes()
+	}
+	return 0
+}

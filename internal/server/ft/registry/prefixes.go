@@ -1,0 +1,94 @@
+package registry
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// prefixTree is a radix tree from key prefixes to the indexes that have them. A write walks it along its key, so its
+// cost does not depend on the indexes that don't cover the key. The zero value is an empty tree.
+type prefixTree struct {
+	label    string // on the edge from the parent
+	indexes  []*Index
+	firsts   []byte // of the labels of the children
+	children []*prefixTree
+}
+
+// next returns the child whose label key begins with, and the rest of the key. The child is nil if there is none.
+func (t *prefixTree) next(key []byte) (*prefixTree, []byte) {
+	if len(key) == 0 {
+		return nil, nil
+	}
+	i := bytes.IndexByte(t.firsts, key[0])
+	if i < 0 {
+		return nil, nil
+	}
+	child := t.children[i]
+	n := len(child.label)
+	if len(key) < n || string(key[:n]) != child.label {
+		return nil, nil
+	}
+	return child, key[n:]
+}
+
+func (t *prefixTree) add(prefix string, ix *Index) {
+	for prefix != "" {
+		i := bytes.IndexByte(t.firsts, prefix[0])
+		if i < 0 {
+			i = len(t.children)
+			t.firsts, t.children = append(t.firsts, prefix[0]), append(t.children, &prefixTree{label: prefix})
+		}
+		child, common := t.children[i], 0
+		for common < min(len(prefix), len(child.label)) && prefix[common] == child.label[common] {
+			common++
+		}
+		if common < len(child.label) { // split the edge
+			upper := &prefixTree{label: child.label[:common], firsts: []byte{child.label[common]}}
+			child.label, upper.children = child.label[common:], []*prefixTree{child}
+			t.children[i] = upper
+		}
+		t, prefix = t.children[i], prefix[common:]
+	}
+	t.indexes = append(t.indexes, ix)
+}
+
+// remove undoes an add.
+func (t *prefixTree) remove(prefix string, ix *Index) {
+	if prefix == "" {
+		t.indexes = slices.DeleteFunc(t.indexes, func(other *Index) bool { return other == ix })
+		return
+	}
+	i := bytes.IndexByte(t.firsts, prefix[0])
+	child := t.children[i]
+	child.remove(prefix[len(child.label):], ix)
+	switch {
+	case len(child.indexes) != 0:
+	case len(child.children) == 0:
+		t.firsts, t.children = slices.Delete(t.firsts, i, i+1), slices.Delete(t.children, i, i+1)
+	case len(child.children) == 1: // join the edges
+		t.children[i] = child.children[0]
+		t.children[i].label = child.label + t.children[i].label
+	}
+}
+
+// route registers an index under the prefixes of all its editions, of which a dropped index has none. It must be
+// called when these have changed, with the gate closed.
+func (t *prefixTree) route(ix *Index) {
+	for _, prefix := range ix.routes {
+		t.remove(prefix, ix)
+	}
+	var all []string
+	for _, g := range slices.Concat(ix.editions, ix.former) {
+		all = append(all, g.Schema.Prefixes...)
+	}
+	slices.Sort(all)
+	ix.routes = nil
+	for _, prefix := range all {
+		// A prefix that extends another one is left out, so that a key finds the index once.
+		if n := len(ix.routes); n == 0 || !strings.HasPrefix(prefix, ix.routes[n-1]) {
+			ix.routes = append(ix.routes, prefix)
+			t.add(prefix, ix)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package registry
+
+import (
+	"slices"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/storage/entry"
+)
+
+// CheckDeletable returns an error if the documents of an index must not be deleted with it. A failed index is dropped
+// to be created again, so its documents stay, unless they were meant to be temporary.
+func (ix *Index) CheckDeletable() error {
+	if ix.Current().Failed() && !ix.IsTemporary() {
+		return search.ErrFailed
+	}
+	return nil
+}
+
+// owner returns the edition whose documents are deleted with the index. While a temporary index replaces another one,
+// the documents of the other one stay: they may never have been temporary.
+func (ix *Index) owner() *Generation {
+	if g := ix.Newest(); g.replaces && g.Schema.Temporary {
+		return g
+	}
+	return ix.Current()
+}
+
+// DeleteDocuments deletes the keys that an index has, or will have when it is filled. The log gets a command for each.
+// The gate must be closed.
+func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
+	db := r.Space.DB(0)
+	for _, name := range r.documentsOf(w, ix.owner()) {
+		k := r.Space.Key(name)
+		if db.Delete(w, k, true) {
+			w.Log(db.Index, []byte("UNLINK"), name)
+			db.Modified(w, k)
+			w.Notify(config.NotifyGeneric, "del", db, name)
+			w.Dirty++
+		}
+	}
+}
+
+// documentsOf returns the keys of all documents of an edition. If it is incomplete they come from the keyspace.
+func (r *Registry) documentsOf(w *keyspace.Worker, g *Generation) (names [][]byte) {
+	if g.scan == nil && g.partly == 0 && !r.Conditions.Any(engine.IsLoading) {
+		found, err := g.Core.Search(&query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
+			&search.Options{SortBy: -1, Limit: g.Core.NumDocs()})
+		if err == nil {
+			for _, h := range found.Hits {
+				names = append(names, h.Key)
+			}
+			return names
+		}
+	}
+	db := r.Space.DB(0)
+	collect := func(found entry.Entry) {
+		if g.Covers(found.Key()) {
+			names = append(names, slices.Clone(found.Key()))
+		}
+	}
+	for cursor, more := uint64(0), true; more; more = cursor != 0 {
+		cursor = db.Scan(w, cursor, scanStep, collect)
+	}
+	return slices.DeleteFunc(names, func(name []byte) bool { return !g.accepts(w, db, r.Space.Key(name)) })
+}
+
+// accepts reports whether the edition would index a key that it covers.
+func (g *Generation) accepts(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (ok bool) {
+	d := document.NewBuffer()
+	defer d.Release()
+	panicked := crash.Catch(func() {
+		has, err := g.Reader.Read(w, db, k, d)
+		ok = has && err == nil && g.Core.Accepts(&d.Document)
+	})
+	return ok && panicked == nil
+}

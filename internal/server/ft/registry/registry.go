@@ -1,0 +1,81 @@
+package registry
+
+import (
+	"sync/atomic"
+
+	"vermilion/internal/keyspace"
+	"vermilion/internal/search"
+	"vermilion/internal/search/catalog"
+	"vermilion/internal/server/engine"
+)
+
+// Registry holds the indexes, aliases and dictionaries of a server. Unless noted otherwise, its fields are read inside
+// the gate and written with the gate closed.
+type Registry struct {
+	*engine.Engine
+	Owner         Owner
+	IndexingStats IndexingStats
+
+	indexes  []*Index          // in order of creation
+	byName   map[string]*Index // by name and by alias
+	prefixes prefixTree        // by key prefix
+
+	dictionaries    dictionaries
+	dictionaryBytes int64
+
+	saved   map[string][][]byte   // persisted segments and graphs of the RDB file being loaded, by chunk header
+	scanner chan *keyspace.Worker // holds one worker, so one backfill runs at a time
+	next    *scan                 // the backfill that waits for that worker, or nil
+	expiry  expiry                // of temporary indexes
+	active  activeSet
+
+	memory   atomic.Int64   // bytes of definitions, dictionaries and observers, as last measured by the cron
+	measured atomic.Int64   // the share of the dictionaries and the catalog in memory
+	account  search.Account // memory of the index contents, always up to date
+
+	// Used only in cluster mode:
+	catalog  catalog.Catalog          // the versions of the definitions; see versions.go
+	touched  map[catalog.Key]struct{} // definitions that have changed and have no version yet
+	detached bool                     // the node has left its cluster, and logDetached has yet to run
+}
+
+// Owner receives the events of a Registry that concern cursors and other cluster nodes. Its methods must not block.
+type Owner interface {
+	// IndexesDropped is called with the gate closed after one or more indexes were dropped.
+	IndexesDropped()
+
+	// CutoverPending is called when a replacement generation may be complete and waiting for the other nodes.
+	CutoverPending()
+
+	// ExpireInCluster is called with the gate closed for temporary indexes that have expired on this node, if other
+	// masters share the slots. The Registry does not drop these indexes itself.
+	ExpireInCluster(expired []*Index)
+}
+
+// IndexingStats counts indexing work since the server started.
+type IndexingStats struct {
+	Operations        search.OperationCounts // fields indexed, by field type
+	RestoredDocuments atomic.Int64           // documents reused from persisted segments
+	RestoredVectors   atomic.Int64           // vectors reused from persisted HNSW graphs
+}
+
+// New returns an empty Registry. Backfills take their worker from backfillWorker, which must hold exactly one.
+func New(e *engine.Engine, owner Owner, backfillWorker chan *keyspace.Worker) *Registry {
+	return &Registry{
+		Engine: e, Owner: owner, scanner: backfillWorker,
+		byName: map[string]*Index{}, dictionaries: dictionaries{}, touched: map[catalog.Key]struct{}{},
+	}
+}
+
+// TrackMemory adds the memory of the indexes to used_memory, and sizes their write buffers by maxmemory.
+func (r *Registry) TrackMemory() {
+	r.Parts.Memory = append(r.Parts.Memory, r.memory.Load, r.account.Bytes)
+	r.Parts.Reclaimable = r.account.Reclaimable
+	r.followMemoryLimit()
+}
+
+// All returns the indexes in order of creation. The caller must not modify the slice.
+func (r *Registry) All() []*Index { return r.indexes }
+
+// Lookup is the index with a name or an alias, or nil.
+func (r *Registry) Lookup(name []byte) *Index { return r.byName[string(name)] }

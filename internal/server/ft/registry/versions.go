@@ -1,0 +1,270 @@
+package registry
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search/catalog"
+)
+
+// In a cluster each index (with its synonyms), alias and dictionary has a version: see package catalog. This file keeps
+// the versions in step with the definitions of this node. All of it needs the gate closed, unless it only reads.
+//
+// Whatever changes a definition calls touch. When the command ends, commit stamps the touched names, and the stamps
+// follow the command to the append-only file and the replicas:
+//
+//	FT.ALTER i SCHEMA ADD n NUMERIC
+//	_FT.APPLY STAMP i <version> <flags> ""
+//
+// Snapshots have the same records after their definitions. Outside a cluster there are no versions and no such records.
+
+// ApplyCommand is the name of the internal command that carries catalog records.
+const ApplyCommand = "_FT.APPLY"
+
+// touch notes that the definition of a name has changed.
+func (r *Registry) touch(k catalog.Key) {
+	if r.Cfg.ClusterEnabled {
+		r.touched[k] = struct{}{}
+	}
+}
+
+// touchName is touch for an index or an alias. It also has the cron measure the index.
+func (r *Registry) touchName(name string) {
+	r.touch(catalog.Key{Name: name})
+	if ix := r.byName[name]; ix != nil {
+		r.active.add(ix)
+	}
+}
+
+// isDefined reports whether this node has a definition of that name.
+func (r *Registry) isDefined(k catalog.Key) bool {
+	if k.Dictionary {
+		return r.dictionaries[k.Name] != nil
+	}
+	return r.byName[k.Name] != nil
+}
+
+// Versioned wraps the handler of a command that changes definitions, so that its changes get a new version.
+func (r *Registry) Versioned(h command.Handler) command.Handler {
+	return func(c *command.Ctx) {
+		if c.MustObey { // the stamps follow
+			h(c)
+			return
+		}
+		r.StampUnversioned()
+		h(c)
+		records := r.Commit(r.NextVersion(0))
+		if len(records) != 0 && len(c.Rewritten) == 0 {
+			c.Rewrite(c.Args...)
+		}
+		for _, argv := range records {
+			c.Rewrite(argv...)
+		}
+	}
+}
+
+// Summary returns the summary of this node's catalog.
+func (r *Registry) Summary() catalog.Summary { return r.catalog.Summary(r.Space.Now()) }
+
+// NextVersion returns a version that is greater than seen and than all that this node knows.
+func (r *Registry) NextVersion(seen catalog.Version) catalog.Version {
+	return catalog.After(max(seen, r.Summary().Clock), r.Space.Now())
+}
+
+// Commit gives a version to the touched names, and returns the records that do the same on a replica.
+func (r *Registry) Commit(version catalog.Version) (records [][][]byte) {
+	if len(r.touched) == 0 {
+		return nil
+	}
+	stamps := resp.Args(ApplyCommand, "STAMP")
+	for k := range r.touched {
+		e := catalog.Entry{Key: k, Stamp: catalog.Stamp{Version: version, Dropped: !r.isDefined(k)}}
+		r.catalog.Set(k, e.Stamp)
+		stamps = e.AppendArgs(stamps)
+	}
+	clear(r.touched)
+	records = append(records, stamps)
+	if r.catalog.Prune() {
+		records = append(records, r.horizonRecord())
+	}
+	return records
+}
+
+// Stamp returns the catalog stamp of an index or alias.
+func (r *Registry) Stamp(name string) catalog.Stamp { return r.catalog.Get(catalog.Key{Name: name}) }
+
+// RaiseHorizon raises the catalog's horizon to at least version, and returns the record to propagate.
+func (r *Registry) RaiseHorizon(version catalog.Version) (record [][]byte) {
+	r.catalog.SetHorizon(max(version, r.Summary().Horizon))
+	return r.horizonRecord()
+}
+
+func (r *Registry) horizonRecord() [][]byte {
+	return resp.Args(ApplyCommand, "HORIZON", FormatVersion(r.Summary().Horizon))
+}
+
+func FormatVersion(v catalog.Version) string { return strconv.FormatUint(uint64(v), 10) }
+
+// StampUnversioned stamps the definitions that came from a file or a master without a version.
+func (r *Registry) StampUnversioned() {
+	for k := range r.touched {
+		if r.isDefined(k) {
+			e := r.entry(k, catalog.Stamp{})
+			r.catalog.Set(k, catalog.Stamp{Version: catalog.ContentVersion(e.Target + e.Text)})
+		} else {
+			r.catalog.Delete(k)
+		}
+	}
+	clear(r.touched)
+}
+
+// entry returns a stamp with this node's definition of the name.
+func (r *Registry) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
+	e, ix := catalog.Entry{Key: k, Stamp: stamp}, r.byName[k.Name]
+	switch {
+	case !r.isDefined(k):
+		e.Dropped = true
+	case k.Dictionary:
+		e.Text = commandsText(r.dictionaries.command(k.Name))
+	case ix.Name != k.Name:
+		e.Alias, e.Target = true, ix.Name
+	default:
+		newest := ix.Newest()
+		e.Text = commandsText(ix.commands()...)
+		e.Backfilling, e.Replacing = newest.scan != nil || newest.stopped || newest.Failed(), ix.before != nil
+	}
+	return e
+}
+
+// OwnershipChanged keeps what this node has dropped from reaching documents that it was not about. before may be nil.
+func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
+	if gainedSlots { // a FLUSHALL says nothing about the keys of the new slots
+		r.catalog.WithdrawVote()
+	}
+	if leftCluster && r.Summary().Clock != 0 {
+		r.catalog.ForgetDrops()
+		r.detached = true
+	}
+}
+
+// logDetached keeps the drops of a former cluster from coming back with the append-only file. Nothing may be logged
+// while writes are paused, so it may have to be called again.
+func (r *Registry) logDetached(w *keyspace.Worker) {
+	switch {
+	case r.IsReplica(): // it gets the catalog of its master
+		r.detached = false
+	case r.Space.ExpiryMode() == keyspace.ExpireDelete:
+		r.detached = false
+		w.BeginUnit()
+		w.Log(0, resp.Args(ApplyCommand, "DETACH")...)
+		w.EndUnit()
+		w.Dirty++
+	}
+}
+
+// stampsPerRecord keeps the records of a snapshot small.
+const stampsPerRecord = 256
+
+// catalogRecords returns the commands that restore the catalog once the definitions are there.
+func (r *Registry) catalogRecords() (records [][][]byte) {
+	if r.Summary().Horizon != 0 {
+		records = append(records, r.horizonRecord())
+	}
+	var entries []catalog.Entry
+	for k, stamp := range r.catalog.All() {
+		entries = append(entries, catalog.Entry{Key: k, Stamp: stamp})
+	}
+	for chunk := range slices.Chunk(entries, stampsPerRecord) {
+		argv := resp.Args(ApplyCommand, "STAMP")
+		for _, e := range chunk {
+			argv = e.AppendArgs(argv)
+		}
+		records = append(records, argv)
+	}
+	return records
+}
+
+var errUnknownRecord = errors.New("unknown catalog record")
+
+// Replay applies a record of the catalog from a file or a master. args are those after _FT.APPLY, at least one.
+func (r *Registry) Replay(args [][]byte) error {
+	switch {
+	case command.Fold(args[0], "stamp"):
+		entries, err := catalog.ParseEntries(args[1:])
+		for _, e := range entries {
+			r.restoreStamp(e.Key, e.Stamp)
+		}
+		return err
+	case command.Fold(args[0], "horizon") && len(args) == 2:
+		horizon, err := catalog.ParseVersion(args[1])
+		if err == nil && r.Cfg.ClusterEnabled {
+			r.catalog.SetHorizon(horizon)
+		}
+		return err
+	case command.Fold(args[0], "merge"):
+		entries, err := catalog.ParseEntries(args[1:])
+		for i := range entries {
+			err = errors.Join(err, r.install(&entries[i]))
+		}
+		return err
+	case command.Fold(args[0], "detach"):
+		r.catalog.ForgetDrops()
+		return nil
+	case command.Fold(args[0], "reset"):
+		r.ForgetDefinitions()
+		return nil
+	}
+	return errUnknownRecord
+}
+
+// restoreStamp sets the stamp of a definition that was just restored, replayed or installed.
+func (r *Registry) restoreStamp(k catalog.Key, stamp catalog.Stamp) {
+	switch {
+	case !r.Cfg.ClusterEnabled:
+	case r.isDefined(k) != stamp.Dropped:
+		r.catalog.Set(k, stamp)
+		delete(r.touched, k)
+	case !stamp.Dropped: // the definition was damaged, and its absence must not pass for a drop
+		r.catalog.SetHorizon(0)
+	}
+}
+
+// ForgetDefinitions removes all indexes and dictionaries with their versions, for data that takes the place of what
+// was there. Unlike FLUSHALL, that says nothing about the other nodes of a cluster. The gate must be closed.
+func (r *Registry) ForgetDefinitions() {
+	r.catalog = catalog.Catalog{}
+	r.clear()
+}
+
+// commandsText returns commands as clients send them.
+func commandsText(commands ...[][]byte) string {
+	var text []byte
+	for _, argv := range commands {
+		text = resp.AppendCommandArgs(text, argv)
+	}
+	return string(text)
+}
+
+// EncodeEntries encodes the entries of some indexes, or all entries if there are no names.
+func (r *Registry) EncodeEntries(names [][]byte) (words [][]byte) {
+	add := func(k catalog.Key, stamp catalog.Stamp) {
+		if _, unversioned := r.touched[k]; stamp.Version != 0 && !unversioned {
+			e := r.entry(k, stamp)
+			words = e.AppendArgs(words)
+		}
+	}
+	for _, name := range names {
+		k := catalog.Key{Name: string(name)}
+		add(k, r.catalog.Get(k))
+	}
+	if len(names) == 0 {
+		for k, stamp := range r.catalog.All() {
+			add(k, stamp)
+		}
+	}
+	return words
+}

@@ -1,0 +1,81 @@
+package watch
+
+import (
+	"slices"
+
+	"vermilion/internal/keyspace"
+	"vermilion/internal/server/channels"
+	"vermilion/internal/server/ft/registry"
+	"vermilion/internal/server/pubsub"
+)
+
+// list is the set of watches on one index, attached to the index as its observer. A list is immutable, so writers of
+// keys read it without a lock; adding or removing a watch replaces it.
+type list struct {
+	manager *Manager
+	index   *registry.Index
+	watches []*watch
+}
+
+// watchesOf returns the watches on an index. The caller must not modify the slice.
+func watchesOf(ix *registry.Index) []*watch {
+	if l, ok := ix.Observer().(*list); ok {
+		return l.watches
+	}
+	return nil
+}
+
+// setWatches replaces the watches on an index. Manager.mu must be held.
+func (m *Manager) setWatches(ix *registry.Index, all []*watch) {
+	if len(all) == 0 {
+		ix.SetObserver(nil)
+		return
+	}
+	ix.SetObserver(&list{manager: m, index: ix, watches: all})
+}
+
+// forgetWatches removes some. watches.mu must be locked.
+func (m *Manager) forgetWatches(ix *registry.Index, which func(w *watch) bool) {
+	m.setWatches(ix, slices.DeleteFunc(slices.Clone(watchesOf(ix)), func(w *watch) bool {
+		gone := which(w)
+		if gone && w.relay != nil {
+			w.relay.end()
+		}
+		return gone
+	}))
+}
+
+// DocumentChanged implements registry.Observer.
+func (l *list) DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
+	l.manager.tell(l.index, w, db, k)
+}
+
+// Tick implements registry.Observer. It removes the watches that have no subscribers left.
+func (l *list) Tick() {
+	m := l.manager
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.forgetWatches(l.index, func(w *watch) bool {
+		return w.hasBegun() && m.broker.Pubsub.Subscribers(channels.Query, []byte(w.name)) == 0
+	})
+}
+
+// End implements registry.Observer. It removes all watches and sends their subscribers an unwatch event.
+func (l *list) End(reason string) {
+	m := l.manager
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.forgetWatches(l.index, func(w *watch) bool {
+		w.over = true
+		m.broker.Tell(nil, w.name, pubsub.Unwatch, []byte(reason))
+		return true
+	})
+}
+
+// Bytes implements registry.Observer.
+func (l *list) Bytes() (bytes int64) {
+	for _, w := range l.watches {
+		bytes += w.size()
+	}
+	return bytes
+}

@@ -1,0 +1,310 @@
+package watch
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"vermilion/internal/acl"
+	"vermilion/internal/base/crash"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
+	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/scatter"
+)
+
+// FT.WATCH tells a client when a document begins or ceases to match a query:
+//
+//	FT.WATCH ──> the watch is there, and notes the keys that change
+//	        └──> a search finds the keys that match already, beside the event loops
+//	reply    ──> the client subscribes to the watch; from now on every change is told
+//	HSET     ──> under the lock of the key: that document alone is compared with each watched query
+//
+// Clients with the same query share a watch. The cron removes those that nobody hears any more. In a cluster a client
+// hears of the documents of all masters: see relay.
+
+// Manager manages the watches of all indexes.
+type Manager struct {
+	*engine.Engine
+	indexes *registry.Registry
+	peers   *scatter.Peers
+	broker  *pubsub.Broker        // delivers events to subscribers
+	readers chan *keyspace.Worker // shared with background queries, to bound their total number
+
+	mu     sync.Mutex // guards the watch lists and their subscriptions; no shard lock is taken under it
+	number int        // sequence number of the newest watch
+}
+
+// NewManager returns a Manager for the indexes of a registry. An initial search in the background occupies one of the
+// workers.
+func NewManager(indexes *registry.Registry, peers *scatter.Peers, broker *pubsub.Broker, workers chan *keyspace.Worker) *Manager {
+	m := &Manager{Engine: indexes.Engine, indexes: indexes, peers: peers, broker: broker, readers: workers}
+	broker.MayWatch = m.mayWatch
+	return m
+}
+
+// Query is a parsed FT.WATCH command. Clients whose queries have equal Args and Dialect share a watch.
+type Query struct {
+	Args    [][]byte // the query text and its options
+	Dialect int
+	Root    query.Node
+	Options search.Options
+}
+
+// InitialSearch finds the documents that match a new watch when it starts.
+type InitialSearch struct {
+	Run    func() ([]search.Hit, error)
+	Inline bool // run on the event loop instead of in the background
+}
+
+// watch is a query with the keys that match it.
+type watch struct {
+	name string // for clients
+	*Query
+	over  bool   // its index is no more; written with the gate closed
+	relay *relay // it is of the documents of all masters; nil: of those of this node
+
+	tooCostly atomic.Bool // see endCostly; written under watches.mu
+
+	mu      sync.Mutex      // of all that follows
+	keys    keySet          // those that match
+	touched map[string]bool // keys that have changed since it is there, and whether they match; nil: it has begun
+}
+
+// Subscribe subscribes the session to a watch for q, which it creates if necessary, and replies to the FT.WATCH command
+// in c. The reply may be deferred. Inside the gate.
+func (m *Manager) Subscribe(session *engine.Session, c *command.Ctx, ix *registry.Index, q *Query, initial InitialSearch) {
+	everywhere := m.Slots != nil && !session.Colleague
+	if everywhere && !scatter.MayWait(c) {
+		return
+	}
+	ix.NoteUse(m.Space.Now())
+	if w := m.join(session, ix, q, everywhere); w != nil {
+		w.confirm(session, &c.Writer)
+		return
+	}
+	w := &watch{Query: q, touched: map[string]bool{}}
+	if everywhere {
+		w.relay = m.newRelay(w, c.Args)
+	}
+	m.addWatch(ix, w)
+	find := func() error { return m.indexes.CatchPanic(ix, func() error { return w.loadMatches(initial) }) }
+	switch {
+	case w.relay != nil:
+		find = w.relay.begin
+	case initial.Inline:
+		m.begin(session, ix, w, find(), &c.Writer)
+		return
+	}
+	g := ix.Current()
+	g.Retain()
+	answer := session.AwaitAnswer(c)
+	go func() {
+		defer crash.GuardIndex(ix.Name)
+		defer g.Release()
+		if w.relay == nil { // waiting for other nodes while holding a worker could deadlock
+			worker := <-m.readers
+			defer func() { m.readers <- worker }()
+		}
+		err := find()
+		answer(func() []byte {
+			to := resp.Writer{}
+			m.begin(session, ix, w, err, &to)
+			return to.Buf
+		})
+		session.Post(func() { m.forgetUnbegun(ix, w) })
+	}()
+}
+
+// loadMatches runs the initial search and records the keys that it finds.
+func (w *watch) loadMatches(initial InitialSearch) error {
+	hits, err := initial.Run()
+	for i := range hits {
+		w.mu.Lock()
+		w.keys.set(string(hits[i].Key), true)
+		w.mu.Unlock()
+	}
+	return err
+}
+
+// confirm replies the name of the watch, and to another node also the keys that match.
+func (w *watch) confirm(session *engine.Session, to *resp.Writer) {
+	if !session.Colleague {
+		to.BulkString(w.name)
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	to.Array(1 + len(w.keys.names))
+	to.BulkString(w.name)
+	for key := range w.keys.names {
+		to.BulkString(key)
+	}
+}
+
+// join has a session hear of a watch with the same query that has begun, and returns it, or nil if there is none.
+func (m *Manager) join(session *engine.Session, ix *registry.Index, q *Query, everywhere bool) *watch {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, w := range watchesOf(ix) {
+		if w.Dialect == q.Dialect && slices.EqualFunc(w.Args, q.Args, bytes.Equal) && w.hasBegun() &&
+			(w.relay != nil) == everywhere && !w.tooCostly.Load() {
+			m.broker.Watch(session, w.name)
+			return w
+		}
+	}
+	return nil
+}
+
+func (w *watch) hasBegun() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.touched == nil
+}
+
+// addWatch has a watch hear of changes.
+func (m *Manager) addWatch(ix *registry.Index, w *watch) {
+	m.indexes.MarkActive(ix)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.number++
+	w.name = ix.Name + ":" + strconv.Itoa(m.number)
+	m.setWatches(ix, append(slices.Clone(watchesOf(ix)), w))
+}
+
+// begin has a session hear of a new watch from now on, on its loop inside the gate, and replies. err is why the search
+// before has failed; then, and if the index has gone meanwhile, there is no watch.
+func (m *Manager) begin(session *engine.Session, ix *registry.Index, w *watch, err error, to *resp.Writer) {
+	if w.over {
+		err = query.Error(registry.ErrNoIndex(ix.Name))
+	} else if !m.mayWatch(session.User, w.name) { // the rules may have changed during the search
+		err = query.Error(registry.ErrNoPermission)
+	}
+	if err != nil {
+		m.forgetUnbegun(ix, w)
+		to.Error(err.Error())
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if w.tooCostly.Load() {
+		m.forgetWatches(ix, func(other *watch) bool { return other == w })
+		to.Error(errTooCostly)
+		return
+	}
+	m.broker.Watch(session, w.name)
+	w.mu.Lock()
+	for key, matches := range w.touched { // what the search has found of them may be older
+		w.keys.set(key, matches)
+	}
+	w.touched = nil
+	w.mu.Unlock()
+	w.confirm(session, to)
+}
+
+// forgetUnbegun removes a watch that has not begun, such as one whose client has gone before.
+func (m *Manager) forgetUnbegun(ix *registry.Index, w *watch) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !w.hasBegun() {
+		m.forgetWatches(ix, func(other *watch) bool { return other == w })
+	}
+}
+
+// tell compares a key that has changed with the watched queries of an index, under the lock of its shard, so that each
+// client hears of the changes of a document in their order.
+func (m *Manager) tell(ix *registry.Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
+	g := ix.Current()
+	if !g.Covers(k.Name) {
+		return
+	}
+	g.WithMatcher(w, db, k, func(matcher *search.Matcher) {
+		for _, of := range watchesOf(ix) {
+			if of.relay != nil || of.tooCostly.Load() {
+				continue
+			}
+			matches, exceeded := false, error(nil)
+			if matcher != nil {
+				_ = m.indexes.CatchPanic(ix, func() error { // after a defect, which the log has, it does not
+					matches, exceeded = matcher.MatchesWithinLimits(of.Root, &of.Options)
+					return nil
+				})
+			}
+			if exceeded != nil {
+				m.endCostly(of)
+				continue
+			}
+			if event, told := of.note(k.Name, matches); told {
+				m.broker.Tell(m.LoopOf(w), of.name, event, k.Name)
+			}
+		}
+	})
+}
+
+// size is the memory of what it knows.
+func (w *watch) size() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sum := w.keys.bytes
+	if w.relay != nil {
+		for _, keys := range w.relay.keys {
+			sum += keys.bytes
+		}
+	}
+	return sum
+}
+
+// note notes whether a key matches now, and says what there is to tell.
+func (w *watch) note(key []byte, matches bool) (event pubsub.Event, told bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.touched != nil {
+		w.touched[string(key)] = matches
+		return 0, false
+	}
+	return w.event(string(key), matches)
+}
+
+// event notes whether a key matches, and says what there is to tell; w.mu must be locked.
+func (w *watch) event(key string, matches bool) (event pubsub.Event, told bool) {
+	if matches {
+		return pubsub.Match, w.keys.set(key, true)
+	}
+	return pubsub.Unmatch, w.keys.set(key, false)
+}
+
+var watchRow = cmdtable.Lookup([]byte("ft.watch"))
+
+// mayWatch reports whether a user, whose rules have changed, could still start the watch of that name.
+func (m *Manager) mayWatch(u *acl.User, name string) bool {
+	for _, ix := range m.indexes.All() {
+		if slices.ContainsFunc(watchesOf(ix), func(w *watch) bool { return w.name == name }) {
+			argv := [][]byte{[]byte(watchRow.Name), []byte(ix.Name)}
+			return u.AllowsPrefixes(watchRow, argv, 0, ix.Prefixes(), acl.Read)
+		}
+	}
+	return true // it has just ended
+}
+
+// errTooCostly is why endCostly ends a watch.
+const errTooCostly = "The query takes too much work to be compared with each change"
+
+// endCostly ends a watch whose query has exceeded its limits for a document: to skip the document would leave clients
+// with a wrong picture. The cron removes the watch when its subscribers are gone.
+func (m *Manager) endCostly(w *watch) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if w.tooCostly.Load() {
+		return
+	}
+	w.tooCostly.Store(true)
+	m.broker.Tell(nil, w.name, pubsub.Unwatch, []byte(errTooCostly))
+}

@@ -1,0 +1,86 @@
+package ft
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
+	"vermilion/internal/server/ft/watch"
+)
+
+// watch is FT.WATCH index query [PARAMS n name value ...] [DIALECT n].
+func (s *Search) watch(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 3 {
+		wrongArity(c)
+		return
+	}
+	ix := s.open(c, 1)
+	if ix == nil {
+		return
+	}
+	g := ix.Current()
+	q, err := s.understandWatch(g, c.Args[2:])
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	limits := s.searchLimits()
+	findMatches := func() ([]search.Hit, error) {
+		o := q.Options
+		o.Limit, o.Deadline, o.Budget = config.MostRows, limits.deadline, &limits.budget
+		found, err := g.Core.Search(q.Root, &o)
+		if err == nil && found.TimedOut {
+			return nil, errTimeout
+		}
+		return found.Hits, err
+	}
+	inline := !c.MayBlock() || g.Core.NumDocs() <= quick && isQuick(c.Args)
+	s.watches.Subscribe(session, c, ix, q, watch.InitialSearch{Run: findMatches, Inline: inline})
+}
+
+// understandWatch reads a query with the options that a watch may have.
+func (s *Search) understandWatch(g *registry.Generation, argv [][]byte) (*watch.Query, error) {
+	args := make([][]byte, len(argv)) // the client's buffer has them only for now
+	for i, a := range argv {
+		args[i] = bytes.Clone(a)
+	}
+	r := newRequest(args[0], g.Schema, s.Cfg)
+	for options := readFrom(args, 1); options.Remaining() != 0; {
+		var err error
+		switch word := options.Next(); strings.ToUpper(string(word)) {
+		case "PARAMS":
+			err = r.readParams(options)
+		case "DIALECT":
+			r.Dialect, err = readDialect(options)
+		default:
+			err = query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s`: a watch has PARAMS and "+
+				"DIALECT", word))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	f, err := s.newFind(g, r)
+	if err != nil {
+		return nil, err
+	}
+	if query.HasKNN(f.root) {
+		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED KNN can't be watched: any document may change who is " +
+			"nearest. Use VECTOR_RANGE")
+	}
+	return &watch.Query{
+		Args: args, Dialect: r.Dialect, Root: f.root,
+		Options: search.Options{SortBy: search.ByDocID, MinPrefix: r.leastPrefix, MaxExpansions: r.mostExpansions},
+	}, nil
+}
+
+// unwatch is FT.UNWATCH [watch ...]: without names it ends all that the client has.
+func (s *Search) unwatch(session *engine.Session, c *command.Ctx) {
+	c.Int(int64(s.broker.Unwatch(session, c.Args[1:])))
+}

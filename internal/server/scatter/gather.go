@@ -1,0 +1,119 @@
+package scatter
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/cluster"
+	"vermilion/internal/net/resp"
+)
+
+// Rounds that cover no further slot are repeated at once at first, because a migration takes several. Then they are
+// repeated with a growing delay, for about two seconds in all, while the nodes learn of a failover.
+const (
+	immediateRetries = 3
+	maxRetries       = 30
+	maxRetryDelay    = 100 * time.Millisecond
+)
+
+var errNotCovered = errors.New("TRYAGAIN Not all slots could be searched while they change their owner")
+
+// ErrConflict is returned by Gather if a master has replied with Request.Conflict.
+var ErrConflict = errors.New("scatter: a node has rejected the request as conflicting")
+
+// Request is a command for Gather. Each master receives Command, one argument with its encoded Scope, and Trailer.
+type Request struct {
+	// Command has at least two elements. Requests with the same Command[1], such as the name of an index, share a
+	// limit on concurrent connections.
+	Command [][]byte
+	Trailer [][]byte
+
+	// Conflict is an error reply that ends the Gather even if the other masters cover all slots.
+	Conflict string
+}
+
+// Gather returns partial results that together have each document of the cluster once. The scope of each node is
+// sent between command and trailer.
+func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
+	c := newCoverage()
+	for retries := 0; ; {
+		before := c.pending
+		err := p.scatterRound(ctx, c, req)
+		switch {
+		case err != nil:
+			return nil, err
+		case c.complete():
+			return c.payloads(), nil
+		case c.pending != before:
+			retries = 0
+			continue
+		case retries == maxRetries:
+			return nil, errNotCovered
+		}
+		retries++
+		if retries > immediateRetries {
+			time.Sleep(min(time.Millisecond<<(retries-immediateRetries), maxRetryDelay))
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// scatterRound asks the masters for the slots that are not covered yet. The failure of a node is an error only if its
+// documents may be missing.
+func (p *Peers) scatterRound(ctx context.Context, c *coverage, req Request) error {
+	all, err := p.Masters()
+	if err != nil {
+		return err
+	}
+	results, failures := make([]partialResult, len(all)), make([]error, len(all))
+	var asking sync.WaitGroup
+	for i := range all {
+		sc := c.scopeFor(all[i].ID)
+		if sc != nil && sc.wanted == (cluster.SlotSet{}) {
+			continue
+		}
+		argv := slices.Concat(req.Command, [][]byte{sc.encode()}, req.Trailer)
+		asking.Go(func() {
+			defer crash.Guard()
+			results[i], failures[i] = p.partialResultOf(ctx, &all[i], argv, req.Conflict)
+		})
+	}
+	asking.Wait()
+	for _, r := range results {
+		if r.flags&(reportAnswered|reportInvalid) == reportAnswered && r.payload.IsError() {
+			return errors.New(r.payload.Str)
+		}
+	}
+	c.evaluate(results)
+	for i, err := range failures {
+		if err == ErrConflict || err != nil && all[i].HasSlots && !c.complete() {
+			return err
+		}
+	}
+	return nil
+}
+
+// partialResultOf sends a query to a master.
+func (p *Peers) partialResultOf(ctx context.Context, m *Node, argv [][]byte, conflict string) (partialResult, error) {
+	reply, err := p.query(ctx, m, argv)
+	switch {
+	case err != nil:
+		return partialResult{}, err
+	case reply.IsError() && reply.Str == conflict:
+		return partialResult{}, ErrConflict
+	case reply.IsError():
+		return partialResult{}, errors.New(reply.Str)
+	}
+	if len(reply.Elems) == 2 {
+		if r, ok := readReport(reply.Elems[0]); ok {
+			return partialResult{node: m.ID, report: r, payload: reply.Elems[1]}, nil
+		}
+	}
+	return partialResult{}, errors.New("ERR The node " + m.ID + " of the cluster does not share its documents")
+}

@@ -1,0 +1,120 @@
+package scatter
+
+import (
+	"maps"
+
+	"vermilion/internal/cluster"
+)
+
+// ownership is which slots this node has documents of. It is replaced, never changed.
+type ownership struct {
+	master    bool
+	owned     cluster.SlotSet // without those whose owner is in doubt
+	leaving   map[int]string  // the IDs of the targets of owned slots that migrate key by key
+	importing cluster.SlotSet // key by key
+	hidden    cluster.SlotSet // being imported atomically, or being trimmed
+	shards    int             // masters with slots
+
+	exclusive bool // all keys of this node are in owned slots, and none is about to come or go
+}
+
+// readOwnership returns the present ownership, without the field exclusive. Inside the gate.
+func (p *Peers) readOwnership() *ownership {
+	m := p.Slots
+	o := &ownership{master: !p.IsReplica(), hidden: m.Hidden}
+	owners := map[string]bool{}
+	for slot := 0; slot < cluster.Slots; slot++ {
+		owner, last := m.Owner[slot], m.LastOfOwner(slot)
+		if owner != nil {
+			owners[owner.ID] = true
+		}
+		for ; o.master && owner == m.Self && slot <= last; slot++ {
+			o.owned.Add(slot)
+		}
+		slot = last
+	}
+	o.shards = len(owners)
+	o.owned.RemoveAll(&m.Uncertain)
+	for slot, move := range m.Moves {
+		switch {
+		case move.To != nil && o.owned.Has(slot):
+			if o.leaving == nil {
+				o.leaving = map[int]string{}
+			}
+			o.leaving[slot] = move.To.ID
+		case move.To == nil && o.master:
+			o.importing.Add(slot)
+		}
+	}
+	return o
+}
+
+// TrackSlots makes Peers follow the slot map; a node in cluster mode must call it once. After each change of this
+// node's ownership, notify is called with the gate closed. gainedSlots reports that the node may serve new slots.
+// leftCluster reports that no slot has an owner any more, as after CLUSTER RESET.
+func (p *Peers) TrackSlots(notify func(gainedSlots, leftCluster bool)) {
+	p.Parts.Slots = append(p.Parts.Slots, func() { p.slotsChanged(notify) })
+}
+
+// slotsChanged updates s.ownership; the gate must be closed.
+func (p *Peers) slotsChanged(notify func(gainedSlots, leftCluster bool)) {
+	before, now := p.ownership, p.readOwnership()
+	if before != nil && before.equal(now) {
+		return
+	}
+	now.exclusive = len(now.leaving) == 0 && now.importing == cluster.SlotSet{} && now.hidden == cluster.SlotSet{}
+	for slot := 0; now.exclusive && slot < cluster.Slots; slot++ {
+		now.exclusive = now.owned.Has(slot) || p.Space.DB(0).SlotLen(slot) == 0
+	}
+	p.ownership = now
+	gainedSlots := before == nil || before.gainsSlots(now)
+	leftCluster := now.shards == 0 && (before == nil || before.shards != 0)
+	notify(gainedSlots, leftCluster)
+	if before == nil || before.losesKeys(now) {
+		p.Departures.Record(func() {}) // they are deleted at any time from now on
+	}
+}
+
+// losesKeys reports whether keys go with the change to another ownership. Those of slots that were leaving have gone
+// before, by MIGRATE.
+func (o *ownership) losesKeys(next *ownership) bool {
+	lost := o.owned
+	lost.RemoveAll(&next.owned)
+	for slot := range o.leaving {
+		lost.Remove(slot)
+	}
+	return lost != cluster.SlotSet{} || o.master && !next.master
+}
+
+// gainsSlots reports whether another ownership has slots that this one lacks.
+func (o *ownership) gainsSlots(next *ownership) bool {
+	gained := next.owned
+	gained.RemoveAll(&o.owned)
+	return gained != cluster.SlotSet{}
+}
+
+func (o *ownership) equal(other *ownership) bool {
+	return o.master == other.master && o.owned == other.owned && o.importing == other.importing &&
+		o.hidden == other.hidden && o.shards == other.shards && maps.Equal(o.leaving, other.leaving)
+}
+
+// currentOwnership is s.ownership, also before the slots have changed for the first time. Inside the gate.
+func (p *Peers) currentOwnership() *ownership {
+	if p.ownership == nil {
+		return p.readOwnership()
+	}
+	return p.ownership
+}
+
+// TrackDepartures returns a function that reports whether such a node has lost keys since now, or nil if this is no
+// such node. Inside the gate.
+func (p *Peers) TrackDepartures() (keysLeft func() bool) {
+	if p.Slots == nil || p.Slots.Shared {
+		return nil
+	}
+	mark := p.Departures.Mark()
+	return func() bool { return p.Departures.Since(mark) }
+}
+
+// NumShards returns the number of masters that serve slots. Inside the gate.
+func (p *Peers) NumShards() int { return p.currentOwnership().shards }

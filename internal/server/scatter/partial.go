@@ -1,0 +1,248 @@
+package scatter
+
+import (
+	"encoding/binary"
+	"maps"
+
+	"vermilion/internal/base/crc"
+	"vermilion/internal/cluster"
+	"vermilion/internal/net/resp"
+)
+
+// This file is a master's side of the protocol that coverage.go describes.
+
+// Scope is what a coordinator asks for after its first round. A nil scope asks for all slots.
+type Scope struct {
+	wanted    cluster.SlotSet
+	remainder cluster.SlotSet // wanted slots for which the source of their migration has answered
+	counted   []string        // the keys of these that it has counted
+	hold      bool            // make MIGRATE wait during the search: it has invalidated an earlier one
+}
+
+// MayWait reports whether WritePartial may have to wait for a running MIGRATE, so that it should be called in the
+// background. sc may be nil.
+func (sc *Scope) MayWait() bool { return sc != nil && sc.hold }
+
+// encode returns the scope as an argument: empty for nil, else a byte for hold, both sets, and each key after its
+// length.
+func (sc *Scope) encode() []byte {
+	if sc == nil {
+		return []byte{}
+	}
+	b := []byte{0}
+	if sc.hold {
+		b[0] = 1
+	}
+	b = append(append(b, sc.wanted[:]...), sc.remainder[:]...)
+	for _, key := range sc.counted {
+		b = append(binary.AppendUvarint(b, uint64(len(key))), key...)
+	}
+	return b
+}
+
+func DecodeScope(b []byte) (sc *Scope, ok bool) {
+	if len(b) == 0 {
+		return nil, true
+	}
+	sc = &Scope{hold: b[0] != 0}
+	b = b[1:]
+	if len(b) < len(sc.wanted)+len(sc.remainder) {
+		return nil, false
+	}
+	b = b[copy(sc.wanted[:], b):]
+	b = b[copy(sc.remainder[:], b):]
+	for len(b) != 0 {
+		size, n := binary.Uvarint(b)
+		if n <= 0 || size > uint64(len(b)-n) {
+			return nil, false
+		}
+		sc.counted = append(sc.counted, string(b[n:n+int(size)]))
+		b = b[n+int(size):]
+	}
+	return sc, true
+}
+
+// report says which documents a partial result stands for.
+type report struct {
+	flags   int64
+	epoch   int64 // the node's configuration epoch
+	covered cluster.SlotSet
+	leaving map[int]string // the IDs of the targets of covered slots that migrate key by key
+	counted []string       // the keys of these slots that the search has seen
+}
+
+// The flags of a report.
+const (
+	reportMaster    = 1 << iota // the node is a master
+	reportAnswered              // the payload is to be used
+	reportInvalid               // keys have left or arrived during the search
+	reportWholeNode             // the payload is about all of the node's index, whichever slots are covered
+)
+
+func (r *report) write(to *resp.Writer) {
+	to.Array(5)
+	to.Int(r.flags)
+	to.Int(r.epoch)
+	to.Bulk(r.covered[:])
+	to.Array(2 * len(r.leaving))
+	for slot, target := range r.leaving {
+		to.Int(int64(slot))
+		to.BulkString(target)
+	}
+	to.Array(len(r.counted))
+	for _, key := range r.counted {
+		to.BulkString(key)
+	}
+}
+
+func readReport(v resp.Value) (r report, ok bool) {
+	of := v.Elems
+	if len(of) != 5 || len(of[2].Str) != len(r.covered) || len(of[3].Elems)%2 != 0 {
+		return r, false
+	}
+	r.flags, r.epoch = of[0].Int, of[1].Int
+	copy(r.covered[:], of[2].Str)
+	for pairs := of[3].Elems; len(pairs) != 0; pairs = pairs[2:] {
+		if pairs[0].Int < 0 || pairs[0].Int >= cluster.Slots {
+			return r, false
+		}
+		if r.leaving == nil {
+			r.leaving = map[int]string{}
+		}
+		r.leaving[int(pairs[0].Int)] = pairs[1].Str
+	}
+	for _, key := range of[4].Elems {
+		r.counted = append(r.counted, key.Str)
+	}
+	return r, true
+}
+
+// newReport returns what this node can cover of a scope.
+func (p *Peers) newReport(o *ownership, sc *Scope) *report {
+	r := o.cover(sc)
+	p.Parts.Cluster(func(c *cluster.State) { r.epoch = int64(c.Self.ConfigEpoch) })
+	return r
+}
+
+// cover is newReport without the epoch.
+func (o *ownership) cover(sc *Scope) *report {
+	r := &report{covered: o.owned}
+	if sc != nil {
+		for slot := range sc.remainder.All() {
+			if o.importing.Has(slot) {
+				r.covered.Add(slot)
+			}
+		}
+		unwanted := allSlots
+		unwanted.RemoveAll(&sc.wanted)
+		r.covered.RemoveAll(&unwanted)
+	}
+	r.leaving = maps.Clone(o.leaving)
+	maps.DeleteFunc(r.leaving, func(slot int, _ string) bool { return !r.covered.Has(slot) })
+	if o.master {
+		r.flags |= reportMaster
+	}
+	// A master without slots answers once, so that FT.INFO and FT.PROFILE tell of it.
+	if r.covered != (cluster.SlotSet{}) || o.master && sc == nil {
+		r.flags |= reportAnswered
+	}
+	return r
+}
+
+// KeyFilter selects the keys that belong in a partial result.
+type KeyFilter struct {
+	// Allows reports whether a key belongs in the result. It must be called for every key that the result counts,
+	// because it records the keys of migrating slots. It is not safe for concurrent use.
+	Allows func(key []byte) bool
+
+	// Selective reports that the filter rejects more than half of this node's slots.
+	Selective bool
+}
+
+// keyFilter returns the filter that restricts a search to what the report covers, or nil if none is needed. The filter
+// adds to r.counted.
+func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
+	if o.exclusive && r.covered == o.owned && (sc == nil || len(sc.counted) == 0) {
+		return nil
+	}
+	admitted := map[string]bool{} // false for the keys that another node has counted
+	if sc != nil {
+		for _, key := range sc.counted {
+			admitted[key] = false
+		}
+	}
+	admits := func(key []byte) bool {
+		slot := crc.Slot(key)
+		if !r.covered.Has(slot) {
+			return false
+		}
+		if is, known := admitted[string(key)]; known {
+			return is
+		}
+		if _, leaving := r.leaving[slot]; leaving {
+			name := string(key)
+			admitted[name] = true
+			r.counted = append(r.counted, name)
+		}
+		return true
+	}
+	held := o.owned.Len() + o.importing.Len() + o.hidden.Len()
+	return &KeyFilter{Allows: admits, Selective: 2*r.covered.Len() < held}
+}
+
+// A Worker gives WritePartial access to the gate.
+type Worker interface {
+	// WithGate calls f inside the gate.
+	WithGate(f func())
+
+	// Background reports whether the caller runs off the event loops, where it may block.
+	Background() bool
+}
+
+// WritePartial writes this node's reply to a Gather: a report of the slots that it covers, followed by the payload.
+//
+// payload must write one value, computed from the keys that filter allows; a nil filter allows all keys. It is not
+// called if the node covers none of the scope. wholeNode declares that payload ignores the filter and describes the
+// whole node, as statistics do.
+func (p *Peers) WritePartial(w Worker, to *resp.Writer, sc *Scope, wholeNode bool, payload func(filter *KeyFilter)) {
+	if sc.MayWait() && w.Background() {
+		release := p.Departures.Hold()
+		defer release()
+	}
+	var o *ownership
+	var mark uint64
+	w.WithGate(func() { o, mark = p.currentOwnership(), p.Departures.Mark() })
+	r := p.newReport(o, sc)
+	to.Array(2)
+	from := to.Mark()
+	if r.flags&reportAnswered == 0 {
+		r.write(to)
+		to.Null()
+		return
+	}
+	var filter *KeyFilter
+	if wholeNode {
+		r.flags |= reportWholeNode
+	} else {
+		filter = r.keyFilter(o, sc)
+	}
+	payload(filter)
+	w.WithGate(func() {
+		// Without a filter, the result may also contain keys of an import that has started in the meantime.
+		if !wholeNode && (p.Departures.Since(mark) || filter == nil && p.ownership != o) {
+			r.flags |= reportInvalid
+		}
+	})
+	head := resp.Writer{Proto: to.Proto}
+	r.write(&head)
+	to.Insert(from, head.Buf)
+}
+
+// BeginWholeNode begins a reply to a Gather whose payload describes the whole node. The caller then writes the payload.
+// Inside the gate.
+func (p *Peers) BeginWholeNode(to *resp.Writer, sc *Scope) {
+	r := p.newReport(p.currentOwnership(), sc)
+	r.flags |= reportWholeNode
+	to.Array(2)
+	r.write(to)
+}

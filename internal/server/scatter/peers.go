@@ -1,0 +1,256 @@
+package scatter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/cluster"
+	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/listen"
+)
+
+// In a cluster each master has indexes of its own keys. The node that a client asks asks all masters, itself included,
+// over internal connections. It opens these at the bus port, and shows the secret of the cluster there. Then it is a
+// colleague (engine.Session.Colleague), which sends commands as a client does, and gets what a node has itself in a
+// form that can be merged. links.go bounds the number of connections.
+//
+// No goroutine keeps a reader while it waits for another node: that one may be waiting for a reader of this one.
+
+// Peers sends commands to the other nodes of a cluster, and answers their scatter-gather requests. It is safe for
+// concurrent use.
+type Peers struct {
+	*engine.Engine
+	ctx          context.Context // canceled by Close
+	quit         context.CancelFunc
+	links        listen.Links // idle connections
+	lanes        lanes
+	coordinators chan *keyspace.Worker // for WithGate
+	ownership    *ownership            // nil until the slots first change; written with the gate closed
+}
+
+// New returns the Peers of a server. WithGate borrows its workers from the given pool. The pool must not be shared
+// with long-running queries, which could hold all workers.
+func New(e *engine.Engine, workers chan *keyspace.Worker) *Peers {
+	p := &Peers{Engine: e, coordinators: workers}
+	p.ctx, p.quit = context.WithCancel(context.Background())
+	return p
+}
+
+// Context returns a context that is canceled by Close.
+func (p *Peers) Context() context.Context { return p.ctx }
+
+// CloseIdle closes the connections that have been idle for too long.
+func (p *Peers) CloseIdle(now time.Time) { p.links.CloseUnused(now.Add(-listen.IdleLink)) }
+
+// Node is another master of the cluster, or this one, as the others reach it.
+type Node struct {
+	ID, address  string // address has the port of the cluster bus
+	HasSlots     bool
+	tls          bool
+	OwnsSlotZero bool // it serves slot 0, and therefore runs each change of definitions first
+	IsSelf       bool
+}
+
+// Masters returns all masters. It is an error if one that has keys is down.
+func (p *Peers) Masters() ([]Node, error) { return p.Nodes(false) }
+
+// Nodes returns all masters, and, if they are wanted, the replicas that are there.
+func (p *Peers) Nodes(replicas bool) (all []Node, err error) {
+	p.Parts.Cluster(func(c *cluster.State) {
+		served := 0
+		for _, n := range c.Nodes() {
+			gone := n.Is(cluster.Fail | cluster.NoAddr)
+			switch {
+			case n.Is(cluster.Handshake) || gone && n.NumSlots == 0,
+				!n.Is(cluster.Master) && (!replicas || n.Is(cluster.PFail)):
+				continue
+			case gone:
+				err = fmt.Errorf("CLUSTERDOWN The node %s, which has a part of the documents, is down", n.ID)
+				return
+			}
+			served += n.NumSlots
+			host := n.IP
+			if host == "" { // nobody has told this node yet where it is
+				host = "127.0.0.1"
+			}
+			all = append(all, Node{
+				ID: n.ID, address: net.JoinHostPort(host, strconv.Itoa(n.BusPort)), tls: c.TLS,
+				HasSlots: n.NumSlots != 0, OwnsSlotZero: c.Owner(0) == n, IsSelf: n == c.Self,
+			})
+		}
+		if served < cluster.Slots || !slices.ContainsFunc(all, func(m Node) bool { return m.OwnsSlotZero }) {
+			err = errors.New(engine.ErrSlotUnbound)
+		}
+	})
+	return all, err
+}
+
+// isThere says whether this node takes another one for alive.
+func (p *Peers) isThere(id string) (is bool) {
+	p.Parts.Cluster(func(c *cluster.State) {
+		n := c.Node(id)
+		is = n != nil && !n.Is(cluster.PFail|cluster.Fail)
+	})
+	return is
+}
+
+// Close closes the connections to other nodes, but for those that wait for an answer.
+func (p *Peers) Close() {
+	p.quit()
+	p.links.CloseUnused(time.Now())
+}
+
+// dialing is how long it may take until a node has accepted a connection and its secret.
+const dialing = 5 * time.Second
+
+// Dial opens an internal connection to a master, which lasts until ctx ends. A wrong secret is tried again, because it
+// takes a moment until nodes that have just met agree on one.
+func (p *Peers) Dial(ctx context.Context, m *Node) (*listen.Link, error) {
+	for began := time.Now(); ; time.Sleep(dialing / 50) {
+		l, err := p.Ports.Dial(ctx, "", m.address, m.tls, dialing)
+		if err != nil {
+			return nil, err
+		}
+		id := m.ID
+		l.There = func() bool { return p.isThere(id) }
+		var secret string
+		p.Parts.Cluster(func(c *cluster.State) { secret = c.Secret })
+		reply, err := l.Ask([]byte(listen.InternalGreeting + secret))
+		if err == nil && !reply.IsError() {
+			return l, nil
+		}
+		l.Close()
+		if err != nil {
+			return nil, err
+		}
+		if !strings.HasPrefix(reply.Str, "WRONGPASS") || time.Since(began) > dialing {
+			return nil, errors.New(reply.Str)
+		}
+	}
+}
+
+// Send sends a command about definitions to a master, and returns the reply, which may be an error reply. A question
+// may come twice if a connection ends, an order must not: it gets a new connection.
+func (p *Peers) Send(m *Node, argv [][]byte, order bool) (resp.Value, error) {
+	release, err := p.enterLane(p.ctx, lane{node: m.ID, limit: maxDefinitionsPerNode})
+	if err != nil {
+		return resp.Value{}, err
+	}
+	defer release()
+	return p.exchange(m, argv, order)
+}
+
+// query is ask for a command that reads the index which its first argument names. It stops waiting for a connection
+// when ctx ends.
+func (p *Peers) query(ctx context.Context, m *Node, argv [][]byte) (resp.Value, error) {
+	for _, l := range [...]lane{
+		{node: m.ID, index: string(argv[1]), limit: maxQueriesPerIndex},
+		{node: m.ID, limit: maxQueriesPerNode},
+	} {
+		release, err := p.enterLane(ctx, l)
+		if err != nil {
+			return resp.Value{}, err
+		}
+		defer release()
+	}
+	return p.exchange(m, argv, false)
+}
+
+// enterLane waits until a connection may be used. If the node has failed meanwhile that is an error, so that those in
+// the queue do not wait for it one after the other.
+func (p *Peers) enterLane(ctx context.Context, l lane) (release func(), err error) {
+	release, waited, err := p.lanes.acquire(ctx, l)
+	if err != nil {
+		return nil, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", l.node, err)
+	}
+	if waited && !p.isThere(l.node) {
+		release()
+		return nil, fmt.Errorf("CLUSTERDOWN The node %s does not answer", l.node)
+	}
+	return release, nil
+}
+
+// exchange sends a command and reads the reply. The caller has entered a lane. A connection is opened only when none is
+// idle, or in place of an idle one, so the lanes bound their number.
+func (p *Peers) exchange(m *Node, argv [][]byte, order bool) (resp.Value, error) {
+	for {
+		l := p.links.Take(m.address)
+		if l != nil && order {
+			l.Close()
+			l = nil
+		}
+		kept := l != nil
+		if !kept {
+			var err error
+			if l, err = p.Dial(context.Background(), m); err != nil {
+				return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", m.ID, err)
+			}
+		}
+		reply, err := l.Ask(resp.AppendCommandArgs(nil, argv))
+		if err == nil {
+			p.links.Put(l)
+			return reply, nil
+		}
+		l.Close()
+		if !kept || listen.IsTimeout(err) {
+			return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s does not answer: %w", m.ID, err)
+		}
+	}
+}
+
+// SendAll is ask for several masters at once. The error is that of any of them, if one can't be asked.
+func (p *Peers) SendAll(of []Node, argv [][]byte, order bool) ([]resp.Value, error) {
+	replies, failures := make([]resp.Value, len(of)), make([]error, len(of))
+	var all sync.WaitGroup
+	for i := range of {
+		all.Go(func() {
+			defer crash.Guard()
+			replies[i], failures[i] = p.Send(&of[i], argv, order)
+		})
+	}
+	all.Wait()
+	for _, err := range failures {
+		if err != nil {
+			return nil, err
+		}
+	}
+	return replies, nil
+}
+
+// IsPeerCommand reports whether another node of the cluster has sent the command.
+func (p *Peers) IsPeerCommand(c *command.Ctx) bool {
+	l := p.LoopOf(c.W)
+	return l != nil && l.Running != nil && l.Running.Colleague
+}
+
+// MayWait says whether a client can wait for other nodes. If not, that is the reply.
+func MayWait(c *command.Ctx) bool {
+	if c.MayBlock() && !c.InScript {
+		return true
+	}
+	c.Error("Cannot perform `" + string(c.Args[0]) + "`: Cannot block")
+	return false
+}
+
+// WithGate calls a short function inside the gate, for goroutines that are no event loops. It has workers of its own,
+// because long searches may hold all readers.
+func (p *Peers) WithGate(f func()) {
+	w := <-p.coordinators
+	w.Enter()
+	defer func() {
+		w.Leave()
+		p.coordinators <- w
+	}()
+	f()
+}
