@@ -5,54 +5,57 @@ import (
 	"sync/atomic"
 )
 
-// A deleted document keeps its memory until its segment is merged, so eviction can't see the effect of a deletion at
-// once. Indexes therefore report to an Account, after each change, what they use and how much of that is about to be
-// released. Under a memory limit three rules keep the rest small, so that a full cache has a steady number of keys:
+// Memory accounting. A deleted document keeps its memory until its segment is merged, so eviction cannot see the effect
+// of a deletion at once. After each change, an index therefore reports to an Account how much memory it uses and how
+// much of that is about to be released. Under a memory limit, three rules bound the remaining overhead, so that a full
+// cache holds a steady number of keys:
 //
 //   - A segment is merged when a quarter of it is deleted, instead of half.
-//   - The write buffer, which takes about three times the memory of a packed segment, is flushed at a small share of
-//     the limit, and earlier if the buffers of all indexes together are large: documents that are deleted from a
-//     buffer release nothing. The size of merged segments is limited too, because a merge needs their memory twice.
-//   - Writers wait while the merges are too far behind (backpressure).
+//   - The write buffer, which takes about three times the memory of a flushed segment, is flushed at a small fraction
+//     of the limit. It is flushed earlier if the buffers of all indexes together are large, because deleting a document
+//     from a buffer releases nothing. The size of merged segments is limited too, because a merge temporarily doubles
+//     their memory.
+//   - Writers wait while the merge backlog is too large (backpressure).
 
-// Divisors of the memory limit: 32 means 1/32 of it.
+// Thresholds, as divisors of the memory limit: 32 means 1/32 of the limit.
 const (
-	writeBufferDivisor = 32 // the write buffer of an index
-	garbageDivisor     = 64 // deleted documents in it
-	segmentDivisor     = 4  // the result of a merge
-	backlogDivisor     = 8  // memory of all indexes that waits for merges
-	allBuffersDivisor  = 8  // the write buffers of all indexes, for writers
-	// idleBuffersDivisor is the same for Tidy. It flushes first, so that idle indexes leave room for the busy ones.
+	writeBufferDivisor = 32 // size of one index's write buffer
+	garbageDivisor     = 64 // deleted documents in one write buffer
+	segmentDivisor     = 4  // size of a merged segment
+	backlogDivisor     = 8  // memory of all indexes that is waiting for a flush or merge
+	allBuffersDivisor  = 8  // total size of all write buffers, as checked by writers
+	// idleBuffersDivisor limits the total size of all write buffers, as checked by Maintain. The threshold is lower
+	// than that of writers, so that idle indexes flush first and leave the memory to busy indexes.
 	idleBuffersDivisor = 16
 )
 
-// minBufferBytes is the size up to which a write buffer is not flushed to make room for those of other indexes.
+// minBufferBytes is the size up to which a write buffer is exempt from the limits on the total size of all buffers.
 const minBufferBytes = 4 << 10
 
-// Bytes of deleted documents in a write buffer for which Tidy flushes it.
+// Maintain flushes a write buffer whose deleted documents take more than this many bytes.
 const (
 	minGarbageWhenIdle  = 64 << 10
 	minGarbageNearLimit = 4 << 10
 )
 
-// Account sums up the memory of the indexes that share a limit. The zero value has no limit. All methods may be called
-// concurrently.
+// Account tracks the total memory of the indexes that share a memory limit. The zero value has no limit. An Account is
+// safe for concurrent use.
 type Account struct {
-	bytes, reclaimable, unflushed, buffered, merging atomic.Int64 // see usage
+	bytes, reclaimable, unflushed, buffered, merging atomic.Int64 // totals of the fields of usage
 
 	limit     atomic.Int64
 	nearLimit atomic.Bool
 
-	mu      sync.Mutex // a leaf, which is taken under the lock of an index
+	mu      sync.Mutex // guards waiters; a leaf lock, acquired while an index lock is held
 	waiters []func()
 }
 
-// usage is what a segment or an index adds to an Account.
+// usage is the contribution of a segment or an index to an Account.
 type usage struct {
 	bytes       int64
-	reclaimable int64 // of bytes: what is about to be released
-	unflushed   int64 // of bytes: living documents in write buffers that wait to be packed
-	buffered    int64 // of bytes: open write buffers that are larger than minBufferBytes
+	reclaimable int64 // subset of bytes that is about to be released
+	unflushed   int64 // subset of bytes: live documents in sealed write buffers that are waiting for a flush
+	buffered    int64 // subset of bytes: open write buffers larger than minBufferBytes
 	merging     int64 // 1 for an index that is merging segments
 }
 
@@ -64,20 +67,20 @@ func (u *usage) add(v usage, sign int64) {
 	u.merging += sign * v.merging
 }
 
-// SetLimit sets the memory limit of the server, 0 for none, and whether the server is near it.
+// SetLimit sets the server's memory limit in bytes (0 for no limit) and records whether the server is near the limit.
 func (a *Account) SetLimit(bytes int64, near bool) {
 	a.limit.Store(bytes)
 	a.nearLimit.Store(near)
 }
 
-// Bytes returns the memory of the indexes.
+// Bytes returns the total memory of the indexes.
 func (a *Account) Bytes() int64 { return a.bytes.Load() }
 
-// Reclaimable returns how much of Bytes belongs to deleted documents and will be released without further deletions:
-// by a merge that is due, or when the searches have ended that may still read it.
+// Reclaimable returns how much of Bytes belongs to deleted documents and will be released without further deletions,
+// either by a pending merge or when the snapshots that can still read the documents are released.
 func (a *Account) Reclaimable() int64 { return a.reclaimable.Load() }
 
-// Unflushed returns how much of Bytes is in write buffers that are about to be packed, which makes them smaller.
+// Unflushed returns how much of Bytes is in write buffers that are about to be flushed, which shrinks them.
 func (a *Account) Unflushed() int64 { return a.unflushed.Load() }
 
 // isBacklogged reports whether writers should wait for merges.
@@ -106,7 +109,7 @@ func (a *Account) resumeWaiters() {
 	a.waiters = nil
 }
 
-// update replaces what an index has reported.
+// update replaces an index's previous report with a new report.
 func (a *Account) update(from, to usage) {
 	if from == to {
 		return
@@ -127,14 +130,15 @@ func (a *Account) update(from, to usage) {
 	}
 }
 
-// accounting is the state of an index's reports. It needs the index's lock.
+// accounting records what an index has reported to its Account. It is guarded by the index lock.
 type accounting struct {
-	account  atomic.Pointer[Account] // nil: none; may be read without the lock
+	account  atomic.Pointer[Account] // nil if there is no account; may be read without the lock
 	reported usage
-	segments usage // the sum of segment.usage
+	segments usage // sum of the usage of all segments
 }
 
-// SetAccount makes the index report to an account, or to none if it is nil. The previous one no longer counts it.
+// SetAccount makes the index report its memory to a, or to no account if a is nil. The index's memory is subtracted
+// from the previous account.
 func (ix *Index) SetAccount(a *Account) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -149,8 +153,9 @@ func (ix *Index) setAccount(a *Account) {
 	ix.report()
 }
 
-// Backpressure returns nil unless a writer should pause because merges are behind. The function that it returns then
-// calls resume, on any goroutine, when the writer may go on. resume must not block or use an index.
+// Backpressure returns nil unless the writer should pause because of a merge backlog. In that case it returns a
+// function that registers a callback. The callback is called, on any goroutine, when the writer may resume; it must not
+// block or use an index.
 func (ix *Index) Backpressure() (await func(resume func())) {
 	if a := ix.accounting.account.Load(); a != nil && a.isBacklogged() {
 		return a.await
@@ -166,7 +171,7 @@ func (ix *Index) memoryLimit() int64 {
 	return 0
 }
 
-// report brings the account up to date. It needs the lock.
+// report brings the account up to date. The caller must hold the lock.
 func (ix *Index) report() {
 	a := ix.accounting.account.Load()
 	if a == nil {
@@ -187,7 +192,7 @@ func (ix *Index) report() {
 	ix.accounting.reported = now
 }
 
-// updateUsage measures a segment that has changed, and asks for a merge if one is due. It needs the lock.
+// updateUsage measures a segment that has changed and requests a merge if one is due. The caller must hold the lock.
 func (ix *Index) updateUsage(s *Segment) {
 	now := usage{bytes: s.Memory().Bytes}
 	garbage := int64(float64(now.bytes) * s.DeletedFraction())
@@ -207,7 +212,7 @@ func (ix *Index) updateUsage(s *Segment) {
 	s.usage = now
 }
 
-// updateAllUsage must be called when segments were replaced. It needs the lock.
+// updateAllUsage measures all segments. It must be called, with the lock held, after segments were replaced.
 func (ix *Index) updateAllUsage() {
 	ix.accounting.segments = usage{}
 	for _, s := range ix.segments {
@@ -216,8 +221,8 @@ func (ix *Index) updateAllUsage() {
 	}
 }
 
-// DeletedFraction estimates the share of the segment's memory that deleted documents have, from their number and their
-// sizes.
+// DeletedFraction estimates the fraction of the segment's memory that belongs to deleted documents. It returns the
+// larger of their fraction by count and their fraction by size.
 func (s *Segment) DeletedFraction() float64 {
 	if s.LiveDocs == s.Len() {
 		return 0
@@ -226,7 +231,7 @@ func (s *Segment) DeletedFraction() float64 {
 	return max(byCount, float64(s.deletedDocSize)/float64(max(s.totalDocSize, 1)))
 }
 
-// isWorthMerging reports whether so much of a segment is deleted that it is worth a merge.
+// isWorthMerging reports whether enough of a segment is deleted to justify rewriting it.
 func (ix *Index) isWorthMerging(s *Segment) bool {
 	if ix.memoryLimit() != 0 {
 		return s.DeletedFraction() > 0.25
@@ -234,22 +239,24 @@ func (ix *Index) isWorthMerging(s *Segment) bool {
 	return s.DeletedFraction() > 0.5
 }
 
-// hasGarbage reports whether a segment is worth a merge that would release more than the given bytes.
+// hasGarbage reports whether a segment is worth merging and the merge would release more than the given number of
+// bytes.
 func (ix *Index) hasGarbage(s *Segment, bytes int64) bool {
 	return ix.isWorthMerging(s) && float64(s.usage.bytes)*s.DeletedFraction() > float64(bytes)
 }
 
-// openSegment returns the segment that new documents go into.
+// openSegment returns the segment that receives new documents.
 func (ix *Index) openSegment() *Segment { return ix.segments[len(ix.segments)-1] }
 
-// seal has the open segment packed in the background, and makes next the open one. It needs the lock.
+// seal queues the open segment for a background flush and makes next the open segment. The caller must hold the lock.
 func (ix *Index) seal(next *Segment) {
 	full := ix.openSegment()
 	ix.segments, ix.mergeCheckDue = append(ix.segments, next), true
 	ix.updateUsage(full)
 }
 
-// segmentChanged must follow the insertion or deletion of a document in a segment. It needs the lock.
+// segmentChanged updates the accounting after a document was added to or deleted from s, and seals the open segment if
+// the memory limit requires it. The caller must hold the lock.
 func (ix *Index) segmentChanged(s *Segment) {
 	ix.updateUsage(s)
 	limit := ix.memoryLimit()
@@ -262,8 +269,8 @@ func (ix *Index) segmentChanged(s *Segment) {
 	}
 }
 
-// buffersExceed reports whether the write buffer should be flushed because those of all indexes together exceed one
-// part in share of the memory limit. It needs the lock.
+// buffersExceed reports whether the write buffer should be flushed because the buffers of all indexes together exceed
+// 1/divisor of the memory limit. The caller must hold the lock.
 func (ix *Index) buffersExceed(divisor int64) bool {
 	a := ix.accounting.account.Load()
 	if a == nil || ix.openSegment().usage.buffered == 0 {

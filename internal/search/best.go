@@ -9,46 +9,48 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// collector is the hits that a search will return, as far as they are known.
+// collector is the top-k collector of a search, where k is Options.Offset+Options.Limit. It buffers about 2k candidates
+// and then prunes them to the best k.
 type collector struct {
 	searcher   *searcher
 	schema     *schema.Schema
 	options    *Options
 	scorer     *scorer
 	total      int
-	candidates []candidate // more than are needed, in no order
-	worst      *candidate  // of those that were needed when found was cut last
-	maxScore   float64     // score
-	docsSeen   int         // documents
-	timedOut   bool        // the deadline came in the middle of a view
+	candidates []candidate // unsorted; may hold more than k
+	worst      *candidate  // the k-th best candidate at the last prune; nil until k were collected
+	maxScore   float64     // highest score so far, for BM25STD.NORM
+	docsSeen   int         // documents visited, for the deadline check
+	timedOut   bool        // the deadline passed in the middle of a segment
 }
 
-// candidate is a document that may be among the hits.
+// candidate is a document that may be among the top k.
 type candidate struct {
 	view    *View
 	doc     uint16
 	score   float64
-	details *hitDetails // nil: there is nothing more to say
+	details *hitDetails // nil if the hit has no details
 
-	hasSortKey bool // what it is sorted by: one of these
+	hasSortKey bool // whether the document has a value in the SORTBY field: number or text
 	number     float64
 	text       []byte
 }
 
-// hitDetails is what a hit has besides its score.
+// hitDetails holds the optional parts of a Hit.
 type hitDetails struct {
 	explanation *Explanation
 	distances   []Distance
 	terms       []MatchedTerm
 }
 
-// collect considers documents of a view that a search has found.
+// collect scores the matching documents of a segment one at a time and keeps the competitive ones.
 func (b *collector) collect(view *View, docs Bitset, root operator) {
 	if b.options.Offset+b.options.Limit == 0 {
 		return
 	}
 	for doc := range docs.All {
-		if b.options.SortBy == ByDocID && b.worst != nil || !b.shouldContinue() { // all others came later
+		// in ID order, no later document can compete
+		if b.options.SortBy == ByDocID && b.worst != nil || !b.shouldContinue() {
 			return
 		}
 		c := candidate{view: view, doc: doc}
@@ -72,7 +74,7 @@ func (b *collector) collect(view *View, docs Bitset, root operator) {
 	}
 }
 
-// matchDoc returns the record of a document that was found, or nil if the search stops before it can be scored.
+// matchDoc returns the match tree of a matching document, or nil if the search stops before the document can be scored.
 func (b *collector) matchDoc(root operator, doc uint16) *match {
 	s := b.searcher
 	if s.planSize > matchCostCovers && !s.spendOrStop(s.planSize, costScore) {
@@ -85,7 +87,8 @@ func (b *collector) matchDoc(root operator, doc uint16) *match {
 	return m
 }
 
-// shouldContinue is asked before each document. Now and then it pauses, and looks whether there is time left.
+// shouldContinue is called before each document and reports whether there is time left. It calls Options.Pause and
+// checks the deadline every deadlineCheckDocs documents.
 func (b *collector) shouldContinue() bool {
 	b.docsSeen++
 	if b.docsSeen%deadlineCheckDocs == 0 {
@@ -95,8 +98,9 @@ func (b *collector) shouldContinue() bool {
 	return !b.timedOut
 }
 
-const deadlineCheckDocs = 4096 // documents
+const deadlineCheckDocs = 4096 // documents between two deadline checks
 
+// buildDetails returns the details of a hit, or nil if the hit has none.
 func (b *collector) buildDetails(m *match, view *View, doc uint16) *hitDetails {
 	d := hitDetails{distances: m.appendDistances(nil)}
 	if b.options.Explain {
@@ -108,11 +112,11 @@ func (b *collector) buildDetails(m *match, view *View, doc uint16) *hitDetails {
 	if d.distances == nil && d.explanation == nil && d.terms == nil {
 		return nil
 	}
-	b.searcher.alloc(d.size()) // if that fails, the search stops before the next document
+	b.searcher.alloc(d.size()) // if the budget is exceeded, the search stops before the next document
 	return &d
 }
 
-// size is about the memory of those details that grow with the query. d may be nil.
+// size estimates the memory of the details that grow with the query. d may be nil.
 func (d *hitDetails) size() int {
 	if d == nil {
 		return 0
@@ -124,6 +128,7 @@ func (d *hitDetails) size() int {
 	return size
 }
 
+// add appends a candidate and prunes the buffer when it is full.
 func (b *collector) add(c candidate) {
 	limit := 2*(b.options.Offset+b.options.Limit) + 20
 	if b.candidates == nil {
@@ -135,12 +140,13 @@ func (b *collector) add(c candidate) {
 	}
 }
 
-// collectBulk is take for parts whose scores can be added up. It returns for how many documents that was done.
+// collectBulk is like collect, but uses term-at-a-time scoring and MaxScore pruning. It returns the number of documents
+// that it scored.
 func (b *collector) collectBulk(view *View, docs Bitset, root bulkScorer) (scored int) {
 	if b.options.Offset+b.options.Limit == 0 {
 		return 0
 	}
-	// there are no texts, or no words: the first are the best
+	// All scores are zero if the index has no text or the query has no terms, so the first documents win.
 	if b.scorer.avgLength == 0 || scoresZero(root.(operator)) {
 		for doc := range docs.All {
 			if b.worst != nil || !b.shouldContinue() {
@@ -151,7 +157,8 @@ func (b *collector) collectBulk(view *View, docs Bitset, root bulkScorer) (score
 		return 0
 	}
 	acc := accumulatorPool.Get().(*accumulator)
-	// the hits of each piece spare most of the next one their scores
+	// Pruning needs a threshold. Score the documents in chunks of growing size, so that the hits of each chunk prune
+	// most of the next chunk.
 	if b.worst == nil && docs.Count() > chunkedScoringDocs {
 		for end := len(docs) / 16; end > 0 && end < len(docs); end *= 4 {
 			acc.chunk = append(append(acc.chunk[:0], docs[:end]...), make(Bitset, len(docs)-end)...)
@@ -168,13 +175,14 @@ func (b *collector) collectBulk(view *View, docs Bitset, root bulkScorer) (score
 	return scored
 }
 
-// chunkedScoringDocs is from how many documents on the first view is taken in pieces.
+// chunkedScoringDocs is the number of matches above which a segment is scored in chunks, if there is no pruning
+// threshold yet.
 const chunkedScoringDocs = 512
 
-// smallTopK is up to how many hits it pays to sort them again for each view, in order to know the worst one.
+// smallTopK is the largest k for which it pays to sort the candidates after each chunk to raise the pruning threshold.
 const smallTopK = 100
 
-// scoreChunk scores those of some documents that can be among the hits.
+// scoreChunk scores the documents in docs that can enter the top k, and adds the competitive ones to the candidates.
 func (b *collector) scoreChunk(acc *accumulator, view *View, docs Bitset, root bulkScorer) {
 	if b.worst != nil && view.AvgLength != 0 {
 		acc.docs = acc.keepCompetitive(acc.docs[:0], view, docs, root, b.scorer.avgLength, b.worst.score)
@@ -189,13 +197,13 @@ func (b *collector) scoreChunk(acc *accumulator, view *View, docs Bitset, root b
 	root.addScores(acc, scores)
 	for rank, doc := range acc.docs {
 		if b.worst != nil && scores[rank] >= 0 && float64(view.MaxDocScore)*scores[rank] <= b.worst.score {
-			continue // whatever the document's own score is, which would have to come from memory
+			continue // no document score can make it competitive, so save the cache miss of loading it
 		}
 		if !b.shouldContinue() {
 			break
 		}
 		score := float64(view.Score(doc)) * scores[rank]
-		if b.worst == nil || score > b.worst.score { // of documents with the same one the first are wanted
+		if b.worst == nil || score > b.worst.score { // on a tie, the earlier document wins
 			b.add(candidate{view: view, doc: doc, score: score})
 		}
 	}
@@ -205,7 +213,7 @@ func (b *collector) scoreChunk(acc *accumulator, view *View, docs Bitset, root b
 	}
 }
 
-// prune leaves only as many candidates as are needed, in order.
+// prune sorts the candidates, keeps the best k and updates worst.
 func (b *collector) prune() {
 	slices.SortFunc(b.candidates, func(x, y candidate) int { return b.compare(&x, &y) })
 	if limit := b.options.Offset + b.options.Limit; limit > 0 && len(b.candidates) >= limit {
@@ -219,6 +227,7 @@ func (b *collector) prune() {
 	}
 }
 
+// readSortKey loads the candidate's value of the SORTBY field.
 func (b *collector) readSortKey(c *candidate) {
 	field := b.options.SortBy
 	if b.schema.Fields[field].Kind != schema.Numeric {
@@ -231,13 +240,13 @@ func (b *collector) readSortKey(c *candidate) {
 	}
 }
 
-// compare is negative if x comes before y.
+// compare returns a negative number if x ranks before y, and a positive number if x ranks after y.
 func (b *collector) compare(x, y *candidate) int {
-	if b.options.SortBy == ByScore && x.score > y.score { // mostly it is as simple as that
+	if b.options.SortBy == ByScore && x.score > y.score { // fast path
 		return -1
 	}
 	order := cmp.Compare(x.doc, y.doc)
-	if x.view != y.view { // the numbers of the documents themselves would have to come from memory
+	if x.view != y.view { // segments are in ID order; comparing the IDs themselves would miss the cache
 		order = cmp.Compare(x.view.FirstID, y.view.FirstID)
 	}
 	if b.options.SortBy == ByDocID {
@@ -246,7 +255,7 @@ func (b *collector) compare(x, y *candidate) int {
 	if b.options.SortBy < 0 {
 		return cmp.Or(cmp.Compare(y.score, x.score), order)
 	}
-	if x.hasSortKey != y.hasSortKey { // those without a value come last, however the others are sorted
+	if x.hasSortKey != y.hasSortKey { // documents without a value rank last in both directions
 		if x.hasSortKey {
 			return -1
 		}
@@ -259,7 +268,7 @@ func (b *collector) compare(x, y *candidate) int {
 	return order
 }
 
-// normalize divides the score by the highest one.
+// normalize divides the score by the highest score of the search (BM25STD.NORM).
 func (c *candidate) normalize(maxScore float64) {
 	score := c.score / maxScore
 	if c.details != nil && c.details.explanation != nil {
@@ -269,6 +278,7 @@ func (c *candidate) normalize(maxScore float64) {
 	c.score = score
 }
 
+// result returns the page of hits that Options.Offset and Options.Limit select.
 func (b *collector) result() Result {
 	b.prune()
 	result := Result{Total: b.total}

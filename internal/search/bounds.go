@@ -8,62 +8,65 @@ import (
 	"vermilion/internal/base/cores"
 )
 
-// Once a search has its first hits, few documents can beat them: those in which a word counts more than in most others,
-// because it is there more often or the text is short. A long list knows these documents, the strong ones, in the order
-// of their strength, and how much the word counts at most in all others, the weak ones.
+// Dynamic pruning, a variant of MaxScore (Turtle and Flood, "Query evaluation: strategies and optimizations", 1995).
+// Once the collector has k hits, the k-th best score is a threshold that few documents can exceed. Each long posting
+// list stores its top postings in descending order of score, and an upper bound for the score of the remaining
+// postings, the tail (see segment.Impacts).
 //
-// The score of the worst hit is divided among the words of the query. A better document must exceed its part in one of
-// them at least, so it stands at the beginning of that word's strong documents:
+// The threshold is divided among the terms of the query. A competitive document must exceed the per-term threshold of
+// at least one term, so it appears in a prefix of that term's top postings:
 //
-//	worst hit 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  weak: 2.0     its part: 2.7
-//	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  weak: 1.8               2.3
+//	threshold 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  tail: 2.0     term threshold: 2.7
+//	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  tail: 1.8                     2.3
 //
-// Only the documents in front of the bars are given scores, which misses the cache three times for each. All are still
-// counted, and the hits are the same.
+// Only the documents to the left of the bars are scored, which saves three cache misses for each of the others. Pruning
+// changes neither the total count nor the hits.
 //
-// In a short list all documents count as strong. If a document that is weak in all other words could beat the worst
-// hit, longer lists count as short, too.
+// All postings of a short list are treated as top postings. If the tail bounds alone add up to more than the threshold,
+// increasingly long lists are treated as short.
 
-// Impacts is what a long list knows of its documents.
+// Impacts holds the score bounds of a long posting list, for MaxScore pruning. Postings are ranked by normPerFreq: the
+// lower it is, the higher the posting's BM25 score.
 type Impacts struct {
+	// Top lists the highest-scoring postings, best first.
 	Top    []Impact
-	Cutoff float64 // of the other documents, at least
+	Cutoff float64 // lower bound of normPerFreq for all postings that are not in Top
 }
 
 const (
-	ShortListDocs   = 128 // documents
-	impactsOverhead = 60  // of one without strong documents, with its place in the map
+	ShortListDocs   = 128 // a posting list with at most this many documents has no Impacts
+	impactsOverhead = 60  // bytes of an Impacts without postings, including its map entry
 )
 
-// topDivisor is the share of a list's documents, one of so many, that are strong at most, about. Of a list that is
-// not dense it is half as many, to save memory.
+// topDivisor sets the size of Impacts.Top: about 1/topDivisor of a dense list, and half as much of other lists to save
+// memory.
 const topDivisor = 8
 
-// normPerFreq says how little a word counts that a document has f times. Its share of the score is worth * (k1+1) /
-// (1 + k1*weakness).
+// normPerFreq returns BM25's length norm divided by the term frequency f. A posting scores weight * idf * (k1+1) / (1 +
+// k1*normPerFreq).
 func normPerFreq(f float64, length uint32, avgLength float64) float64 {
 	return (0.25 + 0.75*float64(length)/avgLength) / f
 }
 
-// Impact is a strong document of a list, in the lower 16 bits. The upper ones are those of its weakness as a
-// float32, so that the strongest are the least.
+// Impact is an element of Impacts.Top. Its lower 16 bits are the document number. Its upper 16 bits are the upper bits
+// of normPerFreq as a float32, so that ascending order puts the best posting first.
 type Impact uint32
 
-// NormPerFreq is a little less than the true one.
+// NormPerFreq returns a value slightly below the posting's exact normPerFreq, which gives an upper bound of its score.
 func (d Impact) NormPerFreq() float64 { return float64(math.Float32frombits(uint32(d) &^ 0xFFFF)) }
 
 func newImpact(doc uint16, ratio float64) Impact {
-	return Impact((math.Float32bits(float32(ratio))-1)&^0xFFFF | uint32(doc)) // -1: float32 may have rounded up
+	return Impact((math.Float32bits(float32(ratio))-1)&^0xFFFF | uint32(doc)) // subtract 1 because float32 may round up
 }
 
-// buildImpacts finds the strong documents of all long lists of a segment that was just packed.
+// buildImpacts computes the Impacts of all long posting lists of a newly built segment.
 func (s *Segment) buildImpacts() {
 	if s.LiveLength == 0 {
 		return
 	}
 	s.AvgLength = float64(s.LiveLength) / float64(s.LiveDocs)
 	s.postings.impacts = map[int]*Impacts{}
-	norms := make([]float64, s.Len()) // weaknesses of a word that is there once
+	norms := make([]float64, s.Len()) // normPerFreq of each document for a term frequency of 1
 	for doc := range norms {
 		norms[doc] = normPerFreq(1, s.lengths.At(doc), s.AvgLength)
 	}
@@ -88,7 +91,7 @@ func (s *Segment) buildImpacts() {
 	}
 }
 
-// impactCutoff returns the weakness below which about one of topDivisor documents of a list is.
+// impactCutoff samples the list and returns the normPerFreq that separates its top postings from the rest.
 func (r *PostingsReader) impactCutoff(norms []float64) float64 {
 	var buf [128]float64
 	sample := buf[:0]
@@ -102,18 +105,19 @@ func (r *PostingsReader) impactCutoff(norms []float64) float64 {
 	return sample[len(sample)/topDivisor]
 }
 
-// scoreBound is how much a word, or a prefix or the like, adds to scores in a view.
+// scoreBound holds the score upper bounds of one term, or of the expansions of one prefix, wildcard or fuzzy term, in
+// the current segment.
 type scoreBound struct {
-	terms     []*termOp // a document has the share of one of them, or none
-	weight    float64   // by which their shares are multiplied
-	maxScore  float64   // that is added to any document
-	tailScore float64   // that is added to one which is strong in none of the terms
+	terms     []*termOp // at most one of these contributes to a document's score
+	weight    float64   // multiplies the scores of the terms
+	maxScore  float64   // upper bound for any document
+	tailScore float64   // upper bound for a document that is not a top posting of any of the terms
 }
 
-// keepCompetitive appends those documents of found to docs that may have a higher score than worst. If there are any,
-// found has no others afterwards.
+// keepCompetitive appends to docs the documents of found that may score above minScore. If it appends any, it also
+// removes all other documents from found.
 func (acc *accumulator) keepCompetitive(docs []uint16, view *View, found Bitset, root bulkScorer, avgLength, minScore float64) []uint16 {
-	// Texts of the index may be longer by now than those of the segment, which makes all its documents stronger.
+	// If the index's average document length has grown since the segment was built, all its postings score higher.
 	acc.drift = min(1, view.AvgLength/avgLength)
 	const rounding = 1 + 1e-9
 	threshold := minScore / (float64(view.MaxDocScore) * rounding)
@@ -134,8 +138,8 @@ func (acc *accumulator) keepCompetitive(docs []uint16, view *View, found Bitset,
 	return found.AppendTo(docs)
 }
 
-// keepAbove is keepCompetitive for documents that need a share, from 0 to 1, of what the strongest have more than weak
-// ones.
+// keepAbove implements keepCompetitive once the threshold is divided. The threshold of each term lies between its tail
+// bound (fraction 0) and its maximum score (fraction 1).
 func (acc *accumulator) keepAbove(docs []uint16, found Bitset, fraction float64) []uint16 {
 	acc.competitive = append(acc.competitive[:0], make(Bitset, len(found))...)
 	for _, b := range acc.bounds {
@@ -151,8 +155,8 @@ func (acc *accumulator) isShortList(t *termOp) bool {
 	return t.Impacts == nil || len(t.Docs) <= acc.shortListDocs
 }
 
-// addAbove adds the documents to s.strong in which a word's share times a weight may exceed a part. That is no less
-// than in a weak document.
+// addAbove adds to acc.competitive the documents in which the weighted score of t may exceed threshold. The threshold
+// must not be below the term's tail bound.
 func (acc *accumulator) addAbove(t *termOp, weight, threshold float64) {
 	if maxScore, _ := acc.termBounds(t); weight*maxScore <= threshold {
 		return
@@ -168,13 +172,13 @@ func (acc *accumulator) addAbove(t *termOp, weight, threshold float64) {
 	}
 }
 
-// scoreAt is what the word adds to the score of a document with a weakness.
+// scoreAt returns the BM25 score of a posting of t with the given normPerFreq.
 func (t *termOp) scoreAt(normPerFreq float64) float64 {
 	return t.result.weight * t.idfStd * (k1 + 1) / (1 + k1*normPerFreq)
 }
 
-// termBounds are the highest share that a word has in any document of the view, and in a weak one. The weakness of a
-// document may be as little as drift times what it was when the segment was packed.
+// termBounds returns upper bounds for the score of t in any document of the segment and in a document of the list's
+// tail. A posting's normPerFreq may have fallen to drift times its value at the time the segment was built.
 func (acc *accumulator) termBounds(t *termOp) (maxScore, tailScore float64) {
 	switch impacts := t.Impacts; {
 	case len(t.Docs) == 0:
@@ -194,7 +198,7 @@ func (acc *accumulator) termBounds(t *termOp) (maxScore, tailScore float64) {
 	return maxScore, tailScore
 }
 
-// addTermsBound adds the bound of some terms, of which one counts in a document.
+// addTermsBound appends the bound for a group of terms of which at most one counts per document.
 func (acc *accumulator) addTermsBound(weight float64, terms []*termOp) {
 	b := scoreBound{terms: terms, weight: weight}
 	for _, t := range terms {

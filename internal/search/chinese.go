@@ -7,12 +7,14 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// mayBeChinese says whether a word of a query may stand in documents that were cut as Chinese is: see text.Chinese.
+// mayBeChinese reports whether a query word may occur in documents that were tokenized as Chinese (see
+// analysis.Chinese).
 func (s *searcher) mayBeChinese(word string) bool {
 	return s.Index.hasChinese.Load() && analysis.HasHan(word)
 }
 
-// orChinese returns what finds the documents of a part, and those in Chinese that have some words behind each other.
+// orChinese returns the union of op and a phrase query for words as the Chinese tokenizer splits them. It returns op
+// itself if that tokenization changes nothing.
 func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) operator {
 	if !slices.ContainsFunc(words, s.mayBeChinese) {
 		return op
@@ -24,8 +26,8 @@ func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) o
 	return s.newUnion([]operator{op, s.planPhrase(tokens, a)}, 1)
 }
 
-// orChineseSynonyms returns what finds the documents of a part, and those in Chinese with a synonym of a word. The
-// index does not know that these have one if it is longer than a pair of characters.
+// orChineseSynonyms returns the union of op and the Chinese phrase queries for the synonyms of n. The index cannot
+// record the synonym groups of a Chinese word that is longer than a bigram, so they are expanded at query time.
 func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 	synonyms := *s.Index.synonyms.Load()
 	groups := synonyms.Groups([]byte(n.Text))
@@ -46,19 +48,19 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 			related = append(related, other)
 		}
 	}
-	slices.Sort(related) // scores are added up in the same order each time
+	slices.Sort(related) // keeps the order of floating-point additions deterministic
 	for _, other := range related {
 		op = s.orChinese(op, []string{other}, &n.Attributes)
 	}
 	return op
 }
 
-// tokenizeChinese returns what a document in Chinese has in each place where some words stand.
+// tokenizeChinese returns the terms that a Chinese document containing words has at consecutive positions.
 func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 	var c analysis.Tokenizer
-	wasPair, covered := false, false // covered: the last piece is the end of the pair before it
+	wasPair, covered := false, false // covered: the last token is the second half of the preceding bigram
 	for _, word := range words {
-		if !analysis.HasHan(word) { // it may have characters that were escaped
+		if !analysis.HasHan(word) { // do not split it again: it may contain escaped separators
 			tokens, wasPair, covered = append(tokens, word), false, false
 			continue
 		}

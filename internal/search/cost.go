@@ -2,25 +2,26 @@ package search
 
 import "time"
 
-// To hand a search to another thread and to get its reply back takes longer than most searches do. So a search can
-// begin where others wait for it, with a budget. It says before each step about how long that will take, and stops in
-// front of the one that it can't afford: see Running.Within. No clock decides, so a query always goes the same way.
+// Cost model. Handing a search to another thread and receiving its reply takes longer than most searches do. A search
+// can therefore start on the event loop with a time budget. It estimates the cost of each step in advance and is
+// suspended before the first step that exceeds the budget (see Execution.RunWithin). The decision never depends on the
+// clock, so a given query always takes the same path.
 //
-// The prices are rough estimates for one core of 2 GHz:
+// The costs are rough estimates for one 2 GHz core:
 const (
-	costBitsetWord = 4 * time.Nanosecond   // 64 documents, for each part of a query
-	costEntry      = 2 * time.Nanosecond   // of a list or a column, which is added to a set; a name that is passed over
-	costPrunedDoc  = 3 * time.Nanosecond   // document whose score is a sum, if it is left out as most are
-	costScore      = 25 * time.Nanosecond  // if it is not; a place; two edges; a token of a journal; a key for sorting
-	costTerm       = 100 * time.Nanosecond // which is compared with a pattern, or found
-	costMatch      = 200 * time.Nanosecond // document that is looked at word by word
-	costLookup     = time.Microsecond      // name in a segment
-	costDistance   = 20 * time.Nanosecond  // vector, beside a nanosecond for each 8 bytes
-	distancesPerEF = 25                    // distances that a walk over a graph takes for each unit of its effort
+	costBitsetWord = 4 * time.Nanosecond   // per query node and 64 documents
+	costEntry      = 2 * time.Nanosecond   // adding a posting or column entry to a bitset; skipping a term
+	costPrunedDoc  = 3 * time.Nanosecond   // a match in bulk scoring with pruning, which skips most matches
+	costScore      = 25 * time.Nanosecond  // one score, position, pair of polygon edges, write buffer token or sort key
+	costTerm       = 100 * time.Nanosecond // comparing a term with a pattern, or opening its posting list
+	costMatch      = 200 * time.Nanosecond // building and scoring the match tree of a document
+	costLookup     = time.Microsecond      // looking up a term in a segment
+	costDistance   = 20 * time.Nanosecond  // a vector distance, plus one nanosecond per 8 bytes of the vector
+	distancesPerEF = 25                    // distances that an HNSW search computes per unit of efSearch
 )
 
-// spend notes that so many things with a price are about to be done, and says whether the search may do them. If not,
-// all of it counts as late from then on.
+// spend charges n operations of the given cost before they are performed, and reports whether the search may perform
+// them. If it may not, the search counts as timed out from then on.
 func (s *searcher) spend(n int, cost time.Duration) bool {
 	s.spent += time.Duration(n) * cost
 	if s.spent > s.checkAt {
@@ -30,25 +31,26 @@ func (s *searcher) spend(n int, cost time.Duration) bool {
 	return !s.isOverBudget() && !s.stopped
 }
 
-// isMetered says whether work counts even if it takes some effort to find out how much it is.
+// isMetered reports whether the search has a budget or a work limit. Only then are expensive estimates worth computing.
 func (s *searcher) isMetered() bool { return s.budget != 0 || s.maxWork != 0 }
 
-// metered is for a function that may hold each of so many letters against each letter of a word.
+// metered wraps a term predicate that may compare each of runes pattern characters with each character of a term. The
+// wrapper charges that cost before each call.
 func (s *searcher) metered(runes int, matches func(word []byte) bool) func(word []byte) bool {
 	return func(word []byte) bool { return s.spend(len(word), time.Duration(runes)) && matches(word) }
 }
 
 func (s *searcher) isOverBudget() bool { return s.budget != 0 && s.spent > s.budget }
 
-// price is that of the distance to one of the vectors.
+// distanceCost returns the cost of one distance computation in a vector field.
 func (vf *VectorField) price() time.Duration { return costDistance + time.Duration(vf.VectorBytes/8) }
 
-// docCost is that of a document which was found in a view.
+// docCost returns the cost of collecting one matching document of a segment.
 func (b *collector) docCost(view *View, bulk bool) time.Duration {
 	switch o := b.options; {
 	case o.Offset+o.Limit == 0 || o.SortBy == ByDocID:
 		return 0
-	case o.Offset+o.Limit > smallTopK: // few are left out, and all others are sorted
+	case o.Offset+o.Limit > smallTopK: // pruning skips few documents, and the rest are sorted
 		return 3 * costMatch
 	case bulk && view.AvgLength != 0:
 		return costPrunedDoc

@@ -5,21 +5,21 @@ import (
 	"math"
 )
 
-// Keys expire, and so do fields of hashes, but whoever keeps them removes them only when there is time for it. So an
-// index knows when that is due, and a search begins with Expire.
+// Expiry. The keyspace removes expired keys and hash fields lazily, so the index may still contain them. The index
+// therefore tracks expiry times itself, and its owner calls Expire before each search.
 
-// expiryHeap are those of documents, in a heap: the first one comes first. They need the index's lock.
+// expiryHeap is a min-heap of the expiry times of documents. It is guarded by the index lock.
 type expiryHeap struct {
 	entries []expiry
-	indexOf map[uint64]int // in all, by document
+	indexOf map[uint64]int // position in entries, by document ID
 }
 
 type expiry struct {
-	at int64 // in Unix ms
+	at int64 // Unix time in milliseconds
 	id uint64
 }
 
-// set gives a document a deadline, or takes it away if it is 0.
+// set sets the expiry time of a document, or removes it if at is 0.
 func (d *expiryHeap) set(id uint64, at int64) {
 	i, found := d.indexOf[id]
 	switch {
@@ -34,7 +34,7 @@ func (d *expiryHeap) set(id uint64, at int64) {
 	}
 }
 
-// popDue returns a document whose deadline is before now, and takes that away; 0 if there is none.
+// popDue removes the earliest entry and returns its document ID if its time is before now. Otherwise it returns 0.
 func (d *expiryHeap) popDue(now int64) (id uint64) {
 	if d.earliest() >= now {
 		return 0
@@ -44,7 +44,7 @@ func (d *expiryHeap) popDue(now int64) (id uint64) {
 	return id
 }
 
-// shrink copies the deadlines if they use a small part of their memory. A Go map never gets smaller by itself.
+// shrink reallocates the heap if most of its capacity is unused. A Go map never shrinks by itself.
 func (d *expiryHeap) shrink() {
 	const minCapacity, unusedFactor = 64, 8
 	if cap(d.entries) <= minCapacity || len(d.entries)*unusedFactor > cap(d.entries) {
@@ -57,7 +57,7 @@ func (d *expiryHeap) shrink() {
 	}
 }
 
-// earliest is the first deadline, or a time that never comes.
+// earliest returns the earliest expiry time, or math.MaxInt64 if the heap is empty.
 func (d *expiryHeap) earliest() int64 {
 	if len(d.entries) == 0 {
 		return math.MaxInt64
@@ -65,7 +65,7 @@ func (d *expiryHeap) earliest() int64 {
 	return d.entries[0].at
 }
 
-// bytes is about the memory that they take. An entry of the map has 16 bytes, and a fifth of its places is empty.
+// bytes estimates the heap's memory. A map entry takes 16 bytes, and a fifth of the map's slots are empty.
 func (d *expiryHeap) bytes() int64 { return int64(len(d.indexOf))*21 + BytesOf(d.entries) }
 
 // Len, Less, Swap, Push and Pop implement heap.Interface.
@@ -93,15 +93,19 @@ func (d *expiryHeap) Pop() any {
 	return x
 }
 
-// expireBatch is how many documents one call of Expire removes at most, so that writers do not wait for the lock.
+// expireBatch is the maximum number of documents that one call of Expire deletes. It bounds how long writers wait for
+// the lock.
 const expireBatch = 250
 
-// HasExpired says whether the index has a document or a field whose time was over before now, in Unix ms.
+// HasExpired reports whether the index contains a document or field that expired before now, a Unix time in
+// milliseconds.
 func (ix *Index) HasExpired(now int64) bool { return ix.nextExpiry.Load() < now }
 
-// Expire removes some of the documents whose time was over before now, in Unix ms; Overdue says whether more are left.
-// It returns the keys of some that have lost fields: until these are put again the index has the fields, and Expire
-// returns the keys.
+// Expire deletes a batch of the documents that expired before now, a Unix time in milliseconds. HasExpired reports
+// whether more remain.
+//
+// Expire returns the keys of a batch of documents with expired fields. The caller must Put these documents again; until
+// then the expired fields stay indexed and Expire keeps returning the keys.
 func (ix *Index) Expire(now int64) (changed [][]byte) {
 	if !ix.HasExpired(now) {
 		return nil
@@ -118,27 +122,26 @@ func (ix *Index) Expire(now int64) (changed [][]byte) {
 		s, doc := ix.locate(id)
 		ix.deleteLocked(s.Key(doc))
 	}
-	for len(changed) < expireBatch/10 { // each is read and indexed anew
+	for len(changed) < expireBatch/10 { // a smaller batch, because each of these is read and indexed again
 		id := ix.fieldExpiry.popDue(now)
 		if id == 0 {
 			break
 		}
 		s, doc := ix.locate(id)
 		changed = append(changed, s.Key(doc))
-		defer ix.fieldExpiry.set(id, now-1) // behind the loop, which would take it again
+		defer ix.fieldExpiry.set(id, now-1) // reinsert after the loop, which would otherwise pop it again
 	}
 	return changed
 }
 
-// setExpiry notes when a document expires, and when it loses a field.
+// setExpiry records when a document expires and when its next field expires.
 func (ix *Index) setExpiry(id uint64, doc *Document) {
 	ix.keyExpiry.set(id, doc.ExpiresAt)
 	ix.fieldExpiry.set(id, doc.FieldExpiresAt)
 	ix.updateNextExpiry()
 }
 
-// updateNextExpiry notes when the first document expires or loses a field, so that a search need not wait for the lock
-// before.
+// updateNextExpiry publishes the earliest expiry time, so that HasExpired does not need the lock.
 func (ix *Index) updateNextExpiry() {
 	ix.nextExpiry.Store(min(ix.keyExpiry.earliest(), ix.fieldExpiry.earliest()))
 }

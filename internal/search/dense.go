@@ -5,19 +5,20 @@ import (
 	"slices"
 )
 
-// RankedBitset is a second form of a list that has many of the documents of a packed segment: a bit for each. Two such
-// lists are intersected 64 documents at a time, and the entry of a document is found by counting bits:
+// RankedBitset is a Bitset with a rank directory. A flushed segment stores one next to each dense posting list. Two
+// such lists are intersected 64 documents at a time, and a document's index in the list is found with a population
+// count:
 //
 //	docs    0 2 3 65 70 ..
-//	set     1011000..  0100001..
-//	before  0          3            documents in all words before this one
+//	bits    1011000..  0100001..
+//	ranks   0          3            number of set bits in all preceding words
 type RankedBitset struct {
 	Bitset
 	ranks []uint16
 }
 
-// denseDivisor is the share of a segment's documents, one of so many, from which on a list gets this form. That takes
-// no more memory than the list itself.
+// denseDivisor defines dense posting lists: those with more than 1/denseDivisor of a segment's documents. For these,
+// the bitset takes no more memory than the list itself.
 const denseDivisor = 16
 
 func newRankedBitset(docs []uint16, documents int) *RankedBitset {
@@ -27,7 +28,7 @@ func newRankedBitset(docs []uint16, documents int) *RankedBitset {
 	return d
 }
 
-// BuildRanks fills before.
+// BuildRanks computes the rank directory, unless it was already computed since the last Reset.
 func (d *RankedBitset) BuildRanks() {
 	d.ranks = slices.Grow(d.ranks[:0], len(d.Bitset))[:len(d.Bitset)]
 	n := 0
@@ -37,12 +38,12 @@ func (d *RankedBitset) BuildRanks() {
 	}
 }
 
-// Rank is that of a document, which the list must have.
+// Rank returns the number of documents in the set that are less than doc. The rank directory must have been built.
 func (d *RankedBitset) Rank(doc uint16) int {
 	return int(d.ranks[doc/64]) + bits.OnesCount64(d.Bitset[doc/64]&(1<<(doc%64)-1))
 }
 
-// countCommon is how many documents another set has, too. It may know of less documents.
+// countCommon returns the size of the intersection with other, which may be shorter.
 func (d *RankedBitset) countCommon(other Bitset) (n int) {
 	for i, w := range other[:min(len(other), len(d.Bitset))] {
 		n += bits.OnesCount64(w & d.Bitset[i])
@@ -50,7 +51,7 @@ func (d *RankedBitset) countCommon(other Bitset) (n int) {
 	return n
 }
 
-// buildBitsets gives all lists of a packed segment that have many of its documents their second form.
+// buildBitsets builds a RankedBitset for each dense posting list of a segment with the given number of documents.
 func (l *postingLists) buildBitsets(documents int) {
 	l.denseThreshold = documents / denseDivisor
 	for i := range l.docEnds.n {

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Doc values, as Lucene calls them, are the values of fields by document. With them a reply shows NUMERIC, TAG and
-// SORTABLE fields as they were in the search's snapshot, without reading keys. Most are there anyway: numbers in the
-// field's column, and sortable texts as sort keys. Only a value that these do not reproduce is stored once more, in a
-// dictionary-encoded column: the text of a TAG field, a sortable text with capitals, and Value.Source.
+// Doc values, as in Lucene, are field values stored by document. They let a reply show NUMERIC, TAG and SORTABLE fields
+// as of the search's snapshot, without reading keys. Most values are in the segment anyway: numbers in the field's
+// column, and sortable texts as sort keys. Only values that cannot be reproduced from those are stored separately, in a
+// dictionary-encoded column: the text of a TAG field, a sortable text with uppercase letters, and a SourceValue.
 
 // DocValues gives access to the doc values of one document. It keeps the document's segment in memory: see Detach.
 type DocValues struct {
@@ -18,22 +18,22 @@ type DocValues struct {
 	doc uint16
 }
 
-// DocValue is a field of a document as it was put.
+// DocValue is the value of one field of a document, as it was indexed.
 type DocValue struct {
 	Kind   DocValueKind
 	Number float64
-	Text   []byte // must not be changed
+	Text   []byte // must not be modified
 }
 
-// DocValueKind says which member of a DocValue is valid.
+// DocValueKind selects the valid field of a DocValue.
 type DocValueKind uint8
 
-// The kinds of doc values. Files contain these numbers.
+// The kinds of doc values. The numbers are part of the persisted format.
 const (
 	NoValue     DocValueKind = iota // the document lacks the field
-	NumberValue                     // Number is its only value
-	TextValue                       // Text is its only value
-	SourceValue                     // Text is its Value.Source
+	NumberValue                     // Number is the field's only value
+	TextValue                       // Text is the field's only value
+	SourceValue                     // Text is an opaque representation supplied by the caller of Put
 )
 
 // Get returns the value of a field for which schema.Field.HasDocValues is true.
@@ -52,8 +52,8 @@ func (d DocValues) Get(field int) DocValue {
 	return DocValue{}
 }
 
-// Number is a shortcut for Get of a NUMERIC field in which every document has one number, as is usual. If ok is
-// false, Get has to be asked.
+// Number is a fast path of Get for the common case of a NUMERIC field in which every document has exactly one number.
+// If ok is false, the caller must use Get.
 func (d DocValues) Number(field int) (f float64, ok bool) {
 	c := &d.seg.Columns[field]
 	if !c.OnePerDoc || int(d.doc) >= len(c.Numbers) || len(d.seg.stored[field].docs) > 0 {
@@ -102,14 +102,14 @@ func (c *FieldValues) Store(f *schema.Field, v *Value) {
 	}
 }
 
-// storedValues has an entry for some documents of a segment: a DocValueKind, then the text. In a packed segment equal
-// entries are stored once, so a field with few different values takes a few bits a document.
+// storedValues is a sparse, dictionary-encoded column. Each entry is a DocValueKind byte followed by the text. A
+// flushed segment stores equal entries once, so a low-cardinality field takes a few bits per document.
 type storedValues struct {
 	docs       []uint16   // ascending
-	ordinals   PackedInts // of the entry of each of docs
+	ordinals   PackedInts // ordinals[i] is the index of the entry of docs[i]
 	entries    []byte
-	ends       PackedInts // of each entry
-	sharesDocs bool       // docs is shared: see identityDocs
+	ends       PackedInts // end offset of each entry in entries
+	sharesDocs bool       // docs is a prefix of identityDocs
 }
 
 // get returns the entry of a document, or nil.
@@ -130,7 +130,7 @@ func (s *storedValues) at(i int) []byte {
 	return s.entries[from:to:to]
 }
 
-// add adds a document with an entry of its own, and returns the entry's ordinal.
+// add appends a document with a new entry and returns the entry's ordinal.
 func (s *storedValues) add(doc uint16, entry []byte) uint32 {
 	ordinal := uint32(s.ends.n)
 	s.entries = append(s.entries, entry...)
@@ -144,7 +144,7 @@ func (s *storedValues) addOrdinal(doc uint16, ordinal uint32) {
 	s.ordinals.add(ordinal)
 }
 
-// shareDocs frees docs if every document has an entry.
+// shareDocs replaces docs with the shared identityDocs if the document numbers have no gaps.
 func (s *storedValues) shareDocs() {
 	n := len(s.docs)
 	if slices.Equal(s.docs, identityDocs()[:n]) {
@@ -160,7 +160,7 @@ func (s *storedValues) bytes() int64 {
 	return size
 }
 
-// valid reports whether the arrays that a file has are consistent, in a segment of n documents.
+// valid reports whether decoded arrays are consistent for a segment of n documents.
 func (s *storedValues) valid(n int) bool {
 	if len(s.docs) != s.ordinals.n || !isAscending(s.docs, n) || !validEnds(s.ends, len(s.entries)) {
 		return false
@@ -173,7 +173,7 @@ func (s *storedValues) valid(n int) bool {
 	return true
 }
 
-// addStored gives the new segment the stored values of the live documents, each different entry once.
+// addStored copies the stored values of the live documents to the new segment and deduplicates their entries.
 func (p *merger) addStored() {
 	for field := range p.to.stored {
 		to, ordinals := &p.to.stored[field], map[string]uint32{}

@@ -13,62 +13,62 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// analyzedDoc is a document as an index will keep it. It is made before the index is locked, because to cut texts into
-// words takes as long as all that follows.
+// analyzedDoc is a document after analysis, ready to be added to the write buffer. Analysis runs before the index is
+// locked, because tokenizing takes as long as all the remaining work.
 type analyzedDoc struct {
 	Key         []byte
 	Fingerprint uint64
 	Score       float32
 	Length      uint32 // words, weighed by fields
 	fields      []fieldTokens
-	tokens      []token         // of one passage after the other
-	positions   []tokenPosition // likewise
+	tokens      []token         // the tokens of all fields, concatenated
+	positions   []tokenPosition // the token positions of all fields, concatenated
 	Values      []FieldValues   // by field, and the payload
-	shapeErr    *FieldError     // the document is there without the shape of this field
+	shapeErr    *FieldError     // set if a GEOSHAPE value is invalid; the document is indexed without it
 
 	Records int       // entries of lists and columns, but for those of words; the tags of a field are one
-	freqs   termFreqs // which the journal counts
+	freqs   termFreqs // filled by the write buffer
 
 	tokenizer  analysis.Tokenizer
-	dedup      hashTable // of the words behind the first dedupThreshold
-	textBuf    []byte    // the texts of words that do not stand in the document as they are
-	termBuf    []byte    // scratch: a stem or the like
-	tokenBytes int       // bytes of all words
+	dedup      hashTable // indexes the tokens after the first dedupThreshold
+	textBuf    []byte    // holds the tokens that are not substrings of the document, such as lowercased words
+	termBuf    []byte    // scratch space for a derived term
+	tokenBytes int       // total length of tokens
 }
 
-// fieldTokens is the words or the tags of a field.
+// fieldTokens describes the words or tags of one field of an analyzedDoc.
 type fieldTokens struct {
 	analyzerSettings
-	firstToken, firstPosition int // where they begin in the draft
+	firstToken, firstPosition int // start of the field in analyzedDoc.tokens and analyzedDoc.positions
 }
 
-// token is a word of a text, in the way of the index, or a tag.
+// token is a normalized word of a TEXT field, or a tag.
 type token struct {
-	text  []byte // it may lie in the document
+	text  []byte // may alias the document
 	hash  tokenHash
-	count uint32 // that it was met
-	form  uint32 // its number in the journal
+	count uint32 // number of occurrences
+	form  uint32 // ID of its surfaceForm in the write buffer
 }
 
-// dedupThreshold is from how many words on a draft looks whether it has a word already, which saves the journal its
-// time. In a short text few come again.
+// dedupThreshold is the number of tokens after which an analyzedDoc deduplicates further tokens, which saves lookups in
+// the write buffer. Short texts repeat too few words for that to pay off.
 const dedupThreshold = 1024
 
-// tokenPosition is a place where a word of the draft stands; 0 for tags.
+// tokenPosition is one occurrence of a token: its index in analyzedDoc.tokens, and its position, which is 0 for tags.
 type tokenPosition struct{ token, position uint32 }
 
-// FieldValues is what the document has in a field. See column.
+// FieldValues holds the columnar values of one field of a document. See Column for Numbers and Nodes.
 type FieldValues struct {
 	Numbers    []float64
 	Nodes      []uint32
 	SortKey    []byte
 	HasSortKey bool
-	stored     []byte // an entry of storedValues, or empty
+	stored     []byte // an entry for storedValues, or empty
 }
 
 var analyzedDocPool = sync.Pool{New: func() any { return &analyzedDoc{} }}
 
-const maxPooledPositions = 1 << 16 // places: a draft that had more is not used again
+const maxPooledPositions = 1 << 16 // an analyzedDoc with more positions does not return to the pool
 
 func (d *analyzedDoc) release() {
 	if len(d.positions) <= maxPooledPositions {
@@ -76,7 +76,7 @@ func (d *analyzedDoc) release() {
 	}
 }
 
-// baseSize is about how many bytes of a segment the draft will take, beside PositionBytes for each place of a name.
+// baseSize estimates the bytes that the document will take in a segment, not counting its term positions.
 func (d *analyzedDoc) baseSize() int {
 	n := len(d.Key) + d.tokenBytes + DocumentBytes
 	for i := range d.Values {
@@ -86,6 +86,7 @@ func (d *analyzedDoc) baseSize() int {
 	return n
 }
 
+// newAnalyzedDoc returns an empty analyzedDoc from the pool. The caller must release it.
 func newAnalyzedDoc(fields int) *analyzedDoc {
 	d := analyzedDocPool.Get().(*analyzedDoc)
 	d.Key, d.Length, d.Records, d.shapeErr = d.Key[:0], 0, 0, nil
@@ -104,7 +105,8 @@ func newAnalyzedDoc(fields int) *analyzedDoc {
 	return d
 }
 
-// prepare makes the draft of a document. The error is a *FieldError, or a *crash.Panic of the analysis.
+// prepare analyzes a document and adds its vectors to their graphs. The error is a *FieldError, or a *crash.Panic if
+// the analysis panicked.
 func (ix *Index) prepare(doc *Document) (*analyzedDoc, error) {
 	d := newAnalyzedDoc(len(ix.schema.Fields))
 	var err error
@@ -115,7 +117,7 @@ func (ix *Index) prepare(doc *Document) (*analyzedDoc, error) {
 		d.release()
 		return nil, err
 	}
-	for i, vf := range ix.vectors { // when nothing can go wrong any more
+	for i, vf := range ix.vectors { // last, because nothing can fail after this point
 		if vf != nil {
 			for _, t := range doc.Fields[i].Texts {
 				n, same := ix.reuseVector(doc.Key, i, t)
@@ -129,7 +131,7 @@ func (ix *Index) prepare(doc *Document) (*analyzedDoc, error) {
 	return d, nil
 }
 
-// Accepts reports whether Put would add a document, without adding it.
+// Accepts reports whether Put would add the document. It does not change the index.
 func (ix *Index) Accepts(doc *Document) bool {
 	d := newAnalyzedDoc(len(ix.schema.Fields))
 	err := ix.analyze(d, doc)
@@ -137,7 +139,7 @@ func (ix *Index) Accepts(doc *Document) bool {
 	return err == nil
 }
 
-// analyze fills a draft with everything but the vectors of a document. It does not change the contents of the index.
+// analyze fills d with all fields of doc except its vectors. It does not change the contents of the index.
 func (ix *Index) analyze(d *analyzedDoc, doc *Document) error {
 	d.Key, d.Score = append(d.Key, doc.Key...), float32(doc.Score)
 	position := uint32(0)
@@ -158,6 +160,7 @@ func (ix *Index) analyze(d *analyzedDoc, doc *Document) error {
 	return nil
 }
 
+// analyzeField analyzes field i of doc. position is the last token position used so far, and is advanced.
 func (ix *Index) analyzeField(d *analyzedDoc, doc *Document, i int, position *uint32) error {
 	f, v := &ix.schema.Fields[i], &doc.Fields[i]
 	if f.IndexMissing && !v.Present {
@@ -211,27 +214,27 @@ func (ix *Index) languageOf(doc *Document) string {
 	return ix.schema.Language
 }
 
-// copyText returns a copy of a text that is valid as long as the draft. It is quick if the text was written behind
-// made.
+// copyText returns a copy of text that stays valid until d is released. The copy is free if text was built in the spare
+// capacity of textBuf.
 func (d *analyzedDoc) copyText(text []byte) []byte {
 	d.textBuf = append(d.textBuf, text...)
 	return d.textBuf[len(d.textBuf)-len(text) : len(d.textBuf) : len(d.textBuf)]
 }
 
-// appendZero appends an empty element and returns it. To fill that in place is much quicker than to append a struct
-// that was just put together: the processor waits before it reads in one piece what it has written in several.
+// appendZero appends a zero element and returns a pointer to it. Filling the element in place is much faster than
+// appending a freshly built struct, which causes a store-forwarding stall.
 func appendZero[T any](s *[]T) *T {
 	var empty T
 	*s = append(*s, empty)
 	return &(*s)[len(*s)-1]
 }
 
-// beginField begins a passage.
+// beginField starts a new field for addToken.
 func (d *analyzedDoc) beginField(settings analyzerSettings) {
 	d.fields = append(d.fields, fieldTokens{settings, len(d.tokens), len(d.positions)})
 }
 
-// tokensOf returns the words of a passage, and positionsOf where they stand.
+// tokensOf returns the tokens of d.fields[field].
 func (d *analyzedDoc) tokensOf(field int) []token {
 	if field+1 < len(d.fields) {
 		return d.tokens[d.fields[field].firstToken:d.fields[field+1].firstToken]
@@ -239,6 +242,7 @@ func (d *analyzedDoc) tokensOf(field int) []token {
 	return d.tokens[d.fields[field].firstToken:]
 }
 
+// positionsOf returns the token occurrences of d.fields[field].
 func (d *analyzedDoc) positionsOf(field int) []tokenPosition {
 	if field+1 < len(d.fields) {
 		return d.positions[d.fields[field].firstPosition:d.fields[field+1].firstPosition]
@@ -246,7 +250,7 @@ func (d *analyzedDoc) positionsOf(field int) []tokenPosition {
 	return d.positions[d.fields[field].firstPosition:]
 }
 
-// addToken adds a word to the last passage. Its text must stay as it is.
+// addToken adds an occurrence of a token to the current field. text must not change until d is released.
 func (d *analyzedDoc) addToken(text []byte, hash tokenHash, position uint32) {
 	n := len(d.tokens)
 	if n >= dedupThreshold {
@@ -261,7 +265,7 @@ func (d *analyzedDoc) addToken(text []byte, hash tokenHash, position uint32) {
 	d.positions = append(d.positions, tokenPosition{uint32(n), position})
 }
 
-// dedupToken returns the number of a word in the last passage, or the one that it will get.
+// dedupToken returns the index of the token with hash h in the current field. For a new token it returns len(d.tokens).
 func (d *analyzedDoc) dedupToken(h tokenHash) int {
 	hash, first := h.tableHash(uint32(len(d.fields))), d.fields[len(d.fields)-1].firstToken
 	d.dedup.reserve(1)
@@ -272,9 +276,10 @@ func (d *analyzedDoc) dedupToken(h tokenHash) int {
 	return int(at.id) - 1
 }
 
-// maxTagBytes is how much of a tag counts, in bytes.
+// maxTagBytes is the length to which tags are truncated in fields with a separator.
 const maxTagBytes = 4096
 
+// addTags splits s at the field's separator and adds the tags. A NUL byte ends the value.
 func (d *analyzedDoc) addTags(f *schema.Field, s []byte) {
 	if end := bytes.IndexByte(s, 0); end >= 0 {
 		s = s[:end]
@@ -315,7 +320,7 @@ func (d *analyzedDoc) addNumbers(field int, v *Value) error {
 	return nil
 }
 
-// addGeoPoints adds places on the earth, "longitude,latitude" each. The comma may be a blank.
+// addGeoPoints adds the geohashes of points written as "longitude,latitude". A space may replace the comma.
 func (d *analyzedDoc) addGeoPoints(field int, v *Value) error {
 	c := &d.Values[field]
 	for _, t := range v.Texts {
@@ -337,7 +342,7 @@ func (d *analyzedDoc) addGeoPoints(field int, v *Value) error {
 	return nil
 }
 
-// addShape adds the shape of a field, which can have one only.
+// addShape adds the shape of a GEOSHAPE field. Only the field's first value is indexed.
 func (d *analyzedDoc) addShape(f *schema.Field, field int, v *Value) {
 	if f.NoIndex || len(v.Texts) == 0 {
 		return
@@ -349,6 +354,7 @@ func (d *analyzedDoc) addShape(f *schema.Field, field int, v *Value) {
 	}
 }
 
+// checkVectors returns an error if a vector of v has the wrong size for the field.
 func checkVectors(vf *VectorField, v *Value) error {
 	for _, t := range v.Texts {
 		if len(t) != vf.VectorBytes {

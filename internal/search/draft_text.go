@@ -12,29 +12,29 @@ const (
 	defaultMinStemLen     = 4
 	defaultMinPhoneticLen = 3
 	defaultMultiTextSlop  = 100
-	stemWeight            = 0.2 // of a stem beside its word
+	stemWeight            = 0.2 // weight of a stem relative to the word itself
 )
 
-// textField is what follows from the declaration of a TEXT field.
+// textField holds the indexing parameters that are derived from the declaration of a TEXT field.
 type textField struct {
-	mask                       FieldMask // its place among those of texts
-	exact, stem                term      // of a word; its synonyms and its sound are like the word itself
-	minStemLen, minPhoneticLen int       // bytes of a word
+	mask                       FieldMask // the field's bit
+	exact, stem                term      // synonym groups and phonetic codes are weighted like the exact word
+	minStemLen, minPhoneticLen int       // shortest word, in bytes, that gets a stem or a phonetic code
 }
 
-// term is how a word counts each time that it stands in a field, or its stem does.
+// termWeight describes what one occurrence of a word, or of its stem, contributes to a posting.
 type term struct {
 	weight uint32
-	infoID uint16 // of a document that has it once: a number of marking.singles
+	infoID uint16 // ID of the PostingInfo for a single occurrence; an index into PostingFormat.Singles
 }
 
-// PostingFormat is how the marks of an index come about.
+// PostingFormat holds the index-wide settings from which the PostingInfo of each posting is computed.
 type PostingFormat struct {
-	Singles       []PostingInfo // of documents that have a word once
+	Singles       []PostingInfo // the possible infos of a posting with a single occurrence
 	NoFrequencies bool
 }
 
-// addTextField declares field i, which has so many TEXT fields in front of it.
+// addTextField initializes field i of the schema, which is preceded by textIndex other TEXT fields.
 func (ix *Index) addTextField(i, textIndex int, singles *InfoTable) {
 	s, f := ix.schema, &ix.schema.Fields[i]
 	t := textField{mask: FieldBit(textIndex % MaxTextFields), minStemLen: math.MaxInt, minPhoneticLen: math.MaxInt}
@@ -64,17 +64,18 @@ func (ix *Index) addTextField(i, textIndex int, singles *InfoTable) {
 	ix.textFields[i] = t
 }
 
-// analyzerSettings says which names a word or a tag of a passage stands for.
+// analyzerSettings determines which terms a token is indexed under.
 type analyzerSettings struct {
-	kind int // of the names
+	kind int // term kind: segment.KindText, KindTag+field or KindMissing+field
 
-	// Of words:
+	// Set for TEXT fields only:
 	field    *textField
 	stemmer  *analysis.Stemmer
 	synonyms *schema.Synonyms
 }
 
-// analyzeText adds the words of the texts of field i, which stand behind a place, and moves that to the last one.
+// analyzeText tokenizes the texts of field i. Positions continue after *position, which is advanced to the last
+// position used.
 func (ix *Index) analyzeText(d *analyzedDoc, texts [][]byte, language string, i int, position *uint32) {
 	f := &ix.schema.Fields[i]
 	if f.NoIndex {
@@ -101,7 +102,7 @@ func (ix *Index) analyzeText(d *analyzedDoc, texts [][]byte, language string, i 
 	d.Length += uint32(len(d.positions)-from) * settings.field.exact.weight
 }
 
-// tokenize adds the words of the cutter's text.
+// tokenize adds the remaining tokens of d.tokenizer to d, skipping stop words.
 func (ix *Index) tokenize(d *analyzedDoc, position *uint32) {
 	c := &d.tokenizer
 	for next := c.Next(); next != nil; next = c.Next() {
@@ -120,8 +121,8 @@ func (ix *Index) tokenize(d *analyzedDoc, position *uint32) {
 	}
 }
 
-// eachDerivedTerm calls f with all else by which a word is found: its stem, the groups of its synonyms and its sound,
-// each with its sign in front. A form is valid during the call.
+// eachDerivedTerm calls f with each additional term under which a token is indexed: its stem, its synonym groups and
+// its phonetic code, each with its marker prefix. The term is valid only during the call.
 func (d *analyzedDoc) eachDerivedTerm(w *token, settings *analyzerSettings, f func(term []byte)) {
 	if len(w.text) >= settings.field.minStemLen {
 		var differs bool
@@ -142,8 +143,8 @@ func (d *analyzedDoc) eachDerivedTerm(w *token, settings *analyzerSettings, f fu
 	}
 }
 
-// warmStemCache has the stemmers meet the words of a long document before the index is locked. They remember words, and
-// take microseconds for one that they do not know.
+// warmStemCache stems the tokens of a long document before the index is locked. Stemmers cache their results, and a
+// cache miss takes microseconds.
 func (d *analyzedDoc) warmStemCache() {
 	if len(d.tokens) <= dedupThreshold {
 		return

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// explain says how a score came about, in RediSearch's words.
+// explain returns the EXPLAINSCORE tree of a document. All texts in this file are RediSearch's.
 func (s *scorer) explain(m *match, view *View, doc uint16) *Explanation {
 	score, length := float64(view.Score(doc)), view.Length(doc)
 	switch s.name {
@@ -39,7 +39,7 @@ func (s *scorer) explain(m *match, view *View, doc uint16) *Explanation {
 	return e
 }
 
-// size is about the memory that an explanation refers to.
+// size estimates the memory that the explanation refers to.
 func (e *Explanation) size() int {
 	size := len(e.Text) + int(BytesOf(e.Children))
 	for i := range e.Children {
@@ -48,7 +48,7 @@ func (e *Explanation) size() int {
 	return size
 }
 
-// newExplanation returns an explanation with a part, if there is one.
+// newExplanation returns an explanation with a formatted text and at most one child.
 func newExplanation(child *Explanation, format string, values ...any) *Explanation {
 	e := &Explanation{Text: fmt.Sprintf(format, values...)}
 	if child != nil {
@@ -57,7 +57,7 @@ func newExplanation(child *Explanation, format string, values ...any) *Explanati
 	return e
 }
 
-// explainSum explains the parts of a record, and their sum.
+// explainSum explains the score of a match as the weighted sum of its children, calling leaf for the leaves.
 func explainSum(m *match, sumOf string, score func(*match) float64, leaf func(*match) *Explanation) *Explanation {
 	if m.kind&matchAggregate == 0 {
 		return leaf(m)

@@ -7,18 +7,19 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// An index is derived data, so a panic while it is maintained must not end the process. What happens depends on what
-// the panic may have left half done:
+// Fault isolation. An index is derived data, so a panic during its maintenance must not end the process. The
+// consequence depends on which state the panic may have left inconsistent:
 //
-//   - The analysis of a document changes no shared state. Put returns the panic as the error of that document.
-//   - Anything else (an update under the lock, a merge, linking of vectors) fails the whole index. It drops its
-//     contents, ignores further documents, and answers searches with ErrFailed. The owner has to build a new one.
+//   - Analysis changes no shared state. Put returns the panic as the error of that document.
+//   - Any other panic (in an update under the lock, a merge or an HNSW insertion) fails the whole index. The index
+//     drops its contents and ignores further documents, and searches return ErrFailed. The owner must build a new
+//     index.
 
-// ErrFailed is the error of a search in an index that has failed. Clients get its text.
+// ErrFailed is returned by searches and updates of an index that has failed. Its text is sent to clients.
 var ErrFailed = errors.New("ERR The index has failed because of a defect of the server and must be rebuilt. " +
 	"See FT.INFO")
 
-// Failure returns the panic that has made the index fail, or nil.
+// Failure returns the panic that made the index fail, or nil.
 func (ix *Index) Failure() *crash.Panic { return ix.failure.Load() }
 
 // locked calls f with the lock held, and releases the lock even if f panics.
@@ -35,7 +36,8 @@ func (ix *Index) guard(f func()) {
 	}
 }
 
-// guardChunks is contain for an iterator, which ends early after a panic. A panic of the loop's body is passed on.
+// guardChunks is like guard for an iterator, which ends early after a panic. A panic in the body of the caller's loop
+// is propagated instead.
 func (ix *Index) guardChunks(chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		inBody := false
@@ -56,8 +58,8 @@ func (ix *Index) guardChunks(chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
 	}
 }
 
-// failOnPanic is deferred after the deferred release of the lock. It therefore runs with the lock still held, and no
-// other goroutine sees the state that a panic has left.
+// failOnPanic recovers from a panic and fails the index. Defer it after deferring the unlock: it then runs with the
+// lock still held, and no other goroutine sees the inconsistent state.
 func (ix *Index) failOnPanic() {
 	if reason := recover(); reason != nil {
 		ix.failLocked(crash.Recovered(reason))

@@ -9,9 +9,9 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Highlights returns where the words by which a hit was found stand in a text: that of one of its fields, in a
-// language. Of fields whose words the index does not know there are none. The search must have been one for
-// Options.Words.
+// Highlights returns the occurrences of terms in text, the value of a field in the given language, for highlighting and
+// snippets. It analyzes the text again. The result is nil unless the field is an indexed TEXT field and the index
+// supports highlighting.
 func (ix *Index) Highlights(h *Hit, field int, language string, text []byte) []highlight.Match {
 	f := &ix.schema.Fields[field]
 	if ix.schema.NoHighlight || f.Kind != schema.Text || f.NoIndex {
@@ -22,7 +22,7 @@ func (ix *Index) Highlights(h *Hit, field int, language string, text []byte) []h
 	position := uint32(0)
 	ix.analyzeText(d, [][]byte{text}, language, field, &position)
 	termAt := d.matchPositions(h.Terms, position)
-	// with INDEXEMPTY an empty text is a word, which the cutter does not return
+	// With INDEXEMPTY, an empty text is a term, but the tokenizer does not return it.
 	if len(text) == 0 && termAt[position] != 0 {
 		return []highlight.Match{{Position: int(position), Term: termAt[position]}}
 	}
@@ -51,8 +51,8 @@ func (ix *Index) Highlights(h *Hit, field int, language string, text []byte) []h
 	return found
 }
 
-// matchPositions returns for each place of a draft with one passage, up to the last one, the number of the first of
-// some words that stands there, from 1 on; or 0.
+// matchPositions maps each position of d, up to last, to the 1-based index of the first of terms that occurs there, or
+// to 0. d must contain exactly one field.
 func (d *analyzedDoc) matchPositions(terms []MatchedTerm, last uint32) []int {
 	numbers := make(map[string]int, len(terms))
 	for i, w := range slices.Backward(terms) {

@@ -12,43 +12,44 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// Index is what is known of some documents. All methods may be called at the same time.
+// Index is an inverted index over a set of documents: immutable segments plus one open segment with a write buffer. It
+// is safe for concurrent use.
 type Index struct {
 	schema       *schema.Schema
-	textFields   []textField // by field
+	textFields   []textField // by field number
 	format       PostingFormat
-	noStemFields FieldMask // fields in which words are found as they are only
+	noStemFields FieldMask // the NOSTEM fields
 	stopWords    map[string]bool
-	stopFilter   [16]uint64     // a bit for each of stopWords, where its digest says
-	vectors      []*VectorField // by field; nil for others
+	stopFilter   [16]uint64     // one-hash Bloom filter over stopWords
+	vectors      []*VectorField // by field number; nil for fields of other kinds
 	graphs       []*hnsw.Graph
 	operations   *OperationCounts // may be nil
 	synonyms     atomic.Pointer[schema.Synonyms]
 	synonymsHash atomic.Uint64
-	salt         atomic.Uint64 // of sums
-	hasChinese   atomic.Bool   // a document in that language was put
+	salt         atomic.Uint64 // SipHash key for document fingerprints
+	hasChinese   atomic.Bool   // set once a Chinese document was indexed
 
 	failure atomic.Pointer[crash.Panic] // see failure.go; set with the lock held
 
-	mu            sync.Mutex // of all that follows; a leaf, held for some microseconds
-	segments      []*Segment // in the order of their documents
+	mu            sync.Mutex // guards the fields below; a leaf lock, held for microseconds
+	segments      []*Segment // in document ID order; the last segment is the open segment
 	keys          keyTable
 	keyExpiry     expiryHeap   // when documents expire
-	fieldExpiry   expiryHeap   // when they lose a field
-	nextExpiry    atomic.Int64 // no document expires or loses a field before; read without the lock
+	fieldExpiry   expiryHeap   // when the next field of a document expires
+	nextExpiry    atomic.Int64 // earliest time in both heaps; read without the lock
 	nextID        uint64
 	idle          idleState
 	snapshots     snapshotTracker
 	restore       restoreState
-	mergeCheckDue bool // there may be something to pack
+	mergeCheckDue bool // a flush or merge may be due
 	merging       bool
-	mergesDone    sync.Cond // of mu: packing has ended
+	mergesDone    sync.Cond // uses mu; signaled when merging becomes false
 	closed        bool
 
 	accounting accounting
 }
 
-// New makes an empty index, which Close frees.
+// New returns an empty index for a schema. The caller must Close it.
 func New(s *schema.Schema) *Index {
 	ix := &Index{
 		schema: s, textFields: make([]textField, len(s.Fields)), vectors: make([]*VectorField, len(s.Fields)),
@@ -84,20 +85,24 @@ func New(s *schema.Schema) *Index {
 	return ix
 }
 
+// stopBit returns a token's bit in stopFilter.
 func (ix *Index) stopBit(h tokenHash) uint16 { return uint16(h.high % uint32(64*len(ix.stopFilter))) }
 
-// SetSynonyms says which words mean the same. Documents that the index has are found by that when they are put again.
+// SetSynonyms replaces the synonym groups. Documents that are already indexed are affected only when they are put
+// again.
 func (ix *Index) SetSynonyms(s schema.Synonyms) {
 	ix.synonyms.Store(&s)
 	ix.synonymsHash.Store(s.Fingerprint())
 }
 
-// Put adds a document, or replaces the one with its key. After an error, a *FieldError for a value such as a vector of
-// another length, the index has no document with that key; but if a shape is none, it has one without the shape. A
-// document that is there as it is stays as it is.
+// Put adds a document or replaces the document with the same key. If the indexed content is unchanged, Put only updates
+// the expiry times.
 //
-// A panic while the document is analyzed is returned as a *crash.Panic. If the index has failed, now or earlier, the
-// error is ErrFailed.
+// If a value is invalid, such as a vector of the wrong size, Put returns a *FieldError and deletes the previous
+// version. An invalid shape is an exception: Put returns the error, but indexes the document without the shape.
+//
+// A panic during analysis is returned as a *crash.Panic. If the index has failed, now or earlier, the error is
+// ErrFailed.
 func (ix *Index) Put(doc *Document) (err error) {
 	if ix.Failure() == nil {
 		ix.guard(func() { err = ix.put(doc) })
@@ -120,7 +125,7 @@ func (ix *Index) put(doc *Document) error {
 	}
 	defer d.release()
 	d.Fingerprint = fingerprint
-	if d.shapeErr != nil { // which has to be told each time
+	if d.shapeErr != nil { // never treat it as unchanged, so that every Put reports the error
 		d.Fingerprint = 0
 	}
 	ix.insert(doc, d)
@@ -130,7 +135,7 @@ func (ix *Index) put(doc *Document) error {
 	return nil
 }
 
-// insert adds an analyzed document to the last segment, in place of its previous version.
+// insert adds an analyzed document to the open segment and deletes its previous version.
 func (ix *Index) insert(doc *Document, d *analyzedDoc) {
 	ix.mu.Lock()
 	defer ix.unlock()
@@ -152,7 +157,8 @@ func (ix *Index) insert(doc *Document, d *analyzedDoc) {
 	ix.segmentChanged(s)
 }
 
-// register has a document that lives in a segment be found by its key, its vectors and its times. It needs the lock.
+// register records a live document in the key table, the vector owners and the expiry heaps. The caller must hold the
+// lock.
 func (ix *Index) register(id uint64, doc *Document, d *analyzedDoc) {
 	for i, vf := range ix.vectors {
 		for _, n := range d.Values[i].Nodes {
@@ -163,10 +169,11 @@ func (ix *Index) register(id uint64, doc *Document, d *analyzedDoc) {
 	ix.setExpiry(id, doc)
 }
 
-// Graphs are those of vectors that want to be linked: whoever has put a document sees to it.
+// Graphs returns the HNSW graphs of the vector fields. Put only queues new vectors; the caller must have them linked
+// into these graphs.
 func (ix *Index) Graphs() []*hnsw.Graph { return ix.graphs }
 
-// Delete removes the document with a key and says whether there was one.
+// Delete deletes the document with the given key and reports whether it existed.
 func (ix *Index) Delete(key []byte) bool {
 	ix.mu.Lock()
 	defer ix.unlock()
@@ -174,7 +181,8 @@ func (ix *Index) Delete(key []byte) bool {
 	return ix.deleteLocked(key)
 }
 
-// unlock ends a change. What is left to do because of it happens without the lock.
+// unlock releases the lock after a change. It then does the follow-up work that does not need the lock: deleting
+// unreferenced vectors and starting the merge goroutine.
 func (ix *Index) unlock() {
 	unused, startMerge := ix.pendingWork()
 	ix.report()
@@ -190,7 +198,8 @@ func (ix *Index) unlock() {
 	}
 }
 
-// pendingWork returns the vectors that can be deleted now, and whether the caller must start pack. It needs the lock.
+// pendingWork returns the vectors that can be deleted now, and reports whether the caller must start runMerges. The
+// caller must hold the lock.
 func (ix *Index) pendingWork() (unused []retiredVector, startMerge bool) {
 	defer ix.failOnPanic()
 	unused = ix.snapshots.takeUnreferenced()
@@ -205,10 +214,10 @@ func (ix *Index) pendingWork() (unused []retiredVector, startMerge bool) {
 	return unused, startMerge
 }
 
-// mergeCheckInterval is after how many deaths in a segment the index looks whether there is something to pack.
+// mergeCheckInterval is the number of deletions in a segment between two runs of the merge policy.
 const mergeCheckInterval = 64
 
-// deleteLocked has the document with a key die, if there is one.
+// deleteLocked sets the tombstone of the document with the given key and reports whether the document existed.
 func (ix *Index) deleteLocked(key []byte) bool {
 	id := ix.keys.remove(ix, key)
 	if id == 0 {
@@ -230,10 +239,11 @@ func (ix *Index) deleteLocked(key []byte) bool {
 	return true
 }
 
-// locate returns where a document is, or nil if it is no more. It may be dead.
+// locate returns the segment and document number for an ID. The document may be deleted. The segment is nil if a merge
+// has dropped the document.
 func (ix *Index) locate(id uint64) (*Segment, uint16) {
 	low, high := 0, len(ix.segments)
-	for low < high { // the first segment that begins behind the document
+	for low < high { // find the first segment that starts after id
 		if middle := (low + high) / 2; ix.segments[middle].Len() == 0 || ix.segments[middle].FirstID > id {
 			high = middle
 		} else {
@@ -249,8 +259,8 @@ func (ix *Index) locate(id uint64) (*Segment, uint16) {
 	return nil, 0
 }
 
-// IsLive says whether what a hit has found is still so: the document was neither changed in an indexed field nor
-// deleted.
+// IsLive reports whether the document version with the given ID is still current: the document was neither deleted nor
+// changed in an indexed field.
 func (ix *Index) IsLive(id uint64) bool {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -258,7 +268,7 @@ func (ix *Index) IsLive(id uint64) bool {
 	return s != nil && !s.IsDeleted(doc)
 }
 
-// Tags returns the values of a TAG field that documents have, in order.
+// Tags returns the distinct values of a TAG field in the live documents of a snapshot, sorted.
 func (sn *Snapshot) Tags(field int) [][]byte {
 	s := sn.Index.begin(&Options{Snapshot: sn})
 	defer s.close()
@@ -275,7 +285,7 @@ func (sn *Snapshot) Tags(field int) [][]byte {
 	return tags
 }
 
-// NumDocs is how many the index has.
+// NumDocs returns the number of live documents.
 func (ix *Index) NumDocs() (n int) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -285,7 +295,7 @@ func (ix *Index) NumDocs() (n int) {
 	return n
 }
 
-// Stats returns the figures for FT.INFO.
+// Stats returns the statistics for FT.INFO.
 func (ix *Index) Stats() Stats {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -308,7 +318,7 @@ func (ix *Index) Stats() Stats {
 	return stats
 }
 
-// idleState is since when no document has come.
+// idleState records since when nextID has not changed.
 type idleState struct {
 	nextID uint64
 	since  time.Time
@@ -316,13 +326,13 @@ type idleState struct {
 
 const (
 	idleDelay        = 500 * time.Millisecond
-	largeBufferBytes = 1 << 20 // bytes
-	largeBufferDocs  = 1 << 11 // documents
+	largeBufferBytes = 1 << 20 // Maintain flushes an idle write buffer of this size
+	largeBufferDocs  = 1 << 11 // or with this many documents
 )
 
-// Maintain has a large open segment packed if no document has come for a while, so that it takes less memory and is
-// searched more quickly. It also releases memory of deleted documents that no further change would release. It is to
-// be called a few times a second.
+// Maintain does periodic housekeeping and should be called a few times per second. It flushes a large write buffer that
+// has been idle for a while, which saves memory and speeds up searches. It also releases the memory of deleted
+// documents that no further write would release.
 func (ix *Index) Maintain(now time.Time) {
 	for _, vf := range ix.vectors {
 		if vf != nil && ix.Failure() == nil {
@@ -335,7 +345,7 @@ func (ix *Index) Maintain(now time.Time) {
 	if ix.idle.nextID != ix.nextID {
 		ix.idle = idleState{ix.nextID, now}
 	}
-	ix.updateAllUsage() // the limit may have changed, and searches add to the memory of a write buffer
+	ix.updateAllUsage() // the limit may have changed, and searches grow the write buffer's cache
 	s := ix.openSegment()
 	large := s.Len() >= largeBufferDocs || s.buffer.bytes()+s.buffer.tokens.bytes() >= largeBufferBytes
 	idle := now.Sub(ix.idle.since) >= idleDelay
@@ -345,7 +355,8 @@ func (ix *Index) Maintain(now time.Time) {
 	}
 }
 
-// Close frees the index's memory. Documents must not be put or deleted any more; searches that still run find less.
+// Close frees the index's memory. No documents may be put or deleted afterwards. Searches that are still running may
+// return incomplete results.
 func (ix *Index) Close() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()

@@ -2,25 +2,27 @@ package search
 
 import "encoding/binary"
 
-// Occurrence is a place in which a document has a name.
+// Occurrence is one occurrence of a term in a document.
 type Occurrence struct {
 	Position uint32
 	Doc      uint16
-	InfoID   uint16 // of the document, if the name is there this once: a number of marking.singles
+	InfoID   uint16 // the posting's info if this is the only occurrence; an index into PostingFormat.Singles
 }
 
-// PostingsWriter is a list that grows, or lists that lie behind each other.
+// PostingsWriter encodes occurrences as postings. It holds one growing posting list, or several concatenated lists.
 type PostingsWriter struct {
 	docs      []uint16
 	infoIDs   []uint32
 	positions []byte
 }
 
+// Bytes returns the memory of the writer.
 func (w *PostingsWriter) Bytes() int64 {
 	return BytesOf(w.docs) + BytesOf(w.infoIDs) + BytesOf(w.positions)
 }
 
-// Add adds the documents of some occurrences of a name, which are in order. known begins with how.singles.
+// Add appends one posting for each document in all, the occurrences of a term sorted by document and position. hasInfos
+// must be true exactly for terms of KindText. table must start with format.Singles.
 func (w *PostingsWriter) Add(all []Occurrence, hasInfos bool, format *PostingFormat, table *InfoTable) {
 	docs, ids, positions := w.docs, w.infoIDs, w.positions
 	hasPositions := hasInfos && format.Singles[0].NumPositions > 0
@@ -43,7 +45,7 @@ func (w *PostingsWriter) Add(all []Occurrence, hasInfos bool, format *PostingFor
 	w.docs, w.infoIDs, w.positions = docs, ids, positions
 }
 
-// combine returns the number of the mark of a document with several occurrences.
+// combine returns the ID of the PostingInfo for several occurrences in one document.
 func (format *PostingFormat) combine(all []Occurrence, table *InfoTable) uint32 {
 	var m PostingInfo
 	for _, o := range all {
@@ -66,7 +68,7 @@ func (p *merger) invert(format *PostingFormat) {
 	positions := from.buffer.positionsByTerm()
 	order, next, total := from.Terms.SortedOrdinals(), make([]uint32, len(positions)), uint32(0)
 	for _, n := range order {
-		next[n], total = total, total+positions[n] // those of dead documents will be missing
+		next[n], total = total, total+positions[n] // an upper bound: deleted documents are skipped
 	}
 	all := make([]Occurrence, total)
 	p.sortOccurrences(all, next)
@@ -83,8 +85,8 @@ func (p *merger) invert(format *PostingFormat) {
 	p.packInfoIDs()
 }
 
-// eachRun calls f with the spellings of the tokens of the documents that live, some at a time, and with the occurrence
-// of the first one.
+// eachRun calls f for consecutive batches of the tokens of live documents. f receives the surface form IDs of the batch
+// and the document and position of its first token.
 func (p *merger) eachRun(f func(forms []uint32, first Occurrence)) {
 	runs, all := p.from[0].buffer.tokens.runs, p.from[0].buffer.tokens.formIDs()
 	for i, r := range runs {
@@ -96,19 +98,20 @@ func (p *merger) eachRun(f func(forms []uint32, first Occurrence)) {
 			to := min(end, (at/blockTokens+1)*blockTokens)
 			f(all[at:to], Occurrence{Position: r.positionOf(at), Doc: uint16(doc)})
 			at = to
-			YieldAt(int(at) - 1) // at the end of each block
+			YieldAt(int(at) - 1) // yields at the end of each block
 		}
 	}
 }
 
-// sortOccurrences puts each occurrence into all, where next says that those of its name go on.
+// sortOccurrences is the distribution pass of the counting sort. It writes each occurrence of a term to all[next[term]]
+// and increments next[term].
 func (p *merger) sortOccurrences(all []Occurrence, next []uint32) {
 	b := p.from[0].buffer
 	type target struct {
 		name, stem     uint32
 		mark, stemMark uint16
 	}
-	targets := make([]target, len(b.forms)) // smaller than these, for the cache
+	targets := make([]target, len(b.forms)) // a compact copy of b.forms, for cache locality
 	for n := range targets {
 		form := &b.forms[n]
 		targets[n] = target{form.term, form.stem, b.infoIDOf(form, form.term), b.infoIDOf(form, form.stem)}

@@ -2,14 +2,15 @@ package search
 
 import "math"
 
-// ShardCorrections is what an index with a part of all documents says of a word: the results of Correct.
+// ShardCorrections is the result of Spellcheck on one shard of a cluster.
 type ShardCorrections struct {
-	Documents   int // that the index has
+	Documents   int // number of live documents in the shard's index
 	Corrections []Correction
 	Known       bool
 }
 
-// MergeCorrections returns what Correct would say if one index had the documents of all.
+// MergeCorrections combines the results of all shards into the result that Spellcheck would return for a single index
+// with all their documents.
 func MergeCorrections(shards []ShardCorrections) (found []Correction, known bool) {
 	documents, docFreqs, at := 0, []float64(nil), map[string]int{}
 	for _, shard := range shards {

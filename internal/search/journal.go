@@ -9,67 +9,68 @@ import (
 	"vermilion/internal/base/prefetch"
 )
 
-// A segment that is not packed yet has no lists: to add to the lists of all words of a document would miss the cache
-// several times for each word. It has a journal, into which the words and tags of documents are written as they come,
-// a token for each. A token is the number of the one before it with the same spelling, or 0 for a new spelling:
+// The write buffer (memtable). The open segment has no posting lists, because appending to the list of every term of a
+// document would cause several cache misses per term. Instead, tokens are appended to a log in arrival order. Each log
+// entry holds the number of the previous token with the same surface form, or 0, so the tokens of a surface form make
+// up a linked list, its chain:
 //
-//	number     1    2      3    4    5    6    7
-//	spelling   red  foxes  old  fox  red  fox  red         newest of red: 7
-//	token      0    0      0    0    1    4    5
-//	runs       document 0  document 1     document 2
+//	token number   1    2      3    4    5    6    7
+//	surface form   red  foxes  old  fox  red  fox  red         head of red's chain: 7
+//	log entry      0    0      0    0    1    4    5
+//	runs           document 0  document 1     document 2
 //
-// The names by which a spelling is found, such as foxes and +fox, are worked out once in a segment. A search follows
-// the links for the names that it wants, and leaves the lists for the next search, which adds only what is new. Packing
-// makes all lists at once (invert.go).
+// The terms of a surface form, such as foxes and +fox, are computed once per segment. A search follows the chains of
+// the terms that it needs and caches the resulting posting lists, so the next search reads only the new tokens. A flush
+// builds all posting lists at once (see flush.go).
 
-// writeBuffer is what the documents of a segment have, in the order in which they came.
+// writeBuffer holds the tokens of an open segment in arrival order.
 type writeBuffer struct {
-	// These are guarded by the index's lock, until the segment is full.
+	// These fields are guarded by the index lock until the segment is sealed, and are read-only afterwards.
 	tokens      tokenLog
 	settings    []analyzerSettings
 	settingsIDs map[analyzerSettings]uint32
 	forms       []surfaceForm
-	formTable   hashTable           // of spellings
-	extraTerms  map[uint32][]uint32 // by spelling: the names of its synonyms and of its sound
-	lastUses    []termUseRef        // by name
+	formTable   hashTable           // indexes forms
+	extraTerms  map[uint32][]uint32 // by form ID: the ordinals of its synonym and phonetic terms
+	lastUses    []termUseRef        // by term ordinal: the head of the term's list in uses
 	termTable   hashTable
 	uses        []termUse
-	positions   int // of all names together
+	positions   int // total number of term occurrences
 
-	mu         sync.Mutex                 // of what follows; searches take it, without the index's lock
-	cache      map[uint32]*cachedPostings // by name
-	infoTable  InfoTable                  // of these lists
+	mu         sync.Mutex                 // guards the fields below; searches acquire it without the index lock
+	cache      map[uint32]*cachedPostings // by term ordinal
+	infoTable  InfoTable                  // for the lists in cache
 	cacheBytes atomic.Int64
 }
 
-// surfaceForm is a word or a tag as documents have it, with a wording.
+// surfaceForm is a distinct token together with the analyzerSettings that apply to it.
 type surfaceForm struct {
-	hashLow    [2]uint32 // the lower part, in halves that need no padding; formTable has the upper one
+	hashLow    [2]uint32 // tokenHash.low, split to avoid padding; formTable holds tokenHash.high
 	settingsID uint32
-	lastToken  uint32 // the number of its last token
-	count      uint32 // how many it has
-	term, stem uint32 // of the segment; stem may be noTerm
+	lastToken  uint32 // head of the form's chain in the token log
+	count      uint32 // number of tokens
+	term, stem uint32 // term ordinals; stem may be noTerm
 }
 
 const noTerm = ^uint32(0)
 
 func splitUint64(n uint64) [2]uint32 { return [2]uint32{uint32(n), uint32(n >> 32)} }
 
-// termUse says that a spelling has a name which others had before.
+// termUse is a node of the linked list of the surface forms that map to one term.
 type termUse struct {
 	form uint32
 	prev termUseRef
 }
 
-// termUseRef is the number of a use; or with firstUse that of the first spelling with a name, which is mostly the only
-// one.
+// termUseRef is an index into writeBuffer.uses. If the firstUse bit is set, it is instead the ID of the term's first
+// surface form, which ends the list. Most terms have only that form and need no termUse.
 type termUseRef uint32
 
 const firstUse termUseRef = 1 << 31
 
-const prefetchBatch = 64 // cache lines at a time
+const prefetchBatch = 64 // tokens whose cache lines are prefetched together
 
-// addField writes a passage of a draft into the journal, and notes in the draft how often its names are there.
+// addField appends the tokens of d.fields[field] to the write buffer and counts their term frequencies in d.freqs.
 func (s *Segment) addField(doc uint16, d *analyzedDoc, field int) {
 	b, p := s.buffer, &d.fields[field]
 	settingsID := b.internSettings(p.analyzerSettings)
@@ -84,7 +85,7 @@ func (s *Segment) addField(doc uint16, d *analyzedDoc, field int) {
 	}
 }
 
-// internSettings returns the number of a wording, which may be new.
+// internSettings returns the ID of the settings, adding them if they are new.
 func (b *writeBuffer) internSettings(w analyzerSettings) uint32 {
 	n, ok := b.settingsIDs[w]
 	if !ok {
@@ -97,8 +98,8 @@ func (b *writeBuffer) internSettings(w analyzerSettings) uint32 {
 	return n
 }
 
-// resolveForms gives words of a draft their spellings, which may be new. Each step is taken for all words before the
-// next one, so that their waits for memory overlap.
+// resolveForms sets the surface form ID of each token, adding new forms as needed. It makes three passes over the
+// tokens, so that their cache misses overlap.
 func (s *Segment) resolveForms(d *analyzedDoc, tokens []token, settingsID uint32) {
 	b := s.buffer
 	b.formTable.reserve(len(tokens))
@@ -135,7 +136,7 @@ func (s *Segment) resolveForms(d *analyzedDoc, tokens []token, settingsID uint32
 	}
 }
 
-// addForm adds a new spelling, with all names by which it is found.
+// addForm adds a new surface form and links it to all of its terms.
 func (s *Segment) addForm(d *analyzedDoc, w *token, settingsID uint32) {
 	b := s.buffer
 	n, settings := uint32(len(b.forms)), &b.settings[settingsID]
@@ -157,7 +158,8 @@ func (s *Segment) addForm(d *analyzedDoc, w *token, settingsID uint32) {
 	})
 }
 
-// linkTerm notes that a spelling has a name, which may be new, and returns the name's number.
+// linkTerm records that a surface form maps to a term, adds the term to the dictionary if it is new, and returns its
+// ordinal.
 func (s *Segment) linkTerm(form uint32, kind int, text []byte, hash tokenHash) uint32 {
 	b := s.buffer
 	b.termTable.reserve(1)
@@ -177,7 +179,8 @@ func (s *Segment) linkTerm(form uint32, kind int, text []byte, hash tokenHash) u
 	return slot.id - 1
 }
 
-// findTerm returns the number of a name among those that a view of the segment has, or -1. It needs the index's lock.
+// findTerm returns the ordinal of a term in dict, a snapshot of the segment's term dictionary, or -1. The caller must
+// hold the index lock.
 func (b *writeBuffer) findTerm(dict *TermDict, term []byte) int {
 	if b.termTable.len == 0 {
 		return -1
@@ -187,7 +190,8 @@ func (b *writeBuffer) findTerm(dict *TermDict, term []byte) int {
 	return int(b.termTable.lookup(hashToken(text).tableHash(uint32(kind)), equal).id) - 1
 }
 
-// countTerms counts the places of the names of some words. Those of texts are added to a document's frequencies.
+// countTerms adds the term occurrences of tokens to b.positions. For a TEXT field it also adds their weighted
+// frequencies to freqs.
 func (b *writeBuffer) countTerms(freqs *termFreqs, tokens []token, settings *analyzerSettings) {
 	if settings.kind != KindText {
 		for i := range tokens {
@@ -196,7 +200,7 @@ func (b *writeBuffer) countTerms(freqs *termFreqs, tokens []token, settings *ana
 		return
 	}
 	exact, stem := settings.field.exact.weight, settings.field.stem.weight
-	freqs.reserve(8 * len(tokens)) // more than is needed, so that few names meet in a slot
+	freqs.reserve(8 * len(tokens)) // more than needed, to keep collisions rare
 	for i := range tokens {
 		count, form, terms := tokens[i].count, &b.forms[tokens[i].form], 1
 		freqs.add(form.term, count*exact)
@@ -216,7 +220,7 @@ func (b *writeBuffer) countTerms(freqs *termFreqs, tokens []token, settings *ana
 	}
 }
 
-// positionsByTerm returns how many places each name has in all documents.
+// positionsByTerm returns the number of occurrences of each term, by ordinal.
 func (b *writeBuffer) positionsByTerm() []uint32 {
 	positions := make([]uint32, len(b.lastUses))
 	for n := range b.forms {
@@ -234,7 +238,7 @@ func (b *writeBuffer) positionsByTerm() []uint32 {
 	return positions
 }
 
-// infoIDOf is that of a document which has a name once, by a spelling.
+// infoIDOf returns the PostingInfo ID for a single occurrence of a term through the given surface form.
 func (b *writeBuffer) infoIDOf(form *surfaceForm, term uint32) uint16 {
 	switch field := b.settings[form.settingsID].field; {
 	case field == nil:
@@ -246,19 +250,19 @@ func (b *writeBuffer) infoIDOf(form *surfaceForm, term uint32) uint16 {
 	}
 }
 
-// cachedPostings is a list that was made of the journal.
+// cachedPostings is a posting list that searches have built from the token log.
 type cachedPostings struct {
 	PostingsWriter
-	lastToken   uint32 // the number of its last token
-	occurrences int    // occurrences
+	lastToken   uint32 // the last token that the list includes
+	occurrences int    // number of occurrences that the list includes
 }
 
-// termChains is where the tokens of a name are at one moment.
+// termChains is a snapshot of the token chains of one term.
 type termChains struct {
 	tokenLog
 	term      uint32
 	positions int
-	heads     []chainHead // of each spelling with that name
+	heads     []chainHead // one for each surface form of the term
 }
 
 type chainHead struct {
@@ -266,7 +270,7 @@ type chainHead struct {
 	infoID uint16
 }
 
-// loadChains needs the index's lock. It keeps the memory that t has.
+// loadChains fills t with the current chains of a term, reusing t's memory. The caller must hold the index lock.
 func (b *writeBuffer) loadChains(t *termChains, term int) {
 	t.tokenLog, t.term, t.positions, t.heads = b.tokens, uint32(term), 0, t.heads[:0]
 	add := func(form uint32) {
@@ -280,7 +284,8 @@ func (b *writeBuffer) loadChains(t *termChains, term int) {
 	add(uint32(u &^ firstUse))
 }
 
-// unread is how many tokens list will have to read, or to wait for.
+// unread returns the number of tokens that postings would have to read. If another search is extending the cache, it
+// returns the length of the whole log as an estimate of the wait.
 func (b *writeBuffer) unread(t *termChains) int {
 	if !b.mu.TryLock() {
 		return t.len()
@@ -292,8 +297,8 @@ func (b *writeBuffer) unread(t *termChains) int {
 	return t.positions
 }
 
-// postings returns the list of a trail, and the marks that it may have. It may have documents that came later.
-// hasMarks: the name is that of a word.
+// postings returns the posting list for t and the PostingInfo table that the list refers to. The list may include
+// documents that were added after t was loaded. hasInfos must be true exactly for terms of segment.KindText.
 func (b *writeBuffer) postings(t *termChains, format *PostingFormat, hasInfos bool) (PostingList, []PostingInfo) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -319,15 +324,16 @@ func (b *writeBuffer) postings(t *termChains, format *PostingFormat, hasInfos bo
 	return list, b.infoTable.Infos
 }
 
-const cachedPostingsOverhead = 120 // of an empty one, with its place in the map
+const cachedPostingsOverhead = 120 // bytes of an empty cachedPostings, including its map entry
 
-// occurrencesAfter returns the n occurrences that the trail has behind a token, in order, and moves lastToken to the
-// last one.
+// occurrencesAfter returns the n occurrences after token *lastToken, sorted, and advances *lastToken to the last of
+// them.
 func (t *termChains) occurrencesAfter(lastToken *uint32, n int) []Occurrence {
 	all := make([]Occurrence, 0, n)
 	for _, head := range t.heads {
 		for i := head.token; i > *lastToken; i = t.prev(i) {
-			all = append(all, Occurrence{Position: i, InfoID: head.infoID}) // the token stands for its place at first
+			// Position holds the token number until the last loop below.
+			all = append(all, Occurrence{Position: i, InfoID: head.infoID})
 		}
 	}
 	slices.Reverse(all)
@@ -343,7 +349,7 @@ func (t *termChains) occurrencesAfter(lastToken *uint32, n int) []Occurrence {
 	return all
 }
 
-// reserveLike gives an empty journal room for a little more than another one has.
+// reserveLike sizes an empty write buffer for slightly more than the contents of other.
 func (b *writeBuffer) reserveLike(other *writeBuffer) {
 	b.forms = make([]surfaceForm, 0, withHeadroom(len(other.forms)))
 	b.lastUses = make([]termUseRef, 0, withHeadroom(len(other.lastUses)))
@@ -354,7 +360,7 @@ func (b *writeBuffer) reserveLike(other *writeBuffer) {
 
 func withHeadroom(n int) int { return n + n/16 }
 
-// bytes is the journal's memory without that of its tokens.
+// bytes returns the memory of the write buffer, excluding the token log.
 func (b *writeBuffer) bytes() int64 {
 	return BytesOf(b.forms) + BytesOf(b.formTable.slots) + BytesOf(b.lastUses) + BytesOf(b.termTable.slots) +
 		BytesOf(b.uses) + b.cacheBytes.Load()

@@ -8,30 +8,31 @@ import (
 	"vermilion/internal/base/prefetch"
 )
 
-// keyTable are the numbers of the living documents, by their keys, which lie in the segments. It is a hash table of
-// about 11 bytes a document that grows one small page at a time, so that nobody waits for it:
+// keyTable maps the keys of live documents to their IDs. The keys themselves are stored only in the segments, so the
+// table takes about 11 bytes per document. It uses extendible hashing (Fagin et al., 1979), which grows one small page
+// at a time and never pauses for a full rehash:
 //
-//	first bits of the hash   00   01   10   11
-//	pages                    [ a     ] [ b ] [ c ]      a is split when it is full
+//	leading hash bits   00   01   10   11
+//	pages               [ a     ] [ b ] [ c ]      a is split when it is full
 //
-// A slot has the last 16 bits of the hash, the tag, and 48 bits of a number: enough for 100,000 writes a second during
-// 89 years. The tag says where in a page the search for a key begins.
+// Each page uses linear probing. A slot holds a tag, the low 16 bits of the hash, and a 48-bit document ID, which is
+// enough for 100,000 writes per second for 89 years. The tag determines where probing starts.
 type keyTable struct {
-	pages []*keyPage // 1<<depth of them
+	pages []*keyPage // the directory, with 1<<depth entries
 	depth uint8
-	slots int // of all pages
+	slots int // total over all pages
 }
 
-// keyPage has the keys whose hashes begin with the same depth bits.
+// keyPage holds the keys whose hashes share their leading depth bits.
 type keyPage struct {
-	slots []uint64 // 0: empty
+	slots []uint64 // 0 is an empty slot
 	len   int
 	depth uint8
 }
 
 const (
 	idBits      = 48
-	maxPageKeys = 512 // of a page; to split it they have to be read
+	maxPageKeys = 512 // bounds the pause of a split, which reads all keys of the page
 )
 
 var keySeed = maphash.MakeSeed()
@@ -42,7 +43,7 @@ func idOf(slot uint64) uint64 { return slot & (1<<idBits - 1) }
 
 func (k *keyTable) page(hash uint64) *keyPage { return k.pages[hash>>(64-k.depth)] }
 
-// home is where the search for what a slot has begins.
+// home returns the index at which probing for a slot value starts.
 func (p *keyPage) home(slot uint64) int {
 	return int(slot >> idBits * uint64(len(p.slots)) >> (64 - idBits))
 }
@@ -55,7 +56,7 @@ func (p *keyPage) next(at int) int {
 	return at
 }
 
-// lookup returns where a key is, or a nil page.
+// lookup returns the page and slot index of a key. The page is nil if the key is absent.
 func (k *keyTable) lookup(ix *Index, key []byte) (p *keyPage, at int) {
 	if k.pages == nil {
 		return nil, 0
@@ -72,7 +73,7 @@ func (k *keyTable) lookup(ix *Index, key []byte) (p *keyPage, at int) {
 	return nil, 0
 }
 
-// find returns the document with a key, or 0.
+// find returns the document ID for a key, or 0.
 func (k *keyTable) find(ix *Index, key []byte) uint64 {
 	if p, at := k.lookup(ix, key); p != nil {
 		return idOf(p.slots[at])
@@ -80,7 +81,7 @@ func (k *keyTable) find(ix *Index, key []byte) uint64 {
 	return 0
 }
 
-// remove is find that removes the key.
+// remove removes a key and returns its document ID, or 0 if the key is absent.
 func (k *keyTable) remove(ix *Index, key []byte) uint64 {
 	p, hole := k.lookup(ix, key)
 	if p == nil {
@@ -88,7 +89,7 @@ func (k *keyTable) remove(ix *Index, key []byte) uint64 {
 	}
 	id := idOf(p.slots[hole])
 	distance := func(at, from int) int { return (at - from + len(p.slots)) % len(p.slots) }
-	for at := p.next(hole); p.slots[at] != 0; at = p.next(at) { // no empty slot may lie between a key and its home
+	for at := p.next(hole); p.slots[at] != 0; at = p.next(at) { // backward-shift deletion
 		if distance(at, p.home(p.slots[at])) >= distance(at, hole) {
 			p.slots[hole], hole = p.slots[at], at
 		}
@@ -104,7 +105,7 @@ func (k *keyTable) remove(ix *Index, key []byte) uint64 {
 	return id
 }
 
-// merge reverses split for the page of a hash, as long as it and its other half have few keys together.
+// merge merges p, the page for hash, with its buddy page, and repeats this while the two hold few keys.
 func (k *keyTable) merge(p *keyPage, hash uint64) {
 	for p.depth > 0 {
 		n := uint64(1) << (k.depth - p.depth)
@@ -125,7 +126,7 @@ func (k *keyTable) merge(p *keyPage, hash uint64) {
 	}
 }
 
-// halve makes the directory half as long if no page needs all of its bits.
+// halve halves the directory if no page uses the full depth.
 func (k *keyTable) halve() {
 	if slices.ContainsFunc(k.pages, func(p *keyPage) bool { return p.depth == k.depth }) {
 		return
@@ -139,7 +140,7 @@ func (k *keyTable) halve() {
 
 const minPageSlots = 8
 
-// put adds a key that is not there. Its document must be in a segment.
+// put adds a key that is not in the table. The key's document must already be in a segment.
 func (k *keyTable) put(ix *Index, key []byte, id uint64) {
 	if k.pages == nil {
 		k.pages = []*keyPage{{}}
@@ -164,7 +165,7 @@ func (p *keyPage) put(slot uint64) {
 	p.len++
 }
 
-// rehash gives a page new memory, of which a third stays empty, with those n of some slots that are not empty.
+// rehash rebuilds p from the n non-empty values in slots, with a load factor of at most two thirds.
 func (k *keyTable) rehash(p *keyPage, slots []uint64, n int) {
 	fresh := slices.Grow([]uint64(nil), minPageSlots+n+n/2)
 	k.slots += cap(fresh) - len(p.slots)
@@ -176,7 +177,7 @@ func (k *keyTable) rehash(p *keyPage, slots []uint64, n int) {
 	}
 }
 
-// split divides the page of a hash by the next bit of the hashes.
+// split splits p, the page for hash, by the next hash bit.
 func (k *keyTable) split(ix *Index, p *keyPage, hash uint64) {
 	if p.depth == k.depth {
 		doubled := make([]*keyPage, 2*len(k.pages))
@@ -196,7 +197,7 @@ func (k *keyTable) split(ix *Index, p *keyPage, hash uint64) {
 	}
 }
 
-// partition returns the slots of a page by the last of the depth bits of their hashes.
+// partition divides the page's slots by the last of the leading depth bits of their keys' hashes.
 func (p *keyPage) partition(ix *Index) (halves [2][]uint64) {
 	type entry struct {
 		slot         uint64

@@ -7,24 +7,26 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// A single step of a search can be long or large: a phrase may repeat a word that a document has a million times. So
-// the estimates of cost.go also tell a search when to look at its deadline, and what grows with the query is charged to
-// Options.Budget. A search that exceeds a limit stops: its parts give up, and what they return then is ignored.
+// Resource limits. A single step of a search can take much time or memory: for example, a phrase may repeat a word that
+// occurs a million times in one document. The estimates of cost.go therefore also schedule the deadline checks, and
+// memory that grows with the query is charged to Options.Budget. A search that exceeds a limit stops: its operators
+// return early, and their results are ignored.
 
 const (
-	checkInterval = 200 * time.Microsecond // of estimated work between two looks at the clock
-	costStep      = costScore              // a step of package budget
+	checkInterval = 200 * time.Microsecond // estimated work between two reads of the clock
+	costStep      = costScore              // cost of one step as defined by package budget
 
-	// matchCostCovers is how many places or parts the price costMatch covers. Usual documents and queries have fewer.
+	// matchCostCovers is the number of positions or operators that costMatch already includes. Typical documents and
+	// queries have fewer.
 	matchCostCovers = 256
 
-	// A query may read basePositions positions in one document, and positionsPerOccurrence more for each occurrence of
-	// the most frequent of its words. They are read and sorted without a look at the deadline.
+	// A query may read basePositions positions in one document, plus positionsPerOccurrence for each occurrence of its
+	// most frequent term. The positions are read and sorted without a deadline check.
 	basePositions          = 1 << 22
 	positionsPerOccurrence = 16
 )
 
-// checkLimits stops the search if it has done too much work or its deadline has passed.
+// checkLimits stops the search if it has exceeded maxWork or its deadline.
 func (s *searcher) checkLimits() {
 	s.checkAt = s.spent + checkInterval
 	switch {
@@ -35,7 +37,7 @@ func (s *searcher) checkLimits() {
 	}
 }
 
-// stop ends the search in the middle of a step, with an error or just as late.
+// stop aborts the search in the middle of a step. If err is nil, the search counts as timed out.
 func (s *searcher) stop(err error) {
 	s.stopped, s.timedOut = true, true
 	if s.err == nil {
@@ -43,7 +45,8 @@ func (s *searcher) stop(err error) {
 	}
 }
 
-// spendOrStop is spend in the middle of a step, which can't be resumed: a search that may not go on stops.
+// spendOrStop is like spend, for use in the middle of a step. Such a step cannot be resumed, so the search stops if it
+// is over budget.
 func (s *searcher) spendOrStop(n int, cost time.Duration) bool {
 	if !s.spend(n, cost) {
 		s.stop(nil)
@@ -51,7 +54,7 @@ func (s *searcher) spendOrStop(n int, cost time.Duration) bool {
 	return !s.stopped
 }
 
-// alloc charges n bytes until the search ends, and says whether it may go on.
+// alloc charges n bytes to Options.Budget until the search ends, and reports whether the search may continue.
 func (s *searcher) alloc(n int) bool {
 	s.allocated += n
 	if b := s.options.Budget; !b.Alloc(n) {
@@ -60,14 +63,14 @@ func (s *searcher) alloc(n int) bool {
 	return !s.stopped
 }
 
-// free gives back n bytes that alloc has charged.
+// free refunds n bytes that alloc has charged.
 func (s *searcher) free(n int) {
 	s.allocated -= n
 	s.options.Budget.Free(n)
 }
 
-// reservePositions charges the places of the words of a record, and says whether the search may read them. Then
-// s.places has room for all of them.
+// reservePositions charges the time and memory for reading all term positions of m, and reports whether the search may
+// read them. If so, s.positions has enough capacity for them.
 func (s *searcher) reservePositions(m *match) bool {
 	all, perTerm := m.countPositions()
 	if all > basePositions+positionsPerOccurrence*perTerm {

@@ -8,8 +8,9 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// SaveGraph returns the links of a field's vectors for a file, in parts that are valid until the next one. There are
-// none for a field whose vectors are not linked. The index may change meanwhile.
+// SaveGraph returns the encoded HNSW links of a vector field as a sequence of chunks. Each chunk is valid until the
+// next one is produced. The sequence is empty if the field has no HNSW graph. The index may change during the
+// iteration.
 func (ix *Index) SaveGraph(field int) iter.Seq[[]byte] {
 	vf := ix.vectors[field]
 	if vf == nil || vf.Options().Flat || ix.Failure() != nil {
@@ -17,14 +18,14 @@ func (ix *Index) SaveGraph(field int) iter.Seq[[]byte] {
 	}
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	if saved := vf.savedGraph; saved != nil { // they were not taken up yet
+	if saved := vf.savedGraph; saved != nil { // the restore has not finished, so save the loaded links again
 		return slices.Values(saved)
 	}
 	return ix.guardChunks(vf.Graph.EncodeLinks(ix.nodeOwners(vf)))
 }
 
-// BeginGraphRestore tells an empty index what a file has of a field's links. The vectors that are put from now on wait
-// for FinishGraphRestore.
+// BeginGraphRestore gives an empty index the chunks that SaveGraph produced for a field. Vectors that are added from
+// now on are not linked until FinishGraphRestore.
 func (ix *Index) BeginGraphRestore(field int, chunks [][]byte) {
 	if vf := ix.vectors[field]; vf != nil && !vf.Options().Flat && len(chunks) > 0 {
 		vf.savedGraph = chunks
@@ -32,8 +33,9 @@ func (ix *Index) BeginGraphRestore(field int, chunks [][]byte) {
 	}
 }
 
-// FinishGraphRestore has all vectors that are there take their links from the file of which BeginGraphRestore has told,
-// and returns how many have done so. The others wait to be linked: see Graphs. Whoever calls it holds no lock.
+// FinishGraphRestore restores the links of the indexed vectors from the chunks given to BeginGraphRestore, and returns
+// the number of restored vectors. The other vectors are queued for linking (see Graphs). The caller must not hold any
+// lock.
 func (ix *Index) FinishGraphRestore() (restored int) {
 	for _, vf := range ix.vectors {
 		if vf == nil || vf.savedGraph == nil {
@@ -47,7 +49,7 @@ func (ix *Index) FinishGraphRestore() (restored int) {
 	return restored
 }
 
-// nodeOwners tells by a checksum of the key to which document a vector belongs.
+// nodeOwners returns a function that identifies the document of each vector by a checksum of its key.
 func (ix *Index) nodeOwners(vf *VectorField) hnsw.OwnerFunc {
 	return func(first hnsw.Node, owners []uint64) {
 		ix.mu.Lock()

@@ -5,22 +5,23 @@ import (
 	"sort"
 )
 
-// PostingList is where a word is found in a segment, or which documents have a tag. The slices only grow while
-// documents are added, so whoever has a copy sees what was there when it was made.
+// PostingList lists the documents of a segment that contain a term. For terms of KindText it also holds frequencies,
+// field masks and positions, which a PostingsReader decodes. The underlying slices are append-only, so a copy of a
+// PostingList is a stable snapshot.
 type PostingList struct {
-	Docs []uint16 // ascending
-	// of the word in each document, as varints: the first place, then the distance to each next one
+	Docs []uint16 // document numbers, ascending
+	// positions holds the term's positions in each document as delta-encoded varints.
 	positions []byte
-	Dense     *RankedBitset // the documents once more, if there are many
-	Impacts   *Impacts      // of a long list in a packed segment with words
-	infoIDs   *PackedInts   // from first on, of each document: see marks; nil for tags
+	Dense     *RankedBitset // the same documents as a bitset; nil unless the list is dense
+	Impacts   *Impacts      // score bounds; nil unless the list is long and the segment is flushed and has text
+	infoIDs   *PackedInts   // the PostingInfo ID of each posting, starting at firstInfo; nil unless KindText
 	firstInfo int
 }
 
-// infoIDAt is the number of the mark of entry i.
+// InfoID returns the ID of the PostingInfo of posting i. The list must have infos.
 func (l *PostingList) infoIDAt(i int) uint32 { return l.infoIDs.At(l.firstInfo + i) }
 
-// Truncate returns the list as it was when the segment had n documents.
+// Truncate returns the list restricted to the segment's first n documents.
 func (l PostingList) Truncate(n int) PostingList {
 	k := len(l.Docs)
 	if k == 0 || int(l.Docs[k-1]) < n {
@@ -30,16 +31,16 @@ func (l PostingList) Truncate(n int) PostingList {
 	return l
 }
 
-// postingLists are those of a packed segment, by number of the name.
+// postingLists holds the posting lists of a flushed segment, concatenated in term order.
 type postingLists struct {
 	docs                  []uint16
 	infoIDs               PackedInts
 	positions             []byte
-	docEnds, positionEnds PackedInts            // where each list ends in docs and marks, and in places
-	bitsets               map[int]*RankedBitset // of those with more documents than many
+	docEnds, positionEnds PackedInts            // end offset of each list in docs and infoIDs, and in positions
+	bitsets               map[int]*RankedBitset // by term ordinal, for lists longer than denseThreshold
 	denseThreshold        int
-	auxBytes              int64            // bytes of dense and strengths
-	impacts               map[int]*Impacts // of those with more documents than ShortListDocs
+	auxBytes              int64            // memory of bitsets and impacts
+	impacts               map[int]*Impacts // by term ordinal, for lists longer than ShortListDocs
 }
 
 func (l *postingLists) at(i int) PostingList {
@@ -51,28 +52,29 @@ func (l *postingLists) at(i int) PostingList {
 	if len(list.Docs) > ShortListDocs {
 		list.Impacts = l.impacts[i]
 	}
-	if int(to) <= l.infoIDs.n { // lists of words come first, and only they have marks
+	if int(to) <= l.infoIDs.n { // only KindText terms have infos, and they sort first
 		from, to = l.positionEnds.span(i)
 		list.infoIDs, list.positions = &l.infoIDs, l.positions[from:to]
 	}
 	return list
 }
 
-// PostingInfo is what a list of a word says of a document.
+// PostingInfo is the frequency and field mask of a term in one document.
 type PostingInfo struct {
-	Freq         uint32    // how often the word is there, weighed by fields
-	NumPositions uint32    // how many are in places
-	Fields       FieldMask // in which it is
+	Freq         uint32    // term frequency, weighted by field
+	NumPositions uint32    // number of stored positions
+	Fields       FieldMask // the fields that contain the term
 }
 
-// InfoTable are the different marks of a segment, by number. There are few.
+// InfoTable is the dictionary of the distinct PostingInfo values of a segment. There are few of them, so a posting
+// stores only a small ID.
 type InfoTable struct {
 	Infos  []PostingInfo
 	ids    map[PostingInfo]uint32
-	recent [16]uint32 // numbers that were asked for, each where its mark says: few marks are usual
+	recent [16]uint32 // direct-mapped cache of IDs, in front of the map
 }
 
-// Intern returns the number of a mark, which may be new.
+// Intern returns the ID of a PostingInfo, adding it to the table if it is new.
 func (m *InfoTable) Intern(k *PostingInfo) uint32 {
 	recent := &m.recent[(uint64(k.Freq)+4*k.Fields[0])%uint64(len(m.recent))]
 	if int(*recent) >= len(m.Infos) || m.Infos[*recent] != *k {
@@ -94,34 +96,44 @@ func (m *InfoTable) internSlow(k PostingInfo) uint32 {
 	return n
 }
 
-// FieldMask is a set of TEXT fields, counted among these.
+// FieldMask is a set of TEXT fields. Bit i stands for the i-th TEXT field of the schema.
 type FieldMask [2]uint64
 
+// MaxTextFields is the number of bits in a FieldMask.
 const MaxTextFields = 128
 
+// AllFields is the FieldMask that contains every field.
 var AllFields = FieldMask{^uint64(0), ^uint64(0)}
 
+// FieldBit returns the FieldMask that contains only the i-th TEXT field.
 func FieldBit(i int) (f FieldMask) {
 	f[i/64] = 1 << (i % 64)
 	return f
 }
 
-func (f FieldMask) Or(g FieldMask) FieldMask     { return FieldMask{f[0] | g[0], f[1] | g[1]} }
-func (f FieldMask) And(g FieldMask) FieldMask    { return FieldMask{f[0] & g[0], f[1] & g[1]} }
-func (f FieldMask) AndNot(g FieldMask) FieldMask { return FieldMask{f[0] &^ g[0], f[1] &^ g[1]} }
-func (f FieldMask) IsEmpty() bool                { return f == FieldMask{} }
+// Or returns the union of f and g.
+func (f FieldMask) Or(g FieldMask) FieldMask { return FieldMask{f[0] | g[0], f[1] | g[1]} }
 
-// PostingsReader goes through a list from document to document.
+// And returns the intersection of f and g.
+func (f FieldMask) And(g FieldMask) FieldMask { return FieldMask{f[0] & g[0], f[1] & g[1]} }
+
+// AndNot returns the fields of f that are not in g.
+func (f FieldMask) AndNot(g FieldMask) FieldMask { return FieldMask{f[0] &^ g[0], f[1] &^ g[1]} }
+
+// IsEmpty reports whether f contains no field.
+func (f FieldMask) IsEmpty() bool { return f == FieldMask{} }
+
+// PostingsReader is a cursor over a PostingList. See View.Reader.
 type PostingsReader struct {
 	PostingList
 	infos     []PostingInfo
-	Entry     int // the entry at which it is
-	posEntry  int // an entry up to which places were read
-	posOffset int // where that one's places begin
+	Entry     int // index of the current posting
+	posEntry  int // index of a posting at or before Entry, up to which positions were skipped
+	posOffset int // offset of that posting in positions
 }
 
-// SeekDoc goes to a document and says whether the list has it. It is quick if the document is not far behind the last
-// one.
+// SeekDoc moves to a document and reports whether the list contains it. It uses the bitset if there is one, and
+// galloping search otherwise, so it is fastest for ascending document numbers.
 func (r *PostingsReader) SeekDoc(doc uint16) bool {
 	docs := r.Docs
 	if r.Dense != nil {
@@ -154,10 +166,10 @@ func (r *PostingsReader) SeekDoc(doc uint16) bool {
 	return low < len(docs) && docs[low] == doc
 }
 
-// Info is that of the document at which the reader is.
+// Info returns the PostingInfo of the current posting. The list must have infos.
 func (r *PostingsReader) Info() *PostingInfo { return &r.infos[r.infoIDAt(r.Entry)] }
 
-// FreqAt is how often the word is in the document of entry i.
+// FreqAt returns the term frequency of posting i, or 1 if the list has no infos.
 func (r *PostingsReader) FreqAt(i int) float64 {
 	if r.infoIDs == nil {
 		return 1
@@ -165,7 +177,7 @@ func (r *PostingsReader) FreqAt(i int) float64 {
 	return float64(r.infos[r.infoIDAt(i)].Freq)
 }
 
-// AppendPositions appends the places of the word in the document at which the reader is.
+// AppendPositions appends the term's positions in the current document to dst, in ascending order.
 func (r *PostingsReader) AppendPositions(dst []uint32) []uint32 {
 	if len(r.positions) == 0 {
 		return dst
@@ -183,7 +195,7 @@ func (r *PostingsReader) AppendPositions(dst []uint32) []uint32 {
 	return dst
 }
 
-// positionsSize is how many bytes n places take.
+// positionsSize returns the encoded size of the first n positions.
 func positionsSize(positions []byte, n uint32) (size int) {
 	for ; n > 0; size++ {
 		if positions[size] < 0x80 { // the last byte of a varint

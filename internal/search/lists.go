@@ -6,16 +6,16 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// TermPostings is a word of texts or a tag, with the numbers of the documents that have it.
+// TermPostings is a term with the IDs of the documents that contain it.
 type TermPostings struct {
 	Text string
 	IDs  []uint64
 }
 
-// DumpPostings returns the inverted lists of a TAG field, ordered by their tags, or those of all words if field is
-// negative: then a + stands before stems, a ~ before groups of synonyms, and a < before how a word sounds. If only is
-// not nil, it is the one text that is wanted. The lists are as they lie in memory, with documents that are dead: see
-// Collect.
+// DumpPostings returns the posting lists of a TAG field, or of all TEXT fields if field is negative, sorted by term. It
+// serves FT.DEBUG. Derived terms keep their marker prefix (see segment.StemPrefix). If only is not nil, the result is
+// restricted to that term. The lists include deleted documents that no merge has dropped yet (see
+// index.Index.ExpungeDeletes).
 func (ix *Index) DumpPostings(field int, only []byte) []TermPostings {
 	kind := KindText
 	if field >= 0 {
@@ -38,8 +38,8 @@ func (ix *Index) DumpPostings(field int, only []byte) []TermPostings {
 	return entries
 }
 
-// DumpColumn returns the documents that have values in a field that is neither TEXT nor TAG, one for each value: those
-// of each part of the index, as they lie in memory, with documents that are dead.
+// DumpColumn returns, for each segment, the document ID of every value in a field that is neither TEXT nor TAG. It
+// serves FT.DEBUG. The result includes deleted documents that no merge has dropped yet.
 func (ix *Index) DumpColumn(field int) (parts [][]uint64) {
 	s := ix.begin(&Options{})
 	defer s.close()
@@ -56,14 +56,14 @@ func (ix *Index) DumpColumn(field int) (parts [][]uint64) {
 	return parts
 }
 
-// ID returns the number of the document with a key, or 0 if there is none.
+// ID returns the ID of the live document with the given key, or 0 if there is none.
 func (ix *Index) ID(key []byte) uint64 {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	return ix.keys.find(ix, key)
 }
 
-// Key returns the key of the document with a number, or nil if it is no more.
+// Key returns the key of the live document with the given ID, or nil if there is none.
 func (ix *Index) Key(id uint64) []byte {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -73,8 +73,8 @@ func (ix *Index) Key(id uint64) []byte {
 	return nil
 }
 
-// ExpungeDeletes gives the memory of all dead documents back, and returns when that is done. Without it this happens by
-// and by.
+// ExpungeDeletes rewrites all segments that contain deleted documents and waits until that is done. Without it,
+// background merges release that memory gradually.
 func (ix *Index) ExpungeDeletes() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()

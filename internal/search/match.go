@@ -2,13 +2,14 @@ package search
 
 import "unicode/utf8"
 
-// matchWildcard says whether a word matches a pattern, in which ? stands for any letter and * for any number of them.
-// That may take as long as the product of their lengths, so it tells goOn now and then how many letters it has compared
-// in vain, and gives up if that returns false.
+// matchWildcard reports whether word matches a pattern in which ? stands for any character and * for any sequence of
+// characters. Backtracking can take time proportional to the product of both lengths. matchWildcard therefore calls
+// proceed periodically with the number of characters that it has backtracked over, and gives up if proceed returns
+// false.
 func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bool {
 	const reportInterval = 1 << 14
 	wasted := 0
-	star, from := -1, 0 // the last star, and up to where it reaches
+	star, from := -1, 0 // index of the last * in pattern, and end of its match in word
 	p := 0
 	for i := 0; i < len(word); {
 		r, size := utf8.DecodeRune(word[i:])
@@ -41,11 +42,11 @@ func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bo
 	return p == len(pattern)
 }
 
-// fuzzyMatcher finds words that differ from another one in few letters: each is changed, missing or new.
+// fuzzyMatcher matches words within a maximum Levenshtein distance of text.
 type fuzzyMatcher struct {
 	text     []rune
 	distance int
-	row      []int // the distance of each beginning of text from that part of a word that was read
+	row      []int // row[i] is the distance between text[:i] and the prefix of the word read so far
 }
 
 func newFuzzyMatcher(text string, distance int) *fuzzyMatcher {
@@ -54,14 +55,14 @@ func newFuzzyMatcher(text string, distance int) *fuzzyMatcher {
 	return f
 }
 
-// matches is what counts in queries. As in RediSearch the last letter of a word may be one too many, if some beginning
-// of the other word is near enough to all of it.
+// matches reports whether word is within the distance. As in RediSearch, a word also matches if it is within the
+// distance without its last character, provided that the whole word is within the distance of some prefix of text.
 //
-// Two texts whose lengths differ by more than the distance are too far apart. So only a band of the row is computed for
-// each letter, and the time is linear in the length of the word.
+// The distance of two strings is at least the difference of their lengths. Only a diagonal band of the dynamic
+// programming table is therefore computed, and the time is linear in the length of the word.
 func (f *fuzzyMatcher) matches(word []byte) bool {
 	row, n, far := f.row, len(f.text), f.distance+1
-	if len(word) > utf8.UTFMax*(n+far) { // its letters need not be counted
+	if len(word) > utf8.UTFMax*(n+far) { // too long in any encoding; skip counting the runes
 		return false
 	}
 	if longer := utf8.RuneCount(word) - n; longer > far || -longer > f.distance {
@@ -70,13 +71,13 @@ func (f *fuzzyMatcher) matches(word []byte) bool {
 	for i := range min(n, f.distance) + 1 {
 		row[i] = i
 	}
-	// The distances of all of text from the letters that were read, and from these without the last one.
+	// The distance between text and the prefix read so far, and the same for the prefix that is one character shorter.
 	last, before := min(n, far), far
 	for read := 1; len(word) > 0; read++ {
 		r, size := utf8.DecodeRune(word)
 		word = word[size:]
 		from, to := max(0, read-far), min(n, read+f.distance)
-		if to == read+f.distance { // it enters the band
+		if to == read+f.distance { // this cell enters the band
 			row[to] = far
 		}
 		diagonal, rowMin := row[from], min(read, far)
@@ -99,5 +100,5 @@ func (f *fuzzyMatcher) matches(word []byte) bool {
 	return min(before, last) <= f.distance
 }
 
-// band is with how many letters of the text a letter of a word is compared at most.
+// band returns the maximum number of table cells that are computed per character of a word.
 func (f *fuzzyMatcher) band() int { return min(len(f.text), 2*f.distance+1) }

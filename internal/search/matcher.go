@@ -10,31 +10,31 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// Matcher says whether single documents match queries, without a look at any other document. It is an index that has
-// one document at a time, so its answers are those of an Index. One goroutine at a time may use it.
+// Matcher tests single documents against queries, like a percolator. It searches an index that holds one document at a
+// time, so its results agree with those of Search. A Matcher is not safe for concurrent use.
 type Matcher struct {
 	ix *Index
 
-	// Of MatchesWithinLimits:
-	allowance  time.Duration // work that one query may do for the document
-	sharedLeft time.Duration // work that is left for all expensive queries together
+	// State of MatchesWithinLimits:
+	allowance  time.Duration // work limit of one query for the current document
+	sharedLeft time.Duration // remaining work for all expensive queries together
 	options    Options
 	memory     budget.Budget
 }
 
 // The limits of MatchesWithinLimits.
 const (
-	matcherSteps     = 1 << 20 // of the allowance, beside budget.StepsPerByte for each byte of the document
-	sharedAllowances = 4       // how many allowances all expensive queries have together
-	cheapDivisor     = 64      // a query is expensive if it takes more than one in so many parts of its allowance
+	matcherSteps     = 1 << 20 // base allowance; each byte of the document adds budget.StepsPerByte
+	sharedAllowances = 4       // number of allowances that all expensive queries share
+	cheapDivisor     = 64      // a query is expensive if it uses more than 1/cheapDivisor of its allowance
 )
 
-// NewMatcher makes one for a schema, which Close frees.
+// NewMatcher returns a Matcher for a schema. The caller must Close it.
 func NewMatcher(s *schema.Schema) *Matcher {
 	def := *s
 	def.Fields = slices.Clone(s.Fields)
 	for i := range def.Fields {
-		if v := def.Fields[i].Vector; v != nil { // one vector needs no links
+		if v := def.Fields[i].Vector; v != nil { // a single vector needs no graph
 			flat := *v
 			flat.Algorithm, def.Fields[i].Vector = "FLAT", &flat
 		}
@@ -42,8 +42,8 @@ func NewMatcher(s *schema.Schema) *Matcher {
 	return &Matcher{ix: New(&def)}
 }
 
-// Load takes the document that Matches is about from now on, in place of the one before. After an error, which is that
-// of Index.Put, no query matches.
+// Load replaces the document that queries are tested against. It returns the same errors as index.Index.Put. After an
+// error, no query matches.
 func (m *Matcher) Load(doc *Document) error {
 	ix := m.ix
 	before := ix.segments[0]
@@ -65,16 +65,17 @@ func (m *Matcher) Load(doc *Document) error {
 	return nil
 }
 
-// Matches says whether the document matches a query. Of the options those count that say how words are meant.
+// Matches reports whether the loaded document matches a query. Only the options that affect the interpretation of query
+// terms are used.
 func (m *Matcher) Matches(q query.Node, o *Options) bool {
 	s := m.ix.begin(o)
 	defer s.close()
 	return s.matchesFirst(q)
 }
 
-// MatchesWithinLimits is Matches for the queries of others, which must not hold up whoever writes the document. The
-// work of each is limited in proportion to the document, and so is that of all expensive ones since Load together. The
-// error is one of package budget.
+// MatchesWithinLimits is like Matches, for queries of other clients, which must not delay the writer of the document.
+// The work of each query is limited in proportion to the document's size, and so is the total work of all expensive
+// queries since Load. If a limit is exceeded, it returns an error of package budget.
 func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	m.options, m.memory = *o, budget.Fixed()
 	m.options.Budget = &m.memory
@@ -92,7 +93,7 @@ func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	return matches, nil
 }
 
-// Size is the number of bytes of the document's values.
+// Size returns the total size of the document's values in bytes.
 func (doc *Document) Size() (size int) {
 	for i := range doc.Fields {
 		size += 8 * len(doc.Fields[i].Numbers)
@@ -103,7 +104,7 @@ func (doc *Document) Size() (size int) {
 	return size
 }
 
-// matchesFirst says whether the first document of the index matches a query.
+// matchesFirst reports whether the first document of the index matches a query.
 func (s *searcher) matchesFirst(q query.Node) bool {
 	root := s.plan(q)
 	if root == nil || s.err != nil || s.stopped || s.LiveDocs == 0 {

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Matches iterates over all documents that a search has found, the oldest first. It takes one bit a document, where
-// Result.Hits would take over a hundred bytes, and computes no scores. See Options.Unscored.
+// Matches iterates over all matching documents in ID order, without scoring them. It takes one bit per document,
+// whereas a Hit takes over a hundred bytes. See Options.Unscored.
 type Matches struct {
-	segments []segmentMatches // that are left
-	word     int              // of the first one's set, before which no documents are left
+	segments []segmentMatches // the remaining segments
+	word     int              // index of the first word of segments[0].docs that may be nonzero
 	hit      Hit
 	noKeys   bool
 }
@@ -23,11 +23,11 @@ func (m *Matches) add(view *View, docs Bitset) {
 	m.segments = append(m.segments, segmentMatches{view.Segment, slices.Clone(docs)})
 }
 
-// OmitKeys saves the time to put the ID and the key into each hit.
+// OmitKeys makes Next leave Hit.ID and Hit.Key unset, which saves time.
 func (m *Matches) OmitKeys() { m.noKeys = true }
 
-// Next returns the next document, or nil after the last one. The hit has its ID, Key and Values, and is valid until the
-// next call.
+// Next returns the next document, or nil after the last document. Only the ID, Key and Values of the hit are set. The
+// hit is valid until the next call.
 func (m *Matches) Next() *Hit {
 	for len(m.segments) > 0 {
 		s, docs := m.segments[0].seg, m.segments[0].docs
@@ -46,6 +46,6 @@ func (m *Matches) Next() *Hit {
 		}
 		m.segments, m.word = m.segments[1:], 0
 	}
-	*m = Matches{} // a cursor must not keep the segments
+	*m = Matches{} // an exhausted cursor must not keep the segments in memory
 	return nil
 }

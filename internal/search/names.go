@@ -10,36 +10,39 @@ import (
 	"vermilion/internal/base/radix"
 )
 
-// An index has lists of documents for words, for tags and for fields that documents lack. All of them are found by a
-// name, which begins with two bytes that say what it is.
+// A term consists of a two-byte, big-endian kind followed by its text. The kinds are:
 const (
-	KindText    = 0       // a word, a stem behind a +, or how a word sounds, behind a <
-	KindTag     = 1       // and the field's number: a tag
-	KindMissing = 1 << 15 // and the field's number; nothing follows
+	KindText    = 0       // a word of any TEXT field, or a term derived from such a word
+	KindTag     = 1       // plus the field number: a tag
+	KindMissing = 1 << 15 // plus the field number, with an empty text: the document lacks the field
 	KindLen     = 2
 )
 
+// AppendTerm appends the term with the given kind and text to dst.
 func AppendTerm(dst []byte, kind int, text []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(dst, uint16(kind)), text...)
 }
 
+// TermKind returns the kind of a term.
 func TermKind(term []byte) int { return int(binary.BigEndian.Uint16(term)) }
 
-// isTextTerm says whether a name is that of a word. The empty one does not count as one.
+// isTextTerm reports whether term is of KindText and has a non-empty text.
 func isTextTerm(term []byte) bool { return len(term) > KindLen && TermKind(term) == KindText }
 
-// TermDict are those of a segment, by number: in the order in which they came, or sorted once the segment is packed.
+// TermDict is the term dictionary of a segment. It maps ordinals to terms. Terms are in insertion order in an open
+// segment, and sorted in a flushed segment.
 type TermDict struct {
-	text     []byte     // all of them, one behind the other
-	ends     PackedInts // where each ends in text
-	prefixes []uint16   // the first two bytes behind the kind of each name, while they are in no order
-	// the head of one name in indexInterval, when they are in order; a search reads few others then
+	text     []byte     // all terms, concatenated
+	ends     PackedInts // end offset of each term in text
+	prefixes []uint16   // open segment only: the first two bytes of each term's text, to speed up prefix scans
+	// sparseIndex holds the first eight bytes of every indexInterval-th term of a flushed segment. It narrows a binary
+	// search to a few terms.
 	sparseIndex []uint64
 }
 
 const indexInterval = 16
 
-// buildSparseIndex is called when all names are there, in order.
+// buildSparseIndex must be called after all terms were added in sorted order.
 func (d *TermDict) buildSparseIndex() {
 	d.sparseIndex = make([]uint64, (d.Len()+indexInterval-1)/indexInterval)
 	for i := range d.sparseIndex {
@@ -47,28 +50,31 @@ func (d *TermDict) buildSparseIndex() {
 	}
 }
 
+// IsSorted reports whether ordinals are in term order, as in a flushed segment.
 func (d *TermDict) IsSorted() bool { return len(d.prefixes) == 0 }
 
+// Len returns the number of terms.
 func (d *TermDict) Len() int { return d.ends.n }
 
+// At returns the term with ordinal i. The result must not be modified.
 func (d *TermDict) At(i int) []byte {
 	from, to := d.ends.span(i)
 	return d.text[from:to:to]
 }
 
-// Equal says whether name number i has a kind and a text.
+// Equal reports whether the term with ordinal i has the given kind and text.
 func (d *TermDict) Equal(i, kind int, text []byte) bool {
 	term := d.At(i)
 	return TermKind(term) == kind && bytes.Equal(term[KindLen:], text)
 }
 
-// reserve makes the arrays for so many names, with so many bytes together.
+// reserve allocates an empty dictionary for the given number of terms and total bytes.
 func (d *TermDict) reserve(terms, text int) {
 	d.text = make([]byte, 0, text)
 	d.ends.reserve(terms)
 }
 
-// Find returns the number of a name, or -1, if the names are in order.
+// Find returns the ordinal of a term, or -1. The dictionary must be sorted.
 func (d *TermDict) Find(term []byte) int {
 	if i := d.lowerBound(term); i < d.Len() && bytes.Equal(d.At(i), term) {
 		return i
@@ -76,7 +82,7 @@ func (d *TermDict) Find(term []byte) int {
 	return -1
 }
 
-// lowerBound returns the number of the first name that is not less than a text, if the names are in order.
+// lowerBound returns the ordinal of the first term that is not less than text. The dictionary must be sorted.
 func (d *TermDict) lowerBound(text []byte) int {
 	h := radix.Head(text)
 	first, _ := slices.BinarySearch(d.sparseIndex, h)
@@ -88,7 +94,7 @@ func (d *TermDict) lowerBound(text []byte) int {
 	return low + sort.Search(high-low, func(i int) bool { return bytes.Compare(d.At(low+i), text) >= 0 })
 }
 
-// Add adds a name in no order.
+// Add appends a new term to the dictionary of an open segment.
 func (d *TermDict) Add(kind int, text []byte) {
 	d.text = AppendTerm(d.text, kind, text)
 	d.ends.add(uint32(len(d.text)))
@@ -97,7 +103,7 @@ func (d *TermDict) Add(kind int, text []byte) {
 
 func prefixOf(text []byte) uint16 { return uint16(radix.Head(text) >> 48) }
 
-// SortedOrdinals returns the numbers of names that are in no order, ordered by these.
+// SortedOrdinals returns all ordinals, sorted by term.
 func (d *TermDict) SortedOrdinals() []uint32 {
 	all := make([]radix.Item, d.Len())
 	for i := range all {
@@ -109,8 +115,8 @@ func (d *TermDict) SortedOrdinals() []uint32 {
 	return indexesOf(all)
 }
 
-// ScanPrefix calls f with the names that begin with a kind and a text, and their numbers, until it says no. They come
-// in order if the names are in order.
+// ScanPrefix calls f with the ordinal and bytes of each term that starts with prefix, until f returns false. The prefix
+// includes the kind. Terms are visited in ordinal order.
 func (d *TermDict) ScanPrefix(prefix []byte, f func(i int, term []byte) bool) {
 	if d.IsSorted() {
 		for i := d.lowerBound(prefix); i < d.Len() && bytes.HasPrefix(d.At(i), prefix) && f(i, d.At(i)); i++ {

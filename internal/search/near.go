@@ -11,7 +11,8 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// vectorsFor returns the vectors of a field if one of a query has the right size.
+// vectorsFor returns the vector index of a field. If the query vector has the wrong size, it sets s.err and returns
+// nil.
 func (s *searcher) vectorsFor(field int, vector []byte) *VectorField {
 	vf := s.Index.vectors[field]
 	if len(vector) != vf.VectorBytes {
@@ -23,13 +24,14 @@ func (s *searcher) vectorsFor(field int, vector []byte) *VectorField {
 	return vf
 }
 
-// docDistances are those of some documents of a segment.
+// docDistances holds the distances between the query vector and some documents of a segment.
 type docDistances struct {
 	docs   []uint16 // ascending
 	values []float64
 }
 
-// computeDistances returns the distances of some documents of a view. Those that are not wanted may be left out.
+// computeDistances computes, by brute force, the distances of the documents in found, a set for segment v. Documents
+// outside the wanted bounds may be omitted.
 func (s *searcher) computeDistances(v, field int, vector []byte, found Bitset, wanted hnsw.Bounds) (d docDistances) {
 	c := &s.Views[v].Columns[field]
 	n := min(found.Count(), len(c.Docs))
@@ -37,7 +39,8 @@ func (s *searcher) computeDistances(v, field int, vector []byte, found Bitset, w
 		return d
 	}
 	docs, nodes := c.vectorsOf(found, n)
-	if !c.OnePerDoc && !isAscending(docs, MaxDocs) { // the nearest K vectors may belong to fewer documents
+	// a document has several vectors, so K vectors may yield fewer than K documents
+	if !c.OnePerDoc && !isAscending(docs, MaxDocs) {
 		wanted.K = math.MaxInt
 	}
 	hits, i := s.Index.vectors[field].Distances(nil, vector, nodes, wanted), 0
@@ -52,7 +55,8 @@ func (s *searcher) computeDistances(v, field int, vector []byte, found Bitset, w
 	return d
 }
 
-// vectorsOf returns the vectors of some documents, in order, each with its document. There are about n.
+// vectorsOf returns the vectors that the documents in found have in column c, and the document of each vector, in
+// document order. n is a capacity hint.
 func (c *Column) vectorsOf(found Bitset, n int) (docs []uint16, nodes []hnsw.Node) {
 	docs, nodes = make([]uint16, 0, n), make([]hnsw.Node, 0, n)
 	if !c.OnePerDoc {
@@ -72,7 +76,7 @@ func (c *Column) vectorsOf(found Bitset, n int) (docs []uint16, nodes []hnsw.Nod
 	return docs[:len(nodes)], nodes
 }
 
-// dedupe leaves the nearest of several vectors of a document.
+// dedupe keeps only the smallest distance of each document.
 func (d *docDistances) dedupe() {
 	n := 0
 	for i, doc := range d.docs {
@@ -86,7 +90,7 @@ func (d *docDistances) dedupe() {
 	d.docs, d.values = d.docs[:n], d.values[:n]
 }
 
-// Len, Less and Swap implement sort.Interface: by document.
+// Len, Less and Swap implement sort.Interface, ordering by document number.
 func (d *docDistances) Len() int           { return len(d.docs) }
 func (d *docDistances) Less(i, b int) bool { return d.docs[i] < d.docs[b] }
 func (d *docDistances) Swap(i, b int) {
@@ -98,7 +102,7 @@ func (d *docDistances) add(doc uint16, value float64) {
 	d.docs, d.values = append(d.docs, doc), append(d.values, value)
 }
 
-// keepWithin leaves the documents that are no farther away than a radius.
+// keepWithin removes the documents whose distance exceeds radius.
 func (d *docDistances) keepWithin(radius float64) {
 	n := 0
 	for i, value := range d.values {
@@ -110,7 +114,8 @@ func (d *docDistances) keepWithin(radius float64) {
 	d.docs, d.values = d.docs[:n], d.values[:n]
 }
 
-// rerank gives distances all digits that they have, where the graph has left some out: see graph.Precise.
+// rerank recomputes the distances of a FLOAT64 field in double precision, because the graph returns float32 distances.
+// It reports whether the field is of that type.
 func (s *searcher) rerank(v, field int, vector []byte, d *docDistances) (refined bool) {
 	vf, c := s.Index.vectors[field], &s.Views[v].Columns[field]
 	if vf.Options().Type != hnsw.FP64 {
@@ -127,7 +132,7 @@ func (s *searcher) rerank(v, field int, vector []byte, d *docDistances) (refined
 	return true
 }
 
-// planVectorRange finds documents with a vector that is no farther away than a radius.
+// planVectorRange plans a VECTOR_RANGE query, which matches the documents with a vector within a radius.
 func (s *searcher) planVectorRange(n *query.VectorRange) operator {
 	vf := s.vectorsFor(n.Field, n.Vector)
 	if vf == nil {
@@ -141,14 +146,14 @@ func (s *searcher) planVectorRange(n *query.VectorRange) operator {
 		}
 	}
 	hits, usedGraph := vf.around(n, s.spend)
-	// A document that was written since the search began may have kept its vector. Its hit then belongs to a version
-	// that the search does not see, and only a look at all vectors finds the version that it sees.
+	// A document that was updated after the snapshot may have kept its vector. The graph hit then belongs to a version
+	// that the snapshot does not contain, and only a brute-force scan finds the snapshot's version.
 	usedGraph = usedGraph && s.recordHits(vf, hits, live, op) == len(hits)
 	for v, d := range op.views {
 		if !usedGraph {
 			d = s.computeDistances(v, n.Field, n.Vector, live[v], hnsw.Bounds{K: math.MaxInt, Radius: float32(n.Radius)})
 		}
-		d.keepWithin(float64(float32(n.Radius))) // it is rounded as the distances are
+		d.keepWithin(float64(float32(n.Radius))) // round the radius like the distances
 		if s.rerank(v, n.Field, n.Vector, &d) {
 			d.keepWithin(n.Radius)
 		}
@@ -161,7 +166,8 @@ func (s *searcher) planVectorRange(n *query.VectorRange) operator {
 	return op
 }
 
-// planKNN finds the documents nearest to a vector, of those that match a part.
+// planKNN plans a k-nearest-neighbor query, optionally restricted to the documents that match a filter. It chooses
+// between an HNSW search and a brute-force scan.
 func (s *searcher) planKNN(n *query.KNN) operator {
 	vf := s.vectorsFor(n.Field, n.Vector)
 	if vf == nil || n.K == 0 {
@@ -175,12 +181,13 @@ func (s *searcher) planKNN(n *query.KNN) operator {
 			return nil
 		}
 		op.scratch, filters = s.scratchBitset(), []operator{op.child}
-		if s.options.Keys != nil { // without a filter RediSearch looks at the keys afterwards
+		if s.options.Keys != nil { // without a filter, RediSearch applies INKEYS after the KNN search
 			filters = append(filters, s.planKeys())
 		}
 	}
 	found, matching := s.knnCandidates(n.Field, filters)
-	ef := min(max(cmp.Or(n.EFRuntime, vf.EFRuntime), n.K), math.MaxInt32) // the costs that follow must not overflow
+	// cap ef, so that the cost estimates cannot overflow
+	ef := min(max(cmp.Or(n.EFRuntime, vf.EFRuntime), n.K), math.MaxInt32)
 	if vf.Options().Flat || preferBruteForce(matching, vf.Len(), ef) || !s.searchGraph(n, ef, op, found, matching) {
 		op.exhaustive = true
 		wanted := hnsw.Bounds{K: n.K, Radius: float32(math.Inf(1))}
@@ -196,8 +203,8 @@ func (s *searcher) planKNN(n *query.KNN) operator {
 	return op
 }
 
-// knnCandidates returns the living documents that match some parts, and about how many of them have a vector in a
-// field. Views without any vector have none.
+// knnCandidates returns, by segment, the live documents that match all filters, and an estimate of how many of them
+// have a vector in the field. The set of a segment without vectors is nil.
 func (s *searcher) knnCandidates(field int, filters []operator) (found []Bitset, n int) {
 	found = make([]Bitset, len(s.Views))
 	scratch := s.scratchBitset()
@@ -221,13 +228,14 @@ func (s *searcher) knnCandidates(field int, filters []operator) (found []Bitset,
 	return found, n
 }
 
-// preferBruteForce says whether it is quicker to measure all documents that match than to walk over the links of the
-// graph. A walk takes as long as so many measurements, and must be the longer the fewer documents match.
+// preferBruteForce reports whether scanning all matching vectors is faster than an HNSW search. A search computes about
+// distancesPerEF*ef distances, multiplied by all/matching to make up for the vectors that the filter rejects.
 func preferBruteForce(matching, all, ef int) bool {
 	return float64(matching)*float64(matching) <= 25*float64(ef)*float64(all)
 }
 
-// searchGraph finds the nearest by the links of the graph. It says no if there are fewer than there should be.
+// searchGraph runs an HNSW search and stores the distances in op. It returns false if the search found too few
+// documents, in which case the caller must fall back to brute force.
 func (s *searcher) searchGraph(n *query.KNN, ef int, op *vectorOp, found []Bitset, matching int) bool {
 	vf := s.Index.vectors[n.Field]
 	if !s.spend(ef*distancesPerEF*(1+vf.Len()/max(1, matching))/2, vf.price()) {
@@ -245,8 +253,8 @@ func (s *searcher) searchGraph(n *query.KNN, ef int, op *vectorOp, found []Bitse
 	return kept >= min(n.K, matching)
 }
 
-// recordHits notes the distances of those hits of a graph that belong to documents which were found, and says how many
-// do.
+// recordHits stores in op the distances of the graph hits whose documents are in found, and returns the number of these
+// hits.
 func (s *searcher) recordHits(vf *VectorField, hits []hnsw.Hit, found []Bitset, op *vectorOp) (recorded int) {
 	ids := make([]uint64, len(hits))
 	s.Index.mu.Lock()
@@ -267,8 +275,9 @@ func (s *searcher) recordHits(vf *VectorField, hits []hnsw.Hit, found []Bitset, 
 	return recorded
 }
 
-// nodeFilter returns what says whether a vector may belong to one of the documents that were found. That of a document
-// which was written since the search began may: the version before it may have had the vector, too. See admit.
+// nodeFilter returns a predicate that reports whether a graph node may belong to a document in found. It accepts the
+// nodes of documents written after the snapshot, because the snapshot's version may have had the same vector.
+// recordHits drops such nodes later.
 func (s *searcher) nodeFilter(vf *VectorField, found []Bitset) func(hnsw.Node) bool {
 	s.Index.mu.Lock()
 	owners := vf.owners
@@ -283,8 +292,8 @@ func (s *searcher) nodeFilter(vf *VectorField, found []Bitset) func(hnsw.Node) b
 	}
 }
 
-// keepNearest leaves the k documents with the smallest distances. Of several with the same one those stay that came
-// first, or last, as in RediSearch if there is a filter.
+// keepNearest keeps the k documents with the smallest distances and returns how many were kept. Ties go to the earliest
+// documents, or to the latest if preferLast is set, as RediSearch does for filtered queries.
 func keepNearest(views []docDistances, k int, preferLast bool) (kept int) {
 	var all []float64
 	for _, d := range views {
@@ -294,7 +303,7 @@ func keepNearest(views []docDistances, k int, preferLast bool) (kept int) {
 		return len(all)
 	}
 	limit := nthSmallest(all, k)
-	ties, skip := k, -k // of those at the limit: how many stay, and after how many others
+	ties, skip := k, -k // how many documents at the limit to keep, and how many to skip first
 	for _, d := range views {
 		for _, value := range d.values {
 			if cmp.Less(value, limit) {
@@ -329,8 +338,8 @@ func keepNearest(views []docDistances, k int, preferLast bool) (kept int) {
 	return k
 }
 
-// nthSmallest returns the number that would be the nth if all were sorted, which they are not: it goes on only with
-// those that are less than the nth of all so far. The numbers are lost.
+// nthSmallest returns the n-th smallest number, counting from 1. It avoids a full sort by discarding the numbers above
+// the n-th smallest seen so far. It overwrites all.
 func nthSmallest(all []float64, n int) float64 {
 	kept, limit := all[:0], math.Inf(1)
 	for _, x := range all {

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/search/analysis"
 )
 
-// tokenHash stands for a word or a tag while documents are added, so that its text need not be read, which would be
-// another miss of the cache. It has 96 bits: the chance that two of a million words share one is less than 1e-17.
+// tokenHash identifies a token during indexing, so that a lookup need not compare texts, which would cost another cache
+// miss. It has 96 bits: the probability of any collision among a million tokens is below 1e-17.
 type tokenHash struct {
-	low  uint64 // text.Hash's
+	low  uint64 // the low half of analysis.Hash
 	high uint32
 }
 
@@ -19,30 +19,31 @@ func hashToken(word []byte) tokenHash {
 	return tokenHash{low, uint32(high)}
 }
 
-// tableHash is the one by which a numbering finds the word. The same word is another thing with each variant, such as
-// the kind of a name.
+// tableHash returns the token's hash for a hashTable. variant distinguishes entries for the same token, such as terms
+// of different kinds.
 func (h tokenHash) tableHash(variant uint32) uint32 { return h.high ^ variant*0x9E3779B1 }
 
-// hashTable is a hash table of the numbers of things that lie in an array of their owner's.
+// hashTable is an open-addressing hash table of integer IDs. The caller stores the entries in its own array, indexed by
+// ID.
 type hashTable struct {
-	slots []hashSlot // at least a quarter is empty; its length is a power of two
+	slots []hashSlot // the length is a power of two; at least a quarter of the slots are empty
 	len   int
 }
 
-// hashSlot is the hash of a thing with its number plus 1; or empty.
+// hashSlot holds an entry's hash and its ID plus 1. The slot is empty if id is 0.
 type hashSlot struct{ hash, id uint32 }
 
 const minHashSlots = 64
 
 func (t *hashTable) home(hash uint32) int { return int(hash) & (len(t.slots) - 1) }
 
-// address is where the search for a hash begins, for prefetching.
+// address returns the address of the first slot that lookup probes, for prefetching.
 func (t *hashTable) address(hash uint32) unsafe.Pointer {
 	return unsafe.Pointer(&t.slots[t.home(hash)])
 }
 
-// lookup returns that of the thing with a hash, which is says that it is the one; or the empty slot in which it
-// belongs.
+// lookup probes linearly for the entry with this hash for which equal returns true. If there is none, it returns the
+// empty slot for an insert.
 func (t *hashTable) lookup(hash uint32, equal func(id uint32) bool) *hashSlot {
 	for at := hash; ; at++ {
 		if s := &t.slots[int(at)&(len(t.slots)-1)]; s.id == 0 || s.hash == hash && equal(s.id-1) {
@@ -51,13 +52,13 @@ func (t *hashTable) lookup(hash uint32, equal func(id uint32) bool) *hashSlot {
 	}
 }
 
-// insert gives an empty slot to a new thing.
+// insert stores an entry in an empty slot that lookup has returned.
 func (t *hashTable) insert(s *hashSlot, hash uint32, id int) {
 	s.hash, s.id = hash, uint32(id)+1
 	t.len++
 }
 
-// reserve sees to it that so many more things can be added.
+// reserve ensures capacity for more additional entries.
 func (t *hashTable) reserve(more int) {
 	if 4*(t.len+more) > 3*len(t.slots) {
 		t.grow(t.len + more)
@@ -77,7 +78,8 @@ func (t *hashTable) grow(n int) {
 	}
 }
 
-// reset forgets all things. It keeps the memory, unless that is much more than was needed: it has to be cleared.
+// reset removes all entries. It keeps the slots, unless there are so many unused slots that clearing them would be
+// wasteful.
 func (t *hashTable) reset() {
 	if t.len == 0 {
 		return
@@ -89,8 +91,9 @@ func (t *hashTable) reset() {
 	t.len = 0
 }
 
-// termFreqs counts how often a document has each name, weighed by fields. A slot's hash stands for the name, and its
-// number is the frequency. The table stays in the cache, as counts beside the journal's names would not.
+// termFreqs counts the field-weighted term frequencies of one document. A slot's hash identifies the term, and its id
+// field holds the frequency. The table is small and stays in the CPU cache, unlike counters stored with each term of
+// the write buffer.
 type termFreqs struct {
 	hashTable
 	maxFreq uint32
@@ -98,15 +101,15 @@ type termFreqs struct {
 
 var termSeed = rand.Uint32()
 
-// add adds to the frequency of a name, for which there must be room.
+// add adds freq to the frequency of a term. The caller must have reserved a slot.
 func (f *termFreqs) add(term, freq uint32) {
-	hash := (term ^ termSeed) * 0x9E3779B1 // each name has another one, and no client can know its slot
+	hash := (term ^ termSeed) * 0x9E3779B1 // a bijection, seeded so that clients cannot provoke collisions
 	hash ^= hash >> 15
 	at := f.lookup(hash, func(uint32) bool { return true })
 	if at.id == 0 {
 		f.len++
 	}
-	at.hash, at.id = hash, max(1, at.id+freq) // also if the sum overflows
+	at.hash, at.id = hash, max(1, at.id+freq) // never 0, even on overflow
 	f.maxFreq = max(f.maxFreq, at.id)
 }
 

@@ -6,14 +6,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// OperationCounts counts the indexing work of any number of indexes, by the kind of field. For TEXT it counts the terms
-// that were new to their segment, and for other kinds each field of a document once, however many values it has.
+// OperationCounts counts the indexing operations of any number of indexes, by field kind. For TEXT it counts the terms
+// that were new to their segment. For other kinds it counts each field of a document once, regardless of its number of
+// values.
 type OperationCounts [schema.Vectors + 1]atomic.Int64
 
-// SetOperationCounts has the index add its work to ops. It must be called before the first Put.
+// SetOperationCounts makes the index count its operations in ops. It must be called before the first Put.
 func (ix *Index) SetOperationCounts(ops *OperationCounts) { ix.operations = ops }
 
-// countOperations counts a document that was inserted, and has added newTerms to its segment.
+// countOperations counts an inserted document that added newTerms terms to its segment.
 func (ix *Index) countOperations(doc *Document, d *analyzedDoc, newTerms int) {
 	if ix.operations == nil {
 		return

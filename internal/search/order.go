@@ -7,18 +7,19 @@ import (
 	"vermilion/internal/base/radix"
 )
 
-// Packing sorts names and numbers, which takes milliseconds. It happens in the background and yields meanwhile.
+// Flushes and merges take milliseconds. They run in the background and periodically yield the CPU to the event loops.
 
-const yieldEvery = 4096 // documents, comparisons or other small steps
+const yieldEvery = 4096 // documents, comparisons or similar small steps
 
-// YieldAt is called with the number of each small step of a loop, and yields at one of yieldEvery.
+// YieldAt yields the CPU at regular intervals of a background loop. The loop calls it with the index of each small
+// step.
 func YieldAt(step int) {
 	if step%yieldEvery == yieldEvery-1 {
 		cores.Yield()
 	}
 }
 
-// sortYielding is slices.SortFunc for work in the background.
+// sortYielding is like slices.SortFunc, but yields the CPU periodically.
 func sortYielding[T any](s []T, compare func(a, b T) int) {
 	n := 0
 	slices.SortFunc(s, func(a, b T) int {
@@ -28,7 +29,7 @@ func sortYielding[T any](s []T, compare func(a, b T) int) {
 	})
 }
 
-// indexesOf returns the numbers without their keys.
+// indexesOf returns the N field of each item.
 func indexesOf(sorted []radix.Item) []uint32 {
 	numbers := make([]uint32, len(sorted))
 	for i, k := range sorted {

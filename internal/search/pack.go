@@ -11,14 +11,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// nextMerge returns the first segments that should become one: a single one that was open or has many dead documents,
-// or neighbours that fit into one. It needs the index's lock.
+// nextMerge is the merge policy. It returns the segments to rewrite next, or nil: a sealed segment that needs a flush,
+// a run of adjacent segments that fit into one, or a single segment with many deleted documents. The caller must hold
+// the lock.
 func (ix *Index) nextMerge() []*Segment {
 	full := ix.segments[:len(ix.segments)-1]
 	if i := slices.IndexFunc(full, func(s *Segment) bool { return s.buffer != nil }); i >= 0 {
 		return full[i : i+1]
 	}
-	if ix.restore.byFingerprint != nil { // dead documents may still come to life
+	if ix.restore.byFingerprint != nil { // the restore may still undelete documents
 		return nil
 	}
 	for i, s := range full {
@@ -33,12 +34,12 @@ func (ix *Index) nextMerge() []*Segment {
 }
 
 const (
-	mergeFactor       = 4       // segments
-	smallSegmentBytes = 1 << 21 // of a segment that is made in no time
-	maxMergedInfos    = 1 << 16 // of one that is made of several: it keeps those of dead documents, too
+	mergeFactor       = 4       // minimum number of segments in a merge at the tail of the index
+	smallSegmentBytes = 1 << 21 // merges up to this size are cheap and are never postponed
+	maxMergedInfos    = 1 << 16 // limits the PostingInfo table, which keeps the entries of deleted documents
 )
 
-// maxMergedBytes is the size up to which segments are joined.
+// maxMergedBytes returns the maximum size of a merged segment.
 func (ix *Index) maxMergedBytes() int {
 	if limit := ix.memoryLimit(); limit != 0 {
 		return int(min(limit/segmentDivisor, 4*maxBufferBytes))
@@ -46,8 +47,8 @@ func (ix *Index) maxMergedBytes() int {
 	return 4 * maxBufferBytes
 }
 
-// mergeCount returns how many segments at the beginning of a row should become one. Those at the end wait for more to
-// come, so that a document is not copied again for each new segment.
+// mergeCount returns how many leading segments should be merged; less than 2 means no merge. If all segments fit into
+// one, the merge waits for more of them, so that documents are not copied again for each new segment.
 func mergeCount(segments []*Segment, maxBytes int) int {
 	var live, size, infoMaps int
 	for n, s := range segments {
@@ -62,7 +63,7 @@ func mergeCount(segments []*Segment, maxBytes int) int {
 	return 0
 }
 
-// runMerges packs segments until there is nothing to do. It runs in a goroutine of its own, one at a time.
+// runMerges flushes and merges segments until no work is left. It runs on its own goroutine, at most one per index.
 func (ix *Index) runMerges() {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -73,8 +74,8 @@ func (ix *Index) runMerges() {
 	ix.mergesDone.Broadcast()
 }
 
-// mergeNext merges the next segments that need it, and reports whether it has done so. It needs the lock, which it
-// releases during the merge.
+// mergeNext performs the next flush or merge and reports whether it did one. The caller must hold the lock, which is
+// released while the new segment is built.
 func (ix *Index) mergeNext() (merged bool) {
 	defer ix.failOnPanic()
 	from := slices.Clone(ix.nextMerge())
@@ -92,7 +93,7 @@ func (ix *Index) mergeNext() (merged bool) {
 	if ix.Failure() != nil {
 		return false
 	}
-	for i, s := range from { // who has died meanwhile
+	for i, s := range from { // carry over the deletions that happened during the merge
 		newlyDeleted := slices.Clone(s.deleted)
 		newlyDeleted.AndNot(views[i].Deleted)
 		newlyDeleted.All(func(doc uint16) bool {
@@ -111,14 +112,14 @@ func (ix *Index) mergeNext() (merged bool) {
 	return true
 }
 
-// merger makes one segment of several.
+// merger builds a flushed segment from the live documents of one or more views.
 type merger struct {
 	from        []View
-	docMaps     [][]int32 // by view and document: its number in to, or -1 if it is dead
+	docMaps     [][]int32 // by view and document number: the number in the new segment, or -1 if deleted
 	to          *Segment
-	termsSeen   int            // names
-	entriesDone int            // entries of the lists that have ended
-	postings    PostingsWriter // of to; marks that are not narrow yet
+	termsSeen   int            // calls of endTerm, for yielding
+	entriesDone int            // number of postings in the completed lists
+	postings    PostingsWriter // the new segment's postings; info IDs are staged here until they are bit-packed
 }
 
 // packOf returns a segment with the living documents of others, whose lists lie behind each other, ordered by name.
@@ -141,7 +142,7 @@ func (ix *Index) packOf(from []View) *Segment {
 	return p.to
 }
 
-// finish makes all that follows from the arrays of a packed segment, and speeds searches up.
+// finish builds the derived structures that speed up searches in a flushed segment.
 func (s *Segment) finish(def *schema.Schema) {
 	for i, f := range def.Fields {
 		if c := &s.Columns[i]; len(c.Docs) <= MaxDocs && slices.Equal(c.Docs, identityDocs()[:len(c.Docs)]) {
@@ -157,10 +158,10 @@ func (s *Segment) finish(def *schema.Schema) {
 	s.Terms.buildSparseIndex()
 	s.postings.buildBitsets(s.Len())
 	s.buildImpacts()
-	s.infoTable.ids = nil // nothing is added any more
+	s.infoTable.ids = nil // the table is immutable from now on
 }
 
-// identityDocs returns the numbers of all documents that a segment can have. Most columns need no others.
+// identityDocs returns the numbers from 0 to MaxDocs-1. Columns with one entry per document share this slice.
 var identityDocs = sync.OnceValue(func() []uint16 {
 	docs := make([]uint16, MaxDocs)
 	for i := range docs {
@@ -169,6 +170,7 @@ var identityDocs = sync.OnceValue(func() []uint16 {
 	return docs
 })
 
+// addDocuments copies the keys, statistics, columns and sort keys of the live documents of a view.
 func (p *merger) addDocuments(from *View) {
 	docMap, key := make([]int32, from.MaxDoc), []byte(nil)
 	sizeBefore := p.to.totalDocSize
@@ -209,7 +211,7 @@ func (p *merger) addDocuments(from *View) {
 	p.to.Size += int(float64(from.Size) * liveFraction)
 }
 
-// reserve makes the arrays of the new segment as large as those of all old ones together.
+// reserve sizes the arrays of the new segment for the contents of all views.
 func (p *merger) reserve() {
 	var live, keys, terms, text int
 	for v := range p.from {
@@ -231,7 +233,7 @@ func (p *merger) reserve() {
 	p.to.Terms.reserve(terms, text)
 }
 
-// trim gives the new segment its lists, and all its arrays as little memory as they need.
+// trim moves the postings into the new segment, bit-packs its arrays and drops their unused capacity.
 func (p *merger) trim() {
 	p.to.factorKeyPrefix()
 	l, dict := &p.to.postings, &p.to.Terms
@@ -248,7 +250,7 @@ func (p *merger) trim() {
 	}
 }
 
-// factorKeyPrefix takes what all keys begin with out of them. Their ends must still have the full width.
+// factorKeyPrefix moves the longest common prefix of all keys to keyPrefix. keyEnds must still be full-width.
 func (s *Segment) factorKeyPrefix() {
 	if s.Len() == 0 {
 		return
@@ -271,6 +273,7 @@ func (s *Segment) factorKeyPrefix() {
 	s.keyPrefix, s.keySuffixes, s.keyEnds = bytes.Clone(prefix), keys, fullWidth(ends)
 }
 
+// trimmed returns s, or a copy of s if more than 1/16 of its capacity is unused.
 func trimmed[T any](s []T) []T {
 	if len(s) < cap(s)-cap(s)/16 {
 		return slices.Clone(s)
@@ -278,7 +281,7 @@ func trimmed[T any](s []T) []T {
 	return s
 }
 
-// mergePostings goes through the names of all views in order.
+// mergePostings does a k-way merge of the term dictionaries and concatenates the posting lists of equal terms.
 func (p *merger) mergePostings() {
 	cursors := make([]termCursor, len(p.from))
 	for v := range cursors {
@@ -306,7 +309,8 @@ func (p *merger) mergePostings() {
 	}
 }
 
-// beginPostings makes room for the lists of all views, and returns by view and mark its number in the new segment.
+// beginPostings allocates the postings of the new segment and merges the PostingInfo tables. It returns, by view, a map
+// from old to new info IDs.
 func (p *merger) beginPostings() (infoMaps [][]uint32) {
 	var docs, numInfoIDs, positions int
 	infoMaps = make([][]uint32, len(p.from))
@@ -322,12 +326,12 @@ func (p *merger) beginPostings() (infoMaps [][]uint32) {
 	return infoMaps
 }
 
-// beginInfoIDs makes room for so many marks in the new segment, when it is known which ones there are.
+// beginInfoIDs allocates the bit-packed array for n info IDs. The new segment's PostingInfo table must be complete.
 func (p *merger) beginInfoIDs(n int) {
 	p.to.postings.infoIDs = NewPackedInts(n, 0, uint32(max(1, len(p.to.infoTable.Infos))-1))
 }
 
-// packInfoIDs moves the marks that were written into the new segment.
+// packInfoIDs moves the staged info IDs into the bit-packed array.
 func (p *merger) packInfoIDs() {
 	for chunk := range slices.Chunk(p.postings.infoIDs, 16*yieldEvery) {
 		p.to.postings.infoIDs.Extend(chunk)
@@ -338,10 +342,10 @@ func (p *merger) packInfoIDs() {
 	p.postings.infoIDs = p.postings.infoIDs[:0]
 }
 
-// termCursor is at one of the names of a segment.
+// termCursor iterates over a sorted term dictionary.
 type termCursor struct {
 	ord  int
-	term []byte // nil: behind the last one
+	term []byte // nil after the last term
 	head uint64
 }
 
@@ -360,7 +364,7 @@ func (c *termCursor) less(other *termCursor) bool {
 	return bytes.Compare(c.term, other.term) < 0
 }
 
-// appendPostings adds the living documents of a list of view number v, whose marks get other numbers.
+// appendPostings appends the live postings of a list of view v, remapping document numbers and info IDs.
 func (p *merger) appendPostings(v int, from PostingList, infoMap []uint32) {
 	to, docMap := &p.postings, p.docMaps[v]
 	if p.from[v].Deleted == nil {
@@ -391,9 +395,10 @@ func (p *merger) appendPostings(v int, from PostingList, infoMap []uint32) {
 	}
 }
 
-const yieldEveryTerms = 256 // lists
+const yieldEveryTerms = 256 // terms between two yields
 
-// endTerm notes the name and the end of the next list, unless all of its documents are dead.
+// endTerm completes the posting list of a term and adds the term to the dictionary, unless the list is empty because
+// all its documents were deleted.
 func (p *merger) endTerm(term []byte) {
 	p.termsSeen++
 	if p.termsSeen%yieldEveryTerms == 0 {

@@ -5,37 +5,38 @@ import (
 	"slices"
 )
 
-// operator is a part of a query that is being carried out. That happens in one segment after the other: find says which
-// documents match there, then record says more of some of these. The order in which documents are asked for does not
-// matter, but ascending is quick.
+// operator is a node of the query plan. A plan is evaluated one segment at a time, in two phases: findDocs computes the
+// set of matching documents, and match then returns scoring details for some of them. match accepts documents in any
+// order, but is fastest in ascending order.
 type operator interface {
-	// estimate is about how many documents match. RediSearch's figures are taken, because the order of the parts of an
-	// intersection follows from them, and with it how far apart words are.
+	// estimate returns the estimated number of matches. The estimates equal RediSearch's, because they determine the
+	// order of an intersection's children, which affects slop and therefore scores.
 	estimate() float64
-	// findDocs adds those documents of view number v to found that match.
+	// findDocs adds the matching documents of segment v to found, and makes v the current segment.
 	findDocs(v int, found Bitset)
-	// match returns that of a document, or nil if it does not match. It is valid until the next call.
+	// match returns the match tree for a document of the current segment, or nil if the document does not match. The
+	// result is valid until the next call.
 	match(doc uint16) *match
 }
 
-// termOp is a word, a stem or a tag.
+// termOp matches the documents that contain one term: a word, a derived term or a tag.
 type termOp struct {
 	PostingsReader
-	text    string // a stem has a + in front
+	text    string // includes the marker prefix of a derived term
 	isTag   bool
 	views   []View
-	lists   []PostingList // by view
+	lists   []PostingList // by segment
 	fields  FieldMask
-	docFreq int     // in which it is
-	idf     float64 // how rare it is, for TFIDF and BM25
-	idfStd  float64 // for BM25STD
+	docFreq int     // number of live documents that contain the term
+	idf     float64 // for the TFIDF and legacy BM25 scorers
+	idfStd  float64 // for the BM25STD scorers
 	result  match
-	self    [1]*termOp // memory for its bound
+	self    [1]*termOp // backing array for scoreBound.terms, which avoids an allocation
 }
 
 func (t *termOp) estimate() float64 { return float64(t.docFreq) }
 
-// open has the term read its list of view number v.
+// open positions the reader at the start of the term's posting list in segment v.
 func (t *termOp) open(v int) {
 	t.PostingsReader = PostingsReader{PostingList: t.lists[v], infos: t.views[v].infoTable.Infos}
 }
@@ -56,15 +57,15 @@ func (t *termOp) findDocs(v int, found Bitset) {
 	}
 }
 
-// anyField says whether all entries count.
+// anyField reports whether all postings match, regardless of their fields.
 func (t *termOp) anyField() bool { return t.fields == AllFields || t.infoIDs == nil }
 
-// entryMatches says whether an entry is about one of the fields that are asked for.
+// entryMatches reports whether posting i occurs in one of the queried fields.
 func (t *termOp) entryMatches(i int) bool {
 	return t.anyField() || !t.infos[t.infoIDAt(i)].Fields.And(t.fields).IsEmpty()
 }
 
-// hasMatches says whether any document matches.
+// hasMatches reports whether any document matches.
 func (t *termOp) hasMatches() bool {
 	if t.fields == AllFields {
 		return t.docFreq > 0
@@ -91,7 +92,7 @@ func (t *termOp) match(doc uint16) *match {
 	return &t.result
 }
 
-// unionOp is the documents that match one of some parts.
+// unionOp matches the documents that match at least one child.
 type unionOp struct {
 	children []operator
 	weight   float64
@@ -124,14 +125,14 @@ func (u *unionOp) match(doc uint16) *match {
 	return &u.result
 }
 
-// expansionOp is the documents that have one of the words, or tags, for which something such as a prefix stands. Of
-// several words in a document only the first counts.
+// expansionOp matches the documents that contain one of the expansions of a prefix, suffix, infix, wildcard or fuzzy
+// term. If a document contains several expansions, only the first is scored.
 type expansionOp struct {
 	searcher  *searcher
 	terms     []*termOp
 	weight    float64
-	termOfDoc []uint16 // by document: the number of the term that it has, from 1 on; empty until a record is wanted
-	maxDoc    int      // that by needs for the view
+	termOfDoc []uint16 // by document: 1 + the index of its first term, or 0; built by the first call of match
+	maxDoc    int      // length of termOfDoc for the current segment
 	result    match
 }
 
@@ -171,18 +172,18 @@ func (e *expansionOp) match(doc uint16) *match {
 	return &e.result
 }
 
-// intersectOp is the documents that match all parts.
+// intersectOp matches the documents that match all children, optionally within a slop or as a phrase.
 type intersectOp struct {
 	children []operator
 	weight   float64
-	slop     int // -1: it does not matter how far words are apart
+	slop     int // maximum number of intervening positions; -1 for no limit
 	inOrder  bool
 	result   match
 	searcher *searcher
 	scratch  [2]Bitset
 }
 
-// sortChildren puts the parts in the order in which RediSearch has them.
+// sortChildren sorts the children as RediSearch does: nested intersections first, then by ascending estimate.
 func (n *intersectOp) sortChildren() {
 	if n.inOrder {
 		return
@@ -204,7 +205,8 @@ func (n *intersectOp) estimate() float64 {
 	return smallest
 }
 
-// denseBitset returns the documents of a view that match a part, if the view has them as a set; else nil.
+// denseBitset returns the matches of child in segment v if they are available as a precomputed bitset, and nil
+// otherwise.
 func denseBitset(child operator, v int) Bitset {
 	t, ok := child.(*termOp)
 	if !ok || t.lists[v].Dense == nil || t.fields != AllFields {
@@ -254,7 +256,7 @@ func (n *intersectOp) findDocs(v int, found Bitset) {
 }
 
 func (n *intersectOp) match(doc uint16) *match {
-	if n.searcher.stopped { // its parts may not have been asked to find
+	if n.searcher.stopped { // findDocs may not have been called on the children
 		return nil
 	}
 	n.result.reset(matchIntersection, n.weight)
@@ -271,13 +273,13 @@ func (n *intersectOp) match(doc uint16) *match {
 	return &n.result
 }
 
-// notOp is the documents that do not match a part; nil matches none.
+// notOp matches the documents that do not match its child. A nil child matches nothing.
 type notOp struct {
 	child  operator
 	views  []View
-	lastID float64 // number of a document
+	lastID float64 // highest document ID, used as the estimate
 	result match
-	found  Bitset // memory for those of any view
+	found  Bitset // matches in the current segment; sized for the largest segment
 }
 
 func (n *notOp) estimate() float64 { return n.lastID }
@@ -299,12 +301,12 @@ func (n *notOp) match(doc uint16) *match {
 	return &n.result
 }
 
-// optionalOp is all documents, with another record for those that match a part.
+// optionalOp matches all documents. Documents that also match its child get the child's score.
 type optionalOp struct {
-	child  operator // nil matches none
+	child  operator // nil matches nothing
 	weight float64
 	views  []View
-	lastID float64 // number of a document
+	lastID float64 // highest document ID, used as the estimate
 	result match
 }
 
@@ -327,7 +329,7 @@ func (o *optionalOp) match(doc uint16) *match {
 	return &o.result
 }
 
-// matchAllOp is all documents.
+// matchAllOp matches all documents.
 type matchAllOp struct {
 	views    []View
 	liveDocs int
@@ -338,12 +340,13 @@ func (e *matchAllOp) estimate() float64            { return float64(e.liveDocs +
 func (e *matchAllOp) findDocs(v int, found Bitset) { found.Fill(e.views[v].MaxDoc) }
 func (e *matchAllOp) match(doc uint16) *match      { return &e.result }
 
-// filterOp is documents that need no list: those with numbers in a range, or with some keys.
+// filterOp matches a set of documents that a function computes without term statistics, such as a numeric range, a geo
+// query or a list of keys.
 type filterOp struct {
-	add       func(v int, to Bitset) // adds those of a view
+	add       func(v int, to Bitset) // adds the matches of segment v
 	estimated float64
 	result    match
-	found     Bitset // memory for those of any view
+	found     Bitset // matches in the current segment; sized for the largest segment
 }
 
 func (m *filterOp) estimate() float64 { return m.estimated }
@@ -362,16 +365,16 @@ func (m *filterOp) match(doc uint16) *match {
 	return &m.result
 }
 
-// vectorOp is documents whose vectors are near to another one.
+// vectorOp matches the results of a KNN or vector range query, which are computed during planning.
 type vectorOp struct {
-	child         operator // what else matches, or nil
+	child         operator // the filter of a hybrid query, or nil
 	views         []docDistances
 	estimated     float64
 	result        match
 	distanceMatch match
 	found         docDistances
 	scratch       Bitset
-	// exhaustive says that a KNN search has measured every candidate instead of walking the graph.
+	// exhaustive is set if a KNN query used brute force instead of the HNSW graph.
 	exhaustive bool
 }
 
@@ -380,7 +383,7 @@ func (m *vectorOp) estimate() float64 { return m.estimated }
 func (m *vectorOp) findDocs(v int, found Bitset) {
 	m.found = m.views[v]
 	if m.child != nil && len(m.found.docs) > 0 {
-		m.child.findDocs(v, m.scratch[:len(found)]) // for its records
+		m.child.findDocs(v, m.scratch[:len(found)]) // prepares the child for calls of match
 	}
 	for _, doc := range m.found.docs {
 		found.Add(doc)

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	defaultMaxExpansions = 200 // words for which a prefix or the like stands
-	defaultMinPrefix     = 2   // bytes: shorter ones stand for nothing
+	defaultMaxExpansions = 200 // terms that a prefix, wildcard or fuzzy term expands to
+	defaultMinPrefix     = 2   // in bytes; shorter prefixes match nothing
 )
 
-// plan returns what carries out a node of a query, or nil if no document matches.
+// plan returns the operator for a query node, or nil if the node cannot match any document.
 func (s *searcher) plan(n query.Node) operator {
 	op := s.planNode(n)
-	if s.origins != nil && op != nil && s.origins[op] == nil { // an Or with one part is that part
+	if s.origins != nil && op != nil && s.origins[op] == nil { // keep the innermost node if nodes were collapsed
 		s.origins[op] = n
 	}
 	return op
@@ -84,6 +84,7 @@ func (s *searcher) ops(nodes []query.Node) []operator {
 	return ops
 }
 
+// newIntersection returns an operator that matches all of ops. It returns nil if one of ops is nil.
 func (s *searcher) newIntersection(ops []operator, a *query.Attributes) operator {
 	if slices.Contains(ops, nil) || len(ops) == 0 {
 		return nil
@@ -102,7 +103,7 @@ func (s *searcher) newIntersection(ops []operator, a *query.Attributes) operator
 	return n
 }
 
-// newUnion is the documents that match one part. Those that are nil match none.
+// newUnion returns an operator that matches any of ops. Nil operators are ignored.
 func (s *searcher) newUnion(ops []operator, weight float64) operator {
 	ops = slices.DeleteFunc(ops, func(op operator) bool { return op == nil })
 	switch len(ops) {
@@ -125,7 +126,7 @@ func (s *searcher) fieldMask(a *query.Attributes) FieldMask {
 	return fields
 }
 
-// planTerm returns what finds a word or a tag, or nil if no document has it.
+// planTerm returns the operator for one term, or nil if no document contains the term in the given fields.
 func (s *searcher) planTerm(kind int, text string, fields FieldMask, weight float64) *termOp {
 	s.planSize++
 	if !s.spend(len(s.Views), costLookup+time.Duration(len(text))) {
@@ -139,7 +140,7 @@ func (s *searcher) planTerm(kind int, text string, fields FieldMask, weight floa
 	return s.newTermOp(kind, text, lists, fields, weight)
 }
 
-// planExpandedTerm is term for a name that was found before.
+// planExpandedTerm is like planTerm, for a term that scanTerms has already located.
 func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields FieldMask, weight float64) *termOp {
 	if !s.spend(len(s.Views), costTerm) {
 		return nil
@@ -151,6 +152,8 @@ func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields FieldMask, 
 	return s.newTermOp(kind, string(refs[0].term[KindLen:]), lists, fields, weight)
 }
 
+// newTermOp computes the statistics of a term from its posting lists and returns its operator. It returns nil if the
+// term has no matches or the search is over budget.
 func (s *searcher) newTermOp(kind int, text string, lists []PostingList, fields FieldMask, weight float64) *termOp {
 	t := &termOp{text: text, isTag: kind != KindText, views: s.Views, lists: lists, fields: fields}
 	for v := range s.Views {
@@ -171,7 +174,7 @@ func (s *searcher) newTermOp(kind int, text string, lists []PostingList, fields 
 	return t
 }
 
-// appendTermOp appends what finds a word or a tag, unless no document has it.
+// appendTermOp appends the operator for a term to ops, unless the term has no matches.
 func (s *searcher) appendTermOp(ops []operator, kind int, text string, fields FieldMask, weight float64) []operator {
 	if t := s.planTerm(kind, text, fields, weight); t != nil {
 		ops = append(ops, t)
@@ -179,6 +182,7 @@ func (s *searcher) appendTermOp(ops []operator, kind int, text string, fields Fi
 	return ops
 }
 
+// planWord plans a query word as the union of the word, its synonym groups, its phonetic code and its stem.
 func (s *searcher) planWord(n *query.Term) operator {
 	fields := s.fieldMask(&n.Attributes)
 	ops := s.appendTermOp(nil, KindText, n.Text, fields, n.Weight)
@@ -218,7 +222,7 @@ func (s *searcher) planPhrase(words []string, a *query.Attributes) operator {
 	return s.newIntersection(ops, &query.Attributes{Weight: a.Weight, InOrder: true})
 }
 
-// normalizeTag is a text as the tags of a field are kept.
+// normalizeTag returns a tag in the form in which the field indexes it.
 func (s *searcher) normalizeTag(field int, tag string) string {
 	if s.Index.schema.Fields[field].CaseSensitive {
 		return tag
@@ -249,8 +253,8 @@ func (s *searcher) planTags(n *query.Tags) operator {
 	return s.newUnion(ops, weight)
 }
 
-// planExpansion returns what finds the words or tags for which a node stands. If there is only one, always says whether
-// it is an expansion nevertheless.
+// planExpansion plans a prefix, suffix, infix, wildcard or fuzzy node by expanding it to the matching terms. A single
+// expansion yields a plain termOp unless keepSingle is set.
 func (s *searcher) planExpansion(kind int, n query.Node, fields FieldMask, termWeight, weight float64, keepSingle bool) operator {
 	var terms [][]termRef
 	limit := cmp.Or(s.options.MaxExpansions, defaultMaxExpansions)
@@ -284,6 +288,7 @@ func (s *searcher) planExpansion(kind int, n query.Node, fields FieldMask, termW
 	return e
 }
 
+// affixTerms returns up to limit terms that have the prefix, suffix or infix of n.
 func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 	affix := []byte(n.Text)
 	s.spend(len(affix)/64, costEntry)
@@ -300,8 +305,8 @@ func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 	return s.scanTerms(kind, affix, func([]byte) bool { return true }, limit)
 }
 
-// excludeDerived returns what matches words, or tags, only as somebody has written them if the index has
-// WITHSUFFIXTRIE. Without that their stems match as well, as in Redis.
+// excludeDerived wraps a term predicate so that it rejects derived terms if a TEXT field has WITHSUFFIXTRIE. Without
+// that option, stems match too, as in Redis.
 func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func(word []byte) bool {
 	if kind != KindText || !slices.ContainsFunc(s.Index.schema.Fields, func(f schema.Field) bool {
 		return f.Kind == schema.Text && f.SuffixTrie
@@ -313,20 +318,21 @@ func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func
 	}
 }
 
-// termRef is a name that a view has.
+// termRef locates a term in one segment.
 type termRef struct {
 	term   []byte
-	v, ord int // the view, and the name's number there
+	v, ord int // index of the segment, and ordinal of the term
 }
 
-// scanTerms returns the first names of a kind that begin with a prefix and match, in order; all if most is negative.
-// For each name there are its sightings.
+// scanTerms scans the term dictionaries for the terms of a kind that start with prefix and satisfy matches. It returns
+// the first limit terms in sorted order, or all terms if limit is negative. Each element of the result lists the
+// segments that contain one term.
 func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) bool, limit int) (terms [][]termRef) {
 	begin := AppendTerm(nil, kind, prefix)
 	var refs []termRef
 	for v := range s.Views {
 		dict := &s.Views[v].Terms
-		if !s.spend(len(dict.prefixes), costEntry) { // of a journal all are looked at
+		if !s.spend(len(dict.prefixes), costEntry) { // an unsorted dictionary needs a full scan
 			return nil
 		}
 		refs = refs[:0]
@@ -337,7 +343,7 @@ func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) 
 			if matches(term[KindLen:]) {
 				refs = append(refs, termRef{term, v, i})
 			}
-			enough := limit >= 0 && len(refs) > limit && dict.IsSorted() // those in no order are all needed
+			enough := limit >= 0 && len(refs) > limit && dict.IsSorted() // only a sorted scan can stop early
 			return s.spend(1+len(term)/64, costTerm) && !enough
 		})
 		if !dict.IsSorted() {
@@ -356,7 +362,8 @@ func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) 
 
 const termRefsCapacity = 4
 
-// mergeTermRefs returns names with the sightings of another view. Both are in order. A new name gets room for so many.
+// mergeTermRefs merges the sorted terms of another segment into terms, which is sorted too. The slice for a new term
+// gets the given capacity.
 func mergeTermRefs(terms [][]termRef, more []termRef, capacity int) [][]termRef {
 	all := make([][]termRef, 0, len(terms)+len(more)/2)
 	for _, ref := range more {

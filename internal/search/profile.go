@@ -6,20 +6,21 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// Profile is what a part of a query has found, and how long that took.
+// Profile holds the FT.PROFILE statistics of one operator of a query plan.
 type Profile struct {
-	Kind      string     // TEXT, TAG, UNION, INTERSECT, NOT ...
-	Node      query.Node // of the query; nil for a word that the index has added, and if nothing is found
-	Term      string     // of TEXT and TAG
-	Mode      string     // of a vector search: STANDARD_KNN, RANGE_QUERY ...
-	Matches   int        // documents
-	DocFreq   int        // documents that have the term
+	Kind      string     // RediSearch's iterator type: TEXT, TAG, UNION, INTERSECT, NOT, ...
+	Node      query.Node // nil for terms added by query expansion, and for EMPTY
+	Term      string     // for TEXT and TAG
+	Mode      string     // for vector searches: STANDARD_KNN, RANGE_QUERY, ...
+	Matches   int        // number of matching live documents
+	DocFreq   int        // number of documents that contain Term
 	Duration  time.Duration
 	Children  []Profile
-	Truncated bool // of the whole query: see Result
+	Truncated bool // set on the root only; see Result.Truncated
 }
 
-// Profile runs a query part by part. The error is the text that clients get.
+// ProfileQuery plans a query and then runs and times each operator separately. The text of the error is meant for
+// clients.
 func (ix *Index) Profile(q query.Node, o *Options) (Profile, error) {
 	s := ix.begin(o)
 	defer s.close()
@@ -85,7 +86,7 @@ func (s *searcher) profile(op operator) Profile {
 	return p
 }
 
-// vectorIteratorType returns the names that Redis has for a vector iterator and for the way in which it searches.
+// vectorIteratorType returns RediSearch's names for the iterator type and search mode of a vector query.
 func vectorIteratorType(n query.Node, op *vectorOp) (kind, mode string) {
 	switch _, isRange := n.(*query.VectorRange); {
 	case isRange:
@@ -98,7 +99,7 @@ func vectorIteratorType(n query.Node, op *vectorOp) (kind, mode string) {
 	return "VECTOR", "HYBRID_BATCHES"
 }
 
-// filterIteratorType names what a part looks at that is no text.
+// filterIteratorType returns RediSearch's iterator type for the filterOp that was planned from n.
 func filterIteratorType(n query.Node) string {
 	switch n.(type) {
 	case *query.NumericRange:
@@ -110,5 +111,5 @@ func filterIteratorType(n query.Node) string {
 	case *query.Missing:
 		return "MISSING"
 	}
-	return "ID-LIST-SORTED" // of the keys that may be found
+	return "ID-LIST-SORTED" // the filter for Options.Keys
 }

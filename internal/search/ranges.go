@@ -13,17 +13,17 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// Numbers, places and shapes are looked for by ranges. While documents are added to a segment, all of its values are
-// looked at. When it is packed, each column gets an order, in which a range lies together:
+// Range queries on numbers, geohashes and shapes. An open segment is scanned linearly. A flush sorts each column into a
+// permutation, in which a range is contiguous and can be found by binary search:
 //
-//	docs     0   1   2   3        a range from 3 to 6
+//	docs     0   1   2   3
 //	numbers  7   3   9   5
-//	order    1   3   0   2        entries 1 and 3
+//	order    1   3   0   2        the range from 3 to 6 is entries 1 and 3
 
-// Range is the numbers from min to max, with both of them.
+// Range is the closed interval from Min to Max.
 type Range struct{ Min, Max float64 }
 
-// nextAbove is the next larger number. NaN, which no number reaches, comes after infinity.
+// nextAbove returns the next float64 above x. For +Inf it returns NaN, a bound that no number satisfies.
 func nextAbove(x float64) float64 {
 	if math.IsInf(x, 1) {
 		return math.NaN()
@@ -31,6 +31,7 @@ func nextAbove(x float64) float64 {
 	return math.Nextafter(x, math.Inf(1))
 }
 
+// rangeOf converts the bounds of a numeric query, which may be exclusive, to a closed interval.
 func rangeOf(n *query.NumericRange) Range {
 	r := Range{n.Min, n.Max}
 	if n.MinOpen {
@@ -42,7 +43,7 @@ func rangeOf(n *query.NumericRange) Range {
 	return r
 }
 
-// sortNumbers makes the order of numbers.
+// sortNumbers builds the sort order of a NUMERIC or GEO column.
 func (c *Column) sortNumbers() {
 	all := make([]radix.Item, len(c.Numbers))
 	for i, x := range c.Numbers {
@@ -53,14 +54,14 @@ func (c *Column) sortNumbers() {
 	c.order = indexesOf(all)
 }
 
-// SortedRange returns the part of the order with the numbers of a span.
+// sortedRange returns the indexes of the entries whose numbers are in r. It is empty for an unsorted column.
 func (c *Column) SortedRange(r Range) []uint32 {
 	from := sort.Search(len(c.order), func(i int) bool { return c.Numbers[c.order[i]] >= r.Min })
 	tail := c.order[from:]
 	return tail[:sort.Search(len(tail), func(i int) bool { return !(c.Numbers[tail[i]] <= r.Max) })]
 }
 
-// RangeCost is how many entries find reads.
+// RangeCost returns the number of entries that a query for r has to read.
 func (c *Column) RangeCost(r Range) int {
 	if c.order == nil {
 		return len(c.Numbers)
@@ -68,7 +69,7 @@ func (c *Column) RangeCost(r Range) int {
 	return len(c.SortedRange(r))
 }
 
-// FindRange adds the documents that have a number in a span.
+// FindRange adds the documents that have a number in r to found.
 func (c *Column) FindRange(r Range, found Bitset) {
 	if c.OnePerDoc {
 		for _, i := range c.SortedRange(r) {
@@ -82,7 +83,7 @@ func (c *Column) FindRange(r Range, found Bitset) {
 		}
 		return
 	}
-	for i, x := range c.Numbers { // without a branch, which would often be guessed wrongly
+	for i, x := range c.Numbers { // branch-free, because the comparisons are unpredictable
 		above, below := uint64(0), uint64(0)
 		if x >= r.Min {
 			above = 1
@@ -95,8 +96,8 @@ func (c *Column) FindRange(r Range, found Bitset) {
 	}
 }
 
-// planColumn returns the documents that a function finds in the column of a field. It reads so many entries of a
-// column, with a price each.
+// planColumn returns an operator that calls find on the field's column in each segment. reads returns the number of
+// entries that find will read, and cost is the cost per entry.
 func (s *searcher) planColumn(
 	field int, find func(c *Column, found Bitset), reads func(c *Column) int, cost time.Duration,
 ) *filterOp {
@@ -113,7 +114,7 @@ func (s *searcher) planColumn(
 }
 
 func (s *searcher) planNumericRange(n *query.NumericRange) operator {
-	if s.Index.schema.Fields[n.Field].NoIndex { // it is there for sorting
+	if s.Index.schema.Fields[n.Field].NoIndex { // the field is only sortable
 		return nil
 	}
 	r := rangeOf(n)
@@ -121,10 +122,10 @@ func (s *searcher) planNumericRange(n *query.NumericRange) operator {
 	return s.planColumn(n.Field, find, func(c *Column) int { return c.RangeCost(r) }, costEntry)
 }
 
-// wholeEarthRadius is a radius, in meters, of a circle with the whole earth in it.
+// wholeEarthRadius is a radius in meters that covers the whole earth.
 const wholeEarthRadius = 21_000_000
 
-// planGeoRadius finds documents with a place in a circle.
+// planGeoRadius plans a GEO query. It scans the geohash ranges that cover the circle and tests each point in them.
 func (s *searcher) planGeoRadius(n *query.GeoRadius) operator {
 	area := geohash.Area{Center: geohash.Point{Lon: n.Lon, Lat: n.Lat}, Radius: n.RadiusMeters}
 	if !area.Center.Valid() || !(area.Radius >= 0) {
@@ -162,7 +163,8 @@ func (s *searcher) planGeoRadius(n *query.GeoRadius) operator {
 	return s.planColumn(n.Field, find, reads, costScore)
 }
 
-// sortShapes makes the order of shapes, which has the first entry of each.
+// sortShapes builds the sort order of a GEOSHAPE column. The order lists the first entry of each shape, sorted by
+// geometry.Key.
 func (c *Column) sortShapes(flat bool) {
 	type shape struct {
 		at  uint32
@@ -180,7 +182,7 @@ func (c *Column) sortShapes(flat bool) {
 	}
 }
 
-// endOfShape is the entry behind a shape.
+// endOfShape returns the index after the last entry of the shape that starts at from.
 func (c *Column) endOfShape(from int) int {
 	to := from + 1
 	for to < len(c.Docs) && c.Docs[to] == c.Docs[from] {
@@ -189,9 +191,9 @@ func (c *Column) endOfShape(from int) int {
 	return to
 }
 
-// planShape finds documents with a shape that is in some relation to another one.
+// planShape plans a GEOSHAPE query, which matches the shapes that have a spatial relation to the query shape.
 func (s *searcher) planShape(n *query.GeoShape) operator {
-	edges := min(1+len(n.Text)/8, 1<<12) // about; each may be held against each other one
+	edges := min(1+len(n.Text)/8, 1<<12) // an estimate; validation may compare every pair of edges
 	if !s.spend(edges*edges, costScore) {
 		return nil
 	}
@@ -225,7 +227,8 @@ func (s *searcher) planShape(n *query.GeoShape) operator {
 	return op
 }
 
-// findSortedShapes adds the documents whose shapes match, by the order.
+// findSortedShapes implements FindShapes for a sorted column. It tests only the shapes near the query shape. For a
+// relation that distant shapes satisfy, it starts with all documents and removes those that fail the test.
 func (c *Column) findSortedShapes(finder *geometry.Matcher, flat bool, found Bitset) {
 	if finder.MatchesDisjoint() {
 		for _, doc := range c.Docs {
@@ -236,7 +239,7 @@ func (c *Column) findSortedShapes(finder *geometry.Matcher, flat bool, found Bit
 		from := int(c.order[i])
 		return geometry.KeyOf(c.Numbers[from:c.endOfShape(from)], flat)
 	}
-	for at, end := 0, 0; at < len(c.order); at = end { // shapes of one size after the other
+	for at, end := 0, 0; at < len(c.order); at = end { // one size class per iteration
 		size := key(at).SizeClass
 		end = at + sort.Search(len(c.order)-at, func(i int) bool { return key(at+i).SizeClass > size })
 		at += sort.Search(end-at, func(i int) bool { return finder.CompareKey(key(at+i)) >= 0 })

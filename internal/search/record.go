@@ -5,34 +5,34 @@ import (
 	"slices"
 )
 
-// match is what is known of a document that a part of a query has found: what scorers see. Records form a tree like
-// that of the query, without the parts that have not found the document.
+// match describes how a document matched an operator, and is the input of the scorers. Matches form a tree that mirrors
+// the query plan, without the operators that did not match. It corresponds to RediSearch's RSIndexResult.
 type match struct {
 	kind         matchKind
 	weight       float64
 	freq         uint32
-	term         *termOp  // of a word
-	distance     float64  // of a vector
-	distanceName string   // the name of the distance
-	children     []*match // of a union, an intersection or a hybrid
+	term         *termOp  // for matchTerm
+	distance     float64  // for matchDistance
+	distanceName string   // the field under which the distance is returned, or ""
+	children     []*match // for the kinds in matchAggregate
 }
 
-// matchKind says what a record stands for.
+// matchKind is the type of a match. Each kind is one bit, so that kinds can be combined into sets.
 type matchKind uint8
 
 const (
-	matchTerm         matchKind = 1 << iota // a word or a tag
-	matchUnion                              // some of several parts
-	matchIntersection                       // all of several parts
-	matchHybrid                             // a distance, and what the filter has found
-	matchVirtual                            // the document is there, because it lacks something, or because all are
+	matchTerm         matchKind = 1 << iota // a word, derived term or tag
+	matchUnion                              // the matching children of a union or expansion
+	matchIntersection                       // all children of an intersection
+	matchHybrid                             // a vector distance and the match of the filter
+	matchVirtual                            // a match without a term, such as that of * or a negation
 	matchNumeric
 	matchDistance
 )
 
 const matchAggregate = matchUnion | matchIntersection | matchHybrid
 
-// reset makes r the record of several parts.
+// reset makes m an aggregate match with the given children.
 func (m *match) reset(k matchKind, weight float64, parts ...*match) {
 	m.kind, m.weight, m.freq, m.children = k, weight, 0, m.children[:0]
 	for _, child := range parts {
@@ -45,7 +45,7 @@ func (m *match) add(child *match) {
 	m.freq += child.freq
 }
 
-// appendDistances appends those that have a name.
+// appendDistances appends the named vector distances in the tree to dst.
 func (m *match) appendDistances(dst []Distance) []Distance {
 	if m.kind == matchDistance && m.distanceName != "" {
 		dst = append(dst, Distance{m.distanceName, m.distance})
@@ -56,7 +56,7 @@ func (m *match) appendDistances(dst []Distance) []Distance {
 	return dst
 }
 
-// appendTerms appends the words of texts by which the document was found.
+// appendTerms appends the matched terms that have positions to dst.
 func (m *match) appendTerms(dst []MatchedTerm) []MatchedTerm {
 	if m.kind == matchTerm && len(m.term.positions) > 0 {
 		dst = append(dst, MatchedTerm{m.term.text, m.term.idf})
@@ -67,7 +67,7 @@ func (m *match) appendTerms(dst []MatchedTerm) []MatchedTerm {
 	return dst
 }
 
-// hasPositions says whether the record takes part where the distance of words counts.
+// hasPositions reports whether the match takes part in slop calculations.
 func (m *match) hasPositions() bool {
 	if m.kind == matchTerm {
 		return len(m.term.positions) > 0
@@ -82,7 +82,7 @@ func (m *match) hasPositions() bool {
 	return kinds != matchVirtual && kinds != matchNumeric|matchDistance
 }
 
-// appendPositions appends where the words of the record stand in the document, in order.
+// appendPositions appends the positions of all terms in the tree to dst, in ascending order.
 func (m *match) appendPositions(dst []uint32) []uint32 {
 	from := len(dst)
 	dst = m.appendUnsortedPositions(dst)
@@ -102,7 +102,8 @@ func (m *match) appendUnsortedPositions(dst []uint32) []uint32 {
 	return dst
 }
 
-// countPositions returns how many places AppendPositions would append, and the most that one word has.
+// countPositions returns the number of positions that appendPositions would append, and the largest number that a
+// single term contributes.
 func (m *match) countPositions() (all, perTerm int) {
 	if m.kind == matchTerm && len(m.term.positions) > 0 {
 		n := int(m.term.Info().NumPositions)
@@ -115,8 +116,8 @@ func (m *match) countPositions() (all, perTerm int) {
 	return all, perTerm
 }
 
-// slop is by how much scorers divide when the words of a query lie apart. It looks at the parts two by two, as
-// RediSearch does.
+// slop returns the divisor by which the TFIDF and legacy BM25 scorers penalize distant terms. As in RediSearch, it is
+// the Euclidean norm of the minimum distances between consecutive children.
 func (m *match) slop() int {
 	if m.kind&matchAggregate == 0 || len(m.children) <= 1 {
 		return 1
@@ -135,8 +136,9 @@ func (m *match) slop() int {
 	return int(math.Sqrt(float64(sum)))
 }
 
-// minDistance is the smallest distance between a number of a and one of b. It is 0 if the index has no places. Beside a
-// word, a part without places, such as several tags, stands at -1, as in RediSearch.
+// minDistance returns the smallest difference between a position in a and a position in b, which must both be sorted.
+// It returns 0 if both are empty. If only one is empty, as for a union of tags, it counts as position -1, as in
+// RediSearch.
 func minDistance(a, b []uint32) int {
 	switch {
 	case len(a) == 0 && len(b) == 0:
@@ -157,8 +159,8 @@ func minDistance(a, b []uint32) int {
 	return smallest
 }
 
-// withinSlop says whether the words of the parts of a record stand so near to each other that at most slop others lie
-// between them. It says no if the search stops.
+// withinSlop reports whether the children of m occur with at most slop other positions between them. It returns false
+// if the search stops.
 func (s *searcher) withinSlop(m *match, slop int, inOrder bool) bool {
 	if !s.reservePositions(m) {
 		return false
@@ -181,9 +183,11 @@ func (s *searcher) withinSlop(m *match, slop int, inOrder bool) bool {
 	return s.withinSlopUnordered(lists, slop)
 }
 
-// fewChildren is up to how many parts it takes about as long to compare their places as to read them.
+// fewChildren is the number of children up to which comparing positions costs about as much as reading them, so that
+// the comparison is not charged separately.
 const fewChildren = 16
 
+// withinSlopOrdered implements withinSlop for children that must occur in query order. It consumes lists.
 func (s *searcher) withinSlopOrdered(lists [][]uint32, slop int) bool {
 	for _, first := range lists[0] {
 		if len(lists) > fewChildren && !s.spendOrStop(len(lists), costEntry) {
@@ -207,6 +211,7 @@ func (s *searcher) withinSlopOrdered(lists [][]uint32, slop int) bool {
 	return false
 }
 
+// withinSlopUnordered implements withinSlop with a sliding window over all lists. It consumes lists.
 func (s *searcher) withinSlopUnordered(lists [][]uint32, slop int) bool {
 	for {
 		if len(lists) > fewChildren && !s.spendOrStop(len(lists), costEntry) {

@@ -6,16 +6,17 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// The segments of a file are of no moment: keys may have changed before they were written, or since. So all their
-// documents are dead at first. One comes to life when it is put again and has the same sum; else it is indexed as any
-// other. What is still dead at the end is packed away.
+// Restoring persisted segments. Persisted segments are not a consistent snapshot of the keys: a key may have changed
+// before or after they were written. They therefore load with every document marked deleted. The backfill then puts
+// every key. Put undeletes a document whose fingerprint matches, and indexes the others normally. Documents that are
+// still deleted at the end are dropped by later merges.
 //
-//	BeginRestore ──> Put, Put, Put ... ──> FinishRestore
-//	all are dead    most come to life     the others stay dead
+//	BeginRestore  ──>  Put, Put, Put ...   ──>  FinishRestore
+//	all deleted        most are undeleted       the rest stay deleted
 
-// BeginRestore gives an index the parts of Lists from a file. It takes about as long as to read them from a disk. After
-// an error, and if they are for another schema or version, the index is as it was. A panic while they are decoded is
-// such an error, and wraps a *crash.Panic.
+// BeginRestore loads the chunks that SaveSegments produced. It takes about as long as reading them from disk. If the
+// chunks belong to another schema or format version, or if BeginRestore returns an error, the index is unchanged. A
+// panic during decoding is returned as an error that wraps a *crash.Panic.
 func (ix *Index) BeginRestore(chunks [][]byte) (err error) {
 	if p := crash.Catch(func() { err = ix.beginRestore(chunks) }); p != nil {
 		return p
@@ -60,14 +61,14 @@ func (ix *Index) beginRestore(chunks [][]byte) error {
 	return nil
 }
 
-// restoreState are those of a file that may still come to life.
+// restoreState tracks the loaded documents that can still be undeleted.
 type restoreState struct {
-	byFingerprint map[uint64]uint64 // their numbers, counted from FirstID; nil: there is no file
+	byFingerprint map[uint64]uint64 // document IDs relative to firstID; nil if no restore is in progress
 	firstID       uint64
 	restored      int
 }
 
-// FinishRestore says that all documents were put, and returns how many of them the file of BeginRestore has had.
+// FinishRestore ends a restore after all documents were put. It returns the number of documents that were undeleted.
 func (ix *Index) FinishRestore() (restored int) {
 	ix.mu.Lock()
 	defer ix.unlock()
@@ -79,7 +80,8 @@ func (ix *Index) FinishRestore() (restored int) {
 	return restored
 }
 
-// restoreDoc has the document of the file with a sum come to life, and says whether it is the one that is being put.
+// restoreDoc tries to undelete the loaded document with the given fingerprint in place of indexing doc, and reports
+// whether it succeeded. Vectors are not persisted in segments, so it adds them again.
 func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
 	d := newAnalyzedDoc(len(ix.schema.Fields))
 	defer d.release()
@@ -88,7 +90,7 @@ func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
 			return false
 		}
 	}
-	for i, vf := range ix.vectors { // none is claimed, as draft would: they may have to be deleted again
+	for i, vf := range ix.vectors { // unlike prepare, reuse no nodes: they may have to be deleted below
 		if vf != nil {
 			for _, t := range doc.Fields[i].Texts {
 				d.Values[i].Nodes = append(d.Values[i].Nodes, uint32(vf.Add(t)))
@@ -109,7 +111,7 @@ func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
 	return false
 }
 
-// undelete is revive for a document whose vectors are in a draft.
+// undelete is the part of restoreDoc that needs the lock. d holds the document's vector nodes.
 func (ix *Index) undelete(doc *Document, fingerprint uint64, d *analyzedDoc) bool {
 	ix.mu.Lock()
 	defer ix.unlock()
@@ -118,7 +120,7 @@ func (ix *Index) undelete(doc *Document, fingerprint uint64, d *analyzedDoc) boo
 	if !ok {
 		return false
 	}
-	delete(ix.restore.byFingerprint, fingerprint) // a document that has died must stay dead
+	delete(ix.restore.byFingerprint, fingerprint) // undelete at most once: a deleted ID must never become live again
 	id += ix.restore.firstID
 	s, n := ix.locate(id)
 	if !s.HasKey(n, doc.Key) {

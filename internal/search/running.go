@@ -6,45 +6,47 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// Search finds documents as they are at one moment. The error is the text that clients get.
+// Search runs a query on a snapshot of ix. The text of the error is meant for clients.
 func (ix *Index) Search(q query.Node, o *Options) (Result, error) { return ix.Begin(q).Finish(o) }
 
-// Execution is a search that one goroutine may begin and another one finish.
+// Execution is a resumable search. One goroutine may start it with RunWithin, and another may complete it with Finish.
 type Execution struct {
 	ix    *Index
 	query query.Node
 
-	*searcher   // nil: nothing was done yet
+	*searcher   // nil until the search has started
 	root        operator
 	collector   collector
 	found       Bitset
 	bulkScoring bool
 	matches     *Matches
-	nextView    int // view
+	nextView    int // index of the next segment to search
 }
 
-// Begin returns a search for a query. Finish must be called in any case.
+// Begin returns an Execution of a query on ix. The caller must always call Finish.
 func (ix *Index) Begin(q query.Node) *Execution { return &Execution{ix: ix, query: q} }
 
-// RunWithin searches as long as that takes about a budget of time, and says whether all is done. It may be called once.
+// RunWithin runs the search until its estimated cost would exceed budget, and reports whether the search is complete.
+// It may be called at most once.
 func (r *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 	keep := false
 	defer func() {
-		if !keep { // also after a panic
+		if !keep { // also runs after a panic
 			r.close()
 			r.searcher = nil
 		}
 	}()
 	r.start(budget, o)
-	if r.isOverBudget() { // a part of the query is missing
+	if r.isOverBudget() { // the plan is incomplete
 		return false
 	}
 	done = r.run()
-	keep = !r.stopped // a step that is half done can't be resumed, so Finish begins anew
+	keep = !r.stopped // an aborted step cannot be resumed, so Finish starts over
 	return done && keep
 }
 
-// Finish returns what the search finds. The options are those that Within has had, but for Pause.
+// Finish completes the search and returns its result. The options must equal those given to RunWithin, except for
+// Pause. The text of the error is meant for clients.
 func (r *Execution) Finish(o *Options) (Result, error) {
 	defer func() { r.close() }()
 	if r.searcher == nil {
@@ -63,7 +65,7 @@ func (r *Execution) Finish(o *Options) (Result, error) {
 	return result, nil
 }
 
-// start makes the parts of the query.
+// start takes the snapshot and plans the query.
 func (r *Execution) start(budget time.Duration, o *Options) {
 	r.searcher = r.ix.begin(o)
 	r.budget, r.nextView = budget, 0
@@ -83,7 +85,7 @@ func (r *Execution) start(budget time.Duration, o *Options) {
 	}
 }
 
-// run goes through the views that are left, and says whether it has come to an end.
+// run searches the remaining segments. It returns false if it was suspended because of the budget.
 func (r *Execution) run() (done bool) {
 	for ; r.root != nil && r.nextView < len(r.Views); r.nextView++ {
 		r.timedOut = r.timedOut || r.options.isPastDeadline()
@@ -102,7 +104,7 @@ func (r *Execution) run() (done bool) {
 			break
 		}
 		if !affordable {
-			r.timedOut = false // it will go on
+			r.timedOut = false // not a timeout: Finish resumes at this segment
 			return false
 		}
 		r.collector.total += n

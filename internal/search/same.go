@@ -9,12 +9,12 @@ import (
 	"github.com/dchest/siphash"
 )
 
-// Many documents have fields that no index covers, such as counters. A change of these alone shall cost next to
-// nothing, and a vector that has not changed shall keep its place in the graph. So an index remembers a sum of 64 bits
-// of what it was told of each document. Files have these sums, too, so they are the same in each process that has the
-// index's salt. Without the salt nobody can make two documents with one sum.
+// Document fingerprints. Many documents have fields that no index covers, such as counters. A write that changes only
+// such fields should cost almost nothing, and should leave the document's vectors in their graphs. The index therefore
+// stores a 64-bit SipHash of each document's indexed content. Fingerprints are persisted with the segments, together
+// with their random salt. The salt prevents clients from constructing collisions.
 
-// fingerprint is that of a document; it is never 0.
+// fingerprint returns the fingerprint of a document, which is never 0.
 func (ix *Index) fingerprint(doc *Document) uint64 {
 	var buf [512]byte
 	key := fingerprintKey{ix.salt.Load(), ix.synonymsHash.Load() + analysis.StemmerVersion(ix.languageOf(doc))}
@@ -37,7 +37,8 @@ func (ix *Index) fingerprint(doc *Document) uint64 {
 	return max(1, siphash.Hash(key.salt, key.synonyms, b))
 }
 
-// fingerprintKey is the key of SipHash.
+// fingerprintKey is the SipHash key. It includes a hash of the synonyms, so that changing them invalidates all
+// fingerprints.
 type fingerprintKey struct{ salt, synonyms uint64 }
 
 func appendUint64s(b []byte, numbers ...uint64) []byte {
@@ -47,7 +48,7 @@ func appendUint64s(b []byte, numbers ...uint64) []byte {
 	return b
 }
 
-// appendText appends a text with its length; of a long one the hash, so that it need not be copied.
+// appendText appends a length-prefixed text. A long text is replaced by its hash, which avoids copying it.
 func (key fingerprintKey) appendText(b, text []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(text)))
 	if len(text) > 256 {
@@ -57,8 +58,9 @@ func (key fingerprintKey) appendText(b, text []byte) []byte {
 	return append(b, text...)
 }
 
-// isUnchanged says whether the index has a document as it is, with that sum; it may expire at another time now. If not,
-// saved says whether it may be one of a file.
+// isUnchanged reports whether the indexed version of doc has the given fingerprint; if so, it updates the expiry times.
+// Otherwise, restorable reports whether the key is not indexed and a loaded segment has a document with that
+// fingerprint.
 func (ix *Index) isUnchanged(doc *Document, fingerprint uint64) (unchanged, restorable bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()

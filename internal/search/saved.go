@@ -20,21 +20,21 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// To cut texts into words takes far longer than to read them. So files have the packed segments of an index, and a
-// server that has loaded the keys only finds out which of their documents are still so (revive.go).
+// The persisted format. Analyzing text takes far longer than reading a segment, so snapshot files contain the flushed
+// segments of each index:
 //
-//	head       what the segments are good for (see schemaSignature); the salt of sums; how many segments follow
-//	segments   the arrays of each, in the order of segment.arrays
+//	header     the signature (see schemaSignature); the fingerprint salt; the number of segments
+//	segments   the arrays of each segment, in the order of Segment.codeArrays
 //
-// An array is its number of elements in 4 bytes, and these; all is little-endian. A narrow array is two arrays: its
-// length, base and unused bits, and its words.
+// An array is a 4-byte element count followed by the elements. All numbers are little-endian. A PackedInts is two
+// arrays: one with its length, base and unused bits, and one with its words.
 
-// formatVersion has to change with the format, and whenever a document would get other lists than before.
-// TestSavedVersion notices much of that.
+// formatVersion must be incremented when the format changes, and whenever analysis would produce different postings for
+// some document. TestPersistedFormatIsStable detects many such changes.
 const formatVersion = 3
 
 const (
-	minPersistedBytes = 1 << 20 // bytes of a segment; a smaller one is made anew in no time
+	minPersistedBytes = 1 << 20 // smaller segments are cheap to rebuild and are not saved
 	chunkBytes        = 1 << 20
 )
 
@@ -75,7 +75,7 @@ func (ix *Index) hasShapes() bool {
 	return slices.ContainsFunc(ix.schema.Fields, func(f schema.Field) bool { return f.Kind == schema.GeoShape })
 }
 
-// chunkWriter gives what is written to a function, which says whether it wants more.
+// chunkWriter adapts an iterator's yield function to io.Writer.
 type chunkWriter func(chunk []byte) bool
 
 // Write implements io.Writer.
@@ -113,8 +113,7 @@ func (ix *Index) readSaved(chunks [][]byte) (segments []*Segment, salt uint64, e
 	return segments, salt, nil
 }
 
-// complete checks segments that were read, and derives what files lack. That takes longer than to read them, so all
-// cores do it.
+// completeAll calls complete on decoded segments. That takes longer than decoding them, so it uses all cores.
 func (ix *Index) complete(segments []*Segment) error {
 	var workers sync.WaitGroup
 	errs, next := make([]error, len(segments)), atomic.Int64{}
@@ -133,7 +132,7 @@ func (ix *Index) complete(segments []*Segment) error {
 	return cmp.Or(errs...)
 }
 
-// complete checks a segment that was read and derives what files lack. It returns a panic as an error.
+// complete validates a decoded segment and rebuilds the data that is not persisted. It returns a panic as an error.
 func (s *Segment) complete(def *schema.Schema) (err error) {
 	p := crash.Catch(func() {
 		err = s.validate(def)
@@ -147,17 +146,18 @@ func (s *Segment) complete(def *schema.Schema) (err error) {
 	return err
 }
 
-// codec writes arrays, or reads them. After an error it does nothing.
+// codec encodes or decodes arrays, so that a single function describes the format for both directions. After an error,
+// its methods do nothing.
 type codec struct {
-	to        io.Writer // nil: it reads
+	to        io.Writer // nil when decoding
 	from      io.Reader
-	remaining int // bytes
+	remaining int // bytes left in from
 	err       error
 }
 
 var errCorrupt = errors.New("damaged")
 
-// header writes the beginning of a file's lists, or reads it.
+// header encodes or decodes the header, and returns its signature, salt and number of segments.
 func (c *codec) header(signature []byte, salt uint64, segments int) ([]byte, uint64, uint64) {
 	numbers := []uint64{salt, uint64(segments)}
 	array(c, &signature)
@@ -169,9 +169,9 @@ func (c *codec) header(signature []byte, salt uint64, segments int) ([]byte, uin
 	return signature, numbers[0], numbers[1]
 }
 
-// array writes an array, or reads it.
+// array encodes or decodes a length-prefixed array.
 func array[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
-	const batch = 1 << 14 // elements that are converted at a time
+	const batch = 1 << 14 // elements converted at a time
 	n := []uint32{uint32(len(*s))}
 	c.transfer(n)
 	if c.to == nil && c.err == nil {
@@ -188,7 +188,7 @@ func array[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
 	}
 }
 
-// transfer writes a slice of numbers, or fills it.
+// transfer writes a slice of numbers when encoding, and fills it when decoding.
 func (c *codec) transfer(numbers any) {
 	switch {
 	case c.err != nil:
@@ -199,7 +199,7 @@ func (c *codec) transfer(numbers any) {
 	}
 }
 
-// packedInts writes a narrow array, or reads it.
+// packedInts encodes or decodes a PackedInts.
 func (c *codec) packedInts(a *PackedInts) {
 	head := []uint32{uint32(a.n), a.base, uint32(a.unusedBits)}
 	array(c, &head)
@@ -217,7 +217,7 @@ func (c *codec) packedInts(a *PackedInts) {
 	}
 }
 
-// infos writes marks, each as three numbers, or reads them.
+// infos encodes or decodes a PostingInfo table, with three 64-bit numbers per entry.
 func (c *codec) infos(infos *[]PostingInfo) {
 	var numbers []uint64
 	for _, m := range *infos {
@@ -228,7 +228,8 @@ func (c *codec) infos(infos *[]PostingInfo) {
 	}
 }
 
-// codeArrays writes all of a packed segment that can't be derived, or reads it. It writes nothing that ever changes.
+// codeArrays encodes or decodes all data of a flushed segment that cannot be derived. It encodes only immutable data,
+// so it needs no lock.
 func (s *Segment) codeArrays(c *codec) {
 	records := []uint32{uint32(s.Records)}
 	array(c, &records)
@@ -262,7 +263,7 @@ func (s *Segment) codeArrays(c *codec) {
 	}
 }
 
-// derive completes a segment that was read and checked.
+// derive rebuilds the data of a decoded and validated segment that is not persisted.
 func (s *Segment) derive(def *schema.Schema) {
 	s.LiveDocs = s.Len()
 	for doc := range s.Len() {
@@ -282,7 +283,7 @@ func (s *Segment) derive(def *schema.Schema) {
 	s.finish(def)
 }
 
-// deriveDocSizes estimates the sizes of the documents of a segment that was read, on the scale of draft.size.
+// deriveDocSizes estimates the DocData.Size that each document of a decoded segment had.
 func (s *Segment) deriveDocSizes() {
 	sizes := make([]int, s.Len())
 	for i := range s.Terms.Len() {

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// validate says what is wrong with the arrays of a segment that come from a file. Searching and packing rely on all
-// that it looks at.
+// validate returns an error if the arrays of a decoded segment are inconsistent. Searches and merges rely on every
+// invariant that it checks.
 func (s *Segment) validate(def *schema.Schema) error {
 	n := s.Len()
 	if n == 0 || n > MaxDocs || !validEnds(s.keyEnds, len(s.keySuffixes)) ||
@@ -67,7 +67,8 @@ func (s *Segment) validatePostings() error {
 	return nil
 }
 
-// validate says whether the marks of a list are known, and have exactly its places.
+// validate reports whether all info IDs of l are in the table, and whether l has exactly as many positions as its infos
+// declare.
 func (m *InfoTable) validate(l *PostingList) bool {
 	left, run := int64(0), 0
 	for i := range l.Docs {
@@ -88,7 +89,7 @@ func (m *InfoTable) validate(l *PostingList) bool {
 	return left == 0 && run == 0
 }
 
-// validEnds says whether numbers are the ends of texts that lie behind each other and have so many bytes.
+// validEnds reports whether ends holds non-decreasing end offsets that cover exactly size bytes.
 func validEnds(ends PackedInts, size int) bool {
 	last := uint32(0)
 	for i := range ends.n {
@@ -100,7 +101,7 @@ func validEnds(ends PackedInts, size int) bool {
 	return int64(last) == int64(size)
 }
 
-// isAscending says whether each document comes behind the one before, in a segment of n.
+// isAscending reports whether docs is strictly ascending and all its elements are less than n.
 func isAscending(docs []uint16, n int) bool {
 	last := -1
 	for _, doc := range docs {

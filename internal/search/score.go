@@ -8,13 +8,13 @@ import (
 	"vermilion/internal/base/elementary"
 )
 
-// scorer gives documents their scores. They are the same as RediSearch's, down to how its figures are rounded.
+// scorer implements RediSearch's scoring functions. The scores are identical to RediSearch's, including its rounding.
 type scorer struct {
 	name       string
-	avgLength  float64 // length of a document, in words
+	avgLength  float64 // average document length, in field-weighted words
 	payload    []byte
-	normalize  bool    // scores are divided by the highest one
-	tanhFactor float64 // of BM25STD.TANH
+	normalize  bool    // divide scores by the highest score (BM25STD.NORM)
+	tanhFactor float64 // stretch factor of BM25STD.TANH
 }
 
 func (s *searcher) newScorer() *scorer {
@@ -30,12 +30,12 @@ func computeIDF(documents, docFreq int) (idf, idfStd float64) {
 	return idf, elementary.Log(1 + without/(float64(docFreq)+0.5))
 }
 
-// usesPositions says whether scores depend on how far words lie apart.
+// usesPositions reports whether scores depend on the distance between terms.
 func (s *scorer) usesPositions() bool {
 	return s.name == "TFIDF" || s.name == "TFIDF.DOCNORM" || s.name == "BM25"
 }
 
-// score is that of a document for which a search has made a record.
+// score returns the score of a document with match tree m.
 func (s *scorer) score(m *match, view *View, doc uint16) float64 {
 	score := float64(view.Score(doc))
 	switch s.name {
@@ -57,7 +57,7 @@ func (s *scorer) score(m *match, view *View, doc uint16) float64 {
 	return score * s.bm25Std(m, view.Length(doc))
 }
 
-// tfidf is the rarity of each word times how often it is there, divided by a norm and by how far words lie apart.
+// tfidf returns the document score times the sum of TF * IDF over all terms, divided by norm and by the slop penalty.
 func tfidf(m *match, score float64, norm uint32) float64 {
 	if score == 0 || norm == 0 {
 		return 0
@@ -76,7 +76,7 @@ func tfidfSum(m *match) float64 {
 	return m.weight * float64(m.freq) * m.idf()
 }
 
-// idf is the rarity of a word; other things have 1.
+// idf returns the legacy IDF of a term match, and 1 for other kinds.
 func (m *match) idf() float64 {
 	if m.kind == matchTerm {
 		return m.term.idf
@@ -87,7 +87,7 @@ func (m *match) idf() float64 {
 // k1 says how soon more of the same word counts less. RediSearch has it in 32 bits.
 const k1 = float64(float32(1.2))
 
-// legacyBM25 is the formula from before BM25STD. It does not know how long the document is.
+// legacyBM25 implements RediSearch's BM25 scorer, which predates BM25STD and ignores the document's length.
 func (s *scorer) legacyBM25(m *match) float64 {
 	if m.kind&matchAggregate != 0 {
 		sum := 0.0
@@ -103,8 +103,9 @@ func (s *scorer) legacyBM25(m *match) float64 {
 	return m.weight * m.idf() * f / (f + k1*(0.5+0.5*s.avgLength))
 }
 
+// bm25Std implements BM25STD, the default scorer, which is Okapi BM25.
 func (s *scorer) bm25Std(m *match, length uint32) float64 {
-	if s.avgLength == 0 { // no document has a text
+	if s.avgLength == 0 { // no document has any text
 		return 0
 	}
 	if m.kind&matchAggregate != 0 {
@@ -114,7 +115,7 @@ func (s *scorer) bm25Std(m *match, length uint32) float64 {
 		}
 		return m.weight * sum
 	}
-	idf, f := 1.0, 1.0 // of all documents, which * finds
+	idf, f := 1.0, 1.0 // the values for *, which matches all documents
 	switch {
 	case m.kind == matchTerm:
 		idf, f = m.term.idfStd, float64(m.freq)
@@ -124,7 +125,7 @@ func (s *scorer) bm25Std(m *match, length uint32) float64 {
 	return m.weight * idf * f * (k1 + 1) / (f + k1*(0.25+0.75*float64(length)/s.avgLength))
 }
 
-// dismax is how often the words are there: of alternatives the most frequent one counts.
+// dismax implements DISMAX: the sum of term frequencies, where a union counts only its highest-scoring child.
 func dismax(m *match) float64 {
 	result := 0.0
 	switch m.kind {
@@ -144,8 +145,8 @@ func dismax(m *match) float64 {
 	return m.weight * result
 }
 
-// hammingDistance are those between the payload of a document and that of the query. Payloads of other lengths are as
-// far away as can be.
+// hammingDistance returns the number of bits that differ between the payloads of the document and the query. It returns
+// +Inf if the document has no payload or the lengths differ.
 func (s *scorer) hammingDistance(view *View, doc uint16) float64 {
 	payload := view.Payload(doc)
 	if len(payload) == 0 || len(payload) != len(s.payload) {

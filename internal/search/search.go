@@ -1,34 +1,3 @@
-// Package search is what an index knows of documents, and how it finds them. It knows nothing of keys, clients and
-// files: package server/search gives it documents and shows what it finds.
-//
-// # Segments
-//
-// An index is a row of segments, each with up to 65536 documents. New documents go into the journal of the last one.
-// When that is full, or no more come, it is packed in the background: its lists then lie behind each other in a few
-// large pieces of memory, ordered by their names, and most numbers in as few bits as they need (narrow.go). Small
-// neighbours become one segment, and dead documents are left out. Files have the packed segments (saved.go).
-//
-//	segments   [ 1 .. 65536 ]  [ 65537 .. 98000 ]  [ 98001 .. ]
-//	             packed          packed              open
-//
-// Documents never change. A new version of one is another document with a number of its own, and of the old one it is
-// noted that it is dead.
-//
-// The memory of dead documents is released when their segment is merged. Indexes report their memory to an Account,
-// which eviction reads, and merge earlier under a memory limit (account.go).
-//
-// # One moment
-//
-// Everything in a segment only grows. So a search notes how many documents there are and which are dead, and then reads
-// at leisure what was there at that moment. The index's lock is held for some microseconds by each (snapshot.go). Hits
-// also give access to the values of NUMERIC, TAG and SORTABLE fields at that moment (docvalues.go).
-//
-// # Searching
-//
-// A query becomes a tree of parts. In each segment a part first says which documents match, as a set of bits. Then, by
-// the usual scorer, the shares that words have in the scores are added up for all documents together, but for those
-// that cannot beat the hits so far. For other scorers the part is asked for a record of each document, from which that
-// gets its score. A search may begin with a budget of time, and go on elsewhere when that is spent (cost.go).
 package search
 
 import (
@@ -37,61 +6,64 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// Document is what an index is told of a key.
+// Document is the content of a key, as passed to Index.Put.
 type Document struct {
 	Key      []byte
 	Score    float64
-	Language string // in lower case; "" stands for that of the schema
+	Language string // in lowercase; "" for the schema's default
 	Payload  []byte
-	Fields   []Value // one for each field of the schema, in its order
+	Fields   []Value // one for each field of the schema, in schema order
 
-	// In Unix ms; 0: never.
-	ExpiresAt      int64 // after that there is no such document any more
-	FieldExpiresAt int64 // after that it lacks a field
+	// Unix times in milliseconds; 0 means never.
+	ExpiresAt      int64 // when the document expires
+	FieldExpiresAt int64 // when the first of its fields expires
 }
 
-// Value is a field of a document. All of them may be changed after the call.
+// Value holds the values of one field of a Document. The index copies what it needs, so the caller may reuse the slices
+// after Put returns.
 type Value struct {
-	Present bool // the document has the field
-	// Texts are what the field has: one text of a hash, of whatever kind the field is; of JSON documents as many as the
-	// path finds. Vectors are in the bytes of their type.
+	Present bool // whether the document has the field
+	// Texts holds the raw values. A hash field has exactly one, whatever its kind. A JSON field has one for each result
+	// of its path. Vectors are binary blobs of the field's element type.
 	Texts [][]byte
-	// Numbers are those of a NUMERIC field in a JSON document.
+	// Numbers holds the values of a NUMERIC field of a JSON document.
 	Numbers []float64
-	// Source is the doc value of a field whose first text or number does not tell all that replies show, also if Has is
-	// false. The index does not interpret it.
+	// Source, if not empty, is stored as the field's doc value, even if Present is false. It is for fields whose first
+	// text or number is not enough to build a reply. The index does not interpret it.
 	Source []byte
 }
 
-// Options are what a search wants beside its query.
+// Options are the parameters of a search other than its query.
 type Options struct {
-	Offset, Limit int // of the hits that are returned; all are counted
+	Offset, Limit int // select the hits to return; all matches are counted
 	SortBy        int // the number of a sortable field, ByScore or ByDocID
 	Descending    bool
-	Scorer        string   // "" stands for the usual one
-	Language      string   // of the query's words, in lower case; "" stands for that of the schema
-	Payload       []byte   // what HAMMING compares with those of documents
-	Explain       bool     // hits say how they got their scores
-	WithTerms     bool     // hits say by which words they were found
-	Keys          [][]byte // only these may be found, unless it is nil
-	UnscoredTags  bool     // tags add nothing to scores
+	Scorer        string   // name of the scoring function; "" for BM25STD
+	Language      string   // language for stemming the query, in lowercase; "" for the schema's default
+	Payload       []byte   // the query payload for the HAMMING scorer
+	Explain       bool     // set Hit.Explanation
+	WithTerms     bool     // set Hit.Terms
+	Keys          [][]byte // if not nil, only these keys can match (INKEYS)
+	UnscoredTags  bool     // tag matches do not contribute to scores
 
-	// Snapshot is what is searched; it must have been taken for Keys. nil: the index as it is when the search begins.
+	// Snapshot is the state to search. It must have been taken with the same Keys. If it is nil, the search takes its
+	// own snapshot.
 	Snapshot *Snapshot
-	// Unscored asks for all documents as Result.Matches, in place of hits.
+	// Unscored returns all matches in Result.Matches instead of Result.Hits.
 	Unscored bool
 
-	Filter *KeyFilter // nil: all documents may be found
+	Filter *KeyFilter // may be nil
 
-	// 0 stands for what is usual:
-	MinPrefix     int     // bytes of the shortest prefix, or the like, that stands for words
-	MaxExpansions int     // words for which one stands
-	TanhFactor    float64 // by which BM25STD.TANH divides
+	// For these three, 0 selects the default.
+	MinPrefix     int     // minimum length of a prefix, suffix or infix, in bytes
+	MaxExpansions int     // maximum number of terms that one query term expands to
+	TanhFactor    float64 // stretch factor of BM25STD.TANH
 
-	Deadline time.Time // after which the search ends with what it has; zero: none
-	// Budget is charged the memory that the search takes while it runs. It may be nil.
+	Deadline time.Time // when to stop and return partial results; zero for no deadline
+	// Budget is charged for the memory that the search uses while it runs. It may be nil.
 	Budget *budget.Budget
-	// Pause is called after each step of a search, which takes a part of a millisecond in most cases. It may be nil.
+	// Pause is called after each step of a search, so that the caller can yield the CPU. A step usually takes a
+	// fraction of a millisecond. It may be nil.
 	Pause func()
 }
 
@@ -103,15 +75,16 @@ func (o *Options) pause() {
 
 func (o *Options) isPastDeadline() bool { return !o.Deadline.IsZero() && time.Now().After(o.Deadline) }
 
-// Other orders than by a field: the highest score first, or the document that came first.
+// Special values of Options.SortBy. ByScore sorts by descending score. ByDocID sorts by ascending document ID, which is
+// the order of indexing.
 const (
 	ByScore = -1
 	ByDocID = -2
 )
 
-// Hit is a document that was found. It must not be changed.
+// Hit is a document in a search result. It must not be modified.
 type Hit struct {
-	ID          uint64 // names this version of the document; see Alive
+	ID          uint64 // identifies this version of the document; see index.Index.IsLive
 	Key         []byte
 	Score       float64
 	Explanation *Explanation
@@ -121,56 +94,56 @@ type Hit struct {
 	Values      DocValues
 }
 
-// MatchedTerm is a word of texts by which a document was found, in the way of the index: a stem has a + in front.
+// MatchedTerm is a term of a TEXT field that a document matched. Text includes the marker prefix of a derived term.
 type MatchedTerm struct {
 	Text string
 	IDF  float64
 }
 
-// Distance is that between a vector of the query and one of the document.
+// Distance is the distance between a query vector and a document, with the name that the query gave it.
 type Distance struct {
 	Name  string
 	Value float64
 }
 
-// Explanation is how a score came about, and the scores of which it consists.
+// Explanation is a node of an EXPLAINSCORE tree: a description of a score, and the scores that it was computed from.
 type Explanation struct {
 	Text     string
 	Children []Explanation
 }
 
-// Result is what a search has found.
+// Result is the result of a search. Total counts all matches, including those outside the requested page.
 type Result struct {
 	Total     int
 	Hits      []Hit
-	TimedOut  bool // the deadline came before all was looked at
-	Truncated bool // a prefix or the like stands for more words than Options.MaxExpansions, and some were left out
+	TimedOut  bool // the deadline passed, and the result is partial
+	Truncated bool // a query term had more than Options.MaxExpansions expansions; the rest were ignored
 
-	Matches *Matches      // if Options.Unscored is set; nil if there are none
-	Cost    time.Duration // an estimate of the work, which does not depend on the clock
+	Matches *Matches      // set if Options.Unscored is true; may be nil if nothing matches
+	Cost    time.Duration // estimated work, independent of the clock
 }
 
-// Stats are an index's figures: what it has, and bytes of memory.
+// Stats holds the statistics of an index.
 type Stats struct {
 	Documents int
-	Deleted   int // documents whose memory was not given back yet
-	MaxID     int // numbers that were ever given to documents
-	Terms     int // different words of all texts; of a large index about as many
-	Records   int // entries in inverted lists
+	Deleted   int // deleted documents that no merge has dropped yet
+	MaxID     int // number of document IDs assigned so far
+	Terms     int // distinct text terms in the segment that has the most; an estimate for the index
+	Records   int // postings and column entries
 	Memory
 }
 
-// Memory is how many bytes an index takes.
+// Memory is a breakdown of memory usage, in bytes.
 type Memory struct {
-	Bytes     int64 // all, with what follows
-	DocTable  int64 // of documents: their numbers, scores, lengths and stored values
-	Keys      int64 // names of the documents
-	SortKeys  int64 // texts that documents are sorted by
-	Positions int64 // of words in texts
+	Bytes     int64 // the total, including the fields below
+	DocTable  int64 // document IDs, scores, lengths and stored values
+	Keys      int64 // document keys
+	SortKeys  int64 // sort keys and payloads
+	Positions int64 // term positions
 	Vectors   int64
 }
 
-// Add adds the memory of something else.
+// Add adds other to m.
 func (m *Memory) Add(other Memory) {
 	m.Bytes += other.Bytes
 	m.DocTable += other.DocTable
@@ -180,15 +153,15 @@ func (m *Memory) Add(other Memory) {
 	m.Vectors += other.Vectors
 }
 
-// Postings is how many bytes remain for inverted lists and numbers.
+// Postings returns the memory that no other category covers: term dictionaries, posting lists and columns.
 func (m *Memory) Postings() int64 {
 	return m.Bytes - m.DocTable - m.Keys - m.SortKeys - m.Positions - m.Vectors
 }
 
-// FieldError is why Put has refused a document.
+// FieldError describes a field value that Put rejected.
 type FieldError struct {
-	Field int    // its number in the schema
-	Text  string // as FT.INFO shows it: "Invalid numeric value: 'x'"
+	Field int    // the field's number in the schema
+	Text  string // the message for FT.INFO, such as "Invalid numeric value: 'x'"
 }
 
 // Error implements error.

@@ -9,34 +9,34 @@ import (
 	"vermilion/internal/search/query"
 )
 
-// searcher is a search that is being carried out.
+// searcher holds the state of one search: its snapshot, limits and scratch memory.
 type searcher struct {
 	Snapshot
 	options      *Options
 	ownsSnapshot bool
-	termBuf      []byte     // scratch
-	trail        termChains // likewise
+	termBuf      []byte     // scratch space for a term or key
+	trail        termChains // reads posting lists from write buffers
 	err          error
-	timedOut     bool // the deadline came before all parts of the query were ready
-	truncated    bool // see Result
+	timedOut     bool // the deadline or the budget was exceeded
+	truncated    bool // see Result.Truncated
 
-	budget, spent time.Duration // see cost.go; a budget of 0 is none
+	budget, spent time.Duration // see cost.go; a budget of 0 is unlimited
 
-	// See limits.go.
-	maxWork   time.Duration // of spent, beyond which the search fails; 0: none
-	checkAt   time.Duration // of spent, at which the deadline and maxWork are checked next
-	stopped   bool          // in the middle of a step: parts and records are incomplete from now on
-	allocated int           // bytes that Options.Budget was charged
-	planSize  int           // nodes and words of the query: at most so many are asked for the record of a document
+	// Resource limits; see limits.go.
+	maxWork   time.Duration // the search fails if spent exceeds this; 0 for no limit
+	checkAt   time.Duration // value of spent at which checkLimits runs next
+	stopped   bool          // a step was aborted, so operators and matches are incomplete
+	allocated int           // bytes charged to Options.Budget
+	planSize  int           // number of query nodes and terms, which bounds the cost of one match tree
 
-	positions     []uint32   // scratch of withinSlop
-	positionLists [][]uint32 // likewise
+	positions     []uint32   // scratch space for withinSlop
+	positionLists [][]uint32 // scratch space for withinSlop
 
-	pooledSets []*[MaxDocs / 64]uint64 // see newBitset
-	origins    map[operator]query.Node // for what parts stand; nil: nobody wants to know
+	pooledSets []*[MaxDocs / 64]uint64 // to be returned to bitsetPool
+	origins    map[operator]query.Node // the query node of each operator; nil unless profiling
 }
 
-// begin begins a search, which must end.
+// newSearcher starts a search of ix. The caller must close the searcher.
 func (ix *Index) begin(o *Options) *searcher {
 	s := &searcher{options: o, checkAt: checkInterval, ownsSnapshot: o.Snapshot == nil}
 	if s.ownsSnapshot {
@@ -47,12 +47,12 @@ func (ix *Index) begin(o *Options) *searcher {
 	return s
 }
 
-// bitsetPool are memory for the sets of searches. To get it anew for each takes longer than many searches do.
+// bitsetPool recycles large bitsets. Allocating them would take longer than many searches do.
 var bitsetPool = sync.Pool{New: func() any { return new([MaxDocs / 64]uint64) }}
 
-// newBitset returns an empty set for so many documents, which is valid until the search ends.
+// newBitset returns an empty bitset for the given number of documents. It is valid until the searcher is closed.
 func (s *searcher) newBitset(documents int) Bitset {
-	s.alloc(documents / 8) // if that fails, the search stops before it makes many more
+	s.alloc(documents / 8) // if the budget is exceeded, the search stops before it allocates much more
 	if documents < MaxDocs/8 {
 		return NewBitset(documents)
 	}
@@ -63,7 +63,7 @@ func (s *searcher) newBitset(documents int) Bitset {
 	return empty
 }
 
-// scratchBitset is newBitset for any one view.
+// scratchBitset returns an empty bitset that is large enough for any segment.
 func (s *searcher) scratchBitset() Bitset {
 	maxDoc := 0
 	for v := range s.Views {
@@ -72,7 +72,7 @@ func (s *searcher) scratchBitset() Bitset {
 	return s.newBitset(maxDoc)
 }
 
-// liveDocs returns the documents of a view that live.
+// liveDocs returns the set of live documents of segment v.
 func (s *searcher) liveDocs(v int) Bitset {
 	live := s.newBitset(s.Views[v].MaxDoc)
 	live.Fill(s.Views[v].MaxDoc)
@@ -80,6 +80,7 @@ func (s *searcher) liveDocs(v int) Bitset {
 	return live
 }
 
+// close releases the memory and the snapshot of the search.
 func (s *searcher) close() {
 	s.free(s.allocated)
 	for _, memory := range s.pooledSets {
@@ -119,7 +120,8 @@ func (s *searcher) postingsAt(v, i int) PostingList {
 	return l.Truncate(view.MaxDoc)
 }
 
-// locate returns where the search sees a document, or a negative view.
+// locate returns the segment index and document number for an ID. v is negative if the snapshot does not contain the
+// ID.
 func (s *searcher) locate(id uint64) (v int, doc uint16) {
 	v = sort.Search(len(s.Views), func(v int) bool { return s.Views[v].MaxDoc == 0 || s.Views[v].FirstID > id }) - 1
 	if v >= 0 {
@@ -130,7 +132,7 @@ func (s *searcher) locate(id uint64) (v int, doc uint16) {
 	return -1, 0
 }
 
-// lastDocID is the number of the last document, which is what RediSearch expects Not and Optional to match.
+// lastDocID returns the highest document ID in the snapshot. RediSearch uses it as the estimate for NOT and OPTIONAL.
 func (s *searcher) lastDocID() float64 {
 	for _, v := range slices.Backward(s.Views) {
 		if v.MaxDoc > 0 {
@@ -140,7 +142,7 @@ func (s *searcher) lastDocID() float64 {
 	return 0
 }
 
-// planKeys are the documents of Options.Keys.
+// planKeys returns an operator that matches the documents of Options.Keys.
 func (s *searcher) planKeys() *filterOp {
 	docs := make([][]uint16, len(s.Views))
 	op := &filterOp{result: match{kind: matchVirtual, weight: 1}, found: s.scratchBitset()}
@@ -154,7 +156,7 @@ func (s *searcher) planKeys() *filterOp {
 	return op
 }
 
-// restrictToKeys restricts a search to Options.Keys.
+// restrictToKeys intersects root with the documents of Options.Keys.
 func (s *searcher) restrictToKeys(root operator) operator {
 	if root == nil {
 		return nil
@@ -168,15 +170,15 @@ func (s *searcher) restrictToKeys(root operator) operator {
 	return s.newIntersection([]operator{op, root}, &query.Attributes{Weight: 1, Slop: -1})
 }
 
-// snapshotTracker are those that run. A vector of a dead document is removed when all of them have ended that began
-// while the document lived.
+// snapshotTracker implements epoch-based reclamation of vectors. The vector of a deleted document is removed from its
+// graph only after all snapshots that contain the document were released.
 type snapshotTracker struct {
-	clock   uint64   // counts deaths
-	active  []uint64 // when each search did
+	clock   uint64   // the current epoch; incremented by retire
+	active  []uint64 // the epoch of each unreleased snapshot
 	retired []retiredVector
 }
 
-// retiredVector is a vector of a document that is dead. A newer version of the document may have it now.
+// retiredVector is a vector of a deleted document. A newer version of the document may have taken over its node.
 type retiredVector struct {
 	field     int
 	node      uint32
@@ -201,7 +203,7 @@ func (s *snapshotTracker) retire(field int, nodes []uint32, owner uint64) {
 	}
 }
 
-// takeUnreferenced returns the vectors that no search looks at any more, and forgets them.
+// takeUnreferenced removes and returns the retired vectors that no snapshot can reach.
 func (s *snapshotTracker) takeUnreferenced() []retiredVector {
 	if len(s.retired) == 0 {
 		return nil
@@ -217,7 +219,7 @@ func (s *snapshotTracker) takeUnreferenced() []retiredVector {
 	unused := slices.Clone(s.retired[:n])
 	s.retired = s.retired[n:]
 	if len(s.retired) == 0 && n > mergeCheckInterval {
-		s.retired = nil // the array has grown during a long search
+		s.retired = nil // drop an array that grew during a long search
 	}
 	return unused
 }

@@ -83,7 +83,7 @@ func (s *Segment) successor() *Segment {
 	return next
 }
 
-// reserve makes the arrays about the documents of an empty segment, whose keys will have so many bytes.
+// reserve allocates the per-document arrays of an empty segment. keys is the total size of the keys.
 func (s *Segment) reserve(documents, keys int) {
 	s.keySuffixes, s.fingerprints = make([]byte, 0, keys), make([]uint64, 0, documents)
 	for _, a := range append(s.persistedDocArrays(), &s.docSizes) {
@@ -91,14 +91,15 @@ func (s *Segment) reserve(documents, keys int) {
 	}
 }
 
-// persistedDocArrays are the arrays about documents that files have.
+// persistedDocArrays returns the per-document arrays that are part of the persisted format.
 func (s *Segment) persistedDocArrays() []*PackedInts {
 	return []*PackedInts{&s.keyEnds, &s.scores, &s.lengths, &s.maxFreqs}
 }
 
-// Len is how many documents the segment has, with the dead ones.
+// Len returns the number of documents, including deleted documents.
 func (s *Segment) Len() int { return s.keyEnds.n }
 
+// ID returns the index-wide ID of a document.
 func (s *Segment) ID(doc uint16) uint64 {
 	if s.idGaps[0].n == 0 {
 		return s.FirstID + uint64(doc)
@@ -106,33 +107,39 @@ func (s *Segment) ID(doc uint16) uint64 {
 	return s.FirstID + uint64(doc) + uint64(s.idGaps[1].At(int(doc)))<<32 + uint64(s.idGaps[0].At(int(doc)))
 }
 
-func (s *Segment) Score(doc uint16) float32  { return math.Float32frombits(s.scores.At(int(doc))) }
-func (s *Segment) Length(doc uint16) uint32  { return s.lengths.At(int(doc)) }
+// Score returns a document's static score, which multiplies its relevance score.
+func (s *Segment) Score(doc uint16) float32 { return math.Float32frombits(s.scores.At(int(doc))) }
+
+// Length returns a document's length in words, weighted by field.
+func (s *Segment) Length(doc uint16) uint32 { return s.lengths.At(int(doc)) }
+
+// MaxFreq returns the highest term frequency in a document.
 func (s *Segment) MaxFreq(doc uint16) uint32 { return s.maxFreqs.At(int(doc)) }
 
-// Find returns the document with a number, if the segment has it.
+// Find returns the document number for an ID, and reports whether the segment contains the ID.
 func (s *Segment) Find(id uint64) (doc uint16, found bool) {
 	if s.Len() == 0 {
 		return 0, false
 	}
-	if i := id - s.FirstID; i < uint64(s.Len()) && s.ID(uint16(i)) == id { // no number in front of it is missing
+	if i := id - s.FirstID; i < uint64(s.Len()) && s.ID(uint16(i)) == id { // fast path: no gap precedes the document
 		return uint16(i), true
 	}
 	i := sort.Search(s.Len(), func(i int) bool { return s.ID(uint16(i)) >= id })
 	return uint16(i), i < s.Len() && s.ID(uint16(i)) == id
 }
 
-// Column is what the documents of a segment have in a field, one entry behind the other. Documents without a value have
-// none, those with several as many.
+// Column holds the numeric, geo or vector values of one field, with one entry per value, in document order. A document
+// may have any number of entries.
 type Column struct {
+	// Docs holds the document number of each entry.
 	Docs      []uint16
-	Numbers   []float64 // NUMERIC; GEO: 52 bits of a place; GEOSHAPE: see geometry.Numbers
-	Nodes     []uint32  // VECTOR: the vector's name
-	order     []uint32  // of a packed segment: entries in the order of their numbers; of shapes, see sortShapes
-	OnePerDoc bool      // of a packed segment: each entry is that of the document with its number; see identityDocs
+	Numbers   []float64 // NUMERIC: the value; GEO: a 52-bit geohash; GEOSHAPE: see geometry.AppendEncoded
+	Nodes     []uint32  // VECTOR: the node ID in the field's graph
+	order     []uint32  // flushed segments only: entry indexes sorted by number; for shapes, see sortShapes
+	OnePerDoc bool      // flushed segments only: entry i belongs to document i
 }
 
-// Entries are those of a document.
+// Entries returns the half-open range of a document's entries.
 func (c *Column) Entries(doc uint16) (from, to int) {
 	from = firstEntry(c.Docs, doc)
 	for to = from; to < len(c.Docs) && c.Docs[to] == doc; to++ {
@@ -140,7 +147,8 @@ func (c *Column) Entries(doc uint16) (from, to int) {
 	return from, to
 }
 
-// firstEntry is where the entries of a document begin, or would begin. Mostly each document has one.
+// firstEntry returns the index of the first element of docs that is not less than doc. It has a fast path for columns
+// with one entry per document.
 func firstEntry(docs []uint16, doc uint16) int {
 	if i := int(doc); i < len(docs) && docs[i] == doc && (i == 0 || docs[i-1] != doc) {
 		return i
@@ -149,14 +157,14 @@ func firstEntry(docs []uint16, doc uint16) int {
 	return i
 }
 
-// bytesColumn has a text for some documents of a segment.
+// bytesColumn is a sparse column with at most one byte string per document.
 type bytesColumn struct {
 	docs []uint16
 	data []byte
-	ends []uint32 // where each ends in all
+	ends []uint32 // end offset of each string in data
 }
 
-// get returns the text of a document.
+// get returns the string of a document, and reports whether there is one.
 func (t *bytesColumn) get(doc uint16) (text []byte, ok bool) {
 	i := firstEntry(t.docs, doc)
 	if i == len(t.docs) || t.docs[i] != doc {
@@ -179,25 +187,27 @@ func (t *bytesColumn) add(doc uint16, text []byte) {
 	t.ends = append(t.ends, uint32(len(t.data)))
 }
 
-// keySuffix is the key of a document without the segment's prefix.
+// keySuffix returns a document's key without keyPrefix.
 func (s *Segment) keySuffix(doc uint16) []byte {
 	from, to := s.keyEnds.span(int(doc))
 	return s.keySuffixes[from:to]
 }
 
+// AppendKey appends a document's key to dst.
 func (s *Segment) AppendKey(dst []byte, doc uint16) []byte {
 	return append(append(dst, s.keyPrefix...), s.keySuffix(doc)...)
 }
 
-// Key returns a copy, which is never nil.
+// Key returns a copy of a document's key. The result is never nil.
 func (s *Segment) Key(doc uint16) []byte { return s.AppendKey([]byte{}, doc) }
 
+// HasKey reports whether a document has the given key.
 func (s *Segment) HasKey(doc uint16, key []byte) bool {
 	suffix, ok := bytes.CutPrefix(key, s.keyPrefix)
 	return ok && bytes.Equal(suffix, s.keySuffix(doc))
 }
 
-// Payload is that of a document, or nil.
+// Payload returns a document's payload, or nil.
 func (s *Segment) Payload(doc uint16) []byte {
 	payload, _ := s.sortKeys[len(s.Columns)].get(doc)
 	return payload
@@ -251,7 +261,7 @@ func (s *Segment) addDocument(id uint64, key []byte, score float32, length, maxF
 	if s.Len() == 0 {
 		s.FirstID = id
 	}
-	if gap := id - s.FirstID - uint64(s.Len()); gap != 0 { // then all later documents have one, too
+	if gap := id - s.FirstID - uint64(s.Len()); gap != 0 { // once there is a gap, all later documents have one too
 		for half := range s.idGaps {
 			if s.idGaps[half].n == 0 {
 				s.idGaps[half] = fullWidth(make([]uint32, s.Len()))
@@ -268,7 +278,7 @@ func (s *Segment) addDocument(id uint64, key []byte, score float32, length, maxF
 	s.LiveLength, s.MaxDocScore = s.LiveLength+int(length), max(s.MaxDocScore, score)
 }
 
-// addDocSize notes the size of the next document.
+// addDocSize records the estimated size of the next document.
 func (s *Segment) addDocSize(bytes int) {
 	size := min(bytes, math.MaxInt32)
 	s.docSizes.add(uint32(size))
@@ -277,7 +287,7 @@ func (s *Segment) addDocSize(bytes int) {
 
 func (s *Segment) docSize(doc uint16) int { return int(s.docSizes.At(int(doc))) }
 
-// reserve makes the arrays of an empty column as large as those of some others together.
+// reserve sizes an empty column for the combined entries of other columns.
 func (c *Column) reserve(like ...*Column) {
 	var docs, numbers, nodes int
 	for _, other := range like {
@@ -295,7 +305,7 @@ func (c *Column) add(doc uint16, numbers []float64, nodes []uint32) {
 	c.Nodes = append(c.Nodes, nodes...)
 }
 
-// Delete notes that a document is dead.
+// Delete sets the tombstone of a live document.
 func (s *Segment) Delete(doc uint16) {
 	s.mutableDeleted().Add(doc)
 	s.LiveDocs--
@@ -303,7 +313,8 @@ func (s *Segment) Delete(doc uint16) {
 	s.deletedDocSize += s.docSize(doc)
 }
 
-// mutableDeleted returns the dead documents as a set that may be changed.
+// mutableDeleted returns the tombstone bitset for writing. It copies the bitset first if a View shares it
+// (copy-on-write).
 func (s *Segment) mutableDeleted() Bitset {
 	size := (s.Len() + 63) / 64
 	if s.deletedShared || len(s.deleted) < size {
@@ -314,11 +325,12 @@ func (s *Segment) mutableDeleted() Bitset {
 	return s.deleted
 }
 
+// IsDeleted reports whether a document is currently deleted.
 func (s *Segment) IsDeleted(doc uint16) bool {
 	return int(doc>>6) < len(s.deleted) && s.deleted.Has(doc)
 }
 
-// Memory is that of the segment. It has no vectors.
+// Memory returns the memory of the segment. It includes neither vectors nor a write buffer.
 func (s *Segment) Memory() Memory {
 	l := &s.postings
 	m := Memory{
@@ -350,18 +362,20 @@ func (s *Segment) Memory() Memory {
 	return m
 }
 
+// BytesOf returns the memory of a slice's backing array.
 func BytesOf[T any](s []T) int64 { return int64(cap(s)) * int64(unsafe.Sizeof(*new(T))) }
 
-// View is a segment as it was when a search began.
+// View is a point-in-time snapshot of a segment. It can be read without a lock while the segment changes.
 type View struct {
 	*Segment
-	MaxDoc  int    // documents
-	Deleted Bitset // of these
+	MaxDoc  int    // number of documents, including deleted documents
+	Deleted Bitset // tombstones; nil if there are none; may cover fewer than MaxDoc documents
 }
 
+// IsDeleted reports whether a document was deleted when the view was taken.
 func (v *View) IsDeleted(doc uint16) bool { return int(doc>>6) < len(v.Deleted) && v.Deleted.Has(doc) }
 
-// CountLive is how many of the documents of a list live.
+// CountLive returns the number of live documents in a posting list of the segment.
 func (v *View) CountLive(l *PostingList) int {
 	n := len(l.Docs)
 	if l.Dense != nil {
@@ -377,7 +391,7 @@ func (v *View) CountLive(l *PostingList) int {
 	return n
 }
 
-// View returns what a search sees of the segment. It needs the index's lock.
+// View returns a snapshot of the segment. It must not be called concurrently with any method that modifies the segment.
 func (s *Segment) View() View {
 	s.deletedShared = true
 	v := View{Segment: s, MaxDoc: s.Len()}
@@ -388,7 +402,7 @@ func (s *Segment) View() View {
 		frozen := *s
 		frozen.Columns, frozen.sortKeys = slices.Clone(s.Columns), slices.Clone(s.sortKeys)
 		frozen.stored = slices.Clone(s.stored)
-		for i := 0; i < len(s.Columns) && s.restoring; i++ { // they are filled in when documents come to life
+		for i := 0; i < len(s.Columns) && s.restoring; i++ { // a restore overwrites the nodes in place
 			frozen.Columns[i].Nodes = slices.Clone(s.Columns[i].Nodes)
 		}
 		v.Segment = &frozen

@@ -1,24 +1,26 @@
 package search
 
-// Snapshot is the documents of an index at one moment. Several searches may use it one after the other: see
-// Options.Snapshot.
+// Snapshot is a point-in-time view of an index. Several searches may use one snapshot in turn, but not concurrently.
+// Callers must not modify its fields.
 type Snapshot struct {
 	Index     *Index
 	Views     []View
-	epoch     uint64   // see searches
-	LiveDocs  int      // that live
-	AvgLength float64  // length of a document, in words
-	KeyIDs    []uint64 // the documents of Options.Keys; 0 for a key that has none
+	epoch     uint64   // see snapshotTracker
+	LiveDocs  int      // number of live documents
+	AvgLength float64  // average length of the live documents, in field-weighted words
+	KeyIDs    []uint64 // the document ID of each key passed to Acquire; 0 if the key is not indexed
 }
 
-// Snapshot returns the present state of the index, which must be released. keys are the Options.Keys of its searches:
-// the index knows only the newest version of a document by its key, so they have to be looked up now.
+// Snapshot returns a snapshot of the index, which the caller must Release. keys are the keys that its searches will be
+// restricted to, if any. They must be resolved now, because the key table refers only to the newest version of each
+// document.
 func (ix *Index) Snapshot(keys [][]byte) *Snapshot {
 	s := new(Snapshot)
 	s.Acquire(ix, keys)
 	return s
 }
 
+// Acquire is like Index.Snapshot, but initializes the zero Snapshot s in place, which saves an allocation.
 func (s *Snapshot) Acquire(ix *Index, keys [][]byte) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -39,7 +41,8 @@ func (s *Snapshot) Acquire(ix *Index, keys [][]byte) {
 	}
 }
 
-// Release lets the index delete the vectors that only the snapshot needs. Results of its searches stay valid.
+// Release allows the index to delete the vectors that only this snapshot could still reach. Search results remain
+// valid.
 func (s *Snapshot) Release() {
 	s.Index.mu.Lock()
 	defer s.Index.unlock()

@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/search/analysis"
 )
 
-// Correction is a word that may have been meant by one that nobody has written.
+// Correction is a spelling suggestion for FT.SPELLCHECK.
 type Correction struct {
 	Text  string
-	Score float64 // the share of the documents that have it
+	Score float64 // fraction of the documents that contain the word
 }
 
-// Spellcheck returns words that differ from another one in up to distance letters, the likeliest first: those that
-// documents have in some fields, or in any if fields is nil, and those of dictionaries. known says that documents have
-// the word itself, in any field, and then there are none.
+// Spellcheck returns the words within a Levenshtein distance of word, best first. The candidates are the terms of the
+// given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If word itself is indexed in
+// any field, known is true and there are no suggestions.
 func (ix *Index) Spellcheck(word string, fields []int, distance int, dictionaries [][]string) (
 	found []Correction, known bool) {
 
@@ -45,7 +45,7 @@ func (ix *Index) Spellcheck(word string, fields []int, distance int, dictionarie
 	return found, false
 }
 
-// appendFromDictionaries appends the words that are near enough, unless found has them in any letter case.
+// appendFromDictionaries appends the dictionary words that fuzzy matches, skipping case-insensitive duplicates.
 func appendFromDictionaries(found []Correction, fuzzy *fuzzyMatcher, dictionaries [][]string) []Correction {
 	fold := func(word string) string { return strings.ToLower(strings.ToUpper(word)) }
 	has := make(map[string]bool, len(found))
@@ -63,14 +63,14 @@ func appendFromDictionaries(found []Correction, fuzzy *fuzzyMatcher, dictionarie
 	return found
 }
 
-// rankedPrefix is the length in bytes of the longest beginning of a word that rank considers. To hash all of them would
-// take time that grows with the square of the word's length.
+// rankedPrefix is the length in bytes of the longest prefix that sortCorrections considers. Hashing all prefixes would
+// take time quadratic in the length of a word.
 const rankedPrefix = 64
 
-// sortCorrections sorts by scores. Of words with the same one those come first whose beginnings are those of better
-// words, as in Redis.
+// sortCorrections sorts by descending score. As in Redis, a tie goes to the word that shares its distinguishing prefix
+// with a higher-scoring word.
 func sortCorrections(found []Correction) {
-	best := map[string]float64{} // of all words that begin with a text
+	best := map[string]float64{} // by prefix: the highest score of any word with that prefix
 	for _, c := range found {
 		for i := range min(len(c.Text), rankedPrefix) + 1 {
 			best[c.Text[:i]] = max(best[c.Text[:i]], c.Score)

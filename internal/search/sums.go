@@ -5,53 +5,55 @@ import (
 	"sync"
 )
 
-// Most searches want the best few of very many documents. By the usual scorer the score of a document is a sum over its
-// words. So it is not made by asking the query's parts for a record of each document, but by going through the list of
-// each word once:
+// Term-at-a-time (bulk) scoring. Most searches ask for the best few of very many matches, and a BM25 score is a sum
+// over the query's terms. Instead of building a match tree for each document, the collector therefore traverses each
+// posting list once and adds the term's score to an array of accumulators:
 //
 //	fox     1   4 5   9        scores  1: .4       4: .7  5: .4       9: .9
 //	red       2 4   7 9
 //
-// Documents in which a part has not matched must get nothing from it. In an intersection all parts have; within other
-// parts only words are summed up, which are there or not.
+// An operator must add nothing to a document that it did not match. That holds for terms and unions of terms, because a
+// term scores only the documents in its posting list. It holds for an intersection only if the intersection matches
+// every document being scored, so an intersection below a union rules out bulk scoring.
 
-// seekDivisor is the share of a list's documents, one of so many, up to which each found one is looked for in the list:
-// that is quicker than to go through the list.
+// seekDivisor selects the intersection strategy. If the documents to score are fewer than 1/seekDivisor of a posting
+// list, seeking to each of them is faster than scanning the list.
 const seekDivisor = 16
 
-// bulkScorer is a part whose share of the scores can be added up for all documents together.
+// bulkScorer is implemented by operators that may support term-at-a-time scoring.
 type bulkScorer interface {
-	// canBulkScore says whether it is so. within says that the part may not match some of the documents.
+	// canBulkScore reports whether the operator and its children support it. partial is true if the operator may fail
+	// to match some of the documents being scored.
 	canBulkScore(partial bool) bool
-	// addScores adds the share of each document to its place in to.
-	// The part must have found documents in the same view before.
+	// addScores adds the operator's score for each document of acc.docs to the corresponding element of scores.
+	// findDocs must have been called for the same segment.
 	addScores(acc *accumulator, scores []float64)
-	// addBounds adds to s.bounds how much the part adds to scores, multiplied by a weight; see bounds.go.
+	// addBounds appends the operator's score upper bounds, multiplied by weight, to acc.bounds (see maxscore.go).
 	addBounds(acc *accumulator, weight float64)
 }
 
-// accumulator is what scores are made of in a view. Its arrays have a place for each found document and no others, so
-// that they stay in the processor's cache.
+// accumulator holds the state of bulk scoring in one segment. Its arrays are indexed by a document's rank among the
+// documents being scored, which keeps them small enough for the CPU cache.
 type accumulator struct {
-	found RankedBitset // tells a document's place, once it is counted
-	docs  []uint16     // the found ones
-	norms []float64    // how their length counts
-	spare [][]float64  // see take
+	found RankedBitset // maps a document number to its rank
+	docs  []uint16     // the documents being scored, by rank
+	norms []float64    // k1 times the BM25 length norm, by rank
+	spare [][]float64  // free list of getScores
 
-	entries []foundEntry // see match
-	scored  Bitset       // places that have had their share of an expansion
-	chunk   Bitset       // see collectBulk
+	entries []foundEntry // result buffer of intersect
+	scored  Bitset       // ranks that the current expansion has already scored
+	chunk   Bitset       // scratch space for collectBulk
 
-	// Of keepCompetitive:
+	// State of keepCompetitive:
 	competitive   Bitset
 	bounds        []scoreBound
 	drift         float64
-	shortListDocs int // lists of up to so many documents count as short
+	shortListDocs int // lists up to this length are treated as short
 }
 
 var accumulatorPool = sync.Pool{New: func() any { return &accumulator{} }}
 
-// getScores returns a zero for each found document. give gets it back.
+// getScores returns a zeroed array with one element per document being scored. putScores recycles it.
 func (acc *accumulator) getScores() (scores []float64) {
 	if n := len(acc.spare); n > 0 {
 		scores, acc.spare = acc.spare[n-1], acc.spare[:n-1]
@@ -61,7 +63,7 @@ func (acc *accumulator) getScores() (scores []float64) {
 
 func (acc *accumulator) putScores(scores []float64) { acc.spare = append(acc.spare, scores) }
 
-// begin prepares for the documents that were found in a view, which s.docs must have, too.
+// begin prepares to score the documents in found. acc.docs must list the same documents.
 func (acc *accumulator) begin(view *View, found Bitset, avgLength float64) {
 	acc.found.Bitset, acc.found.ranks = found, acc.found.ranks[:0]
 	acc.norms = slices.Grow(acc.norms[:0], len(acc.docs))[:len(acc.docs)]
@@ -70,12 +72,12 @@ func (acc *accumulator) begin(view *View, found Bitset, avgLength float64) {
 	}
 }
 
-// termScore is what a word adds to the score of the found document in a place, which has the word f times.
+// termScore returns the BM25 score of a term with frequency f in the document with the given rank.
 func (acc *accumulator) termScore(rank int, weightedIDF, f float64) float64 {
 	return weightedIDF * f * (k1 + 1) / (f + acc.norms[rank])
 }
 
-// canBulkScore says whether the scores of a search are made of such sums.
+// canBulkScore reports whether a search can use term-at-a-time scoring.
 func canBulkScore(root operator, o *Options) bool {
 	op, ok := root.(bulkScorer)
 	return ok && (o.Scorer == "" || o.Scorer == "BM25STD") && o.SortBy == ByScore && !o.Explain && !o.WithTerms &&
@@ -91,11 +93,12 @@ func (t *termOp) addScores(acc *accumulator, scores []float64) {
 	}
 }
 
-// foundEntry is a found document that has a word: its place in sums, and its entry in the word's list.
+// foundEntry pairs the rank of a document being scored with the index of its posting in a term's list.
 type foundEntry struct{ rank, entry uint16 }
 
-// intersect returns the found documents that have a word in a field that counts. They are valid until the next call.
-// Whoever reads the marks of these has no branch to wait for then, so that many marks are fetched from memory at once.
+// intersect returns the documents being scored that contain t in a queried field. The result is valid until the next
+// call. Collecting the postings first keeps the caller's loop free of unpredictable branches, so that its cache misses
+// overlap.
 func (acc *accumulator) intersect(t *termOp) []foundEntry {
 	all := acc.entries[:0]
 	if n := len(acc.docs); n < len(t.Docs)/seekDivisor || t.Dense != nil && n < len(t.Docs)/2 {
@@ -144,7 +147,7 @@ func (e *matchAllOp) addScores(acc *accumulator, scores []float64) {
 	}
 }
 
-// scoresZero says whether all that a part finds has no score.
+// scoresZero reports whether op gives every match a score of zero.
 func scoresZero(op operator) bool {
 	switch op := op.(type) {
 	case *filterOp, *notOp:
@@ -156,9 +159,9 @@ func scoresZero(op operator) bool {
 }
 
 func (fe *filterOp) canBulkScore(bool) bool            { return true }
-func (fe *filterOp) addScores(*accumulator, []float64) {} // numbers and the like are worth nothing
+func (fe *filterOp) addScores(*accumulator, []float64) {} // filters score zero
 func (n *notOp) canBulkScore(bool) bool                { return true }
-func (n *notOp) addScores(*accumulator, []float64)     {} // nor is what is missing
+func (n *notOp) addScores(*accumulator, []float64)     {} // negations score zero
 
 func (u *unionOp) canBulkScore(bool) bool { return canBulkScoreAll(u.children, true) }
 
@@ -183,7 +186,7 @@ func canBulkScoreAll(ops []operator, partial bool) bool {
 	return true
 }
 
-// addWeighted adds the shares of some parts, multiplied by a weight.
+// addWeighted adds the sum of the scores of ops, multiplied by weight, to scores.
 func (acc *accumulator) addWeighted(ops []operator, weight float64, scores []float64) {
 	all := acc.getScores()
 	for _, op := range ops {

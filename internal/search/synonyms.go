@@ -1,17 +1,17 @@
 package search
 
-// Each occurrence of a word is also an entry in the list of each of its synonym groups. So that a word in thousands of
-// groups does not multiply a document, their number is limited. The limits do not depend on the configuration, because
+// Each occurrence of a word also adds a position to the posting list of each of its synonym groups. These limits keep a
+// word that belongs to thousands of groups from multiplying the size of a document. They are not configurable, because
 // all servers must index the same documents.
 const (
 	baseSynonymEntries    = 1 << 20
 	synonymEntriesPerWord = 8
-	groupBytesPerEntry    = 16 // the name of a group is copied and hashed for each word
+	groupBytesPerEntry    = 16 // a group's name is copied and hashed for each word, so long names count extra
 )
 
 const errTooManySynonyms = "SEARCH_LIMIT_OVER The words of the document belong to too many synonym groups"
 
-// checkSynonyms returns a *FieldError if the synonyms of a draft's words exceed these limits.
+// checkSynonyms returns a *FieldError if the synonyms of d's tokens exceed these limits.
 func (ix *Index) checkSynonyms(d *analyzedDoc) error {
 	left := baseSynonymEntries + synonymEntriesPerWord*len(d.positions)
 	for i := range d.fields {

@@ -2,19 +2,19 @@ package search
 
 import "sort"
 
-// tokenLog are those of a journal. They only grow, so whoever has a copy sees what was there when it was made. Number 0
-// is an empty one.
+// tokenLog is the token log of a write buffer. It is append-only, so a copy of it is a stable snapshot. Token 0 is a
+// sentinel that ends all chains.
 type tokenLog struct {
-	blocks     []PackedInts // of blockTokens each
+	blocks     []PackedInts // full, bit-packed blocks of blockTokens entries
 	blockBytes int64
 	tail       []uint32
 	runs       []tokenRun
 }
 
-// tokenRun is tokens of a document whose places follow each other.
+// tokenRun is a sequence of tokens of one document with consecutive positions.
 type tokenRun struct {
-	first    uint32 // token
-	position uint32 // of that
+	first    uint32 // number of the first token
+	position uint32 // position of the first token
 	doc      uint16
 }
 
@@ -22,7 +22,7 @@ const blockTokens = 1 << 12
 
 func (t *tokenLog) len() int { return len(t.blocks)*blockTokens + len(t.tail) }
 
-// prev returns the number of the token in front of one that has the same spelling, or 0.
+// prev returns the number of the previous token with the same surface form, or 0.
 func (t *tokenLog) prev(token uint32) uint32 {
 	if block := int(token / blockTokens); block < len(t.blocks) {
 		return t.blocks[block].At(int(token % blockTokens))
@@ -30,7 +30,7 @@ func (t *tokenLog) prev(token uint32) uint32 {
 	return t.tail[token%blockTokens]
 }
 
-// add adds a token in a place of a document, and returns its number. Tags have place 0.
+// add appends a token that follows prev in its chain, and returns the new token's number. Tags have position 0.
 func (t *tokenLog) add(prev uint32, doc uint16, position uint32) uint32 {
 	switch len(t.tail) {
 	case 0:
@@ -50,7 +50,7 @@ func (t *tokenLog) add(prev uint32, doc uint16, position uint32) uint32 {
 
 func (r *tokenRun) positionOf(token uint32) uint32 { return r.position + (token - r.first) }
 
-// runOf returns the number of a token's run, which is run number from or one behind it.
+// runOf returns the index of the run that contains a token. It gallops forward from the run with index from.
 func (t *tokenLog) runOf(token uint32, from int) int {
 	step := 1
 	for ; from+step < len(t.runs) && t.runs[from+step].first <= token; step *= 2 {
@@ -60,7 +60,8 @@ func (t *tokenLog) runOf(token uint32, from int) int {
 	return from + sort.Search(len(rest), func(i int) bool { return rest[i].first > token })
 }
 
-// formIDs returns the number of each token's spelling. Spellings are numbered in the order of their first tokens.
+// formIDs returns the surface form ID of every token. It relies on form IDs being assigned in order of first
+// occurrence.
 func (t *tokenLog) formIDs() []uint32 {
 	all := make([]uint32, 0, t.len())
 	for i := range t.blocks {
@@ -72,7 +73,7 @@ func (t *tokenLog) formIDs() []uint32 {
 	for token := 1; token < len(all); token++ {
 		YieldAt(token)
 		prev := all[token]
-		all[0] = next // where the first token of a spelling looks
+		all[0] = next // the first token of a new form has prev 0 and reads its ID here
 		all[token] = all[prev]
 		if prev == 0 {
 			next++

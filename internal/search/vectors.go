@@ -11,23 +11,25 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// VectorField are those of a field. Each is a node of a graph, which a column has for the document.
+// VectorField is the vector index of one field. Each vector is a node of the graph, and the segments' columns map
+// documents to nodes.
 type VectorField struct {
 	*hnsw.Graph
-	VectorBytes int     // of a vector, in bytes
-	EFRuntime   int     // of searches that do not say it
-	Epsilon     float64 // EPSILON of searches that do not say it
+	VectorBytes int     // size of one vector
+	EFRuntime   int     // default efSearch for queries without EF_RUNTIME
+	Epsilon     float64 // default for range queries without EPSILON
 	owners      NodeOwners
-	retired     int      // vectors in searches.retired; needs the index's lock
-	savedGraph  [][]byte // the links in a file, until the vectors take them up; changed with the index's lock
+	retired     int      // number of this field's vectors in snapshotTracker.retired; guarded by the index lock
+	savedGraph  [][]byte // links loaded by BeginGraphRestore; written with the index lock held
 }
 
-// defaultEFRuntime finds more than RediSearch does with the 10 that it has for it, and takes less time.
+// defaultEFRuntime gives better recall than RediSearch's default of 10, and still takes less time than RediSearch does.
 const defaultEFRuntime = 32
 
 const (
-	defaultEpsilon = 0.01 // of a radius, as in RediSearch
-	// effort of a search within a radius, which has no EF_RUNTIME by which a client could add to it
+	defaultEpsilon = 0.01 // relative to the radius, as in RediSearch
+	// minRangeEF is the minimum efSearch of a range query. It is high because range queries have no EF_RUNTIME
+	// parameter.
 	minRangeEF = 100
 )
 
@@ -60,14 +62,14 @@ func newVectorField(v *schema.Vector) *VectorField {
 	}
 }
 
-// bytes returns the memory of the vectors. It needs the index's lock.
+// bytes returns the memory of the vector index. The caller must hold the index lock.
 func (vf *VectorField) bytes() int64 {
 	return int64(vf.Bytes()) + 8*ownersPerChunk*int64(len(vf.owners))
 }
 
-// around finds the vectors within a radius by the links of the graph. It asks for more and more of the nearest, until
-// half of them are beyond the radius and its margin. It says no if it is quicker to measure all vectors. It asks spend
-// before each walk, and finds nothing if that says no.
+// searchRadius finds the vectors within a radius by HNSW searches with growing k, until at least half of the results
+// lie beyond the radius times 1+epsilon. usedGraph is false if a brute-force scan is faster. It charges each search
+// through spend, and returns no hits if spend returns false.
 func (vf *VectorField) around(n *query.VectorRange, spend func(int, time.Duration) bool) (hits []hnsw.Hit, usedGraph bool) {
 	maxDistance := n.Radius * (1 + cmp.Or(n.Epsilon, vf.Epsilon))
 	for k := max(vf.EFRuntime, minRangeEF); !vf.Options().Flat && !vf.UsesBruteForce(2*k); k *= 4 {
@@ -83,8 +85,8 @@ func (vf *VectorField) around(n *query.VectorRange, spend func(int, time.Duratio
 	return nil, false
 }
 
-// reuseVector looks whether the last version of a document has the same vector. Its node then belongs to the version
-// that is being put: to link another one would take longer than all else.
+// reuseVector reports whether the indexed version of a document has the same vector. If so, it returns that node for
+// use by the new version, because inserting a vector into the graph takes longer than all other indexing work.
 func (ix *Index) reuseVector(key []byte, field int, vector []byte) (n hnsw.Node, same bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -103,8 +105,8 @@ func (ix *Index) reuseVector(key []byte, field int, vector []byte) (n hnsw.Node,
 	return 0, false
 }
 
-// NodeOwners are the documents to which vectors belong, by node; 0 is one that is being put. They need the index's
-// lock, but a copy may be read without it.
+// NodeOwners maps graph nodes to document IDs. The ID is 0 while the node's document is being put. Writes need the
+// index lock, but a copy can be read without it.
 type NodeOwners [][]atomic.Uint64
 
 const ownersPerChunk = 1 << 9
@@ -116,6 +118,7 @@ func (o *NodeOwners) set(n uint32, id uint64) {
 	(*o)[n/ownersPerChunk][n%ownersPerChunk].Store(id)
 }
 
+// Get returns the ID of the document that owns node n, or 0.
 func (o NodeOwners) Get(n hnsw.Node) uint64 {
 	if int(n/ownersPerChunk) >= len(o) {
 		return 0
