@@ -31,7 +31,7 @@ func (s *Server) start() error {
 	ended := new(sync.Once)
 	srv.Guest = true
 	srv.Exit = func() { end(srv, ended) }
-	srv.Crashed = func() { fmt.Fprint(os.Stderr, s.Log()) }
+	srv.Process.OnCrash = func() { fmt.Fprint(os.Stderr, s.Log()) }
 	if err = declare(srv, cfg.Directives); err == nil {
 		err = srv.Start()
 	}

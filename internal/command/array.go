@@ -221,7 +221,7 @@ func deleteFromArray(c *Ctx, event string, args int) {
 		}
 		c.Changed(0, config.NotifyArray, event, n)
 		if empty {
-			c.removed(0)
+			c.notifyEmptied(0)
 		}
 	}
 	c.Int(int64(n))
@@ -320,7 +320,7 @@ func arscan(c *Ctx) {
 			c.uint(i)
 			c.arrayValue(v)
 			n++
-			return n != limit && !c.Full()
+			return n != limit && !c.ReplyOverLimit()
 		})
 	}
 	c.SetArray(mark, int(n))

@@ -37,13 +37,13 @@ const (
 
 func predicateOf(word []byte) predicateKind {
 	switch {
-	case Fold(word, "exact"):
+	case EqualFold(word, "exact"):
 		return isExactly
-	case Fold(word, "match"):
+	case EqualFold(word, "match"):
 		return contains
-	case Fold(word, "glob"):
+	case EqualFold(word, "glob"):
 		return matchesGlob
-	case Fold(word, "re"):
+	case EqualFold(word, "re"):
 		return matchesRE
 	default:
 		return noPredicate
@@ -224,7 +224,7 @@ func argrep(c *Ctx) {
 				c.Bulk(value)
 			}
 			n++
-			return n != f.limit && !c.Full()
+			return n != f.limit && !c.ReplyOverLimit()
 		})
 	}
 	c.SetArray(mark, int(n))

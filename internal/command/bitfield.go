@@ -161,7 +161,7 @@ func changeFields(c *Ctx, ops []fieldOp, last int64) {
 	}
 	for i := range ops {
 		if op := &ops[i]; op.verb != fieldGet {
-			c.DB.Changing(c.Keys[0], e, int(op.offset>>3), int((op.offset+int64(op.width)+7)>>3))
+			c.DB.PrepareStringWrite(c.Keys[0], e, int(op.offset>>3), int((op.offset+int64(op.width)+7)>>3))
 		}
 	}
 	b, grown := growBitmap(c, e, last, last)
@@ -192,7 +192,7 @@ func changeFields(c *Ctx, ops []fieldOp, last int64) {
 	if changes > 0 {
 		c.Changed(0, config.NotifyString, "setbit", changes)
 	} else if grown { // by an operation that then failed: for Redis no change, but replicas must have the same bytes
-		c.forceLog()
+		c.forcePropagation()
 	}
 }
 

@@ -184,7 +184,7 @@ func bitrangeintarray(c *Ctx) {
 	if !e.IsNil() && limit > 0 {
 		b := c.stringValue(0, e)
 		from, to := bitRange(start, end, inBits, len(b))
-		for from <= to && !c.Full() {
+		for from <= to && !c.ReplyOverLimit() {
 			pos := findBit(b, from, to, ones)
 			if pos < 0 {
 				break

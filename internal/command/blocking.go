@@ -58,7 +58,7 @@ func (c *Ctx) timeout(ms int64) (until int64, ok bool) {
 // wait asks for a wait for the first n of c.Keys. Where none is possible the reply is that of a command whose time is
 // up.
 func (c *Ctx) wait(n int, t entry.Type, until int64, serve Handler) {
-	if !c.Suspend(Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], Also: c.Keys[n:], Until: until, Serve: serve}) {
+	if !c.Suspend(Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: until, Serve: serve}) {
 		c.NullArray()
 	}
 }
@@ -94,7 +94,7 @@ func popFirst(c *Ctx, end types.ListEnd) (replied bool) {
 		c.Bulk(e.Bytes())
 		l.Drop(end)
 		c.shortened(i, l, popEvents[end], 1)
-		if c.Logging() {
+		if c.Propagating() {
 			c.Rewrite(popWords[end], k.Name)
 		}
 		return true
@@ -196,7 +196,7 @@ func zpopFirst(c *Ctx, highest bool) (replied bool) {
 		c.Array(3)
 		c.Bulk(k.Name)
 		c.pop(i, z, 1, highest, false)
-		if c.Logging() {
+		if c.Propagating() {
 			c.Rewrite(zpopCommand(highest), k.Name)
 		}
 		return true

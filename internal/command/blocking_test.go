@@ -72,8 +72,8 @@ func TestBlockingCommandsAskForAWait(t *testing.T) {
 		}
 		got := r.blocks(test.line)
 		w := r.c.Suspension
-		if got != "" || w.Serve == nil || w.Type != test.t || w.Until != 0 || names(w.Keys) != test.keys || names(w.Also) != test.also {
-			t.Errorf("%s: reply %q, waits for %q (and %q) of type %d until %d", test.line, got, names(w.Keys), names(w.Also), w.Type, w.Until)
+		if got != "" || w.Serve == nil || w.Type != test.t || w.Deadline != 0 || names(w.Keys) != test.keys || names(w.ExtraKeys) != test.also {
+			t.Errorf("%s: reply %q, waits for %q (and %q) of type %d until %d", test.line, got, names(w.Keys), names(w.ExtraKeys), w.Type, w.Deadline)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestBlockingTimeouts(t *testing.T) {
 		if want != 0 {
 			want += r.c.Now()
 		}
-		if until := r.c.Suspension.Until; until != want {
+		if until := r.c.Suspension.Deadline; until != want {
 			t.Errorf("%s: until %d, want %d", test.timeout, until, want)
 		}
 	}

@@ -7,9 +7,9 @@ func budgeted(handlers Handlers) Handlers {
 	wrapped := make(Handlers, len(handlers))
 	for name, h := range handlers {
 		wrapped[name] = func(c *Ctx) {
-			errors, lends := c.Errors, c.Lends
+			errors, lends := c.Errors, c.ZeroCopy
 			c.replyFrom = c.Mark()
-			c.Lends = false // a reply that refers to pinned values could not be taken back under the key's lock
+			c.ZeroCopy = false // a reply that refers to pinned values could not be taken back under the key's lock
 			c.beginBudget()
 			h(c)
 			if err := c.budget.Err(); err != nil {
@@ -17,7 +17,7 @@ func budgeted(handlers Handlers) Handlers {
 				c.Errors = errors
 				c.Error(err.Error())
 			}
-			c.inputs, c.Lends = nil, lends
+			c.inputs, c.ZeroCopy = nil, lends
 		}
 	}
 	return wrapped

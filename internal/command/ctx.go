@@ -51,10 +51,10 @@ type Ctx struct {
 	Errors    int
 	LastError string
 
-	// What goes to the log instead of Args; see Rewrite, noLog and forceLog.
-	Rewritten [][][]byte
-	Unlogged  bool
-	Forced    bool
+	// What goes to the log instead of Args; see Rewrite, preventPropagation and forcePropagation.
+	Rewritten      [][][]byte
+	NoPropagate    bool
+	ForcePropagate bool
 
 	// The state of suspending and resuming the command; see suspend.go.
 	MaySuspend Condition  // the conditions that the executor can wait for
@@ -63,8 +63,8 @@ type Ctx struct {
 
 	// Large strings are not copied into the reply if the owner sets Lends. The owner gets them here, one for each of
 	// Holes, and has to give them back when they are sent.
-	Lends bool
-	Loans []keyspace.Loan
+	ZeroCopy bool
+	Pinned   []keyspace.PinnedBuffer
 
 	reduced []float32 // see reduceAhead
 
@@ -105,9 +105,9 @@ func (c *Ctx) Prepare() { preparers[c.Row.Name](c) }
 func (c *Ctx) Reset() {
 	c.Errors = 0
 	c.Rewritten = c.Rewritten[:0]
-	c.Unlogged, c.Forced = false, false
+	c.NoPropagate, c.ForcePropagate = false, false
 	c.reduced = nil
-	c.Suspension.For, c.Suspension.Again = 0, 0
+	c.Suspension.For, c.Suspension.RetryAt = 0, 0
 }
 
 // Now is the Unix time in milliseconds, the same during the whole command.
@@ -118,37 +118,38 @@ func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCom
 
 // Bulk replies b as a bulk string. If it is large, and a view of the keyspace, the reply may refer to it.
 func (c *Ctx) Bulk(b []byte) {
-	if len(b) <= keyspace.LendFrom || !c.Lends || !c.lend(b) {
+	if len(b) <= keyspace.PinThreshold || !c.ZeroCopy || !c.pin(b) {
 		c.Buf = resp.AppendBulk(c.Buf, b)
 	}
 }
 
-func (c *Ctx) lend(b []byte) bool {
-	loan, ok := c.W.Lend(b)
+func (c *Ctx) pin(b []byte) bool {
+	pinned, ok := c.W.Pin(b)
 	if ok {
 		c.BulkElsewhere(len(b))
-		c.Loans = append(c.Loans, loan)
+		c.Pinned = append(c.Pinned, pinned)
 	}
 	return ok
 }
 
-// Written is how many bytes of replies there are from a mark on.
-func (c *Ctx) Written(mark int) int {
+// ReplySize is how many bytes of replies there are from a mark on.
+func (c *Ctx) ReplySize(mark int) int {
 	n := len(c.Buf) - mark
 	for i := len(c.Holes) - 1; i >= 0 && c.Holes[i] >= mark; i-- {
-		n += len(c.Loans[i].Bytes)
+		n += len(c.Pinned[i].Bytes)
 	}
 	return n
 }
 
-// Full says that the reply has become so long that the client will be dropped: there is no use in making it longer.
-func (c *Ctx) Full() bool { return c.ReplyMax > 0 && c.Written(0) > c.ReplyMax }
+// ReplyOverLimit says that the reply has become so long that the client will be dropped: there is no use in making it
+// longer.
+func (c *Ctx) ReplyOverLimit() bool { return c.ReplyMax > 0 && c.ReplySize(0) > c.ReplyMax }
 
-// inPieces calls reply for n elements in all, some at a time, while the client can take them.
-func (c *Ctx) inPieces(n int, reply func(n int)) {
-	const piece = 1024
-	for ; n > 0 && !c.Full(); n -= piece {
-		reply(min(n, piece))
+// replyInChunks calls reply for n elements in all, some at a time, while the client can take them.
+func (c *Ctx) replyInChunks(n int, reply func(n int)) {
+	const chunk = 1024
+	for ; n > 0 && !c.ReplyOverLimit(); n -= chunk {
+		reply(min(n, chunk))
 	}
 }
 
@@ -166,37 +167,37 @@ func (c *Ctx) wrongArity() {
 
 // WrongSubcommandArity is the same for a subcommand.
 func (c *Ctx) WrongSubcommandArity() {
-	c.Error("ERR unknown subcommand or wrong number of arguments for '" + Quoted(c.Args[1], 128) + "'. Try " +
+	c.Error("ERR unknown subcommand or wrong number of arguments for '" + ErrorArg(c.Args[1], 128) + "'. Try " +
 		c.CalledAs() + " HELP.")
 }
 
 // CalledAs is the name by which the client called the command, which rename-command may have changed, in capitals.
 func (c *Ctx) CalledAs() string { return string(bytes.ToUpper(c.Args[0])) }
 
-// Logging says whether there is a log of changes; if not, Rewrite has no effect and its arguments need not be made.
-func (c *Ctx) Logging() bool { return c.W.Space().Hooks.Log != nil }
+// Propagating says whether there is a log of changes; if not, Rewrite has no effect and its arguments need not be made.
+func (c *Ctx) Propagating() bool { return c.W.Space().Hooks.Log != nil }
 
 // Rewrite puts a command into the log in place of the one that the client sent; called again it adds another one.
 // The arguments are used until the handler has returned.
 func (c *Ctx) Rewrite(argv ...[]byte) {
-	if c.Logging() {
+	if c.Propagating() {
 		c.Rewritten = append(c.Rewritten, argv)
 	}
 }
 
-// noLog keeps the command out of the log.
-func (c *Ctx) noLog() { c.Unlogged = true }
+// preventPropagation keeps the command out of the log.
+func (c *Ctx) preventPropagation() { c.NoPropagate = true }
 
-// MustFit reports whether the command is refused if its shard has no room. A replica cannot refuse its master's
+// ChecksCapacity reports whether the command is refused if its shard has no room. A replica cannot refuse its master's
 // commands, but a slot migration can fail.
-func (c *Ctx) MustFit() bool { return !c.MustObey || c.Migrated }
+func (c *Ctx) ChecksCapacity() bool { return !c.MustObey || c.Migrated }
 
-// forceLog puts the command into the log even if it has changed nothing.
-func (c *Ctx) forceLog() { c.Forced = true }
+// forcePropagation puts the command into the log even if it has changed nothing.
+func (c *Ctx) forcePropagation() { c.ForcePropagate = true }
 
-// IsChecked decides by chance whether to check that a cluster would take the command. None is checked in a cluster, nor
-// without cluster-compatibility-sample-ratio.
-func (c *Ctx) IsChecked() bool {
+// SampleClusterCheck decides by chance whether to check that a cluster would take the command. None is checked in a
+// cluster, nor without cluster-compatibility-sample-ratio.
+func (c *Ctx) SampleClusterCheck() bool {
 	percent := c.Cfg.ClusterCompatibilitySampleRatio
 	return percent > 0 && !c.Cfg.ClusterEnabled && c.W.Rng.IntN(100) < percent
 }
@@ -204,15 +205,15 @@ func (c *Ctx) IsChecked() bool {
 // Read is the entry of c.Keys[i] for reading, nil if there is none. If it has another type, WRONGTYPE is the reply and
 // ok is false.
 func (c *Ctx) Read(i int, t entry.Type) (e entry.Entry, ok bool) {
-	return c.typed(c.DB.Read(c.W, c.Keys[i]), t)
+	return c.checkType(c.DB.Read(c.W, c.Keys[i]), t)
 }
 
 // Write is the entry of c.Keys[i] for changing, with the same rules as Read.
 func (c *Ctx) Write(i int, t entry.Type) (e entry.Entry, ok bool) {
-	return c.typed(c.DB.Write(c.W, c.Keys[i]), t)
+	return c.checkType(c.DB.Write(c.W, c.Keys[i]), t)
 }
 
-func (c *Ctx) typed(e entry.Entry, t entry.Type) (entry.Entry, bool) {
+func (c *Ctx) checkType(e entry.Entry, t entry.Type) (entry.Entry, bool) {
 	if !e.IsNil() && e.Type() != t {
 		c.Error(ErrWrongType)
 		return e, false
@@ -253,8 +254,8 @@ func (c *Ctx) ChangedKey(db *keyspace.DB, k keyspace.Key, class config.NotifyFla
 	c.W.Dirty += int64(n)
 }
 
-// removed reports that c.Keys[i] became empty and was deleted by a command that took elements away.
-func (c *Ctx) removed(i int) {
+// notifyEmptied reports that c.Keys[i] became empty and was deleted by a command that took elements away.
+func (c *Ctx) notifyEmptied(i int) {
 	c.W.Notify(config.NotifyGeneric, "del", c.DB, c.Keys[i].Name)
 }
 
@@ -295,17 +296,17 @@ func (c *Ctx) floatArgOr(i int, text string) (f float64, ok bool) {
 }
 
 // Is says whether argument i is the word, in any case.
-func (c *Ctx) Is(i int, word string) bool { return Fold(c.Args[i], word) }
+func (c *Ctx) Is(i int, word string) bool { return EqualFold(c.Args[i], word) }
 
-// Quoted is an argument as error texts show it: up to its first zero byte, at most most bytes.
-func Quoted(arg []byte, most int) string {
+// ErrorArg is an argument as error texts show it: up to its first zero byte, at most most bytes.
+func ErrorArg(arg []byte, limit int) string {
 	if i := bytes.IndexByte(arg, 0); i >= 0 {
 		arg = arg[:i]
 	}
-	return string(arg[:min(len(arg), most)])
+	return string(arg[:min(len(arg), limit)])
 }
 
-// Fold says whether b is the word, in any case. word is in lower case.
-func Fold(b []byte, word string) bool {
+// EqualFold says whether b is the word, in any case. word is in lower case.
+func EqualFold(b []byte, word string) bool {
 	return len(b) == len(word) && strings.EqualFold(string(b), word)
 }

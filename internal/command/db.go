@@ -45,7 +45,7 @@ func flush(c *Ctx, empty func(w *keyspace.Worker, lazy bool)) {
 	if !lazy && c.MayBlock() { // as Redis counts it, whose client waits for what happens in the background
 		c.W.Stats.LazyFreed += c.W.Dirty - before
 	}
-	c.forceLog()
+	c.forcePropagation()
 	c.OK()
 }
 
@@ -71,7 +71,7 @@ func swapdb(c *Ctx) {
 		return
 	}
 	c.W.Space().Swap(c.W, a, b)
-	c.W.Stats.Unclustered++
+	c.W.Stats.ClusterIncompatible++
 	c.W.Dirty++
 	c.OK()
 }

@@ -158,7 +158,7 @@ func restore(c *Ctx) {
 	if until != 0 {
 		e = c.DB.SetExpiry(c.W, k, e, until)
 	}
-	c.W.SetAge(e, o.idle, o.freq)
+	c.W.RestoreAccessClock(e, o.idle, o.freq)
 	if blessed {
 		c.DB.Bless(c.W, k, true)
 	}
@@ -184,7 +184,7 @@ func (c *Ctx) restoredDead(replaced bool) {
 
 // rewriteRestore puts the command into the log with an absolute time.
 func (c *Ctx) rewriteRestore(until int64, absolute bool) {
-	if until == 0 || absolute || !c.Logging() {
+	if until == 0 || absolute || !c.Propagating() {
 		return
 	}
 	argv := append([][]byte(nil), c.Args...)

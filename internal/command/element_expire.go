@@ -97,7 +97,7 @@ func (c *Ctx) numberedArgs(i, each int, bad string) (args [][]byte, ok bool) {
 }
 
 func (c *Ctx) unknownArgument(i int) {
-	c.Error("ERR unknown argument: " + Quoted(c.Args[i], len(c.Args[i])))
+	c.Error("ERR unknown argument: " + ErrorArg(c.Args[i], len(c.Args[i])))
 }
 
 // expireArgs reads what follows the time of HEXPIRE. If it is wrong the error is the reply.
@@ -202,7 +202,7 @@ func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 		c.Int(w.setExpiry(name, ms, only))
 	}
 	w.finish()
-	if len(w.timed) == 0 || !c.Logging() || from == 0 && unit == 1 && len(w.timed) == len(el.names) {
+	if len(w.timed) == 0 || !c.Propagating() || from == 0 && unit == 1 && len(w.timed) == len(el.names) {
 		return
 	}
 	argv := append([][]byte{k.expireAt, c.Args[1], intText(ms)}, c.Args[3:el.at+1]...)
@@ -232,7 +232,7 @@ func (k *elementKind) change(c *Ctx, e entry.Entry) elementChange {
 
 // expiry is when an element expires, 0 for never; ok is false if there is none of that name.
 func (w *elementChange) expiry(name []byte) (ms int64, ok bool) {
-	return types.ElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, w.c.W.ElementsAt())
+	return types.ElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, w.c.W.ElementExpiryTime())
 }
 
 // setExpiry has an element expire at a Unix time in ms, if the old expiry is as only says. It returns what HEXPIRE
@@ -288,7 +288,7 @@ func (w *elementChange) finish() {
 	if empty {
 		c.DB.Delete(c.W, k, false)
 	} else if n > len(w.persisted) || w.valkey(c) { // Redis still counts the key among those with such elements
-		c.DB.Schedule(c.W, k)
+		c.DB.ScheduleElementExpiry(c.W, k)
 	}
 	c.DB.Modified(c.W, k)
 	removed := w.removed
@@ -304,7 +304,7 @@ func (w *elementChange) finish() {
 		}
 	}
 	if empty {
-		c.removed(0)
+		c.notifyEmptied(0)
 	}
 }
 
@@ -356,7 +356,7 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
 		reply := int64(elementMissing)
 		if !e.IsNil() {
-			ms, ok := types.ElementExpiry(c.DB.Arena(c.Keys[0]), e, name, c.W.ElementsAt())
+			ms, ok := types.ElementExpiry(c.DB.Arena(c.Keys[0]), e, name, c.W.ElementExpiryTime())
 			switch {
 			case ok && ms == 0:
 				reply = elementNoExpiry

@@ -89,7 +89,7 @@ func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
 
 // logUntil has the log get the command with its time as a Unix time, if that is not how it was given.
 func (o *elementOptions) logUntil(c *Ctx) {
-	if c.Logging() && o.ttl != ttlPXAT {
+	if c.Propagating() && o.ttl != ttlPXAT {
 		argv := append([][]byte(nil), c.Args...)
 		argv[o.time-1], argv[o.time] = pxatWord, intText(o.ms)
 		c.Rewrite(argv...)

@@ -49,14 +49,14 @@ func setExpiry(c *Ctx, from, unit int64) {
 	}
 	c.DB.SetExpiry(c.W, c.Keys[0], e, ms)
 	c.Changed(0, config.NotifyGeneric, "expire", 1)
-	if verbatim := from == 0 && unit == 1; c.Logging() && !verbatim {
+	if verbatim := from == 0 && unit == 1; c.Propagating() && !verbatim {
 		c.Rewrite(append([][]byte{pexpireatWord, c.Args[1], intText(ms)}, c.Args[3:]...)...)
 	}
 }
 
 // past says that a key with that expiry would be removed at once.
 func (c *Ctx) past(ms int64) bool {
-	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.Obeys
+	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.FromMaster
 }
 
 // deletePast deletes the key at c.Keys[0], which was given an expiry that is past. To Redis that is a deletion, to
@@ -91,7 +91,7 @@ func parseExpireOptions(c *Ctx, end int) (o expireOptions, ok bool) {
 		case c.Is(i, "lt"):
 			o.lt = true
 		default:
-			c.Error("ERR Unsupported option " + Quoted(c.Args[i], len(c.Args[i])))
+			c.Error("ERR Unsupported option " + ErrorArg(c.Args[i], len(c.Args[i])))
 			return o, false
 		}
 	}

@@ -98,7 +98,7 @@ func (c *Ctx) cmsIsNew() bool {
 
 func (c *Ctx) makeCMS(width, depth uint64) {
 	size, ok := probabilistic.CountMinSize(width, depth)
-	if !ok || c.MustFit() && !c.DB.HasRoom(c.Keys[0], size) {
+	if !ok || c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size) {
 		c.Error(errCMSSize)
 		return
 	}
@@ -120,7 +120,7 @@ func (c *Ctx) changedQuietly() {
 
 // cms is the sketch in an entry of c.Keys[i]. If there is none, the error is the reply.
 func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
-	if e, ok = c.typed(e, entry.CountMin); !ok {
+	if e, ok = c.checkType(e, entry.CountMin); !ok {
 		return nil, false
 	}
 	if e.IsNil() {

@@ -44,7 +44,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	if string(src.Name) == string(dst.Name) {
 		return false, true
 	}
-	costly := c.DB.Costly(src, dst)
+	costly := c.DB.CostlyToMove(src, dst)
 	if costly && c.Suspend(Suspension{For: ForGate}) {
 		return false, false
 	}
@@ -53,7 +53,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 		return false, true
 	}
 	if costly && c.W.GateClosed() {
-		dst = c.W.Space().Settle(c.W, dst, src)
+		dst = c.W.Space().OverridePartition(c.W, dst, src)
 	}
 	c.transfer(src, c.DB, dst, "rename_from", "rename_to")
 	c.overwritten(c.DB, dst, was, c.DB.Peek(dst).Type())
@@ -113,7 +113,7 @@ func move(c *Ctx) {
 	replace := len(c.Args) > 3
 	db, ok := c.dbArg(2)
 	if ok && db != c.DB {
-		c.W.Stats.Unclustered++
+		c.W.Stats.ClusterIncompatible++
 	}
 	k := c.Keys[0]
 	switch {
@@ -169,12 +169,12 @@ func copyKey(c *Ctx) {
 		}
 	}
 	if db.Index != 0 || c.DB.Index != 0 {
-		c.W.Stats.Unclustered++
+		c.W.Stats.ClusterIncompatible++
 	}
 	switch {
 	case c.DB.Read(c.W, src).IsNil():
 		c.Int(0)
-	case c.MustFit() && !c.DB.HasRoomToCopy(c.W, src, dst):
+	case c.ChecksCapacity() && !c.DB.HasCapacityToCopy(c.W, src, dst):
 		c.Error(ErrOOM)
 	default:
 		was, free := vacate(c, db, dst, replace)

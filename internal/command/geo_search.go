@@ -250,13 +250,13 @@ func (q *geoQuery) complete(c *Ctx) bool {
 		}
 		text = "ERR " + text + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
 	case q.search && !q.fromMember && !q.fromPoint && q.area.Vertices == nil:
-		text = "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + Quoted(c.Args[0], 128)
+		text = "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + ErrorArg(c.Args[0], 128)
 	case q.search && !q.byRadius && !q.area.Box && q.area.Vertices == nil:
 		areas := "BYRADIUS and BYBOX"
 		if c.likeValkey() {
 			areas = "BYRADIUS, BYBOX and BYPOLYGON"
 		}
-		text = "ERR exactly one of " + areas + " can be specified for " + Quoted(c.Args[0], 128)
+		text = "ERR exactly one of " + areas + " can be specified for " + ErrorArg(c.Args[0], 128)
 	case q.any && q.count == 0:
 		text = errAnyCount
 	default:

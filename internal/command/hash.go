@@ -47,7 +47,7 @@ func (c *Ctx) hash(e entry.Entry) types.Hash { return c.hashAt(c.Keys[0], e) }
 func (c *Ctx) hashAt(k keyspace.Key, e entry.Entry) types.Hash {
 	h := types.HashOf(c.DB.Arena(k), e)
 	if e.Encoding().Expiring() {
-		return h.AsOf(c.W.ElementsAt())
+		return h.AsOf(c.W.ElementExpiryTime())
 	}
 	return h
 }
@@ -67,7 +67,7 @@ func (c *Ctx) expireToChange(e entry.Entry, names [][]byte) (there bool) {
 // dropEmpty deletes c.Keys[0], whose last element has gone.
 func (c *Ctx) dropEmpty() {
 	c.DB.Delete(c.W, c.Keys[0], false)
-	c.removed(0)
+	c.notifyEmptied(0)
 }
 
 // hashToRead is the hash at c.Keys[0], of which the command reads some fields, found being false if there is none. With
@@ -108,7 +108,7 @@ func (c *Ctx) fieldsChanged(event string, n int, names [][]byte) {
 
 // namesOf is the fields in a list of fields and values, nil unless Worker.NamesElements.
 func (c *Ctx) namesOf(pairs [][]byte) (names [][]byte) {
-	if c.W.NamesElements() {
+	if c.W.NeedsElementNames() {
 		for i := 0; i < len(pairs); i += 2 {
 			names = append(names, pairs[i])
 		}
@@ -310,7 +310,7 @@ func (c *Ctx) deleteFields(h types.Hash, fields [][]byte, before func(c *Ctx, h 
 		}
 		if h.Delete(field) {
 			n++
-			if c.W.NamesElements() {
+			if c.W.NeedsElementNames() {
 				names = append(names, field)
 			}
 		}
@@ -328,11 +328,11 @@ func (c *Ctx) fieldsDeleted(h types.Hash, event string, n int, names [][]byte) {
 	if empty {
 		c.DB.Delete(c.W, c.Keys[0], false)
 	} else if h.Expiring() {
-		c.DB.Schedule(c.W, c.Keys[0])
+		c.DB.ScheduleElementExpiry(c.W, c.Keys[0])
 	}
 	c.fieldsChanged(event, n, names)
 	if empty {
-		c.removed(0)
+		c.notifyEmptied(0)
 	}
 }
 
@@ -394,7 +394,7 @@ func hincrbyfloat(c *Ctx) {
 	text := sum.AppendHuman(room[:0])
 	h.SetKeepTTL(c.Args[2], text, c.hashLimits())
 	c.fieldsChanged("hincrbyfloat", 1, c.Args[2:3])
-	if c.Logging() { // the result itself, because a replica might calculate or print it differently
+	if c.Propagating() { // the result itself, because a replica might calculate or print it differently
 		text := bytes.Clone(text)
 		if h.Expiring() {
 			c.Rewrite(hsetexWord, c.Args[1], keepttlWord, fieldsWord, oneWord, c.Args[2], text)

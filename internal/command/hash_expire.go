@@ -69,7 +69,7 @@ func hgetex(c *Ctx) {
 	}
 	w.finish()
 	switch {
-	case !c.Logging():
+	case !c.Propagating():
 	case len(w.timed) > 0:
 		argv := [][]byte{hashFields.expireAt, c.Args[1], intText(o.ms), fieldsWord, intText(int64(len(o.elements)))}
 		c.Rewrite(append(argv, o.elements...)...)
@@ -132,7 +132,7 @@ func hsetex(c *Ctx) {
 		}
 	}
 	if o.ttl.timed() {
-		c.DB.Schedule(c.W, c.Keys[0])
+		c.DB.ScheduleElementExpiry(c.W, c.Keys[0])
 	}
 	names := c.namesOf(o.elements)
 	c.fieldsChanged("hset", len(o.elements)/2, names)
@@ -142,7 +142,7 @@ func hsetex(c *Ctx) {
 	c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
 	if !hashFields.valkey(c) {
 		o.logUntil(c)
-	} else if c.Logging() { // without the conditions, which are met
+	} else if c.Propagating() { // without the conditions, which are met
 		argv := [][]byte{c.Args[0], c.Args[1], pxatWord, intText(o.ms)}
 		c.Rewrite(append(argv, c.Args[len(c.Args)-len(o.elements)-2:]...)...)
 	}

@@ -103,7 +103,7 @@ func himportSet(c *Ctx) {
 	for i := 0; i < len(pairs); i += 2 {
 		h.Set(pairs[i], pairs[i+1], limits)
 	}
-	if c.Logging() {
+	if c.Propagating() {
 		if !old.IsNil() {
 			c.Rewrite(delWord, c.Args[2])
 		}

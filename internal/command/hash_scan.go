@@ -97,6 +97,6 @@ func hrandfieldCount(c *Ctx) {
 	if different {
 		h.Sample(c.W.Rng, int(count), reply)
 	} else {
-		c.inPieces(int(count), func(n int) { h.SampleWithReplacement(c.W.Rng, n, reply) })
+		c.replyInChunks(int(count), func(n int) { h.SampleWithReplacement(c.W.Rng, n, reply) })
 	}
 }

@@ -244,7 +244,7 @@ func pfdebug(c *Ctx) {
 			c.Int(0)
 		}
 	default:
-		c.Error("ERR Unknown PFDEBUG subcommand '" + Quoted(c.Args[1], 128) + "'")
+		c.Error("ERR Unknown PFDEBUG subcommand '" + ErrorArg(c.Args[1], 128) + "'")
 	}
 }
 

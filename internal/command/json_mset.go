@@ -27,7 +27,7 @@ func jsonMSet(c *Ctx) {
 		room += all[i].room
 	}
 	for _, k := range c.Keys {
-		if room > keyspace.LendFrom && c.MustFit() && !c.DB.HasRoom(k, room) {
+		if room > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(k, room) {
 			c.Error(ErrOOM)
 			return
 		}

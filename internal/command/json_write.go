@@ -78,14 +78,14 @@ func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, more int) (_ *j
 	if !ed.Charge(more) {
 		return nil, ed.Err().Error()
 	}
-	if more == 0 || !c.MustFit() {
+	if more == 0 || !c.ChecksCapacity() {
 		return ed, ""
 	}
 	size := json.Value(memory).Size() + more*len(ed.Matches())
 	switch size += size / 4; {
 	case uint64(size) > json.MaxSize:
 		return nil, errJSONSize
-	case size > keyspace.LendFrom && size > len(memory) && !c.DB.HasRoom(c.Keys[i], size):
+	case size > keyspace.PinThreshold && size > len(memory) && !c.DB.HasCapacity(c.Keys[i], size):
 		return nil, ErrOOM
 	case ed.IsDeep():
 		return nil, budget.ErrDepth.Error()
@@ -138,7 +138,7 @@ func (c *Ctx) jsonChanged(i int, event string) {
 // storeDocument makes v the document at c.Keys[i]. A document that is there keeps its expiry.
 func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 	if e.IsNil() {
-		if len(v) > keyspace.LendFrom && c.MustFit() && !c.DB.HasRoom(c.Keys[i], len(v)) {
+		if len(v) > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[i], len(v)) {
 			return ErrOOM // numbers may take more than their text
 		}
 		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Native, types.NewPacked(c.DB.Arena(c.Keys[i]), v))
@@ -220,7 +220,7 @@ func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 	}
 	c.DB.SetExpiry(c.W, c.Keys[0], c.DB.Write(c.W, c.Keys[0]), ms)
 	c.W.Notify(config.NotifyGeneric, "expire", c.DB, c.Keys[0].Name)
-	if c.Logging() {
+	if c.Propagating() {
 		c.Rewrite(withAbsoluteExpiry(c.Args, 4, ms)...)
 	}
 }
@@ -346,7 +346,7 @@ func jsonDel(c *Ctx) {
 		c.jsonChanged(0, "json.del")
 	}
 	if gone {
-		c.removed(0)
+		c.notifyEmptied(0)
 	}
 	c.Int(int64(deleted))
 }

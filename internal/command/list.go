@@ -229,7 +229,7 @@ func replyElements(c *Ctx, l types.List, from, count int, toward types.ListEnd) 
 	}
 	buf := c.Buf // a local variable: to store a pointer for each element costs much while the collector is at work
 	for it := l.From(from, toward); count > 0 && it.Next(); count-- {
-		if b := it.Bytes(); len(b) < keyspace.LendFrom {
+		if b := it.Bytes(); len(b) < keyspace.PinThreshold {
 			buf = resp.AppendBulk(buf, b)
 		} else {
 			c.Buf = buf
@@ -270,7 +270,7 @@ func (c *Ctx) shortened(i int, l types.List, event string, n int) {
 	}
 	c.Changed(i, config.NotifyList, event, n)
 	if empty {
-		c.removed(i)
+		c.notifyEmptied(i)
 	}
 }
 

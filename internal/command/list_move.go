@@ -117,7 +117,7 @@ var lmovemWord = []byte("LMOVEM")
 func (m *listMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
 	replied = m.run(c)
-	if replied && c.Errors == errors && c.Logging() {
+	if replied && c.Errors == errors && c.Propagating() {
 		argv := append([][]byte{lmovemWord}, c.Args[1:5]...)
 		c.Rewrite(append(argv, c.Args[6:]...)...)
 	}

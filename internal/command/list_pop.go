@@ -129,7 +129,7 @@ func lmpopFirst(c *Ctx, end types.ListEnd, count int64) (replied bool) {
 		c.Array(2)
 		c.Bulk(c.Keys[i].Name)
 		n := popMany(c, i, l, end, count)
-		if c.Logging() {
+		if c.Propagating() {
 			c.Rewrite(popWords[end], c.Keys[i].Name, intText(int64(n)))
 		}
 		return true

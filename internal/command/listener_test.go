@@ -17,7 +17,7 @@ func (l *changedKeys) Changed(_ *keyspace.Worker, db *keyspace.DB, k keyspace.Ke
 	l.names = append(l.names, nameOf(db, k))
 }
 
-func (l *changedKeys) Emptied(*keyspace.Worker, []*keyspace.DB)             {}
+func (l *changedKeys) Flushed(*keyspace.Worker, []*keyspace.DB)             {}
 func (l *changedKeys) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {}
 func (l *changedKeys) Loaded(*keyspace.Worker)                              {}
 

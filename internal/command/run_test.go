@@ -103,7 +103,7 @@ func (r *runner) run(argv [][]byte) []byte {
 	} else { // a benchmark, or a test that counts allocations
 		r.handlers[row.ID](c)
 	}
-	if r.c.Logging() && (c.W.Dirty != dirty || c.Forced) && !c.Unlogged {
+	if r.c.Propagating() && (c.W.Dirty != dirty || c.ForcePropagate) && !c.NoPropagate {
 		if len(c.Rewritten) == 0 {
 			r.note(argv)
 		}

@@ -11,7 +11,7 @@ import (
 
 // The commands in this file look at all keys. No shard is locked when they begin: the database locks them one by one.
 
-func dbsize(c *Ctx) { c.Int(int64(c.DB.Listed(c.W))) }
+func dbsize(c *Ctx) { c.Int(int64(c.DB.VisibleLen(c.W))) }
 
 func randomkey(c *Ctx) {
 	name, ok := c.DB.RandomKey(c.W, c.scratch[:0])
@@ -28,11 +28,11 @@ func keys(c *Ctx) {
 	mark, n := c.Mark(), 0
 	c.DB.Each(c.W, func(e entry.Entry) bool {
 		name := e.Key()
-		if (all || glob.Match(pattern, name, false)) && !c.DB.Expired(c.W, e) && !c.W.Space().Hides(e) {
+		if (all || glob.Match(pattern, name, false)) && !c.DB.Expired(c.W, e) && !c.W.Space().IsHidden(e) {
 			c.Bulk(name)
 			n++
 		}
-		return !c.Full()
+		return !c.ReplyOverLimit()
 	})
 	c.SetArray(mark, n)
 }
@@ -81,10 +81,10 @@ type keyScan struct {
 func (k *keyScan) visit(e entry.Entry) {
 	c, name, typed := k.c, e.Key(), k.o.typeName != nil
 	switch {
-	case !k.o.matches(name), c.W.Space().Hides(e):
+	case !k.o.matches(name), c.W.Space().IsHidden(e):
 	case c.DB.Expired(c.W, e):
 		k.expired = append(k.expired, bytes.Clone(name))
-	case typed && !Fold(k.o.typeName, e.Type().String()):
+	case typed && !EqualFold(k.o.typeName, e.Type().String()):
 		c.W.Stats.Hits++
 	default:
 		if typed {

@@ -65,7 +65,7 @@ func (c *Ctx) scanOptions(i int, withType bool) (o scanOptions, ok bool) {
 		case withType && c.Is(i, "type"):
 			o.typeName = c.Args[i+1]
 			if c.likeValkey() && !isTypeName(o.typeName) {
-				c.Error("ERR unknown type name '" + Quoted(o.typeName, len(o.typeName)) + "'")
+				c.Error("ERR unknown type name '" + ErrorArg(o.typeName, len(o.typeName)) + "'")
 				return o, false
 			}
 		case c.Row == clusterscanRow && c.Is(i, "slot"):
@@ -89,7 +89,7 @@ func (c *Ctx) scanOptions(i int, withType bool) (o scanOptions, ok bool) {
 
 func isTypeName(name []byte) bool {
 	for t := range entry.Type(entry.NumTypes) {
-		if Fold(name, t.String()) {
+		if EqualFold(name, t.String()) {
 			return true
 		}
 	}

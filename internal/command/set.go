@@ -43,7 +43,7 @@ func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	if _, there := c.DB.ExpireElements(c.W, k, e, math.MaxInt); !there {
 		return types.Set{}
 	}
-	s = s.AsOf(c.W.ElementsAt())
+	s = s.AsOf(c.W.ElementExpiryTime())
 	if s.Len() == 0 {
 		return types.Set{}
 	}
@@ -146,11 +146,11 @@ func (c *Ctx) taken(s types.Set, event string, n int) {
 	if empty {
 		c.DB.Delete(c.W, c.Keys[0], false)
 	} else if s.Expiring() {
-		c.DB.Schedule(c.W, c.Keys[0])
+		c.DB.ScheduleElementExpiry(c.W, c.Keys[0])
 	}
 	c.Changed(0, config.NotifySet, event, n)
 	if empty {
-		c.removed(0)
+		c.notifyEmptied(0)
 	}
 }
 
@@ -160,10 +160,10 @@ func smove(c *Ctx) {
 		c.Int(0)
 		return
 	}
-	if _, ok := c.typed(src, entry.Set); !ok {
+	if _, ok := c.checkType(src, entry.Set); !ok {
 		return
 	}
-	if _, ok := c.typed(dst, entry.Set); !ok {
+	if _, ok := c.checkType(dst, entry.Set); !ok {
 		return
 	}
 	from := c.set(c.Keys[0], src)

@@ -48,7 +48,7 @@ func saddex(c *Ctx) {
 		}
 	}
 	if o.ttl.timed() && !past {
-		c.DB.Schedule(c.W, c.Keys[0])
+		c.DB.ScheduleElementExpiry(c.W, c.Keys[0])
 	}
 	c.Changed(0, config.NotifySet, "sadd", len(o.elements))
 	switch {

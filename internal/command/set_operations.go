@@ -21,7 +21,7 @@ const (
 func (c *Ctx) operands(keys []keyspace.Key, room []types.Set) (sets []types.Set, missing int, ok bool) {
 	sets = room[:0]
 	for i, k := range keys {
-		e, ok := c.typed(c.DB.Read(c.W, k), entry.Set)
+		e, ok := c.checkType(c.DB.Read(c.W, k), entry.Set)
 		if !ok {
 			return nil, 0, false
 		}

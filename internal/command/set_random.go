@@ -49,7 +49,7 @@ const removedAtOnce = 1024
 // popped replies a member that is about to go and logs its removal.
 func (c *Ctx) popped(member []byte) {
 	c.Bulk(member)
-	if !c.Logging() {
+	if !c.Propagating() {
 		return
 	}
 	last := len(c.Rewritten) - 1
@@ -94,7 +94,7 @@ func spopCount(c *Ctx) {
 // hasRoomForPart says whether there is room for a copy of some of the size members of the set at c.Keys[0].
 func hasRoomForPart(c *Ctx, members, size int) bool {
 	bytes := types.MemoryUsage(c.DB.Arena(c.Keys[0]), c.DB.Peek(c.Keys[0]), 64) / size
-	return c.DB.HasRoom(c.Keys[0], 2*members*bytes)
+	return c.DB.HasCapacity(c.Keys[0], 2*members*bytes)
 }
 
 // spopAll replies the whole set and deletes it.
@@ -103,7 +103,7 @@ func spopAll(c *Ctx, size int) {
 	replyMembers(c, c.set(c.Keys[0], e))
 	c.DB.Delete(c.W, c.Keys[0], c.Cfg.LazyfreeLazyServerDel)
 	c.Changed(0, config.NotifySet, "spop", size)
-	c.removed(0)
+	c.notifyEmptied(0)
 	word := delWord
 	if c.Cfg.LazyfreeLazyServerDel {
 		word = unlinkWord
@@ -161,7 +161,7 @@ func srandmemberCount(c *Ctx) {
 	}
 	if count < 0 {
 		c.Array(int(-count))
-		c.inPieces(int(-count), func(n int) { s.SampleWithReplacement(c.W.Rng, n, func(member []byte) { c.Bulk(member) }) })
+		c.replyInChunks(int(-count), func(n int) { s.SampleWithReplacement(c.W.Rng, n, func(member []byte) { c.Bulk(member) }) })
 		return
 	}
 	n := int(min(count, int64(s.Len())))

@@ -94,10 +94,10 @@ func (c *Ctx) sortOptions(stores bool) (o sortOptions, ok bool) {
 // leavesSlot says whether a cluster has to refuse a pattern because it may lead to other slots than that of the sorted
 // key.
 func (c *Ctx) leavesSlot(pattern []byte) bool {
-	if !c.Cfg.ClusterEnabled && !c.IsChecked() || patternSlot(pattern) == crc.Slot(c.Args[1]) {
+	if !c.Cfg.ClusterEnabled && !c.SampleClusterCheck() || patternSlot(pattern) == crc.Slot(c.Args[1]) {
 		return false
 	}
-	c.W.Stats.Unclustered++
+	c.W.Stats.ClusterIncompatible++
 	return c.Cfg.ClusterEnabled
 }
 
@@ -245,7 +245,7 @@ func storeSorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 		}
 		for i := range o.get {
 			v, _ := o.get[i].value(c, element) // nothing is stored as an empty string
-			if c.MustFit() && !c.DB.HasRoom(c.Keys[1], len(v.Bytes())) {
+			if c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[1], len(v.Bytes())) {
 				result.Free()
 				c.Error(ErrOOM)
 				return

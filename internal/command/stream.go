@@ -219,7 +219,7 @@ func streamRange(c *Ctx, from, to int, back bool) {
 // entries replies the entries between two IDs, count at most, and returns how many these are.
 func (c *Ctx) entries(s types.Stream, first, last types.StreamID, back bool, count int64) (n int) {
 	mark := c.Mark()
-	for it := s.Range(first, last, back); int64(n) < count && !c.Full() && it.Next(); n++ {
+	for it := s.Range(first, last, back); int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
 		c.entry(&it.Entry)
 	}
 	c.SetArray(mark, n)

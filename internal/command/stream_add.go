@@ -206,7 +206,7 @@ func xadd(c *Ctx) {
 	if o.trims && o.trim(s) > 0 {
 		c.noted(0, "xtrim", 0)
 	}
-	if c.Logging() && (!given || anySeq || o.Approx) {
+	if c.Propagating() && (!given || anySeq || o.Approx) {
 		argv := append([][]byte(nil), c.Args...)
 		if o.Approx {
 			o.exact(argv, s)
@@ -238,7 +238,7 @@ func xtrim(c *Ctx) {
 		return
 	}
 	c.Changed(0, config.NotifyStream, "xtrim", int(removed))
-	if c.Logging() && o.Approx {
+	if c.Propagating() && o.Approx {
 		argv := append([][]byte(nil), c.Args...)
 		o.exact(argv, s)
 		c.Rewrite(argv...)

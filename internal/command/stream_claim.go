@@ -39,7 +39,7 @@ func (c *Ctx) claimOptions(i int) (o claimOptions, ok bool) {
 		case more && c.Is(i, "lastid"):
 			o.last, ok = c.idArg(i + 1)
 		default:
-			c.Error("ERR Unrecognized XCLAIM option '" + Quoted(c.Args[i], math.MaxInt) + "'")
+			c.Error("ERR Unrecognized XCLAIM option '" + ErrorArg(c.Args[i], math.MaxInt) + "'")
 			ok = false
 		}
 		if !ok {
@@ -56,7 +56,7 @@ func (c *Ctx) claimOptions(i int) (o claimOptions, ok bool) {
 // xclaim is XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME ms] [RETRYCOUNT count] [FORCE] [JUSTID]
 // [LASTID id].
 func xclaim(c *Ctx) {
-	c.noLog() // but what the log gets instead
+	c.preventPropagation() // but what the log gets instead
 	s, g, ok := c.groupNeeded()
 	if !ok {
 		return
@@ -106,7 +106,7 @@ func xclaim(c *Ctx) {
 		c.logLast(0, g)
 		c.W.Dirty++
 	}
-	c.Unlogged = len(c.Rewritten) == 0
+	c.NoPropagate = len(c.Rewritten) == 0
 }
 
 // claim delivers an entry, which may be pending, to a consumer, and replies it.
@@ -152,7 +152,7 @@ func (c *Ctx) forget(g types.Group, p types.Pending) (located bool) {
 
 // xautoclaim is XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID].
 func xautoclaim(c *Ctx) {
-	c.noLog() // but what the log gets instead
+	c.preventPropagation() // but what the log gets instead
 	idle, ok := c.IntArgOr(4, "ERR Invalid min-idle-time argument for XAUTOCLAIM")
 	if !ok {
 		return
@@ -222,7 +222,7 @@ func xautoclaim(c *Ctx) {
 	for _, id := range lost {
 		c.id(id)
 	}
-	c.Unlogged = len(c.Rewritten) == 0
+	c.NoPropagate = len(c.Rewritten) == 0
 }
 
 // tooYoung says whether an entry was delivered to its consumer too short a time ago to be claimed.

@@ -146,7 +146,7 @@ func xdelex(c *Ctx) {
 		c.Changed(0, config.NotifyStream, "xdel", deleted)
 	}
 	if d.refs == types.DropRefs { // of entries, too, that were deleted before
-		c.forceLog()
+		c.forcePropagation()
 	}
 }
 

@@ -25,7 +25,7 @@ func (c *Ctx) noGroup(name []byte) {
 	c.Error("NOGROUP No such key " + inQuotes(c.Keys[0].Name) + " or consumer group " + inQuotes(name))
 }
 
-func inQuotes(name []byte) string { return "'" + Quoted(name, math.MaxInt) + "'" }
+func inQuotes(name []byte) string { return "'" + ErrorArg(name, math.MaxInt) + "'" }
 
 // groupOptions reads what may follow the ID in XGROUP CREATE and SETID. If it is wrong, the error is the reply and ok
 // is false.

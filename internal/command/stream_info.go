@@ -149,7 +149,7 @@ func (c *Ctx) fullInfo(s types.Stream, count int64) {
 // pending replies pending entries, count at most, of a group with the names of their consumers.
 func (c *Ctx) pending(it types.PendingIterator, count int64, names bool) {
 	mark, n := c.Mark(), 0
-	for ; int64(n) < count && !c.Full() && it.Next(); n++ {
+	for ; int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
 		if names {
 			c.Array(4)
 			c.id(it.ID())

@@ -106,7 +106,7 @@ func xpending(c *Ctx) {
 		it = consumer.PendingFrom(first)
 	}
 	mark, n := c.Mark(), 0
-	for int64(n) < count && !c.Full() && it.Next() && !last.Less(it.ID()) {
+	for int64(n) < count && !c.ReplyOverLimit() && it.Next() && !last.Less(it.ID()) {
 		since := int64(-1) // of an entry that was released
 		if !it.Consumer().IsNil() {
 			since = c.Now() - it.Delivered()
@@ -211,7 +211,7 @@ func (o *releaseOptions) parse(c *Ctx) (ok bool) {
 				return false
 			}
 		default:
-			c.Error("ERR Unrecognized XNACK option '" + Quoted(c.Args[i], math.MaxInt) + "'")
+			c.Error("ERR Unrecognized XNACK option '" + ErrorArg(c.Args[i], math.MaxInt) + "'")
 			return false
 		}
 	}

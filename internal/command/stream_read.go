@@ -195,7 +195,7 @@ func (o *readArgs) idAt(c *Ctx, i int) int { return o.streams + len(c.Keys) + i 
 // XREADGROUP, which has GROUP group consumer and may have CLAIM min-idle-time and NOACK as well. waited says that the
 // command has waited, and goes on waiting if there still is nothing for it.
 func readStreams(c *Ctx, o readArgs, waited bool) {
-	c.noLog() // but what the log gets instead
+	c.preventPropagation() // but what the log gets instead
 	if !o.parse(c) || !o.resolve(c) {
 		return
 	}
@@ -209,14 +209,14 @@ func readStreams(c *Ctx, o readArgs, waited bool) {
 			replied++
 		}
 	}
-	c.Unlogged = len(c.Rewritten) == 0
+	c.NoPropagate = len(c.Rewritten) == 0
 	switch {
 	case replied > 0 && c.Proto == 3:
 		c.SetMap(mark, replied)
 	case replied > 0:
 		c.SetArray(mark, replied)
 	case waited:
-		c.Suspension.Again = o.claimableAt(c)
+		c.Suspension.RetryAt = o.claimableAt(c)
 	case o.waits:
 		o.wait(c)
 	default:
@@ -227,7 +227,7 @@ func readStreams(c *Ctx, o readArgs, waited bool) {
 // room says whether the reply may have another entry, after n of the same stream.
 func (o *readArgs) room(c *Ctx, n int) bool {
 	return (o.count == 0 || int64(n) < o.count) && (o.maxCount == 0 || o.sent < o.maxCount) &&
-		(o.maxSize == 0 || o.sent == 0 || int64(c.Written(o.begin)) < o.maxSize)
+		(o.maxSize == 0 || o.sent == 0 || int64(c.ReplySize(o.begin)) < o.maxSize)
 }
 
 // named begins the reply about the stream at c.Keys[i].
@@ -247,7 +247,7 @@ func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 	c.named(i)
 	first, _ := o.after[i].Next()
 	mark, n := c.Mark(), 0
-	for it := s.Range(first, streampack.MaxID, false); o.room(c, n) && !c.Full() && it.Next(); n++ {
+	for it := s.Range(first, streampack.MaxID, false); o.room(c, n) && !c.ReplyOverLimit() && it.Next(); n++ {
 		c.entry(&it.Entry)
 		o.sent++
 	}
@@ -405,7 +405,7 @@ func (o *readArgs) wait(c *Ctx) {
 	if c.Suspension.For != ForKeys {
 		return
 	}
-	c.Suspension.Lost, c.Suspension.Again = o.grouped, o.claimableAt(c)
+	c.Suspension.WakeOnDelete, c.Suspension.RetryAt = o.grouped, o.claimableAt(c)
 	for i, id := range o.after {
 		if at := o.idAt(c, i); string(c.Args[at]) == "$" {
 			c.Args[at] = idText(id)
@@ -432,7 +432,7 @@ var (
 // logClaim logs that an entry of a group of the stream at c.Keys[i] was delivered to its consumer. The group has got at
 // least up to last.
 func (c *Ctx) logClaim(i int, g types.Group, p types.Pending, last types.StreamID) {
-	if c.Logging() {
+	if c.Propagating() {
 		c.Rewrite(xclaimWord, c.Keys[i].Name, g.Name(), p.Consumer().Name(), zeroWord, idText(p.ID()),
 			timeWord, intText(p.Delivered()), retrycountWord, num.AppendUint(nil, p.Count()),
 			forceWord, justidWord, lastidWord, idText(last))
@@ -442,14 +442,14 @@ func (c *Ctx) logClaim(i int, g types.Group, p types.Pending, last types.StreamI
 // logConsumer logs that a consumer was made. It is not needed beside a claim for that consumer in the log, which makes
 // it as well.
 func (c *Ctx) logConsumer(i int, g types.Group, consumer types.Consumer) {
-	if c.Logging() {
+	if c.Propagating() {
 		c.Rewrite(xgroupWord, createconsumerWord, c.Keys[i].Name, g.Name(), consumer.Name())
 	}
 }
 
 // logLast logs where a group has got to.
 func (c *Ctx) logLast(i int, g types.Group) {
-	if c.Logging() {
+	if c.Propagating() {
 		c.Rewrite(xgroupWord, setidWord, c.Keys[i].Name, g.Name(), idText(g.Last()), entriesreadWord, intText(g.EntriesRead()))
 	}
 }

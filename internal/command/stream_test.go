@@ -76,7 +76,7 @@ func TestStreamWaits(t *testing.T) {
 		r.do("DEL", "b")
 		r.do("XADD", "b", "5-1", "x", "y")
 		got := r.blocks(line)
-		if got != "" || r.c.Suspension.Type != entry.Stream || r.c.Suspension.Lost || names(r.c.Suspension.Keys) != "a b" {
+		if got != "" || r.c.Suspension.Type != entry.Stream || r.c.Suspension.WakeOnDelete || names(r.c.Suspension.Keys) != "a b" {
 			t.Fatalf("%s: %q, waits for %q", line, got, names(r.c.Suspension.Keys))
 		}
 		wait, argv := r.c.Suspension, r.c.Args
@@ -101,8 +101,8 @@ func TestStreamWaits(t *testing.T) {
 	}
 	for ms, until := range map[string]int64{"0": 0, "5": r.c.Now() + 5, "9223372036854775807": 0} {
 		r.blocks("XREAD BLOCK " + ms + " STREAMS a $")
-		if r.c.Suspension.Until != until {
-			t.Errorf("%s ms: until %d", ms, r.c.Suspension.Until)
+		if r.c.Suspension.Deadline != until {
+			t.Errorf("%s ms: until %d", ms, r.c.Suspension.Deadline)
 		}
 	}
 }

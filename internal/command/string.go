@@ -79,7 +79,7 @@ func writableString(c *Ctx, i int, e entry.Entry, from, n int) []byte {
 	if e.IsNil() {
 		return c.DB.Resize(c.W, k, e, n)
 	}
-	c.DB.Changing(k, e, from, n)
+	c.DB.PrepareStringWrite(k, e, from, n)
 	have := keyspace.StringLen(e)
 	if n > have || e.Encoding() == entry.Int {
 		return c.DB.Resize(c.W, k, e, max(n, have))
@@ -108,7 +108,7 @@ func fitsString(c *Ctx, size, more int64) bool {
 // findsRoom says whether there is room to change the first n bytes of the string at c.Keys[0], or to make them; if not,
 // the error is the reply. e is what Write returned for the key.
 func findsRoom(c *Ctx, e entry.Entry, n int) bool {
-	if c.DB.HasRoomToChange(c.Keys[0], e, n) || !c.MustFit() {
+	if c.DB.HasCapacityToChange(c.Keys[0], e, n) || !c.ChecksCapacity() {
 		return true
 	}
 	c.Error(ErrOOM)
@@ -123,7 +123,7 @@ func getset(c *Ctx) {
 		return
 	}
 	storeString(c, 0, c.Args[2], keyspace.NoExpiry)
-	if c.Logging() {
+	if c.Propagating() {
 		c.Rewrite(setWord, c.Args[1], c.Args[2])
 	}
 }
@@ -145,7 +145,7 @@ func deleteFor(c *Ctx, lazy bool, class config.NotifyFlags, event string) bool {
 		return false
 	}
 	c.Changed(0, class, event, 1)
-	if c.Logging() {
+	if c.Propagating() {
 		word := delWord
 		if lazy {
 			word = unlinkWord

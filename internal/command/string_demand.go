@@ -29,13 +29,13 @@ const (
 // demandOf is the demand that a word names.
 func demandOf(word []byte) demandKind {
 	switch {
-	case Fold(word, "ifeq"):
+	case EqualFold(word, "ifeq"):
 		return ifEqual
-	case Fold(word, "ifne"):
+	case EqualFold(word, "ifne"):
 		return ifUnequal
-	case Fold(word, "ifdeq"):
+	case EqualFold(word, "ifdeq"):
 		return ifDigestEqual
-	case Fold(word, "ifdne"):
+	case EqualFold(word, "ifdne"):
 		return ifDigestUnequal
 	default:
 		return demandNothing
@@ -52,7 +52,7 @@ func (d demand) met(c *Ctx, e entry.Entry) (met, ok bool) {
 	if e.IsNil() {
 		return unequal, true
 	}
-	if _, ok = c.typed(e, entry.String); !ok {
+	if _, ok = c.checkType(e, entry.String); !ok {
 		return false, false
 	}
 	value := c.stringValue(0, e)
@@ -129,7 +129,7 @@ func deleteIf(c *Ctx, e entry.Entry, d demand) {
 	default:
 		c.DB.Delete(c.W, c.Keys[0], c.Cfg.LazyfreeLazyServerDel)
 		c.Changed(0, config.NotifyGeneric, "del", 1)
-		if c.Logging() {
+		if c.Propagating() {
 			c.Rewrite(delWord, c.Args[1])
 		}
 		c.Int(1)

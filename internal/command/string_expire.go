@@ -25,17 +25,17 @@ const (
 // ttlOptionOf is the option that a word names.
 func ttlOptionOf(word []byte) ttlOption {
 	switch {
-	case Fold(word, "ex"):
+	case EqualFold(word, "ex"):
 		return ttlEX
-	case Fold(word, "px"):
+	case EqualFold(word, "px"):
 		return ttlPX
-	case Fold(word, "exat"):
+	case EqualFold(word, "exat"):
 		return ttlEXAT
-	case Fold(word, "pxat"):
+	case EqualFold(word, "pxat"):
 		return ttlPXAT
-	case Fold(word, "keepttl"):
+	case EqualFold(word, "keepttl"):
 		return ttlKeep
-	case Fold(word, "persist"):
+	case EqualFold(word, "persist"):
 		return ttlPersist
 	default:
 		return ttlDefault
@@ -69,33 +69,33 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 	for ; i < len(c.Args); i++ {
 		word := c.Args[i]
 		switch {
-		case o.demand.kind != demandNothing && c.likeValkey() && (Fold(word, "nx") || Fold(word, "xx")):
+		case o.demand.kind != demandNothing && c.likeValkey() && (EqualFold(word, "nx") || EqualFold(word, "xx")):
 			c.Error(ErrSyntax)
 			return o, false
-		case of != optionsOfGetex && !o.xx && Fold(word, "nx"):
+		case of != optionsOfGetex && !o.xx && EqualFold(word, "nx"):
 			o.nx = true
 			continue
-		case of != optionsOfGetex && !o.nx && Fold(word, "xx"):
+		case of != optionsOfGetex && !o.nx && EqualFold(word, "xx"):
 			o.xx = true
 			continue
-		case of == optionsOfSet && Fold(word, "get"):
+		case of == optionsOfSet && EqualFold(word, "get"):
 			o.get = true
 			continue
 		}
 		last := i+1 == len(c.Args)
-		if of == optionsOfJSON && last && (Fold(word, "format") || Fold(word, "fpha")) {
+		if of == optionsOfJSON && last && (EqualFold(word, "format") || EqualFold(word, "fpha")) {
 			c.wrongArity()
 			return o, false
 		}
-		if of == optionsOfJSON && Fold(word, "format") {
+		if of == optionsOfJSON && EqualFold(word, "format") {
 			i++
-			if !Fold(c.Args[i], "json") && !Fold(c.Args[i], "string") {
+			if !EqualFold(c.Args[i], "json") && !EqualFold(c.Args[i], "string") {
 				c.Error("ERR wrong format")
 				return o, false
 			}
 			continue
 		}
-		if of == optionsOfJSON && Fold(word, "fpha") {
+		if of == optionsOfJSON && EqualFold(word, "fpha") {
 			i++
 			o.precision = json.PrecisionOf(c.Args[i])
 			if o.precision == nil {
@@ -178,7 +178,7 @@ func storeExpiring(c *Ctx, val []byte, ms int64) {
 	}
 	storeString(c, 0, val, ms)
 	c.W.Notify(config.NotifyGeneric, "expire", c.DB, c.Keys[0].Name)
-	if c.Logging() && (len(c.Args) != 5 || !c.Is(3, "pxat")) {
+	if c.Propagating() && (len(c.Args) != 5 || !c.Is(3, "pxat")) {
 		c.Rewrite(setWord, c.Args[1], val, pxatWord, intText(ms))
 	}
 }
@@ -227,7 +227,7 @@ func setWithOptions(c *Ctx) {
 		storeExpiring(c, c.Args[2], expiry)
 	default:
 		storeString(c, 0, c.Args[2], expiry)
-		if o.get && c.Logging() {
+		if o.get && c.Propagating() {
 			c.Rewrite(withoutGet(c.Args)...)
 		}
 	}
@@ -246,7 +246,7 @@ func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 func withoutGet(args [][]byte) [][]byte {
 	argv := append(make([][]byte, 0, len(args)), args[:3]...)
 	for _, a := range args[3:] {
-		if !Fold(a, "get") {
+		if !EqualFold(a, "get") {
 			argv = append(argv, a)
 		}
 	}
@@ -288,13 +288,13 @@ func getex(c *Ctx) {
 	case o.ttl.timed():
 		c.DB.SetExpiry(c.W, c.Keys[0], c.DB.Write(c.W, c.Keys[0]), ms)
 		c.Changed(0, config.NotifyGeneric, "expire", 1)
-		if c.Logging() {
+		if c.Propagating() {
 			c.Rewrite(pexpireatWord, c.Args[1], intText(ms))
 		}
 	case o.ttl == ttlPersist && e.HasExpiry():
 		c.DB.Persist(c.W, c.Keys[0], c.DB.Write(c.W, c.Keys[0]))
 		c.Changed(0, config.NotifyGeneric, "persist", 1)
-		if c.Logging() {
+		if c.Propagating() {
 			c.Rewrite(persistWord, c.Args[1])
 		}
 	}

@@ -33,28 +33,28 @@ func parseIncrex(c *Ctx) (o increxOptions, ok bool) {
 		word, more := c.Args[i], i+1 < len(c.Args)
 		ttl := ttlOptionOf(word)
 		switch {
-		case Fold(word, "saturate") && !o.saturate:
+		case EqualFold(word, "saturate") && !o.saturate:
 			o.saturate = true
-		case Fold(word, "nx") && !o.xx:
+		case EqualFold(word, "nx") && !o.xx:
 			o.nx = true
-		case Fold(word, "xx") && !o.nx:
+		case EqualFold(word, "xx") && !o.nx:
 			o.xx = true
-		case Fold(word, "enx") && !o.enx && o.ttl != ttlPersist:
+		case EqualFold(word, "enx") && !o.enx && o.ttl != ttlPersist:
 			o.enx = true
 		case ttl == ttlPersist && o.ttl == ttlDefault && !o.enx:
 			o.ttl = ttlPersist
 		case ttl.timed() && more && o.ttl == ttlDefault:
 			i++
 			o.ttl, o.time = ttl, i
-		case Fold(word, "lbound") && more && o.lower == 0:
+		case EqualFold(word, "lbound") && more && o.lower == 0:
 			i++
 			o.lower = i
-		case Fold(word, "ubound") && more && o.upper == 0:
+		case EqualFold(word, "ubound") && more && o.upper == 0:
 			i++
 			o.upper = i
-		case more && o.step == 0 && (Fold(word, "byint") || Fold(word, "byfloat")):
+		case more && o.step == 0 && (EqualFold(word, "byint") || EqualFold(word, "byfloat")):
 			i++
-			o.step, o.byFloat = i, Fold(word, "byfloat")
+			o.step, o.byFloat = i, EqualFold(word, "byfloat")
 			if !o.readStep(c) {
 				return o, false
 			}

@@ -104,7 +104,7 @@ func msetex(c *Ctx) {
 		}
 	}
 	past := o.ttl.timed() && c.past(expiry)
-	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Logging() {
+	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Propagating() {
 		argv := withAbsoluteExpiry(c.Args, options, expiry)
 		if past && (o.nx || o.xx) { // a key that comes twice was deleted in between, and XX would fail on replicas
 			argv = append(argv[:options], pxatWord, intText(expiry))

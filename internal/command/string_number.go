@@ -112,7 +112,7 @@ func incrbyfloat(c *Ctx) {
 	storeFloat(c, text, keyspace.KeepExpiry)
 	c.Changed(0, config.NotifyString, "incrbyfloat", 1)
 	c.Bulk(text)
-	if c.Logging() {
+	if c.Propagating() {
 		c.Rewrite(setWord, c.Args[1], bytes.Clone(text), keepttlWord)
 	}
 }

@@ -48,13 +48,13 @@ type Suspension struct {
 	For Condition // exactly one condition; 0 if the command is not suspended
 
 	// For ForKeys:
-	Type  entry.Type     // the type of value to wait for
-	Lost  bool           // also resume when one of Keys is deleted or changes its type
-	Keys  []keyspace.Key // the keys to wait for
-	Also  []keyspace.Key // further keys that Serve changes
-	Until int64          // timeout, in Unix ms; 0 for none
-	// Again is a time, in Unix ms, at which Serve runs even if no key has changed, or 0. Serve may set the next one.
-	Again int64
+	Type         entry.Type     // the type of value to wait for
+	WakeOnDelete bool           // also resume when one of Keys is deleted or changes its type
+	Keys         []keyspace.Key // the keys to wait for
+	ExtraKeys    []keyspace.Key // further keys that Serve changes
+	Deadline     int64          // timeout, in Unix ms; 0 for none
+	// RetryAt is a time, in Unix ms, at which Serve runs even if no key has changed, or 0. Serve may set the next one.
+	RetryAt int64
 	// Serve resumes the command, with Ctx.Keys set to Keys followed by Also. It replies what the command would reply if
 	// it arrived now. If it replies nothing, the command stays suspended.
 	Serve Handler

@@ -52,7 +52,7 @@ func vsim(c *Ctx) {
 	if resumed { // the access was counted before the command was suspended
 		flags = keyspace.NoStats | keyspace.NoTouch
 	}
-	s, there, ok := c.vectorSetIn(c.typed(c.DB.Lookup(c.W, c.Keys[0], flags), entry.VectorSet))
+	s, there, ok := c.vectorSetIn(c.checkType(c.DB.Lookup(c.W, c.Keys[0], flags), entry.VectorSet))
 	if !ok {
 		return
 	}
@@ -384,7 +384,7 @@ func vrange(c *Ctx) {
 	c.Array(n)
 	s.Names(first, func(name []byte) bool {
 		n--
-		if n < 0 || c.Full() {
+		if n < 0 || c.ReplyOverLimit() {
 			return false
 		}
 		c.Bulk(name)

@@ -235,7 +235,7 @@ func (c *Ctx) membersRemoved(z types.ZSet, n int) {
 	}
 	c.Changed(0, config.NotifyZset, "zrem", n)
 	if empty {
-		c.removed(0)
+		c.notifyEmptied(0)
 	}
 }
 

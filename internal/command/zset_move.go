@@ -165,7 +165,7 @@ var zmoveWord = []byte("ZMOVE")
 func (m *zsetMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
 	replied = m.run(c)
-	if replied && c.Errors == errors && c.Logging() {
+	if replied && c.Errors == errors && c.Propagating() {
 		argv := append([][]byte{zmoveWord}, c.Args[1:4]...)
 		c.Rewrite(append(argv, c.Args[5:]...)...)
 	}

@@ -86,7 +86,7 @@ func zmpopFirst(c *Ctx, highest bool, count int64) (replied bool) {
 		c.Bulk(k.Name)
 		c.Array(n)
 		c.pop(i, z, n, highest, true)
-		if c.Logging() {
+		if c.Propagating() {
 			c.Rewrite(zpopCommand(highest), k.Name, num.AppendInt(nil, int64(n)))
 		}
 		return true

@@ -39,7 +39,7 @@ func zrandmemberCount(c *Ctx) {
 	reply := func(m *types.ZSetMember) { c.scoredMember(m, withScores) }
 	if count < 0 {
 		c.scoredArray(int(-count), withScores)
-		c.inPieces(int(-count), func(n int) { z.SampleWithReplacement(c.W.Rng, n, reply) })
+		c.replyInChunks(int(-count), func(n int) { z.SampleWithReplacement(c.W.Rng, n, reply) })
 		return
 	}
 	n := int(min(count, int64(z.Len())))

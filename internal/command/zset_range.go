@@ -258,7 +258,7 @@ func parseLoosely(b []byte) (score float64, ok bool) {
 // white space or are hexadecimal: a replica that is a Valkey refuses these.
 func (c *Ctx) logPlainBounds(least, most int) {
 	const odd = " \t\n\v\f\rxX"
-	if !c.Logging() || !bytes.ContainsAny(c.Args[least], odd) && !bytes.ContainsAny(c.Args[most], odd) {
+	if !c.Propagating() || !bytes.ContainsAny(c.Args[least], odd) && !bytes.ContainsAny(c.Args[most], odd) {
 		return
 	}
 	argv := slices.Clone(c.Args)
@@ -381,7 +381,7 @@ func (c *Ctx) cut(i int, z types.ZSet, from, to int, event string) {
 	}
 	c.Changed(i, config.NotifyZset, event, to-from)
 	if empty {
-		c.removed(i)
+		c.notifyEmptied(i)
 	}
 }
 

@@ -11,25 +11,25 @@ import (
 
 // Bless protects k, which is there, from eviction, or no longer does. It says whether that is a change.
 func (db *DB) Bless(w *Worker, k Key, on bool) (changed bool) {
-	p := db.part(k)
+	p := db.partition(k)
 	switch {
-	case p.spares(k.Name) == on:
+	case p.isBlessed(k.Name) == on:
 		return false
 	case !on:
 		delete(p.blessed, string(k.Name))
 		return true
 	case p.blessed == nil:
 		p.blessed = map[string]struct{}{}
-		db.s.blesses.Store(true)
+		db.s.anyBlessed.Store(true)
 	}
 	p.blessed[string(k.Name)] = struct{}{}
 	return true
 }
 
 // Blessed says whether k is protected from eviction.
-func (db *DB) Blessed(k Key) bool { return db.part(k).spares(k.Name) }
+func (db *DB) Blessed(k Key) bool { return db.partition(k).isBlessed(k.Name) }
 
-func (p *part) spares(name []byte) bool {
+func (p *partition) isBlessed(name []byte) bool {
 	_, ok := p.blessed[string(name)]
 	return ok
 }
@@ -46,8 +46,8 @@ func (db *DB) ScanBlessed(w *Worker, cursor uint64, count int, visit func(name s
 			return uint64(i)
 		}
 		w.LockShard(i)
-		for j := i; j < len(db.parts); j += shards {
-			for name := range db.parts[j].blessed {
+		for j := i; j < len(db.partitions); j += shards {
+			for name := range db.partitions[j].blessed {
 				visit(name)
 				count--
 			}
@@ -71,12 +71,12 @@ func (b BlessedKeys) Has(db int, name []byte) bool {
 
 // CountBlessed is the number of blessed keys; the gate must be closed.
 func (s *Space) CountBlessed() (n int) {
-	if !s.blesses.Load() {
+	if !s.anyBlessed.Load() {
 		return 0
 	}
 	for _, db := range s.dbs {
-		for i := range db.parts {
-			n += len(db.parts[i].blessed)
+		for i := range db.partitions {
+			n += len(db.partitions[i].blessed)
 		}
 	}
 	return n
@@ -84,14 +84,14 @@ func (s *Space) CountBlessed() (n int) {
 
 // BlessedKeys returns a copy of the names; the gate must be closed.
 func (s *Space) BlessedKeys() BlessedKeys {
-	if !s.blesses.Load() {
+	if !s.anyBlessed.Load() {
 		return nil
 	}
 	all := make(BlessedKeys, len(s.dbs))
 	for i, db := range s.dbs {
 		all[i] = map[string]struct{}{}
-		for j := range db.parts {
-			maps.Copy(all[i], db.parts[j].blessed)
+		for j := range db.partitions {
+			maps.Copy(all[i], db.partitions[j].blessed)
 		}
 	}
 	return all

@@ -13,22 +13,22 @@ import (
 // should leave (arena.Vacate), and a walk over all keys of the shard moves them.
 
 const (
-	compactMin   = 256 << 10        // bytes scattered in a shard that are worth a walk,
-	compactPart  = 16               // if they are one part in so many of what is in use
-	compactStep  = 32 << 10         // bytes moved under one lock, about
-	compactWalk  = 64               // buckets looked at under one lock
-	compactRoom  = 64 << 20         // bytes that must be free: a value needs its room twice while it moves
-	compactPause = 10 * time.Second // between two walks over the same shard
+	minFragmentedBytes   = 256 << 10        // bytes scattered in a shard that are worth a walk,
+	minFragmentedDivisor = 16               // if they are one part in so many of what is in use
+	compactStep          = 32 << 10         // bytes moved under one lock, about
+	compactBuckets       = 64               // buckets looked at under one lock
+	compactHeadroom      = 64 << 20         // bytes that must be free: a value needs its room twice while it moves
+	compactPause         = 10 * time.Second // between two walks over the same shard
 )
 
 // compaction is where the walk over a shard's keys stands.
 type compaction struct {
-	shard    int
-	running  bool
-	db, part int
-	cursor   uint64
-	next     []time.Time // by shard: not before
-	refs     []arena.Ref
+	shard         int
+	running       bool
+	db, partition int
+	cursor        uint64
+	next          []time.Time // by shard: not before
+	refs          []arena.Ref
 }
 
 // Compact is a turn of compacting, and says whether there is more to do. It works for about as long as budget says, and
@@ -38,9 +38,9 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	if !c.running && !s.beginCompacting(w) {
 		return false
 	}
-	for pace := NewPace(); c.running && pace.Worked() < budget; pace.Step(budget / turnRests) {
-		s.onArena(w, c.shard, func(a *arena.Arena) {
-			if !s.stepsRead() {
+	for pace := NewPacer(); c.running && pace.Worked() < budget; pace.Step(budget / pausesPerCycle) {
+		s.withArena(w, c.shard, func(a *arena.Arena) {
+			if !s.hasIncrementalReader() {
 				s.compactStep(w, a)
 			} else {
 				budget = 0
@@ -50,8 +50,8 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	return c.running
 }
 
-// stepsRead says that something reads values in steps, and expects to find them where they are.
-func (s *Space) stepsRead() bool { return s.snapshot != nil || s.copier != nil }
+// hasIncrementalReader says that something reads values in steps, and expects to find them where they are.
+func (s *Space) hasIncrementalReader() bool { return s.snapshot != nil || s.copier != nil }
 
 // beginCompacting looks at the next shard and says whether much of its memory is scattered.
 func (s *Space) beginCompacting(w *Worker) bool {
@@ -63,8 +63,8 @@ func (s *Space) beginCompacting(w *Worker) bool {
 	if time.Now().Before(c.next[c.shard]) {
 		return false
 	}
-	s.onArena(w, c.shard, func(a *arena.Arena) {
-		if n := a.FragmentedBytes(); n > compactMin && n > a.Used()/compactPart && !s.stepsRead() {
+	s.withArena(w, c.shard, func(a *arena.Arena) {
+		if n := a.FragmentedBytes(); n > minFragmentedBytes && n > a.Used()/minFragmentedDivisor && !s.hasIncrementalReader() {
 			c.begin(a)
 		}
 	})
@@ -75,36 +75,36 @@ func (s *Space) beginCompacting(w *Worker) bool {
 // begin begins the walk over the shard with the arena a.
 func (c *compaction) begin(a *arena.Arena) {
 	a.BeginDefrag()
-	c.running, c.db, c.part, c.cursor = true, 0, c.shard, 0
+	c.running, c.db, c.partition, c.cursor = true, 0, c.shard, 0
 }
 
 // compactStep moves what should leave among the next keys of the shard. If there is none it ends the walk.
 func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 	c := &s.compaction
-	for moved, walked := 0, 0; moved < compactStep && walked < compactWalk; walked++ {
-		if c.db == len(s.dbs) || !a.CanAllocFromReserve(compactRoom) {
+	for moved, walked := 0, 0; moved < compactStep && walked < compactBuckets; walked++ {
+		if c.db == len(s.dbs) || !a.CanAllocFromReserve(compactHeadroom) {
 			a.EndDefrag()
 			c.running = false
 			return
 		}
 		db := s.dbs[c.db]
-		if c.part >= len(db.parts) {
-			c.db, c.part = c.db+1, c.shard
+		if c.partition >= len(db.partitions) {
+			c.db, c.partition = c.db+1, c.shard
 			continue
 		}
-		c.refs, c.cursor = db.parts[c.part].keys.Walk(a, c.cursor, c.refs[:0])
+		c.refs, c.cursor = db.partitions[c.partition].keys.Walk(a, c.cursor, c.refs[:0])
 		for _, r := range c.refs {
-			moved += db.relocate(a, &db.parts[c.part], r)
+			moved += db.relocate(a, &db.partitions[c.partition], r)
 		}
 		if c.cursor == 0 {
-			c.part += len(s.shards)
+			c.partition += len(s.shards)
 		}
 	}
 }
 
 // relocate moves the entry r of a part and its value, as far as they should leave, and returns about how many bytes
 // that were.
-func (db *DB) relocate(a *arena.Arena, p *part, r arena.Ref) (bytes int) {
+func (db *DB) relocate(a *arena.Arena, p *partition, r arena.Ref) (bytes int) {
 	e := entry.At(a, r)
 	bytes = types.Relocate(a, e)
 	if !a.ShouldMove(r) {

@@ -21,34 +21,34 @@ type Copier struct {
 	shards [2]int // of that and of the name to come
 
 	// Under the locks of both shards:
-	watch Watcher // of from; marked when that changes
-	value types.IncrementalCopy
-	begun bool // there is a copy, or a part of it
-	whole bool
+	watch    Watcher // of from; marked when that changes
+	value    types.IncrementalCopy
+	begun    bool // there is a copy, or a part of it
+	complete bool
 }
 
 const (
-	copySlow  = 4096      // blocks, or else
-	copyMuch  = 4 << 20   // bytes of a value that takes too long to be copied at once: about 2 ms
-	copyStep  = 256       // elements copied under one lock, unless these are
-	copyBytes = 256 << 10 // so many bytes
-	copyTries = 4         // how often a Copier begins
+	slowCopyBlocks   = 4096      // blocks, or else
+	slowCopyBytes    = 4 << 20   // bytes of a value that takes too long to be copied at once: about 2 ms
+	copyStepElements = 256       // elements copied under one lock, unless these are
+	copyStepBytes    = 256 << 10 // so many bytes
+	maxCopyAttempts  = 4         // how often a Copier begins
 )
 
 // SlowToCopy says that copying k's value takes longer than others should wait. It is false if a Copier has done that,
 // for the key to.
 func (db *DB) SlowToCopy(w *Worker, k, to Key) bool {
 	e := db.Peek(k)
-	if e.IsNil() || db.s.copier.has(w, db, k, db.arena(to)) {
+	if e.IsNil() || db.s.copier.hasCopy(w, db, k, db.arena(to)) {
 		return false
 	}
 	a := db.arena(k)
-	return types.FreeEffort(a, e) > copySlow || types.MemoryUsage(a, e, 16) > copyMuch
+	return types.FreeEffort(a, e) > slowCopyBlocks || types.MemoryUsage(a, e, 16) > slowCopyBytes
 }
 
-// HasRoomToCopy says whether there is room for a copy of k's value as that of the key to.
-func (db *DB) HasRoomToCopy(w *Worker, k, to Key) bool {
-	return db.s.copier.has(w, db, k, db.arena(to)) || db.HasRoom(to, db.Together([]Key{k}))
+// HasCapacityToCopy says whether there is room for a copy of k's value as that of the key to.
+func (db *DB) HasCapacityToCopy(w *Worker, k, to Key) bool {
+	return db.s.copier.hasCopy(w, db, k, db.arena(to)) || db.HasCapacity(to, db.CombinedSize([]Key{k}))
 }
 
 // BeginCopier makes the Copier for the value of k, which is to be copied to the key to. The gate must be closed.
@@ -59,8 +59,8 @@ func (db *DB) BeginCopier(k, to Key) *Copier {
 
 // Run makes the copy. It calls goOn between two steps, outside the gate and all locks, which says whether to go on. The
 // worker must be outside the gate.
-func (c *Copier) Run(w *Worker, goOn func() bool) {
-	for tries := copyTries; goOn() && c.step(w, &tries); {
+func (c *Copier) Run(w *Worker, keepGoing func() bool) {
+	for tries := maxCopyAttempts; keepGoing() && c.step(w, &tries); {
 	}
 }
 
@@ -85,12 +85,12 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 			return false
 		}
 	}
-	if !c.value.DestArena().CanAllocFromReserve(2*copyBytes + c.value.MaxOvershoot()) { // the command will find that out
+	if !c.value.DestArena().CanAllocFromReserve(2*copyStepBytes + c.value.MaxOvershoot()) { // the command will find that out
 		c.drop(w)
 		return false
 	}
-	c.whole = c.value.Step(copyStep, copyBytes)
-	return !c.whole
+	c.complete = c.value.Step(copyStepElements, copyStepBytes)
+	return !c.complete
 }
 
 // begin begins the copy and says whether there is something to copy.
@@ -122,23 +122,23 @@ func (c *Copier) drop(w *Worker) {
 	c.watch.Unwatch(w)
 	sh := c.db.s.shards[c.shards[1]]
 	if rest := c.value.Partial(); rest.Root != 0 && sh.a == c.value.DestArena() { // else all data was replaced
-		sh.discard(c.db.s, trash{value: rest, unasked: true})
+		sh.discard(c.db.s, trash{value: rest, implicit: true})
 	}
-	c.begun, c.whole = false, false
+	c.begun, c.complete = false, false
 }
 
-// has says whether there is a copy of k's present value in an arena. The shards of both must be locked.
-func (c *Copier) has(w *Worker, db *DB, k Key, into *arena.Arena) bool {
+// hasCopy says whether there is a copy of k's present value in an arena. The shards of both must be locked.
+func (c *Copier) hasCopy(w *Worker, db *DB, k Key, into *arena.Arena) bool {
 	if c == nil || c.db != db || string(c.from) != string(k.Name) || !w.holds(db.s.shards[c.shards[1]]) {
 		return false
 	}
-	return c.whole && c.value.DestArena() == into && !c.watch.Changed()
+	return c.complete && c.value.DestArena() == into && !c.watch.Changed()
 }
 
-// give makes the copy the value of e.
-func (c *Copier) give(w *Worker, e entry.Entry) {
+// transferTo makes the copy the value of e.
+func (c *Copier) transferTo(w *Worker, e entry.Entry) {
 	c.value.Attach(e)
-	c.begun, c.whole = false, false
+	c.begun, c.complete = false, false
 	c.watch.Unwatch(w)
 }
 

@@ -30,7 +30,7 @@ func TestCopier(t *testing.T) {
 		},
 		"the name moves": func(s *Space, w *Worker, db *DB, k Key) {
 			on(w, db, func() { db.Delete(w, k, false); db.Modified(w, k) }, k)
-			closed(w, func() { s.Settle(w, k, elsewhere(s, k)) })
+			closed(w, func() { s.OverridePartition(w, k, elsewhere(s, k)) })
 			bigHash(s, w, db, s.Key(k.Name), fields)
 		},
 		"a flush": func(s *Space, w *Worker, db *DB, _ Key) {
@@ -68,7 +68,7 @@ func TestCopier(t *testing.T) {
 				c.Run(w, func() bool { steps++; return steps <= when })
 				change(s, w, db, k)
 				c.Run(w, func() bool { steps++; return true })
-				if steps < fields/copyStep && name == "nothing" {
+				if steps < fields/copyStepElements && name == "nothing" {
 					t.Errorf("%d steps", steps)
 				}
 				k = s.Key(k.Name)

@@ -22,7 +22,7 @@ const (
 // find is the entry of k, expired or not, and its place in the table.
 func (db *DB) find(k Key) (entry.Entry, table.Probe) {
 	a := db.arena(k)
-	p := db.part(k).keys.Find(a, k.Hash)
+	p := db.partition(k).keys.Find(a, k.Hash)
 	for p.Next(a) {
 		if e := entry.At(a, p.Ref()); string(e.Key()) == string(k.Name) {
 			return e, p
@@ -120,8 +120,8 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	a := db.arena(k)
 	r := a.Alloc(s.Size())
 	e := s.Init(a, r, k.Name)
-	w.born(e)
-	db.part(k).keys.Insert(a, k.Hash, table.TagOf(k.Hash), r, w.s.hash)
+	w.initMetadata(e)
+	db.partition(k).keys.Insert(a, k.Hash, table.TagOf(k.Hash), r, w.s.hash)
 	w.Notify(config.NotifyNew, "new", db, k.Name)
 	return e
 }
@@ -142,7 +142,7 @@ func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.En
 	p.Replace(r)
 	if e.Type() != entry.String && e.Volatile() {
 		n.SetVolatile(true)
-		db.elementsOf(k).repoint(a, k, old, r)
+		db.elementIndex(k).repoint(a, k, old, r)
 	}
 	if ms, ok := e.Expiry(); ok {
 		if s.Expiry {
@@ -189,7 +189,7 @@ func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 		db.unindexExpiry(k, r)
 	}
 	db.unscheduleElements(w, k, e, r)
-	part := db.part(k)
+	part := db.partition(k)
 	part.keys.Delete(a, k.Hash, p, w.s.hash)
 	if part.blessed != nil {
 		delete(part.blessed, string(k.Name))
@@ -200,15 +200,15 @@ func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 // freeValue frees e's value. In the background it does so if lazy and the value is large, and if others would wait too
 // long.
 func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
-	a, most := db.arena(k), longEffort
+	a, limit := db.arena(k), forcedLazyFreeThreshold
 	if e.Frozen() && types.TransferToSnapshot(a, e) {
 		return
 	}
 	if lazy {
-		most = lazyEffort
+		limit = lazyFreeThreshold
 	}
-	if sh := db.shardOf(k); types.FreeEffort(a, e) > most && len(sh.trash) < maxTrash {
-		sh.discard(w.s, trash{value: types.Detach(e), unasked: !lazy})
+	if sh := db.shardOf(k); types.FreeEffort(a, e) > limit && len(sh.trash) < maxTrash {
+		sh.discard(w.s, trash{value: types.Detach(e), implicit: !lazy})
 		return
 	}
 	types.Free(a, e)
@@ -249,8 +249,8 @@ func (db *DB) Copy(w *Worker, k Key, dst *DB, to Key) {
 	s.KeyLen = len(to.Name)
 	n := dst.insert(w, to, &s)
 	e, _ = db.find(k)
-	if c := db.s.copier; c.has(w, db, k, dst.arena(to)) {
-		c.give(w, n)
+	if c := db.s.copier; c.hasCopy(w, db, k, dst.arena(to)) {
+		c.transferTo(w, n)
 	} else {
 		types.Copy(dst.arena(to), n, db.arena(k), e)
 	}
@@ -263,21 +263,21 @@ func (db *DB) Copy(w *Worker, k Key, dst *DB, to Key) {
 
 // Len is the number of keys, expired ones that were not removed yet included. It locks the shards one by one.
 func (db *DB) Len(w *Worker) (n int) {
-	db.eachPart(w, func(p *part, _ *arena.Arena) { n += p.keys.Len() })
+	db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.keys.Len() })
 	return n
 }
 
 // Volatile is the number of keys with an expiry.
 func (db *DB) Volatile(w *Worker) (n int) {
-	db.eachPart(w, func(p *part, _ *arena.Arena) { n += p.expires.Len() })
+	db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.expires.Len() })
 	return n
 }
 
-// eachPart calls f, which changes nothing, for each part under its shard's lock.
-func (db *DB) eachPart(w *Worker, f func(p *part, a *arena.Arena)) {
+// eachPartition calls f, which changes nothing, for each part under its shard's lock.
+func (db *DB) eachPartition(w *Worker, f func(p *partition, a *arena.Arena)) {
 	db.readShards(w, func(i int) {
-		for j := i; j < len(db.parts); j += len(db.s.shards) {
-			f(&db.parts[j], db.s.shards[i].a)
+		for j := i; j < len(db.partitions); j += len(db.s.shards) {
+			f(&db.partitions[j], db.s.shards[i].a)
 		}
 	})
 }
@@ -298,7 +298,7 @@ func (db *DB) readShards(w *Worker, f func(i int)) {
 // Tables calls visit for each part with the table of its keys, its index of expiries and their arena, for statistics.
 // The gate must be closed.
 func (db *DB) Tables(visit func(keys, expires *table.Table, a *arena.Arena)) {
-	for i := range db.parts {
-		visit(&db.parts[i].keys, &db.parts[i].expires.Table, db.s.shard(i).a)
+	for i := range db.partitions {
+		visit(&db.partitions[i].keys, &db.partitions[i].expires.Table, db.s.shard(i).a)
 	}
 }

@@ -11,17 +11,17 @@
 //
 // # Workers, the gate and locks
 //
-// Every thread of execution that touches data is a Worker: each event loop, the cron, the background freeing. A
-// worker enters the gate (Enter), locks the shards of the keys it needs (Lock, LockShard), works, unlocks and leaves.
-// CloseGate waits until every other worker has left: then all data, and everything else that workers only touch
-// inside the gate, belongs to the caller alone, without any further lock. FLUSHALL, SWAPDB, CONFIG SET, INFO and
-// CLIENT LIST work so.
+// Every thread of execution that touches data is a Worker: each event loop, the cron, the background freeing. A worker
+// enters the gate (Enter), locks the shards of the keys it needs (Lock, LockShard), works, unlocks and leaves.
+// CloseGate waits until every other worker has left: then all data, and everything else that workers only touch inside
+// the gate, belongs to the caller alone, without any further lock. FLUSHALL, SWAPDB, CONFIG SET, INFO and CLIENT LIST
+// work so.
 //
 // The order is: gate, then shards by ascending number. No worker waits for the gate while it holds a shard, and shards
 // are always locked in ascending order, so there can be no deadlock. The tag invariants checks both rules.
 //
-// The gate is one mutex per worker on a cache line of its own; entering it is one uncontended lock. Closing takes
-// all of them.
+// The gate is one mutex per worker on a cache line of its own; entering it is one uncontended lock. Closing takes all
+// of them.
 //
 // # Effects
 //
@@ -48,8 +48,8 @@
 // such values.
 //
 // An operation that replaces all data, such as FLUSHALL of much data, makes another Space and has that take over
-// (TakeOver). The old tables and arenas are the snapshot's alone then: it goes on with them, or is cut, and gives them
-// back at its end. Other code need not know whether a snapshot runs.
+// (ReplaceWith). The old tables and arenas are the snapshot's alone then: it goes on with them, or is cut, and gives
+// them back at its end. Other code need not know whether a snapshot runs.
 //
 // # Expiry
 //

@@ -22,14 +22,14 @@ type evictionPool struct {
 	dbs    []*DB // that had keys when all were looked at; see Space.sample
 	rounds int   // before all are looked at again
 
-	spared bool // a blessed key was met since the last victim
+	sawBlessed bool // a blessed key was met since the last victim
 }
 
 // With blessed keys among those that it meets, a search for a victim tries more often. If it finds none, memory may
 // exceed maxmemory by a part, so that writes do not fail at once.
 const (
-	blessedTries = 64
-	blessedPart  = 4 // one part in so many
+	maxBlessedRetries       = 64
+	blessedOvershootDivisor = 4 // one part in so many
 )
 
 type candidate struct {
@@ -47,9 +47,9 @@ func (s *Space) Evict(w *Worker, over func() int64) bool {
 		return over() <= 0
 	}
 	for over() > 0 {
-		db, name := s.victim(w, policy)
+		db, name := s.selectVictim(w, policy)
 		if db == nil {
-			return w.pool.spared && over() <= int64(s.cfg.Maxmemory/blessedPart)
+			return w.pool.sawBlessed && over() <= int64(s.cfg.Maxmemory/blessedOvershootDivisor)
 		}
 		db.evict(w, s.Key(name), policy)
 	}
@@ -79,46 +79,46 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	db.modified(w, k, false)
 }
 
-// victim is a key to evict, or nil if the policy finds none.
-func (s *Space) victim(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {
-	w.pool.spared = false
+// selectVictim is a key to evict, or nil if the policy finds none.
+func (s *Space) selectVictim(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {
+	w.pool.sawBlessed = false
 	if policy == config.AllKeysRandom || policy == config.VolatileRandom {
 		return s.randomVictim(w, policy)
 	}
-	for range blessedTries {
+	for range maxBlessedRetries {
 		s.sample(w, policy)
 		if w.pool.n > 0 {
 			w.pool.n--
 			c := &w.pool.best[w.pool.n]
 			return s.dbs[c.db], c.name
 		}
-		if !w.pool.spared {
+		if !w.pool.sawBlessed {
 			break
 		}
 	}
 	return nil, nil
 }
 
-func (p *part) pool(policy config.EvictionPolicy) *table.Table {
+func (p *partition) evictionTable(policy config.EvictionPolicy) *table.Table {
 	if policy&config.EvictAllKeys != 0 {
 		return &p.keys
 	}
 	return &p.expires.Table
 }
 
-// inhabited are the databases that have keys of the kind that the policy evicts. To find out takes long, because most
+// nonEmptyDBs are the databases that have keys of the kind that the policy evicts. To find out takes long, because most
 // databases are empty: all are looked at only now and then, or if the caller wants it because these had none left.
-func (s *Space) inhabited(w *Worker, policy config.EvictionPolicy, anew bool) []*DB {
+func (s *Space) nonEmptyDBs(w *Worker, policy config.EvictionPolicy, refresh bool) []*DB {
 	const rounds = 64
 	p := &w.pool
 	p.rounds--
-	if p.rounds >= 0 && !anew {
+	if p.rounds >= 0 && !refresh {
 		return p.dbs
 	}
 	p.dbs, p.rounds = p.dbs[:0], rounds
 	for _, db := range s.dbs {
 		n := 0
-		db.eachPart(w, func(p *part, _ *arena.Arena) { n += p.pool(policy).Len() })
+		db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.evictionTable(policy).Len() })
 		if n > 0 {
 			p.dbs = append(p.dbs, db)
 		}
@@ -128,9 +128,9 @@ func (s *Space) inhabited(w *Worker, policy config.EvictionPolicy, anew bool) []
 
 // sample puts some random keys of each database into the worker's pool of candidates.
 func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
-	for _, anew := range []bool{false, true} {
+	for _, refresh := range []bool{false, true} {
 		found := false
-		for _, db := range s.inhabited(w, policy, anew) {
+		for _, db := range s.nonEmptyDBs(w, policy, refresh) {
 			found = db.sample(w, policy) || found
 		}
 		if found {
@@ -142,20 +142,20 @@ func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 // sample puts maxmemory-samples random keys of the database into the worker's pool of candidates, and says whether
 // there are any. Where parts have few keys, they are those of several parts.
 func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
-	start, left := w.Rng.IntN(len(db.parts)), db.s.cfg.MaxmemorySamples
-	for n := 0; n < len(db.parts) && left > 0; n++ {
-		i := (start + n) & (len(db.parts) - 1)
-		if db.s.hides(i) {
+	start, left := w.Rng.IntN(len(db.partitions)), db.s.cfg.MaxmemorySamples
+	for n := 0; n < len(db.partitions) && left > 0; n++ {
+		i := (start + n) & (len(db.partitions) - 1)
+		if db.s.isHiddenSlot(i) {
 			continue
 		}
 		w.LockShard(i & (len(db.s.shards) - 1))
-		a, t := db.s.shard(i).a, db.parts[i].pool(policy)
-		w.refs = appendSome(w.refs[:0], a, t, left, w.Rng)
+		a, t := db.s.shard(i).a, db.partitions[i].evictionTable(policy)
+		w.refs = appendSample(w.refs[:0], a, t, left, w.Rng)
 		for _, r := range w.refs {
-			if e := entry.At(a, r); db.parts[i].spares(e.Key()) {
-				w.pool.spared = true
+			if e := entry.At(a, r); db.partitions[i].isBlessed(e.Key()) {
+				w.pool.sawBlessed = true
 			} else {
-				w.consider(db, r, e, policy)
+				w.addCandidate(db, r, e, policy)
 			}
 		}
 		left -= len(w.refs)
@@ -164,9 +164,9 @@ func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 	return left < db.s.cfg.MaxmemorySamples
 }
 
-// appendSome appends n entries of a table, or all if there are no more: neighbours from a random place on. Their hashes
-// are all that they have in common, and they cost fewer waits for memory than entries of n places.
-func appendSome(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *rand.Rand) []arena.Ref {
+// appendSample appends n entries of a table, or all if there are no more: neighbours from a random place on. Their
+// hashes are all that they have in common, and they cost fewer waits for memory than entries of n places.
+func appendSample(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *rand.Rand) []arena.Ref {
 	if t.Len() == 0 {
 		return refs
 	}
@@ -187,12 +187,12 @@ func appendSome(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *ra
 	return refs
 }
 
-// consider puts the entry e, which lies at r, into the pool, if it is not worse than all there.
-func (w *Worker) consider(db *DB, r arena.Ref, e entry.Entry, policy config.EvictionPolicy) {
+// addCandidate puts the entry e, which lies at r, into the pool, if it is not worse than all there.
+func (w *Worker) addCandidate(db *DB, r arena.Ref, e entry.Entry, policy config.EvictionPolicy) {
 	var score uint64
 	switch {
 	case policy&config.EvictLFU != 0:
-		score = uint64(255 - w.s.decayed(w.Now, e))
+		score = uint64(255 - w.s.decayedCounter(w.Now, e))
 	case policy&config.EvictLRU != 0:
 		score = uint64(w.IdleSeconds(e))
 	default:
@@ -229,8 +229,8 @@ func (w *Worker) consider(db *DB, r arena.Ref, e entry.Entry, policy config.Evic
 }
 
 func (s *Space) randomVictim(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {
-	for range blessedTries {
-		if db, name := s.randomKey(w, policy); db != nil || !w.pool.spared {
+	for range maxBlessedRetries {
+		if db, name := s.randomKey(w, policy); db != nil || !w.pool.sawBlessed {
 			return db, name
 		}
 	}
@@ -239,8 +239,8 @@ func (s *Space) randomVictim(w *Worker, policy config.EvictionPolicy) (*DB, []by
 
 // randomKey is a random key that the policy may evict, or nil if none was met.
 func (s *Space) randomKey(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {
-	for _, anew := range []bool{false, true} {
-		dbs := s.inhabited(w, policy, anew)
+	for _, refresh := range []bool{false, true} {
+		dbs := s.nonEmptyDBs(w, policy, refresh)
 		for n, first := 0, w.Rng.Int(); n < len(dbs); n++ {
 			db := dbs[(first+n)%len(dbs)]
 			if name := db.randomKey(w, policy); name != nil {
@@ -253,20 +253,20 @@ func (s *Space) randomKey(w *Worker, policy config.EvictionPolicy) (*DB, []byte)
 
 // randomKey is the name of a random key of the database, or nil.
 func (db *DB) randomKey(w *Worker, policy config.EvictionPolicy) []byte {
-	start := w.Rng.IntN(len(db.parts))
-	for n := range db.parts {
-		i := (start + n) & (len(db.parts) - 1)
-		if db.s.hides(i) {
+	start := w.Rng.IntN(len(db.partitions))
+	for n := range db.partitions {
+		i := (start + n) & (len(db.partitions) - 1)
+		if db.s.isHiddenSlot(i) {
 			continue
 		}
-		p := &db.parts[i]
+		p := &db.partitions[i]
 		w.LockShard(i & (len(db.s.shards) - 1))
 		a := db.s.shard(i).a
-		r := p.pool(policy).Random(a, w.Rng)
+		r := p.evictionTable(policy).Random(a, w.Rng)
 		if r != 0 {
 			w.name = append(w.name[:0], entry.At(a, r).Key()...)
-			if p.spares(w.name) {
-				w.pool.spared, r = true, 0
+			if p.isBlessed(w.name) {
+				w.pool.sawBlessed, r = true, 0
 			}
 		}
 		w.Unlock()

@@ -224,7 +224,7 @@ func TestVictimThatIsSpared(t *testing.T) {
 			s, w := newSpace(t, 1, 1)
 			fillVolatile(s, w, "k", 1, func(int) int64 { return w.Now + 1000 })
 			w.Enter()
-			db, name := s.victim(w, policy)
+			db, name := s.selectVictim(w, policy)
 			w.Leave()
 			k := s.Key(name).Clone()
 			on(w, db, func() { spare(db, w, k) }, k)

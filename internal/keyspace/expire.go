@@ -31,7 +31,7 @@ func (s *Space) SetActiveExpire(on bool) { s.noActive.Store(!on) }
 // expired says that an entry with an expiry has to be treated as gone.
 func (db *DB) expired(w *Worker, e entry.Entry) bool {
 	ms, _ := e.Expiry()
-	return w.Now > ms && w.s.expiry != ExpireKeep && !w.Obeys && !w.Imports
+	return w.Now > ms && w.s.expiry != ExpireKeep && !w.FromMaster && !w.ImportSource
 }
 
 // Expired says whether e is past its time, for commands that look at entries which a lookup did not return.
@@ -117,39 +117,39 @@ func expiryTag(k Key, ms, now int64) uint8 {
 
 // tagCount is how many entries of a shard have each tag, in all databases.
 type tagCount struct {
-	there table.TagSet // tags that any entry has
-	n     [256]uint32
+	present table.TagSet // tags that any entry has
+	n       [256]uint32
 }
 
 func (c *tagCount) add(tag uint8) {
 	c.n[tag]++
-	c.there.Add(tag)
+	c.present.Add(tag)
 }
 
 func (c *tagCount) drop(tag uint8) {
 	c.n[tag]--
 	if c.n[tag] == 0 {
-		c.there.Remove(tag)
+		c.present.Remove(tag)
 	}
 }
 
-// deadlines is an index of entries by the time at which to look at them: see the package comment. Its methods need the
-// lock of the shard, sh, that it lives in.
-type deadlines struct {
+// expiryIndex is an index of entries by the time at which to look at them: see the package comment. Its methods need
+// the lock of the shard, sh, that it lives in.
+type expiryIndex struct {
 	table.Table
-	walk expiryWalk
+	pass expiryPass
 }
 
 // add puts the entry in block r, whose key is k, into the index.
-func (d *deadlines) add(w *Worker, sh *Shard, k Key, r arena.Ref, ms int64) {
+func (d *expiryIndex) add(w *Worker, sh *Shard, k Key, r arena.Ref, ms int64) {
 	tag := expiryTag(k, ms, w.Now)
 	d.Insert(sh.a, k.Hash, tag, r, w.s.hash)
 	sh.tags.add(tag)
-	d.walk.lookBack(min(ms, w.Now))
+	d.pass.extendLookback(min(ms, w.Now))
 }
 
 // find is the place of an entry that is in the index.
-func (d *deadlines) find(a *arena.Arena, k Key, r arena.Ref) table.Probe {
+func (d *expiryIndex) find(a *arena.Arena, k Key, r arena.Ref) table.Probe {
 	p, ok := d.FindRef(a, k.Hash, r)
 	if !ok {
 		panic("BUG: keyspace: an entry with an expiry is not in the index of expiries")
@@ -157,58 +157,58 @@ func (d *deadlines) find(a *arena.Arena, k Key, r arena.Ref) table.Probe {
 	return p
 }
 
-func (d *deadlines) repoint(a *arena.Arena, k Key, old, r arena.Ref) {
+func (d *expiryIndex) repoint(a *arena.Arena, k Key, old, r arena.Ref) {
 	p := d.find(a, k, old)
 	p.Replace(r)
 }
 
-// postpone gives an entry another time. lookBack must follow if that may have come already.
-func (d *deadlines) postpone(sh *Shard, k Key, r arena.Ref, ms, now int64) {
+// retag gives an entry another time. extendLookback must follow if that may have come already.
+func (d *expiryIndex) retag(sh *Shard, k Key, r arena.Ref, ms, now int64) {
 	p, tag := d.find(sh.a, k, r), expiryTag(k, ms, now)
 	sh.tags.drop(p.Tag())
 	sh.tags.add(tag)
 	p.SetTag(tag)
 }
 
-func (d *deadlines) remove(sh *Shard, k Key, r arena.Ref, hash table.Hash) {
+func (d *expiryIndex) remove(sh *Shard, k Key, r arena.Ref, hash table.Hash) {
 	p := d.find(sh.a, k, r)
 	sh.tags.drop(p.Tag())
 	d.Delete(sh.a, k.Hash, p, hash)
 }
 
 // empty drops all entries.
-func (d *deadlines) empty(sh *Shard) {
+func (d *expiryIndex) empty(sh *Shard) {
 	d.EachTag(sh.a, sh.tags.drop)
 	d.Clear(sh.a)
-	d.walk = expiryWalk{}
+	d.pass = expiryPass{}
 }
 
 func (db *DB) indexExpiry(w *Worker, k Key, ms int64) {
 	_, p := db.find(k)
-	db.part(k).expires.add(w, db.shardOf(k), k, p.Ref(), ms)
-	db.noteOwn(w, k)
+	db.partition(k).expires.add(w, db.shardOf(k), k, p.Ref(), ms)
+	db.trackLocalExpiry(w, k)
 }
 
 func (db *DB) repointExpiry(k Key, old, r arena.Ref) {
-	db.part(k).expires.repoint(db.arena(k), k, old, r)
+	db.partition(k).expires.repoint(db.arena(k), k, old, r)
 }
 
 func (db *DB) retagExpiry(w *Worker, k Key, r arena.Ref, ms int64) {
-	d := &db.part(k).expires
-	d.postpone(db.shardOf(k), k, r, ms, w.Now)
-	d.walk.lookBack(min(ms, w.Now))
-	db.noteOwn(w, k)
+	d := &db.partition(k).expires
+	d.retag(db.shardOf(k), k, r, ms, w.Now)
+	d.pass.extendLookback(min(ms, w.Now))
+	db.trackLocalExpiry(w, k)
 }
 
 func (db *DB) unindexExpiry(k Key, r arena.Ref) {
-	db.part(k).expires.remove(db.shardOf(k), k, r, db.s.hash)
+	db.partition(k).expires.remove(db.shardOf(k), k, r, db.s.hash)
 }
 
-// expiryWalk is where the search for expired entries stands in one index. A pass reads all buckets from the last to the
+// expiryPass is where the search for expired entries stands in one index. A pass reads all buckets from the last to the
 // first; what has become due since the pass before began carries a tag between that time and now. The direction
 // matters: removing what is due shrinks the table, which moves entries from its end to lower buckets, and those the
 // pass has still to come to. Growth moves entries the other way, past the pass; so a pass looks back over two.
-type expiryWalk struct {
+type expiryPass struct {
 	left   uint32 // buckets to go; 0 between passes
 	began  int64  // start of this pass, Unix ms; 0 if there was none yet, and no entry either
 	before int64  // start of the last one
@@ -217,26 +217,26 @@ type expiryWalk struct {
 
 // start begins a pass over the index, which lives in sh, at the time now. It returns false if there is nothing to do:
 // no entry of the shard has a tag that the pass would look for.
-func (d *deadlines) start(sh *Shard, now int64) bool {
-	e := &d.walk
+func (d *expiryIndex) start(sh *Shard, now int64) bool {
+	e := &d.pass
 	if d.Len() == 0 {
 		if e.began != 0 { // a node of a cluster has thousands of empty parts, which need not be written to
-			*e = expiryWalk{}
+			*e = expiryPass{}
 		}
 		return false
 	}
-	if set := dueTags(e.before, now); !set.Intersects(&sh.tags.there) {
-		*e = expiryWalk{began: now, before: now, since: now}
+	if set := dueTags(e.before, now); !set.Intersects(&sh.tags.present) {
+		*e = expiryPass{began: now, before: now, since: now}
 		return false
 	}
-	*e = expiryWalk{began: now, before: e.began, since: e.before, left: uint32(d.Buckets())}
+	*e = expiryPass{began: now, before: e.began, since: e.before, left: uint32(d.Buckets())}
 	return true
 }
 
-// lookBack makes the next passes find an entry that got its tag at the time ms, or was due then already. That may have
-// been before the last pass: a long script's clock stands still, a replica takes over what its master sent, and a
+// extendLookback makes the next passes find an entry that got its tag at the time ms, or was due then already. That may
+// have been before the last pass: a long script's clock stands still, a replica takes over what its master sent, and a
 // system's clock may go back.
-func (e *expiryWalk) lookBack(ms int64) {
+func (e *expiryPass) extendLookback(ms int64) {
 	if e.began == 0 {
 		e.began, e.before = ms, ms
 	}
@@ -244,18 +244,18 @@ func (e *expiryWalk) lookBack(ms int64) {
 }
 
 const (
-	expireChunk   = 256 // buckets read, or parts passed over, under one lock
-	expireMaxDrop = 32  // keys removed under one lock
+	maxBucketsPerStep = 256 // buckets read, or parts passed over, under one lock
+	maxKeysPerStep    = 32  // keys removed under one lock
 )
 
 // ExpireCycle searches all databases for expired keys and removes them. It works for at most budget, and rests up to
-// turnRests times. It goes on where the last call stopped; so there may be one caller only. The worker must be outside
-// the gate. It returns the number of keys removed, how long it has worked and whether it got round.
+// pausesPerCycle times. It goes on where the last call stopped; so there may be one caller only. The worker must be
+// outside the gate. It returns the number of keys removed, how long it has worked and whether it got round.
 func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worked time.Duration, done bool) {
 	if s.noActive.Load() {
 		return 0, 0, true
 	}
-	pace := NewPace()
+	pace := NewPacer()
 	indexes := s.expiryIndexes()
 	for todo := indexes; todo > 0; {
 		n, passed := s.expireStep(w, s.expireNext, s.Now().UnixMilli())
@@ -267,20 +267,20 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 		if worked > budget {
 			break
 		}
-		pace.Step(budget / turnRests)
+		pace.Step(budget / pausesPerCycle)
 	}
 	w.Enter() // statistics are read with the gate closed
 	defer w.Leave()
 	w.Stats.ActiveExpireNs += int64(worked)
 	w.Stats.ExpiredActive += int64(removed)
 	if !done {
-		w.Stats.ExpireCycleCut++
+		w.Stats.ExpireTimeCapReached++
 	}
 	return removed, worked, done
 }
 
 // expiryIndexes is how many indexes of expiries there are.
-func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.parts + len(s.shards)) }
+func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.partitions + len(s.shards)) }
 
 // expireStep goes on with the pass over one index, at the time now in Unix ms. It returns how many indexes are
 // finished. Those of a shard come one after the other, database by database: first that of keys with elements that
@@ -292,57 +292,57 @@ func (s *Space) expireStep(w *Worker, next int, now int64) (removed, passed int)
 	if s.expiry != ExpireDelete {
 		return 0, s.expiryIndexes() - next
 	}
-	each := 1 + s.parts/len(s.shards) // indexes of a shard in one database
+	each := 1 + s.partitions/len(s.shards) // indexes of a shard in one database
 	all := each * len(s.dbs)
 	i, n := next/all, next%all
 	w.LockShard(i)
 	defer w.Unlock()
 	w.Now = now
 	sh := s.shards[i]
-	db, d := s.dbs[n/each], s.dbs[n/each].deadlines(i, n%each)
-	for d.walk.left == 0 && !d.start(sh, now) {
+	db, d := s.dbs[n/each], s.dbs[n/each].expiryIndexAt(i, n%each)
+	for d.pass.left == 0 && !d.start(sh, now) {
 		n++
 		passed++
-		if n == all || passed > expireChunk {
+		if n == all || passed > maxBucketsPerStep {
 			return 0, passed
 		}
 		db = s.dbs[n/each]
-		d = db.deadlines(i, n%each)
+		d = db.expiryIndexAt(i, n%each)
 	}
 	if n%each == 0 {
 		removed = db.expireElementsOf(w, sh, d)
 	} else {
 		removed = db.expireKeysOf(w, sh, d)
 	}
-	if d.walk.left == 0 {
+	if d.pass.left == 0 {
 		passed++
 	}
 	return removed, passed
 }
 
-// deadlines is index number n of a shard in this database.
-func (db *DB) deadlines(shard, n int) *deadlines {
+// expiryIndexAt is index number n of a shard in this database.
+func (db *DB) expiryIndexAt(shard, n int) *expiryIndex {
 	if n == 0 {
 		return &db.elements[shard]
 	}
-	return &db.parts[shard+(n-1)*len(db.s.shards)].expires
+	return &db.partitions[shard+(n-1)*len(db.s.shards)].expires
 }
 
 // next is the entries of the next bucket of a pass that are to be looked at; ok is false if there is none.
-func (d *deadlines) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs []arena.Ref, ok bool) {
-	d.walk.left = min(d.walk.left, uint32(d.Buckets()))
-	if d.walk.left == 0 {
+func (d *expiryIndex) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs []arena.Ref, ok bool) {
+	d.pass.left = min(d.pass.left, uint32(d.Buckets()))
+	if d.pass.left == 0 {
 		return nil, false
 	}
-	d.walk.left--
-	w.refs = d.Tagged(a, int(d.walk.left), set, w.refs[:0])
+	d.pass.left--
+	w.refs = d.Tagged(a, int(d.pass.left), set, w.refs[:0])
 	return w.refs, true
 }
 
 // expireKeysOf removes some keys whose time has come.
-func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *deadlines) (removed int) {
-	set := dueTags(d.walk.since, w.Now)
-	for range expireChunk {
+func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
+	set := dueTags(d.pass.since, w.Now)
+	for range maxBucketsPerStep {
 		refs, ok := d.next(w, sh.a, &set)
 		if !ok {
 			break
@@ -350,7 +350,7 @@ func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *deadlines) (removed int) {
 		for _, r := range refs {
 			removed += db.expireRef(w, sh.a, r)
 		}
-		if removed >= expireMaxDrop {
+		if removed >= maxKeysPerStep {
 			break
 		}
 	}
@@ -363,7 +363,7 @@ func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	if !db.expired(w, e) {
 		k := db.s.Key(e.Key())
 		ms, _ := e.Expiry()
-		db.part(k).expires.postpone(db.shardOf(k), k, r, ms, w.Now)
+		db.partition(k).expires.retag(db.shardOf(k), k, r, ms, w.Now)
 		return 0
 	}
 	// The name is copied because the entry is freed before the deletion is reported.

@@ -34,9 +34,9 @@ func fillVolatile(s *Space, w *Worker, prefix string, n int, at func(i int) int6
 // tagged is the number of entries that a pass would look at, and the number of buckets it reads for that.
 func tagged(s *Space, now int64) (entries, buckets int) {
 	for _, db := range s.dbs {
-		for i := range db.parts {
-			p := &db.parts[i]
-			set := dueTags(p.expires.walk.before, now) // before is since when the next pass begins
+		for i := range db.partitions {
+			p := &db.partitions[i]
+			set := dueTags(p.expires.pass.before, now) // before is since when the next pass begins
 			for b := range p.expires.Buckets() {
 				entries += len(p.expires.Tagged(s.shard(i).a, b, &set, nil))
 			}
@@ -70,7 +70,7 @@ func TestExpiryIsPrompt(t *testing.T) {
 		if removed != 1 {
 			t.Fatalf("round %d: a pass removed %d keys, want the one that is due", i, removed)
 		}
-		if entries > n/30 || buckets > n/4 || steps > buckets/expireChunk+2*16 {
+		if entries > n/30 || buckets > n/4 || steps > buckets/maxBucketsPerStep+2*16 {
 			t.Errorf("round %d: a pass looks at %d of %d entries in %d buckets in %d steps", i, entries, n, buckets, steps)
 		}
 	}
@@ -92,7 +92,7 @@ func TestMassExpiry(t *testing.T) {
 		if removed != n {
 			t.Errorf("%d keys are due, a pass removed %d", n, removed)
 		}
-		if steps > n/expireMaxDrop+n/expireChunk+2*4 {
+		if steps > n/maxKeysPerStep+n/maxBucketsPerStep+2*4 {
 			t.Errorf("%d keys were removed in %d steps", n, steps)
 		}
 		if err := audit(s); err != nil {
@@ -210,7 +210,7 @@ func TestExpireCycleGoesOn(t *testing.T) {
 			t.Fatalf("%d of 600 keys removed in %d cycles", total, calls)
 		}
 	}
-	if w.Stats.ExpireCycleCut != int64(calls) || w.Stats.Expired != 600 {
+	if w.Stats.ExpireTimeCapReached != int64(calls) || w.Stats.Expired != 600 {
 		t.Errorf("statistics: %+v after %d calls", w.Stats, calls)
 	}
 	if n, _, done := s.ExpireCycle(w, time.Hour); n != 0 || !done {
@@ -244,7 +244,7 @@ func TestDueTags(t *testing.T) {
 				tag = expiryTag(k, ms, now)
 			}
 		}
-		if most := 12 + int((ms-set)/(farTags/2<<farShift)); looks > most {
+		if limit := 12 + int((ms-set)/(farTags/2<<farShift)); looks > limit {
 			t.Errorf("an expiry %d ms ahead is looked for %d times before", ms-set, looks)
 		}
 	}
@@ -282,7 +282,7 @@ func TestExpiryModes(t *testing.T) {
 			if got := !db.Read(w, k).IsNil(); got != want.read {
 				t.Errorf("mode %d: Read finds it: %v", mode, got)
 			}
-			if n := db.parts[0].keys.Len(); n != want.left {
+			if n := db.partitions[0].keys.Len(); n != want.left {
 				t.Errorf("mode %d: %d keys after Read, want %d", mode, n, want.left)
 			}
 		}, k)

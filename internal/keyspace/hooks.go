@@ -25,9 +25,9 @@ type Hooks struct {
 type Listener interface {
 	// Changed says, under the lock of k's shard, that k was made, changed or removed: as a command asked for, or by
 	// expiry, eviction or the departure of its slot. A key that is renamed or moved counts as two keys.
-	Changed(w *Worker, db *DB, k Key, asked bool)
-	// Emptied says, with the gate closed, that all that some databases had is gone.
-	Emptied(w *Worker, dbs []*DB)
+	Changed(w *Worker, db *DB, k Key, byCommand bool)
+	// Flushed says, with the gate closed, that all that some databases had is gone.
+	Flushed(w *Worker, dbs []*DB)
 	// Swapped says, with the gate closed, that a and b have exchanged what they have.
 	Swapped(w *Worker, a, b *DB)
 	// Loaded says, with the gate closed, that keys have come without a call of Changed: from a file or a master.
@@ -62,18 +62,18 @@ var (
 
 // Notify reports a keyspace event.
 func (w *Worker) Notify(class config.NotifyFlags, event string, db *DB, key []byte) {
-	if f := w.s.Hooks.Notify; f != nil && !w.Quiet {
+	if f := w.s.Hooks.Notify; f != nil && !w.NoEvents {
 		f(w, class, event, db.Index, key)
 	}
 }
 
-// NamesElements says whether NotifyElements needs names; if not, none have to be gathered.
-func (w *Worker) NamesElements() bool { return w.s.Hooks.NotifyElements != nil && !w.Quiet }
+// NeedsElementNames says whether NotifyElements needs names; if not, none have to be gathered.
+func (w *Worker) NeedsElementNames() bool { return w.s.Hooks.NotifyElements != nil && !w.NoEvents }
 
 // NotifyElements reports a keyspace event that is about elements of k's value.
 func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, key []byte, names [][]byte) {
 	w.Notify(class, event, db, key)
-	if len(names) > 0 && w.NamesElements() {
+	if len(names) > 0 && w.NeedsElementNames() {
 		w.s.Hooks.NotifyElements(w, class, event, db.Index, key, names)
 	}
 }
@@ -81,12 +81,12 @@ func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, 
 // Modified reports that k's value changed to the listeners and to the clients that watch the key or wait for it.
 func (db *DB) Modified(w *Worker, k Key) { db.modified(w, k, true) }
 
-func (db *DB) modified(w *Worker, k Key, asked bool) {
-	if invariants.Enabled && !asked { // expiry and eviction are not the command's doing
+func (db *DB) modified(w *Worker, k Key, byCommand bool) {
+	if invariants.Enabled && !byCommand { // expiry and eviction are not the command's doing
 		defer w.SetScope(nil)()
 	}
 	for _, l := range w.s.Listeners {
-		l.Changed(w, db, k, asked)
+		l.Changed(w, db, k, byCommand)
 	}
 	sh := db.shardOf(k)
 	if len(sh.watched) != 0 {
@@ -97,8 +97,8 @@ func (db *DB) modified(w *Worker, k Key, asked bool) {
 	}
 }
 
-// emptied says that some databases have lost what they had.
-func (s *Space) emptied(w *Worker, dbs []*DB) {
+// notifyFlushed says that some databases have lost what they had.
+func (s *Space) notifyFlushed(w *Worker, dbs []*DB) {
 	if invariants.Enabled {
 		for _, db := range dbs {
 			w.mustCoverDB(db)
@@ -107,7 +107,7 @@ func (s *Space) emptied(w *Worker, dbs []*DB) {
 	s.Flushes++
 	s.signalAll(w, s.dbs...)
 	for _, l := range s.Listeners {
-		l.Emptied(w, dbs)
+		l.Flushed(w, dbs)
 	}
 }
 

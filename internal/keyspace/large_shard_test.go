@@ -33,9 +33,9 @@ func TestLargeShard(t *testing.T) {
 		}
 	}()
 	w, db, a := s.NewWorker(), s.DB(0), s.shards[0].a
-	var room []arena.Ref
+	var buf []arena.Ref
 	for range 10 { // 40 GiB, which are never touched
-		room = append(room, a.Alloc(4<<30))
+		buf = append(buf, a.Alloc(4<<30))
 	}
 	rng, to := rand.New(rand.NewPCG(1, 1)), s.Key([]byte("copy"))
 	for _, kind := range bigKinds {
@@ -51,7 +51,7 @@ func TestLargeShard(t *testing.T) {
 			db.Delete(w, to, false)
 		}, k, to)
 	}
-	for _, r := range room {
+	for _, r := range buf {
 		a.Free(r)
 	}
 	if err := audit(s); err != nil {

@@ -11,10 +11,12 @@ import (
 )
 
 const (
-	lazyEffort = 64                   // values with at most this many blocks are freed at once, as in Redis
-	longEffort = 8192                 // and so many if nobody has asked for the background: about half a millisecond
-	lazyStep   = 512                  // blocks freed under one lock
-	lazyBurst  = time.Millisecond / 4 // see Pace; a million members take 150 ms then
+	// values with at most this many blocks are freed at once, as in Redis
+	lazyFreeThreshold = 64
+	// and so many if nobody has asked for the background: about half a millisecond
+	forcedLazyFreeThreshold = 8192
+	lazyStep                = 512                  // blocks freed under one lock
+	lazyBurst               = time.Millisecond / 4 // see Pace; a million members take 150 ms then
 
 	// maxTrash is how many values may wait in a shard; what is discarded then is freed at once. Clients that keep a
 	// shard busy with making and unlinking large values would otherwise fill the memory: freeing has a turn only
@@ -24,10 +26,10 @@ const (
 
 // trash is a detached value, or a detached part of a flushed database, that waits for background freeing.
 type trash struct {
-	value   types.Detached
-	unasked bool         // Redis would have freed the value at once: it is not counted as freed in the background
-	keys    *table.Table // a flushed part's keys, whose values and entries go with it; nil: it is a value
-	db      int          // of the keys when snapshot began
+	value    types.Detached
+	implicit bool         // Redis would have freed the value at once: it is not counted as freed in the background
+	keys     *table.Table // a flushed part's keys, whose values and entries go with it; nil: it is a value
+	db       int          // of the keys when snapshot began
 	// snapshot was running when the keys were flushed, or is nil. It reads the same table, and is handed what it has
 	// not met before that is freed.
 	snapshot *Snapshot
@@ -73,7 +75,7 @@ func (s *Space) FreeInBackground(stop <-chan struct{}) {
 
 // freeTrash frees everything that was discarded, in small steps, unless stop is closed before.
 func (s *Space) freeTrash(w *Worker, stop <-chan struct{}) {
-	pace := NewPace()
+	pace := NewPacer()
 	for i := range s.shards {
 		for s.freeStep(w, i) {
 			select {
@@ -110,15 +112,15 @@ func (s *Space) freeSome(w *Worker, sh *Shard) (more bool) {
 		}
 	case !types.FreeStep(sh.a, &t.value, lazyStep):
 		sh.trash = append(sh.trash, t)
-	case t.unasked:
+	case t.implicit:
 		s.lazy.pending.Add(-1)
 	default:
-		s.freed(w)
+		s.countFreed(w)
 	}
 	return len(sh.trash) > 0
 }
 
-func (s *Space) freed(w *Worker) {
+func (s *Space) countFreed(w *Worker) {
 	s.lazy.pending.Add(-1)
 	w.Stats.LazyFreed++
 }
@@ -126,7 +128,7 @@ func (s *Space) freed(w *Worker) {
 // freeEntries frees some keys of a detached part. A large value becomes a piece of trash of its own.
 func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 	sn := t.snapshot
-	if sn != nil && !sn.ofPresent() { // it has ended
+	if sn != nil && !sn.isCurrent() { // it has ended
 		sn = nil
 	}
 	for blocks := 0; blocks < lazyStep && t.keys.Len() > 0; {
@@ -134,18 +136,18 @@ func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 		for _, r := range w.refs {
 			e := entry.At(sh.a, r)
 			if sn != nil && e.SnapshotBit() != sn.bit {
-				blocks += sn.meet(w, sh.index, t.db, e) * lazyStep / snapshotBytes
+				blocks += sn.capture(w, sh.index, t.db, e) * lazyStep / snapshotBytes
 			}
 			effort := types.FreeEffort(sh.a, e)
 			if e.Frozen() && types.TransferToSnapshot(sh.a, e) {
-				s.freed(w)
+				s.countFreed(w)
 				blocks++
 			} else if effort > lazyStep {
 				sh.trash = append(sh.trash, trash{value: types.Detach(e)})
 				blocks++
 			} else {
 				types.Free(sh.a, e)
-				s.freed(w)
+				s.countFreed(w)
 				blocks += effort
 			}
 			sh.a.Free(r)
@@ -163,17 +165,17 @@ func (s *Space) Flush(w *Worker, db *DB, lazy bool) (removed int64) {
 	return s.flush(w, []*DB{db}, lazy)
 }
 
-// fewBytes is how much data goes key by key in less time than it takes to replace the arenas.
-const fewBytes = 1 << 20
+// minReplaceBytes is how much data goes key by key in less time than it takes to replace the arenas.
+const minReplaceBytes = 1 << 20
 
 // flush empties some databases. If no other one has keys, it costs the same however much data there is: an empty twin
 // takes over. The keys go one by one if the address space has no room for a twin.
 func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
-	removed = s.keys(dbs)
+	removed = s.countKeys(dbs)
 	s.publishUsed()
-	if s.UsedMemory() > fewBytes && removed == s.keys(s.dbs) {
-		if empty, err := s.Twin(); err == nil {
-			s.takeOver(w, empty, dbs)
+	if s.UsedMemory() > minReplaceBytes && removed == s.countKeys(s.dbs) {
+		if empty, err := s.NewStaging(); err == nil {
+			s.replaceWith(w, empty, dbs)
 			if lazy {
 				w.Stats.LazyFreed += removed
 			}
@@ -185,19 +187,19 @@ func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 			s.emptyDB(w, db, lazy)
 		}
 	}
-	s.emptied(w, dbs)
+	s.notifyFlushed(w, dbs)
 	return removed
 }
 
-// keys is the number of keys in some databases; the gate must be closed.
-func (s *Space) keys(dbs []*DB) (n int64) {
+// countKeys is the number of keys in some databases; the gate must be closed.
+func (s *Space) countKeys(dbs []*DB) (n int64) {
 	for i, sh := range s.shards {
 		if sh.a.Used() == 0 {
 			continue // a node of a cluster has hundreds of parts in a shard
 		}
 		for _, db := range dbs {
-			for j := i; j < s.parts; j += len(s.shards) {
-				n += int64(db.parts[j].keys.Len())
+			for j := i; j < s.partitions; j += len(s.shards) {
+				n += int64(db.partitions[j].keys.Len())
 			}
 		}
 	}
@@ -210,8 +212,8 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 	for i, sh := range s.shards {
 		db.elements[i].empty(sh)
 	}
-	old := db.parts
-	db.parts = make([]part, len(old))
+	old := db.partitions
+	db.partitions = make([]partition, len(old))
 	for i := range old {
 		p, sh := &old[i], s.shard(i)
 		n := int64(p.keys.Len())
@@ -246,7 +248,7 @@ func (s *Space) Swap(w *Worker, a, b *DB) {
 	}
 	a.touchAllWatched(w, b)
 	b.touchAllWatched(w, a)
-	a.parts, b.parts = b.parts, a.parts
+	a.partitions, b.partitions = b.partitions, a.partitions
 	a.elements, b.elements = b.elements, a.elements
 	a.origin, b.origin = b.origin, a.origin
 	s.signalAll(w, a, b)

@@ -53,21 +53,21 @@ func TestLazyFree(t *testing.T) {
 				fillVolatile(s, w, "k", 3000, func(int) int64 { return NoExpiry })
 			}
 			drop(s, w)
-			if n := s.DB(0).parts[0].keys.Len(); n != 0 || s.LazyFreePending() != want {
+			if n := s.DB(0).partitions[0].keys.Len(); n != 0 || s.LazyFreePending() != want {
 				t.Errorf("%d keys left, %d objects pending, want %d", n, s.LazyFreePending(), want)
 			}
-			most := 0
+			limit := 0
 			for more := true; more; {
 				used := s.UsedMemory()
 				more = s.freeStep(w, 0)
 				if freed := used - s.UsedMemory(); freed > lazyStep*100 {
 					t.Errorf("one step freed %d bytes", freed)
 				}
-				most++
-				if most > 2*(3*fields+3003)/lazyStep+10 {
+				limit++
+				if limit > 2*(3*fields+3003)/lazyStep+10 {
 					t.Fatal("too many steps")
 				}
-				if most%16 == 0 {
+				if limit%16 == 0 {
 					if err := audit(s); err != nil {
 						t.Fatal(err)
 					}
@@ -88,7 +88,7 @@ func TestLazyFree(t *testing.T) {
 func TestDeletionOfHugeValue(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	db, k := s.DB(0), s.Key([]byte("k"))
-	bigHash(s, w, db, k, 2*longEffort)
+	bigHash(s, w, db, k, 2*forcedLazyFreeThreshold)
 	on(w, db, func() { db.Delete(w, k, false) }, k)
 	if s.LazyFreePending() != 1 {
 		t.Error("the value was freed while others waited")
@@ -97,7 +97,7 @@ func TestDeletionOfHugeValue(t *testing.T) {
 	if s.UsedMemory() != 0 || s.LazyFreePending() != 0 || w.Stats.LazyFreed != 0 {
 		t.Errorf("%d bytes are left, %d values wait, %+v", s.UsedMemory(), s.LazyFreePending(), w.Stats)
 	}
-	bigHash(s, w, db, k, 2*longEffort)
+	bigHash(s, w, db, k, 2*forcedLazyFreeThreshold)
 	w.Enter()
 	db.evict(w, k, config.AllKeysRandom)
 	w.Leave()

@@ -63,7 +63,7 @@ func closed(w *Worker, f func()) {
 func audit(s *Space) error {
 	used := make([]int64, len(s.shards))
 	for _, db := range s.dbs {
-		for i := range db.parts {
+		for i := range db.partitions {
 			n, err := db.auditPart(i)
 			if err != nil {
 				return fmt.Errorf("database %d part %d: %w", db.Index, i, err)
@@ -99,8 +99,8 @@ func (s *Space) auditTags(shard int) error {
 	var want tagCount
 	for _, db := range s.dbs {
 		db.elements[shard].EachTag(s.shards[shard].a, want.add)
-		for i := shard; i < len(db.parts); i += len(s.shards) {
-			db.parts[i].expires.EachTag(s.shards[shard].a, want.add)
+		for i := shard; i < len(db.partitions); i += len(s.shards) {
+			db.partitions[i].expires.EachTag(s.shards[shard].a, want.add)
 		}
 	}
 	if want != s.shards[shard].tags {
@@ -112,9 +112,9 @@ func (s *Space) auditTags(shard int) error {
 // auditElements checks the index of keys with elements that expire.
 func (db *DB) auditElements(shard int) error {
 	d, a, n := &db.elements[shard], db.s.shards[shard].a, 0
-	for i := shard; i < len(db.parts); i += len(db.s.shards) {
-		for b := range db.parts[i].keys.Buckets() {
-			for _, r := range db.parts[i].keys.Bucket(a, b, nil) {
+	for i := shard; i < len(db.partitions); i += len(db.s.shards) {
+		for b := range db.partitions[i].keys.Buckets() {
+			for _, r := range db.partitions[i].keys.Bucket(a, b, nil) {
 				e := entry.At(a, r)
 				first, ok := types.NextExpiry(a, e)
 				if e.Type() != entry.String && e.Volatile() != ok {
@@ -138,7 +138,7 @@ func (db *DB) auditElements(shard int) error {
 }
 
 func (db *DB) auditPart(i int) (bytes int64, err error) {
-	p, a := &db.parts[i], db.s.shard(i).a
+	p, a := &db.partitions[i], db.s.shard(i).a
 	bytes = int64(p.keys.Bytes(a) + p.expires.Bytes(a))
 	volatile := map[arena.Ref]int64{}
 	names := map[string]bool{}
@@ -146,7 +146,7 @@ func (db *DB) auditPart(i int) (bytes int64, err error) {
 		for _, r := range p.keys.Bucket(a, b, nil) {
 			e := entry.At(a, r)
 			k := db.s.Key(e.Key())
-			if _, probe := db.find(k); db.s.partOf(k.Hash) != i || names[string(k.Name)] || probe.Ref() != r {
+			if _, probe := db.find(k); db.s.partitionOf(k.Hash) != i || names[string(k.Name)] || probe.Ref() != r {
 				return 0, fmt.Errorf("key %q cannot be found, or is there twice", k.Name)
 			}
 			names[string(k.Name)] = true
@@ -367,7 +367,7 @@ func (m *model) compact() {
 	if begins {
 		c.shard = m.rng.IntN(len(m.s.shards))
 	}
-	m.s.onArena(m.w, c.shard, func(a *arena.Arena) {
+	m.s.withArena(m.w, c.shard, func(a *arena.Arena) {
 		if begins {
 			c.begin(a)
 		}
@@ -460,7 +460,7 @@ func (m *model) hset(d *DB, k Key, want map[string]value) {
 		h.SetWithExpiry([]byte(field), []byte(val), ms, limits)
 		want[name].elements[field] = until(val, ms)
 	}
-	d.Schedule(m.w, k)
+	d.ScheduleElementExpiry(m.w, k)
 }
 
 func (m *model) expire(d *DB, k Key, want map[string]value) {
@@ -520,7 +520,7 @@ func (m *model) transfer(db int, k Key) {
 		}
 		dst.Delete(m.w, k2, false)
 		if settles {
-			k2 = m.s.Settle(m.w, k2, k)
+			k2 = m.s.OverridePartition(m.w, k2, k)
 		}
 		m.dbs[to][other] = v.clone()
 		if m.rng.IntN(2) == 0 {
@@ -628,7 +628,7 @@ func (m *model) flush(do func() int64) (removed int64) {
 // database has keys.
 func withMuchData(s *Space, f func()) {
 	a := s.shards[0].a
-	r := a.Alloc(fewBytes + 1)
+	r := a.Alloc(minReplaceBytes + 1)
 	f()
 	if s.shards[0].a == a {
 		a.Free(r)
@@ -710,18 +710,18 @@ func TestAgainstModel(t *testing.T) {
 
 // TestAuditSeesDamage: the self-check is worth something.
 func TestAuditSeesDamage(t *testing.T) {
-	for name, damage := range map[string]func(db *DB, p *part, a *arena.Arena){
-		"leak": func(_ *DB, _ *part, a *arena.Arena) { a.Alloc(8) },
-		"tag": func(db *DB, _ *part, _ *arena.Arena) {
+	for name, damage := range map[string]func(db *DB, p *partition, a *arena.Arena){
+		"leak": func(_ *DB, _ *partition, a *arena.Arena) { a.Alloc(8) },
+		"tag": func(db *DB, _ *partition, _ *arena.Arena) {
 			k := db.s.Key([]byte("5"))
 			db.retagExpiry(db.s.workers[0], k, probeRef(db, k), 1<<40)
 		},
-		"index": func(db *DB, _ *part, _ *arena.Arena) {
+		"index": func(db *DB, _ *partition, _ *arena.Arena) {
 			k := db.s.Key([]byte("5"))
 			db.unindexExpiry(k, probeRef(db, k))
 		},
-		"name": func(db *DB, _ *part, _ *arena.Arena) { db.Peek(db.s.Key([]byte("7"))).Key()[0] = 'x' },
-		"twice": func(db *DB, p *part, a *arena.Arena) {
+		"name": func(db *DB, _ *partition, _ *arena.Arena) { db.Peek(db.s.Key([]byte("7"))).Key()[0] = 'x' },
+		"twice": func(db *DB, p *partition, a *arena.Arena) {
 			k := db.s.Key([]byte("7"))
 			p.keys.Insert(a, k.Hash, 1, probeRef(db, k), db.s.hash)
 		},
@@ -735,7 +735,7 @@ func TestAuditSeesDamage(t *testing.T) {
 		if err := audit(s); err != nil {
 			t.Fatal(err)
 		}
-		damage(db, &db.parts[0], s.shards[0].a)
+		damage(db, &db.partitions[0], s.shards[0].a)
 		if audit(s) == nil {
 			t.Errorf("%s: the damage went unseen", name)
 		}

@@ -18,11 +18,11 @@ const (
 // Prefetch brings what commands will look at into the processor's cache: first the buckets of all keys, then their
 // entries, so that the waits for memory overlap. The worker must be inside the gate; it needs no lock.
 func (db *DB) Prefetch(keys []Key) {
-	var room [MaxPrefetch]unsafe.Pointer
-	lines := room[:len(keys)]
+	var buf [MaxPrefetch]unsafe.Pointer
+	lines := buf[:len(keys)]
 	for i, k := range keys {
 		prefetch.ForWrite(unsafe.Pointer(db.shardOf(k))) // its lock may have been another core's last
-		lines[i] = db.part(k).keys.BucketLine(db.arena(k), k.Hash)
+		lines[i] = db.partition(k).keys.BucketLine(db.arena(k), k.Hash)
 	}
 	prefetch.Lines(lines)
 	var chained [MaxPrefetch]int // keys that are not in their bucket, but may be in its overflow bucket
@@ -46,8 +46,8 @@ func (db *DB) Prefetch(keys []Key) {
 // prefetchEnds brings the ends of entries into the cache. Most entries are shorter than a line, but many lie in two.
 func prefetchEnds(entries []unsafe.Pointer) {
 	const line, usual = 64, 48 // bytes of a line, and up to the end of a usual entry
-	var room [MaxPrefetch]unsafe.Pointer
-	ends := room[:0]
+	var buf [MaxPrefetch]unsafe.Pointer
+	ends := buf[:0]
 	for _, e := range entries {
 		if uintptr(e)%line > line-usual {
 			ends = append(ends, unsafe.Add(e, usual))
@@ -57,4 +57,6 @@ func prefetchEnds(entries []unsafe.Pointer) {
 }
 
 // PrefetchBucket brings the place of k in its table into the cache.
-func (db *DB) PrefetchBucket(k Key) { prefetch.Line(db.part(k).keys.BucketLine(db.arena(k), k.Hash)) }
+func (db *DB) PrefetchBucket(k Key) {
+	prefetch.Line(db.partition(k).keys.BucketLine(db.arena(k), k.Hash))
+}

@@ -68,7 +68,7 @@ func (r *replacing) snapshot(others int) {
 	if r.rng.IntN(3) == 0 {
 		last = 1 + r.rng.IntN(40)
 	}
-	calm := 4 + len(r.s.dbs[0].parts)/50 // steps between two turns: there is one for each slot of a cluster
+	calm := 4 + len(r.s.dbs[0].partitions)/50 // steps between two turns: there is one for each slot of a cluster
 	got.pace = func() bool {
 		steps++
 		if r.rng.IntN(calm) == 0 {
@@ -81,7 +81,7 @@ func (r *replacing) snapshot(others int) {
 		r.t.Errorf("after step %d, where %d would have been the last one, Walk says %v", steps, last, whole)
 	}
 	r.turn(others)
-	if !got.snapshot.ofPresent() {
+	if !got.snapshot.isCurrent() {
 		r.outlived++
 	}
 	got.snapshot.End(w)
@@ -110,7 +110,7 @@ func (r *replacing) turn(others int) {
 		r.beginTwin()
 	case 7:
 		if twin := r.takeTwin(); twin != nil {
-			closed(w, func() { s.TakeOver(w, twin) })
+			closed(w, func() { s.ReplaceWith(w, twin) })
 		}
 	case 8:
 		if twin := r.takeTwin(); twin != nil {
@@ -150,7 +150,7 @@ func (r *replacing) beginTwin() {
 	var twin *Space
 	closed(r.w, func() {
 		var err error
-		if twin, err = r.s.Twin(); err != nil {
+		if twin, err = r.s.NewStaging(); err != nil {
 			r.t.Fatal(err)
 		}
 	})

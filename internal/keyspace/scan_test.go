@@ -15,7 +15,7 @@ func countTies(w *Worker, db *DB) int {
 	positions := map[uint64]bool{}
 	db.Each(w, func(e entry.Entry) bool {
 		h := db.s.Key(e.Key()).Hash
-		positions[(h<<db.s.partBits()|uint64(db.s.partOf(h)))%(1<<table.CursorBits)] = true
+		positions[(h<<db.s.partitionBits()|uint64(db.s.partitionOf(h)))%(1<<table.CursorBits)] = true
 		return true
 	})
 	return db.Len(w) - len(positions)

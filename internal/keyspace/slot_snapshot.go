@@ -57,7 +57,7 @@ func (ss *SlotSnapshot) Step(w *Worker, n int) (done bool) {
 	page := table.Page{Cursor: ss.cursor, Remaining: n}
 	for ; ss.db < len(ss.s.dbs); ss.db++ {
 		db := ss.s.dbs[ss.db]
-		keys := &db.parts[slot].keys
+		keys := &db.partitions[slot].keys
 		for more := keys.Len() != 0; more; more = page.More() {
 			w.refs = keys.Page(a, &page, ss.s.hash, w.refs[:0])
 			for _, r := range w.refs {
@@ -82,7 +82,7 @@ func (ss *SlotSnapshot) scanned(w *Worker, db *DB, e entry.Entry) {
 
 // preserve is called before the key k changes. e is its entry, or nil if the key is about to be created.
 func (ss *SlotSnapshot) preserve(w *Worker, db *DB, k Key, e entry.Entry) {
-	if int(ss.slot.Load()) != ss.s.partOf(k.Hash) || ss.passed(db, k) {
+	if int(ss.slot.Load()) != ss.s.partitionOf(k.Hash) || ss.passed(db, k) {
 		return
 	}
 	if _, done := ss.ahead[dbKey{db.Index, string(k.Name)}]; done {

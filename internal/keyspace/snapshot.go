@@ -20,18 +20,18 @@ import (
 // A value that is too large to be handed over at once is frozen (types.Frozen) by the walk or the writer that meets it,
 // and queued. The walk reads what is in the queue in steps.
 //
-// The snapshot keeps the tables and arenas of its beginning. When all data is replaced (Space.TakeOver), the old ones
-// belong to the snapshot alone and live until it ends.
+// The snapshot keeps the tables and arenas of its beginning. When all data is replaced (Space.ReplaceWith), the old
+// ones belong to the snapshot alone and live until it ends.
 type Snapshot struct {
-	s      *Space
-	sink   SnapshotSink
-	bit    bool // the bit of entries that the snapshot has met, or need not meet
-	parts  [][]part
-	arenas []*arena.Arena // by shard
-	cut    bool           // it was cut short: nothing is handed over any more
-	whole  bool           // the walk met and read everything; its caller's
-	mu     sync.Mutex     // guards queue; nothing is locked under it
-	queue  []frozenKey    // in the order in which they were frozen
+	s          *Space
+	sink       SnapshotSink
+	bit        bool // the bit of entries that the snapshot has met, or need not meet
+	partitions [][]partition
+	arenas     []*arena.Arena // by shard
+	aborted    bool           // it was cut short: nothing is handed over any more
+	complete   bool           // the walk met and read everything; its caller's
+	mu         sync.Mutex     // guards queue; nothing is locked under it
+	queue      []frozenKey    // in the order in which they were frozen
 }
 
 // frozenKey is a key whose value is frozen.
@@ -43,20 +43,20 @@ type frozenKey struct {
 // SnapshotSink receives a snapshot. Key may be called by any worker, by several at a time and between any two other
 // calls; all other methods are called by the goroutine that is in Snapshot.Walk:
 //
-//	Key Key Pace Key Pace Big Element Element Pace Element Key Element BigDone Pace Key Pace ...
+//	Key Key Pace Key Pace Big Element Element Pace Element Key Element EndLarge Pace Key Pace ...
 type SnapshotSink interface {
 	// Key receives a key whose value is small enough to be read at once, which was in database db and is in arena a,
 	// under its shard's lock or with the gate closed.
 	Key(w *Worker, db int, a *arena.Arena, e entry.Entry)
-	// Big begins a key of database db with a large value. Its elements follow, f.Len in all, some under one lock of the
-	// shard. Big and BigDone are called without any lock.
-	Big(db int, f *types.Frozen)
+	// BeginLarge begins a key of database db with a large value. Its elements follow, f.Len in all, some under one lock
+	// of the shard. Big and EndLarge are called without any lock.
+	BeginLarge(db int, f *types.Frozen)
 	types.Visitor
-	// BigDone ends what Big began, unless Pace ends the walk before.
-	BigDone()
-	// Pace is called between two steps, outside the gate and all locks: here is time to write to a disk. It says
-	// whether to go on.
-	Pace() bool
+	// EndLarge ends what Big began, unless Pace ends the walk before.
+	EndLarge()
+	// BetweenSteps is called between two steps, outside the gate and all locks: here is time to write to a disk. It
+	// says whether to go on.
+	BetweenSteps() bool
 }
 
 const (
@@ -70,11 +70,11 @@ func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 	if s.snapshot != nil {
 		panic("BUG: keyspace: a snapshot begins while one is running")
 	}
-	s.bit = !s.bit
-	sn := &Snapshot{s: s, sink: sink, bit: s.bit, arenas: s.arenas()}
+	s.snapshotBit = !s.snapshotBit
+	sn := &Snapshot{s: s, sink: sink, bit: s.snapshotBit, arenas: s.arenas()}
 	for _, db := range s.dbs {
 		db.origin = db.Index
-		sn.parts = append(sn.parts, db.parts)
+		sn.partitions = append(sn.partitions, db.partitions)
 	}
 	s.snapshot = sn
 	return sn
@@ -83,13 +83,13 @@ func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 // Walk meets what is left and reads all large values, in small steps, until that is done or the sink's Pace returns
 // false. It says which. The worker must be outside the gate. End must follow, called by the same goroutine.
 func (sn *Snapshot) Walk(w *Worker) (whole bool) {
-	sn.whole = sn.eachStep(w, func() bool { return sn.sink.Pace() && sn.readFrozen(w) })
-	return sn.whole
+	sn.complete = sn.eachStep(w, func() bool { return sn.sink.BetweenSteps() && sn.readFrozen(w) })
+	return sn.complete
 }
 
 // eachStep meets what is left and calls between outside all locks, until it returns false.
 func (sn *Snapshot) eachStep(w *Worker, between func() bool) bool {
-	for db, parts := range sn.parts {
+	for db, parts := range sn.partitions {
 		for i := range parts {
 			for cursor, more := uint64(0), true; more; {
 				cursor, more = sn.step(w, db, i, cursor)
@@ -111,7 +111,7 @@ func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more
 	w.LockShard(shard)
 	defer w.Unlock()
 	a := sn.arenas[shard]
-	w.refs, next = sn.parts[db][i].keys.Walk(a, cursor, w.refs[:0])
+	w.refs, next = sn.partitions[db][i].keys.Walk(a, cursor, w.refs[:0])
 	for _, r := range w.refs {
 		prefetch.ForWrite(a.Ptr(r)) // their misses overlap
 	}
@@ -121,7 +121,7 @@ func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more
 			return cursor, true // the next call skips the entries that were met
 		}
 		if e := entry.At(a, r); e.SnapshotBit() != sn.bit {
-			weight += sn.meet(w, shard, db, e)
+			weight += sn.capture(w, shard, db, e)
 		}
 	}
 	return next, next != 0
@@ -134,15 +134,15 @@ func (sn *Snapshot) readFrozen(w *Worker) bool {
 		if !ok {
 			return true
 		}
-		sn.sink.Big(k.db, k.Frozen)
+		sn.sink.BeginLarge(k.db, k.Frozen)
 		for !k.step(w, func() bool { return k.Step(snapshotElements, sn.sink) }) {
-			if !sn.sink.Pace() {
+			if !sn.sink.BetweenSteps() {
 				return false
 			}
 		}
-		sn.sink.BigDone()
+		sn.sink.EndLarge()
 		sn.dropFirstFrozen()
-		if !sn.sink.Pace() {
+		if !sn.sink.BetweenSteps() {
 			return false
 		}
 	}
@@ -176,11 +176,11 @@ func (sn *Snapshot) dropFirstFrozen() {
 
 // End ends the snapshot. The worker must be outside the gate.
 func (sn *Snapshot) End(w *Worker) {
-	if !sn.whole {
-		sn.letGo(w)
+	if !sn.complete {
+		sn.abort(w)
 	}
 	w.CloseGate()
-	if sn.ofPresent() {
+	if sn.isCurrent() {
 		sn.s.snapshot = nil
 	} else {
 		for k, ok := sn.nextFrozen(); ok; k, ok = sn.nextFrozen() {
@@ -192,16 +192,16 @@ func (sn *Snapshot) End(w *Worker) {
 	w.OpenAndLeave()
 }
 
-// letGo ends a walk that was cut short: frozen values are let go, and entries that were not met are marked, so that the
+// abort ends a walk that was cut short: frozen values are let go, and entries that were not met are marked, so that the
 // next snapshot starts from one bit for all. Data that has been replaced needs none of that.
-func (sn *Snapshot) letGo(w *Worker) {
+func (sn *Snapshot) abort(w *Worker) {
 	w.CloseGate()
-	sn.cut = true
+	sn.aborted = true
 	w.OpenAndLeave()
 	matters := func() bool {
 		w.Enter()
 		defer w.Leave()
-		return sn.ofPresent()
+		return sn.isCurrent()
 	}
 	if !sn.eachStep(w, matters) {
 		return
@@ -213,24 +213,24 @@ func (sn *Snapshot) letGo(w *Worker) {
 	}
 }
 
-// ofPresent says that the snapshot is one of the data that is in force, and not of what that has replaced. Inside the
+// isCurrent says that the snapshot is one of the data that is in force, and not of what that has replaced. Inside the
 // gate.
-func (sn *Snapshot) ofPresent() bool { return sn.s.snapshot == sn }
+func (sn *Snapshot) isCurrent() bool { return sn.s.snapshot == sn }
 
 // preserve hands an entry that is about to change to a running snapshot.
 func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 	if sn := db.s.snapshot; sn != nil && e.SnapshotBit() != sn.bit {
-		sn.meet(w, db.shardOf(k).index, db.origin, e)
+		sn.capture(w, db.shardOf(k).index, db.origin, e)
 	}
 	if ss := db.s.slotSnapshot; ss != nil {
 		ss.preserve(w, db, k, e)
 	}
 }
 
-// meet takes an entry that was not met into the snapshot. It returns how much work that was, as types.Weight does.
-func (sn *Snapshot) meet(w *Worker, shard, db int, e entry.Entry) (weight int) {
+// capture takes an entry that was not met into the snapshot. It returns how much work that was, as types.Weight does.
+func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int) {
 	e.SetSnapshotBit(sn.bit)
-	if sn.cut {
+	if sn.aborted {
 		return 0
 	}
 	a := sn.arenas[shard]

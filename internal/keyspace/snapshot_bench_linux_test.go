@@ -37,8 +37,8 @@ type stopwatch struct {
 }
 
 func (k *stopwatch) Key(*Worker, int, *arena.Arena, entry.Entry) {}
-func (k *stopwatch) Big(int, *types.Frozen)                      {}
-func (k *stopwatch) BigDone()                                    {}
+func (k *stopwatch) BeginLarge(int, *types.Frozen)               {}
+func (k *stopwatch) EndLarge()                                   {}
 func (k *stopwatch) Element(member []byte, _ int64)              { k.buf = append(k.buf, member...) }
 func (k *stopwatch) Field(name, value []byte, _ int64) {
 	k.buf = append(append(k.buf, name...), value...)
@@ -49,7 +49,7 @@ func (k *stopwatch) Text(chunk []byte)                      { k.buf = append(k.b
 func (k *stopwatch) Object(entry.Type, func(object.Writer)) {}
 func (k *stopwatch) ObjectPart(func(object.Writer))         {}
 
-func (k *stopwatch) Pace() bool {
+func (k *stopwatch) BetweenSteps() bool {
 	k.steps = append(k.steps, threadTime()-k.last)
 	k.buf = k.buf[:0]
 	k.last = threadTime()

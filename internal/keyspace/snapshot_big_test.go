@@ -77,7 +77,7 @@ func changeBig(w *Worker, db *DB, k Key, e entry.Entry, rng *rand.Rand) {
 		}
 		from := rng.IntN(n)
 		to := min(n, from+rng.IntN(100))
-		db.Changing(k, e, from, to)
+		db.PrepareStringWrite(k, e, from, to)
 		clear(db.String(k, e, nil)[from:to])
 	case entry.Set:
 		if s := types.SetOf(a, e); rng.IntN(2) == 0 {
@@ -390,7 +390,7 @@ func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 		}
 		s.Flush(w, s.DB(0), false)
 	})
-	if n := len(got.snapshot.queue); n != 0 && got.snapshot.ofPresent() {
+	if n := len(got.snapshot.queue); n != 0 && got.snapshot.isCurrent() {
 		t.Errorf("%d values are in the queue still", n)
 	}
 }

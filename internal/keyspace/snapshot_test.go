@@ -21,8 +21,8 @@ import (
 func dump(s *Space) map[string]value {
 	all := map[string]value{}
 	for _, db := range s.dbs {
-		for i := range db.parts {
-			p, a := &db.parts[i], db.s.shard(i).a
+		for i := range db.partitions {
+			p, a := &db.partitions[i], db.s.shard(i).a
 			for b := range p.keys.Buckets() {
 				for _, r := range p.keys.Bucket(a, b, nil) {
 					e := entry.At(a, r)
@@ -67,9 +67,9 @@ func (k *taken) add(name string, v value) {
 	k.state[name] = v
 }
 
-func (k *taken) Pace() bool { return k.pace == nil || k.pace() }
+func (k *taken) BetweenSteps() bool { return k.pace == nil || k.pace() }
 
-func (k *taken) Big(db int, f *types.Frozen) {
+func (k *taken) BeginLarge(db int, f *types.Frozen) {
 	if k.f != nil {
 		k.t.Errorf("%q begins within %q", f.Key(), k.name)
 	}
@@ -105,7 +105,7 @@ func (k *taken) Block(pack []byte) {
 	}
 }
 
-func (k *taken) BigDone() {
+func (k *taken) EndLarge() {
 	if n := len(k.big.elements) + len(k.big.str) + len(k.big.list); n != k.f.Len() && k.f.Type() != entry.Stream {
 		k.t.Errorf("%q has %d elements, %d came", k.name, k.f.Len(), n)
 	}
@@ -157,9 +157,9 @@ func disturb(s *Space, seed uint64, turns *atomic.Int64, stop *atomic.Bool) {
 				case 1:
 					s.Flush(w, db, rng.IntN(2) == 0)
 				case 2:
-					if twin, err := s.Twin(); err == nil {
+					if twin, err := s.NewStaging(); err == nil {
 						fillVolatile(twin, twin.NewWorker(), "k", 300, func(i int) int64 { return w.Now + int64(i) })
-						s.TakeOver(w, twin)
+						s.ReplaceWith(w, twin)
 					}
 				default:
 					s.Swap(w, db, dst)

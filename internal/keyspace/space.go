@@ -19,7 +19,7 @@ const (
 	// ClusterSlots is the number of hash slots in cluster mode.
 	ClusterSlots = crc.Slots
 
-	partShift = 40 // hash bits from here on choose the part; below are the table's bucket (0..31) and tag (32..39)
+	partitionShift = 40 // hash bits from here on choose the part; below are the table's bucket (0..31) and tag (32..39)
 )
 
 // Space is all databases of one server.
@@ -27,32 +27,32 @@ type Space struct {
 	Hooks     Hooks
 	Listeners []Listener // see Listen
 
-	cfg     *config.Config
-	options Options // as New has settled them
-	shards  []*Shard
-	dbs     []*DB
-	seed    maphash.Seed
-	mask    uint64 // parts - 1
-	parts   int
-	cluster bool
+	cfg        *config.Config
+	options    Options // as New has settled them
+	shards     []*Shard
+	dbs        []*DB
+	seed       maphash.Seed
+	mask       uint64 // parts - 1
+	partitions int
+	cluster    bool
 
-	homes       map[uint64]home // by the hash of the name; written with the gate closed
-	settlements int64
+	overrides     map[uint64]partitionOverride // by the hash of the name; written with the gate closed
+	overrideEpoch int64
 
-	heldWords int // words of Worker.held in use
-	world     sync.Mutex
-	workers   []*Worker // under world
-	closer    *Worker   // the worker that has closed the gate
+	heldWords  int // words of Worker.held in use
+	gateMu     sync.Mutex
+	workers    []*Worker // under world
+	gateHolder *Worker   // the worker that has closed the gate
 
-	ahead        atomic.Int64 // see Now, ns
+	clockOffset  atomic.Int64 // see Now, ns
 	expiry       ExpiryMode
-	ownExpiry    bool          // see SetOwnExpiry
+	localExpiry  bool          // see SetLocalExpiry
 	expireNext   int           // index that ExpireCycle comes to next; its caller's
 	noActive     atomic.Bool   // DEBUG SET-ACTIVE-EXPIRE 0
-	blesses      atomic.Bool   // there are, or were, blessed keys
+	anyBlessed   atomic.Bool   // there are, or were, blessed keys
 	snapshot     *Snapshot     // of the data that is in force; nil: none runs
 	slotSnapshot *SlotSnapshot // nil: none runs. Written with the gate closed
-	bit          bool          // that all entries have, unless a snapshot runs that has not met them
+	snapshotBit  bool          // that all entries have, unless a snapshot runs that has not met them
 	copier       *Copier       // nil: none is at work. Written with the gate closed
 	lazy         lazyFreer
 	compaction   compaction // of the caller of Compact
@@ -82,18 +82,18 @@ type Shard struct {
 	waiting      map[string]*waitList
 	spareWaiting []*waitList // for further keys
 	// watched are the keys that transactions depend on; see Watcher.
-	watched map[watchKey][]*watch
-	own     map[ownKey]struct{} // see SetOwnExpiry
-	used    atomic.Int64
-	last    int64
-	tags    tagCount // of the indexes of expiries. It makes a shard so large that no two share a cache line
-	holder  *Worker  // of mu; only in the invariants build
+	watched       map[watchKey][]*watch
+	localExpiries map[localKey]struct{} // see SetLocalExpiry
+	used          atomic.Int64
+	last          int64
+	tags          tagCount // of the indexes of expiries. It makes a shard so large that no two share a cache line
+	holder        *Worker  // of mu; only in the invariants build
 }
 
-// part is one table of a database.
-type part struct {
+// partition is one table of a database.
+type partition struct {
 	keys    table.Table
-	expires deadlines
+	expires expiryIndex
 	blessed map[string]struct{} // see Bless
 }
 
@@ -101,10 +101,10 @@ type part struct {
 type DB struct {
 	Index int
 
-	s        *Space
-	parts    []part
-	elements []deadlines // of keys with elements that expire, by shard
-	origin   int         // index when the running snapshot began
+	s          *Space
+	partitions []partition
+	elements   []expiryIndex // of keys with elements that expire, by shard
+	origin     int           // index when the running snapshot began
 }
 
 // Options are what a Space needs to know at start.
@@ -114,7 +114,7 @@ type Options struct {
 	Cluster   bool // parts are hash slots
 	Config    *config.Config
 
-	// NearFull is called, under a shard's lock, when little room is left there, so that HasRoom may say no. Full is
+	// NearFull is called, under a shard's lock, when little room is left there, so that HasCapacity may say no. Full is
 	// called when something must have room that is not there, and does not return. They may be nil.
 	NearFull func()
 	Full     func(reason string)
@@ -122,8 +122,9 @@ type Options struct {
 	shardSize int64 // in bytes
 }
 
-// smallShard is the size in bytes below which fewer shards are better than smaller ones: a value lives in one of them.
-const smallShard = 4 << 30
+// minPreferredShardSize is the size in bytes below which fewer shards are better than smaller ones: a value lives in
+// one of them.
+const minPreferredShardSize = 4 << 30
 
 // New makes an empty keyspace. It has fewer shards where the process may use little address space.
 func New(o Options) (*Space, error) {
@@ -135,7 +136,7 @@ func New(o Options) (*Space, error) {
 		return nil, fmt.Errorf("shard-max-size: %w", err)
 	}
 	size := arena.Fit(o.Shards)
-	for ; size < smallShard && o.Shards > 1; size = arena.Fit(o.Shards) {
+	for ; size < minPreferredShardSize && o.Shards > 1; size = arena.Fit(o.Shards) {
 		o.Shards /= 2
 	}
 	o.shardSize = min(size, cfg.ShardMaxSize)
@@ -144,12 +145,12 @@ func New(o Options) (*Space, error) {
 
 // open is New with the number of shards and their size settled.
 func open(o Options) (*Space, error) {
-	s := &Space{cfg: o.Config, options: o, seed: maphash.MakeSeed(), parts: o.Shards, cluster: o.Cluster}
+	s := &Space{cfg: o.Config, options: o, seed: maphash.MakeSeed(), partitions: o.Shards, cluster: o.Cluster}
 	s.heldWords = (o.Shards + 63) / 64
 	if o.Cluster {
-		s.parts = ClusterSlots
+		s.partitions = ClusterSlots
 	}
-	s.mask = uint64(s.parts - 1)
+	s.mask = uint64(s.partitions - 1)
 	for i := range o.Shards {
 		a, err := arena.New(o.shardSize)
 		if err != nil {
@@ -160,7 +161,7 @@ func open(o Options) (*Space, error) {
 		s.shards = append(s.shards, &Shard{a: a, index: i})
 	}
 	for i := range o.Databases {
-		s.dbs = append(s.dbs, &DB{Index: i, s: s, parts: make([]part, s.parts), elements: make([]deadlines, o.Shards)})
+		s.dbs = append(s.dbs, &DB{Index: i, s: s, partitions: make([]partition, s.partitions), elements: make([]expiryIndex, o.Shards)})
 	}
 	s.lazy.wake = make(chan struct{}, 1)
 	s.hash = func(a *arena.Arena, r arena.Ref) uint64 { return s.Key(entry.At(a, r).Key()).Hash }
@@ -209,15 +210,15 @@ type Key struct {
 func (k Key) Clone() Key { return Key{bytes.Clone(k.Name), k.Hash} }
 
 // ShardOf is the number of the shard in which k lives, in all databases.
-func (s *Space) ShardOf(k Key) int { return s.partOf(k.Hash) & (len(s.shards) - 1) }
+func (s *Space) ShardOf(k Key) int { return s.partitionOf(k.Hash) & (len(s.shards) - 1) }
 
 // Key hashes a name.
 func (s *Space) Key(name []byte) Key {
 	h := maphash.Bytes(s.seed, name)
 	if s.cluster {
-		h = h&(1<<partShift-1) | uint64(crc.Slot(name))<<partShift
-	} else if len(s.homes) != 0 {
-		h = s.settled(h)
+		h = h&(1<<partitionShift-1) | uint64(crc.Slot(name))<<partitionShift
+	} else if len(s.overrides) != 0 {
+		h = s.applyOverride(h)
 	}
 	return Key{name, h}
 }
@@ -225,10 +226,12 @@ func (s *Space) Key(name []byte) Key {
 // Fingerprint is different for spaces in which places of Scan mean different keys.
 func (s *Space) Fingerprint() uint32 { return uint32(maphash.String(s.seed, "place")) }
 
-func (s *Space) partOf(h uint64) int { return int(h >> partShift & s.mask) }
+func (s *Space) partitionOf(h uint64) int { return int(h >> partitionShift & s.mask) }
 
-func (db *DB) part(k Key) *part         { return &db.parts[db.s.partOf(k.Hash)] }
-func (db *DB) shardOf(k Key) *Shard     { return db.s.shards[db.s.partOf(k.Hash)&(len(db.s.shards)-1)] }
+func (db *DB) partition(k Key) *partition { return &db.partitions[db.s.partitionOf(k.Hash)] }
+func (db *DB) shardOf(k Key) *Shard {
+	return db.s.shards[db.s.partitionOf(k.Hash)&(len(db.s.shards)-1)]
+}
 func (s *Space) shard(p int) *Shard     { return s.shards[p&(len(s.shards)-1)] }
 func (db *DB) arena(k Key) *arena.Arena { return db.shardOf(k).a }
 

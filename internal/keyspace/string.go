@@ -80,7 +80,7 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 	if !s.Matches(e) {
 		e, r = db.reshape(w, k, e, p, s)
 	}
-	w.born(e)
+	w.initMetadata(e)
 	if w.s.lfu {
 		e.SetClock(clock) // Redis keeps the frequency of a key that is overwritten,
 		w.touch(e)        // and writing counts as an access
@@ -144,9 +144,10 @@ func StringLen(e entry.Entry) int {
 	return e.StringLen()
 }
 
-// Changing must come before bytes from to to-1 of the string in e, as far as it has them, are changed in place: a
-// snapshot may have to read them still, or a connection may be sending them. e is what Write returned for k, or nil.
-func (db *DB) Changing(k Key, e entry.Entry, from, to int) {
+// PrepareStringWrite must come before bytes from to to-1 of the string in e, as far as it has them, are changed in
+// place: a snapshot may have to read them still, or a connection may be sending them. e is what Write returned for k,
+// or nil.
+func (db *DB) PrepareStringWrite(k Key, e entry.Entry, from, to int) {
 	if e.IsNil() {
 		return
 	}
@@ -154,12 +155,12 @@ func (db *DB) Changing(k Key, e entry.Entry, from, to int) {
 		types.PreserveBytes(db.arena(k), e, from, to)
 	}
 	if e.OutOfLine() && from < e.StringLen() {
-		ownBlock(db.arena(k), e)
+		copyIfPinned(db.arena(k), e)
 	}
 }
 
-// ownBlock gives the string in e, which is outside of it, another block if its own is lent.
-func ownBlock(a *arena.Arena, e entry.Entry) {
+// copyIfPinned gives the string in e, which is outside of it, another block if its own is lent.
+func copyIfPinned(a *arena.Arena, e entry.Entry) {
 	if r := a.Unshare(e.Root()); r != e.Root() {
 		types.MoveRoot(a, e, r)
 	}
@@ -187,12 +188,12 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	case e.OutOfLine():
 		return db.resizeOutline(a, e, have, n)
 	case n > entry.InlineMax:
-		return db.outgrow(k, a, e, n)
+		return db.moveOutOfLine(k, a, e, n)
 	}
 	_, p := db.find(k)
 	if n > e.InlineCap(a.Size(p.Ref())) {
 		s := entry.ShapeOf(e)
-		s.StrLen, s.Wide = growth(n), true
+		s.StrLen, s.Wide = grownCapacity(n), true
 		s.StrLen = min(s.StrLen, entry.InlineMax)
 		bigger := db.moveString(k, e, p, &s)
 		e = bigger
@@ -205,9 +206,9 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	return b
 }
 
-// growth is the room that a growing string gets: as much again, at most 1 MiB more, and beyond that an eighth more,
-// so that appending byte by byte copies each byte a few times only.
-func growth(n int) int {
+// grownCapacity is the room that a growing string gets: as much again, at most 1 MiB more, and beyond that an eighth
+// more, so that appending byte by byte copies each byte a few times only.
+func grownCapacity(n int) int {
 	return n + min(n, max(1<<20, n/8))
 }
 
@@ -241,14 +242,14 @@ func (db *DB) zeros(k Key, e entry.Entry, n int) []byte {
 func (db *DB) resizeOutline(a *arena.Arena, e entry.Entry, have, n int) []byte {
 	r := e.Root()
 	if n > a.Size(r) {
-		r = a.Realloc(r, have, growth(n))
+		r = a.Realloc(r, have, grownCapacity(n))
 		types.MoveRoot(a, e, r)
 	}
 	if n < have && e.Frozen() {
 		types.PreserveBytes(a, e, n, have)
 	}
 	if n < have || a.IsReceiving(r) {
-		ownBlock(a, e)
+		copyIfPinned(a, e)
 		r = e.Root()
 	}
 	e.SetStringLen(n)
@@ -259,9 +260,9 @@ func (db *DB) resizeOutline(a *arena.Arena, e entry.Entry, have, n int) []byte {
 	return b
 }
 
-// outgrow moves an inline string into a block of its own.
-func (db *DB) outgrow(k Key, a *arena.Arena, e entry.Entry, n int) []byte {
-	r := a.Alloc(growth(n))
+// moveOutOfLine moves an inline string into a block of its own.
+func (db *DB) moveOutOfLine(k Key, a *arena.Arena, e entry.Entry, n int) []byte {
+	r := a.Alloc(grownCapacity(n))
 	b := a.View(r, n)
 	clear(b[copy(b, e.Inline()):])
 	_, p := db.find(k)

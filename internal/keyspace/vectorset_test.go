@@ -52,7 +52,7 @@ func TestLinkMoved(t *testing.T) {
 // cutSink receives a snapshot that ends before large values were read.
 type cutSink struct{ taken }
 
-func (*cutSink) Pace() bool { return false }
+func (*cutSink) BetweenSteps() bool { return false }
 
 // TestFrozenVectorsOfOldData: a snapshot that was reading a vector set when all data was replaced gives its graph back.
 func TestFrozenVectorsOfOldData(t *testing.T) {
@@ -63,11 +63,11 @@ func TestFrozenVectorsOfOldData(t *testing.T) {
 	closed(w, func() { sn = s.BeginSnapshot(&cutSink{}) })
 	sn.Walk(w)
 	closed(w, func() {
-		twin, err := s.Twin()
+		twin, err := s.NewStaging()
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.TakeOver(w, twin)
+		s.ReplaceWith(w, twin)
 	})
 	sn.End(w)
 	for deadline := time.Now().Add(time.Minute); g.Bytes() != 0; time.Sleep(time.Millisecond) {
@@ -81,7 +81,7 @@ func TestFrozenVectorsOfOldData(t *testing.T) {
 func TestCopierMeetsVectors(t *testing.T) {
 	s, w := newSpace(t, 4, 1)
 	db, k := s.DB(0), s.Key([]byte("k"))
-	addVectors(w, db, k, 2*copySlow)
+	addVectors(w, db, k, 2*slowCopyBlocks)
 	var c *Copier
 	closed(w, func() { c = db.BeginCopier(k, s.Key([]byte("copy"))) })
 	c.Run(w, func() bool { return true })
@@ -89,7 +89,7 @@ func TestCopierMeetsVectors(t *testing.T) {
 	on(w, db, func() {
 		set := types.VectorSetOf(db.Arena(k), db.Peek(k))
 		set.Add([]byte("new"), []float32{1, 2}, nil, 0)
-		if n := set.Graph().Len(); n != 2*copySlow+1 {
+		if n := set.Graph().Len(); n != 2*slowCopyBlocks+1 {
 			t.Errorf("the set has %d vectors", n)
 		}
 	}, k)

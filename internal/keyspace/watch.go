@@ -25,10 +25,10 @@ type watchKey struct {
 
 // watch is the interest of one Watcher in one key; it is found from both.
 type watch struct {
-	client *Watcher
-	db     *DB
-	key    Key
-	stale  bool // the key is there, but had expired when it was watched; under the key's lock
+	client     *Watcher
+	db         *DB
+	key        Key
+	wasExpired bool // the key is there, but had expired when it was watched; under the key's lock
 }
 
 // Watch makes wr hear of changes of k, whose shard must be locked.
@@ -45,7 +45,7 @@ func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
 		}
 	}
 	e, _ := db.find(k)
-	it := &watch{client: wr, db: db, key: k.Clone(), stale: !e.IsNil() && db.Expired(w, e)}
+	it := &watch{client: wr, db: db, key: k.Clone(), wasExpired: !e.IsNil() && db.Expired(w, e)}
 	sh.addWatched(id, []*watch{it})
 	wr.watches = append(wr.watches, it)
 }
@@ -100,7 +100,7 @@ func (wr *Watcher) Changed() bool { return wr.changed.Load() }
 // Expired says that a key which was there when it was watched has expired since; the shards of all keys must be locked.
 func (wr *Watcher) Expired(w *Worker) bool {
 	for _, it := range wr.watches {
-		if it.stale {
+		if it.wasExpired {
 			continue
 		}
 		if e, _ := it.db.find(it.key); !e.IsNil() && it.db.Expired(w, e) {
@@ -134,14 +134,14 @@ func (db *DB) touchWatched(sh *Shard, k Key) {
 		return
 	}
 	e, _ := db.find(k)
-	gone := e.IsNil()
+	absent := e.IsNil()
 	kept := list[:0]
 	for _, it := range list {
 		switch {
-		case !it.stale:
+		case !it.wasExpired:
 			it.client.changed.Store(true)
-		case gone:
-			it.stale = false // what counted as missing is removed: no change
+		case absent:
+			it.wasExpired = false // what counted as missing is removed: no change
 			kept = append(kept, it)
 		default:
 			kept = append(kept, it)
@@ -187,8 +187,8 @@ func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, wi
 	kept := list[:0]
 	for _, it := range list {
 		switch {
-		case it.stale && (!comes || stale), !it.stale && before.IsNil() && stale:
-			it.stale = stale
+		case it.wasExpired && (!comes || stale), !it.wasExpired && before.IsNil() && stale:
+			it.wasExpired = stale
 			kept = append(kept, it)
 		default:
 			it.client.changed.Store(true)

@@ -207,11 +207,11 @@ type listener struct {
 	heard []string
 }
 
-func (l *listener) Changed(_ *Worker, db *DB, k Key, asked bool) {
-	l.heard = append(l.heard, fmt.Sprintf("%d:%s %v", db.Index, k.Name, asked))
+func (l *listener) Changed(_ *Worker, db *DB, k Key, byCommand bool) {
+	l.heard = append(l.heard, fmt.Sprintf("%d:%s %v", db.Index, k.Name, byCommand))
 }
 
-func (l *listener) Emptied(w *Worker, dbs []*DB) { l.closed(w, "emptied", dbs...) }
+func (l *listener) Flushed(w *Worker, dbs []*DB) { l.closed(w, "emptied", dbs...) }
 func (l *listener) Swapped(w *Worker, a, b *DB)  { l.closed(w, "swapped", a, b) }
 func (l *listener) Loaded(w *Worker)             { l.closed(w, "loaded") }
 
@@ -256,9 +256,9 @@ func TestListener(t *testing.T) {
 		{"all that is much", func() { fill(s, w); closed(w, func() { s.FlushAll(w, false) }) }, "[emptied 0 1 2]"},
 		{"a master's data", func() {
 			var twin *Space
-			closed(w, func() { twin, _ = s.Twin() })
+			closed(w, func() { twin, _ = s.NewStaging() })
 			fill(twin, twin.NewWorker())
-			closed(w, func() { s.TakeOver(w, twin) })
+			closed(w, func() { s.ReplaceWith(w, twin) })
 		}, "[emptied 0 1 2 loaded]"},
 		{"swap", func() { closed(w, func() { s.Swap(w, db, s.DB(0)) }) }, "[swapped 1 0]"},
 		{"a listener that is one already", func() { listen(true)(); set(w.Now - 1); on(w, db, func() { db.Read(w, k) }, k) }, "[1:k false]"},

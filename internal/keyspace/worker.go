@@ -14,18 +14,18 @@ import (
 // Worker is one thread of execution that touches data. It is used by one goroutine at a time. Its plain fields may
 // be read by others only while they keep the gate closed.
 type Worker struct {
-	Now     int64 // Unix time in milliseconds for the command being run; the owner sets it
-	Dirty   int64 // changes made since the owner last reset it (rdb_changes_since_last_save)
-	Stats   Stats
-	Rng     *rand.Rand
-	Quiet   bool              // what it does is no event: it loads data
-	Obeys   bool              // it runs a master's commands, to which a key is there until the master deletes it
-	NoTouch bool              // the access clocks of what it finds stay as they are
-	Imports bool              // it runs commands of an import (CLIENT IMPORT-SOURCE), which sees expired keys
-	Record  Record            // Hooks.Log's own
-	LogTo   Followers         // the receivers of what is logged
-	Ready   []ReadyKey        // keys with waiters that the command being run has changed
-	Debt    backpressure.Debt // work that it has added to overloaded background queues
+	Now          int64 // Unix time in milliseconds for the command being run; the owner sets it
+	Dirty        int64 // changes made since the owner last reset it (rdb_changes_since_last_save)
+	Stats        Stats
+	Rng          *rand.Rand
+	NoEvents     bool              // what it does is no event: it loads data
+	FromMaster   bool              // it runs a master's commands, to which a key is there until the master deletes it
+	NoTouch      bool              // the access clocks of what it finds stay as they are
+	ImportSource bool              // it runs commands of an import (CLIENT IMPORT-SOURCE), which sees expired keys
+	Record       Record            // Hooks.Log's own
+	LogTo        LogTarget         // the receivers of what is logged
+	Ready        []ReadyKey        // keys with waiters that the command being run has changed
+	Debt         backpressure.Debt // work that it has added to overloaded background queues
 
 	// Backpressure is set by a listener whose background work can't keep up with the worker's writes. The worker's
 	// owner should take it and pause the writer until it calls resume.
@@ -45,7 +45,7 @@ type Worker struct {
 	compound bool       // see MarkCompound
 	writing  []*SeqLock // see BeginWrite
 
-	following []*waitList // scratch of LockServing: the queues that it has been to
+	visitedLists []*waitList // scratch of LockServing: the queues that it has been to
 
 	_    [64]byte
 	gate sync.Mutex
@@ -54,18 +54,18 @@ type Worker struct {
 
 // Stats are one worker's counters; INFO adds up all workers'.
 type Stats struct {
-	Hits, Misses   int64
-	Expired        int64 // keys removed because their time had come
-	ExpiredActive  int64 // those of them that an expire cycle has found
-	ExpireCycleCut int64 // expire cycles that ended because their time was up
-	Evicted        int64
-	LazyFreed      int64
-	ActiveExpireNs int64
+	Hits, Misses         int64
+	Expired              int64 // keys removed because their time had come
+	ExpiredActive        int64 // those of them that an expire cycle has found
+	ExpireTimeCapReached int64 // expire cycles that ended because their time was up
+	Evicted              int64
+	LazyFreed            int64
+	ActiveExpireNs       int64
 
 	ExpiredElements       int64 // elements of values, such as fields, removed because their time had come
 	ExpiredElementsActive int64 // those of them that the search for what has expired has found
 
-	Unclustered int64 // commands that a cluster would refuse, as far as they were checked for that
+	ClusterIncompatible int64 // commands that a cluster would refuse, as far as they were checked for that
 }
 
 // Add adds o to s.
@@ -74,21 +74,21 @@ func (s *Stats) Add(o *Stats) {
 	s.Misses += o.Misses
 	s.Expired += o.Expired
 	s.ExpiredActive += o.ExpiredActive
-	s.ExpireCycleCut += o.ExpireCycleCut
+	s.ExpireTimeCapReached += o.ExpireTimeCapReached
 	s.Evicted += o.Evicted
 	s.LazyFreed += o.LazyFreed
 	s.ActiveExpireNs += o.ActiveExpireNs
 	s.ExpiredElements += o.ExpiredElements
 	s.ExpiredElementsActive += o.ExpiredElementsActive
-	s.Unclustered += o.Unclustered
+	s.ClusterIncompatible += o.ClusterIncompatible
 }
 
 // NewWorker registers a worker. It must be outside the gate and may be called at any time.
 func (s *Space) NewWorker() *Worker {
 	w := &Worker{s: s, Rng: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
-	s.world.Lock()
+	s.gateMu.Lock()
 	s.workers = append(s.workers, w)
-	s.world.Unlock()
+	s.gateMu.Unlock()
 	return w
 }
 
@@ -126,24 +126,24 @@ func (w *Worker) CloseGate() {
 	if w.inside {
 		w.Leave()
 	}
-	w.s.world.Lock()
+	w.s.gateMu.Lock()
 	for _, other := range w.s.workers {
 		other.gate.Lock()
 	}
 	w.inside, w.closed = true, true
-	w.s.closer = w
+	w.s.gateHolder = w
 }
 
 // OpenGate lets the others in again. The worker itself stays inside.
 func (w *Worker) OpenGate() {
 	w.closed = false
-	w.s.closer = nil
+	w.s.gateHolder = nil
 	for _, other := range w.s.workers {
 		if other != w {
 			other.gate.Unlock()
 		}
 	}
-	w.s.world.Unlock()
+	w.s.gateMu.Unlock()
 }
 
 // OpenAndLeave lets the others in again, and leaves.
@@ -152,16 +152,16 @@ func (w *Worker) OpenAndLeave() {
 	w.Leave()
 }
 
-// Alone runs f while w, which must be outside the gate, has it closed.
-func (w *Worker) Alone(f func()) {
+// Exclusively runs f while w, which must be outside the gate, has it closed.
+func (w *Worker) Exclusively(f func()) {
 	w.CloseGate()
 	defer w.OpenAndLeave()
 	w.Now = w.s.Now().UnixMilli()
 	f()
 }
 
-// Closer is the worker that keeps the gate closed. It may be called only while the gate is closed.
-func (s *Space) Closer() *Worker { return s.closer }
+// GateHolder is the worker that keeps the gate closed. It may be called only while the gate is closed.
+func (s *Space) GateHolder() *Worker { return s.gateHolder }
 
 // GateClosed says that this worker keeps the gate closed: it needs no shard locks.
 func (w *Worker) GateClosed() bool { return w.closed }

@@ -21,8 +21,8 @@ func (srv *Server) watchConfig() {
 		return nil
 	}, "compatibility")
 	cfg.OnChange(func() error {
-		if srv.Title != nil {
-			srv.Title()
+		if srv.UpdateTitle != nil {
+			srv.UpdateTitle()
 		}
 		return nil
 	}, "proc-title-template", "port", "tls-port", "bind")
@@ -37,7 +37,7 @@ func (srv *Server) watchConfig() {
 		return nil
 	}, "maxclients")
 	cfg.OnChange(func() error {
-		if srv.AdjustOOM != nil && srv.AdjustOOM() != nil {
+		if srv.Process.AdjustOOM != nil && srv.Process.AdjustOOM() != nil {
 			return config.Refusal("Failed to set current oom_score_adj. Check server logs.")
 		}
 		return nil

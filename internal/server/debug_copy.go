@@ -31,7 +31,7 @@ type copyDebugger struct {
 	client *engine.Session
 	origin debugOrigin
 	call   []byte      // EVAL with its arguments
-	heard  chan []byte // what the client sends; reading pauses until it has been taken
+	input  chan []byte // what the client sends; reading pauses until it has been taken
 	ctx    context.Context
 	cancel context.CancelFunc // the client has gone
 }
@@ -58,10 +58,10 @@ func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 	d := &copyDebugger{
 		srv:    srv,
 		size:   size,
-		client: s, call: resp.AppendCommandArgs(nil, c.Args), heard: make(chan []byte, 1), ctx: ctx, cancel: cancel,
+		client: s, call: resp.AppendCommandArgs(nil, c.Args), input: make(chan []byte, 1), ctx: ctx, cancel: cancel,
 		origin: debugOrigin{user: s.User.Name, db: s.DB.Index, proto: s.Proto},
 	}
-	s.Tunnel = d
+	s.Roles.Tunnel = d
 	go crash.Guarded(d.run)()
 	s.Conn.ResumeRead() // what came behind the command is for the debugger
 }
@@ -89,10 +89,10 @@ func (srv *Server) reserveCopy() (size int64, ok bool) {
 // Leave implements Tunnel.
 func (d *copyDebugger) Leave() { d.cancel() }
 
-// Hear implements Tunnel.
-func (d *copyDebugger) Hear(in []byte) (consumed int) {
+// Receive implements Tunnel.
+func (d *copyDebugger) Receive(in []byte) (consumed int) {
 	d.client.Conn.PauseRead()
-	d.heard <- bytes.Clone(in)
+	d.input <- bytes.Clone(in)
 	return len(in)
 }
 
@@ -100,16 +100,16 @@ func (d *copyDebugger) Hear(in []byte) (consumed int) {
 func (d *copyDebugger) run() {
 	defer d.cancel()
 	srv := d.srv
-	double, err := d.double()
+	clone, err := d.newClone()
 	if err != nil {
 		d.post(func(s *engine.Session) {
 			s.Push(fmt.Appendf(nil, "-ERR Can't copy the data to debug the script: %v\r\n", err))
 		})
 	} else {
 		srv.Log.Warningf("A copy of the data was made to debug a script")
-		d.tunnel(double)
-		double.Stop()
-		double.Release()
+		d.tunnel(clone)
+		clone.Stop()
+		clone.Release()
 		srv.Log.Warningf("The script has been debugged, and the copy of the data is gone")
 	}
 	srv.debugCopies.Add(-d.size)
@@ -121,30 +121,30 @@ func (d *copyDebugger) post(f func(s *engine.Session)) {
 	d.client.Post(func() {
 		d.client.Loop.Enter()
 		defer d.client.Loop.Leave()
-		if !d.client.Gone {
+		if !d.client.IsClosed() {
 			f(d.client)
 		}
 	})
 }
 
 // tunnel connects the client with the copy until one of them ends.
-func (d *copyDebugger) tunnel(double *Server) {
+func (d *copyDebugger) tunnel(clone *Server) {
 	near, far := net.Pipe()
 	defer near.Close()
-	if double.Poll.Adopt(far, &d.origin) != nil {
+	if clone.Poll.Adopt(far, &d.origin) != nil {
 		return
 	}
 	go func() {
 		defer crash.Guard()
 		defer near.Close()
-		for said := d.call; ; {
-			if _, err := near.Write(said); err != nil {
+		for data := d.call; ; {
+			if _, err := near.Write(data); err != nil {
 				return
 			}
 			select {
 			case <-d.ctx.Done():
 				return
-			case said = <-d.heard:
+			case data = <-d.input:
 				d.post(func(s *engine.Session) { s.Conn.ResumeRead() })
 			}
 		}
@@ -159,52 +159,53 @@ func (d *copyDebugger) tunnel(double *Server) {
 	}
 }
 
-// double makes a server with a copy of the data. It listens nowhere.
-func (d *copyDebugger) double() (*Server, error) {
-	b, cfg, users, err := d.begin()
+// newClone makes a server with a copy of the data. It listens nowhere.
+func (d *copyDebugger) newClone() (*Server, error) {
+	b, cfg, users, err := d.beginSnapshot()
 	if err != nil {
 		return nil, err
 	}
 	srv := d.srv
 	in, out := io.Pipe()
 	go srv.copyData(b, out)
-	double, err := New(cfg, srv.Log)
+	clone, err := New(cfg, srv.Log)
 	if err != nil {
 		in.CloseWithError(err)
 		return nil, err
 	}
-	double.Guest = true
-	double.Commands = srv.Commands
-	_, err = double.Users.Replace("", users)
+	clone.Guest = true
+	clone.Commands = srv.Commands
+	_, err = clone.Users.Replace("", users)
 	if err == nil {
-		_, err = snapshot.Load(double.Space, in, snapshot.LoadOptions{
-			Cfg: cfg, Workers: double.persist.Loaders,
+		_, err = snapshot.Load(clone.Space, in, snapshot.LoadOptions{
+			Cfg: cfg, Workers: clone.persist.Loaders,
 			Function: func(code string) error {
-				return double.scripts.LoadLibrary(double.persist.Loaders[0], double.scripts.Lua.Libraries, code, false)
+				return clone.scripts.LoadLibrary(clone.persist.Loaders[0], clone.scripts.Lua.Libraries, code, false)
 			},
 		})
 	}
 	in.CloseWithError(err)
 	if err == nil {
-		double.persist.SetLoading(nil)
-		err = double.open()
+		clone.persist.SetLoading(nil)
+		err = clone.startLoops()
 	}
 	if err != nil {
-		double.Release()
+		clone.Release()
 		return nil, err
 	}
-	double.Cron.Start()
-	return double, nil
+	clone.Cron.Start()
+	return clone, nil
 }
 
-// begin waits until no other snapshot runs and begins one. Configuration and users are those of the same moment.
-func (d *copyDebugger) begin() (b *persistence.BackgroundSave, cfg *config.Config, users string, err error) {
+// beginSnapshot waits until no other snapshot runs and begins one. Configuration and users are those of the same
+// moment.
+func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *config.Config, users string, err error) {
 	srv := d.srv
 	for ; b == nil && err == nil; time.Sleep(time.Millisecond) {
 		if d.ctx.Err() != nil {
 			return nil, nil, "", d.ctx.Err()
 		}
-		err = srv.Look(func(w *keyspace.Worker) {
+		err = srv.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
 			if srv.persist.SnapshotRunning() || !srv.persist.Quiescent() {
@@ -238,10 +239,10 @@ func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
 	srv.persist.EndSnapshot(b)
 }
 
-// Become implements Newcomer: it makes the session of a copyDebugger's server from what is known of the client.
-func (from *debugOrigin) Become(s *engine.Session) {
-	s.DB, s.Proto, s.Debugs = s.Loop.Engine.Space.DB(from.db), from.proto, engine.DebugsAsCopy
+// InitSession implements Newcomer: it makes the session of a copyDebugger's server from what is known of the client.
+func (from *debugOrigin) InitSession(s *engine.Session) {
+	s.DB, s.Proto, s.Settings.ScriptDebug = s.Loop.Engine.Space.DB(from.db), from.proto, engine.ScriptDebugInClone
 	if user := s.Loop.Engine.Users.Get(from.user); user != nil {
-		s.User, s.Authenticated = user, true
+		s.User, s.Auth.Authenticated = user, true
 	}
 }

@@ -17,15 +17,15 @@ import (
 
 // MoveClock sets how far the server's time is ahead of the system's. When it returns, keys whose time has come by then
 // are gone and commands that have waited for too long have their reply. The server must have been started.
-func (srv *Server) MoveClock(ahead time.Duration) {
-	srv.Space.SetAhead(ahead)
+func (srv *Server) MoveClock(offset time.Duration) {
+	srv.Space.SetClockOffset(offset)
 	var turns sync.WaitGroup
 	for _, l := range srv.Loops {
 		turns.Add(1)
 		if !l.Post(func() {
 			defer turns.Done()
-			l.Clock.Sync(time.Now(), ahead)
-			l.EndTimeouts()
+			l.Clock.Sync(time.Now(), offset)
+			l.HandleTimeouts()
 		}) {
 			turns.Done()
 		}
@@ -46,7 +46,7 @@ func (srv *Server) MoveClock(ahead time.Duration) {
 // Seed makes what commands choose by chance repeatable, as far as it depends on nothing else: a large collection's
 // members lie in an order of this server's own. It must run one event loop.
 func (srv *Server) Seed(n uint64) {
-	_ = srv.Look(func(w *keyspace.Worker) { // fails once the server has ended
+	_ = srv.WithGate(func(w *keyspace.Worker) { // fails once the server has ended
 		w.CloseGate()
 		defer w.OpenGate()
 		srv.Space.Seed(n)
@@ -60,7 +60,7 @@ func (srv *Server) Shutdown(save bool) bool {
 	if save {
 		flags = config.ShutdownSave
 	}
-	_ = srv.Look(func(w *keyspace.Worker) { // fails once the server has ended
+	_ = srv.WithGate(func(w *keyspace.Worker) { // fails once the server has ended
 		w.CloseGate()
 		defer w.OpenGate()
 		w.Now = srv.Space.Now().UnixMilli()
@@ -68,13 +68,13 @@ func (srv *Server) Shutdown(save bool) bool {
 			srv.finishShutdown(w, flags)
 		}
 	})
-	return srv.Exiting.Load()
+	return srv.Lifecycle.Exiting.Load()
 }
 
 // Read calls f with a function that runs commands which read data, on the database of an index. Nothing changes
 // meanwhile.
-func (srv *Server) Read(f func(ask func(db int, args ...string) (resp.Value, error))) {
-	_ = srv.Look(func(w *keyspace.Worker) { // fails once the server has ended
+func (srv *Server) Read(f func(run func(db int, args ...string) (resp.Value, error))) {
+	_ = srv.WithGate(func(w *keyspace.Worker) { // fails once the server has ended
 		w.CloseGate()
 		defer w.OpenGate()
 		w.Now = srv.Space.Now().UnixMilli()
@@ -87,7 +87,7 @@ func (srv *Server) Read(f func(ask func(db int, args ...string) (resp.Value, err
 			for _, ref := range c.Row.RoutingKeys(c.Args, nil) {
 				c.Keys = append(c.Keys, srv.Space.Key(c.Args[ref.Pos]))
 			}
-			srv.Handlers[c.Row.ID](&c)
+			srv.Handler(c.Row)(&c)
 			return resp.NewReader(bytes.NewReader(c.Buf)).Read()
 		})
 	})
@@ -102,7 +102,7 @@ func (srv *Server) release() {
 	srv.persist.Starting.Lock()
 	defer srv.persist.Starting.Unlock()
 	w := srv.Space.NewWorker()
-	w.Alone(srv.persist.ShutdownBackup)
+	w.Exclusively(srv.persist.ShutdownBackup)
 	srv.persist.CloseGateAfterSnapshots(w, context.Background())
 	srv.persist.CloseAOF()
 	srv.Space.Release(w)

@@ -28,8 +28,8 @@ func (srv *Server) RewrittenConfig(old string, more func(*config.Rewriter)) stri
 	return srv.Cfg.Rewritten(old, o)
 }
 
-// Encrypt shakes hands by TLS with the server that nc was dialled to, if tls-replication says so. An error closes nc.
-func (srv *Server) Encrypt(ctx context.Context, nc net.Conn) (net.Conn, error) {
+// StartTLS shakes hands by TLS with the server that nc was dialled to, if tls-replication says so. An error closes nc.
+func (srv *Server) StartTLS(ctx context.Context, nc net.Conn) (net.Conn, error) {
 	if !srv.Cfg.TlsReplication { // a Sentinel's configuration does not change
 		return nc, nil
 	}

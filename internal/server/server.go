@@ -29,10 +29,16 @@ import (
 type Server struct {
 	*engine.Engine
 
+	// Guest is set if the server is embedded in another program, such as a test. The Go heap then does not count as the
+	// server's memory, and package net serves the sockets, because dedicated event loop threads would starve that
+	// program.
+	Guest bool
+
 	// Exit is called once, on a goroutine of its own, when the data is safe and the process shall end.
 	Exit func()
-	// Title shows the state in the process title; called with the gate closed when CONFIG SET changed what it shows.
-	Title func()
+	// UpdateTitle shows the state in the process title; called with the gate closed when CONFIG SET changed what it
+	// shows.
+	UpdateTitle func()
 	// AllowClients raises the process's limit of open files for a number of clients and returns how many it allows.
 	AllowClients func(maxclients int) int
 
@@ -45,12 +51,12 @@ type Server struct {
 	replicas       *master.Master
 	master         *replica.Replicator
 	membership     *clusternode.Membership
-	handover       *slotmigration.Manager
+	slotMigration  *slotmigration.Manager
 	admin          *admin.Admin
 	observer       *info.Observer
-	source         source
+	source         dataSource
 	debugCopies    atomic.Int64 // bytes that the sessions of SCRIPT DEBUG YES have reserved
-	ending         ending
+	pending        pendingShutdown
 	released       sync.Once
 }
 
@@ -71,7 +77,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.replicas = master.New(e, s.scripts, s.persist)
 	s.master = replica.New(e, s.scripts, s.persist, s.replicas)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.replicas, s.master)
-	s.handover = slotmigration.New(e, s.membership, s.replicas, s.scripts)
+	s.slotMigration = slotmigration.New(e, s.membership, s.replicas, s.scripts)
 	s.admin = admin.New(admin.Parts{
 		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
 	})
@@ -81,7 +87,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	})
 	e.Bind(s.shutdownHandlers(), s.moduleHandlers())
 	s.scripts.DebugInCopy = s.debugInCopy
-	e.Parts.Urgent = append(e.Parts.Urgent, s.endIfAsked)
+	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, s.handleShutdownRequest)
 	s.watchConfig()
 	return s, nil
 }
@@ -91,7 +97,7 @@ func (srv *Server) Start() error {
 	if !srv.Guest {
 		srv.Counters.StartMemory = engine.HeapInUse()
 	}
-	if err := srv.open(); err != nil {
+	if err := srv.startLoops(); err != nil {
 		return err
 	}
 	if srv.Cfg.ClusterEnabled {
@@ -100,7 +106,7 @@ func (srv *Server) Start() error {
 			return err
 		}
 	}
-	srv.noteSource()
+	srv.recordDataSource()
 	if err := srv.Ports.Listen(srv.Poll); err != nil {
 		srv.Poll.Stop()
 		return err
@@ -119,11 +125,11 @@ func (srv *Server) Start() error {
 	return nil
 }
 
-// open makes the loops.
-func (srv *Server) open() (err error) {
+// startLoops makes the loops.
+func (srv *Server) startLoops() (err error) {
 	options := netpoll.Options{
 		Portable:     srv.Guest,
-		Period:       srv.Period(),
+		Period:       srv.TickPeriod(),
 		Backlog:      srv.Cfg.TcpBacklog,
 		KeepAliveSec: srv.Cfg.TcpKeepalive,
 		Burst:        srv.Cfg.MaxNewConnectionsPerCycle,
@@ -155,7 +161,7 @@ func (srv *Server) open() (err error) {
 func (srv *Server) Stop() {
 	srv.observer.StopMetrics()
 	srv.Cron.Stop()
-	srv.handover.Stop()
+	srv.slotMigration.Stop()
 	if srv.membership.Node != nil {
 		srv.membership.Node.Leave()
 	}

@@ -59,15 +59,15 @@ func (srv *Server) shutdown(s *engine.Session, c *command.Ctx) {
 	case f == shutdownAbort && !srv.ShutdownScheduled():
 		c.Error("ERR No shutdown in progress.")
 	case f == shutdownAbort:
-		s.Loop.FailOthers(c, srv.cancelShutdown(c.W))
+		s.Loop.CountErrorsSentToOthers(c, srv.cancelShutdown(c.W))
 		srv.Log.Noticef("Shutdown manually aborted.")
 		c.OK()
 	case srv.scripts.Running != nil && f&config.ShutdownNosave == 0:
-		c.Error(srv.scripts.Running.Busy())
+		c.Error(srv.scripts.Running.BusyError())
 	case srv.prepareShutdown(c.W, f):
 		s.Closing = true
 		s.Conn.PauseRead()
-	case srv.EndsAt.Load() != 0:
+	case srv.Lifecycle.ShutdownDeadline.Load() != 0:
 		srv.blockForShutdown(s, c)
 	default:
 		c.Error(shutdownFailed)
@@ -76,33 +76,33 @@ func (srv *Server) shutdown(s *engine.Session, c *command.Ctx) {
 
 // What ScheduleShutdown was called for.
 const (
-	askedByTerm = iota + 1
-	askedByInt
+	requestedBySIGTERM = iota + 1
+	requestedBySIGINT
 )
 
 // ScheduleShutdown has the cron save what there is to save and let the process end, as SIGINT or SIGTERM ask for it.
 // SHUTDOWN ABORT can still prevent it. Any goroutine may call it.
 func (srv *Server) ScheduleShutdown(interrupt bool) {
-	by := int32(askedByTerm)
+	by := int32(requestedBySIGTERM)
 	if interrupt {
-		by = askedByInt
+		by = requestedBySIGINT
 	}
 	srv.persist.ShutdownSignal.Store(by)
-	srv.Cron.Poke()
+	srv.Cron.Wake()
 }
 
 // Interrupted says that the shutdown that is under way was last asked for by SIGINT.
-func (srv *Server) Interrupted() bool { return srv.persist.ShutdownSignal.Load() == askedByInt }
+func (srv *Server) Interrupted() bool { return srv.persist.ShutdownSignal.Load() == requestedBySIGINT }
 
 // ShutdownScheduled says that ScheduleShutdown was called, or that a shutdown waits for replicas, and that neither was
 // refused nor aborted.
 func (srv *Server) ShutdownScheduled() bool {
-	return srv.persist.ShutdownSignal.Load() != 0 || srv.EndsAt.Load() != 0
+	return srv.persist.ShutdownSignal.Load() != 0 || srv.Lifecycle.ShutdownDeadline.Load() != 0
 }
 
-// endIfAsked does what ScheduleShutdown asks for. If something could not be saved the server goes on.
-func (srv *Server) endIfAsked(w *keyspace.Worker, _ time.Time) {
-	if !srv.ShutdownScheduled() || srv.Exiting.Load() {
+// handleShutdownRequest does what ScheduleShutdown asks for. If something could not be saved the server goes on.
+func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
+	if !srv.ShutdownScheduled() || srv.Lifecycle.Exiting.Load() {
 		return
 	}
 	w.CloseGate()
@@ -111,36 +111,36 @@ func (srv *Server) endIfAsked(w *keyspace.Worker, _ time.Time) {
 		return
 	}
 	w.Now = srv.Space.Now().UnixMilli()
-	if srv.EndsAt.Load() != 0 {
-		srv.endWait(w)
+	if srv.Lifecycle.ShutdownDeadline.Load() != 0 {
+		srv.pollReplicaWait(w)
 		return
 	}
 	flags := srv.Cfg.ShutdownOnSigterm
 	switch srv.persist.ShutdownSignal.Load() {
 	case 0: // aborted
 		return
-	case askedByInt:
+	case requestedBySIGINT:
 		flags = srv.Cfg.ShutdownOnSigint
 	}
-	if srv.awaitsFirstLog(flags) {
+	if srv.awaitsInitialAOF(flags) {
 		return
 	}
-	if !srv.prepareShutdown(w, flags) && srv.EndsAt.Load() == 0 {
+	if !srv.prepareShutdown(w, flags) && srv.Lifecycle.ShutdownDeadline.Load() == 0 {
 		srv.persist.ShutdownSignal.Store(0)
-		srv.ending.announced = false
+		srv.pending.announced = false
 	}
 }
 
-// awaitsFirstLog says that a shutdown by a signal, which is sent only once, has to wait until the initial AOF is
+// awaitsInitialAOF says that a shutdown by a signal, which is sent only once, has to wait until the initial AOF is
 // written. If writing it fails once more after the signal, the shutdown waits no longer and is refused, like one whose
 // last RDB file can't be written.
-func (srv *Server) awaitsFirstLog(f config.ShutdownFlags) bool {
+func (srv *Server) awaitsInitialAOF(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
 	if !a.Initializing() || f&config.ShutdownForce != 0 {
 		return false
 	}
-	if !srv.ending.announced {
-		srv.ending.announced = true
+	if !srv.pending.announced {
+		srv.pending.announced = true
 		srv.Log.Warningf("Writing initial AOF, can't exit before it is complete.")
 		a.Failed = false
 		a.Limiter.Reset() // it is tried at once
@@ -151,14 +151,14 @@ func (srv *Server) awaitsFirstLog(f config.ShutdownFlags) bool {
 // prepareShutdown makes the data durable and lets the process end, with the gate closed by w. It returns false, and the
 // server goes on, if something could not be saved, and for the time being if it waits for replicas.
 func (srv *Server) prepareShutdown(w *keyspace.Worker, f config.ShutdownFlags) bool {
-	if srv.Exiting.Load() {
+	if srv.Lifecycle.Exiting.Load() {
 		return true
 	}
-	if srv.EndsAt.Load() != 0 {
+	if srv.Lifecycle.ShutdownDeadline.Load() != 0 {
 		return false
 	}
 	srv.Log.Noticef("User requested shutdown...")
-	srv.Supervisor("STOPPING=1")
+	srv.Process.NotifySupervisor("STOPPING=1")
 	return !srv.awaitReplicas(w, f) && srv.finishShutdown(w, f)
 }
 
@@ -168,21 +168,21 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 		f = f&^config.ShutdownSave | config.ShutdownNosave
 	}
 	srv.logReplicas()
-	if !(srv.mayBeMissed(f) && srv.persistBeforeExit(w, f)) && f&config.ShutdownForce == 0 {
+	if !(srv.isSafeToLeaveCluster(f) && srv.persistBeforeExit(w, f)) && f&config.ShutdownForce == 0 {
 		srv.Log.Warningf("Errors trying to shut down the server. Check the logs for more information.")
 		return false
 	}
-	srv.Exiting.Store(true)
+	srv.Lifecycle.Exiting.Store(true)
 	srv.persist.ShutdownBackup()
 	srv.persist.CloseAOF()
-	handedOver := func() {}
+	awaitFailover := func() {}
 	if f&config.ShutdownFailover != 0 {
-		handedOver = srv.membership.FailoverOnShutdown()
+		awaitFailover = srv.membership.FailoverOnShutdown()
 	}
 	if srv.Exit != nil {
 		go func() {
 			defer crash.Guard()
-			handedOver()
+			awaitFailover()
 			srv.admin.AwaitFiles()
 			srv.Exit()
 		}()
@@ -190,8 +190,8 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 	return true
 }
 
-// mayBeMissed is false if the shutdown has to be safe and the cluster needs this node.
-func (srv *Server) mayBeMissed(f config.ShutdownFlags) bool {
+// isSafeToLeaveCluster is false if the shutdown has to be safe and the cluster needs this node.
+func (srv *Server) isSafeToLeaveCluster(f config.ShutdownFlags) bool {
 	if f&config.ShutdownSafe == 0 || !srv.membership.OwnsSlots() {
 		return true
 	}
@@ -199,9 +199,9 @@ func (srv *Server) mayBeMissed(f config.ShutdownFlags) bool {
 	return f&config.ShutdownForce != 0
 }
 
-// endLog makes the append-only file complete and durable, and says whether the process may end. The log stays open,
-// because the server goes on if the save that follows fails.
-func (srv *Server) endLog(f config.ShutdownFlags) bool {
+// syncAOFForShutdown makes the append-only file complete and durable, and says whether the process may end. The log
+// stays open, because the server goes on if the save that follows fails.
+func (srv *Server) syncAOFForShutdown(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
 	force := f&config.ShutdownForce != 0
 	if a.Initializing() {
@@ -232,14 +232,14 @@ func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags)
 		srv.Log.Warningf("There is a child saving an .rdb. Killing it!")
 		srv.persist.CancelSaveAndRemove()
 	}
-	if !srv.endLog(f) {
+	if !srv.syncAOFForShutdown(f) {
 		return false
 	}
 	if f&config.ShutdownSave == 0 && (len(srv.Cfg.Save) == 0 || f&config.ShutdownNosave != 0) {
 		return true
 	}
 	srv.Log.Noticef("Saving the final RDB snapshot before exiting.")
-	srv.Supervisor("STATUS=Saving the final RDB snapshot")
+	srv.Process.NotifySupervisor("STATUS=Saving the final RDB snapshot")
 	if srv.persist.SaveNow(w) == nil {
 		return true
 	}
@@ -247,7 +247,7 @@ func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags)
 		srv.Log.Warningf("Error trying to save the DB. Exit anyway.")
 	} else {
 		srv.Log.Warningf("Error trying to save the DB, can't exit.")
-		srv.Supervisor("STATUS=Error trying to save the DB, can't exit.")
+		srv.Process.NotifySupervisor("STATUS=Error trying to save the DB, can't exit.")
 	}
 	return false
 }

@@ -97,7 +97,7 @@ func TestShutdownBeforeFirstLog(t *testing.T) {
 	c.Want("config set shutdown-timeout 600 rdb-key-save-delay 100000000", "OK")
 	c.Want("set k v", "OK")
 	client.Send("SHUTDOWN")
-	c.Await("the wait for the replica", func() bool { return ts.EndsAt.Load() != 0 })
+	c.Await("the wait for the replica", func() bool { return ts.Lifecycle.ShutdownDeadline.Load() != 0 })
 	c.Want("config set appendonly yes", "OK")
 	follower.Conn.Close() // ends the wait for the replica
 	if v := client.Receive(); v.Str != "ERR Errors trying to SHUTDOWN. Check logs." {

@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/server/master"
 )
 
-// ending is a shutdown that waits for replicas to have everything (shutdown-timeout). Clients may read meanwhile, but
-// change nothing. It is written with the gate closed.
-type ending struct {
+// pendingShutdown is a shutdown that waits for replicas to have everything (shutdown-timeout). Clients may read
+// meanwhile, but change nothing. It is written with the gate closed.
+type pendingShutdown struct {
 	flags   config.ShutdownFlags
 	clients []*engine.Blocked // the SHUTDOWN commands that wait to hear of a failure
 
@@ -28,12 +28,12 @@ func (srv *Server) awaitReplicas(w *keyspace.Worker, f config.ShutdownFlags) boo
 	if f&config.ShutdownNow != 0 || srv.Cfg.ShutdownTimeout == 0 || srv.laggingReplicas(false) == 0 {
 		return false
 	}
-	srv.ending.flags = f
-	srv.EndsAt.Store(w.Now + int64(srv.Cfg.ShutdownTimeout)*1000)
+	srv.pending.flags = f
+	srv.Lifecycle.ShutdownDeadline.Store(w.Now + int64(srv.Cfg.ShutdownTimeout)*1000)
 	if srv.Pause.Kind == engine.NotPaused {
 		srv.replicas.RequestAcks()
 	}
-	srv.PauseClients(engine.PausedByShutdown, engine.PauseWrite, w.Now, engine.UntilEnded)
+	srv.PauseClients(engine.PausedByShutdown, engine.PauseWrite, w.Now, engine.NoDeadline)
 	srv.Log.Noticef("Waiting for replicas before shutting down.")
 	return true
 }
@@ -41,20 +41,20 @@ func (srv *Server) awaitReplicas(w *keyspace.Worker, f config.ShutdownFlags) boo
 // blockForShutdown has the session wait for what becomes of the shutdown. If it succeeds there will be no reply.
 func (srv *Server) blockForShutdown(s *engine.Session, c *command.Ctx) {
 	s.Block(c, 0)
-	s.Blocked.Firm = true
-	srv.ending.clients = append(srv.ending.clients, s.Blocked)
+	s.Blocked.NoUnblock = true
+	srv.pending.clients = append(srv.pending.clients, s.Blocked)
 }
 
-// endWait goes on with a shutdown for which all replicas are ready, or which has waited long enough; the gate must be
-// closed by w.
-func (srv *Server) endWait(w *keyspace.Worker) {
-	if w.Now < srv.EndsAt.Load() && srv.laggingReplicas(false) != 0 {
+// pollReplicaWait goes on with a shutdown for which all replicas are ready, or which has waited long enough; the gate
+// must be closed by w.
+func (srv *Server) pollReplicaWait(w *keyspace.Worker) {
+	if w.Now < srv.Lifecycle.ShutdownDeadline.Load() && srv.laggingReplicas(false) != 0 {
 		return
 	}
-	if srv.persist.ShutdownSignal.Load() != 0 && srv.awaitsFirstLog(srv.ending.flags) {
+	if srv.persist.ShutdownSignal.Load() != 0 && srv.awaitsInitialAOF(srv.pending.flags) {
 		return
 	}
-	if !srv.finishShutdown(w, srv.ending.flags) {
+	if !srv.finishShutdown(w, srv.pending.flags) {
 		srv.cancelShutdown(w)
 	}
 }
@@ -63,18 +63,18 @@ func (srv *Server) endWait(w *keyspace.Worker) {
 // must be closed by w.
 func (srv *Server) cancelShutdown(w *keyspace.Worker) (ended int) {
 	srv.persist.ShutdownSignal.Store(0)
-	srv.EndsAt.Store(0)
+	srv.Lifecycle.ShutdownDeadline.Store(0)
 	failed := resp.Writer{Proto: 2}
 	failed.Error(shutdownFailed)
-	for _, b := range srv.ending.clients {
-		if !b.Over {
-			b.Over = true
+	for _, b := range srv.pending.clients {
+		if !b.Done {
+			b.Done = true
 			ended++
 			b.Session.Loop.CountError(shutdownFailed, 1)
 			b.Session.Loop.MailReply(b, failed.Buf)
 		}
 	}
-	srv.ending.clients, srv.ending.announced = nil, false
+	srv.pending.clients, srv.pending.announced = nil, false
 	srv.EndPause(engine.PausedByShutdown, w.Now)
 	return ended
 }
@@ -83,14 +83,14 @@ func (srv *Server) cancelShutdown(w *keyspace.Worker) (ended int) {
 func (srv *Server) laggingReplicas(log bool) (n int) {
 	end, now := srv.Changes.Stream.State().Offset, time.Now()
 	srv.replicas.Each(func(r *master.Replica) {
-		behind := end - max(r.Acked.Load(), 0)
-		if behind == 0 {
+		lag := end - max(r.Acked.Load(), 0)
+		if lag == 0 {
 			return
 		}
 		n++
 		if log {
 			srv.Log.Noticef("Lagging replica %s reported offset %d behind master, lag=%d, state=%s.",
-				r.Label(), behind, r.LagSec(now), master.ReplicaStateNames[r.State])
+				r.Label(), lag, r.LagSec(now), master.ReplicaStateNames[r.State])
 		}
 	})
 	return n

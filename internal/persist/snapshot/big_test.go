@@ -22,7 +22,7 @@ type pacedSaver struct {
 	file    []byte
 }
 
-func (p *pacedSaver) Pace() bool {
+func (p *pacedSaver) BetweenSteps() bool {
 	p.between()
 	return p.Drain(p.write) == nil
 }

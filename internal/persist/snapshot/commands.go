@@ -131,7 +131,7 @@ func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entr
 }
 
 // Big starts a large value, whose content arrives through the types.Visitor methods.
-func (s *CommandSaver) Big(db int, f *types.Frozen) {
+func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
 	s.big = true
 	s.selectDB(db)
 	s.key = append(s.key[:0], f.Key()...)
@@ -151,8 +151,8 @@ func (s *CommandSaver) Big(db int, f *types.Frozen) {
 // Text receives a chunk of a large string or object.
 func (s *CommandSaver) Text(data []byte) { s.text = append(s.text, data...) }
 
-// BigDone ends a large value.
-func (s *CommandSaver) BigDone() {
+// EndLarge ends a large value.
+func (s *CommandSaver) EndLarge() {
 	if s.text != nil {
 		types.VisitFlat(s.flat, s.text, s.valueCommands)
 		s.text = nil

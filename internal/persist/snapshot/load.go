@@ -457,9 +457,9 @@ func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode fu
 			l.expired.Add(1)
 			return nil
 		}
-		db.Schedule(f.w, k)
+		db.ScheduleElementExpiry(f.w, k)
 	}
-	f.w.SetAge(e, r.Idle, int64(r.Freq))
+	f.w.RestoreAccessClock(e, r.Idle, int64(r.Freq))
 	if r.NoEvict {
 		db.Bless(f.w, k, true)
 	}

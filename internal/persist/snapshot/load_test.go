@@ -170,7 +170,7 @@ func TestLoadRunsCommands(t *testing.T) {
 			if w.GateClosed() {
 				count()
 			} else {
-				w.Alone(count)
+				w.Exclusively(count)
 			}
 			return nil
 		}
@@ -286,7 +286,7 @@ type gateCloser struct {
 }
 
 func (g *gateCloser) Read(p []byte) (int, error) {
-	g.w.Alone(func() {})
+	g.w.Exclusively(func() {})
 	return g.in.Read(p)
 }
 

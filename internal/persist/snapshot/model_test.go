@@ -190,7 +190,7 @@ func makeSpace(t fataler, cfg *config.Config, shards, workers int) (*keyspace.Sp
 	var list []*keyspace.Worker
 	for range workers {
 		w := s.NewWorker()
-		w.Now, w.Quiet = now, true
+		w.Now, w.NoEvents = now, true
 		list = append(list, w)
 	}
 	return s, list

@@ -199,7 +199,7 @@ func (s *Saver) selectDB(db int) {
 }
 
 // Big starts a large value, whose content arrives through the types.Visitor methods.
-func (s *Saver) Big(db int, f *types.Frozen) {
+func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	s.big = true
 	s.selectDB(db)
 	re, _ := s.chooseEncoding(f.Key(), f.Type(), f.Encoding(), f.Features())
@@ -210,7 +210,7 @@ func (s *Saver) Big(db int, f *types.Frozen) {
 	}
 	switch { // this runs outside the gate, so lfu-decay-time cannot be read and the counter is not decayed
 	case s.policy&config.EvictLFU != 0:
-		k.Freq = keyspace.Counter(f.Clock())
+		k.Freq = keyspace.LFUCounter(f.Clock())
 	case s.policy&config.EvictLRU != 0:
 		k.Idle = keyspace.IdleSeconds(s.space.Now().UnixMilli(), f.Clock())
 	}
@@ -233,8 +233,8 @@ func (s *Saver) Big(db int, f *types.Frozen) {
 // Text receives a chunk of a large string or object.
 func (s *Saver) Text(data []byte) { s.text = append(s.text, data...) }
 
-// BigDone ends a large value.
-func (s *Saver) BigDone() {
+// EndLarge ends a large value.
+func (s *Saver) EndLarge() {
 	if s.text != nil {
 		types.VisitFlat(s.flat, s.text, s.valueWriter)
 		s.text = nil

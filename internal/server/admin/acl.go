@@ -64,8 +64,8 @@ func (a *Admin) ReadUsers(me *engine.Session) error {
 func (a *Admin) dropUser(me *engine.Session, u *acl.User) {
 	for _, client := range a.Clients() {
 		if client.User == u {
-			client.User, client.Authenticated = a.Users.Default(), false
-			client.Drop(me, errUserGone)
+			client.User, client.Auth.Authenticated = a.Users.Default(), false
+			client.KillOnBehalfOf(me, errUserGone)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
 func (a *Admin) dropUnlistening(me *engine.Session, u *acl.User) {
 	for _, client := range a.Clients() {
 		if (u == nil || client.User == u) && client.Class == config.ClientPubsub && !a.mayListen(client) {
-			client.Drop(me, errUnlistens)
+			client.KillOnBehalfOf(me, errUnlistens)
 		}
 	}
 }
@@ -219,10 +219,10 @@ func aclCat(s *engine.Session, c *command.Ctx) {
 	case 3:
 		cat := cmdtable.LookupCategory(c.Args[2])
 		if cat == 0 {
-			c.Error("ERR Unknown category '" + command.Quoted(c.Args[2], 128) + "'")
+			c.Error("ERR Unknown category '" + command.ErrorArg(c.Args[2], 128) + "'")
 			return
 		}
-		for row := range acl.Commands(s.Loop.Engine.Table, cat) {
+		for row := range acl.Commands(s.Loop.Engine.BuiltinCommands(), cat) {
 			names = append(names, row.FullName())
 		}
 	default:
@@ -284,7 +284,7 @@ var (
 
 // aclLog is ACL LOG [count | RESET].
 func aclLog(s *engine.Session, c *command.Ctx) {
-	log, n := &s.Loop.Engine.ACLLog, int64(10)
+	log, n := &s.Loop.Engine.Diagnostics.ACLLog, int64(10)
 	switch {
 	case len(c.Args) > 3:
 		c.WrongSubcommandArity()
@@ -324,14 +324,14 @@ func aclLog(s *engine.Session, c *command.Ctx) {
 func aclDryRun(s *engine.Session, c *command.Ctx) {
 	u := s.Loop.Engine.Users.Get(string(c.Args[2]))
 	if u == nil {
-		c.Error("ERR User '" + engine.Shown(c.Args[2]) + "' not found")
+		c.Error("ERR User '" + engine.ArgText(c.Args[2]) + "' not found")
 		return
 	}
 	argv := c.Args[3:]
 	row := s.Loop.Engine.Commands.Resolve(argv)
 	switch {
 	case row == nil:
-		c.Error("ERR Command '" + engine.Shown(argv[0]) + "' not found")
+		c.Error("ERR Command '" + engine.ArgText(argv[0]) + "' not found")
 		return
 	case !row.Accepts(argv):
 		c.Error("ERR wrong number of arguments for '" + row.FullName() + "' command")
@@ -342,13 +342,13 @@ func aclDryRun(s *engine.Session, c *command.Ctx) {
 	case acl.Allowed:
 		c.OK()
 	case acl.DeniedKey:
-		c.BulkString(no + "access the '" + engine.Shown(argv[pos]) + "' key")
+		c.BulkString(no + "access the '" + engine.ArgText(argv[pos]) + "' key")
 	case acl.DeniedDatabase:
-		c.BulkString(no + "access database " + engine.Shown(argv[pos]))
+		c.BulkString(no + "access database " + engine.ArgText(argv[pos]))
 	case acl.DeniedChannel:
-		c.BulkString(no + "access the '" + engine.Shown(argv[pos]) + "' channel")
+		c.BulkString(no + "access the '" + engine.ArgText(argv[pos]) + "' channel")
 	default:
-		c.BulkString(engine.Missing(v, u, row))
+		c.BulkString(engine.DenialText(v, u, row))
 	}
 }
 

@@ -46,7 +46,7 @@ var clientTypeNames = []struct {
 }
 
 func typeOf(s *engine.Session) clientType {
-	if s.Master != nil {
+	if s.Roles.Master != nil {
 		return masterClient
 	}
 	switch s.Class {
@@ -60,16 +60,16 @@ func typeOf(s *engine.Session) clientType {
 }
 
 func clientGetName(s *engine.Session, c *command.Ctx) {
-	if len(s.Name) == 0 {
+	if len(s.Settings.Name) == 0 {
 		c.Null()
 		return
 	}
-	c.Bulk(s.Name)
+	c.Bulk(s.Settings.Name)
 }
 
 func clientSetName(s *engine.Session, c *command.Ctx) {
 	if validName(c, c.Args[2]) {
-		s.Name = bytes.Clone(c.Args[2])
+		s.Settings.Name = bytes.Clone(c.Args[2])
 		c.OK()
 	}
 }
@@ -77,23 +77,23 @@ func clientSetName(s *engine.Session, c *command.Ctx) {
 // clientCapa is CLIENT CAPA capability ...; capabilities that only other servers know are ignored.
 func clientCapa(s *engine.Session, c *command.Ctx) {
 	for i := 2; i < len(c.Args); i++ {
-		s.Redirectable = s.Redirectable || c.Is(i, "redirect")
+		s.Settings.Redirectable = s.Settings.Redirectable || c.Is(i, "redirect")
 	}
 	c.OK()
 }
 
 // clientSetInfo is CLIENT SETINFO LIB-NAME|LIB-VER value.
 func clientSetInfo(s *engine.Session, c *command.Ctx) {
-	field := &s.Lib.Name
+	field := &s.Settings.Lib.Name
 	switch {
 	case c.Is(2, "lib-ver"):
-		field = &s.Lib.Version
+		field = &s.Settings.Lib.Version
 	case !c.Is(2, "lib-name"):
-		c.Error("ERR Unrecognized option '" + engine.Shown(c.Args[2]) + "'")
+		c.Error("ERR Unrecognized option '" + engine.ArgText(c.Args[2]) + "'")
 		return
 	}
 	if !isWord(c.Args[3]) {
-		c.Error("ERR " + engine.Shown(c.Args[2]) + " cannot contain spaces, newlines or special characters.")
+		c.Error("ERR " + engine.ArgText(c.Args[2]) + " cannot contain spaces, newlines or special characters.")
 		return
 	}
 	*field = string(c.Args[3])
@@ -103,29 +103,29 @@ func clientSetInfo(s *engine.Session, c *command.Ctx) {
 func clientReply(s *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "on"):
-		s.Replies = engine.ReplyOn
+		s.Settings.Replies = engine.ReplyOn
 		c.OK()
 	case c.Is(2, "off"):
-		s.Replies = engine.ReplyOff
+		s.Settings.Replies = engine.ReplyOff
 	case c.Is(2, "skip"):
-		if s.Replies != engine.ReplyOff {
-			s.Replies = engine.ReplySkipNext
+		if s.Settings.Replies != engine.ReplyOff {
+			s.Settings.Replies = engine.ReplySkipNext
 		}
 	default:
 		c.Error(command.ErrSyntax)
 	}
 }
 
-func clientNoEvict(s *engine.Session, c *command.Ctx) { switchArg(c, s.Spare) }
+func clientNoEvict(s *engine.Session, c *command.Ctx) { switchArg(c, s.SetNoEvict) }
 
-func clientNoTouch(s *engine.Session, c *command.Ctx) { switchArg(c, s.LeaveUntouched) }
+func clientNoTouch(s *engine.Session, c *command.Ctx) { switchArg(c, s.SetNoTouch) }
 
 func clientImportSource(s *engine.Session, c *command.Ctx) {
 	if !s.Loop.Engine.Cfg.ImportMode && !c.Is(2, "off") {
 		c.Error("ERR Server is not in import mode")
 		return
 	}
-	switchArg(c, s.Import)
+	switchArg(c, s.SetImportSource)
 }
 
 // switchArg calls set with the last argument of a command that turns something ON or OFF.

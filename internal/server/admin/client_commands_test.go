@@ -150,7 +150,7 @@ func TestClientNoTouch(t *testing.T) {
 	c := ts.Dial()
 	c.Want("set k v", "OK")
 	c.Want("set l v", "OK")
-	ts.Space.SetAhead(100 * time.Second)
+	ts.Space.SetClockOffset(100 * time.Second)
 	c.Await("the loop's clock", func() bool { return c.Line("object idletime k").Int >= 100 })
 	c.Want("client no-touch on", "OK")
 	if f := servertest.ClientFields(c.Do("CLIENT", "INFO").Str); f["flags"] != "UT" {

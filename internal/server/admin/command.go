@@ -23,7 +23,7 @@ func (a *Admin) commandHandlers() map[string]engine.Handler {
 // offered are the top-level commands that this server has handlers for, each with those of its subcommands.
 func (a *Admin) offered() (rows []*cmdtable.Row) {
 	for _, row := range a.Commands.All() {
-		if a.Offers(row) {
+		if a.Implements(row) {
 			rows = append(rows, a.shown(row))
 		}
 	}
@@ -34,7 +34,7 @@ func (a *Admin) offered() (rows []*cmdtable.Row) {
 func (a *Admin) shown(row *cmdtable.Row) *cmdtable.Row {
 	var subs []*cmdtable.Row
 	for _, sub := range row.Sub {
-		if a.Bound[sub.ID] {
+		if a.IsBound(sub) {
 			subs = append(subs, sub)
 		}
 	}
@@ -49,7 +49,7 @@ func (a *Admin) shown(row *cmdtable.Row) *cmdtable.Row {
 // find is the row of a command or "container|subcommand" that has a handler, or nil.
 func (a *Admin) find(name []byte) *cmdtable.Row {
 	row := a.Commands.LookupFullName(name)
-	if row == nil || !a.Offers(row) {
+	if row == nil || !a.Implements(row) {
 		return nil
 	}
 	return a.shown(row)
@@ -142,7 +142,7 @@ func listFilter(c *command.Ctx) (keep func(*cmdtable.Row) bool, ok bool) {
 func cmdKeys(s *engine.Session, c *command.Ctx, flags bool) {
 	argv := c.Args[2:]
 	row := s.Loop.Engine.Commands.Resolve(argv)
-	if row == nil || !s.Loop.Engine.Offers(row) {
+	if row == nil || !s.Loop.Engine.Implements(row) {
 		c.Error("ERR " + string(cmdtable.ErrInvalidCommand))
 		return
 	}

@@ -19,14 +19,14 @@ func TestCommandShowsWhatIsThere(t *testing.T) {
 	}
 	for _, name := range c.Do("COMMAND", "LIST").Elems {
 		row := cmdtable.ServerTable().LookupFullName([]byte(name.Str))
-		if row == nil || !ts.Offers(row) {
+		if row == nil || !ts.Implements(row) {
 			t.Errorf("%s is listed and has no handler", name.Str)
 		}
 	}
 	for _, row := range cmdtable.All() {
 		bound := 0
 		for _, sub := range row.Sub {
-			if ts.Bound[sub.ID] {
+			if ts.IsBound(sub) {
 				bound++
 			}
 		}
@@ -37,7 +37,7 @@ func TestCommandShowsWhatIsThere(t *testing.T) {
 			t.Errorf("%s shows %d subcommands and has %d", row.Name, len(subs), bound)
 		}
 	}
-	if v := c.Do("COMMAND", "INFO", "client|tracking"); !v.Elems[0].Null && !ts.Bound[cmdtable.ServerTable().LookupFullName([]byte("client|tracking")).ID] {
+	if v := c.Do("COMMAND", "INFO", "client|tracking"); !v.Elems[0].Null && !ts.IsBound(cmdtable.ServerTable().LookupFullName([]byte("client|tracking"))) {
 		t.Error("a subcommand without handler is shown")
 	}
 	if got := servertest.Flat(c.Line("command list filterby pattern client|k*")); got != "*[$client|kill ]" {

@@ -110,14 +110,14 @@ func (a *Admin) configSet(s *engine.Session, c *command.Ctx) {
 	for i := 2; i < len(c.Args); i += 2 {
 		pairs = append(pairs, config.Pair{Name: string(c.Args[i]), Value: string(c.Args[i+1])})
 	}
-	if err := c.Cfg.Set(pairs, config.SetOptions{Local: s.Local(), Loading: s.Loop.Engine.Loading()}); err != nil {
+	if err := c.Cfg.Set(pairs, config.SetOptions{Local: s.IsLocal(), Loading: s.Loop.Engine.Loading()}); err != nil {
 		c.Error(err.Error())
 		return
 	}
 	c.OK()
 	// after appendonly no its files are complete, and BGSAVE may come at once
 	for _, end := range a.Persist.PendingAOFCloses() {
-		s.Loop.HoldReplyUntil(end)
+		s.Loop.DeferReplyUntil(end)
 	}
 }
 

@@ -59,7 +59,7 @@ func selectDB(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if n != 0 {
-		c.W.Stats.Unclustered++
+		c.W.Stats.ClusterIncompatible++
 	}
 	if n < 0 || n >= int64(space.Databases()) {
 		c.Error(command.ErrDBOutOfRange)
@@ -77,26 +77,26 @@ func quit(s *engine.Session, c *command.Ctx) {
 
 // reset puts the session back to how it was when it was accepted.
 func reset(s *engine.Session, c *command.Ctx) {
-	if s.Internal {
+	if s.Auth.ViaBusPort {
 		c.Error(errInternalUser)
 		return
 	}
-	s.Discard(c.W)
-	if s.Subscriber != nil {
-		s.Subscriber.Leave()
+	s.DiscardMulti(c.W)
+	if s.Roles.Subscriber != nil {
+		s.Roles.Subscriber.Leave()
 	}
 	s.StopMonitor()
 	tracking.StopTracking(s)
 	s.DB = c.W.Space().DB(0)
 	s.Proto = 2
-	s.Name = nil
+	s.Settings.Name = nil
 	s.Fieldsets = command.Fieldsets{}
-	s.Spare(false)
-	s.LeaveUntouched(false)
-	s.Replies = engine.ReplyOn
-	s.Asking, s.ReadOnly = false, false
-	s.User, s.Colleague = s.Loop.Engine.Users.Default(), false
-	s.Authenticated = s.User.Open()
+	s.SetNoEvict(false)
+	s.SetNoTouch(false)
+	s.Settings.Replies = engine.ReplyOn
+	s.Settings.Asking, s.Settings.ReadOnly = false, false
+	s.User, s.Auth.Peer = s.Loop.Engine.Users.Default(), false
+	s.Auth.Authenticated = s.User.Open()
 	c.DB, c.Proto, c.User = s.DB, 2, s.User
 	c.Status("RESET")
 }
@@ -145,8 +145,8 @@ const colleague = "internal connection"
 
 // isColleague says whether a password is the secret that the nodes of this one's cluster share.
 func isColleague(e *engine.Engine, password []byte) (is bool) {
-	if e.Parts.Cluster != nil {
-		e.Parts.Cluster(func(s *cluster.State) {
+	if e.Hooks.ReadCluster != nil {
+		e.Hooks.ReadCluster(func(s *cluster.State) {
 			is = subtle.ConstantTimeCompare([]byte(s.Secret), password) == 1
 		})
 	}
@@ -167,17 +167,17 @@ func authenticate(e *engine.Engine, name string, password []byte) *acl.User {
 
 // login authenticates the session. If that fails it replies WRONGPASS and leaves the session as it was.
 func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool {
-	if s.Internal {
+	if s.Auth.ViaBusPort {
 		c.Error(errInternalUser)
 		return false
 	}
 	u := authenticate(s.Loop.Engine, user, password)
 	if u == nil {
-		s.NoteDenied(c, acl.DeniedLogin, string(c.Args[0]), user)
+		s.LogDenial(c, acl.DeniedLogin, string(c.Args[0]), user)
 		c.Error(errWrongPass)
 		return false
 	}
-	s.User, s.Authenticated, s.Colleague = u, true, u == acl.ClusterNode
+	s.User, s.Auth.Authenticated, s.Auth.Peer = u, true, u == acl.ClusterNode
 	c.User = u
 	return true
 }
@@ -185,8 +185,8 @@ func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool
 // endWatchesOf ends the watches of a session that is no longer logged in as previous, because they reveal data by that
 // user's rights. It runs at the end of a login, so that the client is told in the protocol that it speaks from now on.
 func endWatchesOf(s *engine.Session, previous *acl.User) {
-	if s.User != previous && s.Subscriber != nil {
-		s.Subscriber.EndWatches("The connection has another user")
+	if s.User != previous && s.Roles.Subscriber != nil {
+		s.Roles.Subscriber.RevokeDataSubscriptions("The connection has another user")
 	}
 }
 
@@ -221,20 +221,20 @@ func hello(s *engine.Session, c *command.Ctx) {
 			}
 			i++
 		default:
-			c.Error("ERR Syntax error in HELLO option '" + engine.Shown(c.Args[i]) + "'")
+			c.Error("ERR Syntax error in HELLO option '" + engine.ArgText(c.Args[i]) + "'")
 			return
 		}
 	}
 	if user != nil && !login(s, c, string(user), pass) {
 		return
 	}
-	if !s.Authenticated {
+	if !s.Auth.Authenticated {
 		c.Error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> " +
 			"option can be used to authenticate the client and select the RESP protocol version at the same time")
 		return
 	}
 	if name != nil {
-		s.Name = bytes.Clone(name)
+		s.Settings.Name = bytes.Clone(name)
 	}
 	if proto != 0 {
 		s.Proto = int(proto)

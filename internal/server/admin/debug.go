@@ -126,8 +126,8 @@ func withData(run engine.Handler) engine.Handler {
 		switch {
 		case e.Loading():
 			c.Error(engine.ErrLoading)
-		case e.Conditions.Any(engine.IsHollow):
-			c.Error(engine.ErrHollow)
+		case e.Conditions.Any(engine.DataDiscarded):
+			c.Error(engine.ErrDataDiscarded)
 		default:
 			run(s, c)
 		}
@@ -262,7 +262,7 @@ func debugReplicate(s *engine.Session, c *command.Ctx) {
 }
 
 // stopAt has the process stop itself, or not, at a moment of a full synchronization.
-func (a *Admin) stopAt(m engine.Moment, on bool) {
+func (a *Admin) stopAt(m engine.SyncStage, on bool) {
 	if on {
 		a.Debug.StopAt.Or(uint32(m))
 	} else {
@@ -279,7 +279,7 @@ func (a *Admin) debugReplPause(_ *engine.Session, c *command.Ctx) {
 	case c.Is(2, "before-rdb-channel"):
 		a.stopAt(engine.BeforeSnapshot, true)
 	case c.Is(2, "on-streaming-repl-buf"):
-		a.stopAt(engine.StreamsAhead, true)
+		a.stopAt(engine.ApplyingBufferedStream, true)
 	default:
 		c.WrongSubcommandArity()
 		return
@@ -290,9 +290,9 @@ func (a *Admin) debugReplPause(_ *engine.Session, c *command.Ctx) {
 func (a *Admin) debugSlotMigration(_ *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "prevent-pause"):
-		a.Debug.SlotsFollow = on(c, 3)
+		a.Debug.HoldMigrationBeforePause = on(c, 3)
 	case c.Is(2, "prevent-failover"):
-		a.Debug.SlotsWait = on(c, 3)
+		a.Debug.HoldMigrationBeforeCutover = on(c, 3)
 	default:
 		c.WrongSubcommandArity()
 		return
@@ -340,7 +340,7 @@ func debugReplyBuffer(s *engine.Session, c *command.Ctx) {
 		}
 		set.PeakResetMs = ms
 	case c.Is(2, "resizing"):
-		set.KeepReplyRoom = !on(c, 3)
+		set.NoReplyBufferResize = !on(c, 3)
 	default:
 		c.WrongSubcommandArity()
 		return

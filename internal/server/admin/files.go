@@ -15,7 +15,7 @@ import (
 // replaceFile has the client alone wait while a goroutine replaces a file of the operator. failed is the error reply;
 // a script, for which only DEBUG allows this, finds it in the log.
 func (a *Admin) replaceFile(s *engine.Session, c *command.Ctx, replace func() error, failed func(err error) string) {
-	s.Loop.HoldReplyFor(c, func() []byte {
+	s.Loop.DeferReplyFunc(c, func() []byte {
 		a.files.Lock()
 		defer a.files.Unlock()
 		var w resp.Writer
@@ -62,7 +62,7 @@ func (a *Admin) configRewrite(s *engine.Session, c *command.Ctx) {
 // default, too.
 func (a *Admin) rewriteConfig(all bool) error {
 	return a.Cfg.Rewrite(func(old string) (text string, err error) {
-		err = a.Look(func(*keyspace.Worker) {
+		err = a.WithGate(func(*keyspace.Worker) {
 			o := a.RewriteOptions()
 			o.All = all
 			text = a.Cfg.Rewritten(old, o)
@@ -84,7 +84,7 @@ func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {
 	}
 	a.replaceFile(s, c, func() error {
 		var text string
-		err := a.Look(func(*keyspace.Worker) { text = a.Users.Text() })
+		err := a.WithGate(func(*keyspace.Worker) { text = a.Users.Text() })
 		if err == nil {
 			err = a.Cfg.ReplaceFile(path, text)
 		}

@@ -110,11 +110,11 @@ func parseCondition(me *engine.Session, word string, arg []byte) (applies condit
 	case "ip":
 		applies = is(func(s *engine.Session) string { return s.Conn.Remote.Addr().String() })
 	case "name":
-		applies = is(func(s *engine.Session) string { return string(s.Name) })
+		applies = is(func(s *engine.Session) string { return string(s.Settings.Name) })
 	case "lib-name":
-		applies = is(func(s *engine.Session) string { return s.Lib.Name })
+		applies = is(func(s *engine.Session) string { return s.Settings.Lib.Name })
 	case "lib-ver":
-		applies = is(func(s *engine.Session) string { return s.Lib.Version })
+		applies = is(func(s *engine.Session) string { return s.Settings.Lib.Version })
 	case "type":
 		applies, text = typeCondition(arg)
 	case "user":
@@ -139,17 +139,17 @@ func parseCondition(me *engine.Session, word string, arg []byte) (applies condit
 
 func typeCondition(arg []byte) (condition, string) {
 	for _, n := range clientTypeNames {
-		if command.Fold(arg, n.word) {
+		if command.EqualFold(arg, n.word) {
 			return func(s *engine.Session) bool { return typeOf(s) == n.t }, ""
 		}
 	}
-	return nil, "ERR Unknown client type '" + engine.Shown(arg) + "'"
+	return nil, "ERR Unknown client type '" + engine.ArgText(arg) + "'"
 }
 
 func userCondition(me *engine.Session, name string) (condition, string) {
 	user := me.Loop.Engine.Users.Get(name)
 	if user == nil {
-		return nil, "ERR No such user '" + engine.Shown([]byte(name)) + "'"
+		return nil, "ERR No such user '" + engine.ArgText([]byte(name)) + "'"
 	}
 	return func(s *engine.Session) bool { return s.User == user }, ""
 }
@@ -189,7 +189,7 @@ func lettersCondition(word, letters, known string, of func(s *engine.Session) st
 			where = strings.ToUpper(word)
 		}
 		what := strings.TrimPrefix(word, "not-")
-		return nil, fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where, engine.Shown([]byte(letters)))
+		return nil, fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where, engine.ArgText([]byte(letters)))
 	}
 	return func(s *engine.Session) bool {
 		has := of(s)

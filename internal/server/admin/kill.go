@@ -27,11 +27,11 @@ func clientKill(s *engine.Session, c *command.Ctx) {
 // kill closes clients and returns how many there were. s itself gets its reply first.
 func kill(s *engine.Session, clients []*engine.Session) (killed int64) {
 	for _, client := range clients {
-		if client.Gone || client == s && s.Closing { // its ID was given twice
+		if client.IsClosed() || client == s && s.Closing { // its ID was given twice
 			continue
 		}
 		killed++
-		client.Drop(s, engine.ErrKilled)
+		client.KillOnBehalfOf(s, engine.ErrKilled)
 	}
 	return killed
 }

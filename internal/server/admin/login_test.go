@@ -26,7 +26,7 @@ var failingLogins = []string{
 func TestFailedLoginChangesNothing(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	secret := ""
-	ts.Parts.Cluster(func(s *cluster.State) { secret = s.Secret })
+	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
 	admin := ts.Dial()
 	admin.Want("acl setuser limited on >pw +ping", "OK")
 	admin.Want("acl setuser disabled off >pw +@all", "OK")
@@ -67,7 +67,7 @@ func TestFailedLoginChangesNothing(t *testing.T) {
 func TestClusterLoginInTransaction(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	secret := ""
-	ts.Parts.Cluster(func(s *cluster.State) { secret = s.Secret })
+	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
 	c := ts.Dial()
 	c.Want("multi", "OK")
 	c.Want(`auth "internal connection" `+secret, "QUEUED")

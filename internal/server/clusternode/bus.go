@@ -288,7 +288,7 @@ func (b *busLink) write() {
 			return
 		}
 		out, b.sendBuf = b.sendBuf, out[:0]
-		if cap(b.sendBuf) > engine.MessageKeep {
+		if cap(b.sendBuf) > engine.MaxRetainedBuffer {
 			b.sendBuf = nil
 		}
 		b.writing = len(out)

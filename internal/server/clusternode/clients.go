@@ -12,12 +12,12 @@ import (
 
 func (ms *Membership) clusterClientHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"asking": func(s *engine.Session, c *command.Ctx) { ms.setFlag(c, &s.Asking, true, false) },
+		"asking": func(s *engine.Session, c *command.Ctx) { ms.setFlag(c, &s.Settings.Asking, true, false) },
 		"readonly": func(s *engine.Session, c *command.Ctx) {
-			ms.setFlag(c, &s.ReadOnly, true, allowsStandaloneReadOnly(s))
+			ms.setFlag(c, &s.Settings.ReadOnly, true, allowsStandaloneReadOnly(s))
 		},
 		"readwrite": func(s *engine.Session, c *command.Ctx) {
-			ms.setFlag(c, &s.ReadOnly, false, allowsStandaloneReadOnly(s))
+			ms.setFlag(c, &s.Settings.ReadOnly, false, allowsStandaloneReadOnly(s))
 		},
 	}
 }
@@ -27,7 +27,7 @@ const errNoCluster = "ERR This instance has cluster support disabled"
 // allowsStandaloneReadOnly reports whether the session may use READONLY outside cluster mode. As in Valkey, it then
 // makes a replica serve reads instead of redirecting them to its master.
 func allowsStandaloneReadOnly(s *engine.Session) bool {
-	return s.Redirectable || s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible
+	return s.Settings.Redirectable || s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible
 }
 
 // setFlag sets a session flag. Outside cluster mode it replies with an error, unless allowStandalone is true.

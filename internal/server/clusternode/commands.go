@@ -38,7 +38,7 @@ func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 		"cluster|set-config-epoch": ms.durable((*Node).setConfigEpoch),
 		"cluster|setslot":          ms.setSlot,
 		"clusterscan": ms.inCluster(func(_ *Node, c *command.Ctx) {
-			command.ClusterScan(c, ms.Slots.LastOfOwner)
+			command.ClusterScan(c, ms.Slots.RangeEnd)
 		}),
 	}
 }
@@ -60,7 +60,7 @@ func (ms *Membership) durable(run func(m *Node, c *command.Ctx)) engine.Handler 
 	return func(s *engine.Session, c *command.Ctx) {
 		ms.inCluster(run)(s, c)
 		if m := ms.Node; m != nil && m.file.last() != nil {
-			done := s.Loop.HoldReply()
+			done := s.Loop.DeferReply()
 			m.file.whenDurable(func() { done(nil) })
 		}
 	}
@@ -165,7 +165,7 @@ func (m *Node) countKeysInSlot(c *command.Ctx) {
 		c.Error("ERR Invalid slot")
 		return
 	}
-	count := c.DB.ListedIn
+	count := c.DB.VisibleSlotLen
 	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
 	if valkey && (m.membership.IsReplica() || m.membership.Migrations.IsMigrating(int(slot))) {
 		count = c.DB.SlotLen // Valkey also counts keys that are being imported
@@ -191,7 +191,7 @@ func (m *Node) getKeysInSlot(c *command.Ctx) {
 	}
 	c.W.LockSlot(int(slot))
 	defer c.W.Unlock()
-	n := int(min(limit, int64(c.DB.ListedIn(int(slot)))))
+	n := int(min(limit, int64(c.DB.VisibleSlotLen(int(slot)))))
 	c.Array(n)
 	c.DB.EachInSlot(c.W, int(slot), n, func(e entry.Entry) { c.Bulk(e.Key()) })
 }
@@ -319,7 +319,7 @@ func (m *Node) reset(c *command.Ctx) {
 // saveConfig implements CLUSTER SAVECONFIG. It replies after the write has succeeded or failed.
 func (ms *Membership) saveConfig(s *engine.Session, c *command.Ctx) {
 	if m := ms.Node; m != nil {
-		s.Loop.HoldReplyFor(c, m.saveReply)
+		s.Loop.DeferReplyFunc(c, m.saveReply)
 	} else {
 		c.Error(errNoCluster)
 	}

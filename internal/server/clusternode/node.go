@@ -59,11 +59,11 @@ func New(
 	ms := &Membership{Engine: e, broker: broker, scripts: scripts, persist: persist, replicas: replicas, master: master}
 	e.Bind(ms.clusterHandlers(), ms.clusterViewHandlers(), ms.clusterClientHandlers())
 	cfg := e.Cfg
-	e.Parts.Resets = append(e.Parts.Resets, ms.resetStats)
-	e.Parts.Woken = append(e.Parts.Woken, ms.onResume)
+	e.Hooks.StatsReset = append(e.Hooks.StatsReset, ms.resetStats)
+	e.Hooks.AfterStall = append(e.Hooks.AfterStall, ms.onResume)
 	cfg.OnChange(func() error {
 		if m := ms.Node; m != nil {
-			m.Apply(ms.Space.Closer(), func(*cluster.State) { m.configure() })
+			m.Apply(ms.Space.GateHolder(), func(*cluster.State) { m.configure() })
 		}
 		return nil
 	}, "cluster-node-timeout", "cluster-replica-validity-factor", "cluster-migration-barrier",
@@ -143,14 +143,14 @@ func (ms *Membership) OpenCluster() error {
 	}
 	m.state.TakeWork()
 	slots := &engine.SlotMap{}
-	slots.Take(m.state)
+	slots.Update(m.state)
 	if n, known := m.state.Source(); known && n != nil {
 		ms.Cfg.Replicaof = m.Address(n) // replication starts once the data is loaded
-		ms.Conditions.Set(engine.IsFollowing|engine.IsCutOff, true)
+		ms.Conditions.Set(engine.HasMaster|engine.MasterLinkDown, true)
 		ms.Log.SetRole(ms.Cfg.LogRole())
 	}
 	ms.Node, ms.Slots, ms.broker.Spread = m, slots, ms.publishToCluster
-	ms.Parts.Cluster = m.readWithoutGate
+	ms.Hooks.ReadCluster = m.readWithoutGate
 	ms.master.NodeID = m.id
 	ms.Conditions.Set(engine.IsClustered, true)
 	return nil
@@ -239,7 +239,7 @@ func (m *Node) tickPeriod() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.state.Idle() {
-		return engine.CronPeriodAtRest
+		return engine.CronPeriodIdle
 	}
 	return engine.CronPeriod
 }
@@ -285,7 +285,7 @@ func (m *Node) tick(s *cluster.State) {
 // applyOnBus applies an event to the cluster state. Only the bus goroutine calls it.
 func (m *Node) applyOnBus(event func(*cluster.State)) {
 	m.w.Enter()
-	m.membership.Awake(m.w)
+	m.membership.DetectStall(m.w)
 	m.w.Now = time.Now().UnixMilli()
 	m.mu.Lock()
 	m.refreshInputs()
@@ -350,7 +350,7 @@ func (m *Node) id() (id string) {
 // monotonicMillis converts now to Unix ms in a way that does not jump when the system clock is set. The cluster state
 // uses this clock.
 func (ms *Membership) monotonicMillis(now time.Time) int64 {
-	return ms.Started.UnixMilli() + now.Sub(ms.Started).Milliseconds()
+	return ms.Lifecycle.Started.UnixMilli() + now.Sub(ms.Lifecycle.Started).Milliseconds()
 }
 
 // refreshInputs updates the cluster state's clock and replication status. The caller must hold the gate and m.mu.
@@ -435,7 +435,7 @@ func busPort(cfg *config.Config) int {
 // is changed, because the client of SHUTDOWN FAILOVER would otherwise get an error when this node becomes a replica.
 func (m *Node) applyChange(w *keyspace.Worker) {
 	ms := m.membership
-	if !m.state.Changed() || ms.Exiting.Load() || ms.scripts.Running != nil {
+	if !m.state.Changed() || ms.Lifecycle.Exiting.Load() || ms.scripts.Running != nil {
 		return
 	}
 	if invariants.Enabled { // the changes may stem from the bus, not from the running command
@@ -460,11 +460,11 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 		ms.EndPause(engine.PausedByFailover, w.Now)
 	}
 	if m.state.AwaitingQuorum() {
-		ms.PauseClients(engine.PausedByCluster, engine.PauseAll, w.Now, engine.UntilEnded)
+		ms.PauseClients(engine.PausedByCluster, engine.PauseAll, w.Now, engine.NoDeadline)
 	} else if ms.Pause.By[engine.PausedByCluster].Kind != engine.NotPaused {
 		ms.EndPause(engine.PausedByCluster, w.Now)
 	}
-	ms.ChangeSlots(w, func(loops *engine.SlotMap) { loops.Take(m.state) })
+	ms.ChangeSlots(w, func(loops *engine.SlotMap) { loops.Update(m.state) })
 	m.updateKeyspace()
 	if m.joined {
 		ms.Migrations.OnClusterChange(m.state)

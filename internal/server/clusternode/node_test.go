@@ -70,7 +70,7 @@ func startAlone(t *testing.T) (*Node, *keyspace.Worker) {
 	}
 	t.Cleanup(ms.Node.Leave)
 	w := e.Space.NewWorker()
-	w.Alone(func() { ms.Node.Join(w) })
+	w.Exclusively(func() { ms.Node.Join(w) })
 	return ms.Node, w
 }
 
@@ -102,7 +102,7 @@ func TestEventsKeepTheirOrder(t *testing.T) {
 		case <-last:
 			return
 		default:
-			operator.Alone(func() {
+			operator.Exclusively(func() {
 				m.Apply(operator, settle)
 			})
 		}

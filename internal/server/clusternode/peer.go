@@ -47,10 +47,11 @@ func (b *busLink) acceptPeer(in *bufio.Reader) {
 // peerConn is the UserData of a peer connection until it has a session.
 type peerConn struct{}
 
-// Become implements engine.Newcomer. The session is authenticated as a cluster node and is not counted as a client.
-func (peerConn) Become(s *engine.Session) {
-	s.User, s.Authenticated, s.Colleague, s.Internal = acl.ClusterNode, true, true, true
-	s.Spare(true)
+// InitSession implements engine.Newcomer. The session is authenticated as a cluster node and is not counted as a
+// client.
+func (peerConn) InitSession(s *engine.Session) {
+	s.User, s.Auth.Authenticated, s.Auth.Peer, s.Auth.ViaBusPort = acl.ClusterNode, true, true, true
+	s.SetNoEvict(true)
 }
 
 // The replies of the handshake.

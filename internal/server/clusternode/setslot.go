@@ -24,7 +24,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	case m == nil:
 		c.Error(errNoCluster)
 		return
-	case ms.IsReplica() && s.Master == nil:
+	case ms.IsReplica() && s.Roles.Master == nil:
 		replyRefusal(c, errSlotOfReplica)
 		return
 	}
@@ -32,7 +32,7 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	if !ok {
 		return
 	}
-	if s.Master == nil && ms.Migrations.IsMigrating(o.Slot) {
+	if s.Roles.Master == nil && ms.Migrations.IsMigrating(o.Slot) {
 		c.Error(fmt.Sprintf("ERR Slot %d is currently in an active atomic slot migration. "+
 			"CLUSTER MIGRATION CANCEL ends it", o.Slot))
 		return
@@ -101,9 +101,9 @@ func (m *Node) replicateSetSlot(c *command.Ctx) {
 	if m.membership.IsReplica() || !m.membership.replicas.AllAcceptSetSlot() {
 		return
 	}
-	c.W.LogTo = keyspace.OnlyReplicas
+	c.W.LogTo = keyspace.ToReplicas
 	c.W.Log(0, c.Args...)
-	c.W.LogTo = keyspace.Everybody
+	c.W.LogTo = keyspace.ToAll
 }
 
 // setSlotLater applies a request that the replicas have acknowledged, and returns the reply. It runs on a background
@@ -111,7 +111,7 @@ func (m *Node) replicateSetSlot(c *command.Ctx) {
 func (m *Node) setSlotLater(o cluster.SetSlotRequest) []byte {
 	ms, err, done := m.membership, error(nil), false
 	for !done && err == nil {
-		ended := ms.Look(func(w *keyspace.Worker) {
+		ended := ms.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
 			switch {

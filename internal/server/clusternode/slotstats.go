@@ -24,14 +24,14 @@ type slotMetric struct {
 var slotMetrics = []slotMetric{
 	{"key-count", 0, func(_ *Node, c *command.Ctx, slot int) int64 { return int64(c.W.Space().SlotLen(slot)) }},
 	{"memory-bytes", config.SlotStatsMem, func(_ *Node, c *command.Ctx, slot int) int64 { return slotMemory(c, slot) }},
-	{"cpu-usec", config.SlotStatsCPU, usageMetric(func(use engine.SlotUse) int64 { return use.Us })},
-	{"network-bytes-in", config.SlotStatsNet, usageMetric(func(use engine.SlotUse) int64 { return use.In })},
-	{"network-bytes-out", config.SlotStatsNet, usageMetric(func(use engine.SlotUse) int64 { return use.Out })},
+	{"cpu-usec", config.SlotStatsCPU, usageMetric(func(use engine.SlotStats) int64 { return use.Us })},
+	{"network-bytes-in", config.SlotStatsNet, usageMetric(func(use engine.SlotStats) int64 { return use.In })},
+	{"network-bytes-out", config.SlotStatsNet, usageMetric(func(use engine.SlotStats) int64 { return use.Out })},
 }
 
 // usageMetric returns the value function for a metric that the event loops count.
-func usageMetric(of func(engine.SlotUse) int64) func(m *Node, c *command.Ctx, slot int) int64 {
-	return func(m *Node, _ *command.Ctx, slot int) int64 { return of(m.membership.SlotUse(slot)) }
+func usageMetric(of func(engine.SlotStats) int64) func(m *Node, c *command.Ctx, slot int) int64 {
+	return func(m *Node, _ *command.Ctx, slot int) int64 { return of(m.membership.SlotStats(slot)) }
 }
 
 // enabledMetrics returns the metrics that the configuration enables.
@@ -96,7 +96,7 @@ func (m *Node) slotStats(c *command.Ctx) {
 
 func (m *Node) slotsOfShard(from, to int) (list []int) {
 	for slot := from; slot <= to; slot++ {
-		if m.membership.Slots.Ours(slot) {
+		if m.membership.Slots.IsOurs(slot) {
 			list = append(list, slot)
 		}
 	}

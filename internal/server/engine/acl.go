@@ -8,23 +8,25 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// mustLogIn says whether the session may run only what needs no authentication.
-func (s *Session) mustLogIn() bool { return !s.Authenticated && !s.Loop.Engine.Users.Default().Open() }
+// needsAuth says whether the session may run only what needs no authentication.
+func (s *Session) needsAuth() bool {
+	return !s.Auth.Authenticated && !s.Loop.Engine.Users.Default().Open()
+}
 
-// denied is the error if the session's user may not run the command, or "".
-func (s *Session) denied(c *command.Ctx, row *cmdtable.Row) string {
+// refuseByACL is the error if the session's user may not run the command, or "".
+func (s *Session) refuseByACL(c *command.Ctx, row *cmdtable.Row) string {
 	if s.exemptFromACL(row) {
 		return ""
 	}
-	v := s.Check(c, row)
+	v := s.CheckACL(c, row)
 	if v == acl.Allowed {
 		return ""
 	}
-	return "NOPERM " + Missing(v, s.User, row)
+	return "NOPERM " + DenialText(v, s.User, row)
 }
 
-// Missing says what a user was denied. It names neither key nor channel.
-func Missing(v acl.Verdict, u *acl.User, row *cmdtable.Row) string {
+// DenialText says what a user was denied. It names neither key nor channel.
+func DenialText(v acl.Verdict, u *acl.User, row *cmdtable.Row) string {
 	switch v {
 	case acl.DeniedKey:
 		return "No permissions to access a key"
@@ -37,10 +39,10 @@ func Missing(v acl.Verdict, u *acl.User, row *cmdtable.Row) string {
 	}
 }
 
-// deniedInExec is denied for a command that was allowed when it was queued.
-func (s *Session) deniedInExec(c *command.Ctx, row *cmdtable.Row) string {
+// refuseByACLInExec is denied for a command that was allowed when it was queued.
+func (s *Session) refuseByACLInExec(c *command.Ctx, row *cmdtable.Row) string {
 	reason := "no permission to execute the command or subcommand"
-	switch s.Check(c, row) {
+	switch s.CheckACL(c, row) {
 	case acl.Allowed:
 		return ""
 	case acl.DeniedKey:
@@ -54,14 +56,14 @@ func (s *Session) deniedInExec(c *command.Ctx, row *cmdtable.Row) string {
 		"for the following reason: " + reason
 }
 
-// Check asks the user's rules, and puts what they deny into the log.
-func (s *Session) Check(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
+// CheckACL asks the user's rules, and puts what they deny into the log.
+func (s *Session) CheckACL(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
 	db := c.DB.Index
-	if t := s.Multi; t != nil && t.exec == nil && inTransaction(row) {
+	if t := s.multi; t != nil && t.exec == nil && inTransaction(row) {
 		db = t.db // the command is queued, perhaps after a SELECT
 	}
 	if invariants.Enabled {
-		s.checked = recordScope(s.checked, row, c.Args, db)
+		s.aclScope = recordScope(s.aclScope, row, c.Args, db)
 	}
 	v, pos := s.User.Check(row, c.Args, db)
 	if v == acl.Allowed {
@@ -71,39 +73,39 @@ func (s *Session) Check(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
 	if pos != 0 {
 		object = string(c.Args[pos])
 	}
-	s.NoteDenied(c, v, object, s.User.Name)
+	s.LogDenial(c, v, object, s.User.Name)
 	return v
 }
 
-// NoteDenied puts what a user was denied into the ACL log. object is the command, key or channel.
-func (s *Session) NoteDenied(c *command.Ctx, v acl.Verdict, object, user string) {
+// LogDenial puts what a user was denied into the ACL log. object is the command, key or channel.
+func (s *Session) LogDenial(c *command.Ctx, v acl.Verdict, object, user string) {
 	e := s.Loop.Engine
 	context := acl.TopLevel
 	if c.InScript {
 		context = acl.InScript
-	} else if s.Multi != nil {
+	} else if s.multi != nil {
 		context = acl.InMulti
 	}
-	e.ACLLog.Add(acl.Entry{
+	e.Diagnostics.ACLLog.Add(acl.Entry{
 		Verdict: v, Context: context, Object: object, User: user, TimeMs: s.Loop.Worker.Now, Client: s.currentInfo(),
 	}, e.Cfg.AcllogMaxLen)
 }
 
-// logInAs logs a client in by its certificate: as the first enabled user that has one of the names.
-func (s *Session) logInAs(names listen.CertifiedNames) {
+// authenticateByCertificate logs a client in by its certificate: as the first enabled user that has one of the names.
+func (s *Session) authenticateByCertificate(names listen.CertifiedNames) {
 	e := s.Loop.Engine
 	for _, name := range names {
 		if u := e.Users.Get(name); u != nil && u.Enabled() {
-			s.User, s.Authenticated = u, true
-			e.Log.Verbosef("TLS: Auto-authenticated client as %s", e.hide(name))
+			s.User, s.Auth.Authenticated = u, true
+			e.Log.Verbosef("TLS: Auto-authenticated client as %s", e.redact(name))
 			return
 		}
 	}
-	e.ACLLog.Add(acl.Entry{
+	e.Diagnostics.ACLLog.Add(acl.Entry{
 		Verdict: acl.DeniedCertificate, User: names[len(names)-1],
 		TimeMs: e.Space.Now().UnixMilli(), Client: s.currentInfo(),
 	}, e.Cfg.AcllogMaxLen)
 }
 
-// Shown is an argument as texts show it.
-func Shown(arg []byte) string { return command.Quoted(arg, len(arg)) }
+// ArgText is an argument as texts show it.
+func ArgText(arg []byte) string { return command.ErrorArg(arg, len(arg)) }

@@ -9,31 +9,31 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// batchMax is how many commands of a pipeline are parsed before the first of them runs.
-const batchMax = keyspace.MaxPrefetch
+// maxBatch is how many commands of a pipeline are parsed before the first of them runs.
+const maxBatch = keyspace.MaxPrefetch
 
-// keepArgv is how many arguments a loop always keeps memory for.
-const keepArgv = 4096
+// retainedArgs is how many arguments a loop always keeps memory for.
+const retainedArgs = 4096
 
-// dropWide gives back the memory that commands with very many arguments have left, once none came between two ticks: a
-// client that goes on sending them is spared the allocations.
-func (l *Loop) dropWide() {
-	if cap(l.Argv) > keepArgv && l.widest < cap(l.Argv)/4 && l.Outer == nil {
+// shrinkArgv gives back the memory that commands with very many arguments have left, once none came between two ticks:
+// a client that goes on sending them is spared the allocations.
+func (l *Loop) shrinkArgv() {
+	if cap(l.Argv) > retainedArgs && l.peakArgs < cap(l.Argv)/4 && l.ScriptCaller == nil {
 		l.Argv, l.refs, l.Ctx.Keys = nil, nil, nil
 	}
-	l.widest = 0
+	l.peakArgs = 0
 }
 
-// Parsed is a command of a batch.
-type Parsed struct {
-	from, to int // arguments in Loop.Argv
-	end      int // bytes of input up to and with it
-	Size     int // its own bytes
-	row      *cmdtable.Row
-	key      int  // its only key is this one of Loop.keys, counted from 1; 0: it is not hashed yet
-	plain    bool // it can run without questions; see runPlain
-	routed   bool // all keys of the line are in Ctx.Keys; see Redirect
-	confined bool // it runs a script that needs only the locks of its keys
+// ParsedCommand is a command of a batch.
+type ParsedCommand struct {
+	from, to  int // arguments in Loop.Argv
+	end       int // bytes of input up to and with it
+	Size      int // its own bytes
+	row       *cmdtable.Row
+	key       int  // its only key is this one of Loop.keys, counted from 1; 0: it is not hashed yet
+	fast      bool // it can run without questions; see runFastPath
+	routed    bool // all keys of the line are in Ctx.Keys; see Redirect
+	keyScoped bool // it runs a script that needs only the locks of its keys
 }
 
 // keyPositions is, by row ID, where the key stands of commands that have exactly one at a fixed place; 0 for the
@@ -51,31 +51,31 @@ func keyPositions() []int {
 	return at
 }
 
-// gather parses the complete commands at the start of in, up to batchMax, into l.batch. ahead is how many bytes they
-// take, empty commands behind them included; more says that there may be further ones. Bytes that are no command are
-// left in l.badInput, to be answered after what came before them.
-func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
-	l.widest = max(l.widest, len(l.Argv))
+// parseBatch parses the complete commands at the start of in, up to maxBatch, into l.batch. ahead is how many bytes
+// they take, empty commands behind them included; more says that there may be further ones. Bytes that are no command
+// are left in l.badInput, to be answered after what came before them.
+func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
+	l.peakArgs = max(l.peakArgs, len(l.Argv))
 	l.badInput = nil
-	most := batchMax
-	known := !s.mustLogIn()
-	if !known || s.Conn.Borrows() { // AUTH changes the limits for what follows; see also receiveInPlace
-		most = 1
+	limit := maxBatch
+	authenticated := !s.needsAuth()
+	if !authenticated || s.Conn.Borrows() { // AUTH changes the limits for what follows; see also receiveInPlace
+		limit = 1
 	}
 	limits := &l.Limits
-	if s.replicates() || s.Colleague { // another node sends a definition of any size as one argument
+	if s.replicates() || s.Auth.Peer { // another node sends a definition of any size as one argument
 		limits = &masterLimits
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
-	for more = true; more && len(l.batch) < most; {
-		if most > 1 && s.Parser.Between() {
-			ahead += l.cut(in, ahead, limits)
-			if len(l.batch) == batchMax {
+	for more = true; more && len(l.batch) < limit; {
+		if limit > 1 && s.Parser.Between() {
+			parsed += l.parseComplete(in, parsed, limits)
+			if len(l.batch) == maxBatch {
 				break
 			}
 		}
 		from := len(l.Argv)
-		argv, n, ok, err := s.Parser.Next(l.Argv, in[ahead:], limits, known)
+		argv, n, ok, err := s.Parser.Next(l.Argv, in[parsed:], limits, authenticated)
 		l.Argv = argv
 		if !ok {
 			l.badInput, more = err, false
@@ -84,21 +84,21 @@ func (l *Loop) gather(s *Session, in []byte) (ahead int, more bool) {
 			}
 			break
 		}
-		if s.Parser.Inline && s.Master != nil && len(argv) != from {
+		if s.Parser.Inline && s.Roles.Master != nil && len(argv) != from {
 			l.badInput, more = errMasterInline, false
 			break
 		}
-		ahead += n
+		parsed += n
 		if len(argv) == from {
 			continue
 		}
 		row := l.Engine.Commands.Lookup(argv[from])
-		l.batch = append(l.batch, Parsed{from: from, to: len(argv), end: ahead, Size: n, row: row})
+		l.batch = append(l.batch, ParsedCommand{from: from, to: len(argv), end: parsed, Size: n, row: row})
 		if s.Parser.Inline {
 			break // its words may lie in memory that the parser uses again
 		}
 	}
-	return ahead, more
+	return parsed, more
 }
 
 // discardLookahead forgets what gather has parsed beyond the last command that ran. After RESET has logged a session
@@ -109,9 +109,10 @@ func (l *Loop) discardLookahead(s *Session) {
 	s.Conn.Want(0)
 }
 
-// cut adds the complete commands at in[from:] to the batch, as far as there is room, and returns their length.
-func (l *Loop) cut(in []byte, from int, limits *resp.Limits) (length int) {
-	var lines [batchMax]resp.Line
+// parseComplete adds the complete commands at in[from:] to the batch, as far as there is room, and returns their
+// length.
+func (l *Loop) parseComplete(in []byte, from int, limits *resp.Limits) (length int) {
+	var lines [maxBatch]resp.Line
 	first := len(l.Argv)
 	n, argv := resp.Cut(lines[len(l.batch):], l.Argv, in[from:], limits)
 	l.Argv = argv
@@ -120,7 +121,7 @@ func (l *Loop) cut(in []byte, from int, limits *resp.Limits) (length int) {
 		if !line.Again {
 			row = l.Engine.Commands.Lookup(argv[first])
 		}
-		l.batch = append(l.batch, Parsed{
+		l.batch = append(l.batch, ParsedCommand{
 			from: first, to: line.Args, end: from + line.End, Size: line.End - length, row: row,
 		})
 		first, length = line.Args, line.End
@@ -131,7 +132,7 @@ func (l *Loop) cut(in []byte, from int, limits *resp.Limits) (length int) {
 // prefetch hashes the keys of the batch's commands that have one, and brings their data into the cache. A batch of one
 // has no other command whose waits for memory could overlap with its own.
 func (l *Loop) prefetch() {
-	l.keys, l.hashedAt = l.keys[:0], l.Worker.Space().Settlements()
+	l.keys, l.hashedAt = l.keys[:0], l.Worker.Space().OverrideEpoch()
 	for i := range l.batch {
 		p := &l.batch[i]
 		if p.row == nil {
@@ -140,7 +141,7 @@ func (l *Loop) prefetch() {
 		if at := l.Engine.oneKey[p.row.ID]; at > 0 && at < p.to-p.from {
 			l.keys = append(l.keys, l.Worker.Space().Key(l.Argv[p.from+at]))
 			p.key = len(l.keys)
-			p.plain = p.Size < muchInput && l.Engine.plain[p.row.ID] && p.row.ArityOK(p.to-p.from)
+			p.fast = p.Size < largeRequestBytes && l.Engine.fastPath[p.row.ID] && p.row.ArityOK(p.to-p.from)
 		}
 	}
 	if !keyspace.CanPrefetch || len(l.batch) < 2 {
@@ -152,7 +153,7 @@ func (l *Loop) prefetch() {
 }
 
 // keyOf is the only key of a command of the batch.
-func (l *Loop) keyOf(p *Parsed) keyspace.Key {
+func (l *Loop) keyOf(p *ParsedCommand) keyspace.Key {
 	l.rehash(nil)
 	return l.keys[p.key-1]
 }
@@ -161,10 +162,10 @@ func (l *Loop) keyOf(p *Parsed) keyspace.Key {
 // keyspace.Space.Settlements.
 func (l *Loop) rehash(others []keyspace.Key) {
 	s := l.Worker.Space()
-	if l.hashedAt == s.Settlements() {
+	if l.hashedAt == s.OverrideEpoch() {
 		return
 	}
-	l.hashedAt = s.Settlements()
+	l.hashedAt = s.OverrideEpoch()
 	for _, keys := range [...][]keyspace.Key{l.keys, others} {
 		for i := range keys {
 			keys[i] = s.Key(keys[i].Name)

@@ -10,14 +10,14 @@ import (
 // Handler runs a command that is about the client or the server.
 type Handler func(s *Session, c *command.Ctx)
 
-// BindPlain is Bind for commands that need no client, so that files may have them.
-func (e *Engine) BindPlain(family command.Handlers) {
+// BindSessionless is Bind for commands that need no client, so that files may have them.
+func (e *Engine) BindSessionless(family command.Handlers) {
 	for name, h := range family {
 		row := cmdtable.ServerTable().LookupFullName([]byte(name))
-		if row == nil || e.Bound[row.ID] {
+		if row == nil || e.bound[row.ID] {
 			panic(fmt.Sprintf("BUG: server: handler %q has no row in cmdtable or is bound twice", name))
 		}
-		e.Handlers[row.ID], e.Bound[row.ID] = h, true
+		e.handlers[row.ID], e.bound[row.ID] = h, true
 	}
 }
 
@@ -26,10 +26,19 @@ func (e *Engine) Bind(families ...map[string]Handler) {
 	for _, family := range families {
 		for name, h := range family {
 			row := cmdtable.ServerTable().LookupFullName([]byte(name))
-			if row == nil || e.Session[row.ID] != nil {
+			if row == nil || e.sessionHandlers[row.ID] != nil {
 				panic(fmt.Sprintf("BUG: server: handler %q has no row in cmdtable or is bound twice", name))
 			}
-			e.Session[row.ID], e.Bound[row.ID] = h, true
+			e.sessionHandlers[row.ID], e.bound[row.ID] = h, true
 		}
 	}
 }
+
+// Handler returns the handler of a command that needs no session, or nil.
+func (e *Engine) Handler(row *cmdtable.Row) command.Handler { return e.handlers[row.ID] }
+
+// SessionHandler returns the handler of a command that needs a session, or nil.
+func (e *Engine) SessionHandler(row *cmdtable.Row) Handler { return e.sessionHandlers[row.ID] }
+
+// IsBound reports whether the row has either kind of handler.
+func (e *Engine) IsBound(row *cmdtable.Row) bool { return e.bound[row.ID] }

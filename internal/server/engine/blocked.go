@@ -29,22 +29,22 @@ var blockedHandlers = map[string]Handler{"client|unblock": clientUnblock}
 type Blocked struct {
 	keyspace.Waiter
 
-	Session *Session
-	Reader  Reader // the session's, if it had one
-	user    *acl.User
-	row     *cmdtable.Row
-	args    [][]byte // the command line, copied
-	serve   command.Handler
-	proto   int
-	muted   bool          // CLIENT REPLY drops the reply
-	Until   int64         // Unix ms; 0: without end
-	again   int64         // see command.Suspension; the session's loop's
-	Late    func() []byte // the reply when its time is up; nil: null
-	Ended   func()        // called on the session's loop when it waits no more; may be nil
-	Firm    bool          // CLIENT UNBLOCK does not end it
+	Session   *Session
+	Tracking  TrackingClient // the session's, if it had one
+	user      *acl.User
+	row       *cmdtable.Row
+	args      [][]byte // the command line, copied
+	serve     command.Handler
+	proto     int
+	muted     bool          // CLIENT REPLY drops the reply
+	Deadline  int64         // Unix ms; 0: without end
+	retryAt   int64         // see command.Suspension; the session's loop's
+	OnTimeout func() []byte // the reply when its time is up; nil: null
+	OnEnd     func()        // called on the session's loop when it waits no more; may be nil
+	NoUnblock bool          // CLIENT UNBLOCK does not end it
 
-	Over bool
-	at   int // index in Loop.timeouts, or -1; the session's loop's
+	Done      bool
+	heapIndex int // index in Loop.timeouts, or -1; the session's loop's
 
 	// How it ended, for the statistics.
 	took    int64 // ns to serve it
@@ -52,8 +52,8 @@ type Blocked struct {
 	refused bool // it was not served because it is not allowed any more
 
 	// What the command line and the names of the keys are copied to, with room for those of usual size.
-	text []byte
-	room struct {
+	text   []byte
+	inline struct {
 		keys [2]keyspace.Key
 		args [4][]byte
 		text [64]byte
@@ -63,7 +63,7 @@ type Blocked struct {
 // Block blocks the session without waiting for any key. The caller ends the wait through Session.Blocked, unless the
 // timeout until (Unix ms; 0 for none) passes first.
 func (s *Session) Block(c *command.Ctx, until int64) {
-	c.Suspension = command.Suspension{Until: until}
+	c.Suspension = command.Suspension{Deadline: until}
 	s.block(c, c.Row)
 }
 
@@ -75,24 +75,24 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 		b = new(Blocked)
 	}
 	*b = Blocked{
-		Session: s, Reader: s.Reader, user: s.User, row: row, serve: c.Suspension.Serve, proto: c.Proto,
-		muted: s.Muted(), Until: c.Suspension.Until, again: c.Suspension.Again, at: -1,
+		Session: s, Tracking: s.Roles.Tracking, user: s.User, row: row, serve: c.Suspension.Serve, proto: c.Proto,
+		muted: s.Muted(), Deadline: c.Suspension.Deadline, retryAt: c.Suspension.RetryAt, heapIndex: -1,
 	}
-	b.text, b.args = b.room.text[:0], b.room.args[:0]
+	b.text, b.args = b.inline.text[:0], b.inline.args[:0]
 	for _, a := range c.Args {
-		b.args = append(b.args, b.keep(a))
+		b.args = append(b.args, b.copyBytes(a))
 	}
-	keys, n := b.room.keys[:0], len(c.Suspension.Keys)
-	for _, list := range [...][]keyspace.Key{c.Suspension.Keys, c.Suspension.Also} {
+	keys, n := b.inline.keys[:0], len(c.Suspension.Keys)
+	for _, list := range [...][]keyspace.Key{c.Suspension.Keys, c.Suspension.ExtraKeys} {
 		for _, k := range list {
-			keys = append(keys, keyspace.Key{Name: b.keep(k.Name), Hash: k.Hash})
+			keys = append(keys, keyspace.Key{Name: b.copyBytes(k.Name), Hash: k.Hash})
 		}
 	}
-	b.Waiter = keyspace.Waiter{Keys: keys[:n:n], Also: keys[n:], DB: c.DB, Type: c.Suspension.Type, Lost: c.Suspension.Lost, Serve: serveWaiter}
+	b.Waiter = keyspace.Waiter{Keys: keys[:n:n], ExtraKeys: keys[n:], DB: c.DB, Type: c.Suspension.Type, WakeOnDelete: c.Suspension.WakeOnDelete, Serve: serveWaiter}
 	b.Owner = b
-	s.Loop.Worker.Space().Wait(s.Loop.Worker, &b.Waiter)
+	s.Loop.Worker.Space().AddWaiter(s.Loop.Worker, &b.Waiter)
 	s.Blocked = b
-	s.Loop.awaitTimeout(b)
+	s.Loop.addTimeout(b)
 	s.Conn.PauseRead()
 	s.Parser.Reset() // what was understood of a command further behind will come again
 }
@@ -104,8 +104,8 @@ func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bo
 	return !b.Session.Conn.HungUp() && b.Session.Loop.Engine.LoopOf(w).serve(b)
 }
 
-// keep returns a copy of p in memory of b.
-func (b *Blocked) keep(p []byte) []byte {
+// copyBytes returns a copy of p in memory of b.
+func (b *Blocked) copyBytes(p []byte) []byte {
 	from := len(b.text)
 	b.text = append(b.text, p...)
 	return b.text[from:len(b.text):len(b.text)]
@@ -123,11 +123,11 @@ func (l *Loop) serve(b *Blocked) bool {
 	c := &l.serving
 	c.Reset()
 	c.Buf, c.Args, c.Row, c.DB, c.Proto = c.Buf[:0], b.args, b.row, b.DB, b.proto
-	c.Keys = append(append(c.Keys[:0], b.Keys...), b.Also...)
+	c.Keys = append(append(c.Keys[:0], b.Keys...), b.ExtraKeys...)
 	l.Worker.BeginUnit()
 	dirty := l.Worker.Dirty
 	l.Served = b
-	if text := l.refuseWoken(b, c); text != "" {
+	if text := l.refuseOnWakeup(b, c); text != "" {
 		b.refused = true
 		c.Error(text)
 	} else {
@@ -135,66 +135,66 @@ func (l *Loop) serve(b *Blocked) bool {
 	}
 	l.Served = nil
 	if l.Worker.Dirty != dirty {
-		l.AppendLog(c, b.row, true)
+		l.Propagate(c, b.row, true)
 	}
 	l.Worker.EndUnit()
 	if len(c.Buf) == 0 {
 		return false
 	}
-	b.Over = true
+	b.Done = true
 	if c.Errors != 0 {
 		l.CountErrors(c)
 	}
 	ns := max(l.Clock.Now()-began, 0)
 	b.took, b.failed = ns, c.Errors != 0
-	l.Answer(b, c.Buf)
-	if b.Reader != nil {
-		b.Reader.Served(l)
+	l.FinishBlocked(b, c.Buf)
+	if b.Tracking != nil {
+		b.Tracking.Served(l)
 	}
-	if ns >= l.Clock.limit {
-		l.noteSlow(b.Session, b.row, b.args, 1, ns) // what it reads of the session does not change while it waits
+	if ns >= l.Clock.slowThreshold {
+		l.recordSlow(b.Session, b.row, b.args, 1, ns) // what it reads of the session does not change while it waits
 	}
-	l.noteSize(b.Session, b.row, b.args, RequestSize(b.args), len(c.Buf))
+	l.recordSize(b.Session, b.row, b.args, RequestSize(b.args), len(c.Buf))
 	if l.hot != nil {
 		l.countHot(b.row, b.args, ns)
 	}
 	if l.uses != nil {
-		l.CountUses(b.Session, b.Session.DB.Index, b.row, b.args)
+		l.CountKeyUses(b.Session, b.Session.DB.Index, b.row, b.args)
 	}
 	if l.slots != nil {
-		l.slots.spend(l.Worker.Space().SlotOf(b.Keys[0]), ns)
+		l.slots.chargeCPU(l.Worker.Space().SlotOf(b.Keys[0]), ns)
 	}
-	l.Engine.Latency.Note(latency.Unblocking, ns, l.Engine.Cfg.LatencyMonitorThreshold)
-	if cap(c.Buf) > MessageKeep {
+	l.Engine.Diagnostics.Latency.Note(latency.Unblocking, ns, l.Engine.Cfg.LatencyMonitorThreshold)
+	if cap(c.Buf) > MaxRetainedBuffer {
 		c.Buf = nil
 	}
 	return true
 }
 
-// refuseWoken is the error if a command may not run any more that was allowed when it began to wait, or "".
-func (l *Loop) refuseWoken(b *Blocked, c *command.Ctx) string {
+// refuseOnWakeup is the error if a command may not run any more that was allowed when it began to wait, or "".
+func (l *Loop) refuseOnWakeup(b *Blocked, c *command.Ctx) string {
 	if v, _ := b.user.Check(b.row, b.args, b.DB.Index); v != acl.Allowed {
-		return "NOPERM " + Missing(v, b.user, b.row)
+		return "NOPERM " + DenialText(v, b.user, b.row)
 	}
-	if b.row.Flags&cmdtable.DenyOOM != 0 && l.Engine.Conditions.Any(IsLimited) && l.Full {
+	if b.row.Flags&cmdtable.DenyOOM != 0 && l.Engine.Conditions.Any(HasMaxmemory) && l.OverMaxmemory {
 		return command.ErrOOM
 	}
-	if l.Engine.Conditions.Any(IsNearlyFull) {
-		return l.RefuseFull(b.Session, c, b.row)
+	if l.Engine.Conditions.Any(ShardNearlyFull) {
+		return l.RefuseIfShardFull(b.Session, c, b.row)
 	}
 	return ""
 }
 
-// Answer sends the reply of a wait that is over to its session, on whichever loop that is.
-func (l *Loop) Answer(b *Blocked, reply []byte) {
-	l.paySlot(b, reply)
+// FinishBlocked sends the reply of a wait that is over to its session, on whichever loop that is.
+func (l *Loop) FinishBlocked(b *Blocked, reply []byte) {
+	l.chargeUnblocked(b, reply)
 	l.countUnblocked(b)
 	if b.muted {
 		reply = nil
 	}
 	if b.Session.Loop == l {
 		b.Session.Unblock(b, reply)
-		if cap(b.text) == len(b.room.text) {
+		if cap(b.text) == len(b.inline.text) {
 			b.Session.spareBlocked = b // another loop that served it would not be done with it yet
 		}
 	} else {
@@ -204,11 +204,11 @@ func (l *Loop) Answer(b *Blocked, reply []byte) {
 
 // MailReply has a waiting session hear its reply from another loop.
 func (l *Loop) MailReply(b *Blocked, reply []byte) {
-	l.Mail(Letter{Deliver: deliverReply, About: b}, reply, nil)
+	l.Mail(Message{Deliver: deliverReply, Arg: b}, reply, nil)
 }
 
-func deliverReply(_ *Loop, about any, reply, _ []byte) {
-	b := about.(*Blocked)
+func deliverReply(_ *Loop, arg any, reply, _ []byte) {
+	b := arg.(*Blocked)
 	b.Session.Unblock(b, reply)
 }
 
@@ -218,8 +218,8 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 		return
 	}
 	s.Blocked = nil
-	s.Traffic.commands++
-	s.Loop.dropTimeout(b)
+	s.traffic.commands++
+	s.Loop.removeTimeout(b)
 	b.end()
 	if len(reply) != 0 {
 		s.Push(reply)
@@ -234,26 +234,26 @@ func (s *Session) stopWaiting() {
 		return
 	}
 	s.Blocked = nil
-	s.Loop.dropTimeout(b)
+	s.Loop.removeTimeout(b)
 	b.end()
-	s.Loop.giveUp(b)
+	s.Loop.cancelBlocked(b)
 }
 
-// giveUp takes a command that was not served yet off the queues, and says whether it did. On its session's loop inside
-// the gate, without any shard locked.
-func (l *Loop) giveUp(b *Blocked) bool {
+// cancelBlocked takes a command that was not served yet off the queues, and says whether it did. On its session's loop
+// inside the gate, without any shard locked.
+func (l *Loop) cancelBlocked(b *Blocked) bool {
 	l.Worker.Lock(b.DB, b.Keys)
 	defer l.Worker.Unlock()
 	return b.Cancel(l.Worker)
 }
 
-// Cancel is giveUp for a caller that has locked all keys of b, or closed the gate.
+// Cancel is cancelBlocked for a caller that has locked all keys of b, or closed the gate.
 func (b *Blocked) Cancel(w *keyspace.Worker) bool {
-	if b.Over {
+	if b.Done {
 		return false
 	}
-	b.Over = true
-	w.Space().Unwait(w, &b.Waiter)
+	b.Done = true
+	w.Space().RemoveWaiter(w, &b.Waiter)
 	return true
 }
 
@@ -281,15 +281,15 @@ func clientUnblock(s *Session, c *command.Ctx) {
 		return
 	}
 	for _, client := range s.Loop.Engine.Clients() {
-		if b := client.Blocked; client.ID == id && b != nil && !b.Firm && b.Cancel(c.W) {
+		if b := client.Blocked; client.ID == id && b != nil && !b.NoUnblock && b.Cancel(c.W) {
 			reply := b.timeoutReply()
 			if failed {
 				b.failed = true
 				reply = []byte("-" + errUnblocked + "\r\n")
 				s.Loop.CountError(errUnblocked, 1)
-				s.Loop.FailOthers(c, 1)
+				s.Loop.CountErrorsSentToOthers(c, 1)
 			}
-			s.Loop.Answer(b, reply)
+			s.Loop.FinishBlocked(b, reply)
 			c.Int(1)
 			return
 		}
@@ -299,8 +299,8 @@ func clientUnblock(s *Session, c *command.Ctx) {
 
 // timeoutReply is the reply when the time is up.
 func (b *Blocked) timeoutReply() []byte {
-	if b.Late != nil {
-		return b.Late()
+	if b.OnTimeout != nil {
+		return b.OnTimeout()
 	}
 	w := resp.Writer{Proto: b.proto}
 	w.NullArray()
@@ -308,15 +308,15 @@ func (b *Blocked) timeoutReply() []byte {
 }
 
 func (b *Blocked) end() {
-	if b.Ended != nil {
-		b.Ended()
-		b.Ended = nil
+	if b.OnEnd != nil {
+		b.OnEnd()
+		b.OnEnd = nil
 	}
 }
 
-// takeBack removes what was replied since a mark, and returns it.
-func (s *Session) takeBack(c *command.Ctx, mark int) []byte {
-	s.Loop.copyLent(c, mark)
+// extractReply removes what was replied since a mark, and returns it.
+func (s *Session) extractReply(c *command.Ctx, mark int) []byte {
+	s.Loop.copyPinned(c, mark)
 	reply := slices.Clone(c.Buf[mark:])
 	c.Buf, s.Loop.ReplyMark = c.Buf[:mark], mark
 	return reply
@@ -333,13 +333,13 @@ func (s *Session) ReplyLater(c *command.Ctx, find func() []byte) {
 
 // AwaitReply has the session alone wait until answer is called, by any goroutine.
 func (s *Session) AwaitReply(c *command.Ctx) (answer func(reply []byte)) {
-	later := s.AwaitAnswer(c)
+	later := s.AwaitReplyFunc(c)
 	return func(reply []byte) { later(func() []byte { return reply }) }
 }
 
-// AwaitAnswer is AwaitReply for a reply that is made on the session's loop, inside the gate, at the moment when the
+// AwaitReplyFunc is AwaitReply for a reply that is made on the session's loop, inside the gate, at the moment when the
 // session gets it; never, if it waits no more.
-func (s *Session) AwaitAnswer(c *command.Ctx) (answer func(reply func() []byte)) {
+func (s *Session) AwaitReplyFunc(c *command.Ctx) (answer func(reply func() []byte)) {
 	s.Block(c, 0)
 	l, b := s.Loop, s.Blocked
 	b.text = nil // so the session will not use it for its next wait, should this one be ended before
@@ -347,9 +347,9 @@ func (s *Session) AwaitAnswer(c *command.Ctx) (answer func(reply func() []byte))
 		s.Post(func() {
 			l.Enter()
 			defer l.Leave()
-			if !b.Over {
-				b.Over = true
-				l.Answer(b, reply())
+			if !b.Done {
+				b.Done = true
+				l.FinishBlocked(b, reply())
 			}
 		})
 	}

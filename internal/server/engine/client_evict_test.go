@@ -39,9 +39,9 @@ func TestLargestClientsAreEvicted(t *testing.T) {
 	admin.Want("client no-evict on", "OK")
 	small, _ := half(ts, admin, 200<<10)
 	large, _ := half(ts, admin, 2<<20)
-	spared := ts.Dial()
-	spared.Want("client no-evict on", "OK")
-	spared.Want("setrange big 4000000 x", "4000001") // its buffer is free again
+	exempt := ts.Dial()
+	exempt.Want("client no-evict on", "OK")
+	exempt.Want("setrange big 4000000 x", "4000001") // its buffer is free again
 	admin.Want("config set maxmemory-clients 1mb", "OK")
 	if !large.Closed() {
 		t.Error("the largest client got a reply")
@@ -74,16 +74,16 @@ func TestLargestClientsAreEvicted(t *testing.T) {
 func TestMessagesEvict(t *testing.T) {
 	const limit = 1 << 20
 	ts := servertest.Start(t, 1)
-	me, reader := ts.Dial(), ts.Dial()
+	caller, reader := ts.Dial(), ts.Dial()
 	id := strconv.FormatInt(reader.Do("CLIENT", "ID").Int, 10)
 	reader.Do("SUBSCRIBE", "__redis__:invalidate")
-	me.Want("config set maxmemory-clients 1mb", "OK")
-	me.Want("client tracking on bcast redirect "+id, "OK")
-	me.Want("debug pause-cron 1", "OK")
-	defer me.Want("debug pause-cron 0", "OK")
-	script := me.Do("SCRIPT", "LOAD", "redis.call('incr', '"+strings.Repeat("k", limit/16)+"')").Str
-	for ; ; me.Do("EVALSHA", script, "0") {
-		line := me.Do("CLIENT", "LIST", "ID", id).Str
+	caller.Want("config set maxmemory-clients 1mb", "OK")
+	caller.Want("client tracking on bcast redirect "+id, "OK")
+	caller.Want("debug pause-cron 1", "OK")
+	defer caller.Want("debug pause-cron 0", "OK")
+	script := caller.Do("SCRIPT", "LOAD", "redis.call('incr', '"+strings.Repeat("k", limit/16)+"')").Str
+	for ; ; caller.Do("EVALSHA", script, "0") {
+		line := caller.Do("CLIENT", "LIST", "ID", id).Str
 		if line == "" {
 			return
 		}
@@ -98,18 +98,18 @@ func TestClientMemoryAddsUp(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	admin := ts.Dial()
 	w := ts.Space.NewWorker()
-	sum := func() (all, spared, counted, countedSpared int64) {
+	sum := func() (all, exempt, counted, countedSpared int64) {
 		w.CloseGate()
 		defer w.Leave()
 		defer w.OpenGate()
 		counted, countedSpared = ts.ClientMemory()
 		for _, s := range ts.Clients() {
-			all += s.Memory
+			all += s.MemoryUsage()
 			if strings.Contains(servertest.ClientFields(string(s.AppendInfo(nil, 0, nil)))["flags"], "e") {
-				spared += s.Memory
+				exempt += s.MemoryUsage()
 			}
 		}
-		return all, spared, counted, countedSpared
+		return all, exempt, counted, countedSpared
 	}
 	check := func(when string) {
 		t.Helper()

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/config"
 )
 
-// groupMax is how many commands share one look at the clock.
-const groupMax = 16
+// maxGroup is how many commands share one look at the clock.
+const maxGroup = 16
 
 // clock tells a loop the time and measures how long commands take. Commands of one row that are cheap and come directly
 // behind each other form a group whose time is divided evenly. Cheap are those with Redis's flag fast, and those of
@@ -25,25 +25,25 @@ type clock struct {
 
 	synced     int64         // time of the last look at the system's clock
 	syncedWall int64         // the same as Unix time in ns, of the keyspace's clock
-	ahead      time.Duration // of that clock before the system's
+	offset     time.Duration // of that clock before the system's
 	counter    uint64        // the processor's counter then
 	firstSync  int64
 	firstCount uint64
 	rate       uint64 // ns per count, 32.32 fixed point; 0: not known, ask the system each time
 
-	Began int64 // start of the group
-	row   *cmdtable.Row
-	n     int64
-	limit int64    // ns from which on a group is worth a note; see slowLimit
-	s     *Session // of the group's commands
-	args  [][]byte // of the first of them; valid until the batch ends, and so does the group
+	Began         int64 // start of the group
+	row           *cmdtable.Row
+	n             int64
+	slowThreshold int64    // ns from which on a group is worth a note; see slowLimit
+	s             *Session // of the group's commands
+	args          [][]byte // of the first of them; valid until the batch ends, and so does the group
 
 	batch     int64 // start of the batch
 	batchWall int64 // the same as Unix time in ms
 }
 
-// learnNs is the time over which the counter's rate is learned before it is used.
-const learnNs = int64(500 * time.Millisecond)
+// calibrationNs is the time over which the counter's rate is learned before it is used.
+const calibrationNs = int64(500 * time.Millisecond)
 
 func newClock() clock {
 	now := time.Now()
@@ -56,7 +56,7 @@ func newClock() clock {
 func (k *clock) Sync(now time.Time, ahead time.Duration) {
 	t, c := int64(now.Sub(k.base)), ticks.Read()
 	elapsed, counts := t-k.firstSync, c-k.firstCount
-	if reliableTicks && elapsed >= learnNs && counts != 0 {
+	if reliableTicks && elapsed >= calibrationNs && counts != 0 {
 		hi, lo := bits.Mul64(uint64(elapsed), 1<<32)
 		rate, _ := bits.Div64(hi, lo, counts)
 		if k.rate != 0 && (rate > k.rate+k.rate/64 || rate < k.rate-k.rate/64) {
@@ -64,7 +64,7 @@ func (k *clock) Sync(now time.Time, ahead time.Duration) {
 		}
 		k.rate = rate
 	}
-	k.synced, k.syncedWall, k.counter, k.ahead = t, now.Add(ahead).UnixNano(), c, ahead
+	k.synced, k.syncedWall, k.counter, k.offset = t, now.Add(ahead).UnixNano(), c, ahead
 }
 
 var reliableTicks = ticks.Reliable()
@@ -83,7 +83,7 @@ func (k *clock) start() int64 {
 	if k.rate == 0 {
 		now := time.Now()
 		k.batch = int64(now.Sub(k.base))
-		k.batchWall = now.Add(k.ahead).UnixMilli()
+		k.batchWall = now.Add(k.offset).UnixMilli()
 	} else {
 		k.batch = k.Now()
 		k.batchWall = (k.syncedWall + k.batch - k.synced) / 1e6
@@ -122,7 +122,7 @@ func (k *clock) setExact(cfg *config.Config, always bool) {
 
 // Begin is called before a command runs.
 func (k *clock) Begin(l *Loop, s *Session, row *cmdtable.Row, args [][]byte) {
-	if k.n != 0 && (k.row != row || k.n == groupMax) {
+	if k.n != 0 && (k.row != row || k.n == maxGroup) {
 		k.Flush(l)
 	}
 	k.row = row
@@ -142,25 +142,25 @@ func (k *clock) end(l *Loop, row *cmdtable.Row) {
 	}
 }
 
-// longRead is from how many nanoseconds on others notice that they wait for a command: their own way to the server and
-// back takes as long.
-const longRead = 50_000
+// slowReadNs is from how many nanoseconds on others notice that they wait for a command: their own way to the server
+// and back takes as long.
+const slowReadNs = 50_000
 
 // CountCalls accounts for n commands of one row that took ns together; args is the command line of the first.
 func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
 	l.Stats[row.ID].add(n, ns, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands += n
 	l.Count.CommandNs += ns
-	s.Traffic.commands += n
-	l.readLong = ns >= longRead && row.Flags&cmdtable.ReadOnly != 0
-	if ns >= l.Clock.limit {
-		l.noteSlow(s, row, args, n, ns)
+	s.traffic.commands += n
+	l.slowRead = ns >= slowReadNs && row.Flags&cmdtable.ReadOnly != 0
+	if ns >= l.Clock.slowThreshold {
+		l.recordSlow(s, row, args, n, ns)
 	}
 	if l.hot != nil {
 		l.countHot(row, args, ns)
 	}
-	if l.uses != nil && l.Outer == nil {
-		l.CountUses(s, s.DB.Index, row, args)
+	if l.uses != nil && l.ScriptCaller == nil {
+		l.CountKeyUses(s, s.DB.Index, row, args)
 	}
 }
 
@@ -172,7 +172,7 @@ func (k *clock) Flush(l *Loop) {
 	t := k.Now()
 	l.CountCalls(k.s, k.row, k.args, k.n, max(t-k.Began, 0))
 	if l.slots != nil {
-		l.slots.spend(l.slots.paying, max(t-k.Began, 0))
+		l.slots.chargeCPU(l.slots.current, max(t-k.Began, 0))
 	}
 	k.Began, k.n = t, 0
 	k.s, k.args = nil, nil // a session must not live as long as its loop

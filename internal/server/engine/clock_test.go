@@ -22,8 +22,8 @@ func TestSlowGroup(t *testing.T) {
 	}
 	releaseAtEnd(t, ts)
 	l := ts.Loops[0]
-	l.takeConfig()
-	s := &Session{Loop: l, Conn: &netpoll.Conn{}, Name: []byte("me")}
+	l.loadConfig()
+	s := &Session{Loop: l, Conn: &netpoll.Conn{}, Settings: clientSettings{Name: []byte("me")}}
 	get := cmdtable.Lookup([]byte("get"))
 	group := func(n int, ms int64) {
 		l.Clock.start()
@@ -35,13 +35,13 @@ func TestSlowGroup(t *testing.T) {
 		l.Clock.Flush(l)
 	}
 	group(1, 5)
-	group(groupMax, 19)
-	if n := ts.Slow.Len() + len(ts.Latency.All()); n != 0 {
+	group(maxGroup, 19)
+	if n := ts.Diagnostics.SlowLog.Len() + len(ts.Diagnostics.Latency.All()); n != 0 {
 		t.Fatalf("%d records of what was not slow", n)
 	}
-	group(groupMax, 25)
+	group(maxGroup, 25)
 	group(1, 45)
-	list := ts.Slow.Latest(10)
+	list := ts.Diagnostics.SlowLog.Latest(10)
 	if len(list) != 2 {
 		t.Fatalf("%d entries, want 2", len(list))
 	}
@@ -52,7 +52,7 @@ func TestSlowGroup(t *testing.T) {
 	if a := list[0]; !slices.Equal(a.Args, []string{"GET", "0"}) || a.Value < 45000 {
 		t.Errorf("the single command is recorded as %+v", a)
 	}
-	events := ts.Latency.All()
+	events := ts.Diagnostics.Latency.All()
 	if len(events) != 1 || events[0].Name != latency.FastCommand || events[0].Worst < 45 || len(events[0].Samples) != 1 {
 		t.Errorf("latency events %+v", events)
 	}

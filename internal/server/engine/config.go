@@ -16,32 +16,32 @@ func (e *Engine) watchConfig() {
 	}, "maxmemory-policy")
 	cfg.OnChange(func() error {
 		for _, l := range e.Loops {
-			l.takeConfig()
+			l.loadConfig()
 		}
 		return nil
 	}, "proto-max-bulk-len", "slowlog-log-slower-than", "latency-monitor-threshold", "commandlog-request-larger-than",
 		"commandlog-reply-larger-than", "cluster-slot-stats-enabled")
-	e.watchSlotUse()
+	e.watchSlotStatsConfig()
 	cfg.OnChange(func() error {
 		e.ApplyExpiryMode()
 		for _, l := range e.Loops {
-			l.Worker.Imports = false
+			l.Worker.ImportSource = false
 		}
 		return nil
 	}, "import-mode")
 	cfg.OnChange(func() error {
-		e.Slow.Resize(cfg.SlowlogMaxLen)
-		e.LargeRequests.Resize(cfg.CommandlogLargeRequestMaxLen)
-		e.LargeReplies.Resize(cfg.CommandlogLargeReplyMaxLen)
+		e.Diagnostics.SlowLog.Resize(cfg.SlowlogMaxLen)
+		e.Diagnostics.LargeRequests.Resize(cfg.CommandlogLargeRequestMaxLen)
+		e.Diagnostics.LargeReplies.Resize(cfg.CommandlogLargeReplyMaxLen)
 		return nil
 	}, "slowlog-max-len", "commandlog-large-request-max-len", "commandlog-large-reply-max-len")
 	cfg.OnChange(func() error {
-		e.Conditions.Set(IsLimited, cfg.Maxmemory != 0)
-		e.Cron.Evict.Store(true)
+		e.Conditions.Set(HasMaxmemory, cfg.Maxmemory != 0)
+		e.Cron.EvictPending.Store(true)
 		return nil
 	}, "maxmemory")
 	cfg.OnChange(func() error {
-		e.Conditions.Set(IsChecked, checksSlots(cfg))
+		e.Conditions.Set(SamplesClusterChecks, samplesClusterChecks(cfg))
 		return nil
 	}, "cluster-compatibility-sample-ratio")
 	cfg.OnChange(func() error {
@@ -65,7 +65,7 @@ func (e *Engine) watchConfig() {
 		return nil
 	}, "tcp-keepalive", "max-new-connections-per-cycle")
 	cfg.OnChange(func() error {
-		e.TrackUses(true)
+		e.ResetKeyUses(true)
 		return nil
 	}, "hotkeys-top-k", "hotkeys-sampling-percentage", "hotkeys-window-seconds")
 	cfg.OnChange(func() error {
@@ -74,7 +74,7 @@ func (e *Engine) watchConfig() {
 	}, "watchdog-period")
 	cfg.OnChange(func() error {
 		// The loop that runs CONFIG SET looks at it when its batch is done.
-		e.ClientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
+		e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
 		return nil
 	}, "maxmemory-clients", "maxmemory")
 	cfg.OnChange(func() error {
@@ -87,8 +87,8 @@ func (e *Engine) watchConfig() {
 	}, "replica-read-only")
 }
 
-// watchSlotUse is the part of watchConfig about what is measured of slots and keys.
-func (e *Engine) watchSlotUse() {
+// watchSlotStatsConfig is the part of watchConfig about what is measured of slots and keys.
+func (e *Engine) watchSlotStatsConfig() {
 	cfg := e.Cfg
 	cfg.OnChange(func() error {
 		for _, l := range e.Loops {
@@ -98,17 +98,17 @@ func (e *Engine) watchSlotUse() {
 		}
 		return nil
 	}, "cluster-slot-stats-enabled")
-	measured := MeasuresKeys(cfg)
+	measured := TracksKeyMemory(cfg)
 	cfg.OnChange(func() error {
-		if !measured && MeasuresKeys(cfg) {
+		if !measured && TracksKeyMemory(cfg) {
 			return errors.New("memory tracking cannot be enabled at runtime")
 		}
-		measured = MeasuresKeys(cfg)
+		measured = TracksKeyMemory(cfg)
 		return nil
 	}, "cluster-slot-stats-enabled", "key-memory-histograms")
 }
 
-// MeasuresKeys says whether a parameter asks for the memory of keys. As in Redis that has to be so from the start.
-func MeasuresKeys(cfg *config.Config) bool {
+// TracksKeyMemory says whether a parameter asks for the memory of keys. As in Redis that has to be so from the start.
+func TracksKeyMemory(cfg *config.Config) bool {
 	return cfg.KeyMemoryHistograms || cfg.ClusterSlotStatsEnabled&config.SlotStatsMem != 0
 }

@@ -12,14 +12,14 @@ import (
 
 // cron is the work that no client asks for: expiry, statistics, freeing, giving memory back.
 type cron struct {
-	engine *Engine
-	Worker *keyspace.Worker
-	Rates  Rates
-	Evict  atomic.Bool // maxmemory was changed; see makeRoom
-	Stale  atomic.Bool // the last search for expired keys had no time for all of them
-	full   bool        // a shard was nearly full in the last turn
+	engine        *Engine
+	Worker        *keyspace.Worker
+	Rates         Rates
+	EvictPending  atomic.Bool // maxmemory was changed; see evictPending
+	ExpireBehind  atomic.Bool // the last search for expired keys had no time for all of them
+	wasNearlyFull bool        // a shard was nearly full in the last turn
 
-	resting atomic.Bool // there is nothing to do; call Poke when that changes
+	idle atomic.Bool // there is nothing to do; call Poke when that changes
 
 	wake  chan struct{}
 	Calls chan func() // to be run by the cron at once
@@ -28,8 +28,8 @@ type cron struct {
 }
 
 const (
-	CronPeriod       = 100 * time.Millisecond
-	CronPeriodAtRest = 500 * time.Millisecond // each turn wakes the whole process, which costs more than the turn
+	CronPeriod     = 100 * time.Millisecond
+	CronPeriodIdle = 500 * time.Millisecond // each turn wakes the whole process, which costs more than the turn
 )
 
 func newCron(s *Engine) *cron {
@@ -51,14 +51,14 @@ func (c *cron) Start() {
 
 // Period is how long the cron pauses between two turns, unless there is more to do. The parts of a turn may ask for it.
 func (c *cron) Period() time.Duration {
-	if c.resting.Load() {
-		return CronPeriodAtRest
+	if c.idle.Load() {
+		return CronPeriodIdle
 	}
 	return CronPeriod
 }
 
-// Poke has the cron do at once what does not wait for its turn. Any goroutine may call it.
-func (c *cron) Poke() {
+// Wake has the cron do at once what does not wait for its turn. Any goroutine may call it.
+func (c *cron) Wake() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -74,17 +74,17 @@ func (c *cron) Stop() {
 func (c *cron) run() {
 	tick := time.NewTicker(CronPeriod)
 	defer tick.Stop()
-	rest := func(on bool) {
-		if c.resting.Swap(on) == on {
+	setIdle := func(on bool) {
+		if c.idle.Swap(on) == on {
 			return
 		}
 		if on {
-			tick.Reset(CronPeriodAtRest)
+			tick.Reset(CronPeriodIdle)
 		} else {
 			tick.Reset(CronPeriod)
 		}
 	}
-	nextExpire, heap := time.Now(), newHeapWatch()
+	nextExpire, heap := time.Now(), newHeapTrimmer()
 	for {
 		select {
 		case <-c.Quit:
@@ -92,57 +92,57 @@ func (c *cron) run() {
 		case f := <-c.Calls:
 			f()
 		case <-c.wake:
-			rest(false)
-			c.look()
+			setIdle(false)
+			c.detectStall()
 			if !c.engine.Debug.PauseCron.Load() {
-				c.do(c.engine.Parts.Urgent, time.Now())
+				c.runJobs(c.engine.Hooks.CronUrgent, time.Now())
 			}
 		case now := <-tick.C:
-			c.look()
+			c.detectStall()
 			if c.engine.Debug.PauseCron.Load() {
 				continue
 			}
 			began := time.Now()
 			c.engine.Poll.Relieve()
-			c.do(c.engine.Parts.Urgent, now)
+			c.runJobs(c.engine.Hooks.CronUrgent, now)
 			c.Rates.sample(c.engine, now)
 			c.engine.PeakMemory(c.engine.UsedMemory())
 			c.engine.Space.Purge(c.Worker, purgeBudget)
-			heap.look(now)
-			c.lookForRoom()
+			heap.trimIfIdle(now)
+			c.checkShardCapacity()
 			if c.engine.Loading() {
 				continue
 			}
-			c.makeRoom()
+			c.evictPending()
 			if !now.Before(nextExpire) {
 				nextExpire = now.Add(c.expire())
 			}
-			c.serveLost()
+			c.serveDeleted()
 			compacting := c.engine.Space.Compact(c.Worker, compactBudget)
-			rest(!compacting && c.mayRest())
-			c.do(c.engine.Parts.Periodic, now)
+			setIdle(!compacting && c.mayIdle())
+			c.runJobs(c.engine.Hooks.CronPeriodic, now)
 			c.engine.Counters.CronNs.Add(int64(time.Since(began)))
 		}
 	}
 }
 
-// look is called when the cron has waited.
-func (c *cron) look() {
+// detectStall is called when the cron has waited.
+func (c *cron) detectStall() {
 	c.Worker.Enter()
-	c.engine.Awake(c.Worker)
+	c.engine.DetectStall(c.Worker)
 	c.Worker.Leave()
 }
 
-// mayRest says that clients have sent nearly nothing for a while, and that no key will expire.
-func (c *cron) mayRest() bool {
+// mayIdle says that clients have sent nearly nothing for a while, and that no key will expire.
+func (c *cron) mayIdle() bool {
 	if c.engine.Cfg.Sentinel { // it has nothing that expires or is saved
 		return true
 	}
-	if !c.Rates.low() {
+	if !c.Rates.isIdle() {
 		return false
 	}
 	for _, l := range c.engine.Loops {
-		if !l.mayRest.Load() {
+		if !l.mayIdle.Load() {
 			return false
 		}
 	}
@@ -156,14 +156,14 @@ func (c *cron) mayRest() bool {
 	return true
 }
 
-func (c *cron) do(jobs []job, now time.Time) {
+func (c *cron) runJobs(jobs []cronJob, now time.Time) {
 	for _, do := range jobs {
 		do(c.Worker, now)
 	}
 }
 
-// serveLost has a loop serve the commands that wait for the removal of a key, when the cron has removed one.
-func (c *cron) serveLost() {
+// serveDeleted has a loop serve the commands that wait for the removal of a key, when the cron has removed one.
+func (c *cron) serveDeleted() {
 	lost := c.Worker.Ready
 	if len(lost) == 0 {
 		return
@@ -173,8 +173,8 @@ func (c *cron) serveLost() {
 	l.Post(func() {
 		l.Enter()
 		l.Worker.Ready = lost
-		l.Worker.ServeLost()
-		l.DropOverfull()
+		l.Worker.ServeDeleted()
+		l.EnforceClientLimits()
 		l.Leave()
 	})
 }
@@ -185,8 +185,8 @@ const purgeBudget = 25 * time.Millisecond
 // compactBudget is how long the cron moves values together in one turn.
 const compactBudget = 3 * time.Millisecond
 
-// keyWorth is how long a search may have taken for each key that it has found.
-const keyWorth = 20 * time.Microsecond
+// timePerExpiredKey is how long a search may have taken for each key that it has found.
+const timePerExpiredKey = 20 * time.Microsecond
 
 // expire searches for expired keys and says when to do it again. A search that finds little may take a tenth of one
 // core. One that finds many keys goes on, with the share of a core that active-expire-effort allows.
@@ -196,10 +196,10 @@ func (c *cron) expire() (pause time.Duration) {
 	c.Worker.Leave()
 	budget := CronPeriod * time.Duration(25+2*(effort-1)) / 100
 	removed, worked, all := c.engine.Space.ExpireCycle(c.Worker, budget)
-	c.Stale.Store(!all)
-	c.engine.Latency.Note(latency.ExpireCycle, int64(worked), threshold)
-	c.engine.Space.ExpireOwn(c.Worker)
-	return 10 * (worked - time.Duration(removed)*keyWorth)
+	c.ExpireBehind.Store(!all)
+	c.engine.Diagnostics.Latency.Note(latency.ExpireCycle, int64(worked), threshold)
+	c.engine.Space.ExpireLocal(c.Worker)
+	return 10 * (worked - time.Duration(removed)*timePerExpiredKey)
 }
 
 // ExpireAll removes all expired keys. The first round may have begun before their time came.
@@ -209,5 +209,5 @@ func (c *cron) ExpireAll() {
 			_, _, done = c.engine.Space.ExpireCycle(c.Worker, time.Second)
 		}
 	}
-	c.serveLost()
+	c.serveDeleted()
 }

@@ -101,7 +101,7 @@ func (d *Departures) endMigration() {
 const migrateTurnTimeout = time.Second
 
 // callMigrate is Call for MIGRATE, which is postponed while readers hold the keys. See Departures.
-func (l *Loop) callMigrate(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
+func (l *Loop) callMigrate(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	d := &l.Engine.Departures
 	suspend := func() func() {
 		done, end := s.awaitWork(), sync.OnceFunc(d.endMigration)

@@ -15,53 +15,53 @@ import (
 var replconfRow = cmdtable.Lookup([]byte("replconf"))
 
 // execute runs one command of a session and leaves its reply in c.Buf.
-func (s *Session) execute(c *command.Ctx, p *Parsed) {
+func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 	l := s.Loop
-	follows := s.Class == config.ClientReplica
+	isReplica := s.Class == config.ClientReplica
 	l.ReplyMark = len(c.Buf)
-	l.PayNoSlot()
+	l.ChargeNoSlot()
 	c.Reset()
 	c.Args = l.Argv[p.from:p.to:p.to]
-	s.setLends(c)
-	if s.Master != nil && p.row == replconfRow {
-		s.Master.Acknowledge() // REPLCONF GETACK; the master sends no other
-		s.sendHeld(c)
+	s.setZeroCopy(c)
+	if s.Roles.Master != nil && p.row == replconfRow {
+		s.Roles.Master.Acknowledge() // REPLCONF GETACK; the master sends no other
+		s.appendPendingPush(c)
 		return
 	}
-	if p.row == nil && s.Importer != nil {
+	if p.row == nil && s.Roles.Importer != nil {
 		p.row = s.importRow(c.Args[0])
 	}
-	if p.row == nil && s.Master != nil {
+	if p.row == nil && s.Roles.Master != nil {
 		p.row = l.Engine.Commands.LookupPropagated(c.Args[0])
 	}
 	row := l.resolve(s, c, p.row)
 	if row != nil {
-		as := row
-		if runsCode(row) {
-			as = l.Engine.Code.Declared(l, row, c.Args)
+		effective := row
+		if runsScript(row) {
+			effective = l.Engine.Hooks.Scripts.EffectiveRow(l, row, c.Args)
 		}
-		if l.Engine.Conditions.Any(IsLoading) && s.awaitsData(as) {
+		if l.Engine.Conditions.Any(IsLoading) && s.awaitsLoading(effective) {
 			s.postpone()
 			return
-		} else if text := s.refuse(c, as, p); text != "" {
+		} else if text := s.refuse(c, effective, p); text != "" {
 			l.Stats[row.ID].Rejected++
 			s.reject(c, row, text)
-		} else if s.Gone { // evicted, to make room
+		} else if s.closed { // evicted, to make room
 			return
-		} else if l.Engine.Conditions.Any(isPaused|pausesSlots|IsBusy) && s.mustWait(as) ||
-			row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Parts.AwaitsIndex(row, c.Args) {
+		} else if l.Engine.Conditions.Any(isPaused|pausesSlots|ScriptBusy) && s.mustWait(effective) ||
+			row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args) {
 			s.postpone()
 			return
-		} else if s.Multi != nil && inTransaction(row) {
+		} else if s.multi != nil && inTransaction(row) {
 			if l.slots != nil {
-				l.beginSlotUse(s, c)
+				l.beginSlotStats(s, c)
 			}
-			s.enqueue(c, row, as.Flags)
-		} else if s.mayRunCode(row) && !s.confined(row, c.Args, p) {
-			if l.Engine.Conditions.Any(IsCopying) && s.scriptAwaitsCopying(c, row) {
+			s.enqueue(c, row, effective.Flags)
+		} else if s.mayRunScript(row) && !s.isKeyScoped(row, c.Args, p) {
+			if l.Engine.Conditions.Any(IsCopying) && s.postponeScriptForCopy(c, row) {
 				return
 			}
-			if !l.Engine.Code.Run(s, c, row) {
+			if !l.Engine.Hooks.Scripts.Run(s, c, row) {
 				return
 			}
 		} else if s.importsData(row) {
@@ -71,35 +71,35 @@ func (s *Session) execute(c *command.Ctx, p *Parsed) {
 		} else {
 			l.Call(s, c, row, p)
 		}
-		if s.Postponed { // see closeGate
+		if s.postponed { // see closeGate
 			return
 		}
 	}
-	if follows && len(c.Buf) != l.ReplyMark {
-		s.Replica.Talked(c)
+	if isReplica && len(c.Buf) != l.ReplyMark {
+		s.Roles.Replica.UnexpectedReply(c)
 	}
 	if l.slots != nil {
-		l.endSlotUse(s, c, p.Size)
+		l.endSlotStats(s, c, p.Size)
 	}
 	s.AfterCommand(c)
 }
 
-// runsCode says whether the command runs a script or function.
-func runsCode(row *cmdtable.Row) bool {
+// runsScript says whether the command runs a script or function.
+func runsScript(row *cmdtable.Row) bool {
 	return row.Cats&cmdtable.CatScripting != 0 && row.Parent == nil && row.Sub == nil
 }
 
-// mayRunCode says whether a command may run a script, itself or by what it does.
-func (s *Session) mayRunCode(row *cmdtable.Row) bool {
-	return runsCode(row) || row == ExecRow && s.Multi != nil && s.Multi.runsCode || row == debugRow // DEBUG LOADAOF
+// mayRunScript says whether a command may run a script, itself or by what it does.
+func (s *Session) mayRunScript(row *cmdtable.Row) bool {
+	return runsScript(row) || row == ExecRow && s.multi != nil && s.multi.runsScript || row == debugRow // DEBUG LOADAOF
 }
 
 var debugRow = cmdtable.Lookup([]byte("debug"))
 
-// confined says, and notes in p, whether a command runs a script that needs nothing but the locks of its keys.
-func (s *Session) confined(row *cmdtable.Row, argv [][]byte, p *Parsed) bool {
-	p.confined = runsCode(row) && s.Loop.Engine.Code.Confined(s, row, argv)
-	return p.confined
+// isKeyScoped says, and notes in p, whether a command runs a script that needs nothing but the locks of its keys.
+func (s *Session) isKeyScoped(row *cmdtable.Row, argv [][]byte, p *ParsedCommand) bool {
+	p.keyScoped = runsScript(row) && s.Loop.Engine.Hooks.Scripts.KeyScoped(s, row, argv)
+	return p.keyScoped
 }
 
 // AfterCommand is what follows a command, whatever became of it.
@@ -107,73 +107,73 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 	l := s.Loop
 	if c.Errors != 0 {
 		l.CountErrors(c)
-		if s.Master != nil {
-			s.Master.Failed(c, s.LastRow)
+		if s.Roles.Master != nil {
+			s.Roles.Master.Failed(c, s.lastRow)
 		}
-		if s.Importer != nil && (s.LastRow == nil || s.LastRow == selectRow || s.importsData(s.LastRow)) {
-			s.Importer.Failed()
+		if s.Roles.Importer != nil && (s.lastRow == nil || s.lastRow == selectRow || s.importsData(s.lastRow)) {
+			s.Roles.Importer.Failed()
 		}
 	}
-	if s.Replies != ReplyOn || s.Master != nil {
+	if s.Settings.Replies != ReplyOn || s.Roles.Master != nil {
 		s.mute(c, l.ReplyMark)
 	}
-	if s.Reader != nil {
-		s.Reader.Replied()
+	if s.Roles.Tracking != nil {
+		s.Roles.Tracking.Replied()
 	}
 	if l.Engine.Conditions.Any(IsCopying) {
-		s.endCopying()
+		s.endCopy()
 	}
 	s.offloaded = nil
-	if s.Asking && s.Multi == nil && s.LastRow != askingRow {
-		s.Asking = false
+	if s.Settings.Asking && s.multi == nil && s.lastRow != askingRow {
+		s.Settings.Asking = false
 	}
-	s.sendHeld(c)
+	s.appendPendingPush(c)
 }
 
-// sendHeld puts behind the reply what the command pushed to its own session.
-func (s *Session) sendHeld(c *command.Ctx) {
-	if l := s.Loop; len(l.Held) != 0 {
-		c.Buf = append(c.Buf, l.Held...)
-		l.Held = l.Held[:0]
+// appendPendingPush puts behind the reply what the command pushed to its own session.
+func (s *Session) appendPendingPush(c *command.Ctx) {
+	if l := s.Loop; len(l.PendingPush) != 0 {
+		c.Buf = append(c.Buf, l.PendingPush...)
+		l.PendingPush = l.PendingPush[:0]
 	}
 }
 
 // mute drops replies as CLIENT REPLY demands.
 func (s *Session) mute(c *command.Ctx, mark int) {
 	c.Buf = c.Buf[:mark]
-	switch s.Replies {
+	switch s.Settings.Replies {
 	case ReplySkipNext:
-		s.Replies = replySkip
+		s.Settings.Replies = replySkip
 	case replySkip:
-		s.Replies = ReplyOn
+		s.Settings.Replies = ReplyOn
 	}
 }
 
 // resolve finds the row of a command line, whose first word's row is given, and checks the number of arguments; the
 // error is the reply.
 func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.Row {
-	s.LastRow = nil
+	s.lastRow = nil
 	if row == nil {
-		l.unknown(s, c)
+		l.rejectUnknown(s, c)
 		return nil
 	}
 	if row.Sub != nil && len(c.Args) > 1 {
 		sub := row.LookupSub(c.Args[1])
-		if sub == nil || !l.Engine.Bound[sub.ID] {
-			if !l.Engine.Offers(row) {
-				l.unknown(s, c)
+		if sub == nil || !l.Engine.bound[sub.ID] {
+			if !l.Engine.Implements(row) {
+				l.rejectUnknown(s, c)
 				return nil
 			}
-			s.rejectMalformed(c, nil, "ERR unknown subcommand '"+command.Quoted(c.Args[1], 128)+"'. Try "+
+			s.rejectMalformed(c, nil, "ERR unknown subcommand '"+command.ErrorArg(c.Args[1], 128)+"'. Try "+
 				c.CalledAs()+" HELP.")
 			return nil
 		}
 		row = sub
-	} else if !l.Engine.Offers(row) {
-		l.unknown(s, c)
+	} else if !l.Engine.Implements(row) {
+		l.rejectUnknown(s, c)
 		return nil
 	}
-	s.LastRow = row
+	s.lastRow = row
 	if !row.Accepts(c.Args) {
 		l.Stats[row.ID].Rejected++
 		s.rejectMalformed(c, row, "ERR wrong number of arguments for '"+row.FullName()+"' command")
@@ -183,35 +183,35 @@ func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.
 	return row
 }
 
-// Offers says whether a top-level command, or one of its subcommands, has a handler.
-func (e *Engine) Offers(row *cmdtable.Row) bool {
-	if e.Bound[row.ID] {
+// Implements says whether a top-level command, or one of its subcommands, has a handler.
+func (e *Engine) Implements(row *cmdtable.Row) bool {
+	if e.bound[row.ID] {
 		return true
 	}
 	for _, sub := range row.Sub {
-		if e.Bound[sub.ID] {
+		if e.bound[sub.ID] {
 			return true
 		}
 	}
 	return false
 }
 
-func (l *Loop) unknown(s *Session, c *command.Ctx) {
-	if command.Fold(c.Args[0], "host:") || command.Fold(c.Args[0], "post") {
+func (l *Loop) rejectUnknown(s *Session, c *command.Ctx) {
+	if command.EqualFold(c.Args[0], "host:") || command.EqualFold(c.Args[0], "post") {
 		l.Engine.Log.Warningf("Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands " +
 			"to Redis. This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your " +
 			"Redis instance. Connection aborted.")
 		s.Kill(ErrKilled)
 		return
 	}
-	const most = 128
-	b := append([]byte("ERR unknown command '"), command.Quoted(c.Args[0], most)...)
+	const limit = 128
+	b := append([]byte("ERR unknown command '"), command.ErrorArg(c.Args[0], limit)...)
 	b = append(b, '\'')
 	if len(c.Args) > 1 || l.Engine.Cfg.Compatibility == config.ValkeyCompatible {
 		b = append(b, ", with args beginning with: "...)
 	}
-	for shown, i := 0, 1; i < len(c.Args) && shown < most; i++ {
-		a := command.Quoted(c.Args[i], most-shown)
+	for shown, i := 0, 1; i < len(c.Args) && shown < limit; i++ {
+		a := command.ErrorArg(c.Args[i], limit-shown)
 		b = append(append(append(b, '\''), a...), "' "...)
 		shown += len(a) + 3
 	}
@@ -221,31 +221,31 @@ func (l *Loop) unknown(s *Session, c *command.Ctx) {
 // rejectMalformed rejects a command line that is none of a command. row is nil if there is no such command. As in
 // Valkey, if that is asked for, a client that has yet to log in learns nothing from it.
 func (s *Session) rejectMalformed(c *command.Ctx, row *cmdtable.Row, text string) {
-	stranger := s.mustLogIn() && (row == nil || row.Flags&cmdtable.NoAuth == 0)
-	if stranger && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
+	unauthenticated := s.needsAuth() && (row == nil || row.Flags&cmdtable.NoAuth == 0)
+	if unauthenticated && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
 		text = errNoAuth
 	}
 	s.reject(c, row, text)
 }
 
 // Call runs the handler under the locks its row asks for, then the effects, and accounts for it.
-func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
+func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	if l.slots != nil {
-		l.beginSlotUse(s, c)
+		l.beginSlotStats(s, c)
 	}
 	l.Clock.Begin(l, s, row, c.Args)
 	failed := c.Errors
-	l.asks = l.asksForRoom(row, p.Size)
+	l.checkCapacity = l.needsCapacityCheck(row, p.Size)
 	lock := row.LockFor(c.Args)
 	if row == ExecRow {
 		lock = s.execLocks(c)
 	} else if row.Lock == cmdtable.LockKeys {
 		l.hashKeys(c, row, p)
-	} else if p.confined {
+	} else if p.keyScoped {
 		lock = cmdtable.LockKeys
 		l.hashKeys(c, row, p)
 	}
-	if l.Engine.Conditions.Any(IsCopying) && (lock == cmdtable.LockKeys || row == ExecRow) && s.awaitsCopying(c, row) {
+	if l.Engine.Conditions.Any(IsCopying) && (lock == cmdtable.LockKeys || row == ExecRow) && s.postponeForCopy(c, row) {
 		return
 	}
 	switch lock {
@@ -254,40 +254,40 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
 			return
 		}
 	case cmdtable.LockWorld:
-		l.callAlone(s, c, row)
+		l.callExclusive(s, c, row)
 	default:
 		l.Handle(s, c, row)
 	}
-	l.asks = false
+	l.checkCapacity = false
 	l.account(s, c, row, p.Size, failed)
 }
 
-// callAlone is Call for a command that needs the gate closed.
-func (l *Loop) callAlone(s *Session, c *command.Ctx, row *cmdtable.Row) {
+// callExclusive is Call for a command that needs the gate closed.
+func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w, text := l.Worker, ""
 	if !w.GateClosed() {
 		text = s.closeGate(c, row)
 		l.Clock.Restart()
 		l.rehash(c.Keys)
 	}
-	if l.asks && text == "" {
-		text = l.RefuseFull(s, c, row)
+	if l.checkCapacity && text == "" {
+		text = l.RefuseIfShardFull(s, c, row)
 	}
 	switch {
-	case s.Gone: // it was killed meanwhile; what a master sent that is none any more must not happen
-	case s.Postponed:
+	case s.closed: // it was killed meanwhile; what a master sent that is none any more must not happen
+	case s.postponed:
 	case text != "":
 		s.reject(c, row, text)
 	default:
 		from := c.Mark()
-		l.runLogged(s, c, row)
-		l.delayReply(s, c, row, from)
+		l.runAndPropagate(s, c, row)
+		l.blockOnDeferredReply(s, c, row, from)
 	}
 	if len(w.Ready) != 0 {
 		l.serveReady()
 	}
 	w.Unlock()
-	if !l.KeepGate || !runsCode(row) {
+	if !l.KeepGate || !runsScript(row) {
 		w.OpenGate()
 	}
 }
@@ -305,15 +305,15 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 	text := ""
 	if l.Engine.Slots != nil {
-		text = s.movedAway(c, row)
+		text = s.recheckSlot(c, row)
 	}
-	if l.asks && text == "" {
-		text = l.RefuseFull(s, c, row)
+	if l.checkCapacity && text == "" {
+		text = l.RefuseIfShardFull(s, c, row)
 	}
 	if text != "" {
 		s.reject(c, row, text)
 	} else {
-		l.runLogged(s, c, row)
+		l.runAndPropagate(s, c, row)
 	}
 	if c.Suspension.For == command.ForKeys {
 		s.block(c, row)
@@ -328,7 +328,7 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 // errors there were before it.
 func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, failed int) {
 	if len(l.Worker.Ready) != 0 { // it found keys that have expired
-		l.Worker.ServeLost()
+		l.Worker.ServeDeleted()
 	}
 	if s.Blocked != nil {
 		l.Clock.Flush(l) // its own time is measured when it is served
@@ -337,7 +337,7 @@ func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, fail
 	if c.Errors != failed {
 		l.Stats[row.ID].Failed++
 	}
-	l.noteSize(s, row, c.Args, size, c.Written(l.ReplyMark))
+	l.recordSize(s, row, c.Args, size, c.ReplySize(l.ReplyMark))
 	l.Clock.end(l, row)
 }
 
@@ -353,61 +353,62 @@ func (l *Loop) serveReady() {
 // that nothing is written any more.
 func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	e, w := s.Loop.Engine, s.Loop.Worker
-	if s.Master != nil {
-		e.CloseGateAlone(w, s.Master.Link())
+	if s.Roles.Master != nil {
+		e.CloseGateBetweenScripts(w, s.Roles.Master.LinkContext())
 		return ""
 	}
 	w.CloseGate()
-	if text := s.refuseLate(c, row); text != "" {
+	if text := s.recheck(c, row); text != "" {
 		return text
 	}
 	if e.Conditions.Any(isPaused | pausesSlots) {
-		as := row
-		if runsCode(row) {
-			as = e.Code.Declared(s.Loop, row, c.Args)
+		effective := row
+		if runsScript(row) {
+			effective = e.Hooks.Scripts.EffectiveRow(s.Loop, row, c.Args)
 		}
-		if s.mustWait(as) {
+		if s.mustWait(effective) {
 			s.postpone()
 			return ""
 		}
 	}
-	return s.refuseLoading(row)
+	return s.refuseIfLoading(row)
 }
 
-// refuseLate says why a command may not run for which the loop has left the gate since it was allowed to.
-func (s *Session) refuseLate(c *command.Ctx, row *cmdtable.Row) string {
+// recheck says why a command may not run for which the loop has left the gate since it was allowed to.
+func (s *Session) recheck(c *command.Ctx, row *cmdtable.Row) string {
 	e := s.Loop.Engine
-	if e.Conditions.Any(IsBusy) && row.Flags&cmdtable.AllowBusy == 0 {
-		return e.Code.Busy()
+	if e.Conditions.Any(ScriptBusy) && row.Flags&cmdtable.AllowBusy == 0 {
+		return e.Hooks.Scripts.BusyError()
 	}
 	if e.Slots != nil {
-		if text := s.movedAway(c, row); text != "" {
+		if text := s.recheckSlot(c, row); text != "" {
 			return text
 		}
 	}
-	return s.RefuseWrite(row)
+	return s.RefuseIfReadOnly(row)
 }
 
-// CloseGateAlone closes the gate at a moment at which no slow script has been left in the middle. If ctx ends before
-// there is one, it closes the gate all the same.
-func (e *Engine) CloseGateAlone(w *keyspace.Worker, ctx context.Context) {
-	for w.CloseGate(); e.Conditions.Any(IsBusy) && ctx.Err() == nil; w.CloseGate() {
+// CloseGateBetweenScripts closes the gate at a moment at which no slow script has been left in the middle. If ctx ends
+// before there is one, it closes the gate all the same.
+func (e *Engine) CloseGateBetweenScripts(w *keyspace.Worker, ctx context.Context) {
+	for w.CloseGate(); e.Conditions.Any(ScriptBusy) && ctx.Err() == nil; w.CloseGate() {
 		w.OpenAndLeave()
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// runLogged runs the handler and puts what it did into the log, as one unit, under the locks that the caller holds.
-func (l *Loop) runLogged(s *Session, c *command.Ctx, row *cmdtable.Row) {
-	if !c.Logging() {
+// runAndPropagate runs the handler and puts what it did into the log, as one unit, under the locks that the caller
+// holds.
+func (l *Loop) runAndPropagate(s *Session, c *command.Ctx, row *cmdtable.Row) {
+	if !c.Propagating() {
 		l.Handle(s, c, row)
 		return
 	}
 	dirty := l.Worker.Dirty
 	l.Worker.BeginUnit()
 	l.Handle(s, c, row)
-	if l.Worker.Dirty != dirty || c.Forced {
-		l.AppendLog(c, row, true)
+	if l.Worker.Dirty != dirty || c.ForcePropagate {
+		l.Propagate(c, row, true)
 	}
 	l.Worker.EndUnit()
 }
@@ -417,26 +418,27 @@ func (l *Loop) Handle(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	if invariants.Enabled {
 		defer l.Worker.SetScope(s.handlerScope(row))()
 	}
-	if s.definesEverywhere(row) {
-		l.Engine.Parts.DefineEverywhere(s, c)
-	} else if h := l.Engine.Handlers[row.ID]; h != nil {
+	if s.mustBroadcast(row) {
+		l.Engine.Hooks.Broadcast(s, c)
+	} else if h := l.Engine.handlers[row.ID]; h != nil {
 		h(c)
 	} else {
-		l.Engine.Session[row.ID](s, c)
+		l.Engine.sessionHandlers[row.ID](s, c)
 	}
 	if c.Suspension.For&command.ForRerun != 0 { // it will run once more
 		return
 	}
-	if s.Reader != nil && row.Flags&cmdtable.ReadOnly != 0 && !runsCode(row) { // a script reads what its commands read
-		s.Reader.Read(c, row)
+	// a script reads what its commands read
+	if s.Roles.Tracking != nil && row.Flags&cmdtable.ReadOnly != 0 && !runsScript(row) {
+		s.Roles.Tracking.TrackKeys(c, row)
 	}
 	if l.Engine.monitors.total.Load() != 0 && row.Flags&(cmdtable.SkipMonitor|cmdtable.Admin) == 0 {
-		l.showCommand(s, c, row)
+		l.feedMonitors(s, c, row)
 	}
 }
 
 // hashKeys fills c.Keys with the keys that the row finds in the command line.
-func (l *Loop) hashKeys(c *command.Ctx, row *cmdtable.Row, p *Parsed) {
+func (l *Loop) hashKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	if p.routed {
 		return
 	}
@@ -464,10 +466,10 @@ func (l *Loop) RoutingKeys(row *cmdtable.Row, argv [][]byte) []cmdtable.KeyRef {
 	return l.refs
 }
 
-// AppendLog puts a command that changed something into the log's open unit. alone says that nothing can follow it
+// Propagate puts a command that changed something into the log's open unit. alone says that nothing can follow it
 // there.
-func (l *Loop) AppendLog(c *command.Ctx, row *cmdtable.Row, alone bool) {
-	if c.Unlogged || row.Propagate == cmdtable.PropagateNone {
+func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
+	if c.NoPropagate || row.Propagate == cmdtable.PropagateNone {
 		return
 	}
 	one := [1][][]byte{c.Args}
@@ -477,7 +479,7 @@ func (l *Loop) AppendLog(c *command.Ctx, row *cmdtable.Row, alone bool) {
 	}
 	last := len(records) - 1
 	for i, argv := range records {
-		if alone && i == last {
+		if isLast && i == last {
 			l.Worker.LogLast(c.DB.Index, argv...)
 		} else {
 			l.Worker.Log(c.DB.Index, argv...)
@@ -485,7 +487,7 @@ func (l *Loop) AppendLog(c *command.Ctx, row *cmdtable.Row, alone bool) {
 	}
 }
 
-// Local says whether the client is on this host.
-func (s *Session) Local() bool {
+// IsLocal says whether the client is on this host.
+func (s *Session) IsLocal() bool {
 	return s.Conn.Kind != 0 || s.Conn.Remote.Addr().Unmap().IsLoopback()
 }

@@ -20,87 +20,98 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// Engine runs the commands of clients on event loops. The parts of the server stand on it and add to it what they need;
-// it knows none of them. Its exported fields are set before it starts.
+// Engine runs the commands of clients on event loops. The subsystems of the server are built on it and register their
+// commands and hooks with it; it imports none of them. Unless stated otherwise, its fields are set before it starts.
 type Engine struct {
-	Cfg   *config.Config
-	Log   *logfile.Logger
-	Space *keyspace.Space
-	FS    fsys.FS // of the data
-
-	// Guest says that the server runs inside another program, such as a test: its heap is not counted as the server's
-	// memory, and Go's own network code serves the sockets, because event loops on threads of their own would leave too
-	// little time to that program.
-	Guest bool
-
-	// Commands is the table of commands by the names that clients use.
-	Commands *cmdtable.Table
-	Table    *cmdtable.Table // the same by their own names: those of a server or of a Sentinel
-
-	// Crashed is called when a crash has been reported in the log, before the process ends; may be nil.
-	Crashed func()
-	// AdjustOOM sets the process's out-of-memory score as the configuration says; called with the gate closed.
-	AdjustOOM func() error
-	// Supervisor is told what the server does, as systemd wants it: READY=1, STATUS=what a person reads.
-	Supervisor func(state string)
-
-	Parts parts
-	Code  Scripts
-
-	Poll     *netpoll.Poll
-	Loops    []*Loop
-	Cron     *cron
-	Handlers []command.Handler
-	Session  []Handler
-	Bound    []bool // rows with a handler
-	oneKey   []int  // see keyPositions
-	plain    []bool // see plainRows
-	cheap    []bool // see cheapRows
-	routed   []bool // see routedRows
-
-	// taskPool run VSIM beside the loops. They must never wait for the gate: FLUSHALL closes it and waits for them.
-	taskPool *cores.Pool
-
-	Started    time.Time
-	looked     atomic.Int64  // the last call of Awake, ns since Started
-	AwakeSince int64         // Unix ms at which the process last went on after it stood still; 0: it never did
-	SetBy      time.Duration // by how much the system's clock was set since Started, as of the last Awake
-
-	NextID atomic.Int64
-	Ports  listen.Ports
-
-	Conditions conditions
-	LoadState  atomic.Pointer[LoadState] // nil: all data is there
-	EndsAt     atomic.Int64              // Unix ms until which a shutdown waits for replicas; 0: none does
-	Exiting    atomic.Bool
-
-	Counters counters
+	Cfg      *config.Config
+	Log      *logfile.Logger
+	Space    *keyspace.Space
+	FS       fsys.FS         // the file system for RDB files, the AOF and the like
+	Commands *cmdtable.Table // the commands under the names that clients use, after rename-command
+	Changes  *propagate.Log  // the propagation log
 	*command.Shared
-	Changes                     *propagate.Log
-	Followers                   atomic.Int32 // replicas that are connected
-	monitors                    monitors
-	Slow                        slowlog.Log
-	LargeRequests, LargeReplies slowlog.Log
-	HotKeys                     *hotkeys.Search // the latest; nil: none. Written with the gate closed
-	Uses                        *hotkeys.Uses   // of keys; nil: they are not counted. Likewise
-	Latency                     latency.Monitor
-	Visitor                     visitor
-	InExec                      bool // a transaction runs with the gate closed
-	Pause                       pause
-	watchdog                    chan struct{} // closed to end it; nil: none
-	Slots                       *SlotMap      // nil: the server is in no cluster
-	Departures                  Departures
 
-	Users  *acl.Users // changed with the gate closed
-	ACLLog acl.Log
+	Poll  *netpoll.Poll
+	Loops []*Loop
+	Ports listen.Ports
+	Cron  *cron
 
-	ClientLimit int64 // see the function; written with the gate closed
-	Debug       debugSettings
+	Hooks   hooks
+	Process processHooks
 
-	combining []bool // see combiningRows
+	Lifecycle  lifecycle
+	Conditions conditions
+	Departures Departures
 
-	copying *copying         // nil: none is under way. Written with the gate closed
-	copier  *keyspace.Worker // its goroutine's
+	// These fields are written with the gate held exclusively.
+	Users *acl.Users
+	Slots *SlotMap // nil outside cluster mode
+	Pause pause
+	Debug debugSettings
+
+	Counters    counters
+	Diagnostics diagnostics
+
+	builtin *cmdtable.Table // see BuiltinCommands
+
+	// These slices are indexed by row ID.
+	handlers        []command.Handler
+	sessionHandlers []Handler
+	bound           []bool // the row has either kind of handler
+	oneKey          []int  // see keyPositions
+	fastPath        []bool // see fastPathRows
+	cheap           []bool // see cheapRows
+	routed          []bool // see routedRows
+	combining       []bool // see combiningRows
+
+	// taskPool runs offloaded tasks. They must never wait for the gate, because FLUSHALL holds it and waits for them.
+	taskPool   *cores.Pool
+	copyWorker *keyspace.Worker // the worker of activeCopy's goroutine
+	shared     sharedWorker
+	monitors   monitors
+
+	lastClientID   atomic.Int64
+	lastStallCheck atomic.Int64 // time of the last DetectStall, in ns since Lifecycle.Started
+
+	// These fields are written with the gate held exclusively.
+	lastStallEnd int64           // see LastStallEnd
+	clockSteps   time.Duration   // sum of the steps of the system clock that DetectStall has found
+	inExec       bool            // see InExclusiveExec
+	clientLimit  int64           // maxmemory-clients in bytes; 0 for no limit
+	activeCopy   *backgroundCopy // nil if no background copy is in progress
+	watchdog     chan struct{}   // closed to stop the watchdog; nil if it is not running
+}
+
+// processHooks connect the server to the process that hosts it.
+type processHooks struct {
+	// OnCrash, if not nil, is called after a crash report has been logged and before the process exits.
+	OnCrash func()
+	// AdjustOOM, if not nil, applies oom-score-adj to the process. It is called with the gate held exclusively.
+	AdjustOOM func() error
+	// NotifySupervisor reports the server's state in the format of sd_notify, such as "READY=1".
+	NotifySupervisor func(state string)
+}
+
+// lifecycle is the server's progress from start to shutdown. Any goroutine may read it.
+type lifecycle struct {
+	Started time.Time
+	Loading atomic.Pointer[LoadState] // nil unless data is being loaded
+	// Unix ms until which a shutdown waits for replicas; 0 if none is waiting
+	ShutdownDeadline atomic.Int64
+	Exiting          atomic.Bool // the final save is done, and no more commands run
+}
+
+// diagnostics holds the logs and trackers that operators query by command.
+type diagnostics struct {
+	SlowLog       slowlog.Log
+	LargeRequests slowlog.Log // see COMMANDLOG
+	LargeReplies  slowlog.Log
+	Latency       latency.Monitor
+	ACLLog        acl.Log
+
+	// These fields are written with the gate held exclusively.
+	HotKeys *hotkeys.Search // the latest HOTKEYS run, or nil
+	KeyUses *hotkeys.Uses   // nil unless hotkeys-top-k is set
 }
 
 const shardsPerLoop = 8
@@ -129,54 +140,55 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	var e *Engine
 	space, err := keyspace.New(keyspace.Options{
 		Databases: databases, Shards: shards, Cluster: cfg.ClusterEnabled, Config: cfg,
-		NearFull: func() { e.Conditions.Set(IsNearlyFull, true) }, Full: func(reason string) { e.outOfMemory(reason) },
+		NearFull: func() { e.Conditions.Set(ShardNearlyFull, true) }, Full: func(reason string) { e.outOfMemory(reason) },
 	})
 	if err != nil {
 		return nil, err
 	}
 	table := tableOf(cfg)
 	e = &Engine{
-		Cfg: cfg, Log: log, Space: space, FS: fsys.OS, Commands: table, Table: table, Started: time.Now(),
-		Handlers: make([]command.Handler, cmdtable.Count()),
-		Session:  make([]Handler, cmdtable.Count()),
-		Bound:    make([]bool, cmdtable.Count()),
-		oneKey:   keyPositions(),
-		cheap:    cheapRows(),
-		routed:   routedRows(),
+		Cfg: cfg, Log: log, Space: space, FS: fsys.OS, Commands: table, builtin: table,
+		handlers:        make([]command.Handler, cmdtable.Count()),
+		sessionHandlers: make([]Handler, cmdtable.Count()),
+		bound:           make([]bool, cmdtable.Count()),
+		oneKey:          keyPositions(),
+		cheap:           cheapRows(),
+		routed:          routedRows(),
 
-		taskPool: cores.NewPool(MostReaders),
+		taskPool: cores.NewPool(MaxBackgroundReaders),
 
 		combining: combiningRows(),
 		Changes:   propagate.New(space, cfg.ReplBacklogSize),
 
-		Shared:     command.NewShared(),
-		Supervisor: func(string) {},
+		Shared: command.NewShared(),
 	}
+	e.Lifecycle.Started = time.Now()
+	e.Process.NotifySupervisor = func(string) {}
 	e.Ports.Cfg, e.Ports.Log = cfg, log
-	e.NextID.Store(internalClients)
+	e.lastClientID.Store(internalClients)
 	e.Users = acl.NewUsers(table, cfg.AclPubsubDefault == config.PubsubAllChannels)
 	e.Users.SetPassword(cfg.Requirepass)
 	e.monitors.loops = make([]atomic.Int32, n)
-	command.Bind(e.Handlers)
-	for i, h := range e.Handlers {
-		e.Bound[i] = h != nil
+	command.Bind(e.handlers)
+	for i, h := range e.handlers {
+		e.bound[i] = h != nil
 	}
-	e.plain = e.plainRows()
+	e.fastPath = e.fastPathRows()
 	e.Bind(blockedHandlers, monitorHandlers, multiHandlers, watchHandlers)
 	for range n {
 		e.Loops = append(e.Loops, newLoop(e))
 	}
-	e.Cron, e.copier = newCron(e), space.NewWorker()
+	e.Cron, e.copyWorker = newCron(e), space.NewWorker()
 	e.Debug.PeakResetMs = DefaultPeakReset
-	e.ClientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
-	e.Conditions.Set(IsLimited, cfg.Maxmemory != 0)
-	e.Conditions.Set(IsChecked, checksSlots(cfg))
-	e.Conditions.Set(IsFollowing|IsCutOff, e.IsReplica())
+	e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
+	e.Conditions.Set(HasMaxmemory, cfg.Maxmemory != 0)
+	e.Conditions.Set(SamplesClusterChecks, samplesClusterChecks(cfg))
+	e.Conditions.Set(HasMaster|MasterLinkDown, e.IsReplica())
 	e.ApplyAcceptLimits()
-	e.TrackUses(false)
+	e.ResetKeyUses(false)
 	e.watchConfig()
 	e.Ports.WatchConfig()
-	e.Parts.Periodic = append(e.Parts.Periodic, func(w *keyspace.Worker, now time.Time) {
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, func(w *keyspace.Worker, now time.Time) {
 		w.Enter()
 		defer w.Leave()
 		e.Ports.RefreshCertificates(now)
@@ -209,7 +221,7 @@ func (e *Engine) Mode() string {
 }
 
 // Loading says that the data is still being loaded.
-func (e *Engine) Loading() bool { return e.LoadState.Load() != nil }
+func (e *Engine) Loading() bool { return e.Lifecycle.Loading.Load() != nil }
 
 // ClientByID is the session with an ID, or nil; the gate must be closed.
 func (e *Engine) ClientByID(id int64) *Session {
@@ -236,7 +248,7 @@ func (e *Engine) ApplyExpiryMode() {
 		mode = keyspace.ExpireKeep
 	}
 	e.Space.SetExpiryMode(mode)
-	e.Space.SetOwnExpiry(e.IsReplica() && !e.Cfg.ReplicaReadOnly)
+	e.Space.SetLocalExpiry(e.IsReplica() && !e.Cfg.ReplicaReadOnly)
 }
 
 // Keys is the number of keys in all databases, for w inside the gate.
@@ -246,3 +258,12 @@ func (e *Engine) Keys(w *keyspace.Worker) (n int64) {
 	}
 	return n
 }
+
+// BuiltinCommands returns the commands of a server or a Sentinel under their original names.
+func (e *Engine) BuiltinCommands() *cmdtable.Table { return e.builtin }
+
+// NewClientID returns the next unused client ID. Any goroutine may call it.
+func (e *Engine) NewClientID() int64 { return e.lastClientID.Add(1) }
+
+// InExclusiveExec reports whether a transaction is running with the gate held exclusively.
+func (e *Engine) InExclusiveExec() bool { return e.inExec }

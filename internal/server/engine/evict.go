@@ -8,46 +8,47 @@ import (
 	"vermilion/internal/observe/latency"
 )
 
-// MakeRoom evicts keys while memory is over maxmemory, as far as the policy allows, and says whether it is under it. If
-// that would take longer than maxmemory-eviction-tenacity allows, the cron does the rest, and there is room.
-func (l *Loop) MakeRoom() bool {
+// PerformEvictions evicts keys while memory is over maxmemory, as far as the policy allows, and says whether it is
+// under it. If that would take longer than maxmemory-eviction-tenacity allows, the cron does the rest, and there is
+// room.
+func (l *Loop) PerformEvictions() bool {
 	if l.Engine.Pause.Kind != NotPaused || l.Engine.Loading() { // the data stands still, or is not all there
 		return true
 	}
 	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // the master evicts
 		return true
 	}
-	over := l.Engine.OverMemory
+	over := l.Engine.MemoryOverLimit
 	if over() <= 0 {
-		l.Engine.Counters.OverLimit.note(false)
+		l.Engine.Counters.OverLimit.record(false)
 		return true
 	}
 	if l.Engine.Importing() {
-		l.Engine.Counters.OverLimit.note(true)
+		l.Engine.Counters.OverLimit.record(true)
 		return false
 	}
 	l.Clock.Flush(l)
 	began := l.Clock.Now()
 	l.evictClients() // before data goes
-	l.Evicting = true
-	until, asked, late := began+evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity), false, false
+	l.PushBeforeReply = true
+	until, started, late := began+evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity), false, false
 	fits := l.Worker.Space().Evict(l.Worker, func() int64 {
 		more := over()
-		if asked && more > 0 && l.Clock.Now() > until {
-			l.Engine.Cron.Evict.Store(true)
+		if started && more > 0 && l.Clock.Now() > until {
+			l.Engine.Cron.EvictPending.Store(true)
 			late = true
 			return 0
 		}
-		asked = true // one key goes in any case, or it shows that none can
+		started = true // one key goes in any case, or it shows that none can
 		return more
 	})
-	l.Engine.Counters.OverLimit.note(late || !fits)
+	l.Engine.Counters.OverLimit.record(late || !fits)
 	if len(l.Worker.Ready) != 0 {
-		l.Worker.ServeLost()
+		l.Worker.ServeDeleted()
 	}
-	l.Evicting = false
-	l.sendHeldFirst()
-	l.Engine.Latency.Note(latency.EvictionCycle, l.Clock.Now()-began, l.Engine.Cfg.LatencyMonitorThreshold)
+	l.PushBeforeReply = false
+	l.prependPendingPush()
+	l.Engine.Diagnostics.Latency.Note(latency.EvictionCycle, l.Clock.Now()-began, l.Engine.Cfg.LatencyMonitorThreshold)
 	l.Clock.Restart()
 	return fits
 }
@@ -70,15 +71,15 @@ func evictionLimit(tenacity int) int64 {
 	return math.MaxInt64 / 2
 }
 
-// makeRoom evicts what a change of maxmemory has made too much. Otherwise commands do so before they run.
-func (c *cron) makeRoom() {
-	if !c.Evict.Swap(false) {
+// evictPending evicts what a change of maxmemory has made too much. Otherwise commands do so before they run.
+func (c *cron) evictPending() {
+	if !c.EvictPending.Swap(false) {
 		return
 	}
-	pace := keyspace.NewPace()
+	pace := keyspace.NewPacer()
 	for c.evictSome() {
 		if pace.Worked() > evictBudget {
-			c.Evict.Store(true)
+			c.EvictPending.Store(true)
 			return
 		}
 		pace.Step(evictBurst)
@@ -110,8 +111,8 @@ func (c *cron) evictSome() (more bool) {
 	if e.Cfg.Maxmemory == 0 || e.IsReplica() && e.Cfg.ReplicaIgnoreMaxmemory || e.Importing() {
 		return false
 	}
-	if e.Pause.Kind != NotPaused || e.Conditions.Any(IsBusy) {
-		c.Evict.Store(true)
+	if e.Pause.Kind != NotPaused || e.Conditions.Any(ScriptBusy) {
+		c.EvictPending.Store(true)
 		return false
 	}
 	c.Worker.Now = e.Space.Now().UnixMilli()
@@ -120,9 +121,9 @@ func (c *cron) evictSome() (more bool) {
 		if more {
 			return 0
 		}
-		return e.OverMemory()
+		return e.MemoryOverLimit()
 	})
-	e.Counters.OverLimit.note(more || !fits)
-	e.Latency.Note(latency.EvictionCycle, int64(time.Since(start)), e.Cfg.LatencyMonitorThreshold)
+	e.Counters.OverLimit.record(more || !fits)
+	e.Diagnostics.Latency.Note(latency.EvictionCycle, int64(time.Since(start)), e.Cfg.LatencyMonitorThreshold)
 	return more
 }

@@ -12,18 +12,18 @@ import (
 // makes no difference: a key's hash chooses its shard.
 func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 	c.Keys = c.Keys[:0]
-	if s.Multi == nil || s.Multi.broken || s.watchedChanged() {
+	if s.multi == nil || s.multi.aborted || s.watchedChanged() {
 		return cmdtable.LockNone // it will fail; see execMulti
 	}
-	keys, world := s.Multi.unpack(s.Loop, c.Keys)
-	s.Multi.conditions = len(keys)
+	keys, exclusive := s.multi.unpack(s.Loop, c.Keys)
+	s.multi.conditions = len(keys)
 	keys = s.Loop.AppendKeys(keys, ExecRow, c.Args)
-	s.Multi.watched = len(keys)
+	s.multi.watched = len(keys)
 	if s.watcher != nil {
 		keys = s.watcher.AppendKeys(keys)
 	}
-	c.Keys, s.Multi.exec = keys, c.Args
-	if world {
+	c.Keys, s.multi.exec = keys, c.Args
+	if exclusive {
 		return cmdtable.LockWorld
 	}
 	return cmdtable.LockKeys
@@ -31,27 +31,27 @@ func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 
 // execMulti runs the session's transaction; everything that execLocks asked for is locked.
 func execMulti(s *Session, c *command.Ctx) {
-	switch t := s.Multi; {
+	switch t := s.multi; {
 	case t == nil:
 		c.Error("ERR EXEC without MULTI")
 		return
-	case t.broken:
+	case t.aborted:
 		c.Error("EXECABORT Transaction discarded because of previous errors.")
 	case t.exec == nil, s.watchedChanged(), s.watcher != nil && s.watcher.Expired(c.W):
 		c.NullArray()
 	case !s.conditionsHold(c, t):
 	default:
 		s.unwatch(c.W)
-		e, alone := s.Loop.Engine, c.W.GateClosed()
-		if alone {
-			e.InExec = true
+		e, exclusive := s.Loop.Engine, c.W.GateClosed()
+		if exclusive {
+			e.inExec = true
 		}
 		s.runQueue(c, t)
-		if alone {
-			e.InExec = false
+		if exclusive {
+			e.inExec = false
 		}
 	}
-	s.Discard(c.W)
+	s.DiscardMulti(c.W)
 }
 
 // conditionsHold says whether the conditions of EXEC hold, and replies if they do not.
@@ -86,9 +86,9 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		c.Row = q.row
 		c.Args, c.Keys = t.args[fromArg:q.args:q.args], keys[fromKey:q.keys:q.keys]
 		fromArg, fromKey = q.args, q.keys
-		text := s.deniedInExec(c, q.row)
+		text := s.refuseByACLInExec(c, q.row)
 		if text == "" {
-			text = l.RefuseFull(s, c, q.row)
+			text = l.RefuseIfShardFull(s, c, q.row)
 		}
 		if text != "" {
 			c.Error(text)
@@ -97,30 +97,30 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		}
 		mark := len(c.Buf)
 		l.runQueued(s, c, q.row)
-		l.noteSize(s, q.row, c.Args, RequestSize(c.Args), c.Written(mark))
+		l.recordSize(s, q.row, c.Args, RequestSize(c.Args), c.ReplySize(mark))
 		now := l.Clock.Now()
 		l.CountCalls(s, q.row, c.Args, 1, max(now-began, 0))
 		began = now
 	}
 	c.Reset()
 	c.Keys, c.Args, c.Row = keys, args, row
-	c.SetMayBlock(s.Master == nil)
+	c.SetMayBlock(s.Roles.Master == nil)
 	l.ReplyMark = len(c.Buf) // what CLIENT REPLY drops is dropped already
 }
 
 // runQueued runs one command of a transaction: what Call does for others, except what is done once for all of them.
 func (l *Loop) runQueued(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	dirty, mark, closing := l.Worker.Dirty, len(c.Buf), s.Closing
-	c.Lends = c.Lends && !closing && !s.Muted()
+	c.ZeroCopy = c.ZeroCopy && !closing && !s.Muted()
 	l.Handle(s, c, row)
-	if c.Logging() && (l.Worker.Dirty != dirty || c.Forced) {
-		l.AppendLog(c, row, false)
+	if c.Propagating() && (l.Worker.Dirty != dirty || c.ForcePropagate) {
+		l.Propagate(c, row, false)
 	}
 	if c.Errors != 0 {
 		l.Stats[row.ID].Failed++
 		l.CountErrors(c)
-		if s.Master != nil {
-			s.Master.Failed(c, row)
+		if s.Roles.Master != nil {
+			s.Roles.Master.Failed(c, row)
 		}
 	}
 	if closing || s.Muted() { // a client that has killed itself hears of nothing that comes after
@@ -130,5 +130,5 @@ func (l *Loop) runQueued(s *Session, c *command.Ctx, row *cmdtable.Row) {
 
 // Muted says that replies go nowhere.
 func (s *Session) Muted() bool {
-	return s.Replies == ReplyOff || s.Replies == replySkip || s.Master != nil
+	return s.Settings.Replies == ReplyOff || s.Settings.Replies == replySkip || s.Roles.Master != nil
 }

@@ -5,24 +5,24 @@ import (
 	"vermilion/internal/observe/hotkeys"
 )
 
-// SeekHotKeys has all loops add the cost of their commands to a search, or to none if it is nil; the gate must be
+// SetHotKeySearch has all loops add the cost of their commands to a search, or to none if it is nil; the gate must be
 // closed.
-func (e *Engine) SeekHotKeys(search *hotkeys.Search) {
+func (e *Engine) SetHotKeySearch(search *hotkeys.Search) {
 	for _, l := range e.Loops {
 		l.hot = nil
 		if search != nil {
 			l.hot = search.NewTally()
 		}
-		l.timeCommands()
+		l.updateTimingMode()
 	}
 	if search != nil {
-		e.HotKeys = search
+		e.Diagnostics.HotKeys = search
 	}
 }
 
 // countHot adds what a command has cost to the search for hot keys. What runs inside of a script is part of that.
 func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
-	if l.Outer != nil {
+	if l.ScriptCaller != nil {
 		return
 	}
 	l.hotNames = l.hotNames[:0]
@@ -37,42 +37,43 @@ func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
 	clear(l.hotNames)
 }
 
-// endHotKeysInTime lets the loop count no more when the time of the search is over.
-func (l *Loop) endHotKeysInTime() {
-	if l.hot != nil && !l.Engine.HotKeys.Active(l.Worker.Now) {
+// expireHotKeySearch lets the loop count no more when the time of the search is over.
+func (l *Loop) expireHotKeySearch() {
+	if l.hot != nil && !l.Engine.Diagnostics.HotKeys.Active(l.Worker.Now) {
 		l.hot = nil
-		l.timeCommands()
+		l.updateTimingMode()
 	}
 }
 
-// timeCommands has the clock time every single command while hot keys are searched or uses of keys are counted.
-func (l *Loop) timeCommands() { l.Clock.setExact(l.Engine.Cfg, l.hot != nil || l.uses != nil) }
+// updateTimingMode has the clock time every single command while hot keys are searched or uses of keys are counted.
+func (l *Loop) updateTimingMode() { l.Clock.setExact(l.Engine.Cfg, l.hot != nil || l.uses != nil) }
 
-// TrackUses has all loops count how often keys are used, as hotkeys-top-k says; the gate must be closed. What was
+// ResetKeyUses has all loops count how often keys are used, as hotkeys-top-k says; the gate must be closed. What was
 // counted before is forgotten, but for the result, which stays until there is another, if keep says so.
-func (e *Engine) TrackUses(keep bool) {
+func (e *Engine) ResetKeyUses(keep bool) {
 	cfg, now := e.Cfg, e.Space.Now().UnixMilli()
 	var before []hotkeys.Used
-	if keep && e.Uses != nil {
-		before = e.Uses.Result(now, e.Space.Flushes)
+	if keep && e.Diagnostics.KeyUses != nil {
+		before = e.Diagnostics.KeyUses.Result(now, e.Space.Flushes)
 	}
-	e.Uses = nil
+	e.Diagnostics.KeyUses = nil
 	if cfg.HotkeysTopK != 0 {
-		e.Uses = hotkeys.NewUses(cfg.HotkeysTopK, cfg.HotkeysSamplingPercentage, cfg.HotkeysWindowSeconds,
+		e.Diagnostics.KeyUses = hotkeys.NewUses(cfg.HotkeysTopK, cfg.HotkeysSamplingPercentage, cfg.HotkeysWindowSeconds,
 			now, e.Space.Flushes, before)
 	}
 	for _, l := range e.Loops {
 		l.uses = nil
-		if e.Uses != nil {
-			l.uses = e.Uses.NewTally()
+		if e.Diagnostics.KeyUses != nil {
+			l.uses = e.Diagnostics.KeyUses.NewTally()
 		}
-		l.timeCommands()
+		l.updateTimingMode()
 	}
 }
 
-// CountUses counts a command's keys for TrackUses. What the master sends is no use, and of a script the commands count.
-func (l *Loop) CountUses(s *Session, db int, row *cmdtable.Row, args [][]byte) {
-	if l.uses == nil || s.Master != nil || runsCode(row) || !l.uses.Chosen() {
+// CountKeyUses counts a command's keys for ResetKeyUses. What the master sends is no use, and of a script the commands
+// count.
+func (l *Loop) CountKeyUses(s *Session, db int, row *cmdtable.Row, args [][]byte) {
+	if l.uses == nil || s.Roles.Master != nil || runsScript(row) || !l.uses.Chosen() {
 		return
 	}
 	for _, ref := range l.RoutingKeys(row, args) {

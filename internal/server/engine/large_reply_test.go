@@ -111,13 +111,13 @@ func readLate(t *testing.T, ts *servertest.Server, put, ask, reply, change strin
 func TestSlowReadersHoldNoCopies(t *testing.T) {
 	const size, clients = 1 << 20, 10
 	ts := servertest.Start(t, 2)
-	me := ts.Dial()
+	caller := ts.Dial()
 	field := func(name string) (n int) {
-		fmt.Sscan(me.InfoField(name), &n)
+		fmt.Sscan(caller.InfoField(name), &n)
 		return n
 	}
 	before := field("used_memory")
-	me.Do("SET", "k", strings.Repeat("x", size))
+	caller.Do("SET", "k", strings.Repeat("x", size))
 	filled := field("used_memory")
 	var readers []*servertest.Client
 	for range clients {
@@ -126,7 +126,7 @@ func TestSlowReadersHoldNoCopies(t *testing.T) {
 		readers = append(readers, c)
 	}
 	shared := 0
-	me.Await("replies that refer to the value", func() bool {
+	caller.Await("replies that refer to the value", func() bool {
 		shared = field("mem_clients_normal_shared")
 		return shared > 8*clients*size
 	})
@@ -136,17 +136,17 @@ func TestSlowReadersHoldNoCopies(t *testing.T) {
 	for _, c := range readers[1:] {
 		c.Conn.Close()
 	}
-	me.Await("the end of the others", func() bool { return field("mem_clients_normal_shared") <= 10*size })
+	caller.Await("the end of the others", func() bool { return field("mem_clients_normal_shared") <= 10*size })
 	if n := field("mem_clients_normal_unshared"); n != 0 {
 		t.Errorf("%d bytes are a client's alone", n)
 	}
-	me.Do("DEL", "k")
-	me.Await("the value to be the reader's", func() bool { return field("mem_clients_normal") > size })
+	caller.Do("DEL", "k")
+	caller.Await("the value to be the reader's", func() bool { return field("mem_clients_normal") > size })
 	if n, used := field("mem_clients_normal_unshared"), field("used_memory"); n < size-10 || used > filled+size {
 		t.Errorf("%d bytes are the reader's alone, %d are in use", n, used)
 	}
 	readers[0].Conn.Close()
-	me.Await("the memory", func() bool {
+	caller.Await("the memory", func() bool {
 		return field("mem_clients_normal_shared") == 0 && field("used_memory") < before+size/2
 	})
 }

@@ -25,52 +25,53 @@ type Loop struct {
 	Limits   resp.Limits
 	refs     []cmdtable.KeyRef
 
-	batch    []Parsed          // see gather
-	keys     []keyspace.Key    // of the batch; see prefetch
-	hashedAt int64             // keyspace.Space.Settlements when they were hashed
-	Argv     [][]byte          // arguments of the batch
-	widest   int               // the most that there were in a batch since the last tick
-	Reach    propagate.Offsets // of the log of changes before the batch
-	badInput error
-	Slot     int            // of the keys of the command being run, in a cluster, -1: it has none; see Unchecked, too
-	queued   []keyspace.Key // scratch: those of a transaction
+	batch        []ParsedCommand   // see gather
+	keys         []keyspace.Key    // of the batch; see prefetch
+	hashedAt     int64             // keyspace.Space.Settlements when they were hashed
+	Argv         [][]byte          // arguments of the batch
+	peakArgs     int               // the most that there were in a batch since the last tick
+	BatchOffsets propagate.Offsets // of the log of changes before the batch
+	badInput     error
+	// of the keys of the command being run, in a cluster, -1: it has none; see Unchecked, too
+	Slot   int
+	queued []keyspace.Key // scratch: those of a transaction
 
 	replyStart int          // in Ctx.Buf, of replies that are not counted yet
-	borrowed   int          // loans of the sessions
+	pinCount   int          // loans of the sessions
 	ReplyMark  int          // start in ctx.Buf of what CLIENT REPLY may drop of the command being run
 	spareMulti *transaction // not in use, for the next MULTI; or nil
 
 	// Publish/subscribe and MONITOR.
-	monitors     []*Session
-	box          mailbox
-	visitMailbox func()
-	Running      *Session   // whose reply is open
-	Delay        *Delay     // of the command that runs with the gate closed; nil: its reply waits for nothing
-	Held         []byte     // what was pushed to it meanwhile
-	overfull     []*Session // see DropOverfull
-	castBytes    int        // pushed since this was last set to 0
-	line         []byte     // scratch: a line for MONITOR
+	monitors    []*Session
+	box         mailbox
+	mailWakeup  func()
+	Running     *Session       // whose reply is open
+	Deferred    *DeferredReply // of the command that runs with the gate closed; nil: its reply waits for nothing
+	PendingPush []byte         // what was pushed to it meanwhile
+	overLimit   []*Session     // see EnforceClientLimits
+	pushedBytes int            // pushed since this was last set to 0
+	line        []byte         // scratch: a line for MONITOR
 
 	// Commands that wait; see Blocked.
 	serving  command.Ctx // of a waiting command that is served here, for a session of any loop
 	Served   *Blocked    // that command, while it runs
 	timeouts timeouts
-	alarm    *time.Timer // for the first of them; nil before there was one
+	timer    *time.Timer // for the first of them; nil before there was one
 
 	servingScope *keyspace.Scope // of Served; only in the invariants build
 
 	// Client side caching.
-	Full     bool // memory is over maxmemory, as of the present command
-	asks     bool // the present command has to ask for room; see full.go
-	Evicting bool // no reply has begun: what is sent to the running session comes before its next reply
+	OverMaxmemory   bool // memory is over maxmemory, as of the present command
+	checkCapacity   bool // the present command has to ask for room; see full.go
+	PushBeforeReply bool // no reply has begun: what is sent to the running session comes before its next reply
 
 	// Scripts.
-	Outer    *command.Ctx // of the command whose script runs; nil: none does
-	KeepGate bool         // the next command, too, runs code: a script leaves the gate closed for it
+	ScriptCaller *command.Ctx // of the command whose script runs; nil: none does
+	KeepGate     bool         // the next command, too, runs code: a script leaves the gate closed for it
 
-	Clock       clock
-	clockWasSet bool // the system's; written with the gate closed
-	sizes       sizeLimits
+	Clock        clock
+	clockStepped bool // the system's; written with the gate closed
+	sizes        sizeLimits
 
 	slots    *slotCounter      // nil: what slots cost is not counted
 	hot      *hotkeys.Tally    // nil: no search for hot keys runs
@@ -78,50 +79,50 @@ type Loop struct {
 	hotNames [][]byte          // scratch: its keys
 	uses     *hotkeys.UseTally // nil: uses of keys are not counted
 
-	Stats []RowStats
-	Errs  map[string]int64 // errorstats by code word
-	Count loopCounters
-	turn  turn
+	Stats      []RowStats
+	ErrorStats map[string]int64 // errorstats by code word
+	Count      loopCounters
+	turn       turn
 
-	clientMemory atomic.Int64 // bytes of this loop's sessions and their buffers
-	sparedMemory atomic.Int64 // the part of it that CLIENT NO-EVICT spares
-	keptMemory   atomic.Int64 // the part of it that the keyspace counts, too
-	beat         atomic.Int64 // time of the last tick, Unix ns; for the watchdog
-	mayRest      atomic.Bool  // as of the last tick; see netpoll.Handler
-	readLong     bool         // the running client's last command only read, and took longRead or more
-	quick        quickClients // the last clients for which that was not so
-	asked        bool         // a client has sent something while the cron rested: the next tick wakes it
-	published    published
+	clientMemory   atomic.Int64  // bytes of this loop's sessions and their buffers
+	noEvictMemory  atomic.Int64  // the part of it that CLIENT NO-EVICT spares
+	retainedMemory atomic.Int64  // the part of it that the keyspace counts, too
+	heartbeat      atomic.Int64  // time of the last tick, Unix ns; for the watchdog
+	mayIdle        atomic.Bool   // as of the last tick; see netpoll.Handler
+	slowRead       bool          // the running client's last command only read, and took slowReadNs or more
+	recent         recentClients // the last clients for which that was not so
+	wakeCron       bool          // a client has sent something while the cron rested: the next tick wakes it
+	published      published
 }
 
 // loopCounters are the parts of INFO stats that a loop counts alone.
 type loopCounters struct {
-	Commands   int64
-	CommandNs  int64 // that they took
-	NetInput   int64
-	NetOutput  int64
-	ReplOutput int64 // to replicas, and no part of NetOutput
-	Errors     int64
-	Reads      int64
-	Parsed     int64 // commands, each as it was parsed,
-	Batches    int64 // and how often some were parsed at once
-	Prefetches int64 // batches whose keys were fetched into the cache together
-	Prefetched int64 // those keys
-	BusyTurns  int64 // turns in which a client was heard
-	LongTurn   int64 // ns that the longest of them took
-	FullTurn   int64 // commands of that with the most
-	LogNs      int64 // for handing changes to the append-only file
-	protoFails int64
-	ObufKills  int64
+	Commands        int64
+	CommandNs       int64 // that they took
+	NetInput        int64
+	NetOutput       int64
+	ReplOutput      int64 // to replicas, and no part of NetOutput
+	Errors          int64
+	Reads           int64
+	Parsed          int64 // commands, each as it was parsed,
+	Batches         int64 // and how often some were parsed at once
+	Prefetches      int64 // batches whose keys were fetched into the cache together
+	Prefetched      int64 // those keys
+	BusyTurns       int64 // turns in which a client was heard
+	MaxTurnNs       int64 // ns that the longest of them took
+	MaxTurnCommands int64 // commands of that with the most
+	LogNs           int64 // for handing changes to the append-only file
+	protocolErrors  int64
+	ObufKills       int64
 
-	ReplyShrinks, ReplyExpands int64 // of sessions' replyRoom
+	ReplyShrinks, ReplyExpands int64 // of sessions' replyBuffer
 
 	Slow SlowStats // of all commands
 }
 
 // turn is what a loop notes of a turn. It is counted inside the gate, when the next one begins.
 type turn struct {
-	heard    bool // it is the present turn, and a client has been heard
+	active   bool // it is the present turn, and a client has been heard
 	began    int64
 	took     int64 // ns
 	logging  int64 // ns for handing changes to the append-only file
@@ -133,42 +134,42 @@ type turn struct {
 func (l *Loop) beginTurn() {
 	c, last := &l.Count, &l.turn
 	c.BusyTurns++
-	c.LongTurn = max(c.LongTurn, last.took)
-	c.FullTurn = max(c.FullTurn, c.Commands-last.commands)
+	c.MaxTurnNs = max(c.MaxTurnNs, last.took)
+	c.MaxTurnCommands = max(c.MaxTurnCommands, c.Commands-last.commands)
 	c.LogNs += last.logging
-	l.turn = turn{heard: true, began: l.Clock.batch, commands: c.Commands}
+	l.turn = turn{active: true, began: l.Clock.batch, commands: c.Commands}
 	if l.Engine.Cfg.OffCpuTracking {
 		l.turn.cpu = l.cpuUsed()
 	}
 }
 
-// NoteLogging is told how long the loop, outside the gate, has handed changes to the append-only file.
-func (l *Loop) NoteLogging(ns int64) { l.turn.logging += ns }
+// AddAOFWriteTime is told how long the loop, outside the gate, has handed changes to the append-only file.
+func (l *Loop) AddAOFWriteTime(ns int64) { l.turn.logging += ns }
 
 func newLoop(s *Engine) *Loop {
 	l := &Loop{
-		Engine: s,
-		Index:  len(s.Loops),
-		Worker: s.Space.NewWorker(),
-		Limits: resp.DefaultLimits(),
-		Stats:  make([]RowStats, cmdtable.Count()),
-		Errs:   map[string]int64{},
+		Engine:     s,
+		Index:      len(s.Loops),
+		Worker:     s.Space.NewWorker(),
+		Limits:     resp.DefaultLimits(),
+		Stats:      make([]RowStats, cmdtable.Count()),
+		ErrorStats: map[string]int64{},
 	}
 	l.Clock = newClock()
-	l.visitMailbox = l.mailCall
+	l.mailWakeup = l.onMailWakeup
 	l.Ctx.W, l.Ctx.Cfg, l.Ctx.MaySuspend = l.Worker, s.Cfg, command.ForKeys
 	l.serving.W, l.serving.Cfg = l.Worker, s.Cfg
 	l.Ctx.Shared, l.serving.Shared = s.Shared, s.Shared
-	l.takeConfig()
+	l.loadConfig()
 	l.slots = newSlotCounter(s.Cfg)
 	return l
 }
 
-// takeConfig copies what the loop needs at each command; the gate must be closed.
-func (l *Loop) takeConfig() {
+// loadConfig copies what the loop needs at each command; the gate must be closed.
+func (l *Loop) loadConfig() {
 	l.Limits.MaxBulkLen = min(int64(l.Engine.Cfg.ProtoMaxBulkLen), entry.MaxLen)
-	l.timeCommands()
-	l.Clock.limit = l.slowLimit()
+	l.updateTimingMode()
+	l.Clock.slowThreshold = l.slowLimit()
 	l.sizes = sizeLimitsOf(l.Engine.Cfg)
 }
 
@@ -179,10 +180,10 @@ func (l *Loop) Post(f func()) bool { return l.Engine.Poll.Loops()[l.Index].Post(
 func (l *Loop) Enter() {
 	l.Worker.Enter()
 	l.Worker.Now = l.Clock.start()
-	if l.Clock.stale() || l.clockWasSet {
-		l.clockWasSet = false
-		l.Clock.Sync(time.Now(), l.Engine.Space.Ahead())
-		l.Engine.Awake(l.Worker)
+	if l.Clock.stale() || l.clockStepped {
+		l.clockStepped = false
+		l.Clock.Sync(time.Now(), l.Engine.Space.ClockOffset())
+		l.Engine.DetectStall(l.Worker)
 		l.Worker.Now = l.Clock.start()
 	}
 }
@@ -196,8 +197,8 @@ func (l *Loop) Leave() {
 // Open implements netpoll.Handler.
 func (e *Engine) Open(c *netpoll.Conn) {
 	l := e.Loops[c.Loop().Index]
-	if p, ok := c.UserData.(Peer); ok {
-		l.visit(func() { p.Open(c) })
+	if p, ok := c.UserData.(OutboundHandler); ok {
+		l.runInGate(func() { p.Open(c) })
 		return
 	}
 	l.Enter()
@@ -205,12 +206,12 @@ func (e *Engine) Open(c *netpoll.Conn) {
 	sess := newSession(l, c)
 	c.UserData = sess
 	l.add(sess)
-	l.clientMemory.Add(sess.Memory)
+	l.clientMemory.Add(sess.memory)
 	switch from := from.(type) {
-	case Newcomer:
-		from.Become(sess)
+	case SessionInitializer:
+		from.InitSession(sess)
 	case listen.CertifiedNames:
-		sess.logInAs(from)
+		sess.authenticateByCertificate(from)
 	}
 	l.Leave()
 	if e.Log.Enabled(0) || e.Log.Enabled(1) {
@@ -222,19 +223,19 @@ func (e *Engine) Open(c *netpoll.Conn) {
 func (e *Engine) Closed(c *netpoll.Conn, err error) {
 	sess, ok := c.UserData.(*Session)
 	if !ok {
-		e.Loops[c.Loop().Index].visit(c.UserData.(Peer).Closed)
+		e.Loops[c.Loop().Index].runInGate(c.UserData.(OutboundHandler).Closed)
 		return
 	}
 	l := sess.Loop
 	l.Enter()
 	sess.unwatch(l.Worker)
 	sess.stopWaiting()
-	l.forget(sess)
+	l.detach(sess)
 	l.Leave()
-	if sess.Scripting {
-		e.Code.Gone(sess)
+	if sess.ScriptSuspended {
+		e.Hooks.Scripts.SessionClosed(sess)
 	}
-	if !sess.Internal {
+	if !sess.Auth.ViaBusPort {
 		e.Ports.Left(&c.Info)
 	}
 	if e.Log.Enabled(1) {
@@ -242,34 +243,34 @@ func (e *Engine) Closed(c *netpoll.Conn, err error) {
 	}
 }
 
-// forget takes a session off the list of clients; a second time is harmless. Its loop calls it inside the gate, other
+// detach takes a session off the list of clients; a second time is harmless. Its loop calls it inside the gate, other
 // threads with the gate closed.
-func (l *Loop) forget(s *Session) {
-	if s.Gone {
+func (l *Loop) detach(s *Session) {
+	if s.closed {
 		return
 	}
-	s.Gone = true
-	if s.Subscriber != nil {
-		s.Subscriber.Leave()
+	s.closed = true
+	if s.Roles.Subscriber != nil {
+		s.Roles.Subscriber.Leave()
 	}
 	s.StopMonitor()
-	if s.Replica != nil {
-		s.Replica.Leave()
+	if s.Roles.Replica != nil {
+		s.Roles.Replica.Leave()
 	}
-	if s.Reader != nil {
-		s.Reader.Leave()
+	if s.Roles.Tracking != nil {
+		s.Roles.Tracking.Leave()
 	}
-	if s.Importer != nil {
-		s.Importer.Leave()
+	if s.Roles.Importer != nil {
+		s.Roles.Importer.Leave()
 	}
-	if s.Tunnel != nil {
-		s.Tunnel.Leave()
+	if s.Roles.Tunnel != nil {
+		s.Roles.Tunnel.Leave()
 	}
-	if s.Master != nil {
-		s.Master.Leave()
+	if s.Roles.Master != nil {
+		s.Roles.Master.Leave()
 	}
-	s.endCopying()
-	s.count(0, 0)
+	s.endCopy()
+	s.setMemory(0, 0)
 	l.remove(s)
 }
 
@@ -277,31 +278,31 @@ func (l *Loop) forget(s *Session) {
 func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	s, ok := c.UserData.(*Session)
 	if !ok {
-		return e.Loops[c.Loop().Index].hearPeer(c.UserData.(Peer), in)
+		return e.Loops[c.Loop().Index].receiveOutbound(c.UserData.(OutboundHandler), in)
 	}
 	l := s.Loop
 	defer l.ReportPanic(s)
-	if s.Tunnel != nil {
-		return s.Tunnel.Hear(in)
+	if s.Roles.Tunnel != nil {
+		return s.Roles.Tunnel.Receive(in)
 	}
-	if s.Scripting {
-		if n, listens := e.Code.Hear(s, in); listens {
+	if s.ScriptSuspended {
+		if n, listens := e.Hooks.Scripts.Receive(s, in); listens {
 			return n
 		}
 	}
 	l.Enter()
 	switch {
-	case s.Gone || e.Exiting.Load(): // what came after the data was saved would be lost
+	case s.closed || e.Lifecycle.Exiting.Load(): // what came after the data was saved would be lost
 		consumed = len(in)
-	case s.replicates() && e.Conditions.Any(IsBusy): // the data stands still; see tick
+	case s.replicates() && e.Conditions.Any(ScriptBusy): // the data stands still; see tick
 		s.postpone()
 	case s.awaitsWork: // the end of a pause has had all try again that was postponed
-		s.postponeFirmly()
+		s.postponeAndKeepAlive()
 	default:
-		if e.Cron.resting.Load() && s.Master == nil && !s.IsReplica() {
-			l.asked = true
+		if e.Cron.idle.Load() && s.Roles.Master == nil && !s.IsReplica() {
+			l.wakeCron = true
 		}
-		s.arrived(len(in) - c.InputSeen())
+		s.countInput(len(in) - c.InputSeen())
 		if s.overInputLimit(len(in)) {
 			consumed = len(in)
 			break
@@ -309,13 +310,13 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		l.begin(s, in)
 		consumed = l.runAll(s, in)
 		consumed = l.finish(s, in, consumed)
-		if s.Parser.Want() > max(keyspace.LendFrom, c.InputCap()) {
+		if s.Parser.Want() > max(keyspace.PinThreshold, c.InputCap()) {
 			s.receiveInPlace(in[consumed:])
 		}
-		s.account(c, len(in)-consumed)
-		c.Last = l.readLong // most likely the client's next command takes as long
-		if !l.readLong && !s.halted() {
-			l.quick.note(s.ID, l.Worker.Now)
+		s.updateBufferStats(c, len(in)-consumed)
+		c.Last = l.slowRead // most likely the client's next command takes as long
+		if !l.slowRead && !s.halted() {
+			l.recent.record(s.ID, l.Worker.Now)
 		}
 		l.evictClients()
 	}
@@ -325,20 +326,20 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 
 // begin readies the loop for commands of a session.
 func (l *Loop) begin(s *Session, in []byte) {
-	l.OpenMail()
-	l.DropOverfull()
-	l.castBytes, l.readLong = 0, false
-	s.Unread, s.InputCap, s.Backlog = len(in), s.Conn.InputCap(), s.Conn.Unsent()-s.Conn.Lent()
-	if s.queryRoom.size > 0 {
-		s.queryRoom.note(len(in))
+	l.DrainMailbox()
+	l.EnforceClientLimits()
+	l.pushedBytes, l.slowRead = 0, false
+	s.Buffers.Unread, s.Buffers.InputCap, s.Buffers.Backlog = len(in), s.Conn.InputCap(), s.Conn.Unsent()-s.Conn.Lent()
+	if s.queryBuffer.size > 0 {
+		s.queryBuffer.record(len(in))
 	}
 	l.Ctx.Proto, l.Ctx.DB, l.Ctx.User, l.Ctx.Fieldsets = s.Proto, s.DB, s.User, &s.Fieldsets
 	l.beginReplies(s, s.Conn.Unsent())
 	l.Running = s
-	l.Worker.NoTouch, l.Worker.Imports = s.noTouch, s.imports && l.Engine.Importing()
-	if s.Master != nil {
-		l.obey(true)
-		s.Master.Begin()
+	l.Worker.NoTouch, l.Worker.ImportSource = s.noTouch, s.importSource && l.Engine.Importing()
+	if s.Roles.Master != nil {
+		l.setFromMaster(true)
+		s.Roles.Master.Begin()
 	}
 }
 
@@ -349,11 +350,11 @@ func (l *Loop) beginReplies(s *Session, unsent int) {
 }
 
 func (l *Loop) endReplies(s *Session) {
-	n := int64(l.Ctx.Written(l.replyStart))
+	n := int64(l.Ctx.ReplySize(l.replyStart))
 	l.Count.NetOutput += n
-	s.Traffic.Output += n
-	if len(l.Ctx.Loans) != 0 {
-		l.sendLent(s, &l.Ctx)
+	s.traffic.output += n
+	if len(l.Ctx.Pinned) != 0 {
+		l.sendPinned(s, &l.Ctx)
 	}
 	s.Conn.End(l.Ctx.Buf)
 }
@@ -361,17 +362,17 @@ func (l *Loop) endReplies(s *Session) {
 // runAll runs the session's commands, one batch after another, and returns how many bytes of in they take.
 func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 	for more := true; more && !s.halted() && !s.yields(); {
-		var ahead int
+		var parsed int
 		l.Clock.Flush(l) // the arguments of the group are about to go
-		ahead, more = l.gather(s, in[consumed:])
+		parsed, more = l.parseBatch(s, in[consumed:])
 		if n := len(l.batch); n != 0 {
-			s.Traffic.parsed += int64(n)
-			s.Traffic.batches++
+			s.traffic.parsed += int64(n)
+			s.traffic.batches++
 			l.Count.Parsed += int64(n)
 			l.Count.Batches++
 		}
 		l.prefetch()
-		l.Reach = l.Engine.Changes.Offsets()
+		l.BatchOffsets = l.Engine.Changes.Offsets()
 		end, loggedOut := l.runBatch(s, in, consumed)
 		switch {
 		case s.halted():
@@ -380,7 +381,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 			consumed, more = end, true
 			l.discardLookahead(s)
 		default:
-			consumed += ahead
+			consumed += parsed
 		}
 		if l.Worker.Debt.Owed() && !s.halted() {
 			l.Worker.Debt.Await(s.awaitWork())
@@ -389,8 +390,9 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 			l.Worker.Backpressure = nil
 			await(s.awaitWork())
 		}
-		if now := l.Engine.Changes.Offsets(); now != l.Reach { // by others, maybe: then it would wait a little longer
-			s.Wrote = now
+		// by others, maybe: then it would wait a little longer
+		if now := l.Engine.Changes.Offsets(); now != l.BatchOffsets {
+			s.LastWrite = now
 		}
 		if s.Conn.Borrows() { // what follows has to lie elsewhere
 			if consumed > 0 && consumed < len(in) && !s.halted() && !s.Conn.Paused() {
@@ -406,32 +408,32 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 // out. It returns how much input is consumed then.
 func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOut bool) {
 	consumed = base
-	plain := s.isPlain()
+	fast := s.mayUseFastPath()
 	for i := range l.batch {
 		p := &l.batch[i]
-		if plain && s.runPlain(&l.Ctx, p) {
+		if fast && s.runFastPath(&l.Ctx, p) {
 			consumed = base + p.end
-			if !l.sendsNow() {
+			if !l.shouldFlush() {
 				continue
 			}
 		} else {
-			l.KeepGate = i+1 < len(l.batch) && l.batch[i+1].row != nil && runsCode(l.batch[i+1].row)
+			l.KeepGate = i+1 < len(l.batch) && l.batch[i+1].row != nil && runsScript(l.batch[i+1].row)
 			s.execute(&l.Ctx, p)
 			halted := s.halted()
 			if l.Worker.GateClosed() && (!l.KeepGate || halted) {
 				l.Worker.OpenGate()
 			}
-			if s.Postponed {
+			if s.postponed {
 				return consumed, false
 			}
 			consumed = base + p.end
-			plain = s.isPlain()
-			loggedOut = p.row == ResetRow && s.mustLogIn()
+			fast = s.mayUseFastPath()
+			loggedOut = p.row == ResetRow && s.needsAuth()
 		}
-		if s.Master != nil {
-			s.Master.Applied(in, consumed)
+		if s.Roles.Master != nil {
+			s.Roles.Master.Applied(in, consumed)
 		}
-		if l.sendsNow() {
+		if l.shouldFlush() {
 			l.endReplies(s)
 			s.overOutputLimit(s.Conn.Unsent())
 			l.beginReplies(s, s.Conn.Unsent())
@@ -448,9 +450,9 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 
 // finish ends what begin has begun, and returns how much input is consumed in the end.
 func (l *Loop) finish(s *Session, in []byte, consumed int) int {
-	if s.Master != nil {
-		s.Master.Applied(in, consumed)
-		l.obey(false)
+	if s.Roles.Master != nil {
+		s.Roles.Master.Applied(in, consumed)
+		l.setFromMaster(false)
 	}
 	if l.badInput != nil && !s.halted() {
 		s.protocolError(l.badInput, in[consumed:])
@@ -458,26 +460,26 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 	}
 	l.Running = nil
 	l.endReplies(s)
-	l.DropOverfull()
+	l.EnforceClientLimits()
 	return consumed
 }
 
-// obey switches the loop to the rules for the master's commands (they are never refused and never block), or back to
-// those for clients.
-func (l *Loop) obey(on bool) {
-	l.Worker.Obeys, l.Ctx.MustObey = on, on
+// setFromMaster switches the loop to the rules for the master's commands (they are never refused and never block), or
+// back to those for clients.
+func (l *Loop) setFromMaster(on bool) {
+	l.Worker.FromMaster, l.Ctx.MustObey = on, on
 	l.Ctx.SetMayBlock(!on)
 }
 
 // halted says that the session runs no further command for now: it is about to end, or has to wait.
 func (s *Session) halted() bool {
-	return s.Closing || s.Postponed || s.awaitsWork || s.Scripting || s.Blocked != nil || s.Tunnel != nil
+	return s.Closing || s.postponed || s.awaitsWork || s.ScriptSuspended || s.Blocked != nil || s.Roles.Tunnel != nil
 }
 
 // yields says that the session has to leave the rest of its commands to the loop's next turn: there is much to send
 // first.
 func (s *Session) yields() bool {
-	if s.Loop.castBytes < castMax {
+	if s.Loop.pushedBytes < maxPushPerTurn {
 		return false
 	}
 	if !s.Conn.Paused() { // else the rest is offered at the end of the pause
@@ -489,54 +491,55 @@ func (s *Session) yields() bool {
 // flushBytes is how much reply is collected before output limits are looked at again.
 const flushBytes = 256 << 10
 
-// sendsNow says that the open replies should go to the connection: they are long, or refer to strings in the keyspace.
-func (l *Loop) sendsNow() bool {
-	return len(l.Ctx.Buf)-l.replyStart > flushBytes || len(l.Ctx.Loans) != 0
+// shouldFlush says that the open replies should go to the connection: they are long, or refer to strings in the
+// keyspace.
+func (l *Loop) shouldFlush() bool {
+	return len(l.Ctx.Buf)-l.replyStart > flushBytes || len(l.Ctx.Pinned) != 0
 }
 
 // Flush implements netpoll.Handler: it ends a turn, before replies leave.
 func (e *Engine) Flush(nl *netpoll.Loop) {
 	l := e.Loops[nl.Index]
-	for _, do := range e.Parts.Turns {
+	for _, do := range e.Hooks.EndOfTurn {
 		do(l)
 	}
-	if l.turn.heard {
-		l.turn.heard, l.turn.took = false, l.Clock.Now()-l.turn.began
-		if l.turn.took >= int64(standstill) {
+	if l.turn.active {
+		l.turn.active, l.turn.took = false, l.Clock.Now()-l.turn.began
+		if l.turn.took >= int64(stallThreshold) {
 			l.confirmReplies()
 		}
 	}
 }
 
 // Tick implements netpoll.Handler: the loop's cron.
-func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayRest bool) {
+func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayIdle bool) {
 	l := e.Loops[nl.Index]
-	l.beat.Store(now.UnixNano())
+	l.heartbeat.Store(now.UnixNano())
 	if e.Debug.PauseCron.Load() {
 		return false
 	}
-	for _, do := range e.Parts.ticks {
+	for _, do := range e.Hooks.ticks {
 		do(l)
 	}
 	l.Enter()
-	mayRest = len(e.Parts.ticks) == 0 && !e.Conditions.Any(awaited)
+	mayIdle = len(e.Hooks.ticks) == 0 && !e.Conditions.Any(postponing)
 	for i := len(l.Sessions) - 1; i >= 0; i-- {
 		s := l.Sessions[i]
 		s.tick()
-		mayRest = mayRest && s.Unsent == 0
+		mayIdle = mayIdle && s.Buffers.Unsent == 0
 	}
 	l.publish()
-	l.dropWide()
-	l.endHotKeysInTime()
+	l.shrinkArgv()
+	l.expireHotKeySearch()
 	l.evictClients()
-	if !e.Conditions.Any(IsBusy) {
-		l.endPauseInTime()
+	if !e.Conditions.Any(ScriptBusy) {
+		l.expirePause()
 	}
 	l.Leave()
-	l.mayRest.Store(mayRest)
-	if l.asked { // not at once: a client waits for the reply
-		l.asked = false
-		e.Cron.Poke()
+	l.mayIdle.Store(mayIdle)
+	if l.wakeCron { // not at once: a client waits for the reply
+		l.wakeCron = false
+		e.Cron.Wake()
 	}
-	return mayRest
+	return mayIdle
 }

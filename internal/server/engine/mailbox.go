@@ -11,98 +11,98 @@ import (
 //	letters   {deliver 4 2} {deliver ...}    function and the lengths of its two parts of text
 //	text      newshi ...
 type mailbox struct {
-	mu      sync.Mutex
-	letters []Letter
-	text    []byte
-	called  bool // the loop was asked to open the box and has not begun to
-	full    atomic.Bool
+	mu           sync.Mutex
+	messages     []Message
+	text         []byte
+	wakeupPosted bool // the loop was asked to open the box and has not begun to
+	nonEmpty     atomic.Bool
 
 	// The loop's own: what it took out of the box, and how far it got with it.
-	taken     []Letter
+	taken     []Message
 	takenText []byte
 	next      int // in taken
 	nextText  int // in takenText
 }
 
-// Letter is something for a loop's sessions. Its text lies in the mailbox.
-type Letter struct {
-	Deliver      func(l *Loop, about any, first, other []byte)
-	About        any // what deliver needs beside the text; nil: nothing
-	first, other int // lengths of the two parts of the text
+// Message is something for a loop's sessions. Its text lies in the mailbox.
+type Message struct {
+	Deliver       func(l *Loop, arg any, first, second []byte)
+	Arg           any // what deliver needs beside the text; nil: nothing
+	first, second int // lengths of the two parts of the text
 }
 
-// mailKeep is the largest buffer that an empty mailbox keeps, in bytes and in letters.
+// maxRetainedMailBytes is the largest buffer that an empty mailbox keeps, in bytes and in letters.
 const (
-	mailKeep    = 256 << 10
-	lettersKeep = 4096
+	maxRetainedMailBytes = 256 << 10
+	maxRetainedMessages  = 4096
 )
 
 // Mail puts a letter with a text of two parts into the loop's mailbox and wakes the loop. Any goroutine may call it.
-func (l *Loop) Mail(m Letter, first, other []byte) {
+func (l *Loop) Mail(m Message, first, second []byte) {
 	b := &l.box
-	m.first, m.other = len(first), len(other)
+	m.first, m.second = len(first), len(second)
 	b.mu.Lock()
-	b.letters = append(b.letters, m)
-	b.text = append(append(b.text, first...), other...)
-	call := !b.called
-	b.called = true
-	b.full.Store(true)
+	b.messages = append(b.messages, m)
+	b.text = append(append(b.text, first...), second...)
+	call := !b.wakeupPosted
+	b.wakeupPosted = true
+	b.nonEmpty.Store(true)
 	b.mu.Unlock()
 	if call {
-		l.Post(l.visitMailbox) // a loop that has ended has no sessions
+		l.Post(l.mailWakeup) // a loop that has ended has no sessions
 	}
 }
 
-// mailCall is the loop's answer to a call: it opens its mailbox, and comes back if there was too much for one turn.
-func (l *Loop) mailCall() {
+// onMailWakeup is the loop's answer to a call: it opens its mailbox, and comes back if there was too much for one turn.
+func (l *Loop) onMailWakeup() {
 	b := &l.box
 	b.mu.Lock()
-	b.called = false
+	b.wakeupPosted = false
 	b.mu.Unlock()
 	l.Enter()
-	l.castBytes = 0
-	for l.takeMail() && l.castBytes < castMax {
+	l.pushedBytes = 0
+	for l.fetchMail() && l.pushedBytes < maxPushPerTurn {
 		l.deliverNext()
 	}
-	l.DropOverfull()
-	more := l.takeMail()
+	l.EnforceClientLimits()
+	more := l.fetchMail()
 	l.Leave()
 	if !more {
 		return
 	}
 	b.mu.Lock()
-	call := !b.called
-	b.called = true
+	call := !b.wakeupPosted
+	b.wakeupPosted = true
 	b.mu.Unlock()
 	if call {
-		l.Post(l.visitMailbox)
+		l.Post(l.mailWakeup)
 	}
 }
 
-// OpenMail delivers everything that is in the loop's mailbox; inside the gate.
-func (l *Loop) OpenMail() {
-	for l.takeMail() {
+// DrainMailbox delivers everything that is in the loop's mailbox; inside the gate.
+func (l *Loop) DrainMailbox() {
+	for l.fetchMail() {
 		l.deliverNext()
 	}
 }
 
-// takeMail says whether there is a letter to deliver; it empties the box when all that was taken is delivered.
-func (l *Loop) takeMail() bool {
+// fetchMail says whether there is a letter to deliver; it empties the box when all that was taken is delivered.
+func (l *Loop) fetchMail() bool {
 	b := &l.box
 	if b.next < len(b.taken) {
 		return true
 	}
-	if !b.full.Load() {
+	if !b.nonEmpty.Load() {
 		return false
 	}
 	taken, text := b.taken[:0], b.takenText[:0]
-	if cap(taken) > lettersKeep || cap(text) > mailKeep {
+	if cap(taken) > maxRetainedMessages || cap(text) > maxRetainedMailBytes {
 		taken, text = nil, nil
 	}
 	b.mu.Lock()
-	b.taken, b.letters = b.letters, taken
+	b.taken, b.messages = b.messages, taken
 	b.takenText, b.text = b.text, text
-	b.full.Store(false)
+	b.nonEmpty.Store(false)
 	b.mu.Unlock()
 	b.next, b.nextText = 0, 0
 	return len(b.taken) > 0
@@ -112,9 +112,9 @@ func (l *Loop) deliverNext() {
 	b := &l.box
 	m := b.taken[b.next]
 	first := b.takenText[b.nextText:][:m.first]
-	other := b.takenText[b.nextText+m.first:][:m.other]
+	second := b.takenText[b.nextText+m.first:][:m.second]
 	b.next++
-	b.nextText += m.first + m.other
-	b.taken[b.next-1].About = nil // the buffer is used again
-	m.Deliver(l, m.About, first, other)
+	b.nextText += m.first + m.second
+	b.taken[b.next-1].Arg = nil // the buffer is used again
+	m.Deliver(l, m.Arg, first, second)
 }

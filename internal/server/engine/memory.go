@@ -13,30 +13,30 @@ func (e *Engine) UsedMemory() int64 {
 	clients, _ := e.ClientMemory()
 	n := e.Space.UsedMemory() + e.Counters.StartMemory + e.Changes.Stream.Memory() + clients
 	for _, l := range e.Loops {
-		n -= l.keptMemory.Load()
+		n -= l.retainedMemory.Load()
 	}
-	for _, bytes := range e.Parts.Memory {
+	for _, bytes := range e.Hooks.Memory {
 		n += bytes()
 	}
 	return n
 }
 
-// OverMemory is by how much the memory exceeds maxmemory, without NotCountedMemory.
-func (e *Engine) OverMemory() int64 {
+// MemoryOverLimit is by how much the memory exceeds maxmemory, without NotCountedMemory.
+func (e *Engine) MemoryOverLimit() int64 {
 	return e.UsedMemory() - e.NotCountedMemory() - int64(e.Cfg.Maxmemory)
 }
 
 // NotCountedMemory is the part of UsedMemory that is no reason to evict keys. What the stream keeps for slow replicas
 // would only grow by that, and what indexes are about to release has been paid for by earlier deletions.
 func (e *Engine) NotCountedMemory() int64 {
-	if e.Parts.Reclaimable == nil {
-		return e.ReplicasMemory()
+	if e.Hooks.Reclaimable == nil {
+		return e.ReplicaBufferMemory()
 	}
-	return e.ReplicasMemory() + e.Parts.Reclaimable()
+	return e.ReplicaBufferMemory() + e.Hooks.Reclaimable()
 }
 
-// ReplicasMemory is what the stream takes beyond repl-backlog-size.
-func (e *Engine) ReplicasMemory() int64 {
+// ReplicaBufferMemory is what the stream takes beyond repl-backlog-size.
+func (e *Engine) ReplicaBufferMemory() int64 {
 	return max(0, e.Changes.Stream.Memory()-e.Cfg.ReplBacklogSize)
 }
 

@@ -25,10 +25,10 @@ type monitors struct {
 
 // monitor makes the session one that sees every command.
 func monitor(s *Session, c *command.Ctx) {
-	if s.Monitoring {
+	if s.monitoring {
 		return // without a reply, as in Redis
 	}
-	s.Monitoring = true
+	s.monitoring = true
 	l := s.Loop
 	l.monitors = append(l.monitors, s)
 	l.Engine.monitors.loops[l.Index].Add(1)
@@ -38,10 +38,10 @@ func monitor(s *Session, c *command.Ctx) {
 
 // StopMonitor ends what MONITOR began. On the session's loop inside the gate, or with the gate closed.
 func (s *Session) StopMonitor() {
-	if !s.Monitoring {
+	if !s.monitoring {
 		return
 	}
-	s.Monitoring = false
+	s.monitoring = false
 	l := s.Loop
 	i := slices.Index(l.monitors, s)
 	l.monitors = slices.Delete(l.monitors, i, i+1)
@@ -49,34 +49,34 @@ func (s *Session) StopMonitor() {
 	l.Engine.monitors.total.Add(-1)
 }
 
-// showCommand shows a command that has just run to all clients in MONITOR. The caller still holds the command's locks,
+// feedMonitors shows a command that has just run to all clients in MONITOR. The caller still holds the command's locks,
 // so that commands on one key are shown in their order.
-func (l *Loop) showCommand(s *Session, c *command.Ctx, row *cmdtable.Row) {
+func (l *Loop) feedMonitors(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	l.line = s.appendMonitorLine(l.line[:0], time.Now(), c, slowlog.Redacted(row, c.Args))
-	l.OpenMail()
-	l.showMonitors(l.line)
+	l.DrainMailbox()
+	l.feedLocalMonitors(l.line)
 	own := l.Index
 	for i := range l.Engine.monitors.loops {
 		if i != own && l.Engine.monitors.loops[i].Load() != 0 {
-			l.Engine.Loops[i].Mail(Letter{Deliver: deliverMonitorLine}, l.line, nil)
+			l.Engine.Loops[i].Mail(Message{Deliver: deliverMonitorLine}, l.line, nil)
 		}
 	}
-	if cap(l.line) > MessageKeep {
+	if cap(l.line) > MaxRetainedBuffer {
 		l.line = nil
 	}
 }
 
-// ShowScript is showCommand before a script or function runs, because what it runs is shown behind it.
-func (l *Loop) ShowScript(s *Session, c *command.Ctx) {
+// FeedMonitorsScript is feedMonitors before a script or function runs, because what it runs is shown behind it.
+func (l *Loop) FeedMonitorsScript(s *Session, c *command.Ctx) {
 	if l.Engine.monitors.total.Load() != 0 {
-		l.showCommand(s, c, c.Row)
+		l.feedMonitors(s, c, c.Row)
 	}
 }
 
-func deliverMonitorLine(l *Loop, _ any, line, _ []byte) { l.showMonitors(line) }
+func deliverMonitorLine(l *Loop, _ any, line, _ []byte) { l.feedLocalMonitors(line) }
 
-// showMonitors gives a line to the loop's own sessions that monitor.
-func (l *Loop) showMonitors(line []byte) {
+// feedLocalMonitors gives a line to the loop's own sessions that monitor.
+func (l *Loop) feedLocalMonitors(line []byte) {
 	for _, s := range l.monitors {
 		switch {
 		case s.Muted():

@@ -45,11 +45,11 @@ type transaction struct {
 	ends     []int
 	args     [][]byte
 
-	db       int            // selected when the next command runs
-	flags    cmdtable.Flags // of all commands together
-	lacks    cmdtable.Flags // that at least one of them has not
-	runsCode bool           // there are scripts or functions among them
-	broken   bool           // a command could not be queued: EXEC will fail
+	db         int            // selected when the next command runs
+	flags      cmdtable.Flags // of all commands together
+	lacks      cmdtable.Flags // that at least one of them has not
+	runsScript bool           // there are scripts or functions among them
+	aborted    bool           // a command could not be queued: EXEC will fail
 
 	exec                [][]byte // the command line of EXEC; nil before it
 	conditions, watched int      // where their keys begin in Ctx.Keys, behind those of the commands
@@ -62,8 +62,8 @@ type queuedCommand struct {
 }
 
 const (
-	spareText = 64 << 10 // bytes of text, and
-	spareArgs = 1 << 10  // arguments for which an unused transaction keeps memory
+	maxSpareText = 64 << 10 // bytes of text, and
+	maxSpareArgs = 1 << 10  // arguments for which an unused transaction keeps memory
 )
 
 // queue copies a command line to the end of the queue. flags are those of the row, or what a script says of itself.
@@ -75,7 +75,7 @@ func (t *transaction) queue(row *cmdtable.Row, flags cmdtable.Flags, argv [][]by
 	t.commands = append(t.commands, queuedCommand{row: row, args: len(t.ends)})
 	t.flags |= flags
 	t.lacks |= ^flags
-	t.runsCode = t.runsCode || runsCode(row)
+	t.runsScript = t.runsScript || runsScript(row)
 }
 
 // argBytes is the memory of the queued arguments as CLIENT LIST counts it: their bytes and a pointer for each.
@@ -89,7 +89,7 @@ func (t *transaction) bytes() int64 {
 
 // unpack makes args out of the copies and hashes the keys into keys. It returns them, and whether the locks of keys are
 // not enough for one of the commands.
-func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, world bool) {
+func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, exclusive bool) {
 	t.args = t.args[:0]
 	for from, i := 0, 0; i < len(t.ends); i++ {
 		t.args = append(t.args, t.text[from:t.ends[i]:t.ends[i]])
@@ -104,14 +104,14 @@ func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, 
 		}
 		switch q.row.LockFor(argv) {
 		case cmdtable.LockWorld, cmdtable.LockSelf:
-			world = true
+			exclusive = true
 		}
 		if q.row == renameRow || q.row == renamenxRow { // they need not copy a large value then
-			world = true
+			exclusive = true
 		}
 		q.keys, from = len(keys), q.args
 	}
-	return keys, world
+	return keys, exclusive
 }
 
 // inTransaction says whether the command is queued by a session that has called MULTI, and not run at once.
@@ -125,10 +125,10 @@ func inTransaction(row *cmdtable.Row) bool {
 
 // enqueue queues a command, unless the transaction will fail anyway.
 func (s *Session) enqueue(c *command.Ctx, row *cmdtable.Row, flags cmdtable.Flags) {
-	if !s.Multi.broken && !s.watchedChanged() {
-		s.Multi.queue(row, flags, c.Args)
+	if !s.multi.aborted && !s.watchedChanged() {
+		s.multi.queue(row, flags, c.Args)
 		if n, ok := num.ParseInt(c.Args[len(c.Args)-1]); ok && row == selectRow {
-			s.Multi.db = int(n)
+			s.multi.db = int(n)
 		}
 	}
 	c.Status("QUEUED")
@@ -137,11 +137,11 @@ func (s *Session) enqueue(c *command.Ctx, row *cmdtable.Row, flags cmdtable.Flag
 // reject replies the error with which a command is refused before it runs; row is nil if there is no such command. The
 // transaction of which it should have been part will fail, and that which it should have run is given up.
 func (s *Session) reject(c *command.Ctx, row *cmdtable.Row, text string) {
-	if s.Multi != nil {
-		s.Multi.broken = true
+	if s.multi != nil {
+		s.multi.aborted = true
 	}
 	if row == ExecRow {
-		s.Discard(c.W)
+		s.DiscardMulti(c.W)
 		if !isRedirection(text) {
 			text = "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")
 		}
@@ -149,13 +149,13 @@ func (s *Session) reject(c *command.Ctx, row *cmdtable.Row, text string) {
 	c.Error(text)
 }
 
-// DeniedOOM says whether the command is refused when memory is over maxmemory.
-func (s *Session) DeniedOOM(row *cmdtable.Row) bool { return s.has(row, cmdtable.DenyOOM) }
+// DeniedOnOOM says whether the command is refused when memory is over maxmemory.
+func (s *Session) DeniedOnOOM(row *cmdtable.Row) bool { return s.hasFlag(row, cmdtable.DenyOOM) }
 
 // multiMemory is what the session's transaction and watched keys take.
 func (s *Session) multiMemory() (n int64) {
-	if s.Multi != nil {
-		n += s.Multi.bytes()
+	if s.multi != nil {
+		n += s.multi.bytes()
 	}
 	if s.watcher != nil {
 		n += s.watcher.Bytes()
@@ -164,37 +164,37 @@ func (s *Session) multiMemory() (n int64) {
 }
 
 func beginMulti(s *Session, c *command.Ctx) {
-	if s.Multi != nil {
+	if s.multi != nil {
 		c.Error("ERR MULTI calls can not be nested")
 		return
 	}
 	l := s.Loop
-	s.Multi, l.spareMulti = l.spareMulti, nil
-	if s.Multi == nil {
-		s.Multi = &transaction{}
+	s.multi, l.spareMulti = l.spareMulti, nil
+	if s.multi == nil {
+		s.multi = &transaction{}
 	}
-	s.Multi.db = s.DB.Index
+	s.multi.db = s.DB.Index
 	c.OK()
 }
 
 func discardMulti(s *Session, c *command.Ctx) {
-	if s.Multi == nil {
+	if s.multi == nil {
 		c.Error("ERR DISCARD without MULTI")
 		return
 	}
-	s.Discard(c.W)
+	s.DiscardMulti(c.W)
 	c.OK()
 }
 
-// Discard ends the session's transaction, if there is one, and forgets the watched keys.
-func (s *Session) Discard(w *keyspace.Worker) {
+// DiscardMulti ends the session's transaction, if there is one, and forgets the watched keys.
+func (s *Session) DiscardMulti(w *keyspace.Worker) {
 	s.unwatch(w)
-	t := s.Multi
+	t := s.multi
 	if t == nil {
 		return
 	}
-	s.Multi = nil
-	if cap(t.text) > spareText || cap(t.ends) > spareArgs {
+	s.multi = nil
+	if cap(t.text) > maxSpareText || cap(t.ends) > maxSpareArgs {
 		return
 	}
 	clear(t.args)

@@ -53,7 +53,7 @@ func newDirect(t testing.TB) *direct {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"ping", "select"} { // they belong to a part above the engine
-		e.Handle(name, (*command.Ctx).OK)
+		e.Override(name, (*command.Ctx).OK)
 	}
 	l := e.Loops[0]
 	l.Enter()
@@ -62,14 +62,14 @@ func newDirect(t testing.TB) *direct {
 		e.Space.Release(l.Worker)
 	})
 	l.Ctx.DB, l.Ctx.Proto = e.Space.DB(0), 2
-	return &direct{l, &Session{Loop: l, DB: l.Ctx.DB, Proto: 2, User: e.Users.Default(), Authenticated: true}}
+	return &direct{l, &Session{Loop: l, DB: l.Ctx.DB, Proto: 2, User: e.Users.Default(), Auth: Auth{Authenticated: true}}}
 }
 
 // parse makes the loop's batch of command lines that run runs.
 func (d *direct) parse(lines ...string) {
 	d.l.batch, d.l.Argv = d.l.batch[:0], d.l.Argv[:0]
 	for _, line := range lines {
-		p := Parsed{from: len(d.l.Argv)}
+		p := ParsedCommand{from: len(d.l.Argv)}
 		for _, w := range strings.Fields(line) {
 			d.l.Argv = append(d.l.Argv, []byte(w))
 		}
@@ -125,9 +125,9 @@ func TestQueuedArgumentsAreCopied(t *testing.T) {
 // TestTransactionMemory: a queue counts as memory of its client, and a large one is given back.
 func TestTransactionMemory(t *testing.T) {
 	d := newDirect(t)
-	d.parse("MULTI", "SET k "+strings.Repeat("x", 3*spareText))
+	d.parse("MULTI", "SET k "+strings.Repeat("x", 3*maxSpareText))
 	d.run()
-	if got := d.s.multiMemory(); got < 3*spareText {
+	if got := d.s.multiMemory(); got < 3*maxSpareText {
 		t.Errorf("%d bytes", got)
 	}
 	d.parse("DISCARD", "WATCH a b")
@@ -173,7 +173,7 @@ func TestExecLocks(t *testing.T) {
 		if lines == "WATCH x y|MULTI|SELECT 1" && keys != 2 || lines == "MULTI|SET a 1|GET b|PING" && keys != 2 {
 			t.Errorf("%s: %d keys", lines, keys)
 		}
-		d.s.Discard(d.l.Worker)
+		d.s.DiscardMulti(d.l.Worker)
 	}
 }
 

@@ -71,14 +71,14 @@ func (p *pause) shift(ms int64) {
 		ends = append(ends, &p.By[i].end)
 	}
 	for _, end := range ends {
-		if *end != UntilEnded {
-			Shift(end, ms)
+		if *end != NoDeadline {
+			ShiftTime(end, ms)
 		}
 	}
 }
 
-// UntilEnded is the end of a pause without one.
-const UntilEnded = math.MaxInt64
+// NoDeadline is the end of a pause without one.
+const NoDeadline = math.MaxInt64
 
 // ClientPause is CLIENT PAUSE timeout [WRITE|ALL]; it runs with the gate closed. A pause that is in force is only made
 // longer and stricter.
@@ -154,7 +154,7 @@ func (e *Engine) updatePause(now int64) {
 // ResumePostponed lets commands that wait for something try again; the gate must be closed.
 func (e *Engine) ResumePostponed() {
 	for _, s := range e.Clients() {
-		if s.Postponed {
+		if s.postponed {
 			s.resume()
 		}
 	}
@@ -162,13 +162,13 @@ func (e *Engine) ResumePostponed() {
 
 // resume lets the command try again that the session has postponed; the gate must be closed.
 func (s *Session) resume() {
-	s.Postponed = false
+	s.postponed = false
 	conn := s.Conn
 	conn.Loop().Post(conn.ResumeRead) // a loop that has ended has closed it already
 }
 
-// endPauseInTime ends a pause whose time is over. The loop is inside the gate.
-func (l *Loop) endPauseInTime() {
+// expirePause ends a pause whose time is over. The loop is inside the gate.
+func (l *Loop) expirePause() {
 	if l.Engine.Pause.Kind == NotPaused || l.Worker.Now <= l.Engine.Pause.end {
 		return
 	}
@@ -181,7 +181,7 @@ func (l *Loop) endPauseInTime() {
 // transaction would only queue is, too.
 func (s *Session) mustWait(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
-	if e.Conditions.Any(IsBusy) && e.Code.Debugged() && row.Flags&cmdtable.AllowBusy == 0 {
+	if e.Conditions.Any(ScriptBusy) && e.Hooks.Scripts.IsDebugging() && row.Flags&cmdtable.AllowBusy == 0 {
 		return true
 	}
 	if e.Conditions.Any(pausesSlots) && s.writesPausedSlots(row) {
@@ -194,8 +194,8 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 		return true
 	}
 	flags := row.Flags
-	if row == ExecRow && s.Multi != nil {
-		flags |= s.Multi.flags
+	if row == ExecRow && s.multi != nil {
+		flags |= s.multi.flags
 	}
 	return flags&(cmdtable.Write|cmdtable.MayReplicate) != 0
 }
@@ -203,14 +203,14 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 // postpone leaves the command, and what the client sent behind it, unread until the pause, the slow script or the
 // loading ends that it waits for.
 func (s *Session) postpone() {
-	s.Postponed = true
+	s.postponed = true
 	s.Conn.PauseRead()
 	s.Parser.Reset() // what was understood of a command further behind will come again
 }
 
-// goOn lets the command try again that the session has postponed, on the session's loop inside the gate.
-func (s *Session) goOn() {
-	s.Postponed = false
+// resumeOnLoop lets the command try again that the session has postponed, on the session's loop inside the gate.
+func (s *Session) resumeOnLoop() {
+	s.postponed = false
 	s.Conn.ResumeRead()
 }
 
@@ -218,21 +218,21 @@ func (s *Session) goOn() {
 func (s *Session) awaitWork() (done func()) {
 	l := s.Loop
 	s.awaitsWork = true
-	s.postponeFirmly()
+	s.postponeAndKeepAlive()
 	return func() {
 		l.Post(func() {
-			l.visit(func() {
+			l.runInGate(func() {
 				s.awaitsWork = false
-				if s.Postponed {
-					s.goOn()
+				if s.postponed {
+					s.resumeOnLoop()
 				}
 			})
 		})
 	}
 }
 
-// postponeFirmly is postpone for a command that runs even if the client hangs up meanwhile.
-func (s *Session) postponeFirmly() {
+// postponeAndKeepAlive is postpone for a command that runs even if the client hangs up meanwhile.
+func (s *Session) postponeAndKeepAlive() {
 	s.Conn.Outlast()
 	s.postpone()
 }

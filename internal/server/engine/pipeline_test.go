@@ -20,7 +20,7 @@ func TestStatesWithinPipelines(t *testing.T) {
 	oracle, ts := oracletest.StartReal(t, oracletest.Redis8), servertest.Start(t, 1)
 	servertest.DialOracle(t, oracle).Do("SET", "k", "1")
 	ts.Dial().Do("SET", "k", "1")
-	plain := []string{
+	fast := []string{
 		"get k", "incr k", "get k too many", "set k 1", "strlen k", "lpush k x", "get", "append k 0", "expire k 100",
 	}
 	states := []string{
@@ -41,7 +41,7 @@ func TestStatesWithinPipelines(t *testing.T) {
 			if rng.IntN(4) == 0 {
 				add(states[rng.IntN(len(states))])
 			} else {
-				add(plain[rng.IntN(len(plain))])
+				add(fast[rng.IntN(len(fast))])
 			}
 		}
 		add("discard")

@@ -82,12 +82,12 @@ func (r *Rates) Get(i int) (perSec int64) {
 	return perSec / int64(len(r.samples[i]))
 }
 
-// fewCommands is how many commands in a second are no load: they come from monitoring, from replicas or from the
+// idleCommandsPerSec is how many commands in a second are no load: they come from monitoring, from replicas or from the
 // master.
-const fewCommands = 10
+const idleCommandsPerSec = 10
 
-// low says that nearly nothing has been asked of the server for as long as rates are measured.
-func (r *Rates) low() bool { return r.Get(RateCommands) < fewCommands }
+// isIdle says that nearly nothing has been asked of the server for as long as rates are measured.
+func (r *Rates) isIdle() bool { return r.Get(RateCommands) < idleCommandsPerSec }
 
 func (r *Rates) reset() {
 	r.mu.Lock()

@@ -6,13 +6,13 @@ import "vermilion/internal/cmdtable"
 // connection's input lies there for this one command, and counts as the client's memory until the command has run.
 
 const (
-	optionsRoom   = 128      // bytes behind the value: the end of its line, and options such as EX 10
-	receiveWithin = 1000     // ms, after which a client that is still sending gets a buffer that is no shard's
-	mostReceived  = 16 << 20 // bytes of a value; to move more into such a buffer would hold up the loop
+	optionsReserve    = 128      // bytes behind the value: the end of its line, and options such as EX 10
+	receiveTimeoutMs  = 1000     // ms, after which a client that is still sending gets a buffer that is no shard's
+	maxReceiveInPlace = 16 << 20 // bytes of a value; to move more into such a buffer would hold up the loop
 )
 
-// valueAt is which argument of a command becomes the string of the key that is its first one, or 0.
-func valueAt(row *cmdtable.Row) int {
+// valueArgIndex is which argument of a command becomes the string of the key that is its first one, or 0.
+func valueArgIndex(row *cmdtable.Row) int {
 	switch row.FullName() {
 	case "set", "setnx", "getset":
 		return 2
@@ -25,21 +25,21 @@ func valueAt(row *cmdtable.Row) int {
 // receiveInPlace has the connection read into a shard, if the incomplete command in rest waits for such a value.
 func (s *Session) receiveInPlace(rest []byte) {
 	l := s.Loop
-	if !s.lends || s.Conn.Borrows() || s.halted() || s.replicates() || s.Multi != nil ||
-		l.Engine.Conditions.Any(IsBusy|IsLoading) || len(rest) >= s.Parser.Want() {
+	if !s.zeroCopy || s.Conn.Borrows() || s.halted() || s.replicates() || s.multi != nil ||
+		l.Engine.Conditions.Any(ScriptBusy|IsLoading) || len(rest) >= s.Parser.Want() {
 		return
 	}
 	first, argument, length := s.Parser.Awaits(rest)
-	if argument < len(first) || length > mostReceived {
+	if argument < len(first) || length > maxReceiveInPlace {
 		return
 	}
-	if row := l.Engine.Commands.Lookup(first[0]); row == nil || valueAt(row) != argument {
+	if row := l.Engine.Commands.Lookup(first[0]); row == nil || valueArgIndex(row) != argument {
 		return
 	}
-	loan, ok := l.Worker.Receive(l.Worker.Space().Key(first[1]), s.Parser.Understood(), length+optionsRoom)
+	pin, ok := l.Worker.PinForReceive(l.Worker.Space().Key(first[1]), s.Parser.Understood(), length+optionsReserve)
 	if !ok {
 		return
 	}
 	s.receivesSince = l.Worker.Now
-	s.Conn.Borrow(append(loan.Bytes[:0], rest...), func() { l.giveBack(loan) })
+	s.Conn.Borrow(append(pin.Bytes[:0], rest...), func() { l.unpin(pin) })
 }

@@ -16,83 +16,119 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// Session is one client. It belongs to its loop; see the package's rules.
+// Session is the state of one client connection. Its event loop accesses it inside the gate; other goroutines must hold
+// the gate exclusively.
 type Session struct {
-	ID int64
-
+	ID     int64
 	Loop   *Loop
 	Conn   *netpoll.Conn
-	slot   int // index in Loop.Sessions
 	Parser resp.Parser
-	DB     *keyspace.DB
-	Proto  int
-	Name   []byte
-	Lib    Library
+	DB     *keyspace.DB // the selected database
+	Proto  int          // RESP version: 2 or 3
+	User   *acl.User
+	Class  config.ClientClass // selects the output buffer limit
 
-	lends      bool  // large values are sent from where they lie
-	fd         int   // of the socket, for CLIENT LIST
+	Auth     Auth
+	Settings clientSettings
+	Roles    roles
+	Buffers  bufferSizes
+
+	Closing         bool              // no more commands run: after QUIT, a protocol error or CLIENT KILL
+	ScriptSuspended bool              // its command is a slow script that has been suspended; see Scripts.Run
+	Blocked         *Blocked          // its blocked command, or nil
+	LastWrite       propagate.Offsets // the propagation offsets after its last write; see WAIT
+	Fieldsets       command.Fieldsets // see HIMPORT
+
+	index      int   // position in Loop.Sessions
+	fd         int   // the socket, for CLIENT LIST
 	created    int64 // Unix ms
-	LastActive int64 // Unix ms
-	LastRow    *cmdtable.Row
+	lastActive int64 // see LastActive
+	lastRow    *cmdtable.Row
 
-	User          *acl.User
-	Authenticated bool
-	Colleague     bool            // the client is another node of the cluster, and has shown its secret
-	Internal      bool            // such a node that has come in at the bus port; it is not counted as a client
-	checked       *keyspace.Scope // what Check saw last; only in the invariants build
-	Closing       bool            // no further commands: QUIT, a protocol error, CLIENT KILL
-	Gone          bool            // off the list of clients
-	Replies       replyMode
-	noEvict       bool
-	noTouch       bool      // see LeaveUntouched
-	imports       bool      // it brings data here from another server: CLIENT IMPORT-SOURCE
-	Redirectable  bool      // it follows -REDIRECT: CLIENT CAPA REDIRECT
-	Asking        bool      // ASKING was sent before the present command, or before its transaction
-	ReadOnly      bool      // READONLY: it may read copies of what other nodes serve
-	Postponed     bool      // its next command waits: see postpone
-	awaitsWork    bool      // nothing is read until work in the background is done: see awaitWork
-	Debugs        debugMode // its scripts: SCRIPT DEBUG
-	Tunnel        Tunnel    // nil: what it sends are commands
-	Scripting     bool      // the script of its command is slow, and was left for a while; see Scripts.Run
-	Blocked       *Blocked  // the command that waits for its keys; nil: none
-	spareBlocked  *Blocked  // for the next one
+	closed       bool // see IsClosed
+	postponed    bool // see postpone
+	awaitsWork   bool // see awaitWork
+	monitoring   bool // MONITOR
+	noEvict      bool // CLIENT NO-EVICT
+	noTouch      bool // CLIENT NO-TOUCH
+	importSource bool // CLIENT IMPORT-SOURCE
+	zeroCopy     bool // the connection supports zero-copy replies
 
-	offloaded *offloadedTask // the task of its suspended command, or nil
-	Replica   Replica
-	Importer  Importer // nil: it imports no slots
-	// of the log of changes when the last commands had run that changed something; see WAIT
-	Wrote      propagate.Offsets
-	Monitoring bool       // shows every command; see monitor
-	Subscriber Subscriber // nil without subscriptions
+	multi    *transaction      // the commands queued since MULTI; nil outside a transaction
+	watcher  *keyspace.Watcher // nil before the first WATCH
+	aclScope *keyspace.Scope   // what the last CheckACL covered; only in the invariants build
 
-	Master    Master
-	Multi     *transaction      // what was queued since MULTI; nil outside of a transaction
-	watcher   *keyspace.Watcher // the keys of WATCH; nil before the first
-	Fieldsets command.Fieldsets // of HIMPORT
-	loans     []keyspace.Loan   // strings that are being sent from where they lie, the oldest first
-	Reader    Reader            // nil if its client keeps no copies of what it reads, and no other one redirects to it
+	spareBlocked   *Blocked       // reused by the next blocking command
+	offloaded      *offloadedTask // the task of its suspended command, or nil
+	endMigrateTurn func()         // set while its MIGRATE is postponed; see callMigrate
 
-	receivesSince  int64  // Unix ms; see receiveInPlace
-	endMigrateTurn func() // set while its MIGRATE is postponed; see callMigrate
+	pinned        []keyspace.PinnedBuffer // the values of unsent zero-copy replies, oldest first
+	receivesSince int64                   // Unix ms; see receiveInPlace
 
-	// What CLIENT LIST shows of the connection's buffers, as of the end of the last batch.
-	Unread, InputCap, Unsent int
-	Backlog                  int // output that the kernel had not taken when the last batch began, or at the last tick
-	Traffic                  traffic
-	replyRoom                replyRoom
-	queryRoom                queryRoom
-	Memory                   int64 // bytes counted in Loop.clientMemory,
-	kept                     int64 // and in Loop.keptMemory
-	Class                    config.ClientClass
-	softSince                int64 // Unix ms since the soft output limit is exceeded; 0 it is not
+	traffic     traffic
+	replyBuffer replyBuffer
+	queryBuffer queryBuffer
+	memory      int64 // its share of Loop.clientMemory
+	retained    int64 // its share of Loop.retainedMemory
+	softSince   int64 // Unix ms since which the soft output limit has been exceeded, or 0
 }
+
+// Auth is the authentication state of a session.
+type Auth struct {
+	Authenticated bool
+	Peer          bool // the client is another node of the cluster and has presented the cluster's secret
+	ViaBusPort    bool // the client is a peer that connected to the bus port; it does not count as a client
+}
+
+// clientSettings are the options that a client sets for its own connection.
+type clientSettings struct {
+	Name         []byte          // CLIENT SETNAME
+	Lib          Library         // CLIENT SETINFO
+	Replies      replyMode       // CLIENT REPLY
+	Redirectable bool            // CLIENT CAPA REDIRECT: the client follows -REDIRECT errors
+	Asking       bool            // ASKING preceded the current command or its transaction
+	ReadOnly     bool            // READONLY: the client accepts reads from a replica
+	ScriptDebug  scriptDebugMode // SCRIPT DEBUG
+}
+
+// bufferSizes are the sizes of a connection's buffers in bytes, as of the end of the last batch.
+type bufferSizes struct {
+	Unread   int // input that has not been parsed
+	InputCap int // capacity of the input buffer
+	Unsent   int // output that has not been written
+	Backlog  int // output that the kernel had not accepted at the start of the last batch, or at the last tick
+}
+
+// IsClosed reports whether the session has been removed from the list of clients.
+func (s *Session) IsClosed() bool { return s.closed }
+
+// IsPostponed reports whether the session's next command waits, unexecuted, in its input buffer.
+func (s *Session) IsPostponed() bool { return s.postponed }
+
+// IsMonitor reports whether the client has sent MONITOR.
+func (s *Session) IsMonitor() bool { return s.monitoring }
+
+// InMulti reports whether the session is queuing or executing a transaction.
+func (s *Session) InMulti() bool { return s.multi != nil }
+
+// LastRow returns the row of the session's latest command, or nil if there was none or it was unknown.
+func (s *Session) LastRow() *cmdtable.Row { return s.lastRow }
+
+// LastActive returns the time of the client's latest input, in Unix ms.
+func (s *Session) LastActive() int64 { return s.lastActive }
+
+// MemoryUsage returns the session's size in bytes, as of the last CountMemory.
+func (s *Session) MemoryUsage() int64 { return s.memory }
+
+// CountOutput adds n bytes that the caller has written to the connection to the session's statistics.
+func (s *Session) CountOutput(n int) { s.traffic.output += int64(n) }
 
 // Library is what the client says of the code that it speaks through: CLIENT SETINFO.
 type Library struct{ Name, Version string }
 
 // traffic is what a session has exchanged since it was accepted.
 type traffic struct {
-	input, Output int64 // bytes
+	input, output int64 // bytes
 	reads         int64
 	parsed        int64 // commands, each as it was parsed,
 	batches       int64 // and how often some were parsed at once
@@ -114,10 +150,10 @@ const sessionMemory = int64(unsafe.Sizeof(Session{}) + unsafe.Sizeof(netpoll.Con
 func newSession(l *Loop, c *netpoll.Conn) *Session {
 	user := l.Engine.Users.Default()
 	return &Session{
-		Memory: sessionMemory, replyRoom: newReplyRoom(l.Worker.Now),
-		ID: l.Engine.NextID.Add(1), Loop: l, Conn: c, DB: l.Engine.Space.DB(0), Proto: 2,
-		created: l.Worker.Now, LastActive: l.Worker.Now, fd: c.Fd(), lends: c.Lends(),
-		User: user, Authenticated: user.Open(),
+		memory: sessionMemory, replyBuffer: newReplyBuffer(l.Worker.Now),
+		ID: l.Engine.NewClientID(), Loop: l, Conn: c, DB: l.Engine.Space.DB(0), Proto: 2,
+		created: l.Worker.Now, lastActive: l.Worker.Now, fd: c.Fd(), zeroCopy: c.Lends(),
+		User: user, Auth: Auth{Authenticated: user.Open()},
 	}
 }
 
@@ -129,7 +165,7 @@ func (s *Session) brief() string {
 // protocolError replies to bytes that are no command and ends the connection.
 func (s *Session) protocolError(err error, in []byte) {
 	l := s.Loop
-	l.Count.protoFails++
+	l.Count.protocolErrors++
 	var perr *resp.ProtocolError
 	text := err.Error()
 	if errors.As(err, &perr) {
@@ -139,15 +175,15 @@ func (s *Session) protocolError(err error, in []byte) {
 	l.Ctx.Error("ERR " + text)
 	l.CountErrors(&l.Ctx)
 	from, level := "client", logfile.Verbose
-	if s.Master != nil {
+	if s.Roles.Master != nil {
 		from, level = "master", logfile.Warning
-		s.Master.Broken()
+		s.Roles.Master.ProtocolError()
 		s.mute(&l.Ctx, mark)
 	}
 	if l.Engine.Log.Enabled(level) {
-		sample := l.Engine.hide(string(in[:min(len(in), 256)]))
+		sample := l.Engine.redact(string(in[:min(len(in), 256)]))
 		l.Engine.Log.Logf(level, "Protocol error (%s) from %s: %s. Query buffer during protocol error: %q",
-			text, from, s.LogLine(), sample)
+			text, from, s.InfoForLog(), sample)
 	}
 	s.CloseAfterReply()
 }
@@ -155,57 +191,57 @@ func (s *Session) protocolError(err error, in []byte) {
 // CloseAfterReply ends the session when what was replied so far is written.
 func (s *Session) CloseAfterReply() {
 	s.Closing = true
-	if !s.Scripting { // else this is done when the script has ended
+	if !s.ScriptSuspended { // else this is done when the script has ended
 		s.Conn.CloseAfterReply()
 	}
 }
 
-// arrived accounts for bytes that were read.
-func (s *Session) arrived(bytes int) {
-	if s.Master != nil {
-		s.Master.Arrived(bytes)
+// countInput accounts for bytes that were read.
+func (s *Session) countInput(bytes int) {
+	if s.Roles.Master != nil {
+		s.Roles.Master.CountInput(bytes)
 	} else {
 		s.Loop.Count.NetInput += int64(bytes)
 	}
 	s.Loop.Count.Reads++
-	if !s.Loop.turn.heard {
+	if !s.Loop.turn.active {
 		s.Loop.beginTurn()
 	}
-	s.Traffic.input += int64(bytes)
-	s.Traffic.reads++
+	s.traffic.input += int64(bytes)
+	s.traffic.reads++
 }
 
-// account notes the sizes of the connection's buffers after a batch.
-func (s *Session) account(c *netpoll.Conn, unread int) {
+// updateBufferStats notes the sizes of the connection's buffers after a batch.
+func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 	l := s.Loop
-	if s.Gone {
+	if s.closed {
 		return
 	}
-	s.LastActive = l.Worker.Now
-	s.Unread = unread - s.Parser.Understood()
+	s.lastActive = l.Worker.Now
+	s.Buffers.Unread = unread - s.Parser.Understood()
 	needed := max(unread, s.Parser.Want()) // room for a big argument is about to be made
-	s.InputCap = max(c.InputCap(), needed)
+	s.Buffers.InputCap = max(c.InputCap(), needed)
 	if needed > 0 {
-		s.queryRoom.note(needed)
+		s.queryBuffer.record(needed)
 	}
-	s.Unsent = c.Unsent()
-	s.replyRoom.note(s.Unsent)
+	s.Buffers.Unsent = c.Unsent()
+	s.replyBuffer.record(s.Buffers.Unsent)
 	s.CountMemory()
-	s.overOutputLimit(s.Unsent)
+	s.overOutputLimit(s.Buffers.Unsent)
 }
 
 // overInputLimit drops a client that has sent more than client-query-buffer-limit before a command could be run.
 // Commands that wait for EXEC count, too.
 func (s *Session) overInputLimit(unread int) bool {
 	e, waiting := s.Loop.Engine, unread
-	if s.Multi != nil {
-		waiting += len(s.Multi.text)
+	if s.multi != nil {
+		waiting += len(s.multi.text)
 	}
-	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.replicates() || s.Colleague {
+	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.replicates() || s.Auth.Peer {
 		return false
 	}
-	s.Unread = unread
-	e.Log.Warningf("Closing client that reached max query buffer length: %s", s.LogLine())
+	s.Buffers.Unread = unread
+	e.Log.Warningf("Closing client that reached max query buffer length: %s", s.InfoForLog())
 	e.Counters.QueryBufferKills.Add(1)
 	s.Kill(errQueryBuffer)
 	return true
@@ -222,7 +258,7 @@ var (
 func (s *Session) Kill(err error) {
 	s.Closing = true
 	s.stopWaiting()
-	s.Loop.forget(s)
+	s.Loop.detach(s)
 	s.Conn.Close(err)
 }
 
@@ -232,30 +268,31 @@ func (s *Session) replyMax(unsent int) int {
 	if hard == 0 {
 		return 0
 	}
-	return int(max(1, replyRoomMax+int64((hard-1)/replyBlock*replyBlock)-int64(unsent)))
+	return int(max(1, maxReplyBuffer+int64((hard-1)/replyBlock*replyBlock)-int64(unsent)))
 }
 
-// strangerOutput is how many bytes may wait for a client that has not logged in: it gets nothing but errors.
-const strangerOutput = 1 << 10
+// maxUnauthenticatedOutput is how many bytes may wait for a client that has not logged in: it gets nothing but errors.
+const maxUnauthenticatedOutput = 1 << 10
 
 // overOutputLimit drops a client whose unread replies exceed client-output-buffer-limit.
 func (s *Session) overOutputLimit(unsent int) bool {
 	if s.IsReplica() {
-		return s.Replica.TooSlow()
+		return s.Roles.Replica.DropIfTooSlow()
 	}
 	waiting, limit := limitedOutput(unsent), &s.Loop.Engine.Cfg.ClientOutputBufferLimit[s.Class]
-	over := s.Exceeds(limit, waiting) || waiting > strangerOutput && s.mustLogIn()
-	if !over || s.Gone {
+	over := s.ExceedsOutputLimit(limit, waiting) || waiting > maxUnauthenticatedOutput && s.needsAuth()
+	if !over || s.closed {
 		return false
 	}
-	s.Loop.Engine.Log.Warningf("Client %s closed for overcoming of output buffer limits.", s.LogLine())
+	s.Loop.Engine.Log.Warningf("Client %s closed for overcoming of output buffer limits.", s.InfoForLog())
 	s.Loop.Count.ObufKills++
 	s.Kill(ErrOutputBuffer)
 	return true
 }
 
-// Exceeds says that what waits for the client is more than its hard limit, or was more than the soft one for too long.
-func (s *Session) Exceeds(lim *config.OutputBufferLimit, waiting int64) bool {
+// ExceedsOutputLimit says that what waits for the client is more than its hard limit, or was more than the soft one for
+// too long.
+func (s *Session) ExceedsOutputLimit(lim *config.OutputBufferLimit, waiting int64) bool {
 	hard, soft := lim.Hard > 0 && waiting >= int64(lim.Hard), lim.Soft > 0 && waiting >= int64(lim.Soft)
 	switch {
 	case !soft:
@@ -268,48 +305,48 @@ func (s *Session) Exceeds(lim *config.OutputBufferLimit, waiting int64) bool {
 	return hard || soft
 }
 
-// Silence is for how many ms the client has sent nothing while this process could have heard it.
-func (s *Session) Silence(nowMs int64) int64 {
-	return nowMs - max(s.LastActive, s.Loop.Engine.AwakeSince)
+// SilentFor is for how many ms the client has sent nothing while this process could have heard it.
+func (s *Session) SilentFor(nowMs int64) int64 {
+	return nowMs - max(s.lastActive, s.Loop.Engine.lastStallEnd)
 }
 
 // tick is the session's share of its loop's cron.
 func (s *Session) tick() {
 	now := s.Loop.Worker.Now
-	s.Unsent = s.Conn.Unsent()
-	if (s.Unsent > 0 || s.IsReplica()) && s.overOutputLimit(s.Unsent) {
+	s.Buffers.Unsent = s.Conn.Unsent()
+	if (s.Buffers.Unsent > 0 || s.IsReplica()) && s.overOutputLimit(s.Buffers.Unsent) {
 		return
 	}
-	s.Backlog = s.Unsent - s.Conn.Lent()
+	s.Buffers.Backlog = s.Buffers.Unsent - s.Conn.Lent()
 	s.CountMemory()
 	s.Parser.Release()
-	if s.Conn.Borrows() && now-s.receivesSince > receiveWithin {
+	if s.Conn.Borrows() && now-s.receivesSince > receiveTimeoutMs {
 		s.Conn.EndBorrowing()
 	}
 	// A command was postponed by a pause, a slow script or the loading of data, and can run now.
-	if e := s.Loop.Engine; s.Postponed && e.Pause.Kind == NotPaused && (!e.Conditions.Any(IsBusy) || e.Loading()) &&
-		s.ownCopying() == nil {
-		s.goOn()
+	if e := s.Loop.Engine; s.postponed && e.Pause.Kind == NotPaused && (!e.Conditions.Any(ScriptBusy) || e.Loading()) &&
+		s.ownCopy() == nil {
+		s.resumeOnLoop()
 	}
-	if s.Master != nil {
-		s.Master.Tick(now)
+	if s.Roles.Master != nil {
+		s.Roles.Master.Tick(now)
 		return
 	}
-	s.replyRoom.resize(s.Loop, now, s.Backlog)
-	s.queryRoom.resize(now-s.LastActive, s.Unread, s.Parser.Want())
+	s.replyBuffer.resize(s.Loop, now, s.Buffers.Backlog)
+	s.queryBuffer.resize(now-s.lastActive, s.Buffers.Unread, s.Parser.Want())
 	limit := int64(s.Loop.Engine.Cfg.Timeout) * 1000
-	if limit > 0 && s.Silence(now) > limit && s.Class == config.ClientNormal && !s.Monitoring && !s.halted() {
+	if limit > 0 && s.SilentFor(now) > limit && s.Class == config.ClientNormal && !s.monitoring && !s.halted() {
 		s.Loop.Engine.Log.Verbosef("Closing idle client")
 		s.Kill(netpoll.ErrTimeout)
 	}
 }
 
-// LeaveUntouched is CLIENT NO-TOUCH: what the session's commands use looks as unused as before.
-func (s *Session) LeaveUntouched(on bool) { s.noTouch, s.Loop.Worker.NoTouch = on, on }
+// SetNoTouch is CLIENT NO-TOUCH: what the session's commands use looks as unused as before.
+func (s *Session) SetNoTouch(on bool) { s.noTouch, s.Loop.Worker.NoTouch = on, on }
 
-// Import is CLIENT IMPORT-SOURCE: with import-mode, expired keys are there for the session.
-func (s *Session) Import(on bool) {
-	s.imports, s.Loop.Worker.Imports = on, on && s.Loop.Engine.Importing()
+// SetImportSource is CLIENT IMPORT-SOURCE: with import-mode, expired keys are there for the session.
+func (s *Session) SetImportSource(on bool) {
+	s.importSource, s.Loop.Worker.ImportSource = on, on && s.Loop.Engine.Importing()
 }
 
 // Importing says that another server's data is brought here (import-mode): nothing expires, and nothing is evicted.
@@ -318,24 +355,25 @@ func (e *Engine) Importing() bool { return e.Cfg.ImportMode && !e.IsReplica() }
 // currentInfo is the client as CLIENT LIST shows it.
 func (s *Session) currentInfo() string { return string(s.AppendInfo(nil, s.Loop.Worker.Now, nil)) }
 
-// KillFromOutside takes a session that may be another loop's off the list of clients, with the gate closed, so that it
+// KillAsync takes a session that may be another loop's off the list of clients, with the gate closed, so that it
 // runs no further command; its own loop closes the connection soon, for the reason err. w is the worker that has closed
 // the gate.
-func (s *Session) KillFromOutside(w *keyspace.Worker, err error) {
+func (s *Session) KillAsync(w *keyspace.Worker, err error) {
 	s.Closing = true
 	if s.Blocked != nil {
 		s.Blocked.Cancel(w)
 	}
-	s.Loop.forget(s)
+	s.Loop.detach(s)
 	conn := s.Conn
 	conn.Loop().Post(func() { conn.Close(err) }) // a loop that has ended has closed it already
 }
 
-// Drop closes s on behalf of me. If both are the same session, it is closed after its reply. The gate must be closed.
-func (s *Session) Drop(me *Session, err error) {
-	if s == me {
+// KillOnBehalfOf closes s on behalf of me. If both are the same session, it is closed after its reply. The gate must be
+// closed.
+func (s *Session) KillOnBehalfOf(caller *Session, err error) {
+	if s == caller {
 		s.CloseAfterReply()
 		return
 	}
-	s.KillFromOutside(me.Loop.Worker, err)
+	s.KillAsync(caller.Loop.Worker, err)
 }

@@ -22,11 +22,11 @@ const (
 )
 
 // replicates reports whether the session applies another server's stream, whose sizes that server has accepted.
-func (s *Session) replicates() bool { return s.Master != nil || s.Importer != nil }
+func (s *Session) replicates() bool { return s.Roles.Master != nil || s.Roles.Importer != nil }
 
 // importsData reports whether a command is one with which the source of a slot migration changes keys.
 func (s *Session) importsData(row *cmdtable.Row) bool {
-	return s.Importer != nil && row.Flags&cmdtable.Write != 0 && s.Loop.Engine.routed[row.ID]
+	return s.Roles.Importer != nil && row.Flags&cmdtable.Write != 0 && s.Loop.Engine.routed[row.ID]
 }
 
 // importRow returns the row of an importer's command that rename-command has hidden, or nil.
@@ -40,23 +40,23 @@ func (s *Session) importRow(name []byte) *cmdtable.Row {
 // exemptFromACL reports whether a command belongs to the stream of a slot migration. Like a master's stream it is not
 // checked: the user has needed the right to begin the migration.
 func (s *Session) exemptFromACL(row *cmdtable.Row) bool {
-	return s.Importer != nil && s.Multi == nil && (s.importsData(row) || row == selectRow || row == pingRow)
+	return s.Roles.Importer != nil && s.multi == nil && (s.importsData(row) || row == selectRow || row == pingRow)
 }
 
 // callImported runs such a command as a replica would: nothing expires, and limits on sizes do not apply. It causes no
 // keyspace notifications, because the source has sent them. Only an error is replied.
-func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Parsed) {
-	if l.Slot < 0 || !s.Importer.Imports(l.Slot) {
+func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
+	if l.Slot < 0 || !s.Roles.Importer.Imports(l.Slot) {
 		s.reject(c, row, errNotImported)
 		return
 	}
-	l.obey(true)
-	c.Migrated, c.Lends, l.Worker.Quiet = true, false, true
+	l.setFromMaster(true)
+	c.Migrated, c.ZeroCopy, l.Worker.NoEvents = true, false, true
 	c.User = nil
 	l.Call(s, c, row, p)
 	c.User = s.User
-	c.Migrated, l.Worker.Quiet = false, false
-	l.obey(false)
+	c.Migrated, l.Worker.NoEvents = false, false
+	l.setFromMaster(false)
 	if c.Errors == 0 {
 		c.Buf = c.Buf[:l.ReplyMark]
 	}
@@ -67,16 +67,16 @@ func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Pa
 // moment later.
 func (s *Session) writesPausedSlots(row *cmdtable.Row) bool {
 	l := s.Loop
-	if !s.has(row, cmdtable.Write|cmdtable.MayReplicate) {
+	if !s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) {
 		return false
 	}
 	if l.Slot >= 0 && l.Engine.Slots.Paused.Has(l.Slot) {
 		return true
 	}
-	if row == ExecRow && s.Multi != nil && s.Multi.writesWithoutKeys(l.Engine) {
+	if row == ExecRow && s.multi != nil && s.multi.writesWithoutKeys(l.Engine) {
 		return true
 	}
-	return l.Slot < 0 && (row.Flags&cmdtable.Write != 0 || s.mayRunCode(row))
+	return l.Slot < 0 && (row.Flags&cmdtable.Write != 0 || s.mayRunScript(row))
 }
 
 // writesWithoutKeys reports whether the transaction has a command like FLUSHALL.

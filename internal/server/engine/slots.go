@@ -19,7 +19,7 @@ import (
 type SlotMap struct {
 	Served [cluster.Slots]bool // by this node, and nothing is special: all that most commands look at
 	Owner  [cluster.Slots]*Endpoint
-	Moves  map[int]Move
+	Moves  map[int]SlotMove
 	Down   bool
 
 	// During the cutover of a slot migration, writes to the Paused slots wait. Commands on Uncertain slots are refused.
@@ -27,19 +27,20 @@ type SlotMap struct {
 	// Hidden slots belong to other nodes, but may have keys here that are being imported or trimmed.
 	Hidden cluster.SlotSet
 
-	Self   *Endpoint
-	Master *Endpoint // of this node; nil: it has none
-	ends   map[*cluster.Node]*Endpoint
+	Self      *Endpoint
+	Master    *Endpoint // of this node; nil: it has none
+	endpoints map[*cluster.Node]*Endpoint
 
-	// Shared says that other masters have keys, or are about to get some: then no index of this node has all documents.
-	Shared bool
+	// Sharded says that other masters have keys, or are about to get some: then no index of this node has all
+	// documents.
+	Sharded bool
 
-	// Handed is how often this node or its master has lost the slot to another one: subscribers have to follow.
-	Handed [cluster.Slots]uint32
+	// LossCount is how often this node or its master has lost the slot to another one: subscribers have to follow.
+	LossCount [cluster.Slots]uint32
 }
 
-// Move is a slot on its way from this node or, if there is no target, to it.
-type Move struct{ To *Endpoint }
+// SlotMove is a slot on its way from this node or, if there is no target, to it.
+type SlotMove struct{ To *Endpoint }
 
 // Endpoint is how clients reach a node.
 type Endpoint struct {
@@ -54,10 +55,10 @@ func (s *Session) Audience() cluster.ClientTransport {
 	return cluster.ClientTransport{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
 }
 
-// Take takes over the state of the cluster.
-func (m *SlotMap) Take(s *cluster.State) {
+// Update takes over the state of the cluster.
+func (m *SlotMap) Update(s *cluster.State) {
 	ends := make(map[*cluster.Node]*Endpoint, len(s.Nodes()))
-	self, master, former := m.Self, m.Master, m.ends
+	self, master, former := m.Self, m.Master, m.endpoints
 	for _, n := range s.Nodes() {
 		end := Endpoint{
 			ID: n.ID,
@@ -70,7 +71,7 @@ func (m *SlotMap) Take(s *cluster.State) {
 		}
 		ends[n] = kept
 	}
-	m.Down, m.Self, m.Master, m.ends, m.Moves = s.Down(), ends[s.Self], ends[s.Self.Master], ends, nil
+	m.Down, m.Self, m.Master, m.endpoints, m.Moves = s.Down(), ends[s.Self], ends[s.Self.Master], ends, nil
 	var owner *cluster.Node
 	var end, was *Endpoint // of the owner, now and before
 	for slot := range cluster.Slots {
@@ -79,24 +80,24 @@ func (m *SlotMap) Take(s *cluster.State) {
 		}
 		if had := m.Owner[slot]; had != end {
 			if had != was && had != nil && (had == self || had == master) && end != m.Self {
-				m.Handed[slot]++
+				m.LossCount[slot]++
 			}
 			m.Owner[slot] = end
 		}
 		m.Served[slot] = !m.Down && end == m.Self
 	}
-	m.Shared = slices.ContainsFunc(m.Owner[:], func(owner *Endpoint) bool {
+	m.Sharded = slices.ContainsFunc(m.Owner[:], func(owner *Endpoint) bool {
 		return owner != nil && owner != m.Self && owner != m.Master
 	})
 	for _, slot := range s.OpenSlots() {
 		if m.Moves == nil {
-			m.Moves = map[int]Move{}
+			m.Moves = map[int]SlotMove{}
 		}
 		if to := s.Migrating(slot); to != nil && s.Owner(slot) == s.Self {
-			m.Moves[slot] = Move{ends[to]}
-			m.Shared = true
+			m.Moves[slot] = SlotMove{ends[to]}
+			m.Sharded = true
 		} else if s.Importing(slot) != nil {
-			m.Moves[slot] = Move{}
+			m.Moves[slot] = SlotMove{}
 		}
 		m.Served[slot] = false
 	}
@@ -109,22 +110,22 @@ func (m *SlotMap) Take(s *cluster.State) {
 	}
 }
 
-// Ours says that a slot is served by this node or its master.
-func (m *SlotMap) Ours(slot int) bool {
+// IsOurs says that a slot is served by this node or its master.
+func (m *SlotMap) IsOurs(slot int) bool {
 	owner := m.Owner[slot]
 	return owner != nil && (owner == m.Self || owner == m.Master)
 }
 
-// LastOfOwner is the last slot of the range that begins with a slot and has one owner.
-func (m *SlotMap) LastOfOwner(slot int) int {
+// RangeEnd is the last slot of the range that begins with a slot and has one owner.
+func (m *SlotMap) RangeEnd(slot int) int {
 	for slot+1 < cluster.Slots && m.Owner[slot+1] == m.Owner[slot] {
 		slot++
 	}
 	return slot
 }
 
-// Arriving says that a slot is on its way to this node.
-func (m *SlotMap) Arriving(slot int) bool {
+// IsImporting says that a slot is on its way to this node.
+func (m *SlotMap) IsImporting(slot int) bool {
 	move, moves := m.Moves[slot]
 	return moves && move.To == nil
 }
@@ -177,7 +178,7 @@ func routedRows() []bool {
 
 // Redirect is the error for a command whose keys are not served here, or "". The server is in a cluster. It leaves
 // their slot in Loop.Slot, -1 if there are none, and the keys of all commands but EXEC, hashed, in c.Keys.
-func (s *Session) Redirect(c *command.Ctx, row *cmdtable.Row, p *Parsed) string {
+func (s *Session) Redirect(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
 	l := s.Loop
 	l.Slot = -1
 	if !l.Engine.routed[row.ID] {
@@ -188,7 +189,7 @@ func (s *Session) Redirect(c *command.Ctx, row *cmdtable.Row, p *Parsed) string 
 
 // routedKeys are the keys of a command, hashed, and those of all commands that EXEC would run. For all but EXEC they
 // are in c.Keys from now on.
-func (s *Session) routedKeys(c *command.Ctx, row *cmdtable.Row, p *Parsed) []keyspace.Key {
+func (s *Session) routedKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) []keyspace.Key {
 	l := s.Loop
 	if row == ExecRow {
 		l.queued = l.AppendKeys(l.appendQueued(l.queued[:0], s), row, c.Args)
@@ -218,34 +219,34 @@ func (s *Session) redirectKeys(c *command.Ctx, row *cmdtable.Row, keys []keyspac
 	if m.Served[slot] {
 		return ""
 	}
-	return s.redirectFrom(c, row, keys, c.InScript)
+	return s.redirectSlowPath(c, row, keys, c.InScript)
 }
 
 // appendQueued appends the keys of all commands that EXEC would run, whatever it has to lock for them.
 func (l *Loop) appendQueued(keys []keyspace.Key, s *Session) []keyspace.Key {
-	if s.Multi == nil {
+	if s.multi == nil {
 		return keys
 	}
-	s.Multi.unpack(l, nil)
+	s.multi.unpack(l, nil)
 	from := 0
-	for i := range s.Multi.commands {
-		q := &s.Multi.commands[i]
-		keys = l.AppendKeys(keys, q.row, s.Multi.args[from:q.args])
+	for i := range s.multi.commands {
+		q := &s.multi.commands[i]
+		keys = l.AppendKeys(keys, q.row, s.multi.args[from:q.args])
 		from = q.args
 	}
 	return keys
 }
 
-// redirectFrom is redirectKeys for keys of one slot, Loop.Slot, about which something is special.
-func (s *Session) redirectFrom(c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool) string {
+// redirectSlowPath is redirectKeys for keys of one slot, Loop.Slot, about which something is special.
+func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool) string {
 	l := s.Loop
 	m, cfg, slot := l.Engine.Slots, l.Engine.Cfg, l.Slot
 	owner := m.Owner[slot]
 	if owner == nil {
 		return ErrSlotUnbound
 	}
-	sharded := isSharded(row) || row == ExecRow && s.Multi != nil &&
-		slices.ContainsFunc(s.Multi.commands, func(q queuedCommand) bool { return isSharded(q.row) })
+	sharded := isSharded(row) || row == ExecRow && s.multi != nil &&
+		slices.ContainsFunc(s.multi.commands, func(q queuedCommand) bool { return isSharded(q.row) })
 	if m.Down {
 		switch {
 		case sharded && cfg.ClusterAllowPubsubshardWhenDown:
@@ -255,7 +256,7 @@ func (s *Session) redirectFrom(c *command.Ctx, row *cmdtable.Row, keys []keyspac
 			return ErrClusterReadOnly
 		}
 	}
-	if s.Importer != nil && s.Importer.Imports(slot) {
+	if s.Roles.Importer != nil && s.Roles.Importer.Imports(slot) {
 		return ""
 	}
 	if m.Uncertain.Has(slot) {
@@ -271,21 +272,21 @@ func (s *Session) redirectFrom(c *command.Ctx, row *cmdtable.Row, keys []keyspac
 		missing, all := 0, len(keys)
 		if !sharded && row != clusterscanRow {
 			var stays bool
-			missing, all, stays = s.lookForKeys(c, row, keys, locked)
+			missing, all, stays = s.countMissingKeys(c, row, keys, locked)
 			if !stays {
 				return ErrTryAgain
 			}
 		}
-		switch asked := s.Asking || row.Flags&cmdtable.Asking != 0; {
+		switch asked := s.Settings.Asking || row.Flags&cmdtable.Asking != 0; {
 		case move.To != nil && missing == all:
 			return move.To.redirection(s, "ASK", slot)
-		case move.To != nil && missing != 0, move.To == nil && asked && missing != 0 && different(keys):
+		case move.To != nil && missing != 0, move.To == nil && asked && missing != 0 && hasDistinctKeys(keys):
 			return ErrTryAgain
 		case move.To == nil && asked:
 			return ""
 		}
 	}
-	if owner == m.Self || owner == m.Master && (s.ReadOnly || sharded) && !s.Writes(row) {
+	if owner == m.Self || owner == m.Master && (s.Settings.ReadOnly || sharded) && !s.Writes(row) {
 		return ""
 	}
 	return owner.redirection(s, "MOVED", slot)
@@ -296,26 +297,26 @@ func isSharded(row *cmdtable.Row) bool {
 	return row == ssubscribeRow || row == sunsubscribeRow || row == SPublishRow
 }
 
-// lookForKeys counts the keys of a command, all of one slot, and those of them that are not here. In a transaction
+// countMissingKeys counts the keys of a command, all of one slot, and those of them that are not here. In a transaction
 // SELECT says in which database that is. stays is false if the command takes a key to another database: whether that
 // has such a key already may be known only where the slot goes.
-func (s *Session) lookForKeys(
+func (s *Session) countMissingKeys(
 	c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool,
 ) (missing, all int, stays bool) {
 	l, db := s.Loop, c.DB
-	if s.Multi != nil && row != ExecRow && !c.InScript && l.Worker.Space().Databases() > 1 {
+	if s.multi != nil && row != ExecRow && !c.InScript && l.Worker.Space().Databases() > 1 {
 		return 0, len(keys), true // it is queued, perhaps behind SELECT: EXEC will look
 	}
 	if !locked {
 		l.Worker.Lock(db, keys)
 		defer l.Worker.Unlock()
 	}
-	if row != ExecRow || s.Multi == nil {
+	if row != ExecRow || s.multi == nil {
 		return l.missing(db, keys), len(keys), !l.leavesDB(db, row, c.Args)
 	}
 	from := 0
-	for _, q := range s.Multi.commands {
-		argv := s.Multi.args[from:q.args]
+	for _, q := range s.multi.commands {
+		argv := s.multi.args[from:q.args]
 		from = q.args
 		if q.row == selectRow {
 			if n, ok := num.ParseInt(argv[1]); ok && n >= 0 && n < int64(l.Worker.Space().Databases()) {
@@ -348,31 +349,31 @@ func (l *Loop) leavesDB(db *keyspace.DB, row *cmdtable.Row, argv [][]byte) bool 
 		return false
 	}
 	for i := 3; row == copyRow && i+1 < len(argv); i++ {
-		if n, _ := num.ParseInt(argv[i+1]); command.Fold(argv[i], "db") && n != int64(db.Index) {
+		if n, _ := num.ParseInt(argv[i+1]); command.EqualFold(argv[i], "db") && n != int64(db.Index) {
 			return true
 		}
 	}
 	return row == moveRow
 }
 
-// movedAway is Redirect once more, now that the command's keys are locked: MIGRATE may have taken them away meanwhile,
-// and if the gate had to be closed, the slot may have gone.
-func (s *Session) movedAway(c *command.Ctx, row *cmdtable.Row) string {
+// recheckSlot is Redirect once more, now that the command's keys are locked: MIGRATE may have taken them away
+// meanwhile, and if the gate had to be closed, the slot may have gone.
+func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 	l := s.Loop
-	if l.Slot < 0 || s.Master != nil || l.Engine.Slots.Served[l.Slot] {
+	if l.Slot < 0 || s.Roles.Master != nil || l.Engine.Slots.Served[l.Slot] {
 		return ""
 	}
 	keys := c.Keys
 	if row == ExecRow {
-		if s.Multi == nil || s.Multi.exec == nil { // it will fail
+		if s.multi == nil || s.multi.exec == nil { // it will fail
 			return ""
 		}
-		keys = keys[:s.Multi.watched]
+		keys = keys[:s.multi.watched]
 	}
 	if len(keys) == 0 {
 		return ""
 	}
-	return s.redirectFrom(c, row, keys, true)
+	return s.redirectSlowPath(c, row, keys, true)
 }
 
 // ChangeSlots has change write what loops know of the cluster. Clients that wait for keys, or subscribe to shard
@@ -381,9 +382,9 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
 	if e.Loops[0].slots != nil {
 		var ours [cluster.Slots]bool
 		for slot := range ours {
-			ours[slot] = e.Slots.Ours(slot)
+			ours[slot] = e.Slots.IsOurs(slot)
 		}
-		defer e.forgetSlotUse(&ours)
+		defer e.resetSlotStats(&ours)
 	}
 	paused := e.Slots.Paused
 	change(e.Slots)
@@ -393,7 +394,7 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
 		e.ResumePostponed()
 	}
 	e.redirectBlocked(w)
-	for _, f := range e.Parts.Slots {
+	for _, f := range e.Hooks.SlotsChanged {
 		f()
 	}
 }
@@ -429,18 +430,18 @@ func (m *SlotMap) unreachable(space *keyspace.Space, b *Blocked) string {
 		return ErrClusterDown
 	case m.Uncertain.Has(slot):
 		return errSlotUncertain
-	case owner == m.Self, m.Arriving(slot):
+	case owner == m.Self, m.IsImporting(slot):
 		return ""
 	case owner == nil:
 		return ErrSlotUnbound
-	case owner == m.Master && b.Session.ReadOnly && b.row.Flags&cmdtable.Write == 0:
+	case owner == m.Master && b.Session.Settings.ReadOnly && b.row.Flags&cmdtable.Write == 0:
 		return ""
 	}
 	return owner.redirection(b.Session, "MOVED", slot)
 }
 
-// different says that not all keys are the same one.
-func different(keys []keyspace.Key) bool {
+// hasDistinctKeys says that not all keys are the same one.
+func hasDistinctKeys(keys []keyspace.Key) bool {
 	for _, k := range keys[1:] {
 		if !bytes.Equal(k.Name, keys[0].Name) {
 			return true

@@ -23,22 +23,22 @@ func (l *Loop) slowLimit() int64 {
 	return limit
 }
 
-// noteSlow remembers commands that took ns together, which is slowLimit or more. args is the command line of the first
-// of the n. They are all of one row; which of them was the slow one is not known, and the entry says so.
-func (l *Loop) noteSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
+// recordSlow remembers commands that took ns together, which is slowLimit or more. args is the command line of the
+// first of the n. They are all of one row; which of them was the slow one is not known, and the entry says so.
+func (l *Loop) recordSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
 	e, cfg := l.Engine, l.Engine.Cfg
 	event := latency.Command
 	if row.Flags&cmdtable.Fast != 0 {
 		event = latency.FastCommand
 	}
-	e.Latency.Note(event, ns, cfg.LatencyMonitorThreshold)
+	e.Diagnostics.Latency.Note(event, ns, cfg.LatencyMonitorThreshold)
 	slow := cfg.SlowlogLogSlowerThan
 	if slow < 0 || ns/1000 < slow || row.Flags&cmdtable.SkipSlowlog != 0 {
 		return
 	}
 	entry := l.logEntry(s, row, args, n, ns/1000)
 	entry.CPU = l.cpuTime(ns) / 1000
-	e.Slow.Add(entry, cfg.SlowlogMaxLen)
+	e.Diagnostics.SlowLog.Add(entry, cfg.SlowlogMaxLen)
 	if cfg.SlowlogMaxLen != 0 {
 		one := SlowStats{Count: 1, SumUs: ns / 1000, MaxUs: ns / 1000}
 		l.Stats[row.ID].Slow.Add(one)
@@ -55,22 +55,22 @@ func (l *Loop) logEntry(s *Session, row *cmdtable.Row, args [][]byte, n, value i
 	}
 	return slowlog.Entry{
 		Unix: time.Now().Unix(), Value: value, Args: shown, Argc: len(args),
-		Addr: s.Conn.RemoteAddr(), Name: string(s.Name),
+		Addr: s.Conn.RemoteAddr(), Name: string(s.Settings.Name),
 	}
 }
 
 // cpuUsed is the ns of CPU that the loop's thread has used, 0 where the system does not tell.
 func (l *Loop) cpuUsed() int64 { return int64(l.Engine.Poll.Loops()[l.Index].Worked()) }
 
-// leastOffCPU is the ns that a command must take before it is asked for how long it had no CPU.
-const leastOffCPU = int64(10 * time.Millisecond)
+// minOffCPUNs is the ns that a command must take before it is asked for how long it had no CPU.
+const minOffCPUNs = int64(10 * time.Millisecond)
 
 // cpuTime is for how much of the last ns, in which a command ran, the loop's thread had a CPU: at most, since only the
 // turn as a whole is measured, and the time without a CPU may have been before the command. 0 means that it is not
 // known.
 func (l *Loop) cpuTime(ns int64) int64 {
 	passed := l.Clock.Now() - l.turn.began
-	if l.turn.cpu == 0 || ns < leastOffCPU || ns > passed { // of the last: a script that was left and returned to
+	if l.turn.cpu == 0 || ns < minOffCPUNs || ns > passed { // of the last: a script that was left and returned to
 		return 0
 	}
 	offCPU := passed - (l.cpuUsed() - l.turn.cpu)
@@ -91,18 +91,18 @@ func sizeLimitsOf(cfg *config.Config) sizeLimits {
 	return sizeLimits{limit(cfg.CommandlogRequestLargerThan), limit(cfg.CommandlogReplyLargerThan)}
 }
 
-// noteSize is told the bytes of the request and the reply of a command that has run. It remembers large ones.
-func (l *Loop) noteSize(s *Session, row *cmdtable.Row, args [][]byte, request, reply int) {
+// recordSize is told the bytes of the request and the reply of a command that has run. It remembers large ones.
+func (l *Loop) recordSize(s *Session, row *cmdtable.Row, args [][]byte, request, reply int) {
 	l.hotBytes = int64(request + reply)
 	if request < l.sizes.request && reply < l.sizes.reply || row.Flags&cmdtable.SkipSlowlog != 0 {
 		return
 	}
 	e := l.Engine
 	if request >= l.sizes.request {
-		e.LargeRequests.Add(l.logEntry(s, row, args, 1, int64(request)), e.Cfg.CommandlogLargeRequestMaxLen)
+		e.Diagnostics.LargeRequests.Add(l.logEntry(s, row, args, 1, int64(request)), e.Cfg.CommandlogLargeRequestMaxLen)
 	}
 	if reply >= l.sizes.reply {
-		e.LargeReplies.Add(l.logEntry(s, row, args, 1, int64(reply)), e.Cfg.CommandlogLargeReplyMaxLen)
+		e.Diagnostics.LargeReplies.Add(l.logEntry(s, row, args, 1, int64(reply)), e.Cfg.CommandlogLargeReplyMaxLen)
 	}
 }
 

@@ -77,10 +77,10 @@ func (l *Loop) CountErrors(c *command.Ctx) {
 	l.CountError(c.LastError, int64(c.Errors))
 }
 
-// Scripts can make up as many first words of errors as they like. Beyond mostErrorWords the loop keeps one that says
+// Scripts can make up as many first words of errors as they like. Beyond maxErrorCodes the loop keeps one that says
 // so, until CONFIG RESETSTAT.
 const (
-	mostErrorWords    = 128
+	maxErrorCodes     = 128
 	errorStatsStopped = "ERRORSTATS_DISABLED"
 )
 
@@ -99,26 +99,26 @@ func errorCode(text string) string {
 func (l *Loop) CountError(text string, n int64) {
 	l.Count.Errors += n
 	word := errorCode(text)
-	switch _, known := l.Errs[word]; {
+	switch _, known := l.ErrorStats[word]; {
 	case known:
-		l.Errs[word] += n
-	case l.Errs[errorStatsStopped] != 0:
-	case len(l.Errs) < mostErrorWords:
-		l.Errs[strings.Clone(word)] = n
+		l.ErrorStats[word] += n
+	case l.ErrorStats[errorStatsStopped] != 0:
+	case len(l.ErrorStats) < maxErrorCodes:
+		l.ErrorStats[strings.Clone(word)] = n
 	default:
 		log := l.Engine.Log
 		log.Warningf("Errorstats stopped adding new errors: there are too many kinds, perhaps of scripts that call " +
 			"error_reply. CONFIG RESETSTAT begins anew.")
-		log.Warningf("Current errors code list: %s", strings.Join(slices.Sorted(maps.Keys(l.Errs)), ", "))
-		l.Worker.Stats.LazyFreed += int64(len(l.Errs)) // Go's collector frees them in the background
-		clear(l.Errs)
-		l.Errs[errorStatsStopped] = 1
+		log.Warningf("Current errors code list: %s", strings.Join(slices.Sorted(maps.Keys(l.ErrorStats)), ", "))
+		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats)) // Go's collector frees them in the background
+		clear(l.ErrorStats)
+		l.ErrorStats[errorStatsStopped] = 1
 	}
 }
 
-// FailOthers accounts for the errors that the running command c has had sent to other clients: with any, it counts as
-// failed itself, whatever its own reply says.
-func (l *Loop) FailOthers(c *command.Ctx, errors int) {
+// CountErrorsSentToOthers accounts for the errors that the running command c has had sent to other clients: with any,
+// it counts as failed itself, whatever its own reply says.
+func (l *Loop) CountErrorsSentToOthers(c *command.Ctx, errors int) {
 	if errors != 0 {
 		l.Stats[c.Row.ID].Failed++
 	}
@@ -126,6 +126,7 @@ func (l *Loop) FailOthers(c *command.Ctx, errors int) {
 
 // counters are statistics that not only loops count.
 type counters struct {
+	Replicas         atomic.Int32 // connected replicas
 	QueryBufferKills atomic.Int64
 	EvictedClients   atomic.Int64
 	ReplInput        atomic.Int64 // bytes from the master
@@ -145,8 +146,8 @@ type overLimit struct {
 	total atomic.Int64 // ns of the times that have ended
 }
 
-// note is told after each eviction whether memory is still over the limit. Any goroutine may call it.
-func (o *overLimit) note(over bool) {
+// record is told after each eviction whether memory is still over the limit. Any goroutine may call it.
+func (o *overLimit) record(over bool) {
 	switch since := o.since.Load(); {
 	case over && since == 0:
 		o.since.CompareAndSwap(0, time.Now().UnixNano())
@@ -158,7 +159,7 @@ func (o *overLimit) note(over bool) {
 // Times are how long it has been over the limit altogether, and how long now. over says whether it still is.
 func (o *overLimit) Times(over bool) (total, current time.Duration) {
 	if !over {
-		o.note(false)
+		o.record(false)
 	}
 	if since := o.since.Load(); since != 0 {
 		current = time.Duration(max(0, time.Now().UnixNano()-since))
@@ -249,10 +250,10 @@ func (e *Engine) Totals() (t loopCounters) {
 		t.Prefetches += c.Prefetches
 		t.Prefetched += c.Prefetched
 		t.BusyTurns += c.BusyTurns
-		t.LongTurn = max(t.LongTurn, c.LongTurn)
-		t.FullTurn = max(t.FullTurn, c.FullTurn)
+		t.MaxTurnNs = max(t.MaxTurnNs, c.MaxTurnNs)
+		t.MaxTurnCommands = max(t.MaxTurnCommands, c.MaxTurnCommands)
 		t.LogNs += c.LogNs
-		t.protoFails += c.protoFails
+		t.protocolErrors += c.protocolErrors
 		t.ObufKills += c.ObufKills
 		t.ReplyShrinks += c.ReplyShrinks
 		t.ReplyExpands += c.ReplyExpands
@@ -272,7 +273,7 @@ func (e *Engine) PollStats() netpoll.Stats {
 func (e *Engine) ResetStats() {
 	for _, l := range e.Loops {
 		clear(l.Stats)
-		clear(l.Errs)
+		clear(l.ErrorStats)
 		l.Count = loopCounters{}
 		l.slots = newSlotCounter(e.Cfg)
 		l.publish() // or the next sample of the rates would be what there was before
@@ -290,7 +291,7 @@ func (e *Engine) ResetStats() {
 	e.Counters.pollBefore = e.Poll.Stats()
 	e.Payloads.Sanitized.Store(0)
 	e.Cron.Rates.reset()
-	for _, reset := range e.Parts.Resets {
+	for _, reset := range e.Hooks.StatsReset {
 		reset()
 	}
 }
@@ -303,7 +304,7 @@ func (e *Engine) UnexpectedError(from, to string, c *command.Ctx, row *cmdtable.
 		name = row.FullName()
 	}
 	e.Log.Warningf("== CRITICAL == This %s is sending an error to its %s: '-%s' after processing the command '%s'",
-		from, to, e.hide(c.LastError[:min(len(c.LastError), 4096)]), name)
+		from, to, e.redact(c.LastError[:min(len(c.LastError), 4096)]), name)
 	e.Counters.UnexpectedErrors.Add(1)
 	if fatal {
 		panic(fmt.Sprintf("This %s panicked sending an error to its %s after processing the command '%s'", from, to, name))

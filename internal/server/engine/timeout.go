@@ -11,23 +11,23 @@ import (
 // timeouts are a loop's blocked commands for which something is to be done at some time, the next one first.
 type timeouts []*Blocked
 
-// next is when something is to be done for b, Unix ms: its end, or another try before. 0 is never.
-func (b *Blocked) next() int64 {
-	if b.Until == 0 || b.again != 0 && b.again < b.Until {
-		return b.again
+// nextWakeup is when something is to be done for b, Unix ms: its end, or another try before. 0 is never.
+func (b *Blocked) nextWakeup() int64 {
+	if b.Deadline == 0 || b.retryAt != 0 && b.retryAt < b.Deadline {
+		return b.retryAt
 	}
-	return b.Until
+	return b.Deadline
 }
 
 func (t timeouts) Len() int { return len(t) }
 
-func (t timeouts) Less(i, j int) bool { return t[i].next() < t[j].next() }
+func (t timeouts) Less(i, j int) bool { return t[i].nextWakeup() < t[j].nextWakeup() }
 
-func (t timeouts) Swap(i, j int) { t[i], t[j] = t[j], t[i]; t[i].at, t[j].at = i, j }
+func (t timeouts) Swap(i, j int) { t[i], t[j] = t[j], t[i]; t[i].heapIndex, t[j].heapIndex = i, j }
 
 // Push implements heap.Interface.
 func (t *timeouts) Push(b any) {
-	b.(*Blocked).at = len(*t)
+	b.(*Blocked).heapIndex = len(*t)
 	*t = append(*t, b.(*Blocked))
 }
 
@@ -37,91 +37,91 @@ func (t *timeouts) Pop() any {
 	b := (*t)[last]
 	(*t)[last] = nil
 	*t = (*t)[:last]
-	b.at = -1
+	b.heapIndex = -1
 	return b
 }
 
-// awaitTimeout sets the loop's alarm for b.
-func (l *Loop) awaitTimeout(b *Blocked) {
-	if b.next() == 0 {
+// addTimeout sets the loop's alarm for b.
+func (l *Loop) addTimeout(b *Blocked) {
+	if b.nextWakeup() == 0 {
 		return
 	}
 	heap.Push(&l.timeouts, b)
-	if b.at == 0 {
-		l.setAlarm()
+	if b.heapIndex == 0 {
+		l.setTimer()
 	}
 }
 
-// dropTimeout forgets the end of b. An alarm that was set for it finds nothing to do.
-func (l *Loop) dropTimeout(b *Blocked) {
-	if b.at >= 0 {
-		heap.Remove(&l.timeouts, b.at)
+// removeTimeout forgets the end of b. An alarm that was set for it finds nothing to do.
+func (l *Loop) removeTimeout(b *Blocked) {
+	if b.heapIndex >= 0 {
+		heap.Remove(&l.timeouts, b.heapIndex)
 	}
 }
 
-// alarmMax bounds a timer: far beyond any wait that a clock change should not have to correct.
-const alarmMax = 24 * 3600 * 1000
+// maxTimerMs bounds a timer: far beyond any wait that a clock change should not have to correct.
+const maxTimerMs = 24 * 3600 * 1000
 
 // due says that the time of b is up. A wait begins somewhere in the millisecond that the clock shows, so that it is
 // only over when the one in which it ends has passed.
-func (l *Loop) due(b *Blocked) bool { return b.next() < l.Worker.Now }
+func (l *Loop) due(b *Blocked) bool { return b.nextWakeup() < l.Worker.Now }
 
-// setAlarm makes the loop look at its timeouts when the first one is due.
-func (l *Loop) setAlarm() {
-	ms := l.timeouts[0].next() + 1 - l.Engine.Space.Now().UnixMilli()
-	wait := time.Duration(min(max(ms, 0), alarmMax)) * time.Millisecond
-	if l.alarm == nil {
-		l.alarm = time.AfterFunc(wait, func() {
+// setTimer makes the loop look at its timeouts when the first one is due.
+func (l *Loop) setTimer() {
+	ms := l.timeouts[0].nextWakeup() + 1 - l.Engine.Space.Now().UnixMilli()
+	wait := time.Duration(min(max(ms, 0), maxTimerMs)) * time.Millisecond
+	if l.timer == nil {
+		l.timer = time.AfterFunc(wait, func() {
 			defer crash.Guard()
-			l.Post(l.EndTimeouts)
+			l.Post(l.HandleTimeouts)
 		})
 	} else {
-		l.alarm.Reset(wait)
+		l.timer.Reset(wait)
 	}
 }
 
-// tryAgain runs a waiting command, whose keys have not changed, because it asked for that. On its session's loop inside
-// the gate, without any shard locked.
-func (l *Loop) tryAgain(b *Blocked) {
+// retryBlocked runs a waiting command, whose keys have not changed, because it asked for that. On its session's loop
+// inside the gate, without any shard locked.
+func (l *Loop) retryBlocked(b *Blocked) {
 	w := l.Worker
 	w.LockServing(b.DB, b.Keys)
 	defer w.Unlock()
-	if b.Over { // its reply is on its way
+	if b.Done { // its reply is on its way
 		return
 	}
 	if l.Engine.holdsWrites(b.Keys[0]) {
 		const recheck = 10 // ms
-		b.again = w.Now + recheck
-		l.awaitTimeout(b)
+		b.retryAt = w.Now + recheck
+		l.addTimeout(b)
 		return
 	}
 	if l.serve(b) {
-		w.Space().Unwait(w, &b.Waiter)
+		w.Space().RemoveWaiter(w, &b.Waiter)
 		return
 	}
-	b.again = l.serving.Suspension.Again
-	l.awaitTimeout(b)
+	b.retryAt = l.serving.Suspension.RetryAt
+	l.addTimeout(b)
 }
 
 // holdsWrites reports whether a key must not change at the moment.
 func (e *Engine) holdsWrites(k keyspace.Key) bool {
-	return e.Conditions.Any(isPaused|IsBusy) || e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
+	return e.Conditions.Any(isPaused|ScriptBusy) || e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
 }
 
-// EndTimeouts answers all blocked commands whose time-out is over, and tries those again that asked for that.
-func (l *Loop) EndTimeouts() {
+// HandleTimeouts answers all blocked commands whose time-out is over, and tries those again that asked for that.
+func (l *Loop) HandleTimeouts() {
 	l.Enter()
 	for len(l.timeouts) != 0 && l.due(l.timeouts[0]) {
 		b := heap.Pop(&l.timeouts).(*Blocked)
-		if b.Until == 0 || b.Until >= l.Worker.Now {
-			l.tryAgain(b)
-		} else if l.giveUp(b) { // or its reply is on its way
-			l.Answer(b, b.timeoutReply())
+		if b.Deadline == 0 || b.Deadline >= l.Worker.Now {
+			l.retryBlocked(b)
+		} else if l.cancelBlocked(b) { // or its reply is on its way
+			l.FinishBlocked(b, b.timeoutReply())
 		}
 	}
 	if len(l.timeouts) != 0 {
-		l.setAlarm()
+		l.setTimer()
 	}
-	l.DropOverfull()
+	l.EnforceClientLimits()
 	l.Leave()
 }

@@ -12,29 +12,29 @@ import (
 func TestTimeoutsAreInOrder(t *testing.T) {
 	var l timeouts
 	lp := &Loop{Engine: &Engine{Space: &keyspace.Space{}}, timeouts: l}
-	lp.alarm = time.AfterFunc(time.Hour, func() {})
-	defer lp.alarm.Stop()
+	lp.timer = time.AfterFunc(time.Hour, func() {})
+	defer lp.timer.Stop()
 	var all []*Blocked
 	for i := range 200 {
-		b := &Blocked{Until: int64(1 + i*7919%200), at: -1}
+		b := &Blocked{Deadline: int64(1 + i*7919%200), heapIndex: -1}
 		all = append(all, b)
-		lp.awaitTimeout(b)
+		lp.addTimeout(b)
 	}
-	lp.awaitTimeout(&Blocked{at: -1}) // without end
+	lp.addTimeout(&Blocked{heapIndex: -1}) // without end
 	for i, b := range all {
 		if i%3 == 0 {
-			lp.dropTimeout(b)
-			lp.dropTimeout(b)
+			lp.removeTimeout(b)
+			lp.removeTimeout(b)
 		}
 	}
 	n, last := 0, int64(0)
 	for ; len(lp.timeouts) != 0; n++ {
 		b := lp.timeouts[0]
-		lp.dropTimeout(b)
-		if b.Until < last {
-			t.Errorf("%d after %d", b.Until, last)
+		lp.removeTimeout(b)
+		if b.Deadline < last {
+			t.Errorf("%d after %d", b.Deadline, last)
 		}
-		last = b.Until
+		last = b.Deadline
 	}
 	if n != 133 {
 		t.Errorf("%d waits ended, want 133", n)

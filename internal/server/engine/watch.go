@@ -12,7 +12,7 @@ var watchHandlers = map[string]Handler{
 
 // watch adds keys to those on which the next EXEC depends. Once one of them has changed, no further one matters.
 func watch(s *Session, c *command.Ctx) {
-	if s.Multi != nil {
+	if s.multi != nil {
 		c.Error("ERR WATCH inside MULTI is not allowed")
 		return
 	}
@@ -39,8 +39,8 @@ func (s *Session) unwatch(w *keyspace.Worker) {
 	}
 }
 
-// Watched is how many keys the session watches.
-func (s *Session) Watched() int64 {
+// WatchedKeys is how many keys the session watches.
+func (s *Session) WatchedKeys() int64 {
 	if s.watcher == nil {
 		return 0
 	}

@@ -141,14 +141,14 @@ func TestTransactionsAreAtomic(t *testing.T) {
 // TestWatchersOfOneKey: a change on one loop reaches the watchers on all others.
 func TestWatchersOfOneKey(t *testing.T) {
 	ts := servertest.Start(t, 4)
-	me := ts.Dial()
+	caller := ts.Dial()
 	for change, want := range map[string]bool{
 		"set k v": true, "del k": true, "expire k 100": true, "flushall": true, "swapdb 0 1": true, "rename k l": true,
 		"get k": false, "touch k": false, "set other v": false, "flushdb": true, "persist k": false, "copy k l": false,
 		"swapdb 1 2": false, "incr k": true, "hset k f v": false, // WRONGTYPE
 	} {
-		me.Do("FLUSHALL")
-		me.Want("set k 1", "OK")
+		caller.Do("FLUSHALL")
+		caller.Want("set k 1", "OK")
 		var watchers []*servertest.Client
 		for range 8 {
 			c := ts.Dial()
@@ -157,7 +157,7 @@ func TestWatchersOfOneKey(t *testing.T) {
 			c.Want("incr seen", "QUEUED")
 			watchers = append(watchers, c)
 		}
-		me.Line(change)
+		caller.Line(change)
 		for _, c := range watchers {
 			if got := c.Do("EXEC").Null; got != want {
 				t.Errorf("%s: the transaction fails: %v, want %v", change, got, want)
@@ -170,14 +170,14 @@ func TestWatchersOfOneKey(t *testing.T) {
 // TestWatchIsForgotten: after each of these, a change does not matter any more.
 func TestWatchIsForgotten(t *testing.T) {
 	ts := servertest.Start(t, 2)
-	me, c := ts.Dial(), ts.Dial()
+	caller, c := ts.Dial(), ts.Dial()
 	for _, how := range []string{"unwatch", "reset", "multi|discard", "multi|ping|exec", "multi|nosuch|exec", "multi|exec x", "set k 1|multi|exec",
 		"set k 1|unwatch", "set k 1|reset", "set k 1|multi|discard", "multi|watch k|unwatch|exec"} {
 		c.Want("watch k", "OK")
 		for line := range strings.SplitSeq(how, "|") {
 			c.Line(line)
 		}
-		me.Do("SET", "k", "2")
+		caller.Do("SET", "k", "2")
 		c.Want("multi", "OK")
 		c.Want("ping", "QUEUED")
 		if c.Do("EXEC").Null {
@@ -189,12 +189,12 @@ func TestWatchIsForgotten(t *testing.T) {
 // TestDisconnectedWatchersAreForgotten: nothing holds on to a client that has gone, however it went.
 func TestDisconnectedWatchersAreForgotten(t *testing.T) {
 	ts := servertest.Start(t, 1) // whose clock forgets a session when it has served another one
-	me := ts.Dial()
+	caller := ts.Dial()
 	for name, leave := range map[string]func(c *servertest.Client){
 		"closed": func(c *servertest.Client) { c.Conn.Close() },
 		"quit":   func(c *servertest.Client) { c.Do("QUIT") },
 		"killed": func(c *servertest.Client) {
-			me.Do("CLIENT", "KILL", "ID", strconv.FormatInt(c.Do("CLIENT", "ID").Int, 10))
+			caller.Do("CLIENT", "KILL", "ID", strconv.FormatInt(c.Do("CLIENT", "ID").Int, 10))
 		},
 		"in multi": func(c *servertest.Client) {
 			c.Do("MULTI")
@@ -215,7 +215,7 @@ func TestDisconnectedWatchersAreForgotten(t *testing.T) {
 			if tries == 1000 {
 				t.Fatalf("%s: the session is still in use", name)
 			}
-			me.Do("PING")
+			caller.Do("PING")
 			runtime.GC()
 			select {
 			case <-collected:
@@ -229,8 +229,8 @@ func TestDisconnectedWatchersAreForgotten(t *testing.T) {
 // TestWatchInMixedDatabases: a key belongs to the database that was selected when it was watched, whatever is swapped.
 func TestWatchInMixedDatabases(t *testing.T) {
 	ts := servertest.Start(t, 3)
-	me, c := ts.Dial(), ts.Dial()
-	me.Want("select 1", "OK")
+	caller, c := ts.Dial(), ts.Dial()
+	caller.Want("select 1", "OK")
 	for i, step := range []struct {
 		change string
 		fails  bool
@@ -238,12 +238,12 @@ func TestWatchInMixedDatabases(t *testing.T) {
 		c.Want("select 1", "OK")
 		c.Want("watch k", "OK")
 		c.Want("select 0", "OK")
-		me.Line(step.change)
+		caller.Line(step.change)
 		c.Want("multi", "OK")
 		c.Want(fmt.Sprint("set k ", i), "QUEUED")
 		if got := c.Do("EXEC").Null; got != step.fails {
 			t.Errorf("step %d, %s: the transaction fails: %v", i, step.change, got)
 		}
 	}
-	me.Want("get k", "1")
+	caller.Want("get k", "1")
 }

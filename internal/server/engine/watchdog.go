@@ -8,9 +8,9 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// watchdogLeast is the shortest watchdog-period that makes sense, in ms: loops show that they are alive every
+// minWatchdogPeriod is the shortest watchdog-period that makes sense, in ms: loops show that they are alive every
 // CronPeriod.
-const watchdogLeast = 2 * int(CronPeriod/time.Millisecond)
+const minWatchdogPeriod = 2 * int(CronPeriod/time.Millisecond)
 
 // ApplyWatchdog starts or stops the goroutine behind watchdog-period; the gate must be closed.
 func (e *Engine) ApplyWatchdog() {
@@ -18,7 +18,7 @@ func (e *Engine) ApplyWatchdog() {
 	if e.Cfg.WatchdogPeriod == 0 {
 		return
 	}
-	e.Cfg.WatchdogPeriod = max(e.Cfg.WatchdogPeriod, watchdogLeast)
+	e.Cfg.WatchdogPeriod = max(e.Cfg.WatchdogPeriod, minWatchdogPeriod)
 	e.watchdog = make(chan struct{})
 	go e.watchLoops(time.Duration(e.Cfg.WatchdogPeriod)*time.Millisecond, e.watchdog)
 }
@@ -34,25 +34,26 @@ func (e *Engine) StopWatchdog() {
 // watchLoops logs what all goroutines are doing when a loop has shown no life for a period: once each time.
 func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
 	defer crash.Guard()
-	look := time.NewTicker(period / 4)
-	defer look.Stop()
+	ticker := time.NewTicker(period / 4)
+	defer ticker.Stop()
 	began := time.Now()
-	barked := false
+	reported := false
 	for {
 		select {
 		case <-stop:
 			return
-		case <-look.C:
+		case <-ticker.C:
 		}
 		stuck := false
 		for i, l := range e.Loops {
-			beat := max(l.beat.Load(), began.UnixNano()) // a loop may have been stuck before the watchdog began
-			stuck = stuck || time.Now().UnixNano()-beat > int64(period) && !e.Poll.Loops()[i].Asleep()
+			// a loop may have been stuck before the watchdog began
+			heartbeat := max(l.heartbeat.Load(), began.UnixNano())
+			stuck = stuck || time.Now().UnixNano()-heartbeat > int64(period) && !e.Poll.Loops()[i].Asleep()
 		}
-		if stuck && !barked {
+		if stuck && !reported {
 			e.LogStacks("--- WATCHDOG TIMER EXPIRED ---")
 		}
-		barked = stuck
+		reported = stuck
 	}
 }
 

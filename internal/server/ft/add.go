@@ -188,7 +188,7 @@ func (s *Search) setHash(c *command.Ctx, a *addition) {
 		return
 	}
 	set := command.Ctx{Args: argv, Row: row, Keys: c.Keys, DB: c.DB, W: c.W, Cfg: c.Cfg, MustObey: true}
-	s.Handlers[row.ID](&set)
+	s.Handler(row)(&set)
 }
 
 // deleteDocument is FT.DEL index key [DD].
@@ -200,7 +200,7 @@ func (s *Search) deleteDocument(c *command.Ctx) {
 	propagateByName(c, ix)
 	row := cmdtable.Lookup([]byte("del"))
 	deletion := command.Ctx{Args: c.Args[1:3], Row: row, Keys: c.Keys, DB: c.DB, W: c.W, Cfg: c.Cfg}
-	s.Handlers[row.ID](&deletion)
+	s.Handler(row)(&deletion)
 	c.Buf = append(c.Buf, deletion.Buf...)
 }
 

@@ -90,7 +90,7 @@ func TestOldAppendOnlyFile(t *testing.T) {
 	disk := faulty.New(1)
 	old := servertest.StartLogged(t, disk)
 	w := old.Space.NewWorker()
-	w.Alone(func() {
+	w.Exclusively(func() {
 		for _, line := range []string{"FT.CREATE i SCHEMA" + hnswField + "M 2147483647", "FT.ADD i a 1 FIELDS v 00"} {
 			var argv [][]byte
 			for _, word := range servertest.Words(line) {

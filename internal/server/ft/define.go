@@ -47,7 +47,7 @@ func (s *Search) bindDefinitions() {
 		}
 		handlers[name] = h
 	}
-	s.BindPlain(handlers)
+	s.BindSessionless(handlers)
 }
 
 const (

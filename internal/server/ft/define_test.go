@@ -71,7 +71,7 @@ func TestTemporaryReplacementDeletesOnlyItsDocuments(t *testing.T) {
 		release := ft.HoldScans(ts.Engine)
 		wantOK(c, "debug reload|ft.create i replace temporary 100000 prefix 1 b: schema t text")
 		if end == "expiry" {
-			ts.Space.SetAhead(200000 * time.Second)
+			ts.Space.SetClockOffset(200000 * time.Second)
 		} else {
 			wantOK(c, end)
 		}
@@ -97,7 +97,7 @@ func TestTemporaryIndexKeepsSkippedKeys(t *testing.T) {
 		c.Want("exists old", "1")
 	}
 	wantOK(c, create+"debug reload")
-	ts.Space.SetAhead(200000 * time.Second)
+	ts.Space.SetClockOffset(200000 * time.Second)
 	c.Await("the index has expired", func() bool { return len(c.Do("ft._list").Elems) == 0 })
 	c.Want("exists old", "1")
 }
@@ -111,7 +111,7 @@ func TestCommandsKeepTemporaryIndexAlive(t *testing.T) {
 	for n, line := range []string{
 		fmt.Sprint("ft.cursor read i ", cursor), "ft.info i", "ft.tagvals i g", "ft.explain i *", "ft.syndump i",
 	} {
-		ts.Space.SetAhead(time.Duration(n+1) * 10000 * time.Second)
+		ts.Space.SetClockOffset(time.Duration(n+1) * 10000 * time.Second)
 		if left := c.Line("_ft.debug ttl i").Int; left > 90000 {
 			t.Errorf("%d seconds are left before %s", left, line)
 		}
@@ -150,7 +150,7 @@ func TestInternalNamesInLog(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
 	w := ts.Space.NewWorker()
-	w.Alone(func() {
+	w.Exclusively(func() {
 		for _, line := range []string{"_FT._CREATEIFNX i SCHEMA t TEXT", "_FT.ALIASUPDATE a i"} {
 			w.Log(0, bytes.Fields([]byte(line))...)
 		}

@@ -34,7 +34,7 @@ func with(s, all highlight.Style) highlight.Style {
 // readExcerpts reads what stands behind SUMMARIZE or HIGHLIGHT.
 func (r *request) readExcerpts(a *arguments.Reader, option string) error {
 	var names [][]byte
-	if a.Remaining() != 0 && command.Fold(a.Args[a.Pos], "fields") {
+	if a.Remaining() != 0 && command.EqualFold(a.Args[a.Pos], "fields") {
 		a.Pos++
 		var err error
 		if names, err = a.List(option); err != nil {
@@ -84,7 +84,7 @@ func readPieces(a *arguments.Reader, s *highlight.Style) (more bool, err error) 
 
 // readMarks reads: TAGS open close
 func readMarks(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
-	if !command.Fold(a.Args[a.Pos], "tags") {
+	if !command.EqualFold(a.Args[a.Pos], "tags") {
 		return false, nil
 	}
 	a.Pos++

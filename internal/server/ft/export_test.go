@@ -18,7 +18,7 @@ func partOf(e *engine.Engine) *Search {
 
 // BreakReader makes reading a document panic, in an index on JSON.
 func BreakReader(e *engine.Engine, index string) {
-	e.Space.NewWorker().Alone(func() {
+	e.Space.NewWorker().Exclusively(func() {
 		g := partOf(e).Indexes.Lookup([]byte(index)).Current()
 		onHashes := *g.Schema
 		onHashes.JSON = false
@@ -29,7 +29,7 @@ func BreakReader(e *engine.Engine, index string) {
 
 // BreakIndex makes the next insertion panic under the lock of an index that has two fields or more.
 func BreakIndex(e *engine.Engine, index string) {
-	e.Space.NewWorker().Alone(func() {
+	e.Space.NewWorker().Exclusively(func() {
 		edition := partOf(e).Indexes.Lookup([]byte(index)).Current()
 		intact, shared := *edition.Schema, edition.Schema
 		edition.Schema = &intact
@@ -40,25 +40,25 @@ func BreakIndex(e *engine.Engine, index string) {
 
 // FiguresOf returns the metrics of the first index.
 func FiguresOf(e *engine.Engine) (f registry.Metrics) {
-	e.Space.NewWorker().Alone(func() { f = partOf(e).Indexes.Metrics()[0] })
+	e.Space.NewWorker().Exclusively(func() { f = partOf(e).Indexes.Metrics()[0] })
 	return f
 }
 
 // Restore restores a definition as if it came from an RDB file, on a server that has an index.
 func Restore(e *engine.Engine, text string) (err error) {
-	e.Space.NewWorker().Alone(func() { err = partOf(e).Indexes.Restore(text) })
+	e.Space.NewWorker().Exclusively(func() { err = partOf(e).Indexes.Restore(text) })
 	return err
 }
 
 // Definitions returns what an RDB file would have, on a server that has an index.
 func Definitions(e *engine.Engine) (texts []string) {
-	e.Space.NewWorker().Alone(func() { texts = partOf(e).Indexes.Definitions() })
+	e.Space.NewWorker().Exclusively(func() { texts = partOf(e).Indexes.Definitions() })
 	return texts
 }
 
 // BreakCursors makes reading on panic for all cursors.
 func BreakCursors(e *engine.Engine) {
-	e.Space.NewWorker().Alone(func() {
+	e.Space.NewWorker().Exclusively(func() {
 		partOf(e).cursors.endAll(func(c *cursor) bool {
 			c.rows = nil
 			return false
@@ -68,9 +68,9 @@ func BreakCursors(e *engine.Engine) {
 
 // CountedMemory returns what indexes and cursors add to used_memory after the next turn of the cron.
 func CountedMemory(e *engine.Engine) (bytes int64) {
-	e.Space.NewWorker().Alone(func() {
+	e.Space.NewWorker().Exclusively(func() {
 		partOf(e).Indexes.MeasureMemory()
-		for _, part := range e.Parts.Memory {
+		for _, part := range e.Hooks.Memory {
 			bytes += part()
 		}
 	})
@@ -80,7 +80,7 @@ func CountedMemory(e *engine.Engine) (bytes int64) {
 // HoldScans keeps indexes from being filled until release is called, on a server that has an index.
 func HoldScans(e *engine.Engine) (release func()) {
 	var s *Search
-	e.Space.NewWorker().Alone(func() { s = partOf(e) })
+	e.Space.NewWorker().Exclusively(func() { s = partOf(e) })
 	w := <-s.backfillWorker
 	return func() { s.backfillWorker <- w }
 }

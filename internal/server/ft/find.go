@@ -77,11 +77,11 @@ func isQuick(args [][]byte) bool {
 // beginHere begins the search on the event loop, and says whether no more than the reply is left to be done.
 func (f *find) beginHere(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
 	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.excerpts.wanted() ||
-		f.onOOM != config.OnOOMIgnore || f.edition.Core.HasExpired(c.W.ElementsAt()) {
+		f.onOOM != config.OnOOMIgnore || f.edition.Core.HasExpired(c.W.ElementExpiryTime()) {
 		return false
 	}
 	budget, began, o := whileAlone, time.Now(), f.wanted()
-	if session.OthersWait() && f.edition.Core.NumDocs() > quick {
+	if session.WouldDelayOthers() && f.edition.Core.NumDocs() > quick {
 		budget = besideOthers
 	}
 	o.Snapshot = f.edition.Snapshot(v, o.Keys)
@@ -118,7 +118,7 @@ func canLeaveLoop(c *command.Ctx) bool { return c.MayBlock() && !c.InScript && !
 func (s *Search) answerBeside(session *engine.Session, c *command.Ctx, g *registry.Generation, reply func(*document.Viewer, *resp.Writer)) {
 	proto, scope := c.Proto, c.W.Scope().Clone()
 	var keysLeft func() bool
-	if !session.Colleague { // a partial result has its own check
+	if !session.Auth.Peer { // a partial result has its own check
 		keysLeft = s.peers.TrackDepartures()
 	}
 	g.Retain()
@@ -251,7 +251,7 @@ func (s *Search) newFind(g *registry.Generation, r *request) (f *find, err error
 		r.counted = r.Dialect < 4
 	}
 	f.unranked = !r.counted && r.sortBy == "" && !query.HasTextTerms(f.root) && len(query.DistanceFields(f.root)) == 0
-	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.OverMemory() >= 0 {
+	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.MemoryOverLimit() >= 0 {
 		f.onOOM = s.Cfg.SearchOnOom
 		if r.isPart { // the node that was asked would not hear that something is missing
 			f.onOOM = config.OnOOMFail
@@ -486,7 +486,7 @@ func (s *Search) visitorOf(w *keyspace.Worker) *document.Viewer {
 
 // scriptSuspended reports whether a slow script is half done, unless the server is shutting down. Inside the gate.
 func (s *Search) scriptSuspended() bool {
-	return s.Conditions.Any(engine.IsBusy) && s.peers.Context().Err() == nil
+	return s.Conditions.Any(engine.ScriptBusy) && s.peers.Context().Err() == nil
 }
 
 // A node that has all slots of its cluster answers from its own index. It cannot fetch documents that leave while it

@@ -48,9 +48,9 @@ type reading func(ix *registry.Index, args [][]byte, proto int) (question, error
 // documents, part for one of them that has asked for those of this node.
 func (s *Search) spread(session *engine.Session, c *command.Ctx, all, part engine.Handler) (done bool) {
 	switch {
-	case session.Colleague:
+	case session.Auth.Peer:
 		part(session, c)
-	case s.Slots != nil && s.Slots.Shared:
+	case s.Slots != nil && s.Slots.Sharded:
 		all(session, c)
 	default:
 		return false
@@ -79,7 +79,7 @@ func (s *Search) gather(session *engine.Session, c *command.Ctx, read reading) {
 		s.writeGathered(ctx, &to, argv, asker, read)
 		return to.Buf
 	})
-	session.Blocked.Ended = cancel // a client that has left does not keep its place in the queue for a connection
+	session.Blocked.OnEnd = cancel // a client that has left does not keep its place in the queue for a connection
 }
 
 // writeGathered asks until all masters know the index in the same way, and replies.

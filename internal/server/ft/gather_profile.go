@@ -21,7 +21,7 @@ func (s *Search) profileAll(session *engine.Session, c *command.Ctx) {
 			return nil, err
 		}
 		of, err := s.readProfiled(p, ix, args, proto)
-		s.Parts.Cluster(func(state *cluster.State) { p.node = state.Self.ID })
+		s.Hooks.ReadCluster(func(state *cluster.State) { p.node = state.Self.ID })
 		p.parsed = time.Since(began)
 		return &allProfiles{of: of, profile: p, began: began, queued: began.Sub(asked)}, err
 	})
@@ -114,7 +114,7 @@ func (s *Search) profilePart(session *engine.Session, c *command.Ctx) {
 		}
 		f, part, err := s.readProfiledPart(p, ix, args)
 		p.find, p.parsed = f, time.Since(began)
-		s.Parts.Cluster(func(of *cluster.State) { p.node = of.Self.ID })
+		s.Hooks.ReadCluster(func(of *cluster.State) { p.node = of.Self.ID })
 		return f, func(v *document.Viewer, to *resp.Writer) {
 			began := time.Now()
 			to.Array(2)

@@ -230,7 +230,7 @@ func testShardRatio(t *testing.T, shards []shard) {
 func testInternalHandshake(t *testing.T, shards []shard) {
 	var secret string
 	var port int
-	shards[0].server.Parts.Cluster(func(s *cluster.State) { secret, port = s.Secret, s.Self.BusPort })
+	shards[0].server.Hooks.ReadCluster(func(s *cluster.State) { secret, port = s.Secret, s.Self.BusPort })
 	greet := func(with string) (*servertest.Client, string) {
 		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
 		if err != nil {
@@ -378,7 +378,7 @@ func TestCursorAfterSlotsHaveLeft(t *testing.T) {
 	}
 	id := c.Line("ft.aggregate i * load 1 @t withcursor count 1").Elems[1].Int
 	ts.Arrange(func(m *engine.SlotMap) {
-		m.Served[0], m.Owner[0], m.Shared = false, &engine.Endpoint{ID: "other"}, true
+		m.Served[0], m.Owner[0], m.Sharded = false, &engine.Endpoint{ID: "other"}, true
 	})
 	if reply := c.Line(fmt.Sprint("ft.cursor read i ", id)); !strings.HasPrefix(reply.Str, "TRYAGAIN") {
 		t.Errorf("got %s", servertest.Flat(reply))

@@ -47,7 +47,7 @@ var oneLine = strings.NewReplacer("\r", `\r`, "\n", `\n`).Replace
 
 // info is FT.INFO index.
 func (s *Search) info(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) != 2 && !session.Colleague { // another node puts words of its own behind the command
+	if len(c.Args) != 2 && !session.Auth.Peer { // another node puts words of its own behind the command
 		wrongArity(c)
 		return
 	}

@@ -13,7 +13,7 @@ import (
 func TestColleague(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c, secret := ts.Dial(), ""
-	ts.Parts.Cluster(func(s *cluster.State) { secret = s.Secret })
+	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
 	c.Want("set k v", "OK")
 	if v := c.Do("AUTH", "internal connection", strings.Repeat("0", len(secret))); !strings.HasPrefix(v.Str, "WRONGPASS") {
 		t.Errorf("with another secret: %s", v)
@@ -38,7 +38,7 @@ func TestColleague(t *testing.T) {
 func TestDropsDoNotFollowSlots(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c, colleague, secret := ts.Dial(), ts.Dial(), ""
-	ts.Parts.Cluster(func(s *cluster.State) { secret = s.Secret })
+	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
 	colleague.Do("AUTH", "internal connection", secret)
 	const tombstones, vote = 1, 4
 	want := func(field int, set bool) {

@@ -264,8 +264,8 @@ func (r *request) readSortBy(a *arguments.Reader) error {
 		return query.Error("SEARCH_PARSE_ARGS Bad SORTBY arguments")
 	}
 	r.sortBy = strings.TrimPrefix(string(a.Next()), "@")
-	if a.Remaining() != 0 && (command.Fold(a.Args[a.Pos], "asc") || command.Fold(a.Args[a.Pos], "desc")) {
-		r.descending = command.Fold(a.Next(), "desc")
+	if a.Remaining() != 0 && (command.EqualFold(a.Args[a.Pos], "asc") || command.EqualFold(a.Args[a.Pos], "desc")) {
+		r.descending = command.EqualFold(a.Next(), "desc")
 	}
 	if a.Accept("MAX") {
 		return query.Error("SEARCH_PARSE_ARGS SORTBY MAX is not supported by FT.SEARCH")
@@ -323,7 +323,7 @@ func (r *request) readReturn(a *arguments.Reader) error {
 	taken := map[string]bool{}
 	for i := 0; i < len(words); i++ {
 		f := returned{name: string(words[i]), as: string(words[i])}
-		if i+1 < len(words) && command.Fold(words[i+1], "as") {
+		if i+1 < len(words) && command.EqualFold(words[i+1], "as") {
 			i += 2
 			if i == len(words) {
 				return query.Error("SEARCH_PARSE_ARGS RETURN path AS name - must be accompanied with NAME")

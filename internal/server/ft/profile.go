@@ -49,17 +49,17 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 
 // readProfile reads what stands between the index and the query, and returns what begins with that.
 func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err error) {
-	p = &profile{clock: s.Cfg.SearchPrintProfileClock, isSearch: command.Fold(args[0], "search")}
-	p.isHybrid = command.Fold(args[0], "hybrid")
-	if !p.isSearch && !p.isHybrid && !command.Fold(args[0], "aggregate") {
+	p = &profile{clock: s.Cfg.SearchPrintProfileClock, isSearch: command.EqualFold(args[0], "search")}
+	p.isHybrid = command.EqualFold(args[0], "hybrid")
+	if !p.isSearch && !p.isHybrid && !command.EqualFold(args[0], "aggregate") {
 		return nil, nil, query.Error("No `SEARCH`, `AGGREGATE`, or `HYBRID` provided")
 	}
 	args = args[1:]
-	p.limited = command.Fold(args[0], "limited")
+	p.limited = command.EqualFold(args[0], "limited")
 	if p.limited {
 		args = args[1:]
 	}
-	if !command.Fold(args[0], "query") || len(args) < 2 {
+	if !command.EqualFold(args[0], "query") || len(args) < 2 {
 		return nil, nil, query.Error("The QUERY keyword is expected")
 	}
 	return p, args[1:], nil

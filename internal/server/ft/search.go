@@ -38,14 +38,14 @@ type Search struct {
 
 // New creates the search subsystem of an engine and binds its commands.
 func New(e *engine.Engine, broker *pubsub.Broker) *Search {
-	s := &Search{Engine: e, broker: broker, threads: cores.NewPool(engine.MostReaders)}
-	s.readers = newWorkerPool(e, engine.MostReaders)
+	s := &Search{Engine: e, broker: broker, threads: cores.NewPool(engine.MaxBackgroundReaders)}
+	s.readers = newWorkerPool(e, engine.MaxBackgroundReaders)
 	s.backfillWorker = newWorkerPool(e, 1)
 	s.Indexes = registry.New(e, s, s.backfillWorker)
 	s.peers = scatter.New(e, newWorkerPool(e, coordinatorWorkers))
 	s.coordinator = coordinator.New(s.Indexes, s.peers, s.readers, s.definitionHandlers())
 	s.watches = watch.NewManager(s.Indexes, s.peers, broker, s.readers)
-	e.Parts.AwaitsIndex = s.awaitsIndex
+	e.Hooks.MustPostpone = s.awaitsIndex
 	if e.Cfg.Sentinel {
 		return s
 	}
@@ -53,9 +53,9 @@ func New(e *engine.Engine, broker *pubsub.Broker) *Search {
 		s.peers.TrackSlots(s.Indexes.OwnershipChanged)
 	}
 	s.Indexes.TrackMemory()
-	e.Parts.Memory = append(e.Parts.Memory, s.cursors.bytes.Load)
-	e.Parts.Periodic = append(e.Parts.Periodic, s.tick)
-	e.Parts.DefineEverywhere = s.coordinator.Broadcast
+	e.Hooks.Memory = append(e.Hooks.Memory, s.cursors.bytes.Load)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, s.tick)
+	e.Hooks.Broadcast = s.coordinator.Broadcast
 	s.bindDefinitions()
 	handlers := s.handlers()
 	for name, h := range handlers {
@@ -191,7 +191,7 @@ func (s *Search) list(_ *engine.Session, c *command.Ctx) {
 
 // tagvals is FT.TAGVALS index field.
 func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) != 3 && !session.Colleague { // another node puts words of its own behind the command
+	if len(c.Args) != 3 && !session.Auth.Peer { // another node puts words of its own behind the command
 		wrongArity(c)
 		return
 	}

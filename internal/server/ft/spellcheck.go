@@ -56,7 +56,7 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	sp.counted = slices.ContainsFunc(c.Args[3:], func(arg []byte) bool { return command.Fold(arg, "fullscoreinfo") })
+	sp.counted = slices.ContainsFunc(c.Args[3:], func(arg []byte) bool { return command.EqualFold(arg, "fullscoreinfo") })
 	ix.NoteUse(s.Space.Now())
 	ix.NoteDialect(sp.dialect)
 	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
@@ -84,10 +84,10 @@ func (s *Search) understandSpelling(g *registry.Generation, args [][]byte) (*spe
 		more := args[a.Pos:]
 		var err error
 		switch {
-		case command.Fold(arg, "params"):
+		case command.EqualFold(arg, "params"):
 			err = withParams.readParams(a)
 			o.Params = withParams.Params
-		case command.Fold(arg, "distance"):
+		case command.EqualFold(arg, "distance"):
 			n, ok := int64(0), false
 			if len(more) > 0 {
 				n, ok = num.ParseInt(more[0])
@@ -97,9 +97,9 @@ func (s *Search) understandSpelling(g *registry.Generation, args [][]byte) (*spe
 					strconv.Itoa(mostDistance))
 			}
 			sp.distance = int(n)
-		case command.Fold(arg, "terms"):
+		case command.EqualFold(arg, "terms"):
 			err = s.readTerms(sp, more)
-		case command.Fold(arg, "dialect"):
+		case command.EqualFold(arg, "dialect"):
 			o.Dialect, err = readDialect(readFrom(more, 0))
 		}
 		if err != nil {

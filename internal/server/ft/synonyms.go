@@ -24,7 +24,7 @@ func (s *Search) updateSynonyms(c *command.Ctx) {
 		return
 	}
 	words, skip := c.Args[3:], false
-	if command.Fold(words[0], "skipinitialscan") {
+	if command.EqualFold(words[0], "skipinitialscan") {
 		words, skip = words[1:], true
 	}
 	group := string(c.Args[2])

@@ -22,11 +22,13 @@ func (o *Observer) hotkeysHandlers() map[string]engine.Handler {
 }
 
 // seeksHotKeys says that a search goes on.
-func (o *Observer) seeksHotKeys(now int64) bool { return o.HotKeys != nil && o.HotKeys.Active(now) }
+func (o *Observer) seeksHotKeys(now int64) bool {
+	return o.Diagnostics.HotKeys != nil && o.Diagnostics.HotKeys.Active(now)
+}
 
 // startHotKeys is HOTKEYS START METRICS n metric ... [COUNT n] [DURATION seconds] [SAMPLE n] [SLOTS n slot ...].
 func (o *Observer) startHotKeys(c *command.Ctx) {
-	if o.Uses != nil {
+	if o.Diagnostics.KeyUses != nil {
 		c.Error("ERR hot keys are tracked all the time: see hotkeys-top-k")
 		return
 	}
@@ -37,7 +39,7 @@ func (o *Observer) startHotKeys(c *command.Ctx) {
 	search := &hotkeys.Search{Options: hotkeys.Options{Count: 10, Sample: 1}, Began: c.Now()}
 	if next, ok := metricArgs(c, &search.Options); ok && o.searchArgs(c, search, next) {
 		o.searchCPU = cpuTimes()[0]
-		o.SeekHotKeys(search)
+		o.SetHotKeySearch(search)
 		c.OK()
 	}
 }
@@ -161,14 +163,14 @@ func (o *Observer) stopHotKeys(c *command.Ctx) {
 		c.Null()
 		return
 	}
-	o.HotKeys.Ends = c.Now()
-	o.SeekHotKeys(nil)
+	o.Diagnostics.HotKeys.Ends = c.Now()
+	o.SetHotKeySearch(nil)
 	c.OK()
 }
 
 func (o *Observer) resetHotKeys(c *command.Ctx) {
-	if o.Uses != nil {
-		o.TrackUses(false)
+	if o.Diagnostics.KeyUses != nil {
+		o.ResetKeyUses(false)
 		c.OK()
 		return
 	}
@@ -176,16 +178,16 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 		c.Error("ERR hotkey tracking session in progress, stop tracking first")
 		return
 	}
-	o.SeekHotKeys(nil) // some loops may not have noticed that its time is over
-	o.HotKeys = nil
+	o.SetHotKeySearch(nil) // some loops may not have noticed that its time is over
+	o.Diagnostics.HotKeys = nil
 	c.OK()
 }
 
 // getHotKeys is HOTKEYS GET: an array, which a proxy can add the results of other nodes to, with a map. With
 // hotkeys-top-k it is as in Valkey, a map for each key.
 func (o *Observer) getHotKeys(c *command.Ctx) {
-	if o.Uses != nil {
-		used := o.Uses.Result(c.Now(), o.Space.Flushes)
+	if o.Diagnostics.KeyUses != nil {
+		used := o.Diagnostics.KeyUses.Result(c.Now(), o.Space.Flushes)
 		c.Array(len(used))
 		for _, k := range used {
 			c.Map(3)
@@ -198,7 +200,7 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 		}
 		return
 	}
-	s := o.HotKeys
+	s := o.Diagnostics.HotKeys
 	if s == nil {
 		c.Null()
 		return
@@ -250,9 +252,9 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 
 // infoHotKeys tells of the search for hot keys, and nothing without one.
 func (o *Observer) infoHotKeys(i *infotext.Writer) {
-	if o.HotKeys != nil {
-		i.Num("hotkeys-tracking-active", infotext.Flag(o.HotKeys.Active(i.Worker.Now)))
-		i.Num("hotkeys-cmd-cpu-time", o.HotKeys.Counting()/1e6)
+	if o.Diagnostics.HotKeys != nil {
+		i.Num("hotkeys-tracking-active", infotext.Flag(o.Diagnostics.HotKeys.Active(i.Worker.Now)))
+		i.Num("hotkeys-cmd-cpu-time", o.Diagnostics.HotKeys.Counting()/1e6)
 	}
 }
 

@@ -60,7 +60,7 @@ func New(about Subjects) *Observer {
 		pid: os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
 	}
 	o.sections = o.infoSections()
-	o.Parts.Report = o.infoAtCrash
+	o.Hooks.CrashInfo = o.infoAtCrash
 	about.Cfg.OnChange(func() error {
 		if o.Poll == nil || o.ListenMetrics() == nil {
 			return nil

@@ -135,7 +135,7 @@ func TestStalePercent(t *testing.T) {
 	}
 	c.Want("set there v px 1000000", "OK")
 	c.Line("debug sleep 0.01")
-	ts.Cron.Stale.Store(true) // as when a search had no time for them
+	ts.Cron.ExpireBehind.Store(true) // as when a search had no time for them
 	if got := c.InfoField("expired_stale_perc"); got != "75.00" {
 		t.Errorf("expired_stale_perc:%s, want 75.00", got)
 	}

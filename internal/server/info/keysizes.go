@@ -116,7 +116,7 @@ func (o *Observer) writeSizes(i *infotext.Writer, n int) {
 // valueSizes counts the values of a database by length and by memory, for each of sizedTypes.
 func (o *Observer) valueSizes(db *keyspace.DB) (lengths, memory []sizes) {
 	lengths, memory = make([]sizes, len(sizedTypes)), make([]sizes, len(sizedTypes))
-	measured := engine.MeasuresKeys(o.Cfg)
+	measured := engine.TracksKeyMemory(o.Cfg)
 	someValues(db, func(a *arena.Arena, r arena.Ref, e entry.Entry, times int) {
 		for t, of := range sizedTypes {
 			if of.Type != e.Type() {

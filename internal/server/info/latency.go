@@ -21,7 +21,7 @@ func (o *Observer) latencyHandlers() map[string]engine.Handler {
 }
 
 func latencyLatest(s *engine.Session, c *command.Ctx) {
-	list := s.Loop.Engine.Latency.All()
+	list := s.Loop.Engine.Diagnostics.Latency.All()
 	c.Array(len(list))
 	for _, e := range list {
 		last := e.Samples[len(e.Samples)-1]
@@ -34,7 +34,7 @@ func latencyLatest(s *engine.Session, c *command.Ctx) {
 }
 
 func latencyHistory(s *engine.Session, c *command.Ctx) {
-	e, _ := s.Loop.Engine.Latency.Event(command.Quoted(c.Args[2], len(c.Args[2])))
+	e, _ := s.Loop.Engine.Diagnostics.Latency.Event(command.ErrorArg(c.Args[2], len(c.Args[2])))
 	c.Array(len(e.Samples))
 	for _, sample := range e.Samples {
 		c.Array(2)
@@ -44,12 +44,12 @@ func latencyHistory(s *engine.Session, c *command.Ctx) {
 }
 
 func latencyReset(s *engine.Session, c *command.Ctx) {
-	m, n := &s.Loop.Engine.Latency, 0
+	m, n := &s.Loop.Engine.Diagnostics.Latency, 0
 	if len(c.Args) == 2 {
 		n = m.Reset("")
 	}
 	for _, a := range c.Args[2:] {
-		if name := command.Quoted(a, len(a)); name != "" {
+		if name := command.ErrorArg(a, len(a)); name != "" {
 			n += m.Reset(name)
 		}
 	}
@@ -57,8 +57,8 @@ func latencyReset(s *engine.Session, c *command.Ctx) {
 }
 
 func latencyGraph(s *engine.Session, c *command.Ctx) {
-	name := command.Quoted(c.Args[2], len(c.Args[2]))
-	e, ok := s.Loop.Engine.Latency.Event(name)
+	name := command.ErrorArg(c.Args[2], len(c.Args[2]))
+	e, ok := s.Loop.Engine.Diagnostics.Latency.Event(name)
 	if !ok {
 		c.Error("ERR No samples available for event '" + name + "'")
 		return
@@ -68,7 +68,7 @@ func latencyGraph(s *engine.Session, c *command.Ctx) {
 
 func latencyDoctor(s *engine.Session, c *command.Ctx) {
 	e := s.Loop.Engine
-	c.Verbatim("txt", latency.Report(e.Latency.All(), e.Cfg, time.Now().Unix()))
+	c.Verbatim("txt", latency.Report(e.Diagnostics.Latency.All(), e.Cfg, time.Now().Unix()))
 }
 
 func latencyHelp(_ *engine.Session, c *command.Ctx) {

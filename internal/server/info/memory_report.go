@@ -33,15 +33,15 @@ func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
 	m.peak, m.startup = o.PeakMemory(m.used), o.Counters.StartMemory
 	m.overhead = m.startup
 	m.clients, _ = o.ClientMemory()
-	m.shared, m.kept = o.Lent()
+	m.shared, m.kept = o.PinnedBytes()
 	m.notEvictable = o.NotCountedMemory()
 	if o.Replicas.Count() != 0 {
-		m.replicas = o.ReplicasMemory()
+		m.replicas = o.ReplicaBufferMemory()
 	}
 	m.backlog = o.Changes.Stream.Memory() - m.replicas
 	o.Replicas.Each(func(r *master.Replica) { // they are clients, too, and counted once
-		m.clients -= r.Memory
-		m.replicas += r.Memory
+		m.clients -= r.MemoryUsage()
+		m.replicas += r.MemoryUsage()
 	})
 	m.ahead = o.Master.BufferedBytes()
 	m.overhead += m.clients + m.backlog + m.replicas + m.ahead

@@ -33,7 +33,7 @@ import (
 func (o *Observer) ListenMetrics() (err error) {
 	m := &o.metrics
 	m.close()
-	if o.Cfg.MetricsPort == 0 || o.Visitor.Ended {
+	if o.Cfg.MetricsPort == 0 || o.WithGateDisabled() {
 		return nil
 	}
 	m.listener, err = net.Listen("tcp", net.JoinHostPort(o.Cfg.MetricsBind, strconv.Itoa(o.Cfg.MetricsPort)))
@@ -55,11 +55,11 @@ func (m *metricsEndpoint) close() {
 
 // StopMetrics ends the endpoint for good; the caller is outside the gate.
 func (o *Observer) StopMetrics() {
-	_ = o.Look(func(w *keyspace.Worker) { // fails if it has ended before
+	_ = o.WithGate(func(w *keyspace.Worker) { // fails if it has ended before
 		w.CloseGate()
 		defer w.OpenGate()
 		o.metrics.close()
-		o.Visitor.Ended = true
+		o.DisableWithGate()
 	})
 }
 
@@ -119,7 +119,7 @@ func (o *Observer) page(path string) (status string, body []byte) {
 		}
 		return ok, f.text()
 	case "/healthz": // it enters the gate, so that a server that is stuck does not answer
-		err := o.Look(func(*keyspace.Worker) {})
+		err := o.WithGate(func(*keyspace.Worker) {})
 		switch {
 		case err != nil:
 			return unavailable, []byte(err.Error() + "\n")
@@ -166,8 +166,8 @@ func (o *Observer) scrape() (figures, error) {
 }
 
 func (o *Observer) lookAtFigures() (f figures, err error) {
-	f.started, f.databases = o.Started, o.Space.Databases()
-	err = o.Look(func(w *keyspace.Worker) {
+	f.started, f.databases = o.Lifecycle.Started, o.Space.Databases()
+	err = o.WithGate(func(w *keyspace.Worker) {
 		w.CloseGate()
 		defer w.OpenGate()
 		began := time.Now()
@@ -189,9 +189,9 @@ func (o *Observer) lookAtFigures() (f figures, err error) {
 		f.closed = time.Since(began)
 	})
 	f.found, f.expected = o.Vectors.Recall()
-	f.events = o.Latency.All()
-	f.slowCount = o.Slow.Len()
-	if last := o.Slow.Latest(1); len(last) != 0 {
+	f.events = o.Diagnostics.Latency.All()
+	f.slowCount = o.Diagnostics.SlowLog.Len()
+	if last := o.Diagnostics.SlowLog.Latest(1); len(last) != 0 {
 		f.slow = last[0]
 	}
 	return f, err

@@ -14,7 +14,7 @@ import (
 
 func (o *Observer) infoServer(i *infotext.Writer) {
 	now := time.Now()
-	uptime := int64(now.Sub(o.Started) / time.Second)
+	uptime := int64(now.Sub(o.Lifecycle.Started) / time.Second)
 	mode := "redis_mode"
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
 		mode = o.infoValkey(i)
@@ -50,7 +50,7 @@ func (o *Observer) infoServer(i *infotext.Writer) {
 		i.Word("availability_zone", o.Cfg.AvailabilityZone)
 	}
 	o.Ports.Listeners(i.Word)
-	if until := o.EndsAt.Load(); until != 0 {
+	if until := o.Lifecycle.ShutdownDeadline.Load(); until != 0 {
 		i.Num("shutdown_in_milliseconds", until-now.UnixMilli())
 	}
 }
@@ -111,31 +111,31 @@ func (o *Observer) infoClients(i *infotext.Writer) {
 	var clients, maxInput, maxOutput, blocked, timed, subscribers, watchers, active, internal int
 	now := time.Now().UnixMilli()
 	for c := range o.AllClients {
-		if c.Internal {
+		if c.Auth.ViaBusPort {
 			internal++
 			continue
 		}
 		clients++
-		maxInput = max(maxInput, c.InputCap)
-		maxOutput = max(maxOutput, c.Backlog)
-		waits := c.Blocked != nil && !c.Blocked.Over // or its reply is on its way
-		if c.Postponed || waits {
+		maxInput = max(maxInput, c.Buffers.InputCap)
+		maxOutput = max(maxOutput, c.Buffers.Backlog)
+		waits := c.Blocked != nil && !c.Blocked.Done // or its reply is on its way
+		if c.IsPostponed() || waits {
 			blocked++
 		}
-		if waits && c.Blocked.Until != 0 {
+		if waits && c.Blocked.Deadline != 0 {
 			timed++
 		}
-		if c.Subscriber != nil {
+		if c.Roles.Subscriber != nil {
 			subscribers++
 		}
-		if c.Watched() != 0 {
+		if c.WatchedKeys() != 0 {
 			watchers++
 		}
-		if now-c.LastActive < activeTime {
+		if now-c.LastActive() < activeTime {
 			active++
 		}
 	}
-	awaited, awaitedLost, watched := o.Space.Interests()
+	awaited, awaitedLost, watched := o.Space.CountAwaitedKeys()
 	i.Num("connected_clients", int64(clients-o.Replicas.Count()))
 	if o.Cfg.PrioritySubnets != "" {
 		i.Num("connected_priority_clients", o.Ports.Preferred.Load())

@@ -12,8 +12,8 @@ var slowlogHandlers = map[string]engine.Handler{
 	"commandlog|reset": onLog(emptyLog),
 	"commandlog|help":  commandlogHelp,
 	"slowlog|get":      slowlogGet,
-	"slowlog|len":      func(s *engine.Session, c *command.Ctx) { c.Int(int64(s.Loop.Engine.Slow.Len())) },
-	"slowlog|reset":    func(s *engine.Session, c *command.Ctx) { emptyLog(c, &s.Loop.Engine.Slow) },
+	"slowlog|len":      func(s *engine.Session, c *command.Ctx) { c.Int(int64(s.Loop.Engine.Diagnostics.SlowLog.Len())) },
+	"slowlog|reset":    func(s *engine.Session, c *command.Ctx) { emptyLog(c, &s.Loop.Engine.Diagnostics.SlowLog) },
 	"slowlog|help":     slowlogHelp,
 }
 
@@ -22,11 +22,11 @@ func logArg(s *engine.Session, c *command.Ctx, i int) *slowlog.Log {
 	e := s.Loop.Engine
 	switch {
 	case c.Is(i, "slow"):
-		return &e.Slow
+		return &e.Diagnostics.SlowLog
 	case c.Is(i, "large-request"):
-		return &e.LargeRequests
+		return &e.Diagnostics.LargeRequests
 	case c.Is(i, "large-reply"):
-		return &e.LargeReplies
+		return &e.Diagnostics.LargeReplies
 	}
 	c.Error("ERR type should be one of the following: slow, large-request, large-reply")
 	return nil
@@ -58,7 +58,7 @@ func slowlogGet(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if ok {
-		replyEntries(c, &s.Loop.Engine.Slow, n, s.Loop.Engine.Cfg.OffCpuTracking)
+		replyEntries(c, &s.Loop.Engine.Diagnostics.SlowLog, n, s.Loop.Engine.Cfg.OffCpuTracking)
 	}
 }
 

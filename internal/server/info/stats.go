@@ -46,13 +46,13 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("expired_keys", keys.Expired)
 	i.Num("expired_keys_active", keys.ExpiredActive)
 	i.Float("expired_stale_perc", o.stalePercent(i.Worker), "")
-	i.Num("expired_time_cap_reached_count", keys.ExpireCycleCut)
+	i.Num("expired_time_cap_reached_count", keys.ExpireTimeCapReached)
 	i.Num("expire_cycle_cpu_milliseconds", keys.ActiveExpireNs/1e6)
 	i.Num("evicted_keys", keys.Evicted)
 	i.Num("blessed_keys", int64(o.Space.CountBlessed()))
 	i.Num("evicted_clients", o.Counters.EvictedClients.Load())
 	i.Num("evicted_scripts", o.Scripts.Lua.Evicted())
-	total, current := o.Counters.OverLimit.Times(o.Cfg.Maxmemory > 0 && o.OverMemory() > 0)
+	total, current := o.Counters.OverLimit.Times(o.Cfg.Maxmemory > 0 && o.MemoryOverLimit() > 0)
 	i.Num("total_eviction_exceeded_time", total.Milliseconds())
 	i.Num("current_eviction_exceeded_time", current.Milliseconds())
 	i.Num("keyspace_hits", keys.Hits)
@@ -63,7 +63,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // the gate was closed while the snapshot began
 	i.Num("total_forks", o.Persist.Snapshots)                      // what Redis would have forked for
 	i.Num("migrate_cached_sockets", o.MigrateSockets.Count())
-	i.Num("slave_expires_tracked_keys", int64(o.Space.OwnExpiries()))
+	i.Num("slave_expires_tracked_keys", int64(o.Space.LocalExpiries()))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
 		"active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time")
 	i.Num("tracking_total_keys", o.Tracking.Table.Keys.Load())
@@ -93,8 +93,8 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Float("avg_pipeline_length", float64(sum.Parsed)/float64(max(1, sum.Batches)), "")
 	o.infoSlow(i, &sum.Slow)
 	o.infoDenials(i)
-	if o.Conditions.Any(engine.IsChecked) {
-		i.Num("cluster_incompatible_ops", keys.Unclustered)
+	if o.Conditions.Any(engine.SamplesClusterChecks) {
+		i.Num("cluster_incompatible_ops", keys.ClusterIncompatible)
 	}
 }
 
@@ -106,13 +106,13 @@ func (o *Observer) infoRejected(i *infotext.Writer) {
 }
 
 func (o *Observer) infoDenials(i *infotext.Writer) {
-	i.Num("acl_access_denied_auth", o.ACLLog.Denials(acl.DeniedLogin))
-	i.Num("acl_access_denied_cmd", o.ACLLog.Denials(acl.DeniedCommand))
-	i.Num("acl_access_denied_key", o.ACLLog.Denials(acl.DeniedKey))
-	i.Num("acl_access_denied_channel", o.ACLLog.Denials(acl.DeniedChannel))
-	i.Num("acl_access_denied_tls_cert", o.ACLLog.Denials(acl.DeniedCertificate))
+	i.Num("acl_access_denied_auth", o.Diagnostics.ACLLog.Denials(acl.DeniedLogin))
+	i.Num("acl_access_denied_cmd", o.Diagnostics.ACLLog.Denials(acl.DeniedCommand))
+	i.Num("acl_access_denied_key", o.Diagnostics.ACLLog.Denials(acl.DeniedKey))
+	i.Num("acl_access_denied_channel", o.Diagnostics.ACLLog.Denials(acl.DeniedChannel))
+	i.Num("acl_access_denied_tls_cert", o.Diagnostics.ACLLog.Denials(acl.DeniedCertificate))
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		i.Num("acl_access_denied_db", o.ACLLog.Denials(acl.DeniedDatabase))
+		i.Num("acl_access_denied_db", o.Diagnostics.ACLLog.Denials(acl.DeniedDatabase))
 	}
 }
 
@@ -142,8 +142,8 @@ func (o *Observer) infoDebug(i *infotext.Writer) {
 	sum, lua := o.Totals(), o.Scripts.Lua.Memory()
 	i.Num("eventloop_duration_aof_sum", sum.LogNs/1000)
 	i.Num("eventloop_duration_cron_sum", o.Counters.CronNs.Load()/1000)
-	i.Num("eventloop_duration_max", sum.LongTurn/1000)
-	i.Num("eventloop_cmd_per_cycle_max", sum.FullTurn)
+	i.Num("eventloop_duration_max", sum.MaxTurnNs/1000)
+	i.Num("eventloop_cmd_per_cycle_max", sum.MaxTurnCommands)
 	for _, name := range []string{"allocator_allocated_lua", "allocator_active_lua", "allocator_resident_lua"} {
 		i.Num(name, lua.ScriptsVM+lua.FunctionsVM) // Go's heap is all one
 	}
@@ -152,7 +152,7 @@ func (o *Observer) infoDebug(i *infotext.Writer) {
 
 // stalePercent is how many of the keys with an expiry have expired and are still there, estimated from a sample.
 func (o *Observer) stalePercent(w *keyspace.Worker) float64 {
-	if !o.Cron.Stale.Load() {
+	if !o.Cron.ExpireBehind.Load() {
 		return 0
 	}
 	volatile, stale := 0, 0.0
@@ -194,7 +194,7 @@ var safeInfoName = strings.NewReplacer("#", "_", ":", "_", "\n", "_", "\r", "_")
 func (o *Observer) infoErrorStats(i *infotext.Writer) {
 	sum := map[string]int64{}
 	for _, l := range o.Loops {
-		for word, n := range l.Errs {
+		for word, n := range l.ErrorStats {
 			sum[word] += n
 		}
 	}

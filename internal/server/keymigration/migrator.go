@@ -20,7 +20,7 @@ type Migrator struct {
 // New creates the subsystem and registers MIGRATE with e.
 func New(e *engine.Engine) *Migrator {
 	p := &Migrator{Engine: e, Links: listen.Links{Most: 64}}
-	e.Parts.Urgent = append(e.Parts.Urgent, func(_ *keyspace.Worker, now time.Time) {
+	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, func(_ *keyspace.Worker, now time.Time) {
 		p.CloseUnused(now.Add(-listen.IdleLink))
 	})
 	e.Bind(p.migrateHandlers())

@@ -44,7 +44,7 @@ func (a *Master) Await(ctx context.Context, reached func(to propagate.Offsets) b
 	to := a.Changes.Offsets()
 	for asked := false; ; asked = true {
 		progress, done := a.progressed.next(), false
-		if err := a.Look(func(*keyspace.Worker) { done = reached(to) }); err != nil || done {
+		if err := a.WithGate(func(*keyspace.Worker) { done = reached(to) }); err != nil || done {
 			return err
 		}
 		if !asked {

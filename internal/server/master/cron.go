@@ -31,7 +31,7 @@ func (a *Master) tickReplicas(w *keyspace.Worker, now time.Time) {
 
 // eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate exclusively.
 func (a *Master) eachSecond(w *keyspace.Worker, now time.Time) {
-	all, cfg, age := a, a.Cfg, now.Unix()-a.Started.Unix()
+	all, cfg, age := a, a.Cfg, now.Unix()-a.Lifecycle.Started.Unix()
 	a.expireRetainedReaders(w)
 	if all.Count() == 0 && len(a.unpaired) == 0 {
 		a.expireBacklog(now)
@@ -41,19 +41,19 @@ func (a *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	toSockets, late := a.diskless != nil, now.Unix()-int64(cfg.ReplTimeout)
 	all.Each(func(r *Replica) {
 		if r.State == Online && !r.legacySync { // a replica sends empty lines as keepalives while it loads its snapshot
-			r.ackedAt.Store(max(r.ackedAt.Load(), r.LastActive/1000))
+			r.ackedAt.Store(max(r.ackedAt.Load(), r.LastActive()/1000))
 		}
 		switch {
 		case r.State == snapshotRunning && toSockets:
-			if r.stuck(r.Unsent, w.Now, cfg.ReplTimeout) {
+			if r.stuck(r.Buffers.Unsent, w.Now, cfg.ReplTimeout) {
 				a.Log.Warningf("Disconnecting timedout replica (full sync): %s", r.Label())
-				r.KillFromOutside(w, netpoll.ErrTimeout)
+				r.KillAsync(w, netpoll.ErrTimeout)
 			}
 		case r.State == waitSnapshot || r.State == snapshotRunning:
-			r.Write("\n") // keepalive; not part of any reply
-		case r.State == Online && !r.legacySync && max(r.ackedAt.Load(), a.AwakeSince/1000) < late:
+			r.WriteAsync("\n") // keepalive; not part of any reply
+		case r.State == Online && !r.legacySync && max(r.ackedAt.Load(), a.LastStallEnd()/1000) < late:
 			a.Log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
-			r.KillFromOutside(w, netpoll.ErrTimeout)
+			r.KillAsync(w, netpoll.ErrTimeout)
 		}
 	})
 	a.CountGoodReplicas()

@@ -82,7 +82,7 @@ func (r *Replica) inheritOptions() {
 		return
 	}
 	for _, s := range r.master.Clients() { // a Valkey replica does not identify its main channel, so match by address
-		mainChannel, ok := s.Replica.(*Replica)
+		mainChannel, ok := s.Roles.Replica.(*Replica)
 		if ok && mainChannel != r && mainChannel.dualChannel == replication.DualChannelValkey && mainChannel.Label() == r.Label() {
 			r.maxRDBVersion = max(r.maxRDBVersion, mainChannel.maxRDBVersion)
 		}
@@ -120,7 +120,7 @@ func (r *Replica) joinSnapshot(second *Replica) {
 	r.master.removeUnpaired(second)
 	second.reader.Close()
 	second.reader = nil
-	if !second.Gone && second.State != snapshotDelivered {
+	if !second.IsClosed() && second.State != snapshotDelivered {
 		r.peer, second.peer = second, r
 	}
 }
@@ -167,7 +167,7 @@ func (r *Replica) unpair(was replicaState) (keep bool) {
 func (r *Replica) runOnLoop(f func()) {
 	r.Post(func() {
 		r.Loop.Enter()
-		if !r.Gone {
+		if !r.IsClosed() {
 			f()
 		}
 		r.Loop.Leave()
@@ -186,7 +186,7 @@ func (a *Master) expireRetainedReaders(w *keyspace.Worker) {
 		waited, unread := (w.Now-r.closedAt)/1000, r.reader.Unread()
 		switch {
 		case limit > 0 && unread > limit:
-			a.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.LogLine())
+			a.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.InfoForLog())
 		case waited <= grace:
 			continue
 		default:
@@ -203,7 +203,7 @@ func (a *Master) retained() (list []*Replica) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, r := range a.unpaired {
-		if r.Gone {
+		if r.IsClosed() {
 			list = append(list, r)
 		}
 	}
@@ -213,7 +213,7 @@ func (a *Master) retained() (list []*Replica) {
 // DisconnectAll closes all replica connections, which forces the replicas to resynchronize. Afterward the stream has no
 // readers. w must hold the gate exclusively.
 func (a *Master) DisconnectAll(w *keyspace.Worker) {
-	a.Each(func(r *Replica) { r.KillFromOutside(w, engine.ErrKilled) })
+	a.Each(func(r *Replica) { r.KillAsync(w, engine.ErrKilled) })
 	for _, r := range a.retained() {
 		a.removeUnpaired(r)
 		r.reader.Close()

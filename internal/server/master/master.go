@@ -63,16 +63,16 @@ func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Pe
 	for _, l := range e.Loops {
 		a.loops = append(a.loops, &replicaLoop{Loop: l, master: a})
 	}
-	a.NoReplicasSince.Store(e.Started.Unix())
+	a.NoReplicasSince.Store(e.Lifecycle.Started.Unix())
 	a.CountGoodReplicas()
 	persist.OnSaved = a.sendFiles
 	persist.OnLogged = append(persist.OnLogged, a.wakeWaiters)
-	e.Parts.Turns = append(e.Parts.Turns, a.sendPendingGetAck, a.notifyLoops)
-	e.Parts.Periodic = append(e.Parts.Periodic, a.tickReplicas)
-	e.Parts.Woken = append(e.Parts.Woken, a.afterStall)
-	e.Parts.ClockSet = append(e.Parts.ClockSet, a.adjustTimestamps)
-	e.Parts.Urgent = append(e.Parts.Urgent, a.finishStallCheck)
-	e.Parts.Resets = append(e.Parts.Resets, func() { a.FullSyncs, a.PartialSyncs, a.RejectedPartialSyncs = 0, 0, 0 })
+	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, a.sendPendingGetAck, a.notifyLoops)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, a.tickReplicas)
+	e.Hooks.AfterStall = append(e.Hooks.AfterStall, a.afterStall)
+	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, a.adjustTimestamps)
+	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, a.finishStallCheck)
+	e.Hooks.StatsReset = append(e.Hooks.StatsReset, func() { a.FullSyncs, a.PartialSyncs, a.RejectedPartialSyncs = 0, 0, 0 })
 	e.Cfg.OnChange(func() error {
 		a.CountGoodReplicas()
 		return nil
@@ -163,7 +163,7 @@ type replicaOptions struct {
 
 // asReplica returns the replication state of s, creating it if necessary.
 func (a *Master) asReplica(s *engine.Session) *Replica {
-	if r, ok := s.Replica.(*Replica); ok {
+	if r, ok := s.Roles.Replica.(*Replica); ok {
 		return r
 	}
 	r := &Replica{Session: s, master: a}
@@ -173,12 +173,12 @@ func (a *Master) asReplica(s *engine.Session) *Replica {
 		r.sendNext()
 		r.Loop.Leave()
 	}
-	s.Replica = r
+	s.Roles.Replica = r
 	return r
 }
 
-// Following reports whether the session has started to synchronize with SYNC or PSYNC.
-func (r *Replica) Following() bool { return r.State != notSyncing }
+// IsReplicating reports whether the session has started to synchronize with SYNC or PSYNC.
+func (r *Replica) IsReplicating() bool { return r.State != notSyncing }
 
 // register adds the session to the list of replicas, in the given state. The gate must be held exclusively.
 func (r *Replica) register(state replicaState) {
@@ -190,7 +190,7 @@ func (r *Replica) register(state replicaState) {
 	l.numReplicas.Add(1)
 	all.mu.Lock()
 	all.list = append(all.list, r)
-	all.Followers.Store(int32(len(all.list)))
+	all.Counters.Replicas.Store(int32(len(all.list)))
 	all.mu.Unlock()
 }
 
@@ -217,7 +217,7 @@ func (r *Replica) Leave() {
 	all.mu.Lock()
 	i = slices.Index(all.list, r)
 	all.list = slices.Delete(all.list, i, i+1)
-	all.Followers.Store(int32(len(all.list)))
+	all.Counters.Replicas.Store(int32(len(all.list)))
 	if len(all.list) == 0 {
 		all.NoReplicasSince.Store(time.Now().Unix())
 	}
@@ -227,7 +227,7 @@ func (r *Replica) Leave() {
 	}
 	all.CountGoodReplicas()
 	if all.stallCheckDeadline.Load() != 0 {
-		all.Cron.Poke()
+		all.Cron.Wake()
 	}
 }
 

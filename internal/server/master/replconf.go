@@ -127,7 +127,7 @@ func (r *Replica) setFilter(c *command.Ctx, value []byte) bool {
 
 // noteSynced records the offset up to which the replica has fsynced its append-only file.
 func (r *Replica) noteSynced(value []byte) {
-	if offset, ok := num.ParseInt(value); ok && r.Following() {
+	if offset, ok := num.ParseInt(value); ok && r.IsReplicating() {
 		r.synced.Store(max(r.synced.Load(), offset))
 	}
 }
@@ -135,7 +135,7 @@ func (r *Replica) noteSynced(value []byte) {
 // acknowledge records the offset up to which the replica has processed the stream.
 func (r *Replica) acknowledge(value []byte) {
 	offset, ok := num.ParseInt(value)
-	if !ok || !r.Following() {
+	if !ok || !r.IsReplicating() {
 		return
 	}
 	r.Acked.Store(max(r.Acked.Load(), offset, 0))
@@ -143,7 +143,7 @@ func (r *Replica) acknowledge(value []byte) {
 		r.ackedAt.Store(time.Now().Unix())
 	}
 	if r.master.stallCheckDeadline.Load() != 0 && r.confirmed() {
-		r.master.Cron.Poke()
+		r.master.Cron.Wake()
 	}
 	if r.State == streamingDuringSnapshot {
 		r.finishFullSync()

@@ -18,14 +18,14 @@ const sendChunkSize = 128 << 10
 // sendNext sends the next chunk of the RDB file or the stream, once the previous chunk has been written to the socket.
 // It runs inside the gate on the replica's event loop.
 func (r *Replica) sendNext() {
-	if r.Gone {
+	if r.IsClosed() {
 		return
 	}
 	streams := (r.State == Online && !r.waitFirstAck || r.State == streamingDuringSnapshot) && r.reader != nil
 	switch {
 	case r.State != sendingFile && !streams:
 	case r.Conn.Unsent() != 0:
-		if !r.TooSlow() {
+		if !r.DropIfTooSlow() {
 			r.Conn.WhenSent(r.next)
 		}
 	case r.State == sendingFile:
@@ -41,7 +41,7 @@ func (r *Replica) sendNext() {
 // send queues buf, which must have been obtained from Conn.Begin, and updates the traffic counters.
 func (r *Replica) send(buf []byte) {
 	r.Loop.Count.ReplOutput += int64(len(buf))
-	r.Traffic.Output += int64(len(buf))
+	r.CountOutput(len(buf))
 	r.Conn.End(buf)
 }
 
@@ -85,9 +85,9 @@ func (r *Replica) finishFullSync() {
 	r.Post(r.next)
 }
 
-// TooSlow disconnects the replica if its unread part of the stream exceeds client-output-buffer-limit, and reports
-// whether it did. Up to that limit, the stream retains data for the replica.
-func (r *Replica) TooSlow() bool {
+// DropIfTooSlow disconnects the replica if its unread part of the stream exceeds client-output-buffer-limit, and
+// reports whether it did. Up to that limit, the stream retains data for the replica.
+func (r *Replica) DropIfTooSlow() bool {
 	if r.reader == nil {
 		return false
 	}
@@ -97,24 +97,24 @@ func (r *Replica) TooSlow() bool {
 		lim.Hard = max(lim.Hard, uint64(cfg.ReplBacklogSize))
 	}
 	unread := r.reader.Unread()
-	if !r.Exceeds(&lim, unread) {
+	if !r.ExceedsOutputLimit(&lim, unread) {
 		return false
 	}
-	r.master.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.LogLine())
+	r.master.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.InfoForLog())
 	r.Loop.Count.ObufKills++
 	r.master.removeUnpaired(r)
 	r.Kill(engine.ErrOutputBuffer)
 	return true
 }
 
-// Talked disconnects a replica whose command has produced a reply, because its connection may carry only the
+// UnexpectedReply disconnects a replica whose command has produced a reply, because its connection may carry only the
 // replication stream.
-func (r *Replica) Talked(c *command.Ctx) {
+func (r *Replica) UnexpectedReply(c *command.Ctx) {
 	rs := r.master
 	if c.Errors != 0 {
-		rs.UnexpectedError("master", "replica", c, r.LastRow, false)
+		rs.UnexpectedError("master", "replica", c, r.LastRow(), false)
 	}
-	rs.Log.Warningf("Replica generated a reply to command '%s', disconnecting it: %s", r.LastCommand(), r.LogLine())
+	rs.Log.Warningf("Replica generated a reply to command '%s', disconnecting it: %s", r.LastCommand(), r.InfoForLog())
 	c.Buf = c.Buf[:r.Loop.ReplyMark]
 	r.Kill(engine.ErrKilled)
 }
@@ -124,8 +124,8 @@ func (r *Replica) fullResync(id string, offset int64) {
 	r.State, r.start = snapshotRunning, offset
 	switch {
 	case !r.legacySync:
-		r.Write(fmt.Sprintf("+FULLRESYNC %s %d\r\n", id, offset))
+		r.WriteAsync(fmt.Sprintf("+FULLRESYNC %s %d\r\n", id, offset))
 	case r.rdbChannel: // the database number does not matter, because the stream starts with a SELECT
-		r.Write(fmt.Sprintf("$ENDOFF:%d %s 0 %d\r\n", offset, id, r.ID))
+		r.WriteAsync(fmt.Sprintf("$ENDOFF:%d %s 0 %d\r\n", offset, id, r.ID))
 	}
 }

@@ -190,7 +190,7 @@ func (a *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 // failSync disconnects a replica whose snapshot has failed. w holds the gate exclusively.
 func (a *Master) failSync(w *keyspace.Worker, r *Replica) {
 	a.Log.Warningf("SYNC failed. BGSAVE child returned an error")
-	r.KillFromOutside(w, errSync)
+	r.KillAsync(w, errSync)
 }
 
 var errSync = errors.New("the snapshot for this replica failed")
@@ -206,7 +206,7 @@ func (a *Master) sendFiles(w *keyspace.Worker, err error, path string) {
 		default:
 			if err := a.openFor(r, path); err != nil {
 				a.Log.Warningf("SYNC failed. Can't open/stat DB after BGSAVE: %s", logfile.Strerror(err))
-				r.KillFromOutside(w, errSync)
+				r.KillAsync(w, errSync)
 				return
 			}
 			r.Post(r.next)
@@ -242,7 +242,7 @@ func (a *Master) sendFunctions(r *Replica) {
 	file.Header(info)
 	_ = file.End() // writing to memory cannot fail
 	text.WriteString(mark)
-	r.Write(text.String())
+	r.WriteAsync(text.String())
 	r.waitFirstAck = true
 	r.finishFullSync()
 }

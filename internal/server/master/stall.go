@@ -28,8 +28,8 @@ func (a *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 			r.confirmOffset.Store(end)
 		}
 	})
-	a.stallCheckDeadline.Store(int64(time.Since(a.Started) + stallCheckTimeout))
-	a.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.UntilEnded)
+	a.stallCheckDeadline.Store(int64(time.Since(a.Lifecycle.Started) + stallCheckTimeout))
+	a.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.NoDeadline)
 }
 
 // finishStallCheck resumes writes once enough replicas have responded, no response is outstanding, or stallCheckTimeout
@@ -44,7 +44,7 @@ func (a *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
 	silent := false
 	a.Each(func(r *Replica) { silent = silent || !r.confirmed() })
 	a.CountGoodReplicas()
-	if a.tooFewReplicas() && silent && int64(time.Since(a.Started)) < until {
+	if a.tooFewReplicas() && silent && int64(time.Since(a.Lifecycle.Started)) < until {
 		return
 	}
 	a.stallCheckDeadline.Store(0)
@@ -55,12 +55,12 @@ func (a *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
 // adjustTimestamps shifts the stored wall-clock times after the system clock was set. The gate is held exclusively.
 func (a *Master) adjustTimestamps(by time.Duration) {
 	ms, sec := by.Milliseconds(), int64(by.Seconds())
-	engine.Shift(&a.Failover.Until, ms)
+	engine.ShiftTime(&a.Failover.Until, ms)
 	a.NoReplicasSince.Add(sec)
 	a.Each(func(r *Replica) {
-		engine.ShiftAtomic(&r.ackedAt, sec)
+		engine.ShiftTimeAtomic(&r.ackedAt, sec)
 		for _, t := range []*int64{&r.since, &r.closedAt, &r.stuckSince} {
-			engine.Shift(t, ms)
+			engine.ShiftTime(t, ms)
 		}
 	})
 }

@@ -22,7 +22,7 @@ import (
 
 // syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate held exclusively.
 func (a *Master) syncCommand(s *engine.Session, c *command.Ctx) {
-	if s.IsReplica() || s.Monitoring {
+	if s.IsReplica() || s.IsMonitor() {
 		return // no reply, as in Redis
 	}
 	if len(c.Args) > 3 && c.Is(3, "failover") && !a.TakeOver(s, c) {
@@ -33,7 +33,7 @@ func (a *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	case a.Failover.State != NoFailover:
 		c.Error("NOMASTERLINK Can't SYNC while failing over")
 		return
-	case a.Conditions.Any(engine.IsCutOff):
+	case a.Conditions.Any(engine.MasterLinkDown):
 		c.Error("NOMASTERLINK Can't SYNC while not connected with my master")
 		return
 	case len(c.Buf) != 0 || s.Conn.Unsent() != 0:
@@ -235,7 +235,7 @@ func (a *Master) startSync(w *keyspace.Worker) {
 	st := a.Changes.Stream.State()
 	list = slices.DeleteFunc(list, func(r *Replica) bool {
 		if !a.attachReader(r) {
-			r.KillFromOutside(w, errSync)
+			r.KillAsync(w, errSync)
 			return true
 		}
 		r.fullResync(st.ID, st.Offset)

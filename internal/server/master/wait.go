@@ -84,8 +84,8 @@ func (a *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
 	now := s.Loop.Engine.Changes.Offsets()
 	// nothing has been written since the current batch began, or this is the batch's first command
-	if now == s.Loop.Reach || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] {
-		return s.Wrote
+	if now == s.Loop.BatchOffsets || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] {
+		return s.LastWrite
 	}
 	return now
 }
@@ -109,8 +109,8 @@ func (a *Master) await(s *engine.Session, c *command.Ctx, until int64, g goal) {
 // case of a timeout.
 func (a *Master) addWait(s *engine.Session, w *acksWait, late func() []byte) {
 	l := a.loopState(s.Loop)
-	w.Late = late
-	w.Ended = func() {
+	w.OnTimeout = late
+	w.OnEnd = func() {
 		i := slices.Index(l.awaiting, w)
 		l.awaiting = slices.Delete(l.awaiting, i, i+1)
 		l.numAwaiting.Add(-1)
@@ -198,7 +198,7 @@ func (a *Master) wakeWaiters() {
 func (l *replicaLoop) serveAcked() {
 	l.Enter()
 	for _, w := range slices.Clone(l.awaiting) {
-		if w.Over {
+		if w.Done {
 			continue
 		}
 		reply, reached := l.master.progress(w.goal)
@@ -209,20 +209,20 @@ func (l *replicaLoop) serveAcked() {
 		if !reached {
 			continue
 		}
-		w.Over = true
+		w.Done = true
 		if w.then == nil {
-			l.Answer(w.Blocked, reply)
+			l.FinishBlocked(w.Blocked, reply)
 			continue
 		}
 		answer := func(reply []byte) {
 			w.Session.Post(func() {
 				l.Enter()
-				l.Answer(w.Blocked, reply)
+				l.FinishBlocked(w.Blocked, reply)
 				l.Leave()
 			})
 		}
 		go crash.Guarded(func() { w.then(answer) })()
 	}
-	l.DropOverfull()
+	l.EnforceClientLimits()
 	l.Leave()
 }

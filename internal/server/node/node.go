@@ -93,7 +93,7 @@ func (n *node) run() int {
 	// had to wait for a lock gets no P back for as long as the scheduler lets others run, ten milliseconds at a time.
 	cores.SetProcs(max(runtime.GOMAXPROCS(0), len(n.srv.Loops)+3))
 	n.srv.Commands = n.commands
-	n.srv.Title = n.setTitle
+	n.srv.UpdateTitle = n.setTitle
 	n.srv.Exit = func() { close(n.exit) }
 	n.srv.AllowClients = func(want int) int {
 		allowed, err := process.AllowClients(want, n.log)
@@ -103,10 +103,10 @@ func (n *node) run() int {
 		return allowed
 	}
 	if n.supervisor == process.Systemd {
-		n.srv.Supervisor = func(state string) { process.NotifySystemd(state+"\n", n.log) }
+		n.srv.Process.NotifySupervisor = func(state string) { process.NotifySystemd(state+"\n", n.log) }
 	}
 	n.oomScore = process.NewOOMScore()
-	n.srv.AdjustOOM = n.adjustOOM
+	n.srv.Process.AdjustOOM = n.adjustOOM
 	_ = n.adjustOOM() // logged; as in Redis no reason not to start
 	n.setTitle()
 	n.watchSignals()
@@ -132,7 +132,7 @@ func (n *node) run() int {
 	n.showLogo()
 	if n.sentinel != nil {
 		n.sentinel.Begin()
-		n.srv.TellReady()
+		n.srv.NotifyReady()
 		<-n.exit
 		return n.end()
 	}

@@ -78,7 +78,7 @@ func (p *Persistence) aofLocation() aof.Options {
 func (p *Persistence) logOptions() aof.LogOptions {
 	return aof.LogOptions{
 		Settings: p.logSettings(), Now: time.Now(), Start: p.Changes.Replicas.End.Load(), Notify: p.notifyLogProgress,
-		Failing: func(failing bool) { p.Conditions.Set(engine.IsUnlogged, failing) },
+		Failing: func(failing bool) { p.Conditions.Set(engine.AOFFailed, failing) },
 	}
 }
 
@@ -127,7 +127,7 @@ func (p *Persistence) StartAOF() error {
 		return err
 	}
 	p.attachLog(w, log)
-	w.Alone(p.clearPreloadFile)
+	w.Exclusively(p.clearPreloadFile)
 	return nil
 }
 
@@ -156,12 +156,12 @@ func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 // server can be shut down.
 func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	var b *BackgroundSave
-	w.Alone(func() {
+	w.Exclusively(func() {
 		b = p.BeginSnapshot(p.newBaseEncoder(w))
 		p.Snapshots-- // Redis does not fork for this snapshot, so INFO does not count it
 	})
 	err := p.WriteSnapshot(b, func(chunk []byte) error {
-		if p.Exiting.Load() {
+		if p.Lifecycle.Exiting.Load() {
 			return ErrCanceled
 		}
 		_, err := f.Write(chunk)
@@ -178,7 +178,7 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
 	p.awaitLoggedWrites(l)
 	if p.AOF.lost.Load() {
-		l.EndWriters(errNotLogged)
+		l.CloseWriters(errNotLogged)
 	}
 }
 
@@ -207,7 +207,7 @@ func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 		l.Worker.Leave()
 	}
 	p.awaitAck(log, to)
-	l.NoteLogging(l.Clock.Now() - began)
+	l.AddAOFWriteTime(l.Clock.Now() - began)
 }
 
 // awaitAck waits until log has acknowledged the offset to, or until log is stopped. It exits the process if the log has
@@ -308,7 +308,7 @@ func (p *Persistence) detachLog() {
 // clearLiveLog releases all goroutines that wait for a log that has ended.
 func (p *Persistence) clearLiveLog() {
 	p.AOF.live.Store(nil)
-	p.Conditions.Set(engine.IsUnlogged, false)
+	p.Conditions.Set(engine.AOFFailed, false)
 	p.notifyLogProgress()
 }
 
@@ -319,7 +319,7 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 	if on == a.Enabled() || p.Incomplete() {
 		return nil
 	}
-	p.Space.Closer().SplitUnit()
+	p.Space.GateHolder().SplitUnit()
 	if !on {
 		p.StopAOF()
 		return nil
@@ -330,11 +330,11 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 			"start when possible.")
 		return nil
 	}
-	if p.InExec {
+	if p.InExclusiveExec() {
 		p.Log.Noticef("AOF was enabled during a transaction. An AOF background was scheduled to start when possible.")
 		return nil
 	}
-	if p.startRewrite(p.Space.Closer()) != nil {
+	if p.startRewrite(p.Space.GateHolder()) != nil {
 		a.scheduled = true // the cron retries, unless CONFIG SET rolls the parameter back
 		return config.Refusal("Unable to turn on AOF. Check server logs.")
 	}

@@ -38,7 +38,7 @@ func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
 func (r *replayer) run(args [][]byte) error {
 	row := r.lookup(args)
 	switch {
-	case row == nil || !r.persist.Offers(row):
+	case row == nil || !r.persist.Implements(row):
 		return aof.ErrUnknownCommand
 	case row == engine.MultiRow:
 		r.multi = true
@@ -105,7 +105,7 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	r.w.Ready = r.w.Ready[:0]
 	r.leave(row.LockFor(args))
 	r.w.Debt.WorkOff()
-	if cap(c.Buf) > engine.MessageKeep {
+	if cap(c.Buf) > engine.MaxRetainedBuffer {
 		c.Buf = nil
 	}
 	return nil
@@ -145,12 +145,12 @@ func (r *replayer) selectDB(args [][]byte) (err error) {
 // loadAOF loads an append-only file. aof.Set logs progress and errors.
 func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *Loading) aof.Outcome {
 	w := workers[0]
-	w.Quiet = true
+	w.NoEvents = true
 	mode := p.Space.ExpiryMode()
 	p.setExpiryMode(w, keyspace.ExpireKeep)
 	defer func() {
 		p.setExpiryMode(w, mode)
-		w.Quiet = false
+		w.NoEvents = false
 	}()
 	r := p.newReplayer(w)
 	delay := snapshot.Delay{Read: func() int {
@@ -162,7 +162,7 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 	return set.Load(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {
-			p.NextID.Add(1) // Redis creates a client for each file, which consumes a client ID
+			p.NewClientID() // Redis creates a client for each file, which consumes a client ID
 			r.ctx.DB, r.multi, r.queue = p.Space.DB(0), false, r.queue[:0]
 		},
 		Preamble: func(_ string, in io.Reader) (int64, error) { return p.loadPreamble(in, workers, state) },
@@ -218,7 +218,7 @@ func exclusively(w *keyspace.Worker, f func()) {
 	if w.GateClosed() {
 		f()
 	} else {
-		w.Alone(f)
+		w.Exclusively(f)
 	}
 }
 

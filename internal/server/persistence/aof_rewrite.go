@@ -38,7 +38,7 @@ func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 	switch {
 	case a.Rewriting != nil:
 		c.Error("ERR Background append only file rewriting already in progress")
-	case p.SnapshotRunning() || s.Multi != nil:
+	case p.SnapshotRunning() || s.InMulti():
 		a.scheduled = true
 		a.Limiter.Reset() // an explicit request bypasses the backoff
 		c.Status("Background append only file rewriting scheduled")

@@ -312,7 +312,7 @@ func TestShutdownBeforeTheFirstLog(t *testing.T) {
 	c.AwaitField("aof_rewrites_consecutive_failures", "9")
 	full.Store(false)
 	ts.ScheduleShutdown(false)
-	for !ts.Exiting.Load() {
+	for !ts.Lifecycle.Exiting.Load() {
 		if !ts.ShutdownScheduled() {
 			t.Fatal("the shutdown was refused")
 		}

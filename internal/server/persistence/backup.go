@@ -162,7 +162,7 @@ func (p *Persistence) finishOnCron(answer func(reply []byte), do func(w *resp.Wr
 	case <-p.Cron.Quit:
 	case p.Cron.Calls <- func() {
 		w := resp.Writer{Proto: 2}
-		p.Cron.Worker.Alone(func() { do(&w) })
+		p.Cron.Worker.Exclusively(func() { do(&w) })
 		answer(w.Buf)
 	}:
 	}
@@ -447,7 +447,7 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 			err = errSlowBackup
 		}
 		if err != nil {
-			w.Alone(func() {
+			w.Exclusively(func() {
 				if p.backup.log == log {
 					p.CancelBackup(logfile.Strerror(err))
 				}
@@ -455,7 +455,7 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 		}
 	}
 	if expired {
-		w.Alone(func() {
+		w.Exclusively(func() {
 			if p.backup.expired(now.Unix(), int64(p.Cfg.BackupSealedTtl)) {
 				p.Log.Noticef("Removing the backup that was sealed %d seconds ago", now.Unix()-p.backup.end)
 				p.removeBackup()

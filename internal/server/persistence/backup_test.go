@@ -229,8 +229,8 @@ func TestBackupOnSlowDisk(t *testing.T) {
 				sealer.Conn.Close()
 			case "shutdown nosave":
 				ender.Send("shutdown", "nosave")
-				c.Await("the end", ts.Exiting.Load)
-				_ = ts.Look(func(*keyspace.Worker) {}) // returns as soon as SHUTDOWN has let go of the gate
+				c.Await("the end", ts.Lifecycle.Exiting.Load)
+				_ = ts.WithGate(func(*keyspace.Worker) {}) // returns as soon as SHUTDOWN has let go of the gate
 				close(goOn)
 				return
 			case "backup abort", "debug reload":

@@ -70,7 +70,7 @@ func (p *Persistence) MarkEnded(b *BackgroundSave) {
 // done, it stops waiting and returns, also with the gate held.
 func (p *Persistence) CloseGateAfterSnapshots(w *keyspace.Worker, ctx context.Context) {
 	for {
-		p.CloseGateAlone(w, ctx)
+		p.CloseGateBetweenScripts(w, ctx)
 		b := cmp.Or(p.running, p.Saving)
 		if b == nil || ctx.Err() != nil {
 			return

@@ -15,7 +15,7 @@ func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 	p.CancelSave()
 	w.Dirty += p.Space.FlushAll(w, lazy)
 	if len(p.Cfg.Save) != 0 {
-		l.HoldReplyUntil(p.saveAfterFlush(w))
+		l.DeferReplyUntil(p.saveAfterFlush(w))
 	}
 }
 
@@ -55,7 +55,7 @@ func (p *Persistence) runSaveAfterFlush(b, before *BackgroundSave, text []byte, 
 			file.Remove()
 		}
 	}
-	p.flusher.Alone(func() {
+	p.flusher.Exclusively(func() {
 		p.MarkEnded(b)
 		if err == nil {
 			p.recordSave(b.dirty, time.Now())

@@ -53,7 +53,7 @@ func (p *Persistence) ChangeLoading(state *Loading) {
 	p.SetLoading(state)
 	p.savedDirty = p.dirty()
 	if state == nil {
-		p.Conditions.Set(engine.IsHollow, false)
+		p.Conditions.Set(engine.DataDiscarded, false)
 		_ = p.SetAppendOnly(p.Cfg.Appendonly) // the error has been logged
 		p.ResumePostponed()
 	}
@@ -63,9 +63,9 @@ func (p *Persistence) ChangeLoading(state *Loading) {
 func (p *Persistence) SetLoading(state *Loading) {
 	p.Load.Store(state)
 	if state == nil {
-		p.Engine.LoadState.Store(nil)
+		p.Engine.Lifecycle.Loading.Store(nil)
 	} else {
-		p.Engine.LoadState.Store(&state.LoadState)
+		p.Engine.Lifecycle.Loading.Store(&state.LoadState)
 	}
 	p.Conditions.Set(engine.IsLoading, state != nil)
 	if state == nil {
@@ -112,7 +112,7 @@ func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 		p.Log.Noticef("DB loaded from append only file: %.3f seconds", time.Since(state.Began).Seconds())
 	}
 	w := p.Loaders[0]
-	w.Alone(func() { p.Changes.Restart(p.Changes.Stream.State().History, max(set.End(), 0)) })
+	w.Exclusively(func() { p.Changes.Restart(p.Changes.Stream.State().History, max(set.End(), 0)) })
 	return nil
 }
 
@@ -153,8 +153,8 @@ const (
 // LoadFrom loads an RDB stream into the keyspace that the workers belong to.
 func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace.Worker, mode loadMode) (done snapshot.Loaded, err error) {
 	for _, w := range workers {
-		w.Quiet = true
-		defer func() { w.Quiet = false }()
+		w.NoEvents = true
+		defer func() { w.NoEvents = false }()
 	}
 	var guards []*keyspace.Worker
 	server := workers[0]               // a worker that can acquire the server's own gate

@@ -13,7 +13,7 @@ import (
 type listener struct{ heard []string }
 
 func (l *listener) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
-func (l *listener) Emptied(*keyspace.Worker, []*keyspace.DB)                   { l.heard = append(l.heard, "emptied") }
+func (l *listener) Flushed(*keyspace.Worker, []*keyspace.DB)                   { l.heard = append(l.heard, "emptied") }
 func (l *listener) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {
 	l.heard = append(l.heard, "swapped")
 }
@@ -28,12 +28,12 @@ func TestListenersHearOfLoading(t *testing.T) {
 	_, data := onFaulty(t)
 	ts := servertest.Start(t, 2, data)
 	l, w := &listener{}, ts.Space.NewWorker()
-	w.Alone(func() { ts.Space.Listen(l, true) })
+	w.Exclusively(func() { ts.Space.Listen(l, true) })
 	c := ts.Dial()
 	c.Want("set a 1", "OK")
 	c.Want("set b 2", "OK")
 	c.Want("debug reload", "OK")
-	w.Alone(func() {
+	w.Exclusively(func() {
 		if want := []string{"emptied", "key key loaded"}; !slices.Equal(l.heard, want) {
 			t.Errorf("heard %q, want %q", l.heard, want)
 		}

@@ -75,14 +75,14 @@ func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Regis
 	for _, l := range e.Loops {
 		l.Ctx.FlushAll = func(w *keyspace.Worker, lazy bool) { p.flushAll(l, w, lazy) }
 	}
-	e.Parts.Turns = append(e.Parts.Turns, p.flushBeforeReplies)
-	e.Parts.Periodic = append(e.Parts.Periodic, p.maybeStartSnapshot, p.tickAOF, p.tickBackup)
-	e.Parts.Resets = append(e.Parts.Resets, p.resetPersistenceStats)
-	e.Parts.Unsafe = p.DiskErrorReply
-	e.Parts.ClockSet = append(e.Parts.ClockSet, func(by time.Duration) {
+	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.maybeStartSnapshot, p.tickAOF, p.tickBackup)
+	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
+	e.Hooks.DiskError = p.DiskErrorReply
+	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(by time.Duration) {
 		sec := int64(by.Seconds())
-		engine.ShiftAtomic(&p.lastSave, sec)
-		engine.Shift(&p.lastTry, sec)
+		engine.ShiftTimeAtomic(&p.lastSave, sec)
+		engine.ShiftTime(&p.lastTry, sec)
 	})
 	e.Bind(p.saveHandlers(), p.rewriteHandlers(), p.backupHandlers())
 	return p
@@ -92,12 +92,12 @@ func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Regis
 const retryDelay = 5
 
 func (p *Persistence) initPersistence() {
-	p.lastSave.Store(p.Started.Unix())
+	p.lastSave.Store(p.Lifecycle.Started.Unix())
 	p.LastSaveSecs = -1
 	p.AOF.init()
 	p.Walker, p.flusher = p.Space.NewWorker(), p.Space.NewWorker()
 	if !p.Cfg.Sentinel { // a Sentinel has no data to load
-		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.Started}, Functions: p.scripts.Lua.Libraries})
+		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.Lifecycle.Started}, Functions: p.scripts.Lua.Libraries})
 	}
 	p.Payloads.Damaged = func(err error) { p.Log.Verbosef("%s", CorruptionMessage(err)) }
 	for range len(p.Loops) + 1 {
@@ -129,7 +129,7 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	if p.SnapshotRunning() || p.Conditions.Any(engine.IsHollow) || !p.Quiescent() {
+	if p.SnapshotRunning() || p.Conditions.Any(engine.DataDiscarded) || !p.Quiescent() {
 		return
 	}
 	w.Now = p.Space.Now().UnixMilli()
@@ -156,12 +156,14 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 
 // Incomplete reports whether the keyspace holds only part of the dataset, or none of it, and so must not be saved. The
 // caller must be inside the gate.
-func (p *Persistence) Incomplete() bool { return p.Conditions.Any(engine.IsLoading | engine.IsHollow) }
+func (p *Persistence) Incomplete() bool {
+	return p.Conditions.Any(engine.IsLoading | engine.DataDiscarded)
+}
 
 // Quiescent reports whether the dataset is fully loaded, no script is suspended partway through its writes, and the
 // server is not shutting down. The gate must be held exclusively.
 func (p *Persistence) Quiescent() bool {
-	return !p.Exiting.Load() && p.scripts.Running == nil && !p.Loading()
+	return !p.Lifecycle.Exiting.Load() && p.scripts.Running == nil && !p.Loading()
 }
 
 // DiskErrorReply returns the MISCONF error reply for write commands while persistence is failing, or "".

@@ -395,7 +395,7 @@ func TestNothingIsAcknowledgedBehindTheFinalSave(t *testing.T) {
 // Where there is little to load, commands wait instead of failing because the machine is slow.
 func TestLittleDataIsWaitedFor(t *testing.T) {
 	ts := servertest.StartEmpty(t, 1, func(*config.Config) {}, func(s *server.Server) {
-		s.LoadState.Load().Began = time.Now().Add(-time.Hour)
+		s.Lifecycle.Loading.Load().Began = time.Now().Add(-time.Hour)
 	})
 	early := ts.Dial()
 	early.Send("get", "a")

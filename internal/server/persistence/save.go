@@ -58,9 +58,9 @@ type BackgroundSave struct {
 // snapshotEncoder encodes a snapshot, either in RDB format or as commands.
 type snapshotEncoder interface {
 	Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry)
-	Big(db int, f *types.Frozen)
+	BeginLarge(db int, f *types.Frozen)
 	types.Visitor
-	BigDone()
+	EndLarge()
 	Drain(write func([]byte) error) error
 	End(write func([]byte) error) error
 	// encodes the whole dataset at once; w holds the gate exclusively
@@ -97,10 +97,10 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 		c.Error(command.ErrSyntax)
 	case p.Saving != nil:
 		c.Error("ERR Background save already in progress")
-	case p.SnapshotRunning() && !schedule && s.Multi == nil:
+	case p.SnapshotRunning() && !schedule && !s.InMulti():
 		c.Error("ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule " +
 			"a BGSAVE whenever possible.")
-	case p.SnapshotRunning() || s.Multi != nil:
+	case p.SnapshotRunning() || s.InMulti():
 		p.scheduled = true
 		c.Status("Background saving scheduled")
 	default:
@@ -184,7 +184,7 @@ func (p *Persistence) setSaveFailed(failed bool) {
 	if !failed {
 		p.failures = 0
 	}
-	p.Conditions.Set(engine.IsUnsaved, failed)
+	p.Conditions.Set(engine.RDBFailed, failed)
 }
 
 func tempRDB() string { return fmt.Sprintf("temp-%d.rdb", os.Getpid()) }
@@ -231,8 +231,8 @@ func (b *BackgroundSave) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry
 	b.snapshotEncoder.Key(w, db, a, e)
 }
 
-// Pace implements keyspace.SnapshotSink. It writes the encoded data so far and throttles the walk.
-func (b *BackgroundSave) Pace() bool {
+// BetweenSteps implements keyspace.SnapshotSink. It writes the encoded data so far and throttles the walk.
+func (b *BackgroundSave) BetweenSteps() bool {
 	if b.IsCanceled() {
 		b.err = ErrCanceled
 		return false
@@ -306,7 +306,7 @@ func (p *Persistence) WriteSnapshot(b *BackgroundSave, write func([]byte) error)
 // EndSnapshot allows the next snapshot to start. It is called after WriteSnapshot. BGSAVE and rewrites call MarkEnded
 // instead, in the critical section that records their result.
 func (p *Persistence) EndSnapshot(b *BackgroundSave) {
-	p.Walker.Alone(func() { p.MarkEnded(b) })
+	p.Walker.Exclusively(func() { p.MarkEnded(b) })
 	close(b.Done)
 }
 

@@ -42,7 +42,7 @@ type Log struct {
 // Sink is a destination of the propagation log, together with its current offset.
 type Sink struct {
 	// Accepts reports whether the sink receives a RESP-encoded command that was logged for the destinations to.
-	Accepts func(to keyspace.Followers, command []byte) bool
+	Accepts func(to keyspace.LogTarget, command []byte) bool
 	DB      int          // the sink's selected database, or -1; guarded by Log.mu
 	End     atomic.Int64 // offset of the end of the last unit
 
@@ -54,9 +54,9 @@ type Sink struct {
 type appender interface{ Append(unit []byte) (end int64) }
 
 // ForFile is the Sink.Accepts filter for the append-only file and for backups.
-func ForFile(to keyspace.Followers, _ []byte) bool { return to != keyspace.OnlyReplicas }
+func ForFile(to keyspace.LogTarget, _ []byte) bool { return to != keyspace.ToReplicas }
 
-func forReplicas(to keyspace.Followers, _ []byte) bool { return to != keyspace.OnlyFile }
+func forReplicas(to keyspace.LogTarget, _ []byte) bool { return to != keyspace.ToAOF }
 
 // Offsets holds an AOF offset (File) and a replication offset (Stream).
 type Offsets struct{ File, Stream int64 }
@@ -89,7 +89,7 @@ func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 		r.Open = string(argv[0]) == "MULTI" || r.Open && string(argv[0]) != "EXEC"
 	}
 	r.Text = resp.AppendCommandArgs(r.Text, argv)
-	r.Commands = append(r.Commands, keyspace.Logged{End: len(r.Text), DB: db, To: w.LogTo})
+	r.Commands = append(r.Commands, keyspace.RecordEntry{End: len(r.Text), DB: db, To: w.LogTo})
 	if r.Open {
 		return
 	}
@@ -112,7 +112,7 @@ func (c *Log) dispatch(r *keyspace.Record) {
 		c.deliver(f, r)
 	}
 	if c.Replicating {
-		r.Fed += c.Replicas.End.Load() - c.Replicas.selectBytes - before
+		r.ReplicatedBytes += c.Replicas.End.Load() - c.Replicas.selectBytes - before
 	} else if c.IsMaster {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
@@ -251,5 +251,5 @@ func (c *Log) Replicate(db int, argv ...[]byte) {
 		db = c.Replicas.DB
 	}
 	text := resp.AppendCommandArgs(nil, argv)
-	c.deliver(&c.Replicas, &keyspace.Record{Text: text, Commands: []keyspace.Logged{{End: len(text), DB: db}}})
+	c.deliver(&c.Replicas, &keyspace.Record{Text: text, Commands: []keyspace.RecordEntry{{End: len(text), DB: db}}})
 }

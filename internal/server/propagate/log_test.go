@@ -79,23 +79,23 @@ func words(line string) (argv [][]byte) { return bytes.Fields([]byte(line)) }
 // transaction what changes together. Some changes are for one of them only.
 func TestFollowersGetTheirChanges(t *testing.T) {
 	l, w, read := begin(t)
-	log := func(to keyspace.Followers, db int, line string) {
+	log := func(to keyspace.LogTarget, db int, line string) {
 		w.LogTo = to
 		w.Log(db, words(line)...)
-		w.LogTo = keyspace.Everybody
+		w.LogTo = keyspace.ToAll
 	}
-	log(keyspace.Everybody, 0, "SET a 1")
-	log(keyspace.Everybody, 0, "SET a 2")
-	log(keyspace.Everybody, 3, "SET b 1")
+	log(keyspace.ToAll, 0, "SET a 1")
+	log(keyspace.ToAll, 0, "SET a 2")
+	log(keyspace.ToAll, 3, "SET b 1")
 	w.BeginUnit()
-	log(keyspace.Everybody, 2, "SET c 1")
-	log(keyspace.OnlyFile, 2, "SET file 1")
-	log(keyspace.OnlyReplicas, 4, "SET replicas 1")
+	log(keyspace.ToAll, 2, "SET c 1")
+	log(keyspace.ToAOF, 2, "SET file 1")
+	log(keyspace.ToReplicas, 4, "SET replicas 1")
 	w.EndUnit()
-	log(keyspace.OnlyReplicas, 4, "SET replicas 2")
-	log(keyspace.OnlyFile, 4, "SET file 2")
+	log(keyspace.ToReplicas, 4, "SET replicas 2")
+	log(keyspace.ToAOF, 4, "SET file 2")
 	l.Replicate(-1, words("PING")...)
-	log(keyspace.Everybody, 4, "SET d 1")
+	log(keyspace.ToAll, 4, "SET d 1")
 
 	if reach := l.Offsets(); reach.Stream != l.Stream.State().Offset || reach.File == 0 {
 		t.Errorf("%+v, and the stream has %d bytes", reach, l.Stream.State().Offset)
@@ -143,7 +143,7 @@ func (t *text) Append(unit []byte) int64 {
 func TestFilterBySomeKeys(t *testing.T) {
 	l, w, _ := begin(t)
 	var got text
-	f := Sink{Accepts: func(_ keyspace.Followers, command []byte) bool {
+	f := Sink{Accepts: func(_ keyspace.LogTarget, command []byte) bool {
 		return bytes.Contains(command, []byte("\r\nmine"))
 	}}
 	l.Attach(&f, &got)
@@ -178,7 +178,7 @@ func TestFedBytesExcludeSelect(t *testing.T) {
 	argv := words("SET k v")
 	l.record(w, 0, argv...)
 	l.record(w, 1, argv...)
-	if want := int64(2 * len(resp.AppendCommandArgs(nil, argv))); w.Record.Fed != want {
-		t.Errorf("%d bytes, want %d", w.Record.Fed, want)
+	if want := int64(2 * len(resp.AppendCommandArgs(nil, argv))); w.Record.ReplicatedBytes != want {
+		t.Errorf("%d bytes, want %d", w.Record.ReplicatedBytes, want)
 	}
 }

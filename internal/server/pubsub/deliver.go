@@ -14,7 +14,7 @@ func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []
 	own := -1
 	if l != nil {
 		own = l.Index
-		l.OpenMail() // what others published before comes before
+		l.DrainMailbox() // what others published before comes before
 		receivers = int64(b.topicsOf(l).deliver(kind, channel, payload))
 	}
 	if len(b.Loops) == 1 && l != nil {
@@ -23,7 +23,7 @@ func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []
 	set, others := b.Pubsub.Others(own, kind, channel)
 	if others != 0 {
 		set.Each(func(i int) {
-			b.Loops[i].Mail(engine.Letter{Deliver: deliverMessage[kind], About: b.topics[i]}, channel, payload)
+			b.Loops[i].Mail(engine.Message{Deliver: deliverMessage[kind], Arg: b.topics[i]}, channel, payload)
 		})
 	}
 	return receivers + int64(others)
@@ -84,9 +84,9 @@ func (ts *topics) cast(t *topic, channel, payload []byte) {
 		}
 	}
 	if t.kind == channels.ShardChannel {
-		ts.PayMessage(channel, len(t.members)*len(ts.message))
+		ts.ChargeShardMessage(channel, len(t.members)*len(ts.message))
 	}
-	if cap(ts.message) > engine.MessageKeep {
+	if cap(ts.message) > engine.MaxRetainedBuffer {
 		ts.message, ts.message3 = nil, nil
 	}
 }

@@ -68,7 +68,7 @@ func New(e *engine.Engine) *Broker {
 		b.hookEvents()
 		return nil
 	}, "notify-keyspace-events")
-	e.Parts.Slots = append(e.Parts.Slots, b.leaveShardChannels)
+	e.Hooks.SlotsChanged = append(e.Hooks.SlotsChanged, b.leaveShardChannels)
 	e.Bind(b.pubsubHandlers())
 	return b
 }
@@ -118,11 +118,11 @@ const subscriptionMemory = int64(unsafe.Sizeof(subscription{})) + 2*32 + 8
 
 // AsSubscriber is what a session subscribes to.
 func (b *Broker) AsSubscriber(s *engine.Session) *subscriber {
-	if sub, ok := s.Subscriber.(*subscriber); ok {
+	if sub, ok := s.Roles.Subscriber.(*subscriber); ok {
 		return sub
 	}
 	sub := &subscriber{Session: s, broker: b}
-	s.Subscriber = sub
+	s.Roles.Subscriber = sub
 	return sub
 }
 
@@ -136,9 +136,9 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 		b.Spread(kind, c.Args[1], c.Args[2])
 	}
 	if b.Changes.Replicating && !c.Cfg.ClusterEnabled {
-		c.W.LogTo = keyspace.OnlyReplicas
+		c.W.LogTo = keyspace.ToReplicas
 		c.W.Log(c.DB.Index, c.Args...)
-		c.W.LogTo = keyspace.Everybody
+		c.W.LogTo = keyspace.ToAll
 	}
 }
 
@@ -196,7 +196,7 @@ func (s *subscriber) rest() {
 			return
 		}
 	}
-	s.Session.Subscriber = nil
+	s.Session.Roles.Subscriber = nil
 	if s.Class == config.ClientPubsub {
 		s.Class = config.ClientNormal
 	}
@@ -216,7 +216,7 @@ func (s *subscriber) InOrder(kind channels.Kind) (list []*subscription) {
 func (s *subscriber) confirm(c *command.Ctx, word string, kind channels.Kind, name []byte) {
 	w := resp.Writer{Buf: c.Buf, Proto: c.Proto}
 	if s.Muted() {
-		w.Buf = s.Loop.Held
+		w.Buf = s.Loop.PendingPush
 	}
 	w.Push(3)
 	w.BulkString(word)
@@ -227,7 +227,7 @@ func (s *subscriber) confirm(c *command.Ctx, word string, kind channels.Kind, na
 	}
 	w.Int(s.shownCount(kind))
 	if s.Muted() {
-		s.Loop.Held = w.Buf
+		s.Loop.PendingPush = w.Buf
 	} else {
 		c.Buf = w.Buf
 	}
@@ -294,9 +294,9 @@ func (b *Broker) leaveShardChannels() {
 func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 	l.Enter()
 	defer l.Leave()
-	l.OpenMail() // what was published before comes before
+	l.DrainMailbox() // what was published before comes before
 	for _, t := range b.topicsOf(l).byName[channels.ShardChannel] {
-		if slot, m := crc.Slot(t.Name), b.Slots; (m.Ours(slot) || m.Arriving(slot)) && m.Handed[slot] == t.handed {
+		if slot, m := crc.Slot(t.Name), b.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) && m.LossCount[slot] == t.handed {
 			continue
 		}
 		for len(t.members) != 0 {
@@ -312,7 +312,7 @@ func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 			s.rest()
 		}
 	}
-	l.DropOverfull()
+	l.EnforceClientLimits()
 }
 
 // find returns the topic of a name; it is made if it is not there.
@@ -328,7 +328,7 @@ func (ts *topics) find(kind channels.Kind, name []byte) *topic {
 	if kind == channels.Pattern {
 		ts.patterns = append(ts.patterns, t)
 	} else if m := ts.broker.Slots; m != nil && kind == channels.ShardChannel {
-		t.handed = m.Handed[crc.Slot(name)]
+		t.handed = m.LossCount[crc.Slot(name)]
 	}
 	return t
 }

@@ -65,8 +65,8 @@ func (b *Broker) Unwatch(s *engine.Session, watches [][]byte) (n int) {
 	return before - sub.Count(channels.Query)
 }
 
-// EndWatches implements Subscriber.
-func (s *subscriber) EndWatches(reason string) {
+// RevokeDataSubscriptions implements Subscriber.
+func (s *subscriber) RevokeDataSubscriptions(reason string) {
 	for _, sub := range s.InOrder(channels.Query) {
 		w := resp.Writer{Proto: s.Proto}
 		w.Push(3)

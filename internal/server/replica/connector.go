@@ -352,6 +352,6 @@ func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
 	db := m.db
 	m.Mu.Unlock()
 	u.Log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
-	u.Supervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. Ready to accept connections in read-write mode.")
+	u.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. Ready to accept connections in read-write mode.")
 	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: db, acks: true, ended: make(chan struct{})}, nil
 }

@@ -37,7 +37,7 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 		defer crash.Guard()
 		rdbChannel.conn.Close()
 	})()
-	u.Debug.Reached(engine.BeforeSnapshot)
+	u.Debug.StopIfRequested(engine.BeforeSnapshot)
 	from, err := rdbChannel.runHandshake(&replication.SnapshotHandshake{Handshake: h, DualChannel: o.DualChannel, Client: o.Client})
 	if err != nil {
 		u.Log.Noticef("Aborting rdb channel sync")
@@ -90,7 +90,7 @@ func (u *Replicator) startBuffering(main, rdbChannel *connector, how replication
 		defer close(a.ended)
 		err := error(nil)
 		if how == replication.DualChannelValkey {
-			u.Debug.Reached(engine.SnapshotBegun)
+			u.Debug.StopIfRequested(engine.SnapshotBegun)
 			if err = main.requestStream(from); err == nil {
 				a.logAccepted(u)
 			}

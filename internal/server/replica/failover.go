@@ -42,7 +42,7 @@ func (u *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
 	}
 	f.State = master.FailoverWaitingForSync
 	u.replicas.Failover = f
-	u.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.UntilEnded)
+	u.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.NoDeadline)
 	c.OK()
 }
 
@@ -192,6 +192,6 @@ func (u *Replicator) takeOver(s *engine.Session, c *command.Ctx) bool {
 		return false
 	}
 	u.Promote(c.W)
-	u.Log.Noticef("MASTER MODE enabled (failover request from '%s')", s.LogLine())
+	u.Log.Noticef("MASTER MODE enabled (failover request from '%s')", s.InfoForLog())
 	return true
 }

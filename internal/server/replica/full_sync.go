@@ -268,7 +268,7 @@ func (c *snapshotLoad) loadAndSwap(in io.Reader) error {
 // Otherwise it flushes the current data.
 func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 	u, w := c.replicator, c.replicator.w
-	w.Alone(func() {
+	w.Exclusively(func() {
 		u.persist.CancelBackup("the data of the master replaces what is here")
 		if u.persist.Saving != nil {
 			u.Log.Noticef("Replica is about to load the RDB file received from the master, but there is a pending RDB child running. "+
@@ -285,14 +285,14 @@ func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 			<-end
 		}
 	}()
-	if c.ctx.Err() != nil || u.Exiting.Load() {
+	if c.ctx.Err() != nil || u.Lifecycle.Exiting.Load() {
 		return errNoLink
 	}
 	if u.persist.AOF.Enabled() {
 		u.persist.StopAOF()
 	}
 	if staging != nil {
-		if *staging, err = u.Space.Twin(); err != nil {
+		if *staging, err = u.Space.NewStaging(); err != nil {
 			u.Log.Warningf("There is no room for the master's data beside the old: %v", err)
 			return errNoLink
 		}
@@ -395,7 +395,7 @@ func (c *snapshotLoad) discard(staging *keyspace.Space) {
 		c.flush()
 		p := c.replicator.persist // the files on disk now hold more data than the keyspace, so treat them as foreign
 		p.KnownFile, p.AOF.Owned = persistence.FileIdentity{}, false
-		c.replicator.Engine.Conditions.Set(engine.IsHollow, true)
+		c.replicator.Engine.Conditions.Set(engine.DataDiscarded, true)
 	}
 	c.replicator.persist.SetLoading(nil) // not ChangeLoading: the AOF must stay off until the data is complete
 }
@@ -404,7 +404,7 @@ func (c *snapshotLoad) discard(staging *keyspace.Space) {
 func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 	u, m := c.replicator, c.replicator
 	w := m.w
-	u.CloseGateAlone(w, c.ctx)
+	u.CloseGateBetweenScripts(w, c.ctx)
 	defer w.OpenAndLeave()
 	if c.ctx.Err() != nil {
 		c.discard(staging)
@@ -413,7 +413,7 @@ func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 	if staging != nil {
 		c.discardHistory()
 		u.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
-		u.Space.TakeOver(w, staging)
+		u.Space.ReplaceWith(w, staging)
 		u.persist.ForgetDefinitions()
 		u.Log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
 	}
@@ -431,7 +431,7 @@ func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 	m.DownSince = 0
 	m.Mu.Unlock()
 	u.Log.Noticef("MASTER <-> REPLICA sync: Finished with success")
-	u.Supervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. Ready to accept connections in read-write mode.")
+	u.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. Ready to accept connections in read-write mode.")
 	u.persist.ChangeLoading(nil)
 	return nil
 }

@@ -68,9 +68,9 @@ func (u *Replicator) InfoReplica(i *infotext.Writer) {
 		read = applied
 	}
 	if s := m.Session; s != nil {
-		read += int64(s.Unread + len(s.transaction))
+		read += int64(s.Buffers.Unread + len(s.transaction))
 		read += m.BufferedBytes()
-		silence = max(now-s.LastActive/1000, 0)
+		silence = max(now-s.LastActive()/1000, 0)
 	}
 	status := "down"
 	if m.state == replication.LinkConnected {

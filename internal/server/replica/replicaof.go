@@ -35,7 +35,7 @@ func (u *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	if c.Is(1, "no") && c.Is(2, "one") {
 		if u.IsReplica() {
 			u.Promote(c.W)
-			u.Log.Noticef("MASTER MODE enabled (user request from '%s')", s.LogLine())
+			u.Log.Noticef("MASTER MODE enabled (user request from '%s')", s.InfoForLog())
 		}
 		c.OK()
 		return
@@ -55,8 +55,8 @@ func (u *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 		c.Status("OK Already connected to specified master")
 		return
 	}
-	s.Loop.FailOthers(c, u.SetMaster(c.W, config.Master{Host: host, Port: int(port)}))
-	u.Log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.LogLine())
+	s.Loop.CountErrorsSentToOthers(c, u.SetMaster(c.W, config.Master{Host: host, Port: int(port)}))
+	u.Log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.InfoForLog())
 	c.OK()
 }
 

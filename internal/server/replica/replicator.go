@@ -67,9 +67,9 @@ func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Pe
 	persist.ReplicaPosition, persist.RestorePosition = u.position, u.restorePosition
 	persist.OnLogged = append(persist.OnLogged, u.onAOFProgress)
 	replicas.TakeOver = u.takeOver
-	e.Parts.Periodic = append(e.Parts.Periodic, u.tickFailover)
-	e.Parts.Memory = append(e.Parts.Memory, u.BufferedBytes)
-	e.Parts.ClockSet = append(e.Parts.ClockSet, u.adjustTimestamps)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, u.tickFailover)
+	e.Hooks.Memory = append(e.Hooks.Memory, u.BufferedBytes)
+	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, u.adjustTimestamps)
 	storeTimeout := func() error {
 		u.timeoutSecs.Store(int64(e.Cfg.ReplTimeout))
 		return nil
@@ -83,15 +83,15 @@ func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Pe
 // adjustTimestamps shifts the stored wall-clock times after the system clock was set. The gate is held exclusively.
 func (u *Replicator) adjustTimestamps(by time.Duration) {
 	ms, sec := by.Milliseconds(), int64(by.Seconds())
-	engine.ShiftAtomic(&u.LastReceived, ms)
-	engine.Shift(&u.diskErrorLoggedAt, ms)
+	engine.ShiftTimeAtomic(&u.LastReceived, ms)
+	engine.ShiftTime(&u.diskErrorLoggedAt, ms)
 	u.Mu.Lock()
 	defer u.Mu.Unlock()
 	if u.Session != nil {
-		engine.Shift(&u.Session.lastAck, ms)
+		engine.ShiftTime(&u.Session.lastAck, ms)
 	}
 	for _, t := range []*int64{&u.DownSince, &u.lastIO, &u.stats.upSince, &u.stats.downSince} {
-		engine.Shift(t, sec)
+		engine.ShiftTime(t, sec)
 	}
 }
 
@@ -106,7 +106,7 @@ func (u *Replicator) setState(state replication.LinkState) {
 func (u *Replicator) setStateLocked(state replication.LinkState) {
 	u.stats.recordTransition(u.state, state)
 	u.state = state
-	u.Conditions.Set(engine.IsCutOff, state != replication.LinkConnected && state != replication.LinkNone)
+	u.Conditions.Set(engine.MasterLinkDown, state != replication.LinkConnected && state != replication.LinkNone)
 }
 
 // recordRead records that n bytes of the snapshot or of a keepalive were received from the master.
@@ -147,7 +147,7 @@ func (u *Replicator) disconnect(w *keyspace.Worker) {
 	s := u.Session
 	u.Mu.Unlock()
 	if s != nil {
-		s.KillFromOutside(w, engine.ErrKilled)
+		s.KillAsync(w, engine.ErrKilled)
 	}
 	u.setState(replication.LinkNone)
 }
@@ -204,7 +204,7 @@ func (u *Replicator) Promote(w *keyspace.Worker) {
 	u.replicas.NoReplicasSince.Store(time.Now().Unix())
 	u.roleChanged()
 	// the current data is now authoritative; files with the old data are preserved
-	u.Engine.Conditions.Set(engine.IsHollow, false)
+	u.Engine.Conditions.Set(engine.DataDiscarded, false)
 	if !u.persist.AOF.Enabled() {
 		// a full synchronization may have stopped the AOF; any error is logged
 		_ = u.persist.SetAppendOnly(u.Cfg.Appendonly)
@@ -232,7 +232,7 @@ func (u *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (e
 		}
 		ended++
 		text := engine.ErrRoleChanged
-		redirected := s.Redirectable && u.Slots == nil && len(b.Keys) != 0
+		redirected := s.Settings.Redirectable && u.Slots == nil && len(b.Keys) != 0
 		if redirected {
 			text = engine.RedirectionTo(master)
 		} else {
@@ -254,12 +254,12 @@ func (u *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (e
 
 // roleChanged updates all state that depends on whether this server is a master. The gate must be held exclusively.
 func (u *Replicator) roleChanged() {
-	u.Engine.Conditions.Set(engine.IsFollowing, u.IsReplica())
+	u.Engine.Conditions.Set(engine.HasMaster, u.IsReplica())
 	u.replicas.CountGoodReplicas()
 	u.ApplyExpiryMode()
 	u.Log.SetRole(u.Cfg.LogRole())
-	if u.AdjustOOM != nil {
-		_ = u.AdjustOOM() // the error has been logged
+	if u.Process.AdjustOOM != nil {
+		_ = u.Process.AdjustOOM() // the error has been logged
 	}
 }
 
@@ -267,7 +267,7 @@ func (u *Replicator) roleChanged() {
 // coordinate search commands.
 func (u *Replicator) mayStayBlocked(s *engine.Session) bool {
 	if u.Slots != nil {
-		return s.LastRow.Cats&cmdtable.CatSearch != 0
+		return s.LastRow().Cats&cmdtable.CatSearch != 0
 	}
-	return s.ReadOnly && !s.Writes(s.LastRow)
+	return s.Settings.ReadOnly && !s.Writes(s.LastRow())
 }

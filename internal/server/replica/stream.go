@@ -73,7 +73,7 @@ func (u *Replicator) onAOFProgress() {
 	}
 	m.Post(func() {
 		m.Loop.Enter()
-		if owed := m.pendingAck.Load(); !m.Gone && owed != 0 && m.syncedOffset() >= owed {
+		if owed := m.pendingAck.Load(); !m.IsClosed() && owed != 0 && m.syncedOffset() >= owed {
 			m.pendingAck.Store(0)
 			m.sendAck()
 		}
@@ -81,12 +81,12 @@ func (u *Replicator) onAOFProgress() {
 	})
 }
 
-// Become initializes s as the master's session when an event loop adopts the connection.
-func (m *masterStream) Become(s *engine.Session) {
+// InitSession initializes s as the master's session when an event loop adopts the connection.
+func (m *masterStream) InitSession(s *engine.Session) {
 	u := m.replicator
 	u.Ports.Connected.Add(1)
 	m.Session = s
-	s.Master, s.User, s.Authenticated = m, acl.Superuser, true
+	s.Roles.Master, s.User, s.Auth.Authenticated = m, acl.Superuser, true
 	if m.initialDB >= 0 && m.initialDB < u.Space.Databases() {
 		s.DB = u.Space.DB(m.initialDB)
 	}
@@ -122,8 +122,8 @@ func (m *masterStream) Leave() {
 	link.Session, link.CanResume, link.db, link.DownSince = nil, !m.broken, m.DB.Index, time.Now().Unix()
 }
 
-// Arrived records that data was received from the master.
-func (m *masterStream) Arrived(bytes int) {
+// CountInput records that data was received from the master.
+func (m *masterStream) CountInput(bytes int) {
 	u := m.replicator
 	u.Counters.ReplInput.Add(int64(bytes))
 	u.LastReceived.Store(m.Loop.Worker.Now)
@@ -141,7 +141,7 @@ func (m *masterStream) Begin() {
 func (m *masterStream) checkBufferDrained() {
 	u := m.replicator
 	if m.buffered.Len() != 0 {
-		u.Debug.Reached(engine.StreamsAhead)
+		u.Debug.StopIfRequested(engine.ApplyingBufferedStream)
 		return
 	}
 	u.Log.Noticef("MASTER <-> REPLICA sync: Successfully streamed replication buffer into the db (%d bytes in total)",
@@ -156,15 +156,15 @@ func (m *masterStream) Applied(in []byte, n int) {
 	raw := in[m.appended:n]
 	m.appended = n
 	switch {
-	case m.Gone:
+	case m.IsClosed():
 		return
-	case m.Multi != nil:
+	case m.InMulti():
 		m.transaction = append(m.transaction, raw...)
 		return
 	case len(m.transaction) != 0:
 		changes.AppendStream(m.transaction)
 		m.transaction = m.transaction[:0]
-		if cap(m.transaction) > engine.MessageKeep {
+		if cap(m.transaction) > engine.MaxRetainedBuffer {
 			m.transaction = nil
 		}
 	}
@@ -197,12 +197,12 @@ func (m *masterStream) sendAck() (onDisk, offset int64) {
 // Tick enforces repl-timeout and sends an acknowledgment once a second.
 func (m *masterStream) Tick(nowMs int64) {
 	u := m.replicator
-	m.InputCap = m.Conn.InputCap() // the last command may have been large, and the next one may not arrive soon
+	m.Buffers.InputCap = m.Conn.InputCap() // the last command may have been large, and the next one may not arrive soon
 	m.CountMemory()
 	if m.buffered != nil && m.buffered.Len() == 0 {
 		m.checkBufferDrained()
 	}
-	if m.Silence(nowMs) > int64(u.Cfg.ReplTimeout)*1000 && !m.Postponed {
+	if m.SilentFor(nowMs) > int64(u.Cfg.ReplTimeout)*1000 && !m.IsPostponed() {
 		u.Log.Warningf("MASTER timeout: no data nor PING received...")
 		m.Kill(netpoll.ErrTimeout)
 		return
@@ -221,9 +221,9 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 	case row.Flags&(cmdtable.Admin|cmdtable.Write) == cmdtable.Admin && !isClusterControl(row):
 		// masters never replicate administrative commands
 		return "ERR a master can't administer its replicas"
-	case m.Multi != nil && row.Flags&cmdtable.NoMulti != 0:
+	case m.InMulti() && row.Flags&cmdtable.NoMulti != 0:
 		return "ERR Command not allowed inside a transaction"
-	case u.Cfg.Maxmemory > 0 && !m.Loop.MakeRoom() && m.DeniedOOM(row):
+	case u.Cfg.Maxmemory > 0 && !m.Loop.PerformEvictions() && m.DeniedOnOOM(row):
 		return command.ErrOOM
 	}
 	if m.Writes(row) && u.persist.DiskErrorReply() != "" {
@@ -256,8 +256,8 @@ func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
 	u.UnexpectedError("replica", "master", c, row, fatal)
 }
 
-// Broken records a protocol error in the replication stream.
-func (m *masterStream) Broken() { m.broken = true }
+// ProtocolError records a protocol error in the replication stream.
+func (m *masterStream) ProtocolError() { m.broken = true }
 
-// Link returns a context that is canceled when the server stops replicating from this master.
-func (m *masterStream) Link() context.Context { return m.link }
+// LinkContext returns a context that is canceled when the server stops replicating from this master.
+func (m *masterStream) LinkContext() context.Context { return m.link }

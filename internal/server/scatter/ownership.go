@@ -24,7 +24,7 @@ func (p *Peers) readOwnership() *ownership {
 	o := &ownership{master: !p.IsReplica(), hidden: m.Hidden}
 	owners := map[string]bool{}
 	for slot := 0; slot < cluster.Slots; slot++ {
-		owner, last := m.Owner[slot], m.LastOfOwner(slot)
+		owner, last := m.Owner[slot], m.RangeEnd(slot)
 		if owner != nil {
 			owners[owner.ID] = true
 		}
@@ -53,7 +53,7 @@ func (p *Peers) readOwnership() *ownership {
 // node's ownership, notify is called with the gate closed. gainedSlots reports that the node may serve new slots.
 // leftCluster reports that no slot has an owner any more, as after CLUSTER RESET.
 func (p *Peers) TrackSlots(notify func(gainedSlots, leftCluster bool)) {
-	p.Parts.Slots = append(p.Parts.Slots, func() { p.slotsChanged(notify) })
+	p.Hooks.SlotsChanged = append(p.Hooks.SlotsChanged, func() { p.slotsChanged(notify) })
 }
 
 // slotsChanged updates s.ownership; the gate must be closed.
@@ -109,7 +109,7 @@ func (p *Peers) currentOwnership() *ownership {
 // TrackDepartures returns a function that reports whether such a node has lost keys since now, or nil if this is no
 // such node. Inside the gate.
 func (p *Peers) TrackDepartures() (keysLeft func() bool) {
-	if p.Slots == nil || p.Slots.Shared {
+	if p.Slots == nil || p.Slots.Sharded {
 		return nil
 	}
 	mark := p.Departures.Mark()

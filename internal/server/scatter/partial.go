@@ -120,7 +120,7 @@ func readReport(v resp.Value) (r report, ok bool) {
 // newReport returns what this node can cover of a scope.
 func (p *Peers) newReport(o *ownership, sc *Scope) *report {
 	r := o.cover(sc)
-	p.Parts.Cluster(func(c *cluster.State) { r.epoch = int64(c.Self.ConfigEpoch) })
+	p.Hooks.ReadCluster(func(c *cluster.State) { r.epoch = int64(c.Self.ConfigEpoch) })
 	return r
 }
 

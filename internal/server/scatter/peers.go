@@ -67,7 +67,7 @@ func (p *Peers) Masters() ([]Node, error) { return p.Nodes(false) }
 
 // Nodes returns all masters, and, if they are wanted, the replicas that are there.
 func (p *Peers) Nodes(replicas bool) (all []Node, err error) {
-	p.Parts.Cluster(func(c *cluster.State) {
+	p.Hooks.ReadCluster(func(c *cluster.State) {
 		served := 0
 		for _, n := range c.Nodes() {
 			gone := n.Is(cluster.Fail | cluster.NoAddr)
@@ -98,7 +98,7 @@ func (p *Peers) Nodes(replicas bool) (all []Node, err error) {
 
 // isThere says whether this node takes another one for alive.
 func (p *Peers) isThere(id string) (is bool) {
-	p.Parts.Cluster(func(c *cluster.State) {
+	p.Hooks.ReadCluster(func(c *cluster.State) {
 		n := c.Node(id)
 		is = n != nil && !n.Is(cluster.PFail|cluster.Fail)
 	})
@@ -125,7 +125,7 @@ func (p *Peers) Dial(ctx context.Context, m *Node) (*listen.Link, error) {
 		id := m.ID
 		l.There = func() bool { return p.isThere(id) }
 		var secret string
-		p.Parts.Cluster(func(c *cluster.State) { secret = c.Secret })
+		p.Hooks.ReadCluster(func(c *cluster.State) { secret = c.Secret })
 		reply, err := l.Ask([]byte(listen.InternalGreeting + secret))
 		if err == nil && !reply.IsError() {
 			return l, nil
@@ -231,7 +231,7 @@ func (p *Peers) SendAll(of []Node, argv [][]byte, order bool) ([]resp.Value, err
 // IsPeerCommand reports whether another node of the cluster has sent the command.
 func (p *Peers) IsPeerCommand(c *command.Ctx) bool {
 	l := p.LoopOf(c.W)
-	return l != nil && l.Running != nil && l.Running.Colleague
+	return l != nil && l.Running != nil && l.Running.Auth.Peer
 }
 
 // MayWait says whether a client can wait for other nodes. If not, that is the reply.

@@ -44,9 +44,9 @@ type left struct {
 	ctx    command.Ctx
 	mark   int // start of the reply in ctx.Buf
 	held   []byte
-	delay  *engine.Delay
+	delay  *engine.DeferredReply
 	began  int64 // of the command, by the loop's clock
-	work   keyspace.Begun
+	work   keyspace.CommandState
 	expiry keyspace.ExpiryMode
 }
 
@@ -68,7 +68,7 @@ func (g *Scripting) Run(s *engine.Session, c *command.Ctx, row *cmdtable.Row) (d
 	}
 	a.left = &left{mark: mark}
 	l.leaveAside()
-	s.Scripting = true
+	s.ScriptSuspended = true
 	s.Parser.Reset() // what was understood of a command further behind will come again
 	if a.listening {
 		c.Buf = append(c.Buf, a.said...)
@@ -101,7 +101,7 @@ func growStack() {
 
 func (l *scriptLoop) runAside() {
 	defer l.ReportPanic(l.aside.s)
-	l.Call(l.aside.s, &l.Ctx, l.aside.row, &engine.Parsed{Size: engine.RequestSize(l.Ctx.Args)})
+	l.Call(l.aside.s, &l.Ctx, l.aside.row, &engine.ParsedCommand{Size: engine.RequestSize(l.Ctx.Args)})
 }
 
 // copy copies a command line into memory of a.
@@ -125,14 +125,14 @@ func (a *aside) copy(args [][]byte) [][]byte {
 // forget lets go of what the last command was.
 func (a *aside) forget() {
 	a.s = nil
-	if cap(a.text) > engine.MessageKeep {
+	if cap(a.text) > engine.MaxRetainedBuffer {
 		a.text, a.args = nil, nil
 	}
 }
 
-// Gone implements Scripts.
-func (g *Scripting) Gone(s *engine.Session) {
-	if s.Debugs != engine.DebugsNot {
+// SessionClosed implements Scripts.
+func (g *Scripting) SessionClosed(s *engine.Session) {
+	if s.Settings.ScriptDebug != engine.ScriptDebugOff {
 		g.debugging.Store(false)
 	}
 	if l := g.Of(s.Loop); l.aside.listening {
@@ -157,8 +157,8 @@ func (g *Scripting) CloseAside(loop *engine.Loop) bool {
 // giveWay lets all loops serve other clients for a moment while a script runs; its caller has the gate closed.
 func (r *scriptRun) giveWay() {
 	w := r.c.W
-	r.scripts.Conditions.Set(engine.IsBusy, true)
-	defer r.scripts.Conditions.Set(engine.IsBusy, false)
+	r.scripts.Conditions.Set(engine.ScriptBusy, true)
+	defer r.scripts.Conditions.Set(engine.ScriptBusy, false)
 	if l := r.scripts.LoopOf(w); l != nil {
 		r.scripts.Of(l).aside.yield(false)
 		return
@@ -171,15 +171,15 @@ func (r *scriptRun) giveWay() {
 // leaveAside makes the loop free for others: the command's state is put away, and the gate is open.
 func (l *scriptLoop) leaveAside() {
 	f, space := l.aside.left, l.Worker.Space()
-	f.held, l.Held = l.Held, nil
-	f.delay, l.Delay = l.Delay, nil
+	f.held, l.PendingPush = l.PendingPush, nil
+	f.delay, l.Deferred = l.Deferred, nil
 	f.began = l.Clock.Began
 	f.ctx = l.Ctx
 	f.ctx.Buf = slices.Clone(l.Ctx.Buf)
 	l.Ctx.Buf = l.Ctx.Buf[:min(f.mark, len(l.Ctx.Buf))]
 	l.Ctx.Keys, l.Ctx.Args, l.Ctx.Rewritten, l.Ctx.MaySuspend = nil, nil, nil, command.ForKeys
 	l.Clock.Restart()
-	f.work = l.Worker.PutAside()
+	f.work = l.Worker.SaveCommandState()
 	f.expiry = space.ExpiryMode()
 	space.SetExpiryMode(keyspace.ExpireHide)
 	l.Worker.OpenGate()
@@ -199,8 +199,8 @@ func (l *scriptLoop) resumeAside() {
 	} else {
 		l.scripts.ApplyExpiryMode() // it may have changed meanwhile
 	}
-	l.Worker.TakeUp(f.work)
-	l.Ctx, l.Held, l.Delay = f.ctx, f.held, f.delay
+	l.Worker.RestoreCommandState(f.work)
+	l.Ctx, l.PendingPush, l.Deferred = f.ctx, f.held, f.delay
 	l.Clock.Begin(l.Loop, a.s, a.row, a.args)
 	l.Clock.Began = f.began
 	l.Running, l.KeepGate = a.s, false
@@ -223,15 +223,15 @@ func (l *scriptLoop) resumeAside() {
 // endAside gives the session its reply and lets it go on with its next command.
 func (l *scriptLoop) endAside(s *engine.Session, mark int) {
 	l.ReplyMark = mark
-	s.Wrote = l.scripts.Changes.Offsets()
+	s.LastWrite = l.scripts.Changes.Offsets()
 	s.AfterCommand(&l.Ctx)
 	reply := l.Ctx.Buf[min(mark, len(l.Ctx.Buf)):]
-	l.Ctx.Buf, l.Running, s.Scripting = nil, nil, false
-	if s.Gone {
+	l.Ctx.Buf, l.Running, s.ScriptSuspended = nil, nil, false
+	if s.IsClosed() {
 		return
 	}
 	s.Push(reply)
-	l.DropOverfull()
+	l.EnforceClientLimits()
 	if s.Closing {
 		s.Conn.CloseAfterReply()
 	} else if s.Blocked == nil { // or its reply is still to come

@@ -14,11 +14,11 @@ import (
 func scriptDebug(s *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "no"):
-		s.Debugs = engine.DebugsNot
+		s.Settings.ScriptDebug = engine.ScriptDebugOff
 	case c.Is(2, "sync"):
-		s.Debugs = engine.DebugsHere
+		s.Settings.ScriptDebug = engine.ScriptDebugSync
 	case c.Is(2, "yes"):
-		s.Debugs = engine.DebugsInCopy
+		s.Settings.ScriptDebug = engine.ScriptDebugViaClone
 	default:
 		c.Error("ERR Use SCRIPT DEBUG YES/SYNC/NO")
 		return
@@ -26,15 +26,15 @@ func scriptDebug(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// Debugged implements Scripts. Other clients wait for the end of the debugging, as in Redis.
-func (g *Scripting) Debugged() bool { return g.debugging.Load() }
+// IsDebugging implements Scripts. Other clients wait for the end of the debugging, as in Redis.
+func (g *Scripting) IsDebugging() bool { return g.debugging.Load() }
 
 // debug runs a script under the eyes of its client, whose connection ends with it. The script is left wherever it
 // stops, as a slow one is.
 func (l *scriptLoop) debug(s *engine.Session, c *command.Ctx) {
 	e, mark := l.scripts, len(c.Buf)
 	debugger := script.NewDebugger(string(c.Args[1]), time.Duration(c.Cfg.BusyReplyThreshold)*time.Millisecond, l.aside.talk)
-	if s.Debugs == engine.DebugsHere {
+	if s.Settings.ScriptDebug == engine.ScriptDebugSync {
 		e.Log.Noticef("Redis synchronous debugging eval session started")
 		defer e.Log.Noticef("Redis synchronous debugging eval session ended")
 	}
@@ -59,15 +59,15 @@ func statusLines(lines []string) []byte {
 func (a *aside) talk(lines []string) (command []string, ok bool) {
 	a.said, a.heard, a.listening = statusLines(lines), nil, true
 	e := a.s.Loop.Engine
-	e.Conditions.Set(engine.IsBusy, true)
+	e.Conditions.Set(engine.ScriptBusy, true)
 	a.yield(false)
-	e.Conditions.Set(engine.IsBusy, false)
+	e.Conditions.Set(engine.ScriptBusy, false)
 	a.listening = false
 	return a.heard, len(a.heard) != 0
 }
 
-// Hear implements Scripts: it gives the debugger the command that in begins with.
-func (g *Scripting) Hear(s *engine.Session, in []byte) (consumed int, listens bool) {
+// Receive implements Scripts: it gives the debugger the command that in begins with.
+func (g *Scripting) Receive(s *engine.Session, in []byte) (consumed int, listens bool) {
 	l := g.Of(s.Loop)
 	if !l.aside.listening {
 		return 0, false

@@ -65,8 +65,8 @@ func New(e *engine.Engine) *Scripting {
 		g.limitEval()
 		return nil
 	}, "maxmemory-scripts", "maxmemory")
-	e.Code = g
-	e.Parts.Resets = append(e.Parts.Resets, g.Lua.ResetStats)
+	e.Hooks.Scripts = g
+	e.Hooks.StatsReset = append(e.Hooks.StatsReset, g.Lua.ResetStats)
 	e.Bind(g.scriptHandlers(), g.functionHandlers())
 	return g
 }
@@ -115,10 +115,10 @@ func (g *Scripting) keysOf(command string) (first, last, step int, ok bool) {
 // maxConfinedArgs is how many arguments a script may loop over while others wait for its keys.
 const maxConfinedArgs = 1000
 
-// Confined implements Scripts; see [script.Script].
-func (g *Scripting) Confined(s *engine.Session, row *cmdtable.Row, argv [][]byte) bool {
+// KeyScoped implements Scripts; see [script.Script].
+func (g *Scripting) KeyScoped(s *engine.Session, row *cmdtable.Row, argv [][]byte) bool {
 	l := g.Of(s.Loop)
-	if l.Worker.GateClosed() || s.Master != nil || s.Debugs != engine.DebugsNot || len(argv) > maxConfinedArgs {
+	if l.Worker.GateClosed() || s.Roles.Master != nil || s.Settings.ScriptDebug != engine.ScriptDebugOff || len(argv) > maxConfinedArgs {
 		return false
 	}
 	var code *script.Script
@@ -158,14 +158,14 @@ func codeArgs(c *command.Ctx, notNumber string) (keys, args [][]byte, ok bool) {
 
 // runScript is EVAL script numkeys [key ...] [arg ...], and those like it.
 func (g *Scripting) runScript(s *engine.Session, c *command.Ctx) {
-	s.Loop.ShowScript(s, c) // before what the script runs
+	s.Loop.FeedMonitorsScript(s, c) // before what the script runs
 	l := g.Of(s.Loop)
 	switch {
-	case s.Debugs == engine.DebugsNot:
+	case s.Settings.ScriptDebug == engine.ScriptDebugOff:
 		l.script.eval(s, c, nil)
 	case c.Row != evalRow && c.Row != evalRoRow:
 		c.Error("ERR Please use EVAL instead of EVALSHA for debugging")
-	case s.Debugs == engine.DebugsInCopy:
+	case s.Settings.ScriptDebug == engine.ScriptDebugViaClone:
 		l.scripts.DebugInCopy(s, c)
 	default:
 		l.debug(s, c)
@@ -205,7 +205,7 @@ func (r *scriptRun) eval(s *engine.Session, c *command.Ctx, debugger *script.Deb
 
 // callFunction is FCALL function numkeys [key ...] [arg ...], and FCALL_RO.
 func (g *Scripting) callFunction(s *engine.Session, c *command.Ctx) {
-	s.Loop.ShowScript(s, c)
+	s.Loop.FeedMonitorsScript(s, c)
 	g.Of(s.Loop).script.fcall(s, c)
 }
 
@@ -255,8 +255,9 @@ func (l *scriptLoop) flagsOf(row *cmdtable.Row, argv [][]byte) script.Flags {
 	return 0
 }
 
-// Declared implements Scripts. Where a script or function says what it does, that takes the place of what the row says.
-func (g *Scripting) Declared(l *engine.Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row {
+// EffectiveRow implements Scripts. Where a script or function says what it does, that takes the place of what the row
+// says.
+func (g *Scripting) EffectiveRow(l *engine.Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row {
 	flags := g.Of(l).flagsOf(row, argv)
 	if flags&script.Declared == 0 {
 		return row

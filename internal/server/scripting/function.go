@@ -44,7 +44,7 @@ func (g *Scripting) functionLoad(c *command.Ctx) {
 	last := len(c.Args) - 1
 	for i := 2; i < last; i++ {
 		if !c.Is(i, "replace") {
-			c.Error("ERR Unknown option given: " + engine.Shown(c.Args[i]))
+			c.Error("ERR Unknown option given: " + engine.ArgText(c.Args[i]))
 			return
 		}
 		o.Replace = true
@@ -162,7 +162,7 @@ func (g *Scripting) functionList(c *command.Ctx) {
 			}
 			pattern = c.Args[i]
 		default:
-			c.Error("ERR Unknown argument " + engine.Shown(c.Args[i]))
+			c.Error("ERR Unknown argument " + engine.ArgText(c.Args[i]))
 			return
 		}
 	}
@@ -212,7 +212,7 @@ func replyFunction(c *command.Ctx, f *script.Function) {
 func (g *Scripting) functionStats(c *command.Ctx) {
 	r, engine := g.Running, g.Lua
 	if r != nil && !r.function {
-		c.Error(r.Busy())
+		c.Error(r.BusyError())
 		return
 	}
 	c.Map(2)

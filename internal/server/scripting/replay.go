@@ -39,7 +39,7 @@ func (g *Scripting) replayFunction(c *command.Ctx) { g.replayed.fcall(nil, c) }
 // ReplayHandler is what runs a command of an append-only file, nil for one that changes no data and is passed over.
 // Redis 2.6 wrote such commands too: SAVE and DEBUG RELOAD.
 func (g *Scripting) ReplayHandler(row *cmdtable.Row) command.Handler {
-	if h := g.Handlers[row.ID]; h != nil {
+	if h := g.Handler(row); h != nil {
 		return h
 	}
 	if h := codeHandlers[row.FullName()]; h != nil {
@@ -57,7 +57,7 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 			c.Keys = append(c.Keys, r.scripts.Space.Key(c.Args[ref.Pos]))
 		}
 	}
-	switch h := r.scripts.Handlers[row.ID]; {
+	switch h := r.scripts.Handler(row); {
 	case h != nil:
 		h(c)
 	case row == SelectRow:
@@ -71,7 +71,7 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 		c.Int(0)
 	default:
 		// The gate is closed, so this may be a session of any loop.
-		r.scripts.Session[row.ID](&engine.Session{Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto, User: r.scripts.Users.Default(), Authenticated: true}, c)
+		r.scripts.SessionHandler(row)(&engine.Session{Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto, User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true}}, c)
 	}
 }
 

@@ -52,13 +52,13 @@ func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags 
 	ro := c.Row == evalRoRow || c.Row == evalshaRoRow || c.Row == fcallRoRow
 	if s != nil {
 		if flags&script.NoCluster != 0 {
-			c.W.Stats.Unclustered++
+			c.W.Stats.ClusterIncompatible++
 		}
 		if text := refuseDeclared(s, flags, ro); text != "" {
 			c.Error(text)
 			return false
 		}
-		r.db, r.full, r.slot = s.DB, c.Cfg.Maxmemory > 0 && r.l.Full, r.l.Slot
+		r.db, r.full, r.slot = s.DB, c.Cfg.Maxmemory > 0 && r.l.OverMaxmemory, r.l.Slot
 	}
 	c.W.MarkCompound()
 	r.s, r.out = s, c
@@ -74,7 +74,7 @@ func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags 
 	r.fieldsets = command.Fieldsets{}
 	r.c.Fieldsets = &r.fieldsets
 	if r.l != nil {
-		r.l.Outer = c
+		r.l.ScriptCaller = c
 	}
 	if c.W.GateClosed() {
 		r.scripts.Running = r
@@ -88,12 +88,12 @@ func (r *scriptRun) end() {
 		r.scripts.Running = nil
 	}
 	if r.l != nil {
-		r.l.Outer = nil
+		r.l.ScriptCaller = nil
 	}
 	if r.s != nil {
 		r.s.DB = r.db // SELECT was for the script only
 	}
-	if cap(r.c.Buf) > engine.MessageKeep {
+	if cap(r.c.Buf) > engine.MaxRetainedBuffer {
 		r.c.Buf = nil
 	}
 	r.s, r.out, r.command, r.c.Args = nil, nil, nil, nil
@@ -105,23 +105,23 @@ func refuseDeclared(s *engine.Session, flags script.Flags, ro bool) string {
 	e := s.Loop.Engine
 	switch {
 	case flags&script.Declared == 0:
-		return s.RefuseStale(setRow)
+		return s.RefuseIfStale(setRow)
 	case flags&script.NoCluster != 0 && e.Cfg.ClusterEnabled:
 		return "ERR Can not run script on cluster, 'no-cluster' flag is set."
-	case flags&script.AllowStale == 0 && s.RefuseStale(setRow) != "":
+	case flags&script.AllowStale == 0 && s.RefuseIfStale(setRow) != "":
 		return "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and 'allow-stale' flag is not set on the script."
 	case flags&script.NoWrites != 0:
 		return ""
-	case s.RefuseWrite(setRow) != "":
+	case s.RefuseIfReadOnly(setRow) != "":
 		return "READONLY Can not run script with write flag on readonly replica"
-	case s.RefuseUnsaved(setRow) != "":
+	case s.RefuseOnDiskError(setRow) != "":
 		return "MISCONF Redis is configured to persist data, but it's currently unable to persist to disk. Writable scripts are blocked. " +
 			"Use 'no-writes' flag for read only scripts."
 	case ro:
 		return "ERR Can not execute a script with write flag using *_ro command."
 	case e.Conditions.Any(engine.LacksReplicas):
 		return engine.ErrTooFewReplicas
-	case e.Cfg.Maxmemory > 0 && s.Loop.Full && flags&script.AllowOOM == 0:
+	case e.Cfg.Maxmemory > 0 && s.Loop.OverMaxmemory && flags&script.AllowOOM == 0:
 		return "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
 	}
 	return ""
@@ -129,13 +129,13 @@ func refuseDeclared(s *engine.Session, flags script.Flags, ro bool) string {
 
 // refuseScriptedWrite is the error for the first command of a script that would change data, or "".
 func refuseScriptedWrite(s *engine.Session, row *cmdtable.Row) string {
-	if s.Master != nil {
+	if s.Roles.Master != nil {
 		return ""
 	}
-	if text := s.RefuseWrite(row); text != "" {
+	if text := s.RefuseIfReadOnly(row); text != "" {
 		return text
 	}
-	if text := s.RefuseUnsaved(row); text != "" {
+	if text := s.RefuseOnDiskError(row); text != "" {
 		return text
 	}
 	if s.Loop.Engine.Conditions.Any(engine.LacksReplicas) {
@@ -201,15 +201,15 @@ func (r *scriptRun) refuse(row *cmdtable.Row) string {
 		return "ERR Wrong number of args calling Redis command from script"
 	case row.Flags&cmdtable.NoScript != 0 && !r.scripts.AllowAll:
 		return "ERR This Redis command is not allowed from script"
-	case !r.scripts.Offers(row):
+	case !r.scripts.Implements(row):
 		return errUnknownScripted
 	}
 	if r.s != nil {
-		if v := r.s.Check(c, row); v != acl.Allowed {
-			return "ERR ACL failure in script: " + engine.Missing(v, r.s.User, row)
+		if v := r.s.CheckACL(c, row); v != acl.Allowed {
+			return "ERR ACL failure in script: " + engine.DenialText(v, r.s.User, row)
 		}
 	}
-	if r.s != nil && r.s.RefuseStale(row) != "" {
+	if r.s != nil && r.s.RefuseIfStale(row) != "" {
 		return "ERR Can not execute the command on a stale replica"
 	}
 	if r.readOnly && row.Flags&(cmdtable.Write|cmdtable.MayReplicate) != 0 {
@@ -238,34 +238,34 @@ func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) {
 		c.Keys = l.AppendKeys(c.Keys, row, c.Args)
 	}
 	if r.anySlot {
-		l.PayNoSlot()
+		l.ChargeNoSlot()
 	}
 	dirty, began := l.Worker.Dirty, l.Clock.Now()
-	if text := l.RefuseFull(r.s, c, row); text != "" {
+	if text := l.RefuseIfShardFull(r.s, c, row); text != "" {
 		c.Error(text)
 	} else {
 		l.Handle(r.s, c, row)
 	}
-	if c.Logging() && r.repl != 0 && (l.Worker.Dirty != dirty || c.Forced) {
+	if c.Propagating() && r.repl != 0 && (l.Worker.Dirty != dirty || c.ForcePropagate) {
 		l.Worker.LogTo = logTo[r.repl]
-		l.AppendLog(c, row, false)
-		l.Worker.LogTo = keyspace.Everybody
+		l.Propagate(c, row, false)
+		l.Worker.LogTo = keyspace.ToAll
 	}
 	if c.Errors != 0 {
 		l.Stats[row.ID].Failed++
 		l.CountErrors(c)
 	}
 	l.CountCalls(r.s, row, c.Args, 1, max(l.Clock.Now()-began, 0))
-	l.CountUses(r.s, c.DB.Index, row, c.Args)
+	l.CountKeyUses(r.s, c.DB.Index, row, c.Args)
 }
 
 // logTo says where the changes of a script go after redis.set_repl.
-var logTo = [...]keyspace.Followers{script.ReplAOF: keyspace.OnlyFile, script.ReplReplicas: keyspace.OnlyReplicas, script.ReplAll: keyspace.Everybody}
+var logTo = [...]keyspace.LogTarget{script.ReplAOF: keyspace.ToAOF, script.ReplReplicas: keyspace.ToReplicas, script.ReplAll: keyspace.ToAll}
 
 // Allowed implements script.Host.
 func (r *scriptRun) Allowed(args [][]byte) (known, complete, allowed bool) {
 	row := r.scripts.Commands.Resolve(args)
-	if row == nil || !r.scripts.Offers(row) {
+	if row == nil || !r.scripts.Implements(row) {
 		return false, false, false
 	}
 	if !row.Accepts(args) {
@@ -313,7 +313,8 @@ func (r *scriptRun) Interrupt() (killed bool) {
 	}
 	if !r.slow {
 		r.slow = true
-		if loading := r.scripts.LoadState.Load(); loading != nil { // the script is one of an old append-only file
+		// the script is one of an old append-only file
+		if loading := r.scripts.Lifecycle.Loading.Load(); loading != nil {
 			loading.Slow.Store(true)
 		}
 		r.scripts.Log.Warningf("Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s command. "+
@@ -340,13 +341,13 @@ func (r *scriptRun) killer() string {
 	return "script kill"
 }
 
-// Busy is the error for commands that arrive while the script is suspended.
-func (r *scriptRun) Busy() string {
+// BusyError is the error for commands that arrive while the script is suspended.
+func (r *scriptRun) BusyError() string {
 	return fmt.Sprintf("BUSY Redis is busy running a script. You can only call %s or SHUTDOWN NOSAVE.", strings.ToUpper(r.killer()))
 }
 
-// Busy implements Scripts.
-func (g *Scripting) Busy() string { return g.Running.Busy() }
+// BusyError implements Scripts.
+func (g *Scripting) BusyError() string { return g.Running.BusyError() }
 
 // kill is SCRIPT KILL, or FUNCTION KILL.
 func (g *Scripting) kill(c *command.Ctx, function bool) {
@@ -358,7 +359,7 @@ func (g *Scripting) kill(c *command.Ctx, function bool) {
 		c.Error("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script " +
 			"termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
 	case r.function != function:
-		c.Error(r.Busy())
+		c.Error(r.BusyError())
 	default:
 		r.Killed.Store(true)
 		c.OK()
@@ -368,16 +369,16 @@ func (g *Scripting) kill(c *command.Ctx, function bool) {
 // refuseForeign is the error for a command of a script whose keys are not served here, or not in the slot of those
 // before, or "".
 func (r *scriptRun) refuseForeign(row *cmdtable.Row) string {
-	if r.s == nil || r.s.Master != nil {
+	if r.s == nil || r.s.Roles.Master != nil {
 		return ""
 	}
 	if r.scripts.Slots == nil {
-		if r.slot != engine.Unchecked && r.scripts.Conditions.Any(engine.IsChecked) {
+		if r.slot != engine.SlotUnchecked && r.scripts.Conditions.Any(engine.SamplesClusterChecks) {
 			r.checkSlots(row)
 		}
 		return ""
 	}
-	text := r.s.Redirect(&r.c, row, &engine.Parsed{})
+	text := r.s.Redirect(&r.c, row, &engine.ParsedCommand{})
 	switch slot := r.l.Slot; {
 	case text == engine.ErrClusterReadOnly:
 		return "ERR Script attempted to execute a write command while the cluster is down and readonly"
@@ -404,14 +405,14 @@ func (r *scriptRun) refuseForeign(row *cmdtable.Row) string {
 
 // checkSlots counts the script if a cluster would refuse this command of it, and then looks at no other one.
 func (r *scriptRun) checkSlots(row *cmdtable.Row) {
-	switch slot := r.s.CommonSlot(&r.c, row, &engine.Parsed{}); {
-	case slot == engine.Unchecked:
+	switch slot := r.s.CommonSlot(&r.c, row, &engine.ParsedCommand{}); {
+	case slot == engine.SlotUnchecked:
 		r.slot = slot
 	case slot < 0 || r.anySlot:
 	case r.slot < 0:
 		r.slot = slot
 	case r.slot != slot:
-		r.c.W.Stats.Unclustered++
-		r.slot = engine.Unchecked
+		r.c.W.Stats.ClusterIncompatible++
+		r.slot = engine.SlotUnchecked
 	}
 }

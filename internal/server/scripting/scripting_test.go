@@ -109,7 +109,7 @@ func TestWhichScriptsRunAlone(t *testing.T) {
 		}
 		w := ts.Space.NewWorker()
 		w.CloseGate()
-		got := !ts.Code.Confined(ts.Clients()[0], cmdtable.Lookup(argv[0]), argv)
+		got := !ts.Hooks.Scripts.KeyScoped(ts.Clients()[0], cmdtable.Lookup(argv[0]), argv)
 		w.OpenAndLeave()
 		if got != test.alone {
 			t.Errorf("%.100q: alone: %v", argv, got)

@@ -62,7 +62,7 @@ func (s *Sentinel) connect(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.srv.Encrypt(ctx, conn)
+	return s.srv.StartTLS(ctx, conn)
 }
 
 // Send implements sentinel.Env.

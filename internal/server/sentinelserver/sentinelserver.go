@@ -73,12 +73,12 @@ func (s *Sentinel) checkFile() error {
 func (s *Sentinel) Serve(srv *server.Server) {
 	s.srv = srv
 	for name, command := range sentinel.Commands {
-		srv.Handle(name, s.handler(command))
+		srv.Override(name, s.handler(command))
 	}
 	srv.AtEndOfTurn(s.state.Flush)
 	srv.AtTick(s.tick)
-	srv.Handle("info", s.info)
-	srv.Handle("sentinel|help", help)
+	srv.Override("info", s.info)
+	srv.Override("sentinel|help", help)
 }
 
 func (s *Sentinel) handler(run sentinel.Command) command.Handler {

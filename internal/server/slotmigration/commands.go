@@ -310,5 +310,5 @@ func (h *Manager) handleSend(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	h.startExport(h.add(t), s.Loop.HoldReply())
+	h.startExport(h.add(t), s.Loop.DeferReply())
 }

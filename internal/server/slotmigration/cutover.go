@@ -24,7 +24,7 @@ const (
 func (h *Manager) apply(event func(s *cluster.State) error) error {
 	var refused error
 	err := h.exclusively(func(w *keyspace.Worker) {
-		h.Awake(w)
+		h.DetectStall(w)
 		h.member.Node.Apply(w, func(s *cluster.State) { refused = event(s) })
 	})
 	return errors.Join(err, refused)
@@ -131,7 +131,7 @@ func (j *exportJob) pauseAndOffer() error {
 // cluster.State.OfferExport.
 func (j *exportJob) offer() (epoch uint64, err error) {
 	for held := true; held; {
-		if err := j.withGate(func(*keyspace.Worker) { held = j.h.Debug.SlotsWait }); err != nil {
+		if err := j.withGate(func(*keyspace.Worker) { held = j.h.Debug.HoldMigrationBeforeCutover }); err != nil {
 			return 0, err
 		}
 		if time.Now().After(j.link.Until) {
@@ -161,7 +161,7 @@ func (j *exportJob) resolve(failure error) error {
 		var shard string
 		var others [2]string
 		moved := false
-		err := h.Look(func(*keyspace.Worker) {
+		err := h.WithGate(func(*keyspace.Worker) {
 			h.member.Node.Read(func(s *cluster.State) {
 				if e, _ := s.Export(); e != nil && e.ID == t.id && s.Self.Is(cluster.Master) {
 					export, shard, others = e, s.Self.Shard(), [...]string{s.Arbiter(), s.Witness()}

@@ -49,7 +49,7 @@ func (h *Manager) dial(ctx context.Context, id, side string) (l link, err error)
 	var login []string
 	var timeout time.Duration
 	encrypted, source := false, ""
-	err = h.Look(func(*keyspace.Worker) {
+	err = h.WithGate(func(*keyspace.Worker) {
 		h.member.Node.Read(func(s *cluster.State) {
 			if n := s.Node(id); n != nil {
 				at = h.member.Node.Address(n)

@@ -52,10 +52,10 @@ type Manager struct {
 func New(e *engine.Engine, ms *clusternode.Membership, r *master.Master, s *scripting.Scripting) *Manager {
 	h := &Manager{Engine: e, member: ms, replicas: r, scripts: s}
 	h.ctx, h.stop = context.WithCancelCause(context.Background())
-	e.Parts.Periodic = append(e.Parts.Periodic, h.tick)
-	e.Parts.Woken = append(e.Parts.Woken, h.afterStall)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, h.tick)
+	e.Hooks.AfterStall = append(e.Hooks.AfterStall, h.afterStall)
 	e.Bind(h.handlers())
-	e.BindPlain(command.Handlers{"trimslots": h.trimSlots})
+	e.BindSessionless(command.Handlers{"trimslots": h.trimSlots})
 	ms.Migrations = h
 	return h
 }
@@ -83,10 +83,10 @@ func (h *Manager) spawn(f func()) {
 func (h *Manager) exclusively(f func(w *keyspace.Worker)) error {
 	for {
 		done := false
-		err := h.Look(func(w *keyspace.Worker) {
+		err := h.WithGate(func(w *keyspace.Worker) {
 			w.CloseGate()
 			defer w.OpenGate()
-			done = !h.Conditions.Any(engine.IsBusy)
+			done = !h.Conditions.Any(engine.ScriptBusy)
 			if done {
 				w.Now = h.Space.Now().UnixMilli()
 				f(w)

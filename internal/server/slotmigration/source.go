@@ -221,8 +221,8 @@ const (
 	errLoaded  = cancelReason("Data was loaded")
 )
 
-// Emptied implements keyspace.Listener.
-func (j *exportJob) Emptied(*keyspace.Worker, []*keyspace.DB) { j.cancel(errFlushed) }
+// Flushed implements keyspace.Listener.
+func (j *exportJob) Flushed(*keyspace.Worker, []*keyspace.DB) { j.cancel(errFlushed) }
 
 // Swapped implements keyspace.Listener.
 func (j *exportJob) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) { j.cancel(errSwapped) }
@@ -252,7 +252,7 @@ func (j *exportJob) copySlot(slot int) error {
 		err := j.withGate(func(w *keyspace.Worker) {
 			delay = j.h.Cfg.RdbKeySaveDelay
 			// a suspended script has modified keys but not yet propagated the writes
-			if !begun && j.h.Conditions.Any(engine.IsBusy) {
+			if !begun && j.h.Conditions.Any(engine.ScriptBusy) {
 				return
 			}
 			w.LockSlot(slot)
@@ -307,7 +307,7 @@ func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
 		return j.ctx.Err()
 	}
 	isReplica := false
-	err := j.h.Look(func(w *keyspace.Worker) {
+	err := j.h.WithGate(func(w *keyspace.Worker) {
 		isReplica = j.h.IsReplica()
 		if !isReplica {
 			w.Now = j.h.Space.Now().UnixMilli()
@@ -394,7 +394,7 @@ func (j *exportJob) catchUp() error {
 		var held, near, late bool
 		err := j.withGate(func(*keyspace.Worker) {
 			cfg := j.h.Cfg
-			held, near = j.h.Debug.SlotsFollow, int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
+			held, near = j.h.Debug.HoldMigrationBeforePause, int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
 			late = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
 		})
 		switch {

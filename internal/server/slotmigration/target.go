@@ -67,7 +67,7 @@ func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	h.mu.Lock()
 	t := h.find(id)
 	h.mu.Unlock()
-	if s.Importer != nil || t != nil && (t.finished() || t.slots != slots || t.isExport) {
+	if s.Roles.Importer != nil || t != nil && (t.finished() || t.slots != slots || t.isExport) {
 		c.Error(errNoJob)
 		return
 	}
@@ -101,7 +101,7 @@ func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	a := &importSession{h: h, task: t, session: s}
 	h.imports = append(h.imports, a)
 	h.Space.Listen(a, true)
-	s.Importer = a
+	s.Roles.Importer = a
 	h.replicate(ranges, "FROM", source)
 	h.replyWhenPersisted(s)
 	c.OK()
@@ -109,13 +109,13 @@ func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 
 // replyWhenPersisted delays the reply to s until all changes to the cluster state so far are on disk.
 func (h *Manager) replyWhenPersisted(s *engine.Session) {
-	done := s.Loop.HoldReply()
+	done := s.Loop.DeferReply()
 	h.member.Node.WhenDurable(func() { done(nil) })
 }
 
 // handleCopied implements CLUSTER SYNCSLOTS COPIED task source, which marks the end of the snapshots.
 func (h *Manager) handleCopied(s *engine.Session, c *command.Ctx) {
-	if a, ok := s.Importer.(*importSession); ok {
+	if a, ok := s.Roles.Importer.(*importSession); ok {
 		h.setPhase(a.task, phaseStreaming, "")
 	}
 	c.OK()
@@ -123,7 +123,7 @@ func (h *Manager) handleCopied(s *engine.Session, c *command.Ctx) {
 
 // handleProgress implements CLUSTER SYNCSLOTS PROGRESS keys-total keys-sent bytes-sent time-left.
 func (h *Manager) handleProgress(s *engine.Session, c *command.Ctx) {
-	a, ok := s.Importer.(*importSession)
+	a, ok := s.Roles.Importer.(*importSession)
 	if !ok || len(c.Args) != 7 {
 		c.Error(errNoJob)
 		return
@@ -147,7 +147,7 @@ const (
 // checkedImport returns the import session of s if it is intact and belongs to the task named by argument 3. Otherwise
 // it replies with an error and returns nil.
 func checkedImport(s *engine.Session, c *command.Ctx) *importSession {
-	a, ok := s.Importer.(*importSession)
+	a, ok := s.Roles.Importer.(*importSession)
 	switch {
 	case !ok || len(c.Args) != 5 || a.task.id != string(c.Args[3]) || a.task.committed:
 		c.Error(errNoJob)
@@ -178,7 +178,7 @@ func (h *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	syncs := h.Cfg.Appendfsync != config.FsyncNo
-	s.Loop.HoldReplyFor(c, func() []byte {
+	s.Loop.DeferReplyFunc(c, func() []byte {
 		if _, err := h.awaitKeysOnReplicas(replicaTimeout); err != nil {
 			return a.refuse(err)
 		}
@@ -220,7 +220,7 @@ func (h *Manager) handleTake(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	timeout := h.pauseTimeout() / 2 // so that a refusal reaches the source before the source times out
-	s.Loop.HoldReplyFor(c, func() []byte {
+	s.Loop.DeferReplyFunc(c, func() []byte {
 		replicas, err := h.awaitKeysOnReplicas(timeout)
 		if err == nil {
 			err = h.apply(func(state *cluster.State) error { return a.accept(state, uint64(max(epoch, 0))) })
@@ -235,7 +235,7 @@ func (h *Manager) handleTake(s *engine.Session, c *command.Ctx) {
 // accept commits this node to taking the slots and informs its replicas. The gate is held exclusively.
 func (a *importSession) accept(state *cluster.State, epoch uint64) error {
 	h, t := a.h, a.task
-	if a.session.Gone { // the source may already have learned that it still owns the slots
+	if a.session.IsClosed() { // the source may already have learned that it still owns the slots
 		return failureReason("Connection lost to source")
 	}
 	if a.broken.Load() {
@@ -277,7 +277,7 @@ func (a *importSession) claim(replicas int) []byte {
 		// take the slots.
 		if err != nil {
 			h.endTask(t, errDemoted)
-			a.session.KillFromOutside(w, err)
+			a.session.KillAsync(w, err)
 		}
 	})
 	if err != nil {
@@ -301,7 +301,7 @@ func (h *Manager) abortImport(w *keyspace.Worker, id string, why error) {
 	for _, a := range slices.Clone(h.imports) {
 		if a.task.id == id && !a.task.committed {
 			h.endTask(a.task, why)
-			a.session.KillFromOutside(w, why)
+			a.session.KillAsync(w, why)
 		}
 	}
 }
@@ -341,13 +341,13 @@ func (h *Manager) handleEnded(s *engine.Session, c *command.Ctx) {
 // Changed implements keyspace.Listener. Only the source may modify the imported keys, but commands such as CLUSTER
 // FLUSHSLOT can also reach them. Such a change invalidates the import.
 func (a *importSession) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
-	if !w.Obeys && a.task.slots.Has(w.Space().SlotOf(k)) {
+	if !w.FromMaster && a.task.slots.Has(w.Space().SlotOf(k)) {
 		a.broken.Store(true)
 	}
 }
 
-// Emptied implements keyspace.Listener.
-func (a *importSession) Emptied(w *keyspace.Worker, _ []*keyspace.DB) {
+// Flushed implements keyspace.Listener.
+func (a *importSession) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
 	a.h.abortImport(w, a.task.id, errFlushed)
 }
 
@@ -373,7 +373,8 @@ func (h *Manager) abortInvalidImports(w *keyspace.Worker) {
 			h.abortImport(w, t.id, failureReason("The source can't give the slots any more: "+err.Error()))
 		case a.broken.Load():
 			h.abortImport(w, t.id, errBroken)
-		case a.session.Postponed || a.session.Blocked != nil: // the source is waiting for this node, so it is not idle
+		// the source is waiting for this node, so it is not idle
+		case a.session.IsPostponed() || a.session.Blocked != nil:
 		case idle > int64(h.Cfg.ReplTimeout):
 			h.abortImport(w, t.id, errIdleTimeout)
 		default:
@@ -407,7 +408,7 @@ func (h *Manager) requestSlots(t *task) {
 
 // sourceAvailable reports whether the source of t can still send its slots.
 func (h *Manager) sourceAvailable(t *task) (yes bool) {
-	_ = h.Look(func(*keyspace.Worker) { // fails only at shutdown
+	_ = h.WithGate(func(*keyspace.Worker) { // fails only at shutdown
 		h.member.Node.Read(func(s *cluster.State) {
 			yes = s.CheckMigration(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
 		})
@@ -418,7 +419,7 @@ func (h *Manager) sourceAvailable(t *task) (yes bool) {
 // refreshSource sets the source of t to the current owner of its slots, which may have changed in a failover. It
 // returns an error if the slots can no longer be imported.
 func (h *Manager) refreshSource(t *task) (why error) {
-	_ = h.Look(func(*keyspace.Worker) { // fails only at shutdown
+	_ = h.WithGate(func(*keyspace.Worker) { // fails only at shutdown
 		h.member.Node.Read(func(s *cluster.State) {
 			source, err := s.SourceOf(&t.slots)
 			switch {

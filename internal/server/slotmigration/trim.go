@@ -80,7 +80,7 @@ func (h *Manager) trimSlot(slot int) bool {
 	for i := range h.Space.Databases() {
 		for cursor, more := uint64(0), true; more; {
 			isReplica, paused := false, false
-			err := h.Look(func(w *keyspace.Worker) {
+			err := h.WithGate(func(w *keyspace.Worker) {
 				isReplica, paused = h.IsReplica(), h.Pause.Kind != engine.NotPaused
 				more = !isReplica && h.Slots.Owner[slot] != h.Slots.Self
 				if more && !paused {

@@ -43,7 +43,7 @@ func (h *Manager) trimSlots(c *command.Ctx) {
 				h.Space.EmptySlot(c.W, slot, false)
 			}
 		}
-		c.Unlogged = true // the individual deletions have already been propagated
+		c.NoPropagate = true // the individual deletions have already been propagated
 		c.OK()
 		return
 	}

@@ -104,7 +104,7 @@ func (k *Tracking) broadcastTurn(l *engine.Loop) {
 	if pending := k.loops[l.Index].changed; len(pending) != 0 {
 		l.Enter()
 		k.broadcast(l, pending)
-		l.DropOverfull()
+		l.EnforceClientLimits()
 		l.Leave()
 	}
 }

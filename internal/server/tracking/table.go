@@ -217,9 +217,9 @@ func (k *Tracking) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {}
 // Loaded implements keyspace.Listener: what was there before has gone with Emptied.
 func (k *Tracking) Loaded(*keyspace.Worker) {}
 
-// Emptied implements keyspace.Listener: no copy of any key is true any more, as the table doesn't know databases. The
+// Flushed implements keyspace.Listener: no copy of any key is true any more, as the table doesn't know databases. The
 // null that says so is that of the protocol of the session whose copies they are, even if another one receives it.
-func (k *Tracking) Emptied(w *keyspace.Worker, _ []*keyspace.DB) {
+func (k *Tracking) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
 	if l := k.LoopOf(w); l != nil {
 		l.BeforeReply(func() { k.invalidateAll(l) })
 	} else {
@@ -229,7 +229,7 @@ func (k *Tracking) Emptied(w *keyspace.Worker, _ []*keyspace.DB) {
 
 func (k *Tracking) invalidateAll(l *engine.Loop) {
 	for _, s := range k.Engine.Clients() {
-		t, ok := s.Reader.(*tracker)
+		t, ok := s.Roles.Tracking.(*tracker)
 		if !ok {
 			continue
 		}

@@ -61,9 +61,9 @@ func New(e *engine.Engine) *Tracking {
 	for range e.Loops {
 		k.loops = append(k.loops, trackingLoop{changed: pending{}})
 	}
-	e.Parts.Turns = append(e.Parts.Turns, k.broadcastTurn)
-	e.Parts.Periodic = append(e.Parts.Periodic, k.TrackingCron)
-	e.Parts.Memory = append(e.Parts.Memory, k.Table.bytes.Load)
+	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, k.broadcastTurn)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, k.TrackingCron)
+	e.Hooks.Memory = append(e.Hooks.Memory, k.Table.bytes.Load)
 	e.Cfg.OnChange(func() error {
 		k.effort = trackingEffort
 		k.limitTracking(nil, e.Cfg.TrackingTableMaxKeys, trackingEffort)
@@ -128,11 +128,11 @@ type trackingMode struct {
 // asTracker is a session's tracker, which is made if there is none. On its loop inside the gate, or with the gate
 // closed.
 func (k *Tracking) asTracker(s *engine.Session) *tracker {
-	if t, ok := s.Reader.(*tracker); ok {
+	if t, ok := s.Roles.Tracking.(*tracker); ok {
 		return t
 	}
 	t := &tracker{id: s.ID, tracking: k, loop: s.Loop, s: s}
-	s.Reader = t
+	s.Roles.Tracking = t
 	return t
 }
 
@@ -273,8 +273,8 @@ func (m *trackingMode) conflict(old *trackingMode) string {
 func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
 func overlapError(name, which, other string) string {
-	return "ERR Prefix '" + command.Quoted([]byte(name), len(name)) + "' overlaps with " + which + " prefix '" +
-		command.Quoted([]byte(other), len(other)) + "'. Prefixes for a single client must not overlap."
+	return "ERR Prefix '" + command.ErrorArg([]byte(name), len(name)) + "' overlaps with " + which + " prefix '" +
+		command.ErrorArg([]byte(other), len(other)) + "'. Prefixes for a single client must not overlap."
 }
 
 // start puts the session into a mode that has no conflict; the gate must be closed.
@@ -307,7 +307,7 @@ func (t *tracker) start(m *trackingMode) {
 
 // StopTracking ends a session's tracking, if it has any.
 func StopTracking(s *engine.Session) {
-	if t, ok := s.Reader.(*tracker); ok {
+	if t, ok := s.Roles.Tracking.(*tracker); ok {
 		t.stop()
 	}
 }
@@ -343,7 +343,7 @@ func (k *Tracking) hookTracking() {
 
 // clientCaching is CLIENT CACHING YES|NO: whether the keys of the next command, or transaction, are remembered.
 func clientCaching(s *engine.Session, c *command.Ctx) {
-	t, ok := s.Reader.(*tracker)
+	t, ok := s.Roles.Tracking.(*tracker)
 	if !ok {
 		t = &tracker{}
 	}
@@ -372,7 +372,7 @@ func clientCaching(s *engine.Session, c *command.Ctx) {
 
 // clientTrackingInfo is CLIENT TRACKINGINFO.
 func clientTrackingInfo(s *engine.Session, c *command.Ctx) {
-	t, ok := s.Reader.(*tracker)
+	t, ok := s.Roles.Tracking.(*tracker)
 	if !ok {
 		t = &tracker{}
 	}
@@ -405,8 +405,8 @@ func clientTrackingInfo(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// Read implements Reader.
-func (t *tracker) Read(c *command.Ctx, row *cmdtable.Row) {
+// TrackKeys implements Reader.
+func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	m, tr := t.mode.Load(), t.tracking
 	if m == nil || m.bcast || m.optin && !t.caching || m.optout && t.caching {
 		return
@@ -427,7 +427,7 @@ func (t *tracker) Replied() {
 		t.tracking.writeNote(t.s, n)
 	}
 	t.after = t.after[:0]
-	if t.caching && t.s.Multi == nil && (t.s.LastRow == nil || t.s.LastRow.Parent != clientRow) {
+	if t.caching && !t.s.InMulti() && (t.s.LastRow() == nil || t.s.LastRow().Parent != clientRow) {
 		t.caching = false // it was about this command
 	}
 }
@@ -455,7 +455,7 @@ type note struct {
 // shards.
 func (k *Tracking) invalidate(l *engine.Loop, t *tracker, m *trackingMode, keys []byte) {
 	if l != nil {
-		l.OpenMail() // what others sent before comes before
+		l.DrainMailbox() // what others sent before comes before
 	}
 	switch r := m.redirect; {
 	case r == nil:
@@ -476,12 +476,12 @@ func (k *Tracking) redirectionBroken(l *engine.Loop, t, target *tracker) {
 // actorOn is the session that changes data on a loop just now, or nil: the one that is being served, or whose command
 // runs.
 func actorOn(l *engine.Loop) *tracker {
-	var by engine.Reader
+	var by engine.TrackingClient
 	switch {
 	case l.Served != nil:
-		by = l.Served.Reader
+		by = l.Served.Tracking
 	case l.Running != nil:
-		by = l.Running.Reader
+		by = l.Running.Roles.Tracking
 	}
 	t, _ := by.(*tracker)
 	return t
@@ -489,7 +489,7 @@ func actorOn(l *engine.Loop) *tracker {
 
 // hand brings a note to the loop of its session. One for a session that is being served waits until that has its reply.
 func (k *Tracking) hand(l *engine.Loop, n *note) {
-	if l != nil && l.Served != nil && l.Served.Reader == engine.Reader(n.to) && (n.of == nil || n.of == n.to) {
+	if l != nil && l.Served != nil && l.Served.Tracking == engine.TrackingClient(n.to) && (n.of == nil || n.of == n.to) {
 		tl := &k.loops[l.Index]
 		tl.behind = append(tl.behind, n)
 		return
@@ -498,7 +498,7 @@ func (k *Tracking) hand(l *engine.Loop, n *note) {
 		k.deliverNote(n)
 		return
 	}
-	n.to.loop.Mail(engine.Letter{Deliver: deliverNote, About: n}, nil, nil)
+	n.to.loop.Mail(engine.Message{Deliver: deliverNote, Arg: n}, nil, nil)
 }
 
 func deliverNote(_ *engine.Loop, about any, _, _ []byte) {
@@ -517,7 +517,7 @@ func (k *Tracking) deliverNote(n *note) {
 		if m := n.of.mode.Load(); m != nil && m.redirect == n.to {
 			k.redirectionBroken(l, n.of, n.to)
 		}
-	case s == l.Running && !l.Evicting && (n.of == nil || n.of == n.to):
+	case s == l.Running && !l.PushBeforeReply && (n.of == nil || n.of == n.to):
 		n.to.after = append(n.to.after, n)
 	default:
 		k.writeNote(s, n)
@@ -542,7 +542,7 @@ func (k *Tracking) writeNote(s *engine.Session, n *note) {
 	}
 	s.Push(b)
 	tl.message = b
-	if cap(b) > engine.MessageKeep {
+	if cap(b) > engine.MaxRetainedBuffer {
 		tl.message = nil
 	}
 }

@@ -211,7 +211,8 @@ func TestTrackingAgainstRedis(t *testing.T) {
 	ours := map[int]*servertest.Server{}
 	for _, loops := range []int{1, 3} {
 		ours[loops] = servertest.Start(t, loops)
-		ours[loops].NextID.Store(100)
+		for ours[loops].NewClientID() < 100 {
+		}
 	}
 	for name, scene := range trackingScenes {
 		oracle.Do("FLUSHALL")

@@ -31,7 +31,7 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	allowed, creates := co.mayDefine(c), c.Row.Defines == cmdtable.DefinesNewIndex
 	switch {
 	case !allowed && !creates && co.target(c) == nil:
-		co.Handlers[c.Row.ID](c) // it changes nothing, and replies as usual that there is no such index
+		co.Handler(c.Row)(c) // it changes nothing, and replies as usual that there is no such index
 		return
 	case !allowed:
 		c.Error(registry.ErrNoPermission)

@@ -31,7 +31,7 @@ const (
 //	IDLE index         the milliseconds since a temporary index was used here, and until it expires; or 0 and 0
 func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 	switch {
-	case !session.Colleague:
+	case !session.Auth.Peer:
 		c.Error(errInternalCommand)
 	case len(c.Args) == 2 && c.Is(1, "summary"):
 		co.replyCatalog(c, nil)
@@ -114,13 +114,13 @@ func replyOK(c *command.Ctx, err error) error {
 
 // applyRequest runs a subcommand of _FT.APPLY from another node. It replies unless it returns an error.
 func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
-	if len(args) > 3 && command.Fold(args[0], "if") {
+	if len(args) > 3 && command.EqualFold(args[0], "if") {
 		if registry.FormatVersion(co.indexes.Stamp(string(args[1])).Version) != string(args[2]) {
 			return errors.New(errCatalogChanged)
 		}
 		args = args[3:]
 	}
-	for ; len(args) > 3 && command.Fold(args[0], "ifkeys"); args = args[3:] {
+	for ; len(args) > 3 && command.EqualFold(args[0], "ifkeys"); args = args[3:] {
 		if keysChecksum(co.indexes.Lookup(args[1])) != string(args[2]) {
 			return errors.New(ErrDefinitionMismatch)
 		}
@@ -162,7 +162,7 @@ func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
 			}
 		}
 	case name == "PURGE" && len(args) == 2:
-		c.Unlogged = true // the deletions are logged one by one
+		c.NoPropagate = true // the deletions are logged one by one
 		if ix := co.indexes.Lookup(args[1]); ix != nil {
 			return co.purge(c, ix)
 		}

@@ -10,7 +10,7 @@ import (
 
 // StartCutover is turnOver beside the caller, which is inside the gate or outside, unless that is being done.
 func (co *Coordinator) StartCutover() {
-	if co.Parts.Cluster == nil || !co.turning.TryLock() {
+	if co.Hooks.ReadCluster == nil || !co.turning.TryLock() {
 		return
 	}
 	go func() {
@@ -46,7 +46,7 @@ func (co *Coordinator) turnOver() error {
 	}
 	w := <-co.readers
 	defer func() { co.readers <- w }()
-	w.Alone(func() {
+	w.Exclusively(func() {
 		for ix, g := range waiting {
 			k := catalog.Key{Name: ix.Name}
 			ready := !slices.ContainsFunc(nodes, func(n catalog.Node) bool {

@@ -146,7 +146,7 @@ func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Bu
 	d.text = d.text[:0]
 	switch {
 	case e.Type() == entry.Hash && !r.schema.JSON:
-		r.readHash(types.HashOf(db.Arena(k), e).AsOf(w.ElementsAt()), d)
+		r.readHash(types.HashOf(db.Arena(k), e).AsOf(w.ElementExpiryTime()), d)
 		return true, r.checkHashQuota(d)
 	case e.Type() == entry.JSON && r.schema.JSON:
 		return true, r.readJSON(types.Object(db.Arena(k), e), d)

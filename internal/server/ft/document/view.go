@@ -67,7 +67,7 @@ func (r *Reader) Open(v *Viewer, k keyspace.Key, dialect int) View {
 	switch {
 	case e.IsNil() || v.db.Expired(v.Worker, e) || !v.ServesKey(k):
 	case e.Type() == entry.Hash && !r.schema.JSON:
-		d.hash, d.isHash = types.HashOf(v.db.Arena(k), e).AsOf(v.ElementsAt()), true
+		d.hash, d.isHash = types.HashOf(v.db.Arena(k), e).AsOf(v.ElementExpiryTime()), true
 	case e.Type() == entry.JSON && r.schema.JSON:
 		d.doc = types.Object(v.db.Arena(k), e)
 	}

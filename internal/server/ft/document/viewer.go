@@ -51,7 +51,7 @@ func (v *Viewer) ServesKey(k keyspace.Key) bool {
 		return true
 	}
 	slot := v.Space().SlotOf(k)
-	return v.slots.Ours(slot) || v.slots.Arriving(slot)
+	return v.slots.IsOurs(slot) || v.slots.IsImporting(slot)
 }
 
 // Yield is what a search calls between its steps. Beside the event loops it lets these have the core: they would else

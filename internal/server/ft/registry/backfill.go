@@ -95,7 +95,7 @@ func (r *Registry) run() {
 	w := <-r.scanner
 	defer func() { r.scanner <- w }()
 	var sc *scan
-	w.Alone(func() { sc, r.next = r.next, nil })
+	w.Exclusively(func() { sc, r.next = r.next, nil })
 	for i := range sc.lists {
 		sc.lists[i].expect(r)
 	}
@@ -104,7 +104,7 @@ func (r *Registry) run() {
 	sc.total.Store(int64(db.Len(w)))
 	w.Leave()
 	var names [scanStep][]byte
-	pace := keyspace.NewPace()
+	pace := keyspace.NewPacer()
 	cursor, full := uint64(0), false
 	for step, more := 1, true; more; step++ {
 		w.Enter()
@@ -135,7 +135,7 @@ func (r *Registry) run() {
 		r.IndexingStats.RestoredDocuments.Add(int64(l.of.FinishRestore()))
 	}
 	var filled []*Generation
-	w.Alone(func() {
+	w.Exclusively(func() {
 		filled, sc.walked = slices.Collect(maps.Keys(sc.editions)), true
 		r.ResumePostponed()
 	})
@@ -147,7 +147,7 @@ func (r *Registry) run() {
 			}
 		}
 	}
-	w.Alone(func() {
+	w.Exclusively(func() {
 		if full && cursor != 0 {
 			r.Log.Warningf("Search: maxmemory does not allow to index the other keys")
 			sc.giveUp()
@@ -177,7 +177,7 @@ func (r *Registry) isFull() bool {
 		return false
 	}
 	limit := int64(r.Cfg.Maxmemory)
-	return limit != 0 && r.OverMemory()-r.account.Unflushed() > limit/20
+	return limit != 0 && r.MemoryOverLimit()-r.account.Unflushed() > limit/20
 }
 
 // isFullAfterEviction evicts keys and then asks isFull again: a cache is always full, and still needs its indexes after
@@ -229,7 +229,7 @@ func (r *Registry) end(sc *scan) {
 		if g.Failed() { // an older edition goes on answering
 			continue
 		}
-		if !g.replaces || r.Slots == nil || !r.Slots.Shared {
+		if !g.replaces || r.Slots == nil || !r.Slots.Sharded {
 			r.Cutover(ix, g)
 		}
 	}

@@ -34,19 +34,19 @@ func (r *Registry) Tick(w *keyspace.Worker, turn time.Time) {
 	})
 	w.Leave()
 	if spent {
-		w.Alone(r.releaseFormer)
+		w.Exclusively(r.releaseFormer)
 	}
 	if waiting {
 		r.Owner.CutoverPending()
 	}
 	if detached {
-		w.Alone(func() { r.logDetached(w) })
+		w.Exclusively(func() { r.logDetached(w) })
 	}
 	if unversioned {
-		w.Alone(r.StampUnversioned)
+		w.Exclusively(r.StampUnversioned)
 	}
 	if len(expired) != 0 {
-		w.Alone(func() { r.removeExpired(w, expired) })
+		w.Exclusively(func() { r.removeExpired(w, expired) })
 	}
 }
 
@@ -68,7 +68,7 @@ func (r *Registry) noteMemoryLimit() {
 	// Write buffers and the merge backlog are shares of this limit. They displace keys, so what the server needs
 	// without any data does not count.
 	limit := max(1, int64(r.Cfg.Maxmemory)-r.Counters.StartMemory)
-	r.account.SetLimit(limit, r.OverMemory() > -limit/8)
+	r.account.SetLimit(limit, r.MemoryOverLimit() > -limit/8)
 }
 
 // MeasureMemory finds out how much memory the indexes take beside what they report themselves. Inside the gate.

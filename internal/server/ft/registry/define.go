@@ -94,13 +94,13 @@ func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
 	argv = CloneCommand("FT.ALTER", argv)
 	argv[1] = []byte(ix.Name)
 	args, skip := argv[2:], false
-	if command.Fold(args[0], "skipinitialscan") {
+	if command.EqualFold(args[0], "skipinitialscan") {
 		args, skip = args[1:], true
 	}
-	if len(args) < 2 || !command.Fold(args[0], "schema") {
+	if len(args) < 2 || !command.EqualFold(args[0], "schema") {
 		return errors.New("ALTER must be followed by SCHEMA")
 	}
-	if !command.Fold(args[1], "add") {
+	if !command.EqualFold(args[1], "add") {
 		return errors.New("Unknown action passed to ALTER SCHEMA")
 	}
 	if len(args) < 4 {

@@ -141,9 +141,9 @@ func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synony
 		switch {
 		case len(argv) < 5 || string(argv[1]) != e.Name:
 			return nil, nil, errDamagedDefinition
-		case i == 0 && command.Fold(argv[0], "ft.create"), i > 0 && command.Fold(argv[0], "ft.alter"):
+		case i == 0 && command.EqualFold(argv[0], "ft.create"), i > 0 && command.EqualFold(argv[0], "ft.alter"):
 			definition = append(definition, argv)
-		case i > 0 && command.Fold(argv[0], "ft.synupdate"): // index group SKIPINITIALSCAN word ...
+		case i > 0 && command.EqualFold(argv[0], "ft.synupdate"): // index group SKIPINITIALSCAN word ...
 			synonyms = synonyms.With(string(argv[2]), stringsOf(argv[4:]))
 		default:
 			return nil, nil, errDamagedDefinition

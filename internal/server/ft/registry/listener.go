@@ -53,7 +53,7 @@ func (r *Registry) RemoveExpiredDocuments(ix *Index, w *keyspace.Worker) {
 
 // expire is one step of forgetting what has expired. Inside the gate.
 func (g *Generation) expire(w *keyspace.Worker, db *keyspace.DB) {
-	for _, name := range g.Core.Expire(w.ElementsAt()) {
+	for _, name := range g.Core.Expire(w.ElementExpiryTime()) {
 		k := w.Space().Key(name)
 		w.Lock(db, []keyspace.Key{k})
 		_ = g.update(w, db, k) // what is wrong with the other fields was counted when they were written
@@ -68,7 +68,7 @@ func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 	for more := g.Core.HasExpired(v.Space().Now().UnixMilli()); more; {
 		v.WithGate(func() {
 			// The time does not advance, or there would be no end while keys expire all the time.
-			began = min(began, v.ElementsAt())
+			began = min(began, v.ElementExpiryTime())
 			more = !g.gone && g.Core.HasExpired(began)
 			if more {
 				g.expire(v.Worker, v.DB())
@@ -77,8 +77,8 @@ func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 	}
 }
 
-// Emptied implements keyspace.Listener: FLUSHALL, and FLUSHDB of database 0, remove indexes and dictionaries as well.
-func (r *Registry) Emptied(_ *keyspace.Worker, dbs []*keyspace.DB) {
+// Flushed implements keyspace.Listener: FLUSHALL, and FLUSHDB of database 0, remove indexes and dictionaries as well.
+func (r *Registry) Flushed(_ *keyspace.Worker, dbs []*keyspace.DB) {
 	for _, db := range dbs {
 		if db.Index == 0 {
 			if r.Conditions.Any(engine.IsLoading) { // the vote of a FLUSHALL in the append-only file is long over

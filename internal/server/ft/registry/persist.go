@@ -143,7 +143,7 @@ func (r *Registry) Restore(text string) error {
 	errs := []error{err}
 	var ix *Index
 	for _, argv := range commands {
-		if !command.Fold(argv[0], "ft.create") {
+		if !command.EqualFold(argv[0], "ft.create") {
 			if err := r.redo(ix, argv); err != nil {
 				errs = append(errs, fmt.Errorf("search index: command %.100q of its definition: %w", argv, err))
 			}

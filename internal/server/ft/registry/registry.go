@@ -69,8 +69,8 @@ func New(e *engine.Engine, owner Owner, backfillWorker chan *keyspace.Worker) *R
 
 // TrackMemory adds the memory of the indexes to used_memory, and sizes their write buffers by maxmemory.
 func (r *Registry) TrackMemory() {
-	r.Parts.Memory = append(r.Parts.Memory, r.memory.Load, r.account.Bytes)
-	r.Parts.Reclaimable = r.account.Reclaimable
+	r.Hooks.Memory = append(r.Hooks.Memory, r.memory.Load, r.account.Bytes)
+	r.Hooks.Reclaimable = r.account.Reclaimable
 	r.followMemoryLimit()
 }
 

@@ -22,7 +22,7 @@ const errReplaceEmpty = "SEARCH_PARSE_ARGS REPLACE needs the keys that are there
 	"index empty"
 
 // isReplace says whether a command FT.CREATE has the word REPLACE behind the name of the index.
-func isReplace(argv [][]byte) bool { return command.Fold(argv[2], "replace") }
+func isReplace(argv [][]byte) bool { return command.EqualFold(argv[2], "replace") }
 
 // cutReplace takes that word out of the command.
 func cutReplace(argv [][]byte) (_ [][]byte, replace bool) {

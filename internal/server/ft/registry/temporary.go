@@ -73,7 +73,7 @@ func (r *Registry) mayExpire() bool {
 		return false
 	}
 	m := r.Slots
-	return m == nil || m.Paused == cluster.SlotSet{} && (!m.Shared || m.Owner[0] == m.Self)
+	return m == nil || m.Paused == cluster.SlotSet{} && (!m.Sharded || m.Owner[0] == m.Self)
 }
 
 // expired returns the temporary indexes that this server should drop. It is for the cron, inside the gate.
@@ -107,7 +107,7 @@ func (r *Registry) removeExpired(w *keyspace.Worker, expired []*Index) {
 	if !r.mayExpire() {
 		return
 	}
-	if r.Slots != nil && r.Slots.Shared {
+	if r.Slots != nil && r.Slots.Sharded {
 		r.Owner.ExpireInCluster(expired)
 		return
 	}

@@ -193,28 +193,28 @@ var errUnknownRecord = errors.New("unknown catalog record")
 // Replay applies a record of the catalog from a file or a master. args are those after _FT.APPLY, at least one.
 func (r *Registry) Replay(args [][]byte) error {
 	switch {
-	case command.Fold(args[0], "stamp"):
+	case command.EqualFold(args[0], "stamp"):
 		entries, err := catalog.ParseEntries(args[1:])
 		for _, e := range entries {
 			r.restoreStamp(e.Key, e.Stamp)
 		}
 		return err
-	case command.Fold(args[0], "horizon") && len(args) == 2:
+	case command.EqualFold(args[0], "horizon") && len(args) == 2:
 		horizon, err := catalog.ParseVersion(args[1])
 		if err == nil && r.Cfg.ClusterEnabled {
 			r.catalog.SetHorizon(horizon)
 		}
 		return err
-	case command.Fold(args[0], "merge"):
+	case command.EqualFold(args[0], "merge"):
 		entries, err := catalog.ParseEntries(args[1:])
 		for i := range entries {
 			err = errors.Join(err, r.install(&entries[i]))
 		}
 		return err
-	case command.Fold(args[0], "detach"):
+	case command.EqualFold(args[0], "detach"):
 		r.catalog.ForgetDrops()
 		return nil
-	case command.Fold(args[0], "reset"):
+	case command.EqualFold(args[0], "reset"):
 		r.ForgetDefinitions()
 		return nil
 	}

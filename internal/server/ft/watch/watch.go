@@ -82,7 +82,7 @@ type watch struct {
 // Subscribe subscribes the session to a watch for q, which it creates if necessary, and replies to the FT.WATCH command
 // in c. The reply may be deferred. Inside the gate.
 func (m *Manager) Subscribe(session *engine.Session, c *command.Ctx, ix *registry.Index, q *Query, initial InitialSearch) {
-	everywhere := m.Slots != nil && !session.Colleague
+	everywhere := m.Slots != nil && !session.Auth.Peer
 	if everywhere && !scatter.MayWait(c) {
 		return
 	}
@@ -106,7 +106,7 @@ func (m *Manager) Subscribe(session *engine.Session, c *command.Ctx, ix *registr
 	}
 	g := ix.Current()
 	g.Retain()
-	answer := session.AwaitAnswer(c)
+	answer := session.AwaitReplyFunc(c)
 	go func() {
 		defer crash.GuardIndex(ix.Name)
 		defer g.Release()
@@ -137,7 +137,7 @@ func (w *watch) loadMatches(initial InitialSearch) error {
 
 // confirm replies the name of the watch, and to another node also the keys that match.
 func (w *watch) confirm(session *engine.Session, to *resp.Writer) {
-	if !session.Colleague {
+	if !session.Auth.Peer {
 		to.BulkString(w.name)
 		return
 	}

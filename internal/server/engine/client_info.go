@@ -1,0 +1,233 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/config"
+	"vermilion/internal/server/channels"
+)
+
+// Clients are all sessions in the order in which they were accepted; the gate must be closed.
+func (e *Engine) Clients() []*Session {
+	return slices.SortedFunc(e.AllClients, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// AllClients yields the same as Clients, in any order and without a copy: no session may begin or end meanwhile.
+func (e *Engine) AllClients(yield func(*Session) bool) {
+	for _, l := range e.Loops {
+		for _, s := range l.Sessions {
+			if !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// AppendInfo appends the session's line of CLIENT LIST, without line end. running is the command line that the session
+// is executing right now, or nil.
+func (s *Session) AppendInfo(dst []byte, nowMs int64, running [][]byte) []byte {
+	_, argv := s.Parser.Pending()
+	queued, queuedBytes := -1, 0
+	if t := s.multi; t != nil {
+		queued, queuedBytes = len(t.commands), t.argBytes()
+		if t.exec != nil {
+			running = t.exec
+		}
+	}
+	for _, a := range running {
+		argv += len(a)
+	}
+	buffered, chunks := s.Buffers.Backlog, 0
+	if buffered > maxReplyBuffer {
+		buffered = maxReplyBuffer
+		chunks = (s.Buffers.Backlog - buffered + maxReplyBuffer - 1) / maxReplyBuffer
+	}
+	shared, retained := s.pinnedBytes()
+	line := infoLine{dst}
+	line.num("id=", s.ID)
+	line.word(" addr=", s.Conn.RemoteAddr())
+	line.word(" laddr=", s.Conn.LocalAddr())
+	line.num(" fd=", int64(s.fd))
+	line.word(" name=", string(s.Settings.Name))
+	line.num(" age=", s.Age(nowMs))
+	line.num(" idle=", s.Idle(nowMs))
+	line.word(" flags=", s.Flags())
+	valkey := s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible
+	if valkey {
+		line.word(" capa=", s.Capabilities())
+	}
+	line.num(" db=", int64(s.DB.Index))
+	line.num(" sub=", s.subscriptions(channels.Channel))
+	line.num(" psub=", s.subscriptions(channels.Pattern))
+	line.num(" ssub=", s.subscriptions(channels.ShardChannel))
+	line.num(" multi=", int64(queued))
+	line.num(" watch=", s.WatchedKeys())
+	unread, size := s.Buffers.Unread, s.queryBuffer.size
+	if running != nil { // it lies in the buffer that all clients share
+		size = max(size, minQueryBuffer)
+	}
+	free := max(0, size-unread)
+	if running != nil && len(s.Loop.Engine.Loops) > 1 { // as in Redis with I/O threads, which empty the buffer before
+		unread = 0
+	}
+	line.num(" qbuf=", int64(unread))
+	line.num(" qbuf-free=", int64(free))
+	line.num(" argv-mem=", int64(argv))
+	line.num(" multi-mem=", int64(queuedBytes))
+	line.num(" rbs=", int64(s.replyBuffer.size))
+	line.num(" rbp=", int64(s.replyBuffer.peak))
+	line.num(" obl=", int64(buffered))
+	line.num(" oll=", int64(chunks))
+	line.num(" omem=", int64(s.Buffers.Backlog-buffered)+shared)
+	if !valkey {
+		line.num(" omem-shared=", shared)
+		line.num(" omem-unshared=", retained)
+	}
+	line.num(" tot-mem=", s.totalMemory()+retained+int64(argv))
+	line.word(" events=", s.events())
+	line.word(" cmd=", s.LastCommand())
+	line.word(" user=", s.User.Name)
+	line.num(" redir=", s.Redirection())
+	line.num(" resp=", int64(s.Proto))
+	line.word(" lib-name=", s.Settings.Lib.Name)
+	line.word(" lib-ver=", s.Settings.Lib.Version)
+	if !valkey {
+		line.num(" io-thread=", int64(s.Loop.Index))
+	}
+	line.num(" tot-net-in=", s.traffic.input)
+	line.num(" tot-net-out=", s.traffic.output)
+	line.num(" tot-cmds=", s.traffic.commands)
+	if !valkey {
+		line.num(" read-events=", s.traffic.reads)
+		line.num(" avg-pipeline-len-sum=", s.traffic.parsed)
+		line.num(" avg-pipeline-len-cnt=", s.traffic.batches)
+	}
+	return line.b
+}
+
+func (s *Session) subscriptions(kind channels.Kind) int64 {
+	if s.Roles.Subscriber == nil {
+		return 0
+	}
+	return int64(s.Roles.Subscriber.Count(kind))
+}
+
+// Redirection is the ID of the client that gets notes about what this one has read; see [Reader].
+func (s *Session) Redirection() int64 {
+	if s.Roles.Tracking == nil {
+		return -1
+	}
+	return s.Roles.Tracking.Redirection()
+}
+
+// infoLine builds a line of words name=value. A name comes with what stands around it: " name=".
+type infoLine struct{ b []byte }
+
+func (l *infoLine) word(name, value string) { l.b = append(append(l.b, name...), value...) }
+
+func (l *infoLine) num(name string, n int64) {
+	l.b = append(l.b, name...)
+	if uint64(n) < 10 { // most are
+		l.b = append(l.b, '0'+byte(n))
+		return
+	}
+	l.b = num.AppendInt(l.b, n)
+}
+
+// LastCommand is the name of the session's latest command, NULL if it has sent none.
+func (s *Session) LastCommand() string {
+	if s.lastRow == nil {
+		return "NULL"
+	}
+	return s.lastRow.FullName()
+}
+
+// Age is the time since the session was accepted, in seconds.
+func (s *Session) Age(nowMs int64) int64 { return nowMs/1000 - s.created/1000 }
+
+// Idle is the time since the client has sent something, in seconds.
+func (s *Session) Idle(nowMs int64) int64 { return max(0, nowMs/1000-s.lastActive/1000) }
+
+// CapabilityLetters are all letters that Capabilities can return.
+const CapabilityLetters = "r"
+
+// Capabilities are letters for what the client has said that it can do: see CLIENT CAPA.
+func (s *Session) Capabilities() string {
+	if s.Settings.Redirectable {
+		return CapabilityLetters
+	}
+	return ""
+}
+
+// FlagLetters are the letters that the flags field of CLIENT LIST can have in this server, in Redis or in Valkey.
+const FlagLetters = "ACEIMNOPRSTUbcdegiortuxB"
+
+// Flags are the letters of the flags field.
+func (s *Session) Flags() string {
+	var f []byte
+	if s.monitoring {
+		f = append(f, 'O')
+	} else if s.Class == config.ClientReplica {
+		f = append(f, 'S')
+	}
+	if s.Roles.Master != nil {
+		f = append(f, 'M')
+	}
+	if s.Class == config.ClientPubsub {
+		f = append(f, 'P')
+	}
+	if s.multi != nil {
+		f = append(f, 'x')
+	}
+	if s.postponed || s.Blocked != nil {
+		f = append(f, 'b')
+	}
+	if s.Roles.Tracking != nil {
+		f = s.Roles.Tracking.AppendFlags(f)
+	}
+	if s.watchedChanged() {
+		f = append(f, 'd')
+	}
+	if s.Closing {
+		f = append(f, 'c')
+	}
+	if s.Auth.ViaBusPort {
+		f = append(f, 'I')
+	}
+	if s.Conn.Kind != 0 {
+		f = append(f, 'U')
+	}
+	if s.Settings.ReadOnly {
+		f = append(f, 'r')
+	}
+	if s.noEvict {
+		f = append(f, 'e')
+	}
+	if s.noTouch {
+		f = append(f, 'T')
+	}
+	if s.Roles.Replica != nil {
+		f = s.Roles.Replica.AppendFlags(f)
+	}
+	if s.importSource {
+		f = append(f, 'I')
+	}
+	if len(f) == 0 {
+		return "N"
+	}
+	return string(f)
+}
+
+// events says what the loop waits for: input, and room for output.
+func (s *Session) events() string {
+	events := "r"
+	if s.Closing {
+		events = ""
+	}
+	if s.Buffers.Backlog > 0 || s.pinned != nil {
+		events += "w"
+	}
+	return events
+}

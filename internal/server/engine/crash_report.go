@@ -1,0 +1,208 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"strconv"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
+	"vermilion/internal/observe/slowlog"
+)
+
+// Assertion is what a failed assertion panics with.
+type Assertion string
+
+// ReportPanic is deferred around a batch of commands. A panic means that the server's memory may be wrong, perhaps half
+// of a change was made: it writes a report to the log and ends the process before anything wrong can be saved or sent.
+func (l *Loop) ReportPanic(s *Session) {
+	if reason := recover(); reason != nil {
+		l.crash(s, reason, debug.Stack())
+		if l.Engine.Process.OnCrash != nil {
+			l.Engine.Process.OnCrash()
+		}
+		os.Exit(1)
+	}
+}
+
+const (
+	reportStart = "\n\n=== REDIS BUG REPORT START: Cut & paste starting from here ===\n"
+	reportEnd   = "\n=== REDIS BUG REPORT END. Make sure to include from START to END. ===\n\n" +
+		"       Please report this to the project, with what the server was doing.\n\n"
+
+	reportArgs   = 32  // arguments shown
+	reportArgLen = 128 // bytes of each
+)
+
+// ReportGoroutinePanic implements crash.Reporter: it is ReportPanic for a goroutine that is not running a command. The
+// goroutine may still hold locks, and other goroutines must not go on to save what it left half done. So the report
+// does not wait for the gate, and omits the parts that need it.
+func (e *Engine) ReportGoroutinePanic(p *crash.Panic) {
+	log := e.Log
+	log.Raw(logfile.Warning, reportStart)
+	logReason(log, p.Reason)
+	if p.Key != nil {
+		log.Warningf("The server was working on key %s", e.QuoteKey(p.Key))
+	}
+	if p.Index != "" {
+		log.Warningf("The server was working on index %q", p.Index)
+	}
+	if e.Cfg.CrashLogEnabled {
+		log.Raw(logfile.Warning, "\n------ STACK TRACE ------\n"+string(p.Stack))
+		logReportSection(log, "INFO OUTPUT", func() string { return e.Hooks.CrashInfo(nil) })
+		logReportSection(log, "CONFIG DEBUG OUTPUT", e.Cfg.DebugInfo)
+	}
+	e.removePidFile()
+	log.Raw(logfile.Warning, reportEnd)
+	os.Exit(1)
+}
+
+// QuoteKey formats a key for the log: shortened, quoted, and redacted if hide-user-data-from-log is set.
+func (e *Engine) QuoteKey(key []byte) string {
+	return strconv.Quote(e.redact(string(key[:min(len(key), reportArgLen)])))
+}
+
+// crashGateTimeout is how long a report waits for the gate: a server that got a signal of a crash may be stuck.
+const crashGateTimeout = 5 * time.Second
+
+// CrashReport writes the report of a crash that a signal from outside caused. The caller then ends the process.
+func (e *Engine) CrashReport(signal int) {
+	if !e.Cfg.CrashLogEnabled {
+		return
+	}
+	log := e.Log
+	log.Raw(logfile.Warning, reportStart)
+	defer log.Raw(logfile.Warning, reportEnd)
+	log.Warningf("Redis %s crashed by signal: %d, si_code: 0", config.RedisVersion, signal)
+	log.Raw(logfile.Warning, "\n------ STACK TRACE ------\n"+allStacks())
+	state := e.stateAtCrash()
+	logReportSection(log, "INFO OUTPUT", func() string { return state.info })
+	logReportSection(log, "CLIENT LIST OUTPUT", func() string { return state.clients })
+	logReportSection(log, "CONFIG DEBUG OUTPUT", e.Cfg.DebugInfo)
+	e.removePidFile()
+}
+
+// crashState are the parts of a report that need the gate.
+type crashState struct{ info, clients string }
+
+// stateAtCrash closes the gate for a moment. If that does not succeed in time, there is only what does not need it.
+func (e *Engine) stateAtCrash() crashState {
+	found := make(chan crashState, 1)
+	go func() {
+		defer crash.Guard()
+		w := e.Space.NewWorker()
+		w.CloseGate()
+		defer w.Leave()
+		defer w.OpenGate()
+		w.Now = e.Space.Now().UnixMilli()
+		found <- crashState{
+			info:    textOrPanic(func() string { return e.Hooks.CrashInfo(w) }),
+			clients: textOrPanic(func() string { return e.clientList(e.Clients(), w.Now) }),
+		}
+	}()
+	select {
+	case state := <-found:
+		return state
+	case <-time.After(crashGateTimeout):
+		return crashState{e.Hooks.CrashInfo(nil), "(not available: the event loops are stuck)\n"}
+	}
+}
+
+// removePidFile leaves nothing that says that the process is still there.
+func (e *Engine) removePidFile() {
+	if e.Cfg.Daemonize && e.Cfg.Pidfile != "" {
+		_ = os.Remove(e.Cfg.Pidfile) // nothing to do about a failure
+	}
+}
+
+// crash writes the report. The parts that could fail themselves come last.
+func (l *Loop) crash(s *Session, reason any, stack []byte) {
+	log := l.Engine.Log
+	log.Raw(logfile.Warning, reportStart)
+	defer log.Raw(logfile.Warning, reportEnd)
+	logReason(log, reason)
+	if !l.Engine.Cfg.CrashLogEnabled {
+		return
+	}
+	log.Raw(logfile.Warning, "\n------ STACK TRACE ------\n"+string(stack))
+	logReportSection(log, "CURRENT CLIENT INFO", func() string { return l.currentClient(s) })
+	logReportSection(log, "INFO OUTPUT", func() string { return l.Engine.Hooks.CrashInfo(l.Worker) })
+	logReportSection(log, "CLIENT LIST OUTPUT", l.clientsAtCrash)
+	logReportSection(log, "CONFIG DEBUG OUTPUT", l.Engine.Cfg.DebugInfo)
+	l.Engine.removePidFile()
+}
+
+func logReason(log *logfile.Logger, reason any) {
+	var fault runtime.Error
+	err, _ := reason.(error)
+	switch what := reason.(type) {
+	case Assertion:
+		log.Warningf("=== ASSERTION FAILED ===")
+		log.Warningf("==> %s", string(what))
+	default:
+		if errors.As(err, &fault) && strings.Contains(err.Error(), "memory address") {
+			log.Warningf("Redis %s crashed by signal: 11, si_code: 1", config.RedisVersion)
+		}
+		log.Warningf("------------------------------------------------")
+		log.Warningf("!!! Software Failure. Press left mouse button to continue")
+		log.Warningf("Guru Meditation: %v", reason)
+	}
+}
+
+// logReportSection writes one part of the report, as far as it can be made.
+func logReportSection(log *logfile.Logger, title string, text func() string) {
+	log.Raw(logfile.Warning, "\n------ "+title+" ------\n")
+	log.Raw(logfile.Warning, textOrPanic(text))
+}
+
+// textOrPanic is a text, or why it can't be made: what it is about may be what has broken.
+func textOrPanic(text func() string) (made string) {
+	defer func() {
+		if again := recover(); again != nil {
+			made = fmt.Sprintf("(not available: %v)\n", again)
+		}
+	}()
+	return text()
+}
+
+// currentClient is the client whose command was running, and the command without its secrets.
+func (l *Loop) currentClient(s *Session) string {
+	args := l.Ctx.Args
+	text := []byte(l.Engine.redactNames(string(s.AppendInfo(nil, l.Worker.Now, args)) + "\n"))
+	name := 1 // words
+	if row := l.Ctx.Row; row != nil {
+		args = slowlog.Redacted(row, args)
+		name += strings.Count(row.FullName(), "|")
+	}
+	for i, a := range args[:min(len(args), reportArgs)] {
+		shown := string(a[:min(len(a), reportArgLen)])
+		if i >= name {
+			shown = l.Engine.redact(shown)
+		}
+		text = fmt.Appendf(text, "argv[%d]: %q\n", i, shown)
+	}
+	return string(text)
+}
+
+// clientsAtCrash is CLIENT LIST: with all clients if this loop keeps the gate closed, else with its own.
+func (l *Loop) clientsAtCrash() string {
+	if l.Worker.GateClosed() {
+		return l.Engine.clientList(l.Engine.Clients(), l.Worker.Now)
+	}
+	return l.Engine.clientList(l.Sessions, l.Worker.Now) + "(those of other event loops are not available)\n"
+}
+
+func (e *Engine) clientList(clients []*Session, nowMs int64) string {
+	var text []byte
+	for _, s := range clients {
+		text = append(s.AppendInfo(text, nowMs, nil), '\n')
+	}
+	return e.redactNames(string(text))
+}

@@ -1,0 +1,41 @@
+package engine
+
+import (
+	"errors"
+	"sync"
+
+	"vermilion/internal/keyspace"
+)
+
+// sharedWorker is for goroutines that look at the server's state and belong neither to a loop nor to the cron.
+type sharedWorker struct {
+	mu       sync.Mutex       // held for a look
+	w        *keyspace.Worker // made for the first look
+	disabled bool             // Look fails from now on. Written with the gate closed under mu, read with either
+}
+
+var errServerEnds = errors.New("the server is ending")
+
+// WithGate calls f inside the gate.
+func (e *Engine) WithGate(f func(w *keyspace.Worker)) error {
+	v := &e.shared
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.disabled {
+		return errServerEnds
+	}
+	if v.w == nil {
+		v.w = e.Space.NewWorker()
+	}
+	v.w.Enter()
+	defer v.w.Leave()
+	f(v.w)
+	return nil
+}
+
+// DisableWithGate makes all later calls of WithGate fail. It must be called from a function that WithGate runs, with
+// the gate held exclusively.
+func (e *Engine) DisableWithGate() { e.shared.disabled = true }
+
+// WithGateDisabled reports whether DisableWithGate was called. The caller must be inside the gate.
+func (e *Engine) WithGateDisabled() bool { return e.shared.disabled }

@@ -1,0 +1,69 @@
+package engine_test
+
+import (
+	"testing"
+	"time"
+
+	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/servertest"
+)
+
+// When the system's clock is set, no client waits longer or shorter, and none looks idle.
+func TestClockIsSet(t *testing.T) {
+	for _, by := range []time.Duration{time.Hour, -time.Hour} {
+		ts := servertest.Start(t, 1)
+		idle, first, second, paused := ts.Dial(), ts.Dial(), ts.Dial(), ts.Dial()
+		idle.Want("config set timeout 1000", "OK")
+		began := time.Now()
+		for c, seconds := range map[*servertest.Client]string{first: "0.1", second: "0.5"} {
+			// One write: when the first reply is there, the second command has begun to wait.
+			both := resp.AppendCommand(resp.AppendCommand(nil, "PING"), "BLPOP", "list", seconds)
+			if _, err := c.Conn.Write(both); err != nil {
+				t.Fatal(err)
+			}
+			c.Receive()
+		}
+		idle.Want("client pause 500 write", "OK")
+		paused.Send("SET", "k", "v")
+		ts.Space.NewWorker().Exclusively(func() {
+			ts.Space.SetClockOffset(by)
+			ts.SimulateClockStep(by)
+		})
+		for _, c := range []*servertest.Client{first, second, paused} {
+			c.Receive()
+		}
+		if took := time.Since(began); took < 500*time.Millisecond {
+			t.Errorf("set by %v: nobody waits any more after %v", by, took)
+		}
+		idle.Want("ping", "PONG")
+	}
+}
+
+// A node of a cluster that stands still between a write and its reply, and is replaced meanwhile, does not say that it
+// has written: its successor may know nothing of that.
+func TestReplyAfterStandstill(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	for _, replaced := range []bool{false, true} {
+		ts := servertest.StartNode(t, 1, func(srv *server.Server) {
+			srv.Hooks.AfterStall = append(srv.Hooks.AfterStall, func(w *keyspace.Worker, _ time.Duration) {
+				srv.ChangeSlots(w, func(m *engine.SlotMap) { m.Down = replaced })
+			})
+		})
+		c := ts.Dial()
+		c.Want("config set appendonly yes", "OK") // changes are counted while there is a log
+		c.Want("set k 0", "OK")
+		turn := resp.AppendCommand(nil, "SET", "k", "1")
+		turn = resp.AppendCommand(turn, "DEBUG", "SLEEP", "1.2") // nothing else runs
+		if _, err := c.Conn.Write(turn); err != nil {
+			t.Fatal(err)
+		}
+		if c.Closed() != replaced {
+			t.Errorf("replaced: %v, and the client does not hear what has become of its write", replaced)
+		}
+	}
+}

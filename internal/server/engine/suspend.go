@@ -1,0 +1,149 @@
+package engine
+
+import (
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+)
+
+// This file is the engine's side of suspending and resuming commands; package command documents the protocol. Commands
+// that wait for keys are in blocked.go, and those that wait for a copy in copying.go.
+//
+// A task takes 0.1 ms or more, during which the event loop could not serve its other clients. So the task may be
+// offloaded to a background thread while its session is postponed:
+//
+//	event loop   command suspends      GET  SET  GET ...      command runs again and replies
+//	                  │                                       ▲
+//	thread pool       └──> Task.Run, without locks or gate ───┘
+//
+// The second run is checked like a new command, so it notices a slot that has moved or an ACL that has changed.
+
+// MaxBackgroundReaders is how many searches of one kind run at the same time beside the event loops, which keep the
+// other half of the cores. With fewer than four, a few long searches would hold up all others.
+var MaxBackgroundReaders = max(runtime.NumCPU()/2, 4)
+
+// recentClients are the last two clients of a loop whose commands were over at once.
+type recentClients struct {
+	id     int64        // of the last one
+	at     atomic.Int64 // Unix ms: when it was there; other loops read it
+	before int64        // when another one was
+}
+
+// recentClientMs is for how many milliseconds such a client is expected to send more.
+const recentClientMs = 100
+
+func (q *recentClients) record(id, now int64) {
+	at := q.at.Load()
+	if id != q.id {
+		q.id, q.before = id, at
+	}
+	if at != now {
+		q.at.Store(now)
+	}
+}
+
+// WouldDelayOthers says whether another client would be likely to wait for a long command of the session: for its loop,
+// or for a core, because loops do not give way as the threads of searches do.
+func (s *Session) WouldDelayOthers() bool {
+	since := s.Loop.Worker.Now - recentClientMs
+	return slices.ContainsFunc(s.Loop.Engine.Loops, func(l *Loop) bool {
+		if l == s.Loop && l.recent.id == s.ID {
+			return l.recent.before > since
+		}
+		return l.recent.at.Load() > since
+	})
+}
+
+// callSuspendable is callOnKeys for a command that may suspend itself in order to run again. It reports whether the
+// command is done; if not, the session has been postponed or closed.
+func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
+	switch t := s.offloaded; {
+	case t != nil:
+		c.Resumed = t.task
+		l.Clock.Began -= int64(t.took) // for the statistics and the slow log
+	case l.Worker.GateClosed():
+	case s.ownCopy() != nil:
+		c.MaySuspend |= command.ForRerun &^ command.ForCopy
+	default:
+		c.MaySuspend |= command.ForRerun
+	}
+	l.callOnKeys(s, c, row)
+	c.MaySuspend &^= command.ForRerun
+	c.Resumed = nil
+	if c.Suspension.For&command.ForRerun == 0 {
+		return true
+	}
+	request := c.Suspension
+	c.Suspension = command.Suspension{}
+	switch {
+	case request.For == command.ForCopy:
+		l.startBackgroundCopy(s, c)
+		return false
+	case request.For == command.ForGate:
+		l.callExclusive(s, c, row)
+	case c.MayBlock() && s.shouldOffload(request.Offload):
+		l.offloadTask(s, c, request.Task)
+		return false
+	default:
+		l.runTaskInline(s, c, row, request.Task)
+	}
+	return true
+}
+
+// shouldOffload reports whether a task of the session should run on a background thread under the given policy.
+func (s *Session) shouldOffload(policy command.Offload) bool {
+	return policy == command.OffloadAlways || policy == command.OffloadIfBusy && s.WouldDelayOthers()
+}
+
+// offloadedTask is a task that runs, or has run, on a background thread.
+type offloadedTask struct {
+	task command.Task
+	took time.Duration // set before the session is resumed
+}
+
+// offloadTask runs a task on a background thread and postpones the session until the task has finished.
+func (l *Loop) offloadTask(s *Session, c *command.Ctx, task command.Task) {
+	t := &offloadedTask{task: task}
+	s.offloaded = t
+	done := s.awaitWork()
+	key := slices.Clone(c.Keys[0].Name) // the loop reuses the buffer of the arguments
+	l.Engine.taskPool.Go(func() {
+		defer crash.GuardKey(key)
+		began := time.Now()
+		task.Run()
+		t.took = time.Since(began)
+		done()
+	})
+}
+
+// runTaskInline runs a task on the event loop and then resumes its command. The task runs outside the gate, so that it
+// does not delay other event loops.
+func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task command.Task) {
+	w := l.Worker
+	w.Leave()
+	task.Run()
+	w.Enter()
+	for i := range c.Keys {
+		c.Keys[i] = w.Space().Key(c.Keys[i].Name) // the key may belong to another shard now
+	}
+	w.Lock(c.DB, c.Keys)
+	text := s.recheck(c, row)
+	if text == "" {
+		text = s.refuseIfLoading(row)
+	}
+	switch {
+	case s.closed:
+	case text != "":
+		s.reject(c, row, text)
+	default:
+		c.Resumed = task
+		l.runAndPropagate(s, c, row)
+		c.Resumed = nil
+	}
+	w.Unlock()
+}
