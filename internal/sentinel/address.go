@@ -9,39 +9,39 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// Addr is where an instance is.
+// Addr is the network address of an instance.
 type Addr struct {
-	Host string // what it was called: a name or an address
-	IP   string // what that stands for; "": the name could not be resolved yet
+	Host string // the host name or IP address as it was given
+	IP   string // the resolved address; "" if Host has not been resolved yet
 	Port int
 }
 
-// problem is an error in the words that users of Redis know.
-type problem string
+// redisError is an error whose text matches Redis's.
+type redisError string
 
-func (p problem) Error() string { return string(p) }
+func (p redisError) Error() string { return string(p) }
 
 const (
-	errPort    problem = "Invalid port number."
-	errResolve problem = "Can't resolve instance hostname."
+	errPort    redisError = "Invalid port number."
+	errResolve redisError = "Can't resolve instance hostname."
 )
 
-// address resolves a host. A name that stands for nothing now is accepted if unresolved says so.
-func (s *Sentinel) address(host string, port int, unresolved bool) (Addr, error) {
+// address resolves a host. If allowUnresolved is true, it also accepts a host name that cannot be resolved now.
+func (s *Sentinel) address(host string, port int, allowUnresolved bool) (Addr, error) {
 	if port < 0 || port > 65535 {
 		return Addr{}, errPort
 	}
 	ip, ok := s.resolve(host)
 	if !ok {
 		s.env.Log(logfile.Warning, "Failed to resolve hostname '"+host+"'")
-		if !unresolved || !s.settings.resolveHostnames {
+		if !allowUnresolved || !s.settings.resolveHostnames {
 			return Addr{}, errResolve
 		}
 	}
 	return Addr{host, ip, port}, nil
 }
 
-// resolve returns the address that a host's name stands for. Names count only if the configuration says so.
+// resolve returns the IP address of a host. It resolves host names only if resolve-hostnames is enabled.
 func (s *Sentinel) resolve(host string) (ip string, ok bool) {
 	if a, err := netip.ParseAddr(host); err == nil {
 		return a.String(), true
@@ -52,13 +52,13 @@ func (s *Sentinel) resolve(host string) (ip string, ok bool) {
 	return s.env.Resolve(host)
 }
 
-// same says whether two addresses lead to the same instance.
+// same reports whether two addresses refer to the same instance.
 func (a Addr) same(b Addr) bool {
 	return a.Port == b.Port && (a.IP != "" && a.IP == b.IP || strings.EqualFold(a.Host, b.Host))
 }
 
-// is says whether a host and port, as another instance gives them, are this address.
-func (s *Sentinel) is(a Addr, host string, port int) bool {
+// matchesAddr reports whether a host and port that another instance has reported refer to the address a.
+func (s *Sentinel) matchesAddr(a Addr, host string, port int) bool {
 	if a.Port != port {
 		return false
 	}
@@ -72,16 +72,16 @@ func (s *Sentinel) is(a Addr, host string, port int) bool {
 	return strings.EqualFold(known, host)
 }
 
-// shown is the host as others get to see it, and as the file has it. A name that could not be resolved yet is all that
-// is known.
-func (s *Sentinel) shown(a Addr) string {
+// announcedHost returns the host as it appears in replies, events and the configuration file. That is the IP address,
+// unless announce-hostnames is enabled or the name has not been resolved yet.
+func (s *Sentinel) announcedHost(a Addr) string {
 	if s.settings.announceHostnames || a.IP == "" {
 		return a.Host
 	}
 	return a.IP
 }
 
-// shownPort is the same with the port.
-func (s *Sentinel) shownPort(a Addr) string {
-	return net.JoinHostPort(s.shown(a), strconv.Itoa(a.Port))
+// announcedAddr returns announcedHost joined with the port.
+func (s *Sentinel) announcedAddr(a Addr) string {
+	return net.JoinHostPort(s.announcedHost(a), strconv.Itoa(a.Port))
 }

@@ -10,64 +10,66 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Call is a command that a client has sent.
+// Call is one invocation of a command by a client.
 type Call struct {
-	*resp.Writer                   // for the reply
-	Args         []string          // the whole command line
-	Error        func(text string) // replies an error
-	Now          int64             // as in New
+	*resp.Writer                   // receives the reply
+	Args         []string          // all arguments, including the command name
+	Error        func(text string) // replies with an error
+	Now          int64             // the current time in ms; see New
 
-	// Set by the command: the reply must wait for WhenSaved. If it could not be saved, Failure takes the reply's place,
-	// unless that is "".
-	Waits   bool
-	Failure string
+	// The command sets AwaitSave if its reply must be held until WhenSaved fires. If saving fails and Failure is not
+	// "", that error replaces the reply.
+	AwaitSave bool
+	Failure   string
 }
 
-// Command runs a command. The number of arguments is right.
+// Command is the handler of a command. The caller has already checked the arity.
 type Command func(s *Sentinel, c *Call)
 
-// Commands are the commands that only a Sentinel has, or that mean something else there, by their names in the table of
-// commands.
+// Commands holds the handlers of the commands that are specific to Sentinel mode, keyed by their names in the command
+// table.
 var Commands = map[string]Command{
 	"publish": publish,
 	"role":    role,
 
-	"sentinel|ckquorum":                 ofMasterNamed(checkQuorum),
+	"sentinel|ckquorum":                 withMaster(checkQuorum),
 	"sentinel|config":                   configCommand,
 	"sentinel|debug":                    debug,
-	"sentinel|failover":                 ofMasterNamed(failOver),
+	"sentinel|failover":                 withMaster(failOver),
 	"sentinel|flushconfig":              func(s *Sentinel, c *Call) { s.saveAndReply(c) },
 	"sentinel|get-master-addr-by-name":  masterAddress,
 	"sentinel|get-primary-addr-by-name": masterAddress,
 	"sentinel|info-cache":               infoCache,
 	"sentinel|is-master-down-by-addr":   isMasterDown,
 	"sentinel|is-primary-down-by-addr":  isMasterDown,
-	"sentinel|master":                   ofMasterNamed(describeMaster),
+	"sentinel|master":                   withMaster(describeMaster),
 	"sentinel|masters":                  showMasters,
-	"sentinel|primary":                  ofMasterNamed(describeMaster),
+	"sentinel|primary":                  withMaster(describeMaster),
 	"sentinel|primaries":                showMasters,
 	"sentinel|monitor":                  monitor,
 	"sentinel|myid":                     func(s *Sentinel, c *Call) { c.BulkString(s.ID) },
 	"sentinel|pending-scripts":          pendingScripts,
-	"sentinel|remove":                   ofMasterNamed(remove),
-	"sentinel|replicas":                 ofMasterNamed(showReplicas),
+	"sentinel|remove":                   withMaster(remove),
+	"sentinel|replicas":                 withMaster(showReplicas),
 	"sentinel|reset":                    resetMasters,
-	"sentinel|sentinels":                ofMasterNamed(func(s *Sentinel, c *Call, m *master) { s.showAll(c, m.sentinels) }),
-	"sentinel|set":                      ofMasterNamed(set),
-	"sentinel|simulate-failure":         simulateFailure,
-	"sentinel|slaves":                   ofMasterNamed(showReplicas),
+	"sentinel|sentinels": withMaster(func(s *Sentinel, c *Call, m *master) {
+		s.showAll(c, m.sentinels)
+	}),
+	"sentinel|set":              withMaster(set),
+	"sentinel|simulate-failure": simulateFailure,
+	"sentinel|slaves":           withMaster(showReplicas),
 }
 
 func describeMaster(s *Sentinel, c *Call, m *master) { s.show(c, &m.instance) }
 
 // Run runs one of Commands.
 func (s *Sentinel) Run(command Command, c *Call) {
-	s.notice(c.Now)
+	s.setTime(c.Now)
 	command(s, c)
 }
 
-// ofMasterNamed makes a command of a function about the master that the command line names.
-func ofMasterNamed(f func(s *Sentinel, c *Call, m *master)) Command {
+// withMaster returns a Command that looks up the master named by the first argument and passes it to f.
+func withMaster(f func(s *Sentinel, c *Call, m *master)) Command {
 	return func(s *Sentinel, c *Call) {
 		if m := s.masterNamed(c.Args[2]); m != nil {
 			f(s, c, m)
@@ -77,8 +79,8 @@ func ofMasterNamed(f func(s *Sentinel, c *Call, m *master)) Command {
 	}
 }
 
-// number is an argument as an integer. If it is none, the error is the reply and ok is false.
-func (c *Call) number(i int, text string) (n int64, ok bool) {
+// intArg parses argument i as an integer. If that fails, it replies with the error text and returns false.
+func (c *Call) intArg(i int, text string) (n int64, ok bool) {
 	if n, ok = num.ParseInt([]byte(c.Args[i])); !ok {
 		c.Error("ERR " + text)
 	}
@@ -90,17 +92,17 @@ const notInteger = "value is not an integer or out of range"
 func (s *Sentinel) saveAndReply(c *Call) {
 	s.save()
 	c.OK()
-	c.Waits, c.Failure = true, "ERR Failed to save config file. Check server logs."
+	c.AwaitSave, c.Failure = true, "ERR Failed to save config file. Check server logs."
 }
 
-// publish is how other Sentinels send their hellos directly. There is no other channel.
+// publish implements PUBLISH, which other Sentinels use to send hello messages directly. No other channel is accepted.
 func publish(s *Sentinel, c *Call) {
 	if c.Args[1] != helloChannel {
 		c.Error("ERR Only HELLO messages are accepted by Sentinel instances.")
 		return
 	}
 	if h, ok := parseHello(c.Args[2]); ok {
-		s.heed(h)
+		s.applyHello(h)
 	}
 	c.Int(1)
 }
@@ -122,18 +124,18 @@ func masterAddress(s *Sentinel, c *Call) {
 	}
 	a := m.current()
 	c.Array(2)
-	c.BulkString(s.shown(a))
+	c.BulkString(s.announcedHost(a))
 	c.BulkInt(int64(a.Port))
 }
 
-// isMasterDown answers another Sentinel: whether the master at an address is down, and if the other one is a candidate
-// for its failover, this Sentinel's vote.
+// isMasterDown implements SENTINEL IS-MASTER-DOWN-BY-ADDR. It replies whether the master at an address is subjectively
+// down. If the caller is a candidate for the failover, the reply also has this Sentinel's vote.
 func isMasterDown(s *Sentinel, c *Call) {
-	port, ok := c.number(3, notInteger)
+	port, ok := c.intArg(3, notInteger)
 	if !ok {
 		return
 	}
-	epoch, ok := c.number(4, notInteger)
+	epoch, ok := c.intArg(4, notInteger)
 	if !ok {
 		return
 	}
@@ -144,7 +146,7 @@ func isMasterDown(s *Sentinel, c *Call) {
 		}
 		if c.Args[5] != "*" {
 			v = s.voteFor(m, c.Args[5], uint64(epoch))
-			c.Waits = m.pledged
+			c.AwaitSave = m.voteUnsaved
 		}
 	}
 	c.Array(3)
@@ -175,20 +177,20 @@ func resetMasters(s *Sentinel, c *Call) {
 	for _, m := range s.masters {
 		if glob.Match([]byte(c.Args[2]), []byte(m.name), false) {
 			s.reset(m, false)
-			s.happened(logfile.Warning, "+reset-master", &m.instance)
+			s.instanceEvent(logfile.Warning, "+reset-master", &m.instance)
 			n++
 		}
 	}
 	c.Int(n)
 }
 
-// failOver is SENTINEL FAILOVER name [COORDINATED].
+// failOver implements SENTINEL FAILOVER name [COORDINATED].
 func failOver(s *Sentinel, c *Call, m *master) {
 	coordinated := len(c.Args) > 3
 	switch {
 	case len(c.Args) > 4:
 		c.Error("ERR wrong number of arguments for 'sentinel|failover' command")
-	case coordinated && !fold(c.Args[3], "coordinated"):
+	case coordinated && !equalFold(c.Args[3], "coordinated"):
 		c.Error("ERR Unknown failover option specified")
 	case coordinated && m.report.failover == "":
 		c.Error("NOGOODPRIMARY Primary does not support FAILOVER command")
@@ -205,11 +207,11 @@ func failOver(s *Sentinel, c *Call, m *master) {
 }
 
 func monitor(s *Sentinel, c *Call) {
-	quorum, ok := c.number(5, "Invalid quorum")
+	quorum, ok := c.intArg(5, "Invalid quorum")
 	if !ok {
 		return
 	}
-	port, ok := c.number(4, "Invalid port")
+	port, ok := c.intArg(4, "Invalid port")
 	if !ok {
 		return
 	}
@@ -235,13 +237,13 @@ func monitor(s *Sentinel, c *Call) {
 }
 
 func remove(s *Sentinel, c *Call, m *master) {
-	s.happened(logfile.Warning, "-monitor", &m.instance)
+	s.instanceEvent(logfile.Warning, "-monitor", &m.instance)
 	s.removeMaster(m)
 	s.saveAndReply(c)
 }
 
-// checkQuorum says whether the Sentinels that answer are enough to agree that the master is down, and to elect a
-// leader.
+// checkQuorum implements SENTINEL CKQUORUM. It checks whether enough Sentinels are reachable to agree that the master
+// is down and to elect a leader.
 func checkQuorum(s *Sentinel, c *Call, m *master) {
 	usable := 1
 	for _, o := range m.sentinels {
@@ -272,13 +274,15 @@ func simulateFailure(s *Sentinel, c *Call) {
 	s.crash = 0
 	for _, word := range c.Args[2:] {
 		switch {
-		case fold(word, "crash-after-election"):
+		case equalFold(word, "crash-after-election"):
 			s.crash |= crashAfterElection
-			s.env.Log(logfile.Warning, "Failure simulation: this Sentinel will crash after being successfully elected as failover leader")
-		case fold(word, "crash-after-promotion"):
+			s.env.Log(logfile.Warning,
+				"Failure simulation: this Sentinel will crash after being successfully elected as failover leader")
+		case equalFold(word, "crash-after-promotion"):
 			s.crash |= crashAfterPromotion
-			s.env.Log(logfile.Warning, "Failure simulation: this Sentinel will crash after promoting the selected replica to master")
-		case fold(word, "help"):
+			s.env.Log(logfile.Warning,
+				"Failure simulation: this Sentinel will crash after promoting the selected replica to master")
+		case equalFold(word, "help"):
 			c.Array(2)
 			c.BulkString("crash-after-election")
 			c.BulkString("crash-after-promotion")

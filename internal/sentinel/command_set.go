@@ -11,28 +11,30 @@ import (
 	"vermilion/internal/config"
 )
 
-func fold(a, b string) bool { return strings.EqualFold(a, b) }
+func equalFold(a, b string) bool { return strings.EqualFold(a, b) }
 
-// hasControl says whether a text could forge lines where it is shown or written.
+// hasControl reports whether text contains control characters, which could forge lines in logs or in the configuration
+// file.
 func hasControl(text string) bool {
 	return strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// numberFrom reads an option's value: an integer that is not below least.
-func numberFrom(text string, least int64) (n int64, ok bool) {
+// parseAtLeast parses an integer and reports whether it is valid and at least minimum.
+func parseAtLeast(text string, minimum int64) (n int64, ok bool) {
 	n, ok = num.ParseInt([]byte(text))
-	return n, ok && n >= least
+	return n, ok && n >= minimum
 }
 
-// option is an option of SENTINEL SET. apply returns the error text, or bad if the value makes no sense.
+// option is an option of SENTINEL SET. apply returns "" on success, invalidValue for an invalid value, or an error
+// text.
 type option struct {
 	name  string
 	args  int
 	apply func(s *Sentinel, m *master, args []string) (failure string)
 }
 
-// bad is the failure that is told with the value.
-const bad = "bad"
+// invalidValue is a failure that the caller replaces with an error text that quotes the value.
+const invalidValue = "bad"
 
 var options = []option{
 	{"down-after-milliseconds", 1, numeric(1, func(m *master, n int64) { m.setDownAfter(n) })},
@@ -48,43 +50,44 @@ var options = []option{
 	}},
 	{"auth-pass", 1, func(s *Sentinel, m *master, a []string) string {
 		m.password = a[0]
-		s.hangupServers(m)
+		s.disconnectServers(m)
 		return ""
 	}},
 	{"auth-user", 1, func(s *Sentinel, m *master, a []string) string {
 		m.user = a[0]
-		s.hangupServers(m)
+		s.disconnectServers(m)
 		return ""
 	}},
 	{"rename-command", 2, func(_ *Sentinel, m *master, a []string) string {
 		if a[0] == "" || a[1] == "" {
-			return bad
+			return invalidValue
 		}
 		if hasControl(a[0] + a[1]) {
 			return "rename-command arguments must not contain control characters"
 		}
-		m.renamed = slices.DeleteFunc(m.renamed, func(r renaming) bool { return fold(r.from, a[0]) })
-		if !fold(a[0], a[1]) {
+		m.renamed = slices.DeleteFunc(m.renamed, func(r renaming) bool { return equalFold(r.from, a[0]) })
+		if !equalFold(a[0], a[1]) {
 			m.renamed = append(m.renamed, renaming{a[0], a[1]})
 		}
 		return ""
 	}},
 }
 
-func numeric(least int64, store func(m *master, n int64)) func(*Sentinel, *master, []string) string {
+func numeric(minimum int64, store func(m *master, n int64)) func(*Sentinel, *master, []string) string {
 	return func(_ *Sentinel, m *master, a []string) string {
-		n, ok := numberFrom(a[0], least)
+		n, ok := parseAtLeast(a[0], minimum)
 		if !ok {
-			return bad
+			return invalidValue
 		}
 		store(m, n)
 		return ""
 	}
 }
 
-func (s *Sentinel) setScript(field *string, name, path string, missing problem) (failure string) {
+func (s *Sentinel) setScript(field *string, name, path string, missing redisError) (failure string) {
 	if s.settings.denyScripts {
-		return "Reconfiguration of scripts path is denied for security reasons. Check the deny-scripts-reconfig configuration directive " +
+		return "Reconfiguration of scripts path is denied for security reasons. Check the deny-scripts-reconfig " +
+			"configuration directive " +
 			"in your Sentinel configuration"
 	}
 	if hasControl(path) {
@@ -97,25 +100,28 @@ func (s *Sentinel) setScript(field *string, name, path string, missing problem) 
 	return ""
 }
 
-// hangupServers ends the connections to a master and its replicas: new ones log in anew.
-func (s *Sentinel) hangupServers(m *master) {
-	s.hangup(m.link)
+// disconnectServers closes the connections to a master and its replicas, so that new connections authenticate with the
+// current credentials.
+func (s *Sentinel) disconnectServers(m *master) {
+	s.disconnect(m.link)
 	for _, r := range m.replicas {
-		s.hangup(r.link)
+		s.disconnect(r.link)
 	}
 }
 
-// set is SENTINEL SET. Options in front of one that fails stay changed.
+// set implements SENTINEL SET. As in Redis, options that precede an invalid one remain applied.
 func set(s *Sentinel, c *Call, m *master) {
 	changed := false
 	for i := 3; i < len(c.Args); {
 		name := c.Args[i]
-		at := slices.IndexFunc(options, func(o option) bool { return fold(o.name, name) && i+o.args < len(c.Args) })
+		at := slices.IndexFunc(options, func(o option) bool {
+			return equalFold(o.name, name) && i+o.args < len(c.Args)
+		})
 		failure := "Unknown option or number of arguments for SENTINEL SET '" + name + "'"
 		if at >= 0 {
 			args := c.Args[i+1:][:options[at].args]
 			failure = options[at].apply(s, m, args)
-			if failure == bad {
+			if failure == invalidValue {
 				wrong := args[0]
 				if len(args) == 2 && wrong != "" {
 					wrong = args[1]
@@ -141,7 +147,8 @@ func set(s *Sentinel, c *Call, m *master) {
 	s.saveAndReply(c)
 }
 
-// setting is a parameter of SENTINEL CONFIG. set returns the error text, or bad if the value makes no sense.
+// setting is a parameter of SENTINEL CONFIG. set returns "" on success, invalidValue for an invalid value, or an error
+// text.
 type setting struct {
 	name string
 	get  func(t *settings) string
@@ -150,9 +157,9 @@ type setting struct {
 
 var settingsByName = []setting{
 	{"resolve-hostnames", func(t *settings) string { return yesOrNo(t.resolveHostnames) },
-		func(t *settings, v string) string { return badIf(yesNo(&t.resolveHostnames, v, "") != nil) }},
+		func(t *settings, v string) string { return invalidIf(yesNo(&t.resolveHostnames, v, "") != nil) }},
 	{"announce-hostnames", func(t *settings) string { return yesOrNo(t.announceHostnames) },
-		func(t *settings, v string) string { return badIf(yesNo(&t.announceHostnames, v, "") != nil) }},
+		func(t *settings, v string) string { return invalidIf(yesNo(&t.announceHostnames, v, "") != nil) }},
 	{"announce-ip", func(t *settings) string { return t.announceIP },
 		func(t *settings, v string) string {
 			if hasControl(v) {
@@ -163,9 +170,9 @@ var settingsByName = []setting{
 		}},
 	{"announce-port", func(t *settings) string { return fmt.Sprint(t.announcePort) },
 		func(t *settings, v string) string {
-			n, ok := numberFrom(v, 0)
+			n, ok := parseAtLeast(v, 0)
 			t.announcePort = int(n)
-			return badIf(!ok || n > 65535)
+			return invalidIf(!ok || n > 65535)
 		}},
 	{"sentinel-user", func(t *settings) string { return t.user },
 		func(t *settings, v string) string { t.user = v; return "" }},
@@ -175,23 +182,23 @@ var settingsByName = []setting{
 		func(t *settings, v string) string {
 			var ok bool
 			t.logLevel, ok = config.ParseLoglevel(v)
-			return badIf(!ok)
+			return invalidIf(!ok)
 		}},
 }
 
-func badIf(wrong bool) (failure string) {
+func invalidIf(wrong bool) (failure string) {
 	if wrong {
-		return bad
+		return invalidValue
 	}
 	return ""
 }
 
-// configCommand is SENTINEL CONFIG GET pattern ... and SET name value ...
+// configCommand implements SENTINEL CONFIG GET and SENTINEL CONFIG SET.
 func configCommand(s *Sentinel, c *Call) {
 	switch {
-	case fold(c.Args[2], "get"):
+	case equalFold(c.Args[2], "get"):
 		s.getSettings(c, c.Args[3:])
-	case len(c.Args) >= 5 && fold(c.Args[2], "set"):
+	case len(c.Args) >= 5 && equalFold(c.Args[2], "set"):
 		s.changeSettings(c, c.Args[3:])
 	default:
 		c.Error("ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...] / " +
@@ -214,12 +221,12 @@ func (s *Sentinel) getSettings(c *Call, patterns []string) {
 	c.SetMap(mark, n)
 }
 
-// changeSettings takes all values or none.
+// changeSettings applies all name-value pairs, or none if one of them is invalid.
 func (s *Sentinel) changeSettings(c *Call, pairs []string) {
 	changed, seen := s.settings, map[string]bool{}
 	for i := 0; i < len(pairs); i += 2 {
 		name, failure := pairs[i], ""
-		at := slices.IndexFunc(settingsByName, func(p setting) bool { return fold(p.name, name) })
+		at := slices.IndexFunc(settingsByName, func(p setting) bool { return equalFold(p.name, name) })
 		switch {
 		case at < 0:
 			failure = "Invalid argument '" + name + "' to SENTINEL CONFIG SET"
@@ -230,7 +237,7 @@ func (s *Sentinel) changeSettings(c *Call, pairs []string) {
 		default:
 			seen[settingsByName[at].name] = true
 			failure = settingsByName[at].set(&changed, pairs[i+1])
-			if failure == bad {
+			if failure == invalidValue {
 				failure = "Invalid value '" + pairs[i+1] + "' to SENTINEL CONFIG SET '" + name + "'"
 			}
 		}
@@ -244,16 +251,16 @@ func (s *Sentinel) changeSettings(c *Call, pairs []string) {
 	}
 	s.settings = changed
 	s.saveAndReply(c)
-	if seen["sentinel-user"] || seen["sentinel-pass"] { // new connections log in anew
+	if seen["sentinel-user"] || seen["sentinel-pass"] { // reconnect, to authenticate with the new credentials
 		for _, m := range s.masters {
 			for _, o := range m.sentinels {
-				s.hangup(o.link)
+				s.disconnect(o.link)
 			}
 		}
 	}
 }
 
-// debug is SENTINEL DEBUG, which shows or changes the intervals.
+// debug implements SENTINEL DEBUG, which shows or changes the timing intervals.
 func debug(s *Sentinel, c *Call) {
 	if len(c.Args) == 2 {
 		c.Map(len(intervalNames))
@@ -265,12 +272,12 @@ func debug(s *Sentinel, c *Call) {
 	}
 	for i := 2; i < len(c.Args); i += 2 {
 		name := c.Args[i]
-		at := slices.IndexFunc(intervalNames[:], func(known string) bool { return fold(known, name) })
+		at := slices.IndexFunc(intervalNames[:], func(known string) bool { return equalFold(known, name) })
 		if at < 0 || i+1 == len(c.Args) {
 			c.Error("ERR Unknown option or number of arguments for SENTINEL DEBUG '" + name + "'")
 			return
 		}
-		ms, ok := numberFrom(c.Args[i+1], 1)
+		ms, ok := parseAtLeast(c.Args[i+1], 1)
 		if !ok {
 			c.Error("ERR Invalid argument '" + c.Args[i+1] + "' for SENTINEL DEBUG '" + name + "'")
 			return

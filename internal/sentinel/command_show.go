@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// fields writes a map of names and values.
+// fields writes the name-value pairs of a map reply and counts them.
 type fields struct {
 	c *Call
 	n int
@@ -23,7 +23,7 @@ func (f *fields) num(name string, value int64) {
 	f.n++
 }
 
-// flags are the words that describe an instance's state.
+// flags returns the comma-separated flags that describe the instance's state.
 func (i *instance) flags() string {
 	m := i.master
 	isMaster := i.kind == masterKind
@@ -54,7 +54,7 @@ func (i *instance) flags() string {
 	return strings.Join(words, ",")
 }
 
-// since is how long ago something was, 0 if it never was.
+// since returns the ms that have passed since at, or 0 if at is 0 (never).
 func (s *Sentinel) since(at int64) int64 {
 	if at == 0 {
 		return 0
@@ -62,12 +62,12 @@ func (s *Sentinel) since(at int64) int64 {
 	return s.now - at
 }
 
-// show replies all that is known of an instance.
+// show replies with all fields of an instance.
 func (s *Sentinel) show(c *Call, i *instance) {
 	f, mark := fields{c: c}, c.Mark()
 	l := i.link
 	f.text("name", i.name)
-	f.text("ip", s.shown(i.addr))
+	f.text("ip", s.announcedHost(i.addr))
 	f.num("port", int64(i.addr.Port))
 	f.text("runid", i.runID)
 	f.text("flags", i.flags())
@@ -94,7 +94,7 @@ func (s *Sentinel) show(c *Call, i *instance) {
 		s.showRole(&f, i)
 		showReplica(&f, &i.report)
 	case sentinelKind:
-		f.num("last-hello-message", s.now-i.heard)
+		f.num("last-hello-message", s.now-i.helloReceivedAt)
 		leader := i.vote.leader
 		if leader == "" {
 			leader = "?"
@@ -161,7 +161,7 @@ func showMasters(s *Sentinel, c *Call) {
 	}
 }
 
-// showReplicas leaves out replicas with replica-announced no.
+// showReplicas implements SENTINEL REPLICAS. It omits replicas that have replica-announced set to no.
 func showReplicas(s *Sentinel, c *Call, m *master) {
 	var list []*instance
 	for _, r := range m.replicas {
@@ -172,7 +172,8 @@ func showReplicas(s *Sentinel, c *Call, m *master) {
 	s.showAll(c, list)
 }
 
-// infoCache replies the last INFO of masters and their replicas, with its age.
+// infoCache implements SENTINEL INFO-CACHE. It replies with the last INFO output of masters and their replicas, and its
+// age.
 func infoCache(s *Sentinel, c *Call) {
 	n, mark := 0, c.Mark()
 	for _, m := range s.masters {
@@ -227,7 +228,7 @@ func pendingScripts(s *Sentinel, c *Call) {
 	}
 }
 
-// Info appends the section that INFO has in a Sentinel.
+// Info appends the Sentinel section of INFO.
 func (s *Sentinel) Info(b []byte, now int64) []byte {
 	tilt, tiltFor := 0, int64(-1)
 	if s.tilt {
@@ -245,7 +246,7 @@ func (s *Sentinel) Info(b []byte, now int64) []byte {
 			status = "sdown"
 		}
 		b = fmt.Appendf(b, "master%d:name=%s,status=%s,address=%s:%d,slaves=%d,sentinels=%d\r\n",
-			n, m.name, status, s.shown(m.addr), m.addr.Port, len(m.replicas), len(m.sentinels)+1)
+			n, m.name, status, s.announcedHost(m.addr), m.addr.Port, len(m.replicas), len(m.sentinels)+1)
 	}
 	return b
 }

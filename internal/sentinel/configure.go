@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/config"
 )
 
-// directive is a kind of line that begins with "sentinel" in the configuration file.
+// directive is a "sentinel" directive of the configuration file.
 type directive struct {
-	name        string
-	least, most int // words behind the name, and behind the master's in those about one
-	scope       scope
-	apply       func(s *Sentinel, m *master, args []string) error
+	name             string
+	minArgs, maxArgs int // number of arguments, not counting the master's name
+	scope            scope
+	apply            func(s *Sentinel, m *master, args []string) error
 }
 
-// scope is what a directive is about. All lines of one scope take effect before those of the next.
+// scope is the phase in which a directive is applied. All directives of one scope are applied before those of the next.
 type scope int
 
 const (
@@ -26,17 +26,32 @@ const (
 )
 
 var directives = []directive{
-	{"announce-ip", 1, 1, global, func(s *Sentinel, _ *master, a []string) error { s.settings.announceIP = a[0]; return nil }},
-	{"announce-port", 1, 1, global, func(s *Sentinel, _ *master, a []string) error { s.settings.announcePort = atoi(a[0]); return nil }},
+	{"announce-ip", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
+		s.settings.announceIP = a[0]
+		return nil
+	}},
+	{"announce-port", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
+		s.settings.announcePort = atoi(a[0])
+		return nil
+	}},
 	{"deny-scripts-reconfig", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
 		return yesNo(&s.settings.denyScripts, a[0], "deny-scripts-reconfig options")
 	}},
-	{"sentinel-user", 1, 1, global, func(s *Sentinel, _ *master, a []string) error { s.settings.user = a[0]; return nil }},
-	{"sentinel-pass", 1, 1, global, func(s *Sentinel, _ *master, a []string) error { s.settings.password = a[0]; return nil }},
-	{"current-epoch", 1, 1, global, func(s *Sentinel, _ *master, a []string) error { s.epoch = max(s.epoch, epoch(a[0])); return nil }},
+	{"sentinel-user", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
+		s.settings.user = a[0]
+		return nil
+	}},
+	{"sentinel-pass", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
+		s.settings.password = a[0]
+		return nil
+	}},
+	{"current-epoch", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
+		s.epoch = max(s.epoch, epoch(a[0]))
+		return nil
+	}},
 	{"myid", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
 		if len(a[0]) != idLength {
-			return problem("Malformed Sentinel id in myid option.")
+			return redisError("Malformed Sentinel id in myid option.")
 		}
 		s.ID = a[0]
 		return nil
@@ -63,14 +78,17 @@ var directives = []directive{
 		m.failoverTimeout = int64(atoi(a[0]))
 		return positive(m.failoverTimeout)
 	}},
-	{"parallel-syncs", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error { m.parallelSyncs = atoi(a[0]); return nil }},
+	{"parallel-syncs", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+		m.parallelSyncs = atoi(a[0])
+		return nil
+	}},
 	{"notification-script", 1, 1, ofMaster, func(s *Sentinel, m *master, a []string) error {
 		m.notificationScript = a[0]
-		return s.runnable(a[0], errNotificationScript)
+		return s.checkExecutable(a[0], errNotificationScript)
 	}},
 	{"client-reconfig-script", 1, 1, ofMaster, func(s *Sentinel, m *master, a []string) error {
 		m.reconfigScript = a[0]
-		return s.runnable(a[0], errReconfigScript)
+		return s.checkExecutable(a[0], errReconfigScript)
 	}},
 	{"auth-pass", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error { m.password = a[0]; return nil }},
 	{"auth-user", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error { m.user = a[0]; return nil }},
@@ -79,11 +97,15 @@ var directives = []directive{
 		s.epoch = max(s.epoch, m.configEpoch)
 		return nil
 	}},
-	{"leader-epoch", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error { m.vote.epoch = epoch(a[0]); return nil }},
+	{"leader-epoch", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
+		m.vote.epoch = epoch(a[0])
+		return nil
+	}},
 	{"known-replica", 2, 2, ofMaster, knownReplica},
 	{"known-slave", 2, 2, ofMaster, knownReplica},
 	{"known-sentinel", 2, 3, ofMaster, func(s *Sentinel, m *master, a []string) error {
-		if len(a) == 2 || s.isMe(a[2]) { // of an old version: without its ID it has to be met again; see also speaker
+		// old versions write no ID, so that Sentinel must be discovered again; see also helloSender
+		if len(a) == 2 || s.isMe(a[2]) {
 			return nil
 		}
 		_, err := s.addSentinel(m, a[2], a[0], atoi(a[1]))
@@ -91,7 +113,7 @@ var directives = []directive{
 	}},
 	{"rename-command", 2, 2, ofMaster, func(_ *Sentinel, m *master, a []string) error {
 		if slices.ContainsFunc(m.renamed, func(r renaming) bool { return strings.EqualFold(r.from, a[0]) }) {
-			return problem("Same command renamed multiple times with rename-command.")
+			return redisError("Same command renamed multiple times with rename-command.")
 		}
 		m.renamed = append(m.renamed, renaming{a[0], a[1]})
 		return nil
@@ -99,20 +121,20 @@ var directives = []directive{
 	{"master-reboot-down-after-period", 1, 1, ofMaster, func(_ *Sentinel, m *master, a []string) error {
 		m.rebootDownAfter = int64(atoi(a[0]))
 		if m.rebootDownAfter < 0 {
-			return problem("negative time parameter.")
+			return redisError("negative time parameter.")
 		}
 		return nil
 	}},
 }
 
 const (
-	errQuorum             problem = "Quorum must be 1 or greater."
-	errNotificationScript problem = "Notification script seems non existing or non executable"
-	errReconfigScript     problem = "Client reconfiguration script seems non existing or non executable"
+	errQuorum             redisError = "Quorum must be 1 or greater."
+	errNotificationScript redisError = "Notification script seems non existing or non executable"
+	errReconfigScript     redisError = "Client reconfiguration script seems non existing or non executable"
 )
 
-// knownReplica takes a replica once, however often the file names it: Redis writes such files when it has read one of
-// an older version.
+// knownReplica adds a replica and ignores duplicates. Redis writes duplicates after it has read a file of an older
+// version.
 func knownReplica(s *Sentinel, m *master, a []string) error {
 	if _, err := s.addReplica(m, a[0], atoi(a[1])); err != errReplicaTaken {
 		return err
@@ -127,33 +149,33 @@ func yesNo(field *bool, text, what string) error {
 	case "no":
 		*field = false
 	default:
-		return problem("Please specify yes or no for the " + what + ".")
+		return redisError("Please specify yes or no for the " + what + ".")
 	}
 	return nil
 }
 
 func positive(ms int64) error {
 	if ms <= 0 {
-		return problem("negative or zero time parameter.")
+		return redisError("negative or zero time parameter.")
 	}
 	return nil
 }
 
-// runnable returns the error unless a script can be run.
-func (s *Sentinel) runnable(path string, missing problem) error {
+// checkExecutable returns the error missing if the script at path is not executable.
+func (s *Sentinel) checkExecutable(path string, missing redisError) error {
 	if s.env.Executable(path) {
 		return nil
 	}
 	return missing + "."
 }
 
-// atoi reads the digits that a text begins with, as C's function of that name does.
+// atoi parses the number at the start of text, like C's atoi.
 func atoi(text string) int {
 	end := 0
 	for end < len(text) && (text[end] >= '0' && text[end] <= '9' || end == 0 && (text[0] == '-' || text[0] == '+')) {
 		end++
 	}
-	n, _ := strconv.ParseInt(text[:end], 10, 32) // out of range it is the nearest number
+	n, _ := strconv.ParseInt(text[:end], 10, 32) // a value out of range is clamped
 	return int(n)
 }
 
@@ -162,7 +184,8 @@ func epoch(text string) uint64 {
 	return n
 }
 
-// Load takes the "sentinel" lines of the configuration, in whatever order they stand. The error is a *config.FileError.
+// Load applies the "sentinel" directives of the configuration file, which may appear in any order. An error is a
+// *config.FileError.
 func (s *Sentinel) Load(lines []config.Directive) error {
 	for phase := global; phase <= ofMaster; phase++ {
 		for _, line := range lines {
@@ -181,7 +204,7 @@ func (s *Sentinel) Load(lines []config.Directive) error {
 	return nil
 }
 
-// findDirective returns the directive that a line's words mean, or nil.
+// findDirective returns the directive that matches the name and argument count of a line, or nil.
 func findDirective(words []string) *directive {
 	for i := range directives {
 		d := &directives[i]
@@ -189,7 +212,7 @@ func findDirective(words []string) *directive {
 		if d.scope == ofMaster {
 			args--
 		}
-		if strings.EqualFold(d.name, words[0]) && args >= d.least && args <= d.most {
+		if strings.EqualFold(d.name, words[0]) && args >= d.minArgs && args <= d.maxArgs {
 			return d
 		}
 	}
@@ -198,14 +221,14 @@ func findDirective(words []string) *directive {
 
 func (s *Sentinel) loadLine(d *directive, args []string) error {
 	if d == nil {
-		return problem("Unrecognized sentinel configuration statement.")
+		return redisError("Unrecognized sentinel configuration statement.")
 	}
 	if d.scope != ofMaster {
 		return d.apply(s, nil, args)
 	}
 	m := s.masterNamed(args[0])
 	if m == nil {
-		return problem("No such master with specified name.")
+		return redisError("No such master with specified name.")
 	}
 	return d.apply(s, m, args[1:])
 }

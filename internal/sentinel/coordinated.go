@@ -7,25 +7,26 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// In a coordinated failover the master is well and takes part: instead of SLAVEOF NO ONE for the replica it gets
+// In a coordinated failover the master is healthy and takes part. Instead of sending SLAVEOF NO ONE to the replica, the
+// Sentinel sends the master
 //
 //	MULTI, CLIENT PAUSE <ms> WRITE, FAILOVER TO <replica> TIMEOUT <ms>, EXEC
 //
-// It delays writes, waits until the replica has all data, hands its role over and follows. Then clients are
-// disconnected. They look for the master anew, and none of them has lost a write or has seen an error.
+// The master pauses writes, waits until the replica has caught up, and swaps roles with it. The Sentinel then
+// disconnects the clients, which discover the new master. No client loses a write or gets an error reply.
 
-// leastHandover is the time in ms that a master must have left to hand over.
-const leastHandover = 1000
+// minSwitchoverTime is the minimum time in ms that must remain of failover-timeout for the master to switch roles.
+const minSwitchoverTime = 1000
 
-// handingOver says whether the master of a coordinated failover was asked to hand over and has not yet done so.
-func (m *master) handingOver() bool {
+// awaitingSwitchover reports whether the master has been sent FAILOVER and has not yet switched roles.
+func (m *master) awaitingSwitchover() bool {
 	return m.failover.coordinated && m.failover.state == waitPromotion
 }
 
-// askToHandOver sends the master the transaction with FAILOVER.
-func (s *Sentinel) askToHandOver(m *master) {
+// requestSwitchover sends the FAILOVER transaction to the master.
+func (s *Sentinel) requestSwitchover(m *master) {
 	left := m.failoverTimeout - (s.now - m.failover.since)
-	if left < leastHandover {
+	if left < minSwitchoverTime {
 		s.abort(m, "-failover-abort-master-timeout")
 		return
 	}
@@ -35,46 +36,46 @@ func (s *Sentinel) askToHandOver(m *master) {
 	i, c, p, ms := &m.instance, m.link.commands, m.failover.promoted, strconv.FormatInt(left, 10)
 	s.send(i, c, nil, "MULTI")
 	s.send(i, c, nil, "CLIENT", "PAUSE", ms, "WRITE")
-	s.send(i, c, nil, "FAILOVER", "TO", s.shown(p.addr), strconv.Itoa(p.addr.Port), "TIMEOUT", ms)
+	s.send(i, c, nil, "FAILOVER", "TO", s.announcedHost(p.addr), strconv.Itoa(p.addr.Port), "TIMEOUT", ms)
 	s.send(i, c, func(v resp.Value) { s.masterAnswered(m, v) }, "EXEC")
-	s.happened(logfile.Notice, "+failover-state-wait-promotion", p)
+	s.instanceEvent(logfile.Notice, "+failover-state-wait-promotion", p)
 	s.setFailoverState(m, waitPromotion)
 }
 
 func (s *Sentinel) masterAnswered(m *master, v resp.Value) {
-	if !m.handingOver() {
+	if !m.awaitingSwitchover() {
 		return
 	}
 	for _, e := range append(v.Elems, v) {
 		if e.IsError() {
 			s.env.Log(logfile.Warning, "The master '"+m.name+"' refuses to hand over: "+e.Str)
-			s.endHandover(m)
+			s.abortSwitchover(m)
 			return
 		}
 	}
 	m.failover.accepted = true
 }
 
-// checkHandover looks at a master's INFO for whether it has given up to hand over.
-func (s *Sentinel) checkHandover(m *master) {
-	if m.handingOver() && m.failover.accepted && m.role == masterKind && m.report.failover == noHandover {
-		s.endHandover(m)
+// checkSwitchover ends a coordinated failover if the master's INFO shows that the master has aborted it.
+func (s *Sentinel) checkSwitchover(m *master) {
+	if m.awaitingSwitchover() && m.failover.accepted && m.role == masterKind && m.report.failover == noSwitchover {
+		s.abortSwitchover(m)
 	}
 }
 
-// endHandover ends a failover that the master does not carry out. It takes writes again, and if it dies now, it can be
-// replaced at once.
-func (s *Sentinel) endHandover(m *master) {
+// abortSwitchover ends a coordinated failover that the master does not perform. The master accepts writes again, and a
+// new failover may start without the usual delay.
+func (s *Sentinel) abortSwitchover(m *master) {
 	s.send(&m.instance, m.link.commands, nil, "CLIENT", "UNPAUSE")
 	s.abort(m, "-failover-abort-master-refused")
 	m.failover.startedAt = 0
 }
 
-// callBack tells a master that has not handed over in time to keep its role. It may do so just then, because its own
-// time ends a little later. So the failover is not given up before the master, or the replica, has had time to say who
-// it is.
-func (s *Sentinel) callBack(m *master) {
-	m.failover.calledBack = true
+// cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The switch may still happen at
+// that moment, because the master's own timeout expires slightly later. The failover is therefore abandoned only after
+// both servers have had time to report their roles.
+func (s *Sentinel) cancelSwitchover(m *master) {
+	m.failover.abortSent = true
 	if c := m.link.commands; c != nil {
 		s.send(&m.instance, c, nil, "FAILOVER", "ABORT")
 	}
@@ -85,7 +86,7 @@ func (s *Sentinel) callBack(m *master) {
 	}
 }
 
-// replaceCoordinated makes an ordinary failover of a coordinated one whose master has died.
+// replaceCoordinated turns a coordinated failover into an ordinary one if the master has failed.
 func (s *Sentinel) replaceCoordinated(m *master) {
 	if f := &m.failover; f.coordinated && m.objectivelyDown && (f.state == sendPromotion || f.state == waitPromotion) {
 		f.coordinated, f.accepted = false, false
@@ -93,9 +94,9 @@ func (s *Sentinel) replaceCoordinated(m *master) {
 	}
 }
 
-// sendClientsAway has a server that has changed its role write that into its file, disconnect clients, and take writes
-// again.
-func (s *Sentinel) sendClientsAway(i *instance) {
+// disconnectClients makes a server whose role has changed rewrite its configuration file, disconnect its clients and
+// accept writes again.
+func (s *Sentinel) disconnectClients(i *instance) {
 	c := i.link.commands
 	if c == nil {
 		return

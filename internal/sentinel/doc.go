@@ -1,41 +1,46 @@
-// Package sentinel is what a Sentinel knows and decides, without sockets, files and clocks.
+// Package sentinel implements Redis Sentinel, which provides high availability by monitoring masters, electing a leader
+// and performing automatic failover. It follows https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel
+// and works in one group with Redis's Sentinels.
 //
-//	Tick, Reply, Closed, ScriptEnded, Commands ──> Sentinel ──> Env: Dial, Send, Hangup, Save, Event, Start ...
-//	       (time and events)                      masters         (what is to be done)
+// [Sentinel] is a deterministic state machine without sockets, files or clocks:
+//
+//	Tick, Reply, Closed, ScriptEnded, Commands ──> Sentinel ──> Env: Dial, Send, Disconnect, Save, Event, Start ...
+//	       (time and events)                      masters         (side effects)
 //	                                              ├─ replicas
 //	                                              └─ other Sentinels
 //
-// It belongs to one goroutine. That calls Tick ten to twenty times a second, tells it what comes back from its
-// connections, calls Flush, and carries out what it asks of its [Env], none of which waits for the network.
+// One goroutine owns it. That goroutine calls Tick ten to twenty times per second, passes in the replies from its
+// connections, and calls Flush. It also implements [Env], whose methods never wait for the network.
 //
-// # From a dead master to the next one
+// # The steps of a failover
 //
-//	PING unanswered for down-after-milliseconds    +sdown    this Sentinel thinks so
-//	IS-MASTER-DOWN-BY-ADDR: quorum agree           +odown    supervise.go, election.go
-//	a new epoch, and a request for votes           +try-failover
-//	the majority voted for this one                +elected-leader
-//	the best replica gets SLAVEOF NO ONE           +selected-slave, +failover-state-...
-//	its INFO says role:master                      +promoted-slave      failover.go, info.go
-//	the other replicas get SLAVEOF, some at a time +slave-reconf-...
-//	the promoted replica takes the master's place  +switch-master
+//	PING unanswered for down-after-milliseconds     +sdown    subjectively down (monitor.go)
+//	IS-MASTER-DOWN-BY-ADDR: a quorum agrees         +odown    objectively down (election.go)
+//	a new epoch, and a request for votes            +try-failover
+//	a majority votes for this Sentinel              +elected-leader
+//	the best replica is sent SLAVEOF NO ONE         +selected-slave, +failover-state-...
+//	its INFO reports role:master                    +promoted-slave      (failover.go, info.go)
+//	the other replicas are sent SLAVEOF, in batches +slave-reconf-...
+//	the promoted replica replaces the master        +switch-master
 //
-// The others hear of it by hello messages, which carry the configuration with its epoch: the highest epoch wins. The
-// old master stays known as a replica, and is made one when it returns.
+// The other Sentinels learn the result from hello messages, which carry the configuration and its epoch. The highest
+// epoch wins. The old master is remembered as a replica, and is reconfigured as one when it returns.
 //
-// # Rules that keep it safe
+// # Safety rules
 //
-//   - A Sentinel votes once in an epoch, and its vote is on disk before it is given. Nothing else waits for the disk
-//     (saving).
-//   - A leader needs the majority of all Sentinels that were ever seen, including the ones that are down, and at least
-//     the quorum.
-//   - After a jump of the clock, or a time without Tick, it only looks and does not act for a while (TILT).
+//   - A Sentinel votes once per epoch, and the vote is on disk before it is sent. Nothing else waits for the disk
+//     (saving.go).
+//   - A leader needs at least the quorum, and the votes of a majority of all Sentinels ever seen, including those that
+//     are down.
+//   - After a clock jump or a process stall, a Sentinel only monitors and takes no action for a while (TILT mode).
 //
-// # Where it does more than Redis
+// # Differences from Redis
 //
-//   - After SLAVEOF NO ONE it asks for INFO at once instead of with the next period: a failover ends up to a second
+//   - After SLAVEOF NO ONE it requests INFO at once instead of at the next period, so a failover ends up to a second
 //     sooner.
-//   - Sentinels take turns to begin a failover (see turn). Of 1500 simulated failovers in which a Sentinel had died
-//     with the master, 10 had no winner, and then nothing happens for twice the failover-timeout. With turns all had
-//     one.
-//   - A failover ends also when the promoted replica dies before the others follow it, so that it can be replaced.
+//   - Sentinels start a failover at staggered times (see startDelay). Without that, 10 of 1,500 simulated failovers in
+//     which a Sentinel died together with the master ended in a split vote, which blocks failover for twice the
+//     failover-timeout. With staggering, none did.
+//   - A failover also ends if the promoted replica fails before the other replicas follow it, so that it can be
+//     replaced in turn.
 package sentinel

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// checkObjectivelyDown decides whether enough Sentinels see a master as down. They need not have said so at the same
-// moment.
+// checkObjectivelyDown updates whether a quorum of Sentinels considers the master down. Their reports need not be
+// simultaneous.
 func (s *Sentinel) checkObjectivelyDown(m *master) {
 	agree := 0
 	if m.down {
@@ -22,19 +22,21 @@ func (s *Sentinel) checkObjectivelyDown(m *master) {
 	}
 	switch down := m.down && agree >= m.quorum; {
 	case down && !m.objectivelyDown:
-		s.event(logfile.Warning, "+odown", &m.instance, fmt.Sprintf("%s #quorum %d/%d", s.describe(&m.instance), agree, m.quorum))
+		s.event(logfile.Warning, "+odown", &m.instance,
+			fmt.Sprintf("%s #quorum %d/%d", s.describe(&m.instance), agree, m.quorum))
 		m.objectivelyDown, m.odownSince = true, s.now
 	case !down && m.objectivelyDown:
-		s.happened(logfile.Warning, "-odown", &m.instance)
+		s.instanceEvent(logfile.Warning, "-odown", &m.instance)
 		m.objectivelyDown = false
 	}
 }
 
-// askOthers asks the other Sentinels whether a master that is down is so for them, too, and during a failover for their
-// votes. It does so once in a while, or at once. A coordinated failover needs votes while the master is well.
+// askOthers sends IS-MASTER-DOWN-BY-ADDR to the other Sentinels while the master is down or a coordinated failover is
+// in progress. During a failover the command also requests their votes. It is sent once per askPeriod, unless atOnce is
+// true.
 func (s *Sentinel) askOthers(m *master, atOnce bool) {
 	for _, o := range m.sentinels {
-		if s.now-o.masterDownAt > 5*s.timing[askPeriod] { // what it said is too old
+		if s.now-o.masterDownAt > 5*s.timing[askPeriod] { // the last answer has expired
 			o.masterDown, o.vote.leader = false, ""
 		}
 		matters := m.down || m.failover.coordinated
@@ -42,16 +44,18 @@ func (s *Sentinel) askOthers(m *master, atOnce bool) {
 			continue
 		}
 		candidate := "*"
-		if m.failover.state != noFailover && !m.pledged {
+		if m.failover.state != noFailover && !m.voteUnsaved {
 			candidate = s.ID
 		}
-		s.send(o, o.link.commands, func(v resp.Value) { s.takeOpinion(o, v) },
-			"SENTINEL", "is-master-down-by-addr", s.shown(m.addr), strconv.Itoa(m.addr.Port), strconv.FormatUint(s.saving.epoch, 10), candidate)
+		s.send(o, o.link.commands, func(v resp.Value) { s.receiveMasterDownReply(o, v) },
+			"SENTINEL", "is-master-down-by-addr", s.announcedHost(m.addr), strconv.Itoa(m.addr.Port),
+			strconv.FormatUint(s.saving.epoch, 10), candidate)
 	}
 }
 
-// takeOpinion takes another Sentinel's answer: 1 if the master is down, its vote or "*", and the epoch of that.
-func (s *Sentinel) takeOpinion(o *instance, v resp.Value) {
+// receiveMasterDownReply records another Sentinel's answer. The reply has three elements: 1 if the master is down, the
+// leader that it voted for or "*", and the epoch of that vote.
+func (s *Sentinel) receiveMasterDownReply(o *instance, v resp.Value) {
 	e := v.Elems
 	if len(e) != 3 || e[0].Type != resp.TypeInt || e[1].Type != resp.TypeBulk || e[2].Type != resp.TypeInt {
 		return
@@ -67,40 +71,40 @@ func (s *Sentinel) takeOpinion(o *instance, v resp.Value) {
 	o.vote = given
 }
 
-// voteFor gives this Sentinel's vote in an epoch, unless it was given in that or a later one, and returns the last
-// vote.
+// voteFor votes for the candidate, unless this Sentinel has already voted in that epoch or a later one. It returns the
+// latest vote.
 func (s *Sentinel) voteFor(m *master, candidate string, epoch uint64) vote {
-	s.heardOfEpoch(epoch, m)
+	s.observeEpoch(epoch, m)
 	if m.vote.epoch < epoch && s.epoch <= epoch {
 		m.vote = vote{candidate, s.epoch}
-		s.pledge(m)
+		s.persistVote(m)
 		s.event(logfile.Warning, "+vote-for-leader", &m.instance, fmt.Sprintf("%s %d", candidate, m.vote.epoch))
 		if !s.isMe(candidate) {
-			m.failover.startedAt = s.now + s.desync() // its own attempt can wait
+			m.failover.startedAt = s.now + s.jitter() // postpone this Sentinel's own failover attempt
 		}
 	}
 	return m.vote
 }
 
-// pledge saves a vote that was just given. When that is done a candidate asks the others.
-func (s *Sentinel) pledge(m *master) {
+// persistVote saves a new vote. Once the vote is on disk, a candidate requests the votes of the others.
+func (s *Sentinel) persistVote(m *master) {
 	given := m.vote
-	m.pledged = true
+	m.voteUnsaved = true
 	s.save()
 	s.WhenSaved(func(bool) {
-		if m.gone || m.vote != given {
+		if m.removed || m.vote != given {
 			return
 		}
-		m.pledged = false
+		m.voteUnsaved = false
 		if m.failover.state == waitStart && !s.tilt {
-			s.goOnWithFailover(m)
+			s.advanceFailover(m)
 			s.askOthers(m, true)
 		}
 	})
 }
 
-// leader returns the ID of the Sentinel that was elected for a failover in an epoch, "" if there is none yet. If this
-// Sentinel has not voted it does so now.
+// leader returns the ID of the Sentinel that has won the election of an epoch, or "" if there is no winner yet. If this
+// Sentinel has not voted, it votes now.
 func (s *Sentinel) leader(m *master, epoch uint64) string {
 	votes := map[string]int{}
 	winner := ""
@@ -113,7 +117,7 @@ func (s *Sentinel) leader(m *master, epoch uint64) string {
 			winner = v.leader
 		}
 	}
-	if epoch == s.epoch { // else it is too late for votes of others
+	if epoch == s.epoch { // votes of other Sentinels count only in the current epoch
 		for _, o := range m.sentinels {
 			count(o.vote)
 		}

@@ -10,36 +10,36 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// failover is the attempt to replace a master.
+// failover is the state of an attempt to replace a master.
 type failover struct {
 	state     failoverState
-	since     int64     // of the state
-	startedAt int64     // of the last attempt, also of another Sentinel's that this one has voted for
-	epoch     uint64    // in which it was begun
-	forced    bool      // SENTINEL FAILOVER: without votes
-	promoted  *instance // the replica that is to be the master, or nil
+	since     int64     // when the state was entered
+	startedAt int64     // start of the last attempt, by this Sentinel or by one that it voted for
+	epoch     uint64    // the epoch of the attempt
+	forced    bool      // started by SENTINEL FAILOVER, so it needs no votes
+	promoted  *instance // the replica selected for promotion, or nil
 
 	coordinated bool // SENTINEL FAILOVER ... COORDINATED, see coordinated.go
-	calledBack  bool // the master was told to keep its role
-	accepted    bool // the master has begun to hand over
+	abortSent   bool // the master was sent FAILOVER ABORT
+	accepted    bool // the master has accepted the FAILOVER command
 
-	delayLogged int64 // startedAt of the attempt after which the log was told to wait
+	delayLogged int64 // the value of startedAt for which the delay was last logged
 }
 
-// turnLength is longer than a tick and the way to another Sentinel with its disk.
+// turnLength is the stagger between Sentinels, in ms. It exceeds one tick plus a round trip with a disk sync.
 const turnLength = 150
 
-// failoverState is what a failover waits for.
+// failoverState is the current step of a failover.
 type failoverState int
 
 const (
 	noFailover failoverState = iota
-	waitStart                // for votes
+	waitStart                // waiting for votes
 	selectReplica
-	sendPromotion  // for a connection to the selected replica
-	waitPromotion  // for its INFO to call it a master
-	reconfReplicas // for the others to follow it
-	updateConfig   // for the end of the tick, when it takes the master's place
+	sendPromotion  // waiting for a connection to the selected replica
+	waitPromotion  // waiting for its INFO to report role:master
+	reconfReplicas // waiting for the other replicas to follow it
+	updateConfig   // it replaces the master at the end of this tick
 )
 
 var failoverStateNames = [...]string{
@@ -50,7 +50,7 @@ func (s *Sentinel) setFailoverState(m *master, state failoverState) {
 	m.failover.state, m.failover.since = state, s.now
 }
 
-// startFailoverIfNeeded begins a failover of a master that is down for the quorum, unless there was one lately.
+// startFailoverIfNeeded starts a failover of a master that is objectively down, unless there was a recent attempt.
 func (s *Sentinel) startFailoverIfNeeded(m *master) {
 	f := &m.failover
 	if !m.objectivelyDown || f.state != noFailover {
@@ -64,15 +64,16 @@ func (s *Sentinel) startFailoverIfNeeded(m *master) {
 		}
 		return
 	}
-	if s.now-m.odownSince < s.turn(m) {
+	if s.now-m.odownSince < s.startDelay(m) {
 		return
 	}
 	s.startFailover(m)
 }
 
-// turn is how long this Sentinel lets others begin before it does, in ms. If two began at once, each would vote for
-// itself, perhaps neither would get a majority, and the next attempt is far away.
-func (s *Sentinel) turn(m *master) int64 {
+// startDelay returns how long this Sentinel waits before it starts a failover, in ms. Sentinels with smaller IDs go
+// first. If two started at once, each would vote for itself, neither might win, and the next attempt would be long
+// delayed.
+func (s *Sentinel) startDelay(m *master) int64 {
 	n := int64(0)
 	for _, o := range m.sentinels {
 		if !o.down && o.name < s.ID {
@@ -87,22 +88,22 @@ func (s *Sentinel) startFailover(m *master) {
 	m.failover.epoch = s.epoch
 	s.setFailoverState(m, waitStart)
 	s.event(logfile.Warning, "+new-epoch", &m.instance, fmt.Sprint(s.epoch))
-	s.happened(logfile.Warning, "+try-failover", &m.instance)
-	m.failover.startedAt = s.now + s.desync()
+	s.instanceEvent(logfile.Warning, "+try-failover", &m.instance)
+	m.failover.startedAt = s.now + s.jitter()
 }
 
-// abort ends a failover before its replica has become a master.
+// abort ends a failover before the selected replica has been promoted.
 func (s *Sentinel) abort(m *master, event string) {
-	s.happened(logfile.Warning, event, &m.instance)
+	s.instanceEvent(logfile.Warning, event, &m.instance)
 	if p := m.failover.promoted; p != nil {
 		p.promoted, m.failover.promoted = false, nil
 	}
-	m.failover.forced, m.failover.coordinated, m.failover.accepted, m.failover.calledBack = false, false, false, false
+	m.failover.forced, m.failover.coordinated, m.failover.accepted, m.failover.abortSent = false, false, false, false
 	s.setFailoverState(m, noFailover)
 }
 
-// goOnWithFailover takes the next step if it can be taken.
-func (s *Sentinel) goOnWithFailover(m *master) {
+// advanceFailover performs the next step of a failover, if possible.
+func (s *Sentinel) advanceFailover(m *master) {
 	s.replaceCoordinated(m)
 	switch m.failover.state {
 	case waitStart:
@@ -111,11 +112,11 @@ func (s *Sentinel) goOnWithFailover(m *master) {
 		s.selectPromoted(m)
 	case sendPromotion:
 		if m.failover.coordinated {
-			s.askToHandOver(m)
+			s.requestSwitchover(m)
 		} else {
 			s.promote(m)
 		}
-	case waitPromotion: // learn goes on when the replica says that it is a master
+	case waitPromotion: // applyInfo continues when the replica reports that it is a master
 		s.abortIfLate(m)
 	case reconfReplicas:
 		s.reconfigure(m)
@@ -123,16 +124,16 @@ func (s *Sentinel) goOnWithFailover(m *master) {
 }
 
 func (s *Sentinel) awaitElection(m *master) {
-	if leader := s.leader(m, m.failover.epoch); m.pledged || !s.isMe(leader) && !m.failover.forced {
+	if leader := s.leader(m, m.failover.epoch); m.voteUnsaved || !s.isMe(leader) && !m.failover.forced {
 		if s.now-m.failover.startedAt > min(s.timing[electionTimeout], m.failoverTimeout) {
 			s.abort(m, "-failover-abort-not-elected")
 		}
 		return
 	}
-	s.happened(logfile.Warning, "+elected-leader", &m.instance)
+	s.instanceEvent(logfile.Warning, "+elected-leader", &m.instance)
 	s.crashAt(crashAfterElection)
 	s.setFailoverState(m, selectReplica)
-	s.happened(logfile.Warning, "+failover-state-select-slave", &m.instance)
+	s.instanceEvent(logfile.Warning, "+failover-state-select-slave", &m.instance)
 }
 
 func (s *Sentinel) selectPromoted(m *master) {
@@ -141,26 +142,26 @@ func (s *Sentinel) selectPromoted(m *master) {
 		s.abort(m, "-failover-abort-no-good-slave")
 		return
 	}
-	s.happened(logfile.Warning, "+selected-slave", r)
+	s.instanceEvent(logfile.Warning, "+selected-slave", r)
 	r.promoted, m.failover.promoted = true, r
 	s.setFailoverState(m, sendPromotion)
-	s.happened(logfile.Notice, "+failover-state-send-slaveof-noone", r)
+	s.instanceEvent(logfile.Notice, "+failover-state-send-slaveof-noone", r)
 }
 
-// bestReplica is the one to promote: among the replicas that are fit, the one with the lowest priority, then with the
-// most data, then with the smallest run ID. It is nil if none is fit.
+// bestReplica returns the replica to promote, or nil if none is eligible. It prefers the lowest priority value, then
+// the highest replication offset, then the smallest run ID.
 func (s *Sentinel) bestReplica(m *master) (best *instance) {
 	for _, r := range m.replicas {
-		if s.fit(m, r) && (best == nil || better(r, best)) {
+		if s.isEligible(m, r) && (best == nil || better(r, best)) {
 			best = r
 		}
 	}
 	return best
 }
 
-// fit says whether a replica may be promoted: it answers, its figures are fresh, and it has lost the master not long
-// before this Sentinel has.
-func (s *Sentinel) fit(m *master, r *instance) bool {
+// isEligible reports whether a replica may be promoted: it is reachable, its INFO is recent, and it was not
+// disconnected from the master for long before the master failed.
+func (s *Sentinel) isEligible(m *master, r *instance) bool {
 	infoAge, linkDown := 3*s.timing[infoPeriod], 10*m.downAfter
 	if m.down {
 		infoAge = 5 * s.timing[pingPeriod]
@@ -178,7 +179,7 @@ func better(a, b *instance) bool {
 	return order < 0 || order == 0 && a.runID != ""
 }
 
-// promote tells the selected replica to be a master.
+// promote sends SLAVEOF NO ONE to the selected replica.
 func (s *Sentinel) promote(m *master) {
 	p := m.failover.promoted
 	if p.link.broken {
@@ -186,47 +187,47 @@ func (s *Sentinel) promote(m *master) {
 		return
 	}
 	s.sendReplicaof(p, Addr{})
-	s.askInfo(p) // and so learns of it at once
-	s.happened(logfile.Notice, "+failover-state-wait-promotion", p)
+	s.askInfo(p) // to see the promotion without waiting for the next INFO period
+	s.instanceEvent(logfile.Notice, "+failover-state-wait-promotion", p)
 	s.setFailoverState(m, waitPromotion)
 }
 
 func (s *Sentinel) abortIfLate(m *master) {
 	late := s.now - m.failover.since - m.failoverTimeout
-	if m.handingOver() && late > 0 && !m.failover.calledBack {
-		s.callBack(m)
+	if m.awaitingSwitchover() && late > 0 && !m.failover.abortSent {
+		s.cancelSwitchover(m)
 		return
 	}
-	if late > 0 && (!m.handingOver() || late > leastHandover) {
+	if late > 0 && (!m.awaitingSwitchover() || late > minSwitchoverTime) {
 		s.abort(m, "-failover-abort-slave-timeout")
 	}
 }
 
-// promotionDone goes on when the selected replica is a master. From here on the failover cannot be taken back: its
-// epoch becomes that of the configuration, which the other Sentinels take over.
+// promotionDone continues a failover once the selected replica is a master. From here on the failover cannot be
+// aborted: its epoch becomes the configuration epoch, which the other Sentinels adopt.
 func (s *Sentinel) promotionDone(p *instance) {
 	m := p.master
 	m.configEpoch = m.failover.epoch
 	s.setFailoverState(m, reconfReplicas)
 	s.save()
-	s.happened(logfile.Warning, "+promoted-slave", p)
+	s.instanceEvent(logfile.Warning, "+promoted-slave", p)
 	s.WhenSaved(func(bool) { s.crashAt(crashAfterPromotion) })
 	if m.failover.coordinated {
-		s.sendClientsAway(&m.instance)
-		s.sendClientsAway(p)
+		s.disconnectClients(&m.instance)
+		s.disconnectClients(p)
 	}
-	s.happened(logfile.Warning, "+failover-state-reconf-slaves", &m.instance)
+	s.instanceEvent(logfile.Warning, "+failover-state-reconf-slaves", &m.instance)
 	s.runReconfigScript(m, "leader", m.addr, p.addr)
-	s.hurryHellos(m)
+	s.forceHellos(m)
 }
 
-// reconfigure has the other replicas follow the promoted one, parallel-syncs at a time, and ends the failover when all
-// do that can be reached.
+// reconfigure points the other replicas at the promoted one, at most parallel-syncs at a time. It ends the failover
+// when all reachable replicas follow the new master.
 func (s *Sentinel) reconfigure(m *master) {
 	busy := 0
 	for _, r := range m.replicas {
-		if r.reconf == reconfSent && s.now-r.reconfAt > s.timing[reconfTimeout] { // it will be corrected later
-			s.happened(logfile.Notice, "-slave-reconf-sent-timeout", r)
+		if r.reconf == reconfSent && s.now-r.reconfAt > s.timing[reconfTimeout] { // fixMaster corrects it later
+			s.instanceEvent(logfile.Notice, "-slave-reconf-sent-timeout", r)
 			r.reconf = reconfDone
 		}
 		if r.reconf == reconfSent || r.reconf == reconfInProgress {
@@ -245,11 +246,11 @@ func (s *Sentinel) reconfigure(m *master) {
 func (s *Sentinel) sendReconf(r *instance, event string) {
 	s.sendReplicaof(r, r.master.failover.promoted.addr)
 	r.reconf, r.reconfAt = reconfSent, s.now
-	s.happened(logfile.Notice, event, r)
+	s.instanceEvent(logfile.Notice, event, r)
 }
 
 func (s *Sentinel) endFailoverIfDone(m *master) {
-	lost := m.failover.promoted.down // it has to be replaced itself, and that begins with its taking the master's place
+	lost := m.failover.promoted.down // end this failover, so that another one can replace the promoted replica
 	late, missing := lost || s.now-m.failover.since > m.failoverTimeout, false
 	for _, r := range m.replicas {
 		missing = missing || !r.promoted && r.reconf != reconfDone && !r.down
@@ -258,39 +259,39 @@ func (s *Sentinel) endFailoverIfDone(m *master) {
 		return
 	}
 	if late && !lost {
-		s.happened(logfile.Warning, "+failover-end-for-timeout", &m.instance)
+		s.instanceEvent(logfile.Warning, "+failover-end-for-timeout", &m.instance)
 	}
-	s.happened(logfile.Warning, "+failover-end", &m.instance)
+	s.instanceEvent(logfile.Warning, "+failover-end", &m.instance)
 	s.setFailoverState(m, updateConfig)
 	if !late {
 		return
 	}
-	for _, r := range m.replicas { // the rest gets it without being waited for
+	for _, r := range m.replicas { // best effort: the remaining replicas are reconfigured without waiting for them
 		if !r.promoted && r.reconf != reconfDone && r.reconf != reconfSent && !r.link.broken {
 			s.sendReconf(r, "+slave-reconf-sent-be")
 		}
 	}
 }
 
-// switchToPromoted ends a failover: the replica takes the master's place, here and then by hellos everywhere.
+// switchToPromoted completes a failover by making the promoted replica the monitored master. Hello messages spread the
+// change.
 func (s *Sentinel) switchToPromoted(m *master) {
 	a := m.failover.promoted.addr
 	s.event(logfile.Warning, "+switch-master", &m.instance,
-		fmt.Sprintf("%s %s %d %s %d", m.name, s.shown(m.addr), m.addr.Port, s.shown(a), a.Port))
+		fmt.Sprintf("%s %s %d %s %d", m.name, s.announcedHost(m.addr), m.addr.Port, s.announcedHost(a), a.Port))
 	s.moveMaster(m, a)
 }
 
-// sendReplicaof makes a server follow another one, or a master if the address is empty. It does so in a transaction
-// that also writes the server's configuration file and closes its clients' connections, so that they ask for the master
-// anew.
+// sendReplicaof makes a server a replica of master, or a master if the address is empty. The same transaction rewrites
+// the server's configuration file and disconnects its clients, so that they look up the master again.
 func (s *Sentinel) sendReplicaof(i *instance, master Addr) {
 	host, port := "NO", "ONE"
 	if master != (Addr{}) {
-		host, port = s.shown(master), strconv.Itoa(master.Port)
+		host, port = s.announcedHost(master), strconv.Itoa(master.Port)
 	}
 	c := i.link.commands
 	s.send(i, c, nil, "MULTI")
-	if i.report.handingOver() {
+	if i.report.inSwitchover() {
 		s.send(i, c, nil, "FAILOVER", "ABORT")
 	}
 	s.send(i, c, nil, "SLAVEOF", host, port)

@@ -37,7 +37,7 @@ func twoMasters(t *testing.T) (*Sentinel, *runner) {
 
 // say has a Sentinel say hello about the master one, as it is known.
 func (s *Sentinel) say(id, host string) {
-	s.heed(hello{host: host, port: 26379, id: id, master: "one", masterHost: "10.0.0.1", masterPort: 6379})
+	s.applyHello(hello{host: host, port: 26379, id: id, master: "one", masterHost: "10.0.0.1", masterPort: 6379})
 }
 
 func TestSharedLink(t *testing.T) {
@@ -89,7 +89,7 @@ func TestOddHellos(t *testing.T) {
 		"10.0.0.3,1," + idA + ",99999999999999999999,one,10.0.0.1,6379,0", "10.0.0.3,1," + idA + ",0,one,10.0.0.1,6379,x",
 	} {
 		if h, ok := parseHello(text); ok {
-			s.heed(h)
+			s.applyHello(h)
 		}
 	}
 	if len(m.sentinels) != 0 {
@@ -124,21 +124,21 @@ func TestOldNews(t *testing.T) {
 		text.Reset(string(resp.AppendCommand(nil, "message", helloChannel, hello)) + "+PONG\r\n")
 		r.Reset(text)
 		_, _ = r.Peek(1)
-		read := s.OldNews(now, c, r)
+		read := s.SkipKnownHello(now, c, r)
 		if rest, _ := r.Peek(1); read != (rest[0] == '+') {
 			t.Errorf("%q: says %v, and left %q", hello, read, rest)
 		}
 		return read
 	}
-	if !old(own) || m.link.lastHeard != now {
+	if !old(own) || m.link.lastPubSubActivity != now {
 		t.Error("its own hello is news, or no sign of life")
 	}
 	if old(other) {
 		t.Error("the first hello of another Sentinel is no news")
 	}
-	hear := func(hello string) { s.hearHello(m.link, array(bulk("message"), bulk(helloChannel), bulk(hello))) }
+	hear := func(hello string) { s.receivePubSub(m.link, array(bulk("message"), bulk(helloChannel), bulk(hello))) }
 	hear(other)
-	if !old(other) || m.sentinels[0].heard != now {
+	if !old(other) || m.sentinels[0].helloReceivedAt != now {
 		t.Error("the second hello is news, or no sign of life")
 	}
 	newer := "10.0.0.3,26379," + idA + ",0,one,10.0.0.2,6379,1"

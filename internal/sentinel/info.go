@@ -7,21 +7,21 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// report is what this Sentinel needs of an instance's INFO.
+// report holds the fields of an instance's INFO that a Sentinel uses.
 type report struct {
 	runID    string
 	role     kind
-	replicas []hostPort // of a master
-	failover string     // how far FAILOVER is there, see noHandover; "": the server does not have that command
+	replicas []hostPort // masters only
+	failover string     // master_failover_state; "" if the server has no FAILOVER command
 
-	// Of a replica.
+	// The remaining fields apply to replicas only.
 	masterHost string
 	masterPort int
 	linkUp     bool
-	linkDownMs int64 // -1000: it has not been up since the replica's start
-	priority   int   // lower is better, 0: never to be the master
+	linkDownMs int64 // -1000 if the link has not been up since the replica started
+	priority   int   // lower is better; 0 means never promote
 	offset     uint64
-	announced  bool // to be shown to clients
+	announced  bool // whether it is listed to clients
 }
 
 type hostPort struct {
@@ -31,14 +31,14 @@ type hostPort struct {
 
 const defaultPriority = 100
 
-// noHandover is the state of a server on which no FAILOVER is going on.
-const noHandover = "no-failover"
+// noSwitchover is the master_failover_state of a server that is not executing FAILOVER.
+const noSwitchover = "no-failover"
 
-// handingOver says whether a server is giving its role to a replica by FAILOVER. Meanwhile it delays writes, PUBLISH
-// too, and refuses REPLICAOF.
-func (r *report) handingOver() bool { return r.failover != "" && r.failover != noHandover }
+// inSwitchover reports whether the server is executing FAILOVER. In that state it delays writes, including PUBLISH, and
+// refuses REPLICAOF.
+func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != noSwitchover }
 
-// read returns the report with what an INFO text says. Figures of a replica that the text does not mention stay.
+// read returns r updated from the output of INFO. Replica fields that the output lacks keep their values.
 func (r report) read(info string) report {
 	r.role, r.replicas, r.failover, r.linkDownMs = "", nil, "", 0
 	for line := range strings.SplitSeq(info, "\r\n") {
@@ -66,7 +66,8 @@ func (r report) read(info string) report {
 		case "master_failover_state":
 			r.failover = value
 		default:
-			if digits, ok := strings.CutPrefix(name, "slave"); ok && digits != "" && digits[0] >= '0' && digits[0] <= '9' {
+			if digits, ok := strings.CutPrefix(name, "slave"); ok && digits != "" && digits[0] >= '0' &&
+				digits[0] <= '9' {
 				if at, ok := replicaAddress(value); ok {
 					r.replicas = append(r.replicas, at)
 				}
@@ -76,7 +77,7 @@ func (r report) read(info string) report {
 	return r
 }
 
-// replicaAddress reads "ip=127.0.0.1,port=6380,state=online,...", or "127.0.0.1,6380,online" of servers before 2.8.
+// replicaAddress parses "ip=127.0.0.1,port=6380,state=online,...", or "127.0.0.1,6380,online" from servers before 2.8.
 func replicaAddress(text string) (a hostPort, ok bool) {
 	fields := strings.Split(text, ",")
 	if len(fields) < 2 {
@@ -100,14 +101,14 @@ func replicaAddress(text string) (a hostPort, ok bool) {
 	return a, err == nil && a.host != ""
 }
 
-// learn takes an instance's INFO, and does what follows from it.
-func (s *Sentinel) learn(i *instance, text string) {
+// applyInfo records an instance's INFO and acts on any changes.
+func (s *Sentinel) applyInfo(i *instance, text string) {
 	old := i.report
 	now := old.read(text)
 	i.info, i.infoAt, i.report = text, s.now, now
 	if now.runID != i.runID {
 		if i.runID != "" {
-			s.happened(logfile.Notice, "+reboot", i)
+			s.instanceEvent(logfile.Notice, "+reboot", i)
 			if m := i.master; i.kind == masterKind && m.rebootDownAfter != 0 {
 				m.rebootedSince = s.now
 			}
@@ -115,13 +116,13 @@ func (s *Sentinel) learn(i *instance, text string) {
 		i.runID = now.runID
 	}
 	if i.kind == masterKind {
-		s.meetReplicas(i.master, now.replicas)
+		s.discoverReplicas(i.master, now.replicas)
 	}
 	if !strings.EqualFold(now.masterHost, old.masterHost) || now.masterPort != old.masterPort {
-		i.masterTold = s.now
+		i.masterChangedAt = s.now
 	}
-	if now.handingOver() && !old.handingOver() {
-		i.handoverSince = s.now
+	if now.inSwitchover() && !old.inSwitchover() {
+		i.switchoverSince = s.now
 	}
 	if now.role != i.role {
 		s.noteRole(i, now.role)
@@ -130,8 +131,8 @@ func (s *Sentinel) learn(i *instance, text string) {
 		return
 	}
 	if i.kind != replicaKind {
-		s.checkHandover(i.master)
-		return // a master that calls itself a replica will be down after a while
+		s.checkSwitchover(i.master)
+		return // a master that reports itself as a replica is marked down later
 	}
 	if now.role == masterKind {
 		s.replicaIsMaster(i)
@@ -141,12 +142,12 @@ func (s *Sentinel) learn(i *instance, text string) {
 	}
 }
 
-// meetReplicas adds replicas of a master that this Sentinel does not know.
-func (s *Sentinel) meetReplicas(m *master, list []hostPort) {
+// discoverReplicas adds the master's replicas that this Sentinel does not know yet.
+func (s *Sentinel) discoverReplicas(m *master, list []hostPort) {
 	met := false
 	for _, at := range list {
 		if r, err := s.addReplica(m, at.host, at.port); err == nil {
-			s.happened(logfile.Notice, "+slave", r)
+			s.instanceEvent(logfile.Notice, "+slave", r)
 			met = true
 		}
 	}
@@ -158,27 +159,28 @@ func (s *Sentinel) meetReplicas(m *master, list []hostPort) {
 func (s *Sentinel) noteRole(i *instance, role kind) {
 	i.role, i.roleSince = role, s.now
 	if role == replicaKind {
-		i.masterTold = s.now
+		i.masterChangedAt = s.now
 	}
-	name := "-role-change" // not what it is here
+	name := "-role-change" // the reported role differs from the expected one
 	if role == i.kind {
 		name = "+role-change"
 	}
 	s.event(logfile.Verbose, name, i, s.describe(i)+" new reported role is "+string(role))
 }
 
-// sane says whether a master is one that others can be told to follow.
-func (s *Sentinel) sane(m *master) bool {
+// isHealthy reports whether the master is in a state in which replicas may be pointed at it.
+func (s *Sentinel) isHealthy(m *master) bool {
 	return m.role == masterKind && !m.down && !m.objectivelyDown && s.now-m.infoAt < 2*s.timing[infoPeriod]
 }
 
-// upFor says whether a replica has not been down for that time.
+// upFor reports whether the instance has not been marked down within the last ms milliseconds.
 func (s *Sentinel) upFor(i *instance, ms int64) bool {
 	return i.downSince == 0 || s.now-i.downSince > ms
 }
 
-// replicaIsMaster is about a replica that says it is a master: the one that was promoted, or one that has to be told
-// again. A while must pass before that: the news that it was promoted may be on its way.
+// replicaIsMaster handles a replica that reports itself as a master. Either this Sentinel has promoted it, or it must
+// be reconfigured as a replica. Reconfiguration is delayed, because a hello that announces its promotion by another
+// Sentinel may be on its way.
 func (s *Sentinel) replicaIsMaster(i *instance) {
 	m := i.master
 	if i.promoted {
@@ -188,33 +190,34 @@ func (s *Sentinel) replicaIsMaster(i *instance) {
 		return
 	}
 	wait := 4 * s.timing[helloPeriod]
-	if s.sane(m) && s.upFor(i, wait) && s.now-i.roleSince > wait && !i.link.broken {
+	if s.isHealthy(m) && s.upFor(i, wait) && s.now-i.roleSince > wait && !i.link.broken {
 		s.sendReplicaof(i, m.addr)
-		s.happened(logfile.Notice, "+convert-to-slave", i)
+		s.instanceEvent(logfile.Notice, "+convert-to-slave", i)
 	}
 }
 
-// fixMaster corrects a replica that has followed another server for long, or waits in vain for the end of a FAILOVER.
+// fixMaster reconfigures a replica that has followed the wrong master, or has been stuck in FAILOVER, for longer than
+// failover-timeout.
 func (s *Sentinel) fixMaster(i *instance) {
 	m := i.master
 	wait := m.failoverTimeout
-	astray := s.now-i.masterTold > wait && !s.is(m.addr, i.report.masterHost, i.report.masterPort)
-	stuck := i.report.handingOver() && s.now-i.handoverSince > wait
-	if (astray || stuck) && s.sane(m) && s.upFor(i, wait) && !i.link.broken {
+	misconfigured := s.now-i.masterChangedAt > wait && !s.matchesAddr(m.addr, i.report.masterHost, i.report.masterPort)
+	stuck := i.report.inSwitchover() && s.now-i.switchoverSince > wait
+	if (misconfigured || stuck) && s.isHealthy(m) && s.upFor(i, wait) && !i.link.broken {
 		s.sendReplicaof(i, m.addr)
-		s.happened(logfile.Notice, "+fix-slave-config", i)
+		s.instanceEvent(logfile.Notice, "+fix-slave-config", i)
 	}
 }
 
-// noteReconf sees how far a replica is in following the promoted one.
+// noteReconf tracks a replica's progress in switching to the promoted replica.
 func (s *Sentinel) noteReconf(i *instance) {
 	p := i.master.failover.promoted
-	if i.reconf == reconfSent && p != nil && s.is(p.addr, i.report.masterHost, i.report.masterPort) {
+	if i.reconf == reconfSent && p != nil && s.matchesAddr(p.addr, i.report.masterHost, i.report.masterPort) {
 		i.reconf = reconfInProgress
-		s.happened(logfile.Notice, "+slave-reconf-inprog", i)
+		s.instanceEvent(logfile.Notice, "+slave-reconf-inprog", i)
 	}
 	if i.reconf == reconfInProgress && i.report.linkUp {
 		i.reconf = reconfDone
-		s.happened(logfile.Notice, "+slave-reconf-done", i)
+		s.instanceEvent(logfile.Notice, "+slave-reconf-done", i)
 	}
 }

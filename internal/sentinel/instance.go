@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// kind is what an instance is here, whatever it says itself.
+// kind is the role that this Sentinel expects of an instance, regardless of the role that the instance reports.
 type kind string
 
 const (
@@ -16,67 +16,67 @@ const (
 	sentinelKind kind = "sentinel"
 )
 
-// instance is a server or another Sentinel that this one watches. Times are those of Sentinel.now, 0 is never.
+// instance is a monitored master, replica or other Sentinel. Times are on the clock of Sentinel.now, and 0 means never.
 type instance struct {
-	kind   kind
-	name   string // a master's name, a replica's address, a Sentinel's ID
-	runID  string
-	addr   Addr
-	link   *link
-	master *master // the one it belongs to; of a master itself
-	gone   bool    // it was forgotten; replies that are still to come mean nothing
+	kind    kind
+	name    string // a master's name, a replica's address or a Sentinel's ID
+	runID   string
+	addr    Addr
+	link    *link
+	master  *master // the master that it belongs to; a master points to itself
+	removed bool    // no longer monitored, so outstanding replies are ignored
 
-	downAfter      int64 // ms without an answer after which it is down
-	down           bool  // +sdown
-	downSince      int64 // also of the last time, if it is up again
+	downAfter      int64 // ms without an answer after which it is marked down
+	down           bool  // subjectively down (+sdown)
+	downSince      int64 // when it was last marked down; kept after it recovers
 	scriptKillSent bool
 
-	lastHello int64 // sent
+	lastHello int64 // when a hello was last sent to it
 
-	// What INFO says of masters and replicas.
-	info       string // all of it
-	infoAt     int64
-	report     report
-	role       kind // it says it is; a replica's or master's own kind before the first INFO
-	roleSince  int64
-	masterTold int64 // when the master that a replica names last changed
+	// The state from INFO, for masters and replicas.
+	info            string // the complete output
+	infoAt          int64
+	report          report
+	role            kind // the reported role; equal to kind before the first INFO
+	roleSince       int64
+	masterChangedAt int64 // when the master address that a replica reports last changed
 
-	handoverSince int64 // when its FAILOVER began, see report.handingOver
+	switchoverSince int64 // when its FAILOVER began; see report.inSwitchover
 
-	// Of a replica.
-	promoted bool // it was selected, and is to be the master
+	// For replicas.
+	promoted bool // selected for promotion
 	reconf   reconf
 	reconfAt int64
 
-	// Of another Sentinel.
-	heard        int64 // its last hello
-	masterDown   bool  // it says so
-	masterDownAt int64 // when it last answered
+	// For other Sentinels.
+	helloReceivedAt int64 // when its last hello arrived
+	masterDown      bool  // it reports the master as down
+	masterDownAt    int64 // when it last answered IS-MASTER-DOWN-BY-ADDR
 
-	vote vote // a Sentinel's; of a master: the one that this Sentinel gave, or will have given when it is on disk
+	vote vote // its last vote; for a master, this Sentinel's own vote, which may not be on disk yet
 }
 
-// vote is the Sentinel that another one wants to carry out a failover.
+// vote is a Sentinel's choice of the leader for a failover.
 type vote struct {
-	leader string // its ID; "": none
+	leader string // the leader's ID; "" if there is no vote
 	epoch  uint64
 }
 
-// reconf is how far a replica is in following the new master.
+// reconf is a replica's progress in switching to the new master.
 type reconf uint8
 
 const (
 	reconfNone reconf = iota
 	reconfSent
-	reconfInProgress // it names the new master
-	reconfDone       // its link to the new master is up, or it was given up
+	reconfInProgress // it reports the new master's address
+	reconfDone       // its link to the new master is up, or it has timed out
 )
 
-// master is a master with all that belongs to it.
+// master is a monitored master with its replicas, its Sentinels and its settings.
 type master struct {
 	instance
 	replicas  []*instance
-	sentinels []*instance // the others
+	sentinels []*instance // excluding this Sentinel
 
 	quorum             int
 	parallelSyncs      int
@@ -84,21 +84,22 @@ type master struct {
 	user, password     string
 	notificationScript string
 	reconfigScript     string
-	rebootDownAfter    int64 // ms that it may take to come back after it has restarted; 0: that does not matter
-	renamed            []renaming
+	// ms that it may take to answer after a restart before it is marked down; 0 disables the check
+	rebootDownAfter int64
+	renamed         []renaming
 
-	objectivelyDown bool // +odown
+	objectivelyDown bool // a quorum considers it down (+odown)
 	odownSince      int64
-	rebootedSince   int64 // it has restarted and not yet answered; 0: it has not
+	rebootedSince   int64 // when it restarted, if it has not answered since; otherwise 0
 	configEpoch     uint64
-	pledged         bool // the vote is not on disk
+	voteUnsaved     bool // the vote is not on disk yet
 	failover        failover
 }
 
-// renaming is a command that the servers of a master know by another name.
+// renaming is a command that has another name on the master and its replicas; see rename-command.
 type renaming struct{ from, to string }
 
-// command is the name of a command for the instance.
+// command returns the name that a command has on this instance.
 func (i *instance) command(name string) string {
 	for _, r := range i.master.renamed {
 		if strings.EqualFold(r.from, name) {
@@ -108,21 +109,23 @@ func (i *instance) command(name string) string {
 	return name
 }
 
-// Errors for names that are taken.
+// Errors for duplicate instances.
 const (
-	errMasterTaken   problem = "Duplicate master name."
-	errReplicaTaken  problem = "Duplicate hostname and port for replica."
-	errSentinelTaken problem = "Duplicate runid for sentinel."
+	errMasterTaken   redisError = "Duplicate master name."
+	errReplicaTaken  redisError = "Duplicate hostname and port for replica."
+	errSentinelTaken redisError = "Duplicate runid for sentinel."
 )
 
 func (s *Sentinel) newInstance(k kind, name string, a Addr, m *master) instance {
 	return instance{
-		kind: k, name: name, addr: a, master: m, link: s.newLink(), downAfter: m.downAfter, role: k, roleSince: s.now, masterTold: s.now,
-		lastHello: s.now, heard: s.now, masterDownAt: s.now, report: report{priority: defaultPriority, announced: true},
+		kind: k, name: name, addr: a, master: m, link: s.newLink(), downAfter: m.downAfter, role: k, roleSince: s.now,
+		masterChangedAt: s.now,
+		lastHello:       s.now, helloReceivedAt: s.now, masterDownAt: s.now,
+		report: report{priority: defaultPriority, announced: true},
 	}
 }
 
-// addMaster begins to watch a master.
+// addMaster starts to monitor a master.
 func (s *Sentinel) addMaster(name, host string, port, quorum int) (*master, error) {
 	a, err := s.address(host, port, true)
 	if err != nil {
@@ -147,10 +150,10 @@ func (s *Sentinel) addReplica(m *master, host string, port int) (*instance, erro
 }
 
 func (s *Sentinel) addReplicaAt(m *master, a Addr) (*instance, error) {
-	if at(m.replicas, a) != nil {
+	if findByAddr(m.replicas, a) != nil {
 		return nil, errReplicaTaken
 	}
-	r := s.newInstance(replicaKind, s.shownPort(a), a, m)
+	r := s.newInstance(replicaKind, s.announcedAddr(a), a, m)
 	m.replicas = append(m.replicas, &r)
 	return &r, nil
 }
@@ -160,7 +163,7 @@ func (s *Sentinel) addSentinel(m *master, id, host string, port int) (*instance,
 	if err != nil {
 		return nil, err
 	}
-	if named(m.sentinels, id) != nil {
+	if findByName(m.sentinels, id) != nil {
 		return nil, errSentinelTaken
 	}
 	o := s.newInstance(sentinelKind, id, a, m)
@@ -179,7 +182,7 @@ func (s *Sentinel) masterNamed(name string) *master {
 	return nil
 }
 
-func named(list []*instance, name string) *instance {
+func findByName(list []*instance, name string) *instance {
 	for _, i := range list {
 		if i.name == name {
 			return i
@@ -188,8 +191,8 @@ func named(list []*instance, name string) *instance {
 	return nil
 }
 
-// at returns the instance with that address, or nil.
-func at(list []*instance, a Addr) *instance {
+// findByAddr returns the instance with the given address, or nil.
+func findByAddr(list []*instance, a Addr) *instance {
 	for _, i := range list {
 		if i.addr.same(a) {
 			return i
@@ -198,18 +201,18 @@ func at(list []*instance, a Addr) *instance {
 	return nil
 }
 
-// forget ends the connections of instances that are no longer watched.
+// forget stops monitoring instances and releases their links.
 func (s *Sentinel) forget(list ...*instance) {
 	clear(s.repeats)
 	for _, i := range list {
-		i.gone = true
-		s.leaveLink(i.link)
+		i.removed = true
+		s.releaseLink(i.link)
 	}
 }
 
-// forgetSentinel takes a Sentinel off a master's list and says whether it was there.
+// forgetSentinel removes a Sentinel from a master's list, and reports whether it was in the list.
 func (s *Sentinel) forgetSentinel(m *master, id string) bool {
-	o := named(m.sentinels, id)
+	o := findByName(m.sentinels, id)
 	if o == nil {
 		return false
 	}
@@ -225,16 +228,16 @@ func (s *Sentinel) removeMaster(m *master) {
 	s.forget(m.sentinels...)
 }
 
-// reset forgets what was learned of a master: its replicas, its state, a failover. The other Sentinels are kept if keep
-// says so.
-func (s *Sentinel) reset(m *master, keep bool) {
+// reset clears a master's replicas, its state and any failover in progress. It also clears its Sentinels, unless
+// keepSentinels is true.
+func (s *Sentinel) reset(m *master, keepSentinels bool) {
 	s.forget(m.replicas...)
 	m.replicas = nil
-	if !keep {
+	if !keepSentinels {
 		s.forget(m.sentinels...)
 		m.sentinels = nil
 	}
-	s.hangup(m.link)
+	s.disconnect(m.link)
 	m.link.pinged, m.link.lastPing, m.link.lastAvailable, m.link.lastPong = s.now, 0, s.now, s.now
 	m.down, m.scriptKillSent, m.objectivelyDown, m.rebootedSince = false, false, false, 0
 	m.vote.leader, m.runID = "", ""
@@ -243,7 +246,7 @@ func (s *Sentinel) reset(m *master, keep bool) {
 	m.role, m.roleSince = masterKind, s.now
 }
 
-// moveMaster makes another address that of the master, and its old one that of a replica.
+// moveMaster changes the master's address to a, and adds the old address as a replica.
 func (s *Sentinel) moveMaster(m *master, a Addr) {
 	var others []Addr
 	for _, r := range m.replicas {
@@ -258,13 +261,13 @@ func (s *Sentinel) moveMaster(m *master, a Addr) {
 	m.addr, m.downSince, m.odownSince = a, 0, 0
 	for _, o := range others {
 		if r, err := s.addReplicaAt(m, o); err == nil {
-			s.happened(logfile.Notice, "+slave", r)
+			s.instanceEvent(logfile.Notice, "+slave", r)
 		}
 	}
 	s.save()
 }
 
-// setDownAfter changes down-after-milliseconds for the master and all that belongs to it.
+// setDownAfter sets down-after-milliseconds for the master, its replicas and its Sentinels.
 func (m *master) setDownAfter(ms int64) {
 	m.downAfter = ms
 	for _, i := range slices.Concat(m.replicas, m.sentinels) {
@@ -272,7 +275,8 @@ func (m *master) setDownAfter(ms int64) {
 	}
 }
 
-// current is the address for clients: the promoted replica's from the moment on in which it is a master.
+// current returns the master's address for clients. During a failover, that is the promoted replica's address once the
+// promotion is confirmed.
 func (m *master) current() Addr {
 	if p := m.failover.promoted; p != nil && m.failover.state >= reconfReplicas {
 		return p.addr

@@ -6,43 +6,44 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// link is how an instance is reached, and when it last was. A Sentinel that watches several masters with this one is an
-// instance of each, and all of these share one link.
+// link holds the connections to an instance and the times of its last activity. Another Sentinel that monitors several
+// of the same masters has one instance per master, and those instances share one link.
 type link struct {
-	users    int   // instances that it is the link of
-	commands *Conn // nil: closed
-	hellos   *Conn // subscribed to the hello channel; of masters and replicas
-	broken   bool  // one of them is missing
+	users    int   // number of instances that share the link
+	commands *Conn // nil if closed
+	hellos   *Conn // subscribed to the hello channel; masters and replicas only
+	broken   bool  // a required connection is missing
 
-	commandsSince, hellosSince int64 // connected
+	commandsSince, hellosSince int64 // when each connection was dialed
 
-	pinged        int64 // the oldest PING without an answer; 0: it has answered
-	lastPing      int64
-	lastPong      int64 // any answer to PING
-	lastAvailable int64 // one that means that it is well
-	lastHeard     int64 // on hellos
-	lastReconnect int64
+	pinged             int64 // when the oldest unanswered PING was sent; 0 if there is none
+	lastPing           int64
+	lastPong           int64 // last reply of any kind to PING
+	lastAvailable      int64 // last reply to PING that indicates a healthy instance
+	lastPubSubActivity int64 // last activity on the hellos connection
+	lastReconnect      int64
 }
 
-// Conn is a connection that Env keeps.
+// Conn is the Sentinel's handle for a connection that Env manages.
 type Conn struct {
-	Socket any // for Env
+	Socket any // for use by Env
 
-	link    *link                // nil: it was hung up
-	waiting []func(v resp.Value) // for replies, in the order of the commands; nil: it does not matter
+	link    *link                // nil after the connection is closed
+	waiting []func(v resp.Value) // reply callbacks in command order; a nil entry ignores its reply
 }
 
-// maxWaiting is how many commands without a reply an instance may have before periodic ones are left out.
+// maxWaiting is the number of unanswered commands per instance above which periodic commands are skipped.
 const maxWaiting = 100
 
 const helloChannel = "__sentinel__:hello"
 
-// newLink is not connected. It counts as pinged: one that can never be connected is down some day, too.
+// newLink returns an unconnected link. It counts as pinged now, so that an instance that can never be reached is
+// eventually marked down.
 func (s *Sentinel) newLink() *link {
 	return &link{users: 1, broken: true, pinged: s.now, lastPong: s.now, lastAvailable: s.now}
 }
 
-// waiting is how many commands have no reply yet.
+// waiting returns the number of unanswered commands.
 func (l *link) waiting() int {
 	if l.commands == nil {
 		return 0
@@ -50,21 +51,21 @@ func (l *link) waiting() int {
 	return len(l.commands.waiting)
 }
 
-func (s *Sentinel) leaveLink(l *link) {
+func (s *Sentinel) releaseLink(l *link) {
 	l.users--
 	if l.users == 0 {
-		s.hangup(l)
+		s.disconnect(l)
 	}
 }
 
-// shareLink gives a Sentinel the link that it has as an instance of another master.
+// shareLink makes the Sentinel o reuse the link that it has as an instance of another master, if any.
 func (s *Sentinel) shareLink(o *instance) {
 	for _, m := range s.masters {
 		if m == o.master {
 			continue
 		}
-		if known := named(m.sentinels, o.name); known != nil {
-			s.leaveLink(o.link)
+		if known := findByName(m.sentinels, o.name); known != nil {
+			s.releaseLink(o.link)
 			o.link = known.link
 			o.link.users++
 			return
@@ -72,29 +73,29 @@ func (s *Sentinel) shareLink(o *instance) {
 	}
 }
 
-// hangup closes both connections.
-func (s *Sentinel) hangup(l *link) {
-	s.hangupCommands(l)
-	s.hangupHellos(l)
+// disconnect closes both connections of a link.
+func (s *Sentinel) disconnect(l *link) {
+	s.disconnectCommands(l)
+	s.disconnectHellos(l)
 }
 
-func (s *Sentinel) hangupCommands(l *link) {
+func (s *Sentinel) disconnectCommands(l *link) {
 	if c := l.commands; c != nil {
 		l.commands, l.broken, c.link = nil, true, nil
-		s.env.Hangup(c)
+		s.env.Disconnect(c)
 	}
 }
 
-func (s *Sentinel) hangupHellos(l *link) {
+func (s *Sentinel) disconnectHellos(l *link) {
 	if c := l.hellos; c != nil {
 		l.hellos, l.broken, c.link = nil, true, nil
-		s.env.Hangup(c)
+		s.env.Disconnect(c)
 	}
 }
 
-// Closed tells that a connection could not be made or has ended.
+// Closed must be called when a connection has ended or could not be established.
 func (s *Sentinel) Closed(now int64, c *Conn) {
-	s.notice(now)
+	s.setTime(now)
 	l := c.link
 	if l == nil {
 		return
@@ -107,14 +108,14 @@ func (s *Sentinel) Closed(now int64, c *Conn) {
 	c.link, l.broken = nil, true
 }
 
-// Reply gives a reply, or a message of the hello channel.
+// Reply must be called with each reply or pub/sub message that arrives on a connection.
 func (s *Sentinel) Reply(now int64, c *Conn, v resp.Value) {
-	s.notice(now)
+	s.setTime(now)
 	if c.link == nil {
 		return
 	}
 	if len(c.waiting) == 0 {
-		s.hearHello(c.link, v)
+		s.receivePubSub(c.link, v)
 		return
 	}
 	answered := c.waiting[0]
@@ -124,13 +125,13 @@ func (s *Sentinel) Reply(now int64, c *Conn, v resp.Value) {
 	}
 }
 
-// send sends a command by the name that the instance knows it by. answered gets the reply, unless the instance was
-// forgotten.
+// send sends a command, under its renamed name if it has one. answered is called with the reply, unless the instance
+// has been removed by then.
 func (s *Sentinel) send(i *instance, c *Conn, answered func(v resp.Value), name string, args ...string) {
 	if answered != nil {
 		then := answered
 		answered = func(v resp.Value) {
-			if !i.gone {
+			if !i.removed {
 				then(v)
 			}
 		}
@@ -139,7 +140,7 @@ func (s *Sentinel) send(i *instance, c *Conn, answered func(v resp.Value), name 
 	s.env.Send(c, append([]string{i.command(name)}, args...))
 }
 
-// reconnect makes the connections that are missing, at most once in a while.
+// reconnect dials the instance's missing connections, at most once per pingPeriod.
 func (s *Sentinel) reconnect(i *instance) {
 	l := i.link
 	if !l.broken || i.addr.Port == 0 || s.now-l.lastReconnect < s.timing[pingPeriod] {
@@ -147,12 +148,12 @@ func (s *Sentinel) reconnect(i *instance) {
 	}
 	l.lastReconnect = s.now
 	if l.commands == nil {
-		if s.settings.resolveHostnames { // the name may stand for another address by now
+		if s.settings.resolveHostnames { // the name may resolve to another address by now
 			if a, err := s.address(i.addr.Host, i.addr.Port, false); err == nil {
 				i.addr = a
 			}
 		}
-		if i.addr.IP == "" { // to connect to that would mean this machine
+		if i.addr.IP == "" { // dialing an empty address would connect to the local machine
 			return
 		}
 		l.commands, l.commandsSince = s.dial(i, "cmd"), s.now
@@ -165,7 +166,7 @@ func (s *Sentinel) reconnect(i *instance) {
 	l.broken = false
 }
 
-// dial connects, logs in and gives the connection a name, by which CLIENT LIST shows whose it is.
+// dial opens a connection, authenticates, and sets a client name that identifies this Sentinel in CLIENT LIST.
 func (s *Sentinel) dial(i *instance, purpose string) *Conn {
 	c := &Conn{link: i.link}
 	s.env.Dial(c, i.addr.IP, i.addr.Port)

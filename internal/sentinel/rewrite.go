@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/config"
 )
 
-// Rewrite writes settings and state as lines of the configuration file, from which Load makes the same Sentinel again.
-// Files of Redis's own Sentinel have the same lines.
+// Rewrite writes the settings and the state as configuration directives, from which Load restores the same Sentinel.
+// The directives are the same as Redis's.
 func (s *Sentinel) Rewrite(w *config.Rewriter) {
 	out := lines{w}
 	out.always("myid", s.ID)
@@ -28,14 +28,14 @@ func (s *Sentinel) Rewrite(w *config.Rewriter) {
 	}
 	out.text("sentinel-user", s.settings.user)
 	out.text("sentinel-pass", s.settings.password)
-	for _, d := range directives { // what the file has of them beyond these lines is no longer so
+	for _, d := range directives { // remove any other sentinel directives from the file, since they are obsolete
 		w.Processed("sentinel " + d.name)
 	}
 }
 
 func (s *Sentinel) rewriteMaster(out lines, m *master) {
 	current := m.current()
-	out.always("monitor", m.name, s.shown(current), current.Port, m.quorum)
+	out.always("monitor", m.name, s.announcedHost(current), current.Port, m.quorum)
 	if m.downAfter != s.timing[defaultDownAfter] {
 		out.always("down-after-milliseconds", m.name, m.downAfter)
 	}
@@ -54,31 +54,32 @@ func (s *Sentinel) rewriteMaster(out lines, m *master) {
 	}
 	out.always("config-epoch", m.name, m.configEpoch)
 	out.always("leader-epoch", m.name, m.vote.epoch)
-	written := map[string]bool{s.shownPort(current): true} // a file that names a replica twice could not be read
+	written := map[string]bool{s.announcedAddr(current): true} // Redis cannot read a file that lists a replica twice
 	for _, r := range m.replicas {
 		a := r.addr
-		if a.same(current) { // it was promoted: the old master is a replica from now on
+		if a.same(current) { // it was promoted, so list the old master as a replica instead
 			a = m.addr
 		}
-		if at := s.shownPort(a); !written[at] {
+		if at := s.announcedAddr(a); !written[at] {
 			written[at] = true
-			out.always("known-replica", m.name, s.shown(a), a.Port)
+			out.always("known-replica", m.name, s.announcedHost(a), a.Port)
 		}
 	}
 	for _, o := range m.sentinels {
-		out.always("known-sentinel", m.name, s.shown(o.addr), o.addr.Port, o.runID)
+		out.always("known-sentinel", m.name, s.announcedHost(o.addr), o.addr.Port, o.runID)
 	}
 	for _, r := range m.renamed {
 		out.always("rename-command", m.name, r.from, r.to)
 	}
 }
 
-// lines writes lines that begin with "sentinel".
+// lines writes "sentinel" directives.
 type lines struct{ w *config.Rewriter }
 
 func (l lines) always(name string, words ...any) { l.maybe(name, true, words...) }
 
-// maybe writes a line. If must is false it only replaces one that the file has: the value is the default.
+// maybe writes a directive. If must is false, the value is the default, and the directive is written only if the file
+// already has it.
 func (l lines) maybe(name string, must bool, words ...any) {
 	line := "sentinel " + name
 	for _, word := range words {
@@ -87,14 +88,14 @@ func (l lines) maybe(name string, must bool, words ...any) {
 	l.w.Line("sentinel "+name, line, must)
 }
 
-// text writes a line for a text that is set. What stands before it in the line comes last here.
+// text writes a directive whose last argument is text, unless text is empty. before holds the preceding arguments.
 func (l lines) text(name, text string, before ...any) {
 	if text != "" {
 		l.always(name, append(before, text)...)
 	}
 }
 
-// quoted puts a word into quotes if it would not be read as itself without them.
+// quoted returns word, quoted if the configuration parser would otherwise change it.
 func quoted(word string) string {
 	if words, ok := words.Strings(word); ok && len(words) == 1 && words[0] == word && !strings.ContainsAny(word, `"'`) {
 		return word

@@ -1,29 +1,29 @@
 package sentinel
 
-// saving is how far the state is on its way to the disk, which may take its time. What others hear of must survive a
-// crash, and only that waits:
+// saving tracks the asynchronous saving of the configuration file. Only information that must survive a crash waits for
+// the disk:
 //
-//	a vote           is answered, and its epoch told, when it is on disk
-//	its own vote     is what a candidate has to have there before it asks for others, and before it leads
-//	everything else  goes on: PING, INFO, hellos with the last epoch on disk, questions whether a master is down
+//   - A vote is sent, and its epoch announced, only once it is on disk.
+//   - A candidate requests votes and acts as the leader only once its own vote is on disk.
+//   - Everything else continues: PING, INFO, queries whether a master is down, and hellos with the last saved epoch.
 type saving struct {
-	due     int64 // when to begin; 0: there is nothing to save, or it is being saved
-	running bool  // Env.Save has begun and not ended
+	due     int64 // when the next save should start; 0 if there is nothing more to save
+	running bool  // Env.Save is in progress
 
-	epoch   uint64 // the highest on disk
-	written uint64 // the highest in what is being saved
+	epoch   uint64 // the highest epoch on disk
+	written uint64 // the highest epoch in the save in progress
 
-	// To be called at the end of what is being saved, and of what comes after it.
+	// Callbacks for the end of the save in progress, and for the end of the next save.
 	now, next []func(ok bool)
 }
 
-// saveRetry is how long a file that could not be written is left alone, in ms.
+// saveRetry is the delay in ms before a failed save is retried.
 const saveRetry = 10_000
 
-// save has the next Flush begin to make the state durable.
+// save marks the state as changed, so that the next Flush starts a save.
 func (s *Sentinel) save() { s.saving.due = s.now }
 
-// Flush begins to make durable what has changed. It is to be called after each other call, or after several.
+// Flush starts saving the state if it has changed. Call it after each event or batch of events.
 func (s *Sentinel) Flush() {
 	f := &s.saving
 	if f.due == 0 || s.now < f.due || f.running {
@@ -34,10 +34,10 @@ func (s *Sentinel) Flush() {
 	s.env.Save()
 }
 
-// Saved tells that what Env.Save has begun is on disk, or could not be written. Then the Sentinel goes on, because
-// without it the master might not be replaced, and tries again later.
+// Saved must be called when Env.Save has finished. After a failure the Sentinel continues and retries later, because
+// stopping could prevent a needed failover.
 func (s *Sentinel) Saved(now int64, ok bool) {
-	s.notice(now)
+	s.setTime(now)
 	f := &s.saving
 	f.running, f.epoch = false, f.written
 	if !ok && f.due == 0 {
@@ -50,7 +50,7 @@ func (s *Sentinel) Saved(now int64, ok bool) {
 	}
 }
 
-// WhenSaved calls f when everything up to now is on disk, or could not be written.
+// WhenSaved calls f once all changes so far are on disk, or saving them has failed.
 func (s *Sentinel) WhenSaved(f func(ok bool)) {
 	switch {
 	case s.saving.due != 0 && s.saving.due <= s.now:

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// scripts are the runs of operators' scripts that are not over, oldest first.
+// scripts is the queue of scheduled and running notification and reconfiguration scripts, oldest first.
 type scripts struct {
 	queue   []*script
 	running int
@@ -16,8 +16,8 @@ type scripts struct {
 
 type script struct {
 	argv    []string
-	pid     int   // 0: it does not run
-	startAt int64 // not before; when it runs: since
+	pid     int   // 0 if it is not running
+	startAt int64 // the earliest start time, or the actual one while it runs
 	tries   int
 }
 
@@ -27,7 +27,7 @@ const (
 	maxScriptTries    = 10
 )
 
-// schedule has a script run at the next tick. If too many wait the oldest one is dropped.
+// schedule queues a script for the next tick. If the queue is full, the oldest script that is not running is dropped.
 func (s *Sentinel) schedule(argv ...string) {
 	q := &s.scripts.queue
 	*q = append(*q, &script{argv: argv})
@@ -37,14 +37,16 @@ func (s *Sentinel) schedule(argv ...string) {
 	}
 }
 
-// runReconfigScript tells clients of a new master: name, role in the failover, state, old address, new address.
+// runReconfigScript schedules client-reconfig-script. Its arguments are the master's name, this Sentinel's role in the
+// failover, the state, the old address and the new address.
 func (s *Sentinel) runReconfigScript(m *master, role string, from, to Addr) {
 	if m.reconfigScript != "" {
-		s.schedule(m.reconfigScript, m.name, role, "start", s.shown(from), strconv.Itoa(from.Port), s.shown(to), strconv.Itoa(to.Port))
+		s.schedule(m.reconfigScript, m.name, role, "start", s.announcedHost(from), strconv.Itoa(from.Port),
+			s.announcedHost(to), strconv.Itoa(to.Port))
 	}
 }
 
-// runScripts starts scripts that are due and ends those that take too long.
+// runScripts starts the scripts that are due and kills those that have run for too long.
 func (s *Sentinel) runScripts() {
 	for _, j := range slices.Clone(s.scripts.queue) {
 		switch {
@@ -64,7 +66,7 @@ func (s *Sentinel) start(j *script) {
 	j.tries++
 	pid, err := s.env.Start(j.argv)
 	if err != nil {
-		s.ended(j, 0, cannotRun)
+		s.finishScript(j, 0, cannotRun)
 		return
 	}
 	j.pid = pid
@@ -72,26 +74,26 @@ func (s *Sentinel) start(j *script) {
 	s.event(logfile.Debug, "+script-child", nil, strconv.Itoa(pid))
 }
 
-// What a script's exit status means, besides 0 for success.
+// Exit statuses of a script, other than 0 for success.
 const (
 	tryAgain  = 1
 	cannotRun = 2
 )
 
-// ScriptEnded tells that a script has ended by a signal, or if that is 0 with an exit status.
+// ScriptEnded must be called when a script has exited. status is its exit status, which applies if signal is 0.
 func (s *Sentinel) ScriptEnded(now int64, pid, signal, status int) {
-	s.notice(now)
+	s.setTime(now)
 	i := slices.IndexFunc(s.scripts.queue, func(j *script) bool { return j.pid == pid })
 	if i < 0 {
 		return
 	}
 	s.event(logfile.Debug, "-script-child", nil, fmt.Sprintf("%d %d %d", pid, status, signal))
 	s.scripts.running--
-	s.ended(s.scripts.queue[i], signal, status)
+	s.finishScript(s.scripts.queue[i], signal, status)
 }
 
-// ended keeps a script for another try, after a time that doubles with each, or drops it.
-func (s *Sentinel) ended(j *script, signal, status int) {
+// finishScript removes a script from the queue, or schedules a retry with exponential backoff.
+func (s *Sentinel) finishScript(j *script, signal, status int) {
 	j.pid = 0
 	if (signal != 0 || status == tryAgain) && j.tries < maxScriptTries {
 		j.startAt = s.now + s.timing[scriptRetryDelay]<<(j.tries-1)

@@ -24,7 +24,7 @@ func (r *runner) Event(_ logfile.Level, name, text string) {
 
 func (r *runner) Start(argv []string) (int, error) {
 	if r.broken {
-		return 0, problem("no such file")
+		return 0, redisError("no such file")
 	}
 	r.started = append(r.started, strings.Join(argv, " "))
 	r.pid++

@@ -9,62 +9,62 @@ import (
 	"vermilion/internal/config"
 )
 
-// Env carries out what a Sentinel decides. No call may wait for the network, and none may call the Sentinel.
+// Env performs a Sentinel's side effects. Its methods must not wait for the network and must not call the Sentinel.
 type Env interface {
-	// Dial begins to connect c. What is sent meanwhile waits for the connection. If it fails, Sentinel.Closed is
-	// called.
+	// Dial starts to connect c. Commands sent in the meantime are buffered. If the dial fails, Env calls
+	// Sentinel.Closed later.
 	Dial(c *Conn, ip string, port int)
-	// Send sends a command. Its reply comes by Sentinel.Reply.
+	// Send sends a command. Env passes its reply to Sentinel.Reply.
 	Send(c *Conn, argv []string)
-	// Hangup closes a connection, about which the Sentinel wants to hear nothing more.
-	Hangup(c *Conn)
-	// LocalIP is this end's address of a connection, "" before there is one.
+	// Disconnect closes a connection. The Sentinel ignores any further events for it.
+	Disconnect(c *Conn)
+	// LocalIP returns the local address of a connection, or "" if it is not established.
 	LocalIP(c *Conn) string
-	// Resolve looks a host's name up.
+	// Resolve looks up a host name.
 	Resolve(host string) (ip string, ok bool)
 
-	// Save begins to make the state durable, as Rewrite writes it, and does not wait for that. Its end is told by
-	// Sentinel.Saved.
+	// Save starts to write the output of Sentinel.Rewrite to disk in the background. Env calls Sentinel.Saved when that
+	// has finished.
 	Save()
-	// Event logs an event, and publishes those above the level debug.
+	// Event logs an event, and publishes it unless its level is debug.
 	Event(level logfile.Level, name, text string)
 	Log(level logfile.Level, text string)
-	// LogLevel is the least level that is logged, SetLogLevel changes it.
+	// LogLevel returns the lowest level that is logged, and SetLogLevel changes it.
 	LogLevel() config.Loglevel
 	SetLogLevel(level config.Loglevel)
 
-	// Start runs a script. Its end is told by Sentinel.ScriptEnded.
+	// Start runs a script. Env calls Sentinel.ScriptEnded when the script exits.
 	Start(argv []string) (pid int, err error)
 	Kill(pid int)
-	// Executable says whether a file is there and may be run.
+	// Executable reports whether path is an executable file.
 	Executable(path string) bool
 
-	// Crash ends the process at once: SENTINEL SIMULATE-FAILURE has asked for it.
+	// Crash exits the process at once, for SENTINEL SIMULATE-FAILURE.
 	Crash()
 }
 
-// Sentinel is one Sentinel.
+// Sentinel is the state of one Sentinel. It is not safe for concurrent use.
 type Sentinel struct {
-	ID       string // idLength hexadecimal digits; "" until it gets one
-	Port     int    // where other Sentinels reach it
-	Password string // of its own default user, which other Sentinels are thought to share; "": none
+	ID       string // idLength hexadecimal digits; "" until one is assigned
+	Port     int    // the port at which other Sentinels reach it
+	Password string // password of its default user, which is also tried on other Sentinels; "" if none
 
 	env  Env
 	rand *rand.Rand
-	now  int64 // ms, of the present call
+	now  int64 // time of the current event, in ms
 
 	settings settings
 	timing   timing
 	masters  []*master
-	epoch    uint64 // the highest that was heard of
+	epoch    uint64 // the highest known epoch
 
-	repeats map[string]*instance // the sender of each hello, by its text; see noteRepeat
+	repeats map[string]*instance // the sender of each cached hello, by its text; see cacheHello
 
-	tilt      bool // it only looks, and does not act
+	tilt      bool // in TILT mode it monitors but does not act
 	tiltSince int64
-	tilts     int // how often that has happened
+	tilts     int // number of times that it has entered TILT mode
 	lastTick  int64
-	clockAt   int64 // what the system's clock showed then, Unix ms
+	clockAt   int64 // the system clock at lastTick, in Unix ms
 
 	saving  saving
 	scripts scripts
@@ -73,18 +73,18 @@ type Sentinel struct {
 
 const idLength = 40
 
-// settings are the lines of the configuration that are not about one master.
+// settings are the configuration directives that apply to all masters.
 type settings struct {
-	announceIP        string // "": that of the connection
-	announcePort      int    // 0: Sentinel.Port
-	user, password    string // for other Sentinels; password "": Sentinel.Password
+	announceIP        string // if "", the local address of each connection is announced
+	announcePort      int    // if 0, Sentinel.Port is announced
+	user, password    string // credentials for other Sentinels; an empty password means Sentinel.Password
 	resolveHostnames  bool
 	announceHostnames bool
 	denyScripts       bool // SENTINEL SET may not change scripts
 	logLevel          config.Loglevel
 }
 
-// crashPoint is where SENTINEL SIMULATE-FAILURE wants the process to end.
+// crashPoint is a step of a failover at which SENTINEL SIMULATE-FAILURE exits the process.
 type crashPoint int
 
 const (
@@ -92,8 +92,8 @@ const (
 	crashAfterPromotion
 )
 
-// New makes a Sentinel that watches nothing. now is the time in ms, here and in all other calls, by a monotonic clock
-// that began years ago: 0 is long ago.
+// New returns a Sentinel that monitors nothing. Here and in all other methods, now is a monotonic time in ms. It must
+// be far above 0, because 0 stands for the distant past.
 func New(env Env, random *rand.Rand, now int64) *Sentinel {
 	return &Sentinel{
 		env: env, rand: random, now: now, timing: defaultTiming,
@@ -101,27 +101,29 @@ func New(env Env, random *rand.Rand, now int64) *Sentinel {
 	}
 }
 
-// Begin announces the masters of the configuration. clock is what the system's clock shows, in Unix ms.
+// Begin logs the configured masters and starts monitoring. clock is the system clock in Unix ms.
 func (s *Sentinel) Begin(now, clock int64) {
 	s.now, s.lastTick, s.clockAt = now, now, clock
-	s.saving.epoch = s.epoch // it comes from the file
+	s.saving.epoch = s.epoch // the epoch was loaded from the file
 	for _, m := range s.masters {
-		s.event(logfile.Warning, "+monitor", &m.instance, fmt.Sprintf("%s quorum %d", s.describe(&m.instance), m.quorum))
+		s.event(logfile.Warning, "+monitor", &m.instance,
+			fmt.Sprintf("%s quorum %d", s.describe(&m.instance), m.quorum))
 	}
 }
 
-// Tick does what time has brought.
+// Tick performs the periodic work: reconnects, pings, failure detection, failovers and scripts. clock is the system
+// clock in Unix ms.
 func (s *Sentinel) Tick(now, clock int64) {
 	s.now = now
 	s.checkTilt(clock)
 	for _, m := range s.masters {
-		s.attend(&m.instance)
-		s.attendMaster(m)
+		s.monitorInstance(&m.instance)
+		s.monitorMaster(m)
 		for _, r := range m.replicas {
-			s.attend(r)
+			s.monitorInstance(r)
 		}
 		for _, other := range m.sentinels {
-			s.attend(other)
+			s.monitorInstance(other)
 		}
 		if m.failover.state == updateConfig {
 			s.switchToPromoted(m)
@@ -130,17 +132,17 @@ func (s *Sentinel) Tick(now, clock int64) {
 	s.runScripts()
 }
 
-// notice is told the time of whatever happens between two ticks. If the process stood still, that is old: nothing of it
-// is believed or acted upon, and the next tick says that this is TILT.
-func (s *Sentinel) notice(now int64) {
+// setTime records the time of an event between two ticks. If the process has stalled, the event may be outdated, so the
+// Sentinel enters TILT mode at once. The next tick logs that.
+func (s *Sentinel) setTime(now int64) {
 	s.now = now
 	if s.lastTick != 0 && now-s.lastTick > s.timing[tiltTrigger] {
 		s.tilt, s.tiltSince = true, now
 	}
 }
 
-// checkTilt begins and ends the time in which nothing is believed: the process had no time, or the clock was set, as
-// happens to virtual machines that stood still.
+// checkTilt enters or leaves TILT mode. The Sentinel enters it if the process has stalled or the system clock has
+// jumped, as happens when a virtual machine is suspended.
 func (s *Sentinel) checkTilt(clock int64) {
 	passed, shown := s.now-s.lastTick, clock-s.clockAt
 	s.lastTick, s.clockAt = s.now, clock
@@ -155,8 +157,8 @@ func (s *Sentinel) checkTilt(clock int64) {
 	}
 }
 
-// attend keeps an instance's connections and looks whether it answers.
-func (s *Sentinel) attend(i *instance) {
+// monitorInstance maintains an instance's connections and checks whether it responds.
+func (s *Sentinel) monitorInstance(i *instance) {
 	s.reconnect(i)
 	s.sendPeriodic(i)
 	if !s.tilt {
@@ -164,19 +166,19 @@ func (s *Sentinel) attend(i *instance) {
 	}
 }
 
-// attendMaster goes on with a master's failover, or begins one.
-func (s *Sentinel) attendMaster(m *master) {
+// monitorMaster starts or advances a master's failover.
+func (s *Sentinel) monitorMaster(m *master) {
 	if s.tilt {
 		return
 	}
 	s.checkObjectivelyDown(m)
 	s.startFailoverIfNeeded(m)
-	s.goOnWithFailover(m)
+	s.advanceFailover(m)
 	s.askOthers(m, false)
 }
 
-// event tells the log, subscribers and, if it matters, the notification script of the master that i belongs to. i may
-// be nil.
+// event logs and publishes an event. For a warning it also schedules the notification script of i's master. i may be
+// nil.
 func (s *Sentinel) event(level logfile.Level, name string, i *instance, text string) {
 	s.env.Event(level, name, text)
 	if level == logfile.Warning && i != nil && i.master.notificationScript != "" {
@@ -184,22 +186,23 @@ func (s *Sentinel) event(level logfile.Level, name string, i *instance, text str
 	}
 }
 
-// happened is event about nothing but the instance.
-func (s *Sentinel) happened(level logfile.Level, name string, i *instance) {
+// instanceEvent is like event, with the description of the instance as the text.
+func (s *Sentinel) instanceEvent(level logfile.Level, name string, i *instance) {
 	s.event(level, name, i, s.describe(i))
 }
 
-// describe names an instance as events do: "slave 127.0.0.1:6380 127.0.0.1 6380 @ mymaster 127.0.0.1 6379".
+// describe returns the description of an instance in events, such as "slave 127.0.0.1:6380 127.0.0.1 6380 @ mymaster
+// 127.0.0.1 6379".
 func (s *Sentinel) describe(i *instance) string {
-	text := fmt.Sprintf("%s %s %s %d", i.kind, i.name, s.shown(i.addr), i.addr.Port)
+	text := fmt.Sprintf("%s %s %s %d", i.kind, i.name, s.announcedHost(i.addr), i.addr.Port)
 	if m := i.master; i.kind != masterKind {
-		text += fmt.Sprintf(" @ %s %s %d", m.name, s.shown(m.addr), m.addr.Port)
+		text += fmt.Sprintf(" @ %s %s %d", m.name, s.announcedHost(m.addr), m.addr.Port)
 	}
 	return text
 }
 
-// heardOfEpoch notes an epoch that another Sentinel has reached.
-func (s *Sentinel) heardOfEpoch(epoch uint64, m *master) {
+// observeEpoch adopts another Sentinel's epoch if it is higher.
+func (s *Sentinel) observeEpoch(epoch uint64, m *master) {
 	if epoch <= s.epoch {
 		return
 	}
@@ -210,5 +213,5 @@ func (s *Sentinel) heardOfEpoch(epoch uint64, m *master) {
 
 func (s *Sentinel) isMe(id string) bool { return strings.EqualFold(id, s.ID) }
 
-// desync is a random time up to a second, so that Sentinels do not all do the same at once.
-func (s *Sentinel) desync() int64 { return s.rand.Int64N(1000) }
+// jitter returns a random delay of up to a second, in ms, so that Sentinels do not act in lockstep.
+func (s *Sentinel) jitter() int64 { return s.rand.Int64N(1000) }

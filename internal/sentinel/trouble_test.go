@@ -19,7 +19,7 @@ type dialer struct {
 
 func (d *dialer) Dial(_ *Conn, ip string, _ int)           { d.dialed = append(d.dialed, ip) }
 func (d *dialer) Send(*Conn, []string)                     {}
-func (d *dialer) Hangup(*Conn)                             {}
+func (d *dialer) Disconnect(*Conn)                         {}
 func (d *dialer) LocalIP(*Conn) string                     { return "" }
 func (d *dialer) Resolve(host string) (ip string, ok bool) { ip, ok = d.names[host]; return }
 
@@ -56,9 +56,9 @@ func TestNameWithoutAddress(t *testing.T) {
 func TestNewMasterWithoutAddress(t *testing.T) {
 	s, d, m := newNamed(t)
 	news := hello{host: "10.0.0.3", port: 26379, id: idA, master: "one", masterHost: "redis-2", masterPort: 6379, configEpoch: 1}
-	s.heed(news)
+	s.applyHello(news)
 	d.names["redis-2"] = "10.0.0.2"
-	s.heed(news)
+	s.applyHello(news)
 	if m.addr.IP != "10.0.0.2" {
 		t.Errorf("the master is %v", m.addr)
 	}
@@ -110,7 +110,7 @@ func TestSaving(t *testing.T) {
 		if _, err := s.addMaster(name, "10.0.0.1", 0, 1); err != nil {
 			t.Fatal(err)
 		}
-		s.heed(hello{host: "10.0.0.3", id: idA, master: name, masterHost: "10.0.0.1"})
+		s.applyHello(hello{host: "10.0.0.3", id: idA, master: name, masterHost: "10.0.0.1"})
 	}
 	for _, step := range []struct {
 		after int64
@@ -157,8 +157,8 @@ func TestPromises(t *testing.T) {
 		s.Flush()
 		return c
 	}
-	if c := ask(); !c.Waits || !strings.Contains(string(c.Buf), idA) {
-		t.Errorf("waits: %v, reply %q", c.Waits, c.Buf)
+	if c := ask(); !c.AwaitSave || !strings.Contains(string(c.Buf), idA) {
+		t.Errorf("waits: %v, reply %q", c.AwaitSave, c.Buf)
 	}
 	kept := 0
 	s.WhenSaved(func(ok bool) { kept++ })
@@ -171,14 +171,14 @@ func TestPromises(t *testing.T) {
 	if kept != 1 || !strings.Contains(told.last(), ","+idB+",7,one,") {
 		t.Errorf("%d kept, says %q", kept, told.last())
 	}
-	if c := ask(); c.Waits {
+	if c := ask(); c.AwaitSave {
 		t.Error("waits for what is on disk")
 	}
 
 	// A candidate asks for votes when its own is on disk, and only for an opinion before.
 	m.down, m.objectivelyDown = true, true
 	s.startFailover(m)
-	s.goOnWithFailover(m)
+	s.advanceFailover(m)
 	s.Flush()
 	s.askOthers(m, true)
 	if !strings.HasSuffix(told.last(), " 7 *") {

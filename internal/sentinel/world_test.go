@@ -245,7 +245,7 @@ func (k *wire) reply(v resp.Value) {
 	})
 }
 
-func (e env) Hangup(c *Conn)                { c.Socket.(*wire).closed = true }
+func (e env) Disconnect(c *Conn)            { c.Socket.(*wire).closed = true }
 func (e env) LocalIP(*Conn) string          { return e.m.ip() }
 func (e env) Resolve(string) (string, bool) { return "", false }
 func (e env) Start([]string) (int, error)   { return 1, nil }
@@ -400,7 +400,7 @@ func (m *machine) answerAsSentinel(k *wire, argv []string) {
 		}
 		k.reply(v)
 	}
-	if call.Waits {
+	if call.AwaitSave {
 		m.s.WhenSaved(answer)
 	} else {
 		answer(true)

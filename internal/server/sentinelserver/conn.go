@@ -16,17 +16,17 @@ import (
 	"vermilion/internal/sentinel"
 )
 
-// socket is a connection to another server. A goroutine dials, and then the server's loop reads and writes as it does
-// for clients: with hundreds of masters there are thousands of connections, on which little happens, and a goroutine
-// that wakes up costs more than a reply.
+// socket is an outbound connection to a monitored instance. A goroutine dials it, and then the server's event loop
+// reads and writes it like a client connection. With hundreds of masters there are thousands of mostly idle
+// connections, and waking a goroutine for each reply would cost more than handling the reply.
 type socket struct {
-	s    *Sentinel
-	peer *sentinel.Conn
-	stop context.CancelFunc // ends the dialling
-	conn *netpoll.Conn      // nil until there is one
-	out  []byte             // to be sent then
-	gone bool               // hung up
-	need int                // bytes of the reply whose beginning has come in; 0: not known
+	s      *Sentinel
+	peer   *sentinel.Conn
+	stop   context.CancelFunc // cancels the dial
+	conn   *netpoll.Conn      // nil until connected
+	out    []byte             // commands buffered until the connection is established
+	closed bool               // the Sentinel has closed it
+	need   int                // total length of a partially received reply; 0 if unknown
 }
 
 // Dial implements sentinel.Env.
@@ -52,7 +52,7 @@ func (s *Sentinel) Dial(c *sentinel.Conn, ip string, port int) {
 	}()
 }
 
-// connect dials from bind-source-addr, and shakes hands if tls-replication says so.
+// connect dials from bind-source-addr, and performs a TLS handshake if tls-replication is enabled.
 func (s *Sentinel) connect(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
 	if ip := net.ParseIP(s.cfg.BindSourceAddr); ip != nil {
@@ -75,10 +75,10 @@ func (s *Sentinel) Send(c *sentinel.Conn, argv []string) {
 	k.conn.End(resp.AppendCommand(k.conn.Begin(), argv...))
 }
 
-// Hangup implements sentinel.Env.
-func (s *Sentinel) Hangup(c *sentinel.Conn) {
+// Disconnect implements sentinel.Env.
+func (s *Sentinel) Disconnect(c *sentinel.Conn) {
 	k := c.Socket.(*socket)
-	k.gone = true
+	k.closed = true
 	k.stop()
 	if k.conn != nil {
 		k.conn.Close(nil)
@@ -97,7 +97,7 @@ func (s *Sentinel) LocalIP(c *sentinel.Conn) string {
 // Open implements server.Peer.
 func (k *socket) Open(c *netpoll.Conn) {
 	k.conn = c
-	if k.gone {
+	if k.closed {
 		c.Close(nil)
 		return
 	}
@@ -115,14 +115,14 @@ func (k *socket) Data(in []byte) (consumed int) {
 	}
 	r, now := &k.s.replies, now()
 	r.begin(in)
-	for !k.gone {
-		if k.s.state.OldNews(now, k.peer, r.br) {
+	for !k.closed {
+		if k.s.state.SkipKnownHello(now, k.peer, r.br) {
 			consumed = r.consumed()
 			continue
 		}
 		v, err := r.Read()
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // the rest is on its way
-			k.need = textLength(in[consumed:])
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // the reply is incomplete
+			k.need = bulkReplyLength(in[consumed:])
 			return consumed
 		}
 		if err != nil {
@@ -135,9 +135,9 @@ func (k *socket) Data(in []byte) (consumed int) {
 	return len(in)
 }
 
-// textLength is how long a text will be when all of it has come, with its head and end. It is 0 if in begins with
-// something else.
-func textLength(in []byte) int {
+// bulkReplyLength returns the total encoded length of the bulk string at the start of in, or 0 if in starts with
+// another type.
+func bulkReplyLength(in []byte) int {
 	head, _, ok := bytes.Cut(in[:min(len(in), len("$16777216\r\n"))], []byte("\r\n"))
 	if !ok || !bytes.HasPrefix(head, []byte("$")) {
 		return 0
@@ -146,18 +146,18 @@ func textLength(in []byte) int {
 	return len(head) + int(n) + len("\r\n\r\n")
 }
 
-// replies cuts what has come in into replies. The loop has one for all connections.
+// replies parses replies from received bytes. All connections share one instance.
 type replies struct {
 	*resp.Reader
-	br *bufio.Reader // of in; the Reader's
+	br *bufio.Reader // wraps in, and is the source of Reader
 	in bytes.Reader
 }
 
-// What a peer may send at most, so that it can't fill the memory. A long INFO has some ten thousand bytes, or millions
-// on a server that makes up errors; a hello has two hundred.
+// These limits keep a peer from exhausting memory. A long INFO has tens of thousands of bytes, or millions on a server
+// with many distinct error codes. A hello has two hundred.
 const (
-	maxReply  = 16 << 20 // bytes of a text
-	maxValues = 1000     // in a reply
+	maxReply  = 16 << 20 // bytes per string
+	maxValues = 1000     // values per reply
 )
 
 func (r *replies) begin(in []byte) {
@@ -171,5 +171,5 @@ func (r *replies) begin(in []byte) {
 	r.br.Reset(&r.in)
 }
 
-// consumed is how much was read, in bytes.
+// consumed returns the number of bytes parsed since begin.
 func (r *replies) consumed() int { return int(r.in.Size()) - r.in.Len() - r.br.Buffered() }

@@ -152,7 +152,7 @@ func TestTextLength(t *testing.T) {
 	for text, want := range map[string]int{
 		"": 0, "$": 0, "$5\r": 0, "$5\r\n": 11, "$5\r\nhello": 11, "$0\r\n": 6, "$16777216\r\nx": 16777216 + 13, "+PO": 0, "*3\r\n$7\r\nme": 0,
 	} {
-		if n := textLength([]byte(text)); n != want {
+		if n := bulkReplyLength([]byte(text)); n != want {
 			t.Errorf("%q: %d bytes, want %d", text, n, want)
 		}
 	}

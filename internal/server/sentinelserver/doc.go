@@ -1,11 +1,11 @@
-// Package sentinelserver makes a Sentinel of a server: it joins what package sentinel decides with a server's event
-// loop, connections to other servers, the configuration file and scripts.
+// Package sentinelserver runs a server in Sentinel mode. It connects the state machine of package sentinel to the
+// server's event loop, to outbound connections, to the configuration file and to scripts.
 //
-//	clients ──> server (its one loop) ──> sentinel.Sentinel ──> Dial, Send ──> masters, replicas, other Sentinels
+//	clients ──> server (one event loop) ──> sentinel.Sentinel ──> Dial, Send ──> masters, replicas, other Sentinels
 //	                     ^                       │                                         │
 //	                     └── Data: replies, hellos <───────────────────────────────────────┘
 //
-// The Sentinel belongs to the loop, which also reads and writes all connections, and has the clock: of 200 masters with
-// two replicas each come 1200 connections and 25 000 hellos a second. Dialling and scripts have goroutines, which post
-// what they have to tell.
+// The event loop owns the Sentinel, drives its clock, and reads and writes all connections. That keeps large
+// deployments cheap: 200 masters with two replicas each mean 1,200 connections and 25,000 hellos per second. Dials,
+// disk writes and scripts run on goroutines, which post their results to the event loop.
 package sentinelserver

@@ -25,7 +25,7 @@ func (s *Sentinel) Log(level logfile.Level, text string) { s.log.Logf(level, "%s
 // LogLevel implements sentinel.Env.
 func (s *Sentinel) LogLevel() config.Loglevel { return s.cfg.Loglevel }
 
-// SetLogLevel implements sentinel.Env. Only a command does that, which runs with the gate closed.
+// SetLogLevel implements sentinel.Env. It is called only by a command that holds the gate exclusively.
 func (s *Sentinel) SetLogLevel(level config.Loglevel) {
 	if err := s.cfg.Set([]config.Pair{{Name: "loglevel", Value: level.String()}}, config.SetOptions{}); err != nil {
 		s.log.Warningf("Can't change loglevel: %v", err)
@@ -35,7 +35,7 @@ func (s *Sentinel) SetLogLevel(level config.Loglevel) {
 // Start implements sentinel.Env.
 func (s *Sentinel) Start(argv []string) (pid int, err error) {
 	cmd := &exec.Cmd{Path: argv[0], Args: argv, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
-	separate(cmd)
+	setProcessGroup(cmd)
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}
@@ -43,7 +43,7 @@ func (s *Sentinel) Start(argv []string) (pid int, err error) {
 	s.scripts[pid] = cmd
 	go func() {
 		defer crash.Guard()
-		_ = cmd.Wait() // the state says what it would
+		_ = cmd.Wait() // ProcessState has the same information as the error
 		signal, status := outcome(cmd.ProcessState)
 		s.srv.Post(func() {
 			delete(s.scripts, pid)
@@ -53,7 +53,7 @@ func (s *Sentinel) Start(argv []string) (pid int, err error) {
 	return pid, nil
 }
 
-// outcome is the signal that has ended a process, or else its exit status.
+// outcome returns the signal that killed a process, or else its exit status.
 func outcome(p *os.ProcessState) (signal, status int) {
 	if w, ok := p.Sys().(syscall.WaitStatus); ok && w.Signaled() {
 		return int(w.Signal()), 0
@@ -70,7 +70,7 @@ func (s *Sentinel) Executable(path string) bool {
 	return err == nil && (info.Mode()&0o111 != 0 || runtime.GOOS == "windows")
 }
 
-// crashStatus is the exit status by which tests know that the process ended as SENTINEL SIMULATE-FAILURE wanted.
+// crashStatus is the exit status after SENTINEL SIMULATE-FAILURE. Tests check for it.
 const crashStatus = 99
 
 // Crash implements sentinel.Env.

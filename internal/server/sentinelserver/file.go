@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Save implements sentinel.Env. The disk may take its time, so goroutines read and write the file, and the loop only
-// makes the new text of the old one: a loop that stands still hears no replies, and that would mean TILT.
+// Save implements sentinel.Env. Goroutines read and write the file, and the event loop only computes the new content.
+// Blocking the event loop on a slow disk would trigger TILT mode.
 func (s *Sentinel) Save() {
 	go func() {
 		defer crash.Guard()
@@ -28,7 +28,7 @@ func (s *Sentinel) Save() {
 	}()
 }
 
-// saved ends Save.
+// saved completes a Save.
 func (s *Sentinel) saved(err error) {
 	s.logSaved(err)
 	s.state.Saved(now(), err == nil)
@@ -36,13 +36,14 @@ func (s *Sentinel) saved(err error) {
 
 func (s *Sentinel) logSaved(err error) {
 	if err != nil {
-		s.log.Warningf("WARNING: Sentinel was not able to save the new configuration on disk!!!: %s", logfile.Strerror(err))
+		s.log.Warningf("WARNING: Sentinel was not able to save the new configuration on disk!!!: %s",
+			logfile.Strerror(err))
 		return
 	}
 	s.log.Noticef("Sentinel new configuration saved on disk")
 }
 
-// saveAtOnce has the loop wait for the disk. That does no harm before any master is watched.
+// saveAtOnce saves synchronously on the event loop. That is harmless before monitoring has started.
 func (s *Sentinel) saveAtOnce() {
 	old, err := s.cfg.Text()
 	if err == nil {
@@ -51,8 +52,8 @@ func (s *Sentinel) saveAtOnce() {
 	s.logSaved(err)
 }
 
-// replyWhenSaved holds back what a command has replied since a mark until the disk has what it is about. If that can't
-// be, a failure takes its place, unless it is "".
+// replyWhenSaved holds back the reply written since mark until the state is on disk. If saving fails and failure is not
+// "", that error replaces the reply.
 func (s *Sentinel) replyWhenSaved(c *command.Ctx, mark int, failure string) {
 	saved := make(chan bool, 1)
 	s.state.WhenSaved(func(ok bool) { saved <- ok })
@@ -66,7 +67,7 @@ func (s *Sentinel) replyWhenSaved(c *command.Ctx, mark int, failure string) {
 	})
 }
 
-// End returns when nothing is left to save. The server has to be stopped after that.
+// End waits until all changes are saved. The caller must stop the server afterwards.
 func (s *Sentinel) End() {
 	done := make(chan struct{})
 	s.srv.Post(func() { s.state.WhenSaved(func(bool) { close(done) }) })

@@ -9,27 +9,28 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// resolver looks names up without holding up the loop: what is known is used while it is looked up again.
+// resolver is a DNS cache that refreshes its entries in the background, so that lookups rarely block the event loop.
 type resolver struct {
-	silent time.Time // when a first answer was last waited for in vain
+	timedOutAt time.Time // when a wait for a first answer last timed out
 
 	mu    sync.Mutex
 	known map[string]*lookup
 }
 
-// lookup is what is known of a name.
+// lookup is the cache entry for a host name.
 type lookup struct {
-	answered chan struct{} // closed when there was an answer
-	ip       string        // "": the name stands for nothing
-	at       time.Time     // of the last answer
-	busy     bool          // it is being looked up
+	answered chan struct{} // closed when the first lookup has finished
+	ip       string        // "" if the name has never been resolved
+	at       time.Time     // when the last lookup finished
+	busy     bool          // a lookup is in progress
 }
 
 const (
-	nameFresh   = time.Second            // how long an answer is not asked for again
-	nameTimeout = 500 * time.Millisecond // how long the loop waits for the first answer, once: a longer wait means TILT
-	namePause   = 5 * time.Second        // for how long no other one is waited for then
-	maxNames    = 10_000                 // only a malicious client names more
+	nameFresh = time.Second // how long an answer is used without a refresh
+	// how long the event loop waits for a first answer; much longer would trigger TILT mode
+	nameTimeout = 500 * time.Millisecond
+	namePause   = 5 * time.Second // after such a timeout, how long the event loop waits for no other answer
+	maxNames    = 10_000          // only a malicious client can cause more
 )
 
 // Resolve implements sentinel.Env.
@@ -37,11 +38,11 @@ func (s *Sentinel) Resolve(host string) (ip string, ok bool) { return s.names.re
 
 func (r *resolver) resolve(host string) (ip string, ok bool) {
 	l, isNew := r.begin(host)
-	if isNew && time.Since(r.silent) > namePause {
+	if isNew && time.Since(r.timedOutAt) > namePause {
 		select {
 		case <-l.answered:
 		case <-time.After(nameTimeout):
-			r.silent = time.Now()
+			r.timedOutAt = time.Now()
 		}
 	}
 	r.mu.Lock()
@@ -49,7 +50,7 @@ func (r *resolver) resolve(host string) (ip string, ok bool) {
 	return l.ip, l.ip != ""
 }
 
-// begin has a name looked up if its last answer is not fresh.
+// begin returns the entry for a host, and starts a refresh if the entry is outdated.
 func (r *resolver) begin(host string) (l *lookup, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,14 +65,14 @@ func (r *resolver) begin(host string) (l *lookup, isNew bool) {
 	}
 	if !l.busy && time.Since(l.at) > nameFresh {
 		l.busy = true
-		go r.ask(host, l)
+		go r.refresh(host, l)
 	}
 	return l, isNew
 }
 
-// ask looks a name up. An address of IPv4 is preferred: that is where servers listen by default. What was known stays
-// if there is no answer: in a failover of all moments the name server may be gone, too.
-func (r *resolver) ask(host string, l *lookup) {
+// refresh looks up a host name. It prefers IPv4, because servers listen there by default. If the lookup fails, the
+// previous address is kept, because the outage that causes a failover may affect the name server too.
+func (r *resolver) refresh(host string, l *lookup) {
 	defer crash.Guard()
 	ctx, stop := context.WithTimeout(context.Background(), 10*time.Second)
 	defer stop()

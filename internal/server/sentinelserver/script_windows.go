@@ -2,6 +2,6 @@ package sentinelserver
 
 import "os/exec"
 
-func separate(*exec.Cmd) {}
+func setProcessGroup(*exec.Cmd) {}
 
-func killScript(script *exec.Cmd) { _ = script.Process.Kill() } // or it has just ended
+func killScript(script *exec.Cmd) { _ = script.Process.Kill() } // fails only if it has just exited

@@ -16,23 +16,24 @@ import (
 	"vermilion/internal/server"
 )
 
-// Sentinel is a Sentinel as a process has it.
+// Sentinel implements sentinel.Env on top of a server.
 type Sentinel struct {
 	cfg   *config.Config
 	log   *logfile.Logger
 	srv   *server.Server
-	state *sentinel.Sentinel // belongs to the server's loop
+	state *sentinel.Sentinel // accessed only on the event loop
 	names resolver
 
 	begun   bool // see Begin
 	replies replies
 
-	scripts map[int]*exec.Cmd // that run, by process ID
+	scripts map[int]*exec.Cmd // running scripts, by process ID
 
-	replace func(text string) error // replaces the configuration file, and returns when the new one is on disk
+	replace func(text string) error // replaces the configuration file and syncs it
 }
 
-// New makes a Sentinel from the lines of the configuration. The error is a *config.FileError, or one for the log.
+// New creates a Sentinel from the configuration. An invalid directive yields a *config.FileError. Any other error is
+// meant to be logged as it is.
 func New(cfg *config.Config, log *logfile.Logger) (*Sentinel, error) {
 	s := &Sentinel{cfg: cfg, log: log, scripts: map[int]*exec.Cmd{}}
 	s.replace = func(text string) error { return cfg.ReplaceFile(cfg.ConfigFile, text) }
@@ -44,19 +45,19 @@ func New(cfg *config.Config, log *logfile.Logger) (*Sentinel, error) {
 	return s, s.checkFile()
 }
 
-// now is the time that the state goes by: a change of the system's clock does not matter to it.
+// now returns the monotonic time in ms for the state machine. Changes of the system clock do not affect it.
 func now() int64 { return begin.UnixMilli() + time.Since(begin).Milliseconds() }
 
 var begin = time.Now()
 
 func clock() int64 { return time.Now().UnixMilli() }
 
-// fileError is a configuration file that is of no use to a Sentinel.
+// fileError reports a configuration file in which a Sentinel cannot store its state.
 type fileError string
 
 func (e fileError) Error() string { return string(e) }
 
-// checkFile says whether there is a configuration file that can be written: the state is kept in it.
+// checkFile returns an error unless there is a writable configuration file, which a Sentinel needs for its state.
 func (s *Sentinel) checkFile() error {
 	path := s.cfg.ConfigFile
 	if path == "" {
@@ -88,13 +89,13 @@ func (s *Sentinel) handler(run sentinel.Command) command.Handler {
 			call.Args = append(call.Args, string(a))
 		}
 		s.state.Run(run, &call)
-		if call.Waits {
+		if call.AwaitSave {
 			s.replyWhenSaved(c, mark, call.Failure)
 		}
 	}
 }
 
-// Begin has the Sentinel watch. The server has started.
+// Begin starts monitoring. Call it after the server has started.
 func (s *Sentinel) Begin() {
 	s.srv.Post(func() {
 		if s.state.ID == "" {
@@ -116,7 +117,7 @@ func (s *Sentinel) tick() {
 // sections are the sections of INFO that a Sentinel has.
 var sections = []string{"server", "clients", "stats", "cpu", "sentinel"}
 
-// info is INFO [section ...].
+// info implements INFO [section ...].
 func (s *Sentinel) info(c *command.Ctx) {
 	all, named := len(c.Args) == 1, map[string]bool{}
 	for _, a := range c.Args[1:] {
@@ -140,25 +141,28 @@ func (s *Sentinel) info(c *command.Ctx) {
 
 func help(c *command.Ctx) {
 	c.Help(
-		"CKQUORUM <master-name>", "Check that enough Sentinels can be reached to agree that a master is down, and to elect who replaces it.",
-		"CONFIG SET param value [param value ...]", "Change settings that are not about one master, all or none.",
+		"CKQUORUM <master-name>", "Check that enough Sentinels can be reached to agree that a master is down, and "+
+			"to elect a leader.",
+		"CONFIG SET param value [param value ...]", "Change global settings atomically.",
 		"CONFIG GET <param> [param param param ...]", "Show the settings whose names match a pattern.",
 		"DEBUG [<param> <value> ...]", "Show or change the intervals by which this Sentinel works, in milliseconds.",
-		"GET-MASTER-ADDR-BY-NAME <master-name>", "Show the address of the present master of that name.",
+		"GET-MASTER-ADDR-BY-NAME <master-name>", "Show the address of the current master of that name.",
 		"FAILOVER <master-name> [COORDINATED]",
 		"Replace a master by one of its replicas, at once or, coordinated, without losing a write.",
-		"FLUSHCONFIG", "Write the configuration file with the present state.",
+		"FLUSHCONFIG", "Write the configuration file with the current state.",
 		"INFO-CACHE <master-name>", "Show the last INFO of a master and its replicas.",
-		"IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>", "Say whether the master at an address is down as this Sentinel sees it.",
+		"IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>",
+		"Report whether this Sentinel considers the master at an address down.",
 		"MASTER <master-name>", "Describe a master.",
 		"MASTERS", "Describe all masters.",
-		"MONITOR <name> <ip> <port> <quorum>", "Begin to watch a master.",
+		"MONITOR <name> <ip> <port> <quorum>", "Start monitoring a master.",
 		"MYID", "Show the ID of this Sentinel.",
 		"PENDING-SCRIPTS", "Show the scripts that run or wait.",
-		"REMOVE <master-name>", "Watch a master no longer.",
+		"REMOVE <master-name>", "Stop monitoring a master.",
 		"REPLICAS <master-name>", "Describe the replicas of a master.",
-		"RESET <pattern>", "Forget what was learned of the masters whose names match, and learn it anew.",
+		"RESET <pattern>", "Clear the state of the masters whose names match, and discover it again.",
 		"SENTINELS <master-name>", "Describe the other Sentinels of a master.",
 		"SET <master-name> <option> <value> [<option> <value> ...]", "Change the configuration of a master.",
-		"SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]", "End this process at a point of the next failover.")
+		"SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]",
+		"End this process at a point of the next failover.")
 }

@@ -20,17 +20,19 @@ func (s *Sentinel) sendPeriodic(i *instance) {
 	if s.now-l.lastPong > period && s.now-l.lastPing > period/2 {
 		s.ping(i)
 	}
-	delayed := i.report.handingOver() || i.kind == masterKind && i.master.handingOver() // and so would be what follows
+	// a paused PUBLISH would also block all later commands
+	delayed := i.report.inSwitchover() || i.kind == masterKind && i.master.awaitingSwitchover()
 	if s.now-i.lastHello > s.timing[helloPeriod] && !delayed {
 		s.sendHello(i)
 	}
 }
 
-// infoPeriodOf is shorter for replicas whose master is in trouble: one of them may become the master any moment, and
-// the choice among them needs fresh figures. It is that of Tick for those between which the role is changing hands.
+// infoPeriodOf returns the interval between INFO commands for an instance, in ms. It is shorter for the replicas of a
+// failing master, because choosing one to promote needs recent data. It is 0, which means every tick, for the two
+// servers in a coordinated failover.
 func (s *Sentinel) infoPeriodOf(i *instance) int64 {
 	m := i.master
-	if m.handingOver() && (i.kind == masterKind || i.promoted) { // clients wait for the end
+	if m.awaitingSwitchover() && (i.kind == masterKind || i.promoted) { // clients are paused until it ends
 		return 0
 	}
 	if i.kind == replicaKind && (m.objectivelyDown || m.failover.state != noFailover || i.report.linkDownMs != 0) {
@@ -42,7 +44,7 @@ func (s *Sentinel) infoPeriodOf(i *instance) int64 {
 func (s *Sentinel) askInfo(i *instance) {
 	s.send(i, i.link.commands, func(v resp.Value) {
 		if v.Type == resp.TypeBulk && !v.Null {
-			s.learn(i, v.Str)
+			s.applyInfo(i, v.Str)
 		}
 	}, "INFO")
 }
@@ -56,7 +58,7 @@ func (s *Sentinel) ping(i *instance) {
 	}
 }
 
-// pong takes the answer to a PING. Errors are answers, but few of them mean that the instance is well.
+// pong handles the reply to a PING. Of the error replies, only LOADING and MASTERDOWN count as healthy.
 func (s *Sentinel) pong(i *instance, v resp.Value) {
 	l := i.link
 	l.lastPong = s.now
@@ -77,7 +79,7 @@ func (s *Sentinel) pong(i *instance, v resp.Value) {
 	}
 }
 
-// checkDown decides whether an instance is down as this Sentinel sees it.
+// checkDown updates whether the instance is subjectively down.
 func (s *Sentinel) checkDown(i *instance) {
 	l := i.link
 	silent := int64(0)
@@ -90,30 +92,31 @@ func (s *Sentinel) checkDown(i *instance) {
 
 	down := silent > i.downAfter
 	if i.kind == masterKind {
-		// A master that has said for long enough that it is a replica counts as down.
-		astray := i.role == replicaKind && s.now-i.roleSince > i.downAfter+2*s.timing[infoPeriod]
+		// A master that has reported itself as a replica for long enough counts as down.
+		misconfigured := i.role == replicaKind && s.now-i.roleSince > i.downAfter+2*s.timing[infoPeriod]
 		m := i.master
 		lost := m.rebootedSince != 0 && s.now-m.rebootedSince > m.rebootDownAfter
-		down = down || astray || lost
+		down = down || misconfigured || lost
 	}
 	switch {
 	case down && !i.down:
-		s.happened(logfile.Warning, "+sdown", i)
+		s.instanceEvent(logfile.Warning, "+sdown", i)
 		i.down, i.downSince = true, s.now
 	case !down && i.down:
-		s.happened(logfile.Warning, "-sdown", i)
+		s.instanceEvent(logfile.Warning, "-sdown", i)
 		i.down, i.scriptKillSent = false, false
 	}
 }
 
-// dropStale closes connections that look alive and bring nothing, to try new ones.
+// dropStale closes connections that are open but have been silent for too long, so that they are dialed again.
 func (s *Sentinel) dropStale(i *instance) {
 	l, half := i.link, i.downAfter/2
 	if l.commands != nil && s.now-l.commandsSince > s.timing[minReconnect] && l.pinged != 0 &&
 		s.now-l.pinged > half && s.now-l.lastPong > half {
-		s.hangupCommands(l)
+		s.disconnectCommands(l)
 	}
-	if l.hellos != nil && s.now-l.hellosSince > s.timing[minReconnect] && s.now-l.lastHeard > 3*s.timing[helloPeriod] {
-		s.hangupHellos(l)
+	if l.hellos != nil && s.now-l.hellosSince > s.timing[minReconnect] &&
+		s.now-l.lastPubSubActivity > 3*s.timing[helloPeriod] {
+		s.disconnectHellos(l)
 	}
 }
