@@ -95,7 +95,7 @@ type frozenArray struct {
 	texts     arrayRoot            // accounts for the string blocks of the copies
 }
 
-func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
+func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
 	x := ArrayOf(a, e)
 	return x.Count(), 0, &frozenArray{last: x.Last(), bits: x.root().bits, preserved: map[uint64]arena.Ref{}}
 }

@@ -3,6 +3,7 @@ package types
 import (
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/object"
 	"vermilion/internal/storage/table"
 	"vermilion/internal/storage/tree"
 )
@@ -13,9 +14,9 @@ import (
 type IncrementalCopy struct {
 	into, from *arena.Arena
 	src, dst   Detached
-	size       int // size of a single-block value, in bytes
-	at         int // bytes of a single-block value, or buckets of a table, copied so far
-	inBucket   int // entries of the current bucket copied so far
+	size       int               // size of a single-block value, in bytes
+	copied     int               // bytes of a single-block value copied so far
+	progress   object.CopyCursor // position in a multi-block value
 
 	// Limits of the current step.
 	unlimited bool  // no limits
@@ -63,10 +64,10 @@ func (c *IncrementalCopy) Step(n, bytes int) (done bool) {
 
 // copyBytes implements Step for a single-block value.
 func (c *IncrementalCopy) copyBytes(n int) (done bool) {
-	n = min(n, c.size-c.at)
-	copy(c.into.View(c.dst.Root, c.size)[c.at:], c.from.View(c.src.Root, c.size)[c.at:c.at+n])
-	c.at += n
-	return c.at == c.size
+	end := c.copied + min(n, c.size-c.copied)
+	copy(c.into.View(c.dst.Root, c.size)[c.copied:], c.from.View(c.src.Root, c.size)[c.copied:end])
+	c.copied = end
+	return c.copied == c.size
 }
 
 // Attach makes the completed copy the value of e. e must have the same shape as the source entry.
@@ -108,28 +109,38 @@ func (c *IncrementalCopy) takeBudget() bool {
 	return c.unlimited || c.left >= 0 && c.into.Used() < c.maxUsed
 }
 
-// copyEntries continues copying the hash table in the root block. The callback copies one entry and returns the copy
-// and its hash, or 0 to skip the entry.
-func (c *IncrementalCopy) copyEntries(hash table.Hash, copyOne func(r arena.Ref) (arena.Ref, uint64)) (done bool) {
-	src, dst := rootTable(c.from, c.src.Root), rootTable(c.into, c.dst.Root)
+// currentStep returns the arguments for the step in progress.
+func (c *IncrementalCopy) currentStep() object.CopyStep {
+	return object.CopyStep{
+		Into: c.into, From: c.from, Dst: c.dst.Root, Src: c.src.Root, Progress: &c.progress, More: c.takeBudget,
+	}
+}
+
+// copyEntries continues copying the hash table in the root block. copyOne copies one entry and returns the copy and its
+// hash, or 0 to skip the entry. The progress cursor holds the current bucket and the position in that bucket.
+func copyEntries(step object.CopyStep, hash table.Hash, copyOne func(r arena.Ref) (arena.Ref, uint64)) (done bool) {
+	src, dst := rootTable(step.From, step.Src), rootTable(step.Into, step.Dst)
+	pos := step.Progress
 	var refs [64]arena.Ref
-	for ; c.at < src.Buckets() && c.takeBudget(); c.at, c.inBucket = c.at+1, 0 {
-		for _, r := range src.Bucket(c.from, c.at, refs[:0])[c.inBucket:] {
+	for pos.Index < src.Buckets() && step.More() {
+		for _, r := range src.Bucket(step.From, pos.Index, refs[:0])[pos.Offset:] {
 			if n, sum := copyOne(r); n != 0 {
-				dst.Insert(c.into, sum, table.TagOf(sum), n, hash)
+				dst.Insert(step.Into, sum, table.TagOf(sum), n, hash)
 			}
-			c.inBucket++
-			if !c.takeBudget() {
+			pos.Offset++
+			if !step.More() {
 				return false
 			}
 		}
+		pos.Index++
+		pos.Offset = 0
 	}
-	return c.at == src.Buckets()
+	return pos.Index == src.Buckets()
 }
 
 // copyItems appends copies of the items of src that dst does not have yet. An unlimited step bulk-loads dst, which is
 // faster.
-func (c *IncrementalCopy) copyItems(src, dst *tree.Tree, hint tree.Hint, copyOne func(r arena.Ref) arena.Ref) (done bool) {
+func (c *IncrementalCopy) copyItems(src, dst *tree.Tree, hint tree.Hint, copyOne func(arena.Ref) arena.Ref) bool {
 	at := src.AtIndex(c.from, dst.Len())
 	next := func() tree.Item {
 		it := src.Item(c.from, &at)

@@ -95,7 +95,9 @@ func (k *elementOps) unschedule(a *arena.Arena, t *expiringRoot, r arena.Ref) {
 
 // numExpired returns the number of elements that expire before now.
 func (t *expiringRoot) numExpired(a *arena.Arena, now int64) int {
-	c := t.order.SeekGE(a, uint64(now), func(a *arena.Arena, r arena.Ref) int { return cmp.Compare(now, expiryAt(a, r)) })
+	c := t.order.SeekGE(a, uint64(now), func(a *arena.Arena, r arena.Ref) int {
+		return cmp.Compare(now, expiryAt(a, r))
+	})
 	return t.order.Index(a, &c)
 }
 
@@ -179,7 +181,7 @@ func (k *elementOps) copyExpiring(c *IncrementalCopy) (done bool) {
 		r, sum := copied(old)
 		dst.elements.Insert(c.into, sum, table.TagOf(sum), r, k.hash)
 		return r
-	}) && c.copyEntries(k.hash, func(r arena.Ref) (arena.Ref, uint64) {
+	}) && copyEntries(c.currentStep(), k.hash, func(r arena.Ref) (arena.Ref, uint64) {
 		if expiryAt(c.from, r) != 0 {
 			return 0, 0
 		}

@@ -14,7 +14,7 @@ type Detached struct {
 
 // isMultiBlock reports whether values with the given type and encoding may own blocks other than the root.
 func isMultiBlock(t entry.Type, enc entry.Encoding) bool {
-	return t != entry.String && !enc.Packed() && objects[t] == nil
+	return !IsFlat(t) && !enc.Packed()
 }
 
 // Detach returns e's value as a Detached. It does not modify e.
@@ -35,7 +35,11 @@ func Free(a *arena.Arena, e entry.Entry) {
 	if e.Frozen() && TransferToSnapshot(a, e) {
 		return
 	}
-	d := Detach(e)
+	FreeDetached(a, Detach(e))
+}
+
+// FreeDetached frees a detached value completely.
+func FreeDetached(a *arena.Arena, d Detached) {
 	for !FreeStep(a, &d, 1<<30) {
 	}
 }

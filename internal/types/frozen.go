@@ -83,7 +83,7 @@ func ReadCost(a *arena.Arena, e entry.Entry) (cost int, large bool) {
 		return elementCost, false
 	case e.Type() == entry.String:
 		cost = e.StringLen()
-	case objects[e.Type()] != nil:
+	case isSingleBlockObject(e.Type()):
 		cost = a.Size(e.Root())
 	case !e.Encoding().Packed():
 		cost = opsOf(e.Type(), e.Encoding()).readCost(a, e.Root())
@@ -173,7 +173,8 @@ func (f *Frozen) Step(max int, v Visitor) (done bool) {
 			return false
 		}
 		if f.numRead != f.len {
-			panic(fmt.Sprintf("BUG: types: %d of the %d elements of a frozen %s were read", f.numRead, f.len, f.value.Type))
+			panic(fmt.Sprintf("BUG: types: %d of the %d elements of a frozen %s were read",
+				f.numRead, f.len, f.value.Type))
 		}
 		f.reader = nil
 		f.unregister()
@@ -195,8 +196,8 @@ func (f *Frozen) Cancel(max int) (done bool) {
 
 // Abandon stops reading a value whose arena is about to be released. It frees no blocks and returns immediately.
 func (f *Frozen) Abandon() {
-	if z, ok := f.reader.(*frozenVectors); ok {
-		z.drop(f, 0)
+	if o, ok := f.reader.(frozenObject); ok {
+		o.snapshot.Close()
 	}
 	f.reader = nil
 }

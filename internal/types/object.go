@@ -13,6 +13,7 @@ import (
 var objects = [entry.NumTypes]*object.Type{
 	entry.CountMin:    &probabilistic.CountMinType,
 	entry.JSON:        &json.Type,
+	entry.VectorSet:   &vectorSetType,
 	entry.Suggestions: &suggest.Type,
 }
 
@@ -20,12 +21,7 @@ var objects = [entry.NumTypes]*object.Type{
 func ObjectType(t entry.Type) *object.Type { return objects[t] }
 
 // ObjectVersion returns the encoding version with which values of an object type are saved.
-func ObjectVersion(t entry.Type) int {
-	if t == entry.VectorSet {
-		return VectorSetVersion
-	}
-	return objects[t].Version
-}
+func ObjectVersion(t entry.Type) int { return objects[t].Version }
 
 // ObjectNamed looks up an object type by its module type name, as used by TYPE and in RDB files. typ is nil if the name
 // is unknown.
@@ -38,9 +34,30 @@ func ObjectNamed(name string) (t entry.Type, typ *object.Type) {
 	return 0, nil
 }
 
+// LoadObject deserializes a value of the object type t into arena a and returns its root. version must be at most
+// ObjectVersion(t). The caller must give the root to an entry or free it with FreeDetached.
+func LoadObject(
+	a *arena.Arena, t entry.Type, from object.BulkReader, version int, limits object.LoadLimits,
+) (arena.Ref, error) {
+	typ := objects[t]
+	if typ.MultiBlock != nil {
+		return typ.MultiBlock.Load(a, from, version, limits)
+	}
+	value, err := typ.Load(from, version)
+	if err != nil {
+		return 0, err
+	}
+	if err := limits.Reserve(len(value)); err != nil {
+		return 0, err
+	}
+	return NewPacked(a, value), nil
+}
+
+func isSingleBlockObject(t entry.Type) bool { return objects[t] != nil && objects[t].MultiBlock == nil }
+
 // IsFlat reports whether values of type t are one block of bytes. A frozen flat value is passed to Visitor.Text in
 // chunks.
-func IsFlat(t entry.Type) bool { return t == entry.String || objects[t] != nil }
+func IsFlat(t entry.Type) bool { return t == entry.String || isSingleBlockObject(t) }
 
 // VisitFlat passes a flat value to v. The caller has reassembled the value from its chunks.
 func VisitFlat(t entry.Type, value []byte, v Visitor) {
@@ -83,7 +100,7 @@ func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
 var singleBlockOps = typeOps{
 	visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { VisitFlat(e.Type(), Object(a, e), v) },
 	numItems: func(*arena.Arena, entry.Entry) int { return 1 },
-	freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
+	freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
 		return a.Size(e.Root()), 0, &frozenBytes{preserved: map[int][]byte{}}
 	},
 }

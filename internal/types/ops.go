@@ -13,7 +13,7 @@ import (
 
 // typeOps is the dispatch table for the generic operations on one data type: visiting, freezing, freeing, measuring and
 // copying. Each built-in type has a row in builtinOps, and a row in package snapshot that describes its RDB format.
-// Objects share rows that dispatch through their object.Type.
+// Objects use rows that dispatch through their object.Type.
 //
 // Packed values (see entry.Encoding.Packed) are freed and copied as one block, without this table. Hash tables with
 // expiring elements have their own rows in expiringOps.
@@ -26,7 +26,7 @@ type typeOps struct {
 
 	// freeze starts a copy-on-write read of a large value. It returns the number of elements and, for lists and
 	// streams, the number of blocks.
-	freeze func(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader)
+	freeze func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader)
 
 	// The remaining functions apply to multi-block values and take the root block. They are nil for single-block types.
 	free       func(a *arena.Arena, root arena.Ref, n int) (done bool) // frees about n non-root blocks
@@ -39,68 +39,105 @@ type typeOps struct {
 }
 
 var builtinOps = [entry.NumTypes]typeOps{
-	entry.String: {visit: visitString, numItems: func(*arena.Arena, entry.Entry) int { return 1 }, freeze: freezeString},
+	entry.String: {
+		visit:    visitString,
+		numItems: func(*arena.Arena, entry.Entry) int { return 1 },
+		freeze:   freezeString,
+	},
 	entry.List: {
-		visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { ListOf(a, e).Blocks(v.Block) },
-		numItems: func(a *arena.Arena, e entry.Entry) int { return listFreeEffort(a, e.Root()) },
-		freeze:   freezeList,
-		free:     freeList, freeEffort: listFreeEffort, usage: listUsage, readCost: listReadCost,
-		copyRoot: newListCopy, copy: copyList,
+		visit:      func(a *arena.Arena, e entry.Entry, v Visitor) { ListOf(a, e).Blocks(v.Block) },
+		numItems:   func(a *arena.Arena, e entry.Entry) int { return listFreeEffort(a, e.Root()) },
+		freeze:     freezeList,
+		free:       freeList,
+		freeEffort: listFreeEffort,
+		usage:      listUsage,
+		readCost:   listReadCost,
+		copyRoot:   newListCopy,
+		copy:       copyList,
 	},
 	entry.Set: {
-		visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { SetOf(a, e).Each(func(m []byte) { v.Element(m, 0) }) },
-		numItems: func(a *arena.Arena, e entry.Entry) int { return SetOf(a, e).Len() },
-		freeze:   freezeTable(&setElements),
-		free:     freeEntries, freeEffort: tableFreeEffort, usage: tableUsage, readCost: tableReadCost,
-		copyRoot: emptyRoot(newRootTable), copy: copyMembers,
-		features: expiryFeatures,
+		visit:      visitSet,
+		numItems:   func(a *arena.Arena, e entry.Entry) int { return SetOf(a, e).Len() },
+		freeze:     freezeTable(&setElements),
+		free:       freeEntries,
+		freeEffort: tableFreeEffort,
+		usage:      tableUsage,
+		readCost:   tableReadCost,
+		copyRoot:   emptyRoot(newRootTable),
+		copy:       copyMembers,
+		features:   expiryFeatures,
 	},
 	entry.ZSet: {
-		visit: visitZSet, numItems: func(a *arena.Arena, e entry.Entry) int { return ZSetOf(a, e).Len() }, freeze: freezeTable(&zsetElements),
-		free: freeZSet, freeEffort: tableFreeEffort, usage: zsetUsage, readCost: tableReadCost,
-		copyRoot: emptyRoot(newZSetRoot), copy: copyZSet,
+		visit:      visitZSet,
+		numItems:   func(a *arena.Arena, e entry.Entry) int { return ZSetOf(a, e).Len() },
+		freeze:     freezeTable(&zsetElements),
+		free:       freeZSet,
+		freeEffort: tableFreeEffort,
+		usage:      zsetUsage,
+		readCost:   tableReadCost,
+		copyRoot:   emptyRoot(newZSetRoot),
+		copy:       copyZSet,
 	},
 	entry.Hash: {
-		visit: visitHash, numItems: func(a *arena.Arena, e entry.Entry) int { return HashOf(a, e).Len() }, freeze: freezeTable(&hashElements),
-		free: freeEntries, freeEffort: tableFreeEffort, usage: tableUsage, readCost: tableReadCost,
-		copyRoot: emptyRoot(newRootTable), copy: copyPairs,
-		features: expiryFeatures,
+		visit:      visitHash,
+		numItems:   func(a *arena.Arena, e entry.Entry) int { return HashOf(a, e).Len() },
+		freeze:     freezeTable(&hashElements),
+		free:       freeEntries,
+		freeEffort: tableFreeEffort,
+		usage:      tableUsage,
+		readCost:   tableReadCost,
+		copyRoot:   emptyRoot(newRootTable),
+		copy:       copyPairs,
+		features:   expiryFeatures,
 	},
 	entry.Stream: {
-		visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { StreamOf(a, e).Visit(v) },
-		numItems: func(a *arena.Arena, e entry.Entry) int { return StreamOf(a, e).Packs() },
-		features: streamFeatures,
-		freeze:   freezeStream,
-		free:     freeStream, freeEffort: streamFreeEffort, usage: streamUsage, readCost: streamReadCost,
-		copyRoot: newStreamCopy, copy: copyStream,
+		visit:      func(a *arena.Arena, e entry.Entry, v Visitor) { StreamOf(a, e).Visit(v) },
+		numItems:   func(a *arena.Arena, e entry.Entry) int { return StreamOf(a, e).Packs() },
+		features:   streamFeatures,
+		freeze:     freezeStream,
+		free:       freeStream,
+		freeEffort: streamFreeEffort,
+		usage:      streamUsage,
+		readCost:   streamReadCost,
+		copyRoot:   newStreamCopy,
+		copy:       copyStream,
 	},
 	entry.Array: {
-		visit:    visitArray,
-		numItems: func(a *arena.Arena, e entry.Entry) int { return ArrayOf(a, e).Count() },
-		freeze:   freezeArray,
-		free:     freeArray, freeEffort: arrayFreeEffort, usage: arrayUsage, readCost: arrayReadCost,
-		copyRoot: newArrayCopy, copy: copyArray,
-	},
-	entry.VectorSet: {
-		visit:    visitVectorSet,
-		numItems: func(a *arena.Arena, e entry.Entry) int { return VectorSetOf(a, e).Len() },
-		freeze:   freezeVectors,
-		free:     freeVectors, freeEffort: vectorsFreeEffort, usage: vectorsUsage, readCost: vectorsReadCost,
-		copyRoot: moveVectors, copy: moveElements,
+		visit:      visitArray,
+		numItems:   func(a *arena.Arena, e entry.Entry) int { return ArrayOf(a, e).Count() },
+		freeze:     freezeArray,
+		free:       freeArray,
+		freeEffort: arrayFreeEffort,
+		usage:      arrayUsage,
+		readCost:   arrayReadCost,
+		copyRoot:   newArrayCopy,
+		copy:       copyArray,
 	},
 }
 
 // expiringOps holds the rows for values with the encoding entry.HashTableEx.
 var expiringOps = [entry.NumTypes]typeOps{
 	entry.Set: {
-		visit: visitExpiringSet, numItems: builtinOps[entry.Set].numItems, freeze: freezeTable(&setElements),
-		free: freeExpiring, freeEffort: tableFreeEffort, usage: expiringUsage, readCost: tableReadCost,
-		copyRoot: emptyRoot(newExpiringTable), copy: setElements.copyExpiring,
+		visit:      visitExpiringSet,
+		numItems:   builtinOps[entry.Set].numItems,
+		freeze:     freezeTable(&setElements),
+		free:       freeExpiring,
+		freeEffort: tableFreeEffort,
+		usage:      expiringUsage,
+		readCost:   tableReadCost,
+		copyRoot:   emptyRoot(newExpiringTable),
+		copy:       setElements.copyExpiring,
 	},
 	entry.Hash: {
-		visit: visitHash, numItems: builtinOps[entry.Hash].numItems, freeze: freezeTable(&hashElements),
-		free: freeExpiring, freeEffort: tableFreeEffort, usage: expiringUsage, readCost: tableReadCost,
-		copyRoot: emptyRoot(newExpiringTable), copy: hashElements.copyExpiring,
+		visit:      visitHash,
+		numItems:   builtinOps[entry.Hash].numItems,
+		freeze:     freezeTable(&hashElements),
+		free:       freeExpiring,
+		freeEffort: tableFreeEffort,
+		usage:      expiringUsage,
+		readCost:   tableReadCost,
+		copyRoot:   emptyRoot(newExpiringTable),
+		copy:       hashElements.copyExpiring,
 	},
 }
 
@@ -111,10 +148,12 @@ func opsOf(t entry.Type, enc entry.Encoding) *typeOps {
 	switch {
 	case enc == entry.HashTableEx:
 		return &expiringOps[t]
-	case objects[t] != nil:
+	case objects[t] == nil:
+		return &builtinOps[t]
+	case objects[t].MultiBlock == nil:
 		return &singleBlockOps
 	}
-	return &builtinOps[t]
+	return &multiBlockOps[t]
 }
 
 // elementOps provides access to the elements of a hash, set or sorted set that is stored in a hash table. Each element
@@ -204,6 +243,10 @@ func visitZSet(a *arena.Arena, e entry.Entry, v Visitor) {
 	}
 }
 
+func visitSet(a *arena.Arena, e entry.Entry, v Visitor) {
+	SetOf(a, e).Each(func(m []byte) { v.Element(m, 0) })
+}
+
 func visitHash(a *arena.Arena, e entry.Entry, v Visitor) {
 	for it := HashOf(a, e).Fields(); it.Next(); {
 		v.Field(it.Field(), it.Value(), it.Expiry())
@@ -227,22 +270,22 @@ func listUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	return 0
 }
 
-func freezeString(_ *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
+func freezeString(_ *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
 	return e.StringLen(), 0, &frozenBytes{preserved: map[int][]byte{}}
 }
 
-func freezeTable(k *elementOps) func(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
-	return func(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
+func freezeTable(k *elementOps) func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
+	return func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
 		return rootTable(a, e.Root()).Len(), 0, &frozenTable{ops: k, excluded: map[string]struct{}{}}
 	}
 }
 
-func freezeList(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
+func freezeList(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
 	l := newFrozenList(a, e.Root())
 	return ListOf(a, e).Len(), len(l.refs), l
 }
 
-func freezeStream(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
+func freezeStream(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
 	s := newFrozenStream(a, e.Root())
 	return int(s.info.Length), len(s.refs), s
 }

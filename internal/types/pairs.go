@@ -116,7 +116,7 @@ func freeEntries(a *arena.Arena, root arena.Ref, n int) (done bool) {
 }
 
 func copyPairs(c *IncrementalCopy) (done bool) {
-	return c.copyEntries(hashPair, func(r arena.Ref) (arena.Ref, uint64) {
+	return copyEntries(c.currentStep(), hashPair, func(r arena.Ref) (arena.Ref, uint64) {
 		p := pairAt(c.from, r)
 		return newPair(c.into, p.field(), p.value()), hashField(p.field())
 	})

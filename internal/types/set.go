@@ -307,7 +307,7 @@ func (s Set) insert(sum uint64, member []byte) {
 }
 
 func copyMembers(c *IncrementalCopy) (done bool) {
-	return c.copyEntries(hashMemberAt, func(r arena.Ref) (arena.Ref, uint64) {
+	return copyEntries(c.currentStep(), hashMemberAt, func(r arena.Ref) (arena.Ref, uint64) {
 		member := memberAt(c.from, r)
 		return newMember(c.into, member), hashMember(member)
 	})

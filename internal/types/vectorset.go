@@ -132,8 +132,14 @@ func (s VectorSet) Element(n hnsw.Node) (name, attributes []byte, ok bool) {
 	if r == 0 {
 		return nil, nil, false
 	}
-	p := pairAt(s.a, r)
-	return p.field(), p.value()[nodeSize:], true
+	name, attributes = elementAt(s.a, r)
+	return name, attributes, true
+}
+
+// elementAt returns views of the name and attributes of the element in block r.
+func elementAt(a *arena.Arena, r arena.Ref) (name, attributes []byte) {
+	p := pairAt(a, r)
+	return p.field(), p.value()[nodeSize:]
 }
 
 // element returns the ref of the pair for node n, or 0 if the node has no element.
@@ -281,11 +287,8 @@ func (s VectorSet) SetAttributes(name, attributes []byte) bool {
 
 // preserve saves the element at node n for a running snapshot. It must be called before the element is modified.
 func (s VectorSet) preserve(n hnsw.Node) {
-	if !s.e.Frozen() {
-		return
-	}
-	if f := frozenOf(s.a, s.e); f != nil && f.reader != nil {
-		f.reader.(*frozenVectors).preserve(s, n)
+	if snapshot := ObjectSnapshot(s.a, s.e); snapshot != nil {
+		snapshot.(*frozenVectors).preserve(s, n)
 	}
 }
 

@@ -25,29 +25,30 @@ import (
 //	file ──> elementLoader ──> names and attributes into the arena ──> sort the names
 //	              └── batches of vectors and parameters ──> nodeLoader ──> graph
 
-// TempVectorSet is a vector set that is being loaded from a file.
-type TempVectorSet struct{ tempEntry }
-
-// VectorSetReader is the input from which a vector set is loaded.
-type VectorSetReader interface {
-	object.Reader
-	// Uints fills into with the next unsigned integers.
-	Uints(into []uint64) error
-}
-
 var errVectorParams = errors.New("vector set parameters are out of range")
 
-// LoadVectorSet loads a vector set from untrusted input into arena a. It calls reserve before it allocates size more
-// bytes in the arena. It charges b for structures that can be much larger in memory than in the file.
-func LoadVectorSet(
-	a *arena.Arena, from VectorSetReader, reserve func(size int) error, b *budget.Budget,
-) (t TempVectorSet, err error) {
+// Load implements object.MultiBlock.
+func (vectorSetBlocks) Load(a *arena.Arena, from object.BulkReader, _ int, l object.LoadLimits) (arena.Ref, error) {
+	t, err := loadVectorSet(a, from, l.Reserve, l.Budget)
+	if err != nil {
+		return 0, err
+	}
+	_, root := t.Take()
+	return root, nil
+}
+
+// loadVectorSet loads a vector set from untrusted input into arena a. reserve and b are described at object.LoadLimits.
+// On success, the caller must call Take or Free on the result.
+func loadVectorSet(
+	a *arena.Arena, from object.BulkReader, reserve func(size int) error, b *budget.Budget,
+) (t tempEntry, err error) {
 	f, err := loadVectorHeader(from, b)
 	if err != nil {
 		return t, err
 	}
-	t = TempVectorSet{newTempEntry(a, entry.VectorSet, entry.Native, newVectorRoot(a, &vectors{projection: f.projection}))}
-	l := elementLoader{vectorHeader: f, from: from, into: VectorSetOf(a, t.at), reserve: reserve, nodes: newNodeLoader(&f)}
+	t = newTempEntry(a, entry.VectorSet, entry.Native, newVectorRoot(a, &vectors{projection: f.projection}))
+	l := elementLoader{vectorHeader: f, from: from, into: VectorSetOf(a, t.at), reserve: reserve}
+	l.nodes = newNodeLoader(&f)
 	l.nodes.budget = b
 	defer l.nodes.close()
 	if err = l.load(); err != nil {
@@ -100,7 +101,7 @@ func loadVectorHeader(from object.Reader, b *budget.Budget) (f vectorHeader, err
 // elementLoader reads the elements of a vector set.
 type elementLoader struct {
 	vectorHeader
-	from    VectorSetReader
+	from    object.BulkReader
 	into    VectorSet
 	reserve func(size int) error
 	nodes   *nodeLoader
@@ -233,7 +234,7 @@ func newNodeLoader(f *vectorHeader) *nodeLoader {
 }
 
 // read reads the vector and parameters of the next node. The returned error may belong to an earlier node.
-func (l *nodeLoader) read(from VectorSetReader) error {
+func (l *nodeLoader) read(from object.BulkReader) error {
 	vector, err := from.Text()
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 	Visit(a, temp.at, saved)
 	temp.Free()
 	good := saved.parts.list
-	loaded, err := LoadVectorSet(a, &partsReader{good}, anyRoom, nil)
+	loaded, err := loadVectorSet(a, &partsReader{good}, anyRoom, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,12 +49,12 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 			"too many numbers": with(3, "99999999"),
 			"another ID":       with(4, "99999"),
 		} {
-			if _, err := LoadVectorSet(a, &partsReader{list}, anyRoom, nil); err == nil {
+			if _, err := loadVectorSet(a, &partsReader{list}, anyRoom, nil); err == nil {
 				t.Errorf("element %d, %s: no error", i, fault)
 			}
 		}
 		full, left := errors.New("full"), i
-		_, err := LoadVectorSet(a, &partsReader{good}, func(int) error {
+		_, err := loadVectorSet(a, &partsReader{good}, func(int) error {
 			left--
 			if left < 0 {
 				return full

@@ -4,13 +4,11 @@ import (
 	"math"
 
 	"vermilion/internal/storage/arena"
-	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
 	"vermilion/internal/vector/hnsw"
 )
 
-// VectorSetVersion is the encoding version of vector sets in RDB files. The format is that of Redis's vector-sets
-// module:
+// vectorSetVersion is the encoding version of vector sets in RDB files. The format matches Redis's vector-sets module:
 //
 //	header:   dimensions | element count | quantization, M << 8 | flags | [input dimensions, projection matrix]
 //	element:  name | [attributes] | vector | parameter count | ID | level, element version << 24 |
@@ -19,7 +17,7 @@ import (
 //
 // Only element version 1 stores the farthest neighbor. This server writes element version 0, for which Redis recomputes
 // the farthest neighbors when it loads the file.
-const VectorSetVersion = 0
+const vectorSetVersion = 0
 
 const (
 	withProjection = 1 << 0 // header flags
@@ -39,8 +37,9 @@ type vectorHeader struct {
 	attributes bool // at least one element has attributes
 }
 
-func (s VectorSet) header() vectorHeader {
-	return vectorHeader{s.graph.Options(), s.projection, s.Len(), s.attributes != 0}
+func vectorHeaderOf(a *arena.Arena, root arena.Ref) vectorHeader {
+	v := vectorsAt(a, root)
+	return vectorHeader{v.graph.Options(), v.projection, rootTable(a, root).Len(), v.attributes != 0}
 }
 
 // saveHeader writes the header.
@@ -87,15 +86,16 @@ func (f *vectorHeader) saveElement(to object.Writer, name, attributes []byte, n 
 	to.Uint(uint64(math.Float32bits(n.Norm)) | uint64(math.Float32bits(n.Scale))<<32)
 }
 
-func visitVectorSet(a *arena.Arena, e entry.Entry, v Visitor) {
-	s := VectorSetOf(a, e)
-	v.Object(entry.VectorSet, func(to object.Writer) {
-		form, frozen := s.header(), s.graph.Freeze()
-		defer frozen.Close()
-		form.saveHeader(to)
-		for n := (hnsw.SavedNode{}); frozen.Next(&n); {
-			name, attributes, _ := s.Element(hnsw.Node(n.ID))
-			form.saveElement(to, name, attributes, &n)
-		}
-	})
+// Save implements object.MultiBlock.
+func (vectorSetBlocks) Save(a *arena.Arena, root arena.Ref, to object.Writer) {
+	v := vectorsAt(a, root)
+	header := vectorHeaderOf(a, root)
+	frozen := v.graph.Freeze()
+	defer frozen.Close()
+	header.saveHeader(to)
+	var n hnsw.SavedNode
+	for frozen.Next(&n) {
+		name, attributes := elementAt(a, v.element(hnsw.Node(n.ID)))
+		header.saveElement(to, name, attributes, &n)
+	}
 }

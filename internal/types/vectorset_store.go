@@ -6,10 +6,18 @@ import (
 	"unsafe"
 
 	"vermilion/internal/storage/arena"
-	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/object"
 	"vermilion/internal/vector/hnsw"
 )
+
+// vectorSetType registers vector sets as a multi-block object type.
+var vectorSetType = object.Type{Version: vectorSetVersion, MultiBlock: vectorSetBlocks{}}
+
+// vectorSetBlocks implements object.MultiBlock for vector sets.
+type vectorSetBlocks struct{}
+
+// Len implements object.MultiBlock.
+func (vectorSetBlocks) Len(a *arena.Arena, root arena.Ref) int { return rootTable(a, root).Len() }
 
 // bytes returns the memory that v uses outside the arena.
 func (v *vectors) bytes() int {
@@ -87,9 +95,9 @@ func (v *vectors) count(a *arena.Arena, now VectorTotals) {
 
 func vectorsAt(a *arena.Arena, root arena.Ref) *vectors { return stateOf(a).vectors[root] }
 
-// freeVectors closes the graph, which makes running searches end soon. After they have ended, each call frees about n
+// FreeStep closes the graph, which makes running searches end soon. After they have ended, each call frees about n
 // elements.
-func freeVectors(a *arena.Arena, root arena.Ref, n int) (done bool) {
+func (vectorSetBlocks) FreeStep(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	v := vectorsAt(a, root)
 	v.close()
 	if v.searches.busy() {
@@ -145,28 +153,30 @@ func Release(a *arena.Arena) (done bool) {
 	return done
 }
 
-// vectorsFreeEffort reports a very high effort while searches are running. That forces lazy freeing, so no command
+// FreeEffort reports a very high effort while searches are running. That forces lazy freeing, so no command
 // waits for the searches while it holds a lock.
-func vectorsFreeEffort(a *arena.Arena, root arena.Ref) int {
+func (vectorSetBlocks) FreeEffort(a *arena.Arena, root arena.Ref) int {
 	if vectorsAt(a, root).searches.busy() {
 		return hugeCost
 	}
 	return tableFreeEffort(a, root)
 }
 
-func vectorsUsage(a *arena.Arena, root arena.Ref, samples int) int {
+// MemoryUsage implements object.MultiBlock.
+func (vectorSetBlocks) MemoryUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	v := vectorsAt(a, root)
 	return tableUsage(a, root, samples) + v.names.Bytes() + v.bytes()
 }
 
-func vectorsReadCost(a *arena.Arena, root arena.Ref) int {
+// SaveCost implements object.MultiBlock.
+func (vectorSetBlocks) SaveCost(a *arena.Arena, root arena.Ref) int {
 	v := vectorsAt(a, root)
 	return tableReadCost(a, root) + v.names.Bytes() + v.bytes()
 }
 
-// moveVectors starts a copy that takes over the graph, after which the source can only be freed. This is safe because
+// BeginCopy starts a copy that takes over the graph, after which the source can only be freed. This is safe because
 // vector sets are copied only in order to move them: COPY rejects them, as in Redis.
-func moveVectors(into, from *arena.Arena, root arena.Ref) arena.Ref {
+func (vectorSetBlocks) BeginCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	old := vectorsAt(from, root) // freed later, when no search is reading it
 	v := &vectors{
 		graph: old.graph, projection: old.projection, attributes: old.attributes, added: old.added,
@@ -177,24 +187,29 @@ func moveVectors(into, from *arena.Arena, root arena.Ref) arena.Ref {
 	return newVectorRoot(into, v)
 }
 
-func moveElements(c *IncrementalCopy) (done bool) {
-	v := vectorsAt(c.into, c.dst.Root)
-	done = c.copyEntries(hashPair, func(r arena.Ref) (arena.Ref, uint64) {
-		p, n := pairAt(c.from, r), nodeAt(c.from, r)
-		moved := newPair(c.into, p.field(), p.value())
-		v.insertName(c.into, moved)
-		v.setElement(c.into, n, moved)
+// ContinueCopy implements object.MultiBlock.
+func (vectorSetBlocks) ContinueCopy(step object.CopyStep) (done bool) {
+	v := vectorsAt(step.Into, step.Dst)
+	done = copyEntries(step, hashPair, func(r arena.Ref) (arena.Ref, uint64) {
+		p, n := pairAt(step.From, r), nodeAt(step.From, r)
+		moved := newPair(step.Into, p.field(), p.value())
+		v.insertName(step.Into, moved)
+		v.setElement(step.Into, n, moved)
 		return moved, hashField(p.field())
 	})
-	v.charge(c.into)
+	v.charge(step.Into)
 	return done
 }
 
-func freezeVectors(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenReader) {
-	s := VectorSetOf(a, e)
-	s.graph.refs.Add(1)
-	return s.Len(), 0, &frozenVectors{
-		vectorHeader: s.header(), shared: s.graph, graph: s.graph.Freeze(), preserved: map[hnsw.Node]preservedElement{},
+// Freeze implements object.MultiBlock.
+func (vectorSetBlocks) Freeze(a *arena.Arena, root arena.Ref) object.Snapshot {
+	graph := vectorsAt(a, root).graph
+	graph.refs.Add(1)
+	return &frozenVectors{
+		vectorHeader: vectorHeaderOf(a, root),
+		shared:       graph,
+		graph:        graph.Freeze(),
+		preserved:    map[hnsw.Node]preservedElement{},
 	}
 }
 
@@ -202,10 +217,11 @@ func freezeVectors(a *arena.Arena, e entry.Entry) (n, blocks int, parts frozenRe
 // the name and attributes of each element that is modified or removed before the reader reaches its node.
 type frozenVectors struct {
 	vectorHeader
-	shared    *sharedGraph
-	graph     *hnsw.Frozen
-	preserved map[hnsw.Node]preservedElement
-	node      hnsw.SavedNode // scratch value
+	shared      *sharedGraph
+	graph       *hnsw.Frozen
+	preserved   map[hnsw.Node]preservedElement
+	node        hnsw.SavedNode // scratch value
+	headerSaved bool
 }
 
 type preservedElement struct{ name, attributes []byte }
@@ -220,36 +236,38 @@ func (z *frozenVectors) preserve(s VectorSet, n hnsw.Node) {
 	z.preserved[n] = preservedElement{append([]byte{}, name...), append([]byte{}, attributes...)}
 }
 
-func (z *frozenVectors) read(f *Frozen, max int, v Visitor) (done bool) {
-	// finish one pending insertion per step, because other clients are waiting for the shard lock
+// SaveStep implements object.Snapshot.
+func (z *frozenVectors) SaveStep(
+	a *arena.Arena, root arena.Ref, limit int, emit func(save func(to object.Writer)),
+) (n int, done bool) {
+	// Finish only one pending insertion per step, because other clients are waiting for the shard lock.
 	if z.graph.LinkNext() {
-		return false
+		return 0, false
 	}
-	if f.numRead == 0 {
-		v.ObjectPart(z.saveHeader)
+	if !z.headerSaved {
+		emit(z.saveHeader)
+		z.headerSaved = true
 	}
-	live := vectorsAt(f.a, f.value.Root)
-	for bytes := 0; max > 0 && bytes < stepBytes; max-- {
+	live := vectorsAt(a, root)
+	for bytes := 0; n < limit && bytes < stepBytes; n++ {
 		if !z.graph.Next(&z.node) {
-			return z.drop(f, 0)
+			return n, true
 		}
-		n := hnsw.Node(z.node.ID)
-		e, kept := z.preserved[n]
-		if kept {
-			delete(z.preserved, n)
+		node := hnsw.Node(z.node.ID)
+		e, ok := z.preserved[node]
+		if ok {
+			delete(z.preserved, node)
 		} else {
-			p := pairAt(f.a, live.element(n))
-			e = preservedElement{p.field(), p.value()[nodeSize:]}
+			e.name, e.attributes = elementAt(a, live.element(node))
 		}
-		v.ObjectPart(func(to object.Writer) { z.saveElement(to, e.name, e.attributes, &z.node) })
-		f.numRead++
+		emit(func(to object.Writer) { z.saveElement(to, e.name, e.attributes, &z.node) })
 		bytes += len(e.attributes) + len(z.node.Vector)
 	}
-	return false
+	return n, false
 }
 
-func (z *frozenVectors) drop(*Frozen, int) (done bool) {
+// Close implements object.Snapshot.
+func (z *frozenVectors) Close() {
 	z.graph.Close()
 	z.shared.release()
-	return true
 }

@@ -134,7 +134,7 @@ func TestFrozenVectorSet(t *testing.T) {
 			changeVectors(s, rng, 200)
 		}
 	}
-	loaded, err := LoadVectorSet(a, &partsReader{got.parts.list}, anyRoom, nil)
+	loaded, err := loadVectorSet(a, &partsReader{got.parts.list}, anyRoom, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 		for _, wrong := range []string{"0", "1", "3", "65537", "4294967295", "18446744073709551615", `"`, `"a`} {
 			list := slices.Clone(good.parts.list)
 			list[i] = wrong
-			loaded, err := LoadVectorSet(a, &partsReader{list}, anyRoom, nil)
+			loaded, err := loadVectorSet(a, &partsReader{list}, anyRoom, nil)
 			if err == nil {
 				again := &partsVisitor{}
 				Visit(a, loaded.at, again)
@@ -228,7 +228,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 				loaded.Free()
 			}
 		}
-		if _, err := LoadVectorSet(a, &partsReader{good.parts.list[:i]}, anyRoom, nil); err == nil {
+		if _, err := loadVectorSet(a, &partsReader{good.parts.list[:i]}, anyRoom, nil); err == nil {
 			t.Errorf("the first %d of %d parts are a vector set", i, len(good.parts.list))
 		}
 	}
@@ -289,7 +289,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 		f.Add(good.parts.packed())
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		loaded, err := LoadVectorSet(a, &packedReader{b: b}, anyRoom, nil)
+		loaded, err := loadVectorSet(a, &packedReader{b: b}, anyRoom, nil)
 		if err == nil {
 			s := VectorSetOf(a, loaded.at)
 			dim := s.Graph().Options().Dim
@@ -298,7 +298,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 			s.Link()
 			saved := &partsVisitor{}
 			Visit(a, loaded.at, saved)
-			again, err := LoadVectorSet(a, &partsReader{saved.parts.list}, anyRoom, nil)
+			again, err := loadVectorSet(a, &partsReader{saved.parts.list}, anyRoom, nil)
 			if err != nil {
 				t.Errorf("what was saved is refused: %v", err)
 			} else {

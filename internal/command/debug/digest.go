@@ -54,7 +54,7 @@ const moduleNumber = 5
 // mixValue takes in a value, its type and whether it has an expiry. The encoding makes no difference.
 func (d *digest) mixValue(db *keyspace.DB, k keyspace.Key, e entry.Entry) {
 	number := typeNumbers[e.Type()]
-	if types.ObjectType(e.Type()) != nil || e.Type() == entry.VectorSet {
+	if types.ObjectType(e.Type()) != nil {
 		number = moduleNumber
 	}
 	d.mixNumber(number)

@@ -39,10 +39,9 @@ type builder struct {
 	zset *types.TempZSet
 	list *types.ListBuilder
 
-	stream  *types.TempStream
-	array   *types.TempArray
-	vectors *types.TempVectorSet
-	old     bool // the stream was written by Redis 5 or 6
+	stream *types.TempStream
+	array  *types.TempArray
+	old    bool // the stream was written by Redis 5 or 6
 
 	object entry.Type // the type of a value that was stored as a module value
 
@@ -65,6 +64,8 @@ func (b *builder) begin(a *arena.Arena, kind rdb.Kind) {
 // drop frees the partially or fully built value.
 func (b *builder) drop() {
 	switch {
+	case b.root != 0 && b.kind == rdb.KindModule:
+		types.FreeDetached(b.a, types.Detached{Type: b.object, Encoding: b.enc, Root: b.root})
 	case b.root != 0:
 		b.a.Free(b.root)
 	case b.hash != nil:
@@ -79,8 +80,6 @@ func (b *builder) drop() {
 		b.stream.Free()
 	case b.array != nil:
 		b.array.Free()
-	case b.vectors != nil:
-		b.vectors.Free()
 	}
 }
 
@@ -110,9 +109,6 @@ func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry
 		b.enc, b.root = b.stream.Take()
 	case b.array != nil:
 		b.enc, b.root = b.array.Take()
-	case b.vectors != nil:
-		b.object = entry.VectorSet
-		b.enc, b.root = b.vectors.Take()
 	}
 	t := entryTypes[b.kind]
 	if b.kind == rdb.KindModule {

@@ -50,24 +50,14 @@ func (v valueCommands) Object(t entry.Type, save func(to object.Writer)) {
 // Module implements rdb.Visitor.
 func (b *builder) Module(m *rdb.Module) error {
 	name, version := m.Type()
-	if name == entry.VectorSet.String() && version == types.VectorSetVersion {
-		set, err := types.LoadVectorSet(b.a, m, b.checkCapacity, b.budget)
-		if err == nil {
-			b.vectors = &set
-		}
-		return err
-	}
 	t, typ := types.ObjectNamed(name)
 	if typ == nil || version > typ.Version {
 		return fmt.Errorf("a value of the module type '%s' in version %d: %w", name, version, ErrUnsupported)
 	}
-	value, err := typ.Load(m, version)
+	root, err := types.LoadObject(b.a, t, m, version, object.LoadLimits{Reserve: b.checkCapacity, Budget: b.budget})
 	if err != nil {
 		return err
 	}
-	if err := b.checkCapacity(len(value)); err != nil {
-		return err
-	}
-	b.object, b.enc, b.root = t, entry.Native, types.NewPacked(b.a, value)
+	b.object, b.enc, b.root = t, entry.Native, root
 	return nil
 }

@@ -49,8 +49,7 @@ var formats = [entry.NumTypes]format{
 		{rdbType: rdb.TypeStream3, supports: streamDetails},
 		{rdbType: rdb.TypeStream2, supports: streamDetails},
 	}},
-	entry.Array:     {rdb.KindArray, []rdbEncoding{{rdbType: rdb.TypeArray}}},
-	entry.VectorSet: {rdb.KindModule, []rdbEncoding{{rdbType: rdb.TypeModule2}}},
+	entry.Array: {rdb.KindArray, []rdbEncoding{{rdbType: rdb.TypeArray}}},
 }
 
 // streamDetails are the stream features that may be dropped if the requested format version lacks them: idempotency

@@ -1,36 +1,52 @@
-// Package object is what a data type has to say of itself whose values are one block of bytes, which its own package
-// alone understands. With that, and a row in types.objects, values are saved, loaded, replicated, copied, migrated,
-// frozen for snapshots and freed:
+// Package object defines the interface between the server and the data types that are modules in Redis, such as JSON,
+// count-min sketches and vector sets. It corresponds to RedisModuleTypeMethods in Redis's module API.
 //
-//	filter.CountMinType ──> types.objects ──> files, DUMP, replicas ...
+// A new type needs a package that provides a [Type], a constant and a name in package entry, a row in the objects table
+// of package types, and its command handlers. The server then handles the rest generically: RDB files, AOF rewrites,
+// replication, DUMP and RESTORE, COPY and MOVE, snapshots, digests, memory usage, defragmentation and lazy freeing.
 //
-// In files these are the values of what were modules of Redis: a series of numbers and texts, each of which tells what
-// it is. So what reads and writes files knows nothing of the single types, and a server with the module can load such a
-// value.
+// A type stores each value either in one arena block, which the server treats as plain bytes, or in several blocks, in
+// which case the type implements [MultiBlock].
+//
+// Values are serialized in Redis's module format, a sequence of tagged integers, floats and strings. The RDB reader and
+// writer therefore need no knowledge of individual types, and a Redis server with the module can load the values.
 package object
 
-// Type is a data type. Its name, which files and TYPE have, is that of its entry.Type.
+// Type describes an object type. Its name, as used by TYPE and in RDB files, is defined by its entry.Type.
 type Type struct {
-	// Version is that of the form in which Save writes, from 0 to 1023.
+	// Version is the encoding version that the type writes, from 0 to 1023.
 	Version int
-	// Save writes a value. The value may have more bytes than Load has made.
+
+	// Save serializes a single-block value. value may be longer than the slice that Load returned, because block sizes
+	// are rounded up.
 	Save func(value []byte, to Writer)
-	// Load reads what Save has written in a version up to the present one. It trusts nothing that it reads.
+	// Load deserializes a single-block value that was saved with an encoding version of at most Version. It must
+	// validate its input.
 	Load func(from Reader, version int) (value []byte, err error)
+
+	// MultiBlock is set instead of Save and Load by types whose values own further blocks.
+	MultiBlock MultiBlock
 }
 
-// Writer receives a value.
+// Writer receives the fields of a serialized value.
 type Writer interface {
 	Uint(n uint64)
 	Float(f float64)
 	Text(b []byte)
 }
 
-// Reader gives back, in the same order, what a Writer received. Anything else is an error. Redis's modules have written
-// numbers of other kinds, too.
+// Reader returns the fields of a serialized value in the order in which they were written. Reading a field of the wrong
+// kind is an error. Int reads the signed integers that some Redis modules write.
 type Reader interface {
 	Uint() (uint64, error)
 	Int() (int64, error)
 	Float() (float64, error)
-	Text() ([]byte, error) // valid until the next call
+	Text() ([]byte, error) // the result is valid until the next call
+}
+
+// BulkReader is a Reader that can read a run of integers efficiently.
+type BulkReader interface {
+	Reader
+	// Uints fills into with the next unsigned integers.
+	Uints(into []uint64) error
 }

@@ -1,0 +1,70 @@
+package types
+
+import (
+	"vermilion/internal/storage/arena"
+	"vermilion/internal/storage/entry"
+	"vermilion/internal/storage/object"
+)
+
+// multiBlockOps holds the rows for multi-block objects. Row t forwards to the object.MultiBlock of type t, and is used
+// only if the type has one.
+var multiBlockOps = func() (rows [entry.NumTypes]typeOps) {
+	for t, typ := range objects {
+		if typ != nil {
+			rows[t] = newMultiBlockOps(typ)
+		}
+	}
+	return rows
+}()
+
+func newMultiBlockOps(typ *object.Type) typeOps {
+	return typeOps{
+		visit: func(a *arena.Arena, e entry.Entry, v Visitor) {
+			v.Object(e.Type(), func(to object.Writer) { typ.MultiBlock.Save(a, e.Root(), to) })
+		},
+		numItems: func(a *arena.Arena, e entry.Entry) int { return typ.MultiBlock.Len(a, e.Root()) },
+		freeze: func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
+			return typ.MultiBlock.Len(a, e.Root()), 0, frozenObject{typ.MultiBlock.Freeze(a, e.Root())}
+		},
+		free:       func(a *arena.Arena, root arena.Ref, n int) bool { return typ.MultiBlock.FreeStep(a, root, n) },
+		freeEffort: func(a *arena.Arena, root arena.Ref) int { return typ.MultiBlock.FreeEffort(a, root) },
+		usage: func(a *arena.Arena, root arena.Ref, samples int) int {
+			return typ.MultiBlock.MemoryUsage(a, root, samples)
+		},
+		readCost: func(a *arena.Arena, root arena.Ref) int { return typ.MultiBlock.SaveCost(a, root) },
+		copyRoot: func(into, from *arena.Arena, root arena.Ref) arena.Ref {
+			return typ.MultiBlock.BeginCopy(into, from, root)
+		},
+		copy: func(c *IncrementalCopy) bool { return typ.MultiBlock.ContinueCopy(c.currentStep()) },
+	}
+}
+
+// frozenObject reads a frozen multi-block object through the type's object.Snapshot.
+type frozenObject struct{ snapshot object.Snapshot }
+
+func (o frozenObject) read(f *Frozen, max int, v Visitor) (done bool) {
+	n, done := o.snapshot.SaveStep(f.a, f.value.Root, max, v.ObjectPart)
+	f.numRead += n
+	if done {
+		o.snapshot.Close()
+	}
+	return done
+}
+
+func (o frozenObject) drop(*Frozen, int) (done bool) {
+	o.snapshot.Close()
+	return true
+}
+
+// ObjectSnapshot returns the snapshot that is reading the multi-block object in e, or nil if there is none. Code that
+// modifies the object must first let the snapshot preserve the affected data.
+func ObjectSnapshot(a *arena.Arena, e entry.Entry) object.Snapshot {
+	if !e.Frozen() {
+		return nil
+	}
+	f := frozenOf(a, e)
+	if f == nil || f.reader == nil {
+		return nil
+	}
+	return f.reader.(frozenObject).snapshot
+}
