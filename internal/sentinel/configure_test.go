@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// load makes a Sentinel of a file.
+// load creates a Sentinel from the content of a configuration file.
 func load(t *testing.T, text string) *Sentinel {
 	t.Helper()
 	var lines []config.Directive
@@ -30,7 +30,7 @@ func load(t *testing.T, text string) *Sentinel {
 // stateLines are written by Sentinels, not by people.
 var stateLines = []string{"current-epoch", "myid", "config-epoch", "leader-epoch", "known-replica", "known-slave", "known-sentinel"}
 
-// The sentinel.conf that comes with the program has every directive, and all of them can be used.
+// The sample sentinel.conf has every directive, and all of them load.
 func TestSampleFile(t *testing.T) {
 	text, err := os.ReadFile("../../sentinel.conf")
 	if err != nil {
@@ -45,8 +45,8 @@ func TestSampleFile(t *testing.T) {
 	}
 }
 
-// What was written reads as what it was, also words that need quotes, and is written the same way again.
-func TestFileIsKept(t *testing.T) {
+// Rewriting and loading the file is a round trip, including words that need quotes.
+func TestFileRoundTrip(t *testing.T) {
 	const text = `# A remark.
 sentinel current-epoch 7
 sentinel myid 0123456789012345678901234567890123456789

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// ask has a Sentinel run a command.
+// ask runs a command on a Sentinel.
 func (m *machine) ask(line string) (reply string) {
 	w := resp.Writer{Proto: 2}
 	args := strings.Fields(line)
@@ -18,7 +18,7 @@ func (m *machine) ask(line string) (reply string) {
 	return strings.TrimSpace(string(w.Buf))
 }
 
-// coordinate begins a coordinated failover of a master that is well.
+// coordinate starts a coordinated failover of a healthy master.
 func coordinate(t *testing.T, seed uint64, prepare func(w *world)) *world {
 	t.Helper()
 	w := newWorld(t, seed, 3, 3)
@@ -33,7 +33,7 @@ func coordinate(t *testing.T, seed uint64, prepare func(w *world)) *world {
 	return w
 }
 
-// A master that is well hands over within a second, loses no write, and takes writes again.
+// A healthy master switches roles within a second and loses no write.
 func TestCoordinatedFailover(t *testing.T) {
 	for seed := range campaign.Seeds(t, worlds) {
 		w := coordinate(t, seed, func(*world) {})
@@ -54,7 +54,7 @@ func TestCoordinatedFailover(t *testing.T) {
 	}
 }
 
-// If the master refuses it takes writes again at once. If it dies meanwhile it is replaced.
+// If the master refuses the failover, it accepts writes again at once. If it dies during the failover, it is replaced.
 func TestCoordinatedFailoverFails(t *testing.T) {
 	for seed := range campaign.Seeds(t, worlds) {
 		w := coordinate(t, seed, func(w *world) { w.machines[0].stubborn = true })
@@ -66,7 +66,7 @@ func TestCoordinatedFailoverFails(t *testing.T) {
 
 		w = coordinate(t, seed, func(*world) {})
 		w.Run(time.Duration(w.Rand.IntN(400)) * time.Millisecond)
-		w.machines[0].fall()
+		w.machines[0].crash()
 		w.Run(testDownAfter*time.Millisecond + 5*time.Second)
 		if now := w.agreed(); now == nil || now == w.machines[0] || now.follows != "" {
 			w.fail("seed %d: a master that died while it handed over is not replaced", seed)
@@ -74,21 +74,21 @@ func TestCoordinatedFailoverFails(t *testing.T) {
 	}
 }
 
-// A master whose time for handing over ends later than that of the Sentinel is told to keep its role.
-func TestCoordinatedFailoverIsCalledBack(t *testing.T) {
+// If the Sentinel's timeout expires before the master's, the Sentinel sends FAILOVER ABORT.
+func TestCoordinatedFailoverTimesOut(t *testing.T) {
 	for seed := range campaign.Seeds(t, worlds) {
 		w := coordinate(t, seed, func(w *world) {
-			w.machines[1].fall()
-			w.machines[2].fall()
+			w.machines[1].crash()
+			w.machines[2].crash()
 		})
 		old, leader := w.machines[0], w.machines[3].s.masters[0]
 		for leader.failover.state != noFailover {
-			if old.heir != nil {
+			if old.successor != nil {
 				old.paused = w.Elapsed() + time.Minute
 			}
 			w.Run(10 * time.Millisecond)
 		}
-		if old.heir != nil {
+		if old.successor != nil {
 			w.fail("seed %d: the failover is over, and the master would still hand over", seed)
 		}
 	}

@@ -19,7 +19,7 @@ const (
 func (r *runner) Log(logfile.Level, string) {}
 func (r *runner) Save()                     {}
 
-// twoMasters watches one and two, both with Sentinel A.
+// twoMasters monitors the masters "one" and "two", both together with Sentinel A.
 func twoMasters(t *testing.T) (*Sentinel, *runner) {
 	t.Helper()
 	s, r := newRunner()
@@ -35,7 +35,7 @@ func twoMasters(t *testing.T) (*Sentinel, *runner) {
 	return s, r
 }
 
-// say has a Sentinel say hello about the master one, as it is known.
+// say delivers a hello from another Sentinel with the current configuration of the master "one".
 func (s *Sentinel) say(id, host string) {
 	s.applyHello(hello{host: host, port: 26379, id: id, master: "one", masterHost: "10.0.0.1", masterPort: 6379})
 }
@@ -66,7 +66,7 @@ func TestSentinelMoves(t *testing.T) {
 	}
 }
 
-// A new Sentinel at the address of an old one takes its place with all masters.
+// A new Sentinel at the address of an old one replaces it for all masters.
 func TestSentinelIsReplaced(t *testing.T) {
 	s, r := twoMasters(t)
 	s.say(idB, "10.0.0.3")
@@ -97,7 +97,7 @@ func TestOddHellos(t *testing.T) {
 	}
 }
 
-// However many Sentinels are made up, no more than some are remembered.
+// The number of remembered Sentinels is bounded, however many fake ones send hellos.
 func TestManySentinels(t *testing.T) {
 	s, _ := twoMasters(t)
 	for i := range 2 * maxSentinels {
@@ -108,8 +108,8 @@ func TestManySentinels(t *testing.T) {
 	}
 }
 
-// Hellos that say nothing new are skipped without work, but count as signs of life. Hellos with news are not skipped.
-func TestOldNews(t *testing.T) {
+// Repeated hellos are skipped without parsing but count as activity. Hellos with new information are not skipped.
+func TestSkipKnownHello(t *testing.T) {
 	s, _ := twoMasters(t)
 	s.ID = idB
 	own := "10.0.0.4,26379," + idB + ",0,one,10.0.0.1,6379,0"

@@ -24,7 +24,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// Whatever comes as a hello can be read or not, and what is read can be written again.
+// The parser accepts or rejects any input, and an accepted hello can be formatted again.
 func FuzzHello(f *testing.F) {
 	f.Add("127.0.0.1,26379,0123,7,mymaster,127.0.0.1,6379,5")
 	f.Add(",,,,,,,")

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// runner is an Env that notes what it is asked to do.
+// runner is an Env that records its calls.
 type runner struct {
 	env
 	events  []string
@@ -45,7 +45,7 @@ func newRunner() (*Sentinel, *runner) {
 	return s, r
 }
 
-// A script that wants to be run again is, ten times in all, each time after twice as long.
+// A script that requests a retry runs up to ten times, with a delay that doubles each time.
 func TestScriptIsTriedAgain(t *testing.T) {
 	s, r := newRunner()
 	s.schedule("/s", "a", "b")

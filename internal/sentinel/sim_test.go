@@ -14,7 +14,7 @@ const worlds = 300
 // A dead master is replaced about a second after down-after-milliseconds, also if a Sentinel has died with it, and is a
 // replica when it returns.
 func TestFailover(t *testing.T) {
-	const most = testDownAfter*time.Millisecond + 2*time.Second
+	const limit = testDownAfter*time.Millisecond + 2*time.Second
 	var sum, worst time.Duration
 	splitVotes := 0
 	for seed := range campaign.Seeds(t, worlds) {
@@ -26,7 +26,7 @@ func TestFailover(t *testing.T) {
 		old, began := w.machines[0], w.Elapsed()
 		died := []*machine{old, w.machines[5]}[:1+seed%2]
 		for _, m := range died {
-			m.fall()
+			m.crash()
 		}
 		for w.agreed() == old || w.agreed() == nil {
 			w.Run(10 * time.Millisecond)
@@ -36,7 +36,7 @@ func TestFailover(t *testing.T) {
 		}
 		took := w.Elapsed() - began
 		sum, worst = sum+took, max(worst, took)
-		limit := most
+		limit := limit
 		if w.elected[1] == "" { // a split vote: the next election starts after twice the failover timeout
 			splitVotes++
 			limit += 2*testFailoverTimeout*time.Millisecond + time.Second
@@ -69,8 +69,8 @@ func TestFailoverAfterSplitVote(t *testing.T) { campaign.Replay(t, 251867493, Te
 // World 162 lies beyond the worlds that the standard run tries.
 func TestChaosWorld162(t *testing.T) { campaign.Replay(t, 162, TestChaos) }
 
-// Whatever goes wrong, there is one leader in an epoch and one master in a configuration (see env.Event), and when
-// nothing goes wrong any more all agree.
+// Under arbitrary faults, each epoch has one leader and each configuration has one master (see env.Event). Once the
+// faults end, all Sentinels agree.
 func TestChaos(t *testing.T) {
 	for seed := range campaign.Seeds(t, worlds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -79,7 +79,8 @@ func TestChaos(t *testing.T) {
 				w.Loss = 0.0005
 			}
 			w.slow = seed%3 == 0
-			w.Run(25 * time.Second) // all have met: a Sentinel that never met a replica cannot care for it
+			// wait for discovery, because a Sentinel cannot manage a replica that it has never seen
+			w.Run(25 * time.Second)
 			for range 60 {
 				w.Run(time.Duration(w.Rand.IntN(5000)) * time.Millisecond)
 				w.harm()
@@ -102,14 +103,14 @@ func TestChaos(t *testing.T) {
 	}
 }
 
-// harm does something to a machine, or ends what was done.
+// harm injects a fault into a machine, or ends one.
 func (w *world) harm() {
 	m := w.machines[w.Rand.IntN(len(w.machines))]
 	switch w.Rand.IntN(9) {
 	case 0, 1:
 		if m.Up() {
 			w.note(m, "crashes")
-			m.fall()
+			m.crash()
 		}
 	case 2, 3, 4:
 		for _, m := range w.machines {

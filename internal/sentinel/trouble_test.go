@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// dialer is a runner that notes where it is to connect, and knows the names that a test gives it.
+// dialer is a runner that records its dials and resolves the names that the test defines.
 type dialer struct {
 	runner
 	names  map[string]string
@@ -35,7 +35,7 @@ func newNamed(t *testing.T) (*Sentinel, *dialer, *master) {
 	return s, d, m
 }
 
-// A name that stands for nothing is no reason to connect to this machine, nor to forget the name.
+// An unresolvable name is kept, and does not cause a connection to the local machine.
 func TestNameWithoutAddress(t *testing.T) {
 	s, d, m := newNamed(t)
 	s.Tick(beginning+2000, 0)
@@ -52,7 +52,7 @@ func TestNameWithoutAddress(t *testing.T) {
 	}
 }
 
-// The news of another master is taken when its name can be resolved, and not lost before.
+// A hello with a new master is applied once the master's name can be resolved, and is not lost before that.
 func TestNewMasterWithoutAddress(t *testing.T) {
 	s, d, m := newNamed(t)
 	news := hello{host: "10.0.0.3", port: 26379, id: idA, master: "one", masterHost: "redis-2", masterPort: 6379, configEpoch: 1}
@@ -64,7 +64,7 @@ func TestNewMasterWithoutAddress(t *testing.T) {
 	}
 }
 
-// A Sentinel that has got the address of another one does not take itself for it: its vote would count twice.
+// A Sentinel that takes over another one's address does not add itself as a peer, which would count its vote twice.
 func TestOwnHello(t *testing.T) {
 	s, _ := twoMasters(t)
 	s.ID = idB
@@ -80,8 +80,8 @@ func TestPromotedDies(t *testing.T) {
 	for seed := range campaign.Seeds(t, worlds) {
 		w := newWorld(t, seed, 4, 3)
 		w.Run(25 * time.Second)
-		w.machines[6].fall()
-		w.machines[0].fall()
+		w.machines[6].crash()
+		w.machines[0].crash()
 		w.stuck = true
 		for began := w.Elapsed(); w.agreed() == w.machines[0] || w.agreed() == nil; {
 			w.Run(10 * time.Millisecond)
@@ -90,7 +90,7 @@ func TestPromotedDies(t *testing.T) {
 			}
 		}
 		first := w.agreed()
-		first.fall()
+		first.crash()
 		w.stuck = false
 		for began := w.Elapsed(); w.agreed() == first || w.agreed() == nil || w.agreed().follows != ""; {
 			w.Run(time.Second)
@@ -101,7 +101,7 @@ func TestPromotedDies(t *testing.T) {
 	}
 }
 
-// All that happens in a turn is saved at once, and what could not be saved is tried again.
+// All changes of one event loop iteration are saved together, and a failed save is retried.
 func TestSaving(t *testing.T) {
 	s, _ := newRunner()
 	disk := &disk{full: true}
@@ -138,8 +138,8 @@ type disk struct {
 
 func (d *disk) Save() { d.saves++ }
 
-// What would be forgotten by a crash is not told before it is on disk.
-func TestPromises(t *testing.T) {
+// Nothing that a crash could undo is sent before it is on disk.
+func TestVotesAreSavedFirst(t *testing.T) {
 	s, _ := twoMasters(t)
 	s.ID = idB
 	s.Flush()
@@ -148,7 +148,7 @@ func TestPromises(t *testing.T) {
 	for _, l := range []*link{m.link, m.sentinels[0].link} {
 		l.commands, l.broken = &Conn{link: l}, false
 	}
-	told := &teller{}
+	told := &recorder{}
 	s.env = told
 	ask := func() *Call {
 		w := resp.Writer{Proto: 2}
@@ -175,7 +175,8 @@ func TestPromises(t *testing.T) {
 		t.Error("waits for what is on disk")
 	}
 
-	// A candidate asks for votes when its own is on disk, and only for an opinion before.
+	// A candidate requests votes only once its own vote is on disk. Before that it only asks whether the master is
+	// down.
 	m.down, m.objectivelyDown = true, true
 	s.startFailover(m)
 	s.advanceFailover(m)
@@ -190,9 +191,9 @@ func TestPromises(t *testing.T) {
 	}
 }
 
-// A Sentinel that stood still says of no master that it is down, and goes on with no failover, from the first message
-// on that it finds: others may have gone on without it.
-func TestStandstill(t *testing.T) {
+// From the first message after a process stall, a Sentinel reports no master as down and advances no failover, because
+// the other Sentinels may have moved on.
+func TestProcessStall(t *testing.T) {
 	s, _ := twoMasters(t)
 	m := s.masters[0]
 	s.timing, m.down = defaultTiming, true
@@ -214,12 +215,12 @@ func TestStandstill(t *testing.T) {
 	}
 }
 
-// teller is an Env that notes what is sent.
-type teller struct {
+// recorder is an Env that records the commands that are sent.
+type recorder struct {
 	runner
 	sent []string
 }
 
-func (e *teller) Send(_ *Conn, argv []string) { e.sent = append(e.sent, strings.Join(argv, " ")) }
-func (e *teller) LocalIP(*Conn) string        { return "10.0.0.9" }
-func (e *teller) last() string                { return e.sent[len(e.sent)-1] }
+func (e *recorder) Send(_ *Conn, argv []string) { e.sent = append(e.sent, strings.Join(argv, " ")) }
+func (e *recorder) LocalIP(*Conn) string        { return "10.0.0.9" }
+func (e *recorder) last() string                { return e.sent[len(e.sent)-1] }

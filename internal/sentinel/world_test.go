@@ -17,8 +17,8 @@ import (
 	"vermilion/internal/testutil/sim"
 )
 
-// world is Sentinels that watch a master and its replicas, each on a machine of its own: machine n has the address
-// 10.0.0.n.
+// world simulates Sentinels that monitor a master and its replicas. Each runs on its own machine, and machine n has the
+// address 10.0.0.n.
 type world struct {
 	*sim.World
 	t         testing.TB
@@ -27,7 +27,7 @@ type world struct {
 	elected   map[uint64]string // leaders by epoch
 	voted     map[string]string // votes by voter and epoch
 	configs   map[uint64]string // the master by the epoch of the configuration
-	histories []string          // events, for a failure
+	histories []string          // events, printed on failure
 	stuck     bool              // replicas get no data
 	slow      bool              // disks take long now and then
 	blocked   int               // commands that had to wait because writes were stopped
@@ -45,16 +45,16 @@ type machine struct {
 	w *world
 
 	// A server.
-	starts   int
-	follows  string        // the address of its master; "" if it is one
-	heard    time.Duration // when that has last sent something
-	offset   int
-	hearers  []*wire // connections that are subscribed to hellos
-	priority int
-	wires    []*wire       // to this machine
-	heir     *machine      // the replica that takes its role, by FAILOVER
-	paused   time.Duration // until when writes wait
-	stubborn bool          // it refuses FAILOVER
+	starts      int
+	follows     string        // the address of its master; "" if it is one
+	heard       time.Duration // when its master last sent something
+	offset      int
+	subscribers []*wire // connections that are subscribed to hellos
+	priority    int
+	wires       []*wire       // to this machine
+	successor   *machine      // the target replica of FAILOVER
+	paused      time.Duration // until when writes wait
+	stubborn    bool          // it refuses FAILOVER
 
 	// A Sentinel.
 	s    *Sentinel
@@ -92,14 +92,14 @@ func (w *world) sentinels() []*machine { return w.machines[w.servers:] }
 // serve starts a server: it follows its master, or takes writes.
 func (m *machine) serve() {
 	m.starts++
-	m.heard, m.hearers, m.heir, m.paused = -time.Hour, nil, nil, 0
+	m.heard, m.subscribers, m.successor, m.paused = -time.Hour, nil, nil, 0
 	m.Every(100*time.Millisecond, func() {
 		if m.follows == "" {
 			if m.w.Elapsed() > m.paused {
 				m.offset++
-				m.heir = nil
+				m.successor = nil
 			}
-			m.handOver()
+			m.switchRoles()
 			return
 		}
 		master := m.w.machineAt(m.follows)
@@ -113,18 +113,18 @@ func (m *machine) serve() {
 	})
 }
 
-// handOver gives the role to the heir as soon as that has all data.
-func (m *machine) handOver() {
-	if heir := m.heir; heir != nil {
+// switchRoles promotes the successor as soon as it has all data.
+func (m *machine) switchRoles() {
+	if successor := m.successor; successor != nil {
 		offset := m.offset
-		m.Send(heir.Node, func() {
-			if heir.offset != offset || heir.follows != m.ip() {
+		m.Send(successor.Node, func() {
+			if successor.offset != offset || successor.follows != m.ip() {
 				return
 			}
-			heir.follows = ""
-			heir.Send(m.Node, func() {
-				if m.heir == heir {
-					m.heir, m.follows = nil, heir.ip()
+			successor.follows = ""
+			successor.Send(m.Node, func() {
+				if m.successor == successor {
+					m.successor, m.follows = nil, successor.ip()
 				}
 			})
 		})
@@ -133,8 +133,8 @@ func (m *machine) handOver() {
 
 func (m *machine) linkUp() bool { return m.w.Elapsed()-m.heard < time.Second && !m.w.stuck }
 
-// fall crashes a machine. Mostly its system, or a router, resets the connections.
-func (m *machine) fall() {
+// crash stops a machine. Usually its operating system or a router resets the connections.
+func (m *machine) crash() {
 	m.Crash()
 	told := m.w.Rand.IntN(4) != 0
 	for _, k := range m.wires {
@@ -183,20 +183,20 @@ func (m *machine) tick() {
 // now is the time of a monotonic clock.
 func (m *machine) now() int64 { return 1<<40 + m.w.Elapsed().Milliseconds() }
 
-// env is a Sentinel's world.
+// env is the Env of a simulated Sentinel.
 type env struct{ m *machine }
 
-// wire is a connection. If a message on it is lost, nothing arrives any more, as on one that waits for TCP to send it
-// again.
+// wire is a connection. After a message is lost, nothing more arrives, as on a TCP connection that awaits a
+// retransmission.
 type wire struct {
 	from, to *machine
 	c        *Conn
 	closed   bool
-	sent     [2]int // messages there and back
+	sent     [2]int // number of messages in each direction
 	arrived  [2]int
 }
 
-// carry brings a message over, in its direction.
+// carry delivers a message in one direction.
 func (k *wire) carry(back int, deliver func()) {
 	a, b := k.from, k.to
 	if back == 1 {
@@ -274,7 +274,7 @@ func (w *world) note(m *machine, text string) {
 	w.histories = append(w.histories, fmt.Sprintf("%9.3f %d %s", w.Elapsed().Seconds(), m.ID, text))
 }
 
-// once fails if there was another one before.
+// once fails the test if a different value was recorded before.
 func (w *world) once(what string, seen string, is string) {
 	if seen != "" && seen != is {
 		w.fail("%s: %s and %s", what, seen, is)
@@ -289,7 +289,7 @@ func (w *world) voteCounts(s *Sentinel) {
 	w.voted[key] = v.leader
 }
 
-// Event checks what must hold whenever something happens.
+// Event checks the safety invariants on every event.
 func (e env) Event(_ logfile.Level, name, text string) {
 	w, s := e.m.w, e.m.s
 	w.note(e.m, name+" "+text)
@@ -319,7 +319,7 @@ var (
 	array = func(v ...resp.Value) resp.Value { return resp.Value{Type: resp.TypeArray, Elems: v} }
 )
 
-// answer is what a server or a Sentinel does with a command.
+// answer returns the reply of a server or a Sentinel to a command.
 func (m *machine) answer(k *wire, argv []string) {
 	if m.s != nil {
 		m.answerAsSentinel(k, argv)
@@ -331,13 +331,13 @@ func (m *machine) answer(k *wire, argv []string) {
 	case "INFO":
 		k.reply(bulk(m.info()))
 	case "SUBSCRIBE":
-		m.hearers = append(m.hearers, k)
+		m.subscribers = append(m.subscribers, k)
 		k.reply(array(bulk("subscribe"), bulk(argv[1]), resp.Value{Type: resp.TypeInt, Int: 1}))
 	case "PUBLISH":
 		if m.w.Elapsed() < m.paused {
 			m.w.blocked++
 		}
-		for _, h := range m.hearers {
+		for _, h := range m.subscribers {
 			h.reply(array(bulk("message"), bulk(argv[1]), bulk(argv[2])))
 		}
 		k.reply(resp.Value{Type: resp.TypeInt, Int: 1})
@@ -351,9 +351,9 @@ func (m *machine) answer(k *wire, argv []string) {
 		}
 		k.reply(ok)
 	case "FAILOVER":
-		m.heir = nil
+		m.successor = nil
 		if argv[1] == "TO" && !m.stubborn && m.follows == "" {
-			m.heir = m.w.machineAt(argv[2])
+			m.successor = m.w.machineAt(argv[2])
 		}
 		k.reply(ok)
 	case "EXEC":
@@ -363,7 +363,7 @@ func (m *machine) answer(k *wire, argv []string) {
 		}
 		k.reply(array(ok, ok))
 	case "SLAVEOF":
-		if m.heir != nil {
+		if m.successor != nil {
 			k.reply(resp.Value{Type: resp.TypeError, Str: "ERR REPLICAOF not allowed while failing over."})
 			return
 		}
@@ -409,7 +409,7 @@ func (m *machine) answerAsSentinel(k *wire, argv []string) {
 }
 
 func (m *machine) info() string {
-	state := map[bool]string{true: "no-failover", false: "waiting-for-sync"}[m.heir == nil]
+	state := map[bool]string{true: "no-failover", false: "waiting-for-sync"}[m.successor == nil]
 	text := fmt.Sprintf("run_id:%039d%d\r\nmaster_failover_state:%s\r\n", m.ID, m.starts, state)
 	if m.follows == "" {
 		text += "role:master\r\n"
@@ -443,7 +443,7 @@ func (w *world) agreed() *machine {
 	return master
 }
 
-// settled says what is not yet as it has to be when nothing fails any more.
+// settled describes what has not converged yet after the faults have ended.
 func (w *world) settled() (wrong string) {
 	master := w.agreed()
 	if master == nil {

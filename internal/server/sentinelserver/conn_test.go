@@ -48,7 +48,7 @@ func start(t *testing.T, text string) *Sentinel {
 	return s
 }
 
-// do runs a command as a client's, looks after all connections, and returns the reply.
+// do runs a command as a client would, services all connections, and returns the reply.
 func (s *Sentinel) do(t *testing.T, argv ...string) string {
 	t.Helper()
 	done := make(chan string, 1)
@@ -67,7 +67,7 @@ func (s *Sentinel) do(t *testing.T, argv ...string) string {
 	}
 }
 
-// answering listens, and has a function answer each connection. end returns when no connection is left.
+// answering starts a listener that serves each connection with a function. end waits until no connection is left.
 func answering(t *testing.T, answer func(conn net.Conn)) (port int, end func()) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -90,8 +90,8 @@ func answering(t *testing.T, answer func(conn net.Conn)) (port int, end func()) 
 	return l.Addr().(*net.TCPAddr).Port, func() { l.Close(); open.Wait() }
 }
 
-// A connection may be hung up while much is still to be read from it.
-func TestHangupWhileReading(t *testing.T) {
+// A connection may be closed while it still has much unread data.
+func TestDisconnectWhileReading(t *testing.T) {
 	busy := make(chan struct{}, 1000) // a connection has much to read
 	burst := []byte(strings.Repeat("+PONG\r\n", 1000))
 	port, end := answering(t, func(conn net.Conn) {
@@ -147,8 +147,8 @@ func TestReplyInParts(t *testing.T) {
 	end()
 }
 
-// The beginning of a long text says when it is worth while to look again.
-func TestTextLength(t *testing.T) {
+// The header of a long bulk string determines when parsing should be tried again.
+func TestBulkReplyLength(t *testing.T) {
 	for text, want := range map[string]int{
 		"": 0, "$": 0, "$5\r": 0, "$5\r\n": 11, "$5\r\nhello": 11, "$0\r\n": 6, "$16777216\r\nx": 16777216 + 13, "+PO": 0, "*3\r\n$7\r\nme": 0,
 	} {

@@ -46,7 +46,7 @@ func (c *client) do(argv ...string) string {
 	return v.String()
 }
 
-// writeBy has a function do what is done to put a new file in the place of the old one.
+// writeBy replaces the function that writes the configuration file.
 func (s *Sentinel) writeBy(replace func(text string) error) {
 	done := make(chan struct{})
 	s.srv.Post(func() { s.replace = replace; close(done) })
@@ -57,7 +57,7 @@ func (s *Sentinel) writeBy(replace func(text string) error) {
 	}
 }
 
-// While the disk hangs a vote is not given, and everything else goes on.
+// While the disk stalls, no vote is given, but everything else continues.
 func TestStalledDisk(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A script that takes too long is ended with what it waits for.
+// A script that runs for too long is killed together with its child processes.
 func TestKillScript(t *testing.T) {
 	s := start(t, "")
 	pipe := filepath.Join(t.TempDir(), "pipe")
