@@ -21,37 +21,38 @@ import (
 // Handler runs one command.
 type Handler func(c *Ctx)
 
-// Handlers binds handlers to rows of cmdtable by full name ("get", "object|encoding").
+// Handlers maps the full names of commands ("get", "object|encoding") to their handlers.
 type Handlers map[string]Handler
 
-// Ctx is one command being run. It is reused from command to command; everything in it is valid for one call.
+// Ctx is the context of one command: its arguments, its locked keys and its reply. The executor, which is the code that
+// calls the handler, fills it in and reuses it for the next command, so a handler must not retain it.
 type Ctx struct {
 	resp.Writer                  // the reply
-	Args        [][]byte         // the command line, Args[0] being the name; slices of the client's buffer
-	Row         *cmdtable.Row    // of the command
+	Args        [][]byte         // including the name; the slices point into the client's input buffer
+	Row         *cmdtable.Row    // the command's row in the command table
 	Keys        []keyspace.Key   // the keys that the row declares, hashed
 	DB          *keyspace.DB     // the selected database
 	W           *keyspace.Worker // holds the locks of the keys
 	Cfg         *config.Config   // read-only
-	User        *acl.User        // of the client; nil: the server runs the command itself, and everything is allowed
+	User        *acl.User        // the client's user; nil if the server itself runs the command, without ACL checks
 	*Shared                      // state that all commands of the server share
-	Fieldsets   *Fieldsets       // of the session, or of the script; nil: there is none that could send HIMPORT
-	// FlushAll empties all databases and counts what that removes in w.Dirty; nil: the keyspace does that itself. Set
-	// by an owner that has files to look after.
+	Fieldsets   *Fieldsets       // for HIMPORT: those of the session or the script; nil if there is neither
+	// FlushAll, if not nil, replaces the keyspace's own FlushAll, for an executor that also has files to update. It
+	// adds the number of removed keys to w.Dirty.
 	FlushAll func(w *keyspace.Worker, lazy bool)
-	InScript bool // sent by a script; set by the owner
-	MustObey bool // sent by the master or read from the AOF: no limit on sizes applies; set by the owner
-	Migrated bool // with MustObey: sent by the source of a slot migration; set by the owner
+	InScript bool // the command comes from a script
+	MustObey bool // the command comes from the master or the AOF, so no size limits apply
+	Migrated bool // with MustObey: the command comes from the source of a slot migration
 
-	// ReplyMax is the length of Buf beyond which the client will be dropped instead of getting it; 0: it never will.
-	// Set by the owner; see Full.
+	// ReplyMax is the length of Buf beyond which the client exceeds its output buffer limit, or 0 for no limit. See
+	// ReplyOverLimit.
 	ReplyMax int
 
-	// Errors counts the error replies and LastError is the text of the last one, for statistics.
+	// Errors is the number of error replies, and LastError is the text of the last one. Both are for statistics.
 	Errors    int
 	LastError string
 
-	// What goes to the log instead of Args; see Rewrite, preventPropagation and forcePropagation.
+	// These fields override how the command is propagated; see Rewrite, preventPropagation and forcePropagation.
 	Rewritten      [][][]byte
 	NoPropagate    bool
 	ForcePropagate bool
@@ -61,22 +62,22 @@ type Ctx struct {
 	Suspension Suspension // set by Suspend
 	Resumed    Task       // the finished task, when the command is resumed after ForTask; otherwise nil
 
-	// Large strings are not copied into the reply if the owner sets Lends. The owner gets them here, one for each of
-	// Holes, and has to give them back when they are sent.
+	// If the executor sets ZeroCopy, Bulk pins large strings instead of copying them into the reply. Pinned has one
+	// buffer for each gap in the reply. The executor must unpin the buffers once they are sent.
 	ZeroCopy bool
 	Pinned   []keyspace.PinnedBuffer
 
 	reduced []float32 // see reduceAhead
 
-	// For handlers that are budgeted:
-	budget    *budget.Budget  // nil, or ownBudget
+	// These fields are used by handlers that run within a budget.
+	budget    *budget.Budget  // nil, or a pointer to ownBudget
 	ownBudget budget.Budget   // kept here to save an allocation
-	replyFrom int             // where the reply begins in Buf
+	replyFrom int             // offset of the reply in Buf
 	inputs    map[string]bool // keys whose values have raised the budget
 
-	places  places   // that GEOSEARCH finds
-	scratch [32]byte // digits of an integer, see stringValue
-	scanned struct { // by HSCAN, SSCAN or ZSCAN; on the stack of scanElements it would be garbage
+	places  places   // scratch for the results of GEOSEARCH
+	scratch [32]byte // the digits of an integer; see stringValue
+	scanned struct { // scratch for HSCAN, SSCAN and ZSCAN; a local variable would escape to the heap
 		page table.Page
 		scanOptions
 	}
@@ -101,7 +102,7 @@ var preparers = Handlers{"vadd": (*Ctx).reduceAhead}
 // command whose row has the flag cmdtable.Prepares. It never replies; the handler reports any error.
 func (c *Ctx) Prepare() { preparers[c.Row.Name](c) }
 
-// Reset readies c for the next command.
+// Reset prepares c for the next command.
 func (c *Ctx) Reset() {
 	c.Errors = 0
 	c.Rewritten = c.Rewritten[:0]
@@ -110,19 +111,20 @@ func (c *Ctx) Reset() {
 	c.Suspension.For, c.Suspension.RetryAt = 0, 0
 }
 
-// Now is the Unix time in milliseconds, the same during the whole command.
+// Now returns the Unix time in milliseconds. It does not change during a command.
 func (c *Ctx) Now() int64 { return c.W.Now }
 
-// likeValkey says that Valkey's replies are wanted where they differ.
+// likeValkey reports whether to reply as Valkey does where Valkey and Redis differ.
 func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCompatible }
 
-// Bulk replies b as a bulk string. If it is large, and a view of the keyspace, the reply may refer to it.
+// Bulk replies b as a bulk string. If b is large and points into the keyspace, the reply may be zero-copy.
 func (c *Ctx) Bulk(b []byte) {
 	if len(b) <= keyspace.PinThreshold || !c.ZeroCopy || !c.pin(b) {
 		c.Buf = resp.AppendBulk(c.Buf, b)
 	}
 }
 
+// pin adds b to the reply without copying it, and reports whether that was possible.
 func (c *Ctx) pin(b []byte) bool {
 	pinned, ok := c.W.Pin(b)
 	if ok {
@@ -132,7 +134,7 @@ func (c *Ctx) pin(b []byte) bool {
 	return ok
 }
 
-// ReplySize is how many bytes of replies there are from a mark on.
+// ReplySize returns the size in bytes of the replies from offset mark on, including pinned buffers.
 func (c *Ctx) ReplySize(mark int) int {
 	n := len(c.Buf) - mark
 	for i := len(c.Holes) - 1; i >= 0 && c.Holes[i] >= mark; i-- {
@@ -141,11 +143,11 @@ func (c *Ctx) ReplySize(mark int) int {
 	return n
 }
 
-// ReplyOverLimit says that the reply has become so long that the client will be dropped: there is no use in making it
-// longer.
+// ReplyOverLimit reports whether the reply exceeds the output buffer limit. The client will then be disconnected, so
+// the handler can stop adding to the reply.
 func (c *Ctx) ReplyOverLimit() bool { return c.ReplyMax > 0 && c.ReplySize(0) > c.ReplyMax }
 
-// replyInChunks calls reply for n elements in all, some at a time, while the client can take them.
+// replyInChunks calls reply with chunk sizes that add up to n. It stops early if the reply exceeds the output limit.
 func (c *Ctx) replyInChunks(n int, reply func(n int)) {
 	const chunk = 1024
 	for ; n > 0 && !c.ReplyOverLimit(); n -= chunk {
@@ -153,62 +155,62 @@ func (c *Ctx) replyInChunks(n int, reply func(n int)) {
 	}
 }
 
-// Error replies an error: its code word, a space and the text.
+// Error replies with an error. The text begins with the error code, such as "ERR".
 func (c *Ctx) Error(text string) {
 	c.Errors++
 	c.LastError = text
 	c.Writer.Error(text)
 }
 
-// wrongArity replies that the number of arguments is one that the row allows and the command does not.
+// wrongArity replies with the arity error, for a number of arguments that the row allows but the command does not.
 func (c *Ctx) wrongArity() {
 	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 }
 
-// WrongSubcommandArity is the same for a subcommand.
+// WrongSubcommandArity is wrongArity for a subcommand.
 func (c *Ctx) WrongSubcommandArity() {
 	c.Error("ERR unknown subcommand or wrong number of arguments for '" + ErrorArg(c.Args[1], 128) + "'. Try " +
 		c.CalledAs() + " HELP.")
 }
 
-// CalledAs is the name by which the client called the command, which rename-command may have changed, in capitals.
+// CalledAs returns the name by which the client called the command, in upper case. It may come from rename-command.
 func (c *Ctx) CalledAs() string { return string(bytes.ToUpper(c.Args[0])) }
 
-// Propagating says whether there is a log of changes; if not, Rewrite has no effect and its arguments need not be made.
+// Propagating reports whether there is a propagation log. If not, a handler need not build arguments for Rewrite.
 func (c *Ctx) Propagating() bool { return c.W.Space().Hooks.Log != nil }
 
-// Rewrite puts a command into the log in place of the one that the client sent; called again it adds another one.
-// The arguments are used until the handler has returned.
+// Rewrite propagates argv instead of the command that the client sent. Each further call adds another command. The
+// arguments must stay valid until the command has been propagated, right after the handler returns.
 func (c *Ctx) Rewrite(argv ...[]byte) {
 	if c.Propagating() {
 		c.Rewritten = append(c.Rewritten, argv)
 	}
 }
 
-// preventPropagation keeps the command out of the log.
+// preventPropagation keeps the command out of the propagation log.
 func (c *Ctx) preventPropagation() { c.NoPropagate = true }
 
-// ChecksCapacity reports whether the command is refused if its shard has no room. A replica cannot refuse its master's
+// ChecksCapacity reports whether the command is refused if its shard is full. A replica cannot refuse its master's
 // commands, but a slot migration can fail.
 func (c *Ctx) ChecksCapacity() bool { return !c.MustObey || c.Migrated }
 
-// forcePropagation puts the command into the log even if it has changed nothing.
+// forcePropagation propagates the command even if it has changed nothing.
 func (c *Ctx) forcePropagation() { c.ForcePropagate = true }
 
-// SampleClusterCheck decides by chance whether to check that a cluster would take the command. None is checked in a
-// cluster, nor without cluster-compatibility-sample-ratio.
+// SampleClusterCheck randomly decides, at the rate of cluster-compatibility-sample-ratio, whether to check that a
+// cluster would accept the command. It always returns false in cluster mode.
 func (c *Ctx) SampleClusterCheck() bool {
 	percent := c.Cfg.ClusterCompatibilitySampleRatio
 	return percent > 0 && !c.Cfg.ClusterEnabled && c.W.Rng.IntN(100) < percent
 }
 
-// Read is the entry of c.Keys[i] for reading, nil if there is none. If it has another type, WRONGTYPE is the reply and
-// ok is false.
+// Read looks up c.Keys[i] for reading. The entry is nil if the key does not exist. If the key's type is not t, Read
+// replies WRONGTYPE and ok is false.
 func (c *Ctx) Read(i int, t entry.Type) (e entry.Entry, ok bool) {
 	return c.checkType(c.DB.Read(c.W, c.Keys[i]), t)
 }
 
-// Write is the entry of c.Keys[i] for changing, with the same rules as Read.
+// Write is like Read, but looks up the key for writing.
 func (c *Ctx) Write(i int, t entry.Type) (e entry.Entry, ok bool) {
 	return c.checkType(c.DB.Write(c.W, c.Keys[i]), t)
 }
@@ -221,13 +223,13 @@ func (c *Ctx) checkType(e entry.Entry, t entry.Type) (entry.Entry, bool) {
 	return e, true
 }
 
-// stringValue is the value of a string entry of c.Keys[i]: a view, or the digits of an integer in scratch memory that
-// the next call overwrites.
+// stringValue returns the value of e, the string entry of c.Keys[i]. The result points into the keyspace or, for an
+// integer, into a scratch buffer that the next call overwrites.
 func (c *Ctx) stringValue(i int, e entry.Entry) []byte {
 	return c.DB.String(c.Keys[i], e, c.scratch[:])
 }
 
-// eachKey goes through the keys that the row declares. The next ones are on their way into the processor's cache.
+// eachKey iterates over c.Keys, prefetching the upcoming keys into the CPU cache.
 func (c *Ctx) eachKey() iter.Seq2[int, keyspace.Key] {
 	return func(yield func(int, keyspace.Key) bool) {
 		for i, k := range c.Keys {
@@ -241,8 +243,8 @@ func (c *Ctx) eachKey() iter.Seq2[int, keyspace.Key] {
 	}
 }
 
-// Changed reports n changes of c.Keys[i]: they count as dirty, watchers hear of them, and a keyspace event is
-// published.
+// Changed records n changes to c.Keys[i]: it adds n to the dirty counter, notifies listeners, watchers and blocked
+// clients, and publishes a keyspace event.
 func (c *Ctx) Changed(i int, class config.NotifyFlags, event string, n int) {
 	c.ChangedKey(c.DB, c.Keys[i], class, event, n)
 }
@@ -254,12 +256,12 @@ func (c *Ctx) ChangedKey(db *keyspace.DB, k keyspace.Key, class config.NotifyFla
 	c.W.Dirty += int64(n)
 }
 
-// notifyEmptied reports that c.Keys[i] became empty and was deleted by a command that took elements away.
+// notifyEmptied publishes the "del" event for c.Keys[i], which was deleted because its last element was removed.
 func (c *Ctx) notifyEmptied(i int) {
 	c.W.Notify(config.NotifyGeneric, "del", c.DB, c.Keys[i].Name)
 }
 
-// IntArg is argument i as an integer. If it is none, the error is the reply and ok is false.
+// IntArg parses argument i as an integer. On failure it replies with an error and ok is false.
 func (c *Ctx) IntArg(i int) (n int64, ok bool) {
 	n, ok = num.ParseInt(c.Args[i])
 	if !ok {
@@ -268,7 +270,7 @@ func (c *Ctx) IntArg(i int) (n int64, ok bool) {
 	return n, ok
 }
 
-// countArg is IntArg for a number whose sign can be changed.
+// countArg is like IntArg, but rejects math.MinInt64, which cannot be negated.
 func (c *Ctx) countArg(i int) (n int64, ok bool) {
 	if n, ok = c.IntArg(i); ok && n == math.MinInt64 {
 		c.Error(errCountRange)
@@ -277,7 +279,7 @@ func (c *Ctx) countArg(i int) (n int64, ok bool) {
 	return n, ok
 }
 
-// IntArgOr is IntArg with an error text of the caller's.
+// IntArgOr is like IntArg, but replies with the given error text.
 func (c *Ctx) IntArgOr(i int, text string) (n int64, ok bool) {
 	n, ok = num.ParseInt(c.Args[i])
 	if !ok {
@@ -286,7 +288,7 @@ func (c *Ctx) IntArgOr(i int, text string) (n int64, ok bool) {
 	return n, ok
 }
 
-// floatArgOr is argument i as a number. If it is none, text is the reply and ok is false.
+// floatArgOr parses argument i as a float. On failure it replies with the given error text and ok is false.
 func (c *Ctx) floatArgOr(i int, text string) (f float64, ok bool) {
 	f, ok = num.ParseFloat(c.Args[i])
 	if !ok {
@@ -295,10 +297,10 @@ func (c *Ctx) floatArgOr(i int, text string) (f float64, ok bool) {
 	return f, ok
 }
 
-// Is says whether argument i is the word, in any case.
+// Is reports whether argument i equals word, ignoring case.
 func (c *Ctx) Is(i int, word string) bool { return EqualFold(c.Args[i], word) }
 
-// ErrorArg is an argument as error texts show it: up to its first zero byte, at most most bytes.
+// ErrorArg returns an argument as Redis shows it in error messages: cut at its first zero byte and after limit bytes.
 func ErrorArg(arg []byte, limit int) string {
 	if i := bytes.IndexByte(arg, 0); i >= 0 {
 		arg = arg[:i]
@@ -306,7 +308,7 @@ func ErrorArg(arg []byte, limit int) string {
 	return string(arg[:min(len(arg), limit)])
 }
 
-// EqualFold says whether b is the word, in any case. word is in lower case.
+// EqualFold reports whether b equals word, ignoring case. word must be in lower case.
 func EqualFold(b []byte, word string) bool {
 	return len(b) == len(word) && strings.EqualFold(string(b), word)
 }

@@ -5,7 +5,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// watchConfig registers what has to happen when parameters change. The hooks run with the gate closed.
+// watchConfig registers the callbacks for changed parameters. They run with the gate held exclusively.
 func (srv *Server) watchConfig() {
 	cfg := srv.Cfg
 	cfg.OnChange(func() error {

@@ -19,31 +19,32 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// copyDebugger is SCRIPT DEBUG YES at work: a script is debugged in a second server inside this process, on a copy of
-// the data. So no other client waits for it, and what the script changes goes with the copy:
+// copyDebugger implements SCRIPT DEBUG YES. Where Redis forks, it debugs the script in a clone: a second server inside
+// this process, with a copy of the data. Other clients are not blocked, and the script's changes are discarded with the
+// clone.
 //
-//	client ─> session ── heard ──> tunnel ─> the only session of the copy: EVAL, under SCRIPT DEBUG SYNC
+//	client ─> session ── input ──> tunnel ─> the clone's only session: EVAL, under SCRIPT DEBUG SYNC
 //	client <─ session <─ post ──── tunnel <──┘
-//	          keyspace ─ snapshot ─────────> keyspace of the copy
+//	          keyspace ─ snapshot ─────────> the clone's keyspace
 type copyDebugger struct {
 	srv    *Server
-	size   int64 // what reserveCopy has returned
+	size   int64 // bytes reserved by reserveCopy
 	client *engine.Session
 	origin debugOrigin
-	call   []byte      // EVAL with its arguments
-	input  chan []byte // what the client sends; reading pauses until it has been taken
+	call   []byte      // the EVAL command, in RESP
+	input  chan []byte // the client's input; reading pauses until it has been received
 	ctx    context.Context
-	cancel context.CancelFunc // the client has gone
+	cancel context.CancelFunc // called when the client disconnects
 }
 
-// debugOrigin is what the session in the copy takes over from the client's.
+// debugOrigin is the state that the clone's session inherits from the client's session.
 type debugOrigin struct {
 	user      string
 	db, proto int
 }
 
-// debugInCopy runs a command with a script in a copy of the server. From now on the connection is the debugger's, and
-// ends with it.
+// debugInCopy runs a script command in a clone of the server. The debugger takes over the connection and closes it at
+// the end.
 func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 	if !c.MayBlock() {
 		c.Error("ERR Scripts of a transaction can only be debugged with SCRIPT DEBUG SYNC")
@@ -63,14 +64,14 @@ func (srv *Server) debugInCopy(s *engine.Session, c *command.Ctx) {
 	}
 	s.Roles.Tunnel = d
 	go crash.Guarded(d.run)()
-	s.Conn.ResumeRead() // what came behind the command is for the debugger
+	s.Conn.ResumeRead() // any input after the command goes to the debugger
 }
 
-// copyOverhead is about what a server without data takes.
+// copyOverhead is the approximate size of an empty server, in bytes.
 const copyOverhead = 8 << 20
 
-// reserveCopy reserves the memory for a copy of the data, and returns its size. All copies together have the budget of
-// one command. Without maxmemory that is raised by the size of the data, so that there is room for one copy.
+// reserveCopy reserves the memory for a copy of the data and returns its size. All copies together must fit in the
+// budget of one command. Without maxmemory, the budget is raised by the size of the data, so that one copy always fits.
 func (srv *Server) reserveCopy() (size int64, ok bool) {
 	data := srv.Space.UsedMemory()
 	b := srv.Cfg.NewBudget()
@@ -86,17 +87,17 @@ func (srv *Server) reserveCopy() (size int64, ok bool) {
 	return size, true
 }
 
-// Leave implements Tunnel.
+// Leave implements engine.Tunnel.
 func (d *copyDebugger) Leave() { d.cancel() }
 
-// Receive implements Tunnel.
+// Receive implements engine.Tunnel.
 func (d *copyDebugger) Receive(in []byte) (consumed int) {
 	d.client.Conn.PauseRead()
 	d.input <- bytes.Clone(in)
 	return len(in)
 }
 
-// run is the session, on a goroutine of its own.
+// run runs the debugging session. It needs its own goroutine.
 func (d *copyDebugger) run() {
 	defer d.cancel()
 	srv := d.srv
@@ -116,7 +117,7 @@ func (d *copyDebugger) run() {
 	d.post((*engine.Session).CloseAfterReply)
 }
 
-// post has f called inside the gate, on the client's loop, unless the client has gone.
+// post calls f on the client's event loop, inside the gate, unless the client has disconnected.
 func (d *copyDebugger) post(f func(s *engine.Session)) {
 	d.client.Post(func() {
 		d.client.Loop.Enter()
@@ -127,7 +128,7 @@ func (d *copyDebugger) post(f func(s *engine.Session)) {
 	})
 }
 
-// tunnel connects the client with the copy until one of them ends.
+// tunnel relays data between the client and the clone until either side closes.
 func (d *copyDebugger) tunnel(clone *Server) {
 	near, far := net.Pipe()
 	defer near.Close()
@@ -159,7 +160,7 @@ func (d *copyDebugger) tunnel(clone *Server) {
 	}
 }
 
-// newClone makes a server with a copy of the data. It listens nowhere.
+// newClone returns a server with a copy of the data. The clone has no listeners.
 func (d *copyDebugger) newClone() (*Server, error) {
 	b, cfg, users, err := d.beginSnapshot()
 	if err != nil {
@@ -197,8 +198,8 @@ func (d *copyDebugger) newClone() (*Server, error) {
 	return clone, nil
 }
 
-// beginSnapshot waits until no other snapshot runs and begins one. Configuration and users are those of the same
-// moment.
+// beginSnapshot waits until no other snapshot is running and starts one. It also returns the configuration and the ACL
+// users as of the same moment.
 func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *config.Config, users string, err error) {
 	srv := d.srv
 	for ; b == nil && err == nil; time.Sleep(time.Millisecond) {
@@ -223,12 +224,12 @@ func (d *copyDebugger) beginSnapshot() (b *persistence.BackgroundSave, cfg *conf
 			b.Cancel()
 		})
 		cfg.IoThreads, cfg.Save, cfg.Appendonly, cfg.ClusterEnabled = 1, nil, false, false
-		cfg.Databases = srv.Space.Databases() // a cluster has a parameter of its own for them
+		cfg.Databases = srv.Space.Databases() // in cluster mode, the number came from cluster-databases
 	}
 	return b, cfg, users, err
 }
 
-// copyData passes a snapshot to the copy of the server, on a goroutine of its own.
+// copyData writes a snapshot to the clone. It needs its own goroutine.
 func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
 	defer crash.Guard()
 	err := srv.persist.WriteSnapshot(b, func(p []byte) error {
@@ -239,7 +240,8 @@ func (srv *Server) copyData(b *persistence.BackgroundSave, out *io.PipeWriter) {
 	srv.persist.EndSnapshot(b)
 }
 
-// InitSession implements Newcomer: it makes the session of a copyDebugger's server from what is known of the client.
+// InitSession implements engine.SessionInitializer. It gives the clone's session the client's database, protocol and
+// user.
 func (from *debugOrigin) InitSession(s *engine.Session) {
 	s.DB, s.Proto, s.Settings.ScriptDebug = s.Loop.Engine.Space.DB(from.db), from.proto, engine.ScriptDebugInClone
 	if user := s.Loop.Engine.Users.Get(from.user); user != nil {

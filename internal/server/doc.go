@@ -1,30 +1,35 @@
-// Package server is one Redis server: an engine, which runs the commands of clients, and the parts that stand on it. It
-// makes the parts, starts them, loads the data, and ends them again.
+// Package server assembles a complete server from the engine, which runs commands, and the subsystems built on it. It
+// creates and starts the subsystems, loads the data, and implements shutdown.
 //
-//	server         New, Start, LoadData, SHUTDOWN, what a changed parameter sets off
-//	├─ observe     what the server tells of itself: INFO, MEMORY, LATENCY, SLOWLOG, metrics
-//	├─ admin       commands about users, clients, commands and parameters; DEBUG
-//	├─ member      this server as a node of a cluster
-//	├─ upstream    the server that this one follows
-//	├─ replicas    the servers that follow this one
-//	├─ persistence SAVE, the append-only file, loading
-//	├─ scripting   EVAL, FCALL, and what happens when they take long
-//	├─ migration  tracking  pubsub      neighbours that do not know each other
-//	├─ engine      sessions on event loops; how bytes become commands, and when a command runs, waits or is refused
-//	└─ ports  changes  info             where clients come in; the log of changes; a writer of INFO's lines
+// These are the main subsystems, from the highest layer to the lowest:
 //
-// A part imports those below it and nothing above. What it wants to hear from below, such as the end of a loop's turn,
-// it adds to [engine.Engine].Parts when it is made. So a part can be read, tested and replaced with only those below it
-// in mind.
+//	info            INFO, MEMORY, LATENCY, SLOWLOG and the metrics endpoint
+//	admin           ACL, CLIENT, COMMAND, CONFIG and DEBUG
+//	slotmigration   atomic slot migration
+//	clusternode     this server as a node of a cluster
+//	replica         the replica side of replication
+//	master          the master side of replication
+//	persistence     RDB snapshots, the AOF, and loading
+//	scripting       scripts and functions
+//	ft              full-text and vector search
+//	keymigration    MIGRATE
+//	tracking        client-side caching
+//	pubsub          publish/subscribe
+//	engine          sessions, event loops and command dispatch
+//	propagate       the propagation log
+//	listen          listening sockets and admission of connections
 //
-// # The start has one order
+// A subsystem imports only lower layers. To be notified of an event in the engine, such as the end of an event loop's
+// turn, it registers a callback in [engine.Engine].Hooks when it is created.
 //
-// New, Start, which listens, and LoadData. From New until LoadData has put all data in force, the server is loading:
-// commands answer LOADING, signals end the process without saving, and nothing on disk is replaced. Code that answers
-// from data, saves it or removes some checks [engine.Engine.Loading] first.
+// # Startup
 //
-// # The end
+// The order is New, Start (which begins to listen), and LoadData. Until LoadData has finished, the server is loading:
+// commands get the LOADING error, signals end the process without saving, and no file is replaced. Code that reads,
+// saves or evicts data must check [engine.Engine.Loading] first.
 //
-// SIGTERM and SIGINT only note the request (ScheduleShutdown); the cron ends the server, so that SHUTDOWN ABORT can
-// prevent it. Once the final save is done no loop runs commands any more.
+// # Shutdown
+//
+// SIGTERM and SIGINT only record a request (ScheduleShutdown). The cron carries it out, so SHUTDOWN ABORT can still
+// cancel it. No commands run after the final save.
 package server

@@ -13,10 +13,10 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// What a server needs that runs inside another program, such as a test. See also Server.Guest.
+// This file supports a server that is embedded in another program, such as a test. See also Server.Guest.
 
-// MoveClock sets how far the server's time is ahead of the system's. When it returns, keys whose time has come by then
-// are gone and commands that have waited for too long have their reply. The server must have been started.
+// MoveClock sets the offset of the server's clock from the system clock. When it returns, the keys that have expired by
+// the new time are deleted, and blocked commands that have timed out are answered. The server must have been started.
 func (srv *Server) MoveClock(offset time.Duration) {
 	srv.Space.SetClockOffset(offset)
 	var turns sync.WaitGroup
@@ -43,24 +43,24 @@ func (srv *Server) MoveClock(offset time.Duration) {
 	}
 }
 
-// Seed makes what commands choose by chance repeatable, as far as it depends on nothing else: a large collection's
-// members lie in an order of this server's own. It must run one event loop.
+// Seed seeds the random number generators of commands such as SPOP. The server must have a single event loop. Results
+// that depend on the order of a large collection's hash table still differ between servers.
 func (srv *Server) Seed(n uint64) {
-	_ = srv.WithGate(func(w *keyspace.Worker) { // fails once the server has ended
+	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()
 		defer w.OpenGate()
 		srv.Space.Seed(n)
 	})
 }
 
-// Shutdown does what SHUTDOWN does, but does not wait for replicas; Stop has to follow. It returns false if the data
-// could not be saved.
+// Shutdown is like SHUTDOWN, but does not wait for replicas. It returns false if the data could not be saved. The
+// caller must call Stop afterwards.
 func (srv *Server) Shutdown(save bool) bool {
 	flags := config.ShutdownNosave
 	if save {
 		flags = config.ShutdownSave
 	}
-	_ = srv.WithGate(func(w *keyspace.Worker) { // fails once the server has ended
+	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()
 		defer w.OpenGate()
 		w.Now = srv.Space.Now().UnixMilli()
@@ -71,10 +71,10 @@ func (srv *Server) Shutdown(save bool) bool {
 	return srv.Lifecycle.Exiting.Load()
 }
 
-// Read calls f with a function that runs commands which read data, on the database of an index. Nothing changes
-// meanwhile.
+// Read calls f with the gate held exclusively. f can use run to execute read-only commands on the database with index
+// db.
 func (srv *Server) Read(f func(run func(db int, args ...string) (resp.Value, error))) {
-	_ = srv.WithGate(func(w *keyspace.Worker) { // fails once the server has ended
+	_ = srv.WithGate(func(w *keyspace.Worker) { // fails only after Stop
 		w.CloseGate()
 		defer w.OpenGate()
 		w.Now = srv.Space.Now().UnixMilli()
@@ -93,9 +93,9 @@ func (srv *Server) Read(f func(run func(db int, args ...string) (resp.Value, err
 	})
 }
 
-// Release ends after Stop what still works for the server, and gives the memory of the data back, for a process that
-// goes on. The server must not be used any more. A snapshot or backup that is still being written is cut short, the
-// append-only file is closed, and data that is still being loaded is waited for. Only the first call does something.
+// Release frees the data of a stopped server, for a process that keeps running. It aborts any snapshot or backup in
+// progress, closes the AOF, and waits for loading to end. The server must not be used afterwards. Further calls do
+// nothing.
 func (srv *Server) Release() { srv.released.Do(srv.release) }
 
 func (srv *Server) release() {

@@ -9,19 +9,19 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// dataSource is where the data of a start comes from. Clients may change appendonly and dbfilename as soon as the
-// server listens, which is before it loads the data. That must not have it begin with other files, or with none.
+// dataSource records which files to load at startup. The server listens before it loads, so a client could otherwise
+// make it load the wrong files, or none, by changing appendonly or dbfilename.
 type dataSource struct {
-	rdb    string // path
-	useAOF bool   // by an append-only file, if there is one
+	rdb    string // path of the RDB file
+	useAOF bool   // load the AOF instead, if it exists
 }
 
 func (srv *Server) recordDataSource() {
 	srv.source = dataSource{rdb: filepath.Join(srv.Cfg.Dir(), srv.Cfg.Dbfilename), useAOF: srv.Cfg.Appendonly}
 }
 
-// LoadData reads the data at the start, after Start, and begins the append-only file. Until it has succeeded clients
-// get LOADING, and nothing on disk is replaced. What goes wrong has been logged.
+// LoadData loads the data and opens the AOF. It must be called after Start. Until it succeeds, clients get the LOADING
+// error and no file is replaced. Any error that it returns has already been logged.
 func (srv *Server) LoadData() error {
 	srv.persist.Starting.Lock()
 	defer srv.persist.Starting.Unlock()
@@ -43,13 +43,15 @@ func (srv *Server) LoadData() error {
 	case useAOF && srv.persist.AOF.Set.Exists():
 		err = srv.persist.LoadAOFAtStart(state)
 	default:
-		if err = srv.persist.LoadRDBAtStart(state, path); srv.persist.Loaded.Keys != 0 && useAOF {
+		err = srv.persist.LoadRDBAtStart(state, path)
+		if srv.persist.Loaded.Keys != 0 && useAOF {
 			srv.Log.Warningf("There is no append-only file yet. It begins with the data of the RDB file.")
 		}
 	}
 	srv.persist.AOF.Owned = useAOF
 	if err == nil && useAOF {
-		if err = srv.persist.StartAOF(); srv.Lifecycle.Exiting.Load() { // which may have cut it short
+		err = srv.persist.StartAOF()
+		if srv.Lifecycle.Exiting.Load() { // the shutdown may have aborted the write
 			err = nil
 		} else if err != nil {
 			srv.Log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
@@ -71,17 +73,19 @@ func (srv *Server) LoadData() error {
 	return nil
 }
 
-// startReplication begins to follow the master of the configuration, when the data is loaded; the gate must be closed.
+// startReplication connects to the configured master, if any, once the data is loaded. The gate must be held
+// exclusively.
 func (srv *Server) startReplication() {
 	srv.ApplyExpiryMode()
-	srv.NotifyReady() // before there is something to tell about the master
+	srv.NotifyReady() // must precede any status about the master
 	if srv.IsReplica() {
 		srv.Changes.SetIsMaster(false)
 		srv.master.StartReplicating()
 	}
 }
 
-// NotifyReady tells the supervisor that clients are served, as LoadData does; a Sentinel has no data to load.
+// NotifyReady notifies the process supervisor that the server accepts clients. LoadData calls it; a Sentinel, which
+// loads no data, calls it directly.
 func (srv *Server) NotifyReady() {
 	status := "STATUS=Ready to accept connections"
 	if srv.IsReplica() {

@@ -5,8 +5,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// Modules are libraries that are compiled for the inside of Redis's own process. None can be loaded here: MODULE LOAD
-// replies what Redis does for a file that it can't load.
+// moduleHandlers returns the handlers of MODULE. Redis modules are shared libraries built for Redis's own process and
+// cannot be loaded here, so MODULE LOAD replies as Redis does for a file that fails to load.
 func (srv *Server) moduleHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"module|help":   moduleHelp,
@@ -19,7 +19,8 @@ func (srv *Server) moduleHandlers() map[string]engine.Handler {
 	}
 }
 
-// moduleList is MODULE LIST. Clients ask it whether there are commands that were a module's.
+// moduleList implements MODULE LIST. It lists the built-in equivalents of Redis modules, because clients use it to
+// detect their commands.
 func moduleList(_ *engine.Session, c *command.Ctx) {
 	c.Array(len(command.BuiltIn))
 	for _, m := range command.BuiltIn {
@@ -44,8 +45,8 @@ func (srv *Server) refuseModule(path string) {
 	srv.Log.Warningf("Module %s failed to load: this server can't run modules, which are made for Redis's own process", path)
 }
 
-// LoadModules reports, and logs, whether the server can go without modules. It can't if the configuration names one:
-// commands, or a part of the data, would be missing.
+// LoadModules reports whether the server can start. If the configuration has a loadmodule directive, it logs an error
+// and returns false, because commands or data would be missing.
 func (srv *Server) LoadModules() bool {
 	for _, d := range srv.Cfg.Directives {
 		if d.Words[0] == "loadmodule" {

@@ -25,7 +25,7 @@ import (
 	"vermilion/internal/server/tracking"
 )
 
-// Server is one server: an engine and the parts that stand on it. Its exported fields are set before Start.
+// Server is an engine together with its subsystems. Its exported fields must be set before Start.
 type Server struct {
 	*engine.Engine
 
@@ -34,12 +34,11 @@ type Server struct {
 	// program.
 	Guest bool
 
-	// Exit is called once, on a goroutine of its own, when the data is safe and the process shall end.
+	// Exit is called once, on its own goroutine, when the data is saved and the process should exit.
 	Exit func()
-	// UpdateTitle shows the state in the process title; called with the gate closed when CONFIG SET changed what it
-	// shows.
+	// UpdateTitle updates the process title after CONFIG SET. It is called with the gate held exclusively.
 	UpdateTitle func()
-	// AllowClients raises the process's limit of open files for a number of clients and returns how many it allows.
+	// AllowClients raises the open file limit for maxclients clients, and returns the number of clients that it allows.
 	AllowClients func(maxclients int) int
 
 	broker         *pubsub.Broker
@@ -55,13 +54,12 @@ type Server struct {
 	admin          *admin.Admin
 	observer       *info.Observer
 	source         dataSource
-	debugCopies    atomic.Int64 // bytes that the sessions of SCRIPT DEBUG YES have reserved
+	debugCopies    atomic.Int64 // bytes reserved by SCRIPT DEBUG YES sessions
 	pending        pendingShutdown
 	released       sync.Once
 }
 
-// New makes a server for a configuration. Nothing listens yet. Parts are made from the lowest to the highest: each
-// knows those below it.
+// New returns a server that is not listening yet. It creates the subsystems from the lowest layer to the highest.
 func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	e, err := engine.New(cfg, log)
 	if err != nil {
@@ -92,7 +90,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	return s, nil
 }
 
-// Start makes the loops and listens where the configuration says. When it returns without an error clients are served.
+// Start starts the event loops, the listeners and the cron. If it succeeds, the server accepts clients.
 func (srv *Server) Start() error {
 	if !srv.Guest {
 		srv.Counters.StartMemory = engine.HeapInUse()
@@ -111,7 +109,7 @@ func (srv *Server) Start() error {
 		srv.Poll.Stop()
 		return err
 	}
-	srv.Cron.Worker.CloseGate() // clients may be there already and change the configuration
+	srv.Cron.Worker.CloseGate() // clients may already be connected and change the configuration
 	err := srv.observer.ListenMetrics()
 	if err == nil {
 		srv.ApplyWatchdog()
@@ -125,7 +123,7 @@ func (srv *Server) Start() error {
 	return nil
 }
 
-// startLoops makes the loops.
+// startLoops starts the event loops.
 func (srv *Server) startLoops() (err error) {
 	options := netpoll.Options{
 		Portable:     srv.Guest,
@@ -139,25 +137,26 @@ func (srv *Server) startLoops() (err error) {
 		AcceptFailed: func(_ *netpoll.Listener, err error) { srv.Log.Warningf("Error accepting a client connection: %v", err) },
 	}
 	options.LeaveThread = func(l *netpoll.Loop) bool { return srv.scripts.CloseAside(srv.Loops[l.Index]) }
-	if srv.Cfg.IoThreads == 0 { // the number of loops is not fixed
+	if srv.Cfg.IoThreads == 0 { // automatic mode: connections move between loops as the load changes
 		options.Move = srv.Move
 	}
-	if srv.Poll, err = netpoll.New(len(srv.Loops), srv, options); err != nil {
+	srv.Poll, err = netpoll.New(len(srv.Loops), srv, options)
+	if err != nil {
 		return err
 	}
 	var ready sync.WaitGroup
-	for _, l := range srv.Loops { // a fault in the memory of the data becomes a panic, whose report names the client
+	for _, l := range srv.Loops { // turn memory faults into panics, so that the crash report names the client
 		ready.Add(1)
 		l.Post(func() {
 			debug.SetPanicOnFault(true)
 			ready.Done()
 		})
 	}
-	ready.Wait() // or the first client might come before
+	ready.Wait() // this must be done before the first client connects
 	return nil
 }
 
-// Stop closes all listeners and connections and ends the background work.
+// Stop closes all listeners and connections and stops the background work.
 func (srv *Server) Stop() {
 	srv.observer.StopMetrics()
 	srv.Cron.Stop()
@@ -167,7 +166,7 @@ func (srv *Server) Stop() {
 	}
 	srv.master.StopReplicating(srv.Cron.Worker)
 	srv.Cron.Worker.CloseGate()
-	srv.StopWatchdog() // loops that have ended look stuck
+	srv.StopWatchdog() // it would report the stopped loops as stuck
 	if r := srv.scripts.Running; r != nil {
 		r.Killed.Store(true)
 	}
@@ -179,8 +178,8 @@ func (srv *Server) Stop() {
 	srv.search.CloseLinks()
 }
 
-// LoadUsers makes the users and roles that the configuration file declares, or those of the ACL file. Called once,
-// before Start. The error is one for the log, the server must not start.
+// LoadUsers creates the ACL users and roles that are declared in the configuration file or in the ACL file. It must be
+// called once, before Start. If it fails, the caller should log the error and not start the server.
 func (srv *Server) LoadUsers(declared []acl.Declaration) error {
 	path := srv.Cfg.Aclfile
 	if path != "" && len(declared) != 0 {

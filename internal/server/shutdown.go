@@ -18,10 +18,10 @@ func (srv *Server) shutdownHandlers() map[string]engine.Handler {
 const (
 	shutdownModes = config.ShutdownSave | config.ShutdownNosave | config.ShutdownNow | config.ShutdownForce |
 		config.ShutdownSafe | config.ShutdownFailover
-	shutdownAbort = shutdownModes + 1 // beside the flags: ABORT
+	shutdownAbort = shutdownModes + 1 // the ABORT option, which is not a config.ShutdownFlags value
 )
 
-// shutdownFlags are the words behind SHUTDOWN; ok is false if they make no sense.
+// shutdownFlags parses the options of SHUTDOWN. ok is false if they are unknown or contradictory.
 func shutdownFlags(c *command.Ctx) (f config.ShutdownFlags, ok bool) {
 	for i := 1; i < len(c.Args); i++ {
 		switch {
@@ -47,8 +47,8 @@ func shutdownFlags(c *command.Ctx) (f config.ShutdownFlags, ok bool) {
 	return f, f&both != both && (f&shutdownAbort == 0 || f == shutdownAbort)
 }
 
-// shutdown is SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]; it runs with the gate closed. When
-// it succeeds it does not reply: the client waits until the end of the process closes its connection.
+// shutdown implements SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT], with the gate held exclusively.
+// On success there is no reply; the connection closes when the process exits.
 func (srv *Server) shutdown(s *engine.Session, c *command.Ctx) {
 	f, ok := shutdownFlags(c)
 	switch {
@@ -74,14 +74,14 @@ func (srv *Server) shutdown(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// What ScheduleShutdown was called for.
+// The signals that can request a shutdown.
 const (
 	requestedBySIGTERM = iota + 1
 	requestedBySIGINT
 )
 
-// ScheduleShutdown has the cron save what there is to save and let the process end, as SIGINT or SIGTERM ask for it.
-// SHUTDOWN ABORT can still prevent it. Any goroutine may call it.
+// ScheduleShutdown requests a shutdown as SIGTERM does, or as SIGINT does if interrupt is set. The cron carries it out
+// unless SHUTDOWN ABORT comes first. Any goroutine may call it.
 func (srv *Server) ScheduleShutdown(interrupt bool) {
 	by := int32(requestedBySIGTERM)
 	if interrupt {
@@ -91,23 +91,23 @@ func (srv *Server) ScheduleShutdown(interrupt bool) {
 	srv.Cron.Wake()
 }
 
-// Interrupted says that the shutdown that is under way was last asked for by SIGINT.
+// Interrupted reports whether the latest request for the current shutdown came from SIGINT.
 func (srv *Server) Interrupted() bool { return srv.persist.ShutdownSignal.Load() == requestedBySIGINT }
 
-// ShutdownScheduled says that ScheduleShutdown was called, or that a shutdown waits for replicas, and that neither was
-// refused nor aborted.
+// ShutdownScheduled reports whether a shutdown has been requested by a signal or is waiting for replicas.
 func (srv *Server) ShutdownScheduled() bool {
 	return srv.persist.ShutdownSignal.Load() != 0 || srv.Lifecycle.ShutdownDeadline.Load() != 0
 }
 
-// handleShutdownRequest does what ScheduleShutdown asks for. If something could not be saved the server goes on.
+// handleShutdownRequest is the cron job that carries out a scheduled shutdown. If saving fails, the server keeps
+// running.
 func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
 	if !srv.ShutdownScheduled() || srv.Lifecycle.Exiting.Load() {
 		return
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	if srv.scripts.Running != nil { // half of what it does must not be saved; only SHUTDOWN NOSAVE ends it
+	if srv.scripts.Running != nil { // a half-finished script must not be saved; only SHUTDOWN NOSAVE ends it
 		return
 	}
 	w.Now = srv.Space.Now().UnixMilli()
@@ -131,9 +131,9 @@ func (srv *Server) handleShutdownRequest(w *keyspace.Worker, _ time.Time) {
 	}
 }
 
-// awaitsInitialAOF says that a shutdown by a signal, which is sent only once, has to wait until the initial AOF is
-// written. If writing it fails once more after the signal, the shutdown waits no longer and is refused, like one whose
-// last RDB file can't be written.
+// awaitsInitialAOF reports whether a shutdown by signal has to wait until the initial AOF is written. It waits instead
+// of failing because the signal is sent only once. If the write fails again after the signal, the shutdown is refused,
+// as it is when the final RDB file cannot be written.
 func (srv *Server) awaitsInitialAOF(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
 	if !a.Initializing() || f&config.ShutdownForce != 0 {
@@ -143,13 +143,13 @@ func (srv *Server) awaitsInitialAOF(f config.ShutdownFlags) bool {
 		srv.pending.announced = true
 		srv.Log.Warningf("Writing initial AOF, can't exit before it is complete.")
 		a.Failed = false
-		a.Limiter.Reset() // it is tried at once
+		a.Limiter.Reset() // retry immediately
 	}
 	return !a.Failed
 }
 
-// prepareShutdown makes the data durable and lets the process end, with the gate closed by w. It returns false, and the
-// server goes on, if something could not be saved, and for the time being if it waits for replicas.
+// prepareShutdown saves the data and lets the process exit. It returns false if saving failed or the shutdown is still
+// waiting for replicas. w must hold the gate exclusively.
 func (srv *Server) prepareShutdown(w *keyspace.Worker, f config.ShutdownFlags) bool {
 	if srv.Lifecycle.Exiting.Load() {
 		return true
@@ -162,9 +162,9 @@ func (srv *Server) prepareShutdown(w *keyspace.Worker, f config.ShutdownFlags) b
 	return !srv.awaitReplicas(w, f) && srv.finishShutdown(w, f)
 }
 
-// finishShutdown is the part of prepareShutdown that comes when replicas have everything.
+// finishShutdown is the second half of prepareShutdown, after the wait for replicas.
 func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bool {
-	if srv.persist.Incomplete() || srv.Cfg.Sentinel { // half of the data, or none, must not replace the file
+	if srv.persist.Incomplete() || srv.Cfg.Sentinel { // partial or empty data must not replace the file
 		f = f&^config.ShutdownSave | config.ShutdownNosave
 	}
 	srv.logReplicas()
@@ -190,7 +190,7 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 	return true
 }
 
-// isSafeToLeaveCluster is false if the shutdown has to be safe and the cluster needs this node.
+// isSafeToLeaveCluster returns false if SAFE was given without FORCE and this node owns slots.
 func (srv *Server) isSafeToLeaveCluster(f config.ShutdownFlags) bool {
 	if f&config.ShutdownSafe == 0 || !srv.membership.OwnsSlots() {
 		return true
@@ -199,8 +199,8 @@ func (srv *Server) isSafeToLeaveCluster(f config.ShutdownFlags) bool {
 	return f&config.ShutdownForce != 0
 }
 
-// syncAOFForShutdown makes the append-only file complete and durable, and says whether the process may end. The log
-// stays open, because the server goes on if the save that follows fails.
+// syncAOFForShutdown flushes and syncs the AOF, and reports whether the process may exit. The AOF stays open, because
+// the server keeps running if the final save fails.
 func (srv *Server) syncAOFForShutdown(f config.ShutdownFlags) bool {
 	a := &srv.persist.AOF
 	force := f&config.ShutdownForce != 0
@@ -226,7 +226,8 @@ func (srv *Server) syncAOFForShutdown(f config.ShutdownFlags) bool {
 	return true
 }
 
-// persistBeforeExit makes the data durable as the flags and the configuration ask for.
+// persistBeforeExit syncs the AOF and saves a snapshot, as the flags and the configuration require. It reports whether
+// the process may exit.
 func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags) bool {
 	if srv.persist.Saving != nil {
 		srv.Log.Warningf("There is a child saving an .rdb. Killing it!")

@@ -11,19 +11,19 @@ import (
 	"vermilion/internal/server/master"
 )
 
-// pendingShutdown is a shutdown that waits for replicas to have everything (shutdown-timeout). Clients may read
-// meanwhile, but change nothing. It is written with the gate closed.
+// pendingShutdown is the state of a shutdown that waits for replicas to catch up (shutdown-timeout). Writes are paused
+// meanwhile. It is written with the gate held exclusively.
 type pendingShutdown struct {
 	flags   config.ShutdownFlags
-	clients []*engine.Blocked // the SHUTDOWN commands that wait to hear of a failure
+	clients []*engine.Blocked // the blocked SHUTDOWN commands, which get an error if the shutdown fails
 
-	announced bool // the log tells that a signal's shutdown waits for the initial AOF
+	announced bool // the wait for the initial AOF has been logged
 }
 
 const shutdownFailed = "ERR Errors trying to SHUTDOWN. Check logs."
 
-// awaitReplicas has the shutdown wait if a replica lacks something, and says whether it does; the gate must be closed
-// by w.
+// awaitReplicas starts waiting for replicas if any of them lags, and reports whether it did. w must hold the gate
+// exclusively.
 func (srv *Server) awaitReplicas(w *keyspace.Worker, f config.ShutdownFlags) bool {
 	if f&config.ShutdownNow != 0 || srv.Cfg.ShutdownTimeout == 0 || srv.laggingReplicas(false) == 0 {
 		return false
@@ -38,15 +38,15 @@ func (srv *Server) awaitReplicas(w *keyspace.Worker, f config.ShutdownFlags) boo
 	return true
 }
 
-// blockForShutdown has the session wait for what becomes of the shutdown. If it succeeds there will be no reply.
+// blockForShutdown blocks the session until the shutdown fails or the process exits.
 func (srv *Server) blockForShutdown(s *engine.Session, c *command.Ctx) {
 	s.Block(c, 0)
 	s.Blocked.NoUnblock = true
 	srv.pending.clients = append(srv.pending.clients, s.Blocked)
 }
 
-// pollReplicaWait goes on with a shutdown for which all replicas are ready, or which has waited long enough; the gate
-// must be closed by w.
+// pollReplicaWait continues the shutdown once all replicas have caught up or the timeout has passed. w must hold the
+// gate exclusively.
 func (srv *Server) pollReplicaWait(w *keyspace.Worker) {
 	if w.Now < srv.Lifecycle.ShutdownDeadline.Load() && srv.laggingReplicas(false) != 0 {
 		return
@@ -59,8 +59,8 @@ func (srv *Server) pollReplicaWait(w *keyspace.Worker) {
 	}
 }
 
-// cancelShutdown lets the server go on, and says how many clients waited for the shutdown and got an error; the gate
-// must be closed by w.
+// cancelShutdown cancels a pending shutdown, sends an error to the clients that wait for it, and returns their number.
+// w must hold the gate exclusively.
 func (srv *Server) cancelShutdown(w *keyspace.Worker) (ended int) {
 	srv.persist.ShutdownSignal.Store(0)
 	srv.Lifecycle.ShutdownDeadline.Store(0)
@@ -79,7 +79,8 @@ func (srv *Server) cancelShutdown(w *keyspace.Worker) (ended int) {
 	return ended
 }
 
-// laggingReplicas counts the replicas that have not told that they have everything; the gate must be closed.
+// laggingReplicas returns the number of replicas that have not acknowledged the current replication offset, and
+// optionally logs each of them. The gate must be held exclusively.
 func (srv *Server) laggingReplicas(log bool) (n int) {
 	end, now := srv.Changes.Stream.State().Offset, time.Now()
 	srv.replicas.Each(func(r *master.Replica) {
@@ -96,7 +97,7 @@ func (srv *Server) laggingReplicas(log bool) (n int) {
 	return n
 }
 
-// logReplicas tells at the end how many replicas have everything.
+// logReplicas logs how many replicas are in sync at shutdown.
 func (srv *Server) logReplicas() {
 	if all := srv.replicas.Count(); all != 0 {
 		srv.Log.Noticef("%d of %d replicas are in sync when shutting down.", all-srv.laggingReplicas(true), all)
