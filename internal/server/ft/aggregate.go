@@ -27,14 +27,14 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	if s.spread(session, c, s.aggregateAll, s.aggregatePart) {
+	if s.routeInCluster(session, c, s.aggregateCluster, s.aggregatePartial) {
 		return
 	}
 	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
-	a, err := s.understandSteps(ix, c.Args[2:])
+	a, err := s.parseAggregate(ix, c.Args[2:])
 	if err == nil {
 		err = a.checkFormat(c.Proto)
 	}
@@ -42,10 +42,10 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.noted(ix, a.Dialect)
+	s.countQuery(ix, a.Dialect)
 	if a.steps.Cursor == nil {
-		s.answer(session, c, a.edition, func(v *document.Viewer, to *resp.Writer) {
-			if a.begin(v, to) {
+		s.runQuery(session, c, a.gen, func(v *document.Viewer, to *resp.Writer) {
+			if a.execute(v, to) {
 				a.write(to, config.MostRows)
 			}
 		})
@@ -56,23 +56,23 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.answerCursor(session, c, cursor, func(v *document.Viewer, to *resp.Writer) {
-		if a.begin(v, to) {
+	s.runCursorQuery(session, c, cursor, func(v *document.Viewer, to *resp.Writer) {
+		if a.execute(v, to) {
 			s.cursors.reply(cursor, to)
 		} else {
-			s.cursors.end(cursor)
+			s.cursors.close(cursor)
 		}
 	})
 }
 
 // aggregation is an FT.AGGREGATE that was understood, and then its rows.
 type aggregation struct {
-	*find
-	steps aggregate.Steps
-	plan  *aggregate.Plan
-	rows  *aggregate.Rows
-	left  int              // rows that may still be replied
-	v     *document.Viewer // that reads documents for the present reply
+	*searchQuery
+	steps    aggregate.Steps
+	plan     *aggregate.Plan
+	rows     *aggregate.Rows
+	rowsLeft int              // rows that may still be replied
+	viewer   *document.Viewer // that reads documents for the present reply
 	// buffered makes the total of a RESP2 reply that of Redis with worker threads: see write.
 	buffered bool
 	// resumed says that a cursor reads on, so that documents may have changed long after they were found.
@@ -81,30 +81,30 @@ type aggregation struct {
 	retained int
 }
 
-// understandSteps is understand for FT.AGGREGATE.
-func (s *Search) understandSteps(ix *registry.Index, args [][]byte) (*aggregation, error) {
-	a, err := s.understandStepsBy(ix.Current(), args)
+// parseAggregate is understand for FT.AGGREGATE.
+func (s *Search) parseAggregate(ix *registry.Index, args [][]byte) (*aggregation, error) {
+	a, err := s.parseAggregateFor(ix.Current(), args)
 	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
-		return s.understandStepsBy(newer, args)
+		return s.parseAggregateFor(newer, args)
 	}
 	return a, err
 }
 
-func (s *Search) understandStepsBy(g *registry.Generation, args [][]byte) (*aggregation, error) {
-	a := &aggregation{left: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
-	a.steps.MaxLimit = a.left
+func (s *Search) parseAggregateFor(g *registry.Generation, args [][]byte) (*aggregation, error) {
+	a := &aggregation{rowsLeft: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
+	a.steps.MaxLimit = a.rowsLeft
 	r := newRequest(args[0], g.Schema, s.Cfg)
-	for options := (readFrom(args, 1)); options.Remaining() != 0; {
+	for options := (newArgReader(args, 1)); options.Remaining() != 0; {
 		n, err := a.steps.ParseStep(options.Args[options.Pos:])
 		options.Pos += n
 		if n == 0 && err == nil {
-			err = r.optionOfSteps(options)
+			err = r.parseAggregateOption(options)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	a.steps.WithCount = r.countSet && r.counted
+	a.steps.WithCount = r.countSet && r.withCount
 	if a.steps.WithCount && a.steps.Cursor != nil {
 		return nil, query.Error("SEARCH_PARSE_ARGS FT.AGGREGATE does not support using WITHCOUNT and " +
 			"WITHCURSOR together")
@@ -113,12 +113,12 @@ func (s *Search) understandStepsBy(g *registry.Generation, args [][]byte) (*aggr
 	if err != nil {
 		return nil, err
 	}
-	if a.find, err = s.newFind(g, r); err != nil {
+	if a.searchQuery, err = s.newSearchQuery(g, r); err != nil {
 		return nil, err
 	}
 	s.budgetSteps(a)
 	a.retained = registry.SizeOfCommand(args) + budget.TreeBytes(len(r.text)) + a.steps.Bytes()
-	a.plan, err = a.steps.Plan(g.Schema, a.computed())
+	a.plan, err = a.steps.Plan(g.Schema, a.computedProperties())
 	return a, err
 }
 
@@ -129,8 +129,8 @@ func (s *Search) budgetSteps(a *aggregation) {
 	a.budget.AllowMemory(int(min(s.Space.UsedMemory(), math.MaxInt)))
 }
 
-// computed are the names of what the search finds out of each document.
-func (a *aggregation) computed() []string {
+// computedProperties are the names of what the search finds out of each document.
+func (a *aggregation) computedProperties() []string {
 	names := query.DistanceFields(a.root)
 	if a.scores {
 		names = append(names, aggregate.ScoreProperty)
@@ -138,8 +138,8 @@ func (a *aggregation) computed() []string {
 	return names
 }
 
-// optionOfSteps reads an option of FT.AGGREGATE that is no step.
-func (r *request) optionOfSteps(a *arguments.Reader) error {
+// parseAggregateOption reads an option of FT.AGGREGATE that is no step.
+func (r *request) parseAggregateOption(a *arguments.Reader) error {
 	switch word := strings.ToUpper(string(a.Args[a.Pos])); word {
 	case "RETURN", "SUMMARIZE", "HIGHLIGHT":
 		return query.Error("SEARCH_PARSE_ARGS " + word + " is not supported on FT.AGGREGATE")
@@ -148,56 +148,56 @@ func (r *request) optionOfSteps(a *arguments.Reader) error {
 		r.scores = true
 		return nil
 	}
-	return r.option(a)
+	return r.parseOption(a)
 }
 
 // options returns the options of the search. A cursor has no deadline unless a timeout is an error: a search that was
 // cut short cannot be resumed, so the cursor would lose the rest of its rows.
 func (a *aggregation) options() search.Options {
-	o := a.find.options()
-	if a.steps.Cursor != nil && !a.strict {
+	o := a.searchQuery.options()
+	if a.steps.Cursor != nil && !a.failOnTimeout {
 		o.Deadline = time.Time{}
 	}
 	return o
 }
 
-// begin finds the documents. If there is an error, it is the reply, and the result is false.
-func (a *aggregation) begin(v *document.Viewer, to *resp.Writer) bool {
+// execute finds the documents. If there is an error, it is the reply, and the result is false.
+func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
 	o.SortBy, o.Limit, o.WithTerms = search.ByDocID, config.MostRows, a.plan.NeedsTerms()
-	near, isNear := a.root.(*query.KNN)
-	if !isNear {
+	knn, isKNN := a.root.(*query.KNN)
+	if !isKNN {
 		o.Limit = a.steps.DocumentsNeeded(config.MostRows)
 	}
 	first := o // what follows may be asked for with keys locked, and must not pause
-	first.Pause, first.Unscored = v.Yield, !isNear && a.plan.GroupsFirst()
-	first.Snapshot = a.edition.Snapshot(v, o.Keys)
+	first.Pause, first.Unscored = v.Yield, !isKNN && a.plan.GroupsFirst()
+	first.Snapshot = a.gen.Snapshot(v, o.Keys)
 	defer first.Snapshot.Release()
-	found, err := a.ask(a.root, &first)
+	found, err := a.runSearch(a.root, &first)
 	if err != nil {
 		to.Error(err.Error())
 		return false
 	}
-	if isNear {
-		found.Hits = nearestOf(found.Hits, near)
+	if isKNN {
+		found.Hits = keepNearest(found.Hits, knn)
 	}
-	a.retainOwn(found.Hits)
+	a.retainLocal(found.Hits)
 	a.stream(v, found.Matches)
-	a.v, a.rows = v, a.plan.Rows(found.Hits, a)
+	a.viewer, a.rows = v, a.plan.Rows(found.Hits, a)
 	if !found.TimedOut { // otherwise the documents found in time are the partial result
 		a.setDeadline(o.Deadline)
 	}
-	a.late, a.cut, a.took = found.TimedOut, found.Truncated, time.Since(began)
+	a.timedOut, a.truncated, a.searchTime = found.TimedOut, found.Truncated, time.Since(began)
 	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
-		a.plan.SetFetchMore(func() ([]search.Hit, error) { return a.others(found.Hits, o) })
+		a.plan.SetFetchMore(func() ([]search.Hit, error) { return a.remainingHits(found.Hits, o) })
 	}
 	return true
 }
 
 // setDeadline applies the timeout to the steps.
 func (a *aggregation) setDeadline(deadline time.Time) {
-	if a.strict {
+	if a.failOnTimeout {
 		a.rows.SetDeadline(deadline, errTimeout)
 	} else {
 		a.rows.SetDeadline(deadline, nil)
@@ -209,14 +209,14 @@ func (a *aggregation) finishRows() {
 	if a.steps.WithCount {
 		a.rows.CountAll()
 	}
-	if a.late || !a.rows.TimedOut() {
+	if a.timedOut || !a.rows.TimedOut() {
 		return
 	}
-	a.late = true
-	if a.strict {
-		a.counters.late.Add(1)
+	a.timedOut = true
+	if a.failOnTimeout {
+		a.counters.timeoutErrors.Add(1)
 	} else {
-		a.counters.shortened.Add(1)
+		a.counters.timeoutWarnings.Add(1)
 	}
 }
 
@@ -227,17 +227,17 @@ func (a *aggregation) retain(hits []search.Hit) {
 	}
 }
 
-// others are the documents that a search finds beside the first ones.
-func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit, error) {
+// remainingHits are the documents that a search finds beside the first ones.
+func (a *aggregation) remainingHits(first []search.Hit, o search.Options) ([]search.Hit, error) {
 	seen := make(map[string]bool, len(first))
 	for i := range first {
 		seen[string(first[i].Key)] = true
 	}
-	o.Limit, o.Snapshot = config.MostRows, a.edition.Snapshot(a.v, o.Keys)
+	o.Limit, o.Snapshot = config.MostRows, a.gen.Snapshot(a.viewer, o.Keys)
 	defer o.Snapshot.Release()
-	found, err := a.ask(a.root, &o)
-	a.late = a.late || found.TimedOut
-	a.retainOwn(found.Hits)
+	found, err := a.runSearch(a.root, &o)
+	a.timedOut = a.timedOut || found.TimedOut
+	a.retainLocal(found.Hits)
 	return slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return seen[string(h.Key)] }), err
 }
 
@@ -246,11 +246,11 @@ func (a *aggregation) others(first []search.Hit, o search.Options) ([]search.Hit
 // The total is the number of documents or groups that the reply took and no FILTER rejected. In RESP2 it precedes the
 // rows, and without WITHCOUNT Redis writes it as soon as it has the first row. Its worker threads load the documents of
 // a whole reply before that, so there the total includes them all.
-func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
+func (a *aggregation) write(to *resp.Writer, limit int) (more bool) {
 	a.rows.ResetTotal()
 	mark, written := to.Mark(), 0
-	most = min(most, a.left)
-	more = most > 0 && a.rows.Next()
+	limit = min(limit, a.rowsLeft)
+	more = limit > 0 && a.rows.Next()
 	total := a.rows.Total()
 	if to.Proto == 3 {
 		to.Map(5)
@@ -267,14 +267,14 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 		if !a.fits(to, mark) {
 			return false
 		}
-		if written == most {
+		if written == limit {
 			break
 		}
 		more = a.rows.Next()
 	}
 	a.finishRows()
-	a.left -= written
-	more = more && a.left > 0
+	a.rowsLeft -= written
+	more = more && a.rowsLeft > 0
 	switch err := a.rows.Err(); {
 	case err != nil:
 		to.Buf = to.Buf[:mark]
@@ -283,7 +283,7 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 		to.SetArray(rows, written)
 		to.Status("total_results")
 		to.Int(int64(a.rows.Total()))
-		writeWarnings(to, "warning", a.warningOf(a.late, a.cut))
+		writeWarnings(to, "warning", a.warningFor(a.timedOut, a.truncated))
 	default:
 		each := 1
 		if a.noContent {
@@ -304,9 +304,9 @@ func (a *aggregation) write(to *resp.Writer, most int) (more bool) {
 }
 
 func (a *aggregation) writeRow(to *resp.Writer) {
-	row, parts := to.Mark(), 0
+	row, entries := to.Mark(), 0
 	name := func(text string) {
-		parts++
+		entries++
 		if to.Proto == 3 {
 			to.Status(text)
 		}
@@ -322,7 +322,7 @@ func (a *aggregation) writeRow(to *resp.Writer) {
 	if to.Proto == 3 {
 		name("values")
 		to.Array(0)
-		to.SetMap(row, parts)
+		to.SetMap(row, entries)
 	}
 }
 
@@ -341,22 +341,22 @@ func (a *aggregation) writeProperties(to *resp.Writer) {
 }
 
 // LoadAll implements pipeline.Documents.
-func (a *aggregation) LoadAll(hit *search.Hit, set func(name string, value []byte)) (there bool) {
-	a.look(hit, func(d *document.View) {
-		there = d.Exists()
+func (a *aggregation) LoadAll(hit *search.Hit, set func(name string, value []byte)) (exists bool) {
+	a.withDocument(hit, func(d *document.View) {
+		exists = d.Exists()
 		d.VisitFields(set)
 	})
-	return there
+	return exists
 }
 
-// look calls a function with the document of a hit, while it is locked. One that does not match any more is as if it
-// were gone.
-func (a *aggregation) look(hit *search.Hit, f func(d *document.View)) {
-	k := a.v.Space().Key(hit.Key)
-	a.v.WithKeys([]keyspace.Key{k}, func() {
-		d := a.edition.Reader.Open(a.v, k, a.shownIn())
+// withDocument calls a function with the document of a hit, while it is locked. One that does not match any more is as
+// if it were gone.
+func (a *aggregation) withDocument(hit *search.Hit, f func(d *document.View)) {
+	k := a.viewer.Space().Key(hit.Key)
+	a.viewer.WithKeys([]keyspace.Key{k}, func() {
+		d := a.gen.Reader.Open(a.viewer, k, a.replyDialect())
 		d.ChargeTo(&a.budget)
-		if a.resumed && d.Exists() && !a.edition.IsLive(hit) && !a.stillMatches(a.v, k) {
+		if a.resumed && d.Exists() && !a.gen.IsLive(hit) && !a.stillMatches(a.viewer, k) {
 			d.Clear()
 		}
 		f(&d)

@@ -72,14 +72,14 @@ func doHybrid(c *servertest.Client, line string) resp.Value {
 func TestHybridSteps(t *testing.T) {
 	c := fiveDocuments(t)
 	want(t, c, "CONFIG SET search-max-prefix-expansions 1", "OK")
-	const cut = "Max prefix expansions limit was reached"
+	const truncated = "Max prefix expansions limit was reached"
 	const noPrefix = "-SEARCH_PARSE_ARGS Missing prefix: name requires '@' prefix, JSON path require '$' prefix, got: "
 	for _, step := range [][2]string{
 		{"oak VSIM @v $q LOAD 1 @n FILTER @n>2 LIMIT 0 1", "total_results 2 results n 3 warnings"},
 		{"oak VSIM @v $q LOAD 1 @__key SORTBY 2 @s DESC LIMIT 0 1", "total_results 5 results __key d4 warnings"},
 		{"oak VSIM @v $q LOAD 1 @s SORTBY 2 @s DESC LIMIT 0 1", "total_results 5 results s 4 warnings"},
-		{"oa* VSIM @v $q LIMIT 0 0", "total_results 5 results warnings " + cut + " (SEARCH)"},
-		{"oak VSIM @v $q FILTER oa* LIMIT 0 0", "total_results 5 results warnings " + cut + " (VSIM)"},
+		{"oa* VSIM @v $q LIMIT 0 0", "total_results 5 results warnings " + truncated + " (SEARCH)"},
+		{"oak VSIM @v $q FILTER oa* LIMIT 0 0", "total_results 5 results warnings " + truncated + " (VSIM)"},
 		{"oak VSIM @v $q LOAD 1 n", noPrefix + "n in LOAD"},
 		{"oak VSIM @v $q SORTBY 2 n ASC", noPrefix + "n in SORTBY"},
 		{"oak VSIM @v $q GROUPBY 1 @g REDUCE SUM 1 n", noPrefix + "n in SUM"},
@@ -116,10 +116,10 @@ func TestHybridCursors(t *testing.T) {
 	if len(reply.Elems) != 6 || reply.Elems[0].Str != "SEARCH" || reply.Elems[2].Str != "VSIM" {
 		t.Fatalf("the reply is %s", reply)
 	}
-	text, near := fmt.Sprint(reply.Elems[1].Int), fmt.Sprint(reply.Elems[3].Int)
-	want(t, c, "FT.CURSOR READ i "+near, "2 __key d0 near 1 __key d1 near 0.5 "+near)
+	text, knn := fmt.Sprint(reply.Elems[1].Int), fmt.Sprint(reply.Elems[3].Int)
+	want(t, c, "FT.CURSOR READ i "+knn, "2 __key d0 near 1 __key d1 near 0.5 "+knn)
 	want(t, c, "FT.CURSOR READ i "+text, "1 __key d3 0")
-	want(t, c, "FT.CURSOR READ i "+near, "1 __key d2 near 0.2 0")
+	want(t, c, "FT.CURSOR READ i "+knn, "1 __key d2 near 0.2 0")
 
 	want(t, c, "CONFIG SET search-index-cursor-limit 1", "OK")
 	if reply := doHybrid(c, line); !strings.Contains(reply.Str, "INDEX_CURSOR_LIMIT") {
@@ -140,14 +140,14 @@ func TestProfileHybrid(t *testing.T) {
 	if len(reply.Elems) != 9 || reply.Elems[1].Int != 3 {
 		t.Fatalf("the reply is %s", reply)
 	}
-	for _, part := range []string{
+	for _, partial := range []string{
 		"Shards SEARCH Warning None Iterators profile Type TEXT Term oak3 Number of reading operations 1",
 		"VSIM Warning None Iterators profile Type VECTOR Number of reading operations 2 Vector search mode STANDARD_KNN",
 		"Coordinator Warning None Result processors profile Type Hybrid Merger",
 		"Type Sorter Results processed 1",
 	} {
-		if got := flat(reply.Elems[8]); !strings.Contains(got, part) {
-			t.Errorf("the profile lacks %q: %s", part, got)
+		if got := flat(reply.Elems[8]); !strings.Contains(got, partial) {
+			t.Errorf("the profile lacks %q: %s", partial, got)
 		}
 	}
 	if got := flat(c.Line("FT.PROFILE i SEARCH QUERY oak3*")); strings.Contains(got, "UNION") {

@@ -40,8 +40,8 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 	want := []string{"d", "", "", "d", "", "*[:1 $d $0.5 ]", "*[$auto *[$z ] $bus *[$b ] $car *[$z $b ] ]"}
 	for _, rewrite := range []string{"", "|bgrewriteaof", "|config set aof-use-rdb-preamble no|bgrewriteaof"} {
 		disk := faulty.New(1)
-		old := servertest.StartLogged(t, disk)
-		c := old.Dial()
+		legacy := servertest.StartLogged(t, disk)
+		c := legacy.Dial()
 		for line := range strings.SplitSeq(script+rewrite, "|") {
 			if r := c.Line(line); r.IsError() {
 				t.Fatalf("%s: %s", line, r.Str)
@@ -51,8 +51,8 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 		if got := answers(c); !slices.Equal(got, want) {
 			t.Errorf("before the restart: %q, want %q", got, want)
 		}
-		definitions := ft.Definitions(old.Engine)
-		old.Stop()
+		definitions := ft.Definitions(legacy.Engine)
+		legacy.Stop()
 		disk.Kill()
 		ts := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.SearchMinStemLen = 5 })
 		if got := answers(ts.Dial()); !slices.Equal(got, want) {
@@ -69,9 +69,9 @@ func TestOldDefinition(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	ts.Dial().Want("ft.create other schema t text", "OK")
 	const rest = "|FT.SYNUPDATE i g SKIPINITIALSCAN car|FT.ALIASADD a i"
-	old := "FT.CREATE i SCHEMA" + hnswField + "M 2147483647|FT.ALTER a SCHEMA ADD t TEXT WEIGHT inf|" +
+	legacy := "FT.CREATE i SCHEMA" + hnswField + "M 2147483647|FT.ALTER a SCHEMA ADD t TEXT WEIGHT inf|" +
 		"FT.ALTER other SCHEMA ADD n NUMERIC" + rest
-	if err := ft.Restore(ts.Engine, encodeCommands(old)); err != nil {
+	if err := ft.Restore(ts.Engine, encodeCommands(legacy)); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{
@@ -88,8 +88,8 @@ func TestOldDefinition(t *testing.T) {
 // TestOldAppendOnlyFile: a definition that is refused now costs neither the start nor a key.
 func TestOldAppendOnlyFile(t *testing.T) {
 	disk := faulty.New(1)
-	old := servertest.StartLogged(t, disk)
-	w := old.Space.NewWorker()
+	legacy := servertest.StartLogged(t, disk)
+	w := legacy.Space.NewWorker()
 	w.Exclusively(func() {
 		for _, line := range []string{"FT.CREATE i SCHEMA" + hnswField + "M 2147483647", "FT.ADD i a 1 FIELDS v 00"} {
 			var argv [][]byte
@@ -99,8 +99,8 @@ func TestOldAppendOnlyFile(t *testing.T) {
 			w.Log(0, argv...)
 		}
 	})
-	old.Dial().Want("hset b v 01", "1")
-	old.Stop()
+	legacy.Dial().Want("hset b v 01", "1")
+	legacy.Stop()
 	disk.Kill()
 	ts := servertest.StartLogged(t, disk, func(cfg *config.Config) {
 		cfg.PropagationErrorBehavior = config.PropagationPanic

@@ -15,22 +15,22 @@ import (
 
 // parameter is one that FT.CONFIG knows.
 type parameter struct {
-	name    string // for CONFIG; "": CONFIG does not have it, and nobody can change its value
-	value   string // of a parameter without that name; "": null
-	help    string
-	refusal string // of a number that is out of range, or of a word; "": the usual one
+	name       string // for CONFIG; "": CONFIG does not have it, and nobody can change its value
+	value      string // of a parameter without that name; "": null
+	help       string
+	rangeError string // of a number that is out of range, or of a word; "": the usual one
 }
 
 // parameters are told with the words of Redis, mistakes included. The others are named as for CONFIG, in another form.
 var parameters = map[string]parameter{
 	"DEFAULT_DIALECT": {
-		name:    "search-default-dialect",
-		help:    "Set RediSearch default dialect version throught the lifetime of the server.",
-		refusal: "SEARCH_VALUE_BAD Default dialect version cannot be higher than 4",
+		name:       "search-default-dialect",
+		help:       "Set RediSearch default dialect version throught the lifetime of the server.",
+		rangeError: "SEARCH_VALUE_BAD Default dialect version cannot be higher than 4",
 	},
 	"TIMEOUT":             {name: "search-timeout", help: "Query (search) timeout"},
-	"ON_TIMEOUT":          {name: "search-on-timeout", refusal: "SEARCH_VALUE_BAD Invalid ON_TIMEOUT value"},
-	"ON_OOM":              {name: "search-on-oom", refusal: "SEARCH_VALUE_BAD Invalid ON_OOM value"},
+	"ON_TIMEOUT":          {name: "search-on-timeout", rangeError: "SEARCH_VALUE_BAD Invalid ON_TIMEOUT value"},
+	"ON_OOM":              {name: "search-on-oom", rangeError: "SEARCH_VALUE_BAD Invalid ON_OOM value"},
 	"MINPREFIX":           {name: "search-min-prefix", help: "Set the minimum prefix for expansions (`*`)"},
 	"MAXEXPANSIONS":       {name: "search-max-prefix-expansions", help: helpExpansions},
 	"MAXPREFIXEXPANSIONS": {name: "search-max-prefix-expansions", help: helpExpansions},
@@ -44,26 +44,26 @@ var parameters = map[string]parameter{
 		name: "search-max-aggregate-results", help: "Maximum number of results from ft.aggregate command",
 	},
 	"BM25STD_TANH_FACTOR": {
-		name:    "search-bm25std-tanh-factor",
-		refusal: fmt.Sprintf("SEARCH_LIMIT_OVER "+errTanhFactor, mostTanhFactor),
+		name:       "search-bm25std-tanh-factor",
+		rangeError: fmt.Sprintf("SEARCH_LIMIT_OVER "+errTanhFactor, maxTanhFactor),
 	},
-	"DEFAULT_SCORER": {name: "search-default-scorer", refusal: "SEARCH_VALUE_BAD Invalid default scorer value"},
+	"DEFAULT_SCORER": {name: "search-default-scorer", rangeError: "SEARCH_VALUE_BAD Invalid default scorer value"},
 	"BG_INDEX_SLEEP_DURATION_US": {
-		name:    "search-bg-index-sleep-duration-us",
-		refusal: "SEARCH_LIMIT_OVER BG_INDEX_SLEEP_DURATION_US must be between 1 and 999999 (usleep POSIX limit)",
+		name:       "search-bg-index-sleep-duration-us",
+		rangeError: "SEARCH_LIMIT_OVER BG_INDEX_SLEEP_DURATION_US must be between 1 and 999999 (usleep POSIX limit)",
 	},
 	"_NUMERIC_RANGES_PARENTS": {
-		name:    "search-_numeric-ranges-parents",
-		refusal: "SEARCH_PARSE_ARGS Max depth for range cannot be higher than max depth for balance",
+		name:       "search-_numeric-ranges-parents",
+		rangeError: "SEARCH_PARSE_ARGS Max depth for range cannot be higher than max depth for balance",
 	},
 	"_BG_INDEX_MEM_PCT_THR": {
-		name: "search-_bg-index-mem-pct-thr", refusal: "SEARCH_LIMIT_OVER Memory limit for indexing cannot be " +
+		name: "search-_bg-index-mem-pct-thr", rangeError: "SEARCH_LIMIT_OVER Memory limit for indexing cannot be " +
 			"greater then 100%",
 	},
-	"MINSTEMLEN": {name: "search-min-stem-len", refusal: "SEARCH_PARSE_ARGS Minimum stem length " +
+	"MINSTEMLEN": {name: "search-min-stem-len", rangeError: "SEARCH_PARSE_ARGS Minimum stem length " +
 		"cannot be lower than 2"},
-	"WORKERS":                  {name: "search-workers", refusal: errThreads},
-	"MIN_OPERATION_WORKERS":    {name: "search-min-operation-workers", refusal: errThreads},
+	"WORKERS":                  {name: "search-workers", rangeError: errThreads},
+	"MIN_OPERATION_WORKERS":    {name: "search-min-operation-workers", rangeError: errThreads},
 	"FORKGC_SLEEP_BEFORE_EXIT": {name: "search-fork-gc-sleep-before-exit"},
 	"GCSCANSIZE":               {name: "search-gc-scan-size"},
 	"MAXDOCTABLESIZE":          {name: "search-max-doctablesize"},
@@ -102,8 +102,8 @@ func (s *Search) parameter(option string) (p parameter, ok bool) {
 	return p, config.Lookup(p.name) != nil
 }
 
-// options are the names of all parameters for FT.CONFIG, in order.
-func options() (all []string) {
+// optionNames are the names of all parameters for FT.CONFIG, in order.
+func optionNames() (all []string) {
 	named := map[string]bool{}
 	for option, p := range parameters {
 		all, named[p.name] = append(all, option), true
@@ -134,7 +134,7 @@ func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	case c.Is(1, "get"), c.Is(1, "help"):
 		var shown []string
 		if option == "*" {
-			shown = options()
+			shown = optionNames()
 		} else if known {
 			shown = []string{option}
 		}
@@ -144,7 +144,7 @@ func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 			c.Array(len(shown))
 		}
 		for _, option := range shown {
-			s.showParameter(c, option, c.Is(1, "help"))
+			s.replyParameter(c, option, c.Is(1, "help"))
 		}
 	case !known:
 		c.Error("SEARCH_OPTION_INVALID Invalid option")
@@ -174,8 +174,8 @@ func setParameter(c *command.Ctx, p parameter) {
 		c.OK()
 	case isNumber && n == 0 && p.name == "search-bg-index-sleep-duration-us": // its refusal is for large values
 		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonBounds)
-	case p.refusal != "" && (kind != config.Integer || n >= 0 && isNumber || p.name == "search-default-dialect"):
-		c.Error(p.refusal)
+	case p.rangeError != "" && (kind != config.Integer || n >= 0 && isNumber || p.name == "search-default-dialect"):
+		c.Error(p.rangeError)
 	case kind == config.Integer && !isNumber:
 		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonType)
 	default:
@@ -183,11 +183,11 @@ func setParameter(c *command.Ctx, p parameter) {
 	}
 }
 
-// showParameter replies the value of a parameter, and what it means if somebody asks for help.
-func (s *Search) showParameter(c *command.Ctx, option string, help bool) {
+// replyParameter replies the value of a parameter, and what it means if somebody asks for help.
+func (s *Search) replyParameter(c *command.Ctx, option string, help bool) {
 	p, _ := s.parameter(option)
 	showValue := func() {
-		if value := s.valueOf(p); value != "" {
+		if value := s.parameterValue(p); value != "" {
 			c.BulkString(value)
 		} else {
 			c.Null()
@@ -214,8 +214,8 @@ func (s *Search) showParameter(c *command.Ctx, option string, help bool) {
 	showValue()
 }
 
-// valueOf is the value of a parameter in the words of FT.CONFIG.
-func (s *Search) valueOf(p parameter) string {
+// parameterValue is the value of a parameter in the words of FT.CONFIG.
+func (s *Search) parameterValue(p parameter) string {
 	if p.name == "" {
 		return p.value
 	}

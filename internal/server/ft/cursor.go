@@ -33,17 +33,17 @@ type cursor struct {
 	id    int64
 	count int // rows of a reply: what the last command with COUNT has said
 
-	index   *registry.Index
-	busy    bool // somebody reads on
-	over    bool // it shall end when that is done
-	maxIdle int  // ms
-	size    int  // bytes that it kept after its last reply
-	lastUse time.Time
+	index        *registry.Index
+	busy         bool // somebody reads on
+	closePending bool // it shall end when that is done
+	maxIdle      int  // ms
+	size         int  // bytes that it kept after its last reply
+	lastUse      time.Time
 
-	keysLeft func() bool // see TrackDepartures; may be nil
+	keysDeparted func() bool // see TrackDepartures; may be nil
 }
 
-const usualRows = 1000 // of a reply
+const defaultCursorCount = 1000 // of a reply
 
 const errCursorMemory = "ERR cursors need too much memory: together they exceed the limit set by maxmemory and " +
 	"proto-max-bulk-len"
@@ -53,9 +53,9 @@ func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error)
 	cs := &s.cursors
 	c := &cursor{aggregation: a, index: ix, count: a.steps.Cursor.Count, busy: true, lastUse: time.Now()}
 	if c.count == 0 {
-		c.count = usualRows
+		c.count = defaultCursorCount
 	}
-	c.keysLeft = s.peers.TrackDepartures()
+	c.keysDeparted = s.peers.TrackDepartures()
 	c.maxIdle = s.Cfg.SearchCursorMaxIdle
 	if wanted := a.steps.Cursor.MaxIdle; wanted != 0 {
 		c.maxIdle = min(c.maxIdle, wanted)
@@ -73,7 +73,7 @@ func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error)
 		cs.byID = map[int64]*cursor{}
 	}
 	cs.byID[c.id] = c
-	a.edition.Retain()
+	a.gen.Retain()
 	return c, nil
 }
 
@@ -86,8 +86,8 @@ func (cs *cursors) count(ix *registry.Index) (n int) {
 	return n
 }
 
-// take returns a cursor for reading on, or nil if there is none for the user, or another client reads on.
-func (cs *cursors) take(id int64, reader *command.Ctx) *cursor {
+// acquire returns a cursor for reading on, or nil if there is none for the user, or another client reads on.
+func (cs *cursors) acquire(id int64, reader *command.Ctx) *cursor {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.byID[id]
@@ -104,7 +104,7 @@ func (cs *cursors) reply(c *cursor, to *resp.Writer) {
 	to.Array(2)
 	rows := to.Mark()
 	if !c.write(to, c.count) {
-		cs.end(c)
+		cs.close(c)
 		if to.Buf[rows] == '-' { // the error is the whole reply: clients do not look for one in the array
 			to.Buf = append(to.Buf[:from], to.Buf[rows:]...)
 			return
@@ -125,10 +125,10 @@ func (cs *cursors) reply(c *cursor, to *resp.Writer) {
 func (cs *cursors) park(c *cursor) bool {
 	used, limit := c.budget.Memory()
 	size := used + c.retained
-	c.v = nil
+	c.viewer = nil
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if c.over {
+	if c.closePending {
 		cs.remove(c)
 		return true
 	}
@@ -142,29 +142,29 @@ func (cs *cursors) park(c *cursor) bool {
 	return true
 }
 
-// endOnPanic calls read, which uses a busy cursor. If that panics the cursor ends, because nothing else would end it
+// closeOnPanic calls read, which uses a busy cursor. If that panics the cursor ends, because nothing else would end it
 // while it is busy.
-func (cs *cursors) endOnPanic(c *cursor, read func()) {
+func (cs *cursors) closeOnPanic(c *cursor, read func()) {
 	returned := false
 	defer func() {
 		if !returned {
-			cs.end(c)
+			cs.close(c)
 		}
 	}()
 	read()
 	returned = true
 }
 
-// answerCursor is answer for a function that uses a busy cursor.
-func (s *Search) answerCursor(session *engine.Session, c *command.Ctx, of *cursor, reply func(*document.Viewer, *resp.Writer)) {
-	reply = s.framed(of.edition, reply)
-	s.answerFramed(session, c, of.edition, func(v *document.Viewer, to *resp.Writer) {
-		s.cursors.endOnPanic(of, func() { reply(v, to) })
+// runCursorQuery is answer for a function that uses a busy cursor.
+func (s *Search) runCursorQuery(session *engine.Session, c *command.Ctx, cur *cursor, reply replyFunc) {
+	reply = s.instrument(cur.gen, reply)
+	s.dispatch(session, c, cur.gen, func(v *document.Viewer, to *resp.Writer) {
+		s.cursors.closeOnPanic(cur, func() { reply(v, to) })
 	})
 }
 
-// end ends a cursor that is busy.
-func (cs *cursors) end(c *cursor) {
+// close ends a cursor that is busy.
+func (cs *cursors) close(c *cursor) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.remove(c)
@@ -177,20 +177,20 @@ func (cs *cursors) remove(c *cursor) {
 	}
 	delete(cs.byID, c.id)
 	cs.bytes.Add(-int64(c.size))
-	c.edition.Release()
+	c.gen.Release()
 }
 
-// endAll ends the cursors for which a function says so.
-func (cs *cursors) endAll(which func(c *cursor) bool) (n int) {
+// closeIf ends the cursors for which a function says so.
+func (cs *cursors) closeIf(match func(c *cursor) bool) (n int) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, c := range cs.byID {
-		if !which(c) {
+		if !match(c) {
 			continue
 		}
 		n++
 		if c.busy {
-			c.over = true
+			c.closePending = true
 		} else {
 			cs.remove(c)
 		}
@@ -198,13 +198,13 @@ func (cs *cursors) endAll(which func(c *cursor) bool) (n int) {
 	return n
 }
 
-// endIdle ends the cursors that nobody has read for too long, and returns how many.
-func (cs *cursors) endIdle(now time.Time) int {
-	return cs.endAll(func(c *cursor) bool { return !c.busy && now.Sub(c.lastUse).Milliseconds() > int64(c.maxIdle) })
+// closeIdle ends the cursors that nobody has read for too long, and returns how many.
+func (cs *cursors) closeIdle(now time.Time) int {
+	return cs.closeIf(func(c *cursor) bool { return !c.busy && now.Sub(c.lastUse).Milliseconds() > int64(c.maxIdle) })
 }
 
-// inAll returns how many cursors there are, and how many of them nobody reads at the moment.
-func (cs *cursors) inAll() (idle, all int) {
+// counts returns how many cursors there are, and how many of them nobody reads at the moment.
+func (cs *cursors) counts() (idle, all int) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, cursor := range cs.byID {
@@ -217,10 +217,10 @@ func (cs *cursors) inAll() (idle, all int) {
 
 // replyStats is what FT.INFO tells of cursors.
 func (cs *cursors) replyStats(c *command.Ctx, ix *registry.Index, capacity int) {
-	idle, all := cs.inAll()
+	idle, all := cs.counts()
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	f := newFields(c)
+	f := newMapWriter(c)
 	f.int("global_idle", idle)
 	f.int("global_total", all)
 	f.int("index_capacity", capacity)
@@ -244,8 +244,8 @@ func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 	case c.Is(1, "read"):
 		s.readCursor(session, c, id)
 	case c.Is(1, "gc"):
-		c.Int(int64(s.cursors.endIdle(time.Now())))
-	case s.cursors.endAll(func(of *cursor) bool { return of.id == id && mayUseCursor(c, of) }) == 0:
+		c.Int(int64(s.cursors.closeIdle(time.Now())))
+	case s.cursors.closeIf(func(cur *cursor) bool { return cur.id == id && mayUseCursor(c, cur) }) == 0:
 		c.Error("Cursor does not exist")
 	default:
 		c.OK()
@@ -266,34 +266,34 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 		}
 		count = int(min(n, config.MostRows))
 	}
-	of := s.cursors.take(id, c)
-	if of == nil {
+	cur := s.cursors.acquire(id, c)
+	if cur == nil {
 		c.Error("Cursor not found, id: " + string(c.Args[3]))
 		return
 	}
-	if of.keysLeft != nil && of.keysLeft() {
-		s.cursors.end(of)
-		c.Error(errKeysLeft)
+	if cur.keysDeparted != nil && cur.keysDeparted() {
+		s.cursors.close(cur)
+		c.Error(errKeysDeparted)
 		return
 	}
-	if of.edition.Failed() {
-		s.cursors.end(of)
+	if cur.gen.Failed() {
+		s.cursors.close(cur)
 		c.Error(search.ErrFailed.Error())
 		return
 	}
 	if count != 0 {
-		of.count = count
+		cur.count = count
 	}
-	s.counters.reads.Add(1)
-	s.answerCursor(session, c, of, func(v *document.Viewer, to *resp.Writer) {
-		of.v, of.resumed = v, true
-		of.setDeadline(of.options().Deadline)
-		s.cursors.reply(of, to)
+	s.counters.cursorReads.Add(1)
+	s.runCursorQuery(session, c, cur, func(v *document.Viewer, to *resp.Writer) {
+		cur.viewer, cur.resumed = v, true
+		cur.setDeadline(cur.options().Deadline)
+		s.cursors.reply(cur, to)
 	})
 }
 
 // mayUseCursor reports whether the user may run the command on a cursor. The cursor's edition decides, because the
 // index may have covered other keys when the cursor was opened.
-func mayUseCursor(c *command.Ctx, of *cursor) bool {
-	return c.MayUsePrefixes(of.edition.Schema.Prefixes, acl.Read)
+func mayUseCursor(c *command.Ctx, cur *cursor) bool {
+	return c.MayUsePrefixes(cur.gen.Schema.Prefixes, acl.Read)
 }

@@ -17,22 +17,22 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// inspection is a subcommand of _FT.DEBUG that shows what an index has in memory. The argument behind the name of the
+// debugDump is a subcommand of _FT.DEBUG that shows what an index has in memory. The argument behind the name of the
 // index is what it shall show. It may run outside the gate. Errors are texts for clients.
-type inspection func(g *registry.Generation, of []byte, to *resp.Writer) error
+type debugDump func(g *registry.Generation, arg []byte, to *resp.Writer) error
 
-// inspections are those subcommands of Redis that have something to show here.
-var inspections = map[string]inspection{
+// debugDumps are those subcommands of Redis that have something to show here.
+var debugDumps = map[string]debugDump{
 	"DOCIDTOID": func(g *registry.Generation, key []byte, to *resp.Writer) error {
 		to.Int(int64(g.Core.ID(key)))
 		return nil
 	},
-	"IDTODOCID":      showKey,
-	"DUMP_GEOMIDX":   showShapes,
-	"DUMP_INVIDX":    showWord,
-	"DUMP_NUMIDX":    showNumbers,
-	"DUMP_TAGIDX":    showTags,
-	"NUMIDX_SUMMARY": summarizeNumbers,
+	"IDTODOCID":      dumpKey,
+	"DUMP_GEOMIDX":   dumpGeoShapes,
+	"DUMP_INVIDX":    dumpPostings,
+	"DUMP_NUMIDX":    dumpNumeric,
+	"DUMP_TAGIDX":    dumpTags,
+	"NUMIDX_SUMMARY": dumpNumericSummary,
 }
 
 // debug is _FT.DEBUG subcommand index ...: what an index of this node has in memory. Lists have dead documents, too,
@@ -44,30 +44,30 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 	}
 	name := strings.ToUpper(string(c.Args[1]))
 	onIndex := map[string]func(*engine.Session, *command.Ctx, *registry.Index){
-		"DUMP_TERMS": s.showWords, "TTL": s.showTimeLeft,
-		"GC_FORCEINVOKE": s.collect, "GC_FORCEBGINVOKE": beginToCollect,
+		"DUMP_TERMS": s.dumpTerms, "TTL": s.debugTTL,
+		"GC_FORCEINVOKE": s.forceGC, "GC_FORCEBGINVOKE": forceBackgroundGC,
 	}
-	words := 3
-	if inspections[name] != nil {
-		words = 4
+	arity := 3
+	if debugDumps[name] != nil {
+		arity = 4
 	}
 	switch {
 	case name == "HELP":
-		names := slices.AppendSeq(slices.Collect(maps.Keys(inspections)), maps.Keys(onIndex))
+		names := slices.AppendSeq(slices.Collect(maps.Keys(debugDumps)), maps.Keys(onIndex))
 		slices.Sort(names)
 		c.Array(len(names))
 		for _, name := range names {
 			c.BulkString(name)
 		}
 		return
-	case inspections[name] == nil && onIndex[name] == nil:
+	case debugDumps[name] == nil && onIndex[name] == nil:
 		c.Error("ERR unknown subcommand '" + string(c.Args[1]) + "'. Try _FT.DEBUG HELP.")
 		return
-	case len(c.Args) != words:
+	case len(c.Args) != arity:
 		c.Error("ERR wrong number of arguments for '_FT.DEBUG|" + name + "' command")
 		return
 	}
-	ix := s.inspect(c, 2)
+	ix := s.openWithoutKeepAlive(c, 2)
 	if ix == nil {
 		return
 	}
@@ -75,16 +75,16 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 		f(session, c, ix)
 		return
 	}
-	g, of := ix.Current(), slices.Clone(c.Args[3])
-	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
-		if err := inspections[name](g, of, to); err != nil {
+	g, arg := ix.Current(), slices.Clone(c.Args[3])
+	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+		if err := debugDumps[name](g, arg, to); err != nil {
 			to.Error(err.Error())
 		}
 	})
 }
 
-// showTimeLeft replies after how many seconds a temporary index goes if nobody uses it.
-func (s *Search) showTimeLeft(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
+// debugTTL replies after how many seconds a temporary index goes if nobody uses it.
+func (s *Search) debugTTL(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 	if !ix.IsTemporary() {
 		c.Error("Index is not temporary")
 		return
@@ -92,17 +92,17 @@ func (s *Search) showTimeLeft(_ *engine.Session, c *command.Ctx, ix *registry.In
 	c.Int(int64(s.Indexes.TimeLeft(ix).Seconds()))
 }
 
-// collect has the index give back the memory of documents that are dead.
-func (s *Search) collect(session *engine.Session, c *command.Ctx, ix *registry.Index) {
+// forceGC has the index give back the memory of documents that are dead.
+func (s *Search) forceGC(session *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
-	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
 		g.Core.ExpungeDeletes()
 		to.Status("DONE")
 	})
 }
 
-// beginToCollect is collect whose client does not wait.
-func beginToCollect(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
+// forceBackgroundGC is collect whose client does not wait.
+func forceBackgroundGC(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
 	g.Retain()
 	go func() {
@@ -113,19 +113,20 @@ func beginToCollect(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 	c.OK()
 }
 
-// showWords replies all words of texts, and what else they are found by.
-func (s *Search) showWords(session *engine.Session, c *command.Ctx, ix *registry.Index) {
+// dumpTerms replies all words of texts, and what else they are found by.
+func (s *Search) dumpTerms(session *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
-	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
-		words := slices.DeleteFunc(g.Core.DumpPostings(-1, nil), func(w search.TermPostings) bool { return w.Text == "" })
-		to.Array(len(words))
-		for _, w := range words {
+	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+		terms := g.Core.DumpPostings(-1, nil)
+		terms = slices.DeleteFunc(terms, func(w search.TermPostings) bool { return w.Text == "" })
+		to.Array(len(terms))
+		for _, w := range terms {
 			to.BulkString(w.Text)
 		}
 	})
 }
 
-func showKey(g *registry.Generation, id []byte, to *resp.Writer) error {
+func dumpKey(g *registry.Generation, id []byte, to *resp.Writer) error {
 	n, ok := num.ParseInt(id)
 	if !ok {
 		return query.Error("bad id given")
@@ -138,8 +139,8 @@ func showKey(g *registry.Generation, id []byte, to *resp.Writer) error {
 	return nil
 }
 
-// showWord replies which documents have a word.
-func showWord(g *registry.Generation, word []byte, to *resp.Writer) error {
+// dumpPostings replies which documents have a word.
+func dumpPostings(g *registry.Generation, word []byte, to *resp.Writer) error {
 	found := g.Core.DumpPostings(-1, word)
 	if len(found) == 0 {
 		return query.Error("Can not find the inverted index")
@@ -148,8 +149,8 @@ func showWord(g *registry.Generation, word []byte, to *resp.Writer) error {
 	return nil
 }
 
-// showTags replies each tag of a field with the documents that have it.
-func showTags(g *registry.Generation, name []byte, to *resp.Writer) error {
+// dumpTags replies each tag of a field with the documents that have it.
+func dumpTags(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Tag)
 	if err != nil {
 		return err
@@ -164,26 +165,26 @@ func showTags(g *registry.Generation, name []byte, to *resp.Writer) error {
 	return nil
 }
 
-// showNumbers replies which documents have a number, or a place: a list for each part of the index, and
+// dumpNumeric replies which documents have a number, or a place: a list for each part of the index, and
 // one at least.
-func showNumbers(g *registry.Generation, name []byte, to *resp.Writer) error {
+func dumpNumeric(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
 		return err
 	}
-	parts := g.Core.DumpColumn(field)
-	if len(parts) == 0 {
-		parts = [][]uint64{nil}
+	segments := g.Core.DumpColumn(field)
+	if len(segments) == 0 {
+		segments = [][]uint64{nil}
 	}
-	to.Array(len(parts))
-	for _, ids := range parts {
+	to.Array(len(segments))
+	for _, ids := range segments {
 		writeIDs(to, slices.Compact(ids))
 	}
 	return nil
 }
 
-// summarizeNumbers replies how many numbers a field has, and the last document with one.
-func summarizeNumbers(g *registry.Generation, name []byte, to *resp.Writer) error {
+// dumpNumericSummary replies how many numbers a field has, and the last document with one.
+func dumpNumericSummary(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
 		return err
@@ -201,8 +202,8 @@ func summarizeNumbers(g *registry.Generation, name []byte, to *resp.Writer) erro
 	return nil
 }
 
-// showShapes replies how many documents have a shape.
-func showShapes(g *registry.Generation, name []byte, to *resp.Writer) error {
+// dumpGeoShapes replies how many documents have a shape.
+func dumpGeoShapes(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.GeoShape)
 	if err != nil {
 		return err

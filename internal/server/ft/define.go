@@ -6,7 +6,6 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/registry"
 )
 
@@ -20,21 +19,21 @@ func (s *Search) definitionHandlers() command.Handlers {
 		"ft.alter":         s.alter,
 		"ft._alterifnx":    s.alterIfMissing,
 		"ft.dropindex":     func(c *command.Ctx) { s.dropIndex(c, false) },
-		"ft._dropindexifx": func(c *command.Ctx) { s.dropIfThere(c, false) },
+		"ft._dropindexifx": func(c *command.Ctx) { s.dropIfExists(c, false) },
 		"ft.drop":          func(c *command.Ctx) { s.dropIndex(c, true) },
-		"ft._dropifx":      func(c *command.Ctx) { s.dropIfThere(c, true) },
+		"ft._dropifx":      func(c *command.Ctx) { s.dropIfExists(c, true) },
 		"ft.aliasadd":      s.aliasAdd,
 		"ft._aliasaddifnx": s.aliasAddIfMissing,
 		"ft.aliasupdate":   s.aliasUpdate,
 		"ft.aliasdel":      s.aliasDelete,
-		"ft._aliasdelifx":  s.aliasDeleteIfThere,
+		"ft._aliasdelifx":  s.aliasDeleteIfExists,
 		"ft.add":           s.add,
 		"ft.safeadd":       s.add,
 		"ft.del":           s.deleteDocument,
 		"ft.dictadd":       s.dictAdd,
 		"ft.dictdel":       s.dictDel,
-		"ft.synadd":        addOldSynonyms,
-		"ft.synupdate":     s.updateSynonyms,
+		"ft.synadd":        synAdd,
+		"ft.synupdate":     s.synUpdate,
 	}
 }
 
@@ -135,7 +134,7 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 }
 
 // dropIndex is FT.DROPINDEX index [DD], or the old FT.DROP index [KEEPDOCS], which deletes documents by default.
-func (s *Search) dropIndex(c *command.Ctx, old bool) {
+func (s *Search) dropIndex(c *command.Ctx, legacy bool) {
 	if len(c.Args) < 2 {
 		wrongArity(c)
 		return
@@ -144,28 +143,28 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 	if ix == nil {
 		return
 	}
-	documents := old || ix.OwnsDocuments() && !c.MustObey // a master sends the deletions
+	deleteDocs := legacy || ix.OwnsDocuments() && !c.MustObey // a master sends the deletions
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)
 		return
-	case len(c.Args) == 3 && !old && c.Is(2, "dd"):
-		documents = true
+	case len(c.Args) == 3 && !legacy && c.Is(2, "dd"):
+		deleteDocs = true
 	case len(c.Args) == 3 && (c.Is(2, "keepdocs") || c.Is(2, "_forcekeepdocs")):
-		documents = false
+		deleteDocs = false
 	case len(c.Args) == 3:
 		c.Error("SEARCH_ARG_UNRECOGNIZED Unknown argument")
 		return
 	}
-	if documents && !registry.MayDelete(c, ix) {
+	if deleteDocs && !registry.MayDelete(c, ix) {
 		c.Error(registry.ErrNoPermission)
 		return
 	}
-	if err := ix.CheckDeletable(); documents && err != nil {
+	if err := ix.CheckDeletable(); deleteDocs && err != nil {
 		c.Error(err.Error())
 		return
 	}
-	if documents {
+	if deleteDocs {
 		c.Rewrite([]byte("FT.DROPINDEX"), []byte(ix.Name))
 		s.Indexes.DeleteDocuments(c.W, ix)
 	} else {
@@ -176,120 +175,12 @@ func (s *Search) dropIndex(c *command.Ctx, old bool) {
 	c.OK()
 }
 
-func (s *Search) dropIfThere(c *command.Ctx, old bool) {
+func (s *Search) dropIfExists(c *command.Ctx, legacy bool) {
 	if len(c.Args) > 1 && s.Indexes.Lookup(c.Args[1]) == nil {
 		c.OK()
 		return
 	}
-	s.dropIndex(c, old)
-}
-
-// aliasAdd is FT.ALIASADD alias index.
-func (s *Search) aliasAdd(c *command.Ctx) {
-	switch {
-	case len(c.Args) != 3:
-		wrongArity(c)
-	case s.open(c, 2) != nil:
-		s.addAlias(c)
-	}
-}
-
-func (s *Search) aliasAddIfMissing(c *command.Ctx) {
-	switch {
-	case len(c.Args) != 3:
-		wrongArity(c)
-	case s.Indexes.IsAlias(c.Args[1]) && s.Indexes.Lookup(c.Args[1]).Name == string(c.Args[2]):
-		c.OK()
-	default:
-		s.addAlias(c)
-	}
-}
-
-func (s *Search) addAlias(c *command.Ctx) {
-	ix, alias := s.Indexes.Lookup(c.Args[2]), string(c.Args[1])
-	switch {
-	case ix == nil, s.Indexes.IsAlias(c.Args[2]):
-		c.Error(registry.ErrAliasOfAlias)
-		return
-	case !registry.MayRead(c, ix):
-		c.Error(registry.ErrNoPermission)
-		return
-	case s.Indexes.IsAlias(c.Args[1]):
-		c.Error(errAliasExists)
-		return
-	case s.Indexes.Lookup(c.Args[1]) != nil:
-		c.Error(errAliasIsIndex)
-		return
-	}
-	s.Indexes.AddAlias(ix, alias)
-	c.W.Dirty++
-	c.OK()
-}
-
-// aliasUpdate is FT.ALIASUPDATE alias index: the alias may have been that of another index.
-func (s *Search) aliasUpdate(c *command.Ctx) {
-	if len(c.Args) != 3 {
-		wrongArity(c)
-		return
-	}
-	ix := s.open(c, 2)
-	if ix == nil {
-		return
-	}
-	switch of := s.Indexes.Lookup(c.Args[1]); {
-	case of != nil && !registry.MayRead(c, of):
-		c.Error(registry.ErrNoPermission)
-		return
-	case of != nil && !s.Indexes.IsAlias(c.Args[1]):
-		c.Error(errAliasElsewhere)
-		return
-	case s.Indexes.IsAlias(c.Args[2]):
-		c.Error(registry.ErrAliasOfAlias)
-		return
-	}
-	if s.Indexes.IsAlias(c.Args[1]) {
-		s.Indexes.RemoveAlias(c.Args[1])
-	}
-	s.addAlias(c)
-}
-
-// aliasList is FT.ALIASLIST index.
-func (s *Search) aliasList(_ *engine.Session, c *command.Ctx) {
-	switch {
-	case len(c.Args) != 2:
-		wrongArity(c)
-	case s.Indexes.IsAlias(c.Args[1]):
-		c.Error(registry.ErrNoIndex(string(c.Args[1])))
-	case s.open(c, 1) != nil:
-		b := s.Cfg.NewBudget()
-		replySet(&b, &c.Writer, s.Indexes.Lookup(c.Args[1]).Aliases)
-	}
-}
-
-// aliasDelete is FT.ALIASDEL alias.
-func (s *Search) aliasDelete(c *command.Ctx) {
-	switch {
-	case len(c.Args) != 2:
-		wrongArity(c)
-	case s.Indexes.Lookup(c.Args[1]) == nil:
-		c.Error(errNoAlias)
-	case !s.Indexes.IsAlias(c.Args[1]):
-		c.Error(errAliasElsewhere)
-	case !registry.MayRead(c, s.Indexes.Lookup(c.Args[1])):
-		c.Error(registry.ErrNoPermission)
-	default:
-		s.Indexes.RemoveAlias(c.Args[1])
-		c.W.Dirty++
-		c.OK()
-	}
-}
-
-func (s *Search) aliasDeleteIfThere(c *command.Ctx) {
-	if len(c.Args) == 2 && s.Indexes.Lookup(c.Args[1]) == nil {
-		c.OK()
-		return
-	}
-	s.aliasDelete(c)
+	s.dropIndex(c, legacy)
 }
 
 // canonicalCreate returns the canonical form of the FT.CREATE in c.

@@ -18,32 +18,32 @@ import (
 // exactly as if they had read the key.
 
 // readsKeys reports whether the reply of FT.SEARCH needs more of a document than its doc values.
-func (f *find) readsKeys() bool {
+func (f *searchQuery) readsKeys() bool {
 	if i := f.order.field; i >= 0 && !f.schemaField(i).HasDocValues() {
 		return true
 	}
 	if f.noContent {
 		return false
 	}
-	if !f.returnsSet || f.excerpts.wanted() {
+	if !f.returnsSet || f.highlights.enabled() {
 		return true
 	}
-	near, isNear := f.root.(*query.KNN)
+	knn, isKNN := f.root.(*query.KNN)
 	for _, r := range f.returns {
-		computed := r.name == "__key" || isNear && near.DistanceField != "" && r.name == near.DistanceField
-		if !computed && f.edition.Reader.DocValueField(r.name) < 0 {
+		computed := r.name == "__key" || isKNN && knn.DistanceField != "" && r.name == knn.DistanceField
+		if !computed && f.gen.Reader.DocValueField(r.name) < 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// open returns the document of a hit for the reply of FT.SEARCH. If that reads keys, the hit's key must be locked.
-func (f *find) open(v *document.Viewer, k keyspace.Key, h *search.Hit, dialect int) document.View {
+// openHit returns the document of a hit for the reply of FT.SEARCH. If that reads keys, the hit's key must be locked.
+func (f *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *search.Hit, dialect int) document.View {
 	if f.keysNeeded {
-		return f.edition.Reader.Open(v, k, dialect)
+		return f.gen.Reader.Open(v, k, dialect)
 	}
-	return f.edition.Reader.OpenDocValues(h, dialect)
+	return f.gen.Reader.OpenDocValues(h, dialect)
 }
 
 // Load implements pipeline.Documents. It reads the key only for fields that have no doc values.
@@ -57,47 +57,47 @@ func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i
 				if fields[i].Normalized {
 					value = normalized(value)
 				}
-				set(i, value, a.firstOf(value))
+				set(i, value, a.firstElement(value))
 			}
 		}
 	}
-	there := false
+	exists := false
 	if slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues && f.Name != "__key" }) {
-		a.look(hit, func(d *document.View) {
-			there = d.Exists()
+		a.withDocument(hit, func(d *document.View) {
+			exists = d.Exists()
 			load(d, false)
 		})
 	} else {
-		there = a.v.ServesHit(hit)
+		exists = a.viewer.ServesHit(hit)
 	}
-	if there {
-		d := a.edition.Reader.OpenDocValues(hit, a.shownIn())
+	if exists {
+		d := a.gen.Reader.OpenDocValues(hit, a.replyDialect())
 		d.ChargeTo(&a.budget)
 		load(&d, true)
 	}
-	return there
+	return exists
 }
 
 // LoadDirect implements pipeline.DirectDocuments.
 func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expression.Value) bool {
-	if a.v.FiltersSlots() && !a.v.ServesHit(hit) {
+	if a.viewer.FiltersSlots() && !a.viewer.ServesHit(hit) {
 		return false
 	}
-	inJSON := a.edition.Schema.JSON
+	inJSON := a.gen.Schema.JSON
 	if !inJSON && a.schemaField(f.SchemaIndex).Kind == schema.Numeric {
 		if n, ok := hit.Values.Number(f.SchemaIndex); ok {
-			to.Kind, to.Number, to.Text = expression.Number, asShown(n), ""
+			to.Kind, to.Number, to.Text = expression.Number, roundAsReply(n), ""
 			return true
 		}
 	}
 	switch v := hit.Values.Get(f.SchemaIndex); {
 	case v.Kind == search.NoValue:
-	case inJSON && a.listsValues(f.SchemaIndex, v):
+	case inJSON && a.mayBecomeList(f.SchemaIndex, v):
 		return false
 	case v.Kind == search.NumberValue && inJSON:
 		*to = expression.NumberValue(v.Number)
 	case v.Kind == search.NumberValue:
-		*to = expression.NumberValue(asShown(v.Number))
+		*to = expression.NumberValue(roundAsReply(v.Number))
 	case f.Normalized:
 		*to = expression.TextValue(string(normalized(v.Text)))
 	default:
@@ -112,23 +112,24 @@ func (a *aggregation) stream(v *document.Viewer, matches *search.Matches) {
 		return
 	}
 	fields, all := a.plan.RequiredFields()
-	if !v.FiltersSlots() && !all && !slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues }) {
+	needsKey := all || slices.ContainsFunc(fields, func(f aggregate.Field) bool { return !f.HasDocValues })
+	if !v.FiltersSlots() && !needsKey {
 		matches.OmitKeys()
 	}
 	a.plan.Stream(matches)
 }
 
-// listsValues reports whether a doc value of a JSON document may become a list in a row, and not a plain value.
-func (a *aggregation) listsValues(field int, v search.DocValue) bool {
+// mayBecomeList reports whether a doc value of a JSON document may become a list in a row, and not a plain value.
+func (a *aggregation) mayBecomeList(field int, v search.DocValue) bool {
 	if v.Kind == search.SourceValue {
 		return true
 	}
-	return a.shownIn() >= 3 && (v.Kind == search.TextValue || !a.schemaField(field).Sortable)
+	return a.replyDialect() >= 3 && (v.Kind == search.TextValue || !a.schemaField(field).Sortable)
 }
 
-// asShown rounds a number of a hash as expression.AppendNumber does, because rows have it with the digits that replies
-// and other nodes get.
-func asShown(f float64) float64 {
+// roundAsReply rounds a number of a hash as expression.AppendNumber does, because rows have it with the digits that
+// replies and other nodes get.
+func roundAsReply(f float64) float64 {
 	if f == 0 {
 		return 0 // without a sign
 	}
@@ -153,18 +154,18 @@ func asShown(f float64) float64 {
 	return shown
 }
 
-// retainOwn is retain for hits of this node's index. A cursor gets its own copy of the doc values that it needs.
-func (a *aggregation) retainOwn(hits []search.Hit) {
+// retainLocal is retain for hits of this node's index. A cursor gets its own copy of the doc values that it needs.
+func (a *aggregation) retainLocal(hits []search.Hit) {
 	if a.steps.Cursor == nil {
 		return
 	}
 	a.retain(hits)
-	needed, _ := a.plan.RequiredFields()
+	required, _ := a.plan.RequiredFields()
 	var fields []int
-	for _, f := range needed {
+	for _, f := range required {
 		if f.HasDocValues && !slices.Contains(fields, f.SchemaIndex) {
 			fields = append(fields, f.SchemaIndex)
 		}
 	}
-	a.retained += a.edition.Core.Detach(hits, fields)
+	a.retained += a.gen.Core.Detach(hits, fields)
 }

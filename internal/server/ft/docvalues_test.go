@@ -18,7 +18,7 @@ func TestAsShown(t *testing.T) {
 	}
 	for _, f := range numbers {
 		want, _ := num.ParseFloat(expression.AppendNumber(nil, f))
-		if got := asShown(f); math.Float64bits(got) != math.Float64bits(want) {
+		if got := roundAsReply(f); math.Float64bits(got) != math.Float64bits(want) {
 			t.Fatalf("asShown(%v) = %v, want %v", f, got, want)
 		}
 	}

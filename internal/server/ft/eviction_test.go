@@ -82,10 +82,10 @@ func TestCacheReachesSteadyState(t *testing.T) {
 				t.Fatal("nothing was evicted")
 			}
 			slices.Sort(sizes)
-			least, steady := sizes[0], sizes[len(sizes)/2]
-			t.Logf("keys: least %d, median %d, most %d", least, steady, sizes[len(sizes)-1])
-			if least < steady/2 || steady < room/3000 {
-				t.Errorf("the cache has %d keys, and at times %d", steady, least)
+			minArgs, steady := sizes[0], sizes[len(sizes)/2]
+			t.Logf("keys: least %d, median %d, most %d", minArgs, steady, sizes[len(sizes)-1])
+			if minArgs < steady/2 || steady < room/3000 {
+				t.Errorf("the cache has %d keys, and at times %d", steady, minArgs)
 			}
 
 			c.Want(fmt.Sprint("CONFIG SET maxmemory ", empty+room/2), "OK")

@@ -19,12 +19,12 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	f, err := s.understand(ix, c.Args[2:])
+	f, err := s.parseSearch(ix, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	tree := query.Explain(f.root, f.Schema, f.related, f.budget.MaxReply())
+	tree := query.Explain(f.root, f.Schema, f.expansions, f.budget.MaxReply())
 	if !f.budget.Reply(len(tree)) {
 		c.Error(f.budget.Err().Error())
 		return
@@ -40,16 +40,16 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// related are the words that are looked for beside one: those that mean the same or sound alike, those with the same
+// expansions are the words that are looked for beside one: those that mean the same or sound alike, those with the same
 // stem, and the stem itself.
-func (f *find) related(w *query.Term) (all []query.Expansion) {
+func (f *searchQuery) expansions(w *query.Term) (all []query.Expansion) {
 	for _, group := range f.Schema.Synonyms.Groups([]byte(w.Text)) {
 		all = append(all, query.Expansion{Text: "~" + group})
 	}
 	if w.Phonetic && f.Schema.HasPhonetic(w.Fields) {
 		all = append(all, query.Expansion{Text: string(analysis.AppendPhonetic([]byte{'<'}, []byte(w.Text)))})
 	}
-	stem := analysis.Stem(f.languageOfWords(), []byte(w.Text))
+	stem := analysis.Stem(f.queryLanguage(), []byte(w.Text))
 	all = append(all, query.Expansion{Text: "+" + stem, Stem: true})
 	if stem != w.Text {
 		all = append(all, query.Expansion{Text: stem, Stem: true})
@@ -57,8 +57,8 @@ func (f *find) related(w *query.Term) (all []query.Expansion) {
 	return all
 }
 
-// languageOfWords is that of the query: LANGUAGE, or what the index says.
-func (f *find) languageOfWords() string {
+// queryLanguage is that of the query: LANGUAGE, or what the index says.
+func (f *searchQuery) queryLanguage() string {
 	if f.language != "" {
 		return f.language
 	}

@@ -30,10 +30,10 @@ func BreakReader(e *engine.Engine, index string) {
 // BreakIndex makes the next insertion panic under the lock of an index that has two fields or more.
 func BreakIndex(e *engine.Engine, index string) {
 	e.Space.NewWorker().Exclusively(func() {
-		edition := partOf(e).Indexes.Lookup([]byte(index)).Current()
-		intact, shared := *edition.Schema, edition.Schema
-		edition.Schema = &intact
-		edition.Reader.SetSchema(&intact)
+		gen := partOf(e).Indexes.Lookup([]byte(index)).Current()
+		intact, shared := *gen.Schema, gen.Schema
+		gen.Schema = &intact
+		gen.Reader.SetSchema(&intact)
 		shared.Fields = nil
 	})
 }
@@ -59,7 +59,7 @@ func Definitions(e *engine.Engine) (texts []string) {
 // BreakCursors makes reading on panic for all cursors.
 func BreakCursors(e *engine.Engine) {
 	e.Space.NewWorker().Exclusively(func() {
-		partOf(e).cursors.endAll(func(c *cursor) bool {
+		partOf(e).cursors.closeIf(func(c *cursor) bool {
 			c.rows = nil
 			return false
 		})
@@ -70,8 +70,8 @@ func BreakCursors(e *engine.Engine) {
 func CountedMemory(e *engine.Engine) (bytes int64) {
 	e.Space.NewWorker().Exclusively(func() {
 		partOf(e).Indexes.MeasureMemory()
-		for _, part := range e.Hooks.Memory {
-			bytes += part()
+		for _, partial := range e.Hooks.Memory {
+			bytes += partial()
 		}
 	})
 	return bytes

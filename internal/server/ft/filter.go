@@ -10,34 +10,34 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// filter is an option FILTER or GEOFILTER: what else documents must meet, said beside the query.
-type filter struct {
+// legacyFilter is an option FILTER or GEOFILTER: what else documents must meet, said beside the query.
+type legacyFilter struct {
 	field string
 	node  func(field int) query.Node
 	kind  schema.Kind
 	empty bool // one of its numbers is an empty text, which is 0 in dialect 1 and an error in later ones
 }
 
-// readFilter reads FILTER field min max, or GEOFILTER field longitude latitude radius unit.
-func (r *request) readFilter(a *arguments.Reader, geo bool) error {
+// parseFilter reads FILTER field min max, or GEOFILTER field longitude latitude radius unit.
+func (r *request) parseFilter(a *arguments.Reader, geo bool) error {
 	if geo {
-		return r.readGeoFilter(a)
+		return r.parseGeoFilter(a)
 	}
 	if a.Remaining() < 3 {
 		return query.Error("SEARCH_PARSE_ARGS FILTER requires 3 arguments")
 	}
-	f := filter{field: string(a.Next()), kind: schema.Numeric}
-	low, lowOpen, ok := limit(f.number(a))
+	f := legacyFilter{field: string(a.Next()), kind: schema.Numeric}
+	low, lowOpen, ok := parseBound(f.number(a))
 	if !ok {
 		return query.Error("SEARCH_PARSE_ARGS Bad lower range: " + string(a.Args[a.Pos-1]))
 	}
-	high, highOpen, ok := limit(f.number(a))
+	high, highOpen, ok := parseBound(f.number(a))
 	if !ok {
 		return query.Error("SEARCH_PARSE_ARGS Bad upper range: " + string(a.Args[a.Pos-1]))
 	}
 	f.node = func(field int) query.Node {
 		return &query.NumericRange{
-			Attributes: plain(), Field: field, Min: low, Max: high, MinOpen: lowOpen, MaxOpen: highOpen,
+			Attributes: defaultAttributes(), Field: field, Min: low, Max: high, MinOpen: lowOpen, MaxOpen: highOpen,
 		}
 	}
 	r.filters = append(r.filters, f)
@@ -45,7 +45,7 @@ func (r *request) readFilter(a *arguments.Reader, geo bool) error {
 }
 
 // number returns the next argument, which should be a number.
-func (f *filter) number(a *arguments.Reader) []byte {
+func (f *legacyFilter) number(a *arguments.Reader) []byte {
 	if text := a.Next(); len(text) > 0 {
 		return text
 	}
@@ -53,10 +53,10 @@ func (f *filter) number(a *arguments.Reader) []byte {
 	return []byte("0")
 }
 
-func plain() query.Attributes { return query.Attributes{Weight: 1, Slop: -1} }
+func defaultAttributes() query.Attributes { return query.Attributes{Weight: 1, Slop: -1} }
 
-// limit reads a limit of a range: 5, or (5 if that is outside, or -inf.
-func limit(text []byte) (f float64, open, ok bool) {
+// parseBound reads a limit of a range: 5, or (5 if that is outside, or -inf.
+func parseBound(text []byte) (f float64, open, ok bool) {
 	if len(text) > 0 && text[0] == '(' {
 		text, open = text[1:], true
 	}
@@ -64,32 +64,32 @@ func limit(text []byte) (f float64, open, ok bool) {
 	return f, open, ok && !math.IsNaN(f)
 }
 
-func (r *request) readGeoFilter(a *arguments.Reader) error {
+func (r *request) parseGeoFilter(a *arguments.Reader) error {
 	if a.Remaining() < 5 {
 		return query.Error("SEARCH_PARSE_ARGS GEOFILTER requires 5 arguments")
 	}
-	near := query.GeoRadius{Attributes: plain()}
-	f := filter{field: string(a.Next()), kind: schema.Geo}
-	for _, part := range []struct {
+	knn := query.GeoRadius{Attributes: defaultAttributes()}
+	f := legacyFilter{field: string(a.Next()), kind: schema.Geo}
+	for _, coord := range []struct {
 		to   *float64
 		name string
-	}{{&near.Lon, "lon"}, {&near.Lat, "lat"}, {&near.Radius, "radius"}} {
+	}{{&knn.Lon, "lon"}, {&knn.Lat, "lat"}, {&knn.Radius, "radius"}} {
 		var ok bool
-		if *part.to, ok = num.ParseFloat(f.number(a)); !ok {
-			return arguments.BadArgs("<"+part.name+">", arguments.ReasonType)
+		if *coord.to, ok = num.ParseFloat(f.number(a)); !ok {
+			return arguments.BadArgs("<"+coord.name+">", arguments.ReasonType)
 		}
 	}
-	near.Unit = strings.ToLower(string(a.Next()))
-	unit, ok := query.MetersPerUnit[near.Unit]
+	knn.Unit = strings.ToLower(string(a.Next()))
+	unit, ok := query.MetersPerUnit[knn.Unit]
 	if !ok {
 		return query.Error("SEARCH_PARSE_ARGS Unknown distance unit " + string(a.Args[a.Pos-1]))
 	}
-	if err := near.Check(); err != nil {
+	if err := knn.Check(); err != nil {
 		return err
 	}
-	near.RadiusMeters = near.Radius * unit
+	knn.RadiusMeters = knn.Radius * unit
 	f.node = func(field int) query.Node {
-		node := near
+		node := knn
 		node.Field = field
 		return &node
 	}
@@ -97,23 +97,23 @@ func (r *request) readGeoFilter(a *arguments.Reader) error {
 	return nil
 }
 
-// filtered is the query with all that the filters demand. In dialect 1 documents match none whose field is of another
-// kind, or is not there; later it is an error.
-func (r *request) filtered(root query.Node) (query.Node, error) {
+// applyFilters is the query with all that the filters demand. In dialect 1 documents match none whose field is of
+// another kind, or is not there; later it is an error.
+func (r *request) applyFilters(root query.Node) (query.Node, error) {
 	if len(r.filters) == 0 {
 		return root, nil
 	}
-	parts := []query.Node{root}
+	children := []query.Node{root}
 	for _, f := range r.filters {
 		i := r.Schema.Lookup(f.field)
-		good := i >= 0 && r.Schema.Fields[i].Kind == f.kind
+		usable := i >= 0 && r.Schema.Fields[i].Kind == f.kind
 		switch {
 		case f.empty && r.Dialect > 1:
 			return nil, query.Error("SEARCH_PARSE_ARGS Numeric/Geo filter value/s cannot be empty")
-		case good:
-			parts = append(parts, f.node(i))
+		case usable:
+			children = append(children, f.node(i))
 		case r.Dialect == 1:
-			return &query.None{Attributes: plain()}, nil
+			return &query.None{Attributes: defaultAttributes()}, nil
 		case i < 0:
 			return nil, query.Error("SEARCH_QUERY_BAD Unknown Field '" + f.field + "'")
 		case f.kind == schema.Geo:
@@ -122,14 +122,14 @@ func (r *request) filtered(root query.Node) (query.Node, error) {
 			return nil, query.Error("SEARCH_QUERY_BAD Field is not a numeric field, field: " + f.field)
 		}
 	}
-	if near, ok := root.(*query.KNN); ok { // which is looked for among those that match
-		node := *near
-		parts[0] = near.Child
-		if near.Child == nil { // the query has only stop words in front of KNN, which restrict nothing
-			parts[0] = &query.All{Attributes: plain()}
+	if knn, ok := root.(*query.KNN); ok { // which is looked for among those that match
+		node := *knn
+		children[0] = knn.Child
+		if knn.Child == nil { // the query has only stop words in front of KNN, which restrict nothing
+			children[0] = &query.All{Attributes: defaultAttributes()}
 		}
-		node.Child = &query.And{Attributes: plain(), Children: parts}
+		node.Child = &query.And{Attributes: defaultAttributes(), Children: children}
 		return &node, nil
 	}
-	return &query.And{Attributes: plain(), Children: parts}, nil
+	return &query.And{Attributes: defaultAttributes(), Children: children}, nil
 }

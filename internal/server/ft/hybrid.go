@@ -22,14 +22,14 @@ import (
 type hybrid struct {
 	aggregation // root and options are those of the words
 	vectors     query.Node
-	metric      string     // of the vectors
-	outcomes    [2]outcome // of the subqueries
-	unsorted    bool       // NOSORT
+	metric      string             // of the vectors
+	outcomes    [2]subqueryOutcome // of the subqueries
+	unsorted    bool               // NOSORT
 
-	combine  combination
-	textAs   string // names under which rows have the scores; "": they have none
-	vectorAs string
-	as       string
+	fusion        fusion
+	textAlias     string // names under which rows have the scores; "": they have none
+	vectorAlias   string
+	combinedAlias string
 }
 
 // The subqueries of FT.HYBRID.
@@ -41,23 +41,23 @@ const (
 // subqueryNames are how replies refer to the subqueries.
 var subqueryNames = [2]string{textSubquery: "SEARCH", vectorSubquery: "VSIM"}
 
-// outcome is what warnings and FT.PROFILE report about a subquery.
-type outcome struct {
-	late, cut bool // see search.Result
-	hits      int  // within the window
-	took      time.Duration
+// subqueryOutcome is what warnings and FT.PROFILE report about a subquery.
+type subqueryOutcome struct {
+	timedOut, truncated bool // see search.Result
+	hits                int  // within the window
+	took                time.Duration
 }
 
-// combination is how two scores become one.
-type combination struct {
+// fusion is how two scores become one.
+type fusion struct {
 	linear      bool
 	constant    float64 // RRF: 1/(constant+rank) of either list
 	alpha, beta float64 // LINEAR: weights of the words' score and the vectors'
 	window      int     // hits of either list that count
 }
 
-// mostNear is how many documents can be within a radius.
-const mostNear = 1_000_000
+// maxVectorHits is how many documents can be within a radius.
+const maxVectorHits = 1_000_000
 
 // distanceName is the name under which hits have their distance.
 const distanceName = "__distance"
@@ -68,36 +68,36 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	if s.spread(session, c, s.hybridAll, s.hybridPart) {
+	if s.routeInCluster(session, c, s.hybridCluster, s.hybridPartial) {
 		return
 	}
 	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
-	h, err := s.understandHybrid(ix.Current(), c.Args[2:])
+	h, err := s.parseHybrid(ix.Current(), c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	s.noted(ix, h.Dialect)
+	s.countQuery(ix, h.Dialect)
 	if h.steps.Cursor != nil {
-		s.answerHybridCursors(session, c, ix, h)
+		s.runHybridWithCursors(session, c, ix, h)
 		return
 	}
-	s.answer(session, c, h.edition, h.reply)
+	s.runQuery(session, c, h.gen, h.reply)
 }
 
 // reply finds, and replies.
 func (h *hybrid) reply(v *document.Viewer, to *resp.Writer) {
 	began, deadline := time.Now(), h.options().Deadline
-	texts, vectors, err := h.lists(v)
+	texts, vectors, err := h.runSubqueries(v)
 	if err != nil {
 		to.Error(err.Error())
 		return
 	}
-	h.v, h.rows = v, h.plan.Rows(h.combined(texts, vectors), h)
-	if !h.outcomes[textSubquery].late && !h.outcomes[vectorSubquery].late {
+	h.viewer, h.rows = v, h.plan.Rows(h.fuse(texts, vectors), h)
+	if !h.outcomes[textSubquery].timedOut && !h.outcomes[vectorSubquery].timedOut {
 		h.setDeadline(deadline)
 	}
 	h.writeRows(to, began)
@@ -145,51 +145,53 @@ func (h *hybrid) writeRows(to *resp.Writer, began time.Time) {
 
 // writeWarnings writes the field "warnings". A warning about a subquery ends with its name.
 func (h *hybrid) writeWarnings(to *resp.Writer) {
-	if general := h.warningOf(false, false); general != "" {
+	if general := h.warningFor(false, false); general != "" {
 		writeWarnings(to, "warnings", general)
 		return
 	}
 	to.Status("warnings")
 	mark, n := to.Mark(), 0
 	for i, o := range h.outcomes {
-		if warning := h.warningOf(o.late, o.cut); warning != "" {
+		if warning := h.warningFor(o.timedOut, o.truncated); warning != "" {
 			to.Status(warning + " (" + subqueryNames[i] + ")")
 			n++
 		}
 	}
-	if h.late {
+	if h.timedOut {
 		to.Status(timeoutWarning + " (POST PROCESSING)")
 		n++
 	}
 	to.SetArray(mark, n)
 }
 
-// lists returns what either search has found, the best first.
-func (h *hybrid) lists(v *document.Viewer) (words, near []search.Hit, err error) {
+// runSubqueries returns what either search has found, the best first.
+func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []search.Hit, err error) {
 	o := h.options()
-	o.Limit, o.UnscoredTags, o.Pause = h.combine.window, true, v.Yield
+	o.Limit, o.UnscoredTags, o.Pause = h.fusion.window, true, v.Yield
 	began := time.Now()
-	o.Snapshot = h.edition.Snapshot(v, o.Keys)
+	o.Snapshot = h.gen.Snapshot(v, o.Keys)
 	defer o.Snapshot.Release()
-	texts, err := h.ask(h.root, &o)
+	texts, err := h.runSearch(h.root, &o)
 	if err != nil {
 		return nil, nil, err
 	}
-	h.outcomes[textSubquery] = outcome{texts.TimedOut, texts.Truncated, len(texts.Hits), time.Since(began)}
+	h.outcomes[textSubquery] = subqueryOutcome{texts.TimedOut, texts.Truncated, len(texts.Hits), time.Since(began)}
 	began = time.Now()
-	o.SortBy, o.Limit = search.ByDocID, mostNear
-	vectors, err := h.ask(h.vectors, &o)
+	o.SortBy, o.Limit = search.ByDocID, maxVectorHits
+	vectors, err := h.runSearch(h.vectors, &o)
 	if err != nil {
 		return nil, nil, err
 	}
 	sortByDistance(vectors.Hits, distanceName)
-	near = vectors.Hits[:min(h.combine.window, len(vectors.Hits))]
-	h.outcomes[vectorSubquery] = outcome{vectors.TimedOut, vectors.Truncated, len(near), time.Since(began)}
-	return texts.Hits, near, nil
+	vectorHits = vectors.Hits[:min(h.fusion.window, len(vectors.Hits))]
+	h.outcomes[vectorSubquery] = subqueryOutcome{
+		vectors.TimedOut, vectors.Truncated, len(vectorHits), time.Since(began),
+	}
+	return texts.Hits, vectorHits, nil
 }
 
-// combined makes one list of both, the best first.
-func (h *hybrid) combined(texts, vectors []search.Hit) []search.Hit {
+// fuse makes one list of both, the best first.
+func (h *hybrid) fuse(texts, vectors []search.Hit) []search.Hit {
 	all, at := make([]search.Hit, 0, len(texts)+len(vectors)), map[uint64]int{}
 	add := func(hit search.Hit, score, weight float64, rank int, as string) {
 		i, ok := at[hit.ID]
@@ -198,26 +200,26 @@ func (h *hybrid) combined(texts, vectors []search.Hit) []search.Hit {
 			at[hit.ID] = i
 			all = append(all, search.Hit{ID: hit.ID, Key: hit.Key, Payload: hit.Payload, Values: hit.Values})
 		}
-		if h.combine.linear {
+		if h.fusion.linear {
 			all[i].Score += weight * score
 		} else {
-			all[i].Score += 1 / (h.combine.constant + float64(rank))
+			all[i].Score += 1 / (h.fusion.constant + float64(rank))
 		}
 		all[i].Distances = append(all[i].Distances, search.Distance{Name: as, Value: score})
 	}
 	for i, hit := range texts {
-		add(hit, hit.Score, h.combine.alpha, i+1, h.textAs)
+		add(hit, hit.Score, h.fusion.alpha, i+1, h.textAlias)
 	}
 	for i, hit := range vectors {
 		distance, _ := distanceOf(&hit, distanceName)
-		add(hit, similarity(h.metric, distance), h.combine.beta, i+1, h.vectorAs)
+		add(hit, similarity(h.metric, distance), h.fusion.beta, i+1, h.vectorAlias)
 	}
 	slices.SortStableFunc(all, func(a, b search.Hit) int {
 		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
 	})
-	if h.as != "" {
+	if h.combinedAlias != "" {
 		for i := range all {
-			all[i].Distances = append(all[i].Distances, search.Distance{Name: h.as, Value: all[i].Score})
+			all[i].Distances = append(all[i].Distances, search.Distance{Name: h.combinedAlias, Value: all[i].Score})
 		}
 	}
 	return all
@@ -231,40 +233,40 @@ func similarity(metric string, distance float64) float64 {
 	return 1 - distance/2
 }
 
-// understandHybrid understands FT.HYBRID behind the name of the index. Errors are texts for clients.
-func (s *Search) understandHybrid(g *registry.Generation, args [][]byte) (*hybrid, error) {
-	h := &hybrid{combine: combination{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
+// parseHybrid understands FT.HYBRID behind the name of the index. Errors are texts for clients.
+func (s *Search) parseHybrid(g *registry.Generation, args [][]byte) (*hybrid, error) {
+	h := &hybrid{fusion: fusion{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
 	h.steps.Hybrid, h.steps.MaxLimit = true, s.Cfg.SearchMaxSearchResults
-	a := readFrom(args, 0)
+	a := newArgReader(args, 0)
 	r := newRequest(nil, g.Schema, s.Cfg)
 	r.Dialect = max(r.Dialect, 2)
-	if err := h.readWords(a, r); err != nil {
+	if err := h.parseTextSubquery(a, r); err != nil {
 		return nil, err
 	}
-	v, err := readVectors(a)
+	v, err := parseVectorSubquery(a)
 	if err != nil {
 		return nil, err
 	}
-	if err := h.readRest(a, r); err != nil {
+	if err := h.parseTail(a, r); err != nil {
 		return nil, err
 	}
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	if h.find, err = s.newFind(g, r); err != nil {
+	if h.searchQuery, err = s.newSearchQuery(g, r); err != nil {
 		return nil, err
 	}
 	if query.HasVectors(h.root) {
 		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED Vector expressions are not allowed in FT.HYBRID SEARCH")
 	}
-	if h.vectors, err = v.node(r, h.combine.window); err != nil {
+	if h.vectors, err = v.node(r, h.fusion.window); err != nil {
 		return nil, err
 	}
-	h.metric, h.vectorAs = g.Schema.Fields[g.Schema.Lookup(v.field)].Vector.Metric, v.as
+	h.metric, h.vectorAlias = g.Schema.Fields[g.Schema.Lookup(v.field)].Vector.Metric, v.alias
 	h.completeSteps()
 	s.budgetSteps(&h.aggregation)
 	h.retained = registry.SizeOfCommand(args) + budget.TreeBytes(len(r.text)+len(v.filter)) + h.steps.Bytes()
-	h.plan, err = h.steps.Plan(g.Schema, h.computed())
+	h.plan, err = h.steps.Plan(g.Schema, h.computedProperties())
 	return h, err
 }
 
@@ -272,21 +274,23 @@ func (s *Search) understandHybrid(g *registry.Generation, args [][]byte) (*hybri
 // applies to.
 func (h *hybrid) completeSteps() {
 	if h.steps.Cursor != nil {
-		h.as = ""
+		h.combinedAlias = ""
 		h.steps.KeepLoads()
 	}
-	h.steps.AddHybridDefaults([]string{"__key", aggregate.ScoreProperty}, h.yielded(), !h.unsorted && h.steps.Cursor == nil)
+	sorted := !h.unsorted && h.steps.Cursor == nil
+	h.steps.AddHybridDefaults([]string{"__key", aggregate.ScoreProperty}, h.scoreAliases(), sorted)
 }
 
-// yielded returns the names that YIELD_SCORE_AS has given to scores.
-func (h *hybrid) yielded() []string {
-	return slices.DeleteFunc([]string{h.textAs, h.vectorAs, h.as}, func(name string) bool { return name == "" })
+// scoreAliases returns the names that YIELD_SCORE_AS has given to scores.
+func (h *hybrid) scoreAliases() []string {
+	aliases := []string{h.textAlias, h.vectorAlias, h.combinedAlias}
+	return slices.DeleteFunc(aliases, func(name string) bool { return name == "" })
 }
 
-// computed returns the names of the scores that steps can use.
-func (h *hybrid) computed() []string {
-	if h.steps.Cursor != nil || h.as != "" { // there is no combined score, or it has another name
-		return h.yielded()
+// computedProperties returns the names of the scores that steps can use.
+func (h *hybrid) computedProperties() []string {
+	if h.steps.Cursor != nil || h.combinedAlias != "" { // there is no combined score, or it has another name
+		return h.scoreAliases()
 	}
-	return append(h.yielded(), aggregate.ScoreProperty)
+	return append(h.scoreAliases(), aggregate.ScoreProperty)
 }

@@ -21,8 +21,8 @@ import (
 type hybridCursors [len(subqueryNames)]*cursor
 
 // subqueryRoot returns the query of a subquery.
-func (h *hybrid) subqueryRoot(which int) query.Node {
-	if which == vectorSubquery {
+func (h *hybrid) subqueryRoot(subquery int) query.Node {
+	if subquery == vectorSubquery {
 		return h.vectors
 	}
 	return h.root
@@ -30,12 +30,12 @@ func (h *hybrid) subqueryRoot(which int) query.Node {
 
 // subquery returns an aggregation for the rows of one subquery. It shares nothing mutable with that of the other one,
 // because two clients may read the cursors at the same time.
-func (h *hybrid) subquery(which int) (a *aggregation, err error) {
-	r, f := *h.request, *h.find
-	f.request, f.root = &r, h.subqueryRoot(which)
-	a = &aggregation{find: &f, steps: h.steps, left: config.MostRows, buffered: true, retained: h.retained}
+func (h *hybrid) subquery(subquery int) (a *aggregation, err error) {
+	r, f := *h.request, *h.searchQuery
+	f.request, f.root = &r, h.subqueryRoot(subquery)
+	a = &aggregation{searchQuery: &f, steps: h.steps, rowsLeft: config.MostRows, buffered: true, retained: h.retained}
 	a.steps.Budget = &a.budget
-	a.plan, err = a.steps.Plan(h.edition.Schema, h.computed())
+	a.plan, err = a.steps.Plan(h.gen.Schema, h.computedProperties())
 	return a, err
 }
 
@@ -49,7 +49,7 @@ func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (both hybridCu
 		}
 		if err != nil {
 			for _, opened := range both[:i] {
-				s.cursors.end(opened)
+				s.cursors.close(opened)
 			}
 			break
 		}
@@ -57,37 +57,37 @@ func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (both hybridCu
 	return both, err
 }
 
-// answerHybridCursors is FT.HYBRID ... WITHCURSOR on a single server.
-func (s *Search) answerHybridCursors(session *engine.Session, c *command.Ctx, ix *registry.Index, h *hybrid) {
+// runHybridWithCursors is FT.HYBRID ... WITHCURSOR on a single server.
+func (s *Search) runHybridWithCursors(session *engine.Session, c *command.Ctx, ix *registry.Index, h *hybrid) {
 	both, err := s.openHybridCursors(ix, h)
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	reply := s.framed(h.edition, func(v *document.Viewer, to *resp.Writer) {
-		texts, vectors, err := h.lists(v)
+	reply := s.instrument(h.gen, func(v *document.Viewer, to *resp.Writer) {
+		texts, vectors, err := h.runSubqueries(v)
 		if err != nil {
-			s.cursors.endBoth(both)
+			s.cursors.closeBoth(both)
 			to.Error(err.Error())
 			return
 		}
-		for i, hits := range h.scored(texts, vectors) {
-			both[i].retainOwn(hits)
+		for i, hits := range h.withScores(texts, vectors) {
+			both[i].retainLocal(hits)
 			both[i].rows = both[i].plan.Rows(hits, both[i].aggregation)
 		}
 		s.cursors.replyBoth(both, h, to)
 	})
-	s.answerFramed(session, c, h.edition, func(v *document.Viewer, to *resp.Writer) {
-		s.cursors.endBothOnPanic(both, func() { reply(v, to) })
+	s.dispatch(session, c, h.gen, func(v *document.Viewer, to *resp.Writer) {
+		s.cursors.closeBothOnPanic(both, func() { reply(v, to) })
 	})
 }
 
 // replyCursors is FT.HYBRID ... WITHCURSOR on the coordinator of a cluster.
-func (q *allLists) replyCursors(texts, vectors []search.Hit, docs aggregate.Documents, to *resp.Writer) {
+func (q *clusterHybrid) replyCursors(texts, vectors []search.Hit, docs aggregate.Documents, to *resp.Writer) {
 	var both hybridCursors
 	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
 	q.s.peers.WithGate(func() {
-		if !q.edition.Dropped() {
+		if !q.gen.Dropped() {
 			both, err = q.s.openHybridCursors(q.ix, q.hybrid)
 		}
 	})
@@ -95,8 +95,8 @@ func (q *allLists) replyCursors(texts, vectors []search.Hit, docs aggregate.Docu
 		to.Error(err.Error())
 		return
 	}
-	q.s.cursors.endBothOnPanic(both, func() {
-		for i, hits := range q.scored(texts, vectors) {
+	q.s.cursors.closeBothOnPanic(both, func() {
+		for i, hits := range q.withScores(texts, vectors) {
 			both[i].retain(hits)
 			both[i].rows = both[i].plan.Rows(hits, docs)
 		}
@@ -104,15 +104,15 @@ func (q *allLists) replyCursors(texts, vectors []search.Hit, docs aggregate.Docu
 	})
 }
 
-// scored returns the hits of both subqueries, with their scores under the names that YIELD_SCORE_AS has given.
-func (h *hybrid) scored(texts, vectors []search.Hit) [2][]search.Hit {
+// withScores returns the hits of both subqueries, with their scores under the names that YIELD_SCORE_AS has given.
+func (h *hybrid) withScores(texts, vectors []search.Hit) [2][]search.Hit {
 	for i := range texts {
-		texts[i].Distances = []search.Distance{{Name: h.textAs, Value: texts[i].Score}}
+		texts[i].Distances = []search.Distance{{Name: h.textAlias, Value: texts[i].Score}}
 	}
 	vectors = slices.Clone(vectors) // so that a cursor does not keep the hits outside the window
 	for i := range vectors {
 		distance, _ := distanceOf(&vectors[i], distanceName)
-		vectors[i].Distances = []search.Distance{{Name: h.vectorAs, Value: similarity(h.metric, distance)}}
+		vectors[i].Distances = []search.Distance{{Name: h.vectorAlias, Value: similarity(h.metric, distance)}}
 	}
 	return [2][]search.Hit{textSubquery: texts, vectorSubquery: vectors}
 }
@@ -120,7 +120,7 @@ func (h *hybrid) scored(texts, vectors []search.Hit) [2][]search.Hit {
 // replyBoth parks two busy cursors and replies their IDs.
 func (cs *cursors) replyBoth(both hybridCursors, h *hybrid, to *resp.Writer) {
 	if !cs.park(both[textSubquery]) || !cs.park(both[vectorSubquery]) {
-		cs.endBoth(both)
+		cs.closeBoth(both)
 		to.Error(errCursorMemory)
 		return
 	}
@@ -132,13 +132,13 @@ func (cs *cursors) replyBoth(both hybridCursors, h *hybrid, to *resp.Writer) {
 	h.writeWarnings(to)
 }
 
-func (cs *cursors) endBoth(both hybridCursors) {
+func (cs *cursors) closeBoth(both hybridCursors) {
 	for _, c := range both {
-		cs.end(c)
+		cs.close(c)
 	}
 }
 
-// endBothOnPanic is endOnPanic for two cursors.
-func (cs *cursors) endBothOnPanic(both hybridCursors, use func()) {
-	cs.endOnPanic(both[textSubquery], func() { cs.endOnPanic(both[vectorSubquery], use) })
+// closeBothOnPanic is closeOnPanic for two cursors.
+func (cs *cursors) closeBothOnPanic(both hybridCursors, use func()) {
+	cs.closeOnPanic(both[textSubquery], func() { cs.closeOnPanic(both[vectorSubquery], use) })
 }

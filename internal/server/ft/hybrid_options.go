@@ -16,8 +16,8 @@ const errNoDialect = query.Error("SEARCH_PARSE_ARGS DIALECT is not supported in 
 	"subqueries. Please check the " +
 	"documentation on search-default-dialect configuration.")
 
-// readWords reads [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name].
-func (h *hybrid) readWords(a *arguments.Reader, r *request) (err error) {
+// parseTextSubquery reads [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name].
+func (h *hybrid) parseTextSubquery(a *arguments.Reader, r *request) (err error) {
 	if n, ok := num.ParseInt(a.Args[a.Pos]); ok && n > 0 {
 		a.Pos++
 		if n != 2 {
@@ -38,38 +38,38 @@ func (h *hybrid) readWords(a *arguments.Reader, r *request) (err error) {
 		case a.Remaining() == 0:
 			return query.Error("SEARCH_SYNTAX VSIM argument is required")
 		case a.Accept("SCORER"):
-			err = r.readScorer(a)
+			err = r.parseScorer(a)
 		case a.Accept("YIELD_SCORE_AS"):
-			h.textAs, err = alias(a)
+			h.textAlias, err = parseScoreAlias(a)
 		case a.Accept("DIALECT"):
 			return errNoDialect
 		default:
-			return unknownIn("SEARCH", a.Next())
+			return errUnknownArgument("SEARCH", a.Next())
 		}
 	}
 	return err
 }
 
-func unknownIn(clause string, word []byte) error {
+func errUnknownArgument(clause string, word []byte) error {
 	return query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` in %s", word, clause))
 }
 
-func tooFewIn(clause string, n int64, a *arguments.Reader) error {
+func errTooFewArguments(clause string, n int64, a *arguments.Reader) error {
 	return query.Error(fmt.Sprintf("SEARCH_SYNTAX Not enough arguments in %s, specified %d but provided only %d",
 		clause, n,
 		a.Remaining()))
 }
 
-// alias reads the name behind YIELD_SCORE_AS.
-func alias(a *arguments.Reader) (string, error) {
+// parseScoreAlias reads the name behind YIELD_SCORE_AS.
+func parseScoreAlias(a *arguments.Reader) (string, error) {
 	if a.Remaining() == 0 {
 		return "", query.Error("SEARCH_PARSE_ARGS Missing argument value for YIELD_SCORE_AS")
 	}
 	return string(a.Next()), nil
 }
 
-// settings reads n arguments, of which every other one is a name.
-func settings(a *arguments.Reader, clause string, n int, names ...string) (map[string][]byte, error) {
+// parsePairs reads n arguments, of which every other one is a name.
+func parsePairs(a *arguments.Reader, clause string, n int, names ...string) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	for i := 0; i < n; i += 2 {
 		if a.Remaining() == 0 {
@@ -78,7 +78,7 @@ func settings(a *arguments.Reader, clause string, n int, names ...string) (map[s
 		name := strings.ToUpper(string(a.Next()))
 		switch {
 		case !slices.Contains(names, name):
-			return nil, unknownIn(clause, a.Args[a.Pos-1])
+			return nil, errUnknownArgument(clause, a.Args[a.Pos-1])
 		case all[name] != nil:
 			return nil, query.Error("SEARCH_PARAM_DUP Duplicate " + name + " argument")
 		case a.Remaining() == 0:
@@ -89,8 +89,8 @@ func settings(a *arguments.Reader, clause string, n int, names ...string) (map[s
 	return all, nil
 }
 
-// vectorSearch is what stands behind VSIM.
-type vectorSearch struct {
+// vsimClause is what stands behind VSIM.
+type vsimClause struct {
 	field, vector string // names of the field and of the parameter
 	isRange       bool
 	k             int
@@ -98,11 +98,11 @@ type vectorSearch struct {
 	shardRatio    float64
 	settings      []query.Attribute
 	filter        []byte
-	as            string
+	alias         string
 }
 
-// readVectors reads @field $vector [KNN ...|RANGE ...] [FILTER ...] [YIELD_SCORE_AS name].
-func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
+// parseVectorSubquery reads @field $vector [KNN ...|RANGE ...] [FILTER ...] [YIELD_SCORE_AS name].
+func parseVectorSubquery(a *arguments.Reader) (v vsimClause, err error) {
 	v.k = 10
 	if a.Remaining() == 0 {
 		return v, query.Error("SEARCH_SYNTAX Missing vector field name")
@@ -118,25 +118,25 @@ func readVectors(a *arguments.Reader) (v vectorSearch, err error) {
 		return v, query.Error("SEARCH_SYNTAX Invalid vector argument, expected a parameter name starting with $")
 	}
 	if a.Accept("KNN") {
-		err = v.readMethod(a, "KNN", "K", "K", "EF_RUNTIME", "SHARD_K_RATIO")
+		err = v.parseMethod(a, "KNN", "K", "K", "EF_RUNTIME", "SHARD_K_RATIO")
 	} else if a.Accept("RANGE") {
 		v.isRange = true
-		err = v.readMethod(a, "RANGE", "RADIUS", "RADIUS", "EPSILON")
+		err = v.parseMethod(a, "RANGE", "RADIUS", "RADIUS", "EPSILON")
 	}
 	if err == nil && a.Accept("FILTER") {
-		err = v.readFilter(a)
+		err = v.parseFilter(a)
 	}
 	for err == nil && a.Accept("YIELD_SCORE_AS") {
-		if v.as != "" {
+		if v.alias != "" {
 			return v, query.Error("SEARCH_PARAM_DUP Duplicate YIELD_SCORE_AS argument")
 		}
-		v.as, err = alias(a)
+		v.alias, err = parseScoreAlias(a)
 	}
 	return v, err
 }
 
-// readMethod reads the settings of KNN or RANGE, of which one is needed.
-func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, names ...string) error {
+// parseMethod reads the settings of KNN or RANGE, of which one is needed.
+func (v *vsimClause) parseMethod(a *arguments.Reader, clause, required string, names ...string) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing argument count")
 	}
@@ -148,12 +148,12 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 		return query.Error(fmt.Sprintf("SEARCH_SYNTAX Invalid argument count: %d (must be a positive even number for "+
 			"key/value pairs)", n))
 	}
-	given, err := settings(a, clause, int(n), names...)
+	given, err := parsePairs(a, clause, int(n), names...)
 	if err != nil {
 		return err
 	}
-	if given[needed] == nil {
-		return query.Error("SEARCH_PARSE_ARGS Missing required argument " + needed)
+	if given[required] == nil {
+		return query.Error("SEARCH_PARSE_ARGS Missing required argument " + required)
 	}
 	for _, name := range names {
 		text := given[name]
@@ -168,14 +168,9 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 			continue
 		}
 		x, ok := num.ParseFloat(text)
-		switch whole := x == math.Trunc(x) && x >= 1 && x <= mostNear; {
-		case name == "SHARD_K_RATIO" && !ok:
-			return query.Error("SEARCH_QUERY_BAD Invalid shard k ratio value '" + string(text) + "'")
-		case name == "SHARD_K_RATIO" && !(x > 0 && x <= 1):
-			return query.Error(fmt.Sprintf("SEARCH_QUERY_BAD Invalid shard k ratio value: Shard k ratio must be "+
-				"greater than 0 and at most 1 (got %g)", x))
+		switch isCount := x == math.Trunc(x) && x >= 1 && x <= maxVectorHits; {
 		case !ok || name == "RADIUS" && x < 0 || name == "EPSILON" && x <= 0,
-			(name == "K" || name == "EF_RUNTIME") && !whole:
+			(name == "K" || name == "EF_RUNTIME") && !isCount:
 			return query.Error("SEARCH_SYNTAX Invalid " + name + " value")
 		case name == "K":
 			v.k = int(x)
@@ -188,8 +183,8 @@ func (v *vectorSearch) readMethod(a *arguments.Reader, clause, needed string, na
 	return nil
 }
 
-// readFilter reads [count] query [POLICY ADHOC|BATCHES] [BATCH_SIZE n]. Without the count there is a query only.
-func (v *vectorSearch) readFilter(a *arguments.Reader) error {
+// parseFilter reads [count] query [POLICY ADHOC|BATCHES] [BATCH_SIZE n]. Without the count there is a query only.
+func (v *vsimClause) parseFilter(a *arguments.Reader) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing argument count for FILTER")
 	}
@@ -200,10 +195,10 @@ func (v *vectorSearch) readFilter(a *arguments.Reader) error {
 	}
 	a.Pos++
 	if n < 1 || n > int64(a.Remaining()) {
-		return tooFewIn("FILTER", n, a)
+		return errTooFewArguments("FILTER", n, a)
 	}
 	v.filter = a.Next()
-	given, err := settings(a, "FILTER", int(n)-1, "POLICY", "BATCH_SIZE")
+	given, err := parsePairs(a, "FILTER", int(n)-1, "POLICY", "BATCH_SIZE")
 	if err != nil {
 		return err
 	}
@@ -223,7 +218,7 @@ func (v *vectorSearch) readFilter(a *arguments.Reader) error {
 }
 
 // node is the search as a part of a query.
-func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
+func (v *vsimClause) node(r *request, window int) (query.Node, error) {
 	field := r.Schema.Lookup(v.field)
 	if field < 0 {
 		return nil, query.Error("SEARCH_SYNTAX Unknown field `" + v.field + "`")
@@ -236,8 +231,8 @@ func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 		return nil, query.Error("SEARCH_PARAM_NOT_FOUND Parameter not found `" + v.vector + "`")
 	}
 	o := query.Options{Schema: r.Schema, Dialect: r.Dialect, Params: r.Params, Slop: -1}
-	all := plain()
-	var filter query.Node = &query.All{Attributes: all}
+	attrs := defaultAttributes()
+	var filter query.Node = &query.All{Attributes: attrs}
 	if v.filter != nil {
 		if !r.budget.Parse(len(v.filter)) {
 			return nil, r.budget.Err()
@@ -255,29 +250,29 @@ func (v *vectorSearch) node(r *request, window int) (query.Node, error) {
 				"FT.HYBRID VSIM FILTER")
 		}
 	}
-	all.DistanceField = distanceName
-	how := query.VectorParams{VectorName: v.vector, Settings: v.settings, ShardRatio: v.shardRatio}
+	attrs.DistanceField = distanceName
+	params := query.VectorParams{VectorName: v.vector, Settings: v.settings, ShardRatio: v.shardRatio}
 	if !v.isRange {
 		node := &query.KNN{
-			Attributes: all, Child: filter, Field: field, K: min(v.k, window), Vector: vector, VectorParams: how,
+			Attributes: attrs, Child: filter, Field: field, K: min(v.k, window), Vector: vector, VectorParams: params,
 		}
 		return node, query.Check(node, &o)
 	}
-	node := &query.VectorRange{Attributes: all, Field: field, Radius: v.radius, Vector: vector, VectorParams: how}
+	node := &query.VectorRange{Attributes: attrs, Field: field, Radius: v.radius, Vector: vector, VectorParams: params}
 	if err := query.Check(node, &o); err != nil || v.filter == nil {
 		return node, err
 	}
-	return &query.And{Attributes: plain(), Children: []query.Node{node, filter}}, nil
+	return &query.And{Attributes: defaultAttributes(), Children: []query.Node{node, filter}}, nil
 }
 
-// readRest reads COMBINE, the steps, and what FT.SEARCH has, too.
-func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
+// parseTail reads COMBINE, the steps, and what FT.SEARCH has, too.
+func (h *hybrid) parseTail(a *arguments.Reader, r *request) error {
 	sorted := false
 	for a.Remaining() != 0 {
 		var err error
 		switch word := strings.ToUpper(string(a.Next())); word {
 		case "COMBINE":
-			err = h.readCombine(a)
+			err = h.parseCombine(a)
 		case "NOSORT":
 			h.unsorted = true
 		case "DIALECT":
@@ -285,10 +280,10 @@ func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
 		case "EXPLAINSCORE":
 			return query.Error("SEARCH_PARSE_ARGS EXPLAINSCORE is not yet supported by FT.HYBRID")
 		case "PARAMS", "TIMEOUT", "FORMAT", "BM25STD_TANH_FACTOR":
-			err = r.commonOption(a, word)
+			err = r.parseCommonOption(a, word)
 		default:
 			sorted = sorted || word == "SORTBY"
-			err = h.readStep(a)
+			err = h.parseStep(a)
 		}
 		if err != nil {
 			return err
@@ -300,8 +295,8 @@ func (h *hybrid) readRest(a *arguments.Reader, r *request) error {
 	return nil
 }
 
-// readStep reads the step whose keyword was the last argument.
-func (h *hybrid) readStep(a *arguments.Reader) error {
+// parseStep reads the step whose keyword was the last argument.
+func (h *hybrid) parseStep(a *arguments.Reader) error {
 	a.Pos--
 	n, err := h.steps.ParseStep(a.Args[a.Pos:])
 	if n == 0 && err == nil {
@@ -311,8 +306,8 @@ func (h *hybrid) readStep(a *arguments.Reader) error {
 	return err
 }
 
-// readCombine reads RRF or LINEAR with its settings, and perhaps YIELD_SCORE_AS behind them.
-func (h *hybrid) readCombine(a *arguments.Reader) error {
+// parseCombine reads RRF or LINEAR with its settings, and perhaps YIELD_SCORE_AS behind them.
+func (h *hybrid) parseCombine(a *arguments.Reader) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS COMBINE: " + arguments.ReasonMissing)
 	}
@@ -321,7 +316,7 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 	switch method {
 	case "RRF":
 	case "LINEAR":
-		h.combine.linear = true
+		h.fusion.linear = true
 		names = []string{"WINDOW", "YIELD_SCORE_AS", "ALPHA", "BETA"}
 	default:
 		return query.Error("SEARCH_PARSE_ARGS COMBINE: Invalid value for argument")
@@ -340,27 +335,27 @@ func (h *hybrid) readCombine(a *arguments.Reader) error {
 		return query.Error("SEARCH_PARSE_ARGS " +
 			method + " expects pairs of key value arguments, argument count must be an even number")
 	case n > int64(a.Remaining()):
-		return tooFewIn(method, n, a)
+		return errTooFewArguments(method, n, a)
 	}
-	given, err := settings(a, method, int(n), names...)
+	given, err := parsePairs(a, method, int(n), names...)
 	if err != nil {
 		return err
 	}
-	if err := h.combine.set(given); err != nil {
+	if err := h.fusion.set(given); err != nil {
 		return err
 	}
-	h.as = string(given["YIELD_SCORE_AS"])
+	h.combinedAlias = string(given["YIELD_SCORE_AS"])
 	if a.Accept("YIELD_SCORE_AS") {
-		if h.as != "" {
+		if h.combinedAlias != "" {
 			return query.Error("SEARCH_PARSE_ARGS YIELD_SCORE_AS specified more than once")
 		}
-		h.as, err = alias(a)
+		h.combinedAlias, err = parseScoreAlias(a)
 	}
 	return err
 }
 
 // set sets what was given of its numbers.
-func (c *combination) set(given map[string][]byte) error {
+func (c *fusion) set(given map[string][]byte) error {
 	if text := given["WINDOW"]; text != nil {
 		n, ok := num.ParseInt(text)
 		if !ok {
@@ -369,7 +364,7 @@ func (c *combination) set(given map[string][]byte) error {
 		if n < 1 {
 			return query.Error("SEARCH_PARSE_ARGS WINDOW: Value below minimum")
 		}
-		c.window = int(min(n, mostNear))
+		c.window = int(min(n, maxVectorHits))
 	}
 	for _, x := range []struct {
 		name string

@@ -9,9 +9,9 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// profiledHybrid parses the FT.HYBRID of FT.PROFILE.
-func (s *Search) profiledHybrid(ix *registry.Index, args [][]byte, p *profile) error {
-	h, err := s.understandHybrid(ix.Current(), args)
+// parseProfiledHybrid parses the FT.HYBRID of FT.PROFILE.
+func (s *Search) parseProfiledHybrid(ix *registry.Index, args [][]byte, p *profile) error {
+	h, err := s.parseHybrid(ix.Current(), args)
 	if err != nil {
 		return err
 	}
@@ -19,28 +19,28 @@ func (s *Search) profiledHybrid(ix *registry.Index, args [][]byte, p *profile) e
 		return errProfileCursor
 	}
 	h.steps.Profile = true
-	h.plan, err = h.steps.Plan(h.edition.Schema, h.computed())
-	p.find, p.run, p.hybrid = h.find, h.reply, h
+	h.plan, err = h.steps.Plan(h.gen.Schema, h.computedProperties())
+	p.searchQuery, p.run, p.hybrid = h.searchQuery, h.reply, h
 	return err
 }
 
-// hybridShard writes the profiles of both subqueries on this server.
-func (p *profile) hybridShard(to *resp.Writer) {
+// writeHybridShard writes the profiles of both subqueries on this server.
+func (p *profile) writeHybridShard(to *resp.Writer) {
 	mark := to.Mark()
-	n := p.shardID(to)
+	n := p.writeShardID(to)
 	for i, name := range subqueryNames {
 		to.Status(name)
-		p.subquery(to, i)
+		p.writeSubquery(to, i)
 	}
 	to.SetMap(mark, n+len(subqueryNames))
 }
 
-// subquery writes the profile of one subquery. It lists the stages that Redis has. The index does the work of all of
-// them at once, so the first one has all the time.
-func (p *profile) subquery(to *resp.Writer, which int) {
-	node, outcome := p.hybrid.subqueryRoot(which), p.hybrid.outcomes[which]
+// writeSubquery writes the profile of one subquery. It lists the stages that Redis has. The index does the work of all
+// of them at once, so the first one has all the time.
+func (p *profile) writeSubquery(to *resp.Writer, subquery int) {
+	node, outcome := p.hybrid.subqueryRoot(subquery), p.hybrid.outcomes[subquery]
 	o := p.options()
-	root, err := p.edition.Core.Profile(node, &o)
+	root, err := p.gen.Core.Profile(node, &o)
 	if err != nil {
 		to.Error(err.Error())
 		return
@@ -49,14 +49,14 @@ func (p *profile) subquery(to *resp.Writer, which int) {
 		root.Kind = "METRIC SORTED BY SCORE - VECTOR DISTANCE"
 	}
 	scoring, ranking := "Scorer", "Sorter"
-	if which == vectorSubquery {
+	if subquery == vectorSubquery {
 		scoring, ranking = "Metrics Applier", "Vector Normalizer"
 	}
 	mark := to.Mark()
-	n := p.times(to, outcome.took)
-	p.warning(to, p.warningOf(outcome.late, outcome.cut))
+	n := p.writeTimes(to, outcome.took)
+	p.writeWarning(to, p.warningFor(outcome.timedOut, outcome.truncated))
 	to.Status("Iterators profile")
-	p.part(to, &root)
+	p.writeIterator(to, &root)
 	to.Status("Result processors profile")
 	p.writeStages(to, []aggregate.Stage{
 		{Name: "Index", Rows: root.Matches, Duration: outcome.took},
@@ -68,13 +68,13 @@ func (p *profile) subquery(to *resp.Writer, which int) {
 	to.SetMap(mark, n+3)
 }
 
-// hybridCoordinator writes the profile of the merge and of the steps after it. gathered says that the hits came from
-// the masters of a cluster.
-func (p *profile) hybridCoordinator(to *resp.Writer, took time.Duration, gathered bool) {
+// writeHybridCoordinator writes the profile of the merge and of the steps after it. gathered says that the hits came
+// from the masters of a cluster.
+func (p *profile) writeHybridCoordinator(to *resp.Writer, took time.Duration, gathered bool) {
 	mark := to.Mark()
-	n := p.shardID(to)
-	n += p.times(to, took)
-	p.warning(to, p.warningOf(p.late, false))
+	n := p.writeShardID(to)
+	n += p.writeTimes(to, took)
+	p.writeWarning(to, p.warningFor(p.timedOut, false))
 	if gathered {
 		n++
 		to.Status("Subqueries result processors profile")

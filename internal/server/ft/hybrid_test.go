@@ -55,9 +55,9 @@ func TestHybrid(t *testing.T) {
 	}
 	want(t, c, "CONFIG SET search-on-timeout return", "OK")
 	long := strings.Repeat("red|", 100_000) + "red" // for one millisecond
-	late := c.Do("FT.HYBRID", "idx", "SEARCH", long, "VSIM", "@v", "$q", "TIMEOUT", "1", "PARAMS", "2", "q", vector(1, 0))
-	if !strings.Contains(late.String(), "Timeout limit was reached (SEARCH)") {
-		t.Errorf("a search that takes long: %s", late)
+	timedOut := c.Do("FT.HYBRID", "idx", "SEARCH", long, "VSIM", "@v", "$q", "TIMEOUT", "1", "PARAMS", "2", "q", vector(1, 0))
+	if !strings.Contains(timedOut.String(), "Timeout limit was reached (SEARCH)") {
+		t.Errorf("a search that takes long: %s", timedOut)
 	}
 }
 

@@ -14,28 +14,28 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// fields writes names with their values: a map, whose size is known at the end.
-type fields struct {
+// mapWriter writes names with their values: a map, whose size is known at the end.
+type mapWriter struct {
 	c    *command.Ctx
 	mark int
 	n    int
 }
 
-func newFields(c *command.Ctx) *fields { return &fields{c: c, mark: c.Mark()} }
+func newMapWriter(c *command.Ctx) *mapWriter { return &mapWriter{c: c, mark: c.Mark()} }
 
-func (f *fields) end() { f.c.SetMap(f.mark, f.n) }
+func (f *mapWriter) end() { f.c.SetMap(f.mark, f.n) }
 
 // name begins a field, whose value the caller writes.
-func (f *fields) name(name string) *command.Ctx {
+func (f *mapWriter) name(name string) *command.Ctx {
 	f.n++
 	f.c.Status(name)
 	return f.c
 }
 
-func (f *fields) text(name, value string) { f.name(name).Status(oneLine(value)) }
-func (f *fields) int(name string, n int)  { f.name(name).Int(int64(n)) }
+func (f *mapWriter) text(name, value string) { f.name(name).Status(oneLine(value)) }
+func (f *mapWriter) int(name string, n int)  { f.name(name).Int(int64(n)) }
 
-func (f *fields) double(name string, x float64) {
+func (f *mapWriter) double(name string, x float64) {
 	if math.IsNaN(x) { // 0/0 has the sign bit set on some processors, and RESP3 has no "-nan"
 		x = math.NaN()
 	}
@@ -51,7 +51,7 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	if s.spread(session, c, s.infoAll, s.infoPart) {
+	if s.routeInCluster(session, c, s.infoCluster, s.infoPartial) {
 		return
 	}
 	if ix := s.open(c, 1); ix != nil {
@@ -61,10 +61,10 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 }
 
 // replyInfo writes what there is to say of an index. Inside the gate.
-func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, has registry.Info) {
+func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, info registry.Info) {
 	b := s.Cfg.NewBudget()
 	defer replyFits(&b, &c.Writer, c.Mark()) // afterwards is early enough: it has little more than the definition
-	f := newFields(c)
+	f := newMapWriter(c)
 	defer f.end()
 	f.text("index_name", ix.Name)
 	f.name("index_options")
@@ -76,7 +76,7 @@ func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Gener
 	for i := range g.Schema.Fields {
 		replyAttribute(c, &g.Schema.Fields[i])
 	}
-	s.replyFigures(f, ix, g, &has)
+	s.replyStatistics(f, ix, g, &info)
 	f.name("Index Errors")
 	status := "OK"
 	if g.Partial() {
@@ -85,11 +85,11 @@ func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Gener
 	if !ix.Dropped() && ix.Failed() { // in a cluster it may have been dropped while the nodes were asked
 		status = "failed"
 	}
-	replyFailures(c, has.Failures[0], status)
+	replyFailures(c, info.Failures[0], status)
 	f.name("field statistics")
 	c.Array(len(g.Schema.Fields))
 	for i := range g.Schema.Fields {
-		replyFieldStatistics(c, &g.Schema.Fields[i], has.Failures[1+i], has.Vectors)
+		replyFieldStatistics(c, &g.Schema.Fields[i], info.Failures[1+i], info.Vectors)
 	}
 }
 
@@ -111,7 +111,7 @@ func replyOptions(c *command.Ctx, s *schema.Schema) {
 }
 
 func replyDefinition(c *command.Ctx, s *schema.Schema) {
-	f := newFields(c)
+	f := newMapWriter(c)
 	defer f.end()
 	kind := "HASH"
 	if s.JSON {
@@ -135,7 +135,7 @@ func replyDefinition(c *command.Ctx, s *schema.Schema) {
 	f.double("default_score", s.Score)
 	optional("score_field", s.ScoreField)
 	optional("payload_field", s.PayloadField)
-	f.text("indexes_all", map[bool]string{false: "false", true: "true"}[s.IndexAll])
+	f.text("indexes_all", strconv.FormatBool(s.IndexAll))
 }
 
 var kindNames = map[schema.Kind]string{
@@ -146,7 +146,7 @@ var kindNames = map[schema.Kind]string{
 // replyAttribute describes a field of the schema. What is either so or not is a word behind the names with their
 // values; in RESP3 these words are a list of their own.
 func replyAttribute(c *command.Ctx, a *schema.Field) {
-	f := newFields(c)
+	f := newMapWriter(c)
 	f.text("identifier", a.Identifier)
 	f.text("attribute", a.Name)
 	f.text("type", kindNames[a.Kind])
@@ -160,7 +160,11 @@ func replyAttribute(c *command.Ctx, a *schema.Field) {
 		}
 		f.text("SEPARATOR", separator)
 	case schema.GeoShape:
-		f.text("coord_system", map[bool]string{false: "SPHERICAL", true: "FLAT"}[a.Flat])
+		system := "SPHERICAL"
+		if a.Flat {
+			system = "FLAT"
+		}
+		f.text("coord_system", system)
 	case schema.Vectors:
 		replyVector(f, a.Vector)
 	}
@@ -190,7 +194,7 @@ func replyAttribute(c *command.Ctx, a *schema.Field) {
 	}
 }
 
-func replyVector(f *fields, v *schema.Vector) {
+func replyVector(f *mapWriter, v *schema.Vector) {
 	f.text("algorithm", v.Algorithm)
 	f.text("data_type", v.Type)
 	f.int("dim", v.Dim)
@@ -212,16 +216,16 @@ func replyVector(f *fields, v *schema.Vector) {
 	}
 }
 
-func withDefault(n, usual int) int {
+func withDefault(n, fallback int) int {
 	if n == 0 {
-		return usual
+		return fallback
 	}
 	return n
 }
 
-// replyFigures tells how much the index has. Figures that follow from how Redis keeps its indexes are those of an index
-// that has nothing to tell about it.
-func (s *Search) replyFigures(f *fields, ix *registry.Index, g *registry.Generation, stats *registry.Info) {
+// replyStatistics tells how much the index has. Figures that follow from how Redis keeps its indexes are those of an
+// index that has nothing to tell about it.
+func (s *Search) replyStatistics(f *mapWriter, ix *registry.Index, g *registry.Generation, stats *registry.Info) {
 	const mega = 1 << 20
 	f.int("num_docs", stats.Documents)
 	f.int("max_doc_id", stats.MaxID)
@@ -244,7 +248,7 @@ func (s *Search) replyFigures(f *fields, ix *registry.Index, g *registry.Generat
 	f.double("offset_bits_per_record_avg", ratio(0, stats.Records))
 	f.int("hash_indexing_failures", stats.Failures[0].Count)
 	f.double("total_indexing_time", float64(stats.IndexingTime.Microseconds())/1000)
-	f.int("indexing", map[bool]int{true: 1}[stats.Backfilling])
+	f.int("indexing", int(infotext.Flag(stats.Backfilling)))
 	f.double("percent_indexed", stats.Progress)
 	if g.Replacing() {
 		f.int("replacing", 1)
@@ -253,12 +257,12 @@ func (s *Search) replyFigures(f *fields, ix *registry.Index, g *registry.Generat
 	f.int("cleaning", 0)
 	if !g.Schema.Temporary { // the others are too short-lived for it
 		f.name("gc_stats")
-		garbage := newFields(f.c) // there is none
+		gcStats := newMapWriter(f.c) // there is none
 		for _, name := range []string{"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",
 			"last_run_time_ms", "gc_numeric_trees_missed", "gc_blocks_denied"} {
-			garbage.double(name, 0)
+			gcStats.double(name, 0)
 		}
-		garbage.end()
+		gcStats.end()
 	}
 	f.name("cursor_stats")
 	s.cursors.replyStats(f.c, ix, s.Cfg.SearchIndexCursorLimit)
@@ -280,14 +284,14 @@ func ratio(a, b int) float64 { return float64(a) / float64(b) }
 
 // replyFailures tells how often something could not be indexed, and why the last time. status is that of the index, or
 // nothing for a field.
-func replyFailures(c *command.Ctx, of registry.Failure, status string) {
+func replyFailures(c *command.Ctx, failure registry.Failure, status string) {
 	text, key := "N/A", "N/A"
-	if of.Count != 0 {
-		text, key = of.Message, of.Key
+	if failure.Count != 0 {
+		text, key = failure.Message, failure.Key
 	}
-	f := newFields(c)
+	f := newMapWriter(c)
 	defer f.end()
-	f.int("indexing failures", of.Count)
+	f.int("indexing failures", failure.Count)
 	f.text("last indexing error", text)
 	f.name("last indexing error key").BulkString(key)
 	if status != "" {
@@ -295,13 +299,13 @@ func replyFailures(c *command.Ctx, of registry.Failure, status string) {
 	}
 }
 
-func replyFieldStatistics(c *command.Ctx, a *schema.Field, of registry.Failure, vectors int64) {
-	f := newFields(c)
+func replyFieldStatistics(c *command.Ctx, a *schema.Field, failure registry.Failure, vectors int64) {
+	f := newMapWriter(c)
 	defer f.end()
 	f.text("identifier", a.Identifier)
 	f.text("attribute", a.Name)
 	f.name("Index Errors")
-	replyFailures(c, of, "")
+	replyFailures(c, failure, "")
 	if a.Kind == schema.Vectors {
 		f.int("memory", int(vectors))
 		f.int("marked_deleted", 0)

@@ -17,7 +17,7 @@ type searchLimits struct {
 func (s *Search) searchLimits() *searchLimits {
 	l := &searchLimits{budget: s.Cfg.NewBudget()}
 	if s.Cfg.SearchTimeout != 0 {
-		l.deadline = time.Now().Add(time.Duration(timeoutOf(s.Cfg)) * time.Millisecond)
+		l.deadline = time.Now().Add(time.Duration(configuredTimeout(s.Cfg)) * time.Millisecond)
 	}
 	return l
 }

@@ -134,8 +134,8 @@ func TestCutPrefix(t *testing.T) {
 	} {
 		c.Line(line)
 	}
-	const cut = "Max prefix expansions limit was reached"
-	for query, warning := range map[string]string{"la*": cut, "lat*": ""} {
+	const truncated = "Max prefix expansions limit was reached"
+	for query, warning := range map[string]string{"la*": truncated, "lat*": ""} {
 		for _, command := range []string{"FT.SEARCH", "FT.AGGREGATE"} {
 			reply := c.Do(command, "i", query)
 			if got := flat(reply.Elems[len(reply.Elems)-1]); got != warning {

@@ -30,51 +30,51 @@ type request struct {
 	scores        bool
 	payloads      bool
 	sortKeys      bool
-	numbers       bool // those that documents have in the index
+	rawIDs        bool // those that documents have in the index
 	explain       bool
 
 	sortBy     string // a name without its @; "": by score
 	descending bool
-	returns    []returned // nil: all fields
+	returns    []returnField // nil: all fields
 	returnsSet bool
-	excerpts   excerpts
+	highlights highlights
 
 	scorer   string
 	payload  []byte
 	language string
 	inKeys   [][]byte
 	inFields []string
-	filters  []filter
+	filters  []legacyFilter
 	format   string
 	// dialectSet says that the request names a dialect, and not the configuration.
-	dialectSet bool
-	timeout    int  // ms; 0: none
-	strict     bool // a part of what there is, found in that time, is an error and no reply
-	counted    bool // WITHCOUNT, or WITHOUTCOUNT
-	countSet   bool
+	dialectSet    bool
+	timeout       int  // ms; 0: none
+	failOnTimeout bool // a part of what there is, found in that time, is an error and no reply
+	withCount     bool // WITHCOUNT, or WITHOUTCOUNT
+	countSet      bool
 
 	// What the configuration allows:
-	mostHits       int
-	mostExpansions int
-	leastPrefix    int
-	tanhFactor     int
-	isPart         bool // of a cluster: nobody knows the highest score of all nodes
+	maxHits       int
+	maxExpansions int
+	minPrefix     int
+	tanhFactor    int
+	inCluster     bool // of a cluster: nobody knows the highest score of all nodes
 }
 
-// returned is a field that a reply shall have.
-type returned struct{ name, as string }
+// returnField is a field that a reply shall have.
+type returnField struct{ name, as string }
 
-// readFrom goes through the options of a query. Positions in errors count from the query.
-func readFrom(args [][]byte, at int) *arguments.Reader {
+// newArgReader goes through the options of a query. Positions in errors count from the query.
+func newArgReader(args [][]byte, at int) *arguments.Reader {
 	return &arguments.Reader{Args: args, Pos: at, MaxInt: math.MaxInt32}
 }
 
 // parseRequest understands FT.SEARCH behind the name of the index. Errors are texts for the client.
 func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request, error) {
 	r := newRequest(args[0], s, cfg)
-	a := readFrom(args, 1)
+	a := newArgReader(args, 1)
 	for a.Remaining() != 0 {
-		if err := r.option(a); err != nil {
+		if err := r.parseOption(a); err != nil {
 			return nil, err
 		}
 	}
@@ -83,10 +83,11 @@ func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request
 
 func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 	r := &request{
-		text: text, limit: 10, format: "STRING", scorer: cfg.SearchDefaultScorer.String(), timeout: timeoutOf(cfg),
-		strict: cfg.SearchOnTimeout == config.OnTimeoutFail, mostHits: cfg.SearchMaxSearchResults,
-		mostExpansions: cfg.SearchMaxPrefixExpansions, leastPrefix: cfg.SearchMinPrefix,
-		tanhFactor: cfg.SearchBm25stdTanhFactor, isPart: cfg.ClusterEnabled,
+		text: text, limit: 10, format: "STRING", scorer: cfg.SearchDefaultScorer.String(),
+		timeout: configuredTimeout(cfg), failOnTimeout: cfg.SearchOnTimeout == config.OnTimeoutFail,
+		maxHits:       cfg.SearchMaxSearchResults,
+		maxExpansions: cfg.SearchMaxPrefixExpansions, minPrefix: cfg.SearchMinPrefix,
+		tanhFactor: cfg.SearchBm25stdTanhFactor, inCluster: cfg.ClusterEnabled,
 	}
 	r.budget = cfg.NewBudget()
 	r.Schema, r.Dialect, r.Slop = s, cfg.SearchDefaultDialect, -1
@@ -97,14 +98,14 @@ func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 // because they could overflow a time.Duration.
 const maxTimeout = math.MaxInt32
 
-// timeoutOf returns the configured timeout of searches in milliseconds, or 0 for none.
-func timeoutOf(cfg *config.Config) int { return min(cfg.SearchTimeout, maxTimeout) }
+// configuredTimeout returns the configured timeout of searches in milliseconds, or 0 for none.
+func configuredTimeout(cfg *config.Config) int { return min(cfg.SearchTimeout, maxTimeout) }
 
 // expanders are the names of what expands words in Redis when nobody asks for something else.
 var expanders = []string{"DEFAULT", "SBSTEM", "SYNONYM", "PHONETIC"}
 
-// option reads one option.
-func (r *request) option(a *arguments.Reader) (err error) {
+// parseOption reads one option.
+func (r *request) parseOption(a *arguments.Reader) (err error) {
 	var n int
 	switch word := strings.ToUpper(string(a.Next())); word {
 	case "NOCONTENT":
@@ -118,13 +119,13 @@ func (r *request) option(a *arguments.Reader) (err error) {
 	case "ADDSCORES":
 		return query.Error("SEARCH_PARSE_ARGS ADDSCORES is not supported on FT.SEARCH")
 	case "WITHCOUNT", "WITHOUTCOUNT":
-		r.counted, r.countSet = word == "WITHCOUNT", true
+		r.withCount, r.countSet = word == "WITHCOUNT", true
 	case "WITHSCORES":
 		r.scores = true
 	case "WITHPAYLOADS":
 		r.payloads = true
 	case "WITHRAWIDS":
-		r.numbers = true
+		r.rawIDs = true
 	case "WITHSORTKEYS":
 		r.sortKeys = true
 	case "EXPLAINSCORE":
@@ -141,9 +142,9 @@ func (r *request) option(a *arguments.Reader) (err error) {
 		r.payload, err = a.Text(word)
 		r.payload = bytes.Clone(r.payload)
 	case "LANGUAGE":
-		err = r.readLanguage(a)
+		err = r.parseLanguage(a)
 	case "SCORER":
-		err = r.readScorer(a)
+		err = r.parseScorer(a)
 	case "INKEYS":
 		var keys [][]byte
 		keys, err = a.List(word)
@@ -158,26 +159,26 @@ func (r *request) option(a *arguments.Reader) (err error) {
 			r.inFields = append(r.inFields, string(name))
 		}
 	case "RETURN":
-		err = r.readReturn(a)
+		err = r.parseReturn(a)
 	case "SUMMARIZE", "HIGHLIGHT":
-		err = r.readExcerpts(a, word)
+		err = r.parseHighlight(a, word)
 	case "FILTER", "GEOFILTER":
-		err = r.readFilter(a, word == "GEOFILTER")
+		err = r.parseFilter(a, word == "GEOFILTER")
 	default:
-		return r.commonOption(a, word)
+		return r.parseCommonOption(a, word)
 	}
 	return err
 }
 
-// commonOption reads an option that FT.AGGREGATE has, too.
-func (r *request) commonOption(a *arguments.Reader, word string) error {
+// parseCommonOption reads an option that FT.AGGREGATE has, too.
+func (r *request) parseCommonOption(a *arguments.Reader, word string) error {
 	switch word {
 	case "LIMIT":
-		return r.readLimit(a)
+		return r.parseLimit(a)
 	case "SORTBY":
-		return r.readSortBy(a)
+		return r.parseSortBy(a)
 	case "PARAMS":
-		return r.readParams(a)
+		return r.parseParams(a)
 	case "TIMEOUT":
 		if a.Remaining() == 0 {
 			return query.Error("SEARCH_PARSE_ARGS Need argument for TIMEOUT")
@@ -188,9 +189,9 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 		}
 		r.timeout = int(min(n, maxTimeout))
 	case "BM25STD_TANH_FACTOR":
-		return r.readTanhFactor(a)
+		return r.parseTanhFactor(a)
 	case "DIALECT":
-		n, err := readDialect(a)
+		n, err := parseDialect(a)
 		r.Dialect, r.dialectSet = n, true
 		return err
 	case "FORMAT":
@@ -208,24 +209,24 @@ func (r *request) commonOption(a *arguments.Reader, word string) error {
 	return nil
 }
 
-func (r *request) readTanhFactor(a *arguments.Reader) error {
+func (r *request) parseTanhFactor(a *arguments.Reader) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Need an argument for BM25STD_TANH_FACTOR")
 	}
 	n, ok := num.ParseInt(a.Next())
-	if !ok || n < 1 || n > mostTanhFactor {
-		return query.Error(fmt.Sprintf("SEARCH_PARSE_ARGS "+errTanhFactor, mostTanhFactor))
+	if !ok || n < 1 || n > maxTanhFactor {
+		return query.Error(fmt.Sprintf("SEARCH_PARSE_ARGS "+errTanhFactor, maxTanhFactor))
 	}
 	r.tanhFactor = int(n)
 	return nil
 }
 
 const (
-	mostTanhFactor = 10000
-	errTanhFactor  = "BM25STD_TANH_FACTOR must be between 1 and %d inclusive"
+	maxTanhFactor = 10000
+	errTanhFactor = "BM25STD_TANH_FACTOR must be between 1 and %d inclusive"
 )
 
-func readDialect(a *arguments.Reader) (int, error) {
+func parseDialect(a *arguments.Reader) (int, error) {
 	if a.Remaining() == 0 {
 		return 0, query.Error("SEARCH_PARSE_ARGS Need an argument for DIALECT")
 	}
@@ -236,7 +237,7 @@ func readDialect(a *arguments.Reader) (int, error) {
 	return int(n), nil
 }
 
-func (r *request) readLimit(a *arguments.Reader) error {
+func (r *request) parseLimit(a *arguments.Reader) error {
 	if a.Remaining() < 2 {
 		return query.Error("SEARCH_PARSE_ARGS LIMIT requires two arguments")
 	}
@@ -247,16 +248,16 @@ func (r *request) readLimit(a *arguments.Reader) error {
 		return query.Error("SEARCH_PARSE_ARGS LIMIT needs two numeric arguments")
 	case count == 0 && offset != 0:
 		return query.Error("SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0 when `num` is 0")
-	case count > int64(r.mostHits):
-		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER LIMIT exceeds maximum of %d", r.mostHits))
-	case offset > int64(r.mostHits):
-		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER OFFSET exceeds maximum of %d", r.mostHits))
+	case count > int64(r.maxHits):
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER LIMIT exceeds maximum of %d", r.maxHits))
+	case offset > int64(r.maxHits):
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER OFFSET exceeds maximum of %d", r.maxHits))
 	}
 	r.offset, r.limit = int(offset), int(count)
 	return nil
 }
 
-func (r *request) readSortBy(a *arguments.Reader) error {
+func (r *request) parseSortBy(a *arguments.Reader) error {
 	switch {
 	case r.sortBy != "":
 		return query.Error("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed")
@@ -273,7 +274,7 @@ func (r *request) readSortBy(a *arguments.Reader) error {
 	return nil
 }
 
-func (r *request) readParams(a *arguments.Reader) error {
+func (r *request) parseParams(a *arguments.Reader) error {
 	if r.Params != nil {
 		return query.Error("SEARCH_ADD_ARGS Multiple PARAMS are not allowed. Parameters can be defined only once")
 	}
@@ -295,7 +296,7 @@ func (r *request) readParams(a *arguments.Reader) error {
 	return nil
 }
 
-func (r *request) readLanguage(a *arguments.Reader) error {
+func (r *request) parseLanguage(a *arguments.Reader) error {
 	name, err := a.Text("LANGUAGE")
 	if err != nil {
 		return err
@@ -304,7 +305,7 @@ func (r *request) readLanguage(a *arguments.Reader) error {
 	return nil
 }
 
-func (r *request) readScorer(a *arguments.Reader) error {
+func (r *request) parseScorer(a *arguments.Reader) error {
 	name, err := a.Text("SCORER")
 	if err != nil {
 		return err
@@ -313,8 +314,8 @@ func (r *request) readScorer(a *arguments.Reader) error {
 	return nil
 }
 
-// readReturn reads: a number of arguments, and names of fields, each perhaps with AS and another name.
-func (r *request) readReturn(a *arguments.Reader) error {
+// parseReturn reads: a number of arguments, and names of fields, each perhaps with AS and another name.
+func (r *request) parseReturn(a *arguments.Reader) error {
 	words, err := a.List("RETURN")
 	if err != nil {
 		return err
@@ -322,7 +323,7 @@ func (r *request) readReturn(a *arguments.Reader) error {
 	r.returnsSet, r.returns = true, nil
 	taken := map[string]bool{}
 	for i := 0; i < len(words); i++ {
-		f := returned{name: string(words[i]), as: string(words[i])}
+		f := returnField{name: string(words[i]), as: string(words[i])}
 		if i+1 < len(words) && command.EqualFold(words[i+1], "as") {
 			i += 2
 			if i == len(words) {
@@ -361,12 +362,12 @@ func (r *request) check() error {
 		}
 		r.language = language
 	}
-	if !slices.Contains(scorers, r.scorer) || r.scorer == "BM25STD.NORM" && r.isPart {
+	if !slices.Contains(scorers, r.scorer) || r.scorer == "BM25STD.NORM" && r.inCluster {
 		return query.Error("SEARCH_QUERY_BAD No such scorer " + r.scorer)
 	}
-	r.limit = min(r.limit, r.mostHits-r.offset)
+	r.limit = min(r.limit, r.maxHits-r.offset)
 	r.noContent = r.noContent || r.returnsSet && len(r.returns) == 0
-	if err := r.checkExcerpts(); err != nil {
+	if err := r.checkHighlights(); err != nil {
 		return err
 	}
 	if r.inFields != nil {

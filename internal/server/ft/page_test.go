@@ -31,11 +31,11 @@ func TestPage(t *testing.T) {
 			shown = append(shown, l)
 		}
 		var args []string
-		for k, part := range strings.Split(command, "'") {
+		for k, partial := range strings.Split(command, "'") {
 			if k%2 == 0 {
-				args = append(args, strings.Fields(part)...)
+				args = append(args, strings.Fields(partial)...)
 			} else {
-				args = append(args, part)
+				args = append(args, partial)
 			}
 		}
 		if args[0] == "FT.WATCH" {

@@ -25,7 +25,7 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	if s.spread(session, c, s.profileAll, s.profilePart) {
+	if s.routeInCluster(session, c, s.profileCluster, s.profilePartial) {
 		return
 	}
 	ix := s.open(c, 1)
@@ -33,22 +33,22 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	began := time.Now()
-	p, args, err := s.readProfile(c.Args[2:])
+	p, args, err := s.parseProfileOptions(c.Args[2:])
 	if err == nil {
-		err = s.profiled(ix, args, p)
+		err = s.parseProfiled(ix, args, p)
 	}
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	p.strict = false // a part of what there is comes with a warning
-	p.parsed = time.Since(began)
-	s.noted(ix, p.Dialect)
-	s.answer(session, c, p.edition, p.write)
+	p.failOnTimeout = false // a part of what there is comes with a warning
+	p.parseTime = time.Since(began)
+	s.countQuery(ix, p.Dialect)
+	s.runQuery(session, c, p.gen, p.write)
 }
 
-// readProfile reads what stands between the index and the query, and returns what begins with that.
-func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err error) {
+// parseProfileOptions reads what stands between the index and the query, and returns what begins with that.
+func (s *Search) parseProfileOptions(args [][]byte) (p *profile, rest [][]byte, err error) {
 	p = &profile{clock: s.Cfg.SearchPrintProfileClock, isSearch: command.EqualFold(args[0], "search")}
 	p.isHybrid = command.EqualFold(args[0], "hybrid")
 	if !p.isSearch && !p.isHybrid && !command.EqualFold(args[0], "aggregate") {
@@ -67,52 +67,52 @@ func (s *Search) readProfile(args [][]byte) (p *profile, rest [][]byte, err erro
 
 const errProfileCursor = query.Error("FT.PROFILE does not support cursor")
 
-// profiled understands the command that is profiled.
-func (s *Search) profiled(ix *registry.Index, args [][]byte, p *profile) (err error) {
+// parseProfiled understands the command that is profiled.
+func (s *Search) parseProfiled(ix *registry.Index, args [][]byte, p *profile) (err error) {
 	if p.isHybrid {
-		return s.profiledHybrid(ix, args, p)
+		return s.parseProfiledHybrid(ix, args, p)
 	}
 	if p.isSearch {
-		if p.find, err = s.understand(ix, args); err == nil {
-			p.run = p.find.reply
+		if p.searchQuery, err = s.parseSearch(ix, args); err == nil {
+			p.run = p.searchQuery.reply
 		}
 		return err
 	}
-	a, err := s.understandSteps(ix, args)
+	a, err := s.parseAggregate(ix, args)
 	if err != nil {
 		return err
 	}
-	p.find, p.run = a.find, func(v *document.Viewer, to *resp.Writer) {
-		if a.begin(v, to) {
+	p.searchQuery, p.run = a.searchQuery, func(v *document.Viewer, to *resp.Writer) {
+		if a.execute(v, to) {
 			a.write(to, config.MostRows)
 		}
 		p.stages = a.plan.Stages()
 	}
-	return a.watch()
+	return a.enableProfiling()
 }
 
-// watch plans the steps again, so that they are measured.
-func (a *aggregation) watch() (err error) {
+// enableProfiling plans the steps again, so that they are measured.
+func (a *aggregation) enableProfiling() (err error) {
 	if a.steps.Cursor != nil {
 		return errProfileCursor
 	}
 	a.steps.Profile = true
-	a.plan, err = a.steps.Plan(a.edition.Schema, a.computed())
+	a.plan, err = a.steps.Plan(a.gen.Schema, a.computedProperties())
 	return err
 }
 
 // profile is a command that is profiled.
 type profile struct {
-	*find
-	run      func(v *document.Viewer, to *resp.Writer) // replies what the command does
-	isSearch bool
-	isHybrid bool    // if neither is set, the command is FT.AGGREGATE
-	hybrid   *hybrid // the FT.HYBRID
-	limited  bool    // long lists of words are not shown
-	clock    bool    // times are
-	parsed   time.Duration
-	node     string            // the ID of this node, if it is one of several in the reply
-	stages   []aggregate.Stage // of FT.AGGREGATE; nil if this node only sends documents to another one
+	*searchQuery
+	run       replyFunc // replies what the command does
+	isSearch  bool
+	isHybrid  bool    // if neither is set, the command is FT.AGGREGATE
+	hybrid    *hybrid // the FT.HYBRID
+	limited   bool    // long lists of words are not shown
+	clock     bool    // times are
+	parseTime time.Duration
+	node      string            // the ID of this node, if it is one of several in the reply
+	stages    []aggregate.Stage // of FT.AGGREGATE; nil if this node only sends documents to another one
 }
 
 func (p *profile) write(v *document.Viewer, to *resp.Writer) {
@@ -123,10 +123,10 @@ func (p *profile) write(v *document.Viewer, to *resp.Writer) {
 		return
 	}
 	beginShards(to, 1)
-	p.shard(to, took)
+	p.writeShard(to, took)
 	to.Status("Coordinator")
 	if p.isHybrid {
-		p.hybridCoordinator(to, took, false)
+		p.writeHybridCoordinator(to, took, false)
 	} else {
 		to.Map(0)
 	}
@@ -169,31 +169,31 @@ func beginShards(to *resp.Writer, n int) {
 	to.Array(n)
 }
 
-// shard writes what this server has done.
-func (p *profile) shard(to *resp.Writer, took time.Duration) {
+// writeShard writes what this server has done.
+func (p *profile) writeShard(to *resp.Writer, took time.Duration) {
 	if p.isHybrid {
-		p.hybridShard(to)
+		p.writeHybridShard(to)
 		return
 	}
 	o := p.options()
-	root, err := p.edition.Core.Profile(p.root, &o)
+	root, err := p.gen.Core.Profile(p.root, &o)
 	if err != nil {
 		to.Error(err.Error())
 		return
 	}
 	mark, n := to.Mark(), 3
-	n += p.shardID(to)
-	n += p.times(to, took)
-	p.warning(to, p.warningOf(p.late, root.Truncated))
+	n += p.writeShardID(to)
+	n += p.writeTimes(to, took)
+	p.writeWarning(to, p.warningFor(p.timedOut, root.Truncated))
 	to.Status("Iterators profile")
-	p.part(to, &root)
+	p.writeIterator(to, &root)
 	to.Status("Result processors profile")
 	p.writeStages(to, p.processors(took, root.Matches))
 	to.SetMap(mark, n)
 }
 
-// shardID writes the ID of this node in a cluster, and returns how many fields that are.
-func (p *profile) shardID(to *resp.Writer) (fields int) {
+// writeShardID writes the ID of this node in a cluster, and returns how many fields that are.
+func (p *profile) writeShardID(to *resp.Writer) (fields int) {
 	if p.node == "" {
 		return 0
 	}
@@ -202,20 +202,20 @@ func (p *profile) shardID(to *resp.Writer) (fields int) {
 	return 1
 }
 
-// times writes how long it took to understand the command and to run it, and returns how many fields that are. The
+// writeTimes writes how long it took to understand the command and to run it, and returns how many fields that are. The
 // wait for a thread and the planning of the steps are not measured separately.
-func (p *profile) times(to *resp.Writer, took time.Duration) (fields int) {
+func (p *profile) writeTimes(to *resp.Writer, took time.Duration) (fields int) {
 	if !p.clock {
 		return 0
 	}
-	p.time(to, "Total profile time", p.parsed+took)
-	p.time(to, "Parsing time", p.parsed)
-	p.time(to, "Workers queue time", 0)
-	p.time(to, "Pipeline creation time", 0)
+	p.writeTime(to, "Total profile time", p.parseTime+took)
+	p.writeTime(to, "Parsing time", p.parseTime)
+	p.writeTime(to, "Workers queue time", 0)
+	p.writeTime(to, "Pipeline creation time", 0)
 	return 4
 }
 
-func (p *profile) warning(to *resp.Writer, text string) {
+func (p *profile) writeWarning(to *resp.Writer, text string) {
 	to.Status("Warning")
 	to.Array(1)
 	to.Status(cmp.Or(text, "None"))
@@ -223,14 +223,14 @@ func (p *profile) warning(to *resp.Writer, text string) {
 
 // processors returns what documents went through behind the parts of the query, and how many came out of each step.
 func (p *profile) processors(took time.Duration, found int) []aggregate.Stage {
-	all := []aggregate.Stage{{Name: "Index", Rows: found, Duration: p.took}}
+	all := []aggregate.Stage{{Name: "Index", Rows: found, Duration: p.searchTime}}
 	if p.isSearch {
-		all = append(all, p.stagesOfSearch(took, found)...)
+		all = append(all, p.searchStages(took, found)...)
 	} else if p.stages != nil {
-		p.stages[0].Duration += p.took
+		p.stages[0].Duration += p.searchTime
 		all = p.stages
 	}
-	return slices.Insert(all, 1, p.scoring(all[0].Rows)...)
+	return slices.Insert(all, 1, p.scoringStages(all[0].Rows)...)
 }
 
 func (p *profile) writeStages(to *resp.Writer, all []aggregate.Stage) {
@@ -241,7 +241,7 @@ func (p *profile) writeStages(to *resp.Writer, all []aggregate.Stage) {
 		to.Status(stage.Name)
 		if p.clock {
 			n++
-			p.time(to, "Time", stage.Duration)
+			p.writeTime(to, "Time", stage.Duration)
 		}
 		to.Status("Results processed")
 		to.Int(int64(stage.Rows))
@@ -249,8 +249,8 @@ func (p *profile) writeStages(to *resp.Writer, all []aggregate.Stage) {
 	}
 }
 
-// stagesOfSearch are those of FT.SEARCH behind the index. That sorts while it finds, so that has no time of its own.
-func (p *profile) stagesOfSearch(took time.Duration, found int) (all []aggregate.Stage) {
+// searchStages are those of FT.SEARCH behind the index. That sorts while it finds, so that has no time of its own.
+func (p *profile) searchStages(took time.Duration, found int) (all []aggregate.Stage) {
 	shown := min(found, p.offset+p.limit)
 	switch {
 	case p.limit == 0:
@@ -259,13 +259,13 @@ func (p *profile) stagesOfSearch(took time.Duration, found int) (all []aggregate
 		all = append(all, aggregate.Stage{Name: "Sorter", Rows: shown})
 	}
 	if !p.noContent {
-		all = append(all, aggregate.Stage{Name: "Loader", Rows: max(0, shown-p.offset), Duration: took - p.took})
+		all = append(all, aggregate.Stage{Name: "Loader", Rows: max(0, shown-p.offset), Duration: took - p.searchTime})
 	}
 	return all
 }
 
-// scoring are the steps that give documents distances and scores. The index does that, too.
-func (p *profile) scoring(found int) (all []aggregate.Stage) {
+// scoringStages are the steps that give documents distances and scores. The index does that, too.
+func (p *profile) scoringStages(found int) (all []aggregate.Stage) {
 	if len(query.DistanceFields(p.root)) > 0 {
 		all = append(all, aggregate.Stage{Name: "Metrics Applier", Rows: found})
 	}
@@ -278,65 +278,65 @@ func (p *profile) scoring(found int) (all []aggregate.Stage) {
 	return all
 }
 
-// time writes a duration in milliseconds.
-func (p *profile) time(to *resp.Writer, name string, d time.Duration) {
+// writeTime writes a duration in milliseconds.
+func (p *profile) writeTime(to *resp.Writer, name string, d time.Duration) {
 	to.Status(name)
 	to.HumanDouble(expression.AppendNumber(nil, float64(d.Microseconds())/1000))
 }
 
-// part writes what a part of the query has done.
-func (p *profile) part(to *resp.Writer, of *search.Profile) {
+// writeIterator writes what a part of the query has done.
+func (p *profile) writeIterator(to *resp.Writer, node *search.Profile) {
 	mark, n := to.Mark(), 0
 	field := func(name string) *resp.Writer {
 		to.Status(name)
 		n++
 		return to
 	}
-	field("Type").Status(of.Kind)
-	kind := kindOfUnion(of)
+	field("Type").Status(node.Kind)
+	kind := unionQueryType(node)
 	if kind != "" {
 		field("Query type").Status(kind)
 	}
-	if of.Term != "" {
-		field("Term").BulkString(of.Term)
+	if node.Term != "" {
+		field("Term").BulkString(node.Term)
 	}
-	missing, isMissing := of.Node.(*query.Missing)
+	missing, isMissing := node.Node.(*query.Missing)
 	if isMissing {
 		field("Field").BulkString(p.schemaField(missing.Field).Name)
 	}
 	if p.clock {
 		n++
-		p.time(to, "Time", of.Duration)
+		p.writeTime(to, "Time", node.Duration)
 	}
-	field("Number of reading operations").Int(int64(of.Matches))
-	if of.Mode != "" {
-		field("Vector search mode").Status(of.Mode)
+	field("Number of reading operations").Int(int64(node.Matches))
+	if node.Mode != "" {
+		field("Vector search mode").Status(node.Mode)
 	}
 	switch {
-	case of.Term != "":
-		field("Estimated number of matches").Int(int64(of.DocFreq))
+	case node.Term != "":
+		field("Estimated number of matches").Int(int64(node.DocFreq))
 	case isMissing:
-		field("Estimated number of matches").Int(int64(of.Matches))
-	case len(of.Children) == 1 && of.Kind != "UNION":
+		field("Estimated number of matches").Int(int64(node.Matches))
+	case len(node.Children) == 1 && node.Kind != "UNION":
 		field("Child iterator")
-		p.part(to, &of.Children[0])
+		p.writeIterator(to, &node.Children[0])
 	case p.limited && kind != "" && kind != "UNION":
-		field("Child iterators").Status("The number of iterators in the union is " + strconv.Itoa(len(of.Children)))
-	case len(of.Children) > 0:
-		field("Child iterators").Array(len(of.Children))
-		for i := range of.Children {
-			p.part(to, &of.Children[i])
+		field("Child iterators").Status("The number of iterators in the union is " + strconv.Itoa(len(node.Children)))
+	case len(node.Children) > 0:
+		field("Child iterators").Array(len(node.Children))
+		for i := range node.Children {
+			p.writeIterator(to, &node.Children[i])
 		}
 	}
 	to.SetMap(mark, n)
 }
 
-// kindOfUnion says what the words of a union have in common.
-func kindOfUnion(of *search.Profile) string {
-	if of.Kind != "UNION" {
+// unionQueryType says what the words of a union have in common.
+func unionQueryType(node *search.Profile) string {
+	if node.Kind != "UNION" {
 		return ""
 	}
-	switch n := of.Node.(type) {
+	switch n := node.Node.(type) {
 	case *query.Tags:
 		return "TAG"
 	case *query.Affix: // also of *a and *a*, as in Redis

@@ -163,8 +163,8 @@ func TestReplacedIndexKeepsItsReaders(t *testing.T) {
 func TestReplaceOutlivesTheProcess(t *testing.T) {
 	for _, before := range []string{"", "bgrewriteaof"} {
 		disk := faulty.New(1)
-		old := servertest.StartLogged(t, disk)
-		c := old.Dial()
+		legacy := servertest.StartLogged(t, disk)
+		c := legacy.Dial()
 		fillKeys(c, 500)
 		c.Want("ft.create i schema n numeric", "OK")
 		c.Want("ft.synupdate i s a b", "OK")
@@ -174,7 +174,7 @@ func TestReplaceOutlivesTheProcess(t *testing.T) {
 			c.Line(before)
 			c.AwaitField("aof_rewrite_in_progress", "0")
 		}
-		old.Stop()
+		legacy.Stop()
 		disk.Kill()
 		c = servertest.StartLogged(t, disk).Dial()
 		if got := found(c, "a", "@m:[7 7]"); got != "d:7" {

@@ -8,12 +8,12 @@ import (
 )
 
 // wantParts checks that the reply to a command contains some texts.
-func wantParts(t *testing.T, c *servertest.Client, line string, parts ...string) {
+func wantParts(t *testing.T, c *servertest.Client, line string, partials ...string) {
 	t.Helper()
 	got := flat(c.Line(line))
-	for _, part := range parts {
-		if !strings.Contains(got, part) {
-			t.Errorf("%s: %q lacks %q", line, got, part)
+	for _, partial := range partials {
+		if !strings.Contains(got, partial) {
+			t.Errorf("%s: %q lacks %q", line, got, partial)
 		}
 	}
 }

@@ -1,250 +1,314 @@
 package ft
 
 import (
+	"math"
 	"time"
 
-	"vermilion/internal/base/cores"
-	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/ft/coordinator"
 	"vermilion/internal/server/ft/document"
 	"vermilion/internal/server/ft/registry"
-	"vermilion/internal/server/ft/watch"
-	"vermilion/internal/server/pubsub"
-	"vermilion/internal/server/scatter"
 )
 
-// Search is the server subsystem that implements the FT.* commands.
-type Search struct {
-	*engine.Engine
-	Indexes     *registry.Registry
-	peers       *scatter.Peers
-	coordinator *coordinator.Coordinator
-	watches     *watch.Manager
-
-	broker         *pubsub.Broker
-	threads        *cores.Pool           // runs background queries
-	readers        chan *keyspace.Worker // workers of background queries
-	backfillWorker chan *keyspace.Worker // lent to the registry
-	cursors        cursors
-	counters       counters
-}
-
-// New creates the search subsystem of an engine and binds its commands.
-func New(e *engine.Engine, broker *pubsub.Broker) *Search {
-	s := &Search{Engine: e, broker: broker, threads: cores.NewPool(engine.MaxBackgroundReaders)}
-	s.readers = newWorkerPool(e, engine.MaxBackgroundReaders)
-	s.backfillWorker = newWorkerPool(e, 1)
-	s.Indexes = registry.New(e, s, s.backfillWorker)
-	s.peers = scatter.New(e, newWorkerPool(e, coordinatorWorkers))
-	s.coordinator = coordinator.New(s.Indexes, s.peers, s.readers, s.definitionHandlers())
-	s.watches = watch.NewManager(s.Indexes, s.peers, broker, s.readers)
-	e.Hooks.MustPostpone = s.awaitsIndex
-	if e.Cfg.Sentinel {
-		return s
-	}
-	if e.Cfg.ClusterEnabled {
-		s.peers.TrackSlots(s.Indexes.OwnershipChanged)
-	}
-	s.Indexes.TrackMemory()
-	e.Hooks.Memory = append(e.Hooks.Memory, s.cursors.bytes.Load)
-	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, s.tick)
-	e.Hooks.Broadcast = s.coordinator.Broadcast
-	s.bindDefinitions()
-	handlers := s.handlers()
-	for name, h := range handlers {
-		handlers[name] = s.guarded(h)
-	}
-	e.Bind(handlers)
-	return s
-}
-
-// newWorkerPool returns a channel that holds n workers. On a Sentinel, which has no keyspace, it stays empty.
-func newWorkerPool(e *engine.Engine, n int) chan *keyspace.Worker {
-	pool := make(chan *keyspace.Worker, n)
-	if !e.Cfg.Sentinel {
-		for range n {
-			pool <- e.Space.NewWorker()
-		}
-	}
-	return pool
-}
-
-// tick does the periodic work of the subsystem. The cron calls it outside the gate.
-func (s *Search) tick(w *keyspace.Worker, now time.Time) {
-	s.peers.CloseIdle(now)
-	s.cursors.endIdle(now)
-	s.Indexes.Tick(w, now)
-	if s.Cfg.ClusterEnabled {
-		s.coordinator.Tick(w, now)
-	}
-}
-
-// CloseLinks closes the idle connections to other nodes, and cancels the commands that wait for a connection.
-func (s *Search) CloseLinks() { s.peers.Close() }
-
-// IndexesDropped implements registry.Owner. It closes the cursors of the dropped indexes.
-func (s *Search) IndexesDropped() {
-	s.cursors.endAll(func(c *cursor) bool { return c.index.Dropped() })
-}
-
-// CutoverPending implements registry.Owner.
-func (s *Search) CutoverPending() { s.coordinator.StartCutover() }
-
-// ExpireInCluster implements registry.Owner.
-func (s *Search) ExpireInCluster(expired []*registry.Index) { s.coordinator.ExpireIndexes(expired) }
-
-// guarded is a handler whose defects cost its client the answer, and not everybody the server: whoever only reads has
-// left nothing half done. Nor does it answer from an index that is incomplete.
-func (s *Search) guarded(h engine.Handler) engine.Handler {
-	return func(session *engine.Session, c *command.Ctx) {
-		defer s.Indexes.RecoverReply(&c.Writer, c.Mark(), s.indexNamedBy(c.Args))
-		if s.incomplete(c.Row, c.Args) != nil {
-			c.Error(engine.ErrLoading)
-			return
-		}
-		h(session, c)
-	}
-}
-
-// indexNamedBy returns the name of the index that the first argument of a command refers to, or "". Inside the gate.
-func (s *Search) indexNamedBy(argv [][]byte) string {
-	if len(argv) < 2 {
-		return ""
-	}
-	if ix := s.Indexes.Lookup(argv[1]); ix != nil {
-		return ix.Name
-	}
-	return ""
-}
-
-// handlers are those of the commands that read indexes.
-func (s *Search) handlers() map[string]engine.Handler {
-	return map[string]engine.Handler{
-		"ft._list":       s.list,
-		"_ft.catalog":    s.coordinator.Catalog,
-		"ft.aliaslist":   s.aliasList,
-		"ft.aggregate":   s.countingRefusals(s.unlessFailed(s.aggregate)),
-		"ft.cursor|del":  s.cursor,
-		"ft.cursor|gc":   s.cursor,
-		"ft.cursor|read": s.cursor,
-		"_ft.config":     s.config,
-		"_ft.debug":      s.debug,
-		"ft.config":      s.config,
-		"ft.dictdump":    s.dictDump,
-		"ft.explain":     s.explain,
-		"ft.explaincli":  s.explain,
-		"ft.hybrid":      s.countingRefusals(s.unlessFailed(s.hybrid)),
-		"ft.get":         s.unlessFailed(s.get),
-		"ft.info":        s.info,
-		"ft.mget":        s.unlessFailed(s.getMany),
-		"ft.profile":     s.countingRefusals(s.unlessFailed(s.profile)),
-		"ft.search":      s.countingRefusals(s.unlessFailed(s.search)),
-		"ft.spellcheck":  s.unlessFailed(s.spellcheck),
-		"ft.syndump":     s.dumpSynonyms,
-		"ft.tagvals":     s.unlessFailed(s.tagvals),
-		"ft.unwatch":     s.unwatch,
-		"ft.watch":       s.unlessFailed(s.watch),
-	}
-}
-
-// open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
-// keys that it covers, the error is the reply and the result nil.
-func (s *Search) open(c *command.Ctx, i int) *registry.Index {
-	ix := s.inspect(c, i)
-	if ix != nil {
-		ix.KeepAlive(s.Space.Now())
-	}
-	return ix
-}
-
-// inspect is open without restarting the idle time of a temporary index.
-func (s *Search) inspect(c *command.Ctx, i int) *registry.Index {
-	ix := s.Indexes.Lookup(c.Args[i])
-	switch {
-	case ix == nil:
-		c.Error(registry.ErrNoIndex(string(c.Args[i])))
-		return nil
-	case !registry.MayRead(c, ix):
-		c.Error(registry.ErrNoPermission)
-		return nil
-	}
-	if c.Row.Lock == cmdtable.LockSelf { // the others are about keys that are locked
-		s.Indexes.RemoveExpiredDocuments(ix, c.W)
-	}
-	return ix
-}
-
-// list is FT._LIST.
-func (s *Search) list(_ *engine.Session, c *command.Ctx) {
-	c.Set(len(s.Indexes.All()))
-	for _, ix := range s.Indexes.All() {
-		c.Status(oneLine(ix.Name))
-	}
-}
-
-// tagvals is FT.TAGVALS index field.
-func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) != 3 && !session.Auth.Peer { // another node puts words of its own behind the command
+// search is FT.SEARCH index query [options].
+func (s *Search) search(session *engine.Session, c *command.Ctx) {
+	if len(c.Args) < 3 {
 		wrongArity(c)
 		return
 	}
-	if s.spread(session, c, s.tagvalsAll, s.tagvalsPart) {
+	if s.routeInCluster(session, c, s.searchCluster, s.searchPartial) {
 		return
 	}
 	ix := s.open(c, 1)
 	if ix == nil {
 		return
 	}
-	g := ix.Current()
-	field, err := tagField(g, c.Args[2])
+	f, err := s.parseSearch(ix, c.Args[2:])
+	if err == nil {
+		err = f.checkFormat(c.Proto)
+	}
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	b := s.Cfg.NewBudget()
-	s.answer(session, c, g, func(v *document.Viewer, to *resp.Writer) { replySet(&b, to, g.TagValues(v, field)) })
-}
-
-// tagField returns the number of a TAG field. Errors are texts for clients.
-func tagField(g *registry.Generation, name []byte) (int, error) {
-	field := g.Schema.Lookup(string(name))
-	switch {
-	case field < 0:
-		return 0, query.Error("SEARCH_ATTR_BAD No such field")
-	case g.Schema.Fields[field].Kind != schema.Tag:
-		return 0, query.Error("SEARCH_ATTR_BAD Not a tag field")
+	s.countQuery(ix, f.Dialect)
+	v := s.newViewer(c.W)
+	if f.startInline(session, c, v) {
+		s.instrument(f.gen, f.reply)(v, &c.Writer)
+		return
 	}
-	return field, nil
+	if f.started != nil && canRunInBackground(c) { // however few documents there are
+		s.runInBackground(session, c, f.gen, s.instrument(f.gen, f.reply))
+		return
+	}
+	s.runQuery(session, c, f.gen, f.reply)
 }
 
-// wrongArity replies that a command has too few arguments, or too many. The table of commands demands none, as that of
-// Redis.
-func wrongArity(c *command.Ctx) {
-	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
-}
+// FT.SEARCH begins on the event loop in any case, because the way to another thread and back takes up to 0.3 ms. It
+// leaves when it has had so much time.
+const (
+	inlineTimeContended = 40 * time.Microsecond
+	inlineTimeIdle      = time.Millisecond // no other client is likely to wait, or the index is small
+)
 
-// wrongInnerArity is the same where Redis runs another command inside that finds it out.
-func wrongInnerArity(c *command.Ctx) {
-	c.Error("ERR wrong number of arguments for '_" + c.Row.FullName() + "' command")
-}
-
-// unlessFailed wraps the handler of a command that reads the index named by its first argument. A failed index has no
-// documents, and an empty reply would pass for a true one.
-func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
-	return func(session *engine.Session, c *command.Ctx) {
-		if len(c.Args) > 1 {
-			if ix := s.Indexes.Lookup(c.Args[1]); ix != nil && ix.Current().Failed() {
-				c.Error(search.ErrFailed.Error())
-				return
-			}
+// startInline begins the search on the event loop, and says whether no more than the reply is left to be done.
+func (f *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
+	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.highlights.enabled() ||
+		f.onOOM != config.OnOOMIgnore || f.gen.Core.HasExpired(c.W.ElementExpiryTime()) {
+		return false
+	}
+	timeSlice, began, o := inlineTimeIdle, time.Now(), f.hitOptions()
+	if session.WouldDelayOthers() && f.gen.Core.NumDocs() > smallIndexDocs {
+		timeSlice = inlineTimeContended
+	}
+	o.Snapshot = f.gen.Snapshot(v, o.Keys)
+	defer func() {
+		if f.started == nil { // after a panic
+			o.Snapshot.Release()
 		}
-		h(session, c)
-	}
+	}()
+	running := f.gen.Core.Begin(f.root)
+	done = running.RunWithin(timeSlice, &o)
+	f.started, f.startedOn = running, o.Snapshot
+	f.counters.queryTime.Add(int64(time.Since(began)))
+	return done
 }
+
+// searchQuery is a search that was understood.
+type searchQuery struct {
+	*request
+	gen      *registry.Generation
+	counters *counters
+	root     query.Node
+	order    sortOrder
+	// unranked says that no hit is better than another one: then the oldest come first, and nobody counts the others.
+	unranked  bool
+	client    *searchQuery      // in place of a find for another node: what its client has asked for
+	keyFilter *search.KeyFilter // of a search for another node: the documents that it covers; nil: all
+	// onOOM is what becomes of the search because memory is short now: it is ignored if it is not.
+	onOOM config.OnOOM
+	// incomplete reports that the index lacks documents, because its backfill ran out of memory.
+	incomplete bool
+
+	started   *search.Execution // on the event loop, for the first call of ask; or nil
+	startedOn *search.Snapshot  // what begun searches
+
+	keysNeeded bool // see readsKeys
+
+	digits [24]byte // scratch for a distance
+
+	timedOut   bool          // the time was over before all documents were found
+	truncated  bool          // see search.Result
+	searchTime time.Duration // until the index had answered, for FT.PROFILE
+}
+
+// parseSearch reads a query with its options. Errors are texts for clients. While FT.ALTER fills an index anew, queries
+// about new fields get what there is of these yet.
+func (s *Search) parseSearch(ix *registry.Index, args [][]byte) (*searchQuery, error) {
+	f, err := s.parseSearchFor(ix.Current(), args)
+	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
+		return s.parseSearchFor(newer, args)
+	}
+	return f, err
+}
+
+func (s *Search) parseSearchFor(g *registry.Generation, args [][]byte) (*searchQuery, error) {
+	r, err := parseRequest(args, g.Schema, s.Cfg)
+	if err != nil {
+		return nil, err
+	}
+	f, err := s.newSearchQuery(g, r)
+	if err == nil {
+		err = f.resolveOrder()
+	}
+	if err != nil {
+		return nil, err
+	}
+	f.keysNeeded = f.readsKeys()
+	return f, nil
+}
+
+func (s *Search) newSearchQuery(g *registry.Generation, r *request) (f *searchQuery, err error) {
+	f = &searchQuery{request: r, gen: g, order: sortOrder{field: -1}, counters: &s.counters}
+	f.incomplete = g.Partial()
+	if !r.budget.Parse(len(r.text)) {
+		return nil, r.budget.Err()
+	}
+	if f.root, err = query.Parse(r.text, r.Options); err != nil {
+		return nil, err
+	}
+	if f.root, err = r.applyFilters(f.root); err != nil {
+		return nil, err
+	}
+	if !r.countSet {
+		r.withCount = r.Dialect < 4
+	}
+	f.unranked = !r.withCount && r.sortBy == "" && !query.HasTextTerms(f.root) && len(query.DistanceFields(f.root)) == 0
+	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.MemoryOverLimit() >= 0 {
+		f.onOOM = s.Cfg.SearchOnOom
+		if r.inCluster { // the node that was asked would not hear that something is missing
+			f.onOOM = config.OnOOMFail
+		}
+	}
+	return f, nil
+}
+
+// maxAttempts is how often a search is made because documents have changed before they were read.
+const maxAttempts = 3
+
+// The last try locks all keys, so that nothing can change, if its estimated cost is at most maxLockedTime.
+const (
+	maxLockedTime = 5 * time.Millisecond
+	costPerKey    = time.Microsecond
+	costPerByte   = time.Nanosecond // of the reply
+)
+
+// reply finds, and replies.
+func (f *searchQuery) reply(v *document.Viewer, to *resp.Writer) {
+	var cost time.Duration
+	for range maxAttempts - 1 {
+		var done bool
+		cost, done = f.attempt(v, to, false)
+		if done {
+			return
+		}
+	}
+	if cost > maxLockedTime || f.highlights.enabled() {
+		f.attempt(v, to, true)
+		return
+	}
+	v.WithGate(func() {
+		v.WithAllKeys(func() { f.attempt(v, to, true) })
+	})
+}
+
+// attempt searches once and replies. Unless it is the last try, it replies nothing if a hit has changed before its key
+// was read; then it returns an estimate of what another try will cost.
+func (f *searchQuery) attempt(v *document.Viewer, to *resp.Writer, last bool) (cost time.Duration, done bool) {
+	began := time.Now()
+	found, err := f.findHits(v)
+	if err != nil {
+		to.Error(err.Error())
+		return 0, true
+	}
+	f.timedOut, f.truncated, f.searchTime = found.TimedOut, found.Truncated, time.Since(began)
+	from := to.Mark()
+	if f.write(v, to, &found, last) {
+		return 0, true
+	}
+	keys := len(found.Hits)
+	if f.sortsAfterSearch() {
+		keys += found.Total
+	}
+	cost = found.Cost + time.Duration(keys)*costPerKey + time.Duration(len(to.Buf)-from)*costPerByte
+	to.Buf = to.Buf[:from]
+	return cost, false
+}
+
+// stillMatches says whether a document that has changed since it was found would be found again; its key must be
+// locked. For the nearest of some documents all others would have to be asked: it only has to pass their filter.
+func (f *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches bool) {
+	root := f.root
+	if knn, ok := root.(*query.KNN); ok {
+		root = knn.Child
+	}
+	f.gen.WithMatcher(v.Worker, v.DB(), k, func(m *search.Matcher) {
+		o := f.options()
+		matches = m != nil && (root == nil || m.Matches(root, &o))
+	})
+	return matches
+}
+
+// options are those for the index.
+func (f *searchQuery) options() search.Options {
+	o := search.Options{
+		SortBy: search.ByScore, Descending: f.descending, Scorer: f.scorer, Language: f.language, Payload: f.payload,
+		Explain: f.explain, WithTerms: f.highlights.enabled(), Keys: f.inKeys, MinPrefix: f.minPrefix,
+		MaxExpansions: f.maxExpansions, TanhFactor: float64(f.tanhFactor), Budget: &f.budget,
+	}
+	o.Filter = f.keyFilter
+	if f.timeout != 0 {
+		o.Deadline = time.Now().Add(time.Duration(f.timeout) * time.Millisecond)
+	}
+	return o
+}
+
+const (
+	errTimeout = query.Error("SEARCH_TIMEOUT " + timeoutWarning)
+	errMemory  = query.Error("SEARCH_OOM Not enough memory available to execute the query")
+)
+
+// runSearch asks the index.
+func (f *searchQuery) runSearch(root query.Node, o *search.Options) (search.Result, error) {
+	switch f.onOOM {
+	case config.OnOOMFail:
+		f.counters.oomErrors.Add(1)
+		return search.Result{}, errMemory
+	case config.OnOOMReturn:
+		f.counters.oomWarnings.Add(1)
+		return search.Result{}, nil
+	}
+	running := f.started
+	f.started = nil
+	if running == nil {
+		running = f.gen.Core.Begin(root)
+	}
+	found, err := running.Finish(o)
+	if found.Truncated {
+		f.counters.expansionWarnings.Add(1)
+	}
+	switch {
+	case err != nil || !found.TimedOut:
+		return found, err
+	case f.failOnTimeout:
+		f.counters.timeoutErrors.Add(1)
+		return found, errTimeout
+	}
+	f.counters.timeoutWarnings.Add(1)
+	return found, nil
+}
+
+// hitOptions are the options with which the index finds the hits of the reply.
+func (f *searchQuery) hitOptions() search.Options {
+	o := f.options()
+	o.Offset, o.Limit = f.offset, f.limit
+	switch {
+	case f.unranked:
+		o.SortBy = search.ByDocID
+	case f.sortsAfterSearch():
+		o.Offset, o.Limit, o.Descending = 0, math.MaxInt32, false
+	case f.sortBy != "" && f.limit != 0:
+		o.SortBy = f.order.field
+	}
+	return o
+}
+
+// findHits are those hits that the reply shall have.
+func (f *searchQuery) findHits(v *document.Viewer) (search.Result, error) {
+	o := f.hitOptions()
+	o.Pause, o.Snapshot = v.Yield, f.startedOn
+	f.startedOn = nil
+	if o.Snapshot == nil {
+		o.Snapshot = f.gen.Snapshot(v, o.Keys)
+	}
+	defer o.Snapshot.Release()
+	found, err := f.runSearch(f.root, &o)
+	if f.unranked {
+		found.Total = len(found.Hits)
+	}
+	if err != nil || !f.sortsAfterSearch() {
+		return found, err
+	}
+	f.sort(v, found.Hits)
+	from := min(f.offset, len(found.Hits))
+	found.Hits = found.Hits[from:min(from+f.limit, len(found.Hits))]
+	return found, nil
+}
+
+func (f *searchQuery) schemaField(i int) *schema.Field { return &f.gen.Schema.Fields[i] }

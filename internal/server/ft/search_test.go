@@ -90,8 +90,8 @@ func TestIndexesOutliveTheProcess(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			disk := faulty.New(1)
-			old := servertest.StartLogged(t, disk)
-			c := old.Dial()
+			legacy := servertest.StartLogged(t, disk)
+			c := legacy.Dial()
 			c.Want("hset d:1 t early", "1")
 			c.Want("ft.create i prefix 1 d: schema t text", "OK")
 			c.Want("ft.create gone schema t text", "OK")
@@ -105,7 +105,7 @@ func TestIndexesOutliveTheProcess(t *testing.T) {
 			}
 			c.Want("ft.dropindex gone", "OK")
 			c.Want("hset d:2 n 5", "1")
-			old.Stop()
+			legacy.Stop()
 			disk.Kill()
 			c = servertest.StartLogged(t, disk).Dial()
 			if list := c.Do("ft._list"); len(list.Elems) != 1 {

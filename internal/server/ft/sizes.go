@@ -12,7 +12,8 @@ func sizeOfHits(hits []search.Hit) int {
 	for i := range hits {
 		h := &hits[i]
 		size += len(h.Key) + len(h.Payload)
-		size += len(h.Distances)*int(unsafe.Sizeof(search.Distance{})) + len(h.Terms)*int(unsafe.Sizeof(search.MatchedTerm{}))
+		size += len(h.Distances) * int(unsafe.Sizeof(search.Distance{}))
+		size += len(h.Terms) * int(unsafe.Sizeof(search.MatchedTerm{}))
 	}
 	return size
 }

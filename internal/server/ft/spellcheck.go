@@ -17,24 +17,24 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// spelling is what FT.SPELLCHECK asks for.
-type spelling struct {
+// spellcheckQuery is what FT.SPELLCHECK asks for.
+type spellcheckQuery struct {
 	*searchLimits
 	root     query.Node
 	distance int
 	include  [][]string         // dictionaries with words that may have been meant, in order
 	exclude  [][]string         // those with words that are right
-	named    map[[2]string]bool // the kinds and names of these dictionaries: to repeat one changes nothing
+	seen     map[[2]string]bool // the kinds and names of these dictionaries: to repeat one changes nothing
 	dialect  int
 
-	// counted says that scores are numbers of documents, and not their shares; then the reply has the number of all,
-	// and also words that documents have.
-	counted   bool
-	documents int
+	// fullScoreInfo says that scores are numbers of documents, and not their shares; then the reply has the number of
+	// all, and also words that documents have.
+	fullScoreInfo bool
+	documents     int
 }
 
-// mostDistance is in how many letters a word and what was meant can differ.
-const mostDistance = 4
+// maxDistance is in how many letters a word and what was meant can differ.
+const maxDistance = 4
 
 // spellcheck is FT.SPELLCHECK index query [DISTANCE n] [TERMS INCLUDE|EXCLUDE dictionary] ... [FULLSCOREINFO]
 // [PARAMS n name value ...] [DIALECT n].
@@ -43,7 +43,7 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	if s.spread(session, c, s.spellcheckAll, s.spellcheckPart) {
+	if s.routeInCluster(session, c, s.spellcheckCluster, s.spellcheckPartial) {
 		return
 	}
 	ix := s.open(c, 1)
@@ -51,56 +51,58 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	g := ix.Current()
-	sp, err := s.understandSpelling(g, c.Args[2:])
+	sp, err := s.parseSpellcheck(g, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	sp.counted = slices.ContainsFunc(c.Args[3:], func(arg []byte) bool { return command.EqualFold(arg, "fullscoreinfo") })
+	sp.fullScoreInfo = slices.ContainsFunc(c.Args[3:], func(arg []byte) bool {
+		return command.EqualFold(arg, "fullscoreinfo")
+	})
 	ix.NoteUse(s.Space.Now())
 	ix.NoteDialect(sp.dialect)
-	s.answer(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
 		sp.documents = g.Core.NumDocs()
-		sp.reply(sp.correct(g.Core), to)
+		sp.reply(sp.corrector(g.Core), to)
 	})
 }
 
-// correction says which words may have been meant by one in some fields, and whether documents have the word itself.
-type correction func(word string, fields []int) (found []search.Correction, known bool)
+// correctFunc says which words may have been meant by one in some fields, and whether documents have the word itself.
+type correctFunc func(word string, fields []int) (found []search.Correction, known bool)
 
-// correct is the correction by the words of an index.
-func (sp *spelling) correct(core *search.Index) correction {
+// corrector is the correction by the words of an index.
+func (sp *spellcheckQuery) corrector(core *search.Index) correctFunc {
 	return func(word string, fields []int) ([]search.Correction, bool) {
 		return core.Spellcheck(word, fields, sp.distance, sp.include)
 	}
 }
 
-func (s *Search) understandSpelling(g *registry.Generation, args [][]byte) (*spelling, error) {
+func (s *Search) parseSpellcheck(g *registry.Generation, args [][]byte) (*spellcheckQuery, error) {
 	o := query.Options{Schema: g.Schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, KeepStopWords: true}
-	sp := &spelling{searchLimits: s.searchLimits(), distance: 1, named: map[[2]string]bool{}}
+	sp := &spellcheckQuery{searchLimits: s.searchLimits(), distance: 1, seen: map[[2]string]bool{}}
 	var withParams request
-	for a := readFrom(args, 1); a.Remaining() > 0; {
+	for a := newArgReader(args, 1); a.Remaining() > 0; {
 		arg := a.Next()
 		more := args[a.Pos:]
 		var err error
 		switch {
 		case command.EqualFold(arg, "params"):
-			err = withParams.readParams(a)
+			err = withParams.parseParams(a)
 			o.Params = withParams.Params
 		case command.EqualFold(arg, "distance"):
 			n, ok := int64(0), false
 			if len(more) > 0 {
 				n, ok = num.ParseInt(more[0])
 			}
-			if !ok || n < 1 || n > mostDistance {
+			if !ok || n < 1 || n > maxDistance {
 				return nil, query.Error("bad distance given, distance must be a natural number between 1 to " +
-					strconv.Itoa(mostDistance))
+					strconv.Itoa(maxDistance))
 			}
 			sp.distance = int(n)
 		case command.EqualFold(arg, "terms"):
-			err = s.readTerms(sp, more)
+			err = s.parseTerms(sp, more)
 		case command.EqualFold(arg, "dialect"):
-			o.Dialect, err = readDialect(readFrom(more, 0))
+			o.Dialect, err = parseDialect(newArgReader(more, 0))
 		}
 		if err != nil {
 			return nil, err
@@ -115,8 +117,8 @@ func (s *Search) understandSpelling(g *registry.Generation, args [][]byte) (*spe
 	return sp, err
 }
 
-// readTerms reads what stands behind TERMS: INCLUDE or EXCLUDE, and the name of a dictionary.
-func (s *Search) readTerms(sp *spelling, args [][]byte) error {
+// parseTerms reads what stands behind TERMS: INCLUDE or EXCLUDE, and the name of a dictionary.
+func (s *Search) parseTerms(sp *spellcheckQuery, args [][]byte) error {
 	if len(args) < 2 {
 		return query.Error("TERM arg is given but no TERM params comes after")
 	}
@@ -129,23 +131,23 @@ func (s *Search) readTerms(sp *spelling, args [][]byte) error {
 		return query.Error("bad format, exclude/include operation was not given")
 	}
 	name := [2]string{kind, string(args[1])}
-	if sp.named[name] {
+	if sp.seen[name] {
 		return nil
 	}
 	words := s.Indexes.DictionaryWords(string(args[1]))
 	if words == nil {
 		return query.Error("Dict does not exist: " + string(args[1]))
 	}
-	sp.named[name] = true
+	sp.seen[name] = true
 	*to = append(*to, words)
 	return nil
 }
 
 // reply replies the words that nobody has written, each with those that may have been meant.
-func (sp *spelling) reply(correct correction, to *resp.Writer) {
+func (sp *spellcheckQuery) reply(correct correctFunc, to *resp.Writer) {
 	begin := to.Mark()
 	if to.Proto == 3 {
-		if sp.counted {
+		if sp.fullScoreInfo {
 			to.Map(2)
 			to.Status("total_docs")
 			to.Int(int64(sp.documents))
@@ -154,35 +156,35 @@ func (sp *spelling) reply(correct correction, to *resp.Writer) {
 		}
 		to.Status("results")
 	}
-	mark, words, late := to.Mark(), 0, false
-	if sp.counted && to.Proto != 3 {
+	mark, words, timedOut := to.Mark(), 0, false
+	if sp.fullScoreInfo && to.Proto != 3 {
 		to.Int(int64(sp.documents))
 		words++
 	}
 	query.VisitTerms(sp.root, func(word string, fields []int) {
-		late = late || !sp.deadline.IsZero() && time.Now().After(sp.deadline)
-		if late {
+		timedOut = timedOut || !sp.deadline.IsZero() && time.Now().After(sp.deadline)
+		if timedOut {
 			return
 		}
 		if !sp.budget.Reply(len(to.Buf) - begin) {
 			return
 		}
 		for _, d := range sp.exclude {
-			if _, right := slices.BinarySearch(d, word); right {
+			if _, excluded := slices.BinarySearch(d, word); excluded {
 				return
 			}
 		}
 		found, known := correct(word, fields)
-		if known && !sp.counted {
+		if known && !sp.fullScoreInfo {
 			return
 		}
 		words++
-		sp.replyWord(word, found, known, to)
+		sp.replyTerm(word, found, known, to)
 	})
 	if !replyFits(&sp.budget, to, begin) {
 		return
 	}
-	if late {
+	if timedOut {
 		to.Buf = to.Buf[:begin]
 		to.Error(errTimeout.Error())
 	} else if to.Proto == 3 {
@@ -192,8 +194,8 @@ func (sp *spelling) reply(correct correction, to *resp.Writer) {
 	}
 }
 
-// replyWord replies a word, and what may have been meant by it unless documents have it.
-func (sp *spelling) replyWord(word string, found []search.Correction, known bool, to *resp.Writer) {
+// replyTerm replies a word, and what may have been meant by it unless documents have it.
+func (sp *spellcheckQuery) replyTerm(word string, found []search.Correction, known bool, to *resp.Writer) {
 	if to.Proto != 3 {
 		to.Array(3)
 		to.Status("TERM")
@@ -210,7 +212,7 @@ func (sp *spelling) replyWord(word string, found []search.Correction, known bool
 	}
 	to.Array(len(found))
 	for _, f := range found {
-		if sp.counted {
+		if sp.fullScoreInfo {
 			f.Score = math.Round(f.Score * float64(sp.documents))
 		}
 		if to.Proto == 3 {

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// updateSynonyms is FT.SYNUPDATE index group [SKIPINITIALSCAN] word ...
-func (s *Search) updateSynonyms(c *command.Ctx) {
+// synUpdate is FT.SYNUPDATE index group [SKIPINITIALSCAN] word ...
+func (s *Search) synUpdate(c *command.Ctx) {
 	if len(c.Args) < 2 {
 		wrongArity(c)
 		return
@@ -41,8 +41,8 @@ func (s *Search) updateSynonyms(c *command.Ctx) {
 // maxSynonymWords is how many different words the synonym groups of an index may have, as in Redis.
 const maxSynonymWords = 1_000_000
 
-// dumpSynonyms is FT.SYNDUMP index: each word with its groups.
-func (s *Search) dumpSynonyms(_ *engine.Session, c *command.Ctx) {
+// synDump is FT.SYNDUMP index: each word with its groups.
+func (s *Search) synDump(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) != 2 {
 		wrongArity(c)
 		return
@@ -66,5 +66,5 @@ func (s *Search) dumpSynonyms(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// addOldSynonyms is FT.SYNADD, which is no more.
-func addOldSynonyms(c *command.Ctx) { c.Error("No longer supported, use FT.SYNUPDATE") }
+// synAdd is FT.SYNADD, which is no more.
+func synAdd(c *command.Ctx) { c.Error("No longer supported, use FT.SYNUPDATE") }

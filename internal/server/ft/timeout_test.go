@@ -15,23 +15,23 @@ import (
 func TestTimeIsOver(t *testing.T) {
 	g := &registry.Generation{Core: search.New(&schema.Schema{Prefixes: []string{""}})}
 	defer g.Core.Close()
-	f := &find{request: &request{strict: true}, edition: g, counters: new(counters)}
-	all := &query.All{Attributes: plain()}
-	if _, err := f.ask(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
+	f := &searchQuery{request: &request{failOnTimeout: true}, gen: g, counters: new(counters)}
+	all := &query.All{Attributes: defaultAttributes()}
+	if _, err := f.runSearch(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
 		t.Errorf("the error is %v", err)
 	}
-	f.strict = false
-	if found, err := f.ask(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.TimedOut {
+	f.failOnTimeout = false
+	if found, err := f.runSearch(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.TimedOut {
 		t.Errorf("found %v, error %v", found, err)
 	}
-	if f.counters.late.Load() != 1 || f.counters.shortened.Load() != 1 {
+	if f.counters.timeoutErrors.Load() != 1 || f.counters.timeoutWarnings.Load() != 1 {
 		t.Error("both are to be counted")
 	}
 }
 
 func TestCursorIsNotCutShortByATimeout(t *testing.T) {
 	for _, strict := range []bool{false, true} {
-		a := &aggregation{find: &find{request: &request{timeout: 1, strict: strict}}}
+		a := &aggregation{searchQuery: &searchQuery{request: &request{timeout: 1, failOnTimeout: strict}}}
 		if a.options().Deadline.IsZero() {
 			t.Errorf("strict %v: no deadline without a cursor", strict)
 		}

@@ -91,8 +91,8 @@ func (c *coverage) evaluate(results []partialResult) {
 	}
 	for _, r := range results {
 		for slot, h := range c.handoffs {
-			asked := h.round < c.round && h.target == r.node
-			if asked && r.flags&reportMaster != 0 && !r.covered.Has(slot) {
+			queried := h.round < c.round && h.target == r.node
+			if queried && r.flags&reportMaster != 0 && !r.covered.Has(slot) {
 				h.unclaimed = true
 			}
 		}
@@ -136,13 +136,13 @@ func (c *coverage) accept(r partialResult) {
 // ties between nodes, and it is the same on every coordinator.
 func (c *coverage) payloads() []resp.Value {
 	first := make([]int, len(c.accepted))
-	order := make([]int, len(c.accepted))
+	atMostOnce := make([]int, len(c.accepted))
 	for i := range c.accepted {
-		first[i], order[i] = firstSlot(&c.accepted[i].covered), i
+		first[i], atMostOnce[i] = firstSlot(&c.accepted[i].covered), i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(first[a], first[b]) })
-	payloads := make([]resp.Value, len(order))
-	for i, at := range order {
+	slices.SortStableFunc(atMostOnce, func(a, b int) int { return cmp.Compare(first[a], first[b]) })
+	payloads := make([]resp.Value, len(atMostOnce))
+	for i, at := range atMostOnce {
 		payloads[i] = c.accepted[at].payload
 	}
 	return payloads

@@ -21,8 +21,8 @@ type modelNode struct {
 }
 
 // answer is what the node replies to a query that all its keys match, by way of the wire formats.
-func (n *modelNode) answer(t *testing.T, asked *Scope) partialResult {
-	sc, ok := DecodeScope(asked.encode())
+func (n *modelNode) answer(t *testing.T, queried *Scope) partialResult {
+	sc, ok := DecodeScope(queried.encode())
 	if !ok {
 		t.Fatal("a scope cannot be decoded")
 	}

@@ -20,7 +20,7 @@ const (
 	maxRetryDelay    = 100 * time.Millisecond
 )
 
-var errNotCovered = errors.New("TRYAGAIN Not all slots could be searched while they change their owner")
+var errSlotsNotCovered = errors.New("TRYAGAIN Not all slots could be searched while they change their owner")
 
 // ErrConflict is returned by Gather if a master has replied with Request.Conflict.
 var ErrConflict = errors.New("scatter: a node has rejected the request as conflicting")
@@ -42,7 +42,7 @@ func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 	c := newCoverage()
 	for retries := 0; ; {
 		before := c.pending
-		err := p.scatterRound(ctx, c, req)
+		err := p.gatherRound(ctx, c, req)
 		switch {
 		case err != nil:
 			return nil, err
@@ -52,7 +52,7 @@ func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 			retries = 0
 			continue
 		case retries == maxRetries:
-			return nil, errNotCovered
+			return nil, errSlotsNotCovered
 		}
 		retries++
 		if retries > immediateRetries {
@@ -64,27 +64,27 @@ func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 	}
 }
 
-// scatterRound asks the masters for the slots that are not covered yet. The failure of a node is an error only if its
+// gatherRound asks the masters for the slots that are not covered yet. The failure of a node is an error only if its
 // documents may be missing.
-func (p *Peers) scatterRound(ctx context.Context, c *coverage, req Request) error {
+func (p *Peers) gatherRound(ctx context.Context, c *coverage, req Request) error {
 	all, err := p.Masters()
 	if err != nil {
 		return err
 	}
 	results, failures := make([]partialResult, len(all)), make([]error, len(all))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i := range all {
 		sc := c.scopeFor(all[i].ID)
 		if sc != nil && sc.wanted == (cluster.SlotSet{}) {
 			continue
 		}
 		argv := slices.Concat(req.Command, [][]byte{sc.encode()}, req.Trailer)
-		asking.Go(func() {
+		wg.Go(func() {
 			defer crash.Guard()
-			results[i], failures[i] = p.partialResultOf(ctx, &all[i], argv, req.Conflict)
+			results[i], failures[i] = p.fetchPartial(ctx, &all[i], argv, req.Conflict)
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	for _, r := range results {
 		if r.flags&(reportAnswered|reportInvalid) == reportAnswered && r.payload.IsError() {
 			return errors.New(r.payload.Str)
@@ -99,9 +99,9 @@ func (p *Peers) scatterRound(ctx context.Context, c *coverage, req Request) erro
 	return nil
 }
 
-// partialResultOf sends a query to a master.
-func (p *Peers) partialResultOf(ctx context.Context, m *Node, argv [][]byte, conflict string) (partialResult, error) {
-	reply, err := p.query(ctx, m, argv)
+// fetchPartial sends a query to a master.
+func (p *Peers) fetchPartial(ctx context.Context, node *Node, argv [][]byte, conflict string) (partialResult, error) {
+	reply, err := p.sendQuery(ctx, node, argv)
 	switch {
 	case err != nil:
 		return partialResult{}, err
@@ -111,9 +111,9 @@ func (p *Peers) partialResultOf(ctx context.Context, m *Node, argv [][]byte, con
 		return partialResult{}, errors.New(reply.Str)
 	}
 	if len(reply.Elems) == 2 {
-		if r, ok := readReport(reply.Elems[0]); ok {
-			return partialResult{node: m.ID, report: r, payload: reply.Elems[1]}, nil
+		if r, ok := parseReport(reply.Elems[0]); ok {
+			return partialResult{node: node.ID, report: r, payload: reply.Elems[1]}, nil
 		}
 	}
-	return partialResult{}, errors.New("ERR The node " + m.ID + " of the cluster does not share its documents")
+	return partialResult{}, errors.New("ERR The node " + node.ID + " of the cluster does not share its documents")
 }

@@ -12,71 +12,71 @@ import (
 // the reply is there, and cursors hold none.
 const (
 	maxQueriesPerNode = 32
-	// maxQueriesPerIndex leaves connections to other indexes while one is slow or being rebuilt.
-	maxQueriesPerIndex = maxQueriesPerNode / 2
-	// maxDefinitionsPerNode is for commands about definitions. They do not wait for queries, nor queries for them.
-	maxDefinitionsPerNode = 4
+	// maxQueriesPerGroup leaves connections to other indexes while one is slow or being rebuilt.
+	maxQueriesPerGroup = maxQueriesPerNode / 2
+	// maxControlPerNode is for commands about definitions. They do not wait for queries, nor queries for them.
+	maxControlPerNode = 4
 )
 
-// lane names one semaphore.
-type lane struct {
+// limitKey names one semaphore.
+type limitKey struct {
 	node  string // ID
-	index string // "" for a limit of the whole node
+	group string // "" for a limit of the whole node
 	limit int
 }
 
-// lanes are the semaphores that are in use.
-type lanes struct {
-	mu   sync.Mutex // a leaf
-	used map[lane]*semaphore
+// limiter are the semaphores that are in use.
+type limiter struct {
+	mu         sync.Mutex // a leaf
+	semaphores map[limitKey]*semaphore
 }
 
 type semaphore struct {
-	taken chan struct{}
-	users int // goroutines that hold it or wait for it
+	tokens chan struct{}
+	users  int // goroutines that hold it or wait for it
 }
 
 // acquire waits for a free place in a lane, or until ctx ends. waited reports that none was free at first.
-func (ls *lanes) acquire(ctx context.Context, l lane) (release func(), waited bool, err error) {
-	sem := ls.join(l)
+func (lim *limiter) acquire(ctx context.Context, l limitKey) (release func(), waited bool, err error) {
+	sem := lim.join(l)
 	release = func() {
-		<-sem.taken
-		ls.leave(l, sem)
+		<-sem.tokens
+		lim.leave(l, sem)
 	}
 	select {
-	case sem.taken <- struct{}{}:
+	case sem.tokens <- struct{}{}:
 		return release, false, nil
 	default:
 	}
 	select {
-	case sem.taken <- struct{}{}:
+	case sem.tokens <- struct{}{}:
 		return release, true, nil
 	case <-ctx.Done():
-		ls.leave(l, sem)
+		lim.leave(l, sem)
 		return nil, true, ctx.Err()
 	}
 }
 
-func (ls *lanes) join(l lane) *semaphore {
+func (ls *limiter) join(l limitKey) *semaphore {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if ls.used == nil {
-		ls.used = map[lane]*semaphore{}
+	if ls.semaphores == nil {
+		ls.semaphores = map[limitKey]*semaphore{}
 	}
-	sem := ls.used[l]
+	sem := ls.semaphores[l]
 	if sem == nil {
-		sem = &semaphore{taken: make(chan struct{}, l.limit)}
-		ls.used[l] = sem
+		sem = &semaphore{tokens: make(chan struct{}, l.limit)}
+		ls.semaphores[l] = sem
 	}
 	sem.users++
 	return sem
 }
 
-func (ls *lanes) leave(l lane, sem *semaphore) {
+func (ls *limiter) leave(l limitKey, sem *semaphore) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	sem.users--
 	if sem.users == 0 {
-		delete(ls.used, l)
+		delete(ls.semaphores, l)
 	}
 }

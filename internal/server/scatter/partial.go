@@ -95,14 +95,14 @@ func (r *report) write(to *resp.Writer) {
 	}
 }
 
-func readReport(v resp.Value) (r report, ok bool) {
-	of := v.Elems
-	if len(of) != 5 || len(of[2].Str) != len(r.covered) || len(of[3].Elems)%2 != 0 {
+func parseReport(v resp.Value) (r report, ok bool) {
+	fields := v.Elems
+	if len(fields) != 5 || len(fields[2].Str) != len(r.covered) || len(fields[3].Elems)%2 != 0 {
 		return r, false
 	}
-	r.flags, r.epoch = of[0].Int, of[1].Int
-	copy(r.covered[:], of[2].Str)
-	for pairs := of[3].Elems; len(pairs) != 0; pairs = pairs[2:] {
+	r.flags, r.epoch = fields[0].Int, fields[1].Int
+	copy(r.covered[:], fields[2].Str)
+	for pairs := fields[3].Elems; len(pairs) != 0; pairs = pairs[2:] {
 		if pairs[0].Int < 0 || pairs[0].Int >= cluster.Slots {
 			return r, false
 		}
@@ -111,7 +111,7 @@ func readReport(v resp.Value) (r report, ok bool) {
 		}
 		r.leaving[int(pairs[0].Int)] = pairs[1].Str
 	}
-	for _, key := range of[4].Elems {
+	for _, key := range fields[4].Elems {
 		r.counted = append(r.counted, key.Str)
 	}
 	return r, true
@@ -165,29 +165,29 @@ func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
 	if o.exclusive && r.covered == o.owned && (sc == nil || len(sc.counted) == 0) {
 		return nil
 	}
-	admitted := map[string]bool{} // false for the keys that another node has counted
+	decided := map[string]bool{} // false for the keys that another node has counted
 	if sc != nil {
 		for _, key := range sc.counted {
-			admitted[key] = false
+			decided[key] = false
 		}
 	}
-	admits := func(key []byte) bool {
+	allows := func(key []byte) bool {
 		slot := crc.Slot(key)
 		if !r.covered.Has(slot) {
 			return false
 		}
-		if is, known := admitted[string(key)]; known {
-			return is
+		if allowed, known := decided[string(key)]; known {
+			return allowed
 		}
 		if _, leaving := r.leaving[slot]; leaving {
 			name := string(key)
-			admitted[name] = true
+			decided[name] = true
 			r.counted = append(r.counted, name)
 		}
 		return true
 	}
 	held := o.owned.Len() + o.importing.Len() + o.hidden.Len()
-	return &KeyFilter{Allows: admits, Selective: 2*r.covered.Len() < held}
+	return &KeyFilter{Allows: allows, Selective: 2*r.covered.Len() < held}
 }
 
 // A Worker gives WritePartial access to the gate.

@@ -31,19 +31,19 @@ import (
 // concurrent use.
 type Peers struct {
 	*engine.Engine
-	ctx          context.Context // canceled by Close
-	quit         context.CancelFunc
-	links        listen.Links // idle connections
-	lanes        lanes
-	coordinators chan *keyspace.Worker // for WithGate
-	ownership    *ownership            // nil until the slots first change; written with the gate closed
+	ctx       context.Context // canceled by Close
+	cancel    context.CancelFunc
+	idle      listen.Links // idle connections
+	limiter   limiter
+	workers   chan *keyspace.Worker // for WithGate
+	ownership *ownership            // nil until the slots first change; written with the gate closed
 }
 
 // New returns the Peers of a server. WithGate borrows its workers from the given pool. The pool must not be shared
 // with long-running queries, which could hold all workers.
 func New(e *engine.Engine, workers chan *keyspace.Worker) *Peers {
-	p := &Peers{Engine: e, coordinators: workers}
-	p.ctx, p.quit = context.WithCancel(context.Background())
+	p := &Peers{Engine: e, workers: workers}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
 
@@ -51,7 +51,7 @@ func New(e *engine.Engine, workers chan *keyspace.Worker) *Peers {
 func (p *Peers) Context() context.Context { return p.ctx }
 
 // CloseIdle closes the connections that have been idle for too long.
-func (p *Peers) CloseIdle(now time.Time) { p.links.CloseUnused(now.Add(-listen.IdleLink)) }
+func (p *Peers) CloseIdle(now time.Time) { p.idle.CloseUnused(now.Add(-listen.IdleLink)) }
 
 // Node is another master of the cluster, or this one, as the others reach it.
 type Node struct {
@@ -66,16 +66,16 @@ type Node struct {
 func (p *Peers) Masters() ([]Node, error) { return p.Nodes(false) }
 
 // Nodes returns all masters, and, if they are wanted, the replicas that are there.
-func (p *Peers) Nodes(replicas bool) (all []Node, err error) {
+func (p *Peers) Nodes(withReplicas bool) (all []Node, err error) {
 	p.Hooks.ReadCluster(func(c *cluster.State) {
 		served := 0
 		for _, n := range c.Nodes() {
-			gone := n.Is(cluster.Fail | cluster.NoAddr)
+			down := n.Is(cluster.Fail | cluster.NoAddr)
 			switch {
-			case n.Is(cluster.Handshake) || gone && n.NumSlots == 0,
-				!n.Is(cluster.Master) && (!replicas || n.Is(cluster.PFail)):
+			case n.Is(cluster.Handshake) || down && n.NumSlots == 0,
+				!n.Is(cluster.Master) && (!withReplicas || n.Is(cluster.PFail)):
 				continue
-			case gone:
+			case down:
 				err = fmt.Errorf("CLUSTERDOWN The node %s, which has a part of the documents, is down", n.ID)
 				return
 			}
@@ -89,41 +89,41 @@ func (p *Peers) Nodes(replicas bool) (all []Node, err error) {
 				HasSlots: n.NumSlots != 0, OwnsSlotZero: c.Owner(0) == n, IsSelf: n == c.Self,
 			})
 		}
-		if served < cluster.Slots || !slices.ContainsFunc(all, func(m Node) bool { return m.OwnsSlotZero }) {
+		if served < cluster.Slots || !slices.ContainsFunc(all, func(node Node) bool { return node.OwnsSlotZero }) {
 			err = errors.New(engine.ErrSlotUnbound)
 		}
 	})
 	return all, err
 }
 
-// isThere says whether this node takes another one for alive.
-func (p *Peers) isThere(id string) (is bool) {
+// isReachable says whether this node takes another one for alive.
+func (p *Peers) isReachable(id string) (reachable bool) {
 	p.Hooks.ReadCluster(func(c *cluster.State) {
 		n := c.Node(id)
-		is = n != nil && !n.Is(cluster.PFail|cluster.Fail)
+		reachable = n != nil && !n.Is(cluster.PFail|cluster.Fail)
 	})
-	return is
+	return reachable
 }
 
 // Close closes the connections to other nodes, but for those that wait for an answer.
 func (p *Peers) Close() {
-	p.quit()
-	p.links.CloseUnused(time.Now())
+	p.cancel()
+	p.idle.CloseUnused(time.Now())
 }
 
-// dialing is how long it may take until a node has accepted a connection and its secret.
-const dialing = 5 * time.Second
+// dialTimeout is how long it may take until a node has accepted a connection and its secret.
+const dialTimeout = 5 * time.Second
 
 // Dial opens an internal connection to a master, which lasts until ctx ends. A wrong secret is tried again, because it
 // takes a moment until nodes that have just met agree on one.
-func (p *Peers) Dial(ctx context.Context, m *Node) (*listen.Link, error) {
-	for began := time.Now(); ; time.Sleep(dialing / 50) {
-		l, err := p.Ports.Dial(ctx, "", m.address, m.tls, dialing)
+func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
+	for began := time.Now(); ; time.Sleep(dialTimeout / 50) {
+		l, err := p.Ports.Dial(ctx, "", node.address, node.tls, dialTimeout)
 		if err != nil {
 			return nil, err
 		}
-		id := m.ID
-		l.There = func() bool { return p.isThere(id) }
+		id := node.ID
+		l.There = func() bool { return p.isReachable(id) }
 		var secret string
 		p.Hooks.ReadCluster(func(c *cluster.State) { secret = c.Secret })
 		reply, err := l.Ask([]byte(listen.InternalGreeting + secret))
@@ -134,7 +134,7 @@ func (p *Peers) Dial(ctx context.Context, m *Node) (*listen.Link, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !strings.HasPrefix(reply.Str, "WRONGPASS") || time.Since(began) > dialing {
+		if !strings.HasPrefix(reply.Str, "WRONGPASS") || time.Since(began) > dialTimeout {
 			return nil, errors.New(reply.Str)
 		}
 	}
@@ -142,84 +142,84 @@ func (p *Peers) Dial(ctx context.Context, m *Node) (*listen.Link, error) {
 
 // Send sends a command about definitions to a master, and returns the reply, which may be an error reply. A question
 // may come twice if a connection ends, an order must not: it gets a new connection.
-func (p *Peers) Send(m *Node, argv [][]byte, order bool) (resp.Value, error) {
-	release, err := p.enterLane(p.ctx, lane{node: m.ID, limit: maxDefinitionsPerNode})
+func (p *Peers) Send(node *Node, argv [][]byte, atMostOnce bool) (resp.Value, error) {
+	release, err := p.acquire(p.ctx, limitKey{node: node.ID, limit: maxControlPerNode})
 	if err != nil {
 		return resp.Value{}, err
 	}
 	defer release()
-	return p.exchange(m, argv, order)
+	return p.roundTrip(node, argv, atMostOnce)
 }
 
-// query is ask for a command that reads the index which its first argument names. It stops waiting for a connection
+// sendQuery is ask for a command that reads the index which its first argument names. It stops waiting for a connection
 // when ctx ends.
-func (p *Peers) query(ctx context.Context, m *Node, argv [][]byte) (resp.Value, error) {
-	for _, l := range [...]lane{
-		{node: m.ID, index: string(argv[1]), limit: maxQueriesPerIndex},
-		{node: m.ID, limit: maxQueriesPerNode},
+func (p *Peers) sendQuery(ctx context.Context, node *Node, argv [][]byte) (resp.Value, error) {
+	for _, l := range [...]limitKey{
+		{node: node.ID, group: string(argv[1]), limit: maxQueriesPerGroup},
+		{node: node.ID, limit: maxQueriesPerNode},
 	} {
-		release, err := p.enterLane(ctx, l)
+		release, err := p.acquire(ctx, l)
 		if err != nil {
 			return resp.Value{}, err
 		}
 		defer release()
 	}
-	return p.exchange(m, argv, false)
+	return p.roundTrip(node, argv, false)
 }
 
-// enterLane waits until a connection may be used. If the node has failed meanwhile that is an error, so that those in
+// acquire waits until a connection may be used. If the node has failed meanwhile that is an error, so that those in
 // the queue do not wait for it one after the other.
-func (p *Peers) enterLane(ctx context.Context, l lane) (release func(), err error) {
-	release, waited, err := p.lanes.acquire(ctx, l)
+func (p *Peers) acquire(ctx context.Context, l limitKey) (release func(), err error) {
+	release, waited, err := p.limiter.acquire(ctx, l)
 	if err != nil {
 		return nil, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", l.node, err)
 	}
-	if waited && !p.isThere(l.node) {
+	if waited && !p.isReachable(l.node) {
 		release()
 		return nil, fmt.Errorf("CLUSTERDOWN The node %s does not answer", l.node)
 	}
 	return release, nil
 }
 
-// exchange sends a command and reads the reply. The caller has entered a lane. A connection is opened only when none is
-// idle, or in place of an idle one, so the lanes bound their number.
-func (p *Peers) exchange(m *Node, argv [][]byte, order bool) (resp.Value, error) {
+// roundTrip sends a command and reads the reply. The caller has entered a lane. A connection is opened only when none
+// is idle, or in place of an idle one, so the lanes bound their number.
+func (p *Peers) roundTrip(node *Node, argv [][]byte, atMostOnce bool) (resp.Value, error) {
 	for {
-		l := p.links.Take(m.address)
-		if l != nil && order {
+		l := p.idle.Take(node.address)
+		if l != nil && atMostOnce {
 			l.Close()
 			l = nil
 		}
-		kept := l != nil
-		if !kept {
+		reused := l != nil
+		if !reused {
 			var err error
-			if l, err = p.Dial(context.Background(), m); err != nil {
-				return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", m.ID, err)
+			if l, err = p.Dial(context.Background(), node); err != nil {
+				return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", node.ID, err)
 			}
 		}
 		reply, err := l.Ask(resp.AppendCommandArgs(nil, argv))
 		if err == nil {
-			p.links.Put(l)
+			p.idle.Put(l)
 			return reply, nil
 		}
 		l.Close()
-		if !kept || listen.IsTimeout(err) {
-			return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s does not answer: %w", m.ID, err)
+		if !reused || listen.IsTimeout(err) {
+			return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s does not answer: %w", node.ID, err)
 		}
 	}
 }
 
 // SendAll is ask for several masters at once. The error is that of any of them, if one can't be asked.
-func (p *Peers) SendAll(of []Node, argv [][]byte, order bool) ([]resp.Value, error) {
-	replies, failures := make([]resp.Value, len(of)), make([]error, len(of))
-	var all sync.WaitGroup
-	for i := range of {
-		all.Go(func() {
+func (p *Peers) SendAll(nodes []Node, argv [][]byte, atMostOnce bool) ([]resp.Value, error) {
+	replies, failures := make([]resp.Value, len(nodes)), make([]error, len(nodes))
+	var wg sync.WaitGroup
+	for i := range nodes {
+		wg.Go(func() {
 			defer crash.Guard()
-			replies[i], failures[i] = p.Send(&of[i], argv, order)
+			replies[i], failures[i] = p.Send(&nodes[i], argv, atMostOnce)
 		})
 	}
-	all.Wait()
+	wg.Wait()
 	for _, err := range failures {
 		if err != nil {
 			return nil, err
@@ -246,11 +246,11 @@ func MayWait(c *command.Ctx) bool {
 // WithGate calls a short function inside the gate, for goroutines that are no event loops. It has workers of its own,
 // because long searches may hold all readers.
 func (p *Peers) WithGate(f func()) {
-	w := <-p.coordinators
+	w := <-p.workers
 	w.Enter()
 	defer func() {
 		w.Leave()
-		p.coordinators <- w
+		p.workers <- w
 	}()
 	f()
 }

@@ -17,9 +17,9 @@ import (
 // index only if a single selector allows the command, database 0, and reading every key with the index's prefixes. The
 // engine has checked the command and the database, but it does not know the prefixes.
 
-// mayDefine reports whether the user may run a command that all masters of a cluster will run. They do not know the
+// mayChange reports whether the user may run a command that all masters of a cluster will run. They do not know the
 // user, so this node decides by its own definitions: see authorize.
-func (co *Coordinator) mayDefine(c *command.Ctx) bool {
+func (co *Coordinator) mayChange(c *command.Ctx) bool {
 	switch c.Row.Defines {
 	case cmdtable.DefinesNewIndex:
 		return co.indexes.MayCreate(c)
@@ -43,14 +43,14 @@ func (co *Coordinator) mayDefine(c *command.Ctx) bool {
 // authorize decides by this node's definitions whether a client's change may run, and whether it deletes documents.
 // These may be out of date by the time that a master runs it, so it gets the condition that they still hold there.
 // Inside the gate.
-func (co *Coordinator) authorize(o *change) error {
-	c := o.asker
+func (co *Coordinator) authorize(ch *change) error {
+	c := ch.client
 	changesNothing := c.Row.Defines != cmdtable.DefinesNewIndex && co.target(c) == nil
-	if !changesNothing && !co.mayDefine(c) {
+	if !changesNothing && !co.mayChange(c) {
 		return errors.New(registry.ErrNoPermission)
 	}
-	o.purge = co.deletesDocuments(c)
-	purgesTemporary := o.purge && c.Row.Defines == cmdtable.DropsIndex && len(c.Args) == 2
+	ch.purge = co.deletesDocuments(c)
+	purgesTemporary := ch.purge && c.Row.Defines == cmdtable.DropsIndex && len(c.Args) == 2
 	if !purgesTemporary && c.MayUsePrefixes([]string{""}, acl.Read|acl.Write) {
 		return nil
 	}
@@ -62,7 +62,7 @@ func (co *Coordinator) authorize(o *change) error {
 		names = 2
 	}
 	for _, name := range c.Args[1:min(1+names, len(c.Args))] {
-		o.condition = append(o.condition, resp.Args("IFKEYS", string(name), keysChecksum(co.indexes.Lookup(name)))...)
+		ch.condition = append(ch.condition, resp.Args("IFKEYS", string(name), keysChecksum(co.indexes.Lookup(name)))...)
 	}
 	return nil
 }

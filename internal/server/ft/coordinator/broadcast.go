@@ -28,7 +28,7 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	if !scatter.MayWait(c) {
 		return
 	}
-	allowed, creates := co.mayDefine(c), c.Row.Defines == cmdtable.DefinesNewIndex
+	allowed, creates := co.mayChange(c), c.Row.Defines == cmdtable.DefinesNewIndex
 	switch {
 	case !allowed && !creates && co.target(c) == nil:
 		co.Handler(c.Row)(c) // it changes nothing, and replies as usual that there is no such index
@@ -42,13 +42,13 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	}
 	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
 	// The ACL is checked again later, when c has been reused.
-	asker := &command.Ctx{Row: c.Row, Args: registry.CloneCommand(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
+	client := &command.Ctx{Row: c.Row, Args: registry.CloneCommand(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
 	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes use the settings of this one
 		argv = co.indexes.WithSettings(argv)
 	}
-	o := change{argv: argv, asker: asker}
+	ch := change{argv: argv, client: client}
 	session.ReplyLater(c, func() []byte {
-		co.writeOrder(&to, o)
+		co.broadcastAndReply(&to, ch)
 		return to.Buf
 	})
 }
@@ -63,10 +63,10 @@ var (
 	createIfMissingRow = cmdtable.Lookup([]byte("ft._createifnx"))
 )
 
-// writeOrder runs a command on all masters, and replies.
-func (co *Coordinator) writeOrder(to *resp.Writer, o change) {
+// broadcastAndReply runs a command on all masters, and replies.
+func (co *Coordinator) broadcastAndReply(to *resp.Writer, ch change) {
 	defer co.indexes.RecoverReply(to, 0, "")
-	switch reply, err := co.broadcastSettled(o); {
+	switch reply, err := co.broadcastWithRetry(ch); {
 	case err != nil:
 		to.Error(err.Error())
 	case reply.IsError():
@@ -84,17 +84,17 @@ type change struct {
 	purge     bool     // it drops the index that argv[1] names, with its documents
 	condition [][]byte // the IF and IFKEYS clauses of _FT.APPLY, or nil
 
-	asker *command.Ctx // the client's command, from which authorize sets purge and condition; or nil
+	client *command.Ctx // the client's command, from which authorize sets purge and condition; or nil
 }
 
-// changeTries is how often a change is tried while the masters know its index differently than this node does.
-const changeTries = 20
+// maxChangeTries is how often a change is tried while the masters know its index differently than this node does.
+const maxChangeTries = 20
 
-// broadcastSettled is broadcast, repeated if the definitions by which the change was authorized were out of date.
-func (co *Coordinator) broadcastSettled(o change) (resp.Value, error) {
+// broadcastWithRetry is broadcast, repeated if the definitions by which the change was authorized were out of date.
+func (co *Coordinator) broadcastWithRetry(ch change) (resp.Value, error) {
 	for try := 1; ; try++ {
-		reply, err := co.broadcast(o)
-		if err != nil || !reply.IsError() || reply.Str != ErrDefinitionMismatch || try == changeTries {
+		reply, err := co.broadcast(ch)
+		if err != nil || !reply.IsError() || reply.Str != ErrDefinitionMismatch || try == maxChangeTries {
 			return reply, err
 		}
 		time.Sleep(time.Duration(try) * 10 * time.Millisecond) // a replica has to hear from its master
@@ -102,9 +102,9 @@ func (co *Coordinator) broadcastSettled(o change) (resp.Value, error) {
 }
 
 // broadcast runs a command on all masters. It returns the reply from the owner of slot 0.
-func (co *Coordinator) broadcast(o change) (resp.Value, error) {
-	co.ordering.Lock() // overlapping changes would each need a full reconciliation
-	defer co.ordering.Unlock()
+func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
+	co.broadcastMu.Lock() // overlapping changes would each need a full reconciliation
+	defer co.broadcastMu.Unlock()
 	all, err := co.peers.Masters()
 	if err != nil {
 		return resp.Value{}, err
@@ -115,21 +115,21 @@ func (co *Coordinator) broadcast(o change) (resp.Value, error) {
 	if err != nil {
 		return resp.Value{}, err
 	}
-	if o.asker != nil {
-		co.peers.WithGate(func() { err = co.authorize(&o) })
+	if ch.client != nil {
+		co.peers.WithGate(func() { err = co.authorize(&ch) })
 		if err != nil {
 			return resp.Value{}, err
 		}
 	}
-	request := append(resp.Args(registry.ApplyCommand), o.condition...)
+	request := append(resp.Args(registry.ApplyCommand), ch.condition...)
 	// Documents go first, because a master that gets the drop by reconciliation keeps them. None is deleted unless all
 	// masters are ready to.
 	var steps []string
-	if o.purge {
+	if ch.purge {
 		steps = []string{"PREPARE", "PURGE"}
 	}
 	for _, step := range steps {
-		replies, err := co.peers.SendAll(all, slices.Concat(request, resp.Args(step), o.argv[1:2]), step == "PURGE")
+		replies, err := co.peers.SendAll(all, slices.Concat(request, resp.Args(step), ch.argv[1:2]), step == "PURGE")
 		if err != nil {
 			return resp.Value{}, err
 		}
@@ -137,23 +137,24 @@ func (co *Coordinator) broadcast(o change) (resp.Value, error) {
 			return replies[i], nil
 		}
 	}
-	done, err := co.peers.Send(&all[0], slices.Concat(request, resp.Args("CHANGE", registry.FormatVersion(clock)), o.argv), true)
-	if err != nil || len(done.Elems) != changeFields {
-		return done, err
+	request = slices.Concat(request, resp.Args("CHANGE", registry.FormatVersion(clock)), ch.argv)
+	result, err := co.peers.Send(&all[0], request, true)
+	if err != nil || len(result.Elems) != changeFields {
+		return result, err
 	}
-	if err := co.repeat(all, done.Elems, o.argv); err != nil {
+	if err := co.repeatOnOthers(all, result.Elems, ch.argv); err != nil {
 		return resp.Value{}, fmt.Errorf("%w. The other nodes have run the command, and that one will follow", err)
 	}
-	return done.Elems[changeReply], nil
+	return result.Elems[changeReply], nil
 }
 
-// repeat has the masters after the first one make the change that it has replied.
-func (co *Coordinator) repeat(all []scatter.Node, done []resp.Value, argv [][]byte) error {
-	before, after := done[changeBefore].Int, done[changeAfter].Int
+// repeatOnOthers has the masters after the first one make the change that it has replied.
+func (co *Coordinator) repeatOnOthers(all []scatter.Node, result []resp.Value, argv [][]byte) error {
+	before, after := result[changeBefore].Int, result[changeAfter].Int
 	if before == after {
 		return nil
 	}
-	version := registry.FormatVersion(catalog.Version(done[changeVersion].Int))
+	version := registry.FormatVersion(catalog.Version(result[changeVersion].Int))
 	request := append(resp.Args(registry.ApplyCommand, "REPEAT", version, formatChecksum(uint64(before))), argv...)
 	replies, err := co.peers.SendAll(all[1:], request, true)
 	differs := func(r resp.Value) bool { return len(r.Elems) != changeFields || r.Elems[changeAfter].Int != after }

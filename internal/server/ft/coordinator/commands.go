@@ -54,19 +54,19 @@ func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 // summaryFields is the number of integers with which the replies to SUMMARY and LIST begin.
 const summaryFields = 6
 
-func (co *Coordinator) replyCatalog(c *command.Ctx, words [][]byte) {
+func (co *Coordinator) replyCatalog(c *command.Ctx, encoded [][]byte) {
 	sum, justFlushed := co.indexes.Summary(), uint64(0)
 	if sum.JustFlushed {
 		justFlushed = 1
 	}
-	c.Array(summaryFields + len(words))
+	c.Array(summaryFields + len(encoded))
 	for _, n := range [summaryFields]uint64{
 		sum.Live, sum.Dropped, uint64(sum.Clock), uint64(sum.Horizon), uint64(sum.Flushed), justFlushed,
 	} {
 		c.Int(int64(n))
 	}
-	for _, word := range words {
-		c.Writer.Bulk(word)
+	for _, arg := range encoded {
+		c.Writer.Bulk(arg)
 	}
 }
 
@@ -207,7 +207,7 @@ func (co *Coordinator) runChange(c *command.Ctx, version catalog.Version, argv [
 	}
 	before, dirty := co.indexes.Summary().Digest(), c.W.Dirty
 	inner := command.Ctx{Args: argv, Row: row, DB: c.DB, W: c.W, Cfg: c.Cfg, User: c.User}
-	co.definers[row.Name](&inner)
+	co.handlers[row.Name](&inner)
 	if c.W.Dirty != dirty && len(inner.Rewritten) == 0 {
 		inner.Rewrite(argv...)
 	}

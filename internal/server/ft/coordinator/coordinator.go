@@ -15,16 +15,16 @@ type Coordinator struct {
 	*engine.Engine
 	indexes  *registry.Registry
 	peers    *scatter.Peers
-	readers  chan *keyspace.Worker // shared with background queries; a cutover borrows one to close the gate
-	definers command.Handlers      // the handlers of the commands that change definitions
+	workers  chan *keyspace.Worker // shared with background queries; a cutover borrows one to close the gate
+	handlers command.Handlers      // the handlers of the commands that change definitions
 	check    catalogCheck
 
 	// Each lock admits one goroutine at a time to an operation.
-	ordering sync.Mutex // broadcast
-	agreeing sync.Mutex // repair of catalogs
-	checking sync.Mutex // periodic comparison of catalogs
-	expiring sync.Mutex // expiry of temporary indexes
-	turning  sync.Mutex // cutover
+	broadcastMu sync.Mutex // broadcast
+	repairMu    sync.Mutex // repair of catalogs
+	checkMu     sync.Mutex // periodic comparison of catalogs
+	expiryMu    sync.Mutex // expiry of temporary indexes
+	cutoverMu   sync.Mutex // cutover
 }
 
 // New returns a Coordinator for the definitions in indexes. The handlers run the commands that change
@@ -32,7 +32,7 @@ type Coordinator struct {
 func New(
 	indexes *registry.Registry, peers *scatter.Peers, workers chan *keyspace.Worker, handlers command.Handlers,
 ) *Coordinator {
-	return &Coordinator{Engine: indexes.Engine, indexes: indexes, peers: peers, readers: workers, definers: handlers}
+	return &Coordinator{Engine: indexes.Engine, indexes: indexes, peers: peers, workers: workers, handlers: handlers}
 }
 
 const ErrDefinitionMismatch = "TRYAGAIN The nodes of the cluster know this index in different ways"

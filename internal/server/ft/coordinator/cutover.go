@@ -8,46 +8,46 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// StartCutover is turnOver beside the caller, which is inside the gate or outside, unless that is being done.
+// StartCutover is tryCutover beside the caller, which is inside the gate or outside, unless that is being done.
 func (co *Coordinator) StartCutover() {
-	if co.Hooks.ReadCluster == nil || !co.turning.TryLock() {
+	if co.Hooks.ReadCluster == nil || !co.cutoverMu.TryLock() {
 		return
 	}
 	go func() {
 		defer crash.Guard()
-		defer co.turning.Unlock()
-		if err := co.turnOver(); err != nil {
+		defer co.cutoverMu.Unlock()
+		if err := co.tryCutover(); err != nil {
 			co.Log.Debugf("Search: an index is not replaced yet: %v", err)
 		}
 	}()
 }
 
-// turnOver has indexes that wait for other nodes take the place of older ones, if all nodes have filled theirs.
-func (co *Coordinator) turnOver() error {
-	waiting := map[*registry.Index]*registry.Generation{}
+// tryCutover has indexes that wait for other nodes take the place of older ones, if all nodes have filled theirs.
+func (co *Coordinator) tryCutover() error {
+	pending := map[*registry.Index]*registry.Generation{}
 	request := []string{"LIST"}
 	co.peers.WithGate(func() {
 		for _, ix := range co.indexes.All() {
 			if g := ix.PendingCutover(); g != nil {
-				waiting[ix], request = g, append(request, ix.Name)
+				pending[ix], request = g, append(request, ix.Name)
 			}
 		}
 	})
-	if len(waiting) == 0 {
+	if len(pending) == 0 {
 		return nil
 	}
 	all, err := co.peers.Nodes(true)
 	if err != nil {
 		return err
 	}
-	nodes, err := co.catalogs(all, request...)
+	nodes, err := co.fetchCatalogs(all, request...)
 	if err != nil {
 		return err
 	}
-	w := <-co.readers
-	defer func() { co.readers <- w }()
+	w := <-co.workers
+	defer func() { co.workers <- w }()
 	w.Exclusively(func() {
-		for ix, g := range waiting {
+		for ix, g := range pending {
 			k := catalog.Key{Name: ix.Name}
 			ready := !slices.ContainsFunc(nodes, func(n catalog.Node) bool {
 				return n.Entries[k].Backfilling || n.Entries[k].Stamp != co.indexes.Stamp(ix.Name)

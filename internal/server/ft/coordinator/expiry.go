@@ -11,7 +11,7 @@ import (
 
 // ExpireIndexes starts to drop indexes on all masters, unless that is in progress. Inside the gate.
 func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
-	if !co.expiring.TryLock() {
+	if !co.expiryMu.TryLock() {
 		return
 	}
 	versions := make([]catalog.Version, len(expired))
@@ -20,7 +20,7 @@ func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 	}
 	go func() {
 		defer crash.Guard()
-		defer co.expiring.Unlock()
+		defer co.expiryMu.Unlock()
 		for i, ix := range expired {
 			if err := co.dropIfIdle(ix, versions[i]); err != nil {
 				co.Log.Debugf("Search: the temporary index %q is not dropped yet: %v", ix.Name, err)

@@ -31,7 +31,7 @@ func (co *Coordinator) Reconcile() error {
 
 // reconcile reconciles the catalogs of the masters, and returns the greatest version that any of them has seen.
 func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err error) {
-	nodes, err := co.catalogs(all, "SUMMARY")
+	nodes, err := co.fetchCatalogs(all, "SUMMARY")
 	if err != nil {
 		return 0, err
 	}
@@ -41,9 +41,9 @@ func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err
 	if catalog.InSync(nodes) {
 		return clock, nil
 	}
-	co.agreeing.Lock()
-	defer co.agreeing.Unlock()
-	nodes, err = co.catalogs(all, "SUMMARY") // another search may have repaired it meanwhile
+	co.repairMu.Lock()
+	defer co.repairMu.Unlock()
+	nodes, err = co.fetchCatalogs(all, "SUMMARY") // another search may have repaired it meanwhile
 	if err != nil || catalog.InSync(nodes) {
 		return clock, err
 	}
@@ -53,17 +53,17 @@ func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err
 // repair merges the catalogs of the masters, and sends each of them what it lacks.
 func (co *Coordinator) repair(all []scatter.Node) error {
 	// Those without slots are read first. Otherwise a change in progress could make one of them look foreign.
-	without := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return m.HasSlots })
-	with := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return !m.HasSlots })
-	first, err := co.catalogs(without, "LIST")
+	empty := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return m.HasSlots })
+	serving := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return !m.HasSlots })
+	first, err := co.fetchCatalogs(empty, "LIST")
 	if err != nil {
 		return err
 	}
-	second, err := co.catalogs(with, "LIST")
+	second, err := co.fetchCatalogs(serving, "LIST")
 	if err != nil {
 		return err
 	}
-	all = slices.Concat(without, with)
+	all = slices.Concat(empty, serving)
 	var failure error
 	for i, r := range catalog.Reconcile(slices.Concat(first, second)) {
 		if err := co.sendRepair(&all[i], &r); err != nil {
@@ -86,7 +86,8 @@ func (co *Coordinator) sendRepair(m *scatter.Node, r *catalog.Repair) error {
 		requests = append(requests, argv)
 	}
 	if r.Horizon != 0 {
-		requests = append(requests, resp.Args(registry.ApplyCommand, "HORIZON", registry.FormatVersion(r.Horizon), formatChecksum(r.Live)))
+		horizon := registry.FormatVersion(r.Horizon)
+		requests = append(requests, resp.Args(registry.ApplyCommand, "HORIZON", horizon, formatChecksum(r.Live)))
 	}
 	for _, argv := range requests {
 		reply, err := co.peers.Send(m, argv, true)
@@ -100,19 +101,19 @@ func (co *Coordinator) sendRepair(m *scatter.Node, r *catalog.Repair) error {
 	return nil
 }
 
-// catalogs sends _FT.CATALOG SUMMARY or LIST to some nodes.
-func (co *Coordinator) catalogs(of []scatter.Node, args ...string) ([]catalog.Node, error) {
-	replies, err := co.peers.SendAll(of, append(resp.Args(catalogCommand), resp.Args(args...)...), false)
+// fetchCatalogs sends _FT.CATALOG SUMMARY or LIST to some nodes.
+func (co *Coordinator) fetchCatalogs(targets []scatter.Node, args ...string) ([]catalog.Node, error) {
+	replies, err := co.peers.SendAll(targets, append(resp.Args(catalogCommand), resp.Args(args...)...), false)
 	if err != nil {
 		return nil, err
 	}
-	nodes := make([]catalog.Node, len(of))
+	nodes := make([]catalog.Node, len(targets))
 	for i, reply := range replies {
 		nodes[i], err = parseCatalog(reply)
 		if err != nil {
-			return nil, fmt.Errorf("ERR The node %s of the cluster does not share its indexes: %w", of[i].ID, err)
+			return nil, fmt.Errorf("ERR The node %s of the cluster does not share its indexes: %w", targets[i].ID, err)
 		}
-		nodes[i].HasSlots = of[i].HasSlots
+		nodes[i].HasSlots = targets[i].HasSlots
 	}
 	return nodes, nil
 }
@@ -127,11 +128,11 @@ func parseCatalog(reply resp.Value) (n catalog.Node, err error) {
 		Live: uint64(f[0].Int), Dropped: uint64(f[1].Int), Clock: catalog.Version(f[2].Int),
 		Horizon: catalog.Version(f[3].Int), Flushed: catalog.Version(f[4].Int), JustFlushed: f[5].Int != 0,
 	}
-	var words [][]byte
-	for _, word := range f[summaryFields:] {
-		words = append(words, []byte(word.Str))
+	var encoded [][]byte
+	for _, arg := range f[summaryFields:] {
+		encoded = append(encoded, []byte(arg.Str))
 	}
-	entries, err := catalog.ParseEntries(words)
+	entries, err := catalog.ParseEntries(encoded)
 	n.Entries = make(map[catalog.Key]catalog.Entry, len(entries))
 	for _, e := range entries {
 		n.Entries[e.Key] = e
@@ -153,19 +154,19 @@ type catalogCheck struct {
 func (co *Coordinator) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	own, isMaster := co.indexes.Summary(), co.Slots != nil && !co.IsReplica()
-	leads := isMaster && co.Slots.Owner[0] == co.Slots.Self
+	ownsSlotZero := isMaster && co.Slots.Owner[0] == co.Slots.Self
 	w.Leave()
 	if isMaster && own.Clock != 0 {
-		co.checkCatalogs(own, leads, now)
+		co.checkCatalogs(own, ownsSlotZero, now)
 	}
 }
 
 // checkCatalogs is the cron's part of reconciliation, on a master that has ever seen a definition. Each master compares
 // with the next one in the order of their IDs, so the cost for the cluster is linear. It compares with all of them when
 // the set of masters has changed, and while its FLUSHALL may be waiting for the others.
-func (co *Coordinator) checkCatalogs(own catalog.Summary, leads bool, now time.Time) {
+func (co *Coordinator) checkCatalogs(own catalog.Summary, ownsSlotZero bool, now time.Time) {
 	due := !now.Before(co.check.next) || own.Flushed != co.check.flushed
-	if !due && !leads { // the owner of slot 0 looks for new masters at every turn
+	if !due && !ownsSlotZero { // the owner of slot 0 looks for new masters at every turn
 		return
 	}
 	all, err := co.peers.Masters()
@@ -178,13 +179,13 @@ func (co *Coordinator) checkCatalogs(own catalog.Summary, leads bool, now time.T
 		ids.WriteString(m.ID)
 	}
 	changed := ids.String() != co.check.masters
-	if !due && !changed || !co.checking.TryLock() {
+	if !due && !changed || !co.checkMu.TryLock() {
 		return
 	}
 	co.check = catalogCheck{next: now.Add(checkPeriod), masters: ids.String(), flushed: own.Flushed}
 	go func() {
 		defer crash.Guard()
-		defer co.checking.Unlock()
+		defer co.checkMu.Unlock()
 		err := co.compareCatalogs(all, own, changed || own.Flushed > own.Horizon)
 		if err != nil && changed {
 			co.Log.Warningf("Search: other nodes of the cluster may lack indexes: %v", err)
@@ -195,18 +196,18 @@ func (co *Coordinator) checkCatalogs(own catalog.Summary, leads bool, now time.T
 }
 
 // compareCatalogs reconciles if the next master, or with everyone set any master, has another catalog.
-func (co *Coordinator) compareCatalogs(all []scatter.Node, own catalog.Summary, everyone bool) error {
+func (co *Coordinator) compareCatalogs(all []scatter.Node, own catalog.Summary, compareAll bool) error {
 	if len(all) < 2 {
 		return nil
 	}
-	if !everyone {
+	if !compareAll {
 		next := (slices.IndexFunc(all, func(m scatter.Node) bool { return m.IsSelf }) + 1) % len(all)
-		nodes, err := co.catalogs(all[next:next+1], "SUMMARY")
+		nodes, err := co.fetchCatalogs(all[next:next+1], "SUMMARY")
 		if err != nil || catalog.InSync(append(nodes, catalog.Node{Summary: own, HasSlots: true})) {
 			return err
 		}
 	}
-	nodes, err := co.catalogs(all, "SUMMARY")
+	nodes, err := co.fetchCatalogs(all, "SUMMARY")
 	if err != nil || catalog.InSync(nodes) || catalog.Flushing(nodes) { // don't bring back what is being removed
 		return err
 	}

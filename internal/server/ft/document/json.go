@@ -15,10 +15,10 @@ import (
 func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 	d.quota, d.budget = quota{unmeasured: doc}, budget.Fixed()
 	d.budget.AllowInput(doc.Size())
-	for i, of := range r.fields {
+	for i, src := range r.fields {
 		v := &d.Fields[i]
 		v.Present, v.Texts, v.Numbers, v.Source = false, v.Texts[:0], v.Numbers[:0], v.Source[:0]
-		found := d.selectIn(doc, of.path)
+		found := d.selectPath(doc, src.path)
 		err := d.budget.Err()
 		if err == nil {
 			err = d.addJSON(v, &r.schema.Fields[i], found)
@@ -30,11 +30,11 @@ func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 			v.Source = appendSource(v.Source, found)
 		}
 	}
-	first := func(of source) (v json.Value, ok bool) {
-		if of.path == nil {
+	first := func(src source) (v json.Value, ok bool) {
+		if src.path == nil {
 			return nil, false
 		}
-		found := d.selectIn(doc, of.path)
+		found := d.selectPath(doc, src.path)
 		if len(found) == 0 {
 			return nil, false
 		}
@@ -52,8 +52,8 @@ func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 	return d.budget.Err()
 }
 
-// selectIn returns what a path finds, which is incomplete if that exceeds d.budget.
-func (d *Buffer) selectIn(doc json.Value, path *json.Path) []json.Match {
+// selectPath returns what a path finds, which is incomplete if that exceeds d.budget.
+func (d *Buffer) selectPath(doc json.Value, path *json.Path) []json.Match {
 	d.budget.AllowSteps(budget.StepsPerItem)
 	found := path.SelectWithin(doc, &d.budget)
 	found.Release()
@@ -67,7 +67,7 @@ func (d *Buffer) addJSON(v *search.Value, f *schema.Field, found []json.Match) e
 	}
 	if len(found) != 1 {
 		for _, m := range found {
-			if err := d.addPart(v, f, m.Value); err != nil {
+			if err := d.addElement(v, f, m.Value); err != nil {
 				return err
 			}
 		}
@@ -77,10 +77,10 @@ func (d *Buffer) addJSON(v *search.Value, f *schema.Field, found []json.Match) e
 		return d.addSingle(v, f, found[0].Value)
 	}
 	if f.Kind == schema.GeoShape {
-		return errors.New(errNoShapes)
+		return errors.New(errArrayAsShape)
 	}
 	for it := found[0].Elements(); it.Next(); {
-		if err := d.addPart(v, f, it.Value); err != nil {
+		if err := d.addElement(v, f, it.Value); err != nil {
 			return err
 		}
 	}
@@ -91,12 +91,12 @@ func (d *Buffer) addJSON(v *search.Value, f *schema.Field, found []json.Match) e
 const (
 	errOnlyText = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: String type can represent only TEXT, TAG, GEO or " +
 		"GEOMETRY field"
-	errOnlyTags    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Boolean type can be represent only TAG field"
-	errOnlyNumeric = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Numeric type can represent only NUMERIC field"
-	errNoObject    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Object type can represent only GEOMETRY fields"
-	errNoShapes    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Array type cannot represent GEOMETRY field"
-	errTextParts   = "SEARCH_VALUE_BAD TEXT/TAG fields can only contain strings or nulls"
-	errNumberParts = "SEARCH_VALUE_BAD NUMERIC fields can only contain numeric or nulls"
+	errOnlyTags       = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Boolean type can be represent only TAG field"
+	errOnlyNumeric    = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Numeric type can represent only NUMERIC field"
+	errNoObject       = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Object type can represent only GEOMETRY fields"
+	errArrayAsShape   = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: Array type cannot represent GEOMETRY field"
+	errTextElement    = "SEARCH_VALUE_BAD TEXT/TAG fields can only contain strings or nulls"
+	errNumericElement = "SEARCH_VALUE_BAD NUMERIC fields can only contain numeric or nulls"
 )
 
 // addSingle adds the only value that a path has found. null stands for none.
@@ -123,26 +123,26 @@ func (d *Buffer) addSingle(v *search.Value, f *schema.Field, value json.Value) e
 	case json.Object:
 		return errors.New(errNoObject)
 	}
-	return d.addPart(v, f, value)
+	return d.addElement(v, f, value)
 }
 
-// addPart adds one of several values.
-func (d *Buffer) addPart(v *search.Value, f *schema.Field, part json.Value) error {
-	if err := d.quota.take(1, textLen(part)); err != nil {
+// addElement adds one of several values.
+func (d *Buffer) addElement(v *search.Value, f *schema.Field, elem json.Value) error {
+	if err := d.quota.charge(1, textLen(elem)); err != nil {
 		return err
 	}
-	kind := part.Kind()
+	kind := elem.Kind()
 	switch isNumber := kind == json.Integer || kind == json.Number; {
 	case kind == json.Null:
 		return nil
 	case f.Kind == schema.Numeric && !isNumber:
-		return errors.New(errNumberParts)
+		return errors.New(errNumericElement)
 	case f.Kind == schema.Numeric:
-		v.Numbers = append(v.Numbers, part.Float())
+		v.Numbers = append(v.Numbers, elem.Float())
 	case kind != json.String:
-		return errors.New(errTextParts)
+		return errors.New(errTextElement)
 	default:
-		v.Texts = append(v.Texts, part.Text())
+		v.Texts = append(v.Texts, elem.Text())
 	}
 	v.Present = true
 	return nil
@@ -214,15 +214,15 @@ func (d *Buffer) addNumbers(v *search.Value, kind *schema.Vector, numbers []floa
 	if len(numbers) == 0 {
 		return nil
 	}
-	if err := d.quota.take(len(numbers), 0); err != nil {
+	if err := d.quota.charge(len(numbers), 0); err != nil {
 		return err
 	}
-	from := len(d.text)
-	text, ok := appendVector(d.text, kind.Type, numbers)
+	from := len(d.vectorBytes)
+	text, ok := appendVector(d.vectorBytes, kind.Type, numbers)
 	if !ok {
 		return errors.New("SEARCH_GENERIC Invalid vector: a number is too large for type " + kind.Type)
 	}
-	d.text = text
+	d.vectorBytes = text
 	v.Texts, v.Present = append(v.Texts, text[from:len(text):len(text)]), true
 	return nil
 }

@@ -20,34 +20,34 @@ var errQuota = errors.New("SEARCH_LIMIT_OVER The document is too large for this 
 
 // quota counts what is taken from one document. The zero value is that of an empty one.
 type quota struct {
-	taken, size int
-	unmeasured  json.Value // a document that is not in size yet; few are large enough to be worth measuring
+	charged, size int
+	unmeasured    json.Value // a document that is not in size yet; few are large enough to be worth measuring
 }
 
-// allow adds a text to the size of the document.
-func (q *quota) allow(text []byte) { q.size += valueWeight + len(text) }
+// addSize adds a text to the size of the document.
+func (q *quota) addSize(text []byte) { q.size += valueWeight + len(text) }
 
-// take counts some values with textBytes of text in all, and returns errQuota if they don't fit.
-func (q *quota) take(values, textBytes int) error {
-	q.taken += values*valueWeight + textBytes
-	if q.taken <= quotaBase {
+// charge counts some values with textBytes of text in all, and returns errQuota if they don't fit.
+func (q *quota) charge(values, textBytes int) error {
+	q.charged += values*valueWeight + textBytes
+	if q.charged <= quotaBase {
 		return nil
 	}
 	if q.unmeasured != nil {
-		q.size += weigh(q.unmeasured)
+		q.size += jsonSize(q.unmeasured)
 		q.unmeasured = nil
 	}
-	if q.taken > quotaBase+quotaFactor*q.size {
+	if q.charged > quotaBase+quotaFactor*q.size {
 		return errQuota
 	}
 	return nil
 }
 
-// weigh returns the size of a JSON value as a quota counts it.
-func weigh(v json.Value) int {
+// jsonSize returns the size of a JSON value as a quota counts it.
+func jsonSize(v json.Value) int {
 	size := valueWeight + textLen(v)
 	for it := v.Elements(); it.Next(); {
-		size += len(it.Key) + weigh(it.Value)
+		size += len(it.Key) + jsonSize(it.Value)
 	}
 	return size
 }

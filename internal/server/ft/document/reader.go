@@ -29,8 +29,8 @@ type Reader struct {
 type source struct {
 	name []byte
 	path *json.Path // nil: of a hash
-	// repeated says that an earlier field of the schema has the same source.
-	repeated bool
+	// duplicate says that an earlier field of the schema has the same source.
+	duplicate bool
 }
 
 // NewReader makes the reader for a schema. Its error is one for the client, but for the name of the index.
@@ -45,21 +45,21 @@ func NewReader(s *schema.Schema) (*Reader, error) {
 	seen := map[string]bool{}
 	for i := range s.Fields {
 		f := &s.Fields[i]
-		of, err := sourceOf(s, f.Identifier)
-		if err != nil || s.JSON && of.path == nil {
+		src, err := newSource(s, f.Identifier)
+		if err != nil || s.JSON && src.path == nil {
 			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s' in attribute '%s'", f.Identifier, f.Name)
 		}
-		of.repeated = seen[f.Identifier]
+		src.duplicate = seen[f.Identifier]
 		seen[f.Identifier] = true
-		r.fields = append(r.fields, of)
+		r.fields = append(r.fields, src)
 	}
-	for _, of := range []struct {
+	for _, src := range []struct {
 		to   *source
 		name string
 	}{{&r.language, s.LanguageField}, {&r.score, s.ScoreField}, {&r.payload, s.PayloadField}} {
 		var err error
-		if *of.to, err = sourceOf(s, of.name); err != nil {
-			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s'", of.name)
+		if *src.to, err = newSource(s, src.name); err != nil {
+			return nil, fmt.Errorf("SEARCH_PATH_BAD Invalid JSONPath '%s'", src.name)
 		}
 	}
 	return r, nil
@@ -83,12 +83,12 @@ func (r *Reader) SetPayloadField(name string) {
 	r.schema.PayloadField, r.payload.name = name, []byte(name)
 }
 
-func sourceOf(s *schema.Schema, identifier string) (of source, err error) {
+func newSource(s *schema.Schema, identifier string) (src source, err error) {
 	if !s.JSON || identifier == "" {
 		return source{name: []byte(identifier)}, nil
 	}
-	of.path, err = parsePath(identifier)
-	return of, err
+	src.path, err = parsePath(identifier)
+	return src, err
 }
 
 // parsePath understands a path of an index, where the dot behind the $ may be missing: $name.
@@ -106,32 +106,32 @@ func parsePath(path string) (*json.Path, error) {
 // Buffer is a search.Document with the memory that it is made of.
 type Buffer struct {
 	search.Document
-	hash []types.HashField // their values may be in them
-	text []byte
-	meta types.HashField
+	hashFields  []types.HashField // their values may be in them
+	vectorBytes []byte
+	meta        types.HashField
 
 	// For all fields together:
 	quota  quota
 	budget budget.Budget // of the paths
 }
 
-// documents are those that nobody uses just now.
-var documents = sync.Pool{New: func() any { return new(Buffer) }}
+// bufferPool are those that nobody uses just now.
+var bufferPool = sync.Pool{New: func() any { return new(Buffer) }}
 
 // NewBuffer returns a Buffer from a pool. The caller must call Release.
-func NewBuffer() *Buffer { return documents.Get().(*Buffer) }
+func NewBuffer() *Buffer { return bufferPool.Get().(*Buffer) }
 
 // Release returns the Buffer to the pool.
-func (d *Buffer) Release() { documents.Put(d) }
+func (d *Buffer) Release() { bufferPool.Put(d) }
 
 // Read reads a key, whose shard must be locked, into d. It says false if the key is none that an index can have. An
 // error is a *search.FieldError if it is about a field of the schema.
-func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Buffer) (has bool, err error) {
+func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Buffer) (isDocument bool, err error) {
 	e := db.Peek(k)
 	if e.IsNil() || db.Expired(w, e) {
 		return false, nil
 	}
-	if passes, err := r.passes(w, db, k); !passes {
+	if ok, err := r.matchesFilter(w, db, k); !ok {
 		return false, err
 	}
 	d.Key, d.Score, d.Language, d.Payload = k.Name, r.schema.Score, r.schema.Language, nil
@@ -143,7 +143,7 @@ func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Bu
 		d.Fields = make([]search.Value, len(r.fields))
 	}
 	d.Fields = d.Fields[:len(r.fields)]
-	d.text = d.text[:0]
+	d.vectorBytes = d.vectorBytes[:0]
 	switch {
 	case e.Type() == entry.Hash && !r.schema.JSON:
 		r.readHash(types.HashOf(db.Arena(k), e).AsOf(w.ElementExpiryTime()), d)
@@ -154,9 +154,9 @@ func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Bu
 	return false, nil
 }
 
-// passes reports whether a key matches the FILTER of the index, if there is one. An error means that the filter
+// matchesFilter reports whether a key matches the FILTER of the index, if there is one. An error means that the filter
 // exceeded its budget, which counts as an indexing failure.
-func (r *Reader) passes(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (bool, error) {
+func (r *Reader) matchesFilter(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (bool, error) {
 	if r.filter == nil {
 		return true, nil
 	}
@@ -169,14 +169,14 @@ func (r *Reader) passes(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (bo
 
 // Properties reads the values that an expression needs from a key, which must be locked.
 func (r *Reader) Properties(
-	of *expression.Expression, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key,
+	expr *expression.Expression, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key,
 ) ([]expression.Value, error) {
 	d := r.Open(&Viewer{Worker: w, db: db}, k, 1)
 	b, q := budget.Fixed(), quota{unmeasured: d.doc}
 	d.ChargeTo(&b)
 	allowed := map[string]bool{} // fields of a hash
-	values := make([]expression.Value, len(of.Properties()))
-	for i, name := range of.Properties() {
+	values := make([]expression.Value, len(expr.Properties()))
+	for i, name := range expr.Properties() {
 		if name == "__key" {
 			values[i] = expression.TextValue(string(k.Name))
 			continue
@@ -186,11 +186,11 @@ func (r *Reader) Properties(
 		if !ok {
 			continue
 		}
-		if field := r.identifierOf(name); d.isHash && !allowed[field] {
+		if field := r.identifier(name); d.isHash && !allowed[field] {
 			allowed[field] = true
-			q.allow(value)
+			q.addSize(value)
 		}
-		if err := q.take(1, len(value)); err != nil {
+		if err := q.charge(1, len(value)); err != nil {
 			return nil, err
 		}
 		values[i] = expression.TextValue(string(value))
@@ -198,8 +198,8 @@ func (r *Reader) Properties(
 	return values, b.Err()
 }
 
-// identifierOf returns what documents call a field that is named as in a query.
-func (r *Reader) identifierOf(name string) string {
+// identifier returns what documents call a field that is named as in a query.
+func (r *Reader) identifier(name string) string {
 	if i := r.schema.Lookup(name); i >= 0 {
 		return r.schema.Fields[i].Identifier
 	}
@@ -208,28 +208,28 @@ func (r *Reader) identifierOf(name string) string {
 
 // readHash reads a hash.
 func (r *Reader) readHash(h types.Hash, d *Buffer) {
-	if cap(d.hash) < len(r.fields)+1 {
-		d.hash = make([]types.HashField, len(r.fields)+1)
+	if cap(d.hashFields) < len(r.fields)+1 {
+		d.hashFields = make([]types.HashField, len(r.fields)+1)
 	}
-	d.hash = d.hash[:len(r.fields)+1]
-	for i, of := range r.fields {
+	d.hashFields = d.hashFields[:len(r.fields)+1]
+	for i, src := range r.fields {
 		v := &d.Fields[i]
 		v.Texts, v.Numbers, v.Source = v.Texts[:0], v.Numbers[:0], v.Source[:0]
-		v.Present = d.find(h, of.name, &d.hash[i])
+		v.Present = d.findField(h, src.name, &d.hashFields[i])
 		if v.Present {
-			v.Texts = append(v.Texts, d.hash[i].Value())
+			v.Texts = append(v.Texts, d.hashFields[i].Value())
 		}
 	}
-	if len(r.language.name) != 0 && d.find(h, r.language.name, &d.meta) {
+	if len(r.language.name) != 0 && d.findField(h, r.language.name, &d.meta) {
 		d.setLanguage(d.meta.Value())
 	}
-	if len(r.score.name) != 0 && d.find(h, r.score.name, &d.meta) {
+	if len(r.score.name) != 0 && d.findField(h, r.score.name, &d.meta) {
 		if f, ok := num.ParseFloat(d.meta.Value()); ok {
 			d.Score = f
 		}
 	}
 	if len(r.payload.name) != 0 {
-		if last := &d.hash[len(r.fields)]; d.find(h, r.payload.name, last) && last.ValueLen() != 0 {
+		if last := &d.hashFields[len(r.fields)]; d.findField(h, r.payload.name, last) && last.ValueLen() != 0 {
 			d.Payload = last.Value()
 		}
 	}
@@ -240,8 +240,8 @@ func (r *Reader) readHash(h types.Hash, d *Buffer) {
 func (r *Reader) checkHashQuota(d *Buffer) error {
 	var q quota
 	for i := range d.Fields {
-		if v := &d.Fields[i]; v.Present && !r.fields[i].repeated {
-			q.allow(v.Texts[0])
+		if v := &d.Fields[i]; v.Present && !r.fields[i].duplicate {
+			q.addSize(v.Texts[0])
 		}
 	}
 	for i := range d.Fields {
@@ -249,15 +249,15 @@ func (r *Reader) checkHashQuota(d *Buffer) error {
 		if !v.Present {
 			continue
 		}
-		if err := q.take(1, len(v.Texts[0])); err != nil {
+		if err := q.charge(1, len(v.Texts[0])); err != nil {
 			return &search.FieldError{Field: i, Text: err.Error()}
 		}
 	}
 	return nil
 }
 
-// find finds a field, and notes when the document will lose it.
-func (d *Buffer) find(h types.Hash, name []byte, f *types.HashField) (ok bool) {
+// findField finds a field, and notes when the document will lose it.
+func (d *Buffer) findField(h types.Hash, name []byte, f *types.HashField) (ok bool) {
 	if *f, ok = h.Find(name); ok {
 		if at := f.Expiry(); at != 0 && (d.FieldExpiresAt == 0 || at < d.FieldExpiresAt) {
 			d.FieldExpiresAt = at

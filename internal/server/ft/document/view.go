@@ -45,8 +45,8 @@ func (d *View) AllowSize(size int) {
 	}
 }
 
-// find returns what a path finds in the document: nothing if that exceeds the budget.
-func (d *View) find(path *json.Path) []json.Match {
+// selectPath returns what a path finds in the document: nothing if that exceeds the budget.
+func (d *View) selectPath(path *json.Path) []json.Match {
 	var s *json.Selection
 	if d.budget == nil {
 		s = path.Select(d.doc)
@@ -89,14 +89,14 @@ func (d *View) HashField(name string) (types.HashField, bool) { return d.hash.Fi
 // VisitFields calls add with everything that the document has, but for what is about it as a whole.
 func (d *View) VisitFields(add func(name string, value []byte)) {
 	if d.doc != nil {
-		add("$", d.text([]json.Match{{Value: d.doc}}))
+		add("$", d.formatMatches([]json.Match{{Value: d.doc}}))
 	}
 	if !d.isHash {
 		return
 	}
 	for it := d.hash.Fields(); it.Next(); {
 		name := it.Field()
-		if r := d.reader; !r.language.is(name) && !r.score.is(name) && !r.payload.is(name) {
+		if r := d.reader; !r.language.isField(name) && !r.score.isField(name) && !r.payload.isField(name) {
 			add(string(name), it.Value())
 		}
 	}
@@ -114,22 +114,22 @@ func (d *View) Language() string {
 	return d.reader.schema.Language
 }
 
-func (s *source) is(name []byte) bool { return len(s.name) != 0 && bytes.Equal(s.name, name) }
+func (s *source) isField(name []byte) bool { return len(s.name) != 0 && bytes.Equal(s.name, name) }
 
 // Value is that of a field, by its name in the schema or in the document. nil is the value null.
 func (d *View) Value(name string) (value []byte, ok bool) {
 	if !d.budget.Scan(len(name)) {
 		return nil, false
 	}
-	value, ok = d.lookUp(name)
+	value, ok = d.rawValue(name)
 	if d.doc == nil {
 		d.AllowSize(len(value))
 	}
 	return value, d.budget.Scan(len(value)) && ok
 }
 
-// lookUp is value without the charge for copying it.
-func (d *View) lookUp(name string) (value []byte, ok bool) {
+// rawValue is value without the charge for copying it.
+func (d *View) rawValue(name string) (value []byte, ok bool) {
 	i := d.reader.schema.Lookup(name)
 	if d.isHash {
 		return d.hashValue(name, i)
@@ -143,10 +143,10 @@ func (d *View) lookUp(name string) (value []byte, ok bool) {
 	}
 	// The index has a single value as it is, unless that is null.
 	if i >= 0 && d.reader.schema.Fields[i].Sortable && len(found) == 1 && found[0].Value.Kind() != json.Array {
-		value = single(found[0].Value)
+		value = formatScalar(found[0].Value)
 		return value, value != nil
 	}
-	return d.text(found), true
+	return d.formatMatches(found), true
 }
 
 // selectField returns what a JSON document has in a field or at a path. i is the number of the field, or -1.
@@ -157,7 +157,7 @@ func (d *View) selectField(name string, i int) []json.Match {
 	case d.doc == nil:
 		return nil
 	case i >= 0:
-		return d.find(d.reader.fields[i].path)
+		return d.selectPath(d.reader.fields[i].path)
 	case !isPath([]byte(name)) || !d.budget.Parse(len(name)) || !d.budget.Step(len(name)):
 		return nil
 	}
@@ -165,7 +165,7 @@ func (d *View) selectField(name string, i int) []json.Match {
 	if path == nil {
 		return nil
 	}
-	return d.find(path)
+	return d.selectPath(path)
 }
 
 // SortValue is that by which documents are sorted: of several values the first.
@@ -182,11 +182,11 @@ func (d *View) SortValue(i int) (value []byte, ok bool) {
 
 // hashValue is value for hashes. i is the number of the field in the schema, or -1.
 func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
-	of := []byte(name)
+	fieldName := []byte(name)
 	if i >= 0 {
-		of = d.reader.fields[i].name
+		fieldName = d.reader.fields[i].name
 	}
-	field, ok := d.hash.Find(of)
+	field, ok := d.hash.Find(fieldName)
 	if !ok {
 		return nil, false
 	}
@@ -202,9 +202,9 @@ func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
 	return bytes.Clone(field.Value()), true
 }
 
-// text is what a path has found, as a reply shows it: from dialect 3 on all of it as a JSON array, before that the
-// first value.
-func (d *View) text(found []json.Match) []byte {
+// formatMatches is what a path has found, as a reply shows it: from dialect 3 on all of it as a JSON array, before that
+// the first value.
+func (d *View) formatMatches(found []json.Match) []byte {
 	if d.dialect >= 3 {
 		text := (&json.Layout{Max: d.budget.MaxReply()}).AppendList(nil, found, 0)
 		if !d.budget.Reply(len(text)) {
@@ -212,7 +212,7 @@ func (d *View) text(found []json.Match) []byte {
 		}
 		return text
 	}
-	return single(found[0].Value)
+	return formatScalar(found[0].Value)
 }
 
 // FirstValue is the first value that a path has found, or the first one in that if it is an array; nil if it is null.
@@ -225,11 +225,11 @@ func FirstValue(found []json.Match) []byte {
 		}
 		first = it.Value
 	}
-	return single(first)
+	return formatScalar(first)
 }
 
-// single is a value without quotes around a text; nil for null.
-func single(v json.Value) []byte {
+// formatScalar is a value without quotes around a text; nil for null.
+func formatScalar(v json.Value) []byte {
 	switch v.Kind() {
 	case json.Null:
 		return nil

@@ -126,7 +126,7 @@ func (v *Viewer) ServesHit(h *search.Hit) bool {
 	if v.slots == nil {
 		return true
 	}
-	owned := false
-	v.WithGate(func() { owned = v.ServesKey(v.Space().Key(h.Key)) })
-	return owned
+	served := false
+	v.WithGate(func() { served = v.ServesKey(v.Space().Key(h.Key)) })
+	return served
 }

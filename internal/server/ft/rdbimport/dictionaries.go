@@ -17,49 +17,49 @@ const DictionariesType = "scdtype00"
 
 // ReadDictionaries returns what makes the dictionaries of such data, each as Restore wants it. next returns the next
 // part of the data, of a number its eight bytes; ok is false behind the last one.
-func ReadDictionaries(next func() (part []byte, ok bool, err error)) (texts []string, err error) {
-	r := partReader{next: next}
+func ReadDictionaries(next func() (value []byte, ok bool, err error)) (definitions []string, err error) {
+	r := valueReader{next: next}
 	n := r.count()
-	if r.err == errNoPart {
+	if r.err == errTruncated {
 		return nil, nil
 	}
 	for ; n > 0 && r.err == nil; n-- {
-		argv := [][]byte{[]byte("FT.DICTADD"), r.text()}
+		argv := [][]byte{[]byte("FT.DICTADD"), r.string()}
 		for words := r.count(); words > 0 && r.err == nil; words-- {
-			argv = append(argv, r.text())
-			r.part()
+			argv = append(argv, r.string())
+			r.value()
 		}
 		if len(argv) > 2 && r.err == nil {
-			texts = append(texts, string(resp.AppendCommandArgs(nil, argv)))
+			definitions = append(definitions, string(resp.AppendCommandArgs(nil, argv)))
 		}
 	}
-	return texts, r.err
+	return definitions, r.err
 }
 
-var errNoPart = errors.New("search dictionaries: the data ends early")
+var errTruncated = errors.New("search dictionaries: the data ends early")
 
-// partReader reads parts until the first error.
-type partReader struct {
-	next func() (part []byte, ok bool, err error)
+// valueReader reads parts until the first error.
+type valueReader struct {
+	next func() (value []byte, ok bool, err error)
 	err  error
 }
 
-func (r *partReader) part() []byte {
+func (r *valueReader) value() []byte {
 	if r.err != nil {
 		return nil
 	}
-	part, ok, err := r.next()
+	value, ok, err := r.next()
 	if r.err = err; err == nil && !ok {
-		r.err = errNoPart
+		r.err = errTruncated
 	}
-	return bytes.Clone(part)
+	return bytes.Clone(value)
 }
 
-func (r *partReader) text() []byte { return bytes.TrimSuffix(r.part(), []byte{0}) }
+func (r *valueReader) string() []byte { return bytes.TrimSuffix(r.value(), []byte{0}) }
 
-func (r *partReader) count() uint64 {
-	if part := r.part(); len(part) == 8 {
-		return binary.LittleEndian.Uint64(part)
+func (r *valueReader) count() uint64 {
+	if value := r.value(); len(value) == 8 {
+		return binary.LittleEndian.Uint64(value)
 	}
 	return 0
 }

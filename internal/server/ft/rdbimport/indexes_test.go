@@ -7,36 +7,36 @@ import (
 	"testing"
 )
 
-// parts are the data of a module: numbers, doubles and texts.
-type parts []any
+// moduleData are the data of a module: numbers, doubles and texts.
+type moduleData []any
 
-func next[T any](p *parts) (part T, err error) {
+func next[T any](p *moduleData) (value T, err error) {
 	if len(*p) == 0 {
-		return part, errors.New("the data ends")
+		return value, errors.New("the data ends")
 	}
-	part, ok := (*p)[0].(T)
+	value, ok := (*p)[0].(T)
 	if !ok {
-		return part, errors.New("another kind of part")
+		return value, errors.New("another kind of part")
 	}
 	*p = (*p)[1:]
-	return part, nil
+	return value, nil
 }
 
-func (p *parts) Uint() (uint64, error) {
+func (p *moduleData) Uint() (uint64, error) {
 	n, err := next[int](p)
 	return uint64(n), err
 }
 
-func (p *parts) Int() (int64, error)     { return 0, errors.New("there are none") }
-func (p *parts) Float() (float64, error) { return next[float64](p) }
+func (p *moduleData) Int() (int64, error)     { return 0, errors.New("there are none") }
+func (p *moduleData) Float() (float64, error) { return next[float64](p) }
 
-func (p *parts) Text() ([]byte, error) {
+func (p *moduleData) Text() ([]byte, error) {
 	s, err := next[string](p)
 	return []byte(s), err
 }
 
 // twoIndexes is what Redis 8.0 saves of two indexes.
-var twoIndexes = parts{
+var twoIndexes = moduleData{
 	2,
 	"docs\x00", 0x1 | 0x2 | 0x8 | 0x10 | 0x40 | 0x100, 4,
 	"title\x00", 0, 0x01, 0x01 | 0x02 | 0x20, 0, 0, 2.5,
@@ -56,21 +56,21 @@ var twoIndexes = parts{
 	60000, 0,
 }
 
-// length is a line of the protocol that says how long what follows is.
-var length = regexp.MustCompile(`^[*$]\d+$`)
+// lengthLine is a line of the protocol that says how long what follows is.
+var lengthLine = regexp.MustCompile(`^[*$]\d+$`)
 
-func TestDefinitionsOfModule(t *testing.T) {
-	p := append(parts{}, twoIndexes...)
-	texts, err := ReadIndexes(&p, 24)
+func TestReadIndexes(t *testing.T) {
+	p := append(moduleData{}, twoIndexes...)
+	definitions, err := ReadIndexes(&p, 24)
 	if err != nil || len(p) != 0 {
 		t.Fatalf("%v; left are %v", err, p)
 	}
 	var got []string
-	for _, text := range texts {
+	for _, text := range definitions {
 		var words []string
-		for _, part := range strings.Split(text, "\r\n") {
-			if !length.MatchString(part) {
-				words = append(words, part)
+		for _, value := range strings.Split(text, "\r\n") {
+			if !lengthLine.MatchString(value) {
+				words = append(words, value)
 			}
 		}
 		got = append(got, strings.Join(words, " "))
@@ -90,7 +90,7 @@ func TestDefinitionsOfModule(t *testing.T) {
 		}
 	}
 	for n := range twoIndexes { // data that ends early
-		p := append(parts{}, twoIndexes[:n]...)
+		p := append(moduleData{}, twoIndexes[:n]...)
 		if _, err := ReadIndexes(&p, 24); err == nil {
 			t.Errorf("no error after %d parts", n)
 		}

@@ -10,33 +10,33 @@ import (
 )
 
 // tick is the cron's part in searching: it measures memory, and removes temporary indexes.
-func (r *Registry) Tick(w *keyspace.Worker, turn time.Time) {
+func (r *Registry) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
-	r.noteMemoryLimit()
-	due := r.active.turn(r.indexes)
+	r.updateMemoryLimit()
+	due := r.active.due(r.indexes)
 	for _, ix := range due {
-		for _, g := range ix.editions {
-			g.Core.Maintain(turn)
+		for _, g := range ix.generations {
+			g.Core.Maintain(now)
 		}
 		ix.reportFailures()
 	}
-	r.measureSome(due)
+	r.measure(due)
 	for _, ix := range due {
 		if o := ix.Observer(); o != nil {
 			o.Tick()
 		}
 	}
-	expired, unversioned := r.expired(), len(r.touched) != 0
+	expired, unversioned := r.expiredIndexes(), len(r.touched) != 0
 	detached := r.detached
-	waiting := slices.ContainsFunc(due, func(ix *Index) bool { return ix.PendingCutover() != nil })
-	spent := slices.ContainsFunc(due, func(ix *Index) bool {
-		return slices.ContainsFunc(ix.former, (*Generation).isSpent)
+	cutoverPending := slices.ContainsFunc(due, func(ix *Index) bool { return ix.PendingCutover() != nil })
+	unused := slices.ContainsFunc(due, func(ix *Index) bool {
+		return slices.ContainsFunc(ix.retired, (*Generation).isUnused)
 	})
 	w.Leave()
-	if spent {
-		w.Exclusively(r.releaseFormer)
+	if unused {
+		w.Exclusively(r.releaseRetired)
 	}
-	if waiting {
+	if cutoverPending {
 		r.Owner.CutoverPending()
 	}
 	if detached {
@@ -46,7 +46,7 @@ func (r *Registry) Tick(w *keyspace.Worker, turn time.Time) {
 		w.Exclusively(r.StampUnversioned)
 	}
 	if len(expired) != 0 {
-		w.Exclusively(func() { r.removeExpired(w, expired) })
+		w.Exclusively(func() { r.dropExpired(w, expired) })
 	}
 }
 
@@ -54,13 +54,13 @@ func (r *Registry) Tick(w *keyspace.Worker, turn time.Time) {
 func (r *Registry) followMemoryLimit() {
 	r.account.SetLimit(int64(r.Cfg.Maxmemory), false)
 	r.Cfg.OnChange(func() error {
-		r.noteMemoryLimit()
+		r.updateMemoryLimit()
 		return nil
 	}, "maxmemory")
 }
 
-// noteMemoryLimit tells the indexes of maxmemory, and whether less than an eighth of it is free. Inside the gate.
-func (r *Registry) noteMemoryLimit() {
+// updateMemoryLimit tells the indexes of maxmemory, and whether less than an eighth of it is free. Inside the gate.
+func (r *Registry) updateMemoryLimit() {
 	if r.Cfg.Maxmemory == 0 {
 		r.account.SetLimit(0, false)
 		return
@@ -72,20 +72,20 @@ func (r *Registry) noteMemoryLimit() {
 }
 
 // MeasureMemory finds out how much memory the indexes take beside what they report themselves. Inside the gate.
-func (r *Registry) MeasureMemory() { r.measureSome(r.indexes) }
+func (r *Registry) MeasureMemory() { r.measure(r.indexes) }
 
-// measureSome is measure if only some indexes may have changed.
-func (r *Registry) measureSome(indexes []*Index) {
+// measure is measure if only some indexes may have changed.
+func (r *Registry) measure(indexes []*Index) {
 	update := func(share *atomic.Int64, bytes int64) { r.memory.Add(bytes - share.Swap(bytes)) }
-	update(&r.measured, r.dictionaryBytes+r.catalog.Bytes())
+	update(&r.measuredBytes, r.dictionaryBytes+r.catalog.Bytes())
 	for _, ix := range indexes {
-		update(&ix.measured, ix.observerBytes()+ix.definitionBytes())
+		update(&ix.measuredBytes, ix.observerBytes()+ix.definitionBytes())
 	}
 }
 
 // Memory is that of all that the index knows. Editions that are being filled, or still in use, count as well.
 func (ix *Index) Memory() (all search.Memory) {
-	for _, g := range slices.Concat(ix.editions, ix.former) {
+	for _, g := range slices.Concat(ix.generations, ix.retired) {
 		all.Add(g.Core.Stats().Memory)
 	}
 	all.Bytes += ix.observerBytes()

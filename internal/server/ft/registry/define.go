@@ -18,8 +18,8 @@ const (
 	ErrAliasOfAlias  = "SEARCH_INDEX_NOT_FOUND Unknown index name (or name is an alias itself)"
 )
 
-// withIndex puts the name of an index into an error of NewReader, as clients get it.
-func withIndex(err error, name string) string {
+// withIndexName puts the name of an index into an error of NewReader, as clients get it.
+func withIndexName(err error, name string) string {
 	if strings.HasPrefix(err.Error(), "SEARCH_PATH_BAD Invalid JSONPath") {
 		return err.Error() + " in index '" + name + "'"
 	}
@@ -39,7 +39,7 @@ func (r *Registry) Create(argv [][]byte) error {
 	case err != nil:
 		return cmp.Or(checkFilter(name, argv[2:]), err)
 	case replace && sch.SkipInitialScan:
-		return errors.New(errReplaceEmpty)
+		return errors.New(errReplaceSkipScan)
 	case old != nil:
 		return r.replace(old, CloneCommand("FT.CREATE", argv), sch)
 	}
@@ -51,16 +51,16 @@ func (r *Registry) Create(argv [][]byte) error {
 	if err != nil {
 		return err
 	}
-	ix.definition, ix.editions = [][][]byte{CloneCommand("FT.CREATE", argv)}, []*Generation{g}
+	ix.definition, ix.generations = [][][]byte{CloneCommand("FT.CREATE", argv)}, []*Generation{g}
 	ix.measureCommands()
-	ix.skipsKeys = sch.SkipInitialScan
+	ix.skipsInitialScan = sch.SkipInitialScan
 	r.indexes = append(r.indexes, ix)
 	r.byName[name] = ix
-	r.prefixes.route(ix)
+	r.prefixes.update(ix)
 	r.touchName(name)
-	r.listen()
-	if !sch.SkipInitialScan && !r.isEmpty() {
-		r.fill(map[*Generation]*Index{g: ix})
+	r.updateListening()
+	if !sch.SkipInitialScan && !r.keyspaceIsEmpty() {
+		r.startBackfill(map[*Generation]*Index{g: ix})
 	}
 	ix.NoteUse(r.Space.Now())
 	r.expiry.schedule(sch)
@@ -74,7 +74,7 @@ func checkFilter(name string, args [][]byte) error {
 		return nil
 	}
 	if _, err := expression.Parse(filter); err != nil {
-		return errors.New(withIndex(err, name))
+		return errors.New(withIndexName(err, name))
 	}
 	return nil
 }
@@ -117,14 +117,14 @@ func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
 	if err != nil {
 		return err
 	}
-	g.replaces, g.failures = ix.Newest().replaces, ix.Newest().failures
+	g.replacement, g.failures = ix.Newest().replacement, ix.Newest().failures
 	ix.definition = append(ix.definition, argv)
 	ix.measureCommands()
 	if skip { // what is known of the new fields comes with changes, and the rest must remain known
 		g.Schema.SkipInitialScan = true
 	}
 	r.touchName(ix.Name)
-	r.follow(ix, g)
+	r.addGeneration(ix, g)
 	return nil
 }
 
@@ -138,11 +138,11 @@ func (r *Registry) Drop(ix *Index) {
 	}
 	r.indexes = slices.DeleteFunc(r.indexes, func(other *Index) bool { return other == ix })
 	ix.endObserver("The index was dropped")
-	r.memory.Add(-ix.measured.Swap(0)) // the next write may need it, before the cron has looked
+	r.memory.Add(-ix.measuredBytes.Swap(0)) // the next write may need it, before the cron has looked
 	ix.drop()
 	r.Owner.IndexesDropped()
-	r.prefixes.route(ix)
-	r.listen()
+	r.prefixes.update(ix)
+	r.updateListening()
 }
 
 // IsAlias says whether a name is an alias.

@@ -11,52 +11,52 @@ import (
 // dictionaries are those of FT.DICTADD, by their names: words that FT.SPELLCHECK takes for right. None is empty.
 type dictionaries map[string]map[string]bool
 
-// bytesOfWord is about what a word takes in a dictionary beside its letters.
-const bytesOfWord = 40
+// wordOverhead is about what a word takes in a dictionary beside its letters.
+const wordOverhead = 40
 
-// bytesOf returns the memory of one dictionary.
-func (d dictionaries) bytesOf(name string) (sum int64) {
+// size returns the memory of one dictionary.
+func (d dictionaries) size(name string) (sum int64) {
 	for w := range d[name] {
-		sum += bytesOfWord + int64(len(w))
+		sum += wordOverhead + int64(len(w))
 	}
 	return sum
 }
 
 // AddWords adds words to a dictionary, which may be new, and says how many it did not have. The empty one is none.
 func (r *Registry) AddWords(name string, words [][]byte) (added int) {
-	of := r.dictionaries[name]
+	dict := r.dictionaries[name]
 	for _, w := range words {
-		if len(w) == 0 || of[string(w)] {
+		if len(w) == 0 || dict[string(w)] {
 			continue
 		}
-		if of == nil {
-			of = map[string]bool{}
-			r.dictionaries[name] = of
+		if dict == nil {
+			dict = map[string]bool{}
+			r.dictionaries[name] = dict
 		}
-		of[string(w)] = true
-		r.dictionaryBytes += bytesOfWord + int64(len(w))
+		dict[string(w)] = true
+		r.dictionaryBytes += wordOverhead + int64(len(w))
 		r.touch(catalog.Key{Name: name, Dictionary: true})
 		added++
 	}
-	r.listen()
+	r.updateListening()
 	return added
 }
 
 // DeleteWords removes words from a dictionary and says how many it had.
 func (r *Registry) DeleteWords(name string, words [][]byte) (deleted int) {
-	of := r.dictionaries[name]
+	dict := r.dictionaries[name]
 	for _, w := range words {
-		if of[string(w)] {
-			delete(of, string(w))
-			r.dictionaryBytes -= bytesOfWord + int64(len(w))
+		if dict[string(w)] {
+			delete(dict, string(w))
+			r.dictionaryBytes -= wordOverhead + int64(len(w))
 			r.touch(catalog.Key{Name: name, Dictionary: true})
 			deleted++
 		}
 	}
-	if len(of) == 0 {
+	if len(dict) == 0 {
 		delete(r.dictionaries, name)
 	}
-	r.listen()
+	r.updateListening()
 	return deleted
 }
 

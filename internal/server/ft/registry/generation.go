@@ -18,25 +18,25 @@ import (
 // Generation is an index filled by one schema. FT.ALTER, and FT.CREATE with REPLACE, begin another one, which is filled
 // beside the old one. That goes on answering until the new one is complete.
 type Generation struct {
-	Schema   *schema.Schema
-	Core     *search.Index
-	Reader   *document.Reader
-	failures *failures
-	vectors  *background.Workers
-	matchers matchers
-	writes   keyspace.SeqLock // see snapshot.go
-	replaces bool             // FT.CREATE ... REPLACE began it: until it is complete it is for no query
-	refilled time.Time        // when Refill began it; zero: a command did
-	stopped  bool             // it is for no query, and will not be complete: see abandon
+	Schema       *schema.Schema
+	Core         *search.Index
+	Reader       *document.Reader
+	failures     *failures
+	vectors      *background.Workers
+	matchers     matcherPool
+	writes       keyspace.SeqLock // see snapshot.go
+	replacement  bool             // FT.CREATE ... REPLACE began it: until it is complete it is for no query
+	rebuildStart time.Time        // when Refill began it; zero: a command did
+	abandoned    bool             // it is for no query, and will not be complete: see abandon
 
-	scan  *scan        // that fills it; nil: it is complete
-	users atomic.Int64 // searches that use it, and one more until it is dropped
-	busy  atomic.Int64 // searches that run
-	spent atomic.Int64 // on indexing documents, in ns
-	gone  bool         // it was dropped; written with the gate closed
-	// partly is how much of the keys, from 0 to 1, it knows because there was no memory for all; 0 if it was not so.
-	// Written with the gate closed.
-	partly float64
+	backfill     *backfill    // that fills it; nil: it is complete
+	refs         atomic.Int64 // searches that use it, and one more until it is dropped
+	running      atomic.Int64 // searches that run
+	indexingTime atomic.Int64 // on indexing documents, in ns
+	dropped      bool         // it was dropped; written with the gate closed
+	// partialProgress is how much of the keys, from 0 to 1, it knows because there was no memory for all; 0 if it was
+	// not so. Written with the gate closed.
+	partialProgress float64
 
 	panics          *panicLog   // that of its index
 	failureReported atomic.Bool // see reportFailure
@@ -50,7 +50,7 @@ func newGeneration(s *schema.Schema) (*Generation, error) {
 		return nil, err
 	}
 	g := &Generation{Schema: s, Core: search.New(s), Reader: r, failures: new(failures), schemaBytes: sizeOfSchema(s)}
-	g.users.Store(1)
+	g.refs.Store(1)
 	return g, nil
 }
 
@@ -58,7 +58,7 @@ func newGeneration(s *schema.Schema) (*Generation, error) {
 func (ix *Index) newGeneration(s *schema.Schema) (*Generation, error) {
 	g, err := newGeneration(s)
 	if err != nil {
-		return nil, errors.New(withIndex(err, ix.Name))
+		return nil, errors.New(withIndexName(err, ix.Name))
 	}
 	g.panics, g.vectors = &ix.panics, ix.vectors
 	g.Core.SetAccount(ix.account)
@@ -67,22 +67,22 @@ func (ix *Index) newGeneration(s *schema.Schema) (*Generation, error) {
 }
 
 // Retain keeps the edition's memory until release, for work outside the gate. Inside the gate.
-func (g *Generation) Retain() { g.users.Add(1) }
+func (g *Generation) Retain() { g.refs.Add(1) }
 
 func (g *Generation) Release() {
-	if g.users.Add(-1) == 0 {
+	if g.refs.Add(-1) == 0 {
 		g.Core.Close()
 		g.matchers.close()
 	}
 }
 
 // IsLive says whether a hit is still what the index has found; its key must be locked.
-func (g *Generation) IsLive(h *search.Hit) bool { return !g.gone && g.Core.IsLive(h.ID) }
+func (g *Generation) IsLive(h *search.Hit) bool { return !g.dropped && g.Core.IsLive(h.ID) }
 
-// leave has nothing fill the edition any more, nor keep it; the gate must be closed.
-func (g *Generation) leave() {
-	if g.scan != nil {
-		delete(g.scan.editions, g)
+// retire has nothing fill the edition any more, nor keep it; the gate must be closed.
+func (g *Generation) retire() {
+	if g.backfill != nil {
+		delete(g.backfill.generations, g)
 	}
 	g.Core.SetAccount(nil) // the next write may need the memory, before the last search has ended
 	g.Release()
@@ -90,7 +90,7 @@ func (g *Generation) leave() {
 
 // Covers says whether the name of a key begins as it should.
 func (g *Generation) Covers(key []byte) bool {
-	return !g.stopped && slices.ContainsFunc(g.Schema.Prefixes, func(p string) bool {
+	return !g.abandoned && slices.ContainsFunc(g.Schema.Prefixes, func(p string) bool {
 		return len(key) >= len(p) && strings.HasPrefix(string(key[:len(p)]), p)
 	})
 }
@@ -103,7 +103,7 @@ func (g *Generation) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 	w.BeginWrite(&g.writes)
 	began := time.Now()
 	err := g.put(w, db, k)
-	g.spent.Add(int64(time.Since(began)))
+	g.indexingTime.Add(int64(time.Since(began)))
 	if g.Failed() {
 		g.reportFailure(k.Name)
 		return nil // reportFailure has counted it
@@ -137,25 +137,25 @@ func (g *Generation) put(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (e
 }
 
 // Backfilling reports whether a backfill is adding the existing keys to the generation. Inside the gate.
-func (g *Generation) Backfilling() bool { return g.scan != nil }
+func (g *Generation) Backfilling() bool { return g.backfill != nil }
 
 // Partial reports whether the generation lacks documents because its backfill ran out of memory. Inside the gate.
-func (g *Generation) Partial() bool { return g.partly != 0 }
+func (g *Generation) Partial() bool { return g.partialProgress != 0 }
 
 // Replacing reports whether the generation comes from FT.CREATE ... REPLACE and awaits its cutover. Inside the gate.
-func (g *Generation) Replacing() bool { return g.replaces }
+func (g *Generation) Replacing() bool { return g.replacement }
 
 // Dropped reports whether the generation was dropped with its index, or discarded by a rebuild. Inside the gate.
-func (g *Generation) Dropped() bool { return g.gone }
+func (g *Generation) Dropped() bool { return g.dropped }
 
 // IndexName returns the name of the index that the generation belongs to.
 func (g *Generation) IndexName() string { return g.panics.index }
 
 // BeginQuery counts a query as running, for INFO, until the matching call of EndQuery.
-func (g *Generation) BeginQuery() { g.busy.Add(1) }
+func (g *Generation) BeginQuery() { g.running.Add(1) }
 
 // EndQuery undoes BeginQuery.
-func (g *Generation) EndQuery() { g.busy.Add(-1) }
+func (g *Generation) EndQuery() { g.running.Add(-1) }
 
 // Failures returns the indexing failures of a field, or of the whole index if field is "".
 func (g *Generation) Failures(field string) Failure { return g.failures.get(field) }

@@ -20,10 +20,13 @@ type Info struct {
 
 func (ix *Index) Info(g *Generation) Info {
 	ix.reportFailures()
-	f := Info{Stats: g.Core.Stats(), Uses: int(ix.uses.Load()), Progress: cmp.Or(g.partly, 1), Backfilling: g.scan != nil}
-	f.Memory, f.IndexingTime = ix.Memory(), time.Duration(g.spent.Load())
+	f := Info{
+		Stats: g.Core.Stats(), Uses: int(ix.uses.Load()),
+		Progress: cmp.Or(g.partialProgress, 1), Backfilling: g.backfill != nil,
+	}
+	f.Memory, f.IndexingTime = ix.Memory(), time.Duration(g.indexingTime.Load())
 	if f.Backfilling {
-		f.Progress = g.scan.progress()
+		f.Progress = g.backfill.progress()
 	}
 	f.Failures = append(f.Failures, g.failures.get(""))
 	for i := range g.Schema.Fields {
@@ -43,17 +46,17 @@ func (f *Info) Merge(other Info) {
 	f.Uses = max(f.Uses, other.Uses)
 	f.Backfilling = f.Backfilling || other.Backfilling
 	f.Progress = min(f.Progress, other.Progress)
-	for i, of := range other.Failures {
-		if of.Count != 0 {
-			f.Failures[i] = Failure{f.Failures[i].Count + of.Count, of.Message, of.Key}
+	for i, failure := range other.Failures {
+		if failure.Count != 0 {
+			f.Failures[i] = Failure{f.Failures[i].Count + failure.Count, failure.Message, failure.Key}
 		}
 	}
 }
 
 // RunningQueries is how many searches of an index run now.
 func (ix *Index) RunningQueries() (n int64) {
-	for _, g := range slices.Concat(ix.former, ix.editions) {
-		n += g.busy.Load()
+	for _, g := range slices.Concat(ix.retired, ix.generations) {
+		n += g.running.Load()
 	}
 	return n
 }
@@ -79,8 +82,8 @@ func (r *Registry) Metrics() []Metrics {
 		f.Failed, f.Panics = ix.Failed(), ix.panics.count.Load()
 		f.IndexingFailures = ix.Newest().failures.get("").Count
 		f.Documents = ix.Current().Core.NumDocs()
-		if sc := ix.Newest().scan; sc != nil {
-			f.Progress = sc.progress()
+		if b := ix.Newest().backfill; b != nil {
+			f.Progress = b.progress()
 		}
 		all[i] = f
 	}

@@ -42,16 +42,16 @@ func (r *Registry) install(e *catalog.Entry) (err error) {
 var errDamagedDefinition = errors.New("damaged definition")
 
 func (r *Registry) installDictionary(e *catalog.Entry) error {
-	commands, err := parseCommands(e.Text)
+	commands, err := decodeCommands(e.Text)
 	if err != nil || !e.Dropped && len(commands) != 1 {
 		return errDamagedDefinition
 	}
-	r.dictionaryBytes -= r.dictionaries.bytesOf(e.Name)
+	r.dictionaryBytes -= r.dictionaries.size(e.Name)
 	delete(r.dictionaries, e.Name)
 	if !e.Dropped {
 		r.AddWords(e.Name, commands[0][2:])
 	}
-	r.listen()
+	r.updateListening()
 	return nil
 }
 
@@ -91,7 +91,7 @@ func (r *Registry) installIndex(e *catalog.Entry) error {
 	case old != nil && e.Replacing: // it answers meanwhile, as on the other nodes
 		err = r.Create(slices.Concat(definition[0][:2], resp.Args("REPLACE"), definition[0][2:]))
 	default:
-		err = r.redefine(old, definition[0])
+		err = r.recreate(old, definition[0])
 	}
 	if err != nil {
 		return err
@@ -109,14 +109,14 @@ func (r *Registry) installIndex(e *catalog.Entry) error {
 		}
 	}
 	// Clients know the index complete, and would take a part of this node's documents for all of them.
-	if ix != old && !e.Backfilling && ix.Current().scan != nil {
+	if ix != old && !e.Backfilling && ix.Current().backfill != nil {
 		r.rebuild([]*Index{ix})
 	}
 	return nil
 }
 
-// redefine creates an index in place of old, which may be nil. The aliases stay: they have versions of their own.
-func (r *Registry) redefine(old *Index, create [][]byte) error {
+// recreate creates an index in place of old, which may be nil. The aliases stay: they have versions of their own.
+func (r *Registry) recreate(old *Index, create [][]byte) error {
 	var aliases []string
 	if old != nil {
 		aliases = old.Aliases
@@ -133,7 +133,7 @@ func (r *Registry) redefine(old *Index, create [][]byte) error {
 
 // parseIndex returns the FT.CREATE and FT.ALTER commands of an entry, and its synonyms.
 func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synonyms, err error) {
-	commands, err := parseCommands(e.Text)
+	commands, err := decodeCommands(e.Text)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -144,7 +144,7 @@ func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synony
 		case i == 0 && command.EqualFold(argv[0], "ft.create"), i > 0 && command.EqualFold(argv[0], "ft.alter"):
 			definition = append(definition, argv)
 		case i > 0 && command.EqualFold(argv[0], "ft.synupdate"): // index group SKIPINITIALSCAN word ...
-			synonyms = synonyms.With(string(argv[2]), stringsOf(argv[4:]))
+			synonyms = synonyms.With(string(argv[2]), toStrings(argv[4:]))
 		default:
 			return nil, nil, errDamagedDefinition
 		}
@@ -157,7 +157,7 @@ func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synony
 
 // isPrefixOf reports whether one definition is the other, or becomes it by FT.ALTER.
 func isPrefixOf(definition, longer [][][]byte) bool {
-	same := func(a, b [][]byte) bool { return slices.EqualFunc(withoutLearned(a), withoutLearned(b), bytes.Equal) }
+	same := func(a, b [][]byte) bool { return slices.EqualFunc(withoutAdopted(a), withoutAdopted(b), bytes.Equal) }
 	return len(definition) <= len(longer) && slices.EqualFunc(definition, longer[:len(definition)], same)
 }
 

@@ -10,8 +10,9 @@ import (
 
 // Search is the keyspace.Listener that keeps the indexes up to date, while there are any. Only database 0 is indexed.
 
-// listen has the keyspace report changes exactly while there are indexes or dictionaries; the gate must be closed.
-func (r *Registry) listen() { r.Space.Listen(r, len(r.indexes)+len(r.dictionaries) != 0) }
+// updateListening has the keyspace report changes exactly while there are indexes or dictionaries; the gate must be
+// closed.
+func (r *Registry) updateListening() { r.Space.Listen(r, len(r.indexes)+len(r.dictionaries) != 0) }
 
 // Changed implements keyspace.Listener. While data is loaded nothing is indexed: that is done when all is there.
 func (r *Registry) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, _ bool) {
@@ -20,20 +21,20 @@ func (r *Registry) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, 
 	}
 	for node, rest := &r.prefixes, k.Name; node != nil; node, rest = node.next(rest) {
 		for _, ix := range node.indexes {
-			r.changed(ix, w, db, k)
+			r.updateIndex(ix, w, db, k)
 		}
 	}
 }
 
-// changed updates an index that has a prefix of the key.
-func (r *Registry) changed(ix *Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
+// updateIndex updates an index that has a prefix of the key.
+func (r *Registry) updateIndex(ix *Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	r.active.add(ix)
-	for _, g := range ix.editions {
+	for _, g := range ix.generations {
 		if g.Covers(k.Name) {
 			ix.update(g, w, db, k)
 		}
 	}
-	for _, g := range ix.former {
+	for _, g := range ix.retired {
 		if g.Covers(k.Name) {
 			ix.update(g, w, db, k)
 		}
@@ -46,13 +47,13 @@ func (r *Registry) changed(ix *Index, w *keyspace.Worker, db *keyspace.DB, k key
 // RemoveExpiredDocuments has an index forget some of the keys and fields that have expired, in most cases all. The
 // keyspace may keep them for a while. Inside the gate.
 func (r *Registry) RemoveExpiredDocuments(ix *Index, w *keyspace.Worker) {
-	for _, g := range ix.editions {
-		g.expire(w, r.Space.DB(0))
+	for _, g := range ix.generations {
+		g.removeExpired(w, r.Space.DB(0))
 	}
 }
 
-// expire is one step of forgetting what has expired. Inside the gate.
-func (g *Generation) expire(w *keyspace.Worker, db *keyspace.DB) {
+// removeExpired is one step of forgetting what has expired. Inside the gate.
+func (g *Generation) removeExpired(w *keyspace.Worker, db *keyspace.DB) {
 	for _, name := range g.Core.Expire(w.ElementExpiryTime()) {
 		k := w.Space().Key(name)
 		w.Lock(db, []keyspace.Key{k})
@@ -69,9 +70,9 @@ func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 		v.WithGate(func() {
 			// The time does not advance, or there would be no end while keys expire all the time.
 			began = min(began, v.ElementExpiryTime())
-			more = !g.gone && g.Core.HasExpired(began)
+			more = !g.dropped && g.Core.HasExpired(began)
 			if more {
-				g.expire(v.Worker, v.DB())
+				g.removeExpired(v.Worker, v.DB())
 			}
 		})
 	}
@@ -99,14 +100,14 @@ func (r *Registry) clear() {
 	r.dictionaryBytes, r.prefixes = 0, prefixTree{}
 	for _, ix := range r.indexes {
 		ix.endObserver("The index was dropped")
-		r.memory.Add(-ix.measured.Swap(0))
+		r.memory.Add(-ix.measuredBytes.Swap(0))
 		ix.drop()
 	}
 	r.indexes = nil
 	clear(r.byName)
 	r.MeasureMemory() // the next write may need the memory, before the cron has looked
 	r.Owner.IndexesDropped()
-	r.listen()
+	r.updateListening()
 }
 
 // Swapped implements keyspace.Listener.

@@ -12,35 +12,35 @@ import (
 
 // WithMatcher gives a function a matcher for the document of a key, whose shard must be locked; nil if the index can't
 // have the key.
-func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, with func(m *search.Matcher)) {
+func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, f func(m *search.Matcher)) {
 	d := document.NewBuffer()
 	defer d.Release()
-	m, loaded := g.matchers.take(g.Schema), false
+	m, loaded := g.matchers.get(g.Schema), false
 	p := crash.Catch(func() {
 		has, err := g.Reader.Read(w, db, k, d)
 		loaded = has && err == nil && m.Load(&d.Document) == nil
 	})
 	if p != nil {
-		g.panics.document(k.Name, p)
+		g.panics.logDocument(k.Name, p)
 		m.Close() // it may be inconsistent
-		with(nil)
+		f(nil)
 		return
 	}
 	defer g.matchers.put(m)
 	if !loaded {
-		with(nil)
+		f(nil)
 		return
 	}
-	with(m)
+	f(m)
 }
 
-// matchers are those of an edition that nobody uses just now.
-type matchers struct {
+// matcherPool are those of an edition that nobody uses just now.
+type matcherPool struct {
 	mu   sync.Mutex
 	free []*search.Matcher
 }
 
-func (ms *matchers) take(of *schema.Schema) *search.Matcher {
+func (ms *matcherPool) get(sch *schema.Schema) *search.Matcher {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	if last := len(ms.free) - 1; last >= 0 {
@@ -48,17 +48,17 @@ func (ms *matchers) take(of *schema.Schema) *search.Matcher {
 		ms.free = ms.free[:last]
 		return m
 	}
-	return search.NewMatcher(of)
+	return search.NewMatcher(sch)
 }
 
-func (ms *matchers) put(m *search.Matcher) {
+func (ms *matcherPool) put(m *search.Matcher) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	ms.free = append(ms.free, m)
 }
 
 // close frees them all. Nobody must use one.
-func (ms *matchers) close() {
+func (ms *matcherPool) close() {
 	for _, m := range ms.free {
 		m.Close()
 	}

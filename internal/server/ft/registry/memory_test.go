@@ -15,10 +15,10 @@ type sizedObserver struct {
 
 func (o sizedObserver) Bytes() int64 { return o.bytes }
 
-// TestMemoryOfAllEditions: what is being filled, and what is still in use after that, counts as well. So do watches.
-func TestMemoryOfAllEditions(t *testing.T) {
+// TestMemoryOfAllGenerations: what is being filled, and what is still in use after that, counts as well. So do watches.
+func TestMemoryOfAllGenerations(t *testing.T) {
 	one := int64(0)
-	var editions []*Generation
+	var generations []*Generation
 	for range 3 {
 		g, err := newGeneration(&schema.Schema{Fields: []schema.Field{{Name: "n", Kind: schema.Numeric}}})
 		if err != nil {
@@ -29,9 +29,9 @@ func TestMemoryOfAllEditions(t *testing.T) {
 			t.Fatal(err)
 		}
 		one = g.Core.Stats().Bytes
-		editions = append(editions, g)
+		generations = append(generations, g)
 	}
-	ix := &Index{editions: editions[:2], former: editions[2:]}
+	ix := &Index{generations: generations[:2], retired: generations[2:]}
 	ix.SetObserver(sizedObserver{bytes: 1000})
 	if got, want := ix.Info(ix.Newest()).Bytes, 3*one+1000; got != want {
 		t.Errorf("FT.INFO tells of %d bytes instead of %d", got, want)

@@ -34,8 +34,8 @@ func (l *panicLog) write(consequence string, p *crash.Panic) {
 		p.Stack)
 }
 
-// document reports a panic that has kept one key out of the index. Inside the gate.
-func (l *panicLog) document(key []byte, p *crash.Panic) {
+// logDocument reports a panic that has kept one key out of the index. Inside the gate.
+func (l *panicLog) logDocument(key []byte, p *crash.Panic) {
 	if l.count.Add(1) <= maxLoggedPanics {
 		l.write("key "+l.engine.QuoteKey(key)+" is not indexed", p)
 	}
@@ -60,12 +60,12 @@ func (g *Generation) reportFailure(key []byte) {
 	}
 	g.panics.count.Add(1)
 	g.panics.write(consequence, p)
-	g.failures.noteIndex(fmt.Sprint("The index has failed: ", p), key)
+	g.failures.recordIndex(fmt.Sprint("The index has failed: ", p), key)
 }
 
 // reportFailures reports the failures that background work has caused. Inside the gate.
 func (ix *Index) reportFailures() {
-	for _, g := range ix.editions {
+	for _, g := range ix.generations {
 		g.reportFailure(nil)
 	}
 }
@@ -73,7 +73,7 @@ func (ix *Index) reportFailures() {
 // reportPanic reports err if it is a panic that has cost one document. Inside the gate.
 func (g *Generation) reportPanic(key []byte, err error) {
 	if p, ok := errors.AsType[*crash.Panic](err); ok {
-		g.panics.document(key, p)
+		g.panics.logDocument(key, p)
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 // have the lists of words and the links between vectors, too, in aux fields behind the keys:
 //
 //	name of the index, 0, name of the field, 0, a part of the links (see package graph)
-//	name of the index, 0, listsField,        0, a part of the lists (see search.Index.Lists)
+//	name of the index, 0, segmentsField,        0, a part of the lists (see search.Index.Lists)
 //
 // They are read after the keys were saved, when some may have changed already. That does no harm, as no snapshot of
 // them is needed: what does not fit is indexed or linked anew.
@@ -34,25 +34,25 @@ func (r *Registry) Definitions() (texts []string) {
 		for _, alias := range ix.Aliases {
 			commands = append(commands, resp.Args("FT.ALIASADD", alias, ix.Name))
 		}
-		texts = append(texts, commandsText(commands...))
+		texts = append(texts, encodeCommands(commands...))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.dictionaries)) {
-		texts = append(texts, commandsText(r.dictionaries.command(name)))
+		texts = append(texts, encodeCommands(r.dictionaries.command(name)))
 	}
 	for _, argv := range r.catalogRecords() {
-		texts = append(texts, commandsText(argv))
+		texts = append(texts, encodeCommands(argv))
 	}
 	return texts
 }
 
 // commands are those that make an index with its synonyms.
 func (ix *Index) commands() [][][]byte {
-	return slices.Concat(ix.definition, synonymsOf(ix.Name, ix.Newest().Schema.Synonyms))
+	return slices.Concat(ix.definition, synonymCommands(ix.Name, ix.Newest().Schema.Synonyms))
 }
 
-// parseCommands is the inverse of commandsText, for commands with two arguments or more. After an error it returns
+// decodeCommands is the inverse of encodeCommands, for commands with two arguments or more. After an error it returns
 // the commands before the damage.
-func parseCommands(text string) (commands [][][]byte, err error) {
+func decodeCommands(text string) (commands [][][]byte, err error) {
 	var p resp.Parser
 	limits := resp.DefaultLimits()
 	defer p.Release()
@@ -70,22 +70,22 @@ func parseCommands(text string) (commands [][][]byte, err error) {
 // closed for the call, but not for what it returns, which may be used long after. A part is valid until the next one.
 func (r *Registry) SaveContents() iter.Seq[[]byte] {
 	type field struct {
-		head  string
-		parts iter.Seq[[]byte]
+		header string
+		chunks iter.Seq[[]byte]
 	}
 	var fields []field
 	for _, ix := range r.indexes {
 		g := ix.Newest()
-		fields = append(fields, field{headOf(ix.Name, listsField), g.Core.SaveSegments()})
+		fields = append(fields, field{chunkHeader(ix.Name, segmentsField), g.Core.SaveSegments()})
 		for i, f := range g.Schema.Fields {
-			fields = append(fields, field{headOf(ix.Name, f.Name), g.Core.SaveGraph(i)})
+			fields = append(fields, field{chunkHeader(ix.Name, f.Name), g.Core.SaveGraph(i)})
 		}
 	}
 	return func(yield func([]byte) bool) {
 		var all []byte
 		for _, f := range fields {
-			for part := range f.parts {
-				all = append(append(all[:0], f.head...), part...)
+			for chunk := range f.chunks {
+				all = append(append(all[:0], f.header...), chunk...)
 				if !yield(all) {
 					return
 				}
@@ -94,42 +94,43 @@ func (r *Registry) SaveContents() iter.Seq[[]byte] {
 	}
 }
 
-// headOf is what the parts about a field of an index begin with in files.
-func headOf(index, field string) string { return index + "\x00" + field + "\x00" }
+// chunkHeader is what the parts about a field of an index begin with in files.
+func chunkHeader(index, field string) string { return index + "\x00" + field + "\x00" }
 
-// listsField stands where links have the name of a field.
-const listsField = "\xFFlists"
+// segmentsField stands where links have the name of a field.
+const segmentsField = "\xFFlists"
 
 // LoadContents takes a part of Links out of a file for the next Refill; the gate must be closed.
 func (r *Registry) LoadContents(text string) {
 	index, rest, _ := strings.Cut(text, "\x00")
-	field, part, ok := strings.Cut(rest, "\x00")
+	field, chunk, ok := strings.Cut(rest, "\x00")
 	if !ok {
 		return
 	}
-	if r.saved == nil {
-		r.saved = map[string][][]byte{}
+	if r.loadedChunks == nil {
+		r.loadedChunks = map[string][][]byte{}
 	}
-	head := headOf(index, field)
-	r.saved[head] = append(r.saved[head], []byte(part))
+	header := chunkHeader(index, field)
+	r.loadedChunks[header] = append(r.loadedChunks[header], []byte(chunk))
 }
 
-// savedLists are the lists that a file has for an index which is being filled.
-type savedLists struct {
-	of       *search.Index
-	parts    [][]byte
+// savedSegments are the lists that a file has for an index which is being filled.
+type savedSegments struct {
+	core     *search.Index
+	chunks   [][]byte
 	panics   *panicLog
 	failures *failures
 }
 
-// expect gives them to the index, which takes long: outside the gate. If they are unusable the keys are indexed anew.
-func (l *savedLists) expect(r *Registry) {
-	err := l.of.BeginRestore(l.parts)
-	l.parts = nil
+// beginRestore gives them to the index, which takes long: outside the gate. If they are unusable the keys are indexed
+// anew.
+func (l *savedSegments) beginRestore(r *Registry) {
+	err := l.core.BeginRestore(l.chunks)
+	l.chunks = nil
 	if p, ok := errors.AsType[*crash.Panic](err); ok {
 		l.panics.count.Add(1)
 		l.panics.write("its persisted segments can't be restored, so it is rebuilt from the keys", p)
-		l.failures.noteIndex("The persisted segments were not restored: "+p.Error(), nil)
+		l.failures.recordIndex("The persisted segments were not restored: "+p.Error(), nil)
 	} else if err != nil {
 		r.Log.Warningf("Search: the file's lists of index '%s' are of no use, and are made anew: %v",
 			l.panics.index, err)
@@ -139,12 +140,12 @@ func (l *savedLists) expect(r *Registry) {
 // Restore makes the index or dictionary of a definition out of a file; the gate must be closed. An index that is there
 // remains as it is. A command of the definition that fails does not keep the later ones from running.
 func (r *Registry) Restore(text string) error {
-	commands, err := parseCommands(text)
+	commands, err := decodeCommands(text)
 	errs := []error{err}
 	var ix *Index
 	for _, argv := range commands {
 		if !command.EqualFold(argv[0], "ft.create") {
-			if err := r.redo(ix, argv); err != nil {
+			if err := r.restoreCommand(ix, argv); err != nil {
 				errs = append(errs, fmt.Errorf("search index: command %.100q of its definition: %w", argv, err))
 			}
 			continue
@@ -160,9 +161,10 @@ func (r *Registry) Restore(text string) error {
 	return errors.Join(errs...)
 }
 
-// redo runs a command that follows the FT.CREATE of ix in a definition; ix is nil for a dictionary. The name in the
-// command is ignored: earlier versions have stored the alias that a client used, which may not exist yet, or any more.
-func (r *Registry) redo(ix *Index, argv [][]byte) error {
+// restoreCommand runs a command that follows the FT.CREATE of ix in a definition; ix is nil for a dictionary. The name
+// in the command is ignored: earlier versions have stored the alias that a client used, which may not exist yet, or any
+// more.
+func (r *Registry) restoreCommand(ix *Index, argv [][]byte) error {
 	switch name := strings.ToUpper(string(argv[0])); {
 	case name == "FT.ALTER" && len(argv) >= 5 && ix != nil:
 		return r.Alter(ix, argv, true)

@@ -16,28 +16,28 @@ func (r *Registry) Rebuild() {
 
 // rebuild rebuilds indexes from the keys. Searches wait until they are complete.
 func (r *Registry) rebuild(indexes []*Index) {
-	editions := map[*Generation]*Index{}
+	generations := map[*Generation]*Index{}
 	for _, ix := range indexes {
 		g, err := ix.newGeneration(ix.Newest().Schema)
 		if err != nil { // the same schema was good before
 			r.Log.Warningf("Search: index '%s' can't be filled: %v", ix.Name, err)
 			continue
 		}
-		g.failures, g.refilled = ix.Newest().failures, time.Now()
+		g.failures, g.rebuildStart = ix.Newest().failures, time.Now()
 		ix.endObserver("The data was replaced")
 		ix.drop()
-		ix.editions, ix.before = []*Generation{g}, nil
+		ix.generations, ix.previous = []*Generation{g}, nil
 		ix.measureCommands()
-		r.prefixes.route(ix)
-		editions[g] = ix
+		r.prefixes.update(ix)
+		generations[g] = ix
 	}
-	r.fill(editions)
+	r.startBackfill(generations)
 }
 
 // Rebuilding reports whether the generation is being rebuilt and still lacks keys. Inside the gate.
 func (g *Generation) Rebuilding() bool {
-	return g.scan != nil && !g.scan.walked && !g.refilled.IsZero()
+	return g.backfill != nil && !g.backfill.scanned && !g.rebuildStart.IsZero()
 }
 
 // RebuildStart returns when the rebuild of the generation began, or the zero time if a command created it.
-func (g *Generation) RebuildStart() time.Time { return g.refilled }
+func (g *Generation) RebuildStart() time.Time { return g.rebuildStart }

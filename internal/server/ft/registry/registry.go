@@ -23,15 +23,15 @@ type Registry struct {
 	dictionaries    dictionaries
 	dictionaryBytes int64
 
-	saved   map[string][][]byte   // persisted segments and graphs of the RDB file being loaded, by chunk header
-	scanner chan *keyspace.Worker // holds one worker, so one backfill runs at a time
-	next    *scan                 // the backfill that waits for that worker, or nil
-	expiry  expiry                // of temporary indexes
-	active  activeSet
+	loadedChunks   map[string][][]byte   // persisted segments and graphs of the RDB file being loaded, by chunk header
+	backfillWorker chan *keyspace.Worker // holds one worker, so one backfill runs at a time
+	nextBackfill   *backfill             // the backfill that waits for that worker, or nil
+	expiry         expiry                // of temporary indexes
+	active         activeSet
 
-	memory   atomic.Int64   // bytes of definitions, dictionaries and observers, as last measured by the cron
-	measured atomic.Int64   // the share of the dictionaries and the catalog in memory
-	account  search.Account // memory of the index contents, always up to date
+	memory        atomic.Int64   // bytes of definitions, dictionaries and observers, as last measured by the cron
+	measuredBytes atomic.Int64   // the share of the dictionaries and the catalog in memory
+	account       search.Account // memory of the index contents, always up to date
 
 	// Used only in cluster mode:
 	catalog  catalog.Catalog          // the versions of the definitions; see versions.go
@@ -62,7 +62,7 @@ type IndexingStats struct {
 // New returns an empty Registry. Backfills take their worker from backfillWorker, which must hold exactly one.
 func New(e *engine.Engine, owner Owner, backfillWorker chan *keyspace.Worker) *Registry {
 	return &Registry{
-		Engine: e, Owner: owner, scanner: backfillWorker,
+		Engine: e, Owner: owner, backfillWorker: backfillWorker,
 		byName: map[string]*Index{}, dictionaries: dictionaries{}, touched: map[catalog.Key]struct{}{},
 	}
 }

@@ -21,10 +21,10 @@ const (
 // so the parts are measured when they change.
 func (ix *Index) definitionBytes() int64 {
 	sum := ix.commandBytes + ix.aliasBytes
-	for _, g := range ix.editions {
+	for _, g := range ix.generations {
 		sum += g.schemaBytes
 	}
-	for _, g := range ix.former {
+	for _, g := range ix.retired {
 		sum += g.schemaBytes
 	}
 	return int64(sum)
@@ -33,7 +33,7 @@ func (ix *Index) definitionBytes() int64 {
 // measureCommands must be called when ix.definition or ix.before has changed.
 func (ix *Index) measureCommands() {
 	ix.commandBytes = 0
-	for _, commands := range [...][][][]byte{ix.definition, ix.before} {
+	for _, commands := range [...][][][]byte{ix.definition, ix.previous} {
 		for _, argv := range commands {
 			ix.commandBytes += SizeOfCommand(argv)
 		}

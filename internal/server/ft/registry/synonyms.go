@@ -10,8 +10,8 @@ import (
 
 // AddSynonyms adds words to a group, which may be new. The index goes on answering while its documents are read again.
 func (r *Registry) AddSynonyms(ix *Index, group string, words [][]byte, skip bool) {
-	texts := stringsOf(words)
-	for _, g := range ix.editions {
+	texts := toStrings(words)
+	for _, g := range ix.generations {
 		g.setSynonyms(g.Schema.Synonyms.With(group, texts))
 	}
 	r.touchName(ix.Name)
@@ -22,8 +22,8 @@ func (r *Registry) AddSynonyms(ix *Index, group string, words [][]byte, skip boo
 
 // setSynonyms replaces the synonyms of an index, except in the editions that REPLACE is about to remove.
 func (ix *Index) setSynonyms(all schema.Synonyms) {
-	for _, g := range ix.editions {
-		if g.replaces == ix.Newest().replaces {
+	for _, g := range ix.generations {
+		if g.replacement == ix.Newest().replacement {
 			g.setSynonyms(all)
 		}
 	}
@@ -39,7 +39,7 @@ func (g *Generation) setSynonyms(all schema.Synonyms) {
 	g.matchers.close()
 }
 
-func stringsOf(words [][]byte) []string {
+func toStrings(words [][]byte) []string {
 	texts := make([]string, len(words))
 	for i, w := range words {
 		texts[i] = string(w)
@@ -50,15 +50,16 @@ func stringsOf(words [][]byte) []string {
 // reindex reads all documents again, after the synonyms have changed.
 func (r *Registry) reindex(ix *Index) {
 	g := ix.Newest()
-	if g.scan != nil { // it has read some keys by the old synonyms
-		delete(g.scan.editions, g)
+	if g.backfill != nil { // it has read some keys by the old synonyms
+		delete(g.backfill.generations, g)
 	}
-	r.fill(map[*Generation]*Index{g: ix})
+	r.startBackfill(map[*Generation]*Index{g: ix})
 }
 
-// synonymsOf are the commands that make the synonyms of an index. FT.SYNDUMP shows the groups of a word in the order in
-// which it has joined them, so the commands add each word to its first group, then each to its second one, and so on.
-func synonymsOf(name string, synonyms schema.Synonyms) (commands [][][]byte) {
+// synonymCommands are the commands that make the synonyms of an index. FT.SYNDUMP shows the groups of a word in the
+// order in which it has joined them, so the commands add each word to its first group, then each to its second one, and
+// so on.
+func synonymCommands(name string, synonyms schema.Synonyms) (commands [][][]byte) {
 	all := maps.Collect(synonyms.All())
 	words := slices.Sorted(maps.Keys(all))
 	for rank := 0; len(words) != 0; rank++ {
@@ -68,7 +69,8 @@ func synonymsOf(name string, synonyms schema.Synonyms) (commands [][][]byte) {
 			groups[group] = append(groups[group], []byte(word))
 		}
 		for _, group := range slices.Sorted(maps.Keys(groups)) {
-			commands = append(commands, append(resp.Args("FT.SYNUPDATE", name, group, "SKIPINITIALSCAN"), groups[group]...))
+			argv := resp.Args("FT.SYNUPDATE", name, group, "SKIPINITIALSCAN")
+			commands = append(commands, append(argv, groups[group]...))
 		}
 		words = slices.DeleteFunc(words, func(word string) bool { return len(all[word]) == rank+1 })
 	}
@@ -80,5 +82,5 @@ func ExceedsSynonymLimit(all schema.Synonyms, group string, words [][]byte, limi
 	if all.Len()+len(words) <= limit {
 		return false
 	}
-	return all.With(group, stringsOf(words)).Len() > max(limit, all.Len())
+	return all.With(group, toStrings(words)).Len() > max(limit, all.Len())
 }

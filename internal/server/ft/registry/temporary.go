@@ -38,7 +38,7 @@ func (ix *Index) IsTemporary() bool { return ix.Newest().Schema.Temporary }
 
 // OwnsDocuments reports whether the documents go with the index even without DD. They stay if they can't be told from
 // the keys that SKIPINITIALSCAN has left out, which were never temporary.
-func (ix *Index) OwnsDocuments() bool { return ix.IsTemporary() && !ix.hasSkipped }
+func (ix *Index) OwnsDocuments() bool { return ix.IsTemporary() && !ix.indexedSkippedKeys }
 
 // NoteUse notes that somebody needs the index. Inside the gate.
 func (ix *Index) NoteUse(now time.Time) {
@@ -76,8 +76,8 @@ func (r *Registry) mayExpire() bool {
 	return m == nil || m.Paused == cluster.SlotSet{} && (!m.Sharded || m.Owner[0] == m.Self)
 }
 
-// expired returns the temporary indexes that this server should drop. It is for the cron, inside the gate.
-func (r *Registry) expired() (expired []*Index) {
+// expiredIndexes returns the temporary indexes that this server should drop. It is for the cron, inside the gate.
+func (r *Registry) expiredIndexes() (expired []*Index) {
 	now := r.Space.Now()
 	if r.IsReplica() {
 		r.expiry.restart(now)
@@ -99,8 +99,8 @@ func (r *Registry) expired() (expired []*Index) {
 	return expired
 }
 
-// removeExpired drops those of the indexes that are still expired. The gate must be closed.
-func (r *Registry) removeExpired(w *keyspace.Worker, expired []*Index) {
+// dropExpired drops those of the indexes that are still expired. The gate must be closed.
+func (r *Registry) dropExpired(w *keyspace.Worker, expired []*Index) {
 	expired = slices.DeleteFunc(expired, func(ix *Index) bool {
 		return r.byName[ix.Name] != ix || !ix.IsTemporary() || r.TimeLeft(ix) > 0
 	})

@@ -129,13 +129,13 @@ func (r *Registry) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 	case !r.isDefined(k):
 		e.Dropped = true
 	case k.Dictionary:
-		e.Text = commandsText(r.dictionaries.command(k.Name))
+		e.Text = encodeCommands(r.dictionaries.command(k.Name))
 	case ix.Name != k.Name:
 		e.Alias, e.Target = true, ix.Name
 	default:
 		newest := ix.Newest()
-		e.Text = commandsText(ix.commands()...)
-		e.Backfilling, e.Replacing = newest.scan != nil || newest.stopped || newest.Failed(), ix.before != nil
+		e.Text = encodeCommands(ix.commands()...)
+		e.Backfilling, e.Replacing = newest.backfill != nil || newest.abandoned || newest.Failed(), ix.previous != nil
 	}
 	return e
 }
@@ -240,8 +240,8 @@ func (r *Registry) ForgetDefinitions() {
 	r.clear()
 }
 
-// commandsText returns commands as clients send them.
-func commandsText(commands ...[][]byte) string {
+// encodeCommands returns commands as clients send them.
+func encodeCommands(commands ...[][]byte) string {
 	var text []byte
 	for _, argv := range commands {
 		text = resp.AppendCommandArgs(text, argv)

@@ -6,16 +6,16 @@ type keySet struct {
 	bytes int64 // that they take
 }
 
-// watchedKeyBytes is what a key takes in a watch, beside its name.
-const watchedKeyBytes = 48
+// keyOverhead is what a key takes in a watch, beside its name.
+const keyOverhead = 48
 
 // set notes whether a key is one of them, and says whether that is new.
-func (k *keySet) set(key string, is bool) (changed bool) {
-	if _, did := k.names[key]; did == is {
+func (k *keySet) set(key string, member bool) (changed bool) {
+	if _, wasMember := k.names[key]; wasMember == member {
 		return false
 	}
-	size := int64(len(key) + watchedKeyBytes)
-	if is {
+	size := int64(len(key) + keyOverhead)
+	if member {
 		if k.names == nil {
 			k.names = map[string]struct{}{}
 		}

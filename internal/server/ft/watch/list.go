@@ -34,20 +34,20 @@ func (m *Manager) setWatches(ix *registry.Index, all []*watch) {
 	ix.SetObserver(&list{manager: m, index: ix, watches: all})
 }
 
-// forgetWatches removes some. watches.mu must be locked.
-func (m *Manager) forgetWatches(ix *registry.Index, which func(w *watch) bool) {
+// removeWatches removes some. watches.mu must be locked.
+func (m *Manager) removeWatches(ix *registry.Index, shouldRemove func(w *watch) bool) {
 	m.setWatches(ix, slices.DeleteFunc(slices.Clone(watchesOf(ix)), func(w *watch) bool {
-		gone := which(w)
-		if gone && w.relay != nil {
-			w.relay.end()
+		remove := shouldRemove(w)
+		if remove && w.relay != nil {
+			w.relay.cancel()
 		}
-		return gone
+		return remove
 	}))
 }
 
 // DocumentChanged implements registry.Observer.
 func (l *list) DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
-	l.manager.tell(l.index, w, db, k)
+	l.manager.matchChange(l.index, w, db, k)
 }
 
 // Tick implements registry.Observer. It removes the watches that have no subscribers left.
@@ -55,8 +55,8 @@ func (l *list) Tick() {
 	m := l.manager
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.forgetWatches(l.index, func(w *watch) bool {
-		return w.hasBegun() && m.broker.Pubsub.Subscribers(channels.Query, []byte(w.name)) == 0
+	m.removeWatches(l.index, func(w *watch) bool {
+		return w.hasStarted() && m.broker.Pubsub.Subscribers(channels.Query, []byte(w.name)) == 0
 	})
 }
 
@@ -65,8 +65,8 @@ func (l *list) End(reason string) {
 	m := l.manager
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.forgetWatches(l.index, func(w *watch) bool {
-		w.over = true
+	m.removeWatches(l.index, func(w *watch) bool {
+		w.ended = true
 		m.broker.Tell(nil, w.name, pubsub.Unwatch, []byte(reason))
 		return true
 	})

@@ -24,30 +24,30 @@ import (
 // It remembers which keys match on each master. So clients hear nothing when a document only moves to another master,
 // or a replica takes over; and when a connection was lost, they hear afterwards what has changed meanwhile.
 type relay struct {
-	s       *Manager
+	manager *Manager
 	watch   *watch
 	command []byte             // FT.WATCH for the masters
 	keys    map[string]*keySet // that match, by the ID of the master; of watch.mu
 
-	ctx   context.Context
-	end   context.CancelFunc      // called when nobody hears the watch any more, or it is over
-	links map[string]*listen.Link // to the masters that tell, by their IDs; of one goroutine
-	lost  chan *listen.Link       // has those that have ended
+	ctx    context.Context
+	cancel context.CancelFunc      // called when nobody hears the watch any more, or it is over
+	links  map[string]*listen.Link // to the masters that tell, by their IDs; of one goroutine
+	lost   chan *listen.Link       // has those that have ended
 }
 
 // newRelay makes the relay of a watch that a client has asked for by some arguments.
 func (m *Manager) newRelay(w *watch, argv [][]byte) *relay {
 	dialect := [][]byte{[]byte("DIALECT"), strconv.AppendInt(nil, int64(w.Dialect), 10)}
 	r := &relay{
-		s: m, watch: w, command: resp.AppendCommandArgs(nil, slices.Concat(argv, dialect)), keys: map[string]*keySet{},
-		links: map[string]*listen.Link{}, lost: make(chan *listen.Link),
+		manager: m, watch: w, command: resp.AppendCommandArgs(nil, slices.Concat(argv, dialect)),
+		keys: map[string]*keySet{}, links: map[string]*listen.Link{}, lost: make(chan *listen.Link),
 	}
-	r.ctx, r.end = context.WithCancel(m.peers.Context())
+	r.ctx, r.cancel = context.WithCancel(m.peers.Context())
 	return r
 }
 
-// begin has all masters tell, and goes on to see to it.
-func (r *relay) begin() error {
+// start has all masters tell, and goes on to see to it.
+func (r *relay) start() error {
 	err := r.connect()
 	if err == nil {
 		go crash.Guarded(r.run)()
@@ -55,8 +55,8 @@ func (r *relay) begin() error {
 	return err
 }
 
-// relayLook is how often a relay looks whether the masters are still the same.
-const relayLook = time.Second
+// relayCheckPeriod is how often a relay looks whether the masters are still the same.
+const relayCheckPeriod = time.Second
 
 func (r *relay) run() {
 	for {
@@ -65,10 +65,10 @@ func (r *relay) run() {
 			return
 		case lost := <-r.lost:
 			maps.DeleteFunc(r.links, func(_ string, l *listen.Link) bool { return l == lost })
-		case <-time.After(relayLook):
+		case <-time.After(relayCheckPeriod):
 		}
 		if err := r.connect(); err != nil {
-			r.s.Log.Debugf("Search: watch %s does not hear all masters: %v", r.watch.name, err)
+			r.manager.Log.Debugf("Search: watch %s does not hear all masters: %v", r.watch.name, err)
 		}
 	}
 }
@@ -76,19 +76,21 @@ func (r *relay) run() {
 // connect has those masters tell that don't yet. Only when all do it forgets what those have told that are none any
 // more: who has taken over has the same documents.
 func (r *relay) connect() error {
-	all, err := r.s.peers.Masters()
+	all, err := r.manager.peers.Masters()
 	if err != nil {
 		return err
 	}
 	for i := range all {
 		if r.links[all[i].ID] == nil {
-			err = errors.Join(err, r.follow(&all[i]))
+			err = errors.Join(err, r.subscribe(&all[i]))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	isMaster := func(id string) bool { return slices.ContainsFunc(all, func(m scatter.Node) bool { return m.ID == id }) }
+	isMaster := func(id string) bool {
+		return slices.ContainsFunc(all, func(m scatter.Node) bool { return m.ID == id })
+	}
 	for id, l := range r.links {
 		if !isMaster(id) {
 			l.Close()
@@ -98,16 +100,16 @@ func (r *relay) connect() error {
 	defer r.watch.mu.Unlock()
 	for id := range r.keys {
 		if !isMaster(id) {
-			r.replace(id, nil)
+			r.replaceKeys(id, nil)
 			delete(r.keys, id)
 		}
 	}
 	return nil
 }
 
-// follow has a master tell.
-func (r *relay) follow(m *scatter.Node) error {
-	l, err := r.s.peers.Dial(r.ctx, m)
+// subscribe has a master tell.
+func (r *relay) subscribe(m *scatter.Node) error {
+	l, err := r.manager.peers.Dial(r.ctx, m)
 	if err != nil {
 		return err
 	}
@@ -128,27 +130,27 @@ func (r *relay) follow(m *scatter.Node) error {
 	if r.keys[m.ID] == nil {
 		r.keys[m.ID] = new(keySet)
 	}
-	r.replace(m.ID, matching)
+	r.replaceKeys(m.ID, matching)
 	r.links[m.ID] = l
-	go r.listen(m.ID, l)
+	go r.receive(m.ID, l)
 	return nil
 }
 
-// listen hears what a master tells, until the connection ends or the master has nothing more to tell.
-func (r *relay) listen(id string, l *listen.Link) {
+// receive hears what a master tells, until the connection ends or the master has nothing more to tell.
+func (r *relay) receive(id string, l *listen.Link) {
 	defer crash.Guard()
 	defer l.Close()
 	for {
 		v, err := l.Receive()
 		if err == nil && len(v.Elems) == 3 && v.Elems[0].Str == "unwatch" && v.Elems[2].Str == errTooCostly {
-			r.s.endCostly(r.watch)
-			r.end()
+			r.manager.endCostly(r.watch)
+			r.cancel()
 		}
 		if err != nil || len(v.Elems) != 3 || v.Elems[0].Str == "unwatch" {
 			break
 		}
 		r.watch.mu.Lock()
-		r.note(id, v.Elems[2].Str, v.Elems[0].Str == "match")
+		r.update(id, v.Elems[2].Str, v.Elems[0].Str == "match")
 		r.watch.mu.Unlock()
 	}
 	select {
@@ -157,28 +159,28 @@ func (r *relay) listen(id string, l *listen.Link) {
 	}
 }
 
-// replace notes all keys that match on a master. watch.mu must be locked.
-func (r *relay) replace(id string, matching map[string]bool) {
+// replaceKeys notes all keys that match on a master. watch.mu must be locked.
+func (r *relay) replaceKeys(id string, matching map[string]bool) {
 	for key := range r.keys[id].names {
 		if !matching[key] {
-			r.note(id, key, false)
+			r.update(id, key, false)
 		}
 	}
 	for key := range matching {
-		r.note(id, key, true)
+		r.update(id, key, true)
 	}
 }
 
-// note notes whether a key matches on a master, and tells clients if that is new. watch.mu must be locked.
-func (r *relay) note(id, key string, matches bool) {
-	if of := r.keys[id]; of == nil || !of.set(key, matches) { // nil: it is no master any more
+// update notes whether a key matches on a master, and tells clients if that is new. watch.mu must be locked.
+func (r *relay) update(id, key string, matches bool) {
+	if nodeKeys := r.keys[id]; nodeKeys == nil || !nodeKeys.set(key, matches) { // nil: it is no master any more
 		return
 	}
 	for _, keys := range r.keys { // it may be on its way to another master
-		_, there := keys.names[key]
-		matches = matches || there
+		_, found := keys.names[key]
+		matches = matches || found
 	}
-	if event, told := r.watch.event(key, matches); told {
-		r.s.broker.Tell(nil, r.watch.name, event, []byte(key))
+	if event, changed := r.watch.updateLocked(key, matches); changed {
+		r.manager.broker.Tell(nil, r.watch.name, event, []byte(key))
 	}
 }

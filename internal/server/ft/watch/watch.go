@@ -37,16 +37,18 @@ type Manager struct {
 	indexes *registry.Registry
 	peers   *scatter.Peers
 	broker  *pubsub.Broker        // delivers events to subscribers
-	readers chan *keyspace.Worker // shared with background queries, to bound their total number
+	workers chan *keyspace.Worker // shared with background queries, to bound their total number
 
 	mu     sync.Mutex // guards the watch lists and their subscriptions; no shard lock is taken under it
-	number int        // sequence number of the newest watch
+	lastID int        // sequence number of the newest watch
 }
 
 // NewManager returns a Manager for the indexes of a registry. An initial search in the background occupies one of the
 // workers.
-func NewManager(indexes *registry.Registry, peers *scatter.Peers, broker *pubsub.Broker, workers chan *keyspace.Worker) *Manager {
-	m := &Manager{Engine: indexes.Engine, indexes: indexes, peers: peers, broker: broker, readers: workers}
+func NewManager(
+	indexes *registry.Registry, peers *scatter.Peers, broker *pubsub.Broker, workers chan *keyspace.Worker,
+) *Manager {
+	m := &Manager{Engine: indexes.Engine, indexes: indexes, peers: peers, broker: broker, workers: workers}
 	broker.MayWatch = m.mayWatch
 	return m
 }
@@ -69,39 +71,41 @@ type InitialSearch struct {
 type watch struct {
 	name string // for clients
 	*Query
-	over  bool   // its index is no more; written with the gate closed
+	ended bool   // its index is no more; written with the gate closed
 	relay *relay // it is of the documents of all masters; nil: of those of this node
 
 	tooCostly atomic.Bool // see endCostly; written under watches.mu
 
 	mu      sync.Mutex      // of all that follows
 	keys    keySet          // those that match
-	touched map[string]bool // keys that have changed since it is there, and whether they match; nil: it has begun
+	pending map[string]bool // keys that have changed since it is there, and whether they match; nil: it has begun
 }
 
 // Subscribe subscribes the session to a watch for q, which it creates if necessary, and replies to the FT.WATCH command
 // in c. The reply may be deferred. Inside the gate.
-func (m *Manager) Subscribe(session *engine.Session, c *command.Ctx, ix *registry.Index, q *Query, initial InitialSearch) {
-	everywhere := m.Slots != nil && !session.Auth.Peer
-	if everywhere && !scatter.MayWait(c) {
+func (m *Manager) Subscribe(
+	session *engine.Session, c *command.Ctx, ix *registry.Index, q *Query, initial InitialSearch,
+) {
+	clusterWide := m.Slots != nil && !session.Auth.Peer
+	if clusterWide && !scatter.MayWait(c) {
 		return
 	}
 	ix.NoteUse(m.Space.Now())
-	if w := m.join(session, ix, q, everywhere); w != nil {
+	if w := m.join(session, ix, q, clusterWide); w != nil {
 		w.confirm(session, &c.Writer)
 		return
 	}
-	w := &watch{Query: q, touched: map[string]bool{}}
-	if everywhere {
+	w := &watch{Query: q, pending: map[string]bool{}}
+	if clusterWide {
 		w.relay = m.newRelay(w, c.Args)
 	}
 	m.addWatch(ix, w)
 	find := func() error { return m.indexes.CatchPanic(ix, func() error { return w.loadMatches(initial) }) }
 	switch {
 	case w.relay != nil:
-		find = w.relay.begin
+		find = w.relay.start
 	case initial.Inline:
-		m.begin(session, ix, w, find(), &c.Writer)
+		m.start(session, ix, w, find(), &c.Writer)
 		return
 	}
 	g := ix.Current()
@@ -111,16 +115,16 @@ func (m *Manager) Subscribe(session *engine.Session, c *command.Ctx, ix *registr
 		defer crash.GuardIndex(ix.Name)
 		defer g.Release()
 		if w.relay == nil { // waiting for other nodes while holding a worker could deadlock
-			worker := <-m.readers
-			defer func() { m.readers <- worker }()
+			worker := <-m.workers
+			defer func() { m.workers <- worker }()
 		}
 		err := find()
 		answer(func() []byte {
 			to := resp.Writer{}
-			m.begin(session, ix, w, err, &to)
+			m.start(session, ix, w, err, &to)
 			return to.Buf
 		})
-		session.Post(func() { m.forgetUnbegun(ix, w) })
+		session.Post(func() { m.removeUnstarted(ix, w) })
 	}()
 }
 
@@ -151,12 +155,12 @@ func (w *watch) confirm(session *engine.Session, to *resp.Writer) {
 }
 
 // join has a session hear of a watch with the same query that has begun, and returns it, or nil if there is none.
-func (m *Manager) join(session *engine.Session, ix *registry.Index, q *Query, everywhere bool) *watch {
+func (m *Manager) join(session *engine.Session, ix *registry.Index, q *Query, clusterWide bool) *watch {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, w := range watchesOf(ix) {
-		if w.Dialect == q.Dialect && slices.EqualFunc(w.Args, q.Args, bytes.Equal) && w.hasBegun() &&
-			(w.relay != nil) == everywhere && !w.tooCostly.Load() {
+		if w.Dialect == q.Dialect && slices.EqualFunc(w.Args, q.Args, bytes.Equal) && w.hasStarted() &&
+			(w.relay != nil) == clusterWide && !w.tooCostly.Load() {
 			m.broker.Watch(session, w.name)
 			return w
 		}
@@ -164,10 +168,10 @@ func (m *Manager) join(session *engine.Session, ix *registry.Index, q *Query, ev
 	return nil
 }
 
-func (w *watch) hasBegun() bool {
+func (w *watch) hasStarted() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.touched == nil
+	return w.pending == nil
 }
 
 // addWatch has a watch hear of changes.
@@ -175,75 +179,75 @@ func (m *Manager) addWatch(ix *registry.Index, w *watch) {
 	m.indexes.MarkActive(ix)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.number++
-	w.name = ix.Name + ":" + strconv.Itoa(m.number)
+	m.lastID++
+	w.name = ix.Name + ":" + strconv.Itoa(m.lastID)
 	m.setWatches(ix, append(slices.Clone(watchesOf(ix)), w))
 }
 
-// begin has a session hear of a new watch from now on, on its loop inside the gate, and replies. err is why the search
+// start has a session hear of a new watch from now on, on its loop inside the gate, and replies. err is why the search
 // before has failed; then, and if the index has gone meanwhile, there is no watch.
-func (m *Manager) begin(session *engine.Session, ix *registry.Index, w *watch, err error, to *resp.Writer) {
-	if w.over {
+func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, err error, to *resp.Writer) {
+	if w.ended {
 		err = query.Error(registry.ErrNoIndex(ix.Name))
 	} else if !m.mayWatch(session.User, w.name) { // the rules may have changed during the search
 		err = query.Error(registry.ErrNoPermission)
 	}
 	if err != nil {
-		m.forgetUnbegun(ix, w)
+		m.removeUnstarted(ix, w)
 		to.Error(err.Error())
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if w.tooCostly.Load() {
-		m.forgetWatches(ix, func(other *watch) bool { return other == w })
+		m.removeWatches(ix, func(other *watch) bool { return other == w })
 		to.Error(errTooCostly)
 		return
 	}
 	m.broker.Watch(session, w.name)
 	w.mu.Lock()
-	for key, matches := range w.touched { // what the search has found of them may be older
+	for key, matches := range w.pending { // what the search has found of them may be older
 		w.keys.set(key, matches)
 	}
-	w.touched = nil
+	w.pending = nil
 	w.mu.Unlock()
 	w.confirm(session, to)
 }
 
-// forgetUnbegun removes a watch that has not begun, such as one whose client has gone before.
-func (m *Manager) forgetUnbegun(ix *registry.Index, w *watch) {
+// removeUnstarted removes a watch that has not begun, such as one whose client has gone before.
+func (m *Manager) removeUnstarted(ix *registry.Index, w *watch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !w.hasBegun() {
-		m.forgetWatches(ix, func(other *watch) bool { return other == w })
+	if !w.hasStarted() {
+		m.removeWatches(ix, func(other *watch) bool { return other == w })
 	}
 }
 
-// tell compares a key that has changed with the watched queries of an index, under the lock of its shard, so that each
-// client hears of the changes of a document in their order.
-func (m *Manager) tell(ix *registry.Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
+// matchChange compares a key that has changed with the watched queries of an index, under the lock of its shard, so
+// that each client hears of the changes of a document in their order.
+func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	g := ix.Current()
 	if !g.Covers(k.Name) {
 		return
 	}
 	g.WithMatcher(w, db, k, func(matcher *search.Matcher) {
-		for _, of := range watchesOf(ix) {
-			if of.relay != nil || of.tooCostly.Load() {
+		for _, watch := range watchesOf(ix) {
+			if watch.relay != nil || watch.tooCostly.Load() {
 				continue
 			}
 			matches, exceeded := false, error(nil)
 			if matcher != nil {
 				_ = m.indexes.CatchPanic(ix, func() error { // after a defect, which the log has, it does not
-					matches, exceeded = matcher.MatchesWithinLimits(of.Root, &of.Options)
+					matches, exceeded = matcher.MatchesWithinLimits(watch.Root, &watch.Options)
 					return nil
 				})
 			}
 			if exceeded != nil {
-				m.endCostly(of)
+				m.endCostly(watch)
 				continue
 			}
-			if event, told := of.note(k.Name, matches); told {
-				m.broker.Tell(m.LoopOf(w), of.name, event, k.Name)
+			if event, changed := watch.update(k.Name, matches); changed {
+				m.broker.Tell(m.LoopOf(w), watch.name, event, k.Name)
 			}
 		}
 	})
@@ -262,19 +266,19 @@ func (w *watch) size() int64 {
 	return sum
 }
 
-// note notes whether a key matches now, and says what there is to tell.
-func (w *watch) note(key []byte, matches bool) (event pubsub.Event, told bool) {
+// update notes whether a key matches now, and says what there is to tell.
+func (w *watch) update(key []byte, matches bool) (event pubsub.Event, changed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.touched != nil {
-		w.touched[string(key)] = matches
+	if w.pending != nil {
+		w.pending[string(key)] = matches
 		return 0, false
 	}
-	return w.event(string(key), matches)
+	return w.updateLocked(string(key), matches)
 }
 
-// event notes whether a key matches, and says what there is to tell; w.mu must be locked.
-func (w *watch) event(key string, matches bool) (event pubsub.Event, told bool) {
+// updateLocked notes whether a key matches, and says what there is to tell; w.mu must be locked.
+func (w *watch) updateLocked(key string, matches bool) (event pubsub.Event, changed bool) {
 	if matches {
 		return pubsub.Match, w.keys.set(key, true)
 	}

@@ -23,7 +23,7 @@ func (ix *Index) AdoptMetaFields(score, language, payload bool) {
 		return
 	}
 	adopt := func(option, field string, set func(*document.Reader, string)) {
-		for _, g := range ix.editions {
+		for _, g := range ix.generations {
 			set(g.Reader, field)
 		}
 		create := ix.definition[0]
@@ -40,16 +40,16 @@ func (ix *Index) AdoptMetaFields(score, language, payload bool) {
 	}
 }
 
-// learnedOptions are those that FT.ADD puts at the start of the FT.CREATE of an index: see index.learn.
-var learnedOptions = map[string]string{
+// adoptedOptions are those that FT.ADD puts at the start of the FT.CREATE of an index: see index.learn.
+var adoptedOptions = map[string]string{
 	"SCORE_FIELD": ScoreField, "LANGUAGE_FIELD": LanguageField, "PAYLOAD_FIELD": PayloadField,
 }
 
-// withoutLearned returns a command of a definition without these options. FT.ADD reaches only the master of its key,
+// withoutAdopted returns a command of a definition without these options. FT.ADD reaches only the master of its key,
 // so the nodes of a cluster leave them out when they compare definitions.
-func withoutLearned(argv [][]byte) [][]byte {
+func withoutAdopted(argv [][]byte) [][]byte {
 	for len(argv) > 4 {
-		field, ok := learnedOptions[string(argv[2])]
+		field, ok := adoptedOptions[string(argv[2])]
 		if !ok || field != string(argv[3]) {
 			break
 		}

@@ -32,51 +32,52 @@ import (
 // A master with another definition refuses: then both are brought in line first. So what the user may read was decided
 // by the definition that all of them use.
 
-// question is a command that was understood at the node that a client has asked.
-type question interface {
-	// more are words that the other nodes need behind the command, for what their own configuration must not decide.
-	more() [][]byte
-	// answer replies what follows from the partial results. Ties keep the order of these.
-	answer(parts []resp.Value, to *resp.Writer)
+// distributedQuery is a command that was understood at the node that a client has asked.
+type distributedQuery interface {
+	// extraArgs are words that the other nodes need behind the command, for what their own configuration must not
+	// decide.
+	extraArgs() [][]byte
+	// merge replies what follows from the partial results. Ties keep the order of these.
+	merge(partials []resp.Value, to *resp.Writer)
 }
 
-// reading makes a question of a command line behind the name of its index. It is called inside the gate. Errors are
+// queryParser makes a question of a command line behind the name of its index. It is called inside the gate. Errors are
 // texts for clients, who speak a version of the protocol.
-type reading func(ix *registry.Index, args [][]byte, proto int) (question, error)
+type queryParser func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error)
 
-// spread has other nodes take part in a command, and says whether it did: all runs it for a client that needs their
-// documents, part for one of them that has asked for those of this node.
-func (s *Search) spread(session *engine.Session, c *command.Ctx, all, part engine.Handler) (done bool) {
+// routeInCluster has other nodes take part in a command, and says whether it did: all runs it for a client that needs
+// their documents, part for one of them that has asked for those of this node.
+func (s *Search) routeInCluster(session *engine.Session, c *command.Ctx, coordinate, serve engine.Handler) (done bool) {
 	switch {
 	case session.Auth.Peer:
-		part(session, c)
+		serve(session, c)
 	case s.Slots != nil && s.Slots.Sharded:
-		all(session, c)
+		coordinate(session, c)
 	default:
 		return false
 	}
 	return true
 }
 
-// unsettled is an error that may be over when the nodes have agreed.
-type unsettled struct {
-	text  string
-	tries int // after which it is the reply
+// retryableError is an error that may be over when the nodes have agreed.
+type retryableError struct {
+	text       string
+	maxRetries int // after which it is the reply
 }
 
-func (u unsettled) Error() string { return u.text }
+func (u retryableError) Error() string { return u.text }
 
 // gather replies to a command on an index with the help of all masters.
-func (s *Search) gather(session *engine.Session, c *command.Ctx, read reading) {
+func (s *Search) gather(session *engine.Session, c *command.Ctx, parse queryParser) {
 	if !scatter.MayWait(c) {
 		return
 	}
 	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
-	asker := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check, when c is reused
+	client := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check, when c is reused
 	ctx, cancel := context.WithCancel(s.peers.Context())
 	session.ReplyLater(c, func() []byte {
 		defer cancel()
-		s.writeGathered(ctx, &to, argv, asker, read)
+		s.writeGathered(ctx, &to, argv, client, parse)
 		return to.Buf
 	})
 	session.Blocked.OnEnd = cancel // a client that has left does not keep its place in the queue for a connection
@@ -84,12 +85,12 @@ func (s *Search) gather(session *engine.Session, c *command.Ctx, read reading) {
 
 // writeGathered asks until all masters know the index in the same way, and replies.
 func (s *Search) writeGathered(
-	ctx context.Context, to *resp.Writer, argv [][]byte, asker *command.Ctx, read reading,
+	ctx context.Context, to *resp.Writer, argv [][]byte, client *command.Ctx, parse queryParser,
 ) {
 	defer s.Indexes.RecoverReply(to, 0, string(argv[1]))
 	for try := 1; ; try++ {
-		err := s.gatherOnce(ctx, argv, asker, read, to)
-		if u, ok := err.(unsettled); ok && try <= u.tries {
+		err := s.gatherOnce(ctx, argv, client, parse, to)
+		if u, ok := err.(retryableError); ok && try <= u.maxRetries {
 			time.Sleep(time.Duration(try-1) * 10 * time.Millisecond)
 			s.coordinator.StartCutover()
 			if err = s.coordinator.Reconcile(); err == nil {
@@ -103,51 +104,48 @@ func (s *Search) writeGathered(
 	}
 }
 
-// coordinatorWorkers is how many goroutines can be in a call of inside.
-const coordinatorWorkers = 2
-
 // gatherOnce is one try. After an error nothing is written.
 func (s *Search) gatherOnce(
-	ctx context.Context, argv [][]byte, asker *command.Ctx, read reading, to *resp.Writer,
+	ctx context.Context, argv [][]byte, client *command.Ctx, parse queryParser, to *resp.Writer,
 ) error {
-	var q question
+	var q distributedQuery
 	var sum []byte
-	var err error = unsettled{registry.ErrNoIndex(string(argv[1])), 1}
+	var err error = retryableError{registry.ErrNoIndex(string(argv[1])), 1}
 	s.peers.WithGate(func() {
-		if ix := s.Indexes.Lookup(argv[1]); ix != nil && !registry.MayRead(asker, ix) {
+		if ix := s.Indexes.Lookup(argv[1]); ix != nil && !registry.MayRead(client, ix) {
 			err = errors.New(registry.ErrNoPermission)
 		} else if ix != nil {
 			ix.NoteUse(s.Space.Now())
 			sum = ix.Checksum()
-			q, err = read(ix, argv[2:], to.Proto)
+			q, err = parse(ix, argv[2:], to.Proto)
 		}
 	})
 	if err != nil {
-		s.counters.noteRefusal(err.Error())
+		s.counters.countError(err.Error())
 		return err
 	}
 	trailer := [][]byte{strconv.AppendInt(nil, int64(to.Proto), 10), sum}
-	parts, err := s.peers.Gather(ctx, scatter.Request{
-		Command: slices.Concat(argv, q.more()), Trailer: trailer, Conflict: coordinator.ErrDefinitionMismatch,
+	partials, err := s.peers.Gather(ctx, scatter.Request{
+		Command: slices.Concat(argv, q.extraArgs()), Trailer: trailer, Conflict: coordinator.ErrDefinitionMismatch,
 	})
 	switch err {
 	case nil:
-		q.answer(parts, to)
+		q.merge(partials, to)
 	case scatter.ErrConflict:
-		return unsettled{coordinator.ErrDefinitionMismatch, 20}
+		return retryableError{coordinator.ErrDefinitionMismatch, 20}
 	}
 	return err
 }
 
-// partRequest is what a coordinator sends after the command of its client.
-type partRequest struct {
+// peerRequest is what a coordinator sends after the command of its client.
+type peerRequest struct {
 	scope *scatter.Scope
 	proto int // of the client
 }
 
-// asked reads what stands behind a command of another node, and leaves the command as the client has sent it to that.
-// If this one knows the index in another way, that is the reply and ix is nil.
-func (s *Search) asked(c *command.Ctx) (ix *registry.Index, req partRequest) {
+// parsePeerRequest reads what stands behind a command of another node, and leaves the command as the client has sent it
+// to that. If this one knows the index in another way, that is the reply and ix is nil.
+func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerRequest) {
 	last := len(c.Args) - 1
 	if last < 4 {
 		c.Error(command.ErrSyntax)
@@ -179,26 +177,26 @@ func (s *Search) asked(c *command.Ctx) (ix *registry.Index, req partRequest) {
 	return ix, req
 }
 
-// partReading understands a command of another node behind the name of its index, and returns what writes the part.
-type partReading func(ix *registry.Index, args [][]byte) (f *find, part func(v *document.Viewer, to *resp.Writer), err error)
+// partialParser understands a command of another node behind the name of its index, and returns what writes the part.
+type partialParser func(ix *registry.Index, args [][]byte) (f *searchQuery, partial replyFunc, err error)
 
-// replyPart replies to another node that needs documents.
-func (s *Search) replyPart(session *engine.Session, c *command.Ctx, read partReading) {
-	ix, req := s.asked(c)
+// replyPartial replies to another node that needs documents.
+func (s *Search) replyPartial(session *engine.Session, c *command.Ctx, parse partialParser) {
+	ix, req := s.parsePeerRequest(c)
 	if ix == nil {
 		return
 	}
-	f, part, err := read(ix, c.Args[2:])
+	f, partial, err := parse(ix, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	s.answerPart(session, c, f.edition, req, f, part)
+	s.runPartialQuery(session, c, f.gen, req, f, partial)
 }
 
-// answerPart is answer for another node. See writePartialResult for f.
-func (s *Search) answerPart(
-	session *engine.Session, c *command.Ctx, g *registry.Generation, req partRequest, f *find, reply func(*document.Viewer, *resp.Writer),
+// runPartialQuery is answer for another node. See writePartialResult for f.
+func (s *Search) runPartialQuery(
+	session *engine.Session, c *command.Ctx, g *registry.Generation, req peerRequest, f *searchQuery, reply replyFunc,
 ) {
 	write := func(v *document.Viewer, to *resp.Writer) {
 		s.peers.WritePartial(v, to, req.scope, f == nil, func(filter *scatter.KeyFilter) {
@@ -211,21 +209,28 @@ func (s *Search) answerPart(
 			to.Proto = own
 		})
 	}
-	if req.scope.MayWait() && canLeaveLoop(c) { // it may have to wait for MIGRATE
-		s.answerBeside(session, c, g, s.framed(g, write))
+	if req.scope.MayWait() && canRunInBackground(c) { // it may have to wait for MIGRATE
+		s.runInBackground(session, c, g, s.instrument(g, write))
 		return
 	}
-	s.answer(session, c, g, write)
+	s.runQuery(session, c, g, write)
 }
 
 // applyShardRatio lowers the K of a KNN query to this node's share, if SHARD_K_RATIO asks for that. All masters
 // together still return at least K documents if each has enough. Inside the gate.
 func (s *Search) applyShardRatio(root query.Node) {
-	near, ok := root.(*query.KNN)
-	if !ok || near.ShardRatio == 0 {
+	knn, ok := root.(*query.KNN)
+	if !ok || knn.ShardRatio == 0 {
 		return
 	}
 	shards := max(s.peers.NumShards(), 1)
-	share := int(math.Ceil(float64(near.K) * near.ShardRatio))
-	near.K = min(near.K, max(share, (near.K+shards-1)/shards))
+	share := int(math.Ceil(float64(knn.K) * knn.ShardRatio))
+	knn.K = min(knn.K, max(share, (knn.K+shards-1)/shards))
 }
+
+// mergeFunc is one behind which the other nodes need nothing more.
+type mergeFunc func(partials []resp.Value, to *resp.Writer)
+
+func (mergeFunc) extraArgs() [][]byte { return nil }
+
+func (f mergeFunc) merge(partials []resp.Value, to *resp.Writer) { f(partials, to) }

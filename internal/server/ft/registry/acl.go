@@ -12,11 +12,11 @@ const ErrNoPermission = "NOPERM User does not have the required permissions to q
 
 // Prefixes returns the key prefixes of all editions of the index.
 func (ix *Index) Prefixes() []string {
-	if len(ix.editions) == 1 {
-		return ix.editions[0].Schema.Prefixes
+	if len(ix.generations) == 1 {
+		return ix.generations[0].Schema.Prefixes
 	}
 	var all []string
-	for _, g := range ix.editions {
+	for _, g := range ix.generations {
 		all = append(all, g.Schema.Prefixes...)
 	}
 	return all

@@ -9,10 +9,10 @@ import (
 // prefixTree is a radix tree from key prefixes to the indexes that have them. A write walks it along its key, so its
 // cost does not depend on the indexes that don't cover the key. The zero value is an empty tree.
 type prefixTree struct {
-	label    string // on the edge from the parent
-	indexes  []*Index
-	firsts   []byte // of the labels of the children
-	children []*prefixTree
+	label      string // on the edge from the parent
+	indexes    []*Index
+	firstBytes []byte // of the labels of the children
+	children   []*prefixTree
 }
 
 // next returns the child whose label key begins with, and the rest of the key. The child is nil if there is none.
@@ -20,7 +20,7 @@ func (t *prefixTree) next(key []byte) (*prefixTree, []byte) {
 	if len(key) == 0 {
 		return nil, nil
 	}
-	i := bytes.IndexByte(t.firsts, key[0])
+	i := bytes.IndexByte(t.firstBytes, key[0])
 	if i < 0 {
 		return nil, nil
 	}
@@ -34,17 +34,17 @@ func (t *prefixTree) next(key []byte) (*prefixTree, []byte) {
 
 func (t *prefixTree) add(prefix string, ix *Index) {
 	for prefix != "" {
-		i := bytes.IndexByte(t.firsts, prefix[0])
+		i := bytes.IndexByte(t.firstBytes, prefix[0])
 		if i < 0 {
 			i = len(t.children)
-			t.firsts, t.children = append(t.firsts, prefix[0]), append(t.children, &prefixTree{label: prefix})
+			t.firstBytes, t.children = append(t.firstBytes, prefix[0]), append(t.children, &prefixTree{label: prefix})
 		}
 		child, common := t.children[i], 0
 		for common < min(len(prefix), len(child.label)) && prefix[common] == child.label[common] {
 			common++
 		}
 		if common < len(child.label) { // split the edge
-			upper := &prefixTree{label: child.label[:common], firsts: []byte{child.label[common]}}
+			upper := &prefixTree{label: child.label[:common], firstBytes: []byte{child.label[common]}}
 			child.label, upper.children = child.label[common:], []*prefixTree{child}
 			t.children[i] = upper
 		}
@@ -59,35 +59,35 @@ func (t *prefixTree) remove(prefix string, ix *Index) {
 		t.indexes = slices.DeleteFunc(t.indexes, func(other *Index) bool { return other == ix })
 		return
 	}
-	i := bytes.IndexByte(t.firsts, prefix[0])
+	i := bytes.IndexByte(t.firstBytes, prefix[0])
 	child := t.children[i]
 	child.remove(prefix[len(child.label):], ix)
 	switch {
 	case len(child.indexes) != 0:
 	case len(child.children) == 0:
-		t.firsts, t.children = slices.Delete(t.firsts, i, i+1), slices.Delete(t.children, i, i+1)
+		t.firstBytes, t.children = slices.Delete(t.firstBytes, i, i+1), slices.Delete(t.children, i, i+1)
 	case len(child.children) == 1: // join the edges
 		t.children[i] = child.children[0]
 		t.children[i].label = child.label + t.children[i].label
 	}
 }
 
-// route registers an index under the prefixes of all its editions, of which a dropped index has none. It must be
+// update registers an index under the prefixes of all its editions, of which a dropped index has none. It must be
 // called when these have changed, with the gate closed.
-func (t *prefixTree) route(ix *Index) {
-	for _, prefix := range ix.routes {
+func (t *prefixTree) update(ix *Index) {
+	for _, prefix := range ix.treePrefixes {
 		t.remove(prefix, ix)
 	}
 	var all []string
-	for _, g := range slices.Concat(ix.editions, ix.former) {
+	for _, g := range slices.Concat(ix.generations, ix.retired) {
 		all = append(all, g.Schema.Prefixes...)
 	}
 	slices.Sort(all)
-	ix.routes = nil
+	ix.treePrefixes = nil
 	for _, prefix := range all {
 		// A prefix that extends another one is left out, so that a key finds the index once.
-		if n := len(ix.routes); n == 0 || !strings.HasPrefix(prefix, ix.routes[n-1]) {
-			ix.routes = append(ix.routes, prefix)
+		if n := len(ix.treePrefixes); n == 0 || !strings.HasPrefix(prefix, ix.treePrefixes[n-1]) {
+			ix.treePrefixes = append(ix.treePrefixes, prefix)
 			t.add(prefix, ix)
 		}
 	}

@@ -19,42 +19,42 @@ const latestDialect = 4
 
 // counters count since the server started.
 type counters struct {
-	queries   atomic.Int64
-	reads     atomic.Int64 // of cursors
-	spent     atomic.Int64 // ns until queries and reads had their replies
-	late      atomic.Int64 // searches that ended with an error because their time was over
-	shortened atomic.Int64 // searches that replied a part then
-	refused   atomic.Int64 // searches that ended with an error because memory was short
-	skipped   atomic.Int64 // searches that found nothing because of that
-	truncated atomic.Int64 // searches that reached search-max-prefix-expansions
-	badSyntax atomic.Int64 // queries that could not be parsed
-	badArgs   atomic.Int64 // commands whose other arguments could not
+	queries           atomic.Int64
+	cursorReads       atomic.Int64 // of cursors
+	queryTime         atomic.Int64 // ns until queries and reads had their replies
+	timeoutErrors     atomic.Int64 // searches that ended with an error because their time was over
+	timeoutWarnings   atomic.Int64 // searches that replied a part then
+	oomErrors         atomic.Int64 // searches that ended with an error because memory was short
+	oomWarnings       atomic.Int64 // searches that found nothing because of that
+	expansionWarnings atomic.Int64 // searches that reached search-max-prefix-expansions
+	syntaxErrors      atomic.Int64 // queries that could not be parsed
+	argumentErrors    atomic.Int64 // commands whose other arguments could not
 }
 
-// noted counts a query about an index. Inside the gate.
-func (s *Search) noted(ix *registry.Index, dialect int) {
+// countQuery counts a query about an index. Inside the gate.
+func (s *Search) countQuery(ix *registry.Index, dialect int) {
 	ix.NoteUse(s.Space.Now())
 	ix.NoteDialect(dialect)
 	s.counters.queries.Add(1)
 }
 
-// noteRefusal counts the error with which a query was refused, by its code.
-func (n *counters) noteRefusal(text string) {
+// countError counts the error with which a query was refused, by its code.
+func (n *counters) countError(text string) {
 	switch code, _, _ := strings.Cut(text, " "); code {
 	case "SEARCH_SYNTAX":
-		n.badSyntax.Add(1)
+		n.syntaxErrors.Add(1)
 	case "SEARCH_PARSE_ARGS", "SEARCH_ARG_UNRECOGNIZED":
-		n.badArgs.Add(1)
+		n.argumentErrors.Add(1)
 	}
 }
 
-// countingRefusals wraps the handler of a query command, and counts the errors that it replies at once.
-func (s *Search) countingRefusals(h engine.Handler) engine.Handler {
+// countingErrors wraps the handler of a query command, and counts the errors that it replies at once.
+func (s *Search) countingErrors(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		from := c.Mark()
 		h(session, c)
 		if len(c.Buf) > from && c.Buf[from] == '-' {
-			s.counters.noteRefusal(string(c.Buf[from+1:]))
+			s.counters.countError(string(c.Buf[from+1:]))
 		}
 	}
 }
@@ -75,7 +75,7 @@ func (s *Search) Sections() []Section {
 		{"search_memory", s.infoMemory},
 		{"search_vector_index", s.infoVectors},
 		{"search_cursors", s.infoCursors},
-		{"search_garbage_collector", s.infoGarbage},
+		{"search_garbage_collector", s.infoGC},
 		{"search_queries", s.infoQueries},
 		{"search_warnings_and_errors", s.infoErrors},
 		{"search_coordinator_warnings_and_errors", s.infoCoordinatorErrors},
@@ -99,43 +99,43 @@ func infoThreads(i *infotext.Writer) {
 }
 
 func (s *Search) infoIndexes(i *infotext.Writer) {
-	var filled, read, active int64
+	var backfilling, queried, active int64
 	documents := 0
 	for _, ix := range s.Indexes.All() {
-		beingFilled, beingRead := ix.Newest().Backfilling(), ix.RunningQueries() > 0
-		filled, read = filled+infotext.Flag(beingFilled), read+infotext.Flag(beingRead)
-		active += infotext.Flag(beingFilled || beingRead)
+		isBackfilling, isQueried := ix.Newest().Backfilling(), ix.RunningQueries() > 0
+		backfilling, queried = backfilling+infotext.Flag(isBackfilling), queried+infotext.Flag(isQueried)
+		active += infotext.Flag(isBackfilling || isQueried)
 		documents += ix.Current().Core.NumDocs()
 	}
 	i.Num("search_number_of_indexes", int64(len(s.Indexes.All())))
 	i.Num("search_number_of_active_indexes", active)
-	i.Num("search_number_of_active_indexes_running_queries", read)
-	i.Num("search_number_of_active_indexes_indexing", filled)
-	i.Num("search_total_active_write_threads", min(filled, 1))
+	i.Num("search_number_of_active_indexes_running_queries", queried)
+	i.Num("search_number_of_active_indexes_indexing", backfilling)
+	i.Num("search_total_active_write_threads", min(backfilling, 1))
 	i.Num("search_total_num_docs_in_indexes", int64(documents))
 	i.Num("search_documents_indexed_by_file", s.Indexes.IndexingStats.RestoredDocuments.Load())
 	i.Num("search_vectors_linked_by_file", s.Indexes.IndexingStats.RestoredVectors.Load())
 }
 
 func (s *Search) infoMemory(i *infotext.Writer) {
-	var sum, least, most int64
+	var sum, smallest, largest int64
 	for n, ix := range s.Indexes.All() {
-		of := ix.Memory()
-		sum += of.Bytes
-		if n == 0 || of.Bytes < least {
-			least = of.Bytes
+		entry := ix.Memory()
+		sum += entry.Bytes
+		if n == 0 || entry.Bytes < smallest {
+			smallest = entry.Bytes
 		}
-		most = max(most, of.Bytes)
+		largest = max(largest, entry.Bytes)
 	}
-	for _, of := range []struct {
+	for _, entry := range []struct {
 		name  string
 		bytes int64
 	}{
-		{"search_used_memory_indexes", sum}, {"search_smallest_memory_index", least},
-		{"search_largest_memory_index", most},
+		{"search_used_memory_indexes", sum}, {"search_smallest_memory_index", smallest},
+		{"search_largest_memory_index", largest},
 	} {
-		i.Num(of.name, of.bytes)
-		i.Word(of.name+"_human", fmt.Sprint(float64(of.bytes)/(1<<20)))
+		i.Num(entry.name, entry.bytes)
+		i.Word(entry.name+"_human", fmt.Sprint(float64(entry.bytes)/(1<<20)))
 	}
 }
 
@@ -165,13 +165,13 @@ func (s *Search) infoFields(i *infotext.Writer) {
 				}
 				all++
 				failed += ix.Newest().Failures(f.Name).Count
-				for k, is := range []bool{
+				for k, has := range []bool{
 					f.Sortable, f.NoIndex, f.CaseSensitive, f.Vector != nil && f.Vector.Algorithm == "FLAT",
 					f.Vector != nil && f.Vector.Algorithm == "HNSW",
 					f.Vector != nil && f.Vector.Algorithm == "SVS-VAMANA",
 					f.Vector != nil && f.Vector.Compression != "",
 				} {
-					if is {
+					if has {
 						properties[k]++
 					}
 				}
@@ -196,29 +196,29 @@ func (s *Search) infoFields(i *infotext.Writer) {
 }
 
 func (s *Search) infoCursors(i *infotext.Writer) {
-	idle, all := s.cursors.inAll()
+	idle, all := s.cursors.counts()
 	i.Num("search_global_idle_user", int64(idle))
 	i.Num("search_global_idle_internal", 0)
 	i.Num("search_global_total_user", int64(all))
 	i.Num("search_global_total_internal", 0)
 }
 
-func (s *Search) infoGarbage(i *infotext.Writer) {
-	dead := 0
+func (s *Search) infoGC(i *infotext.Writer) {
+	deleted := 0
 	for _, ix := range s.Indexes.All() {
-		dead += ix.Newest().Core.Stats().Deleted
+		deleted += ix.Newest().Core.Stats().Deleted
 	}
 	for _, name := range []string{"bytes_collected", "total_cycles", "total_ms_run", "marked_deleted_vectors"} {
 		i.Num("search_gc_"+name, 0)
 	}
-	i.Num("search_gc_total_docs_not_collected", int64(dead))
+	i.Num("search_gc_total_docs_not_collected", int64(deleted))
 }
 
 func (s *Search) infoQueries(i *infotext.Writer) {
 	queries := s.counters.queries.Load()
 	i.Num("search_total_queries_processed", queries)
-	i.Num("search_total_query_commands", queries+s.counters.reads.Load())
-	i.Num("search_total_query_execution_time_ms", s.counters.spent.Load()/int64(time.Millisecond))
+	i.Num("search_total_query_commands", queries+s.counters.cursorReads.Load())
+	i.Num("search_total_query_execution_time_ms", s.counters.queryTime.Load()/int64(time.Millisecond))
 	running := int64(0)
 	for _, ix := range s.Indexes.All() {
 		running += ix.RunningQueries()
@@ -227,20 +227,20 @@ func (s *Search) infoQueries(i *infotext.Writer) {
 }
 
 func (s *Search) infoErrors(i *infotext.Writer) {
-	sum, most, partly := 0, 0, int64(0)
+	sum, worst, partial := 0, 0, int64(0)
 	for _, ix := range s.Indexes.All() {
 		n := ix.Newest().Failures("").Count
-		sum, most = sum+n, max(most, n)
-		partly += infotext.Flag(ix.Newest().Partial())
+		sum, worst = sum+n, max(worst, n)
+		partial += infotext.Flag(ix.Newest().Partial())
 	}
 	i.Num("search_errors_indexing_failures", int64(sum))
-	i.Num("search_errors_for_index_with_max_failures", int64(most))
-	i.Num("search_OOM_indexing_failures_indexes_count", partly)
-	ofShard := &s.counters
+	i.Num("search_errors_for_index_with_max_failures", int64(worst))
+	i.Num("search_OOM_indexing_failures_indexes_count", partial)
+	shardCounters := &s.counters
 	if !s.Cfg.ClusterEnabled {
-		ofShard = new(counters)
+		shardCounters = new(counters)
 	}
-	infoQueryErrors(i, "search_shard_total_query_", new(counters), ofShard)
+	infoQueryErrors(i, "search_shard_total_query_", new(counters), shardCounters)
 }
 
 // infoCoordinatorErrors has the errors that the node which receives a query finds. Without a cluster these are all.
@@ -254,14 +254,14 @@ func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
 
 // infoQueryErrors writes the counters of errors in parsing queries, and of errors and warnings in running them.
 func infoQueryErrors(i *infotext.Writer, prefix string, parsing, running *counters) {
-	i.Num(prefix+"errors_syntax", parsing.badSyntax.Load())
-	i.Num(prefix+"errors_arguments", parsing.badArgs.Load())
-	i.Num(prefix+"errors_timeout", running.late.Load())
-	i.Num(prefix+"warnings_timeout", running.shortened.Load())
-	i.Num(prefix+"errors_oom", running.refused.Load())
+	i.Num(prefix+"errors_syntax", parsing.syntaxErrors.Load())
+	i.Num(prefix+"errors_arguments", parsing.argumentErrors.Load())
+	i.Num(prefix+"errors_timeout", running.timeoutErrors.Load())
+	i.Num(prefix+"warnings_timeout", running.timeoutWarnings.Load())
+	i.Num(prefix+"errors_oom", running.oomErrors.Load())
 	i.Num(prefix+"errors_unavailable_slots", 0)
-	i.Num(prefix+"warnings_oom", running.skipped.Load())
-	i.Num(prefix+"warnings_max_prefix_expansions", running.truncated.Load())
+	i.Num(prefix+"warnings_oom", running.oomWarnings.Load())
+	i.Num(prefix+"warnings_max_prefix_expansions", running.expansionWarnings.Load())
 	i.Num(prefix+"warnings_asm_inaccurate_results", 0)
 }
 

@@ -15,18 +15,18 @@ import (
 
 func (r *request) expanded() bool { return strings.EqualFold(r.format, "EXPAND") }
 
-// shownIn is the dialect by which values are shown.
-func (r *request) shownIn() int {
+// replyDialect is the dialect by which values are shown.
+func (r *request) replyDialect() int {
 	if r.expanded() {
 		return max(r.Dialect, 3)
 	}
 	return r.Dialect
 }
 
-// firstOf returns the first value of what a path has found in a JSON document, which is a list from dialect 3 on. It
-// returns nil if the value is no list, or one that is empty or begins with null.
-func (r *request) firstOf(value []byte) []byte {
-	if !r.Schema.JSON || r.shownIn() < 3 || len(value) == 0 || value[0] != '[' {
+// firstElement returns the first value of what a path has found in a JSON document, which is a list from dialect 3 on.
+// It returns nil if the value is no list, or one that is empty or begins with null.
+func (r *request) firstElement(value []byte) []byte {
+	if !r.Schema.JSON || r.replyDialect() < 3 || len(value) == 0 || value[0] != '[' {
 		return nil
 	}
 	list, err := json.Parse(nil, value, json.MaxDepth)
@@ -76,8 +76,8 @@ func (r *request) writeExpanded(to *resp.Writer, v expression.Value) {
 		writeNumber(to, v.Number)
 	case v.Kind == expression.List:
 		to.Array(len(v.List))
-		for _, part := range v.List {
-			r.writeExpanded(to, part)
+		for _, elem := range v.List {
+			r.writeExpanded(to, elem)
 		}
 	case v.Kind == expression.Map:
 		to.Map(len(v.List) / 2)

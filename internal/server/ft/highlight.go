@@ -12,16 +12,16 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// excerpts are what SUMMARIZE and HIGHLIGHT do with the texts of a reply.
-type excerpts struct {
+// highlights are what SUMMARIZE and HIGHLIGHT do with the texts of a reply.
+type highlights struct {
 	all    highlight.Style            // of all fields, unless some are named
 	fields map[string]highlight.Style // by name
 }
 
-func (e *excerpts) wanted() bool { return e.all.Highlight || e.all.Summarize || len(e.fields) != 0 }
+func (e *highlights) enabled() bool { return e.all.Highlight || e.all.Summarize || len(e.fields) != 0 }
 
-// with returns a style that does what s or all does. Where both say how, s counts.
-func with(s, all highlight.Style) highlight.Style {
+// mergeStyles returns a style that does what s or all does. Where both say how, s counts.
+func mergeStyles(s, all highlight.Style) highlight.Style {
 	if !s.Highlight && all.Highlight {
 		s.Highlight, s.Open, s.Close = true, all.Open, all.Close
 	}
@@ -31,8 +31,8 @@ func with(s, all highlight.Style) highlight.Style {
 	return s
 }
 
-// readExcerpts reads what stands behind SUMMARIZE or HIGHLIGHT.
-func (r *request) readExcerpts(a *arguments.Reader, option string) error {
+// parseHighlight reads what stands behind SUMMARIZE or HIGHLIGHT.
+func (r *request) parseHighlight(a *arguments.Reader, option string) error {
 	var names [][]byte
 	if a.Remaining() != 0 && command.EqualFold(a.Args[a.Pos], "fields") {
 		a.Pos++
@@ -41,9 +41,10 @@ func (r *request) readExcerpts(a *arguments.Reader, option string) error {
 			return query.Error("SEARCH_PARSE_ARGS Bad arguments for " + option)
 		}
 	}
-	style, read := highlight.Style{Summarize: true, MaxFragments: 3, FragmentLen: 20, Separator: "... "}, readPieces
+	style := highlight.Style{Summarize: true, MaxFragments: 3, FragmentLen: 20, Separator: "... "}
+	read := parseSummarizeOption
 	if option == "HIGHLIGHT" {
-		style, read = highlight.Style{Highlight: true, Open: "<b>", Close: "</b>"}, readMarks
+		style, read = highlight.Style{Highlight: true, Open: "<b>", Close: "</b>"}, parseHighlightTags
 	}
 	for more := true; more && a.Remaining() != 0; {
 		var err error
@@ -52,20 +53,20 @@ func (r *request) readExcerpts(a *arguments.Reader, option string) error {
 		}
 	}
 	if len(names) == 0 {
-		r.excerpts.all = with(style, r.excerpts.all)
+		r.highlights.all = mergeStyles(style, r.highlights.all)
 		return nil
 	}
-	if r.excerpts.fields == nil {
-		r.excerpts.fields = map[string]highlight.Style{}
+	if r.highlights.fields == nil {
+		r.highlights.fields = map[string]highlight.Style{}
 	}
 	for _, name := range names {
-		r.excerpts.fields[string(name)] = with(style, r.excerpts.fields[string(name)])
+		r.highlights.fields[string(name)] = mergeStyles(style, r.highlights.fields[string(name)])
 	}
 	return nil
 }
 
-// readPieces reads one of: LEN words, FRAGS pieces, SEPARATOR text. It says false if there is something else.
-func readPieces(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
+// parseSummarizeOption reads one of: LEN words, FRAGS pieces, SEPARATOR text. It says false if there is something else.
+func parseSummarizeOption(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	switch word := strings.ToUpper(string(a.Next())); word {
 	case "LEN":
 		s.FragmentLen, err = a.Integer(word, 0)
@@ -82,8 +83,8 @@ func readPieces(a *arguments.Reader, s *highlight.Style) (more bool, err error) 
 	return true, err
 }
 
-// readMarks reads: TAGS open close
-func readMarks(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
+// parseHighlightTags reads: TAGS open close
+func parseHighlightTags(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	if !command.EqualFold(a.Args[a.Pos], "tags") {
 		return false, nil
 	}
@@ -98,10 +99,10 @@ func readMarks(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	return true, nil
 }
 
-// checkExcerpts says whether the index can do what SUMMARIZE and HIGHLIGHT ask for.
-func (r *request) checkExcerpts() error {
+// checkHighlights says whether the index can do what SUMMARIZE and HIGHLIGHT ask for.
+func (r *request) checkHighlights() error {
 	switch {
-	case !r.excerpts.wanted():
+	case !r.highlights.enabled():
 		return nil
 	case r.Schema.JSON:
 		return query.Error("SEARCH_QUERY_BAD HIGHLIGHT/SUMMARIZE is not supported with JSON indexes")
@@ -111,7 +112,7 @@ func (r *request) checkExcerpts() error {
 	case r.returnsSet || r.noContent:
 		return nil
 	}
-	for name := range r.excerpts.fields {
+	for name := range r.highlights.fields {
 		if r.Schema.Lookup(name) < 0 {
 			return query.Error("SEARCH_PROP_NOT_FOUND No such property `" + name + "`")
 		}
@@ -119,14 +120,14 @@ func (r *request) checkExcerpts() error {
 	return nil
 }
 
-// tokenizedPerStep is how many bytes of a text are searched for words in the time of one step.
-const tokenizedPerStep = 2
+// tokenizedBytesPerStep is how many bytes of a text are searched for words in the time of one step.
+const tokenizedBytesPerStep = 2
 
-// excerpt returns what a reply shows of a field's text.
-func (f *find) excerpt(d *document.View, h *search.Hit, name string, value []byte) []byte {
-	style, named := f.excerpts.fields[name]
-	if named || f.returnsSet || len(f.excerpts.fields) == 0 {
-		style = with(style, f.excerpts.all)
+// highlightField returns what a reply shows of a field's text.
+func (f *searchQuery) highlightField(d *document.View, h *search.Hit, name string, value []byte) []byte {
+	style, named := f.highlights.fields[name]
+	if named || f.returnsSet || len(f.highlights.fields) == 0 {
+		style = mergeStyles(style, f.highlights.all)
 	}
 	if !style.Highlight && !style.Summarize {
 		return value
@@ -139,10 +140,10 @@ func (f *find) excerpt(d *document.View, h *search.Hit, name string, value []byt
 		return value
 	}
 	d.AllowSize(len(value))
-	if !f.budget.Step(len(value) / tokenizedPerStep) {
+	if !f.budget.Step(len(value) / tokenizedBytesPerStep) {
 		return nil
 	}
-	found := f.edition.Core.Highlights(h, field, d.Language(), value)
+	found := f.gen.Core.Highlights(h, field, d.Language(), value)
 	if !f.budget.Reply(style.MaxGrowth(len(found))) {
 		return nil
 	}

@@ -21,8 +21,8 @@ import (
 // Before hashes were indexed wherever they came from, documents went through an index: FT.ADD, FT.DEL, FT.GET and
 // FT.MGET. Old programs still do that. The documents are the same hashes.
 
-// addition is an FT.ADD that was understood.
-type addition struct {
+// addRequest is an FT.ADD that was understood.
+type addRequest struct {
 	score                      []byte
 	replace, partial, noCreate bool
 	language, payload          []byte
@@ -31,20 +31,20 @@ type addition struct {
 }
 
 // storesScore reports whether the score is written to the hash. The default of 1 is written only by a partial update.
-func (a *addition) storesScore() bool {
+func (a *addRequest) storesScore() bool {
 	score, _ := num.ParseFloat(a.score)
 	return score != 1 || a.partial
 }
 
-// old opens the index that a command about documents names. The error is the reply if there is none, or if there are
-// fewer arguments than least.
-func (s *Search) old(c *command.Ctx, least int) *registry.Index {
+// openForDocuments opens the index that a command about documents names. The error is the reply if there is none, or if
+// there are fewer arguments than least.
+func (s *Search) openForDocuments(c *command.Ctx, minArgs int) *registry.Index {
 	if len(c.Args) < 2 {
 		wrongArity(c)
 		return nil
 	}
 	ix := s.open(c, 1)
-	if ix != nil && len(c.Args) < least {
+	if ix != nil && len(c.Args) < minArgs {
 		wrongInnerArity(c)
 		return nil
 	}
@@ -57,14 +57,14 @@ func (s *Search) old(c *command.Ctx, least int) *registry.Index {
 // add is FT.ADD index key score [REPLACE [PARTIAL] [NOCREATE]] [LANGUAGE language] [PAYLOAD payload] [IF expression]
 // FIELDS field value [field value ...].
 func (s *Search) add(c *command.Ctx) {
-	ix := s.old(c, 4)
+	ix := s.openForDocuments(c, 4)
 	if ix == nil {
 		return
 	}
 	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // the gate is closed: nobody has locked keys
-	a, err := parseAddition(c.Args[3:])
+	a, err := parseAdd(c.Args[3:])
 	if err == nil {
-		err = s.mayAdd(c, ix, a)
+		err = s.checkAdd(c, ix, a)
 	}
 	switch err {
 	case nil:
@@ -90,15 +90,15 @@ func (s *Search) add(c *command.Ctx) {
 	c.OK()
 }
 
-func parseAddition(args [][]byte) (*addition, error) {
-	a := &addition{score: args[0]}
+func parseAdd(args [][]byte) (*addRequest, error) {
+	a := &addRequest{score: args[0]}
 	switch score, ok := num.ParseFloat(args[0]); {
 	case !ok:
 		return nil, errors.New("SEARCH_ADD_ARGS Could not parse document score")
 	case score < 0 || score > 1:
 		return nil, errors.New("SEARCH_ADD_ARGS Score must be between 0 and 1")
 	}
-	for rest := (readFrom(args, 1)); rest.Remaining() > 0; {
+	for rest := (newArgReader(args, 1)); rest.Remaining() > 0; {
 		var err error
 		switch word := rest.Next(); strings.ToUpper(string(word)) {
 		case "REPLACE":
@@ -135,8 +135,8 @@ func parseAddition(args [][]byte) (*addition, error) {
 
 var errNotAdded = errors.New("the condition is not met")
 
-// mayAdd says why a document can't be added to those that are there.
-func (s *Search) mayAdd(c *command.Ctx, ix *registry.Index, a *addition) error {
+// checkAdd says why a document can't be added to those that are there.
+func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) error {
 	e := c.DB.Read(c.W, c.Keys[0])
 	switch {
 	case e.IsNil() && a.noCreate:
@@ -172,7 +172,7 @@ func (s *Search) mayAdd(c *command.Ctx, ix *registry.Index, a *addition) error {
 }
 
 // setHash runs HSET. The log has FT.ADD, from which replicas learn the same.
-func (s *Search) setHash(c *command.Ctx, a *addition) {
+func (s *Search) setHash(c *command.Ctx, a *addRequest) {
 	row := cmdtable.Lookup([]byte("hset"))
 	argv := append([][]byte{[]byte("HSET"), c.Args[2]}, a.fields...)
 	if a.storesScore() {
@@ -193,7 +193,7 @@ func (s *Search) setHash(c *command.Ctx, a *addition) {
 
 // deleteDocument is FT.DEL index key [DD].
 func (s *Search) deleteDocument(c *command.Ctx) {
-	ix := s.old(c, 3)
+	ix := s.openForDocuments(c, 3)
 	if ix == nil {
 		return
 	}
@@ -210,13 +210,13 @@ func (s *Search) get(_ *engine.Session, c *command.Ctx) {
 		wrongArity(c)
 		return
 	}
-	if ix := s.old(c, 3); ix != nil {
+	if ix := s.openForDocuments(c, 3); ix != nil {
 		replyDocument(c, ix, c.Keys[0])
 	}
 }
 
-// getMany is FT.MGET index key [key ...].
-func (s *Search) getMany(_ *engine.Session, c *command.Ctx) {
+// mget is FT.MGET index key [key ...].
+func (s *Search) mget(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
 		return

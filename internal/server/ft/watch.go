@@ -25,7 +25,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	g := ix.Current()
-	q, err := s.understandWatch(g, c.Args[2:])
+	q, err := s.parseWatch(g, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
@@ -40,24 +40,24 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 		}
 		return found.Hits, err
 	}
-	inline := !c.MayBlock() || g.Core.NumDocs() <= quick && isQuick(c.Args)
+	inline := !c.MayBlock() || g.Core.NumDocs() <= smallIndexDocs && hasShortQuery(c.Args)
 	s.watches.Subscribe(session, c, ix, q, watch.InitialSearch{Run: findMatches, Inline: inline})
 }
 
-// understandWatch reads a query with the options that a watch may have.
-func (s *Search) understandWatch(g *registry.Generation, argv [][]byte) (*watch.Query, error) {
+// parseWatch reads a query with the options that a watch may have.
+func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query, error) {
 	args := make([][]byte, len(argv)) // the client's buffer has them only for now
 	for i, a := range argv {
 		args[i] = bytes.Clone(a)
 	}
 	r := newRequest(args[0], g.Schema, s.Cfg)
-	for options := readFrom(args, 1); options.Remaining() != 0; {
+	for options := newArgReader(args, 1); options.Remaining() != 0; {
 		var err error
 		switch word := options.Next(); strings.ToUpper(string(word)) {
 		case "PARAMS":
-			err = r.readParams(options)
+			err = r.parseParams(options)
 		case "DIALECT":
-			r.Dialect, err = readDialect(options)
+			r.Dialect, err = parseDialect(options)
 		default:
 			err = query.Error(fmt.Sprintf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s`: a watch has PARAMS and "+
 				"DIALECT", word))
@@ -66,7 +66,7 @@ func (s *Search) understandWatch(g *registry.Generation, argv [][]byte) (*watch.
 			return nil, err
 		}
 	}
-	f, err := s.newFind(g, r)
+	f, err := s.newSearchQuery(g, r)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (s *Search) understandWatch(g *registry.Generation, argv [][]byte) (*watch.
 	}
 	return &watch.Query{
 		Args: args, Dialect: r.Dialect, Root: f.root,
-		Options: search.Options{SortBy: search.ByDocID, MinPrefix: r.leastPrefix, MaxExpansions: r.mostExpansions},
+		Options: search.Options{SortBy: search.ByDocID, MinPrefix: r.minPrefix, MaxExpansions: r.maxExpansions},
 	}, nil
 }
 

@@ -1,55 +1,50 @@
 package ft
 
 import (
-	"bytes"
-	"math"
 	"slices"
 	"strings"
 
-	"vermilion/internal/base/num"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search"
-	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/expression"
-	"vermilion/internal/search/schema"
 	"vermilion/internal/server/ft/document"
 )
 
-// together is of how many hits the keys are locked at the same time, so that a reply shows one moment of the data. Of
-// more, each is as it was when its turn came.
-const together = 100
+// hitsPerLock is of how many hits the keys are locked at the same time, so that a reply shows one moment of the data.
+// Of more, each is as it was when its turn came.
+const hitsPerLock = 100
 
 // write replies hits. It says false if one of them is no longer what was found: then the search has to be repeated.
 // The last time such a hit is shown as it is now, in the place where it was found, unless it matches no more. A
 // reply that needs only doc values shows the snapshot, whatever has changed since.
-func (f *find) write(v *document.Viewer, to *resp.Writer, found *search.Result, last bool) (whole bool) {
-	whole = true
+func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *search.Result, last bool) (consistent bool) {
+	consistent = true
 	from := to.Mark()
-	mark, written, gone, outdated := f.begin(to, found), 0, 0, 0
-	locked := together
-	if f.excerpts.wanted() { // to find words in long texts takes a while
-		locked = 1
+	mark, written, missing, outdated := f.writeHeader(to, found), 0, 0, 0
+	batchSize := hitsPerLock
+	if f.highlights.enabled() { // to find words in long texts takes a while
+		batchSize = 1
 	}
-	for part := range slices.Chunk(found.Hits, locked) {
-		keys := make([]keyspace.Key, len(part))
-		for i := range part {
-			keys[i] = v.Space().Key(part[i].Key)
+	for batch := range slices.Chunk(found.Hits, batchSize) {
+		keys := make([]keyspace.Key, len(batch))
+		for i := range batch {
+			keys[i] = v.Space().Key(batch[i].Key)
 		}
-		f.lockKeys(v, keys, func() {
-			for i := range part {
-				switch changed := f.keysNeeded && !f.edition.IsLive(&part[i]); {
+		f.withKeys(v, keys, func() {
+			for i := range batch {
+				switch changed := f.keysNeeded && !f.gen.IsLive(&batch[i]); {
 				case changed && !last:
-					whole = false
+					consistent = false
 				case changed && !f.stillMatches(v, keys[i]): // the total stays that of the snapshot
-					part[i].Key = nil
+					batch[i].Key = nil
 					outdated++
 				case !v.ServesKey(keys[i]) || f.keysNeeded && v.IsExpired(keys[i]):
-					part[i].Key = nil
-					gone++
+					batch[i].Key = nil
+					missing++
 				case f.budget.Reply(len(to.Buf) - from):
-					f.hit(v, keys[i], to, &part[i])
+					f.writeHit(v, keys[i], to, &batch[i])
 					written++
 				}
 			}
@@ -58,18 +53,18 @@ func (f *find) write(v *document.Viewer, to *resp.Writer, found *search.Result, 
 			return true
 		}
 	}
-	if gone+outdated > 0 {
+	if missing+outdated > 0 {
 		found.Hits = slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return h.Key == nil })
-		found.Total -= gone
+		found.Total -= missing
 		to.Buf = to.Buf[:from]
 		return f.write(v, to, found, last)
 	}
-	f.end(to, found, mark, written)
-	return whole
+	f.writeFooter(to, found, mark, written)
+	return consistent
 }
 
-// lockKeys calls write with what it needs to show some hits: their keys locked, or only the gate.
-func (f *find) lockKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
+// withKeys calls write with what it needs to show some hits: their keys locked, or only the gate.
+func (f *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
 	if f.keysNeeded {
 		v.WithKeys(keys, write)
 	} else {
@@ -80,10 +75,10 @@ func (f *find) lockKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
 // fits reports whether the budget still holds with the reply that begins at from. If not, the reply becomes its error.
 func (r *request) fits(to *resp.Writer, from int) bool { return replyFits(&r.budget, to, from) }
 
-// begin writes what stands in front of the hits.
-func (f *find) begin(to *resp.Writer, found *search.Result) (mark int) {
-	if f.whole != nil {
-		return beginHits(to, found)
+// writeHeader writes what stands in front of the hits.
+func (f *searchQuery) writeHeader(to *resp.Writer, found *search.Result) (mark int) {
+	if f.client != nil {
+		return writePartialHeader(to, found)
 	}
 	if to.Proto != 3 {
 		mark = to.Mark()
@@ -103,15 +98,15 @@ func (f *find) begin(to *resp.Writer, found *search.Result) (mark int) {
 	return to.Mark()
 }
 
-// end writes what stands behind them.
-func (f *find) end(to *resp.Writer, found *search.Result, mark, written int) {
-	if f.whole != nil {
+// writeFooter writes what stands behind them.
+func (f *searchQuery) writeFooter(to *resp.Writer, found *search.Result, mark, written int) {
+	if f.client != nil {
 		to.SetArray(mark, 2+written)
 		return
 	}
 	if to.Proto != 3 {
 		each := 2
-		for _, on := range []bool{f.scores, f.numbers, f.payloads, f.sortKeys} {
+		for _, on := range []bool{f.scores, f.rawIDs, f.payloads, f.sortKeys} {
 			if on {
 				each++
 			}
@@ -125,22 +120,22 @@ func (f *find) end(to *resp.Writer, found *search.Result, mark, written int) {
 	to.SetArray(mark, written)
 	to.Status("total_results")
 	to.Int(int64(found.Total))
-	writeWarnings(to, "warning", f.warningOf(found.TimedOut, found.Truncated))
+	writeWarnings(to, "warning", f.warningFor(found.TimedOut, found.Truncated))
 }
 
 // timeoutWarning is the warning of a partial result. Unlike errors, warnings have no code.
 const timeoutWarning = "Timeout limit was reached"
 
-// warningOf says in RESP3 why a search has not found all that there is; "" if it has.
-func (f *find) warningOf(late, cut bool) string {
+// warningFor says in RESP3 why a search has not found all that there is; "" if it has.
+func (f *searchQuery) warningFor(timedOut, truncated bool) string {
 	switch {
 	case f.onOOM == config.OnOOMReturn:
 		return "Coordinator failed to execute the query due to insufficient memory"
 	case f.incomplete:
 		return "Index contains partial data due to an indexing failure caused by insufficient memory"
-	case late:
+	case timedOut:
 		return timeoutWarning
-	case cut:
+	case truncated:
 		return "Max prefix expansions limit was reached"
 	}
 	return ""
@@ -156,10 +151,10 @@ func writeWarnings(to *resp.Writer, name, warning string) {
 	to.Status(warning)
 }
 
-// hit writes one hit: see lockKeys.
-func (f *find) hit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
-	if f.whole != nil {
-		f.hitOfPart(v, k, to, h)
+// writeHit writes one hit: see withKeys.
+func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+	if f.client != nil {
+		f.writePartialHit(v, k, to, h)
 		return
 	}
 	names := to.Proto == 3
@@ -184,7 +179,7 @@ func (f *find) hit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *searc
 			writeExplanation(to, h.Explanation)
 		}
 	}
-	if f.numbers {
+	if f.rawIDs {
 		name("raw_id")
 		to.Int(int64(h.ID))
 	}
@@ -198,7 +193,7 @@ func (f *find) hit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *searc
 	}
 	if !f.noContent {
 		name("extra_attributes")
-		f.fields(v, k, to, h)
+		f.writeFields(v, k, to, h)
 	}
 	if names {
 		to.Status("values")
@@ -208,66 +203,30 @@ func (f *find) hit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *searc
 }
 
 // writeExplanation writes how a score came about.
-func writeExplanation(to *resp.Writer, of *search.Explanation) {
-	if len(of.Children) == 0 {
-		to.Status(of.Text)
+func writeExplanation(to *resp.Writer, explanation *search.Explanation) {
+	if len(explanation.Children) == 0 {
+		to.Status(explanation.Text)
 		return
 	}
 	to.Array(2)
-	to.Status(of.Text)
-	to.Array(len(of.Children))
-	for i := range of.Children {
-		writeExplanation(to, &of.Children[i])
+	to.Status(explanation.Text)
+	to.Array(len(explanation.Children))
+	for i := range explanation.Children {
+		writeExplanation(to, &explanation.Children[i])
 	}
 }
 
-// sortKeyOf is what a hit was sorted by.
-func (f *find) sortKeyOf(v *document.Viewer, k keyspace.Key, h *search.Hit) (key sortKey) {
-	switch {
-	case f.order.field >= 0:
-		d := f.open(v, k, h, 1)
-		readSortKey(&d, f.order.field, &key)
-	case f.order.distance != "":
-		key.number, key.has = distanceOf(h, f.order.distance)
-	}
-	return key
-}
-
-// sortValueOf is the same as a value.
-func (f *find) sortValueOf(v *document.Viewer, k keyspace.Key, h *search.Hit) expression.Value {
-	key := f.sortKeyOf(v, k, h)
-	switch {
-	case !key.has:
-		return expression.Value{}
-	case f.order.field >= 0 && f.schemaField(f.order.field).Kind != schema.Numeric:
-		return expression.TextValue(string(key.text))
-	}
-	return expression.NumberValue(key.number)
-}
-
-// writeSortKey writes what a hit or a row was sorted by: numbers begin with #, texts with $.
-func writeSortKey(to *resp.Writer, key expression.Value) {
-	switch key.Kind {
-	case expression.Number:
-		to.Bulk(expression.AppendNumber([]byte("#"), key.Number))
-	case expression.Text:
-		to.BulkString("$" + key.Text)
-	default:
-		to.Null()
-	}
-}
-
-// fields writes the fields that the reply shall have.
-func (f *find) fields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+// writeFields writes the fields that the reply shall have.
+func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
 	mark, n := to.Mark(), 0
-	d := f.open(v, k, h, f.shownIn())
+	d := f.openHit(v, k, h, f.replyDialect())
 	d.ChargeTo(&f.budget)
 	add := func(name string, value []byte) {
 		if !f.budget.Reply(len(to.Buf) - mark) {
 			return
 		}
-		if f.excerpts.wanted() {
-			value = f.excerpt(&d, h, name, value)
+		if f.highlights.enabled() {
+			value = f.highlightField(&d, h, name, value)
 			if value == nil { // an empty text is not null
 				value = []byte{}
 			}
@@ -289,7 +248,7 @@ func (f *find) fields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *se
 		for _, distance := range h.Distances {
 			addDistance(distance.Name, distance.Value)
 		}
-		f.all(&d, add)
+		f.visitAllFields(&d, add)
 	}
 	for _, distance := range h.Distances { // they come first, as in Redis, wherever RETURN names them
 		for _, r := range f.returns {
@@ -315,16 +274,16 @@ func (f *find) fields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *se
 	to.SetMap(mark, n)
 }
 
-// all calls add with all that a document has. What it was sorted by comes first; if the schema has another name for it,
-// or it is a part of a JSON document, it comes once more.
-func (f *find) all(d *document.View, add func(name string, value []byte)) {
+// visitAllFields calls add with all that a document has. What it was sorted by comes first; if the schema has another
+// name for it, or it is a part of a JSON document, it comes once more.
+func (f *searchQuery) visitAllFields(d *document.View, add func(name string, value []byte)) {
 	if f.order.field < 0 || !d.Exists() {
 		d.VisitFields(add)
 		return
 	}
 	if f.Schema.JSON || f.sortBy != f.schemaField(f.order.field).Identifier {
 		if value, ok := d.Value(f.sortBy); ok {
-			if by := f.schemaField(f.order.field); by.Sortable && !by.Unnormalized {
+			if field := f.schemaField(f.order.field); field.Sortable && !field.Unnormalized {
 				value = normalized(value)
 			}
 			add(f.sortBy, value)
@@ -341,30 +300,6 @@ func (f *find) all(d *document.View, add func(name string, value []byte)) {
 		}
 	})
 }
-
-// sortKey reads the value of a field by which documents are sorted.
-func readSortKey(d *document.View, field int, key *sortKey) {
-	f := d.SchemaField(field)
-	value, ok := d.SortValue(field)
-	if !ok {
-		return
-	}
-	if value == nil { // null comes before all other values
-		key.has, key.number = true, math.Inf(-1)
-		return
-	}
-	if f.Kind == schema.Numeric {
-		key.number, key.has = num.ParseFloat(value)
-		return
-	}
-	key.has, key.text = true, bytes.Clone(value)
-	if f.Sortable && !f.Unnormalized {
-		key.text = normalized(key.text)
-	}
-}
-
-// normalized is a text as it is sorted.
-func normalized(value []byte) []byte { return analysis.Fold([]byte{}, value) }
 
 // writeText writes a value, of which nil is null.
 func writeText(to *resp.Writer, value []byte) {

@@ -38,9 +38,9 @@ func startShards(t *testing.T) []shard {
 		}
 		ts := servertest.StartConfigured(t, 2, func(cfg *config.Config) {
 			cfg.ClusterEnabled, cfg.Port, cfg.Bind = true, port, []string{"127.0.0.1"}
-			patience := servertest.Patience.Milliseconds()
-			cfg.ClusterNodeTimeout, cfg.ClusterSlotMigrationWritePauseTimeout = patience, patience
-			cfg.ClusterManualFailoverTimeout, cfg.SearchTimeout = int(patience), int(patience)
+			maxAttempts := servertest.Patience.Milliseconds()
+			cfg.ClusterNodeTimeout, cfg.ClusterSlotMigrationWritePauseTimeout = maxAttempts, maxAttempts
+			cfg.ClusterManualFailoverTimeout, cfg.SearchTimeout = int(maxAttempts), int(maxAttempts)
 		})
 		n := shard{Client: ts.Dial(), server: ts}
 		n.id = n.Line("cluster myid").Str
@@ -195,11 +195,11 @@ func testTies(t *testing.T, shards []shard) {
 // Each shard looks for its share of K only, but for no less than K divided by the number of shards.
 func testShardRatio(t *testing.T, shards []shard) {
 	n := shards[0]
-	near := keysOfSlot(100)
-	for _, key := range near { // the nearest are all on one shard
+	knn := keysOfSlot(100)
+	for _, key := range knn { // the nearest are all on one shard
 		n.Do("HSET", key, "m", "2", "v", point(-100))
 	}
-	defer n.Do(append([]string{"DEL"}, near...)...)
+	defer n.Do(append([]string{"DEL"}, knn...)...)
 	for ratio, want := range map[string]int{"1": 6, "0.6": 4, "0.01": 3} {
 		knn := "*=>[KNN 6 @v $v]=>{$SHARD_K_RATIO: " + ratio + "}"
 		for _, argv := range [][]string{
@@ -285,8 +285,8 @@ func testInternalConnections(t *testing.T, shards []shard) {
 		if got := n.InfoField("connected_clients"); got != strconv.Itoa(each+1) {
 			t.Errorf("connected_clients is %s with %d clients", got, each+1)
 		}
-		const most = 2*(16+4) + 1 // for one index and for definitions, from either node; that of the last test
-		if got := strings.Count(n.Line("client list").Str, "user=(superuser)"); got > most {
+		const limit = 2*(16+4) + 1 // for one index and for definitions, from either node; that of the last test
+		if got := strings.Count(n.Line("client list").Str, "user=(superuser)"); got > limit {
 			t.Errorf("%d internal connections", got)
 		}
 		one := servertest.NewClient(t, dialUnix(t, n.server.Socket))

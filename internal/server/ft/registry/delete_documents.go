@@ -22,10 +22,10 @@ func (ix *Index) CheckDeletable() error {
 	return nil
 }
 
-// owner returns the edition whose documents are deleted with the index. While a temporary index replaces another one,
-// the documents of the other one stay: they may never have been temporary.
-func (ix *Index) owner() *Generation {
-	if g := ix.Newest(); g.replaces && g.Schema.Temporary {
+// owningGeneration returns the edition whose documents are deleted with the index. While a temporary index replaces
+// another one, the documents of the other one stay: they may never have been temporary.
+func (ix *Index) owningGeneration() *Generation {
+	if g := ix.Newest(); g.replacement && g.Schema.Temporary {
 		return g
 	}
 	return ix.Current()
@@ -35,7 +35,7 @@ func (ix *Index) owner() *Generation {
 // The gate must be closed.
 func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	db := r.Space.DB(0)
-	for _, name := range r.documentsOf(w, ix.owner()) {
+	for _, name := range r.documentKeys(w, ix.owningGeneration()) {
 		k := r.Space.Key(name)
 		if db.Delete(w, k, true) {
 			w.Log(db.Index, []byte("UNLINK"), name)
@@ -46,9 +46,9 @@ func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	}
 }
 
-// documentsOf returns the keys of all documents of an edition. If it is incomplete they come from the keyspace.
-func (r *Registry) documentsOf(w *keyspace.Worker, g *Generation) (names [][]byte) {
-	if g.scan == nil && g.partly == 0 && !r.Conditions.Any(engine.IsLoading) {
+// documentKeys returns the keys of all documents of an edition. If it is incomplete they come from the keyspace.
+func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]byte) {
+	if g.backfill == nil && g.partialProgress == 0 && !r.Conditions.Any(engine.IsLoading) {
 		found, err := g.Core.Search(&query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
 			&search.Options{SortBy: -1, Limit: g.Core.NumDocs()})
 		if err == nil {
@@ -65,7 +65,7 @@ func (r *Registry) documentsOf(w *keyspace.Worker, g *Generation) (names [][]byt
 		}
 	}
 	for cursor, more := uint64(0), true; more; more = cursor != 0 {
-		cursor = db.Scan(w, cursor, scanStep, collect)
+		cursor = db.Scan(w, cursor, keysPerStep, collect)
 	}
 	return slices.DeleteFunc(names, func(name []byte) bool { return !g.accepts(w, db, r.Space.Key(name)) })
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func indexWithPrefixes(prefixes ...string) *Index {
-	return &Index{editions: []*Generation{{Schema: &schema.Schema{Prefixes: prefixes}}}}
+	return &Index{generations: []*Generation{{Schema: &schema.Schema{Prefixes: prefixes}}}}
 }
 
 // A key finds exactly the indexes that cover it, each once, and dropped indexes leave nothing in the tree.
@@ -30,8 +30,8 @@ func TestPrefixTree(t *testing.T) {
 	}
 	for range 2000 {
 		changed := all[rng.IntN(len(all))]
-		changed.editions = indexWithPrefixes(word(), word()).editions[:rng.IntN(2)]
-		tree.route(changed)
+		changed.generations = indexWithPrefixes(word(), word()).generations[:rng.IntN(2)]
+		tree.update(changed)
 		key, found := []byte(word()), map[*Index]int{}
 		for node, rest := &tree, key; node != nil; node, rest = node.next(rest) {
 			for _, ix := range node.indexes {
@@ -39,15 +39,15 @@ func TestPrefixTree(t *testing.T) {
 			}
 		}
 		for _, ix := range all {
-			covers := slices.ContainsFunc(ix.editions, func(g *Generation) bool { return g.Covers(key) })
+			covers := slices.ContainsFunc(ix.generations, func(g *Generation) bool { return g.Covers(key) })
 			if covers != (found[ix] == 1) || found[ix] > 1 {
-				t.Fatalf("%q finds the index with %q %d times", key, ix.routes, found[ix])
+				t.Fatalf("%q finds the index with %q %d times", key, ix.treePrefixes, found[ix])
 			}
 		}
 	}
 	for _, ix := range all {
-		ix.editions = nil
-		tree.route(ix)
+		ix.generations = nil
+		tree.update(ix)
 	}
 	if len(tree.children)+len(tree.indexes) != 0 {
 		t.Errorf("left in the tree: %+v", tree)
@@ -62,14 +62,14 @@ func TestIdleIndexesLeaveTheActiveSet(t *testing.T) {
 		all[i] = indexWithPrefixes(fmt.Sprint(i))
 		active.add(all[i])
 	}
-	for range activeTurns {
-		active.turn(all)
+	for range activeTicks {
+		active.due(all)
 	}
 	seen := map[*Index]bool{}
-	for range len(all) / sweptPerTurn {
+	for range len(all) / idlePerTick {
 		active.add(all[0])
-		due := active.turn(all)
-		if len(due) > 1+sweptPerTurn || !slices.Contains(due, all[0]) {
+		due := active.due(all)
+		if len(due) > 1+idlePerTick || !slices.Contains(due, all[0]) {
 			t.Fatalf("%d indexes are due", len(due))
 		}
 		for _, ix := range due {

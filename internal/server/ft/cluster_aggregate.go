@@ -1,0 +1,255 @@
+package ft
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"vermilion/internal/command"
+	"vermilion/internal/config"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
+)
+
+// For FT.AGGREGATE and FT.HYBRID the masters send the documents that they have found, with the fields that the steps
+// need. All steps are done by the node that was asked: so each of them gives what it gives on one server. Up to the
+// first GROUPBY, SORTBY or LIMIT the masters do them, too, to find out which documents can't be in the result, and keep
+// these.
+
+// aggregateCluster is FT.AGGREGATE of a client that wants the documents of all nodes.
+func (s *Search) aggregateCluster(session *engine.Session, c *command.Ctx) {
+	s.gather(session, c, s.parseClusterAggregate)
+}
+
+// parseClusterAggregate is a reading.
+func (s *Search) parseClusterAggregate(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error) {
+	a, err := s.parseAggregate(ix, args)
+	if err == nil {
+		err = a.checkFormat(proto)
+	}
+	return &clusterAggregation{a, s, ix}, err
+}
+
+// clusterAggregation is an aggregation of the documents of all nodes.
+type clusterAggregation struct {
+	*aggregation
+	s  *Search
+	ix *registry.Index
+}
+
+// merge implements question.
+func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
+	docs, flags := newRemoteDocuments(q.plan, q.request), int64(0)
+	var rows []resp.Value
+	for _, partial := range partials {
+		flags |= partial.Elems[0].Int
+		q.plan.AddSkipped(int(partial.Elems[1].Int))
+		rows = append(rows, partial.Elems[2:]...)
+	}
+	hits := docs.addRows(rows)
+	if knn, ok := q.root.(*query.KNN); ok {
+		hits = keepNearest(hits, knn)
+	}
+	q.rows, q.timedOut, q.truncated = q.plan.Rows(hits, docs), flags&partialTimedOut != 0, flags&partialTruncated != 0
+	if q.steps.Cursor == nil {
+		q.write(to, config.MostRows)
+		return
+	}
+	q.retain(hits)
+	q.retained += sizeOfReplies(rows)
+	var cursor *cursor
+	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
+	q.s.peers.WithGate(func() {
+		if !q.gen.Dropped() {
+			cursor, err = q.s.openCursor(q.ix, q.aggregation)
+		}
+	})
+	if err != nil {
+		to.Error(err.Error())
+		return
+	}
+	q.s.cursors.closeOnPanic(cursor, func() { q.s.cursors.reply(cursor, to) })
+}
+
+// keepNearest leaves the nearest of some documents, the nearest first.
+func keepNearest(hits []search.Hit, knn *query.KNN) []search.Hit {
+	sortByDistance(hits, knn.DistanceField)
+	return hits[:min(knn.K, len(hits))]
+}
+
+func sortByDistance(hits []search.Hit, as string) {
+	slices.SortStableFunc(hits, func(a, b search.Hit) int {
+		x, _ := distanceOf(&a, as)
+		y, _ := distanceOf(&b, as)
+		return cmp.Compare(x, y)
+	})
+}
+
+// aggregatePartial is FT.AGGREGATE of another node.
+func (s *Search) aggregatePartial(session *engine.Session, c *command.Ctx) {
+	s.replyPartial(session, c, s.parsePartialAggregate)
+}
+
+// parsePartialAggregate is a partialParser.
+func (s *Search) parsePartialAggregate(ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
+	a, err := s.parseAggregate(ix, args)
+	if err != nil {
+		return nil, nil, err
+	}
+	s.applyShardRatio(a.root)
+	pushdown := &aggregation{searchQuery: a.searchQuery}
+	if _, knn := a.root.(*query.KNN); !knn { // which of these count only all nodes together know
+		pushdown.steps = a.steps.Pushdown()
+	}
+	pushdown.steps.Budget = a.steps.Budget
+	pushdown.plan, err = pushdown.steps.Plan(a.gen.Schema, a.computedProperties())
+	return a.searchQuery, func(v *document.Viewer, to *resp.Writer) { a.writePartial(pushdown, v, to) }, err
+}
+
+// writePartial writes what may not be all, how many documents were left out, and a row for each other one.
+func (a *aggregation) writePartial(pushdown *aggregation, v *document.Viewer, to *resp.Writer) {
+	from := to.Mark()
+	if !pushdown.execute(v, to) {
+		return
+	}
+	hits := pushdown.rows.Hits()
+	pushdown.finishRows()
+	if err := pushdown.rows.Err(); err != nil {
+		to.Error(err.Error())
+		return
+	}
+	a.viewer = v
+	to.Int(partialFlags(pushdown.timedOut, pushdown.truncated))
+	to.Int(int64(pushdown.rows.Total() - len(hits)))
+	to.SetArray(from, 2+a.writeHitRows(to, hits))
+	a.fits(to, from)
+}
+
+// writeHitRows writes hits for another node, with what the plan needs of their documents, and returns how many.
+// Documents that are gone are left out. A row is the key, the score, the distances with their names, and the values of
+// the fields: null for one that the document has not, and 0 for one that is null. Behind these is all that the document
+// has, with names, if the plan needs that.
+func (a *aggregation) writeHitRows(to *resp.Writer, hits []search.Hit) (sent int) {
+	fields, all := a.plan.RequiredFields()
+	values := make([]*[]byte, len(fields))
+	start := to.Mark()
+	for i := 0; i < len(hits) && a.budget.Reply(len(to.Buf)-start); i++ {
+		hit, from := &hits[i], to.Mark()
+		to.Array(4)
+		to.Bulk(hit.Key)
+		to.Int(int64(math.Float64bits(hit.Score)))
+		to.Array(2 * len(hit.Distances))
+		for _, d := range hit.Distances {
+			to.BulkString(d.Name)
+			to.Int(int64(math.Float64bits(d.Value)))
+		}
+		clear(values)
+		size := 0
+		exists := len(fields) == 0 || a.Load(hit, fields, func(i int, value, _ []byte) {
+			size += len(value)
+			if a.budget.Reply(size) {
+				values[i] = &value
+			}
+		})
+		mark, n := to.Mark(), len(fields)
+		for _, value := range values {
+			if value == nil {
+				to.Null()
+			} else {
+				writeRowValue(to, *value)
+			}
+		}
+		if exists && all {
+			exists = a.LoadAll(hit, func(name string, value []byte) {
+				to.BulkString(name)
+				writeRowValue(to, value)
+				n += 2
+			})
+		}
+		if !exists {
+			to.Buf = to.Buf[:from]
+			continue
+		}
+		to.SetArray(mark, n)
+		sent++
+	}
+	return sent
+}
+
+func writeRowValue(to *resp.Writer, value []byte) {
+	if value == nil {
+		to.Int(0)
+	} else {
+		to.Bulk(value)
+	}
+}
+
+// remoteDocuments are documents of other nodes, as a pipeline.Documents.
+type remoteDocuments struct {
+	fields map[aggregate.Field]int // where each stands in a row
+	// rows has for each document what stands in its row behind the distances. Its hit's ID is the index.
+	rows    [][]resp.Value
+	idByKey map[string]uint64
+	request *request
+}
+
+func newRemoteDocuments(p *aggregate.Plan, r *request) *remoteDocuments {
+	fields, _ := p.RequiredFields()
+	d := &remoteDocuments{fields: map[aggregate.Field]int{}, idByKey: map[string]uint64{}, request: r}
+	for i, f := range fields {
+		d.fields[f] = i
+	}
+	return d
+}
+
+// addRows takes rows, and returns their hits.
+func (d *remoteDocuments) addRows(rows []resp.Value) (hits []search.Hit) {
+	for _, row := range rows {
+		fields := row.Elems
+		key := fields[0].Str
+		id, known := d.idByKey[key]
+		if !known {
+			id = uint64(len(d.rows))
+			d.idByKey[key], d.rows = id, append(d.rows, fields[3].Elems)
+		}
+		hit := search.Hit{ID: id, Key: []byte(key), Score: decodeFloat(fields[1])}
+		for i := 0; i < len(fields[2].Elems); i += 2 {
+			distance := search.Distance{Name: fields[2].Elems[i].Str, Value: decodeFloat(fields[2].Elems[i+1])}
+			hit.Distances = append(hit.Distances, distance)
+		}
+		hits = append(hits, hit)
+	}
+	return hits
+}
+
+func decodeRowValue(v resp.Value) []byte {
+	if v.Type == resp.TypeInt {
+		return nil
+	}
+	return []byte(v.Str)
+}
+
+// Load implements pipeline.Documents.
+func (d *remoteDocuments) Load(hit *search.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
+	for i, f := range fields {
+		if v := d.rows[hit.ID][d.fields[f]]; !v.Null {
+			value := decodeRowValue(v)
+			set(i, value, d.request.firstElement(value))
+		}
+	}
+	return true
+}
+
+// LoadAll implements pipeline.Documents.
+func (d *remoteDocuments) LoadAll(hit *search.Hit, set func(name string, value []byte)) bool {
+	all := d.rows[hit.ID][len(d.fields):]
+	for i := 0; i < len(all); i += 2 {
+		set(all[i].Str, decodeRowValue(all[i+1]))
+	}
+	return true
+}

@@ -1,0 +1,100 @@
+package ft
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/search"
+	"vermilion/internal/search/query"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
+)
+
+// hybridCluster is FT.HYBRID of a client that wants the documents of all nodes.
+func (s *Search) hybridCluster(session *engine.Session, c *command.Ctx) {
+	s.gather(session, c, s.parseClusterHybrid)
+}
+
+// parseClusterHybrid is a reading.
+func (s *Search) parseClusterHybrid(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
+	h, err := s.parseHybrid(ix.Current(), args)
+	return &clusterHybrid{h, s, ix, time.Now()}, err
+}
+
+// clusterHybrid is an FT.HYBRID over the documents of all nodes.
+type clusterHybrid struct {
+	*hybrid
+	s     *Search
+	ix    *registry.Index
+	began time.Time
+}
+
+// extraArgs implements question. FT.HYBRID has no dialect.
+func (q *clusterHybrid) extraArgs() [][]byte { return q.request.extraArgs()[2:] }
+
+// merge implements question.
+func (q *clusterHybrid) merge(partials []resp.Value, to *resp.Writer) {
+	docs := newRemoteDocuments(q.plan, q.request)
+	var texts, vectors []resp.Value
+	for _, partial := range partials {
+		for i, flags := range partial.Elems[0].Elems {
+			o := &q.outcomes[i]
+			o.timedOut = o.timedOut || flags.Int&partialTimedOut != 0
+			o.truncated = o.truncated || flags.Int&partialTruncated != 0
+		}
+		texts, vectors = append(texts, partial.Elems[1].Elems...), append(vectors, partial.Elems[2].Elems...)
+	}
+	textHits, vectorHits := docs.addRows(texts), docs.addRows(vectors)
+	slices.SortStableFunc(textHits, func(a, b search.Hit) int { return cmp.Compare(b.Score, a.Score) })
+	sortByDistance(vectorHits, distanceName)
+	limit := q.fusion.window
+	if knn, ok := q.vectors.(*query.KNN); ok {
+		limit = min(limit, knn.K)
+	}
+	q.outcomes[textSubquery].hits, q.outcomes[vectorSubquery].hits = len(textHits), len(vectorHits)
+	textHits, vectorHits = textHits[:min(len(textHits), q.fusion.window)], vectorHits[:min(len(vectorHits), limit)]
+	if q.steps.Cursor != nil {
+		q.retained += sizeOfReplies(texts) + sizeOfReplies(vectors)
+		q.replyCursors(textHits, vectorHits, docs, to)
+		return
+	}
+	q.rows = q.plan.Rows(q.fuse(textHits, vectorHits), docs)
+	q.writeRows(to, q.began)
+}
+
+// hybridPartial is FT.HYBRID of another node.
+func (s *Search) hybridPartial(session *engine.Session, c *command.Ctx) {
+	s.replyPartial(session, c, func(ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
+		h, err := s.parseHybrid(ix.Current(), args)
+		if err != nil {
+			return nil, nil, err
+		}
+		s.applyShardRatio(h.vectors)
+		return h.searchQuery, h.writePartial, nil
+	})
+}
+
+// writePartial writes the shortfall of each subquery, and both lists.
+func (h *hybrid) writePartial(v *document.Viewer, to *resp.Writer) {
+	texts, vectors, err := h.runSubqueries(v)
+	if err != nil {
+		to.Error(err.Error())
+		return
+	}
+	h.viewer = v
+	from := to.Mark()
+	to.Array(3)
+	to.Array(len(h.outcomes))
+	for _, o := range h.outcomes {
+		to.Int(partialFlags(o.timedOut, o.truncated))
+	}
+	for _, hits := range [][]search.Hit{texts, vectors} {
+		mark := to.Mark()
+		to.SetArray(mark, h.writeHitRows(to, hits))
+	}
+	h.fits(to, from)
+}

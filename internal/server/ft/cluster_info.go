@@ -1,0 +1,78 @@
+package ft
+
+import (
+	"math"
+	"time"
+
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/search"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/registry"
+)
+
+// infoCluster is FT.INFO of a client: figures are sums of those of all nodes.
+func (s *Search) infoCluster(session *engine.Session, c *command.Ctx) {
+	s.gather(session, c, func(ix *registry.Index, _ [][]byte, _ int) (distributedQuery, error) {
+		g := ix.Newest()
+		return mergeFunc(func(partials []resp.Value, to *resp.Writer) {
+			all := decodeInfo(partials[0])
+			for _, partial := range partials[1:] {
+				all.Merge(decodeInfo(partial))
+			}
+			s.peers.WithGate(func() {
+				item := command.Ctx{Writer: *to}
+				s.replyInfo(&item, ix, g, all)
+				*to = item.Writer
+			})
+		}), nil
+	})
+}
+
+// infoPartial is FT.INFO of another node.
+func (s *Search) infoPartial(_ *engine.Session, c *command.Ctx) {
+	ix, req := s.parsePeerRequest(c)
+	if ix == nil {
+		return
+	}
+	s.peers.BeginWholeNode(&c.Writer, req.scope)
+	f := ix.Info(ix.Newest())
+	numbers := []int64{
+		int64(f.Documents), int64(f.MaxID), int64(f.Terms), int64(f.Records), int64(f.Uses),
+		infotext.Flag(f.Backfilling), int64(math.Float64bits(f.Progress)),
+		f.Bytes, f.DocTable, f.Keys, f.SortKeys, f.Positions, f.Vectors, int64(f.IndexingTime),
+	}
+	c.Array(len(numbers) + len(f.Failures))
+	for _, n := range numbers {
+		c.Int(n)
+	}
+	for _, item := range f.Failures {
+		c.Array(3)
+		c.Int(int64(item.Count))
+		c.BulkString(item.Message)
+		c.BulkString(item.Key)
+	}
+}
+
+func decodeInfo(partial resp.Value) registry.Info {
+	number := func(i int) int { return int(partial.Elems[i].Int) }
+	size := func(i int) int64 { return partial.Elems[i].Int }
+	f := registry.Info{
+		Stats: search.Stats{
+			Documents: number(0), MaxID: number(1), Terms: number(2), Records: number(3),
+			Memory: search.Memory{
+				Bytes: size(7), DocTable: size(8), Keys: size(9), SortKeys: size(10),
+				Positions: size(11), Vectors: size(12),
+			},
+		},
+		Uses: number(4), Backfilling: number(5) != 0, Progress: decodeFloat(partial.Elems[6]),
+		IndexingTime: time.Duration(size(13)),
+	}
+	for _, item := range partial.Elems[14:] {
+		f.Failures = append(f.Failures, registry.Failure{
+			Count: int(item.Elems[0].Int), Message: item.Elems[1].Str, Key: item.Elems[2].Str,
+		})
+	}
+	return f
+}

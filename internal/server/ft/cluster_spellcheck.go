@@ -1,0 +1,83 @@
+package ft
+
+import (
+	"math"
+
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/search"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/document"
+	"vermilion/internal/server/ft/registry"
+)
+
+// spellcheckCluster is FT.SPELLCHECK with the words of all nodes.
+func (s *Search) spellcheckCluster(session *engine.Session, c *command.Ctx) {
+	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
+		sp, err := s.parseSpellcheck(ix.Current(), args)
+		return mergeFunc(func(partials []resp.Value, to *resp.Writer) {
+			next := 0
+			sp.reply(func(string, []int) ([]search.Correction, bool) {
+				var shards []search.ShardCorrections
+				for _, partial := range partials {
+					shards = append(shards, decodeCorrections(partial, next))
+				}
+				next++
+				return search.MergeCorrections(shards)
+			}, to)
+		}), err
+	})
+}
+
+// decodeCorrections reads what a node has said of a word, by its place among the words that are looked up.
+func decodeCorrections(partial resp.Value, word int) search.ShardCorrections {
+	shard := search.ShardCorrections{Documents: int(partial.Elems[0].Int)}
+	if 1+word >= len(partial.Elems) { // its time was over
+		return shard
+	}
+	item := partial.Elems[1+word].Elems
+	shard.Known = item[0].Int != 0
+	for i := 1; i < len(item); i += 2 {
+		correction := search.Correction{Text: item[i].Str, Score: decodeFloat(item[i+1])}
+		shard.Corrections = append(shard.Corrections, correction)
+	}
+	return shard
+}
+
+// spellcheckPartial is FT.SPELLCHECK of another node.
+func (s *Search) spellcheckPartial(session *engine.Session, c *command.Ctx) {
+	ix, req := s.parsePeerRequest(c)
+	if ix == nil {
+		return
+	}
+	g := ix.Current()
+	sp, err := s.parseSpellcheck(g, c.Args[2:])
+	if err != nil {
+		c.Error(err.Error())
+		return
+	}
+	s.runPartialQuery(session, c, g, req, nil, func(_ *document.Viewer, to *resp.Writer) {
+		partial, words := resp.Writer{Proto: 2}, 0
+		correct := sp.corrector(g.Core)
+		sp.reply(func(word string, fields []int) ([]search.Correction, bool) {
+			found, known := correct(word, fields)
+			partial.Array(1 + 2*len(found))
+			partial.Int(infotext.Flag(known))
+			for _, f := range found {
+				partial.BulkString(f.Text)
+				partial.Int(int64(math.Float64bits(f.Score)))
+			}
+			words++
+			sp.budget.Reply(len(partial.Buf))
+			return nil, true
+		}, new(resp.Writer))
+		if err := sp.budget.Err(); err != nil {
+			to.Error(err.Error())
+			return
+		}
+		to.Array(1 + words)
+		to.Int(int64(g.Core.NumDocs()))
+		to.Buf = append(to.Buf, partial.Buf...)
+	})
+}

@@ -1,0 +1,214 @@
+package ft
+
+import (
+	"time"
+
+	"vermilion/internal/base/cores"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/search"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/ft/coordinator"
+	"vermilion/internal/server/ft/registry"
+	"vermilion/internal/server/ft/watch"
+	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/scatter"
+)
+
+// Search is the server subsystem that implements the FT.* commands.
+type Search struct {
+	*engine.Engine
+	Indexes     *registry.Registry
+	peers       *scatter.Peers
+	coordinator *coordinator.Coordinator
+	watches     *watch.Manager
+
+	broker         *pubsub.Broker
+	threads        *cores.Pool           // runs background queries
+	queryWorkers   chan *keyspace.Worker // workers of background queries
+	backfillWorker chan *keyspace.Worker // lent to the registry
+	cursors        cursors
+	counters       counters
+}
+
+// New creates the search subsystem of an engine and binds its commands.
+func New(e *engine.Engine, broker *pubsub.Broker) *Search {
+	s := &Search{Engine: e, broker: broker, threads: cores.NewPool(engine.MaxBackgroundReaders)}
+	s.queryWorkers = newWorkerPool(e, engine.MaxBackgroundReaders)
+	s.backfillWorker = newWorkerPool(e, 1)
+	s.Indexes = registry.New(e, s, s.backfillWorker)
+	s.peers = scatter.New(e, newWorkerPool(e, coordinatorWorkers))
+	s.coordinator = coordinator.New(s.Indexes, s.peers, s.queryWorkers, s.definitionHandlers())
+	s.watches = watch.NewManager(s.Indexes, s.peers, broker, s.queryWorkers)
+	e.Hooks.MustPostpone = s.awaitsIndex
+	if e.Cfg.Sentinel {
+		return s
+	}
+	if e.Cfg.ClusterEnabled {
+		s.peers.TrackSlots(s.Indexes.OwnershipChanged)
+	}
+	s.Indexes.TrackMemory()
+	e.Hooks.Memory = append(e.Hooks.Memory, s.cursors.bytes.Load)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, s.tick)
+	e.Hooks.Broadcast = s.coordinator.Broadcast
+	s.bindDefinitions()
+	handlers := s.handlers()
+	for name, h := range handlers {
+		handlers[name] = s.guarded(h)
+	}
+	e.Bind(handlers)
+	return s
+}
+
+// newWorkerPool returns a channel that holds n workers. On a Sentinel, which has no keyspace, it stays empty.
+func newWorkerPool(e *engine.Engine, n int) chan *keyspace.Worker {
+	pool := make(chan *keyspace.Worker, n)
+	if !e.Cfg.Sentinel {
+		for range n {
+			pool <- e.Space.NewWorker()
+		}
+	}
+	return pool
+}
+
+// tick does the periodic work of the subsystem. The cron calls it outside the gate.
+func (s *Search) tick(w *keyspace.Worker, now time.Time) {
+	s.peers.CloseIdle(now)
+	s.cursors.closeIdle(now)
+	s.Indexes.Tick(w, now)
+	if s.Cfg.ClusterEnabled {
+		s.coordinator.Tick(w, now)
+	}
+}
+
+// CloseLinks closes the idle connections to other nodes, and cancels the commands that wait for a connection.
+func (s *Search) CloseLinks() { s.peers.Close() }
+
+// IndexesDropped implements registry.Owner. It closes the cursors of the dropped indexes.
+func (s *Search) IndexesDropped() {
+	s.cursors.closeIf(func(c *cursor) bool { return c.index.Dropped() })
+}
+
+// CutoverPending implements registry.Owner.
+func (s *Search) CutoverPending() { s.coordinator.StartCutover() }
+
+// ExpireInCluster implements registry.Owner.
+func (s *Search) ExpireInCluster(expired []*registry.Index) { s.coordinator.ExpireIndexes(expired) }
+
+// guarded is a handler whose defects cost its client the answer, and not everybody the server: whoever only reads has
+// left nothing half done. Nor does it answer from an index that is incomplete.
+func (s *Search) guarded(h engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		defer s.Indexes.RecoverReply(&c.Writer, c.Mark(), s.indexNamedBy(c.Args))
+		if s.unreadyGeneration(c.Row, c.Args) != nil {
+			c.Error(engine.ErrLoading)
+			return
+		}
+		h(session, c)
+	}
+}
+
+// indexNamedBy returns the name of the index that the first argument of a command refers to, or "". Inside the gate.
+func (s *Search) indexNamedBy(argv [][]byte) string {
+	if len(argv) < 2 {
+		return ""
+	}
+	if ix := s.Indexes.Lookup(argv[1]); ix != nil {
+		return ix.Name
+	}
+	return ""
+}
+
+// handlers are those of the commands that read indexes.
+func (s *Search) handlers() map[string]engine.Handler {
+	return map[string]engine.Handler{
+		"ft._list":       s.list,
+		"_ft.catalog":    s.coordinator.Catalog,
+		"ft.aliaslist":   s.aliasList,
+		"ft.aggregate":   s.countingErrors(s.unlessFailed(s.aggregate)),
+		"ft.cursor|del":  s.cursor,
+		"ft.cursor|gc":   s.cursor,
+		"ft.cursor|read": s.cursor,
+		"_ft.config":     s.config,
+		"_ft.debug":      s.debug,
+		"ft.config":      s.config,
+		"ft.dictdump":    s.dictDump,
+		"ft.explain":     s.explain,
+		"ft.explaincli":  s.explain,
+		"ft.hybrid":      s.countingErrors(s.unlessFailed(s.hybrid)),
+		"ft.get":         s.unlessFailed(s.get),
+		"ft.info":        s.info,
+		"ft.mget":        s.unlessFailed(s.mget),
+		"ft.profile":     s.countingErrors(s.unlessFailed(s.profile)),
+		"ft.search":      s.countingErrors(s.unlessFailed(s.search)),
+		"ft.spellcheck":  s.unlessFailed(s.spellcheck),
+		"ft.syndump":     s.synDump,
+		"ft.tagvals":     s.unlessFailed(s.tagvals),
+		"ft.unwatch":     s.unwatch,
+		"ft.watch":       s.unlessFailed(s.watch),
+	}
+}
+
+// open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
+// keys that it covers, the error is the reply and the result nil.
+func (s *Search) open(c *command.Ctx, i int) *registry.Index {
+	ix := s.openWithoutKeepAlive(c, i)
+	if ix != nil {
+		ix.KeepAlive(s.Space.Now())
+	}
+	return ix
+}
+
+// openWithoutKeepAlive is open without restarting the idle time of a temporary index.
+func (s *Search) openWithoutKeepAlive(c *command.Ctx, i int) *registry.Index {
+	ix := s.Indexes.Lookup(c.Args[i])
+	switch {
+	case ix == nil:
+		c.Error(registry.ErrNoIndex(string(c.Args[i])))
+		return nil
+	case !registry.MayRead(c, ix):
+		c.Error(registry.ErrNoPermission)
+		return nil
+	}
+	if c.Row.Lock == cmdtable.LockSelf { // the others are about keys that are locked
+		s.Indexes.RemoveExpiredDocuments(ix, c.W)
+	}
+	return ix
+}
+
+// list is FT._LIST.
+func (s *Search) list(_ *engine.Session, c *command.Ctx) {
+	c.Set(len(s.Indexes.All()))
+	for _, ix := range s.Indexes.All() {
+		c.Status(oneLine(ix.Name))
+	}
+}
+
+// wrongArity replies that a command has too few arguments, or too many. The table of commands demands none, as that of
+// Redis.
+func wrongArity(c *command.Ctx) {
+	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
+}
+
+// wrongInnerArity is the same where Redis runs another command inside that finds it out.
+func wrongInnerArity(c *command.Ctx) {
+	c.Error("ERR wrong number of arguments for '_" + c.Row.FullName() + "' command")
+}
+
+// unlessFailed wraps the handler of a command that reads the index named by its first argument. A failed index has no
+// documents, and an empty reply would pass for a true one.
+func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		if len(c.Args) > 1 {
+			if ix := s.Indexes.Lookup(c.Args[1]); ix != nil && ix.Current().Failed() {
+				c.Error(search.ErrFailed.Error())
+				return
+			}
+		}
+		h(session, c)
+	}
+}
+
+// coordinatorWorkers is how many goroutines can be in a call of inside.
+const coordinatorWorkers = 2
