@@ -12,7 +12,8 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// TestHandshake plays conversations: "<" a line of the master, ">" what the replica sends then, "=" the outcome.
+// TestHandshake runs scripted handshakes. "<" marks a line from the master, ">" the replica's next command, and "=" the
+// outcome.
 func TestHandshake(t *testing.T) {
 	id, next := strings.Repeat("a", IDLen), strings.Repeat("b", IDLen)
 	const capa = "REPLCONF capa eof capa psync2 capa rdb-0, REPLCONF version " + valkeyVersion
@@ -37,18 +38,18 @@ func TestHandshake(t *testing.T) {
 		"no link of its own":   {Handshake{Port: 7}, hello + "< +OK\n> PSYNC ? -1\n< -NOMASTERLINK\n= error"},
 		"goes on with nothing": {Handshake{Port: 7}, hello + "< +OK\n> PSYNC ? -1\n< +CONTINUE\n= all by SYNC"},
 		"two connections": {Handshake{Port: 7},
-			hello + "< +OK\n> PSYNC ? -1\n< +RDBCHANNELSYNC 12\n= apart, client 12"},
-		"as in Valkey": {Handshake{Port: 7}, hello + "< +OK\n> PSYNC ? -1\n< +DUALCHANNELSYNC\n= apart, client 0"},
+			hello + "< +OK\n> PSYNC ? -1\n< +RDBCHANNELSYNC 12\n= dual channel, client 12"},
+		"as in Valkey": {Handshake{Port: 7}, hello + "< +OK\n> PSYNC ? -1\n< +DUALCHANNELSYNC\n= dual channel, client 0"},
 		"bad syntax":   {Handshake{Port: 7}, hello + "< +OK\n> PSYNC ? -1\n< +FULLRESYNC x\n= all of  at -1"},
 	} {
 		c.h.Logf = func(logfile.Level, string, ...any) {}
-		if got := converse(&c.h, c.play); got != c.play {
+		if got := runScript(&c.h, c.play); got != c.play {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, c.play)
 		}
 	}
 }
 
-// TestSnapshotHandshake plays the conversations of a connection for the snapshot alone.
+// TestSnapshotHandshake runs scripted handshakes for the RDB channel.
 func TestSnapshotHandshake(t *testing.T) {
 	id := strings.Repeat("a", IDLen)
 	first := &Handshake{Port: 7, IP: "::1", User: "u", Password: "p", Logf: func(logfile.Level, string, ...any) {}}
@@ -56,8 +57,8 @@ func TestSnapshotHandshake(t *testing.T) {
 	const toValkey = "< +OK\n> " + capa + " listening-port 7 version " + valkeyVersion + " ip-address ::1\n"
 	const toRedis = "< +OK\n> " + capa + " main-ch-client-id 5" + end
 	for _, c := range []struct {
-		apart DualChannel
-		play  string
+		variant DualChannel
+		play    string
 	}{
 		{DualChannelRedis, toRedis + "< +OK\n> PSYNC ? -1\n< \n< +FULLRESYNC " + id + " 9\n= all of " + id + " at 9"},
 		{DualChannelRedis, toRedis + "< -ERR Unrecognized RDB client id: 5\n= error"},
@@ -66,9 +67,9 @@ func TestSnapshotHandshake(t *testing.T) {
 		{DualChannelValkey, toValkey + "< +OK\n> SYNC\n< $123\n= error"},
 		{DualChannelValkey, "< -WRONGPASS\n= error"},
 	} {
-		play := "> AUTH u p\n" + c.play
-		if got := converse(&SnapshotHandshake{Handshake: first, DualChannel: c.apart, Client: 5}, play); got != play {
-			t.Errorf("%s\nwant\n%s", got, play)
+		script := "> AUTH u p\n" + c.play
+		if got := runScript(&SnapshotHandshake{Handshake: first, DualChannel: c.variant, Client: 5}, script); got != script {
+			t.Errorf("%s\nwant\n%s", got, script)
 		}
 	}
 	o := Outcome{ID: id, Offset: 9, Client: 8}
@@ -77,14 +78,14 @@ func TestSnapshotHandshake(t *testing.T) {
 	}
 }
 
-// conversation is one of the two handshakes.
-type conversation interface {
+// handshaker is implemented by both kinds of handshake.
+type handshaker interface {
 	Begin() [][]string
 	Reply(line string) (send [][]string, o Outcome, err error)
 }
 
-// converse gives the master's lines of a play to h and returns the play as it went.
-func converse(h conversation, play string) string {
+// runScript passes the master's lines of a script to h and returns the actual transcript.
+func runScript(h handshaker, script string) string {
 	text := ""
 	add := func(send [][]string) {
 		var commands []string
@@ -96,7 +97,7 @@ func converse(h conversation, play string) string {
 		}
 	}
 	add(h.Begin())
-	for line := range strings.SplitSeq(play, "\n") {
+	for line := range strings.SplitSeq(script, "\n") {
 		reply, ok := strings.CutPrefix(line, "< ")
 		if !ok {
 			continue
@@ -108,7 +109,7 @@ func converse(h conversation, play string) string {
 		case err != nil:
 			return text + "= error"
 		case o.DualChannel != SingleChannel:
-			return text + fmt.Sprintf("= apart, client %d", o.Client)
+			return text + fmt.Sprintf("= dual channel, client %d", o.Client)
 		case o.SendSync:
 			return text + "= all by SYNC"
 		case o.Partial && o.ID != "":
@@ -122,7 +123,7 @@ func converse(h conversation, play string) string {
 	return text
 }
 
-// TestPayload reads snapshots of both forms in pieces of all sizes.
+// TestPayload reads snapshots with both framings, in pieces of every size.
 func TestPayload(t *testing.T) {
 	mark := strings.Repeat("0123456789", 4)
 	data := strings.Repeat("some data with 0123456789 in it", 5000)

@@ -83,7 +83,7 @@ func (s *Stream) FreeBacklog() {
 
 func (s *Stream) freeBacklog() {
 	if len(s.readers) != 0 {
-		panic("BUG: replication: the backlog goes while somebody reads it")
+		panic("BUG: replication: backlog freed while it has readers")
 	}
 	s.active, s.spare = false, nil
 	s.setBlocks(nil)

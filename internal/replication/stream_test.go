@@ -8,14 +8,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestStream compares a stream with one that keeps everything.
+// TestStream compares a Stream with a model that retains all data.
 func TestStream(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		backlogSize := int64(rapid.IntRange(0, 5*blockSize).Draw(t, "keep"))
 		s := NewStream(backlogSize)
 		s.CreateBacklog()
 		var all []byte
-		readers := map[*Reader]int{} // where they must be
+		readers := map[*Reader]int{} // expected offsets
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
 				p := bytes.Repeat([]byte{byte(len(all))}, rapid.IntRange(0, 3*blockSize).Draw(t, "bytes"))
@@ -91,7 +91,7 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-func TestRenew(t *testing.T) {
+func TestResetHistory(t *testing.T) {
 	s := NewStream(1 << 20)
 	s.CreateBacklog()
 	s.Append([]byte("123"))

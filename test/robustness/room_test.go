@@ -183,7 +183,7 @@ func TestTooMuchToLoad(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		told := strings.Contains(text, "no room") || strings.Contains(text, "Out of memory")
+		told := strings.Contains(text, "not enough memory for the value") || strings.Contains(text, "Out of memory")
 		if !told || strings.Contains(text, "goroutine") || exit != 1 {
 			t.Errorf("appendonly %s: exit %d\n%s", appendonly, exit, text)
 		}

@@ -25,28 +25,28 @@ import (
 
 var traceFlag = flag.Bool("trace", false, "log every step of TestCrashes")
 
-// TestCrashes runs a log on a disk that fails, fills up, tears and forgets, ends the process or crashes the machine
-// at any operation, and recovers. The log consists of numbered records, so the state is how many of them there are.
-// After each recovery:
+// TestCrashes runs a log on a simulated disk with I/O errors, exhausted space, torn writes and lost unsynced data. It
+// kills the process or crashes the machine at a random operation, and then recovers. The log consists of numbered
+// records, so its state is a record count. After each recovery, the test checks that:
 //
-//   - what was recovered is a prefix of the log;
-//   - what was acknowledged under appendfsync always is there, and whatever was known to be synced (after a crash of
-//     the machine) or written (after the end of the process) under the other policies;
-//   - no recovery fails.
+//   - the recovered records are a prefix of the log;
+//   - with appendfsync always, all acknowledged records are present; with other policies, all synced records survive a
+//     machine crash and all written records survive a process kill;
+//   - the recovery did not fail.
 func TestCrashes(t *testing.T) {
 	for seed := range campaign.Seeds(t, 12_500) {
 		newWorld(t, seed).run()
 	}
 }
 
-// TestEveryFailure lets each operation of a start, some writing and a rewrite fail once, and recovers after the end of
-// the process and after a crash.
+// TestEveryFailure injects one failure into each operation of a startup, some writes and a rewrite. It then recovers
+// from both a process kill and a machine crash.
 func TestEveryFailure(t *testing.T) {
 	for seed := range campaign.Seeds(t, 25) {
 		for n, more := 1, true; more; n++ {
 			w := newWorld(t, seed)
 			w.load()
-			var ops atomic.Int64 // operations of the log's goroutines come side by side
+			var ops atomic.Int64 // the log's goroutines perform operations concurrently
 			w.fs.SetHook(func(op faulty.Op, name string) error {
 				if ops.Add(1) == int64(n) {
 					return syscall.EIO
@@ -94,8 +94,8 @@ func (w *world) rewriteOnce() {
 	}
 }
 
-// TestCrashesUnderLoad has goroutines append, wait for the disk and rewrite side by side until the machine crashes. The
-// order in which they run is chance, so a failure can't be replayed; the checks are those of TestCrashes.
+// TestCrashesUnderLoad appends, waits for the disk and rewrites concurrently until the machine crashes. Scheduling is
+// nondeterministic, so a failure cannot be replayed. The checks are the same as in TestCrashes.
 func TestCrashesUnderLoad(t *testing.T) {
 	for seed := range campaign.Seeds(t, 3000) {
 		w := newWorld(t, 1000000+seed)
@@ -105,7 +105,7 @@ func TestCrashesUnderLoad(t *testing.T) {
 			t.Fatal("the log does not open")
 		}
 		w.fs.CrashAt(1 + w.rng.IntN(400))
-		var order sync.Mutex // of the records, and of what the goroutines know
+		var order sync.Mutex // orders the records and guards the shared state
 		var loops sync.WaitGroup
 		for range 3 {
 			loops.Go(func() { w.appendUntilEnd(&order) })
@@ -118,7 +118,7 @@ func TestCrashesUnderLoad(t *testing.T) {
 	}
 }
 
-// appendUntilEnd appends record after record, and waits for each to be acknowledged.
+// appendUntilEnd appends records one at a time and waits for each to be acknowledged.
 func (w *world) appendUntilEnd(order *sync.Mutex) {
 	for {
 		order.Lock()
@@ -136,7 +136,7 @@ func (w *world) appendUntilEnd(order *sync.Mutex) {
 	}
 }
 
-// rewriteAgain rewrites until the log is at its end.
+// rewriteAgain runs rewrites repeatedly until the log ends.
 func (w *world) rewriteAgain(order *sync.Mutex) {
 	for {
 		order.Lock()
@@ -168,14 +168,14 @@ type world struct {
 	set      *aof.Set
 	log      *aof.Log
 	rewrite  *aof.Rewrite
-	baseAt   int  // records at the beginning of the rewrite
-	waiting  bool // the log collects for its first rewrite
+	baseAt   int  // record count at the start of the rewrite
+	waiting  bool // the log's initial rewrite has not been committed
 	settings aof.LogOptions
-	records  int     // of the whole log
-	ends     []int64 // positions behind the records since the Log was opened, in it
-	first    int     // the number of the first of them
-	safe     int     // records that must survive a crash
-	kept     int     // records that must survive the end of the process
+	records  int     // total number of records
+	ends     []int64 // end positions of the records appended since the Log was opened
+	first    int     // number of the first record in ends
+	safe     int     // records that must survive a machine crash
+	kept     int     // records that must survive a process kill
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -221,7 +221,7 @@ func (w *world) run() {
 	}
 }
 
-// stop ends the goroutines of a dead process.
+// stop stops the goroutines of a killed process.
 func (w *world) stop() {
 	if w.log != nil {
 		w.log.Close()
@@ -229,7 +229,7 @@ func (w *world) stop() {
 	w.log, w.rewrite = nil, nil
 }
 
-// oldFile leaves an AOF of an old version, whose tail may be torn.
+// oldFile creates a single-file AOF, whose tail may be incomplete.
 func (w *world) oldFile() {
 	f, _ := w.fs.OpenFile("log.aof", os.O_WRONLY|os.O_CREATE, 0o644)
 	for ; w.records < 5; w.records++ {
@@ -308,8 +308,8 @@ func (w *world) load() (state int, outcome aof.Outcome, err error) {
 	return state, outcome, nil
 }
 
-// recover loads what the end has left and checks it. The recovery itself may be interrupted before.
-func (w *world) recover(least int) {
+// recover loads and checks the files left by a kill or crash. The recovery itself may be interrupted and repeated.
+func (w *world) recover(minRecords int) {
 	if w.rng.IntN(3) == 0 {
 		w.fs.CrashAt(1 + w.rng.IntN(30))
 		if _, outcome, _ := w.load(); outcome == aof.Loaded {
@@ -317,15 +317,15 @@ func (w *world) recover(least int) {
 			w.stop()
 		}
 		w.fs.Restart()
-		least = min(least, w.safe)
+		minRecords = min(minRecords, w.safe)
 	}
 	state, outcome, err := w.load()
-	w.logf("recovered %d records, outcome %d; %d are needed, %d were logged", state, outcome, least, w.records)
+	w.logf("recovered %d records, outcome %d; %d are needed, %d were logged", state, outcome, minRecords, w.records)
 	if outcome == aof.Failed || outcome == aof.OpenError || err != nil {
 		w.fail("recovery failed: outcome %d, %v", outcome, err)
 	}
-	if state < least || state > w.records {
-		w.fail("recovered %d records; %d were safe and %d logged", state, least, w.records)
+	if state < minRecords || state > w.records {
+		w.fail("recovered %d records; %d were safe and %d logged", state, minRecords, w.records)
 	}
 	w.records, w.safe, w.kept = state, min(w.safe, state), state
 }
@@ -335,7 +335,7 @@ func (w *world) randomSettings() {
 	w.settings.Settings = aof.Settings{Fsync: policies[w.rng.IntN(len(policies))], Timestamps: w.rng.IntN(2) == 0}
 }
 
-// open starts the log after a recovery, sometimes on a disk that fails meanwhile.
+// open starts the log after a recovery, sometimes with injected disk failures.
 func (w *world) open() bool {
 	w.randomSettings()
 	if _, outcome, err := w.load(); err != nil || outcome == aof.Failed {
@@ -365,7 +365,7 @@ func (w *world) openLog() bool {
 	return err == nil
 }
 
-// live lets the log work until its end is due.
+// live runs the log until the next kill or crash.
 func (w *world) live() {
 	if w.rng.IntN(2) == 0 {
 		w.fs.CrashAt(1 + w.rng.IntN(150))
@@ -384,7 +384,7 @@ func (w *world) live() {
 	}
 }
 
-// note remembers what the log promises now.
+// note records the log's current durability guarantees.
 func (w *world) note() {
 	stats := w.log.Stats()
 	if acked := w.log.Acked(); acked <= stats.Written && acked > stats.Synced {
@@ -407,7 +407,7 @@ func (w *world) note() {
 func (w *world) step() {
 	switch n := w.rng.IntN(24); {
 	case w.log == nil && n < 12:
-		w.records++ // changed while there is no log
+		w.records++ // a write made while the AOF is off
 	case w.log == nil:
 		w.enable()
 	case n < 10:
@@ -453,7 +453,7 @@ func (w *world) append() {
 	w.records += units
 }
 
-// disk changes how well the disk works.
+// disk changes the simulated disk's failure mode.
 func (w *world) disk() {
 	switch w.rng.IntN(5) {
 	case 0:

@@ -1,7 +1,6 @@
 package aof
 
-// Settle waits until the goroutines of the Log have nothing more to do before the next call or Tick, so that what
-// happens in a test follows from its seed alone.
+// Settle waits until the Log's goroutines are idle, so that a test's behavior depends only on its seed.
 func (l *Log) Settle() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -11,7 +10,7 @@ func (l *Log) Settle() {
 	}
 }
 
-// WaitSynced waits until a position is on the disk, or can't come there for a fatal error. Under everysec and no it
+// WaitSynced waits until position has been synced or a fatal error has occurred. With appendfsync everysec or no, it
 // waits for the next sync.
 func (l *Log) WaitSynced(position int64) error {
 	l.mu.Lock()

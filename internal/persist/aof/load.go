@@ -137,7 +137,8 @@ func (s *Set) loadFile(h *Handler, info Info, loadTruncated bool) Outcome {
 	case errors.Is(err, ErrUnknownCommand):
 		s.Logf(logfile.Warning, "Unknown command '%s' reading the append only file %s", l.command, info.Name)
 	default:
-		s.Logf(logfile.Warning, "Unrecoverable error reading the append only file %s: %s", info.Name, logfile.Strerror(err))
+		s.Logf(logfile.Warning, "Unrecoverable error reading the append only file %s: %s",
+			info.Name, logfile.Strerror(err))
 	}
 	return Failed
 }

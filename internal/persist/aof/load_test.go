@@ -13,10 +13,10 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// fixture is a Set of given files in memory.
-func fixture(t *testing.T, files map[string]string) *desk {
+// fixture returns an in-memory Set with the given files.
+func fixture(t *testing.T, files map[string]string) *testLog {
 	t.Helper()
-	d := &desk{t: t, fs: faulty.New(1)}
+	d := &testLog{t: t, fs: faulty.New(1)}
 	if err := d.fs.Mkdir("d", 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,8 @@ func fixture(t *testing.T, files map[string]string) *desk {
 	return d
 }
 
-// withPreamble lets a handler load the "RDB file" of these tests, "REDIS" and a value for the key "rdb".
+// withPreamble returns a handler that loads the fake RDB format of these tests: "REDIS", followed by the value of the
+// key "rdb".
 func withPreamble(s *store) *Handler {
 	h := s.handler()
 	h.Preamble = func(name string, r io.Reader) (int64, error) {
@@ -45,7 +46,7 @@ func withPreamble(s *store) *Handler {
 		if _, err := io.ReadFull(r, b[:]); err != nil {
 			return 0, err
 		}
-		_, _ = io.ReadAll(r) // it may read beyond its end
+		_, _ = io.ReadAll(r) // a Preamble function may read past the end of the preamble
 		s.keys["0:rdb"] = string(b[5:])
 		return int64(len(b)), nil
 	}
@@ -92,16 +93,16 @@ func TestLoadPreamble(t *testing.T) {
 	}
 }
 
-// TestCutPlace tears files where Redis would cut too little or too much.
-func TestCutPlace(t *testing.T) {
+// TestTruncationOffset checks incomplete tails for which Redis would truncate too little or too much.
+func TestTruncationOffset(t *testing.T) {
 	set := string(command("SET", "k", "v"))
 	begun := string(command("MULTI")) + set
 	for _, c := range []struct{ good, torn string }{
 		{set, begun},
 		{set, begun + "*1\r\n$3\r\nSE"}, // Redis leaves the transaction open
-		{set, "#TS:12"},                 // Redis appends to it
+		{set, "#TS:12"},                 // Redis appends to the incomplete annotation
 		{set, "#TS:1\r\n*1"},
-		{"REDIS1", "*3\r\n$3"}, // Redis cuts the RDB file
+		{"REDIS1", "*3\r\n$3"}, // Redis truncates the RDB preamble
 		{"REDIS1" + set, begun},
 	} {
 		d := fixture(t, map[string]string{"a": c.good + c.torn})
@@ -112,7 +113,7 @@ func TestCutPlace(t *testing.T) {
 	}
 }
 
-func TestLoadTellsProgress(t *testing.T) {
+func TestLoadReportsProgress(t *testing.T) {
 	file := strings.Repeat(string(command("INCR", "n")), 5000)
 	d := fixture(t, map[string]string{"a": "REDIS1" + file})
 	h := withPreamble(newStore())
@@ -158,14 +159,14 @@ func TestLoadFailures(t *testing.T) {
 	}
 }
 
-// A damaged end is cut off if it is short enough, with a transaction that it is in.
+// A sufficiently short corrupt tail is truncated, together with its enclosing transaction.
 func TestCorruptTail(t *testing.T) {
 	good := string(command("SET", "k", "v"))
 	tail := string(command("MULTI")) + string(command("SET", "k", "w")) + "corruption"
 	for _, c := range []struct {
-		most int
-		want Outcome
-		log  string
+		maxTail int
+		want    Outcome
+		log     string
 	}{
 		{0, Failed, "Bad file format reading the append only file a at offset "},
 		{len(tail), Failed, "'aof-load-corrupt-tail-max-size' configuration option to "},
@@ -173,10 +174,10 @@ func TestCorruptTail(t *testing.T) {
 	} {
 		d := fixture(t, map[string]string{"a": good + tail})
 		h := newStore().handler()
-		h.CorruptTail = int64(c.most)
+		h.CorruptTail = int64(c.maxTail)
 		outcome := d.set.Load(h, true)
 		if outcome != c.want || !strings.Contains(fmt.Sprint(d.text), c.log) {
-			t.Errorf("up to %d bytes: outcome %d, log %q", c.most, outcome, d.text)
+			t.Errorf("up to %d bytes: outcome %d, log %q", c.maxTail, outcome, d.text)
 		}
 		if outcome == Truncated && d.set.Load(newStore().handler(), false) != Loaded {
 			t.Error("the file is still damaged")

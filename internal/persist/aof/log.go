@@ -321,7 +321,8 @@ func (l *Log) Flush() {
 	if len(l.buf) == 0 || l.closed { // data appended after Close is never written
 		return
 	}
-	if !l.mayWrite() || l.busy || l.pendingRewrite != nil || l.syncing > 0 || len(l.buf) > maxQuickWrite || l.Fsync == config.FsyncAlways {
+	if !l.mayWrite() || l.busy || l.pendingRewrite != nil || l.syncing > 0 ||
+		len(l.buf) > maxQuickWrite || l.Fsync == config.FsyncAlways {
 		if l.mayWrite() && l.pendingRewrite == nil && l.syncing == 0 {
 			l.awaited = l.appended
 			l.updateAcked()

@@ -17,8 +17,8 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// desk is an open Log with its file system and what it has logged.
-type desk struct {
+// testLog is an open Log with its file system and its log messages.
+type testLog struct {
 	t    *testing.T
 	fs   *faulty.FS
 	set  *Set
@@ -28,8 +28,8 @@ type desk struct {
 	text []string
 }
 
-func newDesk(t *testing.T, s Settings, change func(*LogOptions)) *desk {
-	d := &desk{t: t, fs: faulty.New(1), now: time.Unix(1000, 0)}
+func newTestLog(t *testing.T, s Settings, change func(*LogOptions)) *testLog {
+	d := &testLog{t: t, fs: faulty.New(1), now: time.Unix(1000, 0)}
 	set, err := OpenSet(d.options())
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +50,7 @@ func newDesk(t *testing.T, s Settings, change func(*LogOptions)) *desk {
 	return d
 }
 
-func (d *desk) options() Options {
+func (d *testLog) options() Options {
 	return Options{FS: d.fs, DirName: "d", FileName: "a", Logf: func(level logfile.Level, format string, args ...any) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -58,24 +58,24 @@ func (d *desk) options() Options {
 	}}
 }
 
-func (d *desk) logged(text string) bool {
+func (d *testLog) logged(text string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Contains(d.text, text)
 }
 
-// tick lets seconds pass and waits for what is due then.
-func (d *desk) tick(seconds int) {
+// tick advances the clock by some seconds and waits for the resulting work.
+func (d *testLog) tick(seconds int) {
 	d.now = d.now.Add(time.Duration(seconds) * time.Second)
 	d.log.Tick(d.now, 100*time.Millisecond)
 }
 
-func (d *desk) write(record string) {
+func (d *testLog) write(record string) {
 	d.log.Append([]byte(record))
 	d.log.Flush()
 }
 
-func (d *desk) wantFile(name, want string) {
+func (d *testLog) wantFile(name, want string) {
 	d.t.Helper()
 	f, err := d.fs.OpenFile("d/"+name, os.O_RDONLY, 0)
 	if err != nil {
@@ -93,7 +93,7 @@ var everysec = Settings{Fsync: config.FsyncEverysec}
 
 func TestFlushWritesAtOnce(t *testing.T) {
 	for _, policy := range []config.FsyncPolicy{config.FsyncEverysec, config.FsyncNo} {
-		d := newDesk(t, Settings{Fsync: policy}, nil)
+		d := newTestLog(t, Settings{Fsync: policy}, nil)
 		d.log.Append([]byte("one"))
 		d.log.Flush()
 		d.wantFile("a.1.incr.aof", "one")
@@ -104,11 +104,11 @@ func TestFlushWritesAtOnce(t *testing.T) {
 }
 
 func TestEverysecSyncsOncePerSecond(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	syncs := 0
 	d.fs.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Sync {
-			syncs++ // Settle orders this before the reading
+			syncs++ // Settle orders this write before the read
 		}
 		return nil
 	})
@@ -127,13 +127,13 @@ func TestEverysecSyncsOncePerSecond(t *testing.T) {
 	}
 }
 
-// TestEverysecAtRest has few Ticks come, as on an idle server. Nothing that is written, at whatever moment, waits for
-// longer than a second.
+// TestEverysecAtRest uses infrequent Ticks, as on an idle server, and checks that every write is synced within a
+// second.
 func TestEverysecAtRest(t *testing.T) {
 	const pause = 430 * time.Millisecond
 	for first := time.Duration(0); first < time.Second; first += 50 * time.Millisecond {
-		d := newDesk(t, everysec, nil)
-		now, since := d.now, time.Time{} // the oldest write that is not synced
+		d := newTestLog(t, everysec, nil)
+		now, since := d.now, time.Time{} // since is the time of the oldest unsynced write
 		for at := first; at < 5*time.Second; at += 50 * time.Millisecond {
 			moment := d.now.Add(at)
 			for !now.Add(pause).After(moment) {
@@ -157,9 +157,10 @@ func TestEverysecAtRest(t *testing.T) {
 	}
 }
 
-// TestSlowSync holds a sync under everysec and wants callers to go on: two seconds without writing, then with.
+// TestSlowSync blocks a sync under appendfsync everysec. Callers must not block, and writing must resume after two
+// seconds.
 func TestSlowSync(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	syncing, release := make(chan bool), make(chan bool)
 	d.fs.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Sync {
@@ -200,9 +201,9 @@ func TestSlowSync(t *testing.T) {
 	}
 }
 
-// TestAppendWaitsForRoom fills the buffer while the disk stands still.
-func TestAppendWaitsForRoom(t *testing.T) {
-	d := newDesk(t, Settings{Fsync: config.FsyncAlways}, func(o *LogOptions) { o.MaxBuffer = 10 })
+// TestAppendBackpressure fills the buffer while the disk is stalled.
+func TestAppendBackpressure(t *testing.T) {
+	d := newTestLog(t, Settings{Fsync: config.FsyncAlways}, func(o *LogOptions) { o.MaxBuffer = 10 })
 	writing, release := make(chan bool), make(chan bool)
 	d.fs.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Write {
@@ -232,14 +233,14 @@ func TestAppendWaitsForRoom(t *testing.T) {
 	d.wantFile("a.1.incr.aof", "0123456789x")
 }
 
-// TestGroupCommit has several goroutines append and wait for the disk.
+// TestGroupCommit appends and waits for the disk on several goroutines.
 func TestGroupCommit(t *testing.T) {
-	var order sync.Mutex // of the records
-	d := newDesk(t, Settings{Fsync: config.FsyncAlways}, nil)
+	var order sync.Mutex // orders the records
+	d := newTestLog(t, Settings{Fsync: config.FsyncAlways}, nil)
 	syncs := 0
 	d.fs.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Sync {
-			syncs++ // by one goroutine only
+			syncs++ // only one goroutine syncs
 		}
 		return nil
 	})
@@ -275,7 +276,7 @@ func TestGroupCommit(t *testing.T) {
 }
 
 func TestFullDiskRecovers(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	d.write("one")
 	base := int64(0)
 	for _, e := range []string{"a.1.base.aof", "a.manifest", "a.1.incr.aof"} {
@@ -299,7 +300,7 @@ func TestFullDiskRecovers(t *testing.T) {
 	}
 	d.fs.SetCapacity(-1)
 	d.write("three")
-	d.wantFile("a.1.incr.aof", "one") // tried again by the next Tick
+	d.wantFile("a.1.incr.aof", "one") // the write is retried at the next Tick
 	d.tick(1)
 	d.log.Settle()
 	d.wantFile("a.1.incr.aof", "onetwothree")
@@ -308,8 +309,8 @@ func TestFullDiskRecovers(t *testing.T) {
 	}
 }
 
-func TestShortWriteThatStays(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+func TestShortWriteCannotBeUndone(t *testing.T) {
+	d := newTestLog(t, everysec, nil)
 	d.fs.SetCapacity(0)
 	d.fs.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Truncate {
@@ -331,7 +332,7 @@ func TestShortWriteThatStays(t *testing.T) {
 }
 
 func TestFailedSyncUnderEverysec(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	d.fs.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Sync {
 			return syscall.EIO
@@ -358,7 +359,7 @@ func TestErrorsUnderAlwaysAreFatal(t *testing.T) {
 		faulty.Sync:  "Can't persist AOF for fsync error when the AOF fsync policy is 'always': Input/output error. Exiting...",
 	} {
 		notified := make(chan bool, 100)
-		d := newDesk(t, Settings{Fsync: config.FsyncAlways}, func(o *LogOptions) { o.Notify = func() { notified <- true } })
+		d := newTestLog(t, Settings{Fsync: config.FsyncAlways}, func(o *LogOptions) { o.Notify = func() { notified <- true } })
 		d.fs.SetHook(func(o faulty.Op, name string) error {
 			if o == op {
 				return syscall.EIO
@@ -381,7 +382,7 @@ func TestErrorsUnderAlwaysAreFatal(t *testing.T) {
 }
 
 func TestNoFsyncOnRewrite(t *testing.T) {
-	d := newDesk(t, Settings{Fsync: config.FsyncAlways, NoFsyncOnRewrite: true}, nil)
+	d := newTestLog(t, Settings{Fsync: config.FsyncAlways, NoFsyncOnRewrite: true}, nil)
 	d.log.SetBackground(true)
 	end := d.log.Append([]byte("one"))
 	d.log.Flush()
@@ -397,7 +398,7 @@ func TestNoFsyncOnRewrite(t *testing.T) {
 }
 
 func TestPolicyChange(t *testing.T) {
-	d := newDesk(t, Settings{Fsync: config.FsyncNo}, nil)
+	d := newTestLog(t, Settings{Fsync: config.FsyncNo}, nil)
 	d.write("one")
 	d.tick(5)
 	d.log.Settle()
@@ -412,7 +413,7 @@ func TestPolicyChange(t *testing.T) {
 }
 
 func TestTimestamps(t *testing.T) {
-	d := newDesk(t, Settings{Fsync: config.FsyncNo, Timestamps: true}, nil)
+	d := newTestLog(t, Settings{Fsync: config.FsyncNo, Timestamps: true}, nil)
 	d.write("one")
 	d.write("two")
 	d.tick(2)
@@ -421,7 +422,7 @@ func TestTimestamps(t *testing.T) {
 }
 
 func TestRewriteSizes(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	d.write("0123456789")
 	if stats := d.log.Stats(); stats.CurrentSize != 10 || stats.RewriteBase != 0 {
 		t.Errorf("before: %+v", stats)
@@ -460,7 +461,7 @@ func TestRewriteSizes(t *testing.T) {
 }
 
 func TestKeepHistory(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	d.set.KeepHistory(true)
 	f, _ := d.fs.OpenFile("temp", os.O_WRONLY|os.O_CREATE, 0o644)
 	f.Close()
@@ -478,7 +479,7 @@ func TestKeepHistory(t *testing.T) {
 	d.wantFile("a.manifest", "file a.2.base.rdb seq 2 type b\nfile a.2.incr.aof seq 2 type i startoffset 5\n")
 }
 
-// TestOpenCleansUp starts after a process that ended in the middle of things.
+// TestOpenCleansUp starts with the leftover files of an interrupted process.
 func TestOpenCleansUp(t *testing.T) {
 	d := fixture(t, map[string]string{
 		"d/a.manifest":   "file a.2.base.rdb seq 2 type b\nfile a.1.base.rdb seq 1 type h\nfile a.1.incr.aof seq 1 type h\nfile a.2.incr.aof seq 2 type i\n",
@@ -504,7 +505,7 @@ func TestOpenCleansUp(t *testing.T) {
 
 // TestReplaceBase rewrites while the AOF is off.
 func TestReplaceBase(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	d.write("one")
 	d.log.Close()
 	f, _ := d.fs.OpenFile("temp", os.O_WRONLY|os.O_CREATE, 0o644)
@@ -516,7 +517,7 @@ func TestReplaceBase(t *testing.T) {
 }
 
 func TestReadOnlyDirectory(t *testing.T) {
-	d := newDesk(t, everysec, nil)
+	d := newTestLog(t, everysec, nil)
 	d.fs.SetReadOnly(true)
 	r, err := d.log.BeginRewrite(0)
 	if err != nil {
@@ -555,7 +556,7 @@ func TestLimiter(t *testing.T) {
 	ask(now, false, 0)
 }
 
-// BenchmarkAppend is what a record of 60 bytes costs the caller, with a Flush for 16 of them.
+// BenchmarkAppend measures the caller's cost of a 60-byte record, with one Flush per 16 records.
 func BenchmarkAppend(b *testing.B) {
 	set, err := OpenSet(osOptions(b.TempDir(), nil))
 	if err != nil {
@@ -577,8 +578,8 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// TestReplicationOffsets: where the last file ends is noted when it is closed, estimated after a crash, and unknown in
-// the files of older servers.
+// TestReplicationOffsets checks that the end offset of the last file is recorded on close, estimated after a crash, and
+// unknown for files of older servers.
 func TestReplicationOffsets(t *testing.T) {
 	const manifest = "file a.1.base.aof seq 1 type b\nfile a.1.incr.aof seq 1 type i"
 	for _, c := range []struct {
@@ -600,7 +601,7 @@ func TestReplicationOffsets(t *testing.T) {
 			t.Fatal(err)
 		}
 		start, _, _ := strings.Cut(c.noted, " endoffset")
-		d.wantFile("a.manifest", manifest+start+"\n") // a crash must not find the old end
+		d.wantFile("a.manifest", manifest+start+"\n") // the stale end offset must not survive a crash
 		if err := log.Close(); err != nil {
 			t.Fatal(err)
 		}

@@ -42,10 +42,10 @@ var manifests = []string{
 	"file a seq 1 type b comment " + strings.Repeat("x", 1100) + "\n",
 }
 
-// TestManifestAsRedis has redis-check-aof read each manifest and compares its complaint.
+// TestManifestAsRedis compares the errors for invalid manifests with the output of redis-check-aof.
 func TestManifestAsRedis(t *testing.T) {
 	for _, text := range manifests {
-		want := redisComplaint(t, text)
+		want := redisErrors(t, text)
 		var got string
 		_, err := ParseManifest(strings.NewReader(text))
 		var bad *ManifestError
@@ -59,8 +59,8 @@ func TestManifestAsRedis(t *testing.T) {
 	}
 }
 
-// redisComplaint returns the lines that redis-check-aof logs about a manifest.
-func redisComplaint(t *testing.T, text string) string {
+// redisErrors returns the lines that redis-check-aof logs about a manifest.
+func redisErrors(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "m")
 	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
@@ -69,8 +69,8 @@ func redisComplaint(t *testing.T, text string) string {
 	cmd := oracletest.Command(t, "redis-check-aof", name)
 	out, _ := cmd.CombinedOutput()
 	if !strings.Contains(string(out), "Start checking Multi Part AOF") {
-		// Not taken for a manifest; then let a server read it.
-		return serverComplaint(t, text)
+		// redis-check-aof did not recognize the file as a manifest, so use a server instead.
+		return serverErrors(t, text)
 	}
 	var lines []string
 	for _, line := range strings.Split(string(out), "\n") {
@@ -84,11 +84,11 @@ func redisComplaint(t *testing.T, text string) string {
 			lines = append(lines, line)
 		}
 	}
-	return keepComplaint(lines)
+	return manifestErrors(lines)
 }
 
-// keepComplaint drops what is not about the manifest: a file it names is missing, say.
-func keepComplaint(lines []string) string {
+// manifestErrors drops the lines that are not about the manifest itself, such as those about missing files.
+func manifestErrors(lines []string) string {
 	for i, line := range lines {
 		if strings.HasPrefix(line, "*** FATAL AOF MANIFEST") {
 			return strings.Join(lines[i:], "\n")
@@ -97,9 +97,9 @@ func keepComplaint(lines []string) string {
 	return ""
 }
 
-func serverComplaint(t *testing.T, text string) string {
+func serverErrors(t *testing.T, text string) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "aof") // short enough for a socket's address
+	dir, err := os.MkdirTemp("", "aof") // short enough for a Unix socket path
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func serverComplaint(t *testing.T, text string) string {
 	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	// With a manifest that it likes the server ends as well, because the files are missing.
+	// The server also exits if the manifest is valid, because the listed files are missing.
 	cmd := oracletest.Command(t, "redis-server", "--port", "0", "--unixsocket", filepath.Join(dir, "s"),
 		"--appendonly", "yes", "--dir", dir, "--save", "")
 	out, _ := cmd.CombinedOutput()
@@ -125,10 +125,10 @@ func serverComplaint(t *testing.T, text string) string {
 			lines = append(lines, line)
 		}
 	}
-	return keepComplaint(lines)
+	return manifestErrors(lines)
 }
 
-func TestManifestComesBack(t *testing.T) {
+func TestManifestRoundTrip(t *testing.T) {
 	m := Manifest{
 		Base: &Info{Name: "a b'\"\\\n\xff.2.base.rdb", Seq: 2, Type: Base},
 		History: []Info{
@@ -141,7 +141,7 @@ func TestManifestComesBack(t *testing.T) {
 		},
 	}
 	text := string(m.Append(nil))
-	m.Base.Name = strings.ReplaceAll(m.Base.Name, "\\", "") // a path, which is refused
+	m.Base.Name = strings.ReplaceAll(m.Base.Name, "\\", "") // would be rejected as a path
 	got, err := ParseManifest(strings.NewReader(strings.ReplaceAll(text, `\\`, "")))
 	if err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("%q came back as %+v, %v", text, got, err)
@@ -161,7 +161,7 @@ func TestManifestNames(t *testing.T) {
 	if got := string(m.Append(nil)); got != want {
 		t.Errorf("manifest\n%swant\n%s", got, want)
 	}
-	// A name whose file is still to be removed is not given again.
+	// The name of a file that is about to be removed is not reused.
 	m.retire(4)
 	m.Base = nil
 	if base, incr := m.newBase("a", true), m.newIncr("a", 0); base.Seq != 2 || incr.Seq != 4 {
@@ -180,7 +180,7 @@ func FuzzManifest(f *testing.F) {
 		}
 		again, err := ParseManifest(strings.NewReader(string(m.Append(nil))))
 		if m.Base == nil && len(m.History)+len(m.Incr) == 0 {
-			return // nothing but comments
+			return // the manifest has only comments
 		}
 		if err != nil && !tooLong(m) || err == nil && !reflect.DeepEqual(again, m) {
 			t.Errorf("%+v came back as %+v, %v", m, again, err)

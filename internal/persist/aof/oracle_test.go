@@ -22,7 +22,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// store is the little of a server that these tests need: it runs the commands that come up in them.
+// store is a minimal server that executes the commands used in these tests.
 type store struct {
 	db      string
 	keys    map[string]string // "db:key"
@@ -87,7 +87,7 @@ func (s *store) run(words []string) error {
 	return nil
 }
 
-// oracleKeys returns what a server contains, in the form of store.keys.
+// oracleKeys returns the content of a server, in the form of store.keys.
 func oracleKeys(s *oracletest.Server) map[string]string {
 	keys := map[string]string{}
 	for _, db := range []string{"0", "1"} {
@@ -108,7 +108,8 @@ func osOptions(dir string, lines *[]string) Options {
 		}}
 }
 
-// TestReadsRedisFiles has a server write, with transactions, databases, time annotations and rewrites.
+// TestReadsRedisFiles loads files that a real server wrote, with transactions, several databases, timestamp annotations
+// and rewrites.
 func TestReadsRedisFiles(t *testing.T) {
 	s := oracletest.Start(t, "--appendonly", "yes", "--aof-use-rdb-preamble", "no", "--aof-timestamp-enabled", "yes",
 		"--appendfsync", "always")
@@ -155,7 +156,7 @@ func command(words ...string) []byte {
 	return b
 }
 
-// TestRedisReadsFiles writes with a rewrite under way, and at its end, and has a server load it.
+// TestRedisReadsFiles checks that a real server loads files written during and after a rewrite.
 func TestRedisReadsFiles(t *testing.T) {
 	for _, commit := range []bool{false, true} {
 		dir := shortDir(t)
@@ -215,7 +216,7 @@ func TestRedisReadsFiles(t *testing.T) {
 
 func shortDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "aof") // short enough for a socket's address
+	dir, err := os.MkdirTemp("", "aof") // short enough for a Unix socket path
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,8 +224,8 @@ func shortDir(t *testing.T) string {
 	return dir
 }
 
-// TestLoadsAsRedis loads damaged files twice with a server and with Load, and compares what they log and what they
-// leave.
+// TestLoadsAsRedis loads corrupt files twice each with a real server and with Load, and compares the log messages and
+// the resulting files.
 func TestLoadsAsRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -266,8 +267,8 @@ func TestLoadsAsRedis(t *testing.T) {
 	} {
 		for _, truncated := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, "/", truncated), func(t *testing.T) {
-				want := inDir(t, files, func(dir string) []string { return redisLoads(t, dir, truncated) })
-				got := inDir(t, files, func(dir string) []string { return weLoad(t, dir, truncated) })
+				want := inDir(t, files, func(dir string) []string { return loadWithRedis(t, dir, truncated) })
+				got := inDir(t, files, func(dir string) []string { return loadWithPackage(t, dir, truncated) })
 				if got != want {
 					t.Errorf("we log and leave\n%s\nredis\n%s", got, want)
 				}
@@ -276,7 +277,8 @@ func TestLoadsAsRedis(t *testing.T) {
 	}
 }
 
-// inDir calls load twice in a new directory with the files, and describes what it logged and left.
+// inDir calls load twice in a new directory with the given files, and returns the log messages and the resulting files
+// as text.
 func inDir(t *testing.T, files map[string]string, load func(dir string) []string) string {
 	t.Helper()
 	dir := shortDir(t)
@@ -299,7 +301,7 @@ func inDir(t *testing.T, files map[string]string, load func(dir string) []string
 	return strings.Join(lines, "\n")
 }
 
-func weLoad(t *testing.T, dir string, truncated bool) []string {
+func loadWithPackage(t *testing.T, dir string, truncated bool) []string {
 	t.Helper()
 	var lines []string
 	set, err := OpenSet(osOptions(dir, &lines))
@@ -328,15 +330,18 @@ func weLoad(t *testing.T, dir string, truncated bool) []string {
 var (
 	serverLine = regexp.MustCompile(`^\d+:M .{24} [*#] `)
 	seconds    = regexp.MustCompile(`\d+\.\d{3} seconds`)
-	// How Redis 8 tells where the damage is, and what else can be done.
+	// The offset and the extra advice that Redis 8 adds to the message.
 	advice = regexp.MustCompile(` at offset \d+\. make(.*)\. Alternatively .*`)
-	// What the server says beside loading.
+	// Server messages that are not part of loading.
 	notLoading = regexp.MustCompile(`^(DB loaded from append only file|(Creating|Opening) AOF)`)
 )
 
-func redisLoads(t *testing.T, dir string, truncated bool) (lines []string) {
+func loadWithRedis(t *testing.T, dir string, truncated bool) (lines []string) {
 	t.Helper()
-	yesno := map[bool]string{true: "yes", false: "no"}[truncated]
+	yesno := "no"
+	if truncated {
+		yesno = "yes"
+	}
 	cmd := oracletest.Command(t, "redis-server", "--port", "0", "--unixsocket", filepath.Join(dir, "s"), "--dir", dir,
 		"--appendonly", "yes", "--save", "", "--aof-load-truncated", yesno, "--aof-use-rdb-preamble", "no")
 	out, err := cmd.StdoutPipe()

@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// readAll returns the commands of a file, as words in brackets, and how it ended.
+// readAll returns the commands of a file, formatted as words in brackets, and the final error.
 func readAll(r *Reader) (commands string, err error) {
 	var b strings.Builder
 	for {
@@ -71,7 +71,7 @@ func TestReaderPassesOnErrors(t *testing.T) {
 	}
 }
 
-// TestReaderLongCommands reads random commands around the size of the buffer, which come in small pieces.
+// TestReaderLongCommands reads random commands of about the buffer's size, delivered in small pieces.
 func TestReaderLongCommands(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	var file []byte
@@ -97,7 +97,7 @@ func TestReaderLongCommands(t *testing.T) {
 	}
 }
 
-// TestReaderMemory claims much and delivers little.
+// TestReaderMemory checks that huge stated lengths without data cause no large allocation.
 func TestReaderMemory(t *testing.T) {
 	in := "*2000000000\r\n$1000000000000\r\n" + strings.Repeat("x", 1<<20)
 	r := NewReader(strings.NewReader(in), 0)
@@ -122,7 +122,7 @@ func FuzzReader(f *testing.F) {
 		if err != io.EOF && err != ErrTruncated && err != ErrFormat {
 			t.Fatalf("error %v", err)
 		}
-		// What is cut behind the last command is a good file.
+		// The input up to the last complete command is a valid file.
 		valid := whole.Offset()
 		again, err := readAll(NewReader(bytes.NewReader(file[:valid]), 0))
 		if again != commands || err != io.EOF {

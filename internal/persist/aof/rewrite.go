@@ -23,7 +23,7 @@ type Rewrite struct {
 
 var (
 	errClosed    = errors.New("the append-only file is closed")
-	errRewriting = errors.New("a rewrite is under way already")
+	errRewriting = errors.New("a rewrite is already in progress")
 )
 
 // BeginRewrite marks the current end of the log as the start of a new incr file, and returns immediately. A snapshot

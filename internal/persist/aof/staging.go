@@ -43,7 +43,7 @@ func (s *Set) commitStaged() error {
 			s.preserveAs, logfile.Strerror(err))
 		return err
 	}
-	s.Logf(logfile.Warning, "This server has not loaded the append-only file that is there. It is kept as %s", s.preserveAs)
+	s.Logf(logfile.Warning, "This server has not loaded the existing append-only file. It is kept as %s", s.preserveAs)
 	s.DirName, s.preserveAs, s.dirUnsynced = name, "", true
 	_ = s.syncDirLocked() // on failure, retried before any data counts as durable
 	return nil

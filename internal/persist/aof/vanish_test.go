@@ -11,11 +11,11 @@ import (
 	"vermilion/internal/config"
 )
 
-// vanishing is the system's file system, from which somebody removes a directory just before a sync of it.
+// vanishing is the real file system, except that it deletes a directory just before syncing it.
 type vanishing struct {
 	fsys.FS
 	dir  string
-	left atomic.Int64 // syncs until then
+	left atomic.Int64 // syncs remaining before the deletion
 }
 
 func (v *vanishing) SyncDir(name string) error {
@@ -25,7 +25,8 @@ func (v *vanishing) SyncDir(name string) error {
 	return v.FS.SyncDir(name)
 }
 
-// TestDirectoryVanishesDuringRewrite: in whatever step that happens, the next rewrite makes all files anew.
+// TestDirectoryVanishesDuringRewrite deletes the AOF directory at each step of a rewrite, and checks that the next
+// rewrite recreates all files.
 func TestDirectoryVanishesDuringRewrite(t *testing.T) {
 	for step, reached := int64(1), true; reached; step++ {
 		dir := t.TempDir()
@@ -51,7 +52,7 @@ func TestDirectoryVanishesDuringRewrite(t *testing.T) {
 			return r.Commit("temp", false)
 		}
 		disk.left.Store(step)
-		_ = rewrite() // it fails in most steps
+		_ = rewrite() // fails for most steps
 		reached = disk.left.Swap(0) <= 0
 		if err := rewrite(); err != nil || set.findMissing() != "" {
 			t.Errorf("after sync %d: the next rewrite ends with %v, and %q is missing", step, err, set.findMissing())

@@ -197,7 +197,10 @@ func (l *Log) writeFailed(err error, done, n int, truncErr error) (remain int) {
 	l.setErrors(err, l.syncErr)
 	l.retryTick = l.tick + 1
 	if l.Fsync == config.FsyncAlways {
-		l.fatal = &FatalError{"Can't recover from AOF write error when the AOF fsync policy is 'always'. Exiting...", err}
+		l.fatal = &FatalError{
+			Text: "Can't recover from AOF write error when the AOF fsync policy is 'always'. Exiting...",
+			Err:  err,
+		}
 	}
 	return remain
 }
@@ -218,8 +221,8 @@ func (l *Log) syncNow() {
 // the unwritten pages, and a later sync would not report that.
 func (l *Log) syncFailed(err error) {
 	if l.Fsync == config.FsyncAlways {
-		l.fatal = &FatalError{fmt.Sprintf("Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. "+
-			"Exiting...", logfile.Strerror(err)), err}
+		const format = "Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. Exiting..."
+		l.fatal = &FatalError{Text: fmt.Sprintf(format, logfile.Strerror(err)), Err: err}
 	} else if l.syncErr == nil {
 		l.set.Logf(logfile.Warning, "Fail to fsync the AOF file: %s", logfile.Strerror(err))
 	}

@@ -178,7 +178,8 @@ func (v *Value) Info(i rdb.StreamInfo) {
 	}
 	args := [][]byte{v.key, idText(i.Last)}
 	if !v.Old && !i.Old {
-		args = append(args, []byte("ENTRIESADDED"), num.AppendUint(nil, i.Added), []byte("MAXDELETEDID"), idText(i.MaxDeleted))
+		args = append(args, []byte("ENTRIESADDED"), num.AppendUint(nil, i.Added),
+			[]byte("MAXDELETEDID"), idText(i.MaxDeleted))
 	}
 	v.to.Add("XSETID", args...)
 }
@@ -206,7 +207,8 @@ func (v *Value) Consumer(name []byte, pending bool) {
 
 // Owned assigns a pending entry to the current consumer.
 func (v *Value) Owned(id rdb.StreamID, deliveredMs int64, count uint64) {
-	v.to.Add("XCLAIM", v.key, v.group, v.consumer, []byte("0"), idText(id), []byte("TIME"), num.AppendInt(nil, deliveredMs),
+	v.to.Add("XCLAIM", v.key, v.group, v.consumer, []byte("0"), idText(id),
+		[]byte("TIME"), num.AppendInt(nil, deliveredMs),
 		[]byte("RETRYCOUNT"), num.AppendUint(nil, count), []byte("JUSTID"), []byte("FORCE"))
 }
 

@@ -53,7 +53,7 @@ func perSecond(b *testing.B, file []byte) {
 	b.ReportMetric(float64(benchKeys)*float64(b.N)/b.Elapsed().Seconds(), "keys/s")
 }
 
-// BenchmarkCut only cuts: what the sequential part of loading costs.
+// BenchmarkCut measures splitting a file into records, which is the sequential part of loading.
 func BenchmarkCut(b *testing.B) {
 	for _, f := range benchFiles {
 		file := benchFile(f.value, f.typ, WriteOptions{})
@@ -83,7 +83,7 @@ func BenchmarkCut(b *testing.B) {
 	}
 }
 
-// BenchmarkDecode cuts and decodes, into a Visitor that ignores everything.
+// BenchmarkDecode measures splitting and decoding, with a Visitor that ignores everything.
 func BenchmarkDecode(b *testing.B) {
 	for _, f := range benchFiles {
 		for _, compress := range []bool{false, true} {
@@ -117,7 +117,7 @@ func decodeAll(b *testing.B, d *Decoder, file []byte) {
 	}
 }
 
-// BenchmarkWrite writes keys with strings and large sets, part by part.
+// BenchmarkWrite measures writing string keys and, incrementally, large sets.
 func BenchmarkWrite(b *testing.B) {
 	name, text, member := []byte("key:000000000042"), []byte("5b4f0d6a7c8e9f01234567895b4f0d6a"), []byte("5b4f0d6a7c8e9f01")
 	json := bytes.Repeat([]byte(`{"id":12345,"name":"somebody"},`), 30)
@@ -150,7 +150,7 @@ func BenchmarkWrite(b *testing.B) {
 	}
 }
 
-// TestWriterAllocatesNothing: once the buffers have grown, elements cost no allocation.
+// TestWriterAllocatesNothing checks that writing elements does not allocate once the buffers have grown.
 func TestWriterAllocatesNothing(t *testing.T) {
 	w := NewWriter(io.Discard, WriteOptions{Compress: true})
 	name, member, long := []byte("key"), []byte("12345678901"), bytes.Repeat([]byte("abcd"), 100)

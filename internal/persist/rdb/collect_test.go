@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// collector is a Visitor that writes down what it gets, the parts of unordered values sorted at the end.
+// collector is a Visitor that records everything it receives. The elements of unordered values are sorted at the end.
 type collector struct {
 	kind  Kind
 	parts []string
@@ -25,7 +25,7 @@ type collector struct {
 
 func newCollector(k Kind) *collector { return &collector{kind: k, seen: map[string]bool{}} }
 
-// result is the value in one canonical text.
+// result returns the value in a canonical text form.
 func (c *collector) result() []string {
 	if c.kind != KindList && c.kind != KindStream {
 		sort.Strings(c.parts)
@@ -182,7 +182,7 @@ type key struct {
 	blobs  int
 }
 
-// readAll reads a file in one of the ways it can be read and returns its keys by "db/name" and its other records.
+// readAll reads a file with the given options. It returns the keys, indexed by "db/name", and the other records.
 func readAll(in io.Reader, o ReadOptions, batch bool) (keys map[string]key, others []string, err error) {
 	r := NewReader(in, o)
 	keys = map[string]key{}
@@ -228,7 +228,7 @@ func readAll(in io.Reader, o ReadOptions, batch bool) (keys map[string]key, othe
 	}
 }
 
-// readEveryWay reads a file in every way and wants the same of all.
+// readEveryWay reads a file in every mode and checks that the results agree.
 func readEveryWay(t *testing.T, file []byte) (map[string]key, []string) {
 	t.Helper()
 	var first map[string]key
@@ -261,7 +261,7 @@ func readEveryWay(t *testing.T, file []byte) (map[string]key, []string) {
 	return first, others
 }
 
-// trickle is a reader of a few bytes at a time.
+// trickle is a reader that returns a few bytes at a time.
 type trickle struct {
 	b []byte
 	n int
@@ -311,7 +311,7 @@ func pack(elements ...string) string {
 	return string(b)
 }
 
-// zipText is a string as an element of a ziplist: its encoding and content.
+// zipText encodes a string as a ziplist element.
 func zipText(s string) string {
 	switch n := len(s); {
 	case n < 64:

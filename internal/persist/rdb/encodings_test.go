@@ -15,7 +15,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// encodings are values of every type, built by hand, with what they are.
+// encodings has a hand-built value of every type, with its expected content.
 var encodings = []struct {
 	version string
 	typ     byte
@@ -80,7 +80,7 @@ var encodings = []struct {
 		[]string{"0: x", "last 18446744073709551615"}},
 	{"REDIS0014", 34, func(f *fileBuilder) { f.u64(1000).text(pack("b", "1000", "a", "0")) }, []string{"a=", "b=@1000"}},
 	{"REDIS0014", 35, func(f *fileBuilder) { f.u64(1000).len(2).len(6).text("b").len(0).text("a") }, []string{"a=", "b=@1005"}},
-	// What RoaringBitmap's own library writes.
+	// Output of the RoaringBitmap reference library.
 	{"REDIS0017", 33, func(f *fileBuilder) { f.len(0).text(roaring("0000000000000000")) }, []string{""}},
 	{"REDIS0017", 33, func(f *fileBuilder) {
 		f.len(8193).text(roaring("0100000000000000000000003a30000002000000000002000100" +
@@ -102,7 +102,7 @@ var encodings = []struct {
 	{"VALKEY080", 16, func(f *fileBuilder) { f.text(pack("b", "2", "a", "x")) }, []string{"a=x", "b=2"}},
 }
 
-// roaring is a bitmap in hexadecimal digits.
+// roaring decodes a bitmap given in hexadecimal.
 func roaring(digits string) string {
 	b, err := hex.DecodeString(digits)
 	if err != nil {
@@ -111,7 +111,7 @@ func roaring(digits string) string {
 	return string(b)
 }
 
-// streamPack is a listpack of two entries and a deleted one.
+// streamPack returns a listpack with two live entries and a deleted one.
 func streamPack() string {
 	return pack("2", "1", "1", "f", "0",
 		"2", "0", "0", "v1", "4",
@@ -186,13 +186,13 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// TestTruncated cuts every encoding at every byte.
+// TestTruncated truncates every encoding at every byte.
 func TestTruncated(t *testing.T) {
 	for _, c := range encodings {
 		f := newFile(c.version).key(c.typ, "k")
 		c.build(f)
 		file := f.end()
-		for n := range len(file) - 8 { // the checksum is not there before version 5
+		for n := range len(file) - 8 { // files before version 5 have no checksum
 			if n > 500 && n%97 != 0 {
 				continue // inside long strings
 			}
@@ -230,7 +230,7 @@ func TestOpcodes(t *testing.T) {
 	}
 }
 
-// TestTemplates: hashes refer to names that stand before them in the file, of which there can be more later.
+// TestTemplates checks that hashes can refer to earlier templates, and that more templates may be defined later.
 func TestTemplates(t *testing.T) {
 	f := newFile("REDIS0015").raw(opTemplate).len(5).len(2).text("a").text("bb")
 	f.key(30, "pack").text(pack("5", "1", "x")).raw(opTemplate).len(1000).len(1).text("c")
@@ -254,7 +254,7 @@ func TestTemplates(t *testing.T) {
 	}
 }
 
-// TestKeyMeta: what Redis 8.6 and 8.12 write of a key that has no meaning here is passed over.
+// TestKeyMeta checks that unsupported key metadata from Redis 8.6 and 8.12 is skipped.
 func TestKeyMeta(t *testing.T) {
 	f := newFile("REDIS0017").raw(opNoEvict).raw(opKeyMeta).len(1).raw(1, 2, 3, 4).len(moduleUint).len(7).len(moduleEOF)
 	f.key(0, "a").text("1").key(0, "b").text("2")
@@ -270,7 +270,7 @@ func TestValkeySlotImport(t *testing.T) {
 	}
 }
 
-// TestValkeyCommand: a Valkey that saves without a fork writes what changes keys that are already in the file.
+// TestValkeyCommand reads the commands that a forkless Valkey save embeds for keys that it has already written.
 func TestValkeyCommand(t *testing.T) {
 	f := newFile("VALKEY081").key(0, "a").text("1").raw(opSelectDB).len(3).raw(opCommand)
 	f.raw([]byte("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$4\r\n\r\n\x00x\r\n")...).key(0, "b").text("2")
@@ -297,7 +297,7 @@ func TestValkeyCommand(t *testing.T) {
 	}
 }
 
-// TestCompressed reads files that are compressed as a whole, and refuses damaged ones.
+// TestCompressed reads files that are compressed as a whole, and checks that corrupt ones are rejected.
 func TestCompressed(t *testing.T) {
 	f := newFile("VALKEY081")
 	for i := range 1000 {
@@ -333,7 +333,7 @@ func TestCompressed(t *testing.T) {
 			t.Errorf("%s: a damaged file was read", name)
 		}
 	}
-	greedy := []byte(envelopeZstd + "\x28\xb5\x2f\xfd\x00\x98\x4b\x00\x00R") // it wants 512 MB to be remembered
+	greedy := []byte(envelopeZstd + "\x28\xb5\x2f\xfd\x00\x98\x4b\x00\x00R") // requests a 512 MB window
 	if _, err := skipAll(greedy); !errors.Is(err, zstd.ErrWindowSizeExceeded) {
 		t.Errorf("a large window: %v", err)
 	}
@@ -342,8 +342,8 @@ func TestCompressed(t *testing.T) {
 	}
 }
 
-// TestUnheldTypes: the error names the type that can't be held, and the server that wrote the file.
-func TestUnheldTypes(t *testing.T) {
+// TestUnsupportedTypes checks that the error names the unsupported type and the server that wrote the file.
+func TestUnsupportedTypes(t *testing.T) {
 	for want, f := range map[string]*fileBuilder{
 		"Invalid object type: 23, a path hash of Valkey 9.2: the file was written by Valkey 9.2.1": newFile("VALKEY081").
 			raw(opAux).text("valkey-ver").text("9.2.1").key(23, "k").len(1).text("p").len(1).text("f").text("v"),
@@ -360,12 +360,12 @@ func TestUnheldTypes(t *testing.T) {
 // hugeLength adds the length of a string that exceeds any memory.
 func hugeLength(f *fileBuilder) { f.raw(len64Bit, 0x7F, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF) }
 
-// damages are values with one thing each that can be wrong.
-var damages = []struct {
+// corruptions lists values that have one defect each.
+var corruptions = []struct {
 	typ    byte
 	build  func(f *fileBuilder)
 	reason Reason
-	deep   bool // only found by walking
+	deep   bool // detected only by full validation
 }{
 	{0, hugeLength, ReasonHugeLength, false},
 	{0, func(f *fileBuilder) { f.raw(len32Bit, 0x7F, 0xFF, 0xFF, 0xFF).raw('a') }, ReasonEOF, false},
@@ -451,14 +451,14 @@ var damages = []struct {
 	{24, func(f *fileBuilder) { f.u64(1 << 47).len(1).len(1 << 48).text("a").text("b") }, ReasonFieldExpire, false},
 }
 
-// emptyStream begins a stream without entries, of which so many were added.
+// emptyStream starts a stream with no entries and the given entries-added counter.
 func emptyStream(f *fileBuilder, added uint64) *fileBuilder {
 	return f.len(0).len(0).len(0).len(0).len(0).len(0).len(0).len(0).len(added)
 }
 
-// TestDamaged wants each damage found, in every way to read, with its reason.
-func TestDamaged(t *testing.T) {
-	for i, c := range damages {
+// TestCorruptValues checks that every reading mode detects each defect and reports the right reason.
+func TestCorruptValues(t *testing.T) {
+	for i, c := range corruptions {
 		f := newFile("REDIS0012").key(c.typ, "k")
 		c.build(f)
 		for _, deep := range []bool{true, false} {
@@ -470,7 +470,7 @@ func TestDamaged(t *testing.T) {
 					}
 					continue
 				}
-				// What ends too early may be noticed when it is cut, before the damage is.
+				// Splitting may detect truncation before decoding detects the defect.
 				if !errors.Is(err, c.reason) && (hold < 0 || !errors.Is(err, ReasonEOF)) {
 					t.Errorf("case %d, deep %v, hold %d: %v, want %v", i, deep, hold, err, c.reason)
 				}
@@ -479,7 +479,7 @@ func TestDamaged(t *testing.T) {
 	}
 }
 
-// TestEmptyStreamPack: it is noticed without walking, too.
+// TestEmptyStreamPack checks that an empty stream listpack is detected without full validation.
 func TestEmptyStreamPack(t *testing.T) {
 	f := newFile("REDIS0012").key(19, "k").len(1).raw(16).id(1, 1).text(pack())
 	if _, _, err := readAll(bytes.NewReader(f.b), ReadOptions{MaxBuffered: -1}, true); !errors.Is(err, ReasonStreamEmptyPack) {
@@ -487,7 +487,7 @@ func TestEmptyStreamPack(t *testing.T) {
 	}
 }
 
-// TestEmptyValues: values without elements are errors of their own, after which reading goes on.
+// TestEmptyValues checks that a value without elements has its own error, after which reading continues.
 func TestEmptyValues(t *testing.T) {
 	f := newFile("REDIS0010")
 	for typ, value := range map[byte]string{
@@ -501,7 +501,7 @@ func TestEmptyValues(t *testing.T) {
 	}
 }
 
-// TestUnordered: a sorted set whose listpack is out of order comes member by member.
+// TestUnordered checks that a sorted set with an unordered listpack is delivered member by member.
 func TestUnordered(t *testing.T) {
 	for value, blobs := range map[string]int{
 		pack("a", "1", "b", "2"): 1, pack("b", "2", "a", "1"): 0, pack("b", "1", "a", "1"): 0, pack("a", "1", "b", "1"): 1, pack("", "1", "a", "1"): 1,
@@ -514,8 +514,8 @@ func TestUnordered(t *testing.T) {
 	}
 }
 
-// TestMended: what Redis refuses in a payload, but can be mended, is refused there and read from files.
-func TestMended(t *testing.T) {
+// TestRepairable checks that repairable defects are accepted in files, but rejected in payloads as in Redis.
+func TestRepairable(t *testing.T) {
 	deleted := new(fileBuilder).len(1).raw(16).id(1, 1)
 	deleted.text(pack("0", "1", "1", "f", "0", "3", "0", "0", "v", "4"))
 	deleted.len(0).len(1).len(1).len(0).len(0).len(1).len(1).len(1).len(0)
@@ -567,7 +567,7 @@ func TestHeaders(t *testing.T) {
 	}
 }
 
-// TestRest: what follows the file in the input is not lost.
+// TestRest checks that the input after the end of the file remains readable.
 func TestRest(t *testing.T) {
 	r := NewReader(io.MultiReader(bytes.NewReader(newFile("REDIS0010").key(0, "k").text("v").end()), strings.NewReader("*1\r\n$4\r\nPING\r\n")), ReadOptions{})
 	for {

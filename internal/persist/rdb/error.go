@@ -26,7 +26,10 @@ const (
 
 // String returns the operation's name in redis-check-rdb, such as "read-key".
 func (d Doing) String() string {
-	return [...]string{"start", "read-type", "read-expire", "read-key", "read-object-value", "check-sum", "read-len", "read-aux", "read-module-aux", "read-functions"}[d]
+	return [...]string{
+		"start", "read-type", "read-expire", "read-key", "read-object-value", "check-sum",
+		"read-len", "read-aux", "read-module-aux", "read-functions",
+	}[d]
 }
 
 // Reason identifies a defect in the input. It implements error so that a Visitor can return it.
@@ -160,7 +163,7 @@ var reasonTexts = [...]string{
 	ReasonTemplate:                "Invalid hash template",
 	ReasonArray:                   "Invalid array",
 	ReasonBitmap:                  "Invalid bitmap",
-	ReasonCommand:                 "Invalid command among the keys",
+	ReasonCommand:                 "Invalid embedded command",
 	ReasonStreamPacks:             "Stream listpacks len loading failed.",
 	ReasonStreamID:                "Stream master ID loading failed: invalid encoding or I/O error.",
 	ReasonStreamPack:              "Stream listpacks loading failed.",
@@ -206,7 +209,7 @@ var reasonTexts = [...]string{
 	ReasonModuleString:            "Error reading string from module %s value",
 	ReasonModuleFloat:             "Error reading float from module %s value",
 	ReasonModuleDouble:            "Error reading double from module %s value",
-	ReasonModuleOpcode:            "unknown part in a value of module %s",
+	ReasonModuleOpcode:            "unknown opcode in a value of module %s",
 	ReasonTrailing:                "bytes after the end of the value",
 	ReasonValue:                   "Invalid value: %s",
 }

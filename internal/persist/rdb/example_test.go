@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// store is what a shard's goroutine fills: here only strings.
+// store holds the keys of one shard. This example supports only strings.
 type store struct {
 	rdb.Ignore
 	name   string
@@ -35,7 +35,7 @@ func (s *store) load(batches <-chan *rdb.Batch) {
 	}
 }
 
-// One goroutine cuts a file into keys, two others decode them.
+// One goroutine splits a file into keys, and two others decode them.
 func ExampleReader() {
 	const shards = 2
 	var file bytes.Buffer

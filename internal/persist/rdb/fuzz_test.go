@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// FuzzReader reads any bytes as a file, in two ways, which must agree on whether they are one and on what is in it.
+// FuzzReader reads arbitrary bytes as a file in two modes, which must agree on validity and content.
 func FuzzReader(f *testing.F) {
 	for _, c := range encodings {
 		file := newFile(c.version).key(c.typ, "k")
@@ -40,7 +40,7 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// skipAll reads a file without looking at any value.
+// skipAll reads a file without decoding any value.
 func skipAll(file []byte) (keys int, err error) {
 	r := NewReader(bytes.NewReader(file), ReadOptions{MaxBuffered: -1})
 	for {
@@ -61,7 +61,7 @@ func checkError(t *testing.T, file []byte, err error) {
 	t.Helper()
 	var e *Error
 	if !errors.As(err, &e) {
-		if err.Error() != "odd" { // the collector's own
+		if err.Error() != "odd" { // an error from the collector itself
 			t.Fatalf("not an *Error: %v", err)
 		}
 		return
@@ -71,7 +71,7 @@ func checkError(t *testing.T, file []byte, err error) {
 	}
 }
 
-// FuzzPayload decodes any bytes as a value for RESTORE.
+// FuzzPayload decodes arbitrary bytes as a RESTORE value.
 func FuzzPayload(f *testing.F) {
 	for _, c := range encodings {
 		value := &fileBuilder{}
@@ -95,8 +95,8 @@ func FuzzPayload(f *testing.F) {
 	})
 }
 
-// TestLyingLengths: a small input that claims to be huge must not make the reader allocate.
-func TestLyingLengths(t *testing.T) {
+// TestOversizedLengths checks that a small input with huge length fields causes no large allocation.
+func TestOversizedLengths(t *testing.T) {
 	for _, c := range []struct {
 		typ   byte
 		claim []byte

@@ -110,7 +110,7 @@ func (c *compressor) compress(dst, in []byte, maxSize int) (_ []byte, ok bool) {
 		}
 		end := len(dst)
 		if run == 0 {
-			end-- // only the last two positions of a match are hashed
+			end-- // endRun drops the control byte of an empty literal run
 		}
 		if end+4 >= limit {
 			return dst[:start], false
@@ -119,7 +119,7 @@ func (c *compressor) compress(dst, in []byte, maxSize int) (_ []byte, ok bool) {
 		dst = appendMatch(endRun(dst, run), i-ref-1, n)
 		dst, run = append(dst, 0), 0
 		i += n
-		// endRun fills in the control byte of a literal run, or removes that byte if the run is empty.
+		// Only the last two positions of a match are hashed.
 		if i < len(in)-2 {
 			c.table[lzfHash(in, i-2)] = base + uint32(i-2)
 			c.table[lzfHash(in, i-1)] = base + uint32(i-1)
@@ -144,9 +144,7 @@ func appendLiteral(dst []byte, c byte, run int) ([]byte, int) {
 	return dst, run
 }
 
-// matchLength returns the length of the match between in[ref:] and in[i:], whose first three bytes are known to be
-// equal. As in liblzf, a match excludes the last two bytes of the input, unless it starts 19 or 20 bytes before the
-// end.
+// endRun fills in the control byte of a literal run, or removes that byte if the run is empty.
 func endRun(dst []byte, run int) []byte {
 	if run == 0 {
 		return dst[:len(dst)-1]
@@ -155,9 +153,9 @@ func endRun(dst []byte, run int) []byte {
 	return dst
 }
 
-// matchLength is how many bytes from ref and from i on are the same, of which the first three are known to be. Like
-// liblzf it leaves the last two bytes of the input out, but for a match that begins 19 bytes before the end or one or
-// two earlier.
+// matchLength returns the length of the match between in[ref:] and in[i:], whose first three bytes are known to be
+// equal. As in liblzf, a match excludes the last two bytes of the input, unless it starts 19 or 20 bytes before the
+// end.
 func matchLength(in []byte, ref, i int) int {
 	limit := min(len(in)-i-2, lzfMatchMax)
 	if limit > 16 {

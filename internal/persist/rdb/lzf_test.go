@@ -16,7 +16,7 @@ func FuzzLZF(f *testing.F) {
 	var c compressor
 	f.Fuzz(func(t *testing.T, plain, packed []byte, size int) {
 		if size >= 0 && size < 1<<16 {
-			decompress(make([]byte, size), packed) // of anything: no panic
+			decompress(make([]byte, size), packed) // arbitrary input must not cause a panic
 		}
 		out, ok := c.compress([]byte("before"), plain, len(plain)-compressMinSaving)
 		if !ok {
@@ -38,8 +38,7 @@ func FuzzLZF(f *testing.F) {
 	})
 }
 
-// TestLZFManyStrings compresses one string after the other with a table that is never cleared, also where its positions
-// run out.
+// TestLZFManyStrings compresses many strings without clearing the hash table, including when its positions overflow.
 func TestLZFManyStrings(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	var c compressor

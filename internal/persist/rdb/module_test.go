@@ -10,7 +10,8 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// TestModuleUints reads numbers of all forms, whether they have arrived or not, and none behind a value's end.
+// TestModuleUints reads integers in all encodings, buffered or not, and checks that reading stops at the end of the
+// value.
 func TestModuleUints(t *testing.T) {
 	want := slices.Repeat([]uint64{0, 63, 64, 1<<14 - 1, 1 << 14, 1<<32 - 1, 1 << 32, 7}, 3)
 	w := NewWriter(nil, WriteOptions{})
@@ -20,7 +21,7 @@ func TestModuleUints(t *testing.T) {
 		}
 	})
 	w.EndModule()
-	w.ModulePart(func(to object.Writer) { to.Uint(1 << 20) }) // what follows the value looks like a number
+	w.ModulePart(func(to object.Writer) { to.Uint(1 << 20) }) // the data after the value looks like another integer
 	file := w.Take()
 	for _, in := range []io.Reader{bytes.NewReader(file), iotest.OneByteReader(bytes.NewReader(file))} {
 		m := &Module{d: &Decoder{src: source{in: in, hold: -1}}}

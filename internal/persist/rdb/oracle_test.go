@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// fill gives the real server keys of every type and encoding, in two databases.
+// fill creates keys of every type and encoding on the real server, in two databases.
 func fill(s *oracletest.Server) {
 	do := func(line string) { s.Do(strings.Fields(line)...) }
 	for i, v := range []string{"0", "-1", "127", "128", "-129", "32768", "-32769", "2147483648", "9223372036854775807", "12345678901", "007", " 1", "", "a", strings.Repeat("a", 20),
@@ -60,8 +60,8 @@ func randomText(n int) string {
 	return string(b)
 }
 
-// ask returns a value as the collector writes it down.
-func ask(t *testing.T, s *oracletest.Server, name string) []string {
+// queryValue reads a value from the server, in the collector's text form.
+func queryValue(t *testing.T, s *oracletest.Server, name string) []string {
 	t.Helper()
 	var parts []string
 	pairs := func(e []oracletest.Reply, format func(a, b string) string) {
@@ -143,7 +143,7 @@ func readsOracle(t *testing.T, s *oracletest.Server) {
 				checkStream(t, s, name, k.value)
 				continue
 			}
-			if want := ask(t, s, name); fmt.Sprintf("%q", k.value) != fmt.Sprintf("%q", want) {
+			if want := queryValue(t, s, name); fmt.Sprintf("%q", k.value) != fmt.Sprintf("%q", want) {
 				t.Errorf("%s is %.200q, want %.200q", name, k.value, want)
 			}
 			if want := s.Do("PEXPIRETIME", name).Text; fmt.Sprint(k.record.Expire) != want {
@@ -162,8 +162,8 @@ func readsOracle(t *testing.T, s *oracletest.Server) {
 	}
 }
 
-// TestReadsExpiringFields reads hashes with fields that expire, as a listpack and as a table, as Redis 8 and Valkey 9
-// write them.
+// TestReadsExpiringFields reads hashes with field expiry, in listpack and hash table encodings, as written by Redis 8
+// and Valkey 9.
 func TestReadsExpiringFields(t *testing.T) {
 	for _, server := range []string{oracletest.Redis8, oracletest.Valkey9} {
 		s := oracletest.StartReal(t, server)
@@ -192,7 +192,7 @@ func TestReadsExpiringFields(t *testing.T) {
 	}
 }
 
-// checkStream compares what is read of a stream with XINFO STREAM FULL.
+// checkStream compares a decoded stream with XINFO STREAM FULL.
 func checkStream(t *testing.T, s *oracletest.Server, name string, got []string) {
 	t.Helper()
 	info := s.Do("XINFO", "STREAM", name, "FULL", "COUNT", "0").Elems
@@ -225,7 +225,7 @@ func checkStream(t *testing.T, s *oracletest.Server, name string, got []string) 
 	}
 }
 
-// rewrite writes a value that was read, as Redis 7.0 would have it in memory.
+// rewrite writes a decoded value in the encoding that Redis 7.0 would use for it.
 func rewrite(w *Writer, r *Record, v []string, pack []byte) {
 	w.Key(Key{Name: r.Name, Type: r.Type, Expire: r.Expire, Idle: r.Idle, Freq: r.Freq})
 	writeValue(w, r.Type, v, pack)
@@ -278,7 +278,7 @@ type blobOf struct {
 func (v *blobOf) Listpack(b []byte) error { v.b = bytes.Clone(b); return nil }
 func (v *blobOf) Intset(b []byte) error   { v.b = bytes.Clone(b); return nil }
 
-// TestOracleReads has the real server load what was written here, and compares all values.
+// TestOracleReads checks that the real server loads a file from this package with all values intact.
 func TestOracleReads(t *testing.T) {
 	s := oracletest.Start(t)
 	fill(s)
@@ -327,7 +327,7 @@ func TestOracleReads(t *testing.T) {
 			t.Fatalf("%+v: keys %q, want %q", o, b, a)
 		}
 		for _, name := range keyNames(s) {
-			if a, b := ask(t, s, name), ask(t, loaded, name); fmt.Sprintf("%q", a) != fmt.Sprintf("%q", b) {
+			if a, b := queryValue(t, s, name), queryValue(t, loaded, name); fmt.Sprintf("%q", a) != fmt.Sprintf("%q", b) {
 				t.Errorf("%+v: %s is %.200q, want %.200q", o, name, b, a)
 			}
 			a, b := s.Do("DEBUG", "DIGEST-VALUE", name), loaded.Do("DEBUG", "DIGEST-VALUE", name)
@@ -341,12 +341,13 @@ func TestOracleReads(t *testing.T) {
 	}
 }
 
-// TestDumpIsOracles compares payloads byte for byte with DUMP, which has no other choice than ours for these types.
+// TestDumpIsOracles compares payloads byte for byte with the real server's DUMP, for types whose encoding is
+// deterministic.
 func TestDumpIsOracles(t *testing.T) {
 	s := oracletest.StartReal(t, oracletest.Redis7)
 	fill(s)
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
-	for i := range 300 { // texts that compress in many ways
+	for i := range 300 { // strings with varied compression patterns
 		b := make([]byte, r.IntN(3000))
 		alphabet := 1 + r.IntN(6)
 		for j := range b {

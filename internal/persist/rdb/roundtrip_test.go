@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// texts are strings of every kind that a file has its own way for.
+// texts generates strings that cover every string encoding.
 func texts() *rapid.Generator[string] {
 	return rapid.OneOf(
 		rapid.StringN(0, 70, 200),
@@ -26,7 +26,7 @@ func texts() *rapid.Generator[string] {
 	)
 }
 
-// written is a key as it was written, and as a collector should see it.
+// written is a key that was written, with the content that a collector should find.
 type written struct {
 	key  Key
 	want []string
@@ -152,7 +152,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// fullDisk takes so many bytes and no more.
+// fullDisk is a writer that fails after the given number of bytes.
 type fullDisk int
 
 var errFull = errors.New("no space left")
@@ -165,7 +165,7 @@ func (d *fullDisk) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestWriterKeepsItsFirstError, wherever the output fails.
+// TestWriterKeepsItsFirstError checks that the first output error is sticky, at every failure point.
 func TestWriterKeepsItsFirstError(t *testing.T) {
 	for _, maxSize := range []fullDisk{0, 100, flushSize + 100, 5 * flushSize} {
 		w := NewWriter(&maxSize, WriteOptions{})

@@ -40,7 +40,7 @@ type source struct {
 }
 
 // errTooLarge reports that the held bytes would exceed source.limit.
-var errTooLarge = errors.New("too large to be held")
+var errTooLarge = errors.New("value is too large to buffer")
 
 // reset makes b the whole input. offset is the file offset of b[0].
 func (s *source) reset(b []byte, offset int64) {

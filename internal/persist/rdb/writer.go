@@ -58,8 +58,8 @@ type Writer struct {
 	lzf     compressor
 	packed  []byte
 
-	drafting bool
-	long     []longString // strings in buf whose compression is deferred
+	deferCompression bool
+	long             []longString // strings in buf whose compression is deferred
 }
 
 // NewWriter returns a Writer that writes to out. If out is nil, all data stays in the buffer; see Take.
@@ -340,13 +340,13 @@ func (w *Writer) encodeInt(n int64) bool {
 // space.
 func (w *Writer) Blob(b []byte) {
 	compress := w.opt.Compress && len(b) > compressMin && len(b) <= math.MaxInt32
-	if compress && !w.drafting && w.compressed(b) {
+	if compress && !w.deferCompression && w.compressed(b) {
 		w.flushIfFull()
 		return
 	}
 	at := len(w.buf)
 	w.buf = appendLen(w.buf, uint64(len(b)))
-	if compress && w.drafting {
+	if compress && w.deferCompression {
 		w.long = append(w.long, longString{at, len(w.buf), len(w.buf) + len(b)})
 	}
 	if len(b) > flushSize && w.out != nil {

@@ -32,8 +32,8 @@ const (
 // open starts iterating over b and reports whether its header is valid.
 func (z *ziplist) open(b []byte) bool {
 	z.b, z.pos, z.prevSize, z.last, z.count = b, ziplistHeader, 0, 0, 0
-	return len(b) > ziplistHeader && uint64(binary.LittleEndian.Uint32(b)) == uint64(len(b)) && b[len(b)-1] == ziplistEnd &&
-		uint64(binary.LittleEndian.Uint32(b[4:])) <= uint64(len(b)-1)
+	return len(b) > ziplistHeader && uint64(binary.LittleEndian.Uint32(b)) == uint64(len(b)) &&
+		b[len(b)-1] == ziplistEnd && uint64(binary.LittleEndian.Uint32(b[4:])) <= uint64(len(b)-1)
 }
 
 // next returns the next element as text, which is valid until the next call. done is true at the end. ok is false if

@@ -32,7 +32,7 @@ func (p *pacedSaver) write(b []byte) error {
 	return nil
 }
 
-// bigFile has values that are read in parts, of all types that are, among small ones.
+// bigFile returns a file with small values and with large values of every type that is saved incrementally.
 func bigFile(t *testing.T) (file []byte, want data) {
 	w := newWriter()
 	const n = 6000
@@ -75,8 +75,8 @@ func bigFile(t *testing.T) (file []byte, want data) {
 	return w.file(t), w.data
 }
 
-// TestBigValuesWhileOthersChange writes and deletes keys, large ones among them, in other databases too, between the
-// steps of a snapshot. The file must have what was there when it began.
+// TestBigValuesWhileOthersChange writes and deletes small and large keys in several databases between the steps of a
+// snapshot. The file must hold the data as of the snapshot's start.
 func TestBigValuesWhileOthersChange(t *testing.T) {
 	file, want := bigFile(t)
 	for seed := range campaign.Seeds(t, 20) {
@@ -110,7 +110,7 @@ func TestBigValuesWhileOthersChange(t *testing.T) {
 	}
 }
 
-// change deletes or overwrites a key by chance.
+// change deletes or overwrites a random key.
 func change(space *keyspace.Space, w *keyspace.Worker, rng *rand.Rand) {
 	db := space.DB(rng.IntN(3))
 	kinds := []string{"list", "set", "hash", "zset"}

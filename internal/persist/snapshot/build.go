@@ -16,10 +16,10 @@ import (
 )
 
 // ErrUnsupported is returned for a file with content, such as a value type, that this server does not support.
-var ErrUnsupported = errors.New("this version can't load it")
+var ErrUnsupported = errors.New("not supported by this server")
 
 // ErrFull is returned for a value that does not fit in its shard.
-var ErrFull = errors.New("there is no room for a value in its shard")
+var ErrFull = errors.New("not enough memory for the value in its shard")
 
 // builder is an rdb.Visitor that builds a decoded value in an arena. It is reused for many values. For each one, call
 // begin, run the decoder, and then call add or drop.

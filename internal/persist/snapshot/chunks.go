@@ -9,9 +9,9 @@ import (
 
 // chunk is a section of the output. It holds keys of one shard, encoded under the shard's lock.
 type chunk struct {
-	rdb.Draft     // a CommandSaver uses only Text, which needs no compression
-	first     int // the database that must be selected before the chunk
-	last      int // the database that is selected after the chunk
+	rdb.Fragment     // a CommandSaver uses only Text, which needs no compression
+	first        int // the database that must be selected before the chunk
+	last         int // the database that is selected after the chunk
 }
 
 // chunkSize is the size in bytes at which a chunk is queued for writing.
@@ -37,7 +37,7 @@ func (p *chunkState) add(db int) (selects bool) {
 }
 
 // finish returns the chunk for d and resets the state.
-func (p *chunkState) finish(d rdb.Draft) chunk {
+func (p *chunkState) finish(d rdb.Fragment) chunk {
 	done := chunk{d, p.first, p.db}
 	p.first, p.db = -1, -1
 	return done
@@ -47,7 +47,7 @@ func (p *chunkState) finish(d rdb.Draft) chunk {
 type chunkQueue struct {
 	mu    sync.Mutex
 	full  []chunk
-	spare []rdb.Draft // buffers of written chunks, for reuse
+	spare []rdb.Fragment // buffers of written chunks, for reuse
 }
 
 // maxSpareChunks is the maximum number of buffers kept for reuse.
@@ -60,8 +60,8 @@ func (p *chunkQueue) push(done chunk) {
 	p.full = append(p.full, done)
 }
 
-// spareDraft returns a recycled buffer for a new chunk, or the zero Draft if there is none.
-func (p *chunkQueue) spareDraft() (d rdb.Draft) {
+// spareFragment returns a recycled buffer for a new chunk, or the zero Fragment if there is none.
+func (p *chunkQueue) spareFragment() (d rdb.Fragment) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := len(p.spare); n > 0 {
@@ -78,21 +78,21 @@ func (p *chunkQueue) Waiting() int {
 }
 
 // pop removes and returns a queued chunk. The order is unspecified.
-func (p *chunkQueue) pop() (one chunk, ok bool) {
+func (p *chunkQueue) pop() (c chunk, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := len(p.full)
 	if n == 0 {
-		return one, false
+		return c, false
 	}
-	one = p.full[n-1]
+	c = p.full[n-1]
 	p.full[n-1] = chunk{}
 	p.full = p.full[:n-1]
-	return one, true
+	return c, true
 }
 
 // recycle keeps the buffer of a written chunk for reuse.
-func (p *chunkQueue) recycle(d rdb.Draft) {
+func (p *chunkQueue) recycle(d rdb.Fragment) {
 	if cap(d.Text) > 4*chunkSize { // the chunk held a large value
 		return
 	}

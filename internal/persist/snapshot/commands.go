@@ -53,7 +53,9 @@ func (s *CommandSaver) SetVersion(rdb.WrittenFile) error { return nil }
 func NewCommandSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, libraries, indexes []string,
 ) *CommandSaver {
-	s := &CommandSaver{space: space, shards: make([]shardCommands, space.Shards()), blessed: space.BlessedKeys(), db: -1}
+	s := &CommandSaver{
+		space: space, shards: make([]shardCommands, space.Shards()), blessed: space.BlessedKeys(), db: -1,
+	}
 	s.Value = &commands.Value{}
 	s.defaults = defaultIdempotency(cfg)
 	for i := range s.shards {
@@ -114,8 +116,8 @@ func (s *CommandSaver) Key(_ *keyspace.Worker, db int, a *arena.Arena, e entry.E
 		bless(&to.Buffer, key)
 	}
 	if len(to.Buf) >= chunkSize {
-		s.chunkQueue.push(to.finish(rdb.Draft{Text: to.Buf}))
-		to.Buf = s.chunkQueue.spareDraft().Text[:0]
+		s.chunkQueue.push(to.finish(rdb.Fragment{Text: to.Buf}))
+		to.Buf = s.chunkQueue.spareFragment().Text[:0]
 	}
 }
 
@@ -187,7 +189,7 @@ func (s *CommandSaver) All(w *keyspace.Worker, write func([]byte) error, pace fu
 func (s *CommandSaver) End(write func([]byte) error) error {
 	for i := range s.shards {
 		if to := &s.shards[i]; len(to.Buf) != 0 {
-			s.chunkQueue.push(to.finish(rdb.Draft{Text: to.Buf}))
+			s.chunkQueue.push(to.finish(rdb.Fragment{Text: to.Buf}))
 			to.Buf = nil
 		}
 	}
@@ -212,7 +214,7 @@ func (s *CommandSaver) Drain(write func([]byte) error) error {
 			return err
 		}
 		s.db = p.last
-		s.chunkQueue.recycle(p.Draft)
+		s.chunkQueue.recycle(p.Fragment)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/types/probabilistic"
 )
 
-// makeStreams makes a stream in database 4 and an empty one in database 5.
+// makeStreams creates a stream in database 4 and an empty stream in database 5.
 func makeStreams(space *keyspace.Space, w *keyspace.Worker) {
 	db, k := space.DB(4), space.Key([]byte("stream"))
 	s := types.StreamOf(db.Arena(k), db.Add(w, k, entry.Stream, entry.Native, types.NewStream(db.Arena(k))))
@@ -37,7 +37,7 @@ func makeStreams(space *keyspace.Space, w *keyspace.Worker) {
 	types.StreamOf(db.Arena(k), e).SetIdempotency(types.IdempotencySettings{Seconds: 100, Entries: 100})
 }
 
-// makeArray makes an array in database 6, with one value more than a command has.
+// makeArray creates an array in database 6, with one more element than fits in a command.
 func makeArray(space *keyspace.Space, w *keyspace.Worker) {
 	db, k, l := space.DB(6), space.Key([]byte("array")), types.ArrayLimits{Slice: 4096, Sparse: 10, Dense: 5}
 	e := db.Add(w, k, entry.Array, entry.Native, types.NewArray(db.Arena(k), l))
@@ -48,11 +48,11 @@ func makeArray(space *keyspace.Space, w *keyspace.Worker) {
 	x.SetLast(9)
 }
 
-// TestScript writes all keys as commands, those of several databases.
-func TestScript(t *testing.T) {
+// TestCommandSaver saves the keys of several databases as commands.
+func TestCommandSaver(t *testing.T) {
 	cfg := config.Defaults()
 	cfg.AofTimestampEnabled = true
-	space, workers := newSpace(t, cfg, 1, 1) // of one shard, so that the keys have an order
+	space, workers := newSpace(t, cfg, 1, 1) // a single shard makes the key order deterministic
 	w := workers[0]
 	w.CloseGate()
 	defer w.OpenAndLeave()

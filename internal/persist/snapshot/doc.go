@@ -22,7 +22,7 @@
 //	           {TypeSetListpack, block: Listpack}   a listpack, copied unchanged; from version 11 on
 //	           {TypeSet}                            any set, member by member
 //
-// Optional features of a value, such as field expiry, are bits of types.Extras. Each encoding lists the features that
+// Optional features of a value, such as field expiry, are bits of types.Features. Each encoding lists the features that
 // it supports, and is skipped for a value with other features. If no encoding is left, saving fails with a
 // VersionError, so data is never dropped silently.
 //

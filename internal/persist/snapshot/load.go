@@ -327,7 +327,7 @@ func (l *loader) handleMetadata(r *rdb.Record) error {
 		if l.Function != nil {
 			return l.Function(string(r.Aux))
 		}
-		return fmt.Errorf("at offset %d: a library of functions: %w", l.in.Offset(), ErrUnsupported)
+		return fmt.Errorf("at offset %d: function library: %w", l.in.Offset(), ErrUnsupported)
 	}
 	return nil
 }
@@ -361,7 +361,7 @@ func (l *loader) key(r *rdb.Record, inserters []*inserter, pending []*batch) err
 // command executes an embedded command after all preceding keys have been inserted.
 func (l *loader) command(r *rdb.Record, inserters []*inserter, pending []*batch) error {
 	if l.Command == nil {
-		return fmt.Errorf("at offset %d: a command among the keys: %w", l.in.Offset(), ErrUnsupported)
+		return fmt.Errorf("at offset %d: embedded command: %w", l.in.Offset(), ErrUnsupported)
 	}
 	if err := l.dispatchAll(inserters, pending); err != nil {
 		return err

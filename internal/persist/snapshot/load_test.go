@@ -30,7 +30,7 @@ func text(w *writer, db int, name, value string, expire int64) {
 	w.String([]byte(value))
 }
 
-func TestLoadLeavesOutExpired(t *testing.T) {
+func TestLoadSkipsExpired(t *testing.T) {
 	both(t, func(t *testing.T, workers int) {
 		w := newWriter()
 		for i := range 1000 {
@@ -52,7 +52,7 @@ func TestLoadLeavesOutExpired(t *testing.T) {
 	})
 }
 
-func TestLoadLeavesOutEmpty(t *testing.T) {
+func TestLoadSkipsEmpty(t *testing.T) {
 	both(t, func(t *testing.T, workers int) {
 		w := newWriter()
 		for _, typ := range []rdb.Type{rdb.TypeSet, rdb.TypeHash, rdb.TypeZSet2, rdb.TypeQuicklist2, rdb.TypeList} {
@@ -74,7 +74,7 @@ func TestLoadLeavesOutEmpty(t *testing.T) {
 	})
 }
 
-func TestLoadMergesOrRefusesWhatIsThere(t *testing.T) {
+func TestLoadMergesOrRefusesExistingKeys(t *testing.T) {
 	both(t, func(t *testing.T, workers int) {
 		first, second := newWriter(), newWriter()
 		text(first, 0, "mine", "1", -1)
@@ -125,7 +125,7 @@ func TestLoadSkipsDuplicateKey(t *testing.T) {
 	})
 }
 
-// Of a compressed file, its own bytes count: behind them the commands of an AOF would begin.
+// The size of a compressed file is its compressed size, because the commands of an AOF would start at that offset.
 func TestLoadCompressed(t *testing.T) {
 	w := newWriter()
 	for i := range 1000 {
@@ -150,7 +150,7 @@ func TestLoadCompressed(t *testing.T) {
 	}
 }
 
-// A command that stands among the keys runs when those before it are there, and none behind it.
+// An embedded command runs after all preceding keys have been loaded, and before any following key.
 func TestLoadRunsCommands(t *testing.T) {
 	var file strings.Builder
 	file.WriteString("VALKEY081")
@@ -231,7 +231,7 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// Wherever a file ends early or has a wrong byte, loading ends with an error.
+// Truncation or a corrupt byte at any offset makes loading fail.
 func TestLoadDamaged(t *testing.T) {
 	w := newWriter()
 	for i := range 50 {
@@ -256,7 +256,7 @@ func TestLoadDamaged(t *testing.T) {
 	})
 }
 
-func TestLoadTellsOfProgressAndAux(t *testing.T) {
+func TestLoadReportsProgressAndAux(t *testing.T) {
 	w := newWriter()
 	for i := range 2000 {
 		text(w, 0, fmt.Sprint(i), strings.Repeat("v", 100), -1)
@@ -279,7 +279,8 @@ func TestLoadTellsOfProgressAndAux(t *testing.T) {
 	})
 }
 
-// gateCloser reads a file, and closes the gate each time. A worker that reads the file inside the gate waits for ever.
+// gateCloser is a reader that acquires the gate exclusively on each call. A worker that reads from it inside the gate
+// deadlocks.
 type gateCloser struct {
 	in io.Reader
 	w  *keyspace.Worker
@@ -290,8 +291,8 @@ func (g *gateCloser) Read(p []byte) (int, error) {
 	return g.in.Read(p)
 }
 
-// No other worker waits while a file, or a master, is slow in the middle of a large value.
-func TestReadingLargeValuesHoldsUpNobody(t *testing.T) {
+// Slow input in the middle of a large value does not block other workers.
+func TestReadingLargeValuesDoesNotBlockWorkers(t *testing.T) {
 	both(t, func(t *testing.T, workers int) {
 		w := newWriter()
 		text(w, 0, "before", "v", -1)
@@ -306,7 +307,7 @@ func TestReadingLargeValuesHoldsUpNobody(t *testing.T) {
 	})
 }
 
-// TestAges: when and how often a key was used goes through a file, as far as the policy counts it.
+// TestAges checks that the LRU or LFU data of keys survives a save and load, depending on the eviction policy.
 func TestAges(t *testing.T) {
 	for policy, want := range map[config.EvictionPolicy][2]int64{
 		config.NoEviction: {-1, -1}, config.AllKeysLRU: {70, -1}, config.AllKeysLFU: {-1, 33},

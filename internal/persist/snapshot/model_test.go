@@ -19,20 +19,20 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// now and later are Unix ms; a load takes the time from the system.
+// now and later are in Unix ms. Loading uses the system clock.
 const now, later = 1_700_000_000_000, 4_102_444_800_000
 
-// value is a value in one canonical text, with what the file says of its key.
+// value is a value in canonical text form, with the attributes of its key.
 type value struct {
 	kind   rdb.Kind
 	parts  []string // sorted, unless it is a list
-	expire int64    // -1: never
+	expire int64    // -1 for no expiry
 }
 
-// data is what a file holds: values by "database/name".
+// data is the content of a file, indexed by "database/name".
 type data map[string]value
 
-// difference is what two sets of data do not have in common, "" if they are equal.
+// difference describes how got differs from want, or returns "" if they are equal.
 func difference(got, want data) string {
 	var b strings.Builder
 	for name, w := range want {
@@ -50,11 +50,11 @@ func difference(got, want data) string {
 	return b.String()
 }
 
-// collector is a Visitor that makes a value.
+// collector is a Visitor that builds a value.
 type collector struct {
 	rdb.Ignore
 	value
-	group, consumer string // of a stream
+	group, consumer string // the current names within a stream
 }
 
 func (c *collector) add(format string, args ...any) error {
@@ -136,7 +136,7 @@ func (c *collector) Listpack(pack []byte) error {
 	return nil
 }
 
-// contents reads a file; ages says whether keys carry when or how often they were used.
+// contents reads a file. ages holds the LRU and LFU data of its keys.
 func contents(t testing.TB, file []byte) (d data, ages map[string][2]int64) {
 	t.Helper()
 	d, ages = data{}, map[string][2]int64{}
@@ -168,7 +168,7 @@ func contents(t testing.TB, file []byte) (d data, ages map[string][2]int64) {
 	}
 }
 
-// newSpace makes a keyspace for the length of a test, with workers for a load by several.
+// newSpace returns a keyspace that lives until the test ends, and workers for a parallel load.
 func newSpace(t testing.TB, cfg *config.Config, shards, workers int) (*keyspace.Space, []*keyspace.Worker) {
 	t.Helper()
 	s, list := makeSpace(t, cfg, shards, workers)
@@ -176,12 +176,12 @@ func newSpace(t testing.TB, cfg *config.Config, shards, workers int) (*keyspace.
 	return s, list
 }
 
-// fataler is what a test and a rapid test have in common.
+// fataler is implemented by both testing.T and rapid.T.
 type fataler interface {
 	Fatal(...any)
 }
 
-// makeSpace makes a keyspace that must be released: each takes much address space.
+// makeSpace returns a keyspace that the caller must release, because it reserves much address space.
 func makeSpace(t fataler, cfg *config.Config, shards, workers int) (*keyspace.Space, []*keyspace.Worker) {
 	s, err := keyspace.New(keyspace.Options{Databases: 16, Shards: shards, Config: cfg})
 	if err != nil {
@@ -206,7 +206,7 @@ func release(t fataler, s *keyspace.Space) {
 	}
 }
 
-// load loads a file, with the gate closed if there is one worker.
+// load loads a file. With a single worker, it holds the gate exclusively.
 func load(s *keyspace.Space, file []byte, o LoadOptions) (Loaded, error) {
 	if len(o.Workers) == 1 {
 		w := o.Workers[0]
@@ -220,7 +220,7 @@ func load(s *keyspace.Space, file []byte, o LoadOptions) (Loaded, error) {
 	return done, err
 }
 
-// save writes a file of all keys while the gate is closed.
+// save returns a file of all keys, written with the gate held exclusively.
 func save(t testing.TB, s *keyspace.Space, w *keyspace.Worker, cfg *config.Config) []byte {
 	t.Helper()
 	w.CloseGate()

@@ -36,7 +36,7 @@ func (s *CommandSaver) endPayload() {
 
 // ObjectPart is never called for a small object.
 func (v valueCommands) ObjectPart(func(to object.Writer)) {
-	panic("BUG: snapshot: a small object comes in parts")
+	panic("BUG: snapshot: ObjectPart called for a small object")
 }
 
 // Object adds a RESTORE command for an object, so that object types need no commands of their own for this purpose.
@@ -52,7 +52,7 @@ func (b *builder) Module(m *rdb.Module) error {
 	name, version := m.Type()
 	t, typ := types.ObjectNamed(name)
 	if typ == nil || version > typ.Version {
-		return fmt.Errorf("a value of the module type '%s' in version %d: %w", name, version, ErrUnsupported)
+		return fmt.Errorf("value of module type '%s', version %d: %w", name, version, ErrUnsupported)
 	}
 	root, err := types.LoadObject(b.a, t, m, version, object.LoadLimits{Reserve: b.checkCapacity, Budget: b.budget})
 	if err != nil {

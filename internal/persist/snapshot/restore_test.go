@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// payloads are values as in a payload of DUMP, without the footer.
+// payloads returns DUMP payloads without their footers.
 func payloads() (list [][]byte) {
 	for _, write := range []func(w *rdb.Writer){
 		func(w *rdb.Writer) { w.Type(rdb.TypeString); w.String([]byte("value")) },
@@ -65,7 +65,7 @@ func payloads() (list [][]byte) {
 	return append(list, newerPayloads...)
 }
 
-// newerPayloads are of types that Redis 7.0 does not have, as DUMP gives them.
+// newerPayloads are DUMP payloads of types that Redis 7.0 does not have.
 var newerPayloads = [][]byte{
 	// a hash with fields that expire, as a listpack
 	[]byte("\x19\x00@\x94R\xa3\x03\x00\x00\xc3%,\x11,\x00\x00\x00\x09\x00\x81b\x02\x02\x01\xf4\x00@\x94R\xa3\x03" +
@@ -73,7 +73,7 @@ var newerPayloads = [][]byte{
 	// a count-min sketch of Redis's module
 	[]byte("\x07\x81\x08\xc4\xa4\xf96\x0f\x10\x00\x02\n\x02\x02\x02\x18\x05\xc3\x1f@P\x01\x03\x00\x80\x00\x00\x03\x80" +
 		"\x06\xe0\x00\x00\x00\t\xa0\t\xe0\x03\x07\xc0\x0b@\x00\xe0\x07/\x80\x0f\x01\x00\x00\x00"),
-	// a vector set of Redis 8.0, whose vectors are reduced
+	// a vector set from Redis 8.0, with dimensionality reduction
 	[]byte("\x07\x81\xbd\xe7-\xa2\xbb\x1e\xb4\x00\x02\x02\x02\x03\x02P\x01\x02\x03\x02\x03\x05\xc3\x0f\x18\x04:\xcd" +
 		"\x13?:\xe0\x05\x03\x00\xbf \x0f\x00?\x05\x01c\x05\x00\x05\x02\xe7\x81\x02\x08\x02\x03\x02\x80\x01\x00" +
 		"\x00\x00\x02\x02\x02 \x02\x02\x02\x01\x02\x81?\xbe\xd1w\x00\x00\x00\x01\x02\x81?{\x07V@<i0\x05\x01b\x05" +
@@ -92,7 +92,7 @@ var newerPayloads = [][]byte{
 		"\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x01G(\xbc\x94\xa2\x01\x00\x00\x01\x01\x01cG(\xbc" +
 		"\x94\xa2\x01\x00\x00G(\xbc\x94\xa2\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00" +
 		"\x00\x00\x00\x01\x01\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x01@d@d\x00\x00\x00"),
-	// a stream that remembers a producer
+	// a stream with an idempotent producer
 	[]byte("\x1a\x01\x10\x00\x00\x01\xa2\x94\xbc(G\x00\x00\x00\x00\x00\x00\x00\x00\x1d\x1d\x00\x00\x00\x0a\x00" +
 		"\x01\x01\x00\x01\x01\x01\x81f\x02\x00\x01\x02\x01\x00\x01\x00\x01\x81v\x02\x04\x01\xff\x01\x81\x00" +
 		"\x00\x01\xa2\x94\xbc(G\x00\x81\x00\x00\x01\xa2\x94\xbc(G\x00\x00\x00\x01\x00C\xe82\x00\x01\x00"),
@@ -101,14 +101,14 @@ var newerPayloads = [][]byte{
 		"\x01z"),
 }
 
-// streamPayload writes a stream with two entries, both of which a consumer has got.
+// streamPayload writes a stream with two entries, both pending for one consumer.
 func streamPayload(w *rdb.Writer, t rdb.Type) {
 	first, second := rdb.StreamID{Ms: 5, Seq: 1}, rdb.StreamID{Ms: 7}
 	pairs := [][]byte{[]byte("a"), []byte("1")}
 	w.Type(t)
 	w.Len(1)
 	w.PackedEntries(first, streampack.Append(streampack.New(nil, pairs), first, second, pairs))
-	numbers := []uint64{2, 7, 0, 5, 1, 0, 0, 2} // length, last ID, first ID, greatest deleted one, entries added
+	numbers := []uint64{2, 7, 0, 5, 1, 0, 0, 2} // length, last ID, first ID, max deleted ID, entries added
 	if t == rdb.TypeStream {
 		numbers = numbers[:3]
 	}
@@ -136,8 +136,8 @@ func streamPayload(w *rdb.Writer, t rdb.Type) {
 	w.ID(second)
 }
 
-// tryRestore restores a value and gives it to a key. What Dump makes of the key must be restored to the same, and
-// nothing may be left in the arena once all is gone.
+// tryRestore restores a value into a key. It checks that dumping and restoring the key again gives the same value, and
+// that the arena is empty after deletion.
 func tryRestore(t *testing.T, w *keyspace.Worker, cfg *config.Config, value []byte, version int) (restored bool) {
 	space := w.Space()
 	db, k := space.DB(0), space.Key([]byte("key"))
@@ -200,9 +200,9 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// TestRestoreLongBitmap has a few bytes stand for a string of a megabyte, which may be more than is allowed.
+// TestRestoreLongBitmap restores a tiny payload that expands to a one-megabyte string, which may exceed the limit.
 func TestRestoreLongBitmap(t *testing.T) {
-	const value = "\x21\x80\x00\x10\x00\x00" + "\x08\x00\x00\x00\x00\x00\x00\x00\x00" // its length; no bit is set
+	const value = "\x21\x80\x00\x10\x00\x00" + "\x08\x00\x00\x00\x00\x00\x00\x00\x00" // the length, and an empty bitmap
 	a, err := arena.New(arena.MaxSize)
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// writer writes a file and notes what is in it.
+// writer writes a file and records its expected content.
 type writer struct {
 	*rdb.Writer
 	out  *bytes.Buffer
@@ -33,7 +33,7 @@ func newWriter() *writer {
 	return w
 }
 
-// key begins a key; parts are what a collector finds in its value.
+// key starts a key. parts is the content that a collector should find in the value.
 func (w *writer) key(db int, name string, t rdb.Type, expire int64, parts ...string) {
 	if w.db != db {
 		w.db = db
@@ -65,7 +65,7 @@ func packed(elements []string) []byte {
 	return p
 }
 
-// drawKey writes a key of any type with a drawn value.
+// drawKey writes a key with a random type and value.
 func drawKey(t *rapid.T, w *writer, db int, name string) {
 	expire := rapid.SampledFrom([]int64{-1, -1, later, later + 1e9}).Draw(t, "expire")
 	element := rapid.OneOf(rapid.StringN(0, 20, 80), rapid.StringMatching(`-?[1-9]\d{0,17}`), rapid.SampledFrom([]string{"", "0", "x", strings.Repeat("long", 40)}))
@@ -141,7 +141,7 @@ func drawArray(t *rapid.T, w *writer, db int, name string, expire int64, element
 	}
 }
 
-// drawTimed writes a hash or a set some of whose elements expire.
+// drawTimed writes a hash or a set in which some elements have an expiry.
 func drawTimed(t *rapid.T, w *writer, db int, name string, expire int64, elements []string, as rdb.Type) {
 	times, parts := make([]int64, len(elements)), make([]string, len(elements))
 	for i, e := range elements {
@@ -187,7 +187,7 @@ func drawZSet(t *rapid.T, w *writer, db int, name string, expire int64, elements
 	}
 }
 
-// drawStream writes a stream of two packs, whose entries a group has read.
+// drawStream writes a stream with two listpacks and a group that has read their entries.
 func drawStream(t *rapid.T, w *writer, db int, name string, expire int64, elements []string) {
 	c := &collector{}
 	info := types.StreamInfo{Length: uint64(len(elements)) + 1, First: rdb.StreamID{Ms: 1}, Added: 99}
@@ -238,8 +238,8 @@ func drawStream(t *rapid.T, w *writer, db int, name string, expire int64, elemen
 	}
 }
 
-// TestRoundTrip loads drawn files under drawn limits with one worker and with several, saves what was loaded, and does
-// it again.
+// TestRoundTrip loads random files under random encoding limits, with one worker and with several. It then saves the
+// data and repeats the cycle.
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := newWriter()

@@ -20,7 +20,7 @@ import (
 //	event loop about to modify a key ── Key ──> chunk of shard 0 ──┐
 //	another event loop ──────────────── Key ──> chunk of shard 1 ──┼──> Drain: compress, checksum ──> output
 //	walker ──────────────────────────── Key ──> chunk of shard 2 ──┤
-//	walker ─────────── Big, Element ... BigDone ───────────────────┘
+//	walker ─────────── BeginLarge, Element ... EndLarge ───────────┘
 //
 // The walker is the goroutine that traverses the keyspace. Under a shard's lock, a key is only copied into a chunk. The
 // walker compresses and writes the chunks without holding any lock. A value must be contiguous in the stream, so chunks
@@ -51,7 +51,7 @@ type Saver struct {
 
 // shardSaver encodes the keys of one shard.
 type shardSaver struct {
-	w *rdb.Writer // writes drafts; see rdb.Draft
+	w *rdb.Writer // writes fragments; see rdb.Fragment
 	chunkState
 }
 
@@ -65,21 +65,23 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("the %s '%s' needs version %d of the RDB format, and this is version %d (rdb-version)",
+	return fmt.Sprintf("the %s '%s' needs version %d of the RDB format, but version %d is being written (rdb-version)",
 		e.Type, e.Key, e.Needs, e.Version)
 }
 
 // chooseEncoding returns the RDB encoding for a value. If there is none, it returns false and records a VersionError
 // for Drain to return.
-func (s *Saver) chooseEncoding(key []byte, t entry.Type, enc entry.Encoding, extras types.Features) (rdbEncoding, bool) {
+func (s *Saver) chooseEncoding(
+	key []byte, t entry.Type, enc entry.Encoding, features types.Features,
+) (rdbEncoding, bool) {
 	if s.version == 0 {
-		re, needs := oldestEncoding(t, enc, extras, minLosslessVersion(t, extras))
+		re, needs := oldestEncoding(t, enc, features, minLosslessVersion(t, features))
 		s.requireVersion(needs)
 		return re, true
 	}
-	re, ok := chooseEncoding(t, enc, extras, s.version)
+	re, ok := chooseEncoding(t, enc, features, s.version)
 	if !ok {
-		_, needs := oldestEncoding(t, enc, extras, rdb.VersionMin)
+		_, needs := oldestEncoding(t, enc, features, rdb.VersionMin)
 		s.versionErr.CompareAndSwap(nil, &VersionError{string(key), t, s.version, needs})
 	}
 	return re, ok
@@ -123,7 +125,7 @@ func NewSaver(
 		s.blessed = space.BlessedKeys()
 	}
 	for i := range s.shards {
-		s.shards[i].w = rdb.NewDraftWriter(o)
+		s.shards[i].w = rdb.NewFragmentWriter(o)
 		s.shards[i].first = -1
 	}
 	s.main = rdb.NewWriter(&s.out, o)
@@ -178,7 +180,7 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	to.w.Key(k)
 	re.writeValue(to.w, a, e)
 	if to.w.Size() >= chunkSize {
-		s.chunkQueue.push(to.finish(to.w.TakeDraft(s.chunkQueue.spareDraft())))
+		s.chunkQueue.push(to.finish(to.w.TakeFragment(s.chunkQueue.spareFragment())))
 	}
 }
 
@@ -320,7 +322,7 @@ func eachKey(space *keyspace.Space, w *keyspace.Worker, to encoder, between func
 func (s *Saver) End(write func([]byte) error) error {
 	for i := range s.shards {
 		if to := &s.shards[i]; to.w.Size() != 0 {
-			s.chunkQueue.push(to.finish(to.w.TakeDraft(rdb.Draft{})))
+			s.chunkQueue.push(to.finish(to.w.TakeFragment(rdb.Fragment{})))
 		}
 	}
 	if err := s.Drain(write); err != nil {
@@ -341,7 +343,7 @@ func (s *Saver) End(write func([]byte) error) error {
 
 func (s *Saver) writeChunk(p chunk) {
 	s.selectDB(p.first)
-	s.main.WriteDraft(p.Draft)
+	s.main.WriteFragment(p.Fragment)
 	s.db = p.last
 }
 
@@ -360,7 +362,7 @@ func (s *Saver) Drain(write func([]byte) error) error {
 			break
 		}
 		s.writeChunk(p)
-		s.chunkQueue.recycle(p.Draft)
+		s.chunkQueue.recycle(p.Fragment)
 	}
 	return s.main.Err()
 }

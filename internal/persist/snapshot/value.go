@@ -35,7 +35,10 @@ var formats = [entry.NumTypes]format{
 		{rdbType: rdb.TypeSet},
 		{rdbType: rdb.TypeSetTTL, supports: types.ExpiringElements},
 	}},
-	entry.ZSet: {rdb.KindZSet, []rdbEncoding{{rdbType: rdb.TypeZSetListpack, block: entry.Listpack}, {rdbType: rdb.TypeZSet2}}},
+	entry.ZSet: {rdb.KindZSet, []rdbEncoding{
+		{rdbType: rdb.TypeZSetListpack, block: entry.Listpack},
+		{rdbType: rdb.TypeZSet2},
+	}},
 	entry.Hash: {rdb.KindHash, []rdbEncoding{
 		{rdbType: rdb.TypeHashListpack, block: entry.Listpack},
 		{rdbType: rdb.TypeHashPackTTL, block: entry.ListpackEx, supports: types.ExpiringElements},
@@ -57,12 +60,12 @@ var formats = [entry.NumTypes]format{
 // use these features.
 const streamDetails = types.StreamConsumers | types.StreamSettings
 
-// minLosslessVersion returns the oldest format version that preserves the streamDetails among extras.
-func minLosslessVersion(t entry.Type, extras types.Features) int {
+// minLosslessVersion returns the oldest format version that preserves the streamDetails among features.
+func minLosslessVersion(t entry.Type, features types.Features) int {
 	switch {
-	case t != entry.Stream || extras&streamDetails == 0:
+	case t != entry.Stream || features&streamDetails == 0:
 		return rdb.VersionMin
-	case extras&types.StreamSettings == 0:
+	case features&types.StreamSettings == 0:
 		return 11
 	}
 	return 13
@@ -80,9 +83,9 @@ func formatOf(t entry.Type) *format {
 
 // chooseEncoding returns the first RDB encoding of the data type t that exists in the format version and can represent
 // the value. It returns false if there is none.
-func chooseEncoding(t entry.Type, enc entry.Encoding, extras types.Features, version int) (rdbEncoding, bool) {
+func chooseEncoding(t entry.Type, enc entry.Encoding, features types.Features, version int) (rdbEncoding, bool) {
 	for _, re := range formatOf(t).encodings {
-		if (re.block == entry.Raw || re.block == enc) && extras&^re.supports == 0 && re.rdbType.In(version) {
+		if (re.block == entry.Raw || re.block == enc) && features&^re.supports == 0 && re.rdbType.In(version) {
 			return re, true
 		}
 	}
@@ -91,13 +94,13 @@ func chooseEncoding(t entry.Type, enc entry.Encoding, extras types.Features, ver
 
 // oldestEncoding returns the oldest format version, starting at from, that can represent the value, and the value's
 // encoding in that version.
-func oldestEncoding(t entry.Type, enc entry.Encoding, extras types.Features, from int) (re rdbEncoding, version int) {
+func oldestEncoding(t entry.Type, enc entry.Encoding, features types.Features, from int) (re rdbEncoding, version int) {
 	for version = from; version < rdb.Version; version++ {
-		if re, ok := chooseEncoding(t, enc, extras, version); ok {
+		if re, ok := chooseEncoding(t, enc, features, version); ok {
 			return re, version
 		}
 	}
-	re, _ = chooseEncoding(t, enc, extras, version)
+	re, _ = chooseEncoding(t, enc, features, version)
 	return re, version
 }
 

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Each data type has a format of its own, and what a file calls it leads back to it. In every version of the format
-// there is a way to write plain values.
+// Every data type has a format whose RDB kind maps back to that type, and has an encoding for plain values in every
+// format version that includes the type.
 func TestEveryTypeHasItsFormat(t *testing.T) {
 	for typ := range entry.NumTypes {
 		f := formatOf(typ)
@@ -26,7 +26,7 @@ func TestEveryTypeHasItsFormat(t *testing.T) {
 	}
 }
 
-// sinceVersion is the first version of the format that has values of a data type, where that is not the oldest.
+// sinceVersion holds the format version that introduced each data type, if that is not the oldest version.
 var sinceVersion = [entry.NumTypes]int{
 	entry.String: rdb.VersionMin, entry.List: rdb.VersionMin, entry.Set: rdb.VersionMin,
 	entry.ZSet: rdb.VersionMin, entry.Hash: rdb.VersionMin, entry.Stream: rdb.VersionMin,

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// migrateTarget is a server that keys are moved to, and does what a test says.
+// migrateTarget is a fake MIGRATE target that a test controls.
 type migrateTarget struct {
 	t    testing.TB
 	ln   net.Listener
@@ -28,7 +28,7 @@ func newMigrateTarget(t testing.TB) *migrateTarget {
 	return &migrateTarget{t: t, ln: ln}
 }
 
-// migrate is a command line that moves key k to database db there.
+// migrate returns the command line that moves the key k to database db on the target.
 func (m *migrateTarget) migrate(db int) string {
 	_, port, _ := net.SplitHostPort(m.ln.Addr().String())
 	return fmt.Sprintf("migrate 127.0.0.1 %s k %d 60000 copy", port, db)
@@ -45,7 +45,7 @@ func (m *migrateTarget) accept() {
 	m.conn = servertest.NewClient(m.t, conn)
 }
 
-// want reads commands, of which it compares the first two words, and answers each with OK.
+// want reads commands, checks their first two words, and replies OK to each.
 func (m *migrateTarget) want(commands ...string) {
 	m.t.Helper()
 	for _, want := range commands {
@@ -58,9 +58,9 @@ func (m *migrateTarget) want(commands ...string) {
 	}
 }
 
-// TestMigrateSocketIsKept: the next command uses it, with SELECT only for another database, and replaces it if it was
-// closed.
-func TestMigrateSocketIsKept(t *testing.T) {
+// TestMigrateCachesConnection checks that the next MIGRATE reuses the connection, sends SELECT only for a different
+// database, and reconnects if the connection was closed.
+func TestMigrateCachesConnection(t *testing.T) {
 	ts, target := servertest.Start(t, 2), newMigrateTarget(t)
 	c := ts.Dial()
 	c.Want("set k v", "OK")
@@ -103,12 +103,13 @@ func TestMigrateInClusterMode(t *testing.T) {
 	}
 }
 
-// TestOthersGoOnDuringMigrate: clients of other loops are served while the target is silent.
-func TestOthersGoOnDuringMigrate(t *testing.T) {
+// TestMigrateDoesNotBlockOtherLoops checks that clients of other event loops are served while the target does not
+// respond.
+func TestMigrateDoesNotBlockOtherLoops(t *testing.T) {
 	ts, target := servertest.Start(t, 2), newMigrateTarget(t)
 	c := ts.Dial()
 	c.Want("set k v", "OK")
-	others := make([]*servertest.Client, 8) // on both loops
+	others := make([]*servertest.Client, 8) // spread over both event loops
 	for i := range others {
 		others[i] = ts.Dial()
 		others[i].Want("ping", "PONG")
@@ -132,8 +133,8 @@ func TestOthersGoOnDuringMigrate(t *testing.T) {
 	}
 }
 
-// TestMigrateDeletesWhatArrived: a key that the target refuses stays here.
-func TestMigrateDeletesWhatArrived(t *testing.T) {
+// TestMigrateDeletesOnlyAcceptedKeys checks that a key that the target rejects stays on the source.
+func TestMigrateDeletesOnlyAcceptedKeys(t *testing.T) {
 	port, err := oracletest.FreePort()
 	if err != nil {
 		t.Fatal(err)

@@ -39,17 +39,17 @@ func (p *progressSignal) broadcast() {
 // cover all writes before the call to Await.
 //
 // Await returns nil as soon as reached returns true, or the cause of ctx if ctx is done first.
-func (a *Master) Await(ctx context.Context, reached func(to propagate.Offsets) bool) error {
+func (m *Master) Await(ctx context.Context, reached func(to propagate.Offsets) bool) error {
 	const recheck = 100 * time.Millisecond // reached may also depend on state that does not signal progress
-	to := a.Changes.Offsets()
+	to := m.Changes.Offsets()
 	for asked := false; ; asked = true {
-		progress, done := a.progressed.next(), false
-		if err := a.WithGate(func(*keyspace.Worker) { done = reached(to) }); err != nil || done {
+		progress, done := m.progressed.next(), false
+		if err := m.WithGate(func(*keyspace.Worker) { done = reached(to) }); err != nil || done {
 			return err
 		}
 		if !asked {
-			a.needAcks.Store(true)
-			a.Loops[0].Post(func() {}) // wake a loop, which sends the request at the end of its iteration
+			m.needAcks.Store(true)
+			m.Loops[0].Post(func() {}) // wake a loop, which sends the request at the end of its iteration
 		}
 		select {
 		case <-ctx.Done():
@@ -62,6 +62,6 @@ func (a *Master) Await(ctx context.Context, reached func(to propagate.Offsets) b
 
 // OnDisk reports whether the append-only file is either synced up to to.File or disabled. The caller must be inside the
 // gate.
-func (a *Master) OnDisk(to propagate.Offsets) bool {
-	return !a.persist.AOF.Enabled() || a.persist.Synced(to.File)
+func (m *Master) OnDisk(to propagate.Offsets) bool {
+	return !m.persist.AOF.Enabled() || m.persist.Synced(to.File)
 }

@@ -28,7 +28,8 @@ func (r *Replica) noteCapability(capa string) {
 		r.psync2 = true
 	case capa == replication.CapaRedis:
 		r.maxRDBVersion = max(r.maxRDBVersion, redis8RDBVersion)
-		if cfg := r.master.Cfg; cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && cfg.ReplDisklessSync {
+		cfg := r.master.Cfg
+		if cfg.Compatibility == config.RedisCompatible && cfg.ReplRdbChannel && cfg.ReplDisklessSync {
 			r.dualChannel = replication.DualChannelRedis
 		}
 	case capa == replication.CapaValkey:
@@ -107,11 +108,11 @@ func (r *Replica) requiredKind() snapshotKind {
 
 // noteVersionError records the RDB version that the data requires, if a snapshot failed because its version was too
 // old.
-func (a *Master) noteVersionError(err error) {
-	a.requiredVersion = 0
+func (m *Master) noteVersionError(err error) {
+	m.requiredVersion = 0
 	var refused *snapshot.VersionError
 	if errors.As(err, &refused) {
-		a.requiredVersion = refused.Needs
-		a.Log.Warningf("%v", err)
+		m.requiredVersion = refused.Needs
+		m.Log.Warningf("%v", err)
 	}
 }

@@ -9,66 +9,67 @@ import (
 )
 
 // tickReplicas runs the periodic work of the master side of replication.
-func (a *Master) tickReplicas(w *keyspace.Worker, now time.Time) {
-	if !a.Changes.Stream.State().Active {
+func (m *Master) tickReplicas(w *keyspace.Worker, now time.Time) {
+	if !m.Changes.Stream.State().Active {
 		return
 	}
 	w.CloseGate()
-	w.Now = a.Space.Now().UnixMilli()
-	if a.persist.Quiescent() {
-		a.cancelUnneededSnapshot()
-		if a.syncIsDue(w.Now) {
-			a.startSync(w)
+	w.Now = m.Space.Now().UnixMilli()
+	if m.persist.Quiescent() {
+		m.cancelUnneededSnapshot()
+		if m.syncIsDue(w.Now) {
+			m.startSync(w)
 		}
-		if all := a; all.lastCron != now.Unix() {
-			all.lastCron = now.Unix()
-			a.eachSecond(w, now)
+		if m.lastCron != now.Unix() {
+			m.lastCron = now.Unix()
+			m.eachSecond(w, now)
 		}
 	}
 	w.OpenAndLeave()
-	a.notifyLoops(nil)
+	m.notifyLoops(nil)
 }
 
 // eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate exclusively.
-func (a *Master) eachSecond(w *keyspace.Worker, now time.Time) {
-	all, cfg, age := a, a.Cfg, now.Unix()-a.Lifecycle.Started.Unix()
-	a.expireRetainedReaders(w)
-	if all.Count() == 0 && len(a.unpaired) == 0 {
-		a.expireBacklog(now)
-	} else if age != 0 && age%int64(cfg.ReplPingReplicaPeriod) == 0 && a.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
-		a.Changes.Replicate(-1, []byte("ping"))
+func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
+	cfg, age := m.Cfg, now.Unix()-m.Lifecycle.Started.Unix()
+	m.expireRetainedReaders(w)
+	pingDue := age != 0 && age%int64(cfg.ReplPingReplicaPeriod) == 0
+	if m.Count() == 0 && len(m.unpaired) == 0 {
+		m.expireBacklog(now)
+	} else if pingDue && m.Pause.By[engine.PausedByFailover].Kind == engine.NotPaused {
+		m.Changes.Replicate(-1, []byte("ping"))
 	}
-	toSockets, late := a.diskless != nil, now.Unix()-int64(cfg.ReplTimeout)
-	all.Each(func(r *Replica) {
+	toSockets, deadline := m.diskless != nil, now.Unix()-int64(cfg.ReplTimeout)
+	m.Each(func(r *Replica) {
 		if r.State == Online && !r.legacySync { // a replica sends empty lines as keepalives while it loads its snapshot
 			r.ackedAt.Store(max(r.ackedAt.Load(), r.LastActive()/1000))
 		}
 		switch {
 		case r.State == snapshotRunning && toSockets:
 			if r.stuck(r.Buffers.Unsent, w.Now, cfg.ReplTimeout) {
-				a.Log.Warningf("Disconnecting timedout replica (full sync): %s", r.Label())
+				m.Log.Warningf("Disconnecting timedout replica (full sync): %s", r.Label())
 				r.KillAsync(w, netpoll.ErrTimeout)
 			}
 		case r.State == waitSnapshot || r.State == snapshotRunning:
 			r.WriteAsync("\n") // keepalive; not part of any reply
-		case r.State == Online && !r.legacySync && max(r.ackedAt.Load(), a.LastStallEnd()/1000) < late:
-			a.Log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
+		case r.State == Online && !r.legacySync && max(r.ackedAt.Load(), m.LastStallEnd()/1000) < deadline:
+			m.Log.Warningf("Disconnecting timedout replica (streaming sync): %s", r.Label())
 			r.KillAsync(w, netpoll.ErrTimeout)
 		}
 	})
-	a.CountGoodReplicas()
-	a.removeSyncFile()
+	m.CountGoodReplicas()
+	m.removeSyncFile()
 }
 
 // cancelUnneededSnapshot cancels a snapshot that was started for replicas once none of them is left, unless save rules
 // are configured and the file is useful anyway. The gate must be held exclusively.
-func (a *Master) cancelUnneededSnapshot() {
-	b := a.persist.Saving
-	if b == nil || b != a.syncSnapshot || len(a.Cfg.Save) != 0 {
+func (m *Master) cancelUnneededSnapshot() {
+	b := m.persist.Saving
+	if b == nil || b != m.syncSnapshot || len(m.Cfg.Save) != 0 {
 		return
 	}
 	wanted := false
-	a.Each(func(r *Replica) { wanted = wanted || r.State == snapshotRunning })
+	m.Each(func(r *Replica) { wanted = wanted || r.State == snapshotRunning })
 	if !wanted {
 		b.Cancel()
 	}
@@ -85,35 +86,36 @@ func (r *Replica) stuck(unsent int, now int64, seconds int) bool {
 
 // expireBacklog frees the backlog after repl-backlog-ttl seconds without replicas. Later writes are not appended to the
 // stream, so the stream gets a new replication ID. The gate must be held exclusively.
-func (a *Master) expireBacklog(now time.Time) {
-	ttl := int64(a.Cfg.ReplBacklogTtl)
-	if ttl == 0 || !a.Changes.IsMaster || now.Unix()-a.NoReplicasSince.Load() <= ttl {
+func (m *Master) expireBacklog(now time.Time) {
+	ttl := int64(m.Cfg.ReplBacklogTtl)
+	if ttl == 0 || !m.Changes.IsMaster || now.Unix()-m.NoReplicasSince.Load() <= ttl {
 		return
 	}
-	a.Changes.Stream.FreeBacklog()
-	a.Changes.Stream.ResetHistory()
-	a.Changes.UpdateReplicaSink()
-	a.Log.Noticef("Replication backlog freed after %d seconds without connected replicas.", ttl)
+	m.Changes.Stream.FreeBacklog()
+	m.Changes.Stream.ResetHistory()
+	m.Changes.UpdateReplicaSink()
+	m.Log.Noticef("Replication backlog freed after %d seconds without connected replicas.", ttl)
 }
 
 // CountGoodReplicas recounts the replicas that have sent an acknowledgment within min-replicas-max-lag. Any goroutine
 // inside the gate may call it.
-func (a *Master) CountGoodReplicas() {
-	all, lag, good := a, int64(a.Cfg.MinReplicasMaxLag), int32(0)
+func (m *Master) CountGoodReplicas() {
+	lag, good := int64(m.Cfg.MinReplicasMaxLag), int32(0)
 	now := time.Now().Unix()
-	all.mu.Lock()
-	for _, r := range all.list {
+	m.mu.Lock()
+	for _, r := range m.list {
 		if at := r.ackedAt.Load(); at != 0 && now-at <= lag && r.confirmed() {
 			good++
 		}
 	}
-	all.good.Store(good)
-	a.Conditions.Set(engine.LacksReplicas, a.tooFewReplicas() && a.stallCheckDeadline.Load() == 0)
-	all.mu.Unlock()
+	m.good.Store(good)
+	m.Conditions.Set(engine.LacksReplicas, m.tooFewReplicas() && m.stallCheckDeadline.Load() == 0)
+	m.mu.Unlock()
 }
 
 // tooFewReplicas reports whether min-replicas-to-write forbids writes.
-func (a *Master) tooFewReplicas() bool {
-	cfg := a.Cfg
-	return cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 && a.Changes.IsMaster && int(a.good.Load()) < cfg.MinReplicasToWrite
+func (m *Master) tooFewReplicas() bool {
+	cfg := m.Cfg
+	return cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster &&
+		int(m.good.Load()) < cfg.MinReplicasToWrite
 }

@@ -25,41 +25,41 @@ import (
 const graceSec = 60
 
 // replyDualChannel sends the reply to PSYNC that directs a replica to request its snapshot over an RDB channel.
-func (a *Master) replyDualChannel(r *Replica, c *command.Ctx) {
+func (m *Master) replyDualChannel(r *Replica, c *command.Ctx) {
 	if r.dualChannel == replication.DualChannelValkey {
-		a.Log.Noticef("Dual channel replication: Replica %s is capable of dual channel synchronization, and partial "+
+		m.Log.Noticef("Dual channel replication: Replica %s is capable of dual channel synchronization, and partial "+
 			"sync isn't possible. Full sync will continue with dedicated RDB channel.", r.Label())
 		c.Status("DUALCHANNELSYNC")
 		return
 	}
 	r.register(waitRDBChannel)
-	a.createBacklog()
-	a.addUnpaired(r)
-	a.Log.Noticef("Replica %s is capable of rdb channel synchronization, and partial sync isn't possible. Full sync "+
+	m.createBacklog()
+	m.addUnpaired(r)
+	m.Log.Noticef("Replica %s is capable of rdb channel synchronization, and partial sync isn't possible. Full sync "+
 		"will continue with dedicated rdb channel.", r.Label())
 	c.Status("RDBCHANNELSYNC " + strconv.FormatInt(r.ID, 10))
 }
 
 // addUnpaired records that r is waiting for the replica's other connection.
-func (a *Master) addUnpaired(r *Replica) {
-	a.mu.Lock()
-	a.unpaired[r.ID] = r
-	a.mu.Unlock()
+func (m *Master) addUnpaired(r *Replica) {
+	m.mu.Lock()
+	m.unpaired[r.ID] = r
+	m.mu.Unlock()
 }
 
 // findUnpaired returns the unpaired connection with the given client ID, or nil.
-func (a *Master) findUnpaired(id int64) *Replica {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.unpaired[id]
+func (m *Master) findUnpaired(id int64) *Replica {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.unpaired[id]
 }
 
 // removeUnpaired removes r from the unpaired connections and reports whether it was among them.
-func (a *Master) removeUnpaired(r *Replica) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	_, ok := a.unpaired[r.ID]
-	delete(a.unpaired, r.ID)
+func (m *Master) removeUnpaired(r *Replica) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	_, ok := m.unpaired[r.ID]
+	delete(m.unpaired, r.ID)
 	return ok
 }
 
@@ -78,12 +78,14 @@ func (r *Replica) parsePeerID(c *command.Ctx, i int, unknown string) (id int64, 
 // exclusively.
 func (r *Replica) inheritOptions() {
 	if mainChannel := r.master.findUnpaired(r.mainChannelID); mainChannel != nil {
-		r.maxRDBVersion, r.noCompress, r.noChecksum = mainChannel.maxRDBVersion, mainChannel.noCompress, mainChannel.noChecksum
+		r.maxRDBVersion = mainChannel.maxRDBVersion
+		r.noCompress, r.noChecksum = mainChannel.noCompress, mainChannel.noChecksum
 		return
 	}
 	for _, s := range r.master.Clients() { // a Valkey replica does not identify its main channel, so match by address
 		mainChannel, ok := s.Roles.Replica.(*Replica)
-		if ok && mainChannel != r && mainChannel.dualChannel == replication.DualChannelValkey && mainChannel.Label() == r.Label() {
+		if ok && mainChannel != r && mainChannel.dualChannel == replication.DualChannelValkey &&
+			mainChannel.Label() == r.Label() {
 			r.maxRDBVersion = max(r.maxRDBVersion, mainChannel.maxRDBVersion)
 		}
 	}
@@ -91,25 +93,25 @@ func (r *Replica) inheritOptions() {
 
 // attachReader gives a replica a stream reader at the offset of the snapshot that is starting. ok is false if the
 // replica's main channel has closed. The gate must be held exclusively.
-func (a *Master) attachReader(r *Replica) (ok bool) {
+func (m *Master) attachReader(r *Replica) (ok bool) {
 	switch {
 	case r.rdbChannel && r.mainChannelID != 0:
-		mainChannel := a.findUnpaired(r.mainChannelID)
+		mainChannel := m.findUnpaired(r.mainChannelID)
 		if mainChannel == nil {
-			a.Log.Warningf("Replica %s has closed the connection for the stream, and gets no snapshot", r.Label())
+			m.Log.Warningf("Not sending a snapshot to replica %s, because it has closed its main channel", r.Label())
 			return false
 		}
-		a.removeUnpaired(mainChannel)
-		mainChannel.reader = a.Changes.Stream.ReaderAtEnd()
+		m.removeUnpaired(mainChannel)
+		mainChannel.reader = m.Changes.Stream.ReaderAtEnd()
 		mainChannel.State = streamingDuringSnapshot
 		mainChannel.peer, r.peer = r, mainChannel
-		a.Log.Noticef("Starting to deliver RDB and replication stream to replica: %s", mainChannel.Label())
+		m.Log.Noticef("Starting to deliver RDB and replication stream to replica: %s", mainChannel.Label())
 		mainChannel.Post(mainChannel.next)
 	case r.rdbChannel:
-		r.reader = a.Changes.Stream.ReaderAtEnd()
-		a.addUnpaired(r)
+		r.reader = m.Changes.Stream.ReaderAtEnd()
+		m.addUnpaired(r)
 	case !r.rdbOnly:
-		r.reader = a.Changes.Stream.ReaderAtEnd()
+		r.reader = m.Changes.Stream.ReaderAtEnd()
 	}
 	return true
 }
@@ -176,33 +178,33 @@ func (r *Replica) runOnLoop(f func()) {
 
 // expireRetainedReaders closes the retained stream readers that have outlived the grace period or exceed the output
 // buffer limit. w must hold the gate exclusively.
-func (a *Master) expireRetainedReaders(w *keyspace.Worker) {
+func (m *Master) expireRetainedReaders(w *keyspace.Worker) {
 	grace := int64(graceSec)
-	if a.Debug.GraceSec != 0 {
-		grace = a.Debug.GraceSec
+	if m.Debug.GraceSec != 0 {
+		grace = m.Debug.GraceSec
 	}
-	limit := int64(a.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
-	for _, r := range a.retained() {
+	limit := int64(m.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
+	for _, r := range m.retained() {
 		waited, unread := (w.Now-r.closedAt)/1000, r.reader.Unread()
 		switch {
 		case limit > 0 && unread > limit:
-			a.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.InfoForLog())
+			m.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.InfoForLog())
 		case waited <= grace:
 			continue
 		default:
-			a.Log.Noticef("Dual channel replication: Replica main channel failed to establish PSYNC within the grace "+
+			m.Log.Noticef("Dual channel replication: Replica main channel failed to establish PSYNC within the grace "+
 				"period (%d seconds). Freeing RDB client %d.", waited, r.ID)
 		}
-		a.removeUnpaired(r)
+		m.removeUnpaired(r)
 		r.reader.Close()
 	}
 }
 
 // retained returns the closed RDB channels whose stream readers are still retained.
-func (a *Master) retained() (list []*Replica) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, r := range a.unpaired {
+func (m *Master) retained() (list []*Replica) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range m.unpaired {
 		if r.IsClosed() {
 			list = append(list, r)
 		}
@@ -212,10 +214,10 @@ func (a *Master) retained() (list []*Replica) {
 
 // DisconnectAll closes all replica connections, which forces the replicas to resynchronize. Afterward the stream has no
 // readers. w must hold the gate exclusively.
-func (a *Master) DisconnectAll(w *keyspace.Worker) {
-	a.Each(func(r *Replica) { r.KillAsync(w, engine.ErrKilled) })
-	for _, r := range a.retained() {
-		a.removeUnpaired(r)
+func (m *Master) DisconnectAll(w *keyspace.Worker) {
+	m.Each(func(r *Replica) { r.KillAsync(w, engine.ErrKilled) })
+	for _, r := range m.retained() {
+		m.removeUnpaired(r)
 		r.reader.Close()
 	}
 }

@@ -10,8 +10,13 @@ import (
 
 // ReplicaStateNames maps replica states to their names in INFO. Replicas whose state has no name are omitted.
 var ReplicaStateNames = [...]string{
-	waitSnapshot: "wait_bgsave", snapshotRunning: "wait_bgsave", sendingFile: "send_bulk", Online: "online", snapshotDelivered: "",
-	waitRDBChannel: "wait_bgsave", streamingDuringSnapshot: "send_bulk_and_stream",
+	waitSnapshot:            "wait_bgsave",
+	snapshotRunning:         "wait_bgsave",
+	sendingFile:             "send_bulk",
+	Online:                  "online",
+	snapshotDelivered:       "",
+	waitRDBChannel:          "wait_bgsave",
+	streamingDuringSnapshot: "send_bulk_and_stream",
 }
 
 // LagSec returns the number of seconds since the replica's last acknowledgment, or 0 if it is not online.
@@ -23,17 +28,17 @@ func (r *Replica) LagSec(now time.Time) int64 {
 }
 
 // InfoReplicas writes the INFO fields that describe this server's replicas.
-func (a *Master) InfoReplicas(i *infotext.Writer) {
-	cfg, valkey := a.Cfg, a.Cfg.Compatibility == config.ValkeyCompatible
+func (m *Master) InfoReplicas(i *infotext.Writer) {
+	cfg, valkey := m.Cfg, m.Cfg.Compatibility == config.ValkeyCompatible
 	var list []*Replica
-	a.Each(func(r *Replica) {
+	m.Each(func(r *Replica) {
 		if valkey || r.peer == nil || !r.rdbChannel { // Redis shows only the main channel of a dual-channel replica
 			list = append(list, r)
 		}
 	})
 	i.Num("connected_slaves", int64(len(list)))
 	if cfg.MinReplicasToWrite > 0 && cfg.MinReplicasMaxLag > 0 {
-		i.Num("min_slaves_good_slaves", int64(a.good.Load()))
+		i.Num("min_slaves_good_slaves", int64(m.good.Load()))
 	}
 	n, now := 0, time.Now()
 	for _, r := range list {
@@ -49,9 +54,9 @@ func (a *Master) InfoReplicas(i *infotext.Writer) {
 		n++
 	}
 	if valkey {
-		a.mu.Lock()
-		i.Num("replicas_waiting_psync", int64(len(a.unpaired)))
-		a.mu.Unlock()
+		m.mu.Lock()
+		i.Num("replicas_waiting_psync", int64(len(m.unpaired)))
+		m.mu.Unlock()
 	}
 }
 
@@ -68,9 +73,9 @@ func (r *Replica) valkeyStateAndType(state string) (string, string) {
 }
 
 // InfoStream writes the INFO fields that describe the replication stream and its backlog.
-func (a *Master) InfoStream(i *infotext.Writer) {
-	st := a.Changes.Stream.State()
-	i.Word("master_failover_state", a.Failover.State.String())
+func (m *Master) InfoStream(i *infotext.Writer) {
+	st := m.Changes.Stream.State()
+	i.Word("master_failover_state", m.Failover.State.String())
 	i.Word("master_replid", st.ID)
 	i.Word("master_replid2", st.PrevID)
 	i.Num("master_repl_offset", st.Offset)
@@ -80,7 +85,7 @@ func (a *Master) InfoStream(i *infotext.Writer) {
 	}
 	i.Num("second_repl_offset", second)
 	i.Num("repl_backlog_active", infotext.Flag(st.Active))
-	i.Num("repl_backlog_size", a.Cfg.ReplBacklogSize)
+	i.Num("repl_backlog_size", m.Cfg.ReplBacklogSize)
 	first, length := int64(0), int64(0)
 	if st.Active {
 		first, length = st.First+1, st.Offset-st.First

@@ -59,26 +59,26 @@ type Master struct {
 
 // New creates the master subsystem and registers its commands with e.
 func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Persistence) *Master {
-	a := &Master{Engine: e, scripts: scripts, persist: persist, unpaired: map[int64]*Replica{}}
+	m := &Master{Engine: e, scripts: scripts, persist: persist, unpaired: map[int64]*Replica{}}
 	for _, l := range e.Loops {
-		a.loops = append(a.loops, &replicaLoop{Loop: l, master: a})
+		m.loops = append(m.loops, &replicaLoop{Loop: l, master: m})
 	}
-	a.NoReplicasSince.Store(e.Lifecycle.Started.Unix())
-	a.CountGoodReplicas()
-	persist.OnSaved = a.sendFiles
-	persist.OnLogged = append(persist.OnLogged, a.wakeWaiters)
-	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, a.sendPendingGetAck, a.notifyLoops)
-	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, a.tickReplicas)
-	e.Hooks.AfterStall = append(e.Hooks.AfterStall, a.afterStall)
-	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, a.adjustTimestamps)
-	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, a.finishStallCheck)
-	e.Hooks.StatsReset = append(e.Hooks.StatsReset, func() { a.FullSyncs, a.PartialSyncs, a.RejectedPartialSyncs = 0, 0, 0 })
+	m.NoReplicasSince.Store(e.Lifecycle.Started.Unix())
+	m.CountGoodReplicas()
+	persist.OnSaved = m.sendFiles
+	persist.OnLogged = append(persist.OnLogged, m.wakeWaiters)
+	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, m.sendPendingGetAck, m.notifyLoops)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, m.tickReplicas)
+	e.Hooks.AfterStall = append(e.Hooks.AfterStall, m.afterStall)
+	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, m.adjustTimestamps)
+	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, m.finishStallCheck)
+	e.Hooks.StatsReset = append(e.Hooks.StatsReset, func() { m.FullSyncs, m.PartialSyncs, m.RejectedPartialSyncs = 0, 0, 0 })
 	e.Cfg.OnChange(func() error {
-		a.CountGoodReplicas()
+		m.CountGoodReplicas()
 		return nil
 	}, "min-replicas-to-write", "min-replicas-max-lag")
-	e.Bind(a.replicaHandlers())
-	return a
+	e.Bind(m.replicaHandlers())
+	return m
 }
 
 // replicaLoop is the replication state of one event loop. It belongs to that loop.
@@ -92,7 +92,7 @@ type replicaLoop struct {
 	numAwaiting atomic.Int32 // len(awaiting), for other goroutines
 }
 
-func (a *Master) loopState(l *engine.Loop) *replicaLoop { return a.loops[l.Index] }
+func (m *Master) loopState(l *engine.Loop) *replicaLoop { return m.loops[l.Index] }
 
 // replicaState is the synchronization state of a replica.
 type replicaState uint8
@@ -162,11 +162,11 @@ type replicaOptions struct {
 }
 
 // asReplica returns the replication state of s, creating it if necessary.
-func (a *Master) asReplica(s *engine.Session) *Replica {
+func (m *Master) asReplica(s *engine.Session) *Replica {
 	if r, ok := s.Roles.Replica.(*Replica); ok {
 		return r
 	}
-	r := &Replica{Session: s, master: a}
+	r := &Replica{Session: s, master: m}
 	r.Acked.Store(-1)
 	r.next = func() {
 		r.Loop.Enter()
@@ -182,16 +182,16 @@ func (r *Replica) IsReplicating() bool { return r.State != notSyncing }
 
 // register adds the session to the list of replicas, in the given state. The gate must be held exclusively.
 func (r *Replica) register(state replicaState) {
-	all := r.master
-	l := all.loopState(r.Loop)
+	m := r.master
+	l := m.loopState(r.Loop)
 	r.State = state
 	r.Class = config.ClientReplica
 	l.replicas = append(l.replicas, r)
 	l.numReplicas.Add(1)
-	all.mu.Lock()
-	all.list = append(all.list, r)
-	all.Counters.Replicas.Store(int32(len(all.list)))
-	all.mu.Unlock()
+	m.mu.Lock()
+	m.list = append(m.list, r)
+	m.Counters.Replicas.Store(int32(len(m.list)))
+	m.mu.Unlock()
 }
 
 // Leave unregisters the replica when its session ends.
@@ -199,13 +199,13 @@ func (r *Replica) Leave() {
 	if r.State == notSyncing {
 		return
 	}
-	all, was := r.master, r.State
-	l := all.loopState(r.Loop)
+	m, was := r.master, r.State
+	l := m.loopState(r.Loop)
 	kind := ""
 	if r.rdbChannel {
 		kind = " (rdbchannel)"
 	}
-	all.Log.Noticef("Connection with replica%s %s lost.", kind, r.Label())
+	m.Log.Noticef("Connection with replica%s %s lost.", kind, r.Label())
 	r.State = notSyncing
 	if keep := r.unpair(was); r.reader != nil && !keep {
 		r.reader.Close()
@@ -214,20 +214,20 @@ func (r *Replica) Leave() {
 	i := slices.Index(l.replicas, r)
 	l.replicas = slices.Delete(l.replicas, i, i+1)
 	l.numReplicas.Add(-1)
-	all.mu.Lock()
-	i = slices.Index(all.list, r)
-	all.list = slices.Delete(all.list, i, i+1)
-	all.Counters.Replicas.Store(int32(len(all.list)))
-	if len(all.list) == 0 {
-		all.NoReplicasSince.Store(time.Now().Unix())
+	m.mu.Lock()
+	i = slices.Index(m.list, r)
+	m.list = slices.Delete(m.list, i, i+1)
+	m.Counters.Replicas.Store(int32(len(m.list)))
+	if len(m.list) == 0 {
+		m.NoReplicasSince.Store(time.Now().Unix())
 	}
-	all.mu.Unlock()
-	if k := all.diskless; k != nil {
+	m.mu.Unlock()
+	if k := m.diskless; k != nil {
 		k.remove(r)
 	}
-	all.CountGoodReplicas()
-	if all.stallCheckDeadline.Load() != 0 {
-		all.Cron.Wake()
+	m.CountGoodReplicas()
+	if m.stallCheckDeadline.Load() != 0 {
+		m.Cron.Wake()
 	}
 }
 
@@ -240,20 +240,20 @@ func (r *Replica) closeFile() {
 
 // Each calls visit for each replica, oldest first. visit may access only atomic fields, unless the gate is held
 // exclusively.
-func (a *Master) Each(visit func(r *Replica)) {
-	a.mu.Lock()
-	list := slices.Clone(a.list)
-	a.mu.Unlock()
+func (m *Master) Each(visit func(r *Replica)) {
+	m.mu.Lock()
+	list := slices.Clone(m.list)
+	m.mu.Unlock()
 	for _, r := range list {
 		visit(r)
 	}
 }
 
 // Count returns the number of replicas.
-func (a *Master) Count() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.list)
+func (m *Master) Count() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.list)
 }
 
 // Host returns the address that the replica announced, or else the remote address of its connection.

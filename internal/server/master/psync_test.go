@@ -15,14 +15,14 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// follower is a replica that does what a test says.
-type follower struct {
+// fakeReplica is a replica that a test controls.
+type fakeReplica struct {
 	*servertest.Client
-	in *bufio.Reader // what Client reads from
+	in *bufio.Reader // the reader that Client uses
 }
 
-// follow asks for synchronization from a byte of a stream on, and returns the words of the reply.
-func follow(ts *servertest.Server, id string, from int) (f follower, reply []string) {
+// psync sends PSYNC for the given replication ID and offset, and returns the words of the reply.
+func psync(ts *servertest.Server, id string, from int) (f fakeReplica, reply []string) {
 	ts.T.Helper()
 	f.Client = ts.Dial()
 	f.in = bufio.NewReader(f.Conn)
@@ -32,9 +32,9 @@ func follow(ts *servertest.Server, id string, from int) (f follower, reply []str
 }
 
 // snapshot returns the RDB file that follows +FULLRESYNC.
-func (f follower) snapshot() []byte {
+func (f fakeReplica) snapshot() []byte {
 	f.T.Helper()
-	line := "\n" // the master sends empty lines until the file is there
+	line := "\n" // the master sends empty lines until the file is ready
 	for line == "\n" {
 		var err error
 		if line, err = f.in.ReadString('\n'); err != nil {
@@ -52,8 +52,8 @@ func (f follower) snapshot() []byte {
 	return file
 }
 
-// wantStream compares the next commands of the stream.
-func (f follower) wantStream(want ...string) {
+// wantStream checks the next commands of the stream.
+func (f fakeReplica) wantStream(want ...string) {
 	f.T.Helper()
 	for _, w := range want {
 		if got := servertest.Flat(f.Receive()); got != w {
@@ -63,16 +63,16 @@ func (f follower) wantStream(want ...string) {
 }
 
 // online returns a replica that has its snapshot.
-func online(ts *servertest.Server, c *servertest.Client) follower {
+func online(ts *servertest.Server, c *servertest.Client) fakeReplica {
 	ts.T.Helper()
-	f, _ := follow(ts, "?", -1)
+	f, _ := psync(ts, "?", -1)
 	f.snapshot()
 	c.Await("the replica is online", func() bool { return strings.Contains(c.InfoField("slave0"), "state=online") })
 	return f
 }
 
-// TestPSYNC: a replica gets the data of one moment and every change since, each once; and after a cut only what it has
-// missed.
+// TestPSYNC checks that a replica receives a point-in-time snapshot and then each later write once, and only the missed
+// writes after a disconnection.
 func TestPSYNC(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
@@ -80,7 +80,7 @@ func TestPSYNC(t *testing.T) {
 	c.Want("debug populate 100", "OK")
 	before := c.Digest()
 	c.Want("config set rdb-key-save-delay 1000", "OK")
-	f, reply := follow(ts, "?", -1)
+	f, reply := psync(ts, "?", -1)
 	if len(reply) != 3 || reply[0] != "FULLRESYNC" {
 		t.Fatalf("PSYNC ? -1: %q", reply)
 	}
@@ -99,13 +99,13 @@ func TestPSYNC(t *testing.T) {
 	had, _ := strconv.Atoi(c.InfoField("master_repl_offset"))
 	f.Conn.Close()
 	c.Want("set missed 1", "OK")
-	f, reply = follow(ts, id, had+1)
+	f, reply = psync(ts, id, had+1)
 	if fmt.Sprint(reply) != fmt.Sprint([]string{"CONTINUE", id}) {
 		t.Fatalf("after the cut: %q", reply)
 	}
 	c.Want("set later 1", "OK")
 	f.wantStream("*[$set $missed $1 ]", "*[$set $later $1 ]")
-	another, _ := follow(ts, "?", -1)
+	another, _ := psync(ts, "?", -1)
 	another.snapshot()
 	c.Want("set last 1", "OK")
 	another.wantStream("*[$SELECT $0 ]", "*[$set $last $1 ]")
@@ -113,7 +113,7 @@ func TestPSYNC(t *testing.T) {
 		id   string
 		from int
 	}{{strings.Repeat("0", 40), had + 1}, {id, had + 1000}, {id, 0}} {
-		_, reply = follow(ts, ask.id, ask.from)
+		_, reply = psync(ts, ask.id, ask.from)
 		if reply[0] != "FULLRESYNC" {
 			t.Errorf("PSYNC %s %d: %q", ask.id, ask.from, reply)
 		}
@@ -125,7 +125,8 @@ func TestPSYNC(t *testing.T) {
 	}
 }
 
-// TestWAIT: WAIT counts the replicas that have the client's last change, and min-replicas-to-write those that answer.
+// TestWAIT checks that WAIT counts the replicas that have the client's last write, and that min-replicas-to-write
+// counts the responsive ones.
 func TestWAIT(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c, admin := ts.Dial(), ts.Dial()
@@ -152,7 +153,7 @@ func TestWAIT(t *testing.T) {
 	c.Want("wait 1 0", "1")
 }
 
-// A replica that takes nothing is dropped when client-output-buffer-limit and the backlog are full.
+// A replica that stops reading is disconnected once its lag exceeds client-output-buffer-limit and the backlog size.
 func TestSlowReplicaIsDropped(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
@@ -171,8 +172,7 @@ func TestSlowReplicaIsDropped(t *testing.T) {
 	}
 }
 
-// The snapshot goes straight into the socket, with a mark at its end, only if the master is told to do that and the
-// replica can read it so.
+// A diskless transfer with an end marker is used only if the master is configured for it and the replica supports it.
 func TestDisklessSync(t *testing.T) {
 	for _, c := range []struct {
 		diskless, capa string
@@ -181,7 +181,7 @@ func TestDisklessSync(t *testing.T) {
 		ts := servertest.Start(t, 1)
 		ts.Dial().Want("config set repl-diskless-sync-delay 0 repl-diskless-sync "+c.diskless, "OK")
 		f := ts.Dial()
-		f.Want("replconf capa rdb-99 capa "+c.capa, "OK") // it reads the version that the master's file has
+		f.Want("replconf capa rdb-99 capa "+c.capa, "OK") // the replica can read the version of the master's own file
 		f.Send("PSYNC", "?", "-1")
 		in, header := bufio.NewReader(f.Conn), ""
 		for !strings.HasPrefix(header, "$") {

@@ -11,13 +11,13 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-func (a *Master) replicaHandlers() map[string]engine.Handler {
+func (m *Master) replicaHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"psync":    a.syncCommand,
-		"replconf": a.replconf,
-		"sync":     a.syncCommand,
-		"wait":     a.wait,
-		"waitaof":  a.waitAOF,
+		"psync":    m.syncCommand,
+		"replconf": m.replconf,
+		"sync":     m.syncCommand,
+		"wait":     m.wait,
+		"waitaof":  m.waitAOF,
 	}
 }
 
@@ -26,12 +26,12 @@ const maxAddressLen = 255
 
 // replconf implements REPLCONF option value [option value ...]. A replica uses the command to describe itself before
 // PSYNC, and later to acknowledge offsets (ACK offset [FACK offset]).
-func (a *Master) replconf(s *engine.Session, c *command.Ctx) {
+func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 	if len(c.Args)%2 == 0 {
 		c.Error(command.ErrSyntax)
 		return
 	}
-	r := a.asReplica(s)
+	r := m.asReplica(s)
 	for i := 1; i < len(c.Args); i += 2 {
 		value, ok := c.Args[i+1], true
 		switch {
@@ -51,7 +51,8 @@ func (a *Master) replconf(s *engine.Session, c *command.Ctx) {
 			r.Port = int(port)
 		case c.Is(i, "ip-address"):
 			if len(value) > maxAddressLen {
-				c.Error("ERR REPLCONF ip-address provided by replica instance is too long: " + strconv.Itoa(len(value)) + " bytes")
+				c.Error("ERR REPLCONF ip-address provided by replica instance is too long: " +
+					strconv.Itoa(len(value)) + " bytes")
 				return
 			}
 			r.address = string(value)
@@ -63,7 +64,7 @@ func (a *Master) replconf(s *engine.Session, c *command.Ctx) {
 				return
 			}
 		case c.Is(i, "set-cluster-node-id"):
-			if !a.Cfg.ClusterEnabled {
+			if !m.Cfg.ClusterEnabled {
 				c.Error("ERR This instance has cluster support disabled")
 				return
 			}

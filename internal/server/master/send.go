@@ -66,10 +66,10 @@ func (r *Replica) sendFile() {
 // finishFullSync is called once the replica has been sent its whole snapshot. It runs either inside the gate on the
 // replica's event loop, or with the gate held exclusively.
 func (r *Replica) finishFullSync() {
-	rs := r.master
+	m := r.master
 	if r.rdbOnly {
 		r.State = snapshotDelivered
-		rs.Log.Noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.Label())
+		m.Log.Noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.Label())
 		r.notifyMainChannel()
 		r.Closing = true
 		r.Post(r.Conn.CloseAfterReply)
@@ -80,8 +80,8 @@ func (r *Replica) finishFullSync() {
 	if !r.waitFirstAck {
 		r.Acked.CompareAndSwap(-1, 0)
 	}
-	rs.CountGoodReplicas()
-	rs.Log.Noticef("Synchronization with replica %s succeeded", r.Label())
+	m.CountGoodReplicas()
+	m.Log.Noticef("Synchronization with replica %s succeeded", r.Label())
 	r.Post(r.next)
 }
 
@@ -110,11 +110,11 @@ func (r *Replica) DropIfTooSlow() bool {
 // UnexpectedReply disconnects a replica whose command has produced a reply, because its connection may carry only the
 // replication stream.
 func (r *Replica) UnexpectedReply(c *command.Ctx) {
-	rs := r.master
+	m := r.master
 	if c.Errors != 0 {
-		rs.UnexpectedError("master", "replica", c, r.LastRow(), false)
+		m.UnexpectedError("master", "replica", c, r.LastRow(), false)
 	}
-	rs.Log.Warningf("Replica generated a reply to command '%s', disconnecting it: %s", r.LastCommand(), r.InfoForLog())
+	m.Log.Warningf("Replica generated a reply to command '%s', disconnecting it: %s", r.LastCommand(), r.InfoForLog())
 	c.Buf = c.Buf[:r.Loop.ReplyMark]
 	r.Kill(engine.ErrKilled)
 }

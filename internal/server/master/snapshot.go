@@ -42,154 +42,155 @@ type disklessTarget struct {
 
 // startDisklessTransfer starts a snapshot that is streamed directly to the replicas in list. w must hold the gate
 // exclusively, and no snapshot may be running.
-func (a *Master) startDisklessTransfer(w *keyspace.Worker, list []*Replica, kind snapshotKind) {
-	o := snapshot.Options(a.Cfg, cmp.Or(kind.version, rdb.Version))
+func (m *Master) startDisklessTransfer(w *keyspace.Worker, list []*Replica, kind snapshotKind) {
+	o := snapshot.Options(m.Cfg, cmp.Or(kind.version, rdb.Version))
 	o.Compress, o.NoChecksum = o.Compress && !kind.noCompress, o.NoChecksum || kind.noChecksum
-	b := a.persist.BeginSnapshot(snapshot.NewSaver(a.Space, w, a.Cfg, a.persist.FileInfo(), o))
-	k := &disklessTransfer{b: b, dualChannel: kind.dualChannel}
-	k.progress.L = &k.mu
+	b := m.persist.BeginSnapshot(snapshot.NewSaver(m.Space, w, m.Cfg, m.persist.FileInfo(), o))
+	t := &disklessTransfer{b: b, dualChannel: kind.dualChannel}
+	t.progress.L = &t.mu
 	for _, r := range list {
-		k.list = append(k.list, &disklessTarget{r: r})
+		t.list = append(t.list, &disklessTarget{r: r})
 	}
-	b.OnCancel = k.wake
-	a.persist.Saving, a.diskless, a.syncSnapshot = b, k, b
+	b.OnCancel = t.wake
+	m.persist.Saving, m.diskless, m.syncSnapshot = b, t, b
 	to := "parent process pipe"
 	if kind.dualChannel {
 		to = "replica socket"
 	}
-	a.Log.Noticef("Background RDB transfer started by pid %d to %s", os.Getpid(), to)
-	go a.runDisklessTransfer(b, k)
+	m.Log.Noticef("Background RDB transfer started by pid %d to %s", os.Getpid(), to)
+	go m.runDisklessTransfer(b, t)
 }
 
 // write sends a chunk to all replicas, after waiting until they have taken the previous chunk.
-func (k *disklessTransfer) write(p []byte) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if err := k.wait(); err != nil {
+func (t *disklessTransfer) write(p []byte) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := t.wait(); err != nil {
 		return err
 	}
-	k.chunk = append(k.chunk[:0], p...)
-	for _, to := range k.list {
+	t.chunk = append(t.chunk[:0], p...)
+	for _, to := range t.list {
 		to.busy = true
-		to.r.Post(func() { k.sendChunk(to) })
+		to.r.Post(func() { t.sendChunk(to) })
 	}
 	return nil
 }
 
 // wait waits until the current chunk has been sent to all replicas or the snapshot is canceled. The caller must hold
 // mu.
-func (k *disklessTransfer) wait() error {
-	for !k.b.IsCanceled() && slices.ContainsFunc(k.list, func(to *disklessTarget) bool { return to.busy }) {
-		k.progress.Wait()
+func (t *disklessTransfer) wait() error {
+	for !t.b.IsCanceled() && slices.ContainsFunc(t.list, func(to *disklessTarget) bool { return to.busy }) {
+		t.progress.Wait()
 	}
-	if k.b.IsCanceled() {
+	if t.b.IsCanceled() {
 		return persistence.ErrCanceled
 	}
 	return nil
 }
 
 // wake makes the goroutine in wait check its condition again.
-func (k *disklessTransfer) wake() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.progress.Signal()
+func (t *disklessTransfer) wake() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.progress.Signal()
 }
 
 // sendChunk queues the current chunk on a replica's connection. It runs on the replica's event loop.
-func (k *disklessTransfer) sendChunk(to *disklessTarget) {
+func (t *disklessTransfer) sendChunk(to *disklessTarget) {
 	to.r.Loop.Enter()
 	defer to.r.Loop.Leave()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !slices.Contains(k.list, to) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !slices.Contains(t.list, to) {
 		return
 	}
-	to.r.send(append(to.r.Conn.Begin(), k.chunk...))
+	to.r.send(append(to.r.Conn.Begin(), t.chunk...))
 	to.r.Conn.WhenSent(func() {
-		k.mu.Lock()
+		t.mu.Lock()
 		to.busy = false
-		k.mu.Unlock()
-		k.progress.Signal()
+		t.mu.Unlock()
+		t.progress.Signal()
 	})
 }
 
 // remove removes a disconnected replica from the transfer. Removing the last replica cancels the snapshot.
-func (k *disklessTransfer) remove(r *Replica) {
-	k.mu.Lock()
-	before := len(k.list)
-	k.list = slices.DeleteFunc(k.list, func(to *disklessTarget) bool { return to.r == r })
-	last := before != 0 && len(k.list) == 0
-	k.mu.Unlock()
-	k.progress.Signal()
-	if last && k.b.Cancel() && !k.dualChannel {
+func (t *disklessTransfer) remove(r *Replica) {
+	t.mu.Lock()
+	before := len(t.list)
+	t.list = slices.DeleteFunc(t.list, func(to *disklessTarget) bool { return to.r == r })
+	last := before != 0 && len(t.list) == 0
+	t.mu.Unlock()
+	t.progress.Signal()
+	if last && t.b.Cancel() && !t.dualChannel {
 		r.master.Log.Warningf("Diskless rdb transfer, last replica dropped, killing fork child.")
 	}
 }
 
 // runDisklessTransfer writes the snapshot. It runs on its own goroutine. The length is not known in advance, so the
 // snapshot is framed by a random marker.
-func (a *Master) runDisklessTransfer(b *persistence.BackgroundSave, k *disklessTransfer) {
+func (m *Master) runDisklessTransfer(b *persistence.BackgroundSave, t *disklessTransfer) {
 	defer crash.Guard()
 	mark := replication.NewID()
-	err := a.persist.WriteSnapshot(b, k.writerWithHeader("$EOF:"+mark+"\r\n"))
+	err := m.persist.WriteSnapshot(b, t.writerWithHeader("$EOF:"+mark+"\r\n"))
 	if err == nil {
-		err = k.write([]byte(mark))
+		err = t.write([]byte(mark))
 	}
 	if err == nil {
-		k.mu.Lock()
-		err = k.wait()
-		k.mu.Unlock()
+		t.mu.Lock()
+		err = t.wait()
+		t.mu.Unlock()
 	}
-	p := a.persist
+	p := m.persist
 	p.Walker.CloseGate()
-	p.Walker.Now = a.Space.Now().UnixMilli()
+	p.Walker.Now = m.Space.Now().UnixMilli()
 	p.MarkEnded(b)
-	a.diskless = nil
-	a.noteVersionError(err)
+	m.diskless = nil
+	m.noteVersionError(err)
 	p.LastSaveSecs, p.LastCopied = int64(time.Since(b.Began)/time.Second), b.Copied.Load()
 	switch {
 	case err == nil:
-		a.Log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(k.list))
-		a.Log.Noticef("Background RDB transfer terminated with success")
-	case errors.Is(err, persistence.ErrCanceled) && !k.dualChannel:
-		a.Log.Warningf("Background transfer terminated by signal %d", 10)
+		m.Log.Noticef("Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(t.list))
+		m.Log.Noticef("Background RDB transfer terminated with success")
+	case errors.Is(err, persistence.ErrCanceled) && !t.dualChannel:
+		m.Log.Warningf("Background transfer terminated by signal %d", 10)
 	default:
-		a.Log.Warningf("Background transfer error")
+		m.Log.Warningf("Background transfer error")
 	}
-	for _, to := range slices.Clone(k.list) {
-		a.finishDisklessSync(p.Walker, to.r, err)
+	for _, to := range slices.Clone(t.list) {
+		m.finishDisklessSync(p.Walker, to.r, err)
 	}
 	p.Walker.OpenAndLeave()
 	close(b.Done)
 }
 
 // writerWithHeader returns a function like write that prepends text to the first chunk.
-func (k *disklessTransfer) writerWithHeader(text string) func([]byte) error {
+func (t *disklessTransfer) writerWithHeader(text string) func([]byte) error {
 	return func(p []byte) error {
 		if text != "" {
 			p, text = append([]byte(text), p...), ""
 		}
-		return k.write(p)
+		return t.write(p)
 	}
 }
 
 // finishDisklessSync is called for each replica when its diskless transfer ends. The stream is withheld until the
 // replica acknowledges the snapshot, so that the replica can detect the marker at the end of the data it has read. w
 // holds the gate exclusively.
-func (a *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
+func (m *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 	if err != nil {
-		a.failSync(w, r)
+		m.failSync(w, r)
 		return
 	}
-	a.Log.Noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from slave to enable streaming",
+	m.Log.Noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from slave to "+
+		"enable streaming",
 		r.Label())
 	r.waitFirstAck = r.Acked.Load() < 0
 	r.finishFullSync()
 }
 
 // failSync disconnects a replica whose snapshot has failed. w holds the gate exclusively.
-func (a *Master) failSync(w *keyspace.Worker, r *Replica) {
-	a.Log.Warningf("SYNC failed. BGSAVE child returned an error")
+func (m *Master) failSync(w *keyspace.Worker, r *Replica) {
+	m.Log.Warningf("SYNC failed. BGSAVE child returned an error")
 	r.KillAsync(w, errSync)
 }
 
@@ -197,15 +198,15 @@ var errSync = errors.New("the snapshot for this replica failed")
 
 // sendFiles starts sending the saved RDB file to all replicas that wait for it, or disconnects them if the save failed.
 // w holds the gate exclusively.
-func (a *Master) sendFiles(w *keyspace.Worker, err error, path string) {
-	a.Each(func(r *Replica) {
+func (m *Master) sendFiles(w *keyspace.Worker, err error, path string) {
+	m.Each(func(r *Replica) {
 		switch {
 		case r.State != snapshotRunning:
 		case err != nil:
-			a.failSync(w, r)
+			m.failSync(w, r)
 		default:
-			if err := a.openFor(r, path); err != nil {
-				a.Log.Warningf("SYNC failed. Can't open/stat DB after BGSAVE: %s", logfile.Strerror(err))
+			if err := m.openFor(r, path); err != nil {
+				m.Log.Warningf("SYNC failed. Can't open/stat DB after BGSAVE: %s", logfile.Strerror(err))
 				r.KillAsync(w, errSync)
 				return
 			}
@@ -215,8 +216,8 @@ func (a *Master) sendFiles(w *keyspace.Worker, err error, path string) {
 }
 
 // openFor opens the RDB file at path for sending to r.
-func (a *Master) openFor(r *Replica, path string) (err error) {
-	if r.file, err = a.FS.OpenFile(path, os.O_RDONLY, 0); err != nil {
+func (m *Master) openFor(r *Replica, path string) (err error) {
+	if r.file, err = m.FS.OpenFile(path, os.O_RDONLY, 0); err != nil {
 		return err
 	}
 	info, err := r.file.Stat()
@@ -230,11 +231,11 @@ func (a *Master) openFor(r *Replica, path string) (err error) {
 
 // sendFunctions sends a snapshot without keys to a replica that used REPLCONF rdb-filter-only. The snapshot includes
 // function libraries if the replica requested them.
-func (a *Master) sendFunctions(r *Replica) {
+func (m *Master) sendFunctions(r *Replica) {
 	mark := replication.NewID()
 	text := bytes.NewBufferString("$EOF:" + mark + "\r\n")
-	file := rdb.NewWriter(text, rdb.WriteOptions{Version: r.rdbVersion(), NoChecksum: !a.Cfg.Rdbchecksum})
-	info := a.persist.FileInfo()
+	file := rdb.NewWriter(text, rdb.WriteOptions{Version: r.rdbVersion(), NoChecksum: !m.Cfg.Rdbchecksum})
+	info := m.persist.FileInfo()
 	info.Indexes = nil // indexes are useless without keys
 	if !r.functions {
 		info.Functions = nil
@@ -249,23 +250,23 @@ func (a *Master) sendFunctions(r *Replica) {
 
 // removeSyncFile implements rdb-del-sync-files. It removes the RDB file if the file was written only for replicas and
 // no replica still needs it. The gate must be held exclusively.
-func (a *Master) removeSyncFile() {
-	all, cfg := a, a.Cfg
+func (m *Master) removeSyncFile() {
+	cfg := m.Cfg
 	if !cfg.RdbDelSyncFiles {
-		all.fileIsForSync = false
+		m.fileIsForSync = false
 	}
-	if !all.fileIsForSync || len(cfg.Save) != 0 || cfg.Appendonly {
+	if !m.fileIsForSync || len(cfg.Save) != 0 || cfg.Appendonly {
 		return
 	}
 	needed := false
-	all.Each(func(r *Replica) { needed = needed || r.State != Online })
+	m.Each(func(r *Replica) { needed = needed || r.State != Online })
 	if needed {
 		return
 	}
-	all.fileIsForSync = false
-	a.Log.Noticef("Removing the RDB file used to feed replicas in a persistence-less instance")
+	m.fileIsForSync = false
+	m.Log.Noticef("Removing the RDB file used to feed replicas in a persistence-less instance")
 	path := filepath.Join(cfg.Dir(), cfg.Dbfilename)
-	release := fsys.Hold(a.FS, path)
-	_ = a.FS.Remove(path) // the file may already be gone
+	release := fsys.Hold(m.FS, path)
+	_ = m.FS.Remove(path) // the file may already be gone
 	go crash.Guarded(release)()
 }

@@ -13,51 +13,51 @@ const stallCheckTimeout = time.Second
 // afterStall is called after a process stall, with the gate held exclusively by w. Acknowledgments sent before the
 // stall, even unread ones, do not prove that the replicas are still attached. If min-replicas-to-write is set, writes
 // are therefore paused until enough replicas have acknowledged a new PING.
-func (a *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
-	a.Each(func(r *Replica) { r.stuckSince = w.Now })
-	needed := a.Cfg.MinReplicasToWrite > 0 && a.Cfg.MinReplicasMaxLag > 0 && a.Changes.IsMaster
-	if !needed || a.tooFewReplicas() || a.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
+func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
+	m.Each(func(r *Replica) { r.stuckSince = w.Now })
+	needed := m.Cfg.MinReplicasToWrite > 0 && m.Cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster
+	if !needed || m.tooFewReplicas() || m.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
 		return
 	}
-	a.Changes.Replicate(-1, []byte("PING"))
-	end := a.Changes.Stream.State().Offset
-	a.RequestAcks()
-	a.notifyLoops(nil)
-	a.Each(func(r *Replica) {
+	m.Changes.Replicate(-1, []byte("PING"))
+	end := m.Changes.Stream.State().Offset
+	m.RequestAcks()
+	m.notifyLoops(nil)
+	m.Each(func(r *Replica) {
 		if r.State == Online && !r.legacySync {
 			r.confirmOffset.Store(end)
 		}
 	})
-	a.stallCheckDeadline.Store(int64(time.Since(a.Lifecycle.Started) + stallCheckTimeout))
-	a.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.NoDeadline)
+	m.stallCheckDeadline.Store(int64(time.Since(m.Lifecycle.Started) + stallCheckTimeout))
+	m.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.NoDeadline)
 }
 
 // finishStallCheck resumes writes once enough replicas have responded, no response is outstanding, or stallCheckTimeout
 // has elapsed.
-func (a *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
-	until := a.stallCheckDeadline.Load()
+func (m *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
+	until := m.stallCheckDeadline.Load()
 	if until == 0 {
 		return
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
 	silent := false
-	a.Each(func(r *Replica) { silent = silent || !r.confirmed() })
-	a.CountGoodReplicas()
-	if a.tooFewReplicas() && silent && int64(time.Since(a.Lifecycle.Started)) < until {
+	m.Each(func(r *Replica) { silent = silent || !r.confirmed() })
+	m.CountGoodReplicas()
+	if m.tooFewReplicas() && silent && int64(time.Since(m.Lifecycle.Started)) < until {
 		return
 	}
-	a.stallCheckDeadline.Store(0)
-	a.CountGoodReplicas()
-	a.EndPause(engine.PausedByReplicas, a.Space.Now().UnixMilli())
+	m.stallCheckDeadline.Store(0)
+	m.CountGoodReplicas()
+	m.EndPause(engine.PausedByReplicas, m.Space.Now().UnixMilli())
 }
 
 // adjustTimestamps shifts the stored wall-clock times after the system clock was set. The gate is held exclusively.
-func (a *Master) adjustTimestamps(by time.Duration) {
+func (m *Master) adjustTimestamps(by time.Duration) {
 	ms, sec := by.Milliseconds(), int64(by.Seconds())
-	engine.ShiftTime(&a.Failover.Until, ms)
-	a.NoReplicasSince.Add(sec)
-	a.Each(func(r *Replica) {
+	engine.ShiftTime(&m.Failover.Until, ms)
+	m.NoReplicasSince.Add(sec)
+	m.Each(func(r *Replica) {
 		engine.ShiftTimeAtomic(&r.ackedAt, sec)
 		for _, t := range []*int64{&r.since, &r.closedAt, &r.stuckSince} {
 			engine.ShiftTime(t, ms)

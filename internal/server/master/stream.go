@@ -10,13 +10,13 @@ import (
 
 // notifyLoops makes all event loops send new stream data to their replicas. It is called outside the gate, by the cron
 // and at the end of each loop iteration. own is the calling loop, or nil.
-func (a *Master) notifyLoops(own *engine.Loop) {
-	end := a.Changes.Replicas.End.Load()
-	if a.announced.Load() == end {
+func (m *Master) notifyLoops(own *engine.Loop) {
+	end := m.Changes.Replicas.End.Load()
+	if m.announced.Load() == end {
 		return
 	}
-	a.announced.Store(end) // overwriting a larger offset from another loop only causes a redundant wakeup
-	for _, other := range a.loops {
+	m.announced.Store(end) // overwriting a larger offset from another loop only causes a redundant wakeup
+	for _, other := range m.loops {
 		switch {
 		case other.numReplicas.Load() == 0:
 		case other.Loop == own:
@@ -28,21 +28,21 @@ func (a *Master) notifyLoops(own *engine.Loop) {
 }
 
 // sendPendingGetAck requests acknowledgments from all replicas if a blocked command needs them.
-func (a *Master) sendPendingGetAck(l *engine.Loop) {
-	if wanted := &a.needAcks; wanted.Load() && wanted.Swap(false) {
+func (m *Master) sendPendingGetAck(l *engine.Loop) {
+	if needed := &m.needAcks; needed.Load() && needed.Swap(false) {
 		l.Worker.Enter()
-		if a.Pause.Kind == engine.NotPaused {
-			a.RequestAcks()
+		if m.Pause.Kind == engine.NotPaused {
+			m.RequestAcks()
 		} else {
-			wanted.Store(true) // the stream must not advance during a client pause, so retry later
+			needed.Store(true) // the stream must not advance during a client pause, so retry later
 		}
 		l.Worker.Leave()
 	}
 }
 
 // RequestAcks makes all replicas acknowledge their offsets immediately. Otherwise they do so once a second.
-func (a *Master) RequestAcks() {
-	a.Changes.Replicate(-1, []byte("REPLCONF"), []byte("GETACK"), []byte("*"))
+func (m *Master) RequestAcks() {
+	m.Changes.Replicate(-1, []byte("REPLCONF"), []byte("GETACK"), []byte("*"))
 }
 
 // sendStream sends new stream data to the loop's replicas. It is called outside the gate. The data is written before

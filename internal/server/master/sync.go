@@ -21,19 +21,19 @@ import (
 //	               └── +CONTINUE ───────────────────────────────────────────────^       partial resynchronization
 
 // syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate held exclusively.
-func (a *Master) syncCommand(s *engine.Session, c *command.Ctx) {
+func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	if s.IsReplica() || s.IsMonitor() {
 		return // no reply, as in Redis
 	}
-	if len(c.Args) > 3 && c.Is(3, "failover") && !a.TakeOver(s, c) {
+	if len(c.Args) > 3 && c.Is(3, "failover") && !m.TakeOver(s, c) {
 		return
 	}
-	r := a.asReplica(s)
+	r := m.asReplica(s)
 	switch {
-	case a.Failover.State != NoFailover:
+	case m.Failover.State != NoFailover:
 		c.Error("NOMASTERLINK Can't SYNC while failing over")
 		return
-	case a.Conditions.Any(engine.MasterLinkDown):
+	case m.Conditions.Any(engine.MasterLinkDown):
 		c.Error("NOMASTERLINK Can't SYNC while not connected with my master")
 		return
 	case len(c.Buf) != 0 || s.Conn.Unsent() != 0:
@@ -43,7 +43,7 @@ func (a *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Filtered replica requires EOF capability")
 		return
 	}
-	a.Log.Noticef("Replica %s asks for synchronization", r.Label())
+	m.Log.Noticef("Replica %s asks for synchronization", r.Label())
 	if r.rdbChannel {
 		r.inheritOptions()
 	}
@@ -53,36 +53,36 @@ func (a *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 		wanted, ok := num.ParseInt(c.Args[2])
 		if !ok {
 			c.Error(command.ErrNotInteger)
-			a.Log.Warningf("Replica %s asks for synchronization but with a wrong offset", r.Label())
+			m.Log.Warningf("Replica %s asks for synchronization but with a wrong offset", r.Label())
 			return
 		}
-		if a.tryPartialResync(r, c, string(c.Args[1]), wanted) {
-			a.PartialSyncs++
+		if m.tryPartialResync(r, c, string(c.Args[1]), wanted) {
+			m.PartialSyncs++
 			return
 		}
 		if !bytes.HasPrefix(c.Args[1], []byte("?")) {
-			a.RejectedPartialSyncs++
+			m.RejectedPartialSyncs++
 		}
 		if r.dualChannel != replication.SingleChannel && !r.rdbChannel {
-			a.replyDualChannel(r, c)
+			m.replyDualChannel(r, c)
 			return
 		}
 	}
-	a.FullSyncs++
-	a.requestFullSync(r, c.W)
+	m.FullSyncs++
+	m.requestFullSync(r, c.W)
 }
 
 // tryPartialResync attempts a partial resynchronization and reports whether it succeeded. id and wanted are the
 // arguments of PSYNC, so wanted is the 1-based number of the first missing byte.
-func (a *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted int64) bool {
-	st := a.Changes.Stream.State()
-	reader, ok := a.Changes.Stream.ReaderAt(id, wanted-1)
+func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted int64) bool {
+	st := m.Changes.Stream.State()
+	reader, ok := m.Changes.Stream.ReaderAt(id, wanted-1)
 	if !ok {
-		a.logPartialResyncFailure(r, &st, id, wanted)
+		m.logPartialResyncFailure(r, &st, id, wanted)
 		return false
 	}
 	r.reader = reader
-	if second := a.findUnpaired(r.rdbChannelID); second != nil && second.reader != nil {
+	if second := m.findUnpaired(r.rdbChannelID); second != nil && second.reader != nil {
 		r.register(streamingDuringSnapshot)
 		r.joinSnapshot(second)
 	} else {
@@ -95,82 +95,87 @@ func (a *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted 
 	} else {
 		c.Status("CONTINUE")
 	}
-	a.Log.Noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from offset %d.",
+	m.Log.Noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from "+
+		"offset %d.",
 		r.Label(), reader.Unread(), wanted)
-	a.CountGoodReplicas()
+	m.CountGoodReplicas()
 	r.Conn.WhenSent(r.next)
 	return true
 }
 
 // logPartialResyncFailure logs why a partial resynchronization is not possible.
-func (a *Master) logPartialResyncFailure(r *Replica, st *replication.State, id string, wanted int64) {
+func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id string, wanted int64) {
 	name := r.Label()
 	switch {
 	case strings.HasPrefix(id, "?"):
-		a.Log.Noticef("Full resync requested by replica %s", name)
+		m.Log.Noticef("Full resync requested by replica %s", name)
 	case !strings.EqualFold(id, st.ID) && !strings.EqualFold(id, st.PrevID):
-		a.Log.Noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my replication IDs are "+
-			"'%s' and '%s')", id, st.ID, st.PrevID)
+		m.Log.Noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my "+
+			"replication IDs are '%s' and '%s')", id, st.ID, st.PrevID)
 	case !st.HasPrefix(id, wanted-1):
-		a.Log.Noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can reply up to %d",
+		m.Log.Noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can "+
+			"reply up to %d",
 			wanted, st.PrevEnd+1)
 	default:
-		a.Log.Noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).", name, wanted)
+		m.Log.Noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).",
+			name, wanted)
 		if wanted > st.Offset {
-			a.Log.Warningf("Warning: replica %s tried to PSYNC with an offset that is greater than the master replication offset.", name)
+			m.Log.Warningf("Warning: replica %s tried to PSYNC with an offset that is greater than the master "+
+				"replication offset.", name)
 		}
 	}
 }
 
 // requestFullSync arranges a full synchronization. The replica joins the running snapshot, starts a new one, or waits
 // for a later one. w holds the gate exclusively.
-func (a *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
-	cfg, saving := a.Cfg, a.persist.Saving
+func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
+	cfg, saving := m.Cfg, m.persist.Saving
 	r.since = w.Now
 	if cfg.ReplDisableTcpNodelay {
 		r.Conn.SetNoDelay(false)
 	}
 	r.register(waitSnapshot)
-	a.createBacklog()
+	m.createBacklog()
 	switch {
 	case r.filter:
 		if !r.rdbOnly {
-			r.reader = a.Changes.Stream.ReaderAtEnd()
+			r.reader = m.Changes.Stream.ReaderAtEnd()
 		}
-		st := a.Changes.Stream.State()
+		st := m.Changes.Stream.State()
 		r.fullResync(st.ID, st.Offset)
-		a.sendFunctions(r)
-	case a.diskless != nil:
-		a.Log.Noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
+		m.sendFunctions(r)
+	case m.diskless != nil:
+		m.Log.Noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
 	case saving != nil:
-		if first := a.findJoinableReplica(r); first == nil {
-			a.Log.Noticef("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC")
+		if first := m.findJoinableReplica(r); first == nil {
+			m.Log.Noticef("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC")
 		} else {
-			st := a.Changes.Stream.State()
+			st := m.Changes.Stream.State()
 			if !r.rdbOnly {
 				// the other replica's reader has retained the stream from this offset
-				r.reader, _ = a.Changes.Stream.ReaderAt(st.ID, first.start)
+				r.reader, _ = m.Changes.Stream.ReaderAt(st.ID, first.start)
 			}
 			r.fullResync(st.ID, first.start)
-			a.Log.Noticef("Waiting for end of BGSAVE for SYNC")
+			m.Log.Noticef("Waiting for end of BGSAVE for SYNC")
 		}
 	case cfg.ReplDisklessSync && r.eof && cfg.ReplDisklessSyncDelay != 0:
-		a.Log.Noticef("Delay next BGSAVE for diskless SYNC")
-	case a.persist.SnapshotRunning():
-		a.Log.Noticef("No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed")
+		m.Log.Noticef("Delay next BGSAVE for diskless SYNC")
+	case m.persist.SnapshotRunning():
+		m.Log.Noticef("No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed")
 	default:
-		a.startSync(w)
+		m.startSync(w)
 	}
 }
 
 // findJoinableReplica returns a replica whose running snapshot and stream offset r can share, or nil.
-func (a *Master) findJoinableReplica(r *Replica) (first *Replica) {
-	a.Each(func(o *Replica) {
+func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
+	m.Each(func(o *Replica) {
 		if first == nil && o.State == snapshotRunning && (!o.rdbOnly || r.rdbOnly) {
 			first = o
 		}
 	})
-	if r.rdbChannel || first == nil || first.eof && !r.eof || first.psync2 && !r.psync2 || r.rdbVersion() != a.Cfg.RdbVersion {
+	if r.rdbChannel || first == nil || first.eof && !r.eof || first.psync2 && !r.psync2 ||
+		r.rdbVersion() != m.Cfg.RdbVersion {
 		return nil
 	}
 	return first
@@ -178,38 +183,39 @@ func (a *Master) findJoinableReplica(r *Replica) (first *Replica) {
 
 // createBacklog creates the backlog if there is none. Writes made without a backlog are missing from the stream, so the
 // stream gets a new replication ID. The gate must be held exclusively.
-func (a *Master) createBacklog() {
-	if a.Changes.Stream.State().Active {
+func (m *Master) createBacklog() {
+	if m.Changes.Stream.State().Active {
 		return
 	}
-	a.Changes.Stream.ResetHistory()
-	a.Changes.Stream.CreateBacklog()
-	a.Changes.UpdateReplicaSink()
-	st := a.Changes.Stream.State()
-	a.Log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.PrevID)
+	m.Changes.Stream.ResetHistory()
+	m.Changes.Stream.CreateBacklog()
+	m.Changes.UpdateReplicaSink()
+	st := m.Changes.Stream.State()
+	m.Log.Noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", st.ID, st.PrevID)
 }
 
 // syncIsDue reports whether to start the snapshot that replicas are waiting for. A diskless transfer is delayed by
 // repl-diskless-sync-delay, so that more replicas can share it. The gate must be held exclusively.
-func (a *Master) syncIsDue(now int64) bool {
-	cfg, waiting, longest := a.Cfg, 0, int64(0)
-	a.Each(func(r *Replica) {
+func (m *Master) syncIsDue(now int64) bool {
+	cfg, waiting, longest := m.Cfg, 0, int64(0)
+	m.Each(func(r *Replica) {
 		if r.State == waitSnapshot {
 			waiting++
 			longest = max(longest, now-r.since)
 		}
 	})
 	maxReplicas := cfg.ReplDisklessSyncMaxReplicas
-	return waiting != 0 && !a.persist.SnapshotRunning() &&
-		(!cfg.ReplDisklessSync || maxReplicas > 0 && waiting >= maxReplicas || longest >= int64(cfg.ReplDisklessSyncDelay)*1000)
+	return waiting != 0 && !m.persist.SnapshotRunning() &&
+		(!cfg.ReplDisklessSync || maxReplicas > 0 && waiting >= maxReplicas ||
+			longest >= int64(cfg.ReplDisklessSyncDelay)*1000)
 }
 
 // startSync starts a snapshot for all waiting replicas that need the same snapshotKind as the first one. w must hold
 // the gate exclusively, and no snapshot may be running.
-func (a *Master) startSync(w *keyspace.Worker) {
+func (m *Master) startSync(w *keyspace.Worker) {
 	var list []*Replica
 	eof, want := true, snapshotKind{}
-	a.Each(func(r *Replica) {
+	m.Each(func(r *Replica) {
 		if r.State != waitSnapshot {
 			return
 		}
@@ -223,7 +229,7 @@ func (a *Master) startSync(w *keyspace.Worker) {
 		}
 	})
 	// The RDB file on disk always uses the configured version, so any other version requires a diskless transfer.
-	sockets := eof && (a.Cfg.ReplDisklessSync || want.version != a.Cfg.RdbVersion)
+	sockets := eof && (m.Cfg.ReplDisklessSync || want.version != m.Cfg.RdbVersion)
 	target := "disk"
 	if sockets {
 		target = "replicas sockets"
@@ -231,10 +237,10 @@ func (a *Master) startSync(w *keyspace.Worker) {
 	if want.dualChannel {
 		target += " (rdb-channel)"
 	}
-	a.Log.Noticef("Starting BGSAVE for SYNC with target: %s", target)
-	st := a.Changes.Stream.State()
+	m.Log.Noticef("Starting BGSAVE for SYNC with target: %s", target)
+	st := m.Changes.Stream.State()
 	list = slices.DeleteFunc(list, func(r *Replica) bool {
-		if !a.attachReader(r) {
+		if !m.attachReader(r) {
 			r.KillAsync(w, errSync)
 			return true
 		}
@@ -244,15 +250,15 @@ func (a *Master) startSync(w *keyspace.Worker) {
 	if len(list) == 0 {
 		return
 	}
-	a.Changes.Replicas.DB = -1 // the stream after the snapshot must start with a SELECT
+	m.Changes.Replicas.DB = -1 // the stream after the snapshot must start with a SELECT
 	if sockets {
-		a.startDisklessTransfer(w, list, want)
+		m.startDisklessTransfer(w, list, want)
 	} else {
-		a.persist.StartSave(w)
-		a.syncSnapshot = a.persist.Saving
-		a.fileIsForSync = a.Cfg.RdbDelSyncFiles
+		m.persist.StartSave(w)
+		m.syncSnapshot = m.persist.Saving
+		m.fileIsForSync = m.Cfg.RdbDelSyncFiles
 	}
-	if b := a.persist.Saving; b != nil {
-		a.SnapshotBegins(w.Now, b.Done)
+	if b := m.persist.Saving; b != nil {
+		m.SnapshotBegins(w.Now, b.Done)
 	}
 }

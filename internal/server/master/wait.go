@@ -36,8 +36,8 @@ const (
 )
 
 // wait implements WAIT numreplicas timeout.
-func (a *Master) wait(s *engine.Session, c *command.Ctx) {
-	if a.IsReplica() {
+func (m *Master) wait(s *engine.Session, c *command.Ctx) {
+	if m.IsReplica() {
 		c.Error(errWaitReplica)
 		return
 	}
@@ -46,12 +46,12 @@ func (a *Master) wait(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if until, ok := c.BlockArg(2); ok {
-		a.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted})
+		m.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted})
 	}
 }
 
 // waitAOF implements WAITAOF numlocal numreplicas timeout.
-func (a *Master) waitAOF(s *engine.Session, c *command.Ctx) {
+func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 	local, ok := c.IntArg(1)
 	if !ok {
 		return
@@ -71,12 +71,12 @@ func (a *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 	until, ok := c.BlockArg(3)
 	switch {
 	case !ok:
-	case a.IsReplica():
+	case m.IsReplica():
 		c.Error(errWaitAOFReplica)
-	case local != 0 && !a.persist.AOF.Enabled():
+	case local != 0 && !m.persist.AOF.Enabled():
 		c.Error(errWaitNoAOF)
 	default:
-		a.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted, synced: true, local: local != 0})
+		m.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted, synced: true, local: local != 0})
 	}
 }
 
@@ -92,23 +92,23 @@ func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
 
 // await replies with the number of acknowledgments when the goal is reached or the deadline until passes. A blocked
 // command belongs to its session's event loop, which rechecks the goal whenever a replica or the AOF makes progress.
-func (a *Master) await(s *engine.Session, c *command.Ctx, until int64, g goal) {
-	reply, reached := a.progress(g)
+func (m *Master) await(s *engine.Session, c *command.Ctx, until int64, g goal) {
+	reply, reached := m.progress(g)
 	if reached || !c.MayBlock() {
 		c.Buf = append(c.Buf, reply...)
 		return
 	}
 	s.Block(c, until)
-	a.addWait(s, &acksWait{Blocked: s.Blocked, goal: g}, func() []byte {
-		reply, _ := a.progress(g)
+	m.addWait(s, &acksWait{Blocked: s.Blocked, goal: g}, func() []byte {
+		reply, _ := m.progress(g)
 		return reply
 	})
 }
 
 // addWait registers w with the blocked session's event loop, which rechecks it on progress. late returns the reply in
 // case of a timeout.
-func (a *Master) addWait(s *engine.Session, w *acksWait, late func() []byte) {
-	l := a.loopState(s.Loop)
+func (m *Master) addWait(s *engine.Session, w *acksWait, late func() []byte) {
+	l := m.loopState(s.Loop)
 	w.OnTimeout = late
 	w.OnEnd = func() {
 		i := slices.Index(l.awaiting, w)
@@ -117,21 +117,21 @@ func (a *Master) addWait(s *engine.Session, w *acksWait, late func() []byte) {
 	}
 	l.awaiting = append(l.awaiting, w)
 	l.numAwaiting.Add(1)
-	a.needAcks.Store(true)
+	m.needAcks.Store(true)
 }
 
 // WhenAcknowledged blocks the session until all online replicas have acknowledged the command that it has just
 // propagated. It then calls do on a new goroutine to produce the reply. If the deadline until (Unix ms) passes first,
 // the session gets an error.
-func (a *Master) WhenAcknowledged(
+func (m *Master) WhenAcknowledged(
 	s *engine.Session, c *command.Ctx, until int64, do func(answer func(reply []byte)),
 ) {
-	to := a.Changes.Offsets()
+	to := m.Changes.Offsets()
 	to.Stream += int64(engine.RequestSize(c.Args)) // the command is appended to the stream only when its unit ends
 	s.Block(c, until)
-	online := a.countAcknowledged(goal{}) // the other replicas receive the command with or after their snapshot
+	online := m.countAcknowledged(goal{}) // the other replicas receive the command with or after their snapshot
 	w := &acksWait{Blocked: s.Blocked, goal: goal{to: to, replicas: online}, then: do}
-	a.addWait(s, w, func() []byte {
+	m.addWait(s, w, func() []byte {
 		s.Loop.CountError(engine.ErrTooFewReplicas, 1)
 		return []byte("-" + engine.ErrTooFewReplicas + "\r\n")
 	})
@@ -139,28 +139,28 @@ func (a *Master) WhenAcknowledged(
 
 // AllAcceptSetSlot reports whether there is at least one replica and all replicas accept CLUSTER SETSLOT from their
 // master.
-func (a *Master) AllAcceptSetSlot() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.list) != 0 && !slices.ContainsFunc(a.list, func(r *Replica) bool { return !r.acceptsSetSlot })
+func (m *Master) AllAcceptSetSlot() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.list) != 0 && !slices.ContainsFunc(m.list, func(r *Replica) bool { return !r.acceptsSetSlot })
 }
 
 // AllVermilion reports whether there is at least one replica and all replicas are Vermilion servers.
-func (a *Master) AllVermilion() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.list) != 0 && !slices.ContainsFunc(a.list, func(r *Replica) bool { return !r.isVermilion })
+func (m *Master) AllVermilion() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.list) != 0 && !slices.ContainsFunc(m.list, func(r *Replica) bool { return !r.isVermilion })
 }
 
 // progress returns the WAIT or WAITAOF reply for the current state, and whether g has been reached. It runs inside the
 // gate on an event loop.
-func (a *Master) progress(g goal) (reply []byte, reached bool) {
-	n := a.countAcknowledged(g)
+func (m *Master) progress(g goal) (reply []byte, reached bool) {
+	n := m.countAcknowledged(g)
 	if !g.synced {
 		return resp.AppendInt(nil, n), n >= g.replicas
 	}
 	local := int64(0)
-	if a.persist.Synced(g.to.File) {
+	if m.persist.Synced(g.to.File) {
 		local = 1
 	}
 	reply = resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), local), n)
@@ -168,10 +168,10 @@ func (a *Master) progress(g goal) (reply []byte, reached bool) {
 }
 
 // countAcknowledged returns the number of replicas that have reached the offset of g.
-func (a *Master) countAcknowledged(g goal) (n int64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, r := range a.list {
+func (m *Master) countAcknowledged(g goal) (n int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range m.list {
 		has := r.Acked.Load()
 		if g.synced && has >= 0 {
 			has = r.synced.Load()
@@ -185,9 +185,9 @@ func (a *Master) countAcknowledged(g goal) (n int64) {
 
 // wakeWaiters makes all event loops recheck their commands that wait for replicas or for the AOF. Any goroutine may
 // call it.
-func (a *Master) wakeWaiters() {
-	a.progressed.broadcast()
-	for _, l := range a.loops {
+func (m *Master) wakeWaiters() {
+	m.progressed.broadcast()
+	for _, l := range m.loops {
 		if l.numAwaiting.Load() != 0 {
 			l.Post(l.serveAcked)
 		}

@@ -115,7 +115,8 @@ func (p *Persistence) StartAOF() error {
 		a.Set.Stage(p.preservedAOFName())
 	}
 	a.Set.KeepHistory(p.Cfg.AofDisableAutoGc)
-	log, err := a.Set.Open(p.logOptions(), p.Cfg.AofUseRdbPreamble, func(f fsys.File) error { return p.writeBase(w, f) })
+	writeBase := func(f fsys.File) error { return p.writeBase(w, f) }
+	log, err := a.Set.Open(p.logOptions(), p.Cfg.AofUseRdbPreamble, writeBase)
 	if err != nil {
 		return err
 	}
@@ -183,7 +184,7 @@ func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
 }
 
 // errNotLogged closes connections after SHUTDOWN FORCE, which exits even though the disk is full.
-var errNotLogged = errors.New("the process ends without what this client has written")
+var errNotLogged = errors.New("shutting down before this client's writes reached the append-only file")
 
 // awaitLoggedWrites passes the writes that all event loops have logged to the operating system. With appendfsync always
 // it waits for the fsync. Otherwise it waits only if a large amount of data has yet to be written.
@@ -326,8 +327,8 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 	}
 	a.waiting, a.scheduled = true, true
 	if p.SnapshotRunning() {
-		p.Log.Noticef("AOF was enabled but there is already another background operation. An AOF background was scheduled to " +
-			"start when possible.")
+		p.Log.Noticef("AOF was enabled but there is already another background operation. An AOF background was " +
+			"scheduled to start when possible.")
 		return nil
 	}
 	if p.InExclusiveExec() {
@@ -380,7 +381,8 @@ func (p *Persistence) watchAOFConfig() {
 	cfg.OnChange(func() error { return p.SetAppendOnly(cfg.Appendonly) }, "appendonly")
 	cfg.OnChange(func() error {
 		if a := &p.AOF; a.Log != nil && a.Set.Dir != cfg.Dir() {
-			p.Log.Warningf("The append-only file stays in %s. Move its directory %s to %s before a start with the new dir",
+			p.Log.Warningf("The append-only file remains in %s. Move its directory %s to %s before restarting with "+
+				"the new dir",
 				a.Set.Dir, cfg.Appenddirname, cfg.Dir())
 		}
 		return nil

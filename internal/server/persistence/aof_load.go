@@ -99,7 +99,8 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	r.enter(row.LockFor(args))
 	h(c)
 	if c.Errors != 0 {
-		r.persist.UnexpectedError("server", "AOF-loading-client", c, row, r.persist.Cfg.PropagationErrorBehavior == config.PropagationPanic)
+		fatal := r.persist.Cfg.PropagationErrorBehavior == config.PropagationPanic
+		r.persist.UnexpectedError("server", "AOF-loading-client", c, row, fatal)
 	}
 	clear(r.w.Ready) // no client is blocked on keys yet
 	r.w.Ready = r.w.Ready[:0]
@@ -191,7 +192,7 @@ func (p *Persistence) embeddedCommandRunner(w *keyspace.Worker) (run func(db int
 		}
 		r.ctx.DB = p.Space.DB(db)
 		if err := r.run(args); err != nil {
-			return fmt.Errorf("command '%s' among the keys of the RDB file: %w", args[0], err)
+			return fmt.Errorf("running command '%s' embedded in the RDB file: %w", args[0], err)
 		}
 		return nil
 	}

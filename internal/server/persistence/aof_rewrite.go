@@ -133,7 +133,8 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	err := p.writeRewrite(r, dir)
 	if err == nil && r.initial {
 		if err := p.recordOrigin(); err != nil {
-			p.Log.Warningf("Can't note where the append-only file has come from: %s", logfile.Strerror(err))
+			p.Log.Warningf("Can't record that the append-only file was created from preload-file: %s",
+				logfile.Strerror(err))
 		}
 	}
 	a := &p.AOF
@@ -208,7 +209,8 @@ func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 func (p *Persistence) createRewrite(r *rewrite, dir string) (*File, error) {
 	file := &File{fs: p.FS, dir: dir, temp: tempRewrite(), incrementalSync: r.incrementalSync, base: true}
 	if err := file.create(); err != nil {
-		return nil, saveErrorf("Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s", logfile.Strerror(err))
+		return nil, saveErrorf("Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s",
+			logfile.Strerror(err))
 	}
 	return file, nil
 }
@@ -250,7 +252,7 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 		return false
 	}
 	if name := a.Log.MissingFile(); name != "" {
-		p.Log.Warningf("The file %s of the append-only file is gone. An AOF background was scheduled to write all data anew.", name)
+		p.Log.Warningf("The AOF file %s has been deleted. Scheduled an AOF rewrite to recreate it.", name)
 		a.scheduled = true
 		return false
 	}
@@ -273,7 +275,8 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 
 func (p *Persistence) logRewriteBackoff(minutes int) {
 	if minutes != 0 {
-		p.Log.Warningf("Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes", minutes)
+		p.Log.Warningf("Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes",
+			minutes)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// TestResetDelayedSyncs holds a sync back until writing goes on without it, which INFO counts until CONFIG RESETSTAT.
+// TestResetDelayedSyncs blocks a sync until writing proceeds without it. INFO counts that event until CONFIG RESETSTAT.
 func TestResetDelayedSyncs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -44,8 +44,8 @@ func TestResetDelayedSyncs(t *testing.T) {
 	}
 }
 
-// afterRestart kills the process, as it were, and returns the digest of what a new one loads. The log of the old one
-// stays open, as nothing more is written to it.
+// afterRestart simulates a process kill and returns the digest of the data that a new server loads. The old server's
+// log stays open, but receives no more writes.
 func afterRestart(t *testing.T, disk *faulty.FS, old *servertest.Server) string {
 	t.Helper()
 	old.Stop()
@@ -53,7 +53,7 @@ func afterRestart(t *testing.T, disk *faulty.FS, old *servertest.Server) string 
 	return servertest.StartLogged(t, disk).Dial().Digest()
 }
 
-// TestLogReplaysToTheSameData: whatever changes the data is in the log when its reply arrives.
+// TestLogReplaysToTheSameData checks that every write is in the AOF by the time its reply arrives.
 func TestLogReplaysToTheSameData(t *testing.T) {
 	for _, test := range []struct{ name, script string }{
 		{"commands", "set a 1|incr a|rpush l 1 2 3|zadd z 1 a 2 b|hset h f v|append a x|setrange s 5 y"},
@@ -89,8 +89,8 @@ func TestLogReplaysToTheSameData(t *testing.T) {
 	}
 }
 
-// TestLogOfServedClients: what a blocked client takes is in the log as well.
-func TestLogOfServedClients(t *testing.T) {
+// TestAOFIncludesBlockedClients checks that the pops of blocked clients are logged too.
+func TestAOFIncludesBlockedClients(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
 	blocked, c := ts.Dial(), ts.Dial()
@@ -106,7 +106,7 @@ func TestLogOfServedClients(t *testing.T) {
 	}
 }
 
-// keepWriting has four clients change data until stop is called.
+// keepWriting runs four writing clients until stop is called.
 func keepWriting(ts *servertest.Server) (stop func()) {
 	var over atomic.Bool
 	var writing sync.WaitGroup
@@ -134,8 +134,8 @@ func keepWriting(ts *servertest.Server) (stop func()) {
 	}
 }
 
-// TestRewriteBesideWrites: rewrites of both kinds while clients on two loops write.
-func TestRewriteBesideWrites(t *testing.T) {
+// TestRewriteDuringWrites runs rewrites in both formats while clients on two event loops write.
+func TestRewriteDuringWrites(t *testing.T) {
 	for _, preamble := range []bool{true, false} {
 		t.Run(fmt.Sprint(preamble), func(t *testing.T) {
 			disk := faulty.New(1)
@@ -155,7 +155,7 @@ func TestRewriteBesideWrites(t *testing.T) {
 	}
 }
 
-// TestAlwaysRepliesAfterTheSync: under appendfsync always no reply leaves before the change is on the disk.
+// TestAlwaysRepliesAfterTheSync checks that with appendfsync always, no reply is sent before its write is synced.
 func TestAlwaysRepliesAfterTheSync(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
@@ -181,11 +181,11 @@ func TestAlwaysRepliesAfterTheSync(t *testing.T) {
 		t.Error("a read was synced")
 	}
 	ts.Stop()
-	disk.Restart() // the machine crashes: all that was acknowledged is there
+	disk.Restart() // all acknowledged writes must survive the machine crash
 	servertest.StartLogged(t, disk).Dial().Want("get n", "100")
 }
 
-// TestLogOnFailingDisk: changes are refused while the log can't be written, and go on when it can.
+// TestLogOnFailingDisk checks that writes are refused while the AOF cannot be written, and accepted again afterward.
 func TestLogOnFailingDisk(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
@@ -199,7 +199,7 @@ func TestLogOnFailingDisk(t *testing.T) {
 		}
 		return nil
 	})
-	c.Want("set a 2", "OK") // finds it out
+	c.Want("set a 2", "OK") // this write detects the failure
 	c.Want("set a 3", "-MISCONF Errors writing to the AOF file: No space left on device")
 	c.Want("ping", "-MISCONF Errors writing to the AOF file: No space left on device")
 	c.Want("get a", "2")
@@ -213,8 +213,8 @@ func TestLogOnFailingDisk(t *testing.T) {
 	}
 }
 
-// TestSwitchingLog: appendonly at run time, in the middle of transactions too, and a first rewrite that fails.
-func TestSwitchingLog(t *testing.T) {
+// TestToggleAOF changes appendonly at run time, including inside transactions and with a failing initial rewrite.
+func TestToggleAOF(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
 	c := ts.Dial()
@@ -238,7 +238,7 @@ func TestSwitchingLog(t *testing.T) {
 	c.Line("config set appendonly yes")
 	c.AwaitField("aof_last_bgrewrite_status", "err")
 	c.Want("incr n", "7")
-	c.Want("debug pause-cron 0", "OK") // it tries again
+	c.Want("debug pause-cron 0", "OK") // the cron retries
 	c.AwaitField("aof_last_bgrewrite_status", "ok")
 	c.Want("incr n", "8")
 	want := c.Digest()
@@ -247,9 +247,9 @@ func TestSwitchingLog(t *testing.T) {
 	}
 }
 
-// TestOffsetOfTheLog: commands count in the replication offset while there is a log, also without replicas, and the
-// offset survives a restart.
-func TestOffsetOfTheLog(t *testing.T) {
+// TestAOFReplicationOffset checks that commands advance the replication offset while the AOF is on, even without
+// replicas, and that the offset survives a restart.
+func TestAOFReplicationOffset(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
 	c := ts.Dial()
@@ -263,15 +263,15 @@ func TestOffsetOfTheLog(t *testing.T) {
 		}
 	}
 	c.AwaitField("aof_rewrite_in_progress", "0")
-	c.Want("config set appendonly no", "OK") // as the end of the server
+	c.Want("config set appendonly no", "OK") // closes the AOF as a shutdown would
 	ts.Stop()
 	if at := servertest.StartLogged(t, disk).Dial().InfoField("master_repl_offset"); at != "6" {
 		t.Errorf("offset %s after a restart, want 6", at)
 	}
 }
 
-// TestSaveAfterTheLog: the rewrite that ends with the log does not stand in the way of BGSAVE.
-func TestSaveAfterTheLog(t *testing.T) {
+// TestSaveAfterDisablingAOF checks that the rewrite canceled by appendonly no does not block BGSAVE.
+func TestSaveAfterDisablingAOF(t *testing.T) {
 	ts := servertest.StartLogged(t, faulty.New(1), func(cfg *config.Config) { cfg.Appendonly = false })
 	c := ts.Dial()
 	c.Line("debug populate 100000")
@@ -283,9 +283,9 @@ func TestSaveAfterTheLog(t *testing.T) {
 	}
 }
 
-// TestShutdownBeforeTheFirstLog: a signal waits until the log is there, tries once more if that has failed, and is
-// refused then.
-func TestShutdownBeforeTheFirstLog(t *testing.T) {
+// TestShutdownDuringInitialRewrite checks that a shutdown signal waits for the initial AOF, retries once if writing it
+// failed, and is refused after that.
+func TestShutdownDuringInitialRewrite(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.Start(t, 1, func(s *server.Server) {
 		s.FS, s.Exit = disk, func() {}
@@ -302,7 +302,8 @@ func TestShutdownBeforeTheFirstLog(t *testing.T) {
 		return nil
 	})
 	c.Want("config set appendonly yes", "OK")
-	for _, failures := range []string{"3", "6"} { // after three the next try is minutes away
+	// after three failures, the backoff delays the next attempt by minutes
+	for _, failures := range []string{"3", "6"} {
 		c.AwaitField("aof_rewrites_consecutive_failures", failures)
 		ts.ScheduleShutdown(false)
 		for ts.ShutdownScheduled() {
@@ -322,7 +323,7 @@ func TestShutdownBeforeTheFirstLog(t *testing.T) {
 	}
 }
 
-// TestShutdownThatFailsKeepsTheLog: the server goes on and what it acknowledges then is logged.
+// TestShutdownThatFailsKeepsTheLog checks that the server keeps logging writes after a failed shutdown.
 func TestShutdownThatFailsKeepsTheLog(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
@@ -342,7 +343,7 @@ func TestShutdownThatFailsKeepsTheLog(t *testing.T) {
 	}
 }
 
-// TestLoadAOF: DEBUG LOADAOF brings the same data back, with what has not been written yet.
+// TestLoadAOF checks that DEBUG LOADAOF restores the same data, including writes that were still buffered.
 func TestLoadAOF(t *testing.T) {
 	c := servertest.StartLogged(t, faulty.New(1)).Dial()
 	c.Line("rpush l 1 2 3")
@@ -356,7 +357,7 @@ func TestLoadAOF(t *testing.T) {
 	}
 }
 
-// TestAutomaticRewrite: the log is rewritten when it has grown enough.
+// TestAutomaticRewrite checks that the AOF is rewritten when it has grown enough.
 func TestAutomaticRewrite(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk, func(c *config.Config) { c.AutoAofRewriteMinSize = 1000 })
@@ -368,15 +369,15 @@ func TestAutomaticRewrite(t *testing.T) {
 	c.Want("get n", "100")
 }
 
-// TestLargeChangeIsWrittenBeforeItsReply: whatever a client has a reply to is with the system, and survives the end of
-// the process.
+// TestLargeChangeIsWrittenBeforeItsReply checks that an acknowledged large write has reached the operating system, and
+// so survives a process kill.
 func TestLargeChangeIsWrittenBeforeItsReply(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	disk := faulty.New(1)
 	c := servertest.StartLogged(t, disk).Dial()
-	c.Want("config set appendfsync no", "OK") // while a sync is under way, writing waits and replies do not
+	c.Want("config set appendfsync no", "OK") // otherwise a running sync would postpone the write but not the reply
 	const size = 3 << 20
 	written := func() (n int64) {
 		files, err := disk.ReadDir("/appendonlydir")
@@ -403,7 +404,7 @@ func TestLargeChangeIsWrittenBeforeItsReply(t *testing.T) {
 	}
 }
 
-// With aof-disable-auto-gc the files that a rewrite has replaced stay, over a restart, too, until the parameter is no.
+// With aof-disable-auto-gc, history files are kept, even across a restart, until the parameter is set to no.
 func TestReplacedFilesAreKept(t *testing.T) {
 	disk := faulty.New(1)
 	first := "/appendonlydir/appendonly.aof.1.base.rdb"

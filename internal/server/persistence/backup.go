@@ -141,7 +141,7 @@ func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backu
 		if b.log != nil {
 			go discardLog(b.log)
 		}
-		w.Error("ERR Can't start the backup: " + cmp.Or(current.reason, "it was given up"))
+		w.Error("ERR Can't start the backup: " + cmp.Or(current.reason, "the backup was aborted"))
 	case refusal != "":
 		w.Error("ERR " + refusal)
 		p.Log.Warningf("Backup failed: %s", refusal)
@@ -224,7 +224,11 @@ func (p *Persistence) beginBackup(w *keyspace.Worker) {
 	w.Now = p.Space.Now().UnixMilli()
 	b.logRewrite.StartAt(p.Changes.Replicas.End.Load())
 	p.Changes.Attach(&p.backupSink, b.log)
-	r := &rewrite{logRewrite: b.logRewrite, rdbPreamble: p.Cfg.AofUseRdbPreamble, incrementalSync: p.Cfg.AofRewriteIncrementalFsync}
+	r := &rewrite{
+		logRewrite:      b.logRewrite,
+		rdbPreamble:     p.Cfg.AofUseRdbPreamble,
+		incrementalSync: p.Cfg.AofRewriteIncrementalFsync,
+	}
 	r.BackgroundSave = p.BeginSnapshot(p.newBaseEncoder(w))
 	b.base, b.phase, b.start = r, backupSnapshotting, time.Now().Unix()
 	p.Log.Noticef("Backup started in %s", p.Cfg.Backupdirname)
@@ -279,7 +283,7 @@ func (p *Persistence) ShutdownBackup() {
 		// the process may exit before the writer removes the file
 		_ = p.FS.Remove(filepath.Join(p.backup.set.Dir, tempRewrite()))
 	}
-	p.CancelBackup("the server has ended")
+	p.CancelBackup("the server is shutting down")
 	if p.removingBackup() {
 		select {
 		case <-p.backupRemoved:
@@ -382,7 +386,7 @@ func (p *Persistence) finishSeal(w *resp.Writer, log *aof.Log, err error) {
 		p.CancelBackup(logfile.Strerror(err))
 	}
 	if b.log != log { // the backup was aborted
-		w.Error("ERR Can't seal the backup: " + cmp.Or(b.reason, "it was given up"))
+		w.Error("ERR Can't seal the backup: " + cmp.Or(b.reason, "the backup was aborted"))
 		return
 	}
 	b.log, b.phase, b.end = nil, backupSealed, time.Now().Unix()
@@ -477,16 +481,16 @@ func (p *Persistence) backupIsSlow(log *aof.Log, now time.Time) bool {
 	return waiting > backupHardLimit || !b.since.IsZero() && now.Sub(b.since) >= backupStallTimeout
 }
 
-var errSlowBackup = errors.New("the disk is too slow for what changes")
+var errSlowBackup = errors.New("the disk can't keep up with the write rate")
 
 func backupHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"START", "Begin a backup in the directory 'backupdirname', which must be empty.",
-		"SEAL", "End the backup: it has all data as it is now, and stays as it is.",
-		"ABORT", "Give up a backup that is not sealed, and remove its files.",
-		"CLEANUP", "Remove the files of a backup that is sealed or that an earlier process has left.",
-		"STATUS", "Show how far the backup is.",
-		"LIST", "List the files of the backup that will not change any more, and can be copied.")
+		"START", "Start a backup in the directory 'backupdirname', which must be empty.",
+		"SEAL", "Complete the backup. It then holds the current dataset and no longer changes.",
+		"ABORT", "Abort an unsealed backup and remove its files.",
+		"CLEANUP", "Remove the files of a sealed backup, or of a backup left by an earlier process.",
+		"STATUS", "Show the state of the backup.",
+		"LIST", "List the backup files that no longer change and are safe to copy.")
 }
 
 // discardLog closes the log of a backup that was abandoned. It runs on its own goroutine.

@@ -2,7 +2,7 @@ package persistence
 
 import "testing"
 
-// TestBackupState: which subcommands are possible in which state, and when a sealed backup goes by itself.
+// TestBackupState checks which subcommands are valid in each state, and when a sealed backup expires.
 func TestBackupState(t *testing.T) {
 	allowed := map[string]string{
 		"idle": "start cleanup", "pending": "abort", "snapshotting": "abort", "incrementing": "seal abort",

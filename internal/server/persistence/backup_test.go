@@ -34,8 +34,8 @@ func backupField(c *servertest.Client, name string) string {
 	return ""
 }
 
-// restored is the digest of what a server loads that has the files of a sealed backup, and nothing else, as its
-// append-only file.
+// restored returns the digest of the data that a server loads when it uses only a sealed backup as its append-only
+// file.
 func restored(t *testing.T, c *servertest.Client, disk *faulty.FS) string {
 	t.Helper()
 	fresh := faulty.New(1)
@@ -60,8 +60,8 @@ func restored(t *testing.T, c *servertest.Client, disk *faulty.FS) string {
 	return ts.Dial().Digest()
 }
 
-// TestBackup makes backups while clients write and other things happen that change files or data. A backup has what was
-// there when it was sealed.
+// TestBackup takes backups during writes and other operations that change files or data. A backup must hold the data as
+// of SEAL.
 func TestBackup(t *testing.T) {
 	for _, logged := range []bool{false, true} {
 		for name, between := range map[string]string{
@@ -106,15 +106,15 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// backupEmpty says that nothing is left of a backup.
+// backupEmpty reports whether no backup files remain.
 func backupEmpty(disk *faulty.FS) bool {
 	left, err := disk.ReadDir("/backupdir")
 	return err == nil && len(left) == 0
 }
 
-// TestBackupGivenUp has a backup end early in each of its phases. Nothing is left of it, the server's own files are as
-// they were, and the next backup succeeds.
-func TestBackupGivenUp(t *testing.T) {
+// TestBackupAborted aborts a backup in each phase. No backup files may remain, the server's own files must be
+// unchanged, and the next backup must succeed.
+func TestBackupAborted(t *testing.T) {
 	const aborted, reloaded = "aborted by user", "debug reload executed"
 	for _, phase := range []string{"pending", "snapshotting", "incrementing"} {
 		for end, reason := range map[string]string{"backup abort": aborted, "debug reload": reloaded} {
@@ -133,7 +133,7 @@ func TestBackupGivenUp(t *testing.T) {
 				awaitBackup(c, phase)
 				c.Want("backup start", "-ERR A backup is already in progress, ABORT it first")
 				c.Want("backup cleanup", "-ERR Backup is in progress")
-				c.Want("multi", "OK") // or the backup could leave its phase between the two commands
+				c.Want("multi", "OK") // otherwise the phase could change between the two commands
 				c.Want("config set rdb-key-save-delay 0", "QUEUED")
 				c.Want(end, "QUEUED")
 				if done := c.Line("exec").Elems; len(done) != 2 || done[1].Str != "OK" {
@@ -161,7 +161,7 @@ func TestBackupGivenUp(t *testing.T) {
 	}
 }
 
-// TestBackupOnFailingDisk: clients go on when only the backup can't be written.
+// TestBackupOnFailingDisk checks that clients are unaffected when only the backup cannot be written.
 func TestBackupOnFailingDisk(t *testing.T) {
 	disk := faulty.New(1)
 	var full atomic.Bool
@@ -195,8 +195,8 @@ func TestBackupOnFailingDisk(t *testing.T) {
 	}
 }
 
-// TestBackupOnSlowDisk has the disk take its time for the backup's files when a backup is sealed. Only the client that
-// seals it waits, and what other clients change meanwhile is not in the backup.
+// TestBackupOnSlowDisk delays the backup's disk operations during SEAL. Only the sealing client may wait, and
+// concurrent writes must not be in the backup.
 func TestBackupOnSlowDisk(t *testing.T) {
 	for _, end := range []string{"", "backup abort", "debug reload", "disconnect", "shutdown nosave"} {
 		t.Run(end, func(t *testing.T) {
@@ -230,14 +230,14 @@ func TestBackupOnSlowDisk(t *testing.T) {
 			case "shutdown nosave":
 				ender.Send("shutdown", "nosave")
 				c.Await("the end", ts.Lifecycle.Exiting.Load)
-				_ = ts.WithGate(func(*keyspace.Worker) {}) // returns as soon as SHUTDOWN has let go of the gate
+				_ = ts.WithGate(func(*keyspace.Worker) {}) // returns once SHUTDOWN has released the gate
 				close(goOn)
 				return
 			case "backup abort", "debug reload":
 				ender.Send(strings.Fields(end)...)
 				awaitBackup(c, "failed")
 				c.Want("set a 3", "OK")
-				c.Want("backup start", "OK") // as soon as the files are gone
+				c.Want("backup start", "OK") // starts once the old files have been removed
 				awaitBackup(c, "pending")
 			}
 			close(goOn)
@@ -265,8 +265,8 @@ func TestBackupOnSlowDisk(t *testing.T) {
 	}
 }
 
-// TestBackupStartOnSlowDisk has the disk hold up whatever BACKUP START does there. Only its client waits, and the
-// backup can be given up meanwhile.
+// TestBackupStartOnSlowDisk blocks the disk operations of BACKUP START. Only its client may wait, and the backup can be
+// aborted in the meantime.
 func TestBackupStartOnSlowDisk(t *testing.T) {
 	for _, end := range []string{"", "backup abort", "disconnect"} {
 		t.Run(end, func(t *testing.T) {
@@ -320,9 +320,9 @@ func TestBackupStartOnSlowDisk(t *testing.T) {
 	}
 }
 
-// TestBackupOfMuchAtOnce: a transaction larger than what may wait for a slow disk is in the backup. If the disk stands
-// still, clients that change more than any buffer holds do not wait for it.
-func TestBackupOfMuchAtOnce(t *testing.T) {
+// TestBackupOfLargeWrites checks that a transaction larger than the backlog limit is included in the backup, and that a
+// stalled disk blocks no client, however much it writes.
+func TestBackupOfLargeWrites(t *testing.T) {
 	if testing.Short() || race.Enabled {
 		t.Skip("takes seconds, and a minute with the race detector")
 	}
@@ -361,8 +361,8 @@ func TestBackupOfMuchAtOnce(t *testing.T) {
 	c.Want("set a 1", "OK")
 }
 
-// TestBackupOfAnEarlierProcess: the backup of an earlier process stays until BACKUP CLEANUP, which removes only files
-// of a backup.
+// TestBackupOfAnEarlierProcess checks that the backup of an earlier process remains until BACKUP CLEANUP, which removes
+// only backup files.
 func TestBackupOfAnEarlierProcess(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
@@ -393,8 +393,8 @@ func TestBackupOfAnEarlierProcess(t *testing.T) {
 	c.Want("backup start", "-ERR Backup directory backupdir is not empty, CLEANUP it first")
 }
 
-// TestBackupBesideTheLog: no subcommand touches the server's own append-only file.
-func TestBackupBesideTheLog(t *testing.T) {
+// TestBackupLeavesAOFIntact checks that no subcommand touches the server's own append-only file.
+func TestBackupLeavesAOFIntact(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.Backupdirname = cfg.Appenddirname })
 	c := ts.Dial()

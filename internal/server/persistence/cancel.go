@@ -16,7 +16,7 @@ import (
 // CloseGateAfterSnapshots cancels any kind and waits for it to end.
 
 // ErrCanceled is the error of a snapshot that was canceled.
-var ErrCanceled = errors.New("the snapshot was cut short")
+var ErrCanceled = errors.New("the snapshot was canceled")
 
 // Cancel makes the snapshot end early, without waiting for it. It reports whether this was the first call.
 func (b *BackgroundSave) Cancel() (first bool) {

@@ -35,7 +35,8 @@ const syncStep = 4 << 20
 func (p *Persistence) CreateRDB(dir, temp string, incrementalSync bool) (*File, error) {
 	r := &File{fs: p.FS, dir: dir, temp: temp, incrementalSync: incrementalSync}
 	if err := r.create(); err != nil {
-		return nil, saveErrorf("Failed opening the temp RDB file %s (in server root dir %s) for saving: %s", temp, dir, logfile.Strerror(err))
+		return nil, saveErrorf("Failed opening the temp RDB file %s (in server root dir %s) for saving: %s",
+			temp, dir, logfile.Strerror(err))
 	}
 	p.tempDir.Store(&dir)
 	return r, nil

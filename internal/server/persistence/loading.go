@@ -59,7 +59,7 @@ func (p *Persistence) ChangeLoading(state *Loading) {
 	}
 }
 
-// SetLoading is the part of ChangeLoading that sets what [engine.Engine.Loading] and INFO report.
+// SetLoading sets only the state that [engine.Engine.Loading] and INFO report; see ChangeLoading.
 func (p *Persistence) SetLoading(state *Loading) {
 	p.Load.Store(state)
 	if state == nil {
@@ -117,7 +117,9 @@ func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 }
 
 // loadRDB loads the RDB file at path, if it exists, and logs the result.
-func (p *Persistence) loadRDB(path string, workers []*keyspace.Worker, mode loadMode) (done snapshot.Loaded, found bool, err error) {
+func (p *Persistence) loadRDB(
+	path string, workers []*keyspace.Worker, mode loadMode,
+) (done snapshot.Loaded, found bool, err error) {
 	f, err := p.FS.OpenFile(path, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return done, false, nil
@@ -151,7 +153,9 @@ const (
 )
 
 // LoadFrom loads an RDB stream into the keyspace that the workers belong to.
-func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace.Worker, mode loadMode) (done snapshot.Loaded, err error) {
+func (p *Persistence) LoadFrom(
+	in io.Reader, state *Loading, workers []*keyspace.Worker, mode loadMode,
+) (done snapshot.Loaded, err error) {
 	for _, w := range workers {
 		w.NoEvents = true
 		defer func() { w.NoEvents = false }()
@@ -182,10 +186,14 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 	space := workers[0].Space()
 	skipper := invalidKeys{log: p.Log}
 	done, err = snapshot.Load(space, in, snapshot.LoadOptions{
-		Invalid: skipper.handler(p.Cfg.RdbSkipInvalidKeys && mode != LoadReplica),
-		Cfg:     p.Cfg, Workers: workers, Guards: guards, Merge: mode == loadMerge, SkipChecksum: p.Payloads.SkipChecksum,
-		DropExpired: mode != loadPreamble && mode != LoadReplica,
-		Progress:    state.Loaded.Store,
+		Invalid:      skipper.handler(p.Cfg.RdbSkipInvalidKeys && mode != LoadReplica),
+		Cfg:          p.Cfg,
+		Workers:      workers,
+		Guards:       guards,
+		Merge:        mode == loadMerge,
+		SkipChecksum: p.Payloads.SkipChecksum,
+		DropExpired:  mode != loadPreamble && mode != LoadReplica,
+		Progress:     state.Loaded.Store,
 		Function: func(code string) error {
 			return p.scripts.LoadLibrary(server, state.Functions, code, mode == loadMerge)
 		},
@@ -199,22 +207,9 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 				p.handleAux(state, name, value)
 			}
 		},
-		ModuleAux: func(m *rdb.Module) {
-			var definitions []string
-			var err error
-			switch name, version := m.Type(); name {
-			case rdbimport.IndexesType:
-				definitions, err = rdbimport.ReadIndexes(m, version)
-			case rdbimport.DictionariesType:
-				definitions, err = rdbimport.ReadDictionaries(m.Next)
-			}
-			restore(definitions...)
-			if err != nil {
-				p.Log.Warningf("Can't read all definitions of search indexes: %v", err)
-			}
-		},
-		Expired: state.noteExpired,
-		Command: command,
+		ModuleAux: func(m *rdb.Module) { p.loadModuleAux(m, restore) },
+		Expired:   state.noteExpired,
+		Command:   command,
 		Empty: func(key string) {
 			if empty.Add(1) <= maxEmptyKeysLogged {
 				p.Log.Noticef("rdbLoadObject skipping empty key: %s", key)
@@ -228,11 +223,29 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 	}
 	skipper.finish(state)
 	if done.Empty != 0 {
-		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d.", done.Keys, done.Expired, done.Empty)
+		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d.",
+			done.Keys, done.Expired, done.Empty)
 	} else {
 		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d.", done.Keys, done.Expired)
 	}
 	return done, nil
+}
+
+// loadModuleAux reads the index and dictionary definitions that Redis's search module has stored in m, and passes them
+// to restore. It ignores the data of other modules.
+func (p *Persistence) loadModuleAux(m *rdb.Module, restore func(definitions ...string)) {
+	var definitions []string
+	var err error
+	switch name, version := m.Type(); name {
+	case rdbimport.IndexesType:
+		definitions, err = rdbimport.ReadIndexes(m, version)
+	case rdbimport.DictionariesType:
+		definitions, err = rdbimport.ReadDictionaries(m.Next)
+	}
+	restore(definitions...)
+	if err != nil {
+		p.Log.Warningf("Can't read all search index definitions: %v", err)
+	}
 }
 
 // RestoreIndexes creates search indexes from their persisted definitions. An invalid definition is only logged, so that
@@ -240,7 +253,7 @@ func (p *Persistence) LoadFrom(in io.Reader, state *Loading, workers []*keyspace
 func (p *Persistence) RestoreIndexes(definitions ...string) {
 	for _, text := range definitions {
 		if err := p.indexes.Restore(text); err != nil {
-			p.Log.Warningf("Can't restore a %v", err)
+			p.Log.Warningf("Can't restore a search index definition: %v", err)
 		}
 	}
 }

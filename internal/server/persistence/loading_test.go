@@ -9,22 +9,22 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// listener notes what becomes of whole databases.
-type listener struct{ heard []string }
+// listener records the events that affect whole databases.
+type listener struct{ events []string }
 
 func (l *listener) Changed(*keyspace.Worker, *keyspace.DB, keyspace.Key, bool) {}
-func (l *listener) Flushed(*keyspace.Worker, []*keyspace.DB)                   { l.heard = append(l.heard, "emptied") }
+func (l *listener) Flushed(*keyspace.Worker, []*keyspace.DB)                   { l.events = append(l.events, "emptied") }
 func (l *listener) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {
-	l.heard = append(l.heard, "swapped")
+	l.events = append(l.events, "swapped")
 }
 
 func (l *listener) Loaded(w *keyspace.Worker) {
 	n := w.Space().DB(0).Len(w)
-	l.heard = append(l.heard, strings.Repeat("key ", n)+"loaded")
+	l.events = append(l.events, strings.Repeat("key ", n)+"loaded")
 }
 
-// TestListenersHearOfLoading: keys that come from a file are there when the listeners of the keyspace are told.
-func TestListenersHearOfLoading(t *testing.T) {
+// TestListenersNotifiedAfterLoading checks that the loaded keys are present when keyspace listeners are notified.
+func TestListenersNotifiedAfterLoading(t *testing.T) {
 	_, data := onFaulty(t)
 	ts := servertest.Start(t, 2, data)
 	l, w := &listener{}, ts.Space.NewWorker()
@@ -34,8 +34,8 @@ func TestListenersHearOfLoading(t *testing.T) {
 	c.Want("set b 2", "OK")
 	c.Want("debug reload", "OK")
 	w.Exclusively(func() {
-		if want := []string{"emptied", "key key loaded"}; !slices.Equal(l.heard, want) {
-			t.Errorf("heard %q, want %q", l.heard, want)
+		if want := []string{"emptied", "key key loaded"}; !slices.Equal(l.events, want) {
+			t.Errorf("heard %q, want %q", l.events, want)
 		}
 	})
 }

@@ -171,7 +171,8 @@ func (p *Persistence) DiskErrorReply() string {
 	if !p.failed || !p.Cfg.StopWritesOnBgsaveError || len(p.Cfg.Save) == 0 {
 		return p.aofWriteError()
 	}
-	return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that " +
-		"may modify the data set are disabled, because this instance is configured to report errors during writes if RDB " +
-		"snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB error."
+	return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. " +
+		"Commands that may modify the data set are disabled, because this instance is configured to report errors " +
+		"during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs " +
+		"for details about the RDB error."
 }

@@ -21,10 +21,10 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// dataDir is where the files of a server are that has a faulty file system.
+// dataDir is the data directory of a server on a simulated file system.
 const dataDir = "/data"
 
-// onFaulty has the server's data on a file system in memory.
+// onFaulty returns an in-memory file system and an option that makes a server use it.
 func onFaulty(t testing.TB) (*faulty.FS, func(*server.Server)) {
 	t.Helper()
 	files := faulty.New(1)
@@ -37,7 +37,7 @@ func onFaulty(t testing.TB) (*faulty.FS, func(*server.Server)) {
 	}
 }
 
-// names are the files that are there.
+// names returns the names of the existing files.
 func names(t testing.TB, files fsys.FS) (list []string) {
 	t.Helper()
 	entries, err := files.ReadDir(dataDir)
@@ -86,7 +86,7 @@ func TestSaveCountsAndRepliesAsRedis(t *testing.T) {
 	c.AwaitField("rdb_changes_since_last_save", "0")
 }
 
-// TestBlessedKeysAreKept is about keys that must not be evicted, in RDB files and in an append-only file of commands.
+// TestBlessedKeysAreKept checks that the no-evict flag of keys survives in RDB files and in command-format AOFs.
 func TestBlessedKeysAreKept(t *testing.T) {
 	c := servertest.StartLogged(t, faulty.New(1)).Dial()
 	c.Want("config set aof-use-rdb-preamble no", "OK")
@@ -124,8 +124,8 @@ func TestSaveRule(t *testing.T) {
 	}
 }
 
-// A disk that fails makes BGSAVE fail, and writes are refused until one succeeds again. Nothing is left behind, and the
-// file that was there stays.
+// A disk failure makes BGSAVE fail, and writes are refused until a save succeeds. No temporary file remains, and the
+// old RDB file is unchanged.
 func TestFailedSaves(t *testing.T) {
 	failing := func(op faulty.Op) func(*faulty.FS) {
 		return func(f *faulty.FS) {
@@ -159,7 +159,7 @@ func TestFailedSaves(t *testing.T) {
 			cl.Want("set b 2", "OK")
 			c.fail(files)
 			cl.Want("save", "-ERR")
-			cl.Want("set c 3", "OK") // SAVE's failure alone refuses nothing
+			cl.Want("set c 3", "OK") // a failed SAVE alone does not block writes
 			cl.Want("bgsave", "Background saving started")
 			cl.AwaitField("rdb_last_bgsave_status", "err")
 			refusedForSave(t, cl)
@@ -182,7 +182,7 @@ func TestFailedSaves(t *testing.T) {
 	}
 }
 
-// refusedForSave checks what is refused and what is not when the last BGSAVE failed.
+// refusedForSave checks which commands are refused after a failed BGSAVE.
 func refusedForSave(t *testing.T, c *servertest.Client) {
 	t.Helper()
 	for _, line := range []string{"set a 2", "del a", "ping"} {
@@ -223,7 +223,7 @@ func content(t testing.TB, files fsys.FS, name string) string {
 	return string(b)
 }
 
-// FLUSHALL ends a BGSAVE, which leaves nothing behind and is no failure.
+// FLUSHALL cancels a BGSAVE, which leaves no files and does not count as a failure.
 func TestFlushAllEndsBgsave(t *testing.T) {
 	files, data := onFaulty(t)
 	ts := servertest.Start(t, 2, data)
@@ -247,7 +247,7 @@ func TestFlushAllEndsBgsave(t *testing.T) {
 	}
 }
 
-// A BGSAVE shows how far it is and how much it had to copy.
+// INFO reports the progress and the copy-on-write size of a BGSAVE.
 func TestBgsaveProgress(t *testing.T) {
 	_, data := onFaulty(t)
 	c := servertest.Start(t, 1, data).Dial()
@@ -270,9 +270,8 @@ func TestBgsaveProgress(t *testing.T) {
 	}
 }
 
-// TestBgsaveIsTheStart: what a new server loads is the data of the moment at which BGSAVE began, whatever clients have
-// done since.
-func TestBgsaveIsTheStart(t *testing.T) {
+// TestBgsaveIsPointInTime checks that the file holds the data as of the start of BGSAVE, regardless of later writes.
+func TestBgsaveIsPointInTime(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -280,7 +279,7 @@ func TestBgsaveIsTheStart(t *testing.T) {
 	ts := servertest.Start(t, 2, data)
 	c := ts.Dial()
 	c.Line("debug populate 20000 key 50")
-	for i := range 5000 { // a value that is read in parts
+	for i := range 5000 { // a value large enough to be saved incrementally
 		c.Do("HSET", "h", strconv.Itoa(i), strings.Repeat("v", 30))
 	}
 	written := make(chan bool, 1)
@@ -342,8 +341,8 @@ func TestShutdownEndsBgsave(t *testing.T) {
 	}
 }
 
-// All writes that were acknowledged are in the file that a shutdown writes, also those of its last moments.
-func TestNothingIsAcknowledgedBehindTheFinalSave(t *testing.T) {
+// The file written at shutdown contains all acknowledged writes, including the very last ones.
+func TestFinalSaveHasAllAcknowledgedWrites(t *testing.T) {
 	files, data := onFaulty(t)
 	asked := make(chan struct{})
 	ts := servertest.Start(t, 3, data, func(s *server.Server) { s.Exit = func() { close(asked) } })
@@ -392,14 +391,14 @@ func TestNothingIsAcknowledgedBehindTheFinalSave(t *testing.T) {
 	}
 }
 
-// Where there is little to load, commands wait instead of failing because the machine is slow.
-func TestLittleDataIsWaitedFor(t *testing.T) {
+// If there is little data to load, commands wait instead of failing with LOADING, even on a slow machine.
+func TestCommandsWaitForSmallLoad(t *testing.T) {
 	ts := servertest.StartEmpty(t, 1, func(*config.Config) {}, func(s *server.Server) {
 		s.Lifecycle.Loading.Load().Began = time.Now().Add(-time.Hour)
 	})
 	early := ts.Dial()
 	early.Send("get", "a")
-	ts.Dial().AwaitField("loading", "1") // the only loop has met the GET before this INFO
+	ts.Dial().AwaitField("loading", "1") // the only event loop has received the GET before this INFO
 	if err := ts.LoadData(); err != nil {
 		t.Fatal(err)
 	}
@@ -408,7 +407,7 @@ func TestLittleDataIsWaitedFor(t *testing.T) {
 	}
 }
 
-// While data is loaded, clients learn that, and INFO shows how far it is.
+// During loading, clients get LOADING errors and INFO reports the progress.
 func TestLoading(t *testing.T) {
 	files, data := onFaulty(t)
 	first := servertest.Start(t, 1, data)
@@ -445,7 +444,7 @@ func TestLoading(t *testing.T) {
 	c.AwaitField("rdb_changes_since_last_save", "0")
 }
 
-// The append-only file may be turned off before it is loaded, and meanwhile. Its data is there all the same.
+// The AOF is still loaded if appendonly is turned off before or during the load.
 func TestAppendonlyNoWhileLoading(t *testing.T) {
 	for _, before := range []bool{true, false} {
 		t.Run(fmt.Sprint("before=", before), func(t *testing.T) { turnOffWhileLoading(t, before) })
@@ -480,8 +479,8 @@ func turnOffWhileLoading(t *testing.T, before bool) {
 	c.AwaitField("aof_enabled", "0")
 }
 
-// A replica of a Valkey that copies its data without a fork receives a file with commands among the keys.
-func TestLoadCommandsAmongKeys(t *testing.T) {
+// A forkless Valkey master sends its replicas a file with commands embedded between the keys.
+func TestLoadEmbeddedCommands(t *testing.T) {
 	files, _ := onFaulty(t)
 	var file strings.Builder
 	file.WriteString("VALKEY081\xfe\x02")
@@ -525,7 +524,7 @@ func TestLoadCommandsAmongKeys(t *testing.T) {
 	}
 }
 
-// A file that can't be loaded is named in the log, and left as it is.
+// A file that cannot be loaded is named in the log and left unchanged.
 func TestLoadDataRefuses(t *testing.T) {
 	files, data := onFaulty(t)
 	first := servertest.Start(t, 1, data)

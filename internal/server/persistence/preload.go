@@ -28,8 +28,8 @@ func (p *Persistence) OpenAtStart(logged bool) (preload bool, err error) {
 	case file == "":
 		own.ClearOrigin()
 	case logged && own.Origin() == file:
-		p.Log.Warningf("The append-only file has begun with %s, and goes on: preload-file is passed over. To begin "+
-			"with the backup again, move %s away.", file, p.Cfg.Appenddirname)
+		p.Log.Warningf("Ignoring preload-file and loading the append-only file, which was created from %s. "+
+			"To restore the backup again, move the directory %s away.", file, p.Cfg.Appenddirname)
 	case logged && p.isSameFile(strings.TrimPrefix(file, "aof:"), aof.ManifestPath(p.aofLocation())):
 	default:
 		p.AOF.Set = own
@@ -53,7 +53,7 @@ func (p *Persistence) isSameFile(a, b string) bool {
 func (p *Persistence) LoadPreloadFile(state *Loading) error {
 	kind, file, _ := strings.Cut(p.Cfg.PreloadFile, ":")
 	if err := p.loadBackup(state, kind, file); err != nil {
-		p.Log.Warningf("The file of preload-file, %s, can't be loaded: %s. Exiting.", file, logfile.Strerror(err))
+		p.Log.Warningf("The preload-file %s can't be loaded: %s. Exiting.", file, logfile.Strerror(err))
 		return err
 	}
 	if own := filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, own) {
@@ -61,8 +61,8 @@ func (p *Persistence) LoadPreloadFile(state *Loading) error {
 	} else {
 		p.skippedRDB = true
 	}
-	p.Log.Warningf("The data comes from %s, as preload-file asks for, and not from the files in %s. Take the "+
-		"parameter away for the next start.", file, p.Cfg.Dir())
+	p.Log.Warningf("Loaded the data from the preload-file %s instead of the files in %s. "+
+		"Remove preload-file before the next start.", file, p.Cfg.Dir())
 	return nil
 }
 
@@ -89,4 +89,4 @@ func (p *Persistence) loadBackup(state *Loading, kind, file string) error {
 	return err
 }
 
-var errEmptyBackup = errors.New("there is nothing in it")
+var errEmptyBackup = errors.New("the backup is empty")

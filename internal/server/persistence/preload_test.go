@@ -14,12 +14,12 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// preloading has a server begin with the file of preload-file.
+// preloading returns an option that sets preload-file.
 func preloading(file string, logged bool) func(*config.Config) {
 	return func(cfg *config.Config) { cfg.PreloadFile, cfg.Appendonly = file, logged }
 }
 
-// notLoaded is a server that LoadData is to start from a backup.
+// notLoaded returns a server that is configured to start from a backup but has not called LoadData yet.
 func notLoaded(t *testing.T, disk *faulty.FS, file string) *servertest.Server {
 	t.Helper()
 	return servertest.StartEmpty(t, 2, preloading(file, true), func(s *server.Server) {
@@ -27,10 +27,10 @@ func notLoaded(t *testing.T, disk *faulty.FS, file string) *servertest.Server {
 	})
 }
 
-// writeFile makes a file on a disk, with the directory that it is in.
+// writeFile creates a file and its directory on disk.
 func writeFile(t *testing.T, disk *faulty.FS, dir, name, content string) {
 	t.Helper()
-	_ = disk.Mkdir(dir, 0o755) // it may be there
+	_ = disk.Mkdir(dir, 0o755) // the directory may already exist
 	f, err := disk.OpenFile(dir+"/"+name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err == nil {
 		_, err = f.Write([]byte(content))
@@ -40,8 +40,8 @@ func writeFile(t *testing.T, disk *faulty.FS, dir, name, content string) {
 	}
 }
 
-// kept counts what has been kept in the root directory under another name.
-func kept(disk *faulty.FS, name string) (n int) {
+// countPreserved counts the preserved copies of name in the root directory.
+func countPreserved(disk *faulty.FS, name string) (n int) {
 	entries, _ := disk.ReadDir("/")
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), name+".kept-") {
@@ -53,9 +53,9 @@ func kept(disk *faulty.FS, name string) (n int) {
 
 const setA = "*3\r\n$3\r\nset\r\n$1\r\na\r\n$1\r\n1\r\n"
 
-// TestPreloadFile starts servers from backups of all kinds, beside files of their own that hold other data or are
-// damaged. What they have then is the backup, also after another start without it; the own files are kept, and the
-// backup is as it was.
+// TestPreloadFile starts servers from every kind of backup, while their own files hold other data or are corrupt. The
+// server must have the backup's data, also after a restart without preload-file. Its own files must be preserved, and
+// the backup must be unchanged.
 func TestPreloadFile(t *testing.T) {
 	for name, file := range map[string]string{
 		"sealed backup": "aof:/backupdir/appendonly.aof.manifest",
@@ -92,7 +92,7 @@ func TestPreloadFile(t *testing.T) {
 				if got := c.Digest(); got != want {
 					t.Errorf("%s after the start, the backup has %s", got, want)
 				}
-				if n := kept(disk, "appendonlydir"); n != wantKept {
+				if n := countPreserved(disk, "appendonlydir"); n != wantKept {
 					t.Errorf("%d directories kept, want %d", n, wantKept)
 				}
 				if torn, err := disk.Stat("/old/torn.aof"); err != nil || torn.Size() == int64(len(setA)) {
@@ -108,7 +108,7 @@ func TestPreloadFile(t *testing.T) {
 	}
 }
 
-// TestPreloadOwnLog: a server that is told to load the manifest of its own append-only file goes on with that file.
+// TestPreloadOwnLog checks that a server whose preload-file is its own AOF manifest keeps using that AOF.
 func TestPreloadOwnLog(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
@@ -118,12 +118,12 @@ func TestPreloadOwnLog(t *testing.T) {
 		ts = servertest.StartLogged(t, disk, preloading("aof:/appendonlydir/appendonly.aof.manifest", true))
 		ts.Dial().Want("incr a", want)
 	}
-	if n := kept(disk, "appendonlydir"); n != 0 {
+	if n := countPreserved(disk, "appendonlydir"); n != 0 {
 		t.Errorf("%d directories kept", n)
 	}
 }
 
-// TestPreloadFails: a server does not start without the data that it was told to load, and leaves all files alone.
+// TestPreloadFails checks that a server does not start, and modifies no files, if preload-file cannot be loaded.
 func TestPreloadFails(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
@@ -140,13 +140,13 @@ func TestPreloadFails(t *testing.T) {
 			t.Errorf("%s was loaded", file)
 		}
 	}
-	if n := kept(disk, "appendonlydir"); n != 0 {
+	if n := countPreserved(disk, "appendonlydir"); n != 0 {
 		t.Errorf("%d directories kept", n)
 	}
 	servertest.StartLogged(t, disk).Dial().Want("get a", "1")
 }
 
-// backedUp makes a disk with a sealed backup that has a=1, and an append-only file that has a=2.
+// backedUp returns a disk with a sealed backup that has a=1, and an append-only file that has a=2.
 func backedUp(t *testing.T, seed uint64) *faulty.FS {
 	t.Helper()
 	disk := faulty.New(seed)
@@ -156,7 +156,7 @@ func backedUp(t *testing.T, seed uint64) *faulty.FS {
 	c.Want("backup start", "OK")
 	awaitBackup(c, "incrementing")
 	c.Want("backup seal", "OK")
-	c.Want("config set appendfsync always", "OK") // a crash of the machine loses nothing of this
+	c.Want("config set appendfsync always", "OK") // so that these writes survive a machine crash
 	c.Want("incr a", "2")
 	ts.Stop()
 	return disk
@@ -164,10 +164,9 @@ func backedUp(t *testing.T, seed uint64) *faulty.FS {
 
 const sealed = "aof:/backupdir/appendonly.aof.manifest"
 
-// TestPreloadCutShort ends a start with preload-file at each of its steps: by an error of the disk, by kill -9, and by
-// a crash of the machine. The next start, without the parameter, has the data of before or that of the backup, never
-// none.
-func TestPreloadCutShort(t *testing.T) {
+// TestPreloadInterrupted interrupts a startup with preload-file at each step, with a disk error, kill -9 or a machine
+// crash. The next startup, without the parameter, must have either the old data or the backup's data.
+func TestPreloadInterrupted(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -202,7 +201,7 @@ func TestPreloadCutShort(t *testing.T) {
 	}
 }
 
-// failAt has the disk refuse the n-th operation from now on if that changes something.
+// failAt makes the n-th disk operation from now fail, if that operation modifies the disk.
 func failAt(disk *faulty.FS, n int) {
 	var count atomic.Int64
 	disk.SetHook(func(op faulty.Op, _ string) error {
@@ -217,9 +216,9 @@ func failAt(disk *faulty.FS, n int) {
 	})
 }
 
-// TestPreloadAgain: a supervisor starts a server that was killed with the same parameters. What was acknowledged since
-// the first start is there, also when the append-only file was begun later. After a start without preload-file the
-// backup can be loaded again.
+// TestPreloadAgain restarts a killed server with the same parameters, as a supervisor would. Writes acknowledged since
+// the first start must survive, even if the AOF was enabled later. After one start without preload-file, the backup can
+// be loaded again.
 func TestPreloadAgain(t *testing.T) {
 	for _, logged := range []bool{true, false} {
 		t.Run(fmt.Sprint(logged), func(t *testing.T) {
@@ -246,9 +245,8 @@ func TestPreloadAgain(t *testing.T) {
 	}
 }
 
-// TestPreloadKeepsRDB: the first save after a start from a backup keeps the RDB file that was there, which has other
-// data, and the next one keeps none. Until then the backup is the only place of the data, and CONFIG REWRITE leaves the
-// parameter in the file.
+// TestPreloadKeepsRDB checks that only the first save after a start from a backup preserves the existing RDB file.
+// Until that save, the backup is the only copy of the data, so CONFIG REWRITE keeps preload-file.
 func TestPreloadKeepsRDB(t *testing.T) {
 	disk := backedUp(t, 1)
 	ts := servertest.StartLogged(t, disk)
@@ -262,7 +260,7 @@ func TestPreloadKeepsRDB(t *testing.T) {
 		}
 		c.Want("save", "OK")
 	}
-	if n := kept(disk, "dump.rdb"); n != 1 {
+	if n := countPreserved(disk, "dump.rdb"); n != 1 {
 		t.Errorf("%d RDB files kept, want 1", n)
 	}
 }

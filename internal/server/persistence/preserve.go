@@ -84,11 +84,12 @@ func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	}
 	kept := p.PreservedName(file.dir, name)
 	if err := p.FS.Rename(path, filepath.Join(file.dir, kept)); err != nil {
-		return saveErrorf("The file %s holds data that this server has never loaded, and can't be kept as %s: %s", name, kept, logfile.Strerror(err))
+		return saveErrorf("Can't preserve the file %s, which this server never loaded, as %s: %s",
+			name, kept, logfile.Strerror(err))
 	}
 	has := "much less data"
 	if p.skippedRDB {
-		has = "begun with a backup"
+		has = "started from a backup"
 	}
 	p.Log.Warningf("The file %s (%d bytes) was not written by this server, which has %s (%d bytes). It is kept as %s",
 		name, old.Size(), has, now.Size(), kept)

@@ -98,8 +98,8 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 	case p.Saving != nil:
 		c.Error("ERR Background save already in progress")
 	case p.SnapshotRunning() && !schedule && !s.InMulti():
-		c.Error("ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule " +
-			"a BGSAVE whenever possible.")
+		c.Error("ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to " +
+			"schedule a BGSAVE whenever possible.")
 	case p.SnapshotRunning() || s.InMulti():
 		p.scheduled = true
 		c.Status("Background saving scheduled")
@@ -209,8 +209,8 @@ func (p *Persistence) StartSave(w *keyspace.Worker) {
 func (p *Persistence) BeginSnapshot(into snapshotEncoder) *BackgroundSave {
 	b := &BackgroundSave{
 		snapshotEncoder: into, cfg: p.Cfg,
-		Began: time.Now(), dirty: p.dirty(), walk: p.Walker, Done: make(chan struct{}), rates: &p.Cron.Rates, pause: p.slicePause(),
-		pace: pacer{on: p.Cfg.RdbKeySaveDelay != 0},
+		Began: time.Now(), dirty: p.dirty(), walk: p.Walker, Done: make(chan struct{}),
+		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{on: p.Cfg.RdbKeySaveDelay != 0},
 	}
 	p.running = b
 	p.Snapshots++

@@ -11,10 +11,10 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// stalledDisk is a disk that syncs nothing once it is told so, until the test ends or release is called.
+// stalledDisk is a disk whose syncs block from the call to stall until release is called or the test ends.
 type stalledDisk struct {
 	*faulty.FS
-	stalled chan struct{} // gets a message when a sync begins to wait
+	stalled chan struct{} // receives a value when a sync starts to block
 	release func()
 }
 
@@ -34,10 +34,10 @@ func (d *stalledDisk) stall(t *testing.T) {
 	})
 }
 
-// Whatever a client has the server do to its files, others go on while the disk takes its time.
-func TestOthersGoOnWhileTheDiskStalls(t *testing.T) {
+// No client operation on the server's files blocks other clients while the disk is stalled.
+func TestStalledDiskDoesNotBlockOtherClients(t *testing.T) {
 	for _, test := range []struct {
-		logged         bool // appendonly; the server before had it in any case
+		logged         bool // the value of appendonly; the previous server always had it enabled
 		before, during string
 	}{
 		{false, "", "flushall"},
@@ -74,7 +74,7 @@ func TestOthersGoOnWhileTheDiskStalls(t *testing.T) {
 			}
 			name, _, _ := strings.Cut(lines[len(lines)-1], " ")
 			flags := ""
-			if strings.Contains(test.during, "flushall") { // waits for the file without the data
+			if strings.Contains(test.during, "flushall") { // waits until the empty file has been written
 				flags = "b"
 			}
 			list := regexp.MustCompile(" flags=" + flags + ".* cmd=" + name)
@@ -88,7 +88,7 @@ func TestOthersGoOnWhileTheDiskStalls(t *testing.T) {
 	}
 }
 
-// BGSAVE CANCEL ends no FLUSHALL, whose data would come back at the next start.
+// BGSAVE CANCEL does not cancel the save after FLUSHALL, because the flushed data would return at the next start.
 func TestFlushallIsNotCancelled(t *testing.T) {
 	disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
 	ts := servertest.StartLogged(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false })

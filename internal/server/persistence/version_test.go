@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestOldestVersion: a file tells the oldest version of the format that holds the data, so that as many servers as
-// possible read it.
+// TestOldestVersion checks that a file declares the oldest format version that can represent its data, so that as many
+// servers as possible can read it.
 func TestOldestVersion(t *testing.T) {
 	files, data := onFaulty(t)
 	s := servertest.Start(t, 2, data, func(s *server.Server) { s.Cfg.Appendonly = true })
@@ -31,7 +31,7 @@ func TestOldestVersion(t *testing.T) {
 		if _, err := f.ReadAt(text, 0); err != nil {
 			t.Fatal(err)
 		}
-		if sum := crc.CRC64(0, text); sum != 0 { // the checksum is part of it
+		if sum := crc.CRC64(0, text); sum != 0 { // the CRC of data followed by its checksum is 0
 			t.Errorf("%s has a wrong checksum", name)
 		}
 		return string(text[:9])
@@ -42,7 +42,7 @@ func TestOldestVersion(t *testing.T) {
 			t.Errorf("%s begins with %s", name, got)
 		}
 	}
-	base("appendonly.aof.1.base.rdb") // from the start of the server
+	base("appendonly.aof.1.base.rdb") // written at startup
 	for _, step := range []struct{ command, want string }{
 		{"sadd s a b", "REDIS0010"},
 		{"xgroup create x g 0 mkstream", "REDIS0010"},

@@ -108,8 +108,8 @@ func (c *Log) dispatch(r *keyspace.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := c.Replicas.End.Load() - c.Replicas.selectBytes
-	for _, f := range c.sinks {
-		c.deliver(f, r)
+	for _, sink := range c.sinks {
+		c.deliver(sink, r)
 	}
 	if c.Replicating {
 		r.ReplicatedBytes += c.Replicas.End.Load() - c.Replicas.selectBytes - before
@@ -119,36 +119,36 @@ func (c *Log) dispatch(r *keyspace.Record) {
 }
 
 // deliver appends the accepted commands of a unit to a sink. The caller must hold mu.
-func (c *Log) deliver(f *Sink, r *keyspace.Record) {
+func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
 	unit, from := r.Text, 0
-	for _, l := range r.Commands {
-		if l.DB != f.DB || !f.Accepts(l.To, r.Text[from:l.End]) {
-			unit = c.filterUnit(f, r)
+	for _, cmd := range r.Commands {
+		if cmd.DB != sink.DB || !sink.Accepts(cmd.To, r.Text[from:cmd.End]) {
+			unit = c.filterUnit(sink, r)
 			break
 		}
-		from = l.End
+		from = cmd.End
 	}
 	if len(unit) != 0 {
-		f.End.Store(f.to.Append(unit))
+		sink.End.Store(sink.to.Append(unit))
 	}
 }
 
-// filterUnit returns the commands of a unit that f accepts, with SELECT commands inserted as needed. As in Redis, the
-// SELECT for a transaction comes after MULTI. The result is valid until the next call.
-func (c *Log) filterUnit(f *Sink, r *keyspace.Record) []byte {
+// filterUnit returns the commands of a unit that sink accepts, with SELECT commands inserted as needed. As in Redis,
+// the SELECT for a transaction comes after MULTI. The result is valid until the next call.
+func (c *Log) filterUnit(sink *Sink, r *keyspace.Record) []byte {
 	out, from, accepted := c.filtered[:0], 0, false
-	for i, l := range r.Commands {
-		command := r.Text[from:l.End]
-		from = l.End
+	for i, cmd := range r.Commands {
+		command := r.Text[from:cmd.End]
+		from = cmd.End
 		if frame := len(r.Commands) > 1 && (i == 0 || i == len(r.Commands)-1); !frame {
-			if !f.Accepts(l.To, command) {
+			if !sink.Accepts(cmd.To, command) {
 				continue
 			}
-			if l.DB != f.DB {
-				f.DB = l.DB
+			if cmd.DB != sink.DB {
+				sink.DB = cmd.DB
 				start := len(out)
-				out = appendSelect(out, l.DB)
-				f.selectBytes += int64(len(out) - start)
+				out = appendSelect(out, cmd.DB)
+				sink.selectBytes += int64(len(out) - start)
 			}
 			accepted = true
 		}
@@ -172,13 +172,13 @@ func appendSelect(dst []byte, db int) []byte {
 	return resp.AppendBulk(dst, num.AppendInt(digits[:0], int64(db)))
 }
 
-// Attach connects f to the destination to, or detaches f if to is nil. The first command that f receives is preceded by
-// a SELECT. The gate must be held exclusively.
-func (c *Log) Attach(f *Sink, to appender) {
-	f.to, f.DB = to, -1
-	c.sinks = slices.DeleteFunc(c.sinks, func(other *Sink) bool { return other == f })
+// Attach connects sink to the destination to, or detaches sink if to is nil. The first command that sink receives is
+// preceded by a SELECT. The gate must be held exclusively.
+func (c *Log) Attach(sink *Sink, to appender) {
+	sink.to, sink.DB = to, -1
+	c.sinks = slices.DeleteFunc(c.sinks, func(other *Sink) bool { return other == sink })
 	if to != nil {
-		c.sinks = append(c.sinks, f)
+		c.sinks = append(c.sinks, sink)
 	}
 	c.updateHook()
 }

@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// begin makes a log that goes to an append-only file and to replicas. read returns what each has got.
+// begin returns a log that feeds an append-only file and a replication stream. read returns the content of both.
 func begin(t *testing.T) (l *Log, w *keyspace.Worker, read func() (file, stream string)) {
 	t.Helper()
 	space, err := keyspace.New(keyspace.Options{Databases: 16, Shards: 1, Config: config.Defaults()})
@@ -53,7 +53,7 @@ func begin(t *testing.T) (l *Log, w *keyspace.Worker, read func() (file, stream 
 	}
 }
 
-// commands returns what a log has, with a bar between two commands.
+// commands returns the commands in log, separated by vertical bars.
 func commands(t *testing.T, log io.Reader) string {
 	t.Helper()
 	var lines []string
@@ -75,9 +75,9 @@ func commands(t *testing.T, log io.Reader) string {
 
 func words(line string) (argv [][]byte) { return bytes.Fields([]byte(line)) }
 
-// TestFollowersGetTheirChanges: the file and the replicas get each change once, in order, in its database, and in one
-// transaction what changes together. Some changes are for one of them only.
-func TestFollowersGetTheirChanges(t *testing.T) {
+// TestSinksReceiveWrites checks that the AOF and the replicas receive each write once, in order and in the right
+// database, and that atomic writes form one transaction. Some writes go to only one sink.
+func TestSinksReceiveWrites(t *testing.T) {
 	l, w, read := begin(t)
 	log := func(to keyspace.LogTarget, db int, line string) {
 		w.LogTo = to
@@ -110,8 +110,8 @@ func TestFollowersGetTheirChanges(t *testing.T) {
 	}
 }
 
-// TestNewFileSelectsItsDatabase: a file that begins while there are changes names their database first. What changes
-// while there is no file, or while another master makes the stream, is not in it.
+// TestNewFileSelectsItsDatabase checks that a newly attached file starts with a SELECT. Writes are not propagated while
+// there is no file, or to the stream while the server is a replica.
 func TestNewFileSelectsItsDatabase(t *testing.T) {
 	l, w, read := begin(t)
 	file := l.File.to.(*aof.Log)
@@ -119,7 +119,7 @@ func TestNewFileSelectsItsDatabase(t *testing.T) {
 	l.SetAOF(nil)
 	w.Log(5, words("SET b 1")...)
 	l.SetAOF(file)
-	l.SetIsMaster(false) // a replica's stream is made of its master's bytes
+	l.SetIsMaster(false) // a replica's stream consists of its master's bytes
 	w.Log(5, words("SET c 1")...)
 	got, stream := read()
 	if want := "SELECT 5|SET a 1|SELECT 5|SET c 1"; got != want {
@@ -130,7 +130,7 @@ func TestNewFileSelectsItsDatabase(t *testing.T) {
 	}
 }
 
-// text is a receiver that keeps all.
+// text is an appender that stores everything.
 type text struct{ bytes.Buffer }
 
 func (t *text) Append(unit []byte) int64 {
@@ -138,8 +138,8 @@ func (t *text) Append(unit []byte) int64 {
 	return int64(t.Len())
 }
 
-// TestFilterBySomeKeys: a follower that wants the changes of some keys gets these alone, each in its database, and no
-// transaction without one. When it has left it gets nothing.
+// TestFilterBySomeKeys checks that a sink with a key filter receives only the matching writes, each in its database,
+// and no empty transactions. A detached sink receives nothing.
 func TestFilterBySomeKeys(t *testing.T) {
 	l, w, _ := begin(t)
 	var got text

@@ -10,15 +10,15 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// TestLogOfANewMaster: a replica has no log when its copy of the master's data has failed. If its files can't be made
-// at the moment at which it becomes a master, they are made later.
-func TestLogOfANewMaster(t *testing.T) {
+// TestAOFAfterPromotion promotes a replica whose AOF is off because a full synchronization failed. If the AOF cannot be
+// created at the promotion, it must be created later.
+func TestAOFAfterPromotion(t *testing.T) {
 	disk := faulty.New(1)
 	ts, m := servertest.StartLogged(t, disk), newFakeMaster(t)
 	c := ts.Dial()
 	c.Want("set old 1", "OK")
 	c.Want("config set repl-diskless-load swapdb", "OK")
-	c.Want(m.follow(), "OK")
+	c.Want(m.replicaofCommand(), "OK")
 	l := m.accept()
 	l.write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\nnonsense")
 	l.Conn.Close()
@@ -34,7 +34,7 @@ func TestLogOfANewMaster(t *testing.T) {
 	c.Want("debug pause-cron 1", "OK")
 	c.Want("replicaof no one", "OK")
 	c.AwaitField("aof_last_bgrewrite_status", "err")
-	c.Want("debug pause-cron 0", "OK") // it tries again
+	c.Want("debug pause-cron 0", "OK") // the cron retries
 	c.AwaitField("aof_last_bgrewrite_status", "ok")
 	c.Want("set new 1", "OK")
 	want := c.Digest()

@@ -99,35 +99,35 @@ func (f *connector) attempt() error {
 
 // markDisconnected records that the link is down, unless the connector has been stopped.
 func (f *connector) markDisconnected() {
-	m := f.replicator
-	m.w.Enter()
+	rp := f.replicator
+	rp.w.Enter()
 	if f.ctx.Err() == nil {
-		m.setState(replication.LinkConnect)
+		rp.setState(replication.LinkConnect)
 	}
-	m.w.Leave()
+	rp.w.Leave()
 }
 
 // advance sets the link state and reports whether the server still replicates from this master.
 func (f *connector) advance(state replication.LinkState) bool {
-	m := f.replicator
-	m.w.Enter()
-	defer m.w.Leave()
+	rp := f.replicator
+	rp.w.Enter()
+	defer rp.w.Leave()
 	if f.ctx.Err() != nil {
 		return false
 	}
-	m.Mu.Lock()
-	m.setStateLocked(state)
-	m.lastIO = time.Now().Unix()
-	m.total, m.read = -1, 0
-	m.Mu.Unlock()
+	rp.Mu.Lock()
+	rp.setStateLocked(state)
+	rp.lastIO = time.Now().Unix()
+	rp.total, rp.read = -1, 0
+	rp.Mu.Unlock()
 	return true
 }
 
 // newHandshake returns a handshake built from the current configuration and replication state.
 func (f *connector) newHandshake() *replication.Handshake {
-	m, cfg := f.replicator, f.replicator.Cfg
-	m.w.Enter()
-	defer m.w.Leave()
+	rp, cfg := f.replicator, f.replicator.Cfg
+	rp.w.Enter()
+	defer rp.w.Leave()
 	f.timeout = time.Duration(cfg.ReplTimeout) * time.Second
 	h := &replication.Handshake{
 		User: cfg.Masteruser, Password: cfg.Masterauth, RDBVersion: rdb.Version,
@@ -144,9 +144,9 @@ func (f *connector) newHandshake() *replication.Handshake {
 		h.Port = cfg.PeerPort()
 	}
 	st := f.replicator.Changes.Stream.State()
-	m.Mu.Lock()
-	h.CanResume, h.ID, h.Offset = m.CanResume, st.ID, st.Offset
-	m.Mu.Unlock()
+	rp.Mu.Lock()
+	h.CanResume, h.ID, h.Offset = rp.CanResume, st.ID, st.Offset
+	rp.Mu.Unlock()
 	return h
 }
 
@@ -191,10 +191,10 @@ func (f *connector) connect() (err error) {
 // dialer returns a dialer that binds to bind-source-addr, if that is a valid address. encrypt is the value of
 // tls-replication.
 func (f *connector) dialer() (d *net.Dialer, encrypt bool) {
-	m, cfg := f.replicator, f.replicator.Cfg
-	m.w.Enter()
+	rp, cfg := f.replicator, f.replicator.Cfg
+	rp.w.Enter()
 	from, keepAlive, encrypt, multipath := cfg.BindSourceAddr, cfg.TcpKeepalive, cfg.TlsReplication, cfg.ReplMptcp
-	m.w.Leave()
+	rp.w.Leave()
 	d = &net.Dialer{KeepAlive: time.Duration(keepAlive) * time.Second}
 	if keepAlive == 0 {
 		d.KeepAlive = -1
@@ -228,16 +228,16 @@ func (f *connector) synchronize(h *replication.Handshake) (*masterStream, error)
 // completeFailover ends a FAILOVER after the handshake. If ok is true, the former replica is now the master. Otherwise
 // this server becomes the master again.
 func (f *connector) completeFailover(ok bool) {
-	u, w := f.replicator, f.replicator.w
+	rp, w := f.replicator, f.replicator.w
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	w.Now = u.Space.Now().UnixMilli()
+	w.Now = rp.Space.Now().UnixMilli()
 	switch {
-	case u.replicas.Failover.State != master.FailoverInProgress: // FAILOVER ABORT came first
+	case rp.replicas.Failover.State != master.FailoverInProgress: // FAILOVER ABORT came first
 	case ok:
-		u.endFailover(w.Now)
+		rp.endFailover(w.Now)
 	default:
-		u.abortFailover(w, "Failover target rejected psync request")
+		rp.abortFailover(w, "Failover target rejected psync request")
 	}
 }
 
@@ -259,7 +259,8 @@ type handshaker interface {
 func (f *connector) runHandshake(h handshaker) (o replication.Outcome, err error) {
 	for send := h.Begin(); !o.Done; {
 		if err := f.send(send); err != nil {
-			f.replicator.Log.Warningf("Sending command to master in replication handshake: -Writing to master: %s", logfile.Strerror(err))
+			f.replicator.Log.Warningf("Sending command to master in replication handshake: -Writing to master: %s",
+				logfile.Strerror(err))
 			return o, errNoLink
 		}
 		line, err := f.readLine()
@@ -335,23 +336,30 @@ func (f *connector) readLine() (string, error) {
 
 // resume completes a partial resynchronization.
 func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
-	u, m := f.replicator, f.replicator
-	m.w.CloseGate()
-	defer m.w.OpenAndLeave()
+	rp := f.replicator
+	rp.w.CloseGate()
+	defer rp.w.OpenAndLeave()
 	if f.ctx.Err() != nil {
 		return nil, errNoLink
 	}
 	if o.ID != "" {
-		u.Changes.Stream.ShiftID(o.ID)
-		u.replicas.DisconnectAll(m.w)
+		rp.Changes.Stream.ShiftID(o.ID)
+		rp.replicas.DisconnectAll(rp.w)
 	}
-	u.Changes.Stream.CreateBacklog()
-	m.Mu.Lock()
-	m.setStateLocked(replication.LinkConnected)
-	m.DownSince = 0
-	db := m.db
-	m.Mu.Unlock()
-	u.Log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
-	u.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. Ready to accept connections in read-write mode.")
-	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: db, acks: true, ended: make(chan struct{})}, nil
+	rp.Changes.Stream.CreateBacklog()
+	rp.Mu.Lock()
+	rp.setStateLocked(replication.LinkConnected)
+	rp.DownSince = 0
+	db := rp.db
+	rp.Mu.Unlock()
+	rp.Log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
+	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. Ready to accept connections " +
+		"in read-write mode.")
+	return f.newMasterStream(db, true), nil
+}
+
+// newMasterStream returns the state for a master's session that starts in database db. acks is true if the master
+// expects REPLCONF ACK.
+func (f *connector) newMasterStream(db int, acks bool) *masterStream {
+	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: db, acks: acks, ended: make(chan struct{})}
 }

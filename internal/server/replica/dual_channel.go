@@ -25,10 +25,10 @@ import (
 // If the RDB channel fails, the synchronization starts over. If the main channel fails, a fully received snapshot is
 // still loaded, and the next attempt resumes from its offset.
 func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outcome) (*masterStream, error) {
-	u := f.replicator
-	rdbChannel := &connector{replicator: u, ctx: f.ctx, master: f.master, timeout: f.timeout, main: f}
+	rp := f.replicator
+	rdbChannel := &connector{replicator: rp, ctx: f.ctx, master: f.master, timeout: f.timeout, main: f}
 	if err := rdbChannel.connect(); err != nil {
-		u.Log.Warningf("Error condition on socket for rdb channel replication: %s", logfile.Strerror(err))
+		rp.Log.Warningf("Error condition on socket for rdb channel replication: %s", logfile.Strerror(err))
 		f.singleChannel = true
 		return nil, errNoLink
 	}
@@ -37,27 +37,28 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 		defer crash.Guard()
 		rdbChannel.conn.Close()
 	})()
-	u.Debug.StopIfRequested(engine.BeforeSnapshot)
-	from, err := rdbChannel.runHandshake(&replication.SnapshotHandshake{Handshake: h, DualChannel: o.DualChannel, Client: o.Client})
+	rp.Debug.StopIfRequested(engine.BeforeSnapshot)
+	handshake := &replication.SnapshotHandshake{Handshake: h, DualChannel: o.DualChannel, Client: o.Client}
+	from, err := rdbChannel.runHandshake(handshake)
 	if err != nil {
-		u.Log.Noticef("Aborting rdb channel sync")
+		rp.Log.Noticef("Aborting rdb channel sync")
 		f.singleChannel = true
 		return nil, err
 	}
-	u.Log.Noticef("Starting to receive RDB and replication stream in parallel.")
-	a := u.startBuffering(f, rdbChannel, o.DualChannel, from)
+	rp.Log.Noticef("Starting to receive RDB and replication stream in parallel.")
+	b := rp.startBuffering(f, rdbChannel, o.DualChannel, from)
 	m, err := rdbChannel.fullSync(from)
 	if err != nil {
 		f.conn.Close()
-		a.stop()
-		u.buffered.Store(nil)
+		b.stop()
+		rp.buffered.Store(nil)
 		return nil, err
 	}
-	a.loaded.Store(true)
-	<-a.began
-	a.stop()
-	u.Log.Noticef("MASTER <-> REPLICA sync: Starting to stream replication buffer into the db (%d bytes).", a.Len())
-	m.buffered, m.bufferedSize = &a.Ahead, a.Len()
+	b.loaded.Store(true)
+	<-b.began
+	b.stop()
+	rp.Log.Noticef("MASTER <-> REPLICA sync: Starting to stream replication buffer into the db (%d bytes).", b.Len())
+	m.buffered, m.bufferedSize = &b.Ahead, b.Len()
 	return m, nil
 }
 
@@ -75,36 +76,41 @@ type streamBuffer struct {
 }
 
 // startBuffering starts a goroutine that buffers the stream from the snapshot position from.
-func (u *Replicator) startBuffering(main, rdbChannel *connector, how replication.DualChannel, from replication.Outcome) *streamBuffer {
-	a := &streamBuffer{main: main, rdbChannel: rdbChannel, variant: how, began: make(chan struct{}), ended: make(chan struct{})}
-	a.Conn = main.conn
-	u.w.Enter()
-	a.limit = u.Cfg.ReplicaFullSyncBufferLimit
-	if a.limit == 0 {
-		a.limit = int64(u.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
+func (rp *Replicator) startBuffering(
+	main, rdbChannel *connector, variant replication.DualChannel, from replication.Outcome,
+) *streamBuffer {
+	b := &streamBuffer{
+		main: main, rdbChannel: rdbChannel, variant: variant,
+		began: make(chan struct{}), ended: make(chan struct{}),
 	}
-	u.w.Leave()
-	u.buffered.Store(&a.Ahead)
+	b.Conn = main.conn
+	rp.w.Enter()
+	b.limit = rp.Cfg.ReplicaFullSyncBufferLimit
+	if b.limit == 0 {
+		b.limit = int64(rp.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
+	}
+	rp.w.Leave()
+	rp.buffered.Store(&b.Ahead)
 	go func() {
 		defer crash.Guard()
-		defer close(a.ended)
-		err := error(nil)
-		if how == replication.DualChannelValkey {
-			u.Debug.StopIfRequested(engine.SnapshotBegun)
+		defer close(b.ended)
+		var err error
+		if variant == replication.DualChannelValkey {
+			rp.Debug.StopIfRequested(engine.SnapshotBegun)
 			if err = main.requestStream(from); err == nil {
-				a.logAccepted(u)
+				b.logAccepted(rp)
 			}
 		}
 		main.conn.SetReadDeadline(time.Time{})
-		close(a.began)
+		close(b.began)
 		if err == nil {
-			err = a.read(u)
+			err = b.read(rp)
 		}
-		if err != nil && !a.stopping.Load() {
-			a.mainChannelFailed(u, err)
+		if err != nil && !b.stopping.Load() {
+			b.mainChannelFailed(rp, err)
 		}
 	}()
-	return a
+	return b
 }
 
 // requestStream asks a Valkey master for the stream that follows a snapshot.
@@ -129,36 +135,36 @@ func (f *connector) requestStream(from replication.Outcome) error {
 }
 
 // logAccepted logs that the stream has started, and whether the snapshot had been loaded by then.
-func (a *streamBuffer) logAccepted(u *Replicator) {
-	loaded, meanwhile := a.loaded.Load(), ", RDB load in background"
+func (b *streamBuffer) logAccepted(rp *Replicator) {
+	loaded, meanwhile := b.loaded.Load(), ", RDB load in background"
 	if loaded {
 		meanwhile = ""
 	}
-	u.Log.Noticef("Dual channel replication: MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization%s.",
+	rp.Log.Noticef("Dual channel replication: MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization%s.",
 		meanwhile)
 	if loaded {
-		u.Log.Debugf("Dual channel replication: Psync established after rdb load")
+		rp.Log.Debugf("Dual channel replication: Psync established after rdb load")
 	}
 }
 
 // read buffers data from the master until stop is called or the limit is reached.
-func (a *streamBuffer) read(u *Replicator) error {
+func (b *streamBuffer) read(rp *Replicator) error {
 	for buf := make([]byte, 64<<10); ; {
-		n, err := a.Conn.Read(buf)
-		a.Keep(buf[:n])
-		u.Counters.ReplInput.Add(int64(n))
-		u.bufferedPeak.Store(max(u.bufferedPeak.Load(), a.Len()))
+		n, err := b.Conn.Read(buf)
+		b.Keep(buf[:n])
+		rp.Counters.ReplInput.Add(int64(n))
+		rp.bufferedPeak.Store(max(rp.bufferedPeak.Load(), b.Len()))
 		if err != nil {
 			return err
 		}
-		if a.limit != 0 && a.Len() >= a.limit {
+		if b.limit != 0 && b.Len() >= b.limit {
 			text := "Replication buffer limit has been reached (%d bytes), stopped buffering replication stream. " +
 				"Further accumulation may occur on master side."
-			if a.variant == replication.DualChannelValkey {
+			if b.variant == replication.DualChannelValkey {
 				text = "Dual channel replication: Replication buffer limit reached (%d bytes), stopping buffering. " +
 					"Further accumulation will occur on master side."
 			}
-			u.Log.Noticef(text, a.limit)
+			rp.Log.Noticef(text, b.limit)
 			return nil
 		}
 	}
@@ -166,28 +172,28 @@ func (a *streamBuffer) read(u *Replicator) error {
 
 // mainChannelFailed handles the loss of the main channel. It also closes the RDB channel, because the master stops
 // sending the snapshot.
-func (a *streamBuffer) mainChannelFailed(u *Replicator, err error) {
-	if a.main.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
+func (b *streamBuffer) mainChannelFailed(rp *Replicator, err error) {
+	if b.main.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 		return
 	}
-	u.Log.Warningf("Main channel error while reading from master: %s", connErrorText(err))
-	switch whole := a.rdbChannel.received.Load(); {
-	case u.persist.Load.Load() == nil && !whole:
-		u.Log.Noticef("Aborting rdb channel sync")
+	rp.Log.Warningf("Main channel error while reading from master: %s", connErrorText(err))
+	switch whole := b.rdbChannel.received.Load(); {
+	case rp.persist.Load.Load() == nil && !whole:
+		rp.Log.Noticef("Aborting rdb channel sync")
 	default:
-		u.Log.Noticef("Aborting rdb channel sync while loading the RDB.")
+		rp.Log.Noticef("Aborting rdb channel sync while loading the RDB.")
 		if whole {
-			u.Log.Noticef("After loading RDB, replica will try psync with master.")
+			rp.Log.Noticef("After loading RDB, replica will try psync with master.")
 		}
 	}
-	a.Conn.Close()
-	a.rdbChannel.conn.Close()
+	b.Conn.Close()
+	b.rdbChannel.conn.Close()
 }
 
 // stop stops buffering and leaves the connection open.
-func (a *streamBuffer) stop() {
-	a.stopping.Store(true)
-	a.Conn.SetReadDeadline(time.Unix(1, 0))
-	<-a.ended
-	a.Conn.SetReadDeadline(time.Time{})
+func (b *streamBuffer) stop() {
+	b.stopping.Store(true)
+	b.Conn.SetReadDeadline(time.Unix(1, 0))
+	<-b.ended
+	b.Conn.SetReadDeadline(time.Time{})
 }

@@ -13,17 +13,17 @@ import (
 
 // failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate held
 // exclusively.
-func (u *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
-	if u.Cfg.ClusterEnabled {
+func (rp *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
+	if rp.Cfg.ClusterEnabled {
 		c.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
 		return
 	}
 	if len(c.Args) == 2 && c.Is(1, "abort") {
-		if u.replicas.Failover.State == master.NoFailover {
+		if rp.replicas.Failover.State == master.NoFailover {
 			c.Error("ERR No failover in progress.")
 			return
 		}
-		u.abortFailover(c.W, "Failover manually aborted")
+		rp.abortFailover(c.W, "Failover manually aborted")
 		c.OK()
 		return
 	}
@@ -31,18 +31,18 @@ func (u *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
 	if !ok {
 		return
 	}
-	if text := u.checkFailover(&f); text != "" {
+	if text := rp.checkFailover(&f); text != "" {
 		c.Error(text)
 		return
 	}
 	if f.Host != "" {
-		u.Log.Noticef("FAILOVER requested to %s:%d.", f.Host, f.Port)
+		rp.Log.Noticef("FAILOVER requested to %s:%d.", f.Host, f.Port)
 	} else {
-		u.Log.Noticef("FAILOVER requested to any replica.")
+		rp.Log.Noticef("FAILOVER requested to any replica.")
 	}
 	f.State = master.FailoverWaitingForSync
-	u.replicas.Failover = f
-	u.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.NoDeadline)
+	rp.replicas.Failover = f
+	rp.PauseClients(engine.PausedByFailover, engine.PauseWrite, c.Now(), engine.NoDeadline)
 	c.OK()
 }
 
@@ -80,20 +80,20 @@ func parseFailoverArgs(c *command.Ctx) (f master.Failover, ok bool) {
 }
 
 // checkFailover returns the error reply if the failover cannot start, or "".
-func (u *Replicator) checkFailover(f *master.Failover) string {
+func (rp *Replicator) checkFailover(f *master.Failover) string {
 	switch {
-	case u.replicas.Failover.State != master.NoFailover:
+	case rp.replicas.Failover.State != master.NoFailover:
 		return "ERR FAILOVER already in progress."
-	case u.IsReplica():
+	case rp.IsReplica():
 		return "ERR FAILOVER is not valid when server is a replica."
-	case u.replicas.Count() == 0:
+	case rp.replicas.Count() == 0:
 		return "ERR FAILOVER requires connected replicas."
 	case f.Force && (f.Until == 0 || f.Host == ""):
 		return "ERR FAILOVER with force option requires both a timeout and target HOST and IP."
 	case f.Host == "":
 		return ""
 	}
-	switch r := u.findReplica(f.Host, f.Port); {
+	switch r := rp.findReplica(f.Host, f.Port); {
 	case r == nil:
 		return "ERR FAILOVER target HOST and PORT is not a replica."
 	case r.State != master.Online:
@@ -103,8 +103,8 @@ func (u *Replicator) checkFailover(f *master.Failover) string {
 }
 
 // findReplica returns the replica that listens on host and port, or nil. The gate must be held exclusively.
-func (u *Replicator) findReplica(host string, port int) (found *master.Replica) {
-	u.replicas.Each(func(r *master.Replica) {
+func (rp *Replicator) findReplica(host string, port int) (found *master.Replica) {
+	rp.replicas.Each(func(r *master.Replica) {
 		if found == nil && r.Port == port && strings.EqualFold(r.Host(), host) {
 			found = r
 		}
@@ -113,52 +113,52 @@ func (u *Replicator) findReplica(host string, port int) (found *master.Replica) 
 }
 
 // abortFailover keeps or restores this server's master role and resumes writes. w must hold the gate exclusively.
-func (u *Replicator) abortFailover(w *keyspace.Worker, why string) {
-	if f := &u.replicas.Failover; f.Host != "" {
-		u.Log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, why)
+func (rp *Replicator) abortFailover(w *keyspace.Worker, why string) {
+	if f := &rp.replicas.Failover; f.Host != "" {
+		rp.Log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, why)
 	} else {
-		u.Log.Noticef("FAILOVER to any replica aborted: %s", why)
+		rp.Log.Noticef("FAILOVER to any replica aborted: %s", why)
 	}
-	if u.replicas.Failover.State == master.FailoverInProgress {
-		u.Promote(w)
+	if rp.replicas.Failover.State == master.FailoverInProgress {
+		rp.Promote(w)
 	}
-	u.endFailover(w.Now)
+	rp.endFailover(w.Now)
 }
 
 // endFailover clears the failover state and resumes writes, after success or failure. The gate must be held
 // exclusively.
-func (u *Replicator) endFailover(now int64) {
-	u.replicas.Failover = master.Failover{}
-	u.EndPause(engine.PausedByFailover, now)
+func (rp *Replicator) endFailover(now int64) {
+	rp.replicas.Failover = master.Failover{}
+	rp.EndPause(engine.PausedByFailover, now)
 }
 
 // tickFailover advances a waiting failover once a replica has caught up or the deadline has passed.
-func (u *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
+func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	w.Enter()
-	waits := u.replicas.Failover.State == master.FailoverWaitingForSync
+	waits := rp.replicas.Failover.State == master.FailoverWaitingForSync
 	w.Leave()
 	if !waits {
 		return
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	w.Now = u.Space.Now().UnixMilli()
-	f := &u.replicas.Failover
-	if f.State != master.FailoverWaitingForSync || !u.persist.Quiescent() {
+	w.Now = rp.Space.Now().UnixMilli()
+	f := &rp.replicas.Failover
+	if f.State != master.FailoverWaitingForSync || !rp.persist.Quiescent() {
 		return
 	}
 	if f.Until != 0 && f.Until <= w.Now {
 		if !f.Force {
-			u.abortFailover(w, "Replica never caught up before timeout")
+			rp.abortFailover(w, "Replica never caught up before timeout")
 			return
 		}
-		u.Log.Noticef("FAILOVER to %s:%d time out exceeded, failing over.", f.Host, f.Port)
-		u.demoteToTarget(w)
+		rp.Log.Noticef("FAILOVER to %s:%d time out exceeded, failing over.", f.Host, f.Port)
+		rp.demoteToTarget(w)
 		return
 	}
-	end := u.Changes.Stream.State().Offset
+	end := rp.Changes.Stream.State().Offset
 	var ready *master.Replica
-	u.replicas.Each(func(r *master.Replica) {
+	rp.replicas.Each(func(r *master.Replica) {
 		wanted := f.Host == "" || r.Port == f.Port && strings.EqualFold(r.Host(), f.Host)
 		if ready == nil && wanted && r.Acked.Load() == end {
 			ready = r
@@ -166,32 +166,32 @@ func (u *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	})
 	if ready != nil {
 		f.Host, f.Port = ready.Host(), ready.Port
-		u.Log.Noticef("Failover target %s:%d is synced, failing over.", f.Host, f.Port)
-		u.demoteToTarget(w)
+		rp.Log.Noticef("Failover target %s:%d is synced, failing over.", f.Host, f.Port)
+		rp.demoteToTarget(w)
 	}
 }
 
 // demoteToTarget makes this server a replica of the failover target. The handshake then asks the target to become the
 // master. w must hold the gate exclusively.
-func (u *Replicator) demoteToTarget(w *keyspace.Worker) {
-	f := &u.replicas.Failover
+func (rp *Replicator) demoteToTarget(w *keyspace.Worker) {
+	f := &rp.replicas.Failover
 	f.State = master.FailoverInProgress
-	u.SetMaster(w, config.Master{Host: f.Host, Port: f.Port})
+	rp.SetMaster(w, config.Master{Host: f.Host, Port: f.Port})
 }
 
 // takeOver promotes this replica at the request of its master, whose session is s. If the request is invalid, takeOver
 // replies with an error and returns false.
-func (u *Replicator) takeOver(s *engine.Session, c *command.Ctx) bool {
-	u.Log.Noticef("Failover request received for replid %s.", c.Args[1])
+func (rp *Replicator) takeOver(s *engine.Session, c *command.Ctx) bool {
+	rp.Log.Noticef("Failover request received for replid %s.", c.Args[1])
 	switch {
-	case !u.IsReplica():
+	case !rp.IsReplica():
 		c.Error("ERR PSYNC FAILOVER can't be sent to a master.")
 		return false
-	case !strings.EqualFold(string(c.Args[1]), u.Changes.Stream.State().ID):
+	case !strings.EqualFold(string(c.Args[1]), rp.Changes.Stream.State().ID):
 		c.Error("ERR PSYNC FAILOVER replid must match my replid.")
 		return false
 	}
-	u.Promote(c.W)
-	u.Log.Noticef("MASTER MODE enabled (failover request from '%s')", s.InfoForLog())
+	rp.Promote(c.W)
+	rp.Log.Noticef("MASTER MODE enabled (failover request from '%s')", s.InfoForLog())
 	return true
 }

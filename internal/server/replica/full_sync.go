@@ -30,10 +30,10 @@ import (
 //
 // Only swapdb keeps the old data if loading fails. The other modes leave the keyspace empty, never partially loaded.
 func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
-	u := f.replicator
+	rp := f.replicator
 	if o.SendSync {
 		if err := f.write([]byte("SYNC\r\n")); err != nil {
-			u.Log.Warningf("I/O error writing to MASTER: %s", logfile.Strerror(err))
+			rp.Log.Warningf("I/O error writing to MASTER: %s", logfile.Strerror(err))
 			return nil, errNoLink
 		}
 	}
@@ -49,16 +49,16 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 	if mode == config.DisklessLoadDisabled {
 		where = "to disk"
 	}
-	m := u
 	if payload.Mark != "" {
-		u.Log.Noticef("MASTER <-> REPLICA sync: receiving streamed RDB from master with EOF %s", where)
+		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving streamed RDB from master with EOF %s", where)
 	} else {
-		u.Log.Noticef("MASTER <-> REPLICA sync: receiving %d bytes from master %s", payload.Size, where)
+		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving %d bytes from master %s", payload.Size, where)
 	}
-	m.Mu.Lock()
-	m.total, m.read = payload.Size, 0
-	m.Mu.Unlock()
-	c := &snapshotLoad{connector: f, origin: o, async: o.ID != "" && o.ID == u.Changes.Stream.State().ID, size: payload.Size}
+	rp.Mu.Lock()
+	rp.total, rp.read = payload.Size, 0
+	rp.Mu.Unlock()
+	sameHistory := o.ID != "" && o.ID == rp.Changes.Stream.State().ID
+	c := &snapshotLoad{connector: f, origin: o, async: sameHistory, size: payload.Size}
 	switch mode {
 	case config.DisklessLoadSwapdb:
 		err = c.loadAndSwap(payload.Reader(f))
@@ -70,7 +70,7 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: c.db, acks: o.Offset >= 0, ended: make(chan struct{})}, nil
+	return f.newMasterStream(c.db, o.Offset >= 0), nil
 }
 
 // readPayloadHeader waits for the header line of the snapshot and parses it.
@@ -79,8 +79,8 @@ func (f *connector) readPayloadHeader() (p replication.Payload, err error) {
 		line, err := f.readLine()
 		switch {
 		case err != nil && listen.IsTimeout(err):
-			f.replicator.Log.Warningf("Timeout receiving bulk data from MASTER... If the problem persists try to set the 'repl-timeout' " +
-				"parameter in redis.conf to a larger value.")
+			f.replicator.Log.Warningf("Timeout receiving bulk data from MASTER... If the problem persists try to set " +
+				"the 'repl-timeout' parameter in redis.conf to a larger value.")
 			return p, errTransfer
 		case errors.Is(err, net.ErrClosed): // closed by this server, which has already logged the reason
 			return p, errTransfer
@@ -95,8 +95,8 @@ func (f *connector) readPayloadHeader() (p replication.Payload, err error) {
 		}
 		p, ok := replication.ParsePayload(line)
 		if !ok {
-			f.replicator.Log.Warningf("Bad protocol from MASTER, the first byte is not '$' (we received '%s'), are you sure the host and "+
-				"port are right?", line)
+			f.replicator.Log.Warningf("Bad protocol from MASTER, the first byte is not '$' (we received '%s'), are "+
+				"you sure the host and port are right?", line)
 			return p, errNoLink
 		}
 		return p, nil
@@ -131,10 +131,10 @@ type snapshotLoad struct {
 
 // loadViaFile stores the snapshot in a temporary file and then loads that file.
 func (c *snapshotLoad) loadViaFile(in io.Reader, dir string) error {
-	u, name := c.replicator, fmt.Sprintf("temp-%d.%d.rdb", time.Now().Unix(), os.Getpid())
-	file, err := u.persist.CreateRDB(dir, name, true)
+	rp, name := c.replicator, fmt.Sprintf("temp-%d.%d.rdb", time.Now().Unix(), os.Getpid())
+	file, err := rp.persist.CreateRDB(dir, name, true)
 	if err != nil {
-		u.Log.Warningf("Opening the temp file needed for MASTER <-> REPLICA synchronization: %v", err)
+		rp.Log.Warningf("Opening the temp file needed for MASTER <-> REPLICA synchronization: %v", err)
 		return errNoLink
 	}
 	defer file.Remove()
@@ -148,13 +148,13 @@ func (c *snapshotLoad) loadViaFile(in io.Reader, dir string) error {
 	if err := c.begin(nil); err != nil {
 		return err
 	}
-	stored, err := u.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
+	stored, err := rp.FS.OpenFile(filepath.Join(dir, name), os.O_RDONLY, 0)
 	if err == nil {
-		err = c.load(stored, u.persist.Loaders)
+		err = c.load(stored, rp.persist.Loaders)
 		stored.Close()
 	}
 	if err != nil {
-		u.Log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))
+		rp.Log.Warningf("Failed trying to load the MASTER synchronization DB from disk: %s", logfile.Strerror(err))
 		_ = c.abandon(nil)
 		// Delay the retry. The transfer was complete, so the next load will probably fail too, and each attempt costs
 		// the master a snapshot.
@@ -167,18 +167,19 @@ func (c *snapshotLoad) loadViaFile(in io.Reader, dir string) error {
 // installFile makes the received file this server's RDB file, unless rdb-del-sync-files applies. No snapshot can start
 // until finish is called.
 func (c *snapshotLoad) installFile(file *persistence.File) {
-	u, w := c.replicator, c.replicator.w
+	rp, w := c.replicator, c.replicator.w
 	w.Enter()
-	name, saves := u.Cfg.Dbfilename, u.persist.PersistenceEnabled()
-	drop := u.Cfg.RdbDelSyncFiles && !saves
+	name, saves := rp.Cfg.Dbfilename, rp.persist.PersistenceEnabled()
+	drop := rp.Cfg.RdbDelSyncFiles && !saves
 	w.Leave()
 	if !saves { // preserveDataset saved nothing, so protect any file that a user saved manually
-		u.persist.KnownFile = persistence.FileIdentity{}
+		rp.persist.KnownFile = persistence.FileIdentity{}
 	}
 	if drop {
-		u.Log.Noticef("Removing the RDB file obtained from the master. This replica has persistence disabled")
-	} else if err := u.persist.InstallRDB(file, name); err != nil {
-		u.Log.Warningf("Failed trying to rename the temp DB into %s in MASTER <-> REPLICA synchronization: %v", name, err)
+		rp.Log.Noticef("Removing the RDB file obtained from the master. This replica has persistence disabled")
+	} else if err := rp.persist.InstallRDB(file, name); err != nil {
+		rp.Log.Warningf("Failed trying to rename the temp DB into %s in MASTER <-> REPLICA synchronization: %v",
+			name, err)
 	}
 }
 
@@ -189,7 +190,8 @@ func (c *snapshotLoad) store(in io.Reader, file *persistence.File) error {
 		n, err := in.Read(buf)
 		if n > 0 {
 			if err := file.Write(buf[:n]); err != nil {
-				log.Warningf("Write error or short write writing to the DB dump file needed for MASTER <-> REPLICA synchronization: %v", err)
+				log.Warningf("Write error or short write writing to the DB dump file needed for MASTER <-> REPLICA "+
+					"synchronization: %v", err)
 				return errTransfer
 			}
 		}
@@ -206,8 +208,8 @@ func (c *snapshotLoad) store(in io.Reader, file *persistence.File) error {
 		case errors.Is(err, net.ErrClosed):
 			return errTransfer
 		case listen.IsTimeout(err):
-			log.Warningf("Timeout receiving bulk data from MASTER... If the problem persists try to set the 'repl-timeout' parameter " +
-				"in redis.conf to a larger value.")
+			log.Warningf("Timeout receiving bulk data from MASTER... If the problem persists try to set the " +
+				"'repl-timeout' parameter in redis.conf to a larger value.")
 			return errTransfer
 		default:
 			log.Warningf("I/O error trying to sync with MASTER: %s", connErrorText(err))
@@ -267,44 +269,47 @@ func (c *snapshotLoad) loadAndSwap(in io.Reader) error {
 // begin puts the server into the loading state. If staging is not nil, begin stores a new staging keyspace there.
 // Otherwise it flushes the current data.
 func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
-	u, w := c.replicator, c.replicator.w
+	rp, w := c.replicator, c.replicator.w
 	w.Exclusively(func() {
-		u.persist.CancelBackup("the data of the master replaces what is here")
-		if u.persist.Saving != nil {
-			u.Log.Noticef("Replica is about to load the RDB file received from the master, but there is a pending RDB child running. "+
-				"Killing process %d and removing its temp file to avoid any race", os.Getpid())
+		rp.persist.CancelBackup("a full synchronization is replacing the dataset")
+		if rp.persist.Saving != nil {
+			rp.Log.Noticef("Replica is about to load the RDB file received from the master, but there is a pending "+
+				"RDB child running. Killing process %d and removing its temp file to avoid any race", os.Getpid())
 		}
 	})
 	defer c.startKeepalive()()
-	u.persist.CloseGateAfterSnapshots(w, c.ctx)
+	rp.persist.CloseGateAfterSnapshots(w, c.ctx)
 	defer func() {
-		ends := u.persist.PendingAOFCloses()
+		ends := rp.persist.PendingAOFCloses()
 		w.OpenAndLeave()
 		// wait for the old AOF to close, so that the new AOF can start as soon as the data is loaded
 		for _, end := range ends {
 			<-end
 		}
 	}()
-	if c.ctx.Err() != nil || u.Lifecycle.Exiting.Load() {
+	if c.ctx.Err() != nil || rp.Lifecycle.Exiting.Load() {
 		return errNoLink
 	}
-	if u.persist.AOF.Enabled() {
-		u.persist.StopAOF()
+	if rp.persist.AOF.Enabled() {
+		rp.persist.StopAOF()
 	}
 	if staging != nil {
-		if *staging, err = u.Space.NewStaging(); err != nil {
-			u.Log.Warningf("There is no room for the master's data beside the old: %v", err)
+		if *staging, err = rp.Space.NewStaging(); err != nil {
+			rp.Log.Warningf("Can't allocate a temporary keyspace for the master's data: %v", err)
 			return errNoLink
 		}
 	} else {
 		c.discardHistory()
-		u.Log.Noticef("MASTER <-> REPLICA sync: Flushing old data")
+		rp.Log.Noticef("MASTER <-> REPLICA sync: Flushing old data")
 		c.flush()
 	}
-	u.Log.Noticef("MASTER <-> REPLICA sync: Loading DB in memory")
-	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now(), Async: staging != nil && c.async}, Functions: u.scripts.Lua.NewLibraries()}
+	rp.Log.Noticef("MASTER <-> REPLICA sync: Loading DB in memory")
+	state := &persistence.Loading{
+		LoadState: engine.LoadState{Began: time.Now(), Async: staging != nil && c.async},
+		Functions: rp.scripts.Lua.NewLibraries(),
+	}
 	state.Total.Store(c.size)
-	u.persist.ChangeLoading(state)
+	rp.persist.ChangeLoading(state)
 	return nil
 }
 
@@ -402,9 +407,9 @@ func (c *snapshotLoad) discard(staging *keyspace.Space) {
 
 // finish makes the loaded data live and adopts the master's replication ID and offset.
 func (c *snapshotLoad) finish(staging *keyspace.Space) error {
-	u, m := c.replicator, c.replicator
-	w := m.w
-	u.CloseGateBetweenScripts(w, c.ctx)
+	rp := c.replicator
+	w := rp.w
+	rp.CloseGateBetweenScripts(w, c.ctx)
 	defer w.OpenAndLeave()
 	if c.ctx.Err() != nil {
 		c.discard(staging)
@@ -412,26 +417,27 @@ func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 	}
 	if staging != nil {
 		c.discardHistory()
-		u.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
-		u.Space.ReplaceWith(w, staging)
-		u.persist.ForgetDefinitions()
-		u.Log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
+		rp.Log.Noticef("MASTER <-> REPLICA sync: Swapping active DB with loaded DB")
+		rp.Space.ReplaceWith(w, staging)
+		rp.persist.ForgetDefinitions()
+		rp.Log.Noticef("MASTER <-> REPLICA sync: Discarding old DB in background")
 	}
-	u.persist.Loaded = c.loaded
-	u.scripts.Lua.Replace(u.persist.Load.Load().Functions)
-	u.persist.RestoreIndexes(u.persist.Load.Load().Indexes...)
+	rp.persist.Loaded = c.loaded
+	rp.scripts.Lua.Replace(rp.persist.Load.Load().Functions)
+	rp.persist.RestoreIndexes(rp.persist.Load.Load().Indexes...)
 	h := replication.NewHistory()
 	if c.origin.ID != "" {
 		h.ID = c.origin.ID
 	}
-	u.Changes.Restart(h, max(c.origin.Offset, 0))
-	u.Changes.Stream.CreateBacklog()
-	m.Mu.Lock()
-	m.setStateLocked(replication.LinkConnected)
-	m.DownSince = 0
-	m.Mu.Unlock()
-	u.Log.Noticef("MASTER <-> REPLICA sync: Finished with success")
-	u.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. Ready to accept connections in read-write mode.")
-	u.persist.ChangeLoading(nil)
+	rp.Changes.Restart(h, max(c.origin.Offset, 0))
+	rp.Changes.Stream.CreateBacklog()
+	rp.Mu.Lock()
+	rp.setStateLocked(replication.LinkConnected)
+	rp.DownSince = 0
+	rp.Mu.Unlock()
+	rp.Log.Noticef("MASTER <-> REPLICA sync: Finished with success")
+	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. Ready to accept connections in read-write " +
+		"mode.")
+	rp.persist.ChangeLoading(nil)
 	return nil
 }

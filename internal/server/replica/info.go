@@ -58,25 +58,25 @@ func (r *linkStats) writeInfo(i *infotext.Writer, now int64, s *masterStream) {
 }
 
 // InfoReplica writes the INFO fields that only a replica has. The gate must be held exclusively.
-func (u *Replicator) InfoReplica(i *infotext.Writer) {
-	m, cfg, now := u, u.Cfg, time.Now().Unix()
-	m.Mu.Lock()
-	defer m.Mu.Unlock()
+func (rp *Replicator) InfoReplica(i *infotext.Writer) {
+	cfg, now := rp.Cfg, time.Now().Unix()
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
 	applied, read, silence := int64(1), int64(1), int64(-1)
-	if m.Session != nil || m.CanResume {
-		applied = u.Changes.Stream.State().Offset
+	if rp.Session != nil || rp.CanResume {
+		applied = rp.Changes.Stream.State().Offset
 		read = applied
 	}
-	if s := m.Session; s != nil {
+	if s := rp.Session; s != nil {
 		read += int64(s.Buffers.Unread + len(s.transaction))
-		read += m.BufferedBytes()
+		read += rp.BufferedBytes()
 		silence = max(now-s.LastActive()/1000, 0)
 	}
 	status := "down"
-	if m.state == replication.LinkConnected {
+	if rp.state == replication.LinkConnected {
 		status = "up"
 	}
-	syncing := m.state == replication.LinkSync
+	syncing := rp.state == replication.LinkSync
 	i.Word("master_host", cfg.Replicaof.Host)
 	i.Num("master_port", int64(cfg.Replicaof.Port))
 	i.Word("master_link_status", status)
@@ -84,27 +84,27 @@ func (u *Replicator) InfoReplica(i *infotext.Writer) {
 	i.Num("master_sync_in_progress", infotext.Flag(syncing))
 	i.Num("slave_read_repl_offset", read)
 	i.Num("slave_repl_offset", applied)
-	m.infoStreamBuffer(i)
+	rp.infoStreamBuffer(i)
 	if syncing {
 		percent := 0.0
-		if m.total > 0 {
-			percent = 100 * float64(m.read) / float64(m.total)
+		if rp.total > 0 {
+			percent = 100 * float64(rp.read) / float64(rp.total)
 		}
-		i.Num("master_sync_total_bytes", m.total)
-		i.Num("master_sync_read_bytes", m.read)
-		i.Num("master_sync_left_bytes", m.total-m.read)
+		i.Num("master_sync_total_bytes", rp.total)
+		i.Num("master_sync_read_bytes", rp.read)
+		i.Num("master_sync_left_bytes", rp.total-rp.read)
 		i.Float("master_sync_perc", percent, "")
-		i.Num("master_sync_last_io_seconds_ago", now-m.lastIO)
+		i.Num("master_sync_last_io_seconds_ago", now-rp.lastIO)
 	}
-	if m.state != replication.LinkConnected {
+	if rp.state != replication.LinkConnected {
 		down := int64(-1)
-		if m.DownSince != 0 {
-			down = now - m.DownSince
+		if rp.DownSince != 0 {
+			down = now - rp.DownSince
 		}
 		i.Num("master_link_down_since_seconds", down)
 	}
 	if cfg.Compatibility == config.RedisCompatible {
-		m.stats.writeInfo(i, now, m.Session)
+		rp.stats.writeInfo(i, now, rp.Session)
 	}
 	i.Num("slave_priority", int64(cfg.ReplicaPriority))
 	i.Num("slave_read_only", infotext.Flag(cfg.ReplicaReadOnly))
@@ -112,21 +112,21 @@ func (u *Replicator) InfoReplica(i *infotext.Writer) {
 }
 
 // infoStreamBuffer writes the INFO fields about the stream data buffered during dual-channel replication.
-func (u *Replicator) infoStreamBuffer(i *infotext.Writer) {
-	if u.Cfg.Compatibility == config.ValkeyCompatible {
-		i.Num("replicas_repl_buffer_size", u.BufferedBytes())
-		i.Num("replicas_repl_buffer_peak", u.bufferedPeak.Load())
+func (rp *Replicator) infoStreamBuffer(i *infotext.Writer) {
+	if rp.Cfg.Compatibility == config.ValkeyCompatible {
+		i.Num("replicas_repl_buffer_size", rp.BufferedBytes())
+		i.Num("replicas_repl_buffer_peak", rp.bufferedPeak.Load())
 		return
 	}
-	i.Num("replica_full_sync_buffer_size", u.BufferedBytes())
-	i.Num("replica_full_sync_buffer_peak", u.bufferedPeak.Load())
-	i.Num("master_current_sync_attempts", u.stats.attempts)
-	i.Num("master_total_sync_attempts", u.stats.totalAttempts)
+	i.Num("replica_full_sync_buffer_size", rp.BufferedBytes())
+	i.Num("replica_full_sync_buffer_peak", rp.bufferedPeak.Load())
+	i.Num("master_current_sync_attempts", rp.stats.attempts)
+	i.Num("master_total_sync_attempts", rp.stats.totalAttempts)
 }
 
 // BufferedBytes returns the size of the stream data buffered during dual-channel replication.
-func (u *Replicator) BufferedBytes() int64 {
-	if a := u.buffered.Load(); a != nil {
+func (rp *Replicator) BufferedBytes() int64 {
+	if a := rp.buffered.Load(); a != nil {
 		return a.Len()
 	}
 	return 0

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestInfoCountsReplication: what goes between masters and replicas is part of all traffic, and is shown alone.
+// TestInfoCountsReplication checks that replication traffic is included in the totals and also reported separately.
 func TestInfoCountsReplication(t *testing.T) {
 	const size = 1 << 20
 	large := resp.AppendCommand(nil, "SET", "k", strings.Repeat("x", size))
@@ -18,11 +18,12 @@ func TestInfoCountsReplication(t *testing.T) {
 		t.Helper()
 		rate := "instantaneous_" + direction + "_repl_kbps"
 		c.Await(rate, func() bool {
-			send() // again: a rate falls back to 0 soon
+			send() // keep sending, because rates soon decay to 0
 			return c.InfoField(rate) != "0.00"
 		})
 		var alone, all int
-		c.Await("the whole value is counted", func() bool { // a rate may be there after a part of it
+		// the rate may be nonzero before the whole value has arrived
+		c.Await("the whole value is counted", func() bool {
 			alone, _ = strconv.Atoi(c.InfoField("total_net_repl_" + direction + "_bytes"))
 			all, _ = strconv.Atoi(c.InfoField("total_net_" + direction + "_bytes"))
 			return alone >= size

@@ -16,7 +16,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// fakeMaster is a master that does what a test says.
+// fakeMaster is a master that a test controls.
 type fakeMaster struct {
 	t  testing.TB
 	ln net.Listener
@@ -25,7 +25,7 @@ type fakeMaster struct {
 // masterLinkEnd is the master's end of a link.
 type masterLinkEnd struct {
 	*servertest.Client
-	psync string // what the replica has asked for
+	psync string // the replica's PSYNC request
 }
 
 func newFakeMaster(t testing.TB) *fakeMaster {
@@ -38,13 +38,14 @@ func newFakeMaster(t testing.TB) *fakeMaster {
 	return &fakeMaster{t, ln}
 }
 
-// follow is the command that has a server replicate m.
-func (m *fakeMaster) follow() string {
+// replicaofCommand returns the command that makes a server replicate from m.
+func (m *fakeMaster) replicaofCommand() string {
 	_, port, _ := net.SplitHostPort(m.ln.Addr().String())
 	return "replicaof 127.0.0.1 " + port
 }
 
-// accept waits for the replica, and answers up to its PSYNC. Attempts that it has given up are passed over.
+// accept waits for the replica and answers its handshake up to PSYNC. It skips connections that the replica has
+// abandoned.
 func (m *fakeMaster) accept() *masterLinkEnd {
 	m.t.Helper()
 	conn, err := m.ln.Accept()
@@ -80,11 +81,11 @@ func (l *masterLinkEnd) write(text string) {
 	}
 }
 
-// acked waits until the replica says that it has so many bytes of the stream.
+// acked waits until the replica acknowledges offset.
 func (l *masterLinkEnd) acked(offset int) {
 	l.T.Helper()
 	for {
-		v := l.Receive() // nothing but acknowledgements comes
+		v := l.Receive() // the replica sends only acknowledgments
 		if len(v.Elems) != 3 || v.Elems[0].Str != "REPLCONF" || v.Elems[1].Str != "ACK" {
 			l.T.Fatalf("the replica sent %s", servertest.Flat(v))
 		}
@@ -99,7 +100,7 @@ const (
 	testMark = "89abcdef0123456789abcdef0123456789abcdef"
 )
 
-// snapshotFile is an RDB file with the keys k0 to k99 and new.
+// snapshotFile returns an RDB file with the keys k0 to k99 and "new".
 func snapshotFile(t *testing.T) string {
 	t.Helper()
 	ts := servertest.Start(t, 1)
@@ -116,8 +117,9 @@ func snapshotFile(t *testing.T) string {
 	return string(file)
 }
 
-// TestFailedCopies: after each way for a copy to fail the replica tries again, and never shows a part of the new data.
-func TestFailedCopies(t *testing.T) {
+// TestFailedFullSyncs checks that the replica retries after each kind of failure, and never exposes partially loaded
+// data.
+func TestFailedFullSyncs(t *testing.T) {
 	good := snapshotFile(t)
 	bad := []byte(good)
 	bad[len(bad)/2] ^= 0x55
@@ -136,22 +138,23 @@ func TestFailedCopies(t *testing.T) {
 				fmt.Sprintf("$%d\r\n%s", len(bad), bad), "$EOF:" + testMark + "\r\n" + string(bad) + testMark,
 				"$0\r\n", "$EOF:" + testMark + "\r\n" + testMark,
 			} {
-				c.Want(m.follow(), "OK")
+				c.Want(m.replicaofCommand(), "OK")
 				l := m.accept()
-				_, _ = l.Conn.Write([]byte("+FULLRESYNC " + testID + " 1000\r\n" + payload)) // the replica may give up
+				// the replica may disconnect
+				_, _ = l.Conn.Write([]byte("+FULLRESYNC " + testID + " 1000\r\n" + payload))
 				l.Conn.(*net.TCPConn).CloseWrite()
-				io.Copy(io.Discard, l.Conn) // until the replica has given up
+				io.Copy(io.Discard, l.Conn) // until the replica disconnects
 				switch n := c.Line("dbsize").Int; {
 				case load == "swapdb" && n != 1, n > 1:
 					t.Errorf("%d keys after %.30q", n, payload)
 				}
 				c.Want("replicaof no one", "OK")
 			}
-			c.Want(m.follow(), "OK")
+			c.Want(m.replicaofCommand(), "OK")
 			l := m.accept()
 			l.write("+FULLRESYNC " + testID + " 1000\r\n$EOF:" + testMark + "\r\n" + half)
 			l.Conn.Close()
-			l = m.accept() // by itself
+			l = m.accept() // the replica reconnects on its own
 			l.write("+FULLRESYNC " + testID + " 1000\r\n\n$EOF:" + testMark + "\r\n" + good + testMark)
 			l.acked(1000)
 			c.Want("dbsize", "101")
@@ -163,21 +166,21 @@ func TestFailedCopies(t *testing.T) {
 	}
 }
 
-// link starts a server with the data of a master, at offset 0 of its stream.
+// link starts a replica that is synchronized with a fake master at offset 0.
 func link(t *testing.T, loops int) (*servertest.Server, *fakeMaster, *masterLinkEnd) {
 	t.Helper()
 	ts, m := servertest.Start(t, loops), newFakeMaster(t)
-	ts.Dial().Want(m.follow(), "OK")
+	ts.Dial().Want(m.replicaofCommand(), "OK")
 	l := m.accept()
 	l.write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\n" + emptyRDB + testMark)
 	l.acked(0)
 	return ts, m, l
 }
 
-// emptyRDB is a file without data, and without a checksum.
+// emptyRDB is an RDB file with no keys and no checksum.
 const emptyRDB = "REDIS0010\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 
-// TestStream: what the master sends is run, and counted, as a whole.
+// TestStream checks that the master's commands are applied, and counted in the offset, only as complete units.
 func TestStream(t *testing.T) {
 	ts, m, l := link(t, 1)
 	c, sent := ts.Dial(), 0
@@ -225,8 +228,9 @@ func TestStream(t *testing.T) {
 	c.Want("set a 5", "OK")
 }
 
-// TestRoleEndsWaits: when a master becomes a replica, blocked clients get an error, as they would wait for ever.
-func TestRoleEndsWaits(t *testing.T) {
+// TestDemotionUnblocksClients checks that blocked clients get an error when a master becomes a replica, because they
+// would otherwise wait forever.
+func TestDemotionUnblocksClients(t *testing.T) {
 	ts, m := servertest.Start(t, 2), newFakeMaster(t)
 	c := ts.Dial()
 	var waiting []*servertest.Client
@@ -236,7 +240,7 @@ func TestRoleEndsWaits(t *testing.T) {
 		waiting = append(waiting, w)
 	}
 	c.AwaitField("blocked_clients", "3")
-	c.Want(m.follow(), "OK")
+	c.Want(m.replicaofCommand(), "OK")
 	for _, w := range waiting {
 		if got := servertest.Flat(w.Receive()); !strings.HasPrefix(got, "-UNBLOCKED ") || !w.Closed() {
 			t.Errorf("got %s", got)
@@ -244,7 +248,7 @@ func TestRoleEndsWaits(t *testing.T) {
 	}
 }
 
-// TestBrokenStream: a master that does not speak the protocol any more has to send all data again.
+// TestBrokenStream checks that a protocol error from the master forces a full synchronization.
 func TestBrokenStream(t *testing.T) {
 	for _, text := range []string{"SET inline 1\r\n", "*x\r\n", "*1\r\n$-5\r\n", "*2\r\n!\r\n", strings.Repeat("x", 100_000)} {
 		_, m, l := link(t, 2)
@@ -256,7 +260,7 @@ func TestBrokenStream(t *testing.T) {
 	}
 }
 
-// FuzzMaster sends anything in place of what a master would.
+// FuzzMaster sends arbitrary bytes in place of a master's replies.
 func FuzzMaster(f *testing.F) {
 	ts := servertest.Start(f, 1, func(s *server.Server) { s.Cfg.EnableDebugCommand = 0 })
 	m := newFakeMaster(f)
@@ -276,7 +280,7 @@ func FuzzMaster(f *testing.F) {
 			t.Skip()
 		}
 		admin.T = t
-		admin.Want(m.follow(), "OK")
+		admin.Want(m.replicaofCommand(), "OK")
 		conn, err := m.ln.Accept()
 		if err != nil {
 			t.Fatal(err)
@@ -284,13 +288,13 @@ func FuzzMaster(f *testing.F) {
 		conn.Write(text)
 		conn.(*net.TCPConn).CloseWrite()
 		conn.SetReadDeadline(time.Now().Add(20 * time.Second))
-		io.Copy(io.Discard, conn) // until the replica has closed it
+		io.Copy(io.Discard, conn) // until the replica closes the connection
 		conn.Close()
-		admin.Want("replicaof no one", "OK") // not PING: a replica that gave up its data refuses it
+		admin.Want("replicaof no one", "OK") // not PING, which a replica that has discarded its data refuses
 	})
 }
 
-// TestStopInEachState ends a server wherever its link is.
+// TestStopInEachState shuts a replica down in each link state.
 func TestStopInEachState(t *testing.T) {
 	full := "+FULLRESYNC " + testID + " 0\r\n"
 	for _, text := range []string{
@@ -300,25 +304,25 @@ func TestStopInEachState(t *testing.T) {
 			ts, m := servertest.Start(t, 2), newFakeMaster(t)
 			c := ts.Dial()
 			c.Want("config set repl-diskless-load "+load, "OK")
-			c.Want(m.follow(), "OK")
+			c.Want(m.replicaofCommand(), "OK")
 			l := m.accept()
 			l.write(text)
 			if strings.Contains(text, "REDIS") {
-				for c.InfoField("master_sync_read_bytes") == "0" { // or the link is up
+				for c.InfoField("master_sync_read_bytes") == "0" { // the field is absent once the link is up
 				}
 			}
 			ts.Stop()
-			for !l.Closed() { // acknowledgements may come first
+			for !l.Closed() { // acknowledgments may come first
 			}
 		}
 	}
-	ts := servertest.Start(t, 1) // no master at that port
+	ts := servertest.Start(t, 1) // no master listens on that port
 	ts.Dial().Want("replicaof 127.0.0.1 1", "OK")
 	ts.Stop()
 }
 
-// TestLargeCopyFromMaster: the replica serves others while it copies a large value, then goes on with the stream where
-// it was, and says only then that it has got further.
+// TestLargeCopyFromMaster checks that a replica serves other clients while it copies a large value. It must then resume
+// the stream at the same point, and advance its offset only after the copy.
 func TestLargeCopyFromMaster(t *testing.T) {
 	const members = 100_000
 	ts, _, l := link(t, 2)

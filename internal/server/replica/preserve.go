@@ -13,46 +13,48 @@ import (
 func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
 	w := c.replicator.w
 	w.Enter()
-	own := c.replicator.Keys(w)
+	ownKeys := c.replicator.Keys(w)
 	w.Leave()
-	coming, err := countKeys(c.replicator.FS, path, own/persistence.ShrinkFactor+1)
+	masterKeys, err := countKeys(c.replicator.FS, path, ownKeys/persistence.ShrinkFactor+1)
 	if err != nil {
 		return nil // loading the file will report the error
 	}
-	return c.preserveDataset(coming)
+	return c.preserveDataset(masterKeys)
 }
 
 // preserveDataset saves the replica's dataset to a separate file before the master's data replaces it. It does so only
-// if persistence is enabled and the master has far fewer keys; coming is the master's key count. If it returns an
+// if persistence is enabled and the master has far fewer keys; masterKeys is the master's key count. If it returns an
 // error, the caller must keep the current data.
-func (c *snapshotLoad) preserveDataset(coming int64) error {
+func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 	defer c.startKeepalive()()
-	u, w := c.replicator, c.replicator.w
+	rp, w := c.replicator, c.replicator.w
 	w.Enter()
-	own := u.Keys(w)
-	needed := own != 0 && own >= persistence.ShrinkFactor*coming && u.persist.PersistenceEnabled()
-	dir, dbfilename := u.Cfg.Dir(), u.Cfg.Dbfilename
+	ownKeys := rp.Keys(w)
+	needed := ownKeys != 0 && ownKeys >= persistence.ShrinkFactor*masterKeys && rp.persist.PersistenceEnabled()
+	dir, dbfilename := rp.Cfg.Dir(), rp.Cfg.Dbfilename
 	w.Leave()
 	if !needed {
 		return nil
 	}
-	name := u.persist.PreservedName(dir, dbfilename)
-	u.persist.CloseGateAfterSnapshots(w, c.ctx)
+	name := rp.persist.PreservedName(dir, dbfilename)
+	rp.persist.CloseGateAfterSnapshots(w, c.ctx)
 	if c.ctx.Err() != nil {
 		w.OpenAndLeave()
 		return nil
 	}
-	w.Now = u.Space.Now().UnixMilli()
-	o := snapshot.Options(u.Cfg, rdb.Version)
-	b := u.persist.BeginSnapshot(snapshot.NewSaver(u.Space, w, u.Cfg, u.persist.FileInfo(), o))
+	w.Now = rp.Space.Now().UnixMilli()
+	o := snapshot.Options(rp.Cfg, rdb.Version)
+	b := rp.persist.BeginSnapshot(snapshot.NewSaver(rp.Space, w, rp.Cfg, rp.persist.FileInfo(), o))
 	w.OpenAndLeave()
-	err := u.persist.WriteRDB(b, dir, true, func(file *persistence.File) error { return file.Rename(name) })
-	u.persist.EndSnapshot(b)
+	err := rp.persist.WriteRDB(b, dir, true, func(file *persistence.File) error { return file.Rename(name) })
+	rp.persist.EndSnapshot(b)
 	if err != nil {
-		u.Log.Warningf("The master has %d keys and this replica %d, which can't be saved before they are replaced: %v", coming, own, err)
+		rp.Log.Warningf("The master has %d keys and this replica has %d. Aborting the synchronization, because "+
+			"saving the replica's keys failed: %v", masterKeys, ownKeys, err)
 		return errNoLink
 	}
-	u.Log.Warningf("The master has %d keys and this replica %d. They are kept as %s", coming, own, name)
+	rp.Log.Warningf("The master has %d keys and this replica has %d. The replica's keys are kept as %s",
+		masterKeys, ownKeys, name)
 	return nil
 }
 

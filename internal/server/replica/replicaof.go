@@ -12,30 +12,30 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-func (u *Replicator) replicaofHandlers() map[string]engine.Handler {
+func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"failover":  u.failoverCommand,
-		"role":      u.role,
-		"replicaof": u.replicaof,
-		"slaveof":   u.replicaof,
+		"failover":  rp.failoverCommand,
+		"role":      rp.role,
+		"replicaof": rp.replicaof,
+		"slaveof":   rp.replicaof,
 	}
 }
 
 // replicaof implements REPLICAOF host port | NO ONE. It runs with the gate held exclusively.
-func (u *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
-	now := u.Cfg.Replicaof
-	if u.Cfg.ClusterEnabled {
+func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
+	current := rp.Cfg.Replicaof
+	if rp.Cfg.ClusterEnabled {
 		c.Error("ERR REPLICAOF not allowed in cluster mode.")
 		return
 	}
-	if u.replicas.Failover.State != master.NoFailover {
+	if rp.replicas.Failover.State != master.NoFailover {
 		c.Error("ERR REPLICAOF not allowed while failing over.")
 		return
 	}
 	if c.Is(1, "no") && c.Is(2, "one") {
-		if u.IsReplica() {
-			u.Promote(c.W)
-			u.Log.Noticef("MASTER MODE enabled (user request from '%s')", s.InfoForLog())
+		if rp.IsReplica() {
+			rp.Promote(c.W)
+			rp.Log.Noticef("MASTER MODE enabled (user request from '%s')", s.InfoForLog())
 		}
 		c.OK()
 		return
@@ -50,68 +50,69 @@ func (u *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	host := string(c.Args[1])
-	if strings.EqualFold(now.Host, host) && now.Port == int(port) {
-		u.Log.Noticef("REPLICAOF would result into synchronization with the master we are already connected with. No operation performed.")
+	if strings.EqualFold(current.Host, host) && current.Port == int(port) {
+		rp.Log.Noticef("REPLICAOF would result into synchronization with the master we are already connected with. " +
+			"No operation performed.")
 		c.Status("OK Already connected to specified master")
 		return
 	}
-	s.Loop.CountErrorsSentToOthers(c, u.SetMaster(c.W, config.Master{Host: host, Port: int(port)}))
-	u.Log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.InfoForLog())
+	s.Loop.CountErrorsSentToOthers(c, rp.SetMaster(c.W, config.Master{Host: host, Port: int(port)}))
+	rp.Log.Noticef("REPLICAOF %s:%d enabled (user request from '%s')", host, port, s.InfoForLog())
 	c.OK()
 }
 
 // restorePosition adopts the replication position saved in the RDB file that a replica has loaded, which allows a
 // partial resynchronization.
-func (u *Replicator) restorePosition(at persistence.ReplPosition) {
+func (rp *Replicator) restorePosition(at persistence.ReplPosition) {
 	if len(at.ID) != replication.IDLen || at.Offset < 0 || at.DB < 0 {
 		return
 	}
 	h := replication.NewHistory()
 	h.ID = at.ID
-	u.Changes.Restart(h, at.Offset)
-	u.resumeFromOwnStream(at.DB)
+	rp.Changes.Restart(h, at.Offset)
+	rp.resumeFromOwnStream(at.DB)
 }
 
 // position returns the position in the master's stream that corresponds to the replica's data. ok is false if the
 // position is unknown. The gate must be held exclusively.
-func (u *Replicator) position() (p persistence.ReplPosition, ok bool) {
-	m, st := u, u.Changes.Stream.State()
-	m.Mu.Lock()
-	defer m.Mu.Unlock()
-	p = persistence.ReplPosition{ID: st.ID, Offset: st.Offset, DB: m.db}
-	if m.Session != nil {
-		p.DB = m.Session.DB.Index
+func (rp *Replicator) position() (p persistence.ReplPosition, ok bool) {
+	st := rp.Changes.Stream.State()
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	p = persistence.ReplPosition{ID: st.ID, Offset: st.Offset, DB: rp.db}
+	if rp.Session != nil {
+		p.DB = rp.Session.DB.Index
 	}
-	return p, m.Session != nil || m.CanResume
+	return p, rp.Session != nil || rp.CanResume
 }
 
 // replicaRole writes the reply to ROLE on a replica.
-func (u *Replicator) replicaRole(c *command.Ctx) {
-	u.Mu.Lock()
-	defer u.Mu.Unlock()
+func (rp *Replicator) replicaRole(c *command.Ctx) {
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
 	offset := int64(-1)
-	if u.Session != nil {
-		offset = u.Changes.Stream.State().Offset
+	if rp.Session != nil {
+		offset = rp.Changes.Stream.State().Offset
 	}
 	c.Array(5)
 	c.BulkString("slave")
-	c.BulkString(u.Cfg.Replicaof.Host)
-	c.Int(int64(u.Cfg.Replicaof.Port))
-	c.BulkString(u.state.String())
+	c.BulkString(rp.Cfg.Replicaof.Host)
+	c.Int(int64(rp.Cfg.Replicaof.Port))
+	c.BulkString(rp.state.String())
 	c.Int(offset)
 }
 
 // role implements ROLE. It runs with the gate held exclusively.
-func (u *Replicator) role(s *engine.Session, c *command.Ctx) {
-	if u.IsReplica() {
-		u.replicaRole(c)
+func (rp *Replicator) role(s *engine.Session, c *command.Ctx) {
+	if rp.IsReplica() {
+		rp.replicaRole(c)
 		return
 	}
 	c.Array(3)
 	c.BulkString("master")
-	c.Int(u.Changes.Stream.State().Offset)
+	c.Int(rp.Changes.Stream.State().Offset)
 	var list []*master.Replica
-	u.replicas.Each(func(r *master.Replica) {
+	rp.replicas.Each(func(r *master.Replica) {
 		if r.State == master.Online {
 			list = append(list, r)
 		}

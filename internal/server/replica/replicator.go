@@ -62,69 +62,71 @@ type Replicator struct {
 }
 
 // New creates the replica subsystem and registers its commands with e.
-func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Persistence, replicas *master.Master) *Replicator {
-	u := &Replicator{Engine: e, scripts: scripts, persist: persist, replicas: replicas, w: e.Space.NewWorker()}
-	persist.ReplicaPosition, persist.RestorePosition = u.position, u.restorePosition
-	persist.OnLogged = append(persist.OnLogged, u.onAOFProgress)
-	replicas.TakeOver = u.takeOver
-	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, u.tickFailover)
-	e.Hooks.Memory = append(e.Hooks.Memory, u.BufferedBytes)
-	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, u.adjustTimestamps)
+func New(
+	e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Persistence, replicas *master.Master,
+) *Replicator {
+	rp := &Replicator{Engine: e, scripts: scripts, persist: persist, replicas: replicas, w: e.Space.NewWorker()}
+	persist.ReplicaPosition, persist.RestorePosition = rp.position, rp.restorePosition
+	persist.OnLogged = append(persist.OnLogged, rp.onAOFProgress)
+	replicas.TakeOver = rp.takeOver
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, rp.tickFailover)
+	e.Hooks.Memory = append(e.Hooks.Memory, rp.BufferedBytes)
+	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, rp.adjustTimestamps)
 	storeTimeout := func() error {
-		u.timeoutSecs.Store(int64(e.Cfg.ReplTimeout))
+		rp.timeoutSecs.Store(int64(e.Cfg.ReplTimeout))
 		return nil
 	}
 	_ = storeTimeout() // cannot fail
 	e.Cfg.OnChange(storeTimeout, "repl-timeout")
-	e.Bind(u.replicaofHandlers())
-	return u
+	e.Bind(rp.replicaofHandlers())
+	return rp
 }
 
 // adjustTimestamps shifts the stored wall-clock times after the system clock was set. The gate is held exclusively.
-func (u *Replicator) adjustTimestamps(by time.Duration) {
+func (rp *Replicator) adjustTimestamps(by time.Duration) {
 	ms, sec := by.Milliseconds(), int64(by.Seconds())
-	engine.ShiftTimeAtomic(&u.LastReceived, ms)
-	engine.ShiftTime(&u.diskErrorLoggedAt, ms)
-	u.Mu.Lock()
-	defer u.Mu.Unlock()
-	if u.Session != nil {
-		engine.ShiftTime(&u.Session.lastAck, ms)
+	engine.ShiftTimeAtomic(&rp.LastReceived, ms)
+	engine.ShiftTime(&rp.diskErrorLoggedAt, ms)
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	if rp.Session != nil {
+		engine.ShiftTime(&rp.Session.lastAck, ms)
 	}
-	for _, t := range []*int64{&u.DownSince, &u.lastIO, &u.stats.upSince, &u.stats.downSince} {
+	for _, t := range []*int64{&rp.DownSince, &rp.lastIO, &rp.stats.upSince, &rp.stats.downSince} {
 		engine.ShiftTime(t, sec)
 	}
 }
 
 // setState sets the link state.
-func (u *Replicator) setState(state replication.LinkState) {
-	u.Mu.Lock()
-	u.setStateLocked(state)
-	u.Mu.Unlock()
+func (rp *Replicator) setState(state replication.LinkState) {
+	rp.Mu.Lock()
+	rp.setStateLocked(state)
+	rp.Mu.Unlock()
 }
 
 // setStateLocked is setState for callers that hold Mu.
-func (u *Replicator) setStateLocked(state replication.LinkState) {
-	u.stats.recordTransition(u.state, state)
-	u.state = state
-	u.Conditions.Set(engine.MasterLinkDown, state != replication.LinkConnected && state != replication.LinkNone)
+func (rp *Replicator) setStateLocked(state replication.LinkState) {
+	rp.stats.recordTransition(rp.state, state)
+	rp.state = state
+	rp.Conditions.Set(engine.MasterLinkDown, state != replication.LinkConnected && state != replication.LinkNone)
 }
 
 // recordRead records that n bytes of the snapshot or of a keepalive were received from the master.
-func (u *Replicator) recordRead(n int) {
-	u.Mu.Lock()
-	u.read += int64(n)
-	u.lastIO = time.Now().Unix()
-	u.Mu.Unlock()
+func (rp *Replicator) recordRead(n int) {
+	rp.Mu.Lock()
+	rp.read += int64(n)
+	rp.lastIO = time.Now().Unix()
+	rp.Mu.Unlock()
 }
 
 // StartReplicating starts replicating from Cfg.Replicaof. The gate must be held exclusively, and the server must not be
 // replicating already.
-func (u *Replicator) StartReplicating() {
+func (rp *Replicator) StartReplicating() {
 	ctx, stop := context.WithCancel(context.Background())
-	before, done := u.done, make(chan struct{})
-	u.stop, u.done = stop, done
-	u.setState(replication.LinkConnect)
-	f := &connector{replicator: u, ctx: ctx, master: u.Cfg.Replicaof}
+	before, done := rp.done, make(chan struct{})
+	rp.stop, rp.done = stop, done
+	rp.setState(replication.LinkConnect)
+	f := &connector{replicator: rp, ctx: ctx, master: rp.Cfg.Replicaof}
 	go func() {
 		defer crash.Guard()
 		defer close(done)
@@ -137,26 +139,26 @@ func (u *Replicator) StartReplicating() {
 
 // disconnect closes the link to the master, if any. It does not wait for the connector, which no longer modifies data.
 // w must hold the gate exclusively.
-func (u *Replicator) disconnect(w *keyspace.Worker) {
-	if u.stop == nil {
+func (rp *Replicator) disconnect(w *keyspace.Worker) {
+	if rp.stop == nil {
 		return
 	}
-	u.stop()
-	u.stop = nil
-	u.Mu.Lock()
-	s := u.Session
-	u.Mu.Unlock()
+	rp.stop()
+	rp.stop = nil
+	rp.Mu.Lock()
+	s := rp.Session
+	rp.Mu.Unlock()
 	if s != nil {
 		s.KillAsync(w, engine.ErrKilled)
 	}
-	u.setState(replication.LinkNone)
+	rp.setState(replication.LinkNone)
 }
 
 // StopReplicating closes the link permanently and waits for the connector to exit.
-func (u *Replicator) StopReplicating(w *keyspace.Worker) {
+func (rp *Replicator) StopReplicating(w *keyspace.Worker) {
 	w.CloseGate()
-	u.disconnect(w)
-	done := u.done
+	rp.disconnect(w)
+	done := rp.done
 	w.OpenAndLeave()
 	if done != nil {
 		<-done
@@ -165,74 +167,75 @@ func (u *Replicator) StopReplicating(w *keyspace.Worker) {
 
 // SetMaster makes this server a replica of master. It returns the number of blocked clients that were unblocked with an
 // error as a result. w must hold the gate exclusively.
-func (u *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (ended int) {
-	wasMaster := !u.IsReplica()
-	u.disconnect(w)
-	ended = u.unblockClients(w, master)
-	u.Cfg.Replicaof = master
+func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (ended int) {
+	wasMaster := !rp.IsReplica()
+	rp.disconnect(w)
+	ended = rp.unblockClients(w, master)
+	rp.Cfg.Replicaof = master
 	if wasMaster {
-		u.Changes.SetIsMaster(false)
-		u.resumeFromOwnStream(0)
+		rp.Changes.SetIsMaster(false)
+		rp.resumeFromOwnStream(0)
 	}
-	u.roleChanged()
-	u.StartReplicating()
+	rp.roleChanged()
+	rp.StartReplicating()
 	return ended
 }
 
 // resumeFromOwnStream treats this server's own offset as if it came from a master. This allows a partial
 // resynchronization if the new master was a replica of this server, or if both had the same master. db is the database
 // of the last command.
-func (u *Replicator) resumeFromOwnStream(db int) {
-	u.Log.Noticef("Before turning into a replica, using my own master parameters to synthesize a cached master: I may be able to " +
-		"synchronize with the new master with just a partial transfer.")
-	u.Mu.Lock()
-	u.CanResume, u.db = true, db
-	u.Mu.Unlock()
+func (rp *Replicator) resumeFromOwnStream(db int) {
+	rp.Log.Noticef("Before turning into a replica, using my own master parameters to synthesize a cached master: I " +
+		"may be able to synchronize with the new master with just a partial transfer.")
+	rp.Mu.Lock()
+	rp.CanResume, rp.db = true, db
+	rp.Mu.Unlock()
 }
 
 // Promote turns this replica into a master that continues the old master's replication history. w must hold the gate
 // exclusively.
-func (u *Replicator) Promote(w *keyspace.Worker) {
-	u.disconnect(w)
-	u.Cfg.Replicaof = config.Master{}
-	u.discardCachedMaster()
-	u.Changes.Stream.ShiftID(replication.NewID())
-	st := u.Changes.Stream.State()
-	u.Log.Noticef("Setting secondary replication ID to %s, valid up to offset: %d. New replication ID is %s", st.PrevID, st.PrevEnd+1, st.ID)
-	u.replicas.DisconnectAll(w)
-	u.Changes.SetIsMaster(true)
-	u.replicas.NoReplicasSince.Store(time.Now().Unix())
-	u.roleChanged()
+func (rp *Replicator) Promote(w *keyspace.Worker) {
+	rp.disconnect(w)
+	rp.Cfg.Replicaof = config.Master{}
+	rp.discardCachedMaster()
+	rp.Changes.Stream.ShiftID(replication.NewID())
+	st := rp.Changes.Stream.State()
+	rp.Log.Noticef("Setting secondary replication ID to %s, valid up to offset: %d. New replication ID is %s",
+		st.PrevID, st.PrevEnd+1, st.ID)
+	rp.replicas.DisconnectAll(w)
+	rp.Changes.SetIsMaster(true)
+	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
+	rp.roleChanged()
 	// the current data is now authoritative; files with the old data are preserved
-	u.Engine.Conditions.Set(engine.DataDiscarded, false)
-	if !u.persist.AOF.Enabled() {
+	rp.Engine.Conditions.Set(engine.DataDiscarded, false)
+	if !rp.persist.AOF.Enabled() {
 		// a full synchronization may have stopped the AOF; any error is logged
-		_ = u.persist.SetAppendOnly(u.Cfg.Appendonly)
+		_ = rp.persist.SetAppendOnly(rp.Cfg.Appendonly)
 	}
 }
 
 // discardCachedMaster rules out a partial resynchronization on the next connection.
-func (u *Replicator) discardCachedMaster() {
-	u.Mu.Lock()
-	defer u.Mu.Unlock()
-	if u.CanResume {
-		u.Log.Noticef("Discarding previously cached master state.")
+func (rp *Replicator) discardCachedMaster() {
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	if rp.CanResume {
+		rp.Log.Noticef("Discarding previously cached master state.")
 	}
-	u.CanResume, u.DownSince = false, 0
+	rp.CanResume, rp.DownSince = false, 0
 }
 
 // unblockClients disconnects blocked clients, or redirects them to the master, because a replica would never serve
 // them. Clients that only read may stay blocked. It returns the number of unblocked clients. w must hold the gate
 // exclusively.
-func (u *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (ended int) {
-	for _, s := range u.Clients() {
+func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (ended int) {
+	for _, s := range rp.Clients() {
 		b := s.Blocked
-		if b == nil || u.mayStayBlocked(s) || !b.Cancel(w) {
+		if b == nil || rp.mayStayBlocked(s) || !b.Cancel(w) {
 			continue
 		}
 		ended++
 		text := engine.ErrRoleChanged
-		redirected := s.Settings.Redirectable && u.Slots == nil && len(b.Keys) != 0
+		redirected := s.Settings.Redirectable && rp.Slots == nil && len(b.Keys) != 0
 		if redirected {
 			text = engine.RedirectionTo(master)
 		} else {
@@ -253,20 +256,20 @@ func (u *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (e
 }
 
 // roleChanged updates all state that depends on whether this server is a master. The gate must be held exclusively.
-func (u *Replicator) roleChanged() {
-	u.Engine.Conditions.Set(engine.HasMaster, u.IsReplica())
-	u.replicas.CountGoodReplicas()
-	u.ApplyExpiryMode()
-	u.Log.SetRole(u.Cfg.LogRole())
-	if u.Process.AdjustOOM != nil {
-		_ = u.Process.AdjustOOM() // the error has been logged
+func (rp *Replicator) roleChanged() {
+	rp.Engine.Conditions.Set(engine.HasMaster, rp.IsReplica())
+	rp.replicas.CountGoodReplicas()
+	rp.ApplyExpiryMode()
+	rp.Log.SetRole(rp.Cfg.LogRole())
+	if rp.Process.AdjustOOM != nil {
+		_ = rp.Process.AdjustOOM() // the error has been logged
 	}
 }
 
 // mayStayBlocked reports whether a replica can complete the command on which s is blocked. In a cluster, any node can
 // coordinate search commands.
-func (u *Replicator) mayStayBlocked(s *engine.Session) bool {
-	if u.Slots != nil {
+func (rp *Replicator) mayStayBlocked(s *engine.Session) bool {
+	if rp.Slots != nil {
 		return s.LastRow().Cats&cmdtable.CatSearch != 0
 	}
 	return s.Settings.ReadOnly && !s.Writes(s.LastRow())

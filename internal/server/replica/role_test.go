@@ -12,8 +12,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// place returns the server's replication ID and offset.
-func place(c *servertest.Client) (id string, offset int) {
+// replPosition returns the server's replication ID and offset.
+func replPosition(c *servertest.Client) (id string, offset int) {
 	c.T.Helper()
 	offset, err := strconv.Atoi(c.InfoField("master_repl_offset"))
 	if err != nil {
@@ -22,7 +22,7 @@ func place(c *servertest.Client) (id string, offset int) {
 	return c.InfoField("master_replid"), offset
 }
 
-// TestPromotion: replicas of the old master go on with the new one from where both had the same data.
+// TestPromotion checks that replicas of the old master resynchronize partially with the promoted server.
 func TestPromotion(t *testing.T) {
 	ts, _, l := link(t, 2)
 	ping := "*1\r\n$4\r\nPING\r\n"
@@ -31,7 +31,7 @@ func TestPromotion(t *testing.T) {
 	c := ts.Dial()
 	c.Want("config set repl-ping-replica-period 3600", "OK")
 	c.Want("replicaof no one", "OK")
-	id, _ := place(c)
+	id, _ := replPosition(c)
 	if id == testID {
 		t.Error("the new master has the history of the old one, which may go on")
 	}
@@ -46,23 +46,23 @@ func TestPromotion(t *testing.T) {
 	}
 }
 
-// TestFormerMasterGoesOn: a master that becomes a replica asks for what comes behind its own stream.
-func TestFormerMasterGoesOn(t *testing.T) {
+// TestDemotedMasterResumes checks that a demoted master requests a partial resynchronization from its own offset.
+func TestDemotedMasterResumes(t *testing.T) {
 	ts, m := servertest.Start(t, 2), newFakeMaster(t)
 	c, replica := ts.Dial(), ts.Dial()
 	replica.Line("psync ? -1")
 	c.Want("set k v", "OK")
 	replica.Conn.Close()
 	c.AwaitField("connected_slaves", "0")
-	id, offset := place(c)
-	c.Want(m.follow(), "OK")
+	id, offset := replPosition(c)
+	c.Want(m.replicaofCommand(), "OK")
 	if got, want := m.accept().psync, fmt.Sprintf("%s %d", id, offset+1); got != want || offset == 0 {
 		t.Errorf("it asks for %s, want %s", got, want)
 	}
 }
 
-// TestFailover: the master hands over when the replica has everything, and not before. Writes wait meanwhile, and the
-// new master gets them.
+// TestFailover checks that the master hands over its role only after the replica has caught up. Writes wait in the
+// meantime, and then go to the new master.
 func TestFailover(t *testing.T) {
 	ts, m := servertest.Start(t, 2), newFakeMaster(t)
 	c, replica, writer := ts.Dial(), ts.Dial(), ts.Dial()
@@ -73,9 +73,9 @@ func TestFailover(t *testing.T) {
 	c.Want("set k v", "OK")
 	c.Want("failover", "OK")
 	writer.Send("SET", "k", "w")
-	id, offset := place(c)
+	id, offset := replPosition(c)
 	replica.Send("REPLCONF", "ACK", strconv.Itoa(offset-1))
-	time.Sleep(3 * engine.CronPeriod) // in which the cron looks whether the replica is ready
+	time.Sleep(3 * engine.CronPeriod) // gives the cron time to check whether the replica has caught up
 	if state := c.InfoField("master_failover_state"); state != "waiting-for-sync" {
 		t.Errorf("%s although the replica lacks a byte", state)
 	}

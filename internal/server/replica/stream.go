@@ -64,10 +64,10 @@ func (m *masterStream) syncedOffset() int64 {
 }
 
 // onAOFProgress sends a pending acknowledgment once the AOF has synced far enough. Any goroutine may call it.
-func (u *Replicator) onAOFProgress() {
-	u.Mu.Lock()
-	m := u.Session
-	u.Mu.Unlock()
+func (rp *Replicator) onAOFProgress() {
+	rp.Mu.Lock()
+	m := rp.Session
+	rp.Mu.Unlock()
 	if m == nil || m.pendingAck.Load() == 0 {
 		return
 	}
@@ -83,50 +83,50 @@ func (u *Replicator) onAOFProgress() {
 
 // InitSession initializes s as the master's session when an event loop adopts the connection.
 func (m *masterStream) InitSession(s *engine.Session) {
-	u := m.replicator
-	u.Ports.Connected.Add(1)
+	rp := m.replicator
+	rp.Ports.Connected.Add(1)
 	m.Session = s
 	s.Roles.Master, s.User, s.Auth.Authenticated = m, acl.Superuser, true
-	if m.initialDB >= 0 && m.initialDB < u.Space.Databases() {
-		s.DB = u.Space.DB(m.initialDB)
+	if m.initialDB >= 0 && m.initialDB < rp.Space.Databases() {
+		s.DB = rp.Space.DB(m.initialDB)
 	}
 	if m.link.Err() != nil {
 		s.Kill(engine.ErrKilled)
 		return
 	}
-	u.Mu.Lock()
-	u.Session = m
-	u.Mu.Unlock()
-	u.LastReceived.Store(s.Loop.Worker.Now)
+	rp.Mu.Lock()
+	rp.Session = m
+	rp.Mu.Unlock()
+	rp.LastReceived.Store(s.Loop.Worker.Now)
 	m.Acknowledge()
 }
 
 // Leave records the loss of the link when the master's session ends.
 func (m *masterStream) Leave() {
 	defer close(m.ended)
-	u, link := m.replicator, m.replicator
+	rp := m.replicator
 	if m.buffered != nil && m.buffered.Len() != 0 {
-		u.Log.Warningf("Master client was freed while streaming accumulated replication data to db.")
+		rp.Log.Warningf("Master client was freed while streaming accumulated replication data to db.")
 	}
-	u.buffered.CompareAndSwap(m.buffered, nil)
-	link.Mu.Lock()
-	defer link.Mu.Unlock()
-	if link.Session != m {
+	rp.buffered.CompareAndSwap(m.buffered, nil)
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	if rp.Session != m {
 		return
 	}
-	u.Log.Noticef("Connection with master lost.")
+	rp.Log.Noticef("Connection with master lost.")
 	if !m.broken {
-		u.Log.Noticef("Caching the disconnected master state.")
+		rp.Log.Noticef("Caching the disconnected master state.")
 	}
-	link.setStateLocked(replication.LinkConnect)
-	link.Session, link.CanResume, link.db, link.DownSince = nil, !m.broken, m.DB.Index, time.Now().Unix()
+	rp.setStateLocked(replication.LinkConnect)
+	rp.Session, rp.CanResume, rp.db, rp.DownSince = nil, !m.broken, m.DB.Index, time.Now().Unix()
 }
 
 // CountInput records that data was received from the master.
 func (m *masterStream) CountInput(bytes int) {
-	u := m.replicator
-	u.Counters.ReplInput.Add(int64(bytes))
-	u.LastReceived.Store(m.Loop.Worker.Now)
+	rp := m.replicator
+	rp.Counters.ReplInput.Add(int64(bytes))
+	rp.LastReceived.Store(m.Loop.Worker.Now)
 }
 
 // Begin is called before the commands of each read are executed.
@@ -139,14 +139,14 @@ func (m *masterStream) Begin() {
 
 // checkBufferDrained releases the dual-channel stream buffer once all of its data has been consumed.
 func (m *masterStream) checkBufferDrained() {
-	u := m.replicator
+	rp := m.replicator
 	if m.buffered.Len() != 0 {
-		u.Debug.StopIfRequested(engine.ApplyingBufferedStream)
+		rp.Debug.StopIfRequested(engine.ApplyingBufferedStream)
 		return
 	}
-	u.Log.Noticef("MASTER <-> REPLICA sync: Successfully streamed replication buffer into the db (%d bytes in total)",
+	rp.Log.Noticef("MASTER <-> REPLICA sync: Successfully streamed replication buffer into the db (%d bytes in total)",
 		m.bufferedSize)
-	u.buffered.CompareAndSwap(m.buffered, nil)
+	rp.buffered.CompareAndSwap(m.buffered, nil)
 	m.buffered = nil
 }
 
@@ -196,14 +196,14 @@ func (m *masterStream) sendAck() (onDisk, offset int64) {
 
 // Tick enforces repl-timeout and sends an acknowledgment once a second.
 func (m *masterStream) Tick(nowMs int64) {
-	u := m.replicator
+	rp := m.replicator
 	m.Buffers.InputCap = m.Conn.InputCap() // the last command may have been large, and the next one may not arrive soon
 	m.CountMemory()
 	if m.buffered != nil && m.buffered.Len() == 0 {
 		m.checkBufferDrained()
 	}
-	if m.SilentFor(nowMs) > int64(u.Cfg.ReplTimeout)*1000 && !m.IsPostponed() {
-		u.Log.Warningf("MASTER timeout: no data nor PING received...")
+	if m.SilentFor(nowMs) > int64(rp.Cfg.ReplTimeout)*1000 && !m.IsPostponed() {
+		rp.Log.Warningf("MASTER timeout: no data nor PING received...")
 		m.Kill(netpoll.ErrTimeout)
 		return
 	}
@@ -214,7 +214,7 @@ func (m *masterStream) Tick(nowMs int64) {
 
 // Refuse returns the error for a command from the master that must not run, or "".
 func (m *masterStream) Refuse(row *cmdtable.Row) string {
-	u := m.replicator
+	rp := m.replicator
 	switch {
 	case row == engine.ResetRow:
 		return "ERR can only reset normal client connections"
@@ -223,16 +223,16 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 		return "ERR a master can't administer its replicas"
 	case m.InMulti() && row.Flags&cmdtable.NoMulti != 0:
 		return "ERR Command not allowed inside a transaction"
-	case u.Cfg.Maxmemory > 0 && !m.Loop.PerformEvictions() && m.DeniedOnOOM(row):
+	case rp.Cfg.Maxmemory > 0 && !m.Loop.PerformEvictions() && m.DeniedOnOOM(row):
 		return command.ErrOOM
 	}
-	if m.Writes(row) && u.persist.DiskErrorReply() != "" {
-		if !u.Cfg.ReplicaIgnoreDiskWriteErrors {
+	if m.Writes(row) && rp.persist.DiskErrorReply() != "" {
+		if !rp.Cfg.ReplicaIgnoreDiskWriteErrors {
 			panic("Replica was unable to write command to disk.")
 		}
-		if now := m.Loop.Worker.Now; now > u.diskErrorLoggedAt+10_000 {
-			u.diskErrorLoggedAt = now
-			u.Log.Warningf("Replica is applying a command even though it is unable to write to disk.")
+		if now := m.Loop.Worker.Now; now > rp.diskErrorLoggedAt+10_000 {
+			rp.diskErrorLoggedAt = now
+			rp.Log.Warningf("Replica is applying a command even though it is unable to write to disk.")
 		}
 	}
 	return ""
@@ -251,9 +251,9 @@ var (
 
 // Failed handles an error reply to a command from the master, which means that the data has diverged.
 func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
-	u := m.replicator
-	fatal := u.Cfg.ReplicaReadOnly && u.Cfg.PropagationErrorBehavior != config.PropagationIgnore
-	u.UnexpectedError("replica", "master", c, row, fatal)
+	rp := m.replicator
+	fatal := rp.Cfg.ReplicaReadOnly && rp.Cfg.PropagationErrorBehavior != config.PropagationIgnore
+	rp.UnexpectedError("replica", "master", c, row, fatal)
 }
 
 // ProtocolError records a protocol error in the replication stream.

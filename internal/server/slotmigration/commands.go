@@ -10,19 +10,19 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-func (h *Manager) handlers() map[string]engine.Handler {
+func (m *Manager) handlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"cluster|migration":            h.inCluster(h.migration),
-		"cluster|migrateslots":         h.inCluster(h.migrateSlots),
-		"cluster|cancelslotmigrations": h.inCluster(h.cancelAll),
-		"cluster|getslotmigrations":    h.inCluster(h.getSlotMigrations),
-		"cluster|syncslots":            h.inCluster(h.syncSlots),
+		"cluster|migration":            m.inCluster(m.migration),
+		"cluster|migrateslots":         m.inCluster(m.migrateSlots),
+		"cluster|cancelslotmigrations": m.inCluster(m.cancelAll),
+		"cluster|getslotmigrations":    m.inCluster(m.getSlotMigrations),
+		"cluster|syncslots":            m.inCluster(m.syncSlots),
 	}
 }
 
-func (h *Manager) inCluster(run engine.Handler) engine.Handler {
+func (m *Manager) inCluster(run engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		if h.member.Node == nil {
+		if m.member.Node == nil {
 			c.Error("ERR This instance has cluster support disabled")
 			return
 		}
@@ -75,13 +75,13 @@ func parseRanges(c *command.Ctx, i int) (ranges []cluster.Range, ok bool) {
 const errUnknownArgument = "ERR unknown argument"
 
 // migration implements CLUSTER MIGRATION IMPORT start end ... | CANCEL ID id|ALL | STATUS ID id|ALL.
-func (h *Manager) migration(_ *engine.Session, c *command.Ctx) {
+func (m *Manager) migration(_ *engine.Session, c *command.Ctx) {
 	byID := len(c.Args) == 5 && c.Is(3, "id")
 	known := byID || len(c.Args) == 4 && c.Is(3, "all")
 	chosen := func(t *task) bool { return !byID || t.id == string(c.Args[4]) }
 	switch {
 	case c.Is(2, "import"):
-		h.importSlots(c)
+		m.importSlots(c)
 	case !c.Is(2, "cancel") && !c.Is(2, "status"):
 		c.Error(errUnknownArgument)
 	case len(c.Args) > 5 || !known && (c.Is(3, "id") || c.Is(3, "all")):
@@ -89,18 +89,18 @@ func (h *Manager) migration(_ *engine.Session, c *command.Ctx) {
 	case !known:
 		c.Error(errUnknownArgument)
 	case c.Is(2, "cancel"):
-		c.Int(int64(h.cancel(c.W, chosen)))
+		c.Int(int64(m.cancel(c.W, chosen)))
 	default:
-		h.replyTasks(c, chosen)
+		m.replyTasks(c, chosen)
 	}
 }
 
 // replyTasks replies with the status of the tasks for which chosen returns true.
-func (h *Manager) replyTasks(c *command.Ctx, chosen func(t *task) bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (m *Manager) replyTasks(c *command.Ctx, chosen func(t *task) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	n, mark := 0, c.Mark()
-	for _, t := range h.tasksInDisplayOrder() {
+	for _, t := range m.tasksInDisplayOrder() {
 		if chosen(t) {
 			t.replyRedis(c)
 			n++
@@ -110,13 +110,13 @@ func (h *Manager) replyTasks(c *command.Ctx, chosen func(t *task) bool) {
 }
 
 // importSlots implements CLUSTER MIGRATION IMPORT.
-func (h *Manager) importSlots(c *command.Ctx) {
+func (m *Manager) importSlots(c *command.Ctx) {
 	ranges, ok := parseRanges(c, 3)
 	if !ok {
 		return
 	}
 	slots := cluster.SetOf(ranges)
-	if t := h.overlapping(&slots, nil); t != nil {
+	if t := m.overlapping(&slots, nil); t != nil {
 		for _, r := range ranges {
 			if one := cluster.SetOf([]cluster.Range{r}); one.Overlaps(&t.slots) {
 				c.Error(fmt.Sprintf("ERR overlapping import exists for slot range: %d-%d", r.From, r.To))
@@ -126,7 +126,7 @@ func (h *Manager) importSlots(c *command.Ctx) {
 	}
 	t := &task{ranges: slots.Ranges(), retryOnFailure: true, requestPending: true}
 	var err error
-	h.member.Node.Read(func(s *cluster.State) {
+	m.member.Node.Read(func(s *cluster.State) {
 		t.target = s.Self.ID
 		t.source, err = s.SourceOf(&slots)
 	})
@@ -134,22 +134,22 @@ func (h *Manager) importSlots(c *command.Ctx) {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	h.add(t)
-	h.spawn(func() { h.requestSlots(t) })
+	m.add(t)
+	m.spawn(func() { m.requestSlots(t) })
 	c.BulkString(t.id)
 }
 
 // migrateSlots implements CLUSTER MIGRATESLOTS SLOTSRANGE start end ... NODE id SLOTSRANGE ... It creates one task for
 // each group of ranges.
-func (h *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
+func (m *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 	var tasks []*task
 	var before cluster.SlotSet // slots of the groups parsed so far
 	var err error
-	h.member.Node.Read(func(s *cluster.State) {
+	m.member.Node.Read(func(s *cluster.State) {
 		err = s.CheckCanExport()
 		for i := 2; err == nil && i < len(c.Args); {
 			t := &task{source: s.Self.ID, isExport: true}
-			if i, err = h.parseGroup(c, i, s, t, &before); err == nil {
+			if i, err = m.parseGroup(c, i, s, t, &before); err == nil {
 				tasks = append(tasks, t)
 			}
 		}
@@ -159,7 +159,7 @@ func (h *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	for _, t := range tasks {
-		h.startExport(h.add(t), nil)
+		m.startExport(m.add(t), nil)
 	}
 	c.OK()
 }
@@ -169,7 +169,7 @@ const errSyntax = failureReason("syntax error")
 // parseGroup parses SLOTSRANGE start end ... NODE id, starting at argument i, into t. It returns the index of the next
 // group. The group's slots must not overlap before, and are added to it. Errors are checked in the same order as in
 // Valkey.
-func (h *Manager) parseGroup(c *command.Ctx, i int, s *cluster.State, t *task, before *cluster.SlotSet) (int, error) {
+func (m *Manager) parseGroup(c *command.Ctx, i int, s *cluster.State, t *task, before *cluster.SlotSet) (int, error) {
 	if !c.Is(i, "slotsrange") {
 		return 0, errSyntax
 	}
@@ -181,7 +181,7 @@ func (h *Manager) parseGroup(c *command.Ctx, i int, s *cluster.State, t *task, b
 	if !s.Owns(t.source, &slots) {
 		return 0, failureReason("Slots are not served by this node.")
 	}
-	if other := h.overlapping(&slots, nil); other != nil {
+	if other := m.overlapping(&slots, nil); other != nil {
 		slot := 0
 		for !slots.Has(slot) || !other.slots.Has(slot) {
 			slot++
@@ -240,8 +240,8 @@ func parseGroupRanges(c *command.Ctx, i int, s *cluster.State, t *task) (int, er
 func validSlot(n int64) bool { return 0 <= n && n < cluster.Slots }
 
 // cancelAll implements CLUSTER CANCELSLOTMIGRATIONS, which cancels all exports from this node.
-func (h *Manager) cancelAll(_ *engine.Session, c *command.Ctx) {
-	if h.cancel(c.W, func(t *task) bool { return t.isExport }) == 0 {
+func (m *Manager) cancelAll(_ *engine.Session, c *command.Ctx) {
+	if m.cancel(c.W, func(t *task) bool { return t.isExport }) == 0 {
 		c.Error("ERR No migrations ongoing")
 		return
 	}
@@ -249,10 +249,10 @@ func (h *Manager) cancelAll(_ *engine.Session, c *command.Ctx) {
 }
 
 // getSlotMigrations implements CLUSTER GETSLOTMIGRATIONS.
-func (h *Manager) getSlotMigrations(_ *engine.Session, c *command.Ctx) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	list := h.tasksInDisplayOrder()
+func (m *Manager) getSlotMigrations(_ *engine.Session, c *command.Ctx) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	list := m.tasksInDisplayOrder()
 	c.Array(len(list))
 	for _, t := range list {
 		t.replyValkey(c)
@@ -260,38 +260,39 @@ func (h *Manager) getSlotMigrations(_ *engine.Session, c *command.Ctx) {
 }
 
 // syncSlots implements CLUSTER SYNCSLOTS, the internal protocol between nodes.
-func (h *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
+func (m *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 	switch word := strings.ToLower(string(c.Args[2])); {
 	case c.MustObey:
-		h.receiveFromMaster(c)
+		m.receiveFromMaster(c)
 	case !c.MayBlock() || len(c.Args) < 5:
 		c.Error(errForeignPeer)
 	case word == "send":
-		h.handleSend(s, c)
+		m.handleSend(s, c)
 	case word == "bring":
-		h.handleBring(s, c)
+		m.handleBring(s, c)
 	case word == "copied":
-		h.handleCopied(s, c)
+		m.handleCopied(s, c)
 	case word == "progress":
-		h.handleProgress(s, c)
+		m.handleProgress(s, c)
 	case word == "secure":
-		h.handleSecure(s, c)
+		m.handleSecure(s, c)
 	case word == "paused":
-		h.handlePaused(s, c)
+		m.handlePaused(s, c)
 	case word == "take":
-		h.handleTake(s, c)
+		m.handleTake(s, c)
 	case word == "ended":
-		h.handleEnded(s, c)
+		m.handleEnded(s, c)
 	default:
 		c.Error(errForeignPeer)
 	}
 }
 
-const errForeignPeer = "ERR Slots move whole between Vermilion nodes only; redis-cli --cluster reshard moves them to others"
+const errForeignPeer = "ERR Atomic slot migration works between Vermilion nodes only; use redis-cli --cluster " +
+	"reshard for other nodes"
 
 // handleSend implements CLUSTER SYNCSLOTS SEND task target range... The client is the target, which has received
 // CLUSTER MIGRATION IMPORT. The reply is sent when the migration has succeeded or failed.
-func (h *Manager) handleSend(s *engine.Session, c *command.Ctx) {
+func (m *Manager) handleSend(s *engine.Session, c *command.Ctx) {
 	ranges, ok := parseRanges(c, 5)
 	if !ok {
 		return
@@ -299,16 +300,16 @@ func (h *Manager) handleSend(s *engine.Session, c *command.Ctx) {
 	slots := cluster.SetOf(ranges)
 	t := &task{id: string(c.Args[3]), target: string(c.Args[4]), ranges: ranges, isExport: true}
 	var err error
-	h.member.Node.Read(func(state *cluster.State) {
+	m.member.Node.Read(func(state *cluster.State) {
 		t.source = state.Self.ID
 		err = state.CheckExportTo(&slots, t.target)
 	})
-	if err == nil && h.overlapping(&slots, nil) != nil {
+	if err == nil && m.overlapping(&slots, nil) != nil {
 		err = failureReason("Slot export in progress.")
 	}
 	if err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	h.startExport(h.add(t), s.Loop.DeferReply())
+	m.startExport(m.add(t), s.Loop.DeferReply())
 }

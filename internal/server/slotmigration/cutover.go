@@ -21,19 +21,19 @@ const (
 
 // apply applies an event to the cluster state with the gate held exclusively. It returns the event's error, or an error
 // if the server is shutting down.
-func (h *Manager) apply(event func(s *cluster.State) error) error {
+func (m *Manager) apply(event func(s *cluster.State) error) error {
 	var refused error
-	err := h.exclusively(func(w *keyspace.Worker) {
-		h.DetectStall(w)
-		h.member.Node.Apply(w, func(s *cluster.State) { refused = event(s) })
+	err := m.exclusively(func(w *keyspace.Worker) {
+		m.DetectStall(w)
+		m.member.Node.Apply(w, func(s *cluster.State) { refused = event(s) })
 	})
 	return errors.Join(err, refused)
 }
 
 // awaitPersisted waits until all changes to the cluster state so far are on disk.
-func (h *Manager) awaitPersisted(ctx context.Context) error {
+func (m *Manager) awaitPersisted(ctx context.Context) error {
 	kept := make(chan struct{})
-	h.member.Node.WhenDurable(func() { close(kept) })
+	m.member.Node.WhenDurable(func() { close(kept) })
 	select {
 	case <-kept:
 		return nil
@@ -43,14 +43,14 @@ func (h *Manager) awaitPersisted(ctx context.Context) error {
 }
 
 // pauseTimeout returns the maximum duration of the write pause. The caller must be inside the gate.
-func (h *Manager) pauseTimeout() time.Duration {
-	return time.Duration(min(h.Cfg.ClusterSlotMigrationWritePauseTimeout, h.Cfg.ClusterNodeTimeout)) * time.Millisecond
+func (m *Manager) pauseTimeout() time.Duration {
+	return time.Duration(min(m.Cfg.ClusterSlotMigrationWritePauseTimeout, m.Cfg.ClusterNodeTimeout)) * time.Millisecond
 }
 
 // cutOver transfers ownership of the slots to the target. It returns only when the owner is known, or on shutdown.
 func (j *exportJob) cutOver() error {
 	t := j.task
-	err := j.h.apply(func(s *cluster.State) error { return s.PrepareExport(t.id, &t.slots, t.target) })
+	err := j.manager.apply(func(s *cluster.State) error { return s.PrepareExport(t.id, &t.slots, t.target) })
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (j *exportJob) cutOver() error {
 		return nil
 	}
 	j.link.Close()
-	if ended := j.h.apply(func(s *cluster.State) error { s.AbortExport(t.id); return nil }); ended != nil {
+	if ended := j.manager.apply(func(s *cluster.State) error { s.AbortExport(t.id); return nil }); ended != nil {
 		return ended
 	}
 	return j.resolve(err)
@@ -72,27 +72,28 @@ func (j *exportJob) cutOver() error {
 
 // awaitPrepared waits until the export record is on disk and on all replicas that could be elected master.
 func (j *exportJob) awaitPrepared() error {
-	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, failureReason("A replica of the source does not answer"))
+	const errTimeout = failureReason("A replica of the source does not answer")
+	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, errTimeout)
 	defer cancel()
-	_, err := j.h.awaitReplicas(ctx, func(_, missing, _ int) bool {
+	_, err := j.manager.awaitReplicas(ctx, func(_, missing, _ int) bool {
 		electable := 0
-		j.h.member.Node.Read(func(s *cluster.State) { electable = s.ElectableReplicas() })
-		return missing == 0 && j.h.replicas.Count() >= electable
+		j.manager.member.Node.Read(func(s *cluster.State) { electable = s.ElectableReplicas() })
+		return missing == 0 && j.manager.replicas.Count() >= electable
 	})
 	if err != nil {
 		return err
 	}
-	return j.h.awaitPersisted(j.ctx)
+	return j.manager.awaitPersisted(j.ctx)
 }
 
 // pauseAndOffer pauses writes to the slots, sends the rest of the stream, and sends TAKE to the target.
 func (j *exportJob) pauseAndOffer() error {
-	h, t := j.h, j.task
+	m, t := j.manager, j.task
 	began := time.Now()
-	err := h.apply(func(s *cluster.State) error {
-		limit := h.pauseTimeout()
+	err := m.apply(func(s *cluster.State) error {
+		limit := m.pauseTimeout()
 		if j.answer == nil { // Valkey uses the manual failover timeout for this limit
-			limit = min(limit, time.Duration(h.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
+			limit = min(limit, time.Duration(m.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
 		}
 		j.link.Until = began.Add(limit)
 		return s.PauseExport(&t.slots)
@@ -100,8 +101,8 @@ func (j *exportJob) pauseAndOffer() error {
 	if err != nil {
 		return err
 	}
-	defer h.update(func() { t.pauseMs = time.Since(began).Milliseconds() })
-	h.setPhase(t, phasePaused, "")
+	defer m.update(func() { t.pauseMs = time.Since(began).Milliseconds() })
+	m.setPhase(t, phasePaused, "")
 	j.stream.addControl("PAUSED", t.id, t.source)
 	if _, err := j.send(); err != nil {
 		return err
@@ -109,7 +110,7 @@ func (j *exportJob) pauseAndOffer() error {
 	if err := j.awaitReplies(0); err != nil {
 		return err
 	}
-	h.setPhase(t, phaseOffered, "")
+	m.setPhase(t, phaseOffered, "")
 	epoch, err := j.offer()
 	if err != nil {
 		return err
@@ -117,11 +118,11 @@ func (j *exportJob) pauseAndOffer() error {
 	reply, err := j.link.call("CLUSTER", "SYNCSLOTS", "TAKE", t.id, strconv.FormatUint(epoch, 10))
 	outcome := cluster.Outcome{Owner: t.target, Epoch: uint64(reply.Int)}
 	if errors.As(err, new(peerError)) {
-		outcome, err = cluster.Outcome{}, fmt.Errorf("the target does not take over: %w", err)
+		outcome, err = cluster.Outcome{}, fmt.Errorf("the target refused to take over the slots: %w", err)
 	} else if err != nil {
 		return err
 	}
-	return errors.Join(err, h.apply(func(s *cluster.State) error {
+	return errors.Join(err, m.apply(func(s *cluster.State) error {
 		s.ResolveExport(t.id, t.target, outcome)
 		return nil
 	}))
@@ -131,7 +132,7 @@ func (j *exportJob) pauseAndOffer() error {
 // cluster.State.OfferExport.
 func (j *exportJob) offer() (epoch uint64, err error) {
 	for held := true; held; {
-		if err := j.withGate(func(*keyspace.Worker) { held = j.h.Debug.HoldMigrationBeforeCutover }); err != nil {
+		if err := j.withGate(func(*keyspace.Worker) { held = j.manager.Debug.HoldMigrationBeforeCutover }); err != nil {
 			return 0, err
 		}
 		if time.Now().After(j.link.Until) {
@@ -141,12 +142,12 @@ func (j *exportJob) offer() (epoch uint64, err error) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
-	err = j.h.apply(func(s *cluster.State) (err error) {
+	err = j.manager.apply(func(s *cluster.State) (err error) {
 		if j.ctx.Err() != nil { // cancellation also holds the gate exclusively, so this check cannot race with it
 			return j.ctx.Err()
 		}
 		epoch, err = s.OfferExport(&j.task.slots)
-		j.h.update(func() { j.task.committed = err == nil })
+		j.manager.update(func() { j.task.committed = err == nil })
 		return err
 	})
 	return epoch, err
@@ -155,14 +156,14 @@ func (j *exportJob) offer() (epoch uint64, err error) {
 // resolve queries other nodes until the outcome of the job's export is known. failure is the error that interrupted the
 // cutover. resolve returns nil if the slots have moved, and otherwise failure or a shutdown error.
 func (j *exportJob) resolve(failure error) error {
-	h, t := j.h, j.task
+	m, t := j.manager, j.task
 	for round := 0; ; round++ {
 		var export *cluster.Export
 		var shard string
 		var others [2]string
 		moved := false
-		err := h.WithGate(func(*keyspace.Worker) {
-			h.member.Node.Read(func(s *cluster.State) {
+		err := m.WithGate(func(*keyspace.Worker) {
+			m.member.Node.Read(func(s *cluster.State) {
 				if e, _ := s.Export(); e != nil && e.ID == t.id && s.Self.Is(cluster.Master) {
 					export, shard, others = e, s.Self.Shard(), [...]string{s.Arbiter(), s.Witness()}
 				}
@@ -178,15 +179,15 @@ func (j *exportJob) resolve(failure error) error {
 		case export == nil:
 			return failure
 		case round == 0:
-			const format = "Slot migration %s: it is not known whether node %s has taken slots %s, which are not " +
-				"served until it is: %v"
-			h.Log.Warningf(format, t.id, t.target, t.rangesText(), failure)
-			h.setPhase(t, phaseOffered, "The outcome is not known yet: "+failure.Error())
-		case h.sleep(100*time.Millisecond) != nil:
-			return context.Cause(h.ctx)
+			const format = "Slot migration %s: it is not known whether node %s has taken slots %s. The slots are " +
+				"unavailable until the outcome is known: %v"
+			m.Log.Warningf(format, t.id, t.target, t.rangesText(), failure)
+			m.setPhase(t, phaseOffered, "The outcome is not known yet: "+failure.Error())
+		case m.sleep(100*time.Millisecond) != nil:
+			return context.Cause(m.ctx)
 		}
 		for _, id := range others {
-			if h.queryOutcome(id, export, shard) {
+			if m.queryOutcome(id, export, shard) {
 				break
 			}
 		}
@@ -194,10 +195,10 @@ func (j *exportJob) resolve(failure error) error {
 }
 
 // queryOutcome asks the node id for the outcome of an export, and reports whether it got an answer.
-func (h *Manager) queryOutcome(id string, export *cluster.Export, shard string) bool {
-	ctx, cancel := context.WithTimeout(h.ctx, queryTimeout)
+func (m *Manager) queryOutcome(id string, export *cluster.Export, shard string) bool {
+	ctx, cancel := context.WithTimeout(m.ctx, queryTimeout)
 	defer cancel()
-	l, err := h.dial(ctx, id, "target")
+	l, err := m.dial(ctx, id, "target")
 	if err != nil {
 		return false
 	}
@@ -207,7 +208,7 @@ func (h *Manager) queryOutcome(id string, export *cluster.Export, shard string) 
 		return false
 	}
 	outcome := cluster.Outcome{Owner: reply.Elems[0].Str, Epoch: uint64(reply.Elems[1].Int)}
-	return h.apply(func(s *cluster.State) error { s.ResolveExport(export.ID, id, outcome); return nil }) == nil
+	return m.apply(func(s *cluster.State) error { s.ResolveExport(export.ID, id, outcome); return nil }) == nil
 }
 
 // replyOutcome writes the reply that queryOutcome reads.
@@ -219,18 +220,18 @@ func replyOutcome(to *resp.Writer, o cluster.Outcome) {
 
 // resumeExport starts a job to resolve an in-doubt export that this master has loaded from its cluster configuration
 // file or inherited from its former master.
-func (h *Manager) resumeExport(s *cluster.State) {
+func (m *Manager) resumeExport(s *cluster.State) {
 	export, phase := s.Export()
 	if phase != cluster.ExportUnresolved || s.Self.Is(cluster.Replica) {
 		return
 	}
-	h.mu.Lock()
-	t := h.find(export.ID)
+	m.mu.Lock()
+	t := m.find(export.ID)
 	running := t != nil && !t.finished()
-	h.mu.Unlock()
+	m.mu.Unlock()
 	if !running {
 		t = &task{id: export.ID, ranges: export.Slots.Ranges(), source: s.Self.ID, target: export.Target}
 		t.isExport, t.committed = true, true
-		h.startExport(h.add(t), nil)
+		m.startExport(m.add(t), nil)
 	}
 }

@@ -32,7 +32,7 @@ func (r peerError) Error() string { return string(r) }
 func withCompatibilityHint(err error) error {
 	for _, foreign := range []string{"ERR syntax error", "nknown subcommand", "only allowed for internal clients"} {
 		if strings.Contains(err.Error(), foreign) {
-			return fmt.Errorf("%w (slots move whole between Vermilion nodes only)", err)
+			return fmt.Errorf("%w (atomic slot migration works between Vermilion nodes only)", err)
 		}
 	}
 	return err
@@ -40,22 +40,22 @@ func withCompatibilityHint(err error) error {
 
 const errIdleTimeout = failureReason("Timed out after too long with no interaction")
 
-var errNoNode = errors.New("the node is not known any more")
+var errNoNode = errors.New("the node is no longer known")
 
 // dial connects to the node id and authenticates as a replica would. side is that node's role, "target" or "source".
-func (h *Manager) dial(ctx context.Context, id, side string) (l link, err error) {
+func (m *Manager) dial(ctx context.Context, id, side string) (l link, err error) {
 	l.to = side
 	var at config.Master
 	var login []string
 	var timeout time.Duration
 	encrypted, source := false, ""
-	err = h.WithGate(func(*keyspace.Worker) {
-		h.member.Node.Read(func(s *cluster.State) {
+	err = m.WithGate(func(*keyspace.Worker) {
+		m.member.Node.Read(func(s *cluster.State) {
 			if n := s.Node(id); n != nil {
-				at = h.member.Node.Address(n)
+				at = m.member.Node.Address(n)
 			}
 		})
-		cfg := h.Cfg
+		cfg := m.Cfg
 		source = cfg.BindSourceAddr
 		encrypted, timeout = cfg.TlsReplication, time.Duration(cfg.ReplTimeout)*time.Second
 		if cfg.Masterauth != "" {
@@ -71,7 +71,7 @@ func (h *Manager) dial(ctx context.Context, id, side string) (l link, err error)
 	if err != nil {
 		return l, err
 	}
-	l.Link, err = h.Ports.Dial(ctx, source, net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), encrypted, timeout)
+	l.Link, err = m.Ports.Dial(ctx, source, net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), encrypted, timeout)
 	if err != nil {
 		return l, fmt.Errorf("connect to node %s: %w", id, err)
 	}

@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// The keys of these tests have the hash tag {a}, and so the slot 15495.
+// The keys of these tests have the hash tag {a}, which maps to slot 15495.
 const (
 	migrate = "cluster migrateslots slotsrange 15000 15999 node "
 	moved   = "-MOVED 15495 127.0.0.1:"
@@ -34,7 +34,7 @@ func startNode(t *testing.T, slots string, options ...func(*config.Config)) node
 	}
 	ts := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
 		cfg.ClusterEnabled, cfg.Port, cfg.Bind = true, port, []string{"127.0.0.1"}
-		// No move may fail because the machine is slow.
+		// No migration may time out because the machine is slow.
 		patience := servertest.Patience.Milliseconds()
 		cfg.ClusterNodeTimeout, cfg.ClusterManualFailoverTimeout = patience, int(patience)
 		cfg.ClusterSlotMigrationWritePauseTimeout = patience
@@ -48,7 +48,7 @@ func startNode(t *testing.T, slots string, options ...func(*config.Config)) node
 	return n
 }
 
-// startCluster returns two masters that know each other. The source serves the slot of {a}.
+// startCluster returns two connected masters. The source serves the slot of {a}.
 func startCluster(t *testing.T, options ...func(*config.Config)) (source, target node) {
 	t.Helper()
 	source, target = startNode(t, "8192 16383", options...), startNode(t, "0 8191", options...)
@@ -56,14 +56,14 @@ func startCluster(t *testing.T, options ...func(*config.Config)) (source, target
 	target.Want("cluster set-config-epoch 2", "OK")
 	source.Want("cluster meet 127.0.0.1 "+target.port(), "OK")
 	for _, n := range []node{source, target} {
-		n.Await("the cluster works", func() bool { return n.informs("cluster_state:ok") })
+		n.Await("the cluster works", func() bool { return n.infoContains("cluster_state:ok") })
 	}
 	return source, target
 }
 
 func (n node) port() string { return strconv.Itoa(n.server.Cfg.Port) }
 
-func (n node) informs(line string) bool {
+func (n node) infoContains(line string) bool {
 	return strings.Contains(n.Line("cluster info").Str, line+"\r\n")
 }
 
@@ -78,7 +78,7 @@ func (n node) status() map[string]resp.Value {
 	return fields
 }
 
-// awaitState waits until the migration that the node lists first is in a state, and returns its message.
+// awaitState waits until the node's first listed migration is in the state want, and returns its message.
 func (n node) awaitState(want string) string {
 	n.T.Helper()
 	var fields map[string]resp.Value
@@ -92,16 +92,16 @@ func (n node) awaitState(want string) string {
 	return fields["message"].Str
 }
 
-// awaitEmpty waits until the node has deleted all keys, also those that it hides.
+// awaitEmpty waits until the node has deleted all keys, including hidden ones.
 func (n node) awaitEmpty() {
 	n.T.Helper()
 	n.Await("the keys of foreign slots are deleted", func() bool {
-		return n.InfoField("db0") == "" && n.informs("cluster_slot_migration_active_trim_running:0")
+		return n.InfoField("db0") == "" && n.infoContains("cluster_slot_migration_active_trim_running:0")
 	})
 }
 
-// The target gets the keys as they are in the end, with what was written while they were on their way. Until then it
-// shows none of them.
+// The target ends up with the final state of the keys, including writes made during the migration. It exposes none of
+// them before the cutover.
 func TestMigrateSlots(t *testing.T) {
 	source, target := startCluster(t)
 	for i := range 500 {
@@ -129,7 +129,7 @@ func TestMigrateSlots(t *testing.T) {
 }
 
 // During the cutover a write to a migrating slot waits, and is then redirected to the target.
-func TestWriteWhileSlotsChangeHands(t *testing.T) {
+func TestWriteDuringCutover(t *testing.T) {
 	source, target := startCluster(t)
 	source.Want("set {a} before", "OK")
 	source.Want("debug slotmigration prevent-failover 1", "OK")
@@ -155,7 +155,7 @@ func TestWriteWhileSlotsChangeHands(t *testing.T) {
 	target.Want("get {a}", "before")
 }
 
-// Moves that the target asks for follow each other, and bring the functions of the source.
+// Migrations requested by the target run one after another, and copy the source's functions.
 func TestImportSlots(t *testing.T) {
 	source, target := startCluster(t)
 	const library = "#!lua name=library\nredis.register_function('one', function() return 1 end)"
@@ -166,7 +166,7 @@ func TestImportSlots(t *testing.T) {
 			t.Fatal(reply.Str)
 		}
 	}
-	target.Await("all moves are over", func() bool { return target.informs("cluster_slot_migration_active_tasks:0") })
+	target.Await("all moves are over", func() bool { return target.infoContains("cluster_slot_migration_active_tasks:0") })
 	if nodes := target.Line("cluster nodes").Str; !strings.Contains(nodes, " 0-8191 15490-15499\n") {
 		t.Errorf("the target has not got all slots:\n%s", nodes)
 	}
@@ -174,8 +174,8 @@ func TestImportSlots(t *testing.T) {
 	target.Want("fcall one 0", "1")
 }
 
-// A move that ends too early leaves the slots with the source, and no copies with the target.
-func TestMoveEndsEarly(t *testing.T) {
+// An aborted migration leaves the slots on the source and no keys on the target.
+func TestMigrationAborted(t *testing.T) {
 	source, target := startCluster(t)
 	source.Want("debug slotmigration prevent-pause 1", "OK")
 	for _, c := range []struct {
@@ -195,14 +195,14 @@ func TestMoveEndsEarly(t *testing.T) {
 			t.Errorf("after %s: %q, want %q", c.line, got, c.message)
 		}
 		target.awaitEmpty()
-		source.Await("the move is over", func() bool { return source.informs("cluster_slot_migration_active_tasks:0") })
+		source.Await("the move is over", func() bool { return source.infoContains("cluster_slot_migration_active_tasks:0") })
 		target.Want("get {a}", moved+source.port())
 	}
 	source.Want("get {a}", "value")
 }
 
-// While a move has nothing to send, the target hears of the source all the same, once a second at most.
-func TestIdleMovePings(t *testing.T) {
+// An idle migration sends keepalives to the target, at most once a second.
+func TestIdleMigrationPings(t *testing.T) {
 	source, target := startCluster(t)
 	began := time.Now()
 	source.Want("debug slotmigration prevent-pause 1", "OK")
@@ -210,7 +210,8 @@ func TestIdleMovePings(t *testing.T) {
 	source.awaitState("waiting-to-pause")
 	pings := 0
 	target.Await("two PINGs", func() bool {
-		_, _ = fmt.Sscanf(target.InfoField("cmdstat_ping"), "calls=%d", &pings) // there is no field before the first
+		// the field is absent before the first PING
+		_, _ = fmt.Sscanf(target.InfoField("cmdstat_ping"), "calls=%d", &pings)
 		return pings >= 2
 	})
 	if took := time.Since(began); pings > 1+int(took/time.Second) {

@@ -30,70 +30,70 @@ type announcedState struct {
 
 // OnClusterChange is called after the server has applied a change of the cluster state. It updates the replicas and
 // resumes any in-doubt export.
-func (h *Manager) OnClusterChange(s *cluster.State) {
-	h.notifyReplicas(s)
-	h.resumeExport(s)
+func (m *Manager) OnClusterChange(s *cluster.State) {
+	m.notifyReplicas(s)
+	m.resumeExport(s)
 }
 
 // syncs returns the number of full and partial replica synchronizations so far. The caller must be inside the gate.
-func (h *Manager) syncs() int64 { return h.replicas.FullSyncs + h.replicas.PartialSyncs }
+func (m *Manager) syncs() int64 { return m.replicas.FullSyncs + m.replicas.PartialSyncs }
 
 // notifyReplicas replicates changes to the migration state, or the whole state if a replica has synchronized since the
 // last call. The gate must be held exclusively.
-func (h *Manager) notifyReplicas(s *cluster.State) {
+func (m *Manager) notifyReplicas(s *cluster.State) {
 	if s.WritesPausedUntil() != 0 { // the replication offset must not advance during a manual failover
 		return
 	}
-	before := h.announced
+	before := m.announced
 	export, _ := s.Export()
-	h.announced = announcedState{stale: s.Stale(), export: export, syncs: h.syncs()}
-	if h.IsReplica() {
-		h.announced.syncs = -1 // forces the whole state to be sent after a promotion
+	m.announced = announcedState{stale: s.Stale(), export: export, syncs: m.syncs()}
+	if m.IsReplica() {
+		m.announced.syncs = -1 // forces the whole state to be sent after a promotion
 		return
 	}
-	all := before.syncs != h.announced.syncs
+	all := before.syncs != m.announced.syncs
 	if before.export != nil && export != before.export {
 		for _, o := range s.NewOwners(&before.export.Slots) {
-			h.replicate(o.Slots.Ranges(), "GIVEN", o.Owner.ID, strconv.FormatUint(o.Owner.ConfigEpoch, 10))
+			m.replicate(o.Slots.Ranges(), "GIVEN", o.Owner.ID, strconv.FormatUint(o.Owner.ConfigEpoch, 10))
 		}
 	}
 	switch {
 	case export == before.export && !all:
 	case export == nil:
-		h.replicate(nil, "EXPORT")
+		m.replicate(nil, "EXPORT")
 	default:
-		h.replicate(nil, "EXPORT", export.String())
+		m.replicate(nil, "EXPORT", export.String())
 	}
-	if h.announced.stale != before.stale || all {
-		h.replicate(h.announced.stale.Ranges(), "STALE")
+	if m.announced.stale != before.stale || all {
+		m.replicate(m.announced.stale.Ranges(), "STALE")
 	}
 }
 
 // replicate sends a CLUSTER SYNCSLOTS subcommand to the replicas. The caller must be inside the gate.
-func (h *Manager) replicate(ranges []cluster.Range, words ...string) {
-	if !h.replicas.AllVermilion() {
+func (m *Manager) replicate(ranges []cluster.Range, words ...string) {
+	if !m.replicas.AllVermilion() {
 		return
 	}
 	var argv [][]byte
 	for _, word := range syncSlotsCommand(ranges, words...) {
 		argv = append(argv, []byte(word))
 	}
-	h.Changes.Replicate(-1, argv...)
+	m.Changes.Replicate(-1, argv...)
 }
 
 // awaitReplicas waits until enough returns true, and returns the final value of acked. The arguments of enough count
 // the online replicas: acked have acknowledged all writes before the call, failed have not and are marked FAIL, and
 // missing are the rest.
-func (h *Manager) awaitReplicas(ctx context.Context, enough func(acked, missing, failed int) bool) (int, error) {
+func (m *Manager) awaitReplicas(ctx context.Context, enough func(acked, missing, failed int) bool) (int, error) {
 	var acked, missing, failed int
-	err := h.replicas.Await(ctx, func(to propagate.Offsets) bool {
+	err := m.replicas.Await(ctx, func(to propagate.Offsets) bool {
 		acked, missing, failed = 0, 0, 0
-		h.replicas.Each(func(r *master.Replica) {
+		m.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {
 			case offset < 0: // the replica is not online
 			case offset >= to.Stream:
 				acked++
-			case h.hasFailed(r.Node):
+			case m.hasFailed(r.Node):
 				failed++
 			default:
 				missing++
@@ -105,8 +105,8 @@ func (h *Manager) awaitReplicas(ctx context.Context, enough func(acked, missing,
 }
 
 // hasFailed reports whether the node id is marked FAIL. The caller must be inside the gate.
-func (h *Manager) hasFailed(id string) (failed bool) {
-	h.member.Node.Read(func(s *cluster.State) {
+func (m *Manager) hasFailed(id string) (failed bool) {
+	m.member.Node.Read(func(s *cluster.State) {
 		n := s.Node(id)
 		failed = n != nil && n.Is(cluster.Fail)
 	})
@@ -114,7 +114,7 @@ func (h *Manager) hasFailed(id string) (failed bool) {
 }
 
 // receiveFromMaster handles CLUSTER SYNCSLOTS from this replica's master. Unknown subcommands are ignored.
-func (h *Manager) receiveFromMaster(c *command.Ctx) {
+func (m *Manager) receiveFromMaster(c *command.Ctx) {
 	var event func(s *cluster.State)
 	ok := true
 	switch strings.ToLower(string(c.Args[2])) {
@@ -145,7 +145,7 @@ func (h *Manager) receiveFromMaster(c *command.Ctx) {
 		return
 	}
 	if event != nil {
-		h.member.Node.Apply(c.W, event)
+		m.member.Node.Apply(c.W, event)
 	}
 	c.OK()
 }

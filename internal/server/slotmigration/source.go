@@ -26,11 +26,11 @@ const (
 
 // exportJob runs a task on its source. It is a keyspace.Listener, so that it is canceled when the dataset is replaced.
 type exportJob struct {
-	h      *Manager
-	task   *task
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	answer func(reply []byte) // sends the reply to SEND if the target requested the migration; otherwise nil
+	manager *Manager
+	task    *task
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	answer  func(reply []byte) // sends the reply to SEND if the target requested the migration; otherwise nil
 
 	// Used only by the job's goroutine.
 	link       link
@@ -44,16 +44,16 @@ type exportJob struct {
 }
 
 // startExport queues an export job for t. If answer is not nil, it receives the reply when the job ends.
-func (h *Manager) startExport(t *task, answer func(reply []byte)) {
-	j := &exportJob{h: h, task: t, answer: answer}
-	j.ctx, j.cancel = context.WithCancelCause(h.ctx)
-	h.mu.Lock()
-	h.jobs = append(h.jobs, j)
-	first := len(h.jobs) == 1
-	h.mu.Unlock()
+func (m *Manager) startExport(t *task, answer func(reply []byte)) {
+	j := &exportJob{manager: m, task: t, answer: answer}
+	j.ctx, j.cancel = context.WithCancelCause(m.ctx)
+	m.mu.Lock()
+	m.jobs = append(m.jobs, j)
+	first := len(m.jobs) == 1
+	m.mu.Unlock()
 	if first {
-		h.spawn(func() {
-			for ; j != nil; j = h.nextJob() {
+		m.spawn(func() {
+			for ; j != nil; j = m.nextJob() {
 				j.finish(j.run())
 			}
 		})
@@ -62,14 +62,14 @@ func (h *Manager) startExport(t *task, answer func(reply []byte)) {
 
 // nextJob removes the first job from the queue and returns its successor, or nil. Both steps happen in one critical
 // section, because startExport starts a new goroutine whenever it finds the queue empty.
-func (h *Manager) nextJob() *exportJob {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.jobs = slices.Delete(h.jobs, 0, 1)
-	if len(h.jobs) == 0 {
+func (m *Manager) nextJob() *exportJob {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.jobs = slices.Delete(m.jobs, 0, 1)
+	if len(m.jobs) == 0 {
 		return nil
 	}
-	return h.jobs[0]
+	return m.jobs[0]
 }
 
 // finish records the result of the job, and replies to the target if the target requested the migration.
@@ -79,10 +79,10 @@ func (j *exportJob) finish(err error) {
 	}
 	reply := resp.Writer{Proto: 2}
 	if err != nil {
-		j.h.endTask(j.task, err)
+		j.manager.endTask(j.task, err)
 		reply.Error("ERR " + err.Error())
 	} else {
-		j.h.setPhase(j.task, phaseSucceeded, "")
+		j.manager.setPhase(j.task, phaseSucceeded, "")
 		reply.OK()
 	}
 	if j.answer != nil {
@@ -99,20 +99,20 @@ func (j *exportJob) run() error {
 	if j.ctx.Err() != nil {
 		return j.ctx.Err()
 	}
-	j.h.setPhase(j.task, phaseConnecting, "")
+	j.manager.setPhase(j.task, phaseConnecting, "")
 	var err error
-	if j.link, err = j.h.dial(j.ctx, j.task.target, "target"); err != nil {
+	if j.link, err = j.manager.dial(j.ctx, j.task.target, "target"); err != nil {
 		return err
 	}
 	defer j.link.Close()
 	if err := j.announce(); err != nil {
 		return err
 	}
-	if err := j.h.exclusively(j.attach); err != nil {
+	if err := j.manager.exclusively(j.attach); err != nil {
 		return err
 	}
-	defer j.h.exclusively(j.detach)
-	j.h.setPhase(j.task, phaseSnapshot, "")
+	defer j.manager.exclusively(j.detach)
+	j.manager.setPhase(j.task, phaseSnapshot, "")
 	if j.answer != nil {
 		if err := j.sendLibraries(); err != nil {
 			return err
@@ -121,7 +121,7 @@ func (j *exportJob) run() error {
 	if err := j.copy(); err != nil {
 		return err
 	}
-	j.h.setPhase(j.task, phaseStreaming, "")
+	j.manager.setPhase(j.task, phaseStreaming, "")
 	if _, err := j.link.call("CLUSTER", "SYNCSLOTS", "COPIED", j.task.id, j.task.source); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (j *exportJob) run() error {
 		return err
 	}
 	if _, err := j.link.call("CLUSTER", "SYNCSLOTS", "SECURE", j.task.id, j.task.source); err != nil {
-		return fmt.Errorf("the target can't secure the keys: %w", err)
+		return fmt.Errorf("the target failed to replicate or persist the keys: %w", err)
 	}
 	return j.cutOver()
 }
@@ -158,8 +158,8 @@ func (j *exportJob) announce() error {
 func (j *exportJob) sendLibraries() error {
 	var payload []byte
 	err := j.withGate(func(*keyspace.Worker) {
-		if codes := j.h.scripts.LibraryCodes(); len(codes) != 0 {
-			payload = rdb.FunctionPayload(codes, rdb.WriteOptions{Compress: j.h.Cfg.Rdbcompression})
+		if codes := j.manager.scripts.LibraryCodes(); len(codes) != 0 {
+			payload = rdb.FunctionPayload(codes, rdb.WriteOptions{Compress: j.manager.Cfg.Rdbcompression})
 		}
 	})
 	if err != nil || payload == nil {
@@ -167,42 +167,42 @@ func (j *exportJob) sendLibraries() error {
 	}
 	rejected, err := j.link.tryCall("FUNCTION", "RESTORE", string(payload), "REPLACE")
 	if rejected != "" {
-		j.h.Log.Warningf("Slot migration %s: the target does not take this node's functions: %v", j.task.id, rejected)
+		j.manager.Log.Warningf("Slot migration %s: the target rejected this node's functions: %v", j.task.id, rejected)
 	}
 	return err
 }
 
 // attach connects the job to the keyspace and the propagation log. The gate is held exclusively.
 func (j *exportJob) attach(*keyspace.Worker) {
-	h := j.h
-	j.stream = slotStream{cfg: h.Cfg, commands: h.Commands, copying: -1, overflow: func() { j.cancel(errOverflow) }}
-	j.snapshot = h.Space.NewSlotSnapshot(j.stream.addKey)
-	h.Changes.SetTap(j.stream.addCommand)
-	h.Space.Listen(j, true)
+	m := j.manager
+	j.stream = slotStream{cfg: m.Cfg, commands: m.Commands, copying: -1, overflow: func() { j.cancel(errOverflow) }}
+	j.snapshot = m.Space.NewSlotSnapshot(j.stream.addKey)
+	m.Changes.SetTap(j.stream.addCommand)
+	m.Space.Listen(j, true)
 	keys := 0
 	for slot := range j.task.slots.All() {
-		keys += h.Space.SlotLen(slot)
+		keys += m.Space.SlotLen(slot)
 	}
 	j.began = time.Now()
-	h.update(func() { j.task.progress.keysTotal = int64(keys) })
+	m.update(func() { j.task.progress.keysTotal = int64(keys) })
 }
 
 // detach undoes attach. The gate is held exclusively.
 func (j *exportJob) detach(*keyspace.Worker) {
 	j.snapshot.Close()
-	j.h.Changes.SetTap(nil)
-	j.h.Space.Listen(j, false)
+	j.manager.Changes.SetTap(nil)
+	j.manager.Space.Listen(j, false)
 }
 
-const errOverflow = failureReason("The changes that wait for the target exceed client-output-buffer-limit for replicas")
+const errOverflow = failureReason("The writes buffered for the target exceed client-output-buffer-limit for replicas")
 
 // cancelInvalidExports cancels the jobs that the current cluster state makes impossible. The caller must be inside the
 // gate.
-func (h *Manager) cancelInvalidExports() {
-	h.member.Node.Read(func(s *cluster.State) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		for _, j := range h.jobs {
+func (m *Manager) cancelInvalidExports() {
+	m.member.Node.Read(func(s *cluster.State) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		for _, j := range m.jobs {
 			t := j.task
 			if err := s.CheckMigration(&t.slots, t.source, t.target); err != nil && !t.committed {
 				j.cancel(cancelReason("Cancelled due to " + err.Error()))
@@ -250,9 +250,9 @@ func (j *exportJob) copySlot(slot int) error {
 		_, before := j.stream.size()
 		delay := 0
 		err := j.withGate(func(w *keyspace.Worker) {
-			delay = j.h.Cfg.RdbKeySaveDelay
+			delay = j.manager.Cfg.RdbKeySaveDelay
 			// a suspended script has modified keys but not yet propagated the writes
-			if !begun && j.h.Conditions.Any(engine.ScriptBusy) {
+			if !begun && j.manager.Conditions.Any(engine.ScriptBusy) {
 				return
 			}
 			w.LockSlot(slot)
@@ -268,7 +268,7 @@ func (j *exportJob) copySlot(slot int) error {
 			}
 		})
 		if err == nil && !begun {
-			err = j.h.sleep(time.Millisecond)
+			err = j.manager.sleep(time.Millisecond)
 		}
 		bytes, keys := j.stream.size()
 		if err == nil && (bytes >= chunkBytes || !begun) {
@@ -289,7 +289,7 @@ func (j *exportJob) applyKeyDelay(keys int) error {
 	const step = 10_000 // microseconds
 	for slept := 0; ; slept += step {
 		left := 0
-		err := j.withGate(func(*keyspace.Worker) { left = keys*j.h.Cfg.RdbKeySaveDelay - slept })
+		err := j.withGate(func(*keyspace.Worker) { left = keys*j.manager.Cfg.RdbKeySaveDelay - slept })
 		if err == nil && left > 0 {
 			_, err = j.send()
 		}
@@ -307,10 +307,10 @@ func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
 		return j.ctx.Err()
 	}
 	isReplica := false
-	err := j.h.WithGate(func(w *keyspace.Worker) {
-		isReplica = j.h.IsReplica()
+	err := j.manager.WithGate(func(w *keyspace.Worker) {
+		isReplica = j.manager.IsReplica()
 		if !isReplica {
-			w.Now = j.h.Space.Now().UnixMilli()
+			w.Now = j.manager.Space.Now().UnixMilli()
 			f(w)
 		}
 	})
@@ -351,8 +351,8 @@ func (j *exportJob) send() (bytes int64, err error) {
 // handleProgress updates and returns the task's progress. keys is the total number of keys copied, and bytes is the
 // size of the current chunk.
 func (j *exportJob) noteProgress(keys, bytes int64) progress {
-	j.h.mu.Lock()
-	defer j.h.mu.Unlock()
+	j.manager.mu.Lock()
+	defer j.manager.mu.Unlock()
 	p := &j.task.progress
 	p.keysSent, p.keysTotal = keys, max(p.keysTotal, keys)
 	p.bytesSent += bytes
@@ -368,13 +368,13 @@ func (j *exportJob) awaitReplies(maxPending int) error {
 	for j.unanswered > maxPending {
 		reply, err := j.link.receive()
 		if errors.As(err, new(peerError)) {
-			return fmt.Errorf("the target can't take a key: %w", err)
+			return fmt.Errorf("the target failed to import a key: %w", err)
 		} else if err != nil {
 			return err
 		}
 		if reply.Str == "PONG" {
 			j.unanswered--
-			j.h.update(func() { j.task.lastAck = time.Now().UnixMilli() })
+			j.manager.update(func() { j.task.lastAck = time.Now().UnixMilli() })
 		}
 	}
 	return nil
@@ -390,11 +390,11 @@ func (j *exportJob) catchUp() error {
 			return err
 		}
 		lag, _ := j.stream.size()
-		j.h.update(func() { j.task.unsentBytes = int64(lag) })
+		j.manager.update(func() { j.task.unsentBytes = int64(lag) })
 		var held, near, late bool
 		err := j.withGate(func(*keyspace.Worker) {
-			cfg := j.h.Cfg
-			held, near = j.h.Debug.HoldMigrationBeforePause, int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
+			cfg := j.manager.Cfg
+			held, near = j.manager.Debug.HoldMigrationBeforePause, int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
 			late = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
 		})
 		switch {

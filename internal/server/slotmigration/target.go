@@ -19,7 +19,7 @@ import (
 //
 // It is used either with the gate held exclusively, or inside the gate on the session's event loop.
 type importSession struct {
-	h       *Manager
+	manager *Manager
 	task    *task
 	session *engine.Session
 	broken  atomic.Bool // the imported keys differ from the source's; any worker may set it
@@ -27,63 +27,68 @@ type importSession struct {
 }
 
 // importOf returns the import session for slot, or nil. The gate must be held exclusively.
-func (h *Manager) importOf(slot int) *importSession {
-	for _, a := range h.imports {
-		if a.task.slots.Has(slot) {
-			return a
+func (m *Manager) importOf(slot int) *importSession {
+	for _, imp := range m.imports {
+		if imp.task.slots.Has(slot) {
+			return imp
 		}
 	}
 	return nil
 }
 
 // Imports implements engine.Importer.
-func (a *importSession) Imports(slot int) bool { return a.task.slots.Has(slot) && !a.task.committed }
+func (imp *importSession) Imports(slot int) bool {
+	return imp.task.slots.Has(slot) && !imp.task.committed
+}
 
 // Failed implements engine.Importer.
-func (a *importSession) Failed() { a.broken.Store(true) }
+func (imp *importSession) Failed() { imp.broken.Store(true) }
 
 // Leave implements engine.Importer.
-func (a *importSession) Leave() {
-	if a.task.committed { // the slots have been accepted, so claim ends the import
+func (imp *importSession) Leave() {
+	if imp.task.committed { // the slots have been accepted, so claim ends the import
 		return
 	}
-	a.h.mu.Lock()
-	known := a.task.phase >= phaseSucceeded // the task already has a result
-	a.h.mu.Unlock()
+	imp.manager.mu.Lock()
+	known := imp.task.phase >= phaseSucceeded // the task already has a result
+	imp.manager.mu.Unlock()
 	if !known {
-		a.h.setPhase(a.task, phaseFailed, "Connection lost to source. Its CLUSTER GETSLOTMIGRATIONS may say more.")
+		imp.manager.setPhase(imp.task, phaseFailed, "Connection lost to source. Run CLUSTER GETSLOTMIGRATIONS there "+
+			"for details.")
 	}
-	a.h.spawn(func() { _ = a.h.exclusively(func(*keyspace.Worker) { a.h.removeImport(a) }) }) // fails only at shutdown
+	imp.manager.spawn(func() {
+		_ = imp.manager.exclusively(func(*keyspace.Worker) { imp.manager.removeImport(imp) }) // fails only at shutdown
+	})
 }
 
 // handleBring implements CLUSTER SYNCSLOTS BRING task source range... The client is the source, and its session becomes
 // an import session.
-func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
+func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	ranges, ok := parseRanges(c, 5)
 	if !ok {
 		return
 	}
 	slots, id, source := cluster.SetOf(ranges), string(c.Args[3]), string(c.Args[4])
-	h.mu.Lock()
-	t := h.find(id)
-	h.mu.Unlock()
+	m.mu.Lock()
+	t := m.find(id)
+	m.mu.Unlock()
 	if s.Roles.Importer != nil || t != nil && (t.finished() || t.slots != slots || t.isExport) {
 		c.Error(errNoJob)
 		return
 	}
-	if h.overlapping(&slots, t) != nil {
+	if m.overlapping(&slots, t) != nil {
 		c.Error("ERR Slot is already being imported on the target by a different migration")
 		return
 	}
 	empty := true
 	for slot := range slots.All() {
-		if h.trimmingSlots.Has(slot) || h.Space.SlotLen(slot) != 0 || h.importOf(slot) != nil {
+		if m.trimmingSlots.Has(slot) || m.Space.SlotLen(slot) != 0 || m.importOf(slot) != nil {
 			empty = false
 		}
 	}
 	var err error
 	me := ""
-	h.member.Node.Apply(c.W, func(state *cluster.State) {
+	m.member.Node.Apply(c.W, func(state *cluster.State) {
 		me, err = state.Self.ID, state.BeginImport(&slots, source)
 	})
 	switch {
@@ -91,39 +96,39 @@ func (h *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR " + err.Error())
 		return
 	case !empty: // leftover keys of a failed migration, which trimStaleSlots deletes
-		c.Error("TRYAGAIN Keys from before are being deleted")
+		c.Error("TRYAGAIN Leftover keys of these slots are being deleted")
 		return
 	}
 	if t == nil {
-		t = h.add(&task{id: id, ranges: ranges, source: source, target: me})
+		t = m.add(&task{id: id, ranges: ranges, source: source, target: me})
 	}
-	h.setPhase(t, phaseSnapshot, "")
-	a := &importSession{h: h, task: t, session: s}
-	h.imports = append(h.imports, a)
-	h.Space.Listen(a, true)
-	s.Roles.Importer = a
-	h.replicate(ranges, "FROM", source)
-	h.replyWhenPersisted(s)
+	m.setPhase(t, phaseSnapshot, "")
+	imp := &importSession{manager: m, task: t, session: s}
+	m.imports = append(m.imports, imp)
+	m.Space.Listen(imp, true)
+	s.Roles.Importer = imp
+	m.replicate(ranges, "FROM", source)
+	m.replyWhenPersisted(s)
 	c.OK()
 }
 
 // replyWhenPersisted delays the reply to s until all changes to the cluster state so far are on disk.
-func (h *Manager) replyWhenPersisted(s *engine.Session) {
+func (m *Manager) replyWhenPersisted(s *engine.Session) {
 	done := s.Loop.DeferReply()
-	h.member.Node.WhenDurable(func() { done(nil) })
+	m.member.Node.WhenDurable(func() { done(nil) })
 }
 
 // handleCopied implements CLUSTER SYNCSLOTS COPIED task source, which marks the end of the snapshots.
-func (h *Manager) handleCopied(s *engine.Session, c *command.Ctx) {
-	if a, ok := s.Roles.Importer.(*importSession); ok {
-		h.setPhase(a.task, phaseStreaming, "")
+func (m *Manager) handleCopied(s *engine.Session, c *command.Ctx) {
+	if imp, ok := s.Roles.Importer.(*importSession); ok {
+		m.setPhase(imp.task, phaseStreaming, "")
 	}
 	c.OK()
 }
 
 // handleProgress implements CLUSTER SYNCSLOTS PROGRESS keys-total keys-sent bytes-sent time-left.
-func (h *Manager) handleProgress(s *engine.Session, c *command.Ctx) {
-	a, ok := s.Roles.Importer.(*importSession)
+func (m *Manager) handleProgress(s *engine.Session, c *command.Ctx) {
+	imp, ok := s.Roles.Importer.(*importSession)
 	if !ok || len(c.Args) != 7 {
 		c.Error(errNoJob)
 		return
@@ -134,37 +139,38 @@ func (h *Manager) handleProgress(s *engine.Session, c *command.Ctx) {
 			return
 		}
 	}
-	h.update(func() { a.task.progress = p })
+	m.update(func() { imp.task.progress = p })
 	c.OK()
 }
 
 const (
-	errNoJob          = "ERR No such slot migration job"
-	errBroken         = failureReason("A command of the migration has failed, or a client has changed its keys on the target")
+	errNoJob  = "ERR No such slot migration job"
+	errBroken = failureReason("A command of the migration has failed, or a client has changed its keys on " +
+		"the target")
 	errReplicaLagging = failureReason("A replica of the target does not have the keys")
 )
 
 // checkedImport returns the import session of s if it is intact and belongs to the task named by argument 3. Otherwise
 // it replies with an error and returns nil.
 func checkedImport(s *engine.Session, c *command.Ctx) *importSession {
-	a, ok := s.Roles.Importer.(*importSession)
+	imp, ok := s.Roles.Importer.(*importSession)
 	switch {
-	case !ok || len(c.Args) != 5 || a.task.id != string(c.Args[3]) || a.task.committed:
+	case !ok || len(c.Args) != 5 || imp.task.id != string(c.Args[3]) || imp.task.committed:
 		c.Error(errNoJob)
-	case a.broken.Load():
-		c.Buf = append(c.Buf, a.refuse(errBroken)...)
+	case imp.broken.Load():
+		c.Buf = append(c.Buf, imp.refuse(errBroken)...)
 	default:
-		return a
+		return imp
 	}
 	return nil
 }
 
 // awaitKeysOnReplicas waits until all online replicas that are not marked FAIL have the imported keys. If there are
 // online replicas, at least one must have the keys. It returns the number of replicas that have them.
-func (h *Manager) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
-	ctx, cancel := context.WithTimeoutCause(h.ctx, timeout, errReplicaLagging)
+func (m *Manager) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
+	ctx, cancel := context.WithTimeoutCause(m.ctx, timeout, errReplicaLagging)
 	defer cancel()
-	return h.awaitReplicas(ctx, func(acked, missing, failed int) bool {
+	return m.awaitReplicas(ctx, func(acked, missing, failed int) bool {
 		return missing == 0 && (acked != 0 || failed == 0)
 	})
 }
@@ -172,37 +178,37 @@ func (h *Manager) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
 // handleSecure implements CLUSTER SYNCSLOTS SECURE task source. Because the source is about to delete its copy, the
 // reply waits until the replicas have the imported keys. It also waits, up to a timeout, for the append-only file to be
 // synced.
-func (h *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
-	a := checkedImport(s, c)
-	if a == nil {
+func (m *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
+	imp := checkedImport(s, c)
+	if imp == nil {
 		return
 	}
-	syncs := h.Cfg.Appendfsync != config.FsyncNo
+	syncs := m.Cfg.Appendfsync != config.FsyncNo
 	s.Loop.DeferReplyFunc(c, func() []byte {
-		if _, err := h.awaitKeysOnReplicas(replicaTimeout); err != nil {
-			return a.refuse(err)
+		if _, err := m.awaitKeysOnReplicas(replicaTimeout); err != nil {
+			return imp.refuse(err)
 		}
 		if syncs {
-			ctx, cancel := context.WithTimeout(h.ctx, replicaTimeout)
+			ctx, cancel := context.WithTimeout(m.ctx, replicaTimeout)
 			defer cancel()
-			_ = h.replicas.Await(ctx, h.replicas.OnDisk) // as with other writes, a slow disk does not cause a failure
+			_ = m.replicas.Await(ctx, m.replicas.OnDisk) // as with other writes, a slow disk does not cause a failure
 		}
 		return []byte("+OK\r\n")
 	})
 }
 
 // refuse records why the import has failed and returns the error reply.
-func (a *importSession) refuse(why error) []byte {
-	a.h.endTask(a.task, why)
+func (imp *importSession) refuse(why error) []byte {
+	imp.manager.endTask(imp.task, why)
 	reply := resp.Writer{Proto: 2}
 	reply.Error("ERR " + why.Error())
 	return reply.Buf
 }
 
 // handlePaused implements CLUSTER SYNCSLOTS PAUSED task source.
-func (h *Manager) handlePaused(s *engine.Session, c *command.Ctx) {
-	if a := checkedImport(s, c); a != nil {
-		h.member.Node.Read(func(state *cluster.State) { a.paused = state.Now })
+func (m *Manager) handlePaused(s *engine.Session, c *command.Ctx) {
+	if imp := checkedImport(s, c); imp != nil {
+		m.member.Node.Read(func(state *cluster.State) { imp.paused = state.Now })
 		c.OK()
 	}
 }
@@ -210,124 +216,124 @@ func (h *Manager) handlePaused(s *engine.Session, c *command.Ctx) {
 // handleTake implements CLUSTER SYNCSLOTS TAKE task epoch, which the source sends after it has paused writes and sent
 // all keys. The reply is the epoch under which this node owns the slots. An error reply guarantees that this node will
 // not take the slots.
-func (h *Manager) handleTake(s *engine.Session, c *command.Ctx) {
-	a := checkedImport(s, c)
-	if a == nil {
+func (m *Manager) handleTake(s *engine.Session, c *command.Ctx) {
+	imp := checkedImport(s, c)
+	if imp == nil {
 		return
 	}
 	epoch, ok := c.IntArg(4)
 	if !ok {
 		return
 	}
-	timeout := h.pauseTimeout() / 2 // so that a refusal reaches the source before the source times out
+	timeout := m.pauseTimeout() / 2 // so that a refusal reaches the source before the source times out
 	s.Loop.DeferReplyFunc(c, func() []byte {
-		replicas, err := h.awaitKeysOnReplicas(timeout)
+		replicas, err := m.awaitKeysOnReplicas(timeout)
 		if err == nil {
-			err = h.apply(func(state *cluster.State) error { return a.accept(state, uint64(max(epoch, 0))) })
+			err = m.apply(func(state *cluster.State) error { return imp.accept(state, uint64(max(epoch, 0))) })
 		}
 		if err != nil {
-			return a.refuse(err)
+			return imp.refuse(err)
 		}
-		return a.claim(replicas)
+		return imp.claim(replicas)
 	})
 }
 
 // accept commits this node to taking the slots and informs its replicas. The gate is held exclusively.
-func (a *importSession) accept(state *cluster.State, epoch uint64) error {
-	h, t := a.h, a.task
-	if a.session.IsClosed() { // the source may already have learned that it still owns the slots
+func (imp *importSession) accept(state *cluster.State, epoch uint64) error {
+	m, t := imp.manager, imp.task
+	if imp.session.IsClosed() { // the source may already have learned that it still owns the slots
 		return failureReason("Connection lost to source")
 	}
-	if a.broken.Load() {
+	if imp.broken.Load() {
 		return errBroken
 	}
-	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch, a.paused); err != nil {
+	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch, imp.paused); err != nil {
 		return err
 	}
-	h.update(func() { t.committed = true })
-	h.replicate(t.ranges, "TAKEN")
+	m.update(func() { t.committed = true })
+	m.replicate(t.ranges, "TAKEN")
 	return nil
 }
 
 // claim makes this node the owner of the accepted slots, once the given number of replicas have acknowledged the
 // decision. It returns the reply to TAKE.
-func (a *importSession) claim(replicas int) []byte {
-	h, t := a.h, a.task
+func (imp *importSession) claim(replicas int) []byte {
+	m, t := imp.manager, imp.task
 	var epoch uint64
 	var err error
 	for epoch == 0 && err == nil {
-		ctx, cancel := context.WithTimeout(h.ctx, time.Second)
-		_, late := h.awaitReplicas(ctx, func(acked, _, _ int) bool { return acked >= replicas })
+		ctx, cancel := context.WithTimeout(m.ctx, time.Second)
+		_, late := m.awaitReplicas(ctx, func(acked, _, _ int) bool { return acked >= replicas })
 		cancel()
-		err = h.apply(func(s *cluster.State) (err error) {
+		err = m.apply(func(s *cluster.State) (err error) {
 			epoch, err = s.ClaimImport(t.id, late == nil)
 			return err
 		})
 		if epoch == 0 && err == nil {
-			err = h.sleep(10 * time.Millisecond)
+			err = m.sleep(10 * time.Millisecond)
 		}
 	}
 	if err == nil {
-		err = h.awaitPersisted(h.ctx)
+		err = m.awaitPersisted(m.ctx)
 	}
-	_ = h.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
-		h.member.Node.Apply(w, func(s *cluster.State) { s.FinishImport(t.id) })
-		h.removeImport(a)
+	_ = m.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
+		m.member.Node.Apply(w, func(s *cluster.State) { s.FinishImport(t.id) })
+		m.removeImport(imp)
 		// Disconnect instead of replying. An error reply would wrongly guarantee that this node's successor will not
 		// take the slots.
 		if err != nil {
-			h.endTask(t, errDemoted)
-			a.session.KillAsync(w, err)
+			m.endTask(t, errDemoted)
+			imp.session.KillAsync(w, err)
 		}
 	})
 	if err != nil {
 		return nil
 	}
-	h.setPhase(t, phaseSucceeded, "")
+	m.setPhase(t, phaseSucceeded, "")
 	return resp.AppendInt(nil, int64(epoch))
 }
 
 // removeImport unregisters an import session. The gate must be held exclusively.
-func (h *Manager) removeImport(a *importSession) {
-	if i := slices.Index(h.imports, a); i >= 0 {
-		h.imports = slices.Delete(h.imports, i, i+1)
-		h.Space.Listen(a, false)
+func (m *Manager) removeImport(imp *importSession) {
+	if i := slices.Index(m.imports, imp); i >= 0 {
+		m.imports = slices.Delete(m.imports, i, i+1)
+		m.Space.Listen(imp, false)
 	}
 }
 
 // abortImport ends the import session of the task id, unless its slots have already been accepted. w must hold the gate
 // exclusively.
-func (h *Manager) abortImport(w *keyspace.Worker, id string, why error) {
-	for _, a := range slices.Clone(h.imports) {
-		if a.task.id == id && !a.task.committed {
-			h.endTask(a.task, why)
-			a.session.KillAsync(w, why)
+func (m *Manager) abortImport(w *keyspace.Worker, id string, why error) {
+	for _, imp := range slices.Clone(m.imports) {
+		if imp.task.id == id && !imp.task.committed {
+			m.endTask(imp.task, why)
+			imp.session.KillAsync(w, why)
 		}
 	}
 }
 
 // afterStall aborts imports that were in their cutover during a process stall. The clock may have missed the stall, so
 // the target cannot determine whether TAKE arrives too late. w holds the gate exclusively.
-func (h *Manager) afterStall(w *keyspace.Worker, _ time.Duration) {
-	for _, a := range slices.Clone(h.imports) {
-		if a.paused != 0 {
-			h.abortImport(w, a.task.id, failureReason("The target's process was paused during the cutover"))
+func (m *Manager) afterStall(w *keyspace.Worker, _ time.Duration) {
+	for _, imp := range slices.Clone(m.imports) {
+		if imp.paused != 0 {
+			m.abortImport(w, imp.task.id, failureReason("The target's process was paused during the cutover"))
 		}
 	}
 }
 
 // handleEnded implements CLUSTER SYNCSLOTS ENDED export shard, with which a source queries the outcome of an in-doubt
 // export. The reply is a cluster.Outcome.
-func (h *Manager) handleEnded(s *engine.Session, c *command.Ctx) {
+func (m *Manager) handleEnded(s *engine.Session, c *command.Ctx) {
 	export, err := cluster.ParseExport(string(c.Args[3]))
 	if err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	h.abortImport(c.W, export.ID, failureReason("The source has given up"))
+	m.abortImport(c.W, export.ID, failureReason("The source has abandoned the migration"))
 	var outcome cluster.Outcome
 	known := false
-	h.member.Node.Apply(c.W, func(state *cluster.State) {
+	m.member.Node.Apply(c.W, func(state *cluster.State) {
 		outcome, known = state.ImportOutcome(export, string(c.Args[4]))
 	})
 	if !known {
@@ -335,81 +341,83 @@ func (h *Manager) handleEnded(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	replyOutcome(&c.Writer, outcome)
-	h.replyWhenPersisted(s)
+	m.replyWhenPersisted(s)
 }
 
 // Changed implements keyspace.Listener. Only the source may modify the imported keys, but commands such as CLUSTER
 // FLUSHSLOT can also reach them. Such a change invalidates the import.
-func (a *importSession) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
-	if !w.FromMaster && a.task.slots.Has(w.Space().SlotOf(k)) {
-		a.broken.Store(true)
+func (imp *importSession) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
+	if !w.FromMaster && imp.task.slots.Has(w.Space().SlotOf(k)) {
+		imp.broken.Store(true)
 	}
 }
 
 // Flushed implements keyspace.Listener.
-func (a *importSession) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
-	a.h.abortImport(w, a.task.id, errFlushed)
+func (imp *importSession) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
+	imp.manager.abortImport(w, imp.task.id, errFlushed)
 }
 
 // Swapped implements keyspace.Listener.
-func (a *importSession) Swapped(w *keyspace.Worker, _, _ *keyspace.DB) {
-	a.h.abortImport(w, a.task.id, errSwapped)
+func (imp *importSession) Swapped(w *keyspace.Worker, _, _ *keyspace.DB) {
+	imp.manager.abortImport(w, imp.task.id, errSwapped)
 }
 
 // Loaded implements keyspace.Listener.
-func (a *importSession) Loaded(w *keyspace.Worker) { a.h.abortImport(w, a.task.id, errLoaded) }
+func (imp *importSession) Loaded(w *keyspace.Worker) {
+	imp.manager.abortImport(w, imp.task.id, errLoaded)
+}
 
 // abortInvalidImports ends the import sessions that can no longer succeed or whose source has timed out. w holds the
 // gate exclusively.
-func (h *Manager) abortInvalidImports(w *keyspace.Worker) {
-	for _, a := range slices.Clone(h.imports) {
-		t, idle := a.task, a.session.Idle(w.Now)
+func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
+	for _, imp := range slices.Clone(m.imports) {
+		t, idle := imp.task, imp.session.Idle(w.Now)
 		var err error
-		h.member.Node.Read(func(s *cluster.State) { err = s.CheckMigration(&t.slots, t.source, t.target) })
+		m.member.Node.Read(func(s *cluster.State) { err = s.CheckMigration(&t.slots, t.source, t.target) })
 		switch {
-		case err != nil && h.IsReplica():
-			h.abortImport(w, t.id, errDemoted)
+		case err != nil && m.IsReplica():
+			m.abortImport(w, t.id, errDemoted)
 		case err != nil:
-			h.abortImport(w, t.id, failureReason("The source can't give the slots any more: "+err.Error()))
-		case a.broken.Load():
-			h.abortImport(w, t.id, errBroken)
+			m.abortImport(w, t.id, failureReason("The source can no longer migrate the slots: "+err.Error()))
+		case imp.broken.Load():
+			m.abortImport(w, t.id, errBroken)
 		// the source is waiting for this node, so it is not idle
-		case a.session.IsPostponed() || a.session.Blocked != nil:
-		case idle > int64(h.Cfg.ReplTimeout):
-			h.abortImport(w, t.id, errIdleTimeout)
+		case imp.session.IsPostponed() || imp.session.Blocked != nil:
+		case idle > int64(m.Cfg.ReplTimeout):
+			m.abortImport(w, t.id, errIdleTimeout)
 		default:
-			h.mu.Lock()
+			m.mu.Lock()
 			t.lastAck = w.Now - idle*1000
-			h.mu.Unlock()
+			m.mu.Unlock()
 		}
 	}
 }
 
 // requestSlots sends SEND to the source of t and waits until the migration has succeeded or failed.
-func (h *Manager) requestSlots(t *task) {
-	h.setPhase(t, phaseConnecting, "")
-	l, err := h.dial(h.ctx, t.source, "source")
+func (m *Manager) requestSlots(t *task) {
+	m.setPhase(t, phaseConnecting, "")
+	l, err := m.dial(m.ctx, t.source, "source")
 	if err == nil {
 		defer l.Close()
-		l.There = func() bool { return h.sourceAvailable(t) }
+		l.There = func() bool { return m.sourceAvailable(t) }
 		_, err = l.call(syncSlotsCommand(t.ranges, "SEND", t.id, t.target)...)
 	}
-	if cause := context.Cause(h.ctx); cause != nil {
+	if cause := context.Cause(m.ctx); cause != nil {
 		err = cause
 	}
-	h.mu.Lock()
+	m.mu.Lock()
 	t.requestPending = false
 	accepted := t.committed // if so, claim ends the task
-	h.mu.Unlock()
+	m.mu.Unlock()
 	if err != nil && !accepted {
-		h.endTask(t, withCompatibilityHint(err))
+		m.endTask(t, withCompatibilityHint(err))
 	}
 }
 
 // sourceAvailable reports whether the source of t can still send its slots.
-func (h *Manager) sourceAvailable(t *task) (yes bool) {
-	_ = h.WithGate(func(*keyspace.Worker) { // fails only at shutdown
-		h.member.Node.Read(func(s *cluster.State) {
+func (m *Manager) sourceAvailable(t *task) (yes bool) {
+	_ = m.WithGate(func(*keyspace.Worker) { // fails only at shutdown
+		m.member.Node.Read(func(s *cluster.State) {
 			yes = s.CheckMigration(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
 		})
 	})
@@ -418,17 +426,17 @@ func (h *Manager) sourceAvailable(t *task) (yes bool) {
 
 // refreshSource sets the source of t to the current owner of its slots, which may have changed in a failover. It
 // returns an error if the slots can no longer be imported.
-func (h *Manager) refreshSource(t *task) (why error) {
-	_ = h.WithGate(func(*keyspace.Worker) { // fails only at shutdown
-		h.member.Node.Read(func(s *cluster.State) {
+func (m *Manager) refreshSource(t *task) (why error) {
+	_ = m.WithGate(func(*keyspace.Worker) { // fails only at shutdown
+		m.member.Node.Read(func(s *cluster.State) {
 			source, err := s.SourceOf(&t.slots)
 			switch {
 			case s.Self.Is(cluster.Replica):
 				why = errDemoted
 			case err == nil:
-				h.mu.Lock()
+				m.mu.Lock()
 				t.source = source
-				h.mu.Unlock()
+				m.mu.Unlock()
 			case !s.Down():
 				why = cancelReason("Cancelled due to slots configuration updated: " + err.Error())
 			}
@@ -438,10 +446,10 @@ func (h *Manager) refreshSource(t *task) (why error) {
 }
 
 // retry restarts the tasks of CLUSTER MIGRATION IMPORT that failed at least a second ago.
-func (h *Manager) retry(now time.Time) {
-	h.mu.Lock()
+func (m *Manager) retry(now time.Time) {
+	m.mu.Lock()
 	var list []*task
-	for _, t := range h.tasks {
+	for _, t := range m.tasks {
 		if !t.finished() && !t.requestPending && t.phase == phaseFailed && now.UnixMilli()-t.changed >= 1000 {
 			t.requestPending = true
 			t.retries++
@@ -449,14 +457,14 @@ func (h *Manager) retry(now time.Time) {
 			list = append(list, t)
 		}
 	}
-	h.mu.Unlock()
+	m.mu.Unlock()
 	for _, t := range list {
-		h.spawn(func() {
-			if why := h.refreshSource(t); why != nil {
-				h.endTask(t, why)
+		m.spawn(func() {
+			if why := m.refreshSource(t); why != nil {
+				m.endTask(t, why)
 				return
 			}
-			h.requestSlots(t)
+			m.requestSlots(t)
 		})
 	}
 }

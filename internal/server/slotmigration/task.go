@@ -31,10 +31,15 @@ const (
 // phaseNames holds the names of the phases in Redis and Valkey. Where source and target use different names, these are
 // the source's; see task.state.
 var phaseNames = [...]struct{ redis, valkey string }{
-	phaseQueued: {"none", "connecting"}, phaseConnecting: {"connecting", "connecting"},
-	phaseSnapshot: {"send-bulk-and-stream", "snapshotting"}, phaseStreaming: {"send-stream", "waiting-to-pause"},
-	phasePaused: {"handoff", "failover-paused"}, phaseOffered: {"stream-eof", "failover-granted"},
-	phaseSucceeded: {"completed", "success"}, phaseFailed: {"failed", "failed"}, phaseCanceled: {"canceled", "cancelled"},
+	phaseQueued:     {"none", "connecting"},
+	phaseConnecting: {"connecting", "connecting"},
+	phaseSnapshot:   {"send-bulk-and-stream", "snapshotting"},
+	phaseStreaming:  {"send-stream", "waiting-to-pause"},
+	phasePaused:     {"handoff", "failover-paused"},
+	phaseOffered:    {"stream-eof", "failover-granted"},
+	phaseSucceeded:  {"completed", "success"},
+	phaseFailed:     {"failed", "failed"},
+	phaseCanceled:   {"canceled", "cancelled"},
 }
 
 // state returns the names of the task's phase in Redis and Valkey. Valkey reports a task as canceled only if a user
@@ -98,9 +103,9 @@ func (p progress) fields() []intField {
 }
 
 // update calls f, which modifies a task, with mu held.
-func (h *Manager) update(f func()) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (m *Manager) update(f func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	f()
 }
 
@@ -109,9 +114,9 @@ func (t *task) finished() bool {
 }
 
 // setPhase moves t to phase p. A finished task keeps its phase, except that a failed task can still become canceled.
-func (h *Manager) setPhase(t *task, p phase, problem string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (m *Manager) setPhase(t *task, p phase, problem string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if t.finished() && !(t.phase == phaseFailed && p == phaseCanceled) {
 		return
 	}
@@ -126,9 +131,10 @@ func (h *Manager) setPhase(t *task, p phase, problem string) {
 	switch p {
 	case phaseSucceeded:
 		t.lastError = ""
-		h.Log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.id, t.rangesText(), t.target)
+		m.Log.Noticef("Slot migration %s is complete: slots %s are served by node %s.", t.id, t.rangesText(), t.target)
 	case phaseFailed, phaseCanceled:
-		h.Log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s", t.id, t.rangesText(), t.source, problem)
+		m.Log.Warningf("Slot migration %s has ended, slots %s stay with node %s: %s",
+			t.id, t.rangesText(), t.source, problem)
 	}
 	if p >= phaseSucceeded {
 		t.ended, t.progress.timeLeft = now, 0
@@ -136,18 +142,18 @@ func (h *Manager) setPhase(t *task, p phase, problem string) {
 }
 
 // pruneTasks removes the oldest finished tasks beyond the configured limit. The caller must be inside the gate.
-func (h *Manager) pruneTasks() {
-	limit, over := h.Cfg.ClusterSlotMigrationMaxArchivedTasks, 0
-	if h.Cfg.Compatibility == config.ValkeyCompatible {
-		limit = h.Cfg.ClusterSlotMigrationLogMaxLen
+func (m *Manager) pruneTasks() {
+	limit, finished := m.Cfg.ClusterSlotMigrationMaxArchivedTasks, 0
+	if m.Cfg.Compatibility == config.ValkeyCompatible {
+		limit = m.Cfg.ClusterSlotMigrationLogMaxLen
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for i := len(h.tasks) - 1; i >= 0; i-- {
-		if h.tasks[i].finished() {
-			over++
-			if over > limit {
-				h.tasks = slices.Delete(h.tasks, i, i+1)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := len(m.tasks) - 1; i >= 0; i-- {
+		if m.tasks[i].finished() {
+			finished++
+			if finished > limit {
+				m.tasks = slices.Delete(m.tasks, i, i+1)
 			}
 		}
 	}
@@ -163,35 +169,34 @@ func (t *task) rangesText() string {
 }
 
 // find returns the task with the given ID, or nil. The caller must hold mu.
-func (h *Manager) find(id string) *task {
-	if i := slices.IndexFunc(h.tasks, func(t *task) bool { return t.id == id }); i >= 0 {
-		return h.tasks[i]
+func (m *Manager) find(id string) *task {
+	if i := slices.IndexFunc(m.tasks, func(t *task) bool { return t.id == id }); i >= 0 {
+		return m.tasks[i]
 	}
 	return nil
 }
 
 // tasksInDisplayOrder returns the active tasks, oldest first, followed by the finished tasks, newest first.
-func (h *Manager) tasksInDisplayOrder() (list []*task) {
-	for _, over := range []bool{false, true} {
-		for i := range h.tasks {
-			t := h.tasks[i]
-			if over {
-				t = h.tasks[len(h.tasks)-1-i]
-			}
-			if t.finished() == over {
-				list = append(list, t)
-			}
+func (m *Manager) tasksInDisplayOrder() (list []*task) {
+	for _, t := range m.tasks {
+		if !t.finished() {
+			list = append(list, t)
+		}
+	}
+	for _, t := range slices.Backward(m.tasks) {
+		if t.finished() {
+			list = append(list, t)
 		}
 	}
 	return list
 }
 
 // WriteInfo writes Redis's slot migration fields of CLUSTER INFO: the number of active tasks and the state of trimming.
-func (h *Manager) WriteInfo(i *infotext.Writer, s *cluster.State) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (m *Manager) WriteInfo(i *infotext.Writer, s *cluster.State) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	active, stale := 0, s.Hidden()
-	for _, t := range h.tasks {
+	for _, t := range m.tasks {
 		if !t.finished() {
 			active++
 			stale.RemoveAll(&t.slots)
@@ -199,7 +204,7 @@ func (h *Manager) WriteInfo(i *infotext.Writer, s *cluster.State) {
 	}
 	i.Num("cluster_slot_migration_active_tasks", int64(active))
 	i.Num("cluster_slot_migration_active_trim_running", infotext.Flag(stale != cluster.SlotSet{}))
-	h.trims.writeInfo(i)
+	m.trims.writeInfo(i)
 }
 
 // replyRedis writes the task's status in the format of Redis's CLUSTER MIGRATION STATUS.

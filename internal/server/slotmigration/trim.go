@@ -43,55 +43,55 @@ func (s *trimStats) writeInfo(i *infotext.Writer) {
 }
 
 // trimStaleSlots deletes the keys of all stale slots, except slots that are being imported.
-func (h *Manager) trimStaleSlots() {
+func (m *Manager) trimStaleSlots() {
 	var list []int
 	keys := 0
-	err := h.exclusively(func(*keyspace.Worker) {
+	err := m.exclusively(func(*keyspace.Worker) {
 		var stale cluster.SlotSet
-		h.member.Node.Read(func(s *cluster.State) { stale = s.Stale() })
+		m.member.Node.Read(func(s *cluster.State) { stale = s.Stale() })
 		for slot := range cluster.Slots {
-			if stale.Has(slot) && h.importOf(slot) == nil {
+			if stale.Has(slot) && m.importOf(slot) == nil {
 				list = append(list, slot)
-				h.trimmingSlots.Add(slot)
-				keys += h.Space.SlotLen(slot)
+				m.trimmingSlots.Add(slot)
+				keys += m.Space.SlotLen(slot)
 			}
 		}
 	})
 	if err != nil || len(list) == 0 {
 		return
 	}
-	h.trims.begin(keys)
+	m.trims.begin(keys)
 	n := 0
-	for n < len(list) && h.trimSlot(list[n]) {
+	for n < len(list) && m.trimSlot(list[n]) {
 		n++
 	}
-	h.trims.end(n == len(list))
-	_ = h.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
-		h.trimmingSlots = cluster.SlotSet{}
-		if !h.IsReplica() {
-			h.member.Node.Apply(w, func(s *cluster.State) { s.MarkTrimmed(list[:n]) })
+	m.trims.end(n == len(list))
+	_ = m.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
+		m.trimmingSlots = cluster.SlotSet{}
+		if !m.IsReplica() {
+			m.member.Node.Apply(w, func(s *cluster.State) { s.MarkTrimmed(list[:n]) })
 		}
 	})
 }
 
 // trimSlot deletes the keys of a slot, unless this node has become its owner. It returns false if the node has become a
 // replica or is shutting down.
-func (h *Manager) trimSlot(slot int) bool {
-	for i := range h.Space.Databases() {
+func (m *Manager) trimSlot(slot int) bool {
+	for i := range m.Space.Databases() {
 		for cursor, more := uint64(0), true; more; {
 			isReplica, paused := false, false
-			err := h.WithGate(func(w *keyspace.Worker) {
-				isReplica, paused = h.IsReplica(), h.Pause.Kind != engine.NotPaused
-				more = !isReplica && h.Slots.Owner[slot] != h.Slots.Self
+			err := m.WithGate(func(w *keyspace.Worker) {
+				isReplica, paused = m.IsReplica(), m.Pause.Kind != engine.NotPaused
+				more = !isReplica && m.Slots.Owner[slot] != m.Slots.Self
 				if more && !paused {
-					w.Now = h.Space.Now().UnixMilli()
+					w.Now = m.Space.Now().UnixMilli()
 					before := w.Dirty
-					cursor, more = h.Space.DB(i).EmptySlotStep(w, slot, cursor, trimStep)
-					h.trims.deleted.Add(int64(w.Dirty - before))
+					cursor, more = m.Space.DB(i).EmptySlotStep(w, slot, cursor, trimStep)
+					m.trims.deleted.Add(int64(w.Dirty - before))
 				}
 			})
 			if err == nil && paused && more { // data must not change during a client pause
-				err = h.sleep(time.Millisecond)
+				err = m.sleep(time.Millisecond)
 			}
 			if err != nil || isReplica {
 				return false

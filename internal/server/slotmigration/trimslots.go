@@ -14,7 +14,7 @@ import (
 // A Redis master propagates this command to its append-only file and replicas. In that case the keys are deleted
 // synchronously, because new keys for the same slots may follow. For ordinary clients, trimStaleSlots deletes the keys
 // in the background.
-func (h *Manager) trimSlots(c *command.Ctx) {
+func (m *Manager) trimSlots(c *command.Ctx) {
 	if !c.Cfg.ClusterEnabled {
 		c.Error("ERR This instance has cluster support disabled")
 		return
@@ -40,7 +40,7 @@ func (h *Manager) trimSlots(c *command.Ctx) {
 	if c.MustObey {
 		for slot := range cluster.Slots {
 			if slots.Has(slot) {
-				h.Space.EmptySlot(c.W, slot, false)
+				m.Space.EmptySlot(c.W, slot, false)
 			}
 		}
 		c.NoPropagate = true // the individual deletions have already been propagated
@@ -48,7 +48,7 @@ func (h *Manager) trimSlots(c *command.Ctx) {
 		return
 	}
 	var err error
-	h.member.Node.Apply(c.W, func(s *cluster.State) { err = s.Discard(&slots) })
+	m.member.Node.Apply(c.W, func(s *cluster.State) { err = s.Discard(&slots) })
 	if err != nil {
 		c.Error(fmt.Sprintf("ERR %v", err))
 		return

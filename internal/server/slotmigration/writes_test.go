@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// fixtures are the commands that make the keys of the examples. KEY stands for the name.
+// fixtures holds the commands that create the keys of the examples. KEY is a placeholder for the key name.
 var fixtures = map[string][]string{
 	"new":     nil,
 	"string":  {"set KEY 10"},
@@ -106,7 +106,7 @@ func (n node) must(line string, words *strings.Replacer) resp.Value {
 // consumerTimes are left out of comparisons, because replication does not carry them.
 var consumerTimes = regexp.MustCompile(`(seen|active)-time\S* \S+`)
 
-// describe returns all that can be seen of some keys, in both databases.
+// describe returns all observable state of the keys, in both databases.
 func (n node) describe(keys []string) string {
 	var all strings.Builder
 	for _, db := range []string{"1", "0"} {
@@ -146,7 +146,7 @@ func TestEveryWriteMigrates(t *testing.T) {
 			source.Want("ft.create index prefix 1 {a} schema f text", "OK")
 			source.Want("set {a} value", "OK")
 			words := strings.NewReplacer("OTHER", other.port(), "PAYLOAD", source.Line("dump {a}").Str)
-			other.Await("the other cluster works", func() bool { return other.informs("cluster_state:ok") })
+			other.Await("the other cluster works", func() bool { return other.infoContains("cluster_state:ok") })
 			examples := readExamples(t)
 			for _, e := range examples {
 				for _, line := range e.prepare {
@@ -178,8 +178,8 @@ func TestEveryWriteMigrates(t *testing.T) {
 	}
 }
 
-// Of the commands that write without naming keys, these two delete keys of a slot. Flushes end the migration, and the
-// others change no key of a slot that the node serves. FT.DROPINDEX also runs on the target, which ends the migration.
+// Of the write commands without key arguments, these two delete keys of a slot. Flushes cancel the migration, and the
+// others modify no key in a slot that the node serves. FT.DROPINDEX also runs on the target, which ends the migration.
 func TestKeylessWritesDuringMigration(t *testing.T) {
 	states := map[string]string{"cluster flushslot 15495": "success", "ft.dropindex index dd": "failed"}
 	for line, state := range states {
@@ -189,7 +189,7 @@ func TestKeylessWritesDuringMigration(t *testing.T) {
 		source.holdMigration(target)
 		source.Want(line, "OK")
 		source.Want("debug slotmigration prevent-pause 0", "OK")
-		source.Await("its end", func() bool { return source.informs("cluster_slot_migration_active_tasks:0") })
+		source.Await("its end", func() bool { return source.infoContains("cluster_slot_migration_active_tasks:0") })
 		if got := source.status()["state"].Str; got != state && got != "success" {
 			t.Errorf("after %s the migration is %s", line, got)
 		}
@@ -198,7 +198,7 @@ func TestKeylessWritesDuringMigration(t *testing.T) {
 	}
 }
 
-// holdMigration begins a migration that stays in the state after the snapshot.
+// holdMigration starts a migration that stays in the streaming phase.
 func (n node) holdMigration(target node) {
 	n.T.Helper()
 	n.Want("debug slotmigration prevent-pause 1", "OK")
@@ -230,7 +230,7 @@ func TestBlockedClaimDuringCutover(t *testing.T) {
 	source.Want(migrate+target.id, "OK")
 	source.awaitState("failover-granted")
 	source.server.MoveClock(2 * time.Hour)
-	source.Line("blpop {d}other 0.05") // its timer comes after the other one
+	source.Line("blpop {d}other 0.05") // this timer fires after that of XREADGROUP
 	source.Want("debug slotmigration prevent-failover 0", "OK")
 	if got := servertest.Flat(second.Receive()); got != moved+target.port() {
 		t.Errorf("the blocked client gets %s", got)
@@ -266,7 +266,7 @@ func TestLargeValuesMigrate(t *testing.T) {
 	}
 }
 
-// Only the source decides what has expired, however far the target's clock is ahead.
+// Only the source expires keys, even if the target's clock is ahead.
 func TestTargetDoesNotExpireImportedKeys(t *testing.T) {
 	source, target := startCluster(t)
 	target.server.MoveClock(time.Hour)
@@ -274,7 +274,7 @@ func TestTargetDoesNotExpireImportedKeys(t *testing.T) {
 	source.Want("hsetex {a}hash ex 600 fields 1 f v", "1")
 	source.holdMigration(target)
 	target.Want("set {b} value px 1", "OK")
-	target.AwaitField("expired_keys", "1") // so the active expiry has run
+	target.AwaitField("expired_keys", "1") // proves that active expiry has run
 	source.Want("persist {a}key", "1")
 	source.Line("hpersist {a}hash fields 1 f")
 	source.Want("set {a}late value ex 600", "OK")
@@ -282,10 +282,10 @@ func TestTargetDoesNotExpireImportedKeys(t *testing.T) {
 	source.awaitState("success")
 	target.Want("get {a}key", "value")
 	target.Want("hget {a}hash f", "v")
-	target.AwaitField("expired_keys", "2") // {a}late, now that it is the target's
+	target.AwaitField("expired_keys", "2") // {a}late, which now belongs to the target
 }
 
-// The stream that waits for the target is bounded like that for a replica.
+// The stream buffered for the target has the same limit as that for a replica.
 func TestStreamIsBounded(t *testing.T) {
 	source, target := startCluster(t)
 	source.Do("CONFIG", "SET", "client-output-buffer-limit", "replica 100000 0 0")
@@ -312,7 +312,7 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-// The user for replication needs the right to one command.
+// The replication user needs permission for only one command.
 func TestReplicationUserMigrates(t *testing.T) {
 	source, target := startCluster(t)
 	target.Want("acl setuser replication on >secret +cluster|syncslots", "OK")

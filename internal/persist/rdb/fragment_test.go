@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-// TestDraft: what is written by way of drafts is, byte for byte, what is written at once.
-func TestDraft(t *testing.T) {
+// TestFragment checks that writing through fragments produces the same bytes as writing directly.
+func TestFragment(t *testing.T) {
 	for _, o := range []WriteOptions{{Compress: true}, {}} {
 		var atOnce, completed bytes.Buffer
-		direct, main, drafter := NewWriter(&atOnce, o), NewWriter(&completed, o), NewDraftWriter(o)
-		var used Draft
+		direct, main, drafter := NewWriter(&atOnce, o), NewWriter(&completed, o), NewFragmentWriter(o)
+		var used Fragment
 		for i := range 3000 {
 			for _, w := range []*Writer{direct, drafter} {
 				w.Key(NewKey(fmt.Appendf(nil, "a key with a long name %d", i), TypeHash))
@@ -23,12 +23,12 @@ func TestDraft(t *testing.T) {
 				w.Blob([]byte(strings.Repeat(fmt.Sprint(i), i*i%3001)))
 			}
 			if i%7 == 0 {
-				d := drafter.TakeDraft(used)
-				main.WriteDraft(d)
+				d := drafter.TakeFragment(used)
+				main.WriteFragment(d)
 				used = d
 			}
 		}
-		main.WriteDraft(drafter.TakeDraft(Draft{}))
+		main.WriteFragment(drafter.TakeFragment(Fragment{}))
 		if err := direct.End(); err != nil {
 			t.Fatal(err)
 		}
