@@ -128,7 +128,7 @@ func (c *Ctx) Bulk(b []byte) {
 func (c *Ctx) pin(b []byte) bool {
 	pinned, ok := c.W.Pin(b)
 	if ok {
-		c.BulkElsewhere(len(b))
+		c.BulkHole(len(b))
 		c.Pinned = append(c.Pinned, pinned)
 	}
 	return ok

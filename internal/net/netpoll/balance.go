@@ -2,46 +2,48 @@ package netpoll
 
 import "time"
 
-// balance decides whether the first loop serves all connections or all loops share them. One loop gives clients what a
-// server with one thread gives them: commands of different clients run in the order in which they arrive, and none
-// waits until another thread wakes up. So the loops share only while one would be too slow, and for a while afterwards,
-// because moving connections has a price.
+// balance decides whether the first loop serves all connections or all loops share them. A single loop behaves like a
+// single-threaded server: commands of different clients run in arrival order, and none waits for another thread to wake
+// up. The loops therefore share connections only while one loop would be too slow, and for a minimum time, because
+// migrating connections is costly.
 //
-//	            full for 50 ms, or nearly so for a second
-//	together ────────────────────────────────────────────> shared
-//	         <────────────────────────────────────────────
-//	            little to do, for shareLeast at least
+//	        saturated for 50 ms, or nearly saturated for a second
+//	single ────────────────────────────────────────────────────────> shared
+//	       <────────────────────────────────────────────────────────
+//	        low load, after at least minShareTime
 type balance struct {
 	shared bool
-	load   float64       // cores that all loops use together: the mean of the last second or so
-	full   time.Duration // how long many connections have kept the first loop busy without a pause
-	since  time.Duration // how long shared has been as it is
+	load   float64       // moving average, over about a second, of the cores used by all loops
+	full   time.Duration // how long many connections have continuously saturated the first loop
+	since  time.Duration // time since shared last changed
 }
 
 const (
-	// balanceEvery is the shortest time that is looked at.
+	// balanceEvery is the minimum sampling interval.
 	balanceEvery = 10 * time.Millisecond
-	// balanceIdle takes its place while little is read: asking for the processor time takes longer than the reading.
+	// balanceIdle is the sampling interval while there are few reads, when reading the CPU clock would dominate the
+	// cost.
 	balanceIdle = 100 * time.Millisecond
-	// fullLoad is the part of a core that a loop uses which many connections keep busy.
+	// fullLoad is the fraction of a core at which a loop counts as saturated.
 	fullLoad = 0.9
-	// fullTime is how long the load may be full before the loops share: clients that wait for their replies cause
-	// bursts that are over by then.
+	// fullTime is how long a loop may be saturated before the loops share. Bursts from clients that wait for their
+	// replies are shorter.
 	fullTime = 50 * time.Millisecond
-	// manyReads tells many connections from one whose commands take long: there is nothing to share then.
+	// manyReads is the number of reads per sample that distinguishes many connections from one connection with slow
+	// commands, which sharing would not help.
 	manyReads = 20
-	// At a mean load of highLoad the loops share, even if a few connections cause it; at lowLoad they stop.
+	// The loops start sharing at an average load of highLoad, even with few connections, and stop at lowLoad.
 	highLoad = 0.8
 	lowLoad  = 0.4
-	// shareLeast is how long the loops share at least.
-	shareLeast = 3 * time.Second
+	// minShareTime is the minimum time for which the loops share.
+	minShareTime = 3 * time.Second
 )
 
-// note is told of a time that has just passed: how much processor time the loops have used in it together, and how
-// often the first one has read. It says whether shared has changed. A loop that other processes keep from running is no
-// reason to share: further loops would wait, too.
-func (b *balance) note(passed, worked time.Duration, reads uint64) (changed bool) {
-	load := float64(worked) / float64(passed)
+// update records one sample: its duration, the CPU time of all loops, and the number of reads by the first loop. It
+// reports whether b.shared changed. It uses CPU time rather than wall time, because more loops do not help when other
+// processes take the CPU.
+func (b *balance) update(passed, cpuTime time.Duration, reads uint64) (changed bool) {
+	load := float64(cpuTime) / float64(passed)
 	b.load += (load - b.load) * min(1, passed.Seconds())
 	b.since += passed
 	if load >= fullLoad && reads >= manyReads {
@@ -51,7 +53,7 @@ func (b *balance) note(passed, worked time.Duration, reads uint64) (changed bool
 	}
 	before := b.shared
 	if b.shared {
-		b.shared = b.since < shareLeast || b.load > lowLoad
+		b.shared = b.since < minShareTime || b.load > lowLoad
 	} else {
 		b.shared = b.full >= fullTime || b.load >= highLoad
 	}

@@ -9,14 +9,14 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// phase is a time with the same load.
+// phase is a period of constant load.
 type phase struct {
 	lasts time.Duration
-	load  float64 // of one loop; more than 1: it can't keep up
-	reads uint64  // in 10 ms
+	load  float64 // offered load in cores; above 1, one loop cannot keep up
+	reads uint64  // per 10 ms
 }
 
-// play has a balance look at phases, and returns when shared has changed.
+// play feeds the phases to a balance and returns the times at which shared changed.
 func play(t *testing.T, phases ...phase) (changes []time.Duration) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	b, now := &balance{}, time.Duration(0)
@@ -24,14 +24,14 @@ func play(t *testing.T, phases ...phase) (changes []time.Duration) {
 		for end := now + p.lasts; now < end; {
 			passed := balanceEvery + time.Duration(rng.Int64N(int64(time.Millisecond)))
 			if p.reads == 0 {
-				passed = min(100*time.Millisecond, end-now) // only its tick wakes the loop
+				passed = min(100*time.Millisecond, end-now) // only ticks wake the loop
 			}
 			load := p.load
 			if !b.shared {
 				load = min(load, 1)
 			}
 			now += passed
-			if b.note(passed, time.Duration(load*float64(passed)), p.reads) {
+			if b.update(passed, time.Duration(load*float64(passed)), p.reads) {
 				changes = append(changes, now)
 			}
 		}
@@ -49,7 +49,7 @@ func TestBalance(t *testing.T) {
 	t.Run("a large load is shared at once, and for its whole time", func(t *testing.T) {
 		changes := play(t, quiet, full, quiet)
 		if len(changes) != 2 || changes[0] > time.Minute+70*time.Millisecond ||
-			changes[1] < 2*time.Minute || changes[1] > 2*time.Minute+shareLeast {
+			changes[1] < 2*time.Minute || changes[1] > 2*time.Minute+minShareTime {
 			t.Errorf("changes at %v", changes)
 		}
 	})

@@ -2,11 +2,10 @@ package netpoll
 
 import "sync"
 
-// blockSize is the unit of private buffers: rests of input, output that waits for a slow reader.
+// blockSize is the size of the pooled per-connection buffers, for incomplete input and for queued output.
 const blockSize = 16 << 10
 
-// blocks recycles buffers of blockSize between all loops. The collector empties it, so a burst leaves nothing
-// behind.
+// blocks is a pool of buffers, shared by all loops. The garbage collector empties it after a burst.
 var blocks = sync.Pool{New: func() any { return new([blockSize]byte) }}
 
 // newBlock returns an empty slice of capacity blockSize.
@@ -19,51 +18,51 @@ func freeBlock(b []byte) {
 	}
 }
 
-// chunk is a piece of a queue.
+// chunk is one segment of a chunks queue.
 type chunk struct {
-	b        []byte
-	block    *[blockSize]byte // what ends with this piece; nil: b lies in none, or its block goes on in another piece
-	giveBack func()           // b is lent, and this ends the loan; nil: it is the queue's own
+	b       []byte
+	block   *[blockSize]byte // pooled block to free with this chunk; nil if there is none or a later chunk shares it
+	release func()           // releases b if it is a pinned buffer; nil if the queue owns b
 }
 
 func (c *chunk) free() {
-	if c.giveBack != nil {
-		c.giveBack()
+	if c.release != nil {
+		c.release()
 	} else if c.block != nil {
 		blocks.Put(c.block)
 	}
 }
 
-// chunks is a queue of bytes in pieces: what a connection has to send and the kernel did not yet take.
-// The zero value is empty and owns nothing.
+// chunks is a byte queue made of segments, used mainly for output that the kernel has not accepted yet. The zero value
+// is an empty queue.
 type chunks struct {
-	list []chunk // list[head:] is in use
-	head int
-	off  int // bytes of list[head] already gone
-	size int // bytes in the queue
-	lent int // how many of them are lent, not the queue's own
+	list   []chunk // list[head:] is in use
+	head   int
+	off    int // bytes of list[head] already consumed
+	size   int // bytes in the queue
+	pinned int // bytes in pinned buffers, included in size
 }
 
-// add copies p behind the queue.
+// add appends a copy of p to the queue.
 func (q *chunks) add(p []byte) {
 	q.size += len(p)
 	for len(p) > 0 {
-		c := q.roomy()
+		c := q.writableTail()
 		n := copy(c.b[len(c.b):cap(c.b)], p)
 		c.b = c.b[:len(c.b)+n]
 		p = p[n:]
 	}
 }
 
-// roomy is the last piece, which has room for more. Behind one that is lent it takes up the block before that, because
-// there is little between large values.
-func (q *chunks) roomy() *chunk {
+// writableTail returns the last chunk, after adding one if it is full. After a pinned chunk, the new chunk reuses the
+// rest of the preceding block, because only a few bytes separate large values.
+func (q *chunks) writableTail() *chunk {
 	last := len(q.list) - 1
 	if last >= q.head && len(q.list[last].b) < cap(q.list[last].b) {
 		return &q.list[last]
 	}
 	var next chunk
-	if last > q.head && q.list[last].giveBack != nil {
+	if last > q.head && q.list[last].release != nil {
 		if c := &q.list[last-1]; c.block != nil && len(c.b) < cap(c.b) {
 			n := len(c.b)
 			next, c.b, c.block = chunk{b: c.b[n:n], block: c.block}, c.b[:n:n], nil
@@ -77,20 +76,20 @@ func (q *chunks) roomy() *chunk {
 	return &q.list[last+1]
 }
 
-// adopt puts p itself behind the queue; its array, spare capacity included, belongs to the queue now.
+// adopt appends p without copying. The queue takes ownership of p, including its spare capacity.
 func (q *chunks) adopt(p []byte) {
 	q.size += len(p)
 	q.list = append(q.list, chunk{b: p})
 }
 
-// lend puts p behind the queue, which does not change it and calls giveBack when it is gone.
-func (q *chunks) lend(p []byte, giveBack func()) {
+// addPinned appends p without copying. The queue does not modify p, and calls release when p is consumed or dropped.
+func (q *chunks) addPinned(p []byte, release func()) {
 	q.size += len(p)
-	q.lent += len(p)
-	q.list = append(q.list, chunk{b: p[:len(p):len(p)], giveBack: giveBack})
+	q.pinned += len(p)
+	q.list = append(q.list, chunk{b: p[:len(p):len(p)], release: release})
 }
 
-// front returns the first piece, which is valid until advance. The queue must not be empty.
+// front returns the first chunk's bytes, which are valid until advance. The queue must not be empty.
 func (q *chunks) front() []byte { return q.list[q.head].b[q.off:] }
 
 // advance drops the first n bytes.
@@ -98,12 +97,12 @@ func (q *chunks) advance(n int) {
 	q.size -= n
 	for n > 0 {
 		c := q.list[q.head]
-		gone := min(n, len(c.b)-q.off)
-		if c.giveBack != nil {
-			q.lent -= gone
+		consumed := min(n, len(c.b)-q.off)
+		if c.release != nil {
+			q.pinned -= consumed
 		}
-		n -= gone
-		q.off += gone
+		n -= consumed
+		q.off += consumed
 		if q.off < len(c.b) {
 			return
 		}
@@ -121,14 +120,14 @@ func (q *chunks) advance(n int) {
 	}
 }
 
-// moveTo puts the whole queue, of which nothing may be gone yet, behind dst.
+// moveTo appends the whole queue to dst and leaves q empty. The first chunk must not be partially consumed.
 func (q *chunks) moveTo(dst *chunks) {
 	if dst.size == 0 {
 		*dst = *q
 	} else {
 		dst.list = append(dst.list, q.list[q.head:]...)
 		dst.size += q.size
-		dst.lent += q.lent
+		dst.pinned += q.pinned
 	}
 	*q = chunks{}
 }

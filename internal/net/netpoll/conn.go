@@ -2,137 +2,139 @@ package netpoll
 
 import "net"
 
-// Conn is one connection. Except for what Info holds, it may be used only on its loop's goroutine. After
-// Closed all methods are harmless and output goes nowhere.
+// Conn is one connection. Except for the fields of Info, it may be used only on its loop's goroutine. After
+// Handler.Closed, its methods are safe to call and output is discarded.
 type Conn struct {
 	Info
 
 	// UserData belongs to the handler.
 	UserData any
 
-	// Last has the connection's input wait in each turn until that of the others was offered and their output has left.
-	// All connections of this kind together get half as much time as the others, or one of them is offered. The handler
-	// sets it for a client whose requests take long.
-	Last bool
+	// LowPriority defers the connection's input in each turn until the other connections have been served and their
+	// output has been sent. All low-priority connections together get half as much time as the others, but at least one
+	// is served per turn. The handler sets it for clients with slow requests.
+	LowPriority bool
 
-	loop *Loop
-	link link
-	slot int    // index in loop.conns
-	age  uint32 // of sharing when the loop was chosen
+	loop       *Loop
+	link       link
+	slot       int    // index in loop.conns
+	generation uint32 // value of sharing.generation when the loop was chosen
 
-	// Input: in[off:] is unread. Both are zero for a connection without a rest.
+	// in[off:] is the unconsumed input. Both fields are zero if there is none.
 	in   []byte
 	off  int
-	want int // hint of Want, for the read to come
+	want int // set by Want; applies to the next read
 	seen int // see InputSeen
 
-	borrowed func() // in is the handler's memory, which this gives back; see Borrow
+	releaseInput func() // releases in, if in is the handler's buffer; see UseReceiveBuffer
 
-	// Output of this turn, in the loop's shared buffers, after what waits in pend.
-	firstRange, lastRange int32 // index+1 into loop.ranges; 0: none
+	// The output of this turn is in the loop's shared buffers, and follows the output queued in pend.
+	firstRange, lastRange int32 // index+1 into loop.ranges, or 0
 	turnBytes             int
 	pend                  chunks
 
-	whenSent  func()
-	err       error // reason of closing, once closed
-	closed    bool  // no more Data, no more output; Closed is due
-	finishing bool  // CloseAfterReply: no more Data, closed when all is written
-	paused    bool
-	outlasts  bool // see Outlast
-	dirty     bool // in loop.dirty
-	resumed   bool // in loop.resumed or loop.last
+	whenSent     func()
+	err          error // reason for closing, once closed
+	closed       bool  // no more input or output; Handler.Closed will be called
+	finishing    bool  // set by CloseAfterReply: no more input, close when all output is written
+	paused       bool
+	ignoreHangup bool // see IgnoreHangup
+	dirty        bool // in loop.dirty
+	resumed      bool // in loop.resumed or loop.deferred
 }
 
-// link is the way from a connection to the system: a descriptor in an epoll set, or a net.Conn with its
-// goroutines.
+// link is the transport of a connection: a descriptor in an epoll set, or a net.Conn with its goroutines.
 type link interface {
-	// start begins to deliver input. Called once, after Open.
+	// start starts delivering input. It is called after Open, and again after a migration.
 	start() error
-	// send takes the output of the turn.
+	// send sends or queues the output of the turn.
 	send()
-	// reading follows a change of paused or finishing.
-	reading()
-	// inFlight is output taken from pend that is not yet with the kernel, in bytes.
+	// updateReading is called after paused or finishing has changed.
+	updateReading()
+	// inFlight returns the number of output bytes that have left pend but not yet reached the kernel.
 	inFlight() int
 	// release closes the socket.
 	release()
-	// netConn is the adopted connection, if any.
+	// netConn returns the underlying net.Conn, or nil.
 	netConn() net.Conn
-	// descriptor is the socket's number, or -1.
+	// descriptor returns the file descriptor, or -1.
 	descriptor() int
-	// hungUp is Conn.HungUp.
+	// hungUp implements Conn.HungUp.
 	hungUp() bool
-	// setNoDelay sets TCP_NODELAY as far as the socket has it.
+	// setNoDelay sets TCP_NODELAY, if the socket supports it.
 	setNoDelay(on bool)
 }
 
 // Loop returns the loop that the connection belongs to.
 func (c *Conn) Loop() *Loop { return c.loop }
 
-// NetConn returns the net.Conn below, or nil where the loop handles the descriptor itself.
+// NetConn returns the underlying net.Conn, or nil if the loop handles the descriptor directly.
 func (c *Conn) NetConn() net.Conn { return c.link.netConn() }
 
-// Fd returns the number of the connection's socket, for display only, or -1 if it has none.
+// Fd returns the file descriptor, for display only, or -1 if there is none.
 func (c *Conn) Fd() int { return c.link.descriptor() }
 
-// SetNoDelay says whether small packets leave at once, which is the default.
+// SetNoDelay sets TCP_NODELAY, which is on by default.
 func (c *Conn) SetNoDelay(on bool) {
 	if c.Kind == TCP {
 		c.link.setNoDelay(on)
 	}
 }
 
-// Unsent returns how many bytes of output the kernel has not yet taken: including those of this turn, but not what was
-// written since Begin.
+// Unsent returns the number of output bytes that the kernel has not accepted yet. It includes the output of this turn,
+// but not that of an open Begin.
 func (c *Conn) Unsent() int { return c.turnBytes + c.pend.size + c.link.inFlight() }
 
-// Lent returns how many of the bytes of Unsent are lent, and so no memory of the connection's.
-func (c *Conn) Lent() int { return c.pend.lent }
+// PinnedBytes returns how many of the Unsent bytes are in pinned buffers, and so use no memory of the connection.
+func (c *Conn) PinnedBytes() int { return c.pend.pinned }
 
-// Refused says that the kernel did not take all output of an earlier turn.
-func (c *Conn) Refused() bool { return c.pend.size > 0 }
+// HasBacklog reports whether output is queued because the kernel did not accept it in an earlier turn.
+func (c *Conn) HasBacklog() bool { return c.pend.size > 0 }
 
-// InputLen returns the bytes of incomplete input kept for the connection.
+// InputLen returns the number of unconsumed input bytes.
 func (c *Conn) InputLen() int { return len(c.in) - c.off }
 
-// InputSeen returns how many of the bytes that Data is offered were offered, and left, the last time.
+// InputSeen returns how many of the bytes passed to Data were also passed to the previous call, which left them
+// unconsumed.
 func (c *Conn) InputSeen() int { return c.seen }
 
-// InputCap returns the size of the connection's own input buffer: 0 when nothing is kept.
+// InputCap returns the size of the connection's private input buffer, or 0 if it has none.
 func (c *Conn) InputCap() int { return cap(c.in) }
 
-// Want announces, during Data, that the unread bytes must grow to n bytes in all before Data can go on, so
-// that the buffer is sized once. It is a hint for the next read only.
+// Want tells the connection, during Data, that the handler needs n unconsumed bytes in total to continue, so that the
+// buffer is sized only once. The hint applies only to the next read.
 func (c *Conn) Want(n int) { c.want = n }
 
-// Borrow has the connection read into memory of the handler's. It is called during Data, after Want and only if
-// Lends says yes; room begins with a copy of the bytes that Data leaves. The loan lasts until Data consumes anything or
-// the room is full. Then, or when the connection ends, giveBack is called as that of Lend is.
-func (c *Conn) Borrow(room []byte, giveBack func()) {
-	c.loop.room, c.loop.giveRoomBack = room, giveBack
+// UseReceiveBuffer makes the connection read directly into the handler's buffer buf. It must be called during Data,
+// after Want, and only if SupportsZeroCopy is true. buf must start with a copy of the bytes that Data leaves
+// unconsumed. The connection uses buf until Data consumes anything, buf is full, or the connection closes. It then
+// calls release on the loop's goroutine, as described for WritePinned.
+func (c *Conn) UseReceiveBuffer(buf []byte, release func()) {
+	c.loop.receiveBuf, c.loop.releaseReceiveBuf = buf, release
 }
 
-// Borrows says whether the connection's input lies in the room of Borrow.
-func (c *Conn) Borrows() bool { return c.borrowed != nil }
+// HasReceiveBuffer reports whether the input is in a buffer passed to UseReceiveBuffer.
+func (c *Conn) HasReceiveBuffer() bool { return c.releaseInput != nil }
 
-// EndBorrowing moves the input out of the room of Borrow, and has that given back soon. It is not for Data.
-func (c *Conn) EndBorrowing() {
-	c.loop.Post(c.borrowed)
+// DetachReceiveBuffer copies the input out of the handler's buffer and schedules the release of that buffer. It must
+// not be called during Data.
+func (c *Conn) DetachReceiveBuffer() {
+	c.loop.Post(c.releaseInput)
 	in := append(c.loop.newInput(cap(c.in)), c.in...)
-	c.in, c.borrowed = in, nil
+	c.in, c.releaseInput = in, nil
 }
 
-// Hurry has the output of this turn leave before that of other connections.
-func (c *Conn) Hurry() {
+// SendNow sends the connection's output immediately, ahead of the other connections in this turn.
+func (c *Conn) SendNow() {
 	if c.dirty && !c.closed {
 		c.link.send()
-		c.forgetRanges()
+		c.clearRanges()
 	}
 }
 
-// WhenSent has f called once, on the loop's goroutine in a later turn, as soon as the kernel has taken all output. So a
-// large reply need not be in memory as a whole: its sender writes a part, and the next one when that is gone. A further
-// call replaces f; a connection that is closed drops it.
+// WhenSent arranges for f to be called once, on the loop's goroutine in a later turn, when the kernel has accepted all
+// output. A sender can use it to stream a large reply piece by piece. Another call replaces f, and closing the
+// connection cancels it.
 func (c *Conn) WhenSent(f func()) {
 	c.whenSent = f
 	if c.Unsent() == 0 {
@@ -140,24 +142,23 @@ func (c *Conn) WhenSent(f func()) {
 	}
 }
 
-// noteSent is called when all output is gone.
+// noteSent is called when all output has been sent.
 func (c *Conn) noteSent() {
 	if c.whenSent != nil {
 		c.loop.sent = append(c.loop.sent, c)
 	}
 }
 
-// PauseRead stops the offering of Data. Bytes that arrive stay where they are; the peer's hang-up still
-// closes the connection.
+// PauseRead stops calls of Data. Input that arrives is kept for later. A hangup by the peer still closes the
+// connection.
 func (c *Conn) PauseRead() {
 	if !c.paused && !c.closed {
 		c.paused = true
-		c.link.reading()
+		c.link.updateReading()
 	}
 }
 
-// ResumeRead ends PauseRead. What is unread is offered in the next turn, also if nothing has arrived behind
-// it.
+// ResumeRead ends PauseRead. Unconsumed input is passed to Data in the next turn, even if no more has arrived.
 func (c *Conn) ResumeRead() {
 	if c.closed || c.finishing {
 		return
@@ -167,31 +168,32 @@ func (c *Conn) ResumeRead() {
 		c.loop.resumed = append(c.loop.resumed, c)
 	}
 	if c.paused {
-		c.paused, c.outlasts = false, false
-		c.link.reading()
+		c.paused, c.ignoreHangup = false, false
+		c.link.updateReading()
 	}
 }
 
-// Outlast has the connection stay until the end of the present or the next pause, though its peer may hang up. What has
-// arrived is offered then.
-func (c *Conn) Outlast() { c.outlasts = true }
+// IgnoreHangup keeps the connection open until the current or next pause ends, even if the peer hangs up. The input
+// received before the hangup is then passed to Data.
+func (c *Conn) IgnoreHangup() { c.ignoreHangup = true }
 
 // Paused reports whether PauseRead is in force.
 func (c *Conn) Paused() bool { return c.paused }
 
-// Lends says whether Lend may be used.
-func (c *Conn) Lends() bool { return c.link.netConn() == nil }
+// SupportsZeroCopy reports whether WritePinned and UseReceiveBuffer may be used.
+func (c *Conn) SupportsZeroCopy() bool { return c.link.netConn() == nil }
 
-// Lend makes p part of the output between Begin and End without a copy: it belongs at byte at of what End will get, and
-// not before what was lent already. p must not change until giveBack is called, on the loop's goroutine and outside of
-// all calls of the handler: when the kernel has taken it, or the connection has ended.
-func (c *Conn) Lend(at int, p []byte, giveBack func()) {
+// WritePinned inserts p into the output without copying it. It must be called between Begin and End. at is the offset
+// in the slice that End will get, and must not be less than in the previous call. p must not change until release is
+// called, which happens when the kernel has accepted p or the connection has closed. release runs on the loop's
+// goroutine, outside any Handler method.
+func (c *Conn) WritePinned(at int, p []byte, release func()) {
 	t := &c.loop.turn[c.loop.depth-1]
-	t.lent = append(t.lent, lent{at, p, giveBack})
+	t.pinned = append(t.pinned, pinnedPart{at, p, release})
 }
 
-// Close ends the connection: no more Data, unsent output is dropped, and Closed is called with err (nil means
-// ErrClosed) when the handler has returned. Only the first call counts.
+// Close closes the connection. Data is not called again, and unsent output is dropped. After the current handler call
+// returns, Handler.Closed is called with err, or with ErrClosed if err is nil. Only the first call has an effect.
 func (c *Conn) Close(err error) {
 	if c.closed {
 		return
@@ -203,22 +205,23 @@ func (c *Conn) Close(err error) {
 	c.loop.closing = append(c.loop.closing, c)
 }
 
-// CloseAfterReply closes the connection when all its output has been written, an open Begin included. Nothing
-// is read any more, and output begun after this call is dropped.
+// CloseAfterReply closes the connection once all its output, including that of an open Begin, has been written. No more
+// input is read, and output begun after this call is dropped.
 func (c *Conn) CloseAfterReply() {
 	if c.closed || c.finishing {
 		return
 	}
 	c.finishing = true
-	c.link.reading()
+	c.link.updateReading()
 	c.markDirty()
 }
 
-// HungUp asks the system whether the peer has ended or reset the connection, even if the loop has not read that far.
-// Any goroutine may ask, until Closed returns. Only Linux tells; elsewhere the answer is no.
+// HungUp asks the kernel whether the peer has closed or reset the connection, even if the loop has not read that far.
+// It is safe to call from any goroutine until Handler.Closed returns. It always returns false on systems other than
+// Linux.
 func (c *Conn) HungUp() bool { return c.link.hungUp() }
 
-// Closing reports whether the connection is closed or going to be.
+// Closing reports whether the connection is closed or will be closed.
 func (c *Conn) Closing() bool { return c.closed || c.finishing }
 
 func (c *Conn) markDirty() {

@@ -2,5 +2,5 @@
 
 package netpoll
 
-// threadCPU is not known here.
+// threadCPU returns 0 on this system.
 func threadCPU() int64 { return 0 }

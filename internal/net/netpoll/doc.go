@@ -1,93 +1,95 @@
-// Package netpoll moves bytes between sockets and a [Handler]. It knows connections and buffers, not
-// commands.
+// Package netpoll implements the server's network event loops (the multi-reactor pattern). It moves bytes between
+// sockets and a [Handler], and has no notion of commands.
 //
-// A [Poll] owns listeners and a fixed number of loops. A [Loop] is one goroutine; a connection belongs to one
-// loop and everything about it happens on that goroutine, so neither the handler's state of a connection nor ours
-// needs a lock. Other goroutines reach a connection only through [Loop.Post].
+// A [Poll] owns the listeners and a fixed number of loops. A [Loop] is one goroutine. Each connection belongs to one
+// loop and is handled only on its goroutine, so per-connection state needs no lock. Other goroutines reach a connection
+// through [Loop.Post]. One iteration of a loop is called a turn.
 //
-//	an open loop that sleeps       loop 0          loop 1   ...
-//	accept, filter, options  --->  inbox  <--- Post, from anywhere
+//	an idle active loop            loop 0          loop 1   ...
+//	accept, filter, options  --->  inbox  <--- Post, from any goroutine
 //	                                 |
 //	  one turn:   wait -> Data, Data, ... -> inbox -> Tick -> Flush -> write, write, ... -> Closed
 //	                       |     |                              |      |
 //	                       v     v                              |      one write(2) per connection
 //	  output of a turn:  [ +OK | $5 hello | :1 ... ]  one buffer, one range per connection
 //
-// # Loops that open with the load
+// # Scaling with the load
 //
-// With [Options.Move] the first loop serves all connections as long as it keeps up (balance.go decides that). Then the
-// others open, and connections change loops one by one (move.go): the loop to which the kernel reports that a
-// connection has something to say does not read it, but takes it out of its epoll set and posts it to the new loop,
-// whose set reports it anew. So no byte is read twice or missed, and a connection that is silent costs nothing. A loop
-// without connections sleeps until it is called.
+// With [Options.Move], the first loop serves all connections while it can keep up (balance.go). Under higher load the
+// other loops become active, and connections migrate lazily (move.go). When a connection becomes readable, its old loop
+// removes it from its epoll set without reading and posts it to the new loop, whose epoll set reports it again. No byte
+// is lost or read twice, and idle connections cost nothing. A loop without connections sleeps until it is woken.
 //
 // # Output
 //
-// Replies of all connections of one turn lie one behind the other in one buffer of the loop. What the kernel does not
-// take at the end of the turn moves to the connection's own list of chunks, and only then does the loop ask to be told
-// when the socket is writable. A large reply that outgrew the shared buffer is not copied: its array becomes a chunk.
-// A large value need not be copied at all: [Conn.Lend] sends it from where it lies, so a client that reads slowly
-// costs no memory for it. While one connection's reply is open (between Begin and End) another connection may be
-// written to, as PUBLISH must: nested replies go to a second buffer, and so on by depth.
+// The replies to all connections in one turn are appended to one buffer of the loop. At the end of the turn, output
+// that the kernel does not accept moves to the connection's own queue, and only then does the loop wait for the socket
+// to become writable. A large reply that has outgrown the shared buffer joins that queue without being copied.
+// [Conn.WritePinned] sends a large value directly from its storage (zero-copy), so a slow reader needs no memory for
+// it.
+//
+// While one connection's reply is open, between Begin and End, the handler may write to another connection, as PUBLISH
+// does. Each nesting depth has its own buffer.
 //
 // # Input
 //
-// A connection reads into the loop's buffer of 64 KiB, behind what it had left over. Only an incomplete rest
-// is kept in a buffer of its own. Where [Conn.Want] announced a big argument, the connection's own buffer is
-// made that large once and the kernel writes straight into it, on Linux when all has arrived (lowwater_linux.go).
-// The handler may provide that buffer: [Conn.Borrow]. An idle connection owns no buffer at all: under 400 bytes.
+// A connection reads into the loop's shared 64 KiB buffer, after a copy of its unconsumed input. Only incomplete input
+// is kept in a private buffer. If [Conn.Want] announces a large argument, the private buffer is allocated once at that
+// size and the kernel copies directly into it; on Linux the read waits until all of it has arrived (lowwater_linux.go).
+// The handler can supply that buffer with [Conn.UseReceiveBuffer]. An idle connection has no buffer and uses less than
+// 400 bytes.
 //
-// # Two transports
+// # Transports
 //
-// On Linux a loop waits in its own epoll set (edge-triggered), with raw system calls: around read, write and wait, the
-// scheduler's entry and exit were a tenth of a small command in a bare server of GET and SET. As long as requests come
-// often the loop also keeps its P while it waits, so GOMAXPROCS should exceed the number of loops: with two of each,
-// other goroutines waited up to 34 ms, with three up to 3 ms. A signal ends a raw wait (EINTR), so a stop of the world
-// does not wait for its end. A loop with little to do leaves the waiting to the runtime's poller (sleep_linux.go): with
-// 20 requests in a second a server takes 6 ms of processor time for them, and would take 16.
+// On Linux each loop has its own edge-triggered epoll set and uses raw system calls. In a minimal GET/SET server,
+// entering and leaving the Go scheduler around read, write and wait took a tenth of the time of a small command. While
+// requests are frequent, a loop also keeps its P (scheduler processor) while it waits, so GOMAXPROCS should exceed the
+// number of loops. With two loops, other goroutines waited up to 34 ms with two Ps, and up to 3 ms with three. A signal
+// interrupts a raw wait, so the wait does not delay a stop-the-world. A mostly idle loop waits in the runtime's poller
+// instead (sleep_linux.go), which at 20 requests per second cuts CPU time from 16 to 6 ms per second.
 //
-// Elsewhere, and for a net.Conn given to [Poll.Adopt] that is no TCP socket, two goroutines per connection do the
-// blocking: a reader that hands each piece to the loop and waits until it was taken, and a writer that lives
-// while there is output. [Options.Portable] selects this transport on Linux as well. The contract is the
-// same, with two differences: an idle connection owns a read buffer of 4 KiB, and a paused one notices the
-// peer's hang-up only while less than 64 KiB wait unread.
+// The portable transport is used on other systems, with [Options.Portable], and for adopted connections that are not
+// TCP sockets. It has two goroutines per connection: a reader that hands each read to the loop and waits until it is
+// consumed, and a writer that runs while there is output. It differs in two ways: an idle connection has a 4 KiB read
+// buffer, and a paused connection detects a hangup only while less than 64 KiB are unread.
 //
-// # Encryption
+// # TLS
 //
-// The handshake of a connection accepted by [Poll.ListenSecure] has a goroutine; then a loop gets it like any other. On
-// Linux the loop itself runs crypto/tls, which reads and writes memory (carrier_linux.go): for 50 clients that adds 0.8
-// us to the 3.6 us of a message without pipelining. Output that a slow reader leaves behind is encrypted when the
-// kernel takes more.
+// For [Poll.ListenSecure], the handshake runs on its own goroutine, and the connection then joins a loop. On Linux the
+// loop runs crypto/tls inline on memory buffers (tls_linux.go). With 50 clients and no pipelining, this adds 0.8 us to
+// the 3.6 us per message. Output queued for a slow reader is encrypted only when the socket has space.
 //
 // # Accepting
 //
-// The open loops accept, because a client that connects while processors are short should wait for one thread's turn:
-// with 6 busy processes on 2 cores one connection in ten waited 25 ms for its first reply when a goroutine accepted,
-// and waits 5 to 10 ms now. Goroutines accept what needs a handshake, and everything elsewhere than on Linux.
+// The active loops accept connections themselves, so that under CPU contention a new client waits for only one thread
+// to be scheduled. With 6 busy processes on 2 cores, the 90th percentile of the time to the first reply is 5 to 10 ms,
+// compared with 25 ms for a separate accept goroutine. TLS listeners, and all listeners on other systems, do use accept
+// goroutines.
 //
-// # Order
+// # Ordering
 //
-// A program with one thread and several connections expects that what it does to one of them comes before what it does
-// to another one later. The kernel names connections in the order in which something happened to them; a new one is
-// read at once when it is accepted, and one that ends is gone for whatever is named behind it. Between loops there is
-// no such order: [Conn.HungUp] tells whether the peer of another loop's connection has gone.
+// A single-threaded client with several connections expects its actions to take effect in the order in which it
+// performs them. The kernel reports connections in event order. A new connection is read as soon as it is accepted, and
+// a closed connection is removed before later events are handled. There is no ordering between loops, but [Conn.HungUp]
+// can check whether the peer of another loop's connection has disconnected.
 //
-// A client whose requests take long can be told to wait for the others: see [Conn.Last]. Beside four that search in
-// vectors, at 0.15 ms each, and one that adds some, the median GET took 0.55 ms when all were served in turn, and takes
-// 0.17 ms now.
+// Clients with slow requests can be deprioritized with [Conn.LowPriority]. With four clients running 0.15 ms vector
+// searches and one adding vectors, this cuts the median GET latency from 0.55 ms to 0.17 ms.
 //
 // # Closing
 //
-// [Conn.Close] takes effect at once (no more Data, output dropped), but Closed is called, and then the socket closed,
-// when the handler has returned, so that it is never re-entered. The end of the peer's stream closes a connection, also
-// a paused one, as Redis does; replies to what came before were written in the turn before.
+// [Conn.Close] immediately stops input and drops output. Handler.Closed is called, and the socket closed, only after
+// the current handler call returns, so the handler is never reentered. As in Redis, EOF closes a connection even while
+// it is paused; replies to earlier requests are written first.
 //
-// # Rejected
+// # Rejected alternatives
 //
-// Reading until EAGAIN: one greedy pipeline would starve the loop. writev over
-// the ranges of one connection: only one with several ranges in a turn (pub/sub) needs it, and its messages
-// are small. recv and send in place of read and write, and leaving out the first wait of 0 ms: no difference
-// above the noise of BenchmarkEcho. io_uring in place of epoll, with one system call for the replies of a turn and the
-// wait for the next: without pipelining 12 % less CPU for 50 clients and 2 % for 5, in a bare server in C. That is too
-// little for a second transport, which most containers forbid.
+//   - Reading until EAGAIN would let one long pipeline starve the other connections.
+//   - writev for the ranges of one turn would help only connections with several ranges, as in pub/sub, and their
+//     messages are small.
+//   - Using recv and send instead of read and write, or omitting the initial zero-timeout wait, made no measurable
+//     difference in BenchmarkEcho.
+//   - io_uring, with one system call for a turn's replies and the next wait, saved 12% CPU with 50 clients and 2% with
+//     5, in a minimal C server without pipelining. That does not justify another transport, especially as most
+//     containers forbid io_uring.
 package netpoll

@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// BenchmarkEcho measures messages of 64 bytes: conns clients, each with pipeline messages on the way. Besides
-// the time per message, which the clients in the same process dominate, it reports what the server's side
-// costs: CPU of the loop's thread and system calls per message.
+// BenchmarkEcho echoes 64-byte messages for conns clients, each with pipeline messages in flight. The in-process
+// clients dominate the time per message, so it also reports the loop's CPU time and system calls per message.
 func BenchmarkEcho(b *testing.B) {
 	for _, transport := range []string{"epoll", "tls", "portable"} {
 		for _, shape := range [][2]int{{1, 1}, {50, 1}, {50, 16}, {50, 64}} {
@@ -81,7 +80,7 @@ func benchEcho(b *testing.B, transport string, conns, pipeline int) {
 	}
 }
 
-// BenchmarkReply is the way of one small reply through the turn buffer, without a system call.
+// BenchmarkReply measures one small reply through the turn buffer, without system calls.
 func BenchmarkReply(b *testing.B) {
 	l, conns := newTestLoop(64)
 	reply := []byte("$5\r\nhello\r\n")
@@ -95,7 +94,7 @@ func BenchmarkReply(b *testing.B) {
 	}
 }
 
-// BenchmarkPost is a post to a busy loop, of a function that exists already.
+// BenchmarkPost measures posting a preallocated function to a busy loop.
 func BenchmarkPost(b *testing.B) {
 	l, _ := newTestLoop(0)
 	f := func() {}

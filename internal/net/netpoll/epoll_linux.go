@@ -10,26 +10,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// eventsPerWait is how many events the kernel names at once.
+// eventsPerWait is the maximum number of events per epoll_wait.
 const eventsPerWait = 512
 
 // epoll is the waiter of a loop with its own epoll set.
 type epoll struct {
-	fd      int
-	wakeFd  int
-	timer   threadTimer
-	pace    pace
-	parked  parked
-	yielded time.Duration // when the loop last let others run; see yieldEvery
-	woken   time.Duration // when it last had the runtime wake a thread; see wakeEvery
-	spoken  bool          // the last wait has brought something
-	events  [eventsPerWait]unix.EpollEvent
+	fd        int
+	wakeFd    int
+	timer     threadTimer
+	pace      pace
+	parked    parked
+	yielded   time.Duration // time of the last yield; see yieldEvery
+	woken     time.Duration // time of the last thread wakeup; see wakeEvery
+	hadEvents bool          // the last wait returned events or posts
+	events    [eventsPerWait]unix.EpollEvent
 
-	again      []*fdConn // have something to do that the kernel will not name again
-	againSpare []*fdConn // the other buffer of again
+	again      []*fdConn // connections with pending work that epoll will not report again
+	againSpare []*fdConn // double buffer for again
 	lowWaters  lowWaters
 
-	cipherIn, cipherOut []byte // of the carrier at work; nil until there is one
+	cipherIn, cipherOut []byte // TLS scratch buffers, allocated on first use
 }
 
 func newWaiter(portable bool) (waiter, error) {
@@ -62,11 +62,11 @@ func (e *epoll) wake() {
 
 func (e *epoll) begin() { e.timer.start() }
 
-func (e *epoll) worked() time.Duration { return e.timer.used() }
+func (e *epoll) cpuTime() time.Duration { return e.timer.used() }
 
-func (e *epoll) forget(c *Conn) {
-	e.lowWaters.forget(c.link.(*fdConn))
-	_ = unix.EpollCtl(e.fd, unix.EPOLL_CTL_DEL, c.link.descriptor(), nil) // it is there
+func (e *epoll) unregister(c *Conn) {
+	e.lowWaters.unregister(c.link.(*fdConn))
+	_ = unix.EpollCtl(e.fd, unix.EPOLL_CTL_DEL, c.link.descriptor(), nil) // cannot fail: the descriptor is in the set
 }
 
 func (e *epoll) close() {
@@ -77,29 +77,29 @@ func (e *epoll) close() {
 
 func (e *epoll) wait(l *Loop) {
 	if len(e.lowWaters.conns) > 0 {
-		e.lowWaters.expire(time.Duration(l.turned.Load()))
+		e.lowWaters.expire(time.Duration(l.lastTurn.Load()))
 	}
 	if l.busy() || len(e.again) > 0 {
-		e.spoken, l.idle = true, false
-		e.goOn(l)
+		e.hadEvents, l.idle = true, false
+		e.runPending(l)
 		e.dispatch(l, e.rawWait(l, 0))
 		return
 	}
 	l.publish()
 	n := 0
-	// From here on a post wakes us; one that came just before is found by looking once more.
+	// From here on, Post wakes the loop. Check the inbox again for a post that arrived just before.
 	l.inbox.asleep.Store(true)
 	if !l.inbox.nonEmpty.Load() {
 		n = e.sleep(l)
 	}
-	e.spoken = n != 0 || l.inbox.nonEmpty.Load()
-	l.idle = !e.spoken
+	e.hadEvents = n != 0 || l.inbox.nonEmpty.Load()
+	l.idle = !e.hadEvents
 	l.inbox.asleep.Store(false)
 	e.dispatch(l, n)
 }
 
-// goOn returns to the connections that the kernel will not name again.
-func (e *epoll) goOn(l *Loop) {
+// runPending handles the connections in e.again.
+func (e *epoll) runPending(l *Loop) {
 	list := e.again
 	e.again = e.againSpare[:0]
 	for i, f := range list {
@@ -109,7 +109,7 @@ func (e *epoll) goOn(l *Loop) {
 			ev := f.due
 			f.due = 0
 			f.ready(ev)
-			l.settle()
+			l.afterEvent()
 		}
 	}
 	e.againSpare = list[:0]
@@ -128,41 +128,40 @@ func (e *epoll) dispatch(l *Loop, n int) {
 			}
 			continue
 		}
-		l.still = false
+		l.quiet = false
 		if c := l.conns[ev.Fd]; c != nil && !c.closed {
 			f := c.link.(*fdConn)
-			if c.age != l.poll.sharing.age.Load() && !f.again && l.leave(c, ev.Events) {
+			if c.generation != l.poll.sharing.generation.Load() && !f.again && l.leave(c, ev.Events) {
 				continue
 			}
 			f.ready(ev.Events)
-			l.settle()
+			l.afterEvent()
 		}
 	}
 	if len(l.leaving) > 0 {
 		for _, m := range l.moveLeaving() {
-			if !m.Conn.closed { // by another one: its descriptor may be that of a new client by now
+			if !m.Conn.closed { // another connection may have closed it, and its descriptor may have been reused
 				m.Conn.link.(*fdConn).ready(m.events)
-				l.settle()
+				l.afterEvent()
 			}
 		}
 	}
 }
 
-// fdConn is a connection whose descriptor lies in its loop's epoll set. The set is edge-triggered: the kernel names a
-// connection once when something arrives, and does not look at it again to find out that it was read. That saves a
-// poll of the socket per event; the price is that what is left undone has to be remembered here, in due and
-// epoll.again. A read that fills less than its room has taken everything, so it needs no second one.
+// fdConn is a connection whose descriptor is in its loop's epoll set. The set is edge-triggered, which saves one socket
+// poll per event. In exchange, unfinished work must be tracked in due and epoll.again. A short read means that the
+// socket is drained, so no second read is needed.
 type fdConn struct {
 	Conn
 	fd      int
-	watched uint32 // events the kernel reports
-	due     uint32 // events that were reported and are not dealt with
+	watched uint32 // events registered with epoll
+	due     uint32 // events reported but not yet handled
 	again   bool   // in epoll.again
 
 	lowWater int32 // see setLowWater
 
-	cipher *carrier // the encryption; nil: none
-	ahead  *Ahead   // input that comes before what the socket has; nil: none
+	cipher *tlsTransport // nil without TLS
+	ahead  *ReadAhead    // buffered input that precedes the socket's, or nil
 }
 
 func newFdConn(l *Loop, fd int, info Info) *Conn {
@@ -171,8 +170,8 @@ func newFdConn(l *Loop, fd int, info Info) *Conn {
 	return &f.Conn
 }
 
-// start reads at once what is there already: a client that has sent something over a new connection expects it to be
-// dealt with before what it sends over another one later.
+// start registers the descriptor and reads immediately. A client expects a request on a new connection to be handled
+// before a later request on another connection.
 func (f *fdConn) start() error {
 	f.watched = f.wanted()
 	if err := f.control(unix.EPOLL_CTL_ADD); err != nil {
@@ -182,10 +181,10 @@ func (f *fdConn) start() error {
 	return nil
 }
 
-// wanted returns the events that matter in the present state.
+// wanted returns the epoll events to register in the current state.
 func (f *fdConn) wanted() uint32 {
 	ev := uint32(unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET)
-	if f.waits() {
+	if f.hasQueuedOutput() {
 		ev |= unix.EPOLLOUT
 	}
 	return ev
@@ -210,14 +209,14 @@ func (f *fdConn) control(op int) error {
 	return nil
 }
 
-// reading goes on with what arrived during a pause.
-func (f *fdConn) reading() {
+// updateReading schedules the handling of events that arrived during a pause.
+func (f *fdConn) updateReading() {
 	if !f.paused && f.due != 0 {
 		f.later()
 	}
 }
 
-// later has ready called once more in the next turn.
+// later schedules a call of ready in the next turn.
 func (f *fdConn) later() {
 	if !f.again {
 		f.again = true
@@ -236,23 +235,25 @@ func (f *fdConn) inFlight() int {
 	return f.cipher.left.size
 }
 
-// waits says whether there is output that the kernel did not take.
-func (f *fdConn) waits() bool { return f.pend.size > 0 || f.cipher != nil && f.cipher.left.size > 0 }
+// hasQueuedOutput reports whether there is output that the kernel has not accepted.
+func (f *fdConn) hasQueuedOutput() bool {
+	return f.pend.size > 0 || f.cipher != nil && f.cipher.left.size > 0
+}
 
 func (f *fdConn) release() {
 	if f.cipher != nil {
 		f.cipher.release()
 	}
-	syscall.RawSyscall(unix.SYS_CLOSE, uintptr(f.fd), 0, 0) // an ordinary call may wake a thread of the runtime
+	syscall.RawSyscall(unix.SYS_CLOSE, uintptr(f.fd), 0, 0) // a non-raw system call may wake a runtime thread
 }
 
 func (f *fdConn) hungUp() bool {
 	const hungUp = unix.POLLRDHUP | unix.POLLHUP | unix.POLLERR
-	ask := unix.PollFd{Fd: int32(f.fd), Events: unix.POLLRDHUP}
+	request := unix.PollFd{Fd: int32(f.fd), Events: unix.POLLRDHUP}
 	var atOnce unix.Timespec
-	n, _, _ := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&ask)), 1,
+	n, _, _ := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&request)), 1,
 		uintptr(unsafe.Pointer(&atOnce)), 0, 0, 0)
-	return n == 1 && ask.Revents&hungUp != 0
+	return n == 1 && request.Revents&hungUp != 0
 }
 
 func (f *fdConn) setNoDelay(on bool) {
@@ -260,32 +261,32 @@ func (f *fdConn) setNoDelay(on bool) {
 	if on {
 		v = 1
 	}
-	_ = unix.SetsockoptInt(f.fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, v) // it saves packets, no more
+	_ = unix.SetsockoptInt(f.fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, v) // only an optimization, so errors are ignored
 }
 
 // ready handles the events of the connection.
 func (f *fdConn) ready(ev uint32) {
-	if ev&unix.EPOLLOUT != 0 && f.waits() {
+	if ev&unix.EPOLLOUT != 0 && f.hasQueuedOutput() {
 		f.drain()
 		if f.closed {
 			return
 		}
 	}
 	f.due |= ev &^ unix.EPOLLOUT
-	gone := f.due & (unix.EPOLLHUP | unix.EPOLLERR)
+	failed := f.due & (unix.EPOLLHUP | unix.EPOLLERR)
 	switch {
 	case f.due&^unix.EPOLLOUT == 0:
 	case !f.paused && !f.finishing:
 		f.read()
-	case f.paused && f.outlasts:
-	case gone != 0:
+	case f.paused && f.ignoreHangup:
+	case failed != 0:
 		f.Close(f.socketError())
 	case f.due&unix.EPOLLRDHUP != 0 && !f.finishing:
 		f.hangUp()
 	}
 }
 
-// hangUp closes the connection because its peer sends no more. What was replied in this turn leaves before.
+// hangUp closes the connection after EOF. If there are replies from this turn, it defers the close until they are sent.
 func (f *fdConn) hangUp() {
 	if f.dirty {
 		f.due |= unix.EPOLLRDHUP
@@ -309,23 +310,23 @@ func (f *fdConn) socketError() error {
 func (f *fdConn) read() {
 	l := f.loop
 	buf, have, private := f.readBuffer()
-	room := buf[have:min(len(buf), have+maxRead)]
-	more := f.ahead != nil // and the kernel has already named what the socket has
-	n, err := f.receive(room)
+	dst := buf[have:min(len(buf), have+maxRead)]
+	more := f.ahead != nil // if so, a short read does not mean that the socket is drained
+	n, err := f.receive(dst)
 	l.count.Reads++
 	switch {
 	case n > 0:
 		l.count.BytesIn += uint64(n)
-		if n < len(room) && !more && f.due&^unix.EPOLLOUT == unix.EPOLLIN {
+		if n < len(dst) && !more && f.due&^unix.EPOLLOUT == unix.EPOLLIN {
 			f.due &= unix.EPOLLOUT
-		} else { // there may be more, or the end
+		} else { // more data or EOF may follow
 			f.later()
 		}
-		l.offer(&f.Conn, buf[:have+n], private)
+		l.deliver(&f.Conn, buf[:have+n], private)
 		if f.want >= lowWaterFrom || f.lowWater != 0 {
 			f.awaitRest()
 		}
-	case err == io.EOF && f.resumed: // what arrived before the end is about to be offered
+	case err == io.EOF && f.resumed: // the input received before EOF has yet to be passed to Data
 		f.due |= unix.EPOLLRDHUP
 		f.later()
 	case err == io.EOF:
@@ -337,42 +338,41 @@ func (f *fdConn) read() {
 	}
 }
 
-// receive reads into room; what does not fill it was all there is for now. Without a byte it returns why: EAGAIN is no
-// failure.
-func (f *fdConn) receive(room []byte) (n int, err error) {
+// receive reads into buf. If it reads nothing, it returns an error, which is EAGAIN if no data is available yet.
+func (f *fdConn) receive(buf []byte) (n int, err error) {
 	if f.ahead != nil {
-		return f.receiveAhead(room)
+		return f.receiveAhead(buf)
 	}
-	return f.fetch(room)
+	return f.fetch(buf)
 }
 
-// receiveAhead is receive as long as there is input that was read before.
-func (f *fdConn) receiveAhead(room []byte) (n int, err error) {
+// receiveAhead implements receive while there is buffered read-ahead input.
+func (f *fdConn) receiveAhead(buf []byte) (n int, err error) {
 	a := f.ahead
-	n = a.take(room[:max(1, len(room)/3*2)])
+	n = a.take(buf[:max(1, len(buf)/3*2)])
 	if a.Len() == 0 {
 		f.ahead = nil
 	}
 	switch {
 	case n == 0:
-		return f.fetch(room)
+		return f.fetch(buf)
 	case f.ahead == nil:
 		return n, nil
 	}
-	if more := room[n : n+n/2]; len(more) > 0 {
-		if m, _ := f.fetch(more); m > 0 { // an error will be met again
-			a.Keep(more[:m])
+	if more := buf[n : n+n/2]; len(more) > 0 {
+		if m, _ := f.fetch(more); m > 0 { // any error will recur on a later read
+			a.Append(more[:m])
 		}
 	}
 	return n, nil
 }
 
 // fetch reads the socket.
-func (f *fdConn) fetch(room []byte) (n int, err error) {
+func (f *fdConn) fetch(buf []byte) (n int, err error) {
 	if f.cipher != nil {
-		return f.cipher.receive(room)
+		return f.cipher.receive(buf)
 	}
-	n, errno := rawRead(f.fd, room)
+	n, errno := rawRead(f.fd, buf)
 	switch {
 	case errno != 0:
 		return 0, errno
@@ -382,7 +382,7 @@ func (f *fdConn) fetch(room []byte) (n int, err error) {
 	return n, nil
 }
 
-// send writes the output of the turn, or queues it where older output waits.
+// send writes the output of the turn, or queues it after older output.
 func (f *fdConn) send() {
 	out, ok := f.single()
 	if !ok {
@@ -395,15 +395,14 @@ func (f *fdConn) send() {
 		return
 	} else {
 		f.pend.add(out[n:])
-		if f.waits() {
+		if f.hasQueuedOutput() {
 			f.watch()
 		}
 	}
 	f.finishIfDone()
 }
 
-// drain writes what waits in pend. It stops after a mebibyte so that one fast reader of much does not keep
-// the loop.
+// drain writes the output queued in pend. It stops after 1 MiB, so that one fast reader cannot monopolize the loop.
 func (f *fdConn) drain() {
 	if f.cipher != nil && !f.cipher.drain() {
 		return
@@ -430,7 +429,7 @@ func (f *fdConn) drain() {
 
 func (f *fdConn) finishIfDone() {
 	switch {
-	case f.waits():
+	case f.hasQueuedOutput():
 	case f.finishing:
 		f.Close(nil)
 	default:
@@ -438,8 +437,8 @@ func (f *fdConn) finishIfDone() {
 	}
 }
 
-// write sends p, as far as the kernel takes it at once, and reports how much that was; or it closes the connection and
-// returns false.
+// write writes as much of p as the kernel accepts without blocking, and returns that length. On an error it closes the
+// connection and returns false.
 func (f *fdConn) write(p []byte) (n int, ok bool) {
 	if f.cipher != nil {
 		n, ok = f.cipher.write(p)
@@ -450,8 +449,8 @@ func (f *fdConn) write(p []byte) (n int, ok bool) {
 	return n, ok
 }
 
-// writePend writes the first pieces of pend, without taking them off. all says that the kernel took everything that it
-// was offered.
+// writePend writes the first chunks of pend without removing them. all reports whether the kernel accepted all of these
+// chunks.
 func (f *fdConn) writePend() (n int, all, ok bool) {
 	list := f.pend.list[f.pend.head:]
 	first := f.pend.front()
@@ -459,8 +458,8 @@ func (f *fdConn) writePend() (n int, all, ok bool) {
 		n, ok = f.write(first)
 		return n, n == len(first), ok
 	}
-	var room [16]syscall.Iovec
-	pieces, total := room[:min(len(list), len(room))], 0
+	var buf [16]syscall.Iovec
+	pieces, total := buf[:min(len(list), len(buf))], 0
 	for i := range pieces {
 		b := list[i].b
 		if i == 0 {
@@ -470,19 +469,19 @@ func (f *fdConn) writePend() (n int, all, ok bool) {
 		pieces[i].SetLen(len(b))
 		total += len(b)
 	}
-	n, ok = f.taken(rawWritev(f.fd, pieces))
+	n, ok = f.checkWrite(rawWritev(f.fd, pieces))
 	f.loop.count.BytesOut += uint64(n)
 	return n, n == total, ok
 }
 
-// put is write for what needs no encryption any more.
+// put is like write, but bypasses encryption.
 func (f *fdConn) put(p []byte) (int, bool) {
-	return f.taken(rawWrite(f.fd, p))
+	return f.checkWrite(rawWrite(f.fd, p))
 }
 
-// taken counts a write, of which the kernel took n bytes. It says how many these were; or it closes the connection and
-// returns false.
-func (f *fdConn) taken(n int, errno syscall.Errno) (int, bool) {
+// checkWrite counts a write system call and returns the number of bytes written. On an error other than EAGAIN it
+// closes the connection and returns false.
+func (f *fdConn) checkWrite(n int, errno syscall.Errno) (int, bool) {
 	f.loop.count.Writes++
 	switch errno {
 	case 0:

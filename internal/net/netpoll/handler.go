@@ -6,37 +6,36 @@ import (
 	"time"
 )
 
-// Handler is what a server gives to its loops. Every method is called on the goroutine of the loop concerned
-// and must not block for long: all connections of the loop wait meanwhile.
+// Handler receives the events of a Poll. Its methods are called on the goroutine of the loop concerned. They must not
+// block for long, because all connections of that loop wait meanwhile.
 type Handler interface {
-	// Open is the first call for c: it was accepted and belongs to c.Loop() from now on.
+	// Open is the first call for a new connection c, which now belongs to c.Loop().
 	Open(c *Conn)
 
-	// Data offers all unread bytes of c and returns how many of them were consumed. The rest is kept and
-	// offered again when more bytes have arrived behind it or ResumeRead asked for it. in is valid only
-	// during the call.
+	// Data receives all unconsumed input of c and returns the number of bytes consumed. The rest is passed again when
+	// more input arrives or after ResumeRead. in is valid only during the call.
 	Data(c *Conn, in []byte) (consumed int)
 
-	// Closed is the last call for c. err says why: io.EOF when the peer hung up, ErrClosed after
-	// CloseAfterReply, Close(nil) or Stop, what was given to Close, otherwise the system's error.
+	// Closed is the last call for c. err is io.EOF if the peer hung up; ErrClosed after CloseAfterReply, Close(nil) or
+	// Stop; the error passed to Close; or an error from the operating system.
 	Closed(c *Conn, err error)
 
 	// Flush is called once per turn, after the ready connections were handled and before their output is
 	// written. Output made in Flush belongs to the same turn.
 	Flush(l *Loop)
 
-	// Tick is called once in each Options.Period. If it says that the loop may rest, and until something happens there,
-	// the next call comes restPeriods later.
+	// Tick is called once per Options.Period. If it returns true and the loop then stays idle, the next call comes only
+	// after restPeriods periods.
 	Tick(l *Loop, now time.Time) (mayRest bool)
 }
 
-// Reasons of Closed that do not come from the system.
+// Reasons for Handler.Closed that do not come from the operating system.
 var (
 	ErrClosed  = errors.New("connection closed by this server")
-	ErrTimeout = errors.New("connection timed out") // for a server to give to Close
+	ErrTimeout = errors.New("connection timed out") // for the server to pass to Close
 )
 
-// ErrStopped is the answer of a Poll that was stopped.
+// ErrStopped is returned by the methods of a stopped Poll.
 var ErrStopped = errors.New("netpoll: stopped")
 
 // Kind is the family of a connection's socket.
@@ -48,7 +47,7 @@ const (
 	Unix
 )
 
-// Info is what is known of a connection when it is accepted. It never changes.
+// Info describes an accepted connection. It never changes.
 type Info struct {
 	Kind   Kind
 	Remote netip.AddrPort // TCP only
@@ -63,7 +62,7 @@ type Info struct {
 // RemoteAddr returns the peer's address as Redis prints it: ip:port, [ip]:port, or path:0.
 func (i *Info) RemoteAddr() string { return i.format(i.Remote) }
 
-// LocalAddr returns our side's address in the same form as RemoteAddr.
+// LocalAddr returns the local address in the same form as RemoteAddr.
 func (i *Info) LocalAddr() string { return i.format(i.Local) }
 
 func (i *Info) format(a netip.AddrPort) string {
@@ -75,41 +74,38 @@ func (i *Info) format(a netip.AddrPort) string {
 
 // Options configure a Poll. The zero value is usable.
 type Options struct {
-	// Backlog is the length of a listener's queue of connections not yet accepted; 0 means 511. Only Linux
-	// obeys it.
+	// Backlog is the length of a listener's accept queue; 0 means 511. It applies only on Linux.
 	Backlog int
 
-	// Period is the time between two calls of Handler.Tick; 0 means 100 ms. It is better to do everything in time there
-	// than to have timers of one's own: a process at rest spends most of its CPU on waking up.
+	// Period is the interval between calls of Handler.Tick; 0 means 100 ms. Periodic work should run in Tick rather
+	// than on separate timers, because wakeups dominate the CPU usage of an idle process.
 	Period time.Duration
 
-	// KeepAliveSec is the initial value for SetKeepAlive, Burst that for SetBurst.
+	// KeepAliveSec and Burst are the initial values for SetKeepAlive and SetBurst.
 	KeepAliveSec, Burst int
 
-	// Multipath has TCP listeners offer Multipath TCP. Mark, if not 0, marks their sockets, and so the packets of their
-	// connections, for the system's packet filters. Only Linux has marks, and only for processes that may administer
-	// its network.
+	// Multipath enables Multipath TCP on listeners. Mark, if not 0, sets SO_MARK on their sockets, for use by packet
+	// filters. Marks require Linux and CAP_NET_ADMIN.
 	Multipath bool
 	Mark      int
 
-	// Accept, if set, decides on each connection before a loop sees it. If it says no, msg is written (as far
-	// as the socket takes it at once) and the connection closed. It runs on the listener's goroutine.
+	// Accept, if set, filters connections before they are added to a loop. If it returns false, msg is written without
+	// blocking and the connection is closed. It runs on the goroutine that accepts the connection.
 	Accept func(info *Info) (ok bool, msg []byte)
 
-	// AcceptFailed, if set, hears of errors of accept. Where they may last (no descriptors left) the listener
-	// pauses before it tries again. It runs on the listener's goroutine.
+	// AcceptFailed, if set, is called when accept fails. After a persistent error, such as running out of descriptors,
+	// the listener backs off before it retries. It runs on the listener's goroutine.
 	AcceptFailed func(ln *Listener, err error)
 
-	// Move, if set, makes the number of loops that serve connections follow the load: the first one serves all as long
-	// as it keeps up with them. Connections that are about to change to another loop are shown to Move, on the present
-	// loop's goroutine; it changes what the handler knows of them and calls Go for each one that may go. Only Linux
-	// obeys it.
+	// Move, if set, makes the number of active loops follow the load: the first loop serves all connections while it
+	// can keep up. Move is called on the old loop's goroutine with the connections that are about to migrate. It
+	// updates the handler's state and calls Move.Go for each connection that may migrate. It applies only on Linux.
 	Move func(from *Loop, moves []Move)
 
-	// LeaveThread, if set, is called when a loop may go on with another thread, and at the loop's end. It ends what is
-	// bound to the thread, such as coroutines, and says whether it could: else the loop keeps the thread.
+	// LeaveThread, if set, is called before a loop may switch to another OS thread, and when the loop ends. It releases
+	// thread-bound state, such as coroutines, and reports whether it succeeded. If not, the loop keeps its thread.
 	LeaveThread func(l *Loop) bool
 
-	// Portable selects the goroutine transport where there is a better one.
+	// Portable selects the goroutine-based transport even where epoll is available.
 	Portable bool
 }

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// patience bounds what a broken test may wait; a sound one never gets near it.
+// patience is the timeout for failing tests. Passing tests never come close to it.
 const patience = time.Minute
 
-// funcs is a Handler of optional parts. Without data it echoes.
+// funcs is a Handler made of optional callbacks. If data is nil, it echoes.
 type funcs struct {
 	open   func(c *Conn)
 	data   func(c *Conn, in []byte) int
@@ -140,7 +140,7 @@ func on(t testing.TB, l *Loop, f func()) {
 	receive(t, done)
 }
 
-// until asks cond on the loop's goroutine, again and again, until it is true.
+// until polls cond on the loop's goroutine until it is true.
 func until(t testing.TB, l *Loop, what string, cond func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(patience)

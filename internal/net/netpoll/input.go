@@ -3,26 +3,25 @@ package netpoll
 import "time"
 
 const (
-	sharedSize   = 64 << 10 // a loop's read buffer
-	throughLimit = sharedSize / 2
-	maxRead      = 1 << 20 // bytes read from one connection in a turn
-	spareKeep    = 1 << 20 // the largest private buffer a loop keeps for the next big argument
+	sharedSize        = 64 << 10 // size of a loop's shared read buffer
+	maxSharedLeftover = sharedSize / 2
+	maxRead           = 1 << 20 // bytes read from one connection in a turn
+	spareKeep         = 1 << 20 // largest private buffer that a loop keeps for reuse
 )
 
-// readBuffer returns a buffer whose first have bytes are the unread ones and whose rest is room for more.
-// Small rests travel through the shared buffer, so that a pipeline is read 64 KiB at a time whatever was left
-// over.
+// readBuffer returns the buffer for the next read. Its first have bytes are the unconsumed input. Small leftovers are
+// copied to the shared buffer, so that a pipeline is always read 64 KiB at a time.
 func (c *Conn) readBuffer() (buf []byte, have int, private bool) {
 	unread := c.in[c.off:]
 	have = len(unread)
 	need := c.want
-	if c.Borrows() && max(need, have+1) <= cap(c.in) {
+	if c.HasReceiveBuffer() && max(need, have+1) <= cap(c.in) {
 		return c.in[:cap(c.in)], have, true
 	}
 	if need <= have {
 		need = have + max(have, blockSize)
 	}
-	if have <= throughLimit && need <= sharedSize {
+	if have <= maxSharedLeftover && need <= sharedSize {
 		copy(c.loop.shared, unread)
 		return c.loop.shared, have, false
 	}
@@ -37,15 +36,15 @@ func (c *Conn) readBuffer() (buf []byte, have int, private bool) {
 	return c.in[c.off:cap(c.in)], have, true
 }
 
-// offer shows data, all that is unread, to the handler and keeps what it leaves. private tells that data is
-// c.in[c.off:] with more behind it, else it is the loop's or a reader's buffer.
-func (l *Loop) offer(c *Conn, data []byte, private bool) {
+// deliver passes data, which is all unconsumed input, to the handler and saves the part that it leaves. If private is
+// set, data starts at c.in[c.off]; otherwise it is in the loop's or a reader goroutine's buffer.
+func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 	if private {
 		c.in = c.in[:c.off+len(data)]
 	}
 	n := 0
-	if c.Last && !l.others {
-		c.waitForOthers()
+	if c.LowPriority && !l.servingDeferred {
+		c.deferInput()
 	} else {
 		c.want = 0
 		n = l.handler.Data(c, data)
@@ -53,18 +52,18 @@ func (l *Loop) offer(c *Conn, data []byte, private bool) {
 	}
 	rest := data[n:]
 	switch {
-	case l.room != nil:
+	case l.receiveBuf != nil:
 		l.freeInput(c)
-		c.in, c.borrowed = l.room, l.giveRoomBack
-		l.room, l.giveRoomBack = nil, nil
+		c.in, c.releaseInput = l.receiveBuf, l.releaseReceiveBuf
+		l.receiveBuf, l.releaseReceiveBuf = nil, nil
 	case len(rest) == 0 || c.Closing():
 		l.freeInput(c)
-	case c.Borrows() && n > 0:
+	case c.HasReceiveBuffer() && n > 0:
 		l.replaceInput(c, rest, len(rest))
 	case private:
 		c.off += n
 		if cap(c.in) > sharedSize && len(rest) <= blockSize && c.want <= sharedSize {
-			l.replaceInput(c, rest, len(rest)) // a small rest must not hold the room of a big argument
+			l.replaceInput(c, rest, len(rest)) // do not keep a large buffer for a small leftover
 		}
 	case cap(c.in) >= len(rest) && cap(c.in) >= c.want:
 		c.in = append(c.in[:0], rest...)
@@ -76,7 +75,7 @@ func (l *Loop) offer(c *Conn, data []byte, private bool) {
 	}
 }
 
-// replaceInput gives c a private buffer of at least n bytes that holds data, which may lie in the old one.
+// replaceInput gives c a new private buffer of at least n bytes that holds data, which may point into the old buffer.
 func (l *Loop) replaceInput(c *Conn, data []byte, n int) {
 	in := append(l.newInput(max(n, len(data))), data...)
 	l.freeInput(c)
@@ -99,10 +98,10 @@ func (l *Loop) newInput(n int) []byte {
 func (l *Loop) freeInput(c *Conn) {
 	b := c.in
 	c.in, c.off = nil, 0
-	switch giveBack := c.borrowed; {
-	case giveBack != nil:
-		c.borrowed = nil
-		giveBack()
+	switch release := c.releaseInput; {
+	case release != nil:
+		c.releaseInput = nil
+		release()
 	case cap(b) <= blockSize:
 		freeBlock(b)
 	case cap(b) <= spareKeep && cap(b) > cap(l.spare):
@@ -110,51 +109,51 @@ func (l *Loop) freeInput(c *Conn) {
 	}
 }
 
-// waitForOthers has what is unread offered by offerLast.
-func (c *Conn) waitForOthers() {
+// deferInput queues the connection for deliverDeferred.
+func (c *Conn) deferInput() {
 	if !c.resumed {
 		c.resumed = true
-		c.loop.last = append(c.loop.last, c)
+		c.loop.deferred = append(c.loop.deferred, c)
 	}
 }
 
-// offerLast offers the input of connections that have let the others go first, whose output leaves before. others is
-// how long those took. These get half of that, but one is offered in any case.
-func (l *Loop) offerLast(others time.Duration) {
+// deliverDeferred sends the output of the normal connections, and then serves the low-priority connections. others is
+// the time that the normal connections took. It spends half of that time, but serves at least one connection.
+func (l *Loop) deliverDeferred(others time.Duration) {
 	if len(l.dirty) > 0 {
 		l.endTurn()
 	}
-	l.others = true
+	l.servingDeferred = true
 	began := time.Now()
-	for offered := false; len(l.last) > 0 && (!offered || time.Since(began) < others/2); {
-		c := l.last[0]
-		l.last[0], l.last = nil, l.last[1:]
-		offered = l.offerRest(c) || offered
+	for delivered := false; len(l.deferred) > 0 && (!delivered || time.Since(began) < others/2); {
+		c := l.deferred[0]
+		l.deferred[0], l.deferred = nil, l.deferred[1:]
+		delivered = l.deliverRest(c) || delivered
 	}
-	l.others = false
+	l.servingDeferred = false
 }
 
-// offerResumed offers what ResumeRead has released. A handler that resumes again from Data is heard in the
-// next turn, so that it cannot keep the loop.
-func (l *Loop) offerResumed() {
+// deliverResumed delivers the input of connections on which ResumeRead was called. A connection that is resumed again
+// from Data waits for the next turn, so that it cannot monopolize the loop.
+func (l *Loop) deliverResumed() {
 	list := l.resumed
 	l.resumed = l.resumedSpare[:0]
 	for i, c := range list {
 		list[i] = nil
-		l.offerRest(c)
+		l.deliverRest(c)
 	}
 	l.resumedSpare = list[:0]
 }
 
-// offerRest offers what is unread of a connection that was to be resumed, and says whether there was anything.
-func (l *Loop) offerRest(c *Conn) (offered bool) {
+// deliverRest delivers the unconsumed input of a resumed or deferred connection, and reports whether there was any.
+func (l *Loop) deliverRest(c *Conn) (delivered bool) {
 	c.resumed = false
 	unread := c.in[c.off:]
 	if len(unread) == 0 || c.paused || c.Closing() {
 		return false
 	}
-	l.offer(c, unread, true)
-	c.link.reading() // the peer may have ended meanwhile
-	l.settle()
+	l.deliver(c, unread, true)
+	c.link.updateReading() // the peer may have hung up meanwhile
+	l.afterEvent()
 	return true
 }

@@ -16,19 +16,19 @@ import (
 
 const acceptFlags = unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC
 
-// fdAcceptor accepts bare descriptors. Its socket lies in the epoll sets of the loops that serve connections, and the
-// kernel wakes one that sleeps: when processors are short, a client would wait for a second thread's turn if another
-// one accepted. A loop that fails to accept leaves that to the others and tells the listener, which has all loops try
-// again later.
+// fdAcceptor accepts raw descriptors. Its socket is in the epoll set of every active loop, and the kernel wakes one
+// sleeping loop per connection (EPOLLEXCLUSIVE). A separate accept thread would add a scheduling delay under CPU
+// contention. If accept fails, the loop removes the socket from its set and notifies the listener, which later adds it
+// to all sets again.
 type fdAcceptor struct {
 	kind   Kind
-	path   string // Unix: to remove when closed
-	token  int32  // names it in events
+	path   string // path of a Unix socket, removed on close
+	token  int32  // identifies the acceptor in epoll events
 	failed chan error
 	closed chan struct{}
 
 	mu sync.Mutex // held to accept and to close
-	fd int        // -1: closed
+	fd int        // -1 once closed
 }
 
 func listenTCP(p *Poll, ap netip.AddrPort) (acceptor, netip.AddrPort, error) {
@@ -77,7 +77,7 @@ func listenUnix(p *Poll, path string, perm os.FileMode) (acceptor, error) {
 		unix.Close(fd)
 		return nil, &ListenError{"bind", path, err}
 	}
-	// Before listen, so that no client connects while the permissions are still those of the umask.
+	// Do this before listen, so that no client connects under the default permissions.
 	op, err := "chmod", error(nil)
 	if perm != 0 {
 		err = os.Chmod(path, perm)
@@ -104,12 +104,12 @@ func (a *fdAcceptor) close() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	close(a.closed)
-	err := unix.Close(a.fd) // and so it leaves the epoll sets
+	err := unix.Close(a.fd) // also removes it from the epoll sets
 	a.fd = -1
 	return err
 }
 
-// accept has the loops accept until one of them fails or the socket is closed.
+// accept lets the loops accept connections, and blocks until one of them fails or the socket is closed.
 func (a *fdAcceptor) accept(p *Poll) error {
 	if err := a.watch(p); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (a *fdAcceptor) accept(p *Poll) error {
 	}
 }
 
-// watch puts the socket into the epoll sets of the loops that serve connections, and takes it out of the others.
+// watch adds the socket to the epoll sets of the active loops, and removes it from the others.
 func (a *fdAcceptor) watch(p *Poll) error {
 	p.mu.Lock()
 	if a.token == 0 {
@@ -138,14 +138,14 @@ func (a *fdAcceptor) watch(p *Poll) error {
 		return net.ErrClosed
 	}
 	select {
-	case <-a.failed: // of another loop at the same time
+	case <-a.failed: // discard a concurrent failure of another loop
 	default:
 	}
 	sharing := p.Sharing()
 	for i, l := range p.loops {
 		set := l.waiter.(*epoll).fd
 		if i > 0 && !sharing {
-			_ = unix.EpollCtl(set, unix.EPOLL_CTL_DEL, a.fd, nil) // it may not be there
+			_ = unix.EpollCtl(set, unix.EPOLL_CTL_DEL, a.fd, nil) // it may not be in the set
 			continue
 		}
 		ev := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLEXCLUSIVE, Fd: a.token}
@@ -156,16 +156,17 @@ func (a *fdAcceptor) watch(p *Poll) error {
 	return nil
 }
 
-// markSocket marks a socket, unless mark is 0. A process that may not do that listens without a mark.
+// markSocket sets SO_MARK, unless mark is 0. It ignores errors, so an unprivileged process listens without a mark.
 func markSocket(fd, mark int) {
 	if mark != 0 {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, mark)
 	}
 }
 
-// acceptFor accepts connections on a loop that was told of them. The kernel tells again if there are more.
+// acceptFor accepts up to one burst of connections on loop l. The socket is level-triggered, so epoll reports any
+// remaining ones again.
 func (a *fdAcceptor) acceptFor(l *Loop) {
-	if !a.mu.TryLock() { // another loop does it
+	if !a.mu.TryLock() { // another loop is accepting
 		return
 	}
 	defer a.mu.Unlock()
@@ -186,12 +187,12 @@ func (a *fdAcceptor) acceptFor(l *Loop) {
 		_ = unix.EpollCtl(l.waiter.(*epoll).fd, unix.EPOLL_CTL_DEL, a.fd, nil)
 		select {
 		case a.failed <- err:
-		default: // it was told already
+		default: // a failure has already been reported
 		}
 	}
 }
 
-// adopt gives an accepted connection to a loop, or turns it away.
+// adopt assigns an accepted connection to a loop, or rejects it.
 func (a *fdAcceptor) adopt(l *Loop, fd int, remote netip.AddrPort) {
 	p, info := l.poll, Info{Kind: a.kind, Path: a.path}
 	if a.kind == TCP {
@@ -206,7 +207,8 @@ func (a *fdAcceptor) adopt(l *Loop, fd int, remote netip.AddrPort) {
 	}
 	to := p.pickLoop(l.Index)
 	c := newFdConn(to, fd, info)
-	// registerAccepted does the rest without a.mu: the handler may wait for the goroutine that closes the socket.
+	// registerAccepted finishes without holding a.mu, because the handler may wait for a goroutine that is closing the
+	// socket.
 	if to == l {
 		l.accepted = append(l.accepted, c)
 	} else if !to.Post(func() { to.register(c) }) {
@@ -215,8 +217,8 @@ func (a *fdAcceptor) adopt(l *Loop, fd int, remote netip.AddrPort) {
 	}
 }
 
-// keepAlive sets the options of a listening socket. Accepted sockets inherit them, so they cost nothing for each
-// connection. No kernel lacks them.
+// keepAlive sets TCP_NODELAY and the keepalive options on the listening socket. Accepted sockets inherit them, which
+// saves system calls per connection. All kernels support these options, so errors are ignored.
 func (a *fdAcceptor) keepAlive(sec int) {
 	if a.kind != TCP {
 		return
@@ -234,7 +236,7 @@ func (a *fdAcceptor) keepAlive(sec int) {
 	unix.SetsockoptInt(a.fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 3)
 }
 
-// acceptSocket accepts a connection without telling the scheduler, as it does not wait. remote is that of TCP.
+// acceptSocket accepts a connection with a raw, non-blocking system call. remote is valid only for TCP.
 func acceptSocket(listener int) (fd int, remote netip.AddrPort, errno syscall.Errno) {
 	var sa unix.RawSockaddrAny
 	size := uint32(unix.SizeofSockaddrAny)
@@ -251,7 +253,8 @@ func localAddr(fd int) netip.AddrPort {
 }
 
 func rawAddrPort(sa *unix.RawSockaddrAny) netip.AddrPort {
-	port := binary.BigEndian.Uint16(unsafe.Slice((*byte)(unsafe.Pointer(&sa.Addr.Data)), 2)) // in all families
+	// at the same offset for IPv4 and IPv6
+	port := binary.BigEndian.Uint16(unsafe.Slice((*byte)(unsafe.Pointer(&sa.Addr.Data)), 2))
 	switch sa.Addr.Family {
 	case unix.AF_INET:
 		return netip.AddrPortFrom(netip.AddrFrom4((*unix.RawSockaddrInet4)(unsafe.Pointer(sa)).Addr), port)
@@ -261,8 +264,8 @@ func rawAddrPort(sa *unix.RawSockaddrAny) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// newConn makes nc one of the loop's connections: where it can, the loop handles the descriptor itself, as that of one
-// which it has accepted.
+// newConn returns a Conn for nc on loop l. If possible, the loop takes over the descriptor; otherwise the connection
+// uses the portable transport.
 func newConn(l *Loop, nc net.Conn, info Info) *Conn {
 	if _, ok := l.waiter.(*epoll); ok {
 		switch t := nc.(type) {
@@ -274,7 +277,7 @@ func newConn(l *Loop, nc net.Conn, info Info) *Conn {
 			if c := newSecureConn(l, t, info); c != nil {
 				return c
 			}
-		case *Ahead:
+		case *ReadAhead:
 			if c := newConn(l, t.Conn, info); c.link.netConn() == nil {
 				c.link.(*fdConn).ahead = t
 				return c
@@ -284,7 +287,7 @@ func newConn(l *Loop, nc net.Conn, info Info) *Conn {
 	return newStream(l, nc, info)
 }
 
-// descriptorOf takes the descriptor away from t, which is closed then.
+// descriptorOf duplicates the descriptor of t and closes t.
 func descriptorOf(t *net.TCPConn) (fd int, err error) {
 	raw, err := t.SyscallConn()
 	if err != nil {

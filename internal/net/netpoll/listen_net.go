@@ -8,13 +8,13 @@ import (
 	"syscall"
 )
 
-// netListenTCP listens through package net, which makes the socket reusable and IPv6-only by itself.
+// netListenTCP listens with package net, which sets SO_REUSEADDR and IPV6_V6ONLY itself.
 func netListenTCP(p *Poll, ap netip.AddrPort, secure Secure) (acceptor, netip.AddrPort, error) {
 	network := "tcp6"
 	if ap.Addr().Is4() {
 		network = "tcp4"
 	}
-	// Keepalive is set on each connection by the current setting.
+	// Keepalive is configured per connection, from the current setting.
 	lc := net.ListenConfig{KeepAliveConfig: net.KeepAliveConfig{Enable: false}, KeepAlive: -1}
 	lc.SetMultipathTCP(p.opts.Multipath)
 	lc.Control = func(_, _ string, c syscall.RawConn) error {

@@ -14,15 +14,16 @@ func listenTCP(p *Poll, ap netip.AddrPort) (acceptor, netip.AddrPort, error) {
 	return netListenTCP(p, ap, nil)
 }
 
-// markSocket does nothing: there are no marks here.
+// markSocket does nothing, because SO_MARK is specific to Linux.
 func markSocket(int, int) {}
 
 func listenUnix(_ *Poll, path string, perm os.FileMode) (acceptor, error) {
 	return netListenUnix(path, perm)
 }
 
-// newConn makes nc one of the loop's connections.
+// newConn returns a Conn for nc on loop l.
 func newConn(l *Loop, nc net.Conn, info Info) *Conn { return newStream(l, nc, info) }
 
-// TLSCarrier prepares nc for a tls.Conn that will be given to Adopt. Here that needs no preparation.
-func TLSCarrier(nc net.Conn) net.Conn { return nc }
+// TLSTransport prepares nc for use below a tls.Conn that will be passed to Adopt. On this system it returns nc
+// unchanged.
+func TLSTransport(nc net.Conn) net.Conn { return nc }

@@ -31,14 +31,14 @@ type Listener struct {
 
 // acceptor is a listening socket.
 type acceptor interface {
-	// accept waits for one connection and gives it to a loop, or turns it away.
+	// accept waits for a connection and assigns it to a loop or rejects it.
 	accept(p *Poll) error
 	// close makes accept return.
 	close() error
 }
 
-// ListenError is the reason why a listener could not be opened. Its text is that of the C library, with a
-// capital letter, as Redis's log shows it: "bind: Address already in use".
+// ListenError reports why a listener could not be opened. Its text matches strerror, as in Redis's log: "bind: Address
+// already in use".
 type ListenError struct {
 	Op   string // "socket", "bind", "listen", "chmod" or "resolve"
 	Addr string
@@ -59,10 +59,9 @@ func (e *ListenError) Error() string {
 // Unwrap returns the system's error.
 func (e *ListenError) Unwrap() error { return e.Err }
 
-// Listen accepts TCP connections on addr. network is "tcp4", "tcp6" or "tcp": the family of the address. The
-// host may be * or empty for all IPv4 addresses, ::* for all IPv6 ones (which never take IPv4 in: both can
-// listen on one port), an address, or a name. Port 0 lets the system choose. The error is a *ListenError or
-// ErrStopped.
+// Listen accepts TCP connections on addr. network is "tcp4", "tcp6" or "tcp". The host is an IP address, a name, "*" or
+// empty for all IPv4 addresses, or "::*" for all IPv6 addresses. IPv6 listeners never accept IPv4, so both families can
+// use the same port. Port 0 selects a free port. Any error is a *ListenError or ErrStopped.
 func (p *Poll) Listen(network, addr string) (*Listener, error) {
 	ap, err := resolve(network, addr)
 	if err != nil {
@@ -75,12 +74,13 @@ func (p *Poll) Listen(network, addr string) (*Listener, error) {
 	return p.serve(&Listener{kind: TCP, addr: bound, source: src})
 }
 
-// Secure shakes hands with a client that was accepted. It runs on a goroutine of its own, ends soon when ctx does, and
-// returns the encrypted connection with its UserData in Handler.Open, or closes nc and returns nil.
+// Secure performs the TLS handshake with an accepted client. It runs on its own goroutine and must return soon after
+// ctx is canceled. It returns the encrypted connection and its initial UserData, or closes nc and returns nil.
 type Secure func(ctx context.Context, nc net.Conn, info *Info) (secured net.Conn, data any)
 
-// ListenSecure is Listen for connections that a loop sees after secure has shaken hands. Options.Accept decides before;
-// its message is not sent. The backlog is the system's.
+// ListenSecure is like Listen, but connections join a loop only after secure has completed the handshake.
+// Options.Accept runs before the handshake, and its rejection message is not sent. The listener uses the system's
+// default backlog.
 func (p *Poll) ListenSecure(network, addr string, secure Secure) (*Listener, error) {
 	ap, err := resolve(network, addr)
 	if err != nil {
@@ -93,14 +93,14 @@ func (p *Poll) ListenSecure(network, addr string, secure Secure) (*Listener, err
 	return p.serve(&Listener{kind: TCP, addr: bound, source: src})
 }
 
-// ListenUnix accepts connections on a Unix socket at path. It replaces whatever has this name, except a directory.
-// perm, if not 0, are the permission bits it gets. Closing the listener removes the socket.
+// ListenUnix accepts connections on a Unix socket at path, replacing any existing file that is not a directory. perm,
+// if not 0, sets the socket's permission bits. Closing the listener removes the socket.
 func (p *Poll) ListenUnix(path string, perm os.FileMode) (*Listener, error) {
-	if room := len(syscall.RawSockaddrUnix{}.Path); len(path) >= room {
-		return nil, fmt.Errorf("unix socket path too long (%d), must be under %d", len(path), room)
+	if maxLen := len(syscall.RawSockaddrUnix{}.Path); len(path) >= maxLen {
+		return nil, fmt.Errorf("unix socket path too long (%d), must be under %d", len(path), maxLen)
 	}
 	if st, err := os.Lstat(path); err == nil && !st.IsDir() {
-		os.Remove(path) // if it fails, bind says why
+		os.Remove(path) // if this fails, bind reports the error
 	}
 	src, err := listenUnix(p, path, perm)
 	if err != nil {
@@ -126,7 +126,7 @@ func (p *Poll) serve(ln *Listener) (*Listener, error) {
 // Kind returns the family of the listener's socket.
 func (ln *Listener) Kind() Kind { return ln.kind }
 
-// Addr returns the address listened on: ip:port, with the port that the system chose, or the path.
+// Addr returns the bound address as ip:port, or the path of a Unix socket.
 func (ln *Listener) Addr() string {
 	if ln.kind == Unix {
 		return ln.path
@@ -137,8 +137,8 @@ func (ln *Listener) Addr() string {
 // Port returns the TCP port listened on, 0 for a Unix socket.
 func (ln *Listener) Port() int { return int(ln.addr.Port()) }
 
-// Close ends the listening. Afterwards no connection of it will be given to a loop; those it accepted live
-// on. It must not be called from Options.Accept.
+// Close stops listening. No further connections from this listener join a loop, and existing ones stay open. Close must
+// not be called from Options.Accept.
 func (ln *Listener) Close() error {
 	var err error
 	ln.once.Do(func() {
@@ -152,8 +152,8 @@ func (ln *Listener) Close() error {
 	return err
 }
 
-// run accepts. While accept fails (no descriptors left is the usual reason, and one that lasts) it waits
-// longer each time, up to a second.
+// run is the accept loop. While accept fails, usually for lack of descriptors, it backs off exponentially up to one
+// second.
 func (ln *Listener) run() {
 	defer close(ln.ended)
 	const shortest, longest = 5 * time.Millisecond, time.Second
@@ -181,7 +181,7 @@ func (ln *Listener) run() {
 	}
 }
 
-// admit asks the server's filter.
+// admit calls Options.Accept, if set.
 func (p *Poll) admit(info *Info) (msg []byte, ok bool) {
 	if p.opts.Accept == nil {
 		return nil, true
@@ -190,8 +190,8 @@ func (p *Poll) admit(info *Info) (msg []byte, ok bool) {
 	return msg, ok
 }
 
-// rejectStream says why to a connection that is not wanted. The socket is new, so its buffer takes the
-// message at once.
+// rejectStream sends msg to a rejected connection and closes it. The write does not normally block, because the socket
+// is new.
 func rejectStream(nc net.Conn, msg []byte) {
 	if len(msg) > 0 {
 		nc.SetWriteDeadline(time.Now().Add(time.Second))

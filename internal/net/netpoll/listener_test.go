@@ -20,7 +20,7 @@ func TestUnixSocket(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "s")
 		opened := make(chan *Conn, 1)
 		p := start(t, 1, &funcs{open: func(c *Conn) { opened <- c }}, opts)
-		for range 2 { // the second time over a socket left behind
+		for range 2 { // the second iteration replaces a stale socket
 			ln, err := p.ListenUnix(path, 0o700)
 			if err != nil {
 				t.Fatal(err)
@@ -54,7 +54,7 @@ func TestUnixSocket(t *testing.T) {
 	})
 }
 
-// leaveSocket leaves the socket of a server that has died.
+// leaveSocket creates a stale socket file, as a crashed server would.
 func leaveSocket(t *testing.T, path string) {
 	t.Helper()
 	ln, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
@@ -95,7 +95,7 @@ func TestListenAddresses(t *testing.T) {
 				t.Errorf("%s %s is accepted", network, addr)
 			}
 		}
-		// IPv6 on the port that IPv4 has already.
+		// Listen on IPv6 with the port that IPv4 already uses.
 		ln6, err := p.Listen("tcp6", "[::*]"+port)
 		if errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EADDRNOTAVAIL) {
 			t.Skip("SKIPPED: no IPv6 here")
@@ -114,7 +114,7 @@ func TestListenAddresses(t *testing.T) {
 	})
 }
 
-// A listener closed at run time accepts no more; the other one goes on.
+// TestCloseListener checks that a closed listener stops accepting while another continues.
 func TestCloseListener(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		p, addr := serve(t, 1, &funcs{}, opts)
@@ -167,8 +167,8 @@ func TestAcceptFilter(t *testing.T) {
 	})
 }
 
-// Connections go to the loop with the fewest.
-func TestSpread(t *testing.T) {
+// TestLeastConnections checks that new connections go to the loop with the fewest.
+func TestLeastConnections(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		opened := make(chan *Conn, 12)
 		p, addr := serve(t, 3, &funcs{open: func(c *Conn) { opened <- c }}, opts)

@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// wakeToken stands in place of a slot where a loop is woken; acceptors have those below it.
+// wakeToken identifies the wakeup eventfd in epoll events. Connections use their slot numbers, and acceptors use values
+// below wakeToken.
 const wakeToken = -1
 
-// tickEvery is Options.Period if that is 0.
+// tickEvery is the default for Options.Period.
 const tickEvery = 100 * time.Millisecond
 
-// restPeriods is how many periods there are between the ticks of a loop at rest. Each one wakes the process, which is
-// all that it does then.
+// restPeriods is the number of periods between the ticks of an idle loop. These ticks are the only wakeups of an idle
+// process.
 const restPeriods = 5
 
-// stopGrace is how long Stop lets peers take the output that is already there.
+// stopGrace is how long Stop waits for peers to read their pending output.
 const stopGrace = 250 * time.Millisecond
 
-// Loop is one event loop. Index, Post and Stats may be used by any goroutine, the rest only on the loop's
-// own.
+// Loop is one event loop. Index, Post and Stats may be used from any goroutine; unless noted otherwise, everything else
+// may be used only on the loop's goroutine.
 type Loop struct {
 	Index int // position in Poll.Loops
 
@@ -28,63 +29,63 @@ type Loop struct {
 	handler Handler
 	waiter  waiter
 
-	conns    []*Conn // by slot; nil: free
+	conns    []*Conn // indexed by slot; nil for a free slot
 	free     []int   // free slots
-	vacated  []int   // in this turn: an event of it that still names such a slot must not find another connection there
-	accepted []*Conn // to be registered
+	vacated  []int   // slots freed in this turn; not reused yet, because pending events may still refer to them
+	accepted []*Conn // accepted but not yet registered
 	open     int     // connections in conns
 	assigned atomic.Int64
 
 	shared []byte // the read buffer
-	spare  []byte // a private input buffer for reuse, or nil
+	spare  []byte // a private input buffer kept for reuse, or nil
 
-	room         []byte // of Conn.Borrow, until Data returns
-	giveRoomBack func()
+	receiveBuf        []byte // passed to UseReceiveBuffer during the current call of Data
+	releaseReceiveBuf func()
 
-	turn      []turnBuf // output of this turn by depth of nesting
-	depth     int       // open replies
-	turnBytes int
-	ranges    []outRange
-	dirty     []*Conn // connections with something to send
-	closing   []*Conn // closed in this turn
-	resumed   []*Conn // to be offered their rest
-	last      []*Conn // the same, when the others have had theirs
-	others    bool    // the others have had theirs
+	turn            []turnBuf // output of this turn, by nesting depth
+	depth           int       // number of open replies
+	turnBytes       int
+	ranges          []outRange
+	dirty           []*Conn // connections with output to send
+	closing         []*Conn // closed in this turn
+	resumed         []*Conn // connections whose unconsumed input is due for delivery
+	deferred        []*Conn // low-priority connections whose input is due for delivery
+	servingDeferred bool    // deliverDeferred is running
 
-	sent []*Conn // have sent all their output, and have a function to call then
+	sent []*Conn // connections whose WhenSent callback is due
 
-	leaving []Move // have something to say to another loop
+	leaving []Move // readable connections that are about to migrate
 
-	resumedSpare []*Conn // the other buffer of resumed
-	sentSpare    []*Conn // the other buffer of sent
+	resumedSpare []*Conn // double buffer for resumed
+	sentSpare    []*Conn // double buffer for sent
 
 	nextTick time.Time
-	idle     bool      // nothing has happened in this turn: the loop has only looked
-	still    bool      // nothing has happened since the last tick
-	rests    bool      // as Handler.Tick said then: the next one is late if the loop stays still
-	deadline time.Time // of stopping; zero: not stopping
+	idle     bool      // this turn has had no events
+	quiet    bool      // there have been no events since the last tick
+	rests    bool      // result of the last Handler.Tick; delays the next tick while the loop is quiet
+	deadline time.Time // deadline for stopping; zero if the loop is not stopping
 	count    Stats
 
-	turned atomic.Int64 // the end of the last turn, ns since Poll.began
+	lastTurn atomic.Int64 // end of the last turn, in nanoseconds since Poll.began
 
 	inbox     inbox
 	published stats
 }
 
-// waiter is how a loop sleeps: in its epoll set, or on a channel.
+// waiter blocks a loop until there is work, using an epoll set or a channel.
 type waiter interface {
-	// begin is the first call, on the loop's goroutine.
+	// begin is called first, on the loop's goroutine.
 	begin()
-	// wait handles what the system reports. It does not sleep if the loop is busy, else until something is
-	// reported, wake is called, or the loop's next tick is due.
+	// wait waits for I/O events and handles them. If the loop is busy, it does not block. Otherwise it blocks until an
+	// event arrives, wake is called, or the next tick is due.
 	wait(l *Loop)
-	// wake ends wait. Any goroutine may call it.
+	// wake interrupts wait. It is safe to call from any goroutine.
 	wake()
-	// worked is the processor time that the loop has used. Any goroutine may ask.
-	worked() time.Duration
-	// forget ends what link.start began, for a connection that changes to another loop.
-	forget(c *Conn)
-	// close releases what the waiter holds. wake is not called afterwards.
+	// cpuTime returns the CPU time that the loop has used. It is safe to call from any goroutine.
+	cpuTime() time.Duration
+	// unregister undoes link.start for a connection that migrates to another loop.
+	unregister(c *Conn)
+	// close releases the waiter's resources. wake is not called afterwards.
 	close()
 }
 
@@ -92,19 +93,19 @@ type waiter interface {
 type inbox struct {
 	mu       sync.Mutex
 	list     []func()
-	reading  []func() // the loop's buffer: swapped with list
+	reading  []func() // double buffer for list, owned by the loop
 	closed   bool
 	nonEmpty atomic.Bool
-	asleep   atomic.Bool // the loop sleeps, or is about to look into the inbox once more and then sleep
+	asleep   atomic.Bool // the loop is sleeping, or will sleep after one more check of the inbox
 	waking   sync.WaitGroup
 }
 
-// Worked is the CPU time that the loop's thread has used, 0 where the system does not tell.
-func (l *Loop) Worked() time.Duration { return l.waiter.worked() }
+// CPUTime returns the CPU time that the loop has used, or 0 if the system does not report it.
+func (l *Loop) CPUTime() time.Duration { return l.waiter.cpuTime() }
 
-// Post lets f run on the loop's goroutine soon, after what was posted before, and reports whether it will: it
-// will not once the loop has ended. Any goroutine may call it, the loop's own included. Posts that meet a
-// sleeping loop wake it once.
+// Post schedules f to run on the loop's goroutine, after all previously posted functions. It returns false, and f does
+// not run, if the loop has ended. It is safe to call from any goroutine, including the loop's own. Several posts to a
+// sleeping loop wake it only once.
 func (l *Loop) Post(f func()) bool {
 	b := &l.inbox
 	b.mu.Lock()
@@ -119,14 +120,14 @@ func (l *Loop) Post(f func()) bool {
 		b.waking.Add(1)
 	}
 	b.mu.Unlock()
-	if wake { // without the lock, which is the first thing that the loop will want
+	if wake { // after unlocking, because the loop takes the lock as soon as it wakes
 		l.waiter.wake()
 		b.waking.Done()
 	}
 	return true
 }
 
-// runInbox runs what was posted until now.
+// runInbox runs the functions posted so far.
 func (l *Loop) runInbox() {
 	b := &l.inbox
 	if !b.nonEmpty.Load() {
@@ -137,11 +138,11 @@ func (l *Loop) runInbox() {
 	b.list = b.reading[:0]
 	b.nonEmpty.Store(false)
 	b.mu.Unlock()
-	l.still = false
+	l.quiet = false
 	for i, f := range list {
 		list[i] = nil
 		f()
-		l.settle()
+		l.afterEvent()
 	}
 	b.reading = list[:0]
 	if cap(list) > 4096 {
@@ -162,30 +163,30 @@ func (l *Loop) run() {
 	l.nextTick = time.Now().Add(l.poll.opts.Period)
 	for {
 		var began time.Time
-		if len(l.last) > 0 { // then nothing is waited for
+		if len(l.deferred) > 0 { // wait will not block in this case
 			began = time.Now()
 		}
 		l.waiter.wait(l)
 		l.free, l.vacated = append(l.free, l.vacated...), l.vacated[:0]
-		if l.still { // it may have slept through many ticks
+		if l.quiet { // the loop may have slept through many ticks
 			l.tick()
 		}
 		l.runInbox()
 		if len(l.resumed) > 0 {
-			l.offerResumed()
+			l.deliverResumed()
 		}
 		if len(l.sent) > 0 {
 			l.callWhenSent()
 		}
-		if len(l.last) > 0 {
+		if len(l.deferred) > 0 {
 			others := time.Duration(0)
 			if !began.IsZero() {
 				others = time.Since(began)
 			}
-			l.offerLast(others)
+			l.deliverDeferred(others)
 		}
 		l.endTurn()
-		l.tick() // with the turn's output gone: what is unsent now is what peers do not take
+		l.tick() // after endTurn, so that Tick sees as unsent only the output that peers have not read
 		if !l.deadline.IsZero() && l.stopped() {
 			break
 		}
@@ -202,7 +203,7 @@ func (l *Loop) callWhenSent() {
 		if f := c.whenSent; f != nil && !c.closed && c.Unsent() == 0 {
 			c.whenSent = nil
 			f()
-			l.settle()
+			l.afterEvent()
 		}
 	}
 	l.sentSpare = list[:0]
@@ -211,11 +212,11 @@ func (l *Loop) callWhenSent() {
 func (l *Loop) tick() {
 	now := time.Now()
 	since := now.Sub(l.poll.began)
-	l.turned.Store(int64(since))
+	l.lastTurn.Store(int64(since))
 	if l.Index == 0 && l.poll.opts.Move != nil {
-		l.poll.share(since)
+		l.poll.rebalance(since)
 	}
-	if l.rests && !l.still {
+	if l.rests && !l.quiet {
 		l.rests = false
 		if soon := now.Add(l.poll.opts.Period); soon.Before(l.nextTick) {
 			l.nextTick = soon
@@ -228,19 +229,19 @@ func (l *Loop) tick() {
 		l.count.Turns++
 	}
 	l.publish()
-	l.rests, l.still = l.handler.Tick(l, now), true
+	l.rests, l.quiet = l.handler.Tick(l, now), true
 	l.nextTick = now.Add(l.poll.opts.Period)
 	if l.rests {
 		l.nextTick = now.Add(restPeriods * l.poll.opts.Period)
 	}
 }
 
-// needsNoTick says that the loop, which has nothing to do, can sleep until it is called.
-func (l *Loop) needsNoTick() bool { return l.rests && l.still && l.open == 0 && l.Index > 0 }
+// needsNoTick reports whether the idle loop can sleep without a timeout.
+func (l *Loop) needsNoTick() bool { return l.rests && l.quiet && l.open == 0 && l.Index > 0 }
 
 // busy reports whether there is work left for a next turn, so that the loop must not sleep.
 func (l *Loop) busy() bool {
-	return len(l.resumed)+len(l.last)+len(l.sent)+len(l.dirty)+len(l.closing) > 0 || l.inbox.nonEmpty.Load()
+	return len(l.resumed)+len(l.deferred)+len(l.sent)+len(l.dirty)+len(l.closing) > 0 || l.inbox.nonEmpty.Load()
 }
 
 // endTurn writes the turn's output and ends closed connections.
@@ -249,42 +250,41 @@ func (l *Loop) endTurn() {
 		l.count.Turns++
 	}
 	l.handler.Flush(l)
-	if len(l.closing) > 0 { // by Flush
-		l.bury()
+	if len(l.closing) > 0 { // closed by Flush
+		l.finishClosing()
 	}
 	if len(l.dirty) > 0 {
 		l.sendTurn()
 	}
-	if len(l.closing) > 0 { // by what was sent
-		l.bury()
+	if len(l.closing) > 0 { // closed while sending
+		l.finishClosing()
 	}
 }
 
-// settle follows each piece of work for one connection. Connections closed by it are gone for the next piece: what a
-// command would give to a client must not go to one that has hung up before. And the turn ends early when there is much
-// output.
-func (l *Loop) settle() {
+// afterEvent runs after each unit of work for a connection. It finishes closing connections, so that the next command
+// cannot hand data to a client that has already hung up. It also ends the turn early if there is much output.
+func (l *Loop) afterEvent() {
 	if len(l.closing) > 0 {
-		l.bury()
+		l.finishClosing()
 	}
 	if l.turnBytes >= turnBytesHi {
 		l.endTurn()
 	}
 }
 
-// bury ends closed connections.
-func (l *Loop) bury() {
+// finishClosing frees the resources of closed connections and calls Handler.Closed.
+func (l *Loop) finishClosing() {
 	for i := 0; i < len(l.closing); i++ {
 		c := l.closing[i]
 		l.closing[i] = nil
 		l.freeInput(c)
 		c.pend.drop()
 		l.vacate(c.slot)
-		if c.age == l.poll.sharing.age.Load() {
+		if c.generation == l.poll.sharing.generation.Load() {
 			l.assigned.Add(-1)
 		}
 		l.handler.Closed(c, c.err)
-		c.link.release() // not before: see HungUp
+		c.link.release() // after Closed, because HungUp may use the descriptor until then
 	}
 	l.closing = l.closing[:0]
 }
@@ -296,7 +296,7 @@ func (l *Loop) register(c *Conn) {
 		l.assigned.Add(-1)
 		return
 	}
-	c.age = l.poll.sharing.age.Load()
+	c.generation = l.poll.sharing.generation.Load()
 	l.insert(c)
 	l.count.Opened++
 	l.handler.Open(c)
@@ -313,12 +313,12 @@ func (l *Loop) registerAccepted() {
 	for i, c := range l.accepted {
 		l.accepted[i] = nil
 		l.register(c)
-		l.settle()
+		l.afterEvent()
 	}
 	l.accepted = l.accepted[:0]
 }
 
-// insert finds a slot for c.
+// insert assigns a slot to c.
 func (l *Loop) insert(c *Conn) {
 	if n := len(l.free); n > 0 {
 		c.slot = l.free[n-1]
@@ -331,14 +331,14 @@ func (l *Loop) insert(c *Conn) {
 	l.open++
 }
 
-// vacate ends the use of a slot.
+// vacate frees a slot.
 func (l *Loop) vacate(slot int) {
 	l.conns[slot] = nil
 	l.vacated = append(l.vacated, slot)
 	l.open--
 }
 
-// stop begins the end: peers get what is already written for them, then all are closed.
+// stop starts a graceful shutdown: each connection closes once its pending output is written.
 func (l *Loop) stop() {
 	l.deadline = time.Now().Add(stopGrace)
 	l.nextTick = l.deadline
@@ -361,7 +361,7 @@ func (l *Loop) stopped() bool {
 	return l.open == 0
 }
 
-// end refuses further posts and runs those already accepted.
+// end rejects further posts, runs the pending ones, and releases the loop's resources.
 func (l *Loop) end() {
 	l.inbox.mu.Lock()
 	l.inbox.closed = true
@@ -374,7 +374,7 @@ func (l *Loop) end() {
 	l.waiter.close()
 }
 
-// leaveThread says whether the loop may go on with another thread.
+// leaveThread calls Options.LeaveThread and reports whether the loop may switch to another OS thread.
 func (l *Loop) leaveThread() bool {
 	free := l.poll.opts.LeaveThread
 	return free == nil || free(l)

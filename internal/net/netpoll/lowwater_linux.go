@@ -9,33 +9,34 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A big argument arrives in many packets, and each would wake the loop. So while much of it is missing, the kernel is
-// asked to name the connection only when all of that is there (SO_RCVLOWAT). That saves SET of 500 KB up to 30 %.
+// A large argument arrives in many packets, each of which would wake the loop. While much of the argument is missing,
+// the loop sets SO_RCVLOWAT, so that the socket becomes readable only when the rest has arrived. This makes a SET of
+// 500 KB up to 30% cheaper.
 const (
-	// lowWaterFrom is how many bytes must be missing to make two more system calls worth while.
+	// lowWaterFrom is the minimum number of missing bytes that justifies the two extra system calls.
 	lowWaterFrom = 64 << 10
 
-	// lowWaterHolds is after how long a loop that wakes up reads what has arrived, however little: a client that sends
-	// slowly must not look idle.
-	lowWaterHolds = 20 * time.Millisecond
+	// lowWaterTimeout is the time after which the loop reads whatever has arrived, so that a slow sender does not look
+	// idle.
+	lowWaterTimeout = 20 * time.Millisecond
 )
 
-// lowWaters are the connections of a loop whose marks were raised lately. Some are closed or have no mark any more.
+// lowWaters lists the connections whose low-water marks were raised recently. Some may have been closed or reset since.
 type lowWaters struct {
 	conns []*fdConn
-	since time.Duration // of Poll.began: when the first one was raised
+	since time.Duration // when the first mark was raised, relative to Poll.began
 }
 
-// awaitRest sets the connection's mark after its input has been offered.
+// awaitRest updates the low-water mark after input has been delivered.
 func (f *fdConn) awaitRest() {
 	missing := f.want - f.InputLen()
-	if missing < lowWaterFrom || f.again || f.cipher != nil { // again: the socket has more already
+	if missing < lowWaterFrom || f.again || f.cipher != nil { // if f.again is set, the socket already has more data
 		f.setLowWater(0)
 		return
 	}
 	w := &f.loop.waiter.(*epoll).lowWaters
 	if len(w.conns) == 0 {
-		w.since = time.Duration(f.loop.turned.Load())
+		w.since = time.Duration(f.loop.lastTurn.Load())
 	}
 	if f.lowWater == 0 {
 		w.conns = append(w.conns, f)
@@ -43,20 +44,20 @@ func (f *fdConn) awaitRest() {
 	f.setLowWater(int32(min(missing, maxRead)))
 }
 
-// setLowWater has the kernel name the connection when so many bytes can be read; 0 stands for any.
+// setLowWater sets SO_RCVLOWAT. 0 restores the default.
 func (f *fdConn) setLowWater(bytes int32) {
 	if bytes == f.lowWater || f.closed {
 		return
 	}
 	f.lowWater, bytes = bytes, max(1, bytes)
-	// If the kernel refuses, the loop only wakes more often. An ordinary call may wake a thread of the runtime.
+	// A failure only causes extra wakeups. The call is raw because a normal one may wake a runtime thread.
 	syscall.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(f.fd), unix.SOL_SOCKET, unix.SO_RCVLOWAT,
 		uintptr(unsafe.Pointer(&bytes)), unsafe.Sizeof(bytes), 0)
 }
 
-// expire takes all marks away if the first one is old, and has their connections read.
+// expire resets all marks and schedules reads on their connections, if the oldest mark has timed out.
 func (w *lowWaters) expire(now time.Duration) {
-	if now-w.since < lowWaterHolds {
+	if now-w.since < lowWaterTimeout {
 		return
 	}
 	for _, f := range w.conns {
@@ -70,8 +71,8 @@ func (w *lowWaters) expire(now time.Duration) {
 	w.conns = w.conns[:0]
 }
 
-// forget is for a connection that changes to another loop.
-func (w *lowWaters) forget(f *fdConn) {
+// unregister resets the mark of a connection that migrates to another loop.
+func (w *lowWaters) unregister(f *fdConn) {
 	f.setLowWater(0)
 	w.conns = slices.DeleteFunc(w.conns, func(other *fdConn) bool { return other == f })
 }

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lowWaterOf is the mark that the kernel has for a connection.
+// lowWaterOf returns the SO_RCVLOWAT of a connection.
 func lowWaterOf(t *testing.T, c *Conn) int {
 	t.Helper()
 	mark, err := unix.GetsockoptInt(c.link.descriptor(), unix.SOL_SOCKET, unix.SO_RCVLOWAT)
@@ -18,8 +18,8 @@ func lowWaterOf(t *testing.T, c *Conn) int {
 	return mark
 }
 
-// The mark is raised while much of an argument is missing. What trickles in is read nevertheless, a small request
-// behind the argument is answered, and a peer that ends in the middle of one is closed.
+// TestLowWater checks that the mark is raised while much of an argument is missing. Slow input must still be read, a
+// small request after the argument answered, and a hangup within the argument detected.
 func TestLowWater(t *testing.T) {
 	const size = 300_000
 	var (

@@ -17,7 +17,7 @@ type fakeLink struct {
 
 func (f *fakeLink) start() error      { return nil }
 func (f *fakeLink) hungUp() bool      { return false }
-func (f *fakeLink) reading()          {}
+func (f *fakeLink) updateReading()    {}
 func (f *fakeLink) inFlight() int     { return 0 }
 func (f *fakeLink) release()          {}
 func (f *fakeLink) netConn() net.Conn { return nil }
@@ -38,7 +38,7 @@ func (f *fakeLink) send() {
 	}
 }
 
-// take returns sent with p behind it, if keep is set.
+// take appends p to the recorded output if keep is set, and returns the output.
 func (f *fakeLink) take(p []byte) []byte {
 	if !f.keep {
 		return nil
@@ -59,7 +59,7 @@ func newTestLoop(n int) (*Loop, []*Conn) {
 	return l, conns
 }
 
-// check is the self-check of a queue: its sizes add up and it keeps nothing that is gone.
+// check verifies that the queue's sizes add up and that it retains no consumed chunks.
 func (q *chunks) check(t *rapid.T) {
 	size, lent := -q.off, 0
 	for i, c := range q.list {
@@ -70,19 +70,19 @@ func (q *chunks) check(t *rapid.T) {
 			t.Fatalf("piece %d is empty", i)
 		}
 		size += len(c.b)
-		if c.giveBack != nil {
+		if c.release != nil {
 			lent += len(c.b)
 			if i == q.head {
 				lent -= q.off
 			}
 		}
 	}
-	if q.size != max(size, 0) || q.lent != lent || q.size == 0 && q.list != nil {
-		t.Fatalf("size %d, lent %d, pieces hold %d and %d in %d", q.size, q.lent, size, lent, len(q.list))
+	if q.size != max(size, 0) || q.pinned != lent || q.size == 0 && q.list != nil {
+		t.Fatalf("size %d, lent %d, pieces hold %d and %d in %d", q.size, q.pinned, size, lent, len(q.list))
 	}
 }
 
-// A queue of chunks is a queue of bytes.
+// TestChunksModel compares a chunks queue with a byte slice.
 func TestChunksModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q chunks
@@ -113,8 +113,8 @@ func TestChunksModel(t *testing.T) {
 				p := piece(t)
 				model = append(model, p...)
 				loans++
-				q.lend(p, func() {
-					clear(p) // it may be changed from now on
+				q.addPinned(p, func() {
+					clear(p) // add must have copied p
 					loans--
 				})
 			},
@@ -158,11 +158,11 @@ func TestChunksModel(t *testing.T) {
 	})
 }
 
-// outputModel writes to several connections, nested as deep as it comes, and knows what each must send.
+// outputModel writes arbitrarily nested replies to several connections and tracks the expected output of each.
 type outputModel struct {
 	conns []*Conn
 	want  [][]byte
-	loans int // strings that are lent and were not given back
+	pins  int // pinned buffers that have not been released
 }
 
 func (m *outputModel) reply(t *rapid.T, open []bool) {
@@ -177,13 +177,13 @@ func (m *outputModel) reply(t *rapid.T, open []bool) {
 	}
 	var mine []byte
 	for range rapid.IntRange(0, 3).Draw(t, "parts") {
-		n := rapid.OneOf(rapid.IntRange(0, 40), rapid.IntRange(0, 2*replyRoom),
+		n := rapid.OneOf(rapid.IntRange(0, 40), rapid.IntRange(0, 2*minReplyCap),
 			rapid.IntRange(adoptSize, 2*adoptSize)).Draw(t, "n")
 		p := bytes.Repeat([]byte{byte('a' + n%26)}, n)
 		mine = append(mine, p...)
 		if n != 0 && rapid.IntRange(0, 3).Draw(t, "lend") == 0 {
-			m.loans++
-			m.conns[i].Lend(len(out), p, func() { m.loans-- })
+			m.pins++
+			m.conns[i].WritePinned(len(out), p, func() { m.pins-- })
 		} else {
 			out = append(out, p...)
 		}
@@ -196,7 +196,7 @@ func (m *outputModel) reply(t *rapid.T, open []bool) {
 	open[i] = false
 }
 
-// However replies are nested and however large they are, each connection sends its own bytes in order.
+// TestOutputModel checks that each connection sends its own bytes in order, regardless of nesting and size.
 func TestOutputModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const n = 4
@@ -224,8 +224,8 @@ func TestOutputModel(t *testing.T) {
 				t.Fatalf("connection %d keeps something after the turn", i)
 			}
 		}
-		if m.loans != 0 {
-			t.Fatalf("%d strings were not given back", m.loans)
+		if m.pins != 0 {
+			t.Fatalf("%d strings were not given back", m.pins)
 		}
 		if len(l.ranges) != 0 || l.turnBytes != 0 || cap(l.turn[0].buf) > turnBufKeep {
 			t.Fatalf("the loop keeps %d ranges, %d bytes of room", len(l.ranges), cap(l.turn[0].buf))
@@ -253,10 +253,10 @@ func TestMisuseOfBegin(t *testing.T) {
 	}
 }
 
-// The way of a reply and of a request through the buffers allocates nothing.
+// TestNoAllocation checks that buffering a request and a reply does not allocate.
 func TestNoAllocation(t *testing.T) {
 	l, conns := newTestLoop(8)
-	request := []byte("GET something\r\nGE") // with an incomplete rest
+	request := []byte("GET something\r\nGE") // ends with an incomplete request
 	reply := []byte("$5\r\nhello\r\n")
 	l.handler = &funcs{data: func(c *Conn, in []byte) int {
 		c.End(append(c.Begin(), reply...))
@@ -266,7 +266,7 @@ func TestNoAllocation(t *testing.T) {
 		for _, c := range conns {
 			buf, have, private := c.readBuffer()
 			n := copy(buf[have:], request)
-			l.offer(c, buf[:have+n], private)
+			l.deliver(c, buf[:have+n], private)
 		}
 		l.endTurn()
 	}
@@ -276,8 +276,8 @@ func TestNoAllocation(t *testing.T) {
 	}
 }
 
-// FuzzInput feeds any pieces to a handler that consumes any lengths, resumes, hints and lets others go first: the bytes
-// come out once and in order.
+// FuzzInput feeds arbitrary fragments to a handler that consumes arbitrary lengths, resumes, calls Want and changes
+// priority. Every byte must be delivered once and in order.
 func FuzzInput(f *testing.F) {
 	f.Add([]byte{1, 0, 0, 200, 3, 1, 255, 255, 2, 9, 9, 9})
 	f.Add(bytes.Repeat([]byte{255, 1, 2}, 40))
@@ -290,7 +290,7 @@ func FuzzInput(f *testing.F) {
 			script = script[1:]
 			return int(b)
 		}
-		var fed, consumed byte // counters are the content: each byte is the low bits of its position
+		var fed, consumed byte // each byte of the stream is the low 8 bits of its position
 		total := 0
 		l, conns := newTestLoop(1)
 		c := conns[0]
@@ -302,7 +302,7 @@ func FuzzInput(f *testing.F) {
 			}
 			n := len(in) * (next() % 5) / 4
 			c.Want((len(in) - n) * (next() % 4))
-			c.Last = next()%4 == 1
+			c.LowPriority = next()%4 == 1
 			consumed += byte(n)
 			total -= n
 			return n
@@ -310,8 +310,8 @@ func FuzzInput(f *testing.F) {
 		for len(script) > 0 && total < 1<<20 {
 			if next()%4 == 0 {
 				c.ResumeRead()
-				l.offerResumed()
-				l.offerLast(0)
+				l.deliverResumed()
+				l.deliverDeferred(0)
 			} else {
 				buf, have, private := c.readBuffer()
 				if have >= len(buf) {
@@ -323,7 +323,7 @@ func FuzzInput(f *testing.F) {
 					fed++
 				}
 				total += len(piece)
-				l.offer(c, buf[:have+len(piece)], private)
+				l.deliver(c, buf[:have+len(piece)], private)
 			}
 			if c.InputLen() != total || total == 0 && c.InputCap() != 0 {
 				t.Fatalf("%d bytes kept in %d, want %d", c.InputLen(), c.InputCap(), total)

@@ -5,34 +5,34 @@ import (
 	"time"
 )
 
-// sharing is what a Poll needs whose loops open with the load; see [Options.Move]. Connections change loops when they
-// speak: one that has something to say is taken to its new loop before it is read, and idle ones cost nothing.
+// sharing holds the state for scaling the number of active loops; see [Options.Move]. A connection migrates when it
+// next becomes readable, before it is read, so idle connections cost nothing.
 type sharing struct {
 	balance
-	noted  time.Duration // when balance was told last
-	worked time.Duration // by all loops until then
-	reads  uint64
-	shared atomic.Bool   // balance.shared for other goroutines
-	stuck  atomic.Bool   // the first loop does something that takes long: the others serve new connections
-	age    atomic.Uint32 // changes when all connections have to look for their loop anew; see Conn.age
+	sampled    time.Duration // time of the last sample
+	cpuTime    time.Duration // CPU time of all loops at the last sample
+	reads      uint64
+	shared     atomic.Bool   // copy of balance.shared for other goroutines
+	stuck      atomic.Bool   // the first loop is stalled, so the others serve new connections
+	generation atomic.Uint32 // incremented when all connections must choose their loop again
 }
 
-// A Move is a connection that is about to change to another loop.
+// A Move is a pending migration of a connection to another loop.
 type Move struct {
 	Conn *Conn
 	To   *Loop
 
-	events uint32 // what the connection has to say
-	gone   bool
+	events uint32 // epoll events that triggered the migration
+	moved  bool
 }
 
-// Go gives the connection to its new loop, which may use it at once. If the loops are about to end it says no: the
-// connection stays, and is closed.
+// Go hands the connection to its new loop, which may use it immediately. If that loop has ended, Go returns false and
+// closes the connection on its old loop.
 func (m *Move) Go() bool {
 	c, from, to := m.Conn, m.Conn.loop, m.To
-	from.waiter.forget(c)
+	from.waiter.unregister(c)
 	from.vacate(c.slot)
-	c.loop, m.gone = to, true
+	c.loop, m.moved = to, true
 	if to.Post(func() { to.attach(c) }) {
 		return true
 	}
@@ -42,7 +42,7 @@ func (m *Move) Go() bool {
 	return false
 }
 
-// attach takes a connection that was another loop's.
+// attach adds a connection that has migrated from another loop.
 func (l *Loop) attach(c *Conn) {
 	l.insert(c)
 	if err := c.link.start(); err != nil {
@@ -52,13 +52,13 @@ func (l *Loop) attach(c *Conn) {
 	}
 }
 
-// leave takes note that a connection with something to say belongs to another loop now. It says no if the connection
-// stays, or has to finish something here first.
+// leave chooses a loop for a readable connection, and reports whether it queued a migration. It returns false if the
+// connection stays on this loop or has unfinished work here.
 func (l *Loop) leave(c *Conn, events uint32) bool {
 	if c.paused || c.finishing || c.dirty || c.resumed || c.whenSent != nil || c.Unsent() != 0 {
 		return false
 	}
-	c.age = l.poll.sharing.age.Load()
+	c.generation = l.poll.sharing.generation.Load()
 	to := l.poll.pickLoop(l.Index)
 	if to == l {
 		return false
@@ -67,14 +67,14 @@ func (l *Loop) leave(c *Conn, events uint32) bool {
 	return true
 }
 
-// moveLeaving moves the connections of leaving, and returns those that have to stay.
+// moveLeaving migrates the connections in l.leaving, and returns the migrations that the handler declined.
 func (l *Loop) moveLeaving() (stay []Move) {
 	moves := l.leaving
 	l.leaving = nil
 	l.poll.opts.Move(l, moves)
 	stay = moves[:0]
 	for i := range moves {
-		if m := moves[i]; !m.gone {
+		if m := moves[i]; !m.moved {
 			m.To.assigned.Add(-1)
 			l.assigned.Add(1)
 			stay = append(stay, m)
@@ -83,10 +83,10 @@ func (l *Loop) moveLeaving() (stay []Move) {
 	return stay
 }
 
-// share has the balance look at what has passed, and the loops share the connections or not. The first loop calls it.
-func (p *Poll) share(now time.Duration) {
+// rebalance samples the load and turns sharing on or off. Only the first loop calls it.
+func (p *Poll) rebalance(now time.Duration) {
 	s := &p.sharing
-	passed := now - s.noted
+	passed := now - s.sampled
 	reads := p.loops[0].count.Reads
 	if passed < balanceEvery || passed < balanceIdle && reads-s.reads < manyReads && !s.shared.Load() {
 		return
@@ -94,18 +94,18 @@ func (p *Poll) share(now time.Duration) {
 	if shared := s.shared.Load(); shared != s.balance.shared { // another goroutine has called Share
 		s.balance.shared, s.since = shared, 0
 	}
-	worked := time.Duration(0)
+	cpuTime := time.Duration(0)
 	for _, l := range p.loops {
-		worked += l.waiter.worked()
+		cpuTime += l.waiter.cpuTime()
 	}
-	changed := s.note(passed, worked-s.worked, reads-s.reads) || s.stuck.Load()
-	s.noted, s.worked, s.reads = now, worked, reads
+	changed := s.update(passed, cpuTime-s.cpuTime, reads-s.reads) || s.stuck.Load()
+	s.sampled, s.cpuTime, s.reads = now, cpuTime, reads
 	if changed {
 		p.Share(s.balance.shared)
 	}
 }
 
-// Share has all loops serve connections, or only the first one, until the load says otherwise.
+// Share makes all loops serve connections, or only the first, until the load changes that.
 func (p *Poll) Share(shared bool) {
 	if p.opts.Move == nil {
 		return
@@ -115,40 +115,41 @@ func (p *Poll) Share(shared bool) {
 	}
 	p.sharing.stuck.Store(false)
 	p.sharing.shared.Store(shared)
-	p.sharing.age.Add(1)
+	p.sharing.generation.Add(1)
 	p.watchListeners()
 }
 
 func (p *Poll) watchListeners() {
 	p.acceptors.Range(func(_, a any) bool {
-		_ = a.(loopAcceptor).watch(p) // a loop that can't is one less that accepts
+		_ = a.(loopAcceptor).watch(p) // on failure, one loop fewer accepts connections
 		return true
 	})
 }
 
-// stuckAfter is how long a turn of the first loop may take before new connections are served by the others.
+// stuckAfter is how long a turn of the first loop may take before the other loops serve new connections.
 const stuckAfter = 50 * time.Millisecond
 
-// Relieve has the other loops serve new connections as long as the first one does something that takes long. It should
-// be called some times a second, by any goroutine but the loops'.
-func (p *Poll) Relieve() {
+// CheckStalled lets the other loops serve new connections while the first loop is stalled. It should be called a few
+// times per second, from a goroutine that is not a loop.
+func (p *Poll) CheckStalled() {
 	l := p.loops[0]
 	if p.opts.Move == nil || p.Sharing() || l.Asleep() {
 		return
 	}
-	if turned := l.turned.Load(); time.Since(p.began)-time.Duration(turned) > stuckAfter && l.turned.Load() == turned {
+	last := l.lastTurn.Load()
+	if time.Since(p.began)-time.Duration(last) > stuckAfter && l.lastTurn.Load() == last {
 		p.sharing.stuck.Store(true)
 		p.watchListeners()
 	}
 }
 
-// Sharing says whether more than one loop serves connections at present.
+// Sharing reports whether more than one loop currently serves connections.
 func (p *Poll) Sharing() bool {
 	return p.sharing.shared.Load() || p.sharing.stuck.Load() || p.opts.Move == nil && len(p.loops) > 1
 }
 
-// open are the loops for connections that look for one.
-func (p *Poll) open() []*Loop {
+// activeLoops returns the loops to which connections may be assigned.
+func (p *Poll) activeLoops() []*Loop {
 	switch {
 	case !p.Sharing():
 		return p.loops[:1]
@@ -158,5 +159,5 @@ func (p *Poll) open() []*Loop {
 	return p.loops
 }
 
-// Asleep says whether the loop has nothing to do. Any goroutine may ask.
+// Asleep reports whether the loop is waiting for work. It is safe to call from any goroutine.
 func (l *Loop) Asleep() bool { return l.inbox.asleep.Load() }

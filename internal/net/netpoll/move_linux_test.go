@@ -12,8 +12,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// Connections change their loops again and again while they are in use. Nothing is lost, and nothing comes twice or in
-// another order.
+// TestMoving repeatedly migrates busy connections, and checks that no byte is lost, duplicated or reordered.
 func TestMoving(t *testing.T) {
 	var moved, kept atomic.Int64
 	seed := campaign.Seed(t)
@@ -47,7 +46,7 @@ func TestMoving(t *testing.T) {
 				frame[0], frame[1], frame[2] = byte(size), byte(size>>8), byte(size>>16)
 				cut := rng.IntN(len(frame) + 1)
 				go func() {
-					_, _ = c.Write(frame[:cut]) // what goes wrong here, the reader will notice
+					_, _ = c.Write(frame[:cut]) // the reader detects any failure
 					_, _ = c.Write(frame[cut:])
 				}()
 				got := make([]byte, len(frame))
@@ -73,10 +72,10 @@ func TestMoving(t *testing.T) {
 	}
 }
 
-// A connection that should move to a loop which has ended is closed, and not read meanwhile: that would wait for the
-// caller of Go.
+// TestMoveToEndedLoop checks that a connection that migrates to an ended loop is closed without being read, because a
+// read would wait for the caller of Go.
 func TestMoveToEndedLoop(t *testing.T) {
-	var moving [3]atomic.Bool // by loop: the others read their own connections meanwhile
+	var moving [3]atomic.Bool // per loop, because the other loops keep reading their own connections
 	var one sync.Mutex        // two loops may move connections to the same third one
 	refused := make(chan struct{}, 100)
 	ended := func(l *Loop, on bool) {
@@ -112,7 +111,7 @@ func TestMoveToEndedLoop(t *testing.T) {
 	for shared := true; ; shared = !shared {
 		p.Share(shared)
 		for _, c := range clients {
-			_, _ = c.Write([]byte("a")) // it may be closed already
+			_, _ = c.Write([]byte("a")) // the connection may already be closed
 		}
 		select {
 		case <-refused:
@@ -122,8 +121,8 @@ func TestMoveToEndedLoop(t *testing.T) {
 	}
 }
 
-// New connections come to the first loop, or to all.
-func TestOpenLoops(t *testing.T) {
+// TestActiveLoops checks that new connections go to the first loop, or to all loops while they share.
+func TestActiveLoops(t *testing.T) {
 	opened := make(chan *Conn, 1)
 	p, addr := serve(t, 3, &funcs{open: func(c *Conn) { opened <- c }}, Options{Move: func(*Loop, []Move) {}})
 	for _, shared := range []bool{false, true, false} {
@@ -133,21 +132,21 @@ func TestOpenLoops(t *testing.T) {
 			dial(t, "tcp", addr)
 			seen[receive(t, opened).Loop().Index] = true
 		}
-		if want := len(p.open()); len(seen) != want || p.Sharing() != shared {
+		if want := len(p.activeLoops()); len(seen) != want || p.Sharing() != shared {
 			t.Errorf("shared %v: connections on %d loops, want %d", shared, len(seen), want)
 		}
 	}
 }
 
-// A first loop that is stuck does not keep new clients from the server.
-func TestRelieve(t *testing.T) {
+// TestCheckStalled checks that a stalled first loop does not block new clients.
+func TestCheckStalled(t *testing.T) {
 	p, addr := serve(t, 2, &funcs{}, Options{Move: func(*Loop, []Move) {}})
 	release := make(chan struct{})
 	p.loops[0].Post(func() { <-release })
 	defer close(release)
 	for !p.Sharing() {
 		time.Sleep(time.Millisecond)
-		p.Relieve()
+		p.CheckStalled()
 	}
 	for range 3 {
 		c := dial(t, "tcp", addr)

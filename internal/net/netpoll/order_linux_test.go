@@ -12,19 +12,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// journal notes what a handler hears, on any loop.
-type journal struct {
+// eventLog records the handler calls of all loops.
+type eventLog struct {
 	mu    sync.Mutex
 	lines []string
 }
 
-func (j *journal) note(format string, args ...any) {
+func (j *eventLog) note(format string, args ...any) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.lines = append(j.lines, fmt.Sprintf(format, args...))
 }
 
-func (j *journal) take() string {
+func (j *eventLog) take() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all := strings.Join(j.lines, ", ")
@@ -32,17 +32,17 @@ func (j *journal) take() string {
 	return all
 }
 
-func (j *journal) handler() *funcs {
+func (j *eventLog) handler() *funcs {
 	return &funcs{
 		data:   func(c *Conn, in []byte) int { j.note("%s", in); c.Write(in); return len(in) },
 		closed: func(*Conn, error) { j.note("closed") },
 	}
 }
 
-// TestOrderOfConnections: what happened to several connections while the loop was busy is heard in the order in which
-// it happened, and whatever follows from one event is done before the next.
+// TestOrderOfConnections checks that events that occur while the loop is busy are delivered in order, and that each is
+// fully handled before the next.
 func TestOrderOfConnections(t *testing.T) {
-	var j journal
+	var j eventLog
 	p, addr := serve(t, 1, j.handler(), Options{})
 	old, waiter := dial(t, "tcp", addr), dial(t, "tcp", addr)
 	for _, c := range []net.Conn{old, waiter} {
@@ -68,9 +68,9 @@ func TestOrderOfConnections(t *testing.T) {
 	}
 }
 
-// TestLastConnections: connections that let others go first are heard one in each turn, after those others.
-func TestLastConnections(t *testing.T) {
-	var j journal
+// TestLowPriority checks that low-priority connections are served one per turn, after the others.
+func TestLowPriority(t *testing.T) {
+	var j eventLog
 	h := j.handler()
 	p, addr := serve(t, 1, h, Options{})
 	quick := dial(t, "tcp", addr)
@@ -80,7 +80,7 @@ func TestLastConnections(t *testing.T) {
 			if string(in) == "long 1" {
 				send(t, quick, "meanwhile")
 			}
-			c.Last = in[0] == 'l'
+			c.LowPriority = in[0] == 'l'
 			return note(c, in)
 		}
 	})
@@ -105,15 +105,15 @@ func TestLastConnections(t *testing.T) {
 	}
 }
 
-// TestLastWords: what a client has sent before it ended is heard also if others go first.
-func TestLastWords(t *testing.T) {
+// TestLowPriorityInputBeforeEOF checks that a low-priority connection's input is delivered even if EOF follows it.
+func TestLowPriorityInputBeforeEOF(t *testing.T) {
 	for _, portable := range []bool{false, true} {
-		var j journal
+		var j eventLog
 		h := j.handler()
 		note := h.data
 		h.data = func(c *Conn, in []byte) int {
-			c.Last = true
-			time.Sleep(time.Millisecond) // the ends of the others arrive meanwhile
+			c.LowPriority = true
+			time.Sleep(time.Millisecond) // lets the EOFs of the other connections arrive
 			return note(c, in)
 		}
 		p, addr := serve(t, 1, h, Options{Portable: portable})
@@ -143,11 +143,11 @@ func TestLastWords(t *testing.T) {
 	}
 }
 
-// TestHungUp: what the system knows of a peer is there before the loop has looked.
+// TestHungUp checks that HungUp detects a hangup before the loop has read it.
 func TestHungUp(t *testing.T) {
 	opened := make(chan *Conn, 1)
 	p, addr := serve(t, 1, &funcs{open: func(c *Conn) { opened <- c }}, Options{})
-	for _, linger := range []int{-1, 0} { // an end, and a reset
+	for _, linger := range []int{-1, 0} { // an orderly close and a reset
 		client := dial(t, "tcp", addr)
 		c := receive(t, opened)
 		on(t, p.loops[0], func() {
@@ -157,7 +157,7 @@ func TestHungUp(t *testing.T) {
 			}
 			client.(*net.TCPConn).SetLinger(linger)
 			client.Close()
-			for end := time.Now().Add(patience); !c.HungUp(); { // a busy system passes it on a little later
+			for end := time.Now().Add(patience); !c.HungUp(); { // a busy system may report it late
 				if time.Now().After(end) {
 					t.Errorf("linger %d: a peer that has gone has not hung up", linger)
 					return
@@ -167,10 +167,10 @@ func TestHungUp(t *testing.T) {
 	}
 }
 
-// TestClosedWhileLeaving: a connection that was about to change to another loop is closed by what another one says in
-// the same turn. Its descriptor, which may be that of another connection by then, is not read.
+// TestClosedWhileLeaving closes a migrating connection from another connection in the same turn. Its descriptor, which
+// may have been reused, must not be read.
 func TestClosedWhileLeaving(t *testing.T) {
-	var conns []*Conn // the first is to leave, the second closes it
+	var conns []*Conn // the first migrates, and the second closes the first
 	h := &funcs{
 		open: func(c *Conn) { conns = append(conns, c) },
 		data: func(c *Conn, in []byte) int {
@@ -203,12 +203,12 @@ func TestClosedWhileLeaving(t *testing.T) {
 	on(t, p.loops[0], func() {
 		p.sharing.shared.Store(true)
 		p.loops[0].assigned.Store(2)
-		conns[0].age-- // it has to look for its loop anew
+		conns[0].generation-- // forces it to choose a loop again
 		send(t, leaves, "lost")
 		send(t, stays, "close the other")
 	})
 	expect(t, stays, "close the other")
-	on(t, p.loops[0], func() {}) // it is done with that turn
+	on(t, p.loops[0], func() {}) // waits for the end of that turn
 	if next < 0 {
 		t.Fatal("no connection was about to leave")
 	}
@@ -221,8 +221,9 @@ func TestClosedWhileLeaving(t *testing.T) {
 	}
 }
 
-// TestRepliesBeforeTheEnd: a client that sends its last words and no more hears the answer, however the words arrive.
-func TestRepliesBeforeTheEnd(t *testing.T) {
+// TestRepliesBeforeEOF checks that a client that half-closes after its request gets the reply, however the request is
+// fragmented.
+func TestRepliesBeforeEOF(t *testing.T) {
 	p, addr := serve(t, 1, &funcs{}, Options{})
 	words := strings.Repeat("last words ", 9_000) // two reads
 	for range 20 {

@@ -3,39 +3,39 @@ package netpoll
 import "slices"
 
 const (
-	turnBufSize = 64 << 10  // first size of a turn buffer
-	turnBufKeep = 1 << 20   // a larger one is released after its turn
-	turnBytesHi = 256 << 10 // output at which a turn ends early, so that buffers stay in the cache
-	replyRoom   = 4 << 10   // Begin hands out at least this much room
-	adoptSize   = 256 << 10 // a reply of this size that outgrew the turn buffer becomes a chunk
+	turnBufSize = 64 << 10  // initial size of a turn buffer
+	turnBufKeep = 1 << 20   // a larger turn buffer is released after the turn
+	turnBytesHi = 256 << 10 // output size at which a turn ends early, to keep buffers in the cache
+	minReplyCap = 4 << 10   // minimum capacity that Begin returns
+	adoptSize   = 256 << 10 // a reply of at least this size that outgrew the turn buffer is not copied
 )
 
-// turnBuf is one of a loop's shared output buffers. The depth of nesting of Begin selects it.
+// turnBuf is one of a loop's shared output buffers. There is one for each nesting depth of Begin.
 type turnBuf struct {
-	buf  []byte
-	conn *Conn // whose reply is open here
-	mute bool  // the reply must be dropped: the connection was already closing when it began
-	lent []lent
+	buf    []byte
+	conn   *Conn // connection whose reply is open in this buffer
+	mute   bool  // discard the reply, because the connection was closing when it began
+	pinned []pinnedPart
 }
 
-// lent is a part of an open reply that is not in the buffer; see Conn.Lend.
-type lent struct {
-	at       int
-	p        []byte
-	giveBack func()
+// pinnedPart is a zero-copy part of an open reply; see Conn.WritePinned.
+type pinnedPart struct {
+	at      int
+	p       []byte
+	release func()
 }
 
-// outRange is output of one connection in one turn buffer; next (index+1) is the same connection's following
-// one.
+// outRange is a contiguous piece of one connection's output in a turn buffer. next is the index+1 of the connection's
+// next range, or 0.
 type outRange struct {
 	start, end int
 	depth      int32
 	next       int32
 }
 
-// Begin returns an empty slice to append output to; it must be handed back by End before the handler's method
-// returns. Pairs for different connections may be nested, last begun first ended. Within the pair, output for
-// the same connection goes to the slice only.
+// Begin opens a reply and returns an empty slice to append it to. The slice must be passed to End before the handler
+// method returns. Begin and End calls for different connections may nest. While a reply is open, all output for that
+// connection must go to the slice.
 func (c *Conn) Begin() []byte {
 	l := c.loop
 	if l.depth == len(l.turn) {
@@ -50,7 +50,7 @@ func (c *Conn) Begin() []byte {
 	l.depth++
 	t.conn, t.mute = c, c.closed || c.finishing
 	n := len(t.buf)
-	if cap(t.buf)-n < replyRoom {
+	if cap(t.buf)-n < minReplyCap {
 		bigger := make([]byte, n, 2*cap(t.buf))
 		copy(bigger, t.buf)
 		t.buf = bigger
@@ -58,8 +58,8 @@ func (c *Conn) Begin() []byte {
 	return t.buf[n:n]
 }
 
-// End hands back the slice of Begin with the output appended. The slice, its array included, must not be used
-// any more.
+// End closes the reply opened by Begin. buf is the slice from Begin with the output appended. The caller must not use
+// buf or its array afterwards.
 func (c *Conn) End(buf []byte) {
 	l := c.loop
 	if l.depth == 0 || l.turn[l.depth-1].conn != c {
@@ -68,8 +68,8 @@ func (c *Conn) End(buf []byte) {
 	l.depth--
 	t := &l.turn[l.depth]
 	t.conn = nil
-	if len(t.lent) != 0 {
-		c.endLent(t, buf)
+	if len(t.pinned) != 0 {
+		c.endPinned(t, buf)
 		return
 	}
 	if len(buf) == 0 || t.mute || c.closed {
@@ -91,19 +91,19 @@ func (c *Conn) End(buf []byte) {
 	c.addRange(start, len(t.buf))
 }
 
-// endLent is End for a reply with parts that are lent. They are queued also if the connection is closed, and given back
-// when it is buried.
-func (c *Conn) endLent(t *turnBuf, buf []byte) {
+// endPinned implements End for a reply with pinned parts. It queues them even if the connection is closed, so that
+// finishClosing releases them.
+func (c *Conn) endPinned(t *turnBuf, buf []byte) {
 	c.gather()
 	before, from := c.pend.size, 0
-	c.pend.list = slices.Grow(c.pend.list, 2*len(t.lent)+1)
-	for i, l := range t.lent {
+	c.pend.list = slices.Grow(c.pend.list, 2*len(t.pinned)+1)
+	for i, l := range t.pinned {
 		c.pend.add(buf[from:l.at])
-		c.pend.lend(l.p, l.giveBack)
-		from, t.lent[i] = l.at, lent{}
+		c.pend.addPinned(l.p, l.release)
+		from, t.pinned[i] = l.at, pinnedPart{}
 	}
 	c.pend.add(buf[from:])
-	t.lent = t.lent[:0]
+	t.pinned = t.pinned[:0]
 	c.loop.turnBytes += c.pend.size - before
 	c.markDirty()
 }
@@ -111,7 +111,7 @@ func (c *Conn) endLent(t *turnBuf, buf []byte) {
 // Write appends p to the connection's output. It copies p.
 func (c *Conn) Write(p []byte) { c.End(append(c.Begin(), p...)) }
 
-// addRange notes that t.buf[start:end] of the current depth is output of c.
+// addRange records bytes start to end of the current turn buffer as output of c.
 func (c *Conn) addRange(start, end int) {
 	l := c.loop
 	depth := int32(l.depth)
@@ -143,12 +143,12 @@ func (c *Conn) gather() {
 		c.pend.add(l.turn[r.depth].buf[r.start:r.end])
 		id = r.next
 	}
-	c.forgetRanges()
+	c.clearRanges()
 }
 
-func (c *Conn) forgetRanges() { c.firstRange, c.lastRange, c.turnBytes = 0, 0, 0 }
+func (c *Conn) clearRanges() { c.firstRange, c.lastRange, c.turnBytes = 0, 0, 0 }
 
-// single returns the output of this turn if it is all there is and lies in one piece.
+// single returns the output of this turn if it is contiguous and no other output is queued.
 func (c *Conn) single() ([]byte, bool) {
 	if c.firstRange == 0 || c.firstRange != c.lastRange || c.pend.size != 0 {
 		return nil, false
@@ -157,7 +157,7 @@ func (c *Conn) single() ([]byte, bool) {
 	return c.loop.turn[r.depth].buf[r.start:r.end], true
 }
 
-// sendTurn gives the output of the turn to the system and makes the turn buffers empty.
+// sendTurn sends the output of the turn and empties the turn buffers.
 func (l *Loop) sendTurn() {
 	if l.depth != 0 {
 		panic("BUG: netpoll: a reply was left open by the handler")
@@ -169,7 +169,7 @@ func (l *Loop) sendTurn() {
 		if !c.closed {
 			c.link.send()
 		}
-		c.forgetRanges()
+		c.clearRanges()
 	}
 	l.dirty = l.dirty[:0]
 	l.ranges = l.ranges[:0]

@@ -19,7 +19,7 @@ type Poll struct {
 	opts    Options
 	loops   []*Loop
 	done    sync.WaitGroup  // loops, listeners, handshakes and the goroutines of adopted connections
-	ctx     context.Context // of handshakes
+	ctx     context.Context // cancels handshakes
 	stop    context.CancelFunc
 
 	began        time.Time
@@ -27,16 +27,16 @@ type Poll struct {
 	keepAliveSec atomic.Int64
 	burst        atomic.Int64
 	nextLoop     atomic.Uint32
-	acceptors    sync.Map // loopAcceptor by the token that names it in events
+	acceptors    sync.Map // maps epoll tokens to loopAcceptors
 
 	mu        sync.Mutex
-	lastToken int32 // of the newest acceptor
+	lastToken int32 // token of the newest acceptor
 	listeners map[*Listener]struct{}
 	stopped   bool
 	stopOnce  sync.Once
 }
 
-// New starts n loops (at least 1) that report to h.
+// New starts n event loops that report to h. n must be at least 1.
 func New(n int, h Handler, opts Options) (*Poll, error) {
 	if n < 1 {
 		return nil, fmt.Errorf("netpoll: %d loops", n)
@@ -80,9 +80,8 @@ func New(n int, h Handler, opts Options) (*Poll, error) {
 // Loops returns the loops. The slice must not be changed.
 func (p *Poll) Loops() []*Loop { return p.loops }
 
-// SetKeepAlive sets the idle time in seconds after which TCP probes the peer, for connections accepted from
-// now on. 0: never. Probes follow each other in a third of it, and the third without an answer ends the
-// connection.
+// SetKeepAlive sets the TCP keepalive idle time, in seconds, for connections accepted from now on. 0 disables
+// keepalive. Probes are sent at a third of that interval, and three unanswered probes close the connection.
 func (p *Poll) SetKeepAlive(sec int) {
 	p.keepAliveSec.Store(int64(sec))
 	p.acceptors.Range(func(_, a any) bool {
@@ -91,20 +90,20 @@ func (p *Poll) SetKeepAlive(sec int) {
 	})
 }
 
-// SetBurst sets how many connections a loop may accept from a listener before it serves those that it has; at least 1.
-// A client whose connection is encrypted or portable does not wait for that.
+// SetBurst sets how many connections, at least 1, a loop accepts from a listener before it serves its existing
+// connections. It does not apply to TLS listeners or the portable transport.
 func (p *Poll) SetBurst(n int) { p.burst.Store(int64(max(n, 1))) }
 
 // loopAcceptor is a listening socket whose connections the loops accept.
 type loopAcceptor interface {
-	// watch puts the socket into the epoll sets of the loops that serve connections, and takes it out of the others.
+	// watch adds the socket to the epoll sets of the active loops, and removes it from the others.
 	watch(p *Poll) error
-	// keepAlive is SetKeepAlive for connections that the socket accepts.
+	// keepAlive applies SetKeepAlive to the connections that the socket accepts.
 	keepAlive(sec int)
 }
 
-// Adopt makes nc, of any type, a connection of one of the loops and owns it from now on, also when it fails.
-// Open is called soon, on the loop's goroutine; there UserData is data, which tells it from others.
+// Adopt adds nc to one of the loops and takes ownership of it, even on failure. Handler.Open is called later on the
+// loop's goroutine, with UserData set to data.
 func (p *Poll) Adopt(nc net.Conn, data any) error {
 	return p.adopt(nc, infoOf(nc, ""), data)
 }
@@ -123,10 +122,10 @@ func (p *Poll) adopt(nc net.Conn, info Info, data any) error {
 	return ErrStopped
 }
 
-// pickLoop returns the loop with the fewest connections, among equals the first from an index on, and counts a
-// connection for it.
+// pickLoop returns the active loop with the fewest connections, and counts one more for it. Ties go to the first such
+// loop at or after index first.
 func (p *Poll) pickLoop(first int) *Loop {
-	open := p.open()
+	open := p.activeLoops()
 	n := len(open)
 	best := open[first%n]
 	for i := 1; i < n; i++ {
@@ -138,9 +137,8 @@ func (p *Poll) pickLoop(first int) *Loop {
 	return best
 }
 
-// Stop closes the listeners, lets the peers take what was already written for them (for at most a quarter of
-// a second), closes all connections and waits for everything to end. It must not be called on a loop's
-// goroutine.
+// Stop closes the listeners, gives peers up to 250 ms to read their pending output, closes all connections, and waits
+// for all goroutines to end. It must not be called on a loop's goroutine.
 func (p *Poll) Stop() {
 	p.stopOnce.Do(func() {
 		p.mu.Lock()
@@ -161,7 +159,7 @@ func (p *Poll) Stop() {
 	p.done.Wait()
 }
 
-// infoOf describes nc. path is that of a Unix listener.
+// infoOf returns the Info for nc. path is the listener's path for a Unix socket.
 func infoOf(nc net.Conn, path string) Info {
 	if a, ok := nc.LocalAddr().(*net.UnixAddr); ok {
 		if path == "" {
@@ -169,7 +167,7 @@ func infoOf(nc net.Conn, path string) Info {
 		}
 		return Info{Kind: Unix, Path: path}
 	}
-	if a, ok := nc.(*Ahead); ok {
+	if a, ok := nc.(*ReadAhead); ok {
 		nc = a.Conn
 	}
 	_, encrypted := nc.(*tls.Conn)

@@ -69,15 +69,15 @@ func TestSecureEcho(t *testing.T) {
 	})
 }
 
-// TestSecureTinyRecords has a client send a byte at a time, which must not keep the loop for as long as there is room
-// for bytes.
+// TestSecureTinyRecords checks that a client that sends one-byte records cannot monopolize the loop until the read
+// buffer is full.
 func TestSecureTinyRecords(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		const count = 20000
-		most, total := 0, 0
+		largest, total := 0, 0
 		all := make(chan struct{})
 		p, addr := serveTLS(t, &funcs{data: func(_ *Conn, in []byte) int {
-			most, total = max(most, len(in)), total+len(in)
+			largest, total = max(largest, len(in)), total+len(in)
 			if total == 1+count {
 				close(all)
 			}
@@ -85,7 +85,7 @@ func TestSecureTinyRecords(t *testing.T) {
 		}}, opts)
 		c := dialTLS(t, addr, 0)
 		send(t, c, "x")
-		on(t, p.Loops()[0], func() { // many have arrived before the loop looks
+		on(t, p.Loops()[0], func() { // many records arrive before the loop reads
 			sent := make(chan struct{})
 			go func() {
 				defer close(sent)
@@ -95,17 +95,17 @@ func TestSecureTinyRecords(t *testing.T) {
 			}()
 			select {
 			case <-sent:
-			case <-time.After(time.Second): // the kernel takes no more
+			case <-time.After(time.Second): // the socket buffer is full
 			}
 		})
 		receive(t, all)
-		if most > 64<<10/20 { // a record is larger than 20 bytes
-			t.Errorf("%d records were read in a turn", most)
+		if largest > 64<<10/20 { // a record is larger than 20 bytes
+			t.Errorf("%d records were read in a turn", largest)
 		}
 	})
 }
 
-// TestSecureSlowReader has output wait for a client, which gets all of it and the end of the stream.
+// TestSecureSlowReader checks that a slow reader gets all queued output, followed by EOF.
 func TestSecureSlowReader(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		reply := strings.Repeat("0123456789abcdef", 1<<20)
@@ -130,7 +130,7 @@ func TestSecureSlowReader(t *testing.T) {
 	})
 }
 
-// TestSecureEnds has the peer say goodbye, and then break the rules.
+// TestSecureEnds covers a close_notify and a protocol violation by the peer.
 func TestSecureEnds(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		closed := make(chan error, 1)
@@ -154,8 +154,9 @@ func TestSecureEnds(t *testing.T) {
 	})
 }
 
-// TestSecureBreaksOff has clients vanish within a record: what has arrived is no request, and yet the end must be seen.
-func TestSecureBreaksOff(t *testing.T) {
+// TestSecureTruncatedRecord checks that a disconnect in the middle of a record is detected, although it delivers no
+// data.
+func TestSecureTruncatedRecord(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		closed := make(chan error, 1)
 		p, addr := serveTLS(t, &funcs{closed: func(_ *Conn, err error) { closed <- err }}, opts)
@@ -163,7 +164,7 @@ func TestSecureBreaksOff(t *testing.T) {
 			c := dialTLS(t, addr, 0).(*tls.Conn)
 			send(t, c, "x")
 			expect(t, c, "x")
-			on(t, p.Loops()[0], func() { // both arrive before the loop looks
+			on(t, p.Loops()[0], func() { // the data and the EOF both arrive before the loop reads
 				send(t, c.NetConn(), "\x17\x03\x03\x00\x40a part")
 				c.NetConn().Close()
 			})
@@ -174,8 +175,8 @@ func TestSecureBreaksOff(t *testing.T) {
 	})
 }
 
-// TestHandshakeAside has a client that never does its handshake: neither other clients nor Stop wait for it.
-func TestHandshakeAside(t *testing.T) {
+// TestStalledHandshake checks that a client that never completes its handshake blocks neither other clients nor Stop.
+func TestStalledHandshake(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		p, addr := serveTLS(t, &funcs{}, opts)
 		silent := dial(t, "tcp", addr)
@@ -194,8 +195,7 @@ func isTimeout(err error) bool {
 	return errors.As(err, &t) && t.Timeout()
 }
 
-// TestRejectedBeforeHandshake has a client turned away: it sees the end of the stream, and no text that it could not
-// read.
+// TestRejectedBeforeHandshake checks that a rejected TLS client sees EOF and no plaintext message.
 func TestRejectedBeforeHandshake(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		opts.Accept = func(*Info) (bool, []byte) { return false, []byte("go away") }

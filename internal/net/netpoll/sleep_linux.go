@@ -11,62 +11,62 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A loop sleeps in one of two ways, and pace chooses between them.
+// A loop sleeps in one of two modes, which pace selects.
 //
-// Where it sleeps often it keeps its thread and its P, and waits by a raw system call that the runtime does not know
-// of. Nothing costs less for a request. But while a P is in use, a thread of the runtime (sysmon) looks after it a
-// hundred times a second. That takes 5 ms of processor time in a second, however few requests there are.
+// Under frequent wakeups, the loop keeps its thread and its P and waits in a raw system call that bypasses the Go
+// scheduler. This is the cheapest mode per request. However, while a P is in use, the runtime's sysmon thread wakes up
+// a hundred times per second, which costs 5 ms of CPU per second regardless of the load.
 //
-// Where it sleeps seldom the runtime's own poller waits for the epoll set, and the loop is a goroutine that waits for
-// it. That costs 30 us more for a request, and nothing while there is none.
+// Under infrequent wakeups, the loop parks as an ordinary goroutine, and the runtime's poller waits for the epoll set.
+// This costs 30 us more per request, but nothing while the loop is idle.
 const (
-	often       = 250 // times a second
+	often       = 250 // sleeps per second from which raw waits are used
 	oftenAfter  = 20 * time.Millisecond
 	seldomAfter = 50 * time.Millisecond
 
-	// burst is after how many sleeps a loop does not wait for the end of oftenAfter. So many have cost as much through
-	// the runtime's poller as it costs to keep the P for seldomAfter.
+	// burst is the number of sleeps after which the rate is evaluated before oftenAfter has elapsed. That many parked
+	// waits cost as much as keeping the P for seldomAfter.
 	burst = 16
 
-	// rawWaitMs is how long a raw wait may hold the loop's P; 1 costs 7 % more CPU at pipeline 1, the price of short
-	// timers.
+	// rawWaitMs is the timeout of a raw wait, during which the loop holds its P. A timeout of 1 ms costs 7% more CPU
+	// without pipelining, because short timers are expensive.
 	rawWaitMs = 10
 
-	// yieldEvery is how often a loop that keeps its P lets other goroutines run there, whether there are any or not.
-	// When one goroutine has had a P for 10 ms, the runtime takes the P from it, with signals and the help of two more
-	// threads: 10 ms of processor time in a second, and now and then a client that waits 3 ms.
+	// yieldEvery is how often a loop that keeps its P yields it to other goroutines. Otherwise the runtime preempts the
+	// loop after 10 ms, using signals and two more threads. That costs 10 ms of CPU per second and occasionally delays
+	// a client by 3 ms.
 	yieldEvery = 5 * time.Millisecond
 
-	// wakeEvery is how often such a loop also has the runtime wake a thread. The runtime relies on one idle thread that
-	// waits for the next timer, and that may be the thread that a loop has taken and now keeps. Without another, no
-	// goroutine would wake up from a time.Sleep while clients keep the loop busy.
+	// wakeEvery is how often such a loop also makes the runtime wake a thread. The runtime relies on one idle thread to
+	// wait for the next timer, and the loop may have taken over that thread. Without a replacement, time.Sleep would
+	// never return while clients keep the loop busy.
 	wakeEvery = 50 * time.Millisecond
 )
 
-// pace counts how often a loop sleeps.
+// pace measures how often a loop sleeps.
 type pace struct {
 	often bool
 	count int
-	since time.Duration // of Poll.began
+	since time.Duration // start of the measurement, relative to Poll.began
 }
 
-// sleeps is told of each time.
-func (p *pace) sleeps(now time.Duration) {
+// noteSleep counts one sleep and updates p.often.
+func (p *pace) noteSleep(now time.Duration) {
 	p.count++
-	passed, least := now-p.since, oftenAfter
+	passed, window := now-p.since, oftenAfter
 	if p.often {
-		least = seldomAfter
+		window = seldomAfter
 	}
-	if passed >= least || !p.often && p.count > burst {
+	if passed >= window || !p.often && p.count > burst {
 		p.often = time.Duration(p.count)*time.Second >= often*passed
 		p.count, p.since = 0, now
 	}
 }
 
-// sleep waits until something is reported, or the next tick is due, and returns the number of events.
+// sleep waits for events, at most until the next tick is due, and returns their number.
 func (e *epoll) sleep(l *Loop) int {
-	now := time.Duration(l.turned.Load())
-	e.pace.sleeps(now)
+	now := time.Duration(l.lastTurn.Load())
+	e.pace.noteSleep(now)
 	if e.pace.often {
 		e.parked.end()
 		if now-e.yielded >= yieldEvery && l.leaveThread() {
@@ -81,7 +81,7 @@ func (e *epoll) sleep(l *Loop) int {
 		}
 		return e.rawWait(l, rawWaitMs)
 	}
-	if e.parked.begin(e, l) != nil || !l.leaveThread() { // no descriptor is left, or a script is in the middle
+	if e.parked.begin(e, l) != nil || !l.leaveThread() { // out of descriptors, or a suspended script pins the thread
 		return e.rawWait(l, rawWaitMs)
 	}
 	e.timer.stop()
@@ -90,15 +90,15 @@ func (e *epoll) sleep(l *Loop) int {
 	return n
 }
 
-// goyield is the runtime's: it lets the other goroutines of this P run. Unlike runtime.Gosched it wakes no thread for
-// that. The runtime keeps it for packages that declare it like this.
+// goyield is runtime.goyield, which lets the other goroutines of this P run. Unlike runtime.Gosched it does not wake
+// another thread. The runtime keeps it available through linkname for external packages.
 //
 //go:linkname goyield runtime.goyield
 func goyield()
 
 func nothing() {}
 
-// rawWait waits without telling the scheduler. A signal ends it like a timeout.
+// rawWait calls epoll_pwait without notifying the scheduler. It treats EINTR as a timeout.
 func (e *epoll) rawWait(l *Loop, ms int) int {
 	l.count.Waits++
 	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(e.fd),
@@ -112,14 +112,14 @@ func (e *epoll) rawWait(l *Loop, ms int) int {
 	panic("BUG: netpoll: epoll_wait: " + errno.Error())
 }
 
-// parked is a loop's epoll set as the runtime's poller knows it, under a descriptor of its own. Each event would wake a
-// thread there, so it exists only while the loop sleeps seldom.
+// parked registers a duplicate of a loop's epoll descriptor with the runtime's poller. Every event would wake a thread
+// there, so the registration exists only while wakeups are infrequent.
 type parked struct {
-	file     *os.File // nil: it does not exist
+	file     *os.File // nil if not registered
 	conn     syscall.RawConn
 	deadline time.Time
-	look     func(fd uintptr) bool // asks the set for events, and says whether there are any
-	found    int                   // by look
+	poll     func(fd uintptr) bool // polls the epoll set and reports whether it has events
+	found    int                   // number of events from the last poll
 }
 
 func (p *parked) begin(e *epoll, l *Loop) error {
@@ -130,9 +130,10 @@ func (p *parked) begin(e *epoll, l *Loop) error {
 	if err != nil {
 		return err
 	}
-	_ = unix.SetNonblock(fd, true) // tells os.NewFile that the poller can wait for it
+	_ = unix.SetNonblock(fd, true) // makes os.NewFile register it with the poller
 	file := os.NewFile(uintptr(fd), "epoll")
-	if err = file.SetReadDeadline(time.Time{}); err == nil { // else the poller can't, and a wait would end at once
+	// fails if the poller rejected the file, in which case waits would return immediately
+	if err = file.SetReadDeadline(time.Time{}); err == nil {
 		p.conn, err = file.SyscallConn()
 	}
 	if err != nil {
@@ -140,7 +141,7 @@ func (p *parked) begin(e *epoll, l *Loop) error {
 		return err
 	}
 	p.file, p.deadline = file, time.Time{}
-	p.look = func(uintptr) bool {
+	p.poll = func(uintptr) bool {
 		p.found = e.rawWait(l, 0)
 		return p.found > 0
 	}
@@ -159,21 +160,21 @@ func (p *parked) wait(l *Loop) int {
 	if l.needsNoTick() {
 		deadline = time.Time{}
 	}
-	if deadline != p.deadline { // to set it wakes another thread
+	if deadline != p.deadline { // setting a deadline wakes another thread
 		p.deadline = deadline
 		_ = p.file.SetReadDeadline(deadline)
 	}
 	p.found = 0
-	_ = p.conn.Read(p.look) // an error is the end of the deadline
+	_ = p.conn.Read(p.poll) // an error means that the deadline has passed
 	return p.found
 }
 
-// threadTimer counts the processor time of a loop. While the loop is awake it has a thread to itself, whose time is the
-// loop's; after a sleep that may be another one.
+// threadTimer measures the CPU time of a loop. While awake, the loop is locked to a thread and uses that thread's CPU
+// clock. After a sleep it may run on a different thread.
 type threadTimer struct {
 	mu     sync.Mutex
-	thread int           // 0: the loop sleeps
-	before time.Duration // the loop's time when it got the thread, less that of the thread; without one, the loop's
+	thread int           // thread ID, or 0 while the loop sleeps
+	before time.Duration // the loop's CPU time, minus the thread's CPU time while the loop has a thread
 }
 
 func (t *threadTimer) start() {
@@ -193,7 +194,7 @@ func (t *threadTimer) stop() {
 	runtime.UnlockOSThread()
 }
 
-// used is the time until now. Any goroutine may ask.
+// used returns the CPU time so far. It is safe to call from any goroutine.
 func (t *threadTimer) used() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -203,10 +204,10 @@ func (t *threadTimer) used() time.Duration {
 	return t.before + threadTime(t.thread)
 }
 
-// threadClock makes the number of a thread's clock from that of the thread: its CPU time, as the scheduler counts it.
+// threadClock holds the low bits of a thread's CPU clock ID: CPUCLOCK_PERTHREAD_MASK | CPUCLOCK_SCHED.
 const threadClock = 4 | 2
 
-// threadTime asks by a raw system call: an ordinary one wakes a thread of the runtime.
+// threadTime returns a thread's CPU time. It uses a raw system call, because a normal one wakes a runtime thread.
 func threadTime(thread int) time.Duration {
 	var t unix.Timespec
 	syscall.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(^thread<<3|threadClock), uintptr(unsafe.Pointer(&t)), 0)

@@ -1,1 +1,1 @@
-// This file allows sleep_linux.go to declare a function that the runtime has.
+// This empty file lets sleep_linux.go declare a function without a body, for go:linkname.

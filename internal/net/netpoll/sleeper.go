@@ -2,9 +2,9 @@ package netpoll
 
 import "time"
 
-// sleeper is the waiter of a loop whose connections are all served by goroutines: it only has to sleep.
+// sleeper is the waiter of the portable transport. Goroutines do all the I/O, so it waits only for posts and ticks.
 type sleeper struct {
-	signal chan struct{} // of capacity 1
+	signal chan struct{} // capacity 1
 	timer  *time.Timer
 }
 
@@ -35,16 +35,16 @@ func (s *sleeper) wait(l *Loop) {
 func (s *sleeper) wake() {
 	select {
 	case s.signal <- struct{}{}:
-	default: // a signal is already there, left over from a wait that ended by itself
+	default: // a signal is already pending
 	}
 }
 
 func (s *sleeper) begin() {}
 
-// worked is not known: a goroutine has no time of its own.
-func (s *sleeper) worked() time.Duration { return 0 }
+// cpuTime returns 0, because goroutines have no CPU clock.
+func (s *sleeper) cpuTime() time.Duration { return 0 }
 
-// forget has nothing to do: the goroutines of a connection know its loop, so that it stays there.
-func (s *sleeper) forget(*Conn) {}
+// unregister does nothing, because connections of the portable transport never migrate.
+func (s *sleeper) unregister(*Conn) {}
 
 func (s *sleeper) close() { s.timer.Stop() }

@@ -27,7 +27,7 @@ func openFds(t *testing.T) int {
 	return len(list)
 }
 
-// Connections that come and go leave no descriptor, no slot and no goroutine behind.
+// TestNoLeak checks that closed connections leak no descriptors, slots or goroutines.
 func TestNoLeak(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		const rounds, conns = 20, 100
@@ -59,7 +59,7 @@ func TestNoLeak(t *testing.T) {
 				fds, goroutines = openFds(t), runtime.NumGoroutine()
 			}
 		}
-		// The portable transport closes beside the loop, so the last ones may still be on their way.
+		// The portable transport closes in the background, so the last connections may still be open.
 		until(t, p.Loops()[0], "descriptors and goroutines are as after the first round", func() bool {
 			return openFds(t) <= fds+5 && runtime.NumGoroutine() <= goroutines+5
 		})
@@ -77,7 +77,7 @@ func TestNoLeak(t *testing.T) {
 	})
 }
 
-// An idle connection costs less than 1 KiB of heap, also after it has been busy.
+// TestMemoryOfIdleConnection checks that an idle connection uses less than 1 KiB of heap, even after it has been busy.
 func TestMemoryOfIdleConnection(t *testing.T) {
 	const conns = 2000
 	path := filepath.Join(t.TempDir(), "s")
@@ -116,12 +116,12 @@ func TestMemoryOfIdleConnection(t *testing.T) {
 func heap() int64 {
 	var m runtime.MemStats
 	runtime.GC()
-	runtime.GC() // the first only demotes what pools hold
+	runtime.GC() // the first cycle only moves pool contents to the victim cache
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
 }
 
-// Accepted sockets carry the options Redis sets, and keepalive follows its setting.
+// TestSocketOptions checks that accepted sockets have the options that Redis sets, including the keepalive setting.
 func TestSocketOptions(t *testing.T) {
 	type options struct{ noDelay, keepAlive, idle, interval, count, cloexec, nonblock int }
 	read := func(fd int) (o options) {
@@ -175,7 +175,7 @@ func TestSocketOptions(t *testing.T) {
 	})
 }
 
-// A pause costs no system call: what arrives meanwhile is remembered and read afterwards.
+// TestPauseIsLazy checks that a pause needs no system call, and that input that arrives meanwhile is read afterwards.
 func TestPauseIsLazy(t *testing.T) {
 	opened := make(chan *Conn, 1)
 	_, addr := serve(t, 1, &funcs{open: func(c *Conn) { opened <- c }}, Options{})
@@ -198,7 +198,7 @@ func TestPauseIsLazy(t *testing.T) {
 	expect(t, c, "x")
 }
 
-// A descriptor shortage is reported and survived.
+// TestNoDescriptorsLeft checks that the listener reports and survives a descriptor shortage.
 func TestNoDescriptorsLeft(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		failed := make(chan error, 100)
@@ -257,7 +257,7 @@ func mustResolve(t *testing.T, addr string) netip.AddrPort {
 	return ap
 }
 
-// A client that connects waits for no thread but a loop's.
+// TestLoopsAccept checks that the loops accept connections without another thread.
 func TestLoopsAccept(t *testing.T) {
 	accepted := make(chan string, 1)
 	_, addr := serve(t, 2, &funcs{}, Options{Accept: func(*Info) (bool, []byte) {
@@ -272,7 +272,7 @@ func TestLoopsAccept(t *testing.T) {
 	}
 }
 
-// Listeners have the protocol and the mark that the options ask for, whatever serves their connections.
+// TestListenerOptions checks that listeners use the configured protocol and mark, on every transport.
 func TestListenerOptions(t *testing.T) {
 	if on, _ := os.ReadFile("/proc/sys/net/mptcp/enabled"); len(on) == 0 || on[0] != '1' {
 		t.Skip("this kernel has no Multipath TCP")
@@ -307,7 +307,7 @@ func TestListenerOptions(t *testing.T) {
 	}
 }
 
-// A loop accepts as many connections as it may, and the rest afterwards.
+// TestBurst checks that a loop accepts one burst of connections per turn.
 func TestBurst(t *testing.T) {
 	opened := make(chan struct{}, 100)
 	p, addr := serve(t, 1, &funcs{open: func(*Conn) { opened <- struct{}{} }}, Options{})
@@ -322,15 +322,15 @@ func TestBurst(t *testing.T) {
 	}
 }
 
-// A loop keeps its thread while requests follow each other closely, and for a while afterwards; what a replica says
-// once a second, or a single burst of a few requests, is no reason.
+// TestPace checks that a loop uses raw waits during and shortly after frequent requests, but not for one message per
+// second or a single short burst.
 func TestPace(t *testing.T) {
 	var p pace
 	now := time.Hour
 	run := func(times int, every time.Duration) bool {
 		for range times {
 			now += every
-			p.sleeps(now)
+			p.noteSleep(now)
 		}
 		return p.often
 	}

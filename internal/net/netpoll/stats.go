@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// Stats are counts since the start.
+// Stats holds cumulative counters.
 type Stats struct {
 	Opened   uint64        // connections
-	Worked   time.Duration // processor time of the loops
-	Turns    uint64        // of the loops, without those in which there was nothing to do
+	CPUTime  time.Duration // CPU time of the loops
+	Turns    uint64        // loop iterations, excluding idle ones
 	Waits    uint64        // system calls that wait for events
 	Reads    uint64        // system calls that read (calls of Read for a net.Conn)
-	Writes   uint64        // system calls that write (hand-overs for a net.Conn)
+	Writes   uint64        // system calls that write (batches passed to the writer for a net.Conn)
 	BytesIn  uint64
 	BytesOut uint64
 }
 
-// stats is a loop's Stats for other goroutines: stored by the loop before it sleeps and at each tick.
+// stats is an atomic copy of a loop's Stats for other goroutines. The loop updates it before sleeping and at each tick.
 type stats struct {
 	opened, turns, waits, reads, writes, bytesIn, bytesOut atomic.Uint64
 }
@@ -33,7 +33,7 @@ func (l *Loop) publish() {
 	p.bytesOut.Store(c.BytesOut)
 }
 
-// Stats returns the loop's counts, at most a tick old. It leaves out Worked, which takes a system call.
+// Stats returns the loop's counters, which are at most one tick old. It omits CPUTime, which needs a system call.
 func (l *Loop) Stats() Stats {
 	p := &l.published
 	return Stats{
@@ -48,7 +48,7 @@ func (p *Poll) Stats() Stats {
 	for _, l := range p.loops {
 		s := l.Stats()
 		sum.Opened += s.Opened
-		sum.Worked += l.Worked()
+		sum.CPUTime += l.CPUTime()
 		sum.Turns += s.Turns
 		sum.Waits += s.Waits
 		sum.Reads += s.Reads

@@ -11,34 +11,35 @@ import (
 )
 
 const (
-	streamReadMin = 4 << 10   // read buffer of an idle connection
-	pausedMax     = 64 << 10  // unread bytes beyond which a paused connection is not read any more
-	streamReadMax = pausedMax // read buffer of a busy one
+	streamReadMin = 4 << 10   // read buffer size of an idle connection
+	pausedMax     = 64 << 10  // unconsumed bytes at which a paused connection is no longer read
+	streamReadMax = pausedMax // read buffer size of a busy connection
 
-	streamWriteMax = 64 << 10 // bytes per Write, so that Unsent follows the peer
+	streamWriteMax = 64 << 10 // bytes per Write, so that Unsent tracks the peer's progress
 )
 
-// stream is a connection over a net.Conn. Its reader goroutine and the loop pass the read buffer to and fro:
+// stream is the portable transport, a connection over a net.Conn. Its reader goroutine and the loop take turns owning
+// the read buffer:
 //
 //	reader: Read -> Post(deliver) -> wait for grant -> Read ...
-//	loop:            deliver: offer the bytes, then grant, unless the handler paused
+//	loop:            deliver: call Data, then grant, unless the handler paused
 //
-// Its writer goroutine starts when there is output and ends when there is none.
+// A writer goroutine runs while there is output.
 type stream struct {
 	Conn
 	nc net.Conn
 
-	// The reader's while it reads, the loop's from Post to grant.
+	// These fields belong to the loop from Post until grant, and otherwise to the reader.
 	buf []byte
 	n   int
 	err error
 
-	grant   chan struct{} // of capacity 1; closed by release
-	granted bool          // the reader has the buffer (the loop's view)
-	ended   bool          // the peer sends no more; closed when all output is written
+	grant   chan struct{} // capacity 1; closed by release
+	granted bool          // the reader owns the buffer; accessed only by the loop
+	ended   bool          // EOF was read; close when all output is written
 
 	mu       sync.Mutex
-	queue    chunks // taken by the writer as a whole
+	queue    chunks // the writer takes the whole queue at once
 	writing  bool   // a writer goroutine runs
 	unsent   atomic.Int64
 	released atomic.Bool
@@ -65,7 +66,7 @@ func (s *stream) descriptor() int {
 	fd := -1
 	if sc, ok := s.nc.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
-			_ = raw.Control(func(n uintptr) { fd = int(n) }) // it fails when the connection is closed: no number then
+			_ = raw.Control(func(n uintptr) { fd = int(n) }) // fails if the connection is closed, leaving -1
 		}
 	}
 	return fd
@@ -75,12 +76,11 @@ func (s *stream) hungUp() bool { return false }
 
 func (s *stream) setNoDelay(on bool) {
 	if t, ok := s.nc.(*net.TCPConn); ok {
-		_ = t.SetNoDelay(on) // it saves packets, no more
+		_ = t.SetNoDelay(on) // only an optimization, so errors are ignored
 	}
 }
 
-// release closes the net.Conn beside the loop, because a TLS connection says goodbye first and may wait for
-// that.
+// release closes the net.Conn in the background, because a TLS connection may block while it sends close_notify.
 func (s *stream) release() {
 	s.released.Store(true)
 	close(s.grant)
@@ -96,7 +96,7 @@ func (s *stream) readAll() {
 	for {
 		s.n, s.err = s.nc.Read(s.buf)
 		if s.n > 0 {
-			s.err = nil // the next Read meets it again; TLS reports the end with the last bytes
+			s.err = nil // the next Read returns the error again; TLS reports EOF together with the last bytes
 		}
 		last := s.err != nil
 		if !s.loop.Post(deliver) || last {
@@ -114,18 +114,18 @@ func (s *stream) readAll() {
 	}
 }
 
-// deliver takes, on the loop's goroutine, what the reader has read.
+// deliver runs on the loop's goroutine and processes the result of one Read.
 func (s *stream) deliver() {
 	l, c := s.loop, &s.Conn
 	l.count.Reads++
 	l.count.BytesIn += uint64(s.n)
 	if c.Closing() {
-		return // and never granted again: what the peer still sends is not wanted
+		return // without a grant, so that further input is ignored
 	}
 	if s.n > 0 {
 		s.take(s.buf[:s.n])
 	}
-	if s.err == io.EOF && (c.Unsent() > 0 || c.outlasts || c.resumed) { // the writer may not have begun
+	if s.err == io.EOF && (c.Unsent() > 0 || c.ignoreHangup || c.resumed) { // the writer may not have started yet
 		s.ended = true
 		return
 	}
@@ -133,15 +133,15 @@ func (s *stream) deliver() {
 		c.Close(s.err)
 		return
 	}
-	s.granted = false // not before: the handler may pause and resume while buf is in its hands
-	s.reading()
+	s.granted = false // only now, because the handler may pause and resume while it still uses buf
+	s.updateReading()
 }
 
-// take offers p behind what is unread.
+// take appends p to the unconsumed input and delivers that input, unless the connection is paused.
 func (s *stream) take(p []byte) {
 	l, c := s.loop, &s.Conn
 	if c.InputLen() == 0 && !c.paused {
-		l.offer(c, p, false)
+		l.deliver(c, p, false)
 		return
 	}
 	unread := c.in[c.off:]
@@ -157,14 +157,14 @@ func (s *stream) take(p []byte) {
 	}
 	c.in = append(c.in, p...)
 	if !c.paused {
-		l.offer(c, c.in[c.off:], true)
+		l.deliver(c, c.in[c.off:], true)
 	}
 }
 
-// reading lets the reader go on if the handler wants input. A paused connection is read a little further, to
-// notice its end.
-func (s *stream) reading() {
-	if s.ended && !s.paused { // it was outlasted: what arrived before is offered first
+// updateReading lets the reader continue if the handler accepts input. A paused connection is read up to pausedMax
+// bytes ahead, to detect EOF.
+func (s *stream) updateReading() {
+	if s.ended && !s.paused { // EOF was deferred; the earlier input is delivered first
 		s.loop.Post(s.finishIfDone)
 		return
 	}
@@ -175,7 +175,7 @@ func (s *stream) reading() {
 	s.grant <- struct{}{}
 }
 
-// send hands the output of the turn to the writer goroutine and starts it if there is none.
+// send passes the output of the turn to the writer goroutine, and starts that goroutine if needed.
 func (s *stream) send() {
 	s.gather()
 	if n := s.pend.size; n > 0 {
@@ -213,7 +213,7 @@ func (s *stream) writeAll() {
 			if err != nil {
 				q.drop()
 				s.loop.Post(func() { s.Close(err) })
-				return // and writing stays true: nothing may be written behind a gap
+				return // writing stays true, so that nothing is written after the gap
 			}
 			q.advance(n)
 		}
@@ -237,7 +237,7 @@ func (s *stream) finishIfDone() {
 type netAcceptor struct {
 	ln     net.Listener
 	path   string
-	secure Secure // nil: connections are not encrypted
+	secure Secure // nil without TLS
 }
 
 func (a *netAcceptor) accept(p *Poll) error {
@@ -248,7 +248,7 @@ func (a *netAcceptor) accept(p *Poll) error {
 	if t, ok := nc.(*net.TCPConn); ok {
 		sec := p.keepAliveSec.Load()
 		if err := t.SetKeepAliveConfig(keepAliveConfig(sec)); err != nil {
-			nc.Close() // the peer has already gone
+			nc.Close() // the peer has already disconnected
 			return nil
 		}
 	}
@@ -257,18 +257,18 @@ func (a *netAcceptor) accept(p *Poll) error {
 	msg, ok := p.admit(&info)
 	switch {
 	case !ok && a.secure != nil:
-		nc.Close() // the peer could not read the message
+		nc.Close() // the peer could not read a plaintext message
 	case !ok:
 		rejectStream(nc, msg)
 	case a.secure != nil:
 		p.done.Go(func() {
 			defer crash.Guard()
-			if secured, data := a.secure(p.ctx, TLSCarrier(nc), &info); secured != nil {
+			if secured, data := a.secure(p.ctx, TLSTransport(nc), &info); secured != nil {
 				p.adopt(secured, info, data)
 			}
 		})
 	default:
-		p.adopt(nc, info, nil) // fails only when all is over, and closes nc then
+		p.adopt(nc, info, nil) // fails only after Stop, and then closes nc
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// A TLS connection lives on the same loop as bare ones.
+// TestAdoptTLS checks that a TLS connection shares a loop with plain connections.
 func TestAdoptTLS(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		config := testTLS(t)
@@ -72,7 +72,7 @@ func testTLS(t testing.TB) *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
 }
 
-// A socket that was connected elsewhere can be used like an accepted one.
+// TestAdoptTCP checks that an outgoing connection can be used like an accepted one.
 func TestAdoptTCP(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -106,7 +106,7 @@ func TestAdoptTCP(t *testing.T) {
 	})
 }
 
-// A paused stream is read so far that its end is noticed, but not without bound.
+// TestPausedStreamIsBounded checks that a paused stream reads ahead to detect EOF, but only up to a limit.
 func TestPausedStreamIsBounded(t *testing.T) {
 	for _, size := range []int{1000, 4 << 20} {
 		opened, closed := make(chan *Conn, 1), make(chan error, 1)
@@ -142,14 +142,13 @@ func TestPausedStreamIsBounded(t *testing.T) {
 	}
 }
 
-// failing is an acceptor without luck.
+// failing is an acceptor that always fails.
 type failing struct{ calls int }
 
 func (f *failing) accept(*Poll) error { f.calls++; return syscall.EMFILE }
 func (f *failing) close() error       { return nil }
 
-// Errors of accept that last do not make a listener spin: in a bubble of virtual time, a minute sees few
-// calls.
+// TestAcceptErrorsDoNotSpin checks that persistent accept errors cause only a few calls in a minute of virtual time.
 func TestAcceptErrorsDoNotSpin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src := &failing{}

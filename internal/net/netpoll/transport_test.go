@@ -46,7 +46,7 @@ func writePieces(c net.Conn, rng *rand.Rand, stream []byte) error {
 	return nil
 }
 
-// Whatever the pieces in which a pipeline arrives, it comes back byte for byte.
+// TestEchoPipelines checks that a pipeline is echoed byte for byte, however it is fragmented.
 func TestEchoPipelines(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		p, addr := serve(t, 2, &funcs{data: echoFrames}, opts)
@@ -70,7 +70,7 @@ func TestEchoPipelines(t *testing.T) {
 		}
 		clients.Wait()
 		for _, l := range p.Loops() {
-			// The client may have the last bytes before the writer's goroutine knows that they went.
+			// The client may receive the last bytes before the writer goroutine has counted them.
 			until(t, l, "idle connections keep nothing", func() bool {
 				empty := true
 				l.Conns(func(c *Conn) bool {
@@ -83,7 +83,7 @@ func TestEchoPipelines(t *testing.T) {
 	})
 }
 
-// A big argument makes the private buffer exactly as large as Want said, once.
+// TestWantSizesBufferOnce checks that the private buffer is allocated once, at the size passed to Want.
 func TestWantSizesBufferOnce(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		const size = 8 << 20
@@ -102,7 +102,7 @@ func TestWantSizesBufferOnce(t *testing.T) {
 		go c.Write(frame)
 		expect(t, c, string(frame))
 		on(t, p.Loops()[0], func() {
-			delete(caps, blockSize) // a first piece shorter than a length
+			delete(caps, blockSize) // the first fragment may be shorter than the length prefix
 			if len(caps) != 1 || !caps[size+4] {
 				t.Errorf("sizes of the input buffer: %v, want only %d", caps, size+4)
 			}
@@ -110,12 +110,12 @@ func TestWantSizesBufferOnce(t *testing.T) {
 	})
 }
 
-// If each part of a large reply is written only when the last one is gone, no more than one part is in memory.
+// TestWhenSent checks that a reply streamed with WhenSent keeps only one piece in memory.
 func TestWhenSent(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
-		part := bytes.Repeat([]byte("0123456789abcdef"), 10_000)
+		chunk := bytes.Repeat([]byte("0123456789abcdef"), 10_000)
 		const parts = 40
-		most := 0
+		largest := 0
 		h := &funcs{data: func(c *Conn, in []byte) int {
 			left := parts
 			var next func()
@@ -125,8 +125,8 @@ func TestWhenSent(t *testing.T) {
 					return
 				}
 				left--
-				c.Write(part)
-				most = max(most, c.Unsent())
+				c.Write(chunk)
+				largest = max(largest, c.Unsent())
 				c.WhenSent(next)
 			}
 			c.WhenSent(next)
@@ -135,17 +135,17 @@ func TestWhenSent(t *testing.T) {
 		p, addr := serve(t, 1, h, opts)
 		c := dial(t, "tcp", addr)
 		send(t, c, "x")
-		expect(t, c, string(bytes.Repeat(part, parts)))
+		expect(t, c, string(bytes.Repeat(chunk, parts)))
 		expectEOF(t, c)
 		on(t, p.Loops()[0], func() {
-			if most != len(part) {
-				t.Errorf("up to %d bytes were kept, a part has %d", most, len(part))
+			if largest != len(chunk) {
+				t.Errorf("up to %d bytes were kept, a part has %d", largest, len(chunk))
 			}
 		})
 	})
 }
 
-// A client that asks for much and does not read makes us keep it; when it has read all, nothing is kept.
+// TestSlowReader checks that output is queued for a client that does not read, and freed once it has read everything.
 func TestSlowReader(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		reply := bytes.Repeat([]byte("abcdefghijklmnopqrstuvwxyz"), 20_000)
@@ -194,7 +194,7 @@ func TestHalfClose(t *testing.T) {
 	})
 }
 
-// A reset ends a connection, whether it is read or paused.
+// TestReset checks that a reset closes both active and paused connections.
 func TestReset(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		for _, paused := range []bool{false, true} {
@@ -216,7 +216,7 @@ func TestReset(t *testing.T) {
 			if err := receive(t, closed); !errors.Is(err, syscall.ECONNRESET) && err != io.EOF {
 				t.Errorf("paused %v: closed by %v", paused, err)
 			}
-			on(t, conn.Loop(), func() { // a dead connection is harmless
+			on(t, conn.Loop(), func() { // a closed connection is safe to use
 				conn.Write([]byte("too late"))
 				conn.PauseRead()
 				conn.ResumeRead()
@@ -233,12 +233,12 @@ func TestReset(t *testing.T) {
 func TestPauseAndResume(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		opened := make(chan *Conn, 1)
-		offered := make(chan string, 10)
+		delivered := make(chan string, 10)
 		closed := make(chan error, 1)
 		h := &funcs{
 			open: func(c *Conn) { opened <- c },
 			data: func(c *Conn, in []byte) int { // takes one byte, then blocks
-				offered <- string(in)
+				delivered <- string(in)
 				c.PauseRead()
 				return 1
 			},
@@ -248,23 +248,23 @@ func TestPauseAndResume(t *testing.T) {
 		c := dial(t, "tcp", addr)
 		conn := receive(t, opened)
 		send(t, c, "abc")
-		got := receive(t, offered)
+		got := receive(t, delivered)
 		for want := "bc"; want != ""; want = want[1:] {
-			// The rest is offered again though nothing new arrives, and only on ResumeRead.
+			// ResumeRead, and only ResumeRead, delivers the rest again without new input.
 			on(t, conn.Loop(), func() {
-				if len(offered) > 0 || !conn.Paused() || len(got) == 3 && conn.InputLen() != len(want) {
-					t.Errorf("while paused: %d offers, %d bytes kept", len(offered), conn.InputLen())
+				if len(delivered) > 0 || !conn.Paused() || len(got) == 3 && conn.InputLen() != len(want) {
+					t.Errorf("while paused: %d offers, %d bytes kept", len(delivered), conn.InputLen())
 				}
 				conn.ResumeRead()
 			})
-			got = receive(t, offered)
+			got = receive(t, delivered)
 			if got != want {
 				t.Fatalf("offered %q, want %q", got, want)
 			}
 		}
 		send(t, c, "d")
 		on(t, conn.Loop(), conn.ResumeRead)
-		got = receive(t, offered)
+		got = receive(t, delivered)
 		if got != "d" {
 			t.Fatalf("offered %q, want what came during the pause", got)
 		}
@@ -276,19 +276,20 @@ func TestPauseAndResume(t *testing.T) {
 	})
 }
 
-// TestOutlast: what a peer has sent is offered after a pause though it has hung up. Then the connection ends.
-func TestOutlast(t *testing.T) {
+// TestIgnoreHangup checks that input from a peer that has hung up is delivered after the pause, before the connection
+// closes.
+func TestIgnoreHangup(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
-		paused, offered, closed := make(chan *Conn, 1), make(chan string, 10), make(chan error, 1)
+		paused, delivered, closed := make(chan *Conn, 1), make(chan string, 10), make(chan error, 1)
 		h := &funcs{
 			data: func(c *Conn, in []byte) int {
 				if string(in) == "abc" {
-					c.Outlast()
+					c.IgnoreHangup()
 					c.PauseRead()
 					paused <- c
 					return 1
 				}
-				offered <- string(in)
+				delivered <- string(in)
 				return len(in)
 			},
 			closed: func(_ *Conn, err error) { closed <- err },
@@ -298,14 +299,14 @@ func TestOutlast(t *testing.T) {
 		send(t, c, "abc")
 		conn := receive(t, paused)
 		c.Close()
-		time.Sleep(10 * time.Millisecond) // the loop hears of the end in most runs
+		time.Sleep(10 * time.Millisecond) // usually lets the loop see the hangup
 		on(t, conn.Loop(), func() {
 			if len(closed) != 0 {
 				t.Error("the connection ended during the pause")
 			}
 			conn.ResumeRead()
 		})
-		if got := receive(t, offered); got != "bc" {
+		if got := receive(t, delivered); got != "bc" {
 			t.Errorf("offered %q", got)
 		}
 		if err := receive(t, closed); err != io.EOF {
@@ -314,7 +315,8 @@ func TestOutlast(t *testing.T) {
 	})
 }
 
-// A handler that takes one byte per call and resumes itself gets all, and others get their turns meanwhile.
+// TestResumeFromData checks that a handler that consumes one byte per call and resumes itself gets all input without
+// starving other connections.
 func TestResumeFromData(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		h := &funcs{data: func(c *Conn, in []byte) int {
@@ -330,8 +332,8 @@ func TestResumeFromData(t *testing.T) {
 	})
 }
 
-// Everything written before CloseAfterReply arrives, also what the kernel did not take at once; nothing
-// written later does.
+// TestCloseAfterReply checks that all output written before CloseAfterReply arrives, even if it was queued, and that
+// later output does not.
 func TestCloseAfterReply(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		for _, size := range []int{0, 1, 5 << 20} {
@@ -359,7 +361,7 @@ func TestCloseAfterReply(t *testing.T) {
 	})
 }
 
-// Close gives its reason to Closed, drops output, and never calls the handler back from inside.
+// TestCloseGivesReason checks that Close passes its error to Closed, drops output, and never reenters the handler.
 func TestCloseGivesReason(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		closed := make(chan error, 1)
@@ -385,7 +387,8 @@ func TestCloseGivesReason(t *testing.T) {
 	})
 }
 
-// A published message reaches the others of the loop in order, though the publisher's own reply is open.
+// TestNestedOutput checks that a published message reaches the other connections in order while the publisher's reply
+// is open.
 func TestNestedOutput(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		h := &funcs{data: func(c *Conn, in []byte) int {
@@ -419,8 +422,8 @@ func TestNestedOutput(t *testing.T) {
 	})
 }
 
-// What is in a hurry arrives while the turn goes on, and other output of the turn does not.
-func TestHurry(t *testing.T) {
+// TestSendNow checks that SendNow sends one connection's output during the turn, and no other output.
+func TestSendNow(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		var first *Conn
 		known, arrived := make(chan struct{}), make(chan struct{})
@@ -432,7 +435,7 @@ func TestHurry(t *testing.T) {
 			}
 			c.Write([]byte("reply"))
 			first.Write([]byte("change"))
-			first.Hurry()
+			first.SendNow()
 			select {
 			case <-arrived:
 			case <-time.After(patience):
@@ -451,7 +454,7 @@ func TestHurry(t *testing.T) {
 	})
 }
 
-// Output made in Flush leaves together with the turn's other output.
+// TestFlushBelongsToTurn checks that output written in Flush is sent with the rest of the turn.
 func TestFlushBelongsToTurn(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		var touched *Conn
@@ -480,7 +483,7 @@ func TestFlushBelongsToTurn(t *testing.T) {
 	})
 }
 
-// Posts run once each, in the order of their goroutine, and wake a sleeping loop.
+// TestPost checks that posts run exactly once, in order per goroutine, and wake a sleeping loop.
 func TestPost(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		p := start(t, 2, &funcs{}, opts)
@@ -516,7 +519,7 @@ func TestPost(t *testing.T) {
 	})
 }
 
-// Stop under load loses no connection without a Closed and ends.
+// TestStopUnderLoad checks that Stop returns under load and that Closed is called for every connection.
 func TestStopUnderLoad(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		var open, closed atomic.Int64
@@ -544,7 +547,7 @@ func TestStopUnderLoad(t *testing.T) {
 				}
 			})
 		}
-		slow := dial(t, "tcp", addr) // never reads: Stop must not wait for it for ever
+		slow := dial(t, "tcp", addr) // never reads; Stop must not wait for it forever
 		go io.Copy(slow, io.LimitReader(zeros{}, 64<<20))
 		for range 20 {
 			receive(t, running)
@@ -570,7 +573,7 @@ type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
-// Ticks come, and an idle loop does nothing else.
+// TestTickOfIdleLoop checks that an idle loop ticks and does nothing else.
 func TestTickOfIdleLoop(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		type sample struct {

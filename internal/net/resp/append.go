@@ -5,11 +5,11 @@ import (
 	"strconv"
 )
 
-// smallInts bounds the integers whose text comes from smallLines.
+// smallInts is the number of precomputed integer lines.
 const smallInts = 1024
 
-// smallLines[n] is the line "_n\r\n" with a hole for the type byte in its lowest byte and the line's length,
-// hole included, in its highest.
+// smallLines[n] packs the line "_n\r\n" into a uint64. The lowest byte is left zero for the type byte, and the highest
+// byte holds the length of the line.
 var smallLines = func() (lines [smallInts]uint64) {
 	for n := range lines {
 		var word [8]byte
@@ -67,7 +67,7 @@ func AppendCommand(dst []byte, args ...string) []byte {
 	return dst
 }
 
-// AppendCommandArgs is AppendCommand for arguments that are byte slices.
+// AppendCommandArgs is like AppendCommand for byte slices.
 func AppendCommandArgs(dst []byte, args [][]byte) []byte {
 	dst = AppendArray(dst, len(args))
 	for _, arg := range args {

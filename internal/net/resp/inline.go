@@ -2,7 +2,7 @@ package resp
 
 import "vermilion/internal/base/words"
 
-// nextInline goes on with an inline command: a line of words.
+// nextInline continues parsing an inline command.
 func (p *Parser) nextInline(args [][]byte, buf []byte, lim *Limits) (_ [][]byte, n int, ok bool, err error) {
 	end, found := p.scan(buf, '\n')
 	if !found {

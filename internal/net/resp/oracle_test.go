@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// oracle asks a running Redis with bytes as they are on the wire.
+// oracle exchanges raw bytes with a real Redis server.
 type oracle struct {
 	t      *testing.T
 	server *oracletest.Server
@@ -27,14 +27,14 @@ func startOracle(t *testing.T, args ...string) *oracle {
 	return &oracle{t, server, server.Do("CONFIG", "GET", "unixsocket").Elems[1].Text}
 }
 
-// raw sends a request on a connection of its own and returns everything that Redis replies until it closes. Redis may
-// drop replies that it has not written yet when it meets the end of the request.
+// raw sends a request on a new connection and returns all output until Redis closes it. Redis may drop unwritten
+// replies when it reads the end of the stream.
 func (o *oracle) raw(request []byte) string {
 	o.t.Helper()
 	return o.exchange(request, true)
 }
 
-// replies is raw for complete commands, any number of them: QUIT has Redis write all replies before it closes.
+// replies is like raw for complete commands. It appends QUIT, so that Redis writes all replies before it closes.
 func (o *oracle) replies(commands []byte) string {
 	o.t.Helper()
 	return o.exchange(AppendCommand(commands, "QUIT"), false)
@@ -47,7 +47,7 @@ func (o *oracle) exchange(request []byte, end bool) string {
 		o.t.Fatal(err)
 	}
 	defer conn.Close()
-	// Redis may close before it has read everything, so that writing or reading fails: what it said still counts.
+	// Redis may close before it has read everything. Ignore I/O errors and keep the output so far.
 	conn.Write(request)
 	if end {
 		conn.(*net.UnixConn).CloseWrite()
@@ -56,8 +56,8 @@ func (o *oracle) exchange(request []byte, end bool) string {
 	return string(reply)
 }
 
-// expectedReply is what Redis must reply to a request if it parses it as our parser does. The commands must
-// be unknown to Redis: its error shows the arguments.
+// expectedReply returns Redis's reply to a request, assuming that Redis parses it as Parser does. The commands must be
+// unknown to Redis, so that its error echoes the arguments.
 func expectedReply(request []byte, authenticated bool) string {
 	lim := DefaultLimits()
 	w := Writer{Proto: 2}
@@ -82,12 +82,11 @@ func expectedReply(request []byte, authenticated bool) string {
 	}
 }
 
-// unknownCommand builds the error text for a command that does not exist, as Redis does: with what C's printf
-// shows of the first arguments.
+// unknownCommand builds Redis's error text for an unknown command, with the first arguments as C's printf formats them.
 func unknownCommand(args [][]byte) string {
-	show := func(b []byte, most int) []byte {
+	show := func(b []byte, maxLen int) []byte {
 		b, _, _ = bytes.Cut(b, []byte{0})
-		return b[:min(len(b), most)]
+		return b[:min(len(b), maxLen)]
 	}
 	var rest strings.Builder
 	for _, arg := range args[1:] {
@@ -119,12 +118,12 @@ func TestOracleProtocolErrors(t *testing.T) {
 	}
 }
 
-// TestOracleRandomRequests sends damaged requests.
+// TestOracleRandomRequests sends corrupted requests.
 func TestOracleRandomRequests(t *testing.T) {
 	redis := startOracle(t)
 	for seed := range campaign.Seeds(t, 15_000) {
 		rng := rand.New(rand.NewPCG(seed, 2))
-		// Its name is never that of a command.
+		// Ensure that the command is unknown.
 		request := append([]byte("no_such "), randomRequests(rng)...)
 		if rng.IntN(2) == 0 {
 			request = request[len("no_such "):]
@@ -135,7 +134,7 @@ func TestOracleRandomRequests(t *testing.T) {
 	}
 }
 
-// TestOracleReplies compares every type of reply, byte for byte, with DEBUG PROTOCOL, and reads it back.
+// TestOracleReplies compares every reply type with the output of DEBUG PROTOCOL, byte for byte, and parses it back.
 func TestOracleReplies(t *testing.T) {
 	redis := startOracle(t, "--enable-debug-command", "yes")
 	ints := func(w *Writer) {
@@ -212,9 +211,9 @@ func TestOracleReplies(t *testing.T) {
 	}
 }
 
-// TestOracleDoubles compares the texts of random doubles, which Redis is given in hexadecimal.
+// TestOracleDoubles compares the formatting of random doubles, which are sent to Redis in hexadecimal.
 func TestOracleDoubles(t *testing.T) {
-	redis := startOracle(t, "--zset-max-listpack-entries", "0") // a listpack forgets the sign of -0
+	redis := startOracle(t, "--zset-max-listpack-entries", "0") // a listpack loses the sign of -0
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 0))
 	numbers := []float64{0, math.Copysign(0, -1), 0.1, 123456.789, 1e15, 1e16, 1e17, -1e17, 99999999999999999,
 		1 << 53, 1e-4, 1e-5, math.MaxFloat64, math.SmallestNonzeroFloat64, math.Inf(1), math.Inf(-1)}

@@ -8,74 +8,73 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// Limits bounds what a request may ask for. The server changes them at run time; one Limits may serve all
-// parsers that its owner synchronises it with.
+// Limits bounds the size of requests. The server may change the limits at run time. Parsers may share one Limits if its
+// owner synchronizes the changes.
 type Limits struct {
-	MaxBulkLen   int64 // bytes of one argument: proto-max-bulk-len; a link to a master sets math.MaxInt64
-	MaxInline    int   // bytes waiting without an end of line before the request is refused
-	MaxMultibulk int64 // arguments of one request
+	MaxBulkLen   int64 // bytes per argument (proto-max-bulk-len); math.MaxInt64 on the connection to a master
+	MaxInline    int   // bytes buffered without a line ending
+	MaxMultibulk int64 // arguments per request
 }
 
-// DefaultLimits returns the limits of a Redis server that was not configured otherwise.
+// DefaultLimits returns the limits of a Redis server with the default configuration.
 func DefaultLimits() Limits {
 	return Limits{MaxBulkLen: 512 << 20, MaxInline: 64 << 10, MaxMultibulk: math.MaxInt32}
 }
 
-// What a connection that has not authenticated may send at most.
+// Limits for connections that have not authenticated.
 const (
 	maxMultibulkUnauth = 10
 	maxBulkLenUnauth   = 16 << 10
 )
 
-// What a parser always keeps of its memory from one command to the next.
+// Buffer capacities that a parser always retains between commands.
 const (
 	keepArgs  = 64   // arguments
 	keepWords = 1024 // bytes of decoded words
 )
 
-// Parser cuts the bytes that a client sends into commands. One serves one connection; the zero value is
-// ready.
+// Parser is an incremental request parser for one connection. The zero value is ready to use.
 type Parser struct {
-	// Inline reports that the last command came as a line of words, not as an array.
+	// Inline reports whether the last command was an inline command.
 	Inline bool
 
-	// The rest describes a command that is not complete yet. All positions count from its first byte.
+	// The remaining fields describe an incomplete command. Positions are offsets from its first byte.
 	state     parseState
-	pos       int    // first byte not understood yet: a line or a bulk starts there
-	scanned   int    // up to here the line at pos is known to have no end
-	argsLeft  int64  // arguments still to come, the one at pos included
-	bulkLen   int64  // length of the bulk at pos
-	args      []span // arguments so far; between commands those of the last one that came in pieces
-	argsBytes int    // their lengths added up
+	pos       int    // first unparsed byte, at the start of a line or a bulk string
+	scanned   int    // the line at pos has no line ending before this position
+	argsLeft  int64  // remaining arguments, including the one at pos
+	bulkLen   int64  // length of the bulk string at pos
+	args      []span // arguments so far; between commands, the arguments of the last command
+	argsBytes int    // total length of args
 
 	words []byte // decoded words of the last inline command
 }
 
-// parseState says what is expected at pos.
+// parseState is what the parser expects at pos.
 type parseState uint8
 
 const (
-	atStart     parseState = iota // any command, nothing of it seen
+	atStart     parseState = iota // the start of a command
 	atWords                       // an inline command
-	atMultibulk                   // the line that gives the number of arguments
-	atHeader                      // the line that gives the length of an argument
+	atMultibulk                   // the line with the number of arguments
+	atHeader                      // the line with the length of an argument
 	atBulk                        // an argument
 )
 
-// span is an argument within the bytes of its command.
+// span is the position of an argument within its command.
 type span struct{ start, end int }
 
-// Next parses one command from the start of buf and appends its arguments, its name first, to args. They are slices of
-// buf, valid as long as that is, or, where a word had quotes, of memory of the parser, valid until Next is called
-// again. There are three outcomes:
+// Next parses one command from the start of buf and appends its name and arguments to args. The arguments are slices of
+// buf, except that quoted inline words point into the parser and are valid until the next call. There are three
+// outcomes:
 //
-//   - ok: the caller must drop the first n bytes. A request without arguments (an empty line, an array of length 0 or
-//     less) is ok, too: nothing to do, nothing to reply.
-//   - not ok, err nil: more bytes are needed. The caller calls again with the same bytes and more behind
-//     them, in the same memory or elsewhere.
-//   - err is a *ProtocolError: the caller replies its text and closes the connection.
+//   - ok is true: the caller must drop the first n bytes. A request without arguments (an empty line, or an array of
+//     length 0 or less) is also ok, and gets no reply.
+//   - ok is false and err is nil: more input is needed. The caller calls Next again with the same bytes followed by
+//     more. The buffer may have moved.
+//   - err is a *ProtocolError: the caller replies with its text and closes the connection.
 //
-// Until a connection that must authenticate has done so, authenticated is false and far smaller limits hold.
+// If authenticated is false, much smaller limits apply.
 func (p *Parser) Next(args [][]byte, buf []byte, lim *Limits, authenticated bool) (
 	_ [][]byte, n int, ok bool, err error,
 ) {
@@ -97,9 +96,9 @@ func (p *Parser) Next(args [][]byte, buf []byte, lim *Limits, authenticated bool
 	return p.nextMultibulk(args, buf, lim, authenticated)
 }
 
-// Want returns how many bytes of buf the next call needs at least to make progress, or 0 when that is not
-// known. It is known within a bulk, so a reader can size its buffer for a big argument once. The number was
-// announced by the peer: up to MaxBulkLen, before any of it has arrived.
+// Want returns the length that buf must reach for Next to make progress, or 0 if that is unknown. It is known inside a
+// bulk string, so the caller can size its buffer for a large argument once. The value comes from the peer and may be as
+// large as MaxBulkLen before any of the data has arrived.
 func (p *Parser) Want() int {
 	if p.state != atBulk || p.bulkLen > int64(math.MaxInt-2-p.pos) {
 		return 0
@@ -107,24 +106,25 @@ func (p *Parser) Want() int {
 	return p.pos + int(p.bulkLen) + 2
 }
 
-// Awaits tells of the incomplete command at the start of buf, while Want is not 0: its first two arguments, as far as
-// they have come, and the number and the length in bytes of the argument that has not. That begins at Understood.
-func (p *Parser) Awaits(buf []byte) (first [2][]byte, argument, length int) {
+// PendingBulk describes the incomplete command at the start of buf, and is valid while Want is not 0. It returns up to
+// two leading arguments that are complete, and the index and byte length of the incomplete argument, which starts at
+// offset Parsed.
+func (p *Parser) PendingBulk(buf []byte) (first [2][]byte, argument, length int) {
 	for i, arg := range p.args[:min(len(first), len(p.args))] {
 		first[i] = buf[arg.start:arg.end]
 	}
 	return first, len(p.args), int(p.bulkLen)
 }
 
-// Between says that the last command was complete: the next byte begins another one.
-func (p *Parser) Between() bool { return p.state == atStart }
+// BetweenCommands reports whether the next byte starts a new command.
+func (p *Parser) BetweenCommands() bool { return p.state == atStart }
 
-// Understood returns how many bytes of the incomplete command need not be looked at again: its headers and whole
-// arguments so far. It is 0 between commands.
-func (p *Parser) Understood() int { return p.pos }
+// Parsed returns the number of bytes in the headers and complete arguments of the incomplete command. It is 0 between
+// commands.
+func (p *Parser) Parsed() int { return p.pos }
 
-// Pending returns how many arguments of the incomplete command have been read and their bytes together. Both
-// are 0 between commands.
+// Pending returns the number and total length of the complete arguments of the incomplete command. Both are 0 between
+// commands.
 func (p *Parser) Pending() (args int, bytes int) {
 	if p.state == atStart {
 		return 0, 0
@@ -132,8 +132,8 @@ func (p *Parser) Pending() (args int, bytes int) {
 	return len(p.args), p.argsBytes
 }
 
-// Release gives back the memory that a large command has left in the parser. A server does so from time to time: if
-// only commands follow that Cut finds, Next never does it. Within an incomplete command Release does nothing.
+// Release frees the buffers that a large command has left in the parser. The server calls it periodically, because Next
+// is not called while ParseBatch handles all commands. Release does nothing in the middle of a command.
 func (p *Parser) Release() {
 	if p.state != atStart {
 		return
@@ -146,14 +146,14 @@ func (p *Parser) Release() {
 	}
 }
 
-// Reset makes the parser forget everything, for its next connection.
+// Reset clears the parser's state, so that it can serve another connection.
 func (p *Parser) Reset() {
 	*p = Parser{args: p.args, words: p.words}
 	p.shrink()
 }
 
-// shrink begins a command. It drops the memory of an unusually large one when a much smaller one has followed it: a
-// client that goes on sending large ones is spared the allocations.
+// shrink prepares for a new command. It drops an unusually large argument buffer only after a much smaller command, so
+// that a client that keeps sending large commands causes no allocations.
 func (p *Parser) shrink() {
 	if cap(p.args) > keepArgs && len(p.args) < cap(p.args)/4 {
 		p.args = nil
@@ -164,7 +164,7 @@ func (p *Parser) shrink() {
 	}
 }
 
-// nextMultibulk goes on with an incomplete array of bulk strings.
+// nextMultibulk continues parsing an array of bulk strings.
 func (p *Parser) nextMultibulk(args [][]byte, buf []byte, lim *Limits, authenticated bool) (
 	_ [][]byte, n int, ok bool, err error,
 ) {
@@ -185,7 +185,8 @@ func (p *Parser) nextMultibulk(args [][]byte, buf []byte, lim *Limits, authentic
 			return args, 0, false, nil
 		}
 		end := p.pos + int(p.bulkLen)
-		if len(p.args) == cap(p.args) && len(p.args) >= keepArgs { // append would copy them all far more often
+		// append would grow in smaller steps and copy far more often
+		if len(p.args) == cap(p.args) && len(p.args) >= keepArgs {
 			p.args = slices.Grow(p.args, int(min(p.argsLeft, int64(2*len(p.args)))))
 		}
 		p.args = append(p.args, span{p.pos, end})
@@ -200,7 +201,7 @@ func (p *Parser) nextMultibulk(args [][]byte, buf []byte, lim *Limits, authentic
 	return args, p.finish(), true, nil
 }
 
-// multibulkLen reads the first line of an array; ok is false while it is not complete.
+// multibulkLen parses the first line of an array. ok is false if the line is incomplete.
 func (p *Parser) multibulkLen(buf []byte, lim *Limits, authenticated bool) (ok bool, err error) {
 	end, err := p.lineEnd(buf, lim, errBigMultibulkLine)
 	if end < 0 {
@@ -218,7 +219,7 @@ func (p *Parser) multibulkLen(buf []byte, lim *Limits, authenticated bool) (ok b
 	return true, nil
 }
 
-// bulkHeader reads the line before a bulk; ok is false while it is not complete.
+// bulkHeader parses the length line of a bulk string. ok is false if the line is incomplete.
 func (p *Parser) bulkHeader(buf []byte, lim *Limits, authenticated bool) (ok bool, err error) {
 	if line := word(buf, p.pos); byte(line) == '$' && authenticated {
 		if size, header := shortHeader(line); header != 0 && header <= len(buf)-p.pos && size <= lim.MaxBulkLen {
@@ -244,8 +245,8 @@ func (p *Parser) bulkHeader(buf []byte, lim *Limits, authenticated bool) (ok boo
 	return true, nil
 }
 
-// lineEnd returns the position of the '\r' that ends the line at pos, or -1 while it or the byte behind it is
-// missing. tooBig is the error when too much is waiting without one.
+// lineEnd returns the position of the '\r' that ends the line at pos, or -1 if that byte or the next has not arrived.
+// It returns tooBig if the unterminated line exceeds the limit.
 func (p *Parser) lineEnd(buf []byte, lim *Limits, tooBig *ProtocolError) (end int, err error) {
 	end, found := p.scan(buf, '\r')
 	switch {
@@ -257,8 +258,7 @@ func (p *Parser) lineEnd(buf []byte, lim *Limits, tooBig *ProtocolError) (end in
 	return end, nil
 }
 
-// scan looks for c in the line at pos, going on where it stopped before. A NUL ends the search for good: it
-// stays the first byte to be looked at.
+// scan searches the line at pos for c, resuming where the last call stopped. It never advances past a NUL byte.
 func (p *Parser) scan(buf []byte, c byte) (at int, found bool) {
 	rest := buf[p.scanned:]
 	if len(rest) > 0 && rest[0] == 0 {
@@ -276,7 +276,7 @@ func (p *Parser) scan(buf []byte, c byte) (at int, found bool) {
 	return p.scanned, at >= 0
 }
 
-// startLine notes that a header line is next and starts at pos.
+// startLine sets the parser to expect a length line at pos.
 func (p *Parser) startLine(pos int) {
 	p.pos, p.scanned, p.state = pos, pos, atHeader
 }

@@ -12,8 +12,7 @@ var (
 	setCommand = AppendCommand(nil, "SET", "key:000000000001", "12345678901234567890123456789012")
 )
 
-// BenchmarkParser measures whole pipelines in one buffer, as clients send them before they log in. ns/cmd is the figure
-// to watch; an op is a pipeline.
+// BenchmarkParser measures Parser.Next on whole pipelines in one buffer. One op is a pipeline; see the ns/cmd metric.
 func BenchmarkParser(b *testing.B) {
 	for _, command := range []struct {
 		name string
@@ -40,8 +39,8 @@ func BenchmarkParser(b *testing.B) {
 	}
 }
 
-// BenchmarkCut measures the same for commands that lie complete in the buffer.
-func BenchmarkCut(b *testing.B) {
+// BenchmarkParseBatch measures ParseBatch on the same pipelines.
+func BenchmarkParseBatch(b *testing.B) {
 	const depth = 24
 	for name, wire := range map[string][]byte{
 		"GET": getCommand, "SET": setCommand, "both": slices.Concat(getCommand, setCommand),
@@ -51,7 +50,7 @@ func BenchmarkCut(b *testing.B) {
 			lim, args, lines := DefaultLimits(), make([][]byte, 0, 3*depth), make([]Line, depth)
 			b.ReportAllocs()
 			for b.Loop() {
-				if n, _ := Cut(lines, args, buf, &lim); n != depth {
+				if n, _ := ParseBatch(lines, args, buf, &lim); n != depth {
 					b.Fatal(n)
 				}
 			}
@@ -60,8 +59,7 @@ func BenchmarkCut(b *testing.B) {
 	}
 }
 
-// BenchmarkParserPieces feeds one MSET of 1000 pairs in pieces: the cost per byte must not depend on how
-// small they are.
+// BenchmarkParserPieces feeds one MSET of 1000 pairs in fragments. The cost per byte must not depend on their size.
 func BenchmarkParserPieces(b *testing.B) {
 	args := []string{"MSET"}
 	for i := range 1000 {

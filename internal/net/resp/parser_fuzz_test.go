@@ -12,8 +12,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// modelNext says what Next must answer to buf, from nothing but buf: it starts from the first byte each time
-// and searches lines in the plainest way.
+// modelNext is a simple, stateless reference implementation of Parser.Next.
 func modelNext(buf []byte, lim *Limits, authenticated bool) (args [][]byte, n int, ok bool, err error) {
 	if len(buf) == 0 {
 		return nil, 0, false, nil
@@ -94,7 +93,7 @@ func modelSearch(buf []byte, pos int, c byte) int {
 	return -1
 }
 
-// check asserts what must hold in a parser that waits for more than buf.
+// check verifies the invariants of a parser that needs more input than buf.
 func check(t *testing.T, p *Parser, buf []byte) {
 	t.Helper()
 	args, argBytes := p.Pending()
@@ -112,15 +111,15 @@ func check(t *testing.T, p *Parser, buf []byte) {
 	}
 }
 
-// compareWithModel feeds data in pieces of random lengths, each time in other memory, and compares every
-// single answer with the model's.
+// compareWithModel feeds data in fragments of random length, moving the buffer each time, and compares every result
+// with the model.
 func compareWithModel(t *testing.T, data []byte, lim *Limits, authenticated bool, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	maxPiece := 1 + rng.IntN(40)
 	var p commandReader
 	var old []byte
 	for start, end := 0, 0; ; {
-		clear(old) // reveals reads of the last call's buffer
+		clear(old) // detects reads from the previous buffer
 		buf := bytes.Clone(data[start:end])
 		old = buf
 		n, ok, err := p.Next(buf, lim, authenticated)
@@ -144,12 +143,12 @@ func compareWithModel(t *testing.T, data []byte, lim *Limits, authenticated bool
 	}
 }
 
-// compareCut has Cut find the commands at the start of data, and compares them with the model's.
-func compareCut(t *testing.T, data []byte, lim *Limits) {
+// compareBatch compares the commands that ParseBatch finds in data with the model.
+func compareBatch(t *testing.T, data []byte, lim *Limits) {
 	t.Helper()
 	data = slices.Clip(data)
 	lines, args := make([]Line, 5), make([][]byte, 1, 12)
-	n, args := Cut(lines, args, data, lim)
+	n, args := ParseBatch(lines, args, data, lim)
 	from, pos, name := 1, 0, []byte(nil)
 	for i, line := range lines {
 		want, size, ok, err := modelNext(data[pos:], lim, true)
@@ -164,7 +163,7 @@ func compareCut(t *testing.T, data []byte, lim *Limits) {
 		if !ok || err != nil || line.End != pos+size || fmt.Sprintf("%q", got) != fmt.Sprintf("%q", want) {
 			t.Fatalf("%q, line %d: got %q until %d, want %q until %d, %v", data, i, got, line.End, want, pos+size, err)
 		}
-		if line.Again && !bytes.Equal(got[0], name) {
+		if line.SameName && !bytes.Equal(got[0], name) {
 			t.Fatalf("%q, line %d: %q is not %q again", data, i, got[0], name)
 		}
 		from, pos, name = line.Args, line.End, got[0]
@@ -185,12 +184,12 @@ func FuzzParser(f *testing.F) {
 		large := DefaultLimits()
 		compareWithModel(t, data, &small, authenticated, seed)
 		compareWithModel(t, data, &large, authenticated, seed)
-		compareCut(t, data, &small)
-		compareCut(t, data, &large)
+		compareBatch(t, data, &small)
+		compareBatch(t, data, &large)
 	})
 }
 
-// randomRequests returns valid commands, damaged in a few places.
+// randomRequests returns valid commands with a few corrupted bytes.
 func randomRequests(rng *rand.Rand) []byte {
 	const alphabet = "a b\"'\\x4\r\n\t*$-10\x00\xff"
 	var data []byte
@@ -220,6 +219,6 @@ func TestParserAgainstModel(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		data := randomRequests(rng)
 		compareWithModel(t, data, &lim, rng.IntN(2) == 0, seed)
-		compareCut(t, data, &lim)
+		compareBatch(t, data, &lim)
 	}
 }

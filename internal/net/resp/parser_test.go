@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// parsed is what one call of Next came to.
+// parsed is the result of one call of Next.
 type parsed struct {
 	n    int
 	ok   bool
@@ -44,7 +44,7 @@ func TestParserCommands(t *testing.T) {
 	long := strings.Repeat("x", 70_000)
 	for _, test := range []struct {
 		name, in string
-		n        int // bytes of in that the first command takes
+		n        int // length of the first command in the input
 		args     []string
 	}{
 		{"array", "*2\r\n$3\r\nGET\r\n$1\r\nk\r\nrest", 20, []string{"GET", "k"}},
@@ -82,7 +82,7 @@ func TestParserCommands(t *testing.T) {
 	}
 }
 
-// protocolErrors are requests that must be refused, and the shortest part of each that is.
+// protocolErrors lists invalid requests, each cut off at the first byte that makes it invalid.
 var protocolErrors = []struct {
 	name, in string
 	unauth   bool // refused only before authentication
@@ -117,13 +117,13 @@ var protocolErrors = []struct {
 	{"unauthenticated argument", "*1\r\n$16385\r\n", true, "unauthenticated bulk length"},
 }
 
-// TestParserErrors feeds each request byte by byte: it must be refused at its last byte, not before.
+// TestParserErrors feeds each request byte by byte. It must be rejected at its last byte, and not earlier.
 func TestParserErrors(t *testing.T) {
 	for _, test := range protocolErrors {
 		t.Run(test.name, func(t *testing.T) {
 			lim := DefaultLimits()
 			var whole, stepwise commandReader
-			// The input may have moved between two calls, so they alternate between two copies of it.
+			// Alternate between two copies, because the input may move between calls.
 			copies := [2][]byte{[]byte(test.in), []byte(test.in)}
 			for end := range len(test.in) {
 				_, ok, err := stepwise.Next(copies[end%2][:end:end], &lim, !test.unauth)
@@ -158,8 +158,7 @@ func TestParserUnauthenticatedAllows(t *testing.T) {
 	}
 }
 
-// TestParserLimits: a limit that is lowered at run time holds for the next command, on the fast path as on
-// the slow.
+// TestParserLimits checks that a lowered limit applies to the next command, on both the fast and the slow path.
 func TestParserLimits(t *testing.T) {
 	lim := Limits{MaxBulkLen: 3, MaxInline: 10, MaxMultibulk: 2}
 	for in, want := range map[string]string{
@@ -195,9 +194,9 @@ func TestParserWantAndPending(t *testing.T) {
 		_, ok, err := p.Next([]byte(in[:test.length]), &lim, true)
 		args, bytes := p.Pending()
 		if ok || err != nil || p.Want() != test.want || args != test.args || bytes != test.bytes ||
-			p.Understood() != test.understood {
+			p.Parsed() != test.understood {
 			t.Errorf("%q: ok=%v %v, want %d, pending %d %d, understood %d; expected %+v",
-				in[:test.length], ok, err, p.Want(), args, bytes, p.Understood(), test)
+				in[:test.length], ok, err, p.Want(), args, bytes, p.Parsed(), test)
 		}
 	}
 	var p commandReader
@@ -206,13 +205,13 @@ func TestParserWantAndPending(t *testing.T) {
 	if n, ok, err := p.Next([]byte(full), &lim, true); n != len(full) || !ok || err != nil {
 		t.Fatal(n, ok, err)
 	}
-	if args, bytes := p.Pending(); p.Want() != 0 || args != 0 || bytes != 0 || p.Understood() != 0 {
-		t.Errorf("after the command: want %d, pending %d %d, understood %d", p.Want(), args, bytes, p.Understood())
+	if args, bytes := p.Pending(); p.Want() != 0 || args != 0 || bytes != 0 || p.Parsed() != 0 {
+		t.Errorf("after the command: want %d, pending %d %d, understood %d", p.Want(), args, bytes, p.Parsed())
 	}
 }
 
-// TestParserArgsAreViews: arguments are slices of the buffer, and appending to one does not run into the
-// next.
+// TestParserArgsAreViews checks that arguments are slices of the buffer, and that appending to one does not overwrite
+// the next.
 func TestParserArgsAreViews(t *testing.T) {
 	lim := DefaultLimits()
 	buf := []byte("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n")
@@ -270,7 +269,7 @@ func TestParserReleasesMemory(t *testing.T) {
 	feed(getCommand)
 }
 
-// TestParserAllocs: no command, whole, in pieces or inline, allocates once the parser has seen one like it.
+// TestParserAllocs checks that a warmed-up parser does not allocate for whole, fragmented or inline commands.
 func TestParserAllocs(t *testing.T) {
 	lim := DefaultLimits()
 	for name, in := range map[string][]byte{

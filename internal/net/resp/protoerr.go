@@ -2,11 +2,11 @@ package resp
 
 import "fmt"
 
-// ProtocolError says why a request cannot be understood. The bytes behind it cannot be interpreted, so the
-// connection must be closed.
+// ProtocolError reports a malformed request. The following bytes cannot be interpreted, so the connection must be
+// closed.
 type ProtocolError struct {
-	Text string // what the client is told behind "-ERR "
-	Log  string // what Redis's log calls it: "Protocol error (...) from client: ..."
+	Text string // reply text, after "-ERR "
+	Log  string // reason in Redis's log line "Protocol error (...) from client: ..."
 }
 
 // Error returns the text for the client.
@@ -27,8 +27,8 @@ func protocolError(text, log string) *ProtocolError {
 	return &ProtocolError{Text: "Protocol error: " + text, Log: log}
 }
 
-// expectedBulk is the error for an argument that starts with c instead of '$'. A '\r' there is shown as a
-// space, like any line end within an error.
+// expectedBulk returns the error for an argument that starts with c instead of '$'. A line ending is shown as a space,
+// as in all error replies.
 func expectedBulk(c byte) *ProtocolError {
 	if c == '\r' || c == '\n' {
 		c = ' '

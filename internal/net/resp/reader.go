@@ -12,61 +12,59 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// ReadLimits bounds one reply, so that a peer that sends garbage, or means harm, cannot exhaust memory.
+// ReadLimits bounds the size of one reply, so that a broken or malicious peer cannot exhaust memory.
 type ReadLimits struct {
 	MaxBulkLen int64 // bytes of one bulk string
 	MaxLine    int   // bytes of one line: a status, an error, a number
-	MaxValues  int64 // values in one reply, on all levels together
+	MaxValues  int64 // values in one reply, including nested ones
 	MaxDepth   int   // levels of nesting
-	MaxBytes   int64 // bytes of one reply, beyond which it has no further value; 0: any number
+	MaxBytes   int64 // no further value is read after this many bytes of one reply; 0 means no limit
 
-	// KeepBulk is how many bytes of a bulk string are kept, whatever its length; 0: all. The rest is read over, and
-	// counts for none of the other limits.
+	// KeepBulk, if not 0, truncates bulk strings to this many bytes. The rest is discarded and does not count toward
+	// the other limits.
 	KeepBulk int64
 }
 
-// defaultReadLimits returns limits that no reply of a Redis server with its default configuration reaches,
-// save replies with more elements than fit in most memories.
+// defaultReadLimits returns limits that a Redis server with the default configuration exceeds only with replies too
+// large for most machines.
 func defaultReadLimits() ReadLimits {
 	return ReadLimits{MaxBulkLen: 512 << 20, MaxLine: 1 << 20, MaxValues: 64 << 20, MaxDepth: 128}
 }
 
-// SyntaxError says that what was read is not a reply, or exceeds the reader's limits. Nothing that follows
-// can be trusted.
+// SyntaxError reports a reply that is malformed or exceeds the limits. The rest of the stream is unusable.
 type SyntaxError struct {
-	Offset int64  // bytes that the Reader had consumed when it found out
-	Msg    string // what is wrong
+	Offset int64  // bytes consumed when the error was detected
+	Msg    string // description of the error
 }
 
-// Error returns the message with its place.
+// Error returns the message and the offset.
 func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("resp: bad reply before byte %d: %s", e.Offset, e.Msg)
 }
 
-// Reader reads replies of either protocol version. It belongs to one goroutine at a time.
+// Reader reads RESP2 and RESP3 replies. It is not safe for concurrent use.
 type Reader struct {
 	Limits ReadLimits // may be changed between replies
 
 	br     *bufio.Reader
 	offset int64 // bytes consumed
 	start  int64 // offset of the current reply
-	left   int64 // values that it may still have
+	left   int64 // values that the current reply may still contain
 }
 
-// NewReader returns a Reader of r with the default limits. If r is a *bufio.Reader it is used as it is, and
-// the caller may read from it between replies.
+// NewReader returns a Reader with the default limits. If r is a *bufio.Reader, it is used directly, and the caller may
+// read from it between replies.
 func NewReader(r io.Reader) *Reader {
 	return &Reader{Limits: defaultReadLimits(), br: bufio.NewReader(r)}
 }
 
-// Buffered returns how many bytes have been received and not yet read: 0 means that the next Read must wait
-// for the peer.
+// Buffered returns the number of bytes received but not yet read. If it is 0, the next Read waits for the peer.
 func (r *Reader) Buffered() int { return r.br.Buffered() }
 
-// Read reads one reply. An error reply is a Value like any other. The error is io.EOF if the stream ends
-// between replies, io.ErrUnexpectedEOF if it ends within one, a *SyntaxError for garbage, or else what the
-// underlying reader said. After an error the Reader is of no use, except when no byte of a reply had arrived
-// (a timeout while waiting for one).
+// Read reads one reply. An error reply is returned as a Value. The error is io.EOF if the stream ends between replies,
+// io.ErrUnexpectedEOF if it ends within a reply, a *SyntaxError for malformed input, or an error of the underlying
+// reader. After an error the Reader is unusable, unless no byte of the reply had arrived, as with a timeout between
+// replies.
 func (r *Reader) Read() (Value, error) {
 	if _, err := r.br.Peek(1); err != nil {
 		return Value{}, err
@@ -82,26 +80,26 @@ func (r *Reader) Read() (Value, error) {
 	return v, nil
 }
 
-// value reads one value, which is depth levels below the reply itself.
+// value reads one value at the given nesting depth.
 func (r *Reader) value(depth int) (Value, error) {
 	if depth > r.Limits.MaxDepth {
-		return Value{}, r.bad("nested deeper than %d levels", r.Limits.MaxDepth)
+		return Value{}, r.syntaxError("nested deeper than %d levels", r.Limits.MaxDepth)
 	}
 	var attrs []Value
 	for {
 		r.left--
 		if r.left < 0 {
-			return Value{}, r.bad("more than %d values", r.Limits.MaxValues)
+			return Value{}, r.syntaxError("more than %d values", r.Limits.MaxValues)
 		}
 		if r.Limits.MaxBytes > 0 && r.offset-r.start > r.Limits.MaxBytes {
-			return Value{}, r.bad("more than %d bytes", r.Limits.MaxBytes)
+			return Value{}, r.syntaxError("more than %d bytes", r.Limits.MaxBytes)
 		}
 		line, err := r.line()
 		if err != nil {
 			return Value{}, err
 		}
 		if len(line) == 0 {
-			return Value{}, r.bad("empty line")
+			return Value{}, r.syntaxError("empty line")
 		}
 		v := Value{Type: Type(line[0])}
 		if v.Type != typeAttribute {
@@ -117,7 +115,7 @@ func (r *Reader) value(depth int) (Value, error) {
 	}
 }
 
-// rest completes v, whose type is known; text is the remainder of its first line.
+// rest reads the rest of v, whose Type is set. text is its first line without the type byte.
 func (r *Reader) rest(v *Value, text []byte, depth int) (err error) {
 	switch v.Type {
 	case TypeStatus, TypeError:
@@ -129,7 +127,7 @@ func (r *Reader) rest(v *Value, text []byte, depth int) (err error) {
 		v.Float, err = r.double(v.Str)
 	case TypeBool:
 		if len(text) != 1 || (text[0] != 't' && text[0] != 'f') {
-			return r.bad("bool %s", quote(text))
+			return r.syntaxError("bool %s", quote(text))
 		}
 		if text[0] == 't' {
 			v.Int = 1
@@ -137,12 +135,12 @@ func (r *Reader) rest(v *Value, text []byte, depth int) (err error) {
 	case TypeNull:
 		v.Null = true
 		if len(text) > 0 {
-			return r.bad("null with text %s", quote(text))
+			return r.syntaxError("null with text %s", quote(text))
 		}
 	case TypeBigNumber:
 		v.Str = string(text)
 		if !isBigNumber(text) {
-			return r.bad("big number %s", quote(text))
+			return r.syntaxError("big number %s", quote(text))
 		}
 	case TypeBulk, TypeArray:
 		v.Null = string(text) == "-1"
@@ -167,24 +165,25 @@ func (r *Reader) rest(v *Value, text []byte, depth int) (err error) {
 	case TypeMap:
 		v.Elems, err = r.elems(text, 2, depth)
 	default:
-		return r.bad("unknown type %s", quote([]byte{byte(v.Type)}))
+		return r.syntaxError("unknown type %s", quote([]byte{byte(v.Type)}))
 	}
 	return err
 }
 
-// elems reads the elements of an aggregate whose length in units of unit values is count.
+// elems reads the elements of an aggregate. count is its length as text, and unit is 2 for key-value pairs and
+// otherwise 1.
 func (r *Reader) elems(count []byte, unit int64, depth int) ([]Value, error) {
 	n, ok := num.ParseInt(count)
 	switch {
 	case !ok || n < 0:
-		return nil, r.bad("number of elements %s", quote(count))
+		return nil, r.syntaxError("number of elements %s", quote(count))
 	case n > r.left/unit:
-		return nil, r.bad("more than %d values", r.Limits.MaxValues)
+		return nil, r.syntaxError("more than %d values", r.Limits.MaxValues)
 	}
 	if n == 0 {
 		return nil, nil
 	}
-	elems := make([]Value, 0, min(n*unit, 8)) // grows with what arrives, because n is only a claim
+	elems := make([]Value, 0, min(n*unit, 8)) // n is untrusted, so grow as elements arrive
 	for range n * unit {
 		v, err := r.value(depth + 1)
 		if err != nil {
@@ -195,26 +194,26 @@ func (r *Reader) elems(count []byte, unit int64, depth int) ([]Value, error) {
 	return elems, nil
 }
 
-// bulk reads a bulk string of the given length and the line end behind it.
+// bulk reads a bulk string of the given length and its line ending.
 func (r *Reader) bulk(length []byte) (string, error) {
 	n, ok := num.ParseInt(length)
 	switch {
 	case !ok || n < 0:
-		return "", r.bad("bulk length %s", quote(length))
+		return "", r.syntaxError("bulk length %s", quote(length))
 	case n > r.Limits.MaxBulkLen && r.Limits.KeepBulk == 0:
-		return "", r.bad("bulk of %d bytes, limit is %d", n, r.Limits.MaxBulkLen)
+		return "", r.syntaxError("bulk of %d bytes, limit is %d", n, r.Limits.MaxBulkLen)
 	}
 	keep := n
 	if r.Limits.KeepBulk > 0 {
 		keep = min(n, r.Limits.KeepBulk)
 		r.start += n - keep
 	}
-	var text strings.Builder // grows with what arrives, because n is only a claim
+	var text strings.Builder // n is untrusted, so grow as bytes arrive
 	for left := n; left > 0; {
-		part, err := r.br.Peek(int(min(left, int64(r.br.Size()))))
-		text.Write(part[:min(int64(len(part)), keep-int64(text.Len()))])
-		r.discard(len(part))
-		left -= int64(len(part))
+		chunk, err := r.br.Peek(int(min(left, int64(r.br.Size()))))
+		text.Write(chunk[:min(int64(len(chunk)), keep-int64(text.Len()))])
+		r.discard(len(chunk))
+		left -= int64(len(chunk))
 		if err != nil {
 			return "", err
 		}
@@ -224,26 +223,26 @@ func (r *Reader) bulk(length []byte) (string, error) {
 		return "", err
 	}
 	if string(end) != "\r\n" {
-		return "", r.bad("bulk of %d bytes ends in %s", n, quote(end))
+		return "", r.syntaxError("bulk of %d bytes ends in %s", n, quote(end))
 	}
 	r.discard(2)
 	return text.String(), nil
 }
 
-// verbatim reads a text whose first four bytes name its format.
+// verbatim reads a verbatim string, whose first four bytes are its format and a colon.
 func (r *Reader) verbatim(v *Value, length []byte) error {
 	text, err := r.bulk(length)
 	if err != nil {
 		return err
 	}
 	if len(text) < 4 || text[3] != ':' {
-		return r.bad("verbatim text without its format: %s", quote([]byte(text)))
+		return r.syntaxError("verbatim text without its format: %s", quote([]byte(text)))
 	}
 	v.Format, v.Str = text[:3], text[4:]
 	return nil
 }
 
-// line reads one line and returns it without its end. It is valid until the next read.
+// line reads one line and returns it without the line ending. The result is valid until the next read.
 func (r *Reader) line() ([]byte, error) {
 	line, err := r.br.ReadSlice('\n')
 	r.offset += int64(len(line))
@@ -258,11 +257,11 @@ func (r *Reader) line() ([]byte, error) {
 	}
 	switch {
 	case len(line) > r.Limits.MaxLine:
-		return nil, r.bad("line of more than %d bytes", r.Limits.MaxLine)
+		return nil, r.syntaxError("line of more than %d bytes", r.Limits.MaxLine)
 	case err != nil:
 		return nil, err
 	case len(line) < 2 || bytes.IndexByte(line, '\r') != len(line)-2:
-		return nil, r.bad("line does not end in CR LF, or has a CR within: %s", quote(line))
+		return nil, r.syntaxError("line does not end in CR LF, or has a CR within: %s", quote(line))
 	}
 	return line[:len(line)-2], nil
 }
@@ -270,12 +269,12 @@ func (r *Reader) line() ([]byte, error) {
 func (r *Reader) int(text []byte) (int64, error) {
 	n, ok := num.ParseInt(text)
 	if !ok {
-		return 0, r.bad("integer %s", quote(text))
+		return 0, r.syntaxError("integer %s", quote(text))
 	}
 	return n, nil
 }
 
-// double reads the text of a double: decimal, inf or nan with an optional sign.
+// double parses a double: a decimal number, or inf or nan with an optional minus sign.
 func (r *Reader) double(text string) (float64, error) {
 	switch text {
 	case "inf":
@@ -285,10 +284,10 @@ func (r *Reader) double(text string) (float64, error) {
 	case "nan", "-nan":
 		return math.NaN(), nil
 	}
-	// ParseFloat alone would let through hexadecimal and "Infinity".
+	// ParseFloat alone would accept hexadecimal and "Infinity".
 	f, err := strconv.ParseFloat(text, 64)
 	if err != nil || strings.Trim(text, "0123456789+-.eE") != "" {
-		return 0, r.bad("double %s", quote([]byte(text)))
+		return 0, r.syntaxError("double %s", quote([]byte(text)))
 	}
 	return f, nil
 }
@@ -298,7 +297,7 @@ func (r *Reader) discard(n int) {
 	r.offset += int64(n)
 }
 
-func (r *Reader) bad(format string, args ...any) error {
+func (r *Reader) syntaxError(format string, args ...any) error {
 	return &SyntaxError{Offset: r.offset, Msg: fmt.Sprintf(format, args...)}
 }
 
@@ -315,11 +314,11 @@ func isBigNumber(text []byte) bool {
 	return len(text) > 0
 }
 
-// quote shows the start of some bytes in an error message.
+// quote returns a quoted prefix of b for an error message.
 func quote(b []byte) string {
-	const most = 40
-	if len(b) > most {
-		return strconv.QuoteToASCII(string(b[:most])) + "..."
+	const maxLen = 40
+	if len(b) > maxLen {
+		return strconv.QuoteToASCII(string(b[:maxLen])) + "..."
 	}
 	return strconv.QuoteToASCII(string(b))
 }

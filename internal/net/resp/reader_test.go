@@ -12,7 +12,7 @@ import (
 	"testing/iotest"
 )
 
-// readable are replies with the text that their Value must have.
+// readable lists replies and the expected results of Value.String.
 var readable = []struct{ wire, text string }{
 	{"+OK\r\n", `+OK`},
 	{"+\r\n", `+""`},
@@ -125,7 +125,7 @@ func TestReaderMaxBytes(t *testing.T) {
 	const reply = "*3\r\n$5\r\nhello\r\n$5\r\nhello\r\n:1\r\n"
 	r := NewReader(strings.NewReader(reply + reply))
 	r.Limits.MaxBytes = int64(len(reply))
-	for range 2 { // each reply counts anew
+	for range 2 { // the limit applies per reply
 		if _, err := r.Read(); err != nil {
 			t.Fatal(err)
 		}
@@ -137,7 +137,7 @@ func TestReaderMaxBytes(t *testing.T) {
 	}
 }
 
-// Of long strings only the beginning is kept, and what is read over counts for no limit.
+// TestReaderKeepBulk checks that long strings are truncated and that the discarded bytes count toward no limit.
 func TestReaderKeepBulk(t *testing.T) {
 	long := "$10000\r\n" + strings.Repeat("x", 10_000) + "\r\n"
 	r := NewReader(strings.NewReader("*4\r\n" + long + long + "$3\r\nabc\r\n:7\r\n+OK\r\n"))
@@ -212,8 +212,8 @@ func TestReaderGarbage(t *testing.T) {
 	}
 }
 
-// TestReaderBelievesNoLength: an announced length costs no memory before the bytes are there.
-func TestReaderBelievesNoLength(t *testing.T) {
+// TestReaderDistrustsLengths checks that an announced length allocates no memory before the bytes arrive.
+func TestReaderDistrustsLengths(t *testing.T) {
 	for _, wire := range []string{
 		"$536870912\r\nabc", "*67108863\r\n:1\r\n", "%30000000\r\n", strings.Repeat("*100000\r\n", 100),
 	} {
@@ -229,7 +229,7 @@ func TestReaderBelievesNoLength(t *testing.T) {
 	}
 }
 
-// TestReaderSharesBuffer: bytes between replies, such as the file of a full resync, can be read from the
+// TestReaderSharesBuffer checks that bytes between replies, such as the RDB file of a full resync, can be read from the
 // caller's bufio.Reader.
 func TestReaderSharesBuffer(t *testing.T) {
 	br := bufio.NewReader(strings.NewReader("+FULLRESYNC\r\n$3\r\nRDB:1\r\n"))
@@ -246,7 +246,7 @@ func TestReaderSharesBuffer(t *testing.T) {
 	}
 }
 
-// appendValue writes v as it came, apart from how attributes were grouped.
+// appendValue re-encodes v. Only the grouping of attributes may differ from the input.
 func appendValue(dst []byte, v Value) []byte {
 	if len(v.Attrs) > 0 {
 		dst = appendLine(dst, byte(typeAttribute), int64(len(v.Attrs)/2))
@@ -285,7 +285,7 @@ func appendValue(dst []byte, v Value) []byte {
 	return append(append(append(dst, byte(v.Type)), v.Str...), "\r\n"...)
 }
 
-// FuzzReader: whatever is read can be written and read again, in one piece or byte by byte, and is the same.
+// FuzzReader checks that every parsed value survives a round trip, whether read at once or byte by byte.
 func FuzzReader(f *testing.F) {
 	for _, test := range readable {
 		if len(test.wire) < 1000 {

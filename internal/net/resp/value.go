@@ -2,10 +2,10 @@ package resp
 
 import "strconv"
 
-// Type is the type of a reply: the byte that starts it on the wire.
+// Type is the type of a reply, which is its first byte on the wire.
 type Type byte
 
-// The types of replies. TypeNull is RESP3's; RESP2's two nulls are a bulk and an array with Value.Null set.
+// The reply types. TypeNull exists only in RESP3; the RESP2 nulls are a TypeBulk or TypeArray with Value.Null set.
 const (
 	TypeStatus    Type = '+'
 	TypeError     Type = '-'
@@ -22,33 +22,32 @@ const (
 	TypeSet       Type = '~'
 	TypePush      Type = '>'
 
-	typeAttribute Type = '|' // comes before a reply and ends up in its Attrs
+	typeAttribute Type = '|' // precedes a reply and is stored in its Attrs
 )
 
-// Value is one reply with everything in it.
+// Value is a parsed reply, including any nested values.
 type Value struct {
 	Type Type
 	Null bool // the reply is "_", "$-1" or "*-1"
 
-	// Str is the text of a status, an error, any kind of bulk, a big number, and of a double as it was sent.
+	// Str is the text of a status, error, bulk string, verbatim string or big number, or the original text of a double.
 	Str    string
-	Format string // of a verbatim text: "txt", "mkd"
+	Format string // format of a verbatim string, such as "txt" or "mkd"
 
-	Int   int64   // an integer; 1 or 0 for a bool; the length of a bulk string of which Str is only the beginning
+	Int   int64   // an integer, 1 or 0 for a bool, or the full length of a truncated bulk string
 	Float float64 // a double
 
-	// Elems are the elements of an array, set or push; of a map its keys and values in turn.
+	// Elems holds the elements of an array, set or push, or the alternating keys and values of a map.
 	Elems []Value
 
-	// Attrs are the attributes sent with the value: keys and values in turn.
+	// Attrs holds the value's attributes, as alternating keys and values.
 	Attrs []Value
 }
 
 // IsError reports whether the value is an error reply.
 func (v Value) IsError() bool { return v.Type == TypeError || v.Type == TypeBulkError }
 
-// String returns the value on one line. Two values have the same text only if they agree in type and content
-// everywhere.
+// String formats the value on one line. Two values have the same text only if all their types and contents are equal.
 //
 //	+OK  -"ERR syntax error"  :5  "bulk"  =txt:"text"  !"ERR text"  ,1.5  #t  (123
 //	_  $nil  *nil                                nulls of RESP3 and RESP2
@@ -111,7 +110,7 @@ func appendPairs(dst []byte, pairs []Value) []byte {
 	return append(dst, ']')
 }
 
-// appendWord appends s as it is when it is a plain word or number, else quoted.
+// appendWord appends s, quoted unless it is a simple word or number.
 func appendWord(dst []byte, s string) []byte {
 	for i := range len(s) {
 		c := s[i]

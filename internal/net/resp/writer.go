@@ -7,22 +7,22 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// Writer appends replies to Buf in protocol version Proto. Its methods never fail and allocate only when Buf
-// must grow. A Writer belongs to one goroutine at a time.
+// Writer appends replies to Buf in protocol version Proto. Its methods never fail, and allocate only when Buf must
+// grow. It is not safe for concurrent use.
 type Writer struct {
-	Buf   []byte // what was written so far; the caller may set, take or cut it between replies
+	Buf   []byte // output so far; the caller may replace or truncate it between replies
 	Proto int    // 2 or 3; must be set before the first reply and may change between replies (HELLO)
-	Holes []int  // places in Buf, ascending, where strings belong that are elsewhere; see BulkElsewhere
+	Holes []int  // ascending offsets in Buf at which zero-copy strings belong; see BulkHole
 }
 
-// Status writes a simple string. Line ends in s become spaces, because they would end the reply.
+// Status writes a simple string. Line endings in s become spaces, because they would end the reply.
 func (w *Writer) Status(s string) { w.line('+', s) }
 
 // OK writes the status OK.
 func (w *Writer) OK() { w.Buf = append(w.Buf, "+OK\r\n"...) }
 
-// Error writes an error. s starts with its code word, as in "ERR syntax error". Line ends at the ends of s
-// are dropped, those inside become spaces, as in Redis.
+// Error writes an error. s starts with its error code, as in "ERR syntax error". As in Redis, leading and trailing line
+// endings are dropped, and inner ones become spaces.
 func (w *Writer) Error(s string) { w.line('-', strings.Trim(s, "\r\n")) }
 
 // line writes a type byte and a text that must stay on one line.
@@ -44,8 +44,9 @@ func (w *Writer) Int(n int64) { w.Buf = appendLine(w.Buf, ':', n) }
 // Bulk writes b as a bulk string. A nil b is the empty string; see Null.
 func (w *Writer) Bulk(b []byte) { w.Buf = AppendBulk(w.Buf, b) }
 
-// BulkElsewhere writes a bulk string of n bytes but for these. The caller has to send them: Holes says where.
-func (w *Writer) BulkElsewhere(n int) {
+// BulkHole writes the framing of an n-byte bulk string without its contents, for a zero-copy reply. It records the
+// offset in Holes, and the caller must send the contents there.
+func (w *Writer) BulkHole(n int) {
 	w.Buf = appendLine(w.Buf, '$', int64(n))
 	w.Holes = append(w.Holes, len(w.Buf))
 	w.Buf = append(w.Buf, '\r', '\n')
@@ -57,7 +58,7 @@ func (w *Writer) BulkString(s string) { w.Buf = AppendBulkString(w.Buf, s) }
 // BulkInt writes the decimal text of n as a bulk string.
 func (w *Writer) BulkInt(n int64) { w.Buf = AppendBulkInt(w.Buf, n) }
 
-// Null writes the absence of a value.
+// Null writes a null.
 func (w *Writer) Null() {
 	if w.Proto == 3 {
 		w.Buf = append(w.Buf, "_\r\n"...)
@@ -66,7 +67,7 @@ func (w *Writer) Null() {
 	}
 }
 
-// NullArray writes the absence of an array, which only RESP2 tells from Null.
+// NullArray writes a null array, which differs from Null only in RESP2.
 func (w *Writer) NullArray() {
 	if w.Proto == 3 {
 		w.Buf = append(w.Buf, "_\r\n"...)
@@ -84,7 +85,7 @@ func (w *Writer) Map(n int) { w.Buf = w.appendMap(w.Buf, n) }
 // Set starts a set; n elements must follow.
 func (w *Writer) Set(n int) { w.Buf = w.appendSet(w.Buf, n) }
 
-// Push starts a message that answers no request; n elements must follow. In RESP2 it is an array.
+// Push starts an out-of-band message; n elements must follow. In RESP2 it is an array.
 func (w *Writer) Push(n int) {
 	kind := byte('*')
 	if w.Proto == 3 {
@@ -93,8 +94,8 @@ func (w *Writer) Push(n int) {
 	w.Buf = appendLine(w.Buf, kind, int64(n))
 }
 
-// Attr starts attributes of the reply that comes after them; n pairs of key and value must follow. RESP2 has
-// no attributes: the caller must leave out the header and the pairs alike, so Attr panics there.
+// Attr starts the attributes of the next reply; n key-value pairs must follow. It panics in RESP2, which has no
+// attributes: there the caller must omit both the header and the pairs.
 func (w *Writer) Attr(n int) {
 	if w.Proto != 3 {
 		panic("BUG: attributes in a RESP2 reply")
@@ -102,7 +103,7 @@ func (w *Writer) Attr(n int) {
 	w.Buf = appendLine(w.Buf, '|', int64(n))
 }
 
-// Double writes f with as few digits as read back as f.
+// Double writes f with the fewest digits that round-trip.
 func (w *Writer) Double(f float64) {
 	var text [32]byte
 	w.HumanDouble(num.AppendDouble(text[:0], f))
@@ -119,7 +120,7 @@ func (w *Writer) HumanDouble(text []byte) {
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
-// Bool writes a truth value; RESP2 spells it 1 or 0.
+// Bool writes a boolean, which is 1 or 0 in RESP2.
 func (w *Writer) Bool(b bool) {
 	switch {
 	case w.Proto == 3 && b:
@@ -144,14 +145,14 @@ func (w *Writer) BigNumber(s string) {
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
-// Verbatim writes text b of the kind that ext names with three characters: "txt", "mkd". A shorter ext is
-// padded with spaces, a longer one cut.
+// Verbatim writes b as a verbatim string. ext is the three-character format, such as "txt" or "mkd", and is padded with
+// spaces or truncated to that length.
 func (w *Writer) Verbatim(ext string, b []byte) {
 	w.Buf = append(w.appendVerbatim(w.Buf, ext, len(b)), b...)
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
-// appendVerbatim appends what comes before n bytes of text.
+// appendVerbatim appends the header of a verbatim string of n bytes.
 func (w *Writer) appendVerbatim(dst []byte, ext string, n int) []byte {
 	if w.Proto != 3 {
 		return appendLine(dst, '$', int64(n))
@@ -161,8 +162,8 @@ func (w *Writer) appendVerbatim(dst []byte, ext string, n int) []byte {
 	return append(appendLine(dst, '=', int64(len(name)+n)), name[:]...)
 }
 
-// Mark returns the current end of Buf as the place of a header whose length is not known yet. Until the
-// header is set, Buf must not be cut before it. Marks nest: an inner one must be set before an outer one.
+// Mark returns the current end of Buf, as the position for a header whose length is not known yet. Buf must not be
+// truncated below the mark until the header is set. Nested marks must be set from the inside out.
 func (w *Writer) Mark() int { return len(w.Buf) }
 
 // SetArray inserts the header of an array of n elements at mark. Marks taken after it become invalid.
@@ -183,23 +184,21 @@ func (w *Writer) SetSet(mark, n int) {
 	w.Insert(mark, w.appendSet(line[:0], n))
 }
 
-// SetBulk makes a bulk string of a text that the caller has appended to Buf since mark. Marks taken after it become
-// invalid.
+// SetBulk turns the bytes appended to Buf since mark into a bulk string. Marks taken after it become invalid.
 func (w *Writer) SetBulk(mark int) {
 	var line [24]byte
 	w.Insert(mark, appendLine(line[:0], '$', int64(len(w.Buf)-mark)))
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
-// SetVerbatim makes a reply, as Verbatim does, of a text that the caller has appended to Buf since mark. Marks taken
-// after it become invalid.
+// SetVerbatim turns the bytes appended to Buf since mark into a verbatim string. Marks taken after it become invalid.
 func (w *Writer) SetVerbatim(mark int, ext string) {
 	var line [32]byte
 	w.Insert(mark, w.appendVerbatim(line[:0], ext, len(w.Buf)-mark))
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
-// Insert puts b, which is part of a reply, at mark. Marks taken after it become invalid.
+// Insert inserts the encoded bytes b at mark. Marks taken after it become invalid.
 func (w *Writer) Insert(mark int, b []byte) {
 	w.Buf = slices.Insert(w.Buf, mark, b...)
 	for i := len(w.Holes) - 1; i >= 0 && w.Holes[i] >= mark; i-- {

@@ -10,7 +10,7 @@ func TestWriter(t *testing.T) {
 	for _, test := range []struct {
 		name         string
 		write        func(w *Writer)
-		resp2, resp3 string // resp3 is empty if it is the same
+		resp2, resp3 string // resp3 is empty if it equals resp2
 	}{
 		{"status", func(w *Writer) { w.Status("PONG") }, "+PONG\r\n", ""},
 		{"status on two lines", func(w *Writer) { w.Status("a\r\nb") }, "+a  b\r\n", ""},
@@ -56,7 +56,7 @@ func TestWriter(t *testing.T) {
 			if want == "" {
 				want = test.resp2
 			}
-			// Room of every size, so that no reply is right only in a fresh buffer.
+			// Try every spare capacity, to catch bugs that a fresh buffer would hide.
 			for spare := range 40 {
 				w := Writer{Buf: append(make([]byte, 0, spare+3), "xyz"...), Proto: proto}
 				test.write(&w)
@@ -83,8 +83,8 @@ func TestWriterAttr(t *testing.T) {
 	w.Attr(1)
 }
 
-// TestWriterMark writes an array in a map in a set, with every header inserted afterwards and one pair too
-// many to be short.
+// TestWriterMark nests an array in a map in a set, all with deferred headers, and with enough pairs to need a long
+// header.
 func TestWriterMark(t *testing.T) {
 	for proto, want := range map[int]string{
 		2: "+before\r\n*2\r\n*2000\r\n",

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 )
 
-// CertificateError says that a certificate could not be loaded, KeyError that its private key could not.
+// CertificateError and KeyError report a failure to load a certificate or its private key.
 type (
 	CertificateError struct {
 		File string
@@ -23,10 +23,10 @@ type (
 )
 
 func (e *CertificateError) Error() string {
-	return "Failed to load certificate: " + e.File + ": " + plain(e.Err)
+	return "Failed to load certificate: " + e.File + ": " + withoutPath(e.Err)
 }
 func (e *KeyError) Error() string {
-	return "Failed to load private key: " + e.File + ": " + plain(e.Err)
+	return "Failed to load private key: " + e.File + ": " + withoutPath(e.Err)
 }
 
 // Unwrap returns the reason.
@@ -35,8 +35,8 @@ func (e *CertificateError) Unwrap() error { return e.Err }
 // Unwrap returns the reason.
 func (e *KeyError) Unwrap() error { return e.Err }
 
-// plain is the text of err without the file's name, which the caller says.
-func plain(err error) string {
+// withoutPath returns the text of err without the file name, which the caller adds itself.
+func withoutPath(err error) string {
 	var path *os.PathError
 	if errors.As(err, &path) {
 		return path.Err.Error()
@@ -44,8 +44,8 @@ func plain(err error) string {
 	return err.Error()
 }
 
-// keyPair loads a certificate, with those between it and its authority behind it, and its private key, which passphrase
-// opens if it is encrypted. All are PEM. The error is a *CertificateError or a *KeyError.
+// keyPair loads a PEM certificate chain and its PEM private key, which it decrypts with passphrase if needed. Any error
+// is a *CertificateError or a *KeyError.
 func keyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
 	cert, err := os.ReadFile(certFile)
 	if err == nil {
@@ -68,7 +68,7 @@ func keyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// checkCertificate finds what is wrong with the first certificate of a file.
+// checkCertificate returns an error unless the first certificate in a PEM file is valid.
 func checkCertificate(file []byte) error {
 	for {
 		var block *pem.Block
@@ -85,9 +85,9 @@ func checkCertificate(file []byte) error {
 
 var errAuthorities = errors.New("no certificate in PEM")
 
-// authorities loads the certificates of a file and of all files in a directory; either may be "", and if both are, nil
-// means the authorities that the system trusts. In the directory there may be other files.
-func authorities(file, dir string) (*x509.CertPool, error) {
+// loadCAs loads the CA certificates from a file and from all files in a directory, ignoring other files in the
+// directory. Either name may be empty. If both are, it returns nil, which selects the system roots.
+func loadCAs(file, dir string) (*x509.CertPool, error) {
 	if file == "" && dir == "" {
 		return nil, nil
 	}
@@ -112,7 +112,7 @@ func authorities(file, dir string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// firstToExpire returns the certificate that expires first among the ones that authorities loads, or nil.
+// firstToExpire returns the CA certificate that expires first, or nil. It reads the same files as loadCAs.
 func firstToExpire(file, dir string) (first *x509.Certificate) {
 	files := []string{file}
 	if dir != "" {
@@ -120,7 +120,7 @@ func firstToExpire(file, dir string) (first *x509.Certificate) {
 		files = append(files, names...)
 	}
 	for _, name := range files {
-		text, _ := os.ReadFile(name) // authorities has told what is wrong
+		text, _ := os.ReadFile(name) // loadCAs has already reported any error
 		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 			cert, err := x509.ParseCertificate(block.Bytes)
 			if err == nil && (first == nil || cert.NotAfter.Before(first.NotAfter)) {
@@ -131,19 +131,20 @@ func firstToExpire(file, dir string) (first *x509.Certificate) {
 	return first
 }
 
-// verifyServer returns a check that a server's certificate is signed by one of the authorities.
+// verifyServer returns a function that verifies a server's certificate chain against authorities, ignoring the host
+// name.
 func verifyServer(authorities *x509.CertPool) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
-		between := x509.NewCertPool()
+		intermediates := x509.NewCertPool()
 		for _, cert := range s.PeerCertificates[1:] {
-			between.AddCert(cert)
+			intermediates.AddCert(cert)
 		}
-		_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: between})
+		_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: intermediates})
 		return err
 	}
 }
 
-// Stamp changes when one of the files does that o names.
+// Stamp returns a fingerprint of the sizes and modification times of the files that o refers to.
 func (o *Options) Stamp() string {
 	files := []string{
 		o.CertFile, o.KeyFile, o.AltCertFile, o.AltKeyFile, o.ClientCertFile, o.ClientKeyFile,

@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// The suites of TLS 1.2 and older are named by two halves, TLS_<exchange>_WITH_<cipher>. Each has its part of OpenSSL's
-// name, and words by which a cipher list selects all suites that contain it.
+// Cipher suites up to TLS 1.2 have two-part names: TLS_<exchange>_WITH_<cipher>. For each part, these tables give the
+// matching part of the OpenSSL name, and the OpenSSL keywords that select all suites containing it.
 var (
-	exchanges = []half{
+	exchanges = []suiteComponent{
 		{"ECDHE_ECDSA", "ECDHE-ECDSA-", "ALL ECDHE EECDH kECDHE kEECDH aECDSA ECDSA"},
 		{"ECDHE_RSA", "ECDHE-RSA-", "ALL ECDHE EECDH kECDHE kEECDH aRSA"},
 		{"RSA", "", "ALL RSA kRSA aRSA"},
 	}
-	ciphers = []half{
+	ciphers = []suiteComponent{
 		{"AES_128_GCM_SHA256", "AES128-GCM-SHA256", "DEFAULT HIGH AES AES128 AESGCM"},
 		{"AES_256_GCM_SHA384", "AES256-GCM-SHA384", "DEFAULT HIGH AES AES256 AESGCM"},
 		{"CHACHA20_POLY1305_SHA256", "CHACHA20-POLY1305", "DEFAULT HIGH CHACHA20"},
@@ -27,9 +27,9 @@ var (
 	}
 )
 
-type half struct{ name, openssl, words string }
+type suiteComponent struct{ name, openssl, words string }
 
-// cipherSuite is a suite with everything that selects it.
+// cipherSuite is a cipher suite with all names and keywords that select it.
 type cipherSuite struct {
 	id    uint16
 	words []string
@@ -49,15 +49,15 @@ func cipherSuites() (all []cipherSuite) {
 	return all
 }
 
-// Ciphers reads an OpenSSL cipher list for TLS 1.2 and older, such as HIGH:!3DES:-AES128-SHA or ECDHE+AESGCM. What Go
-// does not have is passed over, as OpenSSL passes over what it does not know; an error means that nothing is left.
+// Ciphers parses an OpenSSL cipher list for TLS 1.2 and older, such as HIGH:!3DES:-AES128-SHA or ECDHE+AESGCM. Like
+// OpenSSL, it ignores unknown and unsupported names. It returns an error if no cipher is selected.
 func Ciphers(list string) ([]uint16, error) {
 	left := cipherSuites()
 	var chosen []uint16
 	for _, word := range strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(":, ;", r) }) {
-		parts := strings.Split(strings.TrimLeft(word, "!-+"), "+")
+		terms := strings.Split(strings.TrimLeft(word, "!-+"), "+")
 		selects := func(s cipherSuite) bool {
-			return !slices.ContainsFunc(parts, func(p string) bool { return !slices.Contains(s.words, p) })
+			return !slices.ContainsFunc(terms, func(p string) bool { return !slices.Contains(s.words, p) })
 		}
 		removes := func(id uint16) bool {
 			return slices.ContainsFunc(left, func(s cipherSuite) bool { return s.id == id && selects(s) })
@@ -65,10 +65,10 @@ func Ciphers(list string) ([]uint16, error) {
 		switch word[0] {
 		case '!':
 			chosen = slices.DeleteFunc(chosen, removes)
-			left = slices.DeleteFunc(left, selects) // for good
+			left = slices.DeleteFunc(left, selects) // later words cannot add them again
 		case '-':
 			chosen = slices.DeleteFunc(chosen, removes)
-		case '+': // changes the order, which Go chooses
+		case '+': // only changes the order, which crypto/tls ignores
 		default:
 			for _, s := range left {
 				if selects(s) && !slices.Contains(chosen, s.id) {
@@ -83,7 +83,7 @@ func Ciphers(list string) ([]uint16, error) {
 	return chosen, nil
 }
 
-// chosenSuites reads a list of cipher suites of TLS 1.3, separated by colons.
+// chosenSuites parses a colon-separated list of TLS 1.3 cipher suites.
 func chosenSuites(list string) (chosen []uint16, err error) {
 	for name := range strings.SplitSeq(list, ":") {
 		i := slices.IndexFunc(suites13(), func(s *tls.CipherSuite) bool { return s.Name == name })
@@ -95,21 +95,22 @@ func chosenSuites(list string) (chosen []uint16, err error) {
 	return chosen, nil
 }
 
-// suites13 is the cipher suites of TLS 1.3.
+// suites13 returns the TLS 1.3 cipher suites.
 func suites13() []*tls.CipherSuite {
 	return slices.DeleteFunc(tls.CipherSuites(), func(s *tls.CipherSuite) bool {
 		return !slices.Contains(s.SupportedVersions, tls.VersionTLS13)
 	})
 }
 
-// groupNames are the groups for the exchange of keys that Go has, by their names in OpenSSL.
+// groupNames maps OpenSSL names to the key exchange groups that Go supports.
 var groupNames = map[string]tls.CurveID{
 	"x25519": tls.X25519, "x25519mlkem768": tls.X25519MLKEM768,
 	"p-256": tls.CurveP256, "prime256v1": tls.CurveP256, "secp256r1": tls.CurveP256,
 	"p-384": tls.CurveP384, "secp384r1": tls.CurveP384, "p-521": tls.CurveP521, "secp521r1": tls.CurveP521,
 }
 
-// groups reads names with colons between them; "" is nil, which stands for Go's own choice.
+// groups parses a colon-separated list of key exchange groups. For an empty list it returns nil, which selects Go's
+// defaults.
 func groups(list string) (ids []tls.CurveID, err error) {
 	if list == "" {
 		return nil, nil
@@ -117,7 +118,7 @@ func groups(list string) (ids []tls.CurveID, err error) {
 	for name := range strings.SplitSeq(list, ":") {
 		id, ok := groupNames[strings.ToLower(name)]
 		if !ok {
-			return nil, problem("Failed to configure groups: " + list)
+			return nil, configError("Failed to configure groups: " + list)
 		}
 		ids = append(ids, id)
 	}

@@ -7,30 +7,30 @@ import (
 	"slices"
 )
 
-// Client is how a tool encrypts its connections: the options --tls, --sni and so on. Files are PEM.
+// Client holds the TLS options of a command-line tool, such as --tls and --sni. All files are PEM.
 type Client struct {
 	On           bool
 	SNI          string // the name sent to the server
 	CACert       string
 	CACertDir    string
 	Cert         string
-	Key          string // "": in Cert
+	Key          string // if empty, the key is read from Cert
 	Insecure     bool   // do not verify the server's certificate
 	Ciphers      string // for TLS 1.2, see the function Ciphers
 	CipherSuites string // for TLS 1.3; if the server chooses another one the handshake fails
 }
 
-// OptionError says what is wrong with a Client, in the words of Redis's tools.
+// OptionError reports an invalid Client option, with the same text as Redis's tools.
 type OptionError string
 
 func (e OptionError) Error() string { return string(e) }
 
-// Config reads the files. An error is an OptionError.
+// Config reads the files and returns the TLS configuration. Any error is an OptionError.
 func (c *Client) Config() (*tls.Config, error) {
 	config := &tls.Config{ServerName: c.SNI, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}
 	verify := func(tls.ConnectionState) error { return nil }
 	if !c.Insecure {
-		authorities, err := authorities(c.CACert, c.CACertDir)
+		authorities, err := loadCAs(c.CACert, c.CACertDir)
 		if err != nil {
 			return nil, OptionError("Invalid CA Certificate File/Directory")
 		}

@@ -1,16 +1,17 @@
-// Package tlsconf turns what redis.conf and the tools say about TLS, which are files and OpenSSL's words, into
-// configurations of crypto/tls.
+// Package tlsconf translates the TLS settings of redis.conf and the command-line tools, which use OpenSSL's names, into
+// crypto/tls configurations.
 //
 //	tls-cert-file ...   Options ──> New ──> Endpoint: Accepting (by tls-auth-clients), Connecting
 //	--cacert --cert ... Client  ──> Config
 //
-// Certificates are verified as Redis does it: they must be signed by a trusted authority, but need not name the host,
-// because servers are mostly addressed by IP.
+// As in Redis, certificates must be signed by a trusted CA, but host names are not verified, because servers are
+// usually addressed by IP.
 //
-// # Where crypto/tls differs from OpenSSL
+// # Differences from OpenSSL
 //
-// It chooses the best cipher that both sides have, whatever the order of a list, so tls-prefer-server-ciphers has no
-// effect. It always offers all suites of TLS 1.3: a server whose tls-ciphersuites lack one of them offers TLS 1.2 at
-// most, so that no other is ever used. It has no finite-field Diffie-Hellman, so the parameters of tls-dh-params-file
-// are read and not needed. Sessions are kept by the clients, as tickets, so there is no cache whose size would matter.
+//   - crypto/tls chooses the best common cipher regardless of list order, so tls-prefer-server-ciphers has no effect.
+//   - It cannot disable individual TLS 1.3 suites. If tls-ciphersuites omits any of them, the server offers at most TLS
+//     1.2, so that an omitted suite is never used.
+//   - It has no finite-field Diffie-Hellman, so tls-dh-params-file is validated but not used.
+//   - Sessions are resumed with client-side tickets, so the session cache size has no effect.
 package tlsconf

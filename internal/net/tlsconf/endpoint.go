@@ -12,49 +12,49 @@ import (
 	"time"
 )
 
-// Options are the tls-* parameters of redis.conf, except for ports and for which links use TLS.
+// Options holds the tls-* parameters of redis.conf, except those that select ports and the connections that use TLS.
 type Options struct {
 	CertFile, KeyFile, KeyFilePass                   string
-	AltCertFile, AltKeyFile, AltKeyFilePass          string // for clients that do not take the first; "": none
-	ClientCertFile, ClientKeyFile, ClientKeyFilePass string // "": as above
+	AltCertFile, AltKeyFile, AltKeyFilePass          string // optional, for clients that reject the first certificate
+	ClientCertFile, ClientKeyFile, ClientKeyFilePass string // optional; the default is the server certificate
 	CACertFile, CACertDir                            string
-	NeedAuthorities                                  bool // certificates of peers will have to be verified
+	NeedAuthorities                                  bool // peer certificates will be verified
 	DHParamsFile                                     string
 	Protocols, Ciphers, CipherSuites, Groups         string
 	SessionCaching                                   bool
 	SessionCacheTimeoutSec                           int
 }
 
-// Endpoint is the TLS of a server: of the connections that it accepts, and of those that it opens to others. It never
-// changes.
+// Endpoint is a server's TLS configuration for incoming and outgoing connections. It is immutable.
 type Endpoint struct {
 	accepting  map[tls.ClientAuthType]*tls.Config
 	connecting *tls.Config
 
-	// Warning is what the operator should know about the options, or "".
+	// Warning is a message for the operator about the options, or "".
 	Warning string
 	// Stamp is the result of Options.Stamp when the files were read.
 	Stamp string
-	// Certificates are the server's, the one for connections to others if that is another one, and that of the
-	// authority that expires first.
+	// Certificates holds the server certificate, the client certificate if it is different, and the CA certificate that
+	// expires first.
 	Certificates [3]*x509.Certificate
 }
 
-// problem is what is wrong with Options, as a line for the log.
-type problem string
+// configError reports invalid Options. Its text is a log line.
+type configError string
 
-func (p problem) Error() string { return string(p) }
+func (p configError) Error() string { return string(p) }
 
-// New reads the files that o names. The error's text is the line that Redis logs, as far as it is not OpenSSL's.
+// New reads the files that o refers to and returns the Endpoint. Error texts match Redis's log lines, except for the
+// parts that come from OpenSSL.
 func New(o *Options) (*Endpoint, error) {
 	switch {
 	case o.CertFile == "":
-		return nil, problem("No tls-cert-file configured!")
+		return nil, configError("No tls-cert-file configured!")
 	case o.KeyFile == "":
-		return nil, problem("No tls-key-file configured!")
+		return nil, configError("No tls-key-file configured!")
 	case o.NeedAuthorities && o.CACertFile == "" && o.CACertDir == "":
-		return nil, problem("Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, tls-replication " +
-			"or tls-auth-clients are enabled!")
+		return nil, configError("Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, " +
+			"tls-replication or tls-auth-clients are enabled!")
 	}
 	e := &Endpoint{accepting: map[tls.ClientAuthType]*tls.Config{}, Stamp: o.Stamp()}
 	base := &tls.Config{DynamicRecordSizingDisabled: true}
@@ -73,17 +73,18 @@ func New(o *Options) (*Endpoint, error) {
 		}
 		base.Certificates = append(base.Certificates, pair)
 	}
-	authorities, err := authorities(o.CACertFile, o.CACertDir)
+	authorities, err := loadCAs(o.CACertFile, o.CACertDir)
 	if err != nil {
-		return nil, problem("Failed to configure CA certificate(s) file/directory: " + plain(err))
+		return nil, configError("Failed to configure CA certificate(s) file/directory: " + withoutPath(err))
 	}
 	if authorities == nil {
-		authorities = x509.NewCertPool() // none, where nil would be all that the system trusts
+		authorities = x509.NewCertPool() // trust no CA; nil would select the system roots
 	}
 	if err := checkDHParams(o.DHParamsFile); err != nil {
 		return nil, err
 	}
-	for _, auth := range []tls.ClientAuthType{tls.NoClientCert, tls.VerifyClientCertIfGiven, tls.RequireAndVerifyClientCert} {
+	modes := []tls.ClientAuthType{tls.NoClientCert, tls.VerifyClientCertIfGiven, tls.RequireAndVerifyClientCert}
+	for _, auth := range modes {
 		c := base.Clone()
 		c.ClientAuth, c.ClientCAs = auth, authorities
 		c.SessionTicketsDisabled = !o.SessionCaching
@@ -100,15 +101,16 @@ func New(o *Options) (*Endpoint, error) {
 	return e, nil
 }
 
-// Accepting is the configuration for accepted connections whose clients have to show a certificate, may do so, or not.
+// Accepting returns the configuration for incoming connections, for which a client certificate is required, optional or
+// not requested.
 func (e *Endpoint) Accepting(auth tls.ClientAuthType) *tls.Config { return e.accepting[auth] }
 
-// Connecting is the configuration for connections to other servers. Their certificates are always verified.
+// Connecting returns the configuration for connections to other servers. Their certificates are always verified.
 func (e *Endpoint) Connecting() *tls.Config { return e.connecting }
 
 func connecting(base *tls.Config, authorities *x509.CertPool, o *Options) (*tls.Config, error) {
 	c := base.Clone()
-	c.InsecureSkipVerify = true // of the name
+	c.InsecureSkipVerify = true // VerifyConnection verifies the chain, but not the host name
 	accepts, verify := c.VerifyConnection, verifyServer(authorities)
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		if err := accepts(s); err != nil {
@@ -130,7 +132,7 @@ var protocols = map[string]uint16{
 	"tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13,
 }
 
-// restrict sets versions, ciphers and groups.
+// restrict sets the allowed versions, ciphers and groups.
 func (e *Endpoint) restrict(c *tls.Config, o *Options) (err error) {
 	if c.CurvePreferences, err = groups(o.Groups); err != nil {
 		return err
@@ -141,28 +143,31 @@ func (e *Endpoint) restrict(c *tls.Config, o *Options) (err error) {
 		for word := range strings.SplitSeq(o.Protocols, " ") {
 			v, ok := protocols[strings.ToLower(word)]
 			if !ok {
-				return problem("Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'.")
+				return configError("Invalid tls-protocols specified. " +
+					"Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'.")
 			}
 			versions = append(versions, v)
 		}
 	}
 	if o.Ciphers != "" {
 		if c.CipherSuites, err = Ciphers(o.Ciphers); err != nil {
-			return problem("Failed to configure ciphers: " + o.Ciphers)
+			return configError("Failed to configure ciphers: " + o.Ciphers)
 		}
 	}
 	if o.CipherSuites != "" {
 		suites, err := chosenSuites(o.CipherSuites)
 		if err != nil {
-			return problem("Failed to configure ciphersuites: " + o.CipherSuites)
+			return configError("Failed to configure ciphersuites: " + o.CipherSuites)
 		}
 		all := !slices.ContainsFunc(suites13(), func(s *tls.CipherSuite) bool { return !slices.Contains(suites, s.ID) })
 		if i := slices.Index(versions, tls.VersionTLS13); i >= 0 && !all {
 			versions = slices.DeleteFunc(versions, func(v uint16) bool { return v == tls.VersionTLS13 })
-			e.Warning = "TLSv1.3 is not offered, because tls-ciphersuites leaves some of its cipher suites out and only all can be used."
+			e.Warning = "TLSv1.3 is not offered, because tls-ciphersuites omits some of its cipher suites " +
+				"and they cannot be disabled individually."
 		}
 		if len(versions) == 0 {
-			return problem("Failed to configure ciphersuites: " + o.CipherSuites + ": TLSv1.3 alone needs all of them")
+			return configError("Failed to configure ciphersuites: " + o.CipherSuites +
+				": TLSv1.3 alone needs all of them")
 		}
 	}
 	c.MinVersion, c.MaxVersion = slices.Min(versions), slices.Max(versions)
@@ -175,7 +180,7 @@ func (e *Endpoint) restrict(c *tls.Config, o *Options) (err error) {
 	return nil
 }
 
-// limitSessions has tickets of sessions expire, which crypto/tls lets live for a week.
+// limitSessions makes session tickets expire after limit, instead of the crypto/tls default of a week.
 func limitSessions(c *tls.Config, limit time.Duration) {
 	keys := c.Clone()
 	c.WrapSession = func(cs tls.ConnectionState, s *tls.SessionState) ([]byte, error) {
@@ -194,17 +199,17 @@ func limitSessions(c *tls.Config, limit time.Duration) {
 	}
 }
 
-// checkDHParams finds what Redis finds wrong with the file; what is in it is not needed.
+// checkDHParams returns the errors that Redis reports for a DH parameter file. The parameters themselves are not used.
 func checkDHParams(file string) error {
 	if file == "" {
 		return nil
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return problem("Failed to load " + file + ": " + plain(err))
+		return configError("Failed to load " + file + ": " + withoutPath(err))
 	}
 	if block, _ := pem.Decode(text); block == nil || !strings.HasSuffix(block.Type, "DH PARAMETERS") {
-		return problem(file + ": failed to read DH params.")
+		return configError(file + ": failed to read DH params.")
 	}
 	return nil
 }

@@ -23,8 +23,8 @@ var (
 	errEncryptedKey = errors.New("damaged encrypted key")
 )
 
-// decryptKey returns a PEM file with its private key decrypted, if it was encrypted in the old way of OpenSSL (a header
-// DEK-Info) or that of PKCS #8.
+// decryptKey returns a PEM file with its private key decrypted. It supports legacy OpenSSL encryption (a DEK-Info
+// header) and PKCS #8, and returns an unencrypted file unchanged.
 func decryptKey(file []byte, passphrase string) ([]byte, error) {
 	for rest := file; ; {
 		var block *pem.Block
@@ -39,7 +39,7 @@ func decryptKey(file []byte, passphrase string) ([]byte, error) {
 			}
 			return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 		case strings.HasSuffix(block.Type, "PRIVATE KEY") && block.Headers["DEK-Info"] != "":
-			//lint:ignore SA1019 weak, but files like this exist, and those who can read them have the passphrase nearby
+			//lint:ignore SA1019 the encryption is weak, but such key files exist and must load
 			der, err := x509.DecryptPEMBlock(block, []byte(passphrase))
 			if err != nil {
 				return nil, errPassphrase
@@ -49,7 +49,7 @@ func decryptKey(file []byte, passphrase string) ([]byte, error) {
 	}
 }
 
-// encryptedKey is EncryptedPrivateKeyInfo of RFC 5958; pbes2 and pbkdf2Params are the parameters of its algorithms, RFC
+// encryptedKey is EncryptedPrivateKeyInfo from RFC 5958. pbes2 and pbkdf2Params are the algorithm parameters from RFC
 // 8018.
 type (
 	encryptedKey struct {
@@ -91,7 +91,7 @@ var blockCiphers = map[string]struct {
 	"1.2.840.113549.3.7":      {24, des.NewTripleDESCipher},
 }
 
-// decryptPKCS8 decrypts a private key that was encrypted as OpenSSL does it: PBES2 with PBKDF2.
+// decryptPKCS8 decrypts a private key that uses PBES2 with PBKDF2, the OpenSSL default.
 func decryptPKCS8(der, passphrase []byte) ([]byte, error) {
 	var key encryptedKey
 	var scheme pbes2
@@ -99,14 +99,14 @@ func decryptPKCS8(der, passphrase []byte) ([]byte, error) {
 		return nil, errEncryptedKey
 	}
 	if id := key.Algorithm.Algorithm.String(); id != oidPBES2 {
-		return nil, fmt.Errorf("the key is encrypted by a scheme that is not supported, %s", id)
+		return nil, fmt.Errorf("unsupported key encryption scheme %s", id)
 	}
 	if _, err := asn1.Unmarshal(key.Algorithm.Parameters.FullBytes, &scheme); err != nil {
 		return nil, errEncryptedKey
 	}
 	var derive pbkdf2Params
 	if id := scheme.Derivation.Algorithm.String(); id != oidPBKDF2 {
-		return nil, fmt.Errorf("the key's passphrase is used in a way that is not supported, %s", id)
+		return nil, fmt.Errorf("unsupported key derivation function %s", id)
 	}
 	if _, err := asn1.Unmarshal(scheme.Derivation.Parameters.FullBytes, &derive); err != nil {
 		return nil, errEncryptedKey
@@ -115,7 +115,7 @@ func decryptPKCS8(der, passphrase []byte) ([]byte, error) {
 	newHash, hashKnown := hashes[derive.Hash.Algorithm.String()]
 	with, cipherKnown := blockCiphers[scheme.Encryption.Algorithm.String()]
 	if !hashKnown || !cipherKnown {
-		return nil, fmt.Errorf("the key is encrypted by a cipher that is not supported, %s", scheme.Encryption.Algorithm)
+		return nil, fmt.Errorf("unsupported key encryption cipher %s", scheme.Encryption.Algorithm)
 	}
 	if _, err := asn1.Unmarshal(scheme.Encryption.Parameters.FullBytes, &iv); err != nil {
 		return nil, errEncryptedKey
@@ -131,7 +131,7 @@ func decryptPKCS8(der, passphrase []byte) ([]byte, error) {
 	return decryptCBC(block, iv, key.Data)
 }
 
-// decryptCBC decrypts data and takes its padding away, which is how a wrong passphrase shows.
+// decryptCBC decrypts data and removes the padding. Invalid padding indicates a wrong passphrase.
 func decryptCBC(block cipher.Block, iv, data []byte) ([]byte, error) {
 	size := block.BlockSize()
 	if len(iv) != size || len(data) == 0 || len(data)%size != 0 {

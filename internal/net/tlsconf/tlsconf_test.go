@@ -38,7 +38,7 @@ func TestCiphers(t *testing.T) {
 	}
 }
 
-// TestEncryptedKeys opens keys that OpenSSL has encrypted.
+// TestEncryptedKeys decrypts keys that OpenSSL has encrypted.
 func TestEncryptedKeys(t *testing.T) {
 	openssl := oracletest.Program(t, "openssl")
 	p := certtest.NewAuthority(t).IssueRSA("server")
@@ -100,8 +100,8 @@ func TestOptionsAreRefused(t *testing.T) {
 	}
 }
 
-// shake makes a connection between two configurations over loopback and returns the client's view of it.
-func shake(t *testing.T, accepting, connecting *tls.Config) (s tls.ConnectionState, err error) {
+// handshake connects two configurations over loopback and returns the client's connection state.
+func handshake(t *testing.T, accepting, connecting *tls.Config) (s tls.ConnectionState, err error) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -123,7 +123,7 @@ func shake(t *testing.T, accepting, connecting *tls.Config) (s tls.ConnectionSta
 	c, err := tls.Dial("tcp", ln.Addr().String(), connecting)
 	if err == nil {
 		defer c.Close()
-		_, err = c.Read([]byte{0}) // which also takes the ticket
+		_, err = c.Read([]byte{0}) // also processes the session ticket
 		s = c.ConnectionState()
 	}
 	return s, errors.Join(err, <-accepted)
@@ -141,7 +141,7 @@ func TestRestrictions(t *testing.T) {
 	for _, c := range []struct {
 		set    func(*Options)
 		client func(*tls.Config)
-		want   uint16 // version; 0: no connection
+		want   uint16 // TLS version, or 0 if the handshake must fail
 	}{
 		{func(*Options) {}, func(*tls.Config) {}, tls.VersionTLS13},
 		{func(*Options) {}, func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS11, tls.VersionTLS11 }, 0},
@@ -160,7 +160,7 @@ func TestRestrictions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := shake(t, e.Accepting(tls.NoClientCert), client)
+		s, err := handshake(t, e.Accepting(tls.NoClientCert), client)
 		if (err == nil) != (c.want != 0) || err == nil && s.Version != c.want {
 			t.Errorf("%+v: %s, %v; want %s", set, tls.VersionName(s.Version), err, tls.VersionName(c.want))
 		}
@@ -176,7 +176,7 @@ func TestAuthentication(t *testing.T) {
 	own, foreign := a.Issue("client"), certtest.NewAuthority(t).Issue("stranger")
 	for _, c := range []struct {
 		show certtest.Pair
-		good []tls.ClientAuthType // settings that let the client in
+		good []tls.ClientAuthType // settings under which the client is accepted
 	}{
 		{certtest.Pair{}, []tls.ClientAuthType{tls.NoClientCert, tls.VerifyClientCertIfGiven}},
 		{own, []tls.ClientAuthType{tls.NoClientCert, tls.VerifyClientCertIfGiven, tls.RequireAndVerifyClientCert}},
@@ -186,23 +186,23 @@ func TestAuthentication(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if certs := client.Certificates; len(certs) > 0 { // also one that the server does not ask for
+		if certs := client.Certificates; len(certs) > 0 { // send it even if the server does not list its CA
 			client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certs[0], nil }
 		}
 		for _, auth := range []tls.ClientAuthType{tls.NoClientCert, tls.VerifyClientCertIfGiven, tls.RequireAndVerifyClientCert} {
-			if _, err := shake(t, e.Accepting(auth), client); (err == nil) != slices.Contains(c.good, auth) {
+			if _, err := handshake(t, e.Accepting(auth), client); (err == nil) != slices.Contains(c.good, auth) {
 				t.Errorf("%s, %v: %v", c.show.Cert, auth, err)
 			}
 		}
 	}
-	// The server's own certificate is good for connecting, and others must show one of the same authority.
-	if _, err := shake(t, e.Accepting(tls.RequireAndVerifyClientCert), e.Connecting()); err != nil {
+	// The server certificate also works as a client certificate, and peers need one from the same CA.
+	if _, err := handshake(t, e.Accepting(tls.RequireAndVerifyClientCert), e.Connecting()); err != nil {
 		t.Error(err)
 	}
 	_, other := options(t)
 	if e2, err := New(other); err != nil {
 		t.Error(err)
-	} else if _, err := shake(t, e2.Accepting(tls.NoClientCert), e.Connecting()); err == nil {
+	} else if _, err := handshake(t, e2.Accepting(tls.NoClientCert), e.Connecting()); err == nil {
 		t.Error("a server whose authority is not known was accepted")
 	}
 }
@@ -225,7 +225,7 @@ func TestSessions(t *testing.T) {
 		}
 		client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 		for i := range 2 {
-			s, err := shake(t, e.Accepting(tls.NoClientCert), client)
+			s, err := handshake(t, e.Accepting(tls.NoClientCert), client)
 			if err != nil || s.DidResume != (i == 1 && c.resumed) {
 				t.Errorf("%+v, connection %d: resumed %v, %v", c, i, s.DidResume, err)
 			}

@@ -59,7 +59,7 @@ func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
 	l.badInput = nil
 	limit := maxBatch
 	authenticated := !s.needsAuth()
-	if !authenticated || s.Conn.Borrows() { // AUTH changes the limits for what follows; see also receiveInPlace
+	if !authenticated || s.Conn.HasReceiveBuffer() { // AUTH changes the limits for what follows; see also receiveInPlace
 		limit = 1
 	}
 	limits := &l.Limits
@@ -68,7 +68,7 @@ func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
 	for more = true; more && len(l.batch) < limit; {
-		if limit > 1 && s.Parser.Between() {
+		if limit > 1 && s.Parser.BetweenCommands() {
 			parsed += l.parseComplete(in, parsed, limits)
 			if len(l.batch) == maxBatch {
 				break
@@ -114,11 +114,11 @@ func (l *Loop) discardLookahead(s *Session) {
 func (l *Loop) parseComplete(in []byte, from int, limits *resp.Limits) (length int) {
 	var lines [maxBatch]resp.Line
 	first := len(l.Argv)
-	n, argv := resp.Cut(lines[len(l.batch):], l.Argv, in[from:], limits)
+	n, argv := resp.ParseBatch(lines[len(l.batch):], l.Argv, in[from:], limits)
 	l.Argv = argv
 	var row *cmdtable.Row
 	for _, line := range lines[len(l.batch):][:n] {
-		if !line.Again {
+		if !line.SameName {
 			row = l.Engine.Commands.Lookup(argv[first])
 		}
 		l.batch = append(l.batch, ParsedCommand{

@@ -103,7 +103,7 @@ func (c *cron) run() {
 				continue
 			}
 			began := time.Now()
-			c.engine.Poll.Relieve()
+			c.engine.Poll.CheckStalled()
 			c.runJobs(c.engine.Hooks.CronUrgent, now)
 			c.Rates.sample(c.engine, now)
 			c.engine.PeakMemory(c.engine.UsedMemory())

@@ -314,7 +314,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 			s.receiveInPlace(in[consumed:])
 		}
 		s.updateBufferStats(c, len(in)-consumed)
-		c.Last = l.slowRead // most likely the client's next command takes as long
+		c.LowPriority = l.slowRead // most likely the client's next command takes as long
 		if !l.slowRead && !s.halted() {
 			l.recent.record(s.ID, l.Worker.Now)
 		}
@@ -329,7 +329,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	l.DrainMailbox()
 	l.EnforceClientLimits()
 	l.pushedBytes, l.slowRead = 0, false
-	s.Buffers.Unread, s.Buffers.InputCap, s.Buffers.Backlog = len(in), s.Conn.InputCap(), s.Conn.Unsent()-s.Conn.Lent()
+	s.Buffers.Unread, s.Buffers.InputCap, s.Buffers.Backlog = len(in), s.Conn.InputCap(), s.Conn.Unsent()-s.Conn.PinnedBytes()
 	if s.queryBuffer.size > 0 {
 		s.queryBuffer.record(len(in))
 	}
@@ -394,7 +394,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		if now := l.Engine.Changes.Offsets(); now != l.BatchOffsets {
 			s.LastWrite = now
 		}
-		if s.Conn.Borrows() { // what follows has to lie elsewhere
+		if s.Conn.HasReceiveBuffer() { // what follows has to lie elsewhere
 			if consumed > 0 && consumed < len(in) && !s.halted() && !s.Conn.Paused() {
 				s.Conn.ResumeRead()
 			}

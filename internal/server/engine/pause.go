@@ -233,6 +233,6 @@ func (s *Session) awaitWork() (done func()) {
 
 // postponeAndKeepAlive is postpone for a command that runs even if the client hangs up meanwhile.
 func (s *Session) postponeAndKeepAlive() {
-	s.Conn.Outlast()
+	s.Conn.IgnoreHangup()
 	s.postpone()
 }

@@ -21,7 +21,7 @@ func (s *Session) Push(msg []byte) {
 	s.traffic.output += int64(len(msg))
 	lim := &l.Engine.Cfg.ClientOutputBufferLimit[s.Class]
 	n := s.Conn.Unsent()
-	if s.Buffers.Backlog > 0 || s.Conn.Refused() { // this message, too, is kept here
+	if s.Buffers.Backlog > 0 || s.Conn.HasBacklog() { // this message, too, is kept here
 		s.Buffers.Backlog = n
 		s.CountMemory()
 	}

@@ -53,7 +53,7 @@ func (r *Rates) sample(s *Engine, now time.Time) {
 		case RateTurns:
 			sum = int64(loops.Turns)
 		case RateWork:
-			sum = loops.Worked.Microseconds()
+			sum = loops.CPUTime.Microseconds()
 		}
 		if elapsed > 0 && sum >= r.prev[i] {
 			r.samples[i][r.next] = (sum - r.prev[i]) * 1000 / elapsed

@@ -25,7 +25,7 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 // movable says that the session is a client and nothing else, so that no loop has anything of it in its lists, and none
 // sends letters to it.
 func (s *Session) movable() bool {
-	return !s.closed && !s.halted() && !s.Conn.Borrows() && !s.monitoring && s.Settings.ScriptDebug == ScriptDebugOff &&
+	return !s.closed && !s.halted() && !s.Conn.HasReceiveBuffer() && !s.monitoring && s.Settings.ScriptDebug == ScriptDebugOff &&
 		s.Roles.Replica == nil && s.Roles.Master == nil && s.Roles.Subscriber == nil && s.Roles.Tracking == nil
 }
 

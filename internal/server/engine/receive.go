@@ -25,21 +25,21 @@ func valueArgIndex(row *cmdtable.Row) int {
 // receiveInPlace has the connection read into a shard, if the incomplete command in rest waits for such a value.
 func (s *Session) receiveInPlace(rest []byte) {
 	l := s.Loop
-	if !s.zeroCopy || s.Conn.Borrows() || s.halted() || s.replicates() || s.multi != nil ||
+	if !s.zeroCopy || s.Conn.HasReceiveBuffer() || s.halted() || s.replicates() || s.multi != nil ||
 		l.Engine.Conditions.Any(ScriptBusy|IsLoading) || len(rest) >= s.Parser.Want() {
 		return
 	}
-	first, argument, length := s.Parser.Awaits(rest)
+	first, argument, length := s.Parser.PendingBulk(rest)
 	if argument < len(first) || length > maxReceiveInPlace {
 		return
 	}
 	if row := l.Engine.Commands.Lookup(first[0]); row == nil || valueArgIndex(row) != argument {
 		return
 	}
-	pin, ok := l.Worker.PinForReceive(l.Worker.Space().Key(first[1]), s.Parser.Understood(), length+optionsReserve)
+	pin, ok := l.Worker.PinForReceive(l.Worker.Space().Key(first[1]), s.Parser.Parsed(), length+optionsReserve)
 	if !ok {
 		return
 	}
 	s.receivesSince = l.Worker.Now
-	s.Conn.Borrow(append(pin.Bytes[:0], rest...), func() { l.unpin(pin) })
+	s.Conn.UseReceiveBuffer(append(pin.Bytes[:0], rest...), func() { l.unpin(pin) })
 }

@@ -152,7 +152,7 @@ func newSession(l *Loop, c *netpoll.Conn) *Session {
 	return &Session{
 		memory: sessionMemory, replyBuffer: newReplyBuffer(l.Worker.Now),
 		ID: l.Engine.NewClientID(), Loop: l, Conn: c, DB: l.Engine.Space.DB(0), Proto: 2,
-		created: l.Worker.Now, lastActive: l.Worker.Now, fd: c.Fd(), zeroCopy: c.Lends(),
+		created: l.Worker.Now, lastActive: l.Worker.Now, fd: c.Fd(), zeroCopy: c.SupportsZeroCopy(),
 		User: user, Auth: Auth{Authenticated: user.Open()},
 	}
 }
@@ -218,7 +218,7 @@ func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 		return
 	}
 	s.lastActive = l.Worker.Now
-	s.Buffers.Unread = unread - s.Parser.Understood()
+	s.Buffers.Unread = unread - s.Parser.Parsed()
 	needed := max(unread, s.Parser.Want()) // room for a big argument is about to be made
 	s.Buffers.InputCap = max(c.InputCap(), needed)
 	if needed > 0 {
@@ -317,11 +317,11 @@ func (s *Session) tick() {
 	if (s.Buffers.Unsent > 0 || s.IsReplica()) && s.overOutputLimit(s.Buffers.Unsent) {
 		return
 	}
-	s.Buffers.Backlog = s.Buffers.Unsent - s.Conn.Lent()
+	s.Buffers.Backlog = s.Buffers.Unsent - s.Conn.PinnedBytes()
 	s.CountMemory()
 	s.Parser.Release()
-	if s.Conn.Borrows() && now-s.receivesSince > receiveTimeoutMs {
-		s.Conn.EndBorrowing()
+	if s.Conn.HasReceiveBuffer() && now-s.receivesSince > receiveTimeoutMs {
+		s.Conn.DetachReceiveBuffer()
 	}
 	// A command was postponed by a pause, a slow script or the loading of data, and can run now.
 	if e := s.Loop.Engine; s.postponed && e.Pause.Kind == NotPaused && (!e.Conditions.Any(ScriptBusy) || e.Loading()) &&

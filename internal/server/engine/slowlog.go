@@ -60,7 +60,7 @@ func (l *Loop) logEntry(s *Session, row *cmdtable.Row, args [][]byte, n, value i
 }
 
 // cpuUsed is the ns of CPU that the loop's thread has used, 0 where the system does not tell.
-func (l *Loop) cpuUsed() int64 { return int64(l.Engine.Poll.Loops()[l.Index].Worked()) }
+func (l *Loop) cpuUsed() int64 { return int64(l.Engine.Poll.Loops()[l.Index].CPUTime()) }
 
 // minOffCPUNs is the ns that a command must take before it is asked for how long it had no CPU.
 const minOffCPUNs = int64(10 * time.Millisecond)

@@ -265,7 +265,7 @@ func (e *Engine) Totals() (t loopCounters) {
 func (e *Engine) PollStats() netpoll.Stats {
 	now, before := e.Poll.Stats(), &e.Counters.pollBefore
 	return netpoll.Stats{
-		Turns: now.Turns - before.Turns, Writes: now.Writes - before.Writes, Worked: now.Worked - before.Worked,
+		Turns: now.Turns - before.Turns, Writes: now.Writes - before.Writes, CPUTime: now.CPUTime - before.CPUTime,
 	}
 }
 

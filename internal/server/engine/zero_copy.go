@@ -22,7 +22,7 @@ func (s *Session) setZeroCopy(c *command.Ctx) {
 // sendPinned puts what the open replies refer to where it belongs in the output.
 func (l *Loop) sendPinned(s *Session, c *command.Ctx) {
 	for i := range c.Pinned {
-		s.Conn.Lend(c.Holes[i], c.Pinned[i].Bytes, s.unpinOldest)
+		s.Conn.WritePinned(c.Holes[i], c.Pinned[i].Bytes, s.unpinOldest)
 	}
 	s.pinned = append(s.pinned, c.Pinned...)
 	l.pinCount += len(c.Pinned)

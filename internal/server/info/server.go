@@ -174,7 +174,7 @@ func (o *Observer) infoReplication(i *infotext.Writer) {
 
 func (o *Observer) infoCPU(i *infotext.Writer) {
 	times := cpuTimes()
-	if main := o.Poll.Loops()[0].Worked(); main != 0 {
+	if main := o.Poll.Loops()[0].CPUTime(); main != 0 {
 		times = append(times, times[0].share("_main_thread", main))
 	}
 	for _, u := range times {
@@ -189,7 +189,7 @@ func (o *Observer) infoCPU(i *infotext.Writer) {
 		if n != 0 {
 			name = fmt.Sprintf("used_active_time_io_thread_%d", n)
 		}
-		i.Seconds(name, l.Worked())
+		i.Seconds(name, l.CPUTime())
 	}
 }
 

@@ -130,7 +130,7 @@ func (o *Observer) infoSlow(i *infotext.Writer, slow *engine.SlowStats) {
 func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs, busyTurns, heard int64) {
 	turns, work := o.Cron.Rates.Get(engine.RateTurns), o.Cron.Rates.Get(engine.RateWork)
 	i.Num("eventloop_cycles", int64(loops.Turns))
-	i.Num("eventloop_duration_sum", loops.Worked.Microseconds())
+	i.Num("eventloop_duration_sum", loops.CPUTime.Microseconds())
 	i.Num("eventloop_duration_cmd_sum", commandNs/1000)
 	i.Num("instantaneous_eventloop_cycles_per_sec", turns)
 	i.Num("instantaneous_eventloop_duration_usec", work/max(1, turns))

@@ -40,7 +40,7 @@ func (e *encryption) Accept(ctx context.Context, nc net.Conn, auth tls.ClientAut
 
 // Connect shakes hands with the server that nc was dialled to, which has to show a certificate. An error closes nc.
 func (e *encryption) Connect(ctx context.Context, nc net.Conn) (net.Conn, error) {
-	return e.shake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Client(netpoll.TLSCarrier(nc), p.Connecting()) })
+	return e.shake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Client(netpoll.TLSTransport(nc), p.Connecting()) })
 }
 
 func (e *encryption) shake(ctx context.Context, nc net.Conn, side func(*tlsconf.Endpoint) *tls.Conn) (net.Conn, error) {

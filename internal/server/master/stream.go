@@ -54,7 +54,7 @@ func (l *replicaLoop) sendStream() {
 	for i := len(l.replicas) - 1; i >= 0; i-- { // iterate backward, because a replica that lags too far is removed
 		r := l.replicas[i]
 		r.sendNext()
-		r.Conn.Hurry()
+		r.Conn.SendNow()
 	}
 	l.Leave()
 }

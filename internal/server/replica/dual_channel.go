@@ -58,13 +58,13 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 	<-b.began
 	b.stop()
 	rp.Log.Noticef("MASTER <-> REPLICA sync: Starting to stream replication buffer into the db (%d bytes).", b.Len())
-	m.buffered, m.bufferedSize = &b.Ahead, b.Len()
+	m.buffered, m.bufferedSize = &b.ReadAhead, b.Len()
 	return m, nil
 }
 
 // streamBuffer buffers the master's replication stream in memory until the snapshot has been loaded.
 type streamBuffer struct {
-	netpoll.Ahead
+	netpoll.ReadAhead
 	main, rdbChannel *connector
 	variant          replication.DualChannel
 	limit            int64 // maximum number of bytes to buffer; 0 for no limit
@@ -90,7 +90,7 @@ func (rp *Replicator) startBuffering(
 		b.limit = int64(rp.Cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
 	}
 	rp.w.Leave()
-	rp.buffered.Store(&b.Ahead)
+	rp.buffered.Store(&b.ReadAhead)
 	go func() {
 		defer crash.Guard()
 		defer close(b.ended)
@@ -151,7 +151,7 @@ func (b *streamBuffer) logAccepted(rp *Replicator) {
 func (b *streamBuffer) read(rp *Replicator) error {
 	for buf := make([]byte, 64<<10); ; {
 		n, err := b.Conn.Read(buf)
-		b.Keep(buf[:n])
+		b.Append(buf[:n])
 		rp.Counters.ReplInput.Add(int64(n))
 		rp.bufferedPeak.Store(max(rp.bufferedPeak.Load(), b.Len()))
 		if err != nil {

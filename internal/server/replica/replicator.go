@@ -43,8 +43,8 @@ type Replicator struct {
 
 	LastReceived atomic.Int64 // Unix ms at which the master's session last received data
 
-	buffered     atomic.Pointer[netpoll.Ahead] // stream data buffered during dual-channel replication
-	bufferedPeak atomic.Int64                  // peak size of that buffer, in bytes
+	buffered     atomic.Pointer[netpoll.ReadAhead] // stream data buffered during dual-channel replication
+	bufferedPeak atomic.Int64                      // peak size of that buffer, in bytes
 
 	// Unix ms of the last warning about applying writes despite disk errors; used only by the master's session
 	diskErrorLoggedAt int64

@@ -29,7 +29,7 @@ type masterStream struct {
 	ended           chan struct{}   // closed when the session has ended
 
 	// stream data buffered during the full synchronization, which is applied first; nil if none is left
-	buffered     *netpoll.Ahead
+	buffered     *netpoll.ReadAhead
 	bufferedSize int64 // initial size of that buffer, in bytes
 
 	appended    int    // bytes of the current read that have already been appended to the stream

@@ -86,7 +86,7 @@ type Arena struct {
 func New(size int64) (*Arena, error) {
 	a := &Arena{}
 	if size > maxArenaSize() {
-		return nil, fmt.Errorf("an arena can't have %d bytes", size)
+		return nil, fmt.Errorf("arena size %d exceeds the maximum", size)
 	}
 	if err := a.mem.reserve(size); err != nil {
 		return nil, fmt.Errorf("reserve address space for an arena: %w", err)
@@ -158,7 +158,7 @@ func (a *Arena) Size(r Ref) int {
 	case unitSlab, unitBody:
 		return int(classes[u.class].size)
 	default:
-		panic(fmt.Sprintf("BUG: arena: size of ref %#x, which is no block", uint32(r)))
+		panic(fmt.Sprintf("BUG: arena: size of ref %#x, which is not a block", uint32(r)))
 	}
 }
 
@@ -224,7 +224,7 @@ func (a *Arena) Free(r Ref) {
 		a.freeRun(ui, u.n)
 		return
 	default:
-		panic(fmt.Sprintf("BUG: arena: free of ref %#x, which is no block", uint32(r)))
+		panic(fmt.Sprintf("BUG: arena: free of ref %#x, which is not a block", uint32(r)))
 	}
 	c := int(u.class)
 	*(*uint16)(unsafe.Add(a.base, uintptr(r)*granule)) = u.free

@@ -36,7 +36,8 @@ func (a *Arena) CanAlloc(size int) bool {
 	if a.minSlabFree == 0 || slabFree < a.minSlabFree {
 		a.minSlabFree = slabFree
 	}
-	return size < unitSize && (slabFree > held/4 || slabFree-a.minSlabFree > 2*int64(size)) && a.hasRun((spareUnits+lastUnits)/2)
+	slabsHaveSpace := slabFree > held/4 || slabFree-a.minSlabFree > 2*int64(size)
+	return size < unitSize && slabsHaveSpace && a.hasRun((spareUnits+lastUnits)/2)
 }
 
 // CanAllocFromReserve is like CanAlloc but may use the reserve. It is for commands that add no data, and for data that
@@ -90,10 +91,10 @@ func (a *Arena) commit(to uint32) bool {
 
 // fail reports that n more units cannot be allocated. It does not return.
 func (a *Arena) fail(n uint32) {
-	reason := fmt.Sprintf("%.1f MiB do not fit into a shard that has %d MiB of data and can have %d",
+	reason := fmt.Sprintf("cannot allocate %.1f MiB in a shard that holds %d MiB of data and is limited to %d MiB",
 		float64(n)/16, a.used>>20, a.limit>>4)
 	if uint32(len(a.units))+n <= a.limit {
-		reason = fmt.Sprintf("the system has no more memory for a shard that has %d MiB of data", a.used>>20)
+		reason = fmt.Sprintf("out of system memory for a shard that holds %d MiB of data", a.used>>20)
 	}
 	if a.OnFull != nil {
 		a.OnFull(reason)

@@ -24,7 +24,7 @@ func (k *checker) alloc(r Ref, size int) {
 		k.blocks = map[Ref]int{}
 	}
 	if _, ok := k.blocks[r]; ok {
-		panic(fmt.Sprintf("BUG: arena: ref %#x given out twice", uint32(r)))
+		panic(fmt.Sprintf("BUG: arena: ref %#x allocated twice", uint32(r)))
 	}
 	k.blocks[r] = size
 }
@@ -39,7 +39,7 @@ func (k *checker) live(r Ref) {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
 	if _, ok := k.blocks[r]; !ok {
-		panic(fmt.Sprintf("BUG: arena: use of ref %#x, which is free or none", uint32(r)))
+		panic(fmt.Sprintf("BUG: arena: use of ref %#x, which is freed or invalid", uint32(r)))
 	}
 }
 

@@ -25,12 +25,12 @@ func TestMisuseIsCaught(t *testing.T) {
 		a.Alloc(size)
 		r := a.Alloc(size)
 		view := a.Bytes(r, size)
-		expectPanic(t, "free or none", func() { a.Ptr(r + 1) })
-		expectPanic(t, "free or none", func() { a.Free(r + 1) })
-		expectPanic(t, "free or none", func() { a.Free(0) })
+		expectPanic(t, "freed or invalid", func() { a.Ptr(r + 1) })
+		expectPanic(t, "freed or invalid", func() { a.Free(r + 1) })
+		expectPanic(t, "freed or invalid", func() { a.Free(0) })
 		a.Free(r)
-		expectPanic(t, "free or none", func() { a.Free(r) })
-		expectPanic(t, "free or none", func() { a.View(r, 1) })
+		expectPanic(t, "freed or invalid", func() { a.Free(r) })
+		expectPanic(t, "freed or invalid", func() { a.View(r, 1) })
 		if size > maxSmall {
 			continue // the poison of huge blocks is not checked on reuse
 		}

@@ -40,7 +40,7 @@ func Widen(size int64) error {
 	case g == granule, g < granule && liveArenas.n != 0:
 		return nil
 	case liveArenas.n != 0:
-		return fmt.Errorf("other arenas of this process can have %d GiB, and all must be alike", maxArenaSize()>>30)
+		return fmt.Errorf("existing arenas limit all arenas of this process to %d GiB", maxArenaSize()>>30)
 	}
 	granule, refShift, classes = g, shift, makeClasses(int(g))
 	return nil

@@ -236,7 +236,7 @@ func (a *Arena) Check() error {
 				}
 			}
 			if given := u.bump / uint32(cl.granules); given != uint32(u.live)+free {
-				return fmt.Errorf("unit %d: %d blocks given out, %d in use, %d free", i, given, u.live, free)
+				return fmt.Errorf("unit %d: %d blocks carved, %d in use, %d free", i, given, u.live, free)
 			}
 			i += uint32(cl.units)
 		case unitHuge:
@@ -257,10 +257,10 @@ func (a *Arena) Check() error {
 		}
 	}
 	if all := a.countDirty(); all != numDirty || all != a.numDirty {
-		return fmt.Errorf("%d units are marked as free with memory, %d of them in free runs, counted are %d", all, numDirty, a.numDirty)
+		return fmt.Errorf("%d units are dirty, %d of them in free runs, but numDirty is %d", all, numDirty, a.numDirty)
 	}
 	if binned != a.binned {
-		return fmt.Errorf("%d units are free, counted are %d", binned, a.binned)
+		return fmt.Errorf("%d units are free, but binned is %d", binned, a.binned)
 	}
 	used += a.offArenaBytes()
 	if used != a.used {

@@ -28,7 +28,7 @@ func Validate(b []byte, deep bool) error {
 	}
 	for i := 1; i < int(size); i++ {
 		if Get(b, i-1) >= Get(b, i) {
-			return fmt.Errorf("intset's value %d is not above the one before", i)
+			return fmt.Errorf("intset value %d is not greater than the previous value", i)
 		}
 	}
 	return nil

@@ -39,8 +39,8 @@ func Validate(b []byte, deep bool) error {
 
 var (
 	errEncoding = errors.New("unknown encoding")
-	errBounds   = errors.New("reaches over the end")
-	errBacklen  = errors.New("backward length differs")
+	errBounds   = errors.New("extends past the end")
+	errBacklen  = errors.New("backlen does not match the entry size")
 )
 
 // validateEntry checks that the entry at pos, which must not be the end mark, is well-formed and ends before the end

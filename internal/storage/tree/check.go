@@ -22,7 +22,8 @@ func (t *Tree) Check(a *arena.Arena, compare func(x, y arena.Ref) int, hint Hint
 		return err
 	}
 	if e.items != t.items || e.weight != t.weight || k.granules != t.granules {
-		return fmt.Errorf("%d items of weight %d in %d granules, but the root is %+v", e.items, e.weight, k.granules, *t)
+		return fmt.Errorf("%d items of weight %d in %d granules, but the root is %+v",
+			e.items, e.weight, k.granules, *t)
 	}
 	if compare == nil {
 		return nil
@@ -60,7 +61,7 @@ func (k *check) node(r arena.Ref, h int, first, last bool) (entry, error) {
 	}
 	switch {
 	case int(n.n) < minEntries || int(n.n) > s.max || n.n > n.capacity || int(n.capacity) > s.capacity(size):
-		return entry{}, fmt.Errorf("node %#x of height %d: %d entries, room for %d, %d bytes, at edges %v %v",
+		return entry{}, fmt.Errorf("node %#x of height %d: %d entries, capacity %d, %d bytes, at edges %v %v",
 			uint32(r), h, n.n, n.capacity, size, first, last)
 	// Up to one entry plus 8 bytes at the end of a block may be unusable.
 	case 4*(s.header+int(n.n)*s.entrySize) < 3*(size-s.entrySize-8) && size > 2*minNode:
@@ -74,7 +75,8 @@ func (k *check) node(r arena.Ref, h int, first, last bool) (entry, error) {
 				return entry{}, err
 			}
 			if e != below {
-				return entry{}, fmt.Errorf("node %#x of height %d, entry %d: %+v, below is %+v", uint32(r), h, i, e, below)
+				return entry{}, fmt.Errorf("node %#x of height %d, entry %d: %+v, but the subtree has %+v",
+					uint32(r), h, i, e, below)
 			}
 		}
 	}
@@ -91,7 +93,9 @@ func (t *Tree) verify(a *arena.Arena, c *Cursor, hint Hint) {
 	}
 	for h := range int(t.depth) {
 		r := c.nodes[h]
-		if have, want := t.entry(at(a, c.nodes[h+1]), int(c.index[h+1])), t.summary(a, r, at(a, r), h, hint); have != want {
+		have := t.entry(at(a, c.nodes[h+1]), int(c.index[h+1]))
+		want := t.summary(a, r, at(a, r), h, hint)
+		if have != want {
 			panic(fmt.Sprintf("BUG: tree: entry %+v for a node of height %d that is %+v", have, h, want))
 		}
 	}

@@ -148,7 +148,8 @@ func (t *Tree) move(h int, dst *node, di int, src *node, si, k int) {
 	}
 	d, s := dst.word(dst.columns(t.form)), src.word(src.columns(t.form))
 	for range 3 {
-		copyWords((*uint32)(unsafe.Add(unsafe.Pointer(d), refSize*di)), (*uint32)(unsafe.Add(unsafe.Pointer(s), refSize*si)), k)
+		copyWords((*uint32)(unsafe.Add(unsafe.Pointer(d), refSize*di)),
+			(*uint32)(unsafe.Add(unsafe.Pointer(s), refSize*si)), k)
 		d = (*uint32)(unsafe.Add(unsafe.Pointer(d), refSize*int(dst.capacity)))
 		s = (*uint32)(unsafe.Add(unsafe.Pointer(s), refSize*int(src.capacity)))
 	}

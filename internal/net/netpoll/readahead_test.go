@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// pair is the two ends of a connection.
+// pair returns the two ends of a connection.
 func pair(t *testing.T) (near, far net.Conn) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -23,14 +23,14 @@ func pair(t *testing.T) (near, far net.Conn) {
 	return near, far
 }
 
-// What was read of a connection before it is adopted comes first, and what the peer sends meanwhile behind it.
-func TestAhead(t *testing.T) {
+// TestReadAhead checks that buffered input is delivered before data that the peer sends later.
+func TestReadAhead(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		for i, secure := range []bool{false, true, false, true} {
 			p := start(t, 1, &funcs{}, opts)
 			near, far := pair(t)
 			if secure {
-				near, far = tls.Client(near, &tls.Config{InsecureSkipVerify: true}), tls.Server(TLSCarrier(far), testTLS(t))
+				near, far = tls.Client(near, &tls.Config{InsecureSkipVerify: true}), tls.Server(TLSTransport(far), testTLS(t))
 			}
 			first := ""
 			if i < 2 {
@@ -43,13 +43,13 @@ func TestAhead(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			a := &Ahead{Conn: far}
+			a := &ReadAhead{Conn: far}
 			for buf := make([]byte, 5000); a.Len() < int64(len(first)); {
 				n, err := a.Conn.Read(buf)
 				if err != nil {
 					t.Fatal(err)
 				}
-				a.Keep(buf[:n])
+				a.Append(buf[:n])
 			}
 			if err := p.Adopt(a, nil); err != nil {
 				t.Fatal(err)
@@ -64,8 +64,8 @@ func TestAhead(t *testing.T) {
 	})
 }
 
-// A handler may want as little as one byte more than it was offered.
-func TestAheadByteByByte(t *testing.T) {
+// TestReadAheadByteByByte uses a handler that asks for only one more byte each time.
+func TestReadAheadByteByByte(t *testing.T) {
 	const size = sharedSize + 100
 	eachTransport(t, func(t *testing.T, opts Options) {
 		p := start(t, 1, &funcs{data: func(c *Conn, in []byte) int {
@@ -77,8 +77,8 @@ func TestAheadByteByByte(t *testing.T) {
 			return len(in)
 		}}, opts)
 		near, far := pair(t)
-		a := &Ahead{Conn: far}
-		a.Keep(make([]byte, size))
+		a := &ReadAhead{Conn: far}
+		a.Append(make([]byte, size))
 		if err := p.Adopt(a, nil); err != nil {
 			t.Fatal(err)
 		}

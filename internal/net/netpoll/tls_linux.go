@@ -1,0 +1,193 @@
+package netpoll
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+const cipherSize = 64 << 10 // bytes read or encrypted at a time
+
+// tlsTransport is the net.Conn between a tls.Conn and its socket. During the handshake it forwards all calls.
+// Afterwards a loop takes over the descriptor, and the tls.Conn reads and writes memory buffers, so that it never
+// blocks:
+//
+//	socket ── read(2) ──> in  ── tls.Conn.Read ──> the loop's read buffer
+//	socket <─ write(2) ── out <─ tls.Conn.Write ── the output of a turn
+type tlsTransport struct {
+	net.Conn // closed once a loop has the descriptor
+
+	secured *tls.Conn // the TLS connection on top of this transport
+	conn    *fdConn   // nil until the handshake is complete
+	in      []byte    // ciphertext input; copied to a private buffer between reads
+	fetched bool      // the socket was read in this turn
+	out     []byte    // ciphertext output
+	left    chunks    // ciphertext that the kernel has not accepted yet
+}
+
+// TLSTransport wraps nc for use below a tls.Conn that will be passed to Adopt. The event loop can then encrypt and
+// decrypt inline. Any other tls.Conn needs two goroutines.
+func TLSTransport(nc net.Conn) net.Conn {
+	if _, ok := nc.(*net.TCPConn); ok {
+		return &tlsTransport{Conn: nc}
+	}
+	return nc
+}
+
+// newSecureConn returns a Conn for t on loop l, or nil if t is not on top of a tlsTransport.
+func newSecureConn(l *Loop, t *tls.Conn, info Info) *Conn {
+	c, ok := t.NetConn().(*tlsTransport)
+	if !ok {
+		return nil
+	}
+	fd, err := descriptorOf(c.Conn.(*net.TCPConn))
+	if err != nil {
+		return nil
+	}
+	f := &fdConn{Conn: Conn{Info: info, loop: l}, fd: fd, cipher: c}
+	f.link = f
+	c.secured, c.conn = t, f
+	return &f.Conn
+}
+
+// errNoInput is a temporary error, so crypto/tls resumes the partial record in the next Read.
+type errNoInput struct{}
+
+func (errNoInput) Error() string   { return "no input" }
+func (errNoInput) Timeout() bool   { return true }
+func (errNoInput) Temporary() bool { return true }
+
+// Read supplies ciphertext to the tls.Conn.
+func (c *tlsTransport) Read(p []byte) (int, error) {
+	if c.conn == nil {
+		return c.Conn.Read(p)
+	}
+	if len(c.in) == 0 {
+		if c.fetched {
+			return 0, errNoInput{}
+		}
+		e := c.conn.loop.waiter.(*epoll)
+		if e.cipherIn == nil {
+			e.cipherIn = make([]byte, cipherSize)
+		}
+		n, errno := rawRead(c.conn.fd, e.cipherIn)
+		c.fetched = true // read once per turn, because few bytes of tiny records can cause much work
+		switch {
+		case errno == syscall.EAGAIN:
+			return 0, errNoInput{}
+		case errno != 0:
+			return 0, errno
+		case n == 0:
+			return 0, io.EOF
+		// More data or EOF may follow. Re-arm the descriptor, so that epoll reports it again.
+		case n == len(e.cipherIn) || c.conn.due&^unix.EPOLLOUT != unix.EPOLLIN:
+			if err := c.conn.control(unix.EPOLL_CTL_MOD); err != nil {
+				return 0, err
+			}
+		}
+		c.in = e.cipherIn[:n]
+	}
+	n := copy(p, c.in)
+	c.in = c.in[n:]
+	return n, nil
+}
+
+// Write accepts ciphertext from the tls.Conn.
+func (c *tlsTransport) Write(p []byte) (int, error) {
+	if c.conn == nil {
+		return c.Conn.Write(p)
+	}
+	c.out = append(c.out, p...)
+	return len(p), nil
+}
+
+// receive decrypts available input into buf. It has the same results as fdConn.receive.
+func (c *tlsTransport) receive(buf []byte) (n int, err error) {
+	c.fetched = false
+	for n < len(buf) && err == nil {
+		var m int
+		m, err = c.secured.Read(buf[n:])
+		n += m
+	}
+	if len(c.in) > 0 {
+		c.in = slices.Clone(c.in) // c.in points into the loop's shared buffer
+	} else {
+		c.in = nil
+	}
+	if len(c.out) > 0 && !c.flush() { // the TLS layer has generated output of its own
+		return 0, net.ErrClosed
+	}
+	switch {
+	case err == errNoInput{}:
+		err = syscall.EAGAIN
+	case err != nil && n > 0:
+		c.conn.due |= unix.EPOLLRDHUP // report the error in the next turn, after the replies are sent
+	}
+	if n > 0 {
+		err = nil
+	}
+	return n, err
+}
+
+// write encrypts and writes p until the socket is full. It has the same results as fdConn.write.
+func (c *tlsTransport) write(p []byte) (n int, ok bool) {
+	e := c.conn.loop.waiter.(*epoll)
+	for n < len(p) && c.left.size == 0 {
+		chunk := p[n:min(len(p), n+cipherSize)]
+		c.out = e.cipherOut[:0]
+		if _, err := c.secured.Write(chunk); err != nil {
+			c.conn.Close(err)
+			return 0, false
+		}
+		e.cipherOut = c.out
+		if !c.flush() {
+			return 0, false
+		}
+		n += len(chunk)
+	}
+	return n, true
+}
+
+// flush writes c.out and queues the unwritten rest in c.left. It returns false if the connection is closed.
+func (c *tlsTransport) flush() bool {
+	out := c.out
+	c.out = nil
+	if c.left.size == 0 {
+		n, ok := c.conn.put(out)
+		if !ok {
+			return false
+		}
+		out = out[n:]
+	}
+	c.left.add(out)
+	return true
+}
+
+// drain writes as much of c.left as possible. It returns false if the connection is closed.
+func (c *tlsTransport) drain() bool {
+	for c.left.size > 0 {
+		b := c.left.front()
+		n, ok := c.conn.put(b)
+		if !ok {
+			return false
+		}
+		c.left.advance(n)
+		if n < len(b) {
+			break
+		}
+	}
+	return true
+}
+
+// release sends a close_notify alert, if that is possible without blocking, and frees the buffers.
+func (c *tlsTransport) release() {
+	if c.left.size == 0 && c.secured.CloseWrite() == nil {
+		rawWrite(c.conn.fd, c.out)
+	}
+	c.left.drop()
+	c.in, c.out = nil, nil
+}

@@ -1,0 +1,126 @@
+package resp
+
+import "encoding/binary"
+
+// Line describes one command that ParseBatch has parsed.
+type Line struct {
+	Args     int  // end index of its arguments in args; they start where the previous command's end
+	End      int  // offset in buf just past the command
+	SameName bool // the command has the same name as the previous one
+}
+
+// ParseBatch is the stateless fast path for pipelines. It parses the complete, well-formed commands at the start of
+// buf, under the limits for an authenticated client, until lines or the capacity of args is full. It appends the
+// arguments, which are slices of buf, to args, and returns the number of commands. The remaining input, including any
+// errors, is left to Parser.Next.
+func ParseBatch(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ [][]byte) {
+	slots, used, pos := args[:cap(args)], len(args), 0
+	var last prefix
+	for n < len(lines) {
+		begin, from, first := word(buf, pos), pos, 0
+		again := begin == last.begin && last.matchesEnd(buf[pos:])
+		if again {
+			first, pos = 1, pos+last.size
+		} else {
+			count, size := shortHeader(begin)
+			if count == 0 || byte(begin) != '*' || count > lim.MaxMultibulk || size > len(buf)-pos {
+				break
+			}
+			last, pos = prefix{begin: begin, count: int(count)}, pos+size
+		}
+		if last.count > len(slots)-used {
+			break
+		}
+		all := slots[used : used+last.count]
+		if again {
+			all[0] = last.name
+		}
+		for i := first; i < len(all); i++ {
+			line := word(buf, pos)
+			size, header := shortHeader(line)
+			if header == 0 {
+				size, header = longHeader(buf[pos:])
+			}
+			start := pos + header
+			if header == 0 || byte(line) != '$' || size > lim.MaxBulkLen || size > int64(len(buf)-start-2) {
+				return n, slots[:used]
+			}
+			end := start + int(size)
+			all[i] = buf[start:end:end]
+			pos = end + 2
+			if i == 0 {
+				last.set(buf[from:pos], all[0])
+			}
+		}
+		used += len(all)
+		lines[n] = Line{used, pos, again}
+		n++
+	}
+	return n, slots[:used]
+}
+
+// prefix caches the start of the previous command, through its name, such as "*2\r\n$3\r\nGET\r\n". Pipelines often
+// repeat it, and comparing is cheaper than parsing.
+type prefix struct {
+	begin, end uint64 // first and last eight bytes
+	size       int    // 8 to 16 bytes, or 0 if the prefix has another size and is not cached
+	count      int    // number of arguments, including the name
+	name       []byte
+}
+
+// set caches b as the prefix, if its size allows.
+func (l *prefix) set(b, name []byte) {
+	if len(b) >= 8 && len(b) <= 16 {
+		l.size, l.end, l.name = len(b), binary.LittleEndian.Uint64(b[len(b)-8:]), name
+	}
+}
+
+// matchesEnd reports whether buf, whose first eight bytes match the prefix, also matches its last eight.
+func (l *prefix) matchesEnd(buf []byte) bool {
+	return l.size != 0 && len(buf) >= l.size && binary.LittleEndian.Uint64(buf[l.size-8:]) == l.end
+}
+
+// word returns the eight bytes of buf at pos, padded with zeros.
+func word(buf []byte, pos int) uint64 {
+	if pos <= len(buf)-8 {
+		return binary.LittleEndian.Uint64(buf[pos:])
+	}
+	return lastWord(buf, pos)
+}
+
+func lastWord(buf []byte, pos int) uint64 {
+	var b [8]byte
+	copy(b[:], buf[pos:])
+	return binary.LittleEndian.Uint64(b[:])
+}
+
+// shortHeader is like longHeader for one or two digits, given the line's first eight bytes. It has no loop, so that it
+// can be inlined.
+func shortHeader(line uint64) (n int64, size int) {
+	first, second := int64(line>>8&0xff)-'0', int64(line>>16&0xff)-'0'
+	if uint64(first) <= 9 && second == '\r'-'0' {
+		return first, len("$1\r\n")
+	}
+	if uint64(first-1) <= 8 && uint64(second) <= 9 && byte(line>>24) == '\r' {
+		return first*10 + second, len("$10\r\n")
+	}
+	return 0, 0
+}
+
+// longHeader parses a line that consists of a type byte and an unsigned integer. It returns the integer and the length
+// of the line, or a length of 0 if the line is malformed or incomplete.
+func longHeader(line []byte) (n int64, size int) {
+	const maxDigits = 18 // more might not fit in an int64
+	i := 1
+	for ; i < len(line) && i <= maxDigits; i++ {
+		d := line[i] - '0'
+		if d > 9 {
+			break
+		}
+		n = n*10 + int64(d)
+	}
+	if i == 1 || i+1 >= len(line) || line[i] != '\r' || (line[1] == '0' && i > 2) {
+		return 0, 0
+	}
+	return n, i + 2
+}
