@@ -16,7 +16,7 @@ import (
 //	per container    the lower 16 bits of its positions, as an array, as runs, or as a bitset
 const (
 	roaringCookieNoRuns = 12346 // followed by the number of containers
-	// lower 16 bits; the upper 16 hold the container count minus 1; followed by a bitset of the run containers
+	// Lower 16 bits; the upper 16 hold the container count minus 1; followed by a bitset of the run containers.
 	roaringCookieRuns = 12347
 
 	roaringOffsetThreshold = 4    // a bitmap with run containers has offsets if it has at least this many containers
@@ -37,7 +37,7 @@ func (d *Decoder) bitmap(v Visitor) error {
 		return err
 	}
 	longest := cmp.Or(min(d.LongestBitmap, bitmapMax), bitmapMax)
-	// validate first, so that a short invalid input cannot cause a large allocation
+	// Validate first, so that a short invalid input cannot cause a large allocation.
 	if size > uint64(longest) || !unpackBitmap(nil, int(size), packed) {
 		return d.src.fail(ReasonBitmap)
 	}

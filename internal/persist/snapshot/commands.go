@@ -132,7 +132,7 @@ func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entr
 	return script.Buf
 }
 
-// Big starts a large value, whose content arrives through the types.Visitor methods.
+// BeginLarge starts a large value, whose content arrives through the types.Visitor methods.
 func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
 	s.big = true
 	s.selectDB(db)

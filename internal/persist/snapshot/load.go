@@ -400,7 +400,7 @@ func (l *loader) dispatchAll(inserters []*inserter, pending []*batch) error {
 // refuse returns the error for a key whose value cannot be loaded, or nil if the key is to be skipped.
 func (l *loader) refuse(r *rdb.Record, err error) error {
 	invalid := &KeyError{DB: r.DB, Key: string(r.Name), Err: err}
-	// never skip a value for lack of space: it is valid and would fit in a larger shard
+	// Never skip a value for lack of space: it is valid and would fit in a larger shard.
 	if l.Invalid == nil || errors.Is(err, ErrFull) {
 		return invalid
 	}

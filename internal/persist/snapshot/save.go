@@ -120,7 +120,7 @@ func NewSaver(
 		db: -1, version: o.Version, links: info.Links,
 	}
 	s.requireVersion(rdb.VersionMin)
-	// servers that need an older version would reject the no-evict opcode
+	// Servers that need an older version would reject the no-evict opcode.
 	if o.Version == 0 || o.Version == rdb.Version {
 		s.blessed = space.BlessedKeys()
 	}
@@ -200,7 +200,7 @@ func (s *Saver) selectDB(db int) {
 	}
 }
 
-// Big starts a large value, whose content arrives through the types.Visitor methods.
+// BeginLarge starts a large value, whose content arrives through the types.Visitor methods.
 func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	s.big = true
 	s.selectDB(db)

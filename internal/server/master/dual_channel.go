@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// In dual-channel replication, a replica receives its snapshot over a second connection, the RDB channel, while the
+// In dual-channel replication, a replica receives its snapshot over a rdbChannel connection, the RDB channel, while the
 // stream already flows over the main channel. The master therefore does not have to buffer the stream until the
 // snapshot ends. See replication.DualChannel for the protocol. Each connection is a separate session:
 //
@@ -116,14 +116,14 @@ func (m *Master) attachReader(r *Replica) (ok bool) {
 	return true
 }
 
-// joinSnapshot pairs r, the main channel of a Valkey replica, with its RDB channel second, whose snapshot has already
+// joinSnapshot pairs r, the main channel of a Valkey replica, with its RDB channel, whose snapshot has already
 // started. r must already have its own stream reader. The gate must be held exclusively.
-func (r *Replica) joinSnapshot(second *Replica) {
-	r.master.removeUnpaired(second)
-	second.reader.Close()
-	second.reader = nil
-	if !second.IsClosed() && second.State != snapshotDelivered {
-		r.peer, second.peer = second, r
+func (r *Replica) joinSnapshot(rdbChannel *Replica) {
+	r.master.removeUnpaired(rdbChannel)
+	rdbChannel.reader.Close()
+	rdbChannel.reader = nil
+	if !rdbChannel.IsClosed() && rdbChannel.State != snapshotDelivered {
+		r.peer, rdbChannel.peer = rdbChannel, r
 	}
 }
 
@@ -188,12 +188,13 @@ func (m *Master) expireRetainedReaders(w *keyspace.Worker) {
 		waited, unread := (w.Now-r.closedAt)/1000, r.reader.Unread()
 		switch {
 		case limit > 0 && unread > limit:
-			m.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.InfoForLog())
+			m.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
+				r.InfoForLog())
 		case waited <= grace:
 			continue
 		default:
 			m.Log.Noticef("Dual channel replication: Replica main channel failed to establish PSYNC within the grace "+
-				"period (%d seconds). Freeing RDB client %d.", waited, r.ID)
+				"period (%d rdbChannels). Freeing RDB client %d.", waited, r.ID)
 		}
 		m.removeUnpaired(r)
 		r.reader.Close()

@@ -72,7 +72,9 @@ func New(e *engine.Engine, scripts *scripting.Scripting, persist *persistence.Pe
 	e.Hooks.AfterStall = append(e.Hooks.AfterStall, m.afterStall)
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, m.adjustTimestamps)
 	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, m.finishStallCheck)
-	e.Hooks.StatsReset = append(e.Hooks.StatsReset, func() { m.FullSyncs, m.PartialSyncs, m.RejectedPartialSyncs = 0, 0, 0 })
+	e.Hooks.StatsReset = append(e.Hooks.StatsReset, func() {
+		m.FullSyncs, m.PartialSyncs, m.RejectedPartialSyncs = 0, 0, 0
+	})
 	e.Cfg.OnChange(func() error {
 		m.CountGoodReplicas()
 		return nil
@@ -116,14 +118,14 @@ type Replica struct {
 	replicaOptions
 	State      replicaState
 	legacySync bool // the replica used SYNC and sends no acknowledgments
-	// cursor in the stream; nil if not assigned yet or if only a snapshot was requested
+	// Cursor in the stream; nil if not assigned yet or if only a snapshot was requested.
 	reader       *replication.Reader
 	start        int64     // replication offset of its snapshot
 	waitFirstAck bool      // online, but the stream is withheld until the first REPLCONF ACK
 	since        int64     // Unix ms at which it started to wait for a snapshot
 	file         fsys.File // the RDB file being sent
 	preamble     string    // the header line to send before the file
-	// the other connection of a dual-channel replica, or nil; written with the gate held exclusively
+	// The other connection of a dual-channel replica, or nil; written with the gate held exclusively.
 	peer     *Replica
 	closedAt int64  // Unix ms at which the connection closed, if its reader is retained
 	next     func() // calls sendNext from outside the gate
@@ -153,9 +155,9 @@ type replicaOptions struct {
 
 	dualChannel replication.DualChannel // the dual-channel variant that it supports
 	rdbChannel  bool                    // this connection is an RDB channel
-	// client ID of the main channel, if this is the RDB channel of a Redis replica
+	// Client ID of the main channel, if this is the RDB channel of a Redis replica.
 	mainChannelID int64
-	// client ID of the RDB channel, if this is the main channel of a Valkey replica
+	// Client ID of the RDB channel, if this is the main channel of a Valkey replica.
 	rdbChannelID int64
 	noCompress   bool // requested a snapshot without string compression
 	noChecksum   bool // requested a snapshot without a checksum
@@ -222,8 +224,8 @@ func (r *Replica) Leave() {
 		m.NoReplicasSince.Store(time.Now().Unix())
 	}
 	m.mu.Unlock()
-	if k := m.diskless; k != nil {
-		k.remove(r)
+	if t := m.diskless; t != nil {
+		t.remove(r)
 	}
 	m.CountGoodReplicas()
 	if m.stallCheckDeadline.Load() != 0 {

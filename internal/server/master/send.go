@@ -100,7 +100,8 @@ func (r *Replica) DropIfTooSlow() bool {
 	if !r.ExceedsOutputLimit(&lim, unread) {
 		return false
 	}
-	r.master.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.", r.InfoForLog())
+	r.master.Log.Warningf("Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
+		r.InfoForLog())
 	r.Loop.Count.ObufKills++
 	r.master.removeUnpaired(r)
 	r.Kill(engine.ErrOutputBuffer)

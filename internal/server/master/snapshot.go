@@ -182,8 +182,7 @@ func (m *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 		return
 	}
 	m.Log.Noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from slave to "+
-		"enable streaming",
-		r.Label())
+		"enable streaming", r.Label())
 	r.waitFirstAck = r.Acked.Load() < 0
 	r.finishFullSync()
 }

@@ -82,9 +82,9 @@ func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted 
 		return false
 	}
 	r.reader = reader
-	if second := m.findUnpaired(r.rdbChannelID); second != nil && second.reader != nil {
+	if channel := m.findUnpaired(r.rdbChannelID); channel != nil && channel.reader != nil {
 		r.register(streamingDuringSnapshot)
-		r.joinSnapshot(second)
+		r.joinSnapshot(channel)
 	} else {
 		r.register(Online)
 		r.Acked.CompareAndSwap(-1, 0)
@@ -96,8 +96,7 @@ func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted 
 		c.Status("CONTINUE")
 	}
 	m.Log.Noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from "+
-		"offset %d.",
-		r.Label(), reader.Unread(), wanted)
+		"offset %d.", r.Label(), reader.Unread(), wanted)
 	m.CountGoodReplicas()
 	r.Conn.WhenSent(r.next)
 	return true
@@ -114,8 +113,7 @@ func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id s
 			"replication IDs are '%s' and '%s')", id, st.ID, st.PrevID)
 	case !st.HasPrefix(id, wanted-1):
 		m.Log.Noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can "+
-			"reply up to %d",
-			wanted, st.PrevEnd+1)
+			"reply up to %d", wanted, st.PrevEnd+1)
 	default:
 		m.Log.Noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).",
 			name, wanted)
@@ -152,7 +150,7 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 		} else {
 			st := m.Changes.Stream.State()
 			if !r.rdbOnly {
-				// the other replica's reader has retained the stream from this offset
+				// The other replica's reader has retained the stream from this offset.
 				r.reader, _ = m.Changes.Stream.ReaderAt(st.ID, first.start)
 			}
 			r.fullResync(st.ID, first.start)

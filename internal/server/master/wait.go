@@ -83,7 +83,7 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 // lastWriteOffsets returns the AOF and replication offsets as of the session's last write.
 func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
 	now := s.Loop.Engine.Changes.Offsets()
-	// nothing has been written since the current batch began, or this is the batch's first command
+	// Nothing has been written since the current batch began, or this is the batch's first command.
 	if now == s.Loop.BatchOffsets || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] {
 		return s.LastWrite
 	}

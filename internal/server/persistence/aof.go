@@ -382,8 +382,7 @@ func (p *Persistence) watchAOFConfig() {
 	cfg.OnChange(func() error {
 		if a := &p.AOF; a.Log != nil && a.Set.Dir != cfg.Dir() {
 			p.Log.Warningf("The append-only file remains in %s. Move its directory %s to %s before restarting with "+
-				"the new dir",
-				a.Set.Dir, cfg.Appenddirname, cfg.Dir())
+				"the new dir", a.Set.Dir, cfg.Appenddirname, cfg.Dir())
 		}
 		return nil
 	}, "dir")

@@ -157,7 +157,7 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	a.Owned = a.Owned && !r.foreign
 	if r.initial { // the log has been closed; the cron retries
 		p.detachLog()
-		// if the data is incomplete, ChangeLoading restarts the AOF later
+		// If the data is incomplete, ChangeLoading restarts the AOF later.
 		a.waiting = p.Cfg.Appendonly && !p.Incomplete()
 		a.scheduled = a.waiting
 	}

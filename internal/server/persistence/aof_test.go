@@ -302,7 +302,7 @@ func TestShutdownDuringInitialRewrite(t *testing.T) {
 		return nil
 	})
 	c.Want("config set appendonly yes", "OK")
-	// after three failures, the backoff delays the next attempt by minutes
+	// After three failures, the backoff delays the next attempt by minutes.
 	for _, failures := range []string{"3", "6"} {
 		c.AwaitField("aof_rewrites_consecutive_failures", failures)
 		ts.ScheduleShutdown(false)

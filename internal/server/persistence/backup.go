@@ -29,7 +29,7 @@ import (
 type backup struct {
 	backupState
 	set *aof.Set
-	// receives writes once the snapshot has started; nil before its file exists and after the end
+	// Receives writes once the snapshot has started; nil before its file exists and after the end.
 	log        *aof.Log
 	logRewrite *aof.Rewrite // the log's rewrite, which completes when base is written
 	base       *rewrite     // the base file being written, or nil
@@ -136,7 +136,7 @@ func (p *Persistence) createBackupFiles(files aof.Options, options aof.LogOption
 func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backup, refusal string) {
 	current := &p.backup
 	switch {
-	// the backup was aborted, and its files are being removed
+	// The backup was aborted, and its files are being removed.
 	case current.created != created || current.phase != backupPending:
 		if b.log != nil {
 			go discardLog(b.log)
@@ -280,7 +280,7 @@ func (p *Persistence) CancelBackup(reason string) {
 func (p *Persistence) ShutdownBackup() {
 	if base := p.backup.base; base != nil {
 		base.Cancel()
-		// the process may exit before the writer removes the file
+		// The process may exit before the writer removes the file.
 		_ = p.FS.Remove(filepath.Join(p.backup.set.Dir, tempRewrite()))
 	}
 	p.CancelBackup("the server is shutting down")

@@ -42,17 +42,19 @@ type Persistence struct {
 	Starting sync.Mutex              // held during the initial load
 
 	renameMu sync.Mutex // held while a snapshot file is created or renamed, which may be slow
-	// identity of the RDB file; changed under renameMu, or with the gate held exclusively while no snapshot runs
+	// Identity of the RDB file; changed under renameMu, or with the gate held exclusively while no snapshot runs.
 	KnownFile  FileIdentity
 	skippedRDB bool                   // the RDB file was not loaded because of preload-file; guarded like KnownFile
 	tempDir    atomic.Pointer[string] // directory of the last temporary file, or nil
-	// Hooks set by higher-level subsystems.
-	// called when the AOF may have synced more data, or has been stopped
+	// The following hooks are set by higher-level subsystems.
+
+	// OnLogged functions are called when the AOF may have synced more data, or has been stopped.
 	OnLogged []func()
-	OnSaved  func(w *keyspace.Worker, err error, path string) // called after BGSAVE ends; w holds the gate exclusively
-	// returns a replica's position in its master's stream; called with the gate held exclusively
+	// OnSaved is called after BGSAVE ends. w holds the gate exclusively.
+	OnSaved func(w *keyspace.Worker, err error, path string)
+	// ReplicaPosition returns a replica's position in its master's stream. It is called with the gate held exclusively.
 	ReplicaPosition func() (p ReplPosition, ok bool)
-	// called after a replica has loaded a file saved at that position
+	// RestorePosition is called after a replica has loaded a file that was saved at the given position.
 	RestorePosition func(at ReplPosition)
 
 	Walker         *keyspace.Worker   // walks the keyspace for snapshots
@@ -97,7 +99,10 @@ func (p *Persistence) initPersistence() {
 	p.AOF.init()
 	p.Walker, p.flusher = p.Space.NewWorker(), p.Space.NewWorker()
 	if !p.Cfg.Sentinel { // a Sentinel has no data to load
-		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.Lifecycle.Started}, Functions: p.scripts.Lua.Libraries})
+		p.SetLoading(&Loading{
+			LoadState: engine.LoadState{Began: p.Lifecycle.Started},
+			Functions: p.scripts.Lua.Libraries,
+		})
 	}
 	p.Payloads.Damaged = func(err error) { p.Log.Verbosef("%s", CorruptionMessage(err)) }
 	for range len(p.Loops) + 1 {

@@ -27,7 +27,7 @@ const ShrinkFactor = 10
 func (p *Persistence) PreservedName(dir, name string) string {
 	for at := time.Now().Unix(); ; at++ {
 		kept := fmt.Sprintf("%s.kept-%d", name, at)
-		// an error other than "not found" will recur when the name is used
+		// An error other than "not found" will recur when the name is used.
 		if _, err := p.FS.Stat(filepath.Join(dir, kept)); err != nil {
 			return kept
 		}

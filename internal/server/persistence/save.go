@@ -63,13 +63,13 @@ type snapshotEncoder interface {
 	EndLarge()
 	Drain(write func([]byte) error) error
 	End(write func([]byte) error) error
-	// encodes the whole dataset at once; w holds the gate exclusively
+	// All encodes the whole dataset at once; w holds the gate exclusively.
 	All(w *keyspace.Worker, write func([]byte) error, pace func()) error
-	// stores the format version in the complete file, after End
+	// SetVersion stores the format version in the complete file, after End.
 	SetVersion(f rdb.WrittenFile) error
 	Total() int64   // number of keys in the snapshot
 	Written() int64 // number of keys encoded so far
-	// approximate number of bytes that Drain would write
+	// Waiting returns the approximate number of bytes that Drain would write.
 	Waiting() int
 }
 
@@ -366,7 +366,7 @@ func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSy
 	defer crash.Guard()
 	err := p.WriteRDB(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
 	p.Walker.CloseGate()
-	// a newer file may have replaced this one, and must not be sent to a replica in its place
+	// A newer file may have replaced this one, and must not be sent to a replica in its place.
 	if err == nil && b.IsCanceled() {
 		err = ErrCanceled
 	}
@@ -378,7 +378,7 @@ func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSy
 		p.Log.Noticef("DB saved on disk")
 		p.Log.Noticef("Background saving terminated with success")
 	case errors.Is(err, ErrCanceled):
-		// the signal with which Redis kills its child process
+		// 10 is SIGUSR1, with which Redis kills its child process.
 		p.Log.Warningf("Background saving terminated by signal %d", 10)
 	default:
 		p.setSaveFailed(true)

@@ -304,7 +304,7 @@ func (f *connector) Read(p []byte) (n int, err error) {
 	for waited := int64(0); ; waited++ {
 		f.conn.SetReadDeadline(time.Now().Add(time.Second))
 		n, err = f.conn.Read(p)
-		// repl-timeout may change during the wait
+		// repl-timeout may change during the wait.
 		if n != 0 || !listen.IsTimeout(err) || waited >= f.replicator.timeoutSecs.Load() {
 			break
 		}
@@ -353,8 +353,8 @@ func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
 	db := rp.db
 	rp.Mu.Unlock()
 	rp.Log.Noticef("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
-	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. Ready to accept connections " +
-		"in read-write mode.")
+	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Partial Resynchronization accepted. " +
+		"Ready to accept connections in read-write mode.")
 	return f.newMasterStream(db, true), nil
 }
 

@@ -282,7 +282,7 @@ func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 	defer func() {
 		ends := rp.persist.PendingAOFCloses()
 		w.OpenAndLeave()
-		// wait for the old AOF to close, so that the new AOF can start as soon as the data is loaded
+		// Wait for the old AOF to close, so that the new AOF can start as soon as the data is loaded.
 		for _, end := range ends {
 			<-end
 		}
@@ -436,8 +436,8 @@ func (c *snapshotLoad) finish(staging *keyspace.Space) error {
 	rp.DownSince = 0
 	rp.Mu.Unlock()
 	rp.Log.Noticef("MASTER <-> REPLICA sync: Finished with success")
-	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. Ready to accept connections in read-write " +
-		"mode.")
+	rp.Process.NotifySupervisor("STATUS=MASTER <-> REPLICA sync: Finished with success. " +
+		"Ready to accept connections in read-write mode.")
 	rp.persist.ChangeLoading(nil)
 	return nil
 }

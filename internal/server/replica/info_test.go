@@ -22,7 +22,7 @@ func TestInfoCountsReplication(t *testing.T) {
 			return c.InfoField(rate) != "0.00"
 		})
 		var alone, all int
-		// the rate may be nonzero before the whole value has arrived
+		// The rate may be nonzero before the whole value has arrived.
 		c.Await("the whole value is counted", func() bool {
 			alone, _ = strconv.Atoi(c.InfoField("total_net_repl_" + direction + "_bytes"))
 			all, _ = strconv.Atoi(c.InfoField("total_net_" + direction + "_bytes"))

@@ -140,7 +140,7 @@ func TestFailedFullSyncs(t *testing.T) {
 			} {
 				c.Want(m.replicaofCommand(), "OK")
 				l := m.accept()
-				// the replica may disconnect
+				// The replica may disconnect.
 				_, _ = l.Conn.Write([]byte("+FULLRESYNC " + testID + " 1000\r\n" + payload))
 				l.Conn.(*net.TCPConn).CloseWrite()
 				io.Copy(io.Discard, l.Conn) // until the replica disconnects

@@ -206,10 +206,10 @@ func (rp *Replicator) Promote(w *keyspace.Worker) {
 	rp.Changes.SetIsMaster(true)
 	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
 	rp.roleChanged()
-	// the current data is now authoritative; files with the old data are preserved
+	// The current data is now authoritative; files with the old data are preserved.
 	rp.Engine.Conditions.Set(engine.DataDiscarded, false)
 	if !rp.persist.AOF.Enabled() {
-		// a full synchronization may have stopped the AOF; any error is logged
+		// A full synchronization may have stopped the AOF; any error is logged.
 		_ = rp.persist.SetAppendOnly(rp.Cfg.Appendonly)
 	}
 }

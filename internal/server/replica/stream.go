@@ -219,7 +219,7 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 	case row == engine.ResetRow:
 		return "ERR can only reset normal client connections"
 	case row.Flags&(cmdtable.Admin|cmdtable.Write) == cmdtable.Admin && !isClusterControl(row):
-		// masters never replicate administrative commands
+		// Masters never replicate administrative commands.
 		return "ERR a master can't administer its replicas"
 	case m.InMulti() && row.Flags&cmdtable.NoMulti != 0:
 		return "ERR Command not allowed inside a transaction"

@@ -123,7 +123,7 @@ func (m *Manager) add(t *task) *task {
 	t.changed, t.progress.timeLeft = t.created, -1
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// a task with the same ID is an earlier attempt by the target
+	// A task with the same ID is an earlier attempt by the target.
 	m.tasks = slices.DeleteFunc(m.tasks, func(old *task) bool {
 		if old.id == t.id {
 			t.retries = old.retries + 1

@@ -150,7 +150,7 @@ func TestWriteDuringCutover(t *testing.T) {
 	source.AwaitField("blocked_clients", "2")
 	source.Want("debug slotmigration prevent-failover 0", "OK")
 	if got := servertest.Flat(writer.Receive()); got != moved+target.port() {
-		t.Errorf("the writer hears %s", got)
+		t.Errorf("the writer got %s", got)
 	}
 	target.Want("get {a}", "before")
 }
@@ -210,7 +210,7 @@ func TestIdleMigrationPings(t *testing.T) {
 	source.awaitState("waiting-to-pause")
 	pings := 0
 	target.Await("two PINGs", func() bool {
-		// the field is absent before the first PING
+		// The field is absent before the first PING.
 		_, _ = fmt.Sscanf(target.InfoField("cmdstat_ping"), "calls=%d", &pings)
 		return pings >= 2
 	})

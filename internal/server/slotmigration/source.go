@@ -251,7 +251,7 @@ func (j *exportJob) copySlot(slot int) error {
 		delay := 0
 		err := j.withGate(func(w *keyspace.Worker) {
 			delay = j.manager.Cfg.RdbKeySaveDelay
-			// a suspended script has modified keys but not yet propagated the writes
+			// A suspended script has modified keys but not yet propagated the writes.
 			if !begun && j.manager.Conditions.Any(engine.ScriptBusy) {
 				return
 			}
@@ -394,7 +394,8 @@ func (j *exportJob) catchUp() error {
 		var held, near, late bool
 		err := j.withGate(func(*keyspace.Worker) {
 			cfg := j.manager.Cfg
-			held, near = j.manager.Debug.HoldMigrationBeforePause, int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
+			held = j.manager.Debug.HoldMigrationBeforePause
+			near = int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
 			late = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
 		})
 		switch {

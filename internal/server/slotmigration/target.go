@@ -381,7 +381,7 @@ func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
 			m.abortImport(w, t.id, failureReason("The source can no longer migrate the slots: "+err.Error()))
 		case imp.broken.Load():
 			m.abortImport(w, t.id, errBroken)
-		// the source is waiting for this node, so it is not idle
+		// The source is waiting for this node, so it is not idle.
 		case imp.session.IsPostponed() || imp.session.Blocked != nil:
 		case idle > int64(m.Cfg.ReplTimeout):
 			m.abortImport(w, t.id, errIdleTimeout)

@@ -67,7 +67,7 @@ type task struct {
 	retryOnFailure bool   // created by CLUSTER MIGRATION IMPORT on this node, and therefore retried after a failure
 
 	phase phase
-	// the slots have been offered or accepted, so the task can no longer simply be canceled
+	// The slots have been offered or accepted, so the task can no longer simply be canceled.
 	committed                        bool
 	requestPending                   bool   // SEND has been sent to the source, and its reply is outstanding
 	lastError                        string // the reason for the last failure
