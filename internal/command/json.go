@@ -75,7 +75,7 @@ func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
 // jsonPath is argument i as a path to parts of a document, or that of the whole document if there is no such argument.
 // If it is none, the error is the reply.
 func (c *Ctx) jsonPath(i int) (p *json.Path, ok bool) {
-	if p, ok = c.readPath(i); ok && p.IsCalculated() {
+	if p, ok = c.readPath(i); ok && p.IsComputed() {
 		c.Error(errJSONReadOnly)
 		return nil, false
 	}
@@ -119,14 +119,14 @@ func (c *Ctx) readJSON(i int, lenient bool) (doc json.Value, p *json.Path, found
 		return nil, nil, nil, false
 	}
 	if doc == nil {
-		return nil, &json.Path{One: i >= len(c.Args) || json.IsOne(c.Args[i])}, nil, true
+		return nil, &json.Path{Legacy: i >= len(c.Args) || json.IsLegacy(c.Args[i])}, nil, true
 	}
-	if lenient && i < len(c.Args) && json.IsOne(c.Args[i]) {
+	if lenient && i < len(c.Args) && json.IsLegacy(c.Args[i]) {
 		p, err := c.parsePath(c.Args[i])
 		switch {
 		case err != nil:
-			return doc, &json.Path{One: true}, nil, true
-		case p.IsCalculated():
+			return doc, &json.Path{Legacy: true}, nil, true
+		case p.IsComputed():
 			c.Error(errJSONReadOnly)
 			return nil, nil, nil, false
 		}
@@ -241,7 +241,7 @@ func (c *Ctx) replyFound(p *json.Path, found []json.Match, l *json.Layout) bool 
 	mark := c.Mark()
 	c.limitText(l)
 	switch {
-	case !p.One:
+	case !p.Legacy:
 		c.Buf = l.AppendList(c.Buf, found, 0)
 	case len(found) == 0:
 		return false
@@ -271,7 +271,7 @@ func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
 		if s.Err() != nil {
 			return
 		}
-		one = one && p.One
+		one = one && p.Legacy
 		names, found = append(names, path), append(found, s.Matches())
 	}
 	if one && slices.ContainsFunc(found, func(v []json.Match) bool { return len(v) == 0 }) {
@@ -381,9 +381,9 @@ func jsonType(c *Ctx) {
 		c.Array(1)
 	}
 	switch {
-	case doc == nil, p.One && len(found) == 0:
+	case doc == nil, p.Legacy && len(found) == 0:
 		c.Null()
-	case p.One:
+	case p.Legacy:
 		c.BulkString(jsonTypeNames[found[0].Kind()])
 	default:
 		c.replyEach(found, func(v json.Value) { c.BulkString(jsonTypeNames[v.Kind()]) })
@@ -410,11 +410,11 @@ func (m *jsonMeasure) run(c *Ctx) {
 	doc, p, found, ok := c.readJSON(2, m.lenient)
 	switch {
 	case !ok:
-	case doc == nil && p.One:
+	case doc == nil && p.Legacy:
 		m.noKey(c)
 	case doc == nil:
 		c.Error(m.many)
-	case !p.One:
+	case !p.Legacy:
 		c.replyEach(found, func(v json.Value) {
 			if v.Kind() == m.kind {
 				m.reply(c, v)
@@ -511,7 +511,7 @@ func jsonArrIndex(c *Ctx) {
 	if !ok {
 		return
 	}
-	if !p.One {
+	if !p.Legacy {
 		c.replyEach(found, func(v json.Value) {
 			if v.Kind() == json.Array {
 				c.Int(c.indexIn(v, value, limits[0], limits[1]))
@@ -573,7 +573,7 @@ func jsonResp(c *Ctx) {
 	found, ok := c.find(p, doc)
 	switch {
 	case !ok:
-	case !p.One:
+	case !p.Legacy:
 		c.replyEach(found, c.replyRESP)
 	case len(found) == 0:
 		c.Error(errJSONPath)
@@ -633,11 +633,11 @@ func jsonDebug(c *Ctx) {
 	doc, p, found, ok := c.readJSON(3, false)
 	switch {
 	case !ok:
-	case doc == nil && p.One:
+	case doc == nil && p.Legacy:
 		c.Int(0)
 	case doc == nil:
 		c.Array(0)
-	case !p.One:
+	case !p.Legacy:
 		c.replyEach(found, func(v json.Value) { c.Int(int64(v.Size())) })
 	case len(found) == 0:
 		c.Error(errJSONPath)

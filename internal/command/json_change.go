@@ -35,7 +35,7 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 	}
 	replies, n, last, changed := make([]func(), len(ed.Matches())), 0, 0, false
 	for at := range replies {
-		if v := ed.Part(at); ch.kind(v.Kind()) {
+		if v := ed.Node(at); ch.kind(v.Kind()) {
 			if ch.check != nil && !ch.check(ed, at) {
 				return
 			}
@@ -43,12 +43,12 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 			changed = changed || ch.idle == nil || !ch.idle(v)
 		}
 	}
-	if p.One && n == 0 && (ch.reply == nil || c.Proto == 2) {
+	if p.Legacy && n == 0 && (ch.reply == nil || c.Proto == 2) {
 		c.Error(errJSONPath + " or " + ch.other)
 		return
 	}
 	for _, at := range ed.Backwards() {
-		if ch.kind(ed.Part(at).Kind()) {
+		if ch.kind(ed.Node(at).Kind()) {
 			replies[at] = ch.change(ed, at)
 		}
 	}
@@ -59,7 +59,7 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 	switch {
 	case ch.reply != nil:
 		ch.reply(p, len(replies), last)
-	case p.One:
+	case p.Legacy:
 		replies[last]()
 	default:
 		c.Array(len(replies))
@@ -77,12 +77,12 @@ func jsonToggle(c *Ctx) {
 	if !c.checkMaxArgs(3) {
 		return
 	}
-	one := json.IsOne(c.Args[2])
+	one := json.IsLegacy(c.Args[2])
 	(&jsonChange{
 		kind: isKind(json.Bool), other: "not a bool", event: "json.toggle",
 		change: func(ed *json.Editor, i int) func() {
-			is := !ed.Part(i).Bool()
-			ed.Replace(i, json.OfBool(is))
+			is := !ed.Node(i).Bool()
+			ed.Replace(i, json.BoolValue(is))
 			switch {
 			case one:
 				return func() { c.BulkString(strconv.FormatBool(is)) }
@@ -114,8 +114,8 @@ func jsonStrAppend(c *Ctx) {
 			return ok
 		},
 		change: func(ed *json.Editor, i int) func() {
-			text := slices.Concat(ed.Part(i).Text(), more.Text())
-			ed.Replace(i, json.OfText(text))
+			text := slices.Concat(ed.Node(i).Text(), more.Text())
+			ed.Replace(i, json.StringValue(text))
 			return func() { c.Int(int64(len(text))) }
 		},
 	}).run(c, path)
@@ -133,7 +133,7 @@ func jsonArrAppend(c *Ctx) {
 		return
 	}
 	c.changeArrays("json.arrappend", len(values), func(ed *json.Editor, i int) func() {
-		have := ed.Part(i).Len()
+		have := ed.Node(i).Len()
 		ed.Insert(i, have, values, n)
 		return func() { c.Int(int64(have + n)) }
 	})
@@ -158,7 +158,7 @@ func jsonArrInsert(c *Ctx) {
 	(&jsonChange{
 		kind: isKind(json.Array), other: "not an array", event: "json.arrinsert", more: len(values),
 		check: func(ed *json.Editor, i int) bool {
-			v := ed.Part(i)
+			v := ed.Node(i)
 			ok := place(v) >= 0 && place(v) <= int64(v.Len())
 			if !ok {
 				c.Error(errJSONBounds)
@@ -166,8 +166,8 @@ func jsonArrInsert(c *Ctx) {
 			return ok
 		},
 		change: func(ed *json.Editor, i int) func() {
-			have := ed.Part(i).Len()
-			ed.Insert(i, int(place(ed.Part(i))), values, n)
+			have := ed.Node(i).Len()
+			ed.Insert(i, int(place(ed.Node(i))), values, n)
 			return func() { c.Int(int64(have + n)) }
 		},
 	}).run(c, 2)
@@ -192,7 +192,7 @@ func jsonArrPop(c *Ctx) {
 	(&jsonChange{
 		kind: isKind(json.Array), other: "not an array", event: "json.arrpop", idle: json.Value.IsEmpty,
 		change: func(ed *json.Editor, i int) func() {
-			n := int64(ed.Part(i).Len())
+			n := int64(ed.Node(i).Len())
 			if n == 0 {
 				return c.Null
 			}
@@ -201,11 +201,11 @@ func jsonArrPop(c *Ctx) {
 				at = max(at+n, 0)
 			}
 			at = min(at, n-1)
-			it := ed.Part(i).Elements()
+			it := ed.Node(i).Elements()
 			it.Skip(int(at))
 			it.Next()
 			popped := slices.Clone(it.Value[:it.Value.Size()])
-			ed.Cut(i, int(at), int(at)+1)
+			ed.RemoveRange(i, int(at), int(at)+1)
 			if format == "" || format == "STRINGS" {
 				return func() { c.Bulk(popped.AppendText(nil, &json.Layout{})) }
 			}
@@ -221,7 +221,7 @@ func (c *Ctx) popFormatError(format string, path int) string {
 		return errJSONFormat
 	case c.Proto == 2 && !c.MustObey: // commands of RESP3 clients are replayed in RESP2
 		return errJSONFormat2
-	case format != "STRINGS" && (path >= len(c.Args) || json.IsOne(c.Args[path])):
+	case format != "STRINGS" && (path >= len(c.Args) || json.IsLegacy(c.Args[path])):
 		return "Legacy paths are supported only with FORMAT STRINGS"
 	}
 	return ""
@@ -240,7 +240,7 @@ func jsonArrTrim(c *Ctx) {
 		}
 	}
 	c.changeArrays("json.arrtrim", 0, func(ed *json.Editor, i int) func() {
-		n := int64(ed.Part(i).Len())
+		n := int64(ed.Node(i).Len())
 		from, to := limits[0], limits[1]
 		if from < 0 {
 			from = max(from+n, 0)
@@ -252,8 +252,8 @@ func jsonArrTrim(c *Ctx) {
 		if from >= to {
 			from, to = 0, 0
 		}
-		ed.Cut(i, int(to), int(n))
-		ed.Cut(i, 0, int(from))
+		ed.RemoveRange(i, int(to), int(n))
+		ed.RemoveRange(i, 0, int(from))
 		return func() { c.Int(to - from) }
 	})
 }
@@ -294,7 +294,7 @@ func (c *Ctx) calculate(event string, op json.Operation) {
 			}
 			v, repeated := latest[ed.Position(i)]
 			if !repeated {
-				v = ed.Part(i)
+				v = ed.Node(i)
 			}
 			result, err := apply(v, by, ed.IsElement(i))
 			if err != nil {
@@ -314,7 +314,7 @@ func (c *Ctx) calculate(event string, op json.Operation) {
 
 // replyCalculated replies the results for some parts; those that are no numbers have none.
 func (c *Ctx) replyCalculated(p *json.Path, results map[int]json.Value, parts, last int) {
-	if c.Proto == 2 && p.One {
+	if c.Proto == 2 && p.Legacy {
 		c.Bulk(results[last].AppendText(nil, &json.Layout{}))
 		return
 	}
@@ -331,7 +331,7 @@ func (c *Ctx) replyCalculated(p *json.Path, results map[int]json.Value, parts, l
 	}
 	all := make([]json.Match, parts)
 	for i := range all {
-		all[i].Value = json.OfNull()
+		all[i].Value = json.NullValue()
 		if v, ok := results[i]; ok {
 			all[i].Value = v
 		}

@@ -82,7 +82,7 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 			return a, false
 		}
 		times = max(len(found.Matches()), 1)
-		a.long = len(c.Args[at]) >= json.AnyDepth-json.MaxDepth
+		a.long = len(c.Args[at]) >= json.MaxStoredDepth-json.MaxDepth
 		a.room, a.dynamic = doc.Size(), !p.IsStatic()
 	}
 	if at+1 == len(c.Args) {

@@ -123,7 +123,7 @@ func TestJSONMSetTooDeep(t *testing.T) {
 	nested := strings.Repeat(`{"a":`, levels) + "1" + strings.Repeat("}", levels)
 	path := func(n int) string { return "$" + strings.Repeat(".a", n*levels) }
 	r := newRunner(t)
-	const deepest = json.AnyDepth/levels - 1 // the last assignment that fits
+	const deepest = json.MaxStoredDepth/levels - 1 // the last assignment that fits
 	for n := range deepest - 1 {
 		r.want("JSON.SET doc "+path(n)+" "+nested, "+OK|")
 	}

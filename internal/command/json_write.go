@@ -38,7 +38,7 @@ func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
 	}
 	depth := json.MaxDepth
 	if c.MustObey {
-		depth = json.AnyDepth
+		depth = json.MaxStoredDepth
 	}
 	v, err := json.Parse(nil, text, depth)
 	switch {
@@ -232,7 +232,7 @@ func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (c
 	switch {
 	case bad != nil:
 		return false, bad.Error()
-	case p.IsCalculated():
+	case p.IsComputed():
 		return false, errJSONReadOnly
 	}
 	if !o.nx {
@@ -270,7 +270,7 @@ func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err str
 		return false, err
 	}
 	for _, at := range ed.Backwards() {
-		object := ed.Part(at)
+		object := ed.Node(at)
 		if _, there := object.Member(key); object.Kind() == json.Object && !there {
 			ed.Add(at, key, v)
 			changed = true
@@ -362,7 +362,7 @@ func jsonClear(c *Ctx) {
 	}
 	n := 0
 	for _, at := range ed.Backwards() {
-		if cleared := ed.Part(at).Cleared(); cleared != nil {
+		if cleared := ed.Node(at).Cleared(); cleared != nil {
 			ed.Replace(at, cleared)
 			n++
 		}

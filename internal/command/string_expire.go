@@ -97,7 +97,7 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 		}
 		if of == optionsOfJSON && EqualFold(word, "fpha") {
 			i++
-			o.precision = json.PrecisionOf(c.Args[i])
+			o.precision = json.ParsePrecision(c.Args[i])
 			if o.precision == nil {
 				c.Error("ERR invalid FPHA type")
 				return o, false

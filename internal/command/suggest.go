@@ -22,9 +22,9 @@ var suggestionHandlers = Handlers{
 func (c *Ctx) editSuggestions(e entry.Entry) *suggest.Editor {
 	a := c.DB.Arena(c.Keys[0])
 	return &suggest.Editor{
-		Dictionary: types.Object(a, e),
-		Resize:     func(size int) []byte { return types.ResizeObject(a, e, size) },
-		Changing:   func(from, to int) { types.BeforeObjectWrite(a, e, from, to) },
+		Dictionary:  types.Object(a, e),
+		Resize:      func(size int) []byte { return types.ResizeObject(a, e, size) },
+		BeforeWrite: func(from, to int) { types.BeforeObjectWrite(a, e, from, to) },
 	}
 }
 

@@ -36,7 +36,7 @@ func TestFrozenDocument(t *testing.T) {
 		e.Done()
 	}
 	f, got := Freeze(a, temp.at), &objectReader{}
-	long := json.OfText([]byte(strings.Repeat("long", 10_000)))
+	long := json.StringValue([]byte(strings.Repeat("long", 10_000)))
 	for i := 0; !f.Step(1, got); i++ {
 		switch i % 4 {
 		case 0:

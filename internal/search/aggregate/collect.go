@@ -23,7 +23,7 @@ const (
 //
 //	FIELDS <* | n field...> [SORTBY n key [ASC|DESC]...] [LIMIT offset count]
 type collectSpec struct {
-	table         *table // of the input rows
+	table         *table // columns of the input rows
 	all           bool   // FIELDS *: every visible column, including those that LOAD * adds while rows are read
 	columns       []int
 	keys          []sortColumn
@@ -51,7 +51,7 @@ func newCollect(r *reduce, p *Plan) (func() reducer, error) {
 		}
 	}
 	if spec.keys != nil {
-		spec.count = cmp.Or(spec.count, usualLimit)
+		spec.count = cmp.Or(spec.count, defaultLimit)
 	}
 	spec.count = cmp.Or(spec.count, p.steps.MaxLimit, maxRows)
 	return func() reducer { return &collector{collectSpec: spec} }, err
@@ -146,12 +146,12 @@ func (s *collectSpec) readLimit(a *arguments.Reader) error {
 type collector struct {
 	*collectSpec
 	entries []collected
-	trimmed bool // the first offset+count entries are sorted, so the last of them is the one to beat
-	bytes   int  // of the entries
-	charged int  // the largest value that bytes has had
+	trimmed bool // the first offset+count entries are sorted, and a new entry must sort before the last of them
+	bytes   int  // total size of the entries
+	charged int  // high-water mark of bytes
 }
 
-// collected is a row that a collector keeps.
+// collected is a row buffered by a collector.
 type collected struct {
 	keys   []expression.Value
 	fields expression.Value
@@ -213,7 +213,7 @@ func (c *collector) compare(a, b collected) int {
 	return 0
 }
 
-// trim sorts the entries and drops those after the limit. Equal entries stay in the order of their arrival.
+// trim sorts the entries and drops those beyond the limit. The sort is stable.
 func (c *collector) trim() {
 	slices.SortStableFunc(c.entries, c.compare)
 	keep := min(c.offset+c.count, len(c.entries))

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// reduceCollect returns a REDUCE COLLECT named c with its arguments counted.
+// reduceCollect returns a REDUCE COLLECT clause with the given arguments, their count, and the alias c.
 func reduceCollect(args string) string {
 	return fmt.Sprintf(" REDUCE COLLECT %d %s AS c ", len(strings.Fields(args)), args)
 }
@@ -40,16 +40,16 @@ func TestCollect(t *testing.T) {
 	}
 }
 
-// The rows that COLLECT keeps of many are those of a stable sort of all.
+// COLLECT returns the same top rows as a stable sort of all rows.
 func TestCollectTopRows(t *testing.T) {
 	random := rand.New(rand.NewPCG(campaign.Seed(t), 5))
-	docs := make(memory, 500)
+	docs := make(testDocuments, 500)
 	for i := range docs {
 		docs[i] = map[string]string{"tag": strconv.Itoa(i), "price": strconv.Itoa(10 + random.IntN(90))}
 	}
 	sorted := slices.Clone(docs)
 	slices.SortStableFunc(sorted, func(a, b map[string]string) int { return strings.Compare(a["price"], b["price"]) })
-	for limit, page := range map[string]memory{"": sorted[:10], "LIMIT 7 20": sorted[7:27], "LIMIT 0 1": sorted[:1]} {
+	for limit, page := range map[string]testDocuments{"": sorted[:10], "LIMIT 7 20": sorted[7:27], "LIMIT 0 1": sorted[:1]} {
 		var rows []string
 		for _, d := range page {
 			rows = append(rows, "[tag "+d["tag"]+"]")

@@ -8,30 +8,30 @@ import (
 	"vermilion/internal/search/expression"
 )
 
-// grouper returns a row for each group.
+// grouper implements GROUPBY by hash aggregation. It consumes its whole input and then returns one row per group.
 type grouper struct {
 	source   operator
 	rows     *Rows
-	columns  []int // of the properties, in the rows of source
+	columns  []int // input columns of the grouping properties
 	reducers []func() reducer
 
-	groups []oneGroup
-	index  map[string]int // of groups, by what is in appendKey
+	groups []groupState
+	index  map[string]int // maps a key built by appendKey to an index in groups
 	key    []byte
-	values []expression.Value // of the group that is looked for
+	values []expression.Value // property values of the group being looked up
 	ready  bool
 	at     int
 	row    row
 }
 
-type oneGroup struct {
+type groupState struct {
 	values   []expression.Value
 	reducers []reducer
-	bytes    int // charged for it
+	bytes    int // memory charged for this group
 }
 
-// maxGroups is in how many groups one document can be: it is in one for each part of a list, and for each combination
-// of the parts of several.
+// maxGroups is the maximum number of groups that one row can belong to. A row with list-valued properties belongs to
+// one group for each combination of list elements.
 const maxGroups = 10_000
 
 var errGroups = errors.New("SEARCH_LIMIT_OVER A document is in too many groups")
@@ -66,18 +66,18 @@ func (g *grouper) next() (*row, error) {
 		return nil, nil
 	}
 	found := &g.groups[g.at]
-	g.rows.account.handOver(found.bytes)
-	g.row.number = g.at
+	g.rows.account.beginBufferedRow(found.bytes)
+	g.row.seq = g.at
 	g.at++
 	g.row.values = append(g.row.values[:0], found.values...)
 	for _, r := range found.reducers {
 		g.row.values = append(g.row.values, r.result())
 	}
-	*found = oneGroup{}
+	*found = groupState{}
 	return &g.row, nil
 }
 
-// add adds a row to the groups whose properties begin with values.
+// add adds r to all its groups whose leading property values are g.values. It recurses over the remaining properties.
 func (g *grouper) add(r *row) {
 	n, account := len(g.values), &g.rows.account
 	if !account.Step(1) {
@@ -99,8 +99,8 @@ func (g *grouper) add(r *row) {
 		v = expression.Value{Kind: expression.Null}
 	}
 	if v.Kind == expression.List {
-		for _, part := range v.List {
-			g.values = append(g.values[:n], part)
+		for _, elem := range v.List {
+			g.values = append(g.values[:n], elem)
 			g.add(r)
 		}
 	} else {
@@ -110,8 +110,8 @@ func (g *grouper) add(r *row) {
 	g.values = g.values[:n]
 }
 
-// group returns the one with the present values, which may be new.
-func (g *grouper) group() *oneGroup {
+// group returns the group for g.values, creating it if necessary.
+func (g *grouper) group() *groupState {
 	if len(g.columns) == 0 && len(g.groups) == 1 {
 		return &g.groups[0]
 	}
@@ -124,18 +124,18 @@ func (g *grouper) group() *oneGroup {
 	if !ok {
 		i = len(g.groups)
 		g.index[string(g.key)] = i
-		made := oneGroup{values: append([]expression.Value(nil), g.values...)}
-		for _, make := range g.reducers {
-			made.reducers = append(made.reducers, make())
+		created := groupState{values: append([]expression.Value(nil), g.values...)}
+		for _, construct := range g.reducers {
+			created.reducers = append(created.reducers, construct())
 		}
-		made.bytes = groupBytes + entryBytes + len(g.key) + sizeOfAll(g.values) + len(g.reducers)*reducerBytes
-		g.rows.account.Alloc(made.bytes)
-		g.groups = append(g.groups, made)
+		created.bytes = groupBytes + entryBytes + len(g.key) + sizeOfAll(g.values) + len(g.reducers)*reducerBytes
+		g.rows.account.Alloc(created.bytes)
+		g.groups = append(g.groups, created)
 	}
 	return &g.groups[i]
 }
 
-// appendKey appends bytes that are the same for equal values only.
+// appendKey appends an encoding of v to b. Different values have different encodings.
 func appendKey(b []byte, v expression.Value) []byte {
 	b = append(b, byte(v.Kind))
 	switch v.Kind {
@@ -146,8 +146,8 @@ func appendKey(b []byte, v expression.Value) []byte {
 		return append(b, v.Text...)
 	case expression.List, expression.Map:
 		b = binary.AppendUvarint(b, uint64(len(v.List)))
-		for _, part := range v.List {
-			b = appendKey(b, part)
+		for _, elem := range v.List {
+			b = appendKey(b, elem)
 		}
 	}
 	return b

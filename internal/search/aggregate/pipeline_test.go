@@ -23,10 +23,10 @@ var testSchema = &schema.Schema{Fields: []schema.Field{
 	{Name: "price", Identifier: "price", Kind: schema.Numeric, Sortable: true},
 }}
 
-// memory is documents for tests: fields by their names. The key of a hit is its place.
-type memory []map[string]string
+// testDocuments implements Documents with one map of fields per document. The key of a hit is the document's index.
+type testDocuments []map[string]string
 
-func (m memory) hits() []search.Hit {
+func (m testDocuments) hits() []search.Hit {
 	hits := make([]search.Hit, len(m))
 	for i := range hits {
 		hits[i].Key = []byte(strconv.Itoa(i))
@@ -34,12 +34,12 @@ func (m memory) hits() []search.Hit {
 	return hits
 }
 
-func (m memory) fields(hit *search.Hit) map[string]string {
+func (m testDocuments) fields(hit *search.Hit) map[string]string {
 	i, _ := strconv.Atoi(string(hit.Key))
 	return m[i]
 }
 
-func (m memory) Load(hit *search.Hit, fields []Field, set func(_ int, value, first []byte)) bool {
+func (m testDocuments) Load(hit *search.Hit, fields []Field, set func(_ int, value, first []byte)) bool {
 	d := m.fields(hit)
 	for i, f := range fields {
 		if v, ok := d[f.Name]; ok {
@@ -52,7 +52,7 @@ func (m memory) Load(hit *search.Hit, fields []Field, set func(_ int, value, fir
 	return d != nil
 }
 
-func (m memory) LoadAll(hit *search.Hit, set func(string, []byte)) bool {
+func (m testDocuments) LoadAll(hit *search.Hit, set func(string, []byte)) bool {
 	d := m.fields(hit)
 	for name, v := range d {
 		set(name, []byte(v))
@@ -60,16 +60,16 @@ func (m memory) LoadAll(hit *search.Hit, set func(string, []byte)) bool {
 	return d != nil
 }
 
-var shop = memory{
+var shop = testDocuments{
 	{"title": "Quick Fox", "tag": "red", "price": "5", "n": "1"},
 	{"title": "old dog", "tag": "red", "price": "12.5", "n": "2"},
-	nil, // gone since the search
+	nil, // deleted after the search
 	{"title": "New fox", "tag": "blue", "price": "7"},
 	{"title": "sad cat", "price": "12.5"},
 }
 
-// stepsOf reads steps. The error is text behind a minus.
-func stepsOf(args string) (steps Steps, failure string) {
+// parseSteps parses a pipeline. On error, failure is the message prefixed with a minus.
+func parseSteps(args string) (steps Steps, failure string) {
 	var words [][]byte
 	for _, w := range strings.Fields(args) {
 		words = append(words, []byte(strings.ReplaceAll(w, "~", " ")))
@@ -87,9 +87,9 @@ func stepsOf(args string) (steps Steps, failure string) {
 	return steps, ""
 }
 
-// aggregate returns the rows that arguments make of documents, one a line, or the error behind a minus.
-func aggregate(docs memory, args string) string {
-	steps, failure := stepsOf(args)
+// aggregate runs the pipeline in args over docs. It returns one row per line, or the error prefixed with a minus.
+func aggregate(docs testDocuments, args string) string {
+	steps, failure := parseSteps(args)
 	if failure != "" {
 		return failure
 	}
@@ -97,11 +97,11 @@ func aggregate(docs memory, args string) string {
 	if err != nil {
 		return "-" + err.Error()
 	}
-	return linesOf(plan.Rows(docs.hits(), docs))
+	return formatRows(plan.Rows(docs.hits(), docs))
 }
 
-// linesOf are rows, one a line, or an error behind a minus.
-func linesOf(rows *Rows) string {
+// formatRows returns one row per line, or the error prefixed with a minus.
+func formatRows(rows *Rows) string {
 	var lines []string
 	for rows.Next() {
 		var line []string
@@ -122,11 +122,11 @@ func show(v expression.Value) string {
 	case expression.Text:
 		return v.Text
 	case expression.List, expression.Map:
-		var parts []string
-		for _, part := range v.List {
-			parts = append(parts, show(part))
+		var nodes []string
+		for _, elem := range v.List {
+			nodes = append(nodes, show(elem))
 		}
-		return "[" + strings.Join(parts, " ") + "]"
+		return "[" + strings.Join(nodes, " ") + "]"
 	}
 	return "nil"
 }
@@ -166,7 +166,7 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// The texts are those of RediSearch 8.8.
+// The expected messages come from RediSearch 8.8.
 func TestErrors(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
 		{"LOAD", "SEARCH_PARSE_ARGS Bad arguments for LOAD: Expected an argument, but none provided"},
@@ -206,10 +206,10 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// Groups and orders of many documents are those that a simple loop finds.
+// Grouping and sorting many documents gives the same result as a naive implementation.
 func TestManyDocuments(t *testing.T) {
 	random := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
-	docs := make(memory, 5000)
+	docs := make(testDocuments, 5000)
 	sums, counts := map[string]int{}, map[string]int{}
 	var prices []int
 	for i := range docs {
@@ -239,21 +239,21 @@ func TestManyDocuments(t *testing.T) {
 	}
 }
 
-// TestAhead: documents that are left out of each part of all are not missed, and count.
-func TestAhead(t *testing.T) {
+// Running the pushed-down steps on each subset of the documents changes neither the rows nor the total.
+func TestPushdown(t *testing.T) {
 	random := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
-	docs := make(memory, 400)
+	docs := make(testDocuments, 400)
 	living := 0
 	for i := range docs {
-		if i%7 != 0 { // the others are gone
+		if i%7 != 0 { // the other documents are deleted
 			living++
 			docs[i] = map[string]string{"tag": strconv.Itoa(random.IntN(5)), "price": strconv.Itoa(random.IntN(50)),
 				"title": strconv.Itoa(random.IntN(9)), "n": strconv.Itoa(i)}
 		}
 	}
 	for _, test := range []struct {
-		args string
-		most int // documents of each part
+		args    string
+		maxDocs int // maximum number of documents from each subset
 	}{
 		{"LOAD 2 @n @tag", 200},
 		{"LOAD 1 @n SORTBY 1 @price LIMIT 5 10", 15},
@@ -264,7 +264,7 @@ func TestAhead(t *testing.T) {
 		{"GROUPBY 1 @title REDUCE SUM 1 @price AS s SORTBY 2 @title ASC", 200},
 		{"LOAD 1 @n LIMIT 0 0", 0},
 	} {
-		steps, failure := stepsOf(test.args)
+		steps, failure := parseSteps(test.args)
 		if failure != "" {
 			t.Fatalf("%s: %s", test.args, failure)
 		}
@@ -276,35 +276,35 @@ func TestAhead(t *testing.T) {
 			return p
 		}
 		all, together := plan(steps), []search.Hit(nil)
-		for part := range slices.Chunk(docs.hits(), 200) {
-			ahead := plan(steps.Pushdown()).Rows(part, docs)
+		for elem := range slices.Chunk(docs.hits(), 200) {
+			ahead := plan(steps.Pushdown()).Rows(elem, docs)
 			hits := ahead.Hits()
-			if err := ahead.Err(); err != nil || len(hits) > test.most {
+			if err := ahead.Err(); err != nil || len(hits) > test.maxDocs {
 				t.Errorf("%s: a part has %d documents, %v", test.args, len(hits), err)
 			}
 			all.AddSkipped(ahead.Total() - len(hits))
 			together = append(together, hits...)
 		}
 		rows := all.Rows(together, docs)
-		if got, want := linesOf(rows), aggregate(docs, test.args); got != want {
+		if got, want := formatRows(rows), aggregate(docs, test.args); got != want {
 			t.Errorf("%s: found\n%s\nwant\n%s", test.args, got, want)
 		}
-		if sorts := strings.Contains(test.args, "SORTBY") || test.most == 0; sorts && rows.Total() != living &&
+		if sorts := strings.Contains(test.args, "SORTBY") || test.maxDocs == 0; sorts && rows.Total() != living &&
 			!strings.Contains(test.args, "GROUPBY") {
 			t.Errorf("%s: %d documents count", test.args, rows.Total())
 		}
 	}
 }
 
-// A deadline that has passed stops the steps: with an error, or with the rows of the documents read so far.
+// An expired deadline stops the pipeline, either with an error or with the rows of the documents read so far.
 func TestDeadline(t *testing.T) {
-	docs := make(memory, 3*documentsPerClock)
-	for want, timeout := range map[string]error{"-late": errors.New("late"), fmt.Sprint("n=", documentsPerClock): nil} {
-		steps, _ := stepsOf("GROUPBY 0 REDUCE COUNT 0 AS n")
+	docs := make(testDocuments, 3*deadlineCheckInterval)
+	for want, timeout := range map[string]error{"-late": errors.New("late"), fmt.Sprint("n=", deadlineCheckInterval): nil} {
+		steps, _ := parseSteps("GROUPBY 0 REDUCE COUNT 0 AS n")
 		plan, _ := steps.Plan(testSchema, nil)
 		rows := plan.Rows(docs.hits(), docs)
 		rows.SetDeadline(time.Unix(1, 0), timeout)
-		if got := linesOf(rows); got != want || !rows.TimedOut() {
+		if got := formatRows(rows); got != want || !rows.TimedOut() {
 			t.Errorf("got %s, late %v; want %s", got, rows.TimedOut(), want)
 		}
 	}

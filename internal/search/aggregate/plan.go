@@ -7,22 +7,22 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Plan is what Steps do with the documents of an index. It can be used once.
+// Plan is a pipeline of operators compiled from Steps for one index. It can be run only once.
 type Plan struct {
 	steps  *Steps
 	table  *table
 	source *source
 	last   operator
-	load   *loader // one that can take up more fields, or nil
+	load   *loader // the loader to which further fields can be added, or nil
 	rows   *Rows
-	// sortedBy is the column by which the last SORTBY orders rows first, or -1.
+	// sortedBy is the primary sort column of the last SORTBY, or -1.
 	sortedBy int
 
 	loaders []*loader
-	meters  []*meter // of all operators, if the steps are Watched
+	meters  []*meter // one per operator if Steps.Profile is set
 }
 
-// add adds an operator that takes its rows from the last one. name is how FT.PROFILE calls it.
+// add appends an operator to the pipeline. name is its label in FT.PROFILE.
 func (p *Plan) add(name string, o operator) {
 	p.last = o
 	if p.steps.Profile {
@@ -31,32 +31,32 @@ func (p *Plan) add(name string, o operator) {
 	}
 }
 
-// NeedsTerms says whether hits must have their Words.
-func (p *Plan) NeedsTerms() bool { return p.source.words >= 0 }
+// NeedsTerms reports whether the hits must include their matched terms.
+func (p *Plan) NeedsTerms() bool { return p.source.termsColumn >= 0 }
 
-// operator makes rows, mostly of those that another one returns.
+// An operator is a stage of the pipeline. Most operators pull their input from the previous stage.
 type operator interface {
-	// next returns the next row, which is valid until the next call; nil: there are no more.
+	// next returns the next row, or nil at the end. The row is valid until the next call.
 	next() (*row, error)
 }
 
-// Plan prepares the steps for an index. numbers are what a search has made of each document, as Distances of its hits,
-// and __score, which is the hit's Score. All are properties of the rows; for FT.HYBRID only those that a LOAD names.
-// The error is a text for the client.
-func (s *Steps) Plan(index *schema.Schema, numbers []string) (*Plan, error) {
+// Plan compiles the steps for an index. metrics names the values that the search computes for each hit: vector
+// distances, and ScoreProperty for the score. They become properties of the rows; for FT.HYBRID, only if a LOAD names
+// them. The error message is meant for the client.
+func (s *Steps) Plan(index *schema.Schema, metrics []string) (*Plan, error) {
 	if err := s.checkSize(); err != nil {
 		return nil, err
 	}
 	t := &table{schema: index}
-	p := &Plan{steps: s, table: t, rows: new(Rows), source: &source{table: t, words: -1}, sortedBy: -1}
+	p := &Plan{steps: s, table: t, rows: new(Rows), source: &source{table: t, termsColumn: -1}, sortedBy: -1}
 	p.source.rows = p.rows
 	p.rows.account.Budget = s.Budget
-	for _, name := range numbers {
-		n := number{name, -1}
+	for _, name := range metrics {
+		n := metric{name, -1}
 		if !s.Hybrid {
 			n.column = t.add(name, computed)
 		}
-		p.source.numbers = append(p.source.numbers, n)
+		p.source.metrics = append(p.source.metrics, n)
 	}
 	p.add("Index", p.source)
 	p.rows.counting = []operator{p.last}
@@ -68,10 +68,11 @@ func (s *Steps) Plan(index *schema.Schema, numbers []string) (*Plan, error) {
 	return p, nil
 }
 
-// number returns the column of a number that the search has made, or -1 if it has made none of that name.
-func (p *Plan) number(name string) int {
-	for i := range p.source.numbers {
-		n := &p.source.numbers[i]
+// metricColumn returns the column of the named metric, adding the column if necessary. It returns -1 if the search
+// computes no such metric.
+func (p *Plan) metricColumn(name string) int {
+	for i := range p.source.metrics {
+		n := &p.source.metrics[i]
 		if n.name != name {
 			continue
 		}
@@ -83,12 +84,12 @@ func (p *Plan) number(name string) int {
 	return -1
 }
 
-// table is the columns of rows.
+// table describes the columns of the rows at one point in the pipeline.
 type table struct {
 	columns []column
-	byName  map[string]int // the first column with each name
-	schema  *schema.Schema // nil behind GROUPBY: there are no documents any more
-	all     bool           // LOAD * has read all fields
+	byName  map[string]int // index of the first column with each name
+	schema  *schema.Schema // nil after GROUPBY, where rows no longer correspond to documents
+	all     bool           // a LOAD * precedes this point
 }
 
 type column struct {
@@ -96,14 +97,14 @@ type column struct {
 	state state
 }
 
-// state is where a column's values are from.
+// state describes where the values of a column come from.
 type state uint8
 
 const (
 	computed state = iota
 	loaded
-	hidden  // the row does not show it
-	indexed // as the index has those of sortable fields: without capitals and accents, unless they are UNF
+	hidden     // not included in replies
+	normalized // the index's sort key of a SORTABLE field, which is normalized unless the field is UNF
 )
 
 func (t *table) add(name string, s state) int {
@@ -124,16 +125,16 @@ func (t *table) find(name string) int {
 	return -1
 }
 
-// column returns the one with a name. Sortable fields become columns when they are asked for; with anyField all fields
-// of the schema do. It returns -1 if there is none.
+// column returns the index of the named column, or -1 if there is none. A sortable field is loaded implicitly when it
+// is first referenced. If anyField is set, every field of the schema is.
 func (p *Plan) column(name string, anyField bool) int {
 	t := p.table
 	if i := t.find(name); i >= 0 || t.schema == nil {
 		return i
 	}
 	if name == expression.MatchedTerms {
-		p.source.words = t.add(name, hidden)
-		return p.source.words
+		p.source.termsColumn = t.add(name, hidden)
+		return p.source.termsColumn
 	}
 	f := t.schema.Lookup(name)
 	if f < 0 {
@@ -141,10 +142,10 @@ func (p *Plan) column(name string, anyField bool) int {
 	}
 	field := &t.schema.Fields[f]
 	switch {
-	case t.all && field.Name == field.Identifier: // LOAD * finds it
+	case t.all && field.Name == field.Identifier: // LOAD * loads this field
 		return t.add(name, loaded)
 	case field.Sortable:
-		i := t.add(name, indexed)
+		i := t.add(name, normalized)
 		if p.steps.Hybrid {
 			t.columns[i].state = hidden
 		}
@@ -158,10 +159,11 @@ func (p *Plan) column(name string, anyField bool) int {
 	return -1
 }
 
-// loader returns an operator that reads documents: the last one that did, unless since then a step has left out rows.
+// loader returns the operator to which a field load can be added. It reuses the previous loader, unless a later step
+// drops rows or overwrites a column.
 func (p *Plan) loader() *loader {
 	if p.load == nil {
-		p.load = &loader{source: p.last, table: p.table, run: p.source}
+		p.load = &loader{source: p.last, table: p.table, origin: p.source}
 		p.loaders = append(p.loaders, p.load)
 		p.add("Loader", p.load)
 	}
@@ -178,13 +180,13 @@ func (p *Plan) loadField(column int, f Field) {
 	l.columns = append(l.columns, column)
 }
 
-// expression parses one and finds the columns that it needs.
-func (p *Plan) expression(source string) (calculation, error) {
+// expression parses an expression and resolves its properties to columns.
+func (p *Plan) expression(source string) (boundExpression, error) {
 	e, err := expression.Parse(source)
 	if err != nil {
-		return calculation{}, err
+		return boundExpression{}, err
 	}
-	c := calculation{Expression: e, account: &p.rows.account}
+	c := boundExpression{Expression: e, account: &p.rows.account}
 	for _, name := range e.Properties() {
 		i := p.column(name, false)
 		if i < 0 {
@@ -208,7 +210,7 @@ func (l *load) compile(p *Plan) error {
 	}
 	for _, f := range l.fields {
 		i := t.find(f.name)
-		if i >= 0 && t.columns[i].state != indexed || p.number(f.name) >= 0 {
+		if i >= 0 && t.columns[i].state != normalized || p.metricColumn(f.name) >= 0 {
 			continue
 		}
 		field := Field{Name: f.path, kind: schema.Text}
@@ -233,7 +235,7 @@ func (a *apply) compile(p *Plan) error {
 	if i < 0 {
 		i = p.table.add(a.as, computed)
 	} else {
-		p.load = nil // what is loaded from here on must not be loaded before
+		p.load = nil // later loads must not be moved before this step
 	}
 	p.table.columns[i].state = computed
 	p.add("Projector - "+c.RootLabel(), &applier{p.last, c, i})
@@ -251,8 +253,8 @@ func (f *filter) compile(p *Plan) error {
 	return nil
 }
 
-// usualLimit is how many rows SORTBY returns unless there is a LIMIT.
-const usualLimit = 10
+// defaultLimit is the number of rows that SORTBY returns without a LIMIT.
+const defaultLimit = 10
 
 func (a *arrange) compile(p *Plan) error {
 	var keys []sortColumn
@@ -267,15 +269,15 @@ func (a *arrange) compile(p *Plan) error {
 	case p.steps.onlyCount:
 		p.add("Counter", &counter{p.last})
 	case keys != nil:
-		most := a.offset + a.limit
-		if most == 0 {
-			most = usualLimit
+		limit := a.offset + a.limit
+		if limit == 0 {
+			limit = defaultLimit
 		}
-		p.add("Sorter", &sorter{source: p.last, keys: keys, most: most, account: &p.rows.account})
+		p.add("Sorter", &sorter{source: p.last, keys: keys, limit: limit, account: &p.rows.account})
 	}
 	if !p.steps.onlyCount && (a.offset > 0 || a.limit > 0 && keys == nil) {
 		name := "Pager/Limiter"
-		if p.steps.Hybrid && keys == nil { // it takes the top rows by score
+		if p.steps.Hybrid && keys == nil { // selects the top rows by score
 			name = "Sorter"
 		}
 		p.add(name, &pager{p.last, a.offset, a.limit})
@@ -303,23 +305,23 @@ func (g *group) compile(p *Plan) error {
 	}
 	visible := len(p.table.columns)
 	for _, r := range g.reducers {
-		make, err := r.compile(p)
+		construct, err := r.compile(p)
 		if err != nil {
 			return err
 		}
 		if t.find(r.alias) >= 0 {
 			return fmt.Errorf("SEARCH_FIELD_DUP Property `%s` specified more than once", r.alias)
 		}
-		op.reducers = append(op.reducers, make)
+		op.reducers = append(op.reducers, construct)
 		t.add(r.alias, computed)
 	}
-	if !p.table.all { // COLLECT FIELDS * leaves out what was loaded only for a reducer
+	if !p.table.all { // COLLECT FIELDS * omits columns that were loaded only for a reducer
 		for i := visible; i < len(p.table.columns); i++ {
 			p.table.columns[i].state = hidden
 		}
 	}
 	p.rows.counting = nil
-	op.source = p.last // the properties may have needed a loader
+	op.source = p.last // resolving the properties may have added a loader
 	p.add("Grouper", op)
 	p.table, p.load, p.sortedBy = t, nil, -1
 	return nil

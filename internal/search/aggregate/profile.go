@@ -2,41 +2,40 @@ package aggregate
 
 import "time"
 
-// Stage is an operator of a plan, as FT.PROFILE shows it.
+// Stage holds the FT.PROFILE statistics of one operator.
 type Stage struct {
 	Name     string
-	Rows     int           // that it has returned
-	Duration time.Duration // without the operators before it
+	Rows     int           // number of rows returned
+	Duration time.Duration // excludes the time spent in earlier operators
 }
 
-// meter is an operator that is watched.
+// meter wraps an operator to measure its row count and running time.
 type meter struct {
 	operator
-	name string
-	rows int
-	took time.Duration // with the operators before it
+	name    string
+	rows    int
+	elapsed time.Duration // includes the time spent in earlier operators
 }
 
 func (m *meter) next() (*row, error) {
-	began := time.Now()
+	start := time.Now()
 	r, err := m.operator.next()
-	m.took += time.Since(began)
+	m.elapsed += time.Since(start)
 	if r != nil {
 		m.rows++
 	}
 	return r, err
 }
 
-// Stages returns what the operators have done so far, if the steps are Watched: the one that makes rows of documents
-// comes first.
+// Stages returns the statistics of each operator so far, in pipeline order. It requires Steps.Profile.
 func (p *Plan) Stages() (all []Stage) {
 	before := time.Duration(0)
 	for _, m := range p.meters {
 		if _, ok := m.operator.(*counter); ok {
-			m.rows = 1 // the number
+			m.rows = 1 // the count is reported as one row
 		}
-		all = append(all, Stage{m.name, m.rows, m.took - before})
-		before = m.took
+		all = append(all, Stage{m.name, m.rows, m.elapsed - before})
+		before = m.elapsed
 	}
 	return all
 }

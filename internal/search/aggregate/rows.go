@@ -11,28 +11,28 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Documents are where a Plan reads documents.
+// Documents gives a Plan access to the contents of documents.
 type Documents interface {
-	// Load calls set with the value of each field that a document has, by its place in fields; nil stands for null. If
-	// that is a list, its first value is what calculations take; else first is nil. Load returns false if the document
-	// is gone.
+	// Load calls set for each of the fields that the document has. i is the index in fields, and a nil value means
+	// null. For a multi-valued field, first is the first element, which expressions use; otherwise first is nil. Load
+	// returns false if the document no longer exists.
 	Load(hit *search.Hit, fields []Field, set func(i int, value, first []byte)) bool
-	// LoadAll is Load for all fields that a document has, with their names in it.
+	// LoadAll is like Load, but calls set with the name and value of every field of the document.
 	LoadAll(hit *search.Hit, set func(name string, value []byte)) bool
 }
 
-// Field is a field of documents.
+// Field describes a document field that a plan loads.
 type Field struct {
-	Name       string // in the schema, or else in documents
-	Normalized bool   // the value is needed as the index has it to sort by: without capitals and accents
+	Name       string // name in the schema or, if the schema has no such field, in the document
+	Normalized bool   // load the normalized sort key instead of the original value
 
-	HasDocValues bool // hits have its value, so the document need not be read
-	SchemaIndex  int  // in the schema, if it has doc values
+	HasDocValues bool // the index stores the value, so the document does not have to be read
+	SchemaIndex  int  // index into Schema.Fields; valid if HasDocValues is set
 
 	kind schema.Kind
 }
 
-// Rows are what a Plan makes of documents.
+// Rows is an iterator over the output of a Plan.
 type Rows struct {
 	table    *table
 	last     operator
@@ -41,18 +41,19 @@ type Rows struct {
 	total    int
 	err      error
 	account  account
-	// counting are the operators that change total: the source and the filters, or the filters after the last GROUPBY.
+	// counting lists the operators that update total: the source and all filters, or only the filters after the last
+	// GROUPBY.
 	counting []operator
 
-	deadline   time.Time // zero: none
+	deadline   time.Time // zero means no deadline
 	errTimeout error     // see SetDeadline
-	late       bool
+	timedOut   bool
 }
 
-// row is a row while it goes through the operators.
+// row is a row in the pipeline.
 type row struct {
-	hit    *search.Hit // nil behind GROUPBY
-	number int         // among the documents or the groups
+	hit    *search.Hit // nil after GROUPBY
+	seq    int         // sequence number of the document or group
 	values []expression.Value
 }
 
@@ -70,7 +71,7 @@ func (r *row) set(column int, v expression.Value) {
 	r.values[column] = v
 }
 
-// Rows returns the rows for the hits of a search.
+// Rows returns an iterator that runs the plan over hits.
 func (p *Plan) Rows(hits []search.Hit, docs Documents) *Rows {
 	p.source.hits, p.source.docs = hits, docs
 	p.source.direct, _ = docs.(DirectDocuments)
@@ -78,26 +79,28 @@ func (p *Plan) Rows(hits []search.Hit, docs Documents) *Rows {
 	return p.rows
 }
 
-// SetFetchMore has the rows go on, behind those of the hits, with those of the hits that a function returns.
-func (p *Plan) SetFetchMore(more func() ([]search.Hit, error)) { p.source.more = more }
+// SetFetchMore sets a function that is called once, when the initial hits are exhausted, to fetch further hits.
+func (p *Plan) SetFetchMore(more func() ([]search.Hit, error)) { p.source.fetchMore = more }
 
-// AddSkipped counts some documents that were left out before: see Steps.Ahead.
+// AddSkipped adds to the total the number of documents that were dropped before they reached the plan. See
+// Steps.Pushdown.
 func (p *Plan) AddSkipped(documents int) { p.source.skipped += documents }
 
-// Hits takes all rows and returns the hits from which they are, in the order that these had. There must be no GROUPBY.
+// Hits consumes all rows and returns the hits that produced them, in their original order. The plan must have no
+// GROUPBY.
 func (r *Rows) Hits() (hits []search.Hit) {
 	var all []row
 	for r.Next() {
-		all = append(all, row{hit: r.row.hit, number: r.row.number})
+		all = append(all, row{hit: r.row.hit, seq: r.row.seq})
 	}
-	slices.SortFunc(all, func(a, b row) int { return a.number - b.number })
-	for _, of := range all {
-		hits = append(hits, *of.hit)
+	slices.SortFunc(all, func(a, b row) int { return a.seq - b.seq })
+	for _, kept := range all {
+		hits = append(hits, *kept.hit)
 	}
 	return hits
 }
 
-// Next goes on to the next row. It returns false if there is none, or after an error.
+// Next advances to the next row. It returns false at the end or after an error.
 func (r *Rows) Next() bool {
 	if r.err == nil {
 		r.row, r.err = r.last.next()
@@ -106,14 +109,14 @@ func (r *Rows) Next() bool {
 	return r.err == nil && r.row != nil
 }
 
-// Err returns what was wrong: a text for the client.
+// Err returns the error that ended the iteration, if any. The message is meant for the client.
 func (r *Rows) Err() error { return r.err }
 
-// Total returns how many documents the present reply took so far, or how many groups there are, less those that a
-// FILTER has rejected or that were gone when they were loaded.
+// Total returns the number of documents consumed for the current reply, or the number of groups. It excludes rows that
+// a FILTER rejected and documents that no longer existed when they were loaded.
 func (r *Rows) Total() int { return max(r.total, 0) }
 
-// CountAll makes Total include the rows that a LIMIT has left unread. There are no rows after it.
+// CountAll consumes the rows that a LIMIT left unread, so that Total includes them. It ends the iteration.
 func (r *Rows) CountAll() {
 	for _, o := range slices.Backward(r.counting) {
 		r.last = o
@@ -123,28 +126,28 @@ func (r *Rows) CountAll() {
 	}
 }
 
-// SetDeadline stops the reading of documents at a time. The rows then end with err. If that is nil they are made of the
-// documents read so far, and Late reports true.
+// SetDeadline sets the time after which no more documents are read. At the deadline, the iteration fails with err. If
+// err is nil, the rows are computed from the documents read so far, and TimedOut reports true.
 func (r *Rows) SetDeadline(deadline time.Time, err error) { r.deadline, r.errTimeout = deadline, err }
 
-// TimedOut reports whether documents were left out because of the deadline.
-func (r *Rows) TimedOut() bool { return r.late }
+// TimedOut reports whether documents were omitted because of the deadline.
+func (r *Rows) TimedOut() bool { return r.timedOut }
 
-// documentsPerClock is how many documents are read between two looks at the clock.
-const documentsPerClock = 128
+// deadlineCheckInterval is the number of documents read between two checks of the clock.
+const deadlineCheckInterval = 128
 
-// timedOut reports whether the deadline has passed after n documents.
-func (r *Rows) timedOut(n int) bool {
-	if !r.late && n > 0 && n%documentsPerClock == 0 && !r.deadline.IsZero() {
-		r.late = time.Now().After(r.deadline)
+// deadlinePassed reports whether the deadline has passed. n is the number of documents read so far.
+func (r *Rows) deadlinePassed(n int) bool {
+	if !r.timedOut && n > 0 && n%deadlineCheckInterval == 0 && !r.deadline.IsZero() {
+		r.timedOut = time.Now().After(r.deadline)
 	}
-	return r.late
+	return r.timedOut
 }
 
-// ResetTotal begins another reply from the same rows, for a cursor.
+// ResetTotal resets Total to zero for the next reply of a cursor.
 func (r *Rows) ResetTotal() { r.total = 0 }
 
-// Properties calls add with each property of the present row.
+// Properties calls add for each visible property of the current row.
 func (r *Rows) Properties(add func(name string, value expression.Value)) {
 	for i, v := range r.row.values {
 		if v.Kind != expression.Missing && r.table.columns[i].state != hidden {
@@ -153,7 +156,7 @@ func (r *Rows) Properties(add func(name string, value expression.Value)) {
 	}
 }
 
-// SortKey returns that by which the last SORTBY has ordered the present row first.
+// SortKey returns the current row's value in the primary sort column of the last SORTBY.
 func (r *Rows) SortKey() expression.Value {
 	if r.sortedBy < 0 {
 		return expression.Value{}
@@ -161,33 +164,33 @@ func (r *Rows) SortKey() expression.Value {
 	return r.row.value(r.sortedBy)
 }
 
-// source returns a row for each document.
+// source is the first operator of a plan. It returns one row per hit.
 type source struct {
-	hits    []search.Hit
-	more    func() ([]search.Hit, error) // nil: there are none
-	matches *search.Matches              // in place of hits, or nil
-	docs    Documents
-	direct  DirectDocuments // docs, or nil
-	table   *table
-	rows    *Rows
-	row     row
-	at      int
-	skipped int // documents that count although they are not among the hits
-	numbers []number
-	words   int // the column of those by which documents were found, or -1
+	hits        []search.Hit
+	fetchMore   func() ([]search.Hit, error) // fetches further hits; may be nil
+	matches     *search.Matches              // if not nil, replaces hits
+	docs        Documents
+	direct      DirectDocuments // docs if it implements DirectDocuments, otherwise nil
+	table       *table
+	rows        *Rows
+	row         row
+	at          int
+	skipped     int // documents that count toward the total but are not among the hits
+	metrics     []metric
+	termsColumn int // column for the matched terms, or -1
 }
 
-// number is what the search has made of a document: a distance or a score.
-type number struct {
+// A metric is a number that the search computes for each hit: a vector distance or the score.
+type metric struct {
 	name   string
-	column int // -1: nobody needs it
+	column int // -1 if no step uses the metric
 }
 
-// ScoreProperty is the name of a document's score.
+// ScoreProperty is the name of the property that holds a document's score.
 const ScoreProperty = "__score"
 
-// of returns the number for a hit.
-func (n *number) of(hit *search.Hit) (value float64, ok bool) {
+// value returns the metric's value for a hit.
+func (n *metric) value(hit *search.Hit) (value float64, ok bool) {
 	if n.name == ScoreProperty {
 		return hit.Score, true
 	}
@@ -199,23 +202,23 @@ func (n *number) of(hit *search.Hit) (value float64, ok bool) {
 	return 0, false
 }
 
-// columnsPerStep is how many columns of a row are cleared, or passed over in a reply, in the time of one step.
+// columnsPerStep is the number of columns that can be cleared, or skipped in a reply, for one budget step.
 const columnsPerStep = 8
 
 func (s *source) next() (*row, error) {
 	s.rows.total, s.skipped = s.rows.total+s.skipped, 0
-	if s.at == len(s.hits) && s.more != nil {
-		more, err := s.more()
+	if s.at == len(s.hits) && s.fetchMore != nil {
+		more, err := s.fetchMore()
 		if err != nil {
 			return nil, err
 		}
-		s.hits, s.more = append(s.hits, more...), nil
+		s.hits, s.fetchMore = append(s.hits, more...), nil
 	}
 	hit := s.nextHit()
 	if hit == nil {
 		return nil, nil
 	}
-	if s.rows.timedOut(s.at) {
+	if s.rows.deadlinePassed(s.at) {
 		return nil, s.rows.errTimeout
 	}
 	account := &s.rows.account
@@ -225,35 +228,35 @@ func (s *source) next() (*row, error) {
 		return nil, account.Err()
 	}
 	clear(s.row.values)
-	s.row.hit, s.row.number = hit, s.at
+	s.row.hit, s.row.seq = hit, s.at
 	s.at++
 	s.rows.total++
-	for i := range s.numbers {
-		n := &s.numbers[i]
-		if value, ok := n.of(hit); ok && n.column >= 0 {
+	for i := range s.metrics {
+		n := &s.metrics[i]
+		if value, ok := n.value(hit); ok && n.column >= 0 {
 			s.row.set(n.column, expression.NumberValue(value))
 		}
 	}
-	if s.words >= 0 {
+	if s.termsColumn >= 0 {
 		terms := expression.Value{Kind: expression.List}
 		for _, w := range hit.Terms {
 			terms.List = append(terms.List, expression.TextValue(w.Text))
 		}
-		s.row.set(s.words, terms)
+		s.row.set(s.termsColumn, terms)
 	}
 	return &s.row, nil
 }
 
-// loader reads fields of documents. Rows whose document is gone are left out.
+// loader implements LOAD. It drops the rows whose document no longer exists.
 type loader struct {
 	source  operator
 	table   *table
-	run     *source
+	origin  *source
 	fields  []Field
-	columns []int // of the fields
+	columns []int // destination column of each field
 	all     bool
 
-	readsKeys bool // one of the fields has no doc values
+	readsKeys bool // at least one field has no doc values
 }
 
 func (l *loader) next() (*row, error) {
@@ -262,34 +265,34 @@ func (l *loader) next() (*row, error) {
 		if r == nil || err != nil {
 			return r, err
 		}
-		there := l.load(r)
-		if err := l.run.rows.account.Err(); err != nil {
+		exists := l.load(r)
+		if err := l.origin.rows.account.Err(); err != nil {
 			return nil, err
 		}
-		if there {
+		if exists {
 			return r, nil
 		}
-		l.run.rows.total--
+		l.origin.rows.total--
 	}
 }
 
-func (l *loader) load(r *row) (there bool) {
+func (l *loader) load(r *row) (exists bool) {
 	if l.loadDirect(r) {
 		return true
 	}
-	if l.all && !l.run.docs.LoadAll(r.hit, func(name string, value []byte) { l.setAny(r, name, value) }) {
+	if l.all && !l.origin.docs.LoadAll(r.hit, func(name string, value []byte) { l.setAny(r, name, value) }) {
 		return false
 	}
 	if len(l.fields) == 0 {
 		return true
 	}
-	l.run.rows.account.Step(len(l.fields))
+	l.origin.rows.account.Step(len(l.fields))
 	for i, f := range l.fields {
 		if f.Name == "__key" {
 			l.set(r, l.columns[i], expression.TextValue(string(r.hit.Key)))
 		}
 	}
-	return l.run.docs.Load(r.hit, l.fields, func(i int, value, first []byte) {
+	return l.origin.docs.Load(r.hit, l.fields, func(i int, value, first []byte) {
 		kind := l.fields[i].kind
 		if first == nil {
 			l.set(r, l.columns[i], valueOf(value, kind))
@@ -301,24 +304,24 @@ func (l *loader) load(r *row) (there bool) {
 	})
 }
 
-// loadSteps is what a row may take for each field that LOAD * finds.
+// loadSteps is the step allowance for each field that LOAD * finds.
 const loadSteps = 16
 
-// set puts a field into a row, if the budget has room for it.
+// set stores a field in a row if the budget allows it.
 func (l *loader) set(r *row, column int, v expression.Value) {
-	if l.run.rows.account.load(v) {
+	if l.origin.rows.account.load(v) {
 		r.set(column, v)
 	}
 }
 
-// setAny sets a field that a document has. If no row had it before, the table gets another column.
+// setAny stores a field found by LOAD *, and adds a column if no earlier row had the field.
 func (l *loader) setAny(r *row, name string, value []byte) {
 	i := l.table.find(name)
 	if i < 0 {
 		i = l.table.add(name, loaded)
 	}
-	l.run.rows.account.AllowSteps(loadSteps) // a document may have any number of fields
-	l.set(r, i, valueOf(value, schema.Text)) // numbers are texts, too, and SORTBY orders them as such
+	l.origin.rows.account.AllowSteps(loadSteps) // a document can have any number of fields
+	l.set(r, i, valueOf(value, schema.Text))    // numbers are loaded as strings too, so SORTBY orders them as strings
 }
 
 func valueOf(text []byte, kind schema.Kind) expression.Value {
@@ -334,25 +337,25 @@ func valueOf(text []byte, kind schema.Kind) expression.Value {
 	return v
 }
 
-// calculation is an expression with the columns of its properties.
-type calculation struct {
+// boundExpression is an expression whose properties are resolved to columns.
+type boundExpression struct {
 	*expression.Expression
 	columns []int
-	values  []expression.Value // memory for those of a row
+	values  []expression.Value // scratch space for the property values of one row
 	account *account
 }
 
-func (c *calculation) of(r *row) (expression.Value, error) {
+func (c *boundExpression) evaluate(r *row) (expression.Value, error) {
 	for i, column := range c.columns {
 		c.values[i] = r.value(column)
 	}
 	return c.EvaluateWithin(c.values, c.account.Budget)
 }
 
-// applier adds a column.
+// applier implements APPLY. It stores the result of an expression in a column.
 type applier struct {
 	source operator
-	calculation
+	boundExpression
 	column int
 }
 
@@ -361,7 +364,7 @@ func (a *applier) next() (*row, error) {
 	if r == nil || err != nil {
 		return nil, err
 	}
-	v, err := a.of(r)
+	v, err := a.evaluate(r)
 	if !a.account.hold(v) {
 		return nil, a.account.Err()
 	}
@@ -369,10 +372,10 @@ func (a *applier) next() (*row, error) {
 	return r, err
 }
 
-// filterer leaves out rows.
+// filterer implements FILTER. It drops the rows for which an expression is false.
 type filterer struct {
 	source operator
-	calculation
+	boundExpression
 	rows *Rows
 }
 
@@ -382,14 +385,14 @@ func (f *filterer) next() (*row, error) {
 		if r == nil || err != nil {
 			return nil, err
 		}
-		if v, err := f.of(r); err != nil || v.IsTrue() {
+		if v, err := f.evaluate(r); err != nil || v.IsTrue() {
 			return r, err
 		}
 		f.rows.total--
 	}
 }
 
-// counter takes all rows and returns none.
+// counter implements LIMIT 0 0. It consumes all rows and returns none.
 type counter struct{ source operator }
 
 func (c *counter) next() (*row, error) {
@@ -400,10 +403,10 @@ func (c *counter) next() (*row, error) {
 	}
 }
 
-// pager passes over some rows, and ends after some others.
+// pager implements LIMIT. It skips offset rows and then returns at most remaining rows.
 type pager struct {
-	source       operator
-	offset, left int
+	source            operator
+	offset, remaining int
 }
 
 func (p *pager) next() (*row, error) {
@@ -412,24 +415,25 @@ func (p *pager) next() (*row, error) {
 			return nil, err
 		}
 	}
-	if p.left == 0 {
+	if p.remaining == 0 {
 		return nil, nil
 	}
-	p.left--
+	p.remaining--
 	return p.source.next()
 }
 
-// sorter returns the first rows in some order.
+// sorter implements SORTBY as a top-k sort. It buffers rows, and periodically sorts the buffer and truncates it to
+// limit rows.
 type sorter struct {
 	source operator
 	keys   []sortColumn
-	most   int // rows
+	limit  int // maximum number of rows returned
 	sorted []row
 	at     int
 	ready  bool
 
-	account *account
-	fresh   int // bytes of the rows that came since trim
+	account  *account
+	newBytes int // bytes of the rows added since the last trim
 }
 
 type sortColumn struct {
@@ -437,7 +441,7 @@ type sortColumn struct {
 	descending bool
 }
 
-// compare orders two values of the column. A missing value comes last in either direction.
+// compare orders two values of the column. A missing value sorts last in both directions.
 func (k sortColumn) compare(x, y expression.Value) int {
 	switch xMissing, yMissing := x.Kind == expression.Missing, y.Kind == expression.Missing; {
 	case xMissing && yMissing:
@@ -452,11 +456,12 @@ func (k sortColumn) compare(x, y expression.Value) int {
 	return expression.Compare(x, y)
 }
 
-// sortAtLeast is how many rows more than needed there have to be before the sorter drops those.
-const sortAtLeast = 1000
+// trimSlack is the number of rows, beyond twice the limit, that the sorter buffers before it trims.
+const trimSlack = 1000
 
-// sortBytes is from how many bytes on it drops them sooner, so that large rows stay within the budget.
-const sortBytes = 1 << 20
+// trimBytes is the amount of newly buffered data at which the sorter trims earlier, to keep large rows within the
+// budget.
+const trimBytes = 1 << 20
 
 func (s *sorter) next() (*row, error) {
 	for !s.ready {
@@ -469,11 +474,11 @@ func (s *sorter) next() (*row, error) {
 			if !s.account.Alloc(size) || !s.account.Scan(size) {
 				return nil, s.account.Err()
 			}
-			s.fresh += size
-			s.sorted = append(s.sorted, row{r.hit, r.number, slices.Clone(r.values)})
+			s.newBytes += size
+			s.sorted = append(s.sorted, row{r.hit, r.seq, slices.Clone(r.values)})
 		}
 		s.ready = r == nil
-		if s.ready || len(s.sorted) >= 2*s.most+sortAtLeast || len(s.sorted) >= 2*s.most && s.fresh >= sortBytes {
+		if s.ready || len(s.sorted) >= 2*s.limit+trimSlack || len(s.sorted) >= 2*s.limit && s.newBytes >= trimBytes {
 			s.trim()
 		}
 	}
@@ -482,28 +487,28 @@ func (s *sorter) next() (*row, error) {
 	}
 	r := &s.sorted[s.at]
 	if s.at > 0 {
-		s.sorted[s.at-1] = row{} // later steps may have added values to it
+		s.sorted[s.at-1] = row{} // release the row, which later steps may have enlarged
 	}
 	s.at++
-	s.account.handOver(sizeOfAll(r.values))
+	s.account.beginBufferedRow(sizeOfAll(r.values))
 	return r, nil
 }
 
-// trim sorts the rows and drops those that are not needed.
+// trim sorts the buffered rows and drops those beyond the limit.
 func (s *sorter) trim() {
 	slices.SortFunc(s.sorted, s.compare)
-	keep := min(s.most, len(s.sorted))
+	keep := min(s.limit, len(s.sorted))
 	for _, dropped := range s.sorted[keep:] {
 		s.account.Free(sizeOfAll(dropped.values))
 	}
 	clear(s.sorted[keep:])
-	s.sorted, s.fresh = s.sorted[:keep], 0
+	s.sorted, s.newBytes = s.sorted[:keep], 0
 }
 
-// compare orders two rows. One without a value comes last. Of equal rows the older one comes first, or last if the
-// order is descending.
+// compare orders two rows by the sort keys. Ties are broken by input order, which is reversed if the last key is
+// descending.
 func (s *sorter) compare(a, b row) int {
-	older, descending := a.number-b.number, false
+	order, descending := a.seq-b.seq, false
 	for _, k := range s.keys {
 		descending = k.descending
 		if n := k.compare(a.value(k.column), b.value(k.column)); n != 0 {
@@ -511,7 +516,7 @@ func (s *sorter) compare(a, b row) int {
 		}
 	}
 	if descending {
-		return -older
+		return -order
 	}
-	return older
+	return order
 }

@@ -1,17 +1,16 @@
-// Package aggregate makes rows of the documents that a query has found, as FT.AGGREGATE asks for them.
+// Package aggregate implements the aggregation pipeline of FT.AGGREGATE and FT.HYBRID: LOAD, APPLY, FILTER, GROUPBY
+// with its reducers, SORTBY and LIMIT.
 //
-//	steps.Read(args)                LOAD 1 @price GROUPBY 1 @tag REDUCE SUM 1 @price AS sum SORTBY 2 @sum DESC
-//	plan, err := steps.Plan(...)    each step as an operator that takes its rows from the one before:
+//	steps.ParseStep(args)           LOAD 1 @price GROUPBY 1 @tag REDUCE SUM 1 @price AS sum SORTBY 2 @sum DESC
+//	plan, err := steps.Plan(...)    compiles the steps into operators: documents -> load -> group -> sort
+//	rows := plan.Rows(hits, docs)   iterates over the output of the last operator
 //
-//	                                documents -> load -> group -> sort
+// Execution follows the iterator (Volcano) model (Graefe 1994): each operator pulls one row at a time from the previous
+// operator. Memory use is therefore independent of the number of documents, except for the blocking operators. GROUPBY
+// keeps all groups, and SORTBY keeps a buffer proportional to its limit.
 //
-//	rows := plan.Rows(hits, docs)   the caller takes rows from the last operator, one by one
-//
-// So a million documents need no more memory than one, unless a step has to see them all: GROUPBY keeps its groups, and
-// SORTBY as many rows as it returns.
-//
-// Each operator sees a table of columns. Those of documents are read when a step needs them. Behind GROUPBY there is
-// another table, which has the properties and what the reducers made.
+// A table describes the columns of the rows. Document fields are loaded only when a step needs them. GROUPBY starts a
+// new table that consists of the grouping properties and the reducer results.
 package aggregate
 
 import (
@@ -26,32 +25,32 @@ import (
 	"vermilion/internal/search/arguments"
 )
 
-// Steps are those of FT.AGGREGATE in the order of its arguments. The zero Steps has none.
+// Steps is a parsed aggregation pipeline, in argument order. The zero value is an empty pipeline.
 type Steps struct {
 	Cursor   *Cursor // WITHCURSOR, or nil
-	MaxLimit int     // the largest number of rows that LIMIT takes; 0: maxRows
-	// Hybrid selects the rules of FT.HYBRID: the names of properties need their prefix, rows have only the scores that
-	// a LOAD names, and sortable fields are shown only if they are loaded. Set it before Read, and call Complete after
-	// it.
+	MaxLimit int     // maximum count in LIMIT; 0 means maxRows
+	// Hybrid selects the rules of FT.HYBRID: property names require their prefix, and scores and sortable fields appear
+	// in rows only if a LOAD names them. Set it before calling ParseStep, and call AddHybridDefaults after the last
+	// step.
 	Hybrid bool
-	// WithCount says that the caller will ask for Rows.CountAll, so that a LIMIT must not end the search early.
+	// WithCount indicates that the caller will call Rows.CountAll, so a LIMIT must not end the search early.
 	WithCount bool
-	// Profile says that plans shall be able to tell their Stages, which takes time.
+	// Profile makes plans record the statistics that Plan.Stages returns. This slows them down.
 	Profile bool
-	// Budget is charged for planning the steps and for making their rows; nil: there are no limits.
+	// Budget is charged for planning and for producing rows. A nil Budget is unlimited.
 	Budget *budget.Budget
 
 	list []step
-	// onlyCount says that somewhere is a LIMIT 0 0: then there are no rows.
+	// onlyCount is set by LIMIT 0 0, which suppresses all rows.
 	onlyCount bool
 }
 
-// AddHybridDefaults adds what FT.HYBRID does without being asked. It loads some properties unless there is a LOAD, and
-// others in any case. LOAD comes first wherever it stands. If limited is set, there are 10 rows without a LIMIT.
-func (s *Steps) AddHybridDefaults(unless, always []string, limited bool) {
+// AddHybridDefaults adds the implicit steps of FT.HYBRID. It loads the properties in always, and also those in defaults
+// if the pipeline has no LOAD. It moves all LOAD steps to the front. If limited is set, the limit defaults to 10 rows.
+func (s *Steps) AddHybridDefaults(defaults, always []string, limited bool) {
 	names := always
 	if !slices.ContainsFunc(s.list, isLoad) {
-		names = slices.Concat(unless, always)
+		names = slices.Concat(defaults, always)
 	}
 	more := new(load)
 	for _, name := range names {
@@ -69,7 +68,7 @@ func (s *Steps) AddHybridDefaults(unless, always []string, limited bool) {
 	})
 	if limited {
 		last := s.arrange()
-		last.limit = cmp.Or(last.limit, usualLimit)
+		last.limit = cmp.Or(last.limit, defaultLimit)
 	}
 }
 
@@ -78,14 +77,14 @@ func isLoad(s step) bool {
 	return ok
 }
 
-// KeepLoads removes all steps but LOAD.
+// KeepLoads removes all steps except LOAD.
 func (s *Steps) KeepLoads() {
 	s.list = slices.DeleteFunc(s.list, func(s step) bool { return !isLoad(s) })
 	s.onlyCount = false
 }
 
-// DocumentsNeeded returns how many of the first documents make all rows, if none of them is gone; all if only the rows
-// can tell.
+// DocumentsNeeded returns how many of the all matching documents suffice to produce every row, provided that none has
+// been deleted. It returns all if the number depends on the contents of the rows.
 func (s *Steps) DocumentsNeeded(all int) int {
 	if s.WithCount {
 		return all
@@ -104,33 +103,34 @@ func (s *Steps) DocumentsNeeded(all int) int {
 	return all
 }
 
-// Pushdown returns the steps that tell which documents can't be in the result, whatever others are beside them: those
-// up to the first SORTBY, LIMIT or GROUPBY. There are none if all count.
+// Pushdown returns the steps that can run on a subset of the documents, such as one master's share, to discard
+// documents that cannot be in the result. These are the steps up to the first SORTBY or LIMIT, or up to the last FILTER
+// before a GROUPBY. The result is empty if no document can be discarded.
 func (s *Steps) Pushdown() Steps {
-	ahead := Steps{MaxLimit: s.MaxLimit, WithCount: s.WithCount, Budget: s.Budget}
+	pushed := Steps{MaxLimit: s.MaxLimit, WithCount: s.WithCount, Budget: s.Budget}
 	for i, step := range s.list {
 		switch step := step.(type) {
 		case *group:
-			return ahead
+			return pushed
 		case *filter:
-			ahead.list = s.list[: i+1 : i+1]
+			pushed.list = s.list[: i+1 : i+1]
 		case *arrange:
 			first := *step
 			first.offset, first.limit = 0, step.offset+step.limit
-			ahead.list, ahead.onlyCount = append(s.list[:i:i], &first), s.onlyCount
-			return ahead
+			pushed.list, pushed.onlyCount = append(s.list[:i:i], &first), s.onlyCount
+			return pushed
 		}
 	}
-	return ahead
+	return pushed
 }
 
-// Cursor is how the rows are read piece by piece.
+// Cursor holds the options of WITHCURSOR.
 type Cursor struct {
-	Count   int // of the rows in each piece; 0: the usual one
-	MaxIdle int // ms until the cursor ends; 0: the usual time
+	Count   int // rows per reply; 0 selects the default
+	MaxIdle int // idle timeout in milliseconds; 0 selects the default
 }
 
-// step is one of the following.
+// A step is one parsed clause of the pipeline. It is one of the types below.
 type step interface {
 	// compile adds the step's operator to a plan.
 	compile(p *Plan) error
@@ -156,10 +156,10 @@ type (
 	apply  struct{ source, as string }
 	filter struct{ source string }
 
-	// arrange is SORTBY and LIMIT: there is one at most between two GROUPBY.
+	// arrange combines SORTBY and LIMIT. There is at most one between two GROUPBY steps.
 	arrange struct {
 		keys          []sortKey
-		offset, limit int // limit 0: the usual one
+		offset, limit int // a limit of 0 selects the default
 	}
 	sortKey struct {
 		name       string
@@ -168,13 +168,13 @@ type (
 )
 
 const (
-	maxRows   = 1 << 31   // LIMIT
-	maxOffset = 1_000_000 // LIMIT
-	maxKeys   = 64        // SORTBY
+	maxRows   = 1 << 31   // maximum count in LIMIT
+	maxOffset = 1_000_000 // maximum offset in LIMIT
+	maxKeys   = 64        // maximum number of SORTBY keys
 )
 
-// ParseStep reads the step that args begin with, and returns how many arguments that are: 0 if they begin with none.
-// The error is a text for the client.
+// ParseStep parses the step at the start of args and returns the number of arguments consumed. It returns 0 if args
+// does not start with a step. The error message is meant for the client.
 func (s *Steps) ParseStep(args [][]byte) (n int, err error) {
 	a := &arguments.Reader{Args: args, MaxInt: math.MaxUint32}
 	switch strings.ToUpper(string(a.Next())) {
@@ -197,8 +197,8 @@ func (s *Steps) ParseStep(args [][]byte) (n int, err error) {
 	default:
 		return 0, nil
 	}
-	if err == nil && len(s.list) > budget.MaxParts { // at once, because SORTBY and LIMIT look through the list
-		err = errTooManyParts
+	if err == nil && len(s.list) > budget.MaxParts { // checked early, because SORTBY and LIMIT scan the list
+		err = errPipelineTooLong
 	}
 	return a.Pos, err
 }
@@ -209,7 +209,7 @@ func (s *Steps) load(a *arguments.Reader) error {
 		s.list = append(s.list, &load{all: true})
 		return nil
 	}
-	words, err := a.List("LOAD")
+	args, err := a.List("LOAD")
 	if err != nil {
 		if strings.HasSuffix(err.Error(), arguments.ReasonType) {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for LOAD: Expected number of fields or `*`")
@@ -217,18 +217,18 @@ func (s *Steps) load(a *arguments.Reader) error {
 		return err
 	}
 	l := new(load)
-	for i := 0; i < len(words); i++ {
-		path, err := s.propertyName(string(words[i]), "LOAD")
+	for i := 0; i < len(args); i++ {
+		path, err := s.propertyName(string(args[i]), "LOAD")
 		if err != nil {
 			return err
 		}
 		f := loadField{path, path}
-		if i+1 < len(words) && strings.EqualFold(string(words[i+1]), "AS") {
+		if i+1 < len(args) && strings.EqualFold(string(args[i+1]), "AS") {
 			i += 2
-			if i == len(words) {
+			if i == len(args) {
 				return fmt.Errorf("SEARCH_PARSE_ARGS LOAD path AS name - must be accompanied with NAME")
 			}
-			f.name = string(words[i])
+			f.name = string(args[i])
 			if strings.EqualFold(f.name, "AS") {
 				return fmt.Errorf("SEARCH_PARSE_ARGS Alias for LOAD cannot be `AS`")
 			}
@@ -239,7 +239,7 @@ func (s *Steps) load(a *arguments.Reader) error {
 	return nil
 }
 
-// propertyName returns the name of a property without its @. clause is where the argument stands.
+// propertyName returns a property name without its @ prefix. clause is used in error messages.
 func (s *Steps) propertyName(arg, clause string) (string, error) {
 	name, prefixed := strings.CutPrefix(arg, "@")
 	if s.Hybrid && !prefixed && !strings.HasPrefix(arg, "$") {
@@ -250,12 +250,12 @@ func (s *Steps) propertyName(arg, clause string) (string, error) {
 }
 
 func (s *Steps) group(a *arguments.Reader) error {
-	words, err := a.List("GROUPBY")
+	args, err := a.List("GROUPBY")
 	if err != nil {
 		return err
 	}
 	g := new(group)
-	for _, w := range words {
+	for _, w := range args {
 		name, ok := strings.CutPrefix(string(w), "@")
 		if !ok {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Bad arguments for GROUPBY: Unknown property `%s`. Did you mean `@%s`?",
@@ -309,7 +309,7 @@ func (s *Steps) apply(a *arguments.Reader) error {
 	return nil
 }
 
-// arrange returns the present step of SORTBY and LIMIT. A new one gets its place where the first of the two stands.
+// arrange returns the arrange step that follows the last GROUPBY. If there is none, it appends one.
 func (s *Steps) arrange() *arrange {
 	for i := len(s.list) - 1; i >= 0; i-- {
 		switch step := s.list[i].(type) {
@@ -325,11 +325,11 @@ func (s *Steps) arrange() *arrange {
 }
 
 func (s *Steps) sort(a *arguments.Reader) error {
-	words, err := a.List("SORTBY")
+	args, err := a.List("SORTBY")
 	if err != nil {
 		return err
 	}
-	keys, err := s.sortKeys(words)
+	keys, err := s.sortKeys(args)
 	if err != nil {
 		return err
 	}
@@ -355,8 +355,8 @@ func (s *Steps) sort(a *arguments.Reader) error {
 	return nil
 }
 
-func (s *Steps) sortKeys(words [][]byte) (keys []sortKey, err error) {
-	for _, w := range words {
+func (s *Steps) sortKeys(args [][]byte) (keys []sortKey, err error) {
+	for _, w := range args {
 		word := string(w)
 		descending := strings.EqualFold(word, "DESC")
 		switch {
@@ -385,14 +385,14 @@ func (s *Steps) limit(a *arguments.Reader) error {
 	}
 	offset, ok := num.ParseInt(a.Next())
 	limit, ok2 := num.ParseInt(a.Next())
-	most := cmp.Or(s.MaxLimit, maxRows)
+	maxLimit := cmp.Or(s.MaxLimit, maxRows)
 	switch {
 	case !ok || !ok2 || offset < 0 || limit < 0:
 		return fmt.Errorf("SEARCH_PARSE_ARGS LIMIT needs two numeric arguments")
 	case limit == 0 && offset != 0:
 		return fmt.Errorf("SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0 when `num` is 0")
-	case limit > int64(most):
-		return fmt.Errorf("SEARCH_LIMIT_OVER LIMIT exceeds maximum of %d", most)
+	case limit > int64(maxLimit):
+		return fmt.Errorf("SEARCH_LIMIT_OVER LIMIT exceeds maximum of %d", maxLimit)
 	case offset > maxOffset:
 		return fmt.Errorf("SEARCH_LIMIT_OVER OFFSET exceeds maximum of %d", maxOffset)
 	}

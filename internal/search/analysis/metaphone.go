@@ -94,7 +94,9 @@ var rulesByLetter = [26][]rule{
 		{"CAESAR", (*metaphone).first, "S", 2},
 		{"CHIA", nil, "K", 2},
 		{"CHAE", func(w *metaphone) bool { return !w.first() }, "K", 2}, // michael
-		{"CHARAC|CHARIS|CHOR|CHYM|CHIA|CHEM", func(w *metaphone) bool { return w.first() && !w.is(0, "CHORE") }, "K", 2},
+		{"CHARAC|CHARIS|CHOR|CHYM|CHIA|CHEM", func(w *metaphone) bool {
+			return w.first() && !w.is(0, "CHORE")
+		}, "K", 2},
 		{"CH", (*metaphone).hardCH, "K", 2},
 		{"CH", nil, "X", 2},
 		{"CZ", func(w *metaphone) bool { return !w.is(-2, "WICZ") }, "S", 2},

@@ -1,5 +1,4 @@
-// Package arguments goes through the options of commands on indexes, one by one. What is wrong is told with the words
-// of Redis.
+// Package arguments is a cursor for parsing the arguments of the FT.* commands. Its error messages match RediSearch.
 package arguments
 
 import (
@@ -9,23 +8,23 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// Reader goes through arguments.
+// Reader consumes a list of arguments from left to right.
 type Reader struct {
 	Args   [][]byte
-	Pos    int   // the next one
-	MaxInt int64 // the largest number that Integer takes
+	Pos    int   // index of the next argument
+	MaxInt int64 // largest value that Integer accepts
 }
 
-// Remaining is how many arguments there are from the next one on.
+// Remaining returns the number of unconsumed arguments.
 func (r *Reader) Remaining() int { return len(r.Args) - r.Pos }
 
-// Next returns the next argument, of which there must be one.
+// Next consumes and returns the next argument, which must exist.
 func (r *Reader) Next() []byte {
 	r.Pos++
 	return r.Args[r.Pos-1]
 }
 
-// Accept passes over the next argument if it is a word, in any case, and says whether it was.
+// Accept consumes the next argument if it equals word, ignoring case, and reports whether it did.
 func (r *Reader) Accept(word string) bool {
 	if r.Remaining() == 0 || len(r.Args[r.Pos]) != len(word) || !strings.EqualFold(string(r.Args[r.Pos]), word) {
 		return false
@@ -34,19 +33,19 @@ func (r *Reader) Accept(word string) bool {
 	return true
 }
 
-// Why an argument is of no use.
+// Reasons for rejecting an argument, for use with BadArgs.
 const (
 	ReasonMissing = "Expected an argument, but none provided"
 	ReasonType    = "Could not convert argument to expected type"
 	ReasonBounds  = "Value is outside acceptable bounds"
 )
 
-// BadArgs is the error for the arguments of an option.
+// BadArgs returns the error for an option with invalid arguments.
 func BadArgs(option, reason string) error {
 	return errors.New("SEARCH_PARSE_ARGS Bad arguments for " + option + ": " + reason)
 }
 
-// Text returns the next argument, which belongs to an option.
+// Text consumes and returns the value of an option. It returns an error if no argument remains.
 func (r *Reader) Text(option string) ([]byte, error) {
 	if r.Remaining() == 0 {
 		return nil, BadArgs(option, ReasonMissing)
@@ -54,8 +53,8 @@ func (r *Reader) Text(option string) ([]byte, error) {
 	return r.Next(), nil
 }
 
-// Integer returns the next argument as a number from least to Most.
-func (r *Reader) Integer(option string, least int) (int, error) {
+// Integer consumes the value of an option as an integer from minValue to r.MaxInt.
+func (r *Reader) Integer(option string, minValue int) (int, error) {
 	text, err := r.Text(option)
 	if err != nil {
 		return 0, err
@@ -64,13 +63,13 @@ func (r *Reader) Integer(option string, least int) (int, error) {
 	switch {
 	case !ok:
 		return 0, BadArgs(option, ReasonType)
-	case n < int64(least) || n > r.MaxInt:
+	case n < int64(minValue) || n > r.MaxInt:
 		return 0, BadArgs(option, ReasonBounds)
 	}
 	return int(n), nil
 }
 
-// List reads a number and as many arguments, which it returns.
+// List consumes a count followed by that many arguments, and returns the arguments.
 func (r *Reader) List(option string) ([][]byte, error) {
 	n, err := r.Integer(option, 0)
 	if err != nil {

@@ -1,18 +1,19 @@
 // Package catalog versions the definitions of indexes, aliases and dictionaries, so that the masters of a cluster can
-// tell which of two definitions is the newer one. It does no I/O and does not interpret definitions.
+// determine which of two definitions is newer. It does no I/O and does not interpret definitions.
 //
 // A catalog is a last-writer-wins map. Each change of a name gets a [Version] from a hybrid logical clock (Kulkarni et
 // al. 2014), and a drop leaves a tombstone. [Reconcile] merges the catalogs of all masters.
 //
-// # Tombstones are bounded
+// # Tombstone garbage collection
 //
-// A node that has all live entries may raise its horizon and forget the tombstones up to it. From then on, the absence
-// of a name on that node proves that any version of it up to the horizon was dropped.
+// Each node has a horizon, which is a version. A node that has all live entries may raise its horizon and discard the
+// tombstones up to that version. If such a node has no entry for a name, every version of the name up to the horizon
+// must have been dropped.
 //
 // # FLUSHALL
 //
-// FLUSHALL empties one master, while the others still need their indexes. So it leaves no tombstones, and is a vote
-// instead: once all masters with slots have voted, the entries that all of them had seen are dropped.
+// FLUSHALL empties one master, while the other masters still need their indexes. It therefore leaves no tombstones and
+// counts as a vote instead. Once all masters with slots have voted, the entries that all of them had seen are dropped.
 package catalog
 
 import (
@@ -25,22 +26,23 @@ import (
 	"time"
 )
 
-// Version orders the changes of a catalog. It is about the time of the change in Unix nanoseconds. 0 is no version.
+// Version orders the changes to a catalog. It is approximately the time of the change in Unix nanoseconds. 0 means no
+// version.
 type Version uint64
 
-// After returns a new version that is greater than v, whatever the wall clock says. The random part keeps two nodes
-// from choosing the same one.
+// After returns a new version that is greater than v, even if the wall clock is behind. A random increment makes it
+// unlikely that two nodes choose the same version.
 func After(v Version, now time.Time) Version {
 	return max(v, Version(max(0, now.UnixNano()))) + 1 + rand.N[Version](1<<16)
 }
 
-// ContentVersion returns the version of a definition that came without one, such as from a file of Redis. It is the
-// same on all nodes that have this definition, and older than any change. The longer of two definitions is the newer
-// one, because FT.ALTER and FT.SYNUPDATE only add.
+// ContentVersion derives a version for a definition that has none, such as one loaded from a Redis RDB file. The
+// version is the same on all nodes with that definition, and is older than any version from After. A longer definition
+// gets a newer version, because FT.ALTER and FT.SYNUPDATE only add to a definition.
 func ContentVersion(content string) Version {
 	sum := fnv.New32a()
 	sum.Write([]byte(content))
-	const maxLength = 1 << 24 // as a time, that is in 1972
+	const maxLength = 1 << 24 // the largest resulting version is a time in 1972
 	return Version(min(len(content), maxLength))<<32 + Version(sum.Sum32()) + 1
 }
 
@@ -50,18 +52,18 @@ type Key struct {
 	Dictionary bool
 }
 
-// Stamp is the last change of a key.
+// Stamp describes the last change to a key.
 type Stamp struct {
 	Version Version
-	Dropped bool // a tombstone
+	Dropped bool // the entry is a tombstone
 }
 
-// supersedes reports whether s wins against other. A tombstone wins against the live entry of the same version.
+// supersedes reports whether s takes precedence over other. A tombstone supersedes a live entry of the same version.
 func (s Stamp) supersedes(other Stamp) bool {
 	return s.Version > other.Version || s.Version == other.Version && s.Dropped && !other.Dropped
 }
 
-// hash returns what an entry adds to the checksum of its catalog.
+// hash returns the contribution of one entry to the checksum of a catalog.
 func hash(k Key, s Stamp) uint64 {
 	head := binary.LittleEndian.AppendUint64(nil, uint64(s.Version))
 	head = append(head, byte(flagsOf(&Entry{Key: k, Stamp: s})))
@@ -75,27 +77,27 @@ func hash(k Key, s Stamp) uint64 {
 type Summary struct {
 	Live, Dropped uint64  // checksums of the live entries and of the tombstones
 	Clock         Version // the greatest version that the node has seen
-	Horizon       Version // tombstones up to it were forgotten
-	Flushed       Version // the clock at the time of a FLUSHALL whose vote still counts, or 0
-	JustFlushed   bool    // that was so recently that the client is probably about to flush the other masters
+	Horizon       Version // tombstones up to this version have been discarded
+	Flushed       Version // the value of Clock at the last FLUSHALL if its vote is still valid, otherwise 0
+	JustFlushed   bool    // the FLUSHALL is so recent that the client is probably about to flush the other masters
 }
 
 // Digest returns a checksum of all entries.
 func (s Summary) Digest() uint64 { return s.Live + s.Dropped }
 
 const (
-	// maxTombstones is the number of tombstones beyond which the older half is forgotten.
+	// maxTombstones is the number of tombstones above which the older half is discarded.
 	maxTombstones = 1024
-	// voteLifetime is how long a FLUSHALL counts. Without a limit, the removal of the last master that was never
-	// flushed would drop the indexes of a cluster.
+	// voteLifetime is how long the vote of a FLUSHALL is valid. Without a limit, removing the last master that was
+	// never flushed would drop all indexes of the cluster.
 	voteLifetime = 10 * time.Minute
 	// flushGrace is how long Summary.JustFlushed is set.
 	flushGrace = 5 * time.Second
-	// entryBytes is about the memory of an entry without its name.
+	// entryBytes is the approximate size of an entry, excluding its name.
 	entryBytes = 64
 )
 
-// Catalog has the stamps of one node. The zero value is empty. It is not safe for concurrent writes.
+// Catalog holds the stamps of one node. The zero value is empty. It is not safe for concurrent writes.
 type Catalog struct {
 	stamps     map[Key]Stamp
 	summary    Summary
@@ -104,7 +106,7 @@ type Catalog struct {
 	bytes      int64
 }
 
-// Summary returns the summary at a time.
+// Summary returns the summary of the catalog at time now.
 func (c *Catalog) Summary(now time.Time) Summary {
 	s, age := c.summary, now.Sub(c.flushedAt)
 	if age > voteLifetime {
@@ -123,7 +125,7 @@ func (c *Catalog) Get(k Key) Stamp { return c.stamps[k] }
 // All returns all stamps, in no particular order.
 func (c *Catalog) All() iter.Seq2[Key, Stamp] { return maps.All(c.stamps) }
 
-// Accepts reports whether a stamp from another node is newer than what this catalog knows of the key.
+// Accepts reports whether a stamp from another node is newer than this catalog's state for the key.
 func (c *Catalog) Accepts(k Key, s Stamp) bool {
 	if own, ok := c.stamps[k]; ok {
 		return s.supersedes(own)
@@ -138,7 +140,7 @@ func (c *Catalog) Set(k Key, s Stamp) {
 		c.stamps = map[Key]Stamp{}
 	}
 	c.stamps[k] = s
-	c.count(k, s, 1)
+	c.updateTotals(k, s, 1)
 	c.summary.Clock = max(c.summary.Clock, s.Version)
 }
 
@@ -146,12 +148,12 @@ func (c *Catalog) Set(k Key, s Stamp) {
 func (c *Catalog) Delete(k Key) {
 	if s, ok := c.stamps[k]; ok {
 		delete(c.stamps, k)
-		c.count(k, s, -1)
+		c.updateTotals(k, s, -1)
 	}
 }
 
-// count adds an entry to the sums, or with sign -1 subtracts it.
-func (c *Catalog) count(k Key, s Stamp, sign int) {
+// updateTotals adds an entry to the checksums and counters, or subtracts it if sign is -1.
+func (c *Catalog) updateTotals(k Key, s Stamp, sign int) {
 	c.bytes += int64(sign * (entryBytes + len(k.Name)))
 	if s.Dropped {
 		c.summary.Dropped += uint64(sign) * hash(k, s)
@@ -161,7 +163,8 @@ func (c *Catalog) count(k Key, s Stamp, sign int) {
 	}
 }
 
-// SetHorizon sets the horizon and forgets the tombstones up to it. The catalog must have all live entries up to it.
+// SetHorizon sets the horizon and discards the tombstones up to it. The catalog must contain all live entries up to the
+// horizon.
 func (c *Catalog) SetHorizon(horizon Version) {
 	c.summary.Horizon, c.summary.Clock = horizon, max(c.summary.Clock, horizon)
 	for k, s := range c.stamps {
@@ -188,16 +191,17 @@ func (c *Catalog) Prune() bool {
 	return true
 }
 
-// Flush removes all entries, and votes to drop them everywhere. The horizon goes too, because the absence of a name no
-// longer proves anything.
+// Flush removes all entries and votes to drop them on all nodes. It also resets the horizon, because a missing name no
+// longer implies a drop.
 func (c *Catalog) Flush(now time.Time) {
 	*c = Catalog{summary: Summary{Clock: c.summary.Clock, Flushed: c.summary.Clock}, flushedAt: now}
 }
 
-// WithdrawVote makes an earlier Flush no longer count.
+// WithdrawVote cancels the vote of an earlier Flush.
 func (c *Catalog) WithdrawVote() { c.summary.Flushed = 0 }
 
-// ForgetDrops removes all that could drop an entry of another node: the tombstones, the horizon and the vote.
+// ForgetDrops removes all state that could cause another node to drop an entry: the tombstones, the horizon and the
+// vote.
 func (c *Catalog) ForgetDrops() {
 	c.SetHorizon(c.summary.Clock)
 	c.summary.Horizon = 0

@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// cluster simulates masters whose definitions are nothing but stamps. The last one has no slots.
+// cluster simulates masters whose catalogs hold only stamps. The last master has no slots.
 type cluster struct {
 	t     *testing.T
 	nodes []Catalog
@@ -75,7 +75,7 @@ func (c *cluster) change(name string, drop bool) {
 	}
 }
 
-// file returns what a node would load from a file that it saves now.
+// file returns the catalog that a node would load from an RDB file saved now.
 func (c *cluster) file(node int) (saved Catalog) {
 	saved.SetHorizon(c.nodes[node].summary.Horizon)
 	for k, s := range c.nodes[node].All() {
@@ -99,7 +99,7 @@ func (c *cluster) want(names string) {
 	}
 }
 
-func TestOldFileAfterTombstonesWereForgotten(t *testing.T) {
+func TestOldFileAfterTombstonesWerePruned(t *testing.T) {
 	c := newCluster(t, 2)
 	c.change("kept", false)
 	c.change("dropped", false)
@@ -135,7 +135,7 @@ func TestFlush(t *testing.T) {
 	c.want("a") // the first vote has expired
 	c.change("b", false)
 	c.nodes[0].Flush(c.now)
-	c.want("b") // which is newer than the flush of node 1
+	c.want("b") // b is newer than the flush of node 1
 	c.nodes[0] = old
 	c.want("b")
 }
@@ -151,7 +151,7 @@ func TestFlushDuringRepair(t *testing.T) {
 	c.want("a")
 }
 
-func TestJoiningNodeHasNoSay(t *testing.T) {
+func TestJoiningNodeIsIgnored(t *testing.T) {
 	c := newCluster(t, 2)
 	c.change("a", false)
 	later := After(0, c.now.Add(time.Hour))
@@ -181,7 +181,7 @@ func TestAliasOfDroppedIndex(t *testing.T) {
 	}
 }
 
-// As long as one master with slots keeps its catalog, the others may go back to any earlier file, with any clock.
+// As long as one master with slots keeps its catalog, the others may restart from any earlier file, with any clock.
 func TestRandomRestarts(t *testing.T) {
 	for seed := range campaign.Seeds(t, 100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -220,21 +220,21 @@ func TestRandomRestarts(t *testing.T) {
 	}
 }
 
-func TestEntryWords(t *testing.T) {
+func TestEntryEncoding(t *testing.T) {
 	entries := []Entry{
 		{Key: Key{Name: "i"}, Stamp: Stamp{Version: 1}, Text: "text", Backfilling: true, Replacing: true},
 		{Key: Key{Name: "a"}, Stamp: Stamp{Version: 2}, Alias: true, Target: "i"},
 		{Key: Key{"d", true}, Stamp: Stamp{3, true}},
 	}
-	var words [][]byte
+	var args [][]byte
 	for _, e := range entries {
-		words = e.AppendArgs(words)
+		args = e.AppendArgs(args)
 	}
-	got, err := ParseEntries(words)
+	got, err := ParseEntries(args)
 	if err != nil || !reflect.DeepEqual(got, entries) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	for _, damaged := range [][][]byte{words[1:], words[1:5]} {
+	for _, damaged := range [][][]byte{args[1:], args[1:5]} {
 		if _, err := ParseEntries(damaged); err == nil {
 			t.Errorf("%q is accepted", damaged)
 		}

@@ -5,19 +5,20 @@ import (
 	"strconv"
 )
 
-// Entry is a stamp with the definition that it stands for.
+// Entry is a key with its stamp and its definition.
 type Entry struct {
 	Key
 	Stamp
 	Target string // the name of the index, if Alias is set
-	Text   string // the commands that make an index or a dictionary
+	Text   string // the commands that create the index or dictionary
 
 	Alias       bool
-	Backfilling bool // the index does not have all documents yet
-	Replacing   bool // an older definition answers until it has
+	Backfilling bool // the index does not contain all documents yet
+	Replacing   bool // the previous index generation serves queries until the backfill is complete
 }
 
-// flagFields returns the fields that are encoded as bits, from the lowest on. Files have these bits: only append.
+// flagFields returns the fields that are encoded as flag bits, lowest bit first. The bits are persisted, so new fields
+// must be appended.
 func (e *Entry) flagFields() [5]*bool {
 	return [...]*bool{&e.Dictionary, &e.Dropped, &e.Alias, &e.Backfilling, &e.Replacing}
 }
@@ -31,10 +32,10 @@ func flagsOf(e *Entry) (flags uint64) {
 	return flags
 }
 
-// entryWords is the number of words of an encoded entry: name, version, flags, and target or text.
-const entryWords = 4
+// argsPerEntry is the number of arguments in an encoded entry: name, version, flags, and target or text.
+const argsPerEntry = 4
 
-// AppendArgs appends the entry as arguments of a command.
+// AppendArgs encodes the entry as command arguments and appends them to argv.
 func (e *Entry) AppendArgs(argv [][]byte) [][]byte {
 	content := e.Text
 	if e.Alias {
@@ -44,29 +45,29 @@ func (e *Entry) AppendArgs(argv [][]byte) [][]byte {
 	return append(argv, []byte(e.Name), version, flags, []byte(content))
 }
 
-var errDamaged = errors.New("damaged catalog entry")
+var errCorrupt = errors.New("corrupt catalog entry")
 
-// ParseVersion parses a version in decimal notation. It leaves the upper half of the range for After.
-func ParseVersion(word []byte) (Version, error) {
-	v, err := strconv.ParseUint(string(word), 10, 63)
+// ParseVersion parses a decimal version. It rejects versions of 2^63 and above, so that After cannot overflow.
+func ParseVersion(arg []byte) (Version, error) {
+	v, err := strconv.ParseUint(string(arg), 10, 63)
 	if err != nil {
-		return 0, errDamaged
+		return 0, errCorrupt
 	}
 	return Version(v), nil
 }
 
-// ParseEntries is the inverse of AppendArgs, for any number of entries.
-func ParseEntries(words [][]byte) ([]Entry, error) {
-	if len(words)%entryWords != 0 {
-		return nil, errDamaged
+// ParseEntries decodes any number of entries that AppendArgs has encoded.
+func ParseEntries(args [][]byte) ([]Entry, error) {
+	if len(args)%argsPerEntry != 0 {
+		return nil, errCorrupt
 	}
-	entries := make([]Entry, len(words)/entryWords)
+	entries := make([]Entry, len(args)/argsPerEntry)
 	for i := range entries {
-		e, w := &entries[i], words[i*entryWords:]
+		e, w := &entries[i], args[i*argsPerEntry:]
 		version, versionErr := ParseVersion(w[1])
 		flags, flagsErr := strconv.ParseUint(string(w[2]), 10, 64)
 		if versionErr != nil || flagsErr != nil || version == 0 {
-			return nil, errDamaged
+			return nil, errCorrupt
 		}
 		e.Name, e.Version = string(w[0]), version
 		for bit, field := range e.flagFields() {

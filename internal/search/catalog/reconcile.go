@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Node is what one master has reported.
+// Node is the catalog state that one master has reported.
 type Node struct {
 	Summary
 	HasSlots bool
-	Entries  map[Key]Entry // only Reconcile needs them
+	Entries  map[Key]Entry // required only by Reconcile
 }
 
 // flushedOnAll returns the version up to which all masters with slots have voted to drop the entries.
@@ -35,24 +35,24 @@ func InSync(nodes []Node) bool {
 
 // Flushing reports whether a client seems to be in the middle of flushing all masters.
 func Flushing(nodes []Node) bool {
-	everywhere := flushedOnAll(nodes)
+	flushed := flushedOnAll(nodes)
 	return slices.ContainsFunc(nodes, func(n Node) bool {
-		return n.HasSlots && n.JustFlushed && n.Flushed > everywhere
+		return n.HasSlots && n.JustFlushed && n.Flushed > flushed
 	})
 }
 
-// Repair is what one node has to do, in the order of the fields.
+// Repair lists the actions that bring one node up to date. They must be applied in the order of the fields.
 type Repair struct {
-	Reset   bool    // forget all definitions
-	Entries []Entry // install those that the catalog accepts; aliases come after their indexes
-	Horizon Version // unless it is 0, raise the horizon to it, if Summary.Live is Live then
+	Reset   bool    // first discard all definitions
+	Entries []Entry // entries to install if Catalog.Accepts them; aliases follow their indexes
+	Horizon Version // if nonzero, the new horizon, to be set only if Summary.Live then equals Live
 	Live    uint64
 }
 
-// Reconcile merges the catalogs of all masters, and returns a Repair for each of them.
+// Reconcile merges the catalogs of all masters and returns a Repair for each.
 //
-// A master without slots may just have joined, with definitions and tombstones that have nothing to do with this
-// cluster. So its catalog counts only if no master with slots has ever seen a definition.
+// A master without slots may have just joined, with definitions and tombstones that are unrelated to this cluster. Its
+// catalog is therefore merged only if no master with slots has ever seen a definition.
 func Reconcile(nodes []Node) []Repair {
 	sources := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !n.HasSlots || n.Clock == 0 })
 	if len(sources) == 0 {
@@ -71,7 +71,8 @@ func Reconcile(nodes []Node) []Repair {
 	return repairs
 }
 
-// merge returns the newest entry of each key. Those that were dropped in any way are tombstones.
+// merge returns the newest entry for each key. An entry becomes a tombstone if it was flushed, if a node has discarded
+// its tombstone, or if it is an alias without an index.
 func merge(sources []Node, flushed Version) map[Key]Entry {
 	merged := map[Key]Entry{}
 	for _, n := range sources {
@@ -103,7 +104,7 @@ func (e *Entry) tombstone() Entry {
 	return Entry{Key: e.Key, Stamp: Stamp{Version: e.Version, Dropped: true}}
 }
 
-// hasForgotten reports whether the node lacks an entry from before its horizon.
+// hasForgotten reports whether e is not newer than the node's horizon and the node lacks it, which implies a drop.
 func (n *Node) hasForgotten(e *Entry) bool {
 	if e.Version > n.Horizon {
 		return false
@@ -112,7 +113,7 @@ func (n *Node) hasForgotten(e *Entry) bool {
 	return !has
 }
 
-// repair returns what makes the catalog of a node the merged one.
+// repair returns the actions that turn the catalog of n into the merged catalog.
 func repair(n Node, merged map[Key]Entry, horizon Version) (r Repair) {
 	if !n.HasSlots && n.contradicts(merged, horizon) {
 		r.Reset, n = true, Node{}
@@ -142,7 +143,8 @@ func repair(n Node, merged map[Key]Entry, horizon Version) (r Repair) {
 	return r
 }
 
-// contradicts reports whether installing entries is not enough to make the node's catalog the merged one.
+// contradicts reports whether the node needs a reset, because installing entries cannot turn its catalog into the
+// merged catalog.
 func (n *Node) contradicts(merged map[Key]Entry, horizon Version) bool {
 	for k, own := range n.Entries {
 		obsolete := own.Dropped && own.Version <= horizon && merged[k].Version == 0

@@ -8,23 +8,23 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// Evaluate calculates the expression within a budget that does not depend on the configuration. values are those of
-// Properties, in the same order. The error is an Error, or that of the budget.
+// Evaluate evaluates the expression within a fixed budget that does not depend on the configuration. values holds the
+// value of each name in Properties, in the same order. The error is an Error or a budget error.
 func (e *Expression) Evaluate(values []Value) (Value, error) {
 	b := budgetFor(values)
 	return e.EvaluateWithin(values, &b)
 }
 
-// Matches evaluates the expression as the FILTER of an index. Unlike in a query, a property without a value is false
-// as an operand of && and ||, and so is any comparison with it, even !=. If the expression fails in any other way, it
-// does not match either. It fails only if the budget is exhausted.
+// Matches evaluates the expression as the FILTER of an index. Unlike in a query, a missing property is false as an
+// operand of && and ||, and so is any comparison with it, even !=. Any other evaluation error also means no match.
+// Matches returns an error only if the budget is exhausted.
 func (e *Expression) Matches(values []Value) (bool, error) {
 	b := budgetFor(values)
 	v, err := e.evaluate(&scope{values: values, budget: &b, missingIsFalse: true})
 	return err == nil && v.IsTrue(), b.Err()
 }
 
-// budgetFor returns the budget of one evaluation outside a command.
+// budgetFor returns the budget for one evaluation outside a command.
 func budgetFor(values []Value) budget.Budget {
 	b := budget.Fixed()
 	for i := range values {
@@ -33,13 +33,14 @@ func budgetFor(values []Value) budget.Budget {
 	return b
 }
 
-// EvaluateWithin is Evaluate with the budget of a command. No memory stays charged, not even that of the result.
+// EvaluateWithin is like Evaluate, but charges the budget b. It releases all memory charges before returning, including
+// the charge for the result.
 func (e *Expression) EvaluateWithin(values []Value, b *budget.Budget) (Value, error) {
 	return e.evaluate(&scope{values: values, budget: b})
 }
 
 func (e *Expression) evaluate(in *scope) (Value, error) {
-	if !in.budget.Step(e.parts) {
+	if !in.budget.Step(e.operands) {
 		return Value{}, in.budget.Err()
 	}
 	v, err := e.root.evaluate(in)
@@ -51,29 +52,29 @@ func (e *Expression) evaluate(in *scope) (Value, error) {
 type scope struct {
 	values    []Value
 	budget    *budget.Budget
-	allocated int // bytes charged for the results of functions
+	allocated int // bytes charged for function results
 
 	missingIsFalse bool // see Matches
 }
 
-// isFalse reports whether n is a property without a value that counts as false instead of as an error.
+// isFalse reports whether n is a missing property that counts as false instead of as an error.
 func (in *scope) isFalse(n node) bool {
 	if !in.missingIsFalse {
 		return false
 	}
 	f, ok := n.(field)
-	return ok && in.values[f.at].Kind == Missing
+	return ok && in.values[f.index].Kind == Missing
 }
 
-// charge charges a call before it is made, and reports whether the budget still holds. No function returns much more
-// text than its arguments have.
+// charge charges a function call in advance, and reports whether the evaluation is still within budget. The size of the
+// arguments serves as the estimate, because no function returns much more text than it receives.
 func (in *scope) charge(function string, args []Value) bool {
 	size := 0
 	for i := range args {
 		size += len(args[i].Text)
 	}
 	if function == "contains" || function == "split" {
-		// In the worst case the other arguments are compared at each byte of the first one, many bytes at a time.
+		// In the worst case, the other arguments are compared at every offset of the first argument, using SIMD.
 		const vectorized = 4
 		text := len(args[0].Text)
 		in.budget.Scan(budget.Product(text, size-text) / vectorized)
@@ -82,7 +83,7 @@ func (in *scope) charge(function string, args []Value) bool {
 	return in.budget.Alloc(size)
 }
 
-// RootLabel names the part that is evaluated last, as FT.PROFILE does: "Function upper", "Predicate <".
+// RootLabel describes the root node of the expression for FT.PROFILE, for example "Function upper" or "Predicate <".
 func (e *Expression) RootLabel() string {
 	switch n := e.root.(type) {
 	case constant:
@@ -94,30 +95,30 @@ func (e *Expression) RootLabel() string {
 		return "Property " + n.name
 	case *logical:
 		if n.or {
-			return "Predicate " + or.mark()
+			return "Predicate " + or.spelling()
 		}
-		return "Predicate " + and.mark()
+		return "Predicate " + and.spelling()
 	case *comparison:
-		return "Predicate " + n.operator.mark()
+		return "Predicate " + n.operator.spelling()
 	case *arithmetic:
-		return "Operator " + n.operator.mark()
+		return "Operator " + n.operator.spelling()
 	case *call:
 		return "Function " + n.name
 	}
 	return "Inverted"
 }
 
-// node is a part of an expression.
+// node is a node of the syntax tree.
 type node interface {
 	evaluate(in *scope) (Value, error)
 }
 
 type (
 	constant Value
-	// field is a property.
+	// field is a reference to a property.
 	field struct {
-		at   int // among those of the expression
-		name string
+		index int // index into Expression.properties
+		name  string
 	}
 	// negation is !a
 	negation struct{ inner node }
@@ -134,7 +135,7 @@ type (
 		operator    kind
 		left, right node
 	}
-	// call is that of a function.
+	// call is a function call.
 	call struct {
 		name string
 		function
@@ -142,12 +143,12 @@ type (
 	}
 )
 
-// join returns the part that an operator makes of two others.
-func join(operator kind, left, right node) node {
-	switch operators[operator] {
-	case operators[or], operators[and]:
+// newBinary returns the node for a binary operator.
+func newBinary(operator kind, left, right node) node {
+	switch precedence[operator] {
+	case precedence[or], precedence[and]:
 		return &logical{operator == or, left, right}
-	case comparisons:
+	case comparisonPrecedence:
 		return &comparison{operator, left, right}
 	}
 	return &arithmetic{operator, left, right}
@@ -155,20 +156,20 @@ func join(operator kind, left, right node) node {
 
 func (c constant) evaluate(*scope) (Value, error) { return Value(c), nil }
 
-func (f field) evaluate(in *scope) (Value, error) { return in.values[f.at], nil }
+func (f field) evaluate(in *scope) (Value, error) { return in.values[f.index], nil }
 
 func (n negation) evaluate(in *scope) (Value, error) {
-	v, err := needed(n.inner, in)
-	return ofBool(!v.IsTrue()), err
+	v, err := evaluateRequired(n.inner, in)
+	return boolValue(!v.IsTrue()), err
 }
 
 func (l *logical) evaluate(in *scope) (Value, error) {
 	holds, err := truth(l.left, in)
 	if err != nil || holds == l.or {
-		return ofBool(l.or), err
+		return boolValue(l.or), err
 	}
 	holds, err = truth(l.right, in)
-	return ofBool(holds), err
+	return boolValue(holds), err
 }
 
 // truth evaluates an operand of && or ||.
@@ -176,27 +177,27 @@ func truth(n node, in *scope) (bool, error) {
 	if in.isFalse(n) {
 		return false, nil
 	}
-	v, err := needed(n, in)
+	v, err := evaluateRequired(n, in)
 	return v.IsTrue(), err
 }
 
 func (c *comparison) evaluate(in *scope) (Value, error) {
 	if in.isFalse(c.left) || in.isFalse(c.right) {
-		return ofBool(false), nil
+		return boolValue(false), nil
 	}
-	a, err := needed(c.left, in)
+	a, err := evaluateRequired(c.left, in)
 	if err != nil {
 		return Value{}, err
 	}
-	b, err := needed(c.right, in)
+	b, err := evaluateRequired(c.right, in)
 	if err != nil {
 		return Value{}, err
 	}
 	switch c.operator {
 	case equals:
-		return ofBool(equal(a, b)), nil
-	case differs:
-		return ofBool(!equal(a, b)), nil
+		return boolValue(equal(a, b)), nil
+	case notEquals:
+		return boolValue(!equal(a, b)), nil
 	}
 	n, problem := compare(a, b)
 	if problem != "" {
@@ -204,13 +205,13 @@ func (c *comparison) evaluate(in *scope) (Value, error) {
 	}
 	switch c.operator {
 	case less:
-		return ofBool(n < 0), nil
-	case atMost:
-		return ofBool(n <= 0), nil
+		return boolValue(n < 0), nil
+	case lessOrEqual:
+		return boolValue(n <= 0), nil
 	case greater:
-		return ofBool(n > 0), nil
+		return boolValue(n > 0), nil
 	}
-	return ofBool(n >= 0), nil
+	return boolValue(n >= 0), nil
 }
 
 func (a *arithmetic) evaluate(in *scope) (Value, error) {
@@ -237,12 +238,12 @@ func (a *arithmetic) evaluate(in *scope) (Value, error) {
 	case power:
 		result = math.Pow(x, y)
 	}
-	return NumberValue(undefined(result, x, y)), nil
+	return NumberValue(withNaNSign(result, x, y)), nil
 }
 
-// undefined returns a result with the sign that it has in Redis if it is not a number: a minus, unless an operand had
-// none already.
-func undefined(result float64, operands ...float64) float64 {
+// withNaNSign returns result, with the sign that Redis would print if result is NaN. A NaN operand is propagated
+// unchanged, and any other NaN is negative.
+func withNaNSign(result float64, operands ...float64) float64 {
 	if !math.IsNaN(result) {
 		return result
 	}
@@ -254,9 +255,9 @@ func undefined(result float64, operands ...float64) float64 {
 	return math.Copysign(result, -1)
 }
 
-// operand returns a part's value as a number.
+// operand evaluates n and converts the result to a number.
 func operand(n node, in *scope) (float64, error) {
-	v, err := needed(n, in)
+	v, err := evaluateRequired(n, in)
 	if err != nil {
 		return 0, err
 	}
@@ -267,19 +268,21 @@ func operand(n node, in *scope) (float64, error) {
 	return f, nil
 }
 
-const lacks = "SEARCH_VALUE_NOT_FOUND Could not find the value for a parameter name, consider using EXISTS if " +
-	"applicable for "
+const missingValueMessage = "SEARCH_VALUE_NOT_FOUND Could not find the value for a parameter name, " +
+	"consider using EXISTS if applicable for "
 
-// IsMissing says whether an error of Evaluate is that a property has no value.
-func IsMissing(err error) bool { return err != nil && strings.HasPrefix(err.Error(), lacks) }
+// IsMissing reports whether err is the error that Evaluate returns for a property without a value.
+func IsMissing(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), missingValueMessage)
+}
 
-// needed returns a part's value, which must not be that of a property without one.
-func needed(n node, in *scope) (Value, error) {
+// evaluateRequired evaluates n, and returns an error if n is a property without a value.
+func evaluateRequired(n node, in *scope) (Value, error) {
 	v, err := n.evaluate(in)
 	if f, ok := n.(field); ok && v.Kind == Missing {
-		return v, Error(lacks + f.name)
+		return v, Error(missingValueMessage + f.name)
 	}
-	if err == nil && v.Text != "" && !in.budget.Scan(len(v.Text)) { // whoever needs a text reads it
+	if err == nil && v.Text != "" && !in.budget.Scan(len(v.Text)) { // charge for the caller's scan of the string
 		return Value{}, in.budget.Err()
 	}
 	return v, err
@@ -287,7 +290,7 @@ func needed(n node, in *scope) (Value, error) {
 
 func (c *call) evaluate(in *scope) (Value, error) {
 	if c.name == "case" {
-		return choose(c.args, in)
+		return evaluateCase(c.args, in)
 	}
 	args := make([]Value, len(c.args))
 	for i, n := range c.args {
@@ -295,7 +298,7 @@ func (c *call) evaluate(in *scope) (Value, error) {
 		if c.name == "exists" || c.name == "matched_terms" {
 			args[i], err = n.evaluate(in)
 		} else {
-			args[i], err = needed(n, in)
+			args[i], err = evaluateRequired(n, in)
 		}
 		if err != nil {
 			return Value{}, err
@@ -307,69 +310,69 @@ func (c *call) evaluate(in *scope) (Value, error) {
 	return c.run(args)
 }
 
-// choose is case(condition, a, b): a or b, of which the other one is not looked at.
-func choose(args []node, in *scope) (Value, error) {
-	condition, err := needed(args[0], in)
+// evaluateCase implements case(condition, a, b). It evaluates only the selected branch.
+func evaluateCase(args []node, in *scope) (Value, error) {
+	condition, err := evaluateRequired(args[0], in)
 	switch {
 	case err != nil:
 		return Value{}, err
 	case condition.IsTrue():
-		return needed(args[1], in)
+		return evaluateRequired(args[1], in)
 	}
-	return needed(args[2], in)
+	return evaluateRequired(args[2], in)
 }
 
-// function is what can be called.
+// function describes a built-in function.
 type function struct {
-	least, most int // arguments
-	run         func(args []Value) (Value, error)
+	minArgs, maxArgs int // range of the argument count
+	run              func(args []Value) (Value, error)
 }
 
-const anyNumber = math.MaxUint16
+const variadic = math.MaxUint16
 
-// functions are those that expressions can call.
+// functions maps lowercase names to built-in functions.
 var functions = map[string]function{
-	"lower": {1, 1, lower}, "upper": {1, 1, upper}, "substr": {3, 3, substring}, "format": {1, anyNumber, format},
+	"lower": {1, 1, lower}, "upper": {1, 1, upper}, "substr": {3, 3, substring}, "format": {1, variadic, format},
 	"split": {1, 3, split}, "to_number": {1, 1, toNumber}, "to_str": {1, 1, toText}, "exists": {1, 1, exists},
 	"startswith": {2, 2, startsWith}, "contains": {2, 2, contains}, "strlen": {1, 1, length},
 	"matched_terms": {0, 1, matchedTerms}, "case": {3, 3, nil},
 
-	"log": {1, 1, ofNumber(math.Log)}, "log2": {1, 1, ofNumber(math.Log2)}, "exp": {1, 1, ofNumber(math.Exp)},
-	"sqrt": {1, 1, ofNumber(math.Sqrt)}, "floor": {1, 1, ofNumber(math.Floor)}, "ceil": {1, 1, ofNumber(math.Ceil)},
-	"abs": {1, 1, ofNumber(math.Abs)},
+	"log": {1, 1, numericFunc(math.Log)}, "log2": {1, 1, numericFunc(math.Log2)}, "exp": {1, 1, numericFunc(math.Exp)},
+	"sqrt": {1, 1, numericFunc(math.Sqrt)}, "floor": {1, 1, numericFunc(math.Floor)},
+	"ceil": {1, 1, numericFunc(math.Ceil)}, "abs": {1, 1, numericFunc(math.Abs)},
 
-	"geodistance": {2, 4, distance},
+	"geodistance": {2, 4, geoDistance},
 
 	"timefmt": {1, 2, formatTime}, "parsetime": {2, 2, parseTime},
-	"minute": {1, 1, ofTime(minute)}, "hour": {1, 1, ofTime(hour)}, "day": {1, 1, ofTime(day)},
-	"month": {1, 1, ofTime(month)}, "monthofyear": {1, 1, ofTime(monthOfYear)}, "year": {1, 1, ofTime(year)},
-	"dayofmonth": {1, 1, ofTime(dayOfMonth)}, "dayofweek": {1, 1, ofTime(dayOfWeek)},
-	"dayofyear": {1, 1, ofTime(dayOfYear)},
+	"minute": {1, 1, timeFunc(minute)}, "hour": {1, 1, timeFunc(hour)}, "day": {1, 1, timeFunc(day)},
+	"month": {1, 1, timeFunc(month)}, "monthofyear": {1, 1, timeFunc(monthOfYear)}, "year": {1, 1, timeFunc(year)},
+	"dayofmonth": {1, 1, timeFunc(dayOfMonth)}, "dayofweek": {1, 1, timeFunc(dayOfWeek)},
+	"dayofyear": {1, 1, timeFunc(dayOfYear)},
 }
 
-// ofNumber makes a function of one that calculates with numbers.
-func ofNumber(f func(float64) float64) func([]Value) (Value, error) {
+// numericFunc adapts a math function to a built-in function.
+func numericFunc(f func(float64) float64) func([]Value) (Value, error) {
 	return func(args []Value) (Value, error) {
 		x, ok := args[0].ToNumber()
 		if !ok {
 			return NumberValue(math.NaN()), nil
 		}
-		return NumberValue(undefined(f(x), x)), nil
+		return NumberValue(withNaNSign(f(x), x)), nil
 	}
 }
 
-// typeNumbers are how Redis's errors call the kinds of values.
+// typeNumbers maps each Kind to the type number in Redis's error messages.
 var typeNumbers = [...]int{Missing: 3, Null: 3, Number: 1, Text: 2, List: 5, Map: 8}
 
-// wrongKind is the error for an argument of the wrong kind.
+// wrongKind returns the error for an argument of the wrong type.
 func wrongKind(args []Value, i int, function, check string) error {
 	return Error(fmt.Sprintf("SEARCH_PARSE_ARGS Invalid type (%d) for argument %d in function '%s'. "+
 		"VALIDATE_ARG__%s was false.",
 		typeNumbers[args[i].Kind], i, function, check))
 }
 
-// texts checks that all arguments are texts.
-func texts(args []Value, function string) error {
+// requireStrings returns an error unless all arguments are strings.
+func requireStrings(args []Value, function string) error {
 	for i := range args {
 		if args[i].Kind != Text {
 			return wrongKind(args, i, function, "STRING(v, 0)")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// valueOf returns a property of the document that the tests calculate with.
+// valueOf returns a property of the test document.
 func valueOf(name string) Value {
 	switch name {
 	case "price":
@@ -22,8 +22,9 @@ func valueOf(name string) Value {
 	return Value{}
 }
 
-// calculate returns what an expression makes of the document: its text, or the error behind a minus.
-func calculate(source string) string {
+// evalString evaluates an expression on the test document. It returns the result as text, or the error prefixed with a
+// minus.
+func evalString(source string) string {
 	e, err := Parse(source)
 	if err != nil {
 		return "-" + err.Error()
@@ -38,15 +39,15 @@ func calculate(source string) string {
 	}
 	if v.Kind == List {
 		var parts []string
-		for _, part := range v.List {
-			parts = append(parts, part.shown())
+		for _, elem := range v.List {
+			parts = append(parts, elem.displayText())
 		}
 		return "[" + strings.Join(parts, " ") + "]"
 	}
-	return v.shown()
+	return v.displayText()
 }
 
-// The results are those of RediSearch 8.0.
+// The expected results come from RediSearch 8.0.
 func TestExpressions(t *testing.T) {
 	for _, c := range []struct{ source, want string }{
 		{"1.50", "1.5"},
@@ -155,21 +156,21 @@ func TestExpressions(t *testing.T) {
 		{"dayofyear(1600000000)", "256"},
 		{"year(-1)", "(null)"},
 	} {
-		if got := calculate(c.source); got != c.want {
+		if got := evalString(c.source); got != c.want {
 			t.Errorf("%s\ngot  %s\nwant %s", c.source, got, c.want)
 		}
 	}
 }
 
-// No expression takes the server down, however long or deep it is.
+// Expressions of any length and depth must not crash the server.
 func TestLongAndDeepExpressions(t *testing.T) {
-	for _, part := range []string{"(", "!", "1+", "1 + ", "2^", "upper(", "'", "@a,", "format('%s%s',", "1 < ", "é"} {
-		if got := calculate(strings.Repeat(part, 100_000)); got[0] != '-' {
-			t.Errorf("%s...: no error", part)
+	for _, elem := range []string{"(", "!", "1+", "1 + ", "2^", "upper(", "'", "@a,", "format('%s%s',", "1 < ", "é"} {
+		if got := evalString(strings.Repeat(elem, 100_000)); got[0] != '-' {
+			t.Errorf("%s...: no error", elem)
 		}
 	}
 	parts := strings.Repeat("%s", 1100)
-	if got := calculate("format('" + parts + "'" + strings.Repeat(",'"+parts+"'", 1100) + ")"); got[0] != '-' {
+	if got := evalString("format('" + parts + "'" + strings.Repeat(",'"+parts+"'", 1100) + ")"); got[0] != '-' {
 		t.Errorf("format made a text of %d bytes", len(got))
 	}
 }
@@ -181,5 +182,5 @@ func FuzzExpression(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
-	f.Fuzz(func(_ *testing.T, source string) { calculate(source) })
+	f.Fuzz(func(_ *testing.T, source string) { evalString(source) })
 }

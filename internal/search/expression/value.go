@@ -9,46 +9,47 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Value is what a property has, or what an expression makes of it. The zero Value is Missing.
+// Value is the dynamically typed value of a property or an expression. The zero Value is Missing.
 type Value struct {
 	Kind   Kind
 	Number float64
 	Text   string
 	List   []Value
-	// Source is the list of which the value is the first one, as replies show it; "": it is from no list.
+	// Source is set if the value is the first element of a multi-valued field. It holds the serialized field, which
+	// replies show instead of the value.
 	Source string
 }
 
-// Kind is what a value is.
+// Kind is the type of a Value.
 type Kind uint8
 
-// The kinds of values.
+// Value types.
 const (
-	Missing Kind = iota // the property has none
+	Missing Kind = iota // the property has no value
 	Null
 	Number
 	Text
 	List
-	Map // List holds names and values in turn
+	Map // List holds alternating names and values
 )
 
-// NumberValue returns a number as a value.
+// NumberValue returns f as a Value.
 func NumberValue(f float64) Value { return Value{Kind: Number, Number: f} }
 
-// TextValue returns a text as a value.
+// TextValue returns s as a Value.
 func TextValue(s string) Value { return Value{Kind: Text, Text: s} }
 
-func ofBool(b bool) Value {
+func boolValue(b bool) Value {
 	if b {
 		return NumberValue(1)
 	}
 	return NumberValue(0)
 }
 
-// null is what functions return whose arguments are of no use.
+// null is the result of a function whose arguments are unsuitable.
 var null = Value{Kind: Null}
 
-// Reply writes the value as replies show it: numbers are texts, too.
+// Reply writes v in RESP. Numbers are written as bulk strings.
 func (v Value) Reply(to *resp.Writer) {
 	if v.Source != "" {
 		to.BulkString(v.Source)
@@ -61,20 +62,21 @@ func (v Value) Reply(to *resp.Writer) {
 		to.Bulk(AppendNumber(nil, v.Number))
 	case List:
 		to.Array(len(v.List))
-		for _, part := range v.List {
-			part.Reply(to)
+		for _, elem := range v.List {
+			elem.Reply(to)
 		}
 	case Map:
 		to.Map(len(v.List) / 2)
-		for _, part := range v.List {
-			part.Reply(to)
+		for _, elem := range v.List {
+			elem.Reply(to)
 		}
 	default:
 		to.Null()
 	}
 }
 
-// AppendNumber appends a number as replies show it: all digits of an integer, up to twelve of others.
+// AppendNumber appends f in the format of replies: integers in full, and other numbers with up to 12 significant
+// digits.
 func AppendNumber(b []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):
@@ -93,10 +95,10 @@ func AppendNumber(b []byte, f float64) []byte {
 	return strconv.AppendFloat(b, f, 'g', 12, 64)
 }
 
-// IsTrue says whether a value counts as true: numbers but 0, and texts and lists that are not empty.
+// IsTrue reports whether v is a nonzero number, a non-empty string or a non-empty list.
 func (v Value) IsTrue() bool { return v.Number != 0 || v.Text != "" || len(v.List) > 0 }
 
-// ToNumber returns the number that a value is, or that a text consists of.
+// ToNumber converts a number or a numeric string to a float64, and reports whether it succeeded.
 func (v Value) ToNumber() (f float64, ok bool) {
 	switch v.Kind {
 	case Number:
@@ -107,13 +109,13 @@ func (v Value) ToNumber() (f float64, ok bool) {
 	return 0, false
 }
 
-// parseNumber reads a number as C does: the empty text is 0, and spaces may stand in front.
+// parseNumber parses a number like C's strtod: the empty string is 0, and leading white space is skipped.
 func parseNumber(s string) (f float64, ok bool) {
 	if s == "" {
 		return 0, true
 	}
 	s = strings.TrimLeft(s, " \t\n\v\f\r")
-	if f, ok = num.ParseFloat([]byte(s)); ok {
+	if f, ok := num.ParseFloat([]byte(s)); ok {
 		return f, true
 	}
 	if unsigned := strings.TrimLeft(s, "+-"); len(s)-len(unsigned) <= 1 && strings.EqualFold(unsigned, "nan") {
@@ -124,16 +126,17 @@ func parseNumber(s string) (f float64, ok bool) {
 
 func (v Value) isNull() bool { return v.Kind <= Null }
 
-// Compare orders two values: those that are missing or null come first, and a text beside a number counts as a number
-// if it is one.
+// Compare orders two values for sorting and returns -1, 0 or 1. Missing and null values come first. A string and a
+// number are compared as numbers if the string is numeric, and otherwise as strings.
 func Compare(a, b Value) int {
 	if n, problem := compare(a, b); problem == "" {
 		return n
 	}
-	return strings.Compare(a.plain(), b.plain())
+	return strings.Compare(a.sortText(), b.sortText())
 }
 
-// compare is Compare for expressions, where a text that is no number can't be compared with one. problem is that text.
+// compare is the comparison used in expressions, where a non-numeric string cannot be compared with a number. In that
+// case it returns the offending value as problem.
 func compare(a, b Value) (n int, problem string) {
 	switch {
 	case a.isNull() && b.isNull():
@@ -147,11 +150,11 @@ func compare(a, b Value) (n int, problem string) {
 	}
 	x, ok := a.ToNumber()
 	if !ok {
-		return 0, a.shown()
+		return 0, a.displayText()
 	}
 	y, ok := b.ToNumber()
 	if !ok {
-		return 0, b.shown()
+		return 0, b.displayText()
 	}
 	switch {
 	case x < y:
@@ -159,19 +162,19 @@ func compare(a, b Value) (n int, problem string) {
 	case x > y:
 		return 1, ""
 	}
-	return 0, "" // also if one is not a number at all
+	return 0, "" // also if either number is NaN
 }
 
-// plain returns the text by which values are compared that can't be compared otherwise.
-func (v Value) plain() string {
+// sortText returns the string by which Compare orders values that are not comparable as numbers.
+func (v Value) sortText() string {
 	if v.Kind == Number {
 		return strconv.FormatFloat(v.Number, 'f', 6, 64)
 	}
 	return v.Text
 }
 
-// shown returns the text that errors and format have for a value.
-func (v Value) shown() string {
+// displayText returns v as it appears in error messages and in the result of format().
+func (v Value) displayText() string {
 	switch v.Kind {
 	case Text:
 		return v.Text
@@ -181,7 +184,7 @@ func (v Value) shown() string {
 	return "(null)"
 }
 
-// equal says whether two values are the same. A text that is no number differs from all numbers.
+// equal reports whether a and b are equal. A non-numeric string is not equal to any number.
 func equal(a, b Value) bool {
 	if a.isNull() != b.isNull() {
 		return false

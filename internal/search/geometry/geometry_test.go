@@ -37,17 +37,17 @@ func TestRelations(t *testing.T) {
 		{square, hole, false, true},
 		{"POLYGON((2 2, 2 8, 8 8, 8 2))", hole, false, true}, // fills the hole
 		{"POLYGON((3 3, 3 7, 7 7, 7 3))", hole, false, false},
-		{"POLYGON((0 0, 0 5, 5 5, 5 0))", square, true, true}, // along the border
+		{"POLYGON((0 0, 0 5, 5 5, 5 0))", square, true, true}, // shares part of the boundary
 		{"POLYGON((0 0, 0 5, 11 5, 5 0))", square, false, true},
 		{"POLYGON((10 0, 10 10, 20 10, 20 0))", square, false, true}, // side by side
 		{"POLYGON((4 4, 4 9, 6 9, 6 4))", horseshoe, false, false},
-		{"POLYGON((0 3, 0 9, 10 9, 10 3))", horseshoe, false, true}, // over the gap
+		{"POLYGON((0 3, 0 9, 10 9, 10 3))", horseshoe, false, true}, // spans the gap
 		{"POLYGON((1 1, 1 2, 9 2, 9 1))", horseshoe, true, true},
 		{square, "POLYGON((-5 -5, -5 50, 50 50, 50 -5))", true, true},
 	} {
 		for _, flat := range []bool{true, false} {
 			if !flat && strings.Count(c.shape+c.other, "POLYGON") == 2 {
-				continue // there the shortest ways between points are other ones
+				continue // on the sphere the edges are great-circle arcs, so the results differ
 			}
 			for relation, want := range map[string]bool{"WITHIN": c.within, "INTERSECTS": c.meet, "DISJOINT": !c.meet} {
 				if got := matches(t, relation, c.shape, c.other, flat); got != want {
@@ -63,7 +63,7 @@ func TestRelations(t *testing.T) {
 
 func matches(t *testing.T, relation, of, to string, flat bool) bool {
 	t.Helper()
-	numbers, err := AppendEncoded(nil, of, flat)
+	encoded, err := AppendEncoded(nil, of, flat)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,13 +71,13 @@ func matches(t *testing.T, relation, of, to string, flat bool) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return f.Matches(numbers)
+	return f.Matches(encoded)
 }
 
 func TestSphere(t *testing.T) {
 	const north = "POLYGON((0 80, 90 80, 180 80, -90 80))"
 	const pacific = "POLYGON((170 -10, 170 10, -170 10, -170 -10))"
-	const wide = "POLYGON((0 50, 60 50, 60 40, 0 40))" // its northern border leads over 53 degrees
+	const wide = "POLYGON((0 50, 60 50, 60 40, 0 40))" // its northern edge reaches latitude 53
 	for _, c := range []struct {
 		of, to string
 		want   bool
@@ -96,7 +96,7 @@ func TestSphere(t *testing.T) {
 	}
 }
 
-// TestAgainstCells compares with shapes made of squares, which can be counted.
+// TestAgainstCells checks the predicates against a model that represents each shape as a set of grid cells.
 func TestAgainstCells(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	const size = 6
@@ -148,7 +148,7 @@ func TestErrors(t *testing.T) {
 		"POLYGON((1 1, 1 9, 1 5, 9 1, 1 1))": "invalid geometry: Geometry has spikes",
 		"POLYGON((1 5, 1 9, 9 1, 1 1, 1 7))": "invalid geometry: Geometry has spikes",
 		"POLYGON((0 0, 1 1, inf 0))":         "invalid geometry: Geometry has point(s) with invalid coordinate(s)",
-		"POLYGON((" + strings.Repeat("1 2, 3 4, ", mostPoints) + "1 2))": "invalid geometry: " +
+		"POLYGON((" + strings.Repeat("1 2, 3 4, ", maxPoints) + "1 2))": "invalid geometry: " +
 			"Geometry has too many points",
 	} {
 		if _, err := AppendEncoded(nil, text, true); err == nil || err.Error() != want {
@@ -183,18 +183,18 @@ func FuzzShapes(f *testing.F) {
 	f.Add("POINT(1 2)", horseshoe)
 	f.Fuzz(func(t *testing.T, a, b string) {
 		for _, flat := range []bool{true, false} {
-			numbers, err := AppendEncoded(nil, a, flat)
+			encoded, err := AppendEncoded(nil, a, flat)
 			if err != nil {
 				continue
 			}
 			if finder, err := NewMatcher("WITHIN", b, flat); err == nil {
-				finder.Matches(numbers)
+				finder.Matches(encoded)
 			}
 		}
 	})
 }
 
-// TestSharedMeridian: on a sphere, too, a border may lie on another one, which numbers with rounding errors hide.
+// Boundaries that coincide on the sphere must be detected as such, despite rounding errors.
 func TestSharedMeridian(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	for range 3000 {
@@ -216,7 +216,7 @@ func TestHolesMustLieInside(t *testing.T) {
 	for holes, want := range map[string]string{
 		hole:                                    "",
 		hole + ", (16 16, 18 16, 18 18, 16 16)": "",
-		"(1 1, 5 3, 3 5, 1 1)":                  "", // it touches the border
+		"(1 1, 5 3, 3 5, 1 1)":                  "", // touches the outer ring
 		"(5 25, 15 25, 15 35, 5 25)":            "outside the outer boundary",
 		"(20 20, 25 22, 22 25, 20 20)":          "outside the outer boundary",
 		hole + ", (9 9, 11 9, 11 11, 9 9)":      "nested interior rings",
@@ -231,11 +231,12 @@ func TestHolesMustLieInside(t *testing.T) {
 	}
 }
 
-// BenchmarkStar checks the worst polygon: it has as many corners as are allowed, and most of its edges overlap.
+// BenchmarkStar validates the worst-case polygon: it has the maximum number of vertices, and most of its edges overlap
+// in x.
 func BenchmarkStar(b *testing.B) {
 	var corners []string
-	for i := range mostPoints {
-		y, x := math.Sincos(2 * math.Pi * float64(i) / mostPoints)
+	for i := range maxPoints {
+		y, x := math.Sincos(2 * math.Pi * float64(i) / maxPoints)
 		radius := float64(1 + i%2*40)
 		corners = append(corners, fmt.Sprint(x*radius, y*radius))
 	}

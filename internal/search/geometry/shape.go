@@ -1,13 +1,15 @@
-// Package geometry says how points and polygons lie to each other, in a plane or on a sphere.
+// Package geometry implements GEOSHAPE fields. It parses points and polygons from well-known text (WKT), validates
+// them, and evaluates the predicates WITHIN, CONTAINS, INTERSECTS and DISJOINT in the plane or on the sphere.
 //
-// Points are vectors of three numbers: x, y and 1 in a plane, and on a sphere the direction from its middle. Then the
-// determinant of three points says in both cases on which side of a line the third one lies, where on a sphere lines
-// are the shortest ways. So there is one code for both:
+// Points are 3D vectors: homogeneous coordinates (x, y, 1) in the plane, and unit vectors on the sphere. In both cases
+// the sign of the determinant of three points is the orientation test, which gives the side of the line through the
+// first two points on which the third lies. On the sphere, lines are great circles. The same code therefore handles
+// both coordinate systems:
 //
 //	side(a, b, p)   > 0     p
 //	                     a ───> b
 //
-// Polygons on a sphere are smaller than half of it.
+// Spherical polygons must be smaller than a hemisphere.
 package geometry
 
 import (
@@ -17,12 +19,12 @@ import (
 	"slices"
 )
 
-// vector is no array, because the compiler keeps only the fields of a struct in registers.
+// vector is a point or a direction. It is a struct because the compiler does not keep arrays in registers.
 type vector struct{ x, y, z float64 }
 
 func (a vector) plus(b vector) vector  { return vector{a.x + b.x, a.y + b.y, a.z + b.z} }
 func (a vector) minus(b vector) vector { return vector{a.x - b.x, a.y - b.y, a.z - b.z} }
-func (a vector) over(n float64) vector { return vector{a.x / n, a.y / n, a.z / n} }
+func (a vector) div(n float64) vector  { return vector{a.x / n, a.y / n, a.z / n} }
 func (a vector) dot(b vector) float64  { return a.x*b.x + a.y*b.y + a.z*b.z }
 func (a vector) length() float64       { return math.Sqrt(a.dot(a)) }
 
@@ -30,55 +32,56 @@ func (a vector) cross(b vector) vector {
 	return vector{a.y*b.z - a.z*b.y, a.z*b.x - a.x*b.z, a.x*b.y - a.y*b.x}
 }
 
-// middle is the point between two others.
-func middle(a, b vector) vector { return a.plus(b).over(2) }
+// midpoint returns the point halfway between a and b.
+func midpoint(a, b vector) vector { return a.plus(b).div(2) }
 
-// side is 1 if p lies left of the line from a to b, -1 if it lies right of it, and 0 if it lies on it.
+// side is the orientation test. It returns 1 if p lies left of the line from a to b, -1 if p lies right of it, and 0 if
+// p lies on it within rounding error.
 func side(a, b, p vector) int {
 	ab, ap := b.minus(a), p.minus(a)
-	switch d, doubt := a.dot(ab.cross(ap)), 4e-15*a.length()*(ab.length()+ap.length()); {
-	case d > doubt:
+	switch d, tolerance := a.dot(ab.cross(ap)), 4e-15*a.length()*(ab.length()+ap.length()); {
+	case d > tolerance:
 		return 1
-	case d < -doubt:
+	case d < -tolerance:
 		return -1
 	}
 	return 0
 }
 
-// edge is a part of a border, from one point to the next.
+// An edge is a segment of a ring between two consecutive vertices.
 type edge struct{ a, b vector }
 
-// has says whether a point that is known to lie on the line lies between the ends.
-func (e *edge) has(p vector) bool { return p.minus(e.a).dot(p.minus(e.b)) <= 0 }
+// spans reports whether p, which must be collinear with e, lies between the endpoints of e.
+func (e *edge) spans(p vector) bool { return p.minus(e.a).dot(p.minus(e.b)) <= 0 }
 
-// crosses says whether two edges cross, each between the ends of the other one. Touching is no crossing.
+// crosses reports whether e and f intersect at a point in the interior of both. Edges that only touch do not cross.
 func (e *edge) crosses(f *edge) bool {
 	c := side(e.a, e.b, f.a)
 	return c != 0 && side(e.a, e.b, f.b) == -c && side(f.a, f.b, e.a) == -c && side(f.a, f.b, e.b) == c
 }
 
-// normal stands at right angles on the line of an edge, and points to its left.
+// normal returns a vector that is perpendicular to e and points to its left.
 func (e *edge) normal() vector { return e.a.cross(e.b.minus(e.a)) }
 
-// isBeside says that both ends of an edge lie on one side of the line through a point with a normal. The edge then
-// crosses nothing on that line, and this is much quicker to find out.
-func (e *edge) isBeside(p, normal vector) bool {
+// isOnOneSide reports whether both endpoints of e lie on the same side of the line through p with the given normal. If
+// so, e crosses no edge on that line. This test is much cheaper than crosses.
+func (e *edge) isOnOneSide(p, normal vector) bool {
 	return normal.dot(e.a.minus(p))*normal.dot(e.b.minus(p)) > 0
 }
 
 // shape is a point or a polygon.
 type shape struct {
-	edges []edge // of all rings; of a point the one from it to itself
+	edges []edge // edges of all rings; a point has one edge of length zero
 	flat  bool
-	// All of it lies in a circle.
+	// The bounding circle.
 	center vector
-	radius float64 // measured straight, also on a sphere
+	radius float64 // straight-line distance, even on the sphere
 }
 
 func (s *shape) isPoint() bool { return len(s.edges) == 1 }
 
-// set makes a shape of its rings.
-func (s *shape) set(rings [][]place, flat bool) {
+// set initializes s from its rings.
+func (s *shape) set(rings [][]coord, flat bool) {
 	s.edges, s.flat, s.center, s.radius = s.edges[:0], flat, vector{}, 0
 	for _, ring := range rings {
 		last := vectorOf(ring[len(ring)-1], flat)
@@ -90,10 +93,10 @@ func (s *shape) set(rings [][]place, flat bool) {
 	}
 	n := float64(len(s.edges))
 	for i := range s.edges {
-		s.center = s.center.plus(s.edges[i].a.over(n))
+		s.center = s.center.plus(s.edges[i].a.div(n))
 	}
 	if length := s.center.length(); !flat && length > 0 {
-		s.center = s.center.over(length)
+		s.center = s.center.div(length)
 	}
 	for i := range s.edges {
 		s.radius = max(s.radius, s.edges[i].a.minus(s.center).length())
@@ -101,7 +104,7 @@ func (s *shape) set(rings [][]place, flat bool) {
 	s.radius *= 1 + 1e-9
 }
 
-func vectorOf(p place, flat bool) vector {
+func vectorOf(p coord, flat bool) vector {
 	if flat {
 		return vector{p[0], p[1], 1}
 	}
@@ -109,27 +112,27 @@ func vectorOf(p place, flat bool) vector {
 	return vector{math.Cos(lat) * math.Cos(lon), math.Cos(lat) * math.Sin(lon), math.Sin(lat)}
 }
 
-// where says where a point lies: 1 inside, 0 on the border, -1 outside.
-func (s *shape) where(p vector) int {
-	ahead := vector{p.x + 1, p.y, p.z} // in a plane
+// locate returns 1 if p lies inside s, 0 if it lies on the boundary, and -1 if it lies outside. It uses ray casting.
+func (s *shape) locate(p vector) int {
+	ahead := vector{p.x + 1, p.y, p.z} // direction of the ray in the plane
 	if !s.flat {
 		ahead = vector{0, 0, 1}
 		if math.Abs(p.z) > 0.9 {
 			ahead = vector{1, 0, 0}
 		}
 	}
-	// Edges that cross the line from p ahead are counted; that line ends behind the polygon.
+	// Count the edges that cross the ray from p toward ahead. The ray ends outside the polygon.
 	inside := false
 	across := p.cross(ahead)
 	for i := range s.edges {
 		e := &s.edges[i]
 		d := side(e.a, e.b, p)
-		if d == 0 && e.has(p) {
+		if d == 0 && e.spans(p) {
 			return 0
 		}
 		a, b := across.dot(e.a) > 0, across.dot(e.b) > 0
 		isAhead := d > 0 == b
-		if d == 0 { // the edge lies on the line itself
+		if d == 0 { // p is collinear with the edge
 			isAhead = e.a.minus(p).dot(ahead.minus(p)) > 0
 		}
 		if a != b && isAhead {
@@ -142,8 +145,8 @@ func (s *shape) where(p vector) int {
 	return -1
 }
 
-// meets says whether two shapes have a point in common.
-func (s *shape) meets(t *shape) bool {
+// intersects reports whether s and t have a point in common.
+func (s *shape) intersects(t *shape) bool {
 	for i := range s.edges {
 		e := &s.edges[i]
 		for k := range t.edges {
@@ -152,65 +155,66 @@ func (s *shape) meets(t *shape) bool {
 			}
 		}
 	}
-	return !t.isPoint() && t.where(s.edges[0].a) > 0 || !s.isPoint() && s.where(t.edges[0].a) > 0
+	return !t.isPoint() && t.locate(s.edges[0].a) > 0 || !s.isPoint() && s.locate(t.edges[0].a) > 0
 }
 
-// touches says whether the beginning of the other edge lies on this one. The beginnings of all edges are all corners.
-func (e *edge) touches(f *edge) bool { return side(e.a, e.b, f.a) == 0 && e.has(f.a) }
+// touches reports whether the start of f lies on e. Every vertex is the start of some edge, so the ends need no test.
+func (e *edge) touches(f *edge) bool { return side(e.a, e.b, f.a) == 0 && e.spans(f.a) }
 
-// within says whether all of the shape lies in a polygon. A point must not lie on the border.
+// within reports whether s lies entirely within the polygon t. A point on the boundary is not within t.
 func (s *shape) within(t *shape) bool {
 	switch {
 	case t.isPoint():
 		return false
 	case s.isPoint():
-		return t.where(s.edges[0].a) > 0
+		return t.locate(s.edges[0].a) > 0
 	}
-	// It does if no border of t leads through the inside of s, and something of that is in t.
-	var stops []vector
+	// s is within t if the boundary of t does not pass through the interior of s, and an interior point of s is in t.
+	var splitPoints []vector
 	for i := range t.edges {
 		e := &t.edges[i]
-		stops = append(stops[:0], e.a, e.b)
+		splitPoints = append(splitPoints[:0], e.a, e.b)
 		for k := range s.edges {
 			f := &s.edges[k]
 			if e.crosses(f) {
 				return false
 			}
 			if e.touches(f) {
-				stops = append(stops, f.a)
+				splitPoints = append(splitPoints, f.a)
 			}
 		}
-		slices.SortFunc(stops, func(p, q vector) int {
+		slices.SortFunc(splitPoints, func(p, q vector) int {
 			return cmp.Compare(p.minus(e.a).length(), q.minus(e.a).length())
 		})
-		for k, stop := range stops[1:] {
-			if stops[k] != stop && s.where(middle(stops[k], stop)) > 0 {
+		for k, stop := range splitPoints[1:] {
+			if splitPoints[k] != stop && s.locate(midpoint(splitPoints[k], stop)) > 0 {
 				return false
 			}
 		}
 	}
-	return t.where(s.inner()) > 0
+	return t.locate(s.interiorPoint()) > 0
 }
 
-// inner returns a point inside of a polygon.
-func (s *shape) inner() vector {
-	// A corner that juts out is the one that is farthest from the center of a circle around all.
-	corner, far := 0, -1.0
+// interiorPoint returns a point in the interior of a polygon.
+func (s *shape) interiorPoint() vector {
+	// The vertex farthest from the center of the bounding circle is convex.
+	vertex, far := 0, -1.0
 	for i := range s.edges {
 		if d := s.edges[i].a.minus(s.center).length(); d > far {
-			corner, far = i, d
+			vertex, far = i, d
 		}
 	}
-	v, next, before := s.edges[corner].a, s.edges[corner].b, vector{}
+	v, next, before := s.edges[vertex].a, s.edges[vertex].b, vector{}
 	for i := range s.edges {
 		if s.edges[i].b == v {
 			before = s.edges[i].a
 		}
 	}
-	// If no other corner is in the triangle there, its middle is inside. Else the way to that one of them is which is
-	// highest above the base.
+	// Consider the triangle of that vertex and its two neighbors. If it contains no other vertex, the segment from v to
+	// the midpoint of the base is inside the polygon. Otherwise the segment from v to the contained vertex farthest
+	// from the base is inside.
 	left, base := side(before, v, next), next.minus(before)
-	to, height := middle(before, next), 0.0
+	to, height := midpoint(before, next), 0.0
 	for i := range s.edges {
 		p := s.edges[i].a
 		if side(before, v, p) != left || side(v, next, p) != left || side(next, before, p) != left {
@@ -220,12 +224,12 @@ func (s *shape) inner() vector {
 			to, height = p, h
 		}
 	}
-	return middle(v, to)
+	return midpoint(v, to)
 }
 
-// hasSpike says whether a border turns back on itself. The edges of a ring follow each other.
+// hasSpike reports whether a ring doubles back on itself. It relies on the edges of each ring being consecutive.
 func (s *shape) hasSpike() bool {
-	first := 0 // edge of the ring
+	first := 0 // first edge of the current ring
 	for i := range s.edges {
 		e, next := &s.edges[i], i+1
 		if next == len(s.edges) || s.edges[next].a != e.b {
@@ -238,23 +242,24 @@ func (s *shape) hasSpike() bool {
 	return false
 }
 
-// opposes says whether two edges on one line go in opposite directions.
+// opposes reports whether two collinear edges point in opposite directions.
 func (e *edge) opposes(f *edge, flat bool) bool {
 	if flat {
 		return e.b.minus(e.a).dot(f.b.minus(f.a)) < 0
 	}
-	// Longitudes 180 and -180 are one place, as all are at a pole. An edge between them is nothing but rounding.
+	// Longitudes 180 and -180 coincide, as do all longitudes at a pole. An edge between such points has no direction,
+	// and its length is only rounding error.
 	const rounding = 1e-14
 	n, m := e.normal(), f.normal()
 	return n.dot(m) < 0 && min(n.length(), m.length()) > rounding
 }
 
-// check says what is wrong with a polygon.
+// check returns an error if the polygon has a spike or intersects itself.
 func (s *shape) check() error {
 	if s.hasSpike() {
 		return errors.New("invalid geometry: Geometry has spikes")
 	}
-	// Only edges that overlap from left to right can cross.
+	// Sweep along the x axis, because only edges with overlapping x ranges can cross.
 	type span struct {
 		edge
 		from, to float64
@@ -262,8 +267,8 @@ func (s *shape) check() error {
 	order := make([]span, len(s.edges))
 	for i, e := range s.edges {
 		bend := 0.0
-		if way := e.b.minus(e.a); !s.flat { // on a sphere an edge reaches a bit farther than its ends
-			bend = way.dot(way) / 2
+		if chord := e.b.minus(e.a); !s.flat { // an arc can extend slightly beyond the x range of its endpoints
+			bend = chord.dot(chord) / 2
 		}
 		order[i] = span{e, min(e.a.x, e.b.x) - bend, max(e.a.x, e.b.x) + bend}
 	}
@@ -272,7 +277,7 @@ func (s *shape) check() error {
 		e := &order[i]
 		normal := e.normal()
 		for k := i + 1; k < len(order) && order[k].from <= e.to; k++ {
-			if f := &order[k].edge; !f.isBeside(e.a, normal) && e.crosses(f) {
+			if f := &order[k].edge; !f.isOnOneSide(e.a, normal) && e.crosses(f) {
 				return errors.New("invalid geometry: Geometry has invalid self-intersections")
 			}
 		}
@@ -280,8 +285,8 @@ func (s *shape) check() error {
 	return nil
 }
 
-// checkHoles says what is wrong with the holes of a polygon whose rings do not cross.
-func checkHoles(rings [][]place, flat bool) error {
+// checkHoles returns an error if a hole lies outside the outer ring or inside another hole. The rings must not cross.
+func checkHoles(rings [][]coord, flat bool) error {
 	if len(rings) == 1 {
 		return nil
 	}
@@ -290,13 +295,13 @@ func checkHoles(rings [][]place, flat bool) error {
 		all[i].set(rings[i:i+1], flat)
 	}
 	for i := 1; i < len(all); i++ {
-		if all[0].whereRing(&all[i]) < 0 {
+		if all[0].locateRing(&all[i]) < 0 {
 			return errors.New("invalid geometry: Geometry has interior rings defined outside the outer boundary")
 		}
 	}
 	for i := 1; i < len(all); i++ {
 		for k := 1; k < len(all); k++ {
-			if k != i && all[k].whereRing(&all[i]) > 0 {
+			if k != i && all[k].locateRing(&all[i]) > 0 {
 				return errors.New("invalid geometry: Geometry has nested interior rings")
 			}
 		}
@@ -304,15 +309,16 @@ func checkHoles(rings [][]place, flat bool) error {
 	return nil
 }
 
-// whereRing is where for a ring that does not cross the border. The first of its corners tells that is not on it.
-func (s *shape) whereRing(ring *shape) int {
+// locateRing is like locate for a ring that does not cross the boundary of s. The first vertex that is not on the
+// boundary determines the result.
+func (s *shape) locateRing(ring *shape) int {
 	for i := range ring.edges {
 		p := ring.edges[i].a
 		if p.minus(s.center).length() > s.radius {
 			return -1
 		}
-		if where := s.where(p); where != 0 {
-			return where
+		if location := s.locate(p); location != 0 {
+			return location
 		}
 	}
 	return 0

@@ -8,21 +8,22 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// place is a point as it is written: longitude and latitude in degrees on a sphere, or x and y in a plane.
-type place [2]float64
+// coord is a WKT coordinate: longitude and latitude in degrees on the sphere, or x and y in the plane.
+type coord [2]float64
 
-// reader reads shapes in the form that is called WKT: words, numbers, parentheses and commas.
-type reader struct {
-	text   string // what is left
-	all    string
+// wktParser parses well-known text (WKT), whose tokens are words, numbers, parentheses and commas.
+type wktParser struct {
+	text   string // unparsed input
+	input  string
 	points int
 }
 
-// mostPoints is how many points a polygon may have: to compare two of them takes time in proportion to the product.
-const mostPoints = 10_000
+// maxPoints is the maximum number of points in a polygon. Comparing two polygons takes time proportional to the product
+// of their sizes.
+const maxPoints = 10_000
 
-// peek returns the next token, or nothing at the end.
-func (r *reader) peek() string {
+// peek returns the next token, or "" at the end.
+func (r *wktParser) peek() string {
 	r.text = strings.TrimLeft(r.text, " ")
 	if n := strings.IndexAny(r.text, " ,()"); n > 0 {
 		return r.text[:n]
@@ -32,8 +33,8 @@ func (r *reader) peek() string {
 	return r.text
 }
 
-// take passes over a token if it is the next one.
-func (r *reader) take(token string) bool {
+// accept consumes the next token if it equals token, and reports whether it did.
+func (r *wktParser) accept(token string) bool {
 	if r.peek() != token {
 		return false
 	}
@@ -41,23 +42,23 @@ func (r *reader) take(token string) bool {
 	return true
 }
 
-func (r *reader) must(token string) error {
-	if !r.take(token) {
+func (r *wktParser) expect(token string) error {
+	if !r.accept(token) {
 		return r.error("Expected '" + token + "'")
 	}
 	return nil
 }
 
-// error says what is wrong with the next token.
-func (r *reader) error(what string) error {
+// error returns a syntax error that quotes the next token and the whole input.
+func (r *wktParser) error(what string) error {
 	if t := r.peek(); t != "" {
 		what += " at '" + t + "'"
 	}
-	return errors.New(what + " in '" + r.all + "'")
+	return errors.New(what + " in '" + r.input + "'")
 }
 
-// place reads two numbers. What is missing is 0.
-func (r *reader) place() (p place, err error) {
+// coord parses two numbers. A missing number is 0.
+func (r *wktParser) coord() (p coord, err error) {
 	for i := range p {
 		t := r.peek()
 		if t == "" || t == "," || t == ")" {
@@ -71,23 +72,24 @@ func (r *reader) place() (p place, err error) {
 			return p, errors.New("invalid geometry: Geometry has point(s) with invalid coordinate(s)")
 		}
 		p[i] = f
-		r.take(t)
+		r.accept(t)
 	}
 	return p, nil
 }
 
-// ring reads places in parentheses, the last of which is the first one again.
-func (r *reader) ring() (ring []place, err error) {
-	if err := r.must("("); err != nil {
+// ring parses a parenthesized list of coordinates. It drops consecutive duplicates, and the closing point if it repeats
+// the first.
+func (r *wktParser) ring() (ring []coord, err error) {
+	if err := r.expect("("); err != nil {
 		return nil, err
 	}
-	for more := true; more; more = r.take(",") || !strings.Contains("()", r.peek()) { // Redis needs no comma
-		p, err := r.place()
+	for more := true; more; more = r.accept(",") || !strings.Contains("()", r.peek()) { // Redis accepts missing commas
+		p, err := r.coord()
 		if err != nil {
 			return nil, err
 		}
 		r.points++
-		if r.points > mostPoints {
+		if r.points > maxPoints {
 			return nil, errors.New("invalid geometry: Geometry has too many points")
 		}
 		if len(ring) == 0 || ring[len(ring)-1] != p {
@@ -97,33 +99,33 @@ func (r *reader) ring() (ring []place, err error) {
 	if n := len(ring); n > 1 && ring[0] == ring[n-1] {
 		ring = ring[:n-1]
 	}
-	return ring, r.must(")")
+	return ring, r.expect(")")
 }
 
-// parse reads a point or a polygon, whose first ring is its border and the others are holes.
-func parse(text string) (rings [][]place, err error) {
-	r := reader{text: text, all: text}
+// parse parses a point or a polygon. The first ring of a polygon is its outer boundary, and the other rings are holes.
+func parse(text string) (rings [][]coord, err error) {
+	r := wktParser{text: text, input: text}
 	switch {
 	case strings.HasPrefix(text, "POI"):
-		if !r.take("POINT") {
+		if !r.accept("POINT") {
 			return nil, r.error("Should start with 'POINT'")
 		}
-		if err := r.must("("); err != nil {
+		if err := r.expect("("); err != nil {
 			return nil, err
 		}
-		p, err := r.place()
+		p, err := r.coord()
 		if err != nil {
 			return nil, err
 		}
-		rings = [][]place{{p}}
+		rings = [][]coord{{p}}
 	case strings.HasPrefix(text, "POL"):
-		if !r.take("POLYGON") {
+		if !r.accept("POLYGON") {
 			return nil, r.error("Should start with 'POLYGON'")
 		}
-		if err := r.must("("); err != nil {
+		if err := r.expect("("); err != nil {
 			return nil, err
 		}
-		for more := true; more; more = r.take(",") || r.peek() == "(" { // Redis needs no comma between rings
+		for more := true; more; more = r.accept(",") || r.peek() == "(" { // Redis accepts missing commas between rings
 			ring, err := r.ring()
 			if err != nil {
 				return nil, err
@@ -136,7 +138,7 @@ func parse(text string) (rings [][]place, err error) {
 	default:
 		return nil, errors.New("unknown geometry type")
 	}
-	if err := r.must(")"); err != nil {
+	if err := r.expect(")"); err != nil {
 		return nil, err
 	}
 	if r.peek() != "" {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// attributes reads {$name: value; ...}, and applies it to a part, which may be nil.
+// attributes parses {$name: value; ...} and applies the attributes to n, which may be nil.
 func (p *parser) attributes(n Node) error {
 	if err := p.expect(openBrace); err != nil {
 		return err
@@ -32,10 +32,10 @@ func (p *parser) attributes(n Node) error {
 			text = string(content)
 		}
 		settings = append(settings, Attribute{name, text})
-		if !p.take(semicolon) {
+		if !p.accept(semicolon) {
 			break
 		}
-		for p.take(semicolon) {
+		for p.accept(semicolon) {
 			continue
 		}
 	}
@@ -46,15 +46,15 @@ func (p *parser) attributes(n Node) error {
 		if n == nil {
 			return nil
 		}
-		if err := apply(n, s); err != nil {
+		if err := applyAttribute(n, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// apply sets an attribute of a part.
-func apply(n Node, s Attribute) error {
+// applyAttribute validates one attribute and sets it on n.
+func applyAttribute(n Node, s Attribute) error {
 	a := n.Common()
 	invalid := Error(fmt.Sprintf("SEARCH_SYNTAX Invalid value (%s) for `%s`", s.Value, s.Name))
 	if s.Value == "" {

@@ -8,17 +8,17 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// bound is a limit in brackets, which may be outside itself: (5
+// A bound is one end of a range in brackets. A leading parenthesis, as in (5, makes it exclusive.
 type bound struct {
 	token
 	open bool
 }
 
-// brackets reads what stands behind @field:[ : numbers, a circle, a shape, or the distance to a vector.
+// brackets parses the clause after "@field:[": a numeric range, a geo radius, a shape predicate or a vector range.
 func (p *parser) brackets(f *fieldNames) (Node, error) {
 	if p.dialect > 1 && (p.token.kind == word || p.token.kind == as || p.token.kind == isMissing ||
 		p.token.kind == exact) {
-		return p.command(f)
+		return p.bracketCommand(f)
 	}
 	var bounds []bound
 	for len(bounds) < 3 {
@@ -36,7 +36,7 @@ func (p *parser) brackets(f *fieldNames) (Node, error) {
 	}
 	if len(bounds) < 3 {
 		p.advance()
-		return p.numbers(f, bounds)
+		return p.numericRange(f, bounds)
 	}
 	unit := p.token
 	if p.dialect == 1 {
@@ -49,14 +49,14 @@ func (p *parser) brackets(f *fieldNames) (Node, error) {
 	if err := p.expect(closeBracket); err != nil {
 		return nil, err
 	}
-	return p.circle(f, bounds, unit)
+	return p.geoRadius(f, bounds, unit)
 }
 
-// bound reads a number or a parameter with any number of minuses in front, and perhaps a parenthesis.
-func (p *parser) bound(plain bool) (bound, error) {
+// bound parses a number or a parameter, which may be preceded by a parenthesis and by minus signs.
+func (p *parser) bound(noParen bool) (bound, error) {
 	b := bound{}
-	for p.take(openParen) {
-		if b.open && p.dialect > 1 || plain && p.dialect > 1 {
+	for p.accept(openParen) {
+		if b.open && p.dialect > 1 || noParen && p.dialect > 1 {
 			return b, p.unexpected()
 		}
 		b.open = true
@@ -66,10 +66,10 @@ func (p *parser) bound(plain bool) (bound, error) {
 	return b, err
 }
 
-// value reads a number or a parameter with minuses in front.
+// value parses a number or a parameter, which may be preceded by minus signs.
 func (p *parser) value() (token, error) {
 	negative, minuses := false, 0
-	for p.take(minus) {
+	for p.accept(minus) {
 		negative = !negative
 		minuses++
 	}
@@ -88,37 +88,37 @@ func (p *parser) value() (token, error) {
 	return t, nil
 }
 
-// numbers makes a Numbers of one or two limits.
-func (p *parser) numbers(f *fieldNames, bounds []bound) (Node, error) {
-	if err := p.must(f, schema.Numeric, "NUMERIC"); err != nil {
+// numericRange builds a NumericRange from one or two bounds.
+func (p *parser) numericRange(f *fieldNames, bounds []bound) (Node, error) {
+	if err := p.requireKind(f, schema.Numeric, "NUMERIC"); err != nil {
 		return nil, err
 	}
-	if !p.is(f, schema.Numeric) {
+	if !p.hasKind(f, schema.Numeric) {
 		return nil, nil
 	}
-	n := &NumericRange{Attributes: plain(), Field: f.numbers[0]}
+	n := &NumericRange{Attributes: defaultAttributes(), Field: f.numbers[0]}
 	if len(bounds) == 1 {
 		n.Min = p.number(bounds[0].token)
 		n.Max = n.Min
 		return n, nil
 	}
-	n.Min, n.MinOpen = p.limit(bounds[0].token, true), bounds[0].open
-	n.Max, n.MaxOpen = p.limit(bounds[1].token, false), bounds[1].open
+	n.Min, n.MinOpen = p.rangeBound(bounds[0].token, true), bounds[0].open
+	n.Max, n.MaxOpen = p.rangeBound(bounds[1].token, false), bounds[1].open
 	return n, nil
 }
 
-// MetersPerUnit are the units of distances, in lower case, with their lengths.
+// MetersPerUnit maps each distance unit, in lowercase, to its length in meters.
 var MetersPerUnit = map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}
 
-// circle makes a Near.
-func (p *parser) circle(f *fieldNames, bounds []bound, unit token) (Node, error) {
-	if err := p.must(f, schema.Geo, "GEO"); err != nil {
+// geoRadius builds a GeoRadius from the longitude, latitude and radius in bounds.
+func (p *parser) geoRadius(f *fieldNames, bounds []bound, unit token) (Node, error) {
+	if err := p.requireKind(f, schema.Geo, "GEO"); err != nil {
 		return nil, err
 	}
-	if !p.is(f, schema.Geo) {
+	if !p.hasKind(f, schema.Geo) {
 		return nil, nil
 	}
-	n := &GeoRadius{Attributes: plain(), Field: f.numbers[0]}
+	n := &GeoRadius{Attributes: defaultAttributes(), Field: f.numbers[0]}
 	n.Lon, n.Lat, n.Radius = p.number(bounds[0].token), p.number(bounds[1].token), p.number(bounds[2].token)
 	n.Unit = strings.ToLower(unit.text)
 	if unit.kind == parameter {
@@ -128,48 +128,48 @@ func (p *parser) circle(f *fieldNames, bounds []bound, unit token) (Node, error)
 	return n, nil
 }
 
-// command reads [WITHIN $shape] and [VECTOR_RANGE 0.5 $vector].
-func (p *parser) command(f *fieldNames) (Node, error) {
+// bracketCommand parses [WITHIN $shape] or [VECTOR_RANGE 0.5 $vector].
+func (p *parser) bracketCommand(f *fieldNames) (Node, error) {
 	name, _ := p.term()
 	first, err := p.value()
 	if err != nil {
 		return nil, err
 	}
 	if first.kind == parameter && !first.negative && p.token.kind == closeBracket {
-		return p.shape(f, name, first)
+		return p.geoShape(f, name, first)
 	}
 	vector := p.token
 	if err := p.expect(parameter); err != nil {
 		return nil, err
 	}
 	if !strings.EqualFold(name.text, "VECTOR_RANGE") {
-		return nil, at("Syntax error: expecting vector similarity range command", name)
+		return nil, errorAt("Syntax error: expecting vector similarity range command", name)
 	}
 	if err := p.expect(closeBracket); err != nil {
 		return nil, err
 	}
-	if err := p.must(f, schema.Vectors, "VECTOR"); err != nil {
+	if err := p.requireKind(f, schema.Vectors, "VECTOR"); err != nil {
 		return nil, err
 	}
 	return &VectorRange{
-		Attributes: plain(), Field: f.numbers[0], Radius: p.number(first), Vector: p.param(vector.text),
+		Attributes: defaultAttributes(), Field: f.numbers[0], Radius: p.number(first), Vector: p.param(vector.text),
 		VectorParams: VectorParams{VectorName: vector.text},
 	}, nil
 }
 
-// relations are what a shape can have to do with another one.
+// relations are the spatial predicates, in the order in which FT.EXPLAIN numbers them.
 var relations = []string{"CONTAINS", "WITHIN", "DISJOINT", "INTERSECTS"}
 
-// shape makes a Shape, whose text is a parameter.
-func (p *parser) shape(f *fieldNames, relation, text token) (Node, error) {
+// geoShape builds a GeoShape. The token text names the parameter that holds the WKT.
+func (p *parser) geoShape(f *fieldNames, relation, text token) (Node, error) {
 	p.advance()
 	name := strings.ToUpper(relation.text)
 	if !slices.Contains(relations, name) {
 		return nil, Error("SEARCH_SYNTAX Syntax error: Expecting a geoshape predicate at offset " +
-			strconv.Itoa(text.at))
+			strconv.Itoa(text.offset))
 	}
-	if err := p.must(f, schema.GeoShape, "GEOSHAPE"); err != nil {
+	if err := p.requireKind(f, schema.GeoShape, "GEOSHAPE"); err != nil {
 		return nil, err
 	}
-	return &GeoShape{plain(), f.numbers[0], name, string(p.param(text.text))}, nil
+	return &GeoShape{defaultAttributes(), f.numbers[0], name, string(p.param(text.text))}, nil
 }

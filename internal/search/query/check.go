@@ -7,26 +7,26 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// checker finds what is wrong with a query whose syntax is right.
+// checker performs the semantic checks on a syntactically valid query.
 type checker struct {
 	*Options
-	inTags bool     // or behind tags: from there on Redis takes each word for a tag
-	empty  bool     // the last tags may be empty
-	named  []string // distances that the reply shall have
+	inTags           bool     // a tag list has been seen; Redis treats all later terms as tags
+	emptyTagsAllowed bool     // one of the tag fields seen so far has INDEXEMPTY
+	distanceFields   []string // names of the distance fields seen so far
 }
 
-// Check returns the first thing that is wrong with a tree, and understands the settings of searches for vectors. Parse
-// has done it for its own trees.
+// Check returns the first semantic error in a query tree. It also parses the attributes of vector queries into their
+// VectorParams. Trees returned by Parse are already checked.
 func Check(root Node, o *Options) error {
 	c := checker{Options: o}
 	return c.check(root)
 }
 
-// check returns the first thing that is wrong.
+// check runs each check over the whole tree and returns the first error.
 func (c *checker) check(root Node) error {
 	var err error
-	checks := []func(Node) error{c.checkValue, c.checkSound, c.checkSearch}
-	if !slices.ContainsFunc(c.Schema.Fields, refusesEmpty) {
+	checks := []func(Node) error{c.checkValue, c.checkPhonetic, c.checkGeoAndVectors}
+	if !slices.ContainsFunc(c.Schema.Fields, rejectsEmpty) {
 		checks = checks[1:]
 	}
 	for _, f := range checks {
@@ -39,24 +39,24 @@ func (c *checker) check(root Node) error {
 	return err
 }
 
-// refusesEmpty says whether a field can't be searched for the empty text. An index without any such field takes every
-// range of numbers, too.
-func refusesEmpty(f schema.Field) bool {
+// rejectsEmpty reports whether f is a TEXT or TAG field without INDEXEMPTY. In an index that has no such field,
+// checkValue is skipped, so inverted numeric ranges are accepted too.
+func rejectsEmpty(f schema.Field) bool {
 	return (f.Kind == schema.Text || f.Kind == schema.Tag) && !f.IndexEmpty
 }
 
-// checkValue finds ranges that end before they begin, and empty words that nobody has indexed.
+// checkValue rejects numeric ranges with min > max, and empty terms in fields without INDEXEMPTY.
 func (c *checker) checkValue(n Node) error {
 	switch n := n.(type) {
 	case *NumericRange:
 		if n.Min > n.Max {
 			return Error(fmt.Sprintf("SEARCH_SYNTAX Invalid numeric range (min > max): @%s:[%s %s]",
 				c.Schema.Fields[n.Field].Name,
-				fixed(n.Min), fixed(n.Max)))
+				formatFixed(n.Min), formatFixed(n.Max)))
 		}
 	case *Tags:
 		c.inTags = true
-		c.empty = c.empty || c.Schema.Fields[n.Field].IndexEmpty
+		c.emptyTagsAllowed = c.emptyTagsAllowed || c.Schema.Fields[n.Field].IndexEmpty
 	case *Term:
 		if n.Text == "" && !c.indexesEmpty(n) {
 			return Error("SEARCH_SYNTAX Use `INDEXEMPTY` in field creation in order to index and query for empty " +
@@ -68,24 +68,24 @@ func (c *checker) checkValue(n Node) error {
 
 func (c *checker) indexesEmpty(n *Term) bool {
 	if c.inTags {
-		return c.empty
+		return c.emptyTagsAllowed
 	}
 	return len(n.Fields) == 0 ||
 		slices.ContainsFunc(n.Fields, func(f int) bool { return c.Schema.Fields[f].IndexEmpty })
 }
 
-// checkSound finds words for which $phonetic was set although no field knows how words sound.
-func (c *checker) checkSound(n Node) error {
+// checkPhonetic rejects terms that have a $phonetic attribute although none of their fields is PHONETIC.
+func (c *checker) checkPhonetic(n Node) error {
 	w, ok := n.(*Term)
-	if !ok || !w.phoneticSet || w.Verbatim || c.Verbatim || !stemmed(c.Schema, w.Fields) ||
+	if !ok || !w.phoneticSet || w.Verbatim || c.Verbatim || !anyStemmed(c.Schema, w.Fields) ||
 		c.Schema.HasPhonetic(w.Fields) {
 		return nil
 	}
 	return Error("SEARCH_QUERY_BAD field does not support phonetics")
 }
 
-// checkSearch finds circles that are not on Earth, and searches for vectors that can't be done.
-func (c *checker) checkSearch(n Node) error {
+// checkGeoAndVectors rejects invalid geo filters and invalid vector queries.
+func (c *checker) checkGeoAndVectors(n Node) error {
 	switch n := n.(type) {
 	case *GeoRadius:
 		return n.Check()
@@ -99,7 +99,7 @@ func (c *checker) checkSearch(n Node) error {
 	case *VectorRange:
 		if n.Radius < 0 {
 			return Error("SEARCH_QUERY_BAD Error parsing vector similarity query: negative radius (" +
-				general(n.Radius) +
+				formatGeneral(n.Radius) +
 				") given in a range query")
 		}
 		return c.checkVector(&n.Attributes, &n.VectorParams, n.Field, n.Vector, true, nil)
@@ -107,7 +107,7 @@ func (c *checker) checkSearch(n Node) error {
 	return nil
 }
 
-// Check says what is wrong with the circle, in the words that clients get.
+// Check validates the unit, the coordinates and the radius. The error is an Error.
 func (n *GeoRadius) Check() error {
 	switch _, known := MetersPerUnit[n.Unit]; {
 	case !known:
@@ -120,22 +120,24 @@ func (n *GeoRadius) Check() error {
 	return nil
 }
 
-func (c *checker) checkVector(a *Attributes, s *VectorParams, field int, vector []byte, isRange bool, part Node) error {
-	_, all := part.(*All)
-	if err := s.resolve(c.Schema.Fields[field].Vector, vector, isRange, part != nil && !all); err != nil {
+func (c *checker) checkVector(
+	a *Attributes, s *VectorParams, field int, vector []byte, isRange bool, filter Node,
+) error {
+	_, all := filter.(*All)
+	if err := s.resolve(c.Schema.Fields[field].Vector, vector, isRange, filter != nil && !all); err != nil {
 		return err
 	}
 	if a.DistanceField != "" && c.Schema.Lookup(a.DistanceField) >= 0 {
 		return Error("SEARCH_INDEX_EXISTS Property `" + a.DistanceField + "` already exists in schema")
 	}
-	if a.DistanceField != "" && slices.Contains(c.named, a.DistanceField) {
+	if a.DistanceField != "" && slices.Contains(c.distanceFields, a.DistanceField) {
 		return Error("SEARCH_FIELD_DUP Property `" + a.DistanceField + "` specified more than once")
 	}
-	c.named = append(c.named, a.DistanceField)
+	c.distanceFields = append(c.distanceFields, a.DistanceField)
 	return nil
 }
 
-// apply puts what the options say of the whole query into its parts.
+// apply copies the query-wide options (VERBATIM, INFIELDS, SLOP and INORDER) into the nodes of the tree.
 func (o *Options) apply(root Node) {
 	if !o.Verbatim && o.Fields == nil && o.Slop < 0 && !o.InOrder {
 		return

@@ -9,30 +9,30 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Expansion is a word that is looked for together with another one.
+// An Expansion is a term that is searched in addition to a query term: a stem, a synonym group or a phonetic code.
 type Expansion struct {
-	Text string // in the way of the index, as "+run" for a stem
-	Stem bool   // only fields that know stems have it
+	Text string // as in the term dictionary, such as "+run" for a stem
+	Stem bool   // the term is a stem, so it is not searched in NOSTEM fields
 }
 
-// Explain returns the text of FT.EXPLAIN. related returns what is looked for beside a word. A text of more than
-// limit bytes is cut short somewhere behind that.
-func Explain(root Node, s *schema.Schema, related func(*Term) []Expansion, limit int) string {
-	e := explainer{schema: s, related: related, limit: limit}
+// Explain returns the reply of FT.EXPLAIN for a query tree. The function expand returns the expansions of a term.
+// Output stops soon after it exceeds limit bytes.
+func Explain(root Node, s *schema.Schema, expand func(*Term) []Expansion, limit int) string {
+	e := explainer{schema: s, expand: expand, limit: limit}
 	e.node(root, 0)
 	return e.String()
 }
 
-// explainer writes a tree as lines, which are indented by two spaces for each level.
+// explainer prints a query tree, indented by two spaces per level.
 type explainer struct {
 	strings.Builder
-	schema  *schema.Schema
-	related func(*Term) []Expansion
-	limit   int
+	schema *schema.Schema
+	expand func(*Term) []Expansion
+	limit  int
 }
 
-func (e *explainer) write(parts ...string) {
-	for _, p := range parts {
+func (e *explainer) write(texts ...string) {
+	for _, p := range texts {
 		e.WriteString(p)
 	}
 }
@@ -59,13 +59,13 @@ func (e *explainer) indent(depth int, fields []int) {
 	e.WriteByte(':')
 }
 
-// name returns that of a field.
+// name returns the name of a field.
 func (e *explainer) name(field int) string { return e.schema.Fields[field].Name }
 
-// parts writes the parts of a node between its head and a brace.
-func (e *explainer) parts(depth int, head string, parts ...Node) {
+// children writes head, the child nodes and a closing brace.
+func (e *explainer) children(depth int, head string, children ...Node) {
 	e.write(head, "\n")
-	for _, p := range parts {
+	for _, p := range children {
 		e.node(p, depth+1)
 	}
 	e.indent(depth, nil)
@@ -79,7 +79,7 @@ func (e *explainer) node(n Node, depth int) {
 	a := n.Common()
 	switch n := n.(type) {
 	case *Term:
-		e.word(n, depth)
+		e.term(n, depth)
 		return
 	case *NumericRange, *GeoRadius:
 		e.indent(depth, nil)
@@ -92,13 +92,13 @@ func (e *explainer) node(n Node, depth int) {
 	case *None:
 		e.WriteString("<empty>")
 	case *And:
-		e.parts(depth, "INTERSECT {", n.Children...)
+		e.children(depth, "INTERSECT {", n.Children...)
 	case *Or:
-		e.parts(depth, "UNION {", n.Children...)
+		e.children(depth, "UNION {", n.Children...)
 	case *Not:
-		e.parts(depth, "NOT{", n.Child)
+		e.children(depth, "NOT{", n.Child)
 	case *Optional:
-		e.parts(depth, "OPTIONAL{", n.Child)
+		e.children(depth, "OPTIONAL{", n.Child)
 	case *Phrase:
 		e.phrase(n, depth)
 	case *Affix:
@@ -108,23 +108,24 @@ func (e *explainer) node(n Node, depth int) {
 	case *Wildcard:
 		e.write("WILDCARD{", n.Text, "}")
 	case *Tags:
-		e.parts(depth, "TAG:@"+e.name(n.Field)+" {", n.Values...)
+		e.children(depth, "TAG:@"+e.name(n.Field)+" {", n.Values...)
 	case *Missing:
 		e.write("ISMISSING{", e.name(n.Field), "}")
 	default:
-		e.place(n, depth)
+		e.rangeOrVector(n, depth)
 	}
 	e.attributes(a)
 }
 
-// place writes what is looked for by numbers.
-func (e *explainer) place(n Node, depth int) {
+// rangeOrVector writes a numeric, geo, shape or vector node.
+func (e *explainer) rangeOrVector(n Node, depth int) {
 	switch n := n.(type) {
 	case *NumericRange:
-		e.write("NUMERIC {", fixed(n.Min), sign(n.MinOpen), "@", e.name(n.Field), sign(n.MaxOpen), fixed(n.Max), "}")
+		e.write("NUMERIC {", formatFixed(n.Min), comparisonSign(n.MinOpen), "@", e.name(n.Field),
+			comparisonSign(n.MaxOpen), formatFixed(n.Max), "}")
 	case *GeoRadius:
-		e.write("GEO ", e.name(n.Field), ":{", fixed(n.Lon), ",", fixed(n.Lat), " --> ", fixed(n.Radius), " ", n.Unit,
-			"}")
+		e.write("GEO ", e.name(n.Field), ":{", formatFixed(n.Lon), ",", formatFixed(n.Lat),
+			" --> ", formatFixed(n.Radius), " ", n.Unit, "}")
 	case *GeoShape:
 		e.write("GEOSHAPE{", strconv.Itoa(1+slices.Index(relations, n.Relation)), " ", n.Text, "}")
 	case *KNN:
@@ -138,7 +139,8 @@ func (e *explainer) place(n Node, depth int) {
 		e.write("K=", strconv.Itoa(n.K), " nearest vectors to `$", n.VectorName, "` ")
 		e.vector(n.Field, &n.VectorParams, n.DistanceField)
 	case *VectorRange:
-		e.write("VECTOR {Vectors that are within ", general(n.Radius), " distance radius from `$", n.VectorName, "` ")
+		e.write("VECTOR {Vectors that are within ", formatGeneral(n.Radius),
+			" distance radius from `$", n.VectorName, "` ")
 		e.vector(n.Field, &n.VectorParams, n.DistanceField)
 	}
 }
@@ -154,8 +156,8 @@ func (e *explainer) vector(field int, s *VectorParams, as string) {
 	e.WriteByte('}')
 }
 
-// word writes a word, or a union of it and what is looked for beside it.
-func (e *explainer) word(w *Term, depth int) {
+// term writes a term. A term with expansions is written as a union.
+func (e *explainer) term(w *Term, depth int) {
 	if len(w.Original) > 1 {
 		e.indent(depth, w.Fields)
 		e.WriteString("INTERSECT {\n")
@@ -177,13 +179,13 @@ func (e *explainer) word(w *Term, depth int) {
 		text = `""`
 	}
 	if w.Weight != 1 {
-		text += " => {$weight: " + general(w.Weight) + ";}"
+		text += " => {$weight: " + formatGeneral(w.Weight) + ";}"
 	}
-	var related []Expansion
-	if !w.Verbatim && w.Text != "" && stemmed(e.schema, w.Fields) {
-		related = e.related(w)
+	var expansions []Expansion
+	if !w.Verbatim && w.Text != "" && anyStemmed(e.schema, w.Fields) {
+		expansions = e.expand(w)
 	}
-	if len(related) == 0 {
+	if len(expansions) == 0 {
 		e.line(depth, w.Fields, text)
 		return
 	}
@@ -194,7 +196,7 @@ func (e *explainer) word(w *Term, depth int) {
 	if stems != nil {
 		stems = slices.DeleteFunc(slices.Clone(stems), func(f int) bool { return e.schema.Fields[f].NoStem })
 	}
-	for _, r := range related {
+	for _, r := range expansions {
 		fields := w.Fields
 		if r.Stem {
 			fields = stems
@@ -205,13 +207,13 @@ func (e *explainer) word(w *Term, depth int) {
 	e.WriteString("}\n")
 }
 
-// stemmed says whether one of some fields knows stems.
-func stemmed(s *schema.Schema, fields []int) bool {
+// anyStemmed reports whether any of the fields is stemmed. A nil slice means all fields.
+func anyStemmed(s *schema.Schema, fields []int) bool {
 	return fields == nil || slices.ContainsFunc(fields, func(f int) bool { return !s.Fields[f].NoStem })
 }
 
 func (e *explainer) line(depth int, fields []int, text string) {
-	if e.Len() > e.limit { // a word or a phrase may have many lines, each with the names of all fields
+	if e.Len() > e.limit { // a term or phrase can have many lines, and each line repeats all field names
 		return
 	}
 	e.indent(depth, fields)
@@ -238,12 +240,12 @@ func (e *explainer) affix(n *Affix) {
 	}
 }
 
-// attributes writes those that are not as usual, and ends the line.
+// attributes writes the attributes that differ from their defaults, and ends the line.
 func (e *explainer) attributes(a *Attributes) {
 	if a.Weight != 1 || a.Slop != -1 || a.InOrder {
 		e.WriteString(" => {")
 		if a.Weight != 1 {
-			e.write(" $weight: ", general(a.Weight), ";")
+			e.write(" $weight: ", formatGeneral(a.Weight), ";")
 		}
 		if a.Slop != -1 {
 			e.write(" $slop: ", strconv.Itoa(a.Slop), ";")
@@ -256,20 +258,22 @@ func (e *explainer) attributes(a *Attributes) {
 	e.WriteByte('\n')
 }
 
-func sign(open bool) string {
+func comparisonSign(open bool) string {
 	if open {
 		return " < "
 	}
 	return " <= "
 }
 
-// fixed writes a number with six digits behind the point.
-func fixed(f float64) string {
+// formatFixed formats f like C's %f.
+func formatFixed(f float64) string {
 	if math.IsInf(f, 0) {
 		return strings.TrimPrefix(strings.ToLower(strconv.FormatFloat(f, 'f', 6, 64)), "+")
 	}
 	return strconv.FormatFloat(f, 'f', 6, 64)
 }
 
-// general writes a number with up to six digits.
-func general(f float64) string { return strings.TrimPrefix(strconv.FormatFloat(f, 'g', 6, 64), "+") }
+// formatGeneral formats f with up to six significant digits.
+func formatGeneral(f float64) string {
+	return strings.TrimPrefix(strconv.FormatFloat(f, 'g', 6, 64), "+")
+}

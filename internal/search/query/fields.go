@@ -9,51 +9,52 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// fieldNames are what stands in front of a colon. In dialect 1 any of the names may be unknown; its number is -1.
+// fieldNames is the list of fields before a colon, as in @a|b:. Dialect 1 allows unknown names, whose number is -1.
 type fieldNames struct {
 	names   []token
 	numbers []int
 }
 
-// add looks a field up. From dialect 2 on it must exist.
-func (p *parser) add(f *fieldNames, name token) error {
+// addField looks up a field and appends it to f. An unknown field is an error in dialect 2 and later.
+func (p *parser) addField(f *fieldNames, name token) error {
 	name.text = unescape(name.text)
 	number := p.Schema.Lookup(name.text)
 	if number < 0 && p.dialect > 1 {
-		return at("Unknown field", name)
+		return errorAt("Unknown field", name)
 	}
 	f.names = append(f.names, name)
 	f.numbers = append(f.numbers, number)
 	return nil
 }
 
-// is says whether the first field is of a kind.
-func (p *parser) is(f *fieldNames, k schema.Kind) bool {
+// hasKind reports whether the first field of f is of kind k.
+func (p *parser) hasKind(f *fieldNames, k schema.Kind) bool {
 	return f.numbers[0] >= 0 && p.Schema.Fields[f.numbers[0]].Kind == k
 }
 
-// must returns an error if the first field is not of a kind. In dialect 1 such a part finds nothing instead.
-func (p *parser) must(f *fieldNames, k schema.Kind, name string) error {
-	if p.is(f, k) || p.dialect == 1 {
+// requireKind returns an error if the first field of f is not of kind k. In dialect 1 this is not an error, and the
+// clause matches nothing.
+func (p *parser) requireKind(f *fieldNames, k schema.Kind, name string) error {
+	if p.hasKind(f, k) || p.dialect == 1 {
 		return nil
 	}
-	return at("Expected a "+name+" field", f.names[0])
+	return errorAt("Expected a "+name+" field", f.names[0])
 }
 
-// fields reads everything that begins with the name of a field.
-func (p *parser) fields() (Node, error) {
-	p.named++
+// fieldClause parses a clause that starts with a field name.
+func (p *parser) fieldClause() (Node, error) {
+	p.fieldClauses++
 	var f fieldNames
 	name := p.token
 	p.advance()
-	if err := p.add(&f, name); err != nil {
+	if err := p.addField(&f, name); err != nil {
 		return nil, err
 	}
 	if p.token.kind == comparison && p.dialect > 1 {
 		return p.comparison(&f)
 	}
 	for p.token.kind == or {
-		if err := p.must(&f, schema.Text, "TEXT"); err != nil {
+		if err := p.requireKind(&f, schema.Text, "TEXT"); err != nil {
 			return nil, err
 		}
 		p.advance()
@@ -62,10 +63,10 @@ func (p *parser) fields() (Node, error) {
 			return nil, err
 		}
 		one := fieldNames{}
-		if err := p.add(&one, name); err != nil {
+		if err := p.addField(&one, name); err != nil {
 			return nil, err
 		}
-		if err := p.must(&one, schema.Text, "TEXT"); err != nil {
+		if err := p.requireKind(&one, schema.Text, "TEXT"); err != nil {
 			return nil, err
 		}
 		f.names, f.numbers = append(f.names, one.names...), append(f.numbers, one.numbers...)
@@ -73,22 +74,22 @@ func (p *parser) fields() (Node, error) {
 	if err := p.expect(colon); err != nil {
 		return nil, err
 	}
-	if len(f.numbers) == 1 && p.take(openBrace) {
+	if len(f.numbers) == 1 && p.accept(openBrace) {
 		return p.tags(&f)
 	}
-	if len(f.numbers) == 1 && p.take(openBracket) {
+	if len(f.numbers) == 1 && p.accept(openBracket) {
 		return p.brackets(&f)
 	}
-	return p.textIn(&f)
+	return p.textClause(&f)
 }
 
-// textIn reads what is looked for in some text fields.
-func (p *parser) textIn(f *fieldNames) (Node, error) {
+// textClause parses an expression and restricts it to the text fields in f.
+func (p *parser) textClause(f *fieldNames) (Node, error) {
 	node, err := p.expression(p.powers.field, p.dialect > 1)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.must(f, schema.Text, "TEXT"); err != nil || node == nil {
+	if err := p.requireKind(f, schema.Text, "TEXT"); err != nil || node == nil {
 		return nil, err
 	}
 	fields := make([]int, 0, len(f.numbers))
@@ -105,7 +106,7 @@ func (p *parser) textIn(f *fieldNames) (Node, error) {
 	return node, nil
 }
 
-// intersect returns the fields that are in both lists, where nil stands for all fields.
+// intersect returns the fields that are in both lists. A nil list means all fields.
 func intersect(a, b []int) []int {
 	if a == nil {
 		return b
@@ -122,9 +123,9 @@ func intersect(a, b []int) []int {
 	return both
 }
 
-// missing reads ismissing(@field).
+// missing parses ismissing(@field).
 func (p *parser) missing() (Node, error) {
-	p.named++
+	p.fieldClauses++
 	p.advance()
 	if err := p.expect(openParen); err != nil {
 		return nil, err
@@ -134,19 +135,19 @@ func (p *parser) missing() (Node, error) {
 	if err := p.expect(field); err != nil {
 		return nil, err
 	}
-	if err := p.add(&f, name); err != nil {
+	if err := p.addField(&f, name); err != nil {
 		return nil, err
 	}
 	if err := p.expect(closeParen); err != nil {
 		return nil, err
 	}
 	if !p.Schema.Fields[f.numbers[0]].IndexMissing {
-		return nil, at("'ismissing' requires defining the field with 'INDEXMISSING'", f.names[0])
+		return nil, errorAt("'ismissing' requires defining the field with 'INDEXMISSING'", f.names[0])
 	}
-	return &Missing{plain(), f.numbers[0]}, nil
+	return &Missing{defaultAttributes(), f.numbers[0]}, nil
 }
 
-// comparison reads what stands behind @field: > 5 and the like.
+// comparison parses the operator and operand of a comparison such as @field > 5.
 func (p *parser) comparison(f *fieldNames) (Node, error) {
 	operator := p.token.operator
 	p.advance()
@@ -154,10 +155,10 @@ func (p *parser) comparison(f *fieldNames) (Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.must(f, schema.Numeric, "NUMERIC"); err != nil {
+	if err := p.requireKind(f, schema.Numeric, "NUMERIC"); err != nil {
 		return nil, err
 	}
-	n := &NumericRange{Attributes: plain(), Field: f.numbers[0], Min: math.Inf(-1), Max: math.Inf(1)}
+	n := &NumericRange{Attributes: defaultAttributes(), Field: f.numbers[0], Min: math.Inf(-1), Max: math.Inf(1)}
 	limit := p.number(value)
 	switch operator {
 	case ">", ">=":
@@ -168,49 +169,49 @@ func (p *parser) comparison(f *fieldNames) (Node, error) {
 		n.Min, n.Max = limit, limit
 	}
 	if operator == "!=" {
-		return &Not{plain(), n}, nil
+		return &Not{defaultAttributes(), n}, nil
 	}
 	return n, nil
 }
 
-// tags reads the list behind @field:{ .
+// tags parses the tag list after "@field:{".
 func (p *parser) tags(f *fieldNames) (Node, error) {
-	tags := &Tags{Attributes: plain(), Field: f.numbers[0]}
+	tags := &Tags{Attributes: defaultAttributes(), Field: f.numbers[0]}
 	for {
 		value, err := p.tag()
 		if err != nil {
 			return nil, err
 		}
 		tags.Values = append(tags.Values, value)
-		closed := p.take(closeBrace)
+		closed := p.accept(closeBrace)
 		if closed && p.dialect > 1 {
 			break
 		}
-		for closed && p.take(closeBrace) { // dialect 1 doesn't count them
+		for closed && p.accept(closeBrace) { // dialect 1 allows extra closing braces
 			continue
 		}
-		if p.take(or) {
+		if p.accept(or) {
 			continue
 		}
 		if p.dialect > 1 {
 			return nil, p.unexpected()
 		}
-		break // dialect 1 can do without a closing one, too
+		break // dialect 1 also allows a missing closing brace
 	}
-	if err := p.must(f, schema.Tag, "TAG"); err != nil {
+	if err := p.requireKind(f, schema.Tag, "TAG"); err != nil {
 		return nil, err
 	}
-	if !p.is(f, schema.Tag) {
+	if !p.hasKind(f, schema.Tag) {
 		return nil, nil
 	}
 	return tags, nil
 }
 
-// tag reads one value of the list: a pattern, an affix, or words.
+// tag parses one value of a tag list: a wildcard pattern, an affix, or a sequence of words.
 func (p *parser) tag() (Node, error) {
 	t := p.token
-	p.parts++
-	if p.parts > budget.MaxQueryParts {
+	p.operands++
+	if p.operands > budget.MaxQueryParts {
 		return nil, errTooLarge
 	}
 	switch t.kind {
@@ -222,11 +223,11 @@ func (p *parser) tag() (Node, error) {
 		return p.pattern(t, true), nil
 	case stopWord:
 		p.advance()
-		return &Term{Attributes: plain(), Text: unescape(t.text), Original: []string{t.text}, Verbatim: true}, nil
+		return tagTerm(t.text), nil
 	}
 	var words []token
 	for {
-		if len(words) >= 2 && p.take(stopWord) {
+		if len(words) >= 2 && p.accept(stopWord) {
 			continue
 		}
 		t, err := p.term()
@@ -238,7 +239,7 @@ func (p *parser) tag() (Node, error) {
 		}
 		words = append(words, t)
 	}
-	p.parts += len(words)
+	p.operands += len(words)
 	if len(words) == 1 {
 		written := words[0].text
 		if t.kind == exact {
@@ -247,9 +248,9 @@ func (p *parser) tag() (Node, error) {
 		if words[0].kind == parameter {
 			written = string(p.param(written))
 		}
-		return &Term{Attributes: plain(), Text: unescape(written), Original: []string{written}, Verbatim: true}, nil
+		return tagTerm(written), nil
 	}
-	w := &Term{Attributes: plain(), Verbatim: true}
+	w := &Term{Attributes: defaultAttributes(), Verbatim: true}
 	for _, t := range words {
 		text, _ := p.normalized(t)
 		w.Original = append(w.Original, text)
@@ -258,17 +259,24 @@ func (p *parser) tag() (Node, error) {
 	return w, nil
 }
 
-// walk calls do for a part and for all parts in it, the outer ones first.
+// tagTerm returns the node for a tag of one word, given as written in the query.
+func tagTerm(original string) *Term {
+	return &Term{
+		Attributes: defaultAttributes(), Text: unescape(original), Original: []string{original}, Verbatim: true,
+	}
+}
+
+// walk calls do for n and all its descendants in preorder.
 func walk(n Node, do func(Node)) {
 	do(n)
 	switch n := n.(type) {
 	case *And:
-		for _, part := range n.Children {
-			walk(part, do)
+		for _, child := range n.Children {
+			walk(child, do)
 		}
 	case *Or:
-		for _, part := range n.Children {
-			walk(part, do)
+		for _, child := range n.Children {
+			walk(child, do)
 		}
 	case *Not:
 		walk(n.Child, do)

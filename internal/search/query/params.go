@@ -14,15 +14,15 @@ func noParam(name string) error {
 	return Error("SEARCH_PARAM_NOT_FOUND Parameter not found `" + name + "`")
 }
 
-// complain keeps the first thing that is wrong with a parameter until the syntax is known to be right.
-func (p *parser) complain(err error) {
-	if p.late == nil {
-		p.late = err
+// deferError records the first parameter error. Parse returns it only if the query has no syntax error.
+func (p *parser) deferError(err error) {
+	if p.deferredErr == nil {
+		p.deferredErr = err
 	}
 }
 
-// lookup returns the value of a parameter, if there is one. Each use copies or scans the value, so a query that uses
-// large parameters too often is refused.
+// lookup returns the value of a parameter. Each use copies or scans the value, so a query that reuses large parameters
+// too often is rejected.
 func (p *parser) lookup(name string) (value []byte, ok bool) {
 	value, ok = p.Params[name]
 	if !ok {
@@ -36,34 +36,34 @@ func (p *parser) lookup(name string) (value []byte, ok bool) {
 		p.used[name] = true
 	}
 	if p.repeated > budget.MaxQueryExpansion {
-		p.complain(errTooLarge)
+		p.deferError(errTooLarge)
 		return nil, false
 	}
 	return value, true
 }
 
-// param returns the value of a parameter.
+// param returns the value of a parameter, and records an error if the parameter is missing.
 func (p *parser) param(name string) []byte {
 	value, ok := p.lookup(name)
 	if !ok {
-		p.complain(noParam(name))
+		p.deferError(noParam(name))
 	}
 	return value
 }
 
-// number returns the value of a number or of a parameter.
+// number returns the numeric value of a number or parameter token.
 func (p *parser) number(t token) float64 {
 	if t.kind != parameter {
 		return t.value
 	}
 	text, ok := p.lookup(t.text)
 	if !ok {
-		p.complain(noParam(t.text))
+		p.deferError(noParam(t.text))
 		return 0
 	}
 	value, ok := num.ParseFloat(text)
 	if !ok {
-		p.complain(Error(fmt.Sprintf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (%s) for parameter `%s`",
+		p.deferError(Error(fmt.Sprintf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (%s) for parameter `%s`",
 			text, t.text)))
 	}
 	if t.negative {
@@ -72,14 +72,14 @@ func (p *parser) number(t token) float64 {
 	return value
 }
 
-// limit is number for the end of a range, whose error has other words.
-func (p *parser) limit(t token, lower bool) float64 {
+// rangeBound is like number for one end of a range, for which Redis has different error messages.
+func (p *parser) rangeBound(t token, lower bool) float64 {
 	if t.kind != parameter {
 		return t.value
 	}
 	content, ok := p.lookup(t.text)
 	if !ok {
-		p.complain(noParam(t.text))
+		p.deferError(noParam(t.text))
 		return 0
 	}
 	text := strings.TrimPrefix(string(content), "(")
@@ -99,25 +99,25 @@ func (p *parser) limit(t token, lower bool) float64 {
 		if lower {
 			name = "lower"
 		}
-		p.complain(Error("SEARCH_PARSE_ARGS Bad " + name + " range: " + text))
+		p.deferError(Error("SEARCH_PARSE_ARGS Bad " + name + " range: " + text))
 	}
 	return value
 }
 
-// count returns a whole number that isn't negative.
+// count returns the value of an integer or parameter token as a non-negative integer.
 func (p *parser) count(t token) int {
 	text := t.text
 	if t.kind == parameter {
 		content, ok := p.lookup(t.text)
 		if !ok {
-			p.complain(noParam(t.text))
+			p.deferError(noParam(t.text))
 			return 0
 		}
 		text = string(content)
 	}
 	value, err := strconv.ParseInt(text, 10, 64)
 	if t.kind == parameter && (err != nil || value < 0) {
-		p.complain(Error(fmt.Sprintf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (%s) for parameter `%s`",
+		p.deferError(Error(fmt.Sprintf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (%s) for parameter `%s`",
 			text, t.text)))
 	}
 	return int(value)

@@ -11,11 +11,11 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// explained are queries with the answers of RediSearch 8.0 to FT.EXPLAIN. A line "2 running" begins a case: the dialect
-// and the query. Below it is the answer, as far as the next empty line; errors begin with a minus.
+// explainCases holds queries with the replies of RediSearch 8.0 to FT.EXPLAIN. A case starts with a line that has the
+// dialect and the query, such as "2 running". The reply follows, up to the next empty line. Errors start with a minus.
 //
 //go:embed testdata/explain.txt
-var explained string
+var explainCases string
 
 var testSchema = &schema.Schema{Fields: []schema.Field{
 	{Name: "title", Kind: schema.Text, Weight: 1},
@@ -26,13 +26,13 @@ var testSchema = &schema.Schema{Fields: []schema.Field{
 	{Name: "v", Kind: schema.Vectors, Vector: &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 2, Metric: "L2"}},
 }}
 
-// stems are those of words in the cases that differ from their stem.
+// stems maps the words in the test cases to their stems, where the two differ.
 var stems = map[string]string{
 	"running": "run", "runs": "run", "jumps": "jump", "jumping": "jump", "horse": "hors", "happy": "happi",
 	"walked": "walk", "dogs": "dog",
 }
 
-func relatedForTest(w *Term) []Expansion {
+func expandForTest(w *Term) []Expansion {
 	text := w.Text
 	if stem, ok := stems[text]; ok {
 		return []Expansion{{Text: "+" + stem, Stem: true}, {Text: stem}}
@@ -40,18 +40,18 @@ func relatedForTest(w *Term) []Expansion {
 	return []Expansion{{Text: "+" + text, Stem: true}}
 }
 
-// explain returns the answer of FT.EXPLAIN, or the error behind a minus.
+// explain returns the reply of FT.EXPLAIN, or the error prefixed with a minus.
 func explain(text string, o Options) string {
 	o.Schema = testSchema
 	root, err := Parse([]byte(text), o)
 	if err != nil {
 		return "-" + err.Error() + "\n"
 	}
-	return Explain(root, testSchema, relatedForTest, math.MaxInt)
+	return Explain(root, testSchema, expandForTest, math.MaxInt)
 }
 
 func TestExplain(t *testing.T) {
-	for c := range strings.SplitSeq(explained, "\n\n") {
+	for c := range strings.SplitSeq(explainCases, "\n\n") {
 		head, want, _ := strings.Cut(c, "\n")
 		number, text, _ := strings.Cut(head, " ")
 		dialect, err := strconv.Atoi(number)
@@ -92,7 +92,7 @@ func TestParams(t *testing.T) {
 	}
 }
 
-// A query of any size and depth is parsed or refused; none takes the server down.
+// Queries of any size and depth are either parsed or rejected, without crashing the server.
 func TestLongAndDeepQueries(t *testing.T) {
 	for _, part := range []string{
 		"(", "-", "~(", "a ", "a|", "@title:(", "@title:a ", "@tag:{a} ", "@tag:{a|b ", `"`, `"a `, `w'`, `w'\'`, "%",
@@ -109,7 +109,7 @@ func TestLongAndDeepQueries(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for c := range strings.SplitSeq(explained, "\n\n") {
+	for c := range strings.SplitSeq(explainCases, "\n\n") {
 		text, _, _ := strings.Cut(c, "\n")
 		f.Add(text[2:], text[0]&3+1)
 	}

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/search/analysis"
 )
 
-// separators end a word within quotes.
+// separators are the bytes that end a term inside a quoted phrase.
 const separators = " \t,./(){}[]:;~!@#%^&*-=+|'`\"<>?"
 
-// text reads a word, a number, a parameter, a phrase in quotes or a pattern.
+// text parses a word, a number, a parameter, a quoted phrase or a wildcard pattern.
 func (p *parser) text() (Node, error) {
 	t := p.token
 	p.advance()
@@ -19,7 +19,7 @@ func (p *parser) text() (Node, error) {
 		return p.phrase(t.text), nil
 	case pattern:
 		return p.pattern(t, false), nil
-	case quote: // nothing can stand behind one that opens no phrase
+	case quote: // an unmatched quote makes the following token an error
 		return nil, p.unexpected()
 	case word, as, isMissing:
 		if p.isStopWord(t.text) {
@@ -27,10 +27,11 @@ func (p *parser) text() (Node, error) {
 		}
 	}
 	text, isNumber := p.normalized(t)
-	return &Term{Attributes: plain(), Text: text, Verbatim: isNumber}, nil
+	return &Term{Attributes: defaultAttributes(), Text: text, Verbatim: isNumber}, nil
 }
 
-// normalized returns the text of a word, a number or a parameter as texts are indexed, and whether it is a number.
+// normalized returns a word, number or parameter in the form in which terms are indexed, and reports whether it is a
+// number.
 func (p *parser) normalized(t token) (text string, isNumber bool) {
 	switch t.kind {
 	case number, integer:
@@ -43,9 +44,9 @@ func (p *parser) normalized(t token) (text string, isNumber bool) {
 	return fold(unescape(t.text)), false
 }
 
-// phrase makes a Phrase of what stands in quotes.
+// phrase splits the content of a quoted string into a Phrase.
 func (p *parser) phrase(text string) Node {
-	phrase := &Phrase{Attributes: plain()}
+	phrase := &Phrase{Attributes: defaultAttributes()}
 	for text != "" {
 		n := 0
 		for n < len(text) && strings.IndexByte(separators, text[n]) < 0 {
@@ -60,46 +61,46 @@ func (p *parser) phrase(text string) Node {
 		}
 		text = text[min(n+1, len(text)):]
 	}
-	p.parts += len(phrase.Terms)
+	p.operands += len(phrase.Terms)
 	return phrase
 }
 
-// firstText is text for dialect 1. Words that follow each other belong together more closely than anything else.
-func (p *parser) firstText() (Node, error) {
+// textDialect1 is text for dialect 1, in which consecutive words bind more tightly than any operator.
+func (p *parser) textDialect1() (Node, error) {
 	if p.token.kind == parameter {
 		return nil, p.unexpected()
 	}
-	if p.take(stopWord) {
+	if p.accept(stopWord) {
 		return nil, nil
 	}
-	if p.take(quote) {
-		return p.firstPhrase()
+	if p.accept(quote) {
+		return p.phraseDialect1()
 	}
 	words := p.words(false)
 	if len(words) == 1 {
 		return words[0], nil
 	}
-	return &And{plain(), words}, nil
+	return &And{defaultAttributes(), words}, nil
 }
 
-// words reads a word or a number, and what belongs to it: a second one, and then words only.
+// words parses a sequence of words in dialect 1. Outside of quotes, only the first two may be numbers.
 func (p *parser) words(quoted bool) []Node {
 	var words []Node
 	for {
 		switch {
 		case p.token.kind == word, p.token.kind == number && (len(words) < 2 || quoted):
-			words = append(words, &Term{Attributes: plain(), Text: fold(unescape(p.token.text))})
+			words = append(words, &Term{Attributes: defaultAttributes(), Text: fold(unescape(p.token.text))})
 		case p.token.kind == stopWord && len(words) >= 2 && quoted:
 		default:
-			p.parts += len(words)
+			p.operands += len(words)
 			return words
 		}
 		p.advance()
 	}
 }
 
-// firstPhrase reads what stands behind a quotation mark.
-func (p *parser) firstPhrase() (Node, error) {
+// phraseDialect1 parses the rest of a phrase after its opening quote.
+func (p *parser) phraseDialect1() (Node, error) {
 	words := p.words(true)
 	if len(words) == 0 {
 		return nil, p.unexpected()
@@ -111,14 +112,14 @@ func (p *parser) firstPhrase() (Node, error) {
 		words[0].(*Term).Verbatim = true
 		return words[0], nil
 	}
-	phrase := &Phrase{Attributes: plain()}
+	phrase := &Phrase{Attributes: defaultAttributes()}
 	for _, w := range words {
 		phrase.Terms = append(phrase.Terms, w.(*Term).Text)
 	}
 	return phrase, nil
 }
 
-// affix makes an Affix. Only tags keep capitals.
+// affix builds an Affix. The text is lowercased unless it is a tag.
 func (p *parser) affix(t token, tag bool) Node {
 	text := unescape(t.text)
 	if t.isParam {
@@ -127,10 +128,10 @@ func (p *parser) affix(t token, tag bool) Node {
 	if !tag {
 		text = fold(text)
 	}
-	return &Affix{Attributes: plain(), Text: text, Prefix: t.begin, Suffix: t.end}
+	return &Affix{Attributes: defaultAttributes(), Text: text, Prefix: t.prefix, Suffix: t.suffix}
 }
 
-// pattern makes a Pattern. Only tags keep capitals.
+// pattern builds a Wildcard. The text is lowercased unless it is a tag.
 func (p *parser) pattern(t token, tag bool) Node {
 	text := t.text
 	if t.isParam {
@@ -139,13 +140,13 @@ func (p *parser) pattern(t token, tag bool) Node {
 	if !tag {
 		text = fold(text)
 	}
-	return &Wildcard{plain(), withoutBackslashes(text, func(byte) bool { return true })}
+	return &Wildcard{defaultAttributes(), removeEscapes(text, func(byte) bool { return true })}
 }
 
-// fuzzy reads %word%, %%word%% or %%%word%%%.
+// fuzzy parses %word%, %%word%% or %%%word%%%.
 func (p *parser) fuzzy() (Node, error) {
 	distance := 0
-	for distance < 3 && p.take(percent) {
+	for distance < 3 && p.accept(percent) {
 		distance++
 	}
 	if p.token.kind == stopWord {
@@ -161,10 +162,10 @@ func (p *parser) fuzzy() (Node, error) {
 		}
 	}
 	text, _ := p.normalized(t)
-	return &Fuzzy{plain(), text, distance, p.dialect == 1}, nil
+	return &Fuzzy{defaultAttributes(), text, distance, p.dialect == 1}, nil
 }
 
-// term passes over a single word or number, or a parameter, which it returns.
+// term consumes and returns a single word, number or parameter.
 func (p *parser) term() (token, error) {
 	t := p.token
 	switch t.kind {
@@ -182,13 +183,13 @@ func (p *parser) term() (token, error) {
 	return t, nil
 }
 
-// unescape takes away the backslashes in front of punctuation and spaces.
+// unescape removes the backslashes that precede punctuation or white space.
 func unescape(s string) string {
-	return withoutBackslashes(s, func(next byte) bool { return isPunctuation(next) || isSpace(next) })
+	return removeEscapes(s, func(next byte) bool { return isPunctuation(next) || isSpace(next) })
 }
 
-// withoutBackslashes takes away those that escape the byte behind them, as far as that can be escaped.
-func withoutBackslashes(s string, escapes func(next byte) bool) string {
+// removeEscapes removes each backslash that precedes a byte for which escapes returns true.
+func removeEscapes(s string, escapes func(next byte) bool) string {
 	if strings.IndexByte(s, '\\') < 0 {
 		return s
 	}
@@ -202,5 +203,5 @@ func withoutBackslashes(s string, escapes func(next byte) bool) string {
 	return string(b)
 }
 
-// fold returns a text in lower case, as indexes keep words.
+// fold lowercases s in the same way as the indexer.
 func fold(s string) string { return analysis.LowerString(s) }

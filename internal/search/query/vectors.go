@@ -12,8 +12,9 @@ import (
 // maxK is the largest K of a KNN query, as in Redis.
 const maxK = 1 << 58
 
-// nearest reads [KNN 10 @field $vector EF_RUNTIME 50 AS name] at the end of a query, and attributes behind it.
-func (p *parser) nearest(part Node) (Node, error) {
+// knn parses a clause such as [KNN 10 @field $vector EF_RUNTIME 50 AS name] at the end of a query, and any attributes
+// that follow it.
+func (p *parser) knn(filter Node) (Node, error) {
 	p.advance()
 	command := p.token
 	if _, err := p.name(); err != nil {
@@ -29,42 +30,42 @@ func (p *parser) nearest(part Node) (Node, error) {
 	if err := p.expect(field); err != nil {
 		return nil, err
 	}
-	if err := p.add(&f, name); err != nil {
+	if err := p.addField(&f, name); err != nil {
 		return nil, err
 	}
 	vector := p.token
 	if err := p.expect(parameter); err != nil {
 		return nil, err
 	}
-	if err := p.must(&f, schema.Vectors, "VECTOR"); err != nil {
+	if err := p.requireKind(&f, schema.Vectors, "VECTOR"); err != nil {
 		return nil, err
 	}
 	if !strings.EqualFold(command.text, "KNN") {
-		return nil, at("Syntax error: Expecting Vector Similarity command", command)
+		return nil, errorAt("Syntax error: Expecting Vector Similarity command", command)
 	}
-	n := &KNN{Attributes: plain(), Child: part, Field: f.numbers[0], Vector: p.param(vector.text)}
-	n.K, n.VectorName = p.count(k), vector.text // Redis tells of the vector first if both are wrong
+	n := &KNN{Attributes: defaultAttributes(), Child: filter, Field: f.numbers[0], Vector: p.param(vector.text)}
+	n.K, n.VectorName = p.count(k), vector.text // if both are invalid, Redis reports the vector
 	n.DistanceField = "__" + f.names[0].text + "_score"
-	if err := p.settings(n); err != nil {
+	if err := p.knnOptions(n); err != nil {
 		return nil, err
 	}
-	if p.take(arrow) {
-		usual := n.DistanceField
+	if p.accept(arrow) {
+		previous := n.DistanceField
 		n.DistanceField = ""
 		if err := p.attributes(n); err != nil {
 			return nil, err
 		}
 		if n.DistanceField == "" {
-			n.DistanceField = usual
-		} else if !strings.EqualFold(usual, "__"+f.names[0].text+"_score") {
+			n.DistanceField = previous
+		} else if !strings.EqualFold(previous, "__"+f.names[0].text+"_score") {
 			return nil, Error("SEARCH_FIELD_DUP Distance field was specified twice for vector query: " +
-				usual + " and " + n.DistanceField)
+				previous + " and " + n.DistanceField)
 		}
 	}
 	return n, nil
 }
 
-// ParseShardRatio reads the value of SHARD_K_RATIO.
+// ParseShardRatio parses the value of SHARD_K_RATIO, which must be in (0, 1]. The error is an Error.
 func ParseShardRatio(text string) (float64, error) {
 	ratio, err := strconv.ParseFloat(text, 64)
 	if err != nil || math.IsNaN(ratio) {
@@ -77,7 +78,7 @@ func ParseShardRatio(text string) (float64, error) {
 	return ratio, nil
 }
 
-// name passes over a word, which it returns.
+// name consumes and returns a word.
 func (p *parser) name() (token, error) {
 	t := p.token
 	switch t.kind {
@@ -88,8 +89,8 @@ func (p *parser) name() (token, error) {
 	return t, p.unexpected()
 }
 
-// settings reads the options in the brackets, and the bracket that ends them.
-func (p *parser) settings(n *KNN) error {
+// knnOptions parses the options of a KNN clause and its closing bracket.
+func (p *parser) knnOptions(n *KNN) error {
 	for p.token.kind != as && p.token.kind != closeBracket {
 		name, err := p.name()
 		if err != nil {
@@ -105,7 +106,7 @@ func (p *parser) settings(n *KNN) error {
 		}
 		n.Settings = append(n.Settings, Attribute{name.text, text})
 	}
-	if p.take(as) {
+	if p.accept(as) {
 		name, err := p.term()
 		if err != nil {
 			return err
@@ -118,7 +119,7 @@ func (p *parser) settings(n *KNN) error {
 	return p.expect(closeBracket)
 }
 
-// resolve checks the vector and the settings of a search, and puts the latter into their fields.
+// resolve checks the size of the query vector, and parses s.Settings into the other fields of s.
 func (s *VectorParams) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool) error {
 	if size := v.Dim * elementSizes[v.Type]; size != len(vector) {
 		return Error(fmt.Sprintf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size "+
@@ -127,40 +128,40 @@ func (s *VectorParams) resolve(v *schema.Vector, vector []byte, isRange, isHybri
 	}
 	for _, setting := range s.Settings {
 		if problem := s.set(v, setting, isRange, isHybrid); problem != "" {
-			return Error(problem + inSettings)
+			return Error(problem + paramErrorSuffix)
 		}
 	}
 	if s.Policy == "ADHOC_BF" && s.BatchSize > 0 {
-		return Error(needlessBatch + inSettings)
+		return Error(irrelevantBatchSize + paramErrorSuffix)
 	}
 	if s.Policy == "ADHOC_BF" && s.EFRuntime > 0 {
-		return Error(needlessEffort + inSettings)
+		return Error(irrelevantEFRuntime + paramErrorSuffix)
 	}
 	return nil
 }
 
-// elementSizes are the bytes of a number of a vector.
+// elementSizes maps each vector element type to its size in bytes.
 var elementSizes = map[string]int{"FLOAT32": 4, "FLOAT64": 8, "FLOAT16": 2, "BFLOAT16": 2, "INT8": 1, "UINT8": 1}
 
-// Errors in the settings of a vector query. Clients get them with inSettings appended.
+// Error messages for the parameters of a vector query. They are sent with paramErrorSuffix appended.
 const (
-	inSettings = " (Error parsing vector similarity parameters)"
+	paramErrorSuffix = " (Error parsing vector similarity parameters)"
 
-	needlessBatch  = "SEARCH_ADHOC_BATCH_SIZE_IRRELEVANT 'batch size' is irrelevant for the selected policy"
-	needlessEffort = "SEARCH_ADHOC_EF_RUNTIME_IRRELEVANT 'EF_RUNTIME' is irrelevant for the selected policy"
-	invalidOption  = "SEARCH_OPTION_INVALID Invalid option"
-	invalidValue   = "SEARCH_VALUE_BAD Invalid value was given"
-	setTwice       = "SEARCH_PARAM_DUP Parameter was specified twice"
-	notHybrid      = "SEARCH_HYBRID_ATTR_NON_HYBRID hybrid query attributes were sent for a non-hybrid query"
-	notRange       = "SEARCH_RANGE_ATTR_NON_RANGE range query attributes were sent for a non-range query"
+	irrelevantBatchSize = "SEARCH_ADHOC_BATCH_SIZE_IRRELEVANT 'batch size' is irrelevant for the selected policy"
+	irrelevantEFRuntime = "SEARCH_ADHOC_EF_RUNTIME_IRRELEVANT 'EF_RUNTIME' is irrelevant for the selected policy"
+	invalidOption       = "SEARCH_OPTION_INVALID Invalid option"
+	invalidValue        = "SEARCH_VALUE_BAD Invalid value was given"
+	setTwice            = "SEARCH_PARAM_DUP Parameter was specified twice"
+	notHybrid           = "SEARCH_HYBRID_ATTR_NON_HYBRID hybrid query attributes were sent for a non-hybrid query"
+	notRange            = "SEARCH_RANGE_ATTR_NON_RANGE range query attributes were sent for a non-range query"
 )
 
-// set puts one setting into its field, and returns what is wrong with it, or nothing.
+// set parses one parameter into its field. It returns an error message, or "" on success.
 func (s *VectorParams) set(v *schema.Vector, setting Attribute, isRange, isHybrid bool) string {
-	graph := v.Algorithm != "FLAT"
+	isGraph := v.Algorithm != "FLAT"
 	switch strings.ToUpper(setting.Name) {
 	case "EF_RUNTIME":
-		if !graph || isRange {
+		if !isGraph || isRange {
 			return invalidOption
 		}
 		return setCount(&s.EFRuntime, setting.Value)
@@ -168,7 +169,7 @@ func (s *VectorParams) set(v *schema.Vector, setting Attribute, isRange, isHybri
 		if !isRange {
 			return notRange
 		}
-		if !graph {
+		if !isGraph {
 			return invalidOption
 		}
 		if s.Epsilon != 0 {
@@ -201,7 +202,7 @@ func (s *VectorParams) set(v *schema.Vector, setting Attribute, isRange, isHybri
 	return ""
 }
 
-// setCount sets a number that must be positive, and returns what is wrong with it, or nothing.
+// setCount parses a positive integer into *count. It returns an error message, or "" on success.
 func setCount(count *int, text string) string {
 	value, err := strconv.Atoi(text)
 	switch {
@@ -210,6 +211,6 @@ func setCount(count *int, text string) string {
 	case err != nil || value <= 0:
 		return invalidValue
 	}
-	*count = min(value, math.MaxInt32) // no index has more vectors
+	*count = min(value, math.MaxInt32) // no index holds more vectors than this
 	return ""
 }

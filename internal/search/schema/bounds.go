@@ -10,11 +10,11 @@ import (
 	"vermilion/internal/search/arguments"
 )
 
-// Upper bounds of numeric options. Other integers of a definition end at math.MaxInt32, and neither memory nor time
-// grows with them without limit.
+// Upper bounds of numeric options. The other integer options may be as large as math.MaxInt32, because they cannot
+// cause unbounded memory use or running time.
 const (
-	maxLinks   = 1024           // M: each vector takes 8*M bytes for its links, however small it is
-	maxWeight  = math.MaxUint32 // of a TEXT field: weighted term frequencies have 32 bits
+	maxM       = 1024           // each vector needs 8*M bytes for its HNSW links, regardless of its dimension
+	maxWeight  = math.MaxUint32 // for TEXT fields; weighted term frequencies have 32 bits
 	maxEpsilon = math.MaxFloat32
 )
 
@@ -26,22 +26,22 @@ func Clamp(args [][]byte) (changes []string) {
 	return p.clamped
 }
 
-// ClampExtension is Clamp for the arguments of Extend.
+// ClampExtension is like Clamp for the arguments of Extend.
 func (s *Schema) ClampExtension(args [][]byte) (changes []string) {
 	p := parser{Reader: arguments.Reader{Args: args}, clamps: true}
 	_, _ = p.extension(s)
 	return p.clamped
 }
 
-// extension reads further fields into a copy of s.
+// extension parses additional fields into a copy of s.
 func (p *parser) extension(s *Schema) (*Schema, error) {
-	more := *s
-	more.Fields = slices.Clone(s.Fields)
-	return &more, p.fields(&more)
+	extended := *s
+	extended.Fields = slices.Clone(s.Fields)
+	return &extended, p.fields(&extended)
 }
 
-// bound checks the magnitude of the value of an option, which is the argument that was just read. It returns the
-// reason for refusing the value, or "" if it is within the limit or was clamped to it.
+// bound checks the magnitude of the option value that was just parsed. It returns the reason for rejecting the value,
+// or "" if the value is within the limit or was clamped to it.
 func (p *parser) bound(option string, value, limit float64) (reason string) {
 	if math.Abs(value) <= limit {
 		return ""
@@ -55,8 +55,8 @@ func (p *parser) bound(option string, value, limit float64) (reason string) {
 	return ""
 }
 
-// checkFieldFlags refuses MAXTEXTFIELDS together with NOFIELDS, as Redis 8.8 does. Earlier versions accepted the two,
-// so Clamp drops MAXTEXTFIELDS instead, by overwriting it with another NOFIELDS.
+// checkFieldFlags rejects MAXTEXTFIELDS combined with NOFIELDS, as Redis 8.8 does. Earlier versions accepted the
+// combination, so Clamp removes MAXTEXTFIELDS instead, by overwriting it with a second NOFIELDS.
 func (p *parser) checkFieldFlags(s *Schema) error {
 	if !s.MaxTextFields || !s.NoFields {
 		return nil

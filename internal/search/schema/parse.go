@@ -11,13 +11,14 @@ import (
 	"vermilion/internal/search/arguments"
 )
 
-// Parse understands what stands behind the name of an index in FT.CREATE. Its errors are the texts that clients get.
+// Parse parses the arguments of FT.CREATE that follow the index name. Its error messages match RediSearch and are meant
+// for the client.
 func Parse(args [][]byte) (*Schema, error) {
 	p := parser{Reader: arguments.Reader{Args: args}}
 	return p.schema()
 }
 
-// ParseFilter returns the FILTER among the options in args that precede the first error, or "".
+// ParseFilter returns the FILTER expression in the arguments of FT.CREATE, or "". It stops at the first invalid option.
 func ParseFilter(args [][]byte) string {
 	p := parser{Reader: arguments.Reader{Args: args}}
 	var s Schema
@@ -29,7 +30,7 @@ func ParseFilter(args [][]byte) string {
 	return s.Filter
 }
 
-// schema reads the options of an index and its fields.
+// schema parses the index options and the fields.
 func (p *parser) schema() (*Schema, error) {
 	s := &Schema{Prefixes: []string{""}, Language: DefaultLanguage, Score: 1}
 	for !p.Accept("SCHEMA") {
@@ -55,43 +56,43 @@ func (p *parser) schema() (*Schema, error) {
 	return s, nil
 }
 
-// narrowTextFields is the number of TEXT fields above which Redis gives a new index the option MAXTEXTFIELDS.
+// narrowTextFields is the number of TEXT fields above which Redis enables MAXTEXTFIELDS for a new index.
 const narrowTextFields = 32
 
 // textFields returns the number of TEXT fields that are indexed.
 func (s *Schema) textFields() (n int) {
 	for i := range s.Fields {
-		if s.Fields[i].hasWords() {
+		if s.Fields[i].isIndexedText() {
 			n++
 		}
 	}
 	return n
 }
 
-// Extend is FT.ALTER: a schema with more fields, which stand behind SCHEMA ADD.
+// Extend implements FT.ALTER. It returns a copy of s with the fields in args, the arguments after SCHEMA ADD.
 func (s *Schema) Extend(args [][]byte) (*Schema, error) {
 	p := parser{Reader: arguments.Reader{Args: args}}
 	return p.extension(s)
 }
 
-// DefaultLanguage is that of texts whose index names none.
+// DefaultLanguage is the language of an index that has no LANGUAGE option.
 const DefaultLanguage = "english"
 
-// languages are those that words of a text can be in.
+// languages lists the valid values of LANGUAGE.
 var languages = strings.Fields(`arabic armenian basque catalan chinese danish dutch english finnish french german greek
 	hindi hungarian indonesian irish italian lithuanian nepali norwegian portuguese romanian russian serbian spanish
 	swedish tagalog tamil turkish yiddish`)
 
-// LookupLanguage returns the name of a language in lower case; ok is false if there is none of that name.
+// LookupLanguage returns name in lowercase and reports whether it is a supported language.
 func LookupLanguage(name []byte) (language string, ok bool) {
 	language = strings.ToLower(string(name))
 	return language, slices.Contains(languages, language)
 }
 
-// parser reads arguments one by one.
+// parser parses the arguments of FT.CREATE and FT.ALTER.
 type parser struct {
 	arguments.Reader
-	clamps  bool     // see Clamp
+	clamps  bool     // clamp out-of-range values instead of failing; see Clamp
 	clamped []string // describes the values that were clamped
 
 	maxTextFieldsAt []int // positions of the option MAXTEXTFIELDS
@@ -99,7 +100,7 @@ type parser struct {
 
 const reasonUnknown = "Unknown argument"
 
-// text is the next argument.
+// text consumes and returns the value of an option.
 func (p *parser) text(option string) (string, error) {
 	if p.Remaining() == 0 {
 		return "", arguments.BadArgs(option, arguments.ReasonMissing)
@@ -108,7 +109,7 @@ func (p *parser) text(option string) (string, error) {
 	return string(p.Args[p.Pos-1]), nil
 }
 
-// list is a number and as many arguments.
+// list consumes a count followed by that many arguments, and returns the arguments.
 func (p *parser) list(option string) (all []string, err error) {
 	n, reason := p.integer(0)
 	if reason != "" {
@@ -125,11 +126,11 @@ func (p *parser) list(option string) (all []string, err error) {
 	return all, nil
 }
 
-const mostStopWords = 1024 // more are ignored, as by Redis
+const maxStopWords = 1024 // as in Redis, further words are ignored
 
 func (p *parser) stopWords() ([]string, error) {
 	words, err := p.list("STOPWORDS")
-	words = words[:min(len(words), mostStopWords)]
+	words = words[:min(len(words), maxStopWords)]
 	for i, w := range words {
 		words[i] = analysis.LowerString(w)
 	}
@@ -137,7 +138,7 @@ func (p *parser) stopWords() ([]string, error) {
 	return slices.Compact(words), err
 }
 
-// option reads one of the options that stand in front of SCHEMA.
+// option parses one of the index options that precede SCHEMA.
 func (p *parser) option(s *Schema) (err error) {
 	switch {
 	case p.Accept("NOOFFSETS"):
@@ -151,14 +152,15 @@ func (p *parser) option(s *Schema) (err error) {
 	case p.Accept("MAXTEXTFIELDS"):
 		s.MaxTextFields = true
 		p.maxTextFieldsAt = append(p.maxTextFieldsAt, p.Pos-1)
-	case p.Accept("ASYNC"): // as every index is filled
-	case p.Accept("NOSCOREIDX"): // of an old version
+	case p.Accept("ASYNC"): // ignored, because backfill always runs in the background
+	case p.Accept("NOSCOREIDX"): // ignored; an option of old RediSearch versions
 	case p.Accept("SKIPINITIALSCAN"):
 		s.SkipInitialScan = true
 	case p.Accept("ON"):
-		err = p.on(s)
+		err = p.keyType(s)
 	case p.Accept("PREFIX"):
-		if s.Prefixes, err = p.list("PREFIX"); len(s.Prefixes) == 0 {
+		s.Prefixes, err = p.list("PREFIX")
+		if len(s.Prefixes) == 0 {
 			s.Prefixes = []string{""}
 		}
 	case p.Accept("STOPWORDS"):
@@ -178,13 +180,13 @@ func (p *parser) option(s *Schema) (err error) {
 	case p.Accept("MULTI_TEXT_SLOP"):
 		s.MultiTextSlop, err = p.atLeast("MULTI_TEXT_SLOP", 1)
 	default:
-		return p.optionOfValue(s)
+		return p.validatedOption(s)
 	}
 	return err
 }
 
-// fieldName reads the name of a field. An empty name is the same as no option: it does not cancel an earlier one, which
-// FT.ADD may have put at the beginning of a stored definition.
+// fieldName parses an option whose value is a field name. An empty name is ignored. It must not cancel an earlier
+// occurrence of the option, which FT.ADD may have prepended to a stored definition.
 func (p *parser) fieldName(option string, name *string) error {
 	text, err := p.text(option)
 	if text != "" {
@@ -193,17 +195,17 @@ func (p *parser) fieldName(option string, name *string) error {
 	return err
 }
 
-// atLeast reads the integer value of an option.
-func (p *parser) atLeast(option string, least int) (int, error) {
-	n, reason := p.integer(least)
+// atLeast parses the integer value of an option, which must be at least minValue.
+func (p *parser) atLeast(option string, minValue int) (int, error) {
+	n, reason := p.integer(minValue)
 	if reason != "" {
 		return 0, arguments.BadArgs(option, reason)
 	}
 	return n, nil
 }
 
-// optionOfValue reads those options whose value can be wrong.
-func (p *parser) optionOfValue(s *Schema) error {
+// validatedOption parses LANGUAGE, SCORE, TEMPORARY or INDEXALL, and rejects any other option.
+func (p *parser) validatedOption(s *Schema) error {
 	switch {
 	case p.Accept("LANGUAGE"):
 		text, err := p.text("LANGUAGE")
@@ -211,7 +213,8 @@ func (p *parser) optionOfValue(s *Schema) error {
 			return err
 		}
 		var ok bool
-		if s.Language, ok = LookupLanguage([]byte(text)); !ok {
+		s.Language, ok = LookupLanguage([]byte(text))
+		if !ok {
 			return errors.New("SEARCH_ADD_ARGS Invalid language")
 		}
 	case p.Accept("SCORE"):
@@ -237,8 +240,8 @@ func (p *parser) optionOfValue(s *Schema) error {
 	return nil
 }
 
-// on reads the type of the keys.
-func (p *parser) on(s *Schema) error {
+// keyType parses the value of ON.
+func (p *parser) keyType(s *Schema) error {
 	text, err := p.text("ON")
 	if err != nil {
 		return err
@@ -255,17 +258,17 @@ func (p *parser) on(s *Schema) error {
 }
 
 const (
-	mostFields = 1024
-	// MaxIndexedTextFields is how many fields with words a schema can have.
+	maxFields = 1024
+	// MaxIndexedTextFields is the maximum number of indexed TEXT fields in a schema.
 	MaxIndexedTextFields = 128
 )
 
-// fields reads fields up to the last argument.
+// fields parses all remaining arguments as field definitions.
 func (p *parser) fields(s *Schema) error {
 	texts := s.textFields()
 	for p.Remaining() != 0 {
-		if len(s.Fields) == mostFields {
-			return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d fields", mostFields)
+		if len(s.Fields) == maxFields {
+			return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d fields", maxFields)
 		}
 		f := Field{Identifier: string(p.Args[p.Pos]), Weight: 1}
 		p.Pos++
@@ -283,14 +286,14 @@ func (p *parser) fields(s *Schema) error {
 		if p.Remaining() == 0 {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Field `%s` does not have a type", f.Name)
 		}
-		if err := p.kind(&f, s.JSON); err != nil {
+		if err := p.fieldType(&f, s.JSON); err != nil {
 			return err
 		}
 		if f.NoIndex && f.IndexMissing {
 			return fmt.Errorf("SEARCH_PARSE_ARGS 'Field cannot be defined with both `NOINDEX` and "+
 				"`INDEXMISSING` `%s` '", f.Name)
 		}
-		if f.hasWords() {
+		if f.isIndexedText() {
 			texts++
 			if texts > MaxIndexedTextFields {
 				return fmt.Errorf("SEARCH_LIMIT_OVER Schema is limited to %d TEXT fields", MaxIndexedTextFields)
@@ -301,10 +304,10 @@ func (p *parser) fields(s *Schema) error {
 	return nil
 }
 
-func (f *Field) hasWords() bool { return f.Kind == Text && !f.NoIndex }
+func (f *Field) isIndexedText() bool { return f.Kind == Text && !f.NoIndex }
 
-// kind reads what an index does with a field, and how.
-func (p *parser) kind(f *Field, inJSON bool) (err error) {
+// fieldType parses the type of a field and its options.
+func (p *parser) fieldType(f *Field, inJSON bool) (err error) {
 	switch {
 	case p.Accept("TEXT"):
 		f.Kind = Text
@@ -333,7 +336,7 @@ func (p *parser) kind(f *Field, inJSON bool) (err error) {
 		if f.Vector, err = p.vector(); err == nil {
 			f.IndexMissing = p.Accept("INDEXMISSING")
 		}
-		return err // which can be neither sorted by nor left out
+		return err // vector fields accept neither SORTABLE nor NOINDEX
 	default:
 		return fmt.Errorf("SEARCH_PARSE_ARGS Invalid field type for field `%s`", f.Name)
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// refused are definitions with the errors of RediSearch 8.0.
-var refused = []struct{ text, want string }{
+// invalidSchemas lists invalid definitions with the error messages of RediSearch 8.0.
+var invalidSchemas = []struct{ text, want string }{
 	{"", "SEARCH_PARSE_ARGS No schema found"},
 	{"SCHEMA", "SEARCH_PARSE_ARGS Fields arguments are missing"},
 	{"FOO SCHEMA a TEXT", "SEARCH_ARG_UNRECOGNIZED Unknown argument `FOO`"},
@@ -46,8 +46,8 @@ var refused = []struct{ text, want string }{
 		"SEARCH_PARSE_ARGS Invalid TRAINING_THRESHOLD: cannot be lower than DEFAULT_BLOCK_SIZE (1024)"},
 }
 
-func TestRefused(t *testing.T) {
-	for _, c := range refused {
+func TestInvalidSchemas(t *testing.T) {
+	for _, c := range invalidSchemas {
 		if _, err := Parse(bytes.Fields([]byte(c.text))); err == nil || err.Error() != c.want {
 			t.Errorf("%s: %v, want %s", c.text, err, c.want)
 		}
@@ -55,7 +55,7 @@ func TestRefused(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, c := range refused {
+	for _, c := range invalidSchemas {
 		f.Add(c.text)
 	}
 	f.Add("ON JSON PREFIX 2 a b FILTER @a>1 LANGUAGE_FIELD l SCORE 0.5 TEMPORARY 9 NOHL STOPWORDS 0 SCHEMA $.a AS a " +

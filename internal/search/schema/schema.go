@@ -1,4 +1,5 @@
-// Package schema says what an index of FT.CREATE is like: which keys it covers, and what it knows of their fields.
+// Package schema defines the schema of a search index: the keys that the index covers, and the types and options of its
+// fields. It parses schemas from the arguments of FT.CREATE and FT.ALTER, with the error messages of RediSearch.
 package schema
 
 import (
@@ -6,43 +7,43 @@ import (
 	"strings"
 )
 
-// Schema is the definition of an index. It does not change: FT.ALTER makes another one.
+// Schema is the definition of an index. It is immutable; FT.ALTER creates a new Schema.
 type Schema struct {
-	JSON     bool     // the index covers JSON documents, not hashes
-	Prefixes []string // of the keys that it covers; one that is empty covers all
-	Filter   string   // an expression that a key must meet, or nothing
+	JSON     bool     // the index covers JSON documents instead of hashes
+	Prefixes []string // prefixes of the keys to index; an empty prefix matches all keys
+	Filter   string   // expression that a document must satisfy, or ""
 
-	Language      string  // of texts, in lower case: "english"
-	LanguageField string  // has another language for its document
-	Score         float64 // of documents, from 0 to 1
-	ScoreField    string  // has another score for its document
+	Language      string  // default language in lowercase, such as "english"
+	LanguageField string  // document field that overrides Language
+	Score         float64 // default document score, from 0 to 1
+	ScoreField    string  // document field that overrides Score
 	PayloadField  string
 
-	StopWords []string // in lower case and sorted; they are not indexed. nil: the usual ones (see DefaultStopWords)
+	StopWords []string // terms that are not indexed, lowercase and sorted; nil means DefaultStopWords
 	Synonyms  Synonyms
 
 	MaxTextFields   bool
-	NoOffsets       bool // no places of words: no phrases, no highlighting
+	NoOffsets       bool // store no token positions, which disables phrases and highlighting
 	NoHighlight     bool
-	NoFields        bool // a word of one text field is found in all
+	NoFields        bool // store no field masks, so a term matches in every text field
 	NoFrequencies   bool
-	SkipInitialScan bool // keys from before FT.CREATE are not indexed
+	SkipInitialScan bool // do not index keys that existed before FT.CREATE
 	IndexAll        bool
-	Temporary       bool // the index is dropped with its documents after IdleSeconds without a use
+	Temporary       bool // drop the index and its documents after IdleSeconds without use
 	IdleSeconds     int
 
-	// 0 stands for what is usual:
-	MinStemLen     int // bytes: shorter words are their own stems
-	MinPhoneticLen int // likewise: of shorter ones it does not matter how they sound
-	MultiTextSlop  int // words by which texts of one field lie apart, so that no phrase reaches from one into the other
+	// For the following options, 0 selects the default.
+	MinStemLen     int // terms with fewer bytes are not stemmed
+	MinPhoneticLen int // terms with fewer bytes get no phonetic code
+	MultiTextSlop  int // position gap between the values of a multi-valued field, so that no phrase spans two values
 
 	Fields []Field
 }
 
-// Kind is what an index does with a field.
+// Kind is the type of a field.
 type Kind uint8
 
-// The kinds of fields.
+// Field types.
 const (
 	Text Kind = iota
 	Tag
@@ -52,57 +53,57 @@ const (
 	Vectors
 )
 
-// Field is a field of documents as an index knows it. A field may be in a schema several times, with other names.
+// Field is the definition of an indexed field. The same document field may occur several times under different names.
 type Field struct {
-	Identifier string // the field of a hash, or the path in a JSON document
-	Name       string // what queries call it: AS, or the identifier
+	Identifier string // hash field name or JSONPath
+	Name       string // name used in queries: the AS alias, or else Identifier
 	Kind       Kind
 
 	Sortable     bool
-	Unnormalized bool // UNF: sorted as it is, with capitals and accents
+	Unnormalized bool // UNF: sort by the original value, without normalizing it
 	NoIndex      bool
-	IndexEmpty   bool // the empty value can be searched for
-	IndexMissing bool // ismissing(@field) finds documents that lack it
+	IndexEmpty   bool // the empty string is indexed
+	IndexMissing bool // ismissing(@field) is supported
 	SuffixTrie   bool
 
-	// Of texts:
-	Weight   float64 // 1 unless it was given
+	// Options of TEXT fields.
+	Weight   float64 // 1 by default
 	NoStem   bool
-	Phonetic string // "dm:en", or nothing
+	Phonetic string // phonetic matcher such as "dm:en", or ""
 
-	// Of tags:
-	Separator     byte // 0 in JSON documents unless it was given
+	// Options of TAG fields.
+	Separator     byte // 0 for none, which is the default for JSON
 	CaseSensitive bool
 
-	Flat   bool // a shape's coordinates lie in a plane; else on a sphere
+	Flat   bool // GEOSHAPE coordinates are Cartesian instead of spherical
 	Vector *Vector
 }
 
-// HasDocValues reports whether an index can return the value that each of its documents has in the field.
+// HasDocValues reports whether the index stores the field's value for each document.
 func (f *Field) HasDocValues() bool {
 	return f.Kind == Numeric || f.Kind == Tag || f.Sortable && (f.Kind == Text || f.Kind == Geo)
 }
 
-// Vector is what an index knows of a field's vectors.
+// Vector holds the options of a VECTOR field.
 type Vector struct {
 	Algorithm string // FLAT, HNSW or SVS-VAMANA
-	Type      string // FLOAT32 FLOAT64 FLOAT16 BFLOAT16 INT8 UINT8
+	Type      string // element type: FLOAT32, FLOAT64, FLOAT16, BFLOAT16, INT8 or UINT8
 	Dim       int
 	Metric    string // L2, IP or COSINE
 
-	// 0 stands for what is usual:
-	M              int // M
+	// HNSW parameters. 0 selects the default.
+	M              int // number of links per node and layer
 	EFConstruction int // EF_CONSTRUCTION
-	EFRuntime      int // EF_RUNTIME
+	EFRuntime      int // EF_RUNTIME (efSearch)
 	Epsilon        float64
 
-	// Of SVS-VAMANA. The index keeps vectors as they are, and FT.INFO tells what was asked for.
-	Compression       string // LVQ8 ...; "": none
+	// SVS-VAMANA parameters. They are only reported by FT.INFO; the index does not apply them.
+	Compression       string // such as LVQ8, or "" for none
 	TrainingThreshold int    // TRAINING_THRESHOLD
 	ReducedDim        int    // REDUCE
 }
 
-// HasPhonetic says whether one of some fields knows how words sound; nil stands for all fields.
+// HasPhonetic reports whether any of the given fields uses phonetic matching. A nil slice means all fields.
 func (s *Schema) HasPhonetic(fields []int) bool {
 	for i := range s.Fields {
 		if s.Fields[i].Phonetic != "" && (fields == nil || slices.Contains(fields, i)) {
@@ -112,7 +113,7 @@ func (s *Schema) HasPhonetic(fields []int) bool {
 	return false
 }
 
-// Lookup returns the number of a field by the name that queries use, or -1.
+// Lookup returns the index in s.Fields of the field with the given query name, or -1.
 func (s *Schema) Lookup(name string) int {
 	for i := range s.Fields {
 		if s.Fields[i].Name == name {
@@ -122,6 +123,6 @@ func (s *Schema) Lookup(name string) int {
 	return -1
 }
 
-// DefaultStopWords are the words that texts have too many of to be searched for.
+// DefaultStopWords are the stop words of an index that has no STOPWORDS option.
 var DefaultStopWords = strings.Fields(`a is the an and are as at be but by for if in into it no not of on or such that
 	their then there these they this to was will with`)

@@ -11,10 +11,11 @@ import (
 	"vermilion/internal/search/analysis"
 )
 
-// Synonyms maps each word, in lower case, to the names of its synonym groups. The zero value is empty.
+// Synonyms maps each lowercase word to the names of its synonym groups. The zero value is empty.
 //
-// A value is immutable, because searches read it without a lock. So that an update need not copy all words, they are
-// kept in layers, which versions share. A later layer overrides the earlier ones, and is much smaller.
+// A value is immutable, because searches read it without a lock. To avoid copying all words on each update, the words
+// are stored in layers that successive versions share. Each layer overrides the earlier layers and is much smaller than
+// they are.
 type Synonyms []synonymLayer
 
 type synonymLayer struct {
@@ -22,15 +23,15 @@ type synonymLayer struct {
 	synonymTotals
 }
 
-// synonymTotals describe a layer together with all earlier ones.
+// synonymTotals holds cumulative statistics for a layer and all earlier layers.
 type synonymTotals struct {
 	words, bytes int
-	sum          uint64
+	fingerprint  uint64
 }
 
 const (
-	layerRatio       = 8  // a layer has more than this many times the words of the next one
-	synonymWordBytes = 64 // of an entry in a map
+	layerRatio       = 8  // minimum size ratio between a layer and the next
+	synonymWordBytes = 64 // estimated overhead of one map entry
 	groupBytes       = int(unsafe.Sizeof(""))
 )
 
@@ -47,11 +48,12 @@ func (s Synonyms) Len() int { return s.totals().words }
 // Bytes returns an estimate of the memory in use.
 func (s Synonyms) Bytes() int { return s.totals().bytes }
 
-// Fingerprint returns a hash that does not depend on the order in which the words were added. Files depend on its
-// value.
-func (s Synonyms) Fingerprint() uint64 { return s.totals().sum }
+// Fingerprint returns a hash that is independent of the order in which the words were added. It affects persisted
+// document fingerprints, so it must stay stable across versions.
+func (s Synonyms) Fingerprint() uint64 { return s.totals().fingerprint }
 
-// Groups returns the groups of a word, in the order in which it joined them. The caller must not change them.
+// Groups returns the groups of a word, in the order in which the word was added to them. The caller must not modify the
+// result.
 func (s Synonyms) Groups(word []byte) []string {
 	for i := len(s) - 1; i >= 0; i-- {
 		if groups, ok := s[i].groups[string(word)]; ok {
@@ -87,8 +89,8 @@ func (s Synonyms) Equal(other Synonyms) bool {
 	return true
 }
 
-// With returns synonyms with further words of a group, in any case. Its amortized time for each of these words is
-// logarithmic in the number of all words.
+// With returns a copy of s in which the words, lowercased, also belong to group. The amortized time per word is
+// logarithmic in the total number of words.
 func (s Synonyms) With(group string, words []string) Synonyms {
 	top := synonymLayer{map[string][]string{}, s.totals()}
 	for _, word := range words {
@@ -110,7 +112,7 @@ func (s Synonyms) With(group string, words []string) Synonyms {
 	return append(slices.Clip(s), top)
 }
 
-// add puts a word into one more group than it was in before.
+// add records that word, whose previous groups are before, now also belongs to group.
 func (l *synonymLayer) add(word string, before []string, group string) {
 	hash := xxh3.HashString(word)
 	for _, earlier := range before {
@@ -120,9 +122,9 @@ func (l *synonymLayer) add(word string, before []string, group string) {
 		l.words++
 		l.bytes += synonymWordBytes + len(word)
 	} else {
-		l.sum -= hash
+		l.fingerprint -= hash
 	}
-	l.sum += xxh3.HashStringSeed(group, hash)
+	l.fingerprint += xxh3.HashStringSeed(group, hash)
 	l.bytes += groupBytes
 	l.groups[word] = slices.Concat(before, []string{group})
 }

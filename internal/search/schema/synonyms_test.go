@@ -10,7 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-func TestSynonymsAgreeWithAMap(t *testing.T) {
+func TestSynonymsAgainstMap(t *testing.T) {
 	var all, early Synonyms
 	model := map[string][]string{}
 	for i := range 2000 {

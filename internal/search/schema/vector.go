@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/search/arguments"
 )
 
-// integer is the next argument, a number that is not less than least. If it is none, reason says why.
-func (p *parser) integer(least int) (n int, reason string) {
+// integer consumes an integer from minValue to math.MaxInt32. On failure it returns the reason and consumes nothing.
+func (p *parser) integer(minValue int) (n int, reason string) {
 	if p.Remaining() == 0 {
 		return 0, arguments.ReasonMissing
 	}
@@ -20,26 +20,27 @@ func (p *parser) integer(least int) (n int, reason string) {
 	switch {
 	case !ok:
 		return 0, arguments.ReasonType
-	case i < int64(least) || i > math.MaxInt32:
+	case i < int64(minValue) || i > math.MaxInt32:
 		return 0, arguments.ReasonBounds
 	}
 	p.Pos++
 	return int(i), ""
 }
 
-// ignoredSize passes over a number that is not less than least, and has no effect however large it is.
-func (p *parser) ignoredSize(least int) (reason string) {
+// ignoredSize consumes the value of a size option that has no effect. The value must be at least minValue, and has no
+// upper bound.
+func (p *parser) ignoredSize(minValue int) (reason string) {
 	if p.Remaining() != 0 {
 		if n, ok := num.ParseInt(p.Args[p.Pos]); ok && n > math.MaxInt32 {
 			p.Pos++
 			return ""
 		}
 	}
-	_, reason = p.integer(least)
+	_, reason = p.integer(minValue)
 	return reason
 }
 
-// number is the next argument.
+// number consumes a floating-point number. On failure it returns the reason.
 func (p *parser) number() (f float64, reason string) {
 	if p.Remaining() == 0 {
 		return 0, arguments.ReasonMissing
@@ -52,7 +53,7 @@ func (p *parser) number() (f float64, reason string) {
 	return f, ""
 }
 
-// choice is the next argument, which must be one of some words, in any case.
+// choice consumes an argument that equals one of words, ignoring case, and returns that word.
 func (p *parser) choice(words ...string) (word, reason string) {
 	if p.Remaining() == 0 {
 		return "", arguments.ReasonMissing
@@ -66,7 +67,7 @@ func (p *parser) choice(words ...string) (word, reason string) {
 	return words[i], ""
 }
 
-// vector reads: algorithm, a number of arguments, and these, as names with values.
+// vector parses the options of a VECTOR field: the algorithm, an argument count, and name-value pairs.
 func (p *parser) vector() (*Vector, error) {
 	v := &Vector{}
 	var reason string
@@ -93,14 +94,14 @@ func (p *parser) vector() (*Vector, error) {
 			return nil, err
 		}
 	}
-	for _, must := range []struct {
+	for _, required := range []struct {
 		name string
 		has  bool
 	}{{"TYPE", v.Type != ""}, {"DIM", v.Dim != 0}, {"DISTANCE_METRIC", v.Metric != ""}} {
-		if !must.has {
+		if !required.has {
 			return nil, fmt.Errorf("SEARCH_PARSE_ARGS Missing mandatory parameter: cannot create %s index without "+
 				"specifying %s argument",
-				v.Algorithm, must.name)
+				v.Algorithm, required.name)
 		}
 	}
 	if err := v.checkCompression(); err != nil {
@@ -113,7 +114,7 @@ func (p *parser) vector() (*Vector, error) {
 	return v, nil
 }
 
-// vectorOption reads one name with its value.
+// vectorOption parses one name-value pair.
 func (p *parser) vectorOption(v *Vector) error {
 	name, reason := strings.ToUpper(string(p.Args[p.Pos])), ""
 	graph, compressed := v.Algorithm != "FLAT", v.Algorithm == "SVS-VAMANA"
@@ -132,7 +133,7 @@ func (p *parser) vectorOption(v *Vector) error {
 	case name == "M" && graph, name == "GRAPH_MAX_DEGREE" && graph:
 		v.M, reason = p.integer(1)
 		if reason == "" {
-			reason = p.bound(name, float64(v.M), maxLinks)
+			reason = p.bound(name, float64(v.M), maxM)
 		}
 	case name == "EF_CONSTRUCTION" && graph, name == "CONSTRUCTION_WINDOW_SIZE" && graph:
 		v.EFConstruction, reason = p.integer(1)
@@ -146,7 +147,7 @@ func (p *parser) vectorOption(v *Vector) error {
 		if reason == "" {
 			reason = p.bound(name, v.Epsilon, maxEpsilon)
 		}
-	case name == "RERANK" && v.Algorithm == "HNSW": // distances in replies are always exact
+	case name == "RERANK" && v.Algorithm == "HNSW": // ignored, because distances in replies are always exact
 		_, reason = p.choice("TRUE")
 	case name == "COMPRESSION" && compressed:
 		v.Compression, reason = p.choice("LVQ8", "LVQ4", "LVQ4x4", "LVQ4x8", "LeanVec4x8", "LeanVec8x8")
@@ -164,15 +165,15 @@ func (p *parser) vectorOption(v *Vector) error {
 	return nil
 }
 
-// leastTraining is how many vectors Redis compresses at once.
-const leastTraining = 1024
+// minTrainingThreshold is the smallest TRAINING_THRESHOLD that Redis accepts, which is its default block size.
+const minTrainingThreshold = 1024
 
-// checkCompression refuses what contradicts itself.
+// checkCompression rejects inconsistent compression options.
 func (v *Vector) checkCompression() error {
 	switch {
-	case v.TrainingThreshold != 0 && v.TrainingThreshold < leastTraining:
+	case v.TrainingThreshold != 0 && v.TrainingThreshold < minTrainingThreshold:
 		return fmt.Errorf("SEARCH_PARSE_ARGS Invalid TRAINING_THRESHOLD: cannot be lower than DEFAULT_BLOCK_SIZE (%d)",
-			leastTraining)
+			minTrainingThreshold)
 	case v.TrainingThreshold != 0 && v.Compression == "":
 		return errors.New("SEARCH_PARSE_ARGS TRAINING_THRESHOLD is irrelevant when compression was not requested")
 	case v.ReducedDim != 0 && !strings.HasPrefix(v.Compression, "LeanVec"):
@@ -181,10 +182,10 @@ func (v *Vector) checkCompression() error {
 	return nil
 }
 
-// maxVectorSize is how many bytes a vector may have.
+// maxVectorSize is the maximum size of a vector in bytes.
 const maxVectorSize = 1 << 20
 
-// Size is how many bytes a vector has.
+// Size returns the size of one vector in bytes.
 func (v *Vector) Size() int {
 	switch v.Type {
 	case "FLOAT64":

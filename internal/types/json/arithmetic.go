@@ -12,7 +12,7 @@ type Operation struct {
 	power  bool
 }
 
-// The operations.
+// The supported operations.
 var (
 	Add = Operation{
 		ints:   func(a, b int64) int64 { return a + b },
@@ -30,9 +30,9 @@ const (
 	errNotNumber = replyError("ERR result is not a number")
 )
 
-// Apply returns the result of the operation on two numbers. Two signed 64-bit integers give another one, or an error.
-// If v is an array element, the operands and the result may also be unsigned, as in Redis's arrays of integers. All
-// other operands give a floating-point number.
+// Apply returns the result of the operation on two numbers. Two signed 64-bit integers yield a signed integer or an
+// overflow error. If v is an array element, the operands and the result may also be unsigned, as in RedisJSON's typed
+// integer arrays. All other operands yield a floating-point number.
 func (op Operation) Apply(v, by Value, element bool) (Value, error) {
 	estimate := op.floats(v.Float(), by.Float())
 	integers := v.isInt64() && by.isInt64() || element && v.Kind() == Integer && by.Kind() == Integer
@@ -60,8 +60,9 @@ func (op Operation) Apply(v, by Value, element bool) (Value, error) {
 	return nil, errOverflow
 }
 
-// Replay is Apply for a command from a master or an append-only file, which must not be refused. Servers that do not
-// detect overflow have let signed integers wrap around, and used floating point for unsigned ones.
+// Replay is like Apply for a command from a master or an append-only file, which must not be rejected. It reproduces
+// the results of servers without overflow detection: signed integers wrap around, and unsigned integers use floating
+// point.
 func (op Operation) Replay(v, by Value, element bool) (Value, error) {
 	result, err := op.Apply(v, by, element)
 	switch {
@@ -75,7 +76,7 @@ func (op Operation) Replay(v, by Value, element bool) (Value, error) {
 
 func (v Value) isInt64() bool { return v.Kind() == Integer && v[0] != tagUint64 }
 
-// lowBits returns an Integer in two's complement.
+// lowBits returns the 64-bit two's complement representation of an Integer.
 func (v Value) lowBits() int64 {
 	n, ok := v.Int()
 	if !ok {

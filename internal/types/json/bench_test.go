@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// people is a document of about 10 MB: an array of small objects, and a member behind it.
+// people returns a document of about 10 MB: an array of small objects, followed by one more member.
 func people(b *testing.B) (doc []byte, text string) {
 	var s strings.Builder
 	for i := range 60_000 {
@@ -24,7 +24,7 @@ func people(b *testing.B) (doc []byte, text string) {
 	return v, text
 }
 
-// BenchmarkLarge: what one part of a document of 10 MB costs, and the bytes that the document has for each of its text.
+// BenchmarkLarge measures access to one node of a 10 MB document, and reports the encoded size relative to the text.
 func BenchmarkLarge(b *testing.B) {
 	doc, text := people(b)
 	b.Run("parse", func(b *testing.B) {
@@ -63,14 +63,14 @@ func BenchmarkLarge(b *testing.B) {
 		})
 	}
 	for _, path := range []string{"$.first", "$.people[#].text", "$.last"} {
-		change("set", path, func(e *Editor, i int) { e.Replace(0, OfText(make([]byte, i%100))) })
+		change("set", path, func(e *Editor, i int) { e.Replace(0, StringValue(make([]byte, i%100))) })
 	}
 	one := Value{tagInteger + 1}
 	change("append", "$.people[#].tags", func(e *Editor, _ int) { e.Insert(0, 2, one, 1) })
-	change("append", "$.people", func(e *Editor, _ int) { e.Insert(0, e.Part(0).Len(), one, 1) })
+	change("append", "$.people", func(e *Editor, _ int) { e.Insert(0, e.Node(0).Len(), one, 1) })
 }
 
-// BenchmarkManyKeys: one member among 100,000 of an object.
+// BenchmarkManyKeys measures access to one member of an object with 100,000 members.
 func BenchmarkManyKeys(b *testing.B) {
 	var s strings.Builder
 	for i := range 100_000 {

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// arrayOf is the text of an array whose n elements are made of a format and their index.
+// arrayOf returns a JSON array of n elements, each produced by applying format to its index.
 func arrayOf(n int, format string) string {
 	elements := make([]string, n)
 	for i := range elements {
@@ -26,8 +26,8 @@ func selectIn(t *testing.T, doc, path string) *Selection {
 	return p.Select(parse(t, doc))
 }
 
-// TestFiltersTakeLinearTime: the number of steps is what the budget bounds, and these filters stay within it only if
-// sets are hashed, patterns are compiled once and constant terms are evaluated once.
+// These filters stay within the step budget only if sets are hashed, patterns are compiled once, and constant terms are
+// evaluated once.
 func TestFiltersTakeLinearTime(t *testing.T) {
 	const n = 20_000
 	numbers, texts := arrayOf(n, "#"), arrayOf(n, `"a#"`)
@@ -76,7 +76,7 @@ func TestCostlyPathsAreRefused(t *testing.T) {
 	}
 }
 
-// TestManyHeadersGrow: a change that makes the header of each container grow corrects only the places still needed.
+// An edit that grows the header of every container must update only the offsets that are still needed.
 func TestManyHeadersGrow(t *testing.T) {
 	const n = 2000
 	long := `"` + strings.Repeat("x", 100) + `"`

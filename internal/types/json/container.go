@@ -5,34 +5,34 @@ import (
 	"math"
 )
 
-// MaxSize is how many bytes a document may have: containers tell their size in 32 bits. A text of so many bytes makes a
-// document that is not larger by more than a quarter.
+// MaxSize is the maximum size of a document in bytes. Containers store their size in 32 bits, and the limit leaves a
+// margin because the encoding can be up to a quarter larger than the JSON text.
 const MaxSize = 3 << 30
 
-func (v Value) isContainer() bool { return v[0] >= tagArray8 && v[0] <= tagObjectRuns }
+func (v Value) isContainer() bool { return v[0] >= tagArray8 && v[0] <= tagObjectChunked }
 
-// Widths of containers: how many bits their size has, and whether their elements lie in runs.
+// Container formats: the number of bits in the size field, or chunked.
 const (
 	width8 = iota
 	width16
 	width32
-	inRuns
+	chunked
 )
 
-// header is how many bytes a container has in front of its elements, by its width.
-var header = [4]int{2, 3, 9, 13}
+// headerSize is the size in bytes of a container header, by format.
+var headerSize = [4]int{2, 3, 9, 13}
 
 func (v Value) width() int { return int(v[0]-tagArray8) % 4 }
 
-// smallest is the tag of the smallest container of v's kind.
-func (v Value) smallest() byte {
+// baseTag returns tagArray8 or tagObject8, according to the kind of v.
+func (v Value) baseTag() byte {
 	if v[0] >= tagObject8 {
 		return tagObject8
 	}
 	return tagArray8
 }
 
-// content is where the elements of a container begin, and how many bytes they have.
+// content returns the offset and the total size in bytes of a container's elements.
 func (v Value) content() (at, size int) {
 	w := v.width()
 	switch w {
@@ -43,10 +43,10 @@ func (v Value) content() (at, size int) {
 	default:
 		size = int(binary.LittleEndian.Uint32(v[1:]))
 	}
-	return header[w], size
+	return headerSize[w], size
 }
 
-// Len is the number of elements of an Array, or of members of an Object.
+// Len returns the number of elements of an Array, or the number of members of an Object.
 func (v Value) Len() (n int) {
 	if v.width() >= width32 {
 		return int(binary.LittleEndian.Uint32(v[5:]))
@@ -59,11 +59,11 @@ func (v Value) Len() (n int) {
 
 func (v Value) setLen(n int) { binary.LittleEndian.PutUint32(v[5:], uint32(n)) }
 
-// free is about how many bytes of room changes have left in a document that has runs.
+// free returns the approximate number of bytes that edits have left unused in a chunked document.
 func (v Value) free() int     { return int(binary.LittleEndian.Uint32(v[9:])) }
 func (v Value) setFree(n int) { binary.LittleEndian.PutUint32(v[9:], uint32(n)) }
 
-// IsEmpty says whether v is an Array or an Object without elements.
+// IsEmpty reports whether v is an empty Array or Object.
 func (v Value) IsEmpty() bool {
 	if !v.isContainer() {
 		return false
@@ -72,50 +72,50 @@ func (v Value) IsEmpty() bool {
 	return !it.Next()
 }
 
-// Elements goes through an Array or an Object.
+// Elements is an iterator over an Array or an Object.
 //
 //	for it := v.Elements(); it.Next(); { ... }
 type Elements struct {
-	Key   []byte // of a member of an object
+	Key   []byte // set only for the members of an object
 	Value Value
 
 	object bool
 	rest   []byte
-	from   int // where the present element begins, from the container's first byte, with its key
-	at     int // where its value begins
+	from   int // offset of the current element within the container, including its key
+	at     int // offset of the current element's value
 	next   int
 
-	// Of a container whose elements lie in runs:
-	run     int // where the present run begins; 0: there was none yet
-	runs    []byte
-	nextRun int // where runs begins
+	// The following fields are used for chunked containers.
+	chunk     int // offset of the current chunk; 0 before the first chunk
+	chunks    []byte
+	nextChunk int // offset of the first of the remaining chunks
 
-	passed int // elements and runs so far, which is what a lookup costs
+	visited int // number of elements and chunks visited, which is the cost of a lookup
 }
 
-// Elements returns the elements of v, none if it is neither an Array nor an Object.
+// Elements returns an iterator over v. The iterator is empty if v is neither an Array nor an Object.
 func (v Value) Elements() (it Elements) {
 	if !v.isContainer() {
 		return it
 	}
 	at, size := v.content()
 	it.object, it.next = v[0] >= tagObject8, at
-	if v.width() == inRuns {
-		it.runs, it.nextRun = v[at:at+size], at
+	if v.width() == chunked {
+		it.chunks, it.nextChunk = v[at:at+size], at
 	} else {
 		it.rest = v[at : at+size]
 	}
 	return it
 }
 
-// Next moves to the next element and says whether there is one.
+// Next advances to the next element and reports whether there is one.
 func (it *Elements) Next() bool {
-	it.passed++
+	it.visited++
 	for len(it.rest) == 0 {
-		if len(it.runs) == 0 {
+		if len(it.chunks) == 0 {
 			return false
 		}
-		it.enterRun()
+		it.enterChunk()
 	}
 	it.from, it.at = it.next, it.next
 	if it.object {
@@ -130,19 +130,20 @@ func (it *Elements) Next() bool {
 	return true
 }
 
-// enterRun moves to the beginning of the next run.
-func (it *Elements) enterRun() {
-	it.passed++
-	r := run(it.runs)
-	it.run, it.next, it.rest = it.nextRun, it.nextRun+r.begin(), r.elements()
-	it.runs, it.nextRun = it.runs[r.size():], it.nextRun+r.size()
+// enterChunk advances to the start of the next chunk.
+func (it *Elements) enterChunk() {
+	it.visited++
+	r := chunk(it.chunks)
+	it.chunk, it.next, it.rest = it.nextChunk, it.nextChunk+r.begin(), r.elements()
+	it.chunks, it.nextChunk = it.chunks[r.size():], it.nextChunk+r.size()
 }
 
-// Skip passes over n elements; it comes before Next. Behind the last element of a run it stays there.
+// Skip skips n elements. It must be called before Next. If the last skipped element ends a chunk, the iterator stays in
+// that chunk.
 func (it *Elements) Skip(n int) {
-	for len(it.runs) > 0 {
-		in := run(it.runs).len()
-		it.enterRun()
+	for len(it.chunks) > 0 {
+		in := chunk(it.chunks).len()
+		it.enterChunk()
 		if n < in {
 			break
 		}
@@ -156,16 +157,16 @@ func (it *Elements) Skip(n int) {
 	}
 }
 
-// Member is the value of an object's key; ok is false if v has none.
+// Member returns the value of an object's member. ok is false if v has no member with that key.
 func (v Value) Member(key []byte) (member Value, ok bool) {
 	it := v.Elements()
 	return it.Value, it.find(key)
 }
 
-// fewMembers are found by looking at all of them.
+// fewMembers is the largest number of members for which a linear search is used instead of a map.
 const fewMembers = 16
 
-// members is Member for who looks for many keys.
+// members returns a function equivalent to Member that is efficient for many lookups.
 func (v Value) members() func(key []byte) (member Value, ok bool) {
 	if v.Kind() != Object || v.Len() <= fewMembers {
 		return v.Member
@@ -180,10 +181,10 @@ func (v Value) members() func(key []byte) (member Value, ok bool) {
 	}
 }
 
-// find moves to the member with a key.
+// find advances to the member with the given key and reports whether it exists.
 func (it *Elements) find(key []byte) bool {
-	if it.object && len(it.runs) > 0 {
-		return it.findInRuns(key)
+	if it.object && len(it.chunks) > 0 {
+		return it.findInChunks(key)
 	}
 	for it.object && it.Next() {
 		if string(it.Key) == string(key) {
@@ -193,19 +194,19 @@ func (it *Elements) find(key []byte) bool {
 	return false
 }
 
-// closeContainer completes the container at from, in front of whose n elements there is room for the smallest header.
-// first is the tag of the smallest one of its kind.
-func closeContainer(b []byte, from int, first byte, n int) []byte {
-	size := len(b) - from - header[width8]
+// closeContainer finishes the container that starts at b[from]. The caller must have appended space for the smallest
+// header, followed by n elements. baseTag is tagArray8 or tagObject8.
+func closeContainer(b []byte, from int, baseTag byte, n int) []byte {
+	size := len(b) - from - headerSize[width8]
 	width := widthFor(size)
 	if width == width32 {
-		return closeRuns(b, from, first, n)
+		return closeChunked(b, from, baseTag, n)
 	}
-	if extra := header[width] - header[width8]; extra > 0 {
+	if extra := headerSize[width] - headerSize[width8]; extra > 0 {
 		b = append(b, make([]byte, extra)...)
-		copy(b[from+header[width]:], b[from+header[width8]:len(b)-extra])
+		copy(b[from+headerSize[width]:], b[from+headerSize[width8]:len(b)-extra])
 	}
-	putHeader(b[from:], first, width, size, n)
+	putHeader(b[from:], baseTag, width, size, n)
 	return b
 }
 
@@ -219,8 +220,8 @@ func widthFor(size int) int {
 	return width32
 }
 
-func putHeader(b []byte, first byte, width, size, n int) {
-	b[0] = first + byte(width)
+func putHeader(b []byte, baseTag byte, width, size, n int) {
+	b[0] = baseTag + byte(width)
 	switch width {
 	case width8:
 		b[1] = byte(size)

@@ -1,33 +1,40 @@
-// Package json is JSON documents as they lie in memory, and what can be done with them without unpacking them: find
-// parts by a path, change them in place, write them as text.
+// Package json implements the JSON data type of RedisJSON. It stores each document in a compact binary encoding, which
+// it can query with JSONPath, edit in place and format as text without decoding it into a tree.
 //
-// A document is one value, and a value is a tag with what belongs to it:
+// # Encoding
+//
+// A document is one value. A value is a tag byte followed by a payload:
 //
 //	null false true    tag
 //	0 to 63            tag
-//	other integers     tag, 1 2 4 or 8 bytes
-//	numbers with a .   tag, 8 bytes
-//	"up to 127 bytes"  tag, the bytes              the tag has the length
-//	longer strings     tag, length, the bytes
-//	[1,"a"]            tag, size, the elements one behind the other
-//	{"a":1}            tag, size, key, value, key, value ... in the order in which they came
+//	other integers     tag, 1, 2, 4 or 8 bytes
+//	floats             tag, 8 bytes
+//	"up to 127 bytes"  tag, bytes                  the tag contains the length
+//	longer strings     tag, length, bytes
+//	[1,"a"]            tag, size, elements
+//	{"a":1}            tag, size, key, value, key, value ... in insertion order
 //
 //	{"id":7,"tags":["a","b"]}   ->   O 14 | s2 id | 7 | s4 tags | A 4 | s1 a | s1 b
 //
-// Sizes have one byte as long as that is enough, so a document takes less room than its text. Whatever is not asked for
-// is passed over by its size.
+// Small containers have one-byte sizes, so a document is usually smaller than its text. A lookup uses the sizes to skip
+// over values.
 //
-// A container of more than 64 KB keeps its elements in runs of 8 to 32 KB, each of which has some room at its end:
+// # Large containers
 //
-//	O size, number, free | run | run | run ...
-//	                       size, end, number, filter | key value key value ... | room
+// A container of more than 64 KB stores its elements in chunks of 8 to 32 KB, each with free space at its end:
 //
-// An element is found by its index, or a member by its key, in steps over whole runs: a run knows how many elements it
-// has, and by its filter that it does not have most keys. An Editor changes the bytes of a part and corrects the sizes
-// of the containers around it. What is behind the part moves up to the end of the run, so a change costs about the same
-// in large documents as in small ones, and a snapshot that reads the document has little to keep. A run without room
-// gets some from one of the next runs. Only if these have none all that is behind moves, and there is room again for
-// many changes. When half of a document is room it is packed anew.
+//	O size, count, free | chunk | chunk | chunk ...
+//	                      size, end, count, Bloom filter | key value key value ... | free space
 //
-// The data type of documents, by which files, replicas and snapshots know them, is Type.
+// Lookups skip whole chunks, using the element count for array indexes and the Bloom filter for object keys. An Editor
+// overwrites the bytes of a node and updates the sizes of the enclosing containers. Only the rest of the chunk has to
+// move, so an edit costs about the same in large and small documents, and a concurrent snapshot has few bytes to
+// preserve. A full chunk takes free space from a nearby chunk. If there is none, the rest of the document moves, which
+// creates space for many further edits. A document is compacted when half of it is free space.
+//
+// # Paths
+//
+// Paths use RedisJSON's dialect of JSONPath (RFC 9535), or its legacy syntax. See Path.
+//
+// Type registers documents as a data type for persistence, replication and snapshots.
 package json

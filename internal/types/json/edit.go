@@ -8,41 +8,44 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// Editor changes parts of a document that a path has found, in the memory in which the document lies. A part is named
-// by its place in Matches. Changes must come in the order that Backwards or Outermost gives, so that none moves a part
-// whose turn is still to come. Done ends them.
+// Editor modifies the nodes that a path has selected, in place. A node is identified by its index in Matches. Edits
+// must be made in the order returned by Backwards or Outermost, so that no edit moves a node that is still to be
+// edited. Call Done after the last edit.
 type Editor struct {
 	*Selection
-	// Room returns memory for at least size bytes that begins with the document, which is in use from then on.
-	Room func(size int) []byte
-	// Changing is told before the bytes from to to-1 change.
-	Changing func(from, to int)
+	// Grow returns a buffer of at least size bytes that starts with the document. The buffer replaces the previous one.
+	Grow func(size int) []byte
+	// BeforeWrite is called before the bytes in [from, to) are modified.
+	BeforeWrite func(from, to int)
 
-	size  int   // of the document
-	freed int   // bytes that runs of the document have got free
-	large []int // of those in around, some that may have to be divided into runs
+	size  int   // current size of the document
+	freed int   // net number of bytes that the edits have freed in chunks
+	large []int // entries of ancestors (1-based) that may have to be split into chunks
 
-	// See moved.
-	matches, parents int // lengths of found and around before the first change
-	edge             int // position of the part that was changed last
+	// The following fields support shiftOffsets.
+	matches, parents int // lengths of found and ancestors before the first edit
+	lastEdit         int // offset of the most recently edited node
 	pending          *pending
 }
 
-// Edit begins to change what a path finds in a document; memory is the document and the room behind it.
-// Only finding the parts is charged to the budget: changes can't stop halfway. See Charge.
-func (p *Path) Edit(memory []byte, b *budget.Budget, room func(size int) []byte, changing func(from, to int)) *Editor {
+// Edit evaluates the path and returns an Editor for the selected nodes. memory holds the document, followed by any
+// spare capacity. Only the selection is charged to the budget, because edits cannot be abandoned halfway. See Charge.
+func (p *Path) Edit(
+	memory []byte, b *budget.Budget, grow func(size int) []byte, beforeWrite func(from, to int),
+) *Editor {
 	s := p.SelectWithin(memory, b)
 	return &Editor{
-		Selection: s, Room: room, Changing: changing, size: Value(memory).Size(),
-		matches: len(s.found), parents: len(s.around), edge: math.MaxInt,
+		Selection: s, Grow: grow, BeforeWrite: beforeWrite, size: Value(memory).Size(),
+		matches: len(s.found), parents: len(s.ancestors), lastEdit: math.MaxInt,
 	}
 }
 
-// changeSteps is what changing a part is charged, apart from its size.
+// changeSteps is the fixed cost of editing one node.
 const changeSteps = 8
 
-// Charge charges the budget for changing all parts, each of which may grow by more bytes, and reports whether it still
-// holds. The growth of one part is free, because the request has brought these bytes.
+// Charge charges the budget in advance for editing all selected nodes, each of which may grow by more bytes. It reports
+// whether the command is still within budget. The growth of one node is free, because the request already contained
+// those bytes.
 func (s *Selection) Charge(more int) bool {
 	b := s.query.budget
 	if len(s.found) <= 1 || b == nil {
@@ -52,7 +55,7 @@ func (s *Selection) Charge(more int) bool {
 	if !b.Alloc(growth) {
 		return false
 	}
-	// A part that the path finds several times has grown by the time it is changed again.
+	// A node that is selected several times is larger each time it is edited.
 	positions := make([]int, len(s.found))
 	for i, m := range s.found {
 		positions[i] = m.at
@@ -72,16 +75,16 @@ func (s *Selection) Charge(more int) bool {
 	return b.Err() == nil
 }
 
-// begin prepares a change of part i. Nothing behind that part will be changed or looked at again.
+// begin prepares an edit of node i. Nothing after that node will be modified or read again.
 func (e *Editor) begin(i int) {
-	e.divide(e.found[i].at)
-	e.edge = e.found[i].at
-	for len(e.around) > e.parents && e.around[len(e.around)-1].at > e.edge {
-		e.around = e.around[:len(e.around)-1]
+	e.splitLarge(e.found[i].at)
+	e.lastEdit = e.found[i].at
+	for len(e.ancestors) > e.parents && e.ancestors[len(e.ancestors)-1].at > e.lastEdit {
+		e.ancestors = e.ancestors[:len(e.ancestors)-1]
 	}
 }
 
-// Backwards is the order from the last part of the document to the first. What a part contains comes before it.
+// Backwards returns the indexes of the nodes in reverse document order, so descendants come before their ancestors.
 func (e *Editor) Backwards() []int {
 	order := make([]int, len(e.found))
 	for i := range order {
@@ -91,7 +94,7 @@ func (e *Editor) Backwards() []int {
 	return order
 }
 
-// Outermost is Backwards without parts that lie within others, or come twice.
+// Outermost is like Backwards, but omits duplicates and nodes that are inside other selected nodes.
 func (e *Editor) Outermost() []int {
 	order := e.Backwards()
 	slices.Reverse(order)
@@ -108,111 +111,112 @@ func (e *Editor) Outermost() []int {
 	return order
 }
 
-// IsDeep says that one of the parts has so many containers around it that a value from a client could be too deep
-// there.
+// IsDeep reports whether any selected node is nested so deeply that inserting a client's value there could exceed
+// MaxStoredDepth.
 func (s *Selection) IsDeep() bool {
 	for _, m := range s.found {
 		depth := 0
-		for in := m.in; in != 0; in = s.around[in-1].in {
-			if !s.around[in-1].run {
+		for parent := m.parent; parent != 0; parent = s.ancestors[parent-1].parent {
+			if !s.ancestors[parent-1].chunk {
 				depth++
 			}
 		}
-		if depth > AnyDepth-MaxDepth-1 { // the part may be a container itself
+		if depth > MaxStoredDepth-MaxDepth-1 { // the node itself may be a container
 			return true
 		}
 	}
 	return false
 }
 
-// Part is part i as it is now. The part is valid until the next change.
-func (e *Editor) Part(i int) Value { return Value(e.doc[e.found[i].at:]) }
+// Node returns the current value of node i. The value is valid until the next edit.
+func (e *Editor) Node(i int) Value { return Value(e.doc[e.found[i].at:]) }
 
-// IsDocument says that part i is the whole document.
-func (e *Editor) IsDocument(i int) bool { return e.found[i].in == 0 }
+// IsDocument reports whether node i is the root of the document.
+func (e *Editor) IsDocument(i int) bool { return e.found[i].parent == 0 }
 
-// Position identifies part i: matches with the same position are the same value.
+// Position returns the byte offset of node i. Matches with equal positions are the same node.
 func (e *Editor) Position(i int) int { return e.found[i].at }
 
-// IsElement reports whether part i is an element of an array.
+// IsElement reports whether node i is an element of an array.
 func (e *Editor) IsElement(i int) bool { return !e.IsDocument(i) && e.found[i].from == e.found[i].at }
 
-// Replace gives part i another value.
+// Replace replaces node i with v.
 func (e *Editor) Replace(i int, v Value) {
 	e.begin(i)
 	m := e.found[i]
-	e.splice(m.at, e.Part(i).Size(), v[:v.Size()], m.in, 0)
+	e.splice(m.at, e.Node(i).Size(), v[:v.Size()], m.parent, 0)
 }
 
-// Remove removes part i, which is not the document.
+// Remove removes node i, which must not be the root.
 func (e *Editor) Remove(i int) {
 	e.begin(i)
 	m := e.found[i]
-	e.splice(m.from, m.at+e.Part(i).Size()-m.from, nil, m.in, -1)
+	e.splice(m.from, m.at+e.Node(i).Size()-m.from, nil, m.parent, -1)
 }
 
-// Insert puts n elements, one behind the other, into part i, an array, in front of the one with an index.
+// Insert inserts n concatenated encoded elements into the array at node i, before the given index.
 func (e *Editor) Insert(i, index int, elements []byte, n int) {
 	e.begin(i)
-	it := e.Part(i).Elements()
+	it := e.Node(i).Elements()
 	it.Skip(index)
-	at, in := e.found[i].at+it.next, e.within(i, it.run)
-	most := runSize(e.Part(i).Size())
+	at, parent := e.found[i].at+it.next, e.asParent(i, it.chunk)
+	maxSize := chunkSize(e.Node(i).Size())
 	switch {
-	case e.Part(i).width() != inRuns:
-	case it.run == 0: // there is no run yet
-		e.insertRuns(at, elements, in, n, most)
+	case e.Node(i).width() != chunked:
+	case it.chunk == 0: // the container has no chunk yet
+		e.insertChunks(at, elements, parent, n, maxSize)
 		return
 	default:
-		r := run(e.doc[e.found[i].at+it.run:])
-		if r.len() > 0 && it.run+r.end() == it.next && r.end()-r.begin()+len(elements) > most {
-			e.insertRuns(e.found[i].at+it.run+r.size(), elements, e.around[in-1].in, n, most)
+		r := chunk(e.doc[e.found[i].at+it.chunk:])
+		if r.len() > 0 && it.chunk+r.end() == it.next && r.end()-r.begin()+len(elements) > maxSize {
+			e.insertChunks(e.found[i].at+it.chunk+r.size(), elements, e.ancestors[parent-1].parent, n, maxSize)
 			return
 		}
 	}
-	e.splice(at, 0, elements, in, n)
-	if it.object && it.run != 0 {
-		r := run(e.doc[e.found[i].at+it.run:])
-		e.Changing(e.found[i].at+it.run, e.found[i].at+it.run+r.begin())
-		r.note(elements)
+	e.splice(at, 0, elements, parent, n)
+	if it.object && it.chunk != 0 {
+		r := chunk(e.doc[e.found[i].at+it.chunk:])
+		e.BeforeWrite(e.found[i].at+it.chunk, e.found[i].at+it.chunk+r.begin())
+		r.addKeys(elements)
 	}
 }
 
-// insertRuns puts elements into runs of their own, which have room for as many as runs of this container should have.
-func (e *Editor) insertRuns(at int, elements []byte, in, n, most int) {
-	object := Value(e.doc[e.around[in-1].at:]).smallest() == tagObject8
-	room := func(size int) int { return max(most-size, size/32) }
-	runs := putInRuns(slices.Clone(elements), 0, object, most, room)
-	e.splice(at, 0, runs, in, n)
+// insertChunks inserts n elements as new chunks, each with a capacity of about maxSize bytes.
+func (e *Editor) insertChunks(at int, elements []byte, parent, n, maxSize int) {
+	object := Value(e.doc[e.ancestors[parent-1].at:]).baseTag() == tagObject8
+	spare := func(size int) int { return max(maxSize-size, size/32) }
+	chunks := putInChunks(slices.Clone(elements), 0, object, maxSize, spare)
+	e.splice(at, 0, chunks, parent, n)
 }
 
-// Cut removes the elements from to to-1 of part i, an array.
-func (e *Editor) Cut(i, from, to int) {
+// RemoveRange removes the elements in [from, to) from the array at node i.
+func (e *Editor) RemoveRange(i, from, to int) {
 	e.begin(i)
-	it := e.Part(i).Elements()
+	it := e.Node(i).Elements()
 	it.Skip(from)
 	for n := 0; from < to; from += n {
 		for len(it.rest) == 0 {
-			it.enterRun()
+			it.enterChunk()
 		}
 		begin := it.next
 		for n = 0; n < to-from && len(it.rest) > 0; n++ {
 			it.Next()
 		}
-		e.splice(e.found[i].at+begin, it.next-begin, nil, e.within(i, it.run), -n)
+		e.splice(e.found[i].at+begin, it.next-begin, nil, e.asParent(i, it.chunk), -n)
 	}
 }
 
-// Add gives part i, an object, one more member.
+// Add appends a member to the object at node i.
 func (e *Editor) Add(i int, key []byte, v Value) {
-	e.Insert(i, e.Part(i).Len(), append(appendText(nil, key), v[:v.Size()]...), 1)
+	e.Insert(i, e.Node(i).Len(), append(appendText(nil, key), v[:v.Size()]...), 1)
 }
 
-// within is part i as a container of others, or its run at a place, if that is not 0.
-func (e *Editor) within(i, run int) (in int) {
-	e.around = append(e.around, container{at: e.found[i].at, in: e.found[i].in})
-	if run != 0 {
-		e.around = append(e.around, container{e.found[i].at + run, len(e.around), true})
+// asParent records node i in e.ancestors, followed by its chunk at the given offset unless that offset is 0. It returns
+// the 1-based index of the last entry.
+func (e *Editor) asParent(i, chunkOffset int) (parent int) {
+	e.ancestors = append(e.ancestors, container{at: e.found[i].at, parent: e.found[i].parent})
+	if chunkOffset != 0 {
+		e.ancestors = append(e.ancestors, container{e.found[i].at + chunkOffset, len(e.ancestors), true})
 	}
-	return len(e.around)
+	return len(e.ancestors)
 }

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// memory is what an Editor of a test works in: never larger than it must be.
+// memory is the buffer in which a test edits a document. It has no spare capacity.
 type memory struct{ b []byte }
 
 func (m *memory) edit(t testing.TB, path string) *Editor {
@@ -30,9 +30,9 @@ func (m *memory) edit(t testing.TB, path string) *Editor {
 
 func (m *memory) text() string { return text(Value(m.b)) }
 
-// TestEdit: each kind of change, in several parts at once.
+// TestEdit applies each kind of edit to several nodes at once.
 func TestEdit(t *testing.T) {
-	seven := OfText([]byte("7"))
+	seven := StringValue([]byte("7"))
 	for _, c := range []struct {
 		path, want string
 		change     func(e *Editor, i int)
@@ -41,7 +41,7 @@ func TestEdit(t *testing.T) {
 		{"$..a", `{"b":[{"c":3},[4,5]]}`, func(e *Editor, i int) { e.Remove(i) }},
 		{"$.b[*]", `{"a":1,"b":[]}`, func(e *Editor, i int) { e.Remove(i) }},
 		{"$..b[1]", `{"a":1,"b":[{"a":2,"c":3},[4,"7",5]]}`, func(e *Editor, i int) { e.Insert(i, 1, seven, 1) }},
-		{"$..b", `{"a":1,"b":[[4,5]]}`, func(e *Editor, i int) { e.Cut(i, 0, 1) }},
+		{"$..b", `{"a":1,"b":[[4,5]]}`, func(e *Editor, i int) { e.RemoveRange(i, 0, 1) }},
 		{"$.b[0]", `{"a":1,"b":[{"a":2,"c":3,"d":"7"},[4,5]]}`,
 			func(e *Editor, i int) { e.Add(i, []byte("d"), seven) }},
 		{"$", `"7"`, func(e *Editor, i int) { e.Replace(i, seven) }},
@@ -57,15 +57,15 @@ func TestEdit(t *testing.T) {
 	}
 }
 
-// TestEditGrows: containers around what changes get wider sizes, while other parts wait for their turn.
+// TestEditGrows checks that enclosing containers get wider headers while other nodes are still to be edited.
 func TestEditGrows(t *testing.T) {
 	for _, size := range []int{10, 100, 300, 40_000, 70_000} {
 		m := &memory{parse(t, `{"x":[1,{"y":[2,3]},4],"z":5}`)}
 		e := m.edit(t, "$..*")
 		long := strings.Repeat("l", size)
 		for _, i := range e.Backwards() {
-			if e.Part(i).Kind() == Integer {
-				e.Replace(i, OfText([]byte(long)))
+			if e.Node(i).Kind() == Integer {
+				e.Replace(i, StringValue([]byte(long)))
 			}
 		}
 		want := `{"x":[1,{"y":[2,3]},4],"z":5}`
@@ -78,7 +78,7 @@ func TestEditGrows(t *testing.T) {
 	}
 }
 
-// TestEditAgainstModel: many changes of an array that becomes large and small again.
+// TestEditAgainstModel applies many edits to an array that grows and shrinks again.
 func TestEditAgainstModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 28))
 	m, model := &memory{parse(t, `{"a":[]}`)}, []int{}
@@ -96,10 +96,10 @@ func TestEditAgainstModel(t *testing.T) {
 			model = append(model[:at:at], append(ints, model[at:]...)...)
 		} else {
 			to := min(at+n, len(model))
-			e.Cut(0, at, to)
+			e.RemoveRange(0, at, to)
 			model = append(model[:at:at], model[to:]...)
 		}
-		if got := e.Part(0).Len(); got != len(model) {
+		if got := e.Node(0).Len(); got != len(model) {
 			t.Fatalf("step %d: %d elements, want %d", step, got, len(model))
 		}
 	}

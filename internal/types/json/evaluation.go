@@ -8,36 +8,36 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// What the evaluation of a path is charged.
+// Costs that the evaluation of a path charges to the budget.
 const (
-	matchSteps   = 4  // for recording a match
-	matchBytes   = 48 // a Match
-	parentBytes  = 24 // a container
-	elementBytes = 32 // a Value in a slice, and a number made of it
-	skipsPerStep = 4  // elements that are passed over
-	textPerStep  = 64 // bytes that are compared
+	matchSteps   = 4  // recording a match
+	matchBytes   = 48 // size of a Match
+	parentBytes  = 24 // size of a container
+	elementBytes = 32 // a Value in a slice plus a number derived from it
+	skipsPerStep = 4  // elements skipped
+	textPerStep  = 64 // bytes compared
 
 	unicodeClassBytes  = 8 << 10 // \pL has hundreds of ranges
-	patternByteSteps   = 16      // to compile a byte of a pattern
-	transitionsPerStep = 32      // of the worst case, in which each instruction sees each byte of a text
+	patternByteSteps   = 16      // compiling one byte of a pattern
+	transitionsPerStep = 32      // assumes the worst case, in which every instruction runs for every input byte
 )
 
-// evaluation is the state that a path shares with the paths in its filters while it looks through one document.
+// evaluation is the state that a path shares with the paths in its filters while it is evaluated on one document.
 type evaluation struct {
 	budget    *budget.Budget
-	scratch   int // charged bytes that are garbage once the enclosing filter has decided
-	filters   int // that are being evaluated
+	scratch   int // charged bytes that become garbage when the enclosing filter finishes
+	filters   int // nesting depth of the filters being evaluated
 	constants map[*term]*constant
 	patterns  map[string]pattern
 }
 
-// alloc charges scratch memory and reports whether the budget still holds.
+// alloc charges scratch memory and reports whether the evaluation is still within budget.
 func (e *evaluation) alloc(n int) bool {
 	e.scratch += n
 	return e.budget.Alloc(n)
 }
 
-// stopped reports whether the budget is exceeded. Results are meaningless from then on.
+// stopped reports whether the budget is exceeded. If so, all further results are meaningless.
 func (e *evaluation) stopped() bool { return e.budget.Err() != nil }
 
 // passes reports whether the condition of a filter holds for v.
@@ -54,10 +54,10 @@ func (in query) passes(c condition, v Value) bool {
 // constant is the memoized result of a term in a filter that does not depend on the current element. Without it, a
 // filter such as [?(@.id in $.ids)] would take quadratic time.
 type constant struct {
-	root   *byte // the value that $ stood for, which differs in nested filters
+	root   *byte // the value of $ when the result was computed; it differs in nested filters
 	result result
-	set    *valueSet // of the result's elements; nil: not needed yet
-	bytes  int       // charged for the result and the set
+	set    *valueSet // the result's elements, built on first use
+	bytes  int       // memory charged for the result and the set
 }
 
 // constant returns the result of a term that does not depend on the current element.
@@ -78,7 +78,8 @@ func (in query) constant(t *term) *constant {
 	return c
 }
 
-// retain calls f and returns how much scratch memory it has charged, which stays charged after the filter.
+// retain calls f and returns the amount of scratch memory that f charged. That memory stays charged after the filter
+// finishes.
 func (e *evaluation) retain(f func()) int {
 	before := e.scratch
 	f()
@@ -89,12 +90,13 @@ func (e *evaluation) retain(f func()) int {
 
 // pattern is a compiled regular expression.
 type pattern struct {
-	regexp       *regexp.Regexp // nil: the source is invalid, and matches nothing
+	regexp       *regexp.Regexp // nil for an invalid pattern, which matches nothing
 	instructions int
-	bytes        int // charged for it
+	bytes        int // memory charged for the pattern
 }
 
-// maxPatterns is how many compiled patterns are kept. Each element of a document may bring its own.
+// maxPatterns is the capacity of the cache of compiled patterns. The limit is needed because patterns can come from the
+// document, one per element.
 const maxPatterns = 64
 
 // match reports whether text matches a regular expression.
@@ -124,7 +126,8 @@ func (e *evaluation) remember(source string, p pattern) {
 	e.patterns[source] = p
 }
 
-// compile compiles a pattern if the budget allows it. Its size is found first, because x{1000} multiplies it.
+// compile compiles a pattern if the budget allows it. It computes the program size first, because a repetition such as
+// x{1000} multiplies the size.
 func (e *evaluation) compile(source string) (p pattern) {
 	classes := strings.Count(source, `\p`) + strings.Count(source, `\P`)
 	p.bytes = budget.Product(len(source)+classes*(unicodeClassBytes/budget.InstructionBytes), budget.InstructionBytes)
@@ -144,20 +147,20 @@ func (e *evaluation) compile(source string) (p pattern) {
 	return p
 }
 
-// CompareSteps returns how many steps of a budget a comparison of two values takes.
+// CompareSteps returns the cost of comparing two values, in budget steps.
 func CompareSteps(a, b Value) int {
 	switch kind := a.Kind(); {
 	case kind != b.Kind() || kind < String:
 		return 1
 	case kind == String:
 		return 1 + min(a.Size(), b.Size())/textPerStep
-	case kind == Array: // the comparison ends with the shorter one, unless there are objects in them
+	case kind == Array: // the comparison stops at the end of the shorter array, unless the arrays contain objects
 		return 1 + min(a.Size(), b.Size())/skipsPerStep + max(a.Size(), b.Size())/textPerStep
 	}
 	return 1 + (a.Size()+b.Size())/skipsPerStep
 }
 
-// LenSteps returns how many steps of a budget Len takes: only the headers of large containers have their length.
+// LenSteps returns the cost of Len in budget steps. Only large containers store their length in the header.
 func (v Value) LenSteps() int {
 	if v.width() >= width32 {
 		return 0
@@ -165,10 +168,10 @@ func (v Value) LenSteps() int {
 	return v.Size() / (4 * skipsPerStep)
 }
 
-// chargeCompare charges a comparison of two values and reports whether the budget still holds.
+// chargeCompare charges a comparison of two values and reports whether the evaluation is still within budget.
 func (e *evaluation) chargeCompare(a, b Value) bool { return e.budget.Step(CompareSteps(a, b)) }
 
-// chargeSize charges finding the length of r and reports whether the budget still holds.
+// chargeSize charges computing the length of r and reports whether the evaluation is still within budget.
 func (e *evaluation) chargeSize(r result) bool {
 	switch {
 	case len(r.values) != 1:
@@ -179,8 +182,8 @@ func (e *evaluation) chargeSize(r result) bool {
 	return e.budget.Scan(r.values[0].Size())
 }
 
-// chargeUnpack charges listing the elements of r's values, or copying the values, and reports whether the budget still
-// holds.
+// chargeUnpack charges listing the elements of r's values, or copying the values, and reports whether the evaluation is
+// still within budget.
 func (e *evaluation) chargeUnpack(r result) bool {
 	for _, v := range r.values {
 		bytes := v.Size()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestExpressions: calculations, functions, sets and negation. The answers are those of Redis 8.10.
+// TestExpressions covers arithmetic, functions, set operators and negation. The expected results come from Redis 8.10.
 func TestExpressions(t *testing.T) {
 	doc := parse(t, `{"cart":[
 		{"sku":"a","price":5,"count":3,"tags":["new"],"size":{"w":1,"h":2}},
@@ -42,7 +42,7 @@ func TestExpressions(t *testing.T) {
 		`$.numbers[?@ in [1, 2.0]]`:                             `[1,2]`,
 		`$.numbers[?(@) * 2 == 6]`:                              `[3]`,
 
-		// instead of a path
+		// expressions in place of a path
 		`$.cart[0].price * $.cart[0].count`: `[15]`,
 		`$.numbers.sum()`:                   `[6.0]`,
 		`($.numbers[0] + 1) / 2`:            `[2.0]`,
@@ -81,7 +81,7 @@ func TestExpressions(t *testing.T) {
 	}
 }
 
-// TestBadExpressions: they are refused, also if they are nested without end.
+// Invalid expressions are rejected, including those that are nested too deeply.
 func TestBadExpressions(t *testing.T) {
 	for _, path := range []string{
 		"$.a +", "$.a.length(", "($.a", "$.a * * 2", "$.a[?@.b in]", "$.a[?(@.b > 1) + 1]", "$.a[?!]", "$.a[?@ == [1]",
@@ -96,7 +96,7 @@ func TestBadExpressions(t *testing.T) {
 	}
 }
 
-// TestPower: whole exponents are exact, where math.Pow is not.
+// power is exact for integer exponents for which math.Pow is not.
 func TestPower(t *testing.T) {
 	for _, c := range [][3]float64{
 		{10, 300, 1e300}, {10, -5, 1e-5}, {7, 300, 3.38385702007491e253}, {3.14, 300, 1.1992077374187222e149},

@@ -5,19 +5,20 @@ import (
 	"strconv"
 )
 
-// Layout is what stands between the parts of a text. The zero value is the shortest text.
+// Layout holds the white space options of JSON.GET. The zero value produces compact JSON.
 type Layout struct {
 	Indent, Newline, Space string
-	// Max is the length of the buffer beyond which the text is cut short, because the caller will discard it; 0: none.
+	// Max is the buffer length beyond which formatting stops, because the caller will discard the output. 0 means no
+	// limit.
 	Max int
 }
 
 func (l *Layout) full(b []byte) bool { return l.Max != 0 && len(b) > l.Max }
 
-// AppendText appends v as text.
+// AppendText appends v to b as JSON text.
 func (v Value) AppendText(b []byte, l *Layout) []byte { return l.Append(b, v, 0) }
 
-// Append appends v as text. depth is the number of containers around it.
+// Append appends v to b as JSON text. depth is the indentation level.
 func (l *Layout) Append(b []byte, v Value, depth int) []byte {
 	switch v.Kind() {
 	case Null:
@@ -50,19 +51,19 @@ func (l *Layout) Append(b []byte, v Value, depth int) []byte {
 	return append(l.end(b, n, depth), ends[1])
 }
 
-// AppendList appends parts of a document as an array. depth is the number of containers around that.
-func (l *Layout) AppendList(b []byte, parts []Match, depth int) []byte {
+// AppendList appends the matches to b as a JSON array. depth is the indentation level of the array.
+func (l *Layout) AppendList(b []byte, matches []Match, depth int) []byte {
 	b = append(b, '[')
-	for i, m := range parts {
+	for i, m := range matches {
 		if l.full(b) {
 			break
 		}
 		b = l.Append(l.begin(b, i, depth+1), m.Value, depth+1)
 	}
-	return append(l.end(b, len(parts), depth), ']')
+	return append(l.end(b, len(matches), depth), ']')
 }
 
-// AppendNamed appends an object. member appends the value of a name, at the depth 1.
+// AppendNamed appends a JSON object with the given member names. member must append the value for names[i] at depth 1.
 func (l *Layout) AppendNamed(b []byte, names [][]byte, member func(b []byte, i int) []byte) []byte {
 	b = append(b, '{')
 	for i, name := range names {
@@ -75,7 +76,7 @@ func (l *Layout) AppendNamed(b []byte, names [][]byte, member func(b []byte, i i
 	return append(l.end(b, len(names), 0), '}')
 }
 
-// begin appends what is in front of element i.
+// begin appends the comma and white space that precede element i.
 func (l *Layout) begin(b []byte, i, depth int) []byte {
 	if i > 0 {
 		b = append(b, ',')
@@ -83,7 +84,7 @@ func (l *Layout) begin(b []byte, i, depth int) []byte {
 	return l.line(b, depth)
 }
 
-// end appends what is behind the last one of n elements.
+// end appends the white space that follows the last of n elements.
 func (l *Layout) end(b []byte, n, depth int) []byte {
 	if n > 0 {
 		b = l.line(b, depth)
@@ -91,7 +92,7 @@ func (l *Layout) end(b []byte, n, depth int) []byte {
 	return b
 }
 
-// line begins a line.
+// line starts a new line, indented to depth.
 func (l *Layout) line(b []byte, depth int) []byte {
 	if l.full(b) {
 		return b
@@ -105,7 +106,7 @@ func (l *Layout) line(b []byte, depth int) []byte {
 	return b
 }
 
-// AppendQuoted appends a string as text.
+// AppendQuoted appends text to b as a JSON string.
 func AppendQuoted(b, text []byte) []byte {
 	const digits = "0123456789abcdef"
 	b = append(b, '"')
@@ -136,10 +137,11 @@ func AppendQuoted(b, text []byte) []byte {
 	return append(append(b, text[from:]...), '"')
 }
 
-// AppendFloat appends a number with a point or an exponent, in the fewest digits that mean it.
+// AppendFloat appends the shortest decimal representation of f that round-trips. It always has a decimal point or an
+// exponent.
 func AppendFloat(b []byte, f float64) []byte {
-	var room [32]byte
-	digits := strconv.AppendFloat(room[:0], math.Abs(f), 'e', -1, 64) // d.ddde+dd
+	var buf [32]byte
+	digits := strconv.AppendFloat(buf[:0], math.Abs(f), 'e', -1, 64) // d.ddde+dd
 	exp := 0
 	for i, c := range digits {
 		if c == 'e' {
@@ -154,17 +156,17 @@ func AppendFloat(b []byte, f float64) []byte {
 	if math.Signbit(f) {
 		b = append(b, '-')
 	}
-	const most = 16 // digits in front of the point
+	const maxIntDigits = 16 // maximum number of digits before the decimal point
 	switch point := exp + 1; {
 	case f == 0:
 		return append(b, "0.0"...)
-	case point >= len(digits) && point <= most:
+	case point >= len(digits) && point <= maxIntDigits:
 		b = append(b, digits...)
 		for range point - len(digits) {
 			b = append(b, '0')
 		}
 		return append(b, ".0"...)
-	case point > 0 && point <= most:
+	case point > 0 && point <= maxIntDigits:
 		return append(append(append(b, digits[:point]...), '.'), digits[point:]...)
 	case point > -5 && point <= 0:
 		b = append(b, "0."...)

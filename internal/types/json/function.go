@@ -5,57 +5,57 @@ import (
 	"unicode/utf8"
 )
 
-// result is what a term stands for: nothing, one value or several.
+// result is the value of a term: zero, one or several values.
 type result struct {
-	values []Value
-	list   bool // a function has made an array of the values, which may have none
-	made   bool // a function has made it
+	values   []Value
+	list     bool // the values are the elements of a computed array, which may be empty
+	computed bool // the result is a literal or was computed by a function, not selected from the document
 }
 
 var nothing = result{}
 
-func made(v Value) result { return result{values: []Value{v}, made: true} }
+func computed(v Value) result { return result{values: []Value{v}, computed: true} }
 
-// madeFloat is a number that was calculated. There are no infinite ones.
-func madeFloat(f float64) result {
+// computedFloat returns f as a result. Infinity and NaN yield no value.
+func computedFloat(f float64) result {
 	if math.IsInf(f, 0) || math.IsNaN(f) {
 		return nothing
 	}
-	return made(appendFloat(nil, f))
+	return computed(appendFloat(nil, f))
 }
 
-// calculation is a function, which makes one result of others, with its arguments.
-type calculation struct {
+// funcCall is a call of a function or an arithmetic operator.
+type funcCall struct {
 	function
 	arguments []term
 	constant  bool // no argument depends on the current element of a filter
 }
 
-// function is what a path can call.
+// function describes a built-in function.
 type function struct {
 	apply func(arguments []result) result
-	// applyIn takes the place of apply in a function that needs the state of the evaluation.
+	// applyIn replaces apply for functions that need the evaluation state.
 	applyIn func(e *evaluation, arguments []result) result
-	// charge charges the work for one argument; nil: the function takes constant time.
-	charge      func(e *evaluation, argument result) bool
-	least, most int // arguments
+	// charge charges the work for one argument. It is nil for constant-time functions.
+	charge           func(e *evaluation, argument result) bool
+	minArgs, maxArgs int // range of the argument count; a maxArgs of 0 means exactly minArgs
 }
 
-// call is the term for a call. A function that does not exist, or wants other arguments, finds nothing.
+// call returns the term for a function call. An unknown function or a wrong argument count yields no value.
 func call(name string, arguments ...term) term {
 	f, exists := functions[name]
-	if n := len(arguments); !exists || n < f.least || n > max(f.least, f.most) {
+	if n := len(arguments); !exists || n < f.minArgs || n > max(f.minArgs, f.maxArgs) {
 		f = function{apply: func([]result) result { return nothing }}
 	}
-	c := &calculation{function: f, arguments: arguments, constant: true}
+	c := &funcCall{function: f, arguments: arguments, constant: true}
 	for i := range arguments {
 		c.constant = c.constant && arguments[i].isConstant()
 	}
-	return term{calculation: c}
+	return term{call: c}
 }
 
-func (c *calculation) result(v Value, in query) result {
-	// A chain such as 1+1+1... is a tree as deep as the chain is long.
+func (c *funcCall) result(v Value, in query) result {
+	// A chain such as 1+1+1... parses to a tree whose depth equals its length.
 	if !in.budget.Step(1+len(c.arguments)) || !in.budget.Enter() {
 		return nothing
 	}
@@ -73,40 +73,40 @@ func (c *calculation) result(v Value, in query) result {
 	return c.apply(arguments)
 }
 
-// unpacks is the charge of a function that goes through its arguments or copies them.
+// unpacks is the charge function for functions that iterate over or copy their arguments.
 var unpacks = (*evaluation).chargeUnpack
 
-// functions are those that a path can call, and its operators.
+// functions maps names to the built-in functions and arithmetic operators.
 var functions = map[string]function{
-	"+":       {apply: arithmetic('+'), least: 2},
-	"-":       {apply: arithmetic('-'), least: 2},
-	"*":       {apply: arithmetic('*'), least: 2},
-	"/":       {apply: arithmetic('/'), least: 2},
-	"%":       {apply: arithmetic('%'), least: 2},
-	"sign+":   {apply: onNumber(func(f float64) float64 { return f }), least: 1},
-	"sign-":   {apply: negate, least: 1},
-	"abs":     {apply: onNumber(math.Abs), least: 1},
-	"ceiling": {apply: round(math.Ceil), least: 1},
-	"floor":   {apply: round(math.Floor), least: 1},
-	"length":  {apply: length, charge: (*evaluation).chargeSize, least: 1},
-	"count":   {apply: count, least: 1},
-	"value":   {apply: onlyValue, least: 1},
-	"concat":  {apply: concat, charge: unpacks, least: 1, most: math.MaxInt},
-	"match":   {applyIn: match(`^(?:`, `)$`), least: 2},
-	"search":  {applyIn: match("", ""), least: 2},
-	"sum":     {apply: aggregate(sum), charge: unpacks, least: 1},
-	"min":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Min) }), charge: unpacks, least: 1},
-	"max":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Max) }), charge: unpacks, least: 1},
-	"avg":     {apply: aggregate(mean), charge: unpacks, least: 1},
-	"stddev":  {apply: aggregate(deviation), charge: unpacks, least: 1},
-	"first":   {apply: func(a []result) result { return a[0].element(0) }, charge: unpacks, least: 1},
-	"last":    {apply: func(a []result) result { return a[0].element(-1) }, charge: unpacks, least: 1},
-	"index":   {apply: elementAt, charge: unpacks, least: 2},
-	"keys":    {apply: keys, charge: unpacks, least: 1},
-	"append":  {apply: appendTo, charge: unpacks, least: 2},
+	"+":       {apply: arithmetic('+'), minArgs: 2},
+	"-":       {apply: arithmetic('-'), minArgs: 2},
+	"*":       {apply: arithmetic('*'), minArgs: 2},
+	"/":       {apply: arithmetic('/'), minArgs: 2},
+	"%":       {apply: arithmetic('%'), minArgs: 2},
+	"sign+":   {apply: onNumber(func(f float64) float64 { return f }), minArgs: 1},
+	"sign-":   {apply: negate, minArgs: 1},
+	"abs":     {apply: onNumber(math.Abs), minArgs: 1},
+	"ceiling": {apply: round(math.Ceil), minArgs: 1},
+	"floor":   {apply: round(math.Floor), minArgs: 1},
+	"length":  {apply: length, charge: (*evaluation).chargeSize, minArgs: 1},
+	"count":   {apply: count, minArgs: 1},
+	"value":   {apply: onlyValue, minArgs: 1},
+	"concat":  {apply: concat, charge: unpacks, minArgs: 1, maxArgs: math.MaxInt},
+	"match":   {applyIn: match(`^(?:`, `)$`), minArgs: 2},
+	"search":  {applyIn: match("", ""), minArgs: 2},
+	"sum":     {apply: aggregate(sum), charge: unpacks, minArgs: 1},
+	"min":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Min) }), charge: unpacks, minArgs: 1},
+	"max":     {apply: aggregate(func(n []float64) float64 { return fold(n, math.Max) }), charge: unpacks, minArgs: 1},
+	"avg":     {apply: aggregate(mean), charge: unpacks, minArgs: 1},
+	"stddev":  {apply: aggregate(deviation), charge: unpacks, minArgs: 1},
+	"first":   {apply: func(a []result) result { return a[0].element(0) }, charge: unpacks, minArgs: 1},
+	"last":    {apply: func(a []result) result { return a[0].element(-1) }, charge: unpacks, minArgs: 1},
+	"index":   {apply: elementAt, charge: unpacks, minArgs: 2},
+	"keys":    {apply: keys, charge: unpacks, minArgs: 1},
+	"append":  {apply: appendTo, charge: unpacks, minArgs: 2},
 }
 
-// number is the number that r is, if it is one.
+// number returns the value of r if it is a single number.
 func (r result) number() (v Value, ok bool) {
 	if len(r.values) != 1 || r.list {
 		return nil, false
@@ -115,7 +115,7 @@ func (r result) number() (v Value, ok bool) {
 	return r.values[0], k == Integer || k == Number
 }
 
-// text is the string that r is, if it is one.
+// text returns the value of r if it is a single string.
 func (r result) text() (text []byte, ok bool) {
 	if len(r.values) != 1 || r.list || r.values[0].Kind() != String {
 		return nil, false
@@ -123,7 +123,7 @@ func (r result) text() (text []byte, ok bool) {
 	return r.values[0].Text(), true
 }
 
-// elements are those of the array that r is, or the several values; ok is false if it is neither.
+// elements returns the elements of r if it is an array, or its values if it has several. Otherwise ok is false.
 func (r result) elements() (elements []Value, ok bool) {
 	if r.list || len(r.values) > 1 {
 		return r.values, true
@@ -137,7 +137,7 @@ func (r result) elements() (elements []Value, ok bool) {
 	return elements, true
 }
 
-// size is how many characters a string has, or how many elements or members another value.
+// size returns the number of characters of a string, or the number of elements or members of a container.
 func (r result) size() (n int, ok bool) {
 	switch {
 	case r.list:
@@ -152,8 +152,8 @@ func (r result) size() (n int, ok bool) {
 	return 0, false
 }
 
-// calculate applies an operator to integers; ok is false if the result is none.
-func calculate(operator byte, a, b int64) (n int64, ok bool) {
+// checkedIntOp applies +, - or * to two integers. ok is false on overflow and for other operators.
+func checkedIntOp(operator byte, a, b int64) (n int64, ok bool) {
 	switch operator {
 	case '+':
 		n = a + b
@@ -168,7 +168,7 @@ func calculate(operator byte, a, b int64) (n int64, ok bool) {
 	return 0, false
 }
 
-// arithmetic applies an operator. What is divided by 0 is nothing.
+// arithmetic returns the implementation of a binary operator. Division by zero yields no value.
 func arithmetic(operator byte) func(arguments []result) result {
 	return func(arguments []result) result {
 		left, ok := arguments[0].number()
@@ -182,37 +182,37 @@ func arithmetic(operator byte) func(arguments []result) result {
 					if b == 0 || a == math.MinInt64 && b == -1 {
 						return nothing
 					}
-					return made(appendInt(nil, a%b))
+					return computed(appendInt(nil, a%b))
 				}
-				if n, ok := calculate(operator, a, b); ok {
-					return made(appendInt(nil, n))
+				if n, ok := checkedIntOp(operator, a, b); ok {
+					return computed(appendInt(nil, n))
 				}
 			}
 		}
 		a, b := left.Float(), right.Float()
 		switch operator {
 		case '+':
-			return madeFloat(a + b)
+			return computedFloat(a + b)
 		case '-':
-			return madeFloat(a - b)
+			return computedFloat(a - b)
 		case '*':
-			return madeFloat(a * b)
+			return computedFloat(a * b)
 		case '/':
-			return madeFloat(a / b)
+			return computedFloat(a / b)
 		}
-		return madeFloat(math.Mod(a, b))
+		return computedFloat(math.Mod(a, b))
 	}
 }
 
 func negate(arguments []result) result {
-	zero := made(appendInt(nil, 0))
+	zero := computed(appendInt(nil, 0))
 	if v, ok := arguments[0].number(); ok && v.Kind() == Number {
-		return madeFloat(-v.Float())
+		return computedFloat(-v.Float())
 	}
 	return arithmetic('-')([]result{zero, arguments[0]})
 }
 
-// onNumber applies f to a number. An integer stays one.
+// onNumber returns a function that applies f to a number. f may only change the sign. Integers stay integers.
 func onNumber(f func(float64) float64) func(arguments []result) result {
 	return func(arguments []result) result {
 		v, ok := arguments[0].number()
@@ -222,17 +222,17 @@ func onNumber(f func(float64) float64) func(arguments []result) result {
 		n, ok := v.Int()
 		switch {
 		case v.Kind() == Number:
-			return madeFloat(f(v.Float()))
+			return computedFloat(f(v.Float()))
 		case !ok || n == math.MinInt64:
 			return nothing
 		case f(float64(n)) == -float64(n):
 			n = -n
 		}
-		return made(appendInt(nil, n))
+		return computed(appendInt(nil, n))
 	}
 }
 
-// round makes an integer of a number.
+// round returns a function that rounds a number to an integer using f.
 func round(f func(float64) float64) func(arguments []result) result {
 	return func(arguments []result) result {
 		v, ok := arguments[0].number()
@@ -240,16 +240,16 @@ func round(f func(float64) float64) func(arguments []result) result {
 			return nothing
 		}
 		if v.Kind() == Integer {
-			return made(v[:v.Size()])
+			return computed(v[:v.Size()])
 		}
 		if n, ok := toInt(f(v.Float())); ok {
-			return made(appendInt(nil, n))
+			return computed(appendInt(nil, n))
 		}
 		return nothing
 	}
 }
 
-// toInt is f without what is behind the point; ok is false if it does not have 64 bits.
+// toInt truncates f to an integer. ok is false if the result does not fit in an int64.
 func toInt(f float64) (n int64, ok bool) {
 	if !(f >= math.MinInt64 && f < math.MaxInt64) {
 		return 0, false
@@ -259,19 +259,21 @@ func toInt(f float64) (n int64, ok bool) {
 
 func length(arguments []result) result {
 	if n, ok := arguments[0].size(); ok {
-		return made(appendInt(nil, int64(n)))
+		return computed(appendInt(nil, int64(n)))
 	}
 	return nothing
 }
 
-func count(arguments []result) result { return made(appendInt(nil, int64(len(arguments[0].values)))) }
+func count(arguments []result) result {
+	return computed(appendInt(nil, int64(len(arguments[0].values))))
+}
 
 func onlyValue(arguments []result) result {
 	r := arguments[0]
-	if len(r.values) != 1 || r.made && !r.list {
+	if len(r.values) != 1 || r.computed && !r.list {
 		return nothing
 	}
-	return result{values: r.values, made: r.list}
+	return result{values: r.values, computed: r.list}
 }
 
 func concat(arguments []result) result {
@@ -283,22 +285,23 @@ func concat(arguments []result) result {
 		}
 		all = append(all, text...)
 	}
-	return made(OfText(all))
+	return computed(StringValue(all))
 }
 
-// match says whether a string matches a pattern, which is put between two texts.
-func match(before, behind string) func(e *evaluation, arguments []result) result {
+// match returns a function that tests a string against a regular expression, wrapped in prefix and suffix.
+func match(prefix, suffix string) func(e *evaluation, arguments []result) result {
 	return func(e *evaluation, arguments []result) result {
 		text, ok := arguments[0].text()
 		pattern, ok2 := arguments[1].text()
 		if !ok || !ok2 {
-			return made(OfBool(false))
+			return computed(BoolValue(false))
 		}
-		return made(OfBool(e.match(before+string(pattern)+behind, text)))
+		return computed(BoolValue(e.match(prefix+string(pattern)+suffix, text)))
 	}
 }
 
-// aggregate applies f to the numbers of an array. If it has none, or anything else, there is no result.
+// aggregate returns a function that applies f to an array of numbers. An empty array, or an array with other values,
+// yields no value.
 func aggregate(f func(numbers []float64) float64) func(arguments []result) result {
 	return func(arguments []result) result {
 		elements, _ := arguments[0].elements()
@@ -312,7 +315,7 @@ func aggregate(f func(numbers []float64) float64) func(arguments []result) resul
 		if len(numbers) == 0 {
 			return nothing
 		}
-		return madeFloat(f(numbers))
+		return computedFloat(f(numbers))
 	}
 }
 
@@ -330,16 +333,16 @@ func sum(numbers []float64) float64 {
 
 func mean(numbers []float64) float64 { return sum(numbers) / float64(len(numbers)) }
 
-// deviation is the standard deviation of numbers that are all there are.
+// deviation returns the population standard deviation.
 func deviation(numbers []float64) float64 {
-	middle, squares := mean(numbers), 0.0
+	avg, squares := mean(numbers), 0.0
 	for _, n := range numbers {
-		squares += (n - middle) * (n - middle)
+		squares += (n - avg) * (n - avg)
 	}
 	return math.Sqrt(squares / float64(len(numbers)))
 }
 
-// element is the one with an index, which is counted from the end if it is negative.
+// element returns the element at index i. A negative index counts from the end.
 func (r result) element(i int64) result {
 	elements, _ := r.elements()
 	if i < 0 {
@@ -360,9 +363,9 @@ func elementAt(arguments []result) result {
 	return nothing
 }
 
-// keys are those of all objects among some values.
+// keys returns the member names of all objects in its argument.
 func keys(arguments []result) result {
-	r := result{list: true, made: true}
+	r := result{list: true, computed: true}
 	objects := 0
 	for _, v := range arguments[0].values {
 		if v.Kind() != Object {
@@ -370,7 +373,7 @@ func keys(arguments []result) result {
 		}
 		objects++
 		for it := v.Elements(); it.Next(); {
-			r.values = append(r.values, OfText(it.Key))
+			r.values = append(r.values, StringValue(it.Key))
 		}
 	}
 	if objects == 0 && len(arguments[0].values) < 2 {
@@ -379,23 +382,23 @@ func keys(arguments []result) result {
 	return r
 }
 
-// appendTo adds one value to an array, which is a copy, or to several values.
+// appendTo implements append(). It returns a copy of an array or a list of values, with one more value at the end.
 func appendTo(arguments []result) result {
 	if len(arguments[1].values) == 0 && !arguments[1].list {
 		return nothing
 	}
-	r := result{list: true, made: true}
+	r := result{list: true, computed: true}
 	if elements, ok := arguments[0].elements(); ok {
 		r.values = append(r.values, elements...)
 	} else {
 		r.values = append(r.values, arguments[0].values...)
 	}
-	r.values = append(r.values, arguments[1].one())
+	r.values = append(r.values, arguments[1].asValue())
 	return r
 }
 
-// one is r as a single value: several become an array.
-func (r result) one() Value {
+// asValue returns r as a single value. Several values become an array.
+func (r result) asValue() Value {
 	if len(r.values) == 1 && !r.list {
 		return r.values[0]
 	}

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// FuzzEdit: whatever is changed by whatever path, the result is a document. Values are repeated so often that some
-// containers get runs.
+// FuzzEdit checks that any edit at any path leaves a valid document. Values are repeated often enough that some
+// containers become chunked.
 func FuzzEdit(f *testing.F) {
 	f.Add([]byte(`{"a":[1,{"b":2}],"c":"d"}`), "$..*", []byte(`[1,"x"]`), uint8(0), uint16(300))
 	f.Add([]byte(`[[1],[2,[3]],{"a":[]}]`), "$..[0]", []byte(`{"a":1}`), uint8(9), uint16(5000))
@@ -18,7 +18,7 @@ func FuzzEdit(f *testing.F) {
 		part, err := Parse(nil, doc, MaxDepth)
 		v, err2 := Parse(nil, with, MaxDepth)
 		p, err3 := ParsePath(path)
-		if errors.Join(err, err2, err3) != nil || p.IsCalculated() || int(times)*len(part) > 100_000 {
+		if errors.Join(err, err2, err3) != nil || p.IsComputed() || int(times)*len(part) > 100_000 {
 			return
 		}
 		many := append([]byte{0, 0}, bytes.Repeat(part, int(times))...)
@@ -29,7 +29,7 @@ func FuzzEdit(f *testing.F) {
 		}, func(int, int) {})
 		order := e.Outermost()
 		for _, i := range order[:min(len(order), 100)] {
-			editPart(e, i, change, v)
+			editNode(e, i, change, v)
 		}
 		e.Done()
 		if err := check(m.b); err != nil {
@@ -41,9 +41,9 @@ func FuzzEdit(f *testing.F) {
 	})
 }
 
-// editPart changes a part in a way that it allows.
-func editPart(e *Editor, i int, change uint8, v Value) {
-	part := e.Part(i)
+// editNode applies an edit that is valid for the type of node i.
+func editNode(e *Editor, i int, change uint8, v Value) {
+	part := e.Node(i)
 	switch n := part; {
 	case change%5 == 0 || e.IsDocument(i):
 		e.Replace(i, v)
@@ -54,7 +54,7 @@ func editPart(e *Editor, i int, change uint8, v Value) {
 	case n.Kind() == Array && change%5 == 3:
 		e.Insert(i, int(change)%(n.Len()+1), v, 1)
 	case n.Kind() == Array:
-		e.Cut(i, n.Len()/2, n.Len())
+		e.RemoveRange(i, n.Len()/2, n.Len())
 	case n.Kind() == Object:
 		if _, there := n.Member([]byte("new")); !there {
 			e.Add(i, []byte("new"), v)
@@ -62,7 +62,7 @@ func editPart(e *Editor, i int, change uint8, v Value) {
 	}
 }
 
-// bytesReader is a value in a file, made of any bytes.
+// bytesReader decodes arbitrary bytes as the fields of a serialized value.
 type bytesReader struct{ bytes.Reader }
 
 func (r *bytesReader) Uint() (uint64, error) { return binary.ReadUvarint(&r.Reader) }
@@ -84,7 +84,7 @@ func (r *bytesReader) Text() ([]byte, error) {
 	return text, err
 }
 
-// FuzzLoad: what a file has is a document or an error.
+// FuzzLoad checks that loading arbitrary data yields a valid document or an error.
 func FuzzLoad(f *testing.F) {
 	f.Add([]byte("\x0a[1,{\"a\":2}]"), uint8(3))
 	f.Add([]byte{nodeArray, 2, nodeInteger, 8, nodeObject, 1, nodeMember, 1, 'a', nodeNull}, uint8(0))

@@ -19,7 +19,7 @@ func parse(t *testing.T, text string) Value {
 
 func text(v Value) string { return string(v.AppendText(nil, &Layout{})) }
 
-// TestText: a text that is read and written is the same, but for space and escapes that are not needed.
+// Parsing and formatting a text preserves it, except for white space and unnecessary escapes.
 func TestText(t *testing.T) {
 	long := strings.Repeat("0123456789", 100)
 	for _, c := range []struct{ in, out string }{
@@ -42,7 +42,7 @@ func TestText(t *testing.T) {
 	}
 }
 
-// TestWideContainers: sizes of all widths, and many members.
+// TestWideContainers covers all header widths, and objects with many members.
 func TestWideContainers(t *testing.T) {
 	for _, n := range []int{1, 50, 100, 20_000, 70_000} {
 		list := "[" + strings.Repeat(`{"a":"bcdefghijk"},`, n-1) + "7]"
@@ -63,7 +63,7 @@ func TestWideContainers(t *testing.T) {
 	}
 }
 
-// TestSyntaxErrors: the words and places are those of Redis.
+// Error messages and positions match RedisJSON.
 func TestSyntaxErrors(t *testing.T) {
 	for in, want := range map[string]string{
 		"[1,2":                   "EOF while parsing a list at line 1 column 4",
@@ -83,10 +83,10 @@ func TestSyntaxErrors(t *testing.T) {
 	}
 }
 
-// TestDeep: documents as deep as they may be in files can be read, written and compared.
+// Documents of the maximum stored depth can be parsed, formatted and compared.
 func TestDeep(t *testing.T) {
-	deep := strings.Repeat("[", AnyDepth) + strings.Repeat("]", AnyDepth)
-	v, err := Parse(nil, []byte(deep), AnyDepth)
+	deep := strings.Repeat("[", MaxStoredDepth) + strings.Repeat("]", MaxStoredDepth)
+	v, err := Parse(nil, []byte(deep), MaxStoredDepth)
 	if err != nil {
 		t.Fatal(err)
 	}

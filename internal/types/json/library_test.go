@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// generator makes documents as encoding/json has them.
+// generator produces random documents in the representation of encoding/json.
 type generator struct{ *rand.Rand }
 
 func (g generator) text() string {
@@ -22,7 +22,7 @@ func (g generator) text() string {
 	return words[g.IntN(len(words))]
 }
 
-// value is a document whose containers have up to width elements and are nested up to depth.
+// value returns a document with at most width elements per container and at most depth levels.
 func (g generator) value(depth, width int) any {
 	kind := g.IntN(8)
 	if depth == 0 {
@@ -53,7 +53,7 @@ func (g generator) value(depth, width int) any {
 	return object
 }
 
-// step is one that a value has, and what it finds in any value.
+// step returns a random path segment that applies to v, and a reference implementation of that segment.
 func (g generator) step(v any) (text string, find func(v any) []any) {
 	switch v := v.(type) {
 	case []any:
@@ -85,7 +85,7 @@ func (g generator) step(v any) (text string, find func(v any) []any) {
 	}
 }
 
-// path is one with steps that v has, and what it finds in v.
+// path returns a random path that applies to v, and the nodes that it selects.
 func (g generator) path(v any) (path string, found []any) {
 	path, found = "$", []any{v}
 	for range g.IntN(4) {
@@ -102,8 +102,8 @@ func (g generator) path(v any) (path string, found []any) {
 	return path, found
 }
 
-// TestAgainstLibrary: encoding/json reads what is written here as the document that it was, and parts are those that
-// paths find in its maps and slices.
+// TestAgainstLibrary checks that encoding/json decodes the formatted text to the original document, and that paths
+// select the same nodes as a reference implementation on maps and slices.
 func TestAgainstLibrary(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(campaign.Seed(t)+4, 28))}
 	for i := range 60 {
@@ -145,7 +145,7 @@ func TestAgainstLibrary(t *testing.T) {
 	}
 }
 
-// sorted is a text as encoding/json writes it, with its keys in their order.
+// sorted reformats a text with encoding/json, which sorts the keys.
 func sorted(t *testing.T, text []byte) string {
 	var v any
 	if err := library.Unmarshal(text, &v); err != nil {
@@ -155,7 +155,7 @@ func sorted(t *testing.T, text []byte) string {
 	return string(b)
 }
 
-// tweets is like the documents of an interface for messages: many members with long names and nested objects.
+// tweets resembles the output of a messaging API: nested objects with many long member names.
 func tweets(g generator) any {
 	user := func() any {
 		return map[string]any{"id": g.Uint32(), "id_str": fmt.Sprint(g.Uint32()), "screen_name": g.text(),
@@ -173,7 +173,7 @@ func tweets(g generator) any {
 	return map[string]any{"statuses": list, "search_metadata": map[string]any{"count": 100, "completed_in": 0.087}}
 }
 
-// events is like a catalogue: objects whose keys are numbers, and small integers.
+// events resembles a catalog: objects with numeric keys and small integers.
 func events(g generator) any {
 	names, performances := map[string]any{}, []any{}
 	for i := range 3000 {
@@ -187,7 +187,7 @@ func events(g generator) any {
 	return map[string]any{"areaNames": names, "performances": performances}
 }
 
-// coast is like a map: numbers with many digits in pairs.
+// coast resembles map data: pairs of numbers with many digits.
 func coast(g generator) any {
 	ring := make([]any, 30_000)
 	for i := range ring {
@@ -197,7 +197,7 @@ func coast(g generator) any {
 		"type": "Polygon", "coordinates": []any{ring}}}}}
 }
 
-// TestSize: documents take little more than their texts without spaces at most.
+// The encoding of a document is at most slightly larger than its compact text.
 func TestSize(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(5, 28))}
 	for name, doc := range map[string]any{"tweets": tweets(g), "events": events(g), "coast": coast(g)} {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Merge appends what becomes of v by a patch as RFC 7396 has it: objects get the patch's members and lose those that
-// are null there, everything else is replaced.
+// Merge applies a JSON merge patch (RFC 7396) to v and appends the result to b. An object patch sets its members and
+// removes those that are null in the patch. Any other patch replaces v.
 func (v Value) Merge(b []byte, patch Value) []byte {
 	if patch.Kind() != Object {
 		return append(b, patch[:patch.Size()]...)
@@ -41,35 +41,36 @@ func (v Value) Merge(b []byte, patch Value) []byte {
 	return closeContainer(b, from, tagObject8, n)
 }
 
-// copiedBytes can be copied in the time in which one member of a large object is found and changed.
+// copiedBytes is the number of bytes that can be copied in the time it takes to find and edit one member of a large
+// object.
 const copiedBytes = 16 << 10
 
-// Merge changes part i by a patch, as Value.Merge does. Of a large object only the members change that the patch has.
+// Merge applies a merge patch to node i, like Value.Merge. In a large object, it rewrites only the patched members.
 func (e *Editor) Merge(i int, patch Value) {
-	v := e.Part(i)
-	if patch.Kind() != Object || v.Kind() != Object || v.width() != inRuns || patch.Len() > v.Size()/copiedBytes {
+	v := e.Node(i)
+	if patch.Kind() != Object || v.Kind() != Object || v.width() != chunked || patch.Len() > v.Size()/copiedBytes {
 		e.Replace(i, v.Merge(nil, patch))
 		return
 	}
-	var there []Elements // members of the patch that the object has, too
+	var existing []Elements // members of the patch that also exist in the object
 	for it := patch.Elements(); it.Next(); {
-		if _, ok := e.Part(i).Member(it.Key); ok {
-			there = append(there, it)
+		if _, ok := e.Node(i).Member(it.Key); ok {
+			existing = append(existing, it)
 		} else if it.Value.Kind() != Null {
 			e.Add(i, it.Key, Value{tagNull}.Merge(nil, it.Value))
 		}
 	}
-	e.divide(e.found[i].at)
+	e.splitLarge(e.found[i].at)
 	first := len(e.found)
-	patches := map[int]Value{} // by where the member lies
-	for _, with := range there {
-		it, at := e.Part(i).Elements(), e.found[i].at
+	patches := map[int]Value{} // keyed by the offset of the member
+	for _, with := range existing {
+		it, at := e.Node(i).Elements(), e.found[i].at
 		it.find(with.Key)
 		patches[at+it.at] = with.Value
-		e.found = append(e.found, Match{it.Value, place{at + it.from, at + it.at, e.within(i, it.run)}})
+		e.found = append(e.found, Match{it.Value, location{at + it.from, at + it.at, e.asParent(i, it.chunk)}})
 	}
 	slices.SortFunc(e.found[first:], func(a, b Match) int { return cmp.Compare(b.at, a.at) })
-	for k := first; k < first+len(there); k++ {
+	for k := first; k < first+len(existing); k++ {
 		if with := patches[e.found[k].at]; with.Kind() == Null {
 			e.Remove(k)
 		} else {

@@ -9,23 +9,23 @@ import (
 	"unsafe"
 )
 
-// SyntaxError says what is wrong with a text, in Redis's words, and where.
+// SyntaxError describes invalid JSON text. Its message matches RedisJSON.
 type SyntaxError struct {
 	Text         string
-	Line, Column int // from 1; bytes read of the line
+	Line, Column int // Line is 1-based; Column is the number of bytes read on that line
 }
 
 func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("%s at line %d column %d", e.Text, e.Line, e.Column)
 }
 
-// MaxDepth is how deep arrays and objects that a client sends may be nested in each other.
+// MaxDepth is the maximum nesting depth of a value sent by a client.
 const MaxDepth = 127
 
-// AnyDepth is how deep they may be nested in a document, which can become deeper than what a client sends at once.
-const AnyDepth = 10_000
+// MaxStoredDepth is the maximum nesting depth of a stored document, which edits can make deeper than MaxDepth.
+const MaxStoredDepth = 10_000
 
-// What can be wrong with a text.
+// Syntax error messages.
 const (
 	endOfList        = "EOF while parsing a list"
 	endOfObject      = "EOF while parsing an object"
@@ -40,7 +40,7 @@ const (
 	badNumber        = "invalid number"
 	hugeNumber       = "number out of range"
 	controlCharacter = `control character (\u0000-\u001F) found while parsing a string`
-	keyNoString      = "key must be a string"
+	keyNotString     = "key must be a string"
 	loneSurrogate    = "lone leading surrogate in hex escape"
 	endOfHexEscape   = "unexpected end of hex escape"
 	trailingComma    = "trailing comma"
@@ -48,16 +48,17 @@ const (
 	tooDeep          = "recursion limit exceeded"
 )
 
-// ErrNotUTF8 is the error for a text or a path that is not valid UTF-8. Its wording is RedisJSON's.
+// ErrNotUTF8 is the error for a text or a path that is not valid UTF-8. Its message matches RedisJSON.
 var ErrNotUTF8 = errors.New("Couldn't parse as UTF-8 string") //lint:ignore ST1005 clients see this text
 
-// Parse appends the value of a text to b. Containers may be nested depth levels deep. The error is ErrNotUTF8 or a
-// *SyntaxError. Commands and the loader both use it, so that a document that was accepted can be loaded.
+// Parse parses JSON text (RFC 8259) and appends its binary encoding to b. depth is the maximum nesting depth. The error
+// is ErrNotUTF8 or a *SyntaxError. Commands and the RDB loader both use Parse, so every accepted document can be
+// loaded.
 func Parse(b, text []byte, depth int) (Value, error) {
 	if !utf8.Valid(text) {
 		return nil, ErrNotUTF8
 	}
-	p := parser{text: text, b: b, left: depth}
+	p := parser{text: text, b: b, depthLeft: depth}
 	err := p.value()
 	if err == nil && p.peek() != 0 {
 		err = p.failNext(trailing)
@@ -69,17 +70,17 @@ func Parse(b, text []byte, depth int) (Value, error) {
 }
 
 type parser struct {
-	text []byte
-	at   int
-	b    []byte // the value so far
-	left int    // how many containers may still begin within each other
-	key  []byte // scratch for strings with escapes
+	text      []byte
+	pos       int
+	b         []byte // output
+	depthLeft int    // remaining nesting allowance
+	scratch   []byte // scratch buffer for strings with escapes
 }
 
-// fail reports an error in what was read.
+// fail returns an error located at the last byte consumed.
 func (p *parser) fail(text string) error {
 	e := &SyntaxError{Text: text, Line: 1}
-	for _, c := range p.text[:min(p.at, len(p.text))] {
+	for _, c := range p.text[:min(p.pos, len(p.text))] {
 		e.Column++
 		if c == '\n' {
 			e.Line, e.Column = e.Line+1, 0
@@ -88,18 +89,18 @@ func (p *parser) fail(text string) error {
 	return e
 }
 
-// failNext reports an error in the next byte.
+// failNext returns an error located at the next byte.
 func (p *parser) failNext(text string) error {
-	p.at++
+	p.pos++
 	return p.fail(text)
 }
 
-// peek is the next byte that is no space; 0 at the end, where atEnd is true.
+// peek skips white space and returns the next byte, or 0 at the end of the text.
 func (p *parser) peek() byte {
-	for ; p.at < len(p.text); p.at++ {
-		if c := p.text[p.at]; c != ' ' && c != '\n' && c != '\t' && c != '\r' {
+	for ; p.pos < len(p.text); p.pos++ {
+		if c := p.text[p.pos]; c != ' ' && c != '\n' && c != '\t' && c != '\r' {
 			if c == 0 {
-				return 1 // any byte that nothing begins with
+				return 1 // map NUL to another invalid byte, because 0 means the end
 			}
 			return c
 		}
@@ -135,11 +136,11 @@ func (p *parser) value() error {
 
 func (p *parser) ident(word string, tag byte) error {
 	for i := range len(word) {
-		if p.at == len(p.text) {
+		if p.pos == len(p.text) {
 			return p.fail(endOfValue)
 		}
-		p.at++
-		if p.text[p.at-1] != word[i] {
+		p.pos++
+		if p.text[p.pos-1] != word[i] {
 			return p.fail(wantIdent)
 		}
 	}
@@ -148,13 +149,13 @@ func (p *parser) ident(word string, tag byte) error {
 }
 
 func (p *parser) nested(container func() error) error {
-	if p.left == 0 {
+	if p.depthLeft == 0 {
 		return p.failNext(tooDeep)
 	}
-	p.left--
-	p.at++
+	p.depthLeft--
+	p.pos++
 	err := container()
-	p.left++
+	p.depthLeft++
 	return err
 }
 
@@ -164,7 +165,7 @@ func (p *parser) array() error {
 	for n := 0; ; n++ {
 		switch c := p.peek(); {
 		case c == ']':
-			p.at++
+			p.pos++
 			p.b = closeContainer(p.b, from, tagArray8, n)
 			return nil
 		case c == 0:
@@ -172,7 +173,7 @@ func (p *parser) array() error {
 		case n > 0 && c != ',':
 			return p.failNext(wantListComma)
 		case n > 0:
-			p.at++
+			p.pos++
 			if p.peek() == ']' {
 				return p.failNext(trailingComma)
 			}
@@ -186,13 +187,13 @@ func (p *parser) array() error {
 func (p *parser) object() error {
 	from := len(p.b)
 	p.b = append(p.b, 0, 0)
-	keys, twice := keySet{}, false
+	keys, duplicate := keySet{}, false
 	for n := 0; ; n++ {
 		switch c := p.peek(); {
 		case c == '}':
-			p.at++
-			if twice {
-				n = p.dropFormer(from)
+			p.pos++
+			if duplicate {
+				n = p.dropDuplicates(from)
 			}
 			p.b = closeContainer(p.b, from, tagObject8, n)
 			return nil
@@ -201,7 +202,7 @@ func (p *parser) object() error {
 		case n > 0 && c != ',':
 			return p.failNext(wantObjectComma)
 		case n > 0:
-			p.at++
+			p.pos++
 		}
 		switch c := p.peek(); {
 		case c == 0:
@@ -209,17 +210,17 @@ func (p *parser) object() error {
 		case c == '}':
 			return p.failNext(trailingComma)
 		case c != '"':
-			return p.failNext(keyNoString)
+			return p.failNext(keyNotString)
 		}
 		key, err := p.string()
 		if err != nil {
 			return err
 		}
-		twice = keys.add(key, p.b[from+header[0]:]) || twice
+		duplicate = keys.add(key, p.b[from+headerSize[0]:]) || duplicate
 		p.b = appendText(p.b, key)
 		switch p.peek() {
 		case ':':
-			p.at++
+			p.pos++
 		case 0:
 			return p.failNext(endOfObject)
 		default:
@@ -231,14 +232,14 @@ func (p *parser) object() error {
 	}
 }
 
-// keySet finds out whether a key comes twice in an object.
+// keySet detects duplicate keys in an object.
 type keySet struct {
 	n    int
-	many map[string]struct{} // nil: there are few, which are compared with each other
+	many map[string]struct{} // nil while the object is small enough for a linear search
 }
 
-// add adds a key, and says whether it was there. members is what the object has so far.
-func (s *keySet) add(key, members []byte) (twice bool) {
+// add adds a key and reports whether it is a duplicate. members holds the encoded members parsed so far.
+func (s *keySet) add(key, members []byte) (duplicate bool) {
 	s.n++
 	if s.n <= fewMembers {
 		it := Elements{object: true, rest: members}
@@ -250,20 +251,20 @@ func (s *keySet) add(key, members []byte) (twice bool) {
 			s.many[string(it.Key)] = struct{}{}
 		}
 	}
-	_, twice = s.many[string(key)]
+	_, duplicate = s.many[string(key)]
 	s.many[string(key)] = struct{}{}
-	return twice
+	return duplicate
 }
 
-// dropFormer gives each key of the object at from its last value, in the place of its first one. It returns the number
-// of keys.
-func (p *parser) dropFormer(from int) (n int) {
-	members := append([]byte(nil), p.b[from+header[0]:]...)
+// dropDuplicates removes duplicate keys from the object that starts at p.b[from]. Each key keeps its first position and
+// its last value. It returns the number of remaining members.
+func (p *parser) dropDuplicates(from int) (n int) {
+	members := append([]byte(nil), p.b[from+headerSize[0]:]...)
 	last := map[string]Value{}
 	for it := (Elements{object: true, rest: members}); it.Next(); {
 		last[string(it.Key)] = it.Value[:it.Value.Size()]
 	}
-	p.b = p.b[:from+header[0]]
+	p.b = p.b[:from+headerSize[0]]
 	for it := (Elements{object: true, rest: members}); it.Next(); {
 		if v, ok := last[string(it.Key)]; ok {
 			p.b = append(appendText(p.b, it.Key), v...)
@@ -276,46 +277,46 @@ func (p *parser) dropFormer(from int) (n int) {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// digit says whether the next byte is one.
-func (p *parser) digit() bool { return p.at < len(p.text) && isDigit(p.text[p.at]) }
+// atDigit reports whether the next byte is a digit.
+func (p *parser) atDigit() bool { return p.pos < len(p.text) && isDigit(p.text[p.pos]) }
 
 func (p *parser) number() error {
-	from, whole := p.at, true
-	if p.text[p.at] == '-' {
-		p.at++
+	from, whole := p.pos, true
+	if p.text[p.pos] == '-' {
+		p.pos++
 	}
 	switch {
-	case p.at == len(p.text):
+	case p.pos == len(p.text):
 		return p.fail(endOfValue)
-	case !p.digit():
+	case !p.atDigit():
 		return p.failNext(badNumber)
-	case p.text[p.at] == '0':
-		p.at++
-		if p.digit() {
+	case p.text[p.pos] == '0':
+		p.pos++
+		if p.atDigit() {
 			return p.failNext(badNumber)
 		}
 	}
-	for p.digit() {
-		p.at++
+	for p.atDigit() {
+		p.pos++
 	}
-	if p.at < len(p.text) && p.text[p.at] == '.' {
+	if p.pos < len(p.text) && p.text[p.pos] == '.' {
 		whole = false
-		p.at++
+		p.pos++
 		if err := p.digits(); err != nil {
 			return err
 		}
 	}
-	if p.at < len(p.text) && p.text[p.at]|0x20 == 'e' {
+	if p.pos < len(p.text) && p.text[p.pos]|0x20 == 'e' {
 		whole = false
-		p.at++
-		if p.at < len(p.text) && (p.text[p.at] == '+' || p.text[p.at] == '-') {
-			p.at++
+		p.pos++
+		if p.pos < len(p.text) && (p.text[p.pos] == '+' || p.text[p.pos] == '-') {
+			p.pos++
 		}
 		if err := p.digits(); err != nil {
 			return err
 		}
 	}
-	text := unsafe.String(&p.text[from], p.at-from)
+	text := unsafe.String(&p.text[from], p.pos-from)
 	if whole && p.integer(text) {
 		return nil
 	}
@@ -327,7 +328,7 @@ func (p *parser) number() error {
 	return nil
 }
 
-// integer appends an integer, if it has 64 bits at most.
+// integer appends text as an integer, and reports false if it must be stored as a float instead.
 func (p *parser) integer(text string) bool {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err == nil && (n != 0 || text[0] != '-') {
@@ -341,41 +342,41 @@ func (p *parser) integer(text string) bool {
 	return err == nil
 }
 
-// digits reads one or more.
+// digits consumes one or more digits.
 func (p *parser) digits() error {
 	switch {
-	case p.at == len(p.text):
+	case p.pos == len(p.text):
 		return p.fail(endOfValue)
-	case !p.digit():
+	case !p.atDigit():
 		return p.failNext(badNumber)
 	}
-	for p.digit() {
-		p.at++
+	for p.atDigit() {
+		p.pos++
 	}
 	return nil
 }
 
-// string reads a string. The result is valid until the next one is read.
+// string parses a string and returns it unescaped. The result is valid until the next call.
 func (p *parser) string() ([]byte, error) {
-	p.at++
-	from := p.at
-	p.key = p.key[:0]
-	for ; p.at < len(p.text); p.at++ {
-		switch c := p.text[p.at]; {
+	p.pos++
+	from := p.pos
+	p.scratch = p.scratch[:0]
+	for ; p.pos < len(p.text); p.pos++ {
+		switch c := p.text[p.pos]; {
 		case c == '"':
-			text := p.text[from:p.at]
-			p.at++
-			if len(p.key) == 0 {
+			text := p.text[from:p.pos]
+			p.pos++
+			if len(p.scratch) == 0 {
 				return text, nil
 			}
-			p.key = append(p.key, text...)
-			return p.key, nil
+			p.scratch = append(p.scratch, text...)
+			return p.scratch, nil
 		case c == '\\':
-			p.key = append(p.key, p.text[from:p.at]...)
+			p.scratch = append(p.scratch, p.text[from:p.pos]...)
 			if err := p.escape(); err != nil {
 				return nil, err
 			}
-			from = p.at + 1
+			from = p.pos + 1
 		case c < ' ':
 			return nil, p.failNext(controlCharacter)
 		}
@@ -387,18 +388,18 @@ var escapes = [256]byte{
 	'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t',
 }
 
-// escape reads what a backslash begins, up to the last byte.
+// escape decodes the escape sequence at the current position. It stops on the last byte of the sequence.
 func (p *parser) escape() error {
-	p.at++
-	if p.at == len(p.text) {
+	p.pos++
+	if p.pos == len(p.text) {
 		return p.fail(endOfString)
 	}
-	c := p.text[p.at]
+	c := p.text[p.pos]
 	if c != 'u' {
 		if escapes[c] == 0 {
 			return p.failNext(badEscape)
 		}
-		p.key = append(p.key, escapes[c])
+		p.scratch = append(p.scratch, escapes[c])
 		return nil
 	}
 	r, err := p.hex()
@@ -409,11 +410,11 @@ func (p *parser) escape() error {
 		return p.failNext(loneSurrogate)
 	case r >= 0xD800 && r <= 0xDBFF:
 		for _, want := range []byte(`\u`) {
-			p.at++
-			if p.at == len(p.text) {
+			p.pos++
+			if p.pos == len(p.text) {
 				return p.fail(endOfString)
 			}
-			if p.text[p.at] != want {
+			if p.text[p.pos] != want {
 				return p.failNext(endOfHexEscape)
 			}
 		}
@@ -426,18 +427,18 @@ func (p *parser) escape() error {
 		}
 		r = (r-0xD800)<<10 + (low - 0xDC00) + 0x10000
 	}
-	p.key = utf8.AppendRune(p.key, r)
+	p.scratch = utf8.AppendRune(p.scratch, r)
 	return nil
 }
 
-// hex reads the four digits behind an u.
+// hex parses the four hexadecimal digits after \u.
 func (p *parser) hex() (rune, error) {
-	if p.at+4 >= len(p.text) {
-		p.at = len(p.text)
+	if p.pos+4 >= len(p.text) {
+		p.pos = len(p.text)
 		return 0, p.fail(endOfString)
 	}
-	n, err := strconv.ParseUint(string(p.text[p.at+1:p.at+5]), 16, 16)
-	p.at += 4
+	n, err := strconv.ParseUint(string(p.text[p.pos+1:p.pos+5]), 16, 16)
+	p.pos += 4
 	if err != nil {
 		return 0, p.failNext(badEscape)
 	}

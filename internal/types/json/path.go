@@ -8,41 +8,41 @@ import (
 	"unicode/utf8"
 )
 
-// Path says which parts of a document are meant. There are two kinds:
+// Path is a parsed path that selects nodes of a document. There are two syntaxes:
 //
-//	$.a[*]..b    any number of parts
-//	.a.b  a.b    one part: the first one that there is
+//	$.a[*]..b    JSONPath: selects any number of nodes
+//	.a.b  a.b    legacy: commands use only the first match
 type Path struct {
-	Text  string // as it was given
-	One   bool   // it is of the second kind
-	steps []pathStep
-	// calculation is what the path stands for if that is no part of a document, but calculated from some.
-	calculation *term
+	Text   string // the path as the client wrote it
+	Legacy bool   // the path uses the legacy syntax
+	steps  []pathStep
+	// computed is set if the path is an expression that computes a value instead of selecting nodes.
+	computed *term
 }
 
-// IsCalculated says that a path stands for something calculated, such as $.a + 1, which can be read only.
-func (p *Path) IsCalculated() bool { return p.calculation != nil }
+// IsComputed reports whether the path is an expression, such as $.a + 1. Such a path is read-only.
+func (p *Path) IsComputed() bool { return p.computed != nil }
 
-// pathStep leads from a value to some that it has.
+// pathStep is one segment of a path. It selects children or descendants of a node.
 type pathStep struct {
-	part      part
+	kind      tokenKind
 	names     [][]byte
-	indexes   []int // of an indexRange: from, to and step
+	indexes   []int // for a slice: start, end and step
 	condition condition
 }
 
-// Root is the path of a whole document.
-var Root = &Path{Text: ".", One: true}
+// Root is the legacy path of the whole document.
+var Root = &Path{Text: ".", Legacy: true}
 
-// ParsePath understands a path. Its errors are those of Redis.
+// ParsePath parses a path in either syntax. Its error messages match RedisJSON.
 func ParsePath(text string) (*Path, error) {
-	if !utf8.ValidString(text) { // its names may become members of a document
+	if !utf8.ValidString(text) { // names in the path can become keys in a document
 		return nil, ErrNotUTF8
 	}
 	p := &Path{Text: text}
 	full := text
-	p.One = IsOne([]byte(text))
-	if p.One {
+	p.Legacy = IsLegacy([]byte(text))
+	if p.Legacy {
 		switch {
 		case text == ".":
 			full = "$"
@@ -55,38 +55,38 @@ func ParsePath(text string) (*Path, error) {
 	tokens, err := parsePath(full)
 	if err != nil {
 		if isExpression(text) {
-			full, p.One = text, false
+			full, p.Legacy = text, false
 		}
 		t, ok := parseExpression(full)
 		if !ok {
 			return nil, err
 		}
 		p.steps = t.steps
-		if t.calculation != nil || !t.fromRoot {
-			p.One, p.calculation = false, &t
+		if t.call != nil || !t.fromRoot {
+			p.Legacy, p.computed = false, &t
 		}
 		return p, nil
 	}
-	if len(tokens) > 0 && tokens[0].part == elements {
+	if len(tokens) > 0 && tokens[0].kind == elements {
 		p.steps = stepsOf(tokens[1:tokens[0].size])
 	}
 	return p, nil
 }
 
-// IsOne says of a text that is a path whether that means one part, without looking at the rest.
-func IsOne(path []byte) bool {
+// IsLegacy reports whether path uses the legacy syntax. It examines only the first two bytes.
+func IsLegacy(path []byte) bool {
 	return len(path) == 0 || path[0] != '$' || len(path) > 1 && path[1] != '.' && path[1] != '['
 }
 
-// IsRoot says whether a text is the path of a whole document.
+// IsRoot reports whether path is "$" or ".", which select the whole document.
 func IsRoot(path []byte) bool { return string(path) == "$" || string(path) == "." }
 
 func stepsOf(tokens []token) (steps []pathStep) {
 	for len(tokens) > 0 {
 		t, inner := tokens[0], tokens[1:tokens[0].size]
 		tokens = tokens[t.size:]
-		s := pathStep{part: t.part}
-		switch t.part {
+		s := pathStep{kind: t.kind}
+		switch t.kind {
 		case name:
 			s.names = [][]byte{[]byte(t.text)}
 		case nameList:
@@ -98,7 +98,7 @@ func stepsOf(tokens []token) (steps []pathStep) {
 				s.indexes = append(s.indexes, n.number())
 			}
 		case indexRange:
-			s.indexes = rangeOf(inner[0].part, inner[1:])
+			s.indexes = rangeOf(inner[0].kind, inner[1:])
 		case filter:
 			s.condition = t.condition
 			if s.condition == nil {
@@ -110,8 +110,8 @@ func stepsOf(tokens []token) (steps []pathStep) {
 	return steps
 }
 
-// rangeOf is the first index of a range, the one behind its last, and the step.
-func rangeOf(kind part, numbers []token) []int {
+// rangeOf returns the start, the exclusive end and the step of a slice.
+func rangeOf(kind tokenKind, numbers []token) []int {
 	r := []int{0, math.MaxInt, 1}
 	if kind == rangeFrom || kind == rangeBoth {
 		r[0], numbers = numbers[0].number(), numbers[1:]
@@ -125,16 +125,16 @@ func rangeOf(kind part, numbers []token) []int {
 	return r
 }
 
-// number is that of a token; one that is too large is the largest.
+// number returns the integer value of t, clamped to the range of int.
 func (t token) number() int {
 	n, _ := strconv.Atoi(t.text)
 	return n
 }
 
-// unquoted is the text of a string.
+// unquoted returns the content of a string token, without escapes.
 func (t token) unquoted() []byte {
 	b := []byte(t.text)
-	if t.part == quoted || bytes.IndexByte(b, '\\') < 0 {
+	if t.kind == quoted || bytes.IndexByte(b, '\\') < 0 {
 		return b
 	}
 	to := b[:0]
@@ -147,20 +147,21 @@ func (t token) unquoted() []byte {
 	return to
 }
 
-// What is wrong with a path at which something is to be added.
+// Errors for a path at which a new member cannot be created.
 const (
 	errNotStatic = replyError("Err wrong static path")
 	errNoKey     = replyError("Err path must end with object key to set")
 )
 
-// replyError is the reply that a client gets.
+// replyError is an error whose text is sent to the client unchanged.
 type replyError string
 
 func (e replyError) Error() string { return string(e) }
 
-// IsStatic reports whether a path consists of single names and indexes, so that it finds one part at most.
+// IsStatic reports whether the path consists only of single names and indexes, so that it selects at most one node. RFC
+// 9535 calls this a singular query.
 func (p *Path) IsStatic() bool {
-	for _, s := range p.steps { // a range has three indexes
+	for _, s := range p.steps { // a slice has three indexes
 		if len(s.names)+len(s.indexes) != 1 {
 			return false
 		}
@@ -168,8 +169,8 @@ func (p *Path) IsStatic() bool {
 	return true
 }
 
-// Parent says what an object must get for a path to mean something: a member with this name, in the parts that the
-// parent path means. It fails if the path may mean several things, or does not end with a name.
+// Parent splits the path into the path of the parent object and the final member name, for creating that member. It
+// returns an error if the path is not static or is the root. If the path ends with an array index, all results are nil.
 func (p *Path) Parent() (parent *Path, key []byte, err error) {
 	if !p.IsStatic() {
 		return nil, nil, errNotStatic
@@ -178,8 +179,8 @@ func (p *Path) Parent() (parent *Path, key []byte, err error) {
 		return nil, nil, errNoKey
 	}
 	last := p.steps[len(p.steps)-1]
-	if last.part == indexList {
+	if last.kind == indexList {
 		return nil, nil, nil
 	}
-	return &Path{Text: p.Text, One: p.One, steps: p.steps[:len(p.steps)-1]}, last.names[0], nil
+	return &Path{Text: p.Text, Legacy: p.Legacy, steps: p.steps[:len(p.steps)-1]}, last.names[0], nil
 }

@@ -46,7 +46,7 @@ func TestSelect(t *testing.T) {
 	}
 }
 
-// TestPathErrors: a path that is none is answered as RedisJSON does.
+// Invalid paths produce the same errors as in RedisJSON.
 func TestPathErrors(t *testing.T) {
 	for _, line := range strings.Split(strings.TrimSpace(`
 $[1:2:3:4]       1 EOI, root
@@ -61,16 +61,16 @@ $[?(@.a<>1)]     8 decimal, from_current, from_root, boolean_true, boolean_false
 $.s[-20:-1:-1]   11 pos_number
 $."a"            2 <string>, '*'`), "\n") {
 		path, rest, _ := strings.Cut(line, " ")
-		at, parts, _ := strings.Cut(strings.TrimSpace(rest), " ")
+		at, matches, _ := strings.Cut(strings.TrimSpace(rest), " ")
 		want := "Error occurred at position " + at + ", Error at position " + at +
-			": expected one of the following: " + parts
+			": expected one of the following: " + matches
 		if _, err := ParsePath(path); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", path, err, want)
 		}
 	}
 }
 
-// TestNestedFilters: a path takes time in proportion to its length.
+// Parsing nested filters takes time linear in the length of the path.
 func TestNestedFilters(t *testing.T) {
 	const depth = 100
 	if _, err := ParsePath("$" + strings.Repeat("[?(@", depth) + strings.Repeat(")]", depth)); err != nil {

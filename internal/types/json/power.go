@@ -6,7 +6,8 @@ import (
 	dd "vermilion/internal/base/doubledouble"
 )
 
-// power is math.Pow, and exact to the last digit for whole exponents: 10 to the power of 300 is 1e300.
+// power is like math.Pow, but uses double-double arithmetic for integer exponents, so that the last digit is correct:
+// 10 to the power of 300 is exactly 1e300.
 func power(x, exp float64) float64 {
 	if exp != math.Trunc(exp) || math.Abs(exp) > 1<<40 {
 		return math.Pow(x, exp)
@@ -23,7 +24,8 @@ func power(x, exp float64) float64 {
 		rest := math.FMA(-inverse, result.Hi, 1) - inverse*result.Lo
 		result = dd.Of(math.FMA(inverse, rest, inverse))
 	}
-	if r := math.Abs(result.Hi); !(r > 1e-290 && r < math.Inf(1)) { // the low part has no room there
+	// the low word underflows or overflows in this range
+	if r := math.Abs(result.Hi); !(r > 1e-290 && r < math.Inf(1)) {
 		return math.Pow(x, exp)
 	}
 	return result.Hi

@@ -9,30 +9,30 @@ import (
 	"vermilion/internal/base/float16"
 )
 
-// Precision is in how many bits the numbers of an array are kept. Embeddings need few.
+// Precision is a floating-point format for storing arrays of numbers. Narrow formats save memory for embeddings.
 type Precision struct {
 	tag      byte
-	mantissa int     // bits behind the first one
-	least    int     // exponent of the smallest number that has them all
-	max      float64 // largest number
+	mantissa int     // fraction bits, excluding the implicit leading bit
+	minExp   int     // exponent of the smallest normal number
+	max      float64 // largest finite number
 }
 
-// The precisions that there are.
+// The supported formats.
 var (
-	half   = &Precision{tagHalf, 10, -14, 65504}
-	brain  = &Precision{tagBrain, 7, -126, 0x1.FEp127}
-	single = &Precision{tagSingle, 23, -126, math.MaxFloat32}
-	double = &Precision{tagFloat, 52, -1022, math.MaxFloat64}
+	fp16 = &Precision{tagFloat16, 10, -14, 65504}
+	bf16 = &Precision{tagBFloat16, 7, -126, 0x1.FEp127}
+	fp32 = &Precision{tagFloat32, 23, -126, math.MaxFloat32}
+	fp64 = &Precision{tagFloat, 52, -1022, math.MaxFloat64}
 )
 
-// PrecisionOf is the precision that a word names, in any case. nil: it names none.
-func PrecisionOf(word []byte) *Precision {
-	named := map[string]*Precision{"FP16": half, "BF16": brain, "FP32": single, "FP64": double}
+// ParsePrecision returns the format named FP16, BF16, FP32 or FP64, ignoring case. It returns nil for other names.
+func ParsePrecision(word []byte) *Precision {
+	named := map[string]*Precision{"FP16": fp16, "BF16": bf16, "FP32": fp32, "FP64": fp64}
 	return named[strings.ToUpper(string(word))]
 }
 
-// InPrecision appends v to b, with a precision for the numbers of all arrays that have nothing else. ok is false if one
-// is too large for that.
+// InPrecision appends a copy of v to b in which every all-numeric array uses the format p. ok is false if a number is
+// out of range for p.
 func (v Value) InPrecision(b []byte, p *Precision) (result Value, ok bool) {
 	if !v.isContainer() {
 		return append(b, v[:v.Size()]...), true
@@ -62,40 +62,40 @@ func (v Value) InPrecision(b []byte, p *Precision) (result Value, ok bool) {
 	return closeContainer(b, from, first, n), true
 }
 
-// append appends a number as a value.
+// append appends f as a tagged value in the format p.
 func (p *Precision) append(b []byte, f float64) (_ []byte, ok bool) {
 	return p.AppendBits(append(b, p.tag), f)
 }
 
-// AppendBits appends the bits that f has in this precision, the lowest byte first. ok is false if it is too large.
+// AppendBits appends the little-endian representation of f in the format p. ok is false if f is out of range.
 func (p *Precision) AppendBits(b []byte, f float64) (_ []byte, ok bool) {
 	f = p.round(f)
 	if math.Abs(f) > p.max {
 		return nil, false
 	}
 	switch p.tag {
-	case tagHalf:
+	case tagFloat16:
 		return binary.LittleEndian.AppendUint16(b, float16.Encode(float32(f))), true
-	case tagBrain:
+	case tagBFloat16:
 		return binary.LittleEndian.AppendUint16(b, float16.EncodeBFloat(float32(f))), true
-	case tagSingle:
+	case tagFloat32:
 		return binary.LittleEndian.AppendUint32(b, math.Float32bits(float32(f))), true
 	}
 	return binary.LittleEndian.AppendUint64(b, math.Float64bits(f)), true
 }
 
-// round is the nearest number that p has.
+// round rounds f to the nearest number representable in p, with ties to even.
 func (p *Precision) round(f float64) float64 {
 	if f == 0 || p.tag == tagFloat {
 		return f
 	}
-	_, exp := math.Frexp(f) // f is a half to one times 2 to the power of exp
-	unit := math.Ldexp(1, max(exp-1, p.least)-p.mantissa)
+	_, exp := math.Frexp(f) // f = fraction * 2^exp, with 0.5 <= |fraction| < 1
+	unit := math.Ldexp(1, max(exp-1, p.minExp)-p.mantissa)
 	return math.RoundToEven(f/unit) * unit
 }
 
-// short is the number with the fewest digits that p keeps as f: what was written as 0.1 is read as 0.1.
-func (p *Precision) short(f float64) float64 {
+// shortest returns the number with the fewest decimal digits that rounds to f in p, so that 0.1 is read back as 0.1.
+func (p *Precision) shortest(f float64) float64 {
 	for digits := range 9 {
 		text := strconv.FormatFloat(f, 'e', digits, 64)
 		if g, err := strconv.ParseFloat(text, 64); err == nil && p.round(g) == f {

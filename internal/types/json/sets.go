@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// holdsForSets says whether a comparison with a word holds, such as @.a in [1,2]. Of several values on the left it must
-// hold for one.
+// holdsForSets evaluates a comparison with a word operator, such as @.a in [1,2]. If the left side has several values,
+// the operator must hold for at least one of them.
 func (t *test) holdsForSets(v Value, in query) bool {
 	operator, negated := t.operator, false
 	switch operator {
@@ -38,8 +38,8 @@ func (t *test) holdsForSets(v Value, in query) bool {
 	return negated
 }
 
-// hasSize is the operators sizeof and empty.
-func hasSize(operator part, left, right result, in query) bool {
+// hasSize implements the operators sizeof and empty.
+func hasSize(operator tokenKind, left, right result, in query) bool {
 	if !in.chargeSize(left) || !in.budget.Step(len(right.values)) {
 		return false
 	}
@@ -56,19 +56,19 @@ func hasSize(operator part, left, right result, in query) bool {
 	})
 }
 
-// valueSet is the right side of in, subsetof and anyof.
+// valueSet is the right operand of in, subsetof and anyof.
 type valueSet struct {
 	values  []Value
-	buckets map[uint64][]Value // the values by hashValue; nil if there are few
+	buckets map[uint64][]Value // values grouped by hashValue; nil for small sets
 }
 
 const (
-	fewValues = 16 // are searched one by one
-	hashSteps = 4  // to insert a value into a set, or to look it up
-	hashBytes = 80 // of a value in the buckets
+	fewValues = 16 // sets up to this size are searched linearly
+	hashSteps = 4  // cost of an insert or a lookup
+	hashBytes = 80 // memory per value in buckets
 )
 
-// set returns the elements of a term's result as a set, or nil if it has no elements.
+// set returns the elements of a term's result as a set, or nil if the result is not an array or a list of values.
 func (t *term) set(v Value, in query) *valueSet {
 	if !t.isConstant() {
 		return newValueSet(t.result(v, in), in)
@@ -80,7 +80,7 @@ func (t *term) set(v Value, in query) *valueSet {
 	return c.set
 }
 
-// chargedElements is r.elements within the budget.
+// chargedElements is like r.elements, but charges the budget.
 func (in query) chargedElements(r result) (elements []Value, ok bool) {
 	if !r.list && len(r.values) == 1 && r.values[0].Kind() == Array {
 		n := r.values[0].Len()
@@ -114,12 +114,12 @@ func newValueSet(r result, in query) *valueSet {
 	return s
 }
 
-// chargeHash charges hashValue and an access to the buckets, and reports whether the budget still holds.
+// chargeHash charges hashValue and one bucket access, and reports whether the evaluation is still within budget.
 func (e *evaluation) chargeHash(v Value) bool {
 	return e.budget.Step(hashSteps) && (v.Kind() != String || e.budget.Scan(v.Size()))
 }
 
-// hashValue is equal for values that are the same. Containers are told apart only by their kind.
+// hashValue returns a hash that is consistent with looselyEqual. Containers are hashed only by their kind.
 func hashValue(v Value) uint64 {
 	switch v.Kind() {
 	case Integer, Number:
@@ -143,15 +143,15 @@ func (s *valueSet) has(v Value, in query) bool {
 		if !in.chargeCompare(v, other) {
 			return false
 		}
-		if same(v, other) {
+		if looselyEqual(v, other) {
 			return true
 		}
 	}
 	return false
 }
 
-// relates is the operators in, subsetof and anyof with the set on their right.
-func (s *valueSet) relates(operator part, left result, in query) bool {
+// relates implements the operators in, subsetof and anyof, with s as the right operand.
+func (s *valueSet) relates(operator tokenKind, left result, in query) bool {
 	if operator == isIn {
 		return len(left.values) == 1 && !left.list && s.has(left.values[0], in)
 	}
@@ -168,8 +168,8 @@ func (s *valueSet) relates(operator part, left result, in query) bool {
 	return ok && operator == subsetOf
 }
 
-// same says whether two values are equal. 1 and 1.0 are.
-func same(a, b Value) bool {
+// looselyEqual is like Value.Equal, except that the scalars 1 and 1.0 are equal.
+func looselyEqual(a, b Value) bool {
 	if a.isContainer() {
 		return a.Equal(b)
 	}

@@ -5,73 +5,74 @@ import (
 	"slices"
 )
 
-// splice puts bytes in the place of n others, in a container that has so many elements more then.
-func (e *Editor) splice(at, n int, with []byte, in, more int) {
-	e.move(at, n, len(with), in)
+// splice replaces the n bytes at offset at with the bytes in with. parent is the enclosing entry of e.ancestors, whose
+// element count changes by more.
+func (e *Editor) splice(at, n int, with []byte, parent, more int) {
+	e.move(at, n, len(with), parent)
 	copy(e.doc[at:], with)
-	e.resize(in, len(with)-n, more)
+	e.resize(parent, len(with)-n, more)
 }
 
-// move makes room for n bytes in the place of others, which lie in a container. What is behind them moves, up to the
-// end of the innermost run.
-func (e *Editor) move(at, others, n, in int) {
-	for in != 0 && !e.around[in-1].run {
-		in = e.around[in-1].in
+// move resizes the oldSize bytes at offset at to n bytes. It shifts the following bytes up to the end of the innermost
+// enclosing chunk, or of the document if there is no such chunk.
+func (e *Editor) move(at, oldSize, n, parent int) {
+	for parent != 0 && !e.ancestors[parent-1].chunk {
+		parent = e.ancestors[parent-1].parent
 	}
-	end, by := e.size, n-others
-	if in == 0 {
+	end, by := e.size, n-oldSize
+	if parent == 0 {
 		e.size += by
 		if e.size > len(e.doc) {
-			e.doc = e.Room(e.size)
+			e.doc = e.Grow(e.size)
 		}
 	} else {
-		from := e.around[in-1].at
-		if room := run(e.doc[from:]).room(); by > room {
-			e.enlarge(in, by-room)
+		from := e.ancestors[parent-1].at
+		if available := chunk(e.doc[from:]).spare(); by > available {
+			e.enlarge(parent, by-available)
 		}
-		r := run(e.doc[from:])
+		r := chunk(e.doc[from:])
 		end = from + r.end()
-		e.Changing(from, from+runHeader)
+		e.BeforeWrite(from, from+chunkHeader)
 		r.setEnd(r.end() + by)
 		e.freed -= by
 	}
 	if by == 0 {
-		e.Changing(at, at+n)
+		e.BeforeWrite(at, at+n)
 		return
 	}
-	e.Changing(at, max(end, end+by))
-	copy(e.doc[at+n:end+by], e.doc[at+others:end])
+	e.BeforeWrite(at, max(end, end+by))
+	copy(e.doc[at+n:end+by], e.doc[at+oldSize:end])
 }
 
-// enlarge gives a run at least n bytes more: from a run that is not far behind it or, if none has enough, by moving all
-// that is behind. Then there is some room for the next changes, too.
-func (e *Editor) enlarge(in, n int) {
-	c := e.around[in-1]
-	from := c.at + run(e.doc[c.at:]).size()
+// enlarge grows a chunk by at least n bytes. It takes free space from a nearby later chunk if possible. Otherwise it
+// shifts everything after the chunk, and adds extra space for future edits.
+func (e *Editor) enlarge(parent, n int) {
+	c := e.ancestors[parent-1]
+	from := c.at + chunk(e.doc[c.at:]).size()
 	reach := max(64<<10, (e.size-from)/64)
-	got := e.takeRoom(from, reach, c.in, n)
+	got := e.stealSpace(from, reach, c.parent, n)
 	if got == 0 {
 		got = n + reach/16
-		e.move(from, 0, got, c.in)
-		e.resize(c.in, got, 0)
+		e.move(from, 0, got, c.parent)
+		e.resize(c.parent, got, 0)
 		e.freed += got
 	}
-	e.Changing(c.at, c.at+runHeader)
-	r := run(e.doc[c.at:])
+	e.BeforeWrite(c.at, c.at+chunkHeader)
+	r := chunk(e.doc[c.at:])
 	r.setSize(r.size() + got)
 }
 
-// takeRoom takes half the room of a run, if that is at least n bytes, for what lies in front of the run at a place. It
-// tries runs that begin within reach, and returns how many bytes it has got.
-func (e *Editor) takeRoom(from, reach, in, n int) (got int) {
-	large := e.around[in-1].at
+// stealSpace looks for a chunk that starts within reach bytes of offset from and has at least 2n bytes free. It moves
+// half of that free space to offset from, and returns the number of bytes moved, or 0.
+func (e *Editor) stealSpace(from, reach, parent, n int) (got int) {
+	large := e.ancestors[parent-1].at
 	last := min(from+reach, large+Value(e.doc[large:]).Size())
 	for at := from; at < last; {
-		r := run(e.doc[at:])
+		r := chunk(e.doc[at:])
 		size, end := r.size(), at+r.end()
-		got = r.room() / 2
+		got = r.spare() / 2
 		if got >= n {
-			e.Changing(from, end+got)
+			e.BeforeWrite(from, end+got)
 			r.setSize(size - got)
 			copy(e.doc[from+got:end+got], e.doc[from:end])
 			return got
@@ -81,74 +82,74 @@ func (e *Editor) takeRoom(from, reach, in, n int) (got int) {
 	return 0
 }
 
-// resize corrects the headers around a place, up to the innermost run: containers have got so many bytes more, and the
-// innermost one so many elements.
-func (e *Editor) resize(in, by, more int) {
-	for ; in != 0; in = e.around[in-1].in {
-		c := e.around[in-1]
-		if !c.run {
-			by += e.resizeContainer(in, by, more)
+// resize updates the headers of the enclosing containers, up to the innermost chunk. Their sizes change by by bytes,
+// and the element count of the innermost container changes by more.
+func (e *Editor) resize(parent, by, more int) {
+	for ; parent != 0; parent = e.ancestors[parent-1].parent {
+		c := e.ancestors[parent-1]
+		if !c.chunk {
+			by += e.resizeContainer(parent, by, more)
 			more = 0
 			continue
 		}
-		r, large := run(e.doc[c.at:]), e.around[c.in-1].at
+		r, large := chunk(e.doc[c.at:]), e.ancestors[c.parent-1].at
 		v := Value(e.doc[large:])
 		if more != 0 {
-			e.Changing(c.at, c.at+runHeader)
+			e.BeforeWrite(c.at, c.at+chunkHeader)
 			r.setLen(r.len() + more)
-			e.Changing(large, large+header[inRuns])
+			e.BeforeWrite(large, large+headerSize[chunked])
 			v.setLen(v.Len() + more)
 		}
-		if r.isLarge(runSize(v.Size())) {
-			e.noteLarge(in)
+		if r.isLarge(chunkSize(v.Size())) {
+			e.noteLarge(parent)
 		}
 		return
 	}
 }
 
-// resizeContainer corrects the header of a container and returns how many bytes the header has got.
-func (e *Editor) resizeContainer(in, by, more int) (extra int) {
-	c := e.around[in-1]
+// resizeContainer updates the header of one container and returns the number of bytes by which the header grew.
+func (e *Editor) resizeContainer(parent, by, more int) (extra int) {
+	c := e.ancestors[parent-1]
 	v := Value(e.doc[c.at:])
-	first, old := v.smallest(), v.width()
+	first, old := v.baseTag(), v.width()
 	begin, size := v.content()
 	size += by
 	width, n := max(old, widthFor(size)), 0
-	extra = header[width] - header[old]
+	extra = headerSize[width] - headerSize[old]
 	if extra > 0 {
-		e.move(c.at+begin, 0, extra, c.in)
-		e.moved(c.at, extra)
+		e.move(c.at+begin, 0, extra, c.parent)
+		e.shiftOffsets(c.at, extra)
 	}
 	v = Value(e.doc[c.at:])
 	if old >= width32 {
 		n = v.Len() + more
 	} else if width == width32 {
-		it := Elements{object: first == tagObject8, rest: v[header[width32] : header[width32]+size]}
+		it := Elements{object: first == tagObject8, rest: v[headerSize[width32] : headerSize[width32]+size]}
 		for it.Next() {
 			n++
 		}
 	}
 	if width == width32 {
-		e.noteLarge(in)
+		e.noteLarge(parent)
 	}
-	e.Changing(c.at, c.at+header[width])
+	e.BeforeWrite(c.at, c.at+headerSize[width])
 	putHeader(v, first, width, size, n)
 	return extra
 }
 
-// noteLarge notes a container or a run that may have to be divided, unless it is noted already.
-func (e *Editor) noteLarge(in int) {
-	noted := func(other int) bool { return e.around[other-1].at == e.around[in-1].at }
+// noteLarge marks a container or a chunk as a candidate for splitting.
+func (e *Editor) noteLarge(parent int) {
+	noted := func(other int) bool { return e.ancestors[other-1].at == e.ancestors[parent-1].at }
 	if !slices.ContainsFunc(e.large, noted) {
-		e.large = append(e.large, in)
+		e.large = append(e.large, parent)
 	}
 }
 
-// pending are the matches and their containers that changes have not passed yet: indexes into found and around, sorted
-// by position.
+// pending lists the matches and containers that the edits have not passed yet, as indexes into found and ancestors that
+// are sorted by offset.
 type pending struct{ matches, parents []int }
 
-// sortedBy returns the numbers below n in the order of their positions.
+// sortedBy returns the integers from 0 to n-1, sorted by position.
 func sortedBy(n int, position func(i int) int) []int {
 	order := make([]int, n)
 	for i := range order {
@@ -158,12 +159,12 @@ func sortedBy(n int, position func(i int) int) []int {
 	return order
 }
 
-// moved corrects the places of all that lies behind a header that has grown and is still needed. Changes go from the
-// end of the document to its beginning, so that is only what lies between the header and the last change. Correcting
-// all places would take quadratic time when many containers grow.
-func (e *Editor) moved(header, by int) {
+// shiftOffsets updates the recorded offsets after the header at offset header has grown by by bytes. Edits proceed from
+// the end of the document to its start, so only the offsets between the header and the last edit are still needed.
+// Updating all offsets would take quadratic time when many containers grow.
+func (e *Editor) shiftOffsets(header, by int) {
 	matchAt := func(i int) int { return e.found[i].at }
-	parentAt := func(i int) int { return e.around[i].at }
+	parentAt := func(i int) int { return e.ancestors[i].at }
 	if e.pending == nil {
 		e.pending = &pending{sortedBy(e.matches, matchAt), sortedBy(e.parents, parentAt)}
 	}
@@ -171,28 +172,28 @@ func (e *Editor) moved(header, by int) {
 		e.found[i].from += by
 		e.found[i].at += by
 	}
-	moveParent := func(i int) { e.around[i].at += by }
+	moveParent := func(i int) { e.ancestors[i].at += by }
 	e.pending.matches = e.movePending(e.pending.matches, header, matchAt, moveMatch)
 	e.pending.parents = e.movePending(e.pending.parents, header, parentAt, moveParent)
-	for i := e.matches; i < len(e.found); i++ { // those that Merge has added
+	for i := e.matches; i < len(e.found); i++ { // matches added by Merge
 		if matchAt(i) > header {
 			moveMatch(i)
 		}
 	}
-	for i := e.parents; i < len(e.around); i++ { // those that within has added
+	for i := e.parents; i < len(e.ancestors); i++ { // entries added by asParent
 		if parentAt(i) > header {
 			moveParent(i)
 		}
 	}
-	if e.edge > header {
-		e.edge += by
+	if e.lastEdit > header {
+		e.lastEdit += by
 	}
 }
 
-// movePending drops from a sorted list what lies behind the last change, calls move for the rest that lies behind
-// header, and returns what is left of the list.
+// movePending removes the entries after the last edit from a sorted list, calls move for the remaining entries after
+// header, and returns the shortened list.
 func (e *Editor) movePending(list []int, header int, position func(i int) int, move func(i int)) []int {
-	for len(list) > 0 && position(list[len(list)-1]) > e.edge {
+	for len(list) > 0 && position(list[len(list)-1]) > e.lastEdit {
 		list = list[:len(list)-1]
 	}
 	for k := len(list) - 1; k >= 0 && position(list[k]) > header; k-- {
@@ -201,69 +202,69 @@ func (e *Editor) movePending(list []int, header int, position func(i int) int, m
 	return list
 }
 
-// divide divides containers and runs that begin at a place or behind it and have become large. No part that lies in
-// them may have to change still.
-func (e *Editor) divide(from int) {
+// splitLarge splits the oversized containers and chunks that start at or after offset from. They must not contain any
+// node that is still to be edited.
+func (e *Editor) splitLarge(from int) {
 	for len(e.large) > 0 {
 		last := 0
-		for i, in := range e.large {
-			if e.around[in-1].at > e.around[e.large[last]-1].at {
+		for i, parent := range e.large {
+			if e.ancestors[parent-1].at > e.ancestors[e.large[last]-1].at {
 				last = i
 			}
 		}
-		in := e.large[last]
-		if e.around[in-1].at < from {
+		parent := e.large[last]
+		if e.ancestors[parent-1].at < from {
 			return
 		}
 		e.large = slices.Delete(e.large, last, last+1)
-		if e.around[in-1].run {
-			e.divideRun(in)
+		if e.ancestors[parent-1].chunk {
+			e.splitChunk(parent)
 		} else {
-			e.divideContainer(in)
+			e.splitContainer(parent)
 		}
 	}
 }
 
-// divideContainer makes runs of the elements of a container that has none.
-func (e *Editor) divideContainer(in int) {
-	c := e.around[in-1]
+// splitContainer converts a flat container into a chunked container.
+func (e *Editor) splitContainer(parent int) {
+	c := e.ancestors[parent-1]
 	v := Value(e.doc[c.at:])
 	if !v.isContainer() || v.width() != width32 {
 		return
 	}
 	at, size := v.content()
-	divided := closeContainer(append([]byte{0, 0}, v[at:at+size]...), 0, v.smallest(), v.Len())
-	e.splice(c.at, at+size, divided, c.in, 0)
+	divided := closeContainer(append([]byte{0, 0}, v[at:at+size]...), 0, v.baseTag(), v.Len())
+	e.splice(c.at, at+size, divided, c.parent, 0)
 }
 
-// divideRun makes several runs of one. The last one gets the room.
-func (e *Editor) divideRun(in int) {
-	c := e.around[in-1]
-	r, v := run(e.doc[c.at:]), Value(e.doc[e.around[c.in-1].at:])
-	most := runSize(v.Size())
-	if !r.isLarge(most) {
+// splitChunk splits a chunk into several. The last of them gets all the free space.
+func (e *Editor) splitChunk(parent int) {
+	c := e.ancestors[parent-1]
+	r, v := chunk(e.doc[c.at:]), Value(e.doc[e.ancestors[c.parent-1].at:])
+	maxSize := chunkSize(v.Size())
+	if !r.isLarge(maxSize) {
 		return
 	}
-	last := 0 // where the last run begins
+	last := 0 // offset of the last chunk
 	none := func(int) int { return 0 }
-	runs := putInRuns(slices.Clone(r.elements()), 0, v.smallest() == tagObject8, most, none)
-	if more := len(runs) - r.size(); more > 0 {
-		e.enlarge(in, more)
-		r = run(e.doc[c.at:])
+	chunks := putInChunks(slices.Clone(r.elements()), 0, v.baseTag() == tagObject8, maxSize, none)
+	if more := len(chunks) - r.size(); more > 0 {
+		e.enlarge(parent, more)
+		r = chunk(e.doc[c.at:])
 	}
-	for next := 0; next < len(runs); next += run(runs[next:]).size() {
+	for next := 0; next < len(chunks); next += chunk(chunks[next:]).size() {
 		last = next
 	}
-	run(runs[last:]).setSize(r.size() - last)
-	e.Changing(c.at, c.at+len(runs))
-	copy(r, runs)
+	chunk(chunks[last:]).setSize(r.size() - last)
+	e.BeforeWrite(c.at, c.at+len(chunks))
+	copy(r, chunks)
 }
 
-// Done ends the changes.
+// Done finishes the edits. It splits oversized containers, and compacts the document if over half of it is free space.
 func (e *Editor) Done() {
-	e.divide(0)
+	e.splitLarge(0)
 	v := Value(e.doc)
-	if e.freed == 0 || !v.isContainer() || v.width() != inRuns {
+	if e.freed == 0 || !v.isContainer() || v.width() != chunked {
 		return
 	}
 	free := max(v.free()+e.freed, 0)
@@ -272,6 +273,6 @@ func (e *Editor) Done() {
 		e.splice(0, e.size, v.compact(nil), 0, 0)
 		return
 	}
-	e.Changing(0, header[inRuns])
+	e.BeforeWrite(0, headerSize[chunked])
 	v.setFree(free)
 }

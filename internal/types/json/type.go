@@ -4,7 +4,7 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// Type is the data type of documents. In files a document is its text, as RedisJSON writes it since its version 2.
+// Type is the data type of JSON documents. In RDB files a document is stored as JSON text, as in RedisJSON 2 and later.
 var Type = object.Type{
 	Version: 3,
 	Save:    func(value []byte, to object.Writer) { to.Text(Value(value).AppendText(nil, &Layout{})) },
@@ -15,12 +15,12 @@ func load(from object.Reader, version int) ([]byte, error) {
 	var text []byte
 	var err error
 	if version < 2 {
-		text, err = appendNode(nil, from, AnyDepth)
+		text, err = appendNode(nil, from, MaxStoredDepth)
 	} else {
 		text, err = from.Text()
 	}
 	if err != nil {
 		return nil, err
 	}
-	return Parse(nil, text, AnyDepth)
+	return Parse(nil, text, MaxStoredDepth)
 }

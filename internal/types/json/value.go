@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/base/float16"
 )
 
-// Value is a value in memory. What is behind it belongs to others.
+// Value is an encoded JSON value. The slice may extend past the end of the value; Size returns the actual length.
 type Value []byte
 
-// Kind is what a value is.
+// Kind is the type of a Value.
 type Kind uint8
 
-// The kinds of values. An integer is a number without point and exponent that has 64 bits at most.
+// Value types. An Integer is a number without a fraction or an exponent that fits in 64 bits.
 const (
 	Null Kind = iota
 	Bool
@@ -24,7 +24,8 @@ const (
 	Object
 )
 
-// Tags of values. Those from tagInteger on have a number, and those from tagText on a length, in themselves.
+// Tags, which are the first byte of each value. Tags from tagInteger up embed a small integer, and tags from tagText up
+// embed the length of a string.
 const (
 	tagNull = iota
 	tagFalse
@@ -33,20 +34,20 @@ const (
 	tagInt16
 	tagInt32
 	tagInt64
-	tagUint64 // beyond int64
+	tagUint64 // greater than math.MaxInt64
 	tagFloat
 	tagLongText
-	tagArray8 // the size has 8 bits
+	tagArray8 // 8-bit size
 	tagArray16
-	tagArray32 // and the number of elements follows, with 32 bits, too
-	tagArrayRuns
+	tagArray32 // 32-bit size followed by a 32-bit element count
+	tagArrayChunked
 	tagObject8
 	tagObject16
 	tagObject32
-	tagObjectRuns
-	tagHalf // numbers of less precision; see Precision
-	tagBrain
-	tagSingle
+	tagObjectChunked
+	tagFloat16 // reduced-precision numbers; see Precision
+	tagBFloat16
+	tagFloat32
 
 	tagInteger = 0x40
 	tagText    = 0x80
@@ -60,7 +61,7 @@ var kinds = [...]Kind{
 	Object, Object, Object, Object, Number, Number, Number,
 }
 
-// Kind returns what v is.
+// Kind returns the type of v.
 func (v Value) Kind() Kind {
 	switch t := v[0]; {
 	case t >= tagText:
@@ -72,7 +73,7 @@ func (v Value) Kind() Kind {
 	}
 }
 
-// Size is how many bytes v has.
+// Size returns the length of the encoding of v in bytes.
 func (v Value) Size() int {
 	switch t := v[0]; {
 	case t >= tagText:
@@ -87,9 +88,9 @@ func (v Value) Size() int {
 		return 5
 	case t <= tagFloat:
 		return 9
-	case t == tagHalf || t == tagBrain:
+	case t == tagFloat16 || t == tagBFloat16:
 		return 3
-	case t == tagSingle:
+	case t == tagFloat32:
 		return 5
 	case t == tagLongText:
 		return 5 + int(binary.LittleEndian.Uint32(v[1:]))
@@ -98,10 +99,10 @@ func (v Value) Size() int {
 	return at + size
 }
 
-// Bool is the value of a Bool.
+// Bool returns the value of a Bool.
 func (v Value) Bool() bool { return v[0] == tagTrue }
 
-// Int is the value of an Integer; ok is false if that is beyond int64.
+// Int returns the value of an Integer. ok is false if the value does not fit in an int64.
 func (v Value) Int() (n int64, ok bool) {
 	switch t := v[0]; t {
 	case tagInt8:
@@ -119,19 +120,19 @@ func (v Value) Int() (n int64, ok bool) {
 	}
 }
 
-// Float is the value of an Integer or a Number.
+// Float returns the value of an Integer or a Number.
 func (v Value) Float() float64 {
 	switch v[0] {
 	case tagFloat:
 		return math.Float64frombits(binary.LittleEndian.Uint64(v[1:]))
 	case tagUint64:
 		return float64(v.uint())
-	case tagHalf:
-		return half.short(float64(float16.Decode(binary.LittleEndian.Uint16(v[1:]))))
-	case tagBrain:
-		return brain.short(float64(float16.DecodeBFloat(binary.LittleEndian.Uint16(v[1:]))))
-	case tagSingle:
-		return single.short(float64(math.Float32frombits(binary.LittleEndian.Uint32(v[1:]))))
+	case tagFloat16:
+		return fp16.shortest(float64(float16.Decode(binary.LittleEndian.Uint16(v[1:]))))
+	case tagBFloat16:
+		return bf16.shortest(float64(float16.DecodeBFloat(binary.LittleEndian.Uint16(v[1:]))))
+	case tagFloat32:
+		return fp32.shortest(float64(math.Float32frombits(binary.LittleEndian.Uint32(v[1:]))))
 	}
 	n, _ := v.Int()
 	return float64(n)
@@ -139,7 +140,7 @@ func (v Value) Float() float64 {
 
 func (v Value) uint() uint64 { return binary.LittleEndian.Uint64(v[1:]) }
 
-// Text is the value of a String, in UTF-8.
+// Text returns the UTF-8 bytes of a String. The result aliases v.
 func (v Value) Text() []byte {
 	if v[0] == tagLongText {
 		return v[5 : 5+binary.LittleEndian.Uint32(v[1:])]
@@ -147,7 +148,7 @@ func (v Value) Text() []byte {
 	return v[1 : 1+int(v[0]-tagText)]
 }
 
-// Equal says whether two values are the same. The order of an object's members does not count; 1 and 1.0 differ.
+// Equal reports whether two values are deeply equal. The order of object members is ignored, and 1 differs from 1.0.
 func (v Value) Equal(other Value) bool {
 	k := v.Kind()
 	if k != other.Kind() {
@@ -202,7 +203,7 @@ func appendFloat(b []byte, f float64) []byte {
 	return binary.LittleEndian.AppendUint64(append(b, tagFloat), math.Float64bits(f))
 }
 
-// appendText appends a string.
+// appendText appends the encoding of a string.
 func appendText(b, text []byte) []byte {
 	if len(text) <= textMax {
 		b = append(b, tagText+byte(len(text)))
@@ -212,19 +213,21 @@ func appendText(b, text []byte) []byte {
 	return append(b, text...)
 }
 
-// OfNull, OfBool and OfText make a value.
-func OfNull() Value { return Value{tagNull} }
+// NullValue returns the JSON value null.
+func NullValue() Value { return Value{tagNull} }
 
-func OfBool(b bool) Value {
+// BoolValue returns b as a Value.
+func BoolValue(b bool) Value {
 	if b {
 		return Value{tagTrue}
 	}
 	return Value{tagFalse}
 }
 
-func OfText(text []byte) Value { return appendText(nil, text) }
+// StringValue returns text as a Value of kind String.
+func StringValue(text []byte) Value { return appendText(nil, text) }
 
-// Cleared is what JSON.CLEAR makes of v: an empty container, or 0; nil if v is that already, or of another kind.
+// Cleared returns the result of JSON.CLEAR for v: an empty container or 0. It returns nil if v would not change.
 func (v Value) Cleared() Value {
 	switch v.Kind() {
 	case Array:

@@ -9,111 +9,114 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// CountMin is a count-min sketch: it counts items in rows of cells without knowing them. An item has one cell in each
-// row, which it may share with others, so the least of its cells is the closest to how often it was counted, and never
-// less than that.
+// CountMin is a count-min sketch (Cormode and Muthukrishnan 2005), which estimates item frequencies without storing the
+// items. Each item hashes to one counter in each row. Collisions can only increase a counter, so the minimum of an
+// item's counters is the best estimate, and it is never below the true count.
 //
-//	count  width  depth   cells of row 0   cells of row 1 ...     8 bytes each, cells 4; little-endian
+// The encoding is little-endian, with 8-byte header fields and 4-byte counters:
+//
+//	count  width  depth  counters of row 0  counters of row 1 ...
 type CountMin []byte
 
 const (
 	countMinHeader = 3 * 8
-	cellSize       = 4
+	counterSize    = 4
 )
 
-// CountMinType is the data type.
+// CountMinType is the data type of count-min sketches. Its RDB encoding is compatible with RedisBloom.
 var CountMinType = object.Type{Save: saveCountMin, Load: loadCountMin}
 
-// CountMinSize is the size in bytes of a sketch with width cells in each of depth rows. It says false if there is no
-// such memory.
+// CountMinSize returns the size in bytes of a sketch with depth rows of width counters. ok is false if the size would
+// not fit in 32 bits.
 func CountMinSize(width, depth uint64) (n int, ok bool) {
-	high, cells := bits.Mul64(width, depth)
-	if high != 0 || cells > (math.MaxUint32-countMinHeader)/cellSize {
+	high, counters := bits.Mul64(width, depth)
+	if high != 0 || counters > (math.MaxUint32-countMinHeader)/counterSize {
 		return 0, false
 	}
-	return countMinHeader + int(cells)*cellSize, true
+	return countMinHeader + int(counters)*counterSize, true
 }
 
-// MakeCountMin makes a sketch of a block of CountMinSize bytes, which are zero.
+// MakeCountMin initializes a sketch in block, which must hold CountMinSize zero bytes.
 func MakeCountMin(block []byte, width, depth uint64) {
 	binary.LittleEndian.PutUint64(block[8:], width)
 	binary.LittleEndian.PutUint64(block[16:], depth)
 }
 
-// Count is the sum of all that was counted.
+// Count returns the sum of all increments.
 func (s CountMin) Count() uint64 { return binary.LittleEndian.Uint64(s) }
 
-// Width is how many cells a row has.
+// Width returns the number of counters per row.
 func (s CountMin) Width() uint64 { return binary.LittleEndian.Uint64(s[8:]) }
 
-// Depth is how many rows there are.
+// Depth returns the number of rows.
 func (s CountMin) Depth() uint64 { return binary.LittleEndian.Uint64(s[16:]) }
 
 func (s CountMin) setCount(n uint64) { binary.LittleEndian.PutUint64(s, n) }
 
-func (s CountMin) cells() []byte {
-	return s[countMinHeader : countMinHeader+int(s.Width()*s.Depth())*cellSize]
+func (s CountMin) counters() []byte {
+	return s[countMinHeader : countMinHeader+int(s.Width()*s.Depth())*counterSize]
 }
 
-// cell is where the item's cell of a row is.
-func (s CountMin) cell(row uint64, item []byte) int {
+// counterOffset returns the byte offset of the item's counter in a row.
+func (s CountMin) counterOffset(row uint64, item []byte) int {
 	at := row*s.Width() + uint64(murmur2(item, uint32(row)))%s.Width()
-	return countMinHeader + int(at)*cellSize
+	return countMinHeader + int(at)*counterSize
 }
 
-// Add counts an item n times and returns how often it was counted, at most math.MaxUint32. Before bytes of the sketch
-// change, changing is told which.
-func (s CountMin) Add(item []byte, n uint64, changing func(from, to int)) (count uint32) {
+// Add increments the count of item by n and returns the new estimate. Counters saturate at math.MaxUint32. beforeWrite
+// is called before the bytes in [from, to) are modified.
+func (s CountMin) Add(item []byte, n uint64, beforeWrite func(from, to int)) (count uint32) {
 	count = math.MaxUint32
-	changing(0, countMinHeader)
+	beforeWrite(0, countMinHeader)
 	for row := range s.Depth() {
-		at := s.cell(row, item)
-		changing(at, at+cellSize)
+		at := s.counterOffset(row, item)
+		beforeWrite(at, at+counterSize)
 		sum := uint64(binary.LittleEndian.Uint32(s[at:])) + min(n, math.MaxUint32)
-		cell := uint32(min(sum, math.MaxUint32))
-		binary.LittleEndian.PutUint32(s[at:], cell)
-		count = min(count, cell)
+		counter := uint32(min(sum, math.MaxUint32))
+		binary.LittleEndian.PutUint32(s[at:], counter)
+		count = min(count, counter)
 	}
 	s.setCount(s.Count() + n)
 	return count
 }
 
-// Estimate is how often an item was counted, or more.
+// Estimate returns the estimated count of item. Collisions can make the estimate too high, but not too low.
 func (s CountMin) Estimate(item []byte) (count uint32) {
 	count = math.MaxUint32
 	for row := range s.Depth() {
-		count = min(count, binary.LittleEndian.Uint32(s[s.cell(row, item):]))
+		count = min(count, binary.LittleEndian.Uint32(s[s.counterOffset(row, item):]))
 	}
 	return count
 }
 
-// Merge makes s the sum of sketches of the same size, each times its weight. s may be one of them. If a sum is negative
-// or too large, Merge says false, and nothing has changed. Before bytes of s change, changing is told which.
-func (s CountMin) Merge(from []CountMin, weights []int64, changing func(from, to int)) bool {
-	count, ok := weigh(from, weights, func(f CountMin) uint64 { return f.Count() })
+// Merge sets s to the weighted sum of the sketches in from, which must have the same dimensions as s and may include s.
+// If any sum is negative or overflows, Merge returns false and leaves s unchanged. beforeWrite is called before the
+// bytes in [from, to) are modified.
+func (s CountMin) Merge(from []CountMin, weights []int64, beforeWrite func(from, to int)) bool {
+	count, ok := weightedSum(from, weights, func(f CountMin) uint64 { return f.Count() })
 	if !ok {
 		return false
 	}
-	size := countMinHeader + len(s.cells())
+	size := countMinHeader + len(s.counters())
 	at := 0
-	cellOf := func(f CountMin) uint64 { return uint64(binary.LittleEndian.Uint32(f[at:])) }
-	for at = countMinHeader; at < size; at += cellSize {
-		if n, ok := weigh(from, weights, cellOf); !ok || n > math.MaxUint32 {
+	counterOf := func(f CountMin) uint64 { return uint64(binary.LittleEndian.Uint32(f[at:])) }
+	for at = countMinHeader; at < size; at += counterSize {
+		if n, ok := weightedSum(from, weights, counterOf); !ok || n > math.MaxUint32 {
 			return false
 		}
 	}
-	changing(0, size)
-	for at = countMinHeader; at < size; at += cellSize {
-		n, _ := weigh(from, weights, cellOf)
+	beforeWrite(0, size)
+	for at = countMinHeader; at < size; at += counterSize {
+		n, _ := weightedSum(from, weights, counterOf)
 		binary.LittleEndian.PutUint32(s[at:], uint32(n))
 	}
 	s.setCount(count)
 	return true
 }
 
-// weigh adds up a number of each sketch times its weight. It says false if the sum, or one on the way, has no place in
-// 64 bits, or if the sum is negative.
-func weigh(from []CountMin, weights []int64, number func(CountMin) uint64) (sum uint64, ok bool) {
+// weightedSum returns the sum of number(sketch) times weight over all sketches. ok is false if the sum is negative, or
+// if an intermediate result overflows int64.
+func weightedSum(from []CountMin, weights []int64, number func(CountMin) uint64) (sum uint64, ok bool) {
 	total := int64(0)
 	for i, f := range from {
 		n, w := int64(number(f)), weights[i]
@@ -135,10 +138,10 @@ func saveCountMin(value []byte, to object.Writer) {
 	to.Uint(s.Width())
 	to.Uint(s.Depth())
 	to.Uint(s.Count())
-	to.Text(s.cells())
+	to.Text(s.counters())
 }
 
-var errCountMin = errors.New("a count-min sketch has another size than it says")
+var errCountMin = errors.New("count-min sketch data does not match its width and depth")
 
 func loadCountMin(from object.Reader, _ int) ([]byte, error) {
 	var numbers [3]uint64
@@ -149,17 +152,17 @@ func loadCountMin(from object.Reader, _ int) ([]byte, error) {
 		}
 		numbers[i] = n
 	}
-	cells, err := from.Text()
+	counters, err := from.Text()
 	if err != nil {
 		return nil, err
 	}
 	size, ok := CountMinSize(numbers[0], numbers[1])
-	if !ok || len(cells) == 0 || countMinHeader+len(cells) != size {
+	if !ok || len(counters) == 0 || countMinHeader+len(counters) != size {
 		return nil, errCountMin
 	}
 	s := make(CountMin, size)
 	MakeCountMin(s, numbers[0], numbers[1])
 	s.setCount(numbers[2])
-	copy(s[countMinHeader:], cells)
+	copy(s[countMinHeader:], counters)
 	return s, nil
 }

@@ -16,25 +16,25 @@ func newCountMin(t rapid.TB, width, depth uint64) CountMin {
 	if !ok {
 		t.Fatalf("no sketch of %d x %d", width, depth)
 	}
-	s := make(CountMin, size+5) // a block may be longer
+	s := make(CountMin, size+5) // a block may be longer than the sketch
 	MakeCountMin(s, width, depth)
 	return s
 }
 
-// parts are what a sketch is saved as, for Load to read.
-type parts struct {
-	object.Writer // for numbers of other kinds, of which there are none
+// savedFields records the fields that a sketch is saved as, for Load to read back.
+type savedFields struct {
+	object.Writer // supplies the methods that sketches never call
 	numbers       []uint64
 	text          []byte
 }
 
-func (p *parts) Uint(n uint64)         { p.numbers = append(p.numbers, n) }
-func (p *parts) Text(b []byte)         { p.text = append([]byte{}, b...) }
-func (p *parts) Load() ([]byte, error) { return CountMinType.Load(&reader{parts: *p}, 0) }
+func (p *savedFields) Uint(n uint64)         { p.numbers = append(p.numbers, n) }
+func (p *savedFields) Text(b []byte)         { p.text = append([]byte{}, b...) }
+func (p *savedFields) Load() ([]byte, error) { return CountMinType.Load(&reader{savedFields: *p}, 0) }
 
 type reader struct {
-	object.Reader // likewise
-	parts
+	object.Reader // supplies the methods that sketches never call
+	savedFields
 }
 
 func (r *reader) Uint() (n uint64, err error) {
@@ -43,8 +43,8 @@ func (r *reader) Uint() (n uint64, err error) {
 }
 func (r *reader) Text() ([]byte, error) { return r.text, nil }
 
-// TestCountMin: an estimate is never less than what was counted, and exact where an item has a cell of its own. What
-// changes is told before. A sketch that was saved and loaded is the same.
+// TestCountMin checks that an estimate is never below the true count, and is exact if the item has a counter to itself.
+// It also checks that writes are announced in advance, and that a sketch survives saving and loading.
 func TestCountMin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := newCountMin(t, rapid.Uint64Range(1, 50).Draw(t, "width"), rapid.Uint64Range(1, 5).Draw(t, "depth"))
@@ -68,7 +68,7 @@ func TestCountMin(t *testing.T) {
 				t.Fatalf("%q was counted %d times, not %d", item, counted[item], got)
 			}
 		}
-		var saved parts
+		var saved savedFields
 		CountMinType.Save(s, &saved)
 		loaded, err := saved.Load()
 		if err != nil || string(loaded) != string(s[:len(s)-5]) {
@@ -85,7 +85,7 @@ func TestCountMin(t *testing.T) {
 	})
 }
 
-// TestCountMinLimits: a cell stays at its greatest number, and a sum that is negative or too large changes nothing.
+// Counters saturate, and a merge whose sum is negative or overflows changes nothing.
 func TestCountMinLimits(t *testing.T) {
 	ignore := func(int, int) {}
 	s, other := newCountMin(t, 3, 2), newCountMin(t, 3, 2)
@@ -107,12 +107,12 @@ func TestCountMinLimits(t *testing.T) {
 	}
 }
 
-// TestCountMinDamaged: a value whose numbers do not fit its cells is refused.
-func TestCountMinDamaged(t *testing.T) {
+// A serialized sketch whose dimensions do not match its data is rejected.
+func TestCountMinCorrupt(t *testing.T) {
 	for _, numbers := range [][]uint64{
 		{0, 0, 0}, {1, 0, 0}, {3, 2, 0}, {2, 1, 0}, {1 << 32, 1 << 32, 0}, {1 << 63, 4, 0}, {math.MaxUint64, 1, 0},
 	} {
-		p := parts{numbers: numbers, text: binary.LittleEndian.AppendUint32(nil, 7)}
+		p := savedFields{numbers: numbers, text: binary.LittleEndian.AppendUint32(nil, 7)}
 		if _, err := p.Load(); err == nil {
 			t.Errorf("%d with one cell are taken", numbers)
 		}

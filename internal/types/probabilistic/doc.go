@@ -1,5 +1,6 @@
-// Package probabilistic has data structures that answer from little memory what is likely: how often an item was counted.
+// Package probabilistic implements the probabilistic data types of RedisBloom. Currently this is the count-min sketch
+// of the CMS.* commands (Cormode and Muthukrishnan 2005).
 //
-// A value is one block of bytes; see package object. Hash functions and layout are those of Redis's module, so that
-// values can be exchanged with it.
+// Each value is one block of bytes; see package object. The hash function and the counter layout match RedisBloom, so
+// that values can be exchanged with Redis.
 package probabilistic

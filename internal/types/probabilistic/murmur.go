@@ -2,7 +2,7 @@ package probabilistic
 
 import "encoding/binary"
 
-// murmur2 is the hash function MurmurHash2 by Austin Appleby, with 32 bits.
+// murmur2 is Austin Appleby's 32-bit MurmurHash2.
 func murmur2(b []byte, seed uint32) uint32 {
 	const m = 0x5bd1e995
 	h := seed ^ uint32(len(b))

@@ -1,19 +1,19 @@
-// Package suggest completes what somebody types: FT.SUGADD and its relatives.
+// Package suggest implements the autocomplete dictionaries of FT.SUGADD, FT.SUGGET, FT.SUGDEL and FT.SUGLEN.
 //
-// A Dictionary is a tree in which texts share their beginnings. Each node knows the highest score below it:
+// A Dictionary is a radix tree (compressed trie) in which each node stores the maximum score in its subtree:
 //
 //	"" 10 ─ "hel" 10 ┬ "lo" 10 ─ " world" 2       hello 10, hello world 2
 //	                 └ "p" 3                      help 3
 //
-// A search looks at the node that promises most, again and again, until it has as many texts as it needs. So it sees a
-// handful of nodes, also where a million texts begin with the same letter.
+// A lookup is a best-first search that always expands the node with the highest score bound. It therefore visits few
+// nodes, even if a million strings share the prefix. Fuzzy lookups allow a Levenshtein distance of 1.
 //
-// The tree is one block of bytes. A node has 22 of them beside its piece of the texts:
+// The tree is stored in one block of bytes: a header, followed by nodes that each have 22 bytes plus an edge label.
 //
-//	texts  used  waste  0      of the block, 4 bytes each; waste is of nodes that nothing leads to any more
-//	next  child  score  best  payload  size  piece...
+//	header  count  used  garbage  0                      4 bytes each; garbage counts unreachable bytes
+//	node    next  child  score  maxScore  payload  labelLen  label...
 //
-// next and child are where the node's next sibling and its first child begin; 0 stands for none. Siblings are in order.
+// next and child are the offsets of the next sibling and the first child, or 0 for none. Siblings are sorted by label.
 package suggest
 
 import (
@@ -23,133 +23,133 @@ import (
 	"unicode/utf8"
 )
 
-// Dictionary is a set of texts with scores.
+// Dictionary is an encoded set of strings with scores and optional payloads.
 type Dictionary []byte
 
 const (
-	atTexts = 0
-	atUsed  = 4
-	atWaste = 8
-	root    = 16 // the node with the empty text
+	offsetCount   = 0
+	offsetUsed    = 4
+	offsetGarbage = 8
+	root          = 16 // offset of the root node, whose label is empty
 
-	// Within a node:
-	toNext    = 0
-	toChild   = 4
-	toScore   = 8 // 0: no text ends here
-	toBest    = 12
-	toPayload = 16 // where that begins: its length in 4 bytes, and itself
-	toSize    = 20
-	toPiece   = 22
+	// Field offsets within a node.
+	nodeNext     = 0
+	nodeChild    = 4
+	nodeScore    = 8 // 0 if no string ends at this node
+	nodeMaxScore = 12
+	nodePayload  = 16 // offset of the payload, which has a 4-byte length prefix
+	nodeLabelLen = 20
+	nodeLabel    = 22
 )
 
-// EmptySize is the size in bytes of a Dictionary without texts. A block of so many zeros is one.
-const EmptySize = root + toPiece
+// EmptySize is the size in bytes of an empty Dictionary. A zeroed block of this size is a valid empty Dictionary.
+const EmptySize = root + nodeLabel
 
-func (d Dictionary) number(at uint32) uint32 { return binary.LittleEndian.Uint32(d[at:]) }
+func (d Dictionary) uint32At(at uint32) uint32 { return binary.LittleEndian.Uint32(d[at:]) }
 
-func (d Dictionary) float(at uint32) float32 { return math.Float32frombits(d.number(at)) }
+func (d Dictionary) float32At(at uint32) float32 { return math.Float32frombits(d.uint32At(at)) }
 
-// Len returns the number of texts.
-func (d Dictionary) Len() int { return int(d.number(atTexts)) }
+// Len returns the number of strings.
+func (d Dictionary) Len() int { return int(d.uint32At(offsetCount)) }
 
-// Size returns how many bytes are in use, from the beginning on.
-func (d Dictionary) Size() int { return max(EmptySize, int(d.number(atUsed))) }
+// Size returns the number of bytes in use at the start of the block.
+func (d Dictionary) Size() int { return max(EmptySize, int(d.uint32At(offsetUsed))) }
 
-func (d Dictionary) piece(node uint32) []byte {
-	size := uint32(binary.LittleEndian.Uint16(d[node+toSize:]))
-	return d[node+toPiece : node+toPiece+size]
+func (d Dictionary) label(node uint32) []byte {
+	size := uint32(binary.LittleEndian.Uint16(d[node+nodeLabelLen:]))
+	return d[node+nodeLabel : node+nodeLabel+size]
 }
 
 func (d Dictionary) payload(node uint32) []byte {
-	at := d.number(node + toPayload)
+	at := d.uint32At(node + nodePayload)
 	if at == 0 {
 		return nil
 	}
-	return d[at+4 : at+4+d.number(at)]
+	return d[at+4 : at+4+d.uint32At(at)]
 }
 
-// Suggestion is a text of a dictionary.
+// Suggestion is an entry of a dictionary.
 type Suggestion struct {
 	Text    []byte
 	Score   float32
-	Payload []byte // nil: none
+	Payload []byte // nil if there is none
 }
 
-// all calls visit with each text.
-func (d Dictionary) all(visit func(Suggestion)) { d.below(root, nil, visit) }
+// all calls visit for each entry.
+func (d Dictionary) all(visit func(Suggestion)) { d.visitSubtree(root, nil, visit) }
 
-func (d Dictionary) below(node uint32, text []byte, visit func(Suggestion)) {
-	text = append(text, d.piece(node)...)
-	if score := d.float(node + toScore); score != 0 {
+func (d Dictionary) visitSubtree(node uint32, text []byte, visit func(Suggestion)) {
+	text = append(text, d.label(node)...)
+	if score := d.float32At(node + nodeScore); score != 0 {
 		visit(Suggestion{text, score, d.payload(node)})
 	}
-	for child := d.number(node + toChild); child != 0; child = d.number(child + toNext) {
-		d.below(child, text, visit)
+	for child := d.uint32At(node + nodeChild); child != 0; child = d.uint32At(child + nodeNext) {
+		d.visitSubtree(child, text, visit)
 	}
 }
 
-// Editor changes a Dictionary.
+// Editor modifies a Dictionary in place.
 type Editor struct {
 	Dictionary
-	// Resize returns a block of so many bytes that begins with those of the dictionary.
+	// Resize returns a block of size bytes that starts with the current contents of the dictionary.
 	Resize func(size int) []byte
-	// Changing is told which bytes are about to change.
-	Changing func(from, to int)
+	// BeforeWrite is called before the bytes in [from, to) are modified.
+	BeforeWrite func(from, to int)
 
-	path []uint32 // the nodes from the root to a text
+	path []uint32 // the nodes from the root to the current string
 }
 
 func (e *Editor) set(at, n uint32) {
-	e.Changing(int(at), int(at)+4)
+	e.BeforeWrite(int(at), int(at)+4)
 	binary.LittleEndian.PutUint32(e.Dictionary[at:], n)
 }
 
 func (e *Editor) setFloat(at uint32, f float32) { e.set(at, math.Float32bits(f)) }
 
-// put appends some bytes and returns where they begin.
-func (e *Editor) put(parts ...[]byte) uint32 {
+// put appends the concatenation of slices to the block and returns its offset.
+func (e *Editor) put(slices ...[]byte) uint32 {
 	from := e.Size()
 	to := from
-	for _, p := range parts {
+	for _, p := range slices {
 		to += len(p)
 	}
 	if to > len(e.Dictionary) {
 		e.Dictionary = e.Resize(to + to/4)
 	}
-	e.Changing(from, to)
+	e.BeforeWrite(from, to)
 	at := from
-	for _, p := range parts {
+	for _, p := range slices {
 		at += copy(e.Dictionary[at:], p)
 	}
-	e.set(atUsed, uint32(to))
+	e.set(offsetUsed, uint32(to))
 	return uint32(from)
 }
 
-// node appends one and returns where it is.
-func (e *Editor) node(piece []byte) uint32 {
-	var head [toPiece]byte
-	binary.LittleEndian.PutUint16(head[toSize:], uint16(len(piece)))
-	return e.put(head[:], piece)
+// newNode appends a node with the given label and returns its offset.
+func (e *Editor) newNode(label []byte) uint32 {
+	var head [nodeLabel]byte
+	binary.LittleEndian.PutUint16(head[nodeLabelLen:], uint16(len(label)))
+	return e.put(head[:], label)
 }
 
-// maxLetters is how many letters a text can have.
-const maxLetters = 255
+// maxRunes is the maximum length of a string in characters.
+const maxRunes = 255
 
-// maxSize is that of a dictionary.
+// maxSize is the maximum size of a dictionary in bytes.
 const maxSize = math.MaxUint32 / 2
 
-// Add adds a text, or gives it another score; with increment the score is added to the one that it has. An empty
-// payload leaves it the one that it has. Texts that are empty or too long, and those with the score 0, are not added.
-// A text whose score an increment brings to 0 is deleted. It returns false if the dictionary is full.
+// Add inserts a string or updates its score. If increment is set, score is added to the existing score, and the string
+// is deleted if the sum is 0. An empty payload keeps the existing payload. Add ignores strings that are empty or too
+// long, and calls with a score of 0. It returns false if the dictionary is full.
 func (e *Editor) Add(text []byte, score float32, increment bool, payload []byte) bool {
-	if len(text) == 0 || score == 0 || utf8.RuneCount(text) > maxLetters {
+	if len(text) == 0 || score == 0 || utf8.RuneCount(text) > maxRunes {
 		return true
 	}
 	if e.Size()+len(text)+len(payload) > maxSize {
 		return false
 	}
-	node := e.reach(text)
-	before := e.float(node + toScore)
+	node := e.findOrInsert(text)
+	before := e.float32At(node + nodeScore)
 	if increment {
 		score += before
 	}
@@ -158,84 +158,85 @@ func (e *Editor) Add(text []byte, score float32, increment bool, payload []byte)
 		return true
 	}
 	if before == 0 {
-		e.set(atTexts, uint32(e.Len()+1))
+		e.set(offsetCount, uint32(e.Len()+1))
 	}
-	e.setFloat(node+toScore, score)
+	e.setFloat(node+nodeScore, score)
 	if len(payload) > 0 {
-		e.wastePayload(node)
-		e.set(node+toPayload, e.put(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload))
+		e.freePayload(node)
+		e.set(node+nodePayload, e.put(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload))
 	}
-	e.rate()
-	e.pack()
+	e.updateMaxScores()
+	e.compact()
 	return true
 }
 
-// reach returns the node of a text, which may be new, and notes the path to it.
-func (e *Editor) reach(text []byte) uint32 {
+// findOrInsert returns the node for text, creating it if necessary, and records the path to it in e.path.
+func (e *Editor) findOrInsert(text []byte) uint32 {
 	node := uint32(root)
 	e.path = append(e.path[:0], node)
 	for len(text) > 0 {
-		link, shared := node+toChild, 0 // link is where it stands which child comes next
-		for ; e.number(link) != 0; link = e.number(link) + toNext {
-			piece := e.piece(e.number(link))
-			shared = sharedLen(piece, text)
-			if shared > 0 || bytes.Compare(piece, text) > 0 {
+		link, shared := node+nodeChild, 0 // link is the offset of the pointer to the current child
+		for ; e.uint32At(link) != 0; link = e.uint32At(link) + nodeNext {
+			label := e.label(e.uint32At(link))
+			shared = sharedLen(label, text)
+			if shared > 0 || bytes.Compare(label, text) > 0 {
 				break
 			}
 		}
 		if shared == 0 {
-			child := e.node(text)
-			e.set(child+toNext, e.number(link))
+			child := e.newNode(text)
+			e.set(child+nodeNext, e.uint32At(link))
 			e.set(link, child)
 			shared = len(text)
-		} else if child := e.number(link); shared < len(e.piece(child)) {
+		} else if child := e.uint32At(link); shared < len(e.label(child)) {
 			e.split(child, shared)
 		}
-		node, text = e.number(link), text[shared:]
+		node, text = e.uint32At(link), text[shared:]
 		e.path = append(e.path, node)
 	}
 	return node
 }
 
-// split puts what stands behind the first bytes of a node's piece into a child, with all else that the node has.
+// split truncates the label of node to at bytes. A new child gets the rest of the label and the node's score, payload
+// and children.
 func (e *Editor) split(node uint32, at int) {
-	rest := e.node(bytes.Clone(e.piece(node)[at:]))
-	e.Changing(int(rest), int(rest)+toSize)
-	copy(e.Dictionary[rest+toChild:rest+toSize], e.Dictionary[node+toChild:])
-	e.Changing(int(node), int(node)+toPiece)
-	clear(e.Dictionary[node+toScore : node+toSize])
-	binary.LittleEndian.PutUint16(e.Dictionary[node+toSize:], uint16(at))
-	e.set(node+toChild, rest)
-	e.waste(len(e.piece(rest)))
+	rest := e.newNode(bytes.Clone(e.label(node)[at:]))
+	e.BeforeWrite(int(rest), int(rest)+nodeLabelLen)
+	copy(e.Dictionary[rest+nodeChild:rest+nodeLabelLen], e.Dictionary[node+nodeChild:])
+	e.BeforeWrite(int(node), int(node)+nodeLabel)
+	clear(e.Dictionary[node+nodeScore : node+nodeLabelLen])
+	binary.LittleEndian.PutUint16(e.Dictionary[node+nodeLabelLen:], uint16(at))
+	e.set(node+nodeChild, rest)
+	e.addGarbage(len(e.label(rest)))
 }
 
-// sharedLen returns the length of the whole letters that two texts begin with.
+// sharedLen returns the length in bytes of the longest common prefix of a and b that ends at a character boundary.
 func sharedLen(a, b []byte) int {
 	i := 0
 	for i < min(len(a), len(b)) && a[i] == b[i] {
 		i++
 	}
-	for i > 0 && !(starts(a, i) && starts(b, i)) {
+	for i > 0 && !(isBoundary(a, i) && isBoundary(b, i)) {
 		i--
 	}
 	return i
 }
 
-// starts says whether a letter begins at a place, or the text ends there.
-func starts(s []byte, at int) bool { return at == len(s) || utf8.RuneStart(s[at]) }
+// isBoundary reports whether offset at is the start of a character or the end of s.
+func isBoundary(s []byte, at int) bool { return at == len(s) || utf8.RuneStart(s[at]) }
 
-// rate finds the best score of each node on the path anew.
-func (e *Editor) rate() {
+// updateMaxScores recomputes the maximum subtree score of each node in e.path.
+func (e *Editor) updateMaxScores() {
 	for i := len(e.path) - 1; i >= 0; i-- {
-		best := e.float(e.path[i] + toScore)
-		for child := e.number(e.path[i] + toChild); child != 0; child = e.number(child + toNext) {
-			best = max(best, e.float(child+toBest))
+		best := e.float32At(e.path[i] + nodeScore)
+		for child := e.uint32At(e.path[i] + nodeChild); child != 0; child = e.uint32At(child + nodeNext) {
+			best = max(best, e.float32At(child+nodeMaxScore))
 		}
-		e.setFloat(e.path[i]+toBest, best)
+		e.setFloat(e.path[i]+nodeMaxScore, best)
 	}
 }
 
-// Delete removes a text and says whether it was there.
+// Delete removes a string and reports whether it was present.
 func (e *Editor) Delete(text []byte) bool {
 	if !e.find(text) {
 		return false
@@ -244,75 +245,78 @@ func (e *Editor) Delete(text []byte) bool {
 	return true
 }
 
-// remove removes the text at the end of the path.
+// remove removes the string at the end of e.path, and any nodes that become empty.
 func (e *Editor) remove() {
 	node := e.path[len(e.path)-1]
-	e.wastePayload(node)
-	e.setFloat(node+toScore, 0)
-	e.set(atTexts, uint32(e.Len()-1))
-	for i := len(e.path) - 1; i > 0 && e.float(e.path[i]+toScore) == 0 && e.number(e.path[i]+toChild) == 0; i-- {
+	e.freePayload(node)
+	e.setFloat(node+nodeScore, 0)
+	e.set(offsetCount, uint32(e.Len()-1))
+	for i := len(e.path) - 1; i > 0; i-- {
+		if e.float32At(e.path[i]+nodeScore) != 0 || e.uint32At(e.path[i]+nodeChild) != 0 {
+			break
+		}
 		e.unlink(e.path[i-1], e.path[i])
 		e.path = e.path[:i]
 	}
-	e.rate()
-	e.pack()
+	e.updateMaxScores()
+	e.compact()
 }
 
-// find notes the path to a text and says whether it is there.
+// find reports whether text is in the dictionary, and records the path to it in e.path.
 func (e *Editor) find(text []byte) bool {
 	node := uint32(root)
 	e.path = append(e.path[:0], node)
 	for len(text) > 0 {
-		child := e.number(node + toChild)
-		for child != 0 && !bytes.HasPrefix(text, e.piece(child)) {
-			child = e.number(child + toNext)
+		child := e.uint32At(node + nodeChild)
+		for child != 0 && !bytes.HasPrefix(text, e.label(child)) {
+			child = e.uint32At(child + nodeNext)
 		}
 		if child == 0 {
 			return false
 		}
-		node, text = child, text[len(e.piece(child)):]
+		node, text = child, text[len(e.label(child)):]
 		e.path = append(e.path, node)
 	}
-	return e.float(node+toScore) != 0
+	return e.float32At(node+nodeScore) != 0
 }
 
-// unlink takes a child from its parent.
+// unlink removes child from the children of parent.
 func (e *Editor) unlink(parent, child uint32) {
-	link := parent + toChild
-	for e.number(link) != child {
-		link = e.number(link) + toNext
+	link := parent + nodeChild
+	for e.uint32At(link) != child {
+		link = e.uint32At(link) + nodeNext
 	}
-	e.set(link, e.number(child+toNext))
-	e.waste(toPiece + len(e.piece(child)))
+	e.set(link, e.uint32At(child+nodeNext))
+	e.addGarbage(nodeLabel + len(e.label(child)))
 }
 
-func (e *Editor) wastePayload(node uint32) {
+func (e *Editor) freePayload(node uint32) {
 	if payload := e.payload(node); payload != nil {
-		e.waste(4 + len(payload))
-		e.set(node+toPayload, 0)
+		e.addGarbage(4 + len(payload))
+		e.set(node+nodePayload, 0)
 	}
 }
 
-func (e *Editor) waste(n int) { e.set(atWaste, e.number(atWaste)+uint32(n)) }
+func (e *Editor) addGarbage(n int) { e.set(offsetGarbage, e.uint32At(offsetGarbage)+uint32(n)) }
 
-// packFrom is the waste in bytes below which it remains.
-const packFrom = 1 << 10
+// minGarbage is the number of garbage bytes below which a dictionary is never compacted.
+const minGarbage = 1 << 10
 
-// pack writes the dictionary anew if half of it is waste.
-func (e *Editor) pack() {
-	if waste := int(e.number(atWaste)); waste < packFrom || waste < e.Size()/2 {
+// compact rewrites the dictionary if at least half of it is garbage.
+func (e *Editor) compact() {
+	if garbage := int(e.uint32At(offsetGarbage)); garbage < minGarbage || garbage < e.Size()/2 {
 		return
 	}
-	packed := newEditor(e.Size() - int(e.number(atWaste)))
-	e.all(func(s Suggestion) { packed.Add(s.Text, s.Score, false, s.Payload) })
-	size := packed.Size()
-	e.Changing(0, size)
-	copy(e.Dictionary, packed.Dictionary[:size])
+	compacted := newEditor(e.Size() - int(e.uint32At(offsetGarbage)))
+	e.all(func(s Suggestion) { compacted.Add(s.Text, s.Score, false, s.Payload) })
+	size := compacted.Size()
+	e.BeforeWrite(0, size)
+	copy(e.Dictionary, compacted.Dictionary[:size])
 }
 
-// newEditor makes an empty dictionary in Go's memory.
-func newEditor(room int) *Editor {
-	e := &Editor{Dictionary: make(Dictionary, max(room, EmptySize)), Changing: func(int, int) {}}
+// newEditor returns an editor for an empty dictionary on the Go heap.
+func newEditor(capacity int) *Editor {
+	e := &Editor{Dictionary: make(Dictionary, max(capacity, EmptySize)), BeforeWrite: func(int, int) {}}
 	e.Resize = func(size int) []byte { return append(e.Dictionary, make([]byte, size-len(e.Dictionary))...) }
 	return e
 }

@@ -19,7 +19,7 @@ func texts(found []Suggestion) (all []string) {
 	return all
 }
 
-// The order is that of RediSearch 8.0.
+// The expected order comes from RediSearch 8.0.
 func TestFind(t *testing.T) {
 	d := newEditor(0)
 	for text, score := range map[string]float32{
@@ -29,9 +29,9 @@ func TestFind(t *testing.T) {
 		d.Add([]byte(text), score, false, nil)
 	}
 	for _, c := range []struct {
-		typed string
-		fuzzy bool
-		want  string
+		prefix string
+		fuzzy  bool
+		want   string
 	}{
 		{"HE", false, "hello help hell helium hello world"},
 		{"w", false, "wonder"},
@@ -43,8 +43,8 @@ func TestFind(t *testing.T) {
 		{"sell", true, "hello hell shell hello world"},
 		{"helo", true, "hell help hello helium hello world"},
 	} {
-		if got := strings.Join(texts(d.Find([]byte(c.typed), 5, c.fuzzy)), " "); got != c.want {
-			t.Errorf("%s: %s, want %s", c.typed, got, c.want)
+		if got := strings.Join(texts(d.Find([]byte(c.prefix), 5, c.fuzzy)), " "); got != c.want {
+			t.Errorf("%s: %s, want %s", c.prefix, got, c.want)
 		}
 	}
 	if score := d.Find([]byte("HE"), 1, false)[0].Score; score != 5 {
@@ -80,36 +80,36 @@ func TestScoresAndPayloads(t *testing.T) {
 	}
 }
 
-// prefixDistance returns how many letters have to change so that a text begins with what was typed.
-func prefixDistance(typed, text []rune) int {
-	row := make([]int, len(typed)+1)
+// prefixDistance returns the smallest edit distance between prefix and any prefix of text.
+func prefixDistance(prefix, text []rune) int {
+	row := make([]int, len(prefix)+1)
 	for i := range row {
 		row[i] = i
 	}
 	best := math.MaxInt
-	for _, letter := range text {
+	for _, r := range text {
 		diagonal := row[0]
 		row[0]++
-		for i, c := range typed {
+		for i, c := range prefix {
 			d := diagonal
-			if c != letter {
+			if c != r {
 				d = min(diagonal, row[i], row[i+1]) + 1
 			}
 			diagonal, row[i+1] = row[i+1], d
 		}
-		best = min(best, row[len(typed)])
+		best = min(best, row[len(prefix)])
 	}
 	return best
 }
 
-// A dictionary finds what a look at each text finds, after any additions and deletions.
-func TestAgainstAllTexts(t *testing.T) {
+// After random additions and deletions, Find returns the same results as a linear scan.
+func TestAgainstLinearScan(t *testing.T) {
 	random := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
-	word := func(most int) string {
-		letters := []rune("abcé")
-		w := make([]rune, 1+random.IntN(most))
+	word := func(limit int) string {
+		runes := []rune("abcé")
+		w := make([]rune, 1+random.IntN(limit))
 		for i := range w {
-			w[i] = letters[random.IntN(len(letters))]
+			w[i] = runes[random.IntN(len(runes))]
 		}
 		return string(w)
 	}
@@ -129,25 +129,25 @@ func TestAgainstAllTexts(t *testing.T) {
 		if i%100 != 0 {
 			continue
 		}
-		typed, fuzzy := word(5), i%200 == 0
+		prefix, fuzzy := word(5), i%200 == 0
 		var want []float32
-		s := search{typed: []rune(typed), length: len(typed), fuzzy: fuzzy}
+		s := search{prefix: []rune(prefix), length: len(prefix), fuzzy: fuzzy}
 		for text, score := range scores {
-			distance := prefixDistance([]rune(typed), []rune(text))
+			distance := prefixDistance([]rune(prefix), []rune(text))
 			if distance == 0 || fuzzy && distance == 1 {
-				c := candidate{text: text, letters: utf8.RuneCountInString(text), distance: uint8(distance)}
+				c := candidate{text: text, runes: utf8.RuneCountInString(text), distance: uint8(distance)}
 				want = append(want, s.score(&c, score))
 			}
 		}
 		slices.Sort(want)
 		slices.Reverse(want)
 		var got []float32
-		for _, found := range d.Find([]byte(typed), 10, fuzzy) {
+		for _, found := range d.Find([]byte(prefix), 10, fuzzy) {
 			got = append(got, found.Score)
 		}
 		want = want[:min(10, len(want))]
 		if !slices.Equal(got, want) {
-			t.Fatalf("%s, fuzzy %v: scores %v, want %v", typed, fuzzy, got, want)
+			t.Fatalf("%s, fuzzy %v: scores %v, want %v", prefix, fuzzy, got, want)
 		}
 	}
 	if d.Len() != len(scores) {
@@ -158,7 +158,7 @@ func TestAgainstAllTexts(t *testing.T) {
 			t.Errorf("%s has the score %v and the payload %s", s.Text, s.Score, s.Payload)
 		}
 	})
-	if size := d.Size(); size > 100*len(scores)+2*packFrom {
+	if size := d.Size(); size > 100*len(scores)+2*minGarbage {
 		t.Errorf("%d texts take %d bytes", len(scores), size)
 	}
 }

@@ -8,29 +8,30 @@ import (
 	"unicode/utf8"
 )
 
-// Find returns up to most texts that begin with a text, in any case, the best first. With fuzzy one letter may be
-// wrong, missing or too many. The score of a text is that which it has, less for each letter more than were typed.
-func (d Dictionary) Find(typed []byte, most int, fuzzy bool) []Suggestion {
+// Find returns up to limit entries that start with prefix, ignoring case, in descending order of score. If fuzzy is
+// set, the prefix may differ by one substitution, insertion or deletion. The returned scores are the stored scores,
+// reduced according to the edit distance and to the difference in length from the prefix.
+func (d Dictionary) Find(prefix []byte, limit int, fuzzy bool) []Suggestion {
 	s := search{
-		Dictionary: d, typed: []rune(strings.Map(fold, string(typed))), length: len(typed), fuzzy: fuzzy,
+		Dictionary: d, prefix: []rune(strings.Map(fold, string(prefix))), length: len(prefix), fuzzy: fuzzy,
 	}
 	first := &candidate{node: root, distance: 2}
-	if len(typed) == 0 && !fuzzy {
+	if len(prefix) == 0 && !fuzzy {
 		first.distance = 0
 	}
-	for i := range s.typed {
+	for i := range s.prefix {
 		first.row = append(first.row, uint8(min(i, 2)))
 	}
-	first.row = append(first.row, uint8(min(len(s.typed), 2)))
+	first.row = append(first.row, uint8(min(len(s.prefix), 2)))
 	s.add(first)
 	var found []Suggestion
-	for len(found) < most && len(s.queue) > 0 {
+	for len(found) < limit && len(s.queue) > 0 {
 		c := heap.Pop(&s.queue).(*candidate)
 		if c.found {
 			found = append(found, Suggestion{[]byte(c.text), c.score, d.payload(c.node)})
 			continue
 		}
-		for child := d.number(c.node + toChild); child != 0; child = d.number(child + toNext) {
+		for child := d.uint32At(c.node + nodeChild); child != 0; child = d.uint32At(child + nodeNext) {
 			if next, ok := s.step(c, child); ok {
 				s.add(next)
 			}
@@ -39,60 +40,61 @@ func (d Dictionary) Find(typed []byte, most int, fuzzy bool) []Suggestion {
 	return found
 }
 
-// fold is a letter as it is compared: in lower case, where some letters have two forms. Of a letter that stands for
-// two, the first one counts, as in Redis.
-func fold(letter rune) rune {
-	switch letter {
+// fold returns the case-folded form of a character. As in Redis, a character that folds to two characters is
+// represented by the first.
+func fold(r rune) rune {
+	switch r {
 	case 'ς':
 		return 'σ'
 	case 'ß', 'ẞ':
 		return 's'
 	}
-	return unicode.ToLower(letter)
+	return unicode.ToLower(r)
 }
 
-// search is one for some typed letters.
+// search is the state of one best-first lookup.
 type search struct {
 	Dictionary
-	typed  []rune
-	length int // in bytes, by which Redis measures how much longer a text is
+	prefix []rune
+	length int // length of the prefix in bytes, which Redis uses for the length penalty
 	fuzzy  bool
 	queue  queue
 }
 
-// candidate is a node that may lead to texts, or a text.
+// A candidate is an entry of the priority queue: either a subtree to expand or a matching string.
 type candidate struct {
-	node    uint32
-	text    string // up to the node's end
-	letters int    // in text
-	// row has the distances of text from all beginnings of what was typed, the longest last; 2 stands for more.
+	node  uint32
+	text  string // concatenated labels from the root through this node
+	runes int    // number of characters in text
+	// row is the current row of the Levenshtein matrix. row[i] is the distance between text and the first i characters
+	// of the prefix, capped at 2.
 	row      []uint8
-	distance uint8   // of the nearest beginning of text from all that was typed
-	score    float32 // of the text, or the highest one that can be below the node
-	found    bool    // the candidate is the text, not the node
+	distance uint8   // smallest distance between the whole prefix and any prefix of text
+	score    float32 // score of the string, or an upper bound for the subtree
+	found    bool    // the candidate is a string, not a subtree
 }
 
-// add puts a node into the queue, and the text that ends there.
+// add enqueues a subtree. If a matching string ends at its root, add enqueues that string too.
 func (s *search) add(c *candidate) {
 	bound := *c
 	bound.score = s.bound(c)
 	heap.Push(&s.queue, &bound)
-	if s.float(c.node+toScore) != 0 && s.matches(c) {
-		c.found, c.score = true, s.score(c, s.float(c.node+toScore))
+	if s.float32At(c.node+nodeScore) != 0 && s.matches(c) {
+		c.found, c.score = true, s.score(c, s.float32At(c.node+nodeScore))
 		heap.Push(&s.queue, c)
 	}
 }
 
 func (s *search) matches(c *candidate) bool { return c.distance == 0 || s.fuzzy && c.distance == 1 }
 
-// step goes on to a child. It returns false if no text below it can match.
+// step returns the candidate for a child of c. It returns false if no string in that subtree can match.
 func (s *search) step(c *candidate, child uint32) (*candidate, bool) {
-	piece := string(s.piece(child))
-	next := &candidate{node: child, text: c.text + piece, letters: c.letters, distance: c.distance}
+	label := string(s.label(child))
+	next := &candidate{node: child, text: c.text + label, runes: c.runes, distance: c.distance}
 	next.row = append(next.row, c.row...)
-	for _, letter := range piece {
-		next.letters++
-		next.distance = min(next.distance, s.read(next.row, fold(letter)))
+	for _, r := range label {
+		next.runes++
+		next.distance = min(next.distance, s.advanceRow(next.row, fold(r)))
 	}
 	if s.matches(next) {
 		return next, true
@@ -109,13 +111,13 @@ func (s *search) step(c *candidate, child uint32) (*candidate, bool) {
 	return nil, false
 }
 
-// read changes the distances by one more letter, and returns the last of them.
-func (s *search) read(row []uint8, letter rune) uint8 {
+// advanceRow updates the Levenshtein row for one more character and returns its last entry.
+func (s *search) advanceRow(row []uint8, r rune) uint8 {
 	diagonal := row[0]
 	row[0] = min(row[0]+1, 2)
-	for i, typed := range s.typed {
+	for i, prefix := range s.prefix {
 		d := diagonal
-		if typed != letter {
+		if prefix != r {
 			d = min(d, row[i], row[i+1]) + 1
 		}
 		diagonal, row[i+1] = row[i+1], min(d, 2)
@@ -123,34 +125,34 @@ func (s *search) read(row []uint8, letter rune) uint8 {
 	return row[len(row)-1]
 }
 
-// exact is the score of a text that is what was typed.
-const exact = 1 << 31
+// exactMatchScore replaces the stored score of a string that equals the prefix.
+const exactMatchScore = 1 << 31
 
-// score returns that of a text for the search; score is the one in the dictionary.
+// score returns the ranking score of a candidate whose stored score is score.
 func (s *search) score(c *candidate, score float32) float32 {
-	if c.letters == len(s.typed) && s.isExact(c.text) {
-		score = exact
+	if c.runes == len(s.prefix) && s.isExact(c.text) {
+		score = exactMatchScore
 	}
 	if s.fuzzy {
 		score = float32(float64(score) * math.Exp(-2*float64(c.distance)))
 	}
-	return s.shorten(score, c.letters)
+	return s.lengthPenalty(score, c.runes)
 }
 
-// shorten lowers a score by the letters that a text has more than were typed.
-func (s *search) shorten(score float32, letters int) float32 {
-	return float32(float64(score) / math.Sqrt(1+math.Abs(float64(letters-s.length))))
+// lengthPenalty reduces a score according to the difference in length between a string and the prefix.
+func (s *search) lengthPenalty(score float32, runes int) float32 {
+	return float32(float64(score) / math.Sqrt(1+math.Abs(float64(runes-s.length))))
 }
 
-// isExact says whether a text of the same length counts as what was typed. Redis compares as many bytes as there are
-// letters, and letters have two: so the first half decides.
+// isExact reports whether a string with as many characters as the prefix counts as an exact match. Redis stores
+// characters in two bytes but compares only as many bytes as there are characters, so only the first half matters.
 func (s *search) isExact(text string) bool {
-	for i, typed := range s.typed[:(len(s.typed)+1)/2] {
-		letter, n := utf8.DecodeRuneInString(text)
-		if 2*i+1 == len(s.typed) { // half of the letter in the middle
-			return byte(letter) == byte(typed)
+	for i, prefix := range s.prefix[:(len(s.prefix)+1)/2] {
+		r, n := utf8.DecodeRuneInString(text)
+		if 2*i+1 == len(s.prefix) { // compare only the low byte of the middle character
+			return byte(r) == byte(prefix)
 		}
-		if letter != typed {
+		if r != prefix {
 			return false
 		}
 		text = text[n:]
@@ -158,19 +160,19 @@ func (s *search) isExact(text string) bool {
 	return true
 }
 
-// bound returns a score that no text below a node exceeds.
+// bound returns an upper bound on the scores in a subtree.
 func (s *search) bound(c *candidate) float32 {
-	if c.letters < len(s.typed) {
-		return exact
+	if c.runes < len(s.prefix) {
+		return exactMatchScore
 	}
-	best := s.float(c.node + toBest)
-	if c.letters <= s.length {
+	best := s.float32At(c.node + nodeMaxScore)
+	if c.runes <= s.length {
 		return best
 	}
-	return s.shorten(best, c.letters)
+	return s.lengthPenalty(best, c.runes)
 }
 
-// queue has the candidates, the best first: a heap.
+// queue is a max-heap of candidates, ordered by score and then by text.
 type queue []*candidate
 
 func (q queue) Len() int { return len(q) }

@@ -7,10 +7,11 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// Type is the data type. In files it is that of RediSearch.
+// Type is the data type of suggestion dictionaries. Its RDB encoding is compatible with RediSearch.
 var Type = object.Type{Version: 1, Save: save, Load: load}
 
-// save writes the number of texts, and for each the text, its score and its payload. Texts end with a zero byte.
+// save writes the number of entries, followed by the string, score and payload of each. Strings and payloads are
+// NUL-terminated.
 func save(value []byte, to object.Writer) {
 	d := Dictionary(value)
 	to.Uint(uint64(d.Len()))
@@ -21,9 +22,9 @@ func save(value []byte, to object.Writer) {
 	})
 }
 
-var errDamaged = errors.New("damaged suggestions")
+var errCorrupt = errors.New("corrupt suggestion dictionary")
 
-// load reads what save has written. In version 0 there are no payloads.
+// load reads the encoding that save writes. Version 0 has no payloads.
 func load(from object.Reader, version int) ([]byte, error) {
 	n, err := from.Uint()
 	e := newEditor(0)
@@ -43,7 +44,7 @@ func load(from object.Reader, version int) ([]byte, error) {
 			}
 		}
 		if !e.Add(text, float32(score), false, payload) {
-			return nil, errDamaged
+			return nil, errCorrupt
 		}
 	}
 	return e.Dictionary[:e.Size()], err
@@ -52,7 +53,7 @@ func load(from object.Reader, version int) ([]byte, error) {
 func readText(from object.Reader) ([]byte, error) {
 	text, err := from.Text()
 	if err == nil && len(text) == 0 {
-		err = errDamaged
+		err = errCorrupt
 	}
 	if err != nil {
 		return nil, err

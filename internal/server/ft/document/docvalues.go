@@ -65,7 +65,7 @@ func (d *View) jsonDocValue(field int) (found []json.Match) {
 	case search.NoValue:
 		return nil
 	case search.TextValue:
-		return []json.Match{{Value: json.OfText(v.Text)}}
+		return []json.Match{{Value: json.StringValue(v.Text)}}
 	case search.NumberValue:
 		source = append(appendJSONNumber([]byte{'['}, v.Number), ']')
 	default:

@@ -234,8 +234,8 @@ var (
 
 // precisions are how the types of vectors keep a number, but for INT8 and UINT8.
 var precisions = map[string]*json.Precision{
-	"FLOAT16": json.PrecisionOf([]byte("FP16")), "BFLOAT16": json.PrecisionOf([]byte("BF16")),
-	"FLOAT32": json.PrecisionOf([]byte("FP32")), "FLOAT64": json.PrecisionOf([]byte("FP64")),
+	"FLOAT16": json.ParsePrecision([]byte("FP16")), "BFLOAT16": json.ParsePrecision([]byte("BF16")),
+	"FLOAT32": json.ParsePrecision([]byte("FP32")), "FLOAT64": json.ParsePrecision([]byte("FP64")),
 }
 
 // appendVector appends numbers as vectors of a type have them. ok is false if one is too large for it.

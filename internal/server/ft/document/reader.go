@@ -93,7 +93,7 @@ func newSource(s *schema.Schema, identifier string) (src source, err error) {
 
 // parsePath understands a path of an index, where the dot behind the $ may be missing: $name.
 func parsePath(path string) (*json.Path, error) {
-	if len(path) > 1 && path[0] == '$' && json.IsOne([]byte(path)) {
+	if len(path) > 1 && path[0] == '$' && json.IsLegacy([]byte(path)) {
 		path = "$." + path[1:]
 	}
 	b := budget.Fixed()

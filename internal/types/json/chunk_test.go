@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// check reports what is wrong with the runs of v, which lies in a document.
+// check verifies the invariants of the chunks in v.
 func check(v Value) error {
 	if !v.isContainer() {
 		return nil
@@ -20,12 +20,12 @@ func check(v Value) error {
 	}
 	n := 0
 	for it := v.Elements(); it.Next(); n++ {
-		if it.run != 0 {
-			r := run(v[it.run:])
-			if r.end() > r.size() || r.isLarge(runSize(v.Size())) {
+		if it.chunk != 0 {
+			r := chunk(v[it.chunk:])
+			if r.end() > r.size() || r.isLarge(chunkSize(v.Size())) {
 				return fmt.Errorf("a run has %d elements in %d of %d bytes", r.len(), r.end(), r.size())
 			}
-			if it.object && !r.mayHave(hashOf(it.Key)) {
+			if it.object && !r.mayContain(hashOf(it.Key)) {
 				return fmt.Errorf("the key %q is not in the filter of its run", it.Key)
 			}
 		}
@@ -39,14 +39,14 @@ func check(v Value) error {
 	return nil
 }
 
-// member is one of an object of the model in TestLargeAgainstModel.
+// member is an object member in the model of TestLargeAgainstModel.
 type member struct {
 	key  string
-	list []string // texts of values
+	list []string // the values as JSON text
 }
 
-// TestLargeAgainstModel: an object of arrays grows to some hundred kilobytes and shrinks again, by all kinds of
-// changes.
+// TestLargeAgainstModel uses all kinds of edits to grow an object of arrays to several hundred kilobytes and to shrink
+// it again.
 func TestLargeAgainstModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 28))
 	m, model := &memory{parse(t, `{"before":{},"in":{},"behind":[1,2]}`)}, []member{}
@@ -72,8 +72,8 @@ func TestLargeAgainstModel(t *testing.T) {
 		i := rng.IntN(min(len(model), 1+step%400))
 		in := &model[i]
 		e := m.edit(t, fmt.Sprintf(`$.in["%s"]`, in.key))
-		if len(e.found) != 1 || e.Part(0).Len() != len(in.list) {
-			t.Fatalf("step %d: %s has %d elements instead of %d", step, in.key, e.Part(0).Len(), len(in.list))
+		if len(e.found) != 1 || e.Node(0).Len() != len(in.list) {
+			t.Fatalf("step %d: %s has %d elements instead of %d", step, in.key, e.Node(0).Len(), len(in.list))
 		}
 		switch at := rng.IntN(len(in.list) + 1); {
 		case grow && rng.IntN(3) > 0:
@@ -93,7 +93,7 @@ func TestLargeAgainstModel(t *testing.T) {
 			e.Remove(0)
 			model = slices.Delete(model, i, i+1)
 		default:
-			e.Cut(0, at, len(in.list))
+			e.RemoveRange(0, at, len(in.list))
 			in.list = in.list[:at]
 		}
 		e.Done()
@@ -115,7 +115,7 @@ func TestLargeAgainstModel(t *testing.T) {
 	}
 }
 
-// TestMergeLarge: a merge into a large object, in which only some members change, is what it is in a small one.
+// Merging into a large object, which rewrites only some members, gives the same result as Value.Merge.
 func TestMergeLarge(t *testing.T) {
 	var members strings.Builder
 	for i := range 20_000 {

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Times are seconds since 1970, in UTC.
+// This file implements the date and time functions. Timestamps are Unix seconds, and the time zone is always UTC.
 
-// ofTime makes a function of one that takes a time.
-func ofTime(f func(time.Time) int64) func([]Value) (Value, error) {
+// timeFunc adapts a function of a time to a built-in function, which returns null for invalid or negative timestamps.
+func timeFunc(f func(time.Time) int64) func([]Value) (Value, error) {
 	return func(args []Value) (Value, error) {
 		t, ok := toTime(args[0])
 		if !ok || t.Unix() < 0 {
@@ -20,7 +20,7 @@ func ofTime(f func(time.Time) int64) func([]Value) (Value, error) {
 	}
 }
 
-// maxTime is the last second of the largest year that C knows.
+// maxTime is the last second of the largest year that C's struct tm can represent.
 const maxTime = 67768036191676799
 
 func toTime(v Value) (t time.Time, ok bool) {
@@ -41,10 +41,10 @@ func dayOfMonth(t time.Time) int64  { return int64(t.Day()) }
 func dayOfWeek(t time.Time) int64   { return int64(t.Weekday()) }
 func dayOfYear(t time.Time) int64   { return int64(t.YearDay()) - 1 }
 
-// maxTimeText is how long the text of a time can be.
+// maxTimeText is the maximum length in bytes of a formatted time.
 const maxTimeText = 1023
 
-// formatTime returns the text of a time, in the format of C's strftime.
+// formatTime implements timefmt(), which formats a timestamp like C's strftime.
 func formatTime(args []Value) (Value, error) {
 	pattern := "%FT%TZ"
 	if len(args) == 2 {
@@ -72,7 +72,7 @@ func formatTime(args []Value) (Value, error) {
 	return TextValue(string(b)), nil
 }
 
-// layouts are the parts of a time that package time writes as C does.
+// layouts maps strftime conversion specifiers to equivalent layouts of package time.
 var layouts = map[byte]string{
 	'a': "Mon", 'A': "Monday", 'b': "Jan", 'h': "Jan", 'B': "January", 'c': "Mon Jan _2 15:04:05 2006", 'd': "02",
 	'D': "01/02/06", 'e': "_2", 'F': "2006-01-02", 'H': "15", 'I': "03", 'j': "002", 'm': "01", 'M': "04", 'p': "PM",
@@ -80,7 +80,7 @@ var layouts = map[byte]string{
 	'y': "06", 'z': "-0700",
 }
 
-// appendTime appends the part of a time that a letter stands for.
+// appendTime appends the expansion of one strftime conversion specifier. An unknown specifier is copied unchanged.
 func appendTime(b []byte, t time.Time, letter byte) []byte {
 	if layout := layouts[letter]; layout != "" {
 		return t.AppendFormat(b, layout)
@@ -112,9 +112,9 @@ func appendTime(b []byte, t time.Time, letter byte) []byte {
 		return strconv.AppendInt(b, int64((weekday+6)%7+1), 10)
 	case 'w':
 		return strconv.AppendInt(b, int64(weekday), 10)
-	case 'U': // weeks that begin on Sunday
+	case 'U': // week of the year, with weeks starting on Sunday
 		return appendPadded(b, (t.YearDay()+6-weekday)/7, '0')
-	case 'W': // on Monday
+	case 'W': // week of the year, with weeks starting on Monday
 		return appendPadded(b, (t.YearDay()+6-(weekday+6)%7)/7, '0')
 	case 'k':
 		return appendPadded(b, t.Hour(), ' ')
@@ -124,7 +124,7 @@ func appendTime(b []byte, t time.Time, letter byte) []byte {
 	return append(b, '%', letter)
 }
 
-// appendPadded appends a number with at least two characters.
+// appendPadded appends n, padded on the left to two characters.
 func appendPadded(b []byte, n int, pad byte) []byte {
 	if n >= 0 && n < 10 {
 		b = append(b, pad)
@@ -132,17 +132,18 @@ func appendPadded(b []byte, n int, pad byte) []byte {
 	return strconv.AppendInt(b, int64(n), 10)
 }
 
-// parseTime reads a time in the format of C's strptime. It returns null if the text has another one.
+// parseTime implements parsetime(), which parses a time like C's strptime. It returns null if the string does not match
+// the format.
 func parseTime(args []Value) (Value, error) {
-	if err := texts(args, "parsetime"); err != nil {
+	if err := requireStrings(args, "parsetime"); err != nil {
 		return Value{}, err
 	}
-	r := timeReader{text: args[0].Text, year: 1900, day: 0}
-	if !r.read(args[1].Text) {
+	r := timeParser{text: args[0].Text, year: 1900, day: 0}
+	if !r.parse(args[1].Text) {
 		return null, nil
 	}
 	hour := r.hour
-	if r.halves {
+	if r.twelveHour {
 		hour %= 12
 		if r.afternoon {
 			hour += 12
@@ -152,22 +153,23 @@ func parseTime(args []Value) (Value, error) {
 	return NumberValue(float64(t.Unix() - int64(r.offset))), nil
 }
 
-// timeReader reads the parts of a time.
-type timeReader struct {
-	text                                   string // what is left
-	year, month, day, hour, minute, second int    // the month from 0 on
-	halves, afternoon                      bool   // the hour is one of twelve
-	offset                                 int    // seconds that the zone is ahead of UTC
+// timeParser holds the state of parseTime.
+type timeParser struct {
+	text                                   string // unparsed input
+	year, month, day, hour, minute, second int    // month is zero-based
+	twelveHour, afternoon                  bool   // hour is on the 12-hour clock; the time is PM
+	offset                                 int    // seconds east of UTC
 }
 
-// longLetters are letters that stand for several others.
-var longLetters = map[byte]string{
+// compositeSpecifiers maps the specifiers that are shorthands to their expansions.
+var compositeSpecifiers = map[byte]string{
 	'D': "%m/%d/%y", 'x': "%m/%d/%y", 'F': "%Y-%m-%d", 'R': "%H:%M", 'T': "%H:%M:%S", 'X': "%H:%M:%S",
 	'r': "%I:%M:%S %p", 'c': "%a %b %e %H:%M:%S %Y",
 }
 
-// read reads the text in some format and says whether it had that. Spaces of the format stand for any number of them.
-func (r *timeReader) read(format string) bool {
+// parse consumes input according to format and reports whether it matched. White space in the format matches any amount
+// of white space.
+func (r *timeParser) parse(format string) bool {
 	for i := 0; i < len(format); i++ {
 		c := format[i]
 		switch {
@@ -175,11 +177,11 @@ func (r *timeReader) read(format string) bool {
 			r.skipSpaces()
 		case c == '%' && i+1 < len(format):
 			i++
-			if long := longLetters[format[i]]; long != "" {
-				if !r.read(long) {
+			if long := compositeSpecifiers[format[i]]; long != "" {
+				if !r.parse(long) {
 					return false
 				}
-			} else if !r.part(format[i]) {
+			} else if !r.specifier(format[i]) {
 				return false
 			}
 		case r.text == "" || r.text[0] != c:
@@ -191,10 +193,10 @@ func (r *timeReader) read(format string) bool {
 	return true
 }
 
-func (r *timeReader) skipSpaces() { r.text = strings.TrimLeft(r.text, " \t\n\v\f\r") }
+func (r *timeParser) skipSpaces() { r.text = strings.TrimLeft(r.text, " \t\n\v\f\r") }
 
-// part reads what a letter stands for.
-func (r *timeReader) part(letter byte) (ok bool) {
+// specifier consumes the input for one conversion specifier.
+func (r *timeParser) specifier(letter byte) (ok bool) {
 	switch letter {
 	case 'Y':
 		return r.number(&r.year, 0, 9999)
@@ -212,21 +214,21 @@ func (r *timeReader) part(letter byte) (ok bool) {
 	case 'd', 'e':
 		return r.number(&r.day, 1, 31)
 	case 'H', 'k':
-		r.halves = false
+		r.twelveHour = false
 		return r.number(&r.hour, 0, 23)
 	case 'I', 'l':
-		r.halves = true
+		r.twelveHour = true
 		return r.number(&r.hour, 1, 12)
 	case 'M':
 		return r.number(&r.minute, 0, 59)
 	case 'S':
 		return r.number(&r.second, 0, 61)
 	}
-	return r.word(letter)
+	return r.otherSpecifier(letter)
 }
 
-// word reads what is no number, and numbers that the time doesn't depend on.
-func (r *timeReader) word(letter byte) (ok bool) {
+// otherSpecifier handles the non-numeric specifiers, and the numeric ones that do not affect the result.
+func (r *timeParser) otherSpecifier(letter byte) (ok bool) {
 	var ignored int
 	switch letter {
 	case 'b', 'B', 'h':
@@ -259,20 +261,20 @@ func (r *timeReader) word(letter byte) (ok bool) {
 	return false
 }
 
-// number reads one that has no more digits than most.
-func (r *timeReader) number(to *int, least, most int) bool {
+// number consumes a number from minValue to maxValue. It reads at most as many digits as maxValue has.
+func (r *timeParser) number(to *int, minValue, maxValue int) bool {
 	r.skipSpaces()
-	n := min(digitsLen(r.text), len(strconv.Itoa(most)))
+	n := min(digitsLen(r.text), len(strconv.Itoa(maxValue)))
 	if n == 0 {
 		return false
 	}
 	*to, _ = strconv.Atoi(r.text[:n])
 	r.text = r.text[n:]
-	return *to >= least && *to <= most
+	return *to >= minValue && *to <= maxValue
 }
 
-// name reads one of n names, or its first three letters, in any case.
-func (r *timeReader) name(to *int, n int, names func(int) string) bool {
+// name consumes one of n names or its three-letter abbreviation, ignoring case, and stores its index in *to.
+func (r *timeParser) name(to *int, n int, names func(int) string) bool {
 	for i := range n {
 		for _, name := range []string{names(i), names(i)[:min(3, len(names(i)))]} {
 			if len(r.text) >= len(name) && strings.EqualFold(r.text[:len(name)], name) {
@@ -284,8 +286,8 @@ func (r *timeReader) name(to *int, n int, names func(int) string) bool {
 	return false
 }
 
-// zone reads how far a zone is ahead of UTC: Z, +0200 or -02:30.
-func (r *timeReader) zone() bool {
+// zone consumes a UTC offset such as Z, +0200 or -02:30.
+func (r *timeParser) zone() bool {
 	r.skipSpaces()
 	if strings.HasPrefix(r.text, "Z") {
 		r.text = r.text[1:]

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// What a part of a document is in the files of RedisJSON 1, which have a document part by part.
+// Node types in the RDB format of RedisJSON 1, which serializes a document node by node.
 const (
 	nodeNull = 1 << iota
 	nodeString
@@ -19,7 +19,7 @@ const (
 	nodeMember
 )
 
-// appendNode appends the next part as text. depth is how many containers may begin within each other.
+// appendNode reads one node and appends it to b as JSON text. depth is the remaining nesting allowance.
 func appendNode(b []byte, from object.Reader, depth int) ([]byte, error) {
 	kind, err := from.Uint()
 	if err != nil {
@@ -43,7 +43,7 @@ func appendNode(b []byte, from object.Reader, depth int) ([]byte, error) {
 	case nodeObject, nodeArray:
 		return appendNodes(b, from, kind == nodeObject, depth-1)
 	}
-	return nil, fmt.Errorf("a JSON document with a part of the unknown kind %d", kind)
+	return nil, fmt.Errorf("JSON document has a node of unknown type %d", kind)
 }
 
 func appendNodes(b []byte, from object.Reader, members bool, depth int) ([]byte, error) {
@@ -52,7 +52,7 @@ func appendNodes(b []byte, from object.Reader, members bool, depth int) ([]byte,
 		return nil, err
 	}
 	if depth < 0 {
-		return nil, errors.New("a JSON document that is nested too deep")
+		return nil, errors.New("JSON document is nested too deeply")
 	}
 	ends := "[]"
 	if members {
@@ -65,7 +65,7 @@ func appendNodes(b []byte, from object.Reader, members bool, depth int) ([]byte,
 		}
 		if members {
 			if kind, err := from.Uint(); err != nil || kind != nodeMember {
-				return nil, errors.Join(err, errors.New("a JSON object with a part that is no member"))
+				return nil, errors.Join(err, errors.New("JSON object contains a node that is not a key-value pair"))
 			}
 			key, err := from.Text()
 			if err != nil {

@@ -9,18 +9,18 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// found cuts a text into words, and returns those that are among some.
-func found(of string, words ...string) (all []Match) {
+// findMatches tokenizes a text and returns the occurrences of the given words.
+func findMatches(text string, words ...string) (fragments []Match) {
 	var c analysis.Tokenizer
-	c.Reset([]byte(of), "english")
+	c.Reset([]byte(text), "english")
 	for place := 1; ; place++ {
 		word := c.Next()
 		if word == nil {
-			return all
+			return fragments
 		}
 		for i, w := range words {
 			if w == string(word) {
-				all = append(all, Match{From: c.From, Position: place, Term: i, IDF: float32(i + 1)})
+				fragments = append(fragments, Match{From: c.From, Position: place, Term: i, IDF: float32(i + 1)})
 			}
 		}
 	}
@@ -52,27 +52,27 @@ func TestStyles(t *testing.T) {
 		{one, long, "fox two", "[two] three four | "},
 		{none, long, "two", "two|"},
 	} {
-		if got := string(c.style.Append(nil, []byte(c.of), found(c.of, strings.Fields(c.words)...))); got != c.want {
+		if got := string(c.style.Append(nil, []byte(c.of), findMatches(c.of, strings.Fields(c.words)...))); got != c.want {
 			t.Errorf("%q with %q by %+v:\n got %q\nwant %q", c.of, c.words, c.style, got, c.want)
 		}
 	}
 }
 
-// TestAnyText checks that marks change nothing else, and that no text is too strange.
+// TestAnyText checks that highlighting only inserts tags, and that arbitrary texts are handled.
 func TestAnyText(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	parts := []string{"fox", "owl", " ", "  ", "-", "\\", "\xff", "é", "\n", "\x00", "a", "river"}
 	for range 3000 {
-		of := ""
+		text := ""
 		for range r.IntN(60) {
-			of += parts[r.IntN(len(parts))]
+			text += parts[r.IntN(len(parts))]
 		}
-		words := found(of, "fox", "owl")
-		marked := (&Style{Highlight: true, Open: "<", Close: ">"}).Append(nil, []byte(of), words)
-		if got := string(marked); strings.NewReplacer("<", "", ">", "").Replace(got) != of {
-			t.Fatalf("%q became %q", of, got)
+		words := findMatches(text, "fox", "owl")
+		marked := (&Style{Highlight: true, Open: "<", Close: ">"}).Append(nil, []byte(text), words)
+		if got := string(marked); strings.NewReplacer("<", "", ">", "").Replace(got) != text {
+			t.Fatalf("%q became %q", text, got)
 		}
 		s := Style{Highlight: r.IntN(2) == 0, Open: "<", Close: ">", Summarize: true, MaxFragments: r.IntN(4), FragmentLen: r.IntN(12)}
-		s.Append(nil, []byte(of), words)
+		s.Append(nil, []byte(text), words)
 	}
 }

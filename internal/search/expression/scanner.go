@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// kind is what a token is.
+// kind is the type of a token.
 type kind uint8
 
 const (
@@ -14,18 +14,18 @@ const (
 	text
 	property
 	symbol
-	opening
-	closing
+	openParen
+	closeParen
 	comma
 	not
 	or
 	and
 	equals
-	differs
+	notEquals
 	less
-	atMost
+	lessOrEqual
 	greater
-	atLeast
+	greaterOrEqual
 	plus
 	minus
 	times
@@ -34,59 +34,60 @@ const (
 	power
 )
 
-type mark struct {
+type punctuation struct {
 	text string
 	kind kind
 }
 
-// marks are the tokens without a text, the longer ones first.
-var marks = []mark{
-	{"==", equals}, {"!=", differs}, {"<=", atMost}, {">=", atLeast}, {"&&", and}, {"||", or},
-	{"(", opening}, {")", closing}, {",", comma}, {"!", not}, {"<", less}, {">", greater}, {"+", plus}, {"-", minus},
-	{"*", times}, {"/", divide}, {"%", modulo}, {"^", power},
+// punctuationTokens lists the operators and delimiters. Longer tokens come first.
+var punctuationTokens = []punctuation{
+	{"==", equals}, {"!=", notEquals}, {"<=", lessOrEqual}, {">=", greaterOrEqual}, {"&&", and}, {"||", or},
+	{"(", openParen}, {")", closeParen}, {",", comma}, {"!", not}, {"<", less}, {">", greater},
+	{"+", plus}, {"-", minus}, {"*", times}, {"/", divide}, {"%", modulo}, {"^", power},
 }
 
-// mark is how a token without a text is written.
-func (k kind) mark() string {
-	return marks[slices.IndexFunc(marks, func(m mark) bool { return m.kind == k })].text
+// spelling returns the source text of an operator or delimiter.
+func (k kind) spelling() string {
+	return punctuationTokens[slices.IndexFunc(punctuationTokens, func(m punctuation) bool { return m.kind == k })].text
 }
 
-// token is a piece of an expression.
+// A token is a lexical unit of an expression.
 type token struct {
-	kind  kind
-	at    int    // where it begins, in bytes
-	text  string // marks have that of the token before them, as in Redis's errors
-	value float64
+	kind   kind
+	offset int    // byte offset in the source
+	text   string // punctuation has the text of the previous token, as in Redis's error messages
+	value  float64
 }
 
-// scanner cuts an expression into tokens. A sign in front of a digit belongs to the number: "1 -1" are two numbers.
+// scanner splits an expression into tokens. A sign directly before a digit is part of the number, so "1 -1" is two
+// numbers.
 type scanner struct {
 	source string
-	at     int
+	pos    int
 	last   token
 }
 
-// next returns the next token. Behind the last one comes that with the kind end.
+// next returns the next token. At the end of the source, it returns the last token with its kind set to end.
 func (s *scanner) next() token {
-	for s.at < len(s.source) && s.source[s.at] < 0x80 {
-		t, n := scan(s.source[s.at:])
-		t.at = s.at
-		s.at += n
-		if t.kind == end { // punctuation without a meaning
+	for s.pos < len(s.source) && s.source[s.pos] < 0x80 {
+		t, n := scan(s.source[s.pos:])
+		t.offset = s.pos
+		s.pos += n
+		if t.kind == end { // skip white space and unknown punctuation
 			continue
 		}
-		if t.kind >= opening {
+		if t.kind >= openParen {
 			t.text = s.last.text
 		}
 		s.last = t
 		return t
 	}
-	s.at = len(s.source) // what no token can begin with ends the expression
+	s.pos = len(s.source) // a non-ASCII byte outside a token ends the expression
 	s.last.kind = end
 	return s.last
 }
 
-// scan returns the token at the beginning of s and its length.
+// scan returns the token at the start of s and its length.
 func scan(s string) (token, int) {
 	if n := numberLen(s); n > 0 {
 		value, _ := parseNumber(s[:n])
@@ -108,7 +109,7 @@ func scan(s string) (token, int) {
 			return token{kind: text, text: s[:n]}, n
 		}
 	}
-	for _, m := range marks {
+	for _, m := range punctuationTokens {
 		if strings.HasPrefix(s, m.text) {
 			return token{kind: m.kind}, len(m.text)
 		}
@@ -116,7 +117,7 @@ func scan(s string) (token, int) {
 	return token{}, 1
 }
 
-// numberLen returns the length of a number such as -1.5e3 or +inf at the beginning of s, or 0.
+// numberLen returns the length of a number such as -1.5e3 or +inf at the start of s, or 0.
 func numberLen(s string) int {
 	n := 0
 	if s[0] == '+' || s[0] == '-' {
@@ -155,8 +156,7 @@ func digitsLen(s string) int {
 	return n
 }
 
-// propertyLen returns the length of a property's name at the beginning of s, in which a backslash may stand in front of
-// punctuation.
+// propertyLen returns the length of the property name at the start of s. The name may contain escaped punctuation.
 func propertyLen(s string) int {
 	n := 0
 	for n < len(s) {
@@ -172,8 +172,8 @@ func propertyLen(s string) int {
 	return n
 }
 
-// quotedLen returns the length of a text in quotes at the beginning of s, with them, or 0. A quote with a backslash in
-// front ends the text only if no other one does.
+// quotedLen returns the length of the quoted string at the start of s, including the quotes, or 0. An escaped quote
+// ends the string only if no later quote does.
 func quotedLen(s string) int {
 	length := 0
 	for i := 1; i < len(s) && s[i] != '\n'; i++ {
@@ -188,7 +188,7 @@ func quotedLen(s string) int {
 	return length
 }
 
-// unquote takes away the quotes around a text and the backslashes in it.
+// unquote removes the enclosing quotes and the escaping backslashes from a string literal.
 func unquote(s string) string {
 	s = s[1 : len(s)-1]
 	if strings.IndexByte(s, '\\') < 0 {
@@ -208,7 +208,7 @@ func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
-// canEscape says whether a backslash in front of c has a meaning.
+// canEscape reports whether a backslash escapes c.
 func canEscape(c byte) bool {
 	return c == ' ' || c >= '\t' && c <= '\r' || c > ' ' && c < 0x7f && !isDigit(c) && !isLetter(c)
 }

@@ -6,24 +6,24 @@ import (
 	"strconv"
 )
 
-// condition is what a filter asks: one of its alternatives must hold, of which all tests must.
+// condition is the logical expression of a filter selector, as an OR of ANDs of tests.
 type condition [][]test
 
-// test compares two terms, or says whether there is one.
+// A test is a comparison of two terms, an existence test of one term, or a nested condition.
 type test struct {
-	inner    condition // in parentheses; nil: it is none of those
-	not      bool      // the opposite of inner
-	operator part      // 0: there is no other term
+	inner    condition // a parenthesized or negated condition, or nil
+	not      bool      // negates inner
+	operator tokenKind // 0 for an existence test
 	terms    [2]term
 }
 
-// term is one side of a comparison: a value, what a path finds, or what is calculated of others.
+// A term is an operand of a comparison: a literal, a path or a function call.
 type term struct {
-	value       Value
-	fromRoot    bool
-	steps       []pathStep
-	calculation *calculation
-	condition   condition // what was read is no term but this, in parentheses
+	value     Value
+	fromRoot  bool
+	steps     []pathStep
+	call      *funcCall
+	condition condition // set while parsing if the operand turned out to be a parenthesized condition
 }
 
 func conditionOf(tokens []token) condition {
@@ -31,7 +31,7 @@ func conditionOf(tokens []token) condition {
 	for len(tokens) > 0 {
 		t, inner := tokens[0], tokens[1:tokens[0].size]
 		tokens = tokens[t.size:]
-		switch t.part {
+		switch t.kind {
 		case or:
 			c = append(c, nil)
 		case and:
@@ -50,15 +50,15 @@ func testOf(tokens []token) (t test) {
 	if len(tokens) == 0 {
 		return t
 	}
-	t.operator = tokens[0].part
+	t.operator = tokens[0].kind
 	t.terms[1] = termOf(tokens[1:])
 	return t
 }
 
 func termOf(tokens []token) (t term) {
-	switch first := tokens[0]; first.part {
+	switch first := tokens[0]; first.kind {
 	case fromCurrent, fromRoot:
-		t.fromRoot = first.part == fromRoot
+		t.fromRoot = first.kind == fromRoot
 		if first.size > 1 {
 			t.steps = stepsOf(tokens[2:first.size])
 		}
@@ -81,7 +81,7 @@ func termOf(tokens []token) (t term) {
 	return t
 }
 
-// holds says whether c holds for the value v of a document.
+// holds reports whether c is true for the current node v.
 func (c condition) holds(v Value, in query) bool {
 	for _, tests := range c {
 		all := true
@@ -105,61 +105,61 @@ func (t *test) holds(v Value, in query) bool {
 	if t.operator >= isIn {
 		return t.holdsForSets(v, in)
 	}
-	if t.operator == 0 && t.terms[0].calculation != nil {
+	if t.operator == 0 && t.terms[0].call != nil {
 		r := t.terms[0].result(v, in)
-		return len(r.values) > 0 && (r.list || !r.made || r.values[0].Kind() != Bool || r.values[0].Bool())
+		return len(r.values) > 0 && (r.list || !r.computed || r.values[0].Kind() != Bool || r.values[0].Bool())
 	}
-	var room [2]Value
-	left := t.terms[0].values(room[:0:1], v, in)
+	var buf [2]Value
+	left := t.terms[0].values(buf[:0:1], v, in)
 	if t.operator == 0 {
 		return len(left) > 0
 	}
-	right := t.terms[1].values(room[1:1], v, in)
+	right := t.terms[1].values(buf[1:1], v, in)
 	if t.operator == unequal {
 		return !t.anyOf(equal, left, right, in)
 	}
 	return t.anyOf(t.operator, left, right, in)
 }
 
-// isConstant reports whether a term has the same result for all elements that a filter tests.
+// isConstant reports whether a term has the same result for every element that a filter tests.
 func (t *term) isConstant() bool {
-	if t.calculation != nil {
-		return t.calculation.constant
+	if t.call != nil {
+		return t.call.constant
 	}
 	return t.value != nil || t.fromRoot
 }
 
-// isMemoized reports whether the result of a term is kept for the next element.
+// isMemoized reports whether the result of a term is cached across the elements that a filter tests.
 func (t *term) isMemoized(in query) bool { return in.filters > 0 && t.value == nil && t.isConstant() }
 
-// values are those that a term stands for.
-func (t *term) values(room []Value, v Value, in query) []Value {
-	if t.calculation != nil || t.isMemoized(in) {
+// values evaluates the term for the current node v. It may use buf for the result.
+func (t *term) values(buf []Value, v Value, in query) []Value {
+	if t.call != nil || t.isMemoized(in) {
 		return t.result(v, in).values
 	}
-	return t.appendFound(room, v, in)
+	return t.appendFound(buf, v, in)
 }
 
-// appendFound appends the values of a term that is no calculation.
-func (t *term) appendFound(room []Value, v Value, in query) []Value {
+// appendFound appends the value of a literal, or the nodes that a path selects, to buf.
+func (t *term) appendFound(buf []Value, v Value, in query) []Value {
 	switch {
 	case t.value != nil:
-		return append(room, t.value)
+		return append(buf, t.value)
 	case t.fromRoot:
 		v = in.doc
 	}
 	if len(t.steps) == 0 {
-		return append(room, v)
+		return append(buf, v)
 	}
 	s := Selection{query: query{v, in.evaluation}}
-	s.walk(t.steps, v, place{})
+	s.walk(t.steps, v, location{})
 	for _, m := range s.found {
-		room = append(room, m.Value)
+		buf = append(buf, m.Value)
 	}
-	return room
+	return buf
 }
 
-// result is values, with what functions want to know of them.
+// result is like values, but also returns the flags that functions need.
 func (t *term) result(v Value, in query) result {
 	if t.isMemoized(in) {
 		return in.constant(t).result
@@ -167,15 +167,15 @@ func (t *term) result(v Value, in query) result {
 	return t.evaluate(v, in)
 }
 
-// evaluate is result without memoization.
+// evaluate is like result, but bypasses the cache.
 func (t *term) evaluate(v Value, in query) result {
-	if t.calculation != nil {
-		return t.calculation.result(v, in)
+	if t.call != nil {
+		return t.call.result(v, in)
 	}
-	return result{values: t.appendFound(nil, v, in), made: t.value != nil}
+	return result{values: t.appendFound(nil, v, in), computed: t.value != nil}
 }
 
-func (t *test) anyOf(operator part, left, right []Value, in query) bool {
+func (t *test) anyOf(operator tokenKind, left, right []Value, in query) bool {
 	if len(right) == 0 {
 		return false
 	}
@@ -192,7 +192,7 @@ func (t *test) anyOf(operator part, left, right []Value, in query) bool {
 	return false
 }
 
-func (t *test) compare(operator part, a, b Value, in query) bool {
+func (t *test) compare(operator tokenKind, a, b Value, in query) bool {
 	if operator == matches {
 		if a.Kind() != String || b.Kind() != String || t.terms[0].value != nil {
 			return false
@@ -219,7 +219,7 @@ func (t *test) compare(operator part, a, b Value, in query) bool {
 	return order == 0
 }
 
-// compare says in which order two values are, if they have one.
+// compare orders two values. ok is false if they are not comparable.
 func compare(a, b Value) (order int, ok bool) {
 	ka, kb := a.Kind(), b.Kind()
 	switch {

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// kind is what a token is.
+// kind is the type of a token.
 type kind uint8
 
 const (
 	end kind = iota
 	word
-	stopWord // in dialect 1 only
+	stopWord // only in dialect 1
 	number
-	integer // a number without a sign, a point and an exponent; in dialect 1 such a token is a number
-	as      // the word AS
+	integer // digits only; dialect 1 scans these as number
+	as      // the keyword AS
 	isMissing
 	exact     // "several words"
 	affix     // a* *a *a*
@@ -22,7 +22,7 @@ const (
 	parameter // $name
 	field     // @name
 	comparison
-	quote // a quotation mark that opens nothing
+	quote // an unmatched quotation mark
 	colon
 	semicolon
 	arrow // =>
@@ -37,49 +37,51 @@ const (
 	tilde
 	star
 	percent
-	kinds // their number
+	numKinds // the number of token kinds
 )
 
-// marks are the tokens of one character.
-var marks = [256]kind{
+// punctuationKinds maps each single-character token to its kind.
+var punctuationKinds = [256]kind{
 	':': colon, ';': semicolon, '|': or, '(': openParen, ')': closeParen, '{': openBrace, '}': closeBrace,
 	'[': openBracket, ']': closeBracket, '-': minus, '~': tilde, '*': star, '%': percent, '"': quote,
 }
 
-// token is a piece of a query.
+// A token is a lexical unit of a query.
 type token struct {
-	kind  kind
-	at    int    // where it begins, in bytes
-	text  string // without its marks. One that is only marks has the text of the token before it, as in Redis's errors
+	kind   kind
+	offset int // byte offset in the query
+	// text excludes delimiters. A punctuation token has the text of the previous token, as in Redis's error messages.
+	text  string
 	value float64
 
-	begin, end bool   // of an affix: the star stands behind the text; in front of it
-	isParam    bool   // an affix or a pattern whose text is the name of a parameter
-	negative   bool   // a parameter behind a comparison and a minus
-	operator   string // of a comparison
+	prefix, suffix bool   // for an affix: there is a trailing star (a*), a leading star (*a)
+	isParam        bool   // for an affix or a pattern: text is the name of a parameter
+	negative       bool   // for a parameter: it is preceded by a minus
+	operator       string // for a comparison: the operator
 }
 
-// scanner cuts a query into tokens. At each place it takes the longest one that is possible, and passes over what
-// can't begin any.
+// scanner splits a query into tokens. It takes the longest match at each position, and skips bytes that cannot start a
+// token.
 type scanner struct {
 	text    string
-	at      int
+	pos     int
 	dialect int
 	last    token
-	rest    []token // of a comparison, which is read as a whole
+	queued  []token // remaining tokens of a comparison, which is scanned as a whole
 }
 
-// next returns the next token. After the last one it returns that with the kind end.
+// next returns the next token. At the end of the query, it returns a token of kind end with the offset and text of the
+// last token.
 func (s *scanner) next() token {
-	if len(s.rest) > 0 {
-		s.last = s.rest[0]
-		s.rest = s.rest[1:]
+	if len(s.queued) > 0 {
+		s.last = s.queued[0]
+		s.queued = s.queued[1:]
 		return s.last
 	}
-	for s.at < len(s.text) {
-		t, n := s.scan(s.text[s.at:])
-		t.at += s.at
-		s.at += n
+	for s.pos < len(s.text) {
+		t, n := s.scan(s.text[s.pos:])
+		t.offset += s.pos
+		s.pos += n
 		if t.kind == end {
 			continue
 		}
@@ -89,14 +91,13 @@ func (s *scanner) next() token {
 		s.last = t
 		return t
 	}
-	return token{kind: end, at: s.last.at, text: s.last.text}
+	return token{kind: end, offset: s.last.offset, text: s.last.text}
 }
 
-// scan returns the token at the beginning of text and its length. Its kind is end if text begins with something that
-// has no meaning.
+// scan returns the token at the start of text and its length. The kind is end if the first byte is to be skipped.
 func (s *scanner) scan(text string) (token, int) {
 	if s.dialect == 1 {
-		return scanFirstDialect(text)
+		return scanDialect1(text)
 	}
 	c := text[0]
 	switch c {
@@ -110,7 +111,7 @@ func (s *scanner) scan(text string) (token, int) {
 		return scanQuoted(text)
 	case 'w':
 		if n := patternLen(text[1:]); n > 0 {
-			t := token{kind: pattern, at: 2, text: text[2:n]}
+			t := token{kind: pattern, offset: 2, text: text[2:n]}
 			t.text, t.isParam = strings.CutPrefix(t.text, "$")
 			return t, n + 1
 		}
@@ -119,11 +120,11 @@ func (s *scanner) scan(text string) (token, int) {
 	}
 	if t, n := scanWord(text); n > 0 {
 		if n < len(text) && text[n] == '*' {
-			return token{kind: affix, text: text[:n], begin: true}, n + 1
+			return token{kind: affix, text: text[:n], prefix: true}, n + 1
 		}
 		return t, n
 	}
-	return token{kind: marks[c]}, 1
+	return token{kind: punctuationKinds[c]}, 1
 }
 
 func scanArrow(text string) (token, int) {
@@ -133,7 +134,7 @@ func scanArrow(text string) (token, int) {
 	return token{kind: arrow, text: text[1:min(3, len(text))]}, 2
 }
 
-// scanWord returns the number or the word at the beginning of text.
+// scanWord scans a number, a keyword or a word.
 func scanWord(text string) (token, int) {
 	n, digits := numberLen(text)
 	w := wordLen(text)
@@ -155,23 +156,23 @@ func scanWord(text string) (token, int) {
 	return token{kind: word, text: text[:w]}, w
 }
 
-// scanParameter reads $name and $name*.
+// scanParameter scans $name or $name*.
 func scanParameter(text string) (token, int) {
 	n := wordLen(text[1:]) + 1
 	switch {
 	case n == 1:
 		return token{}, 1
 	case n < len(text) && text[n] == '*':
-		return token{kind: affix, text: text[1:n], begin: true, isParam: true}, n + 1
+		return token{kind: affix, text: text[1:n], prefix: true, isParam: true}, n + 1
 	}
 	return token{kind: parameter, text: text[1:n]}, n
 }
 
-// scanStar reads *word, *word*, the same with a number, a parameter or something in quotes, and the star alone.
+// scanStar scans *word, *word* or a lone star. A number, a parameter or a quoted string may take the place of the word.
 func scanStar(text string) (token, int) {
 	rest := text[1:]
 	number, _ := numberLen(rest)
-	t := token{kind: affix, end: true}
+	t := token{kind: affix, suffix: true}
 	n := max(number, wordLen(rest))
 	t.text = rest[:n]
 	switch {
@@ -192,34 +193,34 @@ func scanStar(text string) (token, int) {
 		return token{kind: star}, 1
 	}
 	if n < len(rest) && rest[n] == '*' {
-		t.begin = true
+		t.prefix = true
 		n++
 	}
 	return t, n + 1
 }
 
-// scanQuoted reads "some words", "some words"* and the empty "".
+// scanQuoted scans "some words", "some words"* or the empty string "".
 func scanQuoted(text string) (token, int) {
 	n := quotedLen(text)
 	switch {
 	case n > 0 && n < len(text) && text[n] == '*':
-		return token{kind: affix, text: text[1 : n-1], begin: true}, n + 1
+		return token{kind: affix, text: text[1 : n-1], prefix: true}, n + 1
 	case n > 0:
 		return token{kind: exact, text: text[1 : n-1]}, n
 	case len(text) > 1 && text[1] == text[0]:
 		return token{kind: word}, 2
 	}
-	return token{kind: marks[text[0]]}, 1
+	return token{kind: punctuationKinds[text[0]]}, 1
 }
 
-// scanField reads @name, and @name > 5 as three tokens.
+// scanField scans @name. For a comparison such as @name > 5, it also queues the operator and the operand in s.queued.
 func (s *scanner) scanField(text string) (token, int) {
 	n := wordLen(text[1:]) + 1
 	if n == 1 {
 		return token{}, 1
 	}
 	name := token{kind: field, text: text[1:n]}
-	at := n + spaces(text[n:])
+	at := n + spacesLen(text[n:])
 	var operator string
 	for _, o := range []string{"!=", "==", ">=", "<=", ">", "<"} {
 		if strings.HasPrefix(text[at:], o) {
@@ -231,17 +232,17 @@ func (s *scanner) scanField(text string) (token, int) {
 		return name, n
 	}
 	at += len(operator)
-	at += spaces(text[at:])
+	at += spacesLen(text[at:])
 	value, length := scanCompared(text[at:])
 	if length == 0 {
 		return name, n
 	}
-	value.at = s.at
-	s.rest = append(s.rest[:0], token{kind: comparison, at: s.at, text: operator, operator: operator}, value)
+	value.offset = s.pos
+	s.queued = append(s.queued[:0], token{kind: comparison, offset: s.pos, text: operator, operator: operator}, value)
 	return name, at + length
 }
 
-// scanCompared reads what a field can be compared with: a number or a parameter, which may have a sign.
+// scanCompared scans the operand of a comparison: a number or a parameter, with an optional sign.
 func scanCompared(text string) (token, int) {
 	n, _ := numberLen(text)
 	n = max(n, infinityLen(text))
@@ -263,9 +264,9 @@ func scanCompared(text string) (token, int) {
 	return token{kind: parameter, text: text[sign+1 : n], negative: text[0] == '-'}, n
 }
 
-// scanFirstDialect is scan for dialect 1, which has no parameters, patterns and comparisons, and takes the words of a
-// phrase one by one. Whether a word is a stop word is decided later.
-func scanFirstDialect(text string) (token, int) {
+// scanDialect1 is scan for dialect 1, which has no parameter substitution, wildcard patterns or comparisons, and which
+// scans each word of a phrase separately. The parser detects stop words later.
+func scanDialect1(text string) (token, int) {
 	switch text[0] {
 	case '@', '$':
 		n := wordLen(text[1:]) + 1
@@ -285,29 +286,29 @@ func scanFirstDialect(text string) (token, int) {
 		begin = 1
 	}
 	rest := text[begin:]
-	n, w, isInfinity := firstNumberLen(rest), wordLen(rest), false
-	if i := firstInfinityLen(rest); i >= max(n, w) && begin == 0 && i > 0 {
+	n, w, isInfinity := numberLenDialect1(rest), wordLen(rest), false
+	if i := infinityLenDialect1(rest); i >= max(n, w) && begin == 0 && i > 0 {
 		n, isInfinity = i, true
 	}
 	length := max(n, w)
 	if length == 0 {
-		return token{kind: marks[text[0]]}, 1
+		return token{kind: punctuationKinds[text[0]]}, 1
 	}
 	t := token{kind: word, text: rest[:length]}
 	if length < len(rest) && rest[length] == '*' && !(isInfinity && w == 0) {
-		t.kind, t.begin, t.end = affix, true, begin == 1
+		t.kind, t.prefix, t.suffix = affix, true, begin == 1
 		return t, begin + length + 1
 	}
 	if begin == 1 {
-		t.kind, t.end = affix, true
+		t.kind, t.suffix = affix, true
 	} else if n >= w {
 		t.kind, t.value = number, toNumber(t.text)
 	}
 	return t, begin + length
 }
 
-// wordLen returns the length of the word at the beginning of s: letters, digits, _, and what stands behind a
-// backslash.
+// wordLen returns the length of the word at the start of s. A word consists of letters, digits, underscores and
+// backslash escapes.
 func wordLen(s string) int {
 	i := 0
 	for i < len(s) {
@@ -333,7 +334,7 @@ func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-func digits(s string) int {
+func digitsLen(s string) int {
 	n := 0
 	for n < len(s) && isDigit(s[n]) {
 		n++
@@ -341,7 +342,7 @@ func digits(s string) int {
 	return n
 }
 
-func spaces(s string) int {
+func spacesLen(s string) int {
 	n := 0
 	for n < len(s) && isSpace(s[n]) {
 		n++
@@ -349,16 +350,16 @@ func spaces(s string) int {
 	return n
 }
 
-// numberLen returns the length of the number at the beginning of s, such as -1, .5, 1. or 1.5e-3, and whether it
-// consists of digits only.
+// numberLen returns the length of the number at the start of s, such as -1, .5, 1. or 1.5e-3, and reports whether the
+// number consists only of digits.
 func numberLen(s string) (n int, onlyDigits bool) {
 	if s != "" && (s[0] == '+' || s[0] == '-') {
 		n = 1
 	}
-	whole := digits(s[n:])
+	whole := digitsLen(s[n:])
 	n += whole
 	if n < len(s) && s[n] == '.' {
-		fraction := digits(s[n+1:])
+		fraction := digitsLen(s[n+1:])
 		if whole+fraction == 0 {
 			return 0, false
 		}
@@ -374,7 +375,7 @@ func numberLen(s string) (n int, onlyDigits bool) {
 	return n, onlyDigits
 }
 
-// exponentLen returns the length of an exponent such as e-3 at the beginning of s, or 0.
+// exponentLen returns the length of an exponent such as e-3 at the start of s, or 0.
 func exponentLen(s, signs string) int {
 	if s == "" || s[0]|0x20 != 'e' {
 		return 0
@@ -383,26 +384,26 @@ func exponentLen(s, signs string) int {
 	if n < len(s) && strings.IndexByte(signs, s[n]) >= 0 {
 		n++
 	}
-	d := digits(s[n:])
+	d := digitsLen(s[n:])
 	if d == 0 {
 		return 0
 	}
 	return n + d
 }
 
-// firstNumberLen is numberLen for dialect 1, where a number has no plus and begins and ends with a digit.
-func firstNumberLen(s string) int {
+// numberLenDialect1 is numberLen for dialect 1, which allows no plus sign and requires digits on both sides of a point.
+func numberLenDialect1(s string) int {
 	n := 0
 	if s != "" && s[0] == '-' {
 		n = 1
 	}
-	d := digits(s[n:])
+	d := digitsLen(s[n:])
 	if d == 0 {
 		return 0
 	}
 	n += d
 	if n < len(s) && s[n] == '.' {
-		d = digits(s[n+1:])
+		d = digitsLen(s[n+1:])
 		if d > 0 {
 			n += 1 + d
 		}
@@ -410,7 +411,7 @@ func firstNumberLen(s string) int {
 	return n + exponentLen(s[n:], "-")
 }
 
-// infinityLen returns the length of inf, +inf or -inf at the beginning of s, or 0.
+// infinityLen returns the length of inf, +inf or -inf at the start of s, or 0.
 func infinityLen(s string) int {
 	n := 0
 	if s != "" && (s[0] == '+' || s[0] == '-') {
@@ -422,8 +423,8 @@ func infinityLen(s string) int {
 	return n + 3
 }
 
-// firstInfinityLen is infinityLen for dialect 1, where the word is in lower case.
-func firstInfinityLen(s string) int {
+// infinityLenDialect1 is infinityLen for dialect 1, which accepts only lowercase.
+func infinityLenDialect1(s string) int {
 	n := infinityLen(s)
 	if n > 0 && s[n-3:n] != "inf" {
 		return 0
@@ -431,14 +432,14 @@ func firstInfinityLen(s string) int {
 	return n
 }
 
-// toNumber returns the value of what numberLen or infinityLen has found.
+// toNumber converts a string that numberLen or infinityLen has matched.
 func toNumber(s string) float64 {
-	value, _ := strconv.ParseFloat(s, 64) // what is too large becomes infinite
+	value, _ := strconv.ParseFloat(s, 64) // overflow yields infinity
 	return value
 }
 
-// quotedLen returns the length of a text in quotes of either kind at the beginning of s, with them, or 0. A quote with
-// a backslash in front ends the text only if no other one does.
+// quotedLen returns the length of the single- or double-quoted string at the start of s, including the quotes, or 0. An
+// escaped quote ends the string only if no later quote does.
 func quotedLen(s string) int {
 	if s == "" || s[0] != '"' && s[0] != '\'' {
 		return 0
@@ -459,8 +460,8 @@ func quotedLen(s string) int {
 	return length
 }
 
-// patternLen returns the length of a text in quotes at the beginning of s, with them, or 0. A backslash takes away the
-// meaning of the byte behind it.
+// patternLen returns the length of the quoted pattern at the start of s, including the quotes, or 0. A backslash
+// escapes the next byte.
 func patternLen(s string) int {
 	if s == "" || s[0] != '"' && s[0] != '\'' {
 		return 0

@@ -7,15 +7,15 @@ import (
 	"vermilion/internal/base/geohash"
 )
 
-// distance returns that between two places in meters, with two digits. A place is a text such as "13.4,52.5", or two
-// numbers: the longitude and the latitude.
-func distance(args []Value) (Value, error) {
+// geoDistance implements geodistance(). It returns the distance between two geo points in meters, rounded to two
+// decimals. Each point is either one argument, such as "13.4,52.5", or two numbers: longitude and latitude.
+func geoDistance(args []Value) (Value, error) {
 	_, startsWithNumber := args[0].ToNumber()
-	pairs := [2]bool{ // which of the places are two numbers
+	pairs := [2]bool{ // whether each point is given as two numbers
 		len(args) == 4 || len(args) == 3 && startsWithNumber,
 		len(args) == 4 || len(args) == 3 && !startsWithNumber,
 	}
-	var places [2]geohash.Point
+	var points [2]geohash.Point
 	for i, isPair := range pairs {
 		if isPair {
 			lon, ok := args[0].ToNumber()
@@ -23,20 +23,20 @@ func distance(args []Value) (Value, error) {
 			if !ok || !ok2 {
 				return NumberValue(math.NaN()), nil
 			}
-			places[i], args = geohash.Point{Lon: lon, Lat: lat}, args[2:]
+			points[i], args = geohash.Point{Lon: lon, Lat: lat}, args[2:]
 			continue
 		}
 		var err error
-		if places[i], err = place(args[0]); err != nil {
+		if points[i], err = parsePoint(args[0]); err != nil {
 			return Value{}, err
 		}
 		args = args[1:]
 	}
-	return NumberValue(math.Round(geohash.Distance(places[0], places[1])*100) / 100), nil
+	return NumberValue(math.Round(geohash.Distance(points[0], points[1])*100) / 100), nil
 }
 
-// place reads a place such as "13.4,52.5".
-func place(v Value) (p geohash.Point, err error) {
+// parsePoint converts a string such as "13.4,52.5", or a geohash score, to a geo point.
+func parsePoint(v Value) (p geohash.Point, err error) {
 	if v.Kind == Number {
 		return geohash.DecodeScore(v.Number), nil
 	}

@@ -7,35 +7,34 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// maxSplit is into how many parts split cuts a text.
+// maxSplit is the maximum number of elements that split returns.
 const maxSplit = 1024
 
-func exists(args []Value) (Value, error) { return ofBool(!args[0].isNull()), nil }
+func exists(args []Value) (Value, error) { return boolValue(!args[0].isNull()), nil }
 
-// mostTerms is how many words matchedTerms returns.
-const mostTerms = 100
+// maxTerms is the maximum number of terms that matchedTerms returns.
+const maxTerms = 100
 
-// matchedTerms returns the words by which a document was found: the last argument, which the parser has added. The one
-// in front of it says how many at most.
+// matchedTerms implements matched_terms([max]). The parser appends the list of matched terms as the last argument.
 func matchedTerms(args []Value) (Value, error) {
 	terms := args[len(args)-1]
 	if len(terms.List) == 0 {
 		return null, nil
 	}
-	most := mostTerms
-	if n, ok := args[0].ToNumber(); ok && n >= 1 && n <= mostTerms {
-		most = int(n)
+	limit := maxTerms
+	if n, ok := args[0].ToNumber(); ok && n >= 1 && n <= maxTerms {
+		limit = int(n)
 	}
-	terms.List = terms.List[:min(most, len(terms.List))]
+	terms.List = terms.List[:min(limit, len(terms.List))]
 	return terms, nil
 }
 
-func lower(args []Value) (Value, error) { return mapBytes(args[0], 'A'), nil }
+func lower(args []Value) (Value, error) { return flipCase(args[0], 'A'), nil }
 
-func upper(args []Value) (Value, error) { return mapBytes(args[0], 'a'), nil }
+func upper(args []Value) (Value, error) { return flipCase(args[0], 'a'), nil }
 
-// mapBytes turns the 26 letters from first on into those of the other case. Letters with accents stay as they are.
-func mapBytes(v Value, first byte) Value {
+// flipCase flips the case of the 26 ASCII letters starting at first ('A' or 'a'). Other characters are unchanged.
+func flipCase(v Value, first byte) Value {
 	if v.Kind != Text {
 		return null
 	}
@@ -49,31 +48,31 @@ func mapBytes(v Value, first byte) Value {
 }
 
 func length(args []Value) (Value, error) {
-	if err := texts(args, "strlen"); err != nil {
+	if err := requireStrings(args, "strlen"); err != nil {
 		return Value{}, err
 	}
 	return NumberValue(float64(len(args[0].Text))), nil
 }
 
 func startsWith(args []Value) (Value, error) {
-	if err := texts(args, "startswith"); err != nil {
+	if err := requireStrings(args, "startswith"); err != nil {
 		return Value{}, err
 	}
-	return ofBool(strings.HasPrefix(args[0].Text, args[1].Text)), nil
+	return boolValue(strings.HasPrefix(args[0].Text, args[1].Text)), nil
 }
 
-// contains returns how often a text is in another one; each may begin within the one before.
+// contains returns the number of occurrences of the second string in the first, including overlapping occurrences.
 func contains(args []Value) (Value, error) {
-	if err := texts(args, "contains"); err != nil {
+	if err := requireStrings(args, "contains"); err != nil {
 		return Value{}, err
 	}
-	text, part := args[0].Text, args[1].Text
-	if part == "" {
+	text, substr := args[0].Text, args[1].Text
+	if substr == "" {
 		return NumberValue(float64(len(text) + 1)), nil
 	}
 	n := 0
 	for {
-		i := strings.Index(text, part)
+		i := strings.Index(text, substr)
 		if i < 0 {
 			return NumberValue(float64(n)), nil
 		}
@@ -82,7 +81,7 @@ func contains(args []Value) (Value, error) {
 	}
 }
 
-// substring returns the bytes from a place on. A place below 0 counts from the end, and so does a length below 0.
+// substring implements substr(s, offset, length) on bytes. A negative offset or length counts from the end.
 func substring(args []Value) (Value, error) {
 	for i := 1; i <= 2; i++ {
 		if args[i].Kind != Number {
@@ -105,25 +104,25 @@ func substring(args []Value) (Value, error) {
 	return TextValue(text[from : from+min(n, left)]), nil
 }
 
-// toInt returns a number without its fraction, and one that is too large for 32 bits as the limit.
+// toInt truncates f to an integer and clamps it to the range of int32.
 func toInt(f float64) int { return int(max(-1<<31, min(f, 1<<31-1))) }
 
 func toNumber(args []Value) (Value, error) {
 	f, ok := args[0].ToNumber()
 	if !ok {
-		return Value{}, Error("SEARCH_PARSE_ARGS to_number: cannot convert string '" + args[0].shown() + "'")
+		return Value{}, Error("SEARCH_PARSE_ARGS to_number: cannot convert string '" + args[0].displayText() + "'")
 	}
 	return NumberValue(f), nil
 }
 
 func toText(args []Value) (Value, error) {
 	if args[0].Kind == Number {
-		return TextValue(args[0].shown()), nil
+		return TextValue(args[0].displayText()), nil
 	}
 	return TextValue(args[0].Text), nil
 }
 
-// format replaces each %s in a text by the next argument.
+// format replaces each %s in the first argument with the next argument.
 func format(args []Value) (Value, error) {
 	if args[0].Kind != Text {
 		return Value{}, wrongKind(args, 0, "format", "STRING(v, 0)")
@@ -145,7 +144,7 @@ func format(args []Value) (Value, error) {
 		case after[0] != 's':
 			return Value{}, Error("SEARCH_PARSE_ARGS Unknown format specifier passed")
 		default:
-			b.WriteString(rest[0].shown())
+			b.WriteString(rest[0].displayText())
 			rest = rest[1:]
 		}
 		if b.Len() > budget.MaxText {
@@ -155,9 +154,10 @@ func format(args []Value) (Value, error) {
 	}
 }
 
-// split cuts a text at each of some characters, and takes others away from the ends of the parts.
+// split implements split(s, separators, strip). It splits s at each separator byte, trims the strip bytes from each
+// element, and drops empty elements.
 func split(args []Value) (Value, error) {
-	if err := texts(args, "split"); err != nil {
+	if err := requireStrings(args, "split"); err != nil {
 		return Value{}, err
 	}
 	separators, space := ",", " "
@@ -169,28 +169,28 @@ func split(args []Value) (Value, error) {
 	}
 	list := Value{Kind: List}
 	for text := args[0].Text; text != "" && len(list.List) < maxSplit; {
-		part := text
-		i := indexByte(text, separators)
+		elem := text
+		i := indexAnyByte(text, separators)
 		if i >= 0 {
-			part, text = text[:i], text[i+1:]
+			elem, text = text[:i], text[i+1:]
 		} else {
 			text = ""
 		}
-		part = trimBytes(part, space)
-		if part != "" {
-			list.List = append(list.List, TextValue(part))
+		elem = trimBytes(elem, space)
+		if elem != "" {
+			list.List = append(list.List, TextValue(elem))
 		}
 	}
 	return list, nil
 }
 
-// indexByte returns the place of the first byte of s that is one of some, or -1.
-func indexByte(s, some string) int {
-	if isASCII(some) {
-		return strings.IndexAny(s, some)
+// indexAnyByte returns the index of the first byte of s that occurs in set, or -1.
+func indexAnyByte(s, set string) int {
+	if isASCII(set) {
+		return strings.IndexAny(s, set)
 	}
 	for i := range len(s) {
-		if strings.IndexByte(some, s[i]) >= 0 {
+		if strings.IndexByte(set, s[i]) >= 0 {
 			return i
 		}
 	}
@@ -206,12 +206,12 @@ func isASCII(s string) bool {
 	return true
 }
 
-// trimBytes takes away the bytes at both ends of s that are one of some.
-func trimBytes(s, some string) string {
-	for s != "" && strings.IndexByte(some, s[0]) >= 0 {
+// trimBytes removes the leading and trailing bytes of s that occur in set.
+func trimBytes(s, set string) string {
+	for s != "" && strings.IndexByte(set, s[0]) >= 0 {
 		s = s[1:]
 	}
-	for s != "" && strings.IndexByte(some, s[len(s)-1]) >= 0 {
+	for s != "" && strings.IndexByte(set, s[len(s)-1]) >= 0 {
 		s = s[:len(s)-1]
 	}
 	return s

@@ -13,19 +13,19 @@ import (
 	"vermilion/internal/search/expression"
 )
 
-// reducer makes one value of the rows in a group.
+// A reducer is an aggregate function. It reduces the rows of one group to a single value.
 type reducer interface {
 	add(r *row) cost
 	result() expression.Value
 }
 
-// cost is what a reducer has spent on a row, in bytes.
+// cost is the number of bytes that a reducer read and retained for one row.
 type cost struct{ read, kept int }
 
-// reading is the cost of a reducer that looks at a value and keeps nothing.
-func reading(v expression.Value) cost { return cost{read: sizeOf(v) - valueBytes} }
+// readCost returns the cost of reading v without retaining anything.
+func readCost(v expression.Value) cost { return cost{read: sizeOf(v) - valueBytes} }
 
-// compile returns what makes the reducer for a group.
+// compile returns a constructor that creates the reducer for each group.
 func (r *reduce) compile(p *Plan) (func() reducer, error) {
 	name := strings.ToUpper(r.name)
 	if name == "COUNT" {
@@ -37,9 +37,9 @@ func (r *reduce) compile(p *Plan) (func() reducer, error) {
 	if name == "COLLECT" {
 		return newCollect(r, p)
 	}
-	make := simpleReducers[name]
+	construct := simpleReducers[name]
 	special := specialReducers[name]
-	if make == nil && special == nil {
+	if construct == nil && special == nil {
 		return nil, errors.New("SEARCH_REDUCER_NOT_FOUND No such reducer: " + r.name)
 	}
 	a := &arguments.Reader{Args: r.args, MaxInt: math.MaxUint32}
@@ -50,10 +50,10 @@ func (r *reduce) compile(p *Plan) (func() reducer, error) {
 	if special != nil {
 		return special(r, p, a, column)
 	}
-	return func() reducer { return make(column) }, nil
+	return func() reducer { return construct(column) }, nil
 }
 
-// property returns the column that the next argument names.
+// property consumes a property name and returns its column.
 func (r *reduce) property(p *Plan, a *arguments.Reader) (int, error) {
 	if a.Remaining() == 0 {
 		return 0, errors.New("SEARCH_PARSE_ARGS Missing arguments for " + r.name)
@@ -61,7 +61,7 @@ func (r *reduce) property(p *Plan, a *arguments.Reader) (int, error) {
 	return p.reducerInput(string(a.Next()), r.name)
 }
 
-// reducerInput returns the column that an argument of a reducer names. clause is where the argument stands.
+// reducerInput returns the column that a reducer argument names. clause is used in error messages.
 func (p *Plan) reducerInput(arg, clause string) (int, error) {
 	name, err := p.steps.propertyName(arg, clause)
 	if err != nil {
@@ -74,15 +74,16 @@ func (p *Plan) reducerInput(arg, clause string) (int, error) {
 	return i, nil
 }
 
-// end returns an error if there are more arguments.
-func (r *reduce) end(a *arguments.Reader) error {
+// expectEnd returns an error if any arguments remain.
+func (r *reduce) expectEnd(a *arguments.Reader) error {
 	if a.Remaining() == 0 {
 		return nil
 	}
-	return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for %s", a.Args[a.Pos], a.Pos, r.name)
+	return fmt.Errorf("SEARCH_ARG_UNRECOGNIZED Unknown argument `%s` at position %d for %s",
+		a.Args[a.Pos], a.Pos, r.name)
 }
 
-// simpleReducers need nothing but a column.
+// simpleReducers are the reducers whose only argument is a column.
 var simpleReducers = map[string]func(column int) reducer{
 	"SUM":               func(c int) reducer { return &sum{column: c} },
 	"AVG":               func(c int) reducer { return &sum{column: c, mean: true} },
@@ -103,7 +104,7 @@ func (c *count) add(*row) cost {
 
 func (c *count) result() expression.Value { return expression.NumberValue(float64(c.n)) }
 
-// sum adds numbers up, or calculates their mean. Without any number the result is none.
+// sum implements SUM and AVG. The result is NaN if the group has no numeric value.
 type sum struct {
 	column int
 	mean   bool
@@ -112,7 +113,7 @@ type sum struct {
 }
 
 func (s *sum) add(r *row) cost {
-	if s.column < len(r.values) && r.values[s.column].Kind == expression.Number { // spares copying the value
+	if s.column < len(r.values) && r.values[s.column].Kind == expression.Number { // avoids copying the value
 		s.n++
 		s.total += r.values[s.column].Number
 		return cost{}
@@ -122,7 +123,7 @@ func (s *sum) add(r *row) cost {
 		s.n++
 		s.total += f
 	}
-	return reading(v)
+	return readCost(v)
 }
 
 func (s *sum) result() expression.Value {
@@ -135,7 +136,7 @@ func (s *sum) result() expression.Value {
 	return expression.NumberValue(s.total)
 }
 
-// extreme finds the smallest number, or the largest one if sign is 1.
+// extreme implements MIN (sign is -1) and MAX (sign is 1).
 type extreme struct {
 	column int
 	value  float64
@@ -147,12 +148,12 @@ func (e *extreme) add(r *row) cost {
 	if f, ok := v.ToNumber(); ok && (f-e.value)*e.sign > 0 {
 		e.value = f
 	}
-	return reading(v)
+	return readCost(v)
 }
 
 func (e *extreme) result() expression.Value { return expression.NumberValue(e.value) }
 
-// deviation calculates the standard deviation of a sample, by Welford's method.
+// deviation implements STDDEV, the sample standard deviation, with Welford's online algorithm.
 type deviation struct {
 	column        int
 	n             float64
@@ -163,13 +164,13 @@ func (d *deviation) add(r *row) cost {
 	v := r.value(d.column)
 	f, ok := v.ToNumber()
 	if !ok {
-		return reading(v)
+		return readCost(v)
 	}
 	d.n++
 	before := f - d.mean
 	d.mean += before / d.n
 	d.squares += before * (f - d.mean)
-	return reading(v)
+	return readCost(v)
 }
 
 func (d *deviation) result() expression.Value {
@@ -179,7 +180,7 @@ func (d *deviation) result() expression.Value {
 	return expression.NumberValue(math.Sqrt(d.squares / (d.n - 1)))
 }
 
-// toList collects the different values.
+// toList implements TOLIST, which collects the distinct values.
 type toList struct {
 	column int
 	seen   map[string]struct{}
@@ -189,12 +190,12 @@ type toList struct {
 
 func (t *toList) add(r *row) cost {
 	v := r.value(t.column)
-	c := reading(v)
+	c := readCost(v)
 	switch v.Kind {
 	case expression.Missing:
 	case expression.List:
-		for _, part := range v.List {
-			c.kept += t.put(part)
+		for _, elem := range v.List {
+			c.kept += t.put(elem)
 		}
 	default:
 		c.kept = t.put(v)
@@ -202,7 +203,7 @@ func (t *toList) add(r *row) cost {
 	return c
 }
 
-// put adds a value unless the list has it, and returns how many bytes that takes.
+// put appends v unless the list already contains it, and returns the number of bytes retained.
 func (t *toList) put(v expression.Value) int {
 	t.key = appendKey(t.key[:0], v)
 	if _, has := t.seen[string(t.key)]; has {
@@ -217,7 +218,7 @@ func (t *toList) result() expression.Value {
 	return expression.Value{Kind: expression.List, List: t.list}
 }
 
-// distinct counts the different values.
+// distinct implements COUNT_DISTINCT, an exact count of the distinct values.
 type distinct struct {
 	column int
 	seen   map[string]struct{}
@@ -229,7 +230,7 @@ func (d *distinct) add(r *row) cost {
 	if v.Kind <= expression.Null {
 		return cost{}
 	}
-	c := reading(v)
+	c := readCost(v)
 	d.key = appendKey(d.key[:0], v)
 	if _, has := d.seen[string(d.key)]; !has {
 		d.seen[string(d.key)] = struct{}{}
@@ -240,8 +241,8 @@ func (d *distinct) add(r *row) cost {
 
 func (d *distinct) result() expression.Value { return expression.NumberValue(float64(len(d.seen))) }
 
-// distinctish estimates the number of different values in 256 bytes: HyperLogLog with the registers and the hash of
-// Redis, so that it is wrong by as much.
+// distinctish implements COUNT_DISTINCTISH with a 256-byte HyperLogLog (Flajolet et al. 2007). It uses the same
+// registers and hash function as RediSearch, so that the estimates are equal.
 type distinctish struct {
 	column    int
 	registers [1 << registerBits]uint8
@@ -259,10 +260,10 @@ func (d *distinctish) add(r *row) cost {
 	register := &d.registers[folded>>(32-registerBits)]
 	rank := min(bits.TrailingZeros32(folded), 32-registerBits) + 1
 	*register = max(*register, uint8(rank))
-	return reading(v)
+	return readCost(v)
 }
 
-// hash is FNV-1a, which goes on from h.
+// hash continues the FNV-1a hash h over v.
 func hash(v expression.Value, h uint64) uint64 {
 	switch v.Kind {
 	case expression.Number:
@@ -276,8 +277,8 @@ func hash(v expression.Value, h uint64) uint64 {
 			h = (h ^ uint64(v.Text[i])) * 0x100000001b3
 		}
 	case expression.List, expression.Map:
-		for _, part := range v.List {
-			h = hash(part, h)
+		for _, elem := range v.List {
+			h = hash(elem, h)
 		}
 	}
 	return h
@@ -302,7 +303,7 @@ func (d *distinctish) result() expression.Value {
 	return expression.NumberValue(math.Floor(estimate))
 }
 
-// specialReducers have more arguments than a column.
+// specialReducers are the reducers that take further arguments after the column.
 var specialReducers = map[string]func(r *reduce, p *Plan, a *arguments.Reader, column int) (func() reducer, error){
 	"QUANTILE": newQuantile, "FIRST_VALUE": newFirst, "RANDOM_SAMPLE": newSample,
 }
@@ -321,7 +322,7 @@ func newSample(r *reduce, _ *Plan, a *arguments.Reader, column int) (func() redu
 	return func() reducer { return &sample{column: column, size: n} }, nil
 }
 
-// sample chooses some values, each with the same chance.
+// sample implements RANDOM_SAMPLE by reservoir sampling.
 type sample struct {
 	column, size int
 	seen         int
@@ -333,7 +334,7 @@ func (s *sample) add(r *row) cost {
 	if v.Kind == expression.Missing {
 		return cost{}
 	}
-	c := reading(v)
+	c := readCost(v)
 	s.seen++
 	if len(s.list) < s.size {
 		s.list = append(s.list, v)
@@ -354,38 +355,38 @@ func newQuantile(r *reduce, _ *Plan, a *arguments.Reader, column int) (func() re
 	if err != nil {
 		return nil, err
 	}
-	share, ok := expression.TextValue(string(text)).ToNumber()
+	fraction, ok := expression.TextValue(string(text)).ToNumber()
 	if !ok {
 		return nil, arguments.BadArgs(r.name, arguments.ReasonType)
 	}
-	if !(share >= 0 && share <= 1) {
+	if !(fraction >= 0 && fraction <= 1) {
 		return nil, errors.New("SEARCH_PARSE_ARGS Percentage must be between 0.0 and 1.0")
 	}
-	if a.Remaining() > 0 { // how exact Redis shall be; here the result is exact
+	if a.Remaining() > 0 { // the resolution is validated but unused, because the result is exact
 		if n, err := a.Integer("<resolution>", 0); err != nil {
 			return nil, err
 		} else if n < 1 || n > maxSample {
 			return nil, errors.New("SEARCH_PARSE_ARGS Invalid resolution")
 		}
 	}
-	return func() reducer { return &quantile{column: column, share: share} }, r.end(a)
+	return func() reducer { return &quantile{column: column, fraction: fraction} }, r.expectEnd(a)
 }
 
-// quantile finds the number that a share of all numbers is not larger than.
+// quantile implements QUANTILE exactly, by sorting all values and taking the nearest rank.
 type quantile struct {
-	column  int
-	share   float64
-	numbers []float64
+	column   int
+	fraction float64
+	numbers  []float64
 }
 
 func (q *quantile) add(r *row) cost {
 	v := r.value(q.column)
-	c := reading(v)
+	c := readCost(v)
 	if v.Kind != expression.List {
 		v.List = []expression.Value{v}
 	}
-	for _, part := range v.List {
-		if f, ok := part.ToNumber(); ok {
+	for _, elem := range v.List {
+		if f, ok := elem.ToNumber(); ok {
 			q.numbers = append(q.numbers, f)
 			c.kept += 8
 		}
@@ -398,7 +399,7 @@ func (q *quantile) result() expression.Value {
 		return expression.NumberValue(math.NaN())
 	}
 	slices.Sort(q.numbers)
-	i := int(math.Ceil(q.share*float64(len(q.numbers)))) - 1
+	i := int(math.Ceil(q.fraction*float64(len(q.numbers)))) - 1
 	return expression.NumberValue(q.numbers[max(0, i)])
 }
 
@@ -414,16 +415,17 @@ func newFirst(r *reduce, p *Plan, a *arguments.Reader, column int) (func() reduc
 			a.Accept("ASC")
 		}
 	}
-	return func() reducer { made := f; return &made }, r.end(a)
+	return func() reducer { created := f; return &created }, r.expectEnd(a)
 }
 
-// first finds the value of the first row, or of the first one in the order of another column.
+// first implements FIRST_VALUE. It returns the value of the first row, either in input order or in the order of the BY
+// column.
 type first struct {
-	column, by int // by -1: the order in which rows come
+	column, by int // by is -1 for input order
 	descending bool
 	has        bool
 	value, key expression.Value
-	largest    int // bytes that value and key have had
+	largest    int // high-water mark of the size of value and key
 }
 
 func (f *first) add(r *row) cost {
@@ -440,17 +442,17 @@ func (f *first) add(r *row) cost {
 		if f.descending {
 			n = -n
 		}
-		if f.key.Kind <= expression.Null { // any value is better than none
+		if f.key.Kind <= expression.Null { // any key takes precedence over a null key
 			n = -n
 		}
 		if n >= 0 {
-			return reading(key)
+			return readCost(key)
 		}
 	}
 	return f.take(v, key)
 }
 
-// take makes v the value.
+// take makes v the current result.
 func (f *first) take(v, key expression.Value) cost {
 	size := sizeOf(v) + sizeOf(key)
 	c := cost{read: size, kept: max(size-f.largest, 0)}

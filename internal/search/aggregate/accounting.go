@@ -1,0 +1,105 @@
+package aggregate
+
+import (
+	"fmt"
+	"unsafe"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/search/expression"
+)
+
+// Approximate sizes in bytes, for memory accounting.
+const (
+	valueBytes    = int(unsafe.Sizeof(expression.Value{}))
+	entryBytes    = 48  // a map entry, excluding its key
+	groupBytes    = 96  // a group, excluding its values and reducers
+	reducerBytes  = 128 // a reducer and the reference to it
+	planNodeBytes = 256 // a step, field or reducer in the plan
+)
+
+var errPipelineTooLong = fmt.Errorf("SEARCH_LIMIT_OVER An aggregation can have at most %d steps, fields and reducers",
+	budget.MaxParts)
+
+// account charges the time and memory that a plan uses to the command's budget.
+type account struct {
+	*budget.Budget
+	row     int // bytes charged for the current row; released when the next row begins
+	largest int // size of the largest field loaded into the current row
+}
+
+// beginRow releases the memory charged for the previous row. Operators call it before producing a row.
+func (a *account) beginRow() {
+	a.Free(a.row)
+	a.row, a.largest = 0, 0
+}
+
+// beginBufferedRow is like beginRow for a row that an operator has buffered, and for which size bytes are already
+// charged.
+func (a *account) beginBufferedRow(size int) {
+	a.beginRow()
+	a.row = size
+}
+
+// hold charges a value that is stored in the current row, and reports whether the plan is still within budget.
+func (a *account) hold(v expression.Value) bool {
+	size := sizeOf(v)
+	a.row += size
+	return a.Alloc(size) && a.Scan(size-valueBytes)
+}
+
+// load is like hold for a document field. It raises the step allowance in proportion to the row's largest field. The
+// sum of the fields is not used, because a query can load the same field under many names.
+func (a *account) load(v expression.Value) bool {
+	if size := sizeOf(v); size > a.largest {
+		a.AllowSteps(budget.Product(size-a.largest, budget.StepsPerByte))
+		a.largest = size
+	}
+	return a.hold(v)
+}
+
+// sizeOf returns the size of v in bytes. Memory shared with other values is included, because a reply would repeat it.
+func sizeOf(v expression.Value) int {
+	return valueBytes + len(v.Text) + len(v.Source) + sizeOfAll(v.List)
+}
+
+func sizeOfAll(values []expression.Value) (n int) {
+	for i := range values {
+		n += sizeOf(values[i])
+	}
+	return n
+}
+
+// checkSize returns an error if the pipeline is so long that planning it, or passing a row through it, would take too
+// much time or stack space.
+func (s *Steps) checkSize() error {
+	nodes, source := s.size()
+	if nodes > budget.MaxParts {
+		return errPipelineTooLong
+	}
+	s.Budget.Parse(source)
+	return s.Budget.Err()
+}
+
+// Bytes estimates the memory used by the steps and their plan, excluding rows.
+func (s *Steps) Bytes() int {
+	nodes, source := s.size()
+	return nodes*planNodeBytes + budget.TreeBytes(source)
+}
+
+// size returns the total number of steps, fields and reducers, and the total length of all expressions.
+func (s *Steps) size() (nodes, source int) {
+	nodes = len(s.list)
+	for _, step := range s.list {
+		switch step := step.(type) {
+		case *load:
+			nodes += len(step.fields)
+		case *group:
+			nodes += len(step.properties) + len(step.reducers)
+		case *apply:
+			source += len(step.source)
+		case *filter:
+			source += len(step.source)
+		}
+	}
+	return nodes, source
+}

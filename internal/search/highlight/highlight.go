@@ -1,0 +1,222 @@
+// Package highlight implements the HIGHLIGHT and SUMMARIZE options of FT.SEARCH. Highlighting wraps the matched terms
+// of a text in tags. Summarizing reduces the text to a snippet of the best fragments.
+//
+//	text       Red foxes run. The forest was old, and at the river a fox slept
+//	highlight  Red <b>foxes</b> run. The forest was old, and at the river a <b>fox</b> slept
+//	summarize  <b>foxes</b> run. The forest... at the river a <b>fox</b>...
+//
+// A fragment is a group of nearby matches with some context. Its score is the sum of the IDFs of its distinct terms.
+// The context is measured in bytes, assuming six bytes per word, and is then trimmed to a word boundary. This is the
+// algorithm of RediSearch.
+package highlight
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"unicode/utf8"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/search/analysis"
+)
+
+// Style holds the HIGHLIGHT and SUMMARIZE options.
+type Style struct {
+	Highlight   bool // wrap each match in Open and Close
+	Open, Close string
+
+	Summarize    bool   // return only fragments
+	MaxFragments int    // FRAGS: maximum number of fragments
+	FragmentLen  int    // LEN: approximate number of context words per fragment
+	Separator    string // appended to each fragment
+}
+
+// Match is an occurrence of a query term in a text.
+type Match struct {
+	From     int     // byte offset of the start
+	To       int     // byte offset of the end if the text has no separators between words, otherwise 0
+	Position int     // token position
+	Term     int     // identifies the query term
+	IDF      float32 // inverse document frequency of the term; fragments with rare terms are preferred
+}
+
+const (
+	maxMatchDistance = 8 // maximum position difference between consecutive matches of a fragment
+	bytesPerWord     = 6 // assumed length of a word
+)
+
+// MaxGrowth returns an upper bound on the bytes of tags and separators that Append adds to a text with n matches.
+func (s *Style) MaxGrowth(n int) int {
+	perMatch := 0
+	if s.Highlight {
+		perMatch += len(s.Open) + len(s.Close)
+	}
+	if s.Summarize {
+		perMatch += len(s.Separator)
+	}
+	return budget.Product(n, perMatch)
+}
+
+// Append appends the highlighted or summarized text to dst. The matches must be in text order.
+func (s *Style) Append(dst, text []byte, matches []Match) []byte {
+	fragments := buildFragments(text, matches)
+	switch {
+	case len(fragments) == 0 && s.Summarize && !s.Highlight:
+		return s.appendLead(dst, text)
+	case len(fragments) == 0:
+		return append(dst, text...)
+	case !s.Summarize:
+		at := 0
+		for _, p := range fragments {
+			dst = s.appendHighlighted(dst, text[:p.to], at, p.matches)
+			at = p.to
+		}
+		return append(dst, text[at:]...)
+	}
+	best := s.bestFragments(fragments)
+	for i, p := range best {
+		lo, hi := 0, len(text)-1
+		if i > 0 {
+			lo = best[i-1].to
+		}
+		if i+1 < len(best) {
+			hi = best[i+1].from
+		}
+		from, to := p.withContext(text, lo, hi, s.FragmentLen)
+		start := len(dst)
+		dst = append(s.appendHighlighted(dst, text[:p.to], from, p.matches), text[p.to:to]...)
+		dst = append(dst[:start+collapseSpaces(dst[start:])], s.Separator...)
+	}
+	return dst
+}
+
+// A fragment is a range of the text with matches that are close to each other.
+type fragment struct {
+	from, to     int // byte range from the first match to the end of the last match
+	matches      []span
+	unmatched    int // number of unmatched words between the matches
+	lastPosition int // token position of the last match
+	score        float32
+	unspaced     bool // the text has no separators between its words
+}
+
+// span is the byte range of a match and its query term.
+type span struct{ from, to, term int }
+
+// buildFragments groups the matches into fragments.
+func buildFragments(text []byte, matches []Match) (fragments []fragment) {
+	for _, w := range matches {
+		n := len(fragments) - 1
+		if n >= 0 && w.From < fragments[n].to { // merge overlapping matches
+			p := &fragments[n]
+			p.to = max(p.to, w.To)
+			p.matches[len(p.matches)-1].to = p.to
+			continue
+		}
+		to := max(w.From, w.To)
+		for w.To == 0 && to < len(text) && !analysis.IsSeparator(text[to]) {
+			to++
+		}
+		if n < 0 || w.Position-fragments[n].lastPosition > maxMatchDistance {
+			fragments = append(fragments, fragment{from: w.From, lastPosition: w.Position - 1, unspaced: w.To != 0})
+			n++
+		}
+		p := &fragments[n]
+		if !slices.ContainsFunc(p.matches, func(s span) bool { return s.term == w.Term }) {
+			p.score += w.IDF
+		}
+		p.matches = append(p.matches, span{w.From, to, w.Term})
+		p.unmatched += w.Position - p.lastPosition - 1
+		p.to, p.lastPosition = to, w.Position
+	}
+	return fragments
+}
+
+// bestFragments returns the highest-scoring fragments in text order.
+func (s *Style) bestFragments(fragments []fragment) []fragment {
+	if len(fragments) <= s.MaxFragments {
+		return fragments
+	}
+	slices.SortStableFunc(fragments, func(a, b fragment) int { return cmp.Compare(b.score, a.score) })
+	best := fragments[:s.MaxFragments]
+	slices.SortFunc(best, func(a, b fragment) int { return a.from - b.from })
+	return best
+}
+
+// withContext returns the byte range of the fragment extended by context. The context stays between the offsets lo and
+// hi.
+func (p *fragment) withContext(text []byte, lo, hi, words int) (from, to int) {
+	if words <= p.unmatched {
+		return p.from, p.to
+	}
+	more := (words - p.unmatched) / 2
+	more = min(more, len(text)) * bytesPerWord
+	if p.unspaced {
+		from, to = runeStart(text, max(p.from-more, lo)), runeStart(text, min(p.to+more, hi))
+		return min(from, p.from), max(to, p.to)
+	}
+	for from = max(p.from-more, lo); from < p.from && !analysis.IsSeparator(text[from]); from++ {
+	}
+	for ; from < p.from && analysis.IsSeparator(text[from]); from++ {
+	}
+	last := min(p.to+more, hi) // offset of the last byte to include
+	for ; last > p.to && !analysis.IsSeparator(text[last]); last-- {
+	}
+	for ; last > p.to && analysis.IsSeparator(text[last]); last-- {
+	}
+	return from, max(last+1, p.to)
+}
+
+// runeStart returns the offset of the first byte of the UTF-8 character that contains text[at].
+func runeStart(text []byte, at int) int {
+	for at > 0 && !utf8.RuneStart(text[at]) {
+		at--
+	}
+	return at
+}
+
+// appendHighlighted appends text[at:] to dst, with tags around the matches if highlighting is enabled.
+func (s *Style) appendHighlighted(dst, text []byte, at int, words []span) []byte {
+	if !s.Highlight {
+		return append(dst, text[at:]...)
+	}
+	for _, w := range words {
+		dst = append(append(dst, text[at:w.from]...), s.Open...)
+		dst = append(append(dst, text[w.from:w.to]...), s.Close...)
+		at = w.to
+	}
+	return append(dst, text[at:]...)
+}
+
+// appendLead appends the start of a text, as the summary of a text without matches.
+func (s *Style) appendLead(dst, text []byte) []byte {
+	start := len(dst)
+	if words := min(s.FragmentLen, len(text)) * min(s.MaxFragments, len(text)); words < len(text) {
+		text = text[:min((words+1)*bytesPerWord, len(text))]
+	}
+	dst = append(dst, text...)
+	n := collapseSpaces(dst[start:])
+	for n > 1 && !analysis.IsSeparator(dst[start+n-1]) {
+		n--
+	}
+	return dst[:start+len(bytes.TrimRight(dst[start:start+n], spaces))]
+}
+
+const spaces = " \t\n\v\f\r"
+
+// collapseSpaces replaces each run of white space in b with one space, in place, and returns the new length.
+func collapseSpaces(b []byte) (n int) {
+	wasSpace := false
+	for _, c := range b {
+		isSpace := bytes.IndexByte([]byte(spaces), c) >= 0
+		if isSpace {
+			c = ' '
+		}
+		if !isSpace || !wasSpace {
+			b[n] = c
+			n++
+		}
+		wasSpace = isSpace
+	}
+	return n
+}
