@@ -32,8 +32,8 @@ type History struct {
 // NewHistory returns a history with a new ID and no previous ID.
 func NewHistory() History { return History{ID: NewID(), PrevID: NoID, PrevEnd: -1} }
 
-// WithID returns the history of the stream after it switches to the replication ID id at offset.
-func (h History) WithID(id string, offset int64) History {
+// withID returns the history of the stream after it switches to the replication ID id at offset.
+func (h History) withID(id string, offset int64) History {
 	return History{ID: id, PrevID: h.ID, PrevEnd: offset}
 }
 

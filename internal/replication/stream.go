@@ -101,7 +101,7 @@ func (s *Stream) Resize(backlogSize int64) {
 // server or its master has been promoted.
 func (s *Stream) ShiftID(id string) {
 	s.mu.Lock()
-	s.history = s.history.WithID(id, s.offset)
+	s.history = s.history.withID(id, s.offset)
 	s.mu.Unlock()
 }
 
