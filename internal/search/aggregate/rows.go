@@ -276,6 +276,7 @@ func (l *loader) next() (*row, error) {
 	}
 }
 
+// load reads the fields of the row's document into r, and reports whether the document still exists.
 func (l *loader) load(r *row) (exists bool) {
 	if l.loadDirect(r) {
 		return true
@@ -324,6 +325,7 @@ func (l *loader) setAny(r *row, name string, value []byte) {
 	l.set(r, i, valueOf(value, schema.Text))    // numbers are loaded as strings too, so SORTBY orders them as strings
 }
 
+// valueOf converts the stored text of a field to a Value. A nil text is null.
 func valueOf(text []byte, kind schema.Kind) expression.Value {
 	if text == nil {
 		return expression.Value{Kind: expression.Null}

@@ -83,24 +83,24 @@ func (s *Steps) KeepLoads() {
 	s.onlyCount = false
 }
 
-// DocumentsNeeded returns how many of the all matching documents suffice to produce every row, provided that none has
-// been deleted. It returns all if the number depends on the contents of the rows.
-func (s *Steps) DocumentsNeeded(all int) int {
+// DocumentsNeeded returns how many of total matching documents suffice to produce every row, provided that none has
+// been deleted. It returns total if the number depends on the contents of the rows.
+func (s *Steps) DocumentsNeeded(total int) int {
 	if s.WithCount {
-		return all
+		return total
 	}
 	for _, step := range s.list {
 		switch step := step.(type) {
 		case *group, *filter:
-			return all
+			return total
 		case *arrange:
 			if step.keys != nil || step.limit == 0 {
-				return all
+				return total
 			}
-			all = min(all, step.offset+step.limit)
+			total = min(total, step.offset+step.limit)
 		}
 	}
-	return all
+	return total
 }
 
 // Pushdown returns the steps that can run on a subset of the documents, such as one master's share, to discard

@@ -30,6 +30,7 @@ func AppendEncoded(dst []float64, text string, flat bool) ([]float64, error) {
 	return dst, nil
 }
 
+// parseShape parses and validates a shape in WKT, and returns its rings and its edges.
 func parseShape(text string, flat bool) ([][]coord, *shape, error) {
 	rings, err := parse(text)
 	if err != nil {

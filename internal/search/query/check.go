@@ -120,6 +120,7 @@ func (n *GeoRadius) Check() error {
 	return nil
 }
 
+// checkVector validates the parameters of a KNN or range query and the name of its distance field.
 func (c *checker) checkVector(
 	a *Attributes, s *VectorParams, field int, vector []byte, isRange bool, filter Node,
 ) error {

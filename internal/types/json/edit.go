@@ -43,15 +43,15 @@ func (p *Path) Edit(
 // changeSteps is the fixed cost of editing one node.
 const changeSteps = 8
 
-// Charge charges the budget in advance for editing all selected nodes, each of which may grow by more bytes. It reports
-// whether the command is still within budget. The growth of one node is free, because the request already contained
-// those bytes.
-func (s *Selection) Charge(more int) bool {
+// Charge charges the budget in advance for editing all selected nodes, each of which may grow by growthPerNode bytes.
+// It reports whether the command is still within budget. The growth of one node is free, because the request already
+// contained those bytes.
+func (s *Selection) Charge(growthPerNode int) bool {
 	b := s.query.budget
 	if len(s.found) <= 1 || b == nil {
 		return b.Err() == nil
 	}
-	growth := budget.Product(more, len(s.found)-1)
+	growth := budget.Product(growthPerNode, len(s.found)-1)
 	if !b.Alloc(growth) {
 		return false
 	}
@@ -70,7 +70,7 @@ func (s *Selection) Charge(more int) bool {
 			continue
 		}
 		repeats++
-		b.Scan(budget.Product(repeats, more))
+		b.Scan(budget.Product(repeats, growthPerNode))
 	}
 	return b.Err() == nil
 }

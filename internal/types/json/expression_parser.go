@@ -298,14 +298,14 @@ func (x *exprParser) operand() (t term, ok bool) {
 // literal parses an array or object literal. Its strings may use single or double quotes.
 func (x *exprParser) literal() (Value, bool) {
 	var b []byte
-	closing, first, n := "]", byte(tagArray8), 0
+	closing, baseTag, n := "]", byte(tagArray8), 0
 	if x.text[x.pos] == '{' {
-		closing, first = "}", tagObject8
+		closing, baseTag = "}", tagObject8
 	}
 	x.pos++
 	b = append(b, 0, 0)
 	for more := !x.symbol(closing); more; n++ {
-		if first == tagObject8 {
+		if baseTag == tagObject8 {
 			key, ok := x.constant()
 			if !ok || key.Kind() != String || !x.symbol(":") {
 				return nil, false
@@ -323,7 +323,7 @@ func (x *exprParser) literal() (Value, bool) {
 		}
 	}
 	x.unreadSpaces()
-	return closeContainer(b, 0, first, n), true
+	return closeContainer(b, 0, baseTag, n), true
 }
 
 func (x *exprParser) constant() (Value, bool) {

@@ -26,6 +26,7 @@ type term struct {
 	condition condition // set while parsing if the operand turned out to be a parenthesized condition
 }
 
+// conditionOf builds a condition from the child tokens of a filter.
 func conditionOf(tokens []token) condition {
 	c := condition{nil}
 	for len(tokens) > 0 {
@@ -175,6 +176,7 @@ func (t *term) evaluate(v Value, in query) result {
 	return result{values: t.appendFound(nil, v, in), computed: t.value != nil}
 }
 
+// anyOf reports whether the comparison holds for any pair of values from left and right.
 func (t *test) anyOf(operator tokenKind, left, right []Value, in query) bool {
 	if len(right) == 0 {
 		return false

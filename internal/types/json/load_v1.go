@@ -46,6 +46,7 @@ func appendNode(b []byte, from object.Reader, depth int) ([]byte, error) {
 	return nil, fmt.Errorf("JSON document has a node of unknown type %d", kind)
 }
 
+// appendNodes reads an array, or an object if members is set, and appends it to b as JSON text.
 func appendNodes(b []byte, from object.Reader, members bool, depth int) ([]byte, error) {
 	n, err := from.Uint()
 	if err != nil {

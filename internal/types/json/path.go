@@ -81,6 +81,7 @@ func IsLegacy(path []byte) bool {
 // IsRoot reports whether path is "$" or ".", which select the whole document.
 func IsRoot(path []byte) bool { return string(path) == "$" || string(path) == "." }
 
+// stepsOf builds the segments of a path from its tokens.
 func stepsOf(tokens []token) (steps []pathStep) {
 	for len(tokens) > 0 {
 		t, inner := tokens[0], tokens[1:tokens[0].size]

@@ -37,9 +37,9 @@ func (v Value) InPrecision(b []byte, p *Precision) (result Value, ok bool) {
 	if !v.isContainer() {
 		return append(b, v[:v.Size()]...), true
 	}
-	from, n, numbers, first := len(b), 0, true, byte(tagArray8)
+	from, n, numbers, baseTag := len(b), 0, true, byte(tagArray8)
 	if v[0] >= tagObject8 {
-		numbers, first = false, tagObject8
+		numbers, baseTag = false, tagObject8
 	}
 	for it := v.Elements(); it.Next(); n++ {
 		k := it.Value.Kind()
@@ -59,7 +59,7 @@ func (v Value) InPrecision(b []byte, p *Precision) (result Value, ok bool) {
 			return nil, false
 		}
 	}
-	return closeContainer(b, from, first, n), true
+	return closeContainer(b, from, baseTag, n), true
 }
 
 // append appends f as a tagged value in the format p.

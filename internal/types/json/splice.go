@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// splice replaces the n bytes at offset at with the bytes in with. parent is the enclosing entry of e.ancestors, whose
-// element count changes by more.
-func (e *Editor) splice(at, n int, with []byte, parent, more int) {
-	e.move(at, n, len(with), parent)
-	copy(e.doc[at:], with)
-	e.resize(parent, len(with)-n, more)
+// splice replaces the n bytes at offset at with data. parent is the enclosing entry of e.ancestors, whose element count
+// changes by countDelta.
+func (e *Editor) splice(at, n int, data []byte, parent, countDelta int) {
+	e.move(at, n, len(data), parent)
+	copy(e.doc[at:], data)
+	e.resize(parent, len(data)-n, countDelta)
 }
 
 // move resizes the oldSize bytes at offset at to n bytes. It shifts the following bytes up to the end of the innermost
@@ -19,29 +19,29 @@ func (e *Editor) move(at, oldSize, n, parent int) {
 	for parent != 0 && !e.ancestors[parent-1].chunk {
 		parent = e.ancestors[parent-1].parent
 	}
-	end, by := e.size, n-oldSize
+	end, delta := e.size, n-oldSize
 	if parent == 0 {
-		e.size += by
+		e.size += delta
 		if e.size > len(e.doc) {
 			e.doc = e.Grow(e.size)
 		}
 	} else {
 		from := e.ancestors[parent-1].at
-		if available := chunk(e.doc[from:]).spare(); by > available {
-			e.enlarge(parent, by-available)
+		if available := chunk(e.doc[from:]).spare(); delta > available {
+			e.enlarge(parent, delta-available)
 		}
 		r := chunk(e.doc[from:])
 		end = from + r.end()
 		e.BeforeWrite(from, from+chunkHeader)
-		r.setEnd(r.end() + by)
-		e.freed -= by
+		r.setEnd(r.end() + delta)
+		e.freed -= delta
 	}
-	if by == 0 {
+	if delta == 0 {
 		e.BeforeWrite(at, at+n)
 		return
 	}
-	e.BeforeWrite(at, max(end, end+by))
-	copy(e.doc[at+n:end+by], e.doc[at+oldSize:end])
+	e.BeforeWrite(at, max(end, end+delta))
+	copy(e.doc[at+n:end+delta], e.doc[at+oldSize:end])
 }
 
 // enlarge grows a chunk by at least n bytes. It takes free space from a nearby later chunk if possible. Otherwise it
@@ -82,23 +82,23 @@ func (e *Editor) stealSpace(from, reach, parent, n int) (got int) {
 	return 0
 }
 
-// resize updates the headers of the enclosing containers, up to the innermost chunk. Their sizes change by by bytes,
-// and the element count of the innermost container changes by more.
-func (e *Editor) resize(parent, by, more int) {
+// resize updates the headers of the enclosing containers, up to the innermost chunk. Their sizes change by delta bytes,
+// and the element count of the innermost container changes by countDelta.
+func (e *Editor) resize(parent, delta, countDelta int) {
 	for ; parent != 0; parent = e.ancestors[parent-1].parent {
 		c := e.ancestors[parent-1]
 		if !c.chunk {
-			by += e.resizeContainer(parent, by, more)
-			more = 0
+			delta += e.resizeContainer(parent, delta, countDelta)
+			countDelta = 0
 			continue
 		}
 		r, large := chunk(e.doc[c.at:]), e.ancestors[c.parent-1].at
 		v := Value(e.doc[large:])
-		if more != 0 {
+		if countDelta != 0 {
 			e.BeforeWrite(c.at, c.at+chunkHeader)
-			r.setLen(r.len() + more)
+			r.setLen(r.len() + countDelta)
 			e.BeforeWrite(large, large+headerSize[chunked])
-			v.setLen(v.Len() + more)
+			v.setLen(v.Len() + countDelta)
 		}
 		if r.isLarge(chunkSize(v.Size())) {
 			e.noteLarge(parent)
@@ -108,12 +108,12 @@ func (e *Editor) resize(parent, by, more int) {
 }
 
 // resizeContainer updates the header of one container and returns the number of bytes by which the header grew.
-func (e *Editor) resizeContainer(parent, by, more int) (extra int) {
+func (e *Editor) resizeContainer(parent, delta, countDelta int) (extra int) {
 	c := e.ancestors[parent-1]
 	v := Value(e.doc[c.at:])
-	first, old := v.baseTag(), v.width()
+	baseTag, old := v.baseTag(), v.width()
 	begin, size := v.content()
-	size += by
+	size += delta
 	width, n := max(old, widthFor(size)), 0
 	extra = headerSize[width] - headerSize[old]
 	if extra > 0 {
@@ -122,9 +122,9 @@ func (e *Editor) resizeContainer(parent, by, more int) (extra int) {
 	}
 	v = Value(e.doc[c.at:])
 	if old >= width32 {
-		n = v.Len() + more
+		n = v.Len() + countDelta
 	} else if width == width32 {
-		it := Elements{object: first == tagObject8, rest: v[headerSize[width32] : headerSize[width32]+size]}
+		it := Elements{object: baseTag == tagObject8, rest: v[headerSize[width32] : headerSize[width32]+size]}
 		for it.Next() {
 			n++
 		}
@@ -133,7 +133,7 @@ func (e *Editor) resizeContainer(parent, by, more int) (extra int) {
 		e.noteLarge(parent)
 	}
 	e.BeforeWrite(c.at, c.at+headerSize[width])
-	putHeader(v, first, width, size, n)
+	putHeader(v, baseTag, width, size, n)
 	return extra
 }
 
@@ -159,20 +159,20 @@ func sortedBy(n int, position func(i int) int) []int {
 	return order
 }
 
-// shiftOffsets updates the recorded offsets after the header at offset header has grown by by bytes. Edits proceed from
-// the end of the document to its start, so only the offsets between the header and the last edit are still needed.
-// Updating all offsets would take quadratic time when many containers grow.
-func (e *Editor) shiftOffsets(header, by int) {
+// shiftOffsets updates the recorded offsets after a container header has grown by delta bytes. header is the offset of
+// that container. Edits proceed from the end of the document to its start, so only the offsets between the header and
+// the last edit are still needed. Updating all offsets would take quadratic time when many containers grow.
+func (e *Editor) shiftOffsets(header, delta int) {
 	matchAt := func(i int) int { return e.found[i].at }
 	parentAt := func(i int) int { return e.ancestors[i].at }
 	if e.pending == nil {
 		e.pending = &pending{sortedBy(e.matches, matchAt), sortedBy(e.parents, parentAt)}
 	}
 	moveMatch := func(i int) {
-		e.found[i].from += by
-		e.found[i].at += by
+		e.found[i].from += delta
+		e.found[i].at += delta
 	}
-	moveParent := func(i int) { e.ancestors[i].at += by }
+	moveParent := func(i int) { e.ancestors[i].at += delta }
 	e.pending.matches = e.movePending(e.pending.matches, header, matchAt, moveMatch)
 	e.pending.parents = e.movePending(e.pending.parents, header, parentAt, moveParent)
 	for i := e.matches; i < len(e.found); i++ { // matches added by Merge
@@ -186,7 +186,7 @@ func (e *Editor) shiftOffsets(header, by int) {
 		}
 	}
 	if e.lastEdit > header {
-		e.lastEdit += by
+		e.lastEdit += delta
 	}
 }
 
@@ -233,8 +233,8 @@ func (e *Editor) splitContainer(parent int) {
 		return
 	}
 	at, size := v.content()
-	divided := closeContainer(append([]byte{0, 0}, v[at:at+size]...), 0, v.baseTag(), v.Len())
-	e.splice(c.at, at+size, divided, c.parent, 0)
+	split := closeContainer(append([]byte{0, 0}, v[at:at+size]...), 0, v.baseTag(), v.Len())
+	e.splice(c.at, at+size, split, c.parent, 0)
 }
 
 // splitChunk splits a chunk into several. The last of them gets all the free space.
@@ -248,8 +248,8 @@ func (e *Editor) splitChunk(parent int) {
 	last := 0 // offset of the last chunk
 	none := func(int) int { return 0 }
 	chunks := putInChunks(slices.Clone(r.elements()), 0, v.baseTag() == tagObject8, maxSize, none)
-	if more := len(chunks) - r.size(); more > 0 {
-		e.enlarge(parent, more)
+	if extra := len(chunks) - r.size(); extra > 0 {
+		e.enlarge(parent, extra)
 		r = chunk(e.doc[c.at:])
 	}
 	for next := 0; next < len(chunks); next += chunk(chunks[next:]).size() {
